@@ -70,8 +70,8 @@ type Config struct {
 	AuditLogger hclog.Logger
 
 	// AdminToken is called when this node has created an admin token, with its text and the
-	// file that contains it; see admintoken.go. It also says that this node requires tokens:
-	// once all members do, the cluster does; see tokenrule.go. nil: it does not.
+	// file that contains it; see tokens_admin.go. It also says that this node requires tokens:
+	// once all members do, the cluster does; see tokens_required.go. nil: it does not.
 	AdminToken func(text, file string)
 
 	// Fatal is called once when the node cannot go on: its state may no longer
@@ -94,7 +94,7 @@ var nodeIDPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 func ValidNodeID(id string) bool { return nodeIDPattern.MatchString(id) }
 
 // DefaultHeartbeat is longer than machines stall: 600 ms are common on busy hosts. Who
-// leads after a process that died does not wait for it, see bereaved.go.
+// leads after a process that died does not wait for it, see failover.go.
 const DefaultHeartbeat = 900 * time.Millisecond
 
 // withDefaults fills in what was left out.

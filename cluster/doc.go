@@ -4,10 +4,10 @@
 //
 // # The write path
 //
-//	service.go       CreateLinks, TakeKeys, ...: the API for front ends; keyspaces.go, returning.go
+//	service.go       CreateLinks, TakeKeys, ...: the API for front ends; keyspaces.go, keys_return.go
 //	retry.go         retries on the leader, through elections
 //	leader.go        the leader is this node (localleader.go) or another one (remoteleader.go)
-//	localleader.go   adds keys to new links (prepare.go, take.go), and repeats transient refusals
+//	localleader.go   adds keys to new links (prepare.go, keys_handout.go), and repeats transient refusals
 //	proposer.go      combines waiting commands into one log entry (group commit)
 //
 // leaderwatch.go tracks which node leads. A remote leader gets the commands of several requests in one
@@ -25,22 +25,35 @@
 //
 // # The leader
 //
-//	leadership.go a term of leadership: the barrier, then everything that only the leader does
-//	newcluster.go the initial state of a new cluster
-//	buffers.go    the key buffers of a term; lease.go fills them, take.go takes keys
-//	members.go    join and remove; each change is checked and made while no other is (change.go)
-//	promote.go    non-voters become voters once they have caught up
-//	vetting.go    rejects requests of removed nodes
-//	version.go    newer commands, once all members support them
-//	claim.go      new key spaces claim existing aliases that are among their keys
-//	leave.go      a member finishes its requests before it is removed
-//	dead.go       removes members that do not answer
-//	transfer.go   transfers leadership without losing buffered keys
-//	giveback.go   returns buffered keys after leadership was lost
-//	successor.go  chooses the next leader
-//	clock.go      the cluster's time; keeps nodes with a wrong clock from leading
-//	restore.go    a restore, during which no keys are issued
-//	status.go     who leads, who lags, who is unreachable
+//	leadership.go          a term of leadership: the barrier, then the tasks that only the leader runs
+//	failover.go            starts an election as soon as the leader's process has died
+//	transfer*.go           transfers leadership without losing buffered keys; chooses the next leader
+//	version*.go            enables newer commands once all members support them
+//	keyspaces_aliases.go   new key spaces claim existing aliases that are among their keys
+//	clock.go               the cluster's time; keeps nodes with a wrong clock from leading
+//	restore.go             a restore, during which no keys are issued
+//
+// # Keys
+//
+//	keys_buffers.go        the leader's key buffers, one for each key space
+//	keys_lease.go          fills the buffers; keys_encode.go turns positions into keys
+//	keys_handout*.go       hands out keys from a buffer, on this node or through another one
+//	keys_putback.go        puts a key back into the buffer if its link was not created
+//	keys_deposed.go        returns buffered keys after leadership was lost
+//	keys_return.go         takes back keys that a client returns
+//
+// # Members
+//
+//	members.go             join and remove; members_change.go allows one change at a time
+//	members_promote.go     non-voters become voters once they have caught up
+//	members_leave.go       a member finishes its requests before it is removed
+//	members_dead.go        removes members that do not answer
+//	members_readmit.go     a node that an admin has removed stays out until it is readmitted
+//	peercheck.go           which nodes this one refuses
+//	peercheck_refused.go   what this node does when the others refuse it
+//	status.go              who leads, who lags, who is unreachable
+//
+// # Safety
 //
 // Safety does not depend on a node's view of the cluster being up to date:
 //
@@ -48,17 +61,17 @@
 //     still issue different keys.
 //   - A write that may have reached the log is never reported as failed. It is retried with its
 //     request id. If the outcome is unknown at the deadline, the answer is UnknownOutcomeError.
-//   - A cluster cannot split into two clusters: see form.go.
+//   - A cluster cannot split into two clusters: see bootstrap.go.
 //
 // # After a start
 //
-// The state on disk may be older than what the node has acknowledged. settled.go defines what
-// the node may conclude from it until it has caught up; roster.go defines who is a member.
+// The state on disk may be older than what the node has acknowledged. catchup.go defines what
+// the node may conclude from it until it has caught up; members_log.go defines who is a member.
 //
 // # Tokens
 //
 // tokens.go tells a front end what the bearer of a token may do, using the state in memory. For
-// each change, the leader checks the token again. admintoken.go creates the first admin token.
+// each change, the leader checks the token again. tokens_admin.go creates the first admin token.
 // Nodes trust each other otherwise: they forward what a front end has authorized.
 //
 // # Backup and restore
@@ -69,19 +82,17 @@
 //
 // # Lower layers
 //
-//	node.go       start and stop, in order
-//	form.go       the first start: bootstrap and join, and which nodes are refused
-//	welcome.go    whether the other nodes accept this one
-//	datadir.go    the data directory: identity, state, log and snapshots
-//	replay.go     applies committed entries that the state lacks
-//	state.go      whether this is the first start
-//	recover.go    continues with one node after a majority was lost for good
-//	rejoin.go     replaces a damaged data directory
-//	network.go    the network that a node uses
-//	diskwatch.go  how the leader and elections react to full disks
-//	freshness.go  how old this node's answers may be
-//	health.go     readiness
-//	metrics*.go   metrics of the node
+//	node.go                start and stop, in order
+//	bootstrap*.go          the first start: forming or joining a cluster, and its initial state
+//	datadir*.go            the data directory: identity, state, log and snapshots
+//	replay.go              applies committed entries that the state lacks
+//	recover.go             continues with one node after a majority was lost for good
+//	rejoin.go              replaces a damaged data directory
+//	network.go             the network that a node uses
+//	disk_full.go           how the leader and elections react to full disks
+//	follower_lag.go        how far this node's state may lag behind the leader's
+//	health.go              readiness
+//	metrics*.go            metrics of the node
 //
 // These are packages of their own, in internal. Each row may use the rows below it.
 //

@@ -14,7 +14,7 @@ import (
 )
 
 // localLeader is this node as the leader: for its own front end, and for those of other nodes
-// (handlers.go). If it does not lead, its methods return ErrNotLeader.
+// (rpc_handlers.go). If it does not lead, its methods return ErrNotLeader.
 type localLeader struct{ *Node }
 
 // takeKeys waits for keys if the buffer has too few.

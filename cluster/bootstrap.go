@@ -11,8 +11,6 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/mux"
-	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -24,7 +22,7 @@ import (
 //   - One node of the initial cluster, the first by id, bootstraps raft for all of them. It
 //     does so only after it has reached all the others, and all have no state and the same
 //     list. The others start empty, and the first leader contacts them.
-//   - If one of them has state, the cluster exists, and the others join it (emptied.go).
+//   - If one of them has state, the cluster exists, and the others join it (bootstrap_lostdisk.go).
 //   - A data directory has an identity (identity.go), which the cluster records with the node.
 //     A node with an emptied directory is a different node with a used id. All connections
 //     refuse it, and its process reports this and ends. The same applies to an old copy of a
@@ -195,73 +193,6 @@ func (n *Node) join(ctx context.Context) {
 		pause(ctx, enterRetry)
 	}
 }
-
-// self returns what this node sends about itself on connections.
-func (n *Node) self() mux.Identity {
-	id := n.id.self()
-	applied := n.db.Applied() // read this first: the row may be newer, but not older
-	if row, err := n.machine.Node(id.NodeID); err == nil && row != nil && !row.Removed && row.DiskId == id.DiskID {
-		id.MemberAt, id.MemberTerm = applied.Index, applied.Term
-	}
-	return id
-}
-
-// checkPeer makes the checks that every connection must pass on both sides.
-func (n *Node) checkPeer(_ mux.Kind, peer mux.Identity) error {
-	self := n.id.self()
-	if self.ClusterID != "" && peer.ClusterID != "" && self.ClusterID != peer.ClusterID {
-		return fmt.Errorf("%w: %s belongs to cluster %s, but %s to %s; give each node its own data directory, and the addresses of its own cluster",
-			ErrWrongCluster, peer.NodeID, peer.ClusterID, self.NodeID, self.ClusterID)
-	}
-	if peer.NodeID == self.NodeID && peer.DiskID != self.DiskID {
-		return fmt.Errorf("%w: two nodes have the id %s", fsm.ErrNodeConflict, self.NodeID)
-	}
-	row, at, err := n.member(peer.NodeID)
-	if err != nil {
-		return err
-	}
-	switch {
-	case row == nil:
-	case row.Removed && row.DiskId == peer.DiskID:
-		readmit := ""
-		if row.Barred && n.machine.TokensRequired() {
-			readmit = ", and readmit it: kgs cluster readmit " + peer.NodeID
-		}
-		return fmt.Errorf("%w: %s was removed from cluster %s; empty its data directory and start it to bring it back%s",
-			fsm.ErrNodeConflict, peer.NodeID, self.ClusterID, readmit)
-	case n.staysOut(row, at, peer):
-		return &unsureError{barredError(peer.NodeID)} // until it is readmitted
-	case at.Before(raftlog.Position{Index: peer.MemberAt, Term: peer.MemberTerm}): // it knows more of the log
-	case !row.Removed && row.DiskId != peer.DiskID:
-		err := fmt.Errorf("%w: %s is a member of cluster %s with another data directory; if that directory is lost, remove %s from the cluster, then start it with an empty one",
-			fsm.ErrNodeConflict, peer.NodeID, self.ClusterID, peer.NodeID)
-		if !n.settling.has.Load() || !n.inTouch() { // it may have been removed in the meantime
-			return &unsureError{err}
-		}
-		return err
-	}
-	if n.roster.isOldCopy(peer) {
-		return fmt.Errorf("%w: %s has an old copy of its data directory, which lacks its later votes and log entries; remove %s from the cluster, then start it with an empty one",
-			fsm.ErrNodeConflict, peer.NodeID, peer.NodeID)
-	}
-	return nil
-}
-
-// agreed makes a node without a cluster join that of the founder when the founder connects to
-// it. If the leader of another cluster connects, because the node's host was a member there,
-// checkPeer has refused it already.
-func (n *Node) agreed(kind mux.Kind, peer mux.Identity) error {
-	if kind == mux.Raft && n.id.self().ClusterID == "" && peer.ClusterID != "" && n.cfg.InitialCluster[peer.NodeID] != "" {
-		return n.id.adopt(peer.ClusterID)
-	}
-	return nil
-}
-
-// unsureError is a refusal by a node that has not caught up yet or is cut off.
-type unsureError struct{ error }
-
-func (e *unsureError) Unwrap() error { return e.error }
-func (e *unsureError) Unsure() bool  { return true } // see mux.Config.Check
 
 // register updates this node's row in the table of nodes, its data directory and addresses,
 // once the initial state of the cluster is known here.
