@@ -56,7 +56,7 @@ type attemptContext struct {
 	leader context.Context
 
 	mu       sync.Mutex
-	both     context.Context // nil until then
+	both     context.Context // nil until Done is called
 	end      func()
 	released bool
 }
@@ -97,7 +97,7 @@ func (t *attemptContext) Value(key any) any {
 	both := t.both
 	t.mu.Unlock()
 	if both != nil {
-		return both.Value(key) // children attach to it as to any other
+		return both.Value(key) // lets child contexts attach without a goroutine
 	}
 	return t.Context.Value(key)
 }

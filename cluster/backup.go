@@ -18,8 +18,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Backup writes a backup file of everything acknowledged so far. Any node can.
-// ctx bounds the wait until this node is that fresh; the writing ends with w.
+// Backup writes a backup of everything acknowledged so far. It works on any node. ctx limits only the wait
+// for this node to catch up; to cancel the writing, make w fail.
 func (n *Node) Backup(ctx context.Context, w io.Writer) error {
 	if err := n.awaitFormed(ctx); err != nil {
 		return err
@@ -36,9 +36,9 @@ type RestoreRequest struct {
 	// Floors are positions below which no key is issued after the restore. A backup
 	// of another cluster needs one for each key space.
 	Floors Floors
-	// IdempotencyKey makes a repeat of the restore have no second effect; "": none.
+	// IdempotencyKey, if set, makes the restore safe to retry.
 	IdempotencyKey string
-	// Owner is who restores. Another owner's restore with the same key is no repeat.
+	// Owner is the caller's name. Each owner has its own idempotency keys.
 	Owner string
 }
 
@@ -58,18 +58,17 @@ const (
 	backupPart = 256 << 10
 	// stageTimeout bounds the wait for one part to be applied.
 	stageTimeout = 30 * time.Second
-	// restoreTimeout bounds the wait for the restore itself: every node rewrites
-	// its state. It is far below what a repeat of a request is remembered for.
+	// restoreTimeout limits the wait for the restore itself, in which every node rewrites its state. The state
+	// machine remembers request ids for much longer.
 	restoreTimeout = 4 * time.Minute
-	// restoreRoom: log, staged parts and the new state take so many times a
-	// backup's size until the old state is gone.
+	// restoreRoom is the disk space that a restore needs, as a multiple of the backup's size: for the log, the
+	// staged parts and the new state.
 	restoreRoom = 4
 )
 
-// RestoreBackup restores a backup into the running cluster; see package fsm for
-// what that means. The whole of it is read and verified before anything is sent:
-// on every error but an unknown outcome, the cluster is as it was. Any node can
-// restore it, even if the leader changes in the meantime.
+// RestoreBackup restores a backup into the running cluster, as package fsm describes. It reads and
+// verifies the whole backup first. After an error, the cluster is unchanged, unless the outcome is
+// unknown. It works on any node, even if the leader changes in the meantime.
 func (n *Node) RestoreBackup(ctx context.Context, r io.Reader, request RestoreRequest) (RestoreResult, error) {
 	if !n.restoring.TryLock() {
 		return RestoreResult{}, fmt.Errorf("%w: a restore is under way through this node", ErrRefused)
@@ -96,7 +95,7 @@ func (n *Node) RestoreBackup(ctx context.Context, r io.Reader, request RestoreRe
 		}
 		sum := sha256.Sum256(print)
 		cmd.Idempotency = &pb.IdempotencyKey{Key: request.IdempotencyKey, Fingerprint: sum[:16]}
-		if request.Owner != "" && n.machine.Version() >= 3 { // a repeat through an older node has the key alone
+		if request.Owner != "" && n.machine.Version() >= 3 { // older nodes do not add the owner to a retry
 			cmd.Idempotency.Key += "\x01" + request.Owner
 		}
 	}
@@ -112,7 +111,7 @@ func (n *Node) RestoreBackup(ctx context.Context, r io.Reader, request RestoreRe
 	return done, nil
 }
 
-// mayRestore refuses beforehand what is bound to fail.
+// mayRestore returns an error if the restore is certain to fail.
 func (n *Node) mayRestore(ctx context.Context, h *pb.BackupHeader, floors Floors, size int64) error {
 	ctx, cancel := context.WithTimeout(ctx, stageTimeout)
 	defer cancel()
@@ -128,8 +127,7 @@ func (n *Node) mayRestore(ctx context.Context, h *pb.BackupHeader, floors Floors
 	return n.disk.RoomFor(restoreRoom * size)
 }
 
-// stageBackup puts the parts into the log, one after the other. Whatever becomes
-// of a part, nothing is restored yet.
+// stageBackup writes the backup to the log, part by part. This restores nothing yet.
 func (n *Node) stageBackup(ctx context.Context, restore string, s spool) (parts uint64, err error) {
 	f, err := s.fs.Open(s.path)
 	if err != nil {
@@ -137,7 +135,7 @@ func (n *Node) stageBackup(ctx context.Context, restore string, s spool) (parts 
 	}
 	defer f.Close()
 	for {
-		data := make([]byte, backupPart) // not used again: an earlier try may still be sending it
+		data := make([]byte, backupPart) // a new buffer: an earlier attempt may still be sending the last one
 		size, err := io.ReadFull(f, data)
 		if err == io.EOF {
 			return parts, nil
@@ -164,17 +162,17 @@ func (n *Node) stagePart(ctx context.Context, cmd *pb.Command) error {
 	return err
 }
 
-// BackupHeader says what a backup is of.
+// BackupHeader describes a backup.
 type BackupHeader = pb.BackupHeader
 
-// InspectBackup reads a backup file's header and checks no more than that.
+// InspectBackup reads the header of a backup file. It does not check the rest.
 func InspectBackup(r io.Reader) (*BackupHeader, error) { return fsm.InspectBackup(r) }
 
 // VerifyBackup reads a whole backup file and checks everything there is to check.
 // The error is fsm.ErrBackup, or the reader's.
 func VerifyBackup(r io.Reader) (fsm.Backup, error) { return fsm.VerifyBackup(r) }
 
-// spool is a backup on its way in, in a file.
+// spool is a temporary file that holds an uploaded backup.
 type spool struct {
 	fs   vfs.FS
 	path string
@@ -183,7 +181,7 @@ type spool struct {
 
 const spoolPrefix = "restore-"
 
-// fill takes in the whole backup and verifies it. room is asked for each piece.
+// fill copies the backup to the file and verifies it. It calls room before each write.
 func (s *spool) fill(r io.Reader, room func(int64) error) (fsm.Backup, error) {
 	f, err := s.fs.Create(s.path, vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -207,7 +205,7 @@ func (w spoolWriter) Write(p []byte) (int, error) {
 	return w.file.Write(p)
 }
 
-func (s *spool) remove() { _ = s.fs.Remove(s.path) } // at worst the next start does
+func (s *spool) remove() { _ = s.fs.Remove(s.path) } // if this fails, the next start removes it
 
 // removeSpools removes what a crash left.
 func removeSpools(fs vfs.FS, dir string) error {

@@ -44,8 +44,8 @@ func (n *Node) enter(known bool) error {
 		n.log.Info("waiting for the first node to form the cluster", "first", n.founder())
 		n.spawn(n.joinFormed)
 	}
-	n.spawn(func(ctx context.Context) { n.greet(ctx, known) })
-	n.spawn(n.watchWelcome)
+	n.spawn(func(ctx context.Context) { n.checkAccepted(ctx, known) })
+	n.spawn(n.watchRemoval)
 	return nil
 }
 
@@ -69,7 +69,7 @@ const (
 func (n *Node) found(ctx context.Context) {
 	var reported time.Time
 	for ctx.Err() == nil {
-		err := n.meetAll(ctx)
+		err := n.checkInitialNodes(ctx)
 		if err == nil {
 			if err = n.bootstrap(); err != nil {
 				n.fail(fmt.Errorf("bootstrap: %w", err))
@@ -99,9 +99,9 @@ type foreignError struct{ text string }
 
 func (e *foreignError) Error() string { return e.text }
 
-// meetAll checks that all other initial nodes are running, have no state, and have the same
+// checkInitialNodes checks that all other initial nodes are running, have no state, and have the same
 // list.
-func (n *Node) meetAll(ctx context.Context) error {
+func (n *Node) checkInitialNodes(ctx context.Context) error {
 	for id, addr := range n.cfg.InitialCluster {
 		if id == n.cfg.NodeID {
 			continue

@@ -39,8 +39,8 @@ func (n *Node) formed(ctx context.Context) error {
 	return answer
 }
 
-// formedRounds is how many times in a row, enterRetry apart, a node finds that others have state before it does
-// something about it. When a cluster forms, its first leader contacts all nodes sooner.
+// formedRounds is how many consecutive checks, enterRetry apart, must find the cluster formed before this
+// node asks to join. The first leader of a new cluster contacts all nodes sooner than that.
 const formedRounds = 25
 
 // joinFormed joins the cluster if it was formed without this node.

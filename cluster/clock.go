@@ -16,44 +16,44 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The leader stamps the log's entries with its time, and the replicated clock never goes
-// back: after one entry of a leader that is a year ahead, links expire for good. So each
-// node asks the voters what time it is. If most of them agree with one another, and not with
-// it, its clock is wrong:
+// The leader stamps each log entry with its time, and the replicated clock never goes back. A single entry
+// from a leader whose clock is a year ahead would expire links permanently. So each node compares its
+// clock with those of the voters. If a majority agrees on another time, the node's clock is wrong, and the
+// node acts as follows:
 //
-//   - As the leader it stamps nothing. It gives leadership away, for which keys may go back
-//     into the log: their entry has no stamp.
-//   - It leaves elections to the others (StandsBack).
-//   - Of what depends on the time it judges by the others' clocks.
+//   - If it leads, it refuses commands and transfers leadership. It still returns its buffered
+//     keys, in an entry without a timestamp.
+//   - It leaves elections to the others (standsBack).
+//   - It uses the majority's time to decide what has expired.
 //
-// Any majority has a node that agrees with most, so somebody can lead. Where no majority
-// agrees, as in a cluster of two, nobody is wrong.
+// Every majority contains a node with a correct clock, so some node can always lead. If no majority
+// agrees, as in a cluster of two, no clock counts as wrong.
 //
-// What a clock shows is compared with the time since the node's start, which nobody can set.
-// So a clock that jumps is seen before the next entry is stamped. But it may be that the
-// machine slept, and the clock is right: the others are asked again before anything follows.
+// The node also compares its wall clock with the monotonic clock, so it notices a jump before it stamps
+// the next entry. A jump may be correct, for example after a suspend. The node therefore asks the voters
+// again before it acts.
 
 const (
 	clockPoll = 5 * time.Second        // how often the voters are asked
-	clockSoon = 500 * time.Millisecond // the same while this clock is wrong, or may be
-	clockKept = time.Hour              // how long the word of a voter counts that answers no more
+	clockSoon = 500 * time.Millisecond // replaces clockPoll while this clock may be wrong
+	clockKept = time.Hour              // how long a voter's last answer stays valid
 
-	clockPatience = time.Second // of a new leader that has not heard from enough of them
+	clockPatience = time.Second // how long a new leader waits for enough answers
 	clockAgain    = 20 * time.Millisecond
 
-	clocksAgree = 30 * time.Second // that are at most so far apart
-	clockWrong  = time.Minute      // further than that from all that agree
+	clocksAgree = 30 * time.Second // clocks agree if they differ by at most this
+	clockWrong  = time.Minute      // a clock is wrong if it is this far from all that agree
 	clockJumps  = 10 * time.Second
 )
 
-// clocks are this node's and those of the voters. Each is known by its lead, that is how far
-// it is ahead of the steady one.
+// clocks tracks the clocks of this node and the voters. It stores each as its lead: how far it is ahead of
+// the steady clock.
 type clocks struct {
 	own     func() time.Time
 	started time.Time
 	view    atomic.Pointer[clockView] // nil: nobody was asked yet
-	jumped  chan struct{}             // poked when the view does not know of it
-	stuck   atomic.Bool               // nobody can take leadership from this node, whose clock is wrong
+	jumped  chan struct{}             // signaled when this clock has jumped since the last view
+	stuck   atomic.Bool               // this clock is wrong, but no other node can lead
 
 	mu    sync.Mutex
 	heard map[raft.ServerID]heardClock
@@ -62,28 +62,28 @@ type clocks struct {
 type heardClock struct {
 	lead time.Duration
 	at   time.Duration // since the start
-	mute bool          // an older node, which does not say
+	mute bool          // an older version, which does not report its time
 }
 
-// clockView is what follows from the others' clocks.
+// clockView is the result of comparing the voters' clocks.
 type clockView struct {
-	low, high time.Duration // leads between which this clock is not wrong
-	right     time.Duration // that of those that agree, if some do
-	own       time.Duration // when they were asked
-	sure      bool          // whatever the voters say that have not answered
+	low, high time.Duration // the range of acceptable leads
+	right     time.Duration // the majority's lead, if a majority agrees
+	own       time.Duration // this clock's lead at the time of the comparison
+	sure      bool          // the missing answers cannot make this clock wrong
 }
 
 func newClocks(own func() time.Time) *clocks {
 	return &clocks{own: own, started: time.Now(), jumped: make(chan struct{}, 1), heard: map[raft.ServerID]heardClock{}}
 }
 
-// steady is a clock that was right at the start if the node's own was, and is not set.
+// steady returns the wall time at the node's start plus the monotonic time since then.
 func (c *clocks) steady() time.Time { return c.started.Round(0).Add(time.Since(c.started)) }
 
 func (c *clocks) leadOf(t time.Time) time.Duration { return t.Round(0).Sub(c.steady()) }
 
-// judgeClocks says what this clock's lead may be, given those of other voters. Whatever
-// majorities agree, they have a clock in common.
+// judgeClocks returns the range of acceptable leads, given those of the other voters. The range is never
+// empty, because any two majorities overlap.
 func judgeClocks(leads []time.Duration, majority int) clockView {
 	v := clockView{low: math.MinInt64, high: math.MaxInt64}
 	slices.Sort(leads)
@@ -96,8 +96,8 @@ func judgeClocks(leads []time.Duration, majority int) clockView {
 	return v
 }
 
-// read returns the time by this node's clock and, if that is wrong, how far it is ahead of
-// most. It is not sure when the clock has jumped: then the voters are being asked.
+// read returns this node's time and, if its clock is wrong, how far it is ahead of the majority. After a
+// jump, sure is false until the voters have been asked again.
 func (c *clocks) read() (now time.Time, wrong time.Duration, sure bool) {
 	now = c.own()
 	v := c.view.Load()
@@ -117,8 +117,8 @@ func (c *clocks) read() (now time.Time, wrong time.Duration, sure bool) {
 	return now, wrong, sure
 }
 
-// now is the time by this node's clock, or by the others' while that is wrong. If they did not
-// agree, a jump counts only when they have been asked again.
+// now returns this node's time, or the majority's if this clock is wrong. If no majority agrees, it
+// ignores a jump until the voters have been asked again.
 func (c *clocks) now() time.Time {
 	now, wrong, sure := c.read()
 	if v := c.view.Load(); !sure && v.low == math.MinInt64 {
@@ -127,13 +127,13 @@ func (c *clocks) now() time.Time {
 	return now.Add(-wrong)
 }
 
-// wrong is how far this clock is ahead of most; 0: it is not wrong.
+// wrong returns how far this clock is ahead of the majority, or 0 if the difference is acceptable.
 func (c *clocks) wrong() time.Duration {
 	_, wrong, _ := c.read()
 	return wrong
 }
 
-// ahead is how far this clock is ahead of most, also if it is not wrong; 0 if no majority agrees.
+// ahead returns how far this clock is ahead of the majority, or 0 if no majority agrees.
 func (c *clocks) ahead() time.Duration {
 	if v := c.view.Load(); v != nil && v.low != math.MinInt64 {
 		return c.leadOf(c.own()) - v.right
@@ -158,8 +158,9 @@ func aheadOf(d time.Duration) string {
 	return d.Round(time.Second).String() + " ahead of"
 }
 
-// entryTime returns the time of the next entry, in Unix milliseconds. On a refusal, which is for
-// all but keys that go back, it is 0: that moves no clock.
+// entryTime returns the timestamp of the next entry, in Unix milliseconds. If this clock may be wrong, it
+// returns 0, which leaves the replicated clock unchanged, and an error. The entry may then only return
+// keys.
 func (n *Node) entryTime() (ms int64, refusal error) {
 	now, wrong, sure := n.clocks.read()
 	switch {
@@ -168,7 +169,7 @@ func (n *Node) entryTime() (ms int64, refusal error) {
 	case sure && n.clocks.stuck.Load():
 		return 0, fmt.Errorf("%w: %s: %s", ErrClock, n.cfg.NodeID, n.clocks.fault())
 	}
-	return 0, ErrNotLeader // soon another node leads, or this one's clock was right
+	return 0, ErrNotLeader // retry: another node will lead, or this clock will prove right
 }
 
 // compareClocks asks all other voters what time it is.
@@ -199,7 +200,7 @@ func (n *Node) compareClocks(ctx context.Context) {
 	n.clocks.judge(others, voters)
 }
 
-// hear notes what a voter's clock has shown, in Unix milliseconds, between a moment and now.
+// hear records a voter's time, in Unix milliseconds. before is when the request was sent.
 func (c *clocks) hear(from raft.ServerID, clock int64, before time.Time) {
 	after := c.steady()
 	took := after.Sub(before)
@@ -211,7 +212,7 @@ func (c *clocks) hear(from raft.ServerID, clock int64, before time.Time) {
 	c.heard[from] = heardClock{time.UnixMilli(clock).Sub(before.Add(took / 2)), time.Since(c.started), clock == 0}
 }
 
-// judge makes the view anew. The others are all voters but this node, if it is one.
+// judge recomputes the view. others lists the voters except this node.
 func (c *clocks) judge(others []raft.ServerID, voters int) {
 	own := c.leadOf(c.own())
 	c.mu.Lock()
@@ -232,7 +233,7 @@ func (c *clocks) judge(others []raft.ServerID, voters int) {
 	c.mu.Unlock()
 	majority := voters/2 + 1
 	v := judgeClocks(leads, majority)
-	v.own, v.sure = own, voters > 0 && voters-agree < majority // at its first start a node knows of none
+	v.own, v.sure = own, voters > 0 && voters-agree < majority // a new node knows no voters yet
 	c.view.Store(&v)
 }
 
@@ -242,9 +243,9 @@ func (c *clocks) sure() bool {
 	return v != nil && v.sure
 }
 
-// knowTime has a new leader ask the voters, if need be, before it stamps anything. They
-// have just elected it; who does not answer now has no say.
-func (n *Node) knowTime(ctx context.Context) {
+// verifyClock checks a new leader's clock before it stamps an entry. The voters have just elected it, so it
+// waits only briefly for their answers.
+func (n *Node) verifyClock(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, clockPatience)
 	defer cancel()
 	for !n.clocks.sure() && ctx.Err() == nil {
@@ -253,9 +254,9 @@ func (n *Node) knowTime(ctx context.Context) {
 	}
 }
 
-// watchClocks keeps the view, and has a leader whose clock is wrong give leadership away.
+// watchClocks updates the view, and transfers leadership if this node's clock is wrong.
 func (n *Node) watchClocks(ctx context.Context) {
-	wrong, ahead := false, false // as the log has it
+	wrong, ahead := false, false // as last logged
 	for {
 		n.compareClocks(ctx)
 		if is := n.clocks.wrong() != 0; is != wrong {
@@ -289,7 +290,7 @@ func (n *Node) watchClocks(ctx context.Context) {
 	}
 }
 
-// clock is the replicated clock, and what time it is.
+// clock returns the replicated time and the current time.
 func (n *Node) clock() Clock {
 	c := Clock{Nodes: n.cfg.Now()}
 	if state, err := n.machine.State(); err == nil {
@@ -298,8 +299,8 @@ func (n *Node) clock() Clock {
 	return c
 }
 
-// Ahead is how far the cluster's clock is ahead if that is too far; else 0. It must be set
-// then. That it is behind does no harm: the next entry moves it.
+// Ahead returns how far the cluster's clock is ahead of the nodes', or 0 if that is at most a minute.
+// SetClock corrects it. A clock that is behind is harmless: the next entry advances it.
 func (c Clock) Ahead() time.Duration {
 	if ahead := c.Cluster.Sub(c.Nodes); ahead > clockWrong {
 		return ahead
@@ -314,7 +315,7 @@ func (c Clock) remark() string {
 	return fmt.Sprintf("the cluster's clock is %s the nodes': links expire by it; 'kgs cluster clock --set' sets it right", aheadOf(c.Ahead()))
 }
 
-// Now is the time by this node's clock, or by the others' while that is wrong.
+// Now returns this node's time, or the majority's if this node's clock is wrong.
 func (n *Node) Now() time.Time { return n.cfg.Now() }
 
 func (n *Node) clockCheck() Check {
@@ -322,7 +323,7 @@ func (n *Node) clockCheck() Check {
 	return Check{Name: "clock", OK: fault == "", Detail: fault, Remark: n.clock().remark()}
 }
 
-// clockAhead is how far the node's clock is ahead by its answer to a question.
+// clockAhead estimates from a status response how far the peer's clock is ahead.
 func clockAhead(status *clusterpb.StatusResponse, asked, answered time.Time) time.Duration {
 	if status.Clock == 0 {
 		return 0
@@ -330,16 +331,16 @@ func clockAhead(status *clusterpb.StatusResponse, asked, answered time.Time) tim
 	return time.UnixMilli(status.Clock).Sub(asked.Add(answered.Sub(asked) / 2))
 }
 
-// ClockSet is what a SetClock has done.
+// ClockSet is the result of SetClock.
 type ClockSet struct {
 	Changed uint64 // rows
-	Next    string // where the next one goes on; "": all is done
+	Next    string // where the next call continues; "" when done
 	Index   uint64 // as in Outcome
 }
 
-// SetClock sets the cluster's clock back to the time of the leader, if now is about the same,
-// and with it all that was stamped while it was ahead: as much as there is time for. from is
-// "", or where the last one ended. To do it again does no harm.
+// SetClock sets the cluster's clock back to the leader's time, which must be close to now. It also
+// corrects the timestamps written while the clock was ahead, as many as the deadline allows. from is "" or
+// the Next of the previous call. SetClock is safe to repeat.
 func (n *Node) SetClock(ctx context.Context, now time.Time, from string) (ClockSet, error) {
 	set, began := ClockSet{Next: from}, time.Now()
 	enough := began.Add(time.Until(deadlineOf(ctx)) / 2)

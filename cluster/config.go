@@ -22,7 +22,7 @@ import (
 // Config is what a node needs to know. Fields without "required" have a default.
 type Config struct {
 	NodeID  string // required: unique in the cluster, never reused for another data directory
-	DataDir string // required: this node's own
+	DataDir string // required: not shared with another node
 
 	ClusterAddr      string // host:port to listen on for raft and internal RPC; default 127.0.0.1:9080
 	ClusterAdvertise string // host:port under which the others reach it; default ClusterAddr
@@ -30,7 +30,7 @@ type Config struct {
 
 	// Exactly one of these two says how a node without state finds its cluster.
 	// They are ignored once there is state.
-	InitialCluster map[string]string // node id -> host:port, the same on every first node; if they have formed a cluster, the node joins it
+	InitialCluster map[string]string // node id -> host:port, the same on all initial nodes; if their cluster exists, the node joins it
 	Join           []string          // host:port of members of a running cluster
 	NonVoter       bool              // with Join: stay a read replica
 
@@ -38,24 +38,24 @@ type Config struct {
 	// characters. It is ignored once the cluster is formed.
 	Keyspace keyspace.Space
 
-	BufferMin int // keys held by the leader at least; default 10,000
-	BufferMax int // at most; default 1,000,000
+	BufferMin int // minimum size of the leader's buffer, in keys; default 10,000
+	BufferMax int // maximum size; default 1,000,000
 
 	// Reserved words are never handed out as keys, in any key space: the front
 	// end's own routes.
 	Reserved []string
 
-	Heartbeat time.Duration // a follower that hears nothing for one to two of these seeks election; default DefaultHeartbeat
-	Election  time.Duration // a candidate waits so long for votes; default DefaultHeartbeat, or the heartbeat if that is longer
+	Heartbeat time.Duration // a follower that hears nothing for one to two of these starts an election; default DefaultHeartbeat
+	Election  time.Duration // how long a candidate waits for votes; default DefaultHeartbeat, or the heartbeat if that is longer
 
-	// RemoveDeadAfter is for how long a member may not answer before the leader
-	// removes it, if a healthy majority and three voters are left; the same on all
-	// nodes. 0: for ever; else a minute or more.
+	// RemoveDeadAfter is how long a member may be unreachable before the leader removes it, provided that
+	// three voters and a healthy majority remain. Use the same value on all nodes: at least a minute, or 0 for
+	// never.
 	RemoveDeadAfter time.Duration
 
-	SnapshotInterval  time.Duration // how often, up to twice as long, a node looks whether a snapshot is due; default 10 s
-	SnapshotThreshold uint64        // log entries since the last one that make it due; default: by their size (logsize.go)
-	TrailingLogs      uint64        // log entries kept after it, for followers that lag; default: likewise
+	SnapshotInterval  time.Duration // the node checks every one to two intervals whether a snapshot is due; default 10 s
+	SnapshotThreshold uint64        // number of new log entries that trigger a snapshot; the default depends on their size (logsize.go)
+	TrailingLogs      uint64        // log entries retained after a snapshot, for followers that lag; default: likewise
 
 	Version  string // shown in the status
 	Logger   hclog.Logger
@@ -64,14 +64,14 @@ type Config struct {
 	TLS      Credentials           // of the cluster port, for this node and all others; nil: no TLS
 	Disk     Disk                  // default the operating system's
 	Tracer   trace.Tracer          // of requests that the front end traces; nil: none
-	Now      func() time.Time      // clock of the entries' stamps; default time.Now
+	Now      func() time.Time      // the time for log entries; default time.Now
 
 	// AuditLogger logs the nodes that join while this node leads; default Logger with the name audit.
 	AuditLogger hclog.Logger
 
-	// AdminToken is called when this node has created an admin token, with its text and the
-	// file that contains it; see tokens_admin.go. It also says that this node requires tokens:
-	// once all members do, the cluster does; see tokens_required.go. nil: it does not.
+	// AdminToken, if not nil, makes this node require tokens. Once all members do, the cluster does too
+	// (tokens_required.go). The node calls it with the text and the file of each admin token that it creates
+	// (tokens_admin.go).
 	AdminToken func(text, file string)
 
 	// Fatal is called once when the node cannot go on: its state may no longer
@@ -82,19 +82,19 @@ type Config struct {
 	// process should end its requests and call Left. nil: there are none.
 	Leave func()
 
-	// Set by this package's tests only: to slow the machine down; what an older
-	// build knows of commands, instead of fsm.Version.
+	// Only this package's tests set these: wrapFSM slows the state machine down, and commands replaces
+	// fsm.Version to simulate an older build.
 	wrapFSM  func(raft.BatchingFSM) raft.BatchingFSM
 	commands uint32
 }
 
 var nodeIDPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 
-// ValidNodeID tells whether a node may have this id. It is safe as a file's name.
+// ValidNodeID reports whether id is a valid node id. Valid ids are safe as file names.
 func ValidNodeID(id string) bool { return nodeIDPattern.MatchString(id) }
 
-// DefaultHeartbeat is longer than machines stall: 600 ms are common on busy hosts. Who
-// leads after a process that died does not wait for it, see failover.go.
+// DefaultHeartbeat outlasts the stalls of up to 600 ms that are common on busy hosts. If the leader's
+// process dies, followers do not wait for this timeout; see failover.go.
 const DefaultHeartbeat = 900 * time.Millisecond
 
 // withDefaults fills in what was left out.
@@ -162,16 +162,16 @@ func (c Config) Validate() error {
 		}
 	}
 	if len(c.InitialCluster) > 0 && len(c.Join) > 0 {
-		fault("both an initial cluster and nodes to join: give the first to the first nodes of a new cluster, the second to later ones")
+		fault("both an initial cluster and nodes to join: set the initial cluster to form a new cluster, or the nodes to join an existing one")
 	}
 	if len(c.InitialCluster) == 0 && len(c.Join) == 0 {
 		fault("neither an initial cluster nor nodes to join: give one of them")
 	}
 	if len(c.InitialCluster) > 0 {
 		if addr, ok := c.InitialCluster[c.NodeID]; !ok {
-			fault("node id %q is not in the initial cluster (%s): correct either", c.NodeID, c.initialCluster())
+			fault("node id %q is not in the initial cluster (%s): correct one of them", c.NodeID, c.initialCluster())
 		} else if addr != c.ClusterAdvertise {
-			fault("the initial cluster has %s at %s, but this node advertises %s: correct either", c.NodeID, addr, c.ClusterAdvertise)
+			fault("the initial cluster has %s at %s, but this node advertises %s: correct one of them", c.NodeID, addr, c.ClusterAdvertise)
 		}
 		if c.NonVoter {
 			fault("a node of the initial cluster is a voter: join a running cluster to be a non-voter")
@@ -181,7 +181,7 @@ func (c Config) Validate() error {
 		faults = append(faults, err)
 	}
 	if c.BufferMin < 1 || c.BufferMax < c.BufferMin {
-		fault("buffer of %d to %d keys: the least must be at least 1, the most at least that", c.BufferMin, c.BufferMax)
+		fault("buffer of %d to %d keys: the minimum must be at least 1 and must not exceed the maximum", c.BufferMin, c.BufferMax)
 	}
 	for name, d := range map[string]time.Duration{"heartbeat": c.Heartbeat, "election": c.Election} {
 		if d < 20*time.Millisecond || d > time.Minute {
@@ -192,7 +192,7 @@ func (c Config) Validate() error {
 		fault("election %s is shorter than heartbeat %s", c.Election, c.Heartbeat)
 	}
 	if c.RemoveDeadAfter < 0 || c.RemoveDeadAfter > 0 && c.RemoveDeadAfter < time.Minute {
-		fault("dead nodes removed after %s: choose 1m or more, so that a restart is none, or 0 for never", c.RemoveDeadAfter)
+		fault("dead nodes removed after %s: choose 1m or more, so that a node has time to restart, or 0 for never", c.RemoveDeadAfter)
 	}
 	return errors.Join(faults...)
 }

@@ -110,11 +110,11 @@ func (d *dataDir) openState() (err error) {
 	return d.checkLog()
 }
 
-// walVersion is the version of the command set with which the write-ahead log came (raftlog.Move).
+// walVersion is the version of the command set that introduced the write-ahead log (raftlog.Move).
 const walVersion = 4
 
-// openLog opens raft's log. It first gives it the newest format, once the cluster uses commands that older
-// programs do not know: until then, an admin may go back to one.
+// openLog opens raft's log. It converts the log to the newest format only once the cluster uses
+// walVersion, because until then an admin may still downgrade.
 func (d *dataDir) openLog() (Log, error) {
 	dir := filepath.Join(d.path, "raft")
 	if mover, ok := d.device.(logMover); ok && d.machine.Version() >= walVersion {

@@ -19,8 +19,9 @@ import (
 //     (ErrDiskFull). They were never proposed, so they certainly had no effect. Reads still
 //     work.
 //   - A node whose disk is full, or whose log accepts no writes, leaves elections to the others
-//     (StandsBack).
-//   - The log on a spent disk rejects commands from any leader, so that votes, flushes and
+//     (standsBack).
+//   - A full disk is "spent" when its reserve runs low too. Then the log rejects
+//     commands from any leader, so that votes, flushes and
 //     compactions still have space (disk.Guard.Admit).
 //
 // All of this ends automatically when there is free space again.
@@ -151,7 +152,7 @@ func (n *Node) admit(c *call) error {
 // back. After that time, either this node is cut off, or the others cannot lead.
 func (n *Node) leaderlessAfter() time.Duration { return 3*n.cfg.Heartbeat + time.Second }
 
-// StandsBack reports whether another node should be elected if possible. A node that is not fit
+// standsBack reports whether another node should be elected if possible. A node that is not fit
 // to lead leaves the election to others for a while.
 func (n *Node) standsBack() bool {
 	full, _ := n.disk.Fullness()

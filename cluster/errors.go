@@ -57,8 +57,7 @@ func (e *UnknownOutcomeError) Error() string {
 // Unwrap makes the error an fsm.ErrOutcomeUnknown.
 func (e *UnknownOutcomeError) Unwrap() error { return fsm.ErrOutcomeUnknown }
 
-// wireErrors are the errors that keep their identity across an RPC; the place
-// in the list is the code.
+// wireErrors are the errors that errors.Is still matches after an RPC. The index is the code on the wire.
 var wireErrors = []error{
 	1:  ErrNotLeader,
 	2:  fsm.ErrOutcomeUnknown,
@@ -83,7 +82,7 @@ var wireErrors = []error{
 	21: fsm.ErrNodeBarred,
 }
 
-// errorToCode returns 0 for an error without identity.
+// errorToCode returns the code of an error, or 0 if it is not in wireErrors.
 func errorToCode(err error) uint16 {
 	for code, sentinel := range wireErrors {
 		if code > 0 && errors.Is(err, sentinel) {
@@ -93,7 +92,7 @@ func errorToCode(err error) uint16 {
 	return 0
 }
 
-// codeToError is the other direction; detail is the remote error's text.
+// codeToError reverses errorToCode. detail is the text of the remote error.
 func codeToError(code uint16, detail string) error {
 	if code == 0 || int(code) >= len(wireErrors) {
 		return errors.New(detail)

@@ -14,63 +14,62 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 )
 
-// A process that dies closes its connections and its port; a machine that stalls, or a
-// network that loses packets, closes neither. So followers can be patient with a leader
-// that is silent, and need not wait at all for one whose process is gone.
+// A process that dies closes its connections and its port. A stalled machine or a lossy network closes
+// neither. So followers can use a long timeout for a silent leader, and still replace a dead one
+// immediately.
 //
-// A follower that sees the leader's connection end looks whether its port still answers,
-// and asks the other voters what they see. It stands for election only if a majority of
-// all voters sees the same: a firewall between two nodes deposes no leader that the
-// others hear. Of those that agree, the one with the longest log stands; the others give
-// it a moment, and stand if nothing comes of it.
+// When the leader's connection closes, a follower probes the leader's port and asks the other voters to do
+// the same. It starts an election only if a majority of all voters finds the leader gone, so a firewall
+// between two nodes cannot depose a healthy leader. The voter with the longest log goes first. The others
+// follow in turn if it does not win.
 
 const (
-	goneLook  = 200 * time.Millisecond // for the port of a dying process to close, and for a host that does not answer
+	goneLook  = 200 * time.Millisecond // how long to probe the leader's port
 	goneRetry = 5 * time.Millisecond
-	goneAsk   = 2 * goneLook           // for the other voters to look
-	goneRest  = 20 * time.Millisecond  // for the answers that no majority needs
-	goneTurn  = 100 * time.Millisecond // from one candidate to the next
-	goneFresh = 5 * time.Second        // what the end of a connection is news for
+	goneAsk   = 2 * goneLook           // how long to wait for the other voters' probes
+	goneRest  = 20 * time.Millisecond  // how long to wait for more answers once a majority agrees
+	goneTurn  = 100 * time.Millisecond // delay between two candidates
+	goneFresh = 5 * time.Second        // how long a closed connection counts as evidence
 )
 
-// bereaved knows of the connections that leaders have ended.
-type bereaved struct {
+// disconnects records when each peer last closed a connection.
+type disconnects struct {
 	wake chan struct{}
 	mu   sync.Mutex
 	last map[string]time.Time
-	said *clusterpb.GoneResponse // of the leader of a term, at a time
+	said *clusterpb.GoneResponse // the cached answer of goneAnswer, with its term and time
 	term uint64
 	at   time.Time
 }
 
-func newBereaved() *bereaved {
-	return &bereaved{wake: make(chan struct{}, 1), last: map[string]time.Time{}}
+func newDisconnects() *disconnects {
+	return &disconnects{wake: make(chan struct{}, 1), last: map[string]time.Time{}}
 }
 
-func (b *bereaved) note(peer mux.Identity) {
+func (b *disconnects) note(peer mux.Identity) {
 	b.mu.Lock()
 	b.last[peer.NodeID] = time.Now()
 	b.mu.Unlock()
 	select {
 	case b.wake <- struct{}{}:
-	default: // somebody is about to look
+	default: // a wake-up is already pending
 	}
 }
 
-func (b *bereaved) recently(id string) bool {
+func (b *disconnects) recently(id string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return time.Since(b.last[id]) < goneFresh
 }
 
-// succeedTheDead looks after each leader that ends a connection.
-func (n *Node) succeedTheDead(ctx context.Context) {
-	stood := uint64(0) // after the leader of this term: it ends several connections
+// runFailover checks whether the leader has died whenever it closes a connection.
+func (n *Node) runFailover(ctx context.Context) {
+	stood := uint64(0) // the last term handled: a dying leader closes several connections
 	for {
 		select {
-		case <-n.bereaved.wake:
+		case <-n.disconnects.wake:
 			leader := n.leader.current()
-			if leader.term > stood && leader.id != n.cfg.NodeID && n.bereaved.recently(leader.id) && n.isGone(ctx, leader) && n.succeed(ctx, leader) {
+			if leader.term > stood && leader.id != n.cfg.NodeID && n.disconnects.recently(leader.id) && n.isGone(ctx, leader) && n.campaign(ctx, leader) {
 				stood = leader.term
 			}
 		case <-ctx.Done():
@@ -79,20 +78,20 @@ func (n *Node) succeedTheDead(ctx context.Context) {
 	}
 }
 
-// isGone tells whether the leader's process has ended: so has a connection that it had made
-// here, and its port refuses others, or the process there is another one, which does not lead.
-// The port alone is no proof: a firewall, or a name that is not found, leaves a leader alone
-// with the connections that it has.
+// isGone reports whether the leader's process has ended. The leader must have closed a connection to this
+// node. In addition, its port must refuse connections, or belong to a restarted process that does not
+// lead. The port alone is no proof: a firewall or a DNS failure blocks new connections while the existing
+// ones keep working.
 func (n *Node) isGone(ctx context.Context, leader leaderRef) bool {
 	ctx, cancel := context.WithTimeout(ctx, goneLook)
 	defer cancel()
 	for ; ctx.Err() == nil; pause(ctx, goneRetry) {
-		if !n.bereaved.recently(leader.id) { // its connection is as good as ever, or the end is yet to be read
+		if !n.disconnects.recently(leader.id) { // no connection has closed yet
 			continue
 		}
 		conn, err := n.cfg.Network.Dial(leader.addr, goneLook)
 		if err != nil {
-			return true // also if nobody answers: a container's address goes with its process
+			return true // a timeout counts too: a container's address vanishes with its process
 		}
 		conn.Close()
 		if status, err := n.statusOf(ctx, leader.addr); err == nil {
@@ -102,15 +101,15 @@ func (n *Node) isGone(ctx context.Context, leader leaderRef) bool {
 	return false
 }
 
-// survivor is a voter that sees the leader gone.
+// survivor is a voter other than the leader, with the result of its probe.
 type survivor struct {
 	id     string
 	answer *clusterpb.GoneResponse
 }
 
-// succeed stands for election if a majority sees the leader gone, when it is this node's
-// turn. It tells whether it has.
-func (n *Node) succeed(ctx context.Context, leader leaderRef) bool {
+// campaign waits for this node's turn and starts an election, if a majority finds the leader gone. It
+// reports whether it started one.
+func (n *Node) campaign(ctx context.Context, leader leaderRef) bool {
 	servers, err := n.servers()
 	if err != nil {
 		return false
@@ -120,7 +119,7 @@ func (n *Node) succeed(ctx context.Context, leader leaderRef) bool {
 		return false
 	}
 	answers := make(chan survivor, len(servers))
-	answers <- survivor{n.cfg.NodeID, n.survives(leader, true)}
+	answers <- survivor{n.cfg.NodeID, n.goneAnswer(leader, true)}
 	asking, cancel := context.WithTimeout(ctx, goneAsk)
 	defer cancel()
 	waiting := 1
@@ -130,7 +129,7 @@ func (n *Node) succeed(ctx context.Context, leader leaderRef) bool {
 			go func() {
 				answer := &clusterpb.GoneResponse{}
 				if n.call(asking, string(s.Address), methodGone, &clusterpb.GoneRequest{Leader: leader.id}, answer) != nil {
-					answer.Gone = false // or it is too old to know
+					answer.Gone = false // unreachable, or an older version without this method
 				}
 				answers <- survivor{id, answer}
 			}()
@@ -156,13 +155,13 @@ func (n *Node) succeed(ctx context.Context, leader leaderRef) bool {
 		if ctx.Err() != nil || n.leader.current().id != "" {
 			return false
 		}
-		patience = time.Duration(max(turn, 1)) * goneTurn // somebody stands, and may die over it
+		patience = time.Duration(max(turn, 1)) * goneTurn // another node is a candidate, but may fail
 	}
 }
 
-// agreeing returns those of so many survivors that see the leader gone. Once they are a
-// majority it waits only a moment for the others: two that know of different ones might
-// both take themselves for the first.
+// agreeing collects up to waiting answers, and returns the voters that find the leader gone. Once they are
+// a majority, it still waits briefly for the rest: two nodes with different sets of answers might both go
+// first.
 func agreeing(answers <-chan survivor, waiting, majority int) (agree []survivor) {
 	var enough <-chan time.Time
 	for ; waiting > 0; waiting-- {
@@ -181,8 +180,7 @@ func agreeing(answers <-chan survivor, waiting, majority int) (agree []survivor)
 	return agree
 }
 
-// turnAmong is how many survivors should lead rather than this node, and whether it should
-// at all.
+// turnAmong returns how many voters go before this node, and whether this node is fit to lead.
 func (n *Node) turnAmong(agree []survivor) (turn int, fit bool) {
 	agree = slices.DeleteFunc(agree, func(s survivor) bool { return !s.answer.Fit })
 	slices.SortFunc(agree, func(a, b survivor) int {
@@ -192,11 +190,11 @@ func (n *Node) turnAmong(agree []survivor) (turn int, fit bool) {
 	return turn, turn >= 0
 }
 
-// survives is this node's own word. That a leader is gone it says to all in the same way,
-// also to itself: entries may still be on their way into its log, and two survivors that
-// compare different ends of it could both take their turn at the same time.
-func (n *Node) survives(leader leaderRef, gone bool) *clusterpb.GoneResponse {
-	b := n.bereaved
+// goneAnswer returns this node's answer to a GoneRequest. Once the leader is gone, every caller gets the
+// same answer, although entries may still arrive in the log. Otherwise two voters could rank the
+// candidates differently and split the vote.
+func (n *Node) goneAnswer(leader leaderRef, gone bool) *clusterpb.GoneResponse {
+	b := n.disconnects
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if gone && b.term == leader.term && time.Since(b.at) < goneFresh {
@@ -206,7 +204,7 @@ func (n *Node) survives(leader leaderRef, gone bool) *clusterpb.GoneResponse {
 	var last raft.Log
 	if err := n.logs.GetLog(answer.LastLog, &last); err == nil {
 		answer.LastTerm = last.Term
-	} else { // a snapshot is all that there is
+	} else { // the log is empty after a snapshot
 		answer.LastTerm = n.db.Applied().Term
 	}
 	if gone {
@@ -217,5 +215,5 @@ func (n *Node) survives(leader leaderRef, gone bool) *clusterpb.GoneResponse {
 
 func (n *Node) handleGone(ctx context.Context, _ mux.Identity, r *clusterpb.GoneRequest) (*clusterpb.GoneResponse, error) {
 	leader := n.leader.current()
-	return n.survives(leader, leader.id == r.Leader && leader.id != n.cfg.NodeID && n.isGone(ctx, leader)), nil
+	return n.goneAnswer(leader, leader.id == r.Leader && leader.id != n.cfg.NodeID && n.isGone(ctx, leader)), nil
 }

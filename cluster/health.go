@@ -44,11 +44,12 @@ func (n *Node) joinedCheck() Check {
 	return c
 }
 
-// caughtUp: what was acknowledged before the start is here, and most of the rest.
+// caughtUp checks that this node has applied everything acknowledged before its start, and lags little
+// now.
 func (n *Node) caughtUp(lag int64) Check {
 	c := Check{Name: "caught-up", OK: lag < readyLag, Detail: fmt.Sprintf("%d log entries behind", lag), Starting: !n.settling.once.Load()}
 	if c.OK && !n.settling.has.Load() {
-		c.OK, c.Detail = false, "not yet since its start"
+		c.OK, c.Detail = false, "still catching up after its start"
 	}
 	if age, _ := n.Age(); c.OK && age >= n.leaderlessAfter() {
 		c.OK, c.Detail = false, fmt.Sprintf("its state may be %s old", age.Round(time.Millisecond))
@@ -56,7 +57,7 @@ func (n *Node) caughtUp(lag int64) Check {
 	return c
 }
 
-// ready tells whether all that Ready lists is there.
+// ready reports whether all checks of Ready pass.
 func (n *Node) ready() bool {
 	return !slices.ContainsFunc(n.Ready(), func(c Check) bool { return !c.OK })
 }

@@ -107,7 +107,8 @@ const (
 // releaseTimeout limits the wait for leases in progress, and then the wait for the log.
 const releaseTimeout = 5 * time.Second
 
-// leavingTimeout is the limit for leases when the leader stops, because closeTimeout includes the log.
+// leavingTimeout is the shorter wait for leases when the leader stops. It leaves part of closeTimeout for
+// the log.
 const leavingTimeout = 2 * time.Second
 
 // buffersOf returns the buffers of the term by key space, or nil if the term is over.
@@ -120,10 +121,10 @@ func (n *Node) buffersOf(term uint64) map[string]*keybuf.Buffer {
 	return maps.Clone(n.lead.open.buffers) // callers wait for the log without holding the lock
 }
 
-// releaseBuffers empties the buffers of the term and returns their keys through the log: in one entry,
-// if they fit, because the leader serves no requests meanwhile. After an error, a buffer has its keys
-// back, unless they may have been returned. If a lease does not end, no buffer is emptied, or only the
-// others if the leader is leaving.
+// releaseBuffers empties the buffers of the term and returns their keys through the log. It uses as few
+// entries as possible, because the leader serves no requests meanwhile. After an error, a buffer gets its
+// keys back, unless the outcome is unknown. If a lease in progress times out, releaseBuffers empties no
+// buffer; if leaving is set, it skips only that one.
 func (n *Node) releaseBuffers(ctx context.Context, term uint64, leaving bool) error {
 	buffers := n.buffersOf(term)
 	if buffers == nil {
@@ -174,7 +175,7 @@ type release struct {
 	command *pb.Command
 }
 
-// release proposes them in one log entry.
+// release proposes the releases in one log entry.
 func (n *Node) release(ctx context.Context, releases []release, bytes int) error {
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()

@@ -22,7 +22,7 @@ func (n *Node) takeBuffered(space string, count int, l *keybuf.Loan) (grants []k
 
 // popAtOnce returns errLater if the buffer has too few keys.
 func popAtOnce(b *keybuf.Buffer, count int, l *keybuf.Loan) ([]keybuf.Grant, error) {
-	if count > b.MaxTake() { // take leases so many for the caller
+	if count > b.MaxTake() { // needs a lease of its own; see takeDirect
 		return nil, errLater
 	}
 	grants, more, err := b.Pop(nil, count, l)
@@ -32,8 +32,8 @@ func popAtOnce(b *keybuf.Buffer, count int, l *keybuf.Loan) ([]keybuf.Grant, err
 	return grants, err
 }
 
-// take takes keys from the buffer, and waits if it has too few. The loan says who gets them: nil for a
-// caller of this node, or keybuf.ToPeer, for good.
+// take takes keys from the buffer, and waits if it has too few. l is nil to hand them to a client of this
+// node, keybuf.ToPeer to hand them to another node, or a loan if unused keys will be put back.
 func (n *Node) take(ctx context.Context, space string, count int, l *keybuf.Loan) ([]keybuf.Grant, error) {
 	b, err := n.bufferOf(space)
 	if err != nil {

@@ -56,8 +56,8 @@ func (n *Node) fill(ctx context.Context, term uint64, space string, b *keybuf.Bu
 	}
 }
 
-// refill leases keys for the buffer if it needs some, and then returns more to be called again. It
-// abandons a lease whose outcome is unknown, or that was applied in another term.
+// refill leases keys if the buffer needs some. more tells the caller to call it again. It abandons a lease
+// whose outcome is unknown, or that was applied in another term.
 func (n *Node) refill(ctx context.Context, term uint64, space string, b *keybuf.Buffer) (more bool, err error) {
 	// A transfer waits for a lease in progress, so that it can return its keys too.
 	if err := b.Leasing.Lock(ctx); err != nil {
@@ -180,7 +180,7 @@ func (n *Node) generateFor(ctx context.Context, space string, count uint64, whol
 		}
 		if generated != nil {
 			if err := n.grow(ctx, row); err != nil {
-				return 0, atTheEnd(err, row.Unused, count)
+				return 0, exhaustedError(err, row.Unused, count)
 			}
 		}
 	}
@@ -198,8 +198,8 @@ func (n *Node) generate(ctx context.Context, space string, count uint64) error {
 	return err
 }
 
-// atTheEnd returns the error for an exhausted key space that could not grow.
-func atTheEnd(err error, left, wanted uint64) error {
+// exhaustedError returns the error for an exhausted key space that could not grow.
+func exhaustedError(err error, left, wanted uint64) error {
 	switch {
 	case errors.Is(err, fsm.ErrKeyspaceExhausted): // it does not grow
 		return fmt.Errorf("%w: %d are left, %d were asked for", fsm.ErrKeyspaceExhausted, left, wanted)

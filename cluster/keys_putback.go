@@ -8,8 +8,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// repay returns the keys that were not used, according to the answers.
-func (p *prepared) repay(answers []answer) {
+// putBack returns the keys that were not used, according to the answers.
+func (p *prepared) putBack(answers []answer) {
 	for _, l := range p.loans {
 		var back []keybuf.Grant
 		for i, cmd := range p.commands {
@@ -17,7 +17,7 @@ func (p *prepared) repay(answers []answer) {
 			if cmd == p.given[i] || op.GetGenerated() == nil || nameOf(op.Keyspace) != l.Keyspace {
 				continue
 			}
-			if !leavesKey(answers[i], op.Generated.Key) {
+			if !keyUnused(answers[i], op.Generated.Key) {
 				if answers[i].err != nil {
 					l.Unsure++
 				}
@@ -35,9 +35,9 @@ func (p *prepared) repay(answers []answer) {
 	}
 }
 
-// leavesKey reports whether the key of a new link was certainly not used: the command was not proposed,
+// keyUnused reports whether the key of a new link was certainly not used: the command was not proposed,
 // found another link, or was refused before the key mattered.
-func leavesKey(a answer, key string) bool {
+func keyUnused(a answer, key string) bool {
 	if a.err != nil {
 		return !errors.Is(a.err, fsm.ErrOutcomeUnknown)
 	}

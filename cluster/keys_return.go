@@ -9,8 +9,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// ReturnKeys gives keys back, all or none; the receipt proves that the caller had
-// them. Without a name in as, that may be any who took them without a token.
+// ReturnKeys takes back all of the keys, or none. The receipt proves that they were issued to the owner
+// as. If as is empty, the keys must have been taken without a token.
 //
 // Many keys take several log entries, so that others can write in between. If one of them
 // is bound or returned by somebody else meanwhile, all others are returned, and the error
@@ -28,10 +28,10 @@ func (n *Node) ReturnKeys(ctx context.Context, as string, receipt []byte, keys [
 		return Outcome{Err: err}
 	}
 	first := n.returnPart(ctx, parts[0], idem).outcome()
-	if first.Err != nil || first.Count >= len(keys) { // one was answered for all, before there were parts
+	if first.Err != nil || first.Count >= len(keys) { // a replayed answer from a version that did not split requests
 		return first
 	}
-	// Who asked may give up, but could not tell which keys are left.
+	// Finish even if the caller gives up, because it could not tell which keys are left.
 	done := make(chan Outcome, 1)
 	n.spawn(func(context.Context) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), maxRequestTime)

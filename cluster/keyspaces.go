@@ -14,7 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// CreateKeyspace adds a key space. If it already exists with the same description, it is the answer too.
+// CreateKeyspace adds a key space. If one with the same definition exists, it returns that one.
 func (n *Node) CreateKeyspace(ctx context.Context, r KeyspaceRequest, idem *Idempotency) (CreatedKeyspace, error) {
 	secret := make([]byte, keyspace.CipherKeySize)
 	rand.Read(secret)
@@ -37,7 +37,8 @@ func (n *Node) ChangeKeyspace(ctx context.Context, c KeyspaceChange, idem *Idemp
 		UpdateKeyspace: &pb.UpdateKeyspace{Keyspace: c.Name, Grow: c.Grow, RequireReceipt: c.RequireReceipt}}})
 }
 
-// changeKeyspace returns the newest length as it was after the change, and the others as they are now.
+// changeKeyspace applies cmd and returns the key space. The statistics of its newest length are from the
+// command's result, those of older lengths from the current state.
 func (n *Node) changeKeyspace(ctx context.Context, cmd *pb.Command) (CreatedKeyspace, error) {
 	r, err := n.writeOne(ctx, cmd)
 	if err != nil {

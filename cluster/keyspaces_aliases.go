@@ -7,11 +7,11 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// claimTick is how often the leader looks whether key spaces are new.
+// claimTick is how often the leader checks for new key spaces.
 const claimTick = time.Second
 
-// claimAliases has new key spaces claim the older aliases that are their keys, so that
-// nobody who asks for keys or an alias of them waits until that is done.
+// claimAliases marks existing aliases as used in each new key space that contains them. It runs in the
+// background, so that the first request for that key space does not have to wait for it.
 func (n *Node) claimAliases(ctx context.Context) {
 	for done := uint64(0); ctx.Err() == nil; pause(ctx, claimTick) {
 		if revision := n.machine.Revision(); revision != done && n.claimAll(ctx) {
@@ -29,15 +29,15 @@ func (n *Node) claimAll(ctx context.Context) bool {
 	for _, row := range rows {
 		for {
 			last, err := n.machine.Keyspace(row.Name)
-			if err != nil || last.ClaimFrom == "" { // it has gone, or is done
+			if err != nil || last.ClaimFrom == "" { // a restore has removed the key space, or it is done
 				break
 			}
 			start := time.Now()
-			claim := &pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: row.Name}}} // of no keys
+			claim := &pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: row.Name}}} // generates no keys, only claims
 			if _, err := n.proposeOne(ctx, claim); err != nil || n.lead.paused.Load() {
 				return false
 			}
-			pause(ctx, time.Since(start)) // half of the time is for others
+			pause(ctx, time.Since(start)) // leave half of the time to other writes
 		}
 	}
 	return true

@@ -63,9 +63,9 @@ func (n *Node) runLeadership(ctx context.Context) {
 	}
 }
 
-// serveAnew makes a leader stop and restart its work in the same term, as after an election. In
+// restartLeading makes a leader stop and restart its work in the same term, as after an election. In
 // another term it does nothing.
-func (n *Node) serveAnew(term uint64) {
+func (n *Node) restartLeading(term uint64) {
 	select {
 	case n.renew <- term:
 	case <-n.ctx.Done():
@@ -78,7 +78,7 @@ func (n *Node) startLeading(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var tasks sync.WaitGroup
 	tasks.Go(func() { n.runTerm(ctx, &tasks) })
-	tasks.Go(func() { n.calmOlderNodes(ctx) })
+	tasks.Go(func() { n.heartbeatOlderNodes(ctx) })
 	end := func() {
 		n.lead.ready.Store(0)
 		n.closeBuffers()
@@ -115,7 +115,7 @@ func (n *Node) runTerm(ctx context.Context, tasks *sync.WaitGroup) {
 	if n.raft.CurrentTerm() != term || n.raft.State() != raft.Leader {
 		return // another notification follows
 	}
-	n.knowTime(ctx)
+	n.verifyClock(ctx)
 	if !n.awaitFormation(ctx, term) {
 		return
 	}

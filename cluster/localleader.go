@@ -39,8 +39,8 @@ func (l localLeader) change(ctx context.Context, _ rpc.Method, request, response
 	return ErrRefused
 }
 
-// propose adds keys to new links that need one, and proposes the commands. It repeats those that were
-// refused for a reason that passes.
+// propose adds keys to new links that need one, and proposes the commands. It retries those whose refusal
+// is transient.
 func (l localLeader) propose(ctx context.Context, commands []*pb.Command) []answer {
 	if _, err := l.leading(); err != nil {
 		return failAll(len(commands), err)
@@ -73,7 +73,7 @@ func (l localLeader) propose(ctx context.Context, commands []*pb.Command) []answ
 func (l localLeader) submit(ctx context.Context, commands []*pb.Command, again bool) []answer {
 	p := l.prepare(ctx, commands, again)
 	answers := p.answers(l.proposer.submit(ctx, p.accepted(), p.bytes))
-	p.repay(answers)
+	p.putBack(answers)
 	return answers
 }
 
@@ -102,7 +102,7 @@ func (l localLeader) transient(ctx context.Context, commands []*pb.Command, answ
 		if a.err != nil {
 			continue
 		}
-		if repeat, err := l.passes(ctx, commands[i], a.result, *done); err != nil {
+		if repeat, err := l.shouldRetry(ctx, commands[i], a.result, *done); err != nil {
 			answers[i] = answer{err: err}
 		} else if repeat {
 			again = append(again, i)
@@ -117,9 +117,9 @@ func (l localLeader) transient(ctx context.Context, commands []*pb.Command, answ
 	return again, searching
 }
 
-// passes reports whether to repeat a command because the reason for its refusal passes. For a lease of
-// more keys than there are, it generates them.
-func (l localLeader) passes(ctx context.Context, cmd *pb.Command, r *pb.Result, done repeats) (bool, error) {
+// shouldRetry reports whether a command's refusal is transient. If a lease found too few keys, it
+// generates more.
+func (l localLeader) shouldRetry(ctx context.Context, cmd *pb.Command, r *pb.Result, done repeats) (bool, error) {
 	switch r.Code {
 	case pb.Code_GENERATED_KEY_BOUND:
 		return done.keys < maxKeyRepeats, nil // it gets another key
@@ -133,11 +133,11 @@ func (l localLeader) passes(ctx context.Context, cmd *pb.Command, r *pb.Result, 
 		if isAtOnce(ctx) {
 			return false, errLater
 		}
-		_, err := l.generateFor(ctx, op.Keyspace, op.Count, true) // others may take them first: then once more
+		_, err := l.generateFor(ctx, op.Keyspace, op.Count, true) // repeated if other callers take them first
 		switch {
 		case errors.Is(err, fsm.ErrKeyspaceExhausted):
 			return false, nil
-		case errors.Is(err, fsm.ErrOutcomeUnknown): // of the generation: the lease was refused
+		case errors.Is(err, fsm.ErrOutcomeUnknown): // only that of Generate; the lease had no effect
 			err = noKeys(ctx)
 		}
 		return err == nil, err

@@ -14,7 +14,7 @@ import (
 const (
 	minKeptEntries   = 512
 	maxKeptEntries   = 65_536
-	firstKeptEntries = 8192 // until there are entries to go by
+	firstKeptEntries = 8192 // until the size of entries is known
 	logSizeInterval  = 2 * time.Second
 )
 
@@ -46,9 +46,8 @@ func (n *Node) tuneLog(ctx context.Context) {
 	}
 }
 
-// snapshotDue takes the snapshot that an earlier process left due. Raft looks
-// for the first time after SnapshotInterval or later; if every process ended
-// before that, the log would grow without bound.
+// snapshotDue takes a snapshot if one is already due at the start. Raft checks only after
+// SnapshotInterval, so the log of a node that restarts more often would grow without bound.
 func (n *Node) snapshotDue(ctx context.Context) {
 	notes, err := n.snaps.List()
 	if err != nil {
@@ -69,7 +68,8 @@ func (n *Node) snapshotDue(ctx context.Context) {
 	}
 }
 
-// keptEntries is a power of two, so that small changes of size change nothing.
+// keptEntries returns how many entries of this size to retain. It returns a power of two, so that the
+// limit rarely changes.
 func keptEntries(size uint64) uint64 {
 	kept := uint64(minKeptEntries)
 	for kept < maxKeptEntries && kept*2*max(size, 1) <= raftnet.MinRetained {

@@ -8,17 +8,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// deadTick is how often the leader asks every member whether it is there, if it
-// is to remove dead ones; deadVoters is how many voters it leaves in any case.
+// deadTick is how often the leader probes the members if Config.RemoveDeadAfter is set. It always leaves
+// at least deadVoters voters.
 const (
 	deadTick    = 5 * time.Second
 	deadVoters  = 3
 	deadTimeout = 15 * time.Second // of one removal
 )
 
-// removeDead removes members that have not answered for cfg.RemoveDeadAfter, one
-// at a time. Looks that found nobody are counted rather than the time: a leader
-// that was frozen, or is new, takes nobody for dead.
+// removeDead removes members that have not answered for cfg.RemoveDeadAfter, one at a time. It counts
+// failed probes instead of elapsed time, so that a new or paused leader does not remove a healthy member.
 func (n *Node) removeDead(ctx context.Context) {
 	missed := map[raft.ServerID]time.Duration{}
 	tick := time.NewTicker(deadTick)
@@ -70,8 +69,8 @@ func (n *Node) removeOneDead(ctx context.Context, s raft.Server) error {
 	return n.remove(ctx, removal{id: string(s.ID), dead: true})
 }
 
-// checkDead refuses to remove a member that is back, or one that is missed among
-// the voters: somebody else may have removed another one.
+// checkDead returns an error if the member answers again, or if too few voters would remain because
+// another one was removed in the meantime.
 func (n *Node) checkDead(ctx context.Context, s raft.Server, left int) error {
 	if s.Suffrage == raft.Voter && left < deadVoters {
 		return fmt.Errorf("%w: %d voters would remain", ErrRefused, left)

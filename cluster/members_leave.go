@@ -13,17 +13,16 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 )
 
-// A member that is removed while it serves would owe its clients answers that it
-// can never give: what it acknowledges it must have applied, and nobody sends it
-// the log any more. So the leader first asks it to end its requests, and removes it
-// once it has, or after leaveTimeout.
+// A node acknowledges a write only after it has applied it, and a removed node receives no more entries.
+// Its requests in flight would never finish. So the leader first asks the member to drain its requests,
+// and removes it when it is done, or after leaveTimeout.
 
 const (
 	leaveTimeout   = 3 * time.Second // for a member to end its requests
 	removalTimeout = 8 * time.Second // for that member to be removed afterwards
 )
 
-// leaving is the way out of a node.
+// leaving signals that a node has drained its requests before its removal.
 type leaving struct {
 	drained chan struct{} // closed when no request is left
 	close   func()
@@ -34,8 +33,7 @@ func newLeaving() leaving {
 	return leaving{drained, sync.OnceFunc(func() { close(drained) })}
 }
 
-// askToLeave has a member end its requests. One that does not answer needs no
-// asking: it has none.
+// askToLeave asks a member to drain its requests. The removal proceeds even if the member does not answer.
 func (n *Node) askToLeave(ctx context.Context, member raft.Server) {
 	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
@@ -63,10 +61,10 @@ func (n *Node) handleLeave(ctx context.Context, from mux.Identity, r *clusterpb.
 	}
 }
 
-// Left is for a process that was told to leave (Config.Leave) and has no request
-// left. It waits until this node is removed, without whose voice the others may
-// not be able to do it, and says so; nil if it is still a member. It asks the others:
-// a removed node hears from no leader, but that takes it a while to notice.
+// Left reports that the process has drained its requests after Config.Leave. It then waits for the
+// removal, which may need this node's vote. It returns an error that describes the removal, or nil if the
+// node is still a member at the deadline. It asks the other nodes, because raft does not tell a node that
+// it was removed.
 func (n *Node) Left(ctx context.Context) error {
 	n.leave.close()
 	ctx, cancel := context.WithTimeout(ctx, removalTimeout)
@@ -75,7 +73,7 @@ func (n *Node) Left(ctx context.Context) error {
 		if fault := n.fault.Load(); fault != nil {
 			return *fault
 		}
-		if err := n.unwelcome(); err != nil {
+		if err := n.refusalByMembers(); err != nil {
 			return err
 		}
 	}
@@ -84,16 +82,15 @@ func (n *Node) Left(ctx context.Context) error {
 
 const leavePoll = 50 * time.Millisecond
 
-// When all nodes are stopped at once, the leader needs the others to return its buffered
-// keys. So a node that closes first gives the leader a moment to say that it is being
-// stopped, too, and then stays until that has left.
+// The leader needs a majority to return its buffered keys, even when all nodes are stopped at once. So a
+// follower that closes checks briefly whether the leader is stopping too, and if so, waits for it.
 const (
-	stoppedTogether = 100 * time.Millisecond
-	outstayTimeout  = 4 * time.Second
+	stoppedTogether   = 100 * time.Millisecond
+	leaderStopTimeout = 4 * time.Second
 )
 
-func (n *Node) outstayLeader() {
-	ctx, cancel := context.WithTimeout(context.Background(), outstayTimeout)
+func (n *Node) awaitLeaderStop() {
+	ctx, cancel := context.WithTimeout(context.Background(), leaderStopTimeout)
 	defer cancel()
 	for began := time.Now(); ctx.Err() == nil; pause(ctx, leavePoll/5) {
 		leader, waited := n.leader.current(), time.Since(began) > stoppedTogether

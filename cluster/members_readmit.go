@@ -15,7 +15,7 @@ import (
 // that was started with --join keeps asking. Without tokens, anybody who reaches the cluster is an admin, and a
 // removed node joins again by itself, as does one that was removed because it was dead.
 
-// Readmit lets a node join again that an admin has removed. It works on any member, before or after the node starts.
+// Readmit allows a barred node to join again. It works on any member, before or after the node starts.
 func (n *Node) Readmit(ctx context.Context, id string) error {
 	return n.mutate(ctx, nil, readmission(id)).Err
 }
@@ -38,9 +38,9 @@ func (n *Node) readmitJoiner(ctx context.Context, id string) error {
 // barsRemoved reports whether a node that an admin removes is barred.
 func (n *Node) barsRemoved() bool { return n.machine.TokensRequired() && n.machine.Version() >= 4 }
 
-// staysOut reports whether a peer is barred. A node that does not lead may have an old state, so it believes a peer that
+// isBarred reports whether a peer is barred. A node that does not lead may have an old state, so it believes a peer that
 // knows more of the log.
-func (n *Node) staysOut(row *pb.Node, at raftlog.Position, peer mux.Identity) bool {
+func (n *Node) isBarred(row *pb.Node, at raftlog.Position, peer mux.Identity) bool {
 	if !row.Barred || !n.machine.TokensRequired() {
 		return false
 	}

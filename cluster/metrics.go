@@ -10,9 +10,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
-// registerMetrics exports what an admin graphs and alerts on. All of it is read
-// when somebody asks, but for the proposer's histograms. deploy/metrics.md lists
-// the names.
+// registerMetrics registers the node's metrics, which deploy/metrics.md lists. Most are computed during a
+// scrape.
 func (n *Node) registerMetrics() {
 	if n.cfg.Registry == nil {
 		return
@@ -61,7 +60,7 @@ func (n *Node) gauges() []prometheus.Collector {
 		return oneIf(full != "")
 	})
 	gauge("log_stalled", "1 while the log's disk hangs or fails: this node cannot lead.", func() float64 { return oneIf(n.stalled.Load() != nil) })
-	gauge("clock_ahead_seconds", "How far this node's clock is ahead of most voters', below 0 behind. Beyond a minute the node cannot lead.", func() float64 {
+	gauge("clock_ahead_seconds", "How far this node's clock is ahead of the majority's; negative if it is behind. Beyond a minute the node cannot lead.", func() float64 {
 		return n.clocks.ahead().Seconds()
 	})
 	gauge("cluster_clock_ahead_seconds", "How far the replicated clock is ahead of the nodes', if that is more than a minute: links expire by it.", func() float64 {
@@ -84,19 +83,18 @@ func (n *Node) counters() []prometheus.Collector {
 			prometheus.CounterOpts{Namespace: "kgs", Name: name, Help: help, ConstLabels: labels},
 			func() float64 { return float64(value()) }))
 	}
-	counter("leader_changes_total", "Times this node saw another node come to lead.", nil, n.leader.changes.Load)
+	counter("leader_changes_total", "Times this node saw leadership move to a different node.", nil, n.leader.changes.Load)
 	counter("keys_unanswered_total", "Upper bound of the keys that were lost with a leader's answer to this node, which then requested others.", nil, n.UnansweredKeys)
 	counter("chain_checks_total", "Log entries at which this node compared its state with the leader's.", nil, n.machine.Compared)
-	counter("dead_nodes_removed_total", "Members that this node, as the leader, removed as they did not answer.", nil, n.deadRemoved.Load)
-	const cache, help = "link_cache_lookups_total", "Links looked for in the cache, by whether they were there."
+	counter("dead_nodes_removed_total", "Members that this node, as the leader, removed because they did not answer.", nil, n.deadRemoved.Load)
+	const cache, help = "link_cache_lookups_total", "Lookups in the link cache, by hit or miss."
 	counter(cache, help, prometheus.Labels{"result": "hit"}, func() uint64 { hits, _ := n.machine.LinkCacheLookups(); return hits })
 	counter(cache, help, prometheus.Labels{"result": "miss"}, func() uint64 { _, misses := n.machine.LinkCacheLookups(); return misses })
 	return all
 }
 
-// UnansweredKeys returns how many keys this node has requested from leaders whose answers were
-// lost. At most so many were handed out and reached nobody; KeyspaceStats.Lost need not contain
-// them.
+// UnansweredKeys returns how many keys this node has requested from leaders whose answers were lost. It is
+// an upper bound of the keys lost this way. KeyspaceStats.Lost may not include them.
 func (n *Node) UnansweredKeys() uint64 { return n.unanswered.Load() }
 
 func oneIf(holds bool) float64 {
@@ -120,7 +118,7 @@ func (n *Node) countVoters() (count int) {
 func newEntryMetrics() (commands, took prometheus.Histogram) {
 	commands = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Namespace: "kgs", Name: "entry_commands", Buckets: raftmetrics.CountBuckets,
-		Help: "Commands in each log entry that this node proposed: the count is that of the entries.",
+		Help: "Commands in each log entry that this node proposed.",
 	})
 	took = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Namespace: "kgs", Name: "entry_duration_seconds", Buckets: raftmetrics.SecondsBuckets,

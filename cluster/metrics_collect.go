@@ -9,7 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 )
 
-// described is a metric of a collector below.
+// described is the description and type of a metric.
 type described struct {
 	desc *prometheus.Desc
 	kind prometheus.ValueType
@@ -42,9 +42,9 @@ var (
 	bufferTarget = describe("buffer_target_keys", prometheus.GaugeValue, "Keys that the buffer aims to hold: some ten seconds of recent use.", "keyspace")
 	bufferLeases = describe("buffer_leases_total", prometheus.CounterValue, "Leases with which this process filled its buffer.", "keyspace")
 	handedOut    = describe("keys_handed_out_total", prometheus.CounterValue, "Keys that this process handed out from its buffer.", "keyspace")
-	exhaustion   = describe("keys_exhaustion_seconds", prometheus.GaugeValue, "On the leader, time until no key is left at the recent rate, or longer ones come; +Inf if that is not in sight.", "keyspace")
-	keyLength    = describe("keyspace_length", prometheus.GaugeValue, "Characters of the alphabet in the keys that are generated now.", "keyspace")
-	keysGrow     = describe("keyspace_grows", prometheus.GaugeValue, "1: when no key is left, it goes on with keys of one character more. 0: it ends.", "keyspace")
+	exhaustion   = describe("keys_exhaustion_seconds", prometheus.GaugeValue, "On the leader, time until the keys of the current length run out at the recent rate; +Inf if more than 100 years.", "keyspace")
+	keyLength    = describe("keyspace_length", prometheus.GaugeValue, "Length of new keys, without prefix and check character.", "keyspace")
+	keysGrow     = describe("keyspace_grows", prometheus.GaugeValue, "1 if the key space continues with longer keys when it runs out.", "keyspace")
 )
 
 // Describe implements prometheus.Collector.
@@ -73,7 +73,7 @@ func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 			grows = 1
 		}
 		keysGrow.send(ch, grows, stats.Name)
-		// Also without leadership: a counter that fell to 0 would seem to start anew.
+		// Followers export these too: a counter that fell to 0 would look like a restart.
 		bufferLeases.send(ch, float64(b.Leases), stats.Name)
 		handedOut.send(ch, float64(b.Total), stats.Name)
 		if !leading {
@@ -90,8 +90,7 @@ func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// allBuffers looks at the buffers of this node, which are closed, and empty,
-// while it does not lead.
+// allBuffers returns the statistics of this node's buffers. They are empty unless it leads.
 func (n *Node) allBuffers() map[string]keybuf.Stats {
 	n.lead.mu.Lock()
 	defer n.lead.mu.Unlock()
@@ -102,15 +101,15 @@ func (n *Node) allBuffers() map[string]keybuf.Stats {
 	return buffers
 }
 
-// storeCollector exports what Pebble says of itself.
+// storeCollector exports Pebble's statistics.
 type storeCollector struct{ node *Node }
 
 var (
 	storeDisk    = describe("store_disk_bytes", prometheus.GaugeValue, "Size of the state's files.")
 	storeTables  = describe("store_memtable_bytes", prometheus.GaugeValue, "Memory of the rows that are not flushed yet.")
 	storeDebt    = describe("store_compaction_debt_bytes", prometheus.GaugeValue, "Bytes that compactions have yet to move.")
-	storeReadAmp = describe("store_read_amplification", prometheus.GaugeValue, "Places where a lookup may have to look.")
-	blockCache   = describe("block_cache_lookups_total", prometheus.CounterValue, "Blocks of the state's files looked for in the cache, by whether they were there.", "result")
+	storeReadAmp = describe("store_read_amplification", prometheus.GaugeValue, "Files and memtables that a lookup may have to read.")
+	blockCache   = describe("block_cache_lookups_total", prometheus.CounterValue, "Lookups in the block cache of the state's files, by hit or miss.", "result")
 )
 
 // Describe implements prometheus.Collector.
@@ -132,7 +131,7 @@ func (c storeCollector) Collect(ch chan<- prometheus.Metric) {
 	blockCache.send(ch, float64(s.BlockMisses), "miss")
 }
 
-// peerCollector exports what became of calls to other nodes.
+// peerCollector exports the number of failed calls to each peer.
 type peerCollector struct{ client *rpc.Client }
 
 var rpcFailures = describe("rpc_failures_total", prometheus.CounterValue, "Calls, other than raft's own, that the node at the address did not answer.", "peer")

@@ -44,7 +44,7 @@ func (n *Node) checkPeer(_ mux.Kind, peer mux.Identity) error {
 		}
 		return fmt.Errorf("%w: %s was removed from cluster %s; empty its data directory and start it to bring it back%s",
 			fsm.ErrNodeConflict, peer.NodeID, self.ClusterID, readmit)
-	case n.staysOut(row, at, peer):
+	case n.isBarred(row, at, peer):
 		return &unsureError{barredError(peer.NodeID)} // until it is readmitted
 	case at.Before(raftlog.Position{Index: peer.MemberAt, Term: peer.MemberTerm}): // it knows more of the log
 	case !row.Removed && row.DiskId != peer.DiskID:
@@ -62,9 +62,8 @@ func (n *Node) checkPeer(_ mux.Kind, peer mux.Identity) error {
 	return nil
 }
 
-// agreed makes a node without a cluster join that of the founder when the founder connects to
-// it. If the leader of another cluster connects, because the node's host was a member there,
-// checkPeer has refused it already.
+// agreed adopts the cluster id of an initial node that opens a raft connection, if this node has none yet.
+// It ignores other peers, such as the leader of a cluster to which this host used to belong.
 func (n *Node) agreed(kind mux.Kind, peer mux.Identity) error {
 	if kind == mux.Raft && n.id.self().ClusterID == "" && peer.ClusterID != "" && n.cfg.InitialCluster[peer.NodeID] != "" {
 		return n.id.adopt(peer.ClusterID)
@@ -78,23 +77,22 @@ type unsureError struct{ error }
 func (e *unsureError) Unwrap() error { return e.error }
 func (e *unsureError) Unsure() bool  { return true } // see mux.Config.Check
 
-// A node that was removed may go on, as one that was frozen does, over the connections
-// that it had. So the leader asks of each request what the handshake asked. Raft itself
-// hears no candidate that is no member. The removed node finds no leader any more, dials
-// anew, and is told why: see watchWelcome.
+// A removed node may keep using its open connections, for example after a pause. So the leader repeats the
+// handshake's check for each request. Raft itself ignores candidates that are not members. The removed
+// node then finds no leader, reconnects, and learns the reason; see watchRemoval.
 
-// maxVetted bounds the nodes that a vetting remembers.
-const maxVetted = 1024
+// maxCachedPeers limits the size of a peerCheckCache.
+const maxCachedPeers = 1024
 
-// vetting remembers whose requests are refused, and why, as long as no node is removed.
-type vetting struct {
+// peerCheckCache caches the result of checkPeer for each peer until the state's revision changes.
+type peerCheckCache struct {
 	mu       sync.RWMutex
 	revision uint64 // of the state, see fsm.Machine.Revision
 	refusals map[mux.Identity]error
 }
 
-// ask returns what check says of the node, or said at the same revision.
-func (v *vetting) ask(revision uint64, from mux.Identity, check func() error) error {
+// ask returns the cached result for the peer, or calls check.
+func (v *peerCheckCache) ask(revision uint64, from mux.Identity, check func() error) error {
 	v.mu.RLock()
 	refusal, known := v.refusals[from]
 	known = known && v.revision == revision
@@ -105,25 +103,25 @@ func (v *vetting) ask(revision uint64, from mux.Identity, check func() error) er
 	refusal = check()
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.refusals == nil || v.revision != revision || len(v.refusals) >= maxVetted {
+	if v.refusals == nil || v.revision != revision || len(v.refusals) >= maxCachedPeers {
 		v.revision, v.refusals = revision, map[mux.Identity]error{}
 	}
 	v.refusals[from] = refusal
 	return refusal
 }
 
-// fromMembers has the leader answer no node that the handshake would refuse now. The
-// state of other nodes may be old, and they do nothing by themselves.
+// fromMembers wraps the handlers so that the leader rejects peers that checkPeer now refuses. Followers
+// skip the check: their state may be old, and they change nothing without the leader.
 func (n *Node) fromMembers(handlers map[rpc.Method]rpc.Handler) map[rpc.Method]rpc.Handler {
-	vetted := &vetting{}
+	checked := &peerCheckCache{}
 	for m, answer := range handlers {
 		if m == methodStatus {
 			continue
 		}
 		handlers[m] = func(ctx context.Context, from mux.Identity, payload []byte) ([]byte, error) {
 			if _, following := n.leading(); following == nil {
-				err := vetted.ask(n.machine.Revision(), from, func() error { return n.checkPeer(mux.RPC, from) })
-				if err != nil { // to its clients: another node may serve them
+				err := checked.ask(n.machine.Revision(), from, func() error { return n.checkPeer(mux.RPC, from) })
+				if err != nil { // ErrNotLeader makes the peer's clients try another node
 					return nil, fmt.Errorf("%w of this node: %v", ErrNotLeader, err)
 				}
 			}

@@ -51,25 +51,25 @@ func (r *refusers) add(err error) {
 	}
 }
 
-// word returns the refusal that counts, or nil. A refusal by another cluster only counts if all
+// decisive returns the refusal that counts, or nil. A refusal by another cluster only counts if all
 // nodes refuse, because it may now have the address of a lost member.
-func (r *refusers) word() *RefusedError {
+func (r *refusers) decisive() *RefusedError {
 	if r.member == nil && !r.others {
 		return r.alien
 	}
 	return r.member
 }
 
-// greetTries limits how often a starting node checks whether the others accept it.
-const greetTries = 25
+// acceptTries limits how often a starting node checks whether the others accept it.
+const acceptTries = 25
 
-// greet checks at the start whether the other nodes know this node with another data directory,
+// checkAccepted checks at the start whether the other nodes know this node with another data directory,
 // or belong to another cluster. Then the process should end with a clear error instead of
 // waiting forever.
-func (n *Node) greet(ctx context.Context, known bool) {
-	addrs := n.acquainted()
+func (n *Node) checkAccepted(ctx context.Context, known bool) {
+	addrs := n.knownPeers()
 	var refusals refusals
-	for range greetTries {
+	for range acceptTries {
 		welcome := 0
 		var answers refusers
 		for _, addr := range addrs {
@@ -79,7 +79,7 @@ func (n *Node) greet(ctx context.Context, known bool) {
 			}
 			answers.add(err)
 		}
-		if refused := answers.word(); refused != nil && !(refused.Unsure && len(n.cfg.Join) > 0) { // join continues to ask
+		if refused := answers.decisive(); refused != nil && !(refused.Unsure && len(n.cfg.Join) > 0) { // join continues to ask
 			refusals.by(refused)
 		}
 		if refusal := refusals.last(welcome > 0); refusal != nil {
@@ -93,10 +93,10 @@ func (n *Node) greet(ctx context.Context, known bool) {
 	}
 }
 
-// acquainted returns the addresses of the nodes that should know this one: the other members
+// knownPeers returns the addresses of the nodes that should know this one: the other members
 // according to its log. If there are none, it returns the addresses with which the node was
 // started, except those of former members, which may belong to another cluster by now.
-func (n *Node) acquainted() (addrs []string) {
+func (n *Node) knownPeers() (addrs []string) {
 	servers, _ := n.servers()
 	for _, s := range servers {
 		if string(s.ID) != n.cfg.NodeID {
@@ -115,27 +115,27 @@ func (n *Node) acquainted() (addrs []string) {
 	return addrs
 }
 
-// welcomeTick is how often a node without a leader checks whether it was removed.
-const welcomeTick = time.Second
+// removalTick is how often a node without a leader checks whether it was removed.
+const removalTick = time.Second
 
-// watchWelcome ends a node that was removed while it was running or cut off. Raft does not tell
+// watchRemoval ends a node that was removed while it was running or cut off. Raft does not tell
 // such a node; it just no longer contacts it. Open connections were checked before the removal,
 // so each check opens new ones.
-func (n *Node) watchWelcome(ctx context.Context) {
-	for pause(ctx, welcomeTick); ctx.Err() == nil; pause(ctx, welcomeTick) {
+func (n *Node) watchRemoval(ctx context.Context) {
+	for pause(ctx, removalTick); ctx.Err() == nil; pause(ctx, removalTick) {
 		if n.leader.current().id != "" {
 			continue
 		}
-		if err := n.unwelcome(); err != nil {
+		if err := n.refusalByMembers(); err != nil {
 			n.fail(err)
 			return
 		}
 	}
 }
 
-// unwelcome returns the refusal by the other members, or nil if one of them accepts this node
+// refusalByMembers returns the refusal by the other members, or nil if one of them accepts this node
 // or none is sure.
-func (n *Node) unwelcome() error {
+func (n *Node) refusalByMembers() error {
 	servers, err := n.servers()
 	if err != nil {
 		return nil
@@ -153,7 +153,7 @@ func (n *Node) unwelcome() error {
 		}
 		answers.add(err)
 	}
-	if refusal := answers.word(); refusal != nil && !welcome && !refusal.Unsure {
+	if refusal := answers.decisive(); refusal != nil && !welcome && !refusal.Unsure {
 		return refusal
 	}
 	return nil

@@ -31,9 +31,8 @@ type prepared struct {
 const (
 	// keyBytes is about how much longer a command gets with a key.
 	keyBytes = 32
-	// workBytes is how much of a log entry a command takes for each fsm.Work, even if it is shorter,
-	// because an entry delays those after it by the time it takes to apply. An entry still has room
-	// for maxEntryCommands new links with keys.
+	// workBytes converts fsm.Work to bytes. A short command that is slow to apply counts as a large one,
+	// because it delays later entries. An entry still has room for maxEntryCommands new links with keys.
 	workBytes = maxEntryBytes/maxEntryCommands - keyBytes
 )
 
@@ -204,18 +203,18 @@ func (n *Node) addKeys(ctx context.Context, p *prepared, space string, links []i
 }
 
 // holdsKey reports whether a key in used_keys was never issued, so that no caller may bind it: it is in
-// this leader's buffer, or blocked. settledTo is that of the buffer.
+// this leader's buffer, or blocked. settledTo is the log index of the buffer's latest lease.
 func (n *Node) holdsKey(space, key string) (held bool, settledTo uint64, err error) {
 	b, err := n.bufferOf(space)
 	if errors.Is(err, fsm.ErrKeyspaceNotFound) {
-		return false, 0, nil // the log says so
+		return false, 0, nil // the state machine will refuse it
 	}
 	if err != nil {
 		return false, 0, err
 	}
 	perm, length, pos, ok, err := n.machine.Locate(space, key)
 	if err != nil || !ok {
-		return false, 0, nil // the log says so
+		return false, 0, nil // the state machine will refuse it
 	}
 	held, settledTo, err = b.Holds(length, pos)
 	return held || n.encoder(length, perm).Blocks(pos), settledTo, err

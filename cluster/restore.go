@@ -30,7 +30,7 @@ func (n *Node) restoreHere(ctx context.Context, cmd *pb.Command) answer {
 		n.resume(term)
 		return answer{err: ErrNotLeader} // not proposed yet
 	}
-	defer n.serveAnew(term)
+	defer n.restartLeading(term)
 	cmd = proto.CloneOf(cmd) // the given one may still be on its way from an earlier try
 	cmd.Token = ""
 	cmd.GetRestoreBackup().Term, cmd.GetRestoreBackup().Grow = term, n.machine.Version() >= 2
@@ -41,5 +41,5 @@ func (n *Node) restoreHere(ctx context.Context, cmd *pb.Command) answer {
 	return a
 }
 
-// isRestore: the command goes to restoreHere, and alone into its log entry.
+// isRestore reports whether cmd is a restore, which needs a log entry of its own.
 func isRestore(cmd *pb.Command) bool { return cmd.GetRestoreBackup() != nil }

@@ -170,7 +170,7 @@ func (n *Node) write(ctx context.Context, commands []*pb.Command) []answer {
 	if err := n.allKnown(ctx, commands); err != nil {
 		return n.writeKnown(ctx, commands, err)
 	}
-	signFor(ctx, commands)
+	attachToken(ctx, commands)
 	n.requests.number(commands)
 	defer n.requests.finish(commands)
 	answers := make([]answer, len(commands))

@@ -107,8 +107,8 @@ func (q *spaceQueue[T]) next(space string) (group []T) {
 	return group
 }
 
-// answerRoom is how long before a caller's deadline, at most, the leader answers that there were no keys.
-// Without an answer, the caller would not know.
+// answerRoom is the most time that the leader reserves for its answer to travel. If the answer "no keys"
+// arrived after the caller's deadline, the outcome would be unknown.
 const answerRoom = 200 * time.Millisecond
 
 // deadlines are the first and last deadline of the calls in one RPC.

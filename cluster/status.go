@@ -57,7 +57,7 @@ func (n *Node) nodeStatus(ctx context.Context, s raft.Server, leader string) Nod
 	return ns
 }
 
-// memberStatus asks a member, which may be this node, what it knows of itself.
+// memberStatus returns the status of a member, which may be this node.
 func (n *Node) memberStatus(ctx context.Context, s raft.Server) (*clusterpb.StatusResponse, error) {
 	if string(s.ID) == n.cfg.NodeID {
 		return n.ownStatus(), nil
@@ -69,7 +69,7 @@ func (n *Node) memberStatus(ctx context.Context, s raft.Server) (*clusterpb.Stat
 	return status, err
 }
 
-// ownStatus is what this node knows of itself.
+// ownStatus returns the status of this node.
 func (n *Node) ownStatus() *clusterpb.StatusResponse {
 	self := n.id.self()
 	_, leading := n.Age()
@@ -94,7 +94,7 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 	return s
 }
 
-// leaderBuffers asks the leader what its buffers hold; nothing if it is away.
+// leaderBuffers returns the statistics of the leader's buffers, or none if the leader is unreachable.
 func (n *Node) leaderBuffers(ctx context.Context) map[string]keybuf.Stats {
 	buffers := map[string]keybuf.Stats{}
 	leader := n.leader.current()

@@ -7,10 +7,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Authenticate finds the bearer of a token, the zero one if the token is
-// not valid. It asks nobody unless the token's id is unknown here; then all that
-// ask share one read index, so strangers cannot make the leader busy. An error
-// says that this node could not catch up.
+// Authenticate returns the bearer of a token, or the zero Bearer if the token is invalid. It contacts the
+// leader only if the token's id is unknown here. Such calls share one read index, so invalid tokens cannot
+// overload the leader. An error means that this node could not catch up.
 func (n *Node) Authenticate(ctx context.Context, token string) (fsm.Bearer, error) {
 	if err := n.notJoined(); err != nil {
 		return fsm.Bearer{}, err
@@ -29,8 +28,9 @@ func (n *Node) Authenticate(ctx context.Context, token string) (fsm.Bearer, erro
 	return bearer, nil
 }
 
-// awaitTokens waits until this node's state may decide who reads it. Like all local reads, this takes a short time at
-// most, except on a new node: it receives the log from the beginning, with tokens that were revoked long ago.
+// awaitTokens waits until this node's state is recent enough to authorize reads. It waits at most
+// settleTime, except on a new node, which replays the log from the beginning and so sees tokens that were
+// revoked long ago.
 func (n *Node) awaitTokens(ctx context.Context) error {
 	if n.settling.isNew && !n.settling.once.Load() {
 		return n.settleFor(ctx)
@@ -52,9 +52,8 @@ func (n *Node) AuthenticateChange(ctx context.Context, token string) (fsm.Bearer
 
 type tokenKey struct{}
 
-// WithToken has the changes that are asked for with the context refused if the token
-// is not valid any more. The leader looks: it knows of each revocation that was
-// acknowledged.
+// WithToken returns a context whose changes are refused if the token is no longer valid. The leader makes
+// this check, because it knows every acknowledged revocation.
 func WithToken(ctx context.Context, token string) context.Context {
 	id, _, ok := fsm.ParseToken(token)
 	if !ok {
@@ -63,8 +62,9 @@ func WithToken(ctx context.Context, token string) context.Context {
 	return context.WithValue(ctx, tokenKey{}, id)
 }
 
-// mayStill is for changes that the leader cannot judge by their commands.
-func (n *Node) mayStill(ctx context.Context) error {
+// recheckToken returns ErrRevoked if the context's token is no longer valid. Changes of membership need
+// it, because they carry no token to the leader.
+func (n *Node) recheckToken(ctx context.Context) error {
 	id, ok := ctx.Value(tokenKey{}).(string)
 	if !ok {
 		return nil
@@ -78,8 +78,8 @@ func (n *Node) mayStill(ctx context.Context) error {
 	return nil
 }
 
-// signFor notes whose commands they are.
-func signFor(ctx context.Context, commands []*pb.Command) {
+// attachToken adds the id of the context's token to the commands.
+func attachToken(ctx context.Context, commands []*pb.Command) {
 	if id, ok := ctx.Value(tokenKey{}).(string); ok {
 		for _, cmd := range commands {
 			cmd.Token = id
@@ -87,8 +87,8 @@ func signFor(ctx context.Context, commands []*pb.Command) {
 	}
 }
 
-// CreateToken makes a token. If its outcome is unknown nobody knows its text: the
-// caller asks for another one, and revokes this one if Tokens shows it.
+// CreateToken creates a token. If the outcome is unknown, the secret is lost: the caller should create
+// another token, and revoke this one if Tokens lists it.
 func (n *Node) CreateToken(ctx context.Context, r TokenRequest) (CreatedToken, error) {
 	text := fsm.NewToken()
 	cmd, id := createToken(text, r)
@@ -100,7 +100,7 @@ func (n *Node) CreateToken(ctx context.Context, r TokenRequest) (CreatedToken, e
 }
 
 func createToken(text string, r TokenRequest) (cmd *pb.Command, id string) {
-	id, hash, _ := fsm.ParseToken(text) // it is one of ours
+	id, hash, _ := fsm.ParseToken(text) // from fsm.NewToken, so it is well-formed
 	return &pb.Command{Op: &pb.Command_CreateToken{CreateToken: &pb.CreateToken{
 		Id: id, Hash: hash[:], Role: r.Role, Name: r.Name, Ttl: r.TTL.Milliseconds(), MaxLinks: r.MaxLinks}}}, id
 }

@@ -44,7 +44,7 @@ const (
 func (n *Node) keepAdminToken(ctx context.Context) {
 	tick := time.NewTicker(adminTokenTick)
 	defer tick.Stop()
-	begun, said := true, "" // begun: perhaps by an earlier process
+	begun, said := true, "" // an earlier process may have left a pending token
 	for {
 		var err error
 		if n.knownToRequireTokens() {
@@ -59,7 +59,7 @@ func (n *Node) keepAdminToken(ctx context.Context) {
 			begun = true
 		case err.Error() != said:
 			begun, said = true, err.Error()
-			n.log.Warn("no admin token could be made", "reason", err)
+			n.log.Warn("cannot create an admin token", "reason", err)
 		}
 		select {
 		case <-tick.C:
@@ -87,7 +87,7 @@ func (n *Node) ensureAdminToken(ctx context.Context, requested bool) error {
 	if err != nil {
 		return err
 	}
-	// In this order: an admin found before the token was still unknown is another one.
+	// Look for any admin first. If the pending token is still unknown after that, the admin is another one.
 	now := n.cfg.Now().UnixMilli()
 	_, following := n.leading()
 	others := n.machine.HasAdmin(now)
@@ -98,7 +98,7 @@ func (n *Node) ensureAdminToken(ctx context.Context, requested bool) error {
 	case !requested && following != nil && text == "":
 		return nil
 	case !requested && following != nil:
-		return following // to be completed once this node leads, or knows more
+		return following // try again: this node may yet lead, or apply the token
 	case !requested && others:
 		return removeToken(path)
 	case text == "":
@@ -120,7 +120,7 @@ func (n *Node) ensureAdminToken(ctx context.Context, requested bool) error {
 }
 
 func (n *Node) showAdminToken(pending, text string) error {
-	// The request goes first: otherwise a crash would leave it, and a second token would follow.
+	// Remove the request first. If it survived a crash, the node would create a second token.
 	if err := removeToken(filepath.Join(n.cfg.DataDir, tokenRequestFile)); err != nil {
 		return err
 	}
@@ -136,7 +136,7 @@ func (n *Node) showAdminToken(pending, text string) error {
 	return nil
 }
 
-// readToken returns "" if there is no such file, or none that was written to its end.
+// readToken returns "" if the file is missing or incomplete.
 func readToken(path string) (string, error) {
 	data, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -149,10 +149,9 @@ func readToken(path string) (string, error) {
 	return text, nil
 }
 
-// writeToken writes a file that only its owner can read. (The files of Disk have
-// no such thing.)
+// writeToken writes a file that only its owner can read. It bypasses Disk, which has no permissions.
 func writeToken(path, text string) error {
-	if err := removeToken(path); err != nil { // the rights of one that is there would stay
+	if err := removeToken(path); err != nil { // an existing file would keep its permissions
 		return err
 	}
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)

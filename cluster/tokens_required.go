@@ -8,10 +8,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Each node is set to require tokens or not (Config.AdminToken). The cluster also remembers
-// whether it requires them, and then every node does. It starts to once all members are set to,
-// and stops once none is. So a node that was added without the setting does not let anybody in,
-// and changing the setting of all nodes, one restart after the other, works as expected.
+// Config.AdminToken sets whether a node requires tokens. The replicated state has such a flag too, which
+// makes every node require them. The leader sets the flag once all members require tokens, and clears it
+// once none does. So a node that is added without the setting still requires tokens, and a rolling restart
+// can change the setting.
 
 // ruleTick is how often the leader checks the other members' setting while its own differs
 // from what the cluster remembers.
@@ -63,11 +63,10 @@ func (n *Node) knownToRequireTokens() bool {
 	return n.cfg.AdminToken != nil || n.machine.TokensRequired()
 }
 
-// TokensRequired reports whether requests need a token on this node: because it is set to
-// require them, or because the cluster does. The state of a node that has just started may be
-// older than the cluster's decision, so such a node catches up first, for reads as long as
-// all local reads wait. Once is enough: the cluster does not decide to require tokens while a
-// member, like this node, is not set to.
+// TokensRequired reports whether requests to this node need a token, because of its own setting or the
+// cluster's. After a start, the node's state may predate the cluster's decision, so the node catches up
+// first. For a read, awaitTokens limits this wait. Catching up once is enough: the cluster cannot start to
+// require tokens while this member does not.
 func (n *Node) TokensRequired(ctx context.Context, change bool) (bool, error) {
 	if n.knownToRequireTokens() {
 		return true, nil

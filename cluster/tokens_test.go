@@ -232,7 +232,7 @@ func TestTheLogHoldsNoTokens(t *testing.T) {
 		{Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{Link: link, TakenKey: "abcdefghij"}}},
 		{Op: &pb.Command_DeleteLink{DeleteLink: &pb.DeleteLink{Key: "alias"}}},
 	}
-	signFor(WithToken(ctx, token.Text), given)
+	attachToken(WithToken(ctx, token.Text), given)
 	st := n.prepare(ctx, given, false)
 	for i, cmd := range st.commands {
 		if given[i].Token != token.ID || cmd.Token != "" || st.isRefused(i) {

@@ -12,17 +12,16 @@ import (
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
-// Raft lets a leader transfer to any voter, and chooses one by what it has sent, not
-// by who is there. A transfer to a voter whose replication rests fails, and the next
-// one can leave raft stuck (see transferStuck). So this node asks before it transfers.
+// Raft chooses the target of a transfer by its log, even if it is unreachable. A transfer to a voter whose
+// replication is backing off fails, and the next one can leave raft stuck (see transferStuck). So the
+// leader probes the voters first.
 
 var errOnlyVoter = fmt.Errorf("%w: there is no other voter", ErrRefused)
 
-// successor returns the voter to which leadership can go: the one called to, or with
-// "" the one with the longest log of those that answer and have no fault. A leader
-// that leaves takes one with a full disk rather than none.
+// successor returns the target of a transfer: the voter named by to or, if to is "", the healthy voter
+// with the longest log. If the leader is stopping (leaves), a voter with a full disk is the last resort.
 func (n *Node) successor(ctx context.Context, to string, leaves bool) (raft.Server, error) {
-	if leader := n.leader.current(); leader.id == n.cfg.NodeID { // nobody waits for who is away once this is over
+	if leader := n.leader.current(); leader.id == n.cfg.NodeID { // stop probing when leadership ends
 		bound, cancel := leader.bound(ctx)
 		defer cancel()
 		ctx = bound
@@ -57,7 +56,7 @@ func (n *Node) successor(ctx context.Context, to string, leaves bool) (raft.Serv
 	return choose(found, to != "", leaves)
 }
 
-// candidate is a voter that may lead next, and what it says of itself.
+// candidate is a voter that may lead next, with its status.
 type candidate struct {
 	raft.Server
 	status *clusterpb.StatusResponse
@@ -75,8 +74,8 @@ func (n *Node) candidate(ctx context.Context, s raft.Server) candidate {
 	return c
 }
 
-// choose returns the candidate with the longest log. Who was named may have a fault:
-// an admin knows why.
+// choose returns the healthy candidate with the longest log. A candidate that an admin has named need not
+// be healthy.
 func choose(found []candidate, named, leaves bool) (raft.Server, error) {
 	var best, full *candidate
 	var reasons []string

@@ -29,7 +29,7 @@ type Idempotency struct {
 
 // Outcome is the answer to one mutation.
 type Outcome struct {
-	Err      error    // nil: it had its effect
+	Err      error    // nil on success
 	Index    uint64   // log index; 0 when it did not go through the log
 	Replayed bool     // the answer of an earlier request with the same idempotency key
 	Key      string   // of the link
@@ -41,13 +41,13 @@ type Outcome struct {
 // LinkPage is a page of links in the order of their keys.
 type LinkPage struct {
 	Links []fsm.KeyedLink
-	Next  string // key to go on after; "" at the end
-	Index uint64 // of the log: what came up to it shows, what came later may show
+	Next  string // the next page starts after this key; "" at the end
+	Index uint64 // the page reflects the log at least up to this index
 }
 
-// Counts are what the whole state counts.
+// Counts are totals for the whole cluster.
 type Counts struct {
-	Links  uint64 // that are not deleted
+	Links  uint64 // excluding deleted ones
 	Misses uint64 // visits to keys without a link
 }
 
@@ -72,8 +72,8 @@ type Keys struct {
 // Count is the number of keys.
 func (k Keys) Count() int { return len(k.Bytes) / k.Length }
 
-// CreateRequest is one link to create. Exactly one of Create.Alias,
-// Create.TakenKey or neither (a generated key) is set.
+// CreateRequest is one link to create. At most one of Create.Alias and Create.TakenKey is set. Without
+// either, the link gets a generated key.
 type CreateRequest struct {
 	Create      *pb.CreateLink
 	Idempotency *Idempotency
@@ -82,9 +82,9 @@ type CreateRequest struct {
 // TokenRequest asks for a token.
 type TokenRequest struct {
 	Role pb.Role
-	Name string        // whose it is
+	Name string        // the owner
 	TTL  time.Duration // to the millisecond; 0: valid for ever
-	// Links that the owner may have when this token creates another one; 0: any.
+	// MaxLinks stops the token from creating links once its owner has this many; 0: no limit.
 	MaxLinks uint64
 }
 
@@ -101,10 +101,10 @@ type KeyspaceRequest struct {
 	Name      string
 	Space     keyspace.Space
 	Blocklist []string // words that no key contains
-	// Grow says whether it goes on with longer keys when it is used up; nil: as the
-	// state machine decides.
+	// Grow sets whether the key space continues with longer keys when it runs out; nil: the state machine's
+	// default.
 	Grow *bool
-	// Floor: positions below it are not issued, as a key space with these keys was lost.
+	// Floor is the first position to issue. Set it to replace a lost key space with the same keys.
 	Floor uint64
 	// RequireReceipt: a key that was taken only gets a link with the receipt that came with it.
 	RequireReceipt bool
@@ -116,8 +116,7 @@ type KeyspaceChange struct {
 	Grow, RequireReceipt *bool  // as in KeyspaceRequest
 }
 
-// CreatedKeyspace is a key space that was created, was there as described, or was
-// changed.
+// CreatedKeyspace is the result of creating or changing a key space.
 type CreatedKeyspace struct {
 	Stats    KeyspaceStats
 	New      bool
@@ -125,7 +124,7 @@ type CreatedKeyspace struct {
 	Replayed bool
 }
 
-// KeyspaceStats is where a key space stands. Counts are keys.
+// KeyspaceStats describes a key space and its usage. Counts are in keys.
 type KeyspaceStats struct {
 	Name      string
 	Alphabet  string
@@ -139,21 +138,21 @@ type KeyspaceStats struct {
 	Used      uint64
 	Returned  uint64        // of Used, those in quarantine
 	Buffered  uint64        // of Used, those in the leader's memory
-	Lost      uint64        // of Used, at most so many died with a leader's memory
+	Lost      uint64        // of Used, an upper bound of those lost with a leader's buffer
 	Regained  uint64        // no longer counted in Lost: their leader was still running and returned them
 	Rate      float64       // handed out per second, recently
-	Exhausted time.Duration // until no key is left at that rate, or it grows; 0: not in sight
+	Exhausted time.Duration // until the current length runs out at that rate; 0: not within 100 years
 	// CaseInsensitive: keys may be written in either case.
 	CaseInsensitive bool
 	RequireReceipt  bool // as in KeyspaceRequest
-	// Lengths are those that it has: all but the last one are generated.
+	// Lengths lists the key lengths, shortest first. All but the last are fully generated.
 	Lengths []LengthStats
 	Grows   bool // it will go on with longer keys
-	// GrowthBlocked says why it will not, though it should; else "".
+	// GrowthBlocked is the reason why a key space that is set to grow cannot, or "".
 	GrowthBlocked string
 }
 
-// LengthStats is where one length of a key space stands.
+// LengthStats is the usage of one key length of a key space.
 type LengthStats struct {
 	Length             int
 	Size, Unused, Used uint64
@@ -161,7 +160,7 @@ type LengthStats struct {
 
 // KeyPlace is a place in the key tables of a key space.
 type KeyPlace struct {
-	Length   int // below that of the first: from it on
+	Length   int // 0 starts at the shortest length
 	Position uint64
 }
 
@@ -187,20 +186,19 @@ type NodeStatus struct {
 	HTTP        string // URL
 	Cluster     string // host:port
 	Healthy     bool   // answered just now
-	Problem     string // why not
+	Problem     string // why it is not healthy
 	Applied     uint64
 	LastContact time.Duration // since it heard from the leader; 0 on the leader
 	Version     string
 	Commands    uint32 // newest version of the command set that it knows, see fsm.Version
-	// How far its clock is ahead of Status.Clock.Nodes; 0, too, if it does not say.
+	// ClockAhead is how far its clock is ahead of Status.Clock.Nodes; 0 if unknown.
 	ClockAhead time.Duration
 }
 
-// Clock is what time it is. Healthy clocks agree, but where nothing is written: then the
-// cluster's stands still.
+// Clock compares the replicated time with the nodes' time. The replicated clock advances only with writes.
 type Clock struct {
-	Cluster time.Time // by the log, which links, tokens and all that is kept for a time go by
-	Nodes   time.Time // by the clocks of most nodes, or else of the answering one
+	Cluster time.Time // the replicated time, by which links and tokens expire
+	Nodes   time.Time // the answering node's time, or the majority's if its clock is wrong
 }
 
 // Status is the cluster as the answering node sees it.
@@ -231,7 +229,7 @@ type Check struct {
 	Name   string
 	OK     bool
 	Detail string // what is missing
-	Remark string // what an admin should look at all the same; "": nothing
+	Remark string // a warning that does not affect OK, or ""
 
 	Starting bool // not OK because this node has not caught up once since its start
 }

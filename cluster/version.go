@@ -14,9 +14,8 @@ import (
 // long as it knows newer ones than the cluster uses.
 const versionTick = time.Second
 
-// raiseVersion has the cluster use newer commands once all members know them: in
-// an upgrade, when the last node was restarted. It goes by what they say now, so
-// it waits for nodes that are away: they may come back as they were.
+// raiseVersion enables newer commands once all members support them, that is, at the end of a rolling
+// upgrade. It waits for unreachable members, which may return with their old version.
 func (n *Node) raiseVersion(ctx context.Context) {
 	tick := time.NewTicker(versionTick)
 	defer tick.Stop()
@@ -24,7 +23,7 @@ func (n *Node) raiseVersion(ctx context.Context) {
 		if common := n.commonVersion(ctx); common > n.machine.Version() {
 			_, err := n.proposeOne(ctx, &pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: common}}})
 			if err == nil {
-				n.log.Info("all nodes know them: commands of a new version are used", "version", common)
+				n.log.Info("all nodes are upgraded: commands of a new version are used", "version", common)
 				continue
 			}
 		}
@@ -39,9 +38,9 @@ func (n *Node) raiseVersion(ctx context.Context) {
 // olderBeat is how often nodes of version 2, whose timeout is 300 ms, hear from a leader.
 const olderBeat = 50 * time.Millisecond
 
-// calmOlderNodes has raft send heartbeats as often as nodes of version 2 expect them, as
-// long as there may be some: an upgrade is no reason for an election.
-func (n *Node) calmOlderNodes(ctx context.Context) {
+// heartbeatOlderNodes sends extra heartbeats while the cluster may have nodes of version 2, so that their
+// shorter timeout causes no election during an upgrade.
+func (n *Node) heartbeatOlderNodes(ctx context.Context) {
 	for n.machine.Version() < 3 && ctx.Err() == nil {
 		_ = n.inFlight.awaitUntil(ctx, n.raft.VerifyLeader) // sends one to each
 		pause(ctx, olderBeat)
@@ -69,20 +68,19 @@ func (n *Node) commonVersion(ctx context.Context) uint32 {
 	return common
 }
 
-// commandsOf is the newest version that a node knows. Those of version 1 do not say.
+// commandsOf returns the newest version that a node supports. Nodes of version 1 report 0.
 func commandsOf(s interface{ GetCommands() uint32 }) uint32 { return max(s.GetCommands(), 1) }
 
 // known refuses a command that a member may not know yet.
 func (n *Node) known(cmd *pb.Command) error {
 	if need := fsm.Needs(cmd); need > n.machine.Version() {
-		return fmt.Errorf("%w: it needs commands of version %d, and the cluster uses version %d as long as a node knows no newer one, or is away; `kgs cluster status` names it",
+		return fmt.Errorf("%w: it needs commands of version %d, and the cluster uses version %d until every node is upgraded and reachable; see `kgs cluster status`",
 			ErrUpgrade, need, n.machine.Version())
 	}
 	return nil
 }
 
-// allKnown is known for a front end, which may be behind: before it refuses, it asks
-// the leader.
+// allKnown calls known for each command. This node may lag, so it catches up before it refuses one.
 func (n *Node) allKnown(ctx context.Context, commands []*pb.Command) error {
 	unknown := func() error {
 		for _, cmd := range commands {

@@ -7,8 +7,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// writeKnown is write for commands of which some are refused with err, because not all members know them yet.
-// The others are applied, so that a batch does not fail because of one link.
+// writeKnown writes the commands that all members support, and answers the others with err. So a batch
+// does not fail because of one link.
 func (n *Node) writeKnown(ctx context.Context, commands []*pb.Command, err error) []answer {
 	answers := failAll(len(commands), err)
 	var known []*pb.Command

@@ -157,7 +157,7 @@ var bugs = []bug{
 		edits: []edit{{"cluster/members_log.go", "peer.BeganBefore < last && peer.Began != last", "peer.BeganBefore <= last && peer.Began != last"}},
 		pkg:   "./test", run: "TestP1_NoKeyTwiceAcrossARestartOfAll", profile: "kills"},
 	{name: "exhausted-too-early", words: "keys are reported exhausted while some are not generated yet",
-		edits:   []edit{{"cluster/localleader.go", "		_, err := l.generateFor(ctx, op.Keyspace, op.Count, true) // others may take them first: then once more\n", "		err := fsm.ErrKeyspaceExhausted\n"}},
+		edits:   []edit{{"cluster/localleader.go", "		_, err := l.generateFor(ctx, op.Keyspace, op.Count, true) // repeated if other callers take them first\n", "		err := fsm.ErrKeyspaceExhausted\n"}},
 		profile: "kills"},
 	{name: "large-lease-twice", words: "keys of a request that is larger than the buffer are in the buffer, too",
 		edits:   []edit{{"cluster/internal/keybuf/refill.go", "	b.handedOut += keys\n	b.poke()\n", "	b.handedOut += keys\n	for _, g := range grants {\n		b.chunks, b.available = append(b.chunks, g), b.available+int(g.Count)\n	}\n	b.poke()\n"}},

@@ -82,6 +82,6 @@ var fixes = []bug{
 		edits: []edit{{"cluster/leadership.go", "				stop = n.startGivingBack(ctx)\n", "				stop = func() {}\n"}},
 		pkg:   "./test", run: "TestP7_ADeposedLeaderGivesItsKeysBack", profile: "partitions"},
 	{name: "dead-leader-awaited", words: "the successor of a dead leader waits for the election timeout",
-		edits: []edit{{"cluster/node.go", "	n.spawn(n.succeedTheDead)\n", ""}},
+		edits: []edit{{"cluster/node.go", "	n.spawn(n.runFailover)\n", ""}},
 		pkg:   "./test", run: "TestP9_ADeadProcessIsSucceededAtOnce", profile: "one death at a time"},
 }
