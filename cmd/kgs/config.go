@@ -1,12 +1,16 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
+	"regexp"
 	"strconv"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/kgs-cluster/kgs/cluster"
 )
 
 func newConfig() *cobra.Command {
@@ -29,6 +33,9 @@ flags, environment and file. The exit code is 1 if 'kgs serve' would refuse them
 			from, err := applySettings(settings)
 			if err != nil {
 				return err
+			}
+			for _, warning := range misspelledVariables(settings) {
+				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s\n", warning)
 			}
 			rows, refused := effective(f, settings, from)
 			if err := as.output(cmd).print(rows, func(t *table) { settingsTable(t, rows) }); err != nil {
@@ -65,10 +72,18 @@ func effective(f *serveFlags, flags *pflag.FlagSet, from sources) (rows []settin
 		"cluster-advertise": c.ClusterAdvertise,
 		"http-advertise":    f.scheme() + f.httpAddr,
 	}
+	heartbeat := cmp.Or(c.Heartbeat, min(cluster.DefaultHeartbeat, cmp.Or(c.Election, cluster.DefaultHeartbeat)))
+	adjusted := map[string]setting{ // a timeout with the default value follows the other one
+		"heartbeat": {"heartbeat", heartbeat.String(), "adjusted to election"},
+		"election":  {"election", cmp.Or(c.Election, max(cluster.DefaultHeartbeat, heartbeat)).String(), "adjusted to heartbeat"},
+	}
 	flags.VisitAll(func(flag *pflag.Flag) {
 		row := setting{flag.Name, flagText(flag), from.of(flag.Name)}
 		if value, ok := derived[flag.Name]; ok && from[flag.Name] == "" {
 			row.Value = value
+		}
+		if used, ok := adjusted[flag.Name]; ok && used.Value != row.Value {
+			row = used
 		}
 		row.Value = withoutPassword(row.Value)
 		rows = append(rows, row)
@@ -76,12 +91,18 @@ func effective(f *serveFlags, flags *pflag.FlagSet, from sources) (rows []settin
 	return rows, refused
 }
 
+// password matches a URL up to the end of its password. The URL may be invalid, or lack its scheme.
+var password = regexp.MustCompile(`^((?:\w+://)?[^:/]*:)[^/].*@`)
+
 // withoutPassword replaces the password in a URL, and leaves any other text as it is.
 func withoutPassword(value string) string {
-	if u, err := url.Parse(value); err == nil && u.User != nil {
+	if u, err := url.Parse(value); err == nil && u.Host != "" {
+		if u.User == nil {
+			return value
+		}
 		return u.Redacted()
 	}
-	return value
+	return password.ReplaceAllString(value, "${1}xxxxx@")
 }
 
 func settingsTable(t *table, rows []setting) {

@@ -99,3 +99,38 @@ func TestConfigPrintFaults(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+// TestConfigPrintAgreesWithServe: it shows the values that a node uses, and refuses what cannot start.
+func TestConfigPrintAgreesWithServe(t *testing.T) {
+	t.Setenv("KGS_INITIAL_CLUSTER", "n1=127.0.0.1:9080,")
+	for args, want := range map[string]string{
+		"--heartbeat 2s":                     "election 2s adjusted to heartbeat",
+		"--heartbeat 900ms --election 100ms": "heartbeat 100ms adjusted to election",
+		"--join=":                            "9080, env KGS_INITIAL_CLUSTER",
+
+		"--debug-addr 127.0.0.1:8080":                       "! --http-addr and --debug-addr are both",
+		"--http-addr localhost:9080":                        "! --http-addr and --cluster-addr are both",
+		"--http-addr :9080":                                 "! --http-addr and --cluster-addr are both",
+		"--http-addr 127.0.0.1:":                            "! want HOST:PORT",
+		"--initial-cluster n1=127.0.0.1:9080,n2=127.0.0.1:": "! want ID=HOST:PORT",
+		"--initial-cluster n1=127.0.0.1:9085":               "! --cluster-addr and --initial-cluster:",
+		"--otlp-endpoint me:secret@127.0.0.1:4318":          "! me:xxxxx@",
+		"--otlp-endpoint http://me:secret#1@127.0.0.1":      "! me:xxxxx@",
+	} {
+		got := kgs(t, "", strings.Fields("config print --node-id n1 --data-dir d "+args)...)
+		text := strings.Join(strings.Fields(got.stdout+got.stderr), " ")
+		if want, fails := strings.CutPrefix(want, "! "); fails != (got.code == exitLocal) || !strings.Contains(text, want) || strings.Contains(text, "secret") {
+			t.Errorf("%s: want %q, got %+v", args, want, got)
+		}
+	}
+}
+
+func TestMisspelledVariable(t *testing.T) {
+	for _, name := range []string{"KGS_BACKUPDIR", "KGS_ADDR", "KGS_CA", "KGS_TOKEN", "KGS_TOKEN_FILE", "KGS_PORT", "KGS_SERVICE_HOST"} {
+		t.Setenv(name, "x")
+	}
+	got := kgs(t, "", append([]string{"config", "print"}, serveArgs(t, t.TempDir())[1:]...)...)
+	if checkOneLine(t, got.stderr, "KGS_BACKUPDIR is not a setting: did you mean KGS_BACKUP_DIR?"); got.code != exitDone {
+		t.Errorf("%+v", got)
+	}
+}

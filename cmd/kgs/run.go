@@ -66,21 +66,26 @@ func flagError(cmd *cobra.Command, err error) error {
 	var invalid *pflag.InvalidValueError
 	switch {
 	case errors.As(err, &unknown) && unknown.GetSpecifiedShortnames() == "":
-		names := &cobra.Command{SuggestionsMinimumDistance: 2} // a helper that finds similar names
-		cmd.Flags().VisitAll(func(flag *pflag.Flag) {
-			names.AddCommand(&cobra.Command{Use: flag.Name, Run: func(*cobra.Command, []string) {}})
-		})
-		if like := names.SuggestionsFor(unknown.GetSpecifiedName()); len(like) > 0 {
+		if like := similarFlags(cmd.Flags(), unknown.GetSpecifiedName()); len(like) > 0 {
 			return usageError(cmd, "%v: did you mean --%s?", err, strings.Join(like, " or --"))
 		}
 	case errors.As(err, &unknown):
-		if name, _, _ := strings.Cut(unknown.GetSpecifiedShortnames(), "="); cmd.Flags().Lookup(name) != nil { // as consul has it
+		if name, _, _ := strings.Cut(unknown.GetSpecifiedShortnames(), "="); cmd.Flags().Lookup(name) != nil { // a long flag with one dash, as in Consul
 			return usageError(cmd, "-%s: write --%[1]s, with two dashes", name)
 		}
 	case errors.As(err, &invalid):
 		return usageError(cmd, "--%s %s: %v", invalid.GetFlag().Name, invalid.GetValue(), invalid.Unwrap())
 	}
 	return usageError(cmd, "%v", err)
+}
+
+// similarFlags returns the flags that start with name or differ from it in at most two characters.
+func similarFlags(flags *pflag.FlagSet, name string) []string {
+	names := &cobra.Command{SuggestionsMinimumDistance: 2} // cobra only suggests commands
+	flags.VisitAll(func(flag *pflag.Flag) {
+		names.AddCommand(&cobra.Command{Use: flag.Name, Run: func(*cobra.Command, []string) {}})
+	})
+	return names.SuggestionsFor(name)
 }
 
 // usageError returns an error that also names the help of the command.

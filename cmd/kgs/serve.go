@@ -58,6 +58,9 @@ process immediately. The pid is in DIR/kgs.pid.`,
 			if source, ok := strings.CutPrefix(from["initial-cluster"], ignored); ok {
 				log.Info("this node joins a running cluster, so the initial cluster is ignored", "from", source)
 			}
+			for _, warning := range misspelledVariables(cmd.Flags()) {
+				log.Warn(warning)
+			}
 			return from.explain(serve(cmd.Context(), f, cmd.OutOrStdout(), log, manager))
 		},
 	}

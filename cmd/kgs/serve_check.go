@@ -39,12 +39,13 @@ func (f *serveFlags) checkDataDir() error {
 	var owner struct{ Node string }
 	data, err := os.ReadFile(filepath.Join(f.dataDir, identityFile))
 	if err == nil && json.Unmarshal(data, &owner) == nil && owner.Node != "" && owner.Node != f.nodeID {
-		return fmt.Errorf("--data-dir %s belongs to node %s, not to --node-id %s: correct either", f.dataDir, owner.Node, f.nodeID)
+		return fmt.Errorf("--data-dir %s belongs to node %s, not to --node-id %s: correct one of them", f.dataDir, owner.Node, f.nodeID)
 	}
 	return nil // if this user cannot read the file, the one that runs the node may
 }
 
-// checkNode names the settings behind each mistake that package cluster finds: with another value, it is gone.
+// checkNode returns the mistakes that package cluster finds, each with the flags that cause it. A flag causes a
+// mistake if changing its value removes the mistake.
 func (f *serveFlags) checkNode(c cluster.Config) error {
 	var faults []error
 	for _, missing := range []struct {
@@ -90,6 +91,9 @@ func (f *serveFlags) checkNode(c cluster.Config) error {
 				names = append(names, of.flag)
 			}
 		}
+		if listed := c.InitialCluster[c.NodeID]; listed != "" && f.clusterAdvertise == "" && slices.Equal(names, []string{"--node-id", "--initial-cluster"}) {
+			names[0] = "--cluster-addr" // the node is listed, but not at the default address
+		}
 		if len(names) > 0 {
 			fault = strings.Join(names, " and ") + ": " + fault
 		}
@@ -108,20 +112,12 @@ func mistakes(c cluster.Config) (texts []string) {
 	return texts
 }
 
-// checkAddrs refuses addresses without a port, or with one that does not exist. Package cluster only checks that
-// its own have one.
+// checkAddrs refuses addresses without a valid port, and two listeners on one port.
 func (f *serveFlags) checkAddrs() error {
 	var faults []error
-	check := func(flag string, checked bool, addrs ...string) {
+	check := func(flag string, checkedElsewhere bool, addrs ...string) {
 		for _, addr := range addrs {
-			_, port, err := net.SplitHostPort(addr)
-			if err != nil && checked {
-				continue
-			}
-			if err == nil {
-				_, err = net.LookupPort("tcp", port)
-			}
-			if err != nil {
+			if _, _, err := net.SplitHostPort(addr); !hasPort(addr) && (err == nil || !checkedElsewhere) {
 				faults = append(faults, fmt.Errorf("%s %q: want HOST:PORT, with a port up to 65535", flag, addr))
 			}
 		}
@@ -131,8 +127,31 @@ func (f *serveFlags) checkAddrs() error {
 	check("--cluster-addr", true, f.clusterAddr)
 	check("--cluster-advertise", true, f.clusterAdvertise)
 	check("--debug-addr", true, f.debugAddr)
-	if f.httpAddr == f.clusterAddr && !strings.HasSuffix(f.httpAddr, ":0") {
-		faults = append(faults, fmt.Errorf("--http-addr and --cluster-addr are both %s: want two ports", f.httpAddr))
+	listeners := []struct{ flag, addr string }{{"--http-addr", f.httpAddr}, {"--cluster-addr", f.clusterAddr}, {"--debug-addr", f.debugAddr}}
+	for i, a := range listeners {
+		for _, b := range listeners[i+1:] {
+			if collide(a.addr, b.addr) {
+				faults = append(faults, fmt.Errorf("%s and %s are both %s: want two ports", a.flag, b.flag, a.addr))
+			}
+		}
 	}
 	return errors.Join(faults...)
+}
+
+// hasPort reports whether addr is HOST:PORT. Package net reads an empty port, which an unset variable leaves,
+// as a random one.
+func hasPort(addr string) bool {
+	_, port, err := net.SplitHostPort(addr)
+	if err == nil {
+		_, err = net.LookupPort("tcp", port)
+	}
+	return err == nil && port != ""
+}
+
+// collide reports whether listening on one address makes the other unavailable.
+func collide(a, b string) bool {
+	resolve := strings.NewReplacer("localhost:", "127.0.0.1:").Replace
+	hostA, portA, _ := net.SplitHostPort(resolve(a))
+	hostB, portB, _ := net.SplitHostPort(resolve(b))
+	return portA == portB && portA != "" && portA != "0" && (hostA == hostB || unspecified(a) || unspecified(b))
 }

@@ -46,20 +46,20 @@ type serveFlags struct {
 func (f *serveFlags) register(flags *pflag.FlagSet) {
 	flags.SortFlags = false
 	flags.StringVar(&f.nodeID, "node-id", "", "id of this node, unique in the cluster, such as n1")
-	flags.StringVar(&f.dataDir, "data-dir", "", "data `DIR` of this node alone; created if missing")
+	flags.StringVar(&f.dataDir, "data-dir", "", "data `DIR`, not shared with other nodes; created if missing")
 	flags.StringVar(&f.httpAddr, "http-addr", "127.0.0.1:8080", "`HOST:PORT` on which to listen for clients")
 	flags.StringVar(&f.httpAdvertise, "http-advertise", "", "`URL` at which clients reach this node (default: from --http-addr)")
 	flags.StringVar(&f.clusterAddr, "cluster-addr", "127.0.0.1:9080", "`HOST:PORT` on which to listen for other nodes")
-	flags.StringVar(&f.clusterAdvertise, "cluster-advertise", "", "`HOST:PORT` at which other nodes reach this one (default: its entry in --initial-cluster, or --cluster-addr)")
+	flags.StringVar(&f.clusterAdvertise, "cluster-advertise", "", "`HOST:PORT` at which other nodes reach this one (default: --cluster-addr; if that means all interfaces, its entry in --initial-cluster)")
 	flags.StringVar(&f.initialCluster, "initial-cluster", "", "all nodes of a new cluster, as n1=`HOST:PORT,...`; the same on each node, and ignored once the node has data")
 	flags.StringSliceVar(&f.join, "join", nil, "`HOST:PORT,...` of members of a running cluster to join")
 	flags.BoolVar(&f.nonVoter, "non-voter", false, "with --join: stay a read replica without a vote")
 	flags.BoolVar(&f.wipeAndRejoin, "wipe-and-rejoin", false, "if the data directory is damaged: rename it to DIR.damaged-TIME and have the cluster replace this node; refused if it is not damaged")
 	flags.IntVar(&f.bufferMin, "buffer-min", 10_000, "minimum number of keys that a leader buffers")
 	flags.IntVar(&f.bufferMax, "buffer-max", 0, "maximum number of keys that a leader buffers (default 1000000)")
-	flags.DurationVar(&f.heartbeat, "heartbeat", cluster.DefaultHeartbeat, "heartbeat timeout: a follower that hears nothing from the leader for one to two of these starts an election; increase it on machines that stall for longer")
-	flags.DurationVar(&f.election, "election", cluster.DefaultHeartbeat, "how long a candidate waits for votes; at least --heartbeat")
-	flags.DurationVar(&f.removeDeadAfter, "remove-dead-after", 0, "how long a node may be unreachable before the leader removes it, if 3 voters and a healthy majority remain; the same on all nodes; 0: never remove")
+	flags.DurationVar(&f.heartbeat, "heartbeat", cluster.DefaultHeartbeat, "heartbeat timeout, 20ms to 1m: a follower that hears nothing from the leader for one to two of these starts an election; increase it on machines that stall for longer")
+	flags.DurationVar(&f.election, "election", cluster.DefaultHeartbeat, "how long a candidate waits for votes; from --heartbeat to 1m")
+	flags.DurationVar(&f.removeDeadAfter, "remove-dead-after", 0, "how long a node may be unreachable before the leader removes it, if 3 voters and a healthy majority remain; at least 1m, and the same on all nodes; 0: never remove")
 	flags.StringVar(&f.baseURL, "base-url", "", "`URL` with which short links start, such as https://s.example/go (default: scheme and host of each request)")
 	authFlag(flags, &f.auth)
 	flags.StringSliceVar(&f.corsOrigins, "cors-origins", nil, "`ORIGIN,...` of web pages that may use the API, such as https://app.example.org, or *; needs --auth on (default none)")
@@ -80,7 +80,7 @@ func (f *serveFlags) register(flags *pflag.FlagSet) {
 // cluster returns the configuration of the node. It reports all mistakes at once.
 func (f *serveFlags) cluster() (cluster.Config, error) {
 	if f.httpAdvertise != "" && !strings.Contains(f.httpAdvertise, "://") {
-		f.httpAdvertise = f.scheme() + f.httpAdvertise // as for --http-addr, HOST:PORT says enough
+		f.httpAdvertise = f.scheme() + f.httpAdvertise // accept HOST:PORT, like --http-addr
 	}
 	c := cluster.Config{
 		NodeID: f.nodeID, DataDir: f.dataDir,
@@ -122,16 +122,12 @@ func parseMembers(list string) (map[string]string, error) {
 	if list == "" {
 		return members, nil
 	}
-	for item := range strings.SplitSeq(list, ",") {
+	for item := range strings.SplitSeq(strings.TrimSuffix(strings.TrimSpace(list), ","), ",") {
 		id, addr, ok := strings.Cut(strings.TrimSpace(item), "=")
 		if _, twice := members[id]; twice {
 			return nil, fmt.Errorf("--initial-cluster contains %s twice", id)
 		}
-		_, port, err := net.SplitHostPort(addr)
-		if err == nil {
-			_, err = net.LookupPort("tcp", port)
-		}
-		if !ok || !cluster.ValidNodeID(id) || err != nil {
+		if !ok || !cluster.ValidNodeID(id) || !hasPort(addr) {
 			return nil, fmt.Errorf("--initial-cluster %q: want ID=HOST:PORT, separated by commas", list)
 		}
 		for other, same := range members {

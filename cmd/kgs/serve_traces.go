@@ -54,7 +54,7 @@ func (f *serveFlags) checkOTLP() error {
 			break
 		}
 	}
-	return fmt.Errorf("%s %q: want a URL such as http://127.0.0.1:4318", name, text)
+	return fmt.Errorf("%s %q: want a URL such as http://127.0.0.1:4318", name, withoutPassword(text))
 }
 
 // startTraces returns a tracer, or nil without a collector. end sends the remaining spans.

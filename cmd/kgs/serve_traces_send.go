@@ -72,7 +72,7 @@ func (c *otlpClient) send(ctx context.Context, body []byte) error {
 	if response.StatusCode/100 == 2 {
 		return err
 	}
-	err = fmt.Errorf("%s answers %s", c.url, response.Status)
+	err = fmt.Errorf("%s answers %s", withoutPassword(c.url), response.Status)
 	switch response.StatusCode {
 	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		return &otlpBusyError{err, retryAfter(response.Header)}

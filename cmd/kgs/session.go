@@ -42,7 +42,7 @@ type clientFlags struct {
 func (f *clientFlags) register(group *cobra.Command) *cobra.Command {
 	flags := group.PersistentFlags()
 	flags.StringSliceVar(&f.addrs, "addr", nil, "`URL` of a node, or several separated by commas; if one does not answer, the next is tried (env KGS_ADDR, default http://"+defaultHost+")")
-	flags.StringVar(&f.token, "token", "", "access `TOKEN` (env KGS_TOKEN); other users of this machine can see it, unlike that of --token-file")
+	flags.StringVar(&f.token, "token", "", "access `TOKEN` (env KGS_TOKEN); visible to other users of this machine, so prefer --token-file")
 	flags.StringVar(&f.tokenIn, "token-file", "", "`FILE` that contains the access token (env KGS_TOKEN_FILE)")
 	flags.StringVar(&f.ca, "ca", "", "PEM `FILE` of the CA that signed the nodes' certificates; addresses without a scheme then use https (env KGS_CA)")
 	f.format.register(flags)
@@ -165,7 +165,7 @@ func (f *clientFlags) findToken(flags *pflag.FlagSet, from sources) error {
 			if err != nil {
 				return fmt.Errorf("--token-file: %w", err)
 			}
-			f.token = string(text)
+			f.token = strings.TrimPrefix(string(text), "\ufeff") // Windows editors add a byte order mark
 		}
 	}
 	f.token, f.tokenFrom = strings.TrimSpace(f.token), from.name(source)

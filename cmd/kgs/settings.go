@@ -97,12 +97,12 @@ func applySettings(flags *pflag.FlagSet) (sources, error) {
 	return from, errors.Join(append(faults, ignoreInitialCluster(flags, from))...)
 }
 
-// ignoreInitialCluster removes the initial cluster of a node that joins another one if it may be there for
-// other nodes: in the environment of a shell, or in a file whose settings the environment or a flag overrides.
+// ignoreInitialCluster lets join override an initial cluster that was probably meant for other nodes: one from
+// the environment, or from a file that does not also set join.
 func ignoreInitialCluster(flags *pflag.FlagSet, from sources) error {
 	const initial, join = "initial-cluster", "join"
 	inFile := strings.HasPrefix(from[initial], fromFile)
-	if from[join] == "" || !inFile && !strings.HasPrefix(from[initial], fromEnv) || inFile && strings.HasPrefix(from[join], fromFile) {
+	if flagText(flags.Lookup(join)) == "" || !inFile && !strings.HasPrefix(from[initial], fromEnv) || inFile && strings.HasPrefix(from[join], fromFile) {
 		return nil
 	}
 	from[initial] = ignored + from[initial]
@@ -177,6 +177,22 @@ func similar(flags *pflag.FlagSet, name string) (hint string) {
 		}
 	})
 	return hint
+}
+
+// misspelledVariables returns a warning for each variable that resembles a setting, such as KGS_BACKUPDIR.
+// They are not errors, because scripts and Kubernetes set other variables that start with KGS_.
+func misspelledVariables(flags *pflag.FlagSet) (warnings []string) {
+	for _, pair := range os.Environ() {
+		variable, _, _ := strings.Cut(pair, "=")
+		name, ours := strings.CutPrefix(strings.ToLower(strings.ReplaceAll(variable, "_", "-")), "kgs-")
+		if !ours || flags.Lookup(name) != nil && envName(name) == variable {
+			continue
+		}
+		if like := similarFlags(flags, name); len(like) > 0 {
+			warnings = append(warnings, fmt.Sprintf("%s is not a setting: did you mean %s?", variable, envName(like[0])))
+		}
+	}
+	return warnings
 }
 
 // cause removes the prefix that pflag adds to the error of a value.

@@ -40,10 +40,17 @@ func parseFile(data []byte) ([]fileEntry, error) {
 		return nil, yamlError(err)
 	}
 	var more yaml.Node
-	if err := decoder.Decode(&more); err == nil {
+	err := decoder.Decode(&more)
+	for err == nil && isEmpty(&more) {
+		err = decoder.Decode(&more)
+	}
+	if err == nil {
 		return nil, fmt.Errorf("line %d: a second YAML document starts here; want only one", more.Line)
 	} else if !errors.Is(err, io.EOF) {
 		return nil, yamlError(err)
+	}
+	if isEmpty(&file) {
+		return nil, nil
 	}
 	settings := file.Content[0]
 	if settings.Kind != yaml.MappingNode {
@@ -65,6 +72,11 @@ func parseFile(data []byte) ([]fileEntry, error) {
 		entries = append(entries, fileEntry{key.Value, name, text, key.Line, err})
 	}
 	return entries, nil
+}
+
+// isEmpty reports whether a document has nothing but comments after its ---.
+func isEmpty(document *yaml.Node) bool {
+	return document.Content[0].ShortTag() == "!!null" && document.Content[0].Value == ""
 }
 
 // memberList returns the list n1=HOST:PORT,... for a mapping with lines such as n1: HOST:PORT.

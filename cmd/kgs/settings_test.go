@@ -96,7 +96,7 @@ func TestSettingsFaults(t *testing.T) {
 
 // TestEmptySettingsFile: a file with only comments sets nothing.
 func TestEmptySettingsFile(t *testing.T) {
-	for _, content := range []string{"", "# node-id: n1\n", "{}"} {
+	for _, content := range []string{"", "# node-id: n1\n", "{}", "---\n# node-id: n1\n", "{}\n---\n"} {
 		if got := kgs(t, "", "config", "print", "--config", writeFile(t, content)); !strings.Contains(got.stdout, "node-id ") {
 			t.Errorf("%q: %+v", content, got)
 		}

@@ -19,10 +19,10 @@ type spelled struct {
 	spelling
 }
 
-// spelling is how values of a type can be written.
+// spelling defines the additional forms of a type.
 type spelling struct {
 	read func(text string) (string, error) // returns the text for pflag; nil: unchanged
-	want string                            // the error for other texts; "": that of pflag
+	want string                            // the error for an invalid text; "" keeps pflag's
 }
 
 func (v spelled) Set(text string) error {
@@ -40,7 +40,7 @@ func (v spelled) Set(text string) error {
 	return nil
 }
 
-// spellings are the types that are read in this way.
+// spellings maps pflag's type names to their spellings.
 var spellings = map[string]spelling{
 	"int":      {readInt, "want a whole number, in digits only"},
 	"uint64":   {readInt, "want a whole number, in digits only"},
@@ -48,7 +48,7 @@ var spellings = map[string]spelling{
 	"bool":     {readBool, "want true or false"},
 	"duration": {readDuration, "want a duration, such as 30s or 1h30m"},
 	"stringSlice": {func(text string) (string, error) {
-		return spacedComma.ReplaceAllString(strings.TrimSpace(text), ","), nil
+		return strings.TrimSuffix(spacedComma.ReplaceAllString(strings.TrimSpace(text), ","), ","), nil
 	}, ""},
 }
 
@@ -89,7 +89,7 @@ var spacedComma = regexp.MustCompile(`\s*,\s*`)
 
 // readInt removes leading zeros, which would make the number octal, and the .0 that some programs write.
 func readInt(text string) (string, error) {
-	text = strings.TrimSuffix(text, ".0")
+	text = strings.TrimSuffix(strings.TrimPrefix(text, "+"), ".0")
 	if digits := strings.TrimLeft(text, "0"); digits != "" && digits[0] >= '1' && digits[0] <= '9' {
 		return digits, nil
 	}
@@ -118,10 +118,16 @@ func readSwitch(text string) (string, error) {
 	return text, nil
 }
 
-var days = regexp.MustCompile(`([0-9.]+)([dw])`)
+var (
+	days       = regexp.MustCompile(`([0-9.]+)([dw])`)
+	twoNumbers = regexp.MustCompile(`[0-9] +[0-9]`)
+)
 
 // readDuration adds days and weeks to the units of Go.
 func readDuration(text string) (string, error) {
+	if twoNumbers.MatchString(text) {
+		return text, nil // "1 2h" is invalid, not 12h
+	}
 	return days.ReplaceAllStringFunc(strings.ReplaceAll(text, " ", ""), func(part string) string {
 		n, err := strconv.ParseFloat(part[:len(part)-1], 64)
 		if err != nil {
@@ -136,13 +142,13 @@ func readDuration(text string) (string, error) {
 
 var variable = regexp.MustCompile(`(^|/)\$`)
 
-// readPath replaces ~ by the home directory, since only a shell does so, and not everywhere. A file that exists
-// with the name as written is used: earlier versions created a directory ~.
+// readPath expands ~, which no shell does in a file or after --flag=. A path that exists as written takes
+// precedence, because earlier versions created a directory named ~.
 func readPath(text string) (string, error) {
 	if _, err := os.Lstat(text); err == nil {
 		return text, nil
 	}
-	switch {
+	switch text = strings.TrimSpace(text); { // a YAML block ends with a line break
 	case text == "~" || strings.HasPrefix(text, "~/"):
 		home, err := os.UserHomeDir()
 		if err != nil {
