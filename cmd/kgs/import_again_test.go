@@ -165,7 +165,7 @@ func TestImportExpiredAlias(t *testing.T) {
 		"GET /v1/cluster":       answers(200, `{}`),
 	})
 	got := kgs(t, `{"url":"http://a/","alias":"promo"}`, "links", "import", "-", "--addr", url)
-	if !strings.Contains(got.stderr, "line 1: alias_taken") || !strings.Contains(got.stderr, "1 rows were refused") {
+	if !strings.Contains(got.stderr, "line 1: alias_taken") || !strings.Contains(got.stderr, "1 row was refused") {
 		t.Errorf("%+v", got)
 	}
 }

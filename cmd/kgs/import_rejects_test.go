@@ -95,7 +95,7 @@ func TestImportRejects(t *testing.T) {
 				return got, string(text)
 			}
 			got, rejected := imports(file, "1")
-			if rejected != tt.rejects || got.code != exitServer || !strings.Contains(got.stderr, "correct them in "+filepath.Join(dir, "1")) {
+			if rejected != tt.rejects || got.code != exitServer || !strings.Contains(got.stderr, "correct "+filepath.Join(dir, "1")) {
 				t.Errorf("%+v\nrejected %q\nwant     %q", got, rejected, tt.rejects)
 			}
 			if got, again := imports(filepath.Join(dir, "1"), "2"); got.code != exitServer || withoutLines(again) != withoutLines(tt.rejects) && tt.bad != long {

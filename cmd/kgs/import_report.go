@@ -96,21 +96,25 @@ func (r *importReport) interrupted() error {
 
 // outcome is the error of an import as a whole.
 func (r *importReport) outcome(ctx context.Context, run *importRun) error {
+	failed, refused := plural(r.failed, "row")+" failed", plural(r.refused, "row")+" were refused"
+	if r.refused == 1 {
+		refused = "1 row was refused"
+	}
 	switch {
-	case errors.Is(run.readErr, linkfile.ErrNoLinks):
+	case errors.Is(run.readErr, linkfile.ErrNoLinks), run.readErr != nil && r.last == 0:
 		return local(run.readErr)
 	case run.readErr != nil:
 		return local(fmt.Errorf("after line %d: %w; once that is fixed, %s", r.last, run.readErr, r.again))
 	case !run.complete && ctx.Err() != nil:
 		return r.interrupted()
 	case !run.complete:
-		return fmt.Errorf("%d rows failed, rows after line %d were not tried, %d rows were refused; %s%s", r.failed, r.last, r.refused, r.unfixed, r.again)
+		return fmt.Errorf("%s, rows after line %d were not tried, %s; %s%s", failed, r.last, refused, r.unfixed, r.again)
 	case r.failed > 0:
-		return fmt.Errorf("%d rows failed, %d rows were refused; %s%s", r.failed, r.refused, r.unfixed, r.again)
+		return fmt.Errorf("%s, %s; %s%s", failed, refused, r.unfixed, r.again)
 	case r.refused > 0 && r.rejects != nil:
-		return fmt.Errorf("%d rows were refused: correct them in %s and import that file", r.refused, r.rejects.path)
+		return fmt.Errorf("%s: correct %s and import that file", refused, r.rejects.path)
 	case r.refused > 0:
-		return fmt.Errorf("%d rows were refused; with --rejects FILE, they are written to a file that you can correct and import", r.refused)
+		return fmt.Errorf("%s; with --rejects FILE, such rows are written to a file that you can correct and import", refused)
 	}
 	return nil
 }

@@ -213,7 +213,7 @@ func TestImportRefusesLines(t *testing.T) {
 			if got.code != exitServer || column(got.stdout, 1) != tt.stdout {
 				t.Errorf("exit code %d, stdout %q", got.code, got.stdout)
 			}
-			for _, want := range []string{tt.stderr, "imported 2, refused 1, ", "kgs links import: 1 rows were refused; with --rejects FILE"} {
+			for _, want := range []string{tt.stderr, "imported 2, refused 1, ", "kgs links import: 1 row was refused; with --rejects FILE"} {
 				if !strings.Contains(got.stderr, want) {
 					t.Errorf("%q does not say %q", got.stderr, want)
 				}

@@ -43,6 +43,9 @@ func (c *columns) link(cells []string, keepCodes bool) (link client.NewLink, err
 		if cell = c.tidy(field, cell); cell == "" {
 			continue
 		}
+		if field == fieldCode && c.ruleCode && len(cell) == 3 && strings.HasPrefix(cell, "30") {
+			field = "redirect"
+		}
 		switch field {
 		case "":
 		case fieldKey, "alias":
@@ -107,11 +110,12 @@ func (c *columns) tidy(field, cell string) string {
 	case field != "title":
 		cell = strings.Trim(cell, blanks)
 	}
-	if !c.typed && (c.product == nil || c.product.name == "dub") {
-		return FromInert(cell)
-	}
-	if cell == "NULL" || cell == `\N` { // written by a database
+	inert := !c.typed && (c.product == nil || c.product.name == "dub")
+	if (cell == "NULL" || cell == `\N`) && !(inert && (c.exact || field == "title" || field == "tags")) { // written by a database
 		return ""
+	}
+	if inert {
+		return FromInert(cell)
 	}
 	return cell
 }

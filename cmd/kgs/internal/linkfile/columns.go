@@ -113,16 +113,20 @@ var products = []*product{
 	},
 }
 
+// ruleNames are columns of a list of redirect rules, such as source,target,code.
+var ruleNames = []string{"source", "sourceurl", "from", "regex"}
+
 // ownNames are columns of a kgs export that an import ignores without a note.
 var ownNames = []string{"shorturl", "createdat", "updatedat", "visits", "owner", ReasonColumn}
 
 // columns describes the columns of a table, or the members of a JSON object.
 type columns struct {
-	product *product // nil: kgs or unknown
-	names   []string
-	fields  []string // by column; "": the column is ignored
-	exact   bool     // kgs wrote the file, so every character counts
-	typed   bool     // JSON members, to which Inert was not applied
+	product  *product // nil: kgs or unknown
+	names    []string
+	fields   []string // by column; "": the column is ignored
+	exact    bool     // kgs wrote the file, so every character counts
+	ruleCode bool     // the column code may contain HTTP statuses instead of short codes
+	typed    bool     // JSON members, to which Inert was not applied
 }
 
 // columnsOf maps names to fields. If format is "", it detects the product. ok is false if no column has URLs.
@@ -151,6 +155,9 @@ func columnsOf(names []string, format string) (c columns, ok bool) {
 				}
 			}
 		}
+	}
+	if at := has["code"]; at > 0 && c.fields[at-1] == fieldCode && slices.ContainsFunc(ruleNames, func(name string) bool { return has[name] > 0 }) {
+		c.ruleCode = true
 	}
 	c.exact = c.product == nil && c.has(fieldKey) && has["url"] > 0
 	if c.exact {

@@ -192,7 +192,9 @@ func (d *document) row(l level) (Row, bool) {
 			return row, true
 		}
 	}
-	row.Link, row.Fault = d.link(cells, d.keepCodes)
+	if row.Link, row.Fault = d.link(cells, d.keepCodes); row.Fault == nil && d.format == "" {
+		row.Fault = d.checkTargets([][]string{cells})
+	}
 	return row, true
 }
 

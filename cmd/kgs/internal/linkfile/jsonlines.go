@@ -49,11 +49,11 @@ type importedLink struct {
 	Alias    json.RawMessage `json:"alias"` // a string; in an export, whether Key is an alias
 	Title    string          `json:"title"`
 	Tags     []string        `json:"tags"`
-	Redirect int             `json:"redirect"`
+	Redirect jsonCount       `json:"redirect"`
 
-	ExpiresAt time.Time `json:"expires_at"`
-	NotBefore time.Time `json:"not_before"`
-	MaxVisits int       `json:"max_visits"`
+	ExpiresAt jsonTime  `json:"expires_at"`
+	NotBefore jsonTime  `json:"not_before"`
+	MaxVisits jsonCount `json:"max_visits"`
 
 	ForwardQuery bool `json:"forward_query"`
 
@@ -61,9 +61,32 @@ type importedLink struct {
 	ShortURL  json.RawMessage `json:"short_url"`
 	CreatedAt json.RawMessage `json:"created_at"`
 	UpdatedAt json.RawMessage `json:"updated_at"`
-	Visits    int             `json:"visits"`
+	Visits    jsonCount       `json:"visits"`
 	Owner     json.RawMessage `json:"owner"`
 	Reason    json.RawMessage `json:"reason"` // why an earlier import refused the link
+}
+
+// jsonTime and jsonCount accept the same forms as the cells of a table.
+type (
+	jsonTime  time.Time
+	jsonCount int
+)
+
+func (t *jsonTime) UnmarshalJSON(data []byte) (err error) {
+	if cell := cellOf(data); cell != "" {
+		*(*time.Time)(t), err = timeOf(cell)
+	}
+	return err
+}
+
+func (c *jsonCount) UnmarshalJSON(data []byte) error {
+	err := json.Unmarshal(data, (*int)(c))
+	if err != nil {
+		if n, invalid := countOf(cellOf(data)); invalid == nil {
+			*c, err = jsonCount(n), nil
+		}
+	}
+	return err
 }
 
 func parseLink(text []byte) (client.NewLink, error) {
@@ -82,9 +105,9 @@ func parseLink(text []byte) (client.NewLink, error) {
 	if _, err := decoder.Token(); err != io.EOF {
 		return client.NewLink{}, errors.New("not a JSON link: there is more text after it on the line")
 	}
-	link := client.NewLink{URL: in.URL, Alias: in.Key, Title: in.Title, Tags: in.Tags, Redirect: in.Redirect,
-		ExpiresAt: in.ExpiresAt, NotBefore: in.NotBefore, MaxVisits: in.MaxVisits, ForwardQuery: in.ForwardQuery}
-	if err := checkVisits(link, in.Visits); err != nil {
+	link := client.NewLink{URL: in.URL, Alias: in.Key, Title: in.Title, Tags: in.Tags, Redirect: int(in.Redirect),
+		ExpiresAt: time.Time(in.ExpiresAt), NotBefore: time.Time(in.NotBefore), MaxVisits: int(in.MaxVisits), ForwardQuery: in.ForwardQuery}
+	if err := checkVisits(link, int(in.Visits)); err != nil {
 		return client.NewLink{}, err
 	}
 	if in.Key == "" {

@@ -205,37 +205,6 @@ func (t *layout) duplicate() string {
 	return ""
 }
 
-// checkURLs refuses a table if the column of targets is uncertain. This is the case if another column has
-// URLs too, and the name of the known one could also stand for short URLs, or if only the other one has URLs.
-func (t *layout) checkURLs(rows [][]byte) error {
-	if t.product != nil || t.exact || t.reasons { // a file of rejected rows: Open has accepted the original file
-		return nil
-	}
-	at, other, has := slices.Index(t.fields, "url"), "", false
-	for _, row := range rows {
-		cells, _ := t.split(row)
-		for i, cell := range cells[:min(len(cells), len(t.names))] {
-			name := normal(t.names[i])
-			isOther := t.fields[i] == "" || t.fields[i] == fieldShort && (name == "link" || name == "url")
-			switch {
-			case i == at:
-				has = has || hasURL([]byte(cell)) || hostName.MatchString(cell)
-			case other == "" && isOther && startsURL.MatchString(cell) && !slices.Contains(ownNames, name):
-				other = t.names[i]
-			}
-		}
-	}
-	switch {
-	case other == "":
-		return nil
-	case !has:
-		return fmt.Errorf("%q contains no URLs, but %q does: rename that column to Destination URL", t.names[at], other)
-	case slices.Contains([]string{"url", "urls", "link", "links"}, normal(t.names[at])):
-		return fmt.Errorf("both %q and %q contain URLs: rename the column with the targets to Destination URL", t.names[at], other)
-	}
-	return nil
-}
-
 var (
 	timestamp = regexp.MustCompile(`^(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d)?$`)
 	digits    = regexp.MustCompile(`^\d*$`)

@@ -50,9 +50,10 @@ func (u urlList) next() (Row, error) {
 
 var (
 	errStop    = errors.New("the URL ends with a full stop: remove it, or write %2E if it belongs to the URL")
+	errCut     = errors.New("the URL ends with …, so it was cut off: copy all of it")
 	errHTML    = errors.New("there is HTML around the URL")
 	errTwoURLs = errors.New("there are several URLs")
-	twoURLs    = regexp.MustCompile(`(?i)^[^?#]*[,;|]https?://`)
+	twoURLs    = regexp.MustCompile(`(?i)^([^?#]*[,;|]|https?://[^?#%]*[a-z0-9])https?://`)
 	htmlTag    = regexp.MustCompile(`^[^?#]*</?[a-zA-Z]`)
 )
 
@@ -70,10 +71,12 @@ func pastedURL(text string) (string, error) {
 	if target == "" {
 		return "", errNoURL
 	}
-	if (strings.HasSuffix(target, ".") || strings.HasSuffix(target, "…")) && !strings.Contains(target, "/wiki/") {
+	switch isWiki := strings.Contains(target, "/wiki/"); {
+	case strings.HasSuffix(target, "…") && !isWiki:
+		return target, errCut
+	case strings.HasSuffix(target, ".") && !isWiki:
 		return target, errStop
-	}
-	if htmlTag.MatchString(target) {
+	case htmlTag.MatchString(target):
 		return target, errHTML
 	}
 	return target, checkScheme(target)

@@ -298,3 +298,32 @@ func TestRowFaults(t *testing.T) {
 		}
 	}
 }
+
+// TestLookalikes: what only looks like a short code, a target or a row is not taken for one.
+func TestLookalikes(t *testing.T) {
+	for file, want := range map[string]string{
+		"source,target,code\n/old,https://a.test/,301\n":            "https://a.test/ old|||301\n",
+		"url,code\nhttps://a.test/,301\n":                           "https://a.test/ 301|||0\n",
+		"destination,slug,expires\nhttps://a.test/,NULL,NULL\n":     "https://a.test/\n",
+		"key,url\nNULL,https://a.test/\n":                           "https://a.test/ NULL|||0\n",
+		"| url | title |\n|:--|---|\n| https://a.test/ | A |\n":     "https://a.test/ |A||0\n",
+		"https://a.test/web/2020/https://b.test/\n":                 "https://a.test/web/2020/https://b.test/\n",
+		`[{"link":"https://a.test/","photo":"https://b.test/"}]`:    "https://a.test/\n",
+		`[{"link":"https://s.test/a","goes_to":"https://b.test/"}]`: `! both "link" and "goes_to"`,
+		"https://a.test/xhttps://a.test/y\n":                        "! several URLs",
+		"https://a.test/long-pa…\n":                                 "! cut off",
+	} {
+		got := readAll(t, file, Options{KeepCodes: true})
+		if want, fails := strings.CutPrefix(want, "! "); got != want && !(fails && strings.Contains(got, want)) {
+			t.Errorf("%q: got %q, want %q", file, got, want)
+		}
+	}
+}
+
+// TestJSONOfScripts: times and numbers in JSON may be written like cells.
+func TestJSONOfScripts(t *testing.T) {
+	link, err := parseLink([]byte(`{"url":"https://a.test/","expires_at":"2027-06-30 12:00:00","not_before":null,"max_visits":5.0,"redirect":"301"}`))
+	if err != nil || link.ExpiresAt.Unix() != 1814356800 || !link.NotBefore.IsZero() || link.MaxVisits != 5 || link.Redirect != 301 {
+		t.Errorf("%+v, %v", link, err)
+	}
+}

@@ -151,6 +151,11 @@ func (t *tableRows) whole() (record []byte, lines int) {
 	}
 }
 
+// isRule reports whether a record is the line that Markdown and database shells draw below a header.
+func isRule(record []byte) bool {
+	return len(bytes.TrimLeft(record, "-+|:"+blanks)) == 0 && bytes.Contains(record, []byte("--"))
+}
+
 // cells returns the cells of a record, one for each column. Spreadsheets omit empty cells at the end of a
 // row, or write additional ones.
 func (t *tableRows) cells(record []byte) ([]string, error) {
@@ -167,7 +172,7 @@ func (t *tableRows) cells(record []byte) ([]string, error) {
 		return nil, err
 	}
 	isFilled := func(cell string) bool { return strings.Trim(cell, spaces) != "" }
-	if !slices.ContainsFunc(cells, isFilled) {
+	if !slices.ContainsFunc(cells, isFilled) || isRule(record) {
 		return nil, errEmptyRow
 	}
 	if line := string(bytes.TrimRight(record, "\r\n")); len(t.fields) == 1 && len(cells) > 1 && cellsIn(line, t.comma) == 0 && line[0] != '"' {
