@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // devConfig configures a cluster on this machine.
@@ -17,6 +20,7 @@ type devConfig struct {
 	nodes                 int
 	httpPort, clusterPort int
 	dataDir               string // "": a temporary directory
+	temporary             bool   // dataDir is deleted at the end
 	restartAfter          time.Duration
 	auth                  string // on or off
 	tls                   bool
@@ -35,7 +39,8 @@ func newDev() *cobra.Command {
 		Short: "Run a cluster on this machine to try kgs",
 		Long: `Run a cluster on this machine to try kgs. Each node is a separate process: n1 listens on
 --http-port, n2 on the next port, and so on. A node that dies is restarted. Ctrl-C stops
-the cluster.
+the cluster and, without --data-dir, deletes its data. A node that you remove from the
+cluster stays stopped.
 
 The data, log and pid of each node are in DIR/n1, DIR/n2 and so on. With the same
 --data-dir, the cluster continues where it stopped. Settings of 'kgs serve' that can be
@@ -67,7 +72,7 @@ the same for all nodes, such as KGS_CORS_ORIGINS, are read from the environment.
 	flags.IntVar(&c.nodes, "nodes", 3, "number of nodes")
 	flags.IntVar(&c.httpPort, "http-port", 8080, "HTTP port of n1; the other nodes use the next ones")
 	flags.IntVar(&c.clusterPort, "cluster-port", 9080, "cluster port of n1; the other nodes use the next ones")
-	flags.StringVar(&c.dataDir, "data-dir", "", "`DIR` for all data (default: a temporary directory, removed at exit)")
+	flags.StringVar(&c.dataDir, "data-dir", "", "`DIR` for all data (default: a temporary directory, deleted at exit)")
 	flags.BoolVar(&c.tls, "tls", false, "use TLS between the nodes, and HTTPS, with a new CA in DIR/tls")
 	flags.DurationVar(&c.restartAfter, "restart-after", 3*time.Second, "how long to wait before restarting a dead node; 0: never restart")
 	authFlag(flags, &c.auth)
@@ -81,7 +86,8 @@ func dev(ctx context.Context, c devConfig, changed func(flag string) bool) (err 
 		if c.dataDir, err = os.MkdirTemp("", "kgs-dev-"); err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, os.RemoveAll(c.dataDir)) }()
+		c.temporary = true
+		defer func() { err = c.deleteData(err) }()
 	} else if err := os.MkdirAll(c.dataDir, 0o750); err != nil {
 		return fmt.Errorf("--data-dir: %w", err)
 	}
@@ -105,13 +111,31 @@ func dev(ctx context.Context, c devConfig, changed func(flag string) bool) (err 
 	return s.run(ctx, func(ctx context.Context) error { return c.welcome(ctx, s) })
 }
 
-// ignoredByDev returns the environment variables that would set what dev sets for each node.
-func ignoredByDev() (names []string) {
-	for _, arg := range (devNode{certDir: "tls"}).args() {
-		if name, ok := strings.CutPrefix(arg, "--"); ok && name != "auth" && os.Getenv(envName(name)) != "" {
-			names = append(names, envName(name))
-		}
+const keepData = `To keep the data, start with --data-dir DIR, or make run ARGS="--data-dir DIR".`
+
+// deleteData deletes the temporary directory after the cluster has ended with err. It keeps the directory if
+// err refers to a log in it.
+func (c devConfig) deleteData(err error) error {
+	if errors.As(err, new(devError)) {
+		return err
 	}
+	started := hasNode(filepath.Join(c.dataDir, nodeName(0)))
+	if failed := os.RemoveAll(c.dataDir); failed != nil {
+		return errors.Join(err, failed)
+	}
+	if started {
+		fmt.Fprintf(c.stderr, "Deleted %s with all keys and links.\n%s\n", c.dataDir, keepData)
+	}
+	return err
+}
+
+// ignoredByDev returns the settings in the environment that dev does not pass on to the nodes.
+func ignoredByDev() (names []string) {
+	newServe().Flags().VisitAll(func(flag *pflag.Flag) {
+		if name := envName(flag.Name); flag.Name != "auth" && os.Getenv(name) != "" && !slices.Contains(devPasses, name) {
+			names = append(names, name)
+		}
+	})
 	return names
 }
 

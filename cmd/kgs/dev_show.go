@@ -116,11 +116,12 @@ func (c devConfig) tokens(nodes []devNode) []string {
 
 // devView is the output once the cluster has a leader.
 type devView struct {
-	Nodes   []devNodeView `json:"nodes"`
-	Leader  string        `json:"leader"`
-	DataDir string        `json:"data_dir"`
-	Token   string        `json:"token,omitempty"` // an admin token
-	CA      string        `json:"ca,omitempty"`
+	Nodes     []devNodeView `json:"nodes"`
+	Leader    string        `json:"leader"`
+	DataDir   string        `json:"data_dir"`
+	Token     string        `json:"token,omitempty"` // an admin token
+	CA        string        `json:"ca,omitempty"`
+	Temporary bool          `json:"temporary,omitempty"` // DataDir is deleted at the end
 }
 
 type devNodeView struct {
@@ -132,11 +133,14 @@ type devNodeView struct {
 
 // show prints the nodes and what to do next.
 func (c devConfig) show(s *supervisor, status client.ClusterStatus, token string) error {
-	view := devView{Leader: status.Leader, DataDir: c.dataDir, Token: token}
+	view := devView{Leader: status.Leader, DataDir: c.dataDir, Token: token, Temporary: c.temporary}
 	if dir := c.certDir(); dir != "" {
 		view.CA = filepath.Join(dir, certs.CAFile)
 	}
 	for i, n := range s.nodes {
+		if s.wasRemoved(i) {
+			continue
+		}
 		node := devNodeView{ID: n.id, PID: s.at(i).pid(), HTTP: n.url()}
 		for _, known := range status.Nodes {
 			if known.ID == n.id {
@@ -184,8 +188,13 @@ Try it on any node:
 Kill the leader, %[4]s, and watch another node take over:
   kill -9 %[5]d
 
-Data and logs are in %[6]s. Ctrl-C stops the cluster.`,
+Data and logs are in %[6]s.`,
 		urls[0], last, strings.Join(urls, ","), v.Leader, leaderPID, v.DataDir, os.Args[0], header, curl, kgsCA)
+	if v.Temporary {
+		t.text("Ctrl-C stops the cluster and DELETES its data.\n%s", keepData)
+	} else {
+		t.text("Ctrl-C stops the cluster and keeps its data.")
+	}
 }
 
 // watchLeader reports new leaders until ctx ends.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"time"
 )
@@ -144,6 +145,8 @@ func (s *supervisor) keep(ctx context.Context, i int, begun chan<- error) {
 		case err == nil:
 			serving = true
 			tell(nil)
+		case s.wasRemoved(i): // in an earlier run: the cluster starts without it
+			tell(nil)
 		case !serving && !p.killed():
 			tell(err)
 			return
@@ -165,12 +168,23 @@ func (s *supervisor) awaitEnd(ctx context.Context, i int) bool {
 	case <-ctx.Done():
 		return false
 	}
+	if n := s.nodes[i]; s.wasRemoved(i) {
+		s.say("%s was removed from the cluster and stays stopped; to bring it back, delete %s before the next start with this --data-dir", n.id, n.dir)
+		return false
+	}
 	then := fmt.Sprintf("it restarts in %s", s.restartAfter)
 	if s.restartAfter == 0 {
 		then = "it is not restarted (--restart-after 0)"
 	}
 	s.say("%s (pid %d) died: %s; %s", s.nodes[i].id, p.pid(), p.why(), then)
 	return s.restartAfter > 0
+}
+
+// wasRemoved reports whether a node has ended because it is no longer a member. Only its last line says so:
+// the exit code is 1 for every failure.
+func (s *supervisor) wasRemoved(i int) bool {
+	p := s.at(i)
+	return isClosed(p.exited()) && strings.Contains(p.why(), " "+s.nodes[i].id+" was removed from cluster ")
 }
 
 // relaunch starts a node after the delay. It returns false if ctx ends first.
