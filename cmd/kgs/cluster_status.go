@@ -71,6 +71,9 @@ func statusTable(t *table, status client.ClusterStatus) {
 	switch spare := spareVoters(nodes); {
 	case spare < 0:
 		verdict.style = bad
+		if status.Leader == "" { // otherwise a majority runs, and the remarks say what it lacks
+			remarks = append(remarks, adviceNoMajority)
+		}
 	case spare == 0:
 		verdict.style = tight
 	}

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"net/http"
 
 	"github.com/spf13/cobra"
 )
@@ -17,19 +16,20 @@ func newHealth() *cobra.Command {
 		Long: `Check that a node can serve requests, like GET /readyz. Use this for health checks of
 containers and in scripts. If --addr has several addresses, all of these nodes must be ready.
 
-Without a leader, no node is ready, but all still redirect. So where an unhealthy node is
-restarted or gets no more requests, use --redirects.`,
+Without a leader, no node is ready, but all still redirect. Use --redirects if a failed check
+restarts the node or takes it out of a load balancer.`,
 		Example: `  kgs health && echo ready`,
 		Args:    wantArgs(),
 		RunE: f.run(func(ctx context.Context, s *session, _ []string) error {
-			web := &http.Client{Transport: &http.Transport{TLSClientConfig: f.tls}}
-			defer web.CloseIdleConnections()
 			page := "/readyz?verbose"
 			if redirects {
 				page = "/readyz/redirects"
 			}
 			for _, addr := range f.addrs {
-				if err := probe(ctx, web, addr, page, f.timeout); err != nil {
+				if err := probe(ctx, f.web(), addr, page, f.timeout); err != nil {
+					if next := nextStep(err.Error()); next != "" {
+						err = fmt.Errorf("%w; %s", err, next)
+					}
 					return fmt.Errorf("%s is not ready: %w", addr, err)
 				}
 			}

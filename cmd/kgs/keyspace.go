@@ -163,6 +163,9 @@ Alphabets: ` + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") 
 			if k.Blocklist, err = readWords(blocklist); err != nil {
 				return local(err)
 			}
+			if len(k.Blocklist) == 0 {
+				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s contains no words, so none is blocked\n", blocklist)
+			}
 		}
 		return create(cmd, args)
 	}

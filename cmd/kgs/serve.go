@@ -9,7 +9,6 @@ import (
 	"net"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
@@ -135,6 +134,7 @@ func serve(ctx context.Context, f *serveFlags, stdout io.Writer, log hclog.Logge
 		return errors.Join(err, node.Close())
 	}
 	endBackups := f.startBackups(running, node, log, registry)
+	go warnWithoutLeader(running, node.Ready, log)
 	manager.serving()
 	err = serveHTTP(running, f, config, node, listener, certificates.server())
 	if context.Cause(running) == errLeaving && err == nil {
@@ -143,6 +143,7 @@ func serve(ctx context.Context, f *serveFlags, stdout io.Writer, log hclog.Logge
 		}
 	}
 	stop(nil)
+	defer reportSlowStop(running, log, "the disk, the other nodes or a backup")()
 	endBackups()
 	if cause := context.Cause(running); errors.As(cause, new(fatalError)) {
 		log.Error("this node must stop", "error", cause)
@@ -201,21 +202,8 @@ func serveHTTP(ctx context.Context, f *serveFlags, config cluster.Config, node *
 	config.Logger.Info("node is up", "node", config.NodeID, "http", config.HTTPAdvertise,
 		"cluster", config.ClusterAdvertise, "version", config.Version)
 	f.explainTokens(node, config.Logger)
+	defer reportSlowStop(ctx, config.Logger, "the leadership transfer and the requests in flight")()
 	return server.Serve(ctx, listener)
-}
-
-// closeTimeout limits the shutdown, because a node whose disk hangs may never close.
-const closeTimeout = 20 * time.Second
-
-func closeNode(node io.Closer) error {
-	done := make(chan error, 1)
-	go func() { done <- node.Close() }()
-	select {
-	case err := <-done:
-		return err
-	case <-time.After(closeTimeout):
-		return fmt.Errorf("the node did not stop within %s, so the process ends as in a crash; nothing acknowledged is lost", closeTimeout)
-	}
 }
 
 // listenHTTP listens on addr. Its errors say what to do.

@@ -90,6 +90,9 @@ func (f *clientFlags) run(do action) func(*cobra.Command, []string) error {
 		if f.tokenFrom != "" && client.HasCode(err, "unauthorized") {
 			return serverError{fmt.Errorf("%w; set another one with %s", err, f.tokenFrom)}
 		}
+		if client.HasCode(err, "no_leader") {
+			return serverError{f.explainNoLeader(cmd, err)}
+		}
 		return serverError{explain(err)}
 	}
 }
@@ -195,6 +198,11 @@ func character(text string) string {
 // is not running.
 func (f *clientFlags) client(timeout time.Duration, addrs ...string) (*client.Client, error) {
 	return client.New(client.Config{Addrs: addrs, Token: f.token, TLS: f.tls, Timeout: timeout, FailFast: !f.patient})
+}
+
+// web returns an HTTP client for single requests outside the API.
+func (f *clientFlags) web() *http.Client {
+	return &http.Client{Transport: &http.Transport{TLSClientConfig: f.tls, DisableKeepAlives: true}}
 }
 
 // within returns --timeout if it was given, otherwise usual.
