@@ -88,15 +88,19 @@ func (f *clientFlags) readSnapshot(name, short string, read func(path string, fi
 func newSnapshotRestore(f *clientFlags) *cobra.Command {
 	var floors floorsFlag
 	var once string
+	var yes bool
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Restore the running cluster from a backup file",
 		Long: `Restore the running cluster from a backup file.
 
-  - The links are then those of the backup. Links created since are gone.
+  - The backup replaces all links. Links created since are gone.
   - Keys are not restored. All keys issued so far are burned and never issued again,
     including those that were taken but not used yet.
   - Members, tokens and settings of the cluster do not change.
+
+On a terminal, the command says what it will discard and asks first. It does not ask with
+--yes or --format json, or if its input or output is redirected.
 
 A backup of another cluster can only be restored into a new one. It needs --floor, because
 the backup does not show how many keys the other cluster issued afterwards. So does a
@@ -107,6 +111,7 @@ backup that includes log entries which this cluster lost in a recovery.`,
 		ValidArgsFunction: completeFile,
 	}
 	floors.add(cmd)
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().StringVar(&once, "idempotency-key", "", "`KEY` printed by an earlier attempt whose outcome is unknown, so that the restore takes effect once")
 	cmd.RunE = f.run(func(ctx context.Context, s *session, args []string) error {
 		file, size, err := openSnapshot(args[0])
@@ -114,8 +119,14 @@ backup that includes log entries which this cluster lost in a recovery.`,
 			return local(err)
 		}
 		defer file.Close()
-		if _, err := verifySnapshot(args[0], file, size); err != nil {
+		info, err := verifySnapshot(args[0], file, size)
+		if err != nil {
 			return local(err)
+		}
+		if !yes && s.interactive() {
+			if err := s.confirmRestore(ctx, f, info); err != nil {
+				return err
+			}
 		}
 		ctx, cancel := context.WithTimeout(ctx, f.timeout)
 		defer cancel()

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -181,5 +182,30 @@ func TestWatchTerminalLost(t *testing.T) {
 	frames := strings.Split(s.close(), toTop)
 	if last := frames[len(frames)-1]; !regexp.MustCompile(`(?s)no node could be reached; is a node.*Last known state:.*cluster c1   leader n1`).MatchString(last) {
 		t.Errorf("it shows %q", last)
+	}
+}
+
+// TestRestoreAsks: on a terminal, a restore needs a yes. TestSnapshotRestore shows that scripts are not asked.
+func TestRestoreAsks(t *testing.T) {
+	var restored atomic.Bool
+	url := api(t, map[string]http.HandlerFunc{
+		"GET /v1/cluster": answers(200, statusAnswer),
+		"GET /metrics":    answers(200, "kgs_links 1.2e+06\n"),
+		"PUT /v1/cluster/snapshot": func(w http.ResponseWriter, r *http.Request) {
+			restored.Store(true)
+			answers(200, `{"index":15}`)(w, r)
+		},
+	})
+	for _, tt := range []struct {
+		flag, typed string
+		restores    bool
+	}{{"", "\n", false}, {"", "no\n", false}, {"", "\x04", false}, {"", "Yes\n", true}, {"--yes", "", true}, {"--json", "", true}} {
+		s := newScreen(t, 100)
+		s.master.WriteString(tt.typed)
+		code := run(t.Context(), append([]string{"snapshot", "restore", goldenBackup, "--addr", url}, strings.Fields(tt.flag)...), s.tty, s.tty, s.tty)
+		text := s.close()
+		if restored.Swap(false) != tt.restores || (code == exitDone) != tt.restores || strings.Contains(text, "has 1200000 links now") != (tt.flag == "") {
+			t.Errorf("%+v: exit code %d\n%s", tt, code, text)
+		}
 	}
 }
