@@ -82,23 +82,25 @@ type memberView struct {
 	away    bool // nothing listens there; otherwise the majority may not be lost
 }
 
-func (r *recovery) run(ctx context.Context, s *session) error {
+func (r *recovery) run(ctx context.Context, s *session) (err error) {
 	if r.dataDir == "" {
 		return usageError(s.cmd, "set the survivor's data directory with --data-dir")
 	}
 	if _, err := os.Stat(r.dataDir); err != nil {
 		return err
 	}
+	if err := keepPrivate(r.dataDir); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, keepOwner(r.dataDir)) }()
 	log := hclog.New(&hclog.LoggerOptions{Level: hclog.Warn, Output: s.cmd.ErrOrStderr()})
 	stopped, err := cluster.OpenStopped(cluster.Config{DataDir: r.dataDir, Logger: log})
 	if err != nil {
 		return err
 	}
 	defer stopped.Close()
-	web := &http.Client{Transport: &http.Transport{TLSClientConfig: r.tls}}
-	defer web.CloseIdleConnections()
 	within := max(askWithin, r.within(s.cmd, askWithin)) // a shorter timeout could mistake a slow member for a lost one
-	view := newSurvivorView(ctx, web, stopped.Survivor(), within)
+	view := newSurvivorView(ctx, r.web(), stopped.Survivor(), within)
 	if !r.yes {
 		return s.out.print(view, view.table)
 	}

@@ -69,3 +69,22 @@ func TestRecoverALostMajority(t *testing.T) {
 	use(joined.URL)
 	checkLinks(t, c, &links)
 }
+
+// A recovery with sudo leaves no files that the node's user cannot open.
+func TestRecoverAsRoot(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("files of another user are needed: run as root")
+	}
+	c := proc.Start(t, 2)
+	for _, n := range c.Nodes {
+		n.Kill()
+	}
+	dir := c.Nodes[0].Dir
+	if out, err := exec.Command("chown", "-R", "65532", dir).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	kgs(t, "cluster", "recover", "--data-dir", dir, "--yes", "--force")
+	if out, err := exec.Command("find", dir, "-uid", "0").CombinedOutput(); err != nil || len(out) > 0 {
+		t.Errorf("%v; root owns:\n%s", err, out)
+	}
+}
