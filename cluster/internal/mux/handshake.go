@@ -91,7 +91,7 @@ func (m *Mux) offerHandshake(conn net.Conn, kind Kind, addr string) (peer Identi
 	case err != nil && m.cfg.TLS != nil:
 		return peer, explainTLS(addr, err) // the acceptor only checks the certificate after the dialer has finished its part of TLS
 	case err != nil:
-		return peer, fmt.Errorf("handshake with %s: %m", addr, err)
+		return peer, fmt.Errorf("handshake with %s: %w", addr, err)
 	}
 	if reason := welcome.GetRefusal(); reason != "" {
 		own, its := m.cfg.Self().ClusterID, welcome.GetHello().GetClusterId()
@@ -103,7 +103,7 @@ func (m *Mux) offerHandshake(conn net.Conn, kind Kind, addr string) (peer Identi
 		refusal = m.cfg.Check(kind, peer)
 	}
 	if err := writeMessage(conn, nil, &pb.Verdict{Refusal: reasonOf(refusal)}); err != nil {
-		return peer, fmt.Errorf("handshake with %s: %m", addr, err)
+		return peer, fmt.Errorf("handshake with %s: %w", addr, err)
 	}
 	if refusal != nil {
 		return peer, &RefusedError{Addr: addr, Reason: reasonOf(refusal), Err: refusal}
@@ -168,7 +168,7 @@ var errVersion = errors.New("unknown version of the protocol between nodes")
 // must be able to read a Welcome of version 1, so that both sides can report the reason.
 func (m *Mux) refuseVersion(conn net.Conn, version byte) error {
 	self := m.cfg.Self().NodeID
-	refusal := fmt.Errorf("%m: a node uses version %c, %s knows up to %c; upgrade %s first", errVersion, version, self, protocolVersion, self)
+	refusal := fmt.Errorf("%w: a node uses version %c, %s knows up to %c; upgrade %s first", errVersion, version, self, protocolVersion, self)
 	if err := readMessage(conn, &pb.Hello{}); err != nil { // unread data would reset the connection
 		return err
 	}

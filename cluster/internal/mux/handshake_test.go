@@ -2,6 +2,7 @@ package mux
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"net"
 	"os"
@@ -56,7 +57,7 @@ func TestHelloOfANewerVersionIsRefused(t *testing.T) {
 	if err := readMessage(conn, &welcome); err != nil {
 		t.Fatal(err)
 	}
-	if why := welcome.GetRefusal(); !strings.Contains(why, "version 2, node-a knows up to 1; upgrade node-a first") {
+	if why := welcome.GetRefusal(); !strings.HasPrefix(why, errVersion.Error()+": a node uses version 2, node-a knows up to 1; upgrade node-a first") {
 		t.Errorf("refused with %q", why)
 	}
 	if _, err := conn.Read(make([]byte, 1)); err != io.EOF {
@@ -90,4 +91,13 @@ func sayGolden(t *testing.T, conn net.Conn, change func([]byte)) []byte {
 		t.Fatal(err)
 	}
 	return hello
+}
+
+func TestAFailedHandshakeKeepsItsCause(t *testing.T) {
+	m := start(t, pipenet.New(), "a", nil)
+	conn, peer := net.Pipe()
+	peer.Close()
+	if _, err := m.offerHandshake(conn, RPC, "b"); !errors.Is(err, io.ErrClosedPipe) {
+		t.Error(err)
+	}
 }
