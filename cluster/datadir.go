@@ -141,8 +141,8 @@ func (d *dataDir) checkLog() error {
 	if err != nil || end >= d.machine.Applied() {
 		return err
 	}
-	received, err := d.snaps.HasReceived()
-	if err == nil && !received {
+	received, err := d.snaps.ReceivedUpTo()
+	if err == nil && received < d.machine.Applied() {
 		err = fmt.Errorf("%w: it ends at index %d, and the state is at %d", ErrLogCorrupt, end, d.machine.Applied())
 	}
 	return err

@@ -28,3 +28,18 @@ func TestSnapshotThatArrivedIsInstalled(t *testing.T) {
 	b.restore(sink.ID())
 	sameState(t, a, b)
 }
+
+// A follower may take several snapshots of its own before its log reaches the state that it has received.
+func TestReceivedUpToOutlivesItsNote(t *testing.T) {
+	leader, follower := openReplica(t, t.TempDir()), openReplica(t, t.TempDir())
+	leader.apply(20)
+	leader.snapshot(20)
+	leader.apply(30)
+	follower.restore(follower.receive(20, leader.stream()))
+	for index := uint64(21); index < 25; index++ {
+		follower.snapshot(index)
+		if got, err := follower.snaps.ReceivedUpTo(); got != 30 || err != nil {
+			t.Errorf("after a snapshot at %d: %d, %v", index, got, err)
+		}
+	}
+}

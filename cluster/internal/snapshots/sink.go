@@ -57,6 +57,11 @@ func (k *sink) Close() error {
 		if err := k.store.isNewest(k.note.Index); err != nil {
 			return err
 		}
+		received, err := k.store.ReceivedUpTo()
+		if err != nil {
+			return err
+		}
+		k.note.ReceivedUpTo = received
 	}
 	data, err := json.Marshal(k.note)
 	if err != nil {

@@ -54,6 +54,9 @@ type note struct {
 	raft.SnapshotMeta
 	Applied  uint64
 	Received bool // its stream is or was in a file
+
+	// ReceivedUpTo preserves the result of Store.ReceivedUpTo when older notes are dropped.
+	ReceivedUpTo uint64 `json:",omitempty"`
 }
 
 // New opens the snapshots in dir, and removes the leftovers of a crash.
@@ -109,10 +112,17 @@ func (s *Store) List() ([]*raft.SnapshotMeta, error) {
 	return metas, nil
 }
 
-// HasReceived reports whether one of the snapshots came from another node. The state may then be ahead of the log.
-func (s *Store) HasReceived() (bool, error) {
+// ReceivedUpTo returns the highest applied index of a state that came from another node, or 0. Up to
+// this index, the state may be ahead of the log.
+func (s *Store) ReceivedUpTo() (index uint64, err error) {
 	notes, err := s.notes()
-	return slices.ContainsFunc(notes, func(n note) bool { return n.Received }), err
+	for _, n := range notes {
+		index = max(index, n.ReceivedUpTo)
+		if n.Received {
+			index = max(index, n.Applied)
+		}
+	}
+	return index, err
 }
 
 // notes returns all notes, oldest first: ids sort by index and term.

@@ -1,0 +1,47 @@
+package cluster_test
+
+import (
+	"errors"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/harness"
+)
+
+// A received snapshot explains why the log lacks the entries in it, but not later ones.
+func TestALostEndOfTheLogIsNoticedAfterAReceivedSnapshot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 1, func(cfg *cluster.Config) { cfg.TrailingLogs = 1 })
+		write := func(n *cluster.Node) (index uint64) {
+			for range 5 {
+				o := n.CreateLinks(t.Context(), []cluster.CreateRequest{{Create: &pb.CreateLink{Link: &pb.Link{Url: "https://a.example/"}}}})[0]
+				if index = o.Index; o.Err != nil {
+					t.Fatal(o.Err)
+				}
+			}
+			return index
+		}
+		write(c.Node("n1"))
+		if err := c.Node("n1").Snapshot(); err != nil {
+			t.Fatal(err)
+		}
+		var cfg cluster.Config
+		applied := write(c.RunJoining("n2", func(joining *cluster.Config) { joining.NonVoter = true; cfg = *joining }))
+		c.Stop("n2")
+		log, err := raftlog.OpenFile(filepath.Join(c.Dir("n2"), "raft"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		last, err := log.LastIndex()
+		if err := errors.Join(err, log.DeleteRange(applied, last), log.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.TryRun(cfg); !errors.Is(err, cluster.ErrLogCorrupt) {
+			t.Errorf("start: %v", err)
+		}
+	})
+}
