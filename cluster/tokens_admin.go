@@ -109,6 +109,8 @@ func (n *Node) ensureAdminToken(ctx context.Context, requested bool) error {
 	}
 	cmd, _ := createToken(text, TokenRequest{Role: pb.Role_ADMIN, Name: adminTokenName})
 	if requested {
+		ctx, cancel := context.WithTimeout(ctx, maxRequestTime)
+		defer cancel()
 		_, err = n.writeOne(ctx, cmd)
 	} else {
 		_, err = n.proposeOne(ctx, cmd)
@@ -120,6 +122,7 @@ func (n *Node) ensureAdminToken(ctx context.Context, requested bool) error {
 }
 
 func (n *Node) showAdminToken(pending, text string) error {
+	id, _, _ := fsm.ParseToken(text)
 	// Remove the request first. If it survived a crash, the node would create a second token.
 	if err := removeToken(filepath.Join(n.cfg.DataDir, tokenRequestFile)); err != nil {
 		return err
@@ -128,6 +131,7 @@ func (n *Node) showAdminToken(pending, text string) error {
 	if err := errors.Join(os.Rename(pending, path), disk.SyncDir(vfs.Default, n.cfg.DataDir)); err != nil {
 		return err
 	}
+	n.cfg.AuditLogger.Info("admin token created", "id", id, "index", n.machine.Applied())
 	if n.cfg.AdminToken != nil {
 		n.cfg.AdminToken(text, path)
 	} else {

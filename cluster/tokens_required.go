@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -22,41 +23,50 @@ func (n *Node) keepTokenRule(ctx context.Context) {
 	for n.machine.Version() < 3 && ctx.Err() == nil { // the members may not know the command
 		_ = n.machine.WaitApplied(ctx, n.machine.Applied()+1)
 	}
-	tick := time.NewTicker(ruleTick)
-	defer tick.Stop()
-	for {
-		own := n.cfg.AdminToken != nil
-		if own != n.machine.TokensRequired() && n.allRequireTokens(ctx, own) {
-			_, err := n.proposeOne(ctx, &pb.Command{Op: &pb.Command_RequireTokens{RequireTokens: &pb.RequireTokens{Required: own}}})
-			if err == nil {
-				n.log.Info("all nodes have the same setting: the cluster remembers whether it requires tokens", "required", own)
-			}
+	own := n.cfg.AdminToken != nil
+	if own && n.machine.TokensRequired() {
+		return
+	}
+	for warned := false; ctx.Err() == nil; pause(ctx, ruleTick) {
+		on, off, complete := n.tokenSettings(ctx)
+		mixed, required := len(on) > 0 && len(off) > 0, n.machine.TokensRequired()
+		if mixed && !required && !warned {
+			n.log.Warn("only some nodes require tokens, and anybody who reaches the others is an admin; restart those with --auth on", "nodes", strings.Join(off, ","))
+			warned = true
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		// Only the leader changes the flag, and its own setting is fixed. So nothing is left to do once they agree.
+		if own == required || complete && !mixed && n.setTokenRule(ctx, own) == nil {
 			return
 		}
 	}
 }
 
-// allRequireTokens reports whether all other members are set to what is given. One that does
-// not answer may be set to something else.
-func (n *Node) allRequireTokens(ctx context.Context, required bool) bool {
+func (n *Node) setTokenRule(ctx context.Context, required bool) error {
+	result, err := n.proposeOne(ctx, &pb.Command{Op: &pb.Command_RequireTokens{RequireTokens: &pb.RequireTokens{Required: required}}})
+	switch {
+	case err != nil:
+	case required:
+		n.cfg.AuditLogger.Info("the cluster now requires tokens, because all nodes are set to --auth on", "index", result.Index)
+	default:
+		n.cfg.AuditLogger.Warn("the cluster no longer requires tokens, because no node is set to --auth on", "index", result.Index)
+	}
+	return err
+}
+
+// tokenSettings returns the members that are set to require tokens, and those that are not. complete
+// reports whether all have answered.
+func (n *Node) tokenSettings(ctx context.Context) (on, off []string, complete bool) {
 	servers, err := n.servers()
-	if err != nil {
-		return false
-	}
 	for _, s := range servers {
-		if string(s.ID) == n.cfg.NodeID {
-			continue
-		}
-		status, err := n.statusOf(ctx, string(s.Address))
-		if err != nil || status.Node != string(s.ID) || status.RequiresTokens != required {
-			return false
+		switch status, err := n.memberStatus(ctx, s); {
+		case err != nil:
+		case status.RequiresTokens:
+			on = append(on, status.Node)
+		default:
+			off = append(off, status.Node)
 		}
 	}
-	return true
+	return on, off, err == nil && len(on)+len(off) == len(servers)
 }
 
 func (n *Node) knownToRequireTokens() bool {

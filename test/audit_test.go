@@ -1,0 +1,54 @@
+package test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/harness"
+)
+
+// Some changes of access are made by a node, without a request. They are audited too.
+func TestNodesAuditTheirOwnChangesOfAccess(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		audit := &auditLog{}
+		c := harness.Start(t, 1, func(cfg *cluster.Config) {
+			withTokens(cfg)
+			cfg.AuditLogger = hclog.New(&hclog.LoggerOptions{Output: audit})
+		})
+		audit.await(t, "admin token created: id=")
+		audit.await(t, "the cluster now requires tokens")
+		cfg := c.Config("n1")
+		cfg.AdminToken = nil
+		c.Stop("n1")
+		c.RunWith(cfg)
+		audit.await(t, "the cluster no longer requires tokens")
+	})
+}
+
+// If one of the initial nodes lacks --auth on, the cluster never starts to require tokens. Any leader says so.
+func TestTheLeaderNamesNodesThatNeedNoToken(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		logs := map[string]*auditLog{"n1": {}, "n2": {}, "n3": {}}
+		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+			if cfg.NodeID != "n3" {
+				withTokens(cfg)
+			}
+			cfg.Logger = hclog.New(&hclog.LoggerOptions{Output: logs[cfg.NodeID], Level: hclog.Warn})
+		})
+		for _, id := range []string{"n2", "n3"} {
+			mustTransferTo(t, c, id)
+			logs[id].await(t, "--auth on: nodes=n3\n")
+		}
+	})
+}
+
+func (a *auditLog) await(t *testing.T, text string) {
+	t.Helper()
+	harness.AwaitTrue(t, "the log has "+text, func() bool { return strings.Contains(a.String(), text) })
+}
