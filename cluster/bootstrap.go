@@ -32,10 +32,11 @@ import (
 
 // enter decides how a node enters its cluster at its start.
 func (n *Node) enter(known bool) error {
-	n.settling.isNew = !known
+	n.settling.isNew = n.self().MemberAt == 0
 	switch {
 	case known:
 		n.log.Info("restarting from the data directory; ignoring initial cluster and join", "index", n.machine.Applied())
+		n.warnIfMoved()
 	case len(n.cfg.Join) > 0:
 		n.spawn(n.join)
 	case n.cfg.NodeID == n.founder():
@@ -47,6 +48,17 @@ func (n *Node) enter(known bool) error {
 	n.spawn(func(ctx context.Context) { n.checkAccepted(ctx, known) })
 	n.spawn(n.watchRemoval)
 	return nil
+}
+
+// warnIfMoved tells the operator if the other nodes dial an address that this node no longer advertises.
+func (n *Node) warnIfMoved() {
+	servers, _ := n.servers()
+	for _, s := range servers {
+		if string(s.ID) == n.cfg.NodeID && string(s.Address) != n.cfg.ClusterAdvertise {
+			n.log.Warn("the cluster knows this node under another address", "known", s.Address,
+				"fix", "kgs cluster join "+n.cfg.NodeID+" "+n.cfg.ClusterAdvertise)
+		}
+	}
 }
 
 // founder returns the id of the node that bootstraps the cluster.
@@ -86,7 +98,11 @@ func (n *Node) found(ctx context.Context) {
 			return
 		}
 		if time.Since(reported) > enterReport {
-			n.log.Info("waiting for all nodes of the initial cluster", "missing", err)
+			if awaitsReadmission(err) {
+				n.log.Warn("waiting to be added to a cluster", "reason", err)
+			} else {
+				n.log.Info("waiting for all nodes of the initial cluster", "missing", err)
+			}
 			reported = time.Now()
 		}
 		pause(ctx, enterRetry)
@@ -109,6 +125,8 @@ func (n *Node) checkInitialNodes(ctx context.Context) error {
 		status, err := n.statusOf(ctx, addr)
 		var refused *RefusedError
 		switch {
+		case awaitsReadmission(err):
+			return n.formed(ctx)
 		case errors.As(err, &refused):
 			return &foreignError{fmt.Sprintf("%s at %s refuses this node: %s", id, addr, refused.Reason)}
 		case err != nil:
@@ -144,7 +162,7 @@ func (n *Node) bootstrap() error {
 	return err
 }
 
-// join asks the given nodes to add this node until one does.
+// join asks the given nodes to add this node until one does, or until an admin has added it.
 func (n *Node) join(ctx context.Context) {
 	request := &clusterpb.JoinRequest{
 		Id: n.cfg.NodeID, Disk: n.id.self().DiskID, Http: n.cfg.HTTPAdvertise,
@@ -152,7 +170,7 @@ func (n *Node) join(ctx context.Context) {
 	}
 	var reported time.Time
 	var refused refusals
-	for ctx.Err() == nil {
+	for ctx.Err() == nil && !n.settling.once.Load() {
 		welcome := false
 		for _, addr := range n.joinThrough() {
 			response := &clusterpb.JoinResponse{}
@@ -179,7 +197,7 @@ func (n *Node) join(ctx context.Context) {
 			}
 			if time.Since(reported) > enterReport {
 				level := hclog.Info
-				if refusal != nil || errors.Is(err, fsm.ErrNodeBarred) {
+				if refusal != nil || errors.Is(err, fsm.ErrNodeBarred) || errors.Is(err, ErrRefused) {
 					level = hclog.Warn
 				}
 				n.log.Log(level, "not joined yet", "asked", addr, "reason", err)

@@ -28,6 +28,9 @@ func (n *Node) formed(ctx context.Context) error {
 		}
 		status, err := n.statusOf(ctx, addr)
 		switch {
+		case awaitsReadmission(err):
+			n.outside.Store(new(barredError(n.cfg.NodeID).Error()))
+			return err
 		case err != nil || !status.HasState || status.Applied == 0: // it may be about to form the cluster with this node
 		case status.Node == id && status.InitialCluster == n.cfg.initialCluster():
 			return errFormed

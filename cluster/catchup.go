@@ -43,7 +43,7 @@ type settling struct {
 	once atomic.Bool   // it was settled at some time since its start
 	lost chan struct{} // signaled when the node is no longer settled
 
-	isNew bool // the node has started without state
+	isNew bool // at its start, the state did not list this node as a member yet
 }
 
 func newSettling() settling {

@@ -66,7 +66,8 @@ type Config struct {
 	Tracer   trace.Tracer          // of requests that the front end traces; nil: none
 	Now      func() time.Time      // the time for log entries; default time.Now
 
-	// AuditLogger logs the nodes that join while this node leads; default Logger with the name audit.
+	// AuditLogger logs the changes of access that this node makes: nodes that join, admin tokens, and whether
+	// the cluster requires tokens; default Logger with the name audit.
 	AuditLogger hclog.Logger
 
 	// AdminToken, if not nil, makes this node require tokens. Once all members do, the cluster does too
@@ -170,7 +171,7 @@ func (c Config) Validate() error {
 	if len(c.InitialCluster) > 0 {
 		if addr, ok := c.InitialCluster[c.NodeID]; !ok {
 			fault("node id %q is not in the initial cluster (%s): correct one of them", c.NodeID, c.initialCluster())
-		} else if addr != c.ClusterAdvertise {
+		} else if addr != c.ClusterAdvertise && !hasJoined(c.Disk.Files(), c.DataDir) { // a member may have moved
 			fault("the initial cluster has %s at %s, but this node advertises %s: correct one of them", c.NodeID, addr, c.ClusterAdvertise)
 		}
 		if c.NonVoter {

@@ -58,6 +58,13 @@ func openIdentity(fs vfs.FS, dir, node string) (*identity, error) {
 	return id, nil
 }
 
+// hasJoined reports whether the data directory belongs to a cluster. It does not lock the directory.
+func hasJoined(fs vfs.FS, dir string) bool {
+	var id identity
+	data, err := disk.ReadFile(fs, filepath.Join(dir, identityFile))
+	return err == nil && json.Unmarshal(data, &id) == nil && id.Cluster != ""
+}
+
 func lockDir(fs vfs.FS, dir string) (io.Closer, error) {
 	lock, err := fs.Lock(filepath.Join(dir, "LOCK"))
 	if pathErr := (*os.PathError)(nil); errors.As(err, &pathErr) {

@@ -2,17 +2,20 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // A node that an admin removes may have been stolen, with its certificate. So where tokens are required, its id is
 // barred: the other nodes refuse it, whatever its data directory, until an admin readmits it. In the meantime, a node
-// that was started with --join keeps asking. Without tokens, anybody who reaches the cluster is an admin, and a
+// with an empty directory keeps asking. Without tokens, anybody who reaches the cluster is an admin, and a
 // removed node joins again by itself, as does one that was removed because it was dead.
 
 // Readmit allows a barred node to join again. It works on any member, before or after the node starts.
@@ -24,15 +27,34 @@ func readmission(id string) *pb.Command {
 	return &pb.Command{Op: &pb.Command_ReadmitNode{ReadmitNode: &pb.ReadmitNode{Id: id}}}
 }
 
-// readmitJoiner is for an admin who adds a node that is barred.
-func (n *Node) readmitJoiner(ctx context.Context, id string) error {
+// readmitJoiner readmits a barred node that an admin adds. It checks the address first, so that a mistyped
+// request does not lift the ban.
+func (n *Node) readmitJoiner(ctx context.Context, r *clusterpb.JoinRequest) error {
 	if err := n.catchUp(ctx, Linearizable); err != nil {
 		return err
 	}
-	if row, err := n.machine.Node(id); err != nil || !row.GetBarred() {
+	if row, err := n.machine.Node(r.Id); err != nil || !row.GetBarred() {
 		return err
 	}
-	return n.Readmit(ctx, id)
+	if _, err := n.checkAddress(r); err != nil {
+		return err
+	}
+	if r.Disk == "" && !n.barredAt(r.Id, r.Cluster) { // with a disk id, the node need not be running
+		if err := n.askJoiner(ctx, r); err != nil {
+			return err
+		}
+	}
+	return n.Readmit(ctx, r.Id)
+}
+
+// barredAt reports whether the barred node with this id answers at addr. It bypasses the RPC client, which
+// would remember the refusal and fail the join that follows.
+func (n *Node) barredAt(id, addr string) bool {
+	conn, err := dialRPC(n.mux, addr)
+	if err == nil {
+		conn.Close()
+	}
+	return errors.Is(err, barredError(id))
 }
 
 // barsRemoved reports whether a node that an admin removes is barred.
@@ -48,13 +70,25 @@ func (n *Node) isBarred(row *pb.Node, at raftlog.Position, peer mux.Identity) bo
 	return following == nil || !at.Before(raftlog.Position{Index: peer.MemberAt, Term: peer.MemberTerm})
 }
 
-func barredError(id string) error {
-	return fmt.Errorf("%w: kgs cluster readmit %s", fsm.ErrNodeBarred, id)
+// barredError is the refusal of the node with this id.
+type barredError string
+
+func (e barredError) Error() string {
+	return fmt.Sprintf("%v: kgs cluster readmit %s", fsm.ErrNodeBarred, string(e))
+}
+
+func (barredError) Unwrap() error { return fsm.ErrNodeBarred }
+
+// awaitsReadmission reports whether a peer has refused this node because it is barred. The handshake
+// carries only the text of a refusal.
+func awaitsReadmission(err error) bool {
+	var refused *RefusedError
+	return errors.As(err, &refused) && refused.ByPeer && strings.HasPrefix(refused.Reason, fsm.ErrNodeBarred.Error())
 }
 
 // notJoined returns the reason why the cluster does not let this node join, as an error for its clients.
 func (n *Node) notJoined() error {
-	if reason := n.outside.Load(); reason != nil {
+	if reason := n.outside.Load(); reason != nil && !n.settling.once.Load() { // only a member can catch up
 		return fmt.Errorf("%w: %s", ErrNoLeader, *reason)
 	}
 	return nil

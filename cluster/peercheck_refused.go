@@ -79,7 +79,7 @@ func (n *Node) checkAccepted(ctx context.Context, known bool) {
 			}
 			answers.add(err)
 		}
-		if refused := answers.decisive(); refused != nil && !(refused.Unsure && len(n.cfg.Join) > 0) { // join continues to ask
+		if refused := answers.decisive(); refused != nil && !(refused.Unsure && len(n.cfg.Join) > 0) && (known || !awaitsReadmission(refused)) { // otherwise the node keeps asking
 			refusals.by(refused)
 		}
 		if refusal := refusals.last(welcome > 0); refusal != nil {

@@ -31,18 +31,7 @@ func TestTheTokenRuleDoesNotWaitForAnUpgrade(t *testing.T) {
 // does not show its links to anybody.
 func TestANewNodeDoesNotFollowAnOldTokenRule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := harness.Start(t, 1, nil)
-		for i := range 300 {
-			create := &pb.CreateLink{Alias: fmt.Sprint("link", i), Link: &pb.Link{Url: "https://a.example/"}}
-			if o := c.Node("n1").CreateLinks(t.Context(), []cluster.CreateRequest{{Create: create}})[0]; o.Err != nil {
-				t.Fatal(o.Err)
-			}
-		}
-		cfg := c.Config("n1")
-		cfg.AdminToken = func(string, string) {}
-		c.Stop("n1")
-		n1 := c.RunWith(cfg)
-		harness.AwaitTrue(t, "n1 requires tokens", func() bool { return n1.Machine().TokensRequired() })
+		c := requiringTokensLate(t)
 		n2 := c.RunJoining("n2", func(cfg *cluster.Config) { cfg.SlowApplies(func() { time.Sleep(5 * time.Second) }) })
 		harness.AwaitTrue(t, "n2 has a link", func() bool { return n2.Machine().Applied() > 20 })
 		if n2.Machine().TokensRequired() {
@@ -58,4 +47,41 @@ func TestANewNodeDoesNotFollowAnOldTokenRule(t *testing.T) {
 			return required && err == nil
 		})
 	})
+}
+
+// The same holds if the node restarts with only a part of the log.
+func TestARestartedNewNodeDoesNotFollowAnOldTokenRule(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := requiringTokensLate(t)
+		c.Net.Delay("n1", "n2", 100*time.Millisecond)
+		n2 := c.RunJoining("n2", nil)
+		harness.AwaitTrue(t, "n2 has a link", func() bool { return n2.Machine().Applied() > 20 })
+		c.Isolate("n2")
+		c.Stop("n2")
+		if n2 = c.Restart("n2"); n2.Machine().TokensRequired() {
+			t.Fatal("it has caught up already")
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		if required, err := n2.TokensRequired(ctx, false); !required && err == nil {
+			t.Error("anybody may read the links on a node that has not caught up")
+		}
+	})
+}
+
+// requiringTokensLate returns a cluster that began to require tokens after 300 log entries.
+func requiringTokensLate(t *testing.T) *harness.Cluster {
+	c := harness.Start(t, 1, nil)
+	for i := range 300 {
+		create := &pb.CreateLink{Alias: fmt.Sprint("link", i), Link: &pb.Link{Url: "https://a.example/"}}
+		if o := c.Node("n1").CreateLinks(t.Context(), []cluster.CreateRequest{{Create: create}})[0]; o.Err != nil {
+			t.Fatal(o.Err)
+		}
+	}
+	cfg := c.Config("n1")
+	cfg.AdminToken = func(string, string) {}
+	c.Stop("n1")
+	n1 := c.RunWith(cfg)
+	harness.AwaitTrue(t, "n1 requires tokens", func() bool { return n1.Machine().TokensRequired() })
+	return c
 }

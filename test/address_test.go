@@ -1,6 +1,7 @@
 package test
 
 import (
+	"errors"
 	"net"
 	"sync"
 	"testing"
@@ -22,8 +23,7 @@ func TestAMemberMovesToAnotherAddress(t *testing.T) {
 		moved := c.Followers(leader)[0]
 		c.Stop(moved)
 		cfg := c.Config(moved)
-		cfg.InitialCluster, cfg.Join = nil, []string{harness.Addr(leader)}
-		cfg.ClusterAddr = moved + ":9081"
+		cfg.ClusterAddr = moved + ":9081" // InitialCluster still has the old address
 		c.RunWith(cfg)
 		join := cluster.JoinRequest{ID: moved, HTTP: cfg.HTTPAdvertise, Cluster: cfg.ClusterAddr}
 		if err := c.Node(leader).Join(patient(t), join); err != nil {
@@ -41,6 +41,29 @@ func TestAMemberMovesToAnotherAddress(t *testing.T) {
 		c.Kill(moved)
 		c.Restart(moved)
 		works(t, c)
+	})
+}
+
+// Repeating a join keeps the HTTP address that an admin has set, and cannot turn a voter into a non-voter.
+func TestARepeatedJoinKeepsAddressAndVote(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 2, nil)
+		awaitRegistered(t, c)
+		time.Sleep(time.Second)
+		n := c.Node(c.WaitLeader())
+		const proxy = "https://proxy.example"
+		for _, http := range []string{proxy, ""} {
+			if err := n.Join(patient(t), cluster.JoinRequest{ID: "n2", Cluster: harness.Addr("n2"), HTTP: http}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := n.Join(patient(t), cluster.JoinRequest{ID: "n2", Cluster: harness.Addr("n2"), NonVoter: true}); !errors.Is(err, cluster.ErrRefused) {
+			t.Errorf("a voter joins as a non-voter: %v", err)
+		}
+		if row, err := n.Machine().Node("n2"); row.GetHttp() != proxy || row.GetNonVoter() {
+			t.Errorf("%v, %v", row, err)
+		}
 	})
 }
 

@@ -197,3 +197,72 @@ func TestARemovalKeepsOutANodeThatIsJoining(t *testing.T) {
 		}
 	})
 }
+
+// withBarred returns a cluster from which an admin has removed a node. The node's data directory is empty.
+func withBarred(t *testing.T, id string) *harness.Cluster {
+	c := harness.Start(t, 3, withTokens)
+	awaitTokensRequired(t, c, true)
+	mustRemove(t, c, id)
+	c.Wipe(id)
+	return c
+}
+
+func TestARefusedJoinReadmitsNobody(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := withBarred(t, "n3")
+		n := c.Node("n1")
+		for _, addr := range []string{"no port", harness.Addr("n2"), harness.Addr("n3")} {
+			if err := n.Join(patient(t), cluster.JoinRequest{ID: "n3", Cluster: addr}); !errors.Is(err, cluster.ErrRefused) {
+				t.Errorf("join at %s: %v", addr, err)
+			}
+			if row, err := n.Machine().Node("n3"); !row.GetBarred() {
+				t.Fatalf("after a join at %s: %v, %v", addr, row, err)
+			}
+		}
+	})
+}
+
+// A pod of a StatefulSet always starts with --initial-cluster, and may do so before the admin readmits it.
+func TestARemovedInitialNodeWaitsToBeReadmitted(t *testing.T) {
+	t.Parallel()
+	for _, id := range []string{"n1", "n3"} { // n1 is the founder
+		t.Run(id, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := withBarred(t, id)
+				n := c.Run(id)
+				time.Sleep(15 * time.Second)
+				if check := clusterCheck(n); c.Fatal(id) != nil || !strings.Contains(check, "readmit "+id) {
+					t.Fatalf("status %q, fatal error %v", check, c.Fatal(id))
+				}
+				if err := c.Node("n2").Readmit(patient(t), id); err != nil {
+					t.Fatal(err)
+				}
+				awaitRole(t, c, id, voter)
+				if _, err := n.Authenticate(patient(t), "x"); err != nil {
+					t.Error(err)
+				}
+			})
+		})
+	}
+}
+
+// The only member in --join refuses a node and then becomes unreachable. An admin adds the node through another one.
+func TestANodeThatAnAdminAddsForgetsItsRefusal(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := withBarred(t, "n3")
+		leader := c.WaitLeader()
+		asked := c.Followers(leader)[0]
+		n := c.RunJoining("n3", func(cfg *cluster.Config) { cfg.Join = []string{harness.Addr(asked)} })
+		harness.AwaitTrue(t, "n3 is refused", func() bool { return strings.Contains(clusterCheck(n), "readmit") })
+		c.Net.CutBoth("n3", asked)
+		if err := c.Node(leader).Join(patient(t), cluster.JoinRequest{ID: "n3", Cluster: harness.Addr("n3")}); err != nil {
+			t.Fatal(err)
+		}
+		awaitRole(t, c, "n3", voter)
+		if _, err := n.Authenticate(patient(t), "x"); err != nil {
+			t.Errorf("a request to the new voter: %v", err)
+		}
+	})
+}
