@@ -901,8 +901,8 @@ paths:
       description: Available as long as the link redirects. It does not count as a visit.
       parameters: [Key, Format, Size, If-None-Match]
       x-headers: [X-Kgs-Age]
-      x-codes: [internal, link_not_found, link_not_yet, link_expired, link_used_up, too_many_requests, no_leader, busy, stopped, timeout, canceled]
-      responses:
+      x-codes: &qrCodes [internal, link_not_found, link_not_yet, link_expired, link_used_up, too_many_requests, no_leader, busy, stopped, timeout, canceled]
+      responses: &qrImage
         '200':
           description: The image.
           headers: [ETag, Cache-Control, Content-Security-Policy, X-Content-Type-Options]
@@ -912,6 +912,16 @@ paths:
         '304':
           description: Not modified.
           headers: [ETag, Cache-Control, X-Content-Type-Options]
+  /{key}/qr-code:
+    get:
+      tags: [shlink]
+      operationId: shlinkQR
+      summary: Get a short URL as a QR code
+      description: Works like `GET /{key}/qr`, for clients of Shlink 4 and earlier. The default size is 300 pixels. Other options are ignored.
+      parameters: [Key, Format, Size, If-None-Match]
+      x-headers: [X-Kgs-Age]
+      x-codes: *qrCodes
+      responses: *qrImage
 
   /openapi.json:
     get:
@@ -1056,8 +1066,8 @@ components:
       schema: {type: array, items: {type: string, pattern: '^([A-Za-z0-9_-]+=)?[0-9]+$'}}
       example: ['12000000', 'vouchers=40000']
     Page: {name: page, in: query, schema: {type: integer, minimum: 1, default: 1}}
-    ItemsPerPage: {name: itemsPerPage, in: query, description: '-1 returns all items.', schema: {type: integer, minimum: -1, maximum: 10000, default: 10}}
-    ItemsPerTagPage: {name: itemsPerPage, in: query, description: '-1 returns all items.', schema: {type: integer, minimum: -1, maximum: 10000, default: -1}}
+    ItemsPerPage: {name: itemsPerPage, in: query, description: '-1 means 10,000. A larger number is refused if the list has more than 10,000 items.', schema: {type: integer, minimum: -1, default: 10}}
+    ItemsPerTagPage: {name: itemsPerPage, in: query, description: '-1 means 10,000. A larger number is refused if the list has more than 10,000 items.', schema: {type: integer, minimum: -1, default: -1}}
     SearchTerm: {name: searchTerm, in: query, description: 'Only items whose short code, long URL, title or tags contain this text, ignoring case. At most 256 bytes.', schema: {type: string, maxLength: 256}}
     Tags: {name: 'tags[]', in: query, schema: {type: array, items: {type: string}}}
     TagsMode: {name: tagsMode, in: query, schema: {type: string, enum: [any, all], default: any}}

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 
 	"github.com/labstack/echo/v4"
 	"rsc.io/qr"
@@ -26,12 +27,29 @@ const qrDrawings = 1
 // qrCode is GET /{key}/qr: the short URL as a QR code. The image never changes while the link exists, so it
 // may be cached as long as a permanent redirect.
 func (s *Server) qrCode(ctx context.Context, c echo.Context) error {
+	return s.drawQR(ctx, c, c.Request().URL.Query())
+}
+
+// shlinkQRCode is GET /{key}/qr-code, where Shlink had QR codes before version 5. Invalid options are ignored.
+func (s *Server) shlinkQRCode(ctx context.Context, c echo.Context) error {
+	size, err := strconv.Atoi(c.QueryParam("size"))
+	if err != nil {
+		size = 300 // Shlink's default
+	}
+	query := url.Values{"size": {strconv.Itoa(min(max(size, minQR), maxQR))}}
+	if strings.EqualFold(c.QueryParam("format"), "svg") {
+		query.Set("format", "svg")
+	}
+	return s.drawQR(ctx, c, query)
+}
+
+func (s *Server) drawQR(ctx context.Context, c echo.Context, query url.Values) error {
 	key := pathParam(c, "key")
 	if !isKey(key) {
 		return refusef(kindLinkNotFound, "%.80q", key)
 	}
 	r := c.Request()
-	draw, contentType, size, err := qrQuery(r.URL.Query())
+	draw, contentType, size, err := qrQuery(query)
 	if err != nil {
 		return err
 	}

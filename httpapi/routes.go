@@ -100,6 +100,7 @@ func (s *Server) keyRoutes() []route {
 		{http.MethodPatch, "/:key", public, s.redirect},
 		{http.MethodDelete, "/:key", public, s.redirect},
 		{http.MethodGet, "/:key/qr", public, s.qrCode},
+		{http.MethodGet, "/:key/qr-code", public, s.shlinkQRCode},
 	}
 }
 

@@ -77,67 +77,6 @@ func unsupported(why string) handler {
 
 var errNoMercure = refusef(kindNotSupported, "kgs has no Mercure integration; GET /v1/watch streams link changes")
 
-// shlinkKinds maps kinds to the type, title and status that Shlink uses for them; the code remains ours.
-// shlinkProblems does the same for problems that Shlink distinguishes within one of our kinds.
-var shlinkKinds, shlinkProblems = func() (map[*kind]*kind, map[*problem]*kind) {
-	of := func(k *kind, status int, name, title string) *kind {
-		return &kind{status, k.code, title, shlinkErrors + name}
-	}
-	kinds := map[*kind]*kind{
-		kindUnauthorized: of(kindUnauthorized, http.StatusUnauthorized, "invalid-api-key", "Invalid API key"),
-		kindAliasTaken:   of(kindAliasTaken, http.StatusBadRequest, "non-unique-slug", "Invalid custom slug"),
-		kindNotFound:     of(kindNotFound, http.StatusNotFound, "not-found", "Not found"),
-	}
-	for _, k := range []*kind{kindInvalidRequest, kindInvalidURL, kindInvalidAlias, kindInvalidTimes} {
-		kinds[k] = of(k, http.StatusBadRequest, "invalid-data", "Invalid data")
-	}
-	for _, k := range []*kind{kindLinkNotFound, kindLinkExpired} {
-		kinds[k] = of(k, http.StatusNotFound, "short-url-not-found", "Short URL not found")
-	}
-	return kinds, map[*problem]*kind{
-		errNoToken:   of(kindUnauthorized, http.StatusUnauthorized, "missing-authentication", "Invalid authorization"),
-		errNoMercure: of(kindNotSupported, http.StatusNotImplemented, "mercure-not-configured", "Mercure integration not configured"),
-	}
-}()
-
-// inShlink returns the kind as Shlink's API presents it.
-func (k *kind) inShlink() *kind {
-	if theirs := shlinkKinds[k]; theirs != nil {
-		return theirs
-	}
-	return k
-}
-
-// shlinkElements are the invalid members that follow from a kind.
-var shlinkElements = map[*kind][]string{
-	kindInvalidURL: {"longUrl"}, kindInvalidAlias: {"customSlug"}, kindInvalidTimes: {"validSince", "validUntil"},
-}
-
-var shlinkTimes = strings.NewReplacer("expires_at", "validUntil", "not_before", "validSince")
-
-// explained are the kinds whose details need no title.
-var explained = map[*kind]bool{kindInvalidRequest: true, kindUnauthorized: true, kindForbidden: true, kindCrossOrigin: true, kindNotSupported: true}
-
-func (p *problem) forShlink() problemJSON {
-	theirs := shlinkProblems[p]
-	if theirs == nil {
-		theirs = p.kind.inShlink()
-	}
-	answer := p.asJSON()
-	answer.Type, answer.Title, answer.Status, answer.InvalidElements = theirs.uri, theirs.title, theirs.status, shlinkElements[p.kind]
-	if p.kind == kindInvalidTimes { // the only detail that contains field names of /v1
-		answer.Detail = shlinkTimes.Replace(p.detail)
-	}
-	if !explained[p.kind] && !strings.EqualFold(p.detail, p.kind.title) { // Shlink's clients show only the detail
-		answer.Detail = p.kind.title + ": " + answer.Detail
-	}
-	if p.member != "" {
-		answer.InvalidElements = []string{p.member}
-	}
-	answer.CustomSlug = p.slug
-	return answer
-}
-
 // shortURLFields are the fields of a short URL that clients can write.
 type shortURLFields struct {
 	linkFields
@@ -291,11 +230,30 @@ func (s *Server) getShortURL(ctx context.Context, c echo.Context) error {
 
 // updateShortURL is PATCH /rest/v3/short-urls/{key}.
 func (s *Server) updateShortURL(ctx context.Context, c echo.Context) error {
-	key, link, err := s.update(ctx, c, (*Server).decodeShortURLChanges)
+	key, link, err := s.update(ctx, c, func(s *Server, body []byte, r *http.Request) (*pb.UpdateLink, error) {
+		update, err := s.decodeShortURLChanges(body, r)
+		if err == nil {
+			err = s.dropUnchangedTimes(ctx, pathParam(c, "key"), update)
+		}
+		return update, err
+	})
 	if err != nil {
 		return err
 	}
 	return s.respondShortURL(ctx, c, key, link)
+}
+
+// dropUnchangedTimes removes the times from an update of an expired link if the link already has them. Edit forms
+// send all fields, and the log refuses an expiry in the past. Clients know times only to the second.
+func (s *Server) dropUnchangedTimes(ctx context.Context, key string, u *pb.UpdateLink) error {
+	if u.GetExpiresAt() == 0 || u.GetExpiresAt() > s.service.Now().UnixMilli() {
+		return nil
+	}
+	_, link, err := s.service.Link(ctx, cluster.Linearizable, key)
+	if err == nil && *u.ExpiresAt/1000 == link.ExpiresAt/1000 && (u.NotBefore == nil || *u.NotBefore/1000 == link.NotBefore/1000) {
+		u.ExpiresAt, u.NotBefore = nil, nil
+	}
+	return err
 }
 
 // redirectRulesJSON contains the target of a link and an empty list of rules.

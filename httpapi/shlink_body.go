@@ -26,7 +26,7 @@ var nullable = map[string]bool{"title": true, "validSince": true, "validUntil": 
 // decodeShlink decodes a JSON object or a form as Shlink does. It ignores unknown members: each version of
 // Shlink has others, and its clients send them to all. Strings may contain numbers and booleans.
 func decodeShlink(body []byte, r *http.Request, null nulls, fields ...field) error {
-	members, err := shlinkMembers(body, r)
+	members, err := shlinkMembers(body, r, fields)
 	if err != nil {
 		return err
 	}
@@ -45,14 +45,14 @@ func decodeShlink(body []byte, r *http.Request, null nulls, fields ...field) err
 	return nil
 }
 
-func shlinkMembers(body []byte, r *http.Request) (members map[string]json.RawMessage, err error) {
+func shlinkMembers(body []byte, r *http.Request, fields []field) (members map[string]json.RawMessage, err error) {
 	body = bytes.TrimSpace(body)
 	isJSON := bytes.HasPrefix(body, []byte("{")) || bytes.HasPrefix(body, []byte("["))
 	switch {
 	case !utf8.Valid(body):
 		return nil, invalidf("the body is not valid UTF-8")
 	case mediaType(r.Header) == typeForm && !isJSON:
-		return formMembers(string(body))
+		return formMembers(string(body), fields)
 	case hasLoneSurrogate(body):
 		return nil, invalidf("the JSON contains an unpaired surrogate")
 	case string(body) == "[]": // an empty object, as PHP writes it
@@ -66,10 +66,39 @@ func shlinkMembers(body []byte, r *http.Request) (members map[string]json.RawMes
 	return members, nil
 }
 
-func formMembers(form string) (map[string]json.RawMessage, error) {
+// parseForm parses a form or a query with a longUrl and the known parameters. It refuses one that would yield
+// another URL than the client meant. If the URL is not escaped, an unknown parameter after it is probably its own.
+func parseForm(form string, known ...string) (url.Values, error) {
 	values, err := url.ParseQuery(form)
 	if err != nil {
-		return nil, invalidf("invalid form: %v", err)
+		return nil, invalidf("%v: escape each parameter (encodeURIComponent)", err)
+	}
+	afterURL := false
+	for pair := range strings.SplitSeq(form, "&") {
+		text, _ := url.QueryUnescape(pair) // checked above
+		name, _, _ := strings.Cut(text, "=")
+		name, _, _ = strings.Cut(name, "[")
+		switch {
+		case !utf8.ValidString(text):
+			return nil, invalidf("parameter %.80q is not valid UTF-8", name).of(firstOf(name))
+		case afterURL && pair != "" && !slices.Contains(known, name):
+			return nil, invalidf("longUrl: escape the URL (encodeURIComponent), or its parameter %.80q is lost", name).of("longUrl")
+		}
+		afterURL = afterURL || name == "longUrl" && strings.Contains(pair, "://")
+	}
+	return values, nil
+}
+
+func formMembers(form string, fields []field) (map[string]json.RawMessage, error) {
+	known := []string{"validateUrl", "deviceLongUrls"} // of earlier versions
+	for _, f := range fields {
+		if f.name != "longUrl" {
+			known = append(known, f.name)
+		}
+	}
+	values, err := parseForm(form, known...)
+	if err != nil {
+		return nil, err
 	}
 	members := map[string]json.RawMessage{}
 	for key := range values {

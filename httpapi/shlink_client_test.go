@@ -295,3 +295,54 @@ func TestShlinkInOneStepFromAnotherSite(t *testing.T) {
 	ask(t, s, "GET", path, "", browser, "Sec-Fetch-Site: cross-site").wantProblem(403, "cross_origin")
 	ask(t, s, "GET", path, "", browser).wantProblem(403, "cross_origin")
 }
+
+// A long URL that a query or a form does not carry intact must not become a link to another page.
+func TestShlinkRefusesDamagedURLs(t *testing.T) {
+	for _, long := range []string{"https://a.example/?x=1&y=2", "https://a.example/?x=1&y=2;3", "https://a.example/?x=1&y=50%",
+		"https://a.example/?x=1&longUrl=2", "https%3A%2F%2Fa.example%2Fcaf%E9"} {
+		s := newServer(t, &fakenode.Node{})
+		t.Run("query "+long, func(t *testing.T) {
+			ask(t, s, "GET", "/rest/v3/short-urls/shorten?longUrl="+long, "").wantStatus(400)
+		})
+		t.Run("form "+long, func(t *testing.T) {
+			ask(t, s, "POST", "/rest/v3/short-urls", "longUrl="+long, "Content-Type: "+typeForm).wantStatus(400)
+		})
+	}
+	for _, form := range []string{"longUrl=https://a.example/?x=1&tags[]=a", "validateUrl=0&longUrl=https://a.example/?x=1", "longUrl=https://a.example/?x=1&validateUrl=0"} {
+		if u := ask(t, newServer(t, &fakenode.Node{}), "POST", "/rest/v3/short-urls", form, "Content-Type: "+typeForm).php(); u.LongURL != "https://a.example/?x=1" {
+			t.Errorf("%s: %+v", form, u)
+		}
+	}
+}
+
+// Edit forms send all fields. The log refuses an expiry in the past, so an unchanged one must not reach it.
+func TestShlinkEditsAnExpiredLink(t *testing.T) {
+	expired := time.Date(2020, 1, 2, 3, 4, 5, 678e6, time.UTC).UnixMilli()
+	for until, changed := range map[string]bool{"2020-01-02T03:04:05+00:00": false, "2020-01-02T03:04:06+00:00": true} {
+		node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/", ExpiresAt: expired}}}
+		ask(t, newServer(t, node), "PATCH", "/rest/v3/short-urls/abc", `{"title":"T","validSince":null,"validUntil":"`+until+`"}`).php()
+		asked := node.Asked()
+		at := slices.IndexFunc(asked, func(c any) bool { return c.(fakenode.Call).Method == "UpdateLink" })
+		if u := asked[at].(fakenode.Call).Args[0].(*pb.UpdateLink); u.GetTitle() != "T" || (u.ExpiresAt != nil || u.NotBefore != nil) != changed {
+			t.Errorf("%s: %v", until, u)
+		}
+	}
+}
+
+// Scripts ask for a huge page to get all items.
+func TestShlinkHugePage(t *testing.T) {
+	for _, list := range []string{"short-urls", "tags", "tags/stats"} {
+		ask(t, newServer(t, &fakenode.Node{}), "GET", "/rest/v3/"+list+"?itemsPerPage=99999", "").wantStatus(200)
+	}
+}
+
+// Earlier clients let the server draw QR codes.
+func TestShlinkQRCode(t *testing.T) {
+	s := newServer(t, &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}}})
+	for theirs, ours := range map[string]string{
+		"": "size=300", "size=500&format=svg&margin=0&errorCorrection=L": "size=500&format=svg", "size=50&format=gif": "size=64",
+	} {
+		ask(t, s, "GET", "/abc/qr-code?"+theirs, "").wantStatus(200).wantBody(ask(t, s, "GET", "/abc/qr?"+ours, "").Body.String())
+	}
+	ask(t, s, "GET", "/nope/qr-code", "").wantStatus(404)
+}

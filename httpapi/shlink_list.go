@@ -270,6 +270,9 @@ func (s *Server) listShortURLs(ctx context.Context, c echo.Context) error {
 		}
 		total = max(total, int(counts.Links))
 	}
+	if err := p.check(total); err != nil {
+		return err
+	}
 	if !f.byVisits {
 		if err := s.countVisits(ctx, page); err != nil {
 			return err

@@ -23,11 +23,32 @@ func readShlinkQuery(r *http.Request) (url.Values, error) {
 }
 
 // pageNumber is a page number (from 1) and a page size.
-type pageNumber struct{ page, size int }
+type pageNumber struct {
+	page, size int
+	reduced    bool // the client asked for a larger page
+}
+
+// newPageNumber refuses pages beyond maxItems. Scripts ask for a huge first page to get all items, so it reduces
+// that page instead; see check.
+func newPageNumber(page, size int) (pageNumber, error) {
+	p := pageNumber{page, min(size, maxItems), size > maxItems}
+	if p.page > maxItems/p.size {
+		return p, errDeepPage
+	}
+	return p, nil
+}
+
+// check refuses a reduced page that cannot hold all items.
+func (p pageNumber) check(total int) error {
+	if p.reduced && total > p.size {
+		return errDeepPage
+	}
+	return nil
+}
 
 // readPage parses page and itemsPerPage. An itemsPerPage of -1 means all items.
 func readPage(query url.Values, size int) (p pageNumber, err error) {
-	p = pageNumber{1, size}
+	p = pageNumber{page: 1, size: size}
 	for _, row := range []struct {
 		name string
 		into *int
@@ -44,15 +65,7 @@ func readPage(query url.Values, size int) (p pageNumber, err error) {
 	if p.size == -1 {
 		p.size = maxItems
 	}
-	return p, p.check()
-}
-
-// check refuses pages beyond maxItems.
-func (p pageNumber) check() error {
-	if p.page > maxItems/p.size {
-		return errDeepPage
-	}
-	return nil
+	return newPageNumber(p.page, p.size)
 }
 
 // readWord parses a parameter that must be one of words. The first word is the default.

@@ -4,10 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"io"
-	"maps"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 )
 
@@ -73,12 +71,7 @@ func inOneStep(r *http.Request, query url.Values) *http.Request {
 	if query.Has("format") {
 		step.text = strings.EqualFold(query.Get("format"), "txt")
 	}
-	// What follows an & in an unescaped long URL would be lost.
-	for _, name := range slices.Sorted(maps.Keys(query)) {
-		if !slices.Contains([]string{"longUrl", "apiKey", "format"}, name) && strings.Contains(r.URL.RawQuery, "://") {
-			step.fault = invalidf("longUrl: escape the URL (encodeURIComponent), or its parameter %.80q is lost", name).of("longUrl")
-		}
-	}
+	_, step.fault = parseForm(r.URL.RawQuery, "apiKey", "format")
 	r = r.WithContext(context.WithValue(r.Context(), oneStepKey{}, step))
 	r.Header = r.Header.Clone()
 	if query.Has("apiKey") {

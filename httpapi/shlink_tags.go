@@ -49,13 +49,13 @@ func readTagQuery(r *http.Request) (q tagQuery, err error) {
 	if size < 1 {
 		size = maxItems
 	}
-	q.pageNumber = pageNumber{max(page, 1), size}
 	order, direction, _ := strings.Cut(query.Get("orderBy"), "-")
 	q.text, q.order, q.descending = strings.ToLower(query.Get("searchTerm")), tagOrders[order], direction == "DESC"
 	if q.level, err = readLevel(r); err != nil {
 		return q, err
 	}
-	return q, q.check()
+	q.pageNumber, err = newPageNumber(max(page, 1), size)
+	return q, err
 }
 
 // tagPage returns a page of the matching tags, ordered by tag, and their total number, or the number found
@@ -71,7 +71,7 @@ func (s *Server) tagPage(ctx context.Context, q tagQuery) (tags []string, total 
 	if q.descending {
 		slices.Reverse(tags)
 	}
-	return pageOf(q.pageNumber, tags), len(tags), nil
+	return pageOf(q.pageNumber, tags), len(tags), q.check(len(tags))
 }
 
 // findTags returns the tags that contain text, which is in lower case. whole is false if there may be more than
@@ -137,10 +137,10 @@ func (s *Server) shlinkTagStats(ctx context.Context, c echo.Context) error {
 	}
 	counted := q
 	if q.order != nil { // the order is only known after all tags have been counted
-		counted.pageNumber, counted.descending = pageNumber{1, maxTagWalk + 1}, false
+		counted.pageNumber, counted.descending = pageNumber{page: 1, size: maxTagWalk + 1}, false
 	}
 	tags, total, err := s.tagPage(ctx, counted)
-	if err != nil {
+	if err = cmp.Or(err, q.check(total)); err != nil {
 		return err
 	}
 	data, err := s.countTags(ctx, c, tags)
