@@ -8,10 +8,10 @@ import (
 	"unicode/utf8"
 )
 
-// bareKey returns key without what mail programs, chats and word processors attach to a link: punctuation,
-// brackets, quotes, slashes, spaces and invisible characters, escaped once or twice, and text after HTML or
-// East Asian characters. A final "+" stays, because it requests the preview, and so do "_" and "-", which may
-// belong to the key.
+// bareKey removes the characters that mail programs, chats and word processors attach to a link: punctuation,
+// brackets, quotes, slashes, spaces and invisible characters, even if they are escaped twice. It also removes
+// text that follows the link without a space, see beginsText. It keeps a final "+", which requests the preview,
+// and "_" and "-", which may belong to the key.
 func bareKey(key string) string {
 	if end := strings.IndexFunc(key, beginsText); end > 0 {
 		key = key[:end]
@@ -32,16 +32,23 @@ func bareKey(key string) string {
 	return bare + rest[:len(rest)-len(strings.TrimLeft(rest, "_-"))]
 }
 
+// beginsText reports whether r starts the markup or the text after a link. A space does not: "summer sale" is more
+// likely a mistyped alias than the link "summer".
 func beginsText(r rune) bool {
-	return strings.ContainsRune(`&<>"`, r) || r >= 0x2e80 && r != utf8.RuneError // CJK Radicals Supplement
+	return strings.ContainsRune("&<>\"[])|—\r\n", r) || r >= 0x2e80 && r != utf8.RuneError // CJK Radicals Supplement
 }
 
 func isAttached(r rune) bool { return r != '+' && !unicode.IsLetter(r) && !unicode.IsDigit(r) }
 
-// withoutSlash returns the request without a slash at the end of its path, nor what follows it if that is
-// attached, too.
+// withoutSlash removes attached text that contains a slash, because the router would take it for another
+// path segment: "/abc/", "/abc/)." and "/abc</a>" all become "/abc".
 func withoutSlash(r *http.Request) *http.Request {
 	path := r.URL.Path
+	if last := strings.LastIndexByte(path, '/'); last > 0 {
+		if markup := strings.IndexAny(path[:last], `<>"]|`); markup > 1 {
+			path = path[:markup]
+		}
+	}
 	for end := strings.LastIndexByte(path, '/'); end > 0 && bareKey(path[end+1:]) == ""; end = strings.LastIndexByte(path, '/') {
 		path = path[:end]
 	}

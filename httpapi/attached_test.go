@@ -21,12 +21,13 @@ func TestCharactersAttachedToALink(t *testing.T) {
 	for _, end := range []string{
 		"/", ".", ",", ";", ":", "!", "?", ")", "]", "}", ">", "'", `"`, "*", "~", "|", "…", "”", "’", "»", "“", "`", "=", "-", "--", "//", "/.", "/).", `".`, ").",
 		" ", "\u00a0", "\u200b", "\ufeff", "\u200e", "\u2060.", "\u00ad", "\ufffc", "\r\n", "\t", "\x00", "\xff", ")_", "**_", "%2E", "%E2%80%9D.", "%20", "&gt;", "&quot;.", `">here`, "<br", "。", "を見て", "）", "👍",
+		"|label", "[1]", ")and", "—and", "\nRegards",
 	} {
 		path := "/abc" + url.PathEscape(end)
 		visit("GET", path).wantStatus(302).wantHeader("Location", "https://a.example/")
 		visit("HEAD", path+"?q=1").wantStatus(302).wantHeader("Location", "https://a.example/")
 	}
-	for _, path := range []string{"/abc/", "/abc/.", "/abc//", "/ab%C2%ADc", "/%E2%80%AAabc%E2%80%AC"} {
+	for _, path := range []string{"/abc/", "/abc/.", "/abc//", "/abc](https://kgs.example/abc)", "/abc%3C/a%3E", "/abc%3Cbr/%3E", "/ab%C2%ADc", "/%E2%80%AAabc%E2%80%AC"} {
 		visit("GET", path).wantStatus(302).wantHeader("Location", "https://a.example/")
 	}
 	for _, path := range []string{"/abc_", "/abc_.", "/abc_/"} { // the longest key wins

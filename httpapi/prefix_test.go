@@ -65,3 +65,19 @@ func TestBaseURLThatCouldBeALink(t *testing.T) {
 	sendRequest(t, s, httptest.NewRequest("GET", "/link", nil), browser).wantStatus(302).wantHeader("Location", "link/ui/")
 	send(t, s, "GET", "/links", "", browser).wantStatus(404)
 }
+
+// Clients that reach a node directly can use the API, even if its paths begin like the base URL's.
+func TestBaseURLThatBeginsLikeTheAPI(t *testing.T) {
+	node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}}}
+	for _, prefix := range []string{"/v1", "/rest"} {
+		s, err := New(Config{Service: node, BaseURL: "https://s.example" + prefix})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, at := range []string{"", prefix} {
+			ask(t, s, "GET", at+"/abc", "").wantStatus(302)
+			ask(t, s, "GET", at+"/v1/links/abc", "").wantStatus(200)
+			ask(t, s, "GET", at+"/rest/v3/short-urls/abc", "").wantStatus(200)
+		}
+	}
+}

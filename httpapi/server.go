@@ -39,7 +39,8 @@ type Server struct {
 	trusted        []netip.Prefix
 	tracer         trace.Tracer // nil: none
 	baseURL        string
-	prefix         string // the path of baseURL, such as "/go"
+	prefix         string   // the path of baseURL, such as "/go"
+	belowPrefix    []string // see routesBelow
 	own            ownOrigins
 	pages          *http.CrossOriginProtection // without authentication: the sites whose pages may send changes
 	node           []string                    // value of X-Kgs-Node
@@ -104,6 +105,7 @@ func New(c Config) (*Server, error) {
 	s.watch, s.streams.of, s.beat = newWatch(c.Service), map[limiterKey]int{}, streamBeat
 	s.ending, s.end = context.WithCancel(context.Background())
 	s.openAPI = sync.OnceValues(func() (uiAsset, error) { return openAPI(c.Version, s.prefix) })
+	s.belowPrefix = routesBelow(s.prefix, s.apiRoutes())
 	unrouted := s.metrics.forRoute("", "none")
 	s.api = s.newRouter(s.apiRoutes(), unrouted)
 	if len(c.CORSOrigins) > 0 {
