@@ -2,14 +2,16 @@ package httpapi
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 
 	"github.com/mileusna/useragent"
 	"github.com/x-way/crawlerdetect"
+	"golang.org/x/time/rate"
 )
 
-// agent is what matters of a User-Agent.
+// agent is a parsed User-Agent.
 type agent struct {
 	bot             bool   // not a person with a browser
 	uninvited       bool   // a bot that follows links on its own: a link preview, a crawler, a monitor
@@ -20,14 +22,23 @@ type agent struct {
 type agents struct {
 	mu    sync.RWMutex
 	known map[string]agent
+
+	searches *rate.Limiter // of the list of crawlers
 }
 
 const (
 	maxAgents = 10_000
 	maxAgent  = 512 // bytes; the beginning is enough to identify the family
+
+	// A search in the list of crawlers takes a millisecond, as long as dozens of redirects. Browsers inside apps
+	// name their device and build, so a popular link meets more User-Agents than the cache holds.
+	searchesPerSecond = 50
+	searchBurst       = 500
 )
 
-func (a *agents) of(header string) agent {
+// of parses a User-Agent. If too many new ones arrive and exact is false, it skips the list of crawlers and
+// recognizes only the most common bots.
+func (a *agents) of(header string, exact bool) agent {
 	header = header[:min(len(header), maxAgent)]
 	a.mu.RLock()
 	found, ok := a.known[header]
@@ -36,7 +47,10 @@ func (a *agents) of(header string) agent {
 		return found
 	}
 	header = strings.Clone(header) // a substring would keep the whole header in memory
-	found = parseAgent(header)
+	if !exact && !a.searches.Allow() {
+		return parseAgent(header, func(string) bool { return false })
+	}
+	found = parseAgent(header, crawlerdetect.IsCrawler)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.known == nil || len(a.known) >= maxAgents {
@@ -46,30 +60,42 @@ func (a *agents) of(header string) agent {
 	return found
 }
 
-func parseAgent(header string) agent {
+func parseAgent(header string, isCrawler func(string) bool) agent {
 	parsed := useragent.Parse(header)
 	text := func(s string) string { return strings.ToValidUTF8(s, "") } // the log accepts only valid UTF-8
 	found := agent{browser: text(parsed.Name), system: text(parsed.OS)}
-	listed := parsed.Bot || crawlerdetect.IsCrawler(header) // many bots name a browser first
-	found.bot = listed || !parsed.Desktop && !parsed.Mobile && !parsed.Tablet
-	if listed && strings.Contains(header, headless) {
-		listed = parseAgent(strings.ReplaceAll(header, headless, "Chrome")).uninvited
+	onDevice := parsed.Desktop || parsed.Mobile || parsed.Tablet
+	// Many bots name a browser first. Those that the list lacks usually call themselves "compatible".
+	crawler := parsed.Bot || !onDevice && strings.Contains(header, "(compatible;") || isCrawler(header)
+	found.bot = crawler || !onDevice
+	if crawler && strings.Contains(header, headless) {
+		crawler = parseAgent(strings.ReplaceAll(header, headless, "Chrome"), isCrawler).uninvited
 	}
-	name, _, _ := strings.Cut(header, "/")
-	name, _, _ = strings.Cut(name, " ")
-	found.uninvited = listed && !tools[strings.ToLower(name)]
+	found.uninvited = crawler && !isTool(header)
 	return found
 }
 
-// headless is Chrome without a window. Like tools, somebody has started it to follow the link.
+// isTool reports whether a User-Agent names one of tools, and no bot that is built on it.
+func isTool(header string) bool {
+	header = strings.ToLower(header)
+	name, _, _ := strings.Cut(header, "/")
+	name, _, _ = strings.Cut(name, " ")
+	return tools[name] && !slices.ContainsFunc([]string{"bot", "crawl", "spider", "preview"}, func(word string) bool {
+		return strings.Contains(header, word)
+	})
+}
+
+// headless is Chrome without a window. It counts as a tool.
 const headless = "HeadlessChrome"
 
-// tools are command-line programs and HTTP libraries, as they name themselves.
+// tools are command-line programs and HTTP libraries, as they name themselves. They follow a link because their
+// user asks them to.
 var tools = func() map[string]bool {
 	names := map[string]bool{}
 	for name := range strings.FieldsSeq("ahc aiohttp apache-httpclient aria2 axios curl dart faraday go-http-client got guzzlehttp " +
 		"httpie java java-http-client jetty kgs libcurl libwww-perl lwp-request node node-fetch okhttp php postmanruntime python " +
-		"python-httpx python-requests python-urllib python-urllib3 reqwest rest-client ruby symfony undici ureq wget") {
+		"python-httpx python-requests python-urllib python-urllib3 reqwest rest-client ruby symfony undici ureq wget " +
+		"elinks go-resty links lynx pycurl restsharp") {
 		names[name] = true
 	}
 	return names
@@ -87,7 +113,14 @@ func isPrefetch(header http.Header) bool {
 	return false
 }
 
-// isUninvited reports whether a request must not use up a visit, because nobody has followed the link.
+// isClick reports whether a person has clicked the link on a page of this service, such as the preview. That
+// lets people through whose browser is mistaken for a bot.
+func isClick(header http.Header) bool {
+	return header.Get("Sec-Fetch-User") == "?1" && header.Get("Sec-Fetch-Site") == "same-origin"
+}
+
+// isUninvited reports whether a request comes from a prefetching browser, or from a bot that follows links on
+// its own. Such a request must not use up a visit.
 func (v *visitCounter) isUninvited(r *http.Request) bool {
-	return r.Method == http.MethodGet && (isPrefetch(r.Header) || v.agents.of(r.UserAgent()).uninvited)
+	return r.Method == http.MethodGet && (isPrefetch(r.Header) || !isClick(r.Header) && v.agents.of(r.UserAgent(), true).uninvited)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -82,7 +83,7 @@ func isLimited(link *pb.Link) bool {
 
 // usable returns the link if it currently redirects. If its visits are limited and visits is true, the log
 // counts this one. HEAD requests and previews do not count.
-func (s *Server) usable(ctx context.Context, key string, link *pb.Link, visits bool) (*pb.Link, error) {
+func (s *Server) usable(ctx context.Context, key string, link *pb.Link, visits bool, r *http.Request) (*pb.Link, error) {
 	if fsm.Unusable(link, s.service.Now().UnixMilli()) != nil {
 		// The limit may have been changed through another node. Without a leader, this node's state has to
 		// do.
@@ -95,7 +96,7 @@ func (s *Server) usable(ctx context.Context, key string, link *pb.Link, visits b
 	if err := fsm.Unusable(link, s.service.Now().UnixMilli()); err != nil {
 		return nil, fmt.Errorf("%w: %s", err, key)
 	}
-	if link.MaxVisits == 0 || !visits {
+	if link.MaxVisits == 0 || !visits || s.visits.isUninvited(r) {
 		return link, nil
 	}
 	outcome := s.service.VisitLink(ctx, key)

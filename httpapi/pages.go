@@ -57,15 +57,15 @@ func acceptsPage(header http.Header) bool {
 }
 
 type previewPage struct {
-	Key, Short          string // Key is relative to the page
+	Key, Short          string // Key is the URL of the button, relative to the page
 	Host, Target, Title string // "" if visits are limited: a preview is no visit
 	Created             time.Time
 	Expires             *time.Time
 	Visits              uint64 // remaining; 0: no limit
 }
 
-// preview is GET /{key}+: a page that shows the target, unless visits are limited. It continues through the short link, so that the
-// visit is counted and limited there.
+// preview is GET /{key}+: a page that shows the target, unless visits are limited. Its button leads to the
+// short link, so that the visit is counted.
 func (s *Server) preview(ctx context.Context, c echo.Context, key string) error {
 	r := c.Request()
 	if !acceptsPage(r.Header) {
@@ -83,6 +83,9 @@ func (s *Server) showPreview(c echo.Context, key string, link *pb.Link) error {
 	page := newPreviewPage(s.shortURL(r, key), key, link)
 	if path, _, _ := strings.Cut(r.RequestURI, "?"); strings.HasSuffix(path, "/") {
 		page.Key = "../" + key
+	}
+	if link.ForwardQuery && r.URL.RawQuery != "" {
+		page.Key = withQuery(page.Key, r.URL.RawQuery)
 	}
 	var buf bytes.Buffer
 	if err := pages.ExecuteTemplate(&buf, "preview", page); err != nil {

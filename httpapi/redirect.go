@@ -148,7 +148,7 @@ func (s *Server) follow(ctx context.Context, c echo.Context, key string, visits 
 	}
 	s.markAge(c.Response().Header())
 	if err == nil && isLimited(link) {
-		link, err = s.usable(ctx, at, link, visits && !s.visits.isUninvited(c.Request()))
+		link, err = s.usable(ctx, at, link, visits, c.Request())
 	}
 	if err != nil && errors.Is(err, fsm.ErrLinkNotFound) {
 		if s.missLimits != nil {

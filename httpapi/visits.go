@@ -13,6 +13,7 @@ import (
 
 	"github.com/labstack/echo/v4"
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/time/rate"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm"
@@ -87,7 +88,7 @@ func (l *linkVisits) sum() *pb.Visits {
 var visitSeed = maphash.MakeSeed()
 
 func newVisitCounter(service LinkService, lost prometheus.Counter) *visitCounter {
-	return &visitCounter{service: service, lost: lost}
+	return &visitCounter{service: service, lost: lost, agents: agents{searches: rate.NewLimiter(searchesPerSecond, searchBurst)}}
 }
 
 func (v *visitCounter) shard(key string) *visitShard {
@@ -95,7 +96,7 @@ func (v *visitCounter) shard(key string) *visitShard {
 }
 
 func (v *visitCounter) count(key string, header http.Header, now time.Time) {
-	agent := v.agents.of(header.Get("User-Agent"))
+	agent := v.agents.of(header.Get("User-Agent"), false)
 	bot, referrer := agent.bot || isPrefetch(header), ""
 	if value := header["Referer"]; len(value) > 0 && !bot {
 		referrer = hostOf(value[0])
