@@ -1,0 +1,45 @@
+package fakenode
+
+import (
+	"context"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm"
+)
+
+func (n *Node) WatchLinks(ctx context.Context, after fsm.ChangeID) (*fsm.LinkWatch, error) {
+	if err := n.enter(ctx, "WatchLinks", after); err != nil {
+		return nil, err
+	}
+	return n.changes().Watch(after)
+}
+
+func (n *Node) changes() *fsm.ChangeLog {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.log == nil {
+		n.log = fsm.NewChangeLog()
+	}
+	return n.log
+}
+
+// Change sends the changes of the log entry at index to WatchLinks.
+func (n *Node) Change(index uint64, changes ...fsm.Change) {
+	log := n.changes()
+	for _, c := range changes {
+		row, err := proto.Marshal(c.Link)
+		if err != nil {
+			panic(err)
+		}
+		log.Add(index, c.Kind, c.Key, row)
+	}
+	log.EndEntry(index)
+	log.Publish(index)
+}
+
+// Replace resets the history of WatchLinks, like a restore at index.
+func (n *Node) Replace(index uint64) {
+	n.changes().Cut(index)
+	n.changes().Publish(index)
+}
