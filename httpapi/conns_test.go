@@ -9,13 +9,11 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -178,7 +176,7 @@ func TestNewClientsFindAConnection(t *testing.T) {
 				if err != nil || response.StatusCode != http.StatusOK {
 					t.Fatal(response, err)
 				}
-				if waited := time.Since(began); waited > 5*time.Second+roomStep {
+				if waited := time.Since(began); waited > 5*time.Second+50*time.Millisecond {
 					t.Errorf("it waited %v", waited)
 				}
 			})
@@ -210,7 +208,7 @@ func TestPausingClientsLeaveCrowdedServers(t *testing.T) {
 		if last(displaced) || last(pausing) {
 			t.Error("connections are closed although there is room")
 		}
-		time.Sleep(2 * keptIdle)
+		time.Sleep(2 * time.Second)
 		busy := dial()
 		for range 2 {
 			if last(busy) {
@@ -220,9 +218,9 @@ func TestPausingClientsLeaveCrowdedServers(t *testing.T) {
 		if !last(pausing) {
 			t.Error("the next request of a client that pauses may be lost")
 		}
-		time.Sleep(2 * crowdedFor)
+		time.Sleep(2 * time.Minute)
 		another := dial()
-		time.Sleep(2 * keptIdle)
+		time.Sleep(2 * time.Second)
 		if last(another) {
 			t.Error("clients that pause must connect again although there has been room for a while")
 		}
@@ -230,48 +228,4 @@ func TestPausingClientsLeaveCrowdedServers(t *testing.T) {
 			conn.Close()
 		}
 	})
-}
-
-// A displaced connection first reads what has already arrived. On a busy machine, that is often a request, or a
-// part of the TLS handshake. Then it continues as before.
-func TestDisplacedConnectionReadsWhatHasArrived(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newLimitedListener(busyMachine{}, 1, new(atomic.Bool), new(atomic.Bool), prometheus.NewGauge(prometheus.GaugeOpts{}), hclog.NewNullLogger())
-		conn, _ := l.Accept()
-		defer conn.Close()
-		go func() {
-			time.Sleep(2 * keptIdle)
-			l.Accept()
-		}()
-		for range 2 {
-			if _, err := conn.Read(make([]byte, 1)); err != nil {
-				t.Error(err)
-			}
-		}
-	})
-}
-
-// busyMachine is a listener. Its connections have already received a byte, but the first Read does not notice it
-// before it is interrupted. Another byte arrives after the first has been read.
-type busyMachine struct{ net.Listener }
-
-func (busyMachine) Accept() (net.Conn, error) {
-	client, server := net.Pipe()
-	return &unread{Conn: server, client: client}, nil
-}
-
-type unread struct {
-	net.Conn
-	client net.Conn
-	reads  atomic.Int32
-}
-
-func (u *unread) Read(p []byte) (int, error) {
-	switch u.reads.Add(1) {
-	case 2:
-		return 1, nil
-	case 3:
-		time.AfterFunc(keptIdle/2, func() { u.client.Write([]byte("x")) })
-	}
-	return u.Conn.Read(p)
 }

@@ -4,6 +4,7 @@
 //
 // # Path of a request
 //
+//	internal/conns  the connection limit and the deadlines of connections
 //	server.go       Server, its http.Server, X-Kgs-Node, graceful shutdown (drain.go)
 //	routes.go       the route table, and what applies to every route: deadline.go, roles (auth.go), rate limits
 //	                (limits.go, clientaddr.go), panics, metrics.go
@@ -12,9 +13,9 @@
 //
 // The handlers:
 //
-//	keys.go, keyspaces.go, links.go, batch.go, tokens.go, members.go, snapshot.go, health.go
+//	keys.go, keyspaces.go, links.go, batch.go, stats.go, tokens.go, members.go, snapshot.go, health.go
 //	redirect.go     with location.go and attached.go (URLs that other programs encode or change), linklimits.go
-//	                (links with limits), visits.go (the counting of visits) and agents.go (who visits)
+//	                (links with limits), and internal/visits (counts visits, recognizes bots)
 //	pages.go, qr.go what visitors of a link see: preview, problems, QR code
 //	stream.go       event streams: watchlinks.go is GET /v1/watch, watch.go is GET /v1/cluster/watch
 //	shlink*.go      Shlink's REST API, on top of the same functions
@@ -40,7 +41,7 @@
 //   - Whether a link has expired depends on this node's clock, or on the clocks of the others if most of them
 //     say that it is wrong. Limits on visits are enforced through the log. A link is 404 before its
 //     not_before, so that its existence stays hidden, and 410 once it has expired or reached its visit limit.
-//     HEAD counts no visit, and bots use up none (agents.go). Redirects of links with limits are never cached.
+//     HEAD counts no visit, and bots use up none (internal/visits). Redirects of links with limits are never cached.
 //   - find_if_exists finds a link with the same URL, redirect and limits, and at least the same tags. With
 //     alias or key, it only considers that link. If more than 100 links differ only in their tags, it may
 //     miss a match.
@@ -73,7 +74,7 @@
 //     Requests without a route get 404 or 405 whatever their token.
 //   - Without Config.BaseURL, short URLs use the Host header of the request, and the scheme that the client used
 //     with the proxy (forwarded.go). The path of Config.BaseURL may be missing in requests (prefix.go).
-//   - Connections above the limit displace idle ones, or wait (conns.go). A client that sends its headers too
+//   - Connections above the limit displace idle ones, or wait (internal/conns). A client that sends its headers too
 //     slowly is disconnected after 10 s. One that sends its body too slowly gets 408 body_too_slow after a
 //     minute; until the body arrives, it uses no memory. Batches have less time, because each occupies one of
 //     a few slots.

@@ -2,10 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"net"
-	"net/http"
-	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -32,53 +28,4 @@ func (s *Server) onShutdown(hurry func()) (forget func()) {
 			<-hurried
 		}
 	}
-}
-
-// lingerStep is how often linger checks for open connections.
-const lingerStep = 5 * time.Millisecond
-
-// conns tracks the open connections of a server.
-type conns struct {
-	open        atomic.Int64
-	unusedCount atomic.Int64
-	unused      sync.Map // the set of connections without a request so far
-}
-
-// track is the server's ConnState hook.
-func (c *conns) track(conn net.Conn, state http.ConnState) {
-	switch state {
-	case http.StateNew:
-		c.open.Add(1)
-		c.unused.Store(conn, nil)
-		c.unusedCount.Add(1)
-		return
-	case http.StateHijacked, http.StateClosed:
-		c.open.Add(-1)
-	}
-	if c.unusedCount.Load() > 0 {
-		if _, was := c.unused.LoadAndDelete(conn); was {
-			c.unusedCount.Add(-1)
-		}
-	}
-}
-
-// linger waits until all connections are closed, or for longest. It then closes the connections that have
-// never sent a request, because http.Server.Shutdown would wait for them.
-func (c *conns) linger(ctx context.Context, longest time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, longest)
-	defer cancel()
-	tick := time.NewTicker(lingerStep)
-	defer tick.Stop()
-	for c.open.Load() > 0 {
-		select {
-		case <-tick.C:
-			continue
-		case <-ctx.Done():
-		}
-		break
-	}
-	c.unused.Range(func(conn, _ any) bool {
-		conn.(net.Conn).Close()
-		return true
-	})
 }

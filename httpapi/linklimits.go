@@ -81,9 +81,9 @@ func isLimited(link *pb.Link) bool {
 	return link.GetExpiresAt() != 0 || link.GetNotBefore() != 0 || link.GetMaxVisits() != 0
 }
 
-// usable returns the link if it currently redirects. If its visits are limited and visits is true, the log
+// usable returns the link if it currently redirects. If its visits are limited and isVisit is true, the log
 // counts this one. HEAD requests and previews do not count.
-func (s *Server) usable(ctx context.Context, key string, link *pb.Link, visits bool, r *http.Request) (*pb.Link, error) {
+func (s *Server) usable(ctx context.Context, key string, link *pb.Link, isVisit bool, r *http.Request) (*pb.Link, error) {
 	if fsm.Unusable(link, s.service.Now().UnixMilli()) != nil {
 		// The limit may have been changed through another node. Without a leader, this node's state has to
 		// do.
@@ -96,7 +96,7 @@ func (s *Server) usable(ctx context.Context, key string, link *pb.Link, visits b
 	if err := fsm.Unusable(link, s.service.Now().UnixMilli()); err != nil {
 		return nil, fmt.Errorf("%w: %s", err, key)
 	}
-	if link.MaxVisits == 0 || !visits || s.visits.isUninvited(r) {
+	if link.MaxVisits == 0 || !isVisit || s.visits.IsUninvited(r) {
 		return link, nil
 	}
 	outcome := s.service.VisitLink(ctx, key)

@@ -90,11 +90,10 @@ func wantNoVisit(t *testing.T, s *Server, node *fakenode.Node) {
 			t.Errorf("the node was asked: %+v", asked)
 		}
 	}
-	for i := range s.visits.shards {
-		if waiting := s.visits.shards[i].links; len(waiting) > 0 {
-			t.Errorf("visits are counted: %v", waiting)
-		}
+	if s.visits.Finish(t.Context()); len(node.Visited) > 0 {
+		t.Errorf("visits are counted: %v", node.Visited)
 	}
+	node.Asked() // forgets the proposal of misses
 }
 
 // Links that do not redirect have no preview and no QR code. Browsers get a page with the reason and the same

@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/visits"
 )
 
 // cachedHour is for permanent redirects: browsers may cache them for an hour.
@@ -42,29 +43,29 @@ func (s *Server) redirect(ctx context.Context, c echo.Context) error {
 			return err
 		}
 	}
-	visits := r.Method != http.MethodHead
-	key, link, err := s.follow(ctx, c, key, visits)
+	isVisit := r.Method != http.MethodHead
+	key, link, err := s.follow(ctx, c, key, isVisit)
 	if err != nil {
 		if r.URL.Path == s.prefix && errors.Is(err, fsm.ErrLinkNotFound) {
 			return s.root(ctx, c)
 		}
 		return err
 	}
-	if visits {
-		s.visits.count(key, r.Header, s.service.Now())
+	if isVisit {
+		s.visits.Count(key, r.Header, s.service.Now())
 	}
-	if visits && link.MaxVisits != 0 && s.visits.isUninvited(r) {
+	if isVisit && link.MaxVisits != 0 && s.visits.IsUninvited(r) {
 		return s.notYetVisited(c, key, link)
 	}
 	status := redirectStatus(link)
 	header := c.Response().Header()
-	if visits || link.MaxVisits == 0 || s.mayRead(ctx, c) {
+	if isVisit || link.MaxVisits == 0 || s.mayRead(ctx, c) {
 		target := link.Url
 		if link.ForwardQuery && r.URL.RawQuery != "" {
 			target = withQuery(target, r.URL.RawQuery)
 		}
 		header["Location"] = []string{location(target)}
-		if !visits && !isASCII(link.Url) { // for client.Resolve
+		if !isVisit && !isASCII(link.Url) { // for client.Resolve
 			header["X-Kgs-Target"] = []string{url.PathEscape(link.Url)}
 		}
 	}
@@ -82,7 +83,7 @@ func (s *Server) redirect(ctx context.Context, c echo.Context) error {
 // notYetVisited responds to a bot or a browser that requests a link with limited visits before a person does.
 // A browser that gets an error instead of a page discards it, and sends the request again for the person.
 func (s *Server) notYetVisited(c echo.Context, key string, link *pb.Link) error {
-	if isPrefetch(c.Request().Header) {
+	if visits.IsPrefetch(c.Request().Header) {
 		return refusef(kindPrefetch, "%s", key)
 	}
 	return s.showPreview(c, key, link)
@@ -130,11 +131,11 @@ func withQuery(target, query string) string {
 	return to.String()
 }
 
-// follow looks up the link for a key and returns it with its own key if it currently redirects. If visits is
-// true, the log counts a visit of a link with limited visits, unless nobody has followed the link (isUninvited).
+// follow looks up the link for a key and returns it with its own key if it currently redirects. If isVisit is
+// true, the log counts a visit of a link with limited visits, unless nobody has followed the link (IsUninvited).
 // All lookups by key that need no token must use follow, because each reveals whether the key has a link, and
 // short keys can be guessed.
-func (s *Server) follow(ctx context.Context, c echo.Context, key string, visits bool) (at string, link *pb.Link, err error) {
+func (s *Server) follow(ctx context.Context, c echo.Context, key string, isVisit bool) (at string, link *pb.Link, err error) {
 	if s.missLimits != nil {
 		if err := s.limitMisses(c.Request()); err != nil {
 			return key, nil, err
@@ -148,13 +149,13 @@ func (s *Server) follow(ctx context.Context, c echo.Context, key string, visits 
 	}
 	s.markAge(c.Response().Header())
 	if err == nil && isLimited(link) {
-		link, err = s.usable(ctx, at, link, visits, c.Request())
+		link, err = s.usable(ctx, at, link, isVisit, c.Request())
 	}
 	if err != nil && errors.Is(err, fsm.ErrLinkNotFound) {
 		if s.missLimits != nil {
 			s.missLimits.charge(s.addressKey(c.Request()), time.Now())
 		}
-		s.visits.misses.Add(1)
+		s.visits.CountMiss()
 	}
 	return at, link, err
 }

@@ -68,7 +68,7 @@ func TestRedirectOfOtherMethods(t *testing.T) {
 			if node.Stored["few"].Visits != 0 {
 				t.Error("a refusal counts as a visit")
 			}
-			if s.visits.propose(t.Context()); node.Visited["hook"].GetVisits() != 1 || node.Visited["found"] != nil || node.Misses != 1 {
+			if s.visits.Finish(t.Context()); node.Visited["hook"].GetVisits() != 1 || node.Visited["found"] != nil || node.Misses != 1 {
 				t.Errorf("visits %v, %d misses", node.Visited, node.Misses)
 			}
 			node.Err = context.DeadlineExceeded // the request has certainly not reached the target
@@ -212,7 +212,7 @@ func TestLinkInEitherCase(t *testing.T) {
 	if a, b := send(t, s, "GET", "/abcde/qr", "").Body.String(), send(t, s, "GET", "/ABCDE/qr", "").wantStatus(200).Body.String(); a != b {
 		t.Error("another QR code for another way to write it")
 	}
-	s.visits.propose(t.Context())
+	s.visits.Finish(t.Context())
 	if len(node.Visited) != 1 || node.Visited["abcde"].GetVisits() != 3 {
 		t.Errorf("counted %v", node.Visited)
 	}

@@ -17,6 +17,9 @@ import (
 	"github.com/labstack/echo/v4/middleware"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"go.opentelemetry.io/otel/trace"
+
+	"github.com/kgs-cluster/kgs/httpapi/internal/conns"
+	"github.com/kgs-cluster/kgs/httpapi/internal/visits"
 )
 
 // Connection timeouts. They bound the resources held by slow or silent clients. Work in the node is bounded
@@ -56,11 +59,9 @@ type Server struct {
 	watch          *watch
 	streams        streams
 	beat           time.Duration // streamBeat
-	visits         *visitCounter
+	visits         *visits.Counter
 	draining       atomic.Bool     // readyz fails
 	closing        atomic.Bool     // each response asks the client to close its connection
-	full           atomic.Bool     // so does it while a new client waits for a connection
-	crowded        atomic.Bool     // responses to clients that pause do so, too
 	ending         context.Context // canceled when draining begins; ends all streams
 	end            func()          // cancels ending
 	drainTimeout   time.Duration
@@ -101,7 +102,7 @@ func New(c Config) (*Server, error) {
 			return nil, fmt.Errorf("httpapi: %w", err)
 		}
 	}
-	s.visits = newVisitCounter(c.Service, metrics.visitsLost)
+	s.visits = visits.NewCounter(c.Service, metrics.visitsLost)
 	s.watch, s.streams.of, s.beat = newWatch(c.Service), map[limiterKey]int{}, streamBeat
 	s.ending, s.end = context.WithCancel(context.Background())
 	s.openAPI = sync.OnceValues(func() (uiAsset, error) { return openAPI(c.Version, s.prefix) })
@@ -130,7 +131,7 @@ func cors(origins []string) middleware.CORSConfig {
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header := w.Header()
 	header["X-Kgs-Node"] = s.node // here because echo answers OPTIONS itself
-	if s.closing.Load() || s.full.Load() || s.crowded.Load() && hasPaused(r) {
+	if s.closing.Load() || conns.ShouldClose(r) {
 		header["Connection"] = closeConnection
 	}
 	r = fromShlinkClient(s.withoutPrefix(r))
@@ -155,7 +156,7 @@ func serveOn(server *http.Server, listener net.Listener) error {
 // another node when a connection is refused see no errors. Stop the node only after Serve has returned,
 // because running requests need it.
 func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
-	var open conns
+	var open conns.Tracker
 	server := &http.Server{
 		Handler:           s,
 		ReadHeaderTimeout: readHeaderTimeout,
@@ -164,19 +165,16 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    maxHeader,
 		TLSConfig:         s.tls,
-		ConnState: func(conn net.Conn, state http.ConnState) {
-			open.track(conn, state)
-			trackIdle(conn, state)
-		},
-		ConnContext: withConn,
-		ErrorLog:    s.log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
+		ConnState:         open.Track,
+		ConnContext:       conns.WithConn,
+		ErrorLog:          s.log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
 	}
 	var counting sync.WaitGroup
 	count, stop := context.WithCancel(context.WithoutCancel(ctx))
-	counting.Go(func() { s.visits.run(count) })
+	counting.Go(func() { s.visits.Run(count) })
 	defer counting.Wait()
 	defer stop()
-	listener = newLimitedListener(listener, s.maxConns, &s.full, &s.crowded, s.metrics.connections, s.log)
+	listener = conns.Limit(listener, s.maxConns, s.metrics.connections, s.log)
 	ended := make(chan error, 1)
 	go func() { ended <- serveOn(server, listener) }()
 	select {
@@ -193,7 +191,7 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	listener.Close()
 	<-ended
 	if fit {
-		open.linger(drain, s.lingerTime)
+		open.Linger(drain, s.lingerTime)
 	}
 	if err := server.Shutdown(drain); err != nil {
 		s.log.Warn("requests were cut off at shutdown", "error", err)
@@ -201,6 +199,6 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	}
 	stop()
 	counting.Wait()
-	s.visits.finish(drain)
+	s.visits.Finish(drain)
 	return nil
 }

@@ -1,9 +1,7 @@
 package httpapi
 
 import (
-	"context"
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -35,7 +33,7 @@ func TestVisitsAreCounted(t *testing.T) {
 	send(t, s, "GET", "/abc", "").wantStatus(302)
 	send(t, s, "HEAD", "/abc", "", firefox).wantStatus(302) // not counted
 	send(t, s, "GET", "/nope", "").wantStatus(404)
-	s.visits.propose(t.Context())
+	s.visits.Finish(t.Context())
 	got := node.Visited["abc"]
 	if now := time.Now().UnixMilli(); got == nil || got.Last > now || got.Last < now-60_000 {
 		t.Fatal(got)
@@ -46,7 +44,7 @@ func TestVisitsAreCounted(t *testing.T) {
 	if !proto.Equal(got, want) || node.Visited["def"] != nil || node.Misses != 1 {
 		t.Errorf("got %v, want %v; %d misses", got, want, node.Misses)
 	}
-	if s.visits.propose(t.Context()); node.Visited["abc"].Visits != 5 || node.Misses != 1 {
+	if s.visits.Finish(t.Context()); node.Visited["abc"].Visits != 5 || node.Misses != 1 {
 		t.Error("counted twice")
 	}
 	send(t, s, "GET", "/v1/links/abc/stats", "").wantStatus(200).wantBody(fmt.Sprintf(
@@ -61,6 +59,7 @@ func TestVisitsAreCounted(t *testing.T) {
 // Headers can contain any bytes, but the log only accepts valid UTF-8. One invalid text would make the whole
 // entry fail, again and again.
 func TestVisitsAreText(t *testing.T) {
+	const maxAgent = 512 // where a User-Agent is truncated
 	node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}}}
 	s := newServer(t, node)
 	for _, agent := range []string{"Fo\xff/1.0 (Windows NT 10.0)", "\xff\xfe/1.0 (Windows NT 10.0)",
@@ -69,25 +68,9 @@ func TestVisitsAreText(t *testing.T) {
 		send(t, s, "GET", "/abc", "", "User-Agent: "+agent, "Referer: http://\xff.example/").wantStatus(302)
 		send(t, s, "GET", "/abc", "", "User-Agent: "+agent, "Referer: http://%ff.example/").wantStatus(302)
 	}
-	if _, err := proto.Marshal(s.visits.take()); err != nil {
+	s.visits.Finish(t.Context())
+	if data, err := proto.Marshal(node.Visited["abc"]); err != nil || len(data) == 0 {
 		t.Error(err)
-	}
-}
-
-// Visits around midnight, and after the clock was set back.
-func TestVisitsOfSeveralDays(t *testing.T) {
-	v := newVisitCounter(&fakenode.Node{}, nil)
-	browser, bot := http.Header{"User-Agent": {firefox[12:]}}, http.Header{"User-Agent": {"curl/8.5.0"}}
-	day := func(n int64, after time.Duration) time.Time { return time.Unix(n*24*60*60, 0).Add(after) }
-	v.count("abc", browser, day(20_000, 23*time.Hour))
-	v.count("abc", bot, day(20_000, 24*time.Hour-1))
-	v.count("abc", bot, day(20_001, 0))
-	v.count("abc", browser, day(20_000, 23*time.Hour))
-	v.count("abc", browser, day(20_001, time.Minute))
-	want := &pb.Visits{Visits: 5, Bots: 2, Last: day(20_001, time.Minute).UnixMilli(), Days: []uint32{20_000, 20_001}, Counts: []uint64{3, 2},
-		Browsers: map[string]uint64{"Firefox": 3}, Systems: map[string]uint64{"Linux": 3}}
-	if add := v.take(); len(add.Links) != 1 || add.Links[0].Key != "abc" || !proto.Equal(add.Links[0].Visits, want) {
-		t.Errorf("got %v, want %v", add, want)
 	}
 }
 
@@ -98,7 +81,7 @@ func TestVisitsWithoutALeader(t *testing.T) {
 	visit := func() { send(t, s, "GET", "/abc", "", firefox).wantStatus(302) }
 	propose := func(err error) {
 		node.Err = err
-		s.visits.propose(t.Context())
+		s.visits.Finish(t.Context())
 		node.Err = nil
 	}
 	visit()
@@ -116,70 +99,6 @@ func TestVisitsWithoutALeader(t *testing.T) {
 	}
 	if got := counterValue(t, s.metrics.visitsLost); got != 1 {
 		t.Errorf("%v lost, want 1", got)
-	}
-}
-
-func TestVisitsOfVeryManyLinks(t *testing.T) {
-	node := &fakenode.Node{}
-	v := newVisitCounter(node, newServer(t, node).metrics.visitsLost)
-	for i := range maxPendingLinks + 50_000 {
-		v.count(fmt.Sprint("key", i), http.Header{}, time.Now())
-	}
-	kept := 0
-	for i := range v.shards {
-		kept += len(v.shards[i].links)
-	}
-	if lost := counterValue(t, v.lost); kept > maxPendingLinks || kept+int(lost) != maxPendingLinks+50_000 {
-		t.Errorf("%d links wait, %v visits were lost", kept, lost)
-	}
-	some := v.take()
-	if got := len(some.Links); got > linksPerEntry || got < linksPerEntry/2 {
-		t.Errorf("%d links are in a command", got)
-	}
-	v.putBack(some)
-	v.propose(context.Background())
-	if got := len(node.Visited); got > linksPerSecond || got < linksPerSecond/2 {
-		t.Errorf("%d links were brought at once", got)
-	}
-	v.finish(context.Background())
-	if got := len(node.Visited); got != kept {
-		t.Errorf("%d of %d links were brought in the end", got, kept)
-	}
-}
-
-// The first visit of a link since the last proposal, and further ones.
-func BenchmarkCountVisit(b *testing.B) {
-	now := time.Now()
-	for name, header := range map[string]http.Header{
-		"browser": {"User-Agent": {firefox[12:]}, "Referer": {"https://news.example/some/page"}},
-		"bot":     {"User-Agent": {"curl/8.5.0"}},
-	} {
-		for _, links := range []int{1_000, maxPendingLinks / 2} {
-			keys := make([]string, links)
-			for i := range keys {
-				keys[i] = fmt.Sprintf("%06d", i)
-			}
-			b.Run(fmt.Sprintf("%s/links=%d/first", name, links), func(b *testing.B) {
-				b.ReportAllocs()
-				var v *visitCounter
-				for i := 0; b.Loop(); i++ {
-					if i%links == 0 {
-						v = newVisitCounter(&fakenode.Node{}, nil)
-					}
-					v.count(keys[i%links], header, now)
-				}
-			})
-			b.Run(fmt.Sprintf("%s/links=%d", name, links), func(b *testing.B) {
-				v := newVisitCounter(&fakenode.Node{}, nil)
-				for _, key := range keys {
-					v.count(key, header, now)
-				}
-				b.ReportAllocs()
-				for i := 0; b.Loop(); i++ {
-					v.count(keys[i%links], header, now)
-				}
-			})
-		}
 	}
 }
 

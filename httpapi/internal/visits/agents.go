@@ -1,4 +1,4 @@
-package httpapi
+package visits
 
 import (
 	"net/http"
@@ -101,8 +101,8 @@ var tools = func() map[string]bool {
 	return names
 }()
 
-// isPrefetch reports whether a browser requests a link before anyone has followed it.
-func isPrefetch(header http.Header) bool {
+// IsPrefetch reports whether a browser requests a link before anyone has followed it.
+func IsPrefetch(header http.Header) bool {
 	for _, name := range []string{"Sec-Purpose", "Purpose", "X-Purpose", "X-Moz"} {
 		for _, purpose := range header[name] {
 			if strings.Contains(purpose, "prefetch") || strings.Contains(purpose, "prerender") || strings.Contains(purpose, "preview") {
@@ -119,8 +119,8 @@ func isClick(header http.Header) bool {
 	return header.Get("Sec-Fetch-User") == "?1" && header.Get("Sec-Fetch-Site") == "same-origin"
 }
 
-// isUninvited reports whether a request comes from a prefetching browser, or from a bot that follows links on
+// IsUninvited reports whether a request comes from a prefetching browser, or from a bot that follows links on
 // its own. Such a request must not use up a visit.
-func (v *visitCounter) isUninvited(r *http.Request) bool {
-	return r.Method == http.MethodGet && (isPrefetch(r.Header) || !isClick(r.Header) && v.agents.of(r.UserAgent(), true).uninvited)
+func (v *Counter) IsUninvited(r *http.Request) bool {
+	return r.Method == http.MethodGet && (IsPrefetch(r.Header) || !isClick(r.Header) && v.agents.of(r.UserAgent(), true).uninvited)
 }

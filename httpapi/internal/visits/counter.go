@@ -1,4 +1,9 @@
-package httpapi
+// Package visits counts the visits of links, and tells people from bots.
+//
+// Visits are counted in memory and proposed to the log once a second, so that redirects do not wait for the log. A
+// node that crashes loses the visits that it has not proposed yet: those of the last second, and older ones if
+// more than linksPerSecond links are visited per second.
+package visits
 
 import (
 	"context"
@@ -11,19 +16,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/labstack/echo/v4"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/time/rate"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// Visits are counted in memory and proposed to the log once a second, so that redirects do not wait for it. A
-// node that crashes loses the visits that it has not proposed yet: those of the last second, and older
-// ones if more than linksPerSecond links are visited per second.
 const (
 	visitPeriod     = time.Second
 	visitTimeout    = 5 * time.Second
@@ -34,9 +34,14 @@ const (
 	maxPendingLinks = 200_000 // links with pending visits; visits of further links are lost, and counted as lost
 )
 
-// visitCounter counts the visits at this node.
-type visitCounter struct {
-	service LinkService
+// Log replicates visits. If AddVisits fails with any error but fsm.ErrOutcomeUnknown, it has counted nothing.
+type Log interface {
+	AddVisits(ctx context.Context, v *pb.AddVisits) error
+}
+
+// Counter counts the visits at this node. It is safe for concurrent use.
+type Counter struct {
+	service Log
 	shards  [visitShards]visitShard
 	misses  atomic.Uint64
 	lost    prometheus.Counter
@@ -87,17 +92,22 @@ func (l *linkVisits) sum() *pb.Visits {
 
 var visitSeed = maphash.MakeSeed()
 
-func newVisitCounter(service LinkService, lost prometheus.Counter) *visitCounter {
-	return &visitCounter{service: service, lost: lost, agents: agents{searches: rate.NewLimiter(searchesPerSecond, searchBurst)}}
+// NewCounter returns a Counter that adds the visits it has to drop to lost.
+func NewCounter(service Log, lost prometheus.Counter) *Counter {
+	return &Counter{service: service, lost: lost, agents: agents{searches: rate.NewLimiter(searchesPerSecond, searchBurst)}}
 }
 
-func (v *visitCounter) shard(key string) *visitShard {
+func (v *Counter) shard(key string) *visitShard {
 	return &v.shards[maphash.String(visitSeed, key)%visitShards]
 }
 
-func (v *visitCounter) count(key string, header http.Header, now time.Time) {
+// CountMiss counts a request for a key without a link.
+func (v *Counter) CountMiss() { v.misses.Add(1) }
+
+// Count counts a visit of a link by a request with this header.
+func (v *Counter) Count(key string, header http.Header, now time.Time) {
 	agent := v.agents.of(header.Get("User-Agent"), false)
-	bot, referrer := agent.bot || isPrefetch(header), ""
+	bot, referrer := agent.bot || IsPrefetch(header), ""
 	if value := header["Referer"]; len(value) > 0 && !bot {
 		referrer = hostOf(value[0])
 	}
@@ -143,7 +153,7 @@ func countName(names *map[string]uint64, name string) {
 }
 
 // take removes and returns the visits for the next log entry.
-func (v *visitCounter) take() *pb.AddVisits {
+func (v *Counter) take() *pb.AddVisits {
 	add := &pb.AddVisits{Misses: v.misses.Swap(0)}
 	for i := range v.shards {
 		s := &v.shards[i]
@@ -166,7 +176,7 @@ func (v *visitCounter) take() *pb.AddVisits {
 }
 
 // putBack restores visits that have certainly not been counted.
-func (v *visitCounter) putBack(add *pb.AddVisits) {
+func (v *Counter) putBack(add *pb.AddVisits) {
 	v.misses.Add(add.Misses)
 	for _, link := range add.Links {
 		s := v.shard(link.Key)
@@ -181,7 +191,7 @@ func (v *visitCounter) putBack(add *pb.AddVisits) {
 }
 
 // propose proposes up to a second's share of the pending visits. It reports whether more may be left.
-func (v *visitCounter) propose(ctx context.Context) (more bool) {
+func (v *Counter) propose(ctx context.Context) (more bool) {
 	more = true
 	for range linksPerSecond / linksPerEntry {
 		more = more && v.proposeSome(ctx)
@@ -189,7 +199,7 @@ func (v *visitCounter) propose(ctx context.Context) (more bool) {
 	return more
 }
 
-func (v *visitCounter) proposeSome(ctx context.Context) (more bool) {
+func (v *Counter) proposeSome(ctx context.Context) (more bool) {
 	add := v.take()
 	if len(add.Links) == 0 && add.Misses == 0 {
 		return false
@@ -208,8 +218,8 @@ func (v *visitCounter) proposeSome(ctx context.Context) (more bool) {
 	return len(add.Links) > 0
 }
 
-// run proposes visits every second until ctx is done.
-func (v *visitCounter) run(ctx context.Context) {
+// Run proposes visits every second until ctx is done.
+func (v *Counter) Run(ctx context.Context) {
 	tick := time.NewTicker(visitPeriod)
 	defer tick.Stop()
 	for {
@@ -222,8 +232,8 @@ func (v *visitCounter) run(ctx context.Context) {
 	}
 }
 
-// finish proposes the remaining visits before the node stops.
-func (v *visitCounter) finish(ctx context.Context) {
+// Finish proposes the remaining visits before the node stops.
+func (v *Counter) Finish(ctx context.Context) {
 	for v.propose(ctx) && ctx.Err() == nil {
 	}
 }
@@ -235,59 +245,4 @@ func hostOf(text string) string {
 		return ""
 	}
 	return strings.Clone(strings.ToLower(u.Hostname())) // text may be long, and a substring would keep it in memory
-}
-
-// statsJSON are the visits of a link.
-type statsJSON struct {
-	Key       string               `json:"key"`
-	Visits    uint64               `json:"visits"`
-	Bots      uint64               `json:"bots"`
-	LastVisit string               `json:"last_visit,omitempty"`
-	Days      []dayJSON            `json:"days"`
-	Referrers []client.NamedVisits `json:"referrers"`
-	Browsers  []client.NamedVisits `json:"browsers"`
-	Systems   []client.NamedVisits `json:"systems"`
-}
-
-type dayJSON struct {
-	Date   string `json:"date"` // UTC
-	Visits uint64 `json:"visits"`
-}
-
-// linkStats is GET /v1/links/{key}/stats.
-func (s *Server) linkStats(ctx context.Context, c echo.Context) error {
-	level, err := readLevel(c.Request())
-	if err != nil {
-		return err
-	}
-	key, err := linkKey(c)
-	if err != nil {
-		return err
-	}
-	key, v, err := s.service.Visits(ctx, level, key)
-	if err != nil {
-		return err
-	}
-	stats := statsJSON{
-		Key: key, Visits: v.GetVisits(), Bots: v.GetBots(), Days: make([]dayJSON, len(v.GetDays())),
-		Referrers: namesJSON(v.GetReferrers()), Browsers: namesJSON(v.GetBrowsers()), Systems: namesJSON(v.GetSystems()),
-	}
-	if v.GetLast() != 0 {
-		stats.LastVisit = timestamp(v.GetLast())
-	}
-	for i, day := range v.GetDays() {
-		stats.Days[i] = dayJSON{time.Unix(int64(day)*24*60*60, 0).UTC().Format(time.DateOnly), v.Counts[i]}
-	}
-	return respondJSON(c, http.StatusOK, stats)
-}
-
-func namesJSON(counts map[string]uint64) []client.NamedVisits {
-	list := []client.NamedVisits{}
-	for _, n := range fsm.MostFirst(counts) {
-		if n.Name == "" {
-			n.Name = "other"
-		}
-		list = append(list, client.NamedVisits{Name: n.Name, Visits: int(n.Count)})
-	}
-	return list
 }

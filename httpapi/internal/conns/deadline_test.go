@@ -1,4 +1,4 @@
-package httpapi
+package conns
 
 import (
 	"errors"
@@ -150,6 +150,7 @@ func TestLateConnWritesOn(t *testing.T) {
 // For each request, net/http sets five deadlines, and one more to interrupt the read that waits for the
 // client to disconnect. None of them must cause an extra read.
 func TestLateConnLeavesTheTimerAlone(t *testing.T) {
+	const idleTimeout, readHeaderTimeout, readTimeout = 2 * time.Minute, 10 * time.Second, time.Minute
 	withLateConn(t, func(c *lateCase) {
 		const requests = 100
 		for range requests {

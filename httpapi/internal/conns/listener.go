@@ -1,4 +1,7 @@
-package httpapi
+// Package conns manages the client connections of an http.Server. [Limit] bounds their number and makes their
+// deadlines cheap. [Tracker] lets them finish during a shutdown. The server must use [Tracker.Track] and
+// [WithConn] as its hooks.
+package conns
 
 import (
 	"cmp"
@@ -19,8 +22,8 @@ import (
 )
 
 const (
-	// keptIdle is how long a connection may be idle before a new client can displace it. Its first request
-	// takes a few round trips.
+	// keptIdle is how long a connection may be idle before a new client can displace it. A new connection
+	// needs this time for the round trips before its first request.
 	keptIdle = time.Second
 	// roomStep is how often a new client looks for an idle connection.
 	roomStep = 50 * time.Millisecond
@@ -32,16 +35,16 @@ const (
 
 // limitedListener limits the number of open connections, counts them, and warns when it reaches the limit. A
 // further connection then displaces those that have been idle the longest. So no client keeps out others by
-// opening connections. If all are busy, the new one waits until a response has been sent, and others wait in
-// the kernel. Closing them instead would only make their clients connect again.
+// opening connections. If all are busy, the new one waits until a response has been sent, and later ones wait in
+// the kernel's backlog. Refusing them would only make their clients connect again.
 //
 // A displaced connection may have a request on its way, and its client cannot know whether that had an effect.
 // So on a crowded listener, responses ask clients that pause between requests to close their connection.
 type limitedListener struct {
 	net.Listener
 	limit   int
-	full    *atomic.Bool // a connection waits
-	crowded *atomic.Bool // connections may be displaced
+	full    atomic.Bool // a connection waits
+	crowded atomic.Bool // connections may be displaced
 	metric  prometheus.Gauge
 	log     hclog.Logger
 	warning rate.Sometimes
@@ -55,10 +58,11 @@ type limitedListener struct {
 	open map[*countedConn]bool
 }
 
-func newLimitedListener(l net.Listener, limit int, full, crowded *atomic.Bool, metric prometheus.Gauge, log hclog.Logger) *limitedListener {
+// Limit returns a listener with at most limit open connections, which it counts in metric.
+func Limit(l net.Listener, limit int, metric prometheus.Gauge, log hclog.Logger) net.Listener {
 	closed := make(chan struct{})
 	return &limitedListener{
-		Listener: netutil.LimitListener(l, limit+1), limit: limit, full: full, crowded: crowded, metric: metric, log: log,
+		Listener: netutil.LimitListener(l, limit+1), limit: limit, metric: metric, log: log,
 		warning: rate.Sometimes{Interval: time.Minute},
 		start:   time.Now(), closed: closed, close: sync.OnceFunc(func() { close(closed) }),
 		left: make(chan struct{}, 1), open: map[*countedConn]bool{},
@@ -126,8 +130,8 @@ func (l *limitedListener) remove(conn *countedConn) {
 // now returns the time since start. It is never 0.
 func (l *limitedListener) now() int64 { return int64(time.Since(l.start)) + 1 }
 
-// displaceIdle ends the connections that have been idle the longest: a hundredth of the limit, since it has to
-// look at all connections. It returns false if there are none.
+// displaceIdle ends the connections that have been idle the longest. Finding them takes a scan of all
+// connections, so it ends a hundredth of the limit at once. It returns false if none is idle.
 func (l *limitedListener) displaceIdle() (found bool) {
 	type idleConn struct {
 		*countedConn
@@ -161,11 +165,11 @@ func (l *limitedListener) displaceIdle() (found bool) {
 type countedConn struct {
 	net.Conn
 	of *limitedListener
-	// idle is since when the connection has no request, according to of.now; 0: it has one. It is negative
-	// since the connection has been displaced.
+	// idle is the time (see of.now) at which the connection became idle, or 0 during a request. For a displaced
+	// connection, it is the negated time of the displacement.
 	idle atomic.Int64
-	// paused: before its latest request, it was idle for so long that it could be displaced. Only set while the
-	// listener is crowded.
+	// paused is set if the connection was idle for keptIdle before its latest request. It is updated only while
+	// the listener is crowded.
 	paused atomic.Bool
 }
 
@@ -206,7 +210,7 @@ func countedOf(conn net.Conn) *countedConn {
 	return counted
 }
 
-// trackIdle is a ConnState hook. The connections must come from a limitedListener.
+// trackIdle records when a connection of a limitedListener becomes idle or active.
 func trackIdle(conn net.Conn, state http.ConnState) {
 	counted := countedOf(conn)
 	switch {
@@ -223,13 +227,14 @@ func trackIdle(conn net.Conn, state http.ConnState) {
 
 type connKey struct{}
 
-// withConn is a ConnContext hook. It makes the connection known to hasPaused.
-func withConn(ctx context.Context, conn net.Conn) context.Context {
+// WithConn is a ConnContext hook. It makes the connection known to ShouldClose.
+func WithConn(ctx context.Context, conn net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, countedOf(conn))
 }
 
-// hasPaused reports whether the client of a request on a crowded listener paused before it.
-func hasPaused(r *http.Request) bool {
+// ShouldClose reports whether the response should ask the client to close its connection: either a new client is
+// waiting, or this one pauses for so long that its connection could be displaced.
+func ShouldClose(r *http.Request) bool {
 	conn, _ := r.Context().Value(connKey{}).(*countedConn)
-	return conn != nil && conn.paused.Load()
+	return conn != nil && (conn.of.full.Load() || conn.of.crowded.Load() && conn.paused.Load())
 }

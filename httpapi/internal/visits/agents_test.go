@@ -1,0 +1,57 @@
+package visits
+
+import (
+	"fmt"
+	"testing"
+
+	"golang.org/x/time/rate"
+)
+
+const (
+	firefox   = "Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0"
+	googlebot = "Mozilla/5.0 (compatible; Googlebot/2.1; +http://www.google.com/bot.html)"
+	chat      = "Mozilla/5.0 (Macintosh; Intel Mac OS X 10_11_1) AppleWebKit/601.2.4 (KHTML, like Gecko) Version/9.0.1 Safari/601.2.4 " +
+		"facebookexternalhit/1.1 Facebot Twitterbot/1.0"
+)
+
+func TestAgents(t *testing.T) {
+	const chrome = "Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Safari/537.36"
+	for _, c := range []struct {
+		header         string
+		bot, uninvited bool
+	}{
+		{firefox, false, false}, {chrome, false, false}, {chrome + " Edg/131.0.0.0", false, false},
+		{"Mozilla/5.0 (Linux; Android 13; CUBOT X70) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Mobile Safari/537.36", false, false},
+		{chat, true, true}, {googlebot, true, true}, {chrome + " bingbot/2.0", true, true},
+		{"Mozilla/5.0 (Windows NT 6.1; WOW64) SkypeUriPreview Preview/0.5 skype-url-preview@microsoft.com", true, true},
+		{"WhatsApp/2.23.20.0", true, true}, {"TelegramBot (like TwitterBot)", true, true}, {"Slackbot-LinkExpanding 1.0 (+https://api.slack.com/robots)", true, true},
+		{"kube-probe/1.31", true, true}, {"ELB-HealthChecker/2.0", true, true}, {"LinkedInBot/1.0 (compatible; Mozilla/5.0; Apache-HttpClient +http://www.linkedin.com)", true, true},
+		{"Mozilla/5.0 (compatible; Bluesky Cardyb/1.1; +mailto:support@bsky.app)", true, true}, {"Mozilla/4.0 (compatible; ms-office; MSOffice 16)", true, true},
+		{"python-requests/2.32.3 (ExampleBot/1.0)", true, true}, {"okhttp/4.12.0 Twitterbot/1.0", true, true},
+		{"Mozilla/5.0 (compatible; MSIE 10.0; Windows NT 6.1; Trident/6.0)", false, false},
+		// Somebody runs these to follow the link.
+		{"curl/8.9.1", true, false}, {"Wget/1.21.3", true, false}, {"python-requests/2.32.3", true, false}, {"Go-http-client/1.1", true, false}, {"", true, false},
+		{"Lynx/2.9.0 libwww-FM/2.14", true, false}, {"RestSharp/110.2.0.0", true, false}, {"PycURL/7.45.3 libcurl/8.9.1", true, false},
+		{"Java/17.0.1", true, false}, {"node-fetch/1.0 (+https://github.com/bitinn/node-fetch)", true, false}, {"got (https://github.com/sindresorhus/got)", true, false},
+		{"Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) HeadlessChrome/131.0.0.0 Safari/537.36", true, false},
+		{"Mozilla/5.0 (X11; Linux x86_64) AppleWebKit/537.36 (KHTML, like Gecko) HeadlessChrome/131.0.0.0 Safari/537.36 Googlebot/2.1", true, true},
+	} {
+		if got := new(agents).of(c.header, true); got.bot != c.bot || got.uninvited != c.uninvited {
+			t.Errorf("%s: %+v", c.header, got)
+		}
+	}
+}
+
+// A flood of new User-Agents skips the slow list of crawlers, except where a visit could be used up.
+func TestSearchesAreLimited(t *testing.T) {
+	a := agents{searches: rate.NewLimiter(0, 1)}
+	for i := range 3 {
+		if got := a.of(fmt.Sprint(firefox, i), false); got.bot || got.browser != "Firefox" || len(a.known) != 1 {
+			t.Errorf("%+v after %d searches", got, len(a.known))
+		}
+	}
+	a.of(chat, false)
+	if !a.of(googlebot, false).bot || !a.of(chat, true).uninvited {
+		t.Error("a bot was not recognized")
+	}
+}
