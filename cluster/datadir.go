@@ -116,7 +116,7 @@ const walVersion = 4
 // openLog opens raft's log. It converts the log to the newest format only once the cluster uses
 // walVersion, because until then an admin may still downgrade.
 func (d *dataDir) openLog() (Log, error) {
-	dir := filepath.Join(d.path, "raft")
+	dir := d.logDir()
 	if mover, ok := d.device.(logMover); ok && d.machine.Version() >= walVersion {
 		if err := mover.MoveLog(dir, d.disk.RoomFor); errors.Is(err, ErrLogCorrupt) {
 			return nil, err

@@ -2,9 +2,26 @@ package cluster
 
 import (
 	"errors"
+	"path/filepath"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 )
+
+func (d *dataDir) logDir() string { return filepath.Join(d.path, "raft") }
+
+// logBytes returns the size of the log's files.
+func (d *dataDir) logBytes() int64 { return disk.Size(d.files, d.logDir()) }
+
+// logEntries returns the number of entries in the log, or 0 if it cannot be read.
+func (d *dataDir) logEntries() uint64 {
+	first, err1 := d.logs.FirstIndex()
+	last, err2 := d.logs.LastIndex()
+	if err1 != nil || err2 != nil || first == 0 || last < first {
+		return 0
+	}
+	return last - first + 1
+}
 
 // hasLog reports whether raft has entries, or a snapshot that replaces them.
 func (d *dataDir) hasLog() (bool, error) {

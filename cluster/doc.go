@@ -26,6 +26,7 @@
 // # The leader
 //
 //	leadership.go          a term of leadership: the barrier, then the tasks that only the leader runs
+//	leadership_lost.go     counts and explains each loss of leadership
 //	failover.go            starts an election as soon as the leader's process has died
 //	transfer*.go           transfers leadership without losing buffered keys; chooses the next leader
 //	version*.go            enables newer commands once all members support them
@@ -96,6 +97,7 @@
 //
 // These are packages of their own, in internal. Each row may use the rows below it.
 //
+//	delays        warns about slow disks, late heartbeats and CPU starvation
 //	raftnet       raft's transport
 //	rpc           calls between nodes
 //	mux           one port for raft and RPC: the handshake with identities, TLS (package certs)

@@ -39,7 +39,6 @@ func (n *Node) runLeadership(ctx context.Context) {
 		stop()
 		if stop = func() {}; leading {
 			n.ledUntilNow()
-			n.log.Info("leadership lost")
 		}
 	}
 	defer end()
@@ -50,6 +49,7 @@ func (n *Node) runLeadership(ctx context.Context) {
 			if leading = next; leading {
 				stop = n.startLeading(ctx)
 			} else {
+				n.stepDowns.record()
 				stop = n.startGivingBack(ctx)
 			}
 		case term := <-n.renew:

@@ -17,7 +17,7 @@ func (n *Node) registerMetrics() {
 		return
 	}
 	n.collectors = append(n.gauges(), n.counters()...)
-	n.collectors = append(n.collectors, n.proposer.commands, n.proposer.took,
+	n.collectors = append(n.collectors, n.proposer.commands, n.proposer.took, n.stepDowns.counts, n.delays.Counts,
 		keyspaceCollector{n}, storeCollector{n}, peerCollector{n.client})
 	n.cfg.Registry.MustRegister(n.collectors...)
 }
@@ -59,6 +59,8 @@ func (n *Node) gauges() []prometheus.Collector {
 		full, _ := n.disk.Fullness()
 		return oneIf(full != "")
 	})
+	gauge("log_disk_bytes", "Size of the raft log's files.", func() float64 { return float64(n.logBytes()) })
+	gauge("log_entries", "Entries in the raft log. Old ones are deleted after a snapshot.", func() float64 { return float64(n.logEntries()) })
 	gauge("log_stalled", "1 while the log's disk hangs or fails: this node cannot lead.", func() float64 { return oneIf(n.stalled.Load() != nil) })
 	gauge("clock_ahead_seconds", "How far this node's clock is ahead of the majority's; negative if it is behind. Beyond a minute the node cannot lead.", func() float64 {
 		return n.clocks.ahead().Seconds()

@@ -100,3 +100,14 @@ func TestEntriesAreMeasured(t *testing.T) {
 		t.Errorf("from %v to %v", before, after)
 	}
 }
+
+func TestTheLogIsMeasured(t *testing.T) {
+	n := alone(t)
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(n.gauges()...)
+	written := float64(n.raft.LastIndex())
+	entries, bytes := promtest.Sums(t, registry, "kgs_log_entries")[""], promtest.Sums(t, registry, "kgs_log_disk_bytes")[""]
+	if entries < written || bytes < 32*written {
+		t.Errorf("%v entries of %v bytes, after %v were written", entries, bytes, written)
+	}
+}

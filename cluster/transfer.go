@@ -120,10 +120,12 @@ func (n *Node) leads(term uint64) bool {
 func (n *Node) transferInRaft(ctx context.Context, to raft.Server) error {
 	ctx, cancel := context.WithTimeout(ctx, transferStuck)
 	defer cancel()
+	n.stepDowns.pending.CompareAndSwap(nil, byTransfer)
 	err := n.inFlight.awaitUntil(ctx, func() raft.Future { return n.raft.LeadershipTransferToServer(to.ID, to.Address) })
 	if err == nil {
 		return nil
 	}
+	n.stepDowns.pending.CompareAndSwap(byTransfer, nil)
 	now := time.Now()
 	n.lead.failedAt.Store(&now)
 	if ctx.Err() != nil {

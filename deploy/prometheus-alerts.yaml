@@ -154,7 +154,7 @@ groups:
         annotations:
           summary: Up to {{ $value | humanize }} keys of {{ $labels.keyspace }} were lost with a leader's memory
           description: >-
-            A leader ended without handing over: killed, out of memory, or its machine died. No key comes twice.
+            A leader crashed, or lost leadership while it was running: see kgs_leadership_lost_total. No key is issued twice.
             Stop nodes with SIGTERM and give them time; if it happens often, lower --buffer-max.
 
       - alert: KgsBackupOld

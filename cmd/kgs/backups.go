@@ -30,8 +30,9 @@ type backups struct {
 	cluster func() string // cluster id; "" until the cluster is formed
 	write   func(context.Context, io.Writer) error
 
-	last   prometheus.Gauge
-	failed prometheus.Counter
+	last          prometheus.Gauge
+	lastTimestamp prometheus.Gauge // last, under its newer name
+	failed        prometheus.Counter
 }
 
 const (
@@ -68,10 +69,12 @@ func (f *serveFlags) newBackups(log hclog.Logger, registry prometheus.Registerer
 		dir: f.backupDir, every: f.backupInterval, keep: f.backupKeep, log: log.Named("backup"),
 		last: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "kgs_backup_last_success_seconds", Help: "Unix time of the newest backup file in --backup-dir, or 0 if there is none."}),
+		lastTimestamp: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "kgs_backup_last_success_timestamp_seconds", Help: "The same as kgs_backup_last_success_seconds, under the conventional name."}),
 		failed: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "kgs_backup_failures_total", Help: "Scheduled backups that failed since the process started."}),
 	}
-	registry.MustRegister(b.last, b.failed)
+	registry.MustRegister(b.last, b.lastTimestamp, b.failed)
 	return b
 }
 
@@ -117,6 +120,7 @@ func (b *backups) runDue(ctx context.Context) error {
 	}
 	if !newest.IsZero() {
 		b.last.Set(float64(newest.Unix()))
+		b.lastTimestamp.Set(float64(newest.Unix()))
 	}
 	for ; len(names) > b.keep; names = names[1:] {
 		if gone := os.Remove(filepath.Join(b.dir, names[0])); !errors.Is(gone, fs.ErrNotExist) { // another node may have removed it

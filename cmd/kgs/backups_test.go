@@ -108,7 +108,7 @@ func TestBackupsAreMadeWhenDue(t *testing.T) {
 				t.Errorf("%s is gone", name)
 			}
 		}
-		if last := value(t, b.last); time.Since(time.Unix(int64(last), 0)) > 62*time.Minute {
+		if last := value(t, b.last); time.Since(time.Unix(int64(last), 0)) > 62*time.Minute || value(t, b.lastTimestamp) != last {
 			t.Errorf("the metric says %v", last)
 		}
 	})

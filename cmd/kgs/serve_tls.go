@@ -85,11 +85,13 @@ func (t nodeTLS) metrics(registry prometheus.Registerer) {
 		if source == nil {
 			continue
 		}
-		registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name:        "kgs_tls_certificate_expiry_seconds",
-			Help:        "When the certificate of a port, or its CA, expires (Unix time).",
-			ConstLabels: prometheus.Labels{"port": port},
-		}, func() float64 { return float64(source.Expires().Unix()) }))
+		for _, name := range []string{"kgs_tls_certificate_expiry_timestamp_seconds", "kgs_tls_certificate_expiry_seconds"} { // the second is the older name
+			registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+				Name:        name,
+				Help:        "When the certificate of a port, or its CA, expires (Unix time).",
+				ConstLabels: prometheus.Labels{"port": port},
+			}, func() float64 { return float64(source.Expires().Unix()) }))
+		}
 	}
 }
 

@@ -71,3 +71,20 @@ func ReadFile(fs vfs.FS, path string) ([]byte, error) {
 	_, err = data.ReadFrom(f)
 	return data.Bytes(), errors.Join(err, f.Close())
 }
+
+// Size returns the size of a file, or of all files below a directory. It skips those that it cannot read,
+// because they may just have been deleted.
+func Size(fs vfs.FS, path string) (bytes int64) {
+	info, err := fs.Stat(path)
+	if err != nil {
+		return 0
+	}
+	if !info.IsDir() {
+		return info.Size()
+	}
+	names, _ := fs.List(path)
+	for _, name := range names {
+		bytes += Size(fs, fs.PathJoin(path, name))
+	}
+	return bytes
+}
