@@ -14,24 +14,53 @@ import (
 type controls struct {
 	dir      string // of the test binaries
 	outcomes map[trial]outcome
+	switched map[string]bool // the bugs that the binary of the simulation can switch on
 }
 
 func newControls() (*controls, error) {
 	dir, err := os.MkdirTemp("", "kgs-control-")
-	return &controls{dir, map[trial]outcome{}}, err
+	return &controls{dir: dir, outcomes: map[trial]outcome{}}, err
+}
+
+func (c *controls) binary(pkg string) string { return filepath.Join(c.dir, filepath.Base(pkg)) }
+
+// share builds one simulation for the controls and for all bugs that can have a switch.
+func (c *controls) share(bugs []bug) error {
+	files, switched, err := withSwitches(bugs)
+	if err != nil {
+		return err
+	}
+	overlay, err := writeOverlay(c.dir, files)
+	if err != nil {
+		return err
+	}
+	c.switched = switched
+	return build(simulation, overlay, c.binary(simulation))
+}
+
+// withBug returns the tests of a package with the bug. If necessary, it builds them in dir.
+func (c *controls) withBug(b bug, pkg, dir string) (p program, err error) {
+	if pkg == simulation && c.switched[b.name] {
+		return program{binary: c.binary(pkg), bug: b.name}, nil
+	}
+	if p.overlay, err = b.plant(dir); err != nil {
+		return p, err
+	}
+	p.binary = filepath.Join(dir, "test")
+	return p, build(pkg, p.overlay, p.binary)
 }
 
 func (c *controls) run(t trial) (outcome, error) {
 	if o, ok := c.outcomes[t]; ok {
 		return o, nil
 	}
-	binary := filepath.Join(c.dir, filepath.Base(t.pkg))
+	binary := c.binary(t.pkg)
 	if _, err := os.Stat(binary); err != nil {
 		if err := build(t.pkg, "", binary); err != nil {
 			return outcome{}, err
 		}
 	}
-	o, err := t.start(binary, "")
+	o, err := t.start(program{binary: binary})
 	c.outcomes[t] = o
 	return o, err
 }
@@ -43,20 +72,16 @@ const (
 	stuckTimes = 4
 )
 
-// try plants the bug and runs the trials until one catches it.
-func (b bug) try(trials []trial, c *controls) (report.Mutant, error) {
+// try plants the bug and runs the trials until one catches it, or the time is up.
+func (b bug) try(trials []trial, limit time.Duration, c *controls) (report.Mutant, error) {
 	m := report.Mutant{Name: b.name, Bug: b.words}
 	dir, err := os.MkdirTemp("", "kgs-mutant-")
 	if err != nil {
 		return m, err
 	}
 	defer os.RemoveAll(dir)
-	overlay, err := b.plant(dir)
+	p, err := c.withBug(b, trials[0].pkg, dir)
 	if err != nil {
-		return m, err
-	}
-	binary := filepath.Join(dir, "test")
-	if err := build(trials[0].pkg, overlay, binary); err != nil {
 		return m, err
 	}
 	for _, t := range trials {
@@ -65,17 +90,17 @@ func (b bug) try(trials []trial, c *controls) (report.Mutant, error) {
 				return m, err
 			}
 		}
-		t.limit -= time.Duration(m.Seconds * float64(time.Second))
-		if t.limit <= 0 {
+		if m.Seconds >= limit.Seconds() {
 			break
 		}
-		o, err := t.start(binary, overlay)
+		o, err := t.start(p)
+		m.Trials++
 		m.Seconds += o.seconds
 		if err != nil {
 			return m, err
 		}
 		if m.Caught, err = c.confirm(t, o); m.Caught || err != nil {
-			m.By, m.Seed, m.Deaths = o.by, o.seed, o.deaths
+			m.By, m.Seed, m.Deaths, m.Violation = o.by, o.seed, o.deaths, o.text
 			return m, err
 		}
 	}

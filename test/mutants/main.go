@@ -20,14 +20,21 @@ import (
 
 func main() {
 	sim := flag.Bool("sim", false, "try each bug with the simulation, not with the test that is named with it")
-	seeds := flag.Int("seeds", 250, "with -sim: the most seeds for a bug")
+	seeds := flag.Int("seeds", 250, "with -sim: use the seeds below this one")
+	tries := flag.Int("tries", 250, "with -sim: the most seeds to try for a bug")
 	limit := flag.Duration("for", 10*time.Minute, "with -sim: the longest time for a bug")
 	flag.Parse()
+	if *seeds < 1 || *tries < 1 {
+		fmt.Fprintln(os.Stderr, "mutants: -seeds and -tries must be at least 1")
+		os.Exit(2)
+	}
 	var err error
 	if *sim {
-		err = run("mutants-sim", slices.Concat(bugs, fixes), flag.Args(), enough, func(b bug) []trial { return simulated(b, *seeds, *limit) })
+		err = run("mutants-sim", slices.Concat(bugs, fixes), flag.Args(), enough, *limit, func(b bug) []trial {
+			return simulated(b, *seeds)[:min(*seeds, *tries)]
+		})
 	} else {
-		err = run("mutants", bugs, flag.Args(), 1, named)
+		err = run("mutants", bugs, flag.Args(), 1, testLimit, named)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "mutants:", err)
@@ -39,20 +46,31 @@ func main() {
 const enough = 0.9
 
 // run tries the bugs, or those that are named, and saves what comes of it.
-func run(part string, bugs []bug, names []string, least float64, trials func(bug) []trial) error {
+func run(part string, bugs []bug, names []string, least float64, limit time.Duration, trials func(bug) []trial) error {
 	controls, err := newControls()
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(controls.dir)
+	for _, name := range names {
+		if !slices.ContainsFunc(bugs, func(b bug) bool { return b.name == name }) {
+			return fmt.Errorf("no bug is named %q: see test/mutants/bugs.go, and with -sim also fixes.go", name)
+		}
+	}
+	simulated := slices.DeleteFunc(slices.Clone(bugs), func(b bug) bool { return trials(b)[0].pkg != simulation })
+	if slices.ContainsFunc(simulated, func(b bug) bool { return len(names) == 0 || slices.Contains(names, b.name) }) {
+		if err := controls.share(simulated); err != nil { // all of them, so that the next run finds the build in the cache
+			return err
+		}
+	}
 	var results []report.Mutant
 	caught := 0
-	fmt.Println("| bug | what is wrong | caught by | seed | seconds |\n|---|---|---|---|---|")
+	fmt.Println("| bug | what is wrong | caught by | seed | runs | seconds |\n|---|---|---|---|---|---|")
 	for _, b := range bugs {
 		if len(names) > 0 && !slices.Contains(names, b.name) {
 			continue
 		}
-		m, err := b.try(trials(b), controls)
+		m, err := b.try(trials(b), limit, controls)
 		by := "**nothing**"
 		if err != nil {
 			by, m.Caught = err.Error(), false
@@ -61,7 +79,7 @@ func run(part string, bugs []bug, names []string, least float64, trials func(bug
 			caught++
 			by = m.By
 		}
-		fmt.Printf("| %s | %s | %s | %s | %.0f |\n", m.Name, m.Bug, by, m.Seed, m.Seconds)
+		fmt.Printf("| %s | %s | %s | %s | %d | %.0f |\n", m.Name, m.Bug, by, m.Seed, m.Trials, m.Seconds)
 		results = append(results, m)
 		if err := report.Save(part, results); err != nil { // a long run may be interrupted
 			return err

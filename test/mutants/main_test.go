@@ -2,9 +2,13 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/sim"
 )
 
 // The texts to change must be there, or the bugs can no longer be planted.
@@ -41,6 +45,54 @@ func TestWhatATrialHasShown(t *testing.T) {
 		var got outcome
 		if got.read(t.TempDir(), []byte(c.out)); got != c.want {
 			t.Errorf("%+v, not %+v, from\n%s", got, c.want, c.out)
+		}
+	}
+}
+
+func TestSwitches(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const program = `package main
+
+const unit = 1
+
+type number int
+
+func (n number) plus(m int) int { return int(n) + m*unit }
+
+func main() { print(number(6).plus(2)) }
+`
+	if err := os.WriteFile("main.go", []byte(program), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	files, switched, err := withSwitches([]bug{
+		{name: "minus", edits: []edit{{"main.go", "+ m", "- m"}}},
+		{name: "two-places", edits: []edit{{"main.go", "+ m", "* m"}, {"main.go", "(6)", "(7)"}}},
+		{name: "constant", edits: []edit{{"main.go", "= 1", "= 2"}}},
+	})
+	if err != nil || len(switched) != 2 || switched["constant"] {
+		t.Fatalf("switches for %v: %v", switched, err)
+	}
+	for name, text := range files {
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if out, err := exec.Command("go", "build", "-o", "program", "main.go", "plantedbug.go").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	for name, want := range map[string]string{"": "8", "minus": "4", "two-places": "14"} {
+		t.Setenv(switchVariable, name)
+		if out, err := exec.Command("./program").CombinedOutput(); err != nil || string(out) != want {
+			t.Errorf("bug %q: got %s, %v; want %s", name, out, err, want)
+		}
+	}
+}
+
+func TestLikelyProfilesExist(t *testing.T) {
+	for _, b := range slices.Concat(bugs, fixes) {
+		seed, _ := strconv.ParseUint(simulated(b, 250)[0].seed, 10, 64)
+		if b.profile != "" && sim.Profile(seed) != b.profile {
+			t.Errorf("%s: no seed has the profile %q", b.name, b.profile)
 		}
 	}
 }

@@ -23,21 +23,35 @@ func build(pkg, overlay, binary string) error {
 
 // plant writes the changed files and the overlay that names them.
 func (b bug) plant(dir string) (string, error) {
+	changed, err := b.changed()
+	if err != nil {
+		return "", err
+	}
+	return writeOverlay(dir, changed)
+}
+
+// changed returns the texts of the files with the bug.
+func (b bug) changed() (map[string]string, error) {
 	changed := map[string]string{}
 	for _, e := range b.edits {
 		text, ok := changed[e.file]
 		if !ok {
 			data, err := os.ReadFile(e.file)
 			if err != nil {
-				return "", err
+				return nil, err
 			}
 			text = string(data)
 		}
 		if n := strings.Count(text, e.old); n != 1 {
-			return "", fmt.Errorf("%s has the text to change %d times, not once:\n%s", e.file, n, e.old)
+			return nil, fmt.Errorf("%s has the text to change %d times, not once:\n%s", e.file, n, e.old)
 		}
 		changed[e.file] = strings.Replace(text, e.old, e.new, 1)
 	}
+	return changed, nil
+}
+
+// writeOverlay writes the texts and the overlay that names them.
+func writeOverlay(dir string, changed map[string]string) (string, error) {
 	replace := map[string]string{}
 	for file, text := range changed {
 		path, err := filepath.Abs(file)

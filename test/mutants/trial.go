@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/test/report"
+	"github.com/kgs-cluster/kgs/test/sim"
 )
 
 // simulation is the package that runs by seeds.
@@ -42,45 +43,55 @@ func named(b bug) []trial {
 const (
 	simulationTest = "TestSim$"
 	testLimit      = 15 * time.Minute
-	profiles       = 10 // of the simulation, about: a profile has one in so many seeds
+	seedLimit      = 2 * time.Minute // a seed takes seconds
 )
 
-// simulated is the whole simulation. Its seeds with the profile that is likely to catch the
-// bug go first, to save time.
-func simulated(b bug, seeds int, limit time.Duration) []trial {
-	all := trial{pkg: simulation, run: simulationTest, seeds: seeds, limit: limit}
-	if b.profile == "" {
-		return []trial{all}
+// simulated returns a trial for each of the first seeds. Those of the profile that is likely to
+// catch the bug go first, to save time.
+func simulated(b bug, seeds int) []trial {
+	var likely, others []trial
+	for seed := range seeds {
+		t := trial{pkg: simulation, run: simulationTest, seeds: 1, seed: strconv.Itoa(seed), limit: seedLimit}
+		if sim.Profile(uint64(seed)) == b.profile {
+			likely = append(likely, t)
+		} else {
+			others = append(others, t)
+		}
 	}
-	likely := all
-	likely.profile, likely.seeds = b.profile, max(seeds/profiles, 1)
-	return []trial{likely, all}
+	return append(likely, others...)
 }
 
 // outcome is what a trial has shown.
 type outcome struct {
 	failed  bool
 	by      string        // the oracle that found a violation, or the test that failed
+	text    string        // of the violation
 	seed    string        // in which the simulation found it
 	deaths  int           // of leaders in the simulation until then
 	stuck   time.Duration // how long the test that did not end had been running
 	seconds float64
 }
 
-// start runs the trial with a test binary. A test that builds the product itself uses the
-// overlay too.
-func (t trial) start(binary, overlay string) (outcome, error) {
+// program is a test binary, with or without a bug.
+type program struct {
+	binary  string
+	overlay string // for a test that builds the product itself
+	bug     string // to switch on; see switches.go
+}
+
+// start runs the trial.
+func (t trial) start(p program) (outcome, error) {
 	dir, err := os.MkdirTemp("", "kgs-trial-")
 	if err != nil {
 		return outcome{}, err
 	}
 	defer os.RemoveAll(dir)
-	cmd := exec.Command(binary, "-test.v", "-test.run", t.run, "-test.timeout", t.limit.String())
+	cmd := exec.Command(p.binary, "-test.v", "-test.run", t.run, "-test.timeout", t.limit.String())
 	cmd.Dir = t.pkg
 	cmd.Env = append(os.Environ(), "KGS_REPORT_DIR="+dir, "KGS_SIM_STOP=1", "KGS_SIM_FROM=", "KGS_SIM_PROFILE="+t.profile,
-		"KGS_SIM_SEEDS="+strconv.Itoa(t.seeds), "KGS_SIM_SEED="+t.seed)
-	if overlay != "" {
-		cmd.Env = append(cmd.Env, "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+overlay)
+		"KGS_SIM_SEEDS="+strconv.Itoa(t.seeds), "KGS_SIM_SEED="+t.seed, switchVariable+"="+p.bug)
+	if p.overlay != "" {
+		cmd.Env = append(cmd.Env, "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+p.overlay)
 	}
 	began := time.Now()
 	out, err := cmd.CombinedOutput()
@@ -103,9 +114,10 @@ var (
 
 // read finds out what has failed.
 func (o *outcome) read(dir string, out []byte) {
-	var sim report.Run
-	if data, err := os.ReadFile(filepath.Join(dir, "sim.json")); err == nil && json.Unmarshal(data, &sim) == nil && len(sim.Violations) > 0 {
-		o.by, o.seed, o.deaths = sim.Violations[0].Oracle, strconv.FormatUint(sim.Violations[0].Seed, 10), sim.Deaths
+	var run report.Run
+	if data, err := os.ReadFile(filepath.Join(dir, "sim.json")); err == nil && json.Unmarshal(data, &run) == nil && len(run.Violations) > 0 {
+		o.by, o.seed, o.deaths = run.Violations[0].Oracle, strconv.FormatUint(run.Violations[0].Seed, 10), run.Deaths
+		o.text = run.Violations[0].Text
 		return
 	}
 	if last := begun.FindAllSubmatch(out, -1); last != nil {

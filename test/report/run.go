@@ -62,6 +62,9 @@ type Mutant struct {
 	Seed    string  `json:"seed"`    // of the simulation that caught it; seeds count from 0
 	Seconds float64 `json:"seconds"` // until the bug was detected, without the build
 	Deaths  int     `json:"deaths"`  // leader deaths until then, if it was the simulation
+
+	Trials    int    `json:"trials,omitempty"`    // runs with the bug; with the simulation only, each is one seed
+	Violation string `json:"violation,omitempty"` // the first one that the simulation reported
 }
 
 // Dir returns the directory for results from KGS_REPORT_DIR, or "" if they are not saved.

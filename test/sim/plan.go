@@ -48,6 +48,9 @@ type weighted struct {
 	weight int
 }
 
+// Profile returns the name of the mix of faults that a seed uses.
+func Profile(seed uint64) string { return newPlan(seed, 0).profile.name }
+
 // newPlan draws the plan of a seed. The profiles take turns.
 func newPlan(seed uint64, length time.Duration) plan {
 	random := rand.New(rand.NewPCG(seed, 0))

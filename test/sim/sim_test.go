@@ -48,7 +48,7 @@ func TestSim(t *testing.T) {
 		// A seed keeps one core busy, but for many short waits.
 		slots := make(chan struct{}, 2*runtime.GOMAXPROCS(0))
 		for seed := from; seeds > 0; seed++ {
-			if profile != "" && newPlan(seed, 0).profile.name != profile {
+			if profile != "" && Profile(seed) != profile {
 				continue
 			}
 			seeds--
