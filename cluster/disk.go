@@ -19,6 +19,17 @@ type Disk interface {
 // Log is raft's log and its stable store.
 type Log raftlog.Log
 
+// OpenLog opens or creates the write-ahead log in dir, for a Disk that has its own file system. The
+// log begins a new file after segmentBytes; 0 means 16 MiB. It does not read the bbolt logs of older
+// versions, so it is not for directories that the default Disk has used.
+func OpenLog(files vfs.FS, dir string, segmentBytes int64) (Log, error) {
+	log, err := raftlog.OpenWAL(files, dir, segmentBytes)
+	if err != nil {
+		return nil, err
+	}
+	return log, nil
+}
+
 // osDisk is the operating system's file system.
 type osDisk struct{}
 

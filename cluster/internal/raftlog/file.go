@@ -74,12 +74,16 @@ func writeNote(dir string) error {
 	return disk.ReplaceFile(vfs.Default, filepath.Join(dir, FileName), []byte(note))
 }
 
-func openWAL(dir string) (*wal.Log, error) {
+func openWAL(dir string) (*wal.Log, error) { return OpenWAL(vfs.Default, dir, 0) }
+
+// OpenWAL opens or creates the write-ahead log of a directory in any file system. See wal.OpenSized
+// for segmentSize.
+func OpenWAL(files vfs.FS, dir string, segmentSize int64) (*wal.Log, error) {
 	path := filepath.Join(dir, dirName)
-	if err := disk.MakeDir(vfs.Default, path); err != nil {
+	if err := disk.MakeDir(files, path); err != nil {
 		return nil, err
 	}
-	log, err := wal.Open(vfs.Default, path)
+	log, err := wal.OpenSized(files, path, segmentSize)
 	if errors.Is(err, wal.ErrDamaged) {
 		return nil, fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}

@@ -95,7 +95,7 @@ func Guard(inner Log, cfg Config) (log raft.LogStore, stable raft.StableStore, c
 	g := newGuardedLog(inner, cfg)
 	guarded := &guardedStable{inner, g.watch, g.cfg.Disk}
 	votes := &voteStore{StableStore: guarded}
-	if log, ok := inner.(*wal.Log); ok {
+	if log, ok := inner.(batchLog); ok {
 		g.chunk = walChunk
 		votes.setAll = func(values map[string][]byte) error {
 			return guarded.write(func() error { return log.SetAll(values) })

@@ -62,6 +62,11 @@ type Log interface {
 	io.Closer
 }
 
+// batchLog is a write-ahead log, or a wrapper around one.
+type batchLog interface {
+	SetAll(values map[string][]byte) error
+}
+
 // Disk tells whether there is space for the log. A disk.Guard implements it.
 type Disk interface {
 	Admit(entries []*raft.Log) error // refuses commands on a full disk

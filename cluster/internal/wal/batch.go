@@ -50,7 +50,7 @@ type batch struct {
 // caller holds writing.
 func (l *Log) newBatch(size int) *batch {
 	b := &batch{data: make([]byte, batchHead, 1<<10+size)}
-	if l.end >= segmentSize {
+	if l.end >= l.size {
 		for key, value := range l.values {
 			b.set(key, value)
 		}

@@ -2,6 +2,7 @@ package wal
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -22,8 +23,11 @@ func segmentName(first uint64) string { return fmt.Sprintf("%016x%s", first, suf
 
 // Open opens the log in a directory, which must exist, or creates one. No other process may use the
 // directory.
-func Open(fs vfs.FS, dir string) (*Log, error) {
-	l := &Log{fs: fs, dir: dir, next: 1, values: map[string][]byte{}}
+func Open(fs vfs.FS, dir string) (*Log, error) { return OpenSized(fs, dir, 0) }
+
+// OpenSized is Open with the size in bytes from which on a new segment begins; 0 is the default.
+func OpenSized(fs vfs.FS, dir string, size int64) (*Log, error) {
+	l := &Log{fs: fs, dir: dir, size: cmp.Or(size, segmentSize), next: 1, values: map[string][]byte{}}
 	names, err := l.list()
 	if err != nil {
 		return nil, err

@@ -36,9 +36,10 @@ var (
 // the log in memory is unchanged, but the next process may find the write. Only a deletion may have taken
 // effect all the same, if it could not remove the files.
 type Log struct {
-	fs  vfs.FS
-	dir string
-	id  uint64 // in the header of each batch
+	fs   vfs.FS
+	dir  string
+	id   uint64 // in the header of each batch
+	size int64  // from which on a new segment begins
 
 	writing  sync.Mutex // held by the current write; guards the following fields
 	next     uint64     // number of the next batch

@@ -15,7 +15,7 @@ import (
 
 // Tests change these sizes.
 var (
-	// segmentSize is the size from which on a new segment begins.
+	// segmentSize is the default size from which on a new segment begins.
 	segmentSize int64 = 16 << 20
 	// zerosAhead is how far zeros are written ahead of the log. While the file does not grow, a sync
 	// writes no metadata.
@@ -117,16 +117,16 @@ func (l *Log) append(b *batch) error {
 		return l.failed
 	}
 	b.finish(l.id, l.next)
-	if l.end >= segmentSize {
+	if l.end >= l.size {
 		err := l.createSegment(b)
 		l.doubtful = err != nil
 		return err
 	}
 	data, end := b.data, l.end+int64(len(b.data))
 	filled := max(end, l.filled)
-	if end > l.filled && int64(len(data)) < zerosAhead {
-		data = append(data, make([]byte, zerosAhead)...)
-		filled += zerosAhead
+	if zeros := min(zerosAhead, l.size/4); end > l.filled && int64(len(data)) < zeros {
+		data = append(data, make([]byte, zeros)...)
+		filled += zeros
 	}
 	tail := l.segments[len(l.segments)-1]
 	_, err := tail.file.WriteAt(data, l.end)
