@@ -138,6 +138,9 @@ func (s *Space) grow(n uint64) {
 			return
 		}
 		delete(s.far, next)
+		if len(s.near) == cap(s.near) { // append would copy millions of positions dozens of times
+			s.near = slices.Grow(s.near, max(len(s.near), int(n)-len(s.near)))
+		}
 		s.near = append(s.near, row)
 	}
 }
