@@ -94,7 +94,13 @@ func effects(ops []Op, r Rules) []*effect {
 // requests groups the tries of the same request.
 func requests(ops []Op, r Rules) [][]*Op {
 	var all [][]*Op
-	open := map[string]int{}
+	groups := map[string][]int{} // in all
+	var restores []Op
+	for i := range ops {
+		if ops[i].Kind == Restore {
+			restores = append(restores, ops[i])
+		}
+	}
 	for i := range ops {
 		op := &ops[i]
 		if op.Idempotency == "" {
@@ -102,11 +108,20 @@ func requests(ops []Op, r Rules) [][]*Op {
 			continue
 		}
 		key := op.Idempotency + "\x00" + op.body()
-		if at, ok := open[key]; ok && (op.Replayed || r.remembered(all[at][0], op)) {
-			all[at] = append(all[at], op)
-			continue
+		if known := groups[key]; len(known) > 0 {
+			at := known[len(known)-1]
+			if same := slices.IndexFunc(known, func(at int) bool { return bestOf(all[at]).Index == op.Index }); op.Replayed && op.Index != 0 && same >= 0 {
+				at = known[same]
+			}
+			// Once a restore has undone the answer, another try is a new request.
+			best := bestOf(all[at])
+			undone := (best.Outcome == OK || best.verdict()) && undoneBetween(restores, best, op)
+			if op.Replayed || r.remembered(all[at][0], op) && !undone {
+				all[at] = append(all[at], op)
+				continue
+			}
 		}
-		open[key] = len(all)
+		groups[key] = append(groups[key], len(all))
 		all = append(all, []*Op{op})
 	}
 	return all
