@@ -12,9 +12,10 @@
 //     link is healed, data written in the meantime arrives, because TCP would retransmit it. A dial needs both
 //     directions.
 //   - A delayed link delivers data in order, each byte after the delay.
+//   - A limited link delivers packet by packet, at the same rate for each connection.
+//   - A lossy link holds up a connection for 200 ms for each lost packet, while others overtake it.
 //   - A node that is down (Net.Down) behaves like a dead process on a running host: its connections are reset,
 //     and dials are refused at once.
 //
-// The package does not simulate bandwidth, the loss of single packets, or that TCP gives up on a connection
-// after a long cut.
+// The package does not simulate congestion, or that TCP gives up on a connection after a long cut.
 package memnet

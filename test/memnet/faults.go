@@ -20,18 +20,28 @@ func (n *Net) HealBoth(a, b string) {
 	n.Heal(b, a)
 }
 
-// HealAll undoes all cuts and delays. Nodes that are down stay down.
+// HealAll undoes all cuts, delays, limits and losses. Nodes that are down stay down.
 func (n *Net) HealAll() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, way := range n.links {
-		way.set(func(l *link) { l.cut, l.delay = false, 0 })
+		way.set(func(l *link) { l.cut, l.delay, l.rate, l.loss = false, 0, 0, 0 })
 	}
 }
 
 // Delay sets the delay for data written from now on.
 func (n *Net) Delay(from, to string, d time.Duration) {
 	n.change(from, to, func(l *link) { l.delay = d })
+}
+
+// Limit sets the bandwidth of each connection for data written from now on; 0 is no limit.
+func (n *Net) Limit(from, to string, bytesPerSecond int) {
+	n.change(from, to, func(l *link) { l.rate = bytesPerSecond })
+}
+
+// Lose sets the chance that a packet is lost and sent again.
+func (n *Net) Lose(from, to string, chance float64) {
+	n.change(from, to, func(l *link) { l.loss = chance })
 }
 
 func (n *Net) change(from, to string, change func(*link)) {

@@ -1,6 +1,7 @@
 package memnet
 
 import (
+	"math/rand/v2"
 	"sync"
 	"time"
 )
@@ -10,6 +11,8 @@ type link struct {
 	mu      sync.Mutex
 	cut     bool
 	delay   time.Duration
+	rate    int           // bytes per second of each connection; 0: no limit
+	loss    float64       // chance that a packet has to be sent again
 	changed chan struct{} // closed when cut or delay change
 }
 
@@ -51,4 +54,26 @@ func (l *link) pass(timeout <-chan time.Time) bool {
 			return false
 		}
 	}
+}
+
+const (
+	packetSize = 1460
+	retransmit = 200 * time.Millisecond // Linux waits at least this long
+)
+
+// carry returns how many of n bytes go next, and for how long they occupy the connection.
+func (l *link) carry(n int) (bytes int, took time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.rate == 0 && l.loss == 0 {
+		return n, 0
+	}
+	bytes = min(n, packetSize)
+	if l.rate > 0 {
+		took = time.Duration(bytes) * time.Second / time.Duration(l.rate)
+	}
+	if rand.Float64() < l.loss {
+		took += retransmit
+	}
+	return bytes, took
 }

@@ -20,6 +20,7 @@ type stream struct {
 	changed  chan struct{} // closed and replaced on each change
 	queue    []segment
 	bytes    int       // size of queue
+	busy     time.Time // when the last segment has left
 	failed   error     // the connection was reset; applies to both ends
 	unread   bool      // the reader is gone: writes fail once the writer can know
 	readEnd  bool      // the reader has closed its end
@@ -131,7 +132,9 @@ func (s *stream) tryWrite(p []byte) (n int, wait func(), err error) {
 	if n = min(len(p), window-s.bytes); n == 0 {
 		return 0, waiter(s.changed, relinked, s.writeBy), nil
 	}
-	s.push(append([]byte(nil), p[:n]...), now.Add(delay))
+	n, took := s.link.carry(n)
+	s.busy = now.Add(max(s.busy.Sub(now), 0) + took)
+	s.push(append([]byte(nil), p[:n]...), s.busy.Add(delay))
 	return n, nil, nil
 }
 

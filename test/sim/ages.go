@@ -17,6 +17,11 @@ var ages = &fault{name: "a day or a month goes by", run: func(n *nemesis, name s
 	n.w.passed.Add(int64(d))
 	n.w.note("%s: %s", name, d)
 	n.struck = true
+	for _, p := range n.w.alive() { // clients wake up too
+		if op, ok := n.w.repeats.draw(n.random); ok {
+			n.w.probes.Go(func() { n.w.ask(p, op, "", patience) })
+		}
+	}
 }}
 
 // ageEach is longer than any request takes: a front end that does not ask for 10 minutes

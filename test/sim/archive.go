@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"sync"
@@ -17,12 +18,42 @@ type archive struct {
 	mu      sync.Mutex
 	entries map[uint64]raft.Log
 	differs []string
-	dropped map[uint64][]raft.Log // entries that may have been committed
-	filled  [2]uint64             // after the first up to the second a recovery has filled a hole in the survivor's log
+	dropped map[uint64][]raft.Log     // entries that may have been committed
+	stored  map[[2]uint64]storedEntry // all that any node has stored, by index and term
+	filled  [2]uint64                 // after the first up to the second a recovery has filled a hole in the survivor's log
 }
 
 func newArchive() *archive {
-	return &archive{entries: map[uint64]raft.Log{}, dropped: map[uint64][]raft.Log{}}
+	return &archive{entries: map[uint64]raft.Log{}, dropped: map[uint64][]raft.Log{}, stored: map[[2]uint64]storedEntry{}}
+}
+
+// storedEntry is an entry, and the term of the one before it; 0 if that is not known.
+type storedEntry struct {
+	data   []byte
+	before uint64
+}
+
+// match checks log matching for an entry that a node has stored, committed or not: index and term
+// determine an entry and its predecessor (Raft, section 5.3).
+func (a *archive) match(e raft.Log, before uint64) {
+	a.mu.Lock()
+	at := [2]uint64{e.Index, e.Term}
+	old, known := a.stored[at]
+	a.stored[at] = storedEntry{e.Data, cmp.Or(before, old.before)}
+	a.mu.Unlock()
+	switch {
+	case !known || e.Index == 1: // the founder writes the first entry again if it has lost it
+	case !bytes.Equal(old.data, e.Data):
+		a.disagree("two different entries were stored at index %d in term %d", e.Index, e.Term)
+	case before != 0 && old.before != 0 && before != old.before:
+		a.disagree("entry %d of term %d was stored after one of term %d, and after one of term %d", e.Index, e.Term, old.before, before)
+	}
+}
+
+func (a *archive) disagree(format string, args ...any) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.differs = append(a.differs, fmt.Sprintf(format, args...))
 }
 
 // add takes committed entries of one node.
@@ -71,10 +102,10 @@ func (a *archive) complete(index uint64) (committed raft.Log, ok bool) {
 
 // fork is the archive of a log that goes on from one node's, which ends at last: what its
 // snapshots have replaced is known from the others. Up to shared the two are the same.
-func (a *archive) fork(own *memLog, last uint64) (next *archive, shared uint64) {
+func (a *archive) fork(own *mirror, last uint64) (next *archive, shared uint64) {
 	next, shared = newArchive(), last
 	next.filled = [2]uint64{last, last}
-	if end, _ := own.LastIndex(); end < last {
+	if end := own.last().Index; end < last {
 		next.filled[0] = end
 	}
 	for _, e := range own.upTo(last) {

@@ -93,6 +93,8 @@ func (c *client) work() {
 		return
 	}
 	switch n := c.random.IntN(100); {
+	case n < 3:
+		c.repeat()
 	case n < 25:
 		c.do(oracle.Op{Kind: oracle.Take, Count: c.count(), Idempotency: c.idempotency(4)})
 	case n < 45:
@@ -226,10 +228,12 @@ func (c *client) do(op oracle.Op) {
 func (c *client) remember(op oracle.Op) {
 	if op.Outcome == oracle.Unknown {
 		if op.Idempotency != "" && c.pending == nil {
-			c.pending = &pendingRetry{op: oracle.Op{Kind: op.Kind, Idempotency: op.Idempotency, Count: op.Count, Keyspace: op.Keyspace, Alias: op.Alias,
-				TakenKey: op.TakenKey, URL: op.URL, Key: op.Key, Receipt: op.Receipt, Keys: op.Keys}}
+			c.pending = &pendingRetry{op: asked(op)}
 		}
 		return
+	}
+	if op.Outcome == oracle.OK && op.Idempotency == c.idempotency(1) { // at its first try
+		c.w.repeats.add(op)
 	}
 	if c.pending != nil && op.Idempotency != "" && op.Idempotency == c.pending.op.Idempotency && op.Outcome == oracle.OK && c.random.IntN(2) == 0 {
 		c.pending = nil // else it is asked for once more: a replay
@@ -238,6 +242,10 @@ func (c *client) remember(op oracle.Op) {
 		return
 	}
 	switch op.Kind {
+	case oracle.Update, oracle.Delete:
+		c.w.mu.Lock()
+		c.w.edited = append(c.w.edited, op.Key)
+		c.w.mu.Unlock()
 	case oracle.Take:
 		if len(c.taken) < 40 {
 			c.taken = append(c.taken, op)

@@ -3,7 +3,6 @@ package sim
 import (
 	"errors"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -11,8 +10,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
-
-	"github.com/kgs-cluster/kgs/cluster"
 )
 
 // disk implements cluster.Disk for one process of a node. When the process
@@ -20,18 +17,12 @@ import (
 // still writes while it is taken down goes nowhere.
 type disk struct {
 	files  *vfs.MemFS
-	log    *memLog // of the data directory
+	log    *mirror
 	faults *diskFaults
-
-	mu     sync.Mutex
-	logs   []*memLog // all, also of directories that have another name now
-	opened bool      // the first log has its directory
 }
 
 func newDisk(random *rand.Rand, a *archive) *disk {
-	faults := newDiskFaults(random)
-	d := &disk{files: vfs.NewCrashableMem(), log: newMemLog(faults, a), faults: faults}
-	d.logs = []*memLog{d.log}
+	d := &disk{files: vfs.NewCrashableMem(), log: &mirror{archive: a}, faults: newDiskFaults(random)}
 	d.leave(roomy)
 	return d
 }
@@ -39,6 +30,7 @@ func newDisk(random *rand.Rand, a *archive) *disk {
 // The free space of a disk. With little of it a node starts, and stores nothing.
 const (
 	roomy  = 2 << 30
+	scarce = 56 << 20 // a node follows, and does not want to lead
 	little = 20 << 20
 )
 
@@ -56,57 +48,6 @@ func (d *disk) heal() {
 // Files implements cluster.Disk.
 func (d *disk) Files() vfs.FS { return errorfs.Wrap(d.files, d.faults) }
 
-// OpenLog implements cluster.Disk. A file in its directory says which log it is.
-func (d *disk) OpenLog(dir string) (cluster.Log, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	number, err := d.numberOf(dir)
-	if err != nil {
-		return nil, err
-	}
-	if number == len(d.logs) {
-		d.logs = append(d.logs, newMemLog(d.faults, d.log.archive))
-	}
-	l := d.logs[number]
-	if l != d.log {
-		d.log = l
-	}
-	if l.corrupt.Load() {
-		return nil, cluster.ErrLogCorrupt
-	}
-	l.newest = d.newestSnapshot
-	return l, nil
-}
-
-func (d *disk) numberOf(dir string) (number int, err error) {
-	name := d.files.PathJoin(dir, "number")
-	if f, err := d.files.Open(name); err == nil {
-		var text [1]byte
-		_, err = f.Read(text[:])
-		return int(text[0]), errors.Join(err, f.Close())
-	}
-	if d.opened {
-		number = len(d.logs)
-	}
-	d.opened = true
-	if err := d.files.MkdirAll(dir, 0o750); err != nil {
-		return 0, err
-	}
-	f, err := d.files.Create(name, vfs.WriteCategoryUnspecified)
-	if err != nil {
-		return 0, err
-	}
-	_, err = f.Write([]byte{byte(number)})
-	err = errors.Join(err, f.Sync(), f.Close())
-	for _, path := range []string{dir, d.files.PathDir(dir)} {
-		above, failed := d.files.OpenDir(path)
-		if err = errors.Join(err, failed); failed == nil {
-			err = errors.Join(err, above.Sync(), above.Close())
-		}
-	}
-	return number, err
-}
-
 // newestSnapshot tells which entry the newest snapshot ends with.
 func (d *disk) newestSnapshot() (index, term uint64) {
 	names, _ := d.files.List(snapshotsDir)
@@ -122,8 +63,7 @@ func (d *disk) newestSnapshot() (index, term uint64) {
 // end is the newest entry in log and snapshots.
 func (d *disk) end() (term, index uint64) {
 	index, term = d.newestSnapshot()
-	if entries := d.log.upTo(math.MaxInt64); len(entries) > 0 && entries[len(entries)-1].Index >= index {
-		last := entries[len(entries)-1]
+	if last := d.log.last(); last.Index >= index {
 		index, term = last.Index, last.Term
 	}
 	return term, index
@@ -140,44 +80,24 @@ func (d *disk) isAhead(other *disk) bool {
 // that was not synced is there with the given chance; after the mere death of
 // the process (100) nothing is lost.
 func (d *disk) crash(unsynced int, random *rand.Rand) *disk {
-	faults := newDiskFaults(random)
-	for {
-		// The files first, as they may not be ahead of the log; and nothing may
-		// have been compacted in between that the older files still need.
-		before := d.log.deletions()
-		files := d.files.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: unsynced, RNG: random})
-		log := d.log.clone(faults)
-		if d.log.deletions() == before {
-			d.mu.Lock()
-			defer d.mu.Unlock()
-			next := &disk{files: files, log: log, opened: d.opened, faults: faults}
-			for _, l := range d.logs {
-				if l == d.log {
-					next.logs = append(next.logs, log)
-				} else {
-					next.logs = append(next.logs, l.clone(faults))
-				}
-			}
-			next.leave(roomy)
-			return next
-		}
-	}
+	files := d.files.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: unsynced, RNG: random})
+	next := &disk{files: files, log: d.log.clone(), faults: newDiskFaults(random)}
+	next.leave(roomy)
+	return next
 }
 
-var (
-	errInjected   = errors.New("injected: input/output error")
-	errAfterWrite = errors.New("injected: input/output error after the write")
-)
+var errInjected = errors.New("injected: input/output error")
 
 // diskFaults is what is wrong with a disk.
 type diskFaults struct {
 	mu      sync.Mutex
 	random  *rand.Rand
-	sync    time.Duration // a sync takes up to this
-	fails   float64       // chance that a write of the log fails
-	broken  bool          // writes of the state's files fail
-	stalled chan struct{} // not nil: writes hang until it is closed
-	meets   int           // writes that hung, failed or were slow
+	sync    time.Duration          // a sync takes up to this
+	fails   float64                // chance that a write of the log fails
+	broken  bool                   // writes of the state's files fail
+	stalled chan struct{}          // not nil: writes hang until it is closed
+	meets   int                    // writes that hung, failed or were slow
+	trap    func(writeKind, *fate) // may change the fate of a write
 }
 
 // soundSync is the most that a sync takes on a sound disk.
@@ -235,25 +155,25 @@ func (f *diskFaults) wait() {
 	}
 }
 
-// write is the time and the outcome of one synced write of the log.
-func (f *diskFaults) write() error {
+// draw decides the fate of one write of the log.
+func (f *diskFaults) draw(kind writeKind) fate {
 	f.mu.Lock()
-	took := time.Duration(f.random.Int64N(int64(f.sync) + 1))
-	fails, late := f.random.Float64() < f.fails, f.random.IntN(2) == 0
-	if fails || took > soundSync {
+	next := fate{took: time.Duration(f.random.Int64N(int64(f.sync) + 1)), written: float64(f.random.IntN(3)) / 2}
+	fails := f.random.Float64() < f.fails
+	if fails && f.random.IntN(10) == 0 { // seldom, because it ends the process
+		next.syncErr = errInjected
+	} else if fails {
+		next.writeErr = errInjected
+	}
+	if kind != compaction && (fails || next.took > soundSync) { // a compaction only removes files
 		f.meets++
 	}
+	trap := f.trap
 	f.mu.Unlock()
-	f.wait()
-	time.Sleep(took)
-	f.wait()
-	switch {
-	case fails && late:
-		return errAfterWrite
-	case fails:
-		return errInjected
+	if trap != nil {
+		trap(kind, &next)
 	}
-	return nil
+	return next
 }
 
 // MaybeError implements errorfs.Injector for the state's files. Only their

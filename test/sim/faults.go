@@ -135,6 +135,18 @@ var (
 		}
 		n.during(name, d.String(), n.between(time.Second, 5*time.Second), set(d), set(0))
 	}}
+	poorLinks = &fault{name: "narrow links that lose packets", run: func(n *nemesis, name string) {
+		rate, loss, alive := n.narrow(), []float64{0, 0.01, 0.05}[n.random.IntN(3)], n.w.alive()
+		set := func(rate int, loss float64) func() {
+			return func() {
+				n.links(alive, alive, func(a, b string) {
+					n.w.net.Limit(a, b, rate)
+					n.w.net.Lose(a, b, loss)
+				})
+			}
+		}
+		n.during(name, fmt.Sprint(rate, " bytes/s, loss ", loss), n.between(time.Second, 5*time.Second), set(rate, loss), set(0, 0))
+	}}
 	resets = &fault{name: "connections reset", run: func(n *nemesis, name string) {
 		if p := n.either(); p != nil {
 			n.w.note("%s: all of %s", name, p.member.id)
@@ -260,7 +272,7 @@ var (
 var (
 	transfer = &fault{name: "transfer of leadership", run: func(n *nemesis, name string) {
 		if p := n.anyone(); p != nil {
-			began, before := n.w.now(), n.w.office()
+			began, before := n.w.lived(), n.w.office()
 			a := n.w.send(p, request{method: http.MethodPost, path: "/v1/cluster/transfer", timeout: patience})
 			n.w.note("%s: %d %s", name, a.status, a.body)
 			n.struck = a.status/100 == 2
@@ -340,8 +352,8 @@ func (n *nemesis) remove(name string, victim, through *process) {
 	before := victim.member.standing
 	victim.member.standing = leaving
 	n.w.mu.Unlock()
-	a := n.w.send(through, request{method: http.MethodDelete, path: "/v1/cluster/nodes/" + victim.member.id, timeout: patience})
-	n.w.note("%s: %s, through %s: %d %s", name, victim.member.id, through.member.id, a.status, a.body)
+	n.w.note("%s: %s", name, victim.member.id)
+	a := n.askRemoval(victim.member, through, patience)
 	switch {
 	case a.status/100 == 2:
 		n.struck = true
@@ -392,6 +404,10 @@ var (
 		if p == nil || len(backups) < 3 || backups[which] == nil || n.w.restored == maxRestores {
 			return
 		}
+		if late := n.follower(); late != nil && late != p && n.random.IntN(3) > 0 {
+			n.slow(late.member, n.between(5*time.Millisecond, 60*time.Millisecond))
+			defer n.slow(late.member, 0)
+		}
 		op := oracle.Op{Kind: oracle.Restore, File: fmt.Sprint("backup ", which)}
 		err := n.request(p, &op, func(ctx context.Context) error {
 			result, err := p.node.RestoreBackup(ctx, bytes.NewReader(backups[which]), cluster.RestoreRequest{})
@@ -403,6 +419,7 @@ var (
 		n.struck = err == nil
 		if op.Outcome != oracle.Refused {
 			n.w.restored++
+			n.w.audit()
 		}
 	}}
 )
@@ -423,26 +440,3 @@ func (n *nemesis) request(p *process, op *oracle.Op, do func(context.Context) er
 	}
 	return err
 }
-
-// profiles take turns over the seeds.
-var profiles = []profile{
-	{name: "kills", overlap: true, faults: []weighted{{killLeader, 16}, {killFollower, 2}, {killMajority, 2}, {killAll, 2}, {powerLoss, 4}, {powerLossAll, 2}, {transfer, 2}, {clockJump, 1}, {setClock, 1}}},
-	{name: "all", overlap: true, faults: []weighted{{killLeader, 24}, {killFollower, 2}, {killMajority, 2}, {killAll, 2}, {powerLoss, 3}, {powerLossAll, 2}, {stopLeader, 2},
-		{isolateLeader, 3}, {isolateFollower, 2}, {deafLeader, 2}, {muteLeader, 2}, {bridge, 2}, {halves, 2}, {flapping, 2}, {slowLinks, 2}, {resets, 2},
-		{hungDisk, 2}, {slowDisk, 2}, {failingDisk, 2}, {brokenDisk, 2}, {frozen, 3}, {snapshotNow, 3}, {clockJump, 2}, {setClock, 2},
-		{transfer, 3}, {transferAndCut, 2}, {addNode, 1}, {removeNode, 1}, {replaceNode, 1}}},
-	{name: "one death at a time", calm: true, faults: []weighted{{killLeader, 16}, {killFollower, 2}, {powerLoss, 3}, {snapshotNow, 2}, {wrongClock, 4}}},
-	{name: "all", overlap: true, faults: nil}, // filled in by init
-	{name: "graceful", calm: true, graceful: true, faults: []weighted{{transfer, 5}, {stopLeader, 4}, {rollingRestart, 1}, {snapshotNow, 2}, {clockJump, 1}, {setClock, 1}}},
-	{name: "partitions", overlap: true, faults: []weighted{{killLeader, 16}, {isolateLeader, 4}, {isolateFollower, 2}, {deafLeader, 3}, {muteLeader, 3}, {bridge, 3}, {halves, 3}, {flapping, 3}, {slowLinks, 2}, {resets, 3}, {transfer, 2}, {transferAndCut, 3}}},
-	{name: "disks", overlap: true, faults: []weighted{{killLeader, 14}, {powerLoss, 5}, {powerLossAll, 3}, {hungDisk, 3}, {slowDisk, 2}, {failingDisk, 3}, {brokenDisk, 3}, {frozen, 4}, {snapshotNow, 3}}},
-	{name: "restores", overlap: true, restores: true, faults: []weighted{{killLeader, 10}, {backup, 4}, {restoreBackup, 2}, {powerLoss, 2}, {isolateLeader, 2}, {transfer, 2}, {snapshotNow, 2}, {killAll, 1}}},
-	{name: "outages", quiet: true, faults: []weighted{{outage, 8}, {promoted, 2}, {renewDisk, 3}, {rejoin, 3}, {snapshotNow, 2}, {stopLeader, 1}, {killLeader, 2}, {transfer, 1}}},
-	{name: "recoveries", restores: true, sizes: []int{2, 3, 3, 4, 5}, faults: []weighted{{lostMajority, 2}, {killLeader, 3}, {outage, 1}, {renewDisk, 1}, {powerLoss, 2}, {snapshotNow, 3}, {transfer, 1}}},
-	{name: "admins", sizes: []int{1, 2, 3, 4, 4}, faults: []weighted{{admins, 8}, {killLeader, 1}, {transfer, 1}, {snapshotNow, 1}}},
-	{name: "members", overlap: true, faults: []weighted{{killLeader, 16}, {killFollower, 2}, {isolateLeader, 2}, {addNode, 3}, {addReplica, 1}, {removeJoiner, 3}, {removeNode, 3}, {replaceNode, 3}, {transfer, 2}, {snapshotNow, 2}}},
-	{name: "wrong clocks", calm: true, users: true, faults: []weighted{{ages, 6}, {wrongClock, 6}, {killLeader, 6}, {powerLoss, 2}, {transfer, 2}, {snapshotNow, 2}}},
-	{name: "long lives", overlap: true, users: true, faults: []weighted{{ages, 8}, {killLeader, 16}, {killMajority, 2}, {powerLossAll, 2}, {isolateLeader, 2}, {stopLeader, 2}, {transfer, 2}, {snapshotNow, 2}}},
-}
-
-func init() { profiles[3].faults = profiles[1].faults }

@@ -3,12 +3,10 @@ package sim
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/test/oracle"
 )
@@ -19,6 +17,9 @@ const (
 	writeWithin  = 3 * time.Second
 	levelWithin  = 30 * time.Second
 )
+
+// reportsWithin is how soon a leader tells the log how many keys it has handed out.
+const reportsWithin = 3 * time.Second
 
 // recover heals everything and sees whether the cluster gets well, with its clients
 // at work.
@@ -90,7 +91,9 @@ func (w *world) exchange(p *process, op oracle.Op, token string, timeout time.Du
 	op.Node, op.Call, op.Began = p.name, w.lived(), w.history.Tick()
 	r := encode(op, timeout)
 	r.token = token
+	asked := w.now()
 	a := w.send(p, r)
+	w.judgeAge(p, asked, a)
 	op.Return, op.Ended = w.lived(), w.history.Tick()
 	if decode(&op, a); !a.refused {
 		w.record(op, p, timeout)
@@ -119,6 +122,7 @@ func (w *world) judge() {
 		judge(w)
 	}
 	w.judgeMembers()
+	time.Sleep(reportsWithin)
 	w.judgeStates()
 	w.judgeClock()
 	w.judgeLogs()
@@ -256,6 +260,9 @@ func (w *world) record(op oracle.Op, p *process, timeout time.Duration) {
 	op.Behind = p.isBehind()
 	w.history.Record(op)
 	w.counts.op(op)
+	if op.Outcome == oracle.OK {
+		w.acknowledged(op.Index)
+	}
 	if op.Outcome == oracle.OK && op.Limits == "" && (op.Kind == oracle.Create || op.Kind == oracle.Update) {
 		w.mu.Lock()
 		p.member.changes = append(p.member.changes, op)
@@ -266,12 +273,6 @@ func (w *world) record(op oracle.Op, p *process, timeout time.Duration) {
 		w.violate("availability", "%s of client %d through %s, which nothing has happened to, from %s: %d %s",
 			op.Kind, op.Client, op.Node, op.Call.Round(time.Millisecond), op.Status, op.Code)
 	}
-}
-
-// isBehind: the node has not caught up since its start, and after a while without a
-// leader it answers local reads all the same.
-func (p *process) isBehind() bool {
-	return slices.ContainsFunc(p.node.Ready(), func(c cluster.Check) bool { return c.Name == "caught-up" && !c.OK })
 }
 
 // judgeCounts: every key is in one of the two tables, and no more are lost than

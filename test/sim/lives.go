@@ -38,6 +38,9 @@ func (w *world) endLife(recovery *oracle.Recovery, members []*member, survivor *
 		w.violate("equal logs", "%s", text)
 	}
 	w.lives = append(w.lives, ended)
+	w.mu.Lock()
+	w.acks = nil
+	w.mu.Unlock()
 	w.archive, recovery.Shared = w.archive.fork(survivor.disk.log, recovery.Last)
 	w.note("%s has %d entries, %d of them its own, of %d", survivor.id, recovery.Last, recovery.Last-recovery.Shared, end)
 	survivor.disk.log.keepIn(w.archive)
@@ -72,6 +75,7 @@ func (w *world) judgeHistory() *oracle.History {
 	}
 	w.accept(oracle.Sweep(witnessed, w.rules(), w.ended.seen.read, w.ended.seen.nodes))
 	w.counts.sum(w.history.Ops())
+	w.judgeFailovers()
 	return witnessed
 }
 

@@ -2,201 +2,178 @@ package sim
 
 import (
 	"cmp"
-	"encoding/binary"
-	"errors"
-	"maps"
 	"slices"
-	"sync"
-	"sync/atomic"
+	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster"
 )
 
-// memLog is raft's log and stable store on a simulated disk. What a call has
-// returned for survives a power loss; a call under way may or may not.
-type memLog struct {
-	faults  *diskFaults
-	archive *archive
-	newest  func() (index, term uint64) // snapshot
+// segmentBytes is small, so that each run creates and removes many files of the log.
+const segmentBytes = 32 << 10
 
-	corrupt atomic.Bool
+// Raft's keys in the stable store.
+const (
+	termKey      = "CurrentTerm"
+	voteTermKey  = "LastVoteTerm"
+	candidateKey = "LastVoteCand"
+)
 
-	mu      sync.Mutex
-	entries []raft.Log // by index; after a received snapshot there is a hole, as with bbolt
-	stable  map[string][]byte
-	deletes int // how often something was removed
+// observedLog is the product's write-ahead log on a simulated disk. It decides the fate of each
+// write, and reports the result to the disk's mirror. Reads go to the files.
+type observedLog struct {
+	cluster.Log
+	disk *disk
+	// turn is held during a write. Virtual time would stop while another write waits for the
+	// log's own mutex.
+	turn chan struct{}
+	fate fate // of the write that holds turn
 }
 
-func newMemLog(faults *diskFaults, a *archive) *memLog {
-	return &memLog{faults: faults, archive: a, stable: map[string][]byte{}}
-}
-
-// clone is what the next process finds.
-func (l *memLog) clone(faults *diskFaults) *memLog {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	next := &memLog{faults: faults, archive: l.archive,
-		entries: append([]raft.Log(nil), l.entries...), stable: maps.Clone(l.stable)}
-	next.corrupt.Store(l.corrupt.Load())
-	return next
-}
-
-// giveUp shows the archive entries that may have been committed.
-func (l *memLog) giveUp() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.archive.drop(l.entries)
-}
-
-// keepIn has another archive from now on.
-func (l *memLog) keepIn(a *archive) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.archive = a
-}
-
-// deletions changes with every removal.
-func (l *memLog) deletions() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.deletes
-}
-
-// members are those of the newest configuration in the log, and its index; 0 if there
-// is none.
-func (l *memLog) members() (servers []raft.Server, index uint64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, e := range slices.Backward(l.entries) {
-		if e.Type == raft.LogConfiguration {
-			return raft.DecodeConfiguration(e.Data).Servers, e.Index
-		}
+// OpenLog implements cluster.Disk.
+func (d *disk) OpenLog(dir string) (_ cluster.Log, err error) {
+	l := &observedLog{disk: d, turn: make(chan struct{}, 1)}
+	if l.Log, err = cluster.OpenLog(logFS{d.files, l}, dir, segmentBytes); err != nil {
+		return nil, err
 	}
-	return nil, 0
+	return l, d.log.load(l.Log)
 }
 
-// errNotFound has the text that raft looks for.
-var errNotFound = errors.New("not found")
-
-// at is where the entry with the index is, or belongs.
-func (l *memLog) at(index uint64) (at int, found bool) {
-	return slices.BinarySearchFunc(l.entries, index, func(e raft.Log, index uint64) int { return cmp.Compare(e.Index, index) })
-}
-
-func (l *memLog) FirstIndex() (uint64, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.entries) == 0 {
-		return 0, nil
+// write runs one write of the log, and then done if it has succeeded.
+func (l *observedLog) write(kind writeKind, do func() error, done func()) error {
+	l.turn <- struct{}{}
+	defer func() { <-l.turn }()
+	l.fate = l.disk.faults.draw(kind)
+	l.disk.faults.wait()
+	err := do()
+	if err == nil {
+		done()
 	}
-	return l.entries[0].Index, nil
-}
-
-func (l *memLog) LastIndex() (uint64, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.entries) == 0 {
-		return 0, nil
-	}
-	return l.entries[len(l.entries)-1].Index, nil
-}
-
-func (l *memLog) GetLog(index uint64, entry *raft.Log) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	at, found := l.at(index)
-	if !found {
-		return raft.ErrLogNotFound
-	}
-	*entry = l.entries[at]
-	return nil
-}
-
-func (l *memLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
-
-// StoreLogs takes as long as the disk's sync. If it fails, it may have stored
-// the entries nevertheless.
-func (l *memLog) StoreLogs(entries []*raft.Log) error {
-	err := l.faults.write()
-	if err == nil || errors.Is(err, errAfterWrite) {
-		l.store(entries)
+	if l.fate.after != nil {
+		l.fate.after()
 	}
 	return err
 }
 
-func (l *memLog) store(entries []*raft.Log) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, e := range entries {
-		stored := *e
-		stored.Data = slices.Clone(e.Data)
-		if at, found := l.at(e.Index); found {
-			l.entries[at] = stored
-		} else {
-			l.entries = slices.Insert(l.entries, at, stored)
+func (l *observedLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
+
+func (l *observedLog) StoreLogs(entries []*raft.Log) error {
+	kind := entryWrite
+	if slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type == raft.LogConfiguration }) {
+		kind = membersWrite
+	}
+	return l.write(kind, func() error { return l.Log.StoreLogs(entries) }, func() { l.disk.log.store(entries) })
+}
+
+func (l *observedLog) DeleteRange(from, to uint64) error {
+	kind := compaction
+	if last, _ := l.LastIndex(); to >= last {
+		kind = truncation
+	}
+	return l.write(kind, func() error {
+		if kind == compaction { // first, because a crash must not lose committed entries for the judges
+			index, term := l.disk.newestSnapshot()
+			l.disk.log.compact(to, index, term)
 		}
+		return l.Log.DeleteRange(from, to)
+	}, func() {
+		if kind == truncation {
+			l.disk.log.truncate(from)
+		}
+	})
+}
+
+func (l *observedLog) Set(key, value []byte) error {
+	return l.set(string(key), func() error { return l.Log.Set(key, value) })
+}
+
+func (l *observedLog) SetUint64(key []byte, value uint64) error {
+	return l.set(string(key), func() error { return l.Log.SetUint64(key, value) })
+}
+
+// SetAll passes on what the node uses to store a vote in one write.
+func (l *observedLog) SetAll(values map[string][]byte) error {
+	return l.set(candidateKey, func() error {
+		return l.Log.(interface{ SetAll(map[string][]byte) error }).SetAll(values)
+	})
+}
+
+func (l *observedLog) set(key string, do func() error) error {
+	kind := noteWrite
+	switch key {
+	case termKey:
+		kind = termWrite
+	case voteTermKey, candidateKey:
+		kind = voteWrite
 	}
+	return l.write(kind, do, func() { l.disk.log.vote(ballotOf(l.Log)) })
 }
 
-// DeleteRange removes a prefix or a suffix. raft compacts only what is
-// committed: a removed prefix goes to the archive, unless a snapshot of another
-// form of the log has overtaken it. Of that, or a removed suffix, it cannot be told.
-func (l *memLog) DeleteRange(from, to uint64) error {
-	if err := l.faults.write(); err != nil && !errors.Is(err, errAfterWrite) {
-		return err
+func (l *observedLog) Close() error {
+	l.turn <- struct{}{}
+	defer func() { <-l.turn }()
+	return l.Log.Close()
+}
+
+// fate is what happens to the system calls of one write of the log.
+type fate struct {
+	took     time.Duration // by the sync
+	writeErr error
+	written  float64 // share of the data that is in the file in spite of writeErr
+	syncErr  error
+	during   func() // runs between write and sync
+	after    func() // runs before raft learns the result
+}
+
+// logFS opens files that meet the fate of the current write.
+type logFS struct {
+	vfs.FS
+	log *observedLog
+}
+
+func (fs logFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	f, err := fs.FS.Create(name, category)
+	return logFile{f, fs.log}, err
+}
+
+func (fs logFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
+	f, err := fs.FS.OpenReadWrite(name, category, opts...)
+	return logFile{f, fs.log}, err
+}
+
+type logFile struct {
+	vfs.File
+	log *observedLog
+}
+
+func (f logFile) Write(p []byte) (int, error) { return f.write(p, f.File.Write) }
+
+func (f logFile) WriteAt(p []byte, at int64) (int, error) {
+	return f.write(p, func(p []byte) (int, error) { return f.File.WriteAt(p, at) })
+}
+
+func (f logFile) write(p []byte, write func([]byte) (int, error)) (int, error) {
+	fate := &f.log.fate
+	if fate.writeErr != nil {
+		p = p[:int(fate.written*float64(len(p)))]
 	}
-	index, term := l.newest()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.deletes++
-	begin, _ := l.at(from)
-	end, _ := l.at(to + 1)
-	overtaken := index == to && end > 0 && l.entries[end-1].Index == to && l.entries[end-1].Term != term
-	if begin == 0 && end < len(l.entries) && !overtaken {
-		l.archive.add(l.entries[:end])
-	} else {
-		l.archive.drop(l.entries[begin:end])
+	n, err := write(slices.Clone(p)) // under the race detector, Pebble's files overwrite their argument
+	return n, cmp.Or(err, fate.writeErr)
+}
+
+func (f logFile) SyncData() error { return f.Sync() }
+
+func (f logFile) Sync() error {
+	fate := &f.log.fate
+	time.Sleep(fate.took)
+	f.log.disk.faults.wait()
+	if fate.during != nil {
+		fate.during()
 	}
-	l.entries = slices.Concat(l.entries[:begin], l.entries[end:])
-	return nil
-}
-
-// upTo is a copy of the entries up to an index.
-func (l *memLog) upTo(index uint64) []raft.Log {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	end, _ := l.at(index + 1)
-	return slices.Clone(l.entries[:end])
-}
-
-func (l *memLog) Set(key, value []byte) error {
-	l.faults.wait()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.stable[string(key)] = append([]byte(nil), value...)
-	return nil
-}
-
-func (l *memLog) Get(key []byte) ([]byte, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	value, ok := l.stable[string(key)]
-	if !ok {
-		return nil, errNotFound
+	if fate.syncErr != nil {
+		return fate.syncErr
 	}
-	return value, nil
+	return f.File.Sync()
 }
-
-func (l *memLog) SetUint64(key []byte, value uint64) error {
-	return l.Set(key, binary.BigEndian.AppendUint64(nil, value))
-}
-
-func (l *memLog) GetUint64(key []byte) (uint64, error) {
-	value, err := l.Get(key)
-	if err != nil {
-		return 0, err
-	}
-	return binary.BigEndian.Uint64(value), nil
-}
-
-func (l *memLog) Close() error { return nil }

@@ -30,7 +30,7 @@ func TestOvertakenEntriesAreNotCommitted(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.Close()
-		log, _ := d.OpenLog("")
+		log, _ := d.OpenLog(dataDir + "/raft")
 		for index := uint64(1); index <= 5; index++ {
 			if err := log.StoreLog(&raft.Log{Index: index, Term: 2}); err != nil {
 				t.Fatal(err)

@@ -3,8 +3,12 @@ package sim
 import (
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/kgs-cluster/kgs/test/oracle"
 )
 
 // judgeMembers: once all is well, each node knows the members that were taken in and
@@ -34,6 +38,45 @@ func (w *world) differs(roles map[string]string) (why string) {
 	return strings.Join(faults, "; ")
 }
 
+// judgeAgreement: all other nodes come to agree on whether a node is a member.
+func (w *world) judgeAgreement(about *member) {
+	var views map[bool][]string
+	if !awaitEach(100*time.Millisecond, levelWithin, func() bool {
+		views = map[bool][]string{}
+		for _, p := range w.alive() {
+			if roles := w.roles(p); p.member != about && len(roles) > 0 {
+				is := roles[about.id] != ""
+				views[is] = append(views[is], p.member.id)
+			}
+		}
+		return len(views) == 1
+	}) {
+		w.violate("membership", "after %s, %s is a member for %v, and none for %v", levelWithin, about.id, views[true], views[false])
+	}
+	w.counts.checked("membership", 1)
+}
+
+// askRemoval sends one request to remove a member, and judges the answer. The first such request
+// for a member cannot find it unknown (P10), and a removed node gets nothing from the cluster.
+func (n *nemesis) askRemoval(m *member, through *process, timeout time.Duration) answer {
+	n.w.mu.Lock()
+	certain := m.certain
+	m.certain = false
+	n.w.mu.Unlock()
+	a := n.w.send(through, request{method: http.MethodDelete, path: "/v1/cluster/nodes/" + m.id, timeout: timeout})
+	n.w.note("%s is to be removed, through %s: %d %s", m.id, through.member.id, a.status, a.body)
+	if certain && a.code() == "node_not_found" {
+		n.w.violate("membership", "%s was a member, and the first request to remove it is told that there is no such node", m.id)
+	}
+	if p := n.w.up(m); p != nil && a.status/100 == 2 {
+		if op, _ := n.w.ask(p, oracle.Op{Client: n.w.plan.clients + 1, Kind: oracle.Take, Count: 1}, "", heartbeat); op.Outcome == oracle.OK {
+			n.w.violate("membership", "%s was removed, and still issues keys: %v", m.id, &op)
+		}
+	}
+	n.w.counts.checked("membership", 1)
+	return a
+}
+
 // office is a leader in its term.
 type office struct {
 	leader *process
@@ -43,7 +86,7 @@ type office struct {
 // office is the only one in the newest term; without a leader if there is none.
 func (w *world) office() (o office) {
 	for _, p := range w.alive() {
-		term, _ := p.disk.log.GetUint64([]byte("CurrentTerm"))
+		term := p.disk.log.term()
 		if _, leading := p.node.Age(); term > o.term || term == o.term && leading {
 			if o = (office{term: term}); leading {
 				o.leader = p

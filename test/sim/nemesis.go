@@ -13,6 +13,7 @@ type nemesis struct {
 	random  *rand.Rand
 	running sync.WaitGroup // faults that are not over
 	struck  bool           // the present fault has had an effect
+	contact *member        // the only one through which a node with a new disk joins; nil: all
 }
 
 func newNemesis(w *world) *nemesis {
@@ -155,7 +156,7 @@ func (n *nemesis) kill(name string, unsynced int, later time.Duration, victims .
 			names += " (the leader)"
 			n.w.counts.death()
 			if n.w.plan.profile.calm {
-				n.w.counts.timed(&n.w.counts.deaths, n.w.now())
+				n.w.counts.timed(&n.w.counts.deaths, n.w.lived())
 			}
 		}
 	}

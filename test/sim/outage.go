@@ -68,6 +68,22 @@ var (
 			n.renew(name, members[n.random.IntN(len(members))])
 		}
 	}}
+	// renewUnnoticed: one member misses the removal. The node knows the address of a single
+	// member, which may be that one.
+	renewUnnoticed = &fault{name: "a node gets a new disk while another one is cut off", alone: true, run: func(n *nemesis, name string) {
+		members := n.w.running()
+		if len(members) < 4 || !n.whole() {
+			return
+		}
+		n.random.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
+		m, late := members[0], members[1]
+		n.apart(name, members[1:2], slices.Concat(members[:1], members[2:]), time.Second)
+		n.contact = members[1+n.random.IntN(2)]
+		n.renew(name, m)
+		n.w.net.HealBoth(m.id, late.id)
+		time.Sleep(n.between(0, 4*time.Second))
+		n.w.net.HealAll()
+	}}
 )
 
 // backWithin is how soon a majority that has just been started must write.
@@ -104,7 +120,7 @@ func (n *nemesis) whole() bool {
 		return false
 	}
 	for _, m := range n.w.running() {
-		n.w.stands(m, settled)
+		n.w.confirm(m)
 	}
 	return true
 }
@@ -264,12 +280,15 @@ func (n *nemesis) joinEmpty(m *member) {
 	n.w.mu.Lock()
 	m.removed, m.disk = m.disk, newDisk(m.random, n.w.archive)
 	m.disks++
-	m.gone, m.knows, m.changes, m.standing = false, 0, nil, joining
+	m.gone, m.certain, m.knows, m.changes, m.standing = false, false, 0, nil, invited
 	m.cfg.InitialCluster, m.cfg.Join = nil, nil
 	for _, other := range n.w.members {
 		if other != m && !other.gone {
 			m.cfg.Join = append(m.cfg.Join, addr(other.id))
 		}
+	}
+	if n.contact != nil {
+		m.cfg.Join = []string{addr(n.contact.id)}
 	}
 	n.w.mu.Unlock()
 	n.w.start(m)
@@ -284,8 +303,7 @@ func (n *nemesis) removeFor(m *member, within time.Duration) (refusal string) {
 			refusal = "nobody is there"
 			return false
 		}
-		a := n.w.send(through, request{method: http.MethodDelete, path: "/v1/cluster/nodes/" + m.id, timeout: 2 * patience})
-		n.w.note("%s is to be removed, through %s: %d %s", m.id, through.member.id, a.status, a.code())
+		a := n.askRemoval(m, through, 2*patience)
 		switch refusal = a.code(); {
 		case a.heard && a.status/100 == 2, refusal == "node_not_found": // it was there: an earlier try has done it
 			refusal = ""

@@ -39,6 +39,8 @@ type profile struct {
 	overlap  bool  // a fault may begin before the last one has ended
 	restores bool  // of backups: each burns keys, so the key space is a large one
 	quiet    bool  // snapshots are few, so that states on disk are old
+	busy     bool  // snapshots are frequent, so that a node that was away needs one
+	badStart bool  // the first start meets a fault
 	users    bool  // others than clients do all that there is to do
 	sizes    []int // of the cluster at first; nil: three, sometimes five
 }
@@ -76,6 +78,9 @@ func newPlan(seed uint64, length time.Duration) plan {
 	}
 	if p.profile.quiet && p.snapshotEach == 50 {
 		p.snapshotEach, p.trailing = 1<<20, 1<<20
+	}
+	if p.profile.busy && p.snapshotEach == 500 {
+		p.snapshotEach, p.trailing = 50, 5
 	}
 	if !p.profile.calm {
 		p.applies = []time.Duration{0, time.Millisecond, 20 * time.Millisecond}[random.IntN(3)]

@@ -56,31 +56,37 @@ const startsWithin = 10 * time.Second
 // damage spoils a disk, and says what.
 func (n *nemesis) damage(d *disk) string {
 	if n.random.IntN(2) == 0 {
-		d.log.corrupt.Store(true)
+		d.overwrite(dataDir+"/raft", ".wal")
 		return "a damaged log"
 	}
+	d.overwrite(dataDir+"/state", "MANIFEST")
+	return "a damaged state"
+}
+
+// overwrite damages the files in the subdirectories of root whose names contain part.
+func (d *disk) overwrite(root, part string) {
 	damaged := 0
-	dirs, _ := d.files.List(dataDir + "/state")
+	dirs, _ := d.files.List(root)
 	for _, dir := range dirs {
-		files, _ := d.files.List(dataDir + "/state/" + dir)
+		files, _ := d.files.List(root + "/" + dir)
 		for _, file := range files {
-			if strings.HasPrefix(file, "MANIFEST") {
-				f, err := d.files.Create(dataDir+"/state/"+dir+"/"+file, vfs.WriteCategoryUnspecified)
-				if err == nil {
-					_, err = f.Write([]byte("not what was there"))
-					err = errors.Join(err, f.Sync(), f.Close())
-				}
-				if err != nil {
-					panic(err)
-				}
-				damaged++
+			if !strings.Contains(file, part) {
+				continue
 			}
+			f, err := d.files.Create(root+"/"+dir+"/"+file, vfs.WriteCategoryUnspecified)
+			if err == nil {
+				_, err = f.Write([]byte("not what was there"))
+				err = errors.Join(err, f.Sync(), f.Close())
+			}
+			if err != nil {
+				panic(err)
+			}
+			damaged++
 		}
 	}
 	if damaged == 0 {
-		panic("there is no state to damage")
+		panic("there is nothing to damage in " + root)
 	}
-	return "a damaged state"
 }
 
 // wipe is what `kgs serve --wipe-and-rejoin` does before it starts the node. It may be
@@ -109,7 +115,6 @@ func (n *nemesis) wipe(m *member) error {
 		return err
 	}
 	m.cfg.InitialCluster, m.cfg.Join = nil, rejoined.Join
-	m.disk.log.giveUp()
-	_, err = m.disk.OpenLog(dataDir + "/raft") // that of the new directory
-	return err
+	m.disk.log.truncate(0)
+	return nil
 }

@@ -16,13 +16,14 @@ func (w *world) live() {
 	}
 	for i := range w.plan.nodes {
 		id := fmt.Sprintf("n%d", i+1)
-		w.start(w.add(id, initial))
+		w.add(id, initial)
 	}
+	(&nemesis{w: w, random: rand.New(rand.NewPCG(w.plan.seed, 9))}).found()
 	if !await(10*time.Second, func() bool { return w.leader() != nil }) {
 		w.violate("liveness", "no leader within 10 s of the first start")
 	}
 	for _, m := range w.members {
-		w.stands(m, settled)
+		w.confirm(m)
 	}
 	stop := make(chan struct{})
 	var working sync.WaitGroup
@@ -36,6 +37,10 @@ func (w *world) live() {
 	working.Go(func() { watching.run(stop) })
 	if w.plan.profile.users {
 		w.invite(&working, stop)
+	}
+	if w.plan.profile.restores {
+		v := &printer{w: w, random: rand.New(rand.NewPCG(w.plan.seed, 10)), printed: map[string]bool{}}
+		working.Go(func() { v.run(stop) })
 	}
 	newNemesis(w).run()
 	well := w.recover()

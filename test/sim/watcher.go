@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -117,4 +118,20 @@ func (w *world) welcome(p *process) {
 	if made.Outcome == oracle.OK {
 		w.ask(p, oracle.Op{Kind: oracle.Get, Key: made.GotKey, Level: oracle.LevelLinearizable, Client: newcomer}, "", time.Second)
 	}
+}
+
+// audit reads the links that clients have updated or deleted, from all nodes at once.
+func (w *world) audit() {
+	w.mu.Lock()
+	keys := slices.Compact(slices.Sorted(slices.Values(w.edited)))
+	w.mu.Unlock()
+	var readers sync.WaitGroup
+	for _, p := range w.alive() {
+		for _, key := range keys {
+			readers.Go(func() {
+				w.ask(p, oracle.Op{Kind: oracle.Redirect, Key: key, Client: w.plan.clients + 6}, "", time.Second)
+			})
+		}
+	}
+	readers.Wait()
 }

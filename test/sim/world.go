@@ -26,6 +26,8 @@ type world struct {
 	began   time.Time
 	passed  atomic.Int64 // nanoseconds that went by in steps, see ages
 	aged    atomic.Int64 // nanoseconds from the run's begin to the last step
+	repeats repeats
+	trap    atomic.Pointer[trap]
 	net     *memnet.Net
 	archive *archive
 	history *oracle.History
@@ -37,8 +39,11 @@ type world struct {
 	violations []violation
 	trace      []string // what the nemesis did, and when
 	backups    [][]byte
-	restored   int    // the nemesis' own
-	lives      []life // that a recovery has ended
+	restored   int              // the nemesis' own
+	gaveBack   []bool           // whether each deposed leader returned keys; the nemesis' own
+	edited     []string         // keys of the links that clients have updated or deleted
+	acks       []acknowledgment // since the last recovery
+	lives      []life           // that a recovery has ended
 	intruder   *intruder
 	unanswered uint64         // keys that processes requested from leaders without an answer, see oracle.Rules
 	judges     []func(*world) // of who works only in some profiles
@@ -70,6 +75,7 @@ type member struct {
 	removed  *disk    // one that was removed from the cluster with this node's id; nil: none
 	process  *process // the last one; may be dead
 	gone     bool     // removed from the cluster: not started again
+	certain  bool     // it was seen as a member, and nobody has asked for its removal since
 	disks    int      // replaced so far
 	standing standing
 	knows    uint64      // log index up to which a process that is dead has applied, on this disk
@@ -81,6 +87,7 @@ type standing int
 
 const (
 	joining standing = iota // who does not know yet that it was removed before may refuse it; it tries again
+	invited                 // it joins with an empty disk after its removal was acknowledged: nobody may end it
 	settled                 // it has all its data: nobody may end it
 	leaving                 // an admin has asked for its removal
 	foreign                 // it runs on a disk that is not, or not any more, a member's: it must be refused
@@ -97,6 +104,7 @@ type process struct {
 	disk *disk
 	dead chan struct{} // closed at its death: nothing that it says is heard any more
 
+	started  time.Time
 	draining atomic.Bool  // it is being stopped: clients go elsewhere
 	running  atomic.Int64 // requests under way
 
@@ -182,7 +190,8 @@ func (w *world) start(m *member) {
 		return
 	}
 	p := &process{name: fmt.Sprintf("%s (disk %d)", m.id, m.disks), member: m, host: w.net.Node(m.id), disk: m.disk, dead: make(chan struct{}), up: make(chan struct{})}
-	m.process = p
+	m.process, p.started = p, time.Now()
+	p.disk.faults.set(func(f *diskFaults) { f.trap = func(kind writeKind, next *fate) { w.spring(p, kind, next) } })
 	w.takenDown.Go(func() { w.run(p) })
 }
 
@@ -191,6 +200,19 @@ func (w *world) stands(m *member, as standing) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	m.standing = as
+}
+
+func (w *world) standingOf(m *member) standing {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return m.standing
+}
+
+// confirm notes that the cluster has shown the node as a member with all its data.
+func (w *world) confirm(m *member) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	m.standing, m.certain = settled, true
 }
 
 // run opens the node, and closes it after its death.
@@ -247,6 +269,9 @@ func (w *world) failed(p *process, err error) {
 	switch {
 	case standing == foreign, standing == ill, refused && standing == leaving:
 		return
+	case refused && standing == invited:
+		w.stands(p.member, joining)
+		w.violate("membership", "%s was removed and joins with an empty disk, and was ended by the others: %v", p.member.id, err)
 	case refused && standing == settled:
 		w.stands(p.member, joining) // said once
 		w.violate("membership", "%s, a member with all its data, was ended by the others: %v", p.member.id, err)
@@ -275,8 +300,8 @@ func (w *world) end(p *process, unsynced int) bool {
 	}
 	p.host.Kill()
 	p.member.disk = p.disk.crash(unsynced, p.member.random)
-	p.disk.faults.heal() // for what is left of it to end
 	p.disk.log.keepIn(newArchive())
+	p.disk.faults.heal() // for what is left of it to end
 	return true
 }
 

@@ -1,0 +1,55 @@
+package sim
+
+import (
+	"slices"
+	"sort"
+	"strconv"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+)
+
+// acknowledgment is when a client first heard of a change at or after a log index.
+type acknowledgment struct {
+	at    time.Duration
+	index uint64
+}
+
+// acknowledged records that a client has heard of its change.
+func (w *world) acknowledged(index uint64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if n := len(w.acks); n == 0 || w.acks[n-1].index < index {
+		w.acks = append(w.acks, acknowledgment{w.now(), index})
+	}
+}
+
+// judgeAge: a node that states the age of its answer has every change that was acknowledged
+// longer ago (P6). Until it has first caught up, the age relies on clocks, which may be wrong.
+func (w *world) judgeAge(p *process, asked time.Duration, a answer) {
+	ms, err := strconv.Atoi(a.header.Get("X-Kgs-Age"))
+	if err != nil || slices.ContainsFunc(p.node.Ready(), func(c cluster.Check) bool { return c.Starting }) {
+		return
+	}
+	asOf := asked - time.Duration(ms+1)*time.Millisecond // the header is rounded down
+	var due acknowledgment
+	w.mu.Lock()
+	if n := sort.Search(len(w.acks), func(i int) bool { return w.acks[i].at >= asOf }); n > 0 {
+		due = w.acks[n-1]
+	}
+	w.mu.Unlock()
+	if applied := p.node.Machine().Applied(); applied < due.index {
+		w.violate("age", "%s is at index %d and states an age of %d ms; index %d was acknowledged %s before the request", p.member.id, applied, ms, due.index, asked-due.at)
+	}
+	w.counts.checked("age", 1)
+}
+
+// settlesWithin is how long after its start a node holds local reads back if it has not caught up.
+const settlesWithin = 2 * time.Second
+
+// isBehind: the node has not caught up since its start, and has waited long enough to answer
+// local reads all the same.
+func (p *process) isBehind() bool {
+	return time.Since(p.started) >= settlesWithin &&
+		slices.ContainsFunc(p.node.Ready(), func(c cluster.Check) bool { return c.Name == "caught-up" && !c.OK })
+}

@@ -1,0 +1,179 @@
+package sim
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster"
+)
+
+// mirror is the judges' copy of a node's log: what its files held when they were opened, and the
+// writes that have succeeded since. The node never reads it.
+type mirror struct {
+	mu      sync.Mutex
+	archive *archive
+	entries []raft.Log // consecutive
+	ballot  ballot
+}
+
+// ballot is raft's term and its last vote.
+type ballot struct {
+	term, votedIn uint64
+	votedFor      string
+}
+
+func ballotOf(log cluster.Log) (b ballot) { // an error means that there is no value
+	b.term, _ = log.GetUint64([]byte(termKey))
+	b.votedIn, _ = log.GetUint64([]byte(voteTermKey))
+	candidate, _ := log.Get([]byte(candidateKey))
+	b.votedFor = string(candidate)
+	return b
+}
+
+// load replaces the content by that of a log that was just opened.
+func (l *mirror) load(log cluster.Log) error {
+	first, err1 := log.FirstIndex()
+	last, err2 := log.LastIndex()
+	if err := errors.Join(err1, err2); err != nil {
+		return err
+	}
+	entries := make([]raft.Log, last+1-max(first, 1))
+	for i := range entries {
+		if err := log.GetLog(first+uint64(i), &entries[i]); err != nil {
+			return err
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	kept, _ := l.at(last + 1)
+	l.archive.drop(l.entries[kept:])
+	l.entries, l.ballot = entries, ballotOf(log)
+	return nil
+}
+
+// clone is the mirror of the disk that a crash leaves.
+func (l *mirror) clone() *mirror {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return &mirror{archive: l.archive, entries: slices.Clone(l.entries), ballot: l.ballot}
+}
+
+// giveUp shows the archive entries that may have been committed.
+func (l *mirror) giveUp() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.archive.drop(l.entries)
+}
+
+// keepIn has another archive from now on.
+func (l *mirror) keepIn(a *archive) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.archive = a
+}
+
+// members are those of the newest configuration in the log, and its index; 0 if there
+// is none.
+func (l *mirror) members() (servers []raft.Server, index uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, e := range slices.Backward(l.entries) {
+		if e.Type == raft.LogConfiguration {
+			return raft.DecodeConfiguration(e.Data).Servers, e.Index
+		}
+	}
+	return nil, 0
+}
+
+// at is where the entry with the index is, or belongs.
+func (l *mirror) at(index uint64) (at int, found bool) {
+	return slices.BinarySearchFunc(l.entries, index, func(e raft.Log, index uint64) int { return cmp.Compare(e.Index, index) })
+}
+
+// last returns the newest entry; its index is 0 if there is none.
+func (l *mirror) last() raft.Log {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.entries) == 0 {
+		return raft.Log{}
+	}
+	return l.entries[len(l.entries)-1]
+}
+
+// upTo is a copy of the entries up to an index.
+func (l *mirror) upTo(index uint64) []raft.Log {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	end, _ := l.at(index + 1)
+	return slices.Clone(l.entries[:end])
+}
+
+// store adds entries. They replace the whole log unless it has their predecessor.
+func (l *mirror) store(entries []*raft.Log) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var before uint64
+	if at, found := l.at(entries[0].Index - 1); found {
+		before = l.entries[at].Term
+		l.keep(at + 1)
+	} else {
+		l.keep(0)
+	}
+	for _, e := range entries {
+		stored := *e
+		stored.Data = slices.Clone(e.Data)
+		l.archive.match(stored, before)
+		l.entries, before = append(l.entries, stored), e.Term
+	}
+}
+
+// truncate removes the end of the log.
+func (l *mirror) truncate(from uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	at, _ := l.at(from)
+	l.keep(at)
+}
+
+// keep removes all but the first n entries. The others may have been committed or not.
+func (l *mirror) keep(n int) {
+	l.archive.drop(l.entries[n:])
+	l.entries = l.entries[:n]
+}
+
+// compact removes the start of the log. Those entries are committed, unless the newest snapshot,
+// which ends at index and term, is that of a different log.
+func (l *mirror) compact(to, index, term uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	end, _ := l.at(to + 1)
+	if at, found := l.at(index); found && l.entries[at].Term != term {
+		l.archive.drop(l.entries[:end])
+	} else {
+		l.archive.add(l.entries[:end])
+	}
+	l.entries = l.entries[end:]
+}
+
+// vote records a write of the stable store. The node may crash after any write, so each must keep
+// raft's rule that a vote is final for its term (Raft, section 5.2).
+func (l *mirror) vote(next ballot) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	old := l.ballot
+	l.ballot = next
+	if next.votedIn < old.votedIn || old.votedFor != "" && old.votedIn == next.term && next.votedFor != old.votedFor {
+		l.archive.disagree("a disk held a vote for %s in term %d, and then one for %s in term %d", old.votedFor, old.votedIn, next.votedFor, next.votedIn)
+	}
+}
+
+// term returns the node's current term.
+func (l *mirror) term() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.ballot.term
+}
