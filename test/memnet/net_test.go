@@ -243,3 +243,26 @@ func TestAKilledProcessIsReplacedAtOnce(t *testing.T) {
 	}
 	next.Close()
 }
+
+func TestLimitedAndLossyLinks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := New()
+		near, far := pair(t, n)
+		text := string(make([]byte, 10*packetSize))
+		takes := func(want time.Duration) {
+			t.Helper()
+			began := time.Now()
+			write(t, near, text)
+			read(t, far, text)
+			if took := time.Since(began); took != want {
+				t.Errorf("ten packets took %s of virtual time, want %s", took, want)
+			}
+		}
+		n.Limit("a", "b", packetSize)
+		takes(10 * time.Second)
+		n.Lose("a", "b", 1)
+		takes(10 * (time.Second + retransmit))
+		n.HealAll()
+		takes(0)
+	})
+}

@@ -47,3 +47,50 @@ func TestOvertakenEntriesAreNotCommitted(t *testing.T) {
 		}
 	}
 }
+
+func TestAPowerLossKeepsOnlySyncedWrites(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	d := newDisk(random, newArchive())
+	var before, after *disk
+	d.faults.trap = func(_ writeKind, f *fate) {
+		f.during = func() { before = d.crash(0, random) }
+		f.after = func() { after = d.crash(0, random) }
+	}
+	log, err := d.OpenLog(dataDir)
+	if err == nil {
+		err = log.StoreLog(&raft.Log{Index: 1, Term: 1})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for want, left := range []*disk{before, after} {
+		if _, err := left.OpenLog(dataDir); err != nil || left.log.last().Index != uint64(want) {
+			t.Errorf("the log ends at %d, want %d: %v", left.log.last().Index, want, err)
+		}
+	}
+}
+
+func TestRaftsRulesForWrites(t *testing.T) {
+	for name, c := range map[string]struct {
+		entries []*raft.Log // of a second node
+		vote    ballot      // after one for a in term 2
+		wrong   bool
+	}{
+		"the same":              {[]*raft.Log{{Index: 2, Term: 1}, {Index: 3, Term: 3}}, ballot{2, 2, "a"}, false},
+		"other terms":           {[]*raft.Log{{Index: 2, Term: 2}, {Index: 3, Term: 2}}, ballot{3, 3, "b"}, false},
+		"another predecessor":   {[]*raft.Log{{Index: 2, Term: 2}, {Index: 3, Term: 3}}, ballot{2, 2, "a"}, true},
+		"other data":            {[]*raft.Log{{Index: 3, Term: 3, Data: []byte("x")}}, ballot{2, 2, "a"}, true},
+		"two votes in one term": {[]*raft.Log{{Index: 3, Term: 3}}, ballot{2, 2, "b"}, true},
+		"a forgotten vote":      {[]*raft.Log{{Index: 3, Term: 3}}, ballot{2, 1, "a"}, true},
+	} {
+		a := newArchive()
+		one, other := &mirror{archive: a}, &mirror{archive: a}
+		one.store([]*raft.Log{{Index: 2, Term: 1}, {Index: 3, Term: 3}})
+		other.store(c.entries)
+		one.vote(ballot{2, 2, "a"})
+		one.vote(c.vote)
+		if found := a.disagreements(); len(found) > 0 != c.wrong {
+			t.Errorf("%s: %q", name, found)
+		}
+	}
+}
