@@ -176,7 +176,7 @@ var bugs = []bug{
 		edits: []edit{{"cluster/internal/raftnet/transport.go", "			r.PrevLogEntry, r.PrevLogTerm = 0, 0\n", ""}},
 		pkg:   "./test", run: "TestADeposedLeaderNeedsOneSnapshot", profile: "one failure at a time"},
 	{name: "own-snapshot-forgotten", words: "a follower does not know its own snapshot's last entry any more",
-		edits: []edit{{"cluster/node.go", "n.snaps.Took = n.transport.SetSnapshot\n", "n.snaps.Took = func(raftlog.Position) {}\n"}},
+		edits: []edit{{"cluster/node.go", "n.snaps.Took = n.transport.SetSnapshot\n", "\n"}},
 		pkg:   "./test", run: "TestADeposedLeaderGoesOnFromItsOwnSnapshot", profile: "one failure at a time"},
 	{name: "log-not-kept", words: "the log is compacted beyond a snapshot that is on its way to a follower",
 		edits: []edit{{"cluster/internal/raftnet/retention.go", "			last = min(last, k.from-1)\n", ""}},

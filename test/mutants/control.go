@@ -34,8 +34,11 @@ func (c *controls) share(bugs []bug) error {
 	if err != nil {
 		return err
 	}
+	if err := build(simulation, overlay, c.binary(simulation)); err != nil {
+		return err
+	}
 	c.switched = switched
-	return build(simulation, overlay, c.binary(simulation))
+	return nil
 }
 
 // withBug returns the tests of a package with the bug. If necessary, it builds them in dir.

@@ -60,7 +60,7 @@ func run(part string, bugs []bug, names []string, least float64, limit time.Dura
 	simulated := slices.DeleteFunc(slices.Clone(bugs), func(b bug) bool { return trials(b)[0].pkg != simulation })
 	if slices.ContainsFunc(simulated, func(b bug) bool { return len(names) == 0 || slices.Contains(names, b.name) }) {
 		if err := controls.share(simulated); err != nil { // all of them, so that the next run finds the build in the cache
-			return err
+			fmt.Fprintln(os.Stderr, "mutants: each bug gets a build of its own:", err)
 		}
 	}
 	var results []report.Mutant
