@@ -40,7 +40,7 @@ func (s *Server) audit(c echo.Context) {
 		status = http.StatusInternalServerError
 	}
 	if node, ok := s.service.(interface{ Machine() *fsm.Machine }); ok && index == "" && status < 300 {
-		index = strconv.FormatUint(node.Machine().Applied(), 10) // a change of the members has taken effect by then
+		index = strconv.FormatUint(node.Machine().Applied(), 10) // membership changes return no index, but have been applied
 	}
 	r := c.Request()
 	path := loggedPath(r)
@@ -50,8 +50,8 @@ func (s *Server) audit(c echo.Context) {
 	s.auditLog.Info("admin action", "token", who, "from", s.clientName(r), "method", r.Method, "path", path, "status", status, "index", index)
 }
 
-// loggedPath is the request's path for a log: on one line, and without the secret of a token
-// that somebody took for its id.
+// loggedPath is the request's path for a log: on one line, and without secrets, because users mistake a whole
+// token for its id.
 func loggedPath(r *http.Request) string { return withoutSecrets(r.URL.EscapedPath()) }
 
 var tokenSecret = regexp.MustCompile(`(kgs_[\w-]{8}_)[\w-]+`)

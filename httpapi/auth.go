@@ -66,7 +66,7 @@ type tokenRule interface {
 	TokensRequired(ctx context.Context, change bool) (bool, error)
 }
 
-// needsToken reports whether the request needs a token. guarded returns the result later.
+// needsToken reports whether the request needs a token. It stores the result for guarded.
 func (s *Server) needsToken(ctx context.Context, c echo.Context) (needed bool, err error) {
 	needed = s.auth
 	if node, ok := s.service.(tokenRule); ok && !needed {

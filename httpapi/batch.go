@@ -12,8 +12,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 )
 
-// maxUnread is the maximum size of batch responses that clients may leave unread while other batches take
-// their slots.
+// maxUnread limits the total size of batch responses that are still being sent. Below it, a batch releases its
+// slot before the client has read the response.
 const maxUnread = 128 << 20
 
 // batch is a decoded batch of links.

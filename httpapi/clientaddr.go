@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// clientAddress returns the address that a request comes from: the peer of the connection or, if that is a
-// trusted proxy, the last untrusted address in X-Forwarded-For, or else in Forwarded. Each proxy appends the address of its own
-// client, so a client can forge everything before that address. If all addresses are trusted, it is the first
-// one. The search stops at an item that is not an address and returns the proxy that sent it. The result is
-// the zero Addr if the connection has no IP address.
+// clientAddress returns the address that a request comes from. That is the peer of the connection, unless the
+// peer is a trusted proxy. Then it is the last untrusted address in X-Forwarded-For or, without that header, in
+// Forwarded. Each proxy appends the address of its own client, so a client can forge everything before that
+// address. If all addresses are trusted, it is the first one. The search stops at an item that is not an address
+// and returns the proxy that sent it. The result is the zero Addr if the connection has no IP address.
 func (s *Server) clientAddress(r *http.Request) netip.Addr {
 	address := peerAddress(r)
 	if !s.trusts(address) {

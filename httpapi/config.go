@@ -21,11 +21,11 @@ type Config struct {
 	// Auth requires a token for each request, with the role that the route table asks for. If false, tokens
 	// are ignored unless the cluster requires them (cluster.Node.TokensRequired).
 	Auth bool
-	// BaseURL is the prefix of short URLs: http or https, a host and optionally a path, with which requests may
-	// begin or not. If empty, the scheme and Host header of each request are used.
+	// BaseURL is the prefix of short URLs: http or https, a host and optionally a path. Requests work with and
+	// without that path. If empty, the scheme and Host header of each request are used.
 	BaseURL string
-	// OwnHosts are additional names ("host" or "host:port") of this service. No link may point to them, to
-	// BaseURL and pages below it, or to another host in the Host header of the request.
+	// OwnHosts are additional names ("host" or "host:port") of this service. No link may point to them, nor to
+	// anything below BaseURL. The Host header of a request counts as such a name, too.
 	OwnHosts []string
 	// TLS makes Serve speak HTTPS, version 1.2 or later; nil: HTTP. Responses have no
 	// Strict-Transport-Security header, because it would apply to the browsers of all visitors and to all
@@ -36,11 +36,11 @@ type Config struct {
 	// the token is valid, otherwise by address. 0: no limit.
 	RateLimit float64
 	// MissLimit is the number of keys without a link that an address may request per second, with bursts of
-	// ten times that number; see limitMisses. It does not apply to /v1, where clients can list all links unless
-	// Auth is on. 0: no limit.
+	// ten times that number; see limitMisses. It does not apply to /v1, so it protects keys only if Auth is on. 0:
+	// no limit.
 	MissLimit float64
 	// TrustedProxies are the networks of proxies whose X-Forwarded-For and X-Forwarded-Proto, or Forwarded, are
-	// used. If nil, addresses are used from none, and the scheme from all.
+	// used. If nil, forwarded addresses are ignored, and any client may state its scheme.
 	TrustedProxies []netip.Prefix
 	// CORSOrigins are the origins whose web pages may use the API, such as "https://app.example.org", or "*"
 	// for all. They require Auth: otherwise any page could do whatever the browser's network position allows.
@@ -50,7 +50,7 @@ type Config struct {
 	Tracer trace.Tracer
 	// Logger receives all log messages, at level debug one for each request; nil: none.
 	Logger      hclog.Logger
-	AuditLogger hclog.Logger // for what admins do; default Logger with the name audit
+	AuditLogger hclog.Logger // logs admin actions; default: Logger, named "audit"
 	// Version is the version of the binary, for kgs_build_info. Default: "dev".
 	Version string
 	// Registry receives this package's collectors and is served at /metrics; nil: a new one.

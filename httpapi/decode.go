@@ -97,7 +97,7 @@ func decodeMember(d *json.Decoder, null nulls, fields []field, seen []bool) erro
 	return fields[at].set(raw, null)
 }
 
-// firstOf shortens text of the client for an answer.
+// firstOf truncates client input that a response quotes.
 func firstOf(text string) string {
 	const most = 100
 	if len(text) <= most {

@@ -30,7 +30,8 @@
 //	idempotency.go, respond.go
 //
 // Responses use the types of package client where these encode to the same JSON. Types with times or cursors are
-// declared twice: the server writes times with exactly three decimals, and null at the end of a list.
+// declared twice: the server writes times with exactly three decimals, and a null cursor on the last page, which
+// time.Time and string do not. TestClientTypesAreInStep compares the two declarations.
 //
 // # Details of the API
 //
@@ -38,10 +39,10 @@
 //     surrogates are refused. null means absent, except in a PATCH, where it is refused: there, "" and []
 //     clear a field.
 //   - A body without Content-Type is treated as JSON.
-//   - Whether a link has expired depends on this node's clock, or on the clocks of the others if most of them
-//     say that it is wrong. Limits on visits are enforced through the log. A link is 404 before its
-//     not_before, so that its existence stays hidden, and 410 once it has expired or reached its visit limit.
-//     HEAD counts no visit, and bots use up none (internal/visits). Redirects of links with limits are never cached.
+//   - Whether a link has expired depends on this node's clock. If most other nodes disagree with that clock,
+//     their time applies. Limits on visits are enforced through the log. A link is 404 before its not_before, so
+//     that its existence stays hidden, and 410 once it has expired or reached its visit limit. HEAD counts no
+//     visit, and bots use up none (internal/visits). Redirects of links with limits are never cached.
 //   - find_if_exists finds a link with the same URL, redirect and limits, and at least the same tags. With
 //     alias or key, it only considers that link. If more than 100 links differ only in their tags, it may
 //     miss a match.
@@ -53,8 +54,8 @@
 //     0x7f000001) are refused.
 //   - Redirects with status 301 or 308 may be cached for an hour, so updates and deletions take effect within
 //     the hour. All others are no-store.
-//   - A redirect path that cannot be a key (characters other than A-Za-z0-9_-, fewer than 3 or more than 64
-//     of them) is 404 without a lookup, unless the excess was attached by another program (attached.go).
+//   - Redirects ignore characters that other programs attach to a link (attached.go). If the rest cannot be a key
+//     (isKey), the response is 404 without a lookup.
 //   - An X-Kgs-Timeout above 30 s is refused, not lowered.
 //   - An exhausted key space is a 507 rather than a 503, because retries cannot help.
 //   - If the deadline passes during a read, the response is 504 timeout. For a mutation, the node's error
@@ -73,7 +74,7 @@
 //   - GET /v1/cluster/snapshot requires an admin, because a backup contains the secrets of the key spaces.
 //     Requests without a route get 404 or 405 whatever their token.
 //   - Without Config.BaseURL, short URLs use the Host header of the request, and the scheme that the client used
-//     with the proxy (forwarded.go). The path of Config.BaseURL may be missing in requests (prefix.go).
+//     with the proxy (forwarded.go). Requests work with and without the path of Config.BaseURL (prefix.go).
 //   - Connections above the limit displace idle ones, or wait (internal/conns). A client that sends its headers too
 //     slowly is disconnected after 10 s. One that sends its body too slowly gets 408 body_too_slow after a
 //     minute; until the body arrives, it uses no memory. Batches have less time, because each occupies one of

@@ -11,10 +11,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// earlier is what the response to a line of a batch says about a link that existed before. It spares a client
-// that repeats a batch a request for each link.
+// earlier describes a link that already existed when a line of a batch asked for it. The response includes it, so
+// that a client that repeats a batch need not look up each link.
 type earlier struct {
-	replay string // the fate of a link that the response shows as it was created; "": the link is new
+	replay string // what has happened to a replayed link since its creation; "": the link is new
 	// The link with the line's alias, if it is exactly the requested one.
 	key  string
 	link *pb.Link
@@ -60,7 +60,7 @@ func (s *Server) lookBack(ctx context.Context, requests []cluster.CreateRequest,
 	return past
 }
 
-// fate returns what happened to a created link whose current row is now, or nil.
+// fate returns what has happened to a link since its creation. now is its current row, or nil if there is none.
 func fate(created, now *pb.Link) string {
 	switch {
 	case now == nil, now.CreatedAt != created.GetCreatedAt(): // after a restore, the key may belong to another link

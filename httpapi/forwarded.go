@@ -6,8 +6,8 @@ import (
 )
 
 // isSecure reports whether the client used HTTPS: with this node, or with the proxy in front of it. Without
-// Config.TrustedProxies, the word of any client is taken, as for Host: it only changes the short URLs in the
-// response to that client.
+// Config.TrustedProxies, any client may state its scheme. Like Host, the scheme only changes the short URLs in
+// the response to that client.
 func (s *Server) isSecure(r *http.Request) bool {
 	if len(s.trusted) == 0 || s.trusts(peerAddress(r)) {
 		schemes := r.Header["X-Forwarded-Proto"]

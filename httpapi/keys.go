@@ -59,7 +59,7 @@ func (s *Server) takeKeys(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	if keys.Length <= 0 || len(keys.Bytes)%keys.Length != 0 {
-		return errors.New("the node gave a part of a key")
+		return errors.New("the node returned an incomplete key")
 	}
 	buf := getBuffer()
 	defer putBuffer(buf)

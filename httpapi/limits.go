@@ -16,7 +16,7 @@ import (
 // Rate limits apply to each node separately, are kept in memory and are off by default. Each client has a
 // token bucket (golang.org/x/time/rate).
 const (
-	requestBurst = 2 * time.Second // of the rate, as a burst
+	requestBurst = 2 * time.Second // a burst is the rate times this duration
 	missBurst    = 10 * time.Second
 )
 
@@ -117,9 +117,8 @@ func (r route) limited() bool {
 }
 
 // limitRequest charges a request to its client, and refuses it if the client's budget is spent. valid says
-// whether the request's token is valid; only then the token is charged. So clients that guess tokens, or send
-// the id of someone else's token, spend the budget of their own address. Authentication therefore comes
-// first.
+// whether the request's token is valid; only then is the token charged. So clients that guess tokens, or send the
+// id of someone else's token, spend the budget of their own address. Authentication therefore comes first.
 func (s *Server) limitRequest(r *http.Request, valid bool) error {
 	ok, wait := s.requestLimits.take(s.clientKey(r, valid), time.Now())
 	if ok {

@@ -82,11 +82,10 @@ func isLimited(link *pb.Link) bool {
 }
 
 // usable returns the link if it currently redirects. If its visits are limited and isVisit is true, the log
-// counts this one. HEAD requests and previews do not count.
+// counts this one. HEAD requests, previews and uninvited bots do not count.
 func (s *Server) usable(ctx context.Context, key string, link *pb.Link, isVisit bool, r *http.Request) (*pb.Link, error) {
 	if fsm.Unusable(link, s.service.Now().UnixMilli()) != nil {
-		// The limit may have been changed through another node. Without a leader, this node's state has to
-		// do.
+		// The limit may have been changed through another node. Without a leader, the local state decides.
 		if _, fresh, err := s.service.Link(ctx, cluster.Linearizable, key); err == nil {
 			link = fresh
 		} else if errors.Is(err, fsm.ErrLinkNotFound) {

@@ -12,7 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-var errOutcomes = errors.New("the node answered another number of links than it was asked to create")
+var errOutcomes = errors.New("the node did not return one outcome per link")
 
 // createLink is POST /v1/links.
 func (s *Server) createLink(ctx context.Context, c echo.Context) error {

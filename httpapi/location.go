@@ -9,7 +9,7 @@ import (
 
 // location returns a URL in the form for a header: ASCII only, with the host in Punycode and all other
 // characters percent-encoded, as browsers encode them. Clients disagree about the encoding of a header, so
-// many would follow other bytes to the wrong page. ASCII characters stay as they are.
+// non-ASCII bytes would send many of them to the wrong page. ASCII characters stay as they are.
 func location(raw string) string {
 	if isASCII(raw) {
 		return raw

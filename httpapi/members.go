@@ -159,7 +159,7 @@ func (s *Server) transferLeader(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	if to == "" { // the transfer is done: ignore later errors
-		_, _ = s.service.Counts(ctx, cluster.Linearizable) // is answered by the new leader, so that this node knows it
+		_, _ = s.service.Counts(ctx, cluster.Linearizable) // waits until this node knows the new leader
 		if status, err := s.service.Status(ctx); err == nil {
 			to = status.Leader
 		}

@@ -154,7 +154,7 @@ func describe(op *yaml.Node, r route, refusals *yaml.Node) {
 		if !isAPI(r.path) {
 			set(member(member(refusals, name), "content"), "text/html", map[string]any{"schema": map[string]any{"type": "string"}})
 			set(member(member(refusals, name), "headers"), "Content-Security-Policy",
-				map[string]any{"description": "Of a page.", "schema": map[string]any{"type": "string"}})
+				map[string]any{"description": "Sent with HTML pages.", "schema": map[string]any{"type": "string"}})
 		}
 	}
 	set(op, "x-codes", answered)

@@ -175,7 +175,7 @@ paths:
           application/x-ndjson: {schema: {type: string, description: 'One JSON object per line: a NewLink, optionally with the members of LineExtras.'}, example: "{\"url\":\"https://go.dev/\"}\n{\"url\":\"ftp://go.dev/\"}\n"}
       responses:
         '200':
-          description: One line per link, in the order of the batch. Each is a Link, with the member of Replay if an earlier request created it, or a Problem with its `line` (the first is 1).
+          description: One line per link, in the order of the batch. Each is a Link, or a Problem with its `line` (the first is 1). A Link that an earlier request created also has `replay` (see Replay).
           content:
             application/x-ndjson:
               schema: {type: string}
@@ -442,8 +442,8 @@ paths:
       operationId: readmitNode
       summary: Let a removed node join again
       description: |
-        Where tokens are required, a node that was removed with `DELETE /v1/cluster/nodes/{id}` stays out until it is readmitted, before or
-        after it is started. An `Idempotency-Key` is validated but not used.
+        Where tokens are required, a node that was removed with `DELETE /v1/cluster/nodes/{id}` cannot join until it is readmitted.
+        It may already be running at that time. An `Idempotency-Key` is validated but not used.
       parameters: [NodeID, Idempotency-Key]
       x-codes: [node_not_found]
       responses:
@@ -471,7 +471,7 @@ paths:
       x-headers: [X-Kgs-Index]
       summary: Set the cluster's clock
       description: |
-        Sets the cluster's clock back to the current time after a leader whose clock was ahead has moved it forward. `GET /v1/cluster`
+        A leader with a wrong clock can move the cluster's clock into the future. This request sets it back. `GET /v1/cluster`
         shows the clock. Times stored meanwhile, such as those of links with a `ttl`, are counted from now on; deleted links stay deleted.
         `time` is the caller's time. The request is `refused` if the leader's clock differs from it by more than two minutes. An
         `Idempotency-Key` is validated but not used.
@@ -588,7 +588,7 @@ paths:
       operationId: shlinkList
       summary: List short URLs
       description: |
-        Ordered by short code, a page costs as much as all pages before it. Any other order, or a search for one of several tags
+        In the order of short codes, kgs reads all links up to the requested page. Any other order, or a search for one of several tags
         (`tagsMode` `any`), reads all matching links. To count a filtered list, kgs reads at most 20,000 links after the page; if there are
         more, `totalItems` is the number found so far. `apiKeyName` is refused.
       parameters: [Page, ItemsPerPage, SearchTerm, Tags, TagsMode, ExcludeTags, ExcludeTagsMode, OrderBy, StartDate, EndDate, ExcludeMaxVisitsReached, ExcludePastValidUntil, Domain, Consistency]
@@ -1077,7 +1077,7 @@ components:
       name: orderBy
       in: query
       schema: {type: string, pattern: '^(shortCode|dateCreated|longUrl|title|visits|nonBotVisits)(-ASC|-DESC)?$', default: shortCode-ASC}
-    OrderTags: {name: orderBy, in: query, description: 'In statistics also `shortUrlsCount`, `visits` and `nonBotVisits`. Unknown orders are ignored.', schema: {type: string, default: tag-ASC}}
+    OrderTags: {name: orderBy, in: query, description: 'Statistics can also be ordered by `shortUrlsCount`, `visits` and `nonBotVisits`. Unknown orders are ignored.', schema: {type: string, default: tag-ASC}}
     StartDate: {name: startDate, in: query, description: 'Only short URLs created at this time or later. RFC 3339.', schema: {type: string}}
     EndDate: {name: endDate, in: query, description: 'Only short URLs created at this time or earlier. RFC 3339.', schema: {type: string}}
     ExcludeMaxVisitsReached: {name: excludeMaxVisitsReached, in: query, schema: {type: string, enum: ['true', 'false'], default: 'false'}}
@@ -1106,7 +1106,7 @@ components:
     X-Kgs-Node: {description: The answering node., required: true, schema: NodeName, example: n1}
     X-Kgs-Index: {description: 'The log index of the change or of its refusal. For a list, the log index up to which it is complete.', schema: {type: integer}, example: 12}
     X-Kgs-Age: {description: 'Sent by nodes that are not the leader: the milliseconds since they last heard from it.', schema: {type: integer}, example: 42}
-    X-Kgs-Target: {description: 'The URL of a link with non-ASCII characters exactly as it is stored, percent-encoded as a whole.', schema: {type: string}}
+    X-Kgs-Target: {description: 'The stored URL, percent-encoded as a whole. Sent only if it has non-ASCII characters.', schema: {type: string}}
     X-Kgs-Receipt: {description: 'The receipt of a plain text response, up to 12,000 characters.', schema: {type: string}}
     Idempotent-Replay: {description: 'An earlier request with this Idempotency-Key made the change.', schema: {type: string, const: 'true'}}
     Allow: {description: The supported methods., schema: {type: string}, example: 'GET, HEAD'}
@@ -1283,7 +1283,7 @@ components:
         crawlable: {type: boolean, description: Ignored. kgs lets robots follow all links.}
         forwardQuery: {type: boolean, default: true, description: 'Note the default, which differs from `POST /v1/links`.'}
         customSlug: {type: string, pattern: '^[0-9A-Za-z_ /.-]{0,64}$', description: 'A short code of your choice. Spaces and slashes become hyphens. Some names are reserved.'}
-        pathPrefix: {type: string, description: 'Precedes `customSlug`, without which it is refused.'}
+        pathPrefix: {type: string, description: 'A prefix for `customSlug`. It cannot be used alone.'}
         findIfExists: {type: boolean, default: false}
         domain: {type: string, description: 'Only the domain of this service is accepted.'}
         shortCodeLength: {type: integer, description: Ignored. The key space determines the length.}
@@ -1400,7 +1400,7 @@ components:
         blocklist: {type: array, items: {type: string, minLength: 3}, maxItems: 1000, description: Words that keys must not contain.}
         grow: {type: boolean, description: 'Whether keys get one character longer when all are used. The default is true for the key space `default` and false for others.'}
         require_receipt: &requireReceipt {type: boolean, description: 'Whether each request that creates a link with a taken `key` needs the `receipt` that came with the key.'}
-        floor: {type: integer, minimum: 0, description: 'To recreate a key space that a recovery or a restore has lost: a position above all keys that it can have issued. Keys below it are never issued.'}
+        floor: {type: integer, minimum: 0, description: 'Keys below this position are never issued. To recreate a key space that was lost in a recovery or a restore, set it above all keys issued so far.'}
     KeyspaceChanges:
       type: object
       additionalProperties: false
@@ -1513,7 +1513,7 @@ components:
       required: [id, cluster]
       properties:
         id: {$ref: '#/components/schemas/NodeName'}
-        disk_id: {type: string, description: 'The id of the node''s data directory, which reveals a directory that was emptied.'}
+        disk_id: {type: string, description: 'The id of the node''s data directory. The cluster uses it to detect a node that has lost its data.'}
         http: {type: string, description: The URL of the node's API.}
         cluster: {type: string, description: 'The host:port for other nodes.'}
         non_voter: {type: boolean, default: false, description: Keep the node as a read replica without a vote.}

@@ -101,7 +101,7 @@ func (s *Server) showPreview(c echo.Context, key string, link *pb.Link) error {
 func newPreviewPage(short, key string, link *pb.Link) previewPage {
 	p := previewPage{Key: key, Short: short, Created: time.UnixMilli(link.CreatedAt).UTC()}
 	if link.MaxVisits == 0 {
-		p.Target, p.Title = legible(link.Url), unturned(link.Title)
+		p.Target, p.Title = legible(link.Url), escapeBidi(link.Title)
 		// Shown as a browser reads it, so a look-alike of a well-known name appears as xn--.
 		if target, err := parseTarget(link.Url); err == nil {
 			p.Host = target.host
@@ -131,12 +131,12 @@ func legible(raw string) string {
 	return b.String()
 }
 
-// unturned replaces the characters that change the direction of the text after them by their codes.
-func unturned(text string) string {
-	return turning.ReplaceAllStringFunc(text, func(c string) string { return fmt.Sprintf(`\u%04x`, []rune(c)[0]) })
+// escapeBidi escapes the control characters that change the direction of text.
+func escapeBidi(text string) string {
+	return bidiControls.ReplaceAllStringFunc(text, func(c string) string { return fmt.Sprintf(`\u%04x`, []rune(c)[0]) })
 }
 
-var turning = regexp.MustCompile(`[\x{202a}-\x{202e}\x{2066}-\x{2069}]`)
+var bidiControls = regexp.MustCompile(`[\x{202a}-\x{202e}\x{2066}-\x{2069}]`)
 
 // pageTexts replace the details of a problem on its page. They never repeat the URL, because its author could
 // use it to mislead readers.

@@ -81,7 +81,7 @@ func (s *Server) redirect(ctx context.Context, c echo.Context) error {
 }
 
 // notYetVisited responds to a bot or a browser that requests a link with limited visits before a person does.
-// A browser that gets an error instead of a page discards it, and sends the request again for the person.
+// A prefetch gets an error, so that the browser repeats the request when its user clicks.
 func (s *Server) notYetVisited(c echo.Context, key string, link *pb.Link) error {
 	if visits.IsPrefetch(c.Request().Header) {
 		return refusef(kindPrefetch, "%s", key)
@@ -131,10 +131,10 @@ func withQuery(target, query string) string {
 	return to.String()
 }
 
-// follow looks up the link for a key and returns it with its own key if it currently redirects. If isVisit is
-// true, the log counts a visit of a link with limited visits, unless nobody has followed the link (IsUninvited).
-// All lookups by key that need no token must use follow, because each reveals whether the key has a link, and
-// short keys can be guessed.
+// follow looks up the link for a key and returns it, with the key as stored, if it currently redirects. If
+// isVisit is true, the log counts a visit of a link with limited visits, unless the request comes from a crawler
+// or a prefetching browser. All lookups by key that need no token must use follow, because each reveals whether
+// the key has a link, and short keys can be guessed.
 func (s *Server) follow(ctx context.Context, c echo.Context, key string, isVisit bool) (at string, link *pb.Link, err error) {
 	if s.missLimits != nil {
 		if err := s.limitMisses(c.Request()); err != nil {

@@ -76,7 +76,7 @@ func (s *Server) apiRoutes() []route {
 		{http.MethodGet, "/livez", public, s.livez},
 		{http.MethodGet, "/readyz", public, s.readyz},
 		{http.MethodGet, "/readyz/redirects", public, s.redirectsReady},
-		{http.MethodGet, "/health", public, s.redirectsReady}, // this and the next because monitors try them
+		{http.MethodGet, "/health", public, s.redirectsReady}, // monitors try /health and /healthz
 		{http.MethodGet, "/healthz", public, s.redirectsReady},
 		{http.MethodGet, "/metrics", read, s.metricsPage},
 
@@ -212,7 +212,7 @@ func (s *Server) call(c echo.Context, start time.Time, to route) (err error) {
 	if err := to.checkQuery(r); err != nil {
 		return err
 	}
-	if to.least != public { // what a token protects does not belong into a cache
+	if to.least != public { // protected responses must not be cached
 		c.Response().Header()["Cache-Control"] = noStore
 	}
 	if guarded(c) && isMutation(r) {

@@ -112,7 +112,7 @@ func (earlierService) SetClock(context.Context, time.Time, string) (cluster.Cloc
 }
 
 func (earlierService) Readmit(context.Context, string) error {
-	return refusef(kindNotFound, "this node bars nobody")
+	return refusef(kindNotFound, "this node does not support readmission")
 }
 
 func (s earlierService) ChangeKeyspace(ctx context.Context, c cluster.KeyspaceChange, idem *cluster.Idempotency) (cluster.CreatedKeyspace, error) {

@@ -23,8 +23,8 @@ var shlinkTypes = map[string]bool{typeForm: true, "text/plain": true, "applicati
 // nullable are the fields that null removes. In other fields, null means absent.
 var nullable = map[string]bool{"title": true, "validSince": true, "validUntil": true, "maxVisits": true}
 
-// decodeShlink decodes a JSON object or a form as Shlink does. It ignores unknown members: each version of
-// Shlink has others, and its clients send them to all. Strings may contain numbers and booleans.
+// decodeShlink decodes a JSON object or a form as Shlink does. It ignores unknown members: they differ between
+// versions of Shlink, and clients send the same ones to every version. Strings may contain numbers and booleans.
 func decodeShlink(body []byte, r *http.Request, null nulls, fields ...field) error {
 	members, err := shlinkMembers(body, r, fields)
 	if err != nil {
@@ -199,8 +199,8 @@ func jsonText(text string) json.RawMessage {
 // slugOf replaces what Shlink replaces in a custom slug.
 func slugOf(text string) string { return strings.NewReplacer(" ", "-", "/", "-").Replace(text) }
 
-// titleOf shortens a title to the maximum length, and turns line breaks into spaces. Clients send the titles of
-// pages.
+// titleOf shortens a title to the maximum length, and turns line breaks into spaces. Clients copy titles from web
+// pages without checking them.
 func titleOf(text string) string {
 	text = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {

@@ -68,9 +68,8 @@ func (w *walk) end() {
 	}
 }
 
-// found is called before the response is written. If it contains no more links than a page of GET /v1/links,
-// which needs no slot, found releases the slot. Otherwise the links stay in memory until the client has
-// received them, so it sets the deadline walkWriteTimeout.
+// found is called before the response is written. For a response of up to maxPage links, it releases the slot. A
+// larger response keeps the slot while it is in memory, so the client must receive it within walkWriteTimeout.
 func (w *walk) found(links int, c echo.Context) {
 	if links <= maxPage {
 		w.end()
@@ -88,8 +87,8 @@ func (w *walk) step() (err error) {
 }
 
 // each calls visit for the links that match a query, in the order of their keys, until visit returns false.
-// With a text filter, the service may read many more links than it returns. So each uses the largest page
-// size, to need few pages, and counts a page as ten.
+// With a text filter, the service may read many more links than it returns. Such a walk uses the largest page
+// size, and charges each page to its budget ten times.
 func (w *walk) each(q fsm.LinkQuery, visit func(fsm.KeyedLink) bool) error {
 	cost := q.Limit
 	if q.Text != "" {
@@ -152,7 +151,7 @@ type listJSON[T any] struct {
 }
 
 // newList returns a page. Even without items, there is one page. A page after the last one counts too: Shlink's
-// PHP SDK reads on until currentPage is pagesCount, also if the list becomes shorter in the meantime.
+// PHP SDK continues until currentPage equals pagesCount, even if the list becomes shorter in the meantime.
 func newList[T any](p pageNumber, data []T, total int) listJSON[T] {
 	pages := max(p.page, (total+p.size-1)/p.size)
 	return listJSON[T]{Data: data, Pagination: paginationJSON{p.page, pages, p.size, len(data), total}}
@@ -164,8 +163,8 @@ type countedLink struct {
 	visits *pb.Visits
 }
 
-// has reports whether the list contains a link that was found by one of its tags. It is false if the link
-// also has a tag from before, since it was found by that one already.
+// has reports whether a link passes the filters. before are the tags that have been searched already; a link with
+// one of them would be a duplicate.
 func (f *listFilter) has(l *pb.Link, before []string) bool {
 	return !hasTags(l, before, false) && !slices.ContainsFunc(f.keep, func(keep func(*pb.Link) bool) bool { return !keep(l) })
 }

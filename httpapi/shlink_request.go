@@ -78,8 +78,8 @@ func inOneStep(r *http.Request, query url.Values) *http.Request {
 		r.Header.Del("Authorization")
 		r.Header.Set("X-Api-Key", query.Get("apiKey"))
 	}
-	// Without Sec-Fetch-Site, which browsers only send to HTTPS and localhost, a GET does not show whether it
-	// comes from the page of another site. Without authentication, it must not change anything then.
+	// Browsers send Sec-Fetch-Site only to HTTPS and localhost. A GET without it may come from another site, so it
+	// is treated as cross-origin.
 	if strings.HasPrefix(r.UserAgent(), "Mozilla/") && r.Header.Get("Sec-Fetch-Site") == "" {
 		r.Header.Set("Origin", "null")
 	}

@@ -10,7 +10,7 @@ import (
 // slots limits how many requests of a kind run at the same time. One client can have half of the slots, so
 // that its slow requests never keep out all others.
 type slots struct {
-	all   chan struct{} // its capacity is their number
+	all   chan struct{} // one element per taken slot
 	share int
 
 	mu sync.Mutex
@@ -26,8 +26,8 @@ func newSlots(n int) *slots {
 	return &slots{all: make(chan struct{}, n), share: max(1, n/2), of: map[limiterKey]*clientSlots{}}
 }
 
-// takeSlot waits for a slot for the request. what names the requests in the error after ctx has ended. release
-// can be called more than once.
+// takeSlot waits for a slot for the request. If ctx ends first, the error describes the running requests as what,
+// such as "batches". release can be called more than once.
 func (s *Server) takeSlot(ctx context.Context, c echo.Context, from *slots, what string) (release func(), err error) {
 	return from.take(ctx, s.clientKey(c.Request(), guarded(c)), what)
 }

@@ -17,8 +17,8 @@ import (
 const (
 	// maxSnapshots bounds the concurrent backups and restores.
 	maxSnapshots = 4
-	// snapshotStall is how long the client may neither send nor receive a byte. The total time is unlimited,
-	// because the size of a backup is.
+	// snapshotStall is how long a transfer may make no progress. The total time is unlimited, because the size of a
+	// backup is.
 	snapshotStall = time.Minute
 )
 
@@ -37,7 +37,7 @@ func (s *Server) saveSnapshot(ctx context.Context, c echo.Context) error {
 	err = s.service.Backup(ctx, w)
 	w.within(s.stall) // for what net/http has buffered
 	if err != nil && c.Response().Committed {
-		s.log.Warn("a backup was broken off", "error", err)
+		s.log.Warn("a backup was aborted", "error", err)
 		panic(http.ErrAbortHandler) // a partial backup must not look complete
 	}
 	return err

@@ -108,8 +108,8 @@ func (e *eventStream) send(events []byte) bool {
 	return err == nil && e.control.Flush() == nil
 }
 
-// wait returns when changed is closed or, with beat set, when it is time for a sign of life. on is false if
-// the stream must end.
+// wait blocks until changed is closed or a heartbeat is due; beat reports the latter. on is false if the stream
+// must end.
 func (e *eventStream) wait(changed <-chan struct{}) (beat, on bool) {
 	select {
 	case <-changed:

@@ -81,7 +81,7 @@ func decodeToken(body []byte) (r cluster.TokenRequest, err error) {
 	if utf8.RuneCountInString(r.Name) > maxTokenName || strings.ContainsFunc(r.Name, unicode.IsControl) {
 		return r, invalidf("name: want at most %d characters and no control characters", maxTokenName)
 	}
-	if strings.TrimSpace(r.Name) != r.Name { // would look like another owner's, and not be
+	if strings.TrimSpace(r.Name) != r.Name { // "alice " looks like "alice" but would be another owner
 		return r, invalidf("name %.40q starts or ends with a space", r.Name)
 	}
 	if ttl == "" {

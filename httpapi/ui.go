@@ -97,8 +97,8 @@ func (s *Server) uiMoved(_ context.Context, c echo.Context) error {
 	return nil
 }
 
-// root is GET /: a redirect to the page for browsers. Monitors and load balancers learn whether the node can
-// redirect.
+// root is GET /: a redirect to the page for browsers. Other clients, such as monitors, get the response of
+// /readyz/redirects.
 func (s *Server) root(ctx context.Context, c echo.Context) error {
 	header := c.Response().Header()
 	header["Vary"], header["Cache-Control"] = []string{"Accept"}, noStore

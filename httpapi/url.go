@@ -40,7 +40,7 @@ func newOwnOrigins(baseURL string, hosts []string) (ownOrigins, error) {
 		if err != nil {
 			return nil, err
 		}
-		if _, isBase := own[o]; !isBase { // other pages of the base URL may belong to someone else
+		if _, isBase := own[o]; !isBase { // keeps the base URL's path: other pages on its host may be shortened
 			own[o] = ""
 		}
 	}

@@ -62,8 +62,8 @@ type NewNode struct {
 	NonVoter bool   `json:"non_voter,omitempty"`
 }
 
-// Membership changes are idempotent as long as they run one after the other, so they can be retried. The
-// idempotency key only tells retry.go so.
+// Membership changes are idempotent as long as they run one after the other, so they can be retried. Their
+// idempotency key only marks them as retryable.
 
 // Join adds a node to the cluster.
 func (c *Client) Join(ctx context.Context, node NewNode) error {
@@ -88,7 +88,7 @@ func (c *Client) Remove(ctx context.Context, id string, force bool) error {
 	return err
 }
 
-// Readmit lets a node join again that an admin removed. This is needed where tokens are required.
+// Readmit allows a removed node to join again. Only clusters that require tokens need it.
 func (c *Client) Readmit(ctx context.Context, id string) error {
 	_, err := c.do(ctx, &call{method: http.MethodPost, path: "/v1/cluster/nodes/" + url.PathEscape(id) + "/readmit", idempotencyKey: keyOr(""), alone: true})
 	return err

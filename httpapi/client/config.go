@@ -32,8 +32,8 @@ type Config struct {
 	// context takes precedence.
 	Timeout time.Duration
 	// FailFast makes calls fail at once if no address can lead to a node, for example because all refuse the
-	// connection. Once a node has responded, and without FailFast, such calls are retried, because a node that
-	// restarts refuses connections for a moment.
+	// connection. It applies only until the first response. Otherwise such calls are retried, because a restarting
+	// node refuses connections for a moment.
 	FailFast bool
 }
 
@@ -64,8 +64,8 @@ type Client struct {
 	token   string
 	timeout time.Duration
 	current atomic.Uint32 // index of the node to try first: the last one that responded
-	// hasty is set as long as a call fails if no address can lead to a node.
-	hasty atomic.Bool
+	// failFast is Config.FailFast until a node has responded.
+	failFast atomic.Bool
 }
 
 // New returns a Client. It does not connect to any node yet.
@@ -82,7 +82,7 @@ func New(c Config) (*Client, error) {
 	}
 	common.Timeout = 0 // it would interrupt long backups
 	client := &Client{token: c.Token, timeout: c.Timeout}
-	client.hasty.Store(c.FailFast)
+	client.failFast.Store(c.FailFast)
 	for _, addr := range c.Addrs {
 		client.nodes = append(client.nodes, newNode(strings.TrimRight(addr, "/"), common, c.TLS))
 	}

@@ -68,7 +68,7 @@ func (e *Error) limited() bool {
 // burdened reports whether the node is busy, so that new connections would make it worse.
 func (e *Error) burdened() bool { return e.limited() || e.Code == "busy" }
 
-// unclear reports whether the response leaves open if the request took effect. It may come from a proxy.
+// unclear reports whether the response leaves open whether the request took effect. It may come from a proxy.
 func (e *Error) unclear() bool {
 	switch e.Status {
 	case http.StatusGatewayTimeout:
@@ -126,7 +126,7 @@ func (c *call) mayHaveHappened(err error) bool {
 	return !errors.As(err, new(notSentError))
 }
 
-// leadsNowhere reports whether the address cannot lead to a node, unless something changes there.
+// leadsNowhere reports whether err suggests a wrong address: nothing listens, the name is unknown, or TLS fails.
 func leadsNowhere(err error) bool {
 	var lookup *net.DNSError
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, &lookup) && lookup.IsNotFound ||

@@ -136,9 +136,8 @@ func (c *Client) Inspect(ctx context.Context, keyspace, key string, opts ...Opti
 // more, because a receipt alone may be this long.
 const maxReturn = 1 << 20
 
-// Return returns keys from one receipt: all of them, or none if there is an error. Only if the request would
-// exceed maxReturn is it split. Then an error may leave a part of the keys returned; returned is their
-// number.
+// Return returns keys from one receipt: all of them, or none if there is an error. A request of more than 1 MiB
+// is split. If a later part fails, returned counts the keys of the earlier parts.
 func (c *Client) Return(ctx context.Context, receipt string, keys []string, opts ...Option) (returned int, err error) {
 	longest := 0
 	for _, key := range keys {

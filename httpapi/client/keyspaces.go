@@ -69,7 +69,7 @@ type NewKeyspace struct {
 	// Floor is for recreating a key space that was lost in a recovery or a restore. It must be a position
 	// above all keys that may have been issued.
 	Floor uint64 `json:"floor,omitempty"`
-	// RequireReceipt refuses links under a taken key without the receipt that came with the key.
+	// RequireReceipt makes NewLink.Receipt mandatory for links with a taken key.
 	RequireReceipt bool `json:"require_receipt,omitempty"`
 }
 

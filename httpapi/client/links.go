@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// NewLink describes a link to create. At most one of Alias and Key may be set. Without both, the link gets a
+// NewLink describes a link to create. At most one of Alias and Key may be set. If neither is set, the link gets a
 // generated key.
 type NewLink struct {
 	URL      string   `json:"url"`
 	Alias    string   `json:"alias,omitempty"`
 	Key      string   `json:"key,omitempty"`      // a key taken before
 	Keyspace string   `json:"keyspace,omitempty"` // of the generated or taken key
-	Receipt  string   `json:"receipt,omitempty"`  // that came with Key; some key spaces require it
+	Receipt  string   `json:"receipt,omitempty"`  // the receipt for Key; some key spaces require it
 	Redirect int      `json:"redirect,omitempty"` // 301, 302, 307 or 308; default: 302
 	Tags     []string `json:"tags,omitempty"`
 	Title    string   `json:"title,omitempty"`
@@ -180,7 +180,7 @@ func pageQuery(limit int, cursor string) url.Values {
 }
 
 // Resolve returns the target of a short link without following it. It does not count as a visit.
-// If the link has a limited number of visits and the nodes require tokens, c needs one.
+// If the link has a limited number of visits and the nodes require tokens, the client needs a token.
 func (c *Client) Resolve(ctx context.Context, key string) (location string, err error) {
 	path := "/" + url.PathEscape(key)
 	got, err := c.do(ctx, &call{method: http.MethodHead, path: path, success: isLink})

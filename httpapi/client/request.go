@@ -36,7 +36,7 @@ type call struct {
 	// keyLater is for calls whose lost responses are harmless but have a cost. Retries then get an
 	// idempotency key, so that the cost arises only once.
 	keyLater bool
-	// alone forbids that two nodes work on the call at the same time.
+	// alone sends the call to one node at a time.
 	alone bool
 	// stream is set if the caller reads the response while it arrives.
 	stream bool

@@ -36,14 +36,14 @@ type asking struct {
 	tries   int           // number of attempts so far
 	open    []*try        // attempts without a result
 	done    chan *try
-	said    []error // per node: the error of its last attempt
+	errs    []error // per node: the error of its last attempt
 	mayHave bool    // an attempt has an unknown outcome
 }
 
 // ask starts a call. The response can be read until ctx ends, so the caller must cancel ctx.
 func (c *Client) ask(ctx context.Context, call *call) *asking {
 	return &asking{
-		client: c, ctx: ctx, call: call, silence: c.silence(ctx), said: make([]error, len(c.nodes)),
+		client: c, ctx: ctx, call: call, silence: c.silence(ctx), errs: make([]error, len(c.nodes)),
 		done: make(chan *try, maxRounds*len(c.nodes)), // large enough that no attempt blocks
 	}
 }
@@ -106,7 +106,7 @@ func (a *asking) answer() (*try, error) {
 					other.cancel(errLate)
 				}
 				a.client.current.Store(uint32(t.at))
-				a.client.hasty.Store(false)
+				a.client.failFast.Store(false)
 				return t, nil
 			}
 			if err := a.failed(t); err != nil {
@@ -126,7 +126,7 @@ func (a *asking) answer() (*try, error) {
 
 // start sends the call to the next node. It returns how long that node may be silent.
 func (a *asking) start() time.Duration {
-	round, i := a.tries/len(a.said), a.tries%len(a.said)
+	round, i := a.tries/len(a.errs), a.tries%len(a.errs)
 	if round == maxRounds || a.ctx.Err() != nil {
 		return never
 	}
@@ -141,7 +141,7 @@ func (a *asking) start() time.Duration {
 		keyed.idempotencyKey = keyOr("")
 		a.call = &keyed
 	}
-	t := a.client.newTry(a.ctx, a.call, (a.first+i)%len(a.said))
+	t := a.client.newTry(a.ctx, a.call, (a.first+i)%len(a.errs))
 	a.tries++
 	t.number = a.tries
 	a.open = append(a.open, t)
@@ -158,14 +158,14 @@ func (a *asking) start() time.Duration {
 // failed records the result of a failed attempt. If it returns an error, the call has ended.
 func (a *asking) failed(t *try) error {
 	t.cancel(t.err)
-	if a.said[t.at] == nil || a.ctx.Err() == nil { // a timeout says less than an earlier error
-		a.said[t.at] = fmt.Errorf("%s: %w", t.node.addr, t.err)
+	if a.errs[t.at] == nil || a.ctx.Err() == nil { // a timeout says less than an earlier error
+		a.errs[t.at] = fmt.Errorf("%s: %w", t.node.addr, t.err)
 	}
 	unclear := t.mayHaveHappened(t.err)
 	a.mayHave = a.mayHave || unclear
 	var refusal *Error
 	if errors.As(t.err, &refusal) {
-		a.client.hasty.Store(false)
+		a.client.failFast.Store(false)
 	}
 	switch {
 	case refusal != nil && !refusal.Retryable() && !refusal.unclear():
@@ -173,12 +173,12 @@ func (a *asking) failed(t *try) error {
 		return unknown(others && !refusal.logged, t.err)
 	case unclear && !a.call.repeatable():
 		return unknown(true, t.err)
-	case len(a.open) == 0 && a.client.hasty.Load() && !slices.ContainsFunc(a.said, func(err error) bool { return !leadsNowhere(err) }):
+	case len(a.open) == 0 && a.client.failFast.Load() && !slices.ContainsFunc(a.errs, func(err error) bool { return !leadsNowhere(err) }):
 		return a.gaveUp()
 	case len(a.open) == 0 && errors.Is(a.ctx.Err(), context.DeadlineExceeded):
 		t.leave(a.client, t.err)
 		return a.gaveUp()
-	case len(a.open) == 0 && (a.ctx.Err() != nil || a.tries == maxRounds*len(a.said) || a.limited() > left(a.ctx)):
+	case len(a.open) == 0 && (a.ctx.Err() != nil || a.tries == maxRounds*len(a.errs) || a.limited() > left(a.ctx)):
 		return a.gaveUp()
 	}
 	if refusal == nil || !refusal.burdened() {
@@ -189,18 +189,18 @@ func (a *asking) failed(t *try) error {
 
 // pause returns how long to wait before the next attempt.
 func (a *asking) pause() time.Duration {
-	if a.tries%len(a.said) > 0 || a.tries == 0 {
+	if a.tries%len(a.errs) > 0 || a.tries == 0 {
 		return 0
 	}
-	return max(backoff(a.tries/len(a.said)), a.limited())
+	return max(backoff(a.tries/len(a.errs)), a.limited())
 }
 
 // limited returns how long to wait if all nodes ask for it, otherwise 0.
 func (a *asking) limited() time.Duration {
 	soonest := never
-	for _, said := range a.said {
+	for _, err := range a.errs {
 		var refusal *Error
-		if !errors.As(said, &refusal) || !refusal.limited() {
+		if !errors.As(err, &refusal) || !refusal.limited() {
 			return 0
 		}
 		soonest = min(soonest, refusal.RetryAfter)
@@ -210,16 +210,16 @@ func (a *asking) limited() time.Duration {
 
 // gaveUp returns the error of a call that ran out of rounds or time.
 func (a *asking) gaveUp() error {
-	err := whatAllSaid(a.said)
+	err := joinNodeErrors(a.errs)
 	if ended := a.ctx.Err(); ended != nil && !errors.Is(err, ended) {
 		err = fmt.Errorf("%w: %w", ended, err)
 	}
 	return unknown(a.mayHave, err)
 }
 
-// whatAllSaid joins the errors of all nodes.
-func whatAllSaid(said []error) error {
-	err := errors.Join(said...)
+// joinNodeErrors joins the errors of all nodes.
+func joinNodeErrors(errs []error) error {
+	err := errors.Join(errs...)
 	if err == nil { // the deadline passed before the first attempt
 		return ErrUnreachable
 	}
@@ -229,9 +229,9 @@ func whatAllSaid(said []error) error {
 	return err
 }
 
-// unknown adds ErrOutcomeUnknown to err if is is true.
-func unknown(is bool, err error) error {
-	if is && !errors.Is(err, ErrOutcomeUnknown) {
+// unknown adds ErrOutcomeUnknown to err if mayHave is true.
+func unknown(mayHave bool, err error) error {
+	if mayHave && !errors.Is(err, ErrOutcomeUnknown) {
 		return fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
 	}
 	return err

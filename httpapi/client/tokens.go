@@ -61,8 +61,8 @@ func (c *Client) Tokens(ctx context.Context, opts ...Option) ([]Token, error) {
 	return page.Tokens, err
 }
 
-// RevokeToken revokes a token permanently. id may also be the whole token. The error has the code last_admin if it is the last valid admin
-// token.
+// RevokeToken revokes a token permanently. id may also be the whole token. The error has the code last_admin if
+// it is the last valid admin token.
 func (c *Client) RevokeToken(ctx context.Context, id string, opts ...Option) error {
 	_, err := c.do(ctx, &call{
 		method: http.MethodDelete, path: "/v1/tokens/" + url.PathEscape(tokenID(id)),
@@ -71,7 +71,7 @@ func (c *Client) RevokeToken(ctx context.Context, id string, opts ...Option) err
 	return err
 }
 
-// tokenID returns the id that a whole token contains, so that its secret gets into no URL.
+// tokenID returns the id that a whole token contains, to keep the secret out of URLs.
 func tokenID(text string) string {
 	if rest, ok := strings.CutPrefix(strings.TrimSpace(text), "kgs_"); ok && len(rest) > 8 && rest[8] == '_' {
 		return rest[:8]

@@ -12,8 +12,7 @@ import (
 )
 
 const (
-	// maxStall is how long a response may pause after it has started: three times the interval of signs of
-	// life in a Watch.
+	// maxStall is how long a response may pause after it has started: three times the heartbeat interval of a Watch.
 	maxStall = 30 * time.Second
 	// attendance is the interval between checks of a node that works on a long call.
 	attendance = 10 * time.Second

@@ -48,10 +48,10 @@ const (
 // Watch gives up after some seconds. Once it has reached a node, it keeps trying until ctx ends.
 func (c *Client) Watch(ctx context.Context, after string, handle func(Event) error) error {
 	w := &watching{after: after, handle: handle}
-	said := make([]error, len(c.nodes))
+	errs := make([]error, len(c.nodes))
 	gone := map[int]error{} // errors of nodes that lack the next changes, since the last event
 	at := int(c.current.Load())
-	for fails, hasty, reached := 0, 0, false; ; { // fails: streams in a row without an event; hasty: that ended early
+	for fails, short, reached := 0, 0, false; ; { // fails: streams in a row without an event; short: streams that ended early
 		began := time.Now()
 		got, err := c.watchAt(ctx, at, w)
 		switch {
@@ -65,7 +65,7 @@ func (c *Client) Watch(ctx context.Context, after string, handle func(Event) err
 			fails, reached = 0, true
 			clear(gone)
 			if time.Since(began) >= watchSteady {
-				hasty = 0
+				short = 0
 			}
 		}
 		var e *Error
@@ -74,21 +74,21 @@ func (c *Client) Watch(ctx context.Context, after string, handle func(Event) err
 		} else if errors.As(err, &e) && !e.Retryable() && !e.unclear() {
 			return err
 		}
-		said[at] = fmt.Errorf("%s: %w", c.nodes[at].addr, err)
+		errs[at] = fmt.Errorf("%s: %w", c.nodes[at].addr, err)
 		fails++
 		late := fails >= maxRounds*len(c.nodes)
 		switch {
 		case gone[at] != nil && (late || len(gone) == len(c.nodes)):
 			return err
 		case late && !reached && len(gone) == 0:
-			return whatAllSaid(said)
+			return joinNodeErrors(errs)
 		}
 		select {
-		case <-time.After(backoff(min(1+hasty/len(c.nodes), maxRounds))):
+		case <-time.After(backoff(min(1+short/len(c.nodes), maxRounds))):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		hasty++
+		short++
 		at = (at + 1) % len(c.nodes)
 	}
 }

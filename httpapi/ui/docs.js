@@ -125,7 +125,7 @@ function tryIt(path, method, op, params) {
       const told = [...r.headers].filter(([name]) => /^(x-kgs|retry|location|idempotent|content-type|etag)/.test(name)).map((pair) => pair.join(": "));
       let pretty = text;
       if (/json$/.test(r.headers.get("Content-Type") ?? "")) pretty = text.replace(/[^\n]+/g, (json) => JSON.stringify(JSON.parse(json), null, 2));
-      out.textContent = r.type === "opaqueredirect" ? "The response is a redirect. Browsers do not show pages its target; the curl command does." : [r.status, ...told, "", pretty.slice(0, 20_000)].join("\n");
+      out.textContent = r.type === "opaqueredirect" ? "The response is a redirect. The browser hides its target from this page; run the curl command to see it." : [r.status, ...told, "", pretty.slice(0, 20_000)].join("\n");
     } catch (error) {
       out.textContent = String(error);
     }
@@ -146,7 +146,7 @@ function operation(path, method, op) {
   const params = (op.parameters ?? []).map(deref);
   const box = h("details", { className: "op", id: op.operationId },
     h("summary", {}, h("span", { className: "method", "data-method": method }, method.toUpperCase()), h("code", { className: "path" }, path),
-      h("span", { className: "what" }, op.summary), h("span", { className: "role", title: "The role that a token needs, or a higher one" }, op["x-role"])));
+      h("span", { className: "what" }, op.summary), h("span", { className: "role", title: "The minimum role of the token" }, op["x-role"])));
   const fill = () => { // render an operation only when it is opened
     if (box.children.length > 1) return;
     box.append(h("div", { className: "inside" }, prose(op.description),

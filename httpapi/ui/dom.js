@@ -2,7 +2,7 @@
 
 export const $ = (id) => document.getElementById(id);
 
-// legible shows the codes of characters that would turn the text after them around.
+// legible escapes the control characters that change the direction of text.
 const legible = (text) => text.replace(/[\u202a-\u202e\u2066-\u2069]/g, (c) => `\\u${c.charCodeAt(0).toString(16)}`);
 
 // h creates an element. Strings become text nodes and are never parsed as HTML.
