@@ -181,7 +181,7 @@ func TestOpenAPIHasEveryCode(t *testing.T) {
 func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 	types := map[string]any{
 		"Problem": problemJSON{}, "KeyState": keyJSON{}, "Lease": leaseJSON{}, "Link": linkJSON{}, "Replay": replayJSON{}, "LinkPage": linkPage{},
-		"Stats": statsJSON{}, "Day": dayJSON{}, "Name": client.NamedVisits{}, "Keyspace": client.Keyspace{}, "Keyspaces": keyspacesJSON{},
+		"Stats": statsJSON{}, "Day": client.DayVisits{}, "Name": client.NamedVisits{}, "Keyspace": client.Keyspace{}, "Keyspaces": keyspacesJSON{},
 		"Row": rowJSON{}, "RowPage": rowPage{}, "Status": statusJSON{}, "Digest": client.Digest{}, "Node": client.Node{},
 		"Restored": restoredJSON{}, "Backup": backupJSON{}, "RestoredKeyspace": client.RestoredKeyspace{}, "Token": tokenJSON{},
 		"ShortUrl": shortURLJSON{}, "ShortUrlMeta": shortURLMetaJSON{}, "VisitsSummary": visitsSummaryJSON{}, "Pagination": paginationJSON{},

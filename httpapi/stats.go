@@ -17,15 +17,10 @@ type statsJSON struct {
 	Visits    uint64               `json:"visits"`
 	Bots      uint64               `json:"bots"`
 	LastVisit string               `json:"last_visit,omitempty"`
-	Days      []dayJSON            `json:"days"`
+	Days      []client.DayVisits   `json:"days"`
 	Referrers []client.NamedVisits `json:"referrers"`
 	Browsers  []client.NamedVisits `json:"browsers"`
 	Systems   []client.NamedVisits `json:"systems"`
-}
-
-type dayJSON struct {
-	Date   string `json:"date"` // UTC
-	Visits uint64 `json:"visits"`
 }
 
 // linkStats is GET /v1/links/{key}/stats.
@@ -43,14 +38,14 @@ func (s *Server) linkStats(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	stats := statsJSON{
-		Key: key, Visits: v.GetVisits(), Bots: v.GetBots(), Days: make([]dayJSON, len(v.GetDays())),
+		Key: key, Visits: v.GetVisits(), Bots: v.GetBots(), Days: make([]client.DayVisits, len(v.GetDays())),
 		Referrers: namesJSON(v.GetReferrers()), Browsers: namesJSON(v.GetBrowsers()), Systems: namesJSON(v.GetSystems()),
 	}
 	if v.GetLast() != 0 {
 		stats.LastVisit = timestamp(v.GetLast())
 	}
 	for i, day := range v.GetDays() {
-		stats.Days[i] = dayJSON{time.Unix(int64(day)*24*60*60, 0).UTC().Format(time.DateOnly), v.Counts[i]}
+		stats.Days[i] = client.DayVisits{Date: time.Unix(int64(day)*24*60*60, 0).UTC().Format(time.DateOnly), Visits: int(v.Counts[i])}
 	}
 	return respondJSON(c, http.StatusOK, stats)
 }

@@ -18,7 +18,7 @@ type BatchResult struct {
 	// Replay tells what happened to a link that an earlier request created; Link shows it as it was then. ""
 	// means that the link is new, or that the node is too old to tell.
 	Replay string
-	// Own is set if Err is alias_taken and the link with this alias is exactly the requested one, for example
+	// Own is set if Err is CodeAliasTaken and the link with this alias is exactly the requested one, for example
 	// because an earlier request created it. It is nil otherwise, and if the node is too old to tell.
 	Own *Link
 }

@@ -76,7 +76,7 @@ func (c *Client) Join(ctx context.Context, node NewNode) error {
 	return err
 }
 
-// Remove removes a node from the cluster. It may fail with the code node_not_found if an earlier attempt of
+// Remove removes a node from the cluster. It may fail with CodeNodeNotFound if an earlier attempt of
 // the same call succeeded but its response was lost. With force, it removes the node even if no healthy
 // majority remains; writes then wait until there is one.
 func (c *Client) Remove(ctx context.Context, id string, force bool) error {

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -18,7 +19,7 @@ const DefaultTimeout = 15 * time.Second
 // Config configures a Client.
 type Config struct {
 	// Addrs are the base URLs of the nodes, such as http://127.0.0.1:8080, in the order in which they are
-	// tried. At least one is required.
+	// tried. At least one is required. A plain host:port uses https if TLS is set, otherwise http.
 	Addrs []string
 	// Token is sent as a bearer token. "": no token.
 	Token string
@@ -44,9 +45,9 @@ func (c Config) Validate() error {
 		faults = append(faults, errors.New("no address"))
 	}
 	for _, addr := range c.Addrs {
-		u, err := url.Parse(addr)
+		u, err := url.Parse(c.withScheme(addr))
 		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
-			faults = append(faults, fmt.Errorf("address %q: want http://host:port or https://host:port", addr))
+			faults = append(faults, fmt.Errorf("address %q: want host:port, http://host:port or https://host:port", addr))
 		}
 	}
 	if strings.ContainsFunc(c.Token, unicode.IsControl) {
@@ -56,6 +57,18 @@ func (c Config) Validate() error {
 		faults = append(faults, fmt.Errorf("timeout %v is negative", c.Timeout))
 	}
 	return errors.Join(faults...)
+}
+
+// withScheme turns host:port into a URL. It leaves everything else as it is, so that a mistyped scheme is
+// reported instead of being taken for a host.
+func (c Config) withScheme(addr string) string {
+	if _, port, err := net.SplitHostPort(strings.TrimRight(addr, "/")); err != nil || port == "" || strings.Contains(addr, ":/") {
+		return addr
+	}
+	if c.TLS != nil {
+		return "https://" + addr
+	}
+	return "http://" + addr
 }
 
 // Client is a client for a kgs cluster. It is safe for concurrent use.
@@ -84,7 +97,7 @@ func New(c Config) (*Client, error) {
 	client := &Client{token: c.Token, timeout: c.Timeout}
 	client.failFast.Store(c.FailFast)
 	for _, addr := range c.Addrs {
-		client.nodes = append(client.nodes, newNode(strings.TrimRight(addr, "/"), common, c.TLS))
+		client.nodes = append(client.nodes, newNode(strings.TrimRight(c.withScheme(addr), "/"), common, c.TLS))
 	}
 	return client, nil
 }

@@ -23,9 +23,9 @@
 //
 // # Errors
 //
-// If a node refuses a request, the error is an *Error with a code from the API documentation. If no address
-// responds, it is ErrUnreachable together with the error of each address. If a mutation may or may not have
-// taken effect, the error includes ErrOutcomeUnknown. If a call runs out of time, it includes the error of
+// If a node refuses a request, the error is an *Error with a code such as CodeAliasTaken; see HasCode. If no
+// address responds, it is ErrUnreachable together with the error of each address. If a mutation may or may not
+// have taken effect, the error includes ErrOutcomeUnknown. If a call runs out of time, it includes the error of
 // the context.
 //
 //	config.go  Config, New              keys.go      take, inspect, return
@@ -35,4 +35,5 @@
 //	node.go    the connections          tokens.go
 //	errors.go  Error                    snapshot.go  backup, restore
 //	pool.go    keys fetched in advance  watch.go     link changes
+//	codes.go   the codes of errors      pages.go     iterators
 package client

@@ -24,7 +24,7 @@ var (
 // Error is a problem returned by a node (RFC 9457).
 type Error struct {
 	Status  int    `json:"status"`
-	Code    string `json:"code"` // such as alias_taken; "" if the response did not come from a kgs node
+	Code    string `json:"code"` // such as CodeAliasTaken; "" if the response did not come from a kgs node
 	Title   string `json:"title"`
 	Detail  string `json:"detail"`
 	Request string `json:"request"` // id of the request, for outcome_unknown
@@ -62,11 +62,11 @@ func (e *Error) Retryable() bool {
 
 // limited reports whether the client has sent too many requests to this node.
 func (e *Error) limited() bool {
-	return e.Status == http.StatusTooManyRequests && e.Code != "too_many_records" // too_many_records lasts for hours and applies to all nodes
+	return e.Status == http.StatusTooManyRequests && e.Code != CodeTooManyRecords // too_many_records lasts for hours and applies to all nodes
 }
 
 // burdened reports whether the node is busy, so that new connections would make it worse.
-func (e *Error) burdened() bool { return e.limited() || e.Code == "busy" }
+func (e *Error) burdened() bool { return e.limited() || e.Code == CodeBusy }
 
 // unclear reports whether the response leaves open whether the request took effect. It may come from a proxy.
 func (e *Error) unclear() bool {
@@ -79,9 +79,9 @@ func (e *Error) unclear() bool {
 	return false
 }
 
-// Is makes errors with the code outcome_unknown match ErrOutcomeUnknown.
+// Is makes errors with CodeOutcomeUnknown match ErrOutcomeUnknown.
 func (e *Error) Is(target error) bool {
-	return target == ErrOutcomeUnknown && e.Code == "outcome_unknown"
+	return target == ErrOutcomeUnknown && e.Code == CodeOutcomeUnknown
 }
 
 // HasCode reports whether err is, or wraps, an *Error with this code.

@@ -120,7 +120,7 @@ type Lease struct {
 	Time  time.Time `json:"time"`
 }
 
-// Inspect returns the state of a key. The error has the code not_in_keyspace if it cannot be a key of the key
+// Inspect returns the state of a key. The error has CodeNotInKeyspace if it cannot be a key of the key
 // space.
 func (c *Client) Inspect(ctx context.Context, keyspace, key string, opts ...Option) (KeyState, error) {
 	query := url.Values{}

@@ -74,7 +74,7 @@ type NewKeyspace struct {
 }
 
 // CreateKeyspace creates a key space, or returns the existing one if it is the same. The error has the code
-// keyspace_exists if a different key space has the name.
+// CodeKeyspaceExists if a different key space has the name.
 func (c *Client) CreateKeyspace(ctx context.Context, k NewKeyspace, opts ...Option) (Keyspace, error) {
 	return c.changeKeyspace(ctx, http.MethodPost, "/v1/keyspaces", k, opts)
 }

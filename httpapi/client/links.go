@@ -101,7 +101,7 @@ func (c *Client) DeleteLink(ctx context.Context, key string, opts ...Option) err
 	return err
 }
 
-// GetLink returns a link. The error has the code link_not_found if there is none, or link_expired if it
+// GetLink returns a link. The error has CodeLinkNotFound if there is none, or CodeLinkExpired if it
 // expired more than 30 days ago.
 func (c *Client) GetLink(ctx context.Context, key string, opts ...Option) (Link, error) {
 	var link Link
@@ -111,18 +111,21 @@ func (c *Client) GetLink(ctx context.Context, key string, opts ...Option) (Link,
 
 // LinkStats are the visits of a link.
 type LinkStats struct {
-	Key       string    `json:"key"`
-	Visits    int       `json:"visits"` // including bots
-	Bots      int       `json:"bots"`
-	LastVisit time.Time `json:"last_visit,omitzero"`
-	Days      []struct {
-		Date   string `json:"date"` // UTC
-		Visits int    `json:"visits"`
-	} `json:"days"`
+	Key       string      `json:"key"`
+	Visits    int         `json:"visits"` // including bots
+	Bots      int         `json:"bots"`
+	LastVisit time.Time   `json:"last_visit,omitzero"`
+	Days      []DayVisits `json:"days"`
 	// Without bots, most frequent first.
 	Referrers []NamedVisits `json:"referrers"`
 	Browsers  []NamedVisits `json:"browsers"`
 	Systems   []NamedVisits `json:"systems"`
+}
+
+// DayVisits is the number of visits on one day.
+type DayVisits = struct {
+	Date   string `json:"date"` // UTC
+	Visits int    `json:"visits"`
 }
 
 // NamedVisits is the number of visits with the same referrer, browser or system.
@@ -153,7 +156,10 @@ type LinkPage struct {
 	Index      uint64 `json:"-"`           // the page shows all changes up to this log index; see Watch
 }
 
-// ListLinks returns a page of links.
+// WatchAfter returns the position from which a watch delivers all changes that the page may lack.
+func (p LinkPage) WatchAfter() string { return strconv.FormatUint(p.Index, 10) }
+
+// ListLinks returns a page of links. [Client.Links] iterates over all pages.
 func (c *Client) ListLinks(ctx context.Context, q LinkQuery, opts ...Option) (LinkPage, error) {
 	query := pageQuery(q.Limit, q.Cursor)
 	if q.Tag != "" {

@@ -266,9 +266,25 @@ func TestBatchAnswerOfTheWrongLength(t *testing.T) {
 }
 
 func TestConfig(t *testing.T) {
-	for _, addrs := range [][]string{nil, {""}, {"127.0.0.1:8080"}, {"ftp://x"}, {"http://"}, {"http://x?y"}} {
+	for _, addrs := range [][]string{nil, {""}, {"http:/x"}, {"http:x"}, {"127.0.0.1:"}, {"ftp://x"}, {"http://"}, {"http://x?y"}} {
 		if _, err := client.New(client.Config{Addrs: addrs}); err == nil {
 			t.Errorf("%q are accepted", addrs)
+		}
+	}
+}
+
+func TestAddressWithoutScheme(t *testing.T) {
+	ready := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+	for _, server := range []*httptest.Server{httptest.NewServer(ready), httptest.NewTLSServer(ready)} {
+		defer server.Close()
+		config := client.Config{Addrs: []string{server.Listener.Addr().String()}}
+		if server.TLS != nil {
+			config.TLS = server.Client().Transport.(*http.Transport).TLSClientConfig
+		}
+		c := must(client.New(config))(t)
+		defer c.Close()
+		if ok, _, err := c.Ready(t.Context()); !ok {
+			t.Errorf("%s: %v", server.URL, err)
 		}
 	}
 }

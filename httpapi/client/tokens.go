@@ -61,7 +61,7 @@ func (c *Client) Tokens(ctx context.Context, opts ...Option) ([]Token, error) {
 	return page.Tokens, err
 }
 
-// RevokeToken revokes a token permanently. id may also be the whole token. The error has the code last_admin if
+// RevokeToken revokes a token permanently. id may also be the whole token. The error has CodeLastAdmin if
 // it is the last valid admin token.
 func (c *Client) RevokeToken(ctx context.Context, id string, opts ...Option) error {
 	_, err := c.do(ctx, &call{

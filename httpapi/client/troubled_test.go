@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"net"
 	"net/http"
 	"reflect"
@@ -85,6 +86,20 @@ var methods = map[string]func(context.Context, *client.Client) error{
 		}
 		return err
 	},
+	"WatchLinks": func(ctx context.Context, c *client.Client) error {
+		err := c.WatchLinks(ctx, "", client.LinkHandler{Checkpoint: func(string) error { return errEnough }})
+		if err == errEnough {
+			return nil
+		}
+		return err
+	},
+	"Links": func(ctx context.Context, c *client.Client) error { return firstError(c.Links(ctx, client.LinkQuery{})) },
+	"LinkPages": func(ctx context.Context, c *client.Client) error {
+		return firstError(c.LinkPages(ctx, client.LinkQuery{}))
+	},
+	"KeyRowPages": func(ctx context.Context, c *client.Client) error {
+		return firstError(c.KeyRowPages(ctx, "default", client.UsedKeys, 1))
+	},
 	"NewPool": func(ctx context.Context, c *client.Client) error {
 		pool, err := c.NewPool(client.PoolConfig{})
 		if err != nil {
@@ -95,6 +110,14 @@ var methods = map[string]func(context.Context, *client.Client) error{
 }
 
 func second[T any](_ T, err error) error { return err }
+
+// firstError returns the error that comes with the first element.
+func firstError[T any](all iter.Seq2[T, error]) error {
+	for _, err := range all {
+		return err
+	}
+	return errors.New("the sequence is empty")
+}
 
 // Every method succeeds in time if one node is healthy, whatever is wrong with the others or with a
 // connection.

@@ -135,7 +135,7 @@ func (t *try) attend() {
 // leave directs later requests elsewhere: to another node behind the same address, and to the next address
 // first. err is the reason, or nil if there has been no response yet.
 func (t *try) leave(c *Client, err error) {
-	if HasCode(err, "no_leader") || HasCode(err, "stopped") || t.connected.Load() && t.http.Transport.(*connections).silent() {
+	if HasCode(err, CodeNoLeader) || HasCode(err, CodeStopped) || t.connected.Load() && t.http.Transport.(*connections).silent() {
 		t.node.reconnect(t.http)
 	}
 	c.current.CompareAndSwap(uint32(t.at), uint32((t.at+1)%len(c.nodes)))

@@ -21,12 +21,12 @@ const (
 	LogIndex    = "index" // no change, but the node's position in the log
 )
 
-// Event is a change of a link, or a LogIndex.
+// Event is a change of a link, or a LogIndex. Check Kind: a nil Link does not imply a deletion.
 type Event struct {
 	ID    string // for continuing after this event, at any node
 	Kind  string
 	Key   string        // of the link
-	Link  *Link         // right after the change; nil if it was deleted
+	Link  *Link         // right after the change; nil for LinkDeleted and for LogIndex
 	Index uint64        // for LogIndex and deletions
 	Age   time.Duration // for LogIndex: the time since the node heard from the leader
 }
@@ -37,15 +37,43 @@ const (
 	maxEvent    = 1 << 20          // bytes of data
 )
 
-// Watch calls handle for each change of a link, one at a time. It starts after the event id or log index
-// given by after; with "", it starts with new changes. If a node ends the stream, is unreachable or is cut
-// off from the leader, Watch continues at the next node. Every change is delivered once, in order. While
+// LinkHandler receives the events of WatchLinks. Any function may be nil. An error ends the watch.
+type LinkHandler struct {
+	// Put is called with a link that was created or changed.
+	Put func(Link) error
+	// Delete is called with the key of a link that was deleted.
+	Delete func(key string) error
+	// Checkpoint is called after each change has been handled, and every few seconds without one. A later watch
+	// that starts after id continues from there.
+	Checkpoint func(id string) error
+}
+
+// WatchLinks is like [Client.Watch], but calls a separate function for each kind of event. Most programs should
+// use it.
+func (c *Client) WatchLinks(ctx context.Context, after string, h LinkHandler) error {
+	return c.Watch(ctx, after, func(e Event) (err error) {
+		switch {
+		case e.Link != nil && h.Put != nil:
+			err = h.Put(*e.Link)
+		case e.Kind == LinkDeleted && h.Delete != nil:
+			err = h.Delete(e.Key)
+		}
+		if err == nil && h.Checkpoint != nil {
+			err = h.Checkpoint(e.ID)
+		}
+		return err
+	})
+}
+
+// Watch calls handle for each change of a link and for each LogIndex, one at a time. It starts after the event id
+// or log index given by after; with "", it starts with new changes. If a node ends the stream, is unreachable or
+// is cut off from the leader, Watch continues at the next node. Every change is delivered once, in order. While
 // streams keep ending early, it waits between attempts, up to 2 s. It has no timeout.
 //
-// Watch ends with ctx, with the first error of handle, or when a node refuses the request. The error has the
-// code watch_gone if no node has all the changes any more, for example after a restore. In this case, list
-// the links and watch again from LinkPage.Index of the first page. If no node can be reached at the start,
-// Watch gives up after some seconds. Once it has reached a node, it keeps trying until ctx ends.
+// Watch ends with ctx, with the first error of handle, or when a node refuses the request. The error has
+// CodeWatchGone if no node has all the changes any more, for example after a restore. In this case, list the
+// links and watch again from LinkPage.WatchAfter of the first page. If no node can be reached at the start, Watch
+// gives up after some seconds. Once it has reached a node, it keeps trying until ctx ends.
 func (c *Client) Watch(ctx context.Context, after string, handle func(Event) error) error {
 	w := &watching{after: after, handle: handle}
 	errs := make([]error, len(c.nodes))
@@ -69,7 +97,7 @@ func (c *Client) Watch(ctx context.Context, after string, handle func(Event) err
 			}
 		}
 		var e *Error
-		if HasCode(err, "watch_gone") {
+		if HasCode(err, CodeWatchGone) {
 			gone[at] = err
 		} else if errors.As(err, &e) && !e.Retryable() && !e.unclear() {
 			return err

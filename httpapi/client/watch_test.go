@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -253,4 +254,23 @@ func TestWatchDoesNotHurry(t *testing.T) {
 			t.Errorf("%d streams", streams)
 		}
 	})
+}
+
+// Progress is no deletion, and a change that failed gets no checkpoint.
+func TestWatchLinks(t *testing.T) {
+	server := httptest.NewServer(events(`1 index {"index":1}`, `2 created {"key":"a"}`, `3 changed {"key":"a"}`, `4 deleted {"key":"a"}`))
+	defer server.Close()
+	var calls []string
+	c := newClient(t, server.URL)
+	h := client.LinkHandler{
+		Put:        func(l client.Link) error { calls = append(calls, "put "+l.Key); return nil },
+		Delete:     func(key string) error { calls = append(calls, "delete "+key); return errEnough },
+		Checkpoint: func(id string) error { calls = append(calls, id); return nil },
+	}
+	for want, h := range map[string]client.LinkHandler{"1,put a,2,put a,3,delete a": h, "delete a": {Delete: h.Delete}} {
+		calls = nil
+		if err := c.WatchLinks(t.Context(), "", h); err != errEnough || strings.Join(calls, ",") != want {
+			t.Error(calls, err)
+		}
+	}
 }

@@ -1,0 +1,76 @@
+package client
+
+// The values of [Error.Code], for [HasCode]. Their meanings never change, but newer nodes may send further codes.
+// The page /docs of a node explains them and lists the codes of each request.
+const (
+	// The request is invalid.
+	CodeInvalidRequest         = "invalid_request"
+	CodeInvalidTimes           = "invalid_times"
+	CodeInvalidURL             = "invalid_url"
+	CodeInvalidAlias           = "invalid_alias"
+	CodeInvalidReceipt         = "invalid_receipt"
+	CodeInvalidKeyspace        = "invalid_keyspace"
+	CodeInvalidBackup          = "invalid_backup"
+	CodeIdempotencyUnsupported = "idempotency_unsupported"
+	CodeInvalidIdempotencyKey  = "invalid_idempotency_key"
+	CodeMethodNotAllowed       = "method_not_allowed"
+	CodeNotAcceptable          = "not_acceptable"
+	CodeBodyTooSlow            = "body_too_slow"
+	CodeBodyTooLarge           = "body_too_large"
+	CodeUnsupportedMediaType   = "unsupported_media_type"
+	CodeIdempotencyMismatch    = "idempotency_mismatch"
+	CodeNotSupported           = "not_supported"
+
+	// The client may not send this request.
+	CodeReceiptRequired = "receipt_required"
+	CodeUnauthorized    = "unauthorized"
+	CodeNotOwner        = "not_owner"
+	CodeForbidden       = "forbidden"
+	CodeCrossOrigin     = "cross_origin"
+	CodePrefetchRefused = "prefetch_refused"
+
+	// Something does not exist, or no longer does.
+	CodeNotFound         = "not_found"
+	CodeLinkNotYet       = "link_not_yet"
+	CodeLinkNotFound     = "link_not_found"
+	CodeKeyspaceNotFound = "keyspace_not_found"
+	CodeNotInKeyspace    = "not_in_keyspace"
+	CodeTokenNotFound    = "token_not_found"
+	CodeNodeNotFound     = "node_not_found"
+	CodeLinkExpired      = "link_expired"
+	CodeLinkUsedUp       = "link_used_up"
+	CodeWatchGone        = "watch_gone"
+
+	// The request conflicts with the cluster's state.
+	CodeAliasTaken        = "alias_taken"
+	CodeKeyNotTaken       = "key_not_taken"
+	CodeKeyBound          = "key_bound"
+	CodeNotReturnable     = "not_returnable"
+	CodeRefused           = "refused"
+	CodeUpgradePending    = "upgrade_pending"
+	CodeNotRestored       = "not_restored"
+	CodeNodeConflict      = "node_conflict"
+	CodeLastAdmin         = "last_admin"
+	CodeTooManyLinks      = "too_many_links"
+	CodeTooManyTokens     = "too_many_tokens"
+	CodeKeyspaceExists    = "keyspace_exists"
+	CodeKeyspacesMeet     = "keyspaces_meet"
+	CodeTooManyKeyspaces  = "too_many_keyspaces"
+	CodeWrongCluster      = "wrong_cluster"
+	CodeKeyspaceExhausted = "keyspace_exhausted"
+
+	// Nothing happened, and the request may succeed later.
+	CodeTooManyRequests = "too_many_requests"
+	CodeTooManyRecords  = "too_many_records"
+	CodeNoLeader        = "no_leader"
+	CodeBusy            = "busy"
+	CodeDiskFull        = "disk_full"
+	CodeWrongClock      = "wrong_clock"
+	CodeStopped         = "stopped"
+
+	// The request did not finish. A mutation may have taken effect.
+	CodeInternal       = "internal"
+	CodeCanceled       = "canceled"
+	CodeOutcomeUnknown = "outcome_unknown"
+	CodeTimeout        = "timeout"
+)

@@ -1,0 +1,64 @@
+package client_test
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+)
+
+func TestLinksIterator(t *testing.T) {
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		requests.Add(1)
+		io.WriteString(w, map[string]string{
+			"":        `{"links":[{"key":"a"},{"key":"b"}],"next_cursor":"empty"}`,
+			"empty":   `{"links":[],"next_cursor":"last"}`,
+			"last":    `{"links":[{"key":"c"}],"next_cursor":null}`,
+			"failing": `{"links":[{"key":"x"}],"next_cursor":"unknown"}`,
+		}[r.FormValue("cursor")])
+	}))
+	defer server.Close()
+	c := newClient(t, server.URL)
+	for cursor, want := range map[string]string{"": "abc", "empty": "c", "failing": "x!"} {
+		links := c.Links(t.Context(), client.LinkQuery{Cursor: cursor})
+		for range 2 { // each loop starts again
+			got := ""
+			for link, err := range links {
+				if got += link.Key; err != nil {
+					got += "!"
+				}
+			}
+			if got != want {
+				t.Errorf("from %q: %s, want %s", cursor, got, want)
+			}
+		}
+	}
+	requests.Store(0)
+	for range c.Links(t.Context(), client.LinkQuery{}) {
+		break
+	}
+	if n := requests.Load(); n != 1 {
+		t.Errorf("%d requests for the first link", n)
+	}
+}
+
+func TestKeyRowPages(t *testing.T) {
+	node := &fakenode.Node{Rows: make([]cluster.KeyRow, 3)}
+	for i := range node.Rows {
+		node.Rows[i].From, node.Rows[i].To = uint64(i), uint64(i+1)
+	}
+	var sizes []int
+	for page, err := range newPair(t, node).KeyRowPages(t.Context(), "default", client.UnusedKeys, 2) {
+		sizes = append(sizes, len(must(page, err)(t).Rows))
+	}
+	if !slices.Equal(sizes, []int{2, 1}) {
+		t.Error(sizes)
+	}
+}
