@@ -20,7 +20,9 @@ import (
 func (s *Server) isRebound(r *http.Request) bool {
 	byBrowser := strings.HasPrefix(r.Header.Get("Origin"), "http://")
 	if r.Method == http.MethodGet || r.Method == http.MethodHead { // without an Origin
-		byBrowser = strings.HasPrefix(r.UserAgent(), "Mozilla/")
+		// Some browsers let a page replace User-Agent, but still add Accept-Language. Node.js sends that too,
+		// along with Sec-Fetch-Mode, which browsers only send to HTTPS and localhost.
+		byBrowser = strings.HasPrefix(r.UserAgent(), "Mozilla/") || r.Header["Accept-Language"] != nil && r.Header["Sec-Fetch-Mode"] == nil
 	}
 	if !byBrowser {
 		return false
