@@ -17,6 +17,7 @@ import (
 
 func newLinksExport(f *clientFlags) *cobra.Command {
 	var to string
+	var textKeys bool
 	cmd := &cobra.Command{
 		Use:   "export",
 		Short: "Export all links as JSON lines or CSV, ordered by key",
@@ -29,23 +30,27 @@ no effect on the export.`,
 		Args: wantArgs(),
 	}
 	cmd.Flags().StringVar(&to, "to", "jsonl", "output format: jsonl or csv")
+	cmd.Flags().BoolVar(&textKeys, "text-keys", false, "with --to csv: start each key with ', so that spreadsheets do not change keys such as 00123")
 	run := f.run(func(ctx context.Context, s *session, _ []string) error {
-		return exportLinks(ctx, s, to)
+		return exportLinks(ctx, s, to, textKeys)
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if to != "jsonl" && to != "csv" {
 			return usageError(cmd, "--to %s: want jsonl or csv", to)
+		}
+		if textKeys && to != "csv" {
+			return usageError(cmd, "--text-keys needs --to csv")
 		}
 		return run(cmd, args)
 	}
 	return cmd
 }
 
-func exportLinks(ctx context.Context, s *session, to string) error {
+func exportLinks(ctx context.Context, s *session, to string, textKeys bool) error {
 	out := bufio.NewWriter(s.out.w)
 	write, flush := func(link client.Link) error { return encodeLine(out, link) }, out.Flush
 	if to == "csv" {
-		write, flush = csvExport(out)
+		write, flush = csvExport(out, textKeys)
 	}
 	notes := s.cmd.ErrOrStderr()
 	bar, began := newProgress(notes, -1), time.Now()
@@ -80,11 +85,14 @@ var exportColumns = []string{"key", "url", "short_url", "alias", "title", "tags"
 	"created_at", "updated_at", "expires_at", "not_before", "max_visits", "visits", "owner", "forward_query"}
 
 // csvExport writes the header and returns functions that write links.
-func csvExport(out *bufio.Writer) (write func(client.Link) error, flush func() error) {
+func csvExport(out *bufio.Writer, textKeys bool) (write func(client.Link) error, flush func() error) {
 	w := csv.NewWriter(out)
 	w.Write(exportColumns) // flush returns the error
 	write = func(l client.Link) error {
-		return w.Write([]string{l.Key, l.URL, l.ShortURL, strconv.FormatBool(l.Alias), linkfile.Inert(l.Title), linkfile.Inert(linkfile.JoinTags(l.Tags)), strconv.Itoa(l.Redirect),
+		if textKeys {
+			l.Key = "'" + l.Key
+		}
+		return w.Write([]string{l.Key, linkfile.Inert(l.URL), l.ShortURL, strconv.FormatBool(l.Alias), linkfile.Inert(l.Title), linkfile.Inert(linkfile.JoinTags(l.Tags)), strconv.Itoa(l.Redirect),
 			cellTime(l.CreatedAt), cellTime(l.UpdatedAt), cellTime(l.ExpiresAt), cellTime(l.NotBefore), cellCount(l.MaxVisits), cellCount(l.Visits), linkfile.Inert(l.Owner), cellFlag(l.ForwardQuery)})
 	}
 	flush = func() error {

@@ -114,6 +114,14 @@ func (c *columns) tidy(field, cell string) string {
 	if (cell == "NULL" || cell == `\N`) && !(inert && (c.exact || field == "title" || field == "tags")) { // written by a database
 		return ""
 	}
+	if inert && (c.exact || c.product == nil && c.has(fieldShort)) { // an export of kgs, perhaps without its keys
+		if strings.Contains(cell, ";'") {
+			cell = inertAfterSemicolon.ReplaceAllString(cell, ";$1")
+		}
+		if field == fieldKey {
+			return strings.TrimPrefix(cell, "'")
+		}
+	}
 	if inert {
 		return FromInert(cell)
 	}
@@ -320,16 +328,26 @@ func JoinTags(tags []string) string {
 // formula matches cells that a spreadsheet evaluates as a formula, and cells that Inert has changed.
 var formula = regexp.MustCompile(`^'*[-=+@＝＋－＠]`)
 
+// In many locales, spreadsheets split rows at semicolons and ignore quotes in the middle of a cell.
+var (
+	formulaAfterSemicolon = regexp.MustCompile(`;('*[ "]*[-=+@＝＋－＠])`)
+	inertAfterSemicolon   = regexp.MustCompile(`;'('*[ "]*[-=+@＝＋－＠])`)
+)
+
 // Inert prefixes a cell with ' if a spreadsheet would evaluate it as a formula, see
-// https://owasp.org/www-community/attacks/CSV_Injection. FromInert undoes it.
+// https://owasp.org/www-community/attacks/CSV_Injection. It does the same after each semicolon. An import
+// undoes both.
 func Inert(cell string) string {
+	if strings.Contains(cell, ";") {
+		cell = formulaAfterSemicolon.ReplaceAllString(cell, ";'$1")
+	}
 	if formula.MatchString(cell) {
 		return "'" + cell
 	}
 	return cell
 }
 
-// FromInert returns the cell that was passed to Inert.
+// FromInert removes the ' that Inert puts at the start of a cell.
 func FromInert(cell string) string {
 	if formula.MatchString(cell) {
 		return strings.TrimPrefix(cell, "'")
