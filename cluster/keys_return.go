@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/kgs-cluster/kgs/fsm"
@@ -16,7 +17,15 @@ import (
 // is bound or returned by somebody else meanwhile, all others are returned, and the error
 // says so.
 func (n *Node) ReturnKeys(ctx context.Context, as string, receipt []byte, keys []string, idem *Idempotency) Outcome {
-	op := &pb.ReturnKeys{As: as, Receipt: receipt, Keys: keys}
+	o := n.returnAll(ctx, &pb.ReturnKeys{As: as, Receipt: receipt, Keys: keys}, idem)
+	if as != "" && errors.Is(o.Err, fsm.ErrInvalidReceipt) { // added here, because the state machine's texts are replicated
+		o.Err = fmt.Errorf("%w, or the keys were taken by an owner other than %q", o.Err, as)
+	}
+	return o
+}
+
+func (n *Node) returnAll(ctx context.Context, op *pb.ReturnKeys, idem *Idempotency) Outcome {
+	keys := op.Keys
 	if len(keys) <= fsm.MaxReturn || n.machine.Version() < 3 { // another node may not know the parts
 		return n.returnPart(ctx, op, idem).outcome()
 	}

@@ -78,3 +78,16 @@ func TestOnlyTheReceiptGivesATakenKeyALink(t *testing.T) {
 		}
 	})
 }
+
+func TestTheRefusalOfAnotherOwnersReceiptSaysSo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := harness.Start(t, 1, nil).Node("n1")
+		keys, err := n.TakeKeys(patient(t), cluster.TakeRequest{Count: 1, Owner: "ann"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := n.ReturnKeys(patient(t), "bob", keys.Receipt, list(keys), nil).Err; !strings.Contains(fmt.Sprint(err), `other than "bob"`) {
+			t.Error(err)
+		}
+	})
+}
