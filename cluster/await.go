@@ -11,34 +11,34 @@ import (
 // what a creation costs the leader. Nearly all answers come soon. So callers wait for the next shared
 // tick before they touch their context.
 
-// pulse is a tick that many callers share. The zero pulse never ticks.
+// pulseTick is the longest wait for a tick.
+const pulseTick = 50 * time.Millisecond
+
+// pulse is a tick that many callers share. It only runs while callers wait. The zero value is ready to use.
 type pulse struct {
-	next atomic.Pointer[chan struct{}] // closed at the next tick; nil if there is none
+	next atomic.Pointer[chan struct{}] // nil if no tick is scheduled
 }
 
-func (p *pulse) beat() {
-	next := make(chan struct{})
-	if last := p.next.Swap(&next); last != nil {
-		close(*last)
-	}
-}
-
-func (p *pulse) stop() {
-	if last := p.next.Swap(nil); last != nil {
-		close(*last)
+// tick returns a channel that is closed at the next tick.
+func (p *pulse) tick() <-chan struct{} {
+	for {
+		if next := p.next.Load(); next != nil {
+			return *next
+		}
+		if p.next.CompareAndSwap(nil, new(make(chan struct{}))) {
+			time.AfterFunc(pulseTick, func() { close(*p.next.Swap(nil)) })
+		}
 	}
 }
 
 // await waits for an answer. It returns false if ctx ends first, which it notices at the next tick, or in
 // time for an earlier deadline.
 func (p *pulse) await(ctx context.Context, answered <-chan struct{}) bool {
-	if next := p.next.Load(); next != nil {
-		if end, ok := ctx.Deadline(); !ok || time.Until(end) > watchTick {
-			select {
-			case <-answered:
-				return true
-			case <-*next:
-			}
+	if end, ok := ctx.Deadline(); !ok || time.Until(end) > pulseTick {
+		select {
+		case <-answered:
+			return true
+		case <-p.tick():
 		}
 	}
 	select {

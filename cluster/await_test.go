@@ -8,49 +8,24 @@ import (
 	"time"
 )
 
-// Whoever waits hears the answer at once, and the end of his context soon: also
-// when the pulse has not begun, or stops.
+// A caller gets the answer at once, and notices the end of its context within a tick.
 func TestAwait(t *testing.T) {
-	const beats, none = true, false
 	for name, c := range map[string]struct {
-		beats                            bool
-		answer, deadline, cancelled, end time.Duration // 0: never
-		want                             bool
-		most                             time.Duration
+		answer, deadline, cancelled time.Duration // 0: never
+		want                        bool
+		most                        time.Duration
 	}{
-		"answered at once":              {beats: beats, answer: 1, want: true, most: 1},
-		"answered late":                 {beats: beats, answer: time.Second, want: true, most: time.Second},
-		"answered late, no pulse":       {beats: none, answer: time.Second, want: true, most: time.Second},
-		"answered late, pulse stopped":  {beats: beats, end: 1, answer: time.Second, want: true, most: time.Second},
-		"a short deadline":              {beats: beats, deadline: watchTick / 2, most: watchTick / 2},
-		"a long deadline":               {beats: beats, deadline: 10 * watchTick, most: 10 * watchTick},
-		"a deadline, no pulse":          {beats: none, deadline: 10 * watchTick, most: 10 * watchTick},
-		"a deadline, pulse stopped":     {beats: beats, end: 1, deadline: 10 * watchTick, most: 10 * watchTick},
-		"cancelled":                     {beats: beats, cancelled: time.Second + 1, most: time.Second + 1},
-		"cancelled before the beat":     {beats: beats, cancelled: 1, most: watchTick},
-		"cancelled while pulse stopped": {beats: beats, end: 1, cancelled: 2, most: 2},
+		"answered at once":          {answer: 1, want: true, most: 1},
+		"answered late":             {answer: time.Second, want: true, most: time.Second},
+		"a short deadline":          {deadline: pulseTick / 2, most: pulseTick / 2},
+		"a long deadline":           {deadline: 10 * pulseTick, most: 10 * pulseTick},
+		"cancelled":                 {cancelled: time.Second + 1, most: time.Second + 1},
+		"cancelled before the tick": {cancelled: 1, most: pulseTick},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p := &pulse{}
-				running, stop := context.WithCancel(t.Context())
-				defer stop()
-				if c.beats {
-					p.beat()
-					go func() {
-						defer p.stop()
-						tick := time.NewTicker(watchTick)
-						defer tick.Stop()
-						for {
-							select {
-							case <-tick.C:
-								p.beat()
-							case <-running.Done():
-								return
-							}
-						}
-					}()
-				}
+				<-p.tick() // the pulse stops after this, and must start again
 				after := func(d time.Duration, do func()) {
 					if d > 0 {
 						time.AfterFunc(d, do)
@@ -65,7 +40,6 @@ func TestAwait(t *testing.T) {
 				answered := make(chan struct{})
 				after(c.answer, func() { close(answered) })
 				after(c.cancelled, cancel)
-				after(c.end, stop)
 				start := time.Now()
 				if got := p.await(ctx, answered); got != c.want {
 					t.Errorf("answered: %v", got)

@@ -10,15 +10,14 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
 )
 
-// The age of an answer is how long ago this node's state was the newest there was. That
-// it hears from the leader says nothing of that: heartbeats tell of no entries, and what
-// is committed may have yet to be applied. A read index would tell, but costs a question.
+// The age of an answer is the time since this node's state was last known to be current. Contact with
+// the leader does not tell: heartbeats carry no commit index, and committed entries may not be applied
+// yet. A read index would tell, but costs a round trip.
 //
-// Raft tells each follower some hundred times a second what is committed, also when nobody
-// writes. The leader says if that is not all (partial). It learned of what it says after
-// this node had got the append before: however long one is on its way, or this process
-// stood still, the state that goes as far as an append says is at most as old as the one
-// before it.
+// Appends carry the commit index, and the leader sends several per second even if nobody writes. It
+// marks those that may not cover all committed entries as partial. For each of the others, it reads the
+// index after this node has received the previous one. So a state that has reached this index was current
+// when the previous append arrived, however slow the network is and however long this process was paused.
 
 // freshness is the age of this node's state while it follows.
 type freshness struct {
@@ -27,7 +26,7 @@ type freshness struct {
 
 	mu       sync.Mutex
 	term     uint64
-	previous time.Time // arrival of the last append of the term
+	previous time.Time // arrival of the last append of the term that was not partial
 	awaited  uint64    // commit index that the state has yet to reach; 0: none
 	since    time.Time // the state is as of then once it does
 }
@@ -54,13 +53,16 @@ func (f *freshness) told(r *raft.AppendEntriesRequest, now time.Time, reached fu
 	if r.Term > f.term {
 		f.term, f.previous, f.awaited = r.Term, time.Time{}, 0
 	}
-	since := f.previous
-	f.previous = now
 	if f.awaited != 0 && reached(f.awaited) {
 		f.set(f.since)
 		f.awaited = 0
 	}
-	if f.awaited != 0 || since.IsZero() || r.LeaderCommitIndex == 0 || raftnet.IsPartial(r) {
+	if raftnet.IsPartial(r) {
+		return
+	}
+	since := f.previous
+	f.previous = now
+	if f.awaited != 0 || since.IsZero() || r.LeaderCommitIndex == 0 {
 		return
 	}
 	if reached(r.LeaderCommitIndex) {

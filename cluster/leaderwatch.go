@@ -40,6 +40,7 @@ func (r leaderRef) awaitChange(ctx context.Context) {
 // leaderWatch tracks who leads.
 type leaderWatch struct {
 	raft     *raft.Raft
+	lease    time.Duration
 	leaderAt func(id, addr string) leader
 	pulse    pulse
 	ref      atomic.Pointer[leaderRef]
@@ -49,12 +50,13 @@ type leaderWatch struct {
 	changes atomic.Uint64 // how often another node became the leader
 }
 
-// watchTick limits how late a change is noticed if raft dropped an observation.
-const watchTick = 50 * time.Millisecond
+// electionTick is the interval between looks while there is no leader: raft reports new leaders, but
+// not new terms.
+const electionTick = 50 * time.Millisecond
 
 // start looks once, so that there is always a reference.
-func (w *leaderWatch) start(ctx context.Context, r *raft.Raft, leaderAt func(id, addr string) leader) {
-	w.raft, w.leaderAt = r, leaderAt
+func (w *leaderWatch) start(ctx context.Context, r *raft.Raft, lease time.Duration, leaderAt func(id, addr string) leader) {
+	w.raft, w.lease, w.leaderAt = r, lease, leaderAt
 	w.look(ctx)
 }
 
@@ -67,15 +69,15 @@ func (w *leaderWatch) run(ctx context.Context) {
 	})
 	w.raft.RegisterObserver(observer)
 	defer w.raft.DeregisterObserver(observer)
-	tick := time.NewTicker(watchTick)
-	defer tick.Stop()
-	defer w.pulse.stop()
 	for {
 		w.look(ctx)
+		wait := w.lease / 3 // only so that seen reveals a pause
+		if w.current().id == "" {
+			wait = min(wait, electionTick)
+		}
 		select {
 		case <-seen:
-		case <-tick.C:
-			w.pulse.beat()
+		case <-time.After(wait):
 		case <-ctx.Done():
 			return
 		}
@@ -117,6 +119,6 @@ func (w *leaderWatch) count(id string) {
 // current returns the leader as known now.
 func (w *leaderWatch) current() leaderRef { return *w.ref.Load() }
 
-// seen returns how long ago the node looked. After a pause of the process this is more than
-// watchTick.
+// seen returns how long ago the node looked. This is at most a third of the lease, unless the
+// process was paused.
 func (w *leaderWatch) seen() time.Duration { return time.Since(time.Unix(0, w.looked.Load())) }

@@ -120,6 +120,7 @@ func (n *Node) leads(term uint64) bool {
 func (n *Node) transferInRaft(ctx context.Context, to raft.Server) error {
 	ctx, cancel := context.WithTimeout(ctx, transferStuck)
 	defer cancel()
+	defer n.transport.StayAwake()()
 	n.stepDowns.pending.CompareAndSwap(nil, byTransfer)
 	err := n.inFlight.awaitUntil(ctx, func() raft.Future { return n.raft.LeadershipTransferToServer(to.ID, to.Address) })
 	if err == nil {

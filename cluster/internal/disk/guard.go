@@ -92,11 +92,9 @@ func ballastOf(reserve int64) int64 { return reserve / 4 }
 
 // Run checks the free space until ctx ends.
 func (g *Guard) Run(ctx context.Context) {
-	tick := time.NewTicker(checkInterval)
-	defer tick.Stop()
-	for {
+	for wait := checkInterval; ; wait = g.nextCheck() {
 		select {
-		case <-tick.C:
+		case <-time.After(wait):
 		case <-ctx.Done():
 			return
 		}
@@ -107,6 +105,17 @@ func (g *Guard) Run(ctx context.Context) {
 			g.release()
 		}
 	}
+}
+
+// nextCheck returns the time until the next check: longer if the disk is far from full.
+func (g *Guard) nextCheck() time.Duration {
+	const ample, rarely = 2 << 30, time.Second
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.level == levelRoomy && g.free > ample {
+		return rarely
+	}
+	return checkInterval
 }
 
 // look reads the free space from the file system and returns the new level.

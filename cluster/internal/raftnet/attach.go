@@ -92,7 +92,14 @@ func (t *Transport) IsAway(id raft.ServerID, term uint64) bool { return t.away.h
 
 // Log returns the log for raft to use. refused is called when entries could not be stored.
 func (t *Transport) Log(log raft.LogStore, refused func()) raft.LogStore {
-	return retainingLog{log, t.retention, t.parallel, refused}
+	return retainingLog{log, t.retention, t.storing, refused}
+}
+
+func (t *Transport) storing(entries []*raft.Log) {
+	if len(entries) > 0 {
+		t.parallel.entries(entries)
+		t.idle.stored(entries[len(entries)-1].Index)
+	}
 }
 
 // Wait returns when no parallel append is in progress.

@@ -112,6 +112,26 @@ func (a *parallelAppend) make(id raft.ServerID, p *appendPeer, call *appendCall,
 	close(call.done)
 }
 
+// awaitLater waits for a parallel append in progress, and reports whether the peer has acknowledged
+// entries after index in the term.
+func (a *parallelAppend) awaitLater(id raft.ServerID, term, index uint64) (bool, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	p := a.peers[id]
+	if p == nil {
+		return false, nil
+	}
+	if call := p.call; call != nil {
+		a.mu.Unlock()
+		<-call.done // the connection has a deadline
+		a.mu.Lock()
+		if call.err != nil {
+			return false, call.err
+		}
+	}
+	return p.term == term && p.last > index, nil
+}
+
 // tell sends the current commit index to a peer once the peer has the entries.
 func (a *parallelAppend) tell(id raft.ServerID) {
 	a.mu.Lock()

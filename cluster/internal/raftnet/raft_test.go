@@ -34,12 +34,13 @@ type rig struct {
 }
 
 type rigNode struct {
-	id    string
-	raft  *raft.Raft
-	wire  *mux.Mux
-	disk  *logtest.Store
-	guard raft.LogStore
-	fsm   *countFSM
+	id        string
+	raft      *raft.Raft
+	wire      *mux.Mux
+	disk      *logtest.Store
+	guard     raft.LogStore
+	fsm       *countFSM
+	transport *Transport
 
 	stable  *logtest.Stable
 	closing context.CancelFunc
@@ -93,6 +94,7 @@ func (r *rig) start(id string, c rigConfig, servers []raft.Server) *rigNode {
 	}
 	snapshots := raft.NewInmemSnapshotStore()
 	wrapped := newTransport(n.wire.RaftLayer(), cfg.Logger, c.timeout, c.inFlight)
+	n.transport = wrapped
 	var tr raft.Transport = wrapped
 	if c.bare {
 		wrapped.close.Do(func() { close(wrapped.closed) }) // it accepts no requests
@@ -102,7 +104,7 @@ func (r *rig) start(id string, c rigConfig, servers []raft.Server) *rigNode {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	var log raft.LogStore = retainingLog{n.guard, wrapped.retention, wrapped.parallel, func() {}}
+	log := wrapped.Log(n.guard, func() {})
 	if c.log != nil {
 		log = c.log(log)
 	}

@@ -120,15 +120,15 @@ func (s *retention) deletable(last uint64) uint64 {
 type retainingLog struct {
 	raft.LogStore
 	retention *retention
-	parallel  *parallelAppend
-	refused   func() // called when entries could not be stored
+	storing   func([]*raft.Log) // called before entries are stored
+	refused   func()            // called when entries could not be stored
 }
 
 // StoreLogs passes copies of the entries to the log below, which may cache them. A leader's
 // entries are part of raft's futures, so caching them would keep the results of all commands in
 // memory.
 func (l retainingLog) StoreLogs(entries []*raft.Log) error {
-	l.parallel.entries(entries)
+	l.storing(entries)
 	copies := make([]raft.Log, len(entries))
 	own := make([]*raft.Log, len(entries))
 	for i, e := range entries {

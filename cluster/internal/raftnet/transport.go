@@ -6,6 +6,7 @@
 //	attach.go      what the transport needs from the node, and offers to it
 //	parallel.go    sends entries to followers while the leader writes them
 //	commit.go      sends the latest commit index
+//	idle.go        sends only one message per heartbeat while nobody writes
 //	quorum.go      whether a majority still follows this leader
 //	away.go        holds back entries for an unreachable peer until it is back
 //	parts.go       splits large appends
@@ -65,6 +66,8 @@ type Transport struct {
 	parallel   *parallelAppend
 	retention  *retention
 	away       *away
+	idle       idlePeers
+	unmarked   sync.Map                    // peers to which an unmarked append may be in flight; see commit.go
 	standsBack atomic.Pointer[func() bool] // this node should not start an election
 	leads      atomic.Pointer[func(term uint64) bool]
 	complete   atomic.Pointer[func(term uint64) bool]
@@ -197,10 +200,14 @@ func (t *Transport) Close() error {
 // Then a later leader may have replaced them, and the peer would accept the new entries as
 // successors of the old predecessor. While this node leads, its log only grows.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if !isHeartbeat(args) {
-		t.away.await(id, args.Term, 0)
+	if isHeartbeat(args) {
+		return t.heartbeat(id, target, args, resp)
 	}
-	if leads := t.leads.Load(); len(args.Entries) > 0 && leads != nil && !(*leads)(args.Term) {
+	t.away.await(id, args.Term, 0)
+	if len(args.Entries) == 0 {
+		return t.appendEmpty(id, target, args, resp)
+	}
+	if leads := t.leads.Load(); leads != nil && !(*leads)(args.Term) {
 		return errDeposed
 	}
 	return inParts(args, resp, func(part *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
@@ -235,7 +242,9 @@ func (t *Transport) appendPart(id raft.ServerID, target raft.ServerAddress, args
 // a deposed leader that came back applied an entry of its own that was never committed
 // (TestRaftFollowerCommitsOnlyWhatItWasSent).
 func (t *Transport) append(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	t.tellCommitted(args)
+	if t.tellCommitted(id, args) {
+		defer t.unmarked.Delete(id)
+	}
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
 	round := t.quorum.latest()
 	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
