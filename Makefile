@@ -12,6 +12,7 @@ PACKAGES ?= $(CURDIR)/bin/packages
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 BUF         := github.com/bufbuild/buf/cmd/buf@v1.50.0
 GOTESTSUM   := gotest.tools/gotestsum@v1.13.0
+GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
 NFPM        := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 
 # The same for all, so that nothing is compiled twice.
@@ -19,10 +20,10 @@ export CGO_ENABLED = 0
 export GOFLAGS    += -trimpath
 
 # What needs more than Go, or real time: processes, a browser, npm, root, an older commit.
-REAL := $(addprefix github.com/kgs-cluster/kgs/test/,browser chaos install process shlink)
+REAL := $(addprefix github.com/kgs-cluster/kgs/test/,chaos install process shlink)
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package test test-real lint api-check race microbench bench bench-growth bench-check sim chaos mutants fuzz report proto mutants-sim clean
+.PHONY: help run build package test test-real lint vulncheck api-check race microbench bench bench-growth bench-check sim chaos mutants fuzz report proto mutants-sim clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -36,24 +37,30 @@ build: ## the binary, static: bin/kgs
 package: ## a .deb, an .rpm and a tarball in bin/packages; for other machines: GOARCH=arm64
 	@VERSION='$(VERSION)' PACKAGES='$(PACKAGES)' NFPM=$(NFPM) deploy/package.sh
 
-# Each package is told of as soon as it is done, what failed or was skipped at the end.
+# Prints each package when it is done, and failed or skipped tests at the end.
 TEST := go run $(GOTESTSUM) --format pkgname --format-hide-empty-pkg --
 
 test: ## the tests that need nothing but Go, in three minutes
 	@$(TEST) -timeout 30m $(filter-out $(REAL),$(shell go list ./...))
-	@echo "make test-real runs the others: $(notdir $(REAL))"
+	@echo "make test-real runs the others: browser $(notdir $(REAL))"
 
 # -count=1: these tests build the binary, which the cache of results does not know.
-test-real: ## the tests on real processes: kill -9, full disks, upgrades, a browser; what is missing for one is said
+test-real: ## the tests on real processes: kill -9, full disks, upgrades, a browser; reports what it skips
 	@$(TEST) -timeout 30m -count=1 $(REAL)
+	@cd test/browser && $(TEST) -timeout 30m -count=1 .
 
 lint: ## gofmt, go vet and staticcheck; of test/bench too if its modules are on this machine
 	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt -w these: $$unformatted"; exit 1; }
 	go vet ./...
 	go run $(STATICCHECK) ./...
+	cd test/browser && go vet . && go run $(STATICCHECK) .
 	@cd test/bench && if GOPROXY=off go list -deps -test ./... >/dev/null 2>&1; then \
 		go vet ./... && go run $(STATICCHECK) ./...; \
-	else echo "test/bench is not looked at: its modules are not here"; fi
+	else echo "test/bench is skipped: its modules are not downloaded"; fi
+
+vulncheck: ## fails if kgs calls code with a known vulnerability; skipped without access to the database
+	@if curl -fsS --max-time 10 -o /dev/null https://vuln.go.dev/index/db.json; then go run $(GOVULNCHECK) ./cmd/kgs; \
+	else echo "SKIPPED govulncheck: its database cannot be reached"; fi
 
 api-check: ## fails if the exported Go API has an incompatible change since the released commit
 	@.ci/api-check
@@ -113,7 +120,7 @@ report: ## bin/report/report.html about all parts of the proof; a part without a
 		go test ./test/chaos -run LeaderKills -count=1 -v -timeout 0 || echo "kills has failed"
 	go run ./test/report/cmd $(REPORT) > $(REPORT)/report.html
 
-proto: ## generates the code of the .proto files anew
+proto: ## generates the code of the .proto files
 	go run $(BUF) generate --template .buf.gen.yaml
 
 clean: ## removes what was built

@@ -20,6 +20,11 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	// These tests are a module of their own, so that kgs does not depend on chromedp. The binary is built
+	// in the main module.
+	if err := os.Chdir("../.."); err != nil {
+		panic(err)
+	}
 	code := m.Run()
 	proc.Clean()
 	os.Exit(code)
