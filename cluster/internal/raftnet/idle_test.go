@@ -64,7 +64,7 @@ func TestAParkedAppendDoesNotRenewTheLease(t *testing.T) {
 			r.net.CutBoth(leader.id, n.id)
 		}
 		<-time.After(idleLease * 3 / 4)
-		leader.raft.Apply([]byte("wakes the append"), 0)
+		leader.raft.Barrier(0) // wakes the append
 		<-time.After(idleLease / 3)
 		if leader.raft.State() == raft.Leader {
 			t.Error("a node that is cut off leads for longer than its lease")
