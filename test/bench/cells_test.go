@@ -10,11 +10,9 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
@@ -33,53 +31,35 @@ const (
 	p50   metric = "p50"   // ms
 	p99   metric = "p99"   // ms
 	value metric = "value" // result of a cell that is not a load test; its row defines the unit
+
+	failed      metric = "failed"       // operations
+	serverCPU   metric = "server CPU"   // µs per key, link or redirect, of all nodes together
+	followerCPU metric = "follower CPU" // percent of a core
+	restart     metric = "restart"      // s
 )
 
 func newSample(s load.Summary) sample {
-	return sample{rate: s.Rate, items: s.ItemRate, p50: s.Latency.P50, p99: s.Latency.P99}
+	return sample{rate: s.Rate, items: s.ItemRate, p50: s.Latency.P50, p99: s.Latency.P99, failed: float64(s.Failed + s.Unsent)}
 }
 
 // cell is a measurement that is made once per round.
 type cell struct {
 	name, what string
-	// start prepares the cell and returns the function that measures it. It returns an error if
-	// the rival is not installed.
-	start func(b *bench) (measure, error)
+	start      starter
 }
+
+// starter prepares a cell and returns the function that measures it. It returns an error if the rival is not
+// installed.
+type starter func(b *bench) (measure, error)
 
 type measure func() (sample, error)
 
-// bench contains the servers of a run. Each starts when a cell first needs it.
-type bench struct {
-	t                *testing.T
-	ctx              context.Context
-	duration, warmup time.Duration // of one measurement
-	links            int           // number of links among which redirects choose
-	urls             *load.URLs    // shared by all cells
-	termBefore       uint64        // elections up to this term have been counted
+// operation is a worker without a connection of its own.
+type operation func(context.Context) (load.Done, error)
 
-	kgs      func() *proc.Cluster
-	read     func() (*load.Keys, error)
-	echo     func() (string, error)
-	etcd     func() (string, error)
-	postgres func() (string, error)
-	redis    func() (string, error)
-	raft     func() ([]string, error)
-}
-
-func newBench(t *testing.T, ctx context.Context, duration time.Duration, links int) *bench {
-	b := &bench{t: t, ctx: ctx, duration: duration, warmup: duration / 5, links: links, urls: realURLs(t)}
-	b.kgs = sync.OnceValue(func() *proc.Cluster { return proc.Start(t, 3) })
-	b.read = sync.OnceValues(func() (*load.Keys, error) {
-		return b.leader().MakeLinks(ctx, b.urls, links, func(int) {})
-	})
-	b.echo = sync.OnceValues(func() (string, error) { return startEcho(t) })
-	b.etcd = sync.OnceValues(func() (string, error) { return startEtcd(t) })
-	b.postgres = sync.OnceValues(func() (string, error) { return startPostgres(t) })
-	b.redis = sync.OnceValues(func() (string, error) { return startRedis(t) })
-	b.raft = sync.OnceValues(func() ([]string, error) { return startRaft(t) })
-	return b
-}
+func (o operation) Do(ctx context.Context) (load.Done, error)         { return o(ctx) }
+func (o operation) Close() error                                      { return nil }
+func (o operation) connect(context.Context, int) (load.Worker, error) { return o, nil }
 
 // urlsEnv names a file of URLs to use instead of the committed one.
 const urlsEnv = "KGS_BENCH_URLS"
@@ -104,28 +84,24 @@ func realURLs(t *testing.T) *load.URLs {
 	return urls
 }
 
-// leader and follower determine the nodes each time, because leadership may have moved.
-func (b *bench) leader() load.Target {
-	return load.Target{Addrs: []string{b.kgs().Leader().URL}}
-}
-
-func (b *bench) follower() load.Target {
-	leader := b.kgs().Leader()
-	for _, n := range b.kgs().Nodes {
-		if n != leader {
-			return load.Target{Addrs: []string{n.URL}}
-		}
-	}
-	return b.leader()
-}
-
-// load makes one closed-loop measurement. It logs the number of failed operations, and returns an
-// error if all have failed.
+// load makes one closed-loop measurement.
 func (b *bench) load(clients int, connect connect) (sample, error) {
-	run, err := load.Start(b.ctx, load.Config{Clients: clients, Duration: b.duration, Warmup: b.warmup, Connect: connect})
+	return b.run(load.Config{Clients: clients, Connect: connect})
+}
+
+// run makes one measurement. It logs the number of failed operations, and returns an error if all have
+// failed.
+func (b *bench) run(config load.Config) (sample, error) {
+	config.Duration, config.Warmup = b.duration, b.warmup
+	run, err := load.Start(b.ctx, config)
 	if err != nil {
 		return nil, err
 	}
+	began, pids := time.Now().Add(b.warmup), withChildren(b.measured)
+	time.Sleep(time.Until(began))
+	meter, from := startCPUMeter(pids...), time.Now()
+	time.Sleep(time.Until(began.Add(b.duration * 9 / 10))) // PostgreSQL's backends end with the run
+	cores := meter.used().Seconds() / time.Since(from).Seconds()
 	sum := run.Wait()
 	if b.ctx.Err() != nil {
 		return nil, b.ctx.Err()
@@ -136,13 +112,15 @@ func (b *bench) load(clients int, connect connect) (sample, error) {
 	if sum.Failed > 0 {
 		b.t.Logf("%d of %d operations failed, the first one with: %s", sum.Failed, sum.Failed+sum.Operations, sum.FirstError)
 	}
-	return newSample(sum), nil
+	s := newSample(sum)
+	s[serverCPU] = 1e6 * cores / sum.ItemRate
+	return s, nil
 }
 
 // onKgs returns a cell that measures the leader or a follower of kgs.
-func onKgs(clients int, at func(*bench) load.Target, op func(*bench) func() load.Operation) func(*bench) (measure, error) {
+func onKgs(clients int, at func(*bench) load.Target, op func(*bench) func() load.Operation) starter {
 	return func(b *bench) (measure, error) {
-		b.kgs()
+		at(b)
 		return func() (sample, error) { return b.load(clients, at(b).Connect(op(b))) }, nil
 	}
 }
@@ -156,7 +134,7 @@ func createLinks(b *bench) func() load.Operation { return load.CreateLinks(b.url
 func createBatches(b *bench) func() load.Operation { return load.CreateBatches(b.urls, 1000) }
 
 // onEcho returns a cell that measures the bare HTTP server.
-func onEcho(clients int, op func() load.Operation) func(*bench) (measure, error) {
+func onEcho(clients int, op func() load.Operation) starter {
 	return func(b *bench) (measure, error) {
 		url, err := b.echo()
 		target := load.Target{Addrs: []string{url}}
@@ -164,74 +142,7 @@ func onEcho(clients int, op func() load.Operation) func(*bench) (measure, error)
 	}
 }
 
-func readKgs(b *bench) (measure, error) {
-	keys, err := b.read()
-	return func() (sample, error) {
-		return b.load(64, b.leader().Connect(load.ReadLinks(keys, load.DefaultSkew)))
-	}, err
-}
-
-// readEcho requests the same keys from the echo server.
-func readEcho(b *bench) (measure, error) {
-	keys, err := b.read()
-	if err != nil {
-		return nil, err
-	}
-	return onEcho(64, load.ReadLinks(keys, load.DefaultSkew))(b)
-}
-
-func createEtcd(clients int) func(*bench) (measure, error) {
-	return func(b *bench) (measure, error) {
-		addr, err := b.etcd()
-		if err != nil {
-			return nil, err
-		}
-		connect, err := etcdCreate(b.t, addr, clients, b.urls)
-		return func() (sample, error) { return b.load(clients, connect) }, err
-	}
-}
-
-func movePostgres(b *bench) (measure, error) {
-	at, err := b.postgres()
-	return b.onPostgres(at, pgMove(at)), err
-}
-
-func createPostgres(b *bench) (measure, error) {
-	at, err := b.postgres()
-	return b.onPostgres(at, pgCreate(at, b.urls)), err
-}
-
-func (b *bench) onPostgres(at string, connect connect) measure {
-	return func() (sample, error) {
-		s, err := b.load(64, connect)
-		if err != nil {
-			return nil, err
-		}
-		return s, pgSettle(b.ctx, at)
-	}
-}
-
-// redisRate is higher than the number of keys that Redis returns per second, so that
-// the set never becomes empty.
-const redisRate = 1_000_000
-
-func popRedis(clients, count int) func(*bench) (measure, error) {
-	return func(b *bench) (measure, error) {
-		addr, err := b.redis()
-		return func() (sample, error) {
-			keys := redisRate
-			if count == 1 {
-				keys /= 10
-			}
-			if err := fillRedis(b.ctx, addr, int((b.duration+b.warmup).Seconds()*float64(keys))); err != nil {
-				return nil, err
-			}
-			return b.load(clients, redisPop(addr, count))
-		}, err
-	}
-}
-
-func applyRaft(clients int) func(*bench) (measure, error) {
+func applyRaft(clients int) starter {
 	return func(b *bench) (measure, error) {
 		controls, err := b.raft()
 		return func() (sample, error) {
@@ -296,88 +207,6 @@ func importCLI(b *bench) (measure, error) {
 		}
 		return sample{value: took.Seconds()}, nil
 	}, nil
-}
-
-// killLeader kills the leader under load, and measures the time in ms until a request
-// through another node succeeds.
-func killLeader(b *bench) (measure, error) {
-	b.kgs()
-	return func() (sample, error) {
-		leader := b.kgs().Leader()
-		load, err := startWriters(b, leader)
-		if err != nil {
-			return nil, err
-		}
-		defer load.stop()
-		probe, err := client.New(client.Config{Addrs: load.addrs[:1]})
-		if err != nil {
-			return nil, err
-		}
-		defer probe.Close()
-		leader.Kill()
-		start := time.Now()
-		_, err = probe.CreateLink(b.ctx, client.NewLink{URL: b.urls.Next()})
-		took := time.Since(start)
-		leader.Start()
-		leader.WaitReady(30 * time.Second)
-		if err == nil {
-			b.termBefore, err = b.term()
-		}
-		return sample{value: float64(took.Microseconds()) / 1000}, err
-	}, nil
-}
-
-// writers are clients of the surviving nodes.
-type writers struct {
-	addrs []string
-	stop  func()
-}
-
-func startWriters(b *bench, dies *proc.Node) (writers, error) {
-	var w writers
-	for _, n := range b.kgs().Nodes {
-		if n != dies {
-			w.addrs = append(w.addrs, n.URL)
-		}
-	}
-	run, err := load.Start(b.ctx, load.Config{Clients: 8, Duration: time.Minute,
-		Connect: load.Target{Addrs: w.addrs}.Connect(load.CreateLinks(b.urls))})
-	if err != nil {
-		return w, err
-	}
-	time.Sleep(300 * time.Millisecond) // creates some load before the kill
-	w.stop = func() {
-		run.Stop()
-		if s := run.Wait(); s.Failed > 0 {
-			b.t.Errorf("clients of surviving nodes saw %d errors, the first one: %s", s.Failed, s.FirstError)
-		}
-	}
-	return w, nil
-}
-
-// term returns the current term of the cluster.
-func (b *bench) term() (uint64, error) {
-	c, err := client.New(client.Config{Addrs: b.kgs().URLs()})
-	if err != nil {
-		return 0, err
-	}
-	defer c.Close()
-	status, err := c.ClusterStatus(b.ctx)
-	return status.Term, err
-}
-
-// countElections counts the terms that have begun in all rounds so far, without those caused by
-// killing a leader on purpose.
-func countElections(b *bench) (measure, error) {
-	var err error
-	b.termBefore, err = b.term()
-	total := 0.0
-	return func() (sample, error) {
-		now, err := b.term()
-		total += float64(now - b.termBefore)
-		b.termBefore = now
-		return sample{value: total}, err
-	}, err
 }
 
 // seconds converts a number of seconds to a duration.

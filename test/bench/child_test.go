@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"os/user"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -42,6 +43,8 @@ func runChild(name string) {
 		err = serveEcho(args)
 	case "etcd":
 		err = serveEtcd(args)
+	case "nats":
+		err = serveNATS(args)
 	case "raft":
 		err = serveRaft(args)
 	}
@@ -52,15 +55,17 @@ func runChild(name string) {
 // ready tells the parent that the server is ready, and blocks forever.
 func ready() { fmt.Println(childReady); select {} }
 
-// startChild starts a child and waits until it is ready.
-func startChild(t *testing.T, name string, args any) error {
+// startChild starts a child and waits until it is ready. prefix is a command that runs it.
+func startChild(t *testing.T, name string, args any, prefix ...string) error {
 	t.Helper()
 	data, err := json.Marshal(args)
 	if err != nil {
 		return err
 	}
-	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), childEnv+"="+name, childArgsEnv+"="+string(data))
+	line := slices.Concat(prefix, os.Args[:1])
+	cmd := exec.Command(line[0], line[1:]...)
+	// kgs sets the same GOGC for itself, with a lower memory limit.
+	cmd.Env = append(os.Environ(), "GOGC=800", "GOMEMLIMIT=1GiB", childEnv+"="+name, childArgsEnv+"="+string(data))
 	said := &proc.Output{}
 	cmd.Stderr = said
 	stdin, err := cmd.StdinPipe()

@@ -5,11 +5,11 @@
 //	make bench-check    checks that no ratio is worse than in the committed baseline.json
 //
 // The package is a separate module, so that kgs does not depend on its rivals. All servers are processes on
-// loopback with their data on a real disk: kgs as built by make build; etcd, the echo server and the bare raft
+// loopback with their data on a real disk: kgs as built by make build; etcd, NATS, the echo server and the bare raft
 // group as further processes of this test binary (child_test.go); PostgreSQL and Redis as installed. The test
 // process generates the load.
 //
-// All clients are closed loops with the same concurrency, so a latency is that of a server with this many
+// Except in the mixed cell, clients are closed loops, so a latency is that of a server with this many
 // requests in flight, not that at a given rate. For that, use kgs bench --rate.
 //
 // A cell is one measurement, and a row compares two of them. Each round measures all cells, in alternating

@@ -50,8 +50,8 @@ func serveEtcd(args []byte) error {
 	}
 }
 
-// startEtcd starts three servers and returns the leader's address.
-func startEtcd(t *testing.T) (string, error) {
+// startEtcd starts three servers and returns the leader's address. prefix is as in startChild.
+func startEtcd(t *testing.T, prefix ...string) (string, error) {
 	ports := proc.FreePorts(t, 6)
 	var nodes []etcdNode
 	var cluster []string
@@ -63,7 +63,7 @@ func startEtcd(t *testing.T) (string, error) {
 	started := make(chan error)
 	for _, node := range nodes {
 		node.Cluster = strings.Join(cluster, ",")
-		go func() { started <- startChild(t, "etcd", node) }()
+		go func() { started <- startChild(t, "etcd", node, prefix...) }()
 	}
 	if err := errors.Join(<-started, <-started, <-started); err != nil {
 		return "", err
@@ -93,44 +93,48 @@ func dialEtcd(addr string) (*clientv3.Client, error) {
 // than the number of clients, because gRPC multiplexes calls.
 const etcdConns = 16
 
-// etcdCreate creates links the naive way: it draws a random key, writes it if it does not exist, and
-// otherwise draws again. The check and the write are one transaction at the leader.
-func etcdCreate(t *testing.T, addr string, clients int, urls *load.URLs) (connect, error) {
-	conns := make([]*clientv3.Client, min(clients, etcdConns))
-	for i := range conns {
-		c, err := dialEtcd(addr)
+// etcdBatch is the most operations that etcd allows in a transaction by default.
+const etcdBatch = 128
+
+func plainEtcd(b *bench) (string, error) { return b.etcd() }
+func slowEtcd(b *bench) (string, error)  { return b.slowEtcd() }
+
+// createEtcd returns a cell that creates count links per transaction at the leader.
+func createEtcd(server func(*bench) (string, error), clients, count int) starter {
+	return func(b *bench) (measure, error) {
+		addr, err := server(b)
 		if err != nil {
 			return nil, err
 		}
-		t.Cleanup(func() { c.Close() })
-		conns[i] = c
-	}
-	return func(_ context.Context, client int) (load.Worker, error) {
-		return etcdWorker{conns[client%len(conns)], urls}, nil
-	}, nil
-}
-
-type etcdWorker struct {
-	kv   clientv3.KV
-	urls *load.URLs
-}
-
-func (w etcdWorker) Do(ctx context.Context) (load.Done, error) {
-	target := w.urls.Next()
-	for {
-		key := randomKey()
-		absent := clientv3.Compare(clientv3.CreateRevision(key), "=", 0)
-		answer, err := w.kv.Txn(ctx).If(absent).Then(clientv3.OpPut(key, target)).Commit()
-		if err != nil {
-			return load.Done{}, err
+		workers := make([]operation, min(clients, etcdConns))
+		for i := range workers {
+			c, err := dialEtcd(addr)
+			if err != nil {
+				return nil, err
+			}
+			b.t.Cleanup(func() { c.Close() })
+			workers[i] = etcdCreate(c, b.urls, count)
 		}
-		if answer.Succeeded {
-			return load.Done{Items: 1}, nil
-		}
+		connect := func(_ context.Context, client int) (load.Worker, error) { return workers[client%len(workers)], nil }
+		return func() (sample, error) { return b.load(clients, connect) }, nil
 	}
 }
 
-func (w etcdWorker) Close() error { return nil } // the connections are shared
+// etcdCreate draws random keys, writes them if none of them exists, and otherwise draws again.
+func etcdCreate(kv clientv3.KV, urls *load.URLs, count int) operation {
+	return func(ctx context.Context) (load.Done, error) {
+		absent, puts := make([]clientv3.Cmp, count), make([]clientv3.Op, count)
+		for {
+			for i := range count {
+				key := randomKey()
+				absent[i], puts[i] = clientv3.Compare(clientv3.CreateRevision(key), "=", 0), clientv3.OpPut(key, urls.Next())
+			}
+			if answer, err := kv.Txn(ctx).If(absent...).Then(puts...).Commit(); err != nil || answer.Succeeded {
+				return load.Done{Items: count}, err
+			}
+		}
+	}
+}
 
 const base62 = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 

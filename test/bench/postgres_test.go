@@ -21,7 +21,8 @@ import (
 // postgresBin returns the directory with the programs of the newest installed PostgreSQL.
 func postgresBin() (string, error) {
 	if path, err := exec.LookPath("initdb"); err == nil {
-		return filepath.Dir(path), nil
+		path, err = filepath.EvalSymlinks(path)
+		return filepath.Dir(path), err
 	}
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is valid
 	if len(found) == 0 {
@@ -34,9 +35,26 @@ func postgresBin() (string, error) {
 // pgKeys is the initial number of rows in unused_keys.
 const pgKeys = 500_000
 
-// startPostgres starts a server with its default durability and creates two tables of keys and one of links.
-// It returns the connection string.
+// startPostgres starts a server and creates two tables of keys, a sequence and a table of links. It returns
+// the connection string.
 func startPostgres(t *testing.T) (string, error) {
+	at, err := runPostgres(t, "initdb", "-U", "bench", "-A", "trust", "-E", "UTF8", "--no-locale")
+	if err != nil {
+		return "", err
+	}
+	return at, pgExec(t.Context(), at,
+		`CREATE TABLE unused_keys (key text PRIMARY KEY)`,
+		`CREATE TABLE used_keys (key text PRIMARY KEY, taken_at timestamptz NOT NULL DEFAULT now())`,
+		`CREATE TABLE links (key text PRIMARY KEY, url text NOT NULL)`,
+		`CREATE SEQUENCE positions`,
+		fmt.Sprintf(`INSERT INTO unused_keys SELECT DISTINCT substr(md5(i::text || 'k'), 1, 10) FROM generate_series(1, %d) i`, pgKeys),
+		`VACUUM ANALYZE unused_keys`,
+		`CHECKPOINT`)
+}
+
+// runPostgres has a program create a data directory, and starts a server on it with the default durability.
+// It returns the connection string.
+func runPostgres(t *testing.T, program string, args ...string) (string, error) {
 	bin, err := postgresBin()
 	if err != nil {
 		return "", err
@@ -45,39 +63,18 @@ func startPostgres(t *testing.T) (string, error) {
 	if err := giveTo(dir, "postgres"); err != nil {
 		return "", err
 	}
-	initdb := exec.Command(filepath.Join(bin, "initdb"), "-D", dir, "-U", "bench", "-A", "trust", "-E", "UTF8", "--no-locale")
-	initdb.Dir = dir
-	if err := runAs(initdb, "postgres"); err != nil {
+	create := exec.Command(filepath.Join(bin, program), append(args, "-D", dir)...)
+	create.Dir = dir
+	if err := runAs(create, "postgres"); err != nil {
 		return "", err
 	}
-	if out, err := initdb.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("initdb: %w: %s", err, out)
+	if out, err := create.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("%s: %w: %s", program, err, out)
 	}
 	err = startServer(t, port, "postgres", filepath.Join(bin, "postgres"), "-D", dir, "-p", strconv.Itoa(port), "-k", dir,
 		"-c", "listen_addresses=127.0.0.1", "-c", "max_connections=300", "-c", "shared_buffers=256MB",
 		"-c", "fsync=on", "-c", "synchronous_commit=on")
-	if err != nil {
-		return "", err
-	}
-	at := fmt.Sprintf("host=127.0.0.1 port=%d user=bench dbname=postgres sslmode=disable", port)
-	db, err := dialPostgres(t.Context(), at)
-	if err != nil {
-		return "", err
-	}
-	defer db.Close(t.Context())
-	for _, statement := range []string{
-		`CREATE TABLE unused_keys (key text PRIMARY KEY)`,
-		`CREATE TABLE used_keys (key text PRIMARY KEY, taken_at timestamptz NOT NULL DEFAULT now())`,
-		`CREATE TABLE links (key text PRIMARY KEY, url text NOT NULL)`,
-		fmt.Sprintf(`INSERT INTO unused_keys SELECT DISTINCT substr(md5(i::text || 'k'), 1, 10) FROM generate_series(1, %d) i`, pgKeys),
-		`VACUUM ANALYZE unused_keys`,
-		`CHECKPOINT`,
-	} {
-		if _, err := db.Exec(t.Context(), statement); err != nil {
-			return "", fmt.Errorf("%s: %w", statement, err)
-		}
-	}
-	return at, nil
+	return fmt.Sprintf("host=127.0.0.1 port=%d user=bench dbname=postgres sslmode=disable", port), err
 }
 
 // giveTo creates a directory that is owned by another user if this process is root's.
@@ -107,66 +104,81 @@ func dialPostgres(ctx context.Context, at string) (*pgx.Conn, error) {
 	}
 }
 
-// pgSettle runs the server's background work now, so that it does not disturb the measurements of others.
-func pgSettle(ctx context.Context, at string) error {
+func pgExec(ctx context.Context, at string, statements ...string) error {
 	db, err := dialPostgres(ctx, at)
 	if err != nil {
 		return err
 	}
 	defer db.Close(ctx)
-	for _, statement := range []string{`VACUUM`, `CHECKPOINT`} {
+	for _, statement := range statements {
 		if _, err := db.Exec(ctx, statement); err != nil {
-			return err
+			return fmt.Errorf("%s: %w", statement, err)
 		}
 	}
 	return nil
 }
 
-// pgx prepares these statements once per connection.
-const (
-	moveKey = `WITH k AS (
-		DELETE FROM unused_keys WHERE key IN (SELECT key FROM unused_keys LIMIT 1 FOR UPDATE SKIP LOCKED) RETURNING key)
-	INSERT INTO used_keys (key) SELECT key FROM k RETURNING key`
-	insertLink = `INSERT INTO links (key, url) VALUES ($1, $2) ON CONFLICT DO NOTHING`
-)
+func onePostgres(b *bench) (string, error)   { return b.postgres() }
+func threePostgres(b *bench) (string, error) { return b.postgresTrio() }
 
-// pgMove moves a key from unused_keys to used_keys.
-func pgMove(at string) connect {
-	return func(ctx context.Context, _ int) (load.Worker, error) {
-		return pgDial(ctx, at, func(ctx context.Context, db *pgx.Conn) error {
-			var key string
-			return db.QueryRow(ctx, moveKey).Scan(&key) // an error if there is no row
-		})
-	}
-}
-
-// pgCreate inserts a link under a random key, and retries with another key if it exists.
-func pgCreate(at string, urls *load.URLs) connect {
-	return func(ctx context.Context, _ int) (load.Worker, error) {
-		return pgDial(ctx, at, func(ctx context.Context, db *pgx.Conn) error {
-			target := urls.Next()
-			for {
-				done, err := db.Exec(ctx, insertLink, randomKey(), target)
-				if err != nil || done.RowsAffected() == 1 {
-					return err
-				}
+// onPostgres returns a cell that repeats a query.
+func onPostgres(server func(*bench) (string, error), clients int, query pgQuery) starter {
+	return func(b *bench) (measure, error) {
+		at, err := server(b)
+		return func() (sample, error) {
+			s, err := b.load(clients, func(ctx context.Context, _ int) (load.Worker, error) {
+				db, err := dialPostgres(ctx, at)
+				return pgWorker{db, b.urls, query}, err
+			})
+			if err != nil {
+				return nil, err
 			}
-		})
+			return s, pgExec(b.ctx, at, `VACUUM`, `CHECKPOINT`) // now, and not while others are measured
+		}, err
 	}
 }
 
-func pgDial(ctx context.Context, at string, do func(context.Context, *pgx.Conn) error) (load.Worker, error) {
-	db, err := dialPostgres(ctx, at)
-	return pgWorker{db, do}, err
-}
+// pgQuery returns the number of keys or links that it has created. pgx prepares each statement once per
+// connection.
+type pgQuery func(pgWorker, context.Context) (int, error)
 
 type pgWorker struct {
-	db *pgx.Conn
-	do func(context.Context, *pgx.Conn) error
+	db    *pgx.Conn
+	urls  *load.URLs
+	query pgQuery
 }
 
 func (w pgWorker) Do(ctx context.Context) (load.Done, error) {
-	return load.Done{Items: 1}, w.do(ctx, w.db)
+	n, err := w.query(w, ctx)
+	return load.Done{Items: n}, err
 }
 
 func (w pgWorker) Close() error { return w.db.Close(context.Background()) }
+
+// moveKey moves a key from unused_keys to used_keys.
+func (w pgWorker) moveKey(ctx context.Context) (int, error) {
+	return 1, w.db.QueryRow(ctx, `WITH k AS (
+		DELETE FROM unused_keys WHERE key IN (SELECT key FROM unused_keys LIMIT 1 FOR UPDATE SKIP LOCKED) RETURNING key)
+	INSERT INTO used_keys (key) SELECT key FROM k RETURNING key`).Scan(new(string)) // an error if there is no row
+}
+
+// nextval takes a number from a sequence. A real client would also permute it, which takes less than 1 µs.
+func (w pgWorker) nextval(ctx context.Context) (int, error) {
+	return 1, w.db.QueryRow(ctx, `SELECT nextval('positions')`).Scan(new(int64))
+}
+
+// create inserts a link under a random key, unless the key exists.
+func (w pgWorker) create(ctx context.Context) (int, error) {
+	done, err := w.db.Exec(ctx, `INSERT INTO links (key, url) VALUES ($1, $2) ON CONFLICT DO NOTHING`, randomKey(), w.urls.Next())
+	return int(done.RowsAffected()), err
+}
+
+// createBatch inserts 1,000 links in one statement.
+func (w pgWorker) createBatch(ctx context.Context) (int, error) {
+	keys, targets := make([]string, 1000), make([]string, 1000)
+	for i := range keys {
+		keys[i], targets[i] = randomKey(), w.urls.Next()
+	}
+	done, err := w.db.Exec(ctx, `INSERT INTO links (key, url) SELECT unnest($1::text[]), unnest($2::text[]) ON CONFLICT DO NOTHING`, keys, targets)
+	return int(done.RowsAffected()), err
+}

@@ -98,32 +98,47 @@ func (c *redisConn) do(commands []byte, count int) error {
 	return nil
 }
 
-// fillRedis adds count random keys to the set without syncing.
+// popRedis returns a cell that takes count keys at a time from a list. most is more than the number of keys
+// that Redis returns per second, so that the list never becomes empty.
+func popRedis(clients, count int, most float64) starter {
+	return func(b *bench) (measure, error) {
+		addr, err := b.redis()
+		return func() (sample, error) {
+			if err := fillRedis(b.ctx, addr, int((b.duration+b.warmup).Seconds()*most)); err != nil {
+				return nil, err
+			}
+			return b.load(clients, redisPop(addr, count))
+		}, err
+	}
+}
+
+// fillRedis replaces the list with one of count keys. It repeats them, which makes no difference to a list.
 func fillRedis(ctx context.Context, addr string, count int) error {
 	c, err := dialRedis(ctx, addr)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	if err := c.do(command("CONFIG", "SET", "appendfsync", "no"), 1); err != nil {
+	if err := c.do(command("DEL", "unused"), 1); err != nil {
 		return err
 	}
-	const each = 1000
-	for range count / each {
-		words := []string{"SADD", "unused"}
-		for range each {
-			words = append(words, randomKey())
-		}
-		if err := c.do(command(words...), 1); err != nil {
+	const each = 100_000
+	words := []string{"RPUSH", "unused"}
+	for range each {
+		words = append(words, randomKey())
+	}
+	push := command(words...)
+	for range count/each + 1 {
+		if err := c.do(push, 1); err != nil {
 			return err
 		}
 	}
-	return c.do(command("CONFIG", "SET", "appendfsync", "always"), 1)
+	return nil
 }
 
-// redisPop returns workers that take count keys from the set at a time.
+// redisPop returns workers that take count keys from the list at a time.
 func redisPop(addr string, count int) connect {
-	words := []string{"SPOP", "unused"}
+	words := []string{"LPOP", "unused"}
 	if count > 1 {
 		words = append(words, strconv.Itoa(count))
 	}
@@ -146,7 +161,7 @@ func (p redisPopper) Do(context.Context) (load.Done, error) {
 	}
 	n, err := p.reply()
 	if err == nil && n != p.count {
-		err = fmt.Errorf("redis returned %d keys: the set is empty", n)
+		err = fmt.Errorf("redis returned %d keys: the list is empty", n)
 	}
 	return load.Done{Items: n}, err
 }

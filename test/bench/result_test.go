@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"text/tabwriter"
@@ -51,8 +52,21 @@ type Row struct {
 	AtMost      bool      `json:"at_most,omitempty"`
 	Limit       bool      `json:"limit,omitempty"` // the row has no target
 	Judged      float64   `json:"judged"`          // the value that is compared with the target
-	Reached     bool      `json:"reached"`
+	Least       float64   `json:"least"`           // of the rounds' judged values
+	Most        float64   `json:"most"`
+	Reached     bool      `json:"reached"`              // in all rounds
+	Undecided   bool      `json:"undecided,omitempty"`  // reached in some rounds
+	Errors      int       `json:"errors"`               // failed operations of both sides
+	KgsCPU      float64   `json:"kgs_cpu_us,omitempty"` // see serverCPU
+	RivalCPU    float64   `json:"rival_cpu_us,omitempty"`
 	Skipped     string    `json:"skipped,omitempty"` // reason why there are no figures
+}
+
+// judge compares the values of all rounds with the target.
+func (r *Row) judge(rounds []float64) {
+	r.Judged, r.Least, r.Most = median(rounds), slices.Min(rounds), slices.Max(rounds)
+	meets := func(n float64) bool { return !r.Limit && (r.AtMost && n <= r.Target || !r.AtMost && n >= r.Target) }
+	r.Reached, r.Undecided = meets(r.Least) && meets(r.Most), meets(r.Least) != meets(r.Most)
 }
 
 func newResult(o options) *Result {
@@ -76,14 +90,15 @@ func (r *Result) print(w io.Writer) {
 	fmt.Fprintf(w, "\n%s, kgs %s, %d cores (%s), %s: medians of %d rounds of %g s, %s links\n\n",
 		r.Time.Format("2006-01-02 15:04"), r.Version, r.Machine.Cores, r.Machine.CPU, r.Machine.Go, r.Rounds, r.Seconds, figure(float64(r.Links)))
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "ROW\tWHAT\tKGS\tAGAINST\tFIGURE\tUNIT\tRATIO\tTARGET\t")
+	fmt.Fprintln(t, "ROW\tWHAT\tKGS\tAGAINST\tFIGURE\tUNIT\tRATIO\tRANGE\tCPU µs\tERRORS\tTARGET\t")
 	for _, row := range r.Rows {
 		against, verdict := row.Rival, row.Verdict()
 		if row.Skipped != "" {
 			against = ""
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", row.ID, row.What, row.figure(row.KgsFigure), or(against, "-"),
-			row.figure(row.RivalFigure), row.Unit, or(row.RatioText(), "-"), or(row.TargetText(), "-"), verdict)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s to %s\t%s / %s\t%d\t%s\t%s\n", row.ID, row.What, row.figure(row.KgsFigure), or(against, "-"),
+			row.figure(row.RivalFigure), row.Unit, or(row.RatioText(), "-"), row.figure(row.Least), row.figure(row.Most),
+			row.figure(row.KgsCPU), row.figure(row.RivalCPU), row.Errors, or(row.TargetText(), "-"), verdict)
 	}
 	t.Flush()
 }
@@ -133,6 +148,8 @@ func (r Row) Verdict() string {
 		return "skipped: " + r.Skipped
 	case r.Limit:
 		return ""
+	case r.Undecided:
+		return "undecided"
 	case r.Reached:
 		return "reached"
 	}

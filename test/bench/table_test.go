@@ -81,6 +81,9 @@ func (o options) run(b *bench) *Result {
 			taken.start(c)
 		}
 	}
+	for _, pids := range b.processes {
+		settle(withChildren(pids())...)
+	}
 	for round := range o.rounds {
 		fmt.Printf("round %d of %d\n", round+1, o.rounds)
 		taken.round(round)
@@ -139,7 +142,12 @@ func (m *taken) round(n int) {
 			continue
 		}
 		syscall.Sync() // so that writes of other servers do not disturb this measurement
+		m.b.measured = nil
+		if server, _, _ := strings.Cut(c.name, "/"); m.b.processes[server] != nil {
+			m.b.measured = m.b.processes[server]()
+		}
 		s, err := m.measure[c.name]()
+		settle(withChildren(m.b.measured)...)
 		if err != nil {
 			m.skip(c, err)
 			continue
@@ -150,7 +158,7 @@ func (m *taken) round(n int) {
 }
 
 // lastCells are the cells that would disturb others, in their order.
-var lastCells = []string{"kgs/elections", "kgs/kill"}
+var lastCells = []string{"kgs/elections", "kgs/kill", "kgs/freeze"}
 
 func last(c cell) int { return slices.Index(lastCells, c.name) }
 
@@ -191,23 +199,45 @@ func (m *taken) row(r row) Row {
 			return result
 		}
 	}
-	var own, other []float64
-	for i, s := range m.samples[r.kgs] {
-		own = append(own, s[r.by])
-		if r.rival != "" {
-			rival := m.samples[r.rival][i][r.by]
-			other = append(other, rival)
-			result.Ratios = append(result.Ratios, s[r.by]/rival)
+	own, other := m.values(r.kgs, r.by), m.values(r.rival, r.by)
+	if r.last {
+		own = own[len(own)-1:]
+	}
+	result.KgsFigure, result.KgsCPU = median(own), median(m.values(r.kgs, serverCPU))
+	for _, n := range slices.Concat(m.values(r.kgs, failed), m.values(r.rival, failed)) {
+		result.Errors += int(n)
+	}
+	if r.rival == "" {
+		result.judge(own)
+		return result
+	}
+	for i := range own {
+		result.Ratios = append(result.Ratios, own[i]/other[i])
+	}
+	result.RivalFigure, result.RivalCPU, result.Ratio = median(other), median(m.values(r.rival, serverCPU)), median(result.Ratios)
+	result.judge(result.Ratios)
+	return result
+}
+
+// values returns one metric of a cell for each round.
+func (m *taken) values(cell string, by metric) (values []float64) {
+	for _, s := range m.samples[cell] {
+		values = append(values, s[by])
+	}
+	return values
+}
+
+func TestVerdict(t *testing.T) {
+	for _, c := range []struct {
+		row  Row
+		want string
+	}{
+		{Row{Target: 2}, "reached"}, {Row{Target: 2.5}, "undecided"}, {Row{Target: 5}, "NOT REACHED"},
+		{Row{Target: 4, AtMost: true}, "reached"}, {Row{Target: 3, AtMost: true}, "undecided"}, {Row{Target: 1, AtMost: true}, "NOT REACHED"},
+		{Row{Limit: true}, ""},
+	} {
+		if c.row.judge([]float64{3, 4, 2}); c.row.Verdict() != c.want {
+			t.Errorf("%s: %q, want %q", c.row.TargetText(), c.row.Verdict(), c.want)
 		}
 	}
-	if result.KgsFigure = median(own); r.last {
-		result.KgsFigure = own[len(own)-1]
-	}
-	result.Judged = result.KgsFigure
-	if r.rival != "" {
-		result.RivalFigure, result.Ratio = median(other), median(result.Ratios)
-		result.Judged = result.Ratio
-	}
-	result.Reached = !r.limit && (r.atMost && result.Judged <= r.target || !r.atMost && result.Judged >= r.target)
-	return result
 }

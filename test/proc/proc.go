@@ -94,6 +94,8 @@ type Layout struct {
 	// Binary is used by the initial members; "" means the one built from this tree. Nodes that
 	// join always use the latter.
 	Binary string
+	// Prefix is a command that runs the command line of each node on loopback.
+	Prefix []string
 	// Host returns the machine of a node. If it is nil, all nodes run on loopback.
 	Host func(id string) Host
 }
@@ -182,7 +184,7 @@ func (c *Cluster) place(ids []string) {
 		scheme = "https"
 	}
 	for i, id := range ids {
-		host, web, peer := Host{IP: "127.0.0.1"}, httpPort, clusterPort
+		host, web, peer := Host{IP: "127.0.0.1", Prefix: c.layout.Prefix}, httpPort, clusterPort
 		if c.layout.Host != nil {
 			host = c.layout.Host(id)
 		} else {

@@ -1,0 +1,70 @@
+package bench
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// children returns the ids of the processes' children.
+func children(parents ...int) (pids []int) {
+	files, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is valid
+	for _, file := range files {
+		data, _ := os.ReadFile(file)                  // empty if the process has ended
+		_, rest, _ := strings.Cut(string(data), ") ") // the name before it may contain spaces
+		var pid, parent int
+		fmt.Sscan(string(data), &pid)
+		fmt.Sscan(rest, new(string), &parent)
+		if slices.Contains(parents, parent) {
+			pids = append(pids, pid)
+		}
+	}
+	return pids
+}
+
+// withChildren adds the children of the processes, such as PostgreSQL's backends.
+func withChildren(pids []int) []int { return slices.Concat(pids, children(pids...)) }
+
+// cpuMeter holds the CPU time that each of some processes had used at one moment.
+type cpuMeter map[int]time.Duration
+
+func startCPUMeter(pids ...int) cpuMeter {
+	m := cpuMeter{}
+	for _, pid := range pids {
+		m[pid] = cpuTime(pid)
+	}
+	return m
+}
+
+// used returns the CPU time since then, without that of processes that have ended.
+func (m cpuMeter) used() (total time.Duration) {
+	for pid, before := range m {
+		total += max(0, cpuTime(pid)-before)
+	}
+	return total
+}
+
+// cpuTime reads a process's CPU clock, which unlike /proc is precise enough for an idle process.
+func cpuTime(pid int) time.Duration {
+	var t unix.Timespec
+	_ = unix.ClockGettime(int32(^pid<<3|2), &t) // the id of clock_getcpuclockid(3); t stays 0 if the process has ended
+	return time.Duration(t.Nano())
+}
+
+// settle waits until the processes have finished their background work, that is, until they use less than a
+// tenth of a core. It waits for a minute at most.
+func settle(pids ...int) {
+	const pause = 200 * time.Millisecond
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
+		meter := startCPUMeter(pids...)
+		time.Sleep(pause)
+		if meter.used() < pause/10 {
+			return
+		}
+	}
+}

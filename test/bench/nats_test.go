@@ -1,0 +1,106 @@
+package bench
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/kgs-cluster/kgs/httpapi/client/load"
+	"github.com/kgs-cluster/kgs/test/proc"
+)
+
+// natsNode contains the arguments of one of three NATS servers. It is named after its port for clients.
+type natsNode struct {
+	Dir, Routes  string
+	Client, Peer int
+}
+
+const natsBucket = "links"
+
+// serveNATS runs JetStream with sync_interval: always. By default it syncs only every two minutes.
+func serveNATS(args []byte) error {
+	var node natsNode
+	if err := json.Unmarshal(args, &node); err != nil {
+		return err
+	}
+	s, err := server.NewServer(&server.Options{
+		ServerName: fmt.Sprint(node.Client), Host: "127.0.0.1", Port: node.Client,
+		JetStream: true, StoreDir: node.Dir, SyncAlways: true,
+		Cluster: server.ClusterOpts{Name: "bench", Host: "127.0.0.1", Port: node.Peer}, Routes: server.RoutesFromStr(node.Routes),
+	})
+	if err != nil {
+		return err
+	}
+	if s.Start(); !s.ReadyForConnections(20 * time.Second) {
+		return errors.New("the server accepts no connections")
+	}
+	ready()
+	return nil
+}
+
+// startNATS starts three servers with a bucket of three replicas, and returns the address of its leader.
+func startNATS(t *testing.T) (string, error) {
+	ports := proc.FreePorts(t, 6)
+	var routes []string
+	for _, port := range ports[3:] {
+		routes = append(routes, "nats://"+loopback(port))
+	}
+	for i := range 3 {
+		if err := startChild(t, "nats", natsNode{t.TempDir(), strings.Join(routes, ","), ports[i], ports[3+i]}); err != nil {
+			return "", err
+		}
+	}
+	js, err := dialNATS(t, loopback(ports[0]))
+	if err != nil {
+		return "", err
+	}
+	proc.Until(t, time.Minute, func() (bool, string) { // until the servers have elected a leader
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		_, err := js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: natsBucket, Replicas: 3})
+		return err == nil, fmt.Sprint(err)
+	})
+	stream, err := js.Stream(t.Context(), "KV_"+natsBucket)
+	if err != nil {
+		return "", err
+	}
+	return "127.0.0.1:" + stream.CachedInfo().Cluster.Leader, nil
+}
+
+func dialNATS(t *testing.T, addr string) (jetstream.JetStream, error) {
+	conn, err := nats.Connect(addr)
+	if err != nil {
+		return nil, err
+	}
+	t.Cleanup(conn.Close)
+	return jetstream.New(conn)
+}
+
+// createNATS creates links under random keys. The clients share one connection, which batches their requests.
+func createNATS(b *bench) (measure, error) {
+	addr, err := b.nats()
+	if err != nil {
+		return nil, err
+	}
+	js, err := dialNATS(b.t, addr)
+	if err != nil {
+		return nil, err
+	}
+	bucket, err := js.KeyValue(b.ctx, natsBucket)
+	create := operation(func(ctx context.Context) (load.Done, error) {
+		for target := []byte(b.urls.Next()); ; {
+			if _, err := bucket.Create(ctx, randomKey(), target); !errors.Is(err, jetstream.ErrKeyExists) {
+				return load.Done{Items: 1}, err
+			}
+		}
+	})
+	return func() (sample, error) { return b.load(64, create.connect) }, err
+}

@@ -1,0 +1,108 @@
+package bench
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"time"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/client/load"
+)
+
+// awaitVisits waits until kgs has written the visits that it has counted. It does so slowly, which settle
+// would not notice.
+func (b *bench) awaitVisits() {
+	var before uint64
+	for deadline := time.Now().Add(3 * time.Minute); time.Now().Before(deadline); time.Sleep(1200 * time.Millisecond) {
+		status, err := b.status()
+		if err != nil || status.Digest.Index == before {
+			return
+		}
+		before = status.Digest.Index
+	}
+}
+
+// readKgs follows links with a Zipf distribution. use decides how the clients use their connections.
+func readKgs(use func(connect) connect) starter {
+	return func(b *bench) (measure, error) {
+		keys, err := b.read()
+		return func() (sample, error) {
+			defer b.awaitVisits()
+			return b.load(64, use(b.leader().Connect(load.ReadLinks(keys, load.DefaultSkew))))
+		}, err
+	}
+}
+
+// readEcho requests the same keys from the echo server.
+func readEcho(use func(connect) connect) starter {
+	return func(b *bench) (measure, error) {
+		keys, err := b.read()
+		if err != nil {
+			return nil, err
+		}
+		url, err := b.echo()
+		return func() (sample, error) {
+			return b.load(64, use(load.Target{Addrs: []string{url}}.Connect(load.ReadLinks(keys, load.DefaultSkew))))
+		}, err
+	}
+}
+
+func keepAlive(c connect) connect { return c }
+
+// reconnect makes each request on a new connection.
+func reconnect(c connect) connect {
+	return func(ctx context.Context, client int) (load.Worker, error) {
+		w, err := c(ctx, client)
+		return operation(func(ctx context.Context) (load.Done, error) {
+			defer w.Close() // the next Do connects again
+			return w.Do(ctx)
+		}), err
+	}
+}
+
+// readLimited follows links with a visit limit. Each such visit is a durable write.
+func readLimited(b *bench) (measure, error) {
+	c, paths := b.client(b.leader().Addrs), make([]string, 100)
+	for i := range paths {
+		link, err := c.CreateLink(b.ctx, client.NewLink{URL: b.urls.Next(), MaxVisits: 1_000_000})
+		if err != nil {
+			return nil, err
+		}
+		paths[i] = "/" + link.Key
+	}
+	return func() (sample, error) {
+		addrs := b.leader().Addrs
+		return b.load(64, func(ctx context.Context, _ int) (load.Worker, error) {
+			conn, err := load.Dial(ctx, addrs, "", nil, 0)
+			return visitor{conn, paths}, err
+		})
+	}, nil
+}
+
+// visitor follows a random one of some links.
+type visitor struct {
+	*load.Conn
+	paths []string
+}
+
+func (v visitor) Do(ctx context.Context) (load.Done, error) {
+	answer, err := v.Conn.Do(ctx, load.Request{Method: http.MethodGet, Path: v.paths[rand.IntN(len(v.paths))]})
+	if err == nil && answer.Status != http.StatusFound {
+		err = fmt.Errorf("status %d instead of a redirect", answer.Status)
+	}
+	return load.Done{Items: 1}, err
+}
+
+// mixed sends redirects, creations and requests for keys to all nodes at a fixed rate.
+func mixed(b *bench) (measure, error) {
+	keys, err := b.read()
+	return func() (sample, error) {
+		defer b.awaitVisits()
+		return b.run(load.Config{Clients: 64, Rate: 5000, Kinds: []string{"redirect", "create", "key"},
+			Connect: load.Target{Addrs: b.kgs().URLs()}.ConnectMix([]load.Share{
+				{Weight: 90, Make: load.ReadLinks(keys, load.DefaultSkew)}, {Weight: 5, Make: load.CreateLinks(b.urls)}, {Weight: 5, Make: takeKeysOp},
+			})})
+	}, err
+}

@@ -1,0 +1,149 @@
+package bench
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/client/load"
+	"github.com/kgs-cluster/kgs/test/proc"
+)
+
+// bench contains the servers of a run. Each starts when a cell first needs it.
+type bench struct {
+	t                *testing.T
+	ctx              context.Context
+	duration, warmup time.Duration // of one measurement
+	links            int           // number of links among which redirects choose
+	urls             *load.URLs    // shared by all cells
+	termBefore       uint64        // elections up to this term have been counted
+
+	kgs, slowKgs, secureKgs func() *proc.Cluster
+	read                    func() (*load.Keys, error)
+	echo, redis, nats       func() (string, error)
+	etcd, slowEtcd          func() (string, error)
+	postgres, postgresTrio  func() (string, error)
+	raft                    func() ([]string, error)
+
+	// processes returns the processes of each server, by the first part of its cells' names.
+	processes map[string]func() []int
+	measured  []int // processes of the server that is being measured
+}
+
+func newBench(t *testing.T, ctx context.Context, duration time.Duration, links int) *bench {
+	b := &bench{t: t, ctx: ctx, duration: duration, warmup: duration / 5, links: links, urls: realURLs(t), processes: map[string]func() []int{}}
+	b.kgs = b.cluster("kgs", proc.Layout{Nodes: 3})
+	b.slowKgs = b.cluster("kgs-2ms", proc.Layout{Nodes: 3, Prefix: slowSyncs})
+	b.secureKgs = b.cluster("kgs-tls", proc.Layout{Nodes: 3, TLS: true, Args: []string{"--auth", "on"}})
+	b.read = sync.OnceValues(func() (*load.Keys, error) {
+		return b.leader().MakeLinks(ctx, b.urls, links, func(int) {})
+	})
+	b.echo = rival(b, "echo", startEcho)
+	b.etcd = rival(b, "etcd", func(t *testing.T) (string, error) { return startEtcd(t) })
+	b.slowEtcd = rival(b, "etcd-2ms", func(t *testing.T) (string, error) { return startEtcd(t, slowSyncs...) })
+	b.nats = rival(b, "nats", startNATS)
+	b.postgres = rival(b, "postgres", startPostgres)
+	b.postgresTrio = rival(b, "postgres-3", startPostgresTrio)
+	b.redis = rival(b, "redis", startRedis)
+	b.raft = rival(b, "raft", startRaft)
+	return b
+}
+
+// cluster returns a function that starts a cluster of kgs at its first call.
+func (b *bench) cluster(name string, layout proc.Layout) func() *proc.Cluster {
+	return sync.OnceValue(func() *proc.Cluster {
+		c := layout.Start(b.t)
+		b.processes[name] = func() []int { return pidsOf(c) }
+		return c
+	})
+}
+
+// rival returns a function that starts a server at its first call.
+func rival[T any](b *bench, name string, start func(*testing.T) (T, error)) func() (T, error) {
+	return sync.OnceValues(func() (T, error) {
+		others := children(os.Getpid())
+		at, err := start(b.t)
+		pids := slices.DeleteFunc(children(os.Getpid()), func(pid int) bool { return slices.Contains(others, pid) })
+		b.processes[name] = func() []int { return pids }
+		return at, err
+	})
+}
+
+// slowSyncs is a command that runs another one and delays each of its syncs by 2 ms, like a cloud disk. With
+// -D, the other command keeps the process id. With --seccomp-bpf, its other system calls are not stopped.
+var slowSyncs = strings.Fields("strace -D -f -qq --seccomp-bpf -o /dev/null -e signal=none -e trace=fsync,fdatasync -e inject=fsync,fdatasync:delay_exit=2000")
+
+// needsStrace skips a cell if syncs cannot be delayed.
+func needsStrace(start starter) starter {
+	return func(b *bench) (measure, error) {
+		if _, err := exec.LookPath(slowSyncs[0]); err != nil {
+			return nil, errors.New("strace is not installed: apt-get install strace")
+		}
+		return start(b)
+	}
+}
+
+// The following methods determine the nodes each time, because leadership may have moved.
+
+func (b *bench) leader() load.Target { return load.Target{Addrs: []string{b.kgs().Leader().URL}} }
+
+func (b *bench) follower() load.Target {
+	return load.Target{Addrs: []string{b.otherThan(b.kgs().Leader()).URL}}
+}
+
+func (b *bench) idempotentLeader() load.Target {
+	return load.Target{Addrs: b.leader().Addrs, Idempotency: true}
+}
+
+func (b *bench) slowLeader() load.Target {
+	return load.Target{Addrs: []string{b.slowKgs().Leader().URL}}
+}
+
+func (b *bench) secureLeader() load.Target {
+	c := b.secureKgs()
+	proc.Until(b.t, time.Minute, func() (bool, string) {
+		for _, n := range c.Nodes {
+			if token, err := os.ReadFile(filepath.Join(n.Dir, "admin.token")); err == nil {
+				c.Token = strings.TrimSpace(string(token))
+			}
+		}
+		return c.Token != "", "no admin token"
+	})
+	return load.Target{Addrs: []string{c.Leader().URL}, Token: c.Token, TLS: c.Trust()}
+}
+
+func (b *bench) otherThan(leader *proc.Node) *proc.Node {
+	nodes := b.kgs().Nodes
+	return nodes[(slices.Index(nodes, leader)+1)%len(nodes)]
+}
+
+func pidsOf(c *proc.Cluster) (pids []int) {
+	for _, n := range c.Nodes {
+		pids = append(pids, n.Pid())
+	}
+	return pids
+}
+
+// client returns a client that is closed at the end of the run.
+func (b *bench) client(addrs []string) *client.Client {
+	c, err := client.New(client.Config{Addrs: addrs})
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	b.t.Cleanup(func() { c.Close() })
+	return c
+}
+
+func (b *bench) status() (client.ClusterStatus, error) {
+	c := b.client(b.kgs().URLs())
+	defer c.Close()
+	return c.ClusterStatus(b.ctx)
+}

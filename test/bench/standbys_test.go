@@ -1,0 +1,37 @@
+package bench
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/test/proc"
+)
+
+// startPostgresTrio starts a primary and two standbys. A commit waits until one standby has synced it, so it
+// is on two of three disks, like a link in kgs.
+func startPostgresTrio(t *testing.T) (string, error) {
+	at, err := startPostgres(t)
+	if err != nil {
+		return "", err
+	}
+	for range 2 {
+		if _, err := runPostgres(t, "pg_basebackup", "--dbname", at, "--write-recovery-conf", "--checkpoint", "fast"); err != nil {
+			return "", err
+		}
+	}
+	if err := pgExec(t.Context(), at, `ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (*)'`, `SELECT pg_reload_conf()`); err != nil {
+		return "", err
+	}
+	db, err := dialPostgres(t.Context(), at)
+	if err != nil {
+		return "", err
+	}
+	defer db.Close(t.Context())
+	proc.Until(t, time.Minute, func() (bool, string) {
+		var n int
+		err := db.QueryRow(t.Context(), `SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'`).Scan(&n)
+		return n == 2, fmt.Sprintf("%d standbys in the quorum: %v", n, err)
+	})
+	return at, nil
+}
