@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -16,13 +14,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/bucket"
 )
 
-// backups regularly writes a backup file to a directory and removes the oldest ones. The age of the newest
+// backups regularly writes a backup file to a store and removes the oldest ones. The age of the newest
 // file determines when the next one is due. So a restart causes no extra backup, and nodes that share the
-// directory take turns.
+// store take turns.
 type backups struct {
-	dir   string
+	store backupStore
 	every time.Duration
 	keep  int
 	log   hclog.Logger
@@ -66,7 +65,7 @@ func (f *serveFlags) startBackups(ctx context.Context, node *cluster.Node, log h
 
 func (f *serveFlags) newBackups(log hclog.Logger, registry prometheus.Registerer) *backups {
 	b := &backups{
-		dir: f.backupDir, every: f.backupInterval, keep: f.backupKeep, log: log.Named("backup"),
+		store: f.backupStore, every: f.backupInterval, keep: f.backupKeep, log: log.Named("backup"),
 		last: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "kgs_backup_last_success_seconds", Help: "Unix time of the newest backup file in --backup-dir, or 0 if there is none."}),
 		lastTimestamp: prometheus.NewGauge(prometheus.GaugeOpts{
@@ -101,13 +100,16 @@ func (b *backups) run(ctx context.Context) {
 
 // runDue writes a backup if one is due, and removes surplus backups.
 func (b *backups) runDue(ctx context.Context) error {
-	names, newest, busy, err := b.list()
+	names, newest, busy, err := b.list(ctx)
+	if !newest.IsZero() { // also if the next backup fails, or another node is writing it
+		b.setLast(newest)
+	}
 	if err != nil || busy {
 		return err
 	}
 	if now := time.Now().UTC(); now.Sub(newest) >= b.every {
 		name := b.prefix() + now.Format(backupTime) + backupSuffix
-		info, err := writeSnapshot(filepath.Join(b.dir, name), func(w io.Writer) error {
+		info, err := b.store.Write(ctx, name, func(w io.Writer) error {
 			fresh, cancel := context.WithTimeout(ctx, backupFresh)
 			defer cancel()
 			return b.write(fresh, writerUntil{ctx, w})
@@ -116,18 +118,18 @@ func (b *backups) runDue(ctx context.Context) error {
 			return err
 		}
 		b.log.Info("written", "file", info.File, "bytes", info.Bytes, "index", info.Index, "links", info.Links)
-		names, newest = append(names, name), now
-	}
-	if !newest.IsZero() {
-		b.last.Set(float64(newest.Unix()))
-		b.lastTimestamp.Set(float64(newest.Unix()))
+		names = append(names, name)
+		b.setLast(now)
 	}
 	for ; len(names) > b.keep; names = names[1:] {
-		if gone := os.Remove(filepath.Join(b.dir, names[0])); !errors.Is(gone, fs.ErrNotExist) { // another node may have removed it
-			err = errors.Join(err, gone)
-		}
+		err = errors.Join(err, b.store.Remove(ctx, names[0]))
 	}
 	return err
+}
+
+func (b *backups) setLast(t time.Time) {
+	b.last.Set(float64(t.Unix()))
+	b.lastTimestamp.Set(float64(t.Unix()))
 }
 
 // writerUntil fails after ctx has ended, so that a backup does not delay a shutdown.
@@ -150,17 +152,14 @@ func (b *backups) prefix() string { return "kgs-" + b.cluster() + "-" }
 
 // list returns this cluster's backups, oldest first, the time of the newest one, and whether another node is
 // writing one. It ignores files with a time in the future, which come from a wrong clock.
-func (b *backups) list() (names []string, newest time.Time, busy bool, err error) {
-	if err := os.MkdirAll(b.dir, 0o750); err != nil {
-		return nil, newest, false, err
-	}
-	entries, err := os.ReadDir(b.dir)
-	if err != nil {
+func (b *backups) list(ctx context.Context) (names []string, newest time.Time, busy bool, err error) {
+	entries, err := b.store.List(ctx)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the first backup creates the directory
 		return nil, newest, false, err
 	}
 	for _, entry := range entries {
-		busy = b.isPart(entry) || busy
-		stamp, ok := strings.CutPrefix(entry.Name(), b.prefix())
+		busy = b.isPart(ctx, entry) || busy
+		stamp, ok := strings.CutPrefix(entry.Name, b.prefix())
 		if !ok {
 			continue
 		}
@@ -168,7 +167,7 @@ func (b *backups) list() (names []string, newest time.Time, busy bool, err error
 			continue
 		}
 		if made, err := time.Parse(backupTime, stamp); err == nil && !made.After(time.Now().Add(backupLook)) {
-			names = append(names, entry.Name())
+			names = append(names, entry.Name)
 			if made.After(newest) {
 				newest = made
 			}
@@ -180,28 +179,29 @@ func (b *backups) list() (names []string, newest time.Time, busy bool, err error
 
 // isPart reports whether entry is a backup that is being written. It removes incomplete ones that a crash
 // left behind, after backupLeft.
-func (b *backups) isPart(entry os.DirEntry) bool {
-	if !strings.HasPrefix(entry.Name(), "."+b.prefix()) || !strings.HasSuffix(entry.Name(), partSuffix) {
+func (b *backups) isPart(ctx context.Context, entry bucket.File) bool {
+	if !strings.HasPrefix(entry.Name, "."+b.prefix()) || !strings.HasSuffix(entry.Name, partSuffix) {
 		return false
 	}
-	info, err := entry.Info()
-	if err != nil {
-		return false
-	}
-	age := time.Since(info.ModTime())
+	age := time.Since(entry.Modified)
 	if age > backupLeft {
-		os.Remove(filepath.Join(b.dir, entry.Name()))
+		_ = b.store.Remove(ctx, entry.Name) // retried at the next check
 	}
-	return age < backupAgain
+	return age.Abs() < backupAgain // a time in the future must not prevent backups
 }
 
-func (f *serveFlags) checkBackups() error {
+// checkBackups checks the settings for backups, and sets backupStore.
+func (f *serveFlags) checkBackups() (err error) {
 	switch {
 	case f.backupDir == "":
 	case f.backupInterval < time.Second:
 		return fmt.Errorf("--backup-interval %s: want at least 1s", f.backupInterval)
 	case f.backupKeep < 1:
 		return fmt.Errorf("--backup-keep %d: want 1 or more", f.backupKeep)
+	default:
+		if f.backupStore, err = f.s3.openStore(f.backupDir); err != nil {
+			return fmt.Errorf("--backup-dir: %w", err)
+		}
 	}
 	return nil
 }

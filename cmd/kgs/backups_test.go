@@ -30,7 +30,7 @@ func backupFile(t *testing.T) []byte {
 // error.
 func newTestBackups(t *testing.T, content []byte) (b *backups, fail func(error)) {
 	t.Helper()
-	b = (&serveFlags{backupDir: filepath.Join(t.TempDir(), "made"), backupInterval: time.Hour, backupKeep: 3}).
+	b = (&serveFlags{backupStore: dirStore(filepath.Join(t.TempDir(), "made")), backupInterval: time.Hour, backupKeep: 3}).
 		newBackups(hclog.NewNullLogger(), prometheus.NewRegistry())
 	var failure atomic.Pointer[error]
 	b.cluster = func() string { return "c1" }
@@ -44,6 +44,8 @@ func newTestBackups(t *testing.T, content []byte) (b *backups, fail func(error))
 	}
 	return b, func(err error) { failure.Store(&err) }
 }
+
+func (b *backups) dir() string { return string(b.store.(dirStore)) }
 
 // value returns the value of a gauge or a counter.
 func value(t *testing.T, m prometheus.Collector) float64 {
@@ -76,12 +78,12 @@ func TestBackupsAreMadeWhenDue(t *testing.T) {
 	content := backupFile(t)
 	synctest.Test(t, func(t *testing.T) {
 		b, _ := newTestBackups(t, content)
-		if err := os.MkdirAll(b.dir, 0o755); err != nil {
+		if err := os.MkdirAll(b.dir(), 0o755); err != nil {
 			t.Fatal(err)
 		}
 		foreign := []string{"kgs-c2-20000101T000000Z.backup", "notes"}
 		for _, name := range foreign {
-			if err := os.WriteFile(filepath.Join(b.dir, name), nil, 0o600); err != nil {
+			if err := os.WriteFile(filepath.Join(b.dir(), name), nil, 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -89,17 +91,17 @@ func TestBackupsAreMadeWhenDue(t *testing.T) {
 		defer cancel()
 		go b.run(ctx)
 		time.Sleep(2 * time.Second)
-		first := files(t, b.dir)[0]
-		if data, err := os.ReadFile(filepath.Join(b.dir, first)); err != nil || !bytes.Equal(data, content) {
+		first := files(t, b.dir())[0]
+		if data, err := os.ReadFile(filepath.Join(b.dir(), first)); err != nil || !bytes.Equal(data, content) {
 			t.Errorf("%s: %d bytes, %v", first, len(data), err)
 		}
 		go b.run(ctx) // another node or process
 		time.Sleep(30 * time.Minute)
-		if n := len(files(t, b.dir)); n != 1+len(foreign) {
+		if n := len(files(t, b.dir())); n != 1+len(foreign) {
 			t.Errorf("%d files before the second backup is due", n)
 		}
 		time.Sleep(5 * time.Hour)
-		now := files(t, b.dir)
+		now := files(t, b.dir())
 		if len(now) != 3+len(foreign) || slices.Contains(now, first) {
 			t.Errorf("after five hours there are %v", now)
 		}
@@ -123,10 +125,10 @@ func TestBackupThatFails(t *testing.T) {
 		defer cancel()
 		go b.run(ctx)
 		time.Sleep(2 * time.Second)
-		before := files(t, b.dir)
+		before := files(t, b.dir())
 		fail(errors.New("no leader"))
 		time.Sleep(3 * time.Hour)
-		if now := files(t, b.dir); !slices.Equal(now, before) {
+		if now := files(t, b.dir()); !slices.Equal(now, before) {
 			t.Errorf("there were %v, there are %v", before, now)
 		}
 		if n := value(t, b.failed); n < 2 {
@@ -134,7 +136,7 @@ func TestBackupThatFails(t *testing.T) {
 		}
 		fail(nil)
 		time.Sleep(2 * backupAgain)
-		if n := len(files(t, b.dir)); n != 2 {
+		if n := len(files(t, b.dir())); n != 2 {
 			t.Errorf("%d files after it works again", n)
 		}
 	})
@@ -148,7 +150,7 @@ func TestDamagedBackupIsNotKept(t *testing.T) {
 	if err := b.runDue(t.Context()); err == nil {
 		t.Error("a damaged backup was kept")
 	}
-	if names := files(t, b.dir); len(names) != 0 {
+	if names := files(t, b.dir()); len(names) != 0 {
 		t.Errorf("there are %v", names)
 	}
 }
@@ -156,10 +158,10 @@ func TestDamagedBackupIsNotKept(t *testing.T) {
 // An incomplete backup left by a crash is eventually removed. A running one is not, and delays the next.
 func TestPartsOfBackups(t *testing.T) {
 	b, _ := newTestBackups(t, backupFile(t))
-	if err := os.MkdirAll(b.dir, 0o755); err != nil {
+	if err := os.MkdirAll(b.dir(), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	old, young := filepath.Join(b.dir, ".kgs-c1-x.backup.1.part"), filepath.Join(b.dir, ".kgs-c1-x.backup.2.part")
+	old, young := filepath.Join(b.dir(), ".kgs-c1-x.backup.1.part"), filepath.Join(b.dir(), ".kgs-c1-x.backup.2.part")
 	for _, path := range []string{old, young} {
 		if err := os.WriteFile(path, nil, 0o600); err != nil {
 			t.Fatal(err)
@@ -172,7 +174,7 @@ func TestPartsOfBackups(t *testing.T) {
 	if err := b.runDue(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if names := files(t, b.dir); len(names) != 1 || names[0] != filepath.Base(young) {
+	if names := files(t, b.dir()); len(names) != 1 || names[0] != filepath.Base(young) {
 		t.Errorf("there are %v", names)
 	}
 	past = time.Now().Add(-2 * backupAgain) // no process is writing it any more
@@ -182,7 +184,7 @@ func TestPartsOfBackups(t *testing.T) {
 	if err := b.runDue(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if names := files(t, b.dir); len(names) != 2 {
+	if names := files(t, b.dir()); len(names) != 2 {
 		t.Errorf("there are %v", names)
 	}
 }
@@ -192,11 +194,11 @@ func TestBackupsOfTheFuture(t *testing.T) {
 	content := backupFile(t)
 	synctest.Test(t, func(t *testing.T) {
 		b, _ := newTestBackups(t, content)
-		if err := os.MkdirAll(b.dir, 0o755); err != nil {
+		if err := os.MkdirAll(b.dir(), 0o755); err != nil {
 			t.Fatal(err)
 		}
 		for _, name := range []string{"29990101", "29990102", "29990103"} {
-			if err := os.WriteFile(filepath.Join(b.dir, "kgs-c1-"+name+"T000000Z.backup"), nil, 0o600); err != nil {
+			if err := os.WriteFile(filepath.Join(b.dir(), "kgs-c1-"+name+"T000000Z.backup"), nil, 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -206,7 +208,7 @@ func TestBackupsOfTheFuture(t *testing.T) {
 			}
 			time.Sleep(b.every)
 		}
-		if names := files(t, b.dir); len(names) != 3+b.keep {
+		if names := files(t, b.dir()); len(names) != 3+b.keep {
 			t.Errorf("there are %v", names)
 		}
 		if last := value(t, b.last); last > float64(time.Now().Unix()) {
@@ -222,8 +224,8 @@ func TestBackupsThatAnotherNodeRemoves(t *testing.T) {
 		b, _ := newTestBackups(t, content)
 		write := b.write
 		b.write = func(ctx context.Context, w io.Writer) error {
-			if names, _, _, err := b.list(); err != nil || len(names) == b.keep {
-				err = errors.Join(err, os.Remove(filepath.Join(b.dir, names[0])))
+			if names, _, _, err := b.list(ctx); err != nil || len(names) == b.keep {
+				err = errors.Join(err, os.Remove(filepath.Join(b.dir(), names[0])))
 				if err != nil {
 					t.Error(err)
 				}
@@ -236,8 +238,43 @@ func TestBackupsThatAnotherNodeRemoves(t *testing.T) {
 			}
 			time.Sleep(b.every)
 		}
-		if names := files(t, b.dir); len(names) != b.keep {
+		if names := files(t, b.dir()); len(names) != b.keep {
 			t.Errorf("there are %v", names)
 		}
 	})
+}
+
+// After a restart, the metric shows the newest backup even if the next one fails. A part from the future does
+// not prevent that attempt.
+func TestBackupFailsAfterRestart(t *testing.T) {
+	b, fail := newTestBackups(t, backupFile(t))
+	fail(errors.New("no leader"))
+	part, future := filepath.Join(b.dir(), ".kgs-c1-x.backup.1.part"), time.Now().AddDate(1, 0, 0)
+	if err := errors.Join(os.Mkdir(b.dir(), 0o700), os.WriteFile(part, nil, 0o600), os.Chtimes(part, future, future),
+		os.WriteFile(filepath.Join(b.dir(), "kgs-c1-20010909T014640Z.backup"), nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.runDue(t.Context()); err == nil || value(t, b.last) != 1e9 {
+		t.Errorf("%v; the metric is %v", err, value(t, b.last))
+	}
+}
+
+// Without an endpoint and keys, a node refuses to start. There are no defaults.
+func TestS3Settings(t *testing.T) {
+	for _, name := range []string{"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AWS_SESSION_TOKEN"} {
+		t.Setenv(name, "")
+	}
+	t.Setenv("AWS_ACCESS_KEY_ID", "key")
+	for _, tt := range []struct{ dir, endpoint, secret, want string }{
+		{"s3://backups", "", "s", "set --s3-endpoint"},
+		{"s3://backups", "http://127.0.0.1:1", "", "set AWS_ACCESS_KEY_ID and"},
+		{"s3://backups", "http://127.0.0.1:1", `"s"`, "AWS_SECRET_ACCESS_KEY is in quotes"},
+		{"s3://backups", "127.0.0.1:1", "s", "want https://HOST"},
+		{"s3://backups", "http://127.0.0.1:1/backups", "s", "without a bucket"},
+		{"s3://localhost:1/backups", "http://127.0.0.1:1", "s", "invalid bucket name"},
+		{"gs://backups", "", "s", "want a directory or s3://"},
+	} {
+		t.Setenv("AWS_SECRET_ACCESS_KEY", tt.secret)
+		checkOneLine(t, kgs(t, "", "config", "print", "--backup-dir", tt.dir, "--s3-endpoint", tt.endpoint).stderr, tt.want)
+	}
 }

@@ -7,6 +7,8 @@
 //	reload.go               settings that SIGHUP changes
 //	serve_notify.go         notifications for systemd
 //	serve_tls.go tls.go     certificates: their reload while a node runs, and their creation
+//	backups*.go s3.go       scheduled backups, to a directory or a bucket
+//	noleader.go             advice for a cluster without a leader
 //	memory.go               tuning of the garbage collector
 //	again.go                waiting for disk space, and restarts after a full disk
 //	dev*.go                 node processes and their supervision

@@ -38,6 +38,8 @@ type serveFlags struct {
 	backupDir                     string
 	backupInterval                time.Duration
 	backupKeep                    int
+	backupStore                   backupStore
+	s3                            s3Flags
 	auditLog                      hclog.Logger
 	tls                           tlsFlags
 	limits                        limitFlags
@@ -67,9 +69,10 @@ func (f *serveFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.logLevel, "log-level", "info", "debug, info, warn or error")
 	flags.StringVar(&f.logFormat, "log-format", "text", "text or json")
 	flags.StringVar(&f.config, configFlag, "", "YAML or JSON `FILE` with settings, such as \"node-id: n1\" for --node-id n1")
-	flags.StringVar(&f.backupDir, "backup-dir", "", "`DIR` to which this node writes backups of the cluster")
+	flags.StringVar(&f.backupDir, "backup-dir", "", "`DIR` or s3://BUCKET/PATH to which this node writes backups of the cluster")
 	flags.DurationVar(&f.backupInterval, "backup-interval", 24*time.Hour, "interval between backups")
 	flags.IntVar(&f.backupKeep, "backup-keep", 7, "number of backups to keep")
+	f.s3.register(flags)
 	f.limits.register(flags)
 	flags.StringVar(&f.otlpEndpoint, "otlp-endpoint", "", "`URL` of an OpenTelemetry collector for traces over HTTP, such as http://127.0.0.1:4318 (default: OTEL_EXPORTER_OTLP_ENDPOINT; no traces without either)")
 	flags.StringVar(&f.debugAddr, "debug-addr", "", "loopback `HOST:PORT` on which to serve Go profiles, such as 127.0.0.1:6060 (default: not served)")

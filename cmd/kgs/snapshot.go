@@ -5,6 +5,7 @@ import (
 	crand "crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"time"
 
@@ -17,22 +18,29 @@ import (
 // snapshotTimeout is the default of --timeout for snapshot commands, because backups may be large.
 const snapshotTimeout = time.Hour
 
+// snapshotFlags are the flags of all snapshot commands.
+type snapshotFlags struct {
+	clientFlags
+	s3 s3Flags
+}
+
 func newSnapshot() *cobra.Command {
-	f := &clientFlags{}
+	f := &snapshotFlags{}
 	group := f.register(newGroup("snapshot", "Back up and restore the cluster",
-		newSnapshotSave(f), newSnapshotRestore(f), newSnapshotInspect(f), newSnapshotVerify(f)))
+		newSnapshotSave(f), newSnapshotRestore(f), newSnapshotList(f), newSnapshotInspect(f), newSnapshotVerify(f)))
+	f.s3.register(group.PersistentFlags())
 	f.timeout, f.transfers = snapshotTimeout, true
 	group.PersistentFlags().Lookup("timeout").DefValue = snapshotTimeout.String()
 	return group
 }
 
-func newSnapshotSave(f *clientFlags) *cobra.Command {
+func newSnapshotSave(f *snapshotFlags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "save FILE",
 		Short: "Back up the running cluster to a file",
 		Long: `Back up the running cluster to a file. The backup is written under a temporary name,
 verified, and then renamed to FILE. If FILE is a device or a pipe, the backup is written
-directly, and is complete only if the exit code is 0.
+directly, and is complete only if the exit code is 0. FILE can also be s3://BUCKET/NAME.
 
 The file contains all links and the secrets of the key spaces: protect it like a private key.`,
 		Example:           `  kgs snapshot save links.backup`,
@@ -41,13 +49,13 @@ The file contains all links and the secrets of the key spaces: protect it like a
 		RunE: f.run(func(ctx context.Context, s *session, args []string) error {
 			ctx, cancel := context.WithTimeout(ctx, f.timeout)
 			defer cancel()
-			return s.saveSnapshot(ctx, args[0])
+			return s.saveSnapshot(ctx, &f.s3, args[0])
 		}),
 	}
 }
 
-func newSnapshotInspect(f *clientFlags) *cobra.Command {
-	return f.readSnapshot("inspect", "Show the contents of a backup file; needs no cluster", func(path string, file *os.File, size int64) (snapshotInfo, error) {
+func newSnapshotInspect(f *snapshotFlags) *cobra.Command {
+	return f.readSnapshot("inspect", "Show the contents of a backup file; needs no cluster", func(path string, file io.Reader, size int64) (snapshotInfo, error) {
 		header, err := cluster.InspectBackup(file)
 		if err != nil {
 			return snapshotInfo{}, fmt.Errorf("%s: %w", path, err)
@@ -56,27 +64,31 @@ func newSnapshotInspect(f *clientFlags) *cobra.Command {
 	})
 }
 
-func newSnapshotVerify(f *clientFlags) *cobra.Command {
-	return f.readSnapshot("verify", "Check every byte of a backup file; needs no cluster", func(path string, file *os.File, size int64) (snapshotInfo, error) {
-		return verifySnapshot(path, file, size)
-	})
+func newSnapshotVerify(f *snapshotFlags) *cobra.Command {
+	return f.readSnapshot("verify", "Check every byte of a backup file; needs no cluster", verifySnapshot)
 }
 
 // readSnapshot returns a command that reads a backup file and prints its description.
-func (f *clientFlags) readSnapshot(name, short string, read func(path string, file *os.File, size int64) (snapshotInfo, error)) *cobra.Command {
+func (f *snapshotFlags) readSnapshot(name, short string, read func(path string, file io.Reader, size int64) (snapshotInfo, error)) *cobra.Command {
 	return &cobra.Command{
 		Use:               name + " FILE",
 		Short:             short,
 		Example:           "  kgs snapshot " + name + " links.backup",
 		Args:              wantArgs("FILE"),
 		ValidArgsFunction: completeFile,
-		RunE: f.run(func(_ context.Context, s *session, args []string) error {
-			file, size, err := openSnapshot(args[0])
+		RunE: f.run(func(ctx context.Context, s *session, args []string) error {
+			ctx, cancel := context.WithTimeout(ctx, f.timeout)
+			defer cancel()
+			file, size, err := f.s3.read(ctx, args[0])
 			if err != nil {
 				return local(err)
 			}
 			defer file.Close()
-			info, err := read(args[0], file, size)
+			source := &sourceReader{Reader: file}
+			info, err := read(args[0], source, size)
+			if err != nil && source.err != nil {
+				err = fmt.Errorf("cannot read %s: %w", args[0], source.err)
+			}
 			if err != nil {
 				return local(err)
 			}
@@ -85,14 +97,14 @@ func (f *clientFlags) readSnapshot(name, short string, read func(path string, fi
 	}
 }
 
-func newSnapshotRestore(f *clientFlags) *cobra.Command {
+func newSnapshotRestore(f *snapshotFlags) *cobra.Command {
 	var floors floorsFlag
 	var once string
 	var yes bool
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Restore the running cluster from a backup file",
-		Long: `Restore the running cluster from a backup file.
+		Long: `Restore the running cluster from a backup file, or from s3://BUCKET/NAME.
 
   - The backup replaces all links. Links created since are gone.
   - Keys are not restored. All keys issued so far are burned and never issued again,
@@ -114,7 +126,9 @@ backup that includes log entries which this cluster lost in a recovery.`,
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	cmd.Flags().StringVar(&once, "idempotency-key", "", "`KEY` printed by an earlier attempt whose outcome is unknown, so that the restore takes effect once")
 	cmd.RunE = f.run(func(ctx context.Context, s *session, args []string) error {
-		file, size, err := openSnapshot(args[0])
+		download, stop := context.WithTimeout(ctx, f.timeout)
+		defer stop()
+		file, size, err := f.s3.fetch(download, args[0], cmd.ErrOrStderr())
 		if err != nil {
 			return local(err)
 		}
@@ -124,7 +138,7 @@ backup that includes log entries which this cluster lost in a recovery.`,
 			return local(err)
 		}
 		if !yes && s.interactive() {
-			if err := s.confirmRestore(ctx, f, info); err != nil {
+			if err := s.confirmRestore(ctx, &f.clientFlags, info); err != nil {
 				return err
 			}
 		}

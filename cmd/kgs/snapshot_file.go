@@ -76,6 +76,20 @@ func openSnapshot(path string) (*os.File, int64, error) {
 	return file, stat.Size(), nil
 }
 
+// sourceReader remembers its own error, so that a broken download is not reported as a damaged backup.
+type sourceReader struct {
+	io.Reader
+	err error
+}
+
+func (r *sourceReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p)
+	if err != nil && err != io.EOF {
+		r.err = err
+	}
+	return n, err
+}
+
 // verifySnapshot reads the whole file. path is only used as its name.
 func verifySnapshot(path string, file io.Reader, size int64) (snapshotInfo, error) {
 	backup, err := cluster.VerifyBackup(bufio.NewReaderSize(file, 1<<20))
@@ -88,7 +102,7 @@ func verifySnapshot(path string, file io.Reader, size int64) (snapshotInfo, erro
 }
 
 // saveSnapshot writes a backup of the cluster to path.
-func (s *session) saveSnapshot(ctx context.Context, path string) error {
+func (s *session) saveSnapshot(ctx context.Context, s3 *s3Flags, path string) error {
 	stream, err := s.openStream(path)
 	if err != nil {
 		return local(err)
@@ -99,10 +113,17 @@ func (s *session) saveSnapshot(ctx context.Context, path string) error {
 		return s.Backup(ctx, &shownWriter{Writer: w, bar: bar})
 	}
 	var info snapshotInfo
-	if stream != nil {
+	switch {
+	case isS3(path):
+		dir, name, invalid := s3.openFile(path)
+		if invalid != nil {
+			return local(invalid)
+		}
+		info, err = uploadSnapshot(ctx, dir, name, write)
+	case stream != nil:
 		defer stream.Close()
 		info, err = streamSnapshot(path, stream, write)
-	} else {
+	default:
 		info, err = writeSnapshot(path, write)
 	}
 	if err != nil {
@@ -162,7 +183,7 @@ func writeSnapshot(path string, write func(io.Writer) error) (snapshotInfo, erro
 
 // savedFile counts the bytes and remembers its own errors, to tell them from those of the server.
 type savedFile struct {
-	file *os.File
+	file io.Writer
 	size int64
 	err  error
 }

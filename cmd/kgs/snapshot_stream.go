@@ -13,7 +13,7 @@ import (
 func (s *session) openStream(path string) (*os.File, error) {
 	there, err := os.Stat(path)
 	switch {
-	case errors.Is(err, fs.ErrNotExist):
+	case isS3(path), errors.Is(err, fs.ErrNotExist):
 		return nil, nil
 	case err != nil:
 		return nil, err
@@ -35,8 +35,8 @@ func (s *session) openStream(path string) (*os.File, error) {
 var errVerified = errors.New("the backup has ended")
 
 // streamSnapshot is writeSnapshot for a file that cannot be read back. It verifies the backup while it is
-// written.
-func streamSnapshot(path string, to *os.File, write func(io.Writer) error) (snapshotInfo, error) {
+// written, and closes the file only if the backup is sound.
+func streamSnapshot(path string, to io.WriteCloser, write func(io.Writer) error) (snapshotInfo, error) {
 	saved := &savedFile{file: to}
 	sent, copied := io.Pipe()
 	written := make(chan error, 1)

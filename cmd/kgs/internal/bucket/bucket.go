@@ -1,0 +1,192 @@
+// Package bucket stores files in S3-compatible storage. It connects only to the configured service and uses
+// only the configured keys: it never searches files or a metadata service for credentials.
+package bucket
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+)
+
+// Scheme starts every location in a bucket.
+const Scheme = "s3://"
+
+const (
+	// partSize is the memory that an upload needs. S3 allows 10,000 parts, so files can have 78 GiB.
+	partSize = 8 << 20
+	attempts = 4 // per request
+)
+
+// stallTimeout is how long a connection may transfer nothing. Tests shorten it.
+var stallTimeout = 2 * time.Minute
+
+// Config describes the service.
+type Config struct {
+	Endpoint             *url.URL // http or https, and a host
+	Region               string   // "": ask the service
+	AccessKey, SecretKey string
+	SessionToken         string // only for temporary keys
+}
+
+// Dir is the set of objects directly below a prefix. Its methods may be called concurrently.
+type Dir struct {
+	client         *minio.Client
+	bucket, prefix string
+}
+
+// Open returns the directory s3://BUCKET or s3://BUCKET/PREFIX. It sends no request.
+func Open(location string, c Config) (*Dir, error) {
+	name, prefix, _ := strings.Cut(strings.TrimPrefix(location, Scheme), "/")
+	if s3utils.CheckValidBucketName(name) != nil || strings.Contains(name, ":") {
+		return nil, errors.New("invalid bucket name: want s3://BUCKET/PATH, without a host or keys")
+	}
+	if prefix = strings.Trim(prefix, "/"); prefix != "" {
+		prefix += "/"
+	}
+	secure := c.Endpoint.Scheme == "https"
+	transport, err := minio.DefaultTransport(secure)
+	if err != nil {
+		return nil, err
+	}
+	dial, timeout := transport.DialContext, stallTimeout
+	transport.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := dial(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		return stallConn{conn, timeout}, nil
+	}
+	client, err := minio.New(c.Endpoint.Host, &minio.Options{
+		Creds:  credentials.NewStaticV4(c.AccessKey, c.SecretKey, c.SessionToken),
+		Secure: secure, Region: c.Region, Transport: transport, MaxRetries: attempts,
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &Dir{client, name, prefix}, nil
+}
+
+// stallConn fails when nothing is transferred in either direction. The total time is unlimited, because it
+// depends on the size of a file.
+type stallConn struct {
+	net.Conn
+	timeout time.Duration
+}
+
+func (c stallConn) Read(p []byte) (int, error) {
+	c.SetDeadline(time.Now().Add(c.timeout))
+	return c.Conn.Read(p)
+}
+
+func (c stallConn) Write(p []byte) (int, error) {
+	c.SetDeadline(time.Now().Add(c.timeout))
+	return c.Conn.Write(p)
+}
+
+// URL returns the location of a file.
+func (d *Dir) URL(name string) string { return Scheme + d.bucket + "/" + d.prefix + name }
+
+// File describes a file in a directory.
+type File struct {
+	Name     string
+	Size     int64
+	Modified time.Time
+}
+
+// List returns the files of the directory.
+func (d *Dir) List(ctx context.Context) (files []File, err error) {
+	for object := range d.client.ListObjectsIter(ctx, d.bucket, minio.ListObjectsOptions{Prefix: d.prefix}) {
+		if object.Err != nil {
+			return nil, d.explain("", object.Err)
+		}
+		if !strings.HasSuffix(object.Key, "/") {
+			files = append(files, File{strings.TrimPrefix(object.Key, d.prefix), object.Size, object.LastModified})
+		}
+	}
+	return files, d.explain("", ctx.Err()) // the client ends a canceled listing without an error
+}
+
+// Get returns the content of a file, and its size.
+func (d *Dir) Get(ctx context.Context, name string) (io.ReadCloser, int64, error) {
+	body, info, _, err := minio.Core{Client: d.client}.GetObject(ctx, d.bucket, d.prefix+name, minio.GetObjectOptions{})
+	return body, info.Size, d.explain(name, err)
+}
+
+// Touch creates an empty file, or updates its time.
+func (d *Dir) Touch(ctx context.Context, name string) error {
+	_, err := d.client.PutObject(ctx, d.bucket, d.prefix+name, strings.NewReader(""), 0, minio.PutObjectOptions{SendContentMd5: true})
+	return d.explain(name, err)
+}
+
+// Remove deletes a file if it exists.
+func (d *Dir) Remove(ctx context.Context, name string) error {
+	return d.explain(name, d.client.RemoveObject(ctx, d.bucket, d.prefix+name, minio.RemoveObjectOptions{}))
+}
+
+// Upload is a file that is being written. It becomes visible only if Close is called.
+type Upload struct {
+	pipe  *io.PipeWriter
+	ended chan struct{}
+	err   error // set before ended is closed
+}
+
+// Create starts an upload. The caller must call Close or Abort.
+func (d *Dir) Create(ctx context.Context, name string) *Upload {
+	r, w := io.Pipe()
+	u := &Upload{pipe: w, ended: make(chan struct{})}
+	// The service verifies each part by its MD5. For Google, the client sends no parts and cannot compute it.
+	options := minio.PutObjectOptions{PartSize: partSize, SendContentMd5: !s3utils.IsGoogleEndpoint(*d.client.EndpointURL())}
+	go func() {
+		defer close(u.ended)
+		_, err := d.client.PutObject(ctx, d.bucket, d.prefix+name, r, -1, options)
+		u.err = d.explain(name, err)
+		r.CloseWithError(u.err)
+	}()
+	return u
+}
+
+func (u *Upload) Write(p []byte) (int, error) { return u.pipe.Write(p) }
+
+// Close completes the upload, and returns once the service has stored the file.
+func (u *Upload) Close() error {
+	u.pipe.Close()
+	<-u.ended
+	return u.err
+}
+
+// Abort deletes the uploaded parts. It does nothing after Close.
+func (u *Upload) Abort() {
+	u.pipe.CloseWithError(errors.New("upload aborted"))
+	<-u.ended
+}
+
+// advice is what users can do about an error, by its S3 code.
+var advice = map[string]string{
+	"NoSuchBucket":                 "create the bucket first",
+	"NoSuchKey":                    "'kgs snapshot list' shows the backups",
+	"InvalidAccessKeyId":           "check AWS_ACCESS_KEY_ID",
+	"SignatureDoesNotMatch":        "check AWS_SECRET_ACCESS_KEY",
+	"AuthorizationHeaderMalformed": "check the region",
+	"AccessDenied":                 "the access key must be allowed to list, read, write and delete objects there",
+	"RequestTimeTooSkewed":         "correct the clock of this machine",
+}
+
+// explain adds the location and advice to an error. It returns nil for nil.
+func (d *Dir) explain(name string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if fix := advice[minio.ToErrorResponse(err).Code]; fix != "" {
+		return fmt.Errorf("%s: %w (%s)", d.URL(name), err, fix)
+	}
+	return fmt.Errorf("%s: %w", d.URL(name), err)
+}
