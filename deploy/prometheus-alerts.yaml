@@ -1,17 +1,18 @@
-# Alert rules for Prometheus. The job of the scrape is "kgs", each instance a node, as in
-# prometheus.yaml. What the metrics are: metrics.md.
+# Alert rules for Prometheus. They expect the job "kgs" with one instance per node, as in
+# prometheus.yaml. metrics.md describes the metrics.
 groups:
   - name: kgs
     rules:
       - alert: KgsNoLeader
-        expr: max by (job) (kgs_leading{job="kgs"}) == 0
+        # A ready follower has a leader, even if Prometheus cannot reach it.
+        expr: max by (job) (kgs_leading{job="kgs"}) == 0 unless max by (job) (kgs_ready{job="kgs"}) == 1
         for: 15s
         labels: {severity: critical}
         annotations:
-          summary: No node leads; redirects go on, all changes wait or fail
+          summary: The cluster has no leader; redirects work, but all changes wait or fail
           description: >-
             A majority of the voters must run and reach one another on the cluster port. Start what is down, then
-            look at GET /readyz?verbose of each node. If a majority's disks are gone for good, go on
+            look at GET /readyz?verbose of each node. If a majority's disks are permanently lost, continue
             with the newest survivor: 'kgs help cluster recover'.
 
       - alert: KgsDown
@@ -31,15 +32,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           description: >-
-            Start it again; its log says why it ended. Until then three nodes stand no other loss. If its disk is
-            gone: 'kgs cluster remove ID', then start it with an empty data directory and --join.
+            Start it again; its log says why it ended. Until then, a cluster of three cannot lose another node. If its disk is
+            gone: 'kgs cluster remove ID', start it with an empty data directory and --join, then 'kgs cluster readmit ID'.
 
       - alert: KgsNodeNotReady
         expr: kgs_ready{job="kgs"} == 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} runs and cannot serve"
+          summary: "{{ $labels.instance }} is running but not ready"
           description: GET /readyz?verbose on it says what it lacks.
 
       - alert: KgsDiverged
@@ -48,8 +49,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} found that its state differs from the leader's and stopped"
           description: >-
-            Keep its data directory and log, they are needed to find the cause. Then 'kgs cluster remove ID', and
-            start it with an empty data directory and --join.
+            Keep its data directory and log, they are needed to find the cause. Run 'kgs cluster remove ID',
+            start it with an empty data directory and --join, then 'kgs cluster readmit ID'.
 
       - alert: KgsLagging
         expr: >-
@@ -78,8 +79,8 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} is full
           description: >-
-            Free space now: full disks on a majority refuse all changes. The node goes on by itself once there is
-            room, without a restart.
+            Free space now: if the disks of a majority are full, all changes fail. The node resumes once there is
+            space, without a restart.
 
       - alert: KgsLogStalled
         expr: kgs_log_stalled{job="kgs"} == 1
@@ -87,7 +88,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The disk of {{ $labels.instance }} hangs or fails
-          description: Look at the kernel's log and the volume. The node leads no more until its writes pass again; replace the disk if they do not.
+          description: Look at the kernel's log and the volume. The node cannot lead until its writes succeed again; replace the disk if they do not.
 
       - alert: KgsLogSlow
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(raft_boltdb_store_logs_seconds_bucket{job="kgs"}[5m]))) > 0.1
@@ -103,7 +104,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} from that of most nodes
-          description: Set it right, best with NTP. Beyond a minute the node is not ready and cannot lead.
+          description: Correct it, preferably with NTP. Beyond a minute the node is not ready and cannot lead.
 
       - alert: KgsClusterClockAhead
         expr: max by (job) (kgs_cluster_clock_ahead_seconds{job="kgs"}) > 0
@@ -112,7 +113,7 @@ groups:
         annotations:
           summary: The replicated clock is {{ $value | humanizeDuration }} ahead of the nodes'
           description: >-
-            Links expire by it, and are deleted 30 days later. See that the nodes' clocks are right, then
+            Links expire by it, and are deleted 30 days later. Correct the nodes' clocks, then run
             'kgs cluster clock --set'.
 
       - alert: KgsKeysNearlyExhausted
@@ -122,11 +123,11 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: The key space {{ $labels.keyspace }} nears its end
+          summary: The key space {{ $labels.keyspace }} is running out of keys
           description: >-
             At kgs_keys_free_ratio 0 no more keys are handed out. Have callers return what they do not use, move them to a
             key space with longer keys, or let this one grow: kgs keyspace update NAME --grow=true; kgs keyspace stats NAME
-            says what stands in the way.
+            says if it cannot grow.
 
       - alert: KgsKeysGetLonger
         expr: >-
@@ -135,13 +136,18 @@ groups:
         for: 1h
         labels: {severity: info}
         annotations:
-          summary: Keys of {{ $labels.keyspace }} will soon have a character more
+          summary: Keys of {{ $labels.keyspace }} will soon be one character longer
           description: >-
-            When all keys are used the key space goes on with longer ones, by itself. Make sure that who stores or shows
-            them has room.
+            When all keys are used the key space continues with longer ones. Make sure that the programs that store or
+            show keys have room for them.
 
       - alert: KgsBufferEmpty
-        expr: kgs_keys_buffered{job="kgs"} == 0 and on (job, instance) kgs_leading{job="kgs"} == 1
+        # An idle key space has a target of 0. A busy one may be empty at a scrape, but issues keys.
+        expr: >-
+          kgs_keys_buffered{job="kgs"} == 0
+          and (kgs_buffer_target_keys{job="kgs"} > 0 or kgs_keys_free_ratio{job="kgs"} == 0)
+          and on (job, instance) kgs_leading{job="kgs"} == 1
+          unless rate(kgs_keys_handed_out_total{job="kgs"}[2m]) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -159,21 +165,22 @@ groups:
 
       - alert: KgsBackupOld
         expr: time() - max by (job) (kgs_backup_last_success_seconds{job="kgs"}) > 2 * 86400
+        for: 1h # the metric is 0 until the first backup is complete
         labels: {severity: warning}
         annotations:
           summary: The newest backup is older than two days
           description: >-
-            For clusters that run with --backup-dir; adapt it to your --backup-interval. The log line 'no backup' of the
-            node says why (kgs_backup_failures_total counts them).
+            For clusters that run with --backup-dir; adapt it to your --backup-interval. The log line
+            'scheduled backup failed' says why (kgs_backup_failures_total counts them).
 
       - alert: KgsCertificateEnds
         expr: kgs_tls_certificate_expiry_seconds{job="kgs"} - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of {{ $labels.instance }} ({{ $labels.port }}) ends in {{ $value | humanizeDuration }}"
+          summary: "The certificate of {{ $labels.instance }} ({{ $labels.port }}) expires in {{ $value | humanizeDuration }}"
           description: >-
             Put new files in place of the old ones: a node reads them within ten seconds, or at SIGHUP. Under systemd,
-            restart it. Without that no new connection is made once it has ended.
+            restart it. New connections fail once the certificate has expired.
 
       - alert: KgsLeaderChanges
         expr: max by (job) (increase(kgs_leader_changes_total{job="kgs"}[1h])) > 5
@@ -182,7 +189,7 @@ groups:
           summary: "{{ $value | humanize }} changes of leadership in an hour"
           description: >-
             Look for a slow disk (raft_boltdb_store_logs_seconds), a starved processor or a lossy network
-            (raft_replication_heartbeat_seconds). A larger --heartbeat and --election stand more of it.
+            (raft_replication_heartbeat_seconds). A larger --heartbeat and --election tolerate longer delays.
 
       - alert: KgsPeerCallsFail
         expr: sum by (job, instance, peer) (rate(kgs_rpc_failures_total{job="kgs"}[5m])) > 1
@@ -194,8 +201,8 @@ groups:
 
       - alert: KgsErrors
         expr: >-
-          sum by (job) (rate(kgs_http_requests_total{job="kgs", class="5xx"}[5m]))
-          / sum by (job) (rate(kgs_http_requests_total{job="kgs"}[5m])) > 0.01
+          sum by (job) (rate(kgs_http_requests_total{job="kgs", route!~"/readyz.*", class="5xx"}[5m]))
+          / sum by (job) (rate(kgs_http_requests_total{job="kgs", route!~"/readyz.*"}[5m])) > 0.01
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -6,8 +6,10 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	metrics "github.com/hashicorp/go-metrics/compat"
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
@@ -22,6 +24,9 @@ var (
 	zerosAhead int64 = 256 << 10
 )
 
+// storeLogsMetric has the name that raft-boltdb uses, because alerts and dashboards rely on it.
+var storeLogsMetric = []string{"raft", "boltdb", "storeLogs"}
+
 // StoreLog stores one entry, like StoreLogs.
 func (l *Log) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
 
@@ -31,6 +36,7 @@ func (l *Log) StoreLogs(entries []*raft.Log) error {
 	if len(entries) == 0 {
 		return nil
 	}
+	defer metrics.MeasureSince(storeLogsMetric, time.Now())
 	size := 0
 	for i, e := range entries {
 		if e.Index != entries[0].Index+uint64(i) {
