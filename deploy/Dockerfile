@@ -10,14 +10,14 @@ RUN CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags "-s -w -X main.ver
  && mkdir /out/data
 
 FROM scratch
-# For traces to a collector with a public certificate.
+# For S3 services and trace collectors with public certificates.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /out/kgs /kgs
-# A volume that is mounted here for the first time takes the owner over.
+# A new volume inherits this directory's owner.
 COPY --from=build --chown=65532:65532 /out/data /var/lib/kgs
 USER 65532:65532
 EXPOSE 8080 9080
-# Who restarts or bypasses unhealthy containers must not do so while there is no leader.
+# A node without a leader still redirects, so it must not be restarted or bypassed.
 HEALTHCHECK --interval=5s --timeout=5s --start-period=60s CMD ["/kgs", "health", "--redirects"]
 ENTRYPOINT ["/kgs"]
 CMD ["help"]

@@ -2,9 +2,11 @@
 # repository's root (the nodes run as user 65532, and read their keys):
 #   kgs tls init --dir deploy/tls --nodes n1,n2,n3 && sudo chown 65532 deploy/tls/n?.key
 #   docker compose -f deploy/compose.yaml up --build
-# Nodes answer on https ports 8080, 8081 and 8082 of this machine alone. The log
-# of one shows the first admin token: export KGS_TOKEN, and KGS_CA=deploy/tls/ca.crt
-# for kgs. prometheus.yaml shows how to scrape the nodes.
+# Nodes answer on https ports 8080, 8081 and 8082 of this machine only. One node,
+# here n1, logs "admin token stored in". Copy the token from there:
+#   docker compose -f deploy/compose.yaml cp n1:/var/lib/kgs/admin.token deploy/tls/
+#   export KGS_TOKEN_FILE=deploy/tls/admin.token KGS_CA=deploy/tls/ca.crt
+# prometheus.yaml shows how to scrape the nodes.
 #
 # If n2 has lost its data, let the cluster replace it, and give it an empty volume:
 #   kgs cluster remove n2 && kgs cluster readmit n2
@@ -29,7 +31,7 @@ x-node: &node
     KGS_TLS_CERT: /run/secrets/node.crt
     KGS_TLS_KEY: /run/secrets/node.key
     KGS_TLS_CA: /run/secrets/ca.crt
-    KGS_CA: /run/secrets/ca.crt # of the health check
+    KGS_CA: /run/secrets/ca.crt # for the health check
     KGS_ADDR: https://localhost:8080
 
 services:

@@ -5,8 +5,9 @@
 node-id: n1
 initial-cluster: n1=127.0.0.1:9080
 
-# For three machines, write these lines instead, before the first start. On each machine,
-# node-id, the addresses and the first two files are its own. /etc/kgs/tls has the files of
+# For three machines, write these lines instead, before the first start. Adapt node-id,
+# the two addresses, tls-cert and tls-key to each machine.
+# /etc/kgs/tls has the files of
 # 'kgs tls init'; the node sees them in /run/credentials/kgs.service.
 #node-id: n1
 #http-addr: 10.0.0.1:8080

@@ -5,8 +5,11 @@
 #   mv tls/ca.key SOMEWHERE_SAFE
 #   kubectl create secret generic -n NAMESPACE kgs-tls --from-file=tls
 #   kubectl apply -n NAMESPACE -f deploy/kubernetes.yaml
-# The log of the first leader shows the first admin token. prometheus-kubernetes.yaml
-# scrapes the pods. More nodes than the first three join: add pods with --join instead.
+# One pod, here kgs-0, logs "admin token stored in". The image has neither cat nor tar, so
+# use that token to create your own:
+#   kubectl exec -n NAMESPACE kgs-0 -- /kgs token create --role admin --name ops --ca /etc/kgs/tls/ca.crt --token-file /var/lib/kgs/node/admin.token
+# prometheus-kubernetes.yaml scrapes the pods. Do not raise replicas: further pods need --join
+# instead of --initial-cluster.
 #
 # If kgs-1 has lost its data, let the cluster replace it, and give it an empty volume:
 #   kgs cluster remove kgs-1 && kgs cluster readmit kgs-1
@@ -24,7 +27,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: kgs-nodes # for the nodes among themselves: a name for each pod
+  name: kgs-nodes # gives each pod a name at which the others reach it
   labels: {app: kgs}
 spec:
   clusterIP: None
@@ -120,13 +123,13 @@ spec:
           ports:
             - {name: http, containerPort: 8080}
             - {name: cluster, containerPort: 9080}
-          # A start may have to repeat much of the log.
+          # A start may have to replay much of the log.
           startupProbe:
             httpGet: {path: /livez, port: http, scheme: HTTPS}
             periodSeconds: 5
             failureThreshold: 120
-          # Who restarts a node that waits for the others makes it worse: livez
-          # only says that the process answers.
+          # A restart does not help a node that waits for the others, so /livez
+          # only checks that the process answers.
           livenessProbe:
             httpGet: {path: /livez, port: http, scheme: HTTPS}
             periodSeconds: 10
@@ -135,7 +138,7 @@ spec:
           # Not /readyz: without a leader it fails on all pods, and clients would lose
           # their redirects too. After a restart a pod is not ready until it has met a
           # leader, so that an update stops there. If no majority comes back, let clients
-          # reach it all the same, with publishNotReadyAddresses: true in the Service kgs.
+          # reach it anyway, with publishNotReadyAddresses: true in the Service kgs.
           readinessProbe:
             httpGet: {path: /readyz/redirects, port: http, scheme: HTTPS}
             periodSeconds: 2

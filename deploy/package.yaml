@@ -17,7 +17,8 @@ contents:
   - {src: lib/systemd/system/kgs.service, dst: /usr/lib/systemd/system/kgs.service}
   - {src: share/man/man1/*, dst: /usr/share/man/man1/}
   - {src: share/bash-completion/completions/kgs, dst: /usr/share/bash-completion/completions/kgs}
-  - {src: share/zsh/site-functions/_kgs, dst: /usr/share/zsh/site-functions/_kgs}
+  - {src: share/zsh/site-functions/_kgs, dst: /usr/share/zsh/site-functions/_kgs, packager: rpm}
+  - {src: share/zsh/site-functions/_kgs, dst: /usr/share/zsh/vendor-completions/_kgs, packager: deb}
   - {src: share/fish/vendor_completions.d/kgs.fish, dst: /usr/share/fish/vendor_completions.d/kgs.fish}
   - {src: share/doc/kgs/*, dst: /usr/share/doc/kgs/}
   - {src: share/doc/kgs/kgs.yaml, dst: /etc/kgs/kgs.yaml, type: config|noreplace}

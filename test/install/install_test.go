@@ -107,6 +107,7 @@ func TestPackages(t *testing.T) {
 	if page := run(t, nil, "gzip", "-cd", root+"/usr/share/man/man1/kgs-links-create.1.gz"); !strings.Contains(page, ".SH EXAMPLE") {
 		t.Errorf("the man page is\n%s", page)
 	}
+	only(t, root+"/usr/share/zsh/vendor-completions/_kgs") // Debian's zsh does not search site-functions in /usr/share
 	checkOthers(t, packages, kgs)
 }
 
