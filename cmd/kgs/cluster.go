@@ -31,7 +31,7 @@ func newClusterStatus(f *clientFlags) *cobra.Command {
 		Use:   "status",
 		Short: "Show the leader, the health of all nodes, and how many nodes can fail",
 		Long: `Show the leader, the health and the log position of each node, and how many nodes can
-fail before the cluster stops. With --watch, a terminal shows it anew every 2 s until
+fail before the cluster stops. With --watch, a terminal refreshes it every 2 s until
 Ctrl-C. A file or a pipe gets one block for each change, or one line with --format json.`,
 		Example: `  kgs cluster status
   kgs cluster status --watch
@@ -113,9 +113,9 @@ func newClusterReadmit(f *clientFlags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "readmit ID",
 		Short: "Let a removed node join again",
-		Long: `Let a node join again that was removed with 'kgs cluster remove'. This is only needed if the
+		Long: `Let a node join again after 'kgs cluster remove'. This is only needed if the
 cluster requires tokens. Use it before or after you start the node with an empty data
-directory and --join. 'kgs cluster join' includes it.`,
+directory and --join. 'kgs cluster join' also readmits the node.`,
 		Example: `  kgs cluster readmit n3`,
 		Args:    wantArgs("ID"),
 		RunE: f.run(func(ctx context.Context, s *session, args []string) error {

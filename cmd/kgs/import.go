@@ -51,7 +51,7 @@ start of the file. If that is ambiguous, nothing is imported: set --from.
 Exports of Dub, Kutt, Polr, Rebrandly, Short.io, tiny.cc and TinyURL are detected, too.
 
 Links from 'kgs links export' keep their keys. Links of other services keep their short
-codes with --keep-codes; if a Bitlink has several, a custom one. Rows whose code is already
+codes with --keep-codes; for Bitly, the custom code is preferred. Rows whose code is already
 in use, or cannot be a key, are refused. Creation dates, visits and owners are not imported.
 Links from Shlink forward query parameters, unless the file says otherwise.
 

@@ -122,7 +122,7 @@ func newKeysReturn(f *clientFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "return (--receipt RECEIPT KEY... | --from FILE [KEY...])",
 		Short: "Return keys that were taken and not used",
-		Long: `Return keys that were taken and not used: all of them, or none.
+		Long: `Return keys that were taken and not used. If one cannot be returned, none is.
 
 FILE ("-" for stdin) is the output of 'kgs keys take --format json'. Without KEY
 arguments, all of its keys are returned.`,

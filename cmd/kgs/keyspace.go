@@ -94,9 +94,11 @@ func newKeyspaceUpdate(f *clientFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "update NAME [--grow=true|false] [--require-receipt=true|false]",
 		Short: "Change whether a key space grows or requires receipts",
-		Long: `Change whether a key space grows: whether its keys get one character longer when all are
-used. By default, only the key space "default" grows. Or change whether a key that somebody
-has taken only gets a link with the receipt that came with it.`,
+		Long: `Change the options of a key space.
+
+With --grow, keys get one character longer when all are used. By default, only the key
+space "default" grows. With --require-receipt, creating a link under a taken key needs the
+receipt that came with the key.`,
 		Example: `  kgs keyspace update default --grow=false
   kgs keyspace update default --require-receipt`,
 		Args:              wantArgs("NAME"),
@@ -143,9 +145,9 @@ Alphabets: ` + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") 
 	cmd.Flags().StringVar(&k.Prefix, "prefix", "", "prefix of all keys")
 	cmd.Flags().BoolVar(&k.Check, "check", false, "add a check character at the end")
 	cmd.Flags().BoolVar(&k.AnyCase, "ignore-case", false, "make keys work in upper and lower case; the letters of alphabet and prefix must have one case")
-	cmd.Flags().StringVar(&blocklist, "blocklist", "", "`FILE` of words that no key may contain in any case, one per line; # starts a comment")
+	cmd.Flags().StringVar(&blocklist, "blocklist", "", "`FILE` of words that no key may contain in upper or lower case, one per line; # starts a comment")
 	cmd.Flags().Uint64Var(&k.Floor, "floor", 0, "to recreate a key space that a recovery or a restore has lost: a `POSITION` above all keys that it may have issued")
-	cmd.Flags().BoolVar(&k.RequireReceipt, "require-receipt", false, "refuse links under taken keys without the receipt that came with the key")
+	cmd.Flags().BoolVar(&k.RequireReceipt, "require-receipt", false, "require a taken key's receipt to create a link under it")
 	grow := boolFlag(cmd, "grow", "make keys one character longer when all are used")
 	create := f.run(func(ctx context.Context, s *session, args []string) error {
 		k.Name, k.Grow = args[0], grow()

@@ -22,7 +22,7 @@ type limitFlags struct {
 
 func (f *limitFlags) register(flags *pflag.FlagSet) {
 	flags.Float64Var(&f.rate, "rate-limit", 0, "requests per second under /v1 and /rest/v3 that this node accepts from one client (a token, or an address without one); 0: no limit")
-	flags.Float64Var(&f.misses, "miss-limit", 0, "keys without a link that one address may request per second before this node refuses its redirects; 0: no limit")
+	flags.Float64Var(&f.misses, "miss-limit", 0, "unknown keys per second that one address may request before this node refuses its redirects; 0: no limit")
 	flags.IntVar(&f.connections, "max-connections", 16_384, "maximum number of open client connections; further ones displace idle ones, or wait")
 	flags.StringSliceVar(&f.trustedProxies, "trusted-proxies", nil, "`CIDR,...` of proxies whose X-Forwarded-For, X-Forwarded-Proto and Forwarded are trusted (default none)")
 }

@@ -35,7 +35,7 @@ func newTokenCreate(f *clientFlags) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&token.Role, "role", "", "`ROLE`: read, keys, write or admin")
 	cmd.Flags().StringVar(&token.Name, "name", "", "owner: tokens with the same name own the same links and keys (default: the token's id)")
-	cmd.Flags().Uint64Var(&token.MaxLinks, "max-links", 0, "create no link if the owner already has this many (default no limit)")
+	cmd.Flags().Uint64Var(&token.MaxLinks, "max-links", 0, "maximum number of links that the owner may have (default no limit)")
 	cmd.Flags().DurationVar(&token.TTL, "ttl", 0, "how long the token is valid, such as 720h (default: no expiry)")
 	create := f.run(func(ctx context.Context, s *session, _ []string) error {
 		made, err := s.CreateToken(ctx, token)
@@ -87,8 +87,8 @@ func newTokenRevoke(f *clientFlags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "revoke ID",
 		Short: "Revoke a token",
-		Long: `Revoke a token permanently, given its id or the whole token. Its links and keys stay with the owner, whose other tokens
-remain valid. The last valid admin token cannot be revoked.`,
+		Long: `Revoke a token permanently, given its id or the whole token. Its links and keys stay with
+the owner, whose other tokens remain valid. The last valid admin token cannot be revoked.`,
 		Example: `  kgs token list         # shows the ids
   kgs token revoke ID`,
 		Args:              wantArgs("ID"),
