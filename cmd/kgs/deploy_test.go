@@ -49,7 +49,7 @@ func decodeYAML[T any](t *testing.T, name string, strict bool) (documents []T) {
 }
 
 // clientSettings are used by client commands, such as a node's health check.
-var clientSettings = []string{"KGS_ADDR", "KGS_CA", "KGS_TOKEN"}
+var clientSettings = []string{"KGS_ADDR", "KGS_CA", "KGS_TOKEN", "KGS_TOKEN_FILE"}
 
 // asServe checks the arguments and environment of a node like serve, and returns the resulting settings.
 func asServe(t *testing.T, args []string, env map[string]string) map[string]string {

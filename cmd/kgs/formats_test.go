@@ -45,6 +45,7 @@ var printing = map[string]struct{ args, route string }{
 	"kgs token list":              {"", "GET /v1/tokens"},
 	"kgs snapshot save":           {"new.backup", ""},
 	"kgs snapshot restore":        {"a.backup", "PUT /v1/cluster/snapshot"},
+	"kgs snapshot list":           {".", ""},
 	"kgs snapshot inspect":        {"a.backup", ""},
 	"kgs snapshot verify":         {"a.backup", ""},
 	"kgs health":                  {"", ""},
