@@ -127,6 +127,9 @@ func ResultError(r *pb.Result) error {
 	if r.Detail == "" {
 		return err
 	}
+	if r.Detail == errReceipt.Error() { // the stored text is replicated state, so it cannot change
+		return fmt.Errorf("%w: it belongs to another owner or cluster, or is damaged", err)
+	}
 	return fmt.Errorf("%w: %s", err, r.Detail)
 }
 

@@ -3,9 +3,12 @@ package fsm
 import (
 	"math"
 	"reflect"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 func drawReceipt(t *rapid.T) Receipt {
@@ -69,5 +72,11 @@ func TestReceiptFindsTheLease(t *testing.T) {
 		got, ok := r.lease(pos)
 		equal(t, got, want)
 		equal(t, ok, want != 0)
+	}
+}
+
+func TestRefusalOfReceiptMentionsOwner(t *testing.T) {
+	if err := ResultError(refuse(pb.Code_INVALID_RECEIPT, "%v", errReceipt)); !strings.Contains(err.Error(), "another owner") {
+		t.Error(err)
 	}
 }
