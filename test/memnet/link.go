@@ -77,3 +77,13 @@ func (l *link) carry(n int) (bytes int, took time.Duration) {
 	}
 	return bytes, took
 }
+
+// window returns how many bytes of a connection may be in transit. As in TCP, they are fewer on a poor link.
+func (l *link) window() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.rate > 0 || l.loss > 0 {
+		return 10 * packetSize
+	}
+	return window
+}

@@ -129,7 +129,7 @@ func (s *stream) tryWrite(p []byte) (n int, wait func(), err error) {
 	case len(p) == 0:
 		return 0, nil, nil
 	}
-	if n = min(len(p), window-s.bytes); n == 0 {
+	if n = min(len(p), s.link.window()-s.bytes); n <= 0 {
 		return 0, waiter(s.changed, relinked, s.writeBy), nil
 	}
 	n, took := s.link.carry(n)

@@ -16,7 +16,7 @@ var fixes = []bug{
 		pkg: "./cluster", run: "TestAJoinerOutlastsARefusalForLackOfNews", profile: "admins"},
 	{name: "full-first-start", words: "a new cluster on full disks is not set up when there is space again",
 		edits: []edit{{"cluster/bootstrap_state.go", "		if ctx.Err() != nil || !n.leads(term) {\n			return false\n", "		if true {\n			return false\n"}},
-		pkg:   "./test", run: "TestDiskFullAtTheFirstStart", profile: "admins"},
+		pkg:   "./test", run: "TestDiskFullAtTheFirstStart", profile: "writes"},
 	{name: "old-links-after-restart", words: "a node that has just started serves links as they were at its last flush",
 		edits: []edit{
 			{"cluster/catchup.go", "	if n.settling.over.Load() {\n		return nil\n", "	if true {\n		return nil\n"},
@@ -47,8 +47,10 @@ var fixes = []bug{
 		edits: []edit{{"fsm/grow.go", "	beginAt(next, row.NextBurned)\n", ""}},
 		pkg:   "./fsm", run: "TestGrowthThatWasLost$", profile: "recoveries"},
 	{name: "alias-in-two-cases", words: "an alias that is older than a case-insensitive key space is given again in lower case",
-		edits: []edit{{"fsm/links.go", " || written != alias && m.uses(3) && m.batch.Has(store.Links, []byte(written)) {", " {"}},
-		pkg:   "./fsm", run: "TestAliasesOfBeforeACaseInsensitiveKeyspace|TestOneLinkAWord", profile: "long lives"},
+		edits: []edit{
+			{"fsm/links.go", "		if !taken && s.row.ClaimFrom != ", "		if false && s.row.ClaimFrom != "},
+			{"fsm/links.go", " || written != alias && m.uses(3) && m.batch.Has(store.Links, []byte(written)) {", " {"}},
+		pkg: "./fsm", run: "TestAliasesOfBeforeACaseInsensitiveKeyspace|TestOneLinkAWord", profile: "partitions"},
 	{name: "wrong-clock-leads", words: "a leader whose clock is wrong stamps entries",
 		edits: []edit{{"cluster/clock.go", "	case sure && wrong == 0:\n", "	case wrong == 0 || sure || !sure:\n"}},
 		pkg:   "./test", run: "TestTheLeadersClockJumps", profile: "wrong clocks"},

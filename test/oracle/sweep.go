@@ -11,7 +11,7 @@ import (
 func Names(h *History, r Rules) []string {
 	links := pastOf(effects(h.Ops(), r)).links
 	for _, op := range h.Ops() {
-		if op.Kind == Create && op.Alias != "" && links[op.Alias] == nil {
+		if op.Kind == Create && op.Alias != "" && op.Limits == "" && links[op.Alias] == nil {
 			links[op.Alias] = nil // refused: must be absent
 		}
 	}

@@ -52,12 +52,50 @@ var (
 		if why := n.w.write(resumesWithin); why != "" {
 			n.w.violate("liveness", "only the leader %s has vanished, and no write within %s: %s", p.member.id, resumesWithin, why)
 		}
+		for _, q := range n.w.alive() { // while the logs differ
+			if n.random.IntN(3) == 0 {
+				n.w.note("a snapshot: %s: %v", q.member.id, q.node.Snapshot())
+			}
+		}
 		time.Sleep(n.between(0, 3*time.Second))
 		n.w.net.HealAll()
 		n.w.judgeReturn(p.member)
 		if before.leader == p {
 			n.w.gaveBack = append(n.w.gaveBack, await(time.Second, func() bool { return p.regained() > regained }))
 		}
+	}}
+	// slowReturn: a follower catches up over a link that is a few times as fast as the log grows.
+	slowReturn = &fault{name: "a follower returns over a narrow link", alone: true, run: func(n *nemesis, name string) {
+		p, before := n.healthy(n.follower)
+		if p == nil || before.leader == nil {
+			return
+		}
+		n.w.net.Limit(before.leader.member.id, p.member.id, 60_000)
+		n.kill(name, keepUnsynced, n.between(2*time.Second, 5*time.Second), p)
+		n.settle()
+		n.w.net.HealAll()
+	}}
+	// crashLoop: no process of a node lives for long. Its log must not grow without bound meanwhile.
+	crashLoop = &fault{name: "a node crashes again and again", alone: true, run: func(n *nemesis, name string) {
+		p, _ := n.healthy(n.either)
+		if p == nil {
+			return
+		}
+		var middle uint64
+		for life := range 6 {
+			if life == 3 {
+				middle = n.w.newest()
+			}
+			n.kill(name, keepUnsynced, time.Millisecond, p)
+			time.Sleep(n.between(time.Second, 2*time.Second))
+			if p = n.w.up(p.member); p == nil {
+				return // it has said why
+			}
+		}
+		if index, _ := p.disk.newestSnapshot(); index+n.w.plan.snapshotEach < middle {
+			n.w.violate("bounded log", "the last snapshot of %s ends at %d, and the log reached %d three starts ago", p.member.id, index, middle)
+		}
+		n.w.counts.checked("bounded log", 1)
 	}}
 	// stuckLeader: the leader's disk hangs until another node has taken over.
 	stuckLeader = &fault{name: "the leader's disk hangs for good", alone: true, run: func(n *nemesis, name string) {

@@ -63,6 +63,9 @@ func (n *nemesis) askRemoval(m *member, through *process, timeout time.Duration)
 	certain := m.certain
 	m.certain = false
 	n.w.mu.Unlock()
+	if n.random.IntN(3) == 0 { // the leader's answer may be lost
+		defer time.AfterFunc(n.between(0, 2*time.Millisecond), func() { n.w.net.KillConns(through.member.id) }).Stop()
+	}
 	a := n.w.send(through, request{method: http.MethodDelete, path: "/v1/cluster/nodes/" + m.id, timeout: timeout})
 	n.w.note("%s is to be removed, through %s: %d %s", m.id, through.member.id, a.status, a.body)
 	if certain && a.code() == "node_not_found" {

@@ -41,6 +41,7 @@ type profile struct {
 	quiet    bool  // snapshots are few, so that states on disk are old
 	busy     bool  // snapshots are frequent, so that a node that was away needs one
 	badStart bool  // the first start meets a fault
+	migrates bool  // a user imports aliases and creates a key space for them
 	users    bool  // others than clients do all that there is to do
 	sizes    []int // of the cluster at first; nil: three, sometimes five
 }
@@ -84,6 +85,9 @@ func newPlan(seed uint64, length time.Duration) plan {
 	}
 	if !p.profile.calm {
 		p.applies = []time.Duration{0, time.Millisecond, 20 * time.Millisecond}[random.IntN(3)]
+	}
+	if random.IntN(2) == 0 && p.profile.busy { // a snapshot leaves almost nothing of the log
+		p.trailing = 1
 	}
 	return p
 }

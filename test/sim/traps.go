@@ -57,6 +57,7 @@ func (w *world) spring(p *process, kind writeKind, f *fate) {
 		return
 	}
 	w.note("%s writes %s: %s", p.member.id, kind, t.mishap)
+	p.disk.faults.set(func(f *diskFaults) { f.meets++ })
 	die := func() {
 		if w.end(p, t.random.IntN(3)*40) {
 			time.AfterFunc(time.Duration(t.random.Int64N(int64(time.Second))), func() { w.start(p.member) })

@@ -269,6 +269,8 @@ func (w *world) failed(p *process, err error) {
 	switch {
 	case standing == foreign, standing == ill, refused && standing == leaving:
 		return
+	case !refused && standing == settled && p.disk.faults.met() == 0 && !errors.Is(err, cluster.ErrDiskFull):
+		w.violate("availability", "%s has a sound disk, and its process ended: %v", p.member.id, err)
 	case refused && standing == invited:
 		w.stands(p.member, joining)
 		w.violate("membership", "%s was removed and joins with an empty disk, and was ended by the others: %v", p.member.id, err)
