@@ -22,16 +22,17 @@ func main() {
 	sim := flag.Bool("sim", false, "try each bug with the simulation, not with the test that is named with it")
 	seeds := flag.Int("seeds", 250, "with -sim: use the seeds below this one")
 	tries := flag.Int("tries", 250, "with -sim: the most seeds to try for a bug")
+	skip := flag.Int("skip", 0, "with -sim: leave out this many of those, to continue an earlier run")
 	limit := flag.Duration("for", 10*time.Minute, "with -sim: the longest time for a bug")
 	flag.Parse()
-	if *seeds < 1 || *tries < 1 {
-		fmt.Fprintln(os.Stderr, "mutants: -seeds and -tries must be at least 1")
+	if *skip < 0 || *skip >= min(*seeds, *tries) {
+		fmt.Fprintln(os.Stderr, "mutants: no seed is left: -skip must be at least 0, and less than -seeds and -tries")
 		os.Exit(2)
 	}
 	var err error
 	if *sim {
 		err = run("mutants-sim", slices.Concat(bugs, fixes), flag.Args(), enough, *limit, func(b bug) []trial {
-			return simulated(b, *seeds)[:min(*seeds, *tries)]
+			return simulated(b, *seeds)[*skip:min(*seeds, *tries)]
 		})
 	} else {
 		err = run("mutants", bugs, flag.Args(), 1, testLimit, named)
