@@ -40,6 +40,9 @@ package: ## a .deb, an .rpm and a tarball in bin/packages; for other machines: G
 # Prints each package when it is done, and failed or skipped tests at the end.
 TEST := go run $(GOTESTSUM) --format pkgname --format-hide-empty-pkg --
 
+# Clusters in virtual time allocate much and keep little.
+test sim mutants mutants-sim: export GOGC ?= 300
+
 test: ## the tests that need nothing but Go, in three minutes
 	@$(TEST) -timeout 30m $(filter-out $(REAL),$(shell go list ./...))
 	@echo "make test-real runs the others: browser $(notdir $(REAL))"
