@@ -82,7 +82,7 @@ func FuzzURL(f *testing.F) {
 	})
 }
 
-// checkLocation checks that the redirect differs from the URL only in the encoding of non-ASCII characters.
+// checkLocation checks that the redirect differs from the URL only in the encoding of characters that no URI has.
 func checkLocation(t *testing.T, raw, sent string) {
 	t.Helper()
 	from, _ := parseTarget(raw)
@@ -94,12 +94,12 @@ func checkLocation(t *testing.T, raw, sent string) {
 			return char
 		})
 	}
-	if !isVisibleASCII(sent) || isVisibleASCII(raw) && sent != raw || err != nil || from != to || plain(raw) != plain(sent) {
+	if !isVisibleASCII(sent) || isURI(raw) && sent != raw || err != nil || from != to || plain(raw) != plain(sent) {
 		t.Fatalf("%q redirects to %q", raw, sent)
 	}
 }
 
-var escaped = regexp.MustCompile(`%[89A-F][0-9A-F]`)
+var escaped = regexp.MustCompile(`%([89A-F][0-9A-F]|22|3[CE]|5E|60|7[B-D])`)
 
 // checkAccepted checks an accepted URL with other parsers.
 func checkAccepted(t *testing.T, raw, host string) {

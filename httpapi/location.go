@@ -9,9 +9,9 @@ import (
 
 // location returns a URL in the form for a header: ASCII only, with the host in Punycode and all other
 // characters percent-encoded, as browsers encode them. Clients disagree about the encoding of a header, so
-// non-ASCII bytes would send many of them to the wrong page. ASCII characters stay as they are.
+// non-ASCII bytes would send many of them to the wrong page.
 func location(raw string) string {
-	if isASCII(raw) {
+	if isURI(raw) {
 		return raw
 	}
 	scheme, rest, _ := strings.Cut(raw, "://")
@@ -19,12 +19,12 @@ func location(raw string) string {
 	if end < 0 {
 		end = len(rest)
 	}
-	return escapeNonASCII(scheme + "://" + asciiAuthority(rest[:end]) + rest[end:])
+	return escapeURI(scheme + "://" + asciiAuthority(rest[:end]) + rest[end:])
 }
 
 // asciiAuthority converts the host in host[:port] to Punycode. It returns authority if that is impossible.
 func asciiAuthority(authority string) string {
-	if isASCII(authority) {
+	if isURI(authority) {
 		return authority
 	}
 	host, port := authority, ""
@@ -41,10 +41,22 @@ func asciiAuthority(authority string) string {
 	return host + port
 }
 
-func escapeNonASCII(text string) string {
+// notInURI marks the bytes that are encoded. Strict clients, such as Java's, refuse a redirect with one of
+// the ASCII characters. The backslash stays, because browsers take it for a slash.
+var notInURI = func() (set [256]bool) {
+	for c := range set {
+		set[c] = c >= utf8.RuneSelf || strings.ContainsRune("\"<>^`{|}", rune(c))
+	}
+	return set
+}()
+
+// escapeURI leaves the ASCII characters of the fragment alone, because scripts read it without decoding it.
+func escapeURI(text string) string {
 	var escaped strings.Builder
-	for i := range len(text) {
-		if c := text[i]; c < utf8.RuneSelf {
+	inFragment := false
+	for _, c := range []byte(text) {
+		inFragment = inFragment || c == '#'
+		if !notInURI[c] || inFragment && c < utf8.RuneSelf {
 			escaped.WriteByte(c)
 		} else {
 			fmt.Fprintf(&escaped, "%%%02X", c)
@@ -53,20 +65,12 @@ func escapeNonASCII(text string) string {
 	return escaped.String()
 }
 
-// isASCII runs for every redirect, so it reads eight bytes at a time. The last eight may overlap with others.
-func isASCII(text string) bool {
-	if len(text) < 8 {
-		return strings.IndexFunc(text, func(r rune) bool { return r >= utf8.RuneSelf }) < 0
+// isURI reports whether text needs no encoding.
+func isURI(text string) bool {
+	for _, c := range []byte(text) {
+		if notInURI[c] {
+			return false
+		}
 	}
-	all := eightBytes(text[len(text)-8:])
-	for ; len(text) >= 8; text = text[8:] {
-		all |= eightBytes(text)
-	}
-	return all&0x8080_8080_8080_8080 == 0
-}
-
-func eightBytes(text string) uint64 {
-	_ = text[7] // one bounds check
-	return uint64(text[0]) | uint64(text[1])<<8 | uint64(text[2])<<16 | uint64(text[3])<<24 |
-		uint64(text[4])<<32 | uint64(text[5])<<40 | uint64(text[6])<<48 | uint64(text[7])<<56
+	return true
 }

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -14,9 +13,10 @@ func TestLocationIsASCII(t *testing.T) {
 		{"https://de.example/wiki/Zürich", "https://de.example/wiki/Z%C3%BCrich"},
 		{"https://Bücher.example:8443/ü?q=ä+b%2fc&d=日#é", "https://xn--bcher-kva.example:8443/%C3%BC?q=%C3%A4+b%2fc&d=%E6%97%A5#%C3%A9"},
 		{"http://日本。example", "http://xn--wgv71a.example"},
-		{"https://b%C3%BCcher.example/é", "https://b%C3%BCcher.example/%C3%A9"}, // already ASCII, like the next
-		{"https://a.example/100%/%zz/%C3%A9?a={b}|c^`d'+%20%2F#!/x?y", "https://a.example/100%/%zz/%C3%A9?a={b}|c^`d'+%20%2F#!/x?y"},
-		{"https://a.example/👍/{id}", "https://a.example/%F0%9F%91%8D/{id}"},
+		{"https://b%C3%BCcher.example/é", "https://b%C3%BCcher.example/%C3%A9"}, // already ASCII
+		{"https://a.example/100%/%zz/%C3%A9?a={b}|c^`d'+%20%2F#!/x?y", "https://a.example/100%/%zz/%C3%A9?a=%7Bb%7D%7Cc%5E%60d'+%20%2F#!/x?y"},
+		{"https://a.example/a?x[]=1|2#3|4", "https://a.example/a?x[]=1%7C2#3|4"},
+		{"https://a.example/👍/{id}", "https://a.example/%F0%9F%91%8D/%7Bid%7D"},
 		{"https://a.example?é", "https://a.example?%C3%A9"},
 	} {
 		node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: c.url}, "def": {Url: c.url, ForwardQuery: true}}}
@@ -34,18 +34,4 @@ func TestLocationIsASCII(t *testing.T) {
 		t.Fatal(err)
 	}
 	send(t, s, "POST", "/v1/links", `{"url":"https://a.example/"}`).wantStatus(201).wantHeader("Location", "https://xn--krz-hoa.example/g00000")
-}
-
-func TestIsASCII(t *testing.T) {
-	for length := range 30 {
-		text := strings.Repeat("a", length)
-		if !isASCII(text) {
-			t.Errorf("%q is not", text)
-		}
-		for i := range length {
-			if isASCII(text[:i] + "\x80" + text[i+1:]) {
-				t.Errorf("byte %d of %d is overlooked", i, length)
-			}
-		}
-	}
 }

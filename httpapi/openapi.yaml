@@ -1106,7 +1106,7 @@ components:
     X-Kgs-Node: {description: The answering node., required: true, schema: NodeName, example: n1}
     X-Kgs-Index: {description: 'The log index of the change or of its refusal. For a list, the log index up to which it is complete.', schema: {type: integer}, example: 12}
     X-Kgs-Age: {description: 'Sent by nodes that are not the leader: the milliseconds since they last heard from it.', schema: {type: integer}, example: 42}
-    X-Kgs-Target: {description: 'The stored URL, percent-encoded as a whole. Sent only if it has non-ASCII characters.', schema: {type: string}}
+    X-Kgs-Target: {description: 'The stored URL, percent-encoded as a whole. Sent only if it has characters that redirects encode.', schema: {type: string}}
     X-Kgs-Receipt: {description: 'The receipt of a plain text response, up to 12,000 characters.', schema: {type: string}}
     Idempotent-Replay: {description: 'An earlier request with this Idempotency-Key made the change.', schema: {type: string, const: 'true'}}
     Allow: {description: The supported methods., schema: {type: string}, example: 'GET, HEAD'}

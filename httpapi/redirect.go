@@ -65,7 +65,7 @@ func (s *Server) redirect(ctx context.Context, c echo.Context) error {
 			target = withQuery(target, r.URL.RawQuery)
 		}
 		header["Location"] = []string{location(target)}
-		if !isVisit && !isASCII(link.Url) { // for client.Resolve
+		if !isVisit && !isURI(link.Url) { // for client.Resolve
 			header["X-Kgs-Target"] = []string{url.PathEscape(link.Url)}
 		}
 	}
