@@ -88,7 +88,7 @@ func dev(ctx context.Context, c devConfig, changed func(flag string) bool) (err 
 		}
 		c.temporary = true
 		defer func() { err = c.deleteData(err) }()
-	} else if err := os.MkdirAll(c.dataDir, 0o750); err != nil {
+	} else if err := os.MkdirAll(c.dataDir, 0o700); err != nil {
 		return fmt.Errorf("--data-dir: %w", err)
 	}
 	if err := c.recall(changed); err != nil {

@@ -124,5 +124,5 @@ func (c devConfig) remember() error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(c.memoryPath(), append(data, '\n'), 0o640)
+	return os.WriteFile(c.memoryPath(), append(data, '\n'), 0o600)
 }

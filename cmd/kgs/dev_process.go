@@ -23,10 +23,10 @@ type nodeProcess struct {
 
 // startNode starts a node and copies the errors in its log to notes.
 func startNode(binary string, n devNode, notes io.Writer) (process, error) {
-	if err := os.MkdirAll(n.dir, 0o750); err != nil {
+	if err := os.MkdirAll(n.dir, 0o700); err != nil {
 		return nil, err
 	}
-	log, err := os.OpenFile(n.logPath(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o640)
+	log, err := os.OpenFile(n.logPath(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, err
 	}
