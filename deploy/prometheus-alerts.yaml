@@ -183,11 +183,12 @@ groups:
             restart it. New connections fail once the certificate has expired.
 
       - alert: KgsLeaderChanges
-        expr: max by (job) (increase(kgs_leader_changes_total{job="kgs"}[1h])) > 5
+        expr: max by (job) (increase(kgs_leader_changes_total{job="kgs"}[1h])) > 5 or sum by (job) (increase(kgs_leadership_lost_total{job="kgs"}[1h])) > 5
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} changes of leadership in an hour"
           description: >-
+            kgs_leadership_lost_total and kgs_delays_total show the reasons.
             Look for a slow disk (raft_boltdb_store_logs_seconds), a starved processor or a lossy network
             (raft_replication_heartbeat_seconds). A larger --heartbeat and --election tolerate longer delays.
 
