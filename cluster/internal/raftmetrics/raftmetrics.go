@@ -57,7 +57,7 @@ var exported = []metric{
 	{"raft.snapshot.takeSnapshot", "raft_snapshot_take_snapshot_seconds", secondsKind, "Duration of taking a snapshot, including the truncation of the log."},
 	{"raft.snapshot.persist", "raft_snapshot_persist_seconds", secondsKind, "Duration of flushing the state for a snapshot."},
 	{"raft.compactLogs", "raft_compact_logs_seconds", secondsKind, "Duration of truncating the log after a snapshot."},
-	{"raft.replication.appendEntries.rpc", "raft_replication_append_entries_rpc_seconds", secondsKind, "Duration of sending entries to a peer, including its answer."},
+	{"raft.replication.roundTrip", "raft_replication_append_entries_rpc_seconds", secondsKind, "Duration of sending entries to a peer, including its answer."},
 	{"raft.replication.heartbeat", "raft_replication_heartbeat_seconds", secondsKind, "Duration of a heartbeat to a peer, including its answer."},
 	{"raft.replication.installSnapshot", "raft_replication_install_snapshot_seconds", secondsKind, "Duration of sending a snapshot to a lagging peer."},
 	{"raft.boltdb.storeLogs", "raft_boltdb_store_logs_seconds", secondsKind, "Duration of a write to the log file, including fdatasync."},
@@ -92,6 +92,12 @@ func Register(registry prometheus.Registerer) error {
 	// With this configuration, names have no prefix and timers report seconds.
 	_, err := metrics.NewGlobal(&metrics.Config{TimerGranularity: time.Second, FilterDefault: true}, sink)
 	return err
+}
+
+// ObserveAppend records the round trip of an append that was sent at start. Raft's own measurement
+// includes the time for which the transport holds its call, and misses parallel appends.
+func ObserveAppend(peer string, start time.Time) {
+	metrics.MeasureSinceWithLabels([]string{"raft", "replication", "roundTrip"}, start, []metrics.Label{{Name: peerLabel, Value: peer}})
 }
 
 // sink implements metrics.MetricSink. Raft calls it for each entry and heartbeat, so finding a

@@ -25,6 +25,7 @@ type Hooks struct {
 // only what needs no knowledge of raft's state.
 func (t *Transport) Attach(r *raft.Raft, log raft.LogStore, snaps *snapshots.Store, logger hclog.Logger, h Hooks) {
 	n := node{r, log, &t.snapshot}
+	t.idle.timeout.Store(int64(r.ReloadableConfig().HeartbeatTimeout))
 	t.leads.Store(new(n.leads))
 	t.complete.Store(&h.KnowsCommitted)
 	t.told.Store(&h.Appended)

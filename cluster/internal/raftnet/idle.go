@@ -15,14 +15,17 @@ import (
 // Instead, the transport parks raft's call once the follower has acknowledged that the whole log is
 // committed. Until there are new entries, the parked append is sent in place of each heartbeat. It
 // tells the follower that its state is still current, which a heartbeat does not.
+//
+// The leader's heartbeats may be too rare for a follower with a shorter heartbeat timeout. So followers
+// state their timeout, and calls are only parked for those that wait at least as long as the leader.
 
-// parkLimit bounds how long a call is parked, because raft does not tell the transport when it
-// stops replicating.
+// parkLimit bounds the time between two appends to a peer, however long the heartbeat timeout is.
 const parkLimit = 2 * time.Second
 
 // idlePeers holds the parked appends. The zero value is ready to use.
 type idlePeers struct {
-	awake atomic.Int32 // callers of StayAwake
+	awake   atomic.Int32 // callers of StayAwake
+	timeout atomic.Int64 // this node's heartbeat timeout; 0 until Attach
 
 	mu     sync.Mutex
 	last   uint64 // index of the entry that was stored last
@@ -32,6 +35,35 @@ type idlePeers struct {
 type parkedAppend struct {
 	request raft.AppendEntriesRequest
 	woken   chan struct{}
+	overdue *time.Timer // ends the call unless heartbeats are answered
+}
+
+// limit returns how long a call stays parked without an answered heartbeat. Then it reaches the peer
+// on another connection, before the peer starts an election.
+func (i *idlePeers) limit() time.Duration { return min(time.Duration(i.timeout.Load())/3, parkLimit) }
+
+// stateTimeout adds this node's heartbeat timeout to the answer to an empty append. It takes the place
+// of the node's address, which raft does not read in answers.
+func (t *Transport) stateTimeout(rpc *raft.RPC) {
+	from, to := make(chan raft.RPCResponse, 1), rpc.RespChan
+	rpc.RespChan = from
+	go func() {
+		select {
+		case answer := <-from:
+			if resp, ok := answer.Response.(*raft.AppendEntriesResponse); ok {
+				resp.Addr = []byte(time.Duration(t.idle.timeout.Load()).String())
+			}
+			to <- answer // buffered
+		case <-t.closed:
+		}
+	}()
+}
+
+// heartbeatsSuffice reports whether the peer that answered has at least this node's heartbeat timeout.
+// Older nodes do not state theirs.
+func (i *idlePeers) heartbeatsSuffice(resp *raft.AppendEntriesResponse) bool {
+	timeout, err := time.ParseDuration(string(resp.Addr))
+	return err == nil && int64(timeout) >= i.timeout.Load()
 }
 
 // park registers an empty append. It returns nil if raft has other work for the peer.
@@ -44,7 +76,7 @@ func (i *idlePeers) park(id raft.ServerID, request *raft.AppendEntriesRequest) *
 	if i.parked == nil {
 		i.parked = map[raft.ServerID]*parkedAppend{}
 	}
-	i.parked[id] = &parkedAppend{*request, make(chan struct{})}
+	i.parked[id] = &parkedAppend{*request, make(chan struct{}), time.NewTimer(i.limit())}
 	return i.parked[id]
 }
 
@@ -85,7 +117,7 @@ func (t *Transport) appendEmpty(id raft.ServerID, target raft.ServerAddress, arg
 	if err := t.appendPart(id, target, args, resp); err != nil || !resp.Success {
 		return err
 	}
-	if args.LeaderCommitIndex < args.PrevLogEntry || IsPartial(args) || !t.waitWhileIdle(id, args) {
+	if args.LeaderCommitIndex < args.PrevLogEntry || IsPartial(args) || !t.idle.heartbeatsSuffice(resp) || !t.waitWhileIdle(id, args) {
 		return nil
 	}
 	// Raft renews the leader's lease when this call succeeds, so the old answer is not enough.
@@ -107,7 +139,7 @@ func (t *Transport) waitWhileIdle(id raft.ServerID, args *raft.AppendEntriesRequ
 	}
 	select {
 	case <-p.woken:
-	case <-time.After(parkLimit):
+	case <-p.overdue.C:
 	}
 	return true
 }
@@ -115,9 +147,13 @@ func (t *Transport) waitWhileIdle(id raft.ServerID, args *raft.AppendEntriesRequ
 // heartbeat sends a heartbeat, or the parked append in its place.
 func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if p := t.idle.get(id); p != nil && p.request.Term == args.Term {
+		if leads := t.leads.Load(); leads != nil && !(*leads)(args.Term) {
+			t.idle.wake(id, p) // raft only stops the heartbeats once the call has returned
+		}
 		request := p.request
 		err := t.appendPart(id, target, &request, resp)
 		if err == nil && resp.Success {
+			p.overdue.Reset(t.idle.limit())
 			return nil
 		}
 		t.idle.wake(id, p) // raft finds out what the peer lacks

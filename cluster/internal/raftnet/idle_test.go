@@ -6,7 +6,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/go-metrics/compat"
 	"github.com/hashicorp/raft"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/raftmetrics"
 )
 
 // idleLease is the heartbeat timeout and lease in these tests.
@@ -14,15 +18,24 @@ const idleLease = time.Second
 
 // withIdleRig runs a test on a cluster whose appends are parked.
 func withIdleRig(t *testing.T, test func(t *testing.T, r *rig, leader *rigNode)) {
+	withTunedIdleRig(t, func(*raft.Config) {}, test)
+}
+
+// withTunedIdleRig is withIdleRig with other settings. Node c does not win the first election.
+func withTunedIdleRig(t *testing.T, tune func(*raft.Config), test func(t *testing.T, r *rig, leader *rigNode)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, rigConfig{inFlight: 1, timeout: Timeout, tune: func(c *raft.Config) {
 			c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = idleLease, idleLease, idleLease
+			tune(c)
 		}})
 		defer r.stop()
 		for _, n := range r.nodes {
 			n.transport.away.wanted.Store(new(node{raft: n.raft}.replicatesTo))
+			n.transport.idle.timeout.Store(int64(n.raft.ReloadableConfig().HeartbeatTimeout))
 		}
+		r.nodes[2].transport.standsBack.Store(new(func() bool { return true }))
 		leader := r.leader(time.Minute)
+		r.nodes[2].transport.standsBack.Store(nil)
 		<-time.After(parkLimit / 4)
 		test(t, r, leader)
 	})
@@ -101,4 +114,83 @@ func TestATransferDoesNotWaitForAParkedAppend(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// longestSilence returns the longest time without contact that a follower has during a period.
+func (r *rig) longestSilence(leader *rigNode, period time.Duration) (longest time.Duration) {
+	for end := time.Now().Add(period); time.Now().Before(end); <-time.After(10 * time.Millisecond) {
+		for _, n := range r.nodes {
+			if n != leader {
+				longest = max(longest, time.Since(n.raft.LastContact()))
+			}
+		}
+	}
+	return longest
+}
+
+// Raft sends heartbeats until the parked call returns. They would keep the followers from electing a leader.
+func TestALeaderThatStepsDownFallsSilent(t *testing.T) {
+	withIdleRig(t, func(t *testing.T, r *rig, leader *rigNode) {
+		leader.transport.standsBack.Store(new(func() bool { return true }))
+		// Like the end of the lease, this request changes neither the term nor the log.
+		leader.transport.requests <- raft.RPC{
+			Command:  &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: leader.raft.CurrentTerm()},
+			RespChan: make(chan raft.RPCResponse, 1),
+		}
+		if silence := r.longestSilence(leader, idleLease); silence < idleLease*3/4 {
+			t.Errorf("the followers have had no contact for only %s", silence)
+		}
+	})
+}
+
+// Nodes have different timeouts while an admin changes the setting on one after the other.
+func TestAFollowerWithAShorterTimeoutKeepsItsLeader(t *testing.T) {
+	const short = idleLease / 10
+	withTunedIdleRig(t, func(c *raft.Config) {
+		if c.LocalID == "c" {
+			c.HeartbeatTimeout, c.LeaderLeaseTimeout = short, short
+		}
+	}, func(t *testing.T, r *rig, _ *rigNode) {
+		for range 100 {
+			<-time.After(short / 4)
+			if silence := time.Since(r.nodes[2].raft.LastContact()); silence >= short {
+				t.Fatalf("no contact for %s", silence)
+			}
+		}
+	})
+}
+
+// One connection may hang while others work, for example after it has lost several packets.
+func TestAFollowerKeepsItsLeaderWhileAHeartbeatHangs(t *testing.T) {
+	withIdleRig(t, func(t *testing.T, r *rig, leader *rigNode) {
+		var hung atomic.Bool
+		leader.transport.complete.Store(new(func(uint64) bool { // called before an append is sent
+			if !hung.Swap(true) {
+				<-time.After(2 * idleLease)
+			}
+			return true
+		}))
+		if silence := r.longestSilence(leader, 3*idleLease); silence >= idleLease {
+			t.Errorf("no contact for %s", silence)
+		}
+	})
+}
+
+func TestTheDurationOfAppendsExcludesParking(t *testing.T) {
+	registry := prometheus.NewRegistry()
+	if err := raftmetrics.Register(registry); err != nil {
+		t.Fatal(err)
+	}
+	defer metrics.NewGlobal(&metrics.Config{}, &metrics.BlackholeSink{})
+	withIdleRig(t, func(*testing.T, *rig, *rigNode) {})
+	families, _ := registry.Gather()
+	for _, f := range families {
+		if f.GetName() == "raft_replication_append_entries_rpc_seconds" {
+			if sum := f.Metric[0].Histogram.GetSampleSum(); sum > 0 {
+				t.Errorf("appends took %g s on a network without delay", sum)
+			}
+			return
+		}
+	}
+	t.Error("no append was measured")
 }

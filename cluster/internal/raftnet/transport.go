@@ -28,6 +28,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
+	"github.com/kgs-cluster/kgs/cluster/internal/raftmetrics"
 )
 
 var errDeposed = errors.New("this node no longer leads in the term of the entries")
@@ -133,8 +134,13 @@ func (t *Transport) receive() {
 			if request, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok && t.receiver.Load() != nil {
 				t.installs.Go(func() { t.install(t.receiver.Load(), rpc, request) })
 			} else {
-				if request, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && t.told.Load() != nil && !isHeartbeat(request) {
-					(*t.told.Load())(request)
+				if request, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && !isHeartbeat(request) {
+					if told := t.told.Load(); told != nil {
+						(*told)(request)
+					}
+					if len(request.Entries) == 0 && t.idle.timeout.Load() != 0 {
+						t.stateTimeout(&rpc)
+					}
 				}
 				waiting = append(waiting, waitingRequest{rpc, time.Now()})
 			}
@@ -247,7 +253,11 @@ func (t *Transport) append(id raft.ServerID, target raft.ServerAddress, args *ra
 	}
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
 	round := t.quorum.latest()
+	start := time.Now()
 	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
+	if err == nil && !isHeartbeat(args) {
+		raftmetrics.ObserveAppend(string(id), start)
+	}
 	t.away.note(id, args.Term, err)
 	if err == nil && resp.Term == args.Term {
 		t.quorum.add(id, confirmation{args.Term, round})
