@@ -65,7 +65,7 @@ func startChild(t *testing.T, name string, args any, prefix ...string) error {
 	line := slices.Concat(prefix, os.Args[:1])
 	cmd := exec.Command(line[0], line[1:]...)
 	// kgs sets the same GOGC for itself, with a lower memory limit.
-	cmd.Env = append(os.Environ(), "GOGC=800", "GOMEMLIMIT=1GiB", childEnv+"="+name, childArgsEnv+"="+string(data))
+	cmd.Env = append(os.Environ(), "GOGC=800", "GOMEMLIMIT=2GiB", childEnv+"="+name, childArgsEnv+"="+string(data))
 	said := &proc.Output{}
 	cmd.Stderr = said
 	stdin, err := cmd.StdinPipe()

@@ -10,6 +10,7 @@ import (
 func idleCPU(b *bench) (measure, error) {
 	b.kgs()
 	return func() (sample, error) {
+		settle(pidsOf(b.kgs())...) // a node may just have restarted
 		node := b.kgs().Leader()
 		leader, follower := startCPUMeter(node.Pid()), startCPUMeter(b.otherThan(node).Pid())
 		time.Sleep(b.duration)

@@ -73,7 +73,7 @@ func runPostgres(t *testing.T, program string, args ...string) (string, error) {
 	}
 	err = startServer(t, port, "postgres", filepath.Join(bin, "postgres"), "-D", dir, "-p", strconv.Itoa(port), "-k", dir,
 		"-c", "listen_addresses=127.0.0.1", "-c", "max_connections=300", "-c", "shared_buffers=256MB",
-		"-c", "fsync=on", "-c", "synchronous_commit=on")
+		"-c", "max_wal_size=8GB", "-c", "fsync=on", "-c", "synchronous_commit=on")
 	return fmt.Sprintf("host=127.0.0.1 port=%d user=bench dbname=postgres sslmode=disable", port), err
 }
 
@@ -133,7 +133,8 @@ func onPostgres(server func(*bench) (string, error), clients int, query pgQuery)
 			if err != nil {
 				return nil, err
 			}
-			return s, pgExec(b.ctx, at, `VACUUM`, `CHECKPOINT`) // now, and not while others are measured
+			// Return the keys, and do the background work now instead of while others are measured.
+			return s, pgExec(b.ctx, at, `INSERT INTO unused_keys SELECT key FROM used_keys`, `TRUNCATE used_keys`, `VACUUM`, `CHECKPOINT`)
 		}, err
 	}
 }

@@ -55,7 +55,7 @@ type Row struct {
 	Least       float64   `json:"least"`           // of the rounds' judged values
 	Most        float64   `json:"most"`
 	Reached     bool      `json:"reached"`              // in all rounds
-	Undecided   bool      `json:"undecided,omitempty"`  // reached in some rounds
+	Undecided   bool      `json:"undecided,omitempty"`  // reached in only some rounds, or with errors
 	Errors      int       `json:"errors"`               // failed operations of both sides
 	KgsCPU      float64   `json:"kgs_cpu_us,omitempty"` // see serverCPU
 	RivalCPU    float64   `json:"rival_cpu_us,omitempty"`
@@ -67,6 +67,9 @@ func (r *Row) judge(rounds []float64) {
 	r.Judged, r.Least, r.Most = median(rounds), slices.Min(rounds), slices.Max(rounds)
 	meets := func(n float64) bool { return !r.Limit && (r.AtMost && n <= r.Target || !r.AtMost && n >= r.Target) }
 	r.Reached, r.Undecided = meets(r.Least) && meets(r.Most), meets(r.Least) != meets(r.Most)
+	if r.Reached && r.Errors > 0 {
+		r.Reached, r.Undecided = false, true
+	}
 }
 
 func newResult(o options) *Result {

@@ -234,7 +234,7 @@ func TestVerdict(t *testing.T) {
 	}{
 		{Row{Target: 2}, "reached"}, {Row{Target: 2.5}, "undecided"}, {Row{Target: 5}, "NOT REACHED"},
 		{Row{Target: 4, AtMost: true}, "reached"}, {Row{Target: 3, AtMost: true}, "undecided"}, {Row{Target: 1, AtMost: true}, "NOT REACHED"},
-		{Row{Limit: true}, ""},
+		{Row{Limit: true}, ""}, {Row{Target: 2, Errors: 1}, "undecided"},
 	} {
 		if c.row.judge([]float64{3, 4, 2}); c.row.Verdict() != c.want {
 			t.Errorf("%s: %q, want %q", c.row.TargetText(), c.row.Verdict(), c.want)
