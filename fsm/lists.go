@@ -3,9 +3,11 @@ package fsm
 import (
 	"bytes"
 	"cmp"
-	"errors"
+	"fmt"
 	"strings"
+	"unicode/utf8"
 
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -36,64 +38,54 @@ const (
 
 // Links returns a page and the key after which the next page starts, or "" on the last page.
 func (m *Machine) Links(q LinkQuery) (page []KeyedLink, next string, err error) {
-	text := strings.ToLower(q.Text)
+	search := &linkSearch{text: []byte(strings.ToLower(q.Text))}
 	left, last := maxVisited*tombstonesPerLink, []byte(nil)
-	visit := func(key []byte, link *pb.Link) bool {
-		if left <= 0 || link != nil && len(page) == q.Limit {
+	var failed error
+	visit := func(key, row []byte) bool {
+		var deleted, match bool
+		if deleted, match, failed = search.check(key, row); failed != nil {
+			return false
+		}
+		if left <= 0 || !deleted && len(page) == q.Limit {
 			next = string(last)
 			return false
 		}
 		last = append(last[:0], key...)
-		if link == nil {
+		if deleted {
 			left--
 			return true
 		}
 		left -= tombstonesPerLink
-		if name := string(key); matches(name, link, text) {
-			page = append(page, KeyedLink{name, link})
+		if match {
+			link := &pb.Link{}
+			failed = proto.Unmarshal(row, link)
+			page = append(page, KeyedLink{string(key), link})
 		}
-		return true
+		return failed == nil
 	}
 	if q.Tag != "" {
 		err = m.visitTagged(q.Tag, q.After, visit)
 	} else {
-		err = m.visitLinks(q.After, visit)
+		err = m.db.Scan(store.Links, successor([]byte(q.After)), nil, visit)
 	}
-	return page, next, err
+	if err = cmp.Or(err, failed); err != nil {
+		return nil, "", err
+	}
+	return page, next, nil
 }
 
-// visitLinks calls visit for each link and each tombstone. For a tombstone, the link is nil. Mass deletions
-// leave many tombstones in a row, so all are decoded into the same memory.
-func (m *Machine) visitLinks(after string, visit func([]byte, *pb.Link) bool) error {
-	var failed error
-	row := &pb.Link{}
-	err := m.db.Scan(store.Links, successor([]byte(after)), nil, func(key, value []byte) bool {
-		if failed = proto.Unmarshal(value, row); failed != nil {
-			return false
-		}
-		if row.DeletedAt != 0 {
-			return visit(key, nil)
-		}
-		link := row
-		row = &pb.Link{}
-		return visit(key, link)
-	})
-	return cmp.Or(err, failed)
-}
-
-func (m *Machine) visitTagged(tag, after string, visit func([]byte, *pb.Link) bool) error {
+// visitTagged calls visit with the row of each link that has the tag. It bypasses the cache, so that a long list
+// does not evict the links that redirects need.
+func (m *Machine) visitTagged(tag, after string, visit func(key, row []byte) bool) error {
 	prefix := tagKey(tag, "")
 	var failed error
 	err := m.db.Scan(store.LinkTags, successor(tagKey(tag, after)), append([]byte(tag), 1), func(key, _ []byte) bool {
-		name := bytes.TrimPrefix(key, prefix)
-		link, err := m.Link(string(name))
-		if err != nil {
-			if !isNotFound(err) {
-				failed = err
-			}
-			return failed == nil // the link was deleted after the scan started
-		}
-		return visit(name, link)
+		name, more := bytes.TrimPrefix(key, prefix), true
+		_, failed = m.db.Use(store.Links, name, func(row []byte) error {
+			more = visit(name, row) // a tombstone, if the link was deleted after the scan started
+			return nil
+		})
+		return more && failed == nil
 	})
 	return cmp.Or(err, failed)
 }
@@ -119,10 +111,6 @@ func (m *Machine) Tags(after string, limit int) (tags []string, err error) {
 	return tags, nil
 }
 
-func isNotFound(err error) bool {
-	return errors.Is(err, ErrLinkNotFound) || errors.Is(err, ErrLinkExpired)
-}
-
 // successor returns the smallest key greater than key, or nil for an empty key.
 func successor(key []byte) []byte {
 	if len(key) == 0 {
@@ -131,14 +119,50 @@ func successor(key []byte) []byte {
 	return append(bytes.Clone(key), 0)
 }
 
-func matches(key string, link *pb.Link, text string) bool {
-	if text == "" {
-		return true
+// linkSearch looks for a text in encoded links. Most links do not match, and decoding them would take most of
+// the time of a search.
+type linkSearch struct {
+	text  []byte // in lower case; empty matches all links
+	lower []byte // scratch space
+}
+
+// Field numbers of pb.Link.
+const linkURLField, linkDeletedField, linkTagsField, linkTitleField = 1, 4, 6, 7
+
+// check reports whether a row is a tombstone, and whether its key, URL, title or a tag contains the text.
+func (s *linkSearch) check(key, row []byte) (deleted, match bool, err error) {
+	match = len(s.text) == 0 || s.isIn(key)
+	for len(row) > 0 {
+		field, kind, n := protowire.ConsumeTag(row)
+		if n >= 0 {
+			row = row[n:]
+			n = protowire.ConsumeFieldValue(field, kind, row)
+		}
+		if n < 0 {
+			return false, false, fmt.Errorf("link %q: %w", key, protowire.ParseError(n))
+		}
+		switch field {
+		case linkDeletedField: // only encoded if it is not 0
+			return true, false, nil
+		case linkURLField, linkTitleField, linkTagsField:
+			value, _ := protowire.ConsumeBytes(row)
+			match = match || s.isIn(value)
+		}
+		row = row[n:]
 	}
-	for _, field := range append([]string{key, link.Url, link.Title}, link.Tags...) {
-		if strings.Contains(strings.ToLower(field), text) {
-			return true
+	return false, match, nil
+}
+
+// isIn reports whether value contains the text, ignoring case. It does not allocate for ASCII.
+func (s *linkSearch) isIn(value []byte) bool {
+	s.lower = append(s.lower[:0], value...)
+	for i, c := range value {
+		if c >= utf8.RuneSelf {
+			return bytes.Contains(bytes.ToLower(value), s.text)
+		}
+		if 'A' <= c && c <= 'Z' {
+			s.lower[i] = c + ('a' - 'A')
 		}
 	}
-	return false
+	return bytes.Contains(s.lower, s.text)
 }

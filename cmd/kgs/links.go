@@ -273,11 +273,17 @@ const maxPage = 1000
 // collect reads pages until it has query.Limit links or there are no more.
 func (s *session) collect(ctx context.Context, query client.LinkQuery) (client.LinkPage, error) {
 	all := client.LinkPage{Links: []client.Link{}}
-	for want := query.Limit; ; {
+	var bar progress // only if one request is not enough
+	defer func() { bar.clear() }()
+	for want, pages := query.Limit, int64(0); ; pages++ {
 		query.Limit = min(want-len(all.Links), maxPage)
 		if query.Limit < 1 {
 			return all, nil
 		}
+		if pages == 1 {
+			bar = newProgress(s.cmd.ErrOrStderr(), -1)
+		}
+		bar.at(pages, fmt.Sprintf("searching: %s on %d pages", plural(len(all.Links), "link"), pages))
 		page, err := s.ListLinks(ctx, query)
 		if err != nil {
 			return all, err

@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
+
 func newLinksExport(f *clientFlags) *cobra.Command {
 	var to string
 	var textKeys bool
@@ -47,17 +48,17 @@ no effect on the export.`,
 }
 
 func exportLinks(ctx context.Context, s *session, to string, textKeys bool) error {
-	out := bufio.NewWriter(s.out.w)
+	out := bufio.NewWriterSize(s.out.w, 256<<10) // about a page
 	write, flush := func(link client.Link) error { return encodeLine(out, link) }, out.Flush
 	if to == "csv" {
 		write, flush = csvExport(out, textKeys)
 	}
 	notes := s.cmd.ErrOrStderr()
 	bar, began := newProgress(notes, -1), time.Now()
-	query := client.LinkQuery{Limit: maxPage}
-	for count := 0; ; {
-		page, err := s.ListLinks(ctx, query)
+	count := 0
+	for page, err := range s.LinkPages(ctx, client.LinkQuery{Limit: maxPage}, client.WithReadAhead()) {
 		if err != nil {
+			bar.clear()
 			return fmt.Errorf("after %d links: %w", count, err)
 		}
 		bar.clear()
@@ -71,13 +72,11 @@ func exportLinks(ctx context.Context, s *session, to string, textKeys bool) erro
 		}
 		count += len(page.Links)
 		s.printed = true
-		if page.NextCursor == "" {
-			fmt.Fprintf(notes, "exported %d links\n", count)
-			return nil
-		}
 		bar.at(int64(count), linkRate(count, began))
-		query.Cursor = page.NextCursor
 	}
+	bar.clear()
+	fmt.Fprintf(notes, "exported %d links\n", count)
+	return nil
 }
 
 // exportColumns are the columns of an exported CSV file. The import reads them too.

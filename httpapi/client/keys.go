@@ -15,6 +15,7 @@ type Option func(*options)
 type options struct {
 	idempotencyKey string
 	local          bool
+	readAhead      bool
 	floors         []string
 }
 
@@ -38,22 +39,21 @@ func apply(opts []Option) (o options) {
 
 // read sends a GET request and decodes the JSON response.
 func (c *Client) read(ctx context.Context, path string, query url.Values, opts []Option, into any) error {
-	_, err := c.readMeta(ctx, path, query, opts, into)
-	return err
+	got, err := c.get(ctx, path, query, opts)
+	if err != nil {
+		return err
+	}
+	return got.decode(into)
 }
 
-func (c *Client) readMeta(ctx context.Context, path string, query url.Values, opts []Option, into any) (Meta, error) {
+func (c *Client) get(ctx context.Context, path string, query url.Values, opts []Option) (*answer, error) {
 	if apply(opts).local {
 		if query == nil {
 			query = url.Values{}
 		}
 		query.Set("consistency", "local")
 	}
-	got, err := c.do(ctx, &call{method: http.MethodGet, path: path, query: query})
-	if err != nil {
-		return Meta{}, err
-	}
-	return got.meta(), got.decode(into)
+	return c.do(ctx, &call{method: http.MethodGet, path: path, query: query})
 }
 
 // mutate sends a JSON request with an idempotency key and decodes the JSON response.

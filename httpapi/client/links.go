@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -161,6 +162,10 @@ func (p LinkPage) WatchAfter() string { return strconv.FormatUint(p.Index, 10) }
 
 // ListLinks returns a page of links. [Client.Links] iterates over all pages.
 func (c *Client) ListLinks(ctx context.Context, q LinkQuery, opts ...Option) (LinkPage, error) {
+	return decodeLinkPage(c.getLinkPage(ctx, q, opts))
+}
+
+func (c *Client) getLinkPage(ctx context.Context, q LinkQuery, opts []Option) (*answer, error) {
 	query := pageQuery(q.Limit, q.Cursor)
 	if q.Tag != "" {
 		query.Set("tag", q.Tag)
@@ -168,9 +173,16 @@ func (c *Client) ListLinks(ctx context.Context, q LinkQuery, opts ...Option) (Li
 	if q.Text != "" {
 		query.Set("q", q.Text)
 	}
-	var page LinkPage
-	meta, err := c.readMeta(ctx, "/v1/links", query, opts, &page)
-	page.Index = meta.Index
+	return c.get(ctx, "/v1/links", query, opts)
+}
+
+func decodeLinkPage(got *answer, err error) (LinkPage, error) {
+	if err != nil {
+		return LinkPage{}, err
+	}
+	// Growing the slice while decoding would allocate several times its size.
+	page := LinkPage{Index: got.meta().Index, Links: make([]Link, 0, bytes.Count(got.body, []byte(`"short_url"`)))}
+	err = got.decode(&page)
 	return page, err
 }
 

@@ -1,8 +1,11 @@
 package client
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"iter"
+	"sync"
 )
 
 // Links returns all links that match q, ordered by key. It reads pages as the loop needs them; see LinkPages. An
@@ -27,6 +30,9 @@ func (c *Client) Links(ctx context.Context, q LinkQuery, opts ...Option) iter.Se
 // limit on the total. Config.Timeout applies to each page. An error ends the sequence; the NextCursor of the
 // previous page resumes it.
 func (c *Client) LinkPages(ctx context.Context, q LinkQuery, opts ...Option) iter.Seq2[LinkPage, error] {
+	if apply(opts).readAhead {
+		return c.linkPagesAhead(ctx, q, opts)
+	}
 	return pages(q.Cursor, func(cursor string) (LinkPage, string, error) {
 		q := q
 		q.Cursor = cursor
@@ -54,4 +60,55 @@ func pages[P any](first string, get func(cursor string) (page P, next string, er
 			cursor = next
 		}
 	}
+}
+
+// WithReadAhead makes Links and LinkPages request and decode a few pages before the loop needs them. That is
+// faster if the loop reads the whole list.
+func WithReadAhead() Option {
+	return func(o *options) { o.readAhead = true }
+}
+
+// pagesAhead bounds the pages that wait for the loop. Decoding a page takes about twice as long as serving it.
+const pagesAhead = 3
+
+// linkPagesAhead requests one page after the other, and decodes them concurrently.
+func (c *Client) linkPagesAhead(ctx context.Context, q LinkQuery, opts []Option) iter.Seq2[LinkPage, error] {
+	return func(yield func(LinkPage, error) bool) {
+		ctx, cancel := context.WithCancel(ctx)
+		queue := make(chan func() (LinkPage, error), pagesAhead)
+		defer func() {
+			cancel()
+			for range queue { // until the next request has failed
+			}
+		}()
+		go func(q LinkQuery) {
+			defer close(queue)
+			for more := true; more; more = q.Cursor != "" {
+				got, err := c.getLinkPage(ctx, q, opts)
+				decode := sync.OnceValues(func() (LinkPage, error) { return decodeLinkPage(got, err) })
+				go decode()
+				if queue <- decode; err != nil {
+					return
+				}
+				q.Cursor = nextCursor(got.body)
+			}
+		}(q)
+		for decode := range queue {
+			if page, err := decode(); !yield(page, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// nextCursor returns the next_cursor of a page. Nodes write it last, so it is usually enough to parse the end.
+func nextCursor(body []byte) string {
+	var page struct {
+		Next string `json:"next_cursor"`
+	}
+	at := bytes.LastIndex(body, []byte(`,"next_cursor":`))
+	if at < 0 || json.Unmarshal(append([]byte("{"), body[at+1:]...), &page) != nil {
+		_ = json.Unmarshal(body, &page) // decodeLinkPage reports the error
+	}
+	return page.Next
 }

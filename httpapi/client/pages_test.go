@@ -1,7 +1,10 @@
 package client_test
 
 import (
+	"context"
+	"errors"
 	"io"
+	"iter"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -19,7 +22,7 @@ func TestLinksIterator(t *testing.T) {
 		requests.Add(1)
 		io.WriteString(w, map[string]string{
 			"":        `{"links":[{"key":"a"},{"key":"b"}],"next_cursor":"empty"}`,
-			"empty":   `{"links":[],"next_cursor":"last"}`,
+			"empty":   `{"next_cursor":"last","links":[]}`,
 			"last":    `{"links":[{"key":"c"}],"next_cursor":null}`,
 			"failing": `{"links":[{"key":"x"}],"next_cursor":"unknown"}`,
 		}[r.FormValue("cursor")])
@@ -28,7 +31,8 @@ func TestLinksIterator(t *testing.T) {
 	c := newClient(t, server.URL)
 	for cursor, want := range map[string]string{"": "abc", "empty": "c", "failing": "x!"} {
 		links := c.Links(t.Context(), client.LinkQuery{Cursor: cursor})
-		for range 2 { // each loop starts again
+		ahead := c.Links(t.Context(), client.LinkQuery{Cursor: cursor}, client.WithReadAhead())
+		for _, links := range []iter.Seq2[client.Link, error]{links, links, ahead, ahead} { // each loop starts again
 			got := ""
 			for link, err := range links {
 				if got += link.Key; err != nil {
@@ -60,5 +64,22 @@ func TestKeyRowPages(t *testing.T) {
 	}
 	if !slices.Equal(sizes, []int{2, 1}) {
 		t.Error(sizes)
+	}
+}
+
+// Reading ahead ends with the loop. If it ends with the context, the list must not look complete.
+func TestReadAheadEnds(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	endless := newPair(t, &fakenode.Node{Endless: true}).LinkPages(ctx, client.LinkQuery{}, client.WithReadAhead())
+	if err := firstError(endless); err != nil {
+		t.Fatal(err)
+	}
+	var last error
+	for _, last = range endless {
+		cancel()
+	}
+	if !errors.Is(last, context.Canceled) {
+		t.Error(last)
 	}
 }

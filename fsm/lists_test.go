@@ -1,0 +1,33 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+	"pgregory.net/rapid"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// A search in the encoded row finds what a search in the decoded link would.
+func TestSearchInEncodedLinks(t *testing.T) {
+	texts := rapid.StringOfN(rapid.RuneFrom([]rune("aAzZkäÄ\u212a:")), 0, 4, -1) // the Kelvin sign is an upper-case k
+	rapid.Check(t, func(t *rapid.T) {
+		key, text := texts.Draw(t, "key"), strings.ToLower(texts.Draw(t, "text"))
+		link := &pb.Link{Url: texts.Draw(t, "url"), Title: texts.Draw(t, "title"), Tags: rapid.SliceOfN(texts, 0, 3).Draw(t, "tags"),
+			Owner: text, CreatedAt: 'a', DeletedAt: rapid.Int64Range(0, 1).Draw(t, "deleted")}
+		want := link.DeletedAt == 0 && slices.ContainsFunc(append([]string{key, link.Url, link.Title}, link.Tags...), func(field string) bool {
+			return strings.Contains(strings.ToLower(field), text)
+		})
+		row, _ := proto.Marshal(link)
+		search := linkSearch{text: []byte(text)}
+		if deleted, match, err := search.check([]byte(key), row); err != nil || match != want || deleted != (link.DeletedAt != 0) {
+			t.Fatal(deleted, match, err)
+		}
+		if _, _, err := search.check([]byte(key), row[:len(row)-1]); err == nil && link.DeletedAt == 0 {
+			t.Fatal("a truncated row is accepted")
+		}
+	})
+}
