@@ -147,6 +147,22 @@ func (n *Node) DeleteLink(ctx context.Context, as, key string, idem *Idempotency
 	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_DeleteLink{DeleteLink: &pb.DeleteLink{Key: key, As: as}}})
 }
 
+// DeleteLinks is DeleteLink for several links at once. It returns an outcome for each, in the same order.
+func (n *Node) DeleteLinks(ctx context.Context, as string, keys []string) []Outcome {
+	if len(keys) == 0 {
+		return nil
+	}
+	commands := make([]*pb.Command, len(keys))
+	for i, key := range keys {
+		commands[i] = &pb.Command{Op: &pb.Command_DeleteLink{DeleteLink: &pb.DeleteLink{Key: key, As: as}}}
+	}
+	outcomes := make([]Outcome, len(keys))
+	for i, a := range n.write(ctx, commands) {
+		outcomes[i] = a.outcome()
+	}
+	return outcomes
+}
+
 func (n *Node) mutate(ctx context.Context, idem *Idempotency, cmd *pb.Command) Outcome {
 	cmd.Idempotency = idem.command()
 	return n.write(ctx, []*pb.Command{cmd})[0].outcome()

@@ -14,6 +14,7 @@
 // The handlers:
 //
 //	keys.go, keyspaces.go, links.go, batch.go, stats.go, tokens.go, members.go, snapshot.go, health.go
+//	bulk.go         actions on all links that match a filter (linkfilter.go)
 //	redirect.go     with location.go and attached.go (URLs that other programs encode or change), linklimits.go
 //	                (links with limits), and internal/visits (counts visits, recognizes bots)
 //	pages.go, qr.go what visitors of a link see: preview, problems, QR code

@@ -14,7 +14,7 @@ info:
   license: {name: Apache 2.0, identifier: Apache-2.0}
   description: |
     Every route works on every node, and every `GET` route also accepts `HEAD`. Bodies are JSON in UTF-8. Unknown and repeated
-    fields are refused, and so are such parameters under `/v1`. Except in a `PATCH`, `null` means absent.
+    fields are refused, and so are such parameters under `/v1`. Except in a `PATCH` or a bulk action, `null` means absent.
 
     Errors (status 400 and above) are `application/problem+json` (RFC 9457). Programs should use the `code`, whose meaning never
     changes; titles and details are for people. An unknown path returns 404 `not_found`, an unsupported method 405
@@ -182,6 +182,28 @@ paths:
               example: |
                 {"key":"Gpx0Ye","short_url":"http://127.0.0.1:8080/Gpx0Ye","url":"https://go.dev/","created_at":"2026-11-24T21:14:17.089Z","redirect":302,"alias":false}
                 {"type":"urn:kgs:problem:invalid_url","title":"Invalid target URL","status":400,"detail":"want http:// or https://","code":"invalid_url","line":2}
+  /v1/links/bulk/delete:
+    post:
+      tags: [links]
+      operationId: deleteLinks
+      x-headers: [X-Kgs-Index]
+      summary: Delete the links that match a filter
+      description: |
+        Each request is one step: it works for about a second and deletes at most 10,000 links, in the order of their keys. Repeat it with
+        `next_cursor` as `cursor`, at any node, until that is null. Links of other owners are skipped, unless the token is an admin's.
+
+        The deletion is not atomic: a link is deleted if it matched when its step read it. After an error, repeat the request. A repeat
+        deletes the links that match then, so an `Idempotency-Key` is validated but not used. Set `created_before` to spare new links.
+      parameters: [Idempotency-Key]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: BulkDelete, example: {tag: spring-sale, dry_run: true}}
+      responses:
+        '200':
+          description: The result of this step.
+          content:
+            application/json: {schema: BulkStep, example: {count: 120, skipped: 0, next_cursor: null}}
   /v1/links/{key}:
     get:
       tags: [links]
@@ -1249,6 +1271,26 @@ components:
         forward_query: {type: boolean}
         visits: {type: integer, description: The number of visits. Only for links with `max_visits`.}
         owner: {type: string, description: 'The name of the token that created the link, or its id if it has no name. Only tokens of this owner, and admins, can change the link.'}
+    BulkDelete:
+      type: object
+      description: A link must meet all given conditions. Empty and null ones are refused.
+      additionalProperties: false
+      properties:
+        tag: {type: string, minLength: 1, maxLength: 64, description: Only links with this tag.}
+        q: {type: string, minLength: 1, maxLength: 256, description: 'Only links whose key, URL, title or tags contain this text, ignoring case.'}
+        owner: {type: string, minLength: 1, maxLength: 256, description: Only links of this owner.}
+        created_before: {type: string, format: date-time, description: Only links created before this time.}
+        expired: {type: boolean, description: 'If true, only links whose `expires_at` has passed. If false, only the others.'}
+        all: {type: boolean, default: false, description: 'Selects all links. Required without a condition, and refused with one.'}
+        dry_run: {type: boolean, default: false, description: Count the links without deleting them.}
+        cursor: {type: string, description: The `next_cursor` of the previous step.}
+    BulkStep:
+      type: object
+      required: [count, skipped, next_cursor]
+      properties:
+        count: {type: integer, description: 'The links that this step deleted, or would delete. Deletions with an unknown outcome are not counted.'}
+        skipped: {type: integer, description: The matching links of other owners.}
+        next_cursor: {$ref: '#/components/schemas/Cursor'}
     LinkPage:
       type: object
       required: [links, next_cursor]

@@ -44,6 +44,7 @@ func (s *Server) apiRoutes() []route {
 		{http.MethodPost, "/v1/links", write, s.createLink},
 		{http.MethodGet, "/v1/links", read, s.listLinks},
 		{http.MethodPost, "/v1/links/batch", write, s.createBatch},
+		{http.MethodPost, "/v1/links/bulk/delete", write, s.bulkDelete},
 		{http.MethodGet, "/v1/links/:key", read, s.getLink},
 		{http.MethodGet, "/v1/links/:key/stats", read, s.linkStats},
 		{http.MethodPatch, "/v1/links/:key", write, s.updateLink},

@@ -54,6 +54,7 @@ type Server struct {
 	snapshots      *slots        // backups and restores
 	walks          *slots        // walks over many links
 	returns        *slots        // returns of many keys
+	bulks          *slots        // steps of bulk actions
 	stall          time.Duration // snapshotStall
 	bodyGrace      time.Duration
 	watch          *watch
@@ -91,7 +92,8 @@ func New(c Config) (*Server, error) {
 		service: complete(c.Service), log: c.Logger, auditLog: c.AuditLogger, auth: c.Auth, baseURL: c.BaseURL, prefix: pathOf(c.BaseURL), own: own,
 		node: []string{c.Service.ID()}, metrics: metrics,
 		metricsHandler: promhttp.HandlerFor(c.Registry, promhttp.HandlerOpts{}),
-		batches:        newSlots(c.MaxBatches), snapshots: newSlots(maxSnapshots), walks: newSlots(maxWalks), returns: newSlots(maxReturns), stall: snapshotStall, bodyGrace: bodyGrace,
+		batches:        newSlots(c.MaxBatches), snapshots: newSlots(maxSnapshots), walks: newSlots(maxWalks), returns: newSlots(maxReturns),
+		bulks: newSlots(maxBulks), stall: snapshotStall, bodyGrace: bodyGrace,
 		drainTimeout: c.DrainTimeout, lingerTime: lingerTime, handOver: c.HandOver, maxConns: c.MaxConns, tls: c.TLS, trusted: c.TrustedProxies, tracer: c.Tracer,
 		requestLimits: newLimiters(c.RateLimit, requestBurst), missLimits: newLimiters(c.MissLimit, missBurst),
 	}

@@ -38,6 +38,7 @@ func changes() map[string]change {
 		"POST /v1/keys/return":               {path: "/v1/keys/return", body: `{"receipt":"` + receipt + `","keys":["k00000"]}`, status: 200, replayed: true},
 		"POST /v1/links":                     {path: "/v1/links", body: link, status: 201, replayed: true},
 		"POST /v1/links/batch":               {path: "/v1/links/batch", body: strings.Repeat(`{"url":"https://a.example/`+strings.Repeat("p", 1900)+`"}`+"\n", 1500), status: 200, replayed: true},
+		"POST /v1/links/bulk/delete":         {path: bulkPath, body: `{"tag":"t"}`, status: 200},
 		"PATCH /v1/links/:key":               {path: "/v1/links/abc", body: link, status: 200, replayed: true},
 		"DELETE /v1/links/:key":              {path: "/v1/links/abc", status: 204, replayed: true, gone: 404},
 		"POST /v1/keyspaces":                 {path: "/v1/keyspaces", body: `{"name":"codes","alphabet":"0123456789","length":8}`, status: 201, replayed: true},
@@ -86,7 +87,7 @@ func (c change) try(t *testing.T, method, header string) {
 	node := &fakenode.Node{Name: "n1", Idempotent: true, Stored: map[string]*pb.Link{"abc": {Url: "https://b.example/"}},
 		Spaces: []cluster.KeyspaceStats{{Name: "vouchers"}}}
 	node.Hook = func(ctx context.Context, call string) {
-		if call == "Visits" || call == "Link" || call == "FindLinks" || call == "Status" {
+		if call == "Visits" || call == "Link" || call == "Links" || call == "FindLinks" || call == "Status" {
 			return
 		}
 		asked++

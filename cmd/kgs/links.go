@@ -194,40 +194,6 @@ func given[T any](flags *pflag.FlagSet, name string, field **T, value *T) {
 	}
 }
 
-func newLinksDelete(f *clientFlags) *cobra.Command {
-	done, failed := 0, 0 // a retry continues where the last attempt stopped
-	return &cobra.Command{
-		Use:   "delete KEY...",
-		Short: "Delete links; their keys are never issued again",
-		Long: `Delete links; their keys are never issued again. If one of several links does not exist or
-belongs to somebody else, the others are deleted nevertheless, and the exit code is 2.`,
-		Example: `  kgs links delete golang`,
-		Args:    wantArgs("KEY..."),
-		RunE: f.run(func(ctx context.Context, s *session, keys []string) error {
-			notes := s.cmd.ErrOrStderr()
-			for _, key := range keys[done:] {
-				err := s.DeleteLink(ctx, key)
-				switch its := client.HasCode(err, "link_not_found") || client.HasCode(err, "not_owner"); {
-				case err == nil:
-					fmt.Fprintf(notes, "deleted %s\n", key)
-				case len(keys) == 1:
-					return err
-				case its:
-					fmt.Fprintf(notes, "%s was not deleted: %s\n", key, oneLine(err))
-					failed++
-				default:
-					return fmt.Errorf("%s, after %s of %d: %w", key, plural(done, "link"), len(keys), err)
-				}
-				done++
-			}
-			if failed > 0 {
-				return fmt.Errorf("%s of %d were not deleted", plural(failed, "link"), len(keys))
-			}
-			return nil
-		}),
-	}
-}
-
 func newLinksList(f *clientFlags) *cobra.Command {
 	var query client.LinkQuery
 	cmd := &cobra.Command{

@@ -29,7 +29,7 @@
 // the context.
 //
 //	config.go  Config, New              keys.go      take, inspect, return
-//	retry.go   which node, and when     links.go     links; batch.go: batches
+//	retry.go   which node, and when     links.go     links; also batch.go, bulk.go
 //	request.go the request              cluster.go   members, readiness
 //	try.go     one HTTP exchange        keyspaces.go
 //	node.go    the connections          tokens.go

@@ -100,6 +100,9 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"KeyRowPages": func(ctx context.Context, c *client.Client) error {
 		return firstError(c.KeyRowPages(ctx, "default", client.UsedKeys, 1))
 	},
+	"DeleteLinks": func(ctx context.Context, c *client.Client) error {
+		return second(c.DeleteLinks(ctx, client.Bulk{LinkFilter: client.LinkFilter{Tag: "t"}}))
+	},
 	"NewPool": func(ctx context.Context, c *client.Client) error {
 		pool, err := c.NewPool(client.PoolConfig{})
 		if err != nil {
