@@ -91,7 +91,7 @@ func csvExport(out *bufio.Writer, textKeys bool) (write func(client.Link) error,
 		if textKeys {
 			l.Key = "'" + l.Key
 		}
-		return w.Write([]string{l.Key, linkfile.Inert(l.URL), l.ShortURL, strconv.FormatBool(l.Alias), linkfile.Inert(l.Title), linkfile.Inert(linkfile.JoinTags(l.Tags)), strconv.Itoa(l.Redirect),
+		return w.Write([]string{l.Key, linkfile.InertURL(l.URL), l.ShortURL, strconv.FormatBool(l.Alias), linkfile.Inert(l.Title), linkfile.Inert(linkfile.JoinTags(l.Tags)), strconv.Itoa(l.Redirect),
 			cellTime(l.CreatedAt), cellTime(l.UpdatedAt), cellTime(l.ExpiresAt), cellTime(l.NotBefore), cellCount(l.MaxVisits), cellCount(l.Visits), linkfile.Inert(l.Owner), cellFlag(l.ForwardQuery)})
 	}
 	flush = func() error {

@@ -29,6 +29,8 @@ var (
 	errLocked   = errors.New("the link is protected by a password, which kgs does not support")
 )
 
+var redirectStatus = regexp.MustCompile(`^30[1-8]$`)
+
 // link converts the cells of a row, one for each column, to a link.
 func (c *columns) link(cells []string, keepCodes bool) (link client.NewLink, err error) {
 	var custom, code, short string
@@ -43,7 +45,7 @@ func (c *columns) link(cells []string, keepCodes bool) (link client.NewLink, err
 		if cell = c.tidy(field, cell); cell == "" {
 			continue
 		}
-		if field == fieldCode && c.ruleCode && len(cell) == 3 && strings.HasPrefix(cell, "30") {
+		if field == fieldCode && c.ruleCode && redirectStatus.MatchString(cell) {
 			field = "redirect"
 		}
 		switch field {
@@ -113,6 +115,9 @@ func (c *columns) tidy(field, cell string) string {
 	inert := !c.typed && (c.product == nil || c.product.name == "dub")
 	if (cell == "NULL" || cell == `\N`) && !(inert && (c.exact || field == "title" || field == "tags")) { // written by a database
 		return ""
+	}
+	if inert && field == "url" {
+		return fromInertURL(cell)
 	}
 	if inert && (c.exact || c.product == nil && c.has(fieldShort)) { // an export of kgs, perhaps without its keys
 		if strings.Contains(cell, ";'") {
@@ -234,9 +239,9 @@ var number = regexp.MustCompile(`^(\d+|\d{1,3}(?:[, '’\x{a0}\x{202f}]\d{3})+)(
 var exponent = regexp.MustCompile(`^(\d)[.,](\d+)[eE]\+?0*(\d+)$`)
 
 func countOf(cell string) (int, error) {
-	var sums struct{ Total int } // Shlink's visitsSummary
-	if strings.HasPrefix(cell, "{") && json.Unmarshal([]byte(cell), &sums) == nil {
-		return sums.Total, nil
+	var sums struct{ Total *int } // Shlink's visitsSummary
+	if strings.HasPrefix(cell, "{") && json.Unmarshal([]byte(cell), &sums) == nil && sums.Total != nil {
+		return *sums.Total, nil
 	}
 	if parts := number.FindStringSubmatch(cell); parts != nil {
 		cell = regexp.MustCompile(`\D`).ReplaceAllString(parts[1], "")
@@ -323,34 +328,4 @@ func JoinTags(tags []string) string {
 		return cell
 	}
 	return strings.TrimSuffix(string(jsonLine(tags)), "\n")
-}
-
-// formula matches cells that a spreadsheet evaluates as a formula, and cells that Inert has changed.
-var formula = regexp.MustCompile(`^'*[-=+@＝＋－＠]`)
-
-// In many locales, spreadsheets split rows at semicolons and ignore quotes in the middle of a cell.
-var (
-	formulaAfterSemicolon = regexp.MustCompile(`;('*[ "]*[-=+@＝＋－＠])`)
-	inertAfterSemicolon   = regexp.MustCompile(`;'('*[ "]*[-=+@＝＋－＠])`)
-)
-
-// Inert prefixes a cell with ' if a spreadsheet would evaluate it as a formula, see
-// https://owasp.org/www-community/attacks/CSV_Injection. It does the same after each semicolon. An import
-// undoes both.
-func Inert(cell string) string {
-	if strings.Contains(cell, ";") {
-		cell = formulaAfterSemicolon.ReplaceAllString(cell, ";'$1")
-	}
-	if formula.MatchString(cell) {
-		return "'" + cell
-	}
-	return cell
-}
-
-// FromInert removes the ' that Inert puts at the start of a cell.
-func FromInert(cell string) string {
-	if formula.MatchString(cell) {
-		return strings.TrimPrefix(cell, "'")
-	}
-	return cell
 }

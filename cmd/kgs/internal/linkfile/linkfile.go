@@ -11,6 +11,7 @@
 //	columns.go    maps the names of columns and JSON members to fields, for each product
 //	table.go, list.go, document.go, jsonlines.go   return the rows, one at a time
 //	cells.go      converts the cells of a row to a link
+//	formulas.go   keeps spreadsheets from evaluating the cells of an export
 //	mangled.go    repairs short codes that a spreadsheet has converted
 //
 // Memory use does not grow with the number of rows. The package prints nothing and does not use the network.

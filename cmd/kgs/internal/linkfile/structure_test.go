@@ -303,6 +303,8 @@ func TestRowFaults(t *testing.T) {
 func TestLookalikes(t *testing.T) {
 	for file, want := range map[string]string{
 		"source,target,code\n/old,https://a.test/,301\n":            "https://a.test/ old|||301\n",
+		"url,code,source\nhttps://a.test/,30a,mail\n":               "https://a.test/ 30a|||0\n",
+		`{"url":"https://a.test/","max_visits":{"$numberInt":"1"}}`: "! not a JSON link",
 		"url,code\nhttps://a.test/,301\n":                           "https://a.test/ 301|||0\n",
 		"destination,slug,expires\nhttps://a.test/,NULL,NULL\n":     "https://a.test/\n",
 		"key,url\nNULL,https://a.test/\n":                           "https://a.test/ NULL|||0\n",
