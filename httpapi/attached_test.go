@@ -27,7 +27,7 @@ func TestCharactersAttachedToALink(t *testing.T) {
 		visit("GET", path).wantStatus(302).wantHeader("Location", "https://a.example/")
 		visit("HEAD", path+"?q=1").wantStatus(302).wantHeader("Location", "https://a.example/")
 	}
-	for _, path := range []string{"/abc/", "/abc/.", "/abc//", "/abc](https://kgs.example/abc)", "/abc%3C/a%3E", "/abc%3Cbr/%3E", "/ab%C2%ADc", "/%E2%80%AAabc%E2%80%AC"} {
+	for _, path := range []string{"/abc/", "/abc/.", "/abc//", "/abc](https://kgs.example/abc)", "/abc%3C/a%3E", "/abc%3Cbr/%3E", "/ab%C2%ADc", "/ab%EF%BB%BFc", "/%E2%80%AAabc%E2%80%AC"} {
 		visit("GET", path).wantStatus(302).wantHeader("Location", "https://a.example/")
 	}
 	for _, path := range []string{"/abc_", "/abc_.", "/abc_/"} { // the longest key wins
