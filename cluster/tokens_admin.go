@@ -107,18 +107,50 @@ func (n *Node) ensureAdminToken(ctx context.Context, requested bool) error {
 			return err
 		}
 	}
-	cmd, _ := createToken(text, TokenRequest{Role: pb.Role_ADMIN, Name: adminTokenName})
 	if requested {
-		ctx, cancel := context.WithTimeout(ctx, maxRequestTime)
-		defer cancel()
-		_, err = n.writeOne(ctx, cmd)
+		err = n.createRequestedToken(ctx, text)
 	} else {
-		_, err = n.proposeOne(ctx, cmd)
+		_, err = n.proposeOne(ctx, createAdminToken(text))
 	}
 	if err != nil {
 		return err
 	}
 	return n.showAdminToken(path, text)
+}
+
+func createAdminToken(text string) *pb.Command {
+	cmd, _ := createToken(text, TokenRequest{Role: pb.Role_ADMIN, Name: adminTokenName})
+	return cmd
+}
+
+// createRequestedToken creates an admin token. If the cluster has fsm.MaxTokens, it makes room by revoking the
+// token that the request file names, because the operator has no admin token with which to do that.
+func (n *Node) createRequestedToken(ctx context.Context, text string) error {
+	ctx, cancel := context.WithTimeout(ctx, maxRequestTime)
+	defer cancel()
+	_, err := n.writeOne(ctx, createAdminToken(text))
+	if !errors.Is(err, fsm.ErrTooManyTokens) {
+		return err
+	}
+	path := filepath.Join(n.cfg.DataDir, tokenRequestFile)
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	id := strings.TrimSpace(string(content))
+	if parsed, _, ok := fsm.ParseToken(id); ok {
+		id = parsed
+	}
+	if !n.machine.HasToken(id, n.cfg.Now().UnixMilli()) { // the error omits the content, which may be a secret
+		return fmt.Errorf("the cluster has %d tokens: write one that may be revoked, or its id, into %s", fsm.MaxTokens, path)
+	}
+	revoked, err := n.writeOne(ctx, &pb.Command{Op: &pb.Command_RevokeToken{RevokeToken: &pb.RevokeToken{Id: id}}})
+	if err != nil {
+		return err
+	}
+	n.cfg.AuditLogger.Info("token revoked to make room for an admin token", "id", id, "index", revoked.Index)
+	_, err = n.writeOne(ctx, createAdminToken(text))
+	return err
 }
 
 func (n *Node) showAdminToken(pending, text string) error {

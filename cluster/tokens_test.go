@@ -282,3 +282,28 @@ func TestARequestedAdminTokenIsCreatedOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+// An operator without an admin token cannot make room through the API, so the request names a token to revoke.
+func TestARequestedAdminTokenAtTheLimit(t *testing.T) {
+	g := newGuarded(t)
+	g.open()
+	g.next()
+	texts, commands := make([]string, fsm.MaxTokens-1), make([]*pb.Command, fsm.MaxTokens-1)
+	for i := range commands {
+		texts[i] = fsm.NewToken()
+		commands[i], _ = createToken(texts[i], TokenRequest{Role: pb.Role_READ})
+	}
+	for _, a := range g.write(g.ctx(), commands) {
+		if _, err := a.get(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	id, _, _ := fsm.ParseToken(texts[1])
+	for i, content := range []string{texts[0], id} {
+		if err := os.WriteFile(g.path(tokenRequestFile), []byte(content+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		g.wantRole(g.next(), pb.Role_ADMIN)
+		g.wantRole(texts[i], pb.Role_NO_ROLE)
+	}
+}
