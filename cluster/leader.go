@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -29,9 +30,12 @@ func (n *Node) leaderAt(id, addr string) leader {
 	if id == n.cfg.NodeID {
 		return localLeader{n}
 	}
-	if r := n.remotes[addr]; r != nil && r.id == id {
-		return r
+	if last := n.remote; last != nil {
+		if last.id == id && last.addr == addr {
+			return last
+		}
+		time.AfterFunc(maxRequestTime, last.stop) // until then, its queues refuse the requests that still reach them
 	}
-	n.remotes[addr] = newRemoteLeader(n, id, addr)
-	return n.remotes[addr]
+	n.remote = newRemoteLeader(n, id, addr)
+	return n.remote
 }

@@ -32,12 +32,14 @@ type remoteLeader struct {
 	commands rpcQueue[*call]
 	takes    rpcQueue[*takeCall]
 	reads    rounds
+	stop     context.CancelFunc // ends the queues
 }
 
 func newRemoteLeader(n *Node, id, addr string) *remoteLeader {
-	r := &remoteLeader{node: n, id: id, addr: addr}
-	r.commands = newRPCQueue(n.ctx, maxRPCCommands, maxRPCBytes, (*call).size, r.sendCommands)
-	r.takes = newRPCQueue(n.ctx, maxRPCTakes, maxRPCTakenKeys, (*takeCall).size, r.sendTakes)
+	ctx, stop := context.WithCancel(n.ctx)
+	r := &remoteLeader{node: n, id: id, addr: addr, stop: stop}
+	r.commands = newRPCQueue(ctx, maxRPCCommands, maxRPCBytes, (*call).size, r.sendCommands)
+	r.takes = newRPCQueue(ctx, maxRPCTakes, maxRPCTakenKeys, (*takeCall).size, r.sendTakes)
 	return r
 }
 

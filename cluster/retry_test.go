@@ -211,3 +211,29 @@ func TestProposeOnLeaderSaysWhatIsKnown(t *testing.T) {
 		})
 	}
 }
+
+// Nodes come and go, so a former leader must leave nothing behind.
+func TestQueuesOfAFormerLeaderEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := retrying(t, nil)
+		former, current := n.leaderAt("n2", "n2:1"), n.leaderAt("n3", "n3:1")
+		if n.leaderAt("n3", "n3:1") != current {
+			t.Error("a re-elected leader got new queues")
+		}
+		time.Sleep(2 * maxRequestTime)
+		for _, l := range []leader{former, current} {
+			r := l.(*remoteLeader)
+			for _, stopped := range []chan struct{}{r.commands.stopped, r.takes.stopped} {
+				ended := false
+				select {
+				case <-stopped:
+					ended = true
+				default:
+				}
+				if ended != (l == former) {
+					t.Errorf("a queue to %s has ended: %v", r.id, ended)
+				}
+			}
+		}
+	})
+}
