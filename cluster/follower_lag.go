@@ -10,102 +10,102 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
 )
 
-// The age of an answer is the time since this node's state was last known to be current. Contact with
-// the leader does not tell: heartbeats carry no commit index, and committed entries may not be applied
-// yet. A read index would tell, but costs a round trip.
+// The age of a follower's state is the time since it was last known to contain every committed entry. The last
+// contact with the leader is no measure of that: heartbeats carry no commit index, and committed entries may not
+// be applied yet. A read index would be exact, but costs a round trip.
 //
-// Appends carry the commit index, and the leader sends several per second even if nobody writes. It
-// marks those that may not cover all committed entries as partial. For each of the others, it reads the
-// index after this node has received the previous one. So a state that has reached this index was current
-// when the previous append arrived, however slow the network is and however long this process was paused.
+// So a follower uses the commit index in appends, which the leader sends regularly even without writes. The leader
+// marks an append as partial if its index may not cover all committed entries. Take two consecutive appends A and B
+// that are not partial. The leader reads the commit index for B after the follower has received A. Once the follower
+// has applied that index, it has everything that was committed when A arrived. Neither a slow network nor a paused
+// process can make the age too low.
 
-// freshness is the age of this node's state while it follows.
+// freshness tracks the age of a follower's state.
 type freshness struct {
-	start time.Time    // of the node
-	asOf  atomic.Int64 // nanoseconds from start, by a clock that nobody sets
+	start     time.Time    // when the node started
+	currentAt atomic.Int64 // when the state was last known to be current, in monotonic nanoseconds since start
 
-	mu       sync.Mutex
-	term     uint64
-	previous time.Time // arrival of the last append of the term that was not partial
-	awaited  uint64    // commit index that the state has yet to reach; 0: none
-	since    time.Time // the state is as of then once it does
+	mu           sync.Mutex
+	term         uint64
+	lastAppend   time.Time // when the last append of the term arrived, not counting partial ones
+	pendingIndex uint64    // a commit index that is not applied yet, or 0
+	pendingAt    time.Time // becomes currentAt once pendingIndex is applied
 }
 
-// set notes that the state is at least as new as then.
-func (f *freshness) set(at time.Time) {
+// advance records that the state has everything that was committed at the given time. It never moves back.
+func (f *freshness) advance(at time.Time) {
 	now := int64(at.Sub(f.start))
-	for last := f.asOf.Load(); last < now && !f.asOf.CompareAndSwap(last, now); last = f.asOf.Load() {
+	for last := f.currentAt.Load(); last < now && !f.currentAt.CompareAndSwap(last, now); last = f.currentAt.Load() {
 	}
 }
 
 func (f *freshness) age() time.Duration {
-	return time.Since(f.start) - time.Duration(f.asOf.Load())
+	return time.Since(f.start) - time.Duration(f.currentAt.Load())
 }
 
-// told takes notice of an append. reached tells whether the state goes as far as a commit
-// index.
-func (f *freshness) told(r *raft.AppendEntriesRequest, now time.Time, reached func(index uint64) bool) {
+// observe updates the age from an append that arrives at now. applied reports whether the state includes a log index.
+func (f *freshness) observe(r *raft.AppendEntriesRequest, now time.Time, applied func(index uint64) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if r.Term < f.term {
 		return // raft refuses it
 	}
 	if r.Term > f.term {
-		f.term, f.previous, f.awaited = r.Term, time.Time{}, 0
+		f.term, f.lastAppend, f.pendingIndex = r.Term, time.Time{}, 0
 	}
-	if f.awaited != 0 && reached(f.awaited) {
-		f.set(f.since)
-		f.awaited = 0
+	if f.pendingIndex != 0 && applied(f.pendingIndex) {
+		f.advance(f.pendingAt)
+		f.pendingIndex = 0
 	}
 	if raftnet.IsPartial(r) {
 		return
 	}
-	since := f.previous
-	f.previous = now
-	if f.awaited != 0 || since.IsZero() || r.LeaderCommitIndex == 0 {
+	previous := f.lastAppend
+	f.lastAppend = now
+	if f.pendingIndex != 0 || previous.IsZero() || r.LeaderCommitIndex == 0 {
 		return
 	}
-	if reached(r.LeaderCommitIndex) {
-		f.set(since)
+	if applied(r.LeaderCommitIndex) {
+		f.advance(previous)
 	} else {
-		f.awaited, f.since = r.LeaderCommitIndex, since
+		f.pendingIndex, f.pendingAt = r.LeaderCommitIndex, previous
 	}
 }
 
-// KnowsCommitted: a leader knows all that is committed once it has committed an entry of
-// its own.
+// knowsCommitted reports whether this node leads in the term and knows all committed entries. A leader knows them
+// once it has committed an entry of its own.
 func (n *Node) knowsCommitted(term uint64) bool { return n.lead.ready.Load() == term }
 
-// toldCommitted takes notice of a leader's append before raft gets it.
-func (n *Node) toldCommitted(r *raft.AppendEntriesRequest) {
+// observeAppend is called with each append before raft receives it.
+func (n *Node) observeAppend(r *raft.AppendEntriesRequest) {
 	if r.Term >= n.raft.CurrentTerm() {
-		n.fresh.told(r, time.Now(), n.goesAsFarAs)
+		n.fresh.observe(r, time.Now(), n.hasApplied)
 	}
 }
 
-func (n *Node) goesAsFarAs(index uint64) bool {
+// hasApplied reports whether the state machine has applied all commands up to index.
+func (n *Node) hasApplied(index uint64) bool {
 	if n.raft.AppliedIndex() < index {
 		return false
 	}
-	command, err := n.lastCommand(index) // raft has handed it over, which is not to say that it is applied
+	command, err := n.lastCommand(index) // raft's index includes entries that are only queued for the state machine
 	return err == nil && n.machine.Applied() >= command
 }
 
-// ledUntilNow: the state of a leader that is deposed was confirmed within its lease, or
-// before its process stood still.
-func (n *Node) ledUntilNow() { n.fresh.set(time.Now().Add(-max(n.lease(), n.leader.seen()))) }
+// setAgeAtStepDown sets the age when this node stops leading. A majority confirmed its leadership at most one lease
+// ago or, if the process was paused, before the pause.
+func (n *Node) setAgeAtStepDown() { n.fresh.advance(time.Now().Add(-max(n.lease(), n.leader.seen()))) }
 
-// freshAtStart: the state is as old as its last entry, by the clocks.
-func (n *Node) freshAtStart() {
+// setAgeAtStart estimates the age from the timestamp of the last applied entry.
+func (n *Node) setAgeAtStart() {
 	n.fresh.start = n.started
 	if clock := n.clock(); !clock.Cluster.IsZero() {
-		n.fresh.asOf.Store(-int64(max(0, clock.Nodes.Sub(clock.Cluster))))
+		n.fresh.currentAt.Store(-int64(max(0, clock.Nodes.Sub(clock.Cluster))))
 	}
 }
 
-// Age is for how long this node's state may have been out of date: a change that was
-// acknowledged longer ago is in it. leading means that it is the leader's own. It allocates
-// nothing: each redirect asks.
+// Age returns how far this node's state may lag: it contains every change that was acknowledged longer ago. leading
+// reports whether this node is the leader. Age does not allocate, because every redirect calls it.
 func (n *Node) Age() (age time.Duration, leading bool) {
 	if n.lead.ready.Load() != 0 {
 		return 0, true
@@ -113,7 +113,7 @@ func (n *Node) Age() (age time.Duration, leading bool) {
 	return n.fresh.age(), false
 }
 
-// silence is how long ago this node heard from the leader; 0 if it leads.
+// silence returns the time since this node last heard from the leader, or 0 if it leads.
 func (n *Node) silence() time.Duration {
 	if n.lead.ready.Load() != 0 {
 		return 0

@@ -38,7 +38,7 @@ func (n *Node) runLeadership(ctx context.Context) {
 	end := func() {
 		stop()
 		if stop = func() {}; leading {
-			n.ledUntilNow()
+			n.setAgeAtStepDown()
 		}
 	}
 	defer end()
