@@ -25,11 +25,11 @@ const (
 
 // importOptions are the flags of an import.
 type importOptions struct {
-	from      string // a format; "": the file tells
+	from      string // the format; "" detects it
 	keepCodes bool
 	rejects   string // path; "": none
 	anew      bool
-	salt      string // of the rows' idempotency keys; "": that of all imports
+	salt      string // mixed into the rows' idempotency keys, so that they differ from those of other imports
 	timeout   time.Duration
 }
 
@@ -78,7 +78,7 @@ that in 24 hours are refused.`,
 	var o importOptions
 	flags := cmd.Flags()
 	flags.StringVar(&o.from, "from", "", "format of FILE: "+strings.Join(linkfile.Formats, ", ")+" (default: detected)")
-	_ = cmd.RegisterFlagCompletionFunc("from", cobra.FixedCompletions(linkfile.Formats, cobra.ShellCompDirectiveNoFileComp)) // there is one
+	_ = cmd.RegisterFlagCompletionFunc("from", cobra.FixedCompletions(linkfile.Formats, cobra.ShellCompDirectiveNoFileComp)) // fails only for an unknown flag
 	flags.BoolVar(&o.keepCodes, "keep-codes", false, "use the short codes of another service as keys")
 	flags.StringVar(&o.rejects, "rejects", "", "`FILE` to write refused rows to, with the reasons")
 	flags.BoolVar(&o.anew, "anew", false, "also create links for rows that were imported in the last 24 hours")
@@ -130,7 +130,7 @@ func openInput(path string, stdin io.Reader) (in io.ReadCloser, size int64, err 
 	return file, info.Size(), nil
 }
 
-// sameFile: what openInput opens is the file that the other path leads to.
+// sameFile reports whether the input, which may be stdin, is the file at the other path.
 func sameFile(path string, stdin io.Reader, other string) bool {
 	stat := func() (os.FileInfo, error) { return os.Stat(path) }
 	if path == "-" {
@@ -189,8 +189,8 @@ func importFile(ctx context.Context, s *session, in io.Reader, size int64, o imp
 	return errors.Join(err, local(report.rejects.close()))
 }
 
-// clusterTime returns the time of the cluster, which stamps links with it, or else of this machine. It fails only
-// if no address leads to a node.
+// clusterTime returns the cluster's time, which new links get, and falls back to this machine's. It fails only if no
+// address leads to a node.
 func (s *session) clusterTime(ctx context.Context) (time.Time, error) {
 	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
 	defer cancel()
@@ -204,7 +204,7 @@ func (s *session) clusterTime(ctx context.Context) (time.Time, error) {
 	return status.Clock.Cluster, nil
 }
 
-// countingReader counts what was read; the count is for any goroutine.
+// countingReader counts the bytes read. Any goroutine may read the count.
 type countingReader struct {
 	r     io.Reader
 	count atomic.Int64

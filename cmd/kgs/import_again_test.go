@@ -226,16 +226,16 @@ func TestImportTwice(t *testing.T) {
 func TestIsAs(t *testing.T) {
 	want := client.NewLink{URL: "http://a/", Tags: []string{"x"}}
 	is := client.Link{URL: "http://a/", Tags: []string{"x"}, Redirect: 302}
-	if !isAs(is, want) {
+	if !matchesRow(is, want) {
 		t.Error("the same is not")
 	}
 	at := time.Date(2126, 1, 2, 3, 4, 5, 678_901_234, time.UTC)
 	is.ExpiresAt, is.NotBefore = at.Truncate(time.Millisecond), at.Truncate(time.Millisecond)
-	if !isAs(is, client.NewLink{URL: "http://a/", Tags: []string{"x", "x"}, ExpiresAt: at, NotBefore: at}) {
+	if !matchesRow(is, client.NewLink{URL: "http://a/", Tags: []string{"x", "x"}, ExpiresAt: at, NotBefore: at}) {
 		t.Error("the same is not, as a node keeps it")
 	}
 	is.ExpiresAt, is.NotBefore, is.Tags = time.Time{}, time.Time{}, nil
-	if isAs(is, want) {
+	if matchesRow(is, want) {
 		t.Error("another one is")
 	}
 }

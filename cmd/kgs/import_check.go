@@ -13,11 +13,11 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// errDeleted: the row had a link, and that was deleted.
+// errDeleted means that an earlier import created the row's link, which was deleted since.
 var errDeleted = errors.New("its link was deleted")
 
-// checkAll finds out what the answers to links mean now. When no node tells any more,
-// those that are left are open.
+// checkAll turns answers into results, and fetches the links of ambiguous answers. If the cluster stops responding,
+// the remaining results are open.
 func (im *importer) checkAll(ctx context.Context, links []client.NewLink, answers []client.BatchResult) []rowResult {
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
@@ -41,9 +41,8 @@ func (im *importer) checkAll(ctx context.Context, links []client.NewLink, answer
 	return results
 }
 
-// toCheck is the key of the link that must be looked at to know what an answer means;
-// "" if the answer says all. That of an old node may be about a link that was changed or
-// deleted since.
+// toCheck returns the key of the link to fetch if the answer is ambiguous, or "". A node of an older version replays
+// an answer without saying whether the link was changed or deleted since.
 func (im *importer) toCheck(want client.NewLink, a client.BatchResult) string {
 	switch {
 	case a.Own != nil:
@@ -56,7 +55,7 @@ func (im *importer) toCheck(want client.NewLink, a client.BatchResult) string {
 	return a.Link.Key
 }
 
-// known is what an answer means that says all.
+// known returns the result of an unambiguous answer.
 func (im *importer) known(a client.BatchResult) rowResult {
 	switch {
 	case a.Own != nil:
@@ -71,8 +70,7 @@ func (im *importer) known(a client.BatchResult) rowResult {
 
 func (im *importer) isOlder(link *client.Link) bool { return !link.CreatedAt.After(im.began) }
 
-// check looks at the link that an answer is about. An alias that is taken by the very
-// link that the row asks for is no refusal.
+// check fetches the link of an ambiguous answer. A taken alias counts as imported if its link matches the row.
 func (im *importer) check(ctx context.Context, want client.NewLink, a client.BatchResult, key string) rowResult {
 	var link client.Link
 	err := context.Cause(ctx)
@@ -82,11 +80,11 @@ func (im *importer) check(ctx context.Context, want client.NewLink, a client.Bat
 			return err
 		})
 	}
-	missing := client.HasCode(err, "link_not_found") || client.HasCode(err, "link_expired") // long ago
+	missing := client.HasCode(err, "link_not_found") || client.HasCode(err, "link_expired") // expired and already deleted
 	switch {
 	case err != nil && !missing:
 		return rowResult{err: fmt.Errorf("unknown whether the existing link %s is from this row: %w", key, cmp.Or(context.Cause(ctx), err)), open: true}
-	case a.Err != nil && (missing || !isAs(link, want)):
+	case a.Err != nil && (missing || !matchesRow(link, want)):
 		return rowResult{err: a.Err}
 	case missing:
 		return rowResult{link: a.Link, err: errDeleted}
@@ -94,9 +92,8 @@ func (im *importer) check(ctx context.Context, want client.NewLink, a client.Bat
 	return rowResult{link: &link, before: im.isOlder(&link)}
 }
 
-// isAs: the link is what want asks for, as a node keeps that: times to the
-// millisecond, each tag once.
-func isAs(link client.Link, want client.NewLink) bool {
+// matchesRow reports whether link equals want in its stored form, with times in milliseconds and without duplicate tags.
+func matchesRow(link client.Link, want client.NewLink) bool {
 	var tags []string
 	for _, tag := range want.Tags {
 		if !slices.Contains(tags, tag) {

@@ -13,21 +13,19 @@ import (
 )
 
 const (
-	rowKeyBytes = 12      // of a hash: of 4 million rows, two have the same once in 10^16 times
-	rowsInMem   = 1 << 18 // whose repeats are counted in memory, and not in a file
+	rowKeyBytes = 12      // bytes of the hash; the chance of a collision among 4 million rows is 1 in 10^16
+	rowsInMem   = 1 << 18 // distinct rows that are counted in memory; further ones go to a file
 )
 
-// rowKeys makes the idempotency keys of rows: of what a row says, and how often
-// the file has said it before. So a row has the same in each run, wherever it is.
-// An alias is a key by itself.
+// rowKeys derives a row's idempotency key from its content and the number of identical rows before it. So the key is
+// the same in every run, even if rows are reordered. A row with an alias needs none.
 type rowKeys struct {
 	salt string
 	seen map[uint64]int // by the start of the hash; a collision is harmless
-	more *countFile     // of further rows; nil: there are none
+	more *countFile     // rows beyond rowsInMem, or nil
 }
 
-// newRowKeys makes the keys of a run with this salt; "" is that of all imports
-// without one.
+// newRowKeys returns the keys for one run. Runs with the same salt get the same keys.
 func newRowKeys(salt string) *rowKeys { return &rowKeys{salt: salt, seen: map[uint64]int{}} }
 
 func (k *rowKeys) of(link client.NewLink) (string, error) {
@@ -35,7 +33,7 @@ func (k *rowKeys) of(link client.NewLink) (string, error) {
 		return "", nil
 	}
 	hash := sha256.New()
-	encodeLine(hash, link) // which takes all
+	encodeLine(hash, link) // writing to a hash cannot fail
 	io.WriteString(hash, k.salt)
 	sum := hash.Sum(nil)
 	key := base64.RawURLEncoding.EncodeToString(sum[:rowKeyBytes])
@@ -68,7 +66,7 @@ func (k *rowKeys) close() {
 }
 
 // countFile counts 64-bit numbers in a temporary file, so that memory does not grow with the
-// rows of an import. It is a hash table with linear probing, and has holes where no number is.
+// rows of an import. It is a hash table with linear probing in a sparse file.
 type countFile struct {
 	file *os.File
 	used int
@@ -84,7 +82,7 @@ func newCountFile() (*countFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	os.Remove(file.Name()) // so that it ends with the process; where that cannot be, close does it
+	os.Remove(file.Name()) // so that a crash leaves nothing behind; close tries again
 	return &countFile{file: file}, nil
 }
 

@@ -11,26 +11,26 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/linkfile"
 )
 
-// rejects is the file of the rows that were refused; nil: there is none.
+// rejects writes refused rows to the file of --rejects.
 type rejects struct {
 	entries *linkfile.File
 	path    string
 	file    *os.File
 	w       *bufio.Writer
 	count   int
-	created bool   // by this run: only then may it be removed
-	kept    string // where is now what the file held before; "": it held nothing
+	created bool   // this run created the file, and so may remove it
+	kept    string // path of the copy of the previous content, if any
 }
 
-// createRejects finds out whether the file can be written. One that is there, perhaps
-// with rows that somebody has corrected, stays as it is until a row is refused.
+// createRejects opens the file early, to check that it is writable. An existing file may contain corrected rows, so
+// it stays unchanged until a row is refused.
 func createRejects(path string, entries *linkfile.File) (*rejects, error) {
 	r := &rejects{entries: entries, path: path, created: true}
 	var err error
 	r.file, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
 	if errors.Is(err, fs.ErrExist) {
 		r.created = false
-		r.file, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o666) // it may be a link to no file yet
+		r.file, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o666) // it may be a dangling symbolic link
 	}
 	r.w = bufio.NewWriter(r.file)
 	return r, err
@@ -46,7 +46,7 @@ func (r *rejects) add(row linkfile.Row, reason string) error {
 	return err
 }
 
-// begin makes room for the first row.
+// begin saves the previous content and writes the header.
 func (r *rejects) begin() error {
 	there, err := r.file.Stat()
 	if err != nil {
@@ -61,7 +61,7 @@ func (r *rejects) begin() error {
 	return err
 }
 
-// keepOld copies what the file holds to a name that no file has, and empties it.
+// keepOld copies the file to the first free name PATH.N, and truncates it.
 func (r *rejects) keepOld(mode fs.FileMode) error {
 	old, err := os.Open(r.path)
 	if err != nil {
@@ -83,7 +83,7 @@ func (r *rejects) keepOld(mode fs.FileMode) error {
 	return r.file.Truncate(0)
 }
 
-// close leaves no file without rows that was not there before.
+// close closes the file, and removes it if this run created it and refused no row. r may be nil.
 func (r *rejects) close() error {
 	if r == nil {
 		return nil

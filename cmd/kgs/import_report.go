@@ -16,26 +16,26 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-// importReport writes what became of the entries.
+// importReport prints the results of an import.
 type importReport struct {
 	links *bufio.Writer
 	json  bool
 	began time.Time
 
-	mu    sync.Mutex // of what is shown
+	mu    sync.Mutex // guards the output
 	notes io.Writer
 	bar   progress
-	waits bool // waiting has said so
+	waits bool // the note about retries was printed
 
-	rejects *rejects // nil: there is no file of them
+	rejects *rejects // nil without --rejects
 
 	imported, refused, failed int
-	before                    int      // of imported, links that were there before
-	last                      int      // line
+	before                    int      // imported links that existed before this run
+	last                      int      // last line reported
 	done                      int      // line up to which no row failed
 	reserved                  []string // aliases that are reserved words, with their lines
 	again                     string
-	unfixed                   string // what must come before another run, if a node refused all
+	unfixed                   string // precedes again if a node refused a whole batch
 }
 
 func newImportReport(s *session, size int64, o importOptions) *importReport {
@@ -50,7 +50,7 @@ func newImportReport(s *session, size int64, o importOptions) *importReport {
 	}
 }
 
-// all reports every batch, in order, and the sum.
+// all reports each batch in order, then the summary.
 func (r *importReport) all(ctx context.Context, run *importRun) error {
 	for {
 		b, more := nextBatch(ctx, run.batches)
@@ -71,8 +71,7 @@ func (r *importReport) all(ctx context.Context, run *importRun) error {
 	}
 }
 
-// nextBatch is nil if ctx ends before there is one: the reader may hang in a read of
-// stdin.
+// nextBatch returns the next batch, or nil if ctx ends first: a read from stdin may block forever.
 func nextBatch(ctx context.Context, batches <-chan *importBatch) (b *importBatch, more bool) {
 	select {
 	case b, more = <-batches:
@@ -119,7 +118,7 @@ func (r *importReport) outcome(ctx context.Context, run *importRun) error {
 	return nil
 }
 
-// waiting tells, once, why nothing happens.
+// waiting prints why the import is retrying, the first time only.
 func (r *importReport) waiting(err error, timeout time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -131,7 +130,7 @@ func (r *importReport) waiting(err error, timeout time.Duration) {
 	fmt.Fprintf(r.notes, "no answer yet, retrying for %s: %s\n", timeout, oneLine(explain(err)))
 }
 
-// batch reports one batch; its error is that of the output.
+// batch reports one batch. It fails only if it cannot write the output.
 func (r *importReport) batch(b *importBatch) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -176,7 +175,7 @@ func (r *importReport) batch(b *importBatch) error {
 	return r.links.Flush()
 }
 
-// maxShown is how many refusals are shown if a file has them all.
+// maxShown limits the refusals that are printed with --rejects.
 const maxShown = 20
 
 func (r *importReport) reject(e linkfile.Row, fault error) error {
@@ -202,7 +201,7 @@ func (r *importReport) reject(e linkfile.Row, fault error) error {
 	return err
 }
 
-// isReserved: the row was refused for its alias, which is a word that no key can be.
+// isReserved reports whether the row was refused because its alias is a reserved word.
 func isReserved(row linkfile.Row, fault error) bool {
 	return client.HasCode(fault, "invalid_alias") && slices.Contains(httpapi.Reserved, strings.ToLower(row.Link.Alias))
 }

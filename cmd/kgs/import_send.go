@@ -22,60 +22,60 @@ const (
 	importsInFlight   = 4
 	importRetryPause  = 200 * time.Millisecond
 	importEntryExtras = 96 // bytes of an entry beside its text, roughly
-	importChecks      = 60 // at a time: with the batches, as many as the client keeps connections
+	importChecks      = 60 // concurrent lookups; together with the batches, they fill the client's connection pool
 )
 
-// importAPI is the client, as far as an import needs it.
+// importAPI is the part of the client that an import uses.
 type importAPI interface {
 	CreateLinks(ctx context.Context, links []client.NewLink, opts ...client.Option) ([]client.BatchResult, error)
 	GetLink(ctx context.Context, key string, opts ...client.Option) (client.Link, error)
 }
 
-// importBatch is some entries on their way.
+// importBatch holds the rows of one request.
 type importBatch struct {
 	entries []linkfile.Row
 	read    int64 // bytes of the file read up to its end, roughly
 	done    chan struct{}
 
-	// Once done is closed: a result per entry, or why there are none. That of an
-	// entry with a fault is empty.
+	// Valid once done is closed: one result per entry, or an error for the whole batch.
+	// An entry with a fault has an empty result.
 	results []rowResult
 	err     error
 }
 
-// rowResult is what a row came to: a link, or err.
+// rowResult is the outcome of a row: a link or an error.
 type rowResult struct {
 	link   *client.Link
 	before bool // the link was there before this run
 	err    error
-	open   bool // err is no refusal: whether there is a link is not known
+	open   bool // the outcome is unknown: the link may exist despite err
 }
 
-// isOpen: to run the import again may bring more.
+// isOpen reports whether the batch failed, or has a row whose outcome is unknown.
 func (b *importBatch) isOpen() bool {
 	return b.err != nil || slices.ContainsFunc(b.results, func(r rowResult) bool { return r.open })
 }
 
-// importer sends entries in batches, some of them at a time.
+// importer sends rows in concurrent batches.
 type importer struct {
 	api     importAPI
 	keys    *rowKeys
-	began   time.Time     // by the cluster's clock: links made until then are not this run's
+	began   time.Time     // by the cluster's clock; older links are from earlier runs
 	timeout time.Duration // for a batch, all tries included
-	waiting func(error)   // called each time that something must be tried again; by any goroutine
-	checks  chan struct{} // one for each link that is looked at
+	waiting func(error)   // called before each retry, from any goroutine
+	checks  chan struct{} // limits concurrent lookups
 }
 
 // importRun is an import under way.
 type importRun struct {
-	// batches come in the order of the file, each when it is under way; closed
-	// after the last. What follows is for the time after that.
+	// batches delivers each batch once it is in flight, in the order of the file.
+	// The other fields are valid after it is closed.
 	batches  chan *importBatch
 	readErr  error // why the file could not be read to its end
 	complete bool  // all that could be read was sent
 }
 
-// isRead: nothing reads the file any more.
+// isRead reports whether the reading goroutine has ended. It may discard a batch.
 func (r *importRun) isRead() bool {
 	select {
 	case _, more := <-r.batches:
@@ -85,8 +85,8 @@ func (r *importRun) isRead() bool {
 	}
 }
 
-// start reads all entries and sends them, until a batch fails: then what is
-// under way is all. When ctx ends, that ends too.
+// start reads and sends all rows in the background. After a batch fails, it starts no new ones. The end of ctx also
+// cancels those in flight.
 func (im *importer) start(ctx context.Context, entries *linkfile.File, position func() int64) *importRun {
 	run := &importRun{batches: make(chan *importBatch, importsInFlight)}
 	slots := make(chan struct{}, importsInFlight)
@@ -121,7 +121,7 @@ func (im *importer) start(ctx context.Context, entries *linkfile.File, position 
 	return run
 }
 
-// readBatch reads a batch, perhaps a short one with the error that ended it.
+// readBatch reads the next batch. With an error, it returns the rows read so far.
 func (im *importer) readBatch(entries *linkfile.File) (*importBatch, error) {
 	b := &importBatch{done: make(chan struct{})}
 	for size := 0; len(b.entries) < importBatchLines && size < importBatchBytes; {
@@ -143,11 +143,10 @@ func (im *importer) readBatch(entries *linkfile.File) (*importBatch, error) {
 	return b, nil
 }
 
-// send creates the links of a batch, those with aliases in the order of the file.
-// The others go in the order of their keys: they are random, and nodes find and
-// store them in order with less work.
+// send creates the links of a batch. Rows with aliases keep the order of the file. The others are sorted by
+// idempotency key, because nodes look up and store sorted keys faster.
 func (im *importer) send(ctx context.Context, b *importBatch) {
-	var sound []int // entries
+	var sound []int // indexes of the entries without a fault
 	for i, e := range b.entries {
 		if e.Fault == nil {
 			sound = append(sound, i)
@@ -174,9 +173,8 @@ func (im *importer) send(ctx context.Context, b *importBatch) {
 	}
 }
 
-// create makes links, or finds those that the rows have from an earlier try, of this
-// run or another. A row whose link was deleted since gets another one. Without
-// results, err says why.
+// create creates the links, or finds those that an earlier attempt or run created. A row whose link was deleted since
+// gets a new one. It returns either results or an error.
 func (im *importer) create(ctx context.Context, links []client.NewLink) (results []rowResult, err error) {
 	answers, err := im.submit(ctx, links)
 	if answers == nil {
@@ -206,16 +204,15 @@ func (im *importer) create(ctx context.Context, links []client.NewLink) (results
 	return results, nil
 }
 
-// keyAfter is the idempotency key of a row whose link was deleted: a later run comes
-// to the same one on the same way.
+// keyAfter returns the next idempotency key for a row whose link was deleted. It is deterministic, so a later run
+// finds the replacement.
 func keyAfter(key, deleted string) string {
 	row, _, _ := strings.Cut(key, "@")
 	return row + "@" + deleted
 }
 
-// submit sends a batch. It is sent again, whole, until every link has an answer for
-// good: those created by an earlier try, of this run or another, are answered as they
-// were then. Without answers, err says why.
+// submit sends a batch, and retries all of it until every answer is final. The cluster replays the answers for links
+// that it has already created. If no attempt was answered, answers is nil.
 func (im *importer) submit(ctx context.Context, links []client.NewLink) (answers []client.BatchResult, err error) {
 	err = im.persist(ctx, func(ctx context.Context) error {
 		got, err := im.api.CreateLinks(ctx, links)
@@ -228,8 +225,7 @@ func (im *importer) submit(ctx context.Context, links []client.NewLink) (answers
 	return answers, err
 }
 
-// persist tries until it succeeds, a node refuses, or the time is up. While a node
-// only wants this client to be slower, the time does not run.
+// persist retries until try succeeds, a node refuses, or the timeout passes. Being throttled restarts the timeout.
 func (im *importer) persist(ctx context.Context, try func(context.Context) error) error {
 	for end := time.Now().Add(im.timeout); ; {
 		within, cancel := context.WithDeadline(ctx, end)
@@ -254,7 +250,7 @@ func (im *importer) persist(ctx context.Context, try func(context.Context) error
 	}
 }
 
-// openAnswer is the first answer that another try may change; nil if none.
+// openAnswer returns the first error that a retry may change, or nil.
 func openAnswer(answers []client.BatchResult) error {
 	for _, a := range answers {
 		if a.Err != nil && mayChange(a.Err) {
@@ -264,7 +260,7 @@ func openAnswer(answers []client.BatchResult) error {
 	return nil
 }
 
-// mayChange: another try may end otherwise. It cannot when a node has refused.
+// mayChange reports whether a retry may have another outcome.
 func mayChange(err error) bool {
 	var refusal *client.Error
 	if !errors.As(err, &refusal) {

@@ -95,7 +95,7 @@ func TestExportImport(t *testing.T) {
 		}
 		for i, result := range made {
 			copied, err := others.GetLink(t.Context(), result.Link.Key)
-			if err != nil || !isAs(copied, links[i]) {
+			if err != nil || !matchesRow(copied, links[i]) {
 				t.Errorf("%s: link %d: %v\nwas %+v\nis  %+v", format, i, err, result.Link, copied)
 			}
 		}
