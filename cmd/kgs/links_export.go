@@ -15,7 +15,6 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-
 func newLinksExport(f *clientFlags) *cobra.Command {
 	var to string
 	var textKeys bool

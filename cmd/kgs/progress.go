@@ -22,6 +22,7 @@ func newProgress(w io.Writer, bytes int64) progress {
 		progressbar.OptionSetWidth(30),
 		progressbar.OptionThrottle(100*time.Millisecond),
 		progressbar.OptionClearOnFinish(),
+		progressbar.OptionSetSpinnerChangeInterval(0), // otherwise a goroutine redraws the bar after clear
 	)}
 }
 
