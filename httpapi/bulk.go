@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/labstack/echo/v4"
@@ -25,9 +24,11 @@ const (
 
 // bulkJSON is the result of a step.
 type bulkJSON struct {
-	Count   int     `json:"count"`
-	Skipped int     `json:"skipped"` // links of other owners
-	Next    *string `json:"next_cursor"`
+	Count        int     `json:"count"`
+	Skipped      int     `json:"skipped"` // links of other owners
+	Next         *string `json:"next_cursor"`
+	Undercounted bool    `json:"undercounted,omitempty"` // some outcomes are unknown
+	Newest       string  `json:"newest,omitempty"`       // the latest created_at that a dry run counted
 }
 
 // bulkAction changes links on behalf of an owner, or of an admin if as is "". It returns an outcome per key.
@@ -75,7 +76,7 @@ func (s *Server) runBulk(ctx context.Context, c echo.Context, request bulkReques
 		end: time.Now().Add(min(bulkTime, time.Until(deadline)/2))}
 	// An error would tell the client that nothing happened. So a step that has changed links reports its progress
 	// instead. If the cause persists, the next step reports it.
-	if err := step.run(ctx); err != nil {
+	if err = step.run(ctx); err != nil {
 		if step.count == 0 {
 			return err
 		}
@@ -84,7 +85,11 @@ func (s *Server) runBulk(ctx context.Context, c echo.Context, request bulkReques
 		}
 	}
 	markMutation(c.Response().Header(), step.index, false)
-	return respondJSON(c, http.StatusOK, bulkJSON{step.count, step.skipped, newCursor(step.after)})
+	result := bulkJSON{Count: step.count, Skipped: step.skipped, Next: newCursor(step.after), Undercounted: errors.Is(err, fsm.ErrOutcomeUnknown)}
+	if step.dryRun && step.count > 0 {
+		result.Newest = timestamp(step.newest)
+	}
+	return respondJSON(c, http.StatusOK, result)
 }
 
 // bulkStep is a running step. It advances after as it goes, and clears it at the end of the list.
@@ -97,51 +102,55 @@ type bulkStep struct {
 
 	count, skipped int
 	index          uint64 // of the last change
+	newest         int64  // the latest CreatedAt of the selected links
 }
 
+// run reads again before each log entry, and pauses only after it. The log does not check the filter, so a link
+// that stops matching between the read and the entry is still changed.
 func (b *bulkStep) run(ctx context.Context) error {
-	for range bulkLinks / bulkPage {
+	for left, limit := bulkLinks, bulkPage; left >= limit; {
 		began := time.Now()
-		page, err := b.service.Links(ctx, cluster.Linearizable, b.filter.query(b.after))
+		page, err := b.service.Links(ctx, cluster.Linearizable, b.filter.query(b.after, limit))
 		if err != nil {
 			return err
 		}
-		throttle(ctx, began)
-		now := b.service.Now().UnixMilli()
-		matching := slices.DeleteFunc(page.Links, func(l fsm.KeyedLink) bool { return !b.filter.matches(l.Link, now) })
-		for links := range slices.Chunk(matching, bulkEntry) {
-			if err := b.advance(ctx, links); err != nil || time.Now().After(b.end) {
-				return err
-			}
+		left, limit = left-limit, bulkPage
+		keys, skipped, next := b.choose(page)
+		if b.dryRun || len(keys) == 0 {
+			b.count += len(keys)
+		} else if err := b.change(ctx, keys); err != nil {
+			return err
+		} else if len(keys) == bulkEntry && keys[bulkEntry-1] == page.Links[bulkEntry-1].Key {
+			limit = bulkEntry // all candidates are chosen, so more would only be read twice
 		}
-		if b.after = page.Next; b.after == "" || time.Now().After(b.end) {
+		b.skipped, b.after = b.skipped+skipped, next
+		if throttle(ctx, began); next == "" || time.Now().After(b.end) {
 			break
 		}
 	}
 	return nil
 }
 
-// advance changes those links that the client may change, and moves the cursor past all of them.
-func (b *bulkStep) advance(ctx context.Context, links []fsm.KeyedLink) error {
-	var keys []string
-	for _, l := range links {
-		if b.as == "" || l.Link.Owner == "" || l.Link.Owner == b.as { // the log checks this again
+// choose returns the keys for one log entry, or all of the page in a dry run. next is the cursor after them.
+func (b *bulkStep) choose(page cluster.LinkPage) (keys []string, skipped int, next string) {
+	now := b.service.Now().UnixMilli()
+	for _, l := range page.Links {
+		switch {
+		case len(keys) == bulkEntry && !b.dryRun:
+			return keys, skipped, keys[len(keys)-1]
+		case !b.filter.matches(l.Link, now):
+		case b.as == "" || l.Link.Owner == "" || l.Link.Owner == b.as: // the log checks this again
 			keys = append(keys, l.Key)
+			b.newest = max(b.newest, l.Link.CreatedAt)
+		default:
+			skipped++
 		}
 	}
-	if b.dryRun || len(keys) == 0 {
-		b.count += len(keys)
-	} else if err := b.change(ctx, keys); err != nil {
-		return err
-	}
-	b.skipped += len(links) - len(keys)
-	b.after = links[len(links)-1].Key
-	return nil
+	return keys, skipped, page.Next
 }
 
 // change applies the action and counts the links that it changed.
 func (b *bulkStep) change(ctx context.Context, keys []string) (err error) {
-	began := time.Now()
 	for _, o := range b.action(ctx, b.as, keys) {
 		switch {
 		case o.Err == nil:
@@ -151,9 +160,6 @@ func (b *bulkStep) change(ctx context.Context, keys []string) (err error) {
 		case !errors.Is(err, fsm.ErrOutcomeUnknown):
 			err = o.Err
 		}
-	}
-	if err == nil {
-		throttle(ctx, began)
 	}
 	return err
 }

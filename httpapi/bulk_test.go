@@ -71,6 +71,10 @@ func TestBulkDeleteFilters(t *testing.T) {
 				"c": {CreatedAt: 3000},
 			})
 			got := send(t, s, "POST", bulkPath, c.body, "X-Api-Key: "+c.token).bulkStep()
+			if strings.Contains(c.body, "dry_run") != (got.Newest.UnixMilli() == 3000) {
+				t.Errorf("%s: the newest link is from %v", c.body, got.Newest)
+			}
+			got.Newest = time.Time{}
 			if left := strings.Join(slices.Sorted(maps.Keys(node.Stored)), ""); left != c.left || got != (client.BulkResult{Count: c.count, Skipped: c.skipped}) {
 				t.Errorf("%s %s: %+v, and %q are left", c.token, c.body, got, left)
 			}
@@ -118,6 +122,60 @@ func TestBulkDeleteInSteps(t *testing.T) {
 		last := step(long.NextCursor, 9999).bulkStep()
 		if failed.Count != bulkEntry+3 || long.NextCursor == "" || last.NextCursor != "" || 3+failed.Count+long.Count+last.Count != 2500 || len(links) > 0 {
 			t.Errorf("%+v, %+v, %+v; %d links are left", failed, long, last, len(links))
+		}
+	})
+}
+
+// Entries end in the middle of pages. Each link still counts once.
+func TestBulkDeleteCountsAcrossPages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		links := map[string]*pb.Link{}
+		for i := range 900 {
+			links[fmt.Sprint(i)] = []*pb.Link{{Owner: "ann", ExpiresAt: 1}, {Owner: "bob", ExpiresAt: 1}, {Owner: "ann"}}[i%3]
+		}
+		s, _ := bulkServer(t, links)
+		for i, body := range []string{`{"expired":true,"dry_run":true}`, `{"expired":true}`} {
+			if got := send(t, s, "POST", bulkPath, body, "X-Api-Key: ann").bulkStep(); got.Count != 300 || got.Skipped != 300 || len(links) != 900-300*i {
+				t.Errorf("%s: %+v; %d links are left", body, got, len(links))
+			}
+		}
+	})
+}
+
+// A link that stops matching while an earlier entry is in flight is not deleted.
+func TestBulkDeleteReadsBeforeEachEntry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		links := map[string]*pb.Link{"z": {ExpiresAt: 1}}
+		for i := range bulkEntry {
+			links[fmt.Sprint(i)] = &pb.Link{ExpiresAt: 1}
+		}
+		s, node := bulkServer(t, links)
+		node.Hook = func(_ context.Context, call string) {
+			if call == "DeleteLink" && len(links) == 2 {
+				links["z"] = &pb.Link{ExpiresAt: lastTime}
+			}
+		}
+		if got := send(t, s, "POST", bulkPath, `{"expired":true}`, "X-Api-Key: root").bulkStep(); got.Count != bulkEntry || links["z"] == nil {
+			t.Errorf("the extended link was deleted: %+v", got)
+		}
+	})
+}
+
+// A step that reports progress instead of an unknown outcome says that its count may be too low.
+func TestBulkDeleteWithUnknownOutcome(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		links := map[string]*pb.Link{}
+		for i := range bulkEntry + 1 {
+			links[fmt.Sprint(i)] = &pb.Link{}
+		}
+		s, node := bulkServer(t, links)
+		node.Hook = func(context.Context, string) {
+			if len(links) == 1 {
+				node.Err = fsm.ErrOutcomeUnknown
+			}
+		}
+		if got := send(t, s, "POST", bulkPath, `{"all":true}`, "X-Api-Key: root").wantStatus(200).Body.String(); !strings.Contains(got, `"undercounted":true`) {
+			t.Error(got)
 		}
 	})
 }

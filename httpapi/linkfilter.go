@@ -61,8 +61,8 @@ func decodeBulk(body []byte) (r bulkRequest, err error) {
 }
 
 // query returns the query for the next candidates.
-func (f linkFilter) query(after string) fsm.LinkQuery {
-	return fsm.LinkQuery{Tag: value(f.tag), Text: value(f.text), After: after, Limit: bulkPage}
+func (f linkFilter) query(after string, limit int) fsm.LinkQuery {
+	return fsm.LinkQuery{Tag: value(f.tag), Text: value(f.text), After: after, Limit: limit}
 }
 
 // matches checks a candidate. It checks the tag again, because the link is read after the index of tags.

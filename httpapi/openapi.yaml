@@ -1290,6 +1290,8 @@ components:
       properties:
         count: {type: integer, description: 'The links that this step deleted, or would delete. Deletions with an unknown outcome are not counted.'}
         skipped: {type: integer, description: The matching links of other owners.}
+        undercounted: {type: boolean, description: 'True if some deletions have an unknown outcome, so `count` may be too low.'}
+        newest: {type: string, format: date-time, description: The latest `created_at` among the links that this step counted. Only in a dry run.}
         next_cursor: {$ref: '#/components/schemas/Cursor'}
     LinkPage:
       type: object

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -69,12 +68,11 @@ func deleteKeys() action {
 // filterDeletion is 'kgs links delete' without keys.
 type filterDeletion struct {
 	client.Bulk
-	tags         []string
 	expired, yes bool
 }
 
 func (d *filterDeletion) register(flags *pflag.FlagSet) {
-	flags.StringArrayVar(&d.tags, "tag", nil, "only links with this `TAG`")
+	flags.StringVar(&d.Tag, "tag", "", "only links with this `TAG`")
 	flags.StringVar(&d.Text, "query", "", "only links whose key, URL, title or tags contain this text")
 	flags.StringVar(&d.Owner, "owner", "", "only links of this owner")
 	flags.Var((*instant)(&d.CreatedBefore), "created-before", "only links created before this `TIME`, such as 2027-01-31T12:00:00Z")
@@ -83,17 +81,34 @@ func (d *filterDeletion) register(flags *pflag.FlagSet) {
 	flags.BoolVar(&d.DryRun, "dry-run", false, "only count the links that match")
 	flags.StringVar(&d.Cursor, "cursor", "", "continue an interrupted deletion, which printed this cursor")
 	flags.BoolVarP(&d.yes, "yes", "y", false, "do not ask for confirmation")
+	for _, name := range valueFilters {
+		flag := flags.Lookup(name)
+		flag.Value = &countedValue{Value: flag.Value}
+	}
+}
+
+// valueFilters are the filter flags that take a value.
+var valueFilters = []string{"tag", "query", "owner", "created-before"}
+
+// countedValue counts how often a flag is given. pflag silently keeps the last value.
+type countedValue struct {
+	pflag.Value
+	times int
+}
+
+func (v *countedValue) Set(text string) error {
+	v.times++
+	return v.Value.Set(text)
 }
 
 // check completes the filter, and refuses a command line that could delete more than its author meant.
 func (d *filterDeletion) check(cmd *cobra.Command, keys []string) error {
-	if len(d.tags) > 1 {
-		return usageError(cmd, "--tag can be given only once")
-	}
-	d.Tag = strings.Join(d.tags, "")
 	given(cmd.Flags(), "expired", &d.Expired, &d.expired)
-	for name, empty := range map[string]bool{"tag": d.Tag == "", "query": d.Text == "", "owner": d.Owner == "", "created-before": d.CreatedBefore.IsZero()} {
-		if empty && cmd.Flags().Changed(name) {
+	for _, name := range valueFilters {
+		switch v := cmd.Flags().Lookup(name).Value.(*countedValue); {
+		case v.times > 1:
+			return usageError(cmd, "--%s can be given only once", name)
+		case v.times == 1 && v.String() == "":
 			return usageError(cmd, "--%s is empty", name)
 		}
 	}
@@ -118,22 +133,37 @@ func (d *filterDeletion) run(ctx context.Context, s *session, _ []string) error 
 		}
 		fmt.Fprintf(notes, "would delete %s\n", bulkCounts(found))
 		if d.DryRun || found.Count == 0 {
-			return nil
+			return printBulk(s, found)
 		}
 		fmt.Fprint(notes, "Their keys and aliases can never be used again. Delete them? [y/N] ")
 		if d.yes = readYes(ctx, s.cmd.InOrStdin()); !d.yes {
 			return local(errors.New("nothing was deleted"))
 		}
+		// The answer does not cover links that were created after the count.
+		d.All, d.CreatedBefore = false, found.Newest.Add(time.Millisecond)
 	}
 	deleted, err := d.send(ctx, s, false)
 	switch {
-	case err == nil:
+	case err == nil && !deleted.Undercounted:
 		fmt.Fprintf(notes, "deleted %s\n", bulkCounts(deleted))
-	case deleted.NextCursor != d.Cursor:
+	case err != nil && deleted.NextCursor != d.Cursor:
 		fmt.Fprintf(notes, "deleted at least %s; to continue, add --cursor %s\n", bulkCounts(deleted), deleted.NextCursor)
 		s.printed = true
+	case deleted.Undercounted:
+		fmt.Fprintf(notes, "deleted at least %s; the count lacks deletions whose answer was lost\n", bulkCounts(deleted))
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return printBulk(s, deleted)
+}
+
+// printBulk prints the result for scripts that ask for JSON.
+func printBulk(s *session, r client.BulkResult) error {
+	if !s.out.json {
+		return nil
+	}
+	return local(encodeLine(s.out.w, r))
 }
 
 // send runs all steps and shows their progress.

@@ -1,13 +1,19 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 func TestLinksDeleteByFilter(t *testing.T) {
+	var lost atomic.Bool
 	url := api(t, map[string]http.HandlerFunc{"POST /v1/links/bulk/delete": func(w http.ResponseWriter, r *http.Request) {
 		switch body, _ := io.ReadAll(r.Body); string(body) {
 		case `{"tag":"x","expired":true}`, `{"all":true}`:
@@ -16,6 +22,16 @@ func TestLinksDeleteByFilter(t *testing.T) {
 			answers(200, `{"count":3,"skipped":0,"next_cursor":null}`)(w, r)
 		case `{"all":true,"cursor":"YQ"}`:
 			answers(401, `{"code":"unauthorized"}`)(w, r)
+		case `{"tag":"lost"}`:
+			if !lost.Swap(true) {
+				answers(504, `{"status":504,"code":"outcome_unknown"}`)(w, r)
+				return
+			}
+			answers(200, `{"count":0}`)(w, r)
+		case `{"tag":"unknown"}`:
+			answers(200, `{"count":2,"undercounted":true,"next_cursor":"YQ"}`)(w, r)
+		case `{"tag":"unknown","cursor":"YQ"}`:
+			answers(200, `{"count":3}`)(w, r)
 		default:
 			t.Errorf("sent %s", body)
 		}
@@ -33,11 +49,44 @@ func TestLinksDeleteByFilter(t *testing.T) {
 		{"--all --tag x --yes", "want KEY", false},
 		{"--tag= --expired --yes", "--tag is empty", false},
 		{"--tag x --tag y --yes", "only once", false},
+		{"--query x --query y --yes", "only once", false},
+		{"--owner x --owner y --yes", "only once", false},
+		{"--created-before 2020-01-01T00:00:00Z --created-before 2030-01-01T00:00:00Z --yes", "only once", false},
+		{"--tag lost --yes", "deleted at least 0 links", true},
+		{"--tag unknown --yes", "deleted at least 5 links", true},
+		{"--tag x --created-before 0001-01-01T00:00:00Z --yes", "is empty", false},
 		{"abc --dry-run", "cannot be combined", false},
 	} {
 		got := kgs(t, "y\n", append([]string{"links", "delete", "--addr", url}, strings.Fields(c.args)...)...)
 		if (got.code == exitDone) != c.ok || got.stdout != "" || !strings.Contains(got.stderr, c.want) {
 			t.Errorf("%s: %+v", c.args, got)
 		}
+	}
+	if got := kgs(t, "", "links", "delete", "--addr", url, "--query", "x", "--dry-run", "--json"); !strings.Contains(got.stdout, `"count":3`) {
+		t.Errorf("--json: %+v", got)
+	}
+}
+
+// An interrupted step may have deleted links, unless it was a dry run.
+func TestLinksDeleteInterrupted(t *testing.T) {
+	interrupting := func() (context.Context, string) {
+		ctx, cancel := context.WithCancel(t.Context())
+		return ctx, api(t, map[string]http.HandlerFunc{"POST /v1/links/bulk/delete": func(http.ResponseWriter, *http.Request) {
+			cancel()
+			panic(http.ErrAbortHandler)
+		}})
+	}
+	ctx, url := interrupting()
+	if got := kgsWithin(t, ctx, "", "links", "delete", "--all", "--yes", "--addr", url); !strings.Contains(got.stderr, "deleted at least") {
+		t.Errorf("%+v", got)
+	}
+	ctx, url = interrupting()
+	c, err := client.New(client.Config{Addrs: []string{url}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if _, err := c.DeleteLinks(ctx, client.Bulk{LinkFilter: client.LinkFilter{All: true}, DryRun: true}); err == nil || errors.Is(err, client.ErrOutcomeUnknown) {
+		t.Errorf("a dry run: %v", err)
 	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // LinkFilter selects the links of a bulk action. A link must meet all conditions that are set. A filter without
-// conditions is refused unless All is set.
+// conditions is refused unless All is set. An empty field is no condition, so check values that come from users.
 type LinkFilter struct {
 	Tag           string    `json:"tag,omitempty"`
 	Text          string    `json:"q,omitempty"` // as in LinkQuery
@@ -28,9 +28,14 @@ type Bulk struct {
 
 // BulkResult is the result of a bulk action so far.
 type BulkResult struct {
-	Count      int    `json:"count"`       // affected links; too low if a response was lost
+	Count      int    `json:"count"`       // affected links
 	Skipped    int    `json:"skipped"`     // matching links of other owners
 	NextCursor string `json:"next_cursor"` // where the action continues
+	// Undercounted is set if Count may be too low, because a response was lost or an outcome is unknown.
+	Undercounted bool `json:"undercounted,omitempty"`
+	// Newest is the latest creation time among the links that a dry run counted. A CreatedBefore of one
+	// millisecond later spares the links that are created afterwards.
+	Newest time.Time `json:"newest,omitzero"`
 }
 
 // DeleteLinks deletes all links that match a filter, in steps of about a second. Config.Timeout applies to each
@@ -39,25 +44,40 @@ type BulkResult struct {
 func (c *Client) DeleteLinks(ctx context.Context, b Bulk) (BulkResult, error) {
 	total := BulkResult{NextCursor: b.Cursor}
 	for {
-		call, err := jsonCall(http.MethodPost, "/v1/links/bulk/delete", b)
-		if err != nil {
+		if err := c.bulkStep(ctx, "/v1/links/bulk/delete", b, &total); err != nil {
 			return total, err
 		}
-		call.idempotencyKey, call.alone = keyOr(""), true // a step can be retried
-		got, err := c.do(ctx, call)
-		if err != nil {
-			return total, err
-		}
-		var step BulkResult
-		if err := got.decode(&step); err != nil {
-			return total, err
-		}
-		total = BulkResult{total.Count + step.Count, total.Skipped + step.Skipped, step.NextCursor}
 		if b.Progress != nil {
 			b.Progress(total)
 		}
-		if b.Cursor = step.NextCursor; b.Cursor == "" {
+		if b.Cursor = total.NextCursor; b.Cursor == "" {
 			return total, nil
 		}
 	}
+}
+
+// bulkStep runs one step and adds its result to total.
+func (c *Client) bulkStep(ctx context.Context, path string, b Bulk, total *BulkResult) error {
+	call, err := jsonCall(http.MethodPost, path, b)
+	if err != nil {
+		return err
+	}
+	call.idempotencyKey, call.alone, call.dryRun = keyOr(""), true, b.DryRun // a step can be retried
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+	asked := c.ask(ctx, call)
+	var step BulkResult
+	got, err := asked.whole()
+	if err == nil {
+		err = got.decode(&step)
+	}
+	total.Undercounted = total.Undercounted || step.Undercounted || asked.mayHave
+	if err != nil {
+		return err
+	}
+	total.Count, total.Skipped, total.NextCursor = total.Count+step.Count, total.Skipped+step.Skipped, step.NextCursor
+	if step.Newest.After(total.Newest) {
+		total.Newest = step.Newest
+	}
+	return nil
 }

@@ -36,6 +36,8 @@ type call struct {
 	// keyLater is for calls whose lost responses are harmless but have a cost. Retries then get an
 	// idempotency key, so that the cost arises only once.
 	keyLater bool
+	// dryRun marks a POST that changes nothing.
+	dryRun bool
 	// alone sends the call to one node at a time.
 	alone bool
 	// stream is set if the caller reads the response while it arrives.
@@ -48,7 +50,9 @@ type call struct {
 }
 
 // reads reports whether the call changes nothing.
-func (c *call) reads() bool { return c.method == http.MethodGet || c.method == http.MethodHead }
+func (c *call) reads() bool {
+	return c.method == http.MethodGet || c.method == http.MethodHead || c.dryRun
+}
 
 // repeatable reports whether sending the call twice has no second effect.
 func (c *call) repeatable() bool { return c.reads() || c.idempotencyKey != "" || c.keyLater }
