@@ -39,7 +39,7 @@ var bugs = []bug{
 		edits: []edit{
 			{"cluster/readindex.go", "	if err := n.inFlight.await(n.raft.VerifyLeader); err != nil {\n		return 0, ErrNotLeader\n	}\n", ""},
 			{"cluster/readindex.go", "	if !n.confirmed(term, round) {", "	if round == 0 {"}},
-		profile: "partitions"},
+		profile: "disks"},
 	{name: "no-read-index", words: "the leader proves that it leads, and does not say up to where a reader must see",
 		edits: []edit{{"cluster/readindex.go", "	return index, nil\n}\n\n// lastCommand ", "	return min(index, 0), nil\n}\n\n// lastCommand "}}},
 	{name: "follower-reads-alone", words: "a follower answers linearizable reads from its own state",

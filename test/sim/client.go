@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -222,6 +223,22 @@ func (c *client) do(op oracle.Op) {
 	op.Client = c.id
 	if op, sent := c.w.ask(c.home, op, "", c.timeout()); sent {
 		c.remember(op)
+		c.look(op)
+	}
+}
+
+// look sometimes reads a link as soon as its change is acknowledged: the client itself, or somebody
+// whom it has told, at any node.
+func (c *client) look(op oracle.Op) {
+	key := cmp.Or(op.Key, op.GotKey)
+	if op.Outcome != oracle.OK || op.Kind == oracle.Get || op.Kind == oracle.Redirect || key == "" {
+		return
+	}
+	switch alive := c.w.alive(); {
+	case op.Kind != oracle.Create && c.random.IntN(2) == 0:
+		c.w.ask(c.home, oracle.Op{Client: c.id, Kind: oracle.Redirect, Key: key}, "", time.Second)
+	case len(alive) > 0 && c.random.IntN(2) == 0:
+		c.w.readAt(alive[c.random.IntN(len(alive))], key)
 	}
 }
 

@@ -2,18 +2,19 @@
 // the thousand.
 //
 // A run is a synctest bubble with three to five nodes: package cluster with its
-// raft, its RPC and its HTTP front end, fsm and store with Pebble, all as they
+// raft, its log, its RPC and its HTTP front end, fsm and store with Pebble, all as they
 // are shipped. Only what is below is replaced:
 //
-//	the network   test/memnet: links that are cut, delayed and healed, each way
-//	the disk      disk.go: Pebble's crashable file system in memory, and a raft
-//	              log that stalls, fails, and loses what was in flight
+//	the network   test/memnet: links that are cut, delayed, narrow or lossy, each way
+//	the disk      disk.go: Pebble's crashable file system in memory; log.go: writes
+//	              and syncs of raft's log stall and fail on it
 //	the clock     synctest's: an hour passes in seconds; nodes' clocks may jump
 //
 // Clients work through the HTTP front ends: client.go, readers that go from node to
 // node (watcher.go), and bearers of revoked tokens (intruder.go). In some profiles users do
 // everything else (users.go), and days go by in one step (ages.go). A nemesis
-// (nemesis.go, faults.go, outage.go, admins.go) breaks one thing after the other; its
+// (nemesis.go, faults.go, outage.go, admins.go, traps.go, failures.go)
+// breaks one thing after the other; its
 // schedule comes from the seed alone. Everything that a client saw, everything that was committed and what
 // the nodes hold in the end goes to the judges (judge.go, package oracle).
 //
@@ -22,6 +23,6 @@
 // fails again, but not always at the same request.
 //
 // What this cannot show: a process that is frozen while its own clock goes on
-// (all goroutines of a bubble share one), bbolt's file, real sockets. Package
+// (all goroutines of a bubble share one), the bbolt log of older versions, real sockets. Package
 // chaos has those.
 package sim

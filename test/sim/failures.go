@@ -146,10 +146,10 @@ func (w *world) judgeReturn(m *member) {
 func (w *world) judgeFailovers() {
 	if took := slices.Sorted(slices.Values(w.counts.run.Recoveries)); len(took) >= enoughSamples {
 		if median := took[len(took)/2]; median > float64(succeededIn.Milliseconds()) {
-			w.violate("liveness", "after %d single deaths of a leader, the median time to the next write is %.0f ms", len(took), median)
+			w.conclude("liveness", "after %d single deaths of a leader, the median time to the next write is %.0f ms", len(took), median)
 		}
 	}
 	if len(w.gaveBack) >= enoughSamples && !slices.Contains(w.gaveBack, true) {
-		w.violate("conservation", "%d leaders were deposed and lived on, and none returned a key", len(w.gaveBack))
+		w.conclude("conservation", "%d leaders were deposed and lived on, and none returned a key", len(w.gaveBack))
 	}
 }

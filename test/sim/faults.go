@@ -18,7 +18,11 @@ type fault struct {
 var (
 	killLeader = &fault{name: "kill -9 of the leader", run: func(n *nemesis, name string) {
 		if p := n.leader(); p != nil {
-			n.kill(name, keepUnsynced, n.between(20*time.Millisecond, time.Second), p)
+			later := n.between(20*time.Millisecond, time.Second)
+			if n.random.IntN(2) == 0 {
+				n.lastWords(p)
+			}
+			n.kill(name, keepUnsynced, later, p)
 		}
 	}}
 	killFollower = &fault{name: "kill -9 of a follower", run: func(n *nemesis, name string) {

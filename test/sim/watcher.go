@@ -135,3 +135,25 @@ func (w *world) audit() {
 	}
 	readers.Wait()
 }
+
+// readAt starts a linearizable read, and does not wait for it: the node may be stuck.
+func (w *world) readAt(p *process, key string) {
+	w.probes.Go(func() {
+		w.ask(p, oracle.Op{Client: w.plan.clients + 6, Kind: oracle.Get, Key: key, Level: oracle.LevelLinearizable}, "", time.Second)
+	})
+}
+
+// lastWords has a node acknowledge a link just before a fault hits it. All nodes are asked for the
+// link a moment later.
+func (n *nemesis) lastWords(p *process) {
+	op := oracle.Op{Client: n.w.plan.clients + 1, Kind: oracle.Create, URL: fmt.Sprint("https://last.example/", n.w.history.Tick())}
+	if op, _ = n.w.ask(p, op, "", 50*time.Millisecond); op.Outcome != oracle.OK {
+		return
+	}
+	n.w.probes.Go(func() {
+		time.Sleep(time.Microsecond)
+		for _, p := range n.w.alive() {
+			n.w.readAt(p, op.GotKey)
+		}
+	})
+}

@@ -134,9 +134,14 @@ func (w *world) today() time.Time { return time.Now().Add(time.Duration(w.passed
 func (w *world) lived() time.Duration { return w.today().Sub(w.began) }
 
 func (w *world) violate(oracle, format string, args ...any) {
+	w.conclude(oracle, "at %s: %s", w.now().Round(time.Millisecond), fmt.Sprintf(format, args...))
+}
+
+// conclude reports a violation by the run as a whole.
+func (w *world) conclude(oracle, format string, args ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.violations = append(w.violations, violation{oracle, fmt.Sprintf("at %s: ", w.now().Round(time.Millisecond)) + fmt.Sprintf(format, args...)})
+	w.violations = append(w.violations, violation{oracle, fmt.Sprintf(format, args...)})
 }
 
 // violated: there is something to tell already.
