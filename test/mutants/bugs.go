@@ -124,7 +124,7 @@ var bugs = []bug{
 	// What a node holds after a crash, and who may change the members.
 	{name: "members-by-flushed-state", words: "peers are judged by the state of the last flush, as a crash leaves it",
 		edits: []edit{
-			{"cluster/peercheck.go", "	row, at, err := n.member(peer.NodeID)\n", "	at := n.machine.Applied()\n	row, err := n.machine.Node(peer.NodeID)\n"},
+			{"cluster/peercheck.go", "	row, at, err := n.member(peer.NodeID)\n", "	at := raftlog.Position{Index: n.db.Applied().Index, Term: n.db.Applied().Term}\n	row, err := n.machine.Node(peer.NodeID)\n"},
 			{"cluster/node.go", "	if err := n.replay(); err != nil {\n", "	if err := error(nil); err != nil {\n"}},
 		profile: "outages"},
 	{name: "old-members-judge", words: "a node refuses its vote to who became a voter in entries that it lacks",

@@ -97,8 +97,11 @@ func (t *intruder) revoke(p *process) {
 	if a.heard && a.status == http.StatusNoContent {
 		old.index = a.index()
 		t.mu.Lock()
-		defer t.mu.Unlock()
 		t.revoked = append(t.revoked, old)
+		t.mu.Unlock()
+		for _, p := range t.w.alive() { // some have not applied the revocation yet
+			t.w.probes.Go(func() { t.linkRevoked(p, old) })
+		}
 	}
 }
 
@@ -144,9 +147,7 @@ func (t *intruder) intrude(p *process) {
 			t.w.violate("tokens", "%s has made an admin token for the bearer of one that was revoked at %d", p.name, old.index)
 		}
 	case 1:
-		if op := t.link(p, old); op.Outcome == oracle.OK {
-			t.w.violate("tokens", "%s has made a link for the bearer of a token that was revoked at %d", p.name, old.index)
-		}
+		t.linkRevoked(p, old)
 	default:
 		known := p.node.Machine().Applied()
 		t.w.mu.Lock()
@@ -159,6 +160,12 @@ func (t *intruder) intrude(p *process) {
 		if a.heard && a.status == http.StatusOK && known >= old.index {
 			t.w.violate("tokens", "%s, which had applied entry %d, answers the bearer of a token that was revoked at %d", p.name, known, old.index)
 		}
+	}
+}
+
+func (t *intruder) linkRevoked(p *process, old token) {
+	if op := t.link(p, old); op.Outcome == oracle.OK {
+		t.w.violate("tokens", "%s has made a link for the bearer of a token that was revoked at %d", p.name, old.index)
 	}
 }
 
