@@ -8,13 +8,14 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 
 	"github.com/kgs-cluster/kgs/test/oracle"
 )
 
 // migration is a user who comes from another shortener. It imports its codes as aliases, and then
 // creates a key space of the same form. From then on it takes keys, and asks for old and new codes in
-// either case. Each code may have only one holder (P4).
+// any case. Each code may have only one holder (P4).
 type migration struct {
 	w      *world
 	random *rand.Rand
@@ -63,9 +64,7 @@ func (m *migration) claim(codes []string) {
 	}
 	var requests sync.WaitGroup
 	for _, code := range codes {
-		if m.random.IntN(2) == 0 {
-			code = strings.ToUpper(code)
-		}
+		code = strings.Map(func(r rune) rune { return []rune{r, unicode.ToUpper(r)}[m.random.IntN(2)] }, code)
 		// With limits, the judges that compare names byte for byte leave the link alone.
 		op := oracle.Op{Kind: oracle.Create, Alias: code, URL: fmt.Sprint("https://old.example/", m.w.history.Tick()), Limits: object("ttl", "720h")}
 		requests.Go(func() { m.ask(p, op) })
