@@ -47,8 +47,7 @@ func (n *Node) readmitJoiner(ctx context.Context, r *clusterpb.JoinRequest) erro
 	return n.Readmit(ctx, r.Id)
 }
 
-// barredAt reports whether the barred node with this id answers at addr. It bypasses the RPC client, which
-// would remember the refusal and fail the join that follows.
+// barredAt reports whether the barred node with this id answers at addr.
 func (n *Node) barredAt(id, addr string) bool {
 	conn, err := dialRPC(n.mux, addr)
 	if err == nil {

@@ -257,6 +257,9 @@ func TestANodeThatAnAdminAddsForgetsItsRefusal(t *testing.T) {
 		n := c.RunJoining("n3", func(cfg *cluster.Config) { cfg.Join = []string{harness.Addr(asked)} })
 		harness.AwaitTrue(t, "n3 is refused", func() bool { return strings.Contains(clusterCheck(n), "readmit") })
 		c.Net.CutBoth("n3", asked)
+		if c.Node(leader).Join(patient(t), cluster.JoinRequest{ID: "typo", Cluster: harness.Addr("n3")}) == nil { // a failed dial must not outlast its cause
+			t.Fatal("n3 has joined under another id")
+		}
 		if err := c.Node(leader).Join(patient(t), cluster.JoinRequest{ID: "n3", Cluster: harness.Addr("n3")}); err != nil {
 			t.Fatal(err)
 		}

@@ -91,6 +91,15 @@ func (c *Client) failed(addr string, err error) {
 	}
 }
 
+// ResetBackoff makes the next call to addr dial again, instead of failing with the error of the last dial.
+func (c *Client) ResetBackoff(addr string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if p := c.peers[addr]; p != nil {
+		p.retryAt = time.Time{}
+	}
+}
+
 // Failures returns how many calls each address did not answer.
 func (c *Client) Failures() map[string]uint64 {
 	c.mu.Lock()
