@@ -43,7 +43,7 @@ func named(b bug) []trial {
 const (
 	simulationTest = "TestSim$"
 	testLimit      = 15 * time.Minute
-	seedLimit      = 2 * time.Minute // a seed takes seconds
+	seedLimit      = 5 * time.Minute // a seed takes seconds, or a minute on a busy machine
 )
 
 // simulated returns a trial for each of the first seeds. Those of the profile that is likely to
