@@ -2,12 +2,14 @@ package cluster_test
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -42,6 +44,43 @@ func TestARemovalWhoseAnswerIsLost(t *testing.T) {
 		})
 		c.Kill(leader)
 		if err := <-removed; err != nil {
+			t.Errorf("%s is removed, and the admin hears: %v", leaves, err)
+		}
+	})
+}
+
+// The answer is lost, and the node that was asked lags too much to see that its first attempt has succeeded.
+func TestARemovalWhoseAnswerIsLostAtALaggingNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var slow atomic.Value
+		slow.Store("")
+		c := harness.Start(t, 5, func(cfg *cluster.Config) {
+			id := cfg.NodeID
+			cfg.SlowApplies(func() {
+				for slow.Load() == id {
+					<-time.After(100 * time.Millisecond)
+				}
+			})
+		})
+		leader := c.WaitLeader()
+		asked, leaves := c.Followers(leader)[0], c.Followers(leader)[1]
+		harness.AwaitTrue(t, "all nodes are registered", func() bool {
+			rows, err := c.Node(asked).Machine().Nodes()
+			return err == nil && len(rows) == 5
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		slow.Store(asked)
+		defer slow.Store("")
+		c.Net.Delay(leader, asked, 200*time.Millisecond)
+		removed := make(chan error, 1)
+		go func() { removed <- c.Node(asked).Remove(ctx, leaves, false) }()
+		harness.AwaitTrue(t, "the leader has the removal", func() bool {
+			row, err := c.Node(leader).Machine().Node(leaves)
+			return err == nil && row.Removed
+		})
+		c.Net.KillConns(asked)
+		if err := <-removed; !errors.Is(err, fsm.ErrOutcomeUnknown) {
 			t.Errorf("%s is removed, and the admin hears: %v", leaves, err)
 		}
 	})
