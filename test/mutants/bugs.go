@@ -39,7 +39,7 @@ var bugs = []bug{
 		edits: []edit{
 			{"cluster/readindex.go", "	if err := n.inFlight.await(n.raft.VerifyLeader); err != nil {\n		return 0, ErrNotLeader\n	}\n", ""},
 			{"cluster/readindex.go", "	if !n.confirmed(term, round) {", "	if round == 0 {"}},
-		profile: "disks"},
+		pkg: "./test", run: "TestP6_APartitionedLeader", profile: "disks"},
 	{name: "no-read-index", words: "the leader proves that it leads, and does not say up to where a reader must see",
 		edits: []edit{{"cluster/readindex.go", "	return index, nil\n}\n\n// lastCommand ", "	return min(index, 0), nil\n}\n\n// lastCommand "}}},
 	{name: "follower-reads-alone", words: "a follower answers linearizable reads from its own state",
@@ -159,8 +159,8 @@ var bugs = []bug{
 		pkg:   "./cluster/internal/snapshots", run: "TestSnapshotReceivedAgainIsKept"},
 	// Whole kinds of bugs that only a test of their own found at first.
 	{name: "healthy-member-refused", words: "a member that was killed is refused for good as an old copy of itself",
-		edits: []edit{{"cluster/members_log.go", "peer.BeganBefore < last && peer.Began != last", "peer.BeganBefore <= last && peer.Began != last"}},
-		pkg:   "./test", run: "TestP1_NoKeyTwiceAcrossARestartOfAll", profile: "kills"},
+		edits:   []edit{{"cluster/members_log.go", "peer.BeganBefore < last && peer.Began != last", "peer.BeganBefore <= last && peer.Began != last"}},
+		profile: "kills"},
 	{name: "exhausted-too-early", words: "keys are reported exhausted while some are not generated yet",
 		edits:   []edit{{"cluster/localleader.go", "		_, err := l.generateFor(ctx, op.Keyspace, op.Count, true) // repeated if other callers take them first\n", "		err := fsm.ErrKeyspaceExhausted\n"}},
 		profile: "kills"},
