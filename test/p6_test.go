@@ -114,7 +114,7 @@ func TestP6_LinearizableReadsAreNeverStale(t *testing.T) {
 func TestP6_APartitionedLeaderAnswersNoLinearizableRead(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		const lease = time.Second
+		const lease = 4 * time.Second
 		c := harness.New(t, 3, nil)
 		for _, id := range []string{"n1", "n2", "n3"} {
 			cfg := c.Config(id)
@@ -132,7 +132,7 @@ func TestP6_APartitionedLeaderAnswersNoLinearizableRead(t *testing.T) {
 			t.Fatal("the new leader accepted no write")
 		}
 		if _, leading := old.Age(); !leading {
-			t.Log("the machine is busy: the old leader's lease has already ended")
+			t.Fatal("this test has shown nothing: the old leader's lease has already ended")
 		}
 		_, link, err := old.Link(within(t, 2*lease), cluster.Linearizable, r.key)
 		if !errors.Is(err, cluster.ErrNoLeader) {
