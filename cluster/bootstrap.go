@@ -154,7 +154,7 @@ func (n *Node) bootstrap() error {
 	for id, addr := range n.cfg.InitialCluster {
 		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(addr)})
 	}
-	err := n.inFlight.await(func() raft.Future { return n.raft.BootstrapCluster(c) })
+	err := n.inFlight.awaitUntil(n.ctx, func() raft.Future { return n.raft.BootstrapCluster(c) })
 	if errors.Is(err, raft.ErrCantBootstrap) {
 		return nil // there is state now
 	}

@@ -58,12 +58,12 @@ func (n *Node) reconfigure(term uint64, ask func() raft.IndexFuture) error {
 		return ErrNotLeader
 	}
 	var change raft.IndexFuture
-	err := n.inFlight.await(func() raft.Future { change = ask(); return change })
+	err := n.inFlight.awaitUntil(n.ctx, func() raft.Future { change = ask(); return change })
 	if err == nil {
 		return nil
 	}
-	if change != nil && change.Index() != 0 {
-		return fsm.ErrOutcomeUnknown // it is in the log
+	if errors.Is(err, context.Canceled) || change != nil && change.Index() != 0 {
+		return fsm.ErrOutcomeUnknown // it is in the log, or raft may still append it
 	}
 	refused := raftError(err)
 	switch {
