@@ -251,8 +251,10 @@ func (w *worker) newURL() string { return "https://example.org/" + w.unique() + 
 
 // redirected returns the URL from newURL that a response redirects to. A header has it in ASCII.
 func redirected(header http.Header) string {
-	return strings.Replace(header.Get("Location"), "#%C3%BC", "#ü", 1)
+	return decodeLocation.Replace(header.Get("Location"))
 }
+
+var decodeLocation = strings.NewReplacer("%3Ca&b%3E", "<a&b>", "#%C3%BC", "#ü")
 
 // process identifies the process of the worker's node: whatever a client has seen through a process must stay
 // visible there. It is "" for a rover.
