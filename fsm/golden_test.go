@@ -61,6 +61,11 @@ var golden = map[string]struct {
 		equal(t, d.m.Version(), uint32(3))
 		equal(t, d.m.Applied(), uint64(370))
 	}},
+	// Random commands of the last program that supported version 4. At the end, a link is edited and visited.
+	"testdata/v4.drawn.entries": {nil, func(t *testing.T, d *driver) {
+		equal(t, d.m.Version(), uint32(4))
+		equal(t, d.link("edited").Title, "t")
+	}},
 }
 
 // Logs of earlier versions must remain readable and result in the same state. Otherwise, nodes of two

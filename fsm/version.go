@@ -25,12 +25,13 @@ import (
 //	   RequireTokens; frequent referrers displace rare ones
 //	4  ReadmitNode; barred nodes; key spaces that require receipts; receipts with which
 //	   anybody can create links; links with keys such as 1 and a.b, see isShortOrDotted
+//	5  BuildIndex; links have versions, on which changes can depend
 //
 // A new command, a new field of a command or a changed effect needs a new version, unless the newest one has
 // not been released yet. Add it to this list and to [Needs], and make a changed effect depend on
 // Machine.uses. The text of a refusal is an effect, too: it is stored for retries, so it enters the hash
 // chain.
-const Version = 4
+const Version = 5
 
 // Needs returns the lowest version of the command set that has this command with these fields.
 func Needs(cmd *pb.Command) uint32 {
