@@ -9,6 +9,7 @@
 //	idle.go        sends only one message per heartbeat while nobody writes
 //	quorum.go      whether a majority still follows this leader
 //	away.go        holds back entries for an unreachable peer until it is back
+//	stale.go       repeats calls on connections that the peer has closed
 //	parts.go       splits large appends
 //	retention.go   sends snapshots, and retains the log that their receivers need next
 //	receive.go     receives snapshots without blocking raft
@@ -254,7 +255,7 @@ func (t *Transport) append(id raft.ServerID, target raft.ServerAddress, args *ra
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
 	round := t.quorum.latest()
 	start := time.Now()
-	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
+	err := skipStale(func() error { return t.NetworkTransport.AppendEntries(id, target, args, resp) })
 	if err == nil && !isHeartbeat(args) {
 		raftmetrics.ObserveAppend(string(id), start)
 	}
@@ -276,5 +277,5 @@ func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 		response.Term = request.Term
 		return nil // not granted
 	}
-	return t.NetworkTransport.RequestPreVote(id, target, request, response)
+	return skipStale(func() error { return t.NetworkTransport.RequestPreVote(id, target, request, response) })
 }

@@ -1,0 +1,51 @@
+package raftnet
+
+import (
+	"errors"
+	"net"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// Raft keeps idle connections forever, and only notices that the peer has closed one when a call on it
+// fails. It does not repeat a request for a vote or a transfer. So a restart of the peer, however long
+// ago, would cost an election.
+
+// staleWithin is the longest time in which a call fails on a connection that the peer has closed.
+const staleWithin = time.Second
+
+// skipStale repeats a call that fails quickly, until it has had a new connection. Raft tolerates
+// duplicate messages.
+func skipStale(call func() error) error {
+	start := time.Now()
+	for idle := poolSize; ; idle-- {
+		err := call()
+		if err == nil || idle == 0 || time.Since(start) >= staleWithin || errors.As(err, new(dialError)) {
+			return err
+		}
+	}
+}
+
+// dialError is the failure to open a new connection.
+type dialError struct{ error }
+
+func (e dialError) Unwrap() error { return e.error }
+
+func (l patientLayer) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	conn, err := l.StreamLayer.Dial(addr, timeout)
+	if err != nil {
+		return nil, dialError{err}
+	}
+	return conn, nil
+}
+
+// RequestVote implements raft.Transport.
+func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	return skipStale(func() error { return t.NetworkTransport.RequestVote(id, target, args, resp) })
+}
+
+// TimeoutNow implements raft.Transport.
+func (t *Transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
+	return skipStale(func() error { return t.NetworkTransport.TimeoutNow(id, target, args, resp) })
+}
