@@ -31,7 +31,7 @@ func (n *Node) awaitFormation(ctx context.Context, term uint64) bool {
 		}
 		// Without disk space on a majority, another leader would fail too. An unknown outcome
 		// becomes known on this node.
-		if errors.Is(err, ErrDiskFull) || errors.Is(err, fsm.ErrOutcomeUnknown) || time.Since(n.lead.failed()) < transferAgain {
+		if errors.Is(err, ErrDiskFull) || errors.Is(err, fsm.ErrOutcomeUnknown) {
 			continue
 		}
 		if to, err := n.successor(ctx, "", false); err == nil && n.transferInRaft(ctx, to) == nil {

@@ -25,7 +25,7 @@ type leadership struct {
 	paused  atomic.Bool               // during a transfer or a restore: no new keys, no new entries
 	serving atomic.Int64              // calls that may hold keys from a buffer
 
-	failedAt atomic.Pointer[time.Time] // when a transfer last failed
+	failedTransfers sync.Map // by raft.ServerID, the time at which a transfer to it last failed
 }
 
 // barrierTimeout limits one attempt at the barrier of a new leader.

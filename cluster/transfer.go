@@ -28,9 +28,6 @@ func (n *Node) transferHere(ctx context.Context, to string) error {
 	if to == n.cfg.NodeID {
 		return nil
 	}
-	if since := time.Since(n.lead.failed()); since < transferAgain {
-		return fmt.Errorf("%w: the last transfer failed %s ago; another one is safe after %s", ErrRefused, since.Round(time.Second), transferAgain)
-	}
 	successor, err := n.successor(ctx, to, false)
 	if err != nil {
 		return err
@@ -127,8 +124,8 @@ func (n *Node) transferInRaft(ctx context.Context, to raft.Server) error {
 		return nil
 	}
 	n.stepDowns.pending.CompareAndSwap(byTransfer, nil)
-	now := time.Now()
-	n.lead.failedAt.Store(&now)
+	n.lead.failedTransfers.Store(to.ID, time.Now())
+	n.log.Warn("the leadership transfer failed", "to", to.ID, "reason", err)
 	if ctx.Err() != nil {
 		return errors.New("the transfer did not end")
 	}
@@ -176,17 +173,19 @@ func (n *Node) resume(term uint64) {
 	n.lead.paused.Store(false)
 }
 
-// transferAgain is the wait after a failed transfer. Before the next one, raft must have tried to
-// replicate to the chosen node, which its backoff delays by up to 10.24 s. Otherwise the flag that
-// transferStuck describes could stay set.
+// transferAgain is the wait after a failed transfer before the next one to the same node. Raft must have
+// tried to replicate to that node by then, which its backoff delays by up to 10.24 s. Otherwise the flag
+// that transferStuck describes could stay set.
 const transferAgain = raftnet.Timeout + 11*time.Second
 
-// failed returns when a transfer last failed, or the zero time.
-func (l *leadership) failed() time.Time {
-	if at := l.failedAt.Load(); at != nil {
-		return *at
+// mayTransferTo returns an error if a transfer to the node has failed within transferAgain.
+func (l *leadership) mayTransferTo(id raft.ServerID) error {
+	if at, failed := l.failedTransfers.Load(id); failed {
+		if since := time.Since(at.(time.Time)); since < transferAgain {
+			return fmt.Errorf("the last transfer failed %s ago; another one is safe after %s", since.Round(time.Second), transferAgain)
+		}
 	}
-	return time.Time{}
+	return nil
 }
 
 // transferStuck is how long raft may refuse entries after a failed transfer. A transfer ends within

@@ -50,7 +50,7 @@ func (n *Node) successor(ctx context.Context, to string, leaves bool) (raft.Serv
 	found := make([]candidate, len(voters))
 	var asked sync.WaitGroup
 	for i, s := range voters {
-		asked.Go(func() { found[i] = n.candidate(ctx, s) })
+		asked.Go(func() { found[i] = n.candidate(ctx, s, leaves) })
 	}
 	asked.Wait()
 	return choose(found, to != "", leaves)
@@ -63,13 +63,16 @@ type candidate struct {
 	err    error // why it cannot lead
 }
 
-func (n *Node) candidate(ctx context.Context, s raft.Server) candidate {
+func (n *Node) candidate(ctx context.Context, s raft.Server, leaves bool) candidate {
 	c := candidate{Server: s}
 	if c.status, c.err = n.statusOf(ctx, string(s.Address)); c.err == nil && n.transport.SendsSnapshot(s.ID) {
 		c.err = errors.New("it is being sent the whole state")
 	}
 	if c.err == nil && n.transport.IsAway(s.ID, n.raft.CurrentTerm()) {
 		c.err = errors.New("its raft does not answer")
+	}
+	if c.err == nil && !leaves { // it does not matter if raft gets stuck on a node that stops
+		c.err = n.lead.mayTransferTo(s.ID)
 	}
 	return c
 }

@@ -184,3 +184,55 @@ func TestHandOverBeforeTheEnd(t *testing.T) {
 		})
 	}
 }
+
+// A former leader still has idle connections to the other nodes. They are useless once these nodes have
+// restarted, and must not cost it an election.
+func TestAFormerLeaderWinsAfterOthersRestarted(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 3, memDisks{}.tune)
+		former := c.WaitLeader()
+		others := c.Followers(former)
+		for i, id := range others {
+			mustTransferTo(t, c, others[1-i])
+			c.Stop(id)
+			c.Restart(id)
+			c.WaitEqual(t)
+		}
+		term := mustStatus(t, c).Term
+		if err := c.Node(c.WaitLeader()).Transfer(patient(t), former); err != nil {
+			t.Fatal(err)
+		}
+		if now, elections := c.WaitLeader(), mustStatus(t, c).Term-term; now != former || elections != 1 {
+			t.Errorf("%s leads after %d elections, want %s after one", now, elections, former)
+		}
+	})
+}
+
+// After a transfer has timed out, only its target must wait for the next one.
+func TestAFailedTransferDoesNotBlockOtherTargets(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		disks := memDisks{}
+		c := harness.Start(t, 3, disks.tune)
+		awaitRegistered(t, c)
+		leader := c.WaitLeader()
+		others := c.Followers(leader)
+		release := disks[others[0]].hang()
+		mustCreate(t, c.Node(leader), linkTo("http://example.com/"))
+		err := c.Node(leader).Transfer(patient(t), others[0])
+		release()
+		if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "timeout") {
+			t.Fatalf("transfer to a node whose disk hangs: %v", err)
+		}
+		if err := c.Node(leader).Transfer(patient(t), others[0]); !errors.Is(err, cluster.ErrRefused) {
+			t.Errorf("the same transfer again: %v", err)
+		}
+		if err := c.Node(leader).Transfer(patient(t), ""); err != nil {
+			t.Fatal(err)
+		}
+		if now := c.WaitLeaderOther(leader); now != others[1] {
+			t.Errorf("%s leads, not %s", now, others[1])
+		}
+	})
+}
