@@ -24,6 +24,7 @@ type Permutation struct {
 	space   Space
 	size    uint64
 	feistel feistel
+	tables  *roundTables // nil unless precomputed
 	radix   uint64
 	length  int       // of a whole key
 	value   [256]byte // character as written -> numeral, or notInAlphabet
@@ -89,6 +90,10 @@ func (p *Permutation) AppendKeys(dst []byte, from, n uint64) []byte {
 	total := int(n) * length
 	dst = slices.Grow(dst, total)
 	out := dst[len(dst) : len(dst)+total]
+	if p.tables != nil {
+		p.lookUp(out, from)
+		return dst[:len(dst)+total]
+	}
 
 	s := scratchPool.Get().(*scratch)
 	for len(out) > 0 {

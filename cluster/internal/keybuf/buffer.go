@@ -61,14 +61,15 @@ type Buffer struct {
 	more      chan struct{} // closed when keys arrive or the buffer closes
 	target    int           // number of keys to hold
 	rate      float64       // keys taken per second, smoothed
-	taken     uint64        // keys taken since rate was updated
-	looked    time.Time     // when rate was updated
-	leases    uint64        // leases added by this process
-	total     uint64        // keys handed out by this process
-	lost      uint64        // keys lost by this process
-	dry       error         // why no keys arrive; nil if they do, or if none are needed
-	exhausted exhausted     // set if the reason is that the key space has none left
-	paused    bool          // a transfer or restore is in progress: nobody may wait for keys
+	hot       hotPermutation
+	taken     uint64    // keys taken since rate was updated
+	looked    time.Time // when rate was updated
+	leases    uint64    // leases added by this process
+	total     uint64    // keys handed out by this process
+	lost      uint64    // keys lost by this process
+	dry       error     // why no keys arrive; nil if they do, or if none are needed
+	exhausted exhausted // set if the reason is that the key space has none left
+	paused    bool      // a transfer or restore is in progress: nobody may wait for keys
 }
 
 // New returns a closed buffer that holds between minKeys and maxKeys, depending on the demand.
@@ -198,6 +199,7 @@ func (b *Buffer) reset() {
 	}
 	b.lent, b.onLoan = nil, 0
 	b.term, b.coming, b.chunks, b.available, b.short, b.dry = 0, nil, nil, 0, 0, nil
+	b.hot = hotPermutation{}
 	b.drained, b.exhausted, b.paused = drained{}, exhausted{}, false
 	b.wake()
 }

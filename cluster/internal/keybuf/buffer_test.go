@@ -372,3 +372,22 @@ func BenchmarkBufferPop(b *testing.B) {
 		}
 	}
 }
+
+func TestOnlyABusyBufferKeepsPrecomputedTables(t *testing.T) {
+	b, now := testBuffer(10, 100), time.Now()
+	b.Open(1, now)
+	if b.fastest(bufferSpace()) != bufferSpace() {
+		t.Error("a quiet buffer has tables")
+	}
+	b.rate = hotRate
+	b.Add(1, b.Encoder, 1, run(7, 8))
+	if fast := b.hot.fast; fast == nil || fast != b.fastest(bufferSpace()) {
+		t.Error("a busy buffer does not keep its tables")
+	}
+	if keys, err := popped(b, 1); err != nil || keys[0] != string(bufferSpace().AppendKey(nil, 7)) {
+		t.Errorf("the key at position 7: %v, %v", keys, err)
+	}
+	if b.Want(now.Add(time.Minute)); b.hot.fast != nil {
+		t.Error("the tables outlast the demand")
+	}
+}

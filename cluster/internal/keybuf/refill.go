@@ -11,6 +11,8 @@ const (
 	targetSeconds = 10
 	// ChunkKeys is how many keys are encoded before callers can take them.
 	ChunkKeys = 8192
+	// hotRate is the number of keys per second from which a precomputed permutation is worth its memory.
+	hotRate = 500_000
 )
 
 // Want returns how many keys the next lease should bring, or 0 if there are enough, and how many
@@ -26,6 +28,9 @@ func (b *Buffer) Want(now time.Time) (count int, handedOut uint64) {
 		b.rate += (float64(b.taken)/elapsed - b.rate) * min(1, elapsed/targetSeconds*2)
 		b.target = min(max(int(b.rate*targetSeconds), b.target*3/4, b.min), b.max)
 		b.taken, b.looked = 0, now
+		if b.rate < hotRate/10 {
+			b.hot = hotPermutation{}
+		}
 	}
 	count = max(b.target-b.available-b.onLoan, 0)
 	enough := false
@@ -82,6 +87,7 @@ func (b *Buffer) poke() {
 // Add adds the keys of a lease. It makes each chunk available as soon as it is encoded. It reports
 // false if the term of the lease has ended: then the remaining keys are abandoned.
 func (b *Buffer) Add(term uint64, of Encoder, lease uint64, run keyspace.Run) bool {
+	of.Perm = b.fastest(of.Perm)
 	for _, part := range of.unblocked(run) {
 		for from := part.From; from < part.To; from += ChunkKeys {
 			n := min(ChunkKeys, part.To-from)
@@ -94,6 +100,29 @@ func (b *Buffer) Add(term uint64, of Encoder, lease uint64, run keyspace.Run) bo
 		}
 	}
 	return true
+}
+
+// hotPermutation is a permutation with its precomputed copy.
+type hotPermutation struct{ plain, fast *keyspace.Permutation }
+
+// fastest returns perm, or its precomputed copy while keys are in high demand.
+func (b *Buffer) fastest(perm *keyspace.Permutation) *keyspace.Permutation {
+	b.mu.Lock()
+	hot, rate, term := b.hot, b.rate, b.term
+	b.mu.Unlock()
+	if hot.plain == perm {
+		return hot.fast
+	}
+	if rate < hotRate || term == 0 {
+		return perm
+	}
+	fast := perm.Precomputed()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.term == term {
+		b.hot = hotPermutation{perm, fast}
+	}
+	return fast
 }
 
 func (b *Buffer) push(term uint64, g Grant) bool {

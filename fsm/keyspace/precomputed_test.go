@@ -1,0 +1,28 @@
+package keyspace
+
+import (
+	"bytes"
+	"testing"
+)
+
+func TestPrecomputedKeysAreTheSame(t *testing.T) {
+	for _, s := range []Space{
+		{Alphabet: Base62, Length: 6}, {Alphabet: Base62, Length: 5}, {Alphabet: "01", Length: 21},
+		{Alphabet: "0123456789", Length: 7, Prefix: "a-", Check: true},
+	} {
+		p := newTestPermutation(t, s)
+		fast := p.Precomputed()
+		if fast.tables == nil || p.tables != nil {
+			t.Fatalf("%s: want tables in the copy only", spaceName(s))
+		}
+		const count = 20*tableLanes + 7
+		for _, from := range []uint64{0, p.feistel.right - 100, p.Size() / 3, p.Size() - count} {
+			if !bytes.Equal(fast.AppendKeys([]byte("x"), from, count), p.AppendKeys([]byte("x"), from, count)) {
+				t.Errorf("%s: the keys from position %d differ", spaceName(s), from)
+			}
+		}
+	}
+	if p := newTestPermutation(t, Space{Alphabet: Base62, Length: 7}); p.Precomputed() != p {
+		t.Error("a large space has tables")
+	}
+}
