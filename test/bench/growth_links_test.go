@@ -55,6 +55,9 @@ func (g *growth) overLinks() {
 		for range 3 {
 			own = append(own, g.at(g.leader(), 64, load.ReadLinks(all, 0))[rate])
 		}
+		if n*10 > g.links && profiling() {
+			g.profile("kgs/redirect/uniform", c, func() { g.at(g.leader(), 64, load.ReadLinks(all, 0)) })
+		}
 		rates.add("redirects/s", median(own))
 		rates.add("bare echo, redirects/s", median(bare))
 		before = g.at(g.leader(), 64, load.CreateLinks(g.urls))

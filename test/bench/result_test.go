@@ -179,13 +179,7 @@ func figure(n float64) string {
 
 // save writes the result to bin/bench as JSON and as a page.
 func (r *Result) save(t *testing.T, name string) {
-	dir := os.Getenv("KGS_BENCH_DIR")
-	if dir == "" {
-		dir = "bin/bench"
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	dir := resultDir(t)
 	data, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
 		t.Fatal(err)
@@ -202,4 +196,16 @@ func (r *Result) save(t *testing.T, name string) {
 		t.Fatal(err)
 	}
 	fmt.Printf("\nsaved as %s.json and %s.html\n", path, path)
+}
+
+// resultDir creates the directory for results.
+func resultDir(t *testing.T) string {
+	dir := os.Getenv("KGS_BENCH_DIR")
+	if dir == "" {
+		dir = "bin/bench"
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	return dir
 }

@@ -60,6 +60,7 @@ func newBench(t *testing.T, ctx context.Context, duration time.Duration, links i
 // cluster returns a function that starts a cluster of kgs at its first call.
 func (b *bench) cluster(name string, layout proc.Layout) func() *proc.Cluster {
 	return sync.OnceValue(func() *proc.Cluster {
+		layout.Debug = profiling()
 		c := layout.Start(b.t)
 		b.processes[name] = func() []int { return pidsOf(c) }
 		return c

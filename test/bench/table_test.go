@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/proc"
 )
 
 // TestTable implements make bench.
@@ -91,7 +93,28 @@ func (o options) run(b *bench) *Result {
 	for _, r := range chosen {
 		result.Rows = append(result.Rows, taken.row(r))
 	}
+	if profiling() {
+		taken.profileMisses(chosen)
+	}
 	return result
+}
+
+// profileMisses profiles kgs for the rows that have not clearly reached their targets.
+func (m *taken) profileMisses(chosen []row) {
+	clusters := map[string]func() *proc.Cluster{"kgs": m.b.kgs, "kgs-2ms": m.b.slowKgs}
+	for _, c := range m.cells {
+		server, _, _ := strings.Cut(c.name, "/")
+		missed := func(r row) bool { return r.kgs == c.name && !r.limit && m.row(r).Verdict() != "reached" }
+		if clusters[server] == nil || last(c) >= 0 || !slices.ContainsFunc(chosen, missed) {
+			continue
+		}
+		settle(pidsOf(clusters[server]())...)
+		m.b.profile(c.name, clusters[server](), func() {
+			if _, err := m.measure[c.name](); err != nil {
+				m.b.t.Errorf("%s: %v", c.name, err)
+			}
+		})
+	}
 }
 
 // taken contains the measurements of a run.

@@ -15,16 +15,17 @@ import (
 
 // Node is a member of the cluster. Its process can be stopped and started again.
 type Node struct {
-	cluster *Cluster
-	prefix  []string
-	ID      string
-	IP      string
-	URL     string // of the HTTP front end
-	Addr    string // of the cluster port
-	Dir     string
-	Args    []string
-	Binary  string  // "" means the one built from this tree
-	Output  *Output // of all the node's processes
+	cluster   *Cluster
+	prefix    []string
+	ID        string
+	IP        string
+	URL       string // of the HTTP front end
+	Addr      string // of the cluster port
+	Dir       string
+	Args      []string
+	Binary    string  // "" means the one built from this tree
+	DebugAddr string  // of the profiles; "" unless Layout.Debug is set
+	Output    *Output // of all the node's processes
 
 	mu      sync.Mutex
 	process *exec.Cmd
@@ -43,6 +44,9 @@ func (n *Node) Start() {
 	line := append(append([]string{}, n.prefix...), program, "serve", "--node-id", n.ID, "--data-dir", n.Dir,
 		"--http-addr", n.URL[strings.Index(n.URL, "://")+len("://"):], "--cluster-addr", n.Addr)
 	line = append(append(line, n.cluster.tlsArgs(n.ID)...), n.Args...)
+	if n.DebugAddr != "" {
+		line = append(line, "--debug-addr", n.DebugAddr)
+	}
 	cmd := exec.Command(line[0], line[1:]...)
 	cmd.Stdout, cmd.Stderr = n.Output, n.Output
 	if err := cmd.Start(); err != nil {

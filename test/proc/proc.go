@@ -91,6 +91,7 @@ type Layout struct {
 	Dir   string   // parent of the data directories; "" means a temporary one
 	Args  []string // added to every node's command line
 	TLS   bool     // use TLS between nodes and for clients
+	Debug bool     // nodes on loopback serve profiles
 	// Binary is used by the initial members; "" means the one built from this tree. Nodes that
 	// join always use the latter.
 	Binary string
@@ -177,7 +178,7 @@ func (c *Cluster) place(ids []string) {
 	c.tb.Helper()
 	var ports []int
 	if c.layout.Host == nil {
-		ports = FreePorts(c.tb, 2*len(ids))
+		ports = FreePorts(c.tb, 3*len(ids))
 	}
 	scheme := "http"
 	if c.layout.TLS {
@@ -185,14 +186,18 @@ func (c *Cluster) place(ids []string) {
 	}
 	for i, id := range ids {
 		host, web, peer := Host{IP: "127.0.0.1", Prefix: c.layout.Prefix}, httpPort, clusterPort
+		debug := ""
 		if c.layout.Host != nil {
 			host = c.layout.Host(id)
 		} else {
-			web, peer = ports[2*i], ports[2*i+1]
+			web, peer = ports[3*i], ports[3*i+1]
+			if c.layout.Debug {
+				debug = fmt.Sprintf("%s:%d", host.IP, ports[3*i+2])
+			}
 		}
 		c.Nodes = append(c.Nodes, &Node{
 			cluster: c, ID: id, IP: host.IP, prefix: host.Prefix, Dir: filepath.Join(c.Dir, id), Output: &Output{},
-			URL: fmt.Sprintf("%s://%s:%d", scheme, host.IP, web), Addr: fmt.Sprintf("%s:%d", host.IP, peer),
+			URL: fmt.Sprintf("%s://%s:%d", scheme, host.IP, web), Addr: fmt.Sprintf("%s:%d", host.IP, peer), DebugAddr: debug,
 		})
 	}
 }
