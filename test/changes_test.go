@@ -18,7 +18,8 @@ import (
 func TestTwoRemovalsAtOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := harness.Start(t, 4, memDisks{}.tune)
+		disks := memDisks{}
+		c := harness.Start(t, 4, disks.tune)
 		awaitRegistered(t, c)
 		leader := c.WaitLeader()
 		others := c.Followers(leader)
@@ -26,6 +27,7 @@ func TestTwoRemovalsAtOnce(t *testing.T) {
 		for _, id := range others[:2] { // so that both checks overlap
 			c.Net.Delay(leader, id, 20*time.Millisecond)
 		}
+		time.AfterFunc(150*time.Millisecond, disks[leader].hang()) // so that the first removal takes time
 		var errs [2]error
 		var admins sync.WaitGroup
 		for i := range errs {

@@ -51,6 +51,9 @@ func TestP1_ReelectedLeaderNeverUsesItsOldBuffer(t *testing.T) {
 		mustTransferTo(t, c, a)
 
 		after := list(mustTake(t, c.Node(a), 600)) // more than the old buffer still contained
+		for range 20 {                             // its keys were returned, so new leases contain them again
+			keys.add("second term", list(mustTake(t, c.Node(a), 500))...)
+		}
 		keys.add("second term", after...)
 		for _, key := range after {
 			row := leaseOf(t, c.Node(a), key)

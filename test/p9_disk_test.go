@@ -40,7 +40,8 @@ func diskHangs(t *testing.T, hang time.Duration, ends bool) {
 	}
 	l.progress(20)
 	start := time.Now()
-	release := disks[sick].hang()
+	release := sync.OnceFunc(disks[sick].hang())
+	defer release() // or a failed test could not close the node
 	c.WaitLeaderOther(sick)
 	l.progress(20)
 	if took := time.Since(start); took > 15*time.Second {

@@ -133,7 +133,7 @@ var bugs = []bug{
 	{name: "changes-overtake-checks", words: "the members may change between the check of a removal and the removal",
 		edits: []edit{{"cluster/members_change.go", "	done := make(chan error, 1)\n	go func() {\n		err := change(term)\n		n.changing.Unlock()\n",
 			"	n.changing.Unlock()\n	done := make(chan error, 1)\n	go func() {\n		err := change(term)\n"}},
-		profile: "admins"},
+		pkg: "./test", run: "TestTwoRemovalsAtOnce", profile: "admins"},
 	{name: "removed-node-promoted", words: "a node is promoted without a second look at the members",
 		edits: []edit{{"cluster/members_promote.go", "		if !slices.Contains(servers, s) {\n			return nil, fmt.Errorf(\"%w: %s was removed, or has another address\", ErrUnknownNode, s.ID)\n		}\n		if err := n.fitToVote(ctx, s, a); err != nil {\n",
 			"		if !slices.Contains(servers, s) && false {\n"}},
