@@ -83,9 +83,10 @@ type Config struct {
 	// process should end its requests and call Left. nil: there are none.
 	Leave func()
 
-	// Only this package's tests set these: wrapFSM slows the state machine down, and commands replaces
+	// Only tests set these: wrapFSM and wrapLog slow the state machine and the log down, and commands replaces
 	// fsm.Version to simulate an older build.
 	wrapFSM  func(raft.BatchingFSM) raft.BatchingFSM
+	wrapLog  func(raft.LogStore) raft.LogStore
 	commands uint32
 }
 

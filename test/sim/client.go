@@ -69,7 +69,7 @@ func (c *client) run(stop <-chan struct{}) {
 		if c.home == nil || c.home.isDead() || c.home.draining.Load() || c.random.IntN(50) == 0 {
 			c.move()
 		}
-		if c.home != nil {
+		if c.home != nil && !c.w.lull.Load() {
 			c.work()
 		}
 	}

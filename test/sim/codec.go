@@ -159,7 +159,7 @@ func (c *client) batch() {
 		}
 		decode(&ops[i], line)
 		ops[i].Index, ops[i].UpTo = 0, ops[i].Index
-		c.w.record(ops[i], c.home, timeout)
+		c.w.record(ops[i], c.home, false, timeout)
 		c.remember(ops[i])
 	}
 }

@@ -99,7 +99,7 @@ func (c *consumer) create() {
 
 // judge sees that the key spaces that were made are there, and counts those that have grown.
 func (k *keyspaces) judge(w *world) {
-	for _, p := range w.alive() {
+	for i, p := range w.alive() {
 		a := w.send(p, request{method: http.MethodGet, path: "/v1/keyspaces", timeout: patience})
 		var known struct {
 			Keyspaces []struct {
@@ -112,7 +112,7 @@ func (k *keyspaces) judge(w *world) {
 		}
 		there := map[string]bool{}
 		for _, space := range known.Keyspaces {
-			if there[space.Name] = true; k.told[space.Name] {
+			if there[space.Name] = true; k.told[space.Name] && i == 0 {
 				w.counts.fault("a key space is used up", len(space.Lengths) > 1)
 			}
 		}

@@ -96,8 +96,7 @@ func (c *counts) sum(ops []oracle.Op) {
 	c.timings(ops)
 }
 
-// timings are the times from each event to the first write that began after it
-// and succeeded.
+// timings are the times from each event to the first write that succeeded after it.
 func (c *counts) timings(ops []oracle.Op) {
 	writes := func(after time.Duration) (float64, bool) {
 		first := oracle.Never

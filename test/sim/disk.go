@@ -97,6 +97,7 @@ type diskFaults struct {
 	broken  bool                   // writes of the state's files fail
 	stalled chan struct{}          // not nil: writes hang until it is closed
 	meets   int                    // writes that hung, failed or were slow
+	slow    int                    // those of them that were only slow
 	trap    func(writeKind, *fate) // may change the fate of a write
 }
 
@@ -118,6 +119,13 @@ func (f *diskFaults) met() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.meets
+}
+
+// harmed reports whether a write has hung or failed. A slow one is no reason for a process to end.
+func (f *diskFaults) harmed() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.meets > f.slow
 }
 
 // stall makes writes hang until heal.
@@ -166,7 +174,9 @@ func (f *diskFaults) draw(kind writeKind) fate {
 		next.writeErr = errInjected
 	}
 	if kind != compaction && (fails || next.took > soundSync) { // a compaction only removes files
-		f.meets++
+		if f.meets++; !fails {
+			f.slow++
+		}
 	}
 	trap := f.trap
 	f.mu.Unlock()

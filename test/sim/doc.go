@@ -8,12 +8,13 @@
 //	the network   test/memnet: links that are cut, delayed, narrow or lossy, each way
 //	the disk      disk.go: Pebble's crashable file system in memory; log.go: writes
 //	              and syncs of raft's log stall and fail on it
-//	the clock     synctest's: an hour passes in seconds; nodes' clocks may jump
+//	the clock     synctest's: an hour passes in seconds; nodes' clocks may jump;
+//	              pauses.go: single goroutines stand still
 //
 // Clients work through the HTTP front ends: client.go, readers that go from node to
 // node (watcher.go), and bearers of revoked tokens (intruder.go). In some profiles users do
 // everything else (users.go), and days go by in one step (ages.go). A nemesis
-// (nemesis.go, faults.go, outage.go, admins.go, traps.go, failures.go)
+// (nemesis.go, faults.go, outage.go, admins.go, traps.go, failures.go, lulls.go)
 // breaks one thing after the other; its
 // schedule comes from the seed alone. Everything that a client saw, everything that was committed and what
 // the nodes hold in the end goes to the judges (judge.go, package oracle).

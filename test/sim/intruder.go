@@ -40,7 +40,7 @@ func (t *intruder) run(stop <-chan struct{}) {
 		case <-time.After(time.Duration(t.draw(int(500 * time.Millisecond)))):
 		}
 		alive := t.w.alive()
-		if len(alive) == 0 {
+		if len(alive) == 0 || t.w.lull.Load() {
 			continue
 		}
 		p := alive[t.draw(len(alive))]
@@ -182,6 +182,9 @@ func (t *intruder) link(p *process, with token) oracle.Op {
 func (t *intruder) judge() {
 	for _, p := range t.w.alive() {
 		a := t.w.send(p, request{method: http.MethodGet, path: "/v1/tokens", timeout: patience})
+		if a.status != http.StatusOK {
+			t.w.violate("tokens", "all is well, and %s lists no tokens: %d %s", p.name, a.status, a.code())
+		}
 		if strings.Contains(string(a.body), forbidden) {
 			t.w.violate("tokens", "on %s there is a token that was %s", p.name, forbidden)
 		}

@@ -96,7 +96,7 @@ func (w *world) exchange(p *process, op oracle.Op, token string, timeout time.Du
 	w.judgeAge(p, asked, a)
 	op.Return, op.Ended = w.lived(), w.history.Tick()
 	if decode(&op, a); !a.refused {
-		w.record(op, p, timeout)
+		w.record(op, p, token != "", timeout)
 	}
 	return op, a
 }
@@ -231,7 +231,9 @@ func (w *world) judgeClock() {
 	}
 	for _, p := range w.alive() {
 		state, err := p.node.Machine().State()
-		if ahead := time.UnixMilli(state.GetClock()).Sub(w.today()); err != nil || ahead > time.Minute {
+		ahead := time.UnixMilli(state.GetClock()).Sub(w.today())
+		behind := ahead < -time.Minute && w.passed.Load() == 0 // a step of all clocks may not be believed yet
+		if err != nil || ahead > time.Minute || behind {
 			w.violate("clock", "%s: the replicated clock is %s ahead, %v", p.member.id, ahead, err)
 		}
 		w.counts.checked("clock", 1)
@@ -256,7 +258,10 @@ func (w *world) judgeLogs() {
 
 // record keeps a request for the judges, and judges at once what needs to be
 // known of the moment.
-func (w *world) record(op oracle.Op, p *process, timeout time.Duration) {
+func (w *world) record(op oracle.Op, p *process, withToken bool, timeout time.Duration) {
+	if why := unfounded(op, withToken); why != "" {
+		w.violate("answers", "%s: %v", why, &op)
+	}
 	op.Behind = p.isBehind()
 	w.history.Record(op)
 	w.counts.op(op)

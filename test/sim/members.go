@@ -27,6 +27,9 @@ func (w *world) judgeMembers() {
 func (w *world) differs(roles map[string]string) (why string) {
 	var faults []string
 	for _, m := range w.running() {
+		if m.ousted {
+			faults = append(faults, m.id+" runs on, and its removal was acknowledged")
+		}
 		if role := roles[m.id]; role == "" || (role == "nonvoter") != m.cfg.NonVoter {
 			faults = append(faults, fmt.Sprintf("%s is %q, and joined as a replica: %t", m.id, role, m.cfg.NonVoter))
 		}
@@ -71,6 +74,9 @@ func (n *nemesis) askRemoval(m *member, through *process, timeout time.Duration)
 	if certain && a.code() == "node_not_found" {
 		n.w.violate("membership", "%s was a member, and the first request to remove it is told that there is no such node", m.id)
 	}
+	n.w.mu.Lock()
+	m.ousted = m.ousted || certain && a.status/100 == 2
+	n.w.mu.Unlock()
 	if p := n.w.up(m); p != nil && a.status/100 == 2 {
 		if op, _ := n.w.ask(p, oracle.Op{Client: n.w.plan.clients + 1, Kind: oracle.Take, Count: 1}, "", heartbeat); op.Outcome == oracle.OK {
 			n.w.violate("membership", "%s was removed, and still issues keys: %v", m.id, &op)

@@ -20,6 +20,10 @@ func TestDiffers(t *testing.T) {
 			t.Errorf("%s: %q", c.name, why)
 		}
 	}
+	w.members[1].ousted = true
+	if w.differs(map[string]string{"n1": "leader", "n2": "voter"}) == "" {
+		t.Error("a removal was acknowledged and has not happened, and that is accepted")
+	}
 }
 
 // A fault without an effect does not count as tried.

@@ -280,7 +280,7 @@ func (n *nemesis) joinEmpty(m *member) {
 	n.w.mu.Lock()
 	m.removed, m.disk = m.disk, newDisk(m.random, n.w.archive)
 	m.disks++
-	m.gone, m.certain, m.knows, m.changes, m.standing = false, false, 0, nil, invited
+	m.gone, m.certain, m.ousted, m.knows, m.changes, m.standing = false, false, false, 0, nil, invited
 	m.cfg.InitialCluster, m.cfg.Join = nil, nil
 	for _, other := range n.w.members {
 		if other != m && !other.gone {

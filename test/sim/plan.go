@@ -40,6 +40,8 @@ type profile struct {
 	restores bool  // of backups: each burns keys, so the key space is a large one
 	quiet    bool  // snapshots are few, so that states on disk are old
 	busy     bool  // snapshots are frequent, so that a node that was away needs one
+	lulls    bool  // only the nemesis takes snapshots, and they leave almost nothing of the log
+	audited  bool  // the books are checked between faults
 	badStart bool  // the first start meets a fault
 	migrates bool  // a user imports aliases and creates a key space for them
 	users    bool  // others than clients do all that there is to do
@@ -88,6 +90,9 @@ func newPlan(seed uint64, length time.Duration) plan {
 	}
 	if random.IntN(2) == 0 && p.profile.busy { // a snapshot leaves almost nothing of the log
 		p.trailing = 1
+	}
+	if p.profile.lulls {
+		p.snapshotEach, p.trailing = 1<<20, 1
 	}
 	return p
 }

@@ -15,7 +15,7 @@ import (
 type printer struct {
 	w       *world
 	random  *rand.Rand
-	spaces  int // a name is never used again: a key space that was lost would have other keys
+	spaces  int // a name is never used again: after a loss, the key space would need a higher floor
 	printed map[string]bool
 }
 
@@ -45,12 +45,29 @@ func (v *printer) work(p *process) {
 	if op.Code == "keyspace_exhausted" {
 		v.w.send(p, request{method: http.MethodPatch, path: "/v1/keyspaces/" + op.Keyspace, body: object("grow", true), timeout: patience})
 	}
-	for _, key := range op.GotKeys {
+	v.print(op.GotKeys)
+}
+
+// open creates a key space unless it exists, and prints some vouchers. It reports whether it was new.
+func (v *printer) open(p *process, name string) (created bool) {
+	if p == nil {
+		return false
+	}
+	a := v.w.send(p, request{method: http.MethodPost, path: "/v1/keyspaces", timeout: heartbeat,
+		body: object("name", name, "alphabet", "digits", "length", 6, "prefix", name+"-")})
+	op := oracle.Op{Kind: oracle.Take, Keyspace: name, Count: 500}
+	decode(&op, v.w.send(p, encode(op, heartbeat)))
+	v.print(op.GotKeys)
+	return a.status == http.StatusCreated && op.Outcome == oracle.OK
+}
+
+func (v *printer) print(keys []string) {
+	for _, key := range keys {
 		if v.printed[key] {
 			v.w.violate("distinct keys", "the voucher %s was issued twice", key)
 			return
 		}
 		v.printed[key] = true
 	}
-	v.w.counts.checked("distinct keys", len(op.GotKeys))
+	v.w.counts.checked("distinct keys", len(keys))
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -23,6 +24,8 @@ var lostMajority = &fault{name: "a majority is lost for good", alone: true, run:
 	if n.random.IntN(3) > 0 { // they miss the newest entries, or have some that nobody else has
 		n.apart(name, survivors, lost, n.between(100*time.Millisecond, 4*time.Second))
 	}
+	late, space := &printer{w: n.w, printed: map[string]bool{}}, fmt.Sprint("late", len(n.w.lives))
+	opened := late.open(n.w.leader(), space)
 	n.killNow(name, n.random.IntN(3)*40, lost...)
 	time.Sleep(n.between(0, 3*time.Second)) // the survivors still redirect
 	n.killNow(name+", and the survivors stop", n.random.IntN(3)*40, survivors...)
@@ -45,6 +48,7 @@ var lostMajority = &fault{name: "a majority is lost for good", alone: true, run:
 		return
 	}
 	n.struck = true
+	n.w.counts.fault("a key space is lost and created again", opened && late.open(n.w.up(survivor), space))
 	for _, m := range members {
 		if m != survivor {
 			n.returns(name, m)

@@ -174,6 +174,9 @@ func (s *sharer) visit(p *process, link *sharedLink) {
 	case !a.heard && !a.refused || code == "outcome_unknown":
 		return
 	case a.status == http.StatusFound:
+		if to := a.header.Get("Location"); to != link.url {
+			s.w.violate("limits", "%s redirects to %s, not to %s", link.key, to, link.url)
+		}
 		if link.visits++; link.maxVisits > 0 && link.visits > link.maxVisits {
 			s.w.violate("limits", "%s has redirected visit %d of %d", link.key, link.visits, link.maxVisits)
 		}

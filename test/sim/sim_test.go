@@ -43,6 +43,9 @@ func TestSim(t *testing.T) {
 	}
 	stop := os.Getenv("KGS_SIM_STOP") != ""
 	profile := os.Getenv("KGS_SIM_PROFILE")
+	if profile != "" && !slices.ContainsFunc(profiles, named(profile)) {
+		t.Fatalf("KGS_SIM_PROFILE=%s: there is no such profile; see profiles.go", profile)
+	}
 	total := newTotal()
 	t.Run("seeds", func(t *testing.T) {
 		// A seed keeps one core busy, but for many short waits.
@@ -75,6 +78,10 @@ func TestSim(t *testing.T) {
 	if err := report.Save("sim", total.result()); err != nil {
 		t.Error(err)
 	}
+}
+
+func named(name string) func(profile) bool {
+	return func(p profile) bool { return p.name == name }
 }
 
 // simulate runs a plan in a bubble of its own.

@@ -3,9 +3,12 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
 )
 
 // A fault at a random time almost never meets a rare write, such as that of a vote. A trap waits
@@ -179,6 +182,14 @@ func (n *nemesis) fill(name string, members []*member, then func()) {
 	}
 	free := []uint64{little, scarce}[n.random.IntN(2)]
 	n.during(name, fmt.Sprintf("%d MiB on %d nodes", free>>20, len(members)), n.between(time.Second, 4*time.Second),
-		func() { leave(free); then() }, func() { leave(roomy) })
-	n.struck = len(members) > 0
+		func() { leave(free); then() }, func() {
+			n.struck = slices.ContainsFunc(members, n.w.findsDiskFull)
+			leave(roomy)
+		})
+}
+
+// findsDiskFull reports whether the member runs and has noticed that its disk is full.
+func (w *world) findsDiskFull(m *member) bool {
+	p := w.up(m)
+	return p != nil && slices.ContainsFunc(p.node.Ready(), func(c cluster.Check) bool { return c.Name == "disk" && !c.OK })
 }

@@ -3,15 +3,11 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
-	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/raft"
-
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/test/oracle"
 )
 
@@ -39,7 +35,7 @@ func (r *watcher) run(stop <-chan struct{}) {
 
 func (r *watcher) watch() {
 	alive := r.w.alive()
-	if len(alive) == 0 {
+	if len(alive) == 0 || r.w.lull.Load() {
 		return
 	}
 	made, _ := r.ask(alive[r.random.IntN(len(alive))], oracle.Op{Kind: oracle.Create, URL: r.url()})
@@ -75,27 +71,6 @@ func (r *watcher) ask(p *process, op oracle.Op) (oracle.Op, bool) {
 func (r *watcher) url() string {
 	r.number++
 	return fmt.Sprintf("https://watched.example/%d", r.number)
-}
-
-// slowApplies has a process take up to most for each batch of entries that it
-// applies: else all nodes would apply an entry in the moment that they hear of it,
-// the leader first.
-func slowApplies(cfg *cluster.Config, most time.Duration) {
-	wrap := func(inner raft.BatchingFSM) raft.BatchingFSM { return slowMachine{inner, most} }
-	// The field is for the tests of package cluster alone.
-	field := reflect.ValueOf(cfg).Elem().FieldByName("wrapFSM")
-	*(*func(raft.BatchingFSM) raft.BatchingFSM)(field.Addr().UnsafePointer()) = wrap
-}
-
-type slowMachine struct {
-	raft.BatchingFSM
-	most time.Duration
-}
-
-// ApplyBatch implements raft.BatchingFSM.
-func (m slowMachine) ApplyBatch(logs []*raft.Log) []any {
-	time.Sleep(time.Duration(rand.Int64N(int64(m.most))))
-	return m.BatchingFSM.ApplyBatch(logs)
 }
 
 // lastChanges of clients through a node are looked at once it has started again.

@@ -26,6 +26,7 @@ type world struct {
 	began   time.Time
 	passed  atomic.Int64 // nanoseconds that went by in steps, see ages
 	aged    atomic.Int64 // nanoseconds from the run's begin to the last step
+	lull    atomic.Bool  // the clients pause
 	repeats repeats
 	trap    atomic.Pointer[trap]
 	net     *memnet.Net
@@ -76,6 +77,7 @@ type member struct {
 	process  *process // the last one; may be dead
 	gone     bool     // removed from the cluster: not started again
 	certain  bool     // it was seen as a member, and nobody has asked for its removal since
+	ousted   bool     // it was certain, and then its removal was acknowledged
 	disks    int      // replaced so far
 	standing standing
 	knows    uint64      // log index up to which a process that is dead has applied, on this disk
@@ -107,6 +109,8 @@ type process struct {
 	started  time.Time
 	draining atomic.Bool  // it is being stopped: clients go elsewhere
 	running  atomic.Int64 // requests under way
+	reading  gate         // raft, from its log
+	applying gate
 
 	// Set once, before up is closed.
 	node *cluster.Node
@@ -225,9 +229,7 @@ func (w *world) run(p *process) {
 	cfg := p.member.cfg
 	cfg.Network, cfg.Disk = p.host, p.disk
 	cfg.Fatal = func(err error) { go w.fatal(p, err) }
-	if w.plan.applies > 0 {
-		slowApplies(&cfg, w.plan.applies)
-	}
+	p.addGates(&cfg, w.plan.applies)
 	node, err := cluster.Open(cfg)
 	if err != nil {
 		w.failed(p, fmt.Errorf("start: %w", err))
@@ -269,18 +271,20 @@ func (w *world) failed(p *process, err error) {
 	refused := errors.As(err, new(*cluster.RefusedError)) || errors.Is(err, fsm.ErrNodeConflict)
 	w.mu.Lock()
 	standing := p.member.standing
+	if standing == joining && p.member.knows > 0 { // only members are sent entries
+		standing = settled
+	}
 	p.member.gone = p.member.gone || refused && standing == leaving
 	w.mu.Unlock()
 	switch {
 	case standing == foreign, standing == ill, refused && standing == leaving:
 		return
-	case !refused && standing == settled && p.disk.faults.met() == 0 && !errors.Is(err, cluster.ErrDiskFull):
+	case !refused && standing == settled && !p.disk.faults.harmed() && !errors.Is(err, cluster.ErrDiskFull):
 		w.violate("availability", "%s has a sound disk, and its process ended: %v", p.member.id, err)
 	case refused && standing == invited:
 		w.stands(p.member, joining)
 		w.violate("membership", "%s was removed and joins with an empty disk, and was ended by the others: %v", p.member.id, err)
 	case refused && standing == settled:
-		w.stands(p.member, joining) // said once
 		w.violate("membership", "%s, a member with all its data, was ended by the others: %v", p.member.id, err)
 	}
 	w.counts.fault("process ended by itself", true)

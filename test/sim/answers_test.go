@@ -1,0 +1,33 @@
+package sim
+
+import (
+	"testing"
+
+	"github.com/kgs-cluster/kgs/test/oracle"
+)
+
+func TestUnfoundedAnswers(t *testing.T) {
+	create, update := oracle.Op{Kind: oracle.Create, URL: "u"}, oracle.Op{Kind: oracle.Update, Key: "k", URL: "u"}
+	for _, c := range []struct {
+		op           oracle.Op
+		status       int
+		body         string
+		token, sound bool
+	}{
+		{create, 201, `{"key":"k","url":"u"}`, false, true},
+		{create, 201, `{"key":"k",`, false, false},
+		{update, 200, `{"key":"k","url":"old"}`, false, false},
+		{update, 404, `{"code":"link_not_found"}`, false, true},
+		{create, 404, `{"code":"keyspace_not_found"}`, false, false},
+		{create, 409, `{"code":"key_bound"}`, false, false},
+		{create, 400, `{"code":"invalid_url"}`, true, false},
+		{create, 401, `{"code":"unauthorized"}`, true, true},
+		{create, 401, `{"code":"unauthorized"}`, false, false},
+		{create, 503, `{"code":"no_leader"}`, false, true},
+	} {
+		decode(&c.op, answer{heard: true, status: c.status, body: []byte(c.body)})
+		if why := unfounded(c.op, c.token); (why == "") != c.sound {
+			t.Errorf("%s, %d %s: %q", c.op.Kind, c.status, c.body, why)
+		}
+	}
+}

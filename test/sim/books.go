@@ -1,0 +1,76 @@
+package sim
+
+import (
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/kgs-cluster/kgs/test/oracle"
+)
+
+// books account for each key of one key space (P7). In the default key space, requests of unknown
+// outcome excuse thousands of keys. This one has a single user, who takes keys only between faults.
+type books struct {
+	given, doubtful int // keys that the user has received, and that it may have been sent
+	last            balance
+}
+
+// booked is that key space.
+const booked = "booked"
+
+// balance is what a leader says about the key space.
+type balance struct {
+	Used, Buffered, Lost int
+
+	office  office // without a leader if the balance is not known
+	missing int    // used, but neither with the user nor in the buffer
+}
+
+// check takes a key in a healthy cluster, and compares the balance with the last one.
+func (b *books) check(w *world) {
+	before, in := b.last, w.office()
+	if b.last = (balance{}); in.leader == nil || !b.take(w, in.leader) {
+		return
+	}
+	time.Sleep(100 * time.Millisecond) // for the lease that may follow
+	now := balance{office: in}
+	a := w.send(in.leader, request{method: http.MethodGet, path: "/v1/keyspaces/" + booked, timeout: patience})
+	if a.status != http.StatusOK || a.decode(&now) != nil || !b.take(w, in.leader) || w.office() != in {
+		return // the leader was handing over
+	}
+	now.missing = now.Used - now.Buffered - (b.given - 1)
+	if why := now.fault(before, b.doubtful, w.plan.profile.graceful); why != "" {
+		w.violate("conservation", "%s: %d are used, %d given, %d buffered and %d count as lost", why, now.Used, b.given-1, now.Buffered, now.Lost)
+	}
+	w.counts.checked("conservation", 1)
+	b.last = now
+}
+
+// take reports whether the user got a key.
+func (b *books) take(w *world, p *process) bool {
+	if b.given == 0 {
+		w.send(p, request{method: http.MethodPost, path: "/v1/keyspaces", timeout: patience,
+			body: object("name", booked, "alphabet", "digits", "length", 6, "prefix", "b-")})
+	}
+	op := oracle.Op{Kind: oracle.Take, Keyspace: booked, Count: 1}
+	if decode(&op, w.send(p, encode(op, patience))); op.Outcome != oracle.OK {
+		b.doubtful++
+		return false
+	}
+	b.given++
+	return true
+}
+
+// fault says what is wrong with a balance, or "". planned: each leader since has handed over.
+func (b balance) fault(before balance, doubtful int, planned bool) string {
+	gone := b.missing - before.missing
+	switch {
+	case b.missing < 0:
+		return "keys were issued or buffered that are not used"
+	case before.office.leader != nil && gone > 0 && (planned || b.office == before.office):
+		return fmt.Sprintf("no leader has failed, and %d keys are gone", gone)
+	case b.missing > b.Lost+doubtful:
+		return fmt.Sprintf("%d keys are gone and not counted", b.missing-b.Lost)
+	}
+	return ""
+}
