@@ -1,13 +1,15 @@
 package fsm
 
 import (
+	"slices"
+
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
 
 const (
-	maxWatched    = 16      // runs
+	maxWatched    = 32      // runs
 	maxWatchedRun = 1 << 22 // positions, one bit each: 512 KiB
 )
 
@@ -15,22 +17,33 @@ const (
 // the store: the run was leased for the first time, so no key had a link then, and the machine records
 // every link created since.
 type watchedRun struct {
-	space *space
-	lease uint64
-	run   keyspace.Run
-	bound []uint64 // one bit for each position; nil if none has a link
+	space  *space
+	lease  uint64
+	direct bool // as in pb.Used
+	run    keyspace.Run
+	bound  []uint64 // one bit for each position; nil if none has a link
 }
 
 // watch starts recording the links of a run that has just been leased for the first time. Replicas may watch
 // different runs: this affects only their speed.
-func (m *Machine) watch(s *space, lease uint64, run keyspace.Run) {
+func (m *Machine) watch(s *space, lease *pb.Used, run keyspace.Run) {
 	if run.Len() > maxWatchedRun {
 		return
 	}
-	if len(m.watched) == maxWatched {
-		m.watched = append(m.watched[:0], m.watched[1:]...)
+	// A stream of small leases, such as those for idempotent requests, must not displace the runs of
+	// the leader's buffer. So leases of one kind get at most half of the places.
+	alike, oldest := 0, 0
+	for i, w := range slices.Backward(m.watched) {
+		if w.space == s && w.direct == lease.Direct {
+			alike, oldest = alike+1, i
+		}
 	}
-	m.watched = append(m.watched, watchedRun{space: s, lease: lease, run: run})
+	if alike == maxWatched/2 {
+		m.watched = slices.Delete(m.watched, oldest, oldest+1)
+	} else if len(m.watched) == maxWatched {
+		m.watched = slices.Delete(m.watched, 0, 1)
+	}
+	m.watched = append(m.watched, watchedRun{space: s, lease: lease.Lease, direct: lease.Direct, run: run})
 }
 
 // bind records that the key at position pos of a space has a link. The key may belong to other spaces, too.

@@ -132,7 +132,7 @@ func (m *Machine) lease(op *pb.Lease) *pb.Result {
 		result.Grants = append(result.Grants, &pb.Grant{Lease: row.Lease, From: run.From, Count: run.Len(), Space: id})
 		result.Count += run.Len()
 		if run.From >= s.row.LeasedTo {
-			m.watch(s, row.Lease, run)
+			m.watch(s, row, run)
 		}
 		s.row.LeasedTo = max(s.row.LeasedTo, run.To)
 	}
