@@ -1,13 +1,20 @@
 package keyspace
 
-import "crypto/aes"
+import (
+	"crypto/aes"
+	"sync"
+)
 
 // maxTableRows limits the tables of one permutation to 10 MiB. Six characters of base 62 fit.
 const maxTableRows = 1 << 18
 
-// tableLanes is the number of keys whose lookups the processor can overlap. Most of them miss its nearer
-// caches.
-const tableLanes = 256
+// PrecomputedBatch is the number of keys per call at which a precomputed permutation is fastest. They go
+// through each round together, so that the round's table is read from main memory only once.
+const PrecomputedBatch = 1 << 17
+
+type tableScratch [2][PrecomputedBatch]uint32
+
+var tableScratchPool = sync.Pool{New: func() any { return new(tableScratch) }}
 
 // roundTables holds, for each round and each value of B, the number that the round adds to A.
 type roundTables [rounds][]uint32
@@ -38,11 +45,12 @@ func (p *Permutation) Precomputed() *Permutation {
 
 // lookUp fills out with the keys that start at position from. It is feistel.encrypt with tables.
 func (p *Permutation) lookUp(out []byte, from uint64) {
-	var halves [2][tableLanes]uint32
+	halves := tableScratchPool.Get().(*tableScratch)
+	defer tableScratchPool.Put(halves)
 	left, right := uint32(p.feistel.left), uint32(p.feistel.right)
 	high, low := uint32(from/p.feistel.right), uint32(from%p.feistel.right)
 	for len(out) > 0 {
-		count := min(tableLanes, len(out)/p.length)
+		count := min(PrecomputedBatch, len(out)/p.length)
 		a, b := halves[0][:count], halves[1][:count]
 		for k := range a {
 			a[k], b[k] = high, low

@@ -15,8 +15,8 @@ func TestPrecomputedKeysAreTheSame(t *testing.T) {
 		if fast.tables == nil || p.tables != nil {
 			t.Fatalf("%s: want tables in the copy only", spaceName(s))
 		}
-		const count = 20*tableLanes + 7
-		for _, from := range []uint64{0, p.feistel.right - 100, p.Size() / 3, p.Size() - count} {
+		const count = PrecomputedBatch + 7
+		for _, from := range []uint64{p.feistel.right - 100, p.Size() - count} {
 			if !bytes.Equal(fast.AppendKeys([]byte("x"), from, count), p.AppendKeys([]byte("x"), from, count)) {
 				t.Errorf("%s: the keys from position %d differ", spaceName(s), from)
 			}

@@ -87,14 +87,19 @@ func (b *Buffer) poke() {
 // Add adds the keys of a lease. It makes each chunk available as soon as it is encoded. It reports
 // false if the term of the lease has ended: then the remaining keys are abandoned.
 func (b *Buffer) Add(term uint64, of Encoder, lease uint64, run keyspace.Run) bool {
-	of.Perm = b.fastest(of.Perm)
+	step := uint64(ChunkKeys)
+	if fast := b.fastest(of.Perm); fast != of.Perm {
+		of.Perm, step = fast, keyspace.PrecomputedBatch
+	}
 	for _, part := range of.unblocked(run) {
-		for from := part.From; from < part.To; from += ChunkKeys {
-			n := min(ChunkKeys, part.To-from)
+		for from := part.From; from < part.To; from += step {
+			n := min(step, part.To-from)
 			keys := of.Perm.AppendKeys(make([]byte, 0, int(n)*of.Perm.Space().KeyLength()), from, n)
 			for part := range of.allowed(Grant{of.Space, lease, from, n, keys}) {
-				if !b.push(term, part) {
-					return false
+				for part.Count > 0 {
+					if !b.push(term, part.Split(min(ChunkKeys, part.Count))) {
+						return false
+					}
 				}
 			}
 		}
