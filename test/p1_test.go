@@ -50,9 +50,9 @@ func TestP1_ReelectedLeaderNeverUsesItsOldBuffer(t *testing.T) {
 		c.Heal()
 		mustTransferTo(t, c, a)
 
-		after := list(mustTake(t, c.Node(a), 600)) // more than the old buffer still contained
-		for range 20 {                             // its keys were returned, so new leases contain them again
-			keys.add("second term", list(mustTake(t, c.Node(a), 500))...)
+		var after []string
+		for range 30 { // in requests that the old buffer could answer without a new lease
+			after = append(after, list(mustTake(t, c.Node(a), 50))...)
 		}
 		keys.add("second term", after...)
 		for _, key := range after {
