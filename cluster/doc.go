@@ -30,6 +30,7 @@
 //	failover.go            starts an election as soon as the leader's process has died
 //	transfer*.go           transfers leadership without losing buffered keys; chooses the next leader
 //	version*.go            enables newer commands once all members support them
+//	lists.go               lists of links and tags, and the builds of their indexes
 //	keyspaces_aliases.go   new key spaces claim existing aliases that are among their keys
 //	clock.go               the cluster's time; keeps nodes with a wrong clock from leading
 //	restore.go             a restore, during which no keys are issued

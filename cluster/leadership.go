@@ -129,6 +129,7 @@ func (n *Node) runTerm(ctx context.Context, tasks *sync.WaitGroup) {
 	tasks.Go(func() { n.raiseVersion(ctx) })
 	tasks.Go(func() { n.keepTokenRule(ctx) })
 	tasks.Go(func() { n.claimAliases(ctx) })
+	tasks.Go(func() { n.buildIndexes(ctx) })
 	n.promoteNodes(ctx)
 }
 

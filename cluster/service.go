@@ -149,14 +149,35 @@ func (n *Node) DeleteLink(ctx context.Context, as, key string, idem *Idempotency
 
 // DeleteLinks is DeleteLink for several links at once. It returns an outcome for each, in the same order.
 func (n *Node) DeleteLinks(ctx context.Context, as string, keys []string) []Outcome {
-	if len(keys) == 0 {
+	changes := make([]LinkChange, len(keys))
+	for i, key := range keys {
+		changes[i].Delete = &pb.DeleteLink{Key: key, As: as}
+	}
+	return n.ChangeLinks(ctx, changes)
+}
+
+// LinkChange is an update or a deletion. Exactly one of the two is set.
+type LinkChange struct {
+	Update      *pb.UpdateLink
+	Delete      *pb.DeleteLink
+	Idempotency *Idempotency
+}
+
+// ChangeLinks changes several links at once. It returns an outcome for each, in the same order.
+func (n *Node) ChangeLinks(ctx context.Context, changes []LinkChange) []Outcome {
+	if len(changes) == 0 {
 		return nil
 	}
-	commands := make([]*pb.Command, len(keys))
-	for i, key := range keys {
-		commands[i] = &pb.Command{Op: &pb.Command_DeleteLink{DeleteLink: &pb.DeleteLink{Key: key, As: as}}}
+	commands := make([]*pb.Command, len(changes))
+	for i, c := range changes {
+		commands[i] = &pb.Command{Idempotency: c.Idempotency.command()}
+		if c.Update != nil {
+			commands[i].Op = &pb.Command_UpdateLink{UpdateLink: c.Update}
+		} else if c.Delete != nil {
+			commands[i].Op = &pb.Command_DeleteLink{DeleteLink: c.Delete}
+		}
 	}
-	outcomes := make([]Outcome, len(keys))
+	outcomes := make([]Outcome, len(changes))
 	for i, a := range n.write(ctx, commands) {
 		outcomes[i] = a.outcome()
 	}

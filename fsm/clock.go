@@ -196,6 +196,7 @@ func (r *restamping) links(from string) (next string, err error) {
 		if c.link.ExpiresAt != c.old.ExpiresAt {
 			r.m.changeIndexes(c.key, c.old, c.link)
 		}
+		r.m.relist(c.key, c.old, c.link)
 		r.m.putLink(LinkChanged, c.key, c.link)
 	}
 	return next, err

@@ -79,7 +79,7 @@
 // The new state consists of:
 //
 //   - Links and tags: those of the backup. A link that only this cluster has leaves a tombstone, so its key
-//     or alias is burned.
+//     or alias is burned. The indexes for lists are dropped; the next list that needs one builds it again.
 //   - Key spaces: no key below the new high-water mark is unused. The mark lies above those of the backup
 //     and of this cluster, if necessary in the next length. All leased, returned and unused positions become
 //     blocked: their keys cannot be issued, bound to a link or returned, so old receipts are void. Aliases
@@ -127,6 +127,7 @@
 //	links.go           CreateLink, UpdateLink, DeleteLink
 //	lifetime.go        limits of links, VisitLink, index rows
 //	urlindex.go        the URL index, find_if_exists
+//	listindex.go       BuildIndex: the indexes for lists, and the counts of tags
 //	visits.go          AddVisits
 //	owners.go          owners of links and receipts
 //	members.go         InitCluster, PutNode, RemoveNode, ReadmitNode
@@ -145,7 +146,11 @@
 //	floors.go          positions below which the operator forbids new keys
 //
 //	reads.go           reads for other packages
-//	lists.go           lists of links and tags
+//	lists.go           lists of links
+//	listsource.go      their candidates
+//	listfilter.go      their filters
+//	listtotal.go       their totals
+//	tags.go            lists of tags
 //	changes.go         the latest changes of links, for watchers
 //	waiters.go         waits until an entry has been applied
 //	linkcache.go       cache of recently read links

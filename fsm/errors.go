@@ -46,12 +46,28 @@ var (
 	ErrTooManyLinks        = errors.New("the owner has reached the token's link limit")
 	ErrURLsNotIndexed      = errors.New("the index of all URLs is not complete yet: try again in a few seconds")
 	ErrAliasesNotClaimed   = errors.New("existing aliases are still being checked for a new key space: try again in a few seconds")
+	ErrLinkChanged         = errors.New("the link was changed in the meantime")
 	ErrLinkTimes           = errors.New("expires_at must be in the future and after not_before")
 	ErrClocksDiffer        = errors.New("the leader's clock differs from the caller's; correct the one that is wrong")
 )
 
 // ErrLinkDeleted is an ErrLinkNotFound for a link that was deleted: its key never gets another link.
 var ErrLinkDeleted = fmt.Errorf("%w: it was deleted", ErrLinkNotFound)
+
+// ErrIndexBuilding means that a list needs an index that is not complete.
+var ErrIndexBuilding = errors.New("the index for this list is being built")
+
+// IndexError is an ErrIndexBuilding with details.
+type IndexError struct {
+	Index   uint32 // for BuildIndex
+	Started bool
+	Percent int // 0 to 99
+}
+
+func (e *IndexError) Error() string {
+	return fmt.Sprintf("%v: %d%% done; try again soon", ErrIndexBuilding, e.Percent)
+}
+func (e *IndexError) Unwrap() error { return ErrIndexBuilding }
 
 // ErrWatchGone means that this node no longer has all of the requested changes.
 var ErrWatchGone = errors.New("these changes are no longer available at this node: try another node, or list the links and watch from the X-Kgs-Index of the first page")
@@ -106,6 +122,7 @@ var codeErrors = map[pb.Code]error{
 	pb.Code_LINK_EXPIRED:         ErrLinkExpired,
 	pb.Code_LINK_NOT_YET:         ErrLinkNotYet,
 	pb.Code_LINK_USED_UP:         ErrLinkUsedUp,
+	pb.Code_LINK_CHANGED:         ErrLinkChanged,
 	pb.Code_LINK_TIMES:           ErrLinkTimes,
 	pb.Code_NOT_OWNER:            ErrNotOwner,
 	pb.Code_TOO_MANY_LINKS:       ErrTooManyLinks,

@@ -96,6 +96,7 @@ func (m *Machine) sweepLinks(limit int) error {
 // bury replaces a link with its tombstone.
 func (m *Machine) bury(key string, link, tombstone *pb.Link) {
 	m.deleteIndexes(key, link)
+	m.relist(key, link, nil)
 	m.batch.Delete(store.LinkVisits, []byte(key))
 	m.putLink(LinkDeleted, key, tombstone)
 	m.countLinks(link.Owner, -1)

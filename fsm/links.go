@@ -44,6 +44,7 @@ func (m *Machine) createLink(op *pb.CreateLink) (*pb.Result, error) {
 	}
 	m.putLink(LinkCreated, key, link)
 	m.addIndexes(key, link)
+	m.relist(key, nil, link)
 	m.countLinks(link.Owner, 1)
 	m.state.Links++
 	return &pb.Result{Key: key, Link: link}, nil
@@ -53,7 +54,7 @@ func (m *Machine) createLink(op *pb.CreateLink) (*pb.Result, error) {
 func createdLink(op *pb.CreateLink, clock int64) *pb.Link {
 	link := op.Link
 	link.CreatedAt, link.UpdatedAt, link.DeletedAt = clock, 0, 0
-	link.Alias, link.Visits = op.Alias != "", 0
+	link.Alias, link.Visits, link.Version = op.Alias != "", 0, 0
 	if op.Ttl != 0 {
 		link.ExpiresAt = clock + op.Ttl
 	}
@@ -193,15 +194,30 @@ func (m *Machine) updateLink(op *pb.UpdateLink) (*pb.Result, error) {
 	if refused := mayChange(link.Owner, op.As); refused != nil {
 		return refused, nil
 	}
+	if refused := hasVersion(key, link, op.IfVersion); refused != nil {
+		return refused, nil
+	}
 	old := link
 	if link = updated(old, op, m.state.Clock); op.ExpiresAt != nil || op.Ttl != nil || op.NotBefore != nil {
 		if refused := m.checkTimes(link); refused != nil {
 			return refused, nil
 		}
 	}
+	if m.uses(5) {
+		link.Version++
+	}
 	m.changeIndexes(key, old, link)
+	m.relist(key, old, link)
 	m.putLink(LinkChanged, key, link)
 	return &pb.Result{Key: key, Link: link}, nil
+}
+
+// hasVersion refuses a change that was meant for another version of the link.
+func hasVersion(key string, link *pb.Link, want *uint64) *pb.Result {
+	if want != nil && *want != link.Version {
+		return refuse(pb.Code_LINK_CHANGED, "%s has version %d, not %d", key, link.Version, *want)
+	}
+	return nil
 }
 
 // deleteLink replaces the link with a tombstone, so that its key is never issued again.
@@ -212,6 +228,9 @@ func (m *Machine) deleteLink(op *pb.DeleteLink) (*pb.Result, error) {
 		return refused, err
 	}
 	if refused := mayChange(link.Owner, op.As); refused != nil {
+		return refused, nil
+	}
+	if refused := hasVersion(key, link, op.IfVersion); refused != nil {
 		return refused, nil
 	}
 	m.bury(key, link, m.tombstone(link))

@@ -4,14 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"strings"
-	"unicode/utf8"
-
-	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/store"
 )
 
 // KeyedLink is a link with its key.
@@ -32,83 +26,122 @@ const (
 	// maxVisited limits the number of links that are searched for one page. If few links match Text, pages
 	// are short or even empty, but have a cursor.
 	maxVisited = 20_000
+	// maxLookedUp replaces maxVisited in other orders than by key, which read the links at random.
+	maxLookedUp = 5000
 	// tombstonesPerLink is the number of tombstones that cost as much as one link.
 	tombstonesPerLink = 16
 )
 
 // Links returns a page and the key after which the next page starts, or "" on the last page.
 func (m *Machine) Links(q LinkQuery) (page []KeyedLink, next string, err error) {
-	search := &linkSearch{text: []byte(strings.ToLower(q.Text))}
-	left, last := maxVisited*tombstonesPerLink, []byte(nil)
-	var failed error
-	visit := func(key, row []byte) bool {
-		var deleted, match bool
-		if deleted, match, failed = search.check(key, row); failed != nil {
-			return false
-		}
-		if left <= 0 || !deleted && len(page) == q.Limit {
-			next = string(last)
-			return false
-		}
-		last = append(last[:0], key...)
-		if deleted {
-			left--
-			return true
-		}
-		left -= tombstonesPerLink
-		if match {
-			link := &pb.Link{}
-			failed = proto.Unmarshal(row, link)
-			page = append(page, KeyedLink{string(key), link})
-		}
-		return failed == nil
-	}
+	query := ListQuery{LinkFilter: LinkFilter{Texts: []string{q.Text}}, After: q.After, Limit: q.Limit}
 	if q.Tag != "" {
-		err = m.visitTagged(q.Tag, q.After, visit)
-	} else {
-		err = m.db.Scan(store.Links, successor([]byte(q.After)), nil, visit)
+		query.Tags = []string{q.Tag}
 	}
-	if err = cmp.Or(err, failed); err != nil {
-		return nil, "", err
-	}
-	return page, next, nil
+	list, err := m.List(query)
+	return list.Links, list.Next, err
 }
 
-// visitTagged calls visit with the row of each link that has the tag. It bypasses the cache, so that a long list
-// does not evict the links that redirects need.
-func (m *Machine) visitTagged(tag, after string, visit func(key, row []byte) bool) error {
-	prefix := tagKey(tag, "")
-	var failed error
-	err := m.db.Scan(store.LinkTags, successor(tagKey(tag, after)), append([]byte(tag), 1), func(key, _ []byte) bool {
-		name, more := bytes.TrimPrefix(key, prefix), true
-		_, failed = m.db.Use(store.Links, name, func(row []byte) error {
-			more = visit(name, row) // a tombstone, if the link was deleted after the scan started
-			return nil
-		})
-		return more && failed == nil
-	})
-	return cmp.Or(err, failed)
+// ListQuery selects a page of links.
+type ListQuery struct {
+	LinkFilter
+	Order Order
+	After string // List.Next of the previous page, in the same order
+	Limit int
+	// MayScan allows a search through all links if the index of each owner's keys is missing.
+	MayScan bool
+
+	WithVisits, WithTotal bool
 }
 
-// Tags returns up to limit tags in alphabetical order, starting with the first one greater than after. Each
-// tag takes one seek, no matter how many links have it.
-func (m *Machine) Tags(after string, limit int) (tags []string, err error) {
-	var from []byte
-	if after != "" {
-		from = append([]byte(after), 1)
+// List is a page of links. If few candidates match, it can be short or empty although more pages follow.
+type List struct {
+	Links []KeyedLink
+	Next  string // "" on the last page
+	Index uint64 // the page shows all changes up to this log index
+
+	Visits []uint64 // of each link; only WithVisits
+	Total  uint64   // the links on all pages; only WithTotal
+	Exact  bool     // Total is not an estimate
+}
+
+// listing is a running List.
+type listing struct {
+	ListQuery
+	listReader
+	texts   []linkSearch
+	folding folding
+}
+
+// List returns a page of links. Its work is bounded, however many links there are. It returns an *IndexError if
+// it needs an index that is not complete.
+func (m *Machine) List(q ListQuery) (List, error) {
+	if q.Order > ByVisits {
+		return List{}, fmt.Errorf("fsm: unknown order %d", q.Order)
 	}
-	for found := true; found && len(tags) < limit; {
-		found = false
-		err = m.db.Scan(store.LinkTags, from, nil, func(row, _ []byte) bool {
-			tag, _, _ := bytes.Cut(row, []byte{0})
-			tags, from, found = append(tags, string(tag)), append(bytes.Clone(tag), 1), true
+	list := List{Index: m.Applied()}
+	q.MayScan = q.MayScan || m.Version() < 5
+	r, err := m.db.Reader()
+	if err != nil {
+		return List{}, err
+	}
+	defer r.Close()
+	l := &listing{q, listReader{r}, q.searches(), *m.readFolding.Load()}
+	if err := l.fill(&list); err != nil {
+		return List{}, err
+	}
+	return list, nil
+}
+
+func (l *listing) fill(list *List) error {
+	s, err := l.chooseSource()
+	if err != nil {
+		return err
+	}
+	most := maxVisited
+	if l.Order != ByKey {
+		most = maxLookedUp
+	}
+	list.Next, err = l.search(s, l.After, most, func(key []byte, link *pb.Link) bool {
+		if len(list.Links) == l.Limit {
 			return false
-		})
-		if err != nil {
-			return nil, err
+		}
+		if link != nil {
+			list.Links = append(list.Links, KeyedLink{string(key), link})
+		}
+		return true
+	})
+	if l.WithVisits {
+		list.Visits = make([]uint64, len(list.Links))
+		for i := 0; i < len(list.Links) && err == nil; i++ {
+			list.Visits[i], err = l.visits(list.Links[i].Key)
 		}
 	}
-	return tags, nil
+	if l.WithTotal && err == nil {
+		list.Total, list.Exact, err = l.total(s)
+	}
+	return err
+}
+
+// search offers up to most links of a source to take, as nil if they do not match, until take refuses one. It
+// returns the position after which to continue, or "" at the end.
+func (l *listing) search(s source, after string, most int, take func(key []byte, link *pb.Link) bool) (next string, err error) {
+	left, last := most*tombstonesPerLink, []byte(nil)
+	var failed error
+	err = l.each(s, after, func(position, key, row []byte) bool {
+		link, deleted, err := l.match(key, row)
+		if err != nil || left <= 0 || !deleted && !take(key, link) {
+			next, failed = string(last), err
+			return false
+		}
+		if last = append(last[:0], position...); deleted {
+			left--
+		} else {
+			left -= tombstonesPerLink
+		}
+		return true
+	})
+	return next, cmp.Or(err, failed)
 }
 
 // successor returns the smallest key greater than key, or nil for an empty key.
@@ -117,52 +150,4 @@ func successor(key []byte) []byte {
 		return nil
 	}
 	return append(bytes.Clone(key), 0)
-}
-
-// linkSearch looks for a text in encoded links. Most links do not match, and decoding them would take most of
-// the time of a search.
-type linkSearch struct {
-	text  []byte // in lower case; empty matches all links
-	lower []byte // scratch space
-}
-
-// Field numbers of pb.Link.
-const linkURLField, linkDeletedField, linkTagsField, linkTitleField = 1, 4, 6, 7
-
-// check reports whether a row is a tombstone, and whether its key, URL, title or a tag contains the text.
-func (s *linkSearch) check(key, row []byte) (deleted, match bool, err error) {
-	match = len(s.text) == 0 || s.isIn(key)
-	for len(row) > 0 {
-		field, kind, n := protowire.ConsumeTag(row)
-		if n >= 0 {
-			row = row[n:]
-			n = protowire.ConsumeFieldValue(field, kind, row)
-		}
-		if n < 0 {
-			return false, false, fmt.Errorf("link %q: %w", key, protowire.ParseError(n))
-		}
-		switch field {
-		case linkDeletedField: // only encoded if it is not 0
-			return true, false, nil
-		case linkURLField, linkTitleField, linkTagsField:
-			value, _ := protowire.ConsumeBytes(row)
-			match = match || s.isIn(value)
-		}
-		row = row[n:]
-	}
-	return false, match, nil
-}
-
-// isIn reports whether value contains the text, ignoring case. It does not allocate for ASCII.
-func (s *linkSearch) isIn(value []byte) bool {
-	s.lower = append(s.lower[:0], value...)
-	for i, c := range value {
-		if c >= utf8.RuneSelf {
-			return bytes.Contains(bytes.ToLower(value), s.text)
-		}
-		if 'A' <= c && c <= 'Z' {
-			s.lower[i] = c + ('a' - 'A')
-		}
-	}
-	return bytes.Contains(s.lower, s.text)
 }

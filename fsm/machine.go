@@ -44,6 +44,8 @@ type Machine struct {
 	restoring     *restoration         // set while the current entry restores a backup
 	owners        map[string]uint64    // number of links by owner, without zeros
 	dirtyOwners   []string             // changed by the current entry, possibly with duplicates
+	indexes       []startedIndex       // ordered by id
+	tagChanges    map[string]int64     // what the current entry adds to rows of tagCounts
 
 	entry     entryContext
 	lastLease leaseRow
@@ -141,6 +143,9 @@ func (m *Machine) load() error {
 		return err
 	}
 	if err := m.loadOwners(); err != nil {
+		return err
+	}
+	if err := m.loadIndexes(); err != nil {
 		return err
 	}
 	if err := m.loadTokens(); err != nil {
@@ -305,6 +310,7 @@ func (m *Machine) writeChanged() {
 	}
 	m.dirtySessions = m.dirtySessions[:0]
 	m.writeOwners()
+	m.writeTagCounts()
 	m.put(store.Meta, stateRow, m.state)
 }
 
@@ -344,6 +350,8 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 		return m.addVisits(op.AddVisits)
 	case *pb.Command_DeleteLink:
 		return m.deleteLink(op.DeleteLink)
+	case *pb.Command_BuildIndex:
+		return m.buildIndex(op.BuildIndex)
 	case *pb.Command_Generate:
 		return m.generate(op.Generate), nil
 	case *pb.Command_Lease:

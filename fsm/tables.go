@@ -27,6 +27,9 @@ import (
 //	link_urls           start of the URL's SHA-256 (8), fingerprint (6), key   -
 //	link_expiry         time (8), key                                    -
 //	link_visits         key                                              pb.Visits
+//	link_lists          0, index (1)                                     pb.IndexBuild
+//	link_lists          index, [length, owner or tag], [rank (8)], key   -
+//	link_lists          index, tag                                       number of links (varint)
 //	owners              name                                             pb.Owner
 //	nodes               node id                                          pb.Node
 //	tokens              token id                                         pb.Token

@@ -48,6 +48,10 @@ func Needs(cmd *pb.Command) uint32 {
 		return 3
 	case *pb.Command_ReadmitNode:
 		return 4
+	case *pb.Command_BuildIndex:
+		return 5
+	case *pb.Command_DeleteLink:
+		return needs(5, op.DeleteLink.IfVersion != nil)
 	case *pb.Command_PutNode:
 		return needs(4, op.PutNode.GetNode().GetBarred())
 	case *pb.Command_RemoveNode:
@@ -67,9 +71,10 @@ func Needs(cmd *pb.Command) uint32 {
 	case *pb.Command_ReturnKeys:
 		return needs(3, op.ReturnKeys.Partly)
 	case *pb.Command_CreateLink:
-		return max(needs(2, op.CreateLink.GetLink().GetForwardQuery()), needs(4, len(op.CreateLink.Receipt) > 0 || isShortOrDotted(op.CreateLink.Alias)))
+		return max(needs(2, op.CreateLink.GetLink().GetForwardQuery()), needs(4, len(op.CreateLink.Receipt) > 0 || isShortOrDotted(op.CreateLink.Alias)),
+			needs(5, op.CreateLink.GetLink().GetVersion() != 0))
 	case *pb.Command_UpdateLink:
-		return needs(2, op.UpdateLink.ForwardQuery != nil)
+		return max(needs(2, op.UpdateLink.ForwardQuery != nil), needs(5, op.UpdateLink.IfVersion != nil))
 	case *pb.Command_Lease:
 		return needs(2, op.Lease.LastLength)
 	case *pb.Command_Release:

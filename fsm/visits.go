@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -34,6 +35,7 @@ func (m *Machine) addVisits(op *pb.AddVisits) (*pb.Result, error) {
 		if _, err := m.getRow(store.LinkVisits, []byte(key), row); err != nil {
 			return nil, err
 		}
+		m.relistVisited(key, link, row.Visits, row.Visits+add.Visits.Visits)
 		if m.uses(3) {
 			MergeVisits(row, add.Visits)
 		} else {
@@ -151,6 +153,22 @@ func (m *Machine) Visits(key string) (at string, row *pb.Visits, err error) {
 		return at, row, err
 	}
 	return at, row, proto.Unmarshal(value, row)
+}
+
+// totalVisits returns the field visits of an encoded pb.Visits. Decoding the rest would take much longer.
+func totalVisits(row []byte) (visits uint64, err error) {
+	for len(row) > 0 {
+		field, kind, n := protowire.ConsumeField(row)
+		if n < 0 {
+			return 0, protowire.ParseError(n)
+		}
+		if field == 1 && kind == protowire.VarintType {
+			_, _, tag := protowire.ConsumeTag(row)
+			visits, _ = protowire.ConsumeVarint(row[tag:])
+		}
+		row = row[n:]
+	}
+	return visits, nil
 }
 
 // NamedCount is a name with its number of occurrences.

@@ -25,6 +25,8 @@ func Work(cmd *pb.Command) int {
 			}
 			return 1 + int(count)/40
 		}
+	case *pb.Command_BuildIndex:
+		return buildStep / 8
 	case *pb.Command_CreateKeyspace:
 		return 100
 	}

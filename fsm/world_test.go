@@ -289,6 +289,13 @@ func (w *world) ttl() int64 {
 	return pick(w, []int64{0, 0, 0, 0, 1, minute, 25 * 60 * minute, -1}, "ttl")
 }
 
+func (w *world) ifVersion() *uint64 {
+	if w.model.State.Version < 5 {
+		return nil
+	}
+	return pick(w, []*uint64{nil, nil, proto.Uint64(0), proto.Uint64(1)}, "if version")
+}
+
 func (w *world) tags() []string {
 	return pick(w, [][]string{nil, {"x"}, {"y"}, {"x", "y"}, {"z", "x", "z"}}, "tags")
 }
@@ -300,6 +307,9 @@ func (w *world) operation() *pb.Command {
 	if w.issuing && w.chance(2, "issuing") {
 		space := pick(w, []string{digits, hex, "codes"}, "issued")
 		return pick(w, []*pb.Command{generate(space, 20), lease(space, 20)}, "generate or lease")
+	}
+	if w.model.State.Version >= 5 && w.chance(12, "index") {
+		return cmd(&pb.BuildIndex{Index: uint32(16*w.draw(4, "scope") + w.draw(4, "order"))})
 	}
 	switch w.draw(50, "operation") {
 	case 0:
@@ -359,7 +369,7 @@ func (w *world) operation() *pb.Command {
 		}
 		return cmd(&pb.CreateLink{Generated: generated, Keyspace: g.space, Link: w.link(), FindIfExists: w.chance(3, "find"), Ttl: w.ttl()})
 	case 31, 32, 33:
-		op := &pb.UpdateLink{Key: w.key(), As: w.owner()}
+		op := &pb.UpdateLink{Key: w.key(), As: w.owner(), IfVersion: w.ifVersion()}
 		if w.chance(2, "sets url") {
 			op.Url = proto.String("https://c.example")
 		}
@@ -406,7 +416,7 @@ func (w *world) operation() *pb.Command {
 		}
 		return cmd(&pb.CreateKeyspace{Keyspace: pick(w, laterSpaces, "key space")})
 	default:
-		return cmd(&pb.DeleteLink{Key: w.key(), As: w.owner()})
+		return cmd(&pb.DeleteLink{Key: w.key(), As: w.owner(), IfVersion: w.ifVersion()})
 	}
 }
 

@@ -26,7 +26,8 @@ type Batch struct {
 	point *pebble.Iterator // reused by lookups, see batch_read.go
 	near  *pebble.Iterator // reused by Floor and Ceil
 
-	passed int // see Passed
+	passed int        // see Passed
+	listed []gapWrite // the writes to LinkLists
 
 	added   *pebble.Batch // not indexed, see Add; committed before pb
 	addedIn [lastTable + 1]bool
@@ -89,6 +90,9 @@ func (b *Batch) set(to *pebble.Batch, sum *xxhash.Digest, t Table, key, value []
 		return false
 	}
 	b.count(to, from, sum)
+	if t == LinkLists {
+		b.listed = append(b.listed, gapWrite{key: string(b.key)})
+	}
 	return true
 }
 
@@ -126,6 +130,9 @@ func (b *Batch) Delete(t Table, key []byte) {
 		return
 	}
 	b.count(b.pb, from, &b.puts)
+	if t == LinkLists {
+		b.listed = append(b.listed, gapWrite{key: string(b.key), deleted: true})
+	}
 }
 
 // EndEntry closes the current log entry, which owns all writes since the last EndEntry, and extends the
@@ -182,11 +189,13 @@ func (b *Batch) Commit() error {
 		b.fail(err)
 		return b.err
 	}
+	b.s.gaps.beforeCommit(b.listed)
 	if err := b.s.guarded(func() error { return b.s.pdb.Apply(all, pebble.NoSync) }); err != nil {
 		b.added = nil // Pebble may still be reading it
 		b.fail(err)
 		return b.err
 	}
+	b.s.gaps.afterCommit(b.listed)
 	applied := b.applied
 	b.s.applied.Store(&applied)
 	b.err = fmt.Errorf("%w: the batch is committed", ErrMisuse)

@@ -7,7 +7,7 @@
 //
 // db.go (DB, Open), batch.go (writes), read.go and view.go (reads), stream.go and restore.go (snapshots),
 // replace.go (a log entry that replaces all rows), failure.go and fuse.go (disk failures), state.go (one
-// generation of the state and its references).
+// generation of the state and its references), reader.go and gaps.go (scans of indexes).
 //
 // # On disk
 //

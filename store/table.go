@@ -25,9 +25,10 @@ const (
 	LinkExpiry
 	LinkVisits
 	Owners
+	LinkLists
 
 	internal  Table = 0 // the applied row, which belongs to the store
-	lastTable       = Owners
+	lastTable       = LinkLists
 )
 
 var tableNames = [...]string{
@@ -50,6 +51,7 @@ var tableNames = [...]string{
 	LinkExpiry:        "link_expiry",
 	LinkVisits:        "link_visits",
 	Owners:            "owners",
+	LinkLists:         "link_lists",
 }
 
 func (t Table) String() string {

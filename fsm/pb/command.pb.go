@@ -82,6 +82,8 @@ const (
 	Code_RECEIPT_REQUIRED Code = 38
 	// The clocks of the leader and the caller differ.
 	Code_CLOCKS_DIFFER Code = 50
+	// The link does not have the version that the command expects.
+	Code_LINK_CHANGED Code = 70
 )
 
 // Enum value maps for Code.
@@ -127,6 +129,7 @@ var (
 		37: "ALIASES_NOT_CLAIMED",
 		38: "RECEIPT_REQUIRED",
 		50: "CLOCKS_DIFFER",
+		70: "LINK_CHANGED",
 	}
 	Code_value = map[string]int32{
 		"OK":                   0,
@@ -169,6 +172,7 @@ var (
 		"ALIASES_NOT_CLAIMED":  37,
 		"RECEIPT_REQUIRED":     38,
 		"CLOCKS_DIFFER":        50,
+		"LINK_CHANGED":         70,
 	}
 )
 
@@ -327,6 +331,7 @@ type Command struct {
 	//	*Command_SetClock
 	//	*Command_RequireTokens
 	//	*Command_ReadmitNode
+	//	*Command_BuildIndex
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -606,6 +611,15 @@ func (x *Command) GetReadmitNode() *ReadmitNode {
 	return nil
 }
 
+func (x *Command) GetBuildIndex() *BuildIndex {
+	if x != nil {
+		if x, ok := x.Op.(*Command_BuildIndex); ok {
+			return x.BuildIndex
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -706,6 +720,10 @@ type Command_ReadmitNode struct {
 	ReadmitNode *ReadmitNode `protobuf:"bytes,53,opt,name=readmit_node,json=readmitNode,proto3,oneof"`
 }
 
+type Command_BuildIndex struct {
+	BuildIndex *BuildIndex `protobuf:"bytes,70,opt,name=build_index,json=buildIndex,proto3,oneof"`
+}
+
 func (*Command_InitCluster) isCommand_Op() {}
 
 func (*Command_PutNode) isCommand_Op() {}
@@ -753,6 +771,8 @@ func (*Command_SetClock) isCommand_Op() {}
 func (*Command_RequireTokens) isCommand_Op() {}
 
 func (*Command_ReadmitNode) isCommand_Op() {}
+
+func (*Command_BuildIndex) isCommand_Op() {}
 
 // RequestID makes retries by a front end safe. A front end numbers its commands. The machine keeps each
 // result until the front end acknowledges it with answered.
@@ -1573,8 +1593,10 @@ type UpdateLink struct {
 	MaxVisits *uint64 `protobuf:"varint,10,opt,name=max_visits,json=maxVisits,proto3,oneof" json:"max_visits,omitempty"`
 	// Owner who changes the link. The command is refused if the link belongs to another
 	// owner; "" may change any link.
-	As            string `protobuf:"bytes,11,opt,name=as,proto3" json:"as,omitempty"`
-	ForwardQuery  *bool  `protobuf:"varint,12,opt,name=forward_query,json=forwardQuery,proto3,oneof" json:"forward_query,omitempty"`
+	As           string `protobuf:"bytes,11,opt,name=as,proto3" json:"as,omitempty"`
+	ForwardQuery *bool  `protobuf:"varint,12,opt,name=forward_query,json=forwardQuery,proto3,oneof" json:"forward_query,omitempty"`
+	// The command is refused if the link has another version.
+	IfVersion     *uint64 `protobuf:"varint,70,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1691,6 +1713,13 @@ func (x *UpdateLink) GetForwardQuery() bool {
 		return *x.ForwardQuery
 	}
 	return false
+}
+
+func (x *UpdateLink) GetIfVersion() uint64 {
+	if x != nil && x.IfVersion != nil {
+		return *x.IfVersion
+	}
+	return 0
 }
 
 // VisitLink counts a visit of a link with max_visits.
@@ -1849,7 +1878,8 @@ type DeleteLink struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	// As in UpdateLink.
-	As            string `protobuf:"bytes,2,opt,name=as,proto3" json:"as,omitempty"`
+	As            string  `protobuf:"bytes,2,opt,name=as,proto3" json:"as,omitempty"`
+	IfVersion     *uint64 `protobuf:"varint,70,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1898,6 +1928,59 @@ func (x *DeleteLink) GetAs() string {
 	return ""
 }
 
+func (x *DeleteLink) GetIfVersion() uint64 {
+	if x != nil && x.IfVersion != nil {
+		return *x.IfVersion
+	}
+	return 0
+}
+
+// BuildIndex adds a limited number of links to an index of link_lists. The first one starts the index.
+type BuildIndex struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// See listIndex in package fsm.
+	Index         uint32 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BuildIndex) Reset() {
+	*x = BuildIndex{}
+	mi := &file_fsm_pb_command_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BuildIndex) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BuildIndex) ProtoMessage() {}
+
+func (x *BuildIndex) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_command_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BuildIndex.ProtoReflect.Descriptor instead.
+func (*BuildIndex) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *BuildIndex) GetIndex() uint32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
 // StageBackup adds one part to the staged backup. It changes nothing else.
 type StageBackup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1912,7 +1995,7 @@ type StageBackup struct {
 
 func (x *StageBackup) Reset() {
 	*x = StageBackup{}
-	mi := &file_fsm_pb_command_proto_msgTypes[19]
+	mi := &file_fsm_pb_command_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1924,7 +2007,7 @@ func (x *StageBackup) String() string {
 func (*StageBackup) ProtoMessage() {}
 
 func (x *StageBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[19]
+	mi := &file_fsm_pb_command_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1937,7 +2020,7 @@ func (x *StageBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StageBackup.ProtoReflect.Descriptor instead.
 func (*StageBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{19}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *StageBackup) GetRestore() string {
@@ -1982,7 +2065,7 @@ type RestoreBackup struct {
 
 func (x *RestoreBackup) Reset() {
 	*x = RestoreBackup{}
-	mi := &file_fsm_pb_command_proto_msgTypes[20]
+	mi := &file_fsm_pb_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1994,7 +2077,7 @@ func (x *RestoreBackup) String() string {
 func (*RestoreBackup) ProtoMessage() {}
 
 func (x *RestoreBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[20]
+	mi := &file_fsm_pb_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2007,7 +2090,7 @@ func (x *RestoreBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreBackup.ProtoReflect.Descriptor instead.
 func (*RestoreBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{20}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RestoreBackup) GetRestore() string {
@@ -2064,7 +2147,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	mi := &file_fsm_pb_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2076,7 +2159,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	mi := &file_fsm_pb_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2089,7 +2172,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{21}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Floor) GetKeyspace() string {
@@ -2125,7 +2208,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	mi := &file_fsm_pb_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2137,7 +2220,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	mi := &file_fsm_pb_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2150,7 +2233,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{22}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *CreateToken) GetId() string {
@@ -2204,7 +2287,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	mi := &file_fsm_pb_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2216,7 +2299,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	mi := &file_fsm_pb_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2229,7 +2312,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{23}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RevokeToken) GetId() string {
@@ -2257,7 +2340,7 @@ type RecoverCluster struct {
 
 func (x *RecoverCluster) Reset() {
 	*x = RecoverCluster{}
-	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	mi := &file_fsm_pb_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2269,7 +2352,7 @@ func (x *RecoverCluster) String() string {
 func (*RecoverCluster) ProtoMessage() {}
 
 func (x *RecoverCluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	mi := &file_fsm_pb_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2282,7 +2365,7 @@ func (x *RecoverCluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCluster.ProtoReflect.Descriptor instead.
 func (*RecoverCluster) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RecoverCluster) GetNode() *Node {
@@ -2333,7 +2416,7 @@ type CreateKeyspace struct {
 
 func (x *CreateKeyspace) Reset() {
 	*x = CreateKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[25]
+	mi := &file_fsm_pb_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2345,7 +2428,7 @@ func (x *CreateKeyspace) String() string {
 func (*CreateKeyspace) ProtoMessage() {}
 
 func (x *CreateKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[25]
+	mi := &file_fsm_pb_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2358,7 +2441,7 @@ func (x *CreateKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKeyspace.ProtoReflect.Descriptor instead.
 func (*CreateKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{25}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *CreateKeyspace) GetKeyspace() *Keyspace {
@@ -2386,7 +2469,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_fsm_pb_command_proto_msgTypes[26]
+	mi := &file_fsm_pb_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2398,7 +2481,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[26]
+	mi := &file_fsm_pb_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2411,7 +2494,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -2431,7 +2514,7 @@ type RequireTokens struct {
 
 func (x *RequireTokens) Reset() {
 	*x = RequireTokens{}
-	mi := &file_fsm_pb_command_proto_msgTypes[27]
+	mi := &file_fsm_pb_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2443,7 +2526,7 @@ func (x *RequireTokens) String() string {
 func (*RequireTokens) ProtoMessage() {}
 
 func (x *RequireTokens) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[27]
+	mi := &file_fsm_pb_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2456,7 +2539,7 @@ func (x *RequireTokens) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequireTokens.ProtoReflect.Descriptor instead.
 func (*RequireTokens) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RequireTokens) GetRequired() bool {
@@ -2482,7 +2565,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_fsm_pb_command_proto_msgTypes[28]
+	mi := &file_fsm_pb_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2494,7 +2577,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[28]
+	mi := &file_fsm_pb_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2507,7 +2590,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SetClock) GetTime() int64 {
@@ -2536,7 +2619,7 @@ type GrowKeyspace struct {
 
 func (x *GrowKeyspace) Reset() {
 	*x = GrowKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[29]
+	mi := &file_fsm_pb_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2548,7 +2631,7 @@ func (x *GrowKeyspace) String() string {
 func (*GrowKeyspace) ProtoMessage() {}
 
 func (x *GrowKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[29]
+	mi := &file_fsm_pb_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2561,7 +2644,7 @@ func (x *GrowKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrowKeyspace.ProtoReflect.Descriptor instead.
 func (*GrowKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{29}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *GrowKeyspace) GetKeyspace() string {
@@ -2590,7 +2673,7 @@ type UpdateKeyspace struct {
 
 func (x *UpdateKeyspace) Reset() {
 	*x = UpdateKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[30]
+	mi := &file_fsm_pb_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2602,7 +2685,7 @@ func (x *UpdateKeyspace) String() string {
 func (*UpdateKeyspace) ProtoMessage() {}
 
 func (x *UpdateKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[30]
+	mi := &file_fsm_pb_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2615,7 +2698,7 @@ func (x *UpdateKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateKeyspace.ProtoReflect.Descriptor instead.
 func (*UpdateKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *UpdateKeyspace) GetKeyspace() string {
@@ -2653,7 +2736,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_fsm_pb_command_proto_msgTypes[31]
+	mi := &file_fsm_pb_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2665,7 +2748,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[31]
+	mi := &file_fsm_pb_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2678,7 +2761,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Grant) GetLease() uint64 {
@@ -2744,7 +2827,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_command_proto_msgTypes[32]
+	mi := &file_fsm_pb_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2756,7 +2839,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[32]
+	mi := &file_fsm_pb_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2769,7 +2852,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Result) GetCode() Code {
@@ -2885,7 +2968,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_fsm_pb_command_proto_msgTypes[33]
+	mi := &file_fsm_pb_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2897,7 +2980,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[33]
+	mi := &file_fsm_pb_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2910,7 +2993,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{33}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Restored) GetAdopted() bool {
@@ -2961,7 +3044,7 @@ type RestoredKeyspace struct {
 
 func (x *RestoredKeyspace) Reset() {
 	*x = RestoredKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[34]
+	mi := &file_fsm_pb_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2973,7 +3056,7 @@ func (x *RestoredKeyspace) String() string {
 func (*RestoredKeyspace) ProtoMessage() {}
 
 func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[34]
+	mi := &file_fsm_pb_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2986,7 +3069,7 @@ func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredKeyspace.ProtoReflect.Descriptor instead.
 func (*RestoredKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{34}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RestoredKeyspace) GetName() string {
@@ -3045,7 +3128,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vcheck_index\x18\x05 \x01(\x06R\n" +
 	"checkIndex\x12\x1f\n" +
 	"\vcheck_chain\x18\x06 \x01(\x06R\n" +
-	"checkChain\"\xb7\f\n" +
+	"checkChain\"\xf2\f\n" +
 	"\aCommand\x12/\n" +
 	"\arequest\x18\x01 \x01(\v2\x15.kgs.fsm.v1.RequestIDR\arequest\x12<\n" +
 	"\vidempotency\x18\x02 \x01(\v2\x1a.kgs.fsm.v1.IdempotencyKeyR\vidempotency\x12\x14\n" +
@@ -3081,7 +3164,9 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\rraise_version\x182 \x01(\v2\x18.kgs.fsm.v1.RaiseVersionH\x00R\fraiseVersion\x123\n" +
 	"\tset_clock\x183 \x01(\v2\x14.kgs.fsm.v1.SetClockH\x00R\bsetClock\x12B\n" +
 	"\x0erequire_tokens\x184 \x01(\v2\x19.kgs.fsm.v1.RequireTokensH\x00R\rrequireTokens\x12<\n" +
-	"\freadmit_node\x185 \x01(\v2\x17.kgs.fsm.v1.ReadmitNodeH\x00R\vreadmitNodeB\x04\n" +
+	"\freadmit_node\x185 \x01(\v2\x17.kgs.fsm.v1.ReadmitNodeH\x00R\vreadmitNode\x129\n" +
+	"\vbuild_index\x18F \x01(\v2\x16.kgs.fsm.v1.BuildIndexH\x00R\n" +
+	"buildIndexB\x04\n" +
 	"\x02op\"S\n" +
 	"\tRequestID\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x06R\asession\x12\x10\n" +
@@ -3144,7 +3229,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\fGeneratedKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\x12\x14\n" +
-	"\x05lease\x18\x03 \x01(\x04R\x05lease\"\xc3\x03\n" +
+	"\x05lease\x18\x03 \x01(\x04R\x05lease\"\xf6\x03\n" +
 	"\n" +
 	"UpdateLink\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x15\n" +
@@ -3162,7 +3247,9 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"max_visits\x18\n" +
 	" \x01(\x04H\x06R\tmaxVisits\x88\x01\x01\x12\x0e\n" +
 	"\x02as\x18\v \x01(\tR\x02as\x12(\n" +
-	"\rforward_query\x18\f \x01(\bH\aR\fforwardQuery\x88\x01\x01B\x06\n" +
+	"\rforward_query\x18\f \x01(\bH\aR\fforwardQuery\x88\x01\x01\x12\"\n" +
+	"\n" +
+	"if_version\x18F \x01(\x04H\bR\tifVersion\x88\x01\x01B\x06\n" +
 	"\x04_urlB\b\n" +
 	"\x06_titleB\v\n" +
 	"\t_redirectB\r\n" +
@@ -3170,7 +3257,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x04_ttlB\r\n" +
 	"\v_not_beforeB\r\n" +
 	"\v_max_visitsB\x10\n" +
-	"\x0e_forward_query\"\x1d\n" +
+	"\x0e_forward_queryB\r\n" +
+	"\v_if_version\"\x1d\n" +
 	"\tVisitLink\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\"Q\n" +
 	"\tAddVisits\x12,\n" +
@@ -3179,11 +3267,17 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\n" +
 	"LinkVisits\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12*\n" +
-	"\x06visits\x18\x02 \x01(\v2\x12.kgs.fsm.v1.VisitsR\x06visits\".\n" +
+	"\x06visits\x18\x02 \x01(\v2\x12.kgs.fsm.v1.VisitsR\x06visits\"a\n" +
 	"\n" +
 	"DeleteLink\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
-	"\x02as\x18\x02 \x01(\tR\x02as\"O\n" +
+	"\x02as\x18\x02 \x01(\tR\x02as\x12\"\n" +
+	"\n" +
+	"if_version\x18F \x01(\x04H\x00R\tifVersion\x88\x01\x01B\r\n" +
+	"\v_if_version\"\"\n" +
+	"\n" +
+	"BuildIndex\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\rR\x05index\"O\n" +
 	"\vStageBackup\x12\x18\n" +
 	"\arestore\x18\x01 \x01(\tR\arestore\x12\x12\n" +
 	"\x04part\x18\x02 \x01(\x04R\x04part\x12\x12\n" +
@@ -3266,7 +3360,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x0fhigh_water_mark\x18\x03 \x01(\x04R\rhighWaterMark\x12\x16\n" +
 	"\x06margin\x18\x04 \x01(\x04R\x06margin\x12\x12\n" +
 	"\x04left\x18\x05 \x01(\x04R\x04left\x12\x16\n" +
-	"\x06length\x18\x06 \x01(\rR\x06length*\x9a\x06\n" +
+	"\x06length\x18\x06 \x01(\rR\x06length*\xac\x06\n" +
 	"\x04Code\x12\x06\n" +
 	"\x02OK\x10\x00\x12\x13\n" +
 	"\x0fUNKNOWN_COMMAND\x10\x01\x12\x16\n" +
@@ -3311,7 +3405,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x10URLS_NOT_INDEXED\x10$\x12\x17\n" +
 	"\x13ALIASES_NOT_CLAIMED\x10%\x12\x14\n" +
 	"\x10RECEIPT_REQUIRED\x10&\x12\x11\n" +
-	"\rCLOCKS_DIFFER\x102B#Z!github.com/kgs-cluster/kgs/fsm/pbb\x06proto3"
+	"\rCLOCKS_DIFFER\x102\x12\x10\n" +
+	"\fLINK_CHANGED\x10FB#Z!github.com/kgs-cluster/kgs/fsm/pbb\x06proto3"
 
 var (
 	file_fsm_pb_command_proto_rawDescOnce sync.Once
@@ -3326,7 +3421,7 @@ func file_fsm_pb_command_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_fsm_pb_command_proto_goTypes = []any{
 	(Code)(0),                // 0: kgs.fsm.v1.Code
 	(*Entry)(nil),            // 1: kgs.fsm.v1.Entry
@@ -3348,28 +3443,29 @@ var file_fsm_pb_command_proto_goTypes = []any{
 	(*AddVisits)(nil),        // 17: kgs.fsm.v1.AddVisits
 	(*LinkVisits)(nil),       // 18: kgs.fsm.v1.LinkVisits
 	(*DeleteLink)(nil),       // 19: kgs.fsm.v1.DeleteLink
-	(*StageBackup)(nil),      // 20: kgs.fsm.v1.StageBackup
-	(*RestoreBackup)(nil),    // 21: kgs.fsm.v1.RestoreBackup
-	(*Floor)(nil),            // 22: kgs.fsm.v1.Floor
-	(*CreateToken)(nil),      // 23: kgs.fsm.v1.CreateToken
-	(*RevokeToken)(nil),      // 24: kgs.fsm.v1.RevokeToken
-	(*RecoverCluster)(nil),   // 25: kgs.fsm.v1.RecoverCluster
-	(*CreateKeyspace)(nil),   // 26: kgs.fsm.v1.CreateKeyspace
-	(*RaiseVersion)(nil),     // 27: kgs.fsm.v1.RaiseVersion
-	(*RequireTokens)(nil),    // 28: kgs.fsm.v1.RequireTokens
-	(*SetClock)(nil),         // 29: kgs.fsm.v1.SetClock
-	(*GrowKeyspace)(nil),     // 30: kgs.fsm.v1.GrowKeyspace
-	(*UpdateKeyspace)(nil),   // 31: kgs.fsm.v1.UpdateKeyspace
-	(*Grant)(nil),            // 32: kgs.fsm.v1.Grant
-	(*Result)(nil),           // 33: kgs.fsm.v1.Result
-	(*Restored)(nil),         // 34: kgs.fsm.v1.Restored
-	(*RestoredKeyspace)(nil), // 35: kgs.fsm.v1.RestoredKeyspace
-	(*Keyspace)(nil),         // 36: kgs.fsm.v1.Keyspace
-	(*Node)(nil),             // 37: kgs.fsm.v1.Node
-	(*Link)(nil),             // 38: kgs.fsm.v1.Link
-	(*Visits)(nil),           // 39: kgs.fsm.v1.Visits
-	(Role)(0),                // 40: kgs.fsm.v1.Role
-	(*Token)(nil),            // 41: kgs.fsm.v1.Token
+	(*BuildIndex)(nil),       // 20: kgs.fsm.v1.BuildIndex
+	(*StageBackup)(nil),      // 21: kgs.fsm.v1.StageBackup
+	(*RestoreBackup)(nil),    // 22: kgs.fsm.v1.RestoreBackup
+	(*Floor)(nil),            // 23: kgs.fsm.v1.Floor
+	(*CreateToken)(nil),      // 24: kgs.fsm.v1.CreateToken
+	(*RevokeToken)(nil),      // 25: kgs.fsm.v1.RevokeToken
+	(*RecoverCluster)(nil),   // 26: kgs.fsm.v1.RecoverCluster
+	(*CreateKeyspace)(nil),   // 27: kgs.fsm.v1.CreateKeyspace
+	(*RaiseVersion)(nil),     // 28: kgs.fsm.v1.RaiseVersion
+	(*RequireTokens)(nil),    // 29: kgs.fsm.v1.RequireTokens
+	(*SetClock)(nil),         // 30: kgs.fsm.v1.SetClock
+	(*GrowKeyspace)(nil),     // 31: kgs.fsm.v1.GrowKeyspace
+	(*UpdateKeyspace)(nil),   // 32: kgs.fsm.v1.UpdateKeyspace
+	(*Grant)(nil),            // 33: kgs.fsm.v1.Grant
+	(*Result)(nil),           // 34: kgs.fsm.v1.Result
+	(*Restored)(nil),         // 35: kgs.fsm.v1.Restored
+	(*RestoredKeyspace)(nil), // 36: kgs.fsm.v1.RestoredKeyspace
+	(*Keyspace)(nil),         // 37: kgs.fsm.v1.Keyspace
+	(*Node)(nil),             // 38: kgs.fsm.v1.Node
+	(*Link)(nil),             // 39: kgs.fsm.v1.Link
+	(*Visits)(nil),           // 40: kgs.fsm.v1.Visits
+	(Role)(0),                // 41: kgs.fsm.v1.Role
+	(*Token)(nil),            // 42: kgs.fsm.v1.Token
 }
 var file_fsm_pb_command_proto_depIdxs = []int32{
 	2,  // 0: kgs.fsm.v1.Entry.commands:type_name -> kgs.fsm.v1.Command
@@ -3385,44 +3481,45 @@ var file_fsm_pb_command_proto_depIdxs = []int32{
 	13, // 10: kgs.fsm.v1.Command.create_link:type_name -> kgs.fsm.v1.CreateLink
 	15, // 11: kgs.fsm.v1.Command.update_link:type_name -> kgs.fsm.v1.UpdateLink
 	19, // 12: kgs.fsm.v1.Command.delete_link:type_name -> kgs.fsm.v1.DeleteLink
-	20, // 13: kgs.fsm.v1.Command.stage_backup:type_name -> kgs.fsm.v1.StageBackup
-	21, // 14: kgs.fsm.v1.Command.restore_backup:type_name -> kgs.fsm.v1.RestoreBackup
-	23, // 15: kgs.fsm.v1.Command.create_token:type_name -> kgs.fsm.v1.CreateToken
-	24, // 16: kgs.fsm.v1.Command.revoke_token:type_name -> kgs.fsm.v1.RevokeToken
-	25, // 17: kgs.fsm.v1.Command.recover_cluster:type_name -> kgs.fsm.v1.RecoverCluster
-	26, // 18: kgs.fsm.v1.Command.create_keyspace:type_name -> kgs.fsm.v1.CreateKeyspace
-	30, // 19: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
-	31, // 20: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
+	21, // 13: kgs.fsm.v1.Command.stage_backup:type_name -> kgs.fsm.v1.StageBackup
+	22, // 14: kgs.fsm.v1.Command.restore_backup:type_name -> kgs.fsm.v1.RestoreBackup
+	24, // 15: kgs.fsm.v1.Command.create_token:type_name -> kgs.fsm.v1.CreateToken
+	25, // 16: kgs.fsm.v1.Command.revoke_token:type_name -> kgs.fsm.v1.RevokeToken
+	26, // 17: kgs.fsm.v1.Command.recover_cluster:type_name -> kgs.fsm.v1.RecoverCluster
+	27, // 18: kgs.fsm.v1.Command.create_keyspace:type_name -> kgs.fsm.v1.CreateKeyspace
+	31, // 19: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
+	32, // 20: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
 	16, // 21: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
 	17, // 22: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
-	27, // 23: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
-	29, // 24: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
-	28, // 25: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
+	28, // 23: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
+	30, // 24: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
+	29, // 25: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
 	8,  // 26: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
-	36, // 27: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	37, // 28: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
-	32, // 29: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
-	14, // 30: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
-	38, // 31: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
-	18, // 32: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
-	39, // 33: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
-	22, // 34: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
-	40, // 35: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
-	37, // 36: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
-	22, // 37: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
-	36, // 38: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	0,  // 39: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
-	38, // 40: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
-	32, // 41: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
-	34, // 42: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
-	41, // 43: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
-	36, // 44: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	35, // 45: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
-	46, // [46:46] is the sub-list for method output_type
-	46, // [46:46] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	20, // 27: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
+	37, // 28: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	38, // 29: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
+	33, // 30: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
+	14, // 31: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
+	39, // 32: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
+	18, // 33: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
+	40, // 34: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
+	23, // 35: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
+	41, // 36: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
+	38, // 37: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
+	23, // 38: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
+	37, // 39: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	0,  // 40: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
+	39, // 41: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
+	33, // 42: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
+	35, // 43: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
+	42, // 44: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
+	37, // 45: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	36, // 46: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
+	47, // [47:47] is the sub-list for method output_type
+	47, // [47:47] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_command_proto_init() }
@@ -3456,16 +3553,18 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_SetClock)(nil),
 		(*Command_RequireTokens)(nil),
 		(*Command_ReadmitNode)(nil),
+		(*Command_BuildIndex)(nil),
 	}
 	file_fsm_pb_command_proto_msgTypes[14].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[30].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[18].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[31].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_command_proto_rawDesc), len(file_fsm_pb_command_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   35,
+			NumMessages:   36,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

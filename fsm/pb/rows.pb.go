@@ -513,7 +513,9 @@ type Link struct {
 	// Owner of the token that created the link, see Token.name; "" if no token was required.
 	Owner string `protobuf:"bytes,13,opt,name=owner,proto3" json:"owner,omitempty"`
 	// The redirect keeps the query of the request.
-	ForwardQuery  bool `protobuf:"varint,14,opt,name=forward_query,json=forwardQuery,proto3" json:"forward_query,omitempty"`
+	ForwardQuery bool `protobuf:"varint,14,opt,name=forward_query,json=forwardQuery,proto3" json:"forward_query,omitempty"`
+	// The number of edits since the cluster uses version 5 of the command set.
+	Version       uint64 `protobuf:"varint,70,opt,name=version,proto3" json:"version,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -646,6 +648,76 @@ func (x *Link) GetForwardQuery() bool {
 	return false
 }
 
+func (x *Link) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+// IndexBuild is a row of link_lists: the progress of an index.
+type IndexBuild struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Complete bool                   `protobuf:"varint,1,opt,name=complete,proto3" json:"complete,omitempty"`
+	// Until the index is complete, it has only the links before this key.
+	From string `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
+	// The number of links that the build has passed.
+	Links         uint64 `protobuf:"varint,3,opt,name=links,proto3" json:"links,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IndexBuild) Reset() {
+	*x = IndexBuild{}
+	mi := &file_fsm_pb_rows_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IndexBuild) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IndexBuild) ProtoMessage() {}
+
+func (x *IndexBuild) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_rows_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IndexBuild.ProtoReflect.Descriptor instead.
+func (*IndexBuild) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *IndexBuild) GetComplete() bool {
+	if x != nil {
+		return x.Complete
+	}
+	return false
+}
+
+func (x *IndexBuild) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *IndexBuild) GetLinks() uint64 {
+	if x != nil {
+		return x.Links
+	}
+	return 0
+}
+
 // Owner is a row of owners: the number of links of an owner.
 type Owner struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -656,7 +728,7 @@ type Owner struct {
 
 func (x *Owner) Reset() {
 	*x = Owner{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[3]
+	mi := &file_fsm_pb_rows_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -668,7 +740,7 @@ func (x *Owner) String() string {
 func (*Owner) ProtoMessage() {}
 
 func (x *Owner) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[3]
+	mi := &file_fsm_pb_rows_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -681,7 +753,7 @@ func (x *Owner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Owner.ProtoReflect.Descriptor instead.
 func (*Owner) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{3}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Owner) GetLinks() uint64 {
@@ -713,7 +785,7 @@ type Visits struct {
 
 func (x *Visits) Reset() {
 	*x = Visits{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[4]
+	mi := &file_fsm_pb_rows_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -725,7 +797,7 @@ func (x *Visits) String() string {
 func (*Visits) ProtoMessage() {}
 
 func (x *Visits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[4]
+	mi := &file_fsm_pb_rows_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -738,7 +810,7 @@ func (x *Visits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Visits.ProtoReflect.Descriptor instead.
 func (*Visits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{4}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Visits) GetVisits() uint64 {
@@ -817,7 +889,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[5]
+	mi := &file_fsm_pb_rows_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -829,7 +901,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[5]
+	mi := &file_fsm_pb_rows_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -842,7 +914,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{5}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Node) GetId() string {
@@ -915,7 +987,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[6]
+	mi := &file_fsm_pb_rows_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -927,7 +999,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[6]
+	mi := &file_fsm_pb_rows_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -940,7 +1012,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Token) GetHash() []byte {
@@ -1019,7 +1091,7 @@ type ClusterState struct {
 
 func (x *ClusterState) Reset() {
 	*x = ClusterState{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[7]
+	mi := &file_fsm_pb_rows_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1031,7 +1103,7 @@ func (x *ClusterState) String() string {
 func (*ClusterState) ProtoMessage() {}
 
 func (x *ClusterState) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[7]
+	mi := &file_fsm_pb_rows_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1044,7 +1116,7 @@ func (x *ClusterState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterState.ProtoReflect.Descriptor instead.
 func (*ClusterState) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ClusterState) GetClusterId() string {
@@ -1170,7 +1242,7 @@ type Recovery struct {
 
 func (x *Recovery) Reset() {
 	*x = Recovery{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[8]
+	mi := &file_fsm_pb_rows_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1182,7 +1254,7 @@ func (x *Recovery) String() string {
 func (*Recovery) ProtoMessage() {}
 
 func (x *Recovery) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[8]
+	mi := &file_fsm_pb_rows_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1195,7 +1267,7 @@ func (x *Recovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recovery.ProtoReflect.Descriptor instead.
 func (*Recovery) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{8}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Recovery) GetIndex() uint64 {
@@ -1242,7 +1314,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[9]
+	mi := &file_fsm_pb_rows_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1254,7 +1326,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[9]
+	mi := &file_fsm_pb_rows_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1267,7 +1339,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{9}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Session) GetAnswered() uint64 {
@@ -1305,7 +1377,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[10]
+	mi := &file_fsm_pb_rows_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1317,7 +1389,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[10]
+	mi := &file_fsm_pb_rows_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1330,7 +1402,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{10}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Answers) GetTerm() uint64 {
@@ -1368,7 +1440,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[11]
+	mi := &file_fsm_pb_rows_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1380,7 +1452,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[11]
+	mi := &file_fsm_pb_rows_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1393,7 +1465,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{11}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Answer) GetSeq() uint64 {
@@ -1434,7 +1506,7 @@ type IdempotencyRecord struct {
 
 func (x *IdempotencyRecord) Reset() {
 	*x = IdempotencyRecord{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[12]
+	mi := &file_fsm_pb_rows_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1446,7 +1518,7 @@ func (x *IdempotencyRecord) String() string {
 func (*IdempotencyRecord) ProtoMessage() {}
 
 func (x *IdempotencyRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[12]
+	mi := &file_fsm_pb_rows_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1459,7 +1531,7 @@ func (x *IdempotencyRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdempotencyRecord.ProtoReflect.Descriptor instead.
 func (*IdempotencyRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{12}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *IdempotencyRecord) GetFingerprint() []byte {
@@ -1510,7 +1582,7 @@ type Staged struct {
 
 func (x *Staged) Reset() {
 	*x = Staged{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[13]
+	mi := &file_fsm_pb_rows_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1522,7 +1594,7 @@ func (x *Staged) String() string {
 func (*Staged) ProtoMessage() {}
 
 func (x *Staged) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[13]
+	mi := &file_fsm_pb_rows_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1535,7 +1607,7 @@ func (x *Staged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Staged.ProtoReflect.Descriptor instead.
 func (*Staged) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Staged) GetRestore() string {
@@ -1588,7 +1660,7 @@ type BackupHeader struct {
 
 func (x *BackupHeader) Reset() {
 	*x = BackupHeader{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[14]
+	mi := &file_fsm_pb_rows_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1600,7 +1672,7 @@ func (x *BackupHeader) String() string {
 func (*BackupHeader) ProtoMessage() {}
 
 func (x *BackupHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[14]
+	mi := &file_fsm_pb_rows_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1613,7 +1685,7 @@ func (x *BackupHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHeader.ProtoReflect.Descriptor instead.
 func (*BackupHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{14}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *BackupHeader) GetClusterId() string {
@@ -1759,7 +1831,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x05index\x18\x06 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04time\x18\a \x01(\x03R\x04time\x12\x16\n" +
 	"\x06direct\x18\b \x01(\bR\x06direct\x12\x14\n" +
-	"\x05owner\x18\t \x01(\tR\x05owner\"\x81\x03\n" +
+	"\x05owner\x18\t \x01(\tR\x05owner\"\x9b\x03\n" +
 	"\x04Link\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x1d\n" +
 	"\n" +
@@ -1781,7 +1853,13 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"max_visits\x18\v \x01(\x04R\tmaxVisits\x12\x16\n" +
 	"\x06visits\x18\f \x01(\x04R\x06visits\x12\x14\n" +
 	"\x05owner\x18\r \x01(\tR\x05owner\x12#\n" +
-	"\rforward_query\x18\x0e \x01(\bR\fforwardQuery\"\x1d\n" +
+	"\rforward_query\x18\x0e \x01(\bR\fforwardQuery\x12\x18\n" +
+	"\aversion\x18F \x01(\x04R\aversion\"R\n" +
+	"\n" +
+	"IndexBuild\x12\x1a\n" +
+	"\bcomplete\x18\x01 \x01(\bR\bcomplete\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\tR\x04from\x12\x14\n" +
+	"\x05links\x18\x03 \x01(\x04R\x05links\"\x1d\n" +
 	"\x05Owner\x12\x14\n" +
 	"\x05links\x18\x01 \x01(\x04R\x05links\"\xe5\x03\n" +
 	"\x06Visits\x12\x16\n" +
@@ -1915,39 +1993,40 @@ func file_fsm_pb_rows_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_rows_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_fsm_pb_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_fsm_pb_rows_proto_goTypes = []any{
 	(Purpose)(0),              // 0: kgs.fsm.v1.Purpose
 	(Role)(0),                 // 1: kgs.fsm.v1.Role
 	(*Keyspace)(nil),          // 2: kgs.fsm.v1.Keyspace
 	(*Used)(nil),              // 3: kgs.fsm.v1.Used
 	(*Link)(nil),              // 4: kgs.fsm.v1.Link
-	(*Owner)(nil),             // 5: kgs.fsm.v1.Owner
-	(*Visits)(nil),            // 6: kgs.fsm.v1.Visits
-	(*Node)(nil),              // 7: kgs.fsm.v1.Node
-	(*Token)(nil),             // 8: kgs.fsm.v1.Token
-	(*ClusterState)(nil),      // 9: kgs.fsm.v1.ClusterState
-	(*Recovery)(nil),          // 10: kgs.fsm.v1.Recovery
-	(*Session)(nil),           // 11: kgs.fsm.v1.Session
-	(*Answers)(nil),           // 12: kgs.fsm.v1.Answers
-	(*Answer)(nil),            // 13: kgs.fsm.v1.Answer
-	(*IdempotencyRecord)(nil), // 14: kgs.fsm.v1.IdempotencyRecord
-	(*Staged)(nil),            // 15: kgs.fsm.v1.Staged
-	(*BackupHeader)(nil),      // 16: kgs.fsm.v1.BackupHeader
-	nil,                       // 17: kgs.fsm.v1.Visits.ReferrersEntry
-	nil,                       // 18: kgs.fsm.v1.Visits.BrowsersEntry
-	nil,                       // 19: kgs.fsm.v1.Visits.SystemsEntry
+	(*IndexBuild)(nil),        // 5: kgs.fsm.v1.IndexBuild
+	(*Owner)(nil),             // 6: kgs.fsm.v1.Owner
+	(*Visits)(nil),            // 7: kgs.fsm.v1.Visits
+	(*Node)(nil),              // 8: kgs.fsm.v1.Node
+	(*Token)(nil),             // 9: kgs.fsm.v1.Token
+	(*ClusterState)(nil),      // 10: kgs.fsm.v1.ClusterState
+	(*Recovery)(nil),          // 11: kgs.fsm.v1.Recovery
+	(*Session)(nil),           // 12: kgs.fsm.v1.Session
+	(*Answers)(nil),           // 13: kgs.fsm.v1.Answers
+	(*Answer)(nil),            // 14: kgs.fsm.v1.Answer
+	(*IdempotencyRecord)(nil), // 15: kgs.fsm.v1.IdempotencyRecord
+	(*Staged)(nil),            // 16: kgs.fsm.v1.Staged
+	(*BackupHeader)(nil),      // 17: kgs.fsm.v1.BackupHeader
+	nil,                       // 18: kgs.fsm.v1.Visits.ReferrersEntry
+	nil,                       // 19: kgs.fsm.v1.Visits.BrowsersEntry
+	nil,                       // 20: kgs.fsm.v1.Visits.SystemsEntry
 }
 var file_fsm_pb_rows_proto_depIdxs = []int32{
 	0,  // 0: kgs.fsm.v1.Used.purpose:type_name -> kgs.fsm.v1.Purpose
-	17, // 1: kgs.fsm.v1.Visits.referrers:type_name -> kgs.fsm.v1.Visits.ReferrersEntry
-	18, // 2: kgs.fsm.v1.Visits.browsers:type_name -> kgs.fsm.v1.Visits.BrowsersEntry
-	19, // 3: kgs.fsm.v1.Visits.systems:type_name -> kgs.fsm.v1.Visits.SystemsEntry
+	18, // 1: kgs.fsm.v1.Visits.referrers:type_name -> kgs.fsm.v1.Visits.ReferrersEntry
+	19, // 2: kgs.fsm.v1.Visits.browsers:type_name -> kgs.fsm.v1.Visits.BrowsersEntry
+	20, // 3: kgs.fsm.v1.Visits.systems:type_name -> kgs.fsm.v1.Visits.SystemsEntry
 	1,  // 4: kgs.fsm.v1.Token.role:type_name -> kgs.fsm.v1.Role
-	10, // 5: kgs.fsm.v1.ClusterState.recoveries:type_name -> kgs.fsm.v1.Recovery
-	13, // 6: kgs.fsm.v1.Answers.answers:type_name -> kgs.fsm.v1.Answer
+	11, // 5: kgs.fsm.v1.ClusterState.recoveries:type_name -> kgs.fsm.v1.Recovery
+	14, // 6: kgs.fsm.v1.Answers.answers:type_name -> kgs.fsm.v1.Answer
 	2,  // 7: kgs.fsm.v1.BackupHeader.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	10, // 8: kgs.fsm.v1.BackupHeader.recoveries:type_name -> kgs.fsm.v1.Recovery
+	11, // 8: kgs.fsm.v1.BackupHeader.recoveries:type_name -> kgs.fsm.v1.Recovery
 	9,  // [9:9] is the sub-list for method output_type
 	9,  // [9:9] is the sub-list for method input_type
 	9,  // [9:9] is the sub-list for extension type_name
@@ -1967,7 +2046,7 @@ func file_fsm_pb_rows_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_rows_proto_rawDesc), len(file_fsm_pb_rows_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   18,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -72,7 +72,7 @@ func strange(owner, as string) bool { return owner != "" && as != "" && owner !=
 func madeFrom(op *pb.CreateLink, at int64) *pb.Link {
 	link := proto.CloneOf(op.Link)
 	link.CreatedAt, link.UpdatedAt, link.DeletedAt, link.Alias = at, 0, 0, op.Alias != ""
-	link.Visits = 0
+	link.Visits, link.Version = 0, 0
 	if op.Ttl != 0 {
 		link.ExpiresAt = at + op.Ttl
 	}
@@ -254,6 +254,9 @@ func (m *Model) updateLink(op *pb.UpdateLink) *pb.Result {
 	if strange(old.Owner, op.As) {
 		return code(pb.Code_NOT_OWNER)
 	}
+	if op.IfVersion != nil && *op.IfVersion != old.Version {
+		return code(pb.Code_LINK_CHANGED)
+	}
 	link := proto.CloneOf(old)
 	if op.Url != nil {
 		link.Url = *op.Url
@@ -286,6 +289,9 @@ func (m *Model) updateLink(op *pb.UpdateLink) *pb.Result {
 		return code(pb.Code_LINK_TIMES)
 	}
 	link.UpdatedAt = m.State.Clock
+	if m.since(5) {
+		link.Version++
+	}
 	m.Links[key] = link
 	return &pb.Result{Key: key, Link: link}
 }
@@ -294,6 +300,9 @@ func (m *Model) deleteLinkAs(op *pb.DeleteLink) *pb.Result {
 	key := m.LinkOf(op.Key)
 	if old := m.Links[key]; old != nil && strange(old.Owner, op.As) {
 		return code(pb.Code_NOT_OWNER)
+	}
+	if old := m.Links[key]; old != nil && old.DeletedAt == 0 && op.IfVersion != nil && *op.IfVersion != old.Version {
+		return code(pb.Code_LINK_CHANGED)
 	}
 	return m.deleteLink(key)
 }

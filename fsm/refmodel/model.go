@@ -131,6 +131,8 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 		r = m.recoverCluster(op.RecoverCluster)
 	case *pb.Command_RaiseVersion:
 		r = m.raiseVersion(op.RaiseVersion.Version)
+	case *pb.Command_BuildIndex:
+		r = m.buildIndex(op.BuildIndex)
 	case *pb.Command_Generate:
 		r = m.generate(op.Generate)
 	case *pb.Command_Lease:

@@ -1,0 +1,145 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// LinkState says whether a link redirects, and if not, why.
+type LinkState uint8
+
+// The states of a link. Each link has one, see Unusable.
+const (
+	Active LinkState = iota + 1
+	Scheduled
+	Expired
+	UsedUp
+)
+
+var stateCodes = map[LinkState]pb.Code{Active: pb.Code_OK, Scheduled: pb.Code_LINK_NOT_YET, Expired: pb.Code_LINK_EXPIRED, UsedUp: pb.Code_LINK_USED_UP}
+
+// LinkFilter selects the links that meet all its conditions. A zero field is no condition. Times are in Unix
+// milliseconds.
+type LinkFilter struct {
+	Keys  []string // one of these keys
+	Tags  []string // all of these tags
+	Texts []string // each of these in the key, URL, title or a tag, ignoring case
+	Owner string
+
+	CreatedSince, CreatedBefore int64
+
+	State     LinkState
+	Unexpired bool  // any state but Expired
+	Now       int64 // the time for State and Unexpired
+}
+
+// Matches reports whether the filter selects a link.
+func (f LinkFilter) Matches(key string, link *pb.Link) bool {
+	for _, s := range f.searches() {
+		has := func(value string) bool { return s.isIn([]byte(value)) }
+		if !has(key) && !has(link.Url) && !has(link.Title) && !slices.ContainsFunc(link.Tags, has) {
+			return false
+		}
+	}
+	return (len(f.Keys) == 0 || slices.Contains(f.Keys, key)) && f.accepts(link)
+}
+
+// accepts checks all conditions but Keys and Texts.
+func (f *LinkFilter) accepts(link *pb.Link) bool {
+	return (f.Owner == "" || link.Owner == f.Owner) &&
+		(f.CreatedSince == 0 || link.CreatedAt >= f.CreatedSince) &&
+		(f.CreatedBefore == 0 || link.CreatedAt < f.CreatedBefore) &&
+		(f.State == 0 || unusable(link, f.Now) == stateCodes[f.State]) &&
+		(!f.Unexpired || unusable(link, f.Now) != pb.Code_LINK_EXPIRED) &&
+		!slices.ContainsFunc(f.Tags, func(tag string) bool { return !slices.Contains(link.Tags, tag) })
+}
+
+// Conditions returns the number of conditions.
+func (f LinkFilter) Conditions() int {
+	n := len(f.Tags) + len(f.Texts)
+	for _, set := range []bool{len(f.Keys) > 0, f.Owner != "", f.CreatedSince != 0, f.CreatedBefore != 0, f.State != 0, f.Unexpired} {
+		if set {
+			n++
+		}
+	}
+	return n
+}
+
+// searches returns at least one search, because they also recognize tombstones.
+func (f *LinkFilter) searches() []linkSearch {
+	searches := make([]linkSearch, max(len(f.Texts), 1))
+	for i, text := range f.Texts {
+		searches[i].text = []byte(strings.ToLower(text))
+	}
+	return searches
+}
+
+// match returns the link in a row, or nil if it is deleted or the filter does not select it.
+func (l *listing) match(key, row []byte) (link *pb.Link, deleted bool, err error) {
+	for i := range l.texts {
+		if deleted, found, err := l.texts[i].check(key, row); !found {
+			return nil, deleted, err
+		}
+	}
+	link = &pb.Link{}
+	if err := proto.Unmarshal(row, link); err != nil || !l.accepts(link) {
+		return nil, false, err
+	}
+	return link, false, nil
+}
+
+// linkSearch looks for a text in encoded links. Most links do not match, and decoding them would take most of
+// the time of a search.
+type linkSearch struct {
+	text  []byte // in lower case; empty matches all links
+	lower []byte // scratch space
+}
+
+// Field numbers of pb.Link.
+const linkURLField, linkDeletedField, linkTagsField, linkTitleField = 1, 4, 6, 7
+
+// check reports whether a row is a tombstone, and whether its key, URL, title or a tag contains the text.
+func (s *linkSearch) check(key, row []byte) (deleted, match bool, err error) {
+	match = len(s.text) == 0 || s.isIn(key)
+	for len(row) > 0 {
+		field, kind, n := protowire.ConsumeTag(row)
+		if n >= 0 {
+			row = row[n:]
+			n = protowire.ConsumeFieldValue(field, kind, row)
+		}
+		if n < 0 {
+			return false, false, fmt.Errorf("link %q: %w", key, protowire.ParseError(n))
+		}
+		switch field {
+		case linkDeletedField: // only encoded if it is not 0
+			return true, false, nil
+		case linkURLField, linkTitleField, linkTagsField:
+			value, _ := protowire.ConsumeBytes(row)
+			match = match || s.isIn(value)
+		}
+		row = row[n:]
+	}
+	return false, match, nil
+}
+
+// isIn reports whether value contains the text, ignoring case. It does not allocate for ASCII.
+func (s *linkSearch) isIn(value []byte) bool {
+	s.lower = append(s.lower[:0], value...)
+	for i, c := range value {
+		if c >= utf8.RuneSelf {
+			return bytes.Contains(bytes.ToLower(value), s.text)
+		}
+		if 'A' <= c && c <= 'Z' {
+			s.lower[i] = c + ('a' - 'A')
+		}
+	}
+	return bytes.Contains(s.lower, s.text)
+}

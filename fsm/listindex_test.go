@@ -1,0 +1,158 @@
+package fsm
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/fsm/refmodel"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+func buildIndex(x listIndex) *pb.Command { return cmd(&pb.BuildIndex{Index: uint32(x)}) }
+
+// listed returns a page, and builds the index that it needs.
+func (d *driver) listed(q ListQuery) List {
+	d.t.Helper()
+	for {
+		list, err := d.m.List(q)
+		var missing *IndexError
+		if !errors.As(err, &missing) {
+			check(d.t, err)
+			return list
+		}
+		d.ok(buildIndex(listIndex(missing.Index)))
+	}
+}
+
+// createListed creates the links k<from> to k<to-1>, twenty per millisecond.
+func (d *driver) createListed(from, to int) {
+	var entry []*pb.Command
+	for i := from; i < to; i++ {
+		link := &pb.Link{Url: fmt.Sprint("https://a.example/p", i%4), Owner: []string{"", "ann", "anna"}[i%3], Tags: []string{"all", fmt.Sprint("t", i%5)}}
+		if entry = append(entry, cmd(&pb.CreateLink{Alias: fmt.Sprint("k", i), Link: link})); len(entry) == 20 || i == to-1 {
+			d.now++
+			d.apply(entry...)
+			entry = nil
+		}
+	}
+}
+
+// churn edits, visits and deletes some of the first n links.
+func (d *driver) churn(random *rand.Rand, n int) {
+	key := func() string { return fmt.Sprint("k", random.IntN(n)) }
+	for i := range 30 {
+		d.now++
+		d.apply(deleteLink(key()), addVisits(key(), &pb.Visits{Visits: uint64(i % 7)}), addVisits(key(), &pb.Visits{Visits: 300}),
+			cmd(&pb.UpdateLink{Key: key(), SetTags: true, Tags: []string{"t1", "new"}, Ttl: proto.Int64(20)}))
+	}
+}
+
+func TestListsInEveryOrder(t *testing.T) {
+	d, random := newDriver(t), rand.New(rand.NewPCG(1, 2))
+	start := d.now
+	d.createListed(0, 200)
+	d.churn(random, 200)
+	equal(t, d.count(store.LinkLists), 0) // nobody has asked yet
+	d.ok(buildIndex(tagCounts))
+	for range 2 { // with new indexes, then with maintained ones
+		model := must(refmodel.Load(d.m.db))
+		for _, f := range []LinkFilter{{}, {Owner: "ann"}, {Tags: []string{"t1"}}, {Tags: []string{"all", "t2"}, Owner: "anna"},
+			{CreatedSince: start + 3, CreatedBefore: start + 6}, {Texts: []string{"P2", "k1"}}, {State: Expired, Now: d.now},
+			{Keys: []string{"k7", "k150", "k7", "none", "k99", "k3", "k44", "k45"}}} {
+			for order := range ByVisits + 1 {
+				d.compareList(model, ListQuery{LinkFilter: f, Order: order, Limit: 5, WithVisits: true, WithTotal: true})
+			}
+		}
+		d.createListed(200, 240)
+		d.churn(random, 240)
+	}
+}
+
+// compareList reads all pages and compares them with the sorted links of the model.
+func (d *driver) compareList(model *refmodel.Model, q ListQuery) {
+	var got, want []string
+	for key, link := range model.Links {
+		if link.DeletedAt == 0 && q.Matches(key, link) {
+			want = append(want, key)
+		}
+	}
+	value := func(key string) int64 {
+		link := model.Links[key]
+		return []int64{0, link.CreatedAt, max(link.CreatedAt, link.UpdatedAt), int64(model.Visits[key].GetVisits())}[q.Order]
+	}
+	slices.SortFunc(want, func(a, b string) int { return cmp.Or(cmp.Compare(value(b), value(a)), cmp.Compare(a, b)) })
+	for more := true; more; more = q.After != "" {
+		list := d.listed(q)
+		for i, l := range list.Links {
+			got = append(got, l.Key)
+			equal(d.t, list.Visits[i], model.Visits[l.Key].GetVisits())
+		}
+		equal(d.t, fmt.Sprint(list.Total, list.Exact), fmt.Sprint(len(want), true))
+		q.After = list.Next
+	}
+	if !slices.Equal(got, want) || len(want) == 0 {
+		d.t.Fatalf("%+v:\n got %v\nwant %v", q, got, want)
+	}
+}
+
+// Links change on both sides of a build, and the node restarts. Afterwards, pages and totals do bounded work.
+func TestIndexesAreBuiltInSteps(t *testing.T) {
+	d, random := newDriver(t), rand.New(rand.NewPCG(3, 4))
+	start := d.now
+	d.createListed(0, 6000)
+	steps := 0
+	for ; steps == 0 || len(must(d.m.IncompleteIndexes())) > 0; steps++ {
+		d.apply(buildIndex(tagCounts), buildIndex(listIndex(ByVisits)), buildIndex(listIndex(ByNewest)))
+		if steps == 0 {
+			_, err := d.m.List(ListQuery{Order: ByNewest, Limit: 1})
+			equal(t, *err.(*IndexError), IndexError{Index: 1, Started: true, Percent: 33})
+			d.reopen()
+		}
+		d.churn(random, 6000)
+	}
+	equal(t, steps, 5)
+	must(refmodel.Load(d.m.db)) // checks all index rows
+
+	list := d.listed(ListQuery{Order: ByNewest, Limit: 9, LinkFilter: LinkFilter{Texts: []string{"nowhere"}}})
+	equal(t, len(list.Links) == 0 && list.Next != "", true)
+	list = d.listed(ListQuery{Order: ByNewest, Limit: 9, LinkFilter: LinkFilter{CreatedBefore: start + 2}})
+	equal(t, len(list.Links), 9) // the oldest links, without a search through the others
+	list = d.listed(ListQuery{Order: ByNewest, Limit: 9, WithTotal: true, LinkFilter: LinkFilter{Texts: []string{"/p1"}}})
+	if list.Exact || list.Total < 1400 || list.Total > 1550 {
+		t.Errorf("a quarter of the links: %d, exact: %v", list.Total, list.Exact)
+	}
+}
+
+func TestRestoreDropsIndexes(t *testing.T) {
+	d := newDriver(t)
+	d.createListed(0, 3)
+	d.ok(cmd(&pb.UpdateLink{Key: "k1", Title: proto.String("edited")}))
+	size, q := len(d.backup()), ListQuery{Order: ByNewest, Limit: 9}
+	d.listed(q)
+	file := d.backup()
+	equal(t, len(file), size)
+	d.createListed(3, 5)
+	d.restored(file, 0)
+	d.createListed(5, 6)
+	equal(t, d.count(store.LinkLists), 0)
+	equal(t, len(d.listed(q).Links), 4)
+	equal(t, d.link("k1").Version, uint64(1))
+}
+
+func TestSetClockMovesLinksInLists(t *testing.T) {
+	d, q := newDriver(t), ListQuery{Order: ByNewest, Limit: 1}
+	d.listed(q)
+	d.now += 600 * minute
+	d.createListed(0, 1)
+	d.now -= 600 * minute
+	d.ok(cmd(&pb.SetClock{Time: d.now}))
+	d.createListed(1, 2)
+	equal(t, d.listed(q).Links[0].Key, "k1")
+}

@@ -1,0 +1,68 @@
+package refmodel
+
+import (
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// buildIndex changes nothing: the model has no indexes, and no result depends on them.
+func (m *Model) buildIndex(op *pb.BuildIndex) *pb.Result {
+	if !m.since(5) || !slices.Contains([]uint32{1, 2, 3, 0x10, 0x11, 0x12, 0x13, 0x21, 0x22, 0x23, 0x30}, op.Index) {
+		return code(pb.Code_INVALID)
+	}
+	return code(pb.Code_OK)
+}
+
+// lists checks that each index has exactly the rows of the links that its build has passed.
+func (l *loader) lists() error {
+	got, want := map[string]uint64{}, map[string]uint64{}
+	err := each(l.rows, store.LinkLists, nil, func(row, value []byte) error {
+		if row[0] != 0 {
+			got[string(row)], _ = binary.Uvarint(value)
+			return nil
+		}
+		build := &pb.IndexBuild{}
+		err := proto.Unmarshal(value, build)
+		for key, link := range l.Links {
+			if link.DeletedAt == 0 && (build.Complete || key < build.From) {
+				l.addListRows(want, row[1], key)
+			}
+		}
+		return err
+	})
+	if err == nil && !maps.Equal(got, want) {
+		err = fmt.Errorf("%s does not match the links: %d rows, want %d", store.LinkLists, len(got), len(want))
+	}
+	return err
+}
+
+func (l *loader) addListRows(rows map[string]uint64, index byte, key string) {
+	link, scope, order := l.Links[key], index/16, index%16
+	tags, edited := slices.Compact(slices.Sorted(slices.Values(link.Tags))), link.UpdatedAt
+	if edited == 0 {
+		edited = link.CreatedAt
+	}
+	for _, name := range [][]string{{""}, {link.Owner}, tags, tags}[scope] {
+		row := []byte{index}
+		switch {
+		case scope == 3:
+			rows[string(row)+name]++
+			continue
+		case scope == 1 && name == "":
+			continue
+		case scope > 0:
+			row = append(binary.AppendUvarint(row, uint64(len(name))), name...)
+		}
+		if order > 0 {
+			row = binary.BigEndian.AppendUint64(row, ^[]uint64{uint64(link.CreatedAt), uint64(edited), l.Visits[key].GetVisits()}[order-1])
+		}
+		rows[string(row)+key] = 0
+	}
+}
