@@ -1,15 +1,19 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // A bulk action changes all links that match a filter. Each request is one bounded step, and the only state is
@@ -19,6 +23,7 @@ const (
 	bulkPage  = 4 * bulkEntry // candidates per read
 	bulkTime  = time.Second   // after which a step starts no more work
 	bulkEntry = 64            // links per log entry; other writes wait while it is applied
+	bulkTries = 4             // for a link that others keep editing
 	maxBulks  = 2             // concurrent steps
 )
 
@@ -26,104 +31,99 @@ const (
 type bulkJSON struct {
 	Count        int     `json:"count"`
 	Skipped      int     `json:"skipped"` // links of other owners
+	Failed       int     `json:"failed,omitempty"`
+	Failure      string  `json:"failure,omitempty"` // why the first of them failed
 	Next         *string `json:"next_cursor"`
 	Undercounted bool    `json:"undercounted,omitempty"` // some outcomes are unknown
 	Newest       string  `json:"newest,omitempty"`       // the latest created_at that a dry run counted
 }
 
-// bulkAction changes links on behalf of an owner, or of an admin if as is "". It returns an outcome per key.
-type bulkAction func(ctx context.Context, as string, keys []string) []cluster.Outcome
-
-// bulkDelete is POST /v1/links/bulk/delete.
-func (s *Server) bulkDelete(ctx context.Context, c echo.Context) error {
-	body, err := mutationBody(c, requireJSON)
-	if err != nil {
-		return err
+func (j *bulkJSON) fail(key string, why error) {
+	if j.Failed++; j.Failed == 1 {
+		j.Failure = fmt.Sprintf("%s: %v", key, why)
 	}
-	request, err := decodeBulk(body)
-	if err != nil {
-		return err
-	}
-	return s.runBulk(ctx, c, request, s.deleteLinks)
 }
 
-// bulkDeleter is a service that can delete several links in one log entry.
-type bulkDeleter interface {
-	DeleteLinks(ctx context.Context, as string, keys []string) []cluster.Outcome
+// bulkRequest is one step of a bulk action.
+type bulkRequest struct {
+	filter fsm.LinkFilter
+	dryRun bool
+	after  string // the key after which the step starts
 }
 
-var _ bulkDeleter = (*cluster.Node)(nil)
-
-func (s *Server) deleteLinks(ctx context.Context, as string, keys []string) (outcomes []cluster.Outcome) {
-	if node, ok := s.service.(bulkDeleter); ok {
-		return node.DeleteLinks(ctx, as, keys)
-	}
-	for _, key := range keys {
-		outcomes = append(outcomes, s.service.DeleteLink(ctx, as, key, nil))
-	}
-	return outcomes
-}
+// bulkAction returns the change for this version of a link, on behalf of an owner, or of an admin if as is "". It
+// returns nil if the link needs no change, and an error if it cannot be changed.
+type bulkAction func(as string, l fsm.KeyedLink) (*cluster.LinkChange, error)
 
 // runBulk runs one step and responds with its result.
 func (s *Server) runBulk(ctx context.Context, c echo.Context, request bulkRequest, action bulkAction) error {
-	release, err := s.takeSlot(ctx, c, s.bulks, "bulk actions")
+	step, err := s.stepBulk(ctx, c, request, action)
 	if err != nil {
 		return err
 	}
+	markMutation(c.Response().Header(), step.index, false)
+	if step.Next = newCursor(step.after); step.dryRun && step.Count > 0 {
+		step.Newest = timestamp(step.latest)
+	}
+	return respondJSON(c, http.StatusOK, step.bulkJSON)
+}
+
+// stepBulk runs one step.
+func (s *Server) stepBulk(ctx context.Context, c echo.Context, request bulkRequest, action bulkAction) (*bulkStep, error) {
+	release, err := s.takeSlot(ctx, c, s.bulks, "bulk actions")
+	if err != nil {
+		return nil, err
+	}
 	defer release()
 	deadline, _ := ctx.Deadline()
-	step := bulkStep{bulkRequest: request, service: s.service, action: action, as: actor(c),
+	step := &bulkStep{bulkRequest: request, server: s, action: action, as: actor(c),
 		end: time.Now().Add(min(bulkTime, time.Until(deadline)/2))}
 	// An error would tell the client that nothing happened. So a step that has changed links reports its progress
 	// instead. If the cause persists, the next step reports it.
 	if err = step.run(ctx); err != nil {
-		if step.count == 0 {
-			return err
+		if step.Count == 0 {
+			return nil, err
 		}
 		if step.after == request.after { // the first entry succeeded only in part
-			return refusef(kindOutcomeUnknown, "only some links were changed; repeat the request")
+			return nil, refusef(kindOutcomeUnknown, "only some links were changed; repeat the request")
 		}
 	}
-	markMutation(c.Response().Header(), step.index, false)
-	result := bulkJSON{Count: step.count, Skipped: step.skipped, Next: newCursor(step.after), Undercounted: errors.Is(err, fsm.ErrOutcomeUnknown)}
-	if step.dryRun && step.count > 0 {
-		result.Newest = timestamp(step.newest)
-	}
-	return respondJSON(c, http.StatusOK, result)
+	step.Undercounted = errors.Is(err, fsm.ErrOutcomeUnknown)
+	return step, nil
 }
 
 // bulkStep is a running step. It advances after as it goes, and clears it at the end of the list.
 type bulkStep struct {
 	bulkRequest
-	service fullService
-	action  bulkAction
-	as      string
-	end     time.Time
+	bulkJSON
+	server *Server
+	action bulkAction
+	as     string
+	end    time.Time
 
-	count, skipped int
-	index          uint64 // of the last change
-	newest         int64  // the latest CreatedAt of the selected links
+	index  uint64 // of the last change
+	latest int64  // the latest CreatedAt of the selected links
 }
 
-// run reads again before each log entry, and pauses only after it. The log does not check the filter, so a link
-// that stops matching between the read and the entry is still changed.
+// run reads again before each log entry, and pauses only after it.
 func (b *bulkStep) run(ctx context.Context) error {
 	for left, limit := bulkLinks, bulkPage; left >= limit; {
-		began := time.Now()
-		page, err := b.service.Links(ctx, cluster.Linearizable, b.filter.query(b.after, limit))
+		began, before := time.Now(), b.bulkJSON
+		page, err := b.read(ctx, b.filter, limit)
 		if err != nil {
 			return err
 		}
 		left, limit = left-limit, bulkPage
-		keys, skipped, next := b.choose(page)
-		if b.dryRun || len(keys) == 0 {
-			b.count += len(keys)
-		} else if err := b.change(ctx, keys); err != nil {
+		changes, next := b.choose(page)
+		if b.dryRun {
+			b.Count += len(changes)
+		} else if err := b.change(ctx, changes); err != nil {
+			b.Skipped, b.Failed, b.Failure = before.Skipped, before.Failed, before.Failure // the next step meets them again
 			return err
-		} else if len(keys) == bulkEntry && keys[bulkEntry-1] == page.Links[bulkEntry-1].Key {
+		} else if len(changes) == bulkEntry && next == page.Links[bulkEntry-1].Key {
 			limit = bulkEntry // all candidates are chosen, so more would only be read twice
 		}
-		b.skipped, b.after = b.skipped+skipped, next
+		b.after = next
 		if throttle(ctx, began); next == "" || time.Now().After(b.end) {
 			break
 		}
@@ -131,37 +131,73 @@ func (b *bulkStep) run(ctx context.Context) error {
 	return nil
 }
 
-// choose returns the keys for one log entry, or all of the page in a dry run. next is the cursor after them.
-func (b *bulkStep) choose(page cluster.LinkPage) (keys []string, skipped int, next string) {
-	now := b.service.Now().UnixMilli()
-	for _, l := range page.Links {
-		switch {
-		case len(keys) == bulkEntry && !b.dryRun:
-			return keys, skipped, keys[len(keys)-1]
-		case !b.filter.matches(l.Link, now):
-		case b.as == "" || l.Link.Owner == "" || l.Link.Owner == b.as: // the log checks this again
-			keys = append(keys, l.Key)
-			b.newest = max(b.newest, l.Link.CreatedAt)
-		default:
-			skipped++
-		}
-	}
-	return keys, skipped, page.Next
+func (b *bulkStep) read(ctx context.Context, filter fsm.LinkFilter, limit int) (fsm.List, error) {
+	filter.Now = b.server.service.Now().UnixMilli()
+	return b.server.list(ctx, cluster.Linearizable, fsm.ListQuery{LinkFilter: filter, After: b.after, Limit: limit, MayScan: true})
 }
 
-// change applies the action and counts the links that it changed.
-func (b *bulkStep) change(ctx context.Context, keys []string) (err error) {
-	for _, o := range b.action(ctx, b.as, keys) {
-		switch {
+// choose returns the changes for one log entry, or all of the page in a dry run. next is the cursor after them.
+func (b *bulkStep) choose(page fsm.List) (changes []cluster.LinkChange, next string) {
+	for i, l := range page.Links {
+		if len(changes) == bulkEntry && !b.dryRun {
+			return changes, page.Links[i-1].Key
+		}
+		if b.as != "" && l.Link.Owner != "" && l.Link.Owner != b.as { // the log checks this again
+			b.Skipped++
+		} else if change, err := b.action(b.as, l); err != nil {
+			b.fail(l.Key, err)
+		} else if change != nil {
+			changes, b.latest = append(changes, *change), max(b.latest, l.Link.CreatedAt)
+		}
+	}
+	return changes, page.Next
+}
+
+// change applies the changes. Links that were edited after they were read are read and matched again.
+func (b *bulkStep) change(ctx context.Context, changes []cluster.LinkChange) (err error) {
+	for try := 1; len(changes) > 0; try++ {
+		again := b.filter
+		if again.Keys, err = b.propose(ctx, changes, try < bulkTries); err != nil || len(again.Keys) == 0 {
+			return err
+		}
+		page, err := b.read(ctx, again, bulkPage)
+		if err != nil {
+			return err
+		}
+		changes, _ = b.choose(page)
+	}
+	return nil
+}
+
+// propose counts the outcomes of the changes, and returns the keys to try again.
+func (b *bulkStep) propose(ctx context.Context, changes []cluster.LinkChange, mayRetry bool) (again []string, err error) {
+	for i, o := range b.send(ctx, changes) {
+		switch key := cmp.Or(changes[i].Update.GetKey(), changes[i].Delete.GetKey()); {
 		case o.Err == nil:
-			b.count++
+			b.Count++
 			b.index = max(b.index, o.Index)
 		case errors.Is(o.Err, fsm.ErrLinkNotFound): // another request has deleted it
+		case errors.Is(o.Err, fsm.ErrLinkChanged) && mayRetry:
+			again = append(again, key)
+		case errors.Is(o.Err, fsm.ErrLinkChanged), errors.Is(o.Err, fsm.ErrLinkTimes):
+			b.fail(key, o.Err)
 		case !errors.Is(err, fsm.ErrOutcomeUnknown):
 			err = o.Err
 		}
 	}
-	return err
+	return again, err
+}
+
+// send deletes unconditionally while links have no versions, because bulk deletions must work during an upgrade.
+func (b *bulkStep) send(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
+	outcomes := b.server.changeLinks(ctx, changes...)
+	if changes[0].Delete == nil || slices.ContainsFunc(outcomes, func(o cluster.Outcome) bool { return !errors.Is(o.Err, cluster.ErrUpgrade) }) {
+		return outcomes
+	}
+	for i, c := range changes {
+		changes[i].Delete = &pb.DeleteLink{Key: c.Delete.Key, As: b.as}
+	}
+	return b.server.changeLinks(ctx, changes...)
 }
 
 // throttle pauses for as long as the work since began took. This leaves about half of the time to other

@@ -20,6 +20,7 @@ func TestClientTypesAreInStep(t *testing.T) {
 		unread         []string // members that the client does not need
 	}{
 		{linkPage{}, client.LinkPage{}, nil},
+		{tagPageJSON{}, client.TagPage{}, nil},
 		{bulkJSON{}, client.BulkResult{}, nil},
 		{statsJSON{}, client.LinkStats{}, nil},
 		{keyJSON{}, client.KeyState{}, nil},

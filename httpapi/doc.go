@@ -14,7 +14,8 @@
 // The handlers:
 //
 //	keys.go, keyspaces.go, links.go, batch.go, stats.go, tokens.go, members.go, snapshot.go, health.go
-//	bulk.go         actions on all links that match a filter (linkfilter.go)
+//	list.go         lists of links: linkfilter.go has their filters, listservice.go their calls of the node
+//	bulk.go         steps of the actions on many links in bulk_actions.go and tags.go
 //	redirect.go     with location.go and attached.go (URLs that other programs encode or change), linklimits.go
 //	                (links with limits), and internal/visits (counts visits, recognizes bots)
 //	pages.go, qr.go what visitors of a link see: preview, problems, QR code
@@ -84,7 +85,7 @@
 //     preview is for clients that accept HTML in any form; others get 406.
 //   - Shlink's API ignores what Shlink ignores. It answers other members and parameters that kgs cannot honor
 //     with invalid-data, and routes that it cannot support with 501 not_supported. Lists are sorted by short
-//     code by default. Any other order reads all matching links, up to 100,000. Pages end with item 10,000.
+//     code by default. An order without an index reads all matching links, up to 100,000. Pages end with item 10,000.
 //     GET .../short-urls/shorten is handled as a POST, because it creates links.
 //   - Previews and QR codes are refused whenever the redirect would be, and count as misses in the same way
 //     (limits.go), but not as visits. A QR code is 400 if its modules would be smaller than a pixel.

@@ -20,6 +20,8 @@ var errorTable = []errorRow{
 	{fsm.ErrLinkUsedUp, kindLinkUsedUp},
 	{fsm.ErrLinkNotYet, kindLinkNotYet},
 	{fsm.ErrLinkTimes, kindInvalidTimes},
+	{fsm.ErrLinkChanged, kindLinkChanged},
+	{fsm.ErrIndexBuilding, kindIndexBuilding},
 	{fsm.ErrNotOwner, kindNotOwner},
 	{fsm.ErrTooManyLinks, kindTooManyLinks},
 	{fsm.ErrAliasTaken, kindAliasTaken},
@@ -100,6 +102,10 @@ func classify(err error) *problem {
 	var unknown *cluster.UnknownOutcomeError
 	if errors.As(err, &unknown) {
 		return &problem{kind: kindOutcomeUnknown, detail: err.Error(), request: unknown.Request}
+	}
+	var index *fsm.IndexError
+	if errors.As(err, &index) {
+		return &problem{kind: kindIndexBuilding, detail: errorRow{fsm.ErrIndexBuilding, kindIndexBuilding}.detail(err), percent: &index.Percent}
 	}
 	var tooLarge *http.MaxBytesError
 	if errors.As(err, &tooLarge) {

@@ -1,74 +1,97 @@
 package httpapi
 
 import (
+	"cmp"
+	"net/http"
+	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// linkFilter selects the links of a bulk action. A link must meet all conditions that are not nil.
-type linkFilter struct {
-	tag, text, owner *string
-	createdBefore    *int64 // Unix milliseconds
-	expired          *bool
+var linkStates = map[string]fsm.LinkState{"active": fsm.Active, "scheduled": fsm.Scheduled, "expired": fsm.Expired, "used_up": fsm.UsedUp}
+
+// filterFields are the conditions of a list or a bulk action; nil if absent.
+type filterFields struct {
+	tags                                      []string
+	text, search, owner, since, before, state *string
 }
 
-// bulkRequest is one step of a bulk action.
-type bulkRequest struct {
-	filter linkFilter
-	dryRun bool
-	after  string // the key after which the step starts
-}
-
-// decodeBulk refuses conditions that are empty or null. They usually come from an unset variable, and ignoring
-// them would select more links than the client meant.
-func decodeBulk(body []byte) (r bulkRequest, err error) {
-	var before *string
-	var all bool
-	var cursor string
-	f := &r.filter
-	err = decodeObject(body, nullIsWrong,
-		field{"tag", &f.tag, wantString},
-		field{"q", &f.text, wantString},
-		field{"owner", &f.owner, wantString},
-		field{"created_before", &before, wantString},
-		field{"expired", &f.expired, wantBool},
-		field{"all", &all, wantBool},
-		field{"dry_run", &r.dryRun, wantBool},
-		field{"cursor", &cursor, wantString})
-	if err != nil {
-		return r, err
-	}
-	for name, text := range map[string]*string{"q": f.text, "owner": f.owner, "created_before": before} {
-		if text != nil && (*text == "" || len(*text) > maxFilter) {
-			return r, invalidf("%s: want 1 to %d bytes, or leave the field out", name, maxFilter)
+// filterParams reads the conditions of a list. An empty search box is no condition.
+func filterParams(query url.Values) filterFields {
+	f := filterFields{tags: query["tag"]}
+	for name, into := range map[string]**string{"q": &f.text, "search": &f.search, "owner": &f.owner,
+		"created_since": &f.since, "created_before": &f.before, "state": &f.state} {
+		if query.Has(name) {
+			*into = &query[name][0]
 		}
 	}
-	if f.tag != nil {
-		if err := checkTag(*f.tag); err != nil {
-			return r, err
+	if value(f.text) == "" {
+		f.text = nil
+	}
+	if strings.TrimSpace(value(f.search)) == "" {
+		f.search = nil
+	}
+	return f
+}
+
+// linkFilter refuses empty conditions. They usually come from an unset variable, and ignoring them would select
+// more links than the client meant.
+func (s *Server) linkFilter(in filterFields, r *http.Request) (f fsm.LinkFilter, err error) {
+	if err := cmp.Or(checkCondition("q", in.text), checkCondition("search", in.search), checkCondition("owner", in.owner),
+		readCreated("created_since", in.since, &f.CreatedSince), readCreated("created_before", in.before, &f.CreatedBefore)); err != nil {
+		return f, err
+	}
+	if f.State = linkStates[value(in.state)]; f.State == 0 && in.state != nil {
+		return f, invalidf("state %.40q: want active, scheduled, expired or used_up", *in.state)
+	}
+	if in.text != nil {
+		f.Texts = []string{*in.text}
+	}
+	words := slices.Compact(slices.Sorted(strings.FieldsSeq(value(in.search))))
+	if len(words) == 0 && in.search != nil {
+		return f, invalidf("search: want at least one word, or leave it out")
+	}
+	for _, word := range words {
+		if key, ok := s.keyOfShortURL(word, r); ok {
+			f.Keys = append(f.Keys, key)
+		} else {
+			f.Texts = append(f.Texts, word)
 		}
 	}
-	if f.createdBefore, err = readTime("created_before", before); err != nil {
-		return r, invalidf(`created_before: want a time like "2027-01-31T12:00:00Z"`)
-	}
-	if all != (*f == linkFilter{}) {
-		return r, invalidf(`give either a filter (tag, q, owner, created_before, expired) or "all": true`)
-	}
-	r.after, err = decodeCursor(cursor)
-	return r, err
+	f.Owner, f.Now = value(in.owner), s.service.Now().UnixMilli()
+	f.Tags, err = cleanTags(in.tags)
+	return f, err
 }
 
-// query returns the query for the next candidates.
-func (f linkFilter) query(after string, limit int) fsm.LinkQuery {
-	return fsm.LinkQuery{Tag: value(f.tag), Text: value(f.text), After: after, Limit: limit}
+func checkCondition(name string, text *string) error {
+	if text != nil && (*text == "" || len(*text) > maxFilter) {
+		return invalidf("%s: want 1 to %d bytes, or leave it out", name, maxFilter)
+	}
+	return nil
 }
 
-// matches checks a candidate. It checks the tag again, because the link is read after the index of tags.
-func (f linkFilter) matches(link *pb.Link, now int64) bool {
-	return (f.tag == nil || slices.Contains(link.Tags, *f.tag)) &&
-		(f.owner == nil || link.Owner == *f.owner) &&
-		(f.createdBefore == nil || link.CreatedAt < *f.createdBefore) &&
-		(f.expired == nil || *f.expired == (link.ExpiresAt != 0 && link.ExpiresAt <= now))
+func readCreated(name string, text *string, into *int64) error {
+	at, err := readTime(name, text)
+	if *into = value(at); err != nil || text != nil && *text == "" {
+		return invalidf(`%s: want a time like "2027-01-31T12:00:00Z"`, name)
+	}
+	return nil
+}
+
+// keyOfShortURL recognizes a short URL of this service, with or without its scheme.
+func (s *Server) keyOfShortURL(word string, r *http.Request) (key string, ok bool) {
+	if end := strings.IndexAny(word, "?#"); end >= 0 {
+		word = word[:end]
+	}
+	if _, rest, ok := strings.Cut(word, "://"); ok {
+		word = rest
+	}
+	host, path, _ := strings.Cut(word, "/")
+	at, err := parseAuthority(host)
+	here, _ := parseAuthority(r.Host)
+	prefix, isOwn := s.own[at]
+	key, ok = strings.CutPrefix("/"+strings.TrimRight(path, "/+."), prefix+"/")
+	return key, ok && err == nil && (isOwn || at == here) && isKey(key)
 }

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -139,10 +138,13 @@ func (f *linkFields) create() (*pb.CreateLink, error) {
 	}, nil
 }
 
+const wantVersion = "the version of the link, or 0 if it has none"
+
 // decodeUpdate decodes and checks changes to a link.
 func (s *Server) decodeUpdate(body []byte, r *http.Request) (*pb.UpdateLink, error) {
 	var f linkFields
-	if err := decodeObject(body, nullIsWrong, f.common()...); err != nil {
+	var version *uint64
+	if err := decodeObject(body, nullIsWrong, append(f.common(), field{"if_version", &version, wantVersion})...); err != nil {
 		return nil, err
 	}
 	if err := f.check(s.own, r); err != nil {
@@ -152,6 +154,7 @@ func (s *Server) decodeUpdate(body []byte, r *http.Request) (*pb.UpdateLink, err
 	if update == nil {
 		return nil, invalidf("nothing to change: give at least one of url, title, tags, redirect, expires_at, ttl, not_before, max_visits and forward_query")
 	}
+	update.IfVersion = version
 	return update, nil
 }
 
@@ -197,6 +200,9 @@ type linkJSON struct {
 	Forward   bool     `json:"forward_query,omitempty"`
 	Owner     string   `json:"owner,omitempty"`
 	Visits    *uint64  `json:"visits,omitempty"` // only with max_visits
+	Version   uint64   `json:"version,omitempty"`
+
+	TotalVisits *uint64 `json:"total_visits,omitempty"` // only in lists, on request
 }
 
 func (s *Server) newLinkJSON(r *http.Request, key string, link *pb.Link) linkJSON {
@@ -204,7 +210,7 @@ func (s *Server) newLinkJSON(r *http.Request, key string, link *pb.Link) linkJSO
 		Key: key, ShortURL: s.shortURL(r, key), URL: link.GetUrl(),
 		CreatedAt: timestamp(link.GetCreatedAt()),
 		Redirect:  redirectStatus(link), Alias: link.GetAlias(),
-		Title: link.GetTitle(), Tags: link.GetTags(),
+		Title: link.GetTitle(), Tags: link.GetTags(), Version: link.GetVersion(),
 	}
 	if link.GetUpdatedAt() != 0 {
 		j.UpdatedAt = timestamp(link.GetUpdatedAt())
@@ -266,18 +272,4 @@ func redirectStatus(link *pb.Link) int {
 		return http.StatusFound
 	}
 	return int(link.GetRedirect())
-}
-
-// linkPage is a page of the list of links.
-type linkPage struct {
-	Links []linkJSON `json:"links"`
-	Next  *string    `json:"next_cursor"` // null on the last page
-}
-
-func (s *Server) newLinkPage(r *http.Request, page cluster.LinkPage) linkPage {
-	links := make([]linkJSON, len(page.Links))
-	for i, l := range page.Links {
-		links[i] = s.newLinkJSON(r, l.Key, l.Link)
-	}
-	return linkPage{Links: links, Next: newCursor(page.Next)}
 }

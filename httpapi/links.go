@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strconv"
 
 	"github.com/labstack/echo/v4"
 
@@ -120,47 +121,24 @@ func (s *Server) deleteLink(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	idem, err := idempotency(c, nil)
+	condition := c.QueryParam("if_version")
+	idem, err := idempotency(c, []byte(condition))
 	if err != nil {
 		return err
 	}
-	outcome := s.service.DeleteLink(ctx, actor(c), key, idem)
+	var outcome cluster.Outcome
+	if !c.QueryParams().Has("if_version") {
+		outcome = s.service.DeleteLink(ctx, actor(c), key, idem)
+	} else if version, err := strconv.ParseUint(condition, 10, 64); err != nil {
+		return invalidf("if_version %.40q: want %s", condition, wantVersion)
+	} else {
+		outcome = s.changeLinks(ctx, cluster.LinkChange{Delete: &pb.DeleteLink{Key: key, As: actor(c), IfVersion: &version}, Idempotency: idem})[0]
+	}
 	markMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
 	if outcome.Err != nil {
 		return outcome.Err
 	}
 	return c.NoContent(http.StatusNoContent)
-}
-
-// listLinks is GET /v1/links.
-func (s *Server) listLinks(ctx context.Context, c echo.Context) error {
-	r := c.Request()
-	level, err := readLevel(r)
-	if err != nil {
-		return err
-	}
-	query := r.URL.Query()
-	q := fsm.LinkQuery{Tag: query.Get("tag"), Text: query.Get("q")}
-	if q.Limit, err = pageLimit(query); err != nil {
-		return err
-	}
-	if q.After, err = readCursor(query); err != nil {
-		return err
-	}
-	if query.Has("tag") {
-		if err := checkTag(q.Tag); err != nil {
-			return err
-		}
-	}
-	if len(q.Text) > maxFilter {
-		return invalidf("q: at most %d bytes", maxFilter)
-	}
-	page, err := s.findLinks(ctx, level, q)
-	if err != nil {
-		return err
-	}
-	markMutation(c.Response().Header(), page.Index, false)
-	return respondJSON(c, http.StatusOK, s.newLinkPage(r, page))
 }
 
 // linkKey returns the key in the path, or an error if no link can have it.

@@ -148,11 +148,14 @@ paths:
       operationId: listLinks
       summary: List links
       description: |
-        Links are ordered by key. A page includes all changes up to the log index in `X-Kgs-Index`, and possibly some later ones. To
-        follow all links, keep the index of the first page, read all pages, then watch from that index (`GET /v1/watch?after=`). A page
+        A link must meet all filters. The first request for an order builds an index, and gets `index_building` if that takes more than a second.
+
+        A page includes all changes up to the log index in `X-Kgs-Index`, and possibly some later ones. To
+        follow all links, keep the index of the first page, read all pages in the order `key`, then watch from that index (`GET /v1/watch?after=`). A page
         can be short or empty although more pages follow. On the last page, `next_cursor` is null.
       x-headers: [X-Kgs-Index]
-      parameters: [Limit, Cursor, Tag, Text, Consistency]
+      parameters: [Order, Limit, Cursor, Tag, Search, Text, Owner, CreatedSince, CreatedBefore, State, Include, Consistency]
+      x-codes: [index_building, upgrade_pending, disk_full, wrong_clock]
       responses:
         '200':
           description: A page of links.
@@ -192,18 +195,71 @@ paths:
         Each request is one step: it works for about a second and deletes at most 10,000 links, in the order of their keys. Repeat it with
         `next_cursor` as `cursor`, at any node, until that is null. Links of other owners are skipped, unless the token is an admin's.
 
-        The deletion is not atomic: a link is deleted if it matched when its step read it. After an error, repeat the request. A repeat
+        The deletion is not atomic: a link that is edited during its step is matched again. After an error, repeat the request. A repeat
         deletes the links that match then, so an `Idempotency-Key` is validated but not used. Set `created_before` to spare new links.
       parameters: [Idempotency-Key]
       requestBody:
         required: true
         content:
           application/json: {schema: BulkDelete, example: {tag: spring-sale, dry_run: true}}
-      responses:
+      responses: &bulkStep
         '200':
           description: The result of this step.
           content:
             application/json: {schema: BulkStep, example: {count: 120, skipped: 0, next_cursor: null}}
+  /v1/links/bulk/update:
+    post:
+      tags: [links]
+      operationId: updateLinks
+      x-headers: [X-Kgs-Index]
+      summary: Change the tags or the expiry of many links
+      description: Works in steps, like `POST /v1/links/bulk/delete`. Concurrent edits are kept.
+      parameters: [Idempotency-Key]
+      x-codes: [invalid_times]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: BulkUpdate, example: {tag: spring-sale, add_tags: [archive], ttl: 720h, dry_run: true}}
+      responses: *bulkStep
+  /v1/tags:
+    get:
+      tags: [links]
+      operationId: listTags
+      summary: List tags with their numbers of links
+      description: Tags are ordered by their bytes. The first request builds an index. With `q`, a page can be short or empty although more pages follow.
+      parameters: [Limit, Cursor, TagText, Consistency]
+      x-codes: [index_building, upgrade_pending, disk_full, wrong_clock]
+      responses:
+        '200':
+          description: A page of tags.
+          content:
+            application/json: {schema: TagPage, example: {tags: [{tag: go, links: 12}], next_cursor: null}}
+  /v1/tags/rename:
+    post:
+      tags: [links]
+      operationId: renameTag
+      x-headers: [X-Kgs-Index]
+      summary: Rename a tag on all links
+      description: Works in steps, like `POST /v1/links/bulk/delete`. If the new name exists, the two tags are merged.
+      parameters: [Idempotency-Key]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: TagRename, example: {tag: golang, to: go, dry_run: true}}
+      responses: *bulkStep
+  /v1/tags/delete:
+    post:
+      tags: [links]
+      operationId: deleteTag
+      x-headers: [X-Kgs-Index]
+      summary: Remove a tag from all links
+      description: Works in steps, like `POST /v1/links/bulk/delete`. The links stay.
+      parameters: [Idempotency-Key]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: TagDelete, example: {tag: golang, dry_run: true}}
+      responses: *bulkStep
   /v1/links/{key}:
     get:
       tags: [links]
@@ -223,7 +279,7 @@ paths:
       summary: Change a link
       description: Fields that are left out stay unchanged. `""`, `[]` and 0 clear a field.
       parameters: [Key, Idempotency-Key]
-      x-codes: [link_not_found, not_owner, invalid_url, invalid_times, idempotency_mismatch, too_many_records]
+      x-codes: [link_not_found, link_changed, not_owner, invalid_url, invalid_times, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
         content:
@@ -233,15 +289,15 @@ paths:
           description: The changed link.
           content:
             application/json: {schema: Link, example: {key: go-doc, short_url: "http://127.0.0.1:8080/go-doc", url: "https://pkg.go.dev/",
-              created_at: "2026-11-24T21:14:17.089Z", redirect: 302, alias: true, updated_at: "2026-11-24T21:20:00.004Z"}}
+              created_at: "2026-11-24T21:14:17.089Z", redirect: 302, alias: true, updated_at: "2026-11-24T21:20:00.004Z", version: 1}}
     delete:
       tags: [links]
       operationId: deleteLink
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Delete a link
       description: Its key is never issued again.
-      parameters: [Key, Idempotency-Key]
-      x-codes: [link_not_found, not_owner, idempotency_mismatch, too_many_records]
+      parameters: [Key, IfVersion, Idempotency-Key]
+      x-codes: [link_not_found, link_changed, not_owner, idempotency_mismatch, too_many_records]
       responses:
         '204': {description: The link was deleted.}
   /v1/links/{key}/stats:
@@ -610,11 +666,11 @@ paths:
       operationId: shlinkList
       summary: List short URLs
       description: |
-        In the order of short codes, kgs reads all links up to the requested page. Any other order, or a search for one of several tags
+        In the orders `shortCode-ASC`, `dateCreated-DESC` and `visits-DESC`, kgs reads all links up to the requested page. Any other order, or a search for one of several tags
         (`tagsMode` `any`), reads all matching links. To count a filtered list, kgs reads at most 20,000 links after the page; if there are
         more, `totalItems` is the number found so far. `apiKeyName` is refused.
       parameters: [Page, ItemsPerPage, SearchTerm, Tags, TagsMode, ExcludeTags, ExcludeTagsMode, OrderBy, StartDate, EndDate, ExcludeMaxVisitsReached, ExcludePastValidUntil, Domain, Consistency]
-      x-codes: [not_supported]
+      x-codes: [not_supported, index_building]
       responses:
         '200':
           description: A page of short URLs.
@@ -716,8 +772,27 @@ paths:
           description: All tags, or a page of them.
           content:
             application/json: {schema: Tags, example: {tags: {data: [go], pagination: &onePage {currentPage: 1, pagesCount: 1, itemsPerPage: 10000, itemsInCurrentPage: 1, totalItems: 1}}}}
-    put: {tags: [shlink], operationId: shlinkRenameTag, summary: Not supported. Change tags link by link, parameters: [], x-codes: [not_supported], responses: {}}
-    delete: {tags: [shlink], operationId: shlinkDeleteTags, summary: Not supported. Change tags link by link, parameters: [], x-codes: [not_supported], responses: {}}
+    put:
+      tags: [shlink]
+      operationId: shlinkRenameTag
+      summary: Rename a tag
+      description: Runs the steps of `POST /v1/tags/rename` for up to two minutes. The new name must not exist.
+      parameters: []
+      x-codes: [not_found, refused]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: TagNames, example: {oldName: t, newName: team}}
+      responses:
+        '204': {description: The tag was renamed on all short URLs that the token may change.}
+    delete:
+      tags: [shlink]
+      operationId: shlinkDeleteTags
+      summary: Delete tags
+      description: Runs the steps of `POST /v1/tags/delete` for up to two minutes.
+      parameters: [Tags]
+      responses:
+        '204': {description: The tags were removed from all short URLs that the token may change.}
   /rest/v3/tags/stats:
     get:
       tags: [shlink]
@@ -1073,7 +1148,16 @@ components:
       schema: {type: string, enum: [linearizable, local], default: linearizable}
     Limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
     Cursor: {name: cursor, in: query, description: The unchanged `next_cursor` of the previous page., schema: {type: string}}
-    Tag: {name: tag, in: query, description: Only links with this tag., schema: {type: string, maxLength: 64}}
+    Tag: {name: tag, in: query, description: Only links with this tag. Repeat it for links that have several., schema: {type: array, maxItems: 16, items: {type: string, maxLength: 64}}}
+    Order: {name: order, in: query, description: 'By key, or the latest creation, the latest edit or the most visits first. A cursor belongs to one order.', schema: {type: string, enum: [key, newest, updated, visits], default: key}}
+    Search: {name: search, in: query, description: &search 'Words in any order, each in the key, URL, title or a tag, ignoring case. A short URL finds its link.', schema: {type: string, maxLength: 256}}
+    Owner: {name: owner, in: query, description: Only links of this owner., schema: {type: string, minLength: 1, maxLength: 256}}
+    CreatedSince: {name: created_since, in: query, description: Only links created at or after this time., schema: {type: string, format: date-time}}
+    CreatedBefore: {name: created_before, in: query, description: Only links created before this time., schema: {type: string, format: date-time}}
+    State: {name: state, in: query, description: &state 'Only links that redirect, are before their `not_before`, have expired, or have reached their `max_visits`.', schema: {type: string, enum: &states [active, scheduled, expired, used_up]}}
+    Include: {name: include, in: query, description: '`total` adds the number of matching links, `visits` the `total_visits` of each link.', schema: {type: string, pattern: '^(total|visits)(,(total|visits))*$'}}
+    IfVersion: {name: if_version, in: query, description: &ifVersion Refuse with `link_changed` if the link has another `version`., schema: {type: integer, minimum: 0}}
+    TagText: {name: q, in: query, description: 'Only tags that contain this text, ignoring case.', schema: {type: string, maxLength: 256}}
     Text: {name: q, in: query, description: 'Only links whose key, URL, title or tags contain this text, ignoring case. At most 256 bytes.', schema: {type: string, maxLength: 256}}
     After: {name: after, in: query, description: 'The `id` of an event, or a log index. The stream starts with the next change.', schema: {type: string, pattern: '^[0-9]+(-[0-9]+)?(\.[0-9a-z]+)?$'}}
     Last-Event-ID: {name: Last-Event-ID, in: header, description: Like `after`. Browsers send it automatically., schema: {type: string}}
@@ -1168,6 +1252,7 @@ components:
         code: {type: string, description: The error code for programs. Its meaning never changes.}
         request: {type: string, description: 'The request id, if the outcome of a change is unknown.'}
         line: {type: integer, minimum: 1, description: 'In a batch, the number of the line.'}
+        progress: {type: integer, minimum: 0, maximum: 99, description: 'With `index_building`, how much is done, in percent.'}
         link: {$ref: '#/components/schemas/Link', description: 'In a batch, with `alias_taken`: the link that has the alias, if it is exactly what the line asks for, for example because an earlier request created it.'}
         invalidElements: {type: array, items: {type: string}, description: 'In the Shlink API, the invalid fields.'}
         shortCode: {type: string, description: 'In the Shlink API, the short code that was not found.'}
@@ -1251,7 +1336,8 @@ components:
       type: object
       additionalProperties: false
       minProperties: 1
-      properties: {url: *url, title: *title, redirect: *redirectStatus, tags: *tags, expires_at: *expires, ttl: *ttl, not_before: *starts, max_visits: *maxVisits, forward_query: *forwardQuery}
+      properties: {url: *url, title: *title, redirect: *redirectStatus, tags: *tags, expires_at: *expires, ttl: *ttl, not_before: *starts, max_visits: *maxVisits, forward_query: *forwardQuery,
+        if_version: {type: integer, minimum: 0, description: *ifVersion}}
     Link:
       type: object
       required: [key, short_url, url, created_at, redirect, alias]
@@ -1270,27 +1356,74 @@ components:
         max_visits: {type: integer}
         forward_query: {type: boolean}
         visits: {type: integer, description: The number of visits. Only for links with `max_visits`.}
+        total_visits: {type: integer, description: 'All visits, including those of bots. Only in a list with `include=visits`.'}
+        version: {type: integer, description: Each edit adds 1. Absent if it is 0.}
         owner: {type: string, description: 'The name of the token that created the link, or its id if it has no name. Only tokens of this owner, and admins, can change the link.'}
     BulkDelete:
       type: object
       description: A link must meet all given conditions. Empty and null ones are refused.
       additionalProperties: false
       properties:
-        tag: {type: string, minLength: 1, maxLength: 64, description: Only links with this tag.}
-        q: {type: string, minLength: 1, maxLength: 256, description: 'Only links whose key, URL, title or tags contain this text, ignoring case.'}
-        owner: {type: string, minLength: 1, maxLength: 256, description: Only links of this owner.}
-        created_before: {type: string, format: date-time, description: Only links created before this time.}
-        expired: {type: boolean, description: 'If true, only links whose `expires_at` has passed. If false, only the others.'}
-        all: {type: boolean, default: false, description: 'Selects all links. Required without a condition, and refused with one.'}
-        dry_run: {type: boolean, default: false, description: Count the links without deleting them.}
-        cursor: {type: string, description: The `next_cursor` of the previous step.}
+        tag: &bulk_tag {type: string, minLength: 1, maxLength: 64, description: Only links with this tag.}
+        tags: &bulk_tags {type: array, minItems: 1, maxItems: 16, items: {type: string}, description: Only links with all these tags.}
+        keys: &bulk_keys {type: array, minItems: 1, maxItems: 1000, items: {type: string}, description: Only links with one of these keys.}
+        search: &bulk_search {type: string, minLength: 1, maxLength: 256, description: *search}
+        state: &bulk_state {type: string, enum: *states, description: *state}
+        created_since: &bulk_created_since {type: string, format: date-time, description: Only links created at or after this time.}
+        q: &bulk_q {type: string, minLength: 1, maxLength: 256, description: 'Only links whose key, URL, title or tags contain this text, ignoring case.'}
+        owner: &bulk_owner {type: string, minLength: 1, maxLength: 256, description: Only links of this owner.}
+        created_before: &bulk_created_before {type: string, format: date-time, description: Only links created before this time.}
+        expired: &bulk_expired {type: boolean, description: 'If true, only links whose `expires_at` has passed. If false, only the others.'}
+        all: &bulk_all {type: boolean, default: false, description: 'Selects all links. Required without a condition, and refused with one.'}
+        dry_run: &bulk_dry_run {type: boolean, default: false, description: Count the links without changing them.}
+        cursor: &bulk_cursor {type: string, description: The `next_cursor` of the previous step.}
+    BulkUpdate:
+      type: object
+      description: The conditions of a bulk deletion, and at least one change.
+      additionalProperties: false
+      properties:
+        add_tags: {type: array, maxItems: 16, items: {type: string}}
+        remove_tags: {type: array, maxItems: 16, items: {type: string}}
+        expires_at: *expires
+        ttl: *ttl
+        tag: *bulk_tag
+        tags: *bulk_tags
+        keys: *bulk_keys
+        search: *bulk_search
+        state: *bulk_state
+        created_since: *bulk_created_since
+        q: *bulk_q
+        owner: *bulk_owner
+        created_before: *bulk_created_before
+        expired: *bulk_expired
+        all: *bulk_all
+        dry_run: *bulk_dry_run
+        cursor: *bulk_cursor
+    TagRename:
+      type: object
+      required: [tag, to]
+      additionalProperties: false
+      properties: {tag: &tagName {type: string, minLength: 1, maxLength: 64}, to: *tagName, dry_run: *bulk_dry_run, cursor: *bulk_cursor}
+    TagDelete:
+      type: object
+      required: [tag]
+      additionalProperties: false
+      properties: {tag: *tagName, dry_run: *bulk_dry_run, cursor: *bulk_cursor}
+    TagPage:
+      type: object
+      required: [tags, next_cursor]
+      properties:
+        tags: {type: array, items: {type: object, required: [tag, links], properties: {tag: {type: string}, links: {type: integer}}}}
+        next_cursor: {$ref: '#/components/schemas/Cursor'}
     BulkStep:
       type: object
       required: [count, skipped, next_cursor]
       properties:
-        count: {type: integer, description: 'The links that this step deleted, or would delete. Deletions with an unknown outcome are not counted.'}
+        count: {type: integer, description: 'The links that this step changed or deleted, or would. Links that need no change and unknown outcomes are not counted.'}
         skipped: {type: integer, description: The matching links of other owners.}
-        undercounted: {type: boolean, description: 'True if some deletions have an unknown outcome, so `count` may be too low.'}
+        failed: {type: integer, description: The matching links that could not be changed.}
+        failure: {type: string, description: Why the first of them could not be changed.}
+        undercounted: {type: boolean, description: 'True if some changes have an unknown outcome, so `count` may be too low.'}
         newest: {type: string, format: date-time, description: The latest `created_at` among the links that this step counted. Only in a dry run.}
         next_cursor: {$ref: '#/components/schemas/Cursor'}
     LinkPage:
@@ -1298,6 +1431,8 @@ components:
       required: [links, next_cursor]
       properties:
         links: {type: array, items: Link}
+        total: {type: integer, description: The number of matching links on all pages. Only with `include=total`.}
+        total_exact: {type: boolean, description: False if `total` is an estimate.}
         next_cursor: {$ref: '#/components/schemas/Cursor'}
     Stats:
       type: object
@@ -1391,6 +1526,7 @@ components:
       type: object
       required: [tag, shortUrlsCount, visitsSummary]
       properties: {tag: {type: string}, shortUrlsCount: {type: integer}, visitsSummary: {$ref: '#/components/schemas/VisitsSummary'}, visitsCount: *visitsCount}
+    TagNames: {type: object, required: [oldName, newName], properties: {oldName: {type: string}, newName: {type: string}}}
     TagsStats:
       type: object
       required: [tags]

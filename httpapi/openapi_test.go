@@ -230,10 +230,18 @@ func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
 	}
 	fields["decodeCreate"] = append(fields["decodeCreate"], fields["appendCommon"]...)
 	fields["decodeNewShortURL"] = append(fields["decodeNewShortURL"], fields["editable"]...)
+	fields["appendCommon"] = append(fields["appendCommon"], fields["decodeUpdate"]...)
+	for _, function := range []string{"decodeBulk", "renameTag", "deleteTag"} {
+		fields[function] = append(fields[function], fields["decode"]...)
+	}
+	fields["bulkUpdate"] = append(fields["bulkUpdate"], fields["decodeBulk"]...)
+	delete(fields, "decodeUpdate")
+	delete(fields, "decode")
 	for function, schema := range map[string]string{
 		"decodeTake": "TakeKeys", "returnKeys": "ReturnKeys", "decodeCreate": "NewLink", "readBatch": "LineExtras", "appendCommon": "LinkChanges",
 		"decodeKeyspace": "NewKeyspace", "updateKeyspace": "KeyspaceChanges", "joinNode": "NewNode", "transferLeader": "Transfer", "setClock": "SetClock", "decodeToken": "NewToken",
 		"decodeNewShortURL": "NewShortUrl", "editable": "ShortUrlChanges", "decodeBulk": "BulkDelete",
+		"bulkUpdate": "BulkUpdate", "renameTag": "TagRename", "deleteTag": "TagDelete", "shlinkRenameTag": "TagNames",
 	} {
 		properties := specificationFor(t).specified.Components.Schemas[schema].Value.Properties
 		wantSame(t, "schema "+schema, "has", slices.Collect(maps.Keys(properties)), fields[function])

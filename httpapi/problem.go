@@ -60,6 +60,7 @@ var (
 	kindWatchGone   = newKind(http.StatusGone, "watch_gone", "These changes are no longer available")
 
 	kindAliasTaken     = newKind(http.StatusConflict, "alias_taken", "The alias is already in use")
+	kindLinkChanged    = newKind(http.StatusConflict, "link_changed", "The link was changed in the meantime")
 	kindKeyNotTaken    = newKind(http.StatusConflict, "key_not_taken", "The key was not taken, or was retired")
 	kindKeyBound       = newKind(http.StatusConflict, "key_bound", "The key is or was bound to a link")
 	kindNotReturnable  = newKind(http.StatusConflict, "not_returnable", "A key cannot be returned")
@@ -87,6 +88,7 @@ var (
 	kindInternal          = newKind(http.StatusInternalServerError, "internal", "Internal error")
 	kindNoLeader          = newKind(http.StatusServiceUnavailable, "no_leader", "The cluster has no leader")
 	kindBusy              = newKind(http.StatusServiceUnavailable, "busy", "Busy")
+	kindIndexBuilding     = newKind(http.StatusServiceUnavailable, "index_building", "The index for this list is being built")
 	kindDiskFull          = newKind(http.StatusServiceUnavailable, "disk_full", "Too little disk space for writes; reads still work")
 	kindWrongClock        = newKind(http.StatusServiceUnavailable, "wrong_clock", "The leader's clock is wrong; reads still work")
 	kindStopped           = newKind(http.StatusServiceUnavailable, "stopped", "This node is stopping or has stopped")
@@ -104,6 +106,7 @@ type problem struct {
 	request string // id of a request with an unknown outcome
 	wait    int    // seconds until the client may retry; 0: unknown
 	link    *linkJSON
+	percent *int   // of an index that is being built
 	slug    string // the alias that is taken, for Shlink's API
 }
 
@@ -133,6 +136,7 @@ type problemJSON struct {
 	Code    string `json:"code"`
 	Request string `json:"request,omitempty"`
 	Line    int    `json:"line,omitempty"`
+	Percent *int   `json:"progress,omitempty"`
 
 	Link            *linkJSON `json:"link,omitempty"`            // see earlier
 	InvalidElements []string  `json:"invalidElements,omitempty"` // this and the following only in Shlink's API
@@ -153,7 +157,7 @@ func (p *problem) asJSON() problemJSON {
 		Title:  p.kind.title,
 		Status: p.kind.status,
 		Detail: p.detail,
-		Code:   p.kind.code, Request: p.request, Link: p.link,
+		Code:   p.kind.code, Request: p.request, Link: p.link, Percent: p.percent,
 	}
 }
 

@@ -45,7 +45,9 @@ func readParams(r *http.Request, names ...string) (url.Values, error) {
 // queryNames are the parameters of the routes under /v1. All GET routes also accept consistency.
 var queryNames = map[string][]string{
 	"GET /v1/keys/:key":              {"keyspace"},
-	"GET /v1/links":                  {"limit", "cursor", "tag", "q"},
+	"GET /v1/links":                  {"limit", "cursor", "order", "tag", "q", "search", "owner", "created_since", "created_before", "state", "include"},
+	"DELETE /v1/links/:key":          {"if_version"},
+	"GET /v1/tags":                   {"limit", "cursor", "q"},
 	"GET /v1/watch":                  {"after"},
 	"GET /v1/keyspaces/:name/unused": {"limit", "cursor"},
 	"GET /v1/keyspaces/:name/used":   {"limit", "cursor"},
@@ -64,7 +66,7 @@ func (r route) checkQuery(request *http.Request) error {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(query)) {
-		if len(query[name]) > 1 && name != "floor" {
+		if len(query[name]) > 1 && name != "floor" && name != "tag" {
 			return invalidf("parameter %s is given twice", name)
 		}
 	}

@@ -34,7 +34,7 @@ func TestQueriesAreReadStrictly(t *testing.T) {
 			send(t, s, method, path+"?limt=5", "").wantProblem(400, "invalid_request", append(known, `unknown parameter "limt"`)...)
 		}
 		for _, name := range known {
-			if name != "floor" { // once per key space
+			if name != "floor" && name != "tag" { // these are lists
 				send(t, s, r.method, path+"?"+name+"=local&"+name+"=local", "").wantProblem(400, "invalid_request", name+" is given twice")
 			}
 		}

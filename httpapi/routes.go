@@ -45,10 +45,15 @@ func (s *Server) apiRoutes() []route {
 		{http.MethodGet, "/v1/links", read, s.listLinks},
 		{http.MethodPost, "/v1/links/batch", write, s.createBatch},
 		{http.MethodPost, "/v1/links/bulk/delete", write, s.bulkDelete},
+		{http.MethodPost, "/v1/links/bulk/update", write, s.bulkUpdate},
 		{http.MethodGet, "/v1/links/:key", read, s.getLink},
 		{http.MethodGet, "/v1/links/:key/stats", read, s.linkStats},
 		{http.MethodPatch, "/v1/links/:key", write, s.updateLink},
 		{http.MethodDelete, "/v1/links/:key", write, s.deleteLink},
+
+		{http.MethodGet, "/v1/tags", read, s.listTags},
+		{http.MethodPost, "/v1/tags/rename", write, s.renameTag},
+		{http.MethodPost, "/v1/tags/delete", write, s.deleteTag},
 
 		{http.MethodGet, "/v1/watch", read, s.watchLinks},
 

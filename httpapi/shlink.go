@@ -31,7 +31,6 @@ func isShlink(path string) bool { return strings.HasPrefix(path, "/rest/") }
 func (s *Server) shlinkRoutes() []route {
 	const (
 		visits = "kgs counts visits and does not store them individually; GET /v1/links/{key}/stats returns the counts by day, referrer, browser and system"
-		tags   = "tags can only be changed link by link: PATCH /rest/v3/short-urls/{shortCode}"
 		rules  = "a kgs link has one target and no redirect rules"
 		domain = "kgs does not redirect requests for links that do not exist"
 	)
@@ -49,8 +48,8 @@ func (s *Server) shlinkRoutes() []route {
 		{http.MethodGet, "/tags", read, s.shlinkTags},
 		{http.MethodGet, "/tags/stats", read, s.shlinkTagStats},
 		{http.MethodGet, "/tags/:tag/visits", read, unsupported(visits)},
-		{http.MethodPut, "/tags", write, unsupported(tags)},
-		{http.MethodDelete, "/tags", write, unsupported(tags)},
+		{http.MethodPut, "/tags", write, s.shlinkRenameTag},
+		{http.MethodDelete, "/tags", write, s.shlinkDeleteTags},
 
 		{http.MethodGet, "/visits", read, s.visitsOverview},
 		{http.MethodGet, "/visits/non-orphan", read, unsupported(visits)},

@@ -97,7 +97,7 @@ func TestPHPSDK(t *testing.T) {
 	}
 	ask(t, s, "DELETE", root+"/slug", `[]`, json).wantStatus(204)
 
-	ask(t, s, "DELETE", "/rest/v3/tags?tags%5B0%5D=a&tags%5B1%5D=b", `[]`, json).wantShlink(501, "urn:kgs:problem:not_supported")
+	ask(t, s, "DELETE", "/rest/v3/tags?tags%5B0%5D=a&tags%5B1%5D=b", `[]`, json).wantStatus(204)
 	ask(t, s, "GET", root+"/slug/visits?startDate=2026-01-01T00%3A00%3A00%2B00%3A00&excludeBots=true&page=1&itemsPerPage=1000", "").wantShlink(501, "urn:kgs:problem:not_supported")
 	ask(t, s, "GET", root+"/slug/redirect-rules", "").wantShlink(404, "short-url-not-found")
 }

@@ -16,8 +16,8 @@ import (
 )
 
 // shlinkWalk is how many links one request may read. Shlink's lists have numbered pages, any order and
-// totals. kgs has no index for these, so it reads all links before a page. For an order other than by short
-// code, or for the visits of a tag or of all links, it reads all matching links. Requests that would exceed
+// totals. kgs has no index of page numbers, so it reads all links before a page. For an order without an
+// index, or for the visits of a tag or of all links, it reads all matching links. Requests that would exceed
 // the limit are refused. Reading 100,000 links takes about 0.06 s of CPU time, or 0.35 s with their visits.
 const shlinkWalk = 100_000
 
@@ -36,13 +36,13 @@ const walkWriteTimeout = 30 * time.Second
 
 var (
 	errLongWalk = refusef(kindNotSupported,
-		"this request would read more than %d links: filter by tags[] and order by shortCode-ASC, or use GET /v1/links, which has cursors", shlinkWalk)
+		"this request would read more than %d links: filter by tags[] and order by shortCode-ASC, dateCreated-DESC or visits-DESC, or use GET /v1/links, which has cursors", shlinkWalk)
 	errDeepPage = refusef(kindNotSupported, "pages end at item %d: filter the list, or use GET /v1/links, which has cursors", maxItems)
 )
 
 // walk reads links for one request, within its limits.
 type walk struct {
-	links LinkService
+	links func(context.Context, cluster.Level, fsm.LinkQuery) (cluster.LinkPage, error)
 	ctx   context.Context
 	level cluster.Level // of the next page: Local after the first one, which has made this node current
 	left  int           // links that may still be read
@@ -58,7 +58,7 @@ func (s *Server) newWalk(ctx context.Context, c echo.Context, level cluster.Leve
 	take := func() (func(), error) {
 		return s.takeSlot(ctx, c, s.walks, "requests that read many links; try another node")
 	}
-	return &walk{links: s.service, ctx: ctx, level: level, take: take, left: shlinkWalk + 1} // one more shows whether there are more
+	return &walk{links: s.service.Links, ctx: ctx, level: level, take: take, left: shlinkWalk + 1} // one more shows whether there are more
 }
 
 // end releases the slot.
@@ -86,7 +86,7 @@ func (w *walk) step() (err error) {
 	return err
 }
 
-// each calls visit for the links that match a query, in the order of their keys, until visit returns false.
+// each calls visit for the links that match a query, in the order of w.links, until visit returns false.
 // With a text filter, the service may read many more links than it returns. Such a walk uses the largest page
 // size, and charges each page to its budget ten times.
 func (w *walk) each(q fsm.LinkQuery, visit func(fsm.KeyedLink) bool) error {
@@ -98,7 +98,7 @@ func (w *walk) each(q fsm.LinkQuery, visit func(fsm.KeyedLink) bool) error {
 		if err := w.step(); err != nil {
 			return err
 		}
-		page, err := w.links.Links(w.ctx, w.level, q)
+		page, err := w.links(w.ctx, w.level, q)
 		if err != nil {
 			return err
 		}
@@ -222,6 +222,37 @@ func (f *listFilter) find(s *Server, w *walk, p pageNumber) (page []countedLink,
 	return pageOf(p, first), total, whole, nil
 }
 
+// findIndexed is find through the index of the order, if there is one. Filtered lists of a cluster that find can
+// read completely do without it, because their total is then exact.
+func (f *listFilter) findIndexed(s *Server, w *walk, p pageNumber) (page []countedLink, total int, whole bool, err error) {
+	if f.indexed.Order == fsm.ByKey || len(f.tags) > 1 {
+		return f.find(s, w, p)
+	}
+	if f.filters() {
+		if counts, err := s.service.Counts(w.ctx, cluster.Local); err != nil || counts.Links <= shlinkWalk {
+			return f.find(s, w, p)
+		}
+	}
+	sorted, unused := *f, *w
+	sorted.order = nil
+	w.links = func(ctx context.Context, level cluster.Level, from fsm.LinkQuery) (cluster.LinkPage, error) {
+		q := f.indexed
+		q.Tags, q.Texts, q.After, q.Limit = f.tags, []string{f.text}, from.After, from.Limit
+		list, err := s.list(ctx, level, q)
+		return cluster.LinkPage{Links: list.Links, Next: list.Next}, err
+	}
+	page, total, whole, indexErr := sorted.find(s, w, p)
+	if indexErr == nil {
+		return page, total, whole, nil
+	}
+	w.end()
+	*w = unused
+	if page, total, whole, err = f.find(s, w, p); errors.Is(err, errLongWalk) && errors.Is(indexErr, fsm.ErrIndexBuilding) {
+		err = indexErr
+	}
+	return page, total, whole, err
+}
+
 func (s *Server) countVisits(ctx context.Context, links []countedLink) (err error) {
 	for i := range links {
 		if links[i].visits, err = s.visitsHere(ctx, links[i].Key); err != nil {
@@ -258,7 +289,7 @@ func (s *Server) listShortURLs(ctx context.Context, c echo.Context) error {
 	}
 	w := s.newWalk(ctx, c, level)
 	defer w.end()
-	page, total, whole, err := f.find(s, w, p)
+	page, total, whole, err := f.findIndexed(s, w, p)
 	if err != nil {
 		return err
 	}

@@ -24,6 +24,8 @@ var shlinkKinds, shlinkProblems = func() (map[*kind]*kind, map[*problem]*kind) {
 	}
 	return kinds, map[*problem]*kind{
 		errNoToken:   of(kindUnauthorized, http.StatusUnauthorized, "missing-authentication", "Invalid authorization"),
+		errNoTag:     of(kindNotFound, http.StatusNotFound, "tag-not-found", "Tag not found"),
+		errTagExists: of(kindRefused, http.StatusConflict, "tag-conflict", "Tag conflict"),
 		errNoMercure: of(kindNotSupported, http.StatusNotImplemented, "mercure-not-configured", "Mercure integration not configured"),
 	}
 }()

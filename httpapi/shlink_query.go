@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -93,6 +94,7 @@ type listFilter struct {
 	keep     []func(*pb.Link) bool
 	order    func(a, b countedLink) int // nil: by key
 	byVisits bool
+	indexed  fsm.ListQuery // the order, if it has an index, and the dates
 }
 
 func byKey(a, b countedLink) int { return strings.Compare(a.Key, b.Key) }
@@ -108,6 +110,9 @@ var shlinkOrders = map[string]func(a, b countedLink) int{
 		return cmp.Compare(a.visits.GetVisits()-a.visits.GetBots(), b.visits.GetVisits()-b.visits.GetBots())
 	},
 }
+
+// indexedOrders have an index for the direction DESC.
+var indexedOrders = map[string]fsm.Order{"dateCreated": fsm.ByNewest, "visits": fsm.ByVisits}
 
 // earlierOrders are names from earlier versions of Shlink.
 var earlierOrders = map[string]string{"visitsCount": "visits", "visitCount": "visits", "originalUrl": "longUrl"}
@@ -132,6 +137,7 @@ func (f *listFilter) readOrder(text string) error {
 	f.byVisits = strings.HasSuffix(strings.ToLower(name), "visits")
 	switch {
 	case direction == "DESC":
+		f.indexed.Order = indexedOrders[name]
 		f.order = func(a, b countedLink) int { return cmp.Or(order(b, a), byKey(a, b)) }
 	case name != "shortCode":
 		f.order = func(a, b countedLink) int { return cmp.Or(order(a, b), byKey(a, b)) }
@@ -200,6 +206,11 @@ func (f *listFilter) readState(query url.Values, now int64) error {
 		}
 		if *at != 0 {
 			f.keep = append(f.keep, func(l *pb.Link) bool { return keep(l, *at) })
+			if second := *at / 1000 * 1000; name == "startDate" {
+				f.indexed.CreatedSince = second
+			} else {
+				f.indexed.CreatedBefore = second + 1000
+			}
 		}
 	}
 	for name, keep := range map[string]func(*pb.Link) bool{

@@ -67,9 +67,9 @@ type interruptedDeleter struct {
 	batches   int
 }
 
-func (n *interruptedDeleter) DeleteLinks(ctx context.Context, as string, keys []string) []cluster.Outcome {
+func (n *interruptedDeleter) ChangeLinks(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
 	if n.batches++; n.batches == 2 {
 		n.interrupt()
 	}
-	return n.Node.DeleteLinks(ctx, as, keys)
+	return n.Node.ChangeLinks(ctx, changes)
 }

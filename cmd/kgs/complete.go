@@ -76,7 +76,11 @@ func askTokens(ctx context.Context, s *session) (names []cobra.Completion, err e
 // keyspaceFlag adds the flag --keyspace.
 func (f *clientFlags) keyspaceFlag(cmd *cobra.Command, into *string) {
 	cmd.Flags().StringVar(into, "keyspace", "", "`NAME` of the key space (default \"default\")")
-	if err := cmd.RegisterFlagCompletionFunc("keyspace", f.complete(askKeyspaces)); err != nil {
+	completeFlag(cmd, "keyspace", f.complete(askKeyspaces))
+}
+
+func completeFlag(cmd *cobra.Command, name string, complete cobra.CompletionFunc) {
+	if err := cmd.RegisterFlagCompletionFunc(name, complete); err != nil {
 		panic(err) // the flag does not exist
 	}
 }

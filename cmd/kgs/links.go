@@ -15,7 +15,7 @@ import (
 func newLinks() *cobra.Command {
 	f := &clientFlags{}
 	return f.register(newGroup("links", "Create, show, change, delete, import and export short links",
-		newLinksCreate(f), newLinksGet(f), newLinksStats(f), newLinksUpdate(f), newLinksList(f), newLinksDelete(f),
+		newLinksCreate(f), newLinksGet(f), newLinksStats(f), newLinksUpdate(f), newLinksBulkUpdate(f), newLinksList(f), newLinksDelete(f),
 		newLinksImport(f), newLinksExport(f), newLinksWatch(f)))
 }
 
@@ -137,6 +137,7 @@ func newLinksUpdate(f *clientFlags) *cobra.Command {
 	var redirect, maxVisits int
 	var ttl, expiresAt, notBefore string
 	var forward bool
+	var version uint64
 	cmd := &cobra.Command{
 		Use:   "update KEY",
 		Short: "Change a link's target, title, tags, redirect or limits",
@@ -156,6 +157,7 @@ visit limit.`,
 	flags.StringVar(&notBefore, "not-before", "", "`TIME` before which the link does not redirect")
 	flags.IntVar(&maxVisits, "max-visits", 0, "number of redirects, counted from the link's creation, after which it stops working")
 	flags.BoolVar(&forward, "forward-query", false, "append the query of the request to the target URL, or not with --forward-query=false")
+	flags.Uint64Var(&version, "if-version", 0, "fail unless the link has this `VERSION`; a new link has 0")
 	update := func(change client.LinkChange) action {
 		return func(ctx context.Context, s *session, args []string) error {
 			link, err := s.UpdateLink(ctx, args[0], change)
@@ -182,6 +184,7 @@ visit limit.`,
 		if change == (client.LinkChange{}) {
 			return usageError(cmd, "nothing to change: give at least one of --url, --title, --tag, --redirect, --ttl, --expires-at, --not-before, --max-visits and --forward-query")
 		}
+		given(flags, "if-version", &change.IfVersion, &version)
 		return f.run(update(change))(cmd, args)
 	}
 	return cmd
@@ -191,74 +194,6 @@ visit limit.`,
 func given[T any](flags *pflag.FlagSet, name string, field **T, value *T) {
 	if flags.Changed(name) {
 		*field = value
-	}
-}
-
-func newLinksList(f *clientFlags) *cobra.Command {
-	var query client.LinkQuery
-	cmd := &cobra.Command{
-		Use:   "list",
-		Short: "List links, ordered by key",
-		Example: `  kgs links list --tag go
-  kgs links list --query go.dev --limit 1000 --format json`,
-		Args: wantArgs(),
-	}
-	list := f.run(func(ctx context.Context, s *session, _ []string) error {
-		page, err := s.collect(ctx, query)
-		if err != nil {
-			return err
-		}
-		err = s.out.print(page, func(t *table) {
-			t.head("KEY", "URL", "CREATED", "TAGS", "TITLE")
-			for _, link := range page.Links {
-				t.row(link.Key, free(link.URL), when(link.CreatedAt), free(strings.Join(link.Tags, ",")), free(link.Title))
-			}
-		})
-		if err == nil && page.NextCursor != "" && !s.out.json {
-			fmt.Fprintf(s.cmd.ErrOrStderr(), "there may be more: --cursor %s\n", page.NextCursor)
-		}
-		return err
-	})
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if query.Limit < 1 {
-			return usageError(cmd, "--limit %d: want 1 or more", query.Limit)
-		}
-		return list(cmd, args)
-	}
-	flags := cmd.Flags()
-	flags.IntVar(&query.Limit, "limit", 100, "maximum number of links; 'kgs links export' prints all")
-	flags.StringVar(&query.Cursor, "cursor", "", "continue after the previous list, which printed this cursor")
-	flags.StringVar(&query.Tag, "tag", "", "only links with this tag")
-	flags.StringVar(&query.Text, "query", "", "only links whose key, URL, title or tags contain this text")
-	return cmd
-}
-
-// maxPage is the maximum page size of the API.
-const maxPage = 1000
-
-// collect reads pages until it has query.Limit links or there are no more.
-func (s *session) collect(ctx context.Context, query client.LinkQuery) (client.LinkPage, error) {
-	all := client.LinkPage{Links: []client.Link{}}
-	var bar progress // only if one request is not enough
-	defer func() { bar.clear() }()
-	for want, pages := query.Limit, int64(0); ; pages++ {
-		query.Limit = min(want-len(all.Links), maxPage)
-		if query.Limit < 1 {
-			return all, nil
-		}
-		if pages == 1 {
-			bar = newProgress(s.cmd.ErrOrStderr(), -1)
-		}
-		bar.at(pages, fmt.Sprintf("searching: %s on %d pages", plural(len(all.Links), "link"), pages))
-		page, err := s.ListLinks(ctx, query)
-		if err != nil {
-			return all, err
-		}
-		all.Links = append(all.Links, page.Links...)
-		all.NextCursor, query.Cursor = page.NextCursor, page.NextCursor
-		if page.NextCursor == "" {
-			return all, nil
-		}
 	}
 }
 
@@ -289,6 +224,9 @@ func (s *session) printLink(link client.Link) error {
 		}
 		if link.ForwardQuery {
 			t.row("query", "forwarded")
+		}
+		if link.Version != 0 {
+			t.row("version", link.Version)
 		}
 	})
 }

@@ -62,6 +62,7 @@ func exportLinks(ctx context.Context, s *session, to string, textKeys bool) erro
 		}
 		bar.clear()
 		for _, link := range page.Links {
+			link.Version = 0 // means nothing elsewhere, and earlier builds could not import it
 			if err := write(link); err != nil {
 				return local(err)
 			}

@@ -236,6 +236,7 @@ var advice = map[string]string{
 	"not_owner":          "set a token of its owner or of an admin with --token or KGS_TOKEN",
 	"keyspace_not_found": "'kgs keyspace list' shows all key spaces",
 	"link_not_found":     "'kgs links list --query TEXT' finds links",
+	"link_changed":       "'kgs links get KEY' shows the link as it is now",
 	"token_not_found":    "'kgs token list' shows the ids",
 	"node_not_found":     "'kgs cluster status' shows the members",
 	"alias_taken":        "choose another alias, or leave out --alias",

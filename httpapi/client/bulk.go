@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"time"
@@ -15,6 +16,14 @@ type LinkFilter struct {
 	CreatedBefore time.Time `json:"created_before,omitzero"`
 	Expired       *bool     `json:"expired,omitempty"` // whether the link's ExpiresAt has passed
 	All           bool      `json:"all,omitempty"`
+
+	// As in LinkQuery.
+	Search       string    `json:"search,omitempty"`
+	State        string    `json:"state,omitempty"`
+	CreatedSince time.Time `json:"created_since,omitzero"`
+	Tags         *[]string `json:"tags,omitempty"`
+	// Keys selects up to 1,000 links. An empty list is refused.
+	Keys *[]string `json:"keys,omitempty"`
 }
 
 // Bulk describes a bulk action.
@@ -36,15 +45,43 @@ type BulkResult struct {
 	// Newest is the latest creation time among the links that a dry run counted. A CreatedBefore of one
 	// millisecond later spares the links that are created afterwards.
 	Newest time.Time `json:"newest,omitzero"`
+	// Failed counts the matching links that could not be changed. Failure gives the reason for the first.
+	Failed  int    `json:"failed,omitempty"`
+	Failure string `json:"failure,omitempty"`
+}
+
+// BulkChange describes changes to many links.
+type BulkChange struct {
+	AddTags    []string `json:"add_tags,omitempty"`
+	RemoveTags []string `json:"remove_tags,omitempty"`
+	ExpiresAt  *string  `json:"expires_at,omitempty"` // RFC 3339; "" removes the limit
+	TTL        *string  `json:"ttl,omitempty"`        // instead of ExpiresAt, from the change of each link on
+}
+
+// bulkBody has the fields of all bulk actions.
+type bulkBody struct {
+	Bulk
+	BulkChange
+	To string `json:"to,omitempty"`
 }
 
 // DeleteLinks deletes all links that match a filter, in steps of about a second. Config.Timeout applies to each
 // step. The deletion is not atomic: after an error, the result says how far it got. Call DeleteLinks again to
 // delete the rest; the result's cursor saves searching the same links again.
 func (c *Client) DeleteLinks(ctx context.Context, b Bulk) (BulkResult, error) {
+	return c.bulk(ctx, "/v1/links/bulk/delete", bulkBody{Bulk: b})
+}
+
+// UpdateLinks changes all links that match a filter, in steps like DeleteLinks. Concurrent edits are kept.
+func (c *Client) UpdateLinks(ctx context.Context, b Bulk, change BulkChange) (BulkResult, error) {
+	return c.bulk(ctx, "/v1/links/bulk/update", bulkBody{Bulk: b, BulkChange: change})
+}
+
+// bulk runs all steps of an action.
+func (c *Client) bulk(ctx context.Context, path string, b bulkBody) (BulkResult, error) {
 	total := BulkResult{NextCursor: b.Cursor}
 	for {
-		if err := c.bulkStep(ctx, "/v1/links/bulk/delete", b, &total); err != nil {
+		if err := c.bulkStep(ctx, path, b, &total); err != nil {
 			return total, err
 		}
 		if b.Progress != nil {
@@ -57,7 +94,7 @@ func (c *Client) DeleteLinks(ctx context.Context, b Bulk) (BulkResult, error) {
 }
 
 // bulkStep runs one step and adds its result to total.
-func (c *Client) bulkStep(ctx context.Context, path string, b Bulk, total *BulkResult) error {
+func (c *Client) bulkStep(ctx context.Context, path string, b bulkBody, total *BulkResult) error {
 	call, err := jsonCall(http.MethodPost, path, b)
 	if err != nil {
 		return err
@@ -76,6 +113,7 @@ func (c *Client) bulkStep(ctx context.Context, path string, b Bulk, total *BulkR
 		return err
 	}
 	total.Count, total.Skipped, total.NextCursor = total.Count+step.Count, total.Skipped+step.Skipped, step.NextCursor
+	total.Failed, total.Failure = total.Failed+step.Failed, cmp.Or(total.Failure, step.Failure)
 	if step.Newest.After(total.Newest) {
 		total.Newest = step.Newest
 	}

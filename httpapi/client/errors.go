@@ -30,6 +30,8 @@ type Error struct {
 	Request string `json:"request"` // id of the request, for outcome_unknown
 	Line    int    `json:"line"`    // line of a batch, from 1; otherwise 0
 	Node    string `json:"-"`       // the node that responded
+	// Progress is how much of the index is built, in percent, with CodeIndexBuilding.
+	Progress int `json:"progress,omitempty"`
 	// RetryAfter is how long the node asks the client to wait; 0 if it does not say.
 	RetryAfter time.Duration `json:"-"`
 
@@ -66,7 +68,9 @@ func (e *Error) limited() bool {
 }
 
 // burdened reports whether the node is busy, so that new connections would make it worse.
-func (e *Error) burdened() bool { return e.limited() || e.Code == CodeBusy }
+func (e *Error) burdened() bool {
+	return e.limited() || e.Code == CodeBusy || e.Code == CodeIndexBuilding
+}
 
 // unclear reports whether the response leaves open whether the request took effect. It may come from a proxy.
 func (e *Error) unclear() bool {

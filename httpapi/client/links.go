@@ -51,6 +51,9 @@ type LinkChange struct {
 	MaxVisits *int    `json:"max_visits,omitempty"` // 0 removes the limit
 
 	ForwardQuery *bool `json:"forward_query,omitempty"`
+
+	// IfVersion makes the change fail with CodeLinkChanged if the link has another Version.
+	IfVersion *uint64 `json:"if_version,omitempty"`
 }
 
 // Link is a stored link.
@@ -68,9 +71,11 @@ type Link struct {
 	NotBefore    time.Time `json:"not_before,omitzero"`
 	MaxVisits    int       `json:"max_visits,omitempty"`
 	ForwardQuery bool      `json:"forward_query,omitempty"`
-	Owner        string    `json:"owner,omitempty"`  // name or id of the token that created the link
-	Visits       int       `json:"visits,omitempty"` // only counted here if MaxVisits is set
-	Meta         Meta      `json:"-"`                // of the mutation that returned the link
+	Owner        string    `json:"owner,omitempty"`        // name or id of the token that created the link
+	Visits       int       `json:"visits,omitempty"`       // only counted here if MaxVisits is set
+	Version      uint64    `json:"version,omitempty"`      // each edit adds 1
+	TotalVisits  *int      `json:"total_visits,omitempty"` // only with LinkQuery.WithVisits
+	Meta         Meta      `json:"-"`                      // of the mutation that returned the link
 }
 
 // CreateLink stores a link.
@@ -95,8 +100,17 @@ func (c *Client) mutateLink(ctx context.Context, method, path string, body any, 
 
 // DeleteLink deletes a link. Its key is never issued again.
 func (c *Client) DeleteLink(ctx context.Context, key string, opts ...Option) error {
+	return c.deleteLink(ctx, key, nil, opts)
+}
+
+// DeleteLinkIfVersion is DeleteLink, but fails with CodeLinkChanged if the link has another Version.
+func (c *Client) DeleteLinkIfVersion(ctx context.Context, key string, version uint64, opts ...Option) error {
+	return c.deleteLink(ctx, key, url.Values{"if_version": {strconv.FormatUint(version, 10)}}, opts)
+}
+
+func (c *Client) deleteLink(ctx context.Context, key string, query url.Values, opts []Option) error {
 	_, err := c.do(ctx, &call{
-		method: http.MethodDelete, path: linkPath(key),
+		method: http.MethodDelete, path: linkPath(key), query: query,
 		idempotencyKey: keyOr(apply(opts).idempotencyKey),
 	})
 	return err
@@ -142,12 +156,65 @@ func (c *Client) LinkStats(ctx context.Context, key string, opts ...Option) (Lin
 	return stats, err
 }
 
-// LinkQuery selects a page of links, ordered by key.
+// The orders of a list. The first calls for an order in a large cluster may fail with CodeIndexBuilding.
+const (
+	OrderKey     = "key"
+	OrderNewest  = "newest"
+	OrderUpdated = "updated" // latest edit or creation first
+	OrderVisits  = "visits"  // most visits first
+)
+
+// The states of a link.
+const (
+	LinkActive    = "active"
+	LinkScheduled = "scheduled" // before NotBefore
+	LinkExpired   = "expired"
+	LinkUsedUp    = "used_up" // has reached MaxVisits
+)
+
+// LinkQuery selects a page of links. A link must meet all conditions that are set.
 type LinkQuery struct {
 	Limit  int    // 1 to 1000; default: 100
 	Cursor string // NextCursor of the previous page; "": the first page
 	Tag    string // only links with this tag
 	Text   string // only links with this text in their key, URL, title or tags
+
+	Order         string    // default: OrderKey
+	Tags          *[]string // only links with all these tags
+	Search        string    // words in any order, or a short URL
+	Owner         string
+	State         string // such as LinkActive
+	CreatedSince  time.Time
+	CreatedBefore time.Time
+
+	WithTotal  bool // sets LinkPage.Total
+	WithVisits bool // sets Link.TotalVisits
+}
+
+func (q LinkQuery) values() url.Values {
+	query := pageQuery(q.Limit, q.Cursor)
+	var include []string
+	if q.WithTotal {
+		include = append(include, "total")
+	}
+	if q.WithVisits {
+		include = append(include, "visits")
+	}
+	for name, value := range map[string]string{"tag": q.Tag, "q": q.Text, "order": q.Order, "search": q.Search,
+		"owner": q.Owner, "state": q.State, "include": strings.Join(include, ",")} {
+		if value != "" {
+			query.Set(name, value)
+		}
+	}
+	for name, at := range map[string]time.Time{"created_since": q.CreatedSince, "created_before": q.CreatedBefore} {
+		if !at.IsZero() {
+			query.Set(name, at.Format(time.RFC3339Nano))
+		}
+	}
+	if q.Tags != nil {
+		query["tag"] = append(query["tag"], *q.Tags...)
+	}
+	return query
 }
 
 // LinkPage is a page of links. It may be short or even empty before the last page.
@@ -155,6 +222,9 @@ type LinkPage struct {
 	Links      []Link `json:"links"`
 	NextCursor string `json:"next_cursor"` // "" on the last page
 	Index      uint64 `json:"-"`           // the page shows all changes up to this log index; see Watch
+
+	Total      *int `json:"total,omitempty"`       // the links on all pages; only with LinkQuery.WithTotal
+	TotalExact bool `json:"total_exact,omitempty"` // false if Total is an estimate
 }
 
 // WatchAfter returns the position from which a watch delivers all changes that the page may lack.
@@ -166,14 +236,7 @@ func (c *Client) ListLinks(ctx context.Context, q LinkQuery, opts ...Option) (Li
 }
 
 func (c *Client) getLinkPage(ctx context.Context, q LinkQuery, opts []Option) (*answer, error) {
-	query := pageQuery(q.Limit, q.Cursor)
-	if q.Tag != "" {
-		query.Set("tag", q.Tag)
-	}
-	if q.Text != "" {
-		query.Set("q", q.Text)
-	}
-	return c.get(ctx, "/v1/links", query, opts)
+	return c.get(ctx, "/v1/links", q.values(), opts)
 }
 
 func decodeLinkPage(got *answer, err error) (LinkPage, error) {

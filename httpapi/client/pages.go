@@ -8,7 +8,7 @@ import (
 	"sync"
 )
 
-// Links returns all links that match q, ordered by key. It reads pages as the loop needs them; see LinkPages. An
+// Links returns all links that match q, in its order. It reads pages as the loop needs them; see LinkPages. An
 // error ends the sequence.
 func (c *Client) Links(ctx context.Context, q LinkQuery, opts ...Option) iter.Seq2[Link, error] {
 	return func(yield func(Link, error) bool) {

@@ -155,6 +155,10 @@ func (n *Node) Tags(ctx context.Context, l cluster.Level, after string, limit in
 	return []string{"t"}, n.enter(ctx, "Tags", l, after, limit)
 }
 
+func (n *Node) TagCounts(ctx context.Context, l cluster.Level, q fsm.TagQuery) ([]fsm.NamedCount, string, error) {
+	return []fsm.NamedCount{{Name: "t", Count: 77}}, "", n.enter(ctx, "TagCounts", l, q)
+}
+
 func (n *Node) Counts(ctx context.Context, l cluster.Level) (cluster.Counts, error) {
 	return cluster.Counts{Links: 77, Misses: n.Misses}, n.enter(ctx, "Counts", l)
 }

@@ -61,7 +61,7 @@ func openJSON(l *lineReader, start []byte, o Options) (*File, error) {
 
 // ownMembers are the members of importedLink.
 var ownMembers = []string{"url", "alias", "title", "tags", "redirect", "expires_at", "not_before", "max_visits", "forward_query",
-	"key", "short_url", "created_at", "updated_at", "visits", "owner", ReasonColumn}
+	"key", "short_url", "created_at", "updated_at", "visits", "owner", "version", "total_visits", ReasonColumn}
 
 // isOwn reports whether the members are those of a kgs link. An object with ttl or keyspace counts as one, so
 // that parseLink refuses these members; otherwise they would be ignored.

@@ -63,6 +63,8 @@ type importedLink struct {
 	UpdatedAt json.RawMessage `json:"updated_at"`
 	Visits    jsonCount       `json:"visits"`
 	Owner     json.RawMessage `json:"owner"`
+	Version   json.RawMessage `json:"version"`
+	AllVisits json.RawMessage `json:"total_visits"`
 	Reason    json.RawMessage `json:"reason"` // why an earlier import refused the link
 }
 

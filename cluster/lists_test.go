@@ -1,0 +1,151 @@
+package cluster_test
+
+import (
+	"context"
+	"fmt"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi"
+	"github.com/kgs-cluster/kgs/test/harness"
+)
+
+// wantResponse sends "METHOD TARGET [BODY]" to a front end of the node. Status and body must contain want.
+func wantResponse(t *testing.T, node httpapi.Service, request, want string) {
+	t.Helper()
+	server, err := httpapi.New(httpapi.Config{Service: node})
+	if err != nil {
+		t.Fatal(err)
+	}
+	parts := append(strings.Fields(request), "")
+	w, r := httptest.NewRecorder(), httptest.NewRequest(parts[0], parts[1], strings.NewReader(parts[2]))
+	r.Header.Set("X-Kgs-Timeout", "30s")
+	server.ServeHTTP(w, r)
+	if got := fmt.Sprint(w.Code, w.Body); !strings.Contains(got, want) {
+		t.Errorf("%s: %.300s, want %s", request, got, want)
+	}
+}
+
+func createTagged(t *testing.T, n *cluster.Node, links int, tags ...string) {
+	t.Helper()
+	requests := make([]cluster.CreateRequest, links)
+	for i := range requests {
+		requests[i].Create = &pb.CreateLink{Alias: fmt.Sprint("link-", i), Link: &pb.Link{Url: "https://a.example/", Owner: "ann", Tags: tags}}
+	}
+	for _, o := range n.CreateLinks(t.Context(), requests) {
+		if o.Err != nil {
+			t.Fatal(o.Err)
+		}
+	}
+}
+
+// The next leader completes an index without another request.
+func TestIndexBuildSurvivesTheLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var delay atomic.Int64
+		c := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.SlowApplies(func() { time.Sleep(time.Duration(delay.Load())) }) })
+		leader := c.WaitLeader()
+		node := c.Node(c.Followers(leader)[0])
+		createTagged(t, node, 1200, strings.Split("abcdefghijklmnop", "")...) // six steps
+		delay.Store(int64(400 * time.Millisecond))
+		wantResponse(t, node, "GET /v1/tags", `"code":"index_building","progress":`)
+		c.Kill(leader)
+		complete := func() bool {
+			left, err := node.Machine().IncompleteIndexes()
+			return err == nil && len(left) == 0
+		}
+		if delay.Store(0); complete() {
+			t.Fatal("the leader died after the build")
+		}
+		wantResponse(t, node, "DELETE /v1/links/link-0", "204")
+		harness.AwaitTrue(t, "the index is complete", complete)
+		c.Restart(leader)
+		c.WaitEqual(t)
+		wantResponse(t, c.Node(leader), "GET /v1/tags", `{"tag":"p","links":1199}`)
+	})
+}
+
+// interruptedChanger calls interrupt before each batch of changes.
+type interruptedChanger struct {
+	*cluster.Node
+	interrupt func()
+}
+
+func (n interruptedChanger) ChangeLinks(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
+	n.interrupt()
+	return n.Node.ChangeLinks(ctx, changes)
+}
+
+// The leader dies with a batch that it has not answered. Each link is still edited exactly once.
+func TestTagRenameSurvivesTheLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.SlowApplies(func() { time.Sleep(100 * time.Millisecond) }) })
+		leader, batches, killed := c.WaitLeader(), 0, make(chan struct{})
+		node := interruptedChanger{c.Node(c.Followers(leader)[0]), func() {
+			if batches++; batches == 2 {
+				time.AfterFunc(50*time.Millisecond, func() { c.Kill(leader); close(killed) })
+			}
+		}}
+		createTagged(t, node.Node, 500, "old")
+		wantResponse(t, node, "GET /v1/tags", `[{"tag":"old","links":500}]`)
+		wantResponse(t, node, `PUT /rest/v3/tags {"oldName":"old","newName":"new"}`, "204")
+		if batches < 2 {
+			t.Fatal("the leader did not die")
+		}
+		<-killed
+		c.Restart(leader)
+		c.WaitEqual(t)
+		wantResponse(t, c.Node(leader), "GET /v1/tags", `[{"tag":"new","links":500}]`)
+		links, _, err := node.Machine().Links(fsm.LinkQuery{Limit: 500})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, l := range links {
+			if l.Link.Version != 1 {
+				t.Fatalf("%v", l)
+			}
+		}
+	})
+}
+
+func TestListsDuringAnUpgrade(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		older := "n3"
+		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+			if cfg.NodeID == older {
+				cfg.KnowCommands(4)
+			}
+		})
+		node := c.Node("n1")
+		createTagged(t, node, 4, "old")
+		waiting := []string{"GET /v1/links?order=newest", "GET /v1/tags", `PATCH /v1/links/link-0 {"title":"t","if_version":0}`,
+			"DELETE /v1/links/link-1?if_version=0", `POST /v1/links/bulk/update {"all":true,"ttl":"1h"}`,
+			`POST /v1/tags/rename {"tag":"old","to":"new"}`}
+		for _, request := range waiting {
+			wantResponse(t, node, request, "upgrade_pending")
+		}
+		wantResponse(t, node, `POST /v1/links/bulk/delete {"keys":["link-3"]}`, `"count":1`)
+		wantResponse(t, node, "GET /v1/links?owner=ann&state=active&include=total,visits", `"total":3`)
+		wantResponse(t, node, "GET /rest/v3/short-urls?orderBy=dateCreated-DESC", `"totalItems":3`)
+
+		c.Stop(older)
+		older = ""
+		c.Run("n3")
+		harness.AwaitTrue(t, "the upgrade is complete", func() bool { return node.Machine().Version() == fsm.Version })
+		for _, request := range waiting {
+			want := "200 {"
+			if strings.HasPrefix(request, "DELETE") {
+				want = "204 "
+			}
+			wantResponse(t, node, request, want)
+		}
+		c.WaitEqual(t)
+	})
+}

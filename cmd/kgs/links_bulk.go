@@ -1,0 +1,193 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+func newLinksBulkUpdate(f *clientFlags) *cobra.Command {
+	var change client.BulkChange
+	var ttl, expiresAt string
+	cmd := &cobra.Command{
+		Use:   "bulk-update [KEY...]",
+		Short: "Change the tags or the expiry of many links",
+		Long: `Change up to 1,000 given links, or the links that match all filters, except those of other
+owners. With filters, the command counts the links and asks first; outside a terminal it
+needs --yes. Concurrent edits are kept. If it is interrupted, run it again.`,
+		Example: `  kgs links bulk-update golang go-doc --add-tag featured
+  kgs links bulk-update --tag spring-sale --add-tag archive --ttl 720h --yes`,
+	}
+	b := newBulkChange(func(c *client.Client, ctx context.Context, b client.Bulk) (client.BulkResult, error) {
+		return c.UpdateLinks(ctx, b, change)
+	})
+	b.registerFilters(cmd, f)
+	flags := cmd.Flags()
+	flags.StringArrayVar(&change.AddTags, "add-tag", nil, "a `TAG` to add; can be repeated")
+	flags.StringArrayVar(&change.RemoveTags, "remove-tag", nil, "a `TAG` to remove; can be repeated")
+	flags.StringVar(&ttl, "ttl", "", "how long the links are valid from now on, such as 24h")
+	flags.StringVar(&expiresAt, "expires-at", "", "`TIME` at which the links expire; \"\" for never")
+	cmd.Args = b.check
+	cmd.RunE = func(cmd *cobra.Command, keys []string) error {
+		given(flags, "ttl", &change.TTL, &ttl)
+		given(flags, "expires-at", &change.ExpiresAt, &expiresAt)
+		if len(change.AddTags)+len(change.RemoveTags) == 0 && change.TTL == nil && change.ExpiresAt == nil {
+			return usageError(cmd, "nothing to change: give at least one of --add-tag, --remove-tag, --ttl and --expires-at")
+		}
+		if len(keys) > 0 {
+			b.Keys, b.yes = &keys, true
+		}
+		return f.run(b.run)(cmd, nil)
+	}
+	return cmd
+}
+
+// bulkCall runs all steps of a bulk action.
+type bulkCall func(*client.Client, context.Context, client.Bulk) (client.BulkResult, error)
+
+// bulkCommand is a command that counts links, asks, and then changes or deletes them.
+type bulkCommand struct {
+	client.Bulk
+	call                 bulkCall
+	verb, done, question string
+
+	hasFilters, expired, yes bool
+}
+
+func newBulkChange(call bulkCall) *bulkCommand {
+	return &bulkCommand{call: call, verb: "change", done: "changed", question: "Change them?"}
+}
+
+func (b *bulkCommand) register(flags *pflag.FlagSet) {
+	flags.BoolVar(&b.DryRun, "dry-run", false, "only count the links that match")
+	flags.StringVar(&b.Cursor, "cursor", "", "continue an interrupted run, which printed this cursor")
+	flags.BoolVarP(&b.yes, "yes", "y", false, "do not ask for confirmation")
+}
+
+func (b *bulkCommand) registerFilters(cmd *cobra.Command, f *clientFlags) {
+	flags := cmd.Flags()
+	flags.StringVar(&b.Tag, "tag", "", "only links with this `TAG`")
+	f.filterFlags(cmd, &b.LinkFilter)
+	flags.BoolVar(&b.expired, "expired", false, "only links that have expired")
+	flags.BoolVar(&b.All, "all", false, "all links")
+	b.register(flags)
+	b.hasFilters = true
+	for _, name := range valueFilters {
+		flag := flags.Lookup(name)
+		flag.Value = &countedValue{Value: flag.Value}
+	}
+}
+
+// valueFilters are the filter flags that take a value.
+var valueFilters = []string{"tag", "query", "search", "owner", "state", "created-since", "created-before"}
+
+// countedValue counts how often a flag is given. pflag silently keeps the last value.
+type countedValue struct {
+	pflag.Value
+	times int
+}
+
+func (v *countedValue) Set(text string) error {
+	v.times++
+	return v.Value.Set(text)
+}
+
+// check completes the filter, and refuses a command line that could affect more than its author meant.
+func (b *bulkCommand) check(cmd *cobra.Command, keys []string) error {
+	given(cmd.Flags(), "expired", &b.Expired, &b.expired)
+	for _, name := range valueFilters {
+		switch v := cmd.Flags().Lookup(name).Value.(*countedValue); {
+		case v.times > 1:
+			return usageError(cmd, "--%s can be given only once", name)
+		case v.times == 1 && v.String() == "":
+			return usageError(cmd, "--%s is empty", name)
+		}
+	}
+	switch filtered := b.LinkFilter != (client.LinkFilter{All: b.All}); {
+	case len(keys) > 0 && (filtered || b.All || b.DryRun || b.Cursor != ""):
+		return usageError(cmd, "keys cannot be combined with filters, --all, --dry-run or --cursor")
+	case len(keys) == 0 && filtered == b.All:
+		return usageError(cmd, "want KEY..., or filters such as --tag, or --all")
+	}
+	return nil
+}
+
+func (b *bulkCommand) run(ctx context.Context, s *session, _ []string) error {
+	notes := s.cmd.ErrOrStderr()
+	if !b.DryRun && !b.yes && !s.interactive() {
+		return local(fmt.Errorf("nothing was %s: add --yes to %s the links, or --dry-run to count them", b.done, b.verb))
+	}
+	if b.DryRun || !b.yes {
+		found, err := b.send(ctx, s, true)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(notes, "would %s %s\n", b.verb, bulkCounts(found))
+		if b.DryRun || found.Count == 0 {
+			return b.print(s, found)
+		}
+		fmt.Fprint(notes, b.question+" [y/N] ")
+		if b.yes = readYes(ctx, s.cmd.InOrStdin()); !b.yes {
+			return local(errors.New("nothing was " + b.done))
+		}
+		if b.hasFilters { // the answer does not cover links that were created after the count
+			b.All, b.CreatedBefore = false, found.Newest.Add(time.Millisecond)
+		}
+	}
+	result, err := b.send(ctx, s, false)
+	switch {
+	case err == nil && !result.Undercounted:
+		fmt.Fprintf(notes, "%s %s\n", b.done, bulkCounts(result))
+	case err != nil && result.NextCursor != b.Cursor:
+		fmt.Fprintf(notes, "%s at least %s; to continue, add --cursor %s\n", b.done, bulkCounts(result), result.NextCursor)
+		s.printed = true
+	case result.Undercounted:
+		fmt.Fprintf(notes, "%s at least %s; the count lacks links whose answer was lost\n", b.done, bulkCounts(result))
+	}
+	if err != nil {
+		return err
+	}
+	return b.print(s, result)
+}
+
+// print prints the result for scripts that ask for JSON. It returns an error if some links failed.
+func (b *bulkCommand) print(s *session, r client.BulkResult) error {
+	if s.out.json {
+		if err := encodeLine(s.out.w, r); err != nil {
+			return local(err)
+		}
+	}
+	if r.Failed > 0 {
+		return fmt.Errorf("%s cannot be %s; the first is %s", plural(r.Failed, "link"), b.done, r.Failure)
+	}
+	return nil
+}
+
+// send runs all steps and shows their progress.
+func (b *bulkCommand) send(ctx context.Context, s *session, dryRun bool) (client.BulkResult, error) {
+	bar, began, bulk := newProgress(s.cmd.ErrOrStderr(), -1), time.Now(), b.Bulk
+	defer bar.clear()
+	bulk.DryRun = dryRun
+	bulk.Progress = func(r client.BulkResult) { bar.at(int64(r.Count), linkRate(r.Count, began)) }
+	result, err := b.call(s.Client, ctx, bulk)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		err = local(errors.New("interrupted"))
+	case client.HasCode(err, client.CodeNotFound):
+		err = fmt.Errorf("%w; upgrade the node to %s by filter", err, b.verb)
+	}
+	return result, err
+}
+
+func bulkCounts(r client.BulkResult) string {
+	if r.Skipped == 0 {
+		return plural(r.Count, "link")
+	}
+	return fmt.Sprintf("%s, but not %d of other owners", plural(r.Count, "link"), r.Skipped)
+}

@@ -1,0 +1,120 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/base64"
+	"net/http"
+	"strings"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+)
+
+var listOrders = map[string]fsm.Order{"key": fsm.ByKey, "newest": fsm.ByNewest, "updated": fsm.ByUpdated, "visits": fsm.ByVisits}
+
+// linkPage is a page of the list of links.
+type linkPage struct {
+	Links []linkJSON `json:"links"`
+	Total *uint64    `json:"total,omitempty"`
+	Exact *bool      `json:"total_exact,omitempty"`
+	Next  *string    `json:"next_cursor"` // null on the last page
+}
+
+// listLinks is GET /v1/links.
+func (s *Server) listLinks(ctx context.Context, c echo.Context) error {
+	r := c.Request()
+	level, err := readLevel(r)
+	if err != nil {
+		return err
+	}
+	q, err := s.readListQuery(r)
+	if err != nil {
+		return err
+	}
+	list, err := s.findLinks(ctx, level, q)
+	if err != nil {
+		return err
+	}
+	page := linkPage{Links: make([]linkJSON, len(list.Links)), Next: newListCursor(q.Order, list.Next)}
+	for i, l := range list.Links {
+		if page.Links[i] = s.newLinkJSON(r, l.Key, l.Link); q.WithVisits {
+			page.Links[i].TotalVisits = &list.Visits[i]
+		}
+	}
+	if q.WithTotal {
+		page.Total, page.Exact = &list.Total, &list.Exact
+	}
+	markMutation(c.Response().Header(), list.Index, false)
+	return respondJSON(c, http.StatusOK, page)
+}
+
+func (s *Server) readListQuery(r *http.Request) (q fsm.ListQuery, err error) {
+	query := r.URL.Query()
+	var known bool
+	if q.Order, known = listOrders[query.Get("order")]; !known && query.Has("order") {
+		return q, invalidf("order %.40q: want key, newest, updated or visits", query.Get("order"))
+	}
+	if q.Limit, err = pageLimit(query); err != nil {
+		return q, err
+	}
+	if q.After, err = decodeListCursor(q.Order, query.Get("cursor")); err != nil {
+		return q, err
+	}
+	for part := range strings.SplitSeq(query.Get("include"), ",") {
+		switch {
+		case part == "total":
+			q.WithTotal = true
+		case part == "visits":
+			q.WithVisits = true
+		case query.Has("include"):
+			return q, invalidf("include %.40q: want total, visits or total,visits", part)
+		}
+	}
+	q.LinkFilter, err = s.linkFilter(filterParams(query), r)
+	return q, err
+}
+
+// In other orders than by key, a cursor starts with its order. No key starts with such a byte.
+
+func newListCursor(order fsm.Order, next string) *string {
+	if order != fsm.ByKey && next != "" {
+		next = string([]byte{byte(order)}) + next
+	}
+	return newCursor(next)
+}
+
+func decodeListCursor(order fsm.Order, cursor string) (string, error) {
+	const head = 1 + 8 // order and rank
+	next, err := base64.RawURLEncoding.DecodeString(cursor)
+	switch {
+	case err != nil || len(next) == 0 || order == fsm.ByKey && next[0] > byte(fsm.ByVisits):
+		return decodeCursor(cursor)
+	case next[0] != byte(order):
+		return "", invalidf("cursor: it belongs to a list in another order")
+	case len(next) <= head || len(next) > head+maxKey:
+		return "", errCursor
+	}
+	return string(next[1:]), nil
+}
+
+// maxEmptyPages bounds how many empty pages of the service one request reads.
+const maxEmptyPages = 10
+
+// findLinks returns a page with at least one link, if it finds one within maxEmptyPages pages. If few links
+// match, the service may return empty pages before the last one. Index and total are those of the first.
+func (s *Server) findLinks(ctx context.Context, level cluster.Level, q fsm.ListQuery) (fsm.List, error) {
+	list, err := s.list(ctx, level, q)
+	isFirst := q.After == ""
+	for n := 1; err == nil && len(list.Links) == 0 && list.Next != "" && n < maxEmptyPages && ctx.Err() == nil; n++ {
+		var more fsm.List
+		q.After, q.WithTotal = list.Next, false
+		more, err = s.list(ctx, cluster.Local, q)
+		list.Links, list.Visits, list.Next = more.Links, more.Visits, more.Next
+	}
+	if list.Total = max(list.Total, uint64(len(list.Links))); isFirst && list.Next == "" {
+		list.Total, list.Exact = uint64(len(list.Links)), true
+	}
+	return list, err
+}

@@ -1,0 +1,211 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/harness"
+)
+
+// listedNode is a real node with the links a to d, which were created a minute apart.
+type listedNode struct {
+	*cluster.Node
+	t            *testing.T
+	s            *Server
+	beforeChange func()
+}
+
+func withListedNode(t *testing.T, test func(t *testing.T, n *listedNode)) {
+	specificationFor(t)
+	synctest.Test(t, func(t *testing.T) {
+		n := &listedNode{Node: harness.Start(t, 1, nil).Node("n1"), t: t, beforeChange: func() {}}
+		n.s = limitedServer(t, Config{Service: n, BaseURL: base})
+		for i, link := range []*pb.Link{
+			{Title: "Spring sale", Tags: []string{"x", "y"}, Owner: "ann"},
+			{Title: "Sale in spring", Tags: []string{"x"}, ExpiresAt: time.Now().Add(2 * time.Minute).UnixMilli()},
+			{Tags: []string{"y"}, Owner: "ann", NotBefore: lastTime},
+			{},
+		} {
+			link.Url = "https://target.example/a"
+			if err := n.CreateLinks(t.Context(), []cluster.CreateRequest{{Create: &pb.CreateLink{Alias: "abcd"[i : i+1], Link: link}}})[0].Err; err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Minute)
+		}
+		test(t, n)
+	})
+}
+
+func (n *listedNode) ChangeLinks(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
+	n.beforeChange()
+	return n.Node.ChangeLinks(ctx, changes)
+}
+
+// Counts pretends that Shlink's lists cannot read all links.
+func (n *listedNode) Counts(context.Context, cluster.Level) (cluster.Counts, error) {
+	return cluster.Counts{Links: shlinkWalk + 1}, nil
+}
+
+func (n *listedNode) send(method, target, body string) exchange {
+	n.t.Helper()
+	return send(n.t, n.s, method, target, body)
+}
+
+func (n *listedNode) page(query string) (page client.LinkPage) {
+	n.t.Helper()
+	if err := json.Unmarshal(n.send("GET", "/v1/links?"+query, "").wantStatus(200).Body.Bytes(), &page); err != nil {
+		n.t.Fatal(err)
+	}
+	return page
+}
+
+func (n *listedNode) wantTags(want string) {
+	n.t.Helper()
+	got := ""
+	for _, l := range n.page("").Links {
+		got += l.Key + fmt.Sprint(l.Tags)
+	}
+	if got != want {
+		n.t.Errorf("links %s, want %s", got, want)
+	}
+}
+
+func TestListOrdersAndFilters(t *testing.T) {
+	withListedNode(t, func(t *testing.T, n *listedNode) {
+		n.send("PATCH", "/v1/links/b", `{"redirect":301}`).wantStatus(200)
+		if err := n.AddVisits(t.Context(), &pb.AddVisits{Links: []*pb.LinkVisits{{Key: "c", Visits: &pb.Visits{Visits: 7}}}}); err != nil {
+			t.Fatal(err)
+		}
+		all := n.page("include=visits").Links
+		if *all[0].TotalVisits != 0 || *all[2].TotalVisits != 7 {
+			t.Errorf("visits of %+v", all)
+		}
+		b, d := all[1].CreatedAt.Format(time.RFC3339Nano), all[3].CreatedAt.Format(time.RFC3339Nano)
+		for query, want := range map[string]string{
+			"search=+": "abcd", "order=newest": "dcba", "order=updated": "bdca", "order=visits": "cabd",
+			"tag=x&tag=y": "a", "tag=y&order=newest": "ca", "owner=ann": "ac", "owner=ann&order=visits": "ca", "owner=an": "",
+			"state=active": "ad", "state=expired": "b", "state=scheduled": "c", "state=used_up": "",
+			"q=spring+sale": "a", "search=spring+SALE": "ab", "search=spring+nope": "", "search=target.example/a": "abcd",
+			"search=https://kgs.example/b%3Fx=1": "b", "search=KGS.example/c&order=newest": "c", "search=node1.test:8080/d": "d",
+			"order=newest&created_since=" + b + "&created_before=" + d: "cb", "created_since=" + b + "&created_before=" + d: "bc",
+		} {
+			got := ""
+			for cursor, more := "", true; more; more = cursor != "" {
+				page := n.page(query + "&include=total&limit=1&cursor=" + cursor)
+				for _, l := range page.Links {
+					got += l.Key
+				}
+				if cursor = page.NextCursor; *page.Total != len(want) || !page.TotalExact {
+					t.Errorf("%s: a total of %d", query, *page.Total)
+				}
+			}
+			if got != want {
+				t.Errorf("%s: %q, want %q", query, got, want)
+			}
+		}
+	})
+}
+
+func TestShlinkListsUseIndexes(t *testing.T) {
+	withListedNode(t, func(t *testing.T, n *listedNode) {
+		c := n.page("").Links[2].CreatedAt.Format(time.RFC3339)
+		for query, want := range map[string]string{"page=2": "c", "tags[]=x": "b", "startDate=" + c + "&endDate=" + c: "c"} {
+			got := n.send("GET", "/rest/v3/short-urls?orderBy=dateCreated-DESC&itemsPerPage=1&"+query, "").Body.String()
+			if !strings.Contains(got, `"shortCode":"`+want+`"`) {
+				t.Errorf("%s: %s", query, got)
+			}
+		}
+		for _, tags := range [][]string{nil, {"x"}} {
+			if _, err := n.Machine().List(fsm.ListQuery{Order: fsm.ByNewest, LinkFilter: fsm.LinkFilter{Tags: tags}}); err != nil {
+				t.Errorf("tags %v: %v", tags, err)
+			}
+		}
+	})
+}
+
+func TestRenamingAndDeletingTags(t *testing.T) {
+	withListedNode(t, func(t *testing.T, n *listedNode) {
+		n.send("GET", "/v1/tags?limit=1", "").wantBody(`{"tags":[{"tag":"x","links":2}],"next_cursor":"eA"}` + "\n")
+		for _, query := range []string{"cursor=eA", "q=Y"} {
+			n.send("GET", "/v1/tags?"+query, "").wantBody(`{"tags":[{"tag":"y","links":2}],"next_cursor":null}` + "\n")
+		}
+		n.send("PUT", "/rest/v3/tags", `{"oldName":"x","newName":"y"}`).wantShlink(409, "tag-conflict")
+		n.send("PUT", "/rest/v3/tags", `{"oldName":"w","newName":"z"}`).wantShlink(404, "tag-not-found")
+		n.send("PUT", "/rest/v3/tags", `{"oldName":"x","newName":"z"}`).wantStatus(204)
+		n.send("POST", "/v1/tags/delete", `{"tag":"z","dry_run":true}`).wantStatus(200)
+		n.wantTags("a[z y]b[z]c[y]d[]")
+		n.send("POST", "/v1/tags/rename", `{"tag":"z","to":"y"}`).wantStatus(200)
+		n.send("GET", "/v1/tags", "").wantBody(`{"tags":[{"tag":"y","links":3}],"next_cursor":null}` + "\n")
+		n.send("DELETE", "/rest/v3/tags?tags[]=none&tags[]=y", "").wantStatus(204)
+		n.wantTags("a[]b[]c[]d[]")
+	})
+}
+
+func TestConcurrentEditsAreKept(t *testing.T) {
+	withListedNode(t, func(t *testing.T, n *listedNode) {
+		n.send("PATCH", "/v1/links/d", `{"title":"first","if_version":0}`).wantStatus(200)
+		n.send("PATCH", "/v1/links/d", `{"title":"second","if_version":0}`).wantProblem(409, "link_changed", "has version 1")
+		n.send("DELETE", "/v1/links/d?if_version=0", "").wantProblem(409, "link_changed")
+		n.send("DELETE", "/v1/links/d?if_version=1", "").wantStatus(204)
+		sixteen := `"` + strings.Join(strings.Split("ABCDEFGHIJKLMNOP", ""), `","`) + `"`
+		for _, c := range []struct {
+			action, body, tagsOfA string
+			edits, count, failed  int
+			want                  string
+		}{
+			{"update", `{"tag":"x","add_tags":["n"]}`, `["x","mine"]`, 1, 2, 0, "a[x mine n]b[x n]c[y]"},
+			{"update", `{"tag":"x","add_tags":["n"]}`, ``, 0, 0, 0, "a[x mine n]b[x n]c[y]"},
+			{"update", `{"keys":["a","b"],"remove_tags":["n"]}`, `["x","n"]`, bulkTries, 1, 1, "a[x n]b[x]c[y]"},
+			{"update", `{"keys":["c"],"add_tags":[` + sixteen + `]}`, ``, 0, 0, 1, "a[x n]b[x]c[y]"},
+			{"delete", `{"tag":"x"}`, `["keep"]`, 1, 1, 0, "a[keep]c[y]"},
+		} {
+			n.beforeChange = func() {
+				if c.edits--; c.edits >= 0 {
+					n.send("PATCH", "/v1/links/a", `{"tags":`+c.tagsOfA+`}`).wantStatus(200)
+				}
+			}
+			if got := n.send("POST", "/v1/links/bulk/"+c.action, c.body).bulkStep(); got.Count != c.count || got.Failed != c.failed {
+				t.Errorf("%s: %+v", c.body, got)
+			}
+			n.wantTags(c.want)
+		}
+	})
+}
+
+func TestListsAndTagsRefuseBadInput(t *testing.T) {
+	node := &fakenode.Node{}
+	s, newest := newServer(t, node), *newListCursor(fsm.ByNewest, "12345678a")
+	for request, inputs := range map[string][]string{
+		"GET /v1/links?": {"order=", "order=old", "owner=", "state=gone", "include=all", "created_since=today", "created_before=", "tag=a&tag=",
+			"cursor=" + newest, "order=visits&cursor=" + newest, "order=newest&cursor=YWJj", "order=newest&cursor=AQ", "search=" + strings.Repeat("x", 257)},
+		"GET /v1/tags?":        {"limit=0", "cursor=!"},
+		"DELETE /v1/links/a?":  {"if_version=", "if_version=-1"},
+		"PATCH /v1/links/a":    {`{"if_version":1}`, `{"title":"","if_version":-1}`, `{"title":"","if_version":null}`},
+		"POST /v1/tags/rename": {`{"tag":"a"}`, `{"tag":"a","to":"a"}`, `{"tag":"a","to":"\n"}`},
+		"POST /v1/tags/delete": {`{}`, `{"tag":"a","owner":"ann"}`},
+		"PUT /rest/v3/tags":    {`{"oldName":"a"}`, `{"newName":"a"}`},
+		"POST " + bulkPath: {`{"tag":"a","keys":[]}`, `{"keys":[""]}`, `{"q":"a","tags":[]}`, `{"tag":"a","search":" "}`, `{"tag":"a","state":""}`,
+			`{"state":"active","expired":true}`, `{"keys":["a"],"search":"kgs.example/b"}`, `{"all":true,"cursor":"` + newest + `"}`},
+		"POST /v1/links/bulk/update": {`{"all":true}`, `{"ttl":"1h"}`, `{"all":true,"ttl":"soon"}`, `{"all":true,"add_tags":["a"],"remove_tags":["a"]}`},
+	} {
+		for _, body := range inputs {
+			method, target, _ := strings.Cut(request, " ")
+			if strings.HasSuffix(target, "?") {
+				target, body = target+body, ""
+			}
+			send(t, s, method, target, body).wantProblem(400, "invalid_request")
+		}
+	}
+	send(t, s, "POST", "/v1/links/bulk/update", `{"all":true,"expires_at":"1999-01-01T00:00:00Z"}`).wantProblem(400, "invalid_times")
+	wantUnasked(t, node)
+}
