@@ -89,6 +89,7 @@ type gapTracker struct {
 	mu      sync.Mutex
 	known   gaps                     // replaced, not modified, because readers share it
 	pending []gapWrite               // of the running commit
+	next    gaps                     // replaces known after that commit
 	missed  map[*Reader][][]gapWrite // the commits that a reader's snapshot may lack
 }
 
@@ -98,6 +99,14 @@ func (t *gapTracker) beforeCommit(writes []gapWrite) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.next = slices.Clone(t.known)
+	for _, w := range writes {
+		if w.deleted {
+			t.next = t.next.with(gap{w.key, w.key + "\x00", 1})
+		} else {
+			t.next = t.next.without(w.key)
+		}
+	}
 	t.known, t.pending = slices.Clone(t.known).withoutPuts(writes), writes
 	for r, missed := range t.missed {
 		if t.missed[r] = append(missed, writes); len(missed) == maxMissed {
@@ -112,14 +121,7 @@ func (t *gapTracker) afterCommit(writes []gapWrite) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.known, t.pending = slices.Clone(t.known), nil
-	for _, w := range writes {
-		if w.deleted {
-			t.known = t.known.with(gap{w.key, w.key + "\x00", 1})
-		} else {
-			t.known = t.known.without(w.key)
-		}
-	}
+	t.known, t.next, t.pending = t.next, nil, nil
 }
 
 // open gives r a snapshot, and the gaps in it.
@@ -147,6 +149,8 @@ func (t *gapTracker) close(r *Reader) {
 	}
 	t.known = slices.Clone(t.known)
 	for _, g := range r.found {
-		t.known = t.known.with(g)
+		if t.known = t.known.with(g); t.pending != nil {
+			t.next = t.next.with(g)
+		}
 	}
 }
