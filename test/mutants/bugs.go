@@ -111,7 +111,7 @@ var bugs = []bug{
 		edits: []edit{{"fsm/keys.go", "		s.row.Lost += s.row.Buffered\n", ""}}},
 	{name: "guessed-key-comes-back", words: "a deposed leader gives a key back that somebody has guessed and bound",
 		edits: []edit{{"fsm/deposed.go", "!m.areBound(s, g) && ", ""}},
-		pkg:   "./fsm", run: "TestADeposedLeaderGivesNothingElseBack|TestAgainstModel"},
+		pkg:   "./fsm", run: "TestADeposedLeaderGivesNothingElseBack|TestAgainstModel", profile: "lulls"},
 	{name: "lock-over-the-log", words: "a lock that every request needs is held while the log is waited for",
 		edits:   []edit{{"cluster/keys_buffers.go", "	buffers := n.buffersOf(term)\n", "	buffers := n.buffersOf(term)\n	n.lead.mu.Lock()\n	defer n.lead.mu.Unlock()\n"}},
 		profile: "graceful", hangs: true},
@@ -199,7 +199,7 @@ var bugs = []bug{
 		edits: []edit{
 			{"cluster/transfer_target.go", "		case c.err != nil:\n", "		case c.err != nil && !named:\n"},
 			{"cluster/transfer.go", "const transferAgain = raftnet.Timeout + 11*time.Second", "const transferAgain = 0 * raftnet.Timeout"}},
-		pkg: "./test", run: "TestTransfersToANodeThatIsAway", profile: "partitions"},
+		pkg: "./test", run: "TestTransfersToANodeThatIsAway", profile: "lulls"},
 	{name: "no-pre-vote", words: "a node that was cut off comes back with a higher term",
 		edits: []edit{{"cluster/node.go", "	c.NotifyCh = n.notify\n", "	c.NotifyCh = n.notify\n	c.PreVoteDisabled = true\n"}},
 		pkg:   "./test", run: "TestAReturningNodeDoesNotDisturb", profile: "one failure at a time"},

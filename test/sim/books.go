@@ -11,7 +11,8 @@ import (
 // books account for each key of one key space (P7). In the default key space, requests of unknown
 // outcome excuse thousands of keys. This one has a single user, who takes keys only between faults.
 type books struct {
-	given, doubtful int // keys that the user has received, and that it may have been sent
+	given, doubtful int    // keys that the user has received, and that it may have been sent
+	newest          string // of those that it has received
 	last            balance
 }
 
@@ -57,8 +58,21 @@ func (b *books) take(w *world, p *process) bool {
 		b.doubtful++
 		return false
 	}
-	b.given++
+	b.given, b.newest = b.given+1, op.GotKeys[0]
 	return true
+}
+
+// guess creates a link under the key that would have been issued next, as somebody could by luck.
+func (b *books) guess(w *world, p *process) {
+	perm, _, err := p.node.Machine().Space(booked)
+	if err != nil {
+		return
+	}
+	at, _ := perm.Position(b.newest)
+	// With limits, the judges that know who holds a key leave the link alone.
+	op, _ := w.ask(p, oracle.Op{Client: w.plan.clients + 1, Kind: oracle.Create, Keyspace: booked, TakenKey: string(perm.AppendKey(nil, at+1)),
+		URL: fmt.Sprint("https://guess.example/", w.history.Tick()), Limits: object("ttl", "720h")}, "", patience)
+	w.counts.fault("a key of a deposed leader is guessed", op.Outcome == oracle.OK)
 }
 
 // fault says what is wrong with a balance, or "". planned: each leader since has handed over.

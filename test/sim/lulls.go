@@ -104,14 +104,31 @@ var (
 		n.running.Wait()
 		n.struck = held
 	}}
-	// handOver: an acknowledged transfer to a follower ends the leader's term.
+	// handOver: in a healthy cluster, the node that an acknowledged transfer names is the next leader.
 	handOver = &fault{name: "transfer to a healthy node", alone: true, run: func(n *nemesis, _ string) {
-		p, before := n.healthy(n.follower)
+		p, _ := n.healthy(n.follower)
 		if p == nil {
 			return
 		}
-		if n.struck = n.transferTo(p.member); n.struck && n.w.office() == before {
-			n.w.violate("membership", "leadership was transferred to %s, and term %d goes on", p.member.id, before.term)
+		if n.struck = n.transferTo(p.member); n.struck && !await(leaderWithin, func() bool { return n.w.leader() == p }) {
+			n.w.violate("membership", "leadership was transferred to %s, which does not lead within %s", p.member.id, leaderWithin)
+		}
+	}}
+	// handOverInVain: an admin insists on a node that is cut off. That must do no harm.
+	handOverInVain = &fault{name: "transfer to a node that is away", alone: true, run: func(n *nemesis, name string) {
+		p, _ := n.healthy(n.follower)
+		if p == nil {
+			return
+		}
+		n.w.note("%s: %s", name, p.member.id)
+		n.links([]*process{p}, n.w.alive(), n.w.net.CutBoth)
+		defer n.w.net.HealAll()
+		time.Sleep(n.between(0, time.Second))
+		if n.transferTo(p.member) {
+			n.w.violate("membership", "leadership was transferred to %s, which is cut off", p.member.id)
+		}
+		if why := n.w.write(resumesWithin); why != "" {
+			n.w.violate("liveness", "a transfer to %s has failed, and no write within %s: %s", p.member.id, resumesWithin, why)
 		}
 	}}
 )
@@ -122,10 +139,15 @@ func (n *nemesis) goOn(majority []*process) {
 		n.w.violate("liveness", "a healthy majority has no leader within %s", backWithin)
 		return
 	}
-	n.burst(majority[0], n.random.IntN(3))
+	if n.random.IntN(4) == 0 {
+		n.w.books.guess(n.w, majority[0])
+	} else {
+		n.burst(majority[0], n.random.IntN(3))
+	}
 	time.Sleep(n.between(0, 200*time.Millisecond))
-	if n.random.IntN(2) == 0 {
-		for _, p := range n.w.alive() {
+	share := []int{0, 0, 1, 2, 2}[n.random.IntN(5)] // none, some or all
+	for _, p := range n.w.alive() {
+		if n.random.IntN(2) < share {
 			n.w.note("a snapshot: %s: %v", p.member.id, p.node.Snapshot())
 		}
 	}

@@ -27,13 +27,12 @@ func (n *nemesis) run() {
 	for _, f := range n.w.plan.profile.faults {
 		total += f.weight
 	}
-	var books books
 	for n.w.now() < n.w.plan.length && !n.w.violated() {
 		if n.w.plan.profile.calm && !n.settle() {
 			return
 		}
 		if n.w.plan.profile.audited && n.whole() {
-			books.check(n.w)
+			n.w.books.check(n.w)
 		}
 		at := n.random.IntN(total)
 		for _, f := range n.w.plan.profile.faults {

@@ -8,7 +8,7 @@ var profiles = []profile{
 		{hungDisk, 2}, {slowDisk, 2}, {failingDisk, 2}, {brokenDisk, 2}, {fullDisks, 1}, {frozen, 3}, {snapshotNow, 3}, {clockJump, 2}, {setClock, 2},
 		{transfer, 3}, {transferAndCut, 2}, {transferTo, 2}, {addNode, 1}, {removeNode, 1}, {replaceNode, 1}}},
 	{name: "one death at a time", calm: true, faults: []weighted{{killLeader, 16}, {killFollower, 2}, {powerLoss, 3}, {snapshotNow, 2}, {wrongClock, 4}}},
-	{name: "lulls", lulls: true, audited: true, sizes: []int{3, 5, 5}, faults: []weighted{{inLull(split), 16}, {split, 2}, {inLull(stuckState), 3}, {inLull(handOver), 1}, {inLull(renewDisk), 1}, {inLull(killLeader), 1}, {inLull(powerLossAll), 1}}},
+	{name: "lulls", lulls: true, audited: true, sizes: []int{3, 5, 5}, faults: []weighted{{inLull(split), 16}, {split, 2}, {inLull(stuckState), 3}, {inLull(handOver), 1}, {handOverInVain, 1}, {inLull(renewDisk), 1}, {inLull(killLeader), 1}, {inLull(powerLossAll), 1}}},
 	{name: "graceful", calm: true, graceful: true, audited: true, faults: []weighted{{transfer, 5}, {stopLeader, 4}, {rollingRestart, 1}, {snapshotNow, 2}, {clockJump, 1}, {setClock, 1}}},
 	{name: "partitions", migrates: true, overlap: true, faults: []weighted{{killLeader, 16}, {isolateLeader, 4}, {isolateFollower, 2}, {deafLeader, 3}, {muteLeader, 3}, {bridge, 3}, {halves, 3}, {flapping, 3}, {slowLinks, 2}, {poorLinks, 3}, {resets, 3}, {transfer, 2}, {transferAndCut, 3}, {transferTo, 3}}},
 	{name: "disks", badStart: true, overlap: true, faults: []weighted{{killLeader, 14}, {powerLoss, 5}, {powerLossAll, 3}, {hungDisk, 3}, {slowDisk, 2}, {failingDisk, 3}, {brokenDisk, 3}, {fullDisks, 2}, {transfer, 2}, {frozen, 4}, {snapshotNow, 3}}},

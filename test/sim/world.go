@@ -42,6 +42,7 @@ type world struct {
 	backups    [][]byte
 	restored   int              // the nemesis' own
 	gaveBack   []bool           // whether each deposed leader returned keys; the nemesis' own
+	books      books            // the nemesis' own
 	edited     []string         // keys of the links that clients have updated or deleted
 	acks       []acknowledgment // since the last recovery
 	lives      []life           // that a recovery has ended
