@@ -3,31 +3,43 @@ package sim
 import (
 	"slices"
 
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/test/oracle"
 )
 
+// occasion is how a request was sent.
+type occasion struct {
+	token       bool
+	oldCommands bool // a new cluster uses them until a leader has reached all members
+}
+
+func (p *process) occasion(token string) occasion {
+	return occasion{token != "", p.node.Machine().Version() < fsm.Version}
+}
+
 // unfounded says why an answer cannot be right in any state of the cluster, or "". To the judges
 // of the history, such a request has merely failed, or has an unknown outcome.
-func unfounded(op oracle.Op, withToken bool) string {
+func unfounded(op oracle.Op, on occasion) string {
 	switch {
 	case op.Status/100 == 2 && op.Outcome != oracle.OK:
 		return "a success that cannot be read"
 	case op.Outcome == oracle.OK && op.URL != "" && op.GotURL != op.URL:
 		return "another URL than was asked for"
-	case op.Status/100 == 4 && !slices.Contains(grounds(op, withToken), op.Code):
+	case op.Status/100 == 4 && !slices.Contains(grounds(op, on), op.Code):
 		return "a refusal for which the request gives no reason"
 	}
 	return ""
 }
 
 // grounds returns the codes with which a well-formed request may be blamed.
-func grounds(op oracle.Op, withToken bool) (codes []string) {
+func grounds(op oracle.Op, on occasion) (codes []string) {
 	allow := func(so bool, more ...string) {
 		if so {
 			codes = append(codes, more...)
 		}
 	}
-	allow(withToken, "unauthorized", "forbidden", "not_owner", "too_many_links")
+	allow(on.oldCommands, "upgrade_pending")
+	allow(on.token, "unauthorized", "forbidden", "not_owner", "too_many_links")
 	allow(op.Idempotency != "", "idempotency_mismatch")
 	allow(op.Keyspace != "", "keyspace_not_found")
 	allow(op.Key != "", "link_not_found")

@@ -20,13 +20,14 @@ func TestUnfoundedAnswers(t *testing.T) {
 		{update, 404, `{"code":"link_not_found"}`, false, true},
 		{create, 404, `{"code":"keyspace_not_found"}`, false, false},
 		{create, 409, `{"code":"key_bound"}`, false, false},
+		{create, 409, `{"code":"upgrade_pending"}`, false, false},
 		{create, 400, `{"code":"invalid_url"}`, true, false},
 		{create, 401, `{"code":"unauthorized"}`, true, true},
 		{create, 401, `{"code":"unauthorized"}`, false, false},
 		{create, 503, `{"code":"no_leader"}`, false, true},
 	} {
 		decode(&c.op, answer{heard: true, status: c.status, body: []byte(c.body)})
-		if why := unfounded(c.op, c.token); (why == "") != c.sound {
+		if why := unfounded(c.op, occasion{token: c.token}); (why == "") != c.sound {
 			t.Errorf("%s, %d %s: %q", c.op.Kind, c.status, c.body, why)
 		}
 	}

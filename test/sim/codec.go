@@ -136,7 +136,7 @@ func (c *client) batch() {
 		}
 		body.WriteString(newLink(ops[i]) + "\n")
 	}
-	began, timeout := c.w.history.Tick(), c.timeout()
+	began, timeout, on := c.w.history.Tick(), c.timeout(), c.home.occasion("")
 	a := c.w.send(c.home, request{method: http.MethodPost, path: "/v1/links/batch", body: body.String(), timeout: timeout,
 		header: map[string]string{"Content-Type": "application/x-ndjson"}})
 	if a.refused {
@@ -159,7 +159,7 @@ func (c *client) batch() {
 		}
 		decode(&ops[i], line)
 		ops[i].Index, ops[i].UpTo = 0, ops[i].Index
-		c.w.record(ops[i], c.home, false, timeout)
+		c.w.record(ops[i], c.home, on, timeout)
 		c.remember(ops[i])
 	}
 }

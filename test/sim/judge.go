@@ -91,12 +91,12 @@ func (w *world) exchange(p *process, op oracle.Op, token string, timeout time.Du
 	op.Node, op.Call, op.Began = p.name, w.lived(), w.history.Tick()
 	r := encode(op, timeout)
 	r.token = token
-	asked := w.now()
+	asked, on := w.now(), p.occasion(token)
 	a := w.send(p, r)
 	w.judgeAge(p, asked, a)
 	op.Return, op.Ended = w.lived(), w.history.Tick()
 	if decode(&op, a); !a.refused {
-		w.record(op, p, token != "", timeout)
+		w.record(op, p, on, timeout)
 	}
 	return op, a
 }
@@ -258,8 +258,8 @@ func (w *world) judgeLogs() {
 
 // record keeps a request for the judges, and judges at once what needs to be
 // known of the moment.
-func (w *world) record(op oracle.Op, p *process, withToken bool, timeout time.Duration) {
-	if why := unfounded(op, withToken); why != "" {
+func (w *world) record(op oracle.Op, p *process, on occasion, timeout time.Duration) {
+	if why := unfounded(op, on); why != "" {
 		w.violate("answers", "%s: %v", why, &op)
 	}
 	op.Behind = p.isBehind()
