@@ -79,7 +79,9 @@
 // # Backup and restore
 //
 // backup.go: any node can write a backup, and any node can accept one for a restore. It
-// verifies the file, writes it to the log in parts, and has the leader propose the restore.
+// verifies the file (restore_upload.go), records a job, and writes the file to the log in parts
+// (restore_job.go). Every node then builds the new state in the background (restore_prepare.go).
+// Whichever node leads proposes the switch when they are ready, or aborts the job (restore_lead.go).
 // Package fsm documents what a restore does and why it never causes a key to be issued twice.
 //
 // # Lower layers

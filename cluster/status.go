@@ -80,7 +80,7 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 		Applied: n.machine.Applied(), LastLog: n.raft.LastIndex(),
 		Http: n.cfg.HTTPAdvertise, LastContactMs: n.silence().Milliseconds(),
 		Version: n.cfg.Version, Commands: n.cfg.commands, RequiresTokens: n.cfg.AdminToken != nil, Leading: leading, Fault: cmp.Or(n.problem(), n.clocks.fault()),
-		Clock: n.clocks.own().UnixMilli(),
+		Clock: n.clocks.own().UnixMilli(), Restore: n.ownRestore(),
 	}
 	if s.DiskFull, _ = n.disk.Fullness(); s.DiskFull != "" && s.Fault == "" {
 		s.Fault = "disk full on " + s.DiskFull

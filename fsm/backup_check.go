@@ -20,7 +20,8 @@ type backupCheck struct {
 	header *pb.BackupHeader
 	spaces []*checkedSpace
 	links  uint64
-	expire uint64 // sum of the link_expiry keys that the links need, minus the keys found
+	owners map[string]uint64 // number of links by owner
+	expire uint64            // sum of the link_expiry keys that the links need, minus the keys found
 }
 
 type checkedSpace struct {
@@ -30,7 +31,9 @@ type checkedSpace struct {
 	used, below uint64 // positions in rows, and those of them below the high-water mark
 }
 
-func newBackupCheck(h *pb.BackupHeader) *backupCheck { return &backupCheck{header: h} }
+func newBackupCheck(h *pb.BackupHeader) *backupCheck {
+	return &backupCheck{header: h, owners: map[string]uint64{}}
+}
 
 // row checks one row. It returns ErrBackup.
 func (c *backupCheck) row(t store.Table, key, value []byte) error {
@@ -139,6 +142,7 @@ func (c *backupCheck) link(key, value []byte) error {
 	}
 	if link.DeletedAt == 0 {
 		c.links++
+		c.owners[link.Owner]++
 		if link.ExpiresAt != 0 {
 			c.expire += rowSum(timeKey(link.ExpiresAt, key))
 		}

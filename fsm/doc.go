@@ -104,6 +104,19 @@
 // would be a guess. The same rules apply to a backup of this cluster that is ahead of its log, see
 // recoveries.go.
 //
+// # Restore jobs
+//
+// From version 5 on, BeginRestore precedes the parts and records a job, which later holds the outcome. Each
+// replica can then build the new state in the background (Machine.PrepareRestore): it copies the backup, merges
+// a view of its own state, and keeps merging the rows that change. RestoreBackup only merges the last changes,
+// adds the small tables, and switches (store.Batch.Switch).
+//
+// The preparation is local, and the log does not depend on it. A replica that has none, after a restart for
+// example, builds the same rows when it applies RestoreBackup. For that, no large table may depend on this
+// entry: tombstones and blocked positions get the time and index of BeginRestore. The hash chain covers the sum
+// of the hashes of all rows, so a replica whose preparation went wrong stops. The entry still makes every
+// decision, including the new high-water marks.
+//
 // # Files
 //
 //	machine.go         the Machine and Apply
@@ -141,6 +154,11 @@
 //	restore_merge.go   builds the new state
 //	restore_keys.go    its table used_keys
 //	restore_records.go its idempotency records
+//	restore_present.go the state that it replaces
+//	restore_job.go     BeginRestore, AbortRestore
+//	restore_draft.go   the large tables of a job's new state
+//	restore_prepare.go builds and updates them in the background
+//	restore_switch.go  completes them at the job's RestoreBackup
 //	recover.go         RecoverCluster
 //	recoveries.go      the places where the log has lost entries
 //	floors.go          positions below which the operator forbids new keys

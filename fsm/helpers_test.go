@@ -113,7 +113,10 @@ func (d *driver) open() {
 	check(d.t, err)
 }
 
-func (d *driver) close() { check(d.t, d.m.db.Close()) }
+func (d *driver) close() {
+	d.m.DiscardPreparation()
+	check(d.t, d.m.db.Close())
+}
 
 // reopen restarts the node gracefully.
 func (d *driver) reopen() {

@@ -41,11 +41,15 @@ type Machine struct {
 	unpublished   bool                 // published is older than the state
 	staged        *pb.Staged           // nil if no backup is staged
 	tokens        map[string]*pb.Token // by id; rows are replaced, not modified, because published shares them
-	restoring     *restoration         // set while the current entry restores a backup
 	owners        map[string]uint64    // number of links by owner, without zeros
 	dirtyOwners   []string             // changed by the current entry, possibly with duplicates
 	indexes       []startedIndex       // ordered by id
 	tagChanges    map[string]int64     // what the current entry adds to rows of tagCounts
+
+	jobs            []*pb.RestoreJob               // newest first
+	jobsUnpublished bool                           // publishedJobs is older than the state
+	restoring       func(index, term uint64) error // set while the current entry restores a backup, and ends the entry
+	switching       *preparation                   // taken from prepared by the current batch
 
 	entry     entryContext
 	lastLease leaseRow
@@ -67,6 +71,10 @@ type Machine struct {
 	links          linkCache
 	waiters        waiters
 	changes        *ChangeLog
+	publishedJobs  []RestoreJob // guarded by mu, like jobsChanged
+	jobsChanged    chan struct{}
+
+	prepared chan *preparation // holds the preparation while no goroutine works on it
 }
 
 // space is one length of a key space, with its permutation.
@@ -119,7 +127,8 @@ type publishedSpace struct {
 
 // New returns the machine over the state in db.
 func New(db *store.DB) (*Machine, error) {
-	m := &Machine{db: db, changes: NewChangeLog()}
+	m := &Machine{db: db, changes: NewChangeLog(), prepared: make(chan *preparation, 1)}
+	m.prepared <- &preparation{}
 	if err := m.load(); err != nil {
 		return nil, err
 	}
@@ -140,6 +149,9 @@ func (m *Machine) load() error {
 		return err
 	}
 	if err := m.loadStaged(); err != nil {
+		return err
+	}
+	if err := m.loadJobs(); err != nil {
 		return err
 	}
 	if err := m.loadOwners(); err != nil {
@@ -170,6 +182,7 @@ func (m *Machine) load() error {
 		return err
 	}
 	m.publish()
+	m.publishJobs()
 	m.changes.Cut(applied.Index)
 	m.changes.Publish(applied.Index)
 	m.applied.Store(applied.Index)
@@ -222,6 +235,7 @@ func (m *Machine) Apply(entries []LogEntry) ([][]*pb.Result, error) {
 	m.batch = m.db.NewBatch()
 	defer func() { m.batch.Close() }() // restoring a backup replaces m.batch
 	defer m.links.settled()
+	defer m.endSwitch()
 	results := make([][]*pb.Result, len(entries))
 	for i, e := range entries {
 		var err error
@@ -239,6 +253,9 @@ func (m *Machine) Apply(entries []LogEntry) ([][]*pb.Result, error) {
 	}
 	if m.unpublished {
 		m.publish()
+	}
+	if m.jobsUnpublished {
+		m.publishJobs()
 	}
 	index := m.db.Applied().Index
 	m.changes.Publish(index)
@@ -364,6 +381,10 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 		return m.stageBackup(op.StageBackup), nil
 	case *pb.Command_RestoreBackup:
 		return m.restoreBackup(op.RestoreBackup)
+	case *pb.Command_BeginRestore:
+		return m.beginRestore(op.BeginRestore, cmd.Idempotency), nil
+	case *pb.Command_AbortRestore:
+		return m.abortRestore(op.AbortRestore), nil
 	case *pb.Command_InitCluster:
 		return m.initCluster(op.InitCluster), nil
 	case *pb.Command_PutNode:

@@ -308,7 +308,8 @@ func TestARestoreThatBeginsAnew(t *testing.T) {
 	d.m.batch = d.m.db.NewBatch()
 	defer d.m.batch.Close()
 	d.m.entry = entryContext{index: d.index + 1, term: d.term, alone: true}
-	r := &restoration{m: d.m, floors: Floors{op.Floor, op.Floors}, grow: op.Grow, result: &pb.Restored{}}
+	r := newRestoration(d.m.present(), op)
+	r.m = d.m
 	check(t, r.run(func(store.Table, []byte, []byte) error { return nil }))
 	full := errors.New("the disk is full")
 	var want string

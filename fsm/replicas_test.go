@@ -52,6 +52,7 @@ func (r *replica) take(n, had int) {
 	}
 	r.next = to
 	r.compare()
+	r.prepare() // the history was applied without preparations
 }
 
 // compare compares the state with that of the history at the same index.

@@ -366,6 +366,9 @@ func (m *Machine) applyIdempotent(cmd *pb.Command) (*pb.Result, error) {
 // roomFor reports whether the answer to cmd will be stored. It returns a refusal if the answer would have to
 // be stored but there is no room for it.
 func (m *Machine) roomFor(cmd *pb.Command) (remembered bool, refused *pb.Result) {
+	if cmd.GetBeginRestore() != nil { // the key is for the outcome of the job
+		return false, nil
+	}
 	if !m.uses(3) {
 		if m.state.IdempotencyRecords >= maxRecords2 {
 			refused = refuse(pb.Code_TOO_MANY_RECORDS, "%d keys; they are kept for %s", m.state.IdempotencyRecords, IdempotencyKept)

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -44,16 +45,17 @@ func (m *Machine) stageBackup(op *pb.StageBackup) *pb.Result {
 	if op.Restore == "" || len(op.Data) == 0 {
 		return refuse(pb.Code_INVALID, "a part without a restore or without data")
 	}
-	if op.Part == 0 {
-		m.dropStaged()
+	if op.Part == 0 && !op.Job {
+		m.supersede()
 		m.staged = &pb.Staged{Restore: op.Restore}
 	}
-	if m.staged.GetRestore() != op.Restore || m.staged.Parts != op.Part {
+	if m.staged.GetRestore() != op.Restore || m.staged.Parts != op.Part || m.job().Preparing() {
 		return refuse(pb.Code_NOT_STAGED, "part %d of %s", op.Part, op.Restore)
 	}
 	m.batch.Put(store.Staging, partKey(op.Part), op.Data)
 	m.staged.Parts, m.staged.Time = op.Part+1, m.state.Clock
 	m.put(store.Meta, stagedRow, m.staged)
+	m.jobsUnpublished = true
 	return &pb.Result{Count: m.staged.Parts}
 }
 
@@ -67,28 +69,29 @@ func (m *Machine) dropStaged() {
 	}
 }
 
-// sweepStaged deletes a staged backup that has been waiting for too long.
+// sweepStaged deletes a staged backup that has been waiting for too long. For a job, the leader decides that.
 func (m *Machine) sweepStaged() {
-	if m.staged != nil && m.state.Clock-m.staged.Time > stagedKept.Milliseconds() {
+	if m.staged != nil && !m.job().Running() && m.state.Clock-m.staged.Time > stagedKept.Milliseconds() {
 		m.dropStaged()
 	}
 }
 
 // stagedReader reads the concatenated parts of the staged backup.
 type stagedReader struct {
-	m    *Machine
-	next uint64 // number of the next part
-	part []byte // unread rest of the current part
+	rows  rowReader
+	parts uint64
+	next  uint64 // number of the next part
+	part  []byte // unread rest of the current part
 }
 
 func (r *stagedReader) Read(p []byte) (int, error) {
 	if len(r.part) == 0 {
-		if r.next == r.m.staged.Parts {
+		if r.next == r.parts {
 			return 0, io.EOF
 		}
-		part, ok := r.m.batch.Get(store.Staging, partKey(r.next))
+		part, ok := r.rows.Get(store.Staging, partKey(r.next))
 		if !ok {
-			return 0, errors.Join(fmt.Errorf("%w: part %d of %d is gone", ErrDamaged, r.next, r.m.staged.Parts), r.m.batch.Err())
+			return 0, cmp.Or(r.rows.Err(), fmt.Errorf("%w: part %d of %d is gone", ErrDamaged, r.next, r.parts))
 		}
 		r.next++
 		r.part = append(r.part[:0], part...)
@@ -106,17 +109,20 @@ func (m *Machine) restoreBackup(op *pb.RestoreBackup) (*pb.Result, error) {
 		return refuse(pb.Code_INVALID, "a restore needs a log entry of its own"), nil
 	case op.Term != m.entry.term:
 		return refuse(pb.Code_NOT_STOPPED, "the hand-out was stopped in term %d, this is term %d", op.Term, m.entry.term), nil
-	case m.staged == nil || m.staged.Restore != op.Restore || m.staged.Parts != op.Parts:
+	case m.staged == nil || m.staged.Restore != op.Restore || m.staged.Parts != op.Parts, m.job().Running() && !m.job().Preparing():
 		return refuse(pb.Code_NOT_STAGED, "%s, %d parts", op.Restore, op.Parts), nil
 	}
-	r := &restoration{m: m, floors: Floors{op.Floor, op.Floors}, grow: op.Grow, result: &pb.Restored{}}
-	err := r.run(func(store.Table, []byte, []byte) error { return nil })
+	restore := m.mergeAtOnce
+	if m.job().Running() {
+		restore = m.completeJob
+	}
+	r, err := restore(op)
 	switch {
 	case r.refused != nil:
-		m.dropStaged()
+		m.failRestore(pb.RestoreJob_REFUSED, r.refused.Detail)
 		return r.refused, nil
 	case errors.Is(err, ErrBackup):
-		m.dropStaged()
+		m.failRestore(pb.RestoreJob_REFUSED, "the staged backup is damaged")
 		if m.uses(3) {
 			err = ErrBackup // the error may contain text of a library, which differs between builds
 		}
@@ -124,17 +130,27 @@ func (m *Machine) restoreBackup(op *pb.RestoreBackup) (*pb.Result, error) {
 	case err != nil:
 		return nil, err
 	}
-	m.restoring = r
 	return &pb.Result{Restored: r.result}, nil
+}
+
+// mergeAtOnce is restoreBackup without a job, as all restores were before version 5.
+func (m *Machine) mergeAtOnce(op *pb.RestoreBackup) (*restoration, error) {
+	r := newRestoration(m.present(), op)
+	r.m = m
+	err := r.run(discardRow)
+	if err == nil && r.refused == nil {
+		m.restoring = func(index, term uint64) error { return m.batch.Replace(index, term, r.run) }
+	}
+	return r, err
 }
 
 // replaceState ends an entry that restores a backup. When it returns, the store and the
 // machine have the new state.
 func (m *Machine) replaceState(index, term uint64) error {
-	r := m.restoring
+	replace := m.restoring
 	m.restoring = nil
 	m.links.forgetAll()
-	if err := m.batch.Replace(index, term, r.run); err != nil {
+	if err := replace(index, term); err != nil {
 		return err
 	}
 	m.batch.Close()

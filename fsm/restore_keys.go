@@ -64,7 +64,7 @@ type blocker struct {
 func (b *blocker) moveTo(id uint32) error {
 	for b.space == nil || b.space.row.Id != id {
 		if b.next == len(b.r.spaces) {
-			return fmt.Errorf("%w: used keys of key space %d, which there is not", ErrDamaged, id)
+			return errNoSuchSpace(id)
 		}
 		if err := b.blockUpTo(math.MaxUint64); err != nil {
 			return err
@@ -73,6 +73,10 @@ func (b *blocker) moveTo(id uint32) error {
 		b.next++
 	}
 	return nil
+}
+
+func errNoSuchSpace(id uint32) error {
+	return fmt.Errorf("%w: used keys of key space %d, which does not exist", ErrDamaged, id)
 }
 
 func (b *blocker) finish() error {

@@ -15,9 +15,12 @@ import (
 )
 
 // restoration merges the current state with the staged backup. It reads both in key order and runs twice: the
-// first run checks the backup, makes the decisions and counts, the second run writes the new state.
+// first run checks the backup, makes the decisions and counts, the second run writes the new state. A job
+// uses the same steps to build its draft.
 type restoration struct {
-	m      *Machine
+	m      *Machine // nil while a draft is built
+	now    present
+	parts  uint64
 	floors Floors
 	grow   bool
 	ahead  bool // the backup contains entries that this cluster's log does not have
@@ -42,22 +45,39 @@ type backupRow struct {
 	key, value []byte
 }
 
-func (r *restoration) run(put func(t store.Table, key, value []byte) error) (err error) {
+func newRestoration(now present, op *pb.RestoreBackup) *restoration {
+	return &restoration{now: now, parts: op.Parts, floors: Floors{op.Floor, op.Floors}, grow: op.Grow, result: &pb.Restored{}, put: discardRow}
+}
+
+func discardRow(store.Table, []byte, []byte) error { return nil }
+
+// planRestore reads the start of the backup and makes the plan.
+func planRestore(now present, op *pb.RestoreBackup) (*restoration, error) {
+	r := newRestoration(now, op)
+	return r, errors.Join(r.open(), now.rows.Err())
+}
+
+func (r *restoration) run(put func(t store.Table, key, value []byte) error) error {
 	r.put = put
-	if r.backup, err = openBackup(&stagedReader{m: r.m}); err != nil {
+	return r.do(r.open, r.putKeyspaces, r.mergeUsed, r.mergeLinks, r.copying(store.LinkTags),
+		r.keepNodes, r.keeping(store.Sessions, store.Requests), r.keepIdempotency, r.keepJobs, r.putState, r.keeping(store.Tokens),
+		r.copying(store.LinkURLs, store.LinkExpiry, store.LinkVisits), r.ended, r.putOwners)
+}
+
+// open reads the backup up to the end of its key spaces.
+func (r *restoration) open() (err error) {
+	if r.backup, err = openBackup(&stagedReader{rows: r.now.rows, parts: r.parts}); err != nil {
 		return err
 	}
 	first := r.spaces == nil
 	if r.check = nil; first {
 		r.check = newBackupCheck(r.backup.header)
 	}
-	steps := []func() error{
-		r.advance, func() error { return r.mergeKeyspaces(first) }, r.mergeUsed, r.mergeLinks, func() error { return r.copy(store.LinkTags) },
-		r.keepNodes, func() error { return r.keep(store.Sessions, store.Requests) }, r.keepIdempotency,
-		r.putState, func() error { return r.keep(store.Tokens) },
-		func() error { return r.copy(store.LinkURLs) }, func() error { return r.copy(store.LinkExpiry) },
-		func() error { return r.copy(store.LinkVisits) }, r.ended, r.putOwners,
-	}
+	return r.do(r.advance, func() error { return r.readKeyspaces(first) })
+}
+
+// do runs steps until one fails or refuses the restore.
+func (r *restoration) do(steps ...func() error) error {
 	for _, step := range steps {
 		if err := step(); err != nil || r.refused != nil {
 			return err
@@ -96,9 +116,8 @@ func (r *restoration) putRow(t store.Table, key []byte, row proto.Message) error
 	return r.put(t, key, value)
 }
 
-// mergeKeyspaces writes the rows of the key spaces. The first run makes the plan here; its rows lack the
-// counts, which are only known at its end.
-func (r *restoration) mergeKeyspaces(first bool) error {
+// readKeyspaces reads the backup's key spaces. The first run makes the plan from them.
+func (r *restoration) readKeyspaces(first bool) error {
 	var backup []*pb.Keyspace
 	for r.row.table == store.Keyspaces {
 		row := &pb.Keyspace{}
@@ -111,16 +130,19 @@ func (r *restoration) mergeKeyspaces(first bool) error {
 		}
 	}
 	if first {
-		if r.plan(backup); r.refused != nil {
-			return nil
+		r.plan(backup)
+		for _, s := range r.spaces {
+			s.backed = find(backup, s.row.Id).GetUsed()
 		}
 	}
+	return nil
+}
+
+// putKeyspaces writes the rows of the key spaces. In the first run they lack the counts.
+func (r *restoration) putKeyspaces() error {
 	for _, s := range r.spaces {
 		if err := r.putRow(store.Keyspaces, spaceKey(s.row.Id), s.row); err != nil {
 			return err
-		}
-		if first {
-			s.backed = find(backup, s.row.Id).GetUsed()
 		}
 	}
 	return nil
@@ -142,7 +164,7 @@ func (r *restoration) merge(t store.Table, visit func(row merged) error) error {
 			}
 		}
 	}
-	r.m.batch.Scan(t, nil, nil, func(key, value []byte) bool {
+	r.now.rows.Scan(t, nil, nil, func(key, value []byte) bool {
 		if backupUpTo(key); failed != nil {
 			return false
 		}
@@ -157,7 +179,7 @@ func (r *restoration) merge(t store.Table, visit func(row merged) error) error {
 		return failed == nil
 	})
 	backupUpTo(nil)
-	return errors.Join(failed, r.m.batch.Err())
+	return errors.Join(failed, r.now.rows.Err())
 }
 
 // mergeLinks writes the backup's links, and tombstones for links that only this cluster has.
@@ -187,14 +209,16 @@ func (r *restoration) mergeLinks() error {
 	})
 }
 
-// copy writes the backup's rows of a table.
-func (r *restoration) copy(t store.Table) error {
-	for r.row.table == t {
-		if err := errors.Join(r.put(t, r.row.key, r.row.value), r.advance()); err != nil {
-			return err
+// copying returns a step that writes the backup's rows of the tables.
+func (r *restoration) copying(tables ...store.Table) func() error {
+	return func() error {
+		for slices.Contains(tables, r.row.table) {
+			if err := errors.Join(r.put(r.row.table, r.row.key, r.row.value), r.advance()); err != nil {
+				return err
+			}
 		}
+		return nil
 	}
-	return nil
 }
 
 // putOwners writes the number of links of each owner after the restore.
@@ -209,19 +233,24 @@ func (r *restoration) putOwners() error {
 	return nil
 }
 
-// keep writes the current rows of the tables.
-func (r *restoration) keep(tables ...store.Table) error {
-	for _, t := range tables {
-		var failed error
-		r.m.batch.Scan(t, nil, nil, func(key, value []byte) bool {
-			failed = r.put(t, key, value)
-			return failed == nil
-		})
-		if err := errors.Join(failed, r.m.batch.Err()); err != nil {
-			return err
+// keeping returns a step that writes the current rows of the tables.
+func (r *restoration) keeping(tables ...store.Table) func() error {
+	return func() (failed error) {
+		for _, t := range tables {
+			r.now.rows.Scan(t, nil, nil, func(key, value []byte) bool {
+				failed = errors.Join(failed, r.put(t, key, value))
+				return failed == nil
+			})
 		}
+		return errors.Join(failed, r.now.rows.Err())
 	}
-	return nil
+}
+
+func (r *restoration) keepJobs() error {
+	if len(r.m.jobs) == 0 {
+		return nil
+	}
+	return r.putRow(store.Meta, jobsRow, &pb.RestoreJobs{Jobs: r.m.jobs})
 }
 
 // keepNodes writes the current nodes, and bars those that the backup bars and this cluster does not know.
@@ -234,11 +263,11 @@ func (r *restoration) keepNodes() error {
 		}
 		rows[id] = row
 	}
-	r.m.batch.Scan(store.Nodes, nil, nil, func(key, value []byte) bool {
+	r.now.rows.Scan(store.Nodes, nil, nil, func(key, value []byte) bool {
 		rows[string(key)] = bytes.Clone(value)
 		return true
 	})
-	failed := r.m.batch.Err()
+	failed := r.now.rows.Err()
 	for _, id := range slices.Sorted(maps.Keys(rows)) {
 		failed = errors.Join(failed, r.put(store.Nodes, []byte(id), rows[id]))
 	}

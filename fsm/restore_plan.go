@@ -1,12 +1,11 @@
 package fsm
 
 import (
-	"bytes"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/store"
 )
 
 // restoredSpace is a key space in its state after the restore.
@@ -19,20 +18,20 @@ type restoredSpace struct {
 // plan decides whether a backup with these key spaces may be restored, and up to which position each key
 // space is burned. If the backup may not be restored, plan sets r.refused.
 func (r *restoration) plan(backup []*pb.Keyspace) {
-	own, header := r.m.state.ClusterId, r.backup.header
-	r.result.Adopted = header.ClusterId != own || !r.m.hasSpaces(backup)
-	r.ahead = !r.result.Adopted && r.m.uses(3) && isAhead(header, r.m.state, r.m.entry.index)
+	own, header := r.now.state.ClusterId, r.backup.header
+	r.result.Adopted = header.ClusterId != own || !r.now.hasSpaces(backup)
+	r.ahead = !r.result.Adopted && r.now.uses(3) && isAhead(header, r.now.state, r.now.index)
 	above := margin{restoreMargin, marginShare}
 	if r.ahead {
 		above = adoptedMargin(true)
 	}
 	switch {
-	case header.Version > inUse(r.m.state):
-		r.refused = tooNew(header, inUse(r.m.state))
+	case header.Version > inUse(r.now.state):
+		r.refused = tooNew(header, inUse(r.now.state))
 	case r.ahead && r.floors.missing(backup) != nil:
 		r.refused = r.floors.refusal(header, own, true)
 	case !r.result.Adopted:
-		rows := rowsOf(r.m.spaces)
+		rows := slices.Clone(r.now.spaces)
 		for i, own := range rows {
 			rows[i] = continued(own, find(backup, own.Id))
 		}
@@ -42,7 +41,7 @@ func (r *restoration) plan(backup []*pb.Keyspace) {
 		}
 	case r.floors.missing(backup) != nil || r.floors.unknown(backup) != "":
 		r.refused = r.floors.refusal(header, own, false)
-	case !r.m.pristine():
+	case !r.now.pristine():
 		r.refused = refuse(pb.Code_RESTORE_REFUSED, "it has the key spaces of cluster %s, but this cluster has issued keys of its own; form a new cluster for it", header.ClusterId)
 	default:
 		rows := make([]*pb.Keyspace, len(backup))
@@ -92,7 +91,7 @@ func adoptedMargin(grow bool) margin {
 // burn adds the key spaces to the restoration. It burns each up to its known high-water mark plus margin, or
 // up to its floor if that is higher. If that uses up a key space, burn adds its next length.
 func (r *restoration) burn(rows []*pb.Keyspace, m margin) {
-	r.nextKeyspace = max(r.m.state.NextKeyspace, r.backup.header.NextKeyspace)
+	r.nextKeyspace = max(r.now.state.NextKeyspace, r.backup.header.NextKeyspace)
 	for i := 0; i < len(rows) && r.refused == nil; i++ {
 		row := rows[i]
 		size, known, mark := spaceOf(row).Size(), row.HighWaterMark, row.HighWaterMark
@@ -102,14 +101,14 @@ func (r *restoration) burn(rows []*pb.Keyspace, m margin) {
 			if floor > before {
 				mark = max(mark, floor-before)
 			}
-			if named && r.m.uses(3) {
+			if named && r.now.uses(3) {
 				r.refused = r.floors.refuseUnreachable(row, rows)
 			}
 			grown := mark >= size && r.growTo(row, &rows)
-			if !named || !grown && !r.m.uses(3) { // a floor for all key spaces may use up one of them by mistake
+			if !named || !grown && !r.now.uses(3) { // a floor for all key spaces may use up one of them by mistake
 				r.refused = r.floors.refuseExhausting(row.Name, before+size)
 			}
-			if !grown && r.m.uses(3) {
+			if !grown && r.now.uses(3) {
 				burnNext(row, mark, m)
 			}
 		}
@@ -139,7 +138,7 @@ func (r *restoration) growTo(row *pb.Keyspace, rows *[]*pb.Keyspace) bool {
 	if refused != nil {
 		return false
 	}
-	next.Id, next.CreatedAt = r.nextKeyspace, r.m.state.Clock
+	next.Id, next.CreatedAt = r.nextKeyspace, r.now.state.Clock
 	r.nextKeyspace++
 	*rows = append(*rows, next)
 	return true
@@ -155,32 +154,6 @@ func (r *restoration) add(row *pb.Keyspace, mark, known, size uint64) {
 	}
 	r.spaces = append(r.spaces, &restoredSpace{row: row, report: report})
 	r.result.Keyspaces = append(r.result.Keyspaces, report)
-}
-
-// hasSpaces reports whether this cluster has all of these key spaces with the same
-// keys at the same positions.
-func (m *Machine) hasSpaces(rows []*pb.Keyspace) bool {
-	for _, row := range rows {
-		s := m.spaceByID(row.Id)
-		if s == nil || s.row.Name != row.Name || spaceOf(s.row) != spaceOf(row) ||
-			!bytes.Equal(s.row.PermutationKey, row.PermutationKey) {
-			return false
-		}
-	}
-	return true
-}
-
-// pristine reports whether this cluster has never issued a key or created a link. The leader returns the keys
-// in its buffer before it proposes a restore.
-func (m *Machine) pristine() bool {
-	for _, s := range m.spaces {
-		if s.row.Used > 0 {
-			return false
-		}
-	}
-	links := false
-	m.batch.Scan(store.Links, nil, nil, func(_, _ []byte) bool { links = true; return false })
-	return !links
 }
 
 func find(rows []*pb.Keyspace, id uint32) *pb.Keyspace {

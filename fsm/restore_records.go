@@ -30,16 +30,22 @@ func (u *undone) has(record *pb.IdempotencyRecord) (bool, error) {
 	return result.Index > u.after && (gone || result.Code != pb.Code_OK), nil
 }
 
+// undoes returns the selection of the records to drop, before any are counted.
+func (r *restoration) undoes() undone {
+	u := undone{adopted: r.result.Adopted, after: math.MaxUint64, first: math.MaxInt64}
+	if r.now.uses(3) {
+		u.after = sharedUntil(r.now.state, r.backup.header)
+	}
+	return u
+}
+
 // keepIdempotency writes the idempotency records and their expiry rows, except for those that are undone.
 func (r *restoration) keepIdempotency() error {
 	u := &r.undone
-	*u = undone{adopted: r.result.Adopted, after: math.MaxUint64, first: math.MaxInt64}
-	if r.m.uses(3) {
-		u.after = sharedUntil(r.m.state, r.backup.header)
-	}
+	*u = r.undoes()
 	record := &pb.IdempotencyRecord{}
 	var failed error
-	r.m.batch.Scan(store.Idempotency, nil, nil, func(key, value []byte) bool {
+	r.now.rows.Scan(store.Idempotency, nil, nil, func(key, value []byte) bool {
 		drop := false
 		if failed = proto.Unmarshal(value, record); failed == nil {
 			drop, failed = u.has(record)
@@ -54,13 +60,13 @@ func (r *restoration) keepIdempotency() error {
 		}
 		return failed == nil
 	})
-	if err := errors.Join(failed, r.m.batch.Err()); err != nil {
+	if err := errors.Join(failed, r.now.rows.Err()); err != nil {
 		return err
 	}
-	r.m.batch.Scan(store.IdempotencyExpiry, nil, nil, func(key, value []byte) bool {
+	r.now.rows.Scan(store.IdempotencyExpiry, nil, nil, func(key, value []byte) bool {
 		if at := int64(binary.BigEndian.Uint64(key)); at >= u.first && at <= u.last {
 			drop := false
-			if _, failed = r.m.getRow(store.Idempotency, key[8:], record); failed == nil {
+			if failed = readRow(r.now.rows, store.Idempotency, key[8:], record); failed == nil {
 				drop, failed = u.has(record)
 			}
 			if drop || failed != nil {
@@ -70,5 +76,5 @@ func (r *restoration) keepIdempotency() error {
 		failed = r.put(store.IdempotencyExpiry, key, value)
 		return failed == nil
 	})
-	return errors.Join(failed, r.m.batch.Err())
+	return errors.Join(failed, r.now.rows.Err())
 }

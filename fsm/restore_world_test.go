@@ -19,6 +19,7 @@ type backups struct {
 	parts [][]byte
 	next  int
 	op    *pb.RestoreBackup
+	job   bool
 }
 
 // backupCommand returns the next part of a backup, the restore when all parts are staged, or sometimes
@@ -30,6 +31,16 @@ func (w *world) backupCommand() *pb.Command {
 	}
 	if b.op == nil || w.chance(12, "a new restore") {
 		w.beginRestore()
+		if b.job = w.model.State.Version >= 5 && !w.chance(4, "without a job"); b.job {
+			c := cmd(&pb.BeginRestore{Restore: b.op.Restore, Size: b.op.Parts, PartSize: 1, Floor: b.op.Floor, Floors: b.op.Floors, Attended: w.chance(2, "attended")})
+			if w.chance(4, "idempotent") {
+				c = idempotent(c, fmt.Sprint("k", w.draw(12, "key")))
+			}
+			return c
+		}
+	}
+	if b.job && w.chance(20, "abort") {
+		return cmd(&pb.AbortRestore{Restore: b.op.Restore, Failure: pb.RestoreJob_Failure(w.draw(3, "failure"))})
 	}
 	at := b.next
 	if w.chance(8, "out of place") {
@@ -40,7 +51,7 @@ func (w *world) backupCommand() *pb.Command {
 		if at == b.next {
 			b.next++
 		}
-		return w.send(front, cmd(&pb.StageBackup{Restore: b.op.Restore, Part: uint64(at), Data: b.parts[at]}))
+		return w.send(front, cmd(&pb.StageBackup{Restore: b.op.Restore, Part: uint64(at), Data: b.parts[at], Job: b.job}))
 	}
 	op := proto.CloneOf(b.op)
 	if op.Term = w.term; w.chance(6, "another term") {

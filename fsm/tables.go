@@ -17,6 +17,7 @@ import (
 //	table               key                                              value
 //	meta                "state"                                          pb.ClusterState
 //	meta                "staged"                                         pb.Staged
+//	meta                "restores"                                       pb.RestoreJobs
 //	staging             part (8 bytes)                                   a part of a backup
 //	keyspaces           id (4)                                           pb.Keyspace
 //	unused_keys         id, first position (8)                           end of the run (8)

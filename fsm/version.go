@@ -25,7 +25,8 @@ import (
 //	   RequireTokens; frequent referrers displace rare ones
 //	4  ReadmitNode; barred nodes; key spaces that require receipts; receipts with which
 //	   anybody can create links; links with keys such as 1 and a.b, see isShortOrDotted
-//	5  BuildIndex; links have versions, on which changes can depend
+//	5  restore jobs: BeginRestore, AbortRestore;
+//	   BuildIndex; links have versions, on which changes can depend
 //
 // A new command, a new field of a command or a changed effect needs a new version, unless the newest one has
 // not been released yet. Add it to this list and to [Needs], and make a changed effect depend on
@@ -80,7 +81,9 @@ func Needs(cmd *pb.Command) uint32 {
 	case *pb.Command_Release:
 		return max(needs(2, slices.ContainsFunc(op.Release.Grants, func(g *pb.Grant) bool { return g.Space != 0 })), needs(3, op.Release.Term != 0))
 	case *pb.Command_StageBackup:
-		return backupNeeds(op.StageBackup)
+		return max(backupNeeds(op.StageBackup), needs(5, op.StageBackup.GetJob()))
+	case *pb.Command_BeginRestore, *pb.Command_AbortRestore:
+		return 5
 	case *pb.Command_RestoreBackup:
 		return needs(2, len(op.RestoreBackup.Floors) > 0 || op.RestoreBackup.Grow)
 	case *pb.Command_RecoverCluster:

@@ -51,6 +51,9 @@ var leastRoles = map[string]pb.Role{
 	"PUT /v1/cluster/clock":              pb.Role_ADMIN,
 	"GET /v1/cluster/snapshot":           pb.Role_ADMIN,
 	"PUT /v1/cluster/snapshot":           pb.Role_ADMIN,
+	"GET /v1/cluster/restores":           pb.Role_ADMIN,
+	"GET /v1/cluster/restores/:id":       pb.Role_ADMIN,
+	"DELETE /v1/cluster/restores/:id":    pb.Role_ADMIN,
 
 	"POST /v1/tokens":       pb.Role_ADMIN,
 	"GET /v1/tokens":        pb.Role_ADMIN,

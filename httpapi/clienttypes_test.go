@@ -27,6 +27,7 @@ func TestClientTypesAreInStep(t *testing.T) {
 		{rowPage{}, client.KeyRowPage{}, nil},
 		{statusJSON{}, client.ClusterStatus{}, nil},
 		{restoredJSON{}, client.Restored{}, nil},
+		{restoreJobJSON{}, client.RestoreJob{}, nil},
 		{tokenJSON{}, client.Token{}, nil},
 		{problemJSON{}, client.Error{}, []string{"type", "link", "invalidElements", "shortCode", "customSlug"}},
 	} {

@@ -13,7 +13,7 @@
 //
 // The handlers:
 //
-//	keys.go, keyspaces.go, links.go, batch.go, stats.go, tokens.go, members.go, snapshot.go, health.go
+//	keys.go, keyspaces.go, links.go, batch.go, stats.go, tokens.go, members.go, snapshot.go, restores.go, health.go
 //	list.go         lists of links: linkfilter.go has their filters, listservice.go their calls of the node
 //	bulk.go         steps of the actions on many links in bulk_actions.go and tags.go
 //	redirect.go     with location.go and attached.go (URLs that other programs encode or change), linklimits.go

@@ -585,8 +585,11 @@ paths:
       summary: Restore a backup
       description: |
         Replaces all links with those of the backup. Keys are not restored: every key issued so far is burned and never issued again.
-        A restore is one log entry. `X-Kgs-Timeout` does not limit its duration.
-      parameters: [Floor, Idempotency-Key]
+        The restore runs as a job and ends any other one. The response waits for its result, unless the request has
+        `Prefer: respond-async`. `X-Kgs-Timeout` does not limit the wait; if the client stops waiting, the job fails.
+        A repeated request with the same `Idempotency-Key` joins the
+        running job, or gets its result.
+      parameters: [Floor, Prefer, Idempotency-Key]
       x-codes: [invalid_backup, not_restored, refused, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
@@ -605,6 +608,61 @@ paths:
                 links: 1
                 links_lost: 1
                 keyspaces: [{name: default, burned: 10090000, high_water_mark: 10100000, left: 56790135584}]
+        '202':
+          description: 'The job, with `Prefer: respond-async`. Until all nodes support jobs, and for a repeated request whose job is done, the status is 200.'
+          content:
+            application/json:
+              schema: RestoreJob
+              example:
+                id: 5f0c2a9be1d47308
+                state: copying
+                started_at: "2026-11-25T08:00:00.000Z"
+                backup: {cluster_id: cae9609a01ac59aa, index: 11, term: 2, time: "2026-11-24T21:14:17.000Z"}
+                bytes: 590
+                copied_bytes: 0
+  /v1/cluster/restores:
+    get:
+      tags: [cluster]
+      operationId: listRestores
+      summary: List restores
+      description: The latest 16 jobs, newest first. Only the first one can be running.
+      parameters: [Consistency]
+      responses:
+        '200':
+          description: The jobs.
+          content:
+            application/json: {schema: RestoreJobs, example: {restores: []}}
+  /v1/cluster/restores/{id}:
+    get:
+      tags: [cluster]
+      operationId: getRestore
+      summary: Get the progress or the outcome of a restore
+      description: Any node can answer.
+      parameters: [RestoreID, Consistency]
+      x-codes: [restore_not_found]
+      responses:
+        '200':
+          description: The job.
+          content:
+            application/json:
+              schema: RestoreJob
+              example:
+                id: 5f0c2a9be1d47308
+                state: preparing
+                started_at: "2026-11-25T08:00:00.000Z"
+                backup: {cluster_id: cae9609a01ac59aa, index: 11, term: 2, time: "2026-11-24T21:14:17.000Z"}
+                bytes: 590
+                copied_bytes: 590
+                nodes: [{id: n1, percent: 100}, {id: n2, percent: 80}, {id: n3, percent: 0, problem: it does not answer}]
+    delete:
+      tags: [cluster]
+      operationId: cancelRestore
+      summary: Cancel a restore
+      description: The request is `refused` if the job is already done. An `Idempotency-Key` is validated but not used.
+      parameters: [RestoreID, Idempotency-Key]
+      x-codes: [restore_not_found, refused]
+      responses:
+        '204': {description: 'The job has ended, and nothing was restored.'}
 
   /v1/tokens:
     post:
@@ -1162,6 +1220,8 @@ components:
     After: {name: after, in: query, description: 'The `id` of an event, or a log index. The stream starts with the next change.', schema: {type: string, pattern: '^[0-9]+(-[0-9]+)?(\.[0-9a-z]+)?$'}}
     Last-Event-ID: {name: Last-Event-ID, in: header, description: Like `after`. Browsers send it automatically., schema: {type: string}}
     Force: {name: force, in: query, description: 'Remove the node even if the remaining nodes have no healthy majority.', schema: {type: string, enum: ['true', 'false'], default: 'false'}}
+    Prefer: {name: Prefer, in: header, description: 'With `respond-async`, the response is the job and does not wait for its end.', schema: {type: string}, example: respond-async}
+    RestoreID: {name: id, in: path, required: true, description: The id of the restore job., schema: {type: string}, example: 5f0c2a9be1d47308}
     Floor:
       name: floor
       in: query
@@ -1700,6 +1760,29 @@ components:
     NodeID: {type: object, required: [id], properties: {id: {type: string}}}
     Transfer: {type: object, additionalProperties: false, properties: {to: {type: string, description: 'The id of a voter. By default, the most up-to-date one is chosen.'}}}
     Transferred: {type: object, properties: {leader: {type: string, description: Absent if no new leader was known at the deadline.}}}
+    RestoreJobs: {type: object, required: [restores], properties: {restores: {type: array, items: RestoreJob}}}
+    RestoreJob:
+      type: object
+      required: [id, state, started_at, backup, bytes, copied_bytes]
+      properties:
+        id: {type: string}
+        state: {type: string, enum: [copying, preparing, done, failed], description: A failed job has restored nothing.}
+        started_at: {$ref: '#/components/schemas/Time'}
+        ended_at: {$ref: '#/components/schemas/Time'}
+        backup: {$ref: '#/components/schemas/Backup'}
+        bytes: {type: integer, description: The size of the backup.}
+        copied_bytes: {type: integer, description: How much of it a majority of the nodes has. 0 for a failed job.}
+        nodes: {type: array, items: RestoreNode, description: Only while the job is preparing.}
+        result: {$ref: '#/components/schemas/Restored'}
+        reason: {type: string, enum: [interrupted, canceled, superseded, refused, not_prepared, revoked], description: Why the job has failed.}
+        detail: {type: string, description: Explains the reason.}
+    RestoreNode:
+      type: object
+      required: [id, percent]
+      properties:
+        id: {type: string}
+        percent: {type: integer, description: An estimate. It is 100 only if the node is ready.}
+        problem: {type: string}
     Restored:
       type: object
       required: [index, backup, adopted, links, links_lost, keyspaces]

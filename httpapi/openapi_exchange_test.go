@@ -151,6 +151,8 @@ var badInput = []struct{ operation, code, target, body, header string }{
 	{"removeNode", "invalid_request", "/v1/cluster/nodes/n4?force=1", "", ""},
 	{"transferLeader", "node_not_found", "", `{"to":"a b"}`, ""},
 	{"restoreSnapshot", "invalid_request", "/v1/cluster/snapshot?floor=0", "", ""},
+	{"getRestore", "restore_not_found", "/v1/cluster/restores/nope", "", ""},
+	{"cancelRestore", "restore_not_found", "/v1/cluster/restores/nope", "", ""},
 	{"createToken", "invalid_request", "", `{"role":"root"}`, ""},
 	{"createToken", "idempotency_unsupported", "", "", "Idempotency-Key: k"},
 	{"shlinkList", "invalid_request", "/rest/v3/short-urls?page=0", "", ""},

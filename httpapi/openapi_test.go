@@ -183,6 +183,7 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 		"Problem": problemJSON{}, "KeyState": keyJSON{}, "Lease": leaseJSON{}, "Link": linkJSON{}, "Replay": replayJSON{}, "LinkPage": linkPage{},
 		"Stats": statsJSON{}, "Day": client.DayVisits{}, "Name": client.NamedVisits{}, "Keyspace": client.Keyspace{}, "Keyspaces": keyspacesJSON{},
 		"Row": rowJSON{}, "RowPage": rowPage{}, "Status": statusJSON{}, "Digest": client.Digest{}, "Node": client.Node{},
+		"RestoreJob": restoreJobJSON{}, "RestoreNode": client.RestoreNode{},
 		"Restored": restoredJSON{}, "Backup": backupJSON{}, "RestoredKeyspace": client.RestoredKeyspace{}, "Token": tokenJSON{}, "BulkStep": bulkJSON{},
 		"ShortUrl": shortURLJSON{}, "ShortUrlMeta": shortURLMetaJSON{}, "VisitsSummary": visitsSummaryJSON{}, "Pagination": paginationJSON{},
 		"TagStats": tagStatsJSON{}, "RedirectRules": redirectRulesJSON{}, "Domain": domainJSON{}, "NotFoundRedirects": redirectsJSON{},

@@ -50,6 +50,7 @@ var (
 	kindKeyspaceNotFound = newKind(http.StatusNotFound, "keyspace_not_found", "No such key space")
 	kindNotInKeyspace    = newKind(http.StatusNotFound, "not_in_keyspace", "Not a key of this key space")
 	kindTokenNotFound    = newKind(http.StatusNotFound, "token_not_found", "No such token")
+	kindRestoreNotFound  = newKind(http.StatusNotFound, "restore_not_found", "No such restore")
 	kindNodeNotFound     = newKind(http.StatusNotFound, "node_not_found", "No such node")
 	kindMethodNotAllowed = newKind(http.StatusMethodNotAllowed, "method_not_allowed", "Method not allowed")
 

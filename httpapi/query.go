@@ -53,6 +53,8 @@ var queryNames = map[string][]string{
 	"GET /v1/keyspaces/:name/used":   {"limit", "cursor"},
 	"DELETE /v1/cluster/nodes/:id":   {"force"},
 	"PUT /v1/cluster/snapshot":       {"floor"},
+	"GET /v1/cluster/restores":       {"consistency"},
+	"GET /v1/cluster/restores/:id":   {"consistency"},
 }
 
 // checkQuery refuses parameters that a route under /v1 would otherwise ignore. Bodies are decoded just as

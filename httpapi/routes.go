@@ -73,6 +73,9 @@ func (s *Server) apiRoutes() []route {
 		{http.MethodPut, "/v1/cluster/clock", admin, s.setClock},
 		{http.MethodGet, "/v1/cluster/snapshot", admin, s.saveSnapshot},
 		{http.MethodPut, "/v1/cluster/snapshot", admin, s.restoreSnapshot},
+		{http.MethodGet, "/v1/cluster/restores", admin, s.listRestores},
+		{http.MethodGet, "/v1/cluster/restores/:id", admin, s.getRestore},
+		{http.MethodDelete, "/v1/cluster/restores/:id", admin, s.cancelRestore},
 
 		{http.MethodPost, "/v1/tokens", admin, s.createToken},
 		{http.MethodGet, "/v1/tokens", admin, s.listTokens},

@@ -85,6 +85,10 @@ type backupJSON struct {
 	Time      string `json:"time"`
 }
 
+func newBackupJSON(h *pb.BackupHeader) backupJSON {
+	return backupJSON{h.GetClusterId(), h.GetIndex(), h.GetTerm(), timestamp(h.GetTime())}
+}
+
 // restoreSnapshot is PUT /v1/cluster/snapshot. X-Kgs-Timeout does not apply; the node limits the time of each
 // step.
 func (s *Server) restoreSnapshot(ctx context.Context, c echo.Context) error {
@@ -105,7 +109,11 @@ func (s *Server) restoreSnapshot(ctx context.Context, c echo.Context) error {
 	if guarded(c) {
 		unbounded = cluster.WithToken(unbounded, requestToken(c.Request().Header))
 	}
-	result, err := s.service.RestoreBackup(unbounded, body, request)
+	restores := s.restores()
+	if !prefersAsync(c.Request().Header) {
+		restores = withoutJobs{s.service}
+	}
+	started, err := restores.StartRestore(unbounded, body, request)
 	answer.within(s.stall)
 	if body.err != nil && body.err != io.EOF {
 		return bodyError(body.err)
@@ -113,8 +121,12 @@ func (s *Server) restoreSnapshot(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+	result := started.Result
+	if result == nil {
+		return respondJSON(c, http.StatusAccepted, newRestoreJobJSON(started.Job))
+	}
 	markMutation(c.Response().Header(), result.Index, result.Replayed)
-	return respondJSON(c, http.StatusOK, newRestoredJSON(result))
+	return respondJSON(c, http.StatusOK, newRestoredJSON(*result))
 }
 
 func readRestore(c echo.Context) (r cluster.RestoreRequest, err error) {
@@ -156,7 +168,7 @@ func (b *snapshotBody) Read(p []byte) (int, error) {
 func newRestoredJSON(r cluster.RestoreResult) restoredJSON {
 	h := r.Backup
 	answer := restoredJSON{
-		Index: r.Index, Backup: backupJSON{h.ClusterId, h.Index, h.Term, timestamp(h.Time)},
+		Index: r.Index, Backup: newBackupJSON(h),
 		Adopted: r.Restored.Adopted, Links: r.Restored.Links, LinksLost: r.Restored.LinksLost,
 		Keyspaces: []client.RestoredKeyspace{},
 	}

@@ -54,6 +54,7 @@ func changes() map[string]change {
 		"POST /v1/cluster/transfer":          {path: "/v1/cluster/transfer", body: `{"to":"n2"}`, status: 200},
 		"PUT /v1/cluster/clock":              {path: "/v1/cluster/clock", body: `{"time":"2026-11-24T21:14:17Z"}`, status: 200},
 		"PUT /v1/cluster/snapshot":           {path: "/v1/cluster/snapshot", body: "the backup", status: 200, replayed: true},
+		"DELETE /v1/cluster/restores/:id":    {path: "/v1/cluster/restores/" + fakenode.RestoreID, status: 204},
 		"POST /v1/tokens":                    {path: "/v1/tokens", body: `{"role":"read"}`, status: 201, key: 400},
 		"DELETE /v1/tokens/:id":              {path: "/v1/tokens/" + fakenode.TokenID, status: 204, replayed: true},
 		"POST /rest/v3/short-urls":           {path: "/rest/v3/short-urls", body: shlink, status: 200, replayed: true},

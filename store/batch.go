@@ -190,7 +190,7 @@ func (b *Batch) Commit() error {
 		return b.err
 	}
 	b.s.gaps.beforeCommit(b.listed)
-	if err := b.s.guarded(func() error { return b.s.pdb.Apply(all, pebble.NoSync) }); err != nil {
+	if err := b.db.commit(b.s, all); err != nil {
 		b.added = nil // Pebble may still be reading it
 		b.fail(err)
 		return b.err

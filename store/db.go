@@ -23,6 +23,10 @@ type DB struct {
 	current  atomic.Pointer[state] // nil once closed
 	writing  atomic.Bool           // a batch is open or a Restore is running
 	retiring sync.WaitGroup        // states replaced by a Restore but not removed yet
+
+	lastState  atomic.Uint64 // highest number of a state directory in use
+	committing diskLock      // held during a commit; guards tracker
+	tracker    *Tracker
 }
 
 // Open opens the state in o.Dir, or creates an empty one. It reads only a few files, regardless of the size
@@ -40,7 +44,7 @@ func Open(o Options) (*DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	db := &DB{opts: o, lock: lock, cache: o.newCache()}
+	db := &DB{opts: o, lock: lock, cache: o.newCache(), committing: make(diskLock, 1)}
 	s, err := db.openCurrent()
 	if err != nil {
 		db.cache.Unref()
@@ -77,6 +81,7 @@ func (db *DB) openCurrent() (*state, error) {
 	if err != nil {
 		return nil, err
 	}
+	db.lastState.Store(max(n, firstState))
 	if !ok {
 		return db.openFirst()
 	}

@@ -7,7 +7,8 @@
 //
 // db.go (DB, Open), batch.go (writes), read.go and view.go (reads), stream.go and restore.go (snapshots),
 // replace.go (a log entry that replaces all rows), failure.go and fuse.go (disk failures), state.go (one
-// generation of the state and its references), reader.go and gaps.go (scans of indexes).
+// generation of the state and its references), reader.go and gaps.go (scans of indexes), draft.go, tracker.go
+// and cursor.go (a new state that is prepared in the background).
 //
 // # On disk
 //
@@ -36,7 +37,8 @@
 // # Crash matrix
 //
 // "Killed" means that the process is killed, or that a power loss drops unsynced data and directory entries
-// at random. Each line has a test in crash_test.go, failure_test.go, restore_test.go or open_test.go.
+// at random. Each line has a test in crash_test.go, failure_test.go, restore_test.go, draft_test.go or
+// open_test.go.
 //
 //	killed                                what the next Open finds
 //	------                                ------------------------
@@ -44,6 +46,8 @@
 //	                                      raft replays the entries after it
 //	inside a Commit, before Flush         the same: a batch is applied entirely or not at all
 //	inside Batch.Replace                  as in a Restore: the old state without the batch, or the new one
+//	while a Draft exists                  the old state; the Draft is removed
+//	inside Batch.Switch                   as in Batch.Replace
 //	inside Flush, or a flush or           the same; half-written tables are removed by Pebble
 //	compaction in the background
 //	after Flush returned nil              at least everything committed before Flush was called

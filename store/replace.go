@@ -26,7 +26,7 @@ func (b *Batch) Replace(index, term uint64, rows func(put func(t Table, key, val
 		if err == nil {
 			break
 		}
-		if !diskFull(err) || b.s.failure.Err() != nil || !b.db.opts.AwaitRoom(err) {
+		if !b.AwaitRoom(err) {
 			b.err = err
 			return err
 		}
@@ -35,20 +35,34 @@ func (b *Batch) Replace(index, term uint64, rows func(put func(t Table, key, val
 	return nil
 }
 
-// collect adds the rows to the new state and to the chain.
-func (b *Batch) collect(add addRow, rows func(put func(t Table, key, value []byte) error) error) (Applied, error) {
-	sum := xxhash.New()
-	var key, last, row []byte
-	err := rows(func(t Table, k, value []byte) error {
+// AwaitRoom waits for disk space if building a new state has failed for lack of it. It reports whether to try
+// again.
+func (b *Batch) AwaitRoom(err error) bool {
+	return diskFull(err) && b.err == nil && b.s.failure.Err() == nil && b.db.opts.AwaitRoom(err)
+}
+
+// ascending returns a function that checks the order of rows and passes them to add.
+func ascending(add addRow) func(t Table, key, value []byte) error {
+	var key, last []byte
+	return func(t Table, k, value []byte) error {
 		key = rowKey(key[:0], t, k)
 		if !t.known() || bytes.Compare(key, last) <= 0 {
 			return fmt.Errorf("%w: row %x after %x", ErrMisuse, key, last)
 		}
 		last = append(last[:0], key...)
+		return add(key, value)
+	}
+}
+
+// collect adds the rows to the new state and to the chain.
+func (b *Batch) collect(add addRow, rows func(put func(t Table, key, value []byte) error) error) (Applied, error) {
+	sum := xxhash.New()
+	var row []byte
+	err := rows(ascending(func(key, value []byte) error {
 		row = appendRow(row[:0], key, value)
 		_, _ = sum.Write(row)
 		return add(key, value)
-	})
+	}))
 	if err == nil {
 		err = b.err // an error of the reads
 	}

@@ -139,12 +139,16 @@ func TestReplaceThatFails(t *testing.T) {
 
 // A power loss before any write of a Replace leaves the old or the new state.
 func TestCrashDuringReplace(t *testing.T) {
+	crashDuring(t, func(_ *DB, b *Batch, index uint64) error { return b.Replace(index, 1, keepLinks(b)) })
+}
+
+func crashDuring(t *testing.T, replace func(db *DB, b *Batch, index uint64) error) {
 	c := newCrasher()
 	r := newRestoreBench(t, c, 10)
 	compact(t, r.db)
 	b := half(t, r.db)
 	c.record(true)
-	check(t, b.Replace(r.oldA.Index+2, 1, keepLinks(b)))
+	check(t, replace(r.db, b, r.oldA.Index+2))
 	answered := c.record(true)
 	b.Close()
 	r.db.retiring.Wait()

@@ -53,35 +53,40 @@ func (db *DB) replace(old *state, from source) (Applied, error) {
 	if err := old.failure.Err(); err != nil {
 		return Applied{}, err
 	}
-	fsys, dir := db.opts.FS, db.opts.Dir
-	last, ok := parseStateName(fsys.PathBase(old.dir))
-	if !ok {
-		return Applied{}, fmt.Errorf("store: %s is not the name of a state", old.dir)
-	}
-	fresh, err := db.buildState(fsys.PathJoin(dir, stateName(last+1)), from)
+	fresh, err := db.buildState(from)
 	if err != nil {
 		return Applied{}, fmt.Errorf("store: restore: %w", err)
 	}
-	if renamed, err := writePointer(fsys, dir, last+1); err != nil {
-		if renamed {
-			old.failure.set(err)
-			return Applied{}, errors.Join(old.failure.Err(), fresh.close())
-		}
-		return Applied{}, fmt.Errorf("store: restore: %w", errors.Join(err, db.discard(fresh)))
+	if err := db.install(old, fresh); err != nil {
+		return Applied{}, err
 	}
-	if !db.current.CompareAndSwap(old, fresh) {
-		return Applied{}, errors.Join(ErrClosed, fresh.close())
-	}
-	fresh.failure.arm(db.fatal)
-	db.retire(old)
 	return *fresh.applied.Load(), nil
 }
 
-// buildState builds a complete, durable state in dir. It writes sorted tables without going through a
+// install puts a complete, durable state in the place of the old one. On an error it closes fresh.
+func (db *DB) install(old, fresh *state) error {
+	n, _ := parseStateName(db.opts.FS.PathBase(fresh.dir))
+	if renamed, err := writePointer(db.opts.FS, db.opts.Dir, n); err != nil {
+		if renamed {
+			old.failure.set(err)
+			return errors.Join(old.failure.Err(), fresh.close())
+		}
+		return fmt.Errorf("store: restore: %w", errors.Join(err, db.discard(fresh)))
+	}
+	if !db.current.CompareAndSwap(old, fresh) {
+		return errors.Join(ErrClosed, fresh.close())
+	}
+	fresh.failure.arm(db.fatal)
+	db.retire(old)
+	return nil
+}
+
+// buildState builds a complete, durable state in a new directory. It writes sorted tables without a
 // memtable, and a new Pebble instance ingests them in one atomic step. It writes the files through the
 // plain file system, because a full disk here must not stop the old state.
-func (db *DB) buildState(dir string, from source) (_ *state, err error) {
-	fsys := db.opts.FS
+func (db *DB) buildState(from source) (_ *state, err error) {
+	fsys, n := db.opts.FS, db.lastState.Add(1) // a Restore and a Draft may each be building one
+	dir := fsys.PathJoin(db.opts.Dir, stateName(n))
 	if err := fsys.RemoveAll(dir); err != nil { // left by a failure that could not clean up
 		return nil, err
 	}
@@ -94,6 +99,7 @@ func (db *DB) buildState(dir string, from source) (_ *state, err error) {
 			err = errors.Join(err, fresh.close())
 		}
 		err = errors.Join(err, fsys.RemoveAll(dir))
+		db.lastState.CompareAndSwap(n, n-1)
 	}()
 
 	load := fsys.PathJoin(dir, "load")
@@ -138,5 +144,7 @@ func (s *state) ingest(files []string) error {
 
 // discard closes and removes a state that was never in use.
 func (db *DB) discard(s *state) error {
+	n, _ := parseStateName(db.opts.FS.PathBase(s.dir))
+	defer db.lastState.CompareAndSwap(n, n-1)
 	return errors.Join(s.close(), db.opts.FS.RemoveAll(s.dir))
 }

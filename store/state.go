@@ -94,6 +94,11 @@ func (s *state) guarded(write func() error) error {
 	}
 }
 
+// apply commits b without waiting for the disk.
+func (s *state) apply(b *pebble.Batch) error {
+	return s.guarded(func() error { return s.pdb.Apply(b, pebble.NoSync) })
+}
+
 // flush makes everything committed so far durable. Concurrent commits only wait while Pebble switches to a
 // new memtable.
 func (s *state) flush() error {

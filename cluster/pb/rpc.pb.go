@@ -751,8 +751,10 @@ type StatusResponse struct {
 	Stopping bool `protobuf:"varint,19,opt,name=stopping,proto3" json:"stopping,omitempty"`
 	// The node is set to require tokens.
 	RequiresTokens bool `protobuf:"varint,20,opt,name=requires_tokens,json=requiresTokens,proto3" json:"requires_tokens,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Unset if the node knows of no running restore job.
+	Restore       *RestoreStatus `protobuf:"bytes,60,opt,name=restore,proto3" json:"restore,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -925,6 +927,94 @@ func (x *StatusResponse) GetRequiresTokens() bool {
 	return false
 }
 
+func (x *StatusResponse) GetRestore() *RestoreStatus {
+	if x != nil {
+		return x.Restore
+	}
+	return nil
+}
+
+// RestoreStatus is what a node does for a restore job.
+type RestoreStatus struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The node stages the backup, or holds a request that waits for the result.
+	Attending bool `protobuf:"varint,2,opt,name=attending,proto3" json:"attending,omitempty"`
+	// A number that changes while the node makes progress.
+	Steps uint64 `protobuf:"varint,3,opt,name=steps,proto3" json:"steps,omitempty"`
+	// Estimate of how much of the new state is prepared. It is 100 only if the node is ready to switch.
+	Percent uint32 `protobuf:"varint,4,opt,name=percent,proto3" json:"percent,omitempty"`
+	// Why the node has given up preparing.
+	Problem       string `protobuf:"bytes,5,opt,name=problem,proto3" json:"problem,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestoreStatus) Reset() {
+	*x = RestoreStatus{}
+	mi := &file_cluster_pb_rpc_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestoreStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestoreStatus) ProtoMessage() {}
+
+func (x *RestoreStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_cluster_pb_rpc_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestoreStatus.ProtoReflect.Descriptor instead.
+func (*RestoreStatus) Descriptor() ([]byte, []int) {
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *RestoreStatus) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *RestoreStatus) GetAttending() bool {
+	if x != nil {
+		return x.Attending
+	}
+	return false
+}
+
+func (x *RestoreStatus) GetSteps() uint64 {
+	if x != nil {
+		return x.Steps
+	}
+	return 0
+}
+
+func (x *RestoreStatus) GetPercent() uint32 {
+	if x != nil {
+		return x.Percent
+	}
+	return 0
+}
+
+func (x *RestoreStatus) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
 type BufferStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace      string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
@@ -936,7 +1026,7 @@ type BufferStatus struct {
 
 func (x *BufferStatus) Reset() {
 	*x = BufferStatus{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[14]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -948,7 +1038,7 @@ func (x *BufferStatus) String() string {
 func (*BufferStatus) ProtoMessage() {}
 
 func (x *BufferStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[14]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -961,7 +1051,7 @@ func (x *BufferStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BufferStatus.ProtoReflect.Descriptor instead.
 func (*BufferStatus) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{14}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *BufferStatus) GetKeyspace() string {
@@ -1002,7 +1092,7 @@ type JoinRequest struct {
 
 func (x *JoinRequest) Reset() {
 	*x = JoinRequest{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[15]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1014,7 +1104,7 @@ func (x *JoinRequest) String() string {
 func (*JoinRequest) ProtoMessage() {}
 
 func (x *JoinRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[15]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1027,7 +1117,7 @@ func (x *JoinRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinRequest.ProtoReflect.Descriptor instead.
 func (*JoinRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{15}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *JoinRequest) GetId() string {
@@ -1088,7 +1178,7 @@ type JoinResponse struct {
 
 func (x *JoinResponse) Reset() {
 	*x = JoinResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[16]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1100,7 +1190,7 @@ func (x *JoinResponse) String() string {
 func (*JoinResponse) ProtoMessage() {}
 
 func (x *JoinResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[16]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1113,7 +1203,7 @@ func (x *JoinResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinResponse.ProtoReflect.Descriptor instead.
 func (*JoinResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{16}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *JoinResponse) GetClusterId() string {
@@ -1134,7 +1224,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[17]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1146,7 +1236,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[17]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1159,7 +1249,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{17}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RemoveRequest) GetId() string {
@@ -1184,7 +1274,7 @@ type RemoveResponse struct {
 
 func (x *RemoveResponse) Reset() {
 	*x = RemoveResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[18]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1196,7 +1286,7 @@ func (x *RemoveResponse) String() string {
 func (*RemoveResponse) ProtoMessage() {}
 
 func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[18]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1209,7 +1299,7 @@ func (x *RemoveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{18}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{19}
 }
 
 type TransferRequest struct {
@@ -1222,7 +1312,7 @@ type TransferRequest struct {
 
 func (x *TransferRequest) Reset() {
 	*x = TransferRequest{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[19]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1234,7 +1324,7 @@ func (x *TransferRequest) String() string {
 func (*TransferRequest) ProtoMessage() {}
 
 func (x *TransferRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[19]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1247,7 +1337,7 @@ func (x *TransferRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferRequest.ProtoReflect.Descriptor instead.
 func (*TransferRequest) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{19}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *TransferRequest) GetTo() string {
@@ -1265,7 +1355,7 @@ type TransferResponse struct {
 
 func (x *TransferResponse) Reset() {
 	*x = TransferResponse{}
-	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1277,7 +1367,7 @@ func (x *TransferResponse) String() string {
 func (*TransferResponse) ProtoMessage() {}
 
 func (x *TransferResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_rpc_proto_msgTypes[20]
+	mi := &file_cluster_pb_rpc_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1290,7 +1380,7 @@ func (x *TransferResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferResponse.ProtoReflect.Descriptor instead.
 func (*TransferResponse) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{20}
+	return file_cluster_pb_rpc_proto_rawDescGZIP(), []int{21}
 }
 
 var File_cluster_pb_rpc_proto protoreflect.FileDescriptor
@@ -1338,7 +1428,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\tlast_term\x18\x02 \x01(\x04R\blastTerm\x12\x19\n" +
 	"\blast_log\x18\x03 \x01(\x04R\alastLog\x12\x10\n" +
 	"\x03fit\x18\x04 \x01(\bR\x03fit\"\x0f\n" +
-	"\rStatusRequest\"\xd0\x04\n" +
+	"\rStatusRequest\"\x89\x05\n" +
 	"\x0eStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x1d\n" +
@@ -1361,7 +1451,14 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\bcommands\x18\x11 \x01(\rR\bcommands\x12\x14\n" +
 	"\x05clock\x18\x12 \x01(\x03R\x05clock\x12\x1a\n" +
 	"\bstopping\x18\x13 \x01(\bR\bstopping\x12'\n" +
-	"\x0frequires_tokens\x18\x14 \x01(\bR\x0erequiresTokens\"Z\n" +
+	"\x0frequires_tokens\x18\x14 \x01(\bR\x0erequiresTokens\x127\n" +
+	"\arestore\x18< \x01(\v2\x1d.kgs.cluster.v1.RestoreStatusR\arestore\"\x87\x01\n" +
+	"\rRestoreStatus\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
+	"\tattending\x18\x02 \x01(\bR\tattending\x12\x14\n" +
+	"\x05steps\x18\x03 \x01(\x04R\x05steps\x12\x18\n" +
+	"\apercent\x18\x04 \x01(\rR\apercent\x12\x18\n" +
+	"\aproblem\x18\x05 \x01(\tR\aproblem\"Z\n" +
 	"\fBufferStatus\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x1a\n" +
 	"\bbuffered\x18\x02 \x01(\x04R\bbuffered\x12\x12\n" +
@@ -1397,7 +1494,7 @@ func file_cluster_pb_rpc_proto_rawDescGZIP() []byte {
 	return file_cluster_pb_rpc_proto_rawDescData
 }
 
-var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_cluster_pb_rpc_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*ProposeRequest)(nil),    // 0: kgs.cluster.v1.ProposeRequest
 	(*Origin)(nil),            // 1: kgs.cluster.v1.Origin
@@ -1413,32 +1510,34 @@ var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*GoneResponse)(nil),      // 11: kgs.cluster.v1.GoneResponse
 	(*StatusRequest)(nil),     // 12: kgs.cluster.v1.StatusRequest
 	(*StatusResponse)(nil),    // 13: kgs.cluster.v1.StatusResponse
-	(*BufferStatus)(nil),      // 14: kgs.cluster.v1.BufferStatus
-	(*JoinRequest)(nil),       // 15: kgs.cluster.v1.JoinRequest
-	(*JoinResponse)(nil),      // 16: kgs.cluster.v1.JoinResponse
-	(*RemoveRequest)(nil),     // 17: kgs.cluster.v1.RemoveRequest
-	(*RemoveResponse)(nil),    // 18: kgs.cluster.v1.RemoveResponse
-	(*TransferRequest)(nil),   // 19: kgs.cluster.v1.TransferRequest
-	(*TransferResponse)(nil),  // 20: kgs.cluster.v1.TransferResponse
-	(*pb.Command)(nil),        // 21: kgs.fsm.v1.Command
-	(*pb.Result)(nil),         // 22: kgs.fsm.v1.Result
-	(*pb.Grant)(nil),          // 23: kgs.fsm.v1.Grant
+	(*RestoreStatus)(nil),     // 14: kgs.cluster.v1.RestoreStatus
+	(*BufferStatus)(nil),      // 15: kgs.cluster.v1.BufferStatus
+	(*JoinRequest)(nil),       // 16: kgs.cluster.v1.JoinRequest
+	(*JoinResponse)(nil),      // 17: kgs.cluster.v1.JoinResponse
+	(*RemoveRequest)(nil),     // 18: kgs.cluster.v1.RemoveRequest
+	(*RemoveResponse)(nil),    // 19: kgs.cluster.v1.RemoveResponse
+	(*TransferRequest)(nil),   // 20: kgs.cluster.v1.TransferRequest
+	(*TransferResponse)(nil),  // 21: kgs.cluster.v1.TransferResponse
+	(*pb.Command)(nil),        // 22: kgs.fsm.v1.Command
+	(*pb.Result)(nil),         // 23: kgs.fsm.v1.Result
+	(*pb.Grant)(nil),          // 24: kgs.fsm.v1.Grant
 }
 var file_cluster_pb_rpc_proto_depIdxs = []int32{
-	21, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
+	22, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
 	1,  // 1: kgs.cluster.v1.ProposeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	3,  // 2: kgs.cluster.v1.ProposeResponse.answers:type_name -> kgs.cluster.v1.ProposeAnswer
-	22, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
+	23, // 3: kgs.cluster.v1.ProposeAnswer.result:type_name -> kgs.fsm.v1.Result
 	5,  // 4: kgs.cluster.v1.TakeRequest.takes:type_name -> kgs.cluster.v1.TakeOne
 	1,  // 5: kgs.cluster.v1.TakeRequest.origins:type_name -> kgs.cluster.v1.Origin
 	7,  // 6: kgs.cluster.v1.TakeResponse.answers:type_name -> kgs.cluster.v1.TakeAnswer
-	23, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
-	14, // 8: kgs.cluster.v1.StatusResponse.buffers:type_name -> kgs.cluster.v1.BufferStatus
-	9,  // [9:9] is the sub-list for method output_type
-	9,  // [9:9] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	24, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
+	15, // 8: kgs.cluster.v1.StatusResponse.buffers:type_name -> kgs.cluster.v1.BufferStatus
+	14, // 9: kgs.cluster.v1.StatusResponse.restore:type_name -> kgs.cluster.v1.RestoreStatus
+	10, // [10:10] is the sub-list for method output_type
+	10, // [10:10] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_cluster_pb_rpc_proto_init() }
@@ -1452,7 +1551,7 @@ func file_cluster_pb_rpc_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_cluster_pb_rpc_proto_rawDesc), len(file_cluster_pb_rpc_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -72,7 +72,7 @@ func leaves(cmd *cobra.Command) (all []*cobra.Command) {
 // notRun are commands whose examples do not end, need other machines, or contain values that are only known
 // at run time.
 var notRun = []string{
-	"kgs serve", "kgs dev", "kgs cluster join", "kgs cluster remove", "kgs cluster readmit", "kgs cluster transfer-leader", "kgs cluster recover",
+	"kgs serve", "kgs dev", "kgs cluster join", "kgs cluster remove", "kgs cluster readmit", "kgs snapshot cancel", "kgs cluster transfer-leader", "kgs cluster recover",
 	"kgs token revoke", "kgs links import", "kgs links watch", "kgs snapshot restore", "kgs bench keys", "kgs bench create", "kgs bench batch", "kgs bench redirect", "kgs bench mixed",
 }
 

@@ -17,7 +17,7 @@ import (
 
 // noData are commands that print no data for programs.
 var noData = []string{
-	"kgs links delete", "kgs cluster join", "kgs cluster remove", "kgs cluster readmit", "kgs token revoke", "kgs serve", "kgs completion", "kgs help",
+	"kgs links delete", "kgs cluster join", "kgs cluster remove", "kgs cluster readmit", "kgs snapshot cancel", "kgs token revoke", "kgs serve", "kgs completion", "kgs help",
 }
 
 // printing defines how each other command is run. With a route, it prints the response of that route. Without
@@ -49,6 +49,7 @@ var printing = map[string]struct{ args, route string }{
 	"kgs token list":              {"", "GET /v1/tokens"},
 	"kgs snapshot save":           {"new.backup", ""},
 	"kgs snapshot restore":        {"a.backup", "PUT /v1/cluster/snapshot"},
+	"kgs snapshot status":         {"a", "GET /v1/cluster/restores/{id}"},
 	"kgs snapshot list":           {".", ""},
 	"kgs snapshot inspect":        {"a.backup", ""},
 	"kgs snapshot verify":         {"a.backup", ""},

@@ -238,6 +238,7 @@ var advice = map[string]string{
 	"link_not_found":     "'kgs links list --query TEXT' finds links",
 	"link_changed":       "'kgs links get KEY' shows the link as it is now",
 	"token_not_found":    "'kgs token list' shows the ids",
+	"restore_not_found":  "'kgs snapshot status' shows the ids",
 	"node_not_found":     "'kgs cluster status' shows the members",
 	"alias_taken":        "choose another alias, or leave out --alias",
 	"not_returnable":     "'kgs keys inspect KEY' shows the state of a key",

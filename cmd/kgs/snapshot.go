@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	crand "crypto/rand"
 	"errors"
@@ -27,7 +28,8 @@ type snapshotFlags struct {
 func newSnapshot() *cobra.Command {
 	f := &snapshotFlags{}
 	group := f.register(newGroup("snapshot", "Back up and restore the cluster",
-		newSnapshotSave(f), newSnapshotRestore(f), newSnapshotList(f), newSnapshotInspect(f), newSnapshotVerify(f)))
+		newSnapshotSave(f), newSnapshotRestore(f), newSnapshotStatus(f), newSnapshotCancel(f),
+		newSnapshotList(f), newSnapshotInspect(f), newSnapshotVerify(f)))
 	f.s3.register(group.PersistentFlags())
 	f.timeout, f.transfers = snapshotTimeout, true
 	group.PersistentFlags().Lookup("timeout").DefValue = snapshotTimeout.String()
@@ -100,7 +102,7 @@ func (f *snapshotFlags) readSnapshot(name, short string, read func(path string, 
 func newSnapshotRestore(f *snapshotFlags) *cobra.Command {
 	var floors floorsFlag
 	var once string
-	var yes bool
+	var yes, detach bool
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Restore the running cluster from a backup file",
@@ -114,6 +116,10 @@ func newSnapshotRestore(f *snapshotFlags) *cobra.Command {
 On a terminal, the command says what it will discard and asks first. It does not ask with
 --yes or --format json, or if its input or output is redirected.
 
+The cluster keeps serving while it prepares the restore, and discards those changes too.
+Ctrl-C and --timeout cancel the restore. With --detach, it continues without the command,
+and 'kgs snapshot status' shows its outcome.
+
 A backup of another cluster can only be restored into a new one. It needs --floor, because
 the backup does not show how many keys the other cluster issued afterwards. So does a
 backup that includes log entries which this cluster lost in a recovery.`,
@@ -124,6 +130,7 @@ backup that includes log entries which this cluster lost in a recovery.`,
 	}
 	floors.add(cmd)
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&detach, "detach", false, "print the id of the restore after the upload, and do not wait")
 	cmd.Flags().StringVar(&once, "idempotency-key", "", "`KEY` printed by an earlier attempt whose outcome is unknown, so that the restore takes effect once")
 	cmd.RunE = f.run(func(ctx context.Context, s *session, args []string) error {
 		download, stop := context.WithTimeout(ctx, f.timeout)
@@ -144,25 +151,41 @@ backup that includes log entries which this cluster lost in a recovery.`,
 		}
 		ctx, cancel := context.WithTimeout(ctx, f.timeout)
 		defer cancel()
-		if once == "" {
-			once = crand.Text()
-		}
-		bar := newProgress(s.cmd.ErrOrStderr(), size)
-		opts := []client.Option{client.WithIdempotencyKey(once)}
-		for _, f := range floors.Named {
-			opts = append(opts, client.WithFloor(f.Keyspace, f.Position))
-		}
-		done, err := s.Restore(ctx, sentFile{file, bar}, size, floors.Others, opts...)
-		bar.clear()
+		once = cmp.Or(once, crand.Text())
+		err = s.restore(ctx, file, size, floors.Floors, once, detach)
 		if errors.Is(err, client.ErrOutcomeUnknown) {
-			return fmt.Errorf("%w; to find out, run it again with --idempotency-key %s: the restore takes effect only once", err, once)
+			return fmt.Errorf("%w; it is safe to run it again with --idempotency-key %s: the restore takes effect only once", err, once)
 		}
-		if err != nil {
-			return err
-		}
-		return s.printRestored(done)
+		return err
 	})
 	return cmd
+}
+
+// restore sends the backup, and prints the result of the restore, or its job if detach is set.
+func (s *session) restore(ctx context.Context, file *os.File, size int64, floors cluster.Floors, once string, detach bool) error {
+	sent := sentFile{file, newProgress(s.cmd.ErrOrStderr(), size)}
+	shown := &restoreProgress{w: s.cmd.ErrOrStderr(), bar: sent.bar}
+	opts := []client.Option{client.WithIdempotencyKey(once), client.WithRestoreProgress(shown.show)}
+	for _, f := range floors.Named {
+		opts = append(opts, client.WithFloor(f.Keyspace, f.Position))
+	}
+	if detach {
+		job, err := s.StartRestore(ctx, sent, size, floors.Others, opts...)
+		if shown.bar.clear(); err != nil {
+			return err
+		}
+		return s.printRestoreJob(job)
+	}
+	done, err := s.Restore(ctx, sent, size, floors.Others, opts...)
+	shown.bar.clear()
+	switch {
+	case errors.Is(err, client.ErrOutcomeUnknown) && shown.last.ID != "" && !shown.last.Ended():
+		return fmt.Errorf("%w; 'kgs snapshot status %s --wait' shows the outcome", err, shown.last.ID)
+	case err != nil:
+		return err
+	}
+	s.warnRestored(done)
+	return s.out.print(done, func(t *table) { restoredRows(t, done) })
 }
 
 // floorsFlag is the flag --floor of commands that burn keys.
@@ -186,21 +209,22 @@ func (f sentFile) ReadAt(p []byte, off int64) (int, error) {
 	return n, err
 }
 
-func (s *session) printRestored(done client.Restored) error {
+func (s *session) warnRestored(done client.Restored) {
 	for _, warning := range done.Warnings {
 		fmt.Fprintf(s.cmd.ErrOrStderr(), "warning: %s\n", warning)
 	}
-	return s.out.print(done, func(t *table) {
-		t.row("restored", fmt.Sprintf("at log index %d", done.Index))
-		t.row("backup", fmt.Sprintf("cluster %s, log index %d, %s", done.Backup.ClusterID, done.Backup.Index, when(done.Backup.Time)))
-		t.row("links", done.Links)
-		t.row("links lost", done.LinksLost)
-		for _, k := range done.Keyspaces {
-			of := k.Name
-			if k.Length != 0 {
-				of = fmt.Sprintf("%s, length %d", k.Name, k.Length)
-			}
-			t.row("key space", fmt.Sprintf("%s: %d keys burned, new ones from position %d on, %d left", of, k.Burned, k.HighWaterMark, k.Left))
+}
+
+func restoredRows(t *table, done client.Restored) {
+	t.row("restored", fmt.Sprintf("at log index %d", done.Index))
+	t.row("backup", fmt.Sprintf("cluster %s, log index %d, %s", done.Backup.ClusterID, done.Backup.Index, when(done.Backup.Time)))
+	t.row("links", done.Links)
+	t.row("links lost", done.LinksLost)
+	for _, k := range done.Keyspaces {
+		of := k.Name
+		if k.Length != 0 {
+			of = fmt.Sprintf("%s, length %d", k.Name, k.Length)
 		}
-	})
+		t.row("key space", fmt.Sprintf("%s: %d keys burned, new ones from position %d on, %d left", of, k.Burned, k.HighWaterMark, k.Left))
+	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -136,5 +137,28 @@ func TestSnapshotRestore(t *testing.T) {
 	got = kgs(t, "", "snapshot", "restore", goldenBackup, "--addr", url)
 	if checkOneLine(t, got.stderr, "not_restored", "name a floor"); got.code != exitServer || strings.Contains(got.stderr, "idempotency") {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestSnapshotRestoreJob(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	running := `{"id":"a1","state":"preparing","nodes":[{"id":"n1","percent":40},{"id":"n2","problem":"disk full"}]}`
+	url := api(t, map[string]http.HandlerFunc{
+		"PUT /v1/cluster/snapshot":       answers(202, running),
+		"GET /v1/cluster/restores/a1":    func(w http.ResponseWriter, r *http.Request) { interrupt(); answers(200, running)(w, r) },
+		"DELETE /v1/cluster/restores/a1": answers(204, ""),
+		"GET /v1/cluster/restores":       answers(200, `{"restores":[{"id":"b2"}]}`),
+		"GET /v1/cluster/restores/b2":    answers(200, `{"id":"b2","state":"failed","detail":"no floor"}`),
+	})
+	checkOneLine(t, kgsWithin(t, ctx, "", "snapshot", "restore", goldenBackup, "--addr", url).stderr, "canceled; nothing was restored")
+	if got := kgs(t, "", "snapshot", "restore", goldenBackup, "--detach", "--addr", url); got.code != exitDone ||
+		!strings.Contains(got.stdout, "a1") || !strings.Contains(got.stdout, "preparing: n1 (40%), n2 (disk full)") {
+		t.Errorf("--detach: %+v", got)
+	}
+	for arg, code := range map[string]int{"b2": exitDone, "--wait": exitServer} {
+		if got := kgs(t, "", "snapshot", "status", arg, "--addr", url); got.code != code || !strings.Contains(got.stdout, "failed: no floor") {
+			t.Errorf("status %s: %+v", arg, got)
+		}
 	}
 }

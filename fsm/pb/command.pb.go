@@ -203,6 +203,71 @@ func (Code) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_pb_command_proto_rawDescGZIP(), []int{0}
 }
 
+type RestoreJob_Failure int32
+
+const (
+	RestoreJob_NONE RestoreJob_Failure = 0
+	// The backup was not staged completely, or an attended job has lost its request.
+	RestoreJob_INTERRUPTED RestoreJob_Failure = 1
+	RestoreJob_CANCELED    RestoreJob_Failure = 2
+	// Another restore or a recovery ended the job.
+	RestoreJob_SUPERSEDED RestoreJob_Failure = 3
+	// RestoreBackup was refused.
+	RestoreJob_REFUSED RestoreJob_Failure = 4
+	// Too few nodes could prepare the new state.
+	RestoreJob_NOT_PREPARED RestoreJob_Failure = 5
+	RestoreJob_REVOKED      RestoreJob_Failure = 6
+)
+
+// Enum value maps for RestoreJob_Failure.
+var (
+	RestoreJob_Failure_name = map[int32]string{
+		0: "NONE",
+		1: "INTERRUPTED",
+		2: "CANCELED",
+		3: "SUPERSEDED",
+		4: "REFUSED",
+		5: "NOT_PREPARED",
+		6: "REVOKED",
+	}
+	RestoreJob_Failure_value = map[string]int32{
+		"NONE":         0,
+		"INTERRUPTED":  1,
+		"CANCELED":     2,
+		"SUPERSEDED":   3,
+		"REFUSED":      4,
+		"NOT_PREPARED": 5,
+		"REVOKED":      6,
+	}
+)
+
+func (x RestoreJob_Failure) Enum() *RestoreJob_Failure {
+	p := new(RestoreJob_Failure)
+	*p = x
+	return p
+}
+
+func (x RestoreJob_Failure) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (RestoreJob_Failure) Descriptor() protoreflect.EnumDescriptor {
+	return file_fsm_pb_command_proto_enumTypes[1].Descriptor()
+}
+
+func (RestoreJob_Failure) Type() protoreflect.EnumType {
+	return &file_fsm_pb_command_proto_enumTypes[1]
+}
+
+func (x RestoreJob_Failure) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use RestoreJob_Failure.Descriptor instead.
+func (RestoreJob_Failure) EnumDescriptor() ([]byte, []int) {
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24, 0}
+}
+
 // Entry is the data of one raft log entry. It contains all commands that arrived while the previous entry was
 // being committed (group commit).
 type Entry struct {
@@ -319,6 +384,8 @@ type Command struct {
 	//	*Command_DeleteLink
 	//	*Command_StageBackup
 	//	*Command_RestoreBackup
+	//	*Command_BeginRestore
+	//	*Command_AbortRestore
 	//	*Command_CreateToken
 	//	*Command_RevokeToken
 	//	*Command_RecoverCluster
@@ -503,6 +570,24 @@ func (x *Command) GetRestoreBackup() *RestoreBackup {
 	return nil
 }
 
+func (x *Command) GetBeginRestore() *BeginRestore {
+	if x != nil {
+		if x, ok := x.Op.(*Command_BeginRestore); ok {
+			return x.BeginRestore
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetAbortRestore() *AbortRestore {
+	if x != nil {
+		if x, ok := x.Op.(*Command_AbortRestore); ok {
+			return x.AbortRestore
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetCreateToken() *CreateToken {
 	if x != nil {
 		if x, ok := x.Op.(*Command_CreateToken); ok {
@@ -672,6 +757,14 @@ type Command_RestoreBackup struct {
 	RestoreBackup *RestoreBackup `protobuf:"bytes,21,opt,name=restore_backup,json=restoreBackup,proto3,oneof"`
 }
 
+type Command_BeginRestore struct {
+	BeginRestore *BeginRestore `protobuf:"bytes,60,opt,name=begin_restore,json=beginRestore,proto3,oneof"`
+}
+
+type Command_AbortRestore struct {
+	AbortRestore *AbortRestore `protobuf:"bytes,61,opt,name=abort_restore,json=abortRestore,proto3,oneof"`
+}
+
 type Command_CreateToken struct {
 	CreateToken *CreateToken `protobuf:"bytes,22,opt,name=create_token,json=createToken,proto3,oneof"`
 }
@@ -747,6 +840,10 @@ func (*Command_DeleteLink) isCommand_Op() {}
 func (*Command_StageBackup) isCommand_Op() {}
 
 func (*Command_RestoreBackup) isCommand_Op() {}
+
+func (*Command_BeginRestore) isCommand_Op() {}
+
+func (*Command_AbortRestore) isCommand_Op() {}
 
 func (*Command_CreateToken) isCommand_Op() {}
 
@@ -1987,8 +2084,10 @@ type StageBackup struct {
 	// Random id of the restore. Part 0 deletes the parts of any other restore.
 	Restore string `protobuf:"bytes,1,opt,name=restore,proto3" json:"restore,omitempty"`
 	// 0, 1, 2, ...
-	Part          uint64 `protobuf:"varint,2,opt,name=part,proto3" json:"part,omitempty"`
-	Data          []byte `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`
+	Part uint64 `protobuf:"varint,2,opt,name=part,proto3" json:"part,omitempty"`
+	Data []byte `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`
+	// The restore is a job, see BeginRestore. Then part 0 is like any other.
+	Job           bool `protobuf:"varint,60,opt,name=job,proto3" json:"job,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2044,6 +2143,365 @@ func (x *StageBackup) GetData() []byte {
 	return nil
 }
 
+func (x *StageBackup) GetJob() bool {
+	if x != nil {
+		return x.Job
+	}
+	return false
+}
+
+// BeginRestore starts a restore job, and ends any other restore. If the running job has the idempotency key of
+// the command, that job continues instead. The key is only recorded with the job's RestoreBackup.
+type BeginRestore struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Random id of the job.
+	Restore string `protobuf:"bytes,1,opt,name=restore,proto3" json:"restore,omitempty"`
+	// The node that has the backup and stages it.
+	Node string `protobuf:"bytes,2,opt,name=node,proto3" json:"node,omitempty"`
+	// Size of the backup, and of each part but the last, in bytes.
+	Size     uint64 `protobuf:"varint,3,opt,name=size,proto3" json:"size,omitempty"`
+	PartSize uint32 `protobuf:"varint,4,opt,name=part_size,json=partSize,proto3" json:"part_size,omitempty"`
+	// Only cluster_id, index, term, time and links.
+	Backup *BackupHeader `protobuf:"bytes,5,opt,name=backup,proto3" json:"backup,omitempty"`
+	// As in RestoreBackup.
+	Floor  uint64   `protobuf:"varint,6,opt,name=floor,proto3" json:"floor,omitempty"`
+	Floors []*Floor `protobuf:"bytes,7,rep,name=floors,proto3" json:"floors,omitempty"`
+	// Id of the client's token, or empty. The leader aborts the job if the token is invalid at the switch.
+	Token string `protobuf:"bytes,8,opt,name=token,proto3" json:"token,omitempty"`
+	// The client waits for the result within its request. It may not know about jobs, so the leader aborts the
+	// job once no such request is left. A repeated command without this field clears it.
+	Attended      bool `protobuf:"varint,9,opt,name=attended,proto3" json:"attended,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BeginRestore) Reset() {
+	*x = BeginRestore{}
+	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BeginRestore) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BeginRestore) ProtoMessage() {}
+
+func (x *BeginRestore) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BeginRestore.ProtoReflect.Descriptor instead.
+func (*BeginRestore) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *BeginRestore) GetRestore() string {
+	if x != nil {
+		return x.Restore
+	}
+	return ""
+}
+
+func (x *BeginRestore) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *BeginRestore) GetSize() uint64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *BeginRestore) GetPartSize() uint32 {
+	if x != nil {
+		return x.PartSize
+	}
+	return 0
+}
+
+func (x *BeginRestore) GetBackup() *BackupHeader {
+	if x != nil {
+		return x.Backup
+	}
+	return nil
+}
+
+func (x *BeginRestore) GetFloor() uint64 {
+	if x != nil {
+		return x.Floor
+	}
+	return 0
+}
+
+func (x *BeginRestore) GetFloors() []*Floor {
+	if x != nil {
+		return x.Floors
+	}
+	return nil
+}
+
+func (x *BeginRestore) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+func (x *BeginRestore) GetAttended() bool {
+	if x != nil {
+		return x.Attended
+	}
+	return false
+}
+
+// AbortRestore ends a running job without restoring anything.
+type AbortRestore struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Restore       string                 `protobuf:"bytes,1,opt,name=restore,proto3" json:"restore,omitempty"`
+	Failure       RestoreJob_Failure     `protobuf:"varint,2,opt,name=failure,proto3,enum=kgs.fsm.v1.RestoreJob_Failure" json:"failure,omitempty"`
+	Detail        string                 `protobuf:"bytes,3,opt,name=detail,proto3" json:"detail,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AbortRestore) Reset() {
+	*x = AbortRestore{}
+	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AbortRestore) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AbortRestore) ProtoMessage() {}
+
+func (x *AbortRestore) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AbortRestore.ProtoReflect.Descriptor instead.
+func (*AbortRestore) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *AbortRestore) GetRestore() string {
+	if x != nil {
+		return x.Restore
+	}
+	return ""
+}
+
+func (x *AbortRestore) GetFailure() RestoreJob_Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return RestoreJob_NONE
+}
+
+func (x *AbortRestore) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+// RestoreJobs is a row of meta: the latest jobs, newest first. Only the first one can be running.
+type RestoreJobs struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Jobs          []*RestoreJob          `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestoreJobs) Reset() {
+	*x = RestoreJobs{}
+	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestoreJobs) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestoreJobs) ProtoMessage() {}
+
+func (x *RestoreJobs) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestoreJobs.ProtoReflect.Descriptor instead.
+func (*RestoreJobs) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *RestoreJobs) GetJobs() []*RestoreJob {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+// RestoreJob is running until it has either restored or failure.
+type RestoreJob struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Request     *BeginRestore          `protobuf:"bytes,1,opt,name=request,proto3" json:"request,omitempty"`
+	Idempotency *IdempotencyKey        `protobuf:"bytes,2,opt,name=idempotency,proto3" json:"idempotency,omitempty"`
+	// The entry that started the job: its proposer, its position, and the machine's clock in Unix milliseconds.
+	Leader string `protobuf:"bytes,3,opt,name=leader,proto3" json:"leader,omitempty"`
+	Index  uint64 `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"`
+	Term   uint64 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`
+	Time   int64  `protobuf:"varint,6,opt,name=time,proto3" json:"time,omitempty"`
+	// The entry that ended the job.
+	EndIndex uint64             `protobuf:"varint,7,opt,name=end_index,json=endIndex,proto3" json:"end_index,omitempty"`
+	EndTime  int64              `protobuf:"varint,8,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
+	Restored *Restored          `protobuf:"bytes,9,opt,name=restored,proto3" json:"restored,omitempty"`
+	Failure  RestoreJob_Failure `protobuf:"varint,10,opt,name=failure,proto3,enum=kgs.fsm.v1.RestoreJob_Failure" json:"failure,omitempty"`
+	// Explanation of the failure for people.
+	Detail        string `protobuf:"bytes,11,opt,name=detail,proto3" json:"detail,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestoreJob) Reset() {
+	*x = RestoreJob{}
+	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestoreJob) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestoreJob) ProtoMessage() {}
+
+func (x *RestoreJob) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestoreJob.ProtoReflect.Descriptor instead.
+func (*RestoreJob) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *RestoreJob) GetRequest() *BeginRestore {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+func (x *RestoreJob) GetIdempotency() *IdempotencyKey {
+	if x != nil {
+		return x.Idempotency
+	}
+	return nil
+}
+
+func (x *RestoreJob) GetLeader() string {
+	if x != nil {
+		return x.Leader
+	}
+	return ""
+}
+
+func (x *RestoreJob) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *RestoreJob) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *RestoreJob) GetTime() int64 {
+	if x != nil {
+		return x.Time
+	}
+	return 0
+}
+
+func (x *RestoreJob) GetEndIndex() uint64 {
+	if x != nil {
+		return x.EndIndex
+	}
+	return 0
+}
+
+func (x *RestoreJob) GetEndTime() int64 {
+	if x != nil {
+		return x.EndTime
+	}
+	return 0
+}
+
+func (x *RestoreJob) GetRestored() *Restored {
+	if x != nil {
+		return x.Restored
+	}
+	return nil
+}
+
+func (x *RestoreJob) GetFailure() RestoreJob_Failure {
+	if x != nil {
+		return x.Failure
+	}
+	return RestoreJob_NONE
+}
+
+func (x *RestoreJob) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
 // RestoreBackup replaces the links with those of the staged backup and burns keys. It must be the
 // only command of its entry.
 type RestoreBackup struct {
@@ -2065,7 +2523,7 @@ type RestoreBackup struct {
 
 func (x *RestoreBackup) Reset() {
 	*x = RestoreBackup{}
-	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	mi := &file_fsm_pb_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2077,7 +2535,7 @@ func (x *RestoreBackup) String() string {
 func (*RestoreBackup) ProtoMessage() {}
 
 func (x *RestoreBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	mi := &file_fsm_pb_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2090,7 +2548,7 @@ func (x *RestoreBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreBackup.ProtoReflect.Descriptor instead.
 func (*RestoreBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{21}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RestoreBackup) GetRestore() string {
@@ -2147,7 +2605,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	mi := &file_fsm_pb_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2159,7 +2617,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	mi := &file_fsm_pb_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2172,7 +2630,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{22}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Floor) GetKeyspace() string {
@@ -2208,7 +2666,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	mi := &file_fsm_pb_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2220,7 +2678,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	mi := &file_fsm_pb_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2233,7 +2691,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{23}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *CreateToken) GetId() string {
@@ -2287,7 +2745,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	mi := &file_fsm_pb_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2299,7 +2757,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	mi := &file_fsm_pb_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2312,7 +2770,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RevokeToken) GetId() string {
@@ -2340,7 +2798,7 @@ type RecoverCluster struct {
 
 func (x *RecoverCluster) Reset() {
 	*x = RecoverCluster{}
-	mi := &file_fsm_pb_command_proto_msgTypes[25]
+	mi := &file_fsm_pb_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2352,7 +2810,7 @@ func (x *RecoverCluster) String() string {
 func (*RecoverCluster) ProtoMessage() {}
 
 func (x *RecoverCluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[25]
+	mi := &file_fsm_pb_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2365,7 +2823,7 @@ func (x *RecoverCluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCluster.ProtoReflect.Descriptor instead.
 func (*RecoverCluster) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{25}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RecoverCluster) GetNode() *Node {
@@ -2416,7 +2874,7 @@ type CreateKeyspace struct {
 
 func (x *CreateKeyspace) Reset() {
 	*x = CreateKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[26]
+	mi := &file_fsm_pb_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2428,7 +2886,7 @@ func (x *CreateKeyspace) String() string {
 func (*CreateKeyspace) ProtoMessage() {}
 
 func (x *CreateKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[26]
+	mi := &file_fsm_pb_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2441,7 +2899,7 @@ func (x *CreateKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKeyspace.ProtoReflect.Descriptor instead.
 func (*CreateKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CreateKeyspace) GetKeyspace() *Keyspace {
@@ -2469,7 +2927,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_fsm_pb_command_proto_msgTypes[27]
+	mi := &file_fsm_pb_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2481,7 +2939,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[27]
+	mi := &file_fsm_pb_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2494,7 +2952,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -2514,7 +2972,7 @@ type RequireTokens struct {
 
 func (x *RequireTokens) Reset() {
 	*x = RequireTokens{}
-	mi := &file_fsm_pb_command_proto_msgTypes[28]
+	mi := &file_fsm_pb_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2526,7 +2984,7 @@ func (x *RequireTokens) String() string {
 func (*RequireTokens) ProtoMessage() {}
 
 func (x *RequireTokens) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[28]
+	mi := &file_fsm_pb_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2539,7 +2997,7 @@ func (x *RequireTokens) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequireTokens.ProtoReflect.Descriptor instead.
 func (*RequireTokens) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RequireTokens) GetRequired() bool {
@@ -2565,7 +3023,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_fsm_pb_command_proto_msgTypes[29]
+	mi := &file_fsm_pb_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2577,7 +3035,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[29]
+	mi := &file_fsm_pb_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2590,7 +3048,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{29}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SetClock) GetTime() int64 {
@@ -2619,7 +3077,7 @@ type GrowKeyspace struct {
 
 func (x *GrowKeyspace) Reset() {
 	*x = GrowKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[30]
+	mi := &file_fsm_pb_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2631,7 +3089,7 @@ func (x *GrowKeyspace) String() string {
 func (*GrowKeyspace) ProtoMessage() {}
 
 func (x *GrowKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[30]
+	mi := &file_fsm_pb_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2644,7 +3102,7 @@ func (x *GrowKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrowKeyspace.ProtoReflect.Descriptor instead.
 func (*GrowKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *GrowKeyspace) GetKeyspace() string {
@@ -2673,7 +3131,7 @@ type UpdateKeyspace struct {
 
 func (x *UpdateKeyspace) Reset() {
 	*x = UpdateKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[31]
+	mi := &file_fsm_pb_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2685,7 +3143,7 @@ func (x *UpdateKeyspace) String() string {
 func (*UpdateKeyspace) ProtoMessage() {}
 
 func (x *UpdateKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[31]
+	mi := &file_fsm_pb_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2698,7 +3156,7 @@ func (x *UpdateKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateKeyspace.ProtoReflect.Descriptor instead.
 func (*UpdateKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *UpdateKeyspace) GetKeyspace() string {
@@ -2736,7 +3194,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_fsm_pb_command_proto_msgTypes[32]
+	mi := &file_fsm_pb_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2748,7 +3206,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[32]
+	mi := &file_fsm_pb_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2761,7 +3219,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Grant) GetLease() uint64 {
@@ -2813,6 +3271,8 @@ type Result struct {
 	Count  uint64   `protobuf:"varint,9,opt,name=count,proto3" json:"count,omitempty"`
 	// RestoreBackup, RecoverCluster: what changed.
 	Restored *Restored `protobuf:"bytes,10,opt,name=restored,proto3" json:"restored,omitempty"`
+	// BeginRestore: the id of the job.
+	Restore string `protobuf:"bytes,60,opt,name=restore,proto3" json:"restore,omitempty"`
 	// CreateToken: the row without its hash.
 	Token *Token `protobuf:"bytes,11,opt,name=token,proto3" json:"token,omitempty"`
 	// CreateKeyspace, GrowKeyspace, UpdateKeyspace: the row without its permutation key.
@@ -2827,7 +3287,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_command_proto_msgTypes[33]
+	mi := &file_fsm_pb_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2839,7 +3299,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[33]
+	mi := &file_fsm_pb_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2852,7 +3312,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{33}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Result) GetCode() Code {
@@ -2925,6 +3385,13 @@ func (x *Result) GetRestored() *Restored {
 	return nil
 }
 
+func (x *Result) GetRestore() string {
+	if x != nil {
+		return x.Restore
+	}
+	return ""
+}
+
 func (x *Result) GetToken() *Token {
 	if x != nil {
 		return x.Token
@@ -2968,7 +3435,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_fsm_pb_command_proto_msgTypes[34]
+	mi := &file_fsm_pb_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2980,7 +3447,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[34]
+	mi := &file_fsm_pb_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2993,7 +3460,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{34}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Restored) GetAdopted() bool {
@@ -3044,7 +3511,7 @@ type RestoredKeyspace struct {
 
 func (x *RestoredKeyspace) Reset() {
 	*x = RestoredKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[35]
+	mi := &file_fsm_pb_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3056,7 +3523,7 @@ func (x *RestoredKeyspace) String() string {
 func (*RestoredKeyspace) ProtoMessage() {}
 
 func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[35]
+	mi := &file_fsm_pb_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3069,7 +3536,7 @@ func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredKeyspace.ProtoReflect.Descriptor instead.
 func (*RestoredKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{35}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *RestoredKeyspace) GetName() string {
@@ -3128,7 +3595,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vcheck_index\x18\x05 \x01(\x06R\n" +
 	"checkIndex\x12\x1f\n" +
 	"\vcheck_chain\x18\x06 \x01(\x06R\n" +
-	"checkChain\"\xf2\f\n" +
+	"checkChain\"\xf4\r\n" +
 	"\aCommand\x12/\n" +
 	"\arequest\x18\x01 \x01(\v2\x15.kgs.fsm.v1.RequestIDR\arequest\x12<\n" +
 	"\vidempotency\x18\x02 \x01(\v2\x1a.kgs.fsm.v1.IdempotencyKeyR\vidempotency\x12\x14\n" +
@@ -3150,7 +3617,9 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vdelete_link\x18\x13 \x01(\v2\x16.kgs.fsm.v1.DeleteLinkH\x00R\n" +
 	"deleteLink\x12<\n" +
 	"\fstage_backup\x18\x14 \x01(\v2\x17.kgs.fsm.v1.StageBackupH\x00R\vstageBackup\x12B\n" +
-	"\x0erestore_backup\x18\x15 \x01(\v2\x19.kgs.fsm.v1.RestoreBackupH\x00R\rrestoreBackup\x12<\n" +
+	"\x0erestore_backup\x18\x15 \x01(\v2\x19.kgs.fsm.v1.RestoreBackupH\x00R\rrestoreBackup\x12?\n" +
+	"\rbegin_restore\x18< \x01(\v2\x18.kgs.fsm.v1.BeginRestoreH\x00R\fbeginRestore\x12?\n" +
+	"\rabort_restore\x18= \x01(\v2\x18.kgs.fsm.v1.AbortRestoreH\x00R\fabortRestore\x12<\n" +
 	"\fcreate_token\x18\x16 \x01(\v2\x17.kgs.fsm.v1.CreateTokenH\x00R\vcreateToken\x12<\n" +
 	"\frevoke_token\x18\x17 \x01(\v2\x17.kgs.fsm.v1.RevokeTokenH\x00R\vrevokeToken\x12E\n" +
 	"\x0frecover_cluster\x18\x18 \x01(\v2\x1a.kgs.fsm.v1.RecoverClusterH\x00R\x0erecoverCluster\x12E\n" +
@@ -3277,11 +3746,51 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\v_if_version\"\"\n" +
 	"\n" +
 	"BuildIndex\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\rR\x05index\"O\n" +
+	"\x05index\x18\x01 \x01(\rR\x05index\"a\n" +
 	"\vStageBackup\x12\x18\n" +
 	"\arestore\x18\x01 \x01(\tR\arestore\x12\x12\n" +
 	"\x04part\x18\x02 \x01(\x04R\x04part\x12\x12\n" +
-	"\x04data\x18\x03 \x01(\fR\x04data\"\xa8\x01\n" +
+	"\x04data\x18\x03 \x01(\fR\x04data\x12\x10\n" +
+	"\x03job\x18< \x01(\bR\x03job\"\x92\x02\n" +
+	"\fBeginRestore\x12\x18\n" +
+	"\arestore\x18\x01 \x01(\tR\arestore\x12\x12\n" +
+	"\x04node\x18\x02 \x01(\tR\x04node\x12\x12\n" +
+	"\x04size\x18\x03 \x01(\x04R\x04size\x12\x1b\n" +
+	"\tpart_size\x18\x04 \x01(\rR\bpartSize\x120\n" +
+	"\x06backup\x18\x05 \x01(\v2\x18.kgs.fsm.v1.BackupHeaderR\x06backup\x12\x14\n" +
+	"\x05floor\x18\x06 \x01(\x04R\x05floor\x12)\n" +
+	"\x06floors\x18\a \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\x12\x14\n" +
+	"\x05token\x18\b \x01(\tR\x05token\x12\x1a\n" +
+	"\battended\x18\t \x01(\bR\battended\"z\n" +
+	"\fAbortRestore\x12\x18\n" +
+	"\arestore\x18\x01 \x01(\tR\arestore\x128\n" +
+	"\afailure\x18\x02 \x01(\x0e2\x1e.kgs.fsm.v1.RestoreJob.FailureR\afailure\x12\x16\n" +
+	"\x06detail\x18\x03 \x01(\tR\x06detail\"9\n" +
+	"\vRestoreJobs\x12*\n" +
+	"\x04jobs\x18\x01 \x03(\v2\x16.kgs.fsm.v1.RestoreJobR\x04jobs\"\x80\x04\n" +
+	"\n" +
+	"RestoreJob\x122\n" +
+	"\arequest\x18\x01 \x01(\v2\x18.kgs.fsm.v1.BeginRestoreR\arequest\x12<\n" +
+	"\vidempotency\x18\x02 \x01(\v2\x1a.kgs.fsm.v1.IdempotencyKeyR\vidempotency\x12\x16\n" +
+	"\x06leader\x18\x03 \x01(\tR\x06leader\x12\x14\n" +
+	"\x05index\x18\x04 \x01(\x04R\x05index\x12\x12\n" +
+	"\x04term\x18\x05 \x01(\x04R\x04term\x12\x12\n" +
+	"\x04time\x18\x06 \x01(\x03R\x04time\x12\x1b\n" +
+	"\tend_index\x18\a \x01(\x04R\bendIndex\x12\x19\n" +
+	"\bend_time\x18\b \x01(\x03R\aendTime\x120\n" +
+	"\brestored\x18\t \x01(\v2\x14.kgs.fsm.v1.RestoredR\brestored\x128\n" +
+	"\afailure\x18\n" +
+	" \x01(\x0e2\x1e.kgs.fsm.v1.RestoreJob.FailureR\afailure\x12\x16\n" +
+	"\x06detail\x18\v \x01(\tR\x06detail\"n\n" +
+	"\aFailure\x12\b\n" +
+	"\x04NONE\x10\x00\x12\x0f\n" +
+	"\vINTERRUPTED\x10\x01\x12\f\n" +
+	"\bCANCELED\x10\x02\x12\x0e\n" +
+	"\n" +
+	"SUPERSEDED\x10\x03\x12\v\n" +
+	"\aREFUSED\x10\x04\x12\x10\n" +
+	"\fNOT_PREPARED\x10\x05\x12\v\n" +
+	"\aREVOKED\x10\x06\"\xa8\x01\n" +
 	"\rRestoreBackup\x12\x18\n" +
 	"\arestore\x18\x01 \x01(\tR\arestore\x12\x14\n" +
 	"\x05parts\x18\x02 \x01(\x04R\x05parts\x12\x14\n" +
@@ -3331,7 +3840,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x14\n" +
 	"\x05count\x18\x03 \x01(\x04R\x05count\x12\x14\n" +
-	"\x05space\x18\x04 \x01(\rR\x05space\"\xbc\x03\n" +
+	"\x05space\x18\x04 \x01(\rR\x05space\"\xd6\x03\n" +
 	"\x06Result\x12$\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x10.kgs.fsm.v1.CodeR\x04code\x12\x16\n" +
 	"\x06detail\x18\x02 \x01(\tR\x06detail\x12\x14\n" +
@@ -3343,7 +3852,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x06grants\x18\b \x03(\v2\x11.kgs.fsm.v1.GrantR\x06grants\x12\x14\n" +
 	"\x05count\x18\t \x01(\x04R\x05count\x120\n" +
 	"\brestored\x18\n" +
-	" \x01(\v2\x14.kgs.fsm.v1.RestoredR\brestored\x12'\n" +
+	" \x01(\v2\x14.kgs.fsm.v1.RestoredR\brestored\x12\x18\n" +
+	"\arestore\x18< \x01(\tR\arestore\x12'\n" +
 	"\x05token\x18\v \x01(\v2\x11.kgs.fsm.v1.TokenR\x05token\x120\n" +
 	"\bkeyspace\x18( \x01(\v2\x14.kgs.fsm.v1.KeyspaceR\bkeyspace\x12\x14\n" +
 	"\x05found\x18\x1e \x01(\bR\x05found\x12\x12\n" +
@@ -3420,106 +3930,122 @@ func file_fsm_pb_command_proto_rawDescGZIP() []byte {
 	return file_fsm_pb_command_proto_rawDescData
 }
 
-var file_fsm_pb_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
+var file_fsm_pb_command_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_fsm_pb_command_proto_goTypes = []any{
 	(Code)(0),                // 0: kgs.fsm.v1.Code
-	(*Entry)(nil),            // 1: kgs.fsm.v1.Entry
-	(*Command)(nil),          // 2: kgs.fsm.v1.Command
-	(*RequestID)(nil),        // 3: kgs.fsm.v1.RequestID
-	(*IdempotencyKey)(nil),   // 4: kgs.fsm.v1.IdempotencyKey
-	(*InitCluster)(nil),      // 5: kgs.fsm.v1.InitCluster
-	(*PutNode)(nil),          // 6: kgs.fsm.v1.PutNode
-	(*RemoveNode)(nil),       // 7: kgs.fsm.v1.RemoveNode
-	(*ReadmitNode)(nil),      // 8: kgs.fsm.v1.ReadmitNode
-	(*Generate)(nil),         // 9: kgs.fsm.v1.Generate
-	(*Lease)(nil),            // 10: kgs.fsm.v1.Lease
-	(*Release)(nil),          // 11: kgs.fsm.v1.Release
-	(*ReturnKeys)(nil),       // 12: kgs.fsm.v1.ReturnKeys
-	(*CreateLink)(nil),       // 13: kgs.fsm.v1.CreateLink
-	(*GeneratedKey)(nil),     // 14: kgs.fsm.v1.GeneratedKey
-	(*UpdateLink)(nil),       // 15: kgs.fsm.v1.UpdateLink
-	(*VisitLink)(nil),        // 16: kgs.fsm.v1.VisitLink
-	(*AddVisits)(nil),        // 17: kgs.fsm.v1.AddVisits
-	(*LinkVisits)(nil),       // 18: kgs.fsm.v1.LinkVisits
-	(*DeleteLink)(nil),       // 19: kgs.fsm.v1.DeleteLink
-	(*BuildIndex)(nil),       // 20: kgs.fsm.v1.BuildIndex
-	(*StageBackup)(nil),      // 21: kgs.fsm.v1.StageBackup
-	(*RestoreBackup)(nil),    // 22: kgs.fsm.v1.RestoreBackup
-	(*Floor)(nil),            // 23: kgs.fsm.v1.Floor
-	(*CreateToken)(nil),      // 24: kgs.fsm.v1.CreateToken
-	(*RevokeToken)(nil),      // 25: kgs.fsm.v1.RevokeToken
-	(*RecoverCluster)(nil),   // 26: kgs.fsm.v1.RecoverCluster
-	(*CreateKeyspace)(nil),   // 27: kgs.fsm.v1.CreateKeyspace
-	(*RaiseVersion)(nil),     // 28: kgs.fsm.v1.RaiseVersion
-	(*RequireTokens)(nil),    // 29: kgs.fsm.v1.RequireTokens
-	(*SetClock)(nil),         // 30: kgs.fsm.v1.SetClock
-	(*GrowKeyspace)(nil),     // 31: kgs.fsm.v1.GrowKeyspace
-	(*UpdateKeyspace)(nil),   // 32: kgs.fsm.v1.UpdateKeyspace
-	(*Grant)(nil),            // 33: kgs.fsm.v1.Grant
-	(*Result)(nil),           // 34: kgs.fsm.v1.Result
-	(*Restored)(nil),         // 35: kgs.fsm.v1.Restored
-	(*RestoredKeyspace)(nil), // 36: kgs.fsm.v1.RestoredKeyspace
-	(*Keyspace)(nil),         // 37: kgs.fsm.v1.Keyspace
-	(*Node)(nil),             // 38: kgs.fsm.v1.Node
-	(*Link)(nil),             // 39: kgs.fsm.v1.Link
-	(*Visits)(nil),           // 40: kgs.fsm.v1.Visits
-	(Role)(0),                // 41: kgs.fsm.v1.Role
-	(*Token)(nil),            // 42: kgs.fsm.v1.Token
+	(RestoreJob_Failure)(0),  // 1: kgs.fsm.v1.RestoreJob.Failure
+	(*Entry)(nil),            // 2: kgs.fsm.v1.Entry
+	(*Command)(nil),          // 3: kgs.fsm.v1.Command
+	(*RequestID)(nil),        // 4: kgs.fsm.v1.RequestID
+	(*IdempotencyKey)(nil),   // 5: kgs.fsm.v1.IdempotencyKey
+	(*InitCluster)(nil),      // 6: kgs.fsm.v1.InitCluster
+	(*PutNode)(nil),          // 7: kgs.fsm.v1.PutNode
+	(*RemoveNode)(nil),       // 8: kgs.fsm.v1.RemoveNode
+	(*ReadmitNode)(nil),      // 9: kgs.fsm.v1.ReadmitNode
+	(*Generate)(nil),         // 10: kgs.fsm.v1.Generate
+	(*Lease)(nil),            // 11: kgs.fsm.v1.Lease
+	(*Release)(nil),          // 12: kgs.fsm.v1.Release
+	(*ReturnKeys)(nil),       // 13: kgs.fsm.v1.ReturnKeys
+	(*CreateLink)(nil),       // 14: kgs.fsm.v1.CreateLink
+	(*GeneratedKey)(nil),     // 15: kgs.fsm.v1.GeneratedKey
+	(*UpdateLink)(nil),       // 16: kgs.fsm.v1.UpdateLink
+	(*VisitLink)(nil),        // 17: kgs.fsm.v1.VisitLink
+	(*AddVisits)(nil),        // 18: kgs.fsm.v1.AddVisits
+	(*LinkVisits)(nil),       // 19: kgs.fsm.v1.LinkVisits
+	(*DeleteLink)(nil),       // 20: kgs.fsm.v1.DeleteLink
+	(*BuildIndex)(nil),       // 21: kgs.fsm.v1.BuildIndex
+	(*StageBackup)(nil),      // 22: kgs.fsm.v1.StageBackup
+	(*BeginRestore)(nil),     // 23: kgs.fsm.v1.BeginRestore
+	(*AbortRestore)(nil),     // 24: kgs.fsm.v1.AbortRestore
+	(*RestoreJobs)(nil),      // 25: kgs.fsm.v1.RestoreJobs
+	(*RestoreJob)(nil),       // 26: kgs.fsm.v1.RestoreJob
+	(*RestoreBackup)(nil),    // 27: kgs.fsm.v1.RestoreBackup
+	(*Floor)(nil),            // 28: kgs.fsm.v1.Floor
+	(*CreateToken)(nil),      // 29: kgs.fsm.v1.CreateToken
+	(*RevokeToken)(nil),      // 30: kgs.fsm.v1.RevokeToken
+	(*RecoverCluster)(nil),   // 31: kgs.fsm.v1.RecoverCluster
+	(*CreateKeyspace)(nil),   // 32: kgs.fsm.v1.CreateKeyspace
+	(*RaiseVersion)(nil),     // 33: kgs.fsm.v1.RaiseVersion
+	(*RequireTokens)(nil),    // 34: kgs.fsm.v1.RequireTokens
+	(*SetClock)(nil),         // 35: kgs.fsm.v1.SetClock
+	(*GrowKeyspace)(nil),     // 36: kgs.fsm.v1.GrowKeyspace
+	(*UpdateKeyspace)(nil),   // 37: kgs.fsm.v1.UpdateKeyspace
+	(*Grant)(nil),            // 38: kgs.fsm.v1.Grant
+	(*Result)(nil),           // 39: kgs.fsm.v1.Result
+	(*Restored)(nil),         // 40: kgs.fsm.v1.Restored
+	(*RestoredKeyspace)(nil), // 41: kgs.fsm.v1.RestoredKeyspace
+	(*Keyspace)(nil),         // 42: kgs.fsm.v1.Keyspace
+	(*Node)(nil),             // 43: kgs.fsm.v1.Node
+	(*Link)(nil),             // 44: kgs.fsm.v1.Link
+	(*Visits)(nil),           // 45: kgs.fsm.v1.Visits
+	(*BackupHeader)(nil),     // 46: kgs.fsm.v1.BackupHeader
+	(Role)(0),                // 47: kgs.fsm.v1.Role
+	(*Token)(nil),            // 48: kgs.fsm.v1.Token
 }
 var file_fsm_pb_command_proto_depIdxs = []int32{
-	2,  // 0: kgs.fsm.v1.Entry.commands:type_name -> kgs.fsm.v1.Command
-	3,  // 1: kgs.fsm.v1.Command.request:type_name -> kgs.fsm.v1.RequestID
-	4,  // 2: kgs.fsm.v1.Command.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
-	5,  // 3: kgs.fsm.v1.Command.init_cluster:type_name -> kgs.fsm.v1.InitCluster
-	6,  // 4: kgs.fsm.v1.Command.put_node:type_name -> kgs.fsm.v1.PutNode
-	7,  // 5: kgs.fsm.v1.Command.remove_node:type_name -> kgs.fsm.v1.RemoveNode
-	9,  // 6: kgs.fsm.v1.Command.generate:type_name -> kgs.fsm.v1.Generate
-	10, // 7: kgs.fsm.v1.Command.lease:type_name -> kgs.fsm.v1.Lease
-	11, // 8: kgs.fsm.v1.Command.release:type_name -> kgs.fsm.v1.Release
-	12, // 9: kgs.fsm.v1.Command.return_keys:type_name -> kgs.fsm.v1.ReturnKeys
-	13, // 10: kgs.fsm.v1.Command.create_link:type_name -> kgs.fsm.v1.CreateLink
-	15, // 11: kgs.fsm.v1.Command.update_link:type_name -> kgs.fsm.v1.UpdateLink
-	19, // 12: kgs.fsm.v1.Command.delete_link:type_name -> kgs.fsm.v1.DeleteLink
-	21, // 13: kgs.fsm.v1.Command.stage_backup:type_name -> kgs.fsm.v1.StageBackup
-	22, // 14: kgs.fsm.v1.Command.restore_backup:type_name -> kgs.fsm.v1.RestoreBackup
-	24, // 15: kgs.fsm.v1.Command.create_token:type_name -> kgs.fsm.v1.CreateToken
-	25, // 16: kgs.fsm.v1.Command.revoke_token:type_name -> kgs.fsm.v1.RevokeToken
-	26, // 17: kgs.fsm.v1.Command.recover_cluster:type_name -> kgs.fsm.v1.RecoverCluster
-	27, // 18: kgs.fsm.v1.Command.create_keyspace:type_name -> kgs.fsm.v1.CreateKeyspace
-	31, // 19: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
-	32, // 20: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
-	16, // 21: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
-	17, // 22: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
-	28, // 23: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
-	30, // 24: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
-	29, // 25: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
-	8,  // 26: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
-	20, // 27: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
-	37, // 28: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	38, // 29: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
-	33, // 30: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
-	14, // 31: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
-	39, // 32: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
-	18, // 33: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
-	40, // 34: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
-	23, // 35: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
-	41, // 36: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
-	38, // 37: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
-	23, // 38: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
-	37, // 39: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	0,  // 40: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
-	39, // 41: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
-	33, // 42: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
-	35, // 43: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
-	42, // 44: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
-	37, // 45: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	36, // 46: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
-	47, // [47:47] is the sub-list for method output_type
-	47, // [47:47] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	3,  // 0: kgs.fsm.v1.Entry.commands:type_name -> kgs.fsm.v1.Command
+	4,  // 1: kgs.fsm.v1.Command.request:type_name -> kgs.fsm.v1.RequestID
+	5,  // 2: kgs.fsm.v1.Command.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
+	6,  // 3: kgs.fsm.v1.Command.init_cluster:type_name -> kgs.fsm.v1.InitCluster
+	7,  // 4: kgs.fsm.v1.Command.put_node:type_name -> kgs.fsm.v1.PutNode
+	8,  // 5: kgs.fsm.v1.Command.remove_node:type_name -> kgs.fsm.v1.RemoveNode
+	10, // 6: kgs.fsm.v1.Command.generate:type_name -> kgs.fsm.v1.Generate
+	11, // 7: kgs.fsm.v1.Command.lease:type_name -> kgs.fsm.v1.Lease
+	12, // 8: kgs.fsm.v1.Command.release:type_name -> kgs.fsm.v1.Release
+	13, // 9: kgs.fsm.v1.Command.return_keys:type_name -> kgs.fsm.v1.ReturnKeys
+	14, // 10: kgs.fsm.v1.Command.create_link:type_name -> kgs.fsm.v1.CreateLink
+	16, // 11: kgs.fsm.v1.Command.update_link:type_name -> kgs.fsm.v1.UpdateLink
+	20, // 12: kgs.fsm.v1.Command.delete_link:type_name -> kgs.fsm.v1.DeleteLink
+	22, // 13: kgs.fsm.v1.Command.stage_backup:type_name -> kgs.fsm.v1.StageBackup
+	27, // 14: kgs.fsm.v1.Command.restore_backup:type_name -> kgs.fsm.v1.RestoreBackup
+	23, // 15: kgs.fsm.v1.Command.begin_restore:type_name -> kgs.fsm.v1.BeginRestore
+	24, // 16: kgs.fsm.v1.Command.abort_restore:type_name -> kgs.fsm.v1.AbortRestore
+	29, // 17: kgs.fsm.v1.Command.create_token:type_name -> kgs.fsm.v1.CreateToken
+	30, // 18: kgs.fsm.v1.Command.revoke_token:type_name -> kgs.fsm.v1.RevokeToken
+	31, // 19: kgs.fsm.v1.Command.recover_cluster:type_name -> kgs.fsm.v1.RecoverCluster
+	32, // 20: kgs.fsm.v1.Command.create_keyspace:type_name -> kgs.fsm.v1.CreateKeyspace
+	36, // 21: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
+	37, // 22: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
+	17, // 23: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
+	18, // 24: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
+	33, // 25: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
+	35, // 26: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
+	34, // 27: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
+	9,  // 28: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
+	21, // 29: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
+	42, // 30: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	43, // 31: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
+	38, // 32: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
+	15, // 33: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
+	44, // 34: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
+	19, // 35: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
+	45, // 36: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
+	46, // 37: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
+	28, // 38: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
+	1,  // 39: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	26, // 40: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
+	23, // 41: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
+	5,  // 42: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
+	40, // 43: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
+	1,  // 44: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	28, // 45: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
+	47, // 46: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
+	43, // 47: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
+	28, // 48: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
+	42, // 49: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	0,  // 50: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
+	44, // 51: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
+	38, // 52: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
+	40, // 53: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
+	48, // 54: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
+	42, // 55: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	41, // 56: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
+	57, // [57:57] is the sub-list for method output_type
+	57, // [57:57] is the sub-list for method input_type
+	57, // [57:57] is the sub-list for extension type_name
+	57, // [57:57] is the sub-list for extension extendee
+	0,  // [0:57] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_command_proto_init() }
@@ -3541,6 +4067,8 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_DeleteLink)(nil),
 		(*Command_StageBackup)(nil),
 		(*Command_RestoreBackup)(nil),
+		(*Command_BeginRestore)(nil),
+		(*Command_AbortRestore)(nil),
 		(*Command_CreateToken)(nil),
 		(*Command_RevokeToken)(nil),
 		(*Command_RecoverCluster)(nil),
@@ -3557,14 +4085,14 @@ func file_fsm_pb_command_proto_init() {
 	}
 	file_fsm_pb_command_proto_msgTypes[14].OneofWrappers = []any{}
 	file_fsm_pb_command_proto_msgTypes[18].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[31].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[35].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_command_proto_rawDesc), len(file_fsm_pb_command_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   36,
+			NumEnums:      2,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -40,6 +40,9 @@ func Diff(got, want *Model) error {
 		(!proto.Equal(got.Staged.Row, want.Staged.Row) || !bytes.Equal(got.Staged.Data, want.Staged.Data)) {
 		return fmt.Errorf("staged %v, want %v", got.Staged, want.Staged)
 	}
+	if err := differ("restore jobs", &pb.RestoreJobs{Jobs: got.Jobs}, &pb.RestoreJobs{Jobs: want.Jobs}); err != nil {
+		return err
+	}
 	return diffRequests(got, want)
 }
 

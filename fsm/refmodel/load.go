@@ -73,6 +73,8 @@ func (l *loader) state() error {
 		switch string(key) {
 		case "state":
 			return proto.Unmarshal(value, l.State)
+		case "restores":
+			return l.jobs(value)
 		case "staged":
 			l.Staged = &Staged{Row: &pb.Staged{}}
 			return proto.Unmarshal(value, l.Staged.Row)

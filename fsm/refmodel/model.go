@@ -11,6 +11,7 @@
 //	links.go       links
 //	tokens.go      tokens
 //	restore.go     staging and restoring backups
+//	jobs.go        restore jobs
 //	recover.go     recovering a cluster with one node
 //	recoveries.go  lost parts of the log
 //	clock.go       setting the clock back
@@ -43,7 +44,8 @@ type Model struct {
 	Tokens   map[string]*pb.Token
 	Sessions map[uint64]*Session
 	Records  map[string]*Record
-	Staged   *Staged // nil if nothing is staged
+	Staged   *Staged          // nil if nothing is staged
+	Jobs     []*pb.RestoreJob // newest first
 
 	expiring []expiry // of Records, ordered by time
 	swept    int64    // the minute of the last sweep of sessions
@@ -151,6 +153,10 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 		r = m.addVisits(op.AddVisits)
 	case *pb.Command_DeleteLink:
 		r = m.deleteLinkAs(op.DeleteLink)
+	case *pb.Command_BeginRestore:
+		r = m.beginRestore(op.BeginRestore, c.Idempotency)
+	case *pb.Command_AbortRestore:
+		r = m.abortRestore(op.AbortRestore)
 	case *pb.Command_StageBackup:
 		r = m.stageBackup(op.StageBackup)
 	case *pb.Command_RestoreBackup:

@@ -28,6 +28,7 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	}
 	m.use(op.Version)
 	m.noteRecovery()
+	m.endJob(nil, pb.RestoreJob_SUPERSEDED)
 	if m.since(3) { // others may have been given the keys
 		m.expiring = slices.DeleteFunc(m.expiring, func(e expiry) bool {
 			r := m.Records[e.key].Result

@@ -144,6 +144,9 @@ func (m *Model) idempotent(c *pb.Command) *pb.Result {
 		r.Replayed = c.Request == nil || old.Session != session || old.Seq != seq
 		return r
 	}
+	if c.GetBeginRestore() != nil {
+		return m.execute(c)
+	}
 	full := m.full(c)
 	if full && (m.State.Version < 3 || c.GetDeleteLink() == nil && c.GetRevokeToken() == nil) {
 		return m.tooMany()

@@ -30,10 +30,11 @@ func (m *Model) stageBackup(op *pb.StageBackup) *pb.Result {
 	if op.Restore == "" || len(op.Data) == 0 {
 		return code(pb.Code_INVALID)
 	}
-	if op.Part == 0 {
+	if op.Part == 0 && !op.Job {
+		m.endJob(nil, pb.RestoreJob_SUPERSEDED)
 		m.Staged = &Staged{Row: &pb.Staged{Restore: op.Restore}}
 	}
-	if m.Staged == nil || m.Staged.Row.Restore != op.Restore || m.Staged.Row.Parts != op.Part {
+	if m.Staged == nil || m.Staged.Row.Restore != op.Restore || m.Staged.Row.Parts != op.Part || m.allStaged() {
 		return code(pb.Code_NOT_STAGED)
 	}
 	m.Staged.Data = append(m.Staged.Data, op.Data...)
@@ -42,7 +43,7 @@ func (m *Model) stageBackup(op *pb.StageBackup) *pb.Result {
 }
 
 func (m *Model) sweepStaged() {
-	if m.Staged != nil && m.State.Clock-m.Staged.Row.Time > stagedKept {
+	if m.Staged != nil && m.Job() == nil && m.State.Clock-m.Staged.Row.Time > stagedKept {
 		m.Staged = nil
 	}
 }
@@ -110,9 +111,19 @@ func (m *Model) restoreBackup(op *pb.RestoreBackup) *pb.Result {
 		return code(pb.Code_INVALID)
 	case op.Term != m.term:
 		return code(pb.Code_NOT_STOPPED)
-	case m.Staged == nil || m.Staged.Row.Restore != op.Restore || m.Staged.Row.Parts != op.Parts:
+	case m.Staged == nil || m.Staged.Row.Restore != op.Restore || m.Staged.Row.Parts != op.Parts, m.Job() != nil && !m.allStaged():
 		return code(pb.Code_NOT_STAGED)
 	}
+	r := m.restoreStaged(op)
+	if r.Code == pb.Code_OK {
+		m.endJob(r.Restored, pb.RestoreJob_NONE)
+	} else {
+		m.endJob(nil, pb.RestoreJob_REFUSED)
+	}
+	return r
+}
+
+func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 	b := readBackup(m.Staged.Data)
 	m.Staged = nil
 	if b == nil {
@@ -279,6 +290,9 @@ func (m *Model) burn(s, theirs *Space, mark uint64) *Space {
 	}
 	m.newRow(burnt, pb.Purpose_BLOCKED)
 	blocked := uint32(len(burnt.rows) - 1)
+	if job, row := m.Job(), burnt.rows[blocked]; job != nil {
+		row.Node, row.Term, row.Index, row.Time = job.Leader, job.Term, job.Index, job.Time
+	}
 	for pos := range mark {
 		row := blocked
 		if theirs.Used(pos) != nil {
@@ -328,6 +342,9 @@ func (m *Model) mergeLinks(b *backup) (links map[string]*pb.Link, lost uint64) {
 		links[key] = link
 		if live := b.Links[key] != nil && b.Links[key].DeletedAt == 0; link.DeletedAt == 0 && !live {
 			links[key] = &pb.Link{CreatedAt: link.CreatedAt, DeletedAt: max(m.State.Clock, 1), Alias: link.Alias}
+			if job := m.Job(); job != nil {
+				links[key].DeletedAt = max(job.Time, link.CreatedAt, 1)
+			}
 			lost++
 		}
 	}

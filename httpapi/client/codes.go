@@ -36,6 +36,7 @@ const (
 	CodeKeyspaceNotFound = "keyspace_not_found"
 	CodeNotInKeyspace    = "not_in_keyspace"
 	CodeTokenNotFound    = "token_not_found"
+	CodeRestoreNotFound  = "restore_not_found"
 	CodeNodeNotFound     = "node_not_found"
 	CodeLinkExpired      = "link_expired"
 	CodeLinkUsedUp       = "link_used_up"

@@ -17,6 +17,8 @@ type options struct {
 	local          bool
 	readAhead      bool
 	floors         []string
+
+	restoreProgress func(RestoreJob)
 }
 
 // WithIdempotencyKey sets the idempotency key of a mutation. All mutations with the same key within a day

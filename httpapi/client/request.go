@@ -45,6 +45,8 @@ type call struct {
 	hold   time.Duration // how long a node may work on the call; 0: tryTimeout
 	// endless removes this limit.
 	endless bool
+	// async accepts a job as the response.
+	async bool
 	// success reports whether a response is a success; nil: status 2xx.
 	success func(*http.Response) bool
 }
@@ -106,6 +108,9 @@ func (c *call) request(ctx context.Context, addr, token string, held time.Durati
 	}
 	if c.idempotencyKey != "" {
 		header.Set("Idempotency-Key", c.idempotencyKey)
+	}
+	if c.async {
+		header.Set("Prefer", "respond-async")
 	}
 	if token != "" {
 		header.Set("Authorization", "Bearer "+token)

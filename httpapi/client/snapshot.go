@@ -5,8 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
-	"strconv"
+	"slices"
 	"time"
 )
 
@@ -68,21 +67,39 @@ func WithFloor(keyspace string, position uint64) Option {
 // is issued, in any key space without its own floor ([WithFloor]); 0 means no floor. A backup from another
 // cluster needs a floor for each key space. Retries use the same idempotency key, so the backup is restored
 // only once.
+//
+// Restore starts a job and waits for it. It only sends the file again if the node that received it fails before
+// the others have a copy. If ctx ends first, Restore takes up to two more seconds to cancel the job. If that
+// fails, the job may continue, and the error is [ErrOutcomeUnknown].
 func (c *Client) Restore(ctx context.Context, file io.ReaderAt, size int64, floor uint64, opts ...Option) (Restored, error) {
 	o := apply(opts)
-	if floor > 0 {
-		o.floors = append(o.floors, strconv.FormatUint(floor, 10))
+	opts = append(slices.Clip(opts), WithIdempotencyKey(keyOr(o.idempotencyKey)))
+	for jobs := 1; ; jobs++ {
+		job, err := c.StartRestore(ctx, file, size, floor, opts...)
+		if err != nil {
+			return Restored{}, err
+		}
+		if o.report(job); !job.Ended() {
+			id := job.ID
+			if job, err = c.WaitRestore(ctx, id, opts...); err != nil {
+				return Restored{}, c.abandonRestore(ctx, id, err)
+			}
+		}
+		if job.Result != nil {
+			return *job.Result, nil
+		}
+		if job.Reason != "interrupted" || jobs == maxRestoreJobs {
+			return Restored{}, job.Err()
+		}
 	}
-	ctx, cancel := context.WithCancel(ctx)
+}
+
+// abandonRestore tries to cancel a job for which Restore cannot wait any longer because of err.
+func (c *Client) abandonRestore(ctx context.Context, id string, err error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abandonTimeout)
 	defer cancel()
-	got, err := c.ask(ctx, &call{
-		method: http.MethodPut, path: snapshotPath, query: url.Values{"floor": o.floors}, body: file, size: size,
-		idempotencyKey: keyOr(o.idempotencyKey), alone: true, hold: batchTimeout, endless: true,
-	}).whole()
-	if err != nil {
-		return Restored{}, err
+	if c.CancelRestore(ctx, id) != nil {
+		return unknown(true, err)
 	}
-	done := Restored{Meta: got.meta()}
-	err = got.decode(&done)
-	return done, err
+	return fmt.Errorf("%w; nothing was restored", err)
 }

@@ -77,3 +77,33 @@ func TestBackupFromTheNextNode(t *testing.T) {
 		t.Errorf("a backup that breaks off: %v, then %d requests to the other node", err, b.requests()-1)
 	}
 }
+
+// Restore follows its job through errors of the node, and starts another one only if the first was interrupted.
+func TestRestoreFollowsItsJob(t *testing.T) {
+	started, done := body(202, `{"id":"a","state":"copying"}`), body(200, `{"id":"a","state":"done","result":{"index":3}}`)
+	failed := func(reason string) http.HandlerFunc {
+		return body(200, `{"id":"a","state":"failed","reason":"`+reason+`"}`)
+	}
+	for want, script := range map[string][]http.HandlerFunc{
+		"copying preparing done":      {started, noLeader, body(200, `{"id":"a","state":"preparing"}`), done},
+		"copying failed copying done": {started, failed("interrupted"), started, done},
+		"copying failed not_restored": {started, failed("canceled")},
+		"copying unknown":             {started, problem(401, "unauthorized"), problem(401, "unauthorized")},
+	} {
+		var got []string
+		node := newScript(t, script...)
+		result, err := newClient(t, node.URL).Restore(t.Context(), strings.NewReader("x"), 1, 0,
+			client.WithRestoreProgress(func(job client.RestoreJob) { got = append(got, job.State) }))
+		switch {
+		case errors.Is(err, client.ErrOutcomeUnknown):
+			got = append(got, "unknown")
+		case client.HasCode(err, client.CodeNotRestored):
+			got = append(got, "not_restored")
+		case err != nil || result.Meta.Index != 3:
+			t.Errorf("%s: %+v, %v", want, result, err)
+		}
+		if strings.Join(got, " ") != want || node.requests() != len(script) {
+			t.Errorf("%q after %d requests, want %s", got, node.requests(), want)
+		}
+	}
+}

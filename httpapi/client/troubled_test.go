@@ -53,6 +53,13 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"Restore": func(ctx context.Context, c *client.Client) error {
 		return second(c.Restore(ctx, strings.NewReader("x"), 1, 0))
 	},
+	"StartRestore": func(ctx context.Context, c *client.Client) error {
+		return second(c.StartRestore(ctx, strings.NewReader("x"), 1, 0))
+	},
+	"RestoreJobs":   func(ctx context.Context, c *client.Client) error { return second(c.RestoreJobs(ctx)) },
+	"RestoreJob":    func(ctx context.Context, c *client.Client) error { return second(c.RestoreJob(ctx, "canceled")) },
+	"WaitRestore":   func(ctx context.Context, c *client.Client) error { return second(c.WaitRestore(ctx, "canceled")) },
+	"CancelRestore": func(ctx context.Context, c *client.Client) error { return c.CancelRestore(ctx, fakenode.RestoreID) },
 	"ClusterStatus": func(ctx context.Context, c *client.Client) error {
 		return second(c.ClusterStatus(ctx))
 	},

@@ -55,7 +55,7 @@ var fixes = []bug{
 		edits: []edit{{"cluster/clock.go", "	case sure && wrong == 0:\n", "	case wrong == 0 || sure || !sure:\n"}},
 		pkg:   "./test", run: "TestTheLeadersClockJumps", profile: "wrong clocks"},
 	{name: "answers-outlive-restores", words: "a repeated request is answered with a link that a restore has undone",
-		edits: []edit{{"fsm/restore_records.go", "	if r.m.uses(3) {\n		u.after", "	if false {\n		u.after"}},
+		edits: []edit{{"fsm/restore_records.go", "	if r.now.uses(3) {\n		u.after", "	if false {\n		u.after"}},
 		pkg:   "./fsm", run: "TestRestoreKeepsAnswers|TestRestoreAgainstModel", profile: "restores"},
 	{name: "unwritten-members-count", words: "a leader goes on with a change of the members that it could not write",
 		edits: []edit{{"cluster/internal/raftlog/guard.go", "	if must && err != nil {\n		g.end", "	if false {\n		g.end"}},

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -36,4 +37,35 @@ func (n *Node) RestoreBackup(ctx context.Context, r io.Reader, request cluster.R
 			{Name: "default", Burned: 100, HighWaterMark: 120, Left: 7}, {Name: "full", Burned: 9, HighWaterMark: 9}}},
 		Index: outcome.Index, Replayed: outcome.Replayed,
 	}, nil
+}
+
+// RestoreID is the id of the running restore job.
+const RestoreID = "5f0c2a9be1d47308"
+
+func restoreJob(id string) cluster.RestoreJob {
+	request := &pb.BeginRestore{Restore: id, Size: 590, PartSize: 500, Backup: &pb.BackupHeader{ClusterId: "c-old"}}
+	return cluster.RestoreJob{RestoreJob: fsm.RestoreJob{RestoreJob: &pb.RestoreJob{Request: request, Time: Now.UnixMilli()}}}
+}
+
+// StartRestore returns a job that is already done, unless the request is a repetition.
+func (n *Node) StartRestore(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.StartedRestore, error) {
+	result, err := n.RestoreBackup(ctx, r, request)
+	if err != nil || result.Replayed {
+		return cluster.StartedRestore{Result: &result}, err
+	}
+	job := restoreJob("done")
+	job.Request.Backup, job.Restored, job.EndIndex = result.Backup, result.Restored, result.Index
+	return cluster.StartedRestore{Job: job}, nil
+}
+
+// Restores returns the running job and a canceled one.
+func (n *Node) Restores(ctx context.Context, l cluster.Level) ([]cluster.RestoreJob, error) {
+	running, canceled := restoreJob(RestoreID), restoreJob("canceled")
+	running.Staged, running.Nodes = 2, []cluster.RestoreProgress{{Node: "n1", Percent: 40}, {Node: "n2", Problem: "disk full"}}
+	canceled.EndIndex, canceled.Failure, canceled.Detail = 9, pb.RestoreJob_CANCELED, "by an admin"
+	return []cluster.RestoreJob{running, canceled}, n.enter(ctx, "Restores", l)
+}
+
+func (n *Node) CancelRestore(ctx context.Context, id string) (bool, error) {
+	return id == RestoreID, n.enter(ctx, "CancelRestore", id)
 }

@@ -1,0 +1,145 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// upload is a verified backup on the disk of this node. There is one at a time.
+type upload struct {
+	spool
+	header *pb.BackupHeader
+	floors Floors
+	key    *pb.IdempotencyKey // may be nil
+	job    string             // set once the job has begun
+	node   *Node
+}
+
+func (u *upload) close() {
+	u.node.attending.Store(nil)
+	u.remove()
+	u.node.restoring.Unlock()
+}
+
+// receiveBackup stores and verifies a backup. The caller must close the upload.
+func (n *Node) receiveBackup(ctx context.Context, r io.Reader, request RestoreRequest) (*upload, error) {
+	if !n.restoring.TryLock() {
+		return nil, fmt.Errorf("%w: a restore is under way through this node; see `kgs snapshot status`", ErrRefused)
+	}
+	u := &upload{floors: request.Floors, node: n,
+		spool: spool{fs: n.cfg.Disk.Files(), path: filepath.Join(n.cfg.DataDir, spoolPrefix+randomID())}}
+	backup, err := u.fill(r, n.disk.RoomFor)
+	if err == nil {
+		err = n.mayRestore(ctx, backup.Header, request.Floors, u.size)
+	}
+	if err != nil {
+		u.close()
+		return nil, err
+	}
+	u.header, u.key = backup.Header, n.restoreKey(backup, request)
+	return u, nil
+}
+
+// restoreKey returns the idempotency key of a restore, or nil.
+func (n *Node) restoreKey(backup fsm.Backup, request RestoreRequest) *pb.IdempotencyKey {
+	if request.IdempotencyKey == "" {
+		return nil
+	}
+	print := binary.BigEndian.AppendUint64(bytes.Clone(backup.SHA256[:]), request.Floors.Others)
+	for _, f := range request.Floors.Named {
+		print = binary.BigEndian.AppendUint64(append(print, f.Keyspace...), f.Position)
+	}
+	sum := sha256.Sum256(print)
+	key := &pb.IdempotencyKey{Key: request.IdempotencyKey, Fingerprint: sum[:16]}
+	if request.Owner != "" && n.machine.Version() >= 3 { // older nodes do not add the owner to a retry
+		key.Key += "\x01" + request.Owner
+	}
+	return key
+}
+
+// mayRestore returns an error if the restore is certain to fail.
+func (n *Node) mayRestore(ctx context.Context, h *pb.BackupHeader, floors Floors, size int64) error {
+	ctx, cancel := context.WithTimeout(ctx, stageTimeout)
+	defer cancel()
+	if err := n.awaitFormed(ctx); err != nil {
+		return err
+	}
+	if err := n.catchUp(ctx, Linearizable); err != nil { // the backup may be newer than what this node has applied
+		return err
+	}
+	if err := n.machine.MayRestore(h, floors); err != nil {
+		return err
+	}
+	return n.disk.RoomFor(restoreRoom * size)
+}
+
+// spool is a temporary file that holds an uploaded backup.
+type spool struct {
+	fs   vfs.FS
+	path string
+	size int64
+}
+
+const spoolPrefix = "restore-"
+
+// fill copies the backup to the file and verifies it. It calls room before each write.
+func (s *spool) fill(r io.Reader, room func(int64) error) (fsm.Backup, error) {
+	f, err := s.fs.Create(s.path, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return fsm.Backup{}, err
+	}
+	backup, err := fsm.VerifyBackup(io.TeeReader(r, spoolWriter{s, f, room}))
+	return backup, errors.Join(err, f.Close())
+}
+
+type spoolWriter struct {
+	*spool
+	file vfs.File
+	room func(int64) error
+}
+
+func (w spoolWriter) Write(p []byte) (int, error) {
+	if err := w.room(int64(len(p))); err != nil {
+		return 0, err
+	}
+	w.size += int64(len(p))
+	return w.file.Write(p)
+}
+
+// part reads a part of the file into a new buffer: an earlier attempt may still be sending the last one.
+func (s *spool) part(number uint64, size int64) ([]byte, error) {
+	f, err := s.fs.Open(s.path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	from := int64(number) * size
+	data := make([]byte, min(size, s.size-from))
+	_, err = io.ReadFull(io.NewSectionReader(f, from, size), data)
+	return data, err
+}
+
+func (s *spool) remove() { _ = s.fs.Remove(s.path) } // if this fails, the next start removes it
+
+// removeSpools removes what a crash left.
+func removeSpools(fs vfs.FS, dir string) error {
+	names, err := fs.List(dir)
+	for _, name := range names {
+		if strings.HasPrefix(name, spoolPrefix) {
+			err = errors.Join(err, fs.Remove(filepath.Join(dir, name)))
+		}
+	}
+	return err
+}

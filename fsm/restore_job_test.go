@@ -1,0 +1,185 @@
+package fsm
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/fsm/refmodel"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// stageJob starts a job, stages its backup, and returns the command that completes it.
+func (d *driver) stageJob(file []byte, floor uint64) *pb.Command {
+	d.t.Helper()
+	id := fmt.Sprint("job", d.index)
+	d.ok(idempotent(cmd(&pb.BeginRestore{Restore: id, Size: uint64(len(file)), PartSize: 700, Floor: floor}), id))
+	for i, part := range slices.Collect(slices.Chunk(file, 700)) {
+		d.ok(cmd(&pb.StageBackup{Restore: id, Part: uint64(i), Data: part, Job: true}))
+	}
+	c := d.lastJob().Command()
+	c.GetRestoreBackup().Term = d.term
+	return c
+}
+
+func (d *driver) lastJob() RestoreJob {
+	jobs, _ := d.m.RestoreJobs()
+	return jobs[0]
+}
+
+// prepare prepares the running job, if there is one with a valid backup.
+func (d *driver) prepare() {
+	d.t.Helper()
+	if _, err := d.m.PrepareRestore(func(int) error { return nil }); !errors.Is(err, ErrNotStaged) && !errors.Is(err, ErrBackup) {
+		check(d.t, err)
+	}
+}
+
+// watchedDisk counts the states that are built on it, and can be full.
+type watchedDisk struct {
+	vfs.FS
+	built atomic.Int64
+	full  atomic.Bool
+}
+
+func (w *watchedDisk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	if w.full.Load() {
+		return nil, syscall.ENOSPC
+	}
+	if strings.HasSuffix(name, "load/000001.sst") {
+		w.built.Add(1)
+	}
+	return w.FS.Create(name, c)
+}
+
+// watchDisk restarts the machine on a watchedDisk, which has space again as soon as the store waits for it.
+func (d *driver) watchDisk() *watchedDisk {
+	d.close()
+	disk, o := &watchedDisk{FS: d.fs}, d.options
+	o.FS, o.AwaitRoom = disk, func(error) bool { disk.full.Store(false); return true }
+	d.m = must(New(must(store.Open(o))))
+	return disk
+}
+
+// P8: the result of a job does not depend on whether and when a replica has prepared it.
+func TestPreparationDoesNotChangeTheResult(t *testing.T) {
+	const last = 3
+	type when func(d *driver, disk *watchedDisk, step int)
+	at := func(steps ...int) when {
+		return func(d *driver, _ *watchedDisk, step int) {
+			if slices.Contains(steps, step) {
+				d.prepare()
+			}
+		}
+	}
+	earlyThen := func(event func(*driver, *watchedDisk)) when {
+		return func(d *driver, disk *watchedDisk, step int) {
+			if at(0)(d, disk, step); step == last {
+				event(d, disk)
+			}
+		}
+	}
+	snapshot := func(d *driver, _ *watchedDisk) { check(t, d.m.Restore(bytes.NewReader(d.stream()))) }
+	var want store.Applied
+	for _, test := range []struct {
+		name   string
+		when   when
+		builds int64 // by the entry
+	}{
+		{"never", at(), 1}, {"early", at(0), 0}, {"late", at(last), 0}, {"twice", at(1, 2), 0}, {"always", at(0, 1, 2, last), 0},
+		{"before a snapshot", earlyThen(snapshot), 1},
+		{"around a snapshot", earlyThen(func(d *driver, disk *watchedDisk) { snapshot(d, disk); d.prepare() }), 0},
+		{"before a full disk", earlyThen(func(_ *driver, disk *watchedDisk) { disk.full.Store(true) }), 1},
+		{"stopped", earlyThen(func(d *driver, _ *watchedDisk) {
+			_, err := d.m.PrepareRestore(func(int) error { return syscall.EINTR })
+			equal(t, errors.Is(err, syscall.EINTR), true)
+		}), 1},
+	} {
+		d := inhabited(t)
+		disk := d.watchDisk()
+		aliasAt := func(pos uint64) *pb.Command { return alias(d.key(digits, pos)) }
+		d.apply(aliasAt(11_000), aliasAt(15_000), aliasAt(15_001)) // the first mark is 11,000
+		file := d.backup()
+		d.apply(alias("lost"), alias("lost-and-deleted"), aliasAt(14_000), aliasAt(15_002), aliasAt(600_000))
+		complete := d.stageJob(file, 0)
+		for step, commands := range [][]*pb.Command{
+			{idempotent(alias("undone"), "undone"), deleteLink("golang"), aliasAt(16_000), idempotent(lease(digits, 5), "expires")},
+			{generate(digits, 4001), deleteLink("lost-and-deleted"), createKeyspace(sevenDigits), alias("1234567")},
+			{generate(digits, 3000), idempotent(lease(digits, 5), "kept"), aliasAt(700_000)},
+		} {
+			test.when(d, disk, step)
+			d.apply(commands...)
+			d.now += IdempotencyKept.Milliseconds() * 2 / 5
+		}
+		test.when(d, disk, last)
+		model, built := must(refmodel.Load(d.m.db)), disk.built.Load()
+		entries := []LogEntry{d.entry(alias("same-batch"), deleteLink("lost"), generate(digits, 10)), d.entry(complete), d.entry(alias("after"))}
+		for i, got := range must(d.m.Apply(entries)) {
+			e := &pb.Entry{}
+			check(t, proto.Unmarshal(entries[i].Data, e))
+			expectAnswer(t, e.Commands[0], got[0], model.Apply(entries[i].Index, d.term, e)[0])
+		}
+		equal(t, d.lastJob().Restored.GetLinksLost(), uint64(8))
+		if n := disk.built.Load() - built; n != test.builds {
+			t.Errorf("%s: the entry built %d states, want %d", test.name, n, test.builds)
+		}
+		if want.Index == 0 {
+			want = d.m.db.Applied()
+			d.compare(model)
+		} else if got := d.m.db.Applied(); got != want {
+			t.Errorf("%s: at %v, without a preparation at %v", test.name, got, want)
+		}
+	}
+}
+
+// The leader's buffer holds keys while a new cluster prepares another cluster's backup.
+func TestPreparedAdoption(t *testing.T) {
+	file := inhabited(t).backup()
+	for _, released := range []bool{true, false} {
+		d := elsewhere(t)
+		disk := d.watchDisk()
+		d.ok(generate(digits, 100))
+		leased := d.ok(lease(digits, 10))
+		complete := d.stageJob(file, 30_000)
+		d.prepare()
+		equal(t, disk.built.Load(), int64(1))
+		if released {
+			d.ok(cmd(&pb.Release{Keyspace: digits, Grants: leased.Grants}))
+		}
+		equal(t, d.do(complete).Restored.GetAdopted(), released)
+		equal(t, d.lastJob().Failure == pb.RestoreJob_REFUSED, !released)
+		equal(t, disk.built.Load(), int64(1))
+		d.checkCounters(digits)
+	}
+}
+
+func TestRestoreJobsEnd(t *testing.T) {
+	d := inhabited(t)
+	file := d.backup()
+	for i := range maxRestoreJobs + 1 {
+		complete := d.stageJob(file, 0)
+		id := d.lastJob().ID()
+		d.refused(pb.Code_INVALID, cmd(&pb.AbortRestore{Restore: id, Failure: pb.RestoreJob_INTERRUPTED}))
+		d.refused(pb.Code_NOT_STAGED, cmd(&pb.StageBackup{Restore: "late", Data: []byte("x"), Job: true}))
+		d.ok([]*pb.Command{
+			cmd(&pb.AbortRestore{Restore: id, Failure: pb.RestoreJob_CANCELED}),
+			cmd(&pb.StageBackup{Restore: "without a job", Data: []byte("x")}),
+			cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}}),
+		}[i%3])
+		equal(t, d.lastJob().Running(), false)
+		d.refused(pb.Code_NOT_STAGED, complete)
+	}
+	d.restored(file, 0)
+	d.reopen()
+	jobs, _ := d.m.RestoreJobs()
+	equal(t, len(jobs), maxRestoreJobs)
+}

@@ -1,0 +1,177 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// preparation is a draft that follows the state in the background. The zero value has none.
+type preparation struct {
+	draft   *draft
+	view    *store.View // the state of the draft's last update
+	tracker *store.Tracker
+}
+
+// close returns p to the zero value. The next start removes any files that it fails to remove.
+func (p *preparation) close() {
+	if p.draft != nil {
+		_ = p.draft.rows.Close()
+	}
+	if p.view != nil {
+		_ = p.view.Close()
+		p.tracker.Close()
+	}
+	*p = preparation{}
+}
+
+// PrepareRestore builds the state after the running restore job beside the current one, or updates it with the
+// changes since the previous call. The entry that completes the job then only has to add the changes since the
+// last call. The result of that entry is the same without any call.
+//
+// It returns roughly how many rows it has read. Now and then it calls progress with an estimate from 0 to 99,
+// and stops if that returns an error. After an error, the next call starts over. Any goroutine may call it, but
+// must call DiscardPreparation once the job has ended, and before the store is closed.
+func (m *Machine) PrepareRestore(progress func(percent int) error) (rows int, err error) {
+	p := <-m.prepared
+	defer func() { m.prepared <- p }()
+	job, _ := m.RunningRestore()
+	if !job.Preparing() {
+		return 0, ErrNotStaged
+	}
+	if p.draft != nil && p.draft.job.Index == job.Index {
+		rows, err = p.catchUp(progress)
+	} else {
+		rows, err = p.start(m.db, job, progress)
+	}
+	if errors.Is(err, store.ErrLostTrack) || errors.Is(err, errReplanned) {
+		rows, err = p.start(m.db, job, progress)
+	}
+	if err == nil && p.draft != nil {
+		err = p.draft.rows.Settle()
+	}
+	if err != nil || p.draft == nil {
+		p.close()
+	}
+	return rows, err
+}
+
+// DiscardPreparation removes what PrepareRestore has built, unless the restore has used it.
+func (m *Machine) DiscardPreparation() {
+	p := <-m.prepared
+	p.close()
+	m.prepared <- p
+}
+
+// start builds a new draft. It builds none if the restore would be refused, which takes no time.
+func (p *preparation) start(db *store.DB, job RestoreJob, progress func(int) error) (_ int, err error) {
+	p.close()
+	if p.tracker, p.view, err = db.Track(trackedTables...); err != nil {
+		return 0, err
+	}
+	rows := &pacedRows{Cursor: p.view.Cursor(), progress: progress}
+	defer rows.Close()
+	r, err := rows.plan(job, p.view.Applied().Index)
+	if err != nil || r.refused != nil {
+		return 0, err
+	}
+	p.draft, err = newDraft(db, job, r)
+	return rows.steps, err
+}
+
+// catchUp updates the draft to the current state.
+func (p *preparation) catchUp(progress func(int) error) (int, error) {
+	view, changes, err := p.tracker.Next()
+	if err != nil {
+		return 0, err
+	}
+	old := p.view
+	defer old.Close()
+	if p.view = view; view.Applied() == old.Applied() {
+		return 0, nil
+	}
+	before, rows := old.Cursor(), &pacedRows{Cursor: view.Cursor(), progress: func(int) error { return progress(99) }}
+	defer before.Close()
+	defer rows.Close()
+	r, err := rows.plan(p.draft.job, view.Applied().Index)
+	if err != nil {
+		return 0, err
+	}
+	if r.refused != nil {
+		return 0, errReplanned
+	}
+	return changes.Len(), p.draft.update(r, before, changes)
+}
+
+// pacedRows reads a view in the background and reports the progress.
+type pacedRows struct {
+	*store.Cursor
+	progress func(percent int) error
+	stopped  error // returned by progress
+
+	steps           int
+	parts, allParts uint64 // of the backup
+	rows, allRows   uint64 // of the view
+}
+
+// reportSteps is the number of rows between two reports of progress.
+const reportSteps = 4096
+
+// plan plans the job as if its entry followed the view, which is at index.
+func (p *pacedRows) plan(job RestoreJob, index uint64) (*restoration, error) {
+	now, staged := present{rows: p, state: &pb.ClusterState{}, index: index + 1, paced: p}, &pb.Staged{}
+	err := errors.Join(readRow(p, store.Meta, stateRow, now.state), readRow(p, store.Meta, stagedRow, staged))
+	p.Scan(store.Keyspaces, nil, nil, func(_, value []byte) bool {
+		row := &pb.Keyspace{}
+		err = errors.Join(err, proto.Unmarshal(value, row))
+		now.spaces = append(now.spaces, row)
+		return err == nil
+	})
+	if err = errors.Join(err, p.Err()); err != nil {
+		return nil, err
+	}
+	if staged.Restore != job.ID() || staged.Parts != job.Parts() {
+		return nil, ErrNotStaged
+	}
+	p.allParts, p.allRows = staged.Parts, now.state.Links+2*now.state.IdempotencyRecords
+	return planRestore(now, job.Command().GetRestoreBackup())
+}
+
+// step counts a row and reports whether to go on.
+func (p *pacedRows) step() bool {
+	if p.steps++; p.steps%reportSteps == 0 {
+		p.report()
+	}
+	return p.stopped == nil
+}
+
+func (p *pacedRows) report() {
+	if p.stopped == nil { // a part takes about as long as reportSteps rows
+		done, all := p.parts*reportSteps+min(p.rows, p.allRows), p.allParts*reportSteps+p.allRows
+		p.stopped = p.progress(int(100 * done / (all + 1)))
+	}
+}
+
+func (p *pacedRows) Get(t store.Table, key []byte) ([]byte, bool) {
+	if t == store.Staging {
+		p.parts = binary.BigEndian.Uint64(key)
+		p.report()
+	}
+	if !p.step() {
+		return nil, false
+	}
+	return p.Cursor.Get(t, key)
+}
+
+func (p *pacedRows) Scan(t store.Table, from, to []byte, fn func(key, value []byte) bool) {
+	p.Cursor.Scan(t, from, to, func(key, value []byte) bool {
+		p.rows++
+		return p.step() && fn(key, value)
+	})
+}
+
+func (p *pacedRows) Err() error { return errors.Join(p.stopped, p.Cursor.Err()) }

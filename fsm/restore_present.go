@@ -1,0 +1,66 @@
+package fsm
+
+import (
+	"bytes"
+	"errors"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// present is the state that a restore replaces: that of the current entry, or a view in the background.
+type present struct {
+	rows   rowReader
+	state  *pb.ClusterState
+	spaces []*pb.Keyspace
+	index  uint64     // of the restore's entry
+	paced  *pacedRows // the same as rows in the background, otherwise nil
+}
+
+// rowReader reads a batch or a view. Errors are sticky.
+type rowReader interface {
+	Get(t store.Table, key []byte) ([]byte, bool)
+	Scan(t store.Table, from, to []byte, fn func(key, value []byte) bool)
+	Err() error
+}
+
+// readRow decodes a row. An absent row is empty.
+func readRow(rows rowReader, t store.Table, key []byte, row proto.Message) error {
+	value, _ := rows.Get(t, key)
+	return errors.Join(rows.Err(), proto.Unmarshal(value, row))
+}
+
+func (m *Machine) present() present {
+	return present{rows: m.batch, state: m.state, spaces: rowsOf(m.spaces), index: m.entry.index}
+}
+
+func (p present) uses(version uint32) bool { return inUse(p.state) >= version }
+
+// step counts work that reads no rows of p. If it returns false, rows has an error.
+func (p present) step() bool { return p.paced == nil || p.paced.step() }
+
+// hasSpaces reports whether this cluster has all of these key spaces with the same keys at the same positions.
+func (p present) hasSpaces(rows []*pb.Keyspace) bool {
+	for _, row := range rows {
+		own := find(p.spaces, row.Id)
+		if own == nil || own.Name != row.Name || spaceOf(own) != spaceOf(row) || !bytes.Equal(own.PermutationKey, row.PermutationKey) {
+			return false
+		}
+	}
+	return true
+}
+
+// pristine reports whether this cluster has never issued a key or created a link. The leader returns the keys
+// in its buffer just before it proposes a restore, so in the background only links count.
+func (p present) pristine() bool {
+	for _, row := range p.spaces {
+		if row.Used > 0 && p.paced == nil {
+			return false
+		}
+	}
+	links := false
+	p.rows.Scan(store.Links, nil, nil, func(_, _ []byte) bool { links = true; return false })
+	return !links
+}

@@ -1,0 +1,157 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+)
+
+// The states of a RestoreJob.
+const (
+	RestoreCopying   = "copying"   // the node that received the backup copies it to the others
+	RestorePreparing = "preparing" // each node builds the new state beside the current one
+	RestoreDone      = "done"
+	RestoreFailed    = "failed" // nothing was restored
+)
+
+const (
+	restoresPath = "/v1/cluster/restores"
+	// WaitRestore asks at intervals that grow from minRestorePoll to maxRestorePoll.
+	minRestorePoll = 10 * time.Millisecond
+	maxRestorePoll = 500 * time.Millisecond
+	// restoreOutage is how long WaitRestore keeps asking a cluster that does not answer.
+	restoreOutage = 5 * time.Minute
+	// abandonTimeout limits the attempt of Restore to cancel its job.
+	abandonTimeout = 2 * time.Second
+	// maxRestoreJobs limits the jobs that one Restore starts.
+	maxRestoreJobs = 3
+)
+
+// RestoreJob is a restore that is running or has ended.
+type RestoreJob struct {
+	ID          string        `json:"id"`
+	State       string        `json:"state"` // such as RestoreDone
+	StartedAt   time.Time     `json:"started_at,omitzero"`
+	EndedAt     time.Time     `json:"ended_at,omitzero"`
+	Backup      BackupOrigin  `json:"backup"`
+	Bytes       int64         `json:"bytes"` // size of the backup
+	CopiedBytes int64         `json:"copied_bytes"`
+	Nodes       []RestoreNode `json:"nodes,omitempty"`  // in RestorePreparing
+	Result      *Restored     `json:"result,omitempty"` // in RestoreDone
+	// Reason is set in RestoreFailed: interrupted, canceled, superseded, refused, not_prepared or revoked.
+	Reason string `json:"reason,omitempty"`
+	Detail string `json:"detail,omitempty"` // explains Reason
+}
+
+// RestoreNode is how far a node has prepared a restore.
+type RestoreNode struct {
+	ID      string `json:"id"`
+	Percent int    `json:"percent"` // an estimate; 100 only if the node is ready
+	Problem string `json:"problem,omitempty"`
+}
+
+// Ended reports whether the job is done or has failed.
+func (j RestoreJob) Ended() bool { return j.Result != nil || j.State == RestoreFailed }
+
+// Err returns an *Error with CodeNotRestored if the job has failed, otherwise nil.
+func (j RestoreJob) Err() error {
+	if j.State != RestoreFailed {
+		return nil
+	}
+	return &Error{Status: http.StatusConflict, Code: CodeNotRestored, Title: "The backup was not restored; nothing changed", Detail: j.Detail}
+}
+
+// WithRestoreProgress makes Restore and WaitRestore call report with the job whenever they have asked for it.
+func WithRestoreProgress(report func(RestoreJob)) Option {
+	return func(o *options) { o.restoreProgress = report }
+}
+
+func (o options) report(job RestoreJob) {
+	if o.restoreProgress != nil {
+		o.restoreProgress(job)
+	}
+}
+
+// StartRestore is [Client.Restore], but returns once a node has the backup. The job is already done, and has no
+// ID, if a restore with the same idempotency key has succeeded, or if some nodes do not support jobs yet.
+func (c *Client) StartRestore(ctx context.Context, file io.ReaderAt, size int64, floor uint64, opts ...Option) (job RestoreJob, err error) {
+	o := apply(opts)
+	if floor > 0 {
+		o.floors = append(o.floors, strconv.FormatUint(floor, 10))
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	got, err := c.ask(ctx, &call{
+		method: http.MethodPut, path: snapshotPath, query: url.Values{"floor": o.floors}, body: file, size: size,
+		idempotencyKey: keyOr(o.idempotencyKey), alone: true, hold: batchTimeout, endless: true, async: true,
+	}).whole()
+	if err != nil {
+		return job, err
+	}
+	if got.status == http.StatusAccepted {
+		job, err = decodeRestoreJob(got)
+		return job, unknown(err != nil, err)
+	}
+	done := &Restored{Meta: got.meta()}
+	err = got.decode(done)
+	return RestoreJob{State: RestoreDone, Backup: done.Backup, Bytes: size, CopiedBytes: size, Result: done}, err
+}
+
+func decodeRestoreJob(got *answer) (job RestoreJob, err error) {
+	if err = got.decode(&job); job.Result != nil {
+		job.Result.Meta = Meta{Node: got.meta().Node, Index: job.Result.Index}
+	}
+	return job, err
+}
+
+// RestoreJob returns a job. The error has CodeRestoreNotFound if it is not among the latest 16.
+func (c *Client) RestoreJob(ctx context.Context, id string, opts ...Option) (RestoreJob, error) {
+	got, err := c.get(ctx, restoresPath+"/"+url.PathEscape(id), nil, opts)
+	if err != nil {
+		return RestoreJob{}, err
+	}
+	return decodeRestoreJob(got)
+}
+
+// RestoreJobs returns the latest 16 jobs, newest first. Only the first one can be running.
+func (c *Client) RestoreJobs(ctx context.Context, opts ...Option) ([]RestoreJob, error) {
+	var page struct {
+		Restores []RestoreJob `json:"restores"`
+	}
+	err := c.read(ctx, restoresPath, nil, opts, &page)
+	return page.Restores, err
+}
+
+// WaitRestore returns a job once it has ended; [RestoreJob.Err] tells whether it has failed. It waits through
+// outages of up to five minutes. If it returns an error, the job may still be running.
+func (c *Client) WaitRestore(ctx context.Context, id string, opts ...Option) (RestoreJob, error) {
+	for wait, heard := minRestorePoll, time.Now(); ; wait = min(2*wait, maxRestorePoll) {
+		job, err := c.RestoreJob(ctx, id)
+		var refusal *Error
+		switch {
+		case err == nil:
+			heard = time.Now()
+			if apply(opts).report(job); job.Ended() {
+				return job, nil
+			}
+		case errors.As(err, &refusal) && !refusal.Retryable() && !refusal.unclear(), time.Since(heard) > restoreOutage:
+			return RestoreJob{}, err
+		}
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return RestoreJob{}, fmt.Errorf("waiting for restore %s: %w", id, ctx.Err())
+		}
+	}
+}
+
+// CancelRestore ends a job without restoring anything. The error has CodeRefused if the job is already done.
+func (c *Client) CancelRestore(ctx context.Context, id string) error {
+	_, err := c.do(ctx, &call{method: http.MethodDelete, path: restoresPath + "/" + url.PathEscape(id), idempotencyKey: keyOr("")})
+	return err
+}

@@ -1,0 +1,148 @@
+package httpapi
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+// restoreService runs restores as jobs. A Service need not implement it.
+type restoreService interface {
+	StartRestore(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.StartedRestore, error)
+	Restores(ctx context.Context, l cluster.Level) ([]cluster.RestoreJob, error)
+	CancelRestore(ctx context.Context, id string) (found bool, err error)
+}
+
+var _ restoreService = (*cluster.Node)(nil)
+
+func (s *Server) restores() restoreService {
+	if jobs, ok := s.service.(restoreService); ok {
+		return jobs
+	}
+	return withoutJobs{s.service}
+}
+
+// withoutJobs completes each restore within its request.
+type withoutJobs struct{ SnapshotService }
+
+func (s withoutJobs) StartRestore(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.StartedRestore, error) {
+	result, err := s.RestoreBackup(ctx, r, request)
+	return cluster.StartedRestore{Result: &result}, err
+}
+
+func (withoutJobs) Restores(context.Context, cluster.Level) ([]cluster.RestoreJob, error) {
+	return nil, nil
+}
+
+func (withoutJobs) CancelRestore(context.Context, string) (bool, error) { return false, nil }
+
+// prefersAsync reports whether the client accepts a job as the response (RFC 7240, section 4.1).
+func prefersAsync(header http.Header) bool {
+	for preference := range strings.SplitSeq(strings.Join(header["Prefer"], ","), ",") {
+		if name, _, _ := strings.Cut(preference, ";"); strings.EqualFold(strings.TrimSpace(name), "respond-async") {
+			return true
+		}
+	}
+	return false
+}
+
+// restoreJobJSON is a restore job.
+type restoreJobJSON struct {
+	ID          string               `json:"id"`
+	State       string               `json:"state"`
+	StartedAt   string               `json:"started_at"`
+	EndedAt     string               `json:"ended_at,omitempty"`
+	Backup      backupJSON           `json:"backup"`
+	Bytes       uint64               `json:"bytes"`
+	CopiedBytes uint64               `json:"copied_bytes"`
+	Nodes       []client.RestoreNode `json:"nodes,omitempty"`
+	Result      *restoredJSON        `json:"result,omitempty"`
+	Reason      string               `json:"reason,omitempty"`
+	Detail      string               `json:"detail,omitempty"`
+}
+
+func newRestoreJobJSON(job cluster.RestoreJob) restoreJobJSON {
+	r := job.Request
+	answer := restoreJobJSON{
+		ID: job.ID(), State: client.RestoreCopying, StartedAt: timestamp(job.Time), Backup: newBackupJSON(r.Backup),
+		Bytes: r.Size, CopiedBytes: min(job.Staged*uint64(r.PartSize), r.Size),
+	}
+	switch {
+	case job.Preparing():
+		answer.State = client.RestorePreparing
+	case job.Restored != nil:
+		result := newRestoredJSON(cluster.RestoreResult{Backup: r.Backup, Restored: job.Restored, Index: job.EndIndex})
+		answer.State, answer.Result, answer.CopiedBytes = client.RestoreDone, &result, r.Size
+	case !job.Running():
+		answer.State, answer.Reason, answer.Detail = client.RestoreFailed, strings.ToLower(job.Failure.String()), job.Detail
+	}
+	if !job.Running() {
+		answer.EndedAt = timestamp(job.EndTime)
+	}
+	for _, n := range job.Nodes {
+		answer.Nodes = append(answer.Nodes, client.RestoreNode{ID: n.Node, Percent: n.Percent, Problem: n.Problem})
+	}
+	return answer
+}
+
+func (s *Server) readRestores(ctx context.Context, c echo.Context) ([]cluster.RestoreJob, error) {
+	level, err := readLevel(c.Request())
+	if err != nil {
+		return nil, err
+	}
+	return s.restores().Restores(ctx, level)
+}
+
+// listRestores is GET /v1/cluster/restores.
+func (s *Server) listRestores(ctx context.Context, c echo.Context) error {
+	jobs, err := s.readRestores(ctx, c)
+	if err != nil {
+		return err
+	}
+	answer := struct {
+		Restores []restoreJobJSON `json:"restores"`
+	}{make([]restoreJobJSON, len(jobs))}
+	for i, job := range jobs {
+		answer.Restores[i] = newRestoreJobJSON(job)
+	}
+	return respondJSON(c, http.StatusOK, answer)
+}
+
+// getRestore is GET /v1/cluster/restores/{id}.
+func (s *Server) getRestore(ctx context.Context, c echo.Context) error {
+	jobs, err := s.readRestores(ctx, c)
+	if err != nil {
+		return err
+	}
+	for _, job := range jobs {
+		if job.ID() == pathParam(c, "id") {
+			return respondJSON(c, http.StatusOK, newRestoreJobJSON(job))
+		}
+	}
+	return errNoRestore(c)
+}
+
+// cancelRestore is DELETE /v1/cluster/restores/{id}.
+func (s *Server) cancelRestore(ctx context.Context, c echo.Context) error {
+	if _, err := idempotencyKey(c.Request().Header); err != nil {
+		return err
+	}
+	found, err := s.restores().CancelRestore(ctx, pathParam(c, "id"))
+	if err != nil {
+		return err
+	}
+	if !found {
+		return errNoRestore(c)
+	}
+	return c.NoContent(http.StatusNoContent)
+}
+
+func errNoRestore(c echo.Context) error {
+	return refusef(kindRestoreNotFound, "%.64q is not among the latest restores", pathParam(c, "id"))
+}

@@ -1,0 +1,57 @@
+package store
+
+import (
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// Cursor reads many rows of a View or Draft on one goroutine. Like a Batch, it reuses an iterator for its
+// lookups, and its errors are sticky. It must be closed before its source.
+type Cursor struct {
+	from  pebble.Reader
+	point *pebble.Iterator
+	key   []byte
+	err   error
+}
+
+// Cursor returns a Cursor of the View, which must be open.
+func (v *View) Cursor() *Cursor { return &Cursor{from: v.snap} }
+
+// Get returns the value of a row. The slice is valid until the next Get.
+func (c *Cursor) Get(t Table, key []byte) (value []byte, ok bool) {
+	if c.err == nil && c.point == nil {
+		c.point, c.err = c.from.NewIter(pointRead)
+	}
+	if c.err != nil {
+		return nil, false
+	}
+	if c.key = rowKey(c.key[:0], t, key); !c.point.SeekPrefixGE(c.key) {
+		c.err = c.point.Error()
+		return nil, false
+	}
+	value, c.err = c.point.ValueAndErr()
+	return value, c.err == nil
+}
+
+// Scan is like DB.Scan. fn may use the Cursor.
+func (c *Cursor) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) {
+	if c.err != nil {
+		return
+	}
+	if err := scanRows(c.from, t, from, to, fn); err != nil {
+		c.err = err
+	}
+}
+
+// Err returns the first error, or nil.
+func (c *Cursor) Err() error { return c.err }
+
+// Close releases the Cursor and returns its first error.
+func (c *Cursor) Close() error {
+	if c.point != nil {
+		c.err = errors.Join(c.err, c.point.Close())
+		c.point = nil
+	}
+	return c.err
+}

@@ -1,0 +1,174 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// draftBatch is the size in bytes at which a Draft commits its writes, and from which Settle flushes them.
+const draftBatch = 1 << 20
+
+// Draft is a new state that is built beside the current one, while that stays in use. Batch.Switch makes it
+// the current state. Until then, its failures affect nothing else, and a crash discards it.
+//
+// One goroutine at a time may use it. Errors are sticky, as in a Batch. It must be closed before the DB.
+type Draft struct {
+	db   *DB
+	s    *state // nil after Close or a switch
+	base *pebble.Snapshot
+
+	pending   *pebble.Batch
+	cursor    Cursor // of pending; holds the first error
+	unflushed int    // bytes
+
+	sum      uint64 // of the hashes of all rows, so it does not depend on the order of the writes
+	key, row []byte // scratch
+}
+
+// NewDraft returns a Draft with the rows that the callback puts, in ascending order of table and key. Any
+// goroutine may call it.
+func (db *DB) NewDraft(rows func(put func(t Table, key, value []byte) error) error) (*Draft, error) {
+	d := &Draft{db: db}
+	var err error
+	d.s, err = db.buildState(func(add addRow) (Applied, error) {
+		return Applied{}, rows(ascending(func(key, value []byte) error {
+			d.sum += d.hash(key, value)
+			return add(key, value)
+		}))
+	})
+	if err != nil {
+		return nil, err
+	}
+	d.base, d.pending = d.s.pdb.NewSnapshot(), d.s.pdb.NewIndexedBatch()
+	d.cursor.from = d.pending
+	return d, nil
+}
+
+func (d *Draft) hash(key, value []byte) uint64 {
+	d.row = appendRow(d.row[:0], key, value)
+	return xxhash.Sum64(d.row)
+}
+
+// Base returns a Cursor of the rows with which the Draft was created.
+func (d *Draft) Base() *Cursor { return &Cursor{from: d.base} }
+
+// Put writes a row. It returns a copy of the previous value, if there was one.
+func (d *Draft) Put(t Table, key, value []byte) (old []byte, had bool) {
+	if old, had = d.subtract(t, key); d.cursor.err == nil {
+		d.sum += d.hash(d.key, value)
+		d.wrote(d.pending.Set(d.key, value, nil))
+	}
+	return old, had
+}
+
+// Delete removes a row. It returns a copy of its value, if it existed.
+func (d *Draft) Delete(t Table, key []byte) (old []byte, had bool) {
+	if old, had = d.subtract(t, key); had {
+		d.wrote(d.pending.Delete(d.key, nil))
+	}
+	return old, had
+}
+
+// subtract removes a row from the sum, and sets d.key to its key.
+func (d *Draft) subtract(t Table, key []byte) (old []byte, had bool) {
+	if !t.known() {
+		d.cursor.err = fmt.Errorf("%w: no such table: %s", ErrMisuse, t)
+	}
+	if d.cursor.point != nil {
+		d.cursor.point.SetOptions(pointRead) // makes it see the latest writes
+	}
+	d.key = rowKey(d.key[:0], t, key)
+	if old, had = d.cursor.Get(t, key); had {
+		d.sum -= d.hash(d.key, old)
+	}
+	return bytes.Clone(old), had
+}
+
+func (d *Draft) wrote(err error) {
+	if d.cursor.err = err; d.pending.Len() >= draftBatch {
+		d.commit()
+	}
+}
+
+func (d *Draft) commit() {
+	if d.cursor.Close() != nil || d.pending.Empty() {
+		return
+	}
+	d.unflushed += d.pending.Len()
+	if d.cursor.err = d.s.apply(d.pending); d.cursor.err == nil { // otherwise Pebble may still be reading it
+		_ = d.pending.Close()
+		d.pending = d.s.pdb.NewIndexedBatch()
+		d.cursor.from = d.pending
+	}
+}
+
+// Scan is like DB.Scan. fn may write to the Draft; the scan sees the rows as they were when it started.
+func (d *Draft) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) {
+	if d.commit(); d.cursor.err != nil {
+		return
+	}
+	if err := scanRows(d.s.pdb, t, from, to, fn); err != nil {
+		d.cursor.err = err
+	}
+}
+
+// Err returns the first error, or nil.
+func (d *Draft) Err() error { return d.cursor.err }
+
+// Settle flushes the Draft, unless a switch would have little to write anyway. It returns the first error.
+func (d *Draft) Settle() error {
+	if d.commit(); d.cursor.err == nil && d.unflushed >= draftBatch {
+		d.cursor.err, d.unflushed = d.s.flush(), 0
+	}
+	return errors.Join(d.cursor.err, d.s.failure.Err())
+}
+
+// Close removes the Draft, unless it has become the current state. It may be called more than once.
+func (d *Draft) Close() error {
+	if d.s == nil {
+		return nil
+	}
+	return d.db.discard(d.detach())
+}
+
+// detach ends the Draft and returns its state.
+func (d *Draft) detach() (s *state) {
+	_, _ = d.cursor.Close(), d.base.Close()
+	s, d.s, d.cursor.err = d.s, nil, ErrClosed
+	return s
+}
+
+// Switch is Replace with the rows of a Draft. Its duration depends only on what was written to the Draft since
+// the last Settle. The chain covers the rows of the Draft, no matter how they got there.
+//
+// It does not wait for disk space. After an error, the batch is unchanged and the Draft can only be closed.
+func (b *Batch) Switch(index, term uint64, d *Draft) error {
+	if b.err != nil {
+		return b.err
+	}
+	if index <= b.applied.Index {
+		return fmt.Errorf("%w: entry %d after entry %d", ErrMisuse, index, b.applied.Index)
+	}
+	if err := errors.Join(b.s.failure.Err(), d.Err()); err != nil {
+		return err
+	}
+	applied := b.applied.next(index, term, b.adds.Sum64(), b.puts.Sum64())
+	applied.Chain = chainRows(applied.Chain, d.sum)
+	d.wrote(d.pending.Set(appliedKey, applied.encode(), nil))
+	if d.commit(); d.Err() != nil {
+		return d.Err()
+	}
+	if err := d.s.flush(); err != nil {
+		return err
+	}
+	d.s.applied.Store(&applied)
+	if err := b.db.install(b.s, d.detach()); err != nil {
+		return err
+	}
+	b.err = fmt.Errorf("%w: the batch is committed", ErrMisuse)
+	return nil
+}
