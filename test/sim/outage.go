@@ -297,8 +297,12 @@ func (n *nemesis) joinEmpty(m *member) {
 // removeFor asks for a removal until it is certain: "" that the node is removed,
 // else why it is not.
 func (n *nemesis) removeFor(m *member, within time.Duration) (refusal string) {
+	var leaderless *member
 	certain := awaitEach(500*time.Millisecond, within, func() bool {
-		through := n.other(m)
+		through := n.other(m, leaderless) // one that is cut off would use up the time
+		if through == nil {
+			through = n.other(m)
+		}
 		if through == nil {
 			refusal = "nobody is there"
 			return false
@@ -308,6 +312,8 @@ func (n *nemesis) removeFor(m *member, within time.Duration) (refusal string) {
 		case a.heard && a.status/100 == 2, refusal == "node_not_found": // it was there: an earlier try has done it
 			refusal = ""
 			return true
+		case refusal == "no_leader":
+			leaderless = through.member
 		case refusal == "":
 			refusal = "no answer"
 		}
@@ -322,9 +328,9 @@ func (n *nemesis) removeFor(m *member, within time.Duration) (refusal string) {
 // refused is the code of a change that would harm the cluster.
 const refused = "refused"
 
-// other is a node that is up other than the given one.
-func (n *nemesis) other(m *member) *process {
-	others := slices.DeleteFunc(n.w.alive(), func(p *process) bool { return p.member == m })
+// other is a node that is up other than the given ones.
+func (n *nemesis) other(not ...*member) *process {
+	others := slices.DeleteFunc(n.w.alive(), func(p *process) bool { return slices.Contains(not, p.member) })
 	if len(others) == 0 {
 		return nil
 	}
