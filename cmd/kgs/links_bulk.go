@@ -158,6 +158,11 @@ func (b *bulkCommand) run(ctx context.Context, s *session, _ []string) error {
 
 // print prints the result for scripts that ask for JSON. It returns an error if some links failed.
 func (b *bulkCommand) print(s *session, r client.BulkResult) error {
+	if b.Keys != nil && !r.Undercounted {
+		if rest := len(*b.Keys) - r.Count - r.Skipped - r.Failed; rest > 0 {
+			fmt.Fprintf(s.cmd.ErrOrStderr(), "%s had no link, or nothing to change\n", plural(rest, "key"))
+		}
+	}
 	if s.out.json {
 		if err := encodeLine(s.out.w, r); err != nil {
 			return local(err)

@@ -22,7 +22,7 @@ func TestListsTagsAndBulkUpdates(t *testing.T) {
 		{"tags rename x z", `add --yes`, true},
 		{"tags rename x z --yes", `changed 2 links`, false},
 		{"tags delete y --yes", `changed 1 link`, false},
-		{"links bulk-update aaa --add-tag w", `changed 1 link`, false},
+		{"links bulk-update aaa nope --add-tag w", `changed 1 link\n1 key had no link`, false},
 		{"tags list", `LINKS\nw +1\nz +2\n$`, false},
 		{"links bulk-update --all --yes", `nothing to change`, true},
 		{"links bulk-update --search= --ttl 1h --yes", `--search is empty`, true},
