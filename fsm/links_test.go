@@ -239,6 +239,7 @@ func TestUpdateLink(t *testing.T) {
 		d.now += 1000
 		c.want(want)
 		want.UpdatedAt = d.now
+		want.Version++
 		r := d.ok(update(c.set))
 		if got := d.link("a"); !proto.Equal(got, want) || !proto.Equal(r.Link, want) || r.Key != "a" {
 			t.Fatalf("%s: stored %v, returned %v, want %v", name, got, r, want)

@@ -110,6 +110,27 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"DeleteLinks": func(ctx context.Context, c *client.Client) error {
 		return second(c.DeleteLinks(ctx, client.Bulk{LinkFilter: client.LinkFilter{Tag: "t"}}))
 	},
+	"UpdateLinks": func(ctx context.Context, c *client.Client) error {
+		return second(c.UpdateLinks(ctx, client.Bulk{LinkFilter: client.LinkFilter{Tag: "t"}}, client.BulkChange{AddTags: []string{"u"}}))
+	},
+	"RenameTag": func(ctx context.Context, c *client.Client) error {
+		return second(c.RenameTag(ctx, "t", "u", client.Bulk{}))
+	},
+	"DeleteTag": func(ctx context.Context, c *client.Client) error {
+		return second(c.DeleteTag(ctx, "t", client.Bulk{}))
+	},
+	"ListTags": func(ctx context.Context, c *client.Client) error {
+		return second(c.ListTags(ctx, client.TagQuery{}))
+	},
+	"TagPages": func(ctx context.Context, c *client.Client) error {
+		return firstError(c.TagPages(ctx, client.TagQuery{}))
+	},
+	"DeleteLinkIfVersion": func(ctx context.Context, c *client.Client) error {
+		if err := c.DeleteLinkIfVersion(ctx, "old", 1); !client.HasCode(err, client.CodeUpgradePending) {
+			return fmt.Errorf("want the refusal of a node without versions: %w", err)
+		}
+		return nil
+	},
 	"NewPool": func(ctx context.Context, c *client.Client) error {
 		pool, err := c.NewPool(client.PoolConfig{})
 		if err != nil {
