@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"sort"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
@@ -22,19 +23,17 @@ const (
 func (n *Node) tuneLog(ctx context.Context) {
 	tick := time.NewTicker(logSizeInterval)
 	defer tick.Stop()
-	var entries, bytes uint64
+	growth := logGrowth{{}}
 	for {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
 			return
 		}
-		nowEntries, nowBytes := n.adaptor.Applied()
-		if nowEntries == entries {
+		if !growth.add(n.adaptor.Applied()) {
 			continue
 		}
-		kept := keptEntries((nowBytes - bytes) / (nowEntries - entries))
-		entries, bytes = nowEntries, nowBytes
+		kept := growth.keptEntries()
 		config := n.raft.ReloadableConfig()
 		if config.TrailingLogs == kept {
 			continue
@@ -68,11 +67,40 @@ func (n *Node) snapshotDue(ctx context.Context) {
 	}
 }
 
-// keptEntries returns how many entries of this size to retain. It returns a power of two, so that the
-// limit rarely changes.
-func keptEntries(size uint64) uint64 {
+// logGrowth holds samples of how much this process has applied, oldest first. The size of the newest entries
+// alone would not do: a few small ones after an import or a restore would keep gigabytes in the log.
+type logGrowth []logTotal
+
+type logTotal struct{ entries, bytes uint64 }
+
+// add adds a sample, and reports false if it has no new entries.
+func (g *logGrowth) add(entries, bytes uint64) bool {
+	if entries == (*g)[len(*g)-1].entries {
+		return false
+	}
+	*g = append(*g, logTotal{entries, bytes})
+	*g = g.covering(maxKeptEntries)
+	return true
+}
+
+// covering returns the fewest samples that cover the last count entries, or all samples.
+func (g logGrowth) covering(count uint64) logGrowth {
+	last := g[len(g)-1].entries
+	within := sort.Search(len(g), func(i int) bool { return last-g[i].entries < count })
+	return g[max(within-1, 0):]
+}
+
+// size estimates the size of the last count entries.
+func (g logGrowth) size(count uint64) uint64 {
+	first, last := g.covering(count)[0], g[len(g)-1]
+	return count * (last.bytes - first.bytes) / (last.entries - first.entries)
+}
+
+// keptEntries returns how many entries to retain. It returns a power of two, so that the limit rarely
+// changes.
+func (g logGrowth) keptEntries() uint64 {
 	kept := uint64(minKeptEntries)
-	for kept < maxKeptEntries && kept*2*max(size, 1) <= raftnet.MinRetained {
+	for kept < maxKeptEntries && g.size(2*kept) <= raftnet.MinRetained {
 		kept *= 2
 	}
 	return kept
