@@ -15,8 +15,8 @@ import (
 // staleWithin is the longest time in which a call fails on a connection that the peer has closed.
 const staleWithin = time.Second
 
-// skipStale repeats a call that fails quickly, until it has had a new connection. Raft tolerates
-// duplicate messages.
+// skipStale repeats a call that fails quickly, until it has had a new connection. A duplicate
+// message is safe; at worst, a second TimeoutNow causes a second election.
 func skipStale(call func() error) error {
 	start := time.Now()
 	for idle := poolSize; ; idle-- {

@@ -249,13 +249,21 @@ func (t *Transport) appendPart(id raft.ServerID, target raft.ServerAddress, args
 // a deposed leader that came back applied an entry of its own that was never committed
 // (TestRaftFollowerCommitsOnlyWhatItWasSent).
 func (t *Transport) append(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if t.tellCommitted(id, args) {
+	claimed := t.tellCommitted(id, args)
+	if claimed {
 		defer t.unmarked.Delete(id)
 	}
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
 	round := t.quorum.latest()
 	start := time.Now()
-	err := skipStale(func() error { return t.NetworkTransport.AppendEntries(id, target, args, resp) })
+	err := skipStale(func() error {
+		err := t.NetworkTransport.AppendEntries(id, target, args, resp)
+		if err != nil && claimed { // it may have arrived, and more may be committed by now
+			//lint:ignore SA1019 see IsPartial
+			args.Leader = partial
+		}
+		return err
+	})
 	if err == nil && !isHeartbeat(args) {
 		raftmetrics.ObserveAppend(string(id), start)
 	}
