@@ -34,7 +34,7 @@ func (m *Machine) watch(s *space, lease *pb.Used, run keyspace.Run) {
 	// the leader's buffer. So leases of one kind get at most half of the places.
 	alike, oldest := 0, 0
 	for i, w := range slices.Backward(m.watched) {
-		if w.space == s && w.direct == lease.Direct {
+		if w.direct == lease.Direct && (w.direct || w.space == s) {
 			alike, oldest = alike+1, i
 		}
 	}
