@@ -158,9 +158,10 @@ func (s *Server) transferLeader(ctx context.Context, c echo.Context) error {
 	if err := s.service.Transfer(ctx, to); err != nil {
 		return err
 	}
-	if to == "" { // the transfer is done: ignore later errors
-		_, _ = s.service.Counts(ctx, cluster.Linearizable) // waits until this node knows the new leader
-		if status, err := s.service.Status(ctx); err == nil {
+	// Another node than the chosen one may win the election. Counts waits until this node knows the winner.
+	// The transfer is done, so errors do not matter.
+	if _, err := s.service.Counts(ctx, cluster.Linearizable); err == nil || to == "" {
+		if status, err := s.service.Status(ctx); err == nil && status.Leader != "" {
 			to = status.Leader
 		}
 	}

@@ -201,7 +201,7 @@ func TestCluster(t *testing.T) {
 		}
 	}
 	send(t, s, "POST", "/v1/cluster/transfer", "").wantStatus(200).wantBody(`{"leader":"n2"}` + "\n")
-	send(t, s, "POST", "/v1/cluster/transfer", `{"to":"n3"}`).wantStatus(200).wantBody(`{"leader":"n3"}` + "\n")
+	send(t, s, "POST", "/v1/cluster/transfer", `{"to":"n3"}`).wantStatus(200).wantBody(`{"leader":"n2"}` + "\n") // n3 has lost the election
 	node.Err = cluster.ErrRefused
 	send(t, s, "DELETE", "/v1/cluster/nodes/n4", "").wantProblem(409, "refused")
 }
