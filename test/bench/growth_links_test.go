@@ -98,6 +98,7 @@ func (g *growth) overLinks() {
 	row("backup", "a backup", restored.backup, "s", 0)
 	row("restore", "its restore", restored.restore, "s", 0)
 	row("restore-pause", "longest pause of writes during the restore", restored.pause, "s", 0)
+	time.Sleep(25 * time.Second) // raft checks every 10 to 20 s whether a snapshot is due
 	settle(pidsOf(c)...)
 	row("restore-log", "raft's log on disk after the restore", g.logSize(), "MB", 0)
 	took, during := g.join(c)

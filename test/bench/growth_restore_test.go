@@ -34,7 +34,7 @@ func (g *growth) restore() (times restoreTimes) {
 		_, err := c.Restore(g.ctx, file, info.Size(), 0)
 		done <- err
 	}()
-	for succeeded := start; times.restore == 0; {
+	for succeeded := start; ; {
 		select {
 		case err := <-done:
 			g.must(err)
@@ -46,8 +46,11 @@ func (g *growth) restore() (times restoreTimes) {
 		if err == nil {
 			succeeded = time.Now()
 		}
+		if times.restore > 0 { // writes must work again now
+			g.must(err)
+			return times
+		}
 	}
-	return times
 }
 
 // logSize returns the size of the leader's log in MB.

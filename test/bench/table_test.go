@@ -105,7 +105,7 @@ func (m *taken) profileMisses(chosen []row) {
 	for _, c := range m.cells {
 		server, _, _ := strings.Cut(c.name, "/")
 		missed := func(r row) bool { return r.kgs == c.name && !r.limit && m.row(r).Verdict() != "reached" }
-		if clusters[server] == nil || last(c) >= 0 || !slices.ContainsFunc(chosen, missed) {
+		if clusters[server] == nil || m.skipped[c.name] != "" || last(c) >= 0 || !slices.ContainsFunc(chosen, missed) {
 			continue
 		}
 		settle(pidsOf(clusters[server]())...)
