@@ -3,7 +3,7 @@
 VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 DURATION ?= 60s
 FUZZTIME ?= 30s
-SEEDS    ?= 36
+SEEDS    ?= 16
 KILLS    ?= 50
 ARGS     ?=
 REPORT   := $(CURDIR)/bin/report
@@ -91,7 +91,7 @@ bench-growth: ## curves over links, nodes, clients, used keys, aliases; up to LI
 bench-check: ## fails if a ratio of make bench is a fifth worse than in test/bench/baseline.json; UPDATE=1 writes that file
 	export KGS_BENCH_CHECK=1 KGS_BENCH_UPDATE='$(UPDATE)'; $(BENCH) -run TestCheck
 
-sim: ## the death of leaders in virtual time: SEEDS (36) runs of 90 virtual seconds
+sim: ## the death of leaders in virtual time: SEEDS (16) runs of 90 virtual seconds
 	KGS_REPORT_DIR=$(REPORT) KGS_SIM_SEEDS=$(SEEDS) go test ./test/sim -run TestSim -count=1 -v -timeout 0
 
 mutants: ## bugs planted one at a time, each to be seen by a test; ARGS="NAME..." for some

@@ -39,7 +39,10 @@ func (w *world) recover() (well bool) {
 	if well = await(levelWithin, w.level); !well {
 		w.violate("liveness", "healed, and not all have caught up within %s: %s", levelWithin, w.indexes())
 	}
-	w.counts.checked("liveness", 3)
+	if !await(time.Minute, func() bool { p := w.leader(); return p != nil && !p.occasion("").oldCommands }) {
+		w.violate("liveness", "healed, and the cluster does not use the newest commands")
+	}
+	w.counts.checked("liveness", 4)
 	return well
 }
 
