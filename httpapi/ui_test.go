@@ -55,7 +55,7 @@ func TestUI(t *testing.T) {
 			t.Errorf("a script within the page: %q", script[1])
 		}
 	}
-	refers := regexp.MustCompile(`(?:<script[^>]* src=|<link[^>]* href=|from )"(?:\./|ui/)?([^"]+)"`)
+	refers := regexp.MustCompile(`(?:<script[^>]* src=|<link[^>]* href=|(?m:^import [^"]*)|url\()"(?:\./|ui/)?([^"]+)"`)
 	files, err := fs.Glob(uiFiles, "ui/*")
 	if err != nil || len(files) < 5 {
 		t.Fatal(files, err)

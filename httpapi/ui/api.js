@@ -1,180 +1,116 @@
-// Requests to the node's API, and the stream of cluster events.
+// Requests to the node's API.
+import { problem, problemOf } from "./problem.js";
+import { token } from "./token.js";
 
 // Addresses are relative to /ui/, because a proxy can add a path prefix.
 export const address = (path) => new URL(`../${path}`, document.baseURI);
 
-export class Problem extends Error {
-  constructor(status, code, message) {
-    super(message);
-    this.status = status;
-    this.code = code;
+export const authorization = (secret = token.get()) => (secret ? { Authorization: `Bearer ${secret}` } : {});
+
+export const pause = (ms) => new Promise((done) => setTimeout(done, ms));
+
+export const silence = 25_000; // ms; a node answers, or sends an event, at least every 10 s
+
+const retries = [300, 700, 1500, 3000]; // ms; together about as long as an election
+
+const json = { type: "application/json", write: JSON.stringify, read: JSON.parse };
+
+export const jsonLines = {
+  type: "application/x-ndjson",
+  write: (values) => values.map((value) => `${JSON.stringify(value)}\n`).join(""),
+  read: (text) => text.trimEnd().split("\n").map((line) => JSON.parse(line)),
+};
+
+// call sends a request, and retries temporary failures if a repeat is safe. The options are:
+//
+//   signal      abandons the request
+//   once        false if the route has no Idempotency-Key, so that a repeat is not safe
+//   background  true if the user is not waiting for the answer
+//   format      of both bodies
+//   secret      a token to try instead of the stored one
+export async function call(method, path, body, { signal, once = true, background = false, format = json, secret } = {}) {
+  const request = { method, headers: authorization(secret), cache: "no-store", body: body && format.write(body) };
+  const identity = `${method} ${path} ${request.body}`;
+  if (body) request.headers["Content-Type"] = format.type;
+  if (method !== "GET" && once) request.headers["Idempotency-Key"] = idempotencyKey(identity);
+  if (!background) wait(+1);
+  try {
+    const answer = await retry(() => send(path, request, format, signal), once ? retries : []);
+    unanswered.delete(identity);
+    return answer;
+  } catch (error) {
+    if (error.status < 500 && !temporary(error)) unanswered.delete(identity);
+    if (error.status === 401 && secret === undefined) document.dispatchEvent(new Event("kgs-unauthorized"));
+    throw error;
+  } finally {
+    if (!background) wait(-1);
   }
 }
 
-// The token is kept until the tab is closed.
-export const token = {
-  get: () => { try { return sessionStorage.getItem("kgs-token") ?? ""; } catch { return token.memory ?? ""; } },
-  set: (text) => {
-    token.memory = text;
+export const get = (path, options) => call("GET", path, undefined, options);
+
+// getIndexed is get for lists that need an index. While the cluster builds that, it calls building(percent).
+export async function getIndexed(path, { signal, building }) {
+  for (;; await pause(1000)) {
     try {
-      if (text) sessionStorage.setItem("kgs-token", text);
-      else sessionStorage.removeItem("kgs-token");
-    } catch { /* storage is disabled: token.memory has it */ }
-  },
-};
+      return await get(path, { signal });
+    } catch (error) {
+      if (error.code !== "index_building") throw error;
+      building(error.progress ?? 0);
+    }
+  }
+}
 
-const headers = () => (token.get() ? { Authorization: `Bearer ${token.get()}` } : {});
+const temporary = ({ status, code }) => code === "too_many_requests" || ([0, 502, 503, 504].includes(status) && code !== "index_building");
 
-const pause = (ms) => new Promise((done) => setTimeout(done, ms));
+async function retry(attempt, pauses) {
+  for (const ms of pauses) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!temporary(error)) throw error;
+    }
+    await pause(ms);
+  }
+  return attempt();
+}
+
+async function send(path, request, format, signal) {
+  const late = new AbortController();
+  const timer = setTimeout(() => late.abort(), silence + (request.body ?? "").length / 10); // allow for uploads at 10 KB/s
+  try {
+    const response = await fetch(address(path), { ...request, signal: AbortSignal.any([late.signal, signal ?? late.signal]) });
+    if (!response.ok) throw await problemOf(response);
+    return response.status === 204 ? null : format.read(await response.text());
+  } catch (error) {
+    signal?.throwIfAborted();
+    throw error.status ? error : noAnswer(request);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+function noAnswer({ method, headers }) {
+  const next = headers["Idempotency-Key"] ? "You can safely try again: it takes effect once" : "Check before you try again";
+  const outcome = method === "GET" ? "" : ` The change may or may not have taken effect. ${next}.`;
+  return problem({ status: 0, title: `This node does not answer.${outcome}` });
+}
 
 // Requests with an unknown outcome keep their Idempotency-Key, so that a repeat by the
 // user or by this page takes effect once.
 const unanswered = new Map();
 
-function idempotencyKey(request) {
-  if (!unanswered.has(request)) {
+function idempotencyKey(identity) {
+  if (!unanswered.has(identity)) {
     const bytes = crypto.getRandomValues(new Uint8Array(16)); // randomUUID needs https
-    unanswered.set(request, Array.from(bytes, (b) => b.toString(16).padStart(2, "0")).join(""));
+    unanswered.set(identity, Array.from(bytes, (b) => b.toString(16).padStart(2, "0")).join(""));
   }
-  return unanswered.get(request);
+  return unanswered.get(identity);
 }
 
-const silence = 25_000; // ms; a node answers, or sends an event, at least every 10 s
+let waiting = 0; // requests that the user waits for
 
-const retries = [300, 700, 1500, 3000]; // ms; together about as long as an election
-
-function unauthorized({ message }, asked) {
-  document.dispatchEvent(new CustomEvent("kgs-unauthorized", { detail: { message, asked } }));
-}
-
-// call sends a request and retries temporary failures if a repeat is safe.
-export async function call(method, path, body, { once = true } = {}) {
-  const text = body === undefined ? undefined : JSON.stringify(body);
-  const request = `${method} ${path} ${text}`;
-  const reads = method === "GET";
-  const asked = performance.now();
-  for (let attempt = 0; ; attempt++) {
-    const abort = new AbortController();
-    const timer = setTimeout(() => abort.abort(), silence + (text ?? "").length / 10); // allow for uploads at 10 KB/s
-    const options = { method, headers: headers(), cache: "no-store", body: text, signal: abort.signal };
-    if (text !== undefined) options.headers["Content-Type"] = "application/json";
-    if (!reads && once) options.headers["Idempotency-Key"] = idempotencyKey(request);
-    let error;
-    try {
-      const response = await fetch(address(path), options);
-      clearTimeout(timer);
-      if (response.ok) {
-        const answer = response.status === 204 ? null : await response.json();
-        unanswered.delete(request); // only now: the response could have been cut off
-        return answer;
-      }
-      error = await problem(response);
-      if (error.status < 500) unanswered.delete(request);
-    } catch (failure) {
-      error = new Problem(0, "no_answer", reads ? "This node does not answer."
-        : `This node does not answer. The change may or may not have taken effect. ${once ? "You can safely try again: it takes effect once" : "Check before you try again"}.`);
-      error.cause = failure;
-    }
-    const passing = [0, 502, 503, 504].includes(error.status) || error.code === "too_many_requests";
-    if (!passing || (!reads && !once) || attempt === retries.length) {
-      if (error.status === 401) unauthorized(error, asked);
-      throw error;
-    }
-    await pause(retries[attempt]);
-  }
-}
-
-async function problem(response) {
-  const body = await response.json().catch(() => ({}));
-  const title = body.title ?? response.statusText;
-  const detail = body.detail ?? "";
-  const said = detail.toLowerCase().startsWith(title.toLowerCase()) ? [detail] : [title, detail]; // the detail may repeat the title
-  return new Problem(response.status, body.code ?? "", said.filter(Boolean).join(": "));
-}
-
-// self describes the current token. The page hides what it may not do; the node enforces it.
-export const self = { auth: false, role: "", owner: "" };
-
-const roles = ["", "read", "keys", "write", "admin"];
-
-export const may = (role) => roles.indexOf(self.role) >= roles.indexOf(role);
-
-export const mayChange = (link) => may("write") && (may("admin") || !link.owner || link.owner === self.owner);
-
-export async function learnSelf() {
-  try {
-    Object.assign(self, { owner: "" }, await call("GET", "v1/tokens/self"));
-  } catch (error) {
-    if (error.status === 401) Object.assign(self, { auth: true, role: "", owner: "" });
-  }
-  document.dispatchEvent(new Event("kgs-self"));
-}
-
-const renewed = "renewed"; // abort reason of a healthy stream
-
-// watch follows the cluster until the page is closed. EventSource cannot send a token.
-// on.event(name, data, node), on.state("wait" | "live" | "lost", error).
-export function watch(on) {
-  let stream = null; // AbortController of the open stream
-  let wake = () => {};
-  let failed = 0; // failed attempts since the last live stream
-
-  async function follow() {
-    const abort = (stream = new AbortController());
-    let timer = 0;
-    const alive = () => {
-      clearTimeout(timer);
-      timer = setTimeout(() => abort.abort(), silence);
-    };
-    try {
-      alive();
-      const response = await fetch(address("v1/cluster/watch"), { headers: headers(), cache: "no-store", signal: abort.signal });
-      if (!response.ok) throw await problem(response);
-      const node = response.headers.get("X-Kgs-Node");
-      failed = 0;
-      on.state("live");
-      const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
-      for (let text = ""; ;) {
-        const { done, value } = await reader.read();
-        if (done) return;
-        alive();
-        text += value;
-        for (let end; (end = text.indexOf("\n\n")) >= 0; text = text.slice(end + 2)) {
-          const name = /^event: (.*)$/m.exec(text.slice(0, end));
-          const data = /^data: (.*)$/m.exec(text.slice(0, end));
-          if (name && data) on.event(name[1], JSON.parse(data[1]), node);
-        }
-      }
-    } finally {
-      clearTimeout(timer);
-      abort.abort();
-    }
-  }
-
-  async function run() {
-    for (;;) {
-      if (document.hidden) await new Promise((done) => { wake = done; }); // all tabs of a browser share six connections
-      let error = null;
-      const asked = performance.now();
-      try {
-        await follow();
-      } catch (failure) {
-        error = failure;
-      }
-      if (document.hidden || stream.signal.reason === renewed) continue;
-      if (error?.status === 401 || error?.status === 403) {
-        on.state("wait", error);
-        if (error.status === 401) unauthorized(error, asked);
-        await new Promise((done) => { wake = done; });
-        continue;
-      }
-      on.state("lost", error);
-      await Promise.race([pause(Math.min(4000, 250 * 2 ** failed++) * (0.75 + Math.random() / 2)), new Promise((done) => { wake = done; })]);
-    }
-  }
-
-  const again = () => { stream?.abort(renewed); wake(); };
-  document.addEventListener("visibilitychange", again);
-  document.addEventListener("kgs-token", again);
-  run();
+function wait(change) {
+  waiting += change;
+  document.getElementById("progress").hidden = waiting === 0;
 }

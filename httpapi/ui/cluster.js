@@ -1,5 +1,10 @@
 // The nodes: leader, health and log positions.
-import { $, announce, arrange, clock, count, h, put, span } from "./dom.js";
+import { call } from "./api.js";
+import { ask } from "./dialog.js";
+import { $, arrange, button, h, put } from "./dom.js";
+import { clock, count, span } from "./format.js";
+import { announce, toast } from "./notify.js";
+import { may } from "./session.js";
 
 const cards = new Map(); // by node id
 const pace = []; // log entries per second, one value per event
@@ -11,10 +16,7 @@ let at = 0; // when it arrived
 const lagging = 1000;
 const silent = 3000;
 
-export const cluster = { node: "", update, note };
-
-function update(status, node) {
-  cluster.node = node;
+export function updateCluster(status, node) {
   const now = performance.now();
   const nodes = status.nodes.toSorted((a, b) => a.id.localeCompare(b.id, "en", { numeric: true }));
   headline(status, nodes);
@@ -52,7 +54,7 @@ function headline(status, nodes) {
 }
 
 // tolerance returns the same text as `kgs cluster status`.
-export function tolerance(nodes) {
+function tolerance(nodes) {
   const voters = nodes.filter((n) => n.role !== "nonvoter");
   const sick = voters.filter((n) => !n.healthy).map((n) => n.id);
   const healthy = voters.length - sick.length;
@@ -68,7 +70,7 @@ export function tolerance(nodes) {
 }
 
 // spare returns how many voters can fail before the majority is lost.
-function spare(nodes) {
+export function spare(nodes) {
   const voters = nodes.filter((n) => n.role !== "nonvoter");
   return voters.filter((n) => n.healthy).length - (Math.floor(voters.length / 2) + 1);
 }
@@ -85,6 +87,7 @@ function card(n, leader, newest, now) {
   const answered = n.healthy || n.applied_index > 0;
   const state = !answered ? "down" : !n.healthy ? "sick" : n.id === leader ? "leader" : "well";
   c.el.dataset.state = state;
+  c.lead.hidden = state !== "well" || n.role === "nonvoter" || !leader;
   put(c.role, n.role);
   put(c.state, { down: "down", sick: "unhealthy", leader: "healthy", well: "healthy" }[state]);
   put(c.problem, n.problem ?? "");
@@ -113,6 +116,7 @@ function newCard(n) {
   const c = {
     role: h("span", { className: "role" }), state: h("strong", { className: "state" }), problem: h("p", { className: "problem" }),
     index: h("dd"), lag: h("dd"), contactName: h("dt"), contact: h("dd"), version: h("dd", { className: "mono" }), http: h("a", { className: "mono" }),
+    lead: button({ className: "small", ariaLabel: `Make leader: ${n.id}`, onclick: () => makeLeader(n.id) }, "Make leader"),
   };
   const row = (name, dd) => h("div", {}, typeof name === "string" ? h("dt", {}, name) : name, dd);
   c.el = h("li", { className: "node" },
@@ -120,9 +124,23 @@ function newCard(n) {
     c.problem,
     h("dl", { className: "facts" },
       row("applied index", c.index), row("entries behind", c.lag), row(c.contactName, c.contact),
-      row("version", c.version), row("web page", h("dd", {}, c.http))));
+      row("version", c.version), row("web page", h("dd", {}, c.http))),
+    h("p", { "data-needs": "admin", hidden: !may("admin") }, c.lead));
   c.el.dataset.node = n.id;
   return c;
+}
+
+function makeLeader(id) {
+  ask({
+    title: `Make ${id} the leader?`,
+    body: h("p", {}, "Writes wait for a moment while the leader hands over."),
+    action: "Make leader",
+    async work() {
+      await call("POST", "v1/cluster/transfer", { to: id });
+      toast(`${id} is the leader`);
+      return $("cluster-title");
+    },
+  });
 }
 
 // changes notes what differs from the previous event.
@@ -146,7 +164,8 @@ function changes(status, nodes) {
 
 const kept = 50; // lines of the history
 
-function note(text, kind = "") {
+// note adds a line to the history.
+export function note(text, kind = "") {
   const list = $("history");
   list.prepend(h("li", { className: kind }, h("time", {}, clock()), h("span", {}, text)));
   while (list.children.length > kept) list.lastChild.remove();

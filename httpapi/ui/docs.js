@@ -1,6 +1,7 @@
 // The page at /docs: shows openapi.json, with a form to try each request.
-import { $, h, copy } from "./dom.js";
-import { token } from "./api.js";
+import { $, h } from "./dom.js";
+import { copy } from "./save.js";
+import { token } from "./token.js";
 
 const methods = ["get", "head", "post", "put", "patch", "delete"];
 const base = new URL(".", location.href).href.replace(/\/$/, "");
@@ -133,7 +134,7 @@ function tryIt(path, method, op, params) {
   const form = h("form", { className: "try" },
     inputs.length > 0 && h("div", { className: "row" }, ...inputs.map((i) => i.label)),
     body && h("label", { className: "field" }, "Body", body),
-    h("div", { className: "curl" }, curl, h("button", { type: "button", className: "small", onclick: (e) => copy(curl.textContent, e.currentTarget) }, "Copy")),
+    h("div", { className: "curl" }, curl, h("button", { type: "button", className: "small", onclick: () => copy(curl.textContent, "the command") }, "Copy")),
     !file && !stream && !download && h("button", { className: "primary" }, "Send"), out);
   form.addEventListener("input", show);
   $("token").addEventListener("input", show);

@@ -1,176 +1,144 @@
-// Links: create, find, change, delete.
-import { $, announce, ask, confirm, copy, count, drop, fault, h, onSubmit, plural, put, renew, rowOf, when } from "./dom.js";
-import { address, call, mayChange } from "./api.js";
-import { Fields } from "./fields.js";
-import { follow } from "./visits.js";
+// The list of links.
+import { pause } from "./api.js";
+import { $, h, icon, neighbor, put, render } from "./dom.js";
+import { exportLinks } from "./export.js";
+import { count, plural } from "./format.js";
+import { fault } from "./forms.js";
+import { importLinks } from "./import.js";
+import { same } from "./link-fields.js";
+import { hashWithoutFilter, showFilter } from "./link-filter.js";
+import { firstPage, pageSize, readPage } from "./link-pages.js";
+import { row } from "./link-row.js";
+import { Selection } from "./link-selection.js";
+import { openMenu } from "./popup.js";
+import { refresh, replace } from "./router.js";
+import { may } from "./session.js";
 
-const page = 50;
-const create = new Fields($("create-more"), ["alias", "title", "tags", "redirect", "not_before", "expires_at", "max_visits", "forward_query"]);
-const edit = new Fields($("edit-fields"), ["url", "title", "tags", "redirect", "not_before", "expires_at", "max_visits", "forward_query"]);
-let cursor = null;
-let asked = 0; // number of the latest search; responses to older ones are ignored
-let shown = 0;
+let query = null; // {filter, order}
+let cursors = []; // of the pages after the first, up to the current one
+let page = { links: [] }; // as firstPage returns it
+let status = "loading"; // or "ready", or "failed"
+let pinned = []; // new links, which are at the top in any order until the list is read again
+let created = null; // the link that showNew passes to showLinks
+const selection = new Selection(draw, restart);
 
-export const links = { show: () => load() };
-
-onSubmit($("create"), async (form) => {
-  const link = await call("POST", "v1/links", { url: form.get("url").trim(), ...create.values() });
-  $("create").reset();
-  put($("made"), "");
-  $("made").append("Created ", shortLink(link), " ", copyButton(link));
-  announce(`Created ${link.short_url}`);
-  reload();
-});
-
-let typing = 0;
-$("search").addEventListener("input", () => {
-  clearTimeout(typing);
-  typing = setTimeout(load, 200);
-});
-$("search").addEventListener("submit", (event) => {
-  event.preventDefault();
-  load();
-});
-$("more").addEventListener("click", () => load(cursor));
-document.addEventListener("kgs-self", () => { if (!$("links").hidden) reload(); });
-
-// reload loads the list again, up to the same length.
-const reload = () => load(null, Math.max(shown, 1));
-
-// load shows the first or the next page of a search. The node can return short or empty pages
-// before the last one, so load continues until it has enough links.
-async function load(from = null, wanted = 1) {
-  const ticket = ++asked;
-  const query = new URLSearchParams({ limit: Math.min(Math.max(page, wanted), 1000) });
-  for (const name of ["q", "tag"]) {
-    const text = $("search").elements[name].value.trim();
-    if (text) query.set(name, text);
+export async function showLinks({ params, signal }) {
+  const wanted = showFilter(params);
+  if (!same(wanted, query)) {
+    [query, cursors, status] = [wanted, [], "loading"];
+    selection.clear();
   }
+  pinned = created ? [created, ...pinned].slice(0, pageSize) : [];
+  created = null;
+  if (status !== "ready" || pinned.length) draw();
+  do {
+    await load(signal);
+    await pause(1000);
+  } while (!signal.aborted && page.obstacle?.code === "index_building" && !cursors.length);
+}
+
+// showNew puts a link at the top of the unfiltered list.
+export function showNew(link) {
+  if ($("links").hidden) return;
+  created = { ...link, total_visits: 0 };
+  cursors = [];
+  selection.clear();
+  replace(hashWithoutFilter());
+}
+
+async function load(signal) {
+  const options = { signal, partial };
   try {
-    const found = [];
-    let next = from;
-    do {
-      if (next) query.set("cursor", next);
-      const answer = await call("GET", `v1/links?${query}`);
-      if (ticket !== asked) return;
-      found.push(...answer.links);
-      next = answer.next_cursor;
-      if (next && !found.length) searching(from);
-    } while (next && found.length < wanted);
+    if (cursors.length) Object.assign(page, await readPage(query.filter, page.order, cursors.at(-1), options));
+    else page = await firstPage(query.filter, query.order, options);
+    if (!page.links.length && cursors.pop()) return await load(signal);
+    status = "ready";
     fault($("links-fault"), null);
-    const items = found.map(item);
-    if (from) $("link-list").append(...items);
-    else renew($("link-list"), items);
-    shown = (from ? shown : 0) + items.length;
-    cursor = next;
-    $("more").hidden = !cursor;
-    tell();
-    if (from) items[0]?.querySelector("a").focus();
   } catch (error) {
-    if (ticket !== asked) return;
-    fault($("links-fault"), error);
-    if (shown) tell();
-    else put($("link-count"), "");
+    if (signal.aborted) return;
+    if (status !== "ready") [page.links, status] = [[], "failed"]; // they belong to another search or page
+    page.obstacle = error.code === "index_building" ? error : null;
+    fault($("links-fault"), page.obstacle ? null : error);
   }
+  draw();
 }
 
-// searching shows that a search takes longer, and removes the results of the previous one.
-function searching(from) {
-  put($("link-count"), "Searching…");
-  if (from) return;
-  $("link-list").replaceChildren();
-  shown = 0;
-  $("more").hidden = true;
+function partial(links) {
+  if (status === "ready") return;
+  page.links = links;
+  draw();
 }
 
-function tell() {
-  const { q, tag } = $("search").elements;
-  put($("link-count"), shown ? plural(shown, "link") + (cursor ? " so far" : "") : q.value.trim() || tag.value.trim() ? "None found" : "None yet");
+function restart() {
+  cursors = [];
+  refresh();
 }
 
-const shortLink = (link) => h("a", { className: "mono key", href: link.short_url, target: "_blank", rel: "noreferrer" }, link.short_url.replace(/^https?:\/\//, ""));
+const filtered = () => Object.keys(query.filter).length > 0;
 
-function copyButton(link) {
-  return h("button", { type: "button", className: "small", "aria-label": `Copy ${link.short_url}`, onclick: (e) => copy(link.short_url, e.currentTarget) }, "Copy");
-}
-
-function item(link) {
-  const li = h("li", { className: "item" });
-  const act = (text, work, className = "small") =>
-    h("button", { type: "button", className, "aria-label": `${text} ${link.key}`, onclick: work }, text);
-  li.dataset.key = link.key;
-  li.append(
-    h("div", { className: "what" },
-      h("p", { className: "bar-line" }, shortLink(link), copyButton(link)),
-      link.title && h("p", { className: "name", dir: "auto" }, link.title),
-      h("p", { className: "target", title: link.url }, link.url),
-      h("p", { className: "dim meta" }, when(link.created_at), link.alias ? " · alias" : "", ` · ${link.redirect}`, ...limits(link), ...(link.owner ? [" · owner ", h("bdi", {}, link.owner)] : []),
-        ...(link.tags ?? []).flatMap((tag) => [" ", tagButton(tag)]))),
-    h("div", { className: "acts" },
-      act("Details", () => details(link)),
-      mayChange(link) && act("Edit", () => change(link)), mayChange(link) && act("Delete", () => remove(link), "small danger")));
-  li.shows = JSON.stringify(link) + li.innerHTML;
-  return li;
-}
-
-// limits describes when and how often a link works.
-function limits(link) {
-  const ended = link.expires_at && new Date(link.expires_at) <= new Date();
-  const said = [];
-  if (link.not_before && new Date(link.not_before) > new Date()) said.push(" · ", h("span", { className: "warn" }, "starts ", when(link.not_before)));
-  if (link.expires_at) said.push(" · ", h("span", { className: ended && "warn" }, ended ? "expired " : "expires ", when(link.expires_at)));
-  if (link.max_visits) said.push(" · ", h("span", { className: link.visits >= link.max_visits && "warn" }, `${count(link.visits)} of ${plural(link.max_visits, "visit")}`));
-  return said;
-}
-
-function tagButton(tag) {
-  return h("button", {
-    type: "button", className: "tag", "aria-label": `Links with the tag ${tag}`,
-    onclick: () => { $("search").elements.tag.value = tag; load(); },
-  }, tag);
-}
-
-function change(link) {
-  put($("edit-title"), `Edit ${link.key}`);
-  edit.show(link);
-  ask($("edit-dialog"), async () => {
-    const changes = edit.changed();
-    if (!Object.keys(changes).length) return null;
-    const now = item(await call("PATCH", `v1/links/${link.key}`, changes));
-    rowOf($("link-list"), link.key)?.replaceWith(now);
-    announce(`${link.key} changed`);
-    reload(); // a response in flight can have the old link
-    return now.querySelector('[aria-label^="Edit"]');
-  });
-}
-
-function remove(link) {
-  confirm(`Delete ${link.key}?`, `${link.short_url} will stop working, and ${link.key} can never be used again.`, "Delete", async () => {
-    await call("DELETE", `v1/links/${link.key}`);
-    announce(`${link.key} deleted`);
-    const next = drop($("link-list"), link.key);
-    if (next) shown--;
-    tell();
-    reload();
+const on = {
+  select: (link, event) => selection.toggle(link.key, event),
+  edited: refresh,
+  deleted({ key }) {
+    const next = neighbor($("link-list"), key);
+    selection.remove(key);
+    page.total--; // only the first page brings a new total
+    refresh();
     return next;
-  });
+  },
+};
+
+function draw() {
+  const links = [...new Map([...pinned, ...page.links].map((link) => [link.key, link])).values()];
+  const ready = status === "ready";
+  const busiest = Math.max(...links.map((link) => link.total_visits ?? 0));
+  const time = page.order === "updated" ? "updated_at" : "created_at";
+  selection.show(links, ready && (page.next || cursors.length) ? { filter: query.filter, amount: total() } : null);
+  render($("link-list"), links.map((link) => row(link, { isNew: link.key === pinned[0]?.key, selected: selection.has(link), busiest, time, on })));
+  put($("time-column"), time === "updated_at" ? "Changed" : "Created");
+  $("link-table").hidden = !links.length;
+  $("link-table").ariaBusy = String(status === "loading");
+  put($("link-count"), { ready: ready && total(), loading: filtered() ? "Searching…" : "Loading…", failed: "" }[status]);
+  put($("links-notice"), notice());
+  render($("no-links"), ready && !links.length && emptyList());
+  drawPager(ready);
 }
 
-function details(link) {
-  put($("detail-title"), link.key);
-  const row = (name, ...value) => h("div", {}, h("dt", {}, name), h("dd", {}, ...value));
-  const qr = h("img", { className: "qr", alt: `QR code of ${link.short_url}`, width: 176, height: 176, src: address(`${link.key}/qr`).href, onerror: () => qr.remove() });
-  const visits = h("section", { ariaLabel: "Visits" });
-  $("detail").replaceChildren(qr,
-    h("dl", { className: "facts" },
-      row("short URL", shortLink(link)), row("long URL", h("span", { className: "break" }, link.url)),
-      link.title ? row("title", h("bdi", {}, link.title)) : "", row("redirect", String(link.redirect)),
-      row("created", when(link.created_at)), link.updated_at ? row("changed", when(link.updated_at)) : "", link.owner ? row("owner", h("bdi", {}, link.owner)) : "",
-      link.not_before ? row("starts", when(link.not_before)) : "", link.expires_at ? row("expires", when(link.expires_at)) : ""),
-    visits);
-  const dialog = $("detail-dialog");
-  const closed = new AbortController();
-  dialog.addEventListener("close", () => closed.abort(), { once: true });
-  dialog.showModal();
-  follow(visits, link.key, closed.signal);
+function total() {
+  if (page.exact) return plural(page.total, "link");
+  return `about ${plural(Math.max(page.total, cursors.length * pageSize + page.links.length), "link")}`;
 }
+
+function notice() {
+  if (!page.obstacle) return "";
+  if (page.obstacle.code === "upgrade_pending") return "Links are sorted by key until all nodes are upgraded.";
+  return `The cluster is sorting the links for the first time: ${page.obstacle.progress ?? 0} %. Meanwhile they are sorted by key.`;
+}
+
+function emptyList() {
+  if (filtered()) return [icon("search"), h("p", {}, "No links match."), h("a", { href: hashWithoutFilter() }, "Show all links")];
+  if (!may("write")) return [icon("link"), h("p", {}, "No links yet.")];
+  return [icon("link"), h("p", {}, "No links yet. Paste a URL above."), h("button", { onclick: () => importLinks(restart) }, "Import a file")];
+}
+
+function drawPager(ready) {
+  const before = cursors.length * pageSize;
+  $("pager").hidden = !cursors.length && !page.next;
+  $("previous").disabled = status === "loading" || !cursors.length;
+  $("next").disabled = !ready || !page.next;
+  put($("page-range"), ready ? `${count(before + 1)}–${count(before + page.links.length)} of ${total()}` : "");
+}
+
+function turn(to) {
+  [cursors, status] = [to, "loading"];
+  $("link-table").focus({ preventScroll: true });
+  scrollTo(0, 0);
+  refresh();
+}
+
+$("next").addEventListener("click", () => turn([...cursors, page.next]));
+$("previous").addEventListener("click", () => turn(cursors.slice(0, -1)));
+$("files").addEventListener("click", () => openMenu($("files"), [
+  may("write") && { text: "Import", symbol: "upload", run: () => importLinks(restart) },
+  { text: "Export", symbol: "download", run: () => exportLinks(query.filter) },
+]));

@@ -1,60 +1,59 @@
 // Tokens: list, create, revoke.
-import { $, announce, confirm, copy, drop, fault, h, onSubmit, plural, put, renew, when } from "./dom.js";
-import { call, token } from "./api.js";
+import { call, get } from "./api.js";
+import { ask } from "./dialog.js";
+import { $, button, h, neighbor, put, render } from "./dom.js";
+import { plural, when } from "./format.js";
+import { fault, onSubmit } from "./forms.js";
+import { announce, toast } from "./notify.js";
+import { refresh } from "./router.js";
+import { copy } from "./save.js";
+import { token } from "./token.js";
 
-export const tokens = { show: load };
-
-let asked = 0; // number of the latest request; responses to older ones are ignored
-
-async function load() {
-  const ticket = ++asked;
+export async function showTokens({ signal }) {
   try {
-    const answer = await call("GET", "v1/tokens");
-    if (ticket !== asked) return;
+    const { tokens } = await get("v1/tokens", { signal });
     fault($("tokens-fault"), null);
-    renew($("token-list"), answer.tokens.map(item));
+    render($("token-list"), tokens.map(item));
   } catch (error) {
-    if (ticket !== asked) return;
-    $("token-list").replaceChildren();
-    fault($("tokens-fault"), error);
+    if (!signal.aborted) fault($("tokens-fault"), error);
   }
 }
 
-document.addEventListener("kgs-self", () => { if (!$("tokens").hidden) load(); });
-
 function item(t) {
   const name = t.name || t.id;
-  const li = h("li", { className: "item" },
+  const validity = t.expires_at ? [new Date(t.expires_at) > new Date() ? "valid until " : "expired ", when(t.expires_at)] : "does not expire";
+  return h("li", { className: "item", "data-key": t.id },
     h("div", { className: "what" },
-      h("p", { className: "bar-line" }, h("span", { className: "mono key" }, t.id), h("span", { className: "role" }, t.role),
-        token.get().startsWith(`kgs_${t.id}_`) && h("span", { className: "dim" }, "in use here")),
-      t.name && h("p", { className: "name", dir: "auto" }, t.name),
-      h("p", { className: "dim meta" }, "created ", when(t.created_at), " · ", ...(t.expires_at ? [new Date(t.expires_at) > new Date() ? "valid until " : "expired ", when(t.expires_at)] : ["does not expire"]), t.max_links ? ` · up to ${plural(t.max_links, "link")}` : "")),
-    h("div", { className: "acts" },
-      h("button", { type: "button", className: "small danger", "aria-label": `Revoke ${name}`, onclick: () => revoke(t, name) }, "Revoke")));
-  li.dataset.key = t.id;
-  li.shows = li.innerHTML;
-  return li;
+      h("p", { className: "bar-line" }, h("strong", { dir: "auto" }, name), h("span", { className: "role" }, t.role),
+        token.get().startsWith(`kgs_${t.id}_`) && h("span", { className: "badge good" }, "in use here")),
+      h("p", { className: "dim" }, h("code", {}, t.id), " · created ", when(t.created_at), " · ", validity,
+        t.max_links > 0 && ` · up to ${plural(t.max_links, "link")}`)),
+    button({ className: "small danger", ariaLabel: `Revoke ${name}`, onclick: () => revoke(t.id, name) }, "Revoke"));
 }
 
-function revoke(t, name) {
-  confirm(`Revoke ${name}?`, "Requests with this token will be refused.", "Revoke", async () => {
-    await call("DELETE", `v1/tokens/${t.id}`);
-    announce(`${name} revoked`);
-    const next = drop($("token-list"), t.id);
-    load(); // a response in flight can still have the token
-    return next;
+function revoke(id, name) {
+  ask({
+    title: `Revoke ${name}?`,
+    body: h("p", {}, "Requests with this token will be refused."),
+    action: "Revoke",
+    danger: true,
+    async work() {
+      await call("DELETE", `v1/tokens/${id}`);
+      toast(`Revoked ${name}`);
+      refresh();
+      return neighbor($("token-list"), id);
+    },
   });
 }
 
 onSubmit($("new-token"), async (form) => {
   const wanted = { role: form.get("role") };
   for (const name of ["name", "ttl"]) if (form.get(name).trim()) wanted[name] = form.get(name).trim();
-  const made = await call("POST", "v1/tokens", wanted, { once: false }).finally(load); // the token can exist although its response was lost
+  const made = await call("POST", "v1/tokens", wanted, { once: false }).finally(refresh); // the token can exist although its response was lost
   $("new-token").reset();
   put($("made-text"), made.token);
   $("made-token").hidden = false;
   announce("Token created. It is shown only once");
 });
 
-$("copy-token").addEventListener("click", (event) => copy($("made-text").textContent, event.currentTarget));
+$("copy-token").addEventListener("click", () => copy($("made-text").textContent, "the token"));

@@ -1,100 +1,42 @@
 package browser
 
 import (
+	"context"
 	"fmt"
+	"os"
 	"os/exec"
-	"regexp"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
-
-	"github.com/kgs-cluster/kgs/test/proc"
 )
 
-// use enters a token on the page.
-func (p *page) use(token, role string) {
-	p.t.Helper()
-	if !evaluate[bool](p, `document.querySelector("#token-dialog").open`) {
-		p.do(chromedp.Click(chromedp.CSS("#use-token")))
+// fetchAxe returns the source of axe-core, or skips the test if npm cannot provide it.
+func fetchAxe(t *testing.T) string {
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("test/browser/testdata/axe")); err != nil {
+		t.Fatal(err)
 	}
-	p.do(chromedp.SendKeys(chromedp.CSS("#token-dialog input"), token+kb.Enter))
-	p.until(fmt.Sprintf(`document.querySelector("#use-token").innerText === "Token: %s" && document.querySelector("#live").dataset.state === "live"`, role))
-}
-
-// command runs kgs against a node with a token.
-func command(t *testing.T, node *proc.Node, token string, args ...string) string {
-	t.Helper()
-	out, err := exec.Command(proc.Binary(t), append(args, "--addr", node.URL, "--token", token)...).CombinedOutput()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	npm := exec.CommandContext(ctx, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline", "--fetch-retries=0")
+	npm.Dir, npm.WaitDelay = dir, time.Second
+	if out, err := npm.CombinedOutput(); err != nil {
+		t.Skipf("npm cannot fetch axe-core: %v\n%s", err, out)
+	}
+	source, err := os.ReadFile(filepath.Join(dir, "node_modules/axe-core/axe.min.js"))
 	if err != nil {
-		t.Fatalf("kgs %s: %v\n%s", strings.Join(args, " "), err, out)
+		t.Fatal(err)
 	}
-	return string(out)
+	return string(source)
 }
 
-// tokenOf creates a token with a role, and uses the role as its name.
-func tokenOf(t *testing.T, node *proc.Node, admin, role string) (text, id string) {
-	t.Helper()
-	out := command(t, node, admin, "token", "create", "--role", role, "--name", role)
-	found := regexp.MustCompile(`(?m)^token +(kgs_([^_]+)_\S+)$`).FindStringSubmatch(out)
-	return found[1], found[2]
-}
-
-// TestRoles checks that the page shows exactly what the token's role allows, even when the role changes.
-func TestRoles(t *testing.T) {
-	findBrowser(t)
-	node, admin := guarded(t)
-	command(t, node, admin, "links", "create", "https://go.dev/", "--alias", "admins")
-	tokens, ids := map[string]string{"admin": admin}, map[string]string{}
-	for _, role := range []string{"read", "keys", "write"} {
-		tokens[role], ids[role] = tokenOf(t, node, admin, role)
-	}
-	command(t, node, tokens["write"], "links", "create", "https://go.dev/", "--alias", "writers")
-	p := open(t, 1280, node.URL+"/ui/#links")
-	p.until(`document.querySelector("#token-dialog").open`)
-	for _, tt := range []struct{ role, nav, forms, own, others string }{
-		{"read", "Cluster Keys Links API", "search", "Details", "Details"},
-		{"keys", "Cluster Keys Links API", "take search", "Details", "Details"},
-		{"write", "Cluster Keys Links API", "take create search", "Details Edit Delete", "Details"},
-		{"admin", "Cluster Keys Links Tokens API", "take new-space create search new-token", "Details Edit Delete", "Details Edit Delete"},
-		{"read", "Cluster Keys Links API", "search", "Details", "Details"},
-	} {
-		t.Run(tt.role, func(t *testing.T) {
-			p.t = t
-			p.use(tokens[tt.role], tt.role)
-			acts := func(key string) string {
-				return fmt.Sprintf(`[...document.querySelectorAll("[data-key=%s] .acts button")].map((b) => b.innerText).join(" ")`, key)
-			}
-			p.until(fmt.Sprintf(`%s === %q && %s === %q`, acts("writers"), tt.own, acts("admins"), tt.others))
-			if nav := evaluate[string](p, `[...document.querySelectorAll("nav a")].filter((a) => a.checkVisibility()).map((a) => a.innerText).join(" ")`); nav != tt.nav {
-				t.Errorf("sections: %s, want %s", nav, tt.nav)
-			}
-			forms := `[...document.querySelectorAll("main form")].filter((f) => !f.closest("[data-needs][hidden]") && !document.querySelector("nav a[href='#" + f.closest("section").id + "']").hidden).map((f) => f.id).join(" ")`
-			if got := evaluate[string](p, forms); got != tt.forms {
-				t.Errorf("forms: %s, want %s", got, tt.forms)
-			}
-			p.quiet("status of 401")
-		})
-	}
-	p.t = t
-	command(t, node, admin, "token", "revoke", ids["read"])
-	p.do(chromedp.Reload())
-	p.until(`document.querySelector("#token-dialog").open && document.querySelector("#token-dialog .fault").innerText.includes("revoked")`)
-	p.do(chromedp.Click(chromedp.CSS(`#token-dialog button[value=cancel]`)))
-	for asked, opens := range map[string]bool{"0": false, "performance.now()": true} { // time of the request: before or after the dialog was closed
-		p.until(`!document.querySelector("#token-dialog").open`)
-		refused := `document.dispatchEvent(new CustomEvent("kgs-unauthorized", { detail: { message: "no", asked: ` + asked + ` } })), document.querySelector("#token-dialog").open`
-		if open := evaluate[bool](p, refused); open != opens {
-			t.Errorf("a refused request sent at %s opens the dialog: %v, want %v", asked, open, opens)
-		}
-		evaluate[bool](p, `document.querySelector("#token-dialog").close() === undefined`)
-	}
-	p.do(chromedp.Click(chromedp.CSS(`nav a[href="../docs"]`)))
-	p.until(`location.pathname === "/docs" && document.querySelector("#codes") && document.querySelector("nav a[aria-current]").innerText === "API"`)
-	p.do(chromedp.Click(chromedp.CSS(`nav a[href="ui/#keys"]`)))
-	p.until(`location.pathname === "/ui/" && document.querySelector("#keys")?.hidden === false`)
-}
+// violations lists what axe finds. It leaves the contrast to legible, which is faster and includes placeholders.
+const violations = `window.axe?.run({ preload: false, resultTypes: ["violations"], rules: { "color-contrast": { enabled: false } } })
+	.then((result) => result.violations.map((v) => v.id + ": " + v.nodes[0].html).join("\n")) ?? ""`
 
 // legible lists texts whose contrast with their background is lower than WCAG AA requires:
 // 4.5, or 3 for large text.
@@ -127,7 +69,7 @@ const legible = `(() => {
 	const walker = document.createTreeWalker(root, NodeFilter.SHOW_TEXT);
 	for (let node; (node = walker.nextNode());) {
 		const el = node.parentElement;
-		if (node.data.trim() && !el.closest("script, option, .unseen, [aria-disabled]") && el.checkVisibility({ visibilityProperty: true })) check(el, getComputedStyle(el), node.data);
+		if (node.data.trim() && !el.closest("script, option, .unseen, [aria-disabled], :disabled") && el.checkVisibility({ visibilityProperty: true })) check(el, getComputedStyle(el), node.data);
 	}
 	for (const el of root.querySelectorAll("input, select, textarea")) {
 		if (!el.checkVisibility()) continue;
@@ -137,30 +79,34 @@ const legible = `(() => {
 	return faults.join("\n");
 })()`
 
-// nameless lists controls without an accessible name.
-const nameless = `[...(document.querySelector("dialog[open]") ?? document).querySelectorAll("a[href], button, input, select, textarea, summary, img, [role=img], [tabindex='0']")]
-	.filter((el) => el.checkVisibility())
-	.filter((el) => !(el.getAttribute("aria-label") || document.getElementById(el.getAttribute("aria-labelledby"))?.textContent || [...(el.labels ?? [])].map((l) => l.textContent.trim()).join("") || el.alt || (el.matches("input, select, textarea") ? "" : el.textContent.trim())))
-	.map((el) => el.outerHTML.slice(0, 80)).join("\n")`
-
-// accessible checks that texts have enough contrast, that controls have names, and that the keyboard reaches
-// all controls in their visible order and shows the focus.
+// accessible checks the contrast in both themes, the width, the keyboard, and the rules of axe if it is loaded.
 func (p *page) accessible(where string) {
 	p.t.Helper()
-	p.until(`document.getAnimations().every((a) => a.effect.getTiming().iterations === Infinity || a.playState === "finished") && (window.faint = ` + legible + `, true)`) // in one step, because new data starts new animations
+	p.until(`!$("#progress")`)
 	p.fits()
-	if faults := evaluate[string](p, `faint`); faults != "" {
-		p.t.Errorf("%s: too little contrast:\n%s", where, faults)
+	for _, theme := range []string{"dark", "light"} {
+		if faults := evaluate[string](p, fmt.Sprintf(`document.documentElement.dataset.theme = %q; %s`, theme, legible)); faults != "" {
+			p.t.Errorf("%s, %s: too little contrast:\n%s", where, theme, faults)
+		}
 	}
-	if faults := evaluate[string](p, nameless); faults != "" {
-		p.t.Errorf("%s: controls without a name:\n%s", where, faults)
+	if faults := evaluate[string](p, violations); faults != "" {
+		p.t.Errorf("%s: axe reports:\n%s", where, faults)
 	}
-	const stops = `[...(document.querySelector("dialog[open]") ?? document).querySelectorAll("a[href], button, input, select, summary, [tabindex='0']")].filter((el) => el.checkVisibility())`
+	p.shoot(where)
+	if !evaluate[bool](p, `!!$(":popover-open")`) { // Tab closes it
+		p.reachable(where)
+	}
+}
+
+// reachable checks that the keyboard reaches all controls in order, and shows the focus.
+func (p *page) reachable(where string) {
+	p.t.Helper()
+	const stops = `[...(document.querySelector("dialog[open]") ?? document).querySelectorAll("a[href], button, input, select, summary, [tabindex='0']")].filter((el) => el.checkVisibility() && !el.disabled)`
 	evaluate[int](p, `window.stops = `+stops+`, window.seen = [], window.ringless = "", document.activeElement.blur(), getSelection().removeAllRanges(), 0`)
 	for range 12 * evaluate[int](p, `stops.length`) { // a date field takes several tab stops
 		p.do(chromedp.KeyEvent(kb.Tab))
 		if evaluate[bool](p, `(() => {
-			const el = document.activeElement, style = getComputedStyle(el);
+			const el = document.activeElement, style = getComputedStyle(el.matches(".tag-input input") ? el.parentElement : el);
 			if (el === document.body) return false; // past the last one
 			if (seen[0] === el && seen.length > 1) return true;
 			if (seen.at(-1) !== el) seen.push(el);
@@ -181,66 +127,62 @@ func (p *page) accessible(where string) {
 	}
 }
 
-// escapes checks that Esc closes a dialog and returns the focus to the button that opened it.
-func (p *page) escapes(button string) {
-	p.t.Helper()
-	p.do(chromedp.KeyEvent(kb.Escape))
-	p.until(fmt.Sprintf(`!document.querySelector("dialog[open]") && document.activeElement === document.querySelector(%q)`, button))
+// TestAccess checks the views, menus and dialogs at both widths, with the longest texts that a link can have.
+func TestAccess(t *testing.T) {
+	node, admin := guarded(t)
+	var axe string
+	t.Run("axe", func(t *testing.T) { axe = fetchAxe(t) })
+	key := strings.Repeat("W", 64)
+	command(t, node, admin, "links", "create", "https://example.org/"+strings.Repeat("long", 500), "--alias", key,
+		"--title", strings.Repeat("A long title. ", 36), "--tag", key, "--max-visits", "7", "--ttl", "24h")
+	visit(t, node.URL+"/"+key, "https://news.example/")
+	for _, width := range widths {
+		t.Run(fmt.Sprint(width), func(t *testing.T) {
+			p := open(t, width, node.URL+"/ui/")
+			p.run(axe)
+			p.enter("#secret", "kgs_wrong")
+			p.shows("#sign-in .fault", "unknown")
+			p.accessible("sign-in")
+			p.signIn(admin, "admin")
+			accessLinks(p, key)
+			p.part("tags")
+			p.shows("#tag-list", key)
+			p.accessible("tags")
+			p.part("keys")
+			p.click("#take button")
+			p.until(`$("#taken li") && $(".space")`)
+			p.accessible("keys")
+			p.part("tokens")
+			p.enter("#new-token [name=name]", fmt.Sprint("shop-", width))
+			p.shows("#token-list", fmt.Sprint("shop-", width))
+			p.accessible("tokens")
+			p.part("cluster")
+			p.shows("#leads", "n1 leads")
+			p.accessible("cluster")
+			p.quiet("status of 401", "status of 400", "status of 503")
+		})
+	}
 }
 
-// TestAccess checks all sections and dialogs of the page in both themes and both widths.
-func TestAccess(t *testing.T) {
-	findBrowser(t)
-	node, admin := guarded(t)
-	command(t, node, admin, "links", "create", "https://example.org/"+strings.Repeat("long/", 60), "--alias", "golang", "--title", strings.Repeat("A long title. ", 12), "--tag", "go", "--max-visits", "7", "--ttl", "24h")
-	for _, width := range widths {
-		for _, theme := range []string{"light", "dark"} {
-			t.Run(fmt.Sprint(theme, width), func(t *testing.T) {
-				p := open(t, width, node.URL+"/ui/")
-				evaluate[int](p, fmt.Sprintf(`localStorage.setItem("kgs-theme", %q), 0`, theme))
-				p.do(chromedp.Reload())
-				p.until(`document.querySelector("#token-dialog").open`)
-				p.do(chromedp.SendKeys(chromedp.CSS("#token-dialog input"), "kgs_wrong"+kb.Enter))
-				p.until(`document.querySelector("#token-dialog .fault").innerText.includes("unknown")`)
-				p.accessible("token dialog")
-				p.shoot("token-" + theme)
-				p.do(chromedp.Clear(chromedp.CSS("#token-dialog input")))
-				p.use(admin, "admin")
-				p.until(`document.querySelector("#leads").innerText === "n1 leads"`)
-				p.accessible("cluster")
-				p.part("keys")
-				p.do(chromedp.Click(chromedp.CSS("#take button")))
-				p.until(`!document.querySelector("#taken").hidden`)
-				p.accessible("keys")
-				p.part("links")
-				p.do(chromedp.Click(chromedp.CSS("#create summary")), chromedp.SendKeys(chromedp.CSS("#create input[name=url]"), "no url"+kb.Enter))
-				p.until(`document.querySelector("#create .fault").innerText && document.querySelector("[data-key=golang]")`)
-				p.accessible("links")
-				p.shoot("links-fault-" + theme)
-				for _, act := range []string{"Details", "Edit", "Delete"} {
-					button := fmt.Sprintf(`[aria-label="%s golang"]`, act)
-					p.do(chromedp.Focus(chromedp.CSS(button)), chromedp.KeyEvent(kb.Enter))
-					p.until(`document.querySelector("dialog[open]") && (!document.querySelector("#detail-dialog").open || document.querySelector(".visit-figures"))`)
-					p.accessible(act)
-					p.shoot(strings.ToLower(act) + "-" + theme)
-					p.escapes(button)
-				}
-				p.part("tokens")
-				p.until(`document.querySelector("#token-list .item")`)
-				tokens := evaluate[int](p, `document.querySelectorAll("#token-list .item").length`)
-				p.do(chromedp.SendKeys(chromedp.CSS("#new-token input[name=name]"), "shop"+kb.Enter))
-				p.until(`document.querySelector("#announce").textContent === "Token created. It is shown only once"`)
-				p.until(fmt.Sprintf(`document.querySelectorAll("#token-list .item").length === %d`, tokens+1))
-				p.accessible("tokens")
-				p.quiet("status of 401", "status of 400")
-				p.part("cluster")
-				node.Kill()
-				p.until(`document.querySelector("body.stale") && !document.querySelector("#banner").hidden`)
-				p.accessible("reconnecting")
-				p.shoot("stale-" + theme)
-				node.Start()
-				p.until(`document.querySelector("#banner").hidden && document.querySelector("#leads").innerText === "n1 leads"`)
-			})
-		}
-	}
+func accessLinks(p *page, key string) {
+	p.click("#link-list .tag")
+	p.shows("#chips", key)
+	p.click("#show-options", "#show-filters", "#select-page")
+	p.enter("#create [name=url]", "no url")
+	p.shows("#create .fault", "Long URL")
+	p.accessible("links")
+	p.click("#select-none")
+
+	p.run(`$("#link-list .col-menu button").focus()`)
+	p.press(kb.Enter)
+	p.accessible("menu")
+	p.press(kb.ArrowUp + kb.ArrowUp + kb.Enter)
+	p.shows("dialog h2", "Edit")
+	p.accessible("edit")
+	p.press(kb.Escape)
+	p.focused("#link-list .col-menu button")
+
+	p.click("#link-list .name")
+	p.shows("#tops", "news.example")
+	p.accessible("details")
 }

@@ -1,53 +1,74 @@
 package browser
 
-import (
-	"testing"
-
-	"github.com/chromedp/chromedp"
-	"github.com/chromedp/chromedp/kb"
-
-	"github.com/kgs-cluster/kgs/test/proc"
-)
+import "testing"
 
 // If the response to a creation is lost, the page does not create another link. If a request is refused
-// temporarily, the page retries it.
+// temporarily, the page retries it and shows that it is waiting.
 func TestLostAnswers(t *testing.T) {
-	findBrowser(t)
-	node := proc.Start(t, 1).Nodes[0]
-	p := open(t, 1280, node.URL+"/ui/#links")
-	p.until(`!document.querySelector("#create").hidden`)
-	evaluate[bool](p, `(() => {
-		const node = fetch, later = setTimeout;
-		window.setTimeout = (work, ms) => later(work, ms > 25_000 ? 100 : ms); // how long a node may be silent
-		window.faults = [
-			(to, options) => new Promise((_, fail) => options.signal?.addEventListener("abort", fail)),
-			() => new Response('{"code":"too_many_requests"}', { status: 429 }),
-			() => new Response("", { status: 502 }), // a proxy's
-			async (...request) => {
-				await node(...request);
-				return new Response(new ReadableStream({ start: (body) => body.error(new Error("cut off")) }));
-			},
-		];
-		window.fetch = (to, options) => ((options.method === "POST" && window.faults.shift()) || node)(to, options);
-		return true;
-	})()`)
-	p.do(chromedp.SendKeys(chromedp.CSS("#create [name=url]"), "https://go.dev/"+kb.Enter))
-	p.until(`document.querySelector("#made a") && document.querySelector("#link-list li")`)
-	if count := p.text("#link-count"); count != "1 link" {
-		t.Errorf("the page has created %s", count)
-	}
+	p := open(t, 1280, single(t).URL+"/ui/")
+	p.lists("#link-count", "0 links")
+	p.run(`const later = setTimeout;
+		window.attempt = 0;
+		window.setTimeout = (work, ms) => {
+			if (ms > 25_000) window.giveUp = work; // how long a node may be silent
+			return later(work, ms <= 3000 ? ms / 10 : ms);
+		}`)
+	p.intercept(`switch (options.method === "POST" && ++attempt) {
+		case 1: return new Promise((_, fail) => options.signal.addEventListener("abort", fail));
+		case 2: return refuse(429, { code: "too_many_requests" });
+		case 3: return new Response("", { status: 502 }); // a proxy's
+		case 4:
+			await node(url, options);
+			return new Response(new ReadableStream({ start: (body) => body.error(new Error("cut off")) }));
+	}`)
+	p.enter("#create [name=url]", "https://go.dev/")
+	p.until(`$("#progress") && $("#create .primary[aria-disabled]")`)
+	p.run("giveUp()")
+	p.until(`$("#link-list .new") && !$("#progress")`)
+	p.lists("#link-count", "1 link")
 }
 
-// A failed search is no longer shown as in progress.
-func TestFailedSearch(t *testing.T) {
-	findBrowser(t)
-	node := proc.Start(t, 1).Nodes[0]
-	p := open(t, 1280, node.URL+"/ui/#links")
-	p.until(`document.querySelector("#link-count").textContent === "None yet"`)
-	evaluate[bool](p, `(window.fetch = async (to) => (/cursor/.test(to) ? new Response("{}", { status: 400 }) : new Response('{"links":[],"next_cursor":"YQ"}'))) && true`)
-	p.do(chromedp.SendKeys(chromedp.CSS("#search [name=q]"), "rare"))
-	p.until(`!document.querySelector("#links-fault").hidden`)
-	if count := p.text("#link-count"); count != "" {
-		t.Errorf("the page shows %q", count)
+// The page handles the answers that only large or half-upgraded clusters give.
+func TestRareAnswers(t *testing.T) {
+	node := single(t)
+	for _, key := range []string{"first", "second"} {
+		command(t, node, "", "links", "create", "https://go.dev/", "--alias", key)
 	}
+	p := open(t, 1280, node.URL+"/ui/")
+	p.lists(firstKey, "/second")
+
+	p.intercept(`if (/order=newest|if_version/.test(url + options.body)) return refuse(409, { code: "upgrade_pending" })`)
+	p.act("first", "Edit")
+	command(t, node, "", "links", "update", "first", "--title", "Theirs")
+	p.enter("dialog [name=title]", "Mine")
+	p.shows("dialog .fault", "Title is now “Theirs”")
+	p.confirm()
+	p.shows("#links-notice", "sorted by key until all nodes are upgraded")
+	p.lists("#link-list .name", "Mine|go.dev")
+
+	p.intercept(`if (/order=newest/.test(url)) return refuse(503, { code: "index_building", progress: 37 })`)
+	p.reread()
+	p.shows("#links-notice", "37 %")
+	p.intercept("")
+	p.lists("#links-notice, "+firstKey, "/second")
+
+	// A bulk action resumes at the step that failed.
+	p.intercept(`if (!url.includes("bulk")) return;
+		window.step = (window.step ?? 0) + 1;
+		if (!JSON.parse(options.body).cursor) return Response.json({ count: 10 * step, next_cursor: "YQ" });
+		return step === 2 ? refuse(409, { title: "Refused" }) : Response.json({ count: 5, skipped: 2, next_cursor: null })`)
+	p.click("#select-page", "#bulk-expiry", "dialog .primary")
+	p.shows("dialog", "Changed 10 links so far. Try again to continue. Refused")
+	p.click("dialog .primary")
+	p.shows("dialog", "Changed 15 links. Left out: 2 links of other owners.")
+	p.choose("dialog", "Close")
+
+	// A search continues after an empty page, and a failed one is no longer shown as in progress.
+	p.intercept(`if (!url.includes("search=")) return;
+		if (!url.includes("cursor=")) return Response.json({ links: [], next_cursor: "YQ", total: 0, total_exact: false });
+		return url.includes("fails") ? refuse(400, { title: "Refused" }) : node(url.replace("&cursor=YQ", ""), options)`)
+	p.fill("[name=search]", "mine")
+	p.lists("#link-count, #link-list .name", "1 link|Mine")
+	p.fill("[name=search]", "fails")
+	p.lists("#link-count, #links-fault, #link-list .name", "|Refused")
 }

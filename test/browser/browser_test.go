@@ -26,6 +26,7 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	code := m.Run()
+	closeBrowser()
 	proc.Clean()
 	os.Exit(code)
 }
@@ -46,7 +47,7 @@ func findBrowser(t *testing.T) string {
 	return ""
 }
 
-// page is a tab in its own browser process.
+// page is a tab.
 type page struct {
 	t     *testing.T
 	ctx   context.Context
@@ -56,15 +57,37 @@ type page struct {
 	errors []string // errors on its console
 }
 
+// All tests share one browser, because starting it costs more than most of them.
+var (
+	browser      context.Context
+	closeBrowser = func() {}
+)
+
+// open returns a tab with storage of its own.
 func open(t *testing.T, width int64, url string) *page {
 	t.Helper()
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(findBrowser(t)), chromedp.NoSandbox) // the browser only opens pages of the test
-	ctx, closeBrowser := chromedp.NewExecAllocator(context.Background(), options...)
-	t.Cleanup(closeBrowser)
-	ctx, closeTab := chromedp.NewContext(ctx)
+	if browser == nil {
+		options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(findBrowser(t)), chromedp.DisableGPU,
+			chromedp.NoSandbox, chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"), // it only opens pages of the test
+			chromedp.Flag("force-prefers-reduced-motion", true), chromedp.Env("TZ=Asia/Kolkata"))
+		ctx, stop := chromedp.NewExecAllocator(context.Background(), options...)
+		ctx, _ = chromedp.NewContext(ctx)
+		if err := chromedp.Do(ctx); err != nil {
+			stop()
+			t.Fatal(err)
+		}
+		browser, closeBrowser = ctx, stop
+	}
+	return openTab(t, browser, width, url, chromedp.WithNewBrowserContext())
+}
+
+// openTab returns a tab that shares the storage of parent, unless an option says otherwise.
+func openTab(t *testing.T, parent context.Context, width int64, url string, options ...chromedp.ContextOption) *page {
+	t.Helper()
+	ctx, closeTab := chromedp.NewContext(parent, append(options, chromedp.WithNewWindow(true))...)
 	t.Cleanup(closeTab)
 	p := &page{t: t, ctx: ctx, width: width}
-	if err := chromedp.Do(ctx, chromedp.EmulateViewport(width, 800)); err != nil {
+	if err := chromedp.Do(ctx, chromedp.EmulateViewport(width, 680)); err != nil {
 		t.Fatal(err)
 	}
 	messages := chromedp.Console(ctx)
@@ -110,32 +133,30 @@ func evaluate[T any](p *page, js string) T {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, 30*time.Second)
 	defer cancel()
-	value, err := chromedp.Run(ctx, chromedp.Evaluate[T](js))
+	value, err := chromedp.Run(ctx, chromedp.Evaluate[T](inScope(js), chromedp.EvalAwaitPromise))
 	if err != nil {
 		p.t.Fatalf("%s: %v", js, err)
 	}
 	return value
 }
 
-// until waits until an expression is true.
+// until waits until an expression is true. Errors count as false, because the page may be loading.
 func (p *page) until(js string) {
 	p.t.Helper()
+	ctx, cancel := context.WithTimeout(p.ctx, 40*time.Second)
+	defer cancel()
 	proc.Until(p.t, 30*time.Second, func() (bool, string) {
-		return evaluate[bool](p, "!!("+js+")"), js
+		done, err := chromedp.Run(ctx, chromedp.Evaluate[bool](inScope("!!("+js+")")))
+		if !done {
+			time.Sleep(40 * time.Millisecond) // faster polling takes the CPU from the page
+		}
+		return done, fmt.Sprintf("%s (error: %v)", js, err)
 	})
 }
 
-// text returns the text of the first element that matches a selector.
-func (p *page) text(selector string) string {
-	p.t.Helper()
-	return evaluate[string](p, fmt.Sprintf("document.querySelector(%q).innerText.trim()", selector))
-}
-
-// part opens a section of the page with the keyboard. Tab and Enter are sufficient.
-func (p *page) part(name string) {
-	p.t.Helper()
-	p.do(chromedp.Focus(chromedp.CSS(`nav a[href="#`+name+`"]`)), chromedp.KeyEvent("\r"))
-	p.until(fmt.Sprintf(`!document.getElementById(%q).hidden && document.activeElement.id === %q`, name, name+"-title"))
+// inScope lets a script use $ for the first visible element that matches a selector, and $$ for all of them.
+func inScope(js string) string {
+	return `{ const $$ = (s) => [...document.querySelectorAll(s)].filter((el) => el.checkVisibility()), $ = (s) => $$(s)[0];` + js + "}"
 }
 
 // fits checks that nothing is wider than the screen.
@@ -146,12 +167,12 @@ func (p *page) fits() {
 	}
 }
 
-// shoot saves a screenshot for make report, or for the log of the test.
+// shoot saves a screenshot if KGS_REPORT_DIR is set.
 func (p *page) shoot(name string) {
 	p.t.Helper()
 	dir := os.Getenv("KGS_REPORT_DIR")
 	if dir == "" {
-		dir = p.t.TempDir()
+		return
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, 30*time.Second)
 	defer cancel()

@@ -1,0 +1,53 @@
+// Modal dialogs. Each one exists only while it is open.
+import { button, h, put } from "./dom.js";
+import { busy, fault } from "./forms.js";
+
+// ask opens a dialog with a form. On submit it runs work(dialog), and shows its error or closes. work may return
+// the element to focus then, or false to keep the dialog open. The form cannot be submitted until prepare(dialog) is done.
+//
+// dialog.signal aborts when the dialog closes, and dialog.report(text) shows progress.
+export function ask({ title, body, action, danger = false, prepare, work }) {
+  const closed = new AbortController();
+  const status = h("p", { className: "report", role: "status" });
+  const cancel = button({ value: "cancel", autofocus: danger, onclick: () => el.close() }, "Cancel"); // so that Enter alone destroys nothing
+  const submit = h("button", { className: danger ? "primary danger" : "primary" }, action);
+  const form = h("form", { noValidate: true },
+    h("h2", { id: "dialog-title" }, title), body,
+    h("footer", {}, status, h("p", { className: "fault", role: "alert", hidden: true }), h("p", { className: "acts" }, cancel, submit)));
+  const el = h("dialog", { "aria-labelledby": "dialog-title" }, form);
+  const dialog = {
+    signal: closed.signal,
+    report: (text) => put(status, text),
+    // finish leaves the dialog open with a result that the user should read.
+    finish(text) {
+      put(status, text);
+      put(cancel, "Close");
+      cancel.focus();
+      submit.hidden = submit.disabled = true;
+      return false;
+    },
+  };
+  el.onclose = () => {
+    closed.abort();
+    el.remove();
+  };
+  form.onsubmit = (event) => {
+    event.preventDefault();
+    busy(form, async () => {
+      const next = await work(dialog);
+      if (next === false || !el.open) return;
+      el.close();
+      next?.focus();
+    });
+  };
+  document.body.append(el);
+  el.showModal();
+  if (prepare) {
+    submit.disabled = true;
+    prepare(dialog).then(() => { submit.disabled = submit.hidden; }, (error) => fault(form, error));
+  }
+}
+
+export function closeDialogs() {
+  for (const el of document.querySelectorAll("dialog")) el.close();
+}

@@ -1,0 +1,48 @@
+// Exporting links in the formats of `kgs links export`.
+import { getIndexed } from "./api.js";
+import { csvLine, joinTags, markText, markURL } from "./csv.js";
+import { ask } from "./dialog.js";
+import { h } from "./dom.js";
+import { count, plural } from "./format.js";
+import { listPath } from "./link-pages.js";
+import { toast } from "./notify.js";
+import { download } from "./save.js";
+
+const mostLinks = 1_000_000; // the browser holds the file until it is complete
+
+export const exportColumns = ["key", "url", "short_url", "alias", "title", "tags", "redirect",
+  "created_at", "updated_at", "expires_at", "not_before", "max_visits", "visits", "owner", "forward_query"];
+
+const cells = { url: markURL, title: markText, owner: markText, tags: (tags) => markText(joinTags(tags)), visits: (n) => String(n || "") };
+
+const formats = {
+  csv: { header: csvLine(exportColumns), line: (link) => csvLine(exportColumns.map((name) => (name in link ? (cells[name] ?? String)(link[name]) : ""))) },
+  jsonl: { header: "", line: (link) => `${JSON.stringify(link, exportColumns)}\n` },
+};
+
+export function exportLinks(filter) {
+  const select = h("select", { name: "format" }, h("option", { value: "csv" }, "CSV, for spreadsheets"), h("option", { value: "jsonl" }, "JSON lines, for scripts"));
+  ask({
+    title: Object.keys(filter).length ? "Export the matching links" : "Export all links",
+    body: h("label", { className: "field" }, "Format", select, h("small", {}, "An import creates the same links from either, with the same keys.")),
+    action: "Export",
+    work: (dialog) => write(filter, select.value, dialog),
+  });
+}
+
+async function write(filter, format, { signal, report }) {
+  const { header, line } = formats[format];
+  const parts = [header];
+  let cursor = null;
+  let read = 0;
+  do {
+    if (read >= mostLinks) throw new Error(`The page exports up to ${count(mostLinks)} links. Filter the list, or run “kgs links export”.`);
+    const page = await getIndexed(listPath(filter, { limit: 1000, cursor }), { signal, building: (percent) => report(`Preparing: ${percent} %`) });
+    parts.push(new Blob([page.links.map(line).join("")]));
+    read += page.links.length;
+    cursor = page.next_cursor;
+    report(`Read ${plural(read, "link")}…`);
+  } while (cursor);
+  download(`links.${format}`, parts);
+  toast(`Exported ${plural(read, "link")}`);
+}

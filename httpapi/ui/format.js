@@ -1,0 +1,57 @@
+// Numbers, times and URLs as people read them.
+import { h } from "./dom.js";
+
+const whole = new Intl.NumberFormat("en");
+export const count = (n) => whole.format(n);
+export const plural = (n, one, many = one + "s") => `${count(n)} ${n === 1 ? one : many}`;
+
+// about formats a large count, such as 56.8 billion.
+export function about(n) {
+  for (const [size, name] of [[1e18, "quintillion"], [1e15, "quadrillion"], [1e12, "trillion"], [1e9, "billion"], [1e6, "million"]]) {
+    if (n >= size) return `${(n / size).toFixed(1)} ${name}`;
+  }
+  return count(n);
+}
+
+// span formats a duration with about two significant digits.
+export function span(seconds) {
+  for (const [size, name] of [[365.25 * 86400, "year"], [86400, "day"], [3600, "hour"], [60, "minute"]]) {
+    if (seconds >= size) {
+      const n = seconds / size;
+      const shown = n < 10 ? Number(n.toFixed(1)) : Math.round(n);
+      return plural(shown, name);
+    }
+  }
+  return `${Math.max(0, Math.round(seconds))} s`;
+}
+
+export function percent(part, all) {
+  if (!all || !part) return "0 %";
+  const p = (100 * part) / all;
+  if (p < 0.0001) return "under 0.0001 %";
+  return `${p >= 10 ? p.toFixed(1) : p.toPrecision(2)} %`;
+}
+
+const clockFormat = new Intl.DateTimeFormat("en-GB", { hour: "2-digit", minute: "2-digit", second: "2-digit" });
+const timeFormat = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short", year: "numeric", hour: "2-digit", minute: "2-digit" });
+export const clock = (date = new Date()) => clockFormat.format(date);
+export const when = (text) => h("time", { dateTime: text, title: text }, timeFormat.format(new Date(text)));
+
+const dateFormat = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium" });
+
+// age shows a recent time as a distance, and an older one as a date.
+export function age(text) {
+  const at = new Date(text);
+  const minutes = Math.floor((Date.now() - at) / 60_000);
+  let shown = dateFormat.format(at);
+  if (minutes < 1) shown = "just now";
+  else if (minutes < 60) shown = `${minutes} min ago`;
+  else if (minutes < 24 * 60) shown = `${Math.floor(minutes / 60)} h ago`;
+  return h("time", { dateTime: text, title: timeFormat.format(at) }, shown);
+}
+
+// bare returns a URL without its scheme.
+export const bare = (url) => url.replace(/^https?:\/\//i, "");
+
+// tint returns a style that gives equal texts the same hue. It avoids red and amber, which mean trouble.
+export const tint = (text) => `--hue: ${125 + 27 * ([...text].reduce((sum, c) => (sum * 31 + c.codePointAt(0)) % 9973, 0) % 9)}`;

@@ -1,0 +1,54 @@
+// Submitting forms, and showing their errors.
+import { put } from "./dom.js";
+
+// fault shows an error next to what caused it; null removes it.
+export function fault(within, error) {
+  const el = within.matches(".fault") ? within : within.querySelector(".fault");
+  el.hidden = !error;
+  put(el, error?.message ?? "");
+}
+
+// busy runs a form's work and ignores further submits meanwhile.
+export async function busy(form, work) {
+  const submit = form.querySelector("button:not([type])");
+  if (submit.ariaDisabled) return;
+  submit.ariaDisabled = "true"; // a disabled button would lose the focus
+  fault(form, null);
+  for (const control of form.elements) control.ariaInvalid = null;
+  try {
+    await work();
+  } catch (error) {
+    blame(form, error);
+  } finally {
+    submit.ariaDisabled = null;
+  }
+}
+
+function blame(form, error) {
+  fault(form, error);
+  const control = error.field && form.elements.namedItem(error.field);
+  if (control) {
+    control.dispatchEvent(new Event("invalid")); // lets the form reveal the control
+    control.ariaInvalid = "true";
+    control.focus();
+  }
+  form.querySelector(".fault").scrollIntoView({ block: "nearest" }); // the form can be longer than the screen
+}
+
+export function onSubmit(form, work) {
+  form.addEventListener("submit", (event) => {
+    event.preventDefault();
+    busy(form, () => work(new FormData(form)));
+  });
+}
+
+// disclosure makes a button show and hide the element in its aria-controls. It returns a function that does the same.
+export function disclosure(button) {
+  const panel = document.getElementById(button.getAttribute("aria-controls"));
+  const reveal = (open) => {
+    panel.hidden = !open;
+    button.ariaExpanded = String(open);
+  };
+  button.addEventListener("click", () => reveal(panel.hidden));
+  return reveal;
+}

@@ -1,0 +1,55 @@
+// The health indicator in the header, and the banner about a lost connection.
+import { note, spare } from "./cluster.js";
+import { $, h, put, render } from "./dom.js";
+import { clock } from "./format.js";
+import { runsOut } from "./keyspaces.js";
+import { refresh } from "./router.js";
+
+const known = { connection: "", error: null, cluster: null, node: "", keyspaces: [] };
+let lostAt = null;
+
+const noMajority = () => Boolean(known.cluster) && spare(known.cluster.nodes) < 0;
+
+// readLevel returns the query parameters for a read. Without a majority, the node can still show its own state.
+export const readLevel = () => (noMajority() ? { consistency: "local" } : {});
+
+export function updateHealth(news) {
+  const before = noMajority();
+  Object.assign(known, news);
+  const [state, text, href = "#cluster"] = assess(known);
+  Object.assign($("health"), { href, title: known.error?.message ?? "" });
+  $("health").dataset.state = state;
+  put($("health-text"), text);
+
+  const lost = known.connection === "lost";
+  const back = lostAt && !lost;
+  lostAt = lost ? (lostAt ?? new Date()) : null;
+  document.body.classList.toggle("stale", lost);
+  $("banner").hidden = !lost;
+  if (lost) drawBanner(known);
+  if (back) note("connected to the cluster again");
+  if (back || before !== noMajority()) refresh();
+}
+
+// assess returns the most urgent finding. "bad" means that someone needs to act.
+function assess({ connection, cluster, keyspaces }) {
+  if (connection === "lost") return ["bad", "Reconnecting"];
+  if (connection === "wait") return ["unknown", "Needs a token"];
+  if (!cluster) return ["unknown", "Connecting"];
+  const sick = cluster.nodes.filter((n) => !n.healthy);
+  if (noMajority()) return ["bad", "No majority"];
+  if (sick.length > 1) return ["bad", `${sick.length} nodes unhealthy`];
+  if (sick.length) return ["bad", `${sick[0].id} is ${sick[0].applied_index ? "unhealthy" : "down"}`];
+  if (keyspaces.some(runsOut)) return ["bad", "Keys run out", "#keys"];
+  if (!cluster.leader) return ["tight", "Election"];
+  if (cluster.nodes.some((n) => n.commands > cluster.commands)) return ["tight", "Upgrading"];
+  return ["good", "Healthy"];
+}
+
+function drawBanner({ cluster, node, error }) {
+  const others = (cluster?.nodes ?? []).filter((n) => n.id !== node && /^https?:\/\//.test(n.http));
+  render($("banner"),
+    h("strong", {}, "Reconnecting."), ` No contact with ${node || "this node"} since ${clock(lostAt)}. The page shows an older state. `,
+    error?.status && `${error.message}. `, // the node answers, but with an error
+    others.length > 0 && ["Open this page at another node: ", others.map((n, i) => [i > 0 && " · ", h("a", { href: `${n.http}/ui/${location.hash}` }, n.id)]), "."]);
+}

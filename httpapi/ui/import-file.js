@@ -1,0 +1,131 @@
+// Reading links from a list of URLs, CSV with a header, or JSON lines. `kgs links import` knows more formats.
+import { csvRows, splitTags, unmarkText, unmarkURL } from "./csv.js";
+import { exportColumns } from "./export.js";
+import { withScheme } from "./link-fields.js";
+import { mistake } from "./problem.js";
+
+const mostMegabytes = 32;
+const useCommand = "“kgs links import” reads larger files and more formats.";
+
+// The names that the column of each field can have. The first one that a file has wins.
+const columnNames = {
+  url: ["longurl", "originalurl", "destinationurl", "destination", "target", "url", "link"],
+  alias: ["key", "alias", "shortcode", "keyword", "slashtag", "slug", "address"],
+  custom: ["customlink"],
+  short: ["shorturl", "shortlink", "bitlink", "link"],
+  title: ["title", "name"],
+  tags: ["tags", "tag"],
+  redirect: ["redirect"],
+  expires_at: ["expiresat", "validuntil", "expirein", "expirationdate", "expires"],
+  not_before: ["notbefore", "validsince", "activefrom"],
+  max_visits: ["maxvisits", "clickslimit", "visitlimit"],
+  visits: ["visits", "visitscount", "clicks"],
+  forward_query: ["forwardquery"],
+  disabled: ["isdisabled", "banned", "paused"],
+  locked: ["haspassword", "password", "secretkey"],
+};
+
+// readFile returns the names of the ignored columns, and {line, link} or {line, reason} for each row.
+export async function readFile(file) {
+  const text = await decode(file);
+  const lines = text.split(/\r\n?|\n/).map((content, i) => ({ line: i + 1, content: content.trim() })).filter(({ content }) => content);
+  if (!lines.length) throw new Error("The file is empty.");
+  const first = lines[0].content;
+  if (/^\{.*\}$/.test(first)) return readJSONLines(lines);
+  if (!/^https?:\/\//i.test(withScheme(first))) return readTable(text, first);
+  if (lines.filter(({ content }) => /[,;|\t]/.test(content)).length > lines.length / 2) {
+    throw new Error("The file looks like a table without a header. Add a first line that names the columns, such as url,title.");
+  }
+  return { ignored: [], rows: lines.map(({ line, content }) => ({ line, link: { url: withScheme(content) } })) };
+}
+
+async function decode(file) {
+  if (file.size > mostMegabytes * 2 ** 20) throw new Error(`The file has more than ${mostMegabytes} MiB. ${useCommand}`);
+  const bytes = await file.arrayBuffer();
+  try {
+    return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+  } catch {
+    throw new Error("The file is not text in UTF-8. In a spreadsheet, save it as “CSV UTF-8”.");
+  }
+}
+
+function readJSONLines(lines) {
+  const ignored = new Set();
+  const rows = lines.map(({ line, content }) => attempt(line, () => {
+    const object = JSON.parse(content);
+    const columns = columnsOf(Object.keys(object));
+    for (const name of columns.ignored) ignored.add(name);
+    return linkOf(columns.pick(Object.values(object)));
+  }));
+  return { ignored: [...ignored], rows };
+}
+
+function readTable(text, first) {
+  const table = csvRows(text, /[,;\t]/.exec(first)?.[0] ?? ",");
+  const names = table.next().value?.cells ?? [];
+  const { pick, ignored } = columnsOf(names);
+  const own = names.includes("key") && names.includes("url"); // kgs wrote the file, so every character counts
+  const rows = Array.from(table, ({ line, cells }) => attempt(line, () => {
+    if (cells.length > names.length) throw new Error("The row has more cells than the header");
+    const { url = "", title = "", tags = "", ...rest } = pick(own ? cells : cells.map((cell) => cell.trim().replace(/^(NULL|\\N)$/, "")));
+    return linkOf({ ...rest, url: unmarkURL(url), title: unmarkText(title), tags: splitTags(unmarkText(tags), own ? ";" : /[;,|]/) });
+  }));
+  return { ignored, rows };
+}
+
+function attempt(line, read) {
+  try {
+    return { line, link: read() };
+  } catch (error) {
+    return { line, reason: error.message };
+  }
+}
+
+// columnsOf returns the names that it does not know, and a function that picks the fields from the values of a row.
+function columnsOf(names) {
+  const normal = names.map((name) => name.toLowerCase().replace(/[\s_-]/g, ""));
+  const fields = new Map(); // by column
+  for (const [field, known] of Object.entries(columnNames)) {
+    const at = known.map((name) => normal.indexOf(name)).find((i) => i >= 0 && !fields.has(i));
+    if (at !== undefined) fields.set(at, field);
+    else if (field === "url") throw new Error(`No column is called “url” or “Long URL”. ${useCommand}`);
+  }
+  return {
+    ignored: names.filter((name, i) => name && !fields.has(i) && !exportColumns.includes(name) && name !== "version"),
+    pick: (values) => Object.fromEntries(Array.from(fields, ([at, field]) => [field, values[at]])),
+  };
+}
+
+const isSet = (value) => !/^(|0|f|false|n|no)$/i.test(value ?? "");
+
+// linkOf refuses links that did not redirect for everybody, because the import would open them.
+function linkOf(row) {
+  if (isSet(row.disabled) || isSet(row.locked)) throw new Error("The link is disabled or has a password");
+  const link = {
+    url: withScheme(row.url), alias: aliasOf(row), title: row.title, tags: row.tags?.length && row.tags,
+    redirect: number(row, "redirect"), max_visits: number(row, "max_visits"),
+    expires_at: time(row, "expires_at"), not_before: time(row, "not_before"), forward_query: isSet(row.forward_query),
+  };
+  if (link.max_visits && Number(row.visits) >= link.max_visits) throw new Error("The link has reached its visit limit");
+  return Object.fromEntries(Object.entries(link).filter(([, value]) => value));
+}
+
+// aliasOf prefers the short URL if a spreadsheet may have turned a key such as 00123 or 1e5 into a number.
+function aliasOf({ alias, custom, short }) {
+  const code = String(alias ?? "").replace(/^'/, "");
+  const fromURL = (custom || short)?.split("/").at(-1);
+  return fromURL && /^(true|false|[\d.,e+-]*)$/i.test(code) ? fromURL : code;
+}
+
+function number(row, field) {
+  if (!/^\d*$/.test(row[field] ?? "")) throw mistake(field, `“${row[field]}” is not a whole number`);
+  return Number(row[field]);
+}
+
+// time accepts only ISO 8601, because 6/7/2027 is ambiguous. A time without a zone is in UTC.
+function time(row, field) {
+  if (!row[field]) return "";
+  const [, date, minutes = "00:00", seconds = ":00", zone = "Z"] = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:[\d.]+)?(Z|[+-]\d\d:\d\d)?)?$/.exec(row[field]) ?? [];
+  if (!date) throw mistake(field, `write “${row[field]}” like 2027-01-31 or 2027-01-31T12:00:00Z`);
+  return `${date}T${minutes}${seconds}${zone}`;
+}

@@ -1,0 +1,46 @@
+// How full the key spaces are.
+import { $, h, render } from "./dom.js";
+import { about, count, percent, span } from "./format.js";
+
+const figures = {
+  size: "keys in this key space",
+  generated: "issued or ready to be issued",
+  unused: "ready to be issued",
+  used: "issued, taken by an alias, or burned",
+  buffered: "used keys in the leader's memory",
+  lost: "used keys lost when a leader crashed",
+  rate: "issued per second",
+};
+
+const soon = 30 * 86400; // seconds
+
+export const runsOut = (k) => !k.grows && (k.used >= k.size || (k.exhausted_in_seconds ?? Infinity) < soon);
+
+export const updateKeyspaces = (keyspaces) => render($("spaces"), keyspaces.map(card));
+
+function card(k) {
+  const share = (name) => k[name] > 0 && h("i", { className: name, style: `width: ${(100 * k[name]) / k.size}%` });
+  return h("article", { className: "panel space", "data-key": k.name, ariaLabel: `Key space ${k.name}` },
+    h("header", {}, h("h2", {}, k.name), h("p", { className: "dim", title: k.alphabet }, shape(k))),
+    h("div", { className: "meter", ariaHidden: "true" }, share("used"), share("unused")),
+    h("p", { className: "forecast", "data-state": runsOut(k) ? "bad" : k.used > 0.9 * k.size ? "tight" : "good" }, forecast(k)),
+    h("dl", { className: "figures" }, Object.entries(figures).map(([name, help]) => h("div", {},
+      h("dt", { className: `of-${name}` }, name, h("small", {}, help)),
+      h("dd", { className: name === "lost" && k.lost > 0 && "warn" }, figure(k[name]))))));
+}
+
+const shape = (k) => [
+  `${k.length} characters from an alphabet of ${k.alphabet.length}`,
+  k.prefix && `prefix ${k.prefix}`, k.check && "with a check character", k.case_insensitive && "ignoring case",
+].filter(Boolean).join(", ");
+
+function forecast(k) {
+  const seconds = k.exhausted_in_seconds;
+  const left = seconds === null ? "not running out" : `${k.grows ? "longer keys" : "exhausted"} in ${span(seconds)} at this rate`;
+  return `${percent(k.used, k.size)} of ${about(k.size)} used, ${left}`;
+}
+
+function figure(n) {
+  if (n >= 1e12) return about(n); // longer numbers do not fit
+  return count(n < 10 ? Number(n.toFixed(1)) : Math.round(n));
+}

@@ -1,0 +1,53 @@
+// The dialogs for selected links. Each takes their filter, their amount in words, and the done of inSteps.
+import { ask } from "./dialog.js";
+import { h } from "./dom.js";
+import { plural } from "./format.js";
+import { Fields } from "./link-fields.js";
+import { labels } from "./problem.js";
+import { inSteps, leftOut, runSteps } from "./steps.js";
+import { TagInput } from "./tag-input.js";
+
+const orAll = (filter) => (Object.keys(filter).length ? filter : { all: true });
+
+const update = (filter, changes, done) =>
+  inSteps({ path: "v1/links/bulk/update", request: () => ({ ...orAll(filter), ...changes() }), verb: "Changed", done });
+
+export function changeTags({ filter, amount }, done) {
+  const inputs = ["add_tags", "remove_tags"].map((name) => [name, new TagInput(name, labels[name])]);
+  function changes() {
+    const given = inputs.map(([name, input]) => [name, input.value]).filter(([, tags]) => tags.length);
+    if (!given.length) throw new Error("Enter a tag to add or to remove.");
+    return Object.fromEntries(given);
+  }
+  ask({ title: `Change the tags of ${amount}`, body: inputs.map(([, input]) => input.el), action: "Change tags", work: update(filter, changes, done) });
+}
+
+export function changeExpiry({ filter, amount }, done) {
+  const fields = new Fields(["expires_at"]);
+  const changes = () => ({ expires_at: "", ...fields.changes() });
+  ask({ title: `Change the expiry of ${amount}`, body: fields.el, action: "Change expiry", work: update(filter, changes, done) });
+}
+
+export function deleteLinks({ filter, amount }, done) {
+  const path = "v1/links/bulk/delete";
+
+  // The user confirms an exact number, and links that are created after the count are spared.
+  async function countFirst(dialog) {
+    const sum = { count: 0 };
+    const progress = () => dialog.report(`Counting: ${plural(sum.count, "link")}…`);
+    progress();
+    await runSteps(path, { ...orAll(filter), dry_run: true }, sum, { signal: dialog.signal, progress });
+    if (!sum.count) return dialog.finish(`There is nothing to delete. ${leftOut(sum)}`);
+    filter = { ...filter, created_before: new Date(sum.newest + 1).toISOString() };
+    dialog.report(`${plural(sum.count, "link")} will be deleted. ${leftOut(sum)}`);
+  }
+
+  ask({
+    title: `Delete ${amount}?`,
+    body: h("p", {}, "Deleted links stop working, and their keys can never be used again."),
+    action: "Delete",
+    danger: true,
+    prepare: filter.keys ? null : countFirst,
+    work: inSteps({ path, request: () => filter, verb: "Deleted", done }),
+  });
+}

@@ -1,0 +1,26 @@
+// The form that shortens a URL.
+import { call } from "./api.js";
+import { $ } from "./dom.js";
+import { bare } from "./format.js";
+import { disclosure, onSubmit } from "./forms.js";
+import { Fields, withScheme } from "./link-fields.js";
+import { showNew } from "./links.js";
+import { toast } from "./notify.js";
+import { mistake } from "./problem.js";
+
+const options = new Fields(["alias", "title", "tags", "redirect", "not_before", "expires_at", "max_visits", "forward_query"]);
+const reveal = disclosure($("show-options"));
+$("options").append(options.el);
+$("options").addEventListener("invalid", () => reveal(true), true);
+
+onSubmit($("create"), async (form) => {
+  const url = withScheme(form.get("url").trim());
+  if (!url) throw mistake("url", "paste the address that you want to shorten");
+  const link = await call("POST", "v1/links", { url, ...options.changes() });
+  $("create").reset();
+  options.show({});
+  reveal(false);
+  $("create").elements.url.focus();
+  toast(`Created ${bare(link.short_url)}`);
+  showNew(link);
+});

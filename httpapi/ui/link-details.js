@@ -1,0 +1,92 @@
+// The page of one link, updated while it is open.
+import { address, get, pause } from "./api.js";
+import { $, button, fact, h, icon, put, render } from "./dom.js";
+import { count, when } from "./format.js";
+import { fault } from "./forms.js";
+import { readLevel } from "./health.js";
+import { deleteLink, editLink } from "./link-edit.js";
+import { redirects } from "./link-fields.js";
+import { copyLink, emblem, nameOf, obstacle, shortLink, stateBadge, tagLink } from "./link-parts.js";
+import { labels } from "./problem.js";
+import { hashOf, lastHash, refresh, replace } from "./router.js";
+import { mayChange } from "./session.js";
+import { drawVisits } from "./visits.js";
+
+const period = 3000; // ms; nodes write their counts to the log every second
+let shown = ""; // the key
+
+export async function showLink({ key, params, signal }) {
+  $("to-links").href = lastHash("links");
+  if (key !== shown) clear(key);
+  for (let background = false; !signal.aborted; background = true) {
+    try {
+      if (!background || !document.hidden) await load(key, params, { signal, background });
+    } catch (error) {
+      if (signal.aborted) return;
+      const gone = error.status === 404 || error.status === 410;
+      if (gone) clear(key);
+      fault($("link-fault"), error);
+      if (gone) return;
+    }
+    await pause(period);
+  }
+}
+
+function clear(key) {
+  shown = key;
+  put($("link-title"), key);
+  for (const id of ["link-emblem", "link-short", "link-actions"]) render($(id));
+  $("link-body").hidden = true;
+  fault($("link-fault"), null);
+}
+
+async function load(key, params, options) {
+  const level = new URLSearchParams(readLevel());
+  const [link, stats] = await Promise.all([get(`v1/links/${key}?${level}`, options), get(`v1/links/${key}/stats?${level}`, options)]);
+  fault($("link-fault"), null);
+  put($("link-title"), nameOf(link));
+  render($("link-emblem"), emblem(link));
+  render($("link-short"), shortLink(link), stateBadge(link) || h("span", { className: "badge good" }, "Active"));
+  render($("link-actions"), actions(link));
+  render($("link-facts"), facts(link));
+  render($("link-qr"), qrCode(link));
+  drawVisits(stats, params, (range) => replace(hashOf(`links/${key}`, range)));
+  $("link-body").hidden = false;
+}
+
+const actions = (link) => [
+  button({ className: "primary", onclick: () => copyLink(link) }, icon("copy"), "Copy"),
+  mayChange(link) && [
+    button({ onclick: () => editLink(link, refresh) }, icon("edit"), "Edit"),
+    button({ className: "danger", onclick: () => deleteLink(link, deleted) }, icon("trash"), "Delete"),
+  ],
+];
+
+function deleted() {
+  if ($("link").hidden) return refresh();
+  replace(lastHash("links"));
+  $("links-title").focus({ preventScroll: true }); // the link's row goes away
+}
+
+const facts = (link) => [
+  fact(labels.url, h("a", { href: link.url, target: "_blank", rel: "noreferrer" }, link.url)),
+  fact(labels.tags, link.tags ? h("div", { className: "tags" }, link.tags.map((tag) => tagLink(tag))) : "None"),
+  fact(labels.not_before, when(link.not_before ?? link.created_at)),
+  fact(labels.expires_at, link.expires_at ? when(link.expires_at) : "Never"),
+  fact(labels.max_visits, link.max_visits ? `${count(link.visits)} of ${count(link.max_visits)} used` : "None"),
+  fact(labels.redirect, redirects.get(link.redirect)),
+  fact(labels.forward_query, link.forward_query ? "Yes" : "No"),
+  link.owner && fact(labels.owner, h("a", { href: hashOf("links", { owner: link.owner }) }, h("bdi", {}, link.owner))),
+  fact("Created", when(link.created_at)),
+  link.updated_at && fact("Changed", when(link.updated_at)),
+];
+
+function qrCode(link) {
+  if (obstacle(link)) return h("p", { className: "dim" }, "The QR code is available while the link is active.");
+  const image = (format) => address(`${link.key}/qr?format=${format}&size=1024`).href;
+  return [
+    h("img", { "data-key": link.key, alt: `QR code of ${link.short_url}`, width: 200, height: 200, src: image("svg") }),
+    h("p", { className: "acts" }, ["png", "svg"].map((format) =>
+      h("a", { className: "button", href: image(format), download: `${link.key}.${format}` }, icon("download"), format.toUpperCase()))),
+  ];
+}

@@ -1,0 +1,72 @@
+// The dialogs that change and delete one link.
+import { call, get } from "./api.js";
+import { ask } from "./dialog.js";
+import { h } from "./dom.js";
+import { bare, when } from "./format.js";
+import { Fields, same } from "./link-fields.js";
+import { toast } from "./notify.js";
+import { labels } from "./problem.js";
+
+const editable = ["url", "title", "tags", "not_before", "expires_at", "max_visits", "redirect", "forward_query"];
+
+// editLink calls done with the changed link.
+export function editLink(link, done) {
+  const fields = new Fields(editable, link);
+  ask({
+    title: `Edit ${link.key}`,
+    body: fields.el,
+    action: "Save",
+    async work() {
+      const changes = fields.changes();
+      if (!Object.keys(changes).length) return;
+      const saved = await save(link, changes);
+      if (!saved) {
+        const before = link;
+        link = await get(`v1/links/${link.key}`);
+        fields.show(link, fields.changes());
+        throw conflict(before, link);
+      }
+      toast(`Saved ${link.key}`);
+      done(saved);
+    },
+  });
+}
+
+// save returns the changed link, or null if someone else changed it first.
+async function save(link, changes) {
+  const path = `v1/links/${link.key}`;
+  try {
+    return await call("PATCH", path, { ...changes, if_version: link.version ?? 0 });
+  } catch (error) {
+    if (error.code === "link_changed") return null;
+    if (error.code !== "upgrade_pending") throw error;
+  }
+  // A half-upgraded cluster has no versions. This check misses only an edit between the two requests.
+  return (await get(path)).updated_at === link.updated_at ? call("PATCH", path, changes) : null;
+}
+
+function conflict(before, now) {
+  const theirs = editable.filter((name) => !same(before[name], now[name])).map((name) => `${labels[name]} is now ${describe(name, now[name])}. `);
+  return new Error(`Not saved: someone else has changed this link. ${theirs.join("")}Save again to apply your changes over theirs.`);
+}
+
+function describe(name, value) {
+  if (name === "forward_query") return value ? "on" : "off";
+  if (!value) return "empty";
+  return name === "not_before" || name === "expires_at" ? when(value).textContent : `“${[value].flat().join(", ")}”`;
+}
+
+// deleteLink calls done after the deletion, and focuses the element that it returns.
+export function deleteLink(link, done) {
+  ask({
+    title: `Delete ${link.key}?`,
+    body: h("p", {}, `${bare(link.short_url)} will stop working, and ${link.key} can never be used again.`),
+    action: "Delete",
+    danger: true,
+    async work() {
+      await call("DELETE", `v1/links/${link.key}`).catch((error) => { if (error.code !== "link_not_found") throw error; });
+      toast(`Deleted ${link.key}`);
+      return done();
+    },
+  });
+}

@@ -1,0 +1,85 @@
+// The fields of a link, for the forms that create and change one.
+import { h } from "./dom.js";
+import { labels, mistake } from "./problem.js";
+import { TagInput } from "./tag-input.js";
+
+export const redirects = new Map([
+  [302, "Temporary (302)"], [301, "Permanent (301)"], [307, "Temporary, same method (307)"], [308, "Permanent, same method (308)"],
+]);
+
+// withScheme completes an address such as example.com/page.
+export const withScheme = (url) => (/^[^\s/:@?#]+\.[^\s/:@?#]+(:\d+)?([/?#]|$)/.test(url) ? `https://${url}` : url);
+
+// Each kind of field returns its element, and functions that set and get its value as the API has it.
+const kinds = {
+  url: (name) => input(name, { inputMode: "url", autocapitalize: "off" }, { read: withScheme }),
+  alias: (name) => input(name, { placeholder: "A random key", autocapitalize: "off" }, { help: "Letters, digits, - _ and dots" }),
+  title: (name) => input(name),
+  not_before: (name) => time(name, "Your time zone. Empty: now"),
+  expires_at: (name) => time(name, "Your time zone. Empty: never"),
+  max_visits: (name) => input(name, { type: "number", min: 1, max: 1e9, placeholder: "No limit" },
+    { read: Number, invalid: "enter a whole number from 1 to a billion, or leave it empty for no limit" }),
+  tags(name) {
+    const tags = new TagInput(name, labels[name]);
+    return { el: tags.el, get: () => tags.value, set: (value) => tags.reset(value) };
+  },
+  redirect(name) {
+    const select = h("select", { name }, Array.from(redirects, ([value, text]) => h("option", { value }, text)));
+    const el = labelled(select, "Browsers cache permanent ones for an hour");
+    return { el, get: () => Number(select.value), set(value = 302) { select.value = value; } };
+  },
+  forward_query(name) {
+    const box = h("input", { name, type: "checkbox" });
+    return { el: h("label", { className: "check" }, box, labels[name]), get: () => box.checked, set(value = false) { box.checked = value; } };
+  },
+};
+
+const labelled = (control, help) => h("label", { className: "field" }, labels[control.name], control, help && h("small", {}, help));
+
+function input(name, props = {}, { help, invalid, read = String, show = String } = {}) {
+  const control = h("input", { name, autocomplete: "off", ...props });
+  return {
+    el: labelled(control, help),
+    set(value) { control.value = value ? show(value) : ""; },
+    get() {
+      if (!control.validity.valid) throw mistake(name, invalid); // an incomplete date would read as "never"
+      return read(control.value.trim());
+    },
+  };
+}
+
+// The control has local time in minutes, the API has UTC.
+const time = (name, help) => input(name, { type: "datetime-local" }, {
+  help,
+  invalid: "the date or the time is incomplete",
+  read: (text) => text && new Date(text).toISOString(),
+  show: (text) => new Date(Date.parse(text) - new Date(text).getTimezoneOffset() * 60_000).toISOString().slice(0, 16),
+});
+
+export const same = (a, b) => JSON.stringify(a) === JSON.stringify(b);
+
+export class Fields {
+  #fields;
+  #shown = {}; // may be less precise than the link's values
+
+  constructor(names, link = {}) {
+    this.#fields = names.map((name) => [name, kinds[name](name)]);
+    this.el = h("div", { className: "grid" }, this.#fields.map(([, field]) => field.el));
+    this.show(link);
+  }
+
+  // show fills in the values of a link, and then the changes that the user wants to keep.
+  show(link, changes = {}) {
+    for (const [name, field] of this.#fields) {
+      field.set(link[name]);
+      this.#shown[name] = field.get();
+      if (name in changes) field.set(changes[name]);
+    }
+  }
+
+  // changes returns the values that differ from those of the link.
+  changes() {
+    const values = this.#fields.map(([name, field]) => [name, field.get()]);
+    return Object.fromEntries(values.filter(([name, value]) => !same(value, this.#shown[name])));
+  }
+}

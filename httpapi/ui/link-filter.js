@@ -1,0 +1,81 @@
+// The search, filters and order of the list of links. The address holds them.
+import { $, button, h, icon, render } from "./dom.js";
+import { tint } from "./format.js";
+import { disclosure } from "./forms.js";
+import { hashOf, replace } from "./router.js";
+import { TagInput } from "./tag-input.js";
+
+const form = $("search");
+const names = ["search", "state", "owner", "from", "to", "order"]; // of controls and of parameters
+const chipLabels = { state: "Status", owner: "Owner", from: "Created from", to: "Created until" };
+const tagInput = new TagInput("tag", "Tags", (tags) => apply(tags));
+let params = new URLSearchParams();
+let typing = 0; // timer
+
+$("filters").prepend(tagInput.el);
+disclosure($("show-filters"));
+
+// showFilter sets the controls from the address. It returns the order, and the filter in the terms of the API.
+export function showFilter(wanted) {
+  if (String(wanted) !== String(params)) { // otherwise the user may have typed more meanwhile
+    for (const name of names) form.elements[name].value = wanted.get(name) ?? "";
+    params = read(wanted.getAll("tag")); // the controls drop invalid values
+    form.elements.order.value ||= "";
+  }
+  tagInput.value = params.getAll("tag");
+  const chips = [...params].filter(([name]) => name === "tag" || name in chipLabels).map(chip);
+  render($("chips"), chips, chips.length > 0 && button({ className: "plain small", onclick: () => drop(hashWithoutFilter()) }, "Clear all"));
+  const { search, state, owner, from, to, order = "newest" } = Object.fromEntries(params);
+  const filter = { search, state, owner, tags: params.getAll("tag"), created_since: midnight(from, 0), created_before: midnight(to, 1) };
+  return { order, filter: Object.fromEntries(Object.entries(filter).filter(([, value]) => value?.length)) };
+}
+
+export const hashWithTag = (tag) => hashOf("links", params.has("tag", tag) ? params : [...params, ["tag", tag]]);
+
+export const hashWithoutFilter = () => hashOf("links", [...params].filter(([name]) => name === "order"));
+
+// midnight returns the start of a day, or of a later one, in the user's time zone.
+function midnight(date, daysLater) {
+  if (!date) return "";
+  const at = new Date(`${date}T00:00`);
+  at.setDate(at.getDate() + daysLater);
+  return at.toISOString();
+}
+
+function chip([name, value]) {
+  const text = name === "tag" ? value : `${chipLabels[name]}: ${name === "state" ? form.elements.state.selectedOptions[0].text : value}`;
+  const others = [...params].filter(([n, v]) => n !== name || v !== value);
+  return button({
+    className: name === "tag" ? "tag" : "tag neutral", style: tint(value), ariaLabel: `Remove the filter ${text}`, onclick: () => drop(hashOf("links", others)),
+  }, h("bdi", {}, text), icon("close"));
+}
+
+function drop(hash) {
+  $("show-filters").focus(); // the clicked button goes away
+  replace(hash);
+}
+
+function read(tags) {
+  const values = names.filter((name) => form.elements[name].validity.valid).map((name) => [name, form.elements[name].value.trim()]);
+  return new URLSearchParams([...values, ...tags.map((tag) => ["tag", tag])].filter(([, value]) => value));
+}
+
+function apply(tags = params.getAll("tag")) {
+  clearTimeout(typing);
+  params = read(tags);
+  if (!$("links").hidden) replace(hashOf("links", params));
+}
+
+form.addEventListener("input", ({ target }) => {
+  if (!names.includes(target.name)) return;
+  clearTimeout(typing);
+  typing = setTimeout(apply, target.matches("select") ? 0 : 200);
+});
+
+form.addEventListener("submit", (event) => event.preventDefault());
+
+addEventListener("keydown", (event) => {
+  if (event.key !== "/" || $("links").hidden || event.target.closest("input, select, dialog, [popover]")) return;
+  event.preventDefault();
+  form.elements.search.focus();
+});

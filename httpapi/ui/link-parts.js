@@ -1,0 +1,30 @@
+// The parts of a link that both the list and the details show.
+import { h } from "./dom.js";
+import { bare, tint } from "./format.js";
+import { hashOf } from "./router.js";
+import { copy } from "./save.js";
+
+export const nameOf = (link) => link.title || bare(link.url).replace(/^www\.|\/$/g, "");
+
+export const copyLink = (link) => copy(link.short_url, bare(link.short_url));
+
+// obstacle returns why a link does not redirect now, or "".
+export function obstacle(link) {
+  if (Date.parse(link.expires_at) <= Date.now()) return "Expired";
+  if (link.visits >= link.max_visits) return "Used up";
+  if (Date.parse(link.not_before) > Date.now()) return "Scheduled";
+  return "";
+}
+
+export const stateBadge = (link) => obstacle(link) && h("span", { className: "badge" }, obstacle(link));
+
+// emblem stands in for the icon of the target site. Loading that would tell the site who looks at its links.
+export function emblem(link) {
+  const host = bare(link.url).toLowerCase().replace(/^www\.|[/?#].*/g, "");
+  return h("span", { className: "emblem", style: tint(host), ariaHidden: "true", "data-letter": [...host][0] });
+}
+
+export const shortLink = (link) => h("a", { className: "short", href: link.short_url, target: "_blank", rel: "noreferrer" },
+  h("bdi", {}, bare(link.short_url).slice(0, -link.key.length - 1), h("b", {}, `/${link.key}`)));
+
+export const tagLink = (tag, href = hashOf("links", { tag })) => h("a", { className: "tag", style: tint(tag), href }, h("bdi", {}, tag));

@@ -1,0 +1,41 @@
+// A row of the list of links.
+import { button, h, icon } from "./dom.js";
+import { age, bare, count } from "./format.js";
+import { deleteLink, editLink } from "./link-edit.js";
+import { hashWithTag } from "./link-filter.js";
+import { copyLink, emblem, nameOf, shortLink, stateBadge, tagLink } from "./link-parts.js";
+import { openMenu } from "./popup.js";
+import { may, mayChange } from "./session.js";
+
+const mostTags = 2;
+
+// row shows a link. busiest is the highest number of visits on the page, and time the field in the column of dates.
+export function row(link, { isNew, selected, busiest, time, on }) {
+  const { key, tags = [], total_visits: visits } = link;
+  const cell = (name, ...content) => h("td", { className: `col-${name}` }, ...content);
+  return h("tr", { "data-key": key, className: isNew && "new" },
+    may("write") && cell("select", h("label", {}, h("input", {
+      type: "checkbox", ariaLabel: `Select ${key}`, checked: selected, disabled: !mayChange(link), onclick: (event) => on.select(link, event),
+    }))),
+    cell("link", summary(link)),
+    cell("tags", tags.length > 0 && h("div", { className: "tags", title: tags.join(", ") },
+      tags.slice(0, mostTags).map((tag) => tagLink(tag, hashWithTag(tag))), tags.length > mostTags && h("small", {}, `+${tags.length - mostTags}`))),
+    cell("visits", h("span", { className: visits ? "amount" : "amount none", style: `--share: ${visits / busiest || 0}` }, visits === undefined ? "–" : count(visits))),
+    cell("time", age(link[time] ?? link.created_at)),
+    cell("menu", button({
+      className: "plain", ariaLabel: `Actions for ${key}`, ariaHasPopup: "menu", onclick: (event) => openMenu(event.currentTarget, actions(link, on)),
+    }, icon("more"))));
+}
+
+const summary = (link) => h("div", { className: "summary" }, emblem(link),
+  h("p", {}, h("a", { className: "name", href: `#links/${link.key}`, title: link.url }, h("bdi", {}, nameOf(link))), stateBadge(link)),
+  h("p", {}, shortLink(link),
+    button({ className: "plain tiny", ariaLabel: `Copy ${bare(link.short_url)}`, title: "Copy", onclick: () => copyLink(link) }, icon("copy")),
+    link.title && h("span", { className: "target", title: link.url }, bare(link.url))));
+
+const actions = (link, on) => [
+  { text: "Visits and QR code", symbol: "chart", run: () => location.assign(`#links/${link.key}`) },
+  { text: "Copy short link", symbol: "copy", run: () => copyLink(link) },
+  mayChange(link) && { text: "Edit", symbol: "edit", run: () => editLink(link, on.edited) },
+  mayChange(link) && { text: "Delete", symbol: "trash", danger: true, run: () => deleteLink(link, () => on.deleted(link)) },
+];

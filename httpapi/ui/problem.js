@@ -1,0 +1,35 @@
+// Errors, in the words of the page instead of those of the API.
+
+export const labels = {
+  url: "Long URL", alias: "Alias", title: "Title", tags: "Tags", redirect: "Redirect", not_before: "Active from",
+  expires_at: "Expires", max_visits: "Visit limit", forward_query: "Pass on query parameters",
+  add_tags: "Add tags", remove_tags: "Remove tags", to: "New name", search: "Search", owner: "Owner", ttl: "Valid for", name: "Name", count: "Count",
+};
+
+// mistake returns an error about a field of a form.
+export const mistake = (field, text) => Object.assign(new Error(`${labels[field]}: ${text}`), { field });
+
+const advice = (detail) => detail.replace(/\bwant /, "use ").replace("h0m0s", "h");
+
+const byCode = {
+  invalid_url: (detail) => mistake("url", detail.startsWith("want http") ? "enter a web address such as example.com/page" : advice(detail)),
+  invalid_alias: (detail) => mistake("alias", advice(detail)),
+  alias_taken: () => mistake("alias", "it is or was in use; choose another one"),
+  invalid_times: () => mistake("expires_at", `choose a time in the future, and after “${labels.not_before}”`),
+  link_not_found: () => new Error("This link does not exist. It may have been deleted."),
+  upgrade_pending: () => new Error("This works once all nodes are upgraded."),
+  outcome_unknown: () => new Error("The cluster did not confirm the change in time. It may or may not have taken effect."),
+  invalid_request(detail) {
+    const [, field, text] = /^(?:field )?"?(\w+)"?(?: ".*?")?: (.*)/.exec(detail) ?? [];
+    return Object.hasOwn(labels, field) ? mistake(field, advice(text)) : new Error(advice(detail).replace(/^./, (c) => c.toUpperCase()));
+  },
+};
+
+// problem converts a problem document of the API to an error with its status, code and progress.
+export function problem({ status, code = "", title = `Error ${status}`, detail = "", progress }) {
+  const said = detail.toLowerCase().startsWith(title.toLowerCase()) ? [detail] : [title, detail]; // the detail may repeat the title
+  const error = byCode[code]?.(detail) ?? new Error(said.filter(Boolean).join(": "));
+  return Object.assign(error, { status, code, progress });
+}
+
+export const problemOf = async (response) => problem({ ...await response.json().catch(() => ({})), status: response.status });

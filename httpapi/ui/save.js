@@ -1,0 +1,28 @@
+// Getting text out of the page: to the clipboard, or to a file.
+import { h } from "./dom.js";
+import { toast } from "./notify.js";
+
+// copy writes to the clipboard. Browsers allow the clipboard API only for https and
+// localhost; elsewhere execCommand still works.
+export async function copy(text, what) {
+  let done = true;
+  try {
+    await navigator.clipboard.writeText(text);
+  } catch {
+    const focused = document.activeElement;
+    const area = h("textarea", { value: text, readOnly: true, className: "unseen" });
+    document.body.append(area);
+    area.select();
+    done = document.execCommand("copy");
+    area.remove();
+    focused.focus();
+  }
+  toast(done ? `Copied ${what}` : "Not copied: the browser does not allow it");
+}
+
+// download saves strings or blobs as one file.
+export function download(name, parts) {
+  const href = URL.createObjectURL(new Blob(parts, { type: "application/octet-stream" }));
+  h("a", { href, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60_000); // no event says when the browser has read it
+}

@@ -1,0 +1,70 @@
+// The stream of cluster events.
+import { address, authorization, pause, silence } from "./api.js";
+import { problemOf } from "./problem.js";
+
+const renewed = "renewed"; // abort reason of a healthy stream
+
+// watch follows the cluster until the page is closed. EventSource cannot send a token.
+// on.event(name, data, node), on.state("wait" | "live" | "lost", error).
+export function watch(on) {
+  let stream = null; // AbortController of the open stream
+  let wake = () => {};
+  let failed = 0; // failed attempts since the last live stream
+
+  async function follow() {
+    const abort = (stream = new AbortController());
+    let timer = 0;
+    const alive = () => {
+      clearTimeout(timer);
+      timer = setTimeout(() => abort.abort(), silence);
+    };
+    try {
+      alive();
+      const response = await fetch(address("v1/cluster/watch"), { headers: authorization(), cache: "no-store", signal: abort.signal });
+      if (!response.ok) throw await problemOf(response);
+      const node = response.headers.get("X-Kgs-Node");
+      failed = 0;
+      on.state("live");
+      const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+      for (let text = ""; ;) {
+        const { done, value } = await reader.read();
+        if (done) return;
+        alive();
+        text += value;
+        for (let end; (end = text.indexOf("\n\n")) >= 0; text = text.slice(end + 2)) {
+          const name = /^event: (.*)$/m.exec(text.slice(0, end));
+          const data = /^data: (.*)$/m.exec(text.slice(0, end));
+          if (name && data) on.event(name[1], JSON.parse(data[1]), node);
+        }
+      }
+    } finally {
+      clearTimeout(timer);
+      abort.abort();
+    }
+  }
+
+  async function run() {
+    for (;;) {
+      if (document.hidden) await new Promise((done) => { wake = done; }); // all tabs of a browser share six connections
+      let error = null;
+      try {
+        await follow();
+      } catch (failure) {
+        error = failure;
+      }
+      if (document.hidden || stream.signal.reason === renewed) continue;
+      if (error?.status === 401 || error?.status === 403) {
+        on.state("wait", error);
+        await new Promise((done) => { wake = done; });
+        continue;
+      }
+      on.state("lost", error);
+      await Promise.race([pause(Math.min(4000, 250 * 2 ** failed++) * (0.75 + Math.random() / 2)), new Promise((done) => { wake = done; })]);
+    }
+  }
+
+  const again = () => { stream?.abort(renewed); wake(); };
+  document.addEventListener("visibilitychange", again);
+  document.addEventListener("kgs-token", again);
+  run();
+}

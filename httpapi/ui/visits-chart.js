@@ -1,0 +1,38 @@
+// A bar chart of visits.
+import { h } from "./dom.js";
+import { count, plural } from "./format.js";
+
+const mostBars = 100; // a longer range has a bar per week
+
+const dateFormat = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeZone: "UTC" });
+export const dayName = (date) => dateFormat.format(new Date(date));
+
+// chart takes {date, visits} for each day.
+export function chart(days) {
+  const [unit, bars] = days.length > mostBars ? ["week", group(days, 7)] : ["day", group(days, 1)];
+  const peak = bars.reduce((a, b) => (b.visits >= a.visits ? b : a));
+  const top = ceiling(peak.visits);
+  const summary = peak.visits ? `Visits per ${unit}, at most ${count(peak.visits)}: ${peak.name}` : "No visits in this range";
+  return h("div", { className: "chart", role: "img", ariaLabel: summary },
+    h("div", { className: "scale" }, [top, top / 2, 0].map((n) => h("span", {}, count(n)))),
+    h("div", { className: "bars" },
+      bars.map(({ name, visits }) => h("i", { style: `--share: ${visits / top}`, "data-tip": `${name}: ${plural(visits, "visit")}` })),
+      !peak.visits && h("p", {}, summary)),
+    h("div", { className: "axis" }, [dayName(days[0].date), `per ${unit}, UTC`, dayName(days.at(-1).date)].map((text) => h("span", {}, text))));
+}
+
+// group counts back from the last day, so that the latest bar is a full one.
+function group(days, size) {
+  const bars = [];
+  for (let end = days.length; end > 0; end -= size) {
+    const part = days.slice(Math.max(0, end - size), end);
+    bars.unshift({ name: dateFormat.formatRange(new Date(part[0].date), new Date(part.at(-1).date)), visits: part.reduce((n, d) => n + d.visits, 0) });
+  }
+  return bars;
+}
+
+// ceiling returns a round, even number of at least n.
+function ceiling(n) {
+  const step = Math.max(2, 10 ** Math.floor(Math.log10(n)));
+  return Math.max(step, Math.ceil(n / step) * step);
+}

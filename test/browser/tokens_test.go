@@ -1,0 +1,75 @@
+package browser
+
+import (
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+// The page shows exactly what the token's role allows, and nothing once the token is forgotten or revoked.
+func TestRoles(t *testing.T) {
+	node, admin := guarded(t)
+	command(t, node, admin, "links", "create", "https://go.dev/", "--alias", "admins")
+	tokens, ids := map[string]string{"admin": admin}, map[string]string{}
+	for _, role := range []string{"read", "keys", "write"} {
+		tokens[role], ids[role] = tokenOf(t, node, admin, role)
+	}
+	command(t, node, tokens["write"], "links", "create", "https://go.dev/", "--alias", "writers")
+	p := open(t, 1280, node.URL+"/ui/")
+	const look, change = "Visits and QR code|Copy short link", "Visits and QR code|Copy short link|Edit|Delete"
+	for _, tt := range []struct{ role, nav, forms, own, others string }{
+		{"admin", "Tokens|", "create take new-space", change, change},
+		{"write", "", "create take", change, look},
+		{"keys", "", "take", look, look},
+		{"read", "", "", look, look},
+	} {
+		p.signIn(tokens[tt.role], tt.role)
+		p.lists(".top nav a", "Links|Tags|Keys|Cluster|"+tt.nav+"API")
+		if got := evaluate[string](p, `[...document.forms].filter((f) => f.closest("[data-needs]:not([hidden])")).map((f) => f.id).join(" ")`); got != tt.forms {
+			t.Errorf("%s has the forms %q, want %q", tt.role, got, tt.forms)
+		}
+		for key, items := range map[string]string{"writers": tt.own, "admins": tt.others} {
+			p.click("#links-title", "[data-key="+key+"] .col-menu button")
+			p.lists("#menu button", items)
+		}
+		p.signOut()
+		p.until(`!document.body.textContent.includes("admins")`)
+	}
+	p.signIn(tokens["read"], "read")
+	command(t, node, admin, "token", "revoke", ids["read"])
+	p.reread()
+	p.shows("#sign-in .fault", "revoked")
+	p.quiet("status of 401", "status of 503")
+}
+
+func TestTokens(t *testing.T) {
+	node, admin := guarded(t)
+	p := open(t, 1280, node.URL+"/ui/#tokens")
+	p.signIn(admin, "admin")
+	p.do(chromedp.Reload())
+	p.until(`$("#token-list li") && !(JSON.stringify(localStorage) + document.cookie + location).includes("kgs_")`)
+
+	p.fill("#new-token [name=name]", "short")
+	p.enter("#new-token [name=ttl]", "soon")
+	p.shows("#new-token .fault", "Valid for: ")
+	p.enter("#new-token [name=ttl]", "1s")
+	p.shows("#made-text", "kgs_")
+	p.until(`$("#token-list").innerText.includes("expired ") || !($("#progress") || document.dispatchEvent(new Event("kgs-self")))`)
+
+	// If the response to a creation is lost, the page shows the token instead of creating another one.
+	p.intercept(`if (options.method === "POST" && await node(url, options)) throw new Error("cut off")`)
+	p.enter("#new-token [name=name]", "lost")
+	p.shows("#new-token .fault", "Check before")
+	p.click(`[aria-label="Revoke lost"]`)
+	p.confirm()
+	p.until(`!$("#token-list").innerText.includes("lost")`)
+
+	// A remembered token works in other tabs, until one of them forgets it.
+	p.signOut()
+	p.click("[name=remember]")
+	p.signIn(admin, "admin")
+	other := openTab(t, p.ctx, 1280, node.URL+"/ui/")
+	other.shows("#role", "admin")
+	other.signOut()
+	p.until(`$("#sign-in") && localStorage.length === 0`)
+}

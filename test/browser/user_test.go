@@ -1,0 +1,164 @@
+package browser
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/chromedp/cdproto/input"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+)
+
+// run runs statements in the page.
+func (p *page) run(js string) {
+	p.t.Helper()
+	evaluate[int](p, js+"\n;0")
+}
+
+// text returns the text of the first visible element that matches a selector.
+func (p *page) text(selector string) string {
+	p.t.Helper()
+	p.until(fmt.Sprintf("$(%q)", selector))
+	return evaluate[string](p, fmt.Sprintf("$(%q).innerText.trim()", selector))
+}
+
+// shows waits until a visible element contains a text. Line breaks count as spaces.
+func (p *page) shows(selector, text string) {
+	p.t.Helper()
+	p.until(fmt.Sprintf(`$(%q).innerText.replace(/\s+/g, " ").includes(%q)`, selector, text))
+}
+
+// lists waits until the visible elements have exactly these texts, separated by |.
+func (p *page) lists(selector, texts string) {
+	p.t.Helper()
+	p.until(fmt.Sprintf(`$$(%q).map((el) => el.textContent).join("|") === %q`, selector, texts))
+}
+
+func (p *page) focused(selector string) {
+	p.t.Helper()
+	p.until(fmt.Sprintf(`document.activeElement.matches(%q)`, selector))
+}
+
+// click clicks each element with the mouse.
+func (p *page) click(selectors ...string) {
+	p.t.Helper()
+	for _, selector := range selectors {
+		p.clickOn(fmt.Sprintf("$(%q)", selector))
+	}
+}
+
+// choose clicks the first button with a text within an element.
+func (p *page) choose(within, text string) {
+	p.t.Helper()
+	p.clickOn(fmt.Sprintf("$$(%q).find((el) => el.textContent === %q)", within+" button", text))
+}
+
+// clickOn waits until nothing covers the element, and until no response is due that could move it.
+func (p *page) clickOn(element string, options ...chromedp.MouseOption) {
+	p.t.Helper()
+	p.until(`((el) => {
+		el.scrollIntoView({ block: "nearest" });
+		const { x, y, width, height } = el.getBoundingClientRect();
+		window.point = [x + width / 2, y + height / 2];
+		return !$("#progress") && el.contains(document.elementFromPoint(...point));
+	})(` + element + `)`)
+	point := evaluate[[]float64](p, "point")
+	p.do(chromedp.MouseClickXY(point[0], point[1], options...))
+}
+
+// act chooses an item from the menu of a row.
+func (p *page) act(key, item string) {
+	p.t.Helper()
+	p.click(fmt.Sprintf(`[aria-label="Actions for %s"]`, key))
+	p.choose("#menu", item)
+}
+
+// confirm submits the dialog and waits until it is gone.
+func (p *page) confirm() {
+	p.t.Helper()
+	p.click("dialog .primary")
+	p.until(`!document.querySelector("dialog")`)
+}
+
+// press types like a keyboard. chromedp.KeyEvent would insert a character even if the page cancels its keydown.
+func (p *page) press(keys string) {
+	p.t.Helper()
+	for _, key := range keys {
+		events := kb.Encode(key) // down, the character if there is one, up
+		down, up := events[0], events[len(events)-1]
+		down.Text = events[1].Text
+		for _, event := range []*input.DispatchKeyEventParams{down, up} {
+			p.do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+				_, err := chromedp.Call(ctx, input.DispatchKeyEvent, *event)
+				return err
+			}))
+		}
+	}
+}
+
+// fill focuses a control and replaces its value.
+func (p *page) fill(selector, value string) {
+	p.t.Helper()
+	p.until(fmt.Sprintf("$(%q)", selector))
+	p.run(fmt.Sprintf(`const el = $(%q);
+		el.focus();
+		el.value = %q;
+		for (const name of ["input", "change"]) el.dispatchEvent(new Event(name, { bubbles: true }))`, selector, value))
+}
+
+// enter is fill, followed by the Enter key.
+func (p *page) enter(selector, value string) {
+	p.t.Helper()
+	p.fill(selector, value)
+	p.press(kb.Enter)
+}
+
+// part opens a view with the keyboard.
+func (p *page) part(name string) {
+	p.t.Helper()
+	p.until(`$("main > section")`)
+	p.run(fmt.Sprintf(`$('nav a[href="#%s"]').focus()`, name))
+	p.press(kb.Enter)
+	p.focused("#" + name + " *")
+}
+
+func (p *page) signIn(token, role string) {
+	p.t.Helper()
+	p.enter("#secret", token)
+	p.shows("#role", role)
+}
+
+func (p *page) signOut() {
+	p.t.Helper()
+	p.click("#account")
+	p.choose("#menu", "Forget the token")
+	p.until(`$("#sign-in")`)
+}
+
+// reread makes the page read its data again, as it does when its tab becomes visible.
+func (p *page) reread() {
+	p.t.Helper()
+	p.run(`document.dispatchEvent(new Event("visibilitychange"))`)
+	p.until(`!$("#progress")`)
+}
+
+// intercept passes the page's requests to statements that see url, options, node (the real fetch) and
+// refuse(status, problem). If they return nothing, the node answers.
+func (p *page) intercept(js string) {
+	p.t.Helper()
+	p.run(`window.node ??= fetch;
+		const refuse = (status, problem) => Response.json(problem, { status });
+		const handle = async (url, options) => {` + js + `};
+		window.fetch = async (url, options) => await handle(String(url), options) ?? node(url, options)`)
+}
+
+// download returns the content of the file that the page saves during an action.
+func (p *page) download(action func()) string {
+	p.t.Helper()
+	p.run(`window.saved = null;
+		URL.createObjectURL = (blob) => { window.blob = blob; };
+		HTMLAnchorElement.prototype.click = function () { window.saved = this.download && blob; }`)
+	action()
+	p.until("saved")
+	return evaluate[string](p, "saved.text()")
+}
