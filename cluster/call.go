@@ -87,6 +87,11 @@ func (c *call) size() (count, bytes int) {
 // returnsKeys reports whether the call returns buffered keys.
 func (c *call) returnsKeys() bool { return len(c.commands) > 0 && c.commands[0].GetRelease() != nil }
 
+// abortsRestore reports whether the call only ends a restore job, which deletes its staged backup.
+func (c *call) abortsRestore() bool {
+	return len(c.commands) == 1 && c.commands[0].GetAbortRestore() != nil
+}
+
 // needsOwnEntry reports whether the command is refused in a log entry with others.
 func needsOwnEntry(cmd *pb.Command) bool {
 	return isRestore(cmd) || cmd.GetRaiseVersion() != nil || cmd.GetSetClock() != nil

@@ -140,7 +140,7 @@ func (n *Node) admit(c *call) error {
 	_, spent := n.disk.Fullness()
 	refusal := n.disks.current().refusal
 	switch {
-	case refusal != nil && (spent || !c.returnsKeys()): // returning keys is allowed as long as there is any space
+	case refusal != nil && (spent || !c.returnsKeys() && !c.abortsRestore()): // both are allowed as long as there is any space
 		return refusal
 	case spent:
 		return ErrNotLeader

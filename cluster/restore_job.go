@@ -53,7 +53,9 @@ func (n *Node) StartRestore(ctx context.Context, r io.Reader, request RestoreReq
 	case n.uploads <- u:
 		return started, nil
 	case <-n.ctx.Done():
-		u.close()
+		if u.close(); u.repeated {
+			return started, nil
+		}
 		return StartedRestore{}, ErrStopped
 	}
 }
@@ -88,14 +90,19 @@ func (n *Node) beginRestore(ctx context.Context, u *upload, attended bool) (Star
 		Backup: &pb.BackupHeader{ClusterId: h.ClusterId, Index: h.Index, Term: h.Term, Time: h.Time, Links: h.Links}, Attended: attended,
 	}
 	op.Token, _ = ctx.Value(tokenKey{}).(string)
+	running, _ := n.machine.RunningRestore()
+	u.repeated = u.key != nil && u.key.Key == running.GetIdempotency().GetKey()
 	r, err := n.writeWithin(ctx, stageTimeout, &pb.Command{Idempotency: u.key, Op: &pb.Command_BeginRestore{BeginRestore: op}})
 	if err != nil {
-		return StartedRestore{}, harmless(err)
+		if !u.repeated { // otherwise the command may have detached the job from its request
+			err = harmless(err)
+		}
+		return StartedRestore{}, err
 	}
 	if r.Restored != nil {
 		return StartedRestore{Result: &RestoreResult{Backup: h, Restored: r.Restored, Index: r.Index, Replayed: r.Replayed}}, nil
 	}
-	u.job = r.Restore
+	u.job, u.repeated = r.Restore, r.Restore != op.Restore
 	n.attending.Store(&u.job)
 	job, _, err := n.findJob(u.job)
 	return StartedRestore{Job: RestoreJob{RestoreJob: job}}, err
@@ -118,6 +125,8 @@ func (n *Node) stageJob(ctx context.Context, u *upload, timeout time.Duration) e
 		case err == nil, errors.Is(err, fsm.ErrNotStaged):
 		case errors.Is(err, fsm.ErrOutcomeUnknown) && job.Staged+1 == job.Parts(): // the leader may already be switching
 			return err
+		case u.repeated:
+			return fmt.Errorf("%w: %s", unknownRestore(u.job), err.Error())
 		default:
 			return fmt.Errorf("%w (nothing was restored)", harmless(err))
 		}

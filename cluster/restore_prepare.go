@@ -74,6 +74,7 @@ func (n *Node) prepareRestore(ctx context.Context, id string) {
 			report()
 		}
 		pause(ctx, prepareTick)
+		err = n.disk.RoomFor(0) // full disks stop all changes, and without changes nothing calls progress
 	}
 	if ctx.Err() == nil && !errors.Is(err, fsm.ErrNotStaged) {
 		n.log.Error("cannot prepare the restore", "restore", id, "reason", err)

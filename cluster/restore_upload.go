@@ -25,6 +25,8 @@ type upload struct {
 	key    *pb.IdempotencyKey // may be nil
 	job    string             // set once the job has begun
 	node   *Node
+
+	repeated bool // an earlier request started the job, so it may complete without this upload
 }
 
 func (u *upload) close() {

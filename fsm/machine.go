@@ -244,6 +244,7 @@ func (m *Machine) Apply(entries []LogEntry) ([][]*pb.Result, error) {
 			return nil, m.failed
 		}
 	}
+	m.endSwitch() // before a later job of this batch is published
 	if m.batch.Applied() == m.db.Applied() {
 		return results, nil // nothing new
 	}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"google.golang.org/protobuf/proto"
@@ -47,8 +48,9 @@ func (d *driver) prepare() {
 // watchedDisk counts the states that are built on it, and can be full.
 type watchedDisk struct {
 	vfs.FS
-	built atomic.Int64
-	full  atomic.Bool
+	built    atomic.Int64
+	full     atomic.Bool
+	building func() // may be nil
 }
 
 func (w *watchedDisk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
@@ -56,7 +58,9 @@ func (w *watchedDisk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, er
 		return nil, syscall.ENOSPC
 	}
 	if strings.HasSuffix(name, "load/000001.sst") {
-		w.built.Add(1)
+		if w.built.Add(1); w.building != nil {
+			w.building()
+		}
 	}
 	return w.FS.Create(name, c)
 }
@@ -182,4 +186,27 @@ func TestRestoreJobsEnd(t *testing.T) {
 	d.reopen()
 	jobs, _ := d.m.RestoreJobs()
 	equal(t, len(jobs), maxRestoreJobs)
+}
+
+// A node that stops must not wait for an entry that builds the whole state.
+func TestPreparationDoesNotWaitForTheSwitch(t *testing.T) {
+	d := inhabited(t)
+	disk := d.watchDisk()
+	complete := d.stageJob(d.backup(), 0)
+	disk.building = func() {
+		done := make(chan error, 1)
+		go func() {
+			_, err := d.m.PrepareRestore(func(int) error { return nil })
+			d.m.DiscardPreparation()
+			done <- err
+		}()
+		select {
+		case err := <-done:
+			equal(t, errors.Is(err, ErrNotStaged), true)
+		case <-time.After(20 * time.Second):
+			t.Error("the preparation waits for the entry")
+		}
+	}
+	d.ok(complete)
+	equal(t, disk.built.Load(), int64(1))
 }

@@ -34,10 +34,14 @@ func (p *preparation) close() {
 // last call. The result of that entry is the same without any call.
 //
 // It returns roughly how many rows it has read. Now and then it calls progress with an estimate from 0 to 99,
-// and stops if that returns an error. After an error, the next call starts over. Any goroutine may call it, but
-// must call DiscardPreparation once the job has ended, and before the store is closed.
+// and stops if that returns an error. After an error, the next call starts over. One goroutine at a time may call
+// it, and must call DiscardPreparation once the job has ended, and before the store is closed. Neither waits for
+// the entry that completes the job.
 func (m *Machine) PrepareRestore(progress func(percent int) error) (rows int, err error) {
-	p := <-m.prepared
+	p := m.takePreparation()
+	if p == nil {
+		return 0, ErrNotStaged
+	}
 	defer func() { m.prepared <- p }()
 	job, _ := m.RunningRestore()
 	if !job.Preparing() {
@@ -62,9 +66,20 @@ func (m *Machine) PrepareRestore(progress func(percent int) error) (rows int, er
 
 // DiscardPreparation removes what PrepareRestore has built, unless the restore has used it.
 func (m *Machine) DiscardPreparation() {
-	p := <-m.prepared
-	p.close()
-	m.prepared <- p
+	if p := m.takePreparation(); p != nil {
+		p.close()
+		m.prepared <- p
+	}
+}
+
+// takePreparation returns nil while the entry that ends the job has the preparation. That entry closes it.
+func (m *Machine) takePreparation() *preparation {
+	select {
+	case p := <-m.prepared:
+		return p
+	default:
+		return nil
+	}
 }
 
 // start builds a new draft. It builds none if the restore would be refused, which takes no time.

@@ -13,7 +13,7 @@ func (j RestoreJob) Command() *pb.Command {
 	return &pb.Command{Idempotency: j.Idempotency, Token: j.Request.Token, Op: &pb.Command_RestoreBackup{RestoreBackup: op}}
 }
 
-// switchover is the work of the entry that completes a job. It holds the preparation until Apply returns.
+// switchover is the work of the entry that completes a job. It holds the preparation until the batch ends.
 type switchover struct {
 	*preparation
 	m   *Machine

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -22,8 +23,9 @@ import (
 // jobRig is a cluster with a backup of several parts, and a link "late" that is not in it.
 type jobRig struct {
 	*harness.Cluster
-	t    *testing.T
-	file []byte
+	t     *testing.T
+	file  []byte
+	disks disks
 
 	mu    sync.Mutex
 	hooks map[string]func() error // by the step of a jobDisk
@@ -65,7 +67,8 @@ func (d jobDisk) step(name string, reached bool) error {
 func withJobRig(t *testing.T, test func(t *testing.T, r *jobRig)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		r, d := &jobRig{t: t, hooks: map[string]func() error{}}, &disks{}
+		r := &jobRig{t: t, hooks: map[string]func() error{}}
+		d := &r.disks
 		r.Cluster = harness.Start(t, 3, func(cfg *cluster.Config) { cfg.Disk = jobDisk{d.of(cfg.NodeID), d.of(cfg.NodeID), r} })
 		n := r.Node(r.WaitLeader())
 		harness.AwaitTrue(t, "the newest commands", func() bool { return n.Machine().Version() == fsm.Version })
@@ -185,5 +188,55 @@ func TestRestoreJobFails(t *testing.T) {
 		r.before("stage", nil)
 		r.start("n2")
 		r.ends(id, pb.RestoreJob_NONE)
+	})
+}
+
+// A job may itself be what fills the disks. It must be able to end, and must not complete once there is space.
+func TestRestoreJobEndsOnFullDisks(t *testing.T) {
+	withJobRig(t, func(t *testing.T, r *jobRig) {
+		fill := func(free uint64) {
+			r.disks.fill(free, "n1", "n2", "n3")
+			time.Sleep(time.Second) // the leader asks the voters
+		}
+		follower := r.Followers(r.WaitLeader())[0]
+		r.before("stage", slowStep)
+		id := r.start(follower).Job.ID()
+		fill(diskFull)
+		if _, err := r.Node(follower).CancelRestore(patient(t), id); err != nil {
+			t.Fatal(err)
+		}
+		r.ends(id, pb.RestoreJob_CANCELED)
+		fill(diskRoomy)
+
+		r.before("stage", nil)
+		r.before("prepare", slowStep)
+		leader := r.WaitLeader()
+		id, follower = r.start(leader).Job.ID(), r.Followers(leader)[0]
+		r.await(cluster.RestoreJob.Preparing)
+		r.Kill(follower) // the others are ready while the leader still waits for it
+		r.await(func(j cluster.RestoreJob) bool {
+			return !slices.ContainsFunc(j.Nodes, func(p cluster.RestoreProgress) bool { return p.Node != follower && p.Percent < 100 })
+		})
+		fill(diskFull)
+		r.ends(id, pb.RestoreJob_NOT_PREPARED)
+		r.before("prepare", nil)
+		fill(diskRoomy)
+		r.Restart(follower)
+	})
+}
+
+// A repeated request that fails cannot say that nothing was restored: its job continues without it.
+func TestRepeatedRestoreFailsWhileItsJobContinues(t *testing.T) {
+	withJobRig(t, func(t *testing.T, r *jobRig) {
+		r.before("stage", slowStep)
+		id := r.start("n1").Job.ID()
+		time.Sleep(time.Second)
+		r.before("stage", func() error { return syscall.EIO })
+		_, err := restore(patient(t), r.Node("n2"), r.file, cluster.RestoreRequest{IdempotencyKey: "once"})
+		r.before("stage", nil)
+		r.ends(id, pb.RestoreJob_NONE)
+		if !errors.Is(err, fsm.ErrOutcomeUnknown) {
+			t.Errorf("the backup is restored, but the caller got: %v", err)
+		}
 	})
 }
