@@ -114,7 +114,7 @@ func (n *Node) prepare(ctx context.Context, commands []*pb.Command, again bool) 
 	var keyless []int
 	for i, cmd := range commands {
 		size := proto.Size(cmd)
-		p.bytes += max(size, fsm.Work(cmd)*workBytes)
+		p.bytes += max(size, n.machine.Work(cmd)*workBytes)
 		op := cmd.GetCreateLink()
 		search := op.GetFindIfExists() && op.Alias+op.TakenKey == "" && (again || n.mayExist(op.Link.GetUrl()))
 		if search {

@@ -52,35 +52,37 @@ func newProposer(ctx context.Context, node string, r *raft.Raft, f *inFlight, ma
 }
 
 // submit queues the commands for the next log entry, and returns an answer for each. If they do not
-// fit into one entry, it uses several.
+// fit into one entry, it uses several, in order.
 func (p *proposer) submit(ctx context.Context, commands []*pb.Command, bytes int) []answer {
 	if len(commands) == 0 {
 		return nil
 	}
 	entries := min(1+(bytes-1)/maxEntryBytes, len(commands))
 	if entries == 1 {
-		return p.submitCall(ctx, commands, bytes)
+		return p.enqueue(ctx, commands, bytes).wait(ctx, p.pulse)
 	}
 	answers := make([]answer, len(commands))
 	each := len(commands) / entries
 	var calls sync.WaitGroup
 	for from := 0; from < len(commands); from += each {
 		to := min(from+each, len(commands))
-		calls.Go(func() { copy(answers[from:to], p.submitCall(ctx, commands[from:to], bytes/entries)) })
+		c := p.enqueue(ctx, commands[from:to], bytes/entries)
+		calls.Go(func() { copy(answers[from:to], c.wait(ctx, p.pulse)) })
 	}
 	calls.Wait()
 	return answers
 }
 
-func (p *proposer) submitCall(ctx context.Context, commands []*pb.Command, bytes int) []answer {
+// enqueue returns a call that is queued or has failed.
+func (p *proposer) enqueue(ctx context.Context, commands []*pb.Command, bytes int) *call {
 	c := newCall(ctx, commands, bytes)
 	if p.tracer != nil {
 		c.waits = newWaits(ctx)
 	}
 	if err := p.group.add(ctx, c); err != nil {
-		return failAll(len(commands), err)
+		c.fail(err)
 	}
-	return c.wait(ctx, p.pulse)
+	return c
 }
 
 // appendEntry has raft append the commands of the calls as one log entry, in their order.

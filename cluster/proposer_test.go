@@ -29,14 +29,17 @@ func TestLongCommandsFillAnEntry(t *testing.T) {
 		}
 		entries := func(of *pb.Command) int {
 			t.Helper()
-			indexes := map[uint64]bool{}
+			var indexes []uint64
 			for _, a := range (localLeader{n}).propose(t.Context(), slices.Repeat([]*pb.Command{of}, 512)) {
 				if a.err != nil || a.result.Code != pb.Code_OK {
 					t.Fatal(a)
 				}
-				indexes[a.result.Index] = true
+				indexes = append(indexes, a.result.Index)
 			}
-			return len(indexes)
+			if of.GetCreateLink() != nil && !slices.IsSorted(indexes) { // of two links with one alias, the first should get it
+				t.Errorf("%v: applied out of order", of)
+			}
+			return len(slices.Compact(slices.Sorted(slices.Values(indexes))))
 		}
 		if _, err := n.TakeKeys(t.Context(), TakeRequest{Count: 1}); err != nil { // it leads
 			t.Fatal(err)
@@ -55,6 +58,17 @@ func TestLongCommandsFillAnEntry(t *testing.T) {
 			if got := entries(c.command); got < c.least || got > 2*c.least-1 {
 				t.Errorf("512 %s take %d entries, want %d", c.what, got, c.least)
 			}
+		}
+		tags, tagged := []string{"a", "b", "c", "d", "e", "f"}, create("http://c.example/", false)
+		tagged.GetCreateLink().Link.Tags = tags
+		before := entries(tagged)
+		for order := range fsm.ByVisits + 1 {
+			if _, err := n.List(t.Context(), Linearizable, fsm.ListQuery{Order: order, LinkFilter: fsm.LinkFilter{Tags: tags}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if after := entries(tagged); before != 1 || after != 2 {
+			t.Errorf("512 links with tags take %d entries, and %d with indexes", before, after)
 		}
 	})
 }

@@ -117,6 +117,14 @@ func (m *Machine) loadIndexes() (err error) {
 	return err
 }
 
+func (m *Machine) publishIndexes() {
+	ids := make([]listIndex, len(m.indexes))
+	for i, x := range m.indexes {
+		ids[i] = x.listIndex
+	}
+	m.readIndexes.Store(&ids)
+}
+
 // IncompleteIndexes returns the indexes whose build has started and needs more BuildIndex commands. Revision
 // changes when a build starts.
 func (m *Machine) IncompleteIndexes() (indexes []uint32, err error) {

@@ -146,6 +146,21 @@ func TestRestoreDropsIndexes(t *testing.T) {
 	equal(t, d.link("k1").Version, uint64(1))
 }
 
+func TestPreparedRestoreDropsIndexes(t *testing.T) {
+	d, q := newDriver(t), ListQuery{Order: ByNewest, Limit: 9}
+	d.createListed(0, 3)
+	d.listed(q)
+	complete := d.stageJob(d.backup(), 0)
+	d.prepare()
+	d.ok(buildIndex(tagCounts))
+	d.createListed(3, 5)
+	d.ok(complete)
+	d.createListed(5, 6)
+	equal(t, d.count(store.LinkLists), 0)
+	equal(t, d.m.Work(deleteLink("k1")), Work(deleteLink("k1")))
+	equal(t, len(d.listed(q).Links), 4)
+}
+
 func TestSetClockMovesLinksInLists(t *testing.T) {
 	d, q := newDriver(t), ListQuery{Order: ByNewest, Limit: 1}
 	d.listed(q)
@@ -155,4 +170,37 @@ func TestSetClockMovesLinksInLists(t *testing.T) {
 	d.ok(cmd(&pb.SetClock{Time: d.now}))
 	d.createListed(1, 2)
 	equal(t, d.listed(q).Links[0].Key, "k1")
+}
+
+// A unit of work stands for about as many rows with all indexes as without any.
+func TestWorkIncludesIndexes(t *testing.T) {
+	d := newDriver(t)
+	commands := []*pb.Command{
+		cmd(&pb.CreateLink{Alias: "abc", Link: &pb.Link{Url: "https://a.example/", Owner: "ann", Tags: manyTags("old")}}),
+		cmd(&pb.UpdateLink{Key: "abc", SetTags: true, Tags: manyTags("new")}),
+		cmd(&pb.UpdateLink{Key: "abc", Title: proto.String("edited")}),
+		addVisits("abc", &pb.Visits{Visits: 1}),
+		deleteLink("abc"),
+	}
+	for _, c := range commands {
+		equal(t, d.m.Work(c), Work(c))
+	}
+	for x := range tagCounts + 1 {
+		if x.exists() {
+			d.ok(buildIndex(x))
+		}
+	}
+	equal(t, d.m.Work(alias("plain")), 1)
+	for _, c := range commands {
+		tracker, before, err := d.m.db.Track(store.LinkLists)
+		check(t, err)
+		d.now++
+		d.ok(c)
+		after, written, err := tracker.Next()
+		check(t, errors.Join(err, before.Close(), after.Close()))
+		tracker.Close()
+		if more, want := d.m.Work(c)-Work(c), written.Len()/8; more < want || more > want+1 {
+			t.Errorf("%T writes %d rows of indexes, which count as %d", c.Op, written.Len(), more)
+		}
+	}
 }

@@ -66,6 +66,7 @@ type Machine struct {
 	revision       atomic.Uint64
 	readFolding    atomic.Pointer[folding] // separate from published, because every redirect reads it
 	urlsIndexed    atomic.Bool             // the index covers all links
+	readIndexes    atomic.Pointer[[]listIndex]
 	tokensRequired atomic.Bool
 	compared       atomic.Uint64 // number of entries whose chain was compared
 	links          linkCache
@@ -209,6 +210,7 @@ func (m *Machine) publish() {
 	m.mu.Unlock()
 	folding := m.folding
 	m.readFolding.Store(&folding)
+	m.publishIndexes()
 	m.version.Store(inUse(m.state))
 	m.tokensRequired.Store(m.state.TokensRequired)
 	m.urlsIndexed.Store(isURLIndexFull(m.state))

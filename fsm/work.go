@@ -33,6 +33,43 @@ func Work(cmd *pb.Command) int {
 	return 1
 }
 
+// Work is like the function [Work], but includes the updates of the list indexes that the cluster has. Any
+// goroutine may call it.
+func (m *Machine) Work(cmd *pb.Command) int {
+	rows := 0
+	for _, x := range *m.readIndexes.Load() {
+		rows += x.mostWrites(cmd)
+	}
+	return Work(cmd) + rows/8
+}
+
+// mostWrites returns how many rows of the index a command may write. It assumes that existing links have 16 tags.
+func (x listIndex) mostWrites(cmd *pb.Command) int {
+	rows := func(tags int) int {
+		if x.scope() <= ofOwner {
+			return 1
+		}
+		return tags
+	}
+	switch op := cmd.Op.(type) {
+	case *pb.Command_CreateLink:
+		return rows(len(op.CreateLink.GetLink().GetTags()))
+	case *pb.Command_DeleteLink:
+		return rows(16)
+	case *pb.Command_UpdateLink:
+		if op.UpdateLink.GetSetTags() {
+			return rows(16) + rows(len(op.UpdateLink.Tags))
+		} else if x.order() == ByUpdated {
+			return 2 * rows(16)
+		}
+	case *pb.Command_AddVisits:
+		if x.order() == ByVisits {
+			return 2 * rows(16) * len(op.AddVisits.GetLinks())
+		}
+	}
+	return 0
+}
+
 // SearchWork is the additional work of searching for a link by its URL, if a hundred other links have the URL
 // and none of them is equivalent.
 const SearchWork = 10
