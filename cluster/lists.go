@@ -38,6 +38,11 @@ func (n *Node) readIndexed(ctx context.Context, l Level, read func() error) erro
 	if err := n.catchUp(ctx, l); err != nil {
 		return err
 	}
+	if l == Local { // starting a build needs a leader, for which a local read must not wait long
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, indexWait)
+		defer cancel()
+	}
 	for end := time.Now().Add(indexWait); ; {
 		var missing *fsm.IndexError
 		if err := read(); !errors.As(err, &missing) || ctx.Err() != nil || time.Now().After(end) {

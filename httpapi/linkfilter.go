@@ -85,7 +85,7 @@ func (s *Server) keyOfShortURL(word string, r *http.Request) (key string, ok boo
 	if end := strings.IndexAny(word, "?#"); end >= 0 {
 		word = word[:end]
 	}
-	if _, rest, ok := strings.Cut(word, "://"); ok {
+	if scheme, rest, ok := strings.Cut(word, "://"); ok && !strings.Contains(scheme, "/") {
 		word = rest
 	}
 	host, path, _ := strings.Cut(word, "/")

@@ -97,6 +97,8 @@ func TestListOrdersAndFilters(t *testing.T) {
 			"state=active": "ad", "state=expired": "b", "state=scheduled": "c", "state=used_up": "",
 			"q=spring+sale": "a", "search=spring+SALE": "ab", "search=spring+nope": "", "search=target.example/a": "abcd",
 			"search=https://kgs.example/b%3Fx=1": "b", "search=KGS.example/c&order=newest": "c", "search=node1.test:8080/d": "d",
+			"search=archive.example/2020/https://kgs.example/b": "",
+
 			"order=newest&created_since=" + b + "&created_before=" + d: "cb", "created_since=" + b + "&created_before=" + d: "bc",
 		} {
 			got := ""
@@ -130,6 +132,46 @@ func TestShlinkListsUseIndexes(t *testing.T) {
 				t.Errorf("tags %v: %v", tags, err)
 			}
 		}
+	})
+}
+
+func createMany(t *testing.T, n *cluster.Node, links int) {
+	t.Helper()
+	requests := make([]cluster.CreateRequest, links)
+	for i := range requests {
+		requests[i].Create = &pb.CreateLink{Alias: fmt.Sprint("link-", i), Link: &pb.Link{Url: "https://a.example/", Tags: []string{"many"}}}
+	}
+	for _, o := range n.CreateLinks(t.Context(), requests) {
+		if o.Err != nil {
+			t.Fatal(o.Err)
+		}
+	}
+}
+
+func TestShlinkCountsNarrowListsOfLargeClusters(t *testing.T) {
+	withListedNode(t, func(t *testing.T, n *listedNode) {
+		createMany(t, n.Node, 2100)
+		for _, query := range []string{"searchTerm=link", "searchTerm=link&tags[]=many"} {
+			got := n.send("GET", "/rest/v3/short-urls?orderBy=dateCreated-DESC&itemsPerPage=1&"+query, "").Body.String()
+			if !strings.Contains(got, `"totalItems":2100`) {
+				t.Errorf("%s: %s", query, got)
+			}
+		}
+	})
+}
+
+// Without a leader, nobody can build the index.
+func TestShlinkListsLocallyWithoutALeader(t *testing.T) {
+	specificationFor(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		createMany(t, c.Node("n1"), maxPage+1)
+		s := limitedServer(t, Config{Service: c.Node("n1"), BaseURL: base})
+		time.Sleep(3 * time.Second) // a node that has just started refuses all reads without a leader
+		c.Kill("n2")
+		c.Kill("n3")
+		send(t, s, "GET", "/rest/v3/short-urls?consistency=local", "").wantStatus(200)
+		send(t, s, "GET", "/rest/v3/short-urls?orderBy=dateCreated-DESC&consistency=local", "").wantStatus(200)
 	})
 }
 

@@ -243,6 +243,11 @@ func (f *listFilter) findIndexed(s *Server, w *walk, p pageNumber) (page []count
 	}
 	page, total, whole, indexErr := sorted.find(s, w, p)
 	if indexErr == nil {
+		if !whole && len(f.tags)+len(f.text) > 0 { // few enough may match to count them all, which is faster by key
+			unused.level, unused.counting = cluster.Local, true
+			_, counted, all, _ := sorted.find(s, &unused, pageNumber{page: 1}) // an error only ends the count
+			total, whole = max(total, counted), all
+		}
 		return page, total, whole, nil
 	}
 	w.end()
