@@ -86,10 +86,16 @@ func (m *Machine) continueLost(row *pb.Keyspace, floor uint64) *pb.Result {
 		refused.Code = pb.Code_INVALID_KEYSPACE
 		return refused
 	}
-	if len(m.state.Recoveries) > 0 {
-		floor = max(floor, adoptedMargin(true).of(size))
+	// A key space that was created after one recovery may have been lost in the next, so each adds a margin.
+	recoveries := uint64(len(m.state.Recoveries))
+	if !m.uses(5) {
+		recoveries = min(recoveries, 1)
 	}
-	beginAt(row, floor)
+	skipped := recoveries * adoptedMargin(true).of(size)
+	if skipped >= size {
+		return refuse(pb.Code_INVALID_KEYSPACE, "after %d recoveries, a new key space needs more than %d keys: choose longer ones", recoveries, recoveries*adoptMargin)
+	}
+	beginAt(row, max(floor, skipped))
 	return nil
 }
 

@@ -169,6 +169,22 @@ func TestKeyspaceThatWasLost(t *testing.T) {
 	noneAgain(t, slices.Clone(lost.keysOf("coupons", &pb.Result{Grants: []*pb.Grant{{Count: 100_000, Space: 0}}})), d.issue("vouchers", 100_000))
 }
 
+func TestKeyspaceThatWasLostInALaterRecovery(t *testing.T) {
+	create := createKeyspace(&pb.Keyspace{Name: "coupons", Alphabet: "0123456789", Length: 6, Prefix: "C-", PermutationKey: bytes.Repeat([]byte{1}, 32)})
+	after := func(recoveries int) *driver {
+		d := newDriver(t)
+		for range recoveries {
+			d.ok(recoverWith())
+		}
+		return d
+	}
+	lost, d := after(1), after(2)
+	lost.ok(create)
+	d.ok(create)
+	noneAgain(t, lost.issue("coupons", 1000), d.issue("coupons", 1000))
+	after(10).refused(pb.Code_INVALID_KEYSPACE, create)
+}
+
 // A lost key space had grown. It can be created again in its original or in its latest form. The keys of each
 // length are at the same positions.
 func TestGrownKeyspaceThatWasLost(t *testing.T) {

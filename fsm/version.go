@@ -26,7 +26,8 @@ import (
 //	4  ReadmitNode; barred nodes; key spaces that require receipts; receipts with which
 //	   anybody can create links; links with keys such as 1 and a.b, see isShortOrDotted
 //	5  restore jobs: BeginRestore, AbortRestore;
-//	   BuildIndex; links have versions, on which changes can depend
+//	   BuildIndex; links have versions, on which changes can depend; a new key space
+//	   skips keys for each recovery
 //
 // A new command, a new field of a command or a changed effect needs a new version, unless the newest one has
 // not been released yet. Add it to this list and to [Needs], and make a changed effect depend on

@@ -93,10 +93,11 @@ func beyondAll(floor uint64, lengths, all []*Space) bool {
 // lost returns the number of positions that a new key space must not issue, because a lost one
 // may have had the same keys.
 func (m *Model) lost(s keyspace.Space, floor uint64) uint64 {
-	if len(m.State.Recoveries) > 0 {
-		floor = max(floor, min(adoptMargin, s.Size()/widened(true)))
+	recoveries := uint64(len(m.State.Recoveries))
+	if m.State.Version < 5 {
+		recoveries = min(recoveries, 1)
 	}
-	return floor
+	return max(floor, recoveries*min(adoptMargin, s.Size()/widened(true)))
 }
 
 func permutationKey(first *Space, s keyspace.Space) []byte {

@@ -207,8 +207,9 @@ func (s *sharer) list(p *process) {
 	}
 	s.links.mu.Unlock()
 	listed, limit := map[string]shared{}, 1+s.random.IntN(50)
+	order := []string{"key", "newest"}[limit%2] // those in which links keep their places
 	for cursor := ""; ; {
-		a := s.w.send(p, request{method: http.MethodGet, path: fmt.Sprintf("/v1/links?tag=%s&limit=%d&cursor=%s", tag, limit, cursor), timeout: patience})
+		a := s.w.send(p, request{method: http.MethodGet, path: fmt.Sprintf("/v1/links?order=%s&tag=%s&limit=%d&cursor=%s", order, tag, limit, cursor), timeout: patience})
 		var page struct {
 			Links []shared
 			Next  string `json:"next_cursor"`
@@ -243,7 +244,8 @@ func (s *sharer) list(p *process) {
 // views are what else there is to read; none may fail for an inner reason.
 var views = []string{"/KEY+", "/KEY/qr", "/v1/links/KEY", "/v1/links/KEY/stats", "/v1/links?q=shared&limit=5", "/v1/keys/KEY",
 	"/v1/keyspaces/default", "/v1/keyspaces/default/used?limit=5", "/v1/keyspaces/default/unused?limit=5", "/v1/cluster", "/metrics",
-	"/rest/v3/short-urls?itemsPerPage=5", "/rest/v3/short-urls/KEY", "/rest/v3/tags"}
+	"/rest/v3/short-urls?itemsPerPage=5", "/rest/v3/short-urls/KEY", "/rest/v3/tags",
+	"/v1/links?order=visits&limit=5", "/v1/links?order=updated&limit=5", "/v1/tags"}
 
 func (s *sharer) look(p *process, link *sharedLink) {
 	path := strings.ReplaceAll(views[s.random.IntN(len(views))], "KEY", link.key)
