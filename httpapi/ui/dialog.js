@@ -1,6 +1,7 @@
 // Modal dialogs. Each one exists only while it is open.
 import { button, h, put } from "./dom.js";
 import { busy, fault } from "./forms.js";
+import { toast } from "./notify.js";
 
 // ask opens a dialog with a form. On submit it runs work(dialog), and shows its error or closes. work may return
 // the element to focus then, or false to keep the dialog open. The form cannot be submitted until prepare(dialog) is done.
@@ -20,6 +21,7 @@ export function ask({ title, body, action, danger = false, prepare, work }) {
     report: (text) => put(status, text),
     // finish leaves the dialog open with a result that the user should read.
     finish(text) {
+      if (!el.open) toast(text);
       put(status, text);
       put(cancel, "Close");
       cancel.focus();
@@ -34,7 +36,10 @@ export function ask({ title, body, action, danger = false, prepare, work }) {
   form.onsubmit = (event) => {
     event.preventDefault();
     busy(form, async () => {
-      const next = await work(dialog);
+      const next = await work(dialog).catch((error) => {
+        if (!el.open && error !== closed.signal.reason) toast(error.message); // nobody sees the form any more
+        throw error;
+      });
       if (next === false || !el.open) return;
       el.close();
       next?.focus();

@@ -171,7 +171,10 @@ function reveal() {
 }
 
 async function main() {
-  $("token").value = token.get();
+  const showToken = () => { $("token").value = token.get(); };
+  showToken();
+  token.onChange(showToken);
+  addEventListener("pageshow", showToken); // Back can restore the page after the token was forgotten
   $("token").addEventListener("input", () => token.set($("token").value));
   const response = await fetch("openapi.json");
   if (!response.ok) throw new Error(`openapi.json: ${response.status}`);

@@ -3,8 +3,10 @@ import { csvRows, splitTags, unmarkText, unmarkURL } from "./csv.js";
 import { exportColumns } from "./export.js";
 import { withScheme } from "./link-fields.js";
 import { mistake } from "./problem.js";
+import { isMangled, truthOf } from "./spreadsheet.js";
 
 const mostMegabytes = 32;
+const mostTitleLines = 20; // above the header
 const useCommand = "“kgs links import” reads larger files and more formats.";
 
 // The names that the column of each field can have. The first one that a file has wins.
@@ -32,18 +34,22 @@ export async function readFile(file) {
   if (!lines.length) throw new Error("The file is empty.");
   const first = lines[0].content;
   if (/^\{.*\}$/.test(first)) return readJSONLines(lines);
-  if (!/^https?:\/\//i.test(withScheme(first))) return readTable(text, first);
-  if (lines.filter(({ content }) => /[,;|\t]/.test(content)).length > lines.length / 2) {
+  if (!/^https?:\/\//i.test(withScheme(unquoted(first)))) return readTable(text);
+  if (lines.filter(({ content }) => content === unquoted(content) && /[,;|\t]/.test(content)).length > lines.length / 2) {
     throw new Error("The file looks like a table without a header. Add a first line that names the columns, such as url,title.");
   }
-  return { ignored: [], rows: lines.map(({ line, content }) => ({ line, link: { url: withScheme(content) } })) };
+  return { ignored: [], rows: lines.map(({ line, content }) => ({ line, link: { url: withScheme(unquoted(content)) } })) };
 }
+
+// Spreadsheets quote a URL that has a comma.
+const unquoted = (line) => line.replace(/^"([^"]*)"$/, "$1");
 
 async function decode(file) {
   if (file.size > mostMegabytes * 2 ** 20) throw new Error(`The file has more than ${mostMegabytes} MiB. ${useCommand}`);
-  const bytes = await file.arrayBuffer();
+  const bytes = new Uint8Array(await file.arrayBuffer());
+  const encoding = { 0xfffe: "utf-16le", 0xfeff: "utf-16be" }[(bytes[0] << 8) | bytes[1]] ?? "utf-8";
   try {
-    return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
     throw new Error("The file is not text in UTF-8. In a spreadsheet, save it as “CSV UTF-8”.");
   }
@@ -60,9 +66,21 @@ function readJSONLines(lines) {
   return { ignored: [...ignored], rows };
 }
 
-function readTable(text, first) {
-  const table = csvRows(text, /[,;\t]/.exec(first)?.[0] ?? ",");
-  const names = table.next().value?.cells ?? [];
+// findHeader returns the first row that names a column of URLs, and the table below it.
+function findHeader(text, separator) {
+  const table = csvRows(text, separator);
+  try {
+    for (let row; (row = table.next().value) && row.line <= mostTitleLines + 1;) {
+      const isData = row.cells.some((cell) => cell.includes("://"));
+      if (!isData && row.cells.some((cell) => columnNames.url.includes(normalName(cell)))) return { ...row, table };
+    }
+  } catch { /* the quotes do not fit this separator */ }
+  return null;
+}
+
+function readTable(text) {
+  const headers = [",", ";", "\t"].map((separator) => findHeader(text, separator)).filter(Boolean);
+  const { cells: names = [], table } = headers.sort((a, b) => a.line - b.line)[0] ?? {};
   const { pick, ignored } = columnsOf(names);
   const own = names.includes("key") && names.includes("url"); // kgs wrote the file, so every character counts
   const rows = Array.from(table, ({ line, cells }) => attempt(line, () => {
@@ -81,9 +99,11 @@ function attempt(line, read) {
   }
 }
 
+const normalName = (name) => name.toLowerCase().replace(/[\s_-]/g, "");
+
 // columnsOf returns the names that it does not know, and a function that picks the fields from the values of a row.
 function columnsOf(names) {
-  const normal = names.map((name) => name.toLowerCase().replace(/[\s_-]/g, ""));
+  const normal = names.map(normalName);
   const fields = new Map(); // by column
   for (const [field, known] of Object.entries(columnNames)) {
     const at = known.map((name) => normal.indexOf(name)).find((i) => i >= 0 && !fields.has(i));
@@ -96,7 +116,7 @@ function columnsOf(names) {
   };
 }
 
-const isSet = (value) => !/^(|0|f|false|n|no)$/i.test(value ?? "");
+const isSet = (value) => truthOf(value) !== false;
 
 // linkOf refuses links that did not redirect for everybody, because the import would open them.
 function linkOf(row) {
@@ -104,17 +124,23 @@ function linkOf(row) {
   const link = {
     url: withScheme(row.url), alias: aliasOf(row), title: row.title, tags: row.tags?.length && row.tags,
     redirect: number(row, "redirect"), max_visits: number(row, "max_visits"),
-    expires_at: time(row, "expires_at"), not_before: time(row, "not_before"), forward_query: isSet(row.forward_query),
+    expires_at: time(row, "expires_at"), not_before: time(row, "not_before"), forward_query: truth(row, "forward_query"),
   };
   if (link.max_visits && Number(row.visits) >= link.max_visits) throw new Error("The link has reached its visit limit");
   return Object.fromEntries(Object.entries(link).filter(([, value]) => value));
 }
 
-// aliasOf prefers the short URL if a spreadsheet may have turned a key such as 00123 or 1e5 into a number.
+// aliasOf prefers the short URL if a spreadsheet may have changed a key such as 00123 or dec1.
 function aliasOf({ alias, custom, short }) {
   const code = String(alias ?? "").replace(/^'/, "");
-  const fromURL = (custom || short)?.split("/").at(-1);
-  return fromURL && /^(true|false|[\d.,e+-]*)$/i.test(code) ? fromURL : code;
+  const fromURL = (custom || short)?.replace(/(?<=[^/]\/[^/]+)\/$/, "").split("/").at(-1);
+  return fromURL && (!code || isMangled(code, fromURL)) ? fromURL : code;
+}
+
+function truth(row, field) {
+  const value = truthOf(row[field]);
+  if (value === undefined) throw mistake(field, `write “${row[field]}” as true or false`);
+  return value;
 }
 
 function number(row, field) {

@@ -21,9 +21,10 @@ export function importLinks(done) {
       h("small", {}, "One URL per line, an export of kgs, or CSV with a header such as url, alias, title, tags.")),
     h("label", { className: "check" }, keep, "Keep the keys and aliases in the file"), preview);
   let reading = null; // a promise of the file's rows
-  file.onchange = async () => {
-    reading = file.files[0] && readFile(file.files[0]);
-    put(preview, await reading?.then(describe, (error) => error.message) ?? "");
+  file.onchange = file.oncancel = async () => { // choosing a corrected file of the same name counts as cancel
+    const chosen = (reading = file.files[0] && readFile(file.files[0]));
+    const text = await chosen?.then(describe, (error) => error.message);
+    if (chosen === reading) put(preview, text ?? "");
   };
   ask({
     title: "Import links",

@@ -37,6 +37,7 @@ export function deleteLinks({ filter, amount }, done) {
     const progress = () => dialog.report(`Counting: ${plural(sum.count, "link")}…`);
     progress();
     await runSteps(path, { ...orAll(filter), dry_run: true }, sum, { signal: dialog.signal, progress });
+    if (dialog.signal.aborted) return;
     if (!sum.count) return dialog.finish(`There is nothing to delete. ${leftOut(sum)}`);
     filter = { ...filter, created_before: new Date(sum.newest + 1).toISOString() };
     dialog.report(`${plural(sum.count, "link")} will be deleted. ${leftOut(sum)}`);

@@ -17,10 +17,11 @@ onSubmit($("create"), async (form) => {
   const url = withScheme(form.get("url").trim());
   if (!url) throw mistake("url", "paste the address that you want to shorten");
   const link = await call("POST", "v1/links", { url, ...options.changes() });
-  $("create").reset();
+  const input = $("create").elements.url;
+  if (input.value === form.get("url")) input.value = ""; // otherwise it is the next URL already
   options.show({});
   reveal(false);
-  $("create").elements.url.focus();
+  input.focus();
   toast(`Created ${bare(link.short_url)}`);
   showNew(link);
 });

@@ -18,6 +18,7 @@ let query = null; // {filter, order}
 let cursors = []; // of the pages after the first, up to the current one
 let page = { links: [] }; // as firstPage returns it
 let status = "loading"; // or "ready", or "failed"
+let rowsOf = null; // the query that the rows on the screen answer
 let pinned = []; // new links, which are at the top in any order until the list is read again
 let created = null; // the link that showNew passes to showLinks
 const selection = new Selection(draw, restart);
@@ -60,12 +61,20 @@ async function load(signal) {
     page.obstacle = error.code === "index_building" ? error : null;
     fault($("links-fault"), page.obstacle ? null : error);
   }
-  draw();
+  drawAnswer();
 }
 
 function partial(links) {
   if (status === "ready") return;
   page.links = links;
+  drawAnswer();
+}
+
+// The rows of the previous query stay while the next one loads. If they were selected meanwhile, an action would
+// change links that are no longer shown.
+function drawAnswer() {
+  if (rowsOf !== query) selection.clear();
+  rowsOf = query;
   draw();
 }
 

@@ -72,3 +72,50 @@ func TestRareAnswers(t *testing.T) {
 	p.fill("[name=search]", "fails")
 	p.lists("#link-count, #links-fault, #link-list .name", "|Refused")
 }
+
+// The user goes on while an answer is on its way.
+func TestLateAnswers(t *testing.T) {
+	node := single(t)
+	seed(t, node, 3)
+	p := open(t, 1280, node.URL+"/ui/#links?order=key")
+	p.lists("#link-count", "3 links")
+	meanwhile := func(request string, start func(), js string) {
+		t.Helper()
+		p.run("window.release = null")
+		p.intercept(`if (!release && (options.method + url).includes("` + request + `")) await new Promise((go) => { release = go; })`)
+		start()
+		p.until("release")
+		p.run(js + "; release()")
+		p.until(`!$("#progress")`)
+	}
+
+	meanwhile("search=", func() { p.fill("[name=search]", "k001") }, `$("#select-page").click()`)
+	if evaluate[bool](p, `!!$("#bulk")`) {
+		t.Errorf("the search found %s, with %s", p.text("#link-count"), p.text("#selected"))
+	}
+
+	p.act("k001", "Edit")
+	command(t, node, "", "links", "update", "k001", "--title", "Theirs")
+	p.run(`window.said = "";
+		const toast = document.getElementById("toast");
+		new MutationObserver(() => { said += toast.textContent; }).observe(toast, { childList: true })`)
+	meanwhile("PATCH", func() { p.enter("dialog [name=title]", "Mine") }, `$("dialog").close()`)
+	if !evaluate[bool](p, `said.includes("Not saved")`) {
+		t.Error("an edit failed silently after its dialog was closed")
+	}
+
+	meanwhile("batch", func() {
+		p.click("#files")
+		p.choose("#menu", "Import")
+		p.upload(tempFile(t, "go.dev"))
+		p.click("dialog .primary")
+	}, `$("dialog").close()`)
+	if !evaluate[bool](p, `said.includes("Imported 1 link")`) {
+		t.Error("a cancelled import did not say what it had created")
+	}
+
+	meanwhile("POST", func() { p.enter("#create [name=url]", "go.dev/1") }, `$("#create [name=url]").value = "go.dev/2"`)
+	if got := evaluate[string](p, `$("#create [name=url]").value`); got != "go.dev/2" {
+		t.Errorf("the next URL became %q", got)
+	}
+}

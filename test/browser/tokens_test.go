@@ -70,6 +70,9 @@ func TestTokens(t *testing.T) {
 	p.signIn(admin, "admin")
 	other := openTab(t, p.ctx, 1280, node.URL+"/ui/")
 	other.shows("#role", "admin")
+	docs := openTab(t, p.ctx, 1280, node.URL+"/docs")
+	docs.until(`document.getElementById("token").value`)
 	other.signOut()
+	docs.until(`!document.getElementById("token").value`)
 	p.until(`$("#sign-in") && localStorage.length === 0`)
 }

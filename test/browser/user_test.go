@@ -60,7 +60,8 @@ func (p *page) clickOn(element string, options ...chromedp.MouseOption) {
 		el.scrollIntoView({ block: "nearest" });
 		const { x, y, width, height } = el.getBoundingClientRect();
 		window.point = [x + width / 2, y + height / 2];
-		return !$("#progress") && el.contains(document.elementFromPoint(...point));
+		const sorting = $("#links-notice")?.textContent.includes("%"); // the page polls until the index is built
+		return !$("#progress") && !sorting && el.contains(document.elementFromPoint(...point));
 	})(` + element + `)`)
 	point := evaluate[[]float64](p, "point")
 	p.do(chromedp.MouseClickXY(point[0], point[1], options...))
