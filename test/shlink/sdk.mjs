@@ -117,10 +117,17 @@ async function refusals() {
   assert.equal((await of(process.env.KGS_READER).getShortUrl(id)).shortCode, 'my-slug');
   for (const call of [
     () => first.getShortUrlVisits(id), () => first.getTagVisits('odd'), () => first.getDomainVisits('DEFAULT'), () => first.getOrphanVisits(),
-    () => second.getNonOrphanVisits(), () => second.deleteShortUrlVisits(id), () => second.deleteOrphanVisits(), () => second.deleteTags(['odd']),
-    () => second.editTag({ oldName: 'odd', newName: 'x' }), () => first.setShortUrlRedirectRules(id, { redirectRules: [] }),
+    () => second.getNonOrphanVisits(), () => second.deleteShortUrlVisits(id), () => second.deleteOrphanVisits(),
+    () => first.setShortUrlRedirectRules(id, { redirectRules: [] }),
     () => first.editDomainRedirects({ domain: 'DEFAULT', regular404Redirect: null }),
   ]) await notHere(call());
+}
+
+async function tags() {
+  await second.editTag({ oldName: 'odd', newName: 'uneven' });
+  await second.deleteTags(['even', 'old']);
+  assert.deepEqual((await first.listTags()).data, ['list', 'uneven']);
+  assert.equal((await first.listShortUrls({ tags: ['uneven'] })).data.length, 6);
 }
 
 // The leader dies in the meantime. Clients of the other nodes see no error.
@@ -148,7 +155,7 @@ async function failover() {
   console.log(`${made.length} short URLs, ${after} of them after the leader's death`);
 }
 
-for (const part of [links, lists, refusals, failover]) {
+for (const part of [links, lists, refusals, tags, failover]) {
   await part();
   console.log(`${part.name}: ok`);
 }

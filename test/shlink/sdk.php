@@ -122,11 +122,13 @@ foreach ([
     fn () => $visits->listShortUrlVisitsWithFilter(ShortUrlIdentifier::fromShortUrl($made), VisitsFilter::create()->excludingBots()), fn () => $visits->listTagVisits('list'),
     fn () => $visits->listOrphanVisits(), fn () => $visits->listNonOrphanVisits(), fn () => $visits->listDefaultDomainVisits(),
     fn () => $visits->deleteOrphanVisits(), fn () => $visits->deleteShortUrlVisits(ShortUrlIdentifier::fromShortUrl($made)),
-    fn () => $tags->deleteTags('list', 'some'), fn () => $tags->renameTag(TagRenaming::fromOldNameAndNewName('list', 'lists')),
     fn () => $domains->configureDomainRedirects(DomainRedirectsConfig::forDomain('DEFAULT')->removingBaseUrlRedirect()),
     fn () => $rules->setShortUrlRedirectRules(ShortUrlIdentifier::fromShortUrl($made), SetRedirectRules::fromScratch()),
 ] as $call) {
     $e = fails(HttpException::class, $call);
     same([501, true], [$e->status, $e->detail !== '']);
 }
+$tags->renameTag(TagRenaming::fromOldNameAndNewName('list', 'lists'));
+$tags->deleteTags('some', 'third');
+same(['lists'], $tags->listTags());
 echo "ok\n";
