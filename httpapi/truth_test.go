@@ -93,7 +93,7 @@ func (c change) try(t *testing.T, method, header string) {
 	node := &fakenode.Node{Name: "n1", Idempotent: true, Stored: map[string]*pb.Link{"abc": {Url: "https://b.example/"}},
 		Spaces: []cluster.KeyspaceStats{{Name: "vouchers"}}}
 	node.Hook = func(ctx context.Context, call string) {
-		if call == "Visits" || call == "Link" || call == "Links" || call == "FindLinks" || call == "Status" {
+		if call == "Visits" || call == "Link" || call == "Links" || call == "FindLinks" || call == "Status" || call == "Counts" {
 			return
 		}
 		asked++

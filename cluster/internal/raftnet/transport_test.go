@@ -88,9 +88,9 @@ func TestTransportForgetsWhatWasGivenUp(t *testing.T) {
 		if err := leader.raft.LeadershipTransferToServer(raft.ServerID(other.id), raft.ServerAddress(other.id)).Error(); err != nil {
 			t.Fatal(err)
 		}
-		<-time.After(time.Hour)
+		<-time.After(5 * time.Minute)
 		if open := full.wire.Connections(); open > 4*poolSize {
-			t.Errorf("%d connections are open after an hour", open)
+			t.Errorf("%d connections are open after five minutes", open)
 		}
 		full.stable.Full.Store(0)
 		if _, err := r.converged(time.Minute); err != nil {
