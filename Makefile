@@ -70,6 +70,7 @@ api-check: ## fails if the exported Go API has an incompatible change since the 
 
 # Long tests that have nothing to race with.
 ONE_GOROUTINE := AgainstModel|TestReplicasAreEqual|TestChangesAreTheTable|TestRecoveryIssuesNoLostKey|TestOpenAPIIsWhatTheServerDoes
+ONE_GOROUTINE := $(ONE_GOROUTINE)|TestOneLinkAWord|TestURLs.*Indexed|TestBackupOfLongBlocklists|FuzzEntry|ThatWasLost|TestQuarantineKeepsPace
 
 race: export CGO_ENABLED = 1
 race: ## the tests of the packages with goroutines, under the race detector; needs a C compiler
