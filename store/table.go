@@ -26,9 +26,10 @@ const (
 	LinkVisits
 	Owners
 	LinkLists
+	Domains
 
 	internal  Table = 0 // the applied row, which belongs to the store
-	lastTable       = LinkLists
+	lastTable       = Domains
 )
 
 var tableNames = [...]string{
@@ -52,6 +53,7 @@ var tableNames = [...]string{
 	LinkVisits:        "link_visits",
 	Owners:            "owners",
 	LinkLists:         "link_lists",
+	Domains:           "domains",
 }
 
 func (t Table) String() string {

@@ -81,7 +81,11 @@ const (
 	// The key space requires the receipt of a taken key.
 	Code_RECEIPT_REQUIRED Code = 38
 	// The clocks of the leader and the caller differ.
-	Code_CLOCKS_DIFFER Code = 50
+	Code_CLOCKS_DIFFER    Code = 50
+	Code_DOMAIN_NOT_FOUND Code = 80
+	Code_DOMAIN_EXISTS    Code = 81
+	Code_DOMAIN_IN_USE    Code = 82
+	Code_TOO_MANY_DOMAINS Code = 83
 	// The link does not have the version that the command expects.
 	Code_LINK_CHANGED Code = 70
 )
@@ -129,6 +133,10 @@ var (
 		37: "ALIASES_NOT_CLAIMED",
 		38: "RECEIPT_REQUIRED",
 		50: "CLOCKS_DIFFER",
+		80: "DOMAIN_NOT_FOUND",
+		81: "DOMAIN_EXISTS",
+		82: "DOMAIN_IN_USE",
+		83: "TOO_MANY_DOMAINS",
 		70: "LINK_CHANGED",
 	}
 	Code_value = map[string]int32{
@@ -172,6 +180,10 @@ var (
 		"ALIASES_NOT_CLAIMED":  37,
 		"RECEIPT_REQUIRED":     38,
 		"CLOCKS_DIFFER":        50,
+		"DOMAIN_NOT_FOUND":     80,
+		"DOMAIN_EXISTS":        81,
+		"DOMAIN_IN_USE":        82,
+		"TOO_MANY_DOMAINS":     83,
 		"LINK_CHANGED":         70,
 	}
 )
@@ -265,7 +277,7 @@ func (x RestoreJob_Failure) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RestoreJob_Failure.Descriptor instead.
 func (RestoreJob_Failure) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24, 0}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26, 0}
 }
 
 // Entry is the data of one raft log entry. It contains all commands that arrived while the previous entry was
@@ -398,6 +410,8 @@ type Command struct {
 	//	*Command_SetClock
 	//	*Command_RequireTokens
 	//	*Command_ReadmitNode
+	//	*Command_PutDomain
+	//	*Command_DeleteDomain
 	//	*Command_BuildIndex
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
@@ -696,6 +710,24 @@ func (x *Command) GetReadmitNode() *ReadmitNode {
 	return nil
 }
 
+func (x *Command) GetPutDomain() *PutDomain {
+	if x != nil {
+		if x, ok := x.Op.(*Command_PutDomain); ok {
+			return x.PutDomain
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetDeleteDomain() *DeleteDomain {
+	if x != nil {
+		if x, ok := x.Op.(*Command_DeleteDomain); ok {
+			return x.DeleteDomain
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetBuildIndex() *BuildIndex {
 	if x != nil {
 		if x, ok := x.Op.(*Command_BuildIndex); ok {
@@ -813,6 +845,14 @@ type Command_ReadmitNode struct {
 	ReadmitNode *ReadmitNode `protobuf:"bytes,53,opt,name=readmit_node,json=readmitNode,proto3,oneof"`
 }
 
+type Command_PutDomain struct {
+	PutDomain *PutDomain `protobuf:"bytes,80,opt,name=put_domain,json=putDomain,proto3,oneof"`
+}
+
+type Command_DeleteDomain struct {
+	DeleteDomain *DeleteDomain `protobuf:"bytes,81,opt,name=delete_domain,json=deleteDomain,proto3,oneof"`
+}
+
 type Command_BuildIndex struct {
 	BuildIndex *BuildIndex `protobuf:"bytes,70,opt,name=build_index,json=buildIndex,proto3,oneof"`
 }
@@ -868,6 +908,10 @@ func (*Command_SetClock) isCommand_Op() {}
 func (*Command_RequireTokens) isCommand_Op() {}
 
 func (*Command_ReadmitNode) isCommand_Op() {}
+
+func (*Command_PutDomain) isCommand_Op() {}
+
+func (*Command_DeleteDomain) isCommand_Op() {}
 
 func (*Command_BuildIndex) isCommand_Op() {}
 
@@ -1506,7 +1550,9 @@ type CreateLink struct {
 	MaxLinks uint64 `protobuf:"varint,9,opt,name=max_links,json=maxLinks,proto3" json:"max_links,omitempty"`
 	// Used with taken_key: the sealed receipt that came with the key. It is checked if it is set, or if the key
 	// space requires it.
-	Receipt       []byte `protobuf:"bytes,10,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	Receipt []byte `protobuf:"bytes,10,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	// Domain of the link; "" is the default domain.
+	Domain        string `protobuf:"bytes,80,opt,name=domain,proto3" json:"domain,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1609,6 +1655,13 @@ func (x *CreateLink) GetReceipt() []byte {
 		return x.Receipt
 	}
 	return nil
+}
+
+func (x *CreateLink) GetDomain() string {
+	if x != nil {
+		return x.Domain
+	}
+	return ""
 }
 
 // GeneratedKey is a key from the leader's buffer, with its position and its lease.
@@ -2078,6 +2131,130 @@ func (x *BuildIndex) GetIndex() uint32 {
 	return 0
 }
 
+// PutDomain adds a domain, or changes the fields that are set.
+type PutDomain struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The domain must be new. Otherwise it must exist.
+	Create bool `protobuf:"varint,2,opt,name=create,proto3" json:"create,omitempty"`
+	// As in Domain.
+	RootUrl        *string `protobuf:"bytes,3,opt,name=root_url,json=rootUrl,proto3,oneof" json:"root_url,omitempty"`
+	UnknownKeyUrl  *string `protobuf:"bytes,4,opt,name=unknown_key_url,json=unknownKeyUrl,proto3,oneof" json:"unknown_key_url,omitempty"`
+	UnknownPathUrl *string `protobuf:"bytes,5,opt,name=unknown_path_url,json=unknownPathUrl,proto3,oneof" json:"unknown_path_url,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *PutDomain) Reset() {
+	*x = PutDomain{}
+	mi := &file_fsm_pb_command_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutDomain) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutDomain) ProtoMessage() {}
+
+func (x *PutDomain) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_command_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutDomain.ProtoReflect.Descriptor instead.
+func (*PutDomain) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *PutDomain) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *PutDomain) GetCreate() bool {
+	if x != nil {
+		return x.Create
+	}
+	return false
+}
+
+func (x *PutDomain) GetRootUrl() string {
+	if x != nil && x.RootUrl != nil {
+		return *x.RootUrl
+	}
+	return ""
+}
+
+func (x *PutDomain) GetUnknownKeyUrl() string {
+	if x != nil && x.UnknownKeyUrl != nil {
+		return *x.UnknownKeyUrl
+	}
+	return ""
+}
+
+func (x *PutDomain) GetUnknownPathUrl() string {
+	if x != nil && x.UnknownPathUrl != nil {
+		return *x.UnknownPathUrl
+	}
+	return ""
+}
+
+// DeleteDomain deletes a domain that has neither links nor tokens.
+type DeleteDomain struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteDomain) Reset() {
+	*x = DeleteDomain{}
+	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteDomain) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteDomain) ProtoMessage() {}
+
+func (x *DeleteDomain) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteDomain.ProtoReflect.Descriptor instead.
+func (*DeleteDomain) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *DeleteDomain) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
 // StageBackup adds one part to the staged backup. It changes nothing else.
 type StageBackup struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2094,7 +2271,7 @@ type StageBackup struct {
 
 func (x *StageBackup) Reset() {
 	*x = StageBackup{}
-	mi := &file_fsm_pb_command_proto_msgTypes[20]
+	mi := &file_fsm_pb_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2106,7 +2283,7 @@ func (x *StageBackup) String() string {
 func (*StageBackup) ProtoMessage() {}
 
 func (x *StageBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[20]
+	mi := &file_fsm_pb_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2119,7 +2296,7 @@ func (x *StageBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StageBackup.ProtoReflect.Descriptor instead.
 func (*StageBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{20}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *StageBackup) GetRestore() string {
@@ -2177,7 +2354,7 @@ type BeginRestore struct {
 
 func (x *BeginRestore) Reset() {
 	*x = BeginRestore{}
-	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	mi := &file_fsm_pb_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2189,7 +2366,7 @@ func (x *BeginRestore) String() string {
 func (*BeginRestore) ProtoMessage() {}
 
 func (x *BeginRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	mi := &file_fsm_pb_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2202,7 +2379,7 @@ func (x *BeginRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginRestore.ProtoReflect.Descriptor instead.
 func (*BeginRestore) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{21}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *BeginRestore) GetRestore() string {
@@ -2280,7 +2457,7 @@ type AbortRestore struct {
 
 func (x *AbortRestore) Reset() {
 	*x = AbortRestore{}
-	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	mi := &file_fsm_pb_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2292,7 +2469,7 @@ func (x *AbortRestore) String() string {
 func (*AbortRestore) ProtoMessage() {}
 
 func (x *AbortRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	mi := &file_fsm_pb_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2305,7 +2482,7 @@ func (x *AbortRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortRestore.ProtoReflect.Descriptor instead.
 func (*AbortRestore) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{22}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *AbortRestore) GetRestore() string {
@@ -2339,7 +2516,7 @@ type RestoreJobs struct {
 
 func (x *RestoreJobs) Reset() {
 	*x = RestoreJobs{}
-	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	mi := &file_fsm_pb_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2351,7 +2528,7 @@ func (x *RestoreJobs) String() string {
 func (*RestoreJobs) ProtoMessage() {}
 
 func (x *RestoreJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	mi := &file_fsm_pb_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2364,7 +2541,7 @@ func (x *RestoreJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreJobs.ProtoReflect.Descriptor instead.
 func (*RestoreJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{23}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RestoreJobs) GetJobs() []*RestoreJob {
@@ -2397,7 +2574,7 @@ type RestoreJob struct {
 
 func (x *RestoreJob) Reset() {
 	*x = RestoreJob{}
-	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	mi := &file_fsm_pb_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2409,7 +2586,7 @@ func (x *RestoreJob) String() string {
 func (*RestoreJob) ProtoMessage() {}
 
 func (x *RestoreJob) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	mi := &file_fsm_pb_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2422,7 +2599,7 @@ func (x *RestoreJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreJob.ProtoReflect.Descriptor instead.
 func (*RestoreJob) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RestoreJob) GetRequest() *BeginRestore {
@@ -2523,7 +2700,7 @@ type RestoreBackup struct {
 
 func (x *RestoreBackup) Reset() {
 	*x = RestoreBackup{}
-	mi := &file_fsm_pb_command_proto_msgTypes[25]
+	mi := &file_fsm_pb_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2535,7 +2712,7 @@ func (x *RestoreBackup) String() string {
 func (*RestoreBackup) ProtoMessage() {}
 
 func (x *RestoreBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[25]
+	mi := &file_fsm_pb_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2548,7 +2725,7 @@ func (x *RestoreBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreBackup.ProtoReflect.Descriptor instead.
 func (*RestoreBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{25}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RestoreBackup) GetRestore() string {
@@ -2605,7 +2782,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_command_proto_msgTypes[26]
+	mi := &file_fsm_pb_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2617,7 +2794,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[26]
+	mi := &file_fsm_pb_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2630,7 +2807,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Floor) GetKeyspace() string {
@@ -2660,13 +2837,14 @@ type CreateToken struct {
 	Ttl int64 `protobuf:"varint,5,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	// As in Token.
 	MaxLinks      uint64 `protobuf:"varint,6,opt,name=max_links,json=maxLinks,proto3" json:"max_links,omitempty"`
+	Domain        string `protobuf:"bytes,80,opt,name=domain,proto3" json:"domain,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_fsm_pb_command_proto_msgTypes[27]
+	mi := &file_fsm_pb_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2678,7 +2856,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[27]
+	mi := &file_fsm_pb_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2691,7 +2869,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *CreateToken) GetId() string {
@@ -2736,6 +2914,13 @@ func (x *CreateToken) GetMaxLinks() uint64 {
 	return 0
 }
 
+func (x *CreateToken) GetDomain() string {
+	if x != nil {
+		return x.Domain
+	}
+	return ""
+}
+
 type RevokeToken struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -2745,7 +2930,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_fsm_pb_command_proto_msgTypes[28]
+	mi := &file_fsm_pb_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2757,7 +2942,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[28]
+	mi := &file_fsm_pb_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2770,7 +2955,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RevokeToken) GetId() string {
@@ -2798,7 +2983,7 @@ type RecoverCluster struct {
 
 func (x *RecoverCluster) Reset() {
 	*x = RecoverCluster{}
-	mi := &file_fsm_pb_command_proto_msgTypes[29]
+	mi := &file_fsm_pb_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2810,7 +2995,7 @@ func (x *RecoverCluster) String() string {
 func (*RecoverCluster) ProtoMessage() {}
 
 func (x *RecoverCluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[29]
+	mi := &file_fsm_pb_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2823,7 +3008,7 @@ func (x *RecoverCluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCluster.ProtoReflect.Descriptor instead.
 func (*RecoverCluster) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{29}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RecoverCluster) GetNode() *Node {
@@ -2874,7 +3059,7 @@ type CreateKeyspace struct {
 
 func (x *CreateKeyspace) Reset() {
 	*x = CreateKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[30]
+	mi := &file_fsm_pb_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2886,7 +3071,7 @@ func (x *CreateKeyspace) String() string {
 func (*CreateKeyspace) ProtoMessage() {}
 
 func (x *CreateKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[30]
+	mi := &file_fsm_pb_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2899,7 +3084,7 @@ func (x *CreateKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKeyspace.ProtoReflect.Descriptor instead.
 func (*CreateKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *CreateKeyspace) GetKeyspace() *Keyspace {
@@ -2927,7 +3112,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_fsm_pb_command_proto_msgTypes[31]
+	mi := &file_fsm_pb_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2939,7 +3124,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[31]
+	mi := &file_fsm_pb_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2952,7 +3137,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -2972,7 +3157,7 @@ type RequireTokens struct {
 
 func (x *RequireTokens) Reset() {
 	*x = RequireTokens{}
-	mi := &file_fsm_pb_command_proto_msgTypes[32]
+	mi := &file_fsm_pb_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2984,7 +3169,7 @@ func (x *RequireTokens) String() string {
 func (*RequireTokens) ProtoMessage() {}
 
 func (x *RequireTokens) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[32]
+	mi := &file_fsm_pb_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2997,7 +3182,7 @@ func (x *RequireTokens) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequireTokens.ProtoReflect.Descriptor instead.
 func (*RequireTokens) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RequireTokens) GetRequired() bool {
@@ -3023,7 +3208,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_fsm_pb_command_proto_msgTypes[33]
+	mi := &file_fsm_pb_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3035,7 +3220,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[33]
+	mi := &file_fsm_pb_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3048,7 +3233,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{33}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *SetClock) GetTime() int64 {
@@ -3077,7 +3262,7 @@ type GrowKeyspace struct {
 
 func (x *GrowKeyspace) Reset() {
 	*x = GrowKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[34]
+	mi := &file_fsm_pb_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3089,7 +3274,7 @@ func (x *GrowKeyspace) String() string {
 func (*GrowKeyspace) ProtoMessage() {}
 
 func (x *GrowKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[34]
+	mi := &file_fsm_pb_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3102,7 +3287,7 @@ func (x *GrowKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrowKeyspace.ProtoReflect.Descriptor instead.
 func (*GrowKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{34}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *GrowKeyspace) GetKeyspace() string {
@@ -3131,7 +3316,7 @@ type UpdateKeyspace struct {
 
 func (x *UpdateKeyspace) Reset() {
 	*x = UpdateKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[35]
+	mi := &file_fsm_pb_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3143,7 +3328,7 @@ func (x *UpdateKeyspace) String() string {
 func (*UpdateKeyspace) ProtoMessage() {}
 
 func (x *UpdateKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[35]
+	mi := &file_fsm_pb_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3156,7 +3341,7 @@ func (x *UpdateKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateKeyspace.ProtoReflect.Descriptor instead.
 func (*UpdateKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{35}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *UpdateKeyspace) GetKeyspace() string {
@@ -3194,7 +3379,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_fsm_pb_command_proto_msgTypes[36]
+	mi := &file_fsm_pb_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3206,7 +3391,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[36]
+	mi := &file_fsm_pb_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3219,7 +3404,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{36}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Grant) GetLease() uint64 {
@@ -3275,6 +3460,8 @@ type Result struct {
 	Restore string `protobuf:"bytes,60,opt,name=restore,proto3" json:"restore,omitempty"`
 	// CreateToken: the row without its hash.
 	Token *Token `protobuf:"bytes,11,opt,name=token,proto3" json:"token,omitempty"`
+	// PutDomain, DeleteDomain: the row.
+	Domain *Domain `protobuf:"bytes,80,opt,name=domain,proto3" json:"domain,omitempty"`
 	// CreateKeyspace, GrowKeyspace, UpdateKeyspace: the row without its permutation key.
 	Keyspace *Keyspace `protobuf:"bytes,40,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
 	// CreateLink: the link already existed.
@@ -3287,7 +3474,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_command_proto_msgTypes[37]
+	mi := &file_fsm_pb_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3299,7 +3486,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[37]
+	mi := &file_fsm_pb_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3312,7 +3499,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{37}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Result) GetCode() Code {
@@ -3399,6 +3586,13 @@ func (x *Result) GetToken() *Token {
 	return nil
 }
 
+func (x *Result) GetDomain() *Domain {
+	if x != nil {
+		return x.Domain
+	}
+	return nil
+}
+
 func (x *Result) GetKeyspace() *Keyspace {
 	if x != nil {
 		return x.Keyspace
@@ -3435,7 +3629,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_fsm_pb_command_proto_msgTypes[38]
+	mi := &file_fsm_pb_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3447,7 +3641,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[38]
+	mi := &file_fsm_pb_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3460,7 +3654,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{38}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Restored) GetAdopted() bool {
@@ -3511,7 +3705,7 @@ type RestoredKeyspace struct {
 
 func (x *RestoredKeyspace) Reset() {
 	*x = RestoredKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[39]
+	mi := &file_fsm_pb_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3523,7 +3717,7 @@ func (x *RestoredKeyspace) String() string {
 func (*RestoredKeyspace) ProtoMessage() {}
 
 func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[39]
+	mi := &file_fsm_pb_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3536,7 +3730,7 @@ func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredKeyspace.ProtoReflect.Descriptor instead.
 func (*RestoredKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{39}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RestoredKeyspace) GetName() string {
@@ -3595,7 +3789,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vcheck_index\x18\x05 \x01(\x06R\n" +
 	"checkIndex\x12\x1f\n" +
 	"\vcheck_chain\x18\x06 \x01(\x06R\n" +
-	"checkChain\"\xf4\r\n" +
+	"checkChain\"\xed\x0e\n" +
 	"\aCommand\x12/\n" +
 	"\arequest\x18\x01 \x01(\v2\x15.kgs.fsm.v1.RequestIDR\arequest\x12<\n" +
 	"\vidempotency\x18\x02 \x01(\v2\x1a.kgs.fsm.v1.IdempotencyKeyR\vidempotency\x12\x14\n" +
@@ -3633,7 +3827,10 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\rraise_version\x182 \x01(\v2\x18.kgs.fsm.v1.RaiseVersionH\x00R\fraiseVersion\x123\n" +
 	"\tset_clock\x183 \x01(\v2\x14.kgs.fsm.v1.SetClockH\x00R\bsetClock\x12B\n" +
 	"\x0erequire_tokens\x184 \x01(\v2\x19.kgs.fsm.v1.RequireTokensH\x00R\rrequireTokens\x12<\n" +
-	"\freadmit_node\x185 \x01(\v2\x17.kgs.fsm.v1.ReadmitNodeH\x00R\vreadmitNode\x129\n" +
+	"\freadmit_node\x185 \x01(\v2\x17.kgs.fsm.v1.ReadmitNodeH\x00R\vreadmitNode\x126\n" +
+	"\n" +
+	"put_domain\x18P \x01(\v2\x15.kgs.fsm.v1.PutDomainH\x00R\tputDomain\x12?\n" +
+	"\rdelete_domain\x18Q \x01(\v2\x18.kgs.fsm.v1.DeleteDomainH\x00R\fdeleteDomain\x129\n" +
 	"\vbuild_index\x18F \x01(\v2\x16.kgs.fsm.v1.BuildIndexH\x00R\n" +
 	"buildIndexB\x04\n" +
 	"\x02op\"S\n" +
@@ -3680,7 +3877,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\areceipt\x18\x01 \x01(\fR\areceipt\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\tR\x04keys\x12\x0e\n" +
 	"\x02as\x18\x03 \x01(\tR\x02as\x12\x16\n" +
-	"\x06partly\x18\x04 \x01(\bR\x06partly\"\xc9\x02\n" +
+	"\x06partly\x18\x04 \x01(\bR\x06partly\"\xe1\x02\n" +
 	"\n" +
 	"CreateLink\x12\x14\n" +
 	"\x05alias\x18\x01 \x01(\tR\x05alias\x12\x1b\n" +
@@ -3694,7 +3891,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x03ttl\x18\b \x01(\x03R\x03ttl\x12\x1b\n" +
 	"\tmax_links\x18\t \x01(\x04R\bmaxLinks\x12\x18\n" +
 	"\areceipt\x18\n" +
-	" \x01(\fR\areceipt\"R\n" +
+	" \x01(\fR\areceipt\x12\x16\n" +
+	"\x06domain\x18P \x01(\tR\x06domain\"R\n" +
 	"\fGeneratedKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\x12\x14\n" +
@@ -3746,7 +3944,18 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\v_if_version\"\"\n" +
 	"\n" +
 	"BuildIndex\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\rR\x05index\"a\n" +
+	"\x05index\x18\x01 \x01(\rR\x05index\"\xe9\x01\n" +
+	"\tPutDomain\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06create\x18\x02 \x01(\bR\x06create\x12\x1e\n" +
+	"\broot_url\x18\x03 \x01(\tH\x00R\arootUrl\x88\x01\x01\x12+\n" +
+	"\x0funknown_key_url\x18\x04 \x01(\tH\x01R\runknownKeyUrl\x88\x01\x01\x12-\n" +
+	"\x10unknown_path_url\x18\x05 \x01(\tH\x02R\x0eunknownPathUrl\x88\x01\x01B\v\n" +
+	"\t_root_urlB\x12\n" +
+	"\x10_unknown_key_urlB\x13\n" +
+	"\x11_unknown_path_url\"\"\n" +
+	"\fDeleteDomain\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"a\n" +
 	"\vStageBackup\x12\x18\n" +
 	"\arestore\x18\x01 \x01(\tR\arestore\x12\x12\n" +
 	"\x04part\x18\x02 \x01(\x04R\x04part\x12\x12\n" +
@@ -3800,14 +4009,15 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x04grow\x18\x06 \x01(\bR\x04grow\"?\n" +
 	"\x05Floor\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x1a\n" +
-	"\bposition\x18\x02 \x01(\x04R\bposition\"\x9a\x01\n" +
+	"\bposition\x18\x02 \x01(\x04R\bposition\"\xb2\x01\n" +
 	"\vCreateToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12$\n" +
 	"\x04role\x18\x03 \x01(\x0e2\x10.kgs.fsm.v1.RoleR\x04role\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x10\n" +
 	"\x03ttl\x18\x05 \x01(\x03R\x03ttl\x12\x1b\n" +
-	"\tmax_links\x18\x06 \x01(\x04R\bmaxLinks\"\x1d\n" +
+	"\tmax_links\x18\x06 \x01(\x04R\bmaxLinks\x12\x16\n" +
+	"\x06domain\x18P \x01(\tR\x06domain\"\x1d\n" +
 	"\vRevokeToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"\xa5\x01\n" +
 	"\x0eRecoverCluster\x12$\n" +
@@ -3840,7 +4050,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x14\n" +
 	"\x05count\x18\x03 \x01(\x04R\x05count\x12\x14\n" +
-	"\x05space\x18\x04 \x01(\rR\x05space\"\xd6\x03\n" +
+	"\x05space\x18\x04 \x01(\rR\x05space\"\x82\x04\n" +
 	"\x06Result\x12$\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x10.kgs.fsm.v1.CodeR\x04code\x12\x16\n" +
 	"\x06detail\x18\x02 \x01(\tR\x06detail\x12\x14\n" +
@@ -3854,7 +4064,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\brestored\x18\n" +
 	" \x01(\v2\x14.kgs.fsm.v1.RestoredR\brestored\x12\x18\n" +
 	"\arestore\x18< \x01(\tR\arestore\x12'\n" +
-	"\x05token\x18\v \x01(\v2\x11.kgs.fsm.v1.TokenR\x05token\x120\n" +
+	"\x05token\x18\v \x01(\v2\x11.kgs.fsm.v1.TokenR\x05token\x12*\n" +
+	"\x06domain\x18P \x01(\v2\x12.kgs.fsm.v1.DomainR\x06domain\x120\n" +
 	"\bkeyspace\x18( \x01(\v2\x14.kgs.fsm.v1.KeyspaceR\bkeyspace\x12\x14\n" +
 	"\x05found\x18\x1e \x01(\bR\x05found\x12\x12\n" +
 	"\x04next\x182 \x01(\tR\x04next\"\x95\x01\n" +
@@ -3870,7 +4081,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x0fhigh_water_mark\x18\x03 \x01(\x04R\rhighWaterMark\x12\x16\n" +
 	"\x06margin\x18\x04 \x01(\x04R\x06margin\x12\x12\n" +
 	"\x04left\x18\x05 \x01(\x04R\x04left\x12\x16\n" +
-	"\x06length\x18\x06 \x01(\rR\x06length*\xac\x06\n" +
+	"\x06length\x18\x06 \x01(\rR\x06length*\xfe\x06\n" +
 	"\x04Code\x12\x06\n" +
 	"\x02OK\x10\x00\x12\x13\n" +
 	"\x0fUNKNOWN_COMMAND\x10\x01\x12\x16\n" +
@@ -3915,7 +4126,11 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x10URLS_NOT_INDEXED\x10$\x12\x17\n" +
 	"\x13ALIASES_NOT_CLAIMED\x10%\x12\x14\n" +
 	"\x10RECEIPT_REQUIRED\x10&\x12\x11\n" +
-	"\rCLOCKS_DIFFER\x102\x12\x10\n" +
+	"\rCLOCKS_DIFFER\x102\x12\x14\n" +
+	"\x10DOMAIN_NOT_FOUND\x10P\x12\x11\n" +
+	"\rDOMAIN_EXISTS\x10Q\x12\x11\n" +
+	"\rDOMAIN_IN_USE\x10R\x12\x14\n" +
+	"\x10TOO_MANY_DOMAINS\x10S\x12\x10\n" +
 	"\fLINK_CHANGED\x10FB#Z!github.com/kgs-cluster/kgs/fsm/pbb\x06proto3"
 
 var (
@@ -3931,7 +4146,7 @@ func file_fsm_pb_command_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_command_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_fsm_pb_command_proto_goTypes = []any{
 	(Code)(0),                // 0: kgs.fsm.v1.Code
 	(RestoreJob_Failure)(0),  // 1: kgs.fsm.v1.RestoreJob.Failure
@@ -3955,33 +4170,36 @@ var file_fsm_pb_command_proto_goTypes = []any{
 	(*LinkVisits)(nil),       // 19: kgs.fsm.v1.LinkVisits
 	(*DeleteLink)(nil),       // 20: kgs.fsm.v1.DeleteLink
 	(*BuildIndex)(nil),       // 21: kgs.fsm.v1.BuildIndex
-	(*StageBackup)(nil),      // 22: kgs.fsm.v1.StageBackup
-	(*BeginRestore)(nil),     // 23: kgs.fsm.v1.BeginRestore
-	(*AbortRestore)(nil),     // 24: kgs.fsm.v1.AbortRestore
-	(*RestoreJobs)(nil),      // 25: kgs.fsm.v1.RestoreJobs
-	(*RestoreJob)(nil),       // 26: kgs.fsm.v1.RestoreJob
-	(*RestoreBackup)(nil),    // 27: kgs.fsm.v1.RestoreBackup
-	(*Floor)(nil),            // 28: kgs.fsm.v1.Floor
-	(*CreateToken)(nil),      // 29: kgs.fsm.v1.CreateToken
-	(*RevokeToken)(nil),      // 30: kgs.fsm.v1.RevokeToken
-	(*RecoverCluster)(nil),   // 31: kgs.fsm.v1.RecoverCluster
-	(*CreateKeyspace)(nil),   // 32: kgs.fsm.v1.CreateKeyspace
-	(*RaiseVersion)(nil),     // 33: kgs.fsm.v1.RaiseVersion
-	(*RequireTokens)(nil),    // 34: kgs.fsm.v1.RequireTokens
-	(*SetClock)(nil),         // 35: kgs.fsm.v1.SetClock
-	(*GrowKeyspace)(nil),     // 36: kgs.fsm.v1.GrowKeyspace
-	(*UpdateKeyspace)(nil),   // 37: kgs.fsm.v1.UpdateKeyspace
-	(*Grant)(nil),            // 38: kgs.fsm.v1.Grant
-	(*Result)(nil),           // 39: kgs.fsm.v1.Result
-	(*Restored)(nil),         // 40: kgs.fsm.v1.Restored
-	(*RestoredKeyspace)(nil), // 41: kgs.fsm.v1.RestoredKeyspace
-	(*Keyspace)(nil),         // 42: kgs.fsm.v1.Keyspace
-	(*Node)(nil),             // 43: kgs.fsm.v1.Node
-	(*Link)(nil),             // 44: kgs.fsm.v1.Link
-	(*Visits)(nil),           // 45: kgs.fsm.v1.Visits
-	(*BackupHeader)(nil),     // 46: kgs.fsm.v1.BackupHeader
-	(Role)(0),                // 47: kgs.fsm.v1.Role
-	(*Token)(nil),            // 48: kgs.fsm.v1.Token
+	(*PutDomain)(nil),        // 22: kgs.fsm.v1.PutDomain
+	(*DeleteDomain)(nil),     // 23: kgs.fsm.v1.DeleteDomain
+	(*StageBackup)(nil),      // 24: kgs.fsm.v1.StageBackup
+	(*BeginRestore)(nil),     // 25: kgs.fsm.v1.BeginRestore
+	(*AbortRestore)(nil),     // 26: kgs.fsm.v1.AbortRestore
+	(*RestoreJobs)(nil),      // 27: kgs.fsm.v1.RestoreJobs
+	(*RestoreJob)(nil),       // 28: kgs.fsm.v1.RestoreJob
+	(*RestoreBackup)(nil),    // 29: kgs.fsm.v1.RestoreBackup
+	(*Floor)(nil),            // 30: kgs.fsm.v1.Floor
+	(*CreateToken)(nil),      // 31: kgs.fsm.v1.CreateToken
+	(*RevokeToken)(nil),      // 32: kgs.fsm.v1.RevokeToken
+	(*RecoverCluster)(nil),   // 33: kgs.fsm.v1.RecoverCluster
+	(*CreateKeyspace)(nil),   // 34: kgs.fsm.v1.CreateKeyspace
+	(*RaiseVersion)(nil),     // 35: kgs.fsm.v1.RaiseVersion
+	(*RequireTokens)(nil),    // 36: kgs.fsm.v1.RequireTokens
+	(*SetClock)(nil),         // 37: kgs.fsm.v1.SetClock
+	(*GrowKeyspace)(nil),     // 38: kgs.fsm.v1.GrowKeyspace
+	(*UpdateKeyspace)(nil),   // 39: kgs.fsm.v1.UpdateKeyspace
+	(*Grant)(nil),            // 40: kgs.fsm.v1.Grant
+	(*Result)(nil),           // 41: kgs.fsm.v1.Result
+	(*Restored)(nil),         // 42: kgs.fsm.v1.Restored
+	(*RestoredKeyspace)(nil), // 43: kgs.fsm.v1.RestoredKeyspace
+	(*Keyspace)(nil),         // 44: kgs.fsm.v1.Keyspace
+	(*Node)(nil),             // 45: kgs.fsm.v1.Node
+	(*Link)(nil),             // 46: kgs.fsm.v1.Link
+	(*Visits)(nil),           // 47: kgs.fsm.v1.Visits
+	(*BackupHeader)(nil),     // 48: kgs.fsm.v1.BackupHeader
+	(Role)(0),                // 49: kgs.fsm.v1.Role
+	(*Token)(nil),            // 50: kgs.fsm.v1.Token
+	(*Domain)(nil),           // 51: kgs.fsm.v1.Domain
 }
 var file_fsm_pb_command_proto_depIdxs = []int32{
 	3,  // 0: kgs.fsm.v1.Entry.commands:type_name -> kgs.fsm.v1.Command
@@ -3997,55 +4215,58 @@ var file_fsm_pb_command_proto_depIdxs = []int32{
 	14, // 10: kgs.fsm.v1.Command.create_link:type_name -> kgs.fsm.v1.CreateLink
 	16, // 11: kgs.fsm.v1.Command.update_link:type_name -> kgs.fsm.v1.UpdateLink
 	20, // 12: kgs.fsm.v1.Command.delete_link:type_name -> kgs.fsm.v1.DeleteLink
-	22, // 13: kgs.fsm.v1.Command.stage_backup:type_name -> kgs.fsm.v1.StageBackup
-	27, // 14: kgs.fsm.v1.Command.restore_backup:type_name -> kgs.fsm.v1.RestoreBackup
-	23, // 15: kgs.fsm.v1.Command.begin_restore:type_name -> kgs.fsm.v1.BeginRestore
-	24, // 16: kgs.fsm.v1.Command.abort_restore:type_name -> kgs.fsm.v1.AbortRestore
-	29, // 17: kgs.fsm.v1.Command.create_token:type_name -> kgs.fsm.v1.CreateToken
-	30, // 18: kgs.fsm.v1.Command.revoke_token:type_name -> kgs.fsm.v1.RevokeToken
-	31, // 19: kgs.fsm.v1.Command.recover_cluster:type_name -> kgs.fsm.v1.RecoverCluster
-	32, // 20: kgs.fsm.v1.Command.create_keyspace:type_name -> kgs.fsm.v1.CreateKeyspace
-	36, // 21: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
-	37, // 22: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
+	24, // 13: kgs.fsm.v1.Command.stage_backup:type_name -> kgs.fsm.v1.StageBackup
+	29, // 14: kgs.fsm.v1.Command.restore_backup:type_name -> kgs.fsm.v1.RestoreBackup
+	25, // 15: kgs.fsm.v1.Command.begin_restore:type_name -> kgs.fsm.v1.BeginRestore
+	26, // 16: kgs.fsm.v1.Command.abort_restore:type_name -> kgs.fsm.v1.AbortRestore
+	31, // 17: kgs.fsm.v1.Command.create_token:type_name -> kgs.fsm.v1.CreateToken
+	32, // 18: kgs.fsm.v1.Command.revoke_token:type_name -> kgs.fsm.v1.RevokeToken
+	33, // 19: kgs.fsm.v1.Command.recover_cluster:type_name -> kgs.fsm.v1.RecoverCluster
+	34, // 20: kgs.fsm.v1.Command.create_keyspace:type_name -> kgs.fsm.v1.CreateKeyspace
+	38, // 21: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
+	39, // 22: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
 	17, // 23: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
 	18, // 24: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
-	33, // 25: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
-	35, // 26: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
-	34, // 27: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
+	35, // 25: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
+	37, // 26: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
+	36, // 27: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
 	9,  // 28: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
-	21, // 29: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
-	42, // 30: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	43, // 31: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
-	38, // 32: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
-	15, // 33: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
-	44, // 34: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
-	19, // 35: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
-	45, // 36: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
-	46, // 37: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
-	28, // 38: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
-	1,  // 39: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	26, // 40: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
-	23, // 41: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
-	5,  // 42: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
-	40, // 43: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
-	1,  // 44: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	28, // 45: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
-	47, // 46: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
-	43, // 47: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
-	28, // 48: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
-	42, // 49: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	0,  // 50: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
-	44, // 51: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
-	38, // 52: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
-	40, // 53: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
-	48, // 54: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
-	42, // 55: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	41, // 56: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
-	57, // [57:57] is the sub-list for method output_type
-	57, // [57:57] is the sub-list for method input_type
-	57, // [57:57] is the sub-list for extension type_name
-	57, // [57:57] is the sub-list for extension extendee
-	0,  // [0:57] is the sub-list for field type_name
+	22, // 29: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
+	23, // 30: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
+	21, // 31: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
+	44, // 32: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	45, // 33: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
+	40, // 34: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
+	15, // 35: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
+	46, // 36: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
+	19, // 37: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
+	47, // 38: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
+	48, // 39: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
+	30, // 40: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
+	1,  // 41: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	28, // 42: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
+	25, // 43: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
+	5,  // 44: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
+	42, // 45: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
+	1,  // 46: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	30, // 47: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
+	49, // 48: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
+	45, // 49: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
+	30, // 50: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
+	44, // 51: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	0,  // 52: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
+	46, // 53: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
+	40, // 54: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
+	42, // 55: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
+	50, // 56: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
+	51, // 57: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
+	44, // 58: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	43, // 59: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
+	60, // [60:60] is the sub-list for method output_type
+	60, // [60:60] is the sub-list for method input_type
+	60, // [60:60] is the sub-list for extension type_name
+	60, // [60:60] is the sub-list for extension extendee
+	0,  // [0:60] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_command_proto_init() }
@@ -4081,18 +4302,21 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_SetClock)(nil),
 		(*Command_RequireTokens)(nil),
 		(*Command_ReadmitNode)(nil),
+		(*Command_PutDomain)(nil),
+		(*Command_DeleteDomain)(nil),
 		(*Command_BuildIndex)(nil),
 	}
 	file_fsm_pb_command_proto_msgTypes[14].OneofWrappers = []any{}
 	file_fsm_pb_command_proto_msgTypes[18].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[35].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[20].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[37].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_command_proto_rawDesc), len(file_fsm_pb_command_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   40,
+			NumMessages:   42,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -655,6 +655,94 @@ func (x *Link) GetVersion() uint64 {
 	return 0
 }
 
+// Domain is a row of domains. The default domain has the name "default", and a row only once it was changed.
+type Domain struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Host name in lower-case ASCII, without a port.
+	Name      string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	CreatedAt int64  `protobuf:"varint,2,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
+	// Where visitors of "/", of a key without a link, and of any other path are sent; "" shows kgs's own page.
+	RootUrl        string `protobuf:"bytes,3,opt,name=root_url,json=rootUrl,proto3" json:"root_url,omitempty"`
+	UnknownKeyUrl  string `protobuf:"bytes,4,opt,name=unknown_key_url,json=unknownKeyUrl,proto3" json:"unknown_key_url,omitempty"`
+	UnknownPathUrl string `protobuf:"bytes,5,opt,name=unknown_path_url,json=unknownPathUrl,proto3" json:"unknown_path_url,omitempty"`
+	// Number of links. It is not stored for the default domain.
+	Links         uint64 `protobuf:"varint,6,opt,name=links,proto3" json:"links,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Domain) Reset() {
+	*x = Domain{}
+	mi := &file_fsm_pb_rows_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Domain) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Domain) ProtoMessage() {}
+
+func (x *Domain) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_rows_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Domain.ProtoReflect.Descriptor instead.
+func (*Domain) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Domain) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Domain) GetCreatedAt() int64 {
+	if x != nil {
+		return x.CreatedAt
+	}
+	return 0
+}
+
+func (x *Domain) GetRootUrl() string {
+	if x != nil {
+		return x.RootUrl
+	}
+	return ""
+}
+
+func (x *Domain) GetUnknownKeyUrl() string {
+	if x != nil {
+		return x.UnknownKeyUrl
+	}
+	return ""
+}
+
+func (x *Domain) GetUnknownPathUrl() string {
+	if x != nil {
+		return x.UnknownPathUrl
+	}
+	return ""
+}
+
+func (x *Domain) GetLinks() uint64 {
+	if x != nil {
+		return x.Links
+	}
+	return 0
+}
+
 // IndexBuild is a row of link_lists: the progress of an index.
 type IndexBuild struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -669,7 +757,7 @@ type IndexBuild struct {
 
 func (x *IndexBuild) Reset() {
 	*x = IndexBuild{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[3]
+	mi := &file_fsm_pb_rows_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -681,7 +769,7 @@ func (x *IndexBuild) String() string {
 func (*IndexBuild) ProtoMessage() {}
 
 func (x *IndexBuild) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[3]
+	mi := &file_fsm_pb_rows_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -694,7 +782,7 @@ func (x *IndexBuild) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexBuild.ProtoReflect.Descriptor instead.
 func (*IndexBuild) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{3}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *IndexBuild) GetComplete() bool {
@@ -728,7 +816,7 @@ type Owner struct {
 
 func (x *Owner) Reset() {
 	*x = Owner{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[4]
+	mi := &file_fsm_pb_rows_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -740,7 +828,7 @@ func (x *Owner) String() string {
 func (*Owner) ProtoMessage() {}
 
 func (x *Owner) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[4]
+	mi := &file_fsm_pb_rows_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -753,7 +841,7 @@ func (x *Owner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Owner.ProtoReflect.Descriptor instead.
 func (*Owner) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{4}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Owner) GetLinks() uint64 {
@@ -785,7 +873,7 @@ type Visits struct {
 
 func (x *Visits) Reset() {
 	*x = Visits{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[5]
+	mi := &file_fsm_pb_rows_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -797,7 +885,7 @@ func (x *Visits) String() string {
 func (*Visits) ProtoMessage() {}
 
 func (x *Visits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[5]
+	mi := &file_fsm_pb_rows_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -810,7 +898,7 @@ func (x *Visits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Visits.ProtoReflect.Descriptor instead.
 func (*Visits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{5}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Visits) GetVisits() uint64 {
@@ -889,7 +977,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[6]
+	mi := &file_fsm_pb_rows_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -901,7 +989,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[6]
+	mi := &file_fsm_pb_rows_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -914,7 +1002,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Node) GetId() string {
@@ -980,14 +1068,16 @@ type Token struct {
 	// In the same unit; 0 means never.
 	ExpiresAt int64 `protobuf:"varint,5,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
 	// With this token, no link is created if the owner already has this many; 0 means no limit.
-	MaxLinks      uint64 `protobuf:"varint,6,opt,name=max_links,json=maxLinks,proto3" json:"max_links,omitempty"`
+	MaxLinks uint64 `protobuf:"varint,6,opt,name=max_links,json=maxLinks,proto3" json:"max_links,omitempty"`
+	// The only domain whose links the token can read and change; "" means all.
+	Domain        string `protobuf:"bytes,80,opt,name=domain,proto3" json:"domain,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[7]
+	mi := &file_fsm_pb_rows_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -999,7 +1089,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[7]
+	mi := &file_fsm_pb_rows_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1012,7 +1102,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Token) GetHash() []byte {
@@ -1057,16 +1147,25 @@ func (x *Token) GetMaxLinks() uint64 {
 	return 0
 }
 
+func (x *Token) GetDomain() string {
+	if x != nil {
+		return x.Domain
+	}
+	return ""
+}
+
 // ClusterState is the row with the machine's own state in the table meta.
 type ClusterState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId     string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	ReceiptSecret []byte                 `protobuf:"bytes,2,opt,name=receipt_secret,json=receiptSecret,proto3" json:"receipt_secret,omitempty"`
 	// The machine's clock in Unix milliseconds: the latest time of any entry since the last SetClock.
-	Clock              int64  `protobuf:"varint,3,opt,name=clock,proto3" json:"clock,omitempty"`
-	NextLease          uint64 `protobuf:"varint,4,opt,name=next_lease,json=nextLease,proto3" json:"next_lease,omitempty"`
-	NextKeyspace       uint32 `protobuf:"varint,5,opt,name=next_keyspace,json=nextKeyspace,proto3" json:"next_keyspace,omitempty"`
-	Links              uint64 `protobuf:"varint,6,opt,name=links,proto3" json:"links,omitempty"`
+	Clock        int64  `protobuf:"varint,3,opt,name=clock,proto3" json:"clock,omitempty"`
+	NextLease    uint64 `protobuf:"varint,4,opt,name=next_lease,json=nextLease,proto3" json:"next_lease,omitempty"`
+	NextKeyspace uint32 `protobuf:"varint,5,opt,name=next_keyspace,json=nextKeyspace,proto3" json:"next_keyspace,omitempty"`
+	Links        uint64 `protobuf:"varint,6,opt,name=links,proto3" json:"links,omitempty"`
+	// Those of the links that are not in the default domain.
+	DomainLinks        uint64 `protobuf:"varint,80,opt,name=domain_links,json=domainLinks,proto3" json:"domain_links,omitempty"`
 	IdempotencyRecords uint64 `protobuf:"varint,7,opt,name=idempotency_records,json=idempotencyRecords,proto3" json:"idempotency_records,omitempty"`
 	// Requests for keys without a link.
 	Misses uint64 `protobuf:"varint,8,opt,name=misses,proto3" json:"misses,omitempty"`
@@ -1091,7 +1190,7 @@ type ClusterState struct {
 
 func (x *ClusterState) Reset() {
 	*x = ClusterState{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[8]
+	mi := &file_fsm_pb_rows_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1103,7 +1202,7 @@ func (x *ClusterState) String() string {
 func (*ClusterState) ProtoMessage() {}
 
 func (x *ClusterState) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[8]
+	mi := &file_fsm_pb_rows_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1116,7 +1215,7 @@ func (x *ClusterState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterState.ProtoReflect.Descriptor instead.
 func (*ClusterState) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{8}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ClusterState) GetClusterId() string {
@@ -1157,6 +1256,13 @@ func (x *ClusterState) GetNextKeyspace() uint32 {
 func (x *ClusterState) GetLinks() uint64 {
 	if x != nil {
 		return x.Links
+	}
+	return 0
+}
+
+func (x *ClusterState) GetDomainLinks() uint64 {
+	if x != nil {
+		return x.DomainLinks
 	}
 	return 0
 }
@@ -1242,7 +1348,7 @@ type Recovery struct {
 
 func (x *Recovery) Reset() {
 	*x = Recovery{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[9]
+	mi := &file_fsm_pb_rows_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1254,7 +1360,7 @@ func (x *Recovery) String() string {
 func (*Recovery) ProtoMessage() {}
 
 func (x *Recovery) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[9]
+	mi := &file_fsm_pb_rows_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1267,7 +1373,7 @@ func (x *Recovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recovery.ProtoReflect.Descriptor instead.
 func (*Recovery) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{9}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Recovery) GetIndex() uint64 {
@@ -1314,7 +1420,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[10]
+	mi := &file_fsm_pb_rows_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1326,7 +1432,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[10]
+	mi := &file_fsm_pb_rows_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1339,7 +1445,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{10}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Session) GetAnswered() uint64 {
@@ -1377,7 +1483,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[11]
+	mi := &file_fsm_pb_rows_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1389,7 +1495,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[11]
+	mi := &file_fsm_pb_rows_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1402,7 +1508,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{11}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Answers) GetTerm() uint64 {
@@ -1440,7 +1546,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[12]
+	mi := &file_fsm_pb_rows_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1452,7 +1558,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[12]
+	mi := &file_fsm_pb_rows_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1465,7 +1571,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{12}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Answer) GetSeq() uint64 {
@@ -1506,7 +1612,7 @@ type IdempotencyRecord struct {
 
 func (x *IdempotencyRecord) Reset() {
 	*x = IdempotencyRecord{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[13]
+	mi := &file_fsm_pb_rows_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1518,7 +1624,7 @@ func (x *IdempotencyRecord) String() string {
 func (*IdempotencyRecord) ProtoMessage() {}
 
 func (x *IdempotencyRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[13]
+	mi := &file_fsm_pb_rows_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1531,7 +1637,7 @@ func (x *IdempotencyRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdempotencyRecord.ProtoReflect.Descriptor instead.
 func (*IdempotencyRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *IdempotencyRecord) GetFingerprint() []byte {
@@ -1582,7 +1688,7 @@ type Staged struct {
 
 func (x *Staged) Reset() {
 	*x = Staged{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[14]
+	mi := &file_fsm_pb_rows_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1594,7 +1700,7 @@ func (x *Staged) String() string {
 func (*Staged) ProtoMessage() {}
 
 func (x *Staged) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[14]
+	mi := &file_fsm_pb_rows_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1607,7 +1713,7 @@ func (x *Staged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Staged.ProtoReflect.Descriptor instead.
 func (*Staged) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{14}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Staged) GetRestore() string {
@@ -1649,6 +1755,7 @@ type BackupHeader struct {
 	Keyspaces []*Keyspace `protobuf:"bytes,9,rep,name=keyspaces,proto3" json:"keyspaces,omitempty"`
 	// As in ClusterState.
 	Version       uint32      `protobuf:"varint,10,opt,name=version,proto3" json:"version,omitempty"`
+	DomainLinks   uint64      `protobuf:"varint,80,opt,name=domain_links,json=domainLinks,proto3" json:"domain_links,omitempty"`
 	UrlsIndexed   bool        `protobuf:"varint,11,opt,name=urls_indexed,json=urlsIndexed,proto3" json:"urls_indexed,omitempty"`
 	IndexUrlsFrom string      `protobuf:"bytes,12,opt,name=index_urls_from,json=indexUrlsFrom,proto3" json:"index_urls_from,omitempty"`
 	Recoveries    []*Recovery `protobuf:"bytes,13,rep,name=recoveries,proto3" json:"recoveries,omitempty"`
@@ -1660,7 +1767,7 @@ type BackupHeader struct {
 
 func (x *BackupHeader) Reset() {
 	*x = BackupHeader{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[15]
+	mi := &file_fsm_pb_rows_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1672,7 +1779,7 @@ func (x *BackupHeader) String() string {
 func (*BackupHeader) ProtoMessage() {}
 
 func (x *BackupHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[15]
+	mi := &file_fsm_pb_rows_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1685,7 +1792,7 @@ func (x *BackupHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHeader.ProtoReflect.Descriptor instead.
 func (*BackupHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{15}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *BackupHeader) GetClusterId() string {
@@ -1754,6 +1861,13 @@ func (x *BackupHeader) GetKeyspaces() []*Keyspace {
 func (x *BackupHeader) GetVersion() uint32 {
 	if x != nil {
 		return x.Version
+	}
+	return 0
+}
+
+func (x *BackupHeader) GetDomainLinks() uint64 {
+	if x != nil {
+		return x.DomainLinks
 	}
 	return 0
 }
@@ -1854,7 +1968,15 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x06visits\x18\f \x01(\x04R\x06visits\x12\x14\n" +
 	"\x05owner\x18\r \x01(\tR\x05owner\x12#\n" +
 	"\rforward_query\x18\x0e \x01(\bR\fforwardQuery\x12\x18\n" +
-	"\aversion\x18F \x01(\x04R\aversion\"R\n" +
+	"\aversion\x18F \x01(\x04R\aversion\"\xbe\x01\n" +
+	"\x06Domain\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
+	"\n" +
+	"created_at\x18\x02 \x01(\x03R\tcreatedAt\x12\x19\n" +
+	"\broot_url\x18\x03 \x01(\tR\arootUrl\x12&\n" +
+	"\x0funknown_key_url\x18\x04 \x01(\tR\runknownKeyUrl\x12(\n" +
+	"\x10unknown_path_url\x18\x05 \x01(\tR\x0eunknownPathUrl\x12\x14\n" +
+	"\x05links\x18\x06 \x01(\x04R\x05links\"R\n" +
 	"\n" +
 	"IndexBuild\x12\x1a\n" +
 	"\bcomplete\x18\x01 \x01(\bR\bcomplete\x12\x12\n" +
@@ -1887,7 +2009,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\acluster\x18\x04 \x01(\tR\acluster\x12\x1b\n" +
 	"\tnon_voter\x18\x05 \x01(\bR\bnonVoter\x12\x18\n" +
 	"\aremoved\x18\x06 \x01(\bR\aremoved\x12\x16\n" +
-	"\x06barred\x18\a \x01(\bR\x06barred\"\xb0\x01\n" +
+	"\x06barred\x18\a \x01(\bR\x06barred\"\xc8\x01\n" +
 	"\x05Token\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12$\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x10.kgs.fsm.v1.RoleR\x04role\x12\x12\n" +
@@ -1896,7 +2018,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"created_at\x18\x04 \x01(\x03R\tcreatedAt\x12\x1d\n" +
 	"\n" +
 	"expires_at\x18\x05 \x01(\x03R\texpiresAt\x12\x1b\n" +
-	"\tmax_links\x18\x06 \x01(\x04R\bmaxLinks\"\x83\x04\n" +
+	"\tmax_links\x18\x06 \x01(\x04R\bmaxLinks\x12\x16\n" +
+	"\x06domain\x18P \x01(\tR\x06domain\"\xa6\x04\n" +
 	"\fClusterState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12%\n" +
@@ -1905,7 +2028,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\n" +
 	"next_lease\x18\x04 \x01(\x04R\tnextLease\x12#\n" +
 	"\rnext_keyspace\x18\x05 \x01(\rR\fnextKeyspace\x12\x14\n" +
-	"\x05links\x18\x06 \x01(\x04R\x05links\x12/\n" +
+	"\x05links\x18\x06 \x01(\x04R\x05links\x12!\n" +
+	"\fdomain_links\x18P \x01(\x04R\vdomainLinks\x12/\n" +
 	"\x13idempotency_records\x18\a \x01(\x04R\x12idempotencyRecords\x12\x16\n" +
 	"\x06misses\x18\b \x01(\x04R\x06misses\x12\x18\n" +
 	"\aversion\x18\t \x01(\rR\aversion\x12!\n" +
@@ -1947,7 +2071,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x06Staged\x12\x18\n" +
 	"\arestore\x18\x01 \x01(\tR\arestore\x12\x14\n" +
 	"\x05parts\x18\x02 \x01(\x04R\x05parts\x12\x12\n" +
-	"\x04time\x18\x03 \x01(\x03R\x04time\"\xc2\x03\n" +
+	"\x04time\x18\x03 \x01(\x03R\x04time\"\xe5\x03\n" +
 	"\fBackupHeader\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x14\n" +
@@ -1962,6 +2086,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\tkeyspaces\x18\t \x03(\v2\x14.kgs.fsm.v1.KeyspaceR\tkeyspaces\x12\x18\n" +
 	"\aversion\x18\n" +
 	" \x01(\rR\aversion\x12!\n" +
+	"\fdomain_links\x18P \x01(\x04R\vdomainLinks\x12!\n" +
 	"\furls_indexed\x18\v \x01(\bR\vurlsIndexed\x12&\n" +
 	"\x0findex_urls_from\x18\f \x01(\tR\rindexUrlsFrom\x124\n" +
 	"\n" +
@@ -1993,40 +2118,41 @@ func file_fsm_pb_rows_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_rows_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_fsm_pb_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_fsm_pb_rows_proto_goTypes = []any{
 	(Purpose)(0),              // 0: kgs.fsm.v1.Purpose
 	(Role)(0),                 // 1: kgs.fsm.v1.Role
 	(*Keyspace)(nil),          // 2: kgs.fsm.v1.Keyspace
 	(*Used)(nil),              // 3: kgs.fsm.v1.Used
 	(*Link)(nil),              // 4: kgs.fsm.v1.Link
-	(*IndexBuild)(nil),        // 5: kgs.fsm.v1.IndexBuild
-	(*Owner)(nil),             // 6: kgs.fsm.v1.Owner
-	(*Visits)(nil),            // 7: kgs.fsm.v1.Visits
-	(*Node)(nil),              // 8: kgs.fsm.v1.Node
-	(*Token)(nil),             // 9: kgs.fsm.v1.Token
-	(*ClusterState)(nil),      // 10: kgs.fsm.v1.ClusterState
-	(*Recovery)(nil),          // 11: kgs.fsm.v1.Recovery
-	(*Session)(nil),           // 12: kgs.fsm.v1.Session
-	(*Answers)(nil),           // 13: kgs.fsm.v1.Answers
-	(*Answer)(nil),            // 14: kgs.fsm.v1.Answer
-	(*IdempotencyRecord)(nil), // 15: kgs.fsm.v1.IdempotencyRecord
-	(*Staged)(nil),            // 16: kgs.fsm.v1.Staged
-	(*BackupHeader)(nil),      // 17: kgs.fsm.v1.BackupHeader
-	nil,                       // 18: kgs.fsm.v1.Visits.ReferrersEntry
-	nil,                       // 19: kgs.fsm.v1.Visits.BrowsersEntry
-	nil,                       // 20: kgs.fsm.v1.Visits.SystemsEntry
+	(*Domain)(nil),            // 5: kgs.fsm.v1.Domain
+	(*IndexBuild)(nil),        // 6: kgs.fsm.v1.IndexBuild
+	(*Owner)(nil),             // 7: kgs.fsm.v1.Owner
+	(*Visits)(nil),            // 8: kgs.fsm.v1.Visits
+	(*Node)(nil),              // 9: kgs.fsm.v1.Node
+	(*Token)(nil),             // 10: kgs.fsm.v1.Token
+	(*ClusterState)(nil),      // 11: kgs.fsm.v1.ClusterState
+	(*Recovery)(nil),          // 12: kgs.fsm.v1.Recovery
+	(*Session)(nil),           // 13: kgs.fsm.v1.Session
+	(*Answers)(nil),           // 14: kgs.fsm.v1.Answers
+	(*Answer)(nil),            // 15: kgs.fsm.v1.Answer
+	(*IdempotencyRecord)(nil), // 16: kgs.fsm.v1.IdempotencyRecord
+	(*Staged)(nil),            // 17: kgs.fsm.v1.Staged
+	(*BackupHeader)(nil),      // 18: kgs.fsm.v1.BackupHeader
+	nil,                       // 19: kgs.fsm.v1.Visits.ReferrersEntry
+	nil,                       // 20: kgs.fsm.v1.Visits.BrowsersEntry
+	nil,                       // 21: kgs.fsm.v1.Visits.SystemsEntry
 }
 var file_fsm_pb_rows_proto_depIdxs = []int32{
 	0,  // 0: kgs.fsm.v1.Used.purpose:type_name -> kgs.fsm.v1.Purpose
-	18, // 1: kgs.fsm.v1.Visits.referrers:type_name -> kgs.fsm.v1.Visits.ReferrersEntry
-	19, // 2: kgs.fsm.v1.Visits.browsers:type_name -> kgs.fsm.v1.Visits.BrowsersEntry
-	20, // 3: kgs.fsm.v1.Visits.systems:type_name -> kgs.fsm.v1.Visits.SystemsEntry
+	19, // 1: kgs.fsm.v1.Visits.referrers:type_name -> kgs.fsm.v1.Visits.ReferrersEntry
+	20, // 2: kgs.fsm.v1.Visits.browsers:type_name -> kgs.fsm.v1.Visits.BrowsersEntry
+	21, // 3: kgs.fsm.v1.Visits.systems:type_name -> kgs.fsm.v1.Visits.SystemsEntry
 	1,  // 4: kgs.fsm.v1.Token.role:type_name -> kgs.fsm.v1.Role
-	11, // 5: kgs.fsm.v1.ClusterState.recoveries:type_name -> kgs.fsm.v1.Recovery
-	14, // 6: kgs.fsm.v1.Answers.answers:type_name -> kgs.fsm.v1.Answer
+	12, // 5: kgs.fsm.v1.ClusterState.recoveries:type_name -> kgs.fsm.v1.Recovery
+	15, // 6: kgs.fsm.v1.Answers.answers:type_name -> kgs.fsm.v1.Answer
 	2,  // 7: kgs.fsm.v1.BackupHeader.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	11, // 8: kgs.fsm.v1.BackupHeader.recoveries:type_name -> kgs.fsm.v1.Recovery
+	12, // 8: kgs.fsm.v1.BackupHeader.recoveries:type_name -> kgs.fsm.v1.Recovery
 	9,  // [9:9] is the sub-list for method output_type
 	9,  // [9:9] is the sub-list for method input_type
 	9,  // [9:9] is the sub-list for extension type_name
@@ -2046,7 +2172,7 @@ func file_fsm_pb_rows_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_rows_proto_rawDesc), len(file_fsm_pb_rows_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   19,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
