@@ -42,6 +42,9 @@ type Config struct {
 	// TrustedProxies are the networks of proxies whose X-Forwarded-For and X-Forwarded-Proto, or Forwarded, are
 	// used. If nil, forwarded addresses are ignored, and any client may state its scheme.
 	TrustedProxies []netip.Prefix
+	// Country returns the ISO 3166-1 code of an address's country in upper case, or "". Redirects call it
+	// concurrently, with the zero Addr if a connection has no IP address. nil: countries are unknown.
+	Country func(netip.Addr) string
 	// CORSOrigins are the origins whose web pages may use the API, such as "https://app.example.org", or "*"
 	// for all. They require Auth: otherwise any page could do whatever the browser's network position allows.
 	CORSOrigins []string

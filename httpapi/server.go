@@ -61,6 +61,7 @@ type Server struct {
 	streams        streams
 	beat           time.Duration // streamBeat
 	visits         *visits.Counter
+	countryOf      func(netip.Addr) string
 	draining       atomic.Bool     // readyz fails
 	closing        atomic.Bool     // each response asks the client to close its connection
 	ending         context.Context // canceled when draining begins; ends all streams
@@ -104,7 +105,7 @@ func New(c Config) (*Server, error) {
 			return nil, fmt.Errorf("httpapi: %w", err)
 		}
 	}
-	s.visits = visits.NewCounter(c.Service, metrics.visitsLost)
+	s.visits, s.countryOf = visits.NewCounter(c.Service, metrics.visitsLost), c.Country
 	s.watch, s.streams.of, s.beat = newWatch(c.Service), map[limiterKey]int{}, streamBeat
 	s.ending, s.end = context.WithCancel(context.Background())
 	s.openAPI = sync.OnceValues(func() (uiAsset, error) { return openAPI(c.Version, s.prefix) })
