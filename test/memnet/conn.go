@@ -25,6 +25,8 @@ func (c *conn) Write(p []byte) (int, error) { return c.out.write(p) }
 func (c *conn) Close() error {
 	c.once.Do(func() {
 		c.net.forget(c)
+		// Reading ends first, or a pending Read could return what the peer sends in reply to the end.
+		c.in.set(func(s *stream) { s.readEnd, s.unread = true, true })
 		_, delay, _ := c.out.link.state()
 		c.out.set(func(s *stream) {
 			if !s.writeEnd {
@@ -32,7 +34,6 @@ func (c *conn) Close() error {
 				s.push(nil, time.Now().Add(delay))
 			}
 		})
-		c.in.set(func(s *stream) { s.readEnd, s.unread = true, true })
 	})
 	return nil
 }
