@@ -34,15 +34,11 @@ func (s *Server) takeSlot(ctx context.Context, c echo.Context, from *slots, what
 
 func (s *slots) take(ctx context.Context, client limiterKey, what string) (release func(), err error) {
 	own := s.enter(client)
-	select {
-	case own.taken <- struct{}{}:
-	case <-ctx.Done():
+	if !occupy(ctx, own.taken) {
 		s.leave(client)
 		return nil, refusef(kindBusy, "this node is already processing %d %s of this client", s.share, what)
 	}
-	select {
-	case s.all <- struct{}{}:
-	case <-ctx.Done():
+	if !occupy(ctx, s.all) {
 		<-own.taken
 		s.leave(client)
 		return nil, refusef(kindBusy, "this node is already processing %d %s", cap(s.all), what)
@@ -52,6 +48,21 @@ func (s *slots) take(ctx context.Context, client limiterKey, what string) (relea
 		<-own.taken
 		s.leave(client)
 	}), nil
+}
+
+// occupy waits for a free slot until ctx ends. It takes one that is free even then, because the node is not busy.
+func occupy(ctx context.Context, taken chan<- struct{}) bool {
+	select {
+	case taken <- struct{}{}:
+		return true
+	default:
+	}
+	select {
+	case taken <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }
 
 func (s *slots) enter(client limiterKey) *clientSlots {

@@ -75,3 +75,17 @@ func (a *answerTo) Write(p []byte) (int, error) {
 	a.read()
 	return a.ResponseRecorder.Write(p)
 }
+
+// A node with a free slot is not busy, even for a client that has given up.
+func TestAFreeSlotIsNeverRefused(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	s := newSlots(2)
+	for range 50 { // select chooses at random
+		release, err := s.take(ctx, limiterKey{}, "batches")
+		if err != nil {
+			t.Fatal(err)
+		}
+		release()
+	}
+}
