@@ -66,6 +66,11 @@ var golden = map[string]struct {
 		equal(t, d.m.Version(), uint32(4))
 		equal(t, d.link("edited").Title, "t")
 	}},
+	// The same for version 5. At the end, the link is deleted, and a restore job brings it back.
+	"testdata/v5.drawn.entries": {nil, func(t *testing.T, d *driver) {
+		equal(t, d.m.Version(), uint32(5))
+		equal(t, d.link("edited").Version, uint64(1))
+	}},
 }
 
 // Logs of earlier versions must remain readable and result in the same state. Otherwise, nodes of two
