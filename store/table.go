@@ -27,9 +27,10 @@ const (
 	Owners
 	LinkLists
 	Domains
+	VisitSums
 
 	internal  Table = 0 // the applied row, which belongs to the store
-	lastTable       = Domains
+	lastTable       = VisitSums
 )
 
 var tableNames = [...]string{
@@ -54,6 +55,7 @@ var tableNames = [...]string{
 	Owners:            "owners",
 	LinkLists:         "link_lists",
 	Domains:           "domains",
+	VisitSums:         "visit_sums",
 }
 
 func (t Table) String() string {

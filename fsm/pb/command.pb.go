@@ -277,7 +277,7 @@ func (x RestoreJob_Failure) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RestoreJob_Failure.Descriptor instead.
 func (RestoreJob_Failure) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26, 0}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27, 0}
 }
 
 // Entry is the data of one raft log entry. It contains all commands that arrived while the previous entry was
@@ -406,6 +406,7 @@ type Command struct {
 	//	*Command_UpdateKeyspace
 	//	*Command_VisitLink
 	//	*Command_AddVisits
+	//	*Command_DeleteVisits
 	//	*Command_RaiseVersion
 	//	*Command_SetClock
 	//	*Command_RequireTokens
@@ -674,6 +675,15 @@ func (x *Command) GetAddVisits() *AddVisits {
 	return nil
 }
 
+func (x *Command) GetDeleteVisits() *DeleteVisits {
+	if x != nil {
+		if x, ok := x.Op.(*Command_DeleteVisits); ok {
+			return x.DeleteVisits
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetRaiseVersion() *RaiseVersion {
 	if x != nil {
 		if x, ok := x.Op.(*Command_RaiseVersion); ok {
@@ -829,6 +839,10 @@ type Command_AddVisits struct {
 	AddVisits *AddVisits `protobuf:"bytes,31,opt,name=add_visits,json=addVisits,proto3,oneof"`
 }
 
+type Command_DeleteVisits struct {
+	DeleteVisits *DeleteVisits `protobuf:"bytes,100,opt,name=delete_visits,json=deleteVisits,proto3,oneof"`
+}
+
 type Command_RaiseVersion struct {
 	RaiseVersion *RaiseVersion `protobuf:"bytes,50,opt,name=raise_version,json=raiseVersion,proto3,oneof"`
 }
@@ -900,6 +914,8 @@ func (*Command_UpdateKeyspace) isCommand_Op() {}
 func (*Command_VisitLink) isCommand_Op() {}
 
 func (*Command_AddVisits) isCommand_Op() {}
+
+func (*Command_DeleteVisits) isCommand_Op() {}
 
 func (*Command_RaiseVersion) isCommand_Op() {}
 
@@ -1923,7 +1939,9 @@ type AddVisits struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Links []*LinkVisits          `protobuf:"bytes,1,rep,name=links,proto3" json:"links,omitempty"`
 	// Requests for keys without a link.
-	Misses        uint64 `protobuf:"varint,2,opt,name=misses,proto3" json:"misses,omitempty"`
+	Misses uint64 `protobuf:"varint,2,opt,name=misses,proto3" json:"misses,omitempty"`
+	// The same requests in detail. Each key is the name of a domain, or "" for the default one.
+	Missed        []*LinkVisits `protobuf:"bytes,100,rep,name=missed,proto3" json:"missed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1972,6 +1990,76 @@ func (x *AddVisits) GetMisses() uint64 {
 	return 0
 }
 
+func (x *AddVisits) GetMissed() []*LinkVisits {
+	if x != nil {
+		return x.Missed
+	}
+	return nil
+}
+
+// DeleteVisits deletes the counted visits of a link. Result.count is their number.
+type DeleteVisits struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// As in UpdateLink.
+	As string `protobuf:"bytes,2,opt,name=as,proto3" json:"as,omitempty"`
+	// Deletes the visits to unknown keys of all domains instead.
+	Missed        bool `protobuf:"varint,3,opt,name=missed,proto3" json:"missed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteVisits) Reset() {
+	*x = DeleteVisits{}
+	mi := &file_fsm_pb_command_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteVisits) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteVisits) ProtoMessage() {}
+
+func (x *DeleteVisits) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_command_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteVisits.ProtoReflect.Descriptor instead.
+func (*DeleteVisits) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *DeleteVisits) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *DeleteVisits) GetAs() string {
+	if x != nil {
+		return x.As
+	}
+	return ""
+}
+
+func (x *DeleteVisits) GetMissed() bool {
+	if x != nil {
+		return x.Missed
+	}
+	return false
+}
+
 type LinkVisits struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -1982,7 +2070,7 @@ type LinkVisits struct {
 
 func (x *LinkVisits) Reset() {
 	*x = LinkVisits{}
-	mi := &file_fsm_pb_command_proto_msgTypes[17]
+	mi := &file_fsm_pb_command_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1994,7 +2082,7 @@ func (x *LinkVisits) String() string {
 func (*LinkVisits) ProtoMessage() {}
 
 func (x *LinkVisits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[17]
+	mi := &file_fsm_pb_command_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2007,7 +2095,7 @@ func (x *LinkVisits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkVisits.ProtoReflect.Descriptor instead.
 func (*LinkVisits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{17}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *LinkVisits) GetKey() string {
@@ -2036,7 +2124,7 @@ type DeleteLink struct {
 
 func (x *DeleteLink) Reset() {
 	*x = DeleteLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[18]
+	mi := &file_fsm_pb_command_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2048,7 +2136,7 @@ func (x *DeleteLink) String() string {
 func (*DeleteLink) ProtoMessage() {}
 
 func (x *DeleteLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[18]
+	mi := &file_fsm_pb_command_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2061,7 +2149,7 @@ func (x *DeleteLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteLink.ProtoReflect.Descriptor instead.
 func (*DeleteLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{18}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *DeleteLink) GetKey() string {
@@ -2096,7 +2184,7 @@ type BuildIndex struct {
 
 func (x *BuildIndex) Reset() {
 	*x = BuildIndex{}
-	mi := &file_fsm_pb_command_proto_msgTypes[19]
+	mi := &file_fsm_pb_command_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2108,7 +2196,7 @@ func (x *BuildIndex) String() string {
 func (*BuildIndex) ProtoMessage() {}
 
 func (x *BuildIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[19]
+	mi := &file_fsm_pb_command_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2121,7 +2209,7 @@ func (x *BuildIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuildIndex.ProtoReflect.Descriptor instead.
 func (*BuildIndex) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{19}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *BuildIndex) GetIndex() uint32 {
@@ -2147,7 +2235,7 @@ type PutDomain struct {
 
 func (x *PutDomain) Reset() {
 	*x = PutDomain{}
-	mi := &file_fsm_pb_command_proto_msgTypes[20]
+	mi := &file_fsm_pb_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2159,7 +2247,7 @@ func (x *PutDomain) String() string {
 func (*PutDomain) ProtoMessage() {}
 
 func (x *PutDomain) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[20]
+	mi := &file_fsm_pb_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2172,7 +2260,7 @@ func (x *PutDomain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDomain.ProtoReflect.Descriptor instead.
 func (*PutDomain) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{20}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PutDomain) GetName() string {
@@ -2220,7 +2308,7 @@ type DeleteDomain struct {
 
 func (x *DeleteDomain) Reset() {
 	*x = DeleteDomain{}
-	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	mi := &file_fsm_pb_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2232,7 +2320,7 @@ func (x *DeleteDomain) String() string {
 func (*DeleteDomain) ProtoMessage() {}
 
 func (x *DeleteDomain) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	mi := &file_fsm_pb_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2245,7 +2333,7 @@ func (x *DeleteDomain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteDomain.ProtoReflect.Descriptor instead.
 func (*DeleteDomain) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{21}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DeleteDomain) GetName() string {
@@ -2271,7 +2359,7 @@ type StageBackup struct {
 
 func (x *StageBackup) Reset() {
 	*x = StageBackup{}
-	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	mi := &file_fsm_pb_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2283,7 +2371,7 @@ func (x *StageBackup) String() string {
 func (*StageBackup) ProtoMessage() {}
 
 func (x *StageBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	mi := &file_fsm_pb_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2296,7 +2384,7 @@ func (x *StageBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StageBackup.ProtoReflect.Descriptor instead.
 func (*StageBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{22}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *StageBackup) GetRestore() string {
@@ -2354,7 +2442,7 @@ type BeginRestore struct {
 
 func (x *BeginRestore) Reset() {
 	*x = BeginRestore{}
-	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	mi := &file_fsm_pb_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2366,7 +2454,7 @@ func (x *BeginRestore) String() string {
 func (*BeginRestore) ProtoMessage() {}
 
 func (x *BeginRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	mi := &file_fsm_pb_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2379,7 +2467,7 @@ func (x *BeginRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginRestore.ProtoReflect.Descriptor instead.
 func (*BeginRestore) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{23}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *BeginRestore) GetRestore() string {
@@ -2457,7 +2545,7 @@ type AbortRestore struct {
 
 func (x *AbortRestore) Reset() {
 	*x = AbortRestore{}
-	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	mi := &file_fsm_pb_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2469,7 +2557,7 @@ func (x *AbortRestore) String() string {
 func (*AbortRestore) ProtoMessage() {}
 
 func (x *AbortRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	mi := &file_fsm_pb_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2482,7 +2570,7 @@ func (x *AbortRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortRestore.ProtoReflect.Descriptor instead.
 func (*AbortRestore) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *AbortRestore) GetRestore() string {
@@ -2516,7 +2604,7 @@ type RestoreJobs struct {
 
 func (x *RestoreJobs) Reset() {
 	*x = RestoreJobs{}
-	mi := &file_fsm_pb_command_proto_msgTypes[25]
+	mi := &file_fsm_pb_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2528,7 +2616,7 @@ func (x *RestoreJobs) String() string {
 func (*RestoreJobs) ProtoMessage() {}
 
 func (x *RestoreJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[25]
+	mi := &file_fsm_pb_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2541,7 +2629,7 @@ func (x *RestoreJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreJobs.ProtoReflect.Descriptor instead.
 func (*RestoreJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{25}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RestoreJobs) GetJobs() []*RestoreJob {
@@ -2574,7 +2662,7 @@ type RestoreJob struct {
 
 func (x *RestoreJob) Reset() {
 	*x = RestoreJob{}
-	mi := &file_fsm_pb_command_proto_msgTypes[26]
+	mi := &file_fsm_pb_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2586,7 +2674,7 @@ func (x *RestoreJob) String() string {
 func (*RestoreJob) ProtoMessage() {}
 
 func (x *RestoreJob) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[26]
+	mi := &file_fsm_pb_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2599,7 +2687,7 @@ func (x *RestoreJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreJob.ProtoReflect.Descriptor instead.
 func (*RestoreJob) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RestoreJob) GetRequest() *BeginRestore {
@@ -2700,7 +2788,7 @@ type RestoreBackup struct {
 
 func (x *RestoreBackup) Reset() {
 	*x = RestoreBackup{}
-	mi := &file_fsm_pb_command_proto_msgTypes[27]
+	mi := &file_fsm_pb_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2712,7 +2800,7 @@ func (x *RestoreBackup) String() string {
 func (*RestoreBackup) ProtoMessage() {}
 
 func (x *RestoreBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[27]
+	mi := &file_fsm_pb_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2725,7 +2813,7 @@ func (x *RestoreBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreBackup.ProtoReflect.Descriptor instead.
 func (*RestoreBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RestoreBackup) GetRestore() string {
@@ -2782,7 +2870,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_command_proto_msgTypes[28]
+	mi := &file_fsm_pb_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2794,7 +2882,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[28]
+	mi := &file_fsm_pb_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2807,7 +2895,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Floor) GetKeyspace() string {
@@ -2844,7 +2932,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_fsm_pb_command_proto_msgTypes[29]
+	mi := &file_fsm_pb_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2856,7 +2944,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[29]
+	mi := &file_fsm_pb_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2869,7 +2957,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{29}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *CreateToken) GetId() string {
@@ -2930,7 +3018,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_fsm_pb_command_proto_msgTypes[30]
+	mi := &file_fsm_pb_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2942,7 +3030,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[30]
+	mi := &file_fsm_pb_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2955,7 +3043,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RevokeToken) GetId() string {
@@ -2983,7 +3071,7 @@ type RecoverCluster struct {
 
 func (x *RecoverCluster) Reset() {
 	*x = RecoverCluster{}
-	mi := &file_fsm_pb_command_proto_msgTypes[31]
+	mi := &file_fsm_pb_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2995,7 +3083,7 @@ func (x *RecoverCluster) String() string {
 func (*RecoverCluster) ProtoMessage() {}
 
 func (x *RecoverCluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[31]
+	mi := &file_fsm_pb_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3008,7 +3096,7 @@ func (x *RecoverCluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCluster.ProtoReflect.Descriptor instead.
 func (*RecoverCluster) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RecoverCluster) GetNode() *Node {
@@ -3059,7 +3147,7 @@ type CreateKeyspace struct {
 
 func (x *CreateKeyspace) Reset() {
 	*x = CreateKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[32]
+	mi := &file_fsm_pb_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3071,7 +3159,7 @@ func (x *CreateKeyspace) String() string {
 func (*CreateKeyspace) ProtoMessage() {}
 
 func (x *CreateKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[32]
+	mi := &file_fsm_pb_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3084,7 +3172,7 @@ func (x *CreateKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKeyspace.ProtoReflect.Descriptor instead.
 func (*CreateKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *CreateKeyspace) GetKeyspace() *Keyspace {
@@ -3112,7 +3200,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_fsm_pb_command_proto_msgTypes[33]
+	mi := &file_fsm_pb_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3124,7 +3212,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[33]
+	mi := &file_fsm_pb_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3137,7 +3225,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{33}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -3157,7 +3245,7 @@ type RequireTokens struct {
 
 func (x *RequireTokens) Reset() {
 	*x = RequireTokens{}
-	mi := &file_fsm_pb_command_proto_msgTypes[34]
+	mi := &file_fsm_pb_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3169,7 +3257,7 @@ func (x *RequireTokens) String() string {
 func (*RequireTokens) ProtoMessage() {}
 
 func (x *RequireTokens) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[34]
+	mi := &file_fsm_pb_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3182,7 +3270,7 @@ func (x *RequireTokens) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequireTokens.ProtoReflect.Descriptor instead.
 func (*RequireTokens) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{34}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RequireTokens) GetRequired() bool {
@@ -3208,7 +3296,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_fsm_pb_command_proto_msgTypes[35]
+	mi := &file_fsm_pb_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3220,7 +3308,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[35]
+	mi := &file_fsm_pb_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3233,7 +3321,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{35}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SetClock) GetTime() int64 {
@@ -3262,7 +3350,7 @@ type GrowKeyspace struct {
 
 func (x *GrowKeyspace) Reset() {
 	*x = GrowKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[36]
+	mi := &file_fsm_pb_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3274,7 +3362,7 @@ func (x *GrowKeyspace) String() string {
 func (*GrowKeyspace) ProtoMessage() {}
 
 func (x *GrowKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[36]
+	mi := &file_fsm_pb_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3287,7 +3375,7 @@ func (x *GrowKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrowKeyspace.ProtoReflect.Descriptor instead.
 func (*GrowKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{36}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *GrowKeyspace) GetKeyspace() string {
@@ -3316,7 +3404,7 @@ type UpdateKeyspace struct {
 
 func (x *UpdateKeyspace) Reset() {
 	*x = UpdateKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[37]
+	mi := &file_fsm_pb_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3328,7 +3416,7 @@ func (x *UpdateKeyspace) String() string {
 func (*UpdateKeyspace) ProtoMessage() {}
 
 func (x *UpdateKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[37]
+	mi := &file_fsm_pb_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3341,7 +3429,7 @@ func (x *UpdateKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateKeyspace.ProtoReflect.Descriptor instead.
 func (*UpdateKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{37}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *UpdateKeyspace) GetKeyspace() string {
@@ -3379,7 +3467,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_fsm_pb_command_proto_msgTypes[38]
+	mi := &file_fsm_pb_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3391,7 +3479,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[38]
+	mi := &file_fsm_pb_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3404,7 +3492,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{38}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Grant) GetLease() uint64 {
@@ -3474,7 +3562,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_command_proto_msgTypes[39]
+	mi := &file_fsm_pb_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3486,7 +3574,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[39]
+	mi := &file_fsm_pb_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3499,7 +3587,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{39}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Result) GetCode() Code {
@@ -3629,7 +3717,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_fsm_pb_command_proto_msgTypes[40]
+	mi := &file_fsm_pb_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3641,7 +3729,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[40]
+	mi := &file_fsm_pb_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3654,7 +3742,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{40}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Restored) GetAdopted() bool {
@@ -3705,7 +3793,7 @@ type RestoredKeyspace struct {
 
 func (x *RestoredKeyspace) Reset() {
 	*x = RestoredKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[41]
+	mi := &file_fsm_pb_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3717,7 +3805,7 @@ func (x *RestoredKeyspace) String() string {
 func (*RestoredKeyspace) ProtoMessage() {}
 
 func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[41]
+	mi := &file_fsm_pb_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3730,7 +3818,7 @@ func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredKeyspace.ProtoReflect.Descriptor instead.
 func (*RestoredKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{41}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RestoredKeyspace) GetName() string {
@@ -3789,7 +3877,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vcheck_index\x18\x05 \x01(\x06R\n" +
 	"checkIndex\x12\x1f\n" +
 	"\vcheck_chain\x18\x06 \x01(\x06R\n" +
-	"checkChain\"\xed\x0e\n" +
+	"checkChain\"\xae\x0f\n" +
 	"\aCommand\x12/\n" +
 	"\arequest\x18\x01 \x01(\v2\x15.kgs.fsm.v1.RequestIDR\arequest\x12<\n" +
 	"\vidempotency\x18\x02 \x01(\v2\x1a.kgs.fsm.v1.IdempotencyKeyR\vidempotency\x12\x14\n" +
@@ -3824,6 +3912,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"visit_link\x18\x1e \x01(\v2\x15.kgs.fsm.v1.VisitLinkH\x00R\tvisitLink\x126\n" +
 	"\n" +
 	"add_visits\x18\x1f \x01(\v2\x15.kgs.fsm.v1.AddVisitsH\x00R\taddVisits\x12?\n" +
+	"\rdelete_visits\x18d \x01(\v2\x18.kgs.fsm.v1.DeleteVisitsH\x00R\fdeleteVisits\x12?\n" +
 	"\rraise_version\x182 \x01(\v2\x18.kgs.fsm.v1.RaiseVersionH\x00R\fraiseVersion\x123\n" +
 	"\tset_clock\x183 \x01(\v2\x14.kgs.fsm.v1.SetClockH\x00R\bsetClock\x12B\n" +
 	"\x0erequire_tokens\x184 \x01(\v2\x19.kgs.fsm.v1.RequireTokensH\x00R\rrequireTokens\x12<\n" +
@@ -3927,10 +4016,15 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x0e_forward_queryB\r\n" +
 	"\v_if_version\"\x1d\n" +
 	"\tVisitLink\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\"Q\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\"\x81\x01\n" +
 	"\tAddVisits\x12,\n" +
 	"\x05links\x18\x01 \x03(\v2\x16.kgs.fsm.v1.LinkVisitsR\x05links\x12\x16\n" +
-	"\x06misses\x18\x02 \x01(\x04R\x06misses\"J\n" +
+	"\x06misses\x18\x02 \x01(\x04R\x06misses\x12.\n" +
+	"\x06missed\x18d \x03(\v2\x16.kgs.fsm.v1.LinkVisitsR\x06missed\"H\n" +
+	"\fDeleteVisits\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x0e\n" +
+	"\x02as\x18\x02 \x01(\tR\x02as\x12\x16\n" +
+	"\x06missed\x18\x03 \x01(\bR\x06missed\"J\n" +
 	"\n" +
 	"LinkVisits\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12*\n" +
@@ -4146,7 +4240,7 @@ func file_fsm_pb_command_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_command_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
+var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_fsm_pb_command_proto_goTypes = []any{
 	(Code)(0),                // 0: kgs.fsm.v1.Code
 	(RestoreJob_Failure)(0),  // 1: kgs.fsm.v1.RestoreJob.Failure
@@ -4167,39 +4261,40 @@ var file_fsm_pb_command_proto_goTypes = []any{
 	(*UpdateLink)(nil),       // 16: kgs.fsm.v1.UpdateLink
 	(*VisitLink)(nil),        // 17: kgs.fsm.v1.VisitLink
 	(*AddVisits)(nil),        // 18: kgs.fsm.v1.AddVisits
-	(*LinkVisits)(nil),       // 19: kgs.fsm.v1.LinkVisits
-	(*DeleteLink)(nil),       // 20: kgs.fsm.v1.DeleteLink
-	(*BuildIndex)(nil),       // 21: kgs.fsm.v1.BuildIndex
-	(*PutDomain)(nil),        // 22: kgs.fsm.v1.PutDomain
-	(*DeleteDomain)(nil),     // 23: kgs.fsm.v1.DeleteDomain
-	(*StageBackup)(nil),      // 24: kgs.fsm.v1.StageBackup
-	(*BeginRestore)(nil),     // 25: kgs.fsm.v1.BeginRestore
-	(*AbortRestore)(nil),     // 26: kgs.fsm.v1.AbortRestore
-	(*RestoreJobs)(nil),      // 27: kgs.fsm.v1.RestoreJobs
-	(*RestoreJob)(nil),       // 28: kgs.fsm.v1.RestoreJob
-	(*RestoreBackup)(nil),    // 29: kgs.fsm.v1.RestoreBackup
-	(*Floor)(nil),            // 30: kgs.fsm.v1.Floor
-	(*CreateToken)(nil),      // 31: kgs.fsm.v1.CreateToken
-	(*RevokeToken)(nil),      // 32: kgs.fsm.v1.RevokeToken
-	(*RecoverCluster)(nil),   // 33: kgs.fsm.v1.RecoverCluster
-	(*CreateKeyspace)(nil),   // 34: kgs.fsm.v1.CreateKeyspace
-	(*RaiseVersion)(nil),     // 35: kgs.fsm.v1.RaiseVersion
-	(*RequireTokens)(nil),    // 36: kgs.fsm.v1.RequireTokens
-	(*SetClock)(nil),         // 37: kgs.fsm.v1.SetClock
-	(*GrowKeyspace)(nil),     // 38: kgs.fsm.v1.GrowKeyspace
-	(*UpdateKeyspace)(nil),   // 39: kgs.fsm.v1.UpdateKeyspace
-	(*Grant)(nil),            // 40: kgs.fsm.v1.Grant
-	(*Result)(nil),           // 41: kgs.fsm.v1.Result
-	(*Restored)(nil),         // 42: kgs.fsm.v1.Restored
-	(*RestoredKeyspace)(nil), // 43: kgs.fsm.v1.RestoredKeyspace
-	(*Keyspace)(nil),         // 44: kgs.fsm.v1.Keyspace
-	(*Node)(nil),             // 45: kgs.fsm.v1.Node
-	(*Link)(nil),             // 46: kgs.fsm.v1.Link
-	(*Visits)(nil),           // 47: kgs.fsm.v1.Visits
-	(*BackupHeader)(nil),     // 48: kgs.fsm.v1.BackupHeader
-	(Role)(0),                // 49: kgs.fsm.v1.Role
-	(*Token)(nil),            // 50: kgs.fsm.v1.Token
-	(*Domain)(nil),           // 51: kgs.fsm.v1.Domain
+	(*DeleteVisits)(nil),     // 19: kgs.fsm.v1.DeleteVisits
+	(*LinkVisits)(nil),       // 20: kgs.fsm.v1.LinkVisits
+	(*DeleteLink)(nil),       // 21: kgs.fsm.v1.DeleteLink
+	(*BuildIndex)(nil),       // 22: kgs.fsm.v1.BuildIndex
+	(*PutDomain)(nil),        // 23: kgs.fsm.v1.PutDomain
+	(*DeleteDomain)(nil),     // 24: kgs.fsm.v1.DeleteDomain
+	(*StageBackup)(nil),      // 25: kgs.fsm.v1.StageBackup
+	(*BeginRestore)(nil),     // 26: kgs.fsm.v1.BeginRestore
+	(*AbortRestore)(nil),     // 27: kgs.fsm.v1.AbortRestore
+	(*RestoreJobs)(nil),      // 28: kgs.fsm.v1.RestoreJobs
+	(*RestoreJob)(nil),       // 29: kgs.fsm.v1.RestoreJob
+	(*RestoreBackup)(nil),    // 30: kgs.fsm.v1.RestoreBackup
+	(*Floor)(nil),            // 31: kgs.fsm.v1.Floor
+	(*CreateToken)(nil),      // 32: kgs.fsm.v1.CreateToken
+	(*RevokeToken)(nil),      // 33: kgs.fsm.v1.RevokeToken
+	(*RecoverCluster)(nil),   // 34: kgs.fsm.v1.RecoverCluster
+	(*CreateKeyspace)(nil),   // 35: kgs.fsm.v1.CreateKeyspace
+	(*RaiseVersion)(nil),     // 36: kgs.fsm.v1.RaiseVersion
+	(*RequireTokens)(nil),    // 37: kgs.fsm.v1.RequireTokens
+	(*SetClock)(nil),         // 38: kgs.fsm.v1.SetClock
+	(*GrowKeyspace)(nil),     // 39: kgs.fsm.v1.GrowKeyspace
+	(*UpdateKeyspace)(nil),   // 40: kgs.fsm.v1.UpdateKeyspace
+	(*Grant)(nil),            // 41: kgs.fsm.v1.Grant
+	(*Result)(nil),           // 42: kgs.fsm.v1.Result
+	(*Restored)(nil),         // 43: kgs.fsm.v1.Restored
+	(*RestoredKeyspace)(nil), // 44: kgs.fsm.v1.RestoredKeyspace
+	(*Keyspace)(nil),         // 45: kgs.fsm.v1.Keyspace
+	(*Node)(nil),             // 46: kgs.fsm.v1.Node
+	(*Link)(nil),             // 47: kgs.fsm.v1.Link
+	(*Visits)(nil),           // 48: kgs.fsm.v1.Visits
+	(*BackupHeader)(nil),     // 49: kgs.fsm.v1.BackupHeader
+	(Role)(0),                // 50: kgs.fsm.v1.Role
+	(*Token)(nil),            // 51: kgs.fsm.v1.Token
+	(*Domain)(nil),           // 52: kgs.fsm.v1.Domain
 }
 var file_fsm_pb_command_proto_depIdxs = []int32{
 	3,  // 0: kgs.fsm.v1.Entry.commands:type_name -> kgs.fsm.v1.Command
@@ -4214,59 +4309,61 @@ var file_fsm_pb_command_proto_depIdxs = []int32{
 	13, // 9: kgs.fsm.v1.Command.return_keys:type_name -> kgs.fsm.v1.ReturnKeys
 	14, // 10: kgs.fsm.v1.Command.create_link:type_name -> kgs.fsm.v1.CreateLink
 	16, // 11: kgs.fsm.v1.Command.update_link:type_name -> kgs.fsm.v1.UpdateLink
-	20, // 12: kgs.fsm.v1.Command.delete_link:type_name -> kgs.fsm.v1.DeleteLink
-	24, // 13: kgs.fsm.v1.Command.stage_backup:type_name -> kgs.fsm.v1.StageBackup
-	29, // 14: kgs.fsm.v1.Command.restore_backup:type_name -> kgs.fsm.v1.RestoreBackup
-	25, // 15: kgs.fsm.v1.Command.begin_restore:type_name -> kgs.fsm.v1.BeginRestore
-	26, // 16: kgs.fsm.v1.Command.abort_restore:type_name -> kgs.fsm.v1.AbortRestore
-	31, // 17: kgs.fsm.v1.Command.create_token:type_name -> kgs.fsm.v1.CreateToken
-	32, // 18: kgs.fsm.v1.Command.revoke_token:type_name -> kgs.fsm.v1.RevokeToken
-	33, // 19: kgs.fsm.v1.Command.recover_cluster:type_name -> kgs.fsm.v1.RecoverCluster
-	34, // 20: kgs.fsm.v1.Command.create_keyspace:type_name -> kgs.fsm.v1.CreateKeyspace
-	38, // 21: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
-	39, // 22: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
+	21, // 12: kgs.fsm.v1.Command.delete_link:type_name -> kgs.fsm.v1.DeleteLink
+	25, // 13: kgs.fsm.v1.Command.stage_backup:type_name -> kgs.fsm.v1.StageBackup
+	30, // 14: kgs.fsm.v1.Command.restore_backup:type_name -> kgs.fsm.v1.RestoreBackup
+	26, // 15: kgs.fsm.v1.Command.begin_restore:type_name -> kgs.fsm.v1.BeginRestore
+	27, // 16: kgs.fsm.v1.Command.abort_restore:type_name -> kgs.fsm.v1.AbortRestore
+	32, // 17: kgs.fsm.v1.Command.create_token:type_name -> kgs.fsm.v1.CreateToken
+	33, // 18: kgs.fsm.v1.Command.revoke_token:type_name -> kgs.fsm.v1.RevokeToken
+	34, // 19: kgs.fsm.v1.Command.recover_cluster:type_name -> kgs.fsm.v1.RecoverCluster
+	35, // 20: kgs.fsm.v1.Command.create_keyspace:type_name -> kgs.fsm.v1.CreateKeyspace
+	39, // 21: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
+	40, // 22: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
 	17, // 23: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
 	18, // 24: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
-	35, // 25: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
-	37, // 26: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
-	36, // 27: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
-	9,  // 28: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
-	22, // 29: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
-	23, // 30: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
-	21, // 31: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
-	44, // 32: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	45, // 33: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
-	40, // 34: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
-	15, // 35: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
-	46, // 36: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
-	19, // 37: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
-	47, // 38: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
-	48, // 39: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
-	30, // 40: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
-	1,  // 41: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	28, // 42: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
-	25, // 43: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
-	5,  // 44: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
-	42, // 45: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
-	1,  // 46: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	30, // 47: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
-	49, // 48: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
-	45, // 49: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
-	30, // 50: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
-	44, // 51: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	0,  // 52: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
-	46, // 53: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
-	40, // 54: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
-	42, // 55: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
-	50, // 56: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
-	51, // 57: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
-	44, // 58: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	43, // 59: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
-	60, // [60:60] is the sub-list for method output_type
-	60, // [60:60] is the sub-list for method input_type
-	60, // [60:60] is the sub-list for extension type_name
-	60, // [60:60] is the sub-list for extension extendee
-	0,  // [0:60] is the sub-list for field type_name
+	19, // 25: kgs.fsm.v1.Command.delete_visits:type_name -> kgs.fsm.v1.DeleteVisits
+	36, // 26: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
+	38, // 27: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
+	37, // 28: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
+	9,  // 29: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
+	23, // 30: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
+	24, // 31: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
+	22, // 32: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
+	45, // 33: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	46, // 34: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
+	41, // 35: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
+	15, // 36: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
+	47, // 37: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
+	20, // 38: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
+	20, // 39: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
+	48, // 40: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
+	49, // 41: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
+	31, // 42: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
+	1,  // 43: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	29, // 44: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
+	26, // 45: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
+	5,  // 46: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
+	43, // 47: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
+	1,  // 48: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	31, // 49: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
+	50, // 50: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
+	46, // 51: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
+	31, // 52: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
+	45, // 53: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	0,  // 54: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
+	47, // 55: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
+	41, // 56: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
+	43, // 57: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
+	51, // 58: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
+	52, // 59: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
+	45, // 60: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	44, // 61: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
+	62, // [62:62] is the sub-list for method output_type
+	62, // [62:62] is the sub-list for method input_type
+	62, // [62:62] is the sub-list for extension type_name
+	62, // [62:62] is the sub-list for extension extendee
+	0,  // [0:62] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_command_proto_init() }
@@ -4298,6 +4395,7 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_UpdateKeyspace)(nil),
 		(*Command_VisitLink)(nil),
 		(*Command_AddVisits)(nil),
+		(*Command_DeleteVisits)(nil),
 		(*Command_RaiseVersion)(nil),
 		(*Command_SetClock)(nil),
 		(*Command_RequireTokens)(nil),
@@ -4307,16 +4405,16 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_BuildIndex)(nil),
 	}
 	file_fsm_pb_command_proto_msgTypes[14].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[18].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[20].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[37].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[19].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[21].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[38].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_command_proto_rawDesc), len(file_fsm_pb_command_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   42,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

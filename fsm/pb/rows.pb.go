@@ -864,9 +864,15 @@ type Visits struct {
 	Counts []uint64 `protobuf:"varint,5,rep,packed,name=counts,proto3" json:"counts,omitempty"`
 	// Without bots: visits by host of the referring page, by browser family and by operating system. "" stands
 	// for all names that did not fit.
-	Referrers     map[string]uint64 `protobuf:"bytes,6,rep,name=referrers,proto3" json:"referrers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	Browsers      map[string]uint64 `protobuf:"bytes,7,rep,name=browsers,proto3" json:"browsers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	Systems       map[string]uint64 `protobuf:"bytes,8,rep,name=systems,proto3" json:"systems,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	Referrers map[string]uint64 `protobuf:"bytes,6,rep,name=referrers,proto3" json:"referrers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	Browsers  map[string]uint64 `protobuf:"bytes,7,rep,name=browsers,proto3" json:"browsers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	Systems   map[string]uint64 `protobuf:"bytes,8,rep,name=systems,proto3" json:"systems,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// Like days and counts, for hours since 1970.
+	Hours      []uint32 `protobuf:"varint,100,rep,packed,name=hours,proto3" json:"hours,omitempty"`
+	HourCounts []uint64 `protobuf:"varint,101,rep,packed,name=hour_counts,json=hourCounts,proto3" json:"hour_counts,omitempty"`
+	// Without bots: the same for countries, see Country in package fsm. Unknown ones are left out.
+	Countries     []uint32 `protobuf:"varint,102,rep,packed,name=countries,proto3" json:"countries,omitempty"`
+	CountryCounts []uint64 `protobuf:"varint,103,rep,packed,name=country_counts,json=countryCounts,proto3" json:"country_counts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -953,6 +959,34 @@ func (x *Visits) GetBrowsers() map[string]uint64 {
 func (x *Visits) GetSystems() map[string]uint64 {
 	if x != nil {
 		return x.Systems
+	}
+	return nil
+}
+
+func (x *Visits) GetHours() []uint32 {
+	if x != nil {
+		return x.Hours
+	}
+	return nil
+}
+
+func (x *Visits) GetHourCounts() []uint64 {
+	if x != nil {
+		return x.HourCounts
+	}
+	return nil
+}
+
+func (x *Visits) GetCountries() []uint32 {
+	if x != nil {
+		return x.Countries
+	}
+	return nil
+}
+
+func (x *Visits) GetCountryCounts() []uint64 {
+	if x != nil {
+		return x.CountryCounts
 	}
 	return nil
 }
@@ -1983,7 +2017,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x14\n" +
 	"\x05links\x18\x03 \x01(\x04R\x05links\"\x1d\n" +
 	"\x05Owner\x12\x14\n" +
-	"\x05links\x18\x01 \x01(\x04R\x05links\"\xe5\x03\n" +
+	"\x05links\x18\x01 \x01(\x04R\x05links\"\xe1\x04\n" +
 	"\x06Visits\x12\x16\n" +
 	"\x06visits\x18\x01 \x01(\x04R\x06visits\x12\x12\n" +
 	"\x04bots\x18\x02 \x01(\x04R\x04bots\x12\x12\n" +
@@ -1992,7 +2026,12 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x06counts\x18\x05 \x03(\x04R\x06counts\x12?\n" +
 	"\treferrers\x18\x06 \x03(\v2!.kgs.fsm.v1.Visits.ReferrersEntryR\treferrers\x12<\n" +
 	"\bbrowsers\x18\a \x03(\v2 .kgs.fsm.v1.Visits.BrowsersEntryR\bbrowsers\x129\n" +
-	"\asystems\x18\b \x03(\v2\x1f.kgs.fsm.v1.Visits.SystemsEntryR\asystems\x1a<\n" +
+	"\asystems\x18\b \x03(\v2\x1f.kgs.fsm.v1.Visits.SystemsEntryR\asystems\x12\x14\n" +
+	"\x05hours\x18d \x03(\rR\x05hours\x12\x1f\n" +
+	"\vhour_counts\x18e \x03(\x04R\n" +
+	"hourCounts\x12\x1c\n" +
+	"\tcountries\x18f \x03(\rR\tcountries\x12%\n" +
+	"\x0ecountry_counts\x18g \x03(\x04R\rcountryCounts\x1a<\n" +
 	"\x0eReferrersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a;\n" +
