@@ -102,7 +102,7 @@ func (n *Node) CreateToken(ctx context.Context, r TokenRequest) (CreatedToken, e
 func createToken(text string, r TokenRequest) (cmd *pb.Command, id string) {
 	id, hash, _ := fsm.ParseToken(text) // from fsm.NewToken, so it is well-formed
 	return &pb.Command{Op: &pb.Command_CreateToken{CreateToken: &pb.CreateToken{
-		Id: id, Hash: hash[:], Role: r.Role, Name: r.Name, Ttl: r.TTL.Milliseconds(), MaxLinks: r.MaxLinks}}}, id
+		Id: id, Hash: hash[:], Role: r.Role, Name: r.Name, Ttl: r.TTL.Milliseconds(), MaxLinks: r.MaxLinks, Domain: r.Domain}}}, id
 }
 
 // RevokeToken makes a token invalid for good, unless it is the last valid one of

@@ -86,6 +86,8 @@ type TokenRequest struct {
 	TTL  time.Duration // to the millisecond; 0: valid for ever
 	// MaxLinks stops the token from creating links once its owner has this many; 0: no limit.
 	MaxLinks uint64
+	// Domain is the only domain that the token may use, possibly fsm.DefaultDomain; "": all.
+	Domain string
 }
 
 // CreatedToken is a token that was made just now.

@@ -32,7 +32,7 @@ const (
 	maxBackupHeader = 64 << 20
 )
 
-var backupTables = []store.Table{store.Keyspaces, store.UsedKeys, store.Links, store.LinkTags, store.LinkURLs, store.LinkExpiry, store.LinkVisits}
+var backupTables = []store.Table{store.Keyspaces, store.UsedKeys, store.Links, store.LinkTags, store.LinkURLs, store.LinkExpiry, store.LinkVisits, store.Domains}
 
 // WriteBackup writes a backup of the state after the last applied entry. now is the time of the backup
 // in Unix milliseconds; the header records it. If WriteBackup fails, w contains an incomplete file,
@@ -77,7 +77,7 @@ func backupHeader(view *store.View, now int64) (*pb.BackupHeader, error) {
 	h := &pb.BackupHeader{
 		ClusterId: state.ClusterId, Index: view.Applied().Index, Term: view.Applied().Term, Time: now,
 		Clock: state.Clock, NextLease: state.NextLease, NextKeyspace: state.NextKeyspace, Links: state.Links, Version: state.Version,
-		UrlsIndexed: state.UrlsIndexed, IndexUrlsFrom: state.IndexUrlsFrom, Recoveries: state.Recoveries,
+		UrlsIndexed: state.UrlsIndexed, IndexUrlsFrom: state.IndexUrlsFrom, Recoveries: state.Recoveries, DomainLinks: state.DomainLinks,
 	}
 	var failed error
 	err = view.Scan(store.Keyspaces, nil, nil, func(_, value []byte) bool {

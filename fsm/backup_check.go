@@ -17,11 +17,12 @@ import (
 // backupCheck checks the rows of a backup in their order, so that a restore can neither stop the machine nor
 // leave it with contradicting tables.
 type backupCheck struct {
-	header *pb.BackupHeader
-	spaces []*checkedSpace
-	links  uint64
-	owners map[string]uint64 // number of links by owner
-	expire uint64            // sum of the link_expiry keys that the links need, minus the keys found
+	header  *pb.BackupHeader
+	spaces  []*checkedSpace
+	links   uint64
+	domains domainCheck
+	owners  map[string]uint64 // number of links by owner
+	expire  uint64            // sum of the link_expiry keys that the links need, minus the keys found
 }
 
 type checkedSpace struct {
@@ -45,6 +46,8 @@ func (c *backupCheck) row(t store.Table, key, value []byte) error {
 		err = c.usedKeys(key, value)
 	case store.Links:
 		err = c.link(key, value)
+	case store.Domains:
+		err = c.domains.row(key, value)
 	case store.LinkExpiry:
 		c.expire -= rowSum(key)
 	case store.LinkVisits:
@@ -142,6 +145,7 @@ func (c *backupCheck) link(key, value []byte) error {
 	}
 	if link.DeletedAt == 0 {
 		c.links++
+		c.domains.link(key)
 		c.owners[link.Owner]++
 		if link.ExpiresAt != 0 {
 			c.expire += rowSum(timeKey(link.ExpiresAt, key))
@@ -172,6 +176,9 @@ func (c *backupCheck) end() error {
 	if c.links != c.header.Links || len(c.spaces) != len(c.header.Keyspaces) {
 		return fmt.Errorf("%w: %d links in %d key spaces, its header says %d in %d",
 			ErrBackup, c.links, len(c.spaces), c.header.Links, len(c.header.Keyspaces))
+	}
+	if err := c.domains.end(c.header); err != nil {
+		return err
 	}
 	if c.expire != 0 {
 		return fmt.Errorf("%w: %s is not as its links say", ErrBackup, store.LinkExpiry)

@@ -5,7 +5,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/store"
 )
 
 const (
@@ -73,7 +72,7 @@ func (m *Machine) isBound(s *space, lease, pos uint64, key string) bool {
 	if w := m.watching(s, lease, pos); w != nil {
 		return w.has(pos)
 	}
-	return m.batch.Has(store.Links, []byte(key))
+	return m.hadLink([]byte(key))
 }
 
 // areBound reports whether any key of a grant has, or had, a link.
@@ -90,7 +89,7 @@ func (m *Machine) areBound(s *space, g *pb.Grant) bool {
 		if keys == nil {
 			keys = s.perm.AppendKeys(nil, g.From, g.Count)
 		}
-		if m.batch.Has(store.Links, keys[int(i)*length:][:length]) {
+		if m.hadLink(keys[int(i)*length:][:length]) {
 			return true
 		}
 	}

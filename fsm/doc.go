@@ -142,6 +142,10 @@
 //	urlindex.go        the URL index, find_if_exists
 //	listindex.go       BuildIndex: the indexes for lists, and the counts of tags
 //	visits.go          AddVisits
+//	linkid.go          the IDs of links, which include their domains
+//	domains.go         PutDomain, DeleteDomain
+//	domains_keys.go    how domains share the key tables
+//	domains_lists.go   lists of one domain
 //	owners.go          owners of links and receipts
 //	members.go         InitCluster, PutNode, RemoveNode, ReadmitNode
 //	tokens.go          CreateToken, RevokeToken, RequireTokens
@@ -154,6 +158,7 @@
 //	restore_merge.go   builds the new state
 //	restore_keys.go    its table used_keys
 //	restore_records.go its idempotency records
+//	restore_domains.go its domains
 //	restore_present.go the state that it replaces
 //	restore_job.go     BeginRestore, AbortRestore
 //	restore_draft.go   the large tables of a job's new state

@@ -114,6 +114,10 @@ var codeErrors = map[pb.Code]error{
 	pb.Code_RESTORE_REFUSED:      ErrRestoreRefused,
 	pb.Code_TOO_MANY_TOKENS:      ErrTooManyTokens,
 	pb.Code_TOKEN_NOT_FOUND:      ErrTokenNotFound,
+	pb.Code_DOMAIN_NOT_FOUND:     ErrDomainNotFound,
+	pb.Code_DOMAIN_EXISTS:        ErrDomainExists,
+	pb.Code_DOMAIN_IN_USE:        ErrDomainInUse,
+	pb.Code_TOO_MANY_DOMAINS:     ErrTooManyDomains,
 	pb.Code_LAST_ADMIN:           ErrLastAdmin,
 	pb.Code_KEYSPACE_EXISTS:      ErrKeyspaceExists,
 	pb.Code_KEYSPACES_MEET:       ErrKeyspacesMeet,
@@ -147,7 +151,7 @@ func ResultError(r *pb.Result) error {
 	if r.Detail == errReceipt.Error() { // the stored text is replicated state, so it cannot change
 		return fmt.Errorf("%w: it belongs to another owner or cluster, or is damaged", err)
 	}
-	return fmt.Errorf("%w: %s", err, r.Detail)
+	return fmt.Errorf("%w: %s", err, LinkName(r.Detail)) // details may start with the ID of a link
 }
 
 func refuse(code pb.Code, format string, args ...any) *pb.Result {

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -15,15 +16,24 @@ import (
 // folding holds the permutations of the case-insensitive key spaces. It is immutable.
 type folding []*keyspace.Permutation
 
-// canonical returns the canonical form of key, or key itself if it belongs to no case-insensitive key space.
+// canonical returns the canonical form of an ID, or the ID itself if its key belongs to no case-insensitive key space.
 // It belongs to one at most, because key spaces do not overlap.
-func (f folding) canonical(key string) string {
+func (f folding) canonical(id string) string {
+	domain, key := SplitID(id)
 	for _, perm := range f {
 		if canonical, ok := perm.Canonical(key); ok {
-			return canonical
+			return LinkID(domain, canonical)
 		}
 	}
-	return key
+	return id
+}
+
+// has reports whether a key belongs to a case-insensitive key space.
+func (f folding) has(key string) bool {
+	return slices.ContainsFunc(f, func(perm *keyspace.Permutation) bool {
+		_, ok := perm.Canonical(key)
+		return ok
+	})
 }
 
 // linkKey returns the key under which a link is stored, given the key in a command.

@@ -172,17 +172,24 @@ func (m *Machine) claimAliases(s *space) {
 	}
 	var found []uint64
 	seen, next := 0, ""
-	m.batch.Scan(store.Links, []byte(s.row.ClaimFrom), end, func(key, _ []byte) bool {
+	visit := func(id, _ []byte) bool {
 		if seen == claimStep || len(found) == maxClaimed && m.uses(3) {
-			next = string(key)
+			next = string(id)
 			return false
 		}
 		seen++
-		if pos, ok := s.perm.Position(string(key)); ok {
+		_, key := SplitID(string(id))
+		if pos, ok := s.perm.Position(key); ok {
 			found = append(found, pos)
 		}
 		return true
-	})
+	}
+	if end == nil || s.row.ClaimFrom < string(end) {
+		m.batch.Scan(store.Links, []byte(s.row.ClaimFrom), end, visit)
+	}
+	if end != nil && next == "" && m.uses(6) { // IDs in other domains do not start with the prefix
+		m.batch.Scan(store.Links, []byte(max(s.row.ClaimFrom, domainMark)), []byte(boundMark), visit)
+	}
 	for _, pos := range found {
 		if _, _, taken := m.used(s).Find(pos); !taken {
 			m.claim(s, pos)

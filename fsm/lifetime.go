@@ -100,6 +100,7 @@ func (m *Machine) bury(key string, link, tombstone *pb.Link) {
 	m.batch.Delete(store.LinkVisits, []byte(key))
 	m.putLink(LinkDeleted, key, tombstone)
 	m.countLinks(link.Owner, -1)
+	m.countInDomain(key, -1)
 	m.state.Links--
 }
 

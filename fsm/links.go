@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -11,6 +12,12 @@ import (
 func (m *Machine) createLink(op *pb.CreateLink) (*pb.Result, error) {
 	if op.Link == nil {
 		return refuse(pb.Code_INVALID, "no link to create"), nil
+	}
+	if m.uses(6) && strings.HasPrefix(op.Alias, domainMark) {
+		return refuse(pb.Code_INVALID, "an alias that starts with %s", domainMark), nil
+	}
+	if refused := m.needDomain(op.Domain); refused != nil {
+		return refused, nil
 	}
 	link := createdLink(op, m.state.Clock)
 	if refused := m.checkTimes(link); refused != nil {
@@ -29,7 +36,7 @@ func (m *Machine) createLink(op *pb.CreateLink) (*pb.Result, error) {
 	switch {
 	case op.Alias != "":
 		key = m.folding.canonical(op.Alias)
-		refused = m.claimAlias(op.Alias, key)
+		refused = m.claimAlias(op.Domain, op.Alias, key)
 	case op.TakenKey != "":
 		key = m.folding.canonical(op.TakenKey)
 		refused = m.checkTaken(op, key)
@@ -41,6 +48,13 @@ func (m *Machine) createLink(op *pb.CreateLink) (*pb.Result, error) {
 	}
 	if refused != nil {
 		return refused, nil
+	}
+	if id := LinkID(op.Domain, key); id != key {
+		if op.Alias == "" || m.folding.has(key) {
+			m.markBound(key)
+		}
+		key = id
+		m.countInDomain(id, 1)
 	}
 	m.putLink(LinkCreated, key, link)
 	m.addIndexes(key, link)
@@ -63,9 +77,10 @@ func createdLink(op *pb.CreateLink, clock int64) *pb.Link {
 
 // claimAlias moves the alias to used_keys in every key space to which it belongs. It takes the alias as given
 // and in its canonical form. If it refuses, it may have called claimAliases but has changed nothing else.
-func (m *Machine) claimAlias(written, alias string) *pb.Result {
-	if m.batch.Has(store.Links, []byte(alias)) || written != alias && m.uses(3) && m.batch.Has(store.Links, []byte(written)) {
-		return refuse(pb.Code_ALIAS_TAKEN, "%s", alias)
+func (m *Machine) claimAlias(domain, written, alias string) *pb.Result {
+	id := LinkID(domain, alias)
+	if m.batch.Has(store.Links, []byte(id)) || written != alias && m.uses(3) && m.batch.Has(store.Links, []byte(LinkID(domain, written))) {
+		return refuse(pb.Code_ALIAS_TAKEN, "%s", id)
 	}
 	type claim struct {
 		space *space
@@ -77,15 +92,18 @@ func (m *Machine) claimAlias(written, alias string) *pb.Result {
 		if !ok {
 			continue
 		}
-		_, _, taken := m.used(s).Find(pos)
+		_, used, taken := m.used(s).Find(pos)
 		if !taken && s.row.ClaimFrom != "" && s.row.CaseInsensitive && m.uses(3) {
 			if !m.claimMore(s) {
 				return &pb.Result{Code: pb.Code_ALIASES_NOT_CLAIMED}
 			}
-			_, _, taken = m.used(s).Find(pos)
+			_, used, taken = m.used(s).Find(pos)
+		}
+		if taken && m.isShared(s, used, alias) {
+			continue
 		}
 		if taken {
-			return refuse(pb.Code_ALIAS_TAKEN, "%s", alias)
+			return refuse(pb.Code_ALIAS_TAKEN, "%s", id)
 		}
 		claims = append(claims, claim{s, pos})
 	}

@@ -33,6 +33,8 @@ type LinkFilter struct {
 	Tags  []string // all of these tags
 	Texts []string // each of these in the key, URL, title or a tag, ignoring case
 	Owner string
+	// Domain is a name or DefaultDomain. It limits where the conditions apply, and does not count as one.
+	Domain string
 
 	CreatedSince, CreatedBefore int64
 
@@ -42,17 +44,18 @@ type LinkFilter struct {
 }
 
 // Matches reports whether the filter selects a link.
-func (f LinkFilter) Matches(key string, link *pb.Link) bool {
+func (f LinkFilter) Matches(id string, link *pb.Link) bool {
+	_, key := SplitID(id)
 	for _, s := range f.searches() {
 		has := func(value string) bool { return s.isIn([]byte(value)) }
 		if !has(key) && !has(link.Url) && !has(link.Title) && !slices.ContainsFunc(link.Tags, has) {
 			return false
 		}
 	}
-	return (len(f.Keys) == 0 || slices.Contains(f.Keys, key)) && f.accepts(link)
+	return (len(f.Keys) == 0 || slices.Contains(f.Keys, id)) && InDomain(id, f.Domain) && f.accepts(link)
 }
 
-// accepts checks all conditions but Keys and Texts.
+// accepts checks all conditions but Keys, Texts and Domain.
 func (f *LinkFilter) accepts(link *pb.Link) bool {
 	return (f.Owner == "" || link.Owner == f.Owner) &&
 		(f.CreatedSince == 0 || link.CreatedAt >= f.CreatedSince) &&
@@ -84,6 +87,10 @@ func (f *LinkFilter) searches() []linkSearch {
 
 // match returns the link in a row, or nil if it is deleted or the filter does not select it.
 func (l *listing) match(key, row []byte) (link *pb.Link, deleted bool, err error) {
+	if l.Domain != "" && !InDomain(string(key), l.Domain) {
+		return nil, false, nil
+	}
+	key = key[bytes.IndexByte(key, '/')+1:] // without the domain
 	for i := range l.texts {
 		if deleted, found, err := l.texts[i].check(key, row); !found {
 			return nil, deleted, err

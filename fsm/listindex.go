@@ -53,27 +53,37 @@ const (
 	ofOwner   listIndex = 0x10 // a list per owner
 	ofTag     listIndex = 0x20 // a list per tag
 	tagCounts listIndex = 0x30 // the number of links per tag
+
+	perDomain listIndex = 0x40 // flag: each domain has its own lists or counts
 )
 
-func (x listIndex) scope() listIndex { return x &^ 0xf }
+func (x listIndex) scope() listIndex { return x &^ (perDomain | 0xf) }
 func (x listIndex) order() Order     { return Order(x & 0xf) }
 
 // exists is false for all links and for tags by key: the tables links and link_tags are these lists.
 func (x listIndex) exists() bool {
-	return x == tagCounts || x == ofOwner || x < tagCounts && x.order() > ByKey && x.order() <= ByVisits
+	return x&^perDomain == tagCounts || x == ofOwner || x.scope() < tagCounts && x.order() > ByKey && x.order() <= ByVisits
 }
 
 func (x listIndex) buildKey() []byte { return []byte{0, byte(x)} }
 
 // prefix returns the start of the rows in the list of an owner or a tag.
-func (x listIndex) prefix(name string) string {
-	if x.scope() == ofAll {
-		return string([]byte{byte(x)})
+func (x listIndex) prefix(domain, name string) string {
+	start := append(make([]byte, 0, 64), byte(x))
+	if x&perDomain != 0 {
+		start = append(append(start, domain...), 0)
 	}
-	return string(binary.AppendUvarint([]byte{byte(x)}, uint64(len(name)))) + name
+	switch x.scope() {
+	case ofAll:
+		return string(start)
+	case tagCounts:
+		return string(start) + name
+	}
+	return string(binary.AppendUvarint(start, uint64(len(name)))) + name
 }
 
-func tagCountKey(tag string) []byte { return append([]byte{byte(tagCounts)}, tag...) }
+// tagCountKey returns the key of a tag's count in a domain, or in all domains for "".
+func tagCountKey(domain, tag string) []byte { return []byte(tagCounts.in(domain).prefix(domain, tag)) }
 
 // rows returns the keys of a link's rows. A nil link has none.
 func (x listIndex) rows(key string, link *pb.Link, visits uint64) (rows []string) {
@@ -81,13 +91,13 @@ func (x listIndex) rows(key string, link *pb.Link, visits uint64) (rows []string
 	case link == nil || x.scope() == ofOwner && link.Owner == "":
 		return nil
 	case x.scope() <= ofOwner:
-		return []string{x.prefix(link.Owner) + x.order().position(key, link, visits)}
+		return []string{x.prefix(domainOf(key), link.Owner) + x.order().position(key, link, visits)}
 	}
 	for _, tag := range slices.Compact(slices.Sorted(slices.Values(link.Tags))) {
-		if x == tagCounts {
-			rows = append(rows, string(tagCountKey(tag)))
+		if x.scope() == tagCounts {
+			rows = append(rows, x.prefix(domainOf(key), tag))
 		} else {
-			rows = append(rows, x.prefix(tag)+x.order().position(key, link, visits))
+			rows = append(rows, x.prefix(domainOf(key), tag)+x.order().position(key, link, visits))
 		}
 	}
 	return rows
@@ -141,7 +151,7 @@ func (m *Machine) IncompleteIndexes() (indexes []uint32, err error) {
 const buildStep = 4000
 
 func (m *Machine) buildIndex(op *pb.BuildIndex) (_ *pb.Result, err error) {
-	if !listIndex(op.Index).exists() || !m.uses(5) {
+	if !listIndex(op.Index).exists() || !m.uses(5) || listIndex(op.Index)&perDomain != 0 && !m.uses(6) {
 		return refuse(pb.Code_INVALID, "no index %d", op.Index), nil
 	}
 	x := m.startIndex(listIndex(op.Index))
@@ -216,14 +226,14 @@ func (m *Machine) relistVisited(key string, link *pb.Link, before, after uint64)
 
 func (m *Machine) replaceRows(x startedIndex, old, rows []string) {
 	for _, row := range old {
-		if x.listIndex == tagCounts {
+		if x.scope() == tagCounts {
 			m.tagChanges[row]--
 		} else if !slices.Contains(rows, row) {
 			m.batch.Delete(store.LinkLists, []byte(row))
 		}
 	}
 	for _, row := range rows {
-		if x.listIndex == tagCounts {
+		if x.scope() == tagCounts {
 			m.tagChanges[row]++
 		} else if !slices.Contains(old, row) {
 			m.batch.Put(store.LinkLists, []byte(row), nil)

@@ -20,6 +20,8 @@ type LinkQuery struct {
 	Limit int
 	Tag   string // only links with this tag
 	Text  string // only links whose key, URL, title or a tag contains this text, ignoring case
+
+	Domain string // as in LinkFilter
 }
 
 const (
@@ -34,7 +36,7 @@ const (
 
 // Links returns a page and the key after which the next page starts, or "" on the last page.
 func (m *Machine) Links(q LinkQuery) (page []KeyedLink, next string, err error) {
-	query := ListQuery{LinkFilter: LinkFilter{Texts: []string{q.Text}}, After: q.After, Limit: q.Limit}
+	query := ListQuery{LinkFilter: LinkFilter{Texts: []string{q.Text}, Domain: q.Domain}, After: q.After, Limit: q.Limit}
 	if q.Tag != "" {
 		query.Tags = []string{q.Tag}
 	}
@@ -86,6 +88,9 @@ func (m *Machine) List(q ListQuery) (List, error) {
 		return List{}, err
 	}
 	defer r.Close()
+	if q.Domain, err = (listReader{r}).narrowing(q.Domain); err != nil {
+		return List{}, err
+	}
 	l := &listing{q, listReader{r}, q.searches(), *m.readFolding.Load()}
 	if err := l.fill(&list); err != nil {
 		return List{}, err

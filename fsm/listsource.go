@@ -66,7 +66,7 @@ func (l *listing) chooseSource() (source, error) {
 		s.index |= ofTag
 		fewest := uint64(math.MaxUint64)
 		for _, tag := range l.Tags {
-			count, err := l.tagCount(tag) // without the counts, the first tag wins
+			count, err := l.tagCount(l.Domain, tag) // without the counts, the first tag wins
 			if err != nil {
 				return s, err
 			}
@@ -79,6 +79,9 @@ func (l *listing) chooseSource() (source, error) {
 	}
 	if !s.index.exists() {
 		return s, nil
+	}
+	if l.Domain != "" && l.Order != ByKey {
+		return l.inDomain(s)
 	}
 	err := l.need(s.index)
 	if l.MayScan && l.Order == ByKey && errors.Is(err, ErrIndexBuilding) {
@@ -93,20 +96,23 @@ type candidate func(position, key, row []byte) bool
 // each visits the candidates after a position, in order.
 func (l *listing) each(s source, after string, visit candidate) error {
 	from := string(successor([]byte(after)))
+	first, end := idRange(l.Domain)
 	switch {
 	case len(l.Keys) > 0:
 		return l.eachKey(after, visit)
+	case l.Order == ByKey && from >= end:
+		return nil
 	case s.index == ofAll:
-		return l.Scan(store.Links, []byte(from), nil, func(key, row []byte) bool { return visit(key, key, row) })
+		return l.Scan(store.Links, []byte(max(from, first)), []byte(end), func(key, row []byte) bool { return visit(key, key, row) })
 	}
-	table, prefix, keyAt := store.LinkLists, s.index.prefix(s.name), rankSize
+	table, prefix, keyAt := store.LinkLists, s.index.prefix(l.Domain, s.name), rankSize
 	if s.index == ofTag {
 		table, prefix = store.LinkTags, string(tagKey(s.name, ""))
 	}
 	to := rank(0) + "\xff" // keys are UTF-8, which has no such byte
 	switch l.Order {
 	case ByKey:
-		keyAt = 0
+		keyAt, from, to = 0, max(from, first), end
 	case ByNewest:
 		to = rank(uint64(max(l.CreatedSince, 0))) + "\xff"
 		if l.CreatedBefore > 0 {

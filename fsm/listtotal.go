@@ -32,24 +32,24 @@ func (l *listing) total(s source) (total uint64, exact bool, err error) {
 			return 0, false, err
 		}
 	}
-	links, err := l.links()
+	links, err := l.linksIn(l.Domain)
 	return min(most, max(found, sampled*links/max(seen, 1))), false, err
 }
 
 // counter returns an upper bound for the total, and whether it is the total.
 func (l *listing) counter(s source) (count uint64, exact bool, err error) {
 	if s.index.scope() == ofTag {
-		if err := l.need(tagCounts); !errors.Is(err, ErrIndexBuilding) {
-			count, failed := l.tagCount(s.name)
+		if err := l.need(tagCounts.in(l.Domain)); !errors.Is(err, ErrIndexBuilding) {
+			count, failed := l.tagCount(l.Domain, s.name)
 			return count, l.Conditions() == 1, cmp.Or(err, failed)
 		}
 	}
 	if l.Owner != "" {
 		owner := &pb.Owner{}
 		err = l.row(store.Owners, []byte(l.Owner), owner)
-		return owner.Links, l.Conditions() == 1, err
+		return owner.Links, l.Conditions() == 1 && l.Domain == "", err
 	}
-	count, err = l.links()
+	count, err = l.linksIn(l.Domain)
 	return count, l.Conditions() == 0, err
 }
 

@@ -43,8 +43,9 @@ type Machine struct {
 	tokens        map[string]*pb.Token // by id; rows are replaced, not modified, because published shares them
 	owners        map[string]uint64    // number of links by owner, without zeros
 	dirtyOwners   []string             // changed by the current entry, possibly with duplicates
-	indexes       []startedIndex       // ordered by id
-	tagChanges    map[string]int64     // what the current entry adds to rows of tagCounts
+	domains       domainState
+	indexes       []startedIndex   // ordered by id
+	tagChanges    map[string]int64 // what the current entry adds to rows of tagCounts
 
 	jobs            []*pb.RestoreJob               // newest first
 	jobsUnpublished bool                           // publishedJobs is older than the state
@@ -67,6 +68,7 @@ type Machine struct {
 	readFolding    atomic.Pointer[folding] // separate from published, because every redirect reads it
 	urlsIndexed    atomic.Bool             // the index covers all links
 	readIndexes    atomic.Pointer[[]listIndex]
+	readDomains    atomic.Pointer[DomainSet]
 	tokensRequired atomic.Bool
 	compared       atomic.Uint64 // number of entries whose chain was compared
 	links          linkCache
@@ -158,6 +160,9 @@ func (m *Machine) load() error {
 	if err := m.loadOwners(); err != nil {
 		return err
 	}
+	if err := m.loadDomains(); err != nil {
+		return err
+	}
 	if err := m.loadIndexes(); err != nil {
 		return err
 	}
@@ -211,6 +216,7 @@ func (m *Machine) publish() {
 	folding := m.folding
 	m.readFolding.Store(&folding)
 	m.publishIndexes()
+	m.publishDomains()
 	m.version.Store(inUse(m.state))
 	m.tokensRequired.Store(m.state.TokensRequired)
 	m.urlsIndexed.Store(isURLIndexFull(m.state))
@@ -330,6 +336,7 @@ func (m *Machine) writeChanged() {
 	}
 	m.dirtySessions = m.dirtySessions[:0]
 	m.writeOwners()
+	m.writeDomains()
 	m.writeTagCounts()
 	m.put(store.Meta, stateRow, m.state)
 }
@@ -396,6 +403,10 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 		return m.removeNode(op.RemoveNode)
 	case *pb.Command_ReadmitNode:
 		return m.readmitNode(op.ReadmitNode)
+	case *pb.Command_PutDomain:
+		return m.putDomain(op.PutDomain), nil
+	case *pb.Command_DeleteDomain:
+		return m.deleteDomain(op.DeleteDomain), nil
 	case *pb.Command_CreateToken:
 		return m.createToken(op.CreateToken), nil
 	case *pb.Command_RevokeToken:

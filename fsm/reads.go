@@ -130,11 +130,11 @@ func (m *Machine) loadLink(key string, link *pb.Link, version uint64) error {
 	case err != nil:
 		return err
 	case !found:
-		return fmt.Errorf("%w: %s", ErrLinkNotFound, key)
+		return fmt.Errorf("%w: %s", ErrLinkNotFound, LinkName(key))
 	case link.DeletedAt != 0 && link.ExpiresAt != 0:
-		return fmt.Errorf("%w: %s", ErrLinkExpired, key)
+		return fmt.Errorf("%w: %s", ErrLinkExpired, LinkName(key))
 	case link.DeletedAt != 0:
-		return fmt.Errorf("%w: %s", ErrLinkDeleted, key)
+		return fmt.Errorf("%w: %s", ErrLinkDeleted, LinkName(key))
 	}
 	return nil
 }
@@ -187,7 +187,7 @@ func (m *Machine) Key(space, key string) (KeyState, error) {
 		run, _, ok := unusedRow(k, v, ok)
 		state.Unused = ok && run.Contains(pos)
 	}
-	state.Link, err = viewHasLink(view, canonical)
+	state.Link, err = m.hasLinkAnywhere(view, canonical)
 	return state, err
 }
 

@@ -65,7 +65,7 @@ func newDraft(db *store.DB, job RestoreJob, r *restoration) (_ *draft, err error
 func (r *restoration) copyLargeTables() error {
 	r.owners = r.check.owners
 	return r.do(r.copyUsed, r.copying(store.Links, store.LinkTags), r.keepIdempotency,
-		r.copying(store.LinkURLs, store.LinkExpiry, store.LinkVisits), r.ended, r.putOwners)
+		r.copying(store.LinkURLs, store.LinkExpiry, store.LinkVisits), r.putOwners, r.copying(store.Domains), r.ended)
 }
 
 // copyUsed writes the backup's rows of used_keys, and blocks their positions unless they are aliases.

@@ -61,7 +61,7 @@ func (r *restoration) run(put func(t store.Table, key, value []byte) error) erro
 	r.put = put
 	return r.do(r.open, r.putKeyspaces, r.mergeUsed, r.mergeLinks, r.copying(store.LinkTags),
 		r.keepNodes, r.keeping(store.Sessions, store.Requests), r.keepIdempotency, r.keepJobs, r.putState, r.keeping(store.Tokens),
-		r.copying(store.LinkURLs, store.LinkExpiry, store.LinkVisits), r.ended, r.putOwners)
+		r.copying(store.LinkURLs, store.LinkExpiry, store.LinkVisits), r.putOwners, r.mergeDomains, r.ended)
 }
 
 // open reads the backup up to the end of its key spaces.
@@ -281,7 +281,7 @@ func (r *restoration) putState() error {
 	}
 	state.NextLease = max(state.NextLease, h.NextLease)
 	state.NextKeyspace = r.nextKeyspace
-	state.Links = r.result.Links
+	state.Links, state.DomainLinks = r.result.Links, h.DomainLinks
 	state.IdempotencyRecords -= r.undone.count
 	if (r.result.Adopted || r.ahead) && inUse(state) >= 3 {
 		r.m.recovered(state)

@@ -26,7 +26,7 @@ func (u *undone) has(record *pb.IdempotencyRecord) (bool, error) {
 	if err := proto.Unmarshal(record.Result, result); err != nil {
 		return false, err
 	}
-	gone := result.Key != "" || u.adopted && result.Keyspace != nil
+	gone := result.Key != "" || result.Domain != nil || u.adopted && result.Keyspace != nil
 	return result.Index > u.after && (gone || result.Code != pb.Code_OK), nil
 }
 

@@ -106,5 +106,5 @@ func (s *switchover) addRest() error {
 		rows.Put(t, key, value)
 		return rows.Err()
 	}
-	return r.do(r.putKeyspaces, r.keepNodes, r.keeping(store.Sessions, store.Requests, store.Tokens), r.keepJobs, r.putState)
+	return r.do(r.putKeyspaces, r.keepNodes, s.mergeDomains, r.keeping(store.Sessions, store.Requests, store.Tokens), r.keepJobs, r.putState)
 }

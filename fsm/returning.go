@@ -6,7 +6,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/store"
 )
 
 // MaxReturn is the maximum number of keys in one ReturnKeys command, because other writes wait for
@@ -104,7 +103,7 @@ func (m *Machine) unreturnable(space uint32, keys []grantedKey) ([]string, error
 				return nil, err
 			}
 		}
-		_, linked, err := view.Get(store.Links, []byte(folding.canonical(k.key)))
+		linked, err := viewHadLink(view, folding.canonical(k.key))
 		if err != nil {
 			return nil, err
 		}

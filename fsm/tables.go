@@ -32,6 +32,7 @@ import (
 //	link_lists          index, [length, owner or tag], [rank (8)], key   -
 //	link_lists          index, tag                                       number of links (varint)
 //	owners              name                                             pb.Owner
+//	domains             name                                             pb.Domain
 //	nodes               node id                                          pb.Node
 //	tokens              token id                                         pb.Token
 //	sessions            session (8)                                      pb.Session
@@ -39,6 +40,7 @@ import (
 //	idempotency         idempotency key                                  pb.IdempotencyRecord
 //	idempotency_expiry  time, idempotency key                            -
 //
+// The key of a link is its ID, see linkid.go. In an index per domain, the domain and a 0 follow the index.
 // Numbers are big-endian, so that rows are ordered by number. Runs are half-open: the end is the first
 // position after the run.
 var stateRow = []byte("state")

@@ -13,6 +13,8 @@ type TagQuery struct {
 	After string // only tags after this one
 	Limit int
 	Text  string // only tags that contain this text, ignoring case
+
+	Domain string // only counts the links of this domain, as in LinkFilter
 }
 
 // TagCounts returns tags with their numbers of links, and the tag after which the next page starts, or "" on the
@@ -23,16 +25,20 @@ func (m *Machine) TagCounts(q TagQuery) (page []NamedCount, next string, err err
 		return nil, "", err
 	}
 	defer r.Close()
-	if err := (listReader{r}).need(tagCounts); err != nil {
+	if q.Domain, err = (listReader{r}).narrowing(q.Domain); err != nil {
+		return nil, "", err
+	}
+	if err := (listReader{r}).need(tagCounts.in(q.Domain)); err != nil {
 		return nil, "", err
 	}
 	search, left, last := linkSearch{text: []byte(strings.ToLower(q.Text))}, maxVisited, ""
-	err = r.Scan(store.LinkLists, successor(tagCountKey(q.After)), []byte{byte(tagCounts) + 1}, func(key, value []byte) bool {
+	tagAt := len(tagCountKey(q.Domain, ""))
+	err = r.Scan(store.LinkLists, successor(tagCountKey(q.Domain, q.After)), tagCountKey(q.Domain, "\xff"), func(key, value []byte) bool {
 		if left == 0 || len(page) == q.Limit {
 			next = last
 			return false
 		}
-		if left, last = left-1, string(key[1:]); search.isIn(key[1:]) {
+		if left, last = left-1, string(key[tagAt:]); search.isIn(key[tagAt:]) {
 			count, _ := binary.Uvarint(value)
 			page = append(page, NamedCount{last, count})
 		}
@@ -42,8 +48,8 @@ func (m *Machine) TagCounts(q TagQuery) (page []NamedCount, next string, err err
 }
 
 // tagCount returns the number of links with a tag, as far as they have been counted.
-func (r listReader) tagCount(tag string) (uint64, error) {
-	value, _, err := r.Get(store.LinkLists, tagCountKey(tag))
+func (r listReader) tagCount(domain, tag string) (uint64, error) {
+	value, _, err := r.Get(store.LinkLists, tagCountKey(domain, tag))
 	count, _ := binary.Uvarint(value)
 	return count, err
 }

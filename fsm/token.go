@@ -57,6 +57,7 @@ type Bearer struct {
 	Role     pb.Role // NO_ROLE if the token is not valid
 	Owner    string  // the owner of the links that the client creates, see owners.go
 	MaxLinks uint64  // 0 means no limit
+	Domain   string  // the only domain that the client may use; "" means all
 }
 
 // Authenticate returns the bearer of a token at a time in Unix milliseconds, or the zero Bearer if the
@@ -76,7 +77,7 @@ func (m *Machine) Authenticate(text string, now int64) (b Bearer, known bool) {
 	if subtle.ConstantTimeCompare(row.Hash, hash[:]) == 0 || tokenExpired(row, now) {
 		return Bearer{}, true
 	}
-	return Bearer{row.Role, cmp.Or(row.Name, id), row.MaxLinks}, true
+	return Bearer{row.Role, cmp.Or(row.Name, id), row.MaxLinks, row.Domain}, true
 }
 
 // HasToken reports whether the token with this id is valid at a time in Unix milliseconds.

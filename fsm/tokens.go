@@ -38,8 +38,13 @@ func (m *Machine) createToken(op *pb.CreateToken) *pb.Result {
 		return refuse(pb.Code_INVALID, "a token without a role")
 	case len(op.Name) > MaxTokenName || op.Ttl < 0 || op.Ttl > MaxTokenTTL.Milliseconds():
 		return refuse(pb.Code_INVALID, "a token's name has at most %d bytes, its time is 0 to %s", MaxTokenName, MaxTokenTTL)
+	case op.Domain != "" && op.Role == pb.Role_ADMIN:
+		return refuse(pb.Code_INVALID, "an admin token that is limited to a domain")
 	case m.tokens[op.Id] != nil:
 		return refuse(pb.Code_INVALID, "there is a token %s", op.Id)
+	}
+	if refused := m.needDomain(op.Domain); refused != nil {
+		return refused
 	}
 	expired := m.expiredTokens()
 	if len(m.tokens)-len(expired) >= MaxTokens {
@@ -48,7 +53,7 @@ func (m *Machine) createToken(op *pb.CreateToken) *pb.Result {
 	for _, id := range expired {
 		m.deleteToken(id)
 	}
-	row := &pb.Token{Hash: op.Hash, Role: op.Role, Name: op.Name, CreatedAt: m.state.Clock, MaxLinks: op.MaxLinks}
+	row := &pb.Token{Hash: op.Hash, Role: op.Role, Name: op.Name, CreatedAt: m.state.Clock, MaxLinks: op.MaxLinks, Domain: op.Domain}
 	if op.Ttl > 0 {
 		row.ExpiresAt = m.state.Clock + op.Ttl
 	}

@@ -70,15 +70,15 @@ func (m *Machine) indexURLs() (done bool, err error) {
 }
 
 // findLink returns an existing link that is equivalent to the wanted one, or nil. An equivalent link
-// has the same URL, owner, redirect status, query forwarding and limits, has at least the wanted tags,
+// has the same domain, URL, owner, redirect status, query forwarding and limits, has at least the wanted tags,
 // and has not reached its visit limit. If the command names an alias or a taken key, only the link
 // with that key is considered.
 //
 // Among several links findLink prefers those with exactly the wanted tags, and then the first in key order.
 // If more than maxFound links differ only in their tags, it may miss those with additional ones.
 func (m *Machine) findLink(op *pb.CreateLink, want *pb.Link) (*pb.Result, error) {
-	if key := m.linkKey(op.Alias + op.TakenKey); key != "" { // at most one of the two is set
-		return m.firstEquivalent(want, key)
+	if key := op.Alias + op.TakenKey; key != "" { // at most one of the two is set
+		return m.firstEquivalent(want, m.linkKey(LinkID(op.Domain, key)))
 	}
 	if done, err := m.indexURLs(); !done || err != nil {
 		return &pb.Result{Code: pb.Code_URLS_NOT_INDEXED}, err
@@ -90,10 +90,14 @@ func (m *Machine) findLink(op *pb.CreateLink, want *pb.Link) (*pb.Result, error)
 	if !known || err != nil {
 		return nil, err
 	}
-	row := fingerprintKey(want, "")
-	found, err := m.firstEquivalent(want, m.keysOf(row, len(row))...)
+	start := LinkID(op.Domain, "")
+	row := bytes.TrimSuffix(fingerprintKey(want, start), []byte(start))
+	candidates := func(prefix []byte) []string { // the fingerprints of two domains can collide
+		return slices.DeleteFunc(m.keysOf(prefix, len(row)), func(id string) bool { return domainOf(id) != domainOf(start) })
+	}
+	found, err := m.firstEquivalent(want, candidates(row)...)
 	if found == nil && err == nil && m.tagsExist(want.Tags) {
-		found, err = m.firstEquivalent(want, m.keysOf(row[:len(row)-tagsHash], len(row))...)
+		found, err = m.firstEquivalent(want, candidates(row[:len(row)-tagsHash])...)
 	}
 	if found == nil && err == nil && !done {
 		return &pb.Result{Code: pb.Code_URLS_NOT_INDEXED}, nil
@@ -182,6 +186,8 @@ func fingerprintKey(link *pb.Link, key string) []byte {
 	for _, n := range [...]uint64{kind, uint64(link.ExpiresAt), uint64(link.NotBefore), link.MaxVisits} {
 		equal = binary.AppendUvarint(equal, n)
 	}
+	domain, _ := SplitID(key)
+	equal = append(equal, domain...)
 	var tags uint64
 	if len(link.Tags) > 0 {
 		distinct := slices.Compact(slices.Sorted(slices.Values(link.Tags)))

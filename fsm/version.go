@@ -52,9 +52,13 @@ func Needs(cmd *pb.Command) uint32 {
 	case *pb.Command_ReadmitNode:
 		return 4
 	case *pb.Command_BuildIndex:
-		return 5
+		return max(5, needs(6, listIndex(op.BuildIndex.GetIndex())&perDomain != 0))
 	case *pb.Command_DeleteLink:
 		return needs(5, op.DeleteLink.IfVersion != nil)
+	case *pb.Command_PutDomain, *pb.Command_DeleteDomain:
+		return 6
+	case *pb.Command_CreateToken:
+		return needs(6, op.CreateToken.GetDomain() != "")
 	case *pb.Command_PutNode:
 		return needs(4, op.PutNode.GetNode().GetBarred())
 	case *pb.Command_RemoveNode:
@@ -75,7 +79,7 @@ func Needs(cmd *pb.Command) uint32 {
 		return needs(3, op.ReturnKeys.Partly)
 	case *pb.Command_CreateLink:
 		return max(needs(2, op.CreateLink.GetLink().GetForwardQuery()), needs(4, len(op.CreateLink.Receipt) > 0 || isShortOrDotted(op.CreateLink.Alias)),
-			needs(5, op.CreateLink.GetLink().GetVersion() != 0))
+			needs(5, op.CreateLink.GetLink().GetVersion() != 0), needs(6, op.CreateLink.Domain != ""))
 	case *pb.Command_UpdateLink:
 		return max(needs(2, op.UpdateLink.ForwardQuery != nil), needs(5, op.UpdateLink.IfVersion != nil))
 	case *pb.Command_Lease:

@@ -27,6 +27,8 @@ func Work(cmd *pb.Command) int {
 		}
 	case *pb.Command_BuildIndex:
 		return buildStep / 8
+	case *pb.Command_DeleteDomain: // looks at every token
+		return 10
 	case *pb.Command_CreateKeyspace:
 		return 100
 	}

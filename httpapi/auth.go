@@ -80,13 +80,13 @@ func (s *Server) needsToken(ctx context.Context, c echo.Context) (needed bool, e
 
 const guardedKey = "guarded"
 
-// mayRead reports whether the client of a public route could read links with the API, too.
-func (s *Server) mayRead(ctx context.Context, c echo.Context) bool {
+// mayRead reports whether the client of a public route could read this link with the API, too.
+func (s *Server) mayRead(ctx context.Context, c echo.Context, id string) bool {
 	needed, err := s.needsToken(ctx, c)
 	if needed && err == nil {
 		_, err = s.authorize(ctx, c, read)
 	}
-	return err == nil
+	return err == nil && fsm.InDomain(id, bearerOf(c).Domain)
 }
 
 // guarded reports whether the request needed a token.

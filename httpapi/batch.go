@@ -80,6 +80,9 @@ func (s *Server) readBatch(c echo.Context) (*batch, error) {
 		if l.err == nil {
 			request.Create, l.err = s.decodeCreate(l.data, r, field{"idempotency_key", &own, wantString})
 		}
+		if l.err == nil {
+			request.Create.Domain, l.err = s.domainOfNew(c, request.Create.Domain)
+		}
 		if l.err == nil && own != "" {
 			l.err = checkIdempotencyKey(own)
 		}
@@ -89,7 +92,7 @@ func (s *Server) readBatch(c echo.Context) (*batch, error) {
 			if own == "" && key != "" {
 				own = key + "#" + strconv.Itoa(len(b.faults))
 			}
-			request.Idempotency = lineIdempotency(r, by.Owner, own, l.data)
+			request.Idempotency = lineIdempotency(r, by.Owner, own, inDomain(c, l.data))
 			b.requests = append(b.requests, request)
 		}
 	})

@@ -40,7 +40,7 @@ type bulkJSON struct {
 
 func (j *bulkJSON) fail(key string, why error) {
 	if j.Failed++; j.Failed == 1 {
-		j.Failure = fmt.Sprintf("%s: %v", key, why)
+		j.Failure = fmt.Sprintf("%s: %v", fsm.LinkName(key), why)
 	}
 }
 
@@ -75,6 +75,7 @@ func (s *Server) stepBulk(ctx context.Context, c echo.Context, request bulkReque
 		return nil, err
 	}
 	defer release()
+	request.filter.Domain = domainOf(c)
 	deadline, _ := ctx.Deadline()
 	step := &bulkStep{bulkRequest: request, server: s, action: action, as: actor(c),
 		end: time.Now().Add(min(bulkTime, time.Until(deadline)/2))}

@@ -78,7 +78,7 @@ func (s *Server) decodeBulk(c echo.Context, more ...field) (r bulkRequest, err e
 	if r.filter.Unexpired = expired != nil && !*expired; value(expired) {
 		r.filter.State = fsm.Expired
 	}
-	if err := r.selectKeys(keys); err != nil {
+	if err := s.selectKeys(c, &r, keys); err != nil {
 		return r, err
 	}
 	if all != (r.filter.Conditions() == 0) {
@@ -101,19 +101,20 @@ func (r *bulkRequest) decode(c echo.Context, more ...field) error {
 	return err
 }
 
-func (r *bulkRequest) selectKeys(keys []string) error {
-	switch bad := slices.IndexFunc(keys, func(key string) bool { return !isKey(key) }); {
+func (s *Server) selectKeys(c echo.Context, r *bulkRequest, keys []string) (err error) {
+	switch {
 	case keys == nil:
 		return nil
 	case len(keys) == 0 || len(keys) > maxPage:
 		return invalidf("keys: want 1 to %d, or leave the field out", maxPage)
-	case bad >= 0:
-		return invalidf("keys: no link can have the key %.80q", keys[bad])
 	case r.filter.Keys != nil:
 		return invalidf("give either keys or a search for short URLs, not both")
 	}
+	for i := 0; i < len(keys) && err == nil; i++ {
+		keys[i], err = s.linkID(c, keys[i])
+	}
 	r.filter.Keys = keys
-	return nil
+	return err
 }
 
 // bulkEdit changes the tags and the expiry of links.

@@ -39,7 +39,7 @@ func (s *Server) lookBack(ctx context.Context, requests []cluster.CreateRequest,
 			past[i].replay = "unknown"
 			keys, of = append(keys, o.Key), append(of, i)
 		case errors.Is(o.Err, fsm.ErrAliasTaken):
-			keys, of = append(keys, requests[i].Create.Alias), append(of, i)
+			keys, of = append(keys, fsm.LinkID(requests[i].Create.Domain, requests[i].Create.Alias)), append(of, i)
 		}
 	}
 	if len(keys) == 0 {

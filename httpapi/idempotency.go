@@ -21,7 +21,7 @@ func idempotency(c echo.Context, body []byte) (*cluster.Idempotency, error) {
 	if key == "" || err != nil {
 		return nil, err
 	}
-	return &cluster.Idempotency{Key: ownedKey(bearerOf(c).Owner, key), Fingerprint: fingerprint(r, body)}, nil
+	return &cluster.Idempotency{Key: ownedKey(bearerOf(c).Owner, key), Fingerprint: fingerprint(r, inDomain(c, body))}, nil
 }
 
 // lineIdempotency is idempotency for one line of a batch. It returns nil if key is empty.

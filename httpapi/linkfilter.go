@@ -89,9 +89,13 @@ func (s *Server) keyOfShortURL(word string, r *http.Request) (key string, ok boo
 		word = rest
 	}
 	host, path, _ := strings.Cut(word, "/")
+	if domain, _ := domainName(host); domainAt(s.domains.DomainSet(), domain) != "" {
+		key = strings.TrimRight(path, "/+.")
+		return fsm.LinkID(domain, key), isKey(key)
+	}
 	at, err := parseAuthority(host)
 	here, _ := parseAuthority(r.Host)
-	prefix, isOwn := s.own[at]
+	prefix, isOwn := s.own.paths[at]
 	key, ok = strings.CutPrefix("/"+strings.TrimRight(path, "/+."), prefix+"/")
 	return key, ok && err == nil && (isOwn || at == here) && isKey(key)
 }

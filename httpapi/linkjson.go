@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -18,8 +19,8 @@ type linkFields struct {
 	expiresAt, ttl, notBefore *string
 	maxVisits                 *int
 	// Only for new links.
-	alias, key, keyspace, receipt *string
-	find                          *bool
+	alias, key, keyspace, receipt, domain *string
+	find                                  *bool
 
 	limits
 }
@@ -93,6 +94,7 @@ func (s *Server) decodeCreate(body []byte, r *http.Request, more ...field) (*pb.
 	fields := append(append(f.appendCommon(room[:0]),
 		field{"alias", &f.alias, wantString},
 		field{"key", &f.key, wantString},
+		field{"domain", &f.domain, wantString},
 		field{"keyspace", &f.keyspace, wantString},
 		field{"receipt", &f.receipt, wantString},
 		field{"find_if_exists", &f.find, wantBool}), more...)
@@ -127,8 +129,8 @@ func (f *linkFields) create() (*pb.CreateLink, error) {
 		}
 	}
 	return &pb.CreateLink{
-		Receipt: receipt,
-		Alias:   value(f.alias), TakenKey: value(f.key), Keyspace: value(f.keyspace),
+		Receipt: receipt, Domain: value(f.domain),
+		Alias: value(f.alias), TakenKey: value(f.key), Keyspace: value(f.keyspace),
 		FindIfExists: value(f.find), Ttl: value(f.lives),
 		Link: &pb.Link{
 			Url: *f.url, Title: value(f.title), Tags: value(f.tags), Redirect: uint32(value(f.redirect)),
@@ -186,6 +188,7 @@ func value[T any](p *T) (v T) {
 // replay returns the same response.
 type linkJSON struct {
 	Key       string   `json:"key"`
+	Domain    string   `json:"domain,omitempty"` // "": the default domain
 	ShortURL  string   `json:"short_url"`
 	URL       string   `json:"url"`
 	CreatedAt string   `json:"created_at"`
@@ -207,11 +210,12 @@ type linkJSON struct {
 
 func (s *Server) newLinkJSON(r *http.Request, key string, link *pb.Link) linkJSON {
 	j := linkJSON{
-		Key: key, ShortURL: s.shortURL(r, key), URL: link.GetUrl(),
+		ShortURL: s.shortURL(r, key), URL: link.GetUrl(),
 		CreatedAt: timestamp(link.GetCreatedAt()),
 		Redirect:  redirectStatus(link), Alias: link.GetAlias(),
 		Title: link.GetTitle(), Tags: link.GetTags(), Version: link.GetVersion(),
 	}
+	j.Domain, j.Key = fsm.SplitID(key)
 	if link.GetUpdatedAt() != 0 {
 		j.UpdatedAt = timestamp(link.GetUpdatedAt())
 	}
@@ -232,7 +236,7 @@ func (s *Server) newLinkJSON(r *http.Request, key string, link *pb.Link) linkJSO
 // batch returns thousands.
 func (s *Server) appendLink(buf *bytes.Buffer, r *http.Request, key string, link *pb.Link) error {
 	short := s.shortURL(r, key)
-	if !isPlain(short) || link.GetTitle() != "" || len(link.GetTags()) > 0 || link.GetUpdatedAt() != 0 || isLimited(link) || link.GetOwner() != "" || link.GetForwardQuery() || !isPlain(link.GetUrl()) {
+	if !isPlain(short) || !fsm.InDomain(key, fsm.DefaultDomain) || link.GetTitle() != "" || len(link.GetTags()) > 0 || link.GetUpdatedAt() != 0 || isLimited(link) || link.GetOwner() != "" || link.GetForwardQuery() || !isPlain(link.GetUrl()) {
 		return encodeTo(buf, s.newLinkJSON(r, key, link))
 	}
 	dst := buf.AvailableBuffer()
@@ -256,7 +260,11 @@ func isPlain(text string) bool {
 	return true
 }
 
-func (s *Server) shortURL(r *http.Request, key string) string {
+func (s *Server) shortURL(r *http.Request, id string) string {
+	domain, key := fsm.SplitID(id)
+	if domain != "" {
+		return s.domainURL(r, domain, key)
+	}
 	if s.baseURL != "" {
 		return s.baseURL + "/" + key
 	}
@@ -264,7 +272,7 @@ func (s *Server) shortURL(r *http.Request, key string) string {
 	if s.isSecure(r) {
 		scheme = "https://"
 	}
-	return scheme + r.Host + "/" + key
+	return scheme + s.defaultHost(r) + "/" + key
 }
 
 func redirectStatus(link *pb.Link) int {

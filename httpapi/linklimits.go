@@ -93,7 +93,7 @@ func (s *Server) usable(ctx context.Context, key string, link *pb.Link, isVisit 
 		}
 	}
 	if err := fsm.Unusable(link, s.service.Now().UnixMilli()); err != nil {
-		return nil, fmt.Errorf("%w: %s", err, key)
+		return nil, fmt.Errorf("%w: %s", err, fsm.LinkName(key))
 	}
 	if link.MaxVisits == 0 || !isVisit || s.visits.IsUninvited(r) {
 		return link, nil

@@ -44,6 +44,9 @@ func (s *Server) create(ctx context.Context, c echo.Context, decode func(*Server
 	if err != nil {
 		return cluster.Outcome{}, err
 	}
+	if create.Domain, err = s.domainOfNew(c, create.Domain); err != nil {
+		return cluster.Outcome{}, err
+	}
 	setOwner(create, bearerOf(c))
 	outcomes := s.service.CreateLinks(ctx, []cluster.CreateRequest{{Create: create, Idempotency: idem}})
 	if len(outcomes) != 1 {
@@ -141,11 +144,11 @@ func (s *Server) deleteLink(ctx context.Context, c echo.Context) error {
 	return c.NoContent(http.StatusNoContent)
 }
 
-// linkKey returns the key in the path, or an error if no link can have it.
+// linkKey returns the ID for the key in the path, or an error if no link can have it.
 func linkKey(c echo.Context) (string, error) {
 	key := pathParam(c, "key")
 	if !isKey(key) {
 		return "", refusef(kindLinkNotFound, "%.80q", key)
 	}
-	return key, nil
+	return fsm.LinkID(domainOf(c), key), nil
 }

@@ -33,6 +33,7 @@ func (s *Server) listLinks(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+	q.Domain = domainOf(c)
 	list, err := s.findLinks(ctx, level, q)
 	if err != nil {
 		return err
@@ -93,7 +94,7 @@ func decodeListCursor(order fsm.Order, cursor string) (string, error) {
 		return decodeCursor(cursor)
 	case next[0] != byte(order):
 		return "", invalidf("cursor: it belongs to a list in another order")
-	case len(next) <= head || len(next) > head+maxKey:
+	case len(next) <= head || !fitsKey(next[head:]):
 		return "", errCursor
 	}
 	return string(next[1:]), nil

@@ -17,6 +17,7 @@ import (
 
 	"github.com/labstack/echo/v4"
 
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -78,9 +79,10 @@ func (s *Server) preview(ctx context.Context, c echo.Context, key string) error 
 	return s.showPreview(c, key, link)
 }
 
-func (s *Server) showPreview(c echo.Context, key string, link *pb.Link) error {
+func (s *Server) showPreview(c echo.Context, id string, link *pb.Link) error {
 	r := c.Request()
-	page := newPreviewPage(s.shortURL(r, key), key, link)
+	_, key := fsm.SplitID(id)
+	page := newPreviewPage(s.shortURL(r, id), key, link)
 	if path, _, _ := strings.Cut(r.RequestURI, "?"); strings.HasSuffix(path, "/") {
 		page.Key = "../" + key
 	}

@@ -41,6 +41,7 @@ var (
 	kindUnauthorized = newKind(http.StatusUnauthorized, "unauthorized", "A valid token is required")
 	kindNotOwner     = newKind(http.StatusForbidden, "not_owner", "The link belongs to another owner")
 	kindForbidden    = newKind(http.StatusForbidden, "forbidden", "The token's role does not allow this request")
+	kindWrongDomain  = newKind(http.StatusForbidden, "wrong_domain", "The token is limited to one domain")
 	kindCrossOrigin  = newKind(http.StatusForbidden, "cross_origin", "Cross-origin request refused")
 	kindPrefetch     = newKind(http.StatusForbidden, "prefetch_refused", "Links with limited visits cannot be prefetched")
 
@@ -48,6 +49,7 @@ var (
 	kindLinkNotYet       = newKind(http.StatusNotFound, "link_not_yet", "The link is not active yet")
 	kindLinkNotFound     = newKind(http.StatusNotFound, "link_not_found", "No such link")
 	kindKeyspaceNotFound = newKind(http.StatusNotFound, "keyspace_not_found", "No such key space")
+	kindDomainNotFound   = newKind(http.StatusNotFound, "domain_not_found", "No such domain")
 	kindNotInKeyspace    = newKind(http.StatusNotFound, "not_in_keyspace", "Not a key of this key space")
 	kindTokenNotFound    = newKind(http.StatusNotFound, "token_not_found", "No such token")
 	kindRestoreNotFound  = newKind(http.StatusNotFound, "restore_not_found", "No such restore")
@@ -72,6 +74,9 @@ var (
 	kindLastAdmin      = newKind(http.StatusConflict, "last_admin", "The last admin token cannot be revoked")
 	kindTooManyLinks   = newKind(http.StatusConflict, "too_many_links", "The owner has reached the token's link limit")
 	kindTooManyTokens  = newKind(http.StatusConflict, "too_many_tokens", "Too many tokens")
+	kindDomainExists   = newKind(http.StatusConflict, "domain_exists", "The domain already exists")
+	kindDomainInUse    = newKind(http.StatusConflict, "domain_in_use", "The domain is in use")
+	kindTooManyDomains = newKind(http.StatusConflict, "too_many_domains", "Too many domains")
 	kindKeyspaceExists = newKind(http.StatusConflict, "keyspace_exists", "A different key space has this name")
 	kindKeyspacesMeet  = newKind(http.StatusConflict, "keyspaces_meet", "The key space overlaps with another one")
 	kindTooManySpaces  = newKind(http.StatusConflict, "too_many_keyspaces", "Too many key spaces")
@@ -181,6 +186,9 @@ func (s *Server) writeProblem(c echo.Context, err error) {
 		s.log.Error("request failed", "method", c.Request().Method, "path", loggedPath(c.Request()), "request", requestID(c), "error", err)
 	}
 	s.metrics.problems.WithLabelValues(p.kind.code).Inc()
+	if s.sendElsewhere(c, p.kind) {
+		return
+	}
 	header := c.Response().Header()
 	switch {
 	case p.wait > 0:

@@ -12,6 +12,7 @@ import (
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 )
 
 const (
@@ -57,13 +58,22 @@ var queryNames = map[string][]string{
 	"GET /v1/cluster/restores/:id":   {"consistency"},
 }
 
+// params returns the parameters of a route under /v1.
+func (r route) params() []string {
+	names := slices.Clip(queryNames[r.method+" "+r.path])
+	if r.reach() >= oneDomain {
+		names = append(names, "domain")
+	}
+	return names
+}
+
 // checkQuery refuses parameters that a route under /v1 would otherwise ignore. Bodies are decoded just as
 // strictly.
 func (r route) checkQuery(request *http.Request) error {
 	if request.URL.RawQuery == "" || !strings.HasPrefix(r.path, "/v1/") {
 		return nil
 	}
-	query, err := readParams(request, queryNames[r.method+" "+r.path]...)
+	query, err := readParams(request, r.params()...)
 	if err != nil {
 		return err
 	}
@@ -121,10 +131,16 @@ func readCursor(query url.Values) (string, error) { return decodeCursor(query.Ge
 
 func decodeCursor(cursor string) (string, error) {
 	next, err := base64.RawURLEncoding.DecodeString(cursor)
-	if err != nil || len(next) > maxKey {
+	if err != nil || !fitsKey(next) {
 		return "", errCursor
 	}
 	return string(next), nil
+}
+
+// fitsKey reports whether a part of a cursor is short enough for the ID of a link.
+func fitsKey(id []byte) bool {
+	domain, key := fsm.SplitID(string(id))
+	return len(domain) <= fsm.MaxDomainName && len(key) <= maxKey
 }
 
 var errCursor = invalidf("cursor: want the unchanged next_cursor of the previous page")

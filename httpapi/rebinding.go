@@ -36,7 +36,8 @@ func (s *Server) isRebound(r *http.Request) bool {
 	return err == nil && here.port == port && !s.isOwnHost(here.host)
 }
 
-// isOwnHost reports whether no attacker can own the host name.
+// isOwnHost reports whether no attacker can own the host name. Added domains do not count: their DNS may
+// belong to a customer.
 func (s *Server) isOwnHost(host string) bool {
 	if _, err := netip.ParseAddr(host); err == nil || !strings.Contains(host, ".") {
 		return true
@@ -45,11 +46,6 @@ func (s *Server) isOwnHost(host string) bool {
 	case ".local", ".internal", ".test": // not delegated in the public DNS
 		return true
 	}
-	for own := range s.own {
-		if own.host == host {
-			return true
-		}
-	}
 	name, _ := os.Hostname()
-	return strings.EqualFold(name, host)
+	return s.own.hasHost(host) || strings.EqualFold(name, host)
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/labstack/echo/v4"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/visits"
@@ -59,7 +58,7 @@ func (s *Server) redirect(ctx context.Context, c echo.Context) error {
 	}
 	status := redirectStatus(link)
 	header := c.Response().Header()
-	if isVisit || link.MaxVisits == 0 || s.mayRead(ctx, c) {
+	if isVisit || link.MaxVisits == 0 || s.mayRead(ctx, c, key) {
 		target := link.Url
 		if link.ForwardQuery && r.URL.RawQuery != "" {
 			target = withQuery(target, r.URL.RawQuery)
@@ -84,7 +83,7 @@ func (s *Server) redirect(ctx context.Context, c echo.Context) error {
 // A prefetch gets an error, so that the browser repeats the request when its user clicks.
 func (s *Server) notYetVisited(c echo.Context, key string, link *pb.Link) error {
 	if visits.IsPrefetch(c.Request().Header) {
-		return refusef(kindPrefetch, "%s", key)
+		return refusef(kindPrefetch, "%s", fsm.LinkName(key))
 	}
 	return s.showPreview(c, key, link)
 }
@@ -141,10 +140,10 @@ func (s *Server) follow(ctx context.Context, c echo.Context, key string, isVisit
 			return key, nil, err
 		}
 	}
-	at, link, err = s.service.Link(ctx, cluster.Local, key)
+	at, link, err = s.visitedLink(ctx, c, key)
 	if err != nil && errors.Is(err, fsm.ErrLinkNotFound) && !errors.Is(err, fsm.ErrLinkDeleted) {
 		if bare := bareKey(strings.TrimRight(key, "_-")); bare != key && isKey(bare) {
-			at, link, err = s.service.Link(ctx, cluster.Local, bare)
+			at, link, err = s.visitedLink(ctx, c, bare)
 		}
 	}
 	s.markAge(c.Response().Header())

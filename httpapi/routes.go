@@ -57,6 +57,12 @@ func (s *Server) apiRoutes() []route {
 
 		{http.MethodGet, "/v1/watch", read, s.watchLinks},
 
+		{http.MethodGet, "/v1/domains", read, s.listDomains},
+		{http.MethodPost, "/v1/domains", admin, s.createDomain},
+		{http.MethodGet, "/v1/domains/:name", read, s.getDomain},
+		{http.MethodPatch, "/v1/domains/:name", admin, s.updateDomain},
+		{http.MethodDelete, "/v1/domains/:name", admin, s.deleteDomain},
+
 		{http.MethodGet, "/v1/keyspaces", read, s.listKeyspaces},
 		{http.MethodPost, "/v1/keyspaces", admin, s.createKeyspace},
 		{http.MethodGet, "/v1/keyspaces/:name", read, s.getKeyspace},
@@ -223,6 +229,9 @@ func (s *Server) call(c echo.Context, start time.Time, to route) (err error) {
 	}
 	if to.least != public { // protected responses must not be cached
 		c.Response().Header()["Cache-Control"] = noStore
+		if err := s.enterDomain(ctx, c, to); err != nil {
+			return err
+		}
 	}
 	if guarded(c) && isMutation(r) {
 		return to.handler(cluster.WithToken(ctx, requestToken(r.Header)), c)

@@ -45,6 +45,7 @@ type Server struct {
 	prefix         string   // the path of baseURL, such as "/go"
 	belowPrefix    []string // see routesBelow
 	own            ownOrigins
+	domains        domainService
 	pages          *http.CrossOriginProtection // without authentication: the sites whose pages may send changes
 	node           []string                    // value of X-Kgs-Node
 	metrics        *metrics
@@ -98,6 +99,8 @@ func New(c Config) (*Server, error) {
 		drainTimeout: c.DrainTimeout, lingerTime: lingerTime, handOver: c.HandOver, maxConns: c.MaxConns, tls: c.TLS, trusted: c.TrustedProxies, tracer: c.Tracer,
 		requestLimits: newLimiters(c.RateLimit, requestBurst), missLimits: newLimiters(c.MissLimit, missBurst),
 	}
+	s.domains = domainsOf(c.Service)
+	s.own.domains = s.domains.DomainSet
 	metrics.maxConnections.Set(float64(c.MaxConns))
 	s.pages = http.NewCrossOriginProtection()
 	if base, err := url.Parse(location(c.BaseURL)); err == nil && base.Host != "" {

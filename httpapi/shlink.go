@@ -32,15 +32,14 @@ func (s *Server) shlinkRoutes() []route {
 	const (
 		visits = "kgs counts visits and does not store them individually; GET /v1/links/{key}/stats returns the counts by day, referrer, browser and system"
 		rules  = "a kgs link has one target and no redirect rules"
-		domain = "kgs does not redirect requests for links that do not exist"
 	)
 	table := []route{
 		{http.MethodGet, "/short-urls", read, s.listShortURLs},
 		{http.MethodPost, "/short-urls", write, s.createShortURL},
-		{http.MethodGet, "/short-urls/:key", read, s.ofOurDomain(s.getShortURL)},
-		{http.MethodPatch, "/short-urls/:key", write, s.ofOurDomain(s.updateShortURL)},
-		{http.MethodDelete, "/short-urls/:key", write, s.ofOurDomain(s.deleteLink)},
-		{http.MethodGet, "/short-urls/:key/redirect-rules", read, s.ofOurDomain(s.redirectRules)},
+		{http.MethodGet, "/short-urls/:key", read, s.getShortURL},
+		{http.MethodPatch, "/short-urls/:key", write, s.updateShortURL},
+		{http.MethodDelete, "/short-urls/:key", write, s.deleteLink},
+		{http.MethodGet, "/short-urls/:key/redirect-rules", read, s.redirectRules},
 		{http.MethodPost, "/short-urls/:key/redirect-rules", write, unsupported(rules)},
 		{http.MethodGet, "/short-urls/:key/visits", read, unsupported(visits)},
 		{http.MethodDelete, "/short-urls/:key/visits", write, unsupported(visits)},
@@ -56,9 +55,9 @@ func (s *Server) shlinkRoutes() []route {
 		{http.MethodGet, "/visits/orphan", read, unsupported(visits)},
 		{http.MethodDelete, "/visits/orphan", write, unsupported(visits)},
 
-		{http.MethodGet, "/domains", read, s.listDomains},
+		{http.MethodGet, "/domains", read, s.shlinkDomains},
 		{http.MethodGet, "/domains/:domain/visits", read, unsupported(visits)},
-		{http.MethodPatch, "/domains/redirects", write, unsupported(domain)},
+		{http.MethodPatch, "/domains/redirects", admin, s.shlinkRedirects},
 
 		{http.MethodGet, "/mercure-info", read, func(context.Context, echo.Context) error { return errNoMercure }},
 		{http.MethodGet, "/health", public, s.shlinkHealth},
@@ -82,8 +81,8 @@ type shortURLFields struct {
 	since, until *string
 	crawlable    *bool // ignored: kgs lets robots follow all links
 	// Only for new short URLs.
-	domain, prefix *string
-	length         *int // ignored: the key space determines the length
+	prefix *string
+	length *int // ignored: the key space determines the length
 }
 
 func (f *shortURLFields) editable() []field {
@@ -102,9 +101,6 @@ func (f *shortURLFields) editable() []field {
 func (f *shortURLFields) check(s *Server, r *http.Request) (err error) {
 	if f.title != nil {
 		*f.title = titleOf(*f.title)
-	}
-	if err := s.checkDomain(value(f.domain), r); err != nil {
-		return err
 	}
 	visits := f.maxVisits
 	f.maxVisits = nil // linkFields.check would report it under its name in /v1
@@ -170,30 +166,6 @@ func (s *Server) decodeShortURLChanges(body []byte, r *http.Request) (*pb.Update
 	return f.update(), nil
 }
 
-// domain returns the only domain of this service.
-func (s *Server) domain(r *http.Request) string {
-	_, rest, _ := strings.Cut(s.shortURL(r, ""), "://")
-	domain, _, _ := strings.Cut(rest, "/")
-	return domain
-}
-
-func (s *Server) checkDomain(domain string, r *http.Request) error {
-	if own := s.domain(r); domain != "" && domain != "DEFAULT" && !strings.EqualFold(domain, own) {
-		return invalidf("domain %.80q: the only domain is %s; leave this field out", domain, own).of("domain")
-	}
-	return nil
-}
-
-// ofOurDomain refuses requests for short URLs of another domain.
-func (s *Server) ofOurDomain(h handler) handler {
-	return func(ctx context.Context, c echo.Context) error {
-		if err := s.checkDomain(c.QueryParam("domain"), c.Request()); err != nil {
-			return err
-		}
-		return h(ctx, c)
-	}
-}
-
 // createShortURL is POST /rest/v3/short-urls and GET /rest/v3/short-urls/shorten.
 func (s *Server) createShortURL(ctx context.Context, c echo.Context) error {
 	step, slug := stepOf(c.Request()), ""
@@ -232,7 +204,7 @@ func (s *Server) updateShortURL(ctx context.Context, c echo.Context) error {
 	key, link, err := s.update(ctx, c, func(s *Server, body []byte, r *http.Request) (*pb.UpdateLink, error) {
 		update, err := s.decodeShortURLChanges(body, r)
 		if err == nil {
-			err = s.dropUnchangedTimes(ctx, pathParam(c, "key"), update)
+			err = s.dropUnchangedTimes(ctx, fsm.LinkID(domainOf(c), pathParam(c, "key")), update)
 		}
 		return update, err
 	})
@@ -323,8 +295,9 @@ func (v visitsSummaryJSON) forEarlier(r *http.Request) *uint64 {
 }
 
 func (s *Server) newShortURLJSON(r *http.Request, key string, link *pb.Link, visits *pb.Visits) shortURLJSON {
+	domain, code := fsm.SplitID(key)
 	j := shortURLJSON{
-		ShortCode: key, ShortURL: s.shortURL(r, key), LongURL: link.GetUrl(), DateCreated: shlinkTime(link.GetCreatedAt()),
+		ShortCode: code, Domain: orNull(domain), ShortURL: s.shortURL(r, key), LongURL: link.GetUrl(), DateCreated: shlinkTime(link.GetCreatedAt()),
 		Tags: append([]string{}, link.GetTags()...), Crawlable: true, ForwardQuery: link.GetForwardQuery(), Title: orNull(link.GetTitle()),
 		Meta: shortURLMetaJSON{timeOrNull(link.GetNotBefore()), timeOrNull(link.GetExpiresAt()), orNull(link.GetMaxVisits())},
 	}
@@ -345,31 +318,6 @@ func orNull[T comparable](v T) *T {
 		return nil
 	}
 	return &v
-}
-
-// redirectsJSON are the targets for requests without a link. They are always null.
-type redirectsJSON struct {
-	BaseURL         *string `json:"baseUrlRedirect"`
-	Regular404      *string `json:"regular404Redirect"`
-	InvalidShortURL *string `json:"invalidShortUrlRedirect"`
-}
-
-type domainJSON struct {
-	Domain    string        `json:"domain"`
-	IsDefault bool          `json:"isDefault"`
-	Redirects redirectsJSON `json:"redirects"`
-}
-
-type domainsJSON struct {
-	Data     []domainJSON  `json:"data"`
-	Defaults redirectsJSON `json:"defaultRedirects"`
-}
-
-// listDomains is GET /rest/v3/domains.
-func (s *Server) listDomains(_ context.Context, c echo.Context) error {
-	return respondJSON(c, http.StatusOK, struct {
-		Domains domainsJSON `json:"domains"`
-	}{domainsJSON{Data: []domainJSON{{Domain: s.domain(c.Request()), IsDefault: true}}}})
 }
 
 var typeHealth = []string{"application/health+json"}

@@ -58,7 +58,7 @@ func (s *Server) newWalk(ctx context.Context, c echo.Context, level cluster.Leve
 	take := func() (func(), error) {
 		return s.takeSlot(ctx, c, s.walks, "requests that read many links; try another node")
 	}
-	return &walk{links: s.service.Links, ctx: ctx, level: level, take: take, left: shlinkWalk + 1} // one more shows whether there are more
+	return &walk{links: s.linksIn(domainOf(c)), ctx: ctx, level: level, take: take, left: shlinkWalk + 1} // one more shows whether there are more
 }
 
 // end releases the slot.
@@ -229,7 +229,7 @@ func (f *listFilter) findIndexed(s *Server, w *walk, p pageNumber) (page []count
 		return f.find(s, w, p)
 	}
 	if f.filters() {
-		if counts, err := s.service.Counts(w.ctx, cluster.Local); err != nil || counts.Links <= shlinkWalk {
+		if counts, err := s.countsIn(w.ctx, cluster.Local, f.indexed.Domain); err != nil || counts.Links <= shlinkWalk {
 			return f.find(s, w, p)
 		}
 	}
@@ -277,9 +277,6 @@ func (s *Server) listShortURLs(ctx context.Context, c echo.Context) error {
 	if query.Get("apiKeyName") != "" {
 		return invalidf("apiKeyName: kgs cannot filter by API key; leave this parameter out").of("apiKeyName")
 	}
-	if err := s.checkDomain(query.Get("domain"), r); err != nil {
-		return err
-	}
 	level, err := readLevel(r)
 	if err != nil {
 		return err
@@ -292,6 +289,7 @@ func (s *Server) listShortURLs(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+	f.indexed.Domain = domainOf(c)
 	w := s.newWalk(ctx, c, level)
 	defer w.end()
 	page, total, whole, err := f.findIndexed(s, w, p)
@@ -299,7 +297,7 @@ func (s *Server) listShortURLs(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	if !whole && !f.filters() {
-		counts, err := s.service.Counts(ctx, cluster.Local)
+		counts, err := s.countsIn(ctx, cluster.Local, f.indexed.Domain)
 		if err != nil {
 			return err
 		}

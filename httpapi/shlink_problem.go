@@ -16,7 +16,7 @@ var shlinkKinds, shlinkProblems = func() (map[*kind]*kind, map[*problem]*kind) {
 		kindAliasTaken:   of(kindAliasTaken, http.StatusBadRequest, "non-unique-slug", "Invalid custom slug"),
 		kindNotFound:     of(kindNotFound, http.StatusNotFound, "not-found", "Not found"),
 	}
-	for _, k := range []*kind{kindInvalidRequest, kindInvalidURL, kindInvalidAlias, kindInvalidTimes} {
+	for _, k := range []*kind{kindInvalidRequest, kindInvalidURL, kindInvalidAlias, kindInvalidTimes, kindDomainNotFound} {
 		kinds[k] = of(k, http.StatusBadRequest, "invalid-data", "Invalid data")
 	}
 	for _, k := range []*kind{kindLinkNotFound, kindLinkExpired} {
@@ -41,6 +41,7 @@ func (k *kind) inShlink() *kind {
 // shlinkElements are the invalid members that follow from a kind.
 var shlinkElements = map[*kind][]string{
 	kindInvalidURL: {"longUrl"}, kindInvalidAlias: {"customSlug"}, kindInvalidTimes: {"validSince", "validUntil"},
+	kindDomainNotFound: {"domain"},
 }
 
 var shlinkTimes = strings.NewReplacer("expires_at", "validUntil", "not_before", "validSince")

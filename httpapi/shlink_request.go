@@ -83,7 +83,11 @@ func inOneStep(r *http.Request, query url.Values) *http.Request {
 	if strings.HasPrefix(r.UserAgent(), "Mozilla/") && r.Header.Get("Sec-Fetch-Site") == "" {
 		r.Header.Set("Origin", "null")
 	}
-	body, _ := json.Marshal(map[string]string{"longUrl": query.Get("longUrl")})
+	fields := map[string]string{"longUrl": query.Get("longUrl")}
+	if query.Has("domain") {
+		fields["domain"] = query.Get("domain")
+	}
+	body, _ := json.Marshal(fields)
 	r.Header.Set("Content-Type", "application/json")
 	r.Method, r.URL.Path, r.URL.RawPath, r.URL.RawQuery = http.MethodPost, shlinkRoot+"/short-urls", "", ""
 	r.Body, r.ContentLength = io.NopCloser(strings.NewReader(string(body))), int64(len(body))

@@ -38,20 +38,20 @@ func (s *Server) shlinkRenameTag(ctx context.Context, c echo.Context) error {
 	if err := checkTag(to); err != nil {
 		return classify(err).of("newName")
 	}
-	if exists, err := s.tagExists(ctx, from); err != nil || !exists {
+	if exists, err := s.tagExists(ctx, domainOf(c), from); err != nil || !exists {
 		return cmp.Or[error](err, errNoTag)
 	}
 	if from == to { // the web client does this when only the colour changes
 		return c.NoContent(http.StatusNoContent)
 	}
-	if exists, err := s.tagExists(ctx, to); err != nil || exists {
+	if exists, err := s.tagExists(ctx, domainOf(c), to); err != nil || exists {
 		return cmp.Or[error](err, errTagExists)
 	}
 	return s.retag(ctx, c, bulkEdit{remove: []string{from}, add: []string{to}})
 }
 
-func (s *Server) tagExists(ctx context.Context, tag string) (bool, error) {
-	list, err := s.list(ctx, cluster.Linearizable, fsm.ListQuery{LinkFilter: fsm.LinkFilter{Tags: []string{tag}}, Limit: 1})
+func (s *Server) tagExists(ctx context.Context, domain, tag string) (bool, error) {
+	list, err := s.list(ctx, cluster.Linearizable, fsm.ListQuery{LinkFilter: fsm.LinkFilter{Tags: []string{tag}, Domain: domain}, Limit: 1})
 	return len(list.Links) > 0, err
 }
 

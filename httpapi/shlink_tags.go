@@ -26,6 +26,7 @@ type tagQuery struct {
 	text       string                    // in lower case
 	order      func(tagStatsJSON) uint64 // nil: by tag
 	descending bool
+	domain     string
 	level      cluster.Level
 }
 
@@ -39,7 +40,9 @@ var tagOrders = map[string]func(tagStatsJSON) uint64{
 
 // readTagQuery parses the query. Unlike in the list of short URLs, Shlink uses the defaults here for invalid
 // pages and unknown orders.
-func readTagQuery(r *http.Request) (q tagQuery, err error) {
+func readTagQuery(c echo.Context) (q tagQuery, err error) {
+	r := c.Request()
+	q.domain = domainOf(c)
 	query, err := readShlinkQuery(r)
 	if err != nil {
 		return q, err
@@ -61,7 +64,7 @@ func readTagQuery(r *http.Request) (q tagQuery, err error) {
 // tagPage returns a page of the matching tags, ordered by tag, and their total number, or the number found
 // among the first maxTagWalk tags.
 func (s *Server) tagPage(ctx context.Context, q tagQuery) (tags []string, total int, err error) {
-	tags, whole, err := s.findTags(ctx, q.level, q.text)
+	tags, whole, err := s.findTags(ctx, q.level, q.domain, q.text)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -76,10 +79,10 @@ func (s *Server) tagPage(ctx context.Context, q tagQuery) (tags []string, total 
 
 // findTags returns the tags that contain text, which is in lower case. whole is false if there may be more than
 // maxTagWalk tags; it has then read only the first ones.
-func (s *Server) findTags(ctx context.Context, level cluster.Level, text string) (found []string, whole bool, err error) {
+func (s *Server) findTags(ctx context.Context, level cluster.Level, domain, text string) (found []string, whole bool, err error) {
 	after := ""
 	for range maxTagWalk / maxPage {
-		tags, err := s.service.Tags(ctx, level, after, maxPage)
+		tags, err := s.tagsIn(ctx, level, domain, after)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return nil, false, err
 		}
@@ -105,7 +108,7 @@ func respondTags[T any](c echo.Context, list listJSON[T]) error {
 
 // shlinkTags is GET /rest/v3/tags.
 func (s *Server) shlinkTags(ctx context.Context, c echo.Context) error {
-	q, err := readTagQuery(c.Request())
+	q, err := readTagQuery(c)
 	if err != nil {
 		return err
 	}
@@ -131,7 +134,7 @@ type tagStatsJSON struct {
 
 // shlinkTagStats is GET /rest/v3/tags/stats.
 func (s *Server) shlinkTagStats(ctx context.Context, c echo.Context) error {
-	q, err := readTagQuery(c.Request())
+	q, err := readTagQuery(c)
 	if err != nil {
 		return err
 	}
@@ -205,7 +208,7 @@ func (s *Server) visitsOverview(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	counts, err := s.service.Counts(ctx, level)
+	counts, err := s.countsIn(ctx, level, domainOf(c))
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 // statsJSON are the visits of a link.
 type statsJSON struct {
 	Key       string               `json:"key"`
+	Domain    string               `json:"domain,omitempty"`
 	Visits    uint64               `json:"visits"`
 	Bots      uint64               `json:"bots"`
 	LastVisit string               `json:"last_visit,omitempty"`
@@ -38,9 +39,10 @@ func (s *Server) linkStats(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	stats := statsJSON{
-		Key: key, Visits: v.GetVisits(), Bots: v.GetBots(), Days: make([]client.DayVisits, len(v.GetDays())),
+		Visits: v.GetVisits(), Bots: v.GetBots(), Days: make([]client.DayVisits, len(v.GetDays())),
 		Referrers: namesJSON(v.GetReferrers()), Browsers: namesJSON(v.GetBrowsers()), Systems: namesJSON(v.GetSystems()),
 	}
+	stats.Domain, stats.Key = fsm.SplitID(key)
 	if v.GetLast() != 0 {
 		stats.LastVisit = timestamp(v.GetLast())
 	}

@@ -41,7 +41,7 @@ func (s *Server) listTags(ctx context.Context, c echo.Context) error {
 	if !ok {
 		return errEarlierService
 	}
-	counts, next, err := node.TagCounts(ctx, level, fsm.TagQuery{After: string(after), Limit: limit, Text: query.Get("q")})
+	counts, next, err := node.TagCounts(ctx, level, fsm.TagQuery{Domain: domainOf(c), After: string(after), Limit: limit, Text: query.Get("q")})
 	if err != nil {
 		return err
 	}

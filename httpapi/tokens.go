@@ -29,10 +29,11 @@ type tokenJSON struct {
 	CreatedAt string `json:"created_at"`
 	ExpiresAt string `json:"expires_at,omitempty"` // "": never
 	MaxLinks  uint64 `json:"max_links,omitempty"`  // 0: no limit
+	Domain    string `json:"domain,omitempty"`     // "": all
 }
 
 func newTokenJSON(id string, row *pb.Token) tokenJSON {
-	t := tokenJSON{ID: id, Role: roleNames[row.Role], Name: row.Name, CreatedAt: timestamp(row.CreatedAt), MaxLinks: row.MaxLinks}
+	t := tokenJSON{ID: id, Role: roleNames[row.Role], Name: row.Name, CreatedAt: timestamp(row.CreatedAt), MaxLinks: row.MaxLinks, Domain: row.Domain}
 	if row.ExpiresAt != 0 {
 		t.ExpiresAt = timestamp(row.ExpiresAt)
 	}
@@ -52,6 +53,11 @@ func (s *Server) createToken(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+	if request.Domain != "" {
+		if request.Domain, err = s.readDomain(c.Request(), request.Domain); err != nil {
+			return err
+		}
+	}
 	made, err := s.service.CreateToken(ctx, request)
 	if err != nil {
 		return err
@@ -66,9 +72,11 @@ func (s *Server) createToken(ctx context.Context, c echo.Context) error {
 
 func decodeToken(body []byte) (r cluster.TokenRequest, err error) {
 	var role, ttl string
+	var domain *string
 	err = decodeObject(body, nullIsAbsent,
 		field{"role", &role, wantString},
 		field{"name", &r.Name, wantString},
+		field{"domain", &domain, wantString},
 		field{"ttl", &ttl, wantString},
 		field{"max_links", &r.MaxLinks, "a whole number, or 0 for no limit"})
 	if err != nil {
@@ -77,6 +85,12 @@ func decodeToken(body []byte) (r cluster.TokenRequest, err error) {
 	var ok bool
 	if r.Role, ok = roleNamed(role); !ok {
 		return r, invalidf("role %.40q: want %s", role, strings.Join(roleNames[1:], ", "))
+	}
+	if r.Domain = value(domain); domain != nil && r.Domain == "" {
+		return r, invalidf("domain: want a domain, or leave the field out for a token that can use all")
+	}
+	if domain != nil && r.Role == admin {
+		return r, invalidf("an admin token cannot be limited to a domain: use the role write")
 	}
 	if utf8.RuneCountInString(r.Name) > maxTokenName || strings.ContainsFunc(r.Name, unicode.IsControl) {
 		return r, invalidf("name: want at most %d characters and no control characters", maxTokenName)
@@ -116,10 +130,11 @@ func (s *Server) listTokens(ctx context.Context, c echo.Context) error {
 // everyone is an admin.
 func (s *Server) ownToken(_ context.Context, c echo.Context) error {
 	answer := struct {
-		Auth  bool   `json:"auth"`
-		Role  string `json:"role"`
-		Owner string `json:"owner,omitempty"` // of links and keys created with the token
-	}{guarded(c), roleNames[admin], ""}
+		Auth   bool   `json:"auth"`
+		Role   string `json:"role"`
+		Owner  string `json:"owner,omitempty"` // of links and keys created with the token
+		Domain string `json:"domain,omitempty"`
+	}{guarded(c), roleNames[admin], "", bearerOf(c).Domain}
 	if b := bearerOf(c); guarded(c) {
 		answer.Role, answer.Owner = roleNames[b.Role], b.Owner
 	}

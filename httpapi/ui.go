@@ -102,6 +102,9 @@ func (s *Server) uiMoved(_ context.Context, c echo.Context) error {
 func (s *Server) root(ctx context.Context, c echo.Context) error {
 	header := c.Response().Header()
 	header["Vary"], header["Cache-Control"] = []string{"Accept"}, noStore
+	if handled, err := s.domainRoot(c); handled {
+		return err
+	}
 	if !prefersPage(c.Request().Header) {
 		return s.redirectsReady(ctx, c)
 	}

@@ -12,6 +12,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/net/idna"
+
+	"github.com/kgs-cluster/kgs/fsm"
 )
 
 const maxURL = 2048 // bytes
@@ -24,24 +26,41 @@ type origin struct {
 
 // ownOrigins are the addresses of this service, each with the path below which it is reached, such as "/go". A
 // link to one of them would redirect to another redirect, possibly forever.
-type ownOrigins map[origin]string
+type ownOrigins struct {
+	paths   map[origin]string // of the default domain
+	domains func() *fsm.DomainSet
+}
+
+func (own ownOrigins) has(at origin) bool {
+	_, ok := own.paths[at]
+	return ok
+}
+
+func (own ownOrigins) hasHost(host string) bool {
+	for at := range own.paths {
+		if at.host == host {
+			return true
+		}
+	}
+	return false
+}
 
 func newOwnOrigins(baseURL string, hosts []string) (ownOrigins, error) {
-	own := ownOrigins{}
+	own := ownOrigins{map[origin]string{}, func() *fsm.DomainSet { return nil }}
 	if u, err := url.Parse(baseURL); err == nil && u.Host != "" {
 		o, err := parseAuthority(u.Host)
 		if err != nil {
-			return nil, err
+			return own, err
 		}
-		own[o] = pathOf(baseURL)
+		own.paths[o] = pathOf(baseURL)
 	}
 	for _, host := range hosts {
 		o, err := parseAuthority(host)
 		if err != nil {
-			return nil, err
+			return own, err
 		}
-		if _, isBase := own[o]; !isBase { // keeps the base URL's path: other pages on its host may be shortened
-			own[o] = ""
+		if !own.has(o) { // keeps the base URL's path: other pages on its host may be shortened
+			own.paths[o] = ""
 		}
 	}
 	return own, nil
@@ -53,10 +72,10 @@ func (own ownOrigins) checkURL(raw string, r *http.Request) error {
 	if err != nil {
 		return refusef(kindInvalidURL, "%v", err)
 	}
-	prefix, isOwn := own[target]
+	prefix, isOwn := own.paths[target]
 	if !isOwn {
 		here, err := parseAuthority(r.Host)
-		isOwn = err == nil && target == here
+		isOwn = err == nil && target == here || (target.port == "" || target.port == here.port) && domainAt(own.domains(), target.host) != ""
 	}
 	if isOwn && isBelow(raw, prefix) {
 		return refusef(kindInvalidURL, "the URL points to this service itself")

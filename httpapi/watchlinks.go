@@ -16,7 +16,7 @@ import (
 //   - index, first and every few seconds: this node's position in the log, and the milliseconds since it
 //     heard from the leader
 //   - created, changed: the link right after the change
-//   - deleted: the link's key
+//   - deleted: the link's key and domain
 //   - gone, always last: the following changes are not available here; the data is a problem
 func (s *Server) watchLinks(ctx context.Context, c echo.Context) error {
 	after, err := watchAfter(c.Request())
@@ -37,13 +37,14 @@ func (s *Server) watchLinks(ctx context.Context, c echo.Context) error {
 		return nil
 	}
 	defer stream.end()
+	domain := domainOf(c)
 	out := getBuffer()
 	defer putBuffer(out)
 	s.appendIndex(out, watch.After())
 	for beat, on := false, true; on; out.Reset() {
 		changes, more, err := watch.Next()
 		for _, change := range changes {
-			if err == nil {
+			if err == nil && fsm.InDomain(change.Key, domain) {
 				err = s.appendChange(out, c.Request(), change)
 			}
 		}
@@ -109,10 +110,12 @@ func (s *Server) appendChange(out *bytes.Buffer, r *http.Request, change fsm.Cha
 	if change.Link != nil {
 		err = s.appendLink(out, r, change.Key, change.Link)
 	} else {
+		domain, key := fsm.SplitID(change.Key)
 		err = encodeTo(out, struct {
-			Key   string `json:"key"`
-			Index uint64 `json:"index"`
-		}{change.Key, change.ID.Index})
+			Key    string `json:"key"`
+			Domain string `json:"domain,omitempty"`
+			Index  uint64 `json:"index"`
+		}{key, domain, change.ID.Index})
 	}
 	out.WriteByte('\n') // ends the event, after the line of data
 	return err

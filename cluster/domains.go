@@ -1,0 +1,30 @@
+package cluster
+
+import (
+	"context"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// PutDomain adds or changes a domain, and returns its row.
+func (n *Node) PutDomain(ctx context.Context, put *pb.PutDomain, idem *Idempotency) (*pb.Domain, Outcome) {
+	a := n.write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_PutDomain{PutDomain: put}}})[0]
+	return a.result.GetDomain(), a.outcome()
+}
+
+// DeleteDomain deletes a domain that has neither links nor tokens.
+func (n *Node) DeleteDomain(ctx context.Context, name string, idem *Idempotency) Outcome {
+	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_DeleteDomain{DeleteDomain: &pb.DeleteDomain{Name: name}}})
+}
+
+// Domains returns the default domain and then the others by name.
+func (n *Node) Domains(ctx context.Context, l Level) ([]*pb.Domain, error) {
+	if err := n.catchUp(ctx, l); err != nil {
+		return nil, err
+	}
+	return n.machine.Domains()
+}
+
+// DomainSet returns the domains that this node knows at the moment. It never waits.
+func (n *Node) DomainSet() *fsm.DomainSet { return n.machine.DomainSet() }
