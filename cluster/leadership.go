@@ -130,6 +130,8 @@ func (n *Node) runTerm(ctx context.Context, tasks *sync.WaitGroup) {
 	tasks.Go(func() { n.keepTokenRule(ctx) })
 	tasks.Go(func() { n.claimAliases(ctx) })
 	tasks.Go(func() { n.buildIndexes(ctx) })
+	tasks.Go(func() { n.sweepWebhooks(ctx) })
+	tasks.Go(func() { n.offerTerm(ctx) })
 	n.promoteNodes(ctx)
 }
 

@@ -87,6 +87,7 @@
 //   - Members, cluster id, receipt secret, tokens and clock: those of this cluster. A revoked token stays
 //     revoked. A node that the backup bars is barred, unless this cluster knows it. The ids of the next lease
 //     and key space are the larger ones.
+//   - Webhooks and their queues: those of this cluster, with a notice of the restore.
 //   - Requests and idempotency keys: those of this cluster, because the backup contains none. Records of
 //     link changes that the restore undoes are deleted: a client that repeats such a change wants it to be
 //     made again.
@@ -150,6 +151,9 @@
 //	members.go         InitCluster, PutNode, RemoveNode, ReadmitNode
 //	tokens.go          CreateToken, RevokeToken, RequireTokens
 //	token.go           the text of a token, authentication
+//	webhooks.go        PutWebhook, DeleteWebhook
+//	webhooks_queue.go  their events: RecordDelivery, SweepWebhook
+//	webhooks_visits.go their counts of visits
 //
 //	backup.go          the backup file
 //	backup_check.go    verifies its rows

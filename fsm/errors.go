@@ -119,6 +119,8 @@ var codeErrors = map[pb.Code]error{
 	pb.Code_DOMAIN_IN_USE:        ErrDomainInUse,
 	pb.Code_TOO_MANY_DOMAINS:     ErrTooManyDomains,
 	pb.Code_LAST_ADMIN:           ErrLastAdmin,
+	pb.Code_WEBHOOK_NOT_FOUND:    ErrWebhookNotFound,
+	pb.Code_TOO_MANY_WEBHOOKS:    ErrTooManyWebhooks,
 	pb.Code_KEYSPACE_EXISTS:      ErrKeyspaceExists,
 	pb.Code_KEYSPACES_MEET:       ErrKeyspacesMeet,
 	pb.Code_INVALID_KEYSPACE:     ErrInvalidKeyspace,

@@ -280,6 +280,7 @@ func (m *Machine) putLink(kind ChangeKind, key string, row *pb.Link) {
 		m.put(store.Links, []byte(key), row)
 	}
 	m.changes.Add(m.entry.index, kind, key, m.scratch)
+	m.queueChange(kind, key, m.scratch)
 }
 
 // leased returns the used_keys row of a position, or nil. Generated keys come from few leases, so the last

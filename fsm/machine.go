@@ -52,6 +52,8 @@ type Machine struct {
 	restoring       func(index, term uint64) error // set while the current entry restores a backup, and ends the entry
 	switching       *preparation                   // taken from prepared by the current batch
 
+	hooks webhooks
+
 	entry     entryContext
 	lastLease leaseRow
 	lastKeys  keyRun
@@ -169,6 +171,9 @@ func (m *Machine) load() error {
 	if err := m.loadTokens(); err != nil {
 		return err
 	}
+	if err := m.loadWebhooks(); err != nil {
+		return err
+	}
 	var spaces []*space
 	err := scanRows(m.db, store.Keyspaces, func(_ []byte, row *pb.Keyspace) error {
 		s, err := newSpace(row)
@@ -266,6 +271,9 @@ func (m *Machine) Apply(entries []LogEntry) ([][]*pb.Result, error) {
 	if m.jobsUnpublished {
 		m.publishJobs()
 	}
+	if m.hooks.unpublished {
+		m.hooks.publish()
+	}
 	index := m.db.Applied().Index
 	m.changes.Publish(index)
 	m.applied.Store(index)
@@ -335,6 +343,7 @@ func (m *Machine) writeChanged() {
 		s.dirty = false
 	}
 	m.dirtySessions = m.dirtySessions[:0]
+	m.writeWebhooks()
 	m.writeOwners()
 	m.writeDomains()
 	m.writeTagCounts()
@@ -411,6 +420,14 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 		return m.createToken(op.CreateToken), nil
 	case *pb.Command_RevokeToken:
 		return m.revokeToken(op.RevokeToken), nil
+	case *pb.Command_PutWebhook:
+		return m.putWebhook(op.PutWebhook), nil
+	case *pb.Command_DeleteWebhook:
+		return m.deleteWebhook(op.DeleteWebhook), nil
+	case *pb.Command_RecordDelivery:
+		return m.recordDelivery(op.RecordDelivery)
+	case *pb.Command_SweepWebhook:
+		return m.sweepWebhook(op.SweepWebhook)
 	case *pb.Command_RecoverCluster:
 		return m.recoverCluster(op.RecoverCluster)
 	case *pb.Command_CreateKeyspace:

@@ -41,6 +41,7 @@ func (m *Machine) recoverCluster(op *pb.RecoverCluster) (*pb.Result, error) {
 	if m.job().Running() { // the lost nodes may have canceled or completed it
 		m.failRestore(pb.RestoreJob_SUPERSEDED, "the cluster was recovered")
 	}
+	m.announceRecovery()
 	m.state.ReceiptSecret = nextSecret(m.state.ReceiptSecret)
 	m.unpublished = true
 	m.changes.Cut(m.entry.index) // watchers may have seen a different end of the log

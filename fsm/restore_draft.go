@@ -15,7 +15,7 @@ import (
 
 // trackedTables are the large tables whose current rows affect the restored state. The rows of
 // idempotency_expiry follow from those of idempotency.
-var trackedTables = []store.Table{store.UsedKeys, store.Links, store.Idempotency}
+var trackedTables = []store.Table{store.UsedKeys, store.Links, store.Idempotency, store.Webhooks}
 
 // errReplanned means that a draft cannot be updated to the current plan.
 var errReplanned = errors.New("the plan of the restore has changed")
@@ -61,11 +61,11 @@ func newDraft(db *store.DB, job RestoreJob, r *restoration) (_ *draft, err error
 	return d, nil
 }
 
-// copyLargeTables writes the rest of the backup, and the idempotency records that stay.
+// copyLargeTables writes the rest of the backup, the idempotency records that stay, and the webhooks.
 func (r *restoration) copyLargeTables() error {
 	r.owners = r.check.owners
 	return r.do(r.copyUsed, r.copying(store.Links, store.LinkTags), r.keepIdempotency,
-		r.copying(store.LinkURLs, store.LinkExpiry, store.LinkVisits), r.putOwners, r.copying(store.Domains), r.ended)
+		r.copying(store.LinkURLs, store.LinkExpiry, store.LinkVisits), r.putOwners, r.copying(store.Domains), r.ended, r.keeping(store.Webhooks))
 }
 
 // copyUsed writes the backup's rows of used_keys, and blocks their positions unless they are aliases.
@@ -101,6 +101,9 @@ func (d *draft) update(r *restoration, before rowReader, changes store.Changes) 
 			if value, ok := e.now.rows.Get(store.Links, []byte(key)); ok {
 				e.addLink([]byte(key), value)
 			}
+		}
+		for _, key := range changes.Keys(store.Webhooks) {
+			e.webhookRow([]byte(key))
 		}
 		for _, key := range changes.Keys(store.Idempotency) {
 			e.record([]byte(key))

@@ -61,7 +61,7 @@ func (r *restoration) run(put func(t store.Table, key, value []byte) error) erro
 	r.put = put
 	return r.do(r.open, r.putKeyspaces, r.mergeUsed, r.mergeLinks, r.copying(store.LinkTags),
 		r.keepNodes, r.keeping(store.Sessions, store.Requests), r.keepIdempotency, r.keepJobs, r.putState, r.keeping(store.Tokens),
-		r.copying(store.LinkURLs, store.LinkExpiry, store.LinkVisits), r.putOwners, r.mergeDomains, r.ended)
+		r.copying(store.LinkURLs, store.LinkExpiry, store.LinkVisits), r.putOwners, r.mergeDomains, r.ended, r.keeping(store.Webhooks))
 }
 
 // open reads the backup up to the end of its key spaces.

@@ -95,10 +95,10 @@ func (s *switchover) finish(index, term uint64) error {
 	}
 }
 
-// addRest adds the small tables to the draft, and the idempotency records that the entry itself has changed.
+// addRest adds the small tables to the draft, and the rows of large ones that the entry itself has changed.
 func (s *switchover) addRest() error {
 	r, rows := s.r, s.draft.rows
-	changes, err := s.m.batch.Changes(store.Idempotency)
+	changes, err := s.m.batch.Changes(store.Idempotency, store.Webhooks)
 	if err = errors.Join(err, s.draft.update(r, s.m.batch, changes)); err != nil {
 		return err
 	}

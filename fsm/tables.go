@@ -35,6 +35,9 @@ import (
 //	domains             name                                             pb.Domain
 //	nodes               node id                                          pb.Node
 //	tokens              token id                                         pb.Token
+//	webhooks            0, id, 0                                         pb.Webhook
+//	webhooks            1, id, 0, position (8)                           pb.WebhookEvent
+//	webhooks            2, id, 0, period (8), key                        pb.WebhookVisits
 //	sessions            session (8)                                      pb.Session
 //	requests            session, log index (8), part (0 or 1)            pb.Answers
 //	idempotency         idempotency key                                  pb.IdempotencyRecord

@@ -59,6 +59,8 @@ func Needs(cmd *pb.Command) uint32 {
 		return 6
 	case *pb.Command_CreateToken:
 		return needs(6, op.CreateToken.GetDomain() != "")
+	case *pb.Command_PutWebhook, *pb.Command_DeleteWebhook, *pb.Command_RecordDelivery, *pb.Command_SweepWebhook:
+		return 6
 	case *pb.Command_PutNode:
 		return needs(4, op.PutNode.GetNode().GetBarred())
 	case *pb.Command_RemoveNode:

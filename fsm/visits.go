@@ -31,6 +31,9 @@ func (m *Machine) addVisits(op *pb.AddVisits) (*pb.Result, error) {
 		if link == nil || add.Visits == nil {
 			continue
 		}
+		if err := m.countForWebhooks(key, add.Visits); err != nil {
+			return nil, err
+		}
 		row := &pb.Visits{}
 		if _, err := m.getRow(store.LinkVisits, []byte(key), row); err != nil {
 			return nil, err

@@ -29,16 +29,20 @@ func Work(cmd *pb.Command) int {
 		return buildStep / 8
 	case *pb.Command_DeleteDomain: // looks at every token
 		return 10
+	case *pb.Command_RecordDelivery: // assumes a full batch
+		return MaxWebhookBatch / 16
+	case *pb.Command_SweepWebhook:
+		return (webhookSweep + linksPerEvent) / 16
 	case *pb.Command_CreateKeyspace:
 		return 100
 	}
 	return 1
 }
 
-// Work is like the function [Work], but includes the updates of the list indexes that the cluster has. Any
-// goroutine may call it.
+// Work is like the function [Work], but includes the updates of the list indexes and webhooks that the cluster
+// has. Any goroutine may call it.
 func (m *Machine) Work(cmd *pb.Command) int {
-	rows := 0
+	rows := m.webhookWork(cmd)
 	for _, x := range *m.readIndexes.Load() {
 		rows += x.mostWrites(cmd)
 	}

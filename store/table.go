@@ -28,9 +28,10 @@ const (
 	LinkLists
 	Domains
 	VisitSums
+	Webhooks
 
 	internal  Table = 0 // the applied row, which belongs to the store
-	lastTable       = VisitSums
+	lastTable       = Webhooks
 )
 
 var tableNames = [...]string{
@@ -56,6 +57,7 @@ var tableNames = [...]string{
 	LinkLists:         "link_lists",
 	Domains:           "domains",
 	VisitSums:         "visit_sums",
+	Webhooks:          "webhooks",
 }
 
 func (t Table) String() string {

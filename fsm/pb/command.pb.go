@@ -87,57 +87,61 @@ const (
 	Code_DOMAIN_IN_USE    Code = 82
 	Code_TOO_MANY_DOMAINS Code = 83
 	// The link does not have the version that the command expects.
-	Code_LINK_CHANGED Code = 70
+	Code_LINK_CHANGED      Code = 70
+	Code_WEBHOOK_NOT_FOUND Code = 110
+	Code_TOO_MANY_WEBHOOKS Code = 111
 )
 
 // Enum value maps for Code.
 var (
 	Code_name = map[int32]string{
-		0:  "OK",
-		1:  "UNKNOWN_COMMAND",
-		2:  "KEYSPACE_NOT_FOUND",
-		3:  "KEYSPACE_EXHAUSTED",
-		4:  "NOT_ENOUGH_UNUSED",
-		5:  "NOT_IN_KEYSPACE",
-		6:  "ALIAS_TAKEN",
-		7:  "KEY_NOT_TAKEN",
-		8:  "KEY_BOUND",
-		9:  "LINK_NOT_FOUND",
-		10: "NOT_RETURNABLE",
-		11: "INVALID_RECEIPT",
-		12: "IDEMPOTENCY_MISMATCH",
-		13: "TOO_MANY_RECORDS",
-		14: "NODE_NOT_FOUND",
-		15: "NODE_CONFLICT",
-		16: "OUTCOME_UNKNOWN",
-		17: "GENERATED_KEY_BOUND",
-		18: "INVALID",
-		19: "NOT_STAGED",
-		20: "NOT_STOPPED",
-		21: "RESTORE_REFUSED",
-		22: "TOO_MANY_TOKENS",
-		23: "TOKEN_NOT_FOUND",
-		24: "LAST_ADMIN",
-		25: "NODE_BARRED",
-		40: "KEYSPACE_EXISTS",
-		41: "KEYSPACES_MEET",
-		42: "INVALID_KEYSPACE",
-		43: "TOO_MANY_KEYSPACES",
-		30: "LINK_EXPIRED",
-		31: "LINK_NOT_YET",
-		32: "LINK_USED_UP",
-		33: "LINK_TIMES",
-		34: "NOT_OWNER",
-		35: "TOO_MANY_LINKS",
-		36: "URLS_NOT_INDEXED",
-		37: "ALIASES_NOT_CLAIMED",
-		38: "RECEIPT_REQUIRED",
-		50: "CLOCKS_DIFFER",
-		80: "DOMAIN_NOT_FOUND",
-		81: "DOMAIN_EXISTS",
-		82: "DOMAIN_IN_USE",
-		83: "TOO_MANY_DOMAINS",
-		70: "LINK_CHANGED",
+		0:   "OK",
+		1:   "UNKNOWN_COMMAND",
+		2:   "KEYSPACE_NOT_FOUND",
+		3:   "KEYSPACE_EXHAUSTED",
+		4:   "NOT_ENOUGH_UNUSED",
+		5:   "NOT_IN_KEYSPACE",
+		6:   "ALIAS_TAKEN",
+		7:   "KEY_NOT_TAKEN",
+		8:   "KEY_BOUND",
+		9:   "LINK_NOT_FOUND",
+		10:  "NOT_RETURNABLE",
+		11:  "INVALID_RECEIPT",
+		12:  "IDEMPOTENCY_MISMATCH",
+		13:  "TOO_MANY_RECORDS",
+		14:  "NODE_NOT_FOUND",
+		15:  "NODE_CONFLICT",
+		16:  "OUTCOME_UNKNOWN",
+		17:  "GENERATED_KEY_BOUND",
+		18:  "INVALID",
+		19:  "NOT_STAGED",
+		20:  "NOT_STOPPED",
+		21:  "RESTORE_REFUSED",
+		22:  "TOO_MANY_TOKENS",
+		23:  "TOKEN_NOT_FOUND",
+		24:  "LAST_ADMIN",
+		25:  "NODE_BARRED",
+		40:  "KEYSPACE_EXISTS",
+		41:  "KEYSPACES_MEET",
+		42:  "INVALID_KEYSPACE",
+		43:  "TOO_MANY_KEYSPACES",
+		30:  "LINK_EXPIRED",
+		31:  "LINK_NOT_YET",
+		32:  "LINK_USED_UP",
+		33:  "LINK_TIMES",
+		34:  "NOT_OWNER",
+		35:  "TOO_MANY_LINKS",
+		36:  "URLS_NOT_INDEXED",
+		37:  "ALIASES_NOT_CLAIMED",
+		38:  "RECEIPT_REQUIRED",
+		50:  "CLOCKS_DIFFER",
+		80:  "DOMAIN_NOT_FOUND",
+		81:  "DOMAIN_EXISTS",
+		82:  "DOMAIN_IN_USE",
+		83:  "TOO_MANY_DOMAINS",
+		70:  "LINK_CHANGED",
+		110: "WEBHOOK_NOT_FOUND",
+		111: "TOO_MANY_WEBHOOKS",
 	}
 	Code_value = map[string]int32{
 		"OK":                   0,
@@ -185,6 +189,8 @@ var (
 		"DOMAIN_IN_USE":        82,
 		"TOO_MANY_DOMAINS":     83,
 		"LINK_CHANGED":         70,
+		"WEBHOOK_NOT_FOUND":    110,
+		"TOO_MANY_WEBHOOKS":    111,
 	}
 )
 
@@ -414,6 +420,10 @@ type Command struct {
 	//	*Command_PutDomain
 	//	*Command_DeleteDomain
 	//	*Command_BuildIndex
+	//	*Command_PutWebhook
+	//	*Command_DeleteWebhook
+	//	*Command_RecordDelivery
+	//	*Command_SweepWebhook
 	Op            isCommand_Op `protobuf_oneof:"op"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -747,6 +757,42 @@ func (x *Command) GetBuildIndex() *BuildIndex {
 	return nil
 }
 
+func (x *Command) GetPutWebhook() *PutWebhook {
+	if x != nil {
+		if x, ok := x.Op.(*Command_PutWebhook); ok {
+			return x.PutWebhook
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetDeleteWebhook() *DeleteWebhook {
+	if x != nil {
+		if x, ok := x.Op.(*Command_DeleteWebhook); ok {
+			return x.DeleteWebhook
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRecordDelivery() *RecordDelivery {
+	if x != nil {
+		if x, ok := x.Op.(*Command_RecordDelivery); ok {
+			return x.RecordDelivery
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetSweepWebhook() *SweepWebhook {
+	if x != nil {
+		if x, ok := x.Op.(*Command_SweepWebhook); ok {
+			return x.SweepWebhook
+		}
+	}
+	return nil
+}
+
 type isCommand_Op interface {
 	isCommand_Op()
 }
@@ -871,6 +917,22 @@ type Command_BuildIndex struct {
 	BuildIndex *BuildIndex `protobuf:"bytes,70,opt,name=build_index,json=buildIndex,proto3,oneof"`
 }
 
+type Command_PutWebhook struct {
+	PutWebhook *PutWebhook `protobuf:"bytes,110,opt,name=put_webhook,json=putWebhook,proto3,oneof"`
+}
+
+type Command_DeleteWebhook struct {
+	DeleteWebhook *DeleteWebhook `protobuf:"bytes,111,opt,name=delete_webhook,json=deleteWebhook,proto3,oneof"`
+}
+
+type Command_RecordDelivery struct {
+	RecordDelivery *RecordDelivery `protobuf:"bytes,112,opt,name=record_delivery,json=recordDelivery,proto3,oneof"`
+}
+
+type Command_SweepWebhook struct {
+	SweepWebhook *SweepWebhook `protobuf:"bytes,113,opt,name=sweep_webhook,json=sweepWebhook,proto3,oneof"`
+}
+
 func (*Command_InitCluster) isCommand_Op() {}
 
 func (*Command_PutNode) isCommand_Op() {}
@@ -930,6 +992,14 @@ func (*Command_PutDomain) isCommand_Op() {}
 func (*Command_DeleteDomain) isCommand_Op() {}
 
 func (*Command_BuildIndex) isCommand_Op() {}
+
+func (*Command_PutWebhook) isCommand_Op() {}
+
+func (*Command_DeleteWebhook) isCommand_Op() {}
+
+func (*Command_RecordDelivery) isCommand_Op() {}
+
+func (*Command_SweepWebhook) isCommand_Op() {}
 
 // RequestID makes retries by a front end safe. A front end numbers its commands. The machine keeps each
 // result until the front end acknowledges it with answered.
@@ -3555,7 +3625,9 @@ type Result struct {
 	// CreateLink: the link already existed.
 	Found bool `protobuf:"varint,30,opt,name=found,proto3" json:"found,omitempty"`
 	// SetClock: the value of from for the next command, or "" if the work is done.
-	Next          string `protobuf:"bytes,50,opt,name=next,proto3" json:"next,omitempty"`
+	Next string `protobuf:"bytes,50,opt,name=next,proto3" json:"next,omitempty"`
+	// PutWebhook: the row, with no secret but that of the command.
+	Webhook       *Webhook `protobuf:"bytes,110,opt,name=webhook,proto3" json:"webhook,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3700,6 +3772,13 @@ func (x *Result) GetNext() string {
 		return x.Next
 	}
 	return ""
+}
+
+func (x *Result) GetWebhook() *Webhook {
+	if x != nil {
+		return x.Webhook
+	}
+	return nil
 }
 
 // Restored describes what a restore or a recovery has changed.
@@ -3868,7 +3947,7 @@ var File_fsm_pb_command_proto protoreflect.FileDescriptor
 const file_fsm_pb_command_proto_rawDesc = "" +
 	"\n" +
 	"\x14fsm/pb/command.proto\x12\n" +
-	"kgs.fsm.v1\x1a\x11fsm/pb/rows.proto\"\xbc\x01\n" +
+	"kgs.fsm.v1\x1a\x11fsm/pb/rows.proto\x1a\x15fsm/pb/webhooks.proto\"\xbc\x01\n" +
 	"\x05Entry\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x12\n" +
@@ -3877,7 +3956,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vcheck_index\x18\x05 \x01(\x06R\n" +
 	"checkIndex\x12\x1f\n" +
 	"\vcheck_chain\x18\x06 \x01(\x06R\n" +
-	"checkChain\"\xae\x0f\n" +
+	"checkChain\"\xb5\x11\n" +
 	"\aCommand\x12/\n" +
 	"\arequest\x18\x01 \x01(\v2\x15.kgs.fsm.v1.RequestIDR\arequest\x12<\n" +
 	"\vidempotency\x18\x02 \x01(\v2\x1a.kgs.fsm.v1.IdempotencyKeyR\vidempotency\x12\x14\n" +
@@ -3921,7 +4000,12 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"put_domain\x18P \x01(\v2\x15.kgs.fsm.v1.PutDomainH\x00R\tputDomain\x12?\n" +
 	"\rdelete_domain\x18Q \x01(\v2\x18.kgs.fsm.v1.DeleteDomainH\x00R\fdeleteDomain\x129\n" +
 	"\vbuild_index\x18F \x01(\v2\x16.kgs.fsm.v1.BuildIndexH\x00R\n" +
-	"buildIndexB\x04\n" +
+	"buildIndex\x129\n" +
+	"\vput_webhook\x18n \x01(\v2\x16.kgs.fsm.v1.PutWebhookH\x00R\n" +
+	"putWebhook\x12B\n" +
+	"\x0edelete_webhook\x18o \x01(\v2\x19.kgs.fsm.v1.DeleteWebhookH\x00R\rdeleteWebhook\x12E\n" +
+	"\x0frecord_delivery\x18p \x01(\v2\x1a.kgs.fsm.v1.RecordDeliveryH\x00R\x0erecordDelivery\x12?\n" +
+	"\rsweep_webhook\x18q \x01(\v2\x18.kgs.fsm.v1.SweepWebhookH\x00R\fsweepWebhookB\x04\n" +
 	"\x02op\"S\n" +
 	"\tRequestID\x12\x18\n" +
 	"\asession\x18\x01 \x01(\x06R\asession\x12\x10\n" +
@@ -4144,7 +4228,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x14\n" +
 	"\x05count\x18\x03 \x01(\x04R\x05count\x12\x14\n" +
-	"\x05space\x18\x04 \x01(\rR\x05space\"\x82\x04\n" +
+	"\x05space\x18\x04 \x01(\rR\x05space\"\xb1\x04\n" +
 	"\x06Result\x12$\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x10.kgs.fsm.v1.CodeR\x04code\x12\x16\n" +
 	"\x06detail\x18\x02 \x01(\tR\x06detail\x12\x14\n" +
@@ -4162,7 +4246,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x06domain\x18P \x01(\v2\x12.kgs.fsm.v1.DomainR\x06domain\x120\n" +
 	"\bkeyspace\x18( \x01(\v2\x14.kgs.fsm.v1.KeyspaceR\bkeyspace\x12\x14\n" +
 	"\x05found\x18\x1e \x01(\bR\x05found\x12\x12\n" +
-	"\x04next\x182 \x01(\tR\x04next\"\x95\x01\n" +
+	"\x04next\x182 \x01(\tR\x04next\x12-\n" +
+	"\awebhook\x18n \x01(\v2\x13.kgs.fsm.v1.WebhookR\awebhook\"\x95\x01\n" +
 	"\bRestored\x12\x18\n" +
 	"\aadopted\x18\x01 \x01(\bR\aadopted\x12\x14\n" +
 	"\x05links\x18\x02 \x01(\x04R\x05links\x12\x1d\n" +
@@ -4175,7 +4260,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x0fhigh_water_mark\x18\x03 \x01(\x04R\rhighWaterMark\x12\x16\n" +
 	"\x06margin\x18\x04 \x01(\x04R\x06margin\x12\x12\n" +
 	"\x04left\x18\x05 \x01(\x04R\x04left\x12\x16\n" +
-	"\x06length\x18\x06 \x01(\rR\x06length*\xfe\x06\n" +
+	"\x06length\x18\x06 \x01(\rR\x06length*\xac\a\n" +
 	"\x04Code\x12\x06\n" +
 	"\x02OK\x10\x00\x12\x13\n" +
 	"\x0fUNKNOWN_COMMAND\x10\x01\x12\x16\n" +
@@ -4225,7 +4310,9 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\rDOMAIN_EXISTS\x10Q\x12\x11\n" +
 	"\rDOMAIN_IN_USE\x10R\x12\x14\n" +
 	"\x10TOO_MANY_DOMAINS\x10S\x12\x10\n" +
-	"\fLINK_CHANGED\x10FB#Z!github.com/kgs-cluster/kgs/fsm/pbb\x06proto3"
+	"\fLINK_CHANGED\x10F\x12\x15\n" +
+	"\x11WEBHOOK_NOT_FOUND\x10n\x12\x15\n" +
+	"\x11TOO_MANY_WEBHOOKS\x10oB#Z!github.com/kgs-cluster/kgs/fsm/pbb\x06proto3"
 
 var (
 	file_fsm_pb_command_proto_rawDescOnce sync.Once
@@ -4287,14 +4374,19 @@ var file_fsm_pb_command_proto_goTypes = []any{
 	(*Result)(nil),           // 42: kgs.fsm.v1.Result
 	(*Restored)(nil),         // 43: kgs.fsm.v1.Restored
 	(*RestoredKeyspace)(nil), // 44: kgs.fsm.v1.RestoredKeyspace
-	(*Keyspace)(nil),         // 45: kgs.fsm.v1.Keyspace
-	(*Node)(nil),             // 46: kgs.fsm.v1.Node
-	(*Link)(nil),             // 47: kgs.fsm.v1.Link
-	(*Visits)(nil),           // 48: kgs.fsm.v1.Visits
-	(*BackupHeader)(nil),     // 49: kgs.fsm.v1.BackupHeader
-	(Role)(0),                // 50: kgs.fsm.v1.Role
-	(*Token)(nil),            // 51: kgs.fsm.v1.Token
-	(*Domain)(nil),           // 52: kgs.fsm.v1.Domain
+	(*PutWebhook)(nil),       // 45: kgs.fsm.v1.PutWebhook
+	(*DeleteWebhook)(nil),    // 46: kgs.fsm.v1.DeleteWebhook
+	(*RecordDelivery)(nil),   // 47: kgs.fsm.v1.RecordDelivery
+	(*SweepWebhook)(nil),     // 48: kgs.fsm.v1.SweepWebhook
+	(*Keyspace)(nil),         // 49: kgs.fsm.v1.Keyspace
+	(*Node)(nil),             // 50: kgs.fsm.v1.Node
+	(*Link)(nil),             // 51: kgs.fsm.v1.Link
+	(*Visits)(nil),           // 52: kgs.fsm.v1.Visits
+	(*BackupHeader)(nil),     // 53: kgs.fsm.v1.BackupHeader
+	(Role)(0),                // 54: kgs.fsm.v1.Role
+	(*Token)(nil),            // 55: kgs.fsm.v1.Token
+	(*Domain)(nil),           // 56: kgs.fsm.v1.Domain
+	(*Webhook)(nil),          // 57: kgs.fsm.v1.Webhook
 }
 var file_fsm_pb_command_proto_depIdxs = []int32{
 	3,  // 0: kgs.fsm.v1.Entry.commands:type_name -> kgs.fsm.v1.Command
@@ -4330,40 +4422,45 @@ var file_fsm_pb_command_proto_depIdxs = []int32{
 	23, // 30: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
 	24, // 31: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
 	22, // 32: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
-	45, // 33: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	46, // 34: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
-	41, // 35: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
-	15, // 36: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
-	47, // 37: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
-	20, // 38: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
-	20, // 39: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
-	48, // 40: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
-	49, // 41: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
-	31, // 42: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
-	1,  // 43: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	29, // 44: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
-	26, // 45: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
-	5,  // 46: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
-	43, // 47: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
-	1,  // 48: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	31, // 49: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
-	50, // 50: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
-	46, // 51: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
-	31, // 52: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
-	45, // 53: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	0,  // 54: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
-	47, // 55: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
-	41, // 56: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
-	43, // 57: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
-	51, // 58: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
-	52, // 59: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
-	45, // 60: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	44, // 61: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
-	62, // [62:62] is the sub-list for method output_type
-	62, // [62:62] is the sub-list for method input_type
-	62, // [62:62] is the sub-list for extension type_name
-	62, // [62:62] is the sub-list for extension extendee
-	0,  // [0:62] is the sub-list for field type_name
+	45, // 33: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
+	46, // 34: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
+	47, // 35: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
+	48, // 36: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
+	49, // 37: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	50, // 38: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
+	41, // 39: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
+	15, // 40: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
+	51, // 41: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
+	20, // 42: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
+	20, // 43: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
+	52, // 44: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
+	53, // 45: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
+	31, // 46: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
+	1,  // 47: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	29, // 48: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
+	26, // 49: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
+	5,  // 50: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
+	43, // 51: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
+	1,  // 52: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	31, // 53: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
+	54, // 54: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
+	50, // 55: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
+	31, // 56: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
+	49, // 57: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	0,  // 58: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
+	51, // 59: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
+	41, // 60: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
+	43, // 61: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
+	55, // 62: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
+	56, // 63: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
+	49, // 64: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	57, // 65: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
+	44, // 66: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
+	67, // [67:67] is the sub-list for method output_type
+	67, // [67:67] is the sub-list for method input_type
+	67, // [67:67] is the sub-list for extension type_name
+	67, // [67:67] is the sub-list for extension extendee
+	0,  // [0:67] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_command_proto_init() }
@@ -4372,6 +4469,7 @@ func file_fsm_pb_command_proto_init() {
 		return
 	}
 	file_fsm_pb_rows_proto_init()
+	file_fsm_pb_webhooks_proto_init()
 	file_fsm_pb_command_proto_msgTypes[1].OneofWrappers = []any{
 		(*Command_InitCluster)(nil),
 		(*Command_PutNode)(nil),
@@ -4403,6 +4501,10 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_PutDomain)(nil),
 		(*Command_DeleteDomain)(nil),
 		(*Command_BuildIndex)(nil),
+		(*Command_PutWebhook)(nil),
+		(*Command_DeleteWebhook)(nil),
+		(*Command_RecordDelivery)(nil),
+		(*Command_SweepWebhook)(nil),
 	}
 	file_fsm_pb_command_proto_msgTypes[14].OneofWrappers = []any{}
 	file_fsm_pb_command_proto_msgTypes[19].OneofWrappers = []any{}

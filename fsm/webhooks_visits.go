@@ -1,0 +1,86 @@
+package fsm
+
+import (
+	"encoding/binary"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// A webhook that wants visits sums them in one row for each link and period. When the period is over, the leader
+// proposes SweepWebhook until all these rows have become events.
+
+const (
+	linksPerEvent = 250
+	// maxPeriods limits the periods that wait for the leader. Beyond it, the last one gets longer.
+	maxPeriods = 8
+)
+
+func periodKey(id string, period uint64, link string) []byte {
+	return append(binary.BigEndian.AppendUint64(webhookKey(webhookVisitRows, id), period), link...)
+}
+
+// countForWebhooks adds visits of a link to the current period of the webhooks that want them.
+func (m *Machine) countForWebhooks(link string, add *pb.Visits) error {
+	for _, h := range m.hooks.all {
+		if add.Visits == 0 || !h.wants(pb.WebhookEvent_VISITS, link) {
+			continue
+		}
+		key, row := periodKey(h.Id, h.period(m.state.Clock), link), &pb.WebhookVisits{}
+		if _, err := m.getRow(store.Webhooks, key, row); err != nil {
+			return err
+		}
+		row.Visits += add.Visits
+		row.Bots += add.Bots
+		m.put(store.Webhooks, key, row)
+	}
+	return nil
+}
+
+// period returns the number of the period that takes visits now. It starts one if necessary.
+func (h *webhook) period(now int64) uint64 {
+	from := now - now%h.Interval
+	to := from + h.Interval
+	if n := len(h.Periods); n > 0 {
+		last := h.Periods[n-1]
+		if last.Next == "" && last.From <= from && to <= last.To && (last.To-last.From == h.Interval || n == maxPeriods) {
+			return last.Number
+		}
+		if n == maxPeriods {
+			last.From, last.To, h.dirty = min(last.From, from), max(last.To, to), true
+			return last.Number
+		}
+	}
+	h.PeriodCount++
+	h.Periods, h.dirty = append(h.Periods, &pb.WebhookPeriod{Number: h.PeriodCount, From: from, To: to}), true
+	return h.PeriodCount
+}
+
+// queueVisits turns the next rows of the oldest period into an event.
+func (m *Machine) queueVisits(h *webhook) (err error) {
+	p := h.Periods[0]
+	event := &pb.WebhookEvent{Type: pb.WebhookEvent_VISITS, From: p.From, To: p.To}
+	from, to := periodKey(h.Id, p.Number, p.Next), periodKey(h.Id, p.Number+1, "")
+	p.Next = ""
+	m.batch.Scan(store.Webhooks, from, to, func(key, value []byte) bool {
+		link := string(key[len(to):])
+		if len(event.Visits) == linksPerEvent {
+			p.Next = link
+			return false
+		}
+		row := &pb.WebhookVisits{}
+		err = proto.Unmarshal(value, row)
+		row.Key, event.Visits = link, append(event.Visits, row)
+		m.batch.Delete(store.Webhooks, key)
+		return err == nil
+	})
+	if p.Next == "" {
+		h.Periods = h.Periods[1:]
+	}
+	if !h.Deleted {
+		m.offerEvent(h, event)
+	}
+	return err
+}
