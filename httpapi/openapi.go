@@ -92,6 +92,8 @@ func openAPIPath(path string) string {
 	return strings.Join(segments, "/")
 }
 
+var domainParameters = map[reach]string{oneDomain: "Domain", anyDomains: "Domains", spanning: "ShlinkDomains"}
+
 // describe adds what the tables define to an operation.
 func describe(op *yaml.Node, r route, refusals *yaml.Node) {
 	role, security := "public", []map[string][]string{}
@@ -101,6 +103,9 @@ func describe(op *yaml.Node, r route, refusals *yaml.Node) {
 	}
 	set(op, "x-role", role)
 	set(op, "security", security)
+	if name := domainParameters[r.reach()]; name != "" {
+		add(op, "parameters", reference("parameters", name))
+	}
 	add(op, "parameters", reference("parameters", "X-Kgs-Timeout"))
 	all := []string{"X-Kgs-Node"}
 	if isAPI(r.path) {
@@ -174,6 +179,12 @@ func codesOf(op *yaml.Node, r route) []string {
 	}
 	if r.least > read {
 		codes = append(codes, "forbidden")
+	}
+	if r.reach() >= oneDomain {
+		codes = append(codes, "domain_not_found")
+	}
+	if r.least != public && r.least != admin && r.reach() != neutral {
+		codes = append(codes, "wrong_domain")
 	}
 	if r.limited() {
 		codes = append(codes, "too_many_requests")

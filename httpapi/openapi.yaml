@@ -32,6 +32,7 @@ tags:
   - {name: keys, description: Unique keys. Each one is issued once.}
   - {name: links, description: Short links.}
   - {name: redirects, description: What visitors see when they follow a link.}
+  - {name: domains, description: Host names with their own links.}
   - {name: key spaces, description: A key space defines which keys exist. Each has its own alphabet and length.}
   - {name: cluster, description: 'Nodes, backups and restores.'}
   - name: shlink
@@ -323,6 +324,67 @@ paths:
                 referrers: [{name: news.example, visits: 1}]
                 browsers: [{name: Firefox, visits: 2}]
                 systems: [{name: Linux, visits: 2}]
+
+  /v1/domains:
+    get:
+      tags: [domains]
+      operationId: listDomains
+      summary: List domains
+      parameters: [Consistency]
+      responses:
+        '200':
+          description: The domains that the token may use. The default domain is first.
+          content:
+            application/json:
+              schema: LinkDomains
+              example: {domains: [&domain {name: go.example.com, base_url: "https://go.example.com/", links: 12, root_url: "https://example.com/"}]}
+    post:
+      tags: [domains]
+      operationId: addDomain
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Add a domain
+      description: Its host then serves only its own links. There can be 1,000 domains besides the default one.
+      parameters: [Idempotency-Key]
+      x-codes: [invalid_url, domain_exists, too_many_domains, idempotency_mismatch, too_many_records]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: NewDomain, example: {name: go.example.com, root_url: "https://example.com/"}}
+      responses:
+        '201': &theDomain
+          description: The domain.
+          content:
+            application/json: {schema: LinkDomain, example: *domain}
+  /v1/domains/{name}:
+    get:
+      tags: [domains]
+      operationId: getDomain
+      summary: Get a domain
+      parameters: [HostName, Consistency]
+      x-codes: [domain_not_found, wrong_domain]
+      responses: {'200': *theDomain}
+    patch:
+      tags: [domains]
+      operationId: updateDomain
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Change where a domain sends visitors who reach no link
+      parameters: [HostName, Idempotency-Key]
+      x-codes: [invalid_url, domain_not_found, idempotency_mismatch, too_many_records]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: DomainChanges, example: {unknown_key_url: "https://example.com/not-found"}}
+      responses: {'200': *theDomain}
+    delete:
+      tags: [domains]
+      operationId: deleteDomain
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Delete a domain
+      description: It must have neither links nor tokens. Its host then serves the default domain.
+      parameters: [HostName, Idempotency-Key]
+      x-codes: [domain_not_found, domain_in_use, idempotency_mismatch, too_many_records]
+      responses:
+        '204': {description: The domain is deleted.}
 
   /v1/keyspaces:
     get:
@@ -673,7 +735,7 @@ paths:
       description: |
         Only this response contains the token itself; the cluster stores a hash. `Idempotency-Key` is therefore not accepted: a repeat
         could not return the token again. If the response is lost, revoke the token.
-      x-codes: [idempotency_unsupported, too_many_tokens]
+      x-codes: [idempotency_unsupported, domain_not_found, too_many_tokens]
       requestBody:
         required: true
         content:
@@ -727,7 +789,7 @@ paths:
         In the orders `shortCode-ASC`, `dateCreated-DESC` and `visits-DESC`, kgs reads all links up to the requested page. Any other order, or a search for one of several tags
         (`tagsMode` `any`), reads all matching links. To count a filtered list, kgs reads at most 20,000 links after the page; if there are
         more, `totalItems` is the number found so far. `apiKeyName` is refused.
-      parameters: [Page, ItemsPerPage, SearchTerm, Tags, TagsMode, ExcludeTags, ExcludeTagsMode, OrderBy, StartDate, EndDate, ExcludeMaxVisitsReached, ExcludePastValidUntil, Domain, Consistency]
+      parameters: [Page, ItemsPerPage, SearchTerm, Tags, TagsMode, ExcludeTags, ExcludeTagsMode, OrderBy, StartDate, EndDate, ExcludeMaxVisitsReached, ExcludePastValidUntil, Consistency]
       x-codes: [not_supported, index_building]
       responses:
         '200':
@@ -768,7 +830,7 @@ paths:
       tags: [shlink]
       operationId: shlinkGet
       summary: Get a short URL
-      parameters: [Key, Domain, Consistency]
+      parameters: [Key, Consistency]
       x-codes: [link_not_found, link_expired]
       responses:
         '200':
@@ -781,7 +843,7 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Change a short URL
       description: Fields that are left out stay unchanged. `null` removes a title, a date or `maxVisits`.
-      parameters: [Key, Domain, Idempotency-Key]
+      parameters: [Key, Idempotency-Key]
       x-codes: [link_not_found, link_expired, not_owner, invalid_url, invalid_times, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
@@ -798,7 +860,7 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Delete a short URL
       description: Its short code is never issued again.
-      parameters: [Key, Domain, Idempotency-Key]
+      parameters: [Key, Idempotency-Key]
       x-codes: [link_not_found, not_owner, idempotency_mismatch, too_many_records]
       responses:
         '204': {description: The short URL was deleted.}
@@ -807,7 +869,7 @@ paths:
       tags: [shlink]
       operationId: shlinkRules
       summary: List redirect rules (always empty)
-      parameters: [Key, Domain, Consistency]
+      parameters: [Key, Consistency]
       x-codes: [link_not_found, link_expired]
       responses:
         '200':
@@ -894,14 +956,30 @@ paths:
       parameters: []
       responses:
         '200':
-          description: The only domain, that of the short URLs.
+          description: The domains that the token may use.
           content:
             application/json: {schema: Domains, example: {domains: {data: [{domain: "127.0.0.1:8080", isDefault: true, redirects: &noRedirects {baseUrlRedirect: null,
               regular404Redirect: null, invalidShortUrlRedirect: null}}], defaultRedirects: *noRedirects}}}
   /rest/v3/domains/{domain}/visits:
     get: {tags: [shlink], operationId: shlinkDomainVisits, summary: Not supported. kgs stores no individual visits, parameters: [DomainName], x-codes: [not_supported], responses: {}}
   /rest/v3/domains/redirects:
-    patch: {tags: [shlink], operationId: shlinkDomainRedirects, summary: Not supported. Requests for missing links are not redirected, parameters: [], x-codes: [not_supported], responses: {}}
+    patch:
+      tags: [shlink]
+      operationId: shlinkDomainRedirects
+      x-headers: [X-Kgs-Index]
+      summary: Change the redirects of a domain
+      description: Adds the domain if it does not exist. Null removes a redirect.
+      parameters: []
+      x-codes: [invalid_url, domain_exists, too_many_domains]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: DomainRedirects, example: {domain: DEFAULT, baseUrlRedirect: null}}
+      responses:
+        '200':
+          description: The redirects of the domain.
+          content:
+            application/json: {schema: NotFoundRedirects, example: *noRedirects}
   /rest/v3/mercure-info:
     get: {tags: [shlink], operationId: shlinkMercure, summary: Not supported. `GET /v1/watch` streams link changes, parameters: [], x-codes: [not_supported], responses: {}}
   /rest/v3/health:
@@ -985,6 +1063,7 @@ paths:
       description: |
         The node answers from its own state, even without a leader. It asks the leader before it returns 404. If no key matches exactly,
         characters that other programs attach to a link, such as a full stop, are ignored.
+        The host of the request selects the domain. If that has an `unknown_key_url`, a 302 to it replaces `link_not_found`.
 
         Each visit of a link with `max_visits` is a log entry. Link previews, crawlers and other bots that follow links on their own use
         up none: they get the preview. A browser that prefetches gets `prefetch_refused`.
@@ -1054,7 +1133,7 @@ paths:
       operationId: qr
       summary: Get a short link as a QR code
       description: Available as long as the link redirects. It does not count as a visit.
-      parameters: [Key, Format, Size, If-None-Match]
+      parameters: [Key, QRDomain, Format, Size, If-None-Match]
       x-headers: [X-Kgs-Age]
       x-codes: &qrCodes [internal, link_not_found, link_not_yet, link_expired, link_used_up, too_many_requests, no_leader, busy, stopped, timeout, canceled]
       responses: &qrImage
@@ -1073,7 +1152,7 @@ paths:
       operationId: shlinkQR
       summary: Get a short URL as a QR code
       description: Works like `GET /{key}/qr`, for clients of Shlink 4 and earlier. The default size is 300 pixels. Other options are ignored.
-      parameters: [Key, Format, Size, If-None-Match]
+      parameters: [Key, QRDomain, Format, Size, If-None-Match]
       x-headers: [X-Kgs-Age]
       x-codes: *qrCodes
       responses: *qrImage
@@ -1111,7 +1190,11 @@ paths:
       tags: [pages]
       operationId: root
       summary: Go to the web interface
-      description: Browsers are redirected to the web interface. Other clients, such as monitors, get the answer of `/readyz/redirects`.
+      description: |
+        Browsers are redirected to the `root_url` of the domain. Without one, the default domain leads to the web interface, and others return 404.
+        Other clients, such as monitors, get the answer of `/readyz/redirects`, except from an added domain with a `root_url`.
+      x-headers: [Vary]
+      x-codes: [not_found]
       responses:
         '200':
           description: The node can redirect.
@@ -1248,7 +1331,11 @@ components:
     EndDate: {name: endDate, in: query, description: 'Only short URLs created at this time or earlier. RFC 3339.', schema: {type: string}}
     ExcludeMaxVisitsReached: {name: excludeMaxVisitsReached, in: query, schema: {type: string, enum: ['true', 'false'], default: 'false'}}
     ExcludePastValidUntil: {name: excludePastValidUntil, in: query, schema: {type: string, enum: ['true', 'false'], default: 'false'}}
-    Domain: {name: domain, in: query, description: 'The domain of this service, or `DEFAULT`. Others are refused.', schema: {type: string}}
+    Domain: {name: domain, in: query, description: 'A domain, or `default`. Without it: the domain of the token, or else the default domain.', schema: {type: string}}
+    Domains: {name: domain, in: query, description: 'A domain, `default`, or `*` for all. Without it: the domain of the token, or else the default domain.', schema: {type: string}}
+    ShlinkDomains: {name: domain, in: query, description: 'A domain, or `DEFAULT`. Without it: all domains that the token may use.', schema: {type: string}}
+    QRDomain: {name: domain, in: query, description: 'The domain of the link, if it is not that of the request.', schema: {type: string}}
+    HostName: {name: name, in: path, required: true, description: 'A domain, or `default`.', schema: {type: string}, example: go.example.com}
     TagName: {name: tag, in: path, required: true, schema: {type: string}, example: go}
     DomainName: {name: domain, in: path, required: true, schema: {type: string}, example: DEFAULT}
     Format: {name: format, in: query, schema: {type: string, enum: [png, svg], default: png}}
@@ -1369,6 +1456,7 @@ components:
       properties:
         url: &url {type: string, maxLength: 2048, description: 'An http or https URL without user info, spaces or control characters. It cannot point to this service. It is stored unchanged.'}
         alias: {type: string, pattern: '^[0-9A-Za-z_-]([0-9A-Za-z_.-]{0,62}[0-9A-Za-z_-])?$', description: 'A key of your choice. Some names are reserved.'}
+        domain: {type: string, description: 'The domain of the link. It takes precedence over the parameter `domain`.'}
         key: {type: string, description: 'A key that was taken before. Not with `alias`.'}
         keyspace: {type: string, default: default}
         receipt: {type: string, description: 'The receipt that came with `key`. It is required if the key space has `require_receipt`, and a wrong one is always refused.'}
@@ -1403,6 +1491,7 @@ components:
       required: [key, short_url, url, created_at, redirect, alias]
       properties:
         key: {$ref: '#/components/schemas/Key'}
+        domain: &linkDomain {type: string, description: Absent for the default domain.}
         short_url: {type: string}
         url: {type: string}
         created_at: {$ref: '#/components/schemas/Time'}
@@ -1499,6 +1588,7 @@ components:
       required: [key, visits, bots, days, referrers, browsers, systems]
       properties:
         key: {$ref: '#/components/schemas/Key'}
+        domain: *linkDomain
         visits: {type: integer, description: 'All visits, including those of bots.'}
         bots: {type: integer, description: 'The visits of bots.'}
         last_visit: {$ref: '#/components/schemas/Time'}
@@ -1524,7 +1614,7 @@ components:
         customSlug: {type: string, pattern: '^[0-9A-Za-z_ /.-]{0,64}$', description: 'A short code of your choice. Spaces and slashes become hyphens. Some names are reserved.'}
         pathPrefix: {type: string, description: 'A prefix for `customSlug`. It cannot be used alone.'}
         findIfExists: {type: boolean, default: false}
-        domain: {type: string, description: 'Only the domain of this service is accepted.'}
+        domain: {type: string, description: 'A domain that an admin has added.'}
         shortCodeLength: {type: integer, description: Ignored. The key space determines the length.}
     ShortUrlChanges:
       type: object
@@ -1548,7 +1638,7 @@ components:
         visitsSummary: {$ref: '#/components/schemas/VisitsSummary'}
         tags: {type: array, items: {type: string}}
         meta: {$ref: '#/components/schemas/ShortUrlMeta'}
-        domain: {type: [string, 'null'], description: 'Always null, the default domain.'}
+        domain: {type: [string, 'null'], description: 'Null for the default domain.'}
         title: {type: [string, 'null']}
         crawlable: {type: boolean, const: true}
         forwardQuery: {type: boolean}
@@ -1609,9 +1699,13 @@ components:
           properties: {nonOrphanVisits: {$ref: '#/components/schemas/VisitsSummary'}, orphanVisits: {$ref: '#/components/schemas/VisitsSummary'}, visitsCount: *visitsCount, orphanVisitsCount: *visitsCount}
     NotFoundRedirects:
       type: object
-      description: Redirects for missing links. kgs has none.
+      description: Redirects for missing links.
       required: [baseUrlRedirect, regular404Redirect, invalidShortUrlRedirect]
-      properties: {baseUrlRedirect: {type: 'null'}, regular404Redirect: {type: 'null'}, invalidShortUrlRedirect: {type: 'null'}}
+      properties: {baseUrlRedirect: &urlOrNull {type: [string, 'null']}, regular404Redirect: *urlOrNull, invalidShortUrlRedirect: *urlOrNull}
+    DomainRedirects:
+      type: object
+      required: [domain]
+      properties: {domain: {type: string}, baseUrlRedirect: *urlOrNull, regular404Redirect: *urlOrNull, invalidShortUrlRedirect: *urlOrNull}
     Domain:
       type: object
       required: [domain, isDefault, redirects]
@@ -1625,6 +1719,33 @@ components:
           required: [data, defaultRedirects]
           properties: {data: {type: array, items: Domain}, defaultRedirects: {$ref: '#/components/schemas/NotFoundRedirects'}}
     Health: {type: object, required: [status, version], properties: {status: {type: string, enum: [pass, fail]}, version: {type: string}}}
+
+    NewDomain:
+      type: object
+      additionalProperties: false
+      required: [name]
+      properties:
+        name: {type: string, description: 'A host name. It is stored in lower-case ASCII (Punycode), without a port or a final dot.'}
+        root_url: &rootURL {type: string, maxLength: 2048, description: 'The target for `/`. Empty for none.'}
+        unknown_key_url: &unknownKeyURL {type: string, maxLength: 2048, description: The target for keys without a link. Empty for none.}
+        unknown_path_url: &unknownPathURL {type: string, maxLength: 2048, description: The target for all other paths. Empty for none.}
+    DomainChanges:
+      type: object
+      additionalProperties: false
+      minProperties: 1
+      properties: {root_url: *rootURL, unknown_key_url: *unknownKeyURL, unknown_path_url: *unknownPathURL}
+    LinkDomain:
+      type: object
+      required: [name, base_url, links]
+      properties:
+        name: {type: string, description: 'The host name, or `default`.'}
+        base_url: {type: string, description: A short URL without its key.}
+        links: {type: integer}
+        created_at: {$ref: '#/components/schemas/Time'}
+        root_url: *rootURL
+        unknown_key_url: *unknownKeyURL
+        unknown_path_url: *unknownPathURL
+    LinkDomains: {type: object, required: [domains], properties: {domains: {type: array, items: LinkDomain}}}
 
     NewKeyspace:
       type: object
@@ -1811,6 +1932,7 @@ components:
         role: {$ref: '#/components/schemas/Role'}
         name: {type: string, maxLength: 64}
         ttl: {$ref: '#/components/schemas/Duration', description: 'How long the token is valid, at least one second. By default, it does not expire.'}
+        domain: &tokenDomain {type: string, description: 'The only domain that the token can use, possibly `default`. Not with the role `admin`.'}
         max_links: {type: integer, minimum: 0, default: 0, description: 'The token creates no link if its owner already has this many. 0 means no limit.'}
     Token:
       type: object
@@ -1823,6 +1945,7 @@ components:
         created_at: {$ref: '#/components/schemas/Time'}
         expires_at: {$ref: '#/components/schemas/Time'}
         max_links: {type: integer}
+        domain: *tokenDomain
     OwnToken:
       type: object
       required: [auth, role]
@@ -1830,4 +1953,5 @@ components:
         auth: {type: boolean, description: Whether this node requires tokens.}
         role: {$ref: '#/components/schemas/Role'}
         owner: {type: string, description: 'The name of the token, or its id if it has no name.'}
+        domain: *tokenDomain
     Tokens: {type: object, required: [tokens], properties: {tokens: {type: array, items: Token}}}

@@ -25,12 +25,14 @@ const (
 
 // importOptions are the flags of an import.
 type importOptions struct {
-	from      string // the format; "" detects it
-	keepCodes bool
-	rejects   string // path; "": none
-	anew      bool
-	salt      string // mixed into the rows' idempotency keys, so that they differ from those of other imports
-	timeout   time.Duration
+	from        string // the format; "" detects it
+	keepCodes   bool
+	keepDomains bool
+	domain      string // of rows that have none
+	rejects     string // path; "": none
+	anew        bool
+	salt        string // mixed into the rows' idempotency keys, so that they differ from those of other imports
+	timeout     time.Duration
 }
 
 func newLinksImport(f *clientFlags) *cobra.Command {
@@ -54,6 +56,8 @@ Links from 'kgs links export' keep their keys. Links of other services keep thei
 codes with --keep-codes; for Bitly, the custom code is preferred. Rows whose code is already
 in use, or cannot be a key, are refused. Creation dates, visits and owners are not imported.
 Links from Shlink forward query parameters, unless the file says otherwise.
+Links of an export keep their domains, those of other services with --keep-domains. The
+domains must exist. Rows without one go to --domain.
 
 For every link, this prints KEY<TAB>URL, or the link with --format json, in the order of
 the file. Refused rows are printed to stderr with line number and reason. --rejects also
@@ -80,6 +84,7 @@ that in 24 hours are refused.`,
 	flags.StringVar(&o.from, "from", "", "format of FILE: "+strings.Join(linkfile.Formats, ", ")+" (default: detected)")
 	_ = cmd.RegisterFlagCompletionFunc("from", cobra.FixedCompletions(linkfile.Formats, cobra.ShellCompDirectiveNoFileComp)) // fails only for an unknown flag
 	flags.BoolVar(&o.keepCodes, "keep-codes", false, "use the short codes of another service as keys")
+	flags.BoolVar(&o.keepDomains, "keep-domains", false, "use the domains of another service's short links; add them first")
 	flags.StringVar(&o.rejects, "rejects", "", "`FILE` to write refused rows to, with the reasons")
 	flags.BoolVar(&o.anew, "anew", false, "also create links for rows that were imported in the last 24 hours")
 	flags.StringVar(&o.salt, "idempotency-key", "", "continue the interrupted import with --anew that printed this `KEY`")
@@ -103,6 +108,10 @@ that in 24 hours are refused.`,
 			o.salt = rand.Text()
 		}
 		f.timeout = o.timeout
+		if f.domain != client.AllDomains {
+			o.domain = f.domain
+		}
+		f.domain = client.AllDomains // each row names its own
 		return run(cmd, args)
 	}
 	return cmd
@@ -157,7 +166,7 @@ func importFile(ctx context.Context, s *session, in io.Reader, size int64, o imp
 		}
 	}
 	counted := &countingReader{r: in}
-	entries, err := linkfile.Open(counted, linkfile.Options{Format: o.from, KeepCodes: o.keepCodes})
+	entries, err := linkfile.Open(counted, linkfile.Options{Format: o.from, KeepCodes: o.keepCodes, KeepDomains: o.keepDomains, Domain: o.domain})
 	if err != nil {
 		return local(err)
 	}

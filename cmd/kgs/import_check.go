@@ -48,11 +48,11 @@ func (im *importer) toCheck(want client.NewLink, a client.BatchResult) string {
 	case a.Own != nil:
 		return ""
 	case a.Err != nil && a.Err.Code == "alias_taken":
-		return want.Alias
+		return client.Link{Domain: want.Domain, Key: want.Alias}.Name()
 	case a.Err != nil, a.Replay == client.ReplayUnchanged, a.Replay == client.ReplayDeleted, a.Replay == "" && !im.isOlder(a.Link):
 		return ""
 	}
-	return a.Link.Key
+	return a.Link.Name()
 }
 
 // known returns the result of an unambiguous answer.

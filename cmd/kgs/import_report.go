@@ -214,7 +214,7 @@ func (r *importReport) created(result rowResult) error {
 	if r.json {
 		return encodeLine(r.links, result.link)
 	}
-	_, err := fmt.Fprintf(r.links, "%s\t%s\n", result.link.Key, result.link.URL)
+	_, err := fmt.Fprintf(r.links, "%s\t%s\n", result.link.Name(), result.link.URL)
 	return err
 }
 

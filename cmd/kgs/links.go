@@ -14,7 +14,7 @@ import (
 
 func newLinks() *cobra.Command {
 	f := &clientFlags{}
-	return f.register(newGroup("links", "Create, show, change, delete, import and export short links",
+	return f.registerInDomain(newGroup("links", "Create, show, change, delete, import and export short links",
 		newLinksCreate(f), newLinksGet(f), newLinksStats(f), newLinksUpdate(f), newLinksBulkUpdate(f), newLinksList(f), newLinksDelete(f),
 		newLinksImport(f), newLinksExport(f), newLinksWatch(f)))
 }
@@ -200,6 +200,9 @@ func given[T any](flags *pflag.FlagSet, name string, field **T, value *T) {
 func (s *session) printLink(link client.Link) error {
 	return s.out.print(link, func(t *table) {
 		t.row("key", link.Key)
+		if link.Domain != "" {
+			t.row("domain", link.Domain)
+		}
 		t.row("short url", link.ShortURL)
 		t.row("url", link.URL)
 		t.row("redirect", link.Redirect)

@@ -24,7 +24,7 @@ func newLinksExport(f *clientFlags) *cobra.Command {
 		Long: `Export all links with all their properties as JSON lines or CSV, ordered by key. 'kgs links
 import' creates the same links from either, with the same keys. In CSV, a text that a
 spreadsheet would treat as a formula starts with a ', which the import removes. --format has
-no effect on the export.`,
+no effect on the export. Without --domain, it has the links of all domains.`,
 		Example: `  kgs links export > links.jsonl
   kgs links export --to csv > links.csv`,
 		Args: wantArgs(),
@@ -47,10 +47,14 @@ no effect on the export.`,
 }
 
 func exportLinks(ctx context.Context, s *session, to string, textKeys bool) error {
+	withDomains, err := s.spanDomains(ctx)
+	if err != nil {
+		return err
+	}
 	out := bufio.NewWriterSize(s.out.w, 256<<10) // about a page
 	write, flush := func(link client.Link) error { return encodeLine(out, link) }, out.Flush
 	if to == "csv" {
-		write, flush = csvExport(out, textKeys)
+		write, flush = csvExport(out, textKeys, withDomains)
 	}
 	notes := s.cmd.ErrOrStderr()
 	bar, began := newProgress(notes, -1), time.Now()
@@ -84,14 +88,20 @@ var exportColumns = []string{"key", "url", "short_url", "alias", "title", "tags"
 	"created_at", "updated_at", "expires_at", "not_before", "max_visits", "visits", "owner", "forward_query"}
 
 // csvExport writes the header and returns functions that write links.
-func csvExport(out *bufio.Writer, textKeys bool) (write func(client.Link) error, flush func() error) {
+func csvExport(out *bufio.Writer, textKeys, withDomains bool) (write func(client.Link) error, flush func() error) {
 	w := csv.NewWriter(out)
-	w.Write(exportColumns) // flush returns the error
+	row := func(domain string, cells []string) error {
+		if withDomains { // earlier builds take a file with this column for one of Dub
+			cells = append(cells, domain)
+		}
+		return w.Write(cells)
+	}
+	_ = row("domain", exportColumns) // flush returns the error
 	write = func(l client.Link) error {
 		if textKeys {
 			l.Key = "'" + l.Key
 		}
-		return w.Write([]string{l.Key, linkfile.InertURL(l.URL), l.ShortURL, strconv.FormatBool(l.Alias), linkfile.Inert(l.Title), linkfile.Inert(linkfile.JoinTags(l.Tags)), strconv.Itoa(l.Redirect),
+		return row(l.Domain, []string{l.Key, linkfile.InertURL(l.URL), l.ShortURL, strconv.FormatBool(l.Alias), linkfile.Inert(l.Title), linkfile.Inert(linkfile.JoinTags(l.Tags)), strconv.Itoa(l.Redirect),
 			cellTime(l.CreatedAt), cellTime(l.UpdatedAt), cellTime(l.ExpiresAt), cellTime(l.NotBefore), cellCount(l.MaxVisits), cellCount(l.Visits), linkfile.Inert(l.Owner), cellFlag(l.ForwardQuery)})
 	}
 	flush = func() error {

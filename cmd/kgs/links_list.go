@@ -25,7 +25,7 @@ func newLinksList(f *clientFlags) *cobra.Command {
 		Short: "List and search links",
 		Long: `List the links that match all filters. Without --order, the table shows the newest first,
 and JSON is ordered by key. The first use of an order builds an index, which takes a while
-with millions of links.`,
+with millions of links. Without --domain, the table shows all domains, and JSON only one.`,
 		Example: `  kgs links list --tag go
   kgs links list --order visits --state active --limit 10
   kgs links list --search "doc go" --total
@@ -33,6 +33,11 @@ with millions of links.`,
 		Args: wantArgs(),
 	}
 	list := f.run(func(ctx context.Context, s *session, _ []string) error {
+		if !s.out.json { // scripts may take the key for the whole name of a link
+			if _, err := s.spanDomains(ctx); err != nil {
+				return err
+			}
+		}
 		page, err := s.collectForOutput(ctx, query)
 		if err != nil {
 			return err
@@ -106,7 +111,7 @@ func (s *session) printLinks(page client.LinkPage, withVisits bool) error {
 			t.head("KEY", "URL", "CREATED", "TAGS", "TITLE")
 		}
 		for _, link := range page.Links {
-			cells := []any{link.Key}
+			cells := []any{link.Name()}
 			if withVisits && link.TotalVisits != nil {
 				cells = append(cells, *link.TotalVisits)
 			}

@@ -12,10 +12,11 @@ import (
 
 // changeLine is a line printed by 'kgs links watch'.
 type changeLine struct {
-	ID    string       `json:"id"`
-	Event string       `json:"event"`
-	Key   string       `json:"key"`
-	Link  *client.Link `json:"link,omitempty"`
+	ID     string       `json:"id"`
+	Event  string       `json:"event"`
+	Key    string       `json:"key"`
+	Domain string       `json:"domain,omitempty"`
+	Link   *client.Link `json:"link,omitempty"`
 }
 
 func newLinksWatch(f *clientFlags) *cobra.Command {
@@ -37,7 +38,7 @@ At the end, it prints the --after with which to continue.`,
 					fmt.Fprintf(s.cmd.ErrOrStderr(), "watching changes after %s\n", e.ID)
 				}
 				if e.Kind != client.LogIndex {
-					if err := appendLine(s.out.w, changeLine{e.ID, e.Kind, e.Key, e.Link}); err != nil {
+					if err := appendLine(s.out.w, changeLine{e.ID, e.Kind, e.Key, e.Domain, e.Link}); err != nil {
 						return local(err) // after remains the last change that was written
 					}
 				}

@@ -30,6 +30,7 @@ type clientFlags struct {
 	// tokenFrom is where the user has set the token; "" without one.
 	tokenFrom string
 	ca        string
+	domain    string      // of links and tags
 	tls       *tls.Config // for https addresses; nil: the CAs of this machine
 	format    outputFormat
 	timeout   time.Duration
@@ -102,6 +103,7 @@ func (f *clientFlags) open(cmd *cobra.Command) (*session, error) {
 	if f.timeout <= 0 {
 		return nil, usageError(cmd, "--timeout %s: want more than 0", f.timeout)
 	}
+	f.acceptNames(cmd)
 	f.patient = cmd.Flags().Changed("timeout")
 	from, scheme := sources{}, "http://"
 	err := errors.Join(f.findToken(cmd.Flags(), from), fromEnvironment(cmd.Flags(), "ca", from), fromEnvironment(cmd.Flags(), "addr", from))
@@ -197,7 +199,11 @@ func character(text string) string {
 // client creates a client. It needs the defaults set by open. Only with --timeout does it wait for a node that
 // is not running.
 func (f *clientFlags) client(timeout time.Duration, addrs ...string) (*client.Client, error) {
-	return client.New(client.Config{Addrs: addrs, Token: f.token, TLS: f.tls, Timeout: timeout, FailFast: !f.patient})
+	c, err := client.New(client.Config{Addrs: addrs, Token: f.token, TLS: f.tls, Timeout: timeout, FailFast: !f.patient})
+	if err != nil {
+		return nil, err
+	}
+	return c.InDomain(f.domain), nil
 }
 
 // web returns an HTTP client for single requests outside the API.

@@ -10,7 +10,7 @@ import (
 
 func newTags() *cobra.Command {
 	f := &clientFlags{}
-	return f.register(newGroup("tags", "List, rename and delete the tags of links", newTagsList(f), newTagsRename(f), newTagsDelete(f)))
+	return f.registerInDomain(newGroup("tags", "List, rename and delete the tags of links", newTagsList(f), newTagsRename(f), newTagsDelete(f)))
 }
 
 func newTagsList(f *clientFlags) *cobra.Command {

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,6 +38,7 @@ func newTokenCreate(f *clientFlags) *cobra.Command {
 	cmd.Flags().StringVar(&token.Name, "name", "", "owner: tokens with the same name own the same links and keys (default: the token's id)")
 	cmd.Flags().Uint64Var(&token.MaxLinks, "max-links", 0, "maximum number of links that the owner may have (default no limit)")
 	cmd.Flags().DurationVar(&token.TTL, "ttl", 0, "how long the token is valid, such as 720h (default: no expiry)")
+	f.domainFlag(cmd, &token.Domain, "the only `DOMAIN` whose links the token can read and change (default: all)")
 	create := f.run(func(ctx context.Context, s *session, _ []string) error {
 		made, err := s.CreateToken(ctx, token)
 		if err != nil {
@@ -48,6 +50,9 @@ func newTokenCreate(f *clientFlags) *cobra.Command {
 			t.row("role", made.Role)
 			t.row("name", made.Name)
 			t.row("expires", expiry(made))
+			if made.Domain != "" {
+				t.row("domain", made.Domain)
+			}
 		})
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -74,9 +79,14 @@ func newTokenList(f *clientFlags) *cobra.Command {
 				return err
 			}
 			return s.out.print(map[string]any{"tokens": tokens}, func(t *table) {
-				t.head("ID", "ROLE", "NAME", "CREATED", "EXPIRES")
+				head := []string{"ID", "ROLE", "NAME", "CREATED", "EXPIRES"}
+				if slices.ContainsFunc(tokens, func(token client.Token) bool { return token.Domain != "" }) {
+					head = append(head, "DOMAIN")
+				}
+				t.head(head...)
 				for _, token := range tokens {
-					t.row(token.ID, token.Role, free(token.Name), when(token.CreatedAt), expiry(token))
+					cells := []any{token.ID, token.Role, free(token.Name), when(token.CreatedAt), expiry(token), token.Domain}
+					t.row(cells[:len(head)]...)
 				}
 			})
 		}),

@@ -76,9 +76,10 @@ type Client struct {
 	nodes   []*node
 	token   string
 	timeout time.Duration
-	current atomic.Uint32 // index of the node to try first: the last one that responded
+	domain  string         // see InDomain
+	current *atomic.Uint32 // index of the node to try first: the last one that responded
 	// failFast is Config.FailFast until a node has responded.
-	failFast atomic.Bool
+	failFast *atomic.Bool
 }
 
 // New returns a Client. It does not connect to any node yet.
@@ -94,7 +95,7 @@ func New(c Config) (*Client, error) {
 		common = *c.HTTPClient
 	}
 	common.Timeout = 0 // it would interrupt long backups
-	client := &Client{token: c.Token, timeout: c.Timeout}
+	client := &Client{token: c.Token, timeout: c.Timeout, current: new(atomic.Uint32), failFast: new(atomic.Bool)}
 	client.failFast.Store(c.FailFast)
 	for _, addr := range c.Addrs {
 		client.nodes = append(client.nodes, newNode(strings.TrimRight(c.withScheme(addr), "/"), common, c.TLS))

@@ -16,6 +16,7 @@ import (
 // generated key.
 type NewLink struct {
 	URL      string   `json:"url"`
+	Domain   string   `json:"domain,omitempty"` // default: that of the client, see InDomain
 	Alias    string   `json:"alias,omitempty"`
 	Key      string   `json:"key,omitempty"`      // a key taken before
 	Keyspace string   `json:"keyspace,omitempty"` // of the generated or taken key
@@ -59,6 +60,7 @@ type LinkChange struct {
 // Link is a stored link.
 type Link struct {
 	Key          string    `json:"key"`
+	Domain       string    `json:"domain,omitempty"` // "": the default domain
 	ShortURL     string    `json:"short_url"`
 	URL          string    `json:"url"`
 	CreatedAt    time.Time `json:"created_at"`
@@ -127,6 +129,7 @@ func (c *Client) GetLink(ctx context.Context, key string, opts ...Option) (Link,
 // LinkStats are the visits of a link.
 type LinkStats struct {
 	Key       string      `json:"key"`
+	Domain    string      `json:"domain,omitempty"`
 	Visits    int         `json:"visits"` // including bots
 	Bots      int         `json:"bots"`
 	LastVisit time.Time   `json:"last_visit,omitzero"`
@@ -263,8 +266,12 @@ func pageQuery(limit int, cursor string) url.Values {
 // Resolve returns the target of a short link without following it. It does not count as a visit.
 // If the link has a limited number of visits and the nodes require tokens, the client needs a token.
 func (c *Client) Resolve(ctx context.Context, key string) (location string, err error) {
+	domain, key := splitName(c.domain, key)
 	path := "/" + url.PathEscape(key)
-	got, err := c.do(ctx, &call{method: http.MethodHead, path: path, success: isLink})
+	got, err := c.do(ctx, &call{method: http.MethodHead, path: path, success: isLink, resolveIn: domain})
+	if err == nil && domain != "" && domain != DefaultDomain && got.header.Get("X-Kgs-Domain") == "" {
+		return "", &Error{Status: http.StatusConflict, Code: CodeUpgradePending, Title: "This node has only the default domain", Node: got.meta().Node}
+	}
 	if err == nil {
 		stored, _ := url.PathUnescape(got.header.Get("X-Kgs-Target")) // if the redirect has another encoding
 		return cmp.Or(stored, got.header.Get(leadsTo)), nil
@@ -274,7 +281,7 @@ func (c *Client) Resolve(ctx context.Context, key string) (location string, err 
 		return "", err
 	}
 	// A response to HEAD contains no reason. The preview does, and is not counted as a visit either.
-	if _, why := c.do(ctx, &call{method: http.MethodGet, path: path + "+"}); why != nil {
+	if _, why := c.do(ctx, &call{method: http.MethodGet, path: path + "+", resolveIn: domain}); why != nil {
 		return "", why
 	}
 	return "", err

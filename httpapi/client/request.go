@@ -45,6 +45,8 @@ type call struct {
 	hold   time.Duration // how long a node may work on the call; 0: tryTimeout
 	// endless removes this limit.
 	endless bool
+	// resolveIn is the domain of a short link, which has no parameter for it.
+	resolveIn string
 	// async accepts a job as the response.
 	async bool
 	// success reports whether a response is a success; nil: status 2xx.
@@ -108,6 +110,9 @@ func (c *call) request(ctx context.Context, addr, token string, held time.Durati
 	}
 	if c.idempotencyKey != "" {
 		header.Set("Idempotency-Key", c.idempotencyKey)
+	}
+	if c.resolveIn != "" {
+		header.Set("X-Kgs-Domain", c.resolveIn)
 	}
 	if c.async {
 		header.Set("Prefer", "respond-async")

@@ -17,6 +17,7 @@ type Token struct {
 	CreatedAt time.Time `json:"created_at"`
 	ExpiresAt time.Time `json:"expires_at,omitzero"` // zero: never
 	MaxLinks  uint64    `json:"max_links,omitempty"`
+	Domain    string    `json:"domain,omitempty"`
 }
 
 // NewToken describes a token to create.
@@ -25,6 +26,7 @@ type NewToken struct {
 	Name     string        // a description
 	TTL      time.Duration // 0: valid forever
 	MaxLinks uint64        // how many links the owner may have when the token creates one; 0: no limit
+	Domain   string        // the only domain that the token can use; "": all
 }
 
 // CreateToken creates a token. It is not retried once a node may have received the request. A token whose
@@ -39,7 +41,8 @@ func (c *Client) CreateToken(ctx context.Context, t NewToken) (Token, error) {
 		Name     string `json:"name,omitempty"`
 		TTL      string `json:"ttl,omitempty"`
 		MaxLinks uint64 `json:"max_links,omitempty"`
-	}{t.Role, t.Name, ttl, t.MaxLinks})
+		Domain   string `json:"domain,omitempty"`
+	}{t.Role, t.Name, ttl, t.MaxLinks, t.Domain})
 	if err != nil {
 		return Token{}, err
 	}

@@ -47,7 +47,7 @@ type try struct {
 // newTry prepares an attempt at the node with index at. The response can be read until ctx ends.
 func (c *Client) newTry(ctx context.Context, call *call, at int) *try {
 	node := c.nodes[at]
-	t := &try{call: call, node: node, at: at, http: node.http.Load(), token: c.token}
+	t := &try{call: call.in(c.domain), node: node, at: at, http: node.http.Load(), token: c.token}
 	ctx, t.cancel = context.WithCancelCause(ctx)
 	t.ctx = onConnection(ctx, &t.connected)
 	return t

@@ -23,12 +23,13 @@ const (
 
 // Event is a change of a link, or a LogIndex. Check Kind: a nil Link does not imply a deletion.
 type Event struct {
-	ID    string // for continuing after this event, at any node
-	Kind  string
-	Key   string        // of the link
-	Link  *Link         // right after the change; nil for LinkDeleted and for LogIndex
-	Index uint64        // for LogIndex and deletions
-	Age   time.Duration // for LogIndex: the time since the node heard from the leader
+	ID     string // for continuing after this event, at any node
+	Kind   string
+	Key    string        // of the link
+	Domain string        // of the link; "": the default domain
+	Link   *Link         // right after the change; nil for LinkDeleted and for LogIndex
+	Index  uint64        // for LogIndex and deletions
+	Age    time.Duration // for LogIndex: the time since the node heard from the leader
 }
 
 const (
@@ -41,7 +42,7 @@ const (
 type LinkHandler struct {
 	// Put is called with a link that was created or changed.
 	Put func(Link) error
-	// Delete is called with the key of a link that was deleted.
+	// Delete is called with the key of a link that was deleted; for AllDomains, with its [Link.Name].
 	Delete func(key string) error
 	// Checkpoint is called after each change has been handled, and every few seconds without one. A later watch
 	// that starts after id continues from there.
@@ -55,6 +56,8 @@ func (c *Client) WatchLinks(ctx context.Context, after string, h LinkHandler) er
 		switch {
 		case e.Link != nil && h.Put != nil:
 			err = h.Put(*e.Link)
+		case e.Kind == LinkDeleted && h.Delete != nil && c.domain == AllDomains:
+			err = h.Delete(linkName(e.Domain, e.Key))
 		case e.Kind == LinkDeleted && h.Delete != nil:
 			err = h.Delete(e.Key)
 		}
@@ -186,15 +189,16 @@ func (w *watching) take(event Event, data string, nodes int) error {
 	case LinkCreated, LinkChanged:
 		event.Link = &Link{}
 		err = json.Unmarshal([]byte(data), event.Link)
-		event.Key = event.Link.Key
+		event.Key, event.Domain = event.Link.Key, event.Link.Domain
 	case LinkDeleted, LogIndex:
 		var body struct {
-			Key   string `json:"key"`
-			Index uint64 `json:"index"`
-			Age   int64  `json:"age_ms"`
+			Key    string `json:"key"`
+			Domain string `json:"domain"`
+			Index  uint64 `json:"index"`
+			Age    int64  `json:"age_ms"`
 		}
 		err = json.Unmarshal([]byte(data), &body)
-		event.Key, event.Index, event.Age = body.Key, body.Index, time.Duration(body.Age)*time.Millisecond
+		event.Key, event.Domain, event.Index, event.Age = body.Key, body.Domain, body.Index, time.Duration(body.Age)*time.Millisecond
 	case "gone":
 		gone := &Error{}
 		if err = json.Unmarshal([]byte(data), gone); err == nil {

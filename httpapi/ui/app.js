@@ -4,6 +4,7 @@
 // passes them to render (dom.js). After a change it calls refresh (router.js), which runs the view again.
 import { updateCluster } from "./cluster.js";
 import { $ } from "./dom.js";
+import { showDomains } from "./domains.js";
 import { updateHealth } from "./health.js";
 import { offerKeyspaces } from "./keys.js";
 import { updateKeyspaces } from "./keyspaces.js";
@@ -18,7 +19,7 @@ import "./keyspace-create.js";
 import "./link-create.js";
 import "./theme-button.js";
 
-start({ links: showLinks, link: showLink, tags: showTags, tokens: showTokens, "sign-in": () => $("secret").focus() });
+start({ links: showLinks, link: showLink, tags: showTags, domains: showDomains, tokens: showTokens, "sign-in": () => $("secret").focus() });
 learnSelf();
 
 watch({

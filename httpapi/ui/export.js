@@ -3,6 +3,7 @@ import { getIndexed } from "./api.js";
 import { csvLine, joinTags, markText, markURL } from "./csv.js";
 import { ask } from "./dialog.js";
 import { h } from "./dom.js";
+import { hasOtherDomains, learnDomains } from "./domain-names.js";
 import { count, plural } from "./format.js";
 import { listPath } from "./link-pages.js";
 import { toast } from "./notify.js";
@@ -15,10 +16,10 @@ export const exportColumns = ["key", "url", "short_url", "alias", "title", "tags
 
 const cells = { url: markURL, title: markText, owner: markText, tags: (tags) => markText(joinTags(tags)), visits: (n) => String(n || "") };
 
-const formats = {
-  csv: { header: csvLine(exportColumns), line: (link) => csvLine(exportColumns.map((name) => (name in link ? (cells[name] ?? String)(link[name]) : ""))) },
-  jsonl: { header: "", line: (link) => `${JSON.stringify(link, exportColumns)}\n` },
-};
+const formats = (columns) => ({
+  csv: { header: csvLine(columns), line: (link) => csvLine(columns.map((name) => (name in link ? (cells[name] ?? String)(link[name]) : ""))) },
+  jsonl: { header: "", line: (link) => `${JSON.stringify(link, columns)}\n` },
+});
 
 export function exportLinks(filter) {
   const select = h("select", { name: "format" }, h("option", { value: "csv" }, "CSV, for spreadsheets"), h("option", { value: "jsonl" }, "JSON lines, for scripts"));
@@ -31,7 +32,8 @@ export function exportLinks(filter) {
 }
 
 async function write(filter, format, { signal, report }) {
-  const { header, line } = formats[format];
+  await learnDomains({ signal }); // one may be new
+  const { header, line } = formats(hasOtherDomains() ? [...exportColumns, "domain"] : exportColumns)[format];
   const parts = [header];
   let cursor = null;
   let read = 0;

@@ -13,6 +13,7 @@ const useCommand = "“kgs links import” reads larger files and more formats."
 const columnNames = {
   url: ["longurl", "originalurl", "destinationurl", "destination", "target", "url", "link"],
   alias: ["key", "alias", "shortcode", "keyword", "slashtag", "slug", "address"],
+  domain: ["domain"],
   custom: ["customlink"],
   short: ["shorturl", "shortlink", "bitlink", "link"],
   title: ["title", "name"],
@@ -122,7 +123,7 @@ const isSet = (value) => truthOf(value) !== false;
 function linkOf(row) {
   if (isSet(row.disabled) || isSet(row.locked)) throw new Error("The link is disabled or has a password");
   const link = {
-    url: withScheme(row.url), alias: aliasOf(row), title: row.title, tags: row.tags?.length && row.tags,
+    url: withScheme(row.url), alias: aliasOf(row), domain: typeof row.domain === "string" && row.domain, title: row.title, tags: row.tags?.length && row.tags,
     redirect: number(row, "redirect"), max_visits: number(row, "max_visits"),
     expires_at: time(row, "expires_at"), not_before: time(row, "not_before"), forward_query: truth(row, "forward_query"),
   };

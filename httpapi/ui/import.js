@@ -3,6 +3,7 @@ import { call, jsonLines } from "./api.js";
 import { csvLine, markText } from "./csv.js";
 import { ask } from "./dialog.js";
 import { button, h, icon, put, render } from "./dom.js";
+import { hasOtherDomains } from "./domain-names.js";
 import { count, plural } from "./format.js";
 import { readFile } from "./import-file.js";
 import { problem } from "./problem.js";
@@ -15,16 +16,21 @@ const mostShown = 5; // rejected rows
 export function importLinks(done) {
   const file = h("input", { type: "file", name: "file" });
   const keep = h("input", { type: "checkbox", name: "keep", checked: true });
+  const keepDomains = h("input", { type: "checkbox", name: "keep-domains", checked: hasOtherDomains() });
+  const domainsOption = h("label", { className: "check", hidden: true }, keepDomains, "Keep the domains in the file");
   const preview = h("p", { role: "status" });
   const body = h("div", { className: "stack" },
     h("label", { className: "field" }, "File", file,
       h("small", {}, "One URL per line, an export of kgs, or CSV with a header such as url, alias, title, tags.")),
-    h("label", { className: "check" }, keep, "Keep the keys and aliases in the file"), preview);
+    h("label", { className: "check" }, keep, "Keep the keys and aliases in the file"), domainsOption, preview);
   let reading = null; // a promise of the file's rows
   file.onchange = file.oncancel = async () => { // choosing a corrected file of the same name counts as cancel
     const chosen = (reading = file.files[0] && readFile(file.files[0]));
     const text = await chosen?.then(describe, (error) => error.message);
-    if (chosen === reading) put(preview, text ?? "");
+    const { rows = [] } = await chosen?.catch(() => {}) ?? {};
+    if (chosen !== reading) return;
+    put(preview, text ?? "");
+    domainsOption.hidden = !rows.some((row) => row.link?.domain);
   };
   ask({
     title: "Import links",
@@ -34,7 +40,7 @@ export function importLinks(done) {
       if (!reading) throw new Error("Choose a file.");
       put(preview, "");
       const { rows } = await reading;
-      const { created, existing, rejected } = await send(rows, keep.checked, dialog).finally(done);
+      const { created, existing, rejected } = await send(keepDomains.checked ? rows : rows.map(withoutDomain), keep.checked, dialog).finally(done);
       render(body, rejected.length > 0 && rejections(rejected.sort((a, b) => a.line - b.line)));
       return dialog.finish([
         `Imported ${plural(created, "link")}.`, existing && `${count(existing)} existed before.`, rejected.length && `Rejected ${plural(rejected.length, "row")}.`,
@@ -42,6 +48,8 @@ export function importLinks(done) {
     },
   });
 }
+
+const withoutDomain = (row) => ({ ...row, link: row.link && { ...row.link, domain: undefined } });
 
 const describe = ({ rows, ignored }) => `The file has ${plural(rows.length, "row")}.${ignored.length ? ` Ignored columns: ${ignored.join(", ")}.` : ""}`;
 

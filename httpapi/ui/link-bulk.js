@@ -7,7 +7,7 @@ import { labels } from "./problem.js";
 import { inSteps, leftOut, runSteps } from "./steps.js";
 import { TagInput } from "./tag-input.js";
 
-const orAll = (filter) => (Object.keys(filter).length ? filter : { all: true });
+const orAll = (filter) => (Object.keys(filter).some((name) => name !== "domain") ? filter : { ...filter, all: true });
 
 const update = (filter, changes, done) =>
   inSteps({ path: "v1/links/bulk/update", request: () => ({ ...orAll(filter), ...changes() }), verb: "Changed", done });

@@ -16,7 +16,7 @@ $("options").addEventListener("invalid", () => reveal(true), true);
 onSubmit($("create"), async (form) => {
   const url = withScheme(form.get("url").trim());
   if (!url) throw mistake("url", "paste the address that you want to shorten");
-  const link = await call("POST", "v1/links", { url, ...options.changes() });
+  const link = await call("POST", "v1/links", { url, domain: form.get("domain") ?? undefined, ...options.changes() });
   const input = $("create").elements.url;
   if (input.value === form.get("url")) input.value = ""; // otherwise it is the next URL already
   options.show({});

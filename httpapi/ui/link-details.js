@@ -1,6 +1,7 @@
 // The page of one link, updated while it is open.
 import { address, get, pause } from "./api.js";
 import { $, button, fact, h, icon, put, render } from "./dom.js";
+import { fromID, idOf, linkPath, withParams } from "./domain-names.js";
 import { count, when } from "./format.js";
 import { fault } from "./forms.js";
 import { readLevel } from "./health.js";
@@ -41,8 +42,8 @@ function clear(key) {
 }
 
 async function load(key, params, options) {
-  const level = new URLSearchParams(readLevel());
-  const [link, stats] = await Promise.all([get(`v1/links/${key}?${level}`, options), get(`v1/links/${key}/stats?${level}`, options)]);
+  const level = readLevel();
+  const [link, stats] = await Promise.all([get(linkPath(fromID(key), "", level), options), get(linkPath(fromID(key), "/stats", level), options)]);
   fault($("link-fault"), null);
   put($("link-title"), nameOf(link));
   render($("link-emblem"), emblem(link));
@@ -83,9 +84,9 @@ const facts = (link) => [
 
 function qrCode(link) {
   if (obstacle(link)) return h("p", { className: "dim" }, "The QR code is available while the link is active.");
-  const image = (format) => address(`${link.key}/qr?format=${format}&size=1024`).href;
+  const image = (format) => address(withParams(`${link.key}/qr`, { format, size: 1024, domain: link.domain ?? "default" })).href;
   return [
-    h("img", { "data-key": link.key, alt: `QR code of ${link.short_url}`, width: 200, height: 200, src: image("svg") }),
+    h("img", { "data-key": idOf(link), alt: `QR code of ${link.short_url}`, width: 200, height: 200, src: image("svg") }),
     h("p", { className: "acts" }, ["png", "svg"].map((format) =>
       h("a", { className: "button", href: image(format), download: `${link.key}.${format}` }, icon("download"), format.toUpperCase()))),
   ];

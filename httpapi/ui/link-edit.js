@@ -2,6 +2,7 @@
 import { call, get } from "./api.js";
 import { ask } from "./dialog.js";
 import { h } from "./dom.js";
+import { idOf, linkPath } from "./domain-names.js";
 import { bare, when } from "./format.js";
 import { Fields, same } from "./link-fields.js";
 import { toast } from "./notify.js";
@@ -13,7 +14,7 @@ const editable = ["url", "title", "tags", "not_before", "expires_at", "max_visit
 export function editLink(link, done) {
   const fields = new Fields(editable, link);
   ask({
-    title: `Edit ${link.key}`,
+    title: `Edit ${idOf(link)}`,
     body: fields.el,
     action: "Save",
     async work() {
@@ -22,11 +23,11 @@ export function editLink(link, done) {
       const saved = await save(link, changes);
       if (!saved) {
         const before = link;
-        link = await get(`v1/links/${link.key}`);
+        link = await get(linkPath(link));
         fields.show(link, fields.changes());
         throw conflict(before, link);
       }
-      toast(`Saved ${link.key}`);
+      toast(`Saved ${idOf(link)}`);
       done(saved);
     },
   });
@@ -34,7 +35,7 @@ export function editLink(link, done) {
 
 // save returns the changed link, or null if someone else changed it first.
 async function save(link, changes) {
-  const path = `v1/links/${link.key}`;
+  const path = linkPath(link);
   try {
     return await call("PATCH", path, { ...changes, if_version: link.version ?? 0 });
   } catch (error) {
@@ -59,13 +60,13 @@ function describe(name, value) {
 // deleteLink calls done after the deletion, and focuses the element that it returns.
 export function deleteLink(link, done) {
   ask({
-    title: `Delete ${link.key}?`,
-    body: h("p", {}, `${bare(link.short_url)} will stop working, and ${link.key} can never be used again.`),
+    title: `Delete ${idOf(link)}?`,
+    body: h("p", {}, `${bare(link.short_url)} will stop working, and ${idOf(link)} can never be used again.`),
     action: "Delete",
     danger: true,
     async work() {
-      await call("DELETE", `v1/links/${link.key}`).catch((error) => { if (error.code !== "link_not_found") throw error; });
-      toast(`Deleted ${link.key}`);
+      await call("DELETE", linkPath(link)).catch((error) => { if (error.code !== "link_not_found") throw error; });
+      toast(`Deleted ${idOf(link)}`);
       return done();
     },
   });

@@ -6,8 +6,8 @@ import { hashOf, replace } from "./router.js";
 import { TagInput } from "./tag-input.js";
 
 const form = $("search");
-const names = ["search", "state", "owner", "from", "to", "order"]; // of controls and of parameters
-const chipLabels = { state: "Status", owner: "Owner", from: "Created from", to: "Created until" };
+const names = ["search", "domain", "state", "owner", "from", "to", "order"]; // of controls and of parameters
+const chipLabels = { domain: "Domain", state: "Status", owner: "Owner", from: "Created from", to: "Created until" };
 const tagInput = new TagInput("tag", "Tags", (tags) => apply(tags));
 let params = new URLSearchParams();
 let typing = 0; // timer
@@ -25,8 +25,8 @@ export function showFilter(wanted) {
   tagInput.value = params.getAll("tag");
   const chips = [...params].filter(([name]) => name === "tag" || name in chipLabels).map(chip);
   render($("chips"), chips, chips.length > 0 && button({ className: "plain small", onclick: () => drop(hashWithoutFilter()) }, "Clear all"));
-  const { search, state, owner, from, to, order = "newest" } = Object.fromEntries(params);
-  const filter = { search, state, owner, tags: params.getAll("tag"), created_since: midnight(from, 0), created_before: midnight(to, 1) };
+  const { search, domain, state, owner, from, to, order = "newest" } = Object.fromEntries(params);
+  const filter = { search, domain, state, owner, tags: params.getAll("tag"), created_since: midnight(from, 0), created_before: midnight(to, 1) };
   return { order, filter: Object.fromEntries(Object.entries(filter).filter(([, value]) => value?.length)) };
 }
 
@@ -43,7 +43,7 @@ function midnight(date, daysLater) {
 }
 
 function chip([name, value]) {
-  const text = name === "tag" ? value : `${chipLabels[name]}: ${name === "state" ? form.elements.state.selectedOptions[0].text : value}`;
+  const text = name === "tag" ? value : `${chipLabels[name]}: ${form.elements[name].selectedOptions?.[0]?.text ?? value}`;
   const others = [...params].filter(([n, v]) => n !== name || v !== value);
   return button({
     className: name === "tag" ? "tag" : "tag neutral", style: tint(value), ariaLabel: `Remove the filter ${text}`, onclick: () => drop(hashOf("links", others)),

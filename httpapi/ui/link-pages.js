@@ -1,12 +1,13 @@
 // Reading the list of links, page by page.
 import { get } from "./api.js";
+import { idOf, scope } from "./domain-names.js";
 import { readLevel } from "./health.js";
 
 export const pageSize = 50;
 
 // listPath returns the request for a filter and further parameters. It leaves out empty ones.
 export function listPath({ tags = [], ...filter }, more) {
-  const params = [...Object.entries({ ...filter, ...more, ...readLevel() }), ...tags.map((tag) => ["tag", tag])];
+  const params = [...Object.entries({ ...filter, ...scope(filter.domain), ...more, ...readLevel() }), ...tags.map((tag) => ["tag", tag])];
   return `v1/links?${new URLSearchParams(params.filter(([, value]) => value))}`;
 }
 
@@ -30,7 +31,7 @@ export async function readPage(filter, order, cursor, { signal, partial }) {
     const include = page.next ? "visits" : "total,visits";
     const answer = await get(listPath(filter, { order, include, limit: pageSize - found.size, cursor: page.next }), { signal });
     if (!page.next) Object.assign(page, { total: answer.total, exact: answer.total_exact });
-    for (const link of answer.links) found.set(link.key, link);
+    for (const link of answer.links) found.set(idOf(link), link);
     Object.assign(page, { links: [...found.values()], next: answer.next_cursor });
     if (!page.next && !cursor) return { ...page, total: found.size, exact: true };
     if (!page.next || found.size >= pageSize) return page;

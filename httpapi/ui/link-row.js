@@ -1,5 +1,6 @@
 // A row of the list of links.
 import { button, h, icon } from "./dom.js";
+import { idOf } from "./domain-names.js";
 import { age, bare, count } from "./format.js";
 import { deleteLink, editLink } from "./link-edit.js";
 import { hashWithTag } from "./link-filter.js";
@@ -11,7 +12,8 @@ const mostTags = 2;
 
 // row shows a link. busiest is the highest number of visits on the page, and time the field in the column of dates.
 export function row(link, { isNew, selected, busiest, time, on }) {
-  const { key, tags = [], total_visits: visits } = link;
+  const key = idOf(link);
+  const { tags = [], total_visits: visits } = link;
   const cell = (name, ...content) => h("td", { className: `col-${name}` }, ...content);
   return h("tr", { "data-key": key, className: isNew && "new" },
     may("write") && cell("select", h("label", {}, h("input", {
@@ -28,13 +30,13 @@ export function row(link, { isNew, selected, busiest, time, on }) {
 }
 
 const summary = (link) => h("div", { className: "summary" }, emblem(link),
-  h("p", {}, h("a", { className: "name", href: `#links/${link.key}`, title: link.url }, h("bdi", {}, nameOf(link))), stateBadge(link)),
+  h("p", {}, h("a", { className: "name", href: `#links/${idOf(link)}`, title: link.url }, h("bdi", {}, nameOf(link))), stateBadge(link)),
   h("p", {}, shortLink(link),
     button({ className: "plain tiny", ariaLabel: `Copy ${bare(link.short_url)}`, title: "Copy", onclick: () => copyLink(link) }, icon("copy")),
     link.title && h("span", { className: "target", title: link.url }, bare(link.url))));
 
 const actions = (link, on) => [
-  { text: "Visits and QR code", symbol: "chart", run: () => location.assign(`#links/${link.key}`) },
+  { text: "Visits and QR code", symbol: "chart", run: () => location.assign(`#links/${idOf(link)}`) },
   { text: "Copy short link", symbol: "copy", run: () => copyLink(link) },
   mayChange(link) && { text: "Edit", symbol: "edit", run: () => editLink(link, on.edited) },
   mayChange(link) && { text: "Delete", symbol: "trash", danger: true, run: () => deleteLink(link, () => on.deleted(link)) },

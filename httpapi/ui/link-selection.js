@@ -1,5 +1,6 @@
 // The selected links, and the bar with the actions for them.
 import { $, put } from "./dom.js";
+import { idOf } from "./domain-names.js";
 import { count, plural } from "./format.js";
 import { changeExpiry, changeTags, deleteLinks } from "./link-bulk.js";
 import { toast } from "./notify.js";
@@ -40,7 +41,7 @@ export class Selection {
   }
 
   has(link) {
-    return this.#everything ? mayChange(link) : this.#keys.has(link.key);
+    return this.#everything ? mayChange(link) : this.#keys.has(idOf(link));
   }
 
   clear() {
@@ -60,7 +61,7 @@ export class Selection {
 
   // show updates the bar for the links of a page. matching is {filter, amount} if there are other pages.
   show(links, matching) {
-    this.#onPage = links.filter(mayChange).map((link) => link.key);
+    this.#onPage = links.filter(mayChange).map((link) => idOf(link));
     this.#matching = matching ?? this.#matching;
     const here = links.filter((link) => this.has(link)).length;
     const wholePage = here > 0 && here === this.#onPage.length;

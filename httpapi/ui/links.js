@@ -1,6 +1,7 @@
 // The list of links.
 import { pause } from "./api.js";
 import { $, h, icon, neighbor, put, render } from "./dom.js";
+import { idOf } from "./domain-names.js";
 import { exportLinks } from "./export.js";
 import { count, plural } from "./format.js";
 import { fault } from "./forms.js";
@@ -86,9 +87,10 @@ function restart() {
 const filtered = () => Object.keys(query.filter).length > 0;
 
 const on = {
-  select: (link, event) => selection.toggle(link.key, event),
+  select: (link, event) => selection.toggle(idOf(link), event),
   edited: refresh,
-  deleted({ key }) {
+  deleted(link) {
+    const key = idOf(link);
     const next = neighbor($("link-list"), key);
     selection.remove(key);
     page.total--; // only the first page brings a new total
@@ -98,12 +100,12 @@ const on = {
 };
 
 function draw() {
-  const links = [...new Map([...pinned, ...page.links].map((link) => [link.key, link])).values()];
+  const links = [...new Map([...pinned, ...page.links].map((link) => [idOf(link), link])).values()];
   const ready = status === "ready";
   const busiest = Math.max(...links.map((link) => link.total_visits ?? 0));
   const time = page.order === "updated" ? "updated_at" : "created_at";
   selection.show(links, ready && (page.next || cursors.length) ? { filter: query.filter, amount: total() } : null);
-  render($("link-list"), links.map((link) => row(link, { isNew: link.key === pinned[0]?.key, selected: selection.has(link), busiest, time, on })));
+  render($("link-list"), links.map((link) => row(link, { isNew: idOf(link) === idOf(pinned[0] ?? {}), selected: selection.has(link), busiest, time, on })));
   put($("time-column"), time === "updated_at" ? "Changed" : "Created");
   $("link-table").hidden = !links.length;
   $("link-table").ariaBusy = String(status === "loading");

@@ -4,6 +4,7 @@ export const labels = {
   url: "Long URL", alias: "Alias", title: "Title", tags: "Tags", redirect: "Redirect", not_before: "Active from",
   expires_at: "Expires", max_visits: "Visit limit", forward_query: "Pass on query parameters",
   add_tags: "Add tags", remove_tags: "Remove tags", to: "New name", search: "Search", owner: "Owner", ttl: "Valid for", name: "Name", count: "Count",
+  domain: "Domain", root_url: "Home page", unknown_key_url: "Unknown links", unknown_path_url: "Other addresses",
 };
 
 // mistake returns an error about a field of a form.
@@ -12,7 +13,11 @@ export const mistake = (field, text) => Object.assign(new Error(`${labels[field]
 const advice = (detail) => detail.replace(/\bwant /, "use ").replace("h0m0s", "h");
 
 const byCode = {
-  invalid_url: (detail) => mistake("url", detail.startsWith("want http") ? "enter a web address such as example.com/page" : advice(detail)),
+  invalid_url(detail) {
+    const [, field = "url", text] = /^(?:(\w+_url): )?(.*)/s.exec(detail);
+    return mistake(field, text.startsWith("want http") ? "enter a web address such as example.com/page" : advice(text));
+  },
+  domain_not_found: (detail) => mistake("domain", `${detail.split(";")[0]} does not exist; an admin can add it under Domains`),
   invalid_alias: (detail) => mistake("alias", advice(detail)),
   alias_taken: () => mistake("alias", "it is or was in use; choose another one"),
   invalid_times: () => mistake("expires_at", `choose a time in the future, and after “${labels.not_before}”`),

@@ -1,4 +1,4 @@
-// The address after # selects a view and holds its state: #links?tag=go, #links/KEY, #cluster.
+// The address after # selects a view and holds its state: #links?tag=go, #links/[DOMAIN/]KEY, #cluster.
 import { closeDialogs } from "./dialog.js";
 import { $ } from "./dom.js";
 import { closeMenu } from "./popup.js";
@@ -54,7 +54,7 @@ function route() {
   const [, name, key, query] = /^#?([^/?]*)\/?([^?]*)(.*)/.exec(location.hash);
   const tab = tabs().some((a) => a.hash === `#${name}`) ? name : "links";
   const params = new URLSearchParams(query);
-  return name === "links" && /^[\w-][\w.-]*$/.test(key) ? { id: "link", tab, key, params } : { id: tab, tab, params };
+  return name === "links" && /^([a-z\d.-]+\/)?[\w-][\w.-]*$/.test(key) ? { id: "link", tab, key, params } : { id: tab, tab, params };
 }
 
 function leave({ id, hash }) {

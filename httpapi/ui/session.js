@@ -1,6 +1,7 @@
 // Signing in and out, and what the token allows. The page hides the rest; the node enforces it.
 import { get } from "./api.js";
 import { $, put } from "./dom.js";
+import { learnDomains } from "./domain-names.js";
 import { fault, onSubmit } from "./forms.js";
 import { openMenu } from "./popup.js";
 import { token } from "./token.js";
@@ -19,13 +20,20 @@ export const mayChange = (link) => may("write") && (may("admin") || !link.owner 
 export async function learnSelf() {
   const secret = token.get();
   try {
-    become(await get("v1/tokens/self", { secret }));
+    become(await introduce(secret));
   } catch (error) {
     if (secret !== token.get()) return;
     if (error.status !== 401) return become(self ?? {});
     if (secret && !locked()) fault($("sign-in"), error);
     become({ auth: true });
   }
+}
+
+// The views need the domains before their first request.
+async function introduce(secret) {
+  const answer = await get("v1/tokens/self", { secret });
+  await learnDomains({ secret });
+  return answer;
 }
 
 function become(next) {
@@ -45,7 +53,7 @@ const form = $("sign-in").querySelector("form");
 onSubmit(form, async (data) => {
   const secret = data.get("token").trim();
   if (!/^[!-~]+$/.test(secret)) throw new Error("This is not a token. Tokens start with kgs_ and have no spaces.");
-  const next = await get("v1/tokens/self", { secret });
+  const next = await introduce(secret);
   token.forget();
   token.set(secret, { remember: data.has("remember") });
   form.reset();

@@ -1,11 +1,13 @@
 // Actions on many links, which the API carries out in steps.
 import { call } from "./api.js";
+import { scope, withParams } from "./domain-names.js";
 import { plural } from "./format.js";
 import { toast } from "./notify.js";
 
 // runSteps repeats a request until it has no cursor, and adds up the answers in sum. Given the same sum again, it
 // resumes. The signal stops it between two steps, so that the sum is complete.
-export async function runSteps(path, body, sum, { signal, progress }) {
+export async function runSteps(path, { domain, ...body }, sum, { signal, progress }) {
+  path = withParams(path, scope(domain));
   do {
     const step = await call("POST", path, { ...body, cursor: sum.cursor });
     for (const name of ["count", "skipped", "failed"]) sum[name] = (sum[name] ?? 0) + (step[name] ?? 0);

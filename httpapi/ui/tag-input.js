@@ -1,6 +1,7 @@
 // A field for several tags, which suggests those in use.
 import { get, pause } from "./api.js";
 import { button, h, icon, render } from "./dom.js";
+import { scope } from "./domain-names.js";
 import { count, tint } from "./format.js";
 import { pop } from "./popup.js";
 
@@ -92,7 +93,7 @@ export class TagInput {
     await pause(120); // for the next keystroke
     try {
       const q = this.#input.value.trim();
-      const { tags } = await get(`v1/tags?${new URLSearchParams(q && { q })}`, { signal, background: true });
+      const { tags } = await get(`v1/tags?${new URLSearchParams({ ...(q && { q }), ...scope() })}`, { signal, background: true });
       this.#offer(tags.filter(({ tag }) => !this.#tags.includes(tag)).sort((a, b) => b.links - a.links).slice(0, mostSuggested));
     } catch { /* the field works without suggestions */ }
   }

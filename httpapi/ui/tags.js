@@ -2,6 +2,7 @@
 import { getIndexed } from "./api.js";
 import { ask } from "./dialog.js";
 import { $, button, h, icon, neighbor, put, render } from "./dom.js";
+import { scope } from "./domain-names.js";
 import { count, plural } from "./format.js";
 import { fault } from "./forms.js";
 import { readLevel } from "./health.js";
@@ -36,7 +37,7 @@ async function find(q, signal) {
   const tags = [];
   let cursor = "";
   do {
-    const query = new URLSearchParams({ ...(q && { q }), ...(cursor && { cursor }), limit: mostShown - tags.length, ...readLevel() });
+    const query = new URLSearchParams({ ...(q && { q }), ...(cursor && { cursor }), limit: mostShown - tags.length, ...scope(), ...readLevel() });
     const answer = await getIndexed(`v1/tags?${query}`, { signal, building });
     tags.push(...answer.tags);
     cursor = answer.next_cursor;

@@ -27,6 +27,7 @@ function item(t) {
       h("p", { className: "bar-line" }, h("strong", { dir: "auto" }, name), h("span", { className: "role" }, t.role),
         token.get().startsWith(`kgs_${t.id}_`) && h("span", { className: "badge good" }, "in use here")),
       h("p", { className: "dim" }, h("code", {}, t.id), " · created ", when(t.created_at), " · ", validity,
+        t.domain && ` · only ${t.domain === "default" ? "the default domain" : t.domain}`,
         t.max_links > 0 && ` · up to ${plural(t.max_links, "link")}`)),
     button({ className: "small danger", ariaLabel: `Revoke ${name}`, onclick: () => revoke(t.id, name) }, "Revoke"));
 }
@@ -48,7 +49,7 @@ function revoke(id, name) {
 
 onSubmit($("new-token"), async (form) => {
   const wanted = { role: form.get("role") };
-  for (const name of ["name", "ttl"]) if (form.get(name).trim()) wanted[name] = form.get(name).trim();
+  for (const name of ["name", "domain", "ttl"]) if (form.get(name)?.trim()) wanted[name] = form.get(name).trim();
   const made = await call("POST", "v1/tokens", wanted, { once: false }).finally(refresh); // the token can exist although its response was lost
   $("new-token").reset();
   put($("made-text"), made.token);

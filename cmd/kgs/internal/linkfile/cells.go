@@ -32,7 +32,7 @@ var (
 var redirectStatus = regexp.MustCompile(`^30[1-8]$`)
 
 // link converts the cells of a row, one for each column, to a link.
-func (c *columns) link(cells []string, keepCodes bool) (link client.NewLink, err error) {
+func (c *columns) link(cells []string, keep keeping) (link client.NewLink, err error) {
 	var custom, code, short string
 	var visits int
 	var badVisits error // only reported if the link has a visit limit
@@ -49,7 +49,7 @@ func (c *columns) link(cells []string, keepCodes bool) (link client.NewLink, err
 			field = "redirect"
 		}
 		switch field {
-		case "":
+		case "", fieldDomain:
 		case fieldKey, "alias":
 			if _, err := flagOf(cell); err != nil || field == fieldKey || c.product != nil || !c.has(fieldShort) {
 				link.Alias = cell
@@ -93,7 +93,8 @@ func (c *columns) link(cells []string, keepCodes bool) (link client.NewLink, err
 	if code != "" {
 		code = unmangled(code, short)
 	}
-	if keepCodes && link.Alias == "" {
+	link.Domain = c.domain(cells, keep)
+	if keep.codes && link.Alias == "" {
 		if link.Alias = cmp.Or(custom, code, short); link.Alias == "" && c.product != nil {
 			return link, errNoCode
 		}

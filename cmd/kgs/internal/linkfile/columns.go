@@ -12,6 +12,7 @@ const (
 	fieldCode     = "code"     // the short code in another product
 	fieldShort    = "short"    // a short URL, which ends with the short code
 	fieldCustom   = "custom"   // the same with a custom code, which is preferred
+	fieldDomain   = "domain"   // the host of the short URL
 	fieldVisits   = "visits"   // visits so far, to compare with max_visits
 	fieldDisabled = "disabled" // whether the link is disabled
 	fieldLocked   = "locked"   // the password, or whether there is one
@@ -29,6 +30,7 @@ var fieldNames = []struct {
 	{fieldCode, []string{"shortcode", "keyword", "slashtag", "slug", "backhalf", "shortid", "path", "address", "customalias", "customslug", "code"}},
 	{fieldCustom, []string{"customlink", "custombitlink", "custombitlinks"}},
 	{fieldShort, []string{"shorturl", "shortlink", "bitlink", "tinyurl", "shortenedurl", "shortenedlink", "short", "link", "url"}},
+	{fieldDomain, []string{"domain"}},
 	{"title", []string{"title", "linktitle", "name"}},
 	{"tags", []string{"tags", "tag", "labels"}},
 	{"redirect", []string{"redirect"}},
@@ -172,6 +174,9 @@ func columnsOf(names []string, format string) (c columns, ok bool) {
 // productOf returns the product of a format, or if format is "", the first one whose signs match. It returns
 // nil if there is none.
 func productOf(has map[string]int, format string) *product {
+	if format == "" && has["url"] > 0 && has["key"] > 0 && has["domain"] > 0 && has["short_url"]+has["alias"] > 0 {
+		return nil // an export of kgs, although it has the signs of Dub
+	}
 	for _, p := range products {
 		isIt := func(sign []string) bool {
 			return !slices.ContainsFunc(sign, func(name string) bool { return has[name] == 0 })
@@ -197,16 +202,19 @@ const (
 )
 
 // notes returns notes about the columns and short codes that are not imported.
-func (c *columns) notes(keepCodes bool) (notes []string) {
+func (c *columns) notes(keep keeping) (notes []string) {
 	if ignored := c.ignored(); len(ignored) > 0 {
 		notes = append(notes, fmt.Sprintf("format %s; ignored columns: %s", c.format(), strings.Join(ignored, ", ")))
 	}
 	hasCodes := c.has(fieldCode) || c.has(fieldShort) || c.has(fieldCustom)
 	switch {
-	case !keepCodes && !c.exact && hasCodes:
+	case !keep.codes && !c.exact && hasCodes:
 		notes = append(notes, noteNewKeys)
-	case keepCodes && len(notes) > 0 && !hasCodes && !c.has(fieldKey) && !c.has("alias"):
+	case keep.codes && len(notes) > 0 && !hasCodes && !c.has(fieldKey) && !c.has("alias"):
 		notes = append(notes, noteNoCodes)
+	}
+	if c.has(fieldDomain) && !c.exact && !keep.domains {
+		notes = append(notes, noteOneDomain)
 	}
 	return notes
 }

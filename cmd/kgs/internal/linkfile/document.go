@@ -15,13 +15,13 @@ import (
 // document reads rows from JSON documents, one after the other: every object with a URL, at any depth, and
 // the URLs of a plain list. It never holds a whole document in memory.
 type document struct {
-	format    string
-	keepCodes bool
-	lines     *lineCounter
-	d         *json.Decoder
-	open      []level // the lists and objects around the current token
-	columns           // those of the last row
-	file      *File
+	format  string
+	keep    keeping
+	lines   *lineCounter
+	d       *json.Decoder
+	open    []level // the lists and objects around the current token
+	columns         // those of the last row
+	file    *File
 }
 
 // level is a list, or an object with the members read so far.
@@ -53,7 +53,7 @@ func openJSON(l *lineReader, start []byte, o Options) (*File, error) {
 	}
 	f := &File{}
 	lines := &lineCounter{r: l.r, line: l.line + 1}
-	d := &document{format: o.Format, keepCodes: o.KeepCodes, lines: lines, d: json.NewDecoder(lines), file: f}
+	d := &document{format: o.Format, keep: o.keeping(), lines: lines, d: json.NewDecoder(lines), file: f}
 	d.d.UseNumber()
 	f.source = d
 	return f, nil
@@ -61,7 +61,7 @@ func openJSON(l *lineReader, start []byte, o Options) (*File, error) {
 
 // ownMembers are the members of importedLink.
 var ownMembers = []string{"url", "alias", "title", "tags", "redirect", "expires_at", "not_before", "max_visits", "forward_query",
-	"key", "short_url", "created_at", "updated_at", "visits", "owner", "version", "total_visits", ReasonColumn}
+	"key", "domain", "short_url", "created_at", "updated_at", "visits", "owner", "version", "total_visits", ReasonColumn}
 
 // isOwn reports whether the members are those of a kgs link. An object with ttl or keyspace counts as one, so
 // that parseLink refuses these members; otherwise they would be ignored.
@@ -192,7 +192,7 @@ func (d *document) row(l level) (Row, bool) {
 			return row, true
 		}
 	}
-	if row.Link, row.Fault = d.link(cells, d.keepCodes); row.Fault == nil && d.format == "" {
+	if row.Link, row.Fault = d.link(cells, d.keep); row.Fault == nil && d.format == "" {
 		row.Fault = d.checkTargets([][]string{cells})
 	}
 	return row, true
@@ -204,9 +204,11 @@ func (d *document) note() {
 		return
 	}
 	if d.product == nil {
-		d.file.notes = append(d.file.notes, d.notes(d.keepCodes)...)
-	} else if !d.keepCodes {
+		d.file.notes = append(d.file.notes, d.notes(d.keep)...)
+	} else if !d.keep.codes {
 		d.file.notes = append(d.file.notes, noteNewKeys)
+	} else if d.has(fieldDomain) && !d.keep.domains {
+		d.file.notes = append(d.file.notes, noteOneDomain)
 	}
 }
 

@@ -47,6 +47,7 @@ func (l *lineReader) nextRow(parse func(text []byte) (client.NewLink, error)) (R
 type importedLink struct {
 	URL      string          `json:"url"`
 	Alias    json.RawMessage `json:"alias"` // a string; in an export, whether Key is an alias
+	Domain   string          `json:"domain"`
 	Title    string          `json:"title"`
 	Tags     []string        `json:"tags"`
 	Redirect jsonCount       `json:"redirect"`
@@ -107,7 +108,7 @@ func parseLink(text []byte) (client.NewLink, error) {
 	if _, err := decoder.Token(); err != io.EOF {
 		return client.NewLink{}, errors.New("not a JSON link: there is more text after it on the line")
 	}
-	link := client.NewLink{URL: in.URL, Alias: in.Key, Title: in.Title, Tags: in.Tags, Redirect: int(in.Redirect),
+	link := client.NewLink{URL: in.URL, Alias: in.Key, Domain: in.Domain, Title: in.Title, Tags: in.Tags, Redirect: int(in.Redirect),
 		ExpiresAt: time.Time(in.ExpiresAt), NotBefore: time.Time(in.NotBefore), MaxVisits: int(in.MaxVisits), ForwardQuery: in.ForwardQuery}
 	if err := checkVisits(link, int(in.Visits)); err != nil {
 		return client.NewLink{}, err

@@ -76,7 +76,7 @@ func openText(l *lineReader, start []byte, o Options) (*File, error) {
 	t.findDialect(p)
 	t.r = nil // it reads from t, not from the copy below
 	t.pasted = t.product == nil && !t.exact && !t.has(fieldShort) && o.Format != "urls"
-	f := &File{source: &tableRows{layout: *t, keepCodes: o.KeepCodes, lines: l}, notes: t.notes(o.KeepCodes)}
+	f := &File{source: &tableRows{layout: *t, keep: o.keeping(), lines: l}, notes: t.notes(o.keeping())}
 	if t.guessed != "" {
 		f.notes = append(f.notes, fmt.Sprintf("the URLs are those of the column %q", t.guessed))
 	}

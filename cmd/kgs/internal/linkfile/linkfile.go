@@ -11,6 +11,7 @@
 //	columns.go    maps the names of columns and JSON members to fields, for each product
 //	table.go, list.go, document.go, jsonlines.go   return the rows, one at a time
 //	cells.go      converts the cells of a row to a link
+//	domains.go    finds its domain
 //	formulas.go   keeps spreadsheets from evaluating the cells of an export
 //	mangled.go    repairs short codes that a spreadsheet has converted
 //
@@ -18,6 +19,7 @@
 package linkfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -45,6 +47,9 @@ var Formats = []string{"jsonl", "csv", "shlink", "yourls", "bitly", "urls"}
 type Options struct {
 	Format    string // one of Formats; "": detect it
 	KeepCodes bool   // use the short codes of other products as aliases
+
+	KeepDomains bool   // use the domains of other products
+	Domain      string // of rows that have none
 }
 
 // Row is one row of a file. If it cannot become a link, Fault is the reason.
@@ -59,6 +64,7 @@ type Row struct {
 type File struct {
 	source
 	rows   int
+	domain string
 	notes  []string
 	titles struct{ shortened, first int }
 }
@@ -85,6 +91,7 @@ func (f *File) Next() (Row, error) {
 	if f.rows++; err != nil || row.Fault != nil {
 		return row, err
 	}
+	row.Link.Domain = cmp.Or(row.Link.Domain, f.domain)
 	row.Link.Title = strings.Map(spaceForControl, row.Link.Title)
 	if utf8.RuneCountInString(row.Link.Title) > maxTitle {
 		row.Link.Title = string([]rune(row.Link.Title)[:maxTitle-1]) + "…"
@@ -135,8 +142,13 @@ func Open(r io.Reader, o Options) (*File, error) {
 			return nil, fmt.Errorf("the file is %s: want a list of URLs, CSV or JSON", name)
 		}
 	}
+	open := openText
 	if isJSON(start) {
-		return openJSON(l, start, o)
+		open = openJSON
 	}
-	return openText(l, start, o)
+	f, err := open(l, start, o)
+	if err == nil {
+		f.domain = o.Domain
+	}
+	return f, err
 }

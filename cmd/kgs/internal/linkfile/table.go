@@ -36,9 +36,9 @@ type layout struct {
 // never closed affects only its own line and not the rest of the file. encoding/csv then splits the record.
 type tableRows struct {
 	layout
-	keepCodes bool
-	lines     *lineReader
-	ahead     []fileLine // lines that were read but do not belong to a returned record yet
+	keep  keeping
+	lines *lineReader
+	ahead []fileLine // lines that were read but do not belong to a returned record yet
 }
 
 // fileLine is a line of the file, or the error from reading it.
@@ -79,7 +79,7 @@ func (t *tableRows) nextRecord() (Row, error) {
 			row.Fault = errOpenQuote
 		} else if err == nil || err == errEmptyRow || lines == 1 {
 			if t.ahead = t.ahead[lines:]; err == nil {
-				row.Link, row.Fault = t.link(cells, t.keepCodes)
+				row.Link, row.Fault = t.link(cells, t.keep)
 				if row.Fault == nil && t.pasted {
 					row.Link.URL, row.Fault = pastedURL(row.Link.URL)
 				}

@@ -1,0 +1,132 @@
+package client
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Names for [Client.InDomain] besides host names.
+const (
+	DefaultDomain = "default" // serves every host that is not another domain
+	AllDomains    = "*"
+)
+
+// InDomain returns a client whose calls for links and tags act on a domain. It shares the connections of c.
+// Without InDomain, or with "", they act on the domain of the token, or else on the default domain.
+//
+// With AllDomains, lists, bulk actions and watches cover all domains that the token may use. A key then no longer
+// identifies a link, so pass [Link.Name] wherever a key is expected.
+func (c *Client) InDomain(domain string) *Client {
+	in := *c
+	in.domain = domain
+	return &in
+}
+
+// Name returns "domain/key", or only the key in the default domain.
+func (l Link) Name() string { return linkName(l.Domain, l.Key) }
+
+func linkName(domain, key string) string {
+	if domain == "" {
+		return key
+	}
+	return domain + "/" + key
+}
+
+// splitName returns the domain and the key that a client of this domain means by a name.
+func splitName(domain, name string) (_, key string) {
+	if domain != AllDomains {
+		return domain, name
+	}
+	if domain, key, ok := strings.Cut(name, "/"); ok && domain != "" {
+		return domain, key
+	}
+	return "", name
+}
+
+// domainPaths start the paths that have the parameter domain.
+var domainPaths = []string{"/v1/links", "/v1/tags", "/v1/watch"}
+
+// in returns the call as a client of this domain sends it.
+func (c *call) in(domain string) *call {
+	if domain == "" || c.query.Has("domain") || !slices.ContainsFunc(domainPaths, func(start string) bool { return strings.HasPrefix(c.path, start) }) {
+		return c
+	}
+	in := *c
+	if rest, ok := strings.CutPrefix(c.path, "/v1/links/"); ok && !(c.method == http.MethodPost && strings.HasPrefix(rest, "bulk/")) {
+		segment, _, _ := strings.Cut(rest, "/")
+		key, _ := url.PathUnescape(segment) // linkPath has escaped it
+		domain, key = splitName(domain, key)
+		in.path = linkPath(key) + rest[len(segment):]
+	} else if domain == AllDomains && c.method == http.MethodPost && c.path == "/v1/links" {
+		return c
+	}
+	if domain != "" {
+		in.query = url.Values{"domain": {domain}}
+		maps.Copy(in.query, c.query)
+	}
+	return &in
+}
+
+// Domain is a host name with its own links.
+type Domain struct {
+	Name      string    `json:"name"`     // in lower-case ASCII, or DefaultDomain
+	BaseURL   string    `json:"base_url"` // a short URL without its key
+	Links     int       `json:"links"`
+	CreatedAt time.Time `json:"created_at,omitzero"`
+
+	// As in DomainTargets.
+	RootURL        string `json:"root_url,omitempty"`
+	UnknownKeyURL  string `json:"unknown_key_url,omitempty"`
+	UnknownPathURL string `json:"unknown_path_url,omitempty"`
+}
+
+// DomainTargets say where a domain sends visitors who reach no link. nil fields remain unchanged, and "" brings
+// back the page of kgs.
+type DomainTargets struct {
+	RootURL        *string `json:"root_url,omitempty"`         // for "/"
+	UnknownKeyURL  *string `json:"unknown_key_url,omitempty"`  // for a key without a link
+	UnknownPathURL *string `json:"unknown_path_url,omitempty"` // for any other path
+}
+
+// Domains returns the domains that the token may use: the default domain, then the others by name.
+func (c *Client) Domains(ctx context.Context, opts ...Option) ([]Domain, error) {
+	var list struct {
+		Domains []Domain `json:"domains"`
+	}
+	err := c.read(ctx, "/v1/domains", nil, opts, &list)
+	return list.Domains, err
+}
+
+// Domain returns a domain. The error has CodeDomainNotFound if there is none.
+func (c *Client) Domain(ctx context.Context, name string, opts ...Option) (d Domain, err error) {
+	err = c.read(ctx, domainPath(name), nil, opts, &d)
+	return d, err
+}
+
+// AddDomain adds a domain. From then on, its host no longer serves the links of the default domain.
+func (c *Client) AddDomain(ctx context.Context, name string, targets DomainTargets, opts ...Option) (d Domain, err error) {
+	_, err = c.mutate(ctx, http.MethodPost, "/v1/domains", struct {
+		Name string `json:"name"`
+		DomainTargets
+	}{name, targets}, opts, &d)
+	return d, err
+}
+
+// UpdateDomain changes the targets of a domain, which may be DefaultDomain.
+func (c *Client) UpdateDomain(ctx context.Context, name string, targets DomainTargets, opts ...Option) (d Domain, err error) {
+	_, err = c.mutate(ctx, http.MethodPatch, domainPath(name), targets, opts, &d)
+	return d, err
+}
+
+// DeleteDomain deletes a domain. The error has CodeDomainInUse while it has links or tokens.
+func (c *Client) DeleteDomain(ctx context.Context, name string, opts ...Option) error {
+	_, err := c.do(ctx, &call{method: http.MethodDelete, path: domainPath(name), idempotencyKey: keyOr(apply(opts).idempotencyKey)})
+	return err
+}
+
+func domainPath(name string) string { return "/v1/domains/" + url.PathEscape(name) }

@@ -1,0 +1,45 @@
+// The domains that the token may use, and how requests name them. With only one, the page shows none.
+import { get } from "./api.js";
+import { h, render } from "./dom.js";
+import { bare } from "./format.js";
+
+let names = [];
+
+export const hasOtherDomains = () => names.some((name) => name !== "default");
+
+export const hostOf = (domain) => (domain.name === "default" ? bare(domain.base_url).replace(/\/$/, "") : domain.name);
+
+// scope returns the parameter for a domain, or for all. It has none without need, because older nodes refuse it.
+export const scope = (domain) => (domain || hasOtherDomains() ? { domain: domain || "*" } : {});
+
+// idOf tells links with the same key apart.
+export const idOf = ({ domain, key }) => (domain ? `${domain}/${key}` : key);
+
+export const fromID = (id) => ({ domain: id.split("/").at(-2), key: id.split("/").at(-1) });
+
+export const withParams = (path, params) => `${path}?${new URLSearchParams(params)}`.replace(/\?$/, "");
+
+// linkPath returns the request for a link, or for something below it.
+export const linkPath = ({ domain, key }, below = "", params = {}) => withParams(`v1/links/${key}${below}`, { ...params, ...(domain && { domain }) });
+
+// learnDomains reads the domains, and offers them in each element with data-domains. A value of that attribute
+// is the text of a first option that selects none.
+export async function learnDomains(options, level = { consistency: "local" }) {
+  const { domains } = await get(withParams("v1/domains", level), options).catch((error) => {
+    if (error.code !== "not_found") throw error;
+    return { domains: [] }; // an older node
+  });
+  const before = String(names);
+  names = domains.map(({ name }) => name);
+  for (const el of document.querySelectorAll("[data-domains]")) {
+    el.hidden = domains.length < 2;
+    render(el.querySelector("select"), !el.hidden && [
+      el.dataset.domains && h("option", { value: "" }, el.dataset.domains),
+      domains.map((domain) => h("option", { value: domain.name, "data-key": domain.name }, hostOf(domain))),
+    ]);
+  }
+  if (before && before !== String(names)) document.dispatchEvent(new Event("kgs-self"));
+  return domains;
+}
+
+document.addEventListener("visibilitychange", () => { if (names.length && !document.hidden) learnDomains({ background: true }).catch(() => {}); });
