@@ -1515,7 +1515,7 @@ components:
       properties:
         tag: &bulk_tag {type: string, minLength: 1, maxLength: 64, description: Only links with this tag.}
         tags: &bulk_tags {type: array, minItems: 1, maxItems: 16, items: {type: string}, description: Only links with all these tags.}
-        keys: &bulk_keys {type: array, minItems: 1, maxItems: 1000, items: {type: string}, description: Only links with one of these keys.}
+        keys: &bulk_keys {type: array, minItems: 1, maxItems: 1000, items: {type: string}, description: 'Only links with one of these keys. With `domain=*`, write `DOMAIN/KEY` for links outside the default domain.'}
         search: &bulk_search {type: string, minLength: 1, maxLength: 256, description: *search}
         state: &bulk_state {type: string, enum: *states, description: *state}
         created_since: &bulk_created_since {type: string, format: date-time, description: Only links created at or after this time.}
