@@ -140,6 +140,7 @@
 //
 //	links.go           CreateLink, UpdateLink, DeleteLink
 //	lifetime.go        limits of links, VisitLink, index rows
+//	rules.go           limits of redirect rules and password hashes
 //	urlindex.go        the URL index, find_if_exists
 //	listindex.go       BuildIndex: the indexes for lists, and the counts of tags
 //	visits.go          AddVisits

@@ -41,7 +41,7 @@ func (m *Machine) checkTimes(link *pb.Link) *pb.Result {
 	return nil
 }
 
-// visitLink counts a visit, unless the link has reached its visit limit.
+// visitLink counts a visit, unless the link has reached its visit limit or the visitor has not unlocked it.
 func (m *Machine) visitLink(op *pb.VisitLink) (*pb.Result, error) {
 	key := m.linkKey(op.Key)
 	link, refused, err := m.getLink(key)
@@ -51,7 +51,7 @@ func (m *Machine) visitLink(op *pb.VisitLink) (*pb.Result, error) {
 	if code := unusable(link, m.state.Clock); code != pb.Code_OK {
 		return refuse(code, "%s", key), nil
 	}
-	if link.MaxVisits != 0 {
+	if link.MaxVisits != 0 && link.PasswordHash == op.PasswordHash {
 		link.Visits++
 		if isUsedUp(link) && m.indexesURLs() && m.uses(3) {
 			before := proto.CloneOf(link)
@@ -150,6 +150,10 @@ func updated(link *pb.Link, op *pb.UpdateLink, clock int64) *pb.Link {
 	set(&link.NotBefore, op.NotBefore)
 	set(&link.MaxVisits, op.MaxVisits)
 	set(&link.ForwardQuery, op.ForwardQuery)
+	set(&link.PasswordHash, op.PasswordHash)
+	if op.SetRules {
+		link.Rules = op.Rules
+	}
 	if op.Ttl != nil {
 		link.ExpiresAt = clock + *op.Ttl
 	}

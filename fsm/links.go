@@ -19,6 +19,9 @@ func (m *Machine) createLink(op *pb.CreateLink) (*pb.Result, error) {
 	if refused := m.needDomain(op.Domain); refused != nil {
 		return refused, nil
 	}
+	if refused := checkRulesAndPassword(op.Link.Rules, op.Link.PasswordHash); refused != nil {
+		return refused, nil
+	}
 	link := createdLink(op, m.state.Clock)
 	if refused := m.checkTimes(link); refused != nil {
 		return refused, nil
@@ -213,6 +216,9 @@ func (m *Machine) updateLink(op *pb.UpdateLink) (*pb.Result, error) {
 		return refused, nil
 	}
 	if refused := hasVersion(key, link, op.IfVersion); refused != nil {
+		return refused, nil
+	}
+	if refused := checkRulesAndPassword(op.Rules, op.GetPasswordHash()); refused != nil {
 		return refused, nil
 	}
 	old := link

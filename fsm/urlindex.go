@@ -70,7 +70,7 @@ func (m *Machine) indexURLs() (done bool, err error) {
 }
 
 // findLink returns an existing link that is equivalent to the wanted one, or nil. An equivalent link
-// has the same domain, URL, owner, redirect status, query forwarding and limits, has at least the wanted tags,
+// has the same domain, URL, owner, redirect status, query forwarding, rules and limits, has at least the wanted tags and no password,
 // and has not reached its visit limit. If the command names an alias or a taken key, only the link
 // with that key is considered.
 //
@@ -188,6 +188,10 @@ func fingerprintKey(link *pb.Link, key string) []byte {
 	}
 	domain, _ := SplitID(key)
 	equal = append(equal, domain...)
+	if link.PasswordHash != "" {
+		equal = append(equal, 1)
+	}
+	equal = appendRules(equal, link.Rules)
 	var tags uint64
 	if len(link.Tags) > 0 {
 		distinct := slices.Compact(slices.Sorted(slices.Values(link.Tags)))
@@ -225,6 +229,7 @@ func equivalent(link, want *pb.Link) bool {
 	return link.Url == want.Url && link.Owner == want.Owner && status(link) == status(want) &&
 		link.ExpiresAt == want.ExpiresAt && link.NotBefore == want.NotBefore &&
 		link.ForwardQuery == want.ForwardQuery && link.MaxVisits == want.MaxVisits && !isUsedUp(link) &&
+		link.PasswordHash == "" && want.PasswordHash == "" && SameRules(link, want) &&
 		!slices.ContainsFunc(want.Tags, func(tag string) bool { return !slices.Contains(link.Tags, tag) })
 }
 

@@ -44,6 +44,9 @@ func Needs(cmd *pb.Command) uint32 {
 		}
 		return 1
 	}
+	if usesRulesOrPassword(cmd) {
+		return 6
+	}
 	switch op := cmd.Op.(type) {
 	case *pb.Command_RaiseVersion:
 		return max(op.RaiseVersion.GetVersion(), 2)

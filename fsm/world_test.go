@@ -275,6 +275,8 @@ func (w *world) link() *pb.Link {
 		MaxVisits: uint64(max(0, w.draw(6, "max visits")-3)),
 
 		ForwardQuery: w.chance(8, "forward query"),
+		Rules:        w.rules(),
+		PasswordHash: w.passwordHash(),
 	}
 }
 
@@ -379,6 +381,7 @@ func (w *world) operation() *pb.Command {
 		if w.chance(6, "sets forwarding") {
 			op.ForwardQuery = proto.Bool(w.chance(2, "forward query"))
 		}
+		w.changeRulesAndPassword(op)
 		switch w.draw(8, "sets limits") {
 		case 0:
 			op.ExpiresAt = proto.Int64(w.time())
@@ -393,7 +396,7 @@ func (w *world) operation() *pb.Command {
 	case 34, 35, 36:
 		return createToken(w.tokenID(), pb.Role(w.draw(6, "role")), pick(w, []int64{0, 0, 1, minute, 60 * minute, -1, math.MaxInt64}, "ttl"))
 	case 38, 39, 40, 41:
-		return cmd(&pb.VisitLink{Key: w.key()})
+		return cmd(&pb.VisitLink{PasswordHash: w.passwordHash(), Key: w.key()})
 	case 46, 47:
 		add := &pb.AddVisits{Misses: uint64(w.draw(3, "misses"))}
 		for range w.draw(4, "visited") {

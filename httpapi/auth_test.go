@@ -101,6 +101,8 @@ var leastRoles = map[string]pb.Role{
 	"PUT /:key":         pb.Role_NO_ROLE,
 	"PATCH /:key":       pb.Role_NO_ROLE,
 	"DELETE /:key":      pb.Role_NO_ROLE,
+	"GET /:key/unlock":  pb.Role_NO_ROLE,
+	"POST /:key/unlock": pb.Role_NO_ROLE,
 	"GET /:key/qr-code": pb.Role_NO_ROLE,
 	"GET /:key/qr":      pb.Role_NO_ROLE,
 

@@ -20,6 +20,8 @@ const maxUnread = 128 << 20
 type batch struct {
 	faults   []error // per line: why it was not sent to the node, or nil
 	requests []cluster.CreateRequest
+
+	passwords []passwordLine
 }
 
 // createBatch is POST /v1/links/batch.
@@ -36,6 +38,9 @@ func (s *Server) createBatch(ctx context.Context, c echo.Context) error {
 	defer release()
 	b, err := s.readBatch(c)
 	if err != nil {
+		return err
+	}
+	if err := s.hashPasswords(ctx, c, b); err != nil {
 		return err
 	}
 	var outcomes []cluster.Outcome
@@ -85,6 +90,9 @@ func (s *Server) readBatch(c echo.Context) (*batch, error) {
 		}
 		if l.err == nil && own != "" {
 			l.err = checkIdempotencyKey(own)
+		}
+		if l.err == nil {
+			l.err = b.notePassword(request.Create.Link, l.data)
 		}
 		b.faults = append(b.faults, l.err)
 		if l.err == nil {

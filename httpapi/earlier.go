@@ -76,5 +76,6 @@ func isRequested(link *pb.Link, create *pb.CreateLink) bool {
 	want := create.Link
 	return link.Url == want.Url && link.Title == want.Title && slices.Equal(link.Tags, want.Tags) &&
 		redirectStatus(link) == redirectStatus(want) && link.ForwardQuery == want.ForwardQuery &&
+		fsm.SameRules(link, want) && link.PasswordHash == want.PasswordHash &&
 		create.Ttl == 0 && link.ExpiresAt == want.ExpiresAt && link.NotBefore == want.NotBefore && link.MaxVisits == want.MaxVisits
 }

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"encoding/json"
 	"net/http"
 	"strconv"
 	"unicode/utf8"
@@ -18,11 +19,14 @@ type linkFields struct {
 	forward                   *bool
 	expiresAt, ttl, notBefore *string
 	maxVisits                 *int
+	password, hash            *string
+	rawRules                  *[]json.RawMessage
 	// Only for new links.
 	alias, key, keyspace, receipt, domain *string
 	find                                  *bool
 
 	limits
+	rules []*pb.Rule // parsed
 }
 
 // limits are the parsed limits; nil if absent.
@@ -44,6 +48,9 @@ func (f *linkFields) appendCommon(to []field) []field {
 		field{"ttl", &f.ttl, wantDuration},
 		field{"not_before", &f.notBefore, wantTime},
 		field{"max_visits", &f.maxVisits, "a whole number"},
+		field{"rules", &f.rawRules, wantRules},
+		field{"password", &f.password, wantString},
+		field{"password_hash", &f.hash, wantString},
 		field{"forward_query", &f.forward, wantBool})
 }
 
@@ -70,6 +77,13 @@ func (f *linkFields) check(own ownOrigins, r *http.Request) error {
 		}
 		f.tags = &tags
 	}
+	if err := f.checkPassword(); err != nil {
+		return err
+	}
+	var err error
+	if f.rules, err = readRules(value(f.rawRules), decodeRule, own, r); err != nil {
+		return err
+	}
 	return f.checkLimits()
 }
 
@@ -90,7 +104,7 @@ func (f *linkFields) checkPlace() error {
 // decodeCreate decodes and checks a new link. more are additional fields.
 func (s *Server) decodeCreate(body []byte, r *http.Request, more ...field) (*pb.CreateLink, error) {
 	var f linkFields
-	var room [16]field
+	var room [20]field
 	fields := append(append(f.appendCommon(room[:0]),
 		field{"alias", &f.alias, wantString},
 		field{"key", &f.key, wantString},
@@ -135,7 +149,7 @@ func (f *linkFields) create() (*pb.CreateLink, error) {
 		Link: &pb.Link{
 			Url: *f.url, Title: value(f.title), Tags: value(f.tags), Redirect: uint32(value(f.redirect)),
 			ExpiresAt: value(f.expires), NotBefore: value(f.starts), MaxVisits: value(f.visits),
-			ForwardQuery: value(f.forward),
+			ForwardQuery: value(f.forward), Rules: f.rules, PasswordHash: value(f.hash),
 		},
 	}, nil
 }
@@ -154,7 +168,7 @@ func (s *Server) decodeUpdate(body []byte, r *http.Request) (*pb.UpdateLink, err
 	}
 	update := f.update()
 	if update == nil {
-		return nil, invalidf("nothing to change: give at least one of url, title, tags, redirect, expires_at, ttl, not_before, max_visits and forward_query")
+		return nil, invalidf("nothing to change: give at least one of url, title, tags, redirect, expires_at, ttl, not_before, max_visits, forward_query, rules and password")
 	}
 	update.IfVersion = version
 	return update, nil
@@ -162,10 +176,10 @@ func (s *Server) decodeUpdate(body []byte, r *http.Request) (*pb.UpdateLink, err
 
 // update returns the checked changes, or nil if there are none.
 func (f *linkFields) update() *pb.UpdateLink {
-	if f.url == nil && f.title == nil && f.redirect == nil && f.tags == nil && f.forward == nil && f.limits == (limits{}) {
+	if f.url == nil && f.title == nil && f.redirect == nil && f.tags == nil && f.forward == nil && f.rawRules == nil && f.hash == nil && f.limits == (limits{}) {
 		return nil
 	}
-	update := &pb.UpdateLink{Url: f.url, Title: f.title,
+	update := &pb.UpdateLink{Url: f.url, Title: f.title, SetRules: f.rawRules != nil, Rules: f.rules, PasswordHash: f.hash,
 		ExpiresAt: f.expires, Ttl: f.lives, NotBefore: f.starts, MaxVisits: f.visits, ForwardQuery: f.forward}
 	if f.redirect != nil {
 		redirect := uint32(*f.redirect)
@@ -205,6 +219,10 @@ type linkJSON struct {
 	Visits    *uint64  `json:"visits,omitempty"` // only with max_visits
 	Version   uint64   `json:"version,omitempty"`
 
+	Rules        []ruleJSON `json:"rules,omitempty"`
+	HasPassword  bool       `json:"has_password,omitempty"`
+	PasswordHash string     `json:"password_hash,omitempty"` // only in lists, on request
+
 	TotalVisits *uint64 `json:"total_visits,omitempty"` // only in lists, on request
 }
 
@@ -226,6 +244,7 @@ func (s *Server) newLinkJSON(r *http.Request, key string, link *pb.Link) linkJSO
 		j.NotBefore = timestamp(link.GetNotBefore())
 	}
 	j.Owner, j.Forward = link.GetOwner(), link.GetForwardQuery()
+	j.Rules, j.HasPassword = newRulesJSON(link.GetRules()), link.GetPasswordHash() != ""
 	if j.MaxVisits = link.GetMaxVisits(); j.MaxVisits != 0 {
 		j.Visits = &link.Visits
 	}
@@ -236,7 +255,8 @@ func (s *Server) newLinkJSON(r *http.Request, key string, link *pb.Link) linkJSO
 // batch returns thousands.
 func (s *Server) appendLink(buf *bytes.Buffer, r *http.Request, key string, link *pb.Link) error {
 	short := s.shortURL(r, key)
-	if !isPlain(short) || !fsm.InDomain(key, fsm.DefaultDomain) || link.GetTitle() != "" || len(link.GetTags()) > 0 || link.GetUpdatedAt() != 0 || isLimited(link) || link.GetOwner() != "" || link.GetForwardQuery() || !isPlain(link.GetUrl()) {
+	if !isPlain(short) || !fsm.InDomain(key, fsm.DefaultDomain) || link.GetTitle() != "" || len(link.GetTags()) > 0 || link.GetUpdatedAt() != 0 || isLimited(link) || link.GetOwner() != "" || link.GetForwardQuery() || !isPlain(link.GetUrl()) ||
+		len(link.GetRules()) > 0 || link.GetPasswordHash() != "" {
 		return encodeTo(buf, s.newLinkJSON(r, key, link))
 	}
 	dst := buf.AvailableBuffer()

@@ -82,7 +82,7 @@ func isLimited(link *pb.Link) bool {
 }
 
 // usable returns the link if it currently redirects. If its visits are limited and isVisit is true, the log
-// counts this one. HEAD requests, previews and uninvited bots do not count.
+// counts this one. HEAD requests, previews, uninvited bots and visitors who still need a password do not count.
 func (s *Server) usable(ctx context.Context, key string, link *pb.Link, isVisit bool, r *http.Request) (*pb.Link, error) {
 	if fsm.Unusable(link, s.service.Now().UnixMilli()) != nil {
 		// The limit may have been changed through another node. Without a leader, the local state decides.
@@ -95,7 +95,7 @@ func (s *Server) usable(ctx context.Context, key string, link *pb.Link, isVisit 
 	if err := fsm.Unusable(link, s.service.Now().UnixMilli()); err != nil {
 		return nil, fmt.Errorf("%w: %s", err, fsm.LinkName(key))
 	}
-	if link.MaxVisits == 0 || !isVisit || s.visits.IsUninvited(r) {
+	if link.MaxVisits == 0 || !isVisit || link.PasswordHash != "" || s.visits.IsUninvited(r) {
 		return link, nil
 	}
 	outcome := s.service.VisitLink(ctx, key)

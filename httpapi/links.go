@@ -48,6 +48,9 @@ func (s *Server) create(ctx context.Context, c echo.Context, decode func(*Server
 		return cluster.Outcome{}, err
 	}
 	setOwner(create, bearerOf(c))
+	if err := s.hashPassword(ctx, c, body, &create.Link.PasswordHash, idem); err != nil {
+		return cluster.Outcome{}, err
+	}
 	outcomes := s.service.CreateLinks(ctx, []cluster.CreateRequest{{Create: create, Idempotency: idem}})
 	if len(outcomes) != 1 {
 		return cluster.Outcome{}, errOutcomes
@@ -111,6 +114,9 @@ func (s *Server) update(ctx context.Context, c echo.Context, decode func(*Server
 	}
 	if update == nil {
 		return s.service.Link(ctx, cluster.Linearizable, key)
+	}
+	if err := s.hashPassword(ctx, c, body, update.PasswordHash, idem); err != nil {
+		return "", nil, err
 	}
 	update.Key, update.As = key, actor(c)
 	outcome := s.service.UpdateLink(ctx, update, idem)

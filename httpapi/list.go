@@ -39,9 +39,13 @@ func (s *Server) listLinks(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	page := linkPage{Links: make([]linkJSON, len(list.Links)), Next: newListCursor(q.Order, list.Next)}
+	withHashes := strings.Contains(c.QueryParam("include"), "password_hashes")
 	for i, l := range list.Links {
 		if page.Links[i] = s.newLinkJSON(r, l.Key, l.Link); q.WithVisits {
 			page.Links[i].TotalVisits = &list.Visits[i]
+		}
+		if withHashes {
+			page.Links[i].PasswordHash = exportedHash(c, l.Link)
 		}
 	}
 	if q.WithTotal {
@@ -69,8 +73,9 @@ func (s *Server) readListQuery(r *http.Request) (q fsm.ListQuery, err error) {
 			q.WithTotal = true
 		case part == "visits":
 			q.WithVisits = true
+		case part == "password_hashes": // see listLinks
 		case query.Has("include"):
-			return q, invalidf("include %.40q: want total, visits or total,visits", part)
+			return q, invalidf("include %.40q: want total, visits or password_hashes, or several with commas", part)
 		}
 	}
 	q.LinkFilter, err = s.linkFilter(filterParams(query), r)

@@ -19,7 +19,7 @@ type metrics struct {
 
 	problems *prometheus.CounterVec // by a kind's code
 
-	limitedRequests, limitedMisses, limitedStreams, visitsLost prometheus.Counter
+	limitedRequests, limitedMisses, limitedStreams, limitedGuesses, visitsLost prometheus.Counter
 }
 
 func newMetrics(registry *prometheus.Registry, version string) (*metrics, error) {
@@ -49,9 +49,10 @@ func newMetrics(registry *prometheus.Registry, version string) (*metrics, error)
 		}, []string{"code"}),
 	}
 	limited := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "kgs_http_rate_limited_total", Help: "Requests refused by a limit: --rate-limit (requests), --miss-limit (misses), or open streams per client (streams).",
+		Name: "kgs_http_rate_limited_total", Help: "Requests refused by a limit: --rate-limit (requests), --miss-limit (misses), wrong passwords of a link (guesses), or open streams per client (streams).",
 	}, []string{"limit"})
 	m.limitedRequests, m.limitedMisses, m.limitedStreams = limited.WithLabelValues("requests"), limited.WithLabelValues("misses"), limited.WithLabelValues("streams")
+	m.limitedGuesses = limited.WithLabelValues("guesses")
 	m.visitsLost = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "kgs_visits_lost_total", Help: "Visits that were not counted, because too many links were visited at once or the leader did not answer.",
 	})

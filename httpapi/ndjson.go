@@ -8,7 +8,7 @@ import (
 
 const (
 	maxLines = 10_000
-	maxLine  = 64 << 10 // bytes; fits the longest link with every character escaped
+	maxLine  = 64 << 10 // bytes; fits the longest link with all but ASCII escaped
 )
 
 // line is one line of a batch. data is valid only until the next line is read.

@@ -868,15 +868,29 @@ paths:
     get:
       tags: [shlink]
       operationId: shlinkRules
-      summary: List redirect rules (always empty)
+      summary: List redirect rules
       parameters: [Key, Consistency]
       x-codes: [link_not_found, link_expired]
       responses:
-        '200':
-          description: The long URL and an empty list of rules.
+        '200': &shlinkRules
+          description: The long URL and the rules.
           content:
             application/json: {schema: RedirectRules, example: {defaultLongUrl: "https://go.dev/doc/", redirectRules: []}}
-    post: {tags: [shlink], operationId: shlinkSetRules, summary: Not supported. A link has one target, parameters: [Key], x-codes: [not_supported], responses: {}}
+    post:
+      tags: [shlink]
+      operationId: shlinkSetRules
+      summary: Replace the redirect rules
+      description: Conditions for IP addresses, cities and browsers are refused. Only those for query parameters can occur twice in a rule.
+      parameters: [Key, Idempotency-Key]
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      x-codes: [invalid_url, link_not_found, not_owner, idempotency_mismatch, too_many_records]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: NewRedirectRules
+            example: {redirectRules: [{longUrl: "https://go.dev/dl/", conditions: [{type: device, matchKey: null, matchValue: desktop}]}]}
+      responses: {'200': *shlinkRules}
   /rest/v3/short-urls/{key}/visits:
     get: {tags: [shlink], operationId: shlinkVisits, summary: Not supported. kgs stores no individual visits, parameters: [Key], x-codes: [not_supported], responses: {}}
     delete: {tags: [shlink], operationId: shlinkDeleteVisits, summary: Not supported. kgs stores no individual visits, parameters: [Key], x-codes: [not_supported], responses: {}}
@@ -1067,9 +1081,11 @@ paths:
 
         Each visit of a link with `max_visits` is a log entry. Link previews, crawlers and other bots that follow links on their own use
         up none: they get the preview. A browser that prefetches gets `prefetch_refused`.
+
+        The first of the link's `rules` that applies decides the target. A link with a password returns `password_required`, as a form for browsers.
       parameters: [Key]
       x-headers: [X-Kgs-Age]
-      x-codes: [internal, link_not_found, link_not_yet, link_expired, link_used_up, prefetch_refused, too_many_requests, no_leader, busy, disk_full,
+      x-codes: [internal, link_not_found, link_not_yet, link_expired, link_used_up, prefetch_refused, password_required, too_many_requests, no_leader, busy, disk_full,
         stopped, timeout, canceled, outcome_unknown]
       responses:
         '200':
@@ -1078,8 +1094,8 @@ paths:
           content:
             text/html: {schema: {type: string}}
         '301': &redirect
-          description: The redirect to the link's target, with the link's status. 301 and 308 can be cached for an hour, unless the link has a limit.
-          headers: [Location, Cache-Control]
+          description: The redirect to the link's target, with the link's status. 301 and 308 can be cached for an hour, unless the link has a limit, or a rule with a date or country.
+          headers: [Location, Cache-Control, Vary]
         '302': *redirect
         '307': *redirect
         '308': *redirect
@@ -1092,7 +1108,7 @@ paths:
         without one, the response has no `Location`. Nodes with `--auth off` ignore tokens and always show the target.
       parameters: [Key]
       x-headers: [X-Kgs-Age, X-Kgs-Target]
-      x-codes: [internal, link_not_found, link_not_yet, link_expired, link_used_up, too_many_requests, no_leader, busy, disk_full, stopped,
+      x-codes: [internal, password_required, link_not_found, link_not_yet, link_expired, link_used_up, too_many_requests, no_leader, busy, disk_full, stopped,
         timeout, canceled, outcome_unknown]
       responses: {'301': *redirect, '302': *redirect, '307': *redirect, '308': *redirect}
     post:
@@ -1104,7 +1120,7 @@ paths:
         `method_not_allowed`.
       parameters: [Key]
       x-headers: [X-Kgs-Age]
-      x-codes: &keptCodes [internal, link_not_found, link_not_yet, link_expired, link_used_up, method_not_allowed, too_many_requests, no_leader, busy,
+      x-codes: &keptCodes [internal, password_required, link_not_found, link_not_yet, link_expired, link_used_up, method_not_allowed, too_many_requests, no_leader, busy,
         disk_full, stopped, timeout, canceled, outcome_unknown]
       requestBody: &anyBody {description: A body of any type. The client sends it to the link's target., content: {application/octet-stream: {schema: {type: string, format: binary}}}}
       responses: &keeps {'307': *redirect, '308': *redirect}
@@ -1119,7 +1135,7 @@ paths:
       description: Returns a page that shows the link's target and title, unless the link has `max_visits`. It does not count as a visit.
       parameters: [Key]
       x-headers: [X-Kgs-Age]
-      x-codes: [internal, not_acceptable, link_not_found, link_not_yet, link_expired, link_used_up, too_many_requests, no_leader, busy, stopped,
+      x-codes: [internal, not_acceptable, link_not_found, password_required, link_not_yet, link_expired, link_used_up, too_many_requests, no_leader, busy, stopped,
         timeout, canceled]
       responses:
         '200':
@@ -1127,6 +1143,39 @@ paths:
           headers: [Cache-Control, Content-Security-Policy, X-Content-Type-Options, Referrer-Policy]
           content:
             text/html: {schema: {type: string}}
+  /{key}/unlock:
+    post:
+      tags: [redirects]
+      operationId: unlock
+      summary: Follow a link with a password
+      description: |
+        Counts as a visit if the password is right. Rules and `forward_query` apply to this request. Each node allows 10 wrong passwords per
+        link and address, then one a minute; and 100 per link, then 30 a minute.
+      parameters: [Key]
+      x-headers: [X-Kgs-Age]
+      x-codes: [internal, password_required, wrong_password, link_not_found, link_not_yet, link_expired, link_used_up, too_many_requests, no_leader,
+        busy, disk_full, stopped, timeout, canceled, outcome_unknown, body_too_slow, body_too_large, unsupported_media_type]
+      requestBody:
+        required: true
+        content:
+          application/x-www-form-urlencoded:
+            schema:
+              type: object
+              required: [password]
+              properties:
+                password: {type: string, format: password}
+                referrer: {type: [string, 'null'], description: 'The site that the visitor came from, for the statistics.'}
+            example: {password: open sesame}
+      responses:
+        '303': {description: 'The redirect to the target, or to the short link if that has no password.', headers: [Location, Cache-Control]}
+    get:
+      tags: [redirects]
+      operationId: backToLink
+      summary: Return from the password form to the link
+      parameters: [Key]
+      x-codes: [not_found]
+      responses:
+        '303': {description: The redirect to the short link., headers: [Location, Cache-Control]}
   /{key}/qr:
     get:
       tags: [redirects]
@@ -1296,7 +1345,7 @@ components:
     CreatedSince: {name: created_since, in: query, description: Only links created at or after this time., schema: {type: string, format: date-time}}
     CreatedBefore: {name: created_before, in: query, description: Only links created before this time., schema: {type: string, format: date-time}}
     State: {name: state, in: query, description: &state 'Only links that redirect, are before their `not_before`, have expired, or have reached their `max_visits`.', schema: {type: string, enum: &states [active, scheduled, expired, used_up]}}
-    Include: {name: include, in: query, description: '`total` adds the number of matching links, `visits` the `total_visits` of each link.', schema: {type: string, pattern: '^(total|visits)(,(total|visits))*$'}}
+    Include: {name: include, in: query, description: '`total` adds the number of matching links, `visits` the `total_visits` of each link, `password_hashes` its `password_hash`.', schema: {type: string, pattern: '^(total|visits|password_hashes)(,(total|visits|password_hashes))*$'}}
     IfVersion: {name: if_version, in: query, description: &ifVersion Refuse with `link_changed` if the link has another `version`., schema: {type: integer, minimum: 0}}
     TagText: {name: q, in: query, description: 'Only tags that contain this text, ignoring case.', schema: {type: string, maxLength: 256}}
     Text: {name: q, in: query, description: 'Only links whose key, URL, title or tags contain this text, ignoring case. At most 256 bytes.', schema: {type: string, maxLength: 256}}
@@ -1468,7 +1517,23 @@ components:
         not_before: &starts {$ref: '#/components/schemas/OptionalTime', description: 'Until this time, the link returns 404 `link_not_yet`.'}
         max_visits: &maxVisits {type: integer, minimum: 0, maximum: 1000000000, description: 'After exactly this number of redirects, the link returns 410 `link_used_up`. 0 means no limit.'}
         forward_query: &forwardQuery {type: boolean, default: false, description: 'Redirects append the query of the request to that of the URL. Parameters present in both appear twice.'}
-        find_if_exists: {type: boolean, default: false, description: 'Return an existing link with the same URL, `redirect`, `forward_query` and limits and at least these tags, if there is one. Among more than 100 links that differ only in their tags, a link with additional tags can be missed. Not with `ttl`.'}
+        rules: &rules {type: array, maxItems: 32, items: Rule, description: 'The first rule that applies to a visitor replaces `url`. Together at most 6,144 bytes, and 256 languages, countries and query parameters. In a change, the list replaces all rules.'}
+        password: &password {type: string, format: password, maxLength: 128, description: 'Visitors must enter it. An empty one means none. At most 16 links of a batch can have one.'}
+        password_hash: &passwordHash {type: string, description: 'Instead of `password`: a hash from an export, or a bcrypt hash with a cost of at most 12.'}
+        find_if_exists: {type: boolean, default: false, description: 'Return an existing link with the same URL, `redirect`, `forward_query`, `rules` and limits, at least these tags and no password, if there is one. Among more than 100 links that differ only in their tags, a link with additional tags can be missed. Not with `ttl` or a password.'}
+    Rule:
+      type: object
+      description: A redirect rule. It needs at least one condition, and applies to visitors who meet all.
+      additionalProperties: false
+      required: [url]
+      properties:
+        url: *url
+        device: {type: string, description: '`android`, `ios` or `mobile`; `windows`, `macos`, `linux`, `chromeos` or `desktop`.'}
+        languages: {type: array, items: {type: string, maxLength: 35}, description: 'The first choice in `Accept-Language` is one of these. `de` includes `de-AT`.'}
+        countries: {type: array, items: {type: string, minLength: 2, maxLength: 2}, description: 'The visitor is in one of these, such as `DE`. Never true on nodes without `--geoip`.'}
+        query: {type: array, items: {type: string}, description: 'The request has all these parameters: `name=value`, or `name` for any value. They are not escaped.'}
+        from: {$ref: '#/components/schemas/OptionalTime', description: The rule applies from this time on.}
+        before: {$ref: '#/components/schemas/OptionalTime', description: The rule applies before this time.}
     LineExtras:
       type: object
       description: Additional fields for a line of a batch.
@@ -1484,7 +1549,7 @@ components:
       type: object
       additionalProperties: false
       minProperties: 1
-      properties: {url: *url, title: *title, redirect: *redirectStatus, tags: *tags, expires_at: *expires, ttl: *ttl, not_before: *starts, max_visits: *maxVisits, forward_query: *forwardQuery,
+      properties: {url: *url, title: *title, redirect: *redirectStatus, tags: *tags, expires_at: *expires, ttl: *ttl, not_before: *starts, max_visits: *maxVisits, forward_query: *forwardQuery, rules: *rules, password: *password, password_hash: *passwordHash,
         if_version: {type: integer, minimum: 0, description: *ifVersion}}
     Link:
       type: object
@@ -1504,6 +1569,9 @@ components:
         not_before: {$ref: '#/components/schemas/Time'}
         max_visits: {type: integer}
         forward_query: {type: boolean}
+        rules: {type: array, items: Rule}
+        has_password: {type: boolean}
+        password_hash: {type: string, description: 'Only in lists with `include=password_hashes`, for links that the token may change.'}
         visits: {type: integer, description: The number of visits. Only for links with `max_visits`.}
         total_visits: {type: integer, description: 'All visits, including those of bots. Only in a list with `include=visits`.'}
         version: {type: integer, description: Each edit adds 1. Absent if it is 0.}
@@ -1642,7 +1710,7 @@ components:
         title: {type: [string, 'null']}
         crawlable: {type: boolean, const: true}
         forwardQuery: {type: boolean}
-        hasRedirectRules: {type: boolean, const: false}
+        hasRedirectRules: {type: boolean}
         visitsCount: &visitsCount {type: integer, description: Only for clients of versions 1 and 2.}
     ShortUrlMeta:
       type: object
@@ -1688,7 +1756,26 @@ components:
     RedirectRules:
       type: object
       required: [defaultLongUrl, redirectRules]
-      properties: {defaultLongUrl: {type: string}, redirectRules: {type: array, maxItems: 0, items: {type: object}}}
+      properties: {defaultLongUrl: {type: string}, redirectRules: {type: array, items: RedirectRule}}
+    NewRedirectRules:
+      type: object
+      required: [redirectRules]
+      properties: {redirectRules: {type: array, maxItems: 32, items: RedirectRule}}
+    RedirectRule:
+      type: object
+      required: [longUrl, conditions]
+      properties:
+        longUrl: {type: string}
+        priority: {type: integer, description: 'The position in the list, from 1. Ignored in requests.'}
+        conditions:
+          type: array
+          items:
+            type: object
+            required: [type]
+            properties:
+              type: {type: string, enum: [device, language, geolocation-country-code, query-param, any-value-query-param, valueless-query-param, after-date, before-date]}
+              matchKey: {type: [string, 'null']}
+              matchValue: {type: [string, 'null'], description: Several languages or countries are separated by commas.}
     VisitsOverview:
       type: object
       required: [visits]

@@ -47,6 +47,9 @@ func operations(t *testing.T) (all []operation) {
 				default:
 					data, _ := json.Marshal(example)
 					o.body = string(data)
+					if o.contentType == typeForm {
+						o.body = "password=sesame"
+					}
 				}
 			}
 			all = append(all, o)
@@ -80,6 +83,7 @@ func (x exchanger) server(o operation, node *fakenode.Node, rate float64) *Serve
 	x.t.Helper()
 	if strings.Contains(o.path, "{key}") {
 		node.Stored["go-doc"] = &pb.Link{Url: "https://go.dev/", Redirect: 307}
+		node.Stored["locked"] = &pb.Link{Url: "https://go.dev/", PasswordHash: "unknown"}
 		node.Stored["once"] = &pb.Link{Url: "https://go.dev/", MaxVisits: 1}
 	}
 	node.Replace(5) // earlier changes can no longer be watched
@@ -167,6 +171,17 @@ var badInput = []struct{ operation, code, target, body, header string }{
 	{"shlinkTags", "not_supported", "/rest/v3/tags?page=2", "", ""},
 	{"redirect", "link_not_found", "/nope", "", ""},
 	{"redirect", "prefetch_refused", "/once", "", "Sec-Purpose: prefetch"},
+	{"redirect", "password_required", "/locked", "", ""},
+	{"peek", "password_required", "/locked", "", ""},
+	{"redirectPost", "password_required", "/locked", "", ""},
+	{"redirectPut", "password_required", "/locked", "", ""},
+	{"redirectPatch", "password_required", "/locked", "", ""},
+	{"redirectDelete", "password_required", "/locked", "", ""},
+	{"preview", "password_required", "/locked+", "", ""},
+	{"unlock", "password_required", "/locked/unlock", "password=", ""},
+	{"unlock", "wrong_password", "/locked/unlock", "", ""},
+	{"backToLink", "not_found", "/.a/unlock", "", ""},
+	{"shlinkSetRules", "invalid_url", "", `{"redirectRules":[{"longUrl":"/"}]}`, ""},
 	{"peek", "link_not_found", "/nope", "", ""},
 	{"redirectPost", "link_not_found", "/nope", "", ""},
 	{"redirectPost", "method_not_allowed", "/go-doc+", "", ""},

@@ -180,7 +180,7 @@ func TestOpenAPIHasEveryCode(t *testing.T) {
 // The Go types of responses have the same members as the document.
 func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 	types := map[string]any{
-		"Problem": problemJSON{}, "KeyState": keyJSON{}, "Lease": leaseJSON{}, "Link": linkJSON{}, "Replay": replayJSON{}, "LinkPage": linkPage{},
+		"Problem": problemJSON{}, "KeyState": keyJSON{}, "Lease": leaseJSON{}, "Link": linkJSON{}, "Replay": replayJSON{}, "Rule": ruleJSON{}, "LinkPage": linkPage{},
 		"Stats": statsJSON{}, "Day": client.DayVisits{}, "Name": client.NamedVisits{}, "Keyspace": client.Keyspace{}, "Keyspaces": keyspacesJSON{},
 		"Row": rowJSON{}, "RowPage": rowPage{}, "Status": statusJSON{}, "Digest": client.Digest{}, "Node": client.Node{},
 		"RestoreJob": restoreJobJSON{}, "RestoreNode": client.RestoreNode{},
@@ -241,6 +241,7 @@ func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
 	for function, schema := range map[string]string{
 		"decodeTake": "TakeKeys", "returnKeys": "ReturnKeys", "decodeCreate": "NewLink", "readBatch": "LineExtras", "appendCommon": "LinkChanges",
 		"decodeKeyspace": "NewKeyspace", "updateKeyspace": "KeyspaceChanges", "joinNode": "NewNode", "transferLeader": "Transfer", "setClock": "SetClock", "decodeToken": "NewToken",
+		"decodeRule": "Rule", "decodeRedirectRules": "NewRedirectRules",
 		"decodeNewShortURL": "NewShortUrl", "editable": "ShortUrlChanges", "decodeBulk": "BulkDelete",
 		"bulkUpdate": "BulkUpdate", "renameTag": "TagRename", "deleteTag": "TagDelete", "shlinkRenameTag": "TagNames",
 	} {

@@ -60,6 +60,7 @@ func acceptsPage(header http.Header) bool {
 type previewPage struct {
 	Key, Short          string // Key is the URL of the button, relative to the page
 	Host, Target, Title string // "" if visits are limited: a preview is no visit
+	Varies              bool   // the link has redirect rules
 	Created             time.Time
 	Expires             *time.Time
 	Visits              uint64 // remaining; 0: no limit
@@ -76,17 +77,20 @@ func (s *Server) preview(ctx context.Context, c echo.Context, key string) error 
 	if err != nil {
 		return err
 	}
+	if link.PasswordHash != "" {
+		return askPassword(r, key)
+	}
 	return s.showPreview(c, key, link)
 }
 
 func (s *Server) showPreview(c echo.Context, id string, link *pb.Link) error {
 	r := c.Request()
 	_, key := fsm.SplitID(id)
-	page := newPreviewPage(s.shortURL(r, id), key, link)
+	page := newPreviewPage(s.shortURL(r, id), key, s.destination(r, link), link)
 	if path, _, _ := strings.Cut(r.RequestURI, "?"); strings.HasSuffix(path, "/") {
 		page.Key = "../" + key
 	}
-	if link.ForwardQuery && r.URL.RawQuery != "" {
+	if (link.ForwardQuery || len(link.Rules) > 0) && r.URL.RawQuery != "" {
 		page.Key = withQuery(page.Key, r.URL.RawQuery)
 	}
 	var buf bytes.Buffer
@@ -100,12 +104,12 @@ func (s *Server) showPreview(c echo.Context, id string, link *pb.Link) error {
 	return respond(c, http.StatusOK, typeHTML, buf.Bytes())
 }
 
-func newPreviewPage(short, key string, link *pb.Link) previewPage {
+func newPreviewPage(short, key, to string, link *pb.Link) previewPage {
 	p := previewPage{Key: key, Short: short, Created: time.UnixMilli(link.CreatedAt).UTC()}
 	if link.MaxVisits == 0 {
-		p.Target, p.Title = legible(link.Url), escapeBidi(link.Title)
+		p.Target, p.Title, p.Varies = legible(to), escapeBidi(link.Title), len(link.Rules) > 0
 		// Shown as a browser reads it, so a look-alike of a well-known name appears as xn--.
-		if target, err := parseTarget(link.Url); err == nil {
+		if target, err := parseTarget(to); err == nil {
 			p.Host = target.host
 		}
 	}

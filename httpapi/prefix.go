@@ -27,6 +27,9 @@ func (s *Server) withoutPrefix(r *http.Request) *http.Request {
 	if !found || path != "" && path[0] != '/' || path == "" && isKey(s.prefix[1:]) || s.startsRoute(r.URL.Path) {
 		return r
 	}
+	if path == "/unlock" && isKey(s.prefix[1:]) && mediaType(r.Header) == typeForm {
+		return r // the password of the link "go" must not reach the target of the link "unlock"
+	}
 	below := withPath(r, cmp.Or(path, "/"))
 	if raw, found := strings.CutPrefix(r.URL.RawPath, (&url.URL{Path: s.prefix}).EscapedPath()); found {
 		below.URL.RawPath = raw

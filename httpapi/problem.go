@@ -45,6 +45,9 @@ var (
 	kindCrossOrigin  = newKind(http.StatusForbidden, "cross_origin", "Cross-origin request refused")
 	kindPrefetch     = newKind(http.StatusForbidden, "prefetch_refused", "Links with limited visits cannot be prefetched")
 
+	kindPasswordRequired = newKind(http.StatusForbidden, "password_required", "The link needs a password")
+	kindWrongPassword    = newKind(http.StatusForbidden, "wrong_password", "Wrong password")
+
 	kindNotFound         = newKind(http.StatusNotFound, "not_found", "Not found")
 	kindLinkNotYet       = newKind(http.StatusNotFound, "link_not_yet", "The link is not active yet")
 	kindLinkNotFound     = newKind(http.StatusNotFound, "link_not_found", "No such link")
@@ -114,6 +117,8 @@ type problem struct {
 	link    *linkJSON
 	percent *int   // of an index that is being built
 	slug    string // the alias that is taken, for Shlink's API
+
+	form *passwordForm // replaces the page for browsers
 }
 
 func (p *problem) Error() string { return p.kind.code + ": " + p.detail }
@@ -211,6 +216,10 @@ func (s *Server) writeProblem(c echo.Context, err error) {
 			answer.ShortCode = firstOf(pathParam(c, "key"))
 		}
 		status, err = answer.Status, encodeTo(&buf, answer)
+	} else if p.form != nil && prefersPage(c.Request().Header) {
+		contentType = typeHTML
+		header["Content-Security-Policy"] = formPolicy
+		err = p.form.appendPage(&buf)
 	} else if !isAPI(path) && prefersPage(c.Request().Header) {
 		contentType = typeHTML
 		header["Content-Security-Policy"] = pagePolicy

@@ -50,6 +50,9 @@ func (s *Server) redirect(ctx context.Context, c echo.Context) error {
 		}
 		return err
 	}
+	if link.PasswordHash != "" {
+		return askPassword(r, key)
+	}
 	if isVisit {
 		s.visits.Count(key, r.Header, s.service.Now())
 	}
@@ -59,19 +62,13 @@ func (s *Server) redirect(ctx context.Context, c echo.Context) error {
 	status := redirectStatus(link)
 	header := c.Response().Header()
 	if isVisit || link.MaxVisits == 0 || s.mayRead(ctx, c, key) {
-		target := link.Url
-		if link.ForwardQuery && r.URL.RawQuery != "" {
-			target = withQuery(target, r.URL.RawQuery)
-		}
-		header["Location"] = []string{location(target)}
-		if !isVisit && !isURI(link.Url) { // for client.Resolve
-			header["X-Kgs-Target"] = []string{url.PathEscape(link.Url)}
+		target := s.destination(r, link)
+		header["Location"] = []string{location(passQuery(r, link, target))}
+		if !isVisit && !isURI(target) { // for client.Resolve
+			header["X-Kgs-Target"] = []string{url.PathEscape(target)}
 		}
 	}
-	header["Cache-Control"] = noStore
-	if !isLimited(link) && (status == http.StatusMovedPermanently || status == http.StatusPermanentRedirect) {
-		header["Cache-Control"] = cachedHour
-	}
+	setCaching(header, link, status)
 	c.Response().WriteHeader(status)
 	if isMutation(r) {
 		s.discardBody(c)
@@ -91,9 +88,12 @@ func (s *Server) notYetVisited(c echo.Context, key string, link *pb.Link) error 
 // keepsMethod refuses a link with a 301 or 302 redirect, because clients may follow these with a GET and drop
 // the body.
 func (s *Server) keepsMethod(ctx context.Context, c echo.Context, key string) error {
-	_, link, err := s.follow(ctx, c, key, false)
+	key, link, err := s.follow(ctx, c, key, false)
 	if err != nil {
 		return err
+	}
+	if link.PasswordHash != "" {
+		return askPassword(c.Request(), key)
 	}
 	if status := redirectStatus(link); status != http.StatusTemporaryRedirect && status != http.StatusPermanentRedirect {
 		return errOnlyRead(c)
@@ -104,6 +104,14 @@ func (s *Server) keepsMethod(ctx context.Context, c echo.Context, key string) er
 func errOnlyRead(c echo.Context) error {
 	c.Response().Header()[echo.HeaderAllow] = []string{"GET, HEAD"}
 	return refusef(kindMethodNotAllowed, "want GET or HEAD; only links with redirect 307 or 308 accept other methods")
+}
+
+// passQuery adds the query of the request to a target of the link, if the link forwards queries.
+func passQuery(r *http.Request, link *pb.Link, target string) string {
+	if link.ForwardQuery && r.URL.RawQuery != "" {
+		return withQuery(target, r.URL.RawQuery)
+	}
+	return target
 }
 
 // withQuery adds the query of a request to that of the target, before its fragment. Parameters present in

@@ -114,6 +114,8 @@ func (s *Server) keyRoutes() []route {
 		{http.MethodPut, "/:key", public, s.redirect},
 		{http.MethodPatch, "/:key", public, s.redirect},
 		{http.MethodDelete, "/:key", public, s.redirect},
+		{http.MethodGet, "/:key/unlock", public, s.backToLink},
+		{http.MethodPost, "/:key/unlock", public, s.unlock},
 		{http.MethodGet, "/:key/qr", public, s.qrCode},
 		{http.MethodGet, "/:key/qr-code", public, s.shlinkQRCode},
 	}

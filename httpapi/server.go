@@ -39,6 +39,8 @@ type Server struct {
 	auth           bool
 	requestLimits  *limiters // nil: none
 	missLimits     *limiters // nil: none
+	guesses        guesses
+	hashing        *hashing
 	trusted        []netip.Prefix
 	tracer         trace.Tracer // nil: none
 	baseURL        string
@@ -101,6 +103,7 @@ func New(c Config) (*Server, error) {
 	}
 	s.domains = domainsOf(c.Service)
 	s.own.domains = s.domains.DomainSet
+	s.guesses, s.hashing = newGuesses(), newHashing()
 	metrics.maxConnections.Set(float64(c.MaxConns))
 	s.pages = http.NewCrossOriginProtection()
 	if base, err := url.Parse(location(c.BaseURL)); err == nil && base.Host != "" {

@@ -31,7 +31,6 @@ func isShlink(path string) bool { return strings.HasPrefix(path, "/rest/") }
 func (s *Server) shlinkRoutes() []route {
 	const (
 		visits = "kgs counts visits and does not store them individually; GET /v1/links/{key}/stats returns the counts by day, referrer, browser and system"
-		rules  = "a kgs link has one target and no redirect rules"
 	)
 	table := []route{
 		{http.MethodGet, "/short-urls", read, s.listShortURLs},
@@ -40,7 +39,7 @@ func (s *Server) shlinkRoutes() []route {
 		{http.MethodPatch, "/short-urls/:key", write, s.updateShortURL},
 		{http.MethodDelete, "/short-urls/:key", write, s.deleteLink},
 		{http.MethodGet, "/short-urls/:key/redirect-rules", read, s.redirectRules},
-		{http.MethodPost, "/short-urls/:key/redirect-rules", write, unsupported(rules)},
+		{http.MethodPost, "/short-urls/:key/redirect-rules", write, s.setRedirectRules},
 		{http.MethodGet, "/short-urls/:key/visits", read, unsupported(visits)},
 		{http.MethodDelete, "/short-urls/:key/visits", write, unsupported(visits)},
 
@@ -227,21 +226,6 @@ func (s *Server) dropUnchangedTimes(ctx context.Context, key string, u *pb.Updat
 	return err
 }
 
-// redirectRulesJSON contains the target of a link and an empty list of rules.
-type redirectRulesJSON struct {
-	DefaultLongURL string     `json:"defaultLongUrl"`
-	RedirectRules  []struct{} `json:"redirectRules"`
-}
-
-// redirectRules is GET /rest/v3/short-urls/{key}/redirect-rules.
-func (s *Server) redirectRules(ctx context.Context, c echo.Context) error {
-	_, link, err := s.find(ctx, c)
-	if err != nil {
-		return err
-	}
-	return respondJSON(c, http.StatusOK, redirectRulesJSON{link.GetUrl(), []struct{}{}})
-}
-
 func (s *Server) respondShortURL(ctx context.Context, c echo.Context, key string, link *pb.Link) error {
 	visits, err := s.visitsHere(ctx, key)
 	if err != nil {
@@ -301,6 +285,7 @@ func (s *Server) newShortURLJSON(r *http.Request, key string, link *pb.Link, vis
 		Tags: append([]string{}, link.GetTags()...), Crawlable: true, ForwardQuery: link.GetForwardQuery(), Title: orNull(link.GetTitle()),
 		Meta: shortURLMetaJSON{timeOrNull(link.GetNotBefore()), timeOrNull(link.GetExpiresAt()), orNull(link.GetMaxVisits())},
 	}
+	j.HasRedirectRules = len(link.GetRules()) > 0
 	j.VisitsSummary.add(visits)
 	j.VisitsCount = j.VisitsSummary.forEarlier(r)
 	return j

@@ -1831,6 +1831,11 @@ type UpdateLink struct {
 	// owner; "" may change any link.
 	As           string `protobuf:"bytes,11,opt,name=as,proto3" json:"as,omitempty"`
 	ForwardQuery *bool  `protobuf:"varint,12,opt,name=forward_query,json=forwardQuery,proto3,oneof" json:"forward_query,omitempty"`
+	// If set, rules replaces all redirect rules.
+	SetRules bool    `protobuf:"varint,90,opt,name=set_rules,json=setRules,proto3" json:"set_rules,omitempty"`
+	Rules    []*Rule `protobuf:"bytes,91,rep,name=rules,proto3" json:"rules,omitempty"`
+	// As in Link; "" removes the password.
+	PasswordHash *string `protobuf:"bytes,92,opt,name=password_hash,json=passwordHash,proto3,oneof" json:"password_hash,omitempty"`
 	// The command is refused if the link has another version.
 	IfVersion     *uint64 `protobuf:"varint,70,opt,name=if_version,json=ifVersion,proto3,oneof" json:"if_version,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1951,6 +1956,27 @@ func (x *UpdateLink) GetForwardQuery() bool {
 	return false
 }
 
+func (x *UpdateLink) GetSetRules() bool {
+	if x != nil {
+		return x.SetRules
+	}
+	return false
+}
+
+func (x *UpdateLink) GetRules() []*Rule {
+	if x != nil {
+		return x.Rules
+	}
+	return nil
+}
+
+func (x *UpdateLink) GetPasswordHash() string {
+	if x != nil && x.PasswordHash != nil {
+		return *x.PasswordHash
+	}
+	return ""
+}
+
 func (x *UpdateLink) GetIfVersion() uint64 {
 	if x != nil && x.IfVersion != nil {
 		return *x.IfVersion
@@ -1960,8 +1986,11 @@ func (x *UpdateLink) GetIfVersion() uint64 {
 
 // VisitLink counts a visit of a link with max_visits.
 type VisitLink struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// The hash against which the front end has verified the visitor's password. If the link has another one, the
+	// result contains the link, but the visit is not counted.
+	PasswordHash  string `protobuf:"bytes,90,opt,name=password_hash,json=passwordHash,proto3" json:"password_hash,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1999,6 +2028,13 @@ func (*VisitLink) Descriptor() ([]byte, []int) {
 func (x *VisitLink) GetKey() string {
 	if x != nil {
 		return x.Key
+	}
+	return ""
+}
+
+func (x *VisitLink) GetPasswordHash() string {
+	if x != nil {
+		return x.PasswordHash
 	}
 	return ""
 }
@@ -4069,7 +4105,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\fGeneratedKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\x12\x14\n" +
-	"\x05lease\x18\x03 \x01(\x04R\x05lease\"\xf6\x03\n" +
+	"\x05lease\x18\x03 \x01(\x04R\x05lease\"\xf7\x04\n" +
 	"\n" +
 	"UpdateLink\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x15\n" +
@@ -4087,9 +4123,12 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"max_visits\x18\n" +
 	" \x01(\x04H\x06R\tmaxVisits\x88\x01\x01\x12\x0e\n" +
 	"\x02as\x18\v \x01(\tR\x02as\x12(\n" +
-	"\rforward_query\x18\f \x01(\bH\aR\fforwardQuery\x88\x01\x01\x12\"\n" +
+	"\rforward_query\x18\f \x01(\bH\aR\fforwardQuery\x88\x01\x01\x12\x1b\n" +
+	"\tset_rules\x18Z \x01(\bR\bsetRules\x12&\n" +
+	"\x05rules\x18[ \x03(\v2\x10.kgs.fsm.v1.RuleR\x05rules\x12(\n" +
+	"\rpassword_hash\x18\\ \x01(\tH\bR\fpasswordHash\x88\x01\x01\x12\"\n" +
 	"\n" +
-	"if_version\x18F \x01(\x04H\bR\tifVersion\x88\x01\x01B\x06\n" +
+	"if_version\x18F \x01(\x04H\tR\tifVersion\x88\x01\x01B\x06\n" +
 	"\x04_urlB\b\n" +
 	"\x06_titleB\v\n" +
 	"\t_redirectB\r\n" +
@@ -4097,10 +4136,12 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x04_ttlB\r\n" +
 	"\v_not_beforeB\r\n" +
 	"\v_max_visitsB\x10\n" +
-	"\x0e_forward_queryB\r\n" +
-	"\v_if_version\"\x1d\n" +
+	"\x0e_forward_queryB\x10\n" +
+	"\x0e_password_hashB\r\n" +
+	"\v_if_version\"B\n" +
 	"\tVisitLink\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\"\x81\x01\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12#\n" +
+	"\rpassword_hash\x18Z \x01(\tR\fpasswordHash\"\x81\x01\n" +
 	"\tAddVisits\x12,\n" +
 	"\x05links\x18\x01 \x03(\v2\x16.kgs.fsm.v1.LinkVisitsR\x05links\x12\x16\n" +
 	"\x06misses\x18\x02 \x01(\x04R\x06misses\x12.\n" +
@@ -4381,12 +4422,13 @@ var file_fsm_pb_command_proto_goTypes = []any{
 	(*Keyspace)(nil),         // 49: kgs.fsm.v1.Keyspace
 	(*Node)(nil),             // 50: kgs.fsm.v1.Node
 	(*Link)(nil),             // 51: kgs.fsm.v1.Link
-	(*Visits)(nil),           // 52: kgs.fsm.v1.Visits
-	(*BackupHeader)(nil),     // 53: kgs.fsm.v1.BackupHeader
-	(Role)(0),                // 54: kgs.fsm.v1.Role
-	(*Token)(nil),            // 55: kgs.fsm.v1.Token
-	(*Domain)(nil),           // 56: kgs.fsm.v1.Domain
-	(*Webhook)(nil),          // 57: kgs.fsm.v1.Webhook
+	(*Rule)(nil),             // 52: kgs.fsm.v1.Rule
+	(*Visits)(nil),           // 53: kgs.fsm.v1.Visits
+	(*BackupHeader)(nil),     // 54: kgs.fsm.v1.BackupHeader
+	(Role)(0),                // 55: kgs.fsm.v1.Role
+	(*Token)(nil),            // 56: kgs.fsm.v1.Token
+	(*Domain)(nil),           // 57: kgs.fsm.v1.Domain
+	(*Webhook)(nil),          // 58: kgs.fsm.v1.Webhook
 }
 var file_fsm_pb_command_proto_depIdxs = []int32{
 	3,  // 0: kgs.fsm.v1.Entry.commands:type_name -> kgs.fsm.v1.Command
@@ -4431,36 +4473,37 @@ var file_fsm_pb_command_proto_depIdxs = []int32{
 	41, // 39: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
 	15, // 40: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
 	51, // 41: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
-	20, // 42: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
-	20, // 43: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
-	52, // 44: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
-	53, // 45: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
-	31, // 46: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
-	1,  // 47: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	29, // 48: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
-	26, // 49: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
-	5,  // 50: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
-	43, // 51: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
-	1,  // 52: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	31, // 53: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
-	54, // 54: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
-	50, // 55: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
-	31, // 56: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
-	49, // 57: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	0,  // 58: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
-	51, // 59: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
-	41, // 60: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
-	43, // 61: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
-	55, // 62: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
-	56, // 63: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
-	49, // 64: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	57, // 65: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
-	44, // 66: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
-	67, // [67:67] is the sub-list for method output_type
-	67, // [67:67] is the sub-list for method input_type
-	67, // [67:67] is the sub-list for extension type_name
-	67, // [67:67] is the sub-list for extension extendee
-	0,  // [0:67] is the sub-list for field type_name
+	52, // 42: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
+	20, // 43: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
+	20, // 44: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
+	53, // 45: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
+	54, // 46: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
+	31, // 47: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
+	1,  // 48: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	29, // 49: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
+	26, // 50: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
+	5,  // 51: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
+	43, // 52: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
+	1,  // 53: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	31, // 54: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
+	55, // 55: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
+	50, // 56: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
+	31, // 57: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
+	49, // 58: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	0,  // 59: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
+	51, // 60: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
+	41, // 61: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
+	43, // 62: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
+	56, // 63: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
+	57, // 64: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
+	49, // 65: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	58, // 66: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
+	44, // 67: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
+	68, // [68:68] is the sub-list for method output_type
+	68, // [68:68] is the sub-list for method input_type
+	68, // [68:68] is the sub-list for extension type_name
+	68, // [68:68] is the sub-list for extension extendee
+	0,  // [0:68] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_command_proto_init() }

@@ -515,7 +515,11 @@ type Link struct {
 	// The redirect keeps the query of the request.
 	ForwardQuery bool `protobuf:"varint,14,opt,name=forward_query,json=forwardQuery,proto3" json:"forward_query,omitempty"`
 	// The number of edits since the cluster uses version 5 of the command set.
-	Version       uint64 `protobuf:"varint,70,opt,name=version,proto3" json:"version,omitempty"`
+	Version uint64 `protobuf:"varint,70,opt,name=version,proto3" json:"version,omitempty"`
+	// The first rule that applies to a visitor replaces url.
+	Rules []*Rule `protobuf:"bytes,90,rep,name=rules,proto3" json:"rules,omitempty"`
+	// A slow, salted hash of the password that visitors must enter; "" if there is none.
+	PasswordHash  string `protobuf:"bytes,91,opt,name=password_hash,json=passwordHash,proto3" json:"password_hash,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -655,6 +659,118 @@ func (x *Link) GetVersion() uint64 {
 	return 0
 }
 
+func (x *Link) GetRules() []*Rule {
+	if x != nil {
+		return x.Rules
+	}
+	return nil
+}
+
+func (x *Link) GetPasswordHash() string {
+	if x != nil {
+		return x.PasswordHash
+	}
+	return ""
+}
+
+// Rule is a redirect rule. It applies to visitors who meet all conditions that are set.
+type Rule struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Url   string                 `protobuf:"bytes,1,opt,name=url,proto3" json:"url,omitempty"`
+	// An operating system such as "ios", or "mobile" or "desktop".
+	Device string `protobuf:"bytes,2,opt,name=device,proto3" json:"device,omitempty"`
+	// Any of these BCP 47 tags.
+	Languages []string `protobuf:"bytes,3,rep,name=languages,proto3" json:"languages,omitempty"`
+	// Any of these ISO 3166-1 codes.
+	Countries []string `protobuf:"bytes,4,rep,name=countries,proto3" json:"countries,omitempty"`
+	// All of these parameters: "name=value", or "name" for any value.
+	Query []string `protobuf:"bytes,5,rep,name=query,proto3" json:"query,omitempty"`
+	// Unix milliseconds; 0 means no limit.
+	From          int64 `protobuf:"varint,6,opt,name=from,proto3" json:"from,omitempty"`
+	Before        int64 `protobuf:"varint,7,opt,name=before,proto3" json:"before,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Rule) Reset() {
+	*x = Rule{}
+	mi := &file_fsm_pb_rows_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Rule) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Rule) ProtoMessage() {}
+
+func (x *Rule) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_rows_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Rule.ProtoReflect.Descriptor instead.
+func (*Rule) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Rule) GetUrl() string {
+	if x != nil {
+		return x.Url
+	}
+	return ""
+}
+
+func (x *Rule) GetDevice() string {
+	if x != nil {
+		return x.Device
+	}
+	return ""
+}
+
+func (x *Rule) GetLanguages() []string {
+	if x != nil {
+		return x.Languages
+	}
+	return nil
+}
+
+func (x *Rule) GetCountries() []string {
+	if x != nil {
+		return x.Countries
+	}
+	return nil
+}
+
+func (x *Rule) GetQuery() []string {
+	if x != nil {
+		return x.Query
+	}
+	return nil
+}
+
+func (x *Rule) GetFrom() int64 {
+	if x != nil {
+		return x.From
+	}
+	return 0
+}
+
+func (x *Rule) GetBefore() int64 {
+	if x != nil {
+		return x.Before
+	}
+	return 0
+}
+
 // Domain is a row of domains. The default domain has the name "default", and a row only once it was changed.
 type Domain struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -673,7 +789,7 @@ type Domain struct {
 
 func (x *Domain) Reset() {
 	*x = Domain{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[3]
+	mi := &file_fsm_pb_rows_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -685,7 +801,7 @@ func (x *Domain) String() string {
 func (*Domain) ProtoMessage() {}
 
 func (x *Domain) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[3]
+	mi := &file_fsm_pb_rows_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -698,7 +814,7 @@ func (x *Domain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Domain.ProtoReflect.Descriptor instead.
 func (*Domain) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{3}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Domain) GetName() string {
@@ -757,7 +873,7 @@ type IndexBuild struct {
 
 func (x *IndexBuild) Reset() {
 	*x = IndexBuild{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[4]
+	mi := &file_fsm_pb_rows_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -769,7 +885,7 @@ func (x *IndexBuild) String() string {
 func (*IndexBuild) ProtoMessage() {}
 
 func (x *IndexBuild) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[4]
+	mi := &file_fsm_pb_rows_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -782,7 +898,7 @@ func (x *IndexBuild) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IndexBuild.ProtoReflect.Descriptor instead.
 func (*IndexBuild) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{4}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *IndexBuild) GetComplete() bool {
@@ -816,7 +932,7 @@ type Owner struct {
 
 func (x *Owner) Reset() {
 	*x = Owner{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[5]
+	mi := &file_fsm_pb_rows_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -828,7 +944,7 @@ func (x *Owner) String() string {
 func (*Owner) ProtoMessage() {}
 
 func (x *Owner) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[5]
+	mi := &file_fsm_pb_rows_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -841,7 +957,7 @@ func (x *Owner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Owner.ProtoReflect.Descriptor instead.
 func (*Owner) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{5}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Owner) GetLinks() uint64 {
@@ -879,7 +995,7 @@ type Visits struct {
 
 func (x *Visits) Reset() {
 	*x = Visits{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[6]
+	mi := &file_fsm_pb_rows_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -891,7 +1007,7 @@ func (x *Visits) String() string {
 func (*Visits) ProtoMessage() {}
 
 func (x *Visits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[6]
+	mi := &file_fsm_pb_rows_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -904,7 +1020,7 @@ func (x *Visits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Visits.ProtoReflect.Descriptor instead.
 func (*Visits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Visits) GetVisits() uint64 {
@@ -1011,7 +1127,7 @@ type Node struct {
 
 func (x *Node) Reset() {
 	*x = Node{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[7]
+	mi := &file_fsm_pb_rows_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1023,7 +1139,7 @@ func (x *Node) String() string {
 func (*Node) ProtoMessage() {}
 
 func (x *Node) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[7]
+	mi := &file_fsm_pb_rows_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1036,7 +1152,7 @@ func (x *Node) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Node.ProtoReflect.Descriptor instead.
 func (*Node) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Node) GetId() string {
@@ -1111,7 +1227,7 @@ type Token struct {
 
 func (x *Token) Reset() {
 	*x = Token{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[8]
+	mi := &file_fsm_pb_rows_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1123,7 +1239,7 @@ func (x *Token) String() string {
 func (*Token) ProtoMessage() {}
 
 func (x *Token) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[8]
+	mi := &file_fsm_pb_rows_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1136,7 +1252,7 @@ func (x *Token) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Token.ProtoReflect.Descriptor instead.
 func (*Token) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{8}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Token) GetHash() []byte {
@@ -1224,7 +1340,7 @@ type ClusterState struct {
 
 func (x *ClusterState) Reset() {
 	*x = ClusterState{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[9]
+	mi := &file_fsm_pb_rows_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1236,7 +1352,7 @@ func (x *ClusterState) String() string {
 func (*ClusterState) ProtoMessage() {}
 
 func (x *ClusterState) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[9]
+	mi := &file_fsm_pb_rows_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1249,7 +1365,7 @@ func (x *ClusterState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClusterState.ProtoReflect.Descriptor instead.
 func (*ClusterState) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{9}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ClusterState) GetClusterId() string {
@@ -1382,7 +1498,7 @@ type Recovery struct {
 
 func (x *Recovery) Reset() {
 	*x = Recovery{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[10]
+	mi := &file_fsm_pb_rows_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1394,7 +1510,7 @@ func (x *Recovery) String() string {
 func (*Recovery) ProtoMessage() {}
 
 func (x *Recovery) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[10]
+	mi := &file_fsm_pb_rows_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1407,7 +1523,7 @@ func (x *Recovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recovery.ProtoReflect.Descriptor instead.
 func (*Recovery) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{10}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Recovery) GetIndex() uint64 {
@@ -1454,7 +1570,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[11]
+	mi := &file_fsm_pb_rows_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1466,7 +1582,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[11]
+	mi := &file_fsm_pb_rows_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1479,7 +1595,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{11}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Session) GetAnswered() uint64 {
@@ -1517,7 +1633,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[12]
+	mi := &file_fsm_pb_rows_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1529,7 +1645,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[12]
+	mi := &file_fsm_pb_rows_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1542,7 +1658,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{12}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Answers) GetTerm() uint64 {
@@ -1580,7 +1696,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[13]
+	mi := &file_fsm_pb_rows_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1592,7 +1708,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[13]
+	mi := &file_fsm_pb_rows_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1605,7 +1721,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Answer) GetSeq() uint64 {
@@ -1646,7 +1762,7 @@ type IdempotencyRecord struct {
 
 func (x *IdempotencyRecord) Reset() {
 	*x = IdempotencyRecord{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[14]
+	mi := &file_fsm_pb_rows_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1658,7 +1774,7 @@ func (x *IdempotencyRecord) String() string {
 func (*IdempotencyRecord) ProtoMessage() {}
 
 func (x *IdempotencyRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[14]
+	mi := &file_fsm_pb_rows_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1671,7 +1787,7 @@ func (x *IdempotencyRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdempotencyRecord.ProtoReflect.Descriptor instead.
 func (*IdempotencyRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{14}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *IdempotencyRecord) GetFingerprint() []byte {
@@ -1722,7 +1838,7 @@ type Staged struct {
 
 func (x *Staged) Reset() {
 	*x = Staged{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[15]
+	mi := &file_fsm_pb_rows_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1734,7 +1850,7 @@ func (x *Staged) String() string {
 func (*Staged) ProtoMessage() {}
 
 func (x *Staged) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[15]
+	mi := &file_fsm_pb_rows_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1747,7 +1863,7 @@ func (x *Staged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Staged.ProtoReflect.Descriptor instead.
 func (*Staged) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{15}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Staged) GetRestore() string {
@@ -1801,7 +1917,7 @@ type BackupHeader struct {
 
 func (x *BackupHeader) Reset() {
 	*x = BackupHeader{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[16]
+	mi := &file_fsm_pb_rows_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1813,7 +1929,7 @@ func (x *BackupHeader) String() string {
 func (*BackupHeader) ProtoMessage() {}
 
 func (x *BackupHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[16]
+	mi := &file_fsm_pb_rows_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1826,7 +1942,7 @@ func (x *BackupHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHeader.ProtoReflect.Descriptor instead.
 func (*BackupHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{16}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *BackupHeader) GetClusterId() string {
@@ -1979,7 +2095,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x05index\x18\x06 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04time\x18\a \x01(\x03R\x04time\x12\x16\n" +
 	"\x06direct\x18\b \x01(\bR\x06direct\x12\x14\n" +
-	"\x05owner\x18\t \x01(\tR\x05owner\"\x9b\x03\n" +
+	"\x05owner\x18\t \x01(\tR\x05owner\"\xe8\x03\n" +
 	"\x04Link\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x1d\n" +
 	"\n" +
@@ -2002,7 +2118,17 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x06visits\x18\f \x01(\x04R\x06visits\x12\x14\n" +
 	"\x05owner\x18\r \x01(\tR\x05owner\x12#\n" +
 	"\rforward_query\x18\x0e \x01(\bR\fforwardQuery\x12\x18\n" +
-	"\aversion\x18F \x01(\x04R\aversion\"\xbe\x01\n" +
+	"\aversion\x18F \x01(\x04R\aversion\x12&\n" +
+	"\x05rules\x18Z \x03(\v2\x10.kgs.fsm.v1.RuleR\x05rules\x12#\n" +
+	"\rpassword_hash\x18[ \x01(\tR\fpasswordHash\"\xae\x01\n" +
+	"\x04Rule\x12\x10\n" +
+	"\x03url\x18\x01 \x01(\tR\x03url\x12\x16\n" +
+	"\x06device\x18\x02 \x01(\tR\x06device\x12\x1c\n" +
+	"\tlanguages\x18\x03 \x03(\tR\tlanguages\x12\x1c\n" +
+	"\tcountries\x18\x04 \x03(\tR\tcountries\x12\x14\n" +
+	"\x05query\x18\x05 \x03(\tR\x05query\x12\x12\n" +
+	"\x04from\x18\x06 \x01(\x03R\x04from\x12\x16\n" +
+	"\x06before\x18\a \x01(\x03R\x06before\"\xbe\x01\n" +
 	"\x06Domain\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
@@ -2157,46 +2283,48 @@ func file_fsm_pb_rows_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_rows_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_fsm_pb_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_fsm_pb_rows_proto_goTypes = []any{
 	(Purpose)(0),              // 0: kgs.fsm.v1.Purpose
 	(Role)(0),                 // 1: kgs.fsm.v1.Role
 	(*Keyspace)(nil),          // 2: kgs.fsm.v1.Keyspace
 	(*Used)(nil),              // 3: kgs.fsm.v1.Used
 	(*Link)(nil),              // 4: kgs.fsm.v1.Link
-	(*Domain)(nil),            // 5: kgs.fsm.v1.Domain
-	(*IndexBuild)(nil),        // 6: kgs.fsm.v1.IndexBuild
-	(*Owner)(nil),             // 7: kgs.fsm.v1.Owner
-	(*Visits)(nil),            // 8: kgs.fsm.v1.Visits
-	(*Node)(nil),              // 9: kgs.fsm.v1.Node
-	(*Token)(nil),             // 10: kgs.fsm.v1.Token
-	(*ClusterState)(nil),      // 11: kgs.fsm.v1.ClusterState
-	(*Recovery)(nil),          // 12: kgs.fsm.v1.Recovery
-	(*Session)(nil),           // 13: kgs.fsm.v1.Session
-	(*Answers)(nil),           // 14: kgs.fsm.v1.Answers
-	(*Answer)(nil),            // 15: kgs.fsm.v1.Answer
-	(*IdempotencyRecord)(nil), // 16: kgs.fsm.v1.IdempotencyRecord
-	(*Staged)(nil),            // 17: kgs.fsm.v1.Staged
-	(*BackupHeader)(nil),      // 18: kgs.fsm.v1.BackupHeader
-	nil,                       // 19: kgs.fsm.v1.Visits.ReferrersEntry
-	nil,                       // 20: kgs.fsm.v1.Visits.BrowsersEntry
-	nil,                       // 21: kgs.fsm.v1.Visits.SystemsEntry
+	(*Rule)(nil),              // 5: kgs.fsm.v1.Rule
+	(*Domain)(nil),            // 6: kgs.fsm.v1.Domain
+	(*IndexBuild)(nil),        // 7: kgs.fsm.v1.IndexBuild
+	(*Owner)(nil),             // 8: kgs.fsm.v1.Owner
+	(*Visits)(nil),            // 9: kgs.fsm.v1.Visits
+	(*Node)(nil),              // 10: kgs.fsm.v1.Node
+	(*Token)(nil),             // 11: kgs.fsm.v1.Token
+	(*ClusterState)(nil),      // 12: kgs.fsm.v1.ClusterState
+	(*Recovery)(nil),          // 13: kgs.fsm.v1.Recovery
+	(*Session)(nil),           // 14: kgs.fsm.v1.Session
+	(*Answers)(nil),           // 15: kgs.fsm.v1.Answers
+	(*Answer)(nil),            // 16: kgs.fsm.v1.Answer
+	(*IdempotencyRecord)(nil), // 17: kgs.fsm.v1.IdempotencyRecord
+	(*Staged)(nil),            // 18: kgs.fsm.v1.Staged
+	(*BackupHeader)(nil),      // 19: kgs.fsm.v1.BackupHeader
+	nil,                       // 20: kgs.fsm.v1.Visits.ReferrersEntry
+	nil,                       // 21: kgs.fsm.v1.Visits.BrowsersEntry
+	nil,                       // 22: kgs.fsm.v1.Visits.SystemsEntry
 }
 var file_fsm_pb_rows_proto_depIdxs = []int32{
 	0,  // 0: kgs.fsm.v1.Used.purpose:type_name -> kgs.fsm.v1.Purpose
-	19, // 1: kgs.fsm.v1.Visits.referrers:type_name -> kgs.fsm.v1.Visits.ReferrersEntry
-	20, // 2: kgs.fsm.v1.Visits.browsers:type_name -> kgs.fsm.v1.Visits.BrowsersEntry
-	21, // 3: kgs.fsm.v1.Visits.systems:type_name -> kgs.fsm.v1.Visits.SystemsEntry
-	1,  // 4: kgs.fsm.v1.Token.role:type_name -> kgs.fsm.v1.Role
-	12, // 5: kgs.fsm.v1.ClusterState.recoveries:type_name -> kgs.fsm.v1.Recovery
-	15, // 6: kgs.fsm.v1.Answers.answers:type_name -> kgs.fsm.v1.Answer
-	2,  // 7: kgs.fsm.v1.BackupHeader.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	12, // 8: kgs.fsm.v1.BackupHeader.recoveries:type_name -> kgs.fsm.v1.Recovery
-	9,  // [9:9] is the sub-list for method output_type
-	9,  // [9:9] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	5,  // 1: kgs.fsm.v1.Link.rules:type_name -> kgs.fsm.v1.Rule
+	20, // 2: kgs.fsm.v1.Visits.referrers:type_name -> kgs.fsm.v1.Visits.ReferrersEntry
+	21, // 3: kgs.fsm.v1.Visits.browsers:type_name -> kgs.fsm.v1.Visits.BrowsersEntry
+	22, // 4: kgs.fsm.v1.Visits.systems:type_name -> kgs.fsm.v1.Visits.SystemsEntry
+	1,  // 5: kgs.fsm.v1.Token.role:type_name -> kgs.fsm.v1.Role
+	13, // 6: kgs.fsm.v1.ClusterState.recoveries:type_name -> kgs.fsm.v1.Recovery
+	16, // 7: kgs.fsm.v1.Answers.answers:type_name -> kgs.fsm.v1.Answer
+	2,  // 8: kgs.fsm.v1.BackupHeader.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	13, // 9: kgs.fsm.v1.BackupHeader.recoveries:type_name -> kgs.fsm.v1.Recovery
+	10, // [10:10] is the sub-list for method output_type
+	10, // [10:10] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_rows_proto_init() }
@@ -2211,7 +2339,7 @@ func file_fsm_pb_rows_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_rows_proto_rawDesc), len(file_fsm_pb_rows_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   20,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -120,6 +120,7 @@ func (m *Model) findWith(op *pb.CreateLink, want *pb.Link, noOthers bool) string
 		}
 		does := has.DeletedAt == 0 && has.Url == want.Url && has.Owner == want.Owner && cmp.Or(has.Redirect, 302) == cmp.Or(want.Redirect, 302) &&
 			has.ExpiresAt == want.ExpiresAt && has.NotBefore == want.NotBefore && has.MaxVisits == want.MaxVisits && has.ForwardQuery == want.ForwardQuery
+		does = does && has.PasswordHash+want.PasswordHash == "" && proto.Equal(&pb.Link{Rules: has.Rules}, &pb.Link{Rules: want.Rules})
 		for _, tag := range want.Tags {
 			does = does && slices.Contains(has.Tags, tag)
 		}
@@ -133,7 +134,7 @@ func (m *Model) findWith(op *pb.CreateLink, want *pb.Link, noOthers bool) string
 	return ""
 }
 
-func (m *Model) visitLink(key string) *pb.Result {
+func (m *Model) visitLink(key, passwordHash string) *pb.Result {
 	key = m.LinkOf(key)
 	old, now := m.Links[key], m.State.Clock
 	switch {
@@ -147,6 +148,8 @@ func (m *Model) visitLink(key string) *pb.Result {
 		return &pb.Result{Key: key, Link: old}
 	case old.MaxVisits <= old.Visits:
 		return code(pb.Code_LINK_USED_UP)
+	case old.PasswordHash != passwordHash:
+		return &pb.Result{Key: key, Link: old}
 	}
 	link := proto.CloneOf(old)
 	link.Visits++
@@ -281,6 +284,12 @@ func (m *Model) updateLink(op *pb.UpdateLink) *pb.Result {
 	}
 	if op.MaxVisits != nil {
 		link.MaxVisits = *op.MaxVisits
+	}
+	if op.SetRules {
+		link.Rules = op.Rules
+	}
+	if op.PasswordHash != nil {
+		link.PasswordHash = *op.PasswordHash
 	}
 	if op.ForwardQuery != nil {
 		link.ForwardQuery = *op.ForwardQuery

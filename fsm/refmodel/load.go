@@ -306,6 +306,13 @@ func likeness(link *pb.Link) string {
 		uint64(link.ExpiresAt), uint64(link.NotBefore), link.MaxVisits} {
 		numbers = binary.AppendUvarint(numbers, n)
 	}
+	if link.PasswordHash != "" {
+		numbers = append(numbers, 1)
+	}
+	for _, r := range link.Rules {
+		numbers = append(numbers, strings.Join(slices.Concat([]string{r.Url, r.Device}, r.Languages, r.Countries, r.Query), "\x00")+"\x00"...)
+		numbers = binary.AppendVarint(binary.AppendVarint(numbers, r.From), r.Before)
+	}
 	hash := binary.BigEndian.AppendUint32(nil, uint32(xxhash.Sum64String(link.Owner+"\x00"+string(numbers))))
 	hash[0] |= 1 << 7
 	if len(link.Tags) == 0 {

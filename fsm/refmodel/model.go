@@ -148,7 +148,7 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 	case *pb.Command_UpdateLink:
 		r = m.updateLink(op.UpdateLink)
 	case *pb.Command_VisitLink:
-		r = m.visitLink(op.VisitLink.Key)
+		r = m.visitLink(op.VisitLink.Key, op.VisitLink.PasswordHash)
 	case *pb.Command_AddVisits:
 		r = m.addVisits(op.AddVisits)
 	case *pb.Command_DeleteLink:

@@ -11,6 +11,9 @@ import (
 // MaxBatch is the maximum number of links for CreateLinks.
 const MaxBatch = 10_000
 
+// MaxBatchPasswords is how many links of a batch can have a Password. Links with a PasswordHash do not count.
+const MaxBatchPasswords = 16
+
 // BatchResult is the result for one link of a batch. Either Link or Err is set.
 type BatchResult struct {
 	Link *Link

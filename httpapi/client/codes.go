@@ -30,6 +30,9 @@ const (
 	CodeCrossOrigin     = "cross_origin"
 	CodePrefetchRefused = "prefetch_refused"
 
+	CodePasswordRequired = "password_required"
+	CodeWrongPassword    = "wrong_password"
+
 	// Something does not exist, or no longer does.
 	CodeNotFound         = "not_found"
 	CodeLinkNotYet       = "link_not_yet"

@@ -31,8 +31,13 @@ type NewLink struct {
 	MaxVisits int       `json:"max_visits,omitempty"`
 	// ForwardQuery adds the query of each request to the target.
 	ForwardQuery bool `json:"forward_query,omitempty"`
+	// Rules send some visitors to other URLs.
+	Rules []Rule `json:"rules,omitempty"`
+	// Password must be entered by visitors. PasswordHash sets it from the hash in an export instead.
+	Password     string `json:"password,omitempty"`
+	PasswordHash string `json:"password_hash,omitempty"`
 	// FindIfExists returns an existing link instead of a new one, if there is one with the same URL,
-	// redirect, forwarding and limits and at least these tags.
+	// redirect, forwarding, rules and limits, at least these tags, and no password.
 	FindIfExists bool `json:"find_if_exists,omitempty"`
 	// IdempotencyKey is only for CreateLinks: the link is created once, even if it is sent again in a
 	// different batch.
@@ -52,6 +57,10 @@ type LinkChange struct {
 	MaxVisits *int    `json:"max_visits,omitempty"` // 0 removes the limit
 
 	ForwardQuery *bool `json:"forward_query,omitempty"`
+
+	Rules        *[]Rule `json:"rules,omitempty"`         // replaces all rules; an empty list removes them
+	Password     *string `json:"password,omitempty"`      // "" removes it
+	PasswordHash *string `json:"password_hash,omitempty"` // instead of Password
 
 	// IfVersion makes the change fail with CodeLinkChanged if the link has another Version.
 	IfVersion *uint64 `json:"if_version,omitempty"`
@@ -78,6 +87,10 @@ type Link struct {
 	Version      uint64    `json:"version,omitempty"`      // each edit adds 1
 	TotalVisits  *int      `json:"total_visits,omitempty"` // only with LinkQuery.WithVisits
 	Meta         Meta      `json:"-"`                      // of the mutation that returned the link
+
+	Rules        []Rule `json:"rules,omitempty"`
+	HasPassword  bool   `json:"has_password,omitempty"`
+	PasswordHash string `json:"password_hash,omitempty"` // only with LinkQuery.WithPasswordHashes
 }
 
 // CreateLink stores a link.
@@ -89,6 +102,9 @@ func (c *Client) CreateLink(ctx context.Context, link NewLink, opts ...Option) (
 func (c *Client) UpdateLink(ctx context.Context, key string, change LinkChange, opts ...Option) (Link, error) {
 	if change.Tags != nil && *change.Tags == nil {
 		change.Tags = &[]string{} // encoded as [] instead of null
+	}
+	if change.Rules != nil && *change.Rules == nil {
+		change.Rules = &[]Rule{}
 	}
 	return c.mutateLink(ctx, http.MethodPatch, linkPath(key), change, opts)
 }
@@ -192,6 +208,8 @@ type LinkQuery struct {
 
 	WithTotal  bool // sets LinkPage.Total
 	WithVisits bool // sets Link.TotalVisits
+	// WithPasswordHashes sets Link.PasswordHash for the links that the token may change.
+	WithPasswordHashes bool
 }
 
 func (q LinkQuery) values() url.Values {
@@ -202,6 +220,9 @@ func (q LinkQuery) values() url.Values {
 	}
 	if q.WithVisits {
 		include = append(include, "visits")
+	}
+	if q.WithPasswordHashes {
+		include = append(include, "password_hashes")
 	}
 	for name, value := range map[string]string{"tag": q.Tag, "q": q.Text, "order": q.Order, "search": q.Search,
 		"owner": q.Owner, "state": q.State, "include": strings.Join(include, ",")} {
@@ -265,6 +286,7 @@ func pageQuery(limit int, cursor string) url.Values {
 
 // Resolve returns the target of a short link without following it. It does not count as a visit.
 // If the link has a limited number of visits and the nodes require tokens, the client needs a token.
+// If it has a password, the error has CodePasswordRequired.
 func (c *Client) Resolve(ctx context.Context, key string) (location string, err error) {
 	domain, key := splitName(c.domain, key)
 	path := "/" + url.PathEscape(key)

@@ -1,0 +1,72 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Redirect rules and the hash of a password are part of a link's row. Front ends interpret them; the state machine
+// only bounds their size, so that the largest link still fits into the link cache and into a chunk of the ChangeLog.
+const (
+	// MaxRules is the number of redirect rules that a link can have.
+	MaxRules = 32
+	// MaxRuleValues limits the languages, countries and query parameters in all rules of a link.
+	MaxRuleValues = 256
+	// MaxRuleBytes limits the encoded size of all rules of a link.
+	MaxRuleBytes = 6 << 10
+
+	maxPasswordHash = 128 // bytes
+)
+
+// MeasureRules returns the numbers that MaxRuleValues and MaxRuleBytes limit.
+func MeasureRules(rules []*pb.Rule) (values, bytes int) {
+	for _, r := range rules {
+		values += len(r.GetLanguages()) + len(r.GetCountries()) + len(r.GetQuery())
+		bytes += proto.Size(r)
+	}
+	return values, bytes
+}
+
+// SameRules reports whether two links have the same rules in the same order.
+func SameRules(a, b *pb.Link) bool {
+	return slices.EqualFunc(a.Rules, b.Rules, func(a, b *pb.Rule) bool { return proto.Equal(a, b) })
+}
+
+func checkRulesAndPassword(rules []*pb.Rule, hash string) *pb.Result {
+	if values, bytes := MeasureRules(rules); len(rules) > MaxRules || values > MaxRuleValues || bytes > MaxRuleBytes {
+		return refuse(pb.Code_INVALID, "%d rules with %d values and %d bytes", len(rules), values, bytes)
+	}
+	if len(hash) > maxPasswordHash {
+		return refuse(pb.Code_INVALID, "a password hash of %d bytes", len(hash))
+	}
+	return nil
+}
+
+// usesRulesOrPassword reports whether a command has a field for redirect rules or passwords.
+func usesRulesOrPassword(cmd *pb.Command) bool {
+	switch op := cmd.Op.(type) {
+	case *pb.Command_CreateLink:
+		link := op.CreateLink.GetLink()
+		return len(link.GetRules()) > 0 || link.GetPasswordHash() != ""
+	case *pb.Command_UpdateLink:
+		return op.UpdateLink.SetRules || len(op.UpdateLink.Rules) > 0 || op.UpdateLink.PasswordHash != nil
+	case *pb.Command_VisitLink:
+		return op.VisitLink.GetPasswordHash() != ""
+	}
+	return false
+}
+
+// appendRules adds rules to the input of a fingerprint. It avoids protobuf, whose encoding is not canonical.
+func appendRules(to []byte, rules []*pb.Rule) []byte {
+	for _, r := range rules {
+		for _, text := range slices.Concat([]string{r.Url, r.Device}, r.Languages, r.Countries, r.Query) {
+			to = append(append(to, text...), 0)
+		}
+		to = binary.AppendVarint(binary.AppendVarint(to, r.From), r.Before)
+	}
+	return to
+}

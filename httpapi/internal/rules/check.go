@@ -1,0 +1,64 @@
+package rules
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"golang.org/x/text/language"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+var devices = []string{"android", "ios", "mobile", "windows", "macos", "linux", "chromeos", "desktop"}
+
+// Normalize checks the conditions of a rule, and changes them to their usual spelling.
+func Normalize(r *pb.Rule) (err error) {
+	if NeedsOf([]*pb.Rule{r}) == (Needs{}) {
+		return errors.New("want at least one condition: a device, language, country, query parameter or date")
+	}
+	if r.Device = strings.ToLower(r.Device); r.Device != "" && !slices.Contains(devices, r.Device) {
+		return fmt.Errorf("device %.40q: want one of %s", r.Device, strings.Join(devices, ", "))
+	}
+	for i := range r.Languages {
+		if r.Languages[i], err = languageTag(r.Languages[i]); err != nil {
+			return err
+		}
+	}
+	for i := range r.Countries {
+		if r.Countries[i], err = countryCode(r.Countries[i]); err != nil {
+			return err
+		}
+	}
+	for _, parameter := range r.Query {
+		name, _, _ := strings.Cut(parameter, "=")
+		if name == "" || strings.ContainsAny(name, "?&") || strings.ContainsFunc(parameter, unicode.IsControl) {
+			return fmt.Errorf("query parameter %.80q: want name or name=value, without control characters, and without ? and & in the name", parameter)
+		}
+	}
+	if r.Before != 0 && r.Before <= r.From {
+		return errors.New("it would never apply: its end must be later than its start")
+	}
+	return nil
+}
+
+const maxLanguage = 35 // bytes
+
+func languageTag(text string) (string, error) {
+	if len(text) <= maxLanguage {
+		if tag, err := language.Raw.Parse(text); err == nil && !tag.IsRoot() {
+			return tag.String(), nil
+		}
+	}
+	return "", fmt.Errorf("language %.40q: want a code such as de or pt-BR", text)
+}
+
+func countryCode(text string) (string, error) {
+	region, err := language.ParseRegion(text)
+	if region = region.Canonicalize(); err != nil || len(text) != 2 || !region.IsCountry() { // UK becomes GB
+		return "", fmt.Errorf("country %.40q: want a two-letter code such as DE or US", text)
+	}
+	return region.String(), nil
+}

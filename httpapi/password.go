@@ -1,0 +1,130 @@
+package httpapi
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/json"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/password"
+)
+
+const (
+	maxPassword = 128 // characters
+
+	// unhashed stands for the hash in a decoded request until hashPassword replaces it. So no command ever
+	// contains a password.
+	unhashed = "?"
+)
+
+// checkPassword checks the password or its hash. Its errors quote neither.
+func (f *linkFields) checkPassword() error {
+	text, hash := value(f.password), value(f.hash)
+	switch {
+	case f.password != nil && f.hash != nil:
+		return invalidf("give either password or password_hash, not both")
+	case hash != "" && !password.IsHash(hash):
+		return invalidf("password_hash: want %s", password.Formats)
+	case utf8.RuneCountInString(text) > maxPassword:
+		return invalidf("password: at most %d characters", maxPassword)
+	case strings.ContainsFunc(text, unicode.IsControl):
+		return invalidf("password: no control characters")
+	case value(f.find) && (text != "" || hash != ""):
+		return invalidf("find_if_exists cannot be combined with a password: use an Idempotency-Key to create the link only once")
+	case text != "":
+		f.hash = new(unhashed)
+	case f.password != nil:
+		f.hash = new("")
+	}
+	return nil
+}
+
+// hashPassword replaces a hash that is unhashed with that of the password in body, a valid JSON object.
+//
+// It also replaces the fingerprint in idem, because a fast hash of the body would let anyone with the log try
+// passwords quickly. The new one covers the rest of the body and the slow hash. A retry must arrive at the same hash on
+// any node, so the salt is then derived from the idempotency key and the rest of the request.
+func (s *Server) hashPassword(ctx context.Context, c echo.Context, body []byte, hash *string, idem *cluster.Idempotency) error {
+	if value(hash) != unhashed {
+		return nil
+	}
+	text, rest, err := cutPassword(body)
+	if err != nil {
+		return err
+	}
+	r := c.Request()
+	var salt password.Salt
+	if idem == nil {
+		rand.Read(salt[:])
+	} else {
+		sum := sha256.Sum256(append(fingerprint(r, rest), idem.Key...))
+		copy(salt[:], sum[:])
+	}
+	if err := s.hashing.run(ctx, s.clientKey(r, guarded(c)), func() { *hash = password.Hash(text, salt) }); err != nil {
+		return err
+	}
+	if idem != nil {
+		idem.Fingerprint = fingerprint(r, append(rest, *hash...))
+	}
+	return nil
+}
+
+// cutPassword splits a JSON object into its password and an object with the other members.
+func cutPassword(body []byte) (text string, rest []byte, err error) {
+	var members map[string]json.RawMessage
+	if err := json.Unmarshal(body, &members); err != nil {
+		return "", nil, err
+	}
+	if err := json.Unmarshal(members["password"], &text); err != nil {
+		return "", nil, err
+	}
+	delete(members, "password")
+	rest, err = json.Marshal(members)
+	return text, rest, err
+}
+
+// passwordLine is a line of a batch whose password is hashed once the whole body has been read.
+type passwordLine struct {
+	request int // index in batch.requests
+	data    []byte
+}
+
+// notePassword remembers the line of the batch's next request if it has a password.
+func (b *batch) notePassword(link *pb.Link, line []byte) error {
+	if link.PasswordHash != unhashed {
+		return nil
+	}
+	if len(b.passwords) == client.MaxBatchPasswords {
+		return invalidf("password: at most %d in a batch; send this link in another one", client.MaxBatchPasswords)
+	}
+	b.passwords = append(b.passwords, passwordLine{len(b.requests), bytes.Clone(line)})
+	return nil
+}
+
+func (s *Server) hashPasswords(ctx context.Context, c echo.Context, b *batch) error {
+	for _, line := range b.passwords {
+		request := b.requests[line.request]
+		if err := s.hashPassword(ctx, c, line.data, &request.Create.Link.PasswordHash, request.Idempotency); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// exportedHash returns the hash of a link's password if the client may change the link, and "" otherwise. People
+// reuse passwords, so a hash is worth more than the link that it protects.
+func exportedHash(c echo.Context, link *pb.Link) string {
+	if b := bearerOf(c); !guarded(c) || b.Role == admin || b.Role == write && (link.Owner == "" || link.Owner == b.Owner) {
+		return link.PasswordHash
+	}
+	return ""
+}
