@@ -136,11 +136,6 @@ func (n *Node) VisitLink(ctx context.Context, key string) Outcome {
 	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_VisitLink{VisitLink: &pb.VisitLink{Key: key}}})
 }
 
-// AddVisits counts visits. If the outcome is unknown, they may have been counted or not.
-func (n *Node) AddVisits(ctx context.Context, v *pb.AddVisits) error {
-	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_AddVisits{AddVisits: v}}).Err
-}
-
 // DeleteLink deletes a link. Its key is never issued again. If as is not empty, the link must belong to that
 // owner, or to nobody.
 func (n *Node) DeleteLink(ctx context.Context, as, key string, idem *Idempotency) Outcome {

@@ -51,7 +51,7 @@ func (c *backupCheck) row(t store.Table, key, value []byte) error {
 	case store.LinkExpiry:
 		c.expire -= rowSum(key)
 	case store.LinkVisits:
-		err = checkVisits(value)
+		err = checkVisits(value, c.header.Version)
 	case store.LinkTags, store.LinkURLs:
 	default:
 		err = fmt.Errorf("no table of a backup")
@@ -160,13 +160,18 @@ func rowSum(key []byte) uint64 {
 	return binary.BigEndian.Uint64(sum[:])
 }
 
-func checkVisits(value []byte) error {
+func checkVisits(value []byte, version uint32) error {
 	row := &pb.Visits{}
 	if err := proto.Unmarshal(value, row); err != nil {
 		return err
 	}
 	if len(row.Days) != len(row.Counts) || !slices.IsSorted(row.Days) {
 		return fmt.Errorf("%d days with %d counts, or in disorder", len(row.Days), len(row.Counts))
+	}
+	for _, h := range histogramsOf(row) {
+		if version >= 6 && !h.valid() {
+			return fmt.Errorf("%d hours or countries with %d counts, or in disorder", len(*h.keys), len(*h.counts))
+		}
 	}
 	return nil
 }

@@ -143,7 +143,12 @@
 //	rules.go           limits of redirect rules and password hashes
 //	urlindex.go        the URL index, find_if_exists
 //	listindex.go       BuildIndex: the indexes for lists, and the counts of tags
-//	visits.go          AddVisits
+//	visits.go          AddVisits, DeleteVisits
+//	visitrow.go        adds to the visits of a link without decoding all of them
+//	visitnames.go      keeps the frequent referrers, browsers and systems
+//	tally.go           visits by day, hour and country
+//	visitsums.go       their sums by tag and domain
+//	misses.go          visits to unknown keys
 //	linkid.go          the IDs of links, which include their domains
 //	domains.go         PutDomain, DeleteDomain
 //	domains_keys.go    how domains share the key tables
@@ -179,6 +184,7 @@
 //	listfilter.go      their filters
 //	listtotal.go       their totals
 //	tags.go            lists of tags
+//	visitreads.go      sums of visits
 //	changes.go         the latest changes of links, for watchers
 //	waiters.go         waits until an entry has been applied
 //	linkcache.go       cache of recently read links

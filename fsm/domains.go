@@ -127,6 +127,7 @@ func (m *Machine) deleteDomain(op *pb.DeleteDomain) *pb.Result {
 		return refuse(pb.Code_DOMAIN_IN_USE, "%s has tokens (%d), such as %s; revoke them first", op.Name, len(tokens), slices.Min(tokens))
 	}
 	m.batch.Delete(store.Domains, []byte(op.Name))
+	m.batch.Delete(store.LinkVisits, missKey(op.Name))
 	delete(m.domains.rows, op.Name)
 	delete(m.domains.dirty, op.Name)
 	m.unpublished = true

@@ -45,7 +45,7 @@ func (o Order) position(key string, link *pb.Link, visits uint64) string {
 
 func rank(n uint64) string { return string(binary.BigEndian.AppendUint64(nil, ^n)) }
 
-// listIndex identifies an index: a scope plus an Order, or tagCounts. The values are stored.
+// listIndex identifies an index: a scope plus an Order, tagCounts or visitSums. The values are stored.
 type listIndex uint32
 
 const (
@@ -53,6 +53,7 @@ const (
 	ofOwner   listIndex = 0x10 // a list per owner
 	ofTag     listIndex = 0x20 // a list per tag
 	tagCounts listIndex = 0x30 // the number of links per tag
+	visitSums listIndex = 0xa0 // the table visit_sums
 
 	perDomain listIndex = 0x40 // flag: each domain has its own lists or counts
 )
@@ -62,7 +63,15 @@ func (x listIndex) order() Order     { return Order(x & 0xf) }
 
 // exists is false for all links and for tags by key: the tables links and link_tags are these lists.
 func (x listIndex) exists() bool {
-	return x&^perDomain == tagCounts || x == ofOwner || x.scope() < tagCounts && x.order() > ByKey && x.order() <= ByVisits
+	return x&^perDomain == tagCounts || x == visitSums || x == ofOwner || x.scope() < tagCounts && x.order() > ByKey && x.order() <= ByVisits
+}
+
+// since returns the first version of the command set that has the index.
+func (x listIndex) since() uint32 {
+	if x&perDomain != 0 || x == visitSums {
+		return 6
+	}
+	return 5
 }
 
 func (x listIndex) buildKey() []byte { return []byte{0, byte(x)} }
@@ -88,7 +97,7 @@ func tagCountKey(domain, tag string) []byte { return []byte(tagCounts.in(domain)
 // rows returns the keys of a link's rows. A nil link has none.
 func (x listIndex) rows(key string, link *pb.Link, visits uint64) (rows []string) {
 	switch {
-	case link == nil || x.scope() == ofOwner && link.Owner == "":
+	case link == nil || x == visitSums || x.scope() == ofOwner && link.Owner == "":
 		return nil
 	case x.scope() <= ofOwner:
 		return []string{x.prefix(domainOf(key), link.Owner) + x.order().position(key, link, visits)}
@@ -151,7 +160,7 @@ func (m *Machine) IncompleteIndexes() (indexes []uint32, err error) {
 const buildStep = 4000
 
 func (m *Machine) buildIndex(op *pb.BuildIndex) (_ *pb.Result, err error) {
-	if !listIndex(op.Index).exists() || !m.uses(5) || listIndex(op.Index)&perDomain != 0 && !m.uses(6) {
+	if x := listIndex(op.Index); !x.exists() || !m.uses(x.since()) {
 		return refuse(pb.Code_INVALID, "no index %d", op.Index), nil
 	}
 	x := m.startIndex(listIndex(op.Index))
@@ -170,6 +179,9 @@ func (m *Machine) buildIndex(op *pb.BuildIndex) (_ *pb.Result, err error) {
 			rows := x.rows(string(key), link, m.visitsFor(x, string(key)))
 			m.replaceRows(x, nil, rows)
 			left -= len(rows)
+			if x.listIndex == visitSums {
+				left -= m.moveVisits(string(key), nil, link)
+			}
 			x.build.Links++
 		}
 		return err == nil
@@ -204,6 +216,9 @@ func (m *Machine) visitsFor(x startedIndex, key string) uint64 {
 
 // relist updates the indexes for a changed link. old is nil for a new link, and link for a deleted one.
 func (m *Machine) relist(key string, old, link *pb.Link) {
+	if old != nil && m.isSummed(key) {
+		m.moveVisits(key, old, link)
+	}
 	for _, x := range m.indexes {
 		if x.covers(key) {
 			var visits uint64

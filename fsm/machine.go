@@ -58,6 +58,8 @@ type Machine struct {
 	lastLease leaseRow
 	lastKeys  keyRun
 	watched   []watchedRun
+	sums      sumJournal
+	visitRow  visitRow // scratch
 	batch     *store.Batch
 	scratch   []byte
 
@@ -163,6 +165,9 @@ func (m *Machine) load() error {
 		return err
 	}
 	if err := m.loadDomains(); err != nil {
+		return err
+	}
+	if err := m.loadSums(); err != nil {
 		return err
 	}
 	if err := m.loadIndexes(); err != nil {
@@ -344,6 +349,7 @@ func (m *Machine) writeChanged() {
 	}
 	m.dirtySessions = m.dirtySessions[:0]
 	m.writeWebhooks()
+	m.writeSums()
 	m.writeOwners()
 	m.writeDomains()
 	m.writeTagCounts()
@@ -384,6 +390,8 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 		return m.visitLink(op.VisitLink)
 	case *pb.Command_AddVisits:
 		return m.addVisits(op.AddVisits)
+	case *pb.Command_DeleteVisits:
+		return m.deleteVisits(op.DeleteVisits)
 	case *pb.Command_DeleteLink:
 		return m.deleteLink(op.DeleteLink)
 	case *pb.Command_BuildIndex:

@@ -28,6 +28,10 @@ import (
 //	link_urls           start of the URL's SHA-256 (8), fingerprint (6), key   -
 //	link_expiry         time (8), key                                    -
 //	link_visits         key                                              pb.Visits
+//	link_visits         0, domain                                        pb.Visits to unknown keys
+//	visit_sums          0                                                oldest slot of the journal (1)
+//	visit_sums          1, slot (1)                                      changes of sums
+//	visit_sums          2, length, tag, domain                           a tally
 //	link_lists          0, index (1)                                     pb.IndexBuild
 //	link_lists          index, [length, owner or tag], [rank (8)], key   -
 //	link_lists          index, tag                                       number of links (varint)

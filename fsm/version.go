@@ -55,7 +55,11 @@ func Needs(cmd *pb.Command) uint32 {
 	case *pb.Command_ReadmitNode:
 		return 4
 	case *pb.Command_BuildIndex:
-		return max(5, needs(6, listIndex(op.BuildIndex.GetIndex())&perDomain != 0))
+		return listIndex(op.BuildIndex.GetIndex()).since()
+	case *pb.Command_AddVisits:
+		return needs(6, hasDetails(op.AddVisits))
+	case *pb.Command_DeleteVisits:
+		return 6
 	case *pb.Command_DeleteLink:
 		return needs(5, op.DeleteLink.IfVersion != nil)
 	case *pb.Command_PutDomain, *pb.Command_DeleteDomain:

@@ -1,9 +1,9 @@
 package fsm
 
 import (
-	"cmp"
-	"maps"
+	"fmt"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -19,51 +19,162 @@ const (
 	maxVisitName  = 100
 )
 
+// visited is a link of an AddVisits command.
+type visited struct {
+	key    string
+	row    []byte // of link_visits
+	exists bool
+	link   *pb.Link // may be nil if no index needs it
+}
+
 // addVisits adds the counted visits to the rows of existing links.
 func (m *Machine) addVisits(op *pb.AddVisits) (*pb.Result, error) {
-	m.state.Misses += op.Misses
-	for _, add := range op.Links {
-		key := m.linkKey(add.Key)
-		link, _, err := m.getLink(key)
-		if err != nil {
+	addToRow := m.addToOlderRow
+	if m.uses(6) {
+		addToRow = m.addToRow
+		if err := m.addMisses(op); err != nil {
 			return nil, err
 		}
-		if link == nil || add.Visits == nil {
+	}
+	m.state.Misses += op.Misses
+	links, err := m.readVisited(op.Links)
+	if err != nil {
+		return nil, err
+	}
+	for i, add := range op.Links {
+		l := links[i]
+		if !l.exists || add.Visits == nil {
 			continue
 		}
-		if err := m.countForWebhooks(key, add.Visits); err != nil {
+		if err := m.countForWebhooks(l.key, add.Visits); err != nil {
 			return nil, err
 		}
-		row := &pb.Visits{}
-		if _, err := m.getRow(store.LinkVisits, []byte(key), row); err != nil {
+		var before uint64
+		if l.row, before, err = addToRow(l.row, add.Visits); err != nil {
 			return nil, err
 		}
-		m.relistVisited(key, link, row.Visits, row.Visits+add.Visits.Visits)
-		if m.uses(3) {
-			MergeVisits(row, add.Visits)
-		} else {
-			mergeVisits(row, add.Visits, addFirstNames)
+		m.relistVisited(l.key, l.link, before, before+add.Visits.Visits)
+		m.batch.Put(store.LinkVisits, []byte(l.key), l.row)
+		if m.isSummed(l.key) {
+			m.changeSums(l.key, sumsOf(l.link), add.Visits, plus)
 		}
-		m.put(store.LinkVisits, []byte(key), row)
 	}
 	return &pb.Result{}, nil
 }
 
-// MergeVisits adds the visits in add to those in to, within the limits of a row.
-func MergeVisits(to, add *pb.Visits) { mergeVisits(to, add, addNames) }
-
-func mergeVisits(to, add *pb.Visits, addNames func(to *map[string]uint64, add map[string]uint64)) {
-	to.Visits += add.Visits
-	to.Bots += add.Bots
-	to.Last = max(to.Last, add.Last)
-	for i, day := range add.Days {
-		if i < len(add.Counts) { // a malformed command may have fewer counts
-			addDay(to, day, add.Counts[i])
+// readVisited returns the rows for each element of adds. It reads one table after the other, in key order and
+// without writes in between, so that the store's iterator only moves forward and keeps its files open.
+func (m *Machine) readVisited(adds []*pb.LinkVisits) (_ []*visited, err error) {
+	links, distinct, byKey := make([]*visited, len(adds)), make([]*visited, 0, len(adds)), make(map[string]*visited, len(adds))
+	for i, add := range adds {
+		key := m.linkKey(add.Key)
+		if links[i] = byKey[key]; links[i] == nil {
+			links[i] = &visited{key: key}
+			byKey[key], distinct = links[i], append(distinct, links[i])
 		}
 	}
+	slices.SortFunc(distinct, func(a, b *visited) int { return strings.Compare(a.key, b.key) })
+	for _, l := range distinct {
+		row, ok := m.batch.Get(store.LinkVisits, []byte(l.key))
+		l.row, l.exists = slices.Clone(row), ok && !strings.HasPrefix(l.key, missMark) // a deleted link has no row
+	}
+	needed := !m.uses(6) || slices.ContainsFunc(m.indexes, func(x startedIndex) bool { return x.order() == ByVisits || x.listIndex == visitSums })
+	for _, l := range distinct {
+		if needed || !l.exists {
+			if l.link, _, err = m.getLink(l.key); err != nil {
+				return nil, err
+			}
+			l.exists = l.link != nil
+		}
+	}
+	return links, nil
+}
+
+// addToOlderRow is addToRow before version 6.
+func (m *Machine) addToOlderRow(value []byte, add *pb.Visits) (_ []byte, before uint64, err error) {
+	row := &pb.Visits{}
+	if err := proto.Unmarshal(value, row); err != nil {
+		return nil, 0, fmt.Errorf("table %s: %w", store.LinkVisits, err)
+	}
+	if before = row.Visits; m.uses(3) {
+		mergeVisits(row, add, addNames)
+	} else {
+		mergeVisits(row, add, addFirstNames)
+	}
+	value, err = marshal.Marshal(row)
+	return value, before, err
+}
+
+// deleteVisits leaves Link.Visits as it is, so a link that has reached its limit stays used up.
+func (m *Machine) deleteVisits(op *pb.DeleteVisits) (*pb.Result, error) {
+	switch {
+	case !m.uses(6):
+		return refuse(pb.Code_INVALID, "deleting visits needs version 6"), nil
+	case op.Missed:
+		return m.deleteMisses(op.Key)
+	}
+	key := m.linkKey(op.Key)
+	link, refused, err := m.getLink(key)
+	if link == nil {
+		return refused, err
+	}
+	if refused := mayChange(link.Owner, op.As); refused != nil {
+		return refused, nil
+	}
+	row, _ := m.batch.Get(store.LinkVisits, []byte(key))
+	visits, err := totalVisits(row)
+	m.relistVisited(key, link, visits, 0)
+	if m.isSummed(key) {
+		m.moveVisits(key, link, nil)
+	}
+	m.batch.Delete(store.LinkVisits, []byte(key))
+	return &pb.Result{Key: key, Count: visits}, err
+}
+
+// hasDetails reports whether a command has fields of version 6.
+func hasDetails(op *pb.AddVisits) bool {
+	return len(op.GetMissed()) > 0 || slices.ContainsFunc(op.GetLinks(), func(l *pb.LinkVisits) bool {
+		v := l.GetVisits()
+		return len(v.GetHours())+len(v.GetHourCounts())+len(v.GetCountries())+len(v.GetCountryCounts()) > 0
+	})
+}
+
+// VisitsForVersion returns op, or a copy without the fields that a version of the command set lacks.
+func VisitsForVersion(op *pb.AddVisits, version uint32) *pb.AddVisits {
+	if version >= 6 || !hasDetails(op) {
+		return op
+	}
+	op = proto.CloneOf(op)
+	op.Missed = nil
+	for _, l := range op.Links {
+		if v := l.Visits; v != nil {
+			v.Hours, v.HourCounts, v.Countries, v.CountryCounts = nil, nil, nil, nil
+		}
+	}
+	return op
+}
+
+// MergeVisits adds the visits in add to those in to, within the limits of a row.
+func MergeVisits(to, add *pb.Visits) {
+	mergeVisits(to, add, addNames)
+	addHoursAndCountries(to, add, plus)
+	hoursOf(to).trim(0, VisitHours)
+}
+
+func mergeVisits(to, add *pb.Visits, addNames func(to *map[string]uint64, add map[string]uint64)) {
+	mergeCounts(to, add)
 	addNames(&to.Referrers, add.Referrers)
 	addNames(&to.Browsers, add.Browsers)
 	addNames(&to.Systems, add.Systems)
+}
+
+func mergeCounts(to, add *pb.Visits) {
+	to.Visits += add.Visits
+	to.Bots += add.Bots
+	to.Last = max(to.Last, add.Last)
+	for day, count := range daysOf(add).all {
+		addDay(to, day, count)
+	}
 }
 
 func addDay(to *pb.Visits, day uint32, count uint64) {
@@ -74,74 +185,6 @@ func addDay(to *pb.Visits, day uint32, count uint64) {
 	to.Counts[at] += count
 	if over := len(to.Days) - maxVisitDays; over > 0 { // drop the oldest days
 		to.Days, to.Counts = slices.Delete(to.Days, 0, over), slices.Delete(to.Counts, 0, over)
-	}
-}
-
-func addNames(to *map[string]uint64, add map[string]uint64) {
-	for name, count := range add {
-		addName(to, name, count)
-	}
-	keepFrequent(*to)
-}
-
-// AddName adds count to a name, within the limits of a row.
-func AddName(to *map[string]uint64, name string, count uint64) {
-	addName(to, name, count)
-	keepFrequent(*to)
-}
-
-// addName uses "" if the name is too long.
-func addName(to *map[string]uint64, name string, count uint64) {
-	if *to == nil {
-		*to = map[string]uint64{}
-	}
-	if len(name) > maxVisitName {
-		name = ""
-	}
-	(*to)[name] += count
-}
-
-// keepFrequent keeps at most maxVisitNames names and "", which counts the visits of all others. If there are
-// more, it lowers all counts by that of the most frequent name without room. So frequent names displace rare
-// ones, no matter which came first, and each name loses at most a 65th of all visits (Misra and Gries, 1982;
-// for sums of counts: Agarwal et al., Mergeable Summaries, 2012).
-func keepFrequent(counts map[string]uint64) {
-	if len(counts) <= maxVisitNames {
-		return
-	}
-	most := make([]uint64, 0, len(counts))
-	for name, count := range counts {
-		if name != "" {
-			most = append(most, count)
-		}
-	}
-	if len(most) <= maxVisitNames {
-		return
-	}
-	slices.Sort(most)
-	less := most[len(most)-1-maxVisitNames]
-	for name, count := range counts {
-		switch {
-		case name == "":
-		case count <= less:
-			counts[""] += count
-			delete(counts, name)
-		default:
-			counts[""] += less
-			counts[name] = count - less
-		}
-	}
-}
-
-// addFirstNames is addNames before version 3: the names that came first stay. The order is alphabetical, so
-// that the same ones are left out on every replica.
-func addFirstNames(to *map[string]uint64, add map[string]uint64) {
-	for _, name := range slices.Sorted(maps.Keys(add)) {
-		count := add[name]
-		if _, known := (*to)[name]; !known && len(*to) >= maxVisitNames {
-			name = ""
-		}
-		addName(to, name, count)
 	}
 }
 
@@ -172,22 +215,4 @@ func totalVisits(row []byte) (visits uint64, err error) {
 		row = row[n:]
 	}
 	return visits, nil
-}
-
-// NamedCount is a name with its number of occurrences.
-type NamedCount struct {
-	Name  string
-	Count uint64
-}
-
-// MostFirst returns the names in order of decreasing count.
-func MostFirst(counts map[string]uint64) []NamedCount {
-	list := make([]NamedCount, 0, len(counts))
-	for name, count := range counts {
-		list = append(list, NamedCount{name, count})
-	}
-	slices.SortFunc(list, func(a, b NamedCount) int {
-		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Name, b.Name))
-	})
-	return list
 }

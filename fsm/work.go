@@ -12,7 +12,9 @@ func Work(cmd *pb.Command) int {
 	case *pb.Command_UpdateLink, *pb.Command_DeleteLink: // assumes 16 tags
 		return 3
 	case *pb.Command_AddVisits: // assumes links with much traffic
-		return 1 + 6*len(op.AddVisits.GetLinks())
+		return 1 + 6*len(op.AddVisits.GetLinks()) + len(op.AddVisits.GetMissed())
+	case *pb.Command_DeleteVisits: // assumes all indexes, or many domains
+		return 50
 	case *pb.Command_ReturnKeys: // assumes that no two keys are adjacent
 		return 1 + len(op.ReturnKeys.GetKeys())/3
 	case *pb.Command_Lease: // assumes keys that were returned one by one
@@ -54,6 +56,9 @@ func (x listIndex) mostWrites(cmd *pb.Command) int {
 	rows := func(tags int) int {
 		if x.scope() <= ofOwner {
 			return 1
+		}
+		if x == visitSums && cmd.GetCreateLink() == nil { // its rows are large
+			return 6 * tags
 		}
 		return tags
 	}

@@ -313,6 +313,9 @@ func (w *world) operation() *pb.Command {
 	if w.model.State.Version >= 5 && w.chance(12, "index") {
 		return cmd(&pb.BuildIndex{Index: uint32(16*w.draw(4, "scope") + w.draw(4, "order"))})
 	}
+	if w.model.State.Version >= 6 && w.chance(12, "visits in detail") {
+		return w.visitCommand()
+	}
 	switch w.draw(50, "operation") {
 	case 0:
 		if !w.chance(4, "initialize again") {

@@ -54,7 +54,7 @@ func (s *Server) redirect(ctx context.Context, c echo.Context) error {
 		return askPassword(r, key)
 	}
 	if isVisit {
-		s.visits.Count(key, r.Header, s.service.Now())
+		s.visits.Count(key, r.Header, s.country(r), s.service.Now())
 	}
 	if isVisit && link.MaxVisits != 0 && s.visits.IsUninvited(r) {
 		return s.notYetVisited(c, key, link)
@@ -162,7 +162,7 @@ func (s *Server) follow(ctx context.Context, c echo.Context, key string, isVisit
 		if s.missLimits != nil {
 			s.missLimits.charge(s.addressKey(c.Request()), time.Now())
 		}
-		s.visits.CountMiss()
+		s.countMiss(c.Request(), at)
 	}
 	return at, link, err
 }

@@ -18,7 +18,7 @@ func TestLongHeadersAreNotKept(t *testing.T) {
 	s := newServer(t, &fakenode.Node{})
 	limits := newLimiters(1, requestBurst)
 	visit := func(agent, referrer string) {
-		s.visits.Count("abc", http.Header{"User-Agent": {agent}, "Referer": {referrer}}, time.Now())
+		s.visits.Count("abc", http.Header{"User-Agent": {agent}, "Referer": {referrer}}, "", time.Now())
 	}
 	for _, row := range []struct {
 		name, begin string

@@ -53,7 +53,7 @@ func (s *Server) unlock(ctx context.Context, c echo.Context) error {
 	}
 	visit := r.Clone(ctx)
 	visit.Header.Set("Referer", referrer)
-	s.visits.Count(id, visit.Header, s.service.Now())
+	s.visits.Count(id, visit.Header, s.country(visit), s.service.Now())
 	return seeOther(c, location(passQuery(r, link, s.destination(r, link))))
 }
 

@@ -31,8 +31,8 @@ JSON file of --config (a line "heartbeat: 300ms"). Flags take precedence over th
 environment, and the environment over the file. 'kgs config print' shows the result.
 
 On SIGHUP, the node reloads the file. log-level changes immediately; the log says which
-other changes need a restart. The TLS files are reloaded on SIGHUP and when they change.
-With Type=notify in its unit, systemd is notified of start, reload and stop.
+other changes need a restart. The TLS files and --geoip are reloaded on SIGHUP and when they
+change. With Type=notify in its unit, systemd is notified of start, reload and stop.
 
 With --auth on, clients need tokens. Once all nodes have this setting, the cluster keeps it
 until all nodes have --auth off. If there is no admin token, the leader creates one, stores it
@@ -194,6 +194,7 @@ func serveHTTP(ctx context.Context, f *serveFlags, config cluster.Config, node *
 	if err := f.limits.into(&api); err != nil {
 		return err
 	}
+	api.Country = f.geo.watch(ctx, config.Logger.Named("geoip"))
 	api.MaxConns = fitConnections(api.MaxConns, config.Logger)
 	server, err := httpapi.New(api)
 	if err != nil {

@@ -27,7 +27,7 @@ func (f *serveFlags) check() (cluster.Config, nodeTLS, error) {
 		_, fault := traceResource(config)
 		err = errors.Join(err, fault)
 	}
-	return config, certificates, errors.Join(err, f.checkOpen(), f.checkDataDir())
+	return config, certificates, errors.Join(err, f.checkOpen(), f.checkDataDir(), f.geo.open())
 }
 
 // checkDataDir refuses a data directory that is a file or belongs to another node.

@@ -41,6 +41,7 @@ type serveFlags struct {
 	backupStore                   backupStore
 	s3                            s3Flags
 	auditLog                      hclog.Logger
+	geo                           geoFlag
 	tls                           tlsFlags
 	limits                        limitFlags
 }
@@ -74,6 +75,7 @@ func (f *serveFlags) register(flags *pflag.FlagSet) {
 	flags.IntVar(&f.backupKeep, "backup-keep", 7, "number of backups to keep")
 	f.s3.register(flags)
 	f.limits.register(flags)
+	f.geo.register(flags)
 	flags.StringVar(&f.otlpEndpoint, "otlp-endpoint", "", "`URL` of an OpenTelemetry collector for traces over HTTP, such as http://127.0.0.1:4318 (default: OTEL_EXPORTER_OTLP_ENDPOINT; no traces without either)")
 	flags.StringVar(&f.debugAddr, "debug-addr", "", "loopback `HOST:PORT` on which to serve Go profiles, such as 127.0.0.1:6060 (default: not served)")
 	flags.BoolVar(&f.insecure, "insecure", false, "allow addresses that other machines can reach without TLS")

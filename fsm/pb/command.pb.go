@@ -2109,7 +2109,7 @@ type DeleteVisits struct {
 	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	// As in UpdateLink.
 	As string `protobuf:"bytes,2,opt,name=as,proto3" json:"as,omitempty"`
-	// Deletes the visits to unknown keys of all domains instead.
+	// Deletes the visits to unknown keys instead. Then key is the name of a domain, or "" for all.
 	Missed        bool `protobuf:"varint,3,opt,name=missed,proto3" json:"missed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -328,6 +328,7 @@ func (m *Model) deleteLink(key string) *pb.Result {
 }
 
 func (m *Model) addVisits(op *pb.AddVisits) *pb.Result {
+	m.addMisses(op)
 	m.State.Misses += op.Misses
 	for _, add := range op.Links {
 		key := m.LinkOf(add.Key)
@@ -344,6 +345,7 @@ func (m *Model) addVisits(op *pb.AddVisits) *pb.Result {
 		row.Visits += add.Visits.Visits
 		row.Bots += add.Visits.Bots
 		row.Last = max(row.Last, add.Visits.Last)
+		m.addDetails(row, add.Visits)
 		days := map[uint32]uint64{}
 		for i, day := range row.Days {
 			days[day] += row.Counts[i]

@@ -14,6 +14,9 @@ import (
 
 // buildIndex changes nothing: the model has no indexes, and no result depends on them.
 func (m *Model) buildIndex(op *pb.BuildIndex) *pb.Result {
+	if op.Index == visitSums && m.since(6) {
+		return code(pb.Code_OK)
+	}
 	if !m.since(5) || !slices.Contains([]uint32{1, 2, 3, 0x10, 0x11, 0x12, 0x13, 0x21, 0x22, 0x23, 0x30}, op.Index) {
 		return code(pb.Code_INVALID)
 	}
@@ -31,7 +34,7 @@ func (l *loader) lists() error {
 		build := &pb.IndexBuild{}
 		err := proto.Unmarshal(value, build)
 		for key, link := range l.Links {
-			if link.DeletedAt == 0 && (build.Complete || key < build.From) {
+			if row[1] != visitSums && link.DeletedAt == 0 && (build.Complete || key < build.From) {
 				l.addListRows(want, row[1], key)
 			}
 		}

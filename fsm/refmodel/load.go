@@ -255,7 +255,7 @@ func (l *loader) tags() error {
 func (l *loader) visits() error {
 	row := &pb.Visits{}
 	return each(l.rows, store.LinkVisits, row, func(key, _ []byte) error {
-		if link := l.Links[string(key)]; link == nil || link.DeletedAt != 0 {
+		if link := l.Links[string(key)]; !isMisses(string(key)) && (link == nil || link.DeletedAt != 0) {
 			return fmt.Errorf("the link does not exist")
 		}
 		l.Visits[string(key)] = proto.CloneOf(row)

@@ -149,6 +149,8 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 		r = m.updateLink(op.UpdateLink)
 	case *pb.Command_VisitLink:
 		r = m.visitLink(op.VisitLink.Key, op.VisitLink.PasswordHash)
+	case *pb.Command_DeleteVisits:
+		r = m.deleteVisits(op.DeleteVisits)
 	case *pb.Command_AddVisits:
 		r = m.addVisits(op.AddVisits)
 	case *pb.Command_DeleteLink:

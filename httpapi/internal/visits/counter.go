@@ -13,7 +13,6 @@ import (
 	"net/url"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -32,6 +31,9 @@ const (
 	linksPerEntry   = 96      // a link with much traffic may take 500 µs, and other writes wait
 	bytesPerSecond  = 1 << 20 // approximate size of the log entries
 	maxPendingLinks = 200_000 // links with pending visits; visits of further links are lost, and counted as lost
+
+	linksPerShard = linksPerEntry / visitShards
+	maxHost       = 255 // bytes
 )
 
 // Log replicates visits. If AddVisits fails with any error but fsm.ErrOutcomeUnknown, it has counted nothing.
@@ -43,7 +45,7 @@ type Log interface {
 type Counter struct {
 	service Log
 	shards  [visitShards]visitShard
-	misses  atomic.Uint64
+	misses  visitShard // by domain
 	lost    prometheus.Counter
 	agents  agents
 }
@@ -52,42 +54,6 @@ type visitShard struct {
 	mu    sync.Mutex
 	links map[string]*linkVisits
 	order []string // the keys in links, oldest first
-}
-
-// linkVisits are the pending visits of a link. There may be many, so the most common case takes few bytes and
-// has no pointer for the garbage collector to follow.
-type linkVisits struct {
-	day          uint32 // days since 1970 in UTC
-	visits, bots uint32 // on that day
-	last         int64  // Unix milliseconds
-	more         *pb.Visits
-}
-
-// on prepares the counts for visits on a day.
-func (l *linkVisits) on(day uint32) {
-	if l.day != day && l.visits > 0 {
-		*l = linkVisits{more: l.sum()}
-	}
-	l.day = day
-}
-
-// others returns the visits of other days, and the referrers, browsers and systems of all days.
-func (l *linkVisits) others() *pb.Visits {
-	if l.more == nil {
-		l.more = &pb.Visits{}
-	}
-	return l.more
-}
-
-func (l *linkVisits) sum() *pb.Visits {
-	sum := l.others()
-	if l.visits > 0 {
-		fsm.MergeVisits(sum, &pb.Visits{
-			Visits: uint64(l.visits), Bots: uint64(l.bots), Last: l.last,
-			Days: []uint32{l.day}, Counts: []uint64{uint64(l.visits)},
-		})
-	}
-	return sum
 }
 
 var visitSeed = maphash.MakeSeed()
@@ -101,35 +67,30 @@ func (v *Counter) shard(key string) *visitShard {
 	return &v.shards[maphash.String(visitSeed, key)%visitShards]
 }
 
-// CountMiss counts a request for a key without a link.
-func (v *Counter) CountMiss() { v.misses.Add(1) }
+// CountMiss counts a request for a key without a link, in a domain of the cluster.
+func (v *Counter) CountMiss(domain string, header http.Header, country string, now time.Time) {
+	bot := v.agents.of(header.Get("User-Agent"), false).bot || IsPrefetch(header)
+	v.count(&v.misses, domain, bot, visitor{country: fsm.CountryOf(country)}, now)
+}
 
-// Count counts a visit of a link by a request with this header.
-func (v *Counter) Count(key string, header http.Header, now time.Time) {
+// Count counts a visit of a link by a request with this header. country is a code of ISO 3166-1, or "".
+func (v *Counter) Count(key string, header http.Header, country string, now time.Time) {
 	agent := v.agents.of(header.Get("User-Agent"), false)
 	bot, referrer := agent.bot || IsPrefetch(header), ""
 	if value := header["Referer"]; len(value) > 0 && !bot {
 		referrer = hostOf(value[0])
 	}
-	s := v.shard(key)
+	v.count(v.shard(key), key, bot, visitor{referrer, agent.browser, agent.system, fsm.CountryOf(country)}, now)
+}
+
+func (v *Counter) count(s *visitShard, key string, bot bool, who visitor, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	visits := s.pending(key)
-	if visits == nil {
+	if visits := s.pending(key); visits != nil {
+		visits.add(bot, who, now)
+	} else {
 		v.lost.Inc()
-		return
 	}
-	visits.on(uint32(now.Unix() / (24 * 60 * 60)))
-	visits.visits++
-	visits.last = now.UnixMilli()
-	if bot {
-		visits.bots++
-		return
-	}
-	names := visits.others()
-	countName(&names.Referrers, referrer)
-	countName(&names.Browsers, agent.browser)
-	countName(&names.Systems, agent.system)
 }
 
 // pending returns the pending visits of a link, or nil if there is no room for them.
@@ -146,47 +107,54 @@ func (s *visitShard) pending(key string) *linkVisits {
 	return visits
 }
 
-func countName(names *map[string]uint64, name string) {
-	if name != "" {
-		fsm.AddName(names, name, 1)
-	}
-}
-
 // take removes and returns the visits for the next log entry.
 func (v *Counter) take() *pb.AddVisits {
-	add := &pb.AddVisits{Misses: v.misses.Swap(0)}
+	add := &pb.AddVisits{Missed: v.misses.take(nil)}
+	for _, domain := range add.Missed {
+		add.Misses += domain.Visits.Visits
+	}
 	for i := range v.shards {
-		s := &v.shards[i]
-		s.mu.Lock()
-		const part = linksPerSecond / linksPerEntry * visitShards
-		for n, bytes := 0, 0; n < linksPerEntry/visitShards && bytes < bytesPerSecond/part && len(s.order) > 0; n++ {
-			key := s.order[0]
-			visits := s.links[key].sum()
-			add.Links = append(add.Links, &pb.LinkVisits{Key: key, Visits: visits})
-			bytes += len(key) + proto.Size(visits)
-			delete(s.links, key)
-			s.order = s.order[1:]
-		}
-		if len(s.order) == 0 {
-			s.order = nil // frees the array
-		}
-		s.mu.Unlock()
+		add.Links = v.shards[i].take(add.Links)
 	}
 	return add
 }
 
+// take moves the shard's share of a log entry to links.
+func (s *visitShard) take(links []*pb.LinkVisits) []*pb.LinkVisits {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	const part = linksPerSecond / linksPerEntry * visitShards
+	for n, bytes := 0, 0; n < linksPerShard && bytes < bytesPerSecond/part && len(s.order) > 0; n++ {
+		key := s.order[0]
+		visits := s.links[key].sum()
+		links = append(links, &pb.LinkVisits{Key: key, Visits: visits})
+		bytes += len(key) + proto.Size(visits)
+		delete(s.links, key)
+		s.order = s.order[1:]
+	}
+	if len(s.order) == 0 {
+		s.order = nil // frees the array
+	}
+	return links
+}
+
 // putBack restores visits that have certainly not been counted.
 func (v *Counter) putBack(add *pb.AddVisits) {
-	v.misses.Add(add.Misses)
+	for _, domain := range add.Missed {
+		v.putInto(&v.misses, domain)
+	}
 	for _, link := range add.Links {
-		s := v.shard(link.Key)
-		s.mu.Lock()
-		if visits := s.pending(link.Key); visits != nil {
-			fsm.MergeVisits(visits.others(), link.Visits)
-		} else {
-			v.lost.Add(float64(link.Visits.Visits))
-		}
-		s.mu.Unlock()
+		v.putInto(v.shard(link.Key), link)
+	}
+}
+
+func (v *Counter) putInto(s *visitShard, link *pb.LinkVisits) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if visits := s.pending(link.Key); visits != nil {
+		fsm.MergeVisits(visits.others(), link.Visits)
+	} else {
+		v.lost.Add(float64(link.Visits.Visits))
 	}
 }
 
@@ -215,7 +183,7 @@ func (v *Counter) proposeSome(ctx context.Context) (more bool) {
 		v.putBack(add)
 		return false
 	}
-	return len(add.Links) > 0
+	return len(add.Links) > 0 || len(add.Missed) == linksPerShard
 }
 
 // Run proposes visits every second until ctx is done.
@@ -244,5 +212,6 @@ func hostOf(text string) string {
 	if err != nil {
 		return ""
 	}
-	return strings.Clone(strings.ToLower(u.Hostname())) // text may be long, and a substring would keep it in memory
+	host := strings.ToLower(u.Hostname())
+	return strings.Clone(host[:min(len(host), maxHost)]) // text may be long, and a substring would keep it in memory
 }

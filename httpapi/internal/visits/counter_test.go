@@ -11,6 +11,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 )
@@ -20,12 +21,13 @@ func TestVisitsOfSeveralDays(t *testing.T) {
 	v := NewCounter(&fakenode.Node{}, nil)
 	browser, bot := http.Header{"User-Agent": {firefox}}, http.Header{"User-Agent": {"curl/8.5.0"}}
 	day := func(n int64, after time.Duration) time.Time { return time.Unix(n*24*60*60, 0).Add(after) }
-	v.Count("abc", browser, day(20_000, 23*time.Hour))
-	v.Count("abc", bot, day(20_000, 24*time.Hour-1))
-	v.Count("abc", bot, day(20_001, 0))
-	v.Count("abc", browser, day(20_000, 23*time.Hour))
-	v.Count("abc", browser, day(20_001, time.Minute))
+	v.Count("abc", browser, "DE", day(20_000, 23*time.Hour))
+	v.Count("abc", bot, "FR", day(20_000, 24*time.Hour-1))
+	v.Count("abc", bot, "FR", day(20_001, 0))
+	v.Count("abc", browser, "DE", day(20_000, 23*time.Hour))
+	v.Count("abc", browser, "", day(20_001, time.Minute))
 	want := &pb.Visits{Visits: 5, Bots: 2, Last: day(20_001, time.Minute).UnixMilli(), Days: []uint32{20_000, 20_001}, Counts: []uint64{3, 2},
+		Hours: []uint32{480_023, 480_024}, HourCounts: []uint64{3, 2}, Countries: []uint32{uint32(fsm.CountryOf("DE"))}, CountryCounts: []uint64{2},
 		Browsers: map[string]uint64{"Firefox": 3}, Systems: map[string]uint64{"Linux": 3}}
 	if add := v.take(); len(add.Links) != 1 || add.Links[0].Key != "abc" || !proto.Equal(add.Links[0].Visits, want) {
 		t.Errorf("got %v, want %v", add, want)
@@ -36,7 +38,7 @@ func TestVisitsOfVeryManyLinks(t *testing.T) {
 	node := &fakenode.Node{}
 	v := NewCounter(node, prometheus.NewCounter(prometheus.CounterOpts{}))
 	for i := range maxPendingLinks + 50_000 {
-		v.Count(fmt.Sprint("key", i), http.Header{}, time.Now())
+		v.Count(fmt.Sprint("key", i), http.Header{}, "", time.Now())
 	}
 	kept := 0
 	for i := range v.shards {
@@ -83,17 +85,17 @@ func BenchmarkCountVisit(b *testing.B) {
 					if i%links == 0 {
 						v = NewCounter(&fakenode.Node{}, nil)
 					}
-					v.Count(keys[i%links], header, now)
+					v.Count(keys[i%links], header, "", now)
 				}
 			})
 			b.Run(fmt.Sprintf("%s/links=%d", name, links), func(b *testing.B) {
 				v := NewCounter(&fakenode.Node{}, nil)
 				for _, key := range keys {
-					v.Count(key, header, now)
+					v.Count(key, header, "", now)
 				}
 				b.ReportAllocs()
 				for i := 0; b.Loop(); i++ {
-					v.Count(keys[i%links], header, now)
+					v.Count(keys[i%links], header, "", now)
 				}
 			})
 		}

@@ -1,0 +1,53 @@
+package cluster
+
+import (
+	"context"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// AddVisits counts visits. If the outcome is unknown, they may have been counted or not. During an upgrade it
+// leaves out the details that older nodes do not know.
+func (n *Node) AddVisits(ctx context.Context, v *pb.AddVisits) error {
+	v = fsm.VisitsForVersion(v, n.machine.Version())
+	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_AddVisits{AddVisits: v}}).Err
+}
+
+// DeleteVisits deletes counted visits and returns their number.
+func (n *Node) DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *Idempotency) (uint64, Outcome) {
+	a := n.write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_DeleteVisits{DeleteVisits: d}}})[0]
+	result, _ := a.get()
+	return result.GetCount(), a.outcome()
+}
+
+// SumVisits returns the visits of many links, see fsm.Machine.SumVisits. It builds its index as List does.
+func (n *Node) SumVisits(ctx context.Context, l Level, domain, tag string) (sum *pb.Visits, err error) {
+	err = n.readIndexed(ctx, l, func() (err error) {
+		sum, err = n.machine.SumVisits(domain, tag)
+		return err
+	})
+	return sum, err
+}
+
+// TagTotals returns the numbers of links and visits of each tag. It builds its indexes as List does.
+func (n *Node) TagTotals(ctx context.Context, l Level, domain string, tags []string) (totals []fsm.TagTotal, err error) {
+	err = n.readIndexed(ctx, l, func() (err error) {
+		totals, err = n.machine.TagTotals(domain, tags)
+		return err
+	})
+	return totals, err
+}
+
+// Misses returns the visits to keys without a link in a domain, or in all domains for "".
+func (n *Node) Misses(ctx context.Context, l Level, domain string) (*pb.Visits, error) {
+	if err := n.catchUp(ctx, l); err != nil {
+		return nil, err
+	}
+	return n.machine.Misses(domain)
+}
+
+// CountsHours returns ErrUpgrade until the cluster counts visits by hour and country, and misses by time.
+func (n *Node) CountsHours() error {
+	return n.known(&pb.Command{Op: &pb.Command_AddVisits{AddVisits: &pb.AddVisits{Missed: []*pb.LinkVisits{{}}}}})
+}

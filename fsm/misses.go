@@ -1,0 +1,96 @@
+package fsm
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// Misses are visits to keys without a link. Each domain counts them in a row of link_visits, under a key that no
+// link has. Before version 6 there was only ClusterState.Misses. The row of the default domain is written first,
+// and starts with that number.
+
+const missMark = "\x00"
+
+func missKey(domain string) []byte { return []byte(missMark + domain) }
+
+// addMisses must be called before ClusterState.Misses is increased.
+func (m *Machine) addMisses(op *pb.AddVisits) error {
+	if op.Misses == 0 {
+		return nil
+	}
+	adds, left := map[string]*pb.Visits{DefaultDomain: {}}, op.Misses
+	for _, add := range op.Missed {
+		if add.Visits == nil {
+			continue
+		}
+		if adds[add.Key] == nil && m.domains.rows[add.Key] != nil {
+			adds[add.Key] = &pb.Visits{}
+		}
+		addTally(cmp.Or(adds[add.Key], adds[DefaultDomain]), add.Visits, plus)
+		left -= min(left, add.Visits.Visits)
+	}
+	adds[DefaultDomain].Visits += left // from a node that did not know of the upgrade yet
+	for _, domain := range slices.Sorted(maps.Keys(adds)) {
+		value, ok := m.batch.Get(store.LinkVisits, missKey(domain))
+		if !ok && domain == DefaultDomain {
+			adds[domain].Visits += m.state.Misses
+		}
+		value, _, err := m.addToRow(value, adds[domain])
+		if err != nil {
+			return err
+		}
+		m.batch.Put(store.LinkVisits, missKey(domain), value)
+	}
+	return nil
+}
+
+// deleteMisses deletes those of a domain, or of all domains for "".
+func (m *Machine) deleteMisses(domain string) (_ *pb.Result, err error) {
+	result := &pb.Result{}
+	if hasDefault(domain) && !m.batch.Has(store.LinkVisits, missKey(DefaultDomain)) {
+		result.Count = m.state.Misses
+	}
+	from, to := domainRows(missKey(""), domain)
+	m.batch.Scan(store.LinkVisits, from, to, func(key, row []byte) bool {
+		var visits uint64
+		visits, err = totalVisits(row)
+		result.Count += visits
+		m.batch.Delete(store.LinkVisits, key)
+		return err == nil
+	})
+	if hasDefault(domain) {
+		m.batch.Put(store.LinkVisits, missKey(DefaultDomain), nil)
+	}
+	return result, err
+}
+
+func hasDefault(domain string) bool { return domain == "" || domain == DefaultDomain }
+
+// Misses is like SumVisits for the visits to keys without a link. It needs no index.
+func (m *Machine) Misses(domain string) (*pb.Visits, error) {
+	snapshot, err := m.db.Reader()
+	if err != nil {
+		return nil, err
+	}
+	defer snapshot.Close()
+	r, sum, found := listReader{snapshot}, &pb.Visits{}, false
+	err = r.eachDomain(store.LinkVisits, missKey(""), domain, func(value []byte) error {
+		row := &pb.Visits{}
+		err := proto.Unmarshal(value, row)
+		addTally(sum, row, plus)
+		found = true
+		return err
+	})
+	if err == nil && !found && hasDefault(domain) {
+		state := &pb.ClusterState{}
+		err = r.row(store.Meta, stateRow, state)
+		sum.Visits = state.Misses
+	}
+	return sum, err
+}

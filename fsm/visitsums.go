@@ -1,0 +1,197 @@
+package fsm
+
+import (
+	"cmp"
+	"encoding/binary"
+	"maps"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// The table visit_sums has a tally for each domain, and for each tag in each domain: the sum of the visits of
+// the links that belong to it now. It is the index visitSums, built and dropped like those of link_lists.
+//
+// Rewriting these rows for each entry would cost a read and a write per tag of each visited link. Instead, an
+// entry writes all its changes as one row of a circular journal. A change of a sum with no pending changes is
+// marked as the first. When that one is overwritten, all pending changes of the sum are settled: added to its
+// row. So a row is written once per lap, and an entry settles no more sums than an earlier one has changed.
+
+const (
+	journalRows = 128
+	// Changes beyond these sizes in bytes go directly to their rows. This bounds the journal, which each query
+	// reads.
+	maxJournalRow, maxJournalChange = 32 << 10, 512
+
+	// A row of the journal is a sequence of protobuf fields with these numbers. Each holds the key of a sum with
+	// its length, and a tally.
+	firstChange, laterChange protowire.Number = 1, 2
+)
+
+var journalHead = []byte{0}
+
+func journalKey(slot int) []byte { return []byte{1, byte(slot)} }
+
+// appendSumKey appends the key of a sum. The tag "" stands for all links.
+func appendSumKey(b []byte, tag, domain string) []byte {
+	return append(protowire.AppendString(append(b, 2), tag), domain...)
+}
+
+// sumJournal is the journal in memory.
+type sumJournal struct {
+	oldest  int                   // the slot that is overwritten next
+	pending map[string][]byte     // encoded tallies by the key of their sum
+	changes map[string]*pb.Visits // of the current entry
+}
+
+// readJournal returns the pending changes of the wanted sums.
+func (r listReader) readJournal(wanted func(key []byte) bool) (j sumJournal, err error) {
+	j.pending = map[string][]byte{}
+	head, _, err := r.Get(store.VisitSums, journalHead)
+	if len(head) == 0 {
+		return j, err
+	}
+	j.oldest = int(head[0])
+	for i := 0; i < journalRows && err == nil; i++ {
+		row, _, failed := r.Get(store.VisitSums, journalKey((j.oldest+i)%journalRows))
+		err = cmp.Or(failed, eachChange(row, func(first bool, key, tally []byte) {
+			// A later change without a first one has been settled.
+			if has := j.pending[string(key)]; has != nil || first && wanted(key) {
+				j.pending[string(key)] = append(has, tally...)
+			}
+		}))
+	}
+	return j, err
+}
+
+func eachChange(row []byte, visit func(first bool, key, tally []byte)) error {
+	return eachField(row, func(kind protowire.Number, _, change []byte) error {
+		key, n := protowire.ConsumeBytes(change)
+		if n < 0 {
+			return errTally
+		}
+		visit(kind == firstChange, key, change[n:])
+		return nil
+	})
+}
+
+func (m *Machine) loadSums() error {
+	r, err := m.db.Reader()
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	m.sums, err = listReader{r}.readJournal(func([]byte) bool { return true })
+	return err
+}
+
+// isSummed reports whether the sums include a link.
+func (m *Machine) isSummed(key string) bool {
+	return slices.ContainsFunc(m.indexes, func(x startedIndex) bool { return x.listIndex == visitSums && x.covers(key) })
+}
+
+// sumsOf returns "" and the distinct tags of a link. A nil link is in no sum.
+func sumsOf(link *pb.Link) []string {
+	if link == nil {
+		return nil
+	}
+	tags := append([]string{""}, link.Tags...)
+	slices.Sort(tags)
+	return slices.Compact(tags)
+}
+
+// changeSums adds visits to the sums of some tags in the domain of a link, or subtracts them.
+func (m *Machine) changeSums(link string, tags []string, visits *pb.Visits, sign uint64) {
+	if m.sums.changes == nil {
+		m.sums.changes = map[string]*pb.Visits{}
+	}
+	key := make([]byte, 0, 128)
+	for _, tag := range tags {
+		key = appendSumKey(key[:0], tag, domainOf(link))
+		change := m.sums.changes[string(key)]
+		if change == nil {
+			change = &pb.Visits{}
+			m.sums.changes[string(key)] = change
+		}
+		addTally(change, visits, sign)
+	}
+}
+
+// moveVisits moves all visits of a link from the sums of old to those of link. It returns its work in the unit
+// of buildStep.
+func (m *Machine) moveVisits(key string, old, link *pb.Link) (work int) {
+	without := func(a, b *pb.Link) []string {
+		others := sumsOf(b)
+		return slices.DeleteFunc(sumsOf(a), func(tag string) bool { return slices.Contains(others, tag) })
+	}
+	from, to := without(old, link), without(link, old)
+	if len(from)+len(to) == 0 {
+		return 0
+	}
+	value, ok := m.batch.Get(store.LinkVisits, []byte(key))
+	if !ok {
+		return 1
+	}
+	var row visitRow
+	m.damage = cmp.Or(m.damage, row.decode(value))
+	m.changeSums(key, from, &row.counts, minus)
+	m.changeSums(key, to, &row.counts, plus)
+	return (len(from) + len(to)) * (2 + len(value)/1024)
+}
+
+// writeSums writes the changes of the current entry.
+func (m *Machine) writeSums() {
+	j := &m.sums
+	if len(j.changes) == 0 {
+		return
+	}
+	m.settleOldest()
+	var row, tally []byte
+	for _, key := range slices.Sorted(maps.Keys(j.changes)) {
+		if tally = appendTally(tally[:0], j.changes[key]); len(tally) > maxJournalChange || len(row) > maxJournalRow {
+			m.addToSum(key, tally)
+			continue
+		}
+		kind := laterChange
+		if j.pending[key] == nil {
+			kind = firstChange
+		}
+		j.pending[key] = append(j.pending[key], tally...)
+		row = protowire.AppendTag(row, kind, protowire.BytesType)
+		row = binary.AppendUvarint(row, uint64(protowire.SizeBytes(len(key))+len(tally)))
+		row = append(protowire.AppendString(row, key), tally...)
+	}
+	m.batch.Put(store.VisitSums, journalKey(j.oldest), row)
+	j.oldest, j.changes = (j.oldest+1)%journalRows, nil
+	m.batch.Put(store.VisitSums, journalHead, []byte{byte(j.oldest)})
+}
+
+func (m *Machine) settleOldest() {
+	row, _ := m.batch.Get(store.VisitSums, journalKey(m.sums.oldest))
+	err := eachChange(slices.Clone(row), func(first bool, key, _ []byte) {
+		if first {
+			tallies := m.sums.pending[string(key)]
+			delete(m.sums.pending, string(key))
+			m.addToSum(string(key), tallies)
+		}
+	})
+	m.damage = cmp.Or(m.damage, err)
+}
+
+// addToSum adds encoded tallies to the row of a sum. A sum without visits has no row.
+func (m *Machine) addToSum(key string, tallies []byte) {
+	sum := &pb.Visits{}
+	row, _ := m.batch.Get(store.VisitSums, []byte(key))
+	m.damage = cmp.Or(m.damage, addEncoded(sum, row), addEncoded(sum, tallies))
+	if sum.Visits == 0 && m.sums.pending[key] == nil {
+		m.batch.Delete(store.VisitSums, []byte(key))
+		return
+	}
+	m.expire(daysOf(sum), 24*time.Hour, VisitDays)
+	m.expire(hoursOf(sum), time.Hour, VisitHours)
+	m.batch.Put(store.VisitSums, []byte(key), appendTally(nil, sum))
+}

@@ -1,0 +1,189 @@
+package fsm
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+func visitsAt(now int64, count uint64, country string) *pb.Visits {
+	hour := uint32(now / (60 * minute))
+	v := &pb.Visits{Visits: count + 1, Bots: 1, Days: []uint32{hour / 24}, Counts: []uint64{count + 1}, Hours: []uint32{hour}, HourCounts: []uint64{count + 1}}
+	AddCountry(v, CountryOf(country), count)
+	return v
+}
+
+func visitsOfLinks(v *pb.Visits, keys ...string) *pb.Command {
+	op := &pb.AddVisits{}
+	for _, key := range keys {
+		op.Links = append(op.Links, &pb.LinkVisits{Key: key, Visits: v})
+	}
+	return cmd(op)
+}
+
+func missesIn(domain string, v *pb.Visits) *pb.Command {
+	return cmd(&pb.AddVisits{Misses: v.Visits, Missed: []*pb.LinkVisits{{Key: domain, Visits: v}}})
+}
+
+func buildSums() *pb.Command { return cmd(&pb.BuildIndex{Index: uint32(visitSums)}) }
+
+func retagged(key string, tags ...string) *pb.Command {
+	return cmd(&pb.UpdateLink{Key: key, SetTags: true, Tags: tags})
+}
+
+func (w *world) visitCommand() *pb.Command {
+	v := visitsAt(w.now, uint64(w.draw(3, "people")), pick(w, []string{"", "DE", "JP"}, "country"))
+	switch w.draw(6, "kind") {
+	case 0:
+		return buildSums()
+	case 1:
+		if w.chance(4, "missed") {
+			return cmd(&pb.DeleteVisits{Missed: true})
+		}
+		return cmd(&pb.DeleteVisits{Key: w.key(), As: w.owner()})
+	case 2:
+		return missesIn("", v)
+	}
+	return visitsOfLinks(v, w.key(), w.key())
+}
+
+// checkSums compares the sums of tags with the visits of their links, in the periods that are kept.
+func (d *driver) checkSums(keys []string, tags ...string) {
+	d.t.Helper()
+	for _, tag := range tags {
+		got, want := must(d.m.SumVisits("", tag)), &pb.Visits{}
+		for _, key := range keys {
+			if link, err := d.m.Link(key); err == nil && (tag == "" || slices.Contains(link.Tags, tag)) {
+				_, row, err := d.m.Visits(key)
+				check(d.t, err)
+				addTally(want, row, plus)
+			}
+		}
+		for _, v := range []*pb.Visits{got, want} {
+			hour := uint32(d.now / (60 * minute))
+			hoursOf(v).trim(hour-VisitHours+1, VisitHours)
+			daysOf(v).trim(hour/24-VisitDays+1, VisitDays)
+		}
+		if !proto.Equal(got, want) {
+			d.t.Fatalf("tag %q after entry %d:\n%v, want\n%v", tag, d.index, got, want)
+		}
+	}
+}
+
+// The test runs for several laps of the journal, and beyond the retention. One replica keeps reloading the journal.
+func TestSumsFollowTheirLinks(t *testing.T) {
+	d, replica, random := newDriver(t), newDriver(t), rand.New(rand.NewPCG(1, 2))
+	tags, keys := []string{"", "a", "ab", "b", "c"}, []string{"link"}
+	key := func() string { return keys[max(0, len(keys)-1-random.IntN(8))] }
+	tag := func() string { return tags[random.IntN(len(tags))] }
+	for step := range 8 * journalRows {
+		d.now += random.Int64N(24 * 60 * minute)
+		entry := []*pb.Command{visitsOfLinks(visitsAt(d.now, random.Uint64N(100), []string{"", "DE", "JP"}[step%3]), key(), key(), "link")}
+		switch n := random.IntN(30); {
+		case step == 50:
+			entry = append(entry, buildSums(), alias("link"))
+		case n == 0:
+			entry = append(entry, deleteLink(keys[len(keys)-1]))
+		case n == 1:
+			entry = append(entry, cmd(&pb.DeleteVisits{Key: key()}))
+		case n < 5:
+			keys = append(keys, fmt.Sprint("link-", step))
+			entry = append(entry, alias(keys[len(keys)-1]))
+		case n < 10:
+			entry = append(entry, retagged(key(), tag(), tag()), retagged("link", tag()))
+		}
+		replica.now = d.now
+		d.apply(entry...)
+		replica.apply(entry...)
+		if step%53 == 52 {
+			check(t, replica.m.Restore(bytes.NewReader(replica.stream())))
+			d.checkSums(keys, tags...)
+		}
+	}
+	equal(t, replica.m.db.Applied(), d.m.db.Applied())
+	_, row, _ := d.m.Visits("link")
+	if len(row.Days) != VisitDays || row.Hours[0] < uint32(d.now/(60*minute))-2*VisitHours {
+		t.Errorf("%d days, and the hours %v", len(row.Days), row.Hours)
+	}
+
+	for _, key := range keys {
+		d.apply(retagged(key))
+	}
+	for range journalRows {
+		d.ok(visitsOfLinks(visitsAt(d.now, 1, ""), "link"))
+	}
+	equal(t, d.count(store.VisitSums), 1+journalRows+1) // nothing is left of the tags
+}
+
+func TestSumsIncludeVisitsBeforeTheUpgrade(t *testing.T) {
+	d := driverOf(t, 5)
+	var keys []string
+	var create []*pb.Command
+	for i := range 150 {
+		keys = append(keys, fmt.Sprint("link-", i))
+		c := alias(keys[i])
+		for j := range 15 { // more sums than a row of the journal holds
+			c.GetCreateLink().Link.Tags = append(c.GetCreateLink().Link.Tags, fmt.Sprint("tag-", i, "-", j))
+		}
+		create = append(create, c)
+	}
+	d.apply(create...)
+	visits := visitsAt(d.now, 1, "DE")
+	for _, c := range []*pb.Command{visitsOfLinks(visits, keys...), missesIn("", visits)} {
+		older := cmd(VisitsForVersion(c.GetAddVisits(), 5))
+		equal(t, [2]uint32{Needs(c), Needs(older)}, [2]uint32{6, 1})
+		d.ok(older)
+	}
+	d.refused(pb.Code_INVALID, buildSums())
+	d.ok(raise(6))
+	equal(t, must(d.m.Misses("")).Visits, uint64(2))
+	d.ok(missesIn("gone.example", visits))
+
+	for range 2 { // before and after a restore
+		d.ok(buildSums())
+		if _, err := d.m.SumVisits("", ""); !errors.As(err, new(*IndexError)) {
+			t.Fatalf("during the build: %v", err)
+		}
+		d.apply(visitsOfLinks(visits, keys...), retagged("link-0", "new"), retagged("link-99", "new"))
+		d.ok(buildSums())
+		d.checkSums(keys, "", "new", "tag-0-0", "tag-1-1", "tag-98-14")
+		misses := must(d.m.Misses(DefaultDomain))
+		equal(t, fmt.Sprint(misses.Visits, misses.HourCounts), "4 [2]")
+		file := d.backup()
+		equal(t, d.ok(cmd(&pb.DeleteVisits{Missed: true})).Count, uint64(4))
+		equal(t, must(d.m.Misses("")).Visits, uint64(0))
+		equal(t, d.restore(file, 0).Code, pb.Code_OK)
+		equal(t, d.count(store.VisitSums), 0)
+	}
+}
+
+func TestEncodedRowsMergeLikeDecodedOnes(t *testing.T) {
+	d, random := newDriver(t), rand.New(rand.NewPCG(3, 4))
+	var row []byte
+	want := &pb.Visits{}
+	for step := range 100 {
+		add := visitsAt(d.now, 1, "DE")
+		add.Countries = append(add.Countries, lastCountry+1, 7) // malformed
+		add.CountryCounts = append(add.CountryCounts, 1)
+		add.Referrers, add.Systems = map[string]uint64{}, map[string]uint64{strings.Repeat("x", 2*step): 1}
+		for range []int{0, 1, 3, 3 * step}[step%4] {
+			add.Referrers[fmt.Sprint(random.IntN(300))] = random.Uint64N(1000)
+		}
+		again, _, _ := d.m.addToRow(row, add)
+		row, _, _ = d.m.addToRow(row, add)
+		got := &pb.Visits{}
+		check(t, proto.Unmarshal(row, got))
+		if MergeVisits(want, add); !proto.Equal(got, want) || !bytes.Equal(row, again) || len(got.Countries) != 1 {
+			t.Fatalf("step %d: %v, want %v", step, got, want)
+		}
+	}
+}
