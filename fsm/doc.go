@@ -126,7 +126,8 @@
 //	errors.go          the errors of refused commands
 //	chain.go           compares this replica's hash chain with the leader's
 //	clock.go           SetClock, which corrects the machine's clock
-//	requests.go        request ids and idempotency keys: one effect, one answer
+//	requests.go        request ids of front ends: one effect, one answer
+//	idempotency.go     the same for the idempotency keys of clients
 //	work.go            how long a command takes to apply
 //
 //	keys.go            Generate, Lease, Release, ReturnKeys

@@ -1,0 +1,155 @@
+package fsm
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+const (
+	// IdempotencyKept is the minimum time for which a client's idempotency key is kept.
+	IdempotencyKept = 24 * time.Hour
+	// MaxIdempotencyRecords limits the number of stored idempotency keys. Each takes about 100 bytes on disk
+	// and adds 10 us to a restore.
+	MaxIdempotencyRecords = 11_000_000
+	// maxCreations is the limit above which no link can be created with another idempotency key. The
+	// difference to MaxIdempotencyRecords is reserved for other changes during an import.
+	maxCreations = 10_000_000
+	// maxRecords2 is the limit in version 2 of the command set.
+	maxRecords2 = 4_000_000
+	// sweepForRoom is the number of expired records that a command removes if the limit has been reached.
+	sweepForRoom = 100
+)
+
+// applyIdempotent applies cmd, unless its idempotency key has been used: then it returns the stored result.
+func (m *Machine) applyIdempotent(cmd *pb.Command) (*pb.Result, error) {
+	key := cmd.Idempotency
+	if key == nil {
+		result, err := m.execute(cmd)
+		return m.stamped(result), err
+	}
+	record := &pb.IdempotencyRecord{}
+	found, err := m.getRow(store.Idempotency, []byte(key.Key), record)
+	if err != nil {
+		return nil, err
+	}
+	if found && m.uses(3) && record.ExpiresAt <= m.state.Clock { // expired, but not swept yet
+		m.forgetRecord(timeKey(record.ExpiresAt, []byte(key.Key)))
+		found = false
+	}
+	if found {
+		return m.replay(cmd, record)
+	}
+	remembered, refused := m.roomFor(cmd)
+	if refused != nil {
+		return m.stamped(refused), nil
+	}
+	result, err := m.execute(cmd)
+	if err != nil {
+		return nil, err
+	}
+	if m.stamped(result); transient(result) || !remembered {
+		return result, nil
+	}
+	record.Fingerprint = key.Fingerprint
+	kept := result
+	if created(cmd, result) {
+		kept = &pb.Result{Index: result.Index, Term: result.Term, Key: result.Key, Link: &pb.Link{CreatedAt: result.Link.CreatedAt}}
+	}
+	record.Result, err = marshal.Marshal(kept)
+	if err != nil {
+		return nil, err
+	}
+	record.Session, record.Seq = cmd.Request.GetSession(), cmd.Request.GetSeq()
+	record.ExpiresAt = m.state.Clock + IdempotencyKept.Milliseconds()
+	m.put(store.Idempotency, []byte(key.Key), record)
+	m.batch.Put(store.IdempotencyExpiry, timeKey(record.ExpiresAt, []byte(key.Key)), nil)
+	m.state.IdempotencyRecords++
+	m.expiry = min(m.expiry, record.ExpiresAt)
+	return result, nil
+}
+
+// roomFor reports whether the answer to cmd will be stored. It returns a refusal if the answer would have to
+// be stored but there is no room for it.
+func (m *Machine) roomFor(cmd *pb.Command) (remembered bool, refused *pb.Result) {
+	if cmd.GetBeginRestore() != nil { // the key is for the outcome of the job
+		return false, nil
+	}
+	if !m.uses(3) {
+		if m.state.IdempotencyRecords >= maxRecords2 {
+			refused = refuse(pb.Code_TOO_MANY_RECORDS, "%d keys; they are kept for %s", m.state.IdempotencyRecords, IdempotencyKept)
+		}
+		return true, refused
+	}
+	limit := uint64(MaxIdempotencyRecords)
+	if cmd.GetCreateLink() != nil {
+		limit = maxCreations
+	}
+	if m.state.IdempotencyRecords >= limit { // some records may have expired without having been swept yet
+		m.sweepIdempotency(sweepForRoom)
+	}
+	switch {
+	case m.state.IdempotencyRecords < limit:
+		return true, nil
+	case cmd.GetRestoreBackup() != nil: // restores are rare, and repeating one would undo all changes made since
+		return true, nil
+	case cmd.GetDeleteLink() != nil, cmd.GetRevokeToken() != nil: // a retry finds nothing left to do, which is harmless
+		return false, nil
+	}
+	return false, refuse(pb.Code_TOO_MANY_RECORDS, "%d, each for %s: send the request without one, or again when the oldest are forgotten",
+		m.state.IdempotencyRecords, IdempotencyKept)
+}
+
+func (m *Machine) replay(cmd *pb.Command, record *pb.IdempotencyRecord) (*pb.Result, error) {
+	if !bytes.Equal(record.Fingerprint, cmd.Idempotency.Fingerprint) {
+		key, _, _ := strings.Cut(cmd.Idempotency.Key, "\x01") // in the form in which the client sent it
+		return m.stamped(refuse(pb.Code_IDEMPOTENCY_MISMATCH, "%q", key)), nil
+	}
+	result := &pb.Result{}
+	if err := proto.Unmarshal(record.Result, result); err != nil {
+		return nil, err
+	}
+	if created(cmd, result) {
+		recreated(cmd, result, result.Link.CreatedAt)
+	}
+	// A retry by the front end itself, for example after an election, is not a replay.
+	result.Replayed = cmd.Request == nil || record.Session != cmd.Request.Session || record.Seq != cmd.Request.Seq
+	return result, nil
+}
+
+// sweepIdempotency removes up to limit expired records.
+func (m *Machine) sweepIdempotency(limit int) {
+	if m.state.Clock < m.expiry {
+		return
+	}
+	from := timeKey(m.expiry, nil) // the rows below this key are deleted, and skipping them takes time
+	m.expiry = math.MaxInt64
+	var expired [][]byte
+	m.batch.Scan(store.IdempotencyExpiry, from, nil, func(key, _ []byte) bool {
+		at := int64(binary.BigEndian.Uint64(key))
+		if at > m.state.Clock || len(expired) == limit {
+			m.expiry = at
+			return false
+		}
+		expired = append(expired, slices.Clone(key))
+		return true
+	})
+	for _, key := range expired {
+		m.forgetRecord(key)
+	}
+}
+
+// forgetRecord deletes the idempotency record that belongs to a row of idempotency_expiry.
+func (m *Machine) forgetRecord(expiry []byte) {
+	m.batch.Delete(store.IdempotencyExpiry, expiry)
+	m.batch.Delete(store.Idempotency, expiry[8:])
+	m.state.IdempotencyRecords--
+}
