@@ -41,6 +41,10 @@ type Config struct {
 	BufferMin int // minimum size of the leader's buffer, in keys; default 10,000
 	BufferMax int // maximum size; default 1,000,000
 
+	// CacheBytes is the size of the cache for blocks of the state's files; default 64 MiB. Lookups are much slower
+	// if the files' indexes and filters do not fit: allow 3 bytes per link.
+	CacheBytes int64
+
 	// Reserved words are never handed out as keys, in any key space: the front
 	// end's own routes.
 	Reserved []string

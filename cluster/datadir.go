@@ -24,6 +24,7 @@ import (
 type dataDir struct {
 	path   string
 	node   string // id of the node
+	cache  int64  // see Config.CacheBytes
 	files  vfs.FS
 	device Disk            // opens raft's log
 	ctx    context.Context // ends when the directory is about to be closed
@@ -47,6 +48,7 @@ type dataDir struct {
 // configure sets where the directory is. It opens nothing.
 func (d *dataDir) configure(ctx context.Context, cfg Config) {
 	d.path, d.node, d.files, d.device, d.ctx, d.log, d.fatal = cfg.DataDir, cfg.NodeID, cfg.Disk.Files(), cfg.Disk, ctx, cfg.Logger, cfg.Fatal
+	d.cache = cfg.CacheBytes
 }
 
 // lock locks the directory, reads or creates its identity, and checks that the disk has space.
@@ -68,7 +70,7 @@ func (d *dataDir) openState() (err error) {
 	if err := removeSpools(d.files, d.path); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	d.db, err = store.Open(store.Options{Dir: filepath.Join(d.path, "state"), FS: d.files, OnFatal: d.fail, AwaitRoom: d.disk.Await})
+	d.db, err = store.Open(store.Options{Dir: filepath.Join(d.path, "state"), FS: d.files, CacheBytes: d.cache, OnFatal: d.fail, AwaitRoom: d.disk.Await})
 	if err != nil {
 		return fmt.Errorf("state: %w", err)
 	}

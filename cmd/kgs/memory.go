@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"runtime/debug"
 	"runtime/metrics"
@@ -16,18 +17,32 @@ const (
 	gcPercent    = 800
 	memoryTarget = 256 << 20 // memory of the Go runtime in bytes: heap, stacks, free memory
 	memoryTick   = time.Second
+
+	defaultCacheMiB = 64
+	maxCacheMiB     = 1 << 20
 )
 
+func checkCache(mib int) error {
+	if mib < defaultCacheMiB || mib > maxCacheMiB {
+		return fmt.Errorf("--cache-mib %d: want %d to %d", mib, defaultCacheMiB, maxCacheMiB)
+	}
+	return nil
+}
+
+// memoryFor returns the memory target with a block cache of this size. A larger cache counts twice, because the
+// collector needs room for the blocks that it drops.
+func memoryFor(cacheMiB int) int64 { return memoryTarget + 2*int64(cacheMiB-defaultCacheMiB)<<20 }
+
 // tuneMemory configures the garbage collector until ctx ends, unless GOGC or GOMEMLIMIT is set.
-func tuneMemory(ctx context.Context) {
+func tuneMemory(ctx context.Context, target int64) {
 	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}
 	debug.SetGCPercent(gcPercent)
-	debug.SetMemoryLimit(memoryTarget)
+	debug.SetMemoryLimit(target)
 	go func() {
 		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-		set := int64(memoryTarget)
+		set := target
 		tick := time.NewTicker(memoryTick)
 		defer tick.Stop()
 		for {
@@ -37,7 +52,7 @@ func tuneMemory(ctx context.Context) {
 				return
 			}
 			metrics.Read(live)
-			if limit := memoryLimit(int64(live[0].Value.Uint64())); limit != set {
+			if limit := max(target, memoryLimit(int64(live[0].Value.Uint64()))); limit != set {
 				set = limit
 				debug.SetMemoryLimit(limit)
 			}

@@ -16,3 +16,16 @@ func TestMemoryLimitLeavesRoom(t *testing.T) {
 		t.Errorf("%d with 100 MB alive", memoryLimit(100<<20))
 	}
 }
+
+func TestCacheSize(t *testing.T) {
+	for mib, want := range map[int]int64{64: 256, 320: 768} {
+		if got := memoryFor(mib) >> 20; got != want || checkCache(mib) != nil {
+			t.Errorf("a cache of %d MiB: %d MiB of memory, want %d; %v", mib, got, want, checkCache(mib))
+		}
+	}
+	for _, mib := range []int{-1, 0, 63, 64 << 20} { // the last one is a size in bytes
+		if checkCache(mib) == nil {
+			t.Errorf("a cache of %d MiB is accepted", mib)
+		}
+	}
+}

@@ -91,7 +91,7 @@ func serve(ctx context.Context, f *serveFlags, stdout io.Writer, log hclog.Logge
 	}
 	running, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	tuneMemory(running)
+	tuneMemory(running, memoryFor(f.cacheMiB))
 	config.Logger, config.AuditLogger, config.Registry, config.Reserved = log, f.auditLog, registry, httpapi.Reserved
 	if f.auth == "on" {
 		config.AdminToken = showAdminToken(stdout)

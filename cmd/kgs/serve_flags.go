@@ -26,6 +26,7 @@ type serveFlags struct {
 	join                          []string
 	nonVoter, wipeAndRejoin       bool
 	bufferMin, bufferMax          int
+	cacheMiB                      int
 	heartbeat, election           time.Duration
 	removeDeadAfter               time.Duration
 	baseURL                       string
@@ -60,6 +61,7 @@ func (f *serveFlags) register(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.wipeAndRejoin, "wipe-and-rejoin", false, "if the data directory is damaged: rename it to DIR.damaged-TIME and have the cluster replace this node; refused if it is not damaged")
 	flags.IntVar(&f.bufferMin, "buffer-min", 10_000, "minimum number of keys that a leader buffers")
 	flags.IntVar(&f.bufferMax, "buffer-max", 0, "maximum number of keys that a leader buffers (default 1000000)")
+	flags.IntVar(&f.cacheMiB, "cache-mib", defaultCacheMiB, "size of the block cache in MiB; with more than 20 million links, allow 3 per million")
 	flags.DurationVar(&f.heartbeat, "heartbeat", cluster.DefaultHeartbeat, "heartbeat timeout, 20ms to 1m: a follower that hears nothing from the leader for one to two of these starts an election; increase it on machines that stall for longer")
 	flags.DurationVar(&f.election, "election", cluster.DefaultHeartbeat, "how long a candidate waits for votes; from --heartbeat to 1m")
 	flags.DurationVar(&f.removeDeadAfter, "remove-dead-after", 0, "how long a node may be unreachable before the leader removes it, if 3 voters and a healthy majority remain; at least 1m, and the same on all nodes; 0: never remove")
@@ -92,7 +94,7 @@ func (f *serveFlags) cluster() (cluster.Config, error) {
 		ClusterAddr: f.clusterAddr, ClusterAdvertise: f.clusterAdvertise, HTTPAdvertise: f.httpAdvertise,
 		Join: f.join, NonVoter: f.nonVoter,
 		Keyspace:  keyspace.Space{Alphabet: keyspace.Base62, Length: 6},
-		BufferMin: f.bufferMin, BufferMax: f.bufferMax,
+		BufferMin: f.bufferMin, BufferMax: f.bufferMax, CacheBytes: int64(f.cacheMiB) << 20,
 		Heartbeat: unlessDefault(f.heartbeat), Election: unlessDefault(f.election), RemoveDeadAfter: f.removeDeadAfter,
 		Version: buildVersion(),
 	}
@@ -110,7 +112,7 @@ func (f *serveFlags) cluster() (cluster.Config, error) {
 	if err == nil {
 		err = f.checkNode(c)
 	}
-	return c, errors.Join(err, f.checkAddrs(), f.checkHTTP(), f.checkURLs(), f.tls.check(), f.checkExposure(), checkAuth(f.auth), f.checkCORS(), f.checkLog(), f.checkBackups(), f.limits.check(), f.checkOTLP(), f.checkDebug())
+	return c, errors.Join(err, f.checkAddrs(), checkCache(f.cacheMiB), f.checkHTTP(), f.checkURLs(), f.tls.check(), f.checkExposure(), checkAuth(f.auth), f.checkCORS(), f.checkLog(), f.checkBackups(), f.limits.check(), f.checkOTLP(), f.checkDebug())
 }
 
 // scheme returns the URL scheme of the HTTP port.
