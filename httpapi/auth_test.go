@@ -36,6 +36,12 @@ var leastRoles = map[string]pb.Role{
 	"PATCH /v1/links/:key":       pb.Role_WRITE,
 	"DELETE /v1/links/:key":      pb.Role_WRITE,
 
+	"GET /v1/domains":          pb.Role_READ,
+	"POST /v1/domains":         pb.Role_ADMIN,
+	"GET /v1/domains/:name":    pb.Role_READ,
+	"PATCH /v1/domains/:name":  pb.Role_ADMIN,
+	"DELETE /v1/domains/:name": pb.Role_ADMIN,
+
 	"GET /v1/keyspaces":              pb.Role_READ,
 	"POST /v1/keyspaces":             pb.Role_ADMIN,
 	"GET /v1/keyspaces/:name":        pb.Role_READ,
@@ -83,7 +89,7 @@ var leastRoles = map[string]pb.Role{
 	"DELETE /rest/v3/visits/orphan":                pb.Role_WRITE,
 	"GET /rest/v3/domains":                         pb.Role_READ,
 	"GET /rest/v3/domains/:domain/visits":          pb.Role_READ,
-	"PATCH /rest/v3/domains/redirects":             pb.Role_WRITE,
+	"PATCH /rest/v3/domains/redirects":             pb.Role_ADMIN,
 	"GET /rest/v3/mercure-info":                    pb.Role_READ,
 	"GET /rest/v3/health":                          pb.Role_NO_ROLE,
 	"GET /rest/health":                             pb.Role_NO_ROLE,

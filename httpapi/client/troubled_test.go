@@ -79,6 +79,24 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"UpdateKeyspace": func(ctx context.Context, c *client.Client) error {
 		return second(c.UpdateKeyspace(ctx, "default", client.KeyspaceChanges{Grow: new(bool)}))
 	},
+	"Domains": func(ctx context.Context, c *client.Client) error {
+		return second(c.Domains(ctx))
+	},
+	"Domain": func(ctx context.Context, c *client.Client) error {
+		return second(c.Domain(ctx, client.DefaultDomain))
+	},
+	"InDomain": func(ctx context.Context, c *client.Client) error {
+		return second(c.InDomain(client.DefaultDomain).Resolve(ctx, "mine"))
+	},
+	"AddDomain": func(ctx context.Context, c *client.Client) error {
+		return withoutDomains(second(c.AddDomain(ctx, "go.example", client.DomainTargets{})))
+	},
+	"UpdateDomain": func(ctx context.Context, c *client.Client) error {
+		return withoutDomains(second(c.UpdateDomain(ctx, "go.example", client.DomainTargets{RootURL: new("")})))
+	},
+	"DeleteDomain": func(ctx context.Context, c *client.Client) error {
+		return withoutDomains(c.DeleteDomain(ctx, "go.example"))
+	},
 	"KeyRows": func(ctx context.Context, c *client.Client) error {
 		return second(c.KeyRows(ctx, "default", client.UsedKeys, 1, ""))
 	},
@@ -141,6 +159,13 @@ var methods = map[string]func(context.Context, *client.Client) error{
 }
 
 func second[T any](_ T, err error) error { return err }
+
+func withoutDomains(err error) error {
+	if !client.HasCode(err, client.CodeUpgradePending) {
+		return fmt.Errorf("want the refusal of a node without domains: %w", err)
+	}
+	return nil
+}
 
 // firstError returns the error that comes with the first element.
 func firstError[T any](all iter.Seq2[T, error]) error {

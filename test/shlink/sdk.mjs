@@ -119,8 +119,18 @@ async function refusals() {
     () => first.getShortUrlVisits(id), () => first.getTagVisits('odd'), () => first.getDomainVisits('DEFAULT'), () => first.getOrphanVisits(),
     () => second.getNonOrphanVisits(), () => second.deleteShortUrlVisits(id), () => second.deleteOrphanVisits(),
     () => first.setShortUrlRedirectRules(id, { redirectRules: [] }),
-    () => first.editDomainRedirects({ domain: 'DEFAULT', regular404Redirect: null }),
   ]) await notHere(call());
+}
+
+async function domains() {
+  const admin = new ShlinkApiClient(new NodeHttpClient(), { baseUrl: urls[0], apiKey: process.env.KGS_ADMIN });
+  const [domain, longUrl] = ['go.example', 'https://example.org/other'];
+  await refused(first.editDomainRedirects({ domain, baseUrlRedirect: longUrl }), 'urn:kgs:problem:forbidden', 403);
+  assert.equal((await admin.editDomainRedirects({ domain, baseUrlRedirect: longUrl, regular404Redirect: null })).baseUrlRedirect, longUrl);
+  assert.equal((await second.createShortUrl({ longUrl, domain, customSlug: 'my-slug' })).domain, domain);
+  assert.deepEqual((await first.listShortUrls({ domain })).data.map((link) => link.longUrl), [longUrl]);
+  await first.deleteShortUrl({ shortCode: 'my-slug', domain });
+  assert.equal((await second.getShortUrl({ shortCode: 'my-slug' })).domain, null);
 }
 
 async function tags() {

@@ -86,7 +86,7 @@ func TestSDK(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	node := exec.CommandContext(ctx, "node", "sdk.mjs")
-	node.Dir, node.Env = dir, append(os.Environ(), "KGS_URLS="+string(list), "KGS_TOKEN="+writer, "KGS_READER="+reader)
+	node.Dir, node.Env = dir, append(os.Environ(), "KGS_URLS="+string(list), "KGS_TOKEN="+writer, "KGS_READER="+reader, "KGS_ADMIN="+c.Token)
 	var faults strings.Builder
 	node.Stderr = &faults
 	input, err := node.StdinPipe()

@@ -1,0 +1,28 @@
+package linkfile
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestDomains(t *testing.T) {
+	for text, want := range map[string][2]string{ // without and with KeepDomains
+		"key,url,short_url,domain\nabc,https://a.test/,https://go.test/abc,go.test":                 {"go.test", "go.test"},
+		"key,url,short_url\nabc,https://a.test/,https://kgs.test/abc":                               {"else", "else"},
+		`{"key":"abc","domain":"go.test","url":"https://a.test/","alias":true}`:                     {"go.test", "go.test"},
+		`{"key":"abc","domain":"dub.sh","url":"https://a.test/"}`:                                   {"else", "dub.sh"},
+		"domain,shortCode,shortUrl,longUrl\n,abc,https://s.test/abc,https://a.test/":                {"else", "else"},
+		"Link,Custom Link,Destination URL\nbit.ly/x,https://go.test/abc,https://a.test/":            {"else", "go.test"},
+		`[{"slashtag":"abc","destination":"https://a.test/","shortUrl":"go.test/abc","domain":{}}]`: {"else", "go.test"},
+	} {
+		for i, keep := range []bool{false, true} {
+			f, err := Open(strings.NewReader(text), Options{KeepCodes: true, KeepDomains: keep, Domain: "else"})
+			if err != nil {
+				t.Fatal(text, err)
+			}
+			if row, err := f.Next(); err != nil || row.Fault != nil || row.Link.Alias != "abc" || row.Link.Domain != want[i] {
+				t.Errorf("%s, keeping %t: %+v, %v, %v", text, keep, row.Link, row.Fault, err)
+			}
+		}
+	}
+}

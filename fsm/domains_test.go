@@ -1,0 +1,207 @@
+package fsm
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+const oneDomain, otherDomain = "a.example", "a.example.org" // one is a prefix of the other
+
+func addDomain(name string) *pb.Command    { return cmd(&pb.PutDomain{Name: name, Create: true}) }
+func deleteDomain(name string) *pb.Command { return cmd(&pb.DeleteDomain{Name: name}) }
+
+func inDomain(name string, c *pb.Command) *pb.Command {
+	c.GetCreateLink().Domain = name
+	return c
+}
+
+func driverWithDomains(t testing.TB) *driver {
+	d := newDriver(t)
+	d.apply(addDomain(oneDomain), addDomain(otherDomain))
+	return d
+}
+
+func (d *driver) domainCounts() (counts string) {
+	for _, row := range must(d.m.Domains()) {
+		counts += fmt.Sprintf("%s=%d ", row.Name, row.Links)
+	}
+	return strings.TrimSpace(counts)
+}
+
+func TestDomainsShareAliasesButNotKeys(t *testing.T) {
+	d := driverWithDomains(t)
+	shared, all := d.key(wide, 0), []string{oneDomain, "", otherDomain}
+	for _, domain := range all {
+		equal(t, d.ok(inDomain(domain, alias(shared))).Key, LinkID(domain, shared))
+		d.refused(pb.Code_ALIAS_TAKEN, inDomain(domain, alias(shared)))
+	}
+	d.ok(generate(wide, 10))
+	leased := d.ok(lease(wide, 5))
+	keys, g := d.keysOf(wide, leased), leased.Grants[0]
+	equal(t, slices.Contains(keys, shared), false)
+	d.ok(inDomain(oneDomain, d.generated(wide, g.Lease, g.From)))
+	equal(t, must(d.m.Key(wide, keys[0])).Link, true)
+	d.ok(deleteLink(LinkID(oneDomain, keys[0])))
+	for range 2 { // from memory, then from the store
+		for _, domain := range all {
+			d.refused(pb.Code_KEY_BOUND, inDomain(domain, taken(wide, keys[0])))
+			d.refused(pb.Code_ALIAS_TAKEN, inDomain(domain, alias(keys[0])))
+			d.refused(pb.Code_GENERATED_KEY_BOUND, inDomain(domain, d.generated(wide, g.Lease, g.From)))
+		}
+		d.refused(pb.Code_NOT_RETURNABLE, returnKeys(d.receiptOf(wide, leased), keys[0]))
+		d.reopen()
+	}
+	d.checkCounters(wide)
+}
+
+func TestNewKeyspacesClaimAliasesOfAllDomains(t *testing.T) {
+	d := driverWithDomains(t)
+	for _, space := range []*pb.Keyspace{sevenDigits, vouchers, codes} {
+		key := string(permutationOf(space).AppendKey(nil, 1))
+		d.ok(inDomain(oneDomain, alias(key)))
+		d.ok(createKeyspace(space))
+		equal(t, d.state(space.Name, key), "ALIAS")
+	}
+	key := d.key(codes.Name, 7)
+	for _, domain := range []string{oneDomain, ""} {
+		d.ok(inDomain(domain, alias(swapped(key))))
+		d.refused(pb.Code_ALIAS_TAKEN, inDomain(domain, alias(key)))
+		equal(t, d.ok(deleteLink(LinkID(domain, swapped(key)))).Key, LinkID(domain, key))
+	}
+}
+
+func TestDomainRefusals(t *testing.T) {
+	d := driverWithDomains(t)
+	for _, name := range []string{"", "A.example", "a/b", "a..b", "-a.b", "~", strings.Repeat("a.", 127) + "a"} {
+		d.refused(pb.Code_INVALID, addDomain(name))
+	}
+	d.refused(pb.Code_DOMAIN_EXISTS, addDomain(DefaultDomain))
+	d.refused(pb.Code_DOMAIN_NOT_FOUND, inDomain("b.example", alias("abc")))
+	d.refused(pb.Code_INVALID, alias(LinkID(oneDomain, "abc")))
+	token := createToken("Id345678", pb.Role_WRITE, minute)
+	token.GetCreateToken().Domain = oneDomain
+	d.ok(token)
+	d.refused(pb.Code_DOMAIN_IN_USE, deleteDomain(oneDomain))
+	d.now += minute
+	d.ok(deleteDomain(oneDomain))
+	var more []*pb.Command
+	for i := range MaxDomains - 1 {
+		more = append(more, addDomain(fmt.Sprint("d", i)))
+	}
+	equal(t, d.apply(more...)[len(more)-1].Code, pb.Code_OK)
+	d.refused(pb.Code_TOO_MANY_DOMAINS, addDomain(oneDomain))
+	for _, c := range []*pb.Command{addDomain("a"), deleteDomain("a"), token, inDomain("a", alias("abc")), buildIndex(tagCounts | perDomain)} {
+		equal(t, Needs(c), uint32(6))
+	}
+}
+
+func TestRestoreDomains(t *testing.T) {
+	for _, asJob := range []bool{false, true} {
+		d := driverWithDomains(t)
+		d.apply(alias("abc"), inDomain(oneDomain, alias("abc")))
+		file := d.backup()
+		d.apply(deleteLink(LinkID(oneDomain, "abc")), deleteDomain(oneDomain))
+		later := []*pb.Command{addDomain("new.example"), inDomain("new.example", alias("abc"))}
+		if asJob {
+			finish := d.stageJob(file, 0)
+			d.prepare()
+			d.apply(later...)
+			d.ok(finish)
+		} else {
+			d.apply(later...)
+			d.restored(file, 0)
+		}
+		equal(t, d.domainCounts(), "default=1 a.example=1 a.example.org=0 new.example=0")
+		equal(t, d.m.DomainSet().Get(oneDomain).GetName(), oneDomain)
+		d.refused(pb.Code_ALIAS_TAKEN, later[1])
+		d.restored(d.backup(), 0)
+
+		d.poke(store.Domains, []byte(oneDomain), must(marshal.Marshal(&pb.Domain{Name: oneDomain})))
+		_, err := VerifyBackup(bytes.NewReader(d.backup()))
+		equal(t, errors.Is(err, ErrBackup), true)
+	}
+}
+
+// A domain's page does not read the links of others, and lists keep working while their new index is built.
+func TestSmallDomainBesideALargeOne(t *testing.T) {
+	d := driverWithDomains(t)
+	d.createListed(0, maxLookedUp+100)
+	q := ListQuery{LinkFilter: LinkFilter{Domain: DefaultDomain}, Order: ByNewest, Limit: 2}
+	first := d.listed(q).Links[0].Key
+	d.now++
+	d.ok(inDomain(oneDomain, alias("abc")))
+	d.ok(buildIndex(listIndex(ByNewest) | perDomain))
+	equal(t, must(d.m.List(q)).Links[0].Key, first)
+	for len(must(d.m.IncompleteIndexes())) > 0 {
+		d.ok(buildIndex(listIndex(ByNewest) | perDomain))
+	}
+	q.Domain = oneDomain
+	page := d.listed(q)
+	equal(t, fmt.Sprint(len(page.Links), page.Next), "1")
+}
+
+func randomDomainCommand(random *rand.Rand) *pb.Command {
+	domain, key := []string{"", oneDomain, otherDomain}[random.IntN(3)], fmt.Sprint(100_000+random.IntN(25))
+	link := &pb.Link{Url: "https://b.example/", Owner: []string{"", "ann"}[random.IntN(2)], Tags: []string{fmt.Sprint("t", random.IntN(2))}}
+	id := LinkID(domain, key)
+	return []*pb.Command{addDomain(domain), deleteDomain(domain), cmd(&pb.PutDomain{Name: domainOf(id), RootUrl: &key}),
+		cmd(&pb.CreateLink{Domain: domain, Alias: key, Link: link}), cmd(&pb.CreateLink{Domain: domain, FindIfExists: true, Link: link}),
+		deleteLink(id), cmd(&pb.UpdateLink{Key: id, SetTags: true, Tags: link.Tags}), addVisits(id, &pb.Visits{Visits: 2}),
+		buildIndex(listIndex(16*random.IntN(8) + random.IntN(4)))}[random.IntN(9)]
+}
+
+// After a random log, replicas are equal, and lists and counts agree with the results of the commands.
+func TestRandomLogWithDomains(t *testing.T) {
+	d, random, h, links := newDriver(t), rand.New(rand.NewPCG(3, 4)), &history{}, map[string]*pb.Link{}
+	for range 200 {
+		d.now++
+		commands := []*pb.Command{randomDomainCommand(random), randomDomainCommand(random), randomDomainCommand(random)}
+		entry := d.entry(commands...)
+		results := must(d.m.Apply([]LogEntry{entry}))[0]
+		h.entries, h.results = append(h.entries, entry), append(h.results, results)
+		h.applied, h.digests = append(h.applied, d.m.db.Applied()), append(h.digests, d.digest())
+		for i, r := range results {
+			if links[r.Key] = r.Link; r.Link == nil {
+				delete(links, r.Key)
+			}
+			if domain, _ := SplitID(r.Key); r.Found {
+				equal(t, domain, commands[i].GetCreateLink().Domain)
+			}
+		}
+	}
+	for r := (&replica{driver: newDriver(t), h: h}); r.next < len(h.entries); r.move() {
+		r.take(1+random.IntN(40), 0)
+	}
+	d.apply(buildIndex(tagCounts), buildIndex(tagCounts|perDomain))
+	for _, domain := range []string{"", DefaultDomain, oneDomain, otherDomain} {
+		for _, f := range []LinkFilter{{}, {Owner: "ann"}, {Tags: []string{"t0"}}} {
+			f.Domain = domain
+			want := slices.DeleteFunc(slices.Sorted(maps.Keys(links)), func(id string) bool { return !f.Matches(id, links[id]) })
+			for order := range ByVisits + 1 {
+				var got []string
+				for q, more := (ListQuery{LinkFilter: f, Order: order, Limit: 3, WithTotal: true}), true; more; more = q.After != "" {
+					page := d.listed(q)
+					equal(t, int(page.Total), len(want))
+					for _, l := range page.Links {
+						got = append(got, l.Key)
+					}
+					q.After = page.Next
+				}
+				slices.Sort(got)
+				equal(t, fmt.Sprint(got), fmt.Sprint(want))
+			}
+			if tags, _, err := d.m.TagCounts(TagQuery{Domain: domain, Limit: 9, Text: "0"}); f.Tags != nil {
+				equal(t, fmt.Sprint(tags, err), fmt.Sprintf("[{t0 %d}] <nil>", len(want)))
+			}
+		}
+	}
+}

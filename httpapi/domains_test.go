@@ -1,0 +1,207 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"net/http/httptest"
+	"net/netip"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/harness"
+)
+
+// withDomains has a link abc in the default domain and in go.example. All texts of the first contain "first".
+func withDomains(t *testing.T, test func(t *testing.T, n *listedNode)) {
+	specificationFor(t)
+	synctest.Test(t, func(t *testing.T) {
+		n := &listedNode{Node: harness.Start(t, 1, nil).Node("n1"), t: t}
+		n.s = limitedServer(t, Config{Service: n.Node, BaseURL: base})
+		n.send("POST", "/v1/domains", `{"name":"Go.Example.:443"}`).wantStatus(201)
+		n.send("POST", "/v1/links", `{"alias":"abc","url":"https://first.example/","tags":["first"]}`).wantStatus(201)
+		n.send("POST", "/v1/links", `{"alias":"abc","url":"https://second.example/","tags":["second"],"redirect":301,"domain":"GO.example"}`).
+			wantHeader("Location", "https://go.example/abc")
+		test(t, n)
+	})
+}
+
+func (n *listedNode) visit(method, host, target string, headers ...string) *httptest.ResponseRecorder {
+	ctx, cancel := context.WithTimeout(n.t.Context(), 3*time.Second) // ends streams
+	defer cancel()
+	w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, method, target, nil)
+	r.Host = host
+	for _, header := range headers {
+		if name, value, ok := strings.Cut(header, ": "); ok {
+			r.Header.Set(name, value)
+		}
+	}
+	n.s.ServeHTTP(w, r)
+	return w
+}
+
+func mentions(text string) (links string) {
+	for _, word := range []string{"first", "second"} {
+		if strings.Contains(text, word+".example") || strings.Contains(text, `"`+word+`"`) {
+			links += word
+		}
+	}
+	return links
+}
+
+func TestDomainNames(t *testing.T) {
+	for text, want := range map[string]string{
+		"Go.Example.COM.:8443": "go.example.com", "BÜCHER.example": "xn--bcher-kva.example", "faß。example": "xn--fa-hia.example",
+		"go": "go", "a.localhost": "a.localhost", "DEFAULT": "default",
+		"": "", "localhost": "", "192.0.2.1": "", "[::1]": "", "*.example": "", "https://a.example": "", "a.example/x": "",
+		"a..example": "", "a b": "", "xn--0.example": "", "a.example:x": "", strings.Repeat("a", 64) + ".example": "",
+	} {
+		if got, err := domainName(text); got != want || (err == nil) != (want != "") {
+			t.Errorf("%q: %q, %v", text, got, err)
+		}
+	}
+}
+
+func TestManageDomains(t *testing.T) {
+	withDomains(t, func(t *testing.T, n *listedNode) {
+		n.send("POST", "/v1/domains", `{"name":"go.example"}`).wantProblem(409, "domain_exists")
+		n.send("POST", "/v1/domains", `{"name":"kgs.example:8443"}`).wantProblem(409, "domain_exists", "default domain")
+		n.send("POST", "/v1/domains", `{"name":"b.example","root_url":"https://B.example/x"}`).wantProblem(400, "invalid_url", "root_url")
+		n.send("PATCH", "/v1/domains/default", `{"root_url":"javascript:x"}`).wantProblem(400, "invalid_url")
+		n.send("PATCH", "/v1/domains/b.example", `{"root_url":""}`).wantProblem(404, "domain_not_found")
+		n.send("POST", "/v1/links", `{"url":"https://go.example/abc"}`).wantProblem(400, "invalid_url")
+		n.send("POST", "/v1/links", `{"url":"https://a.example/","domain":"b.example"}`).wantProblem(404, "domain_not_found")
+		n.send("POST", "/v1/tokens", `{"role":"admin","domain":"go.example"}`).wantProblem(400, "invalid_request")
+		for _, domain := range []string{"", "*", "a/b"} {
+			n.send("DELETE", "/v1/links/abc?domain="+domain, "").wantProblem(400, "invalid_request")
+		}
+		n.send("DELETE", "/rest/v3/short-urls/abc?domain=go.example%", "").wantStatus(400)
+		send(t, n.s, "PATCH", "/v1/links/abc", `{"title":"x"}`, "Idempotency-Key: k").wantStatus(200)
+		send(t, n.s, "PATCH", "/v1/links/abc?domain=go.example", `{"title":"x"}`, "Idempotency-Key: k").wantProblem(422, "idempotency_mismatch")
+
+		n.send("POST", "/v1/links/bulk/delete", `{"all":true}`).wantStatus(200)
+		n.send("DELETE", "/v1/domains/go.example", "").wantProblem(409, "domain_in_use")
+		n.send("POST", "/v1/links/bulk/delete?domain=*", `{"keys":["go.example/abc"]}`).wantStatus(200)
+		n.send("DELETE", "/v1/domains/go.example", "").wantStatus(204)
+		n.send("PATCH", "/rest/v3/domains/redirects", `{"domain":"go.example","baseUrlRedirect":"https://a.example/"}`).wantStatus(200)
+		n.send("GET", "/v1/domains/go.example", "").wantStatus(200)
+		n.send("POST", "/v1/links?domain=go.example", `{"url":"https://a.example/","alias":"abc"}`).wantProblem(409, "alias_taken")
+	})
+}
+
+func TestHostSelectsDomain(t *testing.T) {
+	withDomains(t, func(t *testing.T, n *listedNode) {
+		n.send("PATCH", "/v1/domains/go.example", `{"root_url":"https://root.example/","unknown_key_url":"https://key.example/","unknown_path_url":"https://path.example/"}`).wantStatus(200)
+		const resolving, proxied = "X-Kgs-Timeout: 5s", "X-Forwarded-Host: kgs.example, go.example"
+		for _, c := range [][4]string{
+			{"GO.example.:8080", "/abc", "", "second"}, {"kgs.example", "/abc?domain=go.example", "", "first"}, {"other.example", "/abc", proxied, "first"},
+			{"go.example", "/", "", "root"}, {"go.example", "/nope", "", "key"}, {"go.example", "/a/b", "", "path"},
+			{"kgs.example", "/nope"}, {"go.example", "/nope/qr"}, {"go.example", "/v1/nope"}, {"kgs.example", "/~go.example%2Fabc"},
+			{"go.example", "/nope", resolving}, {"go.example", "/abc", resolving, "first"},
+		} {
+			if got := n.visit("HEAD", c[0], c[1], c[2]).Header().Get("Location"); strings.TrimSuffix(strings.TrimPrefix(got, "https://"), ".example/") != c[3] {
+				t.Errorf("%q: %s", c, got)
+			}
+		}
+		code := func(host, query string) string { return n.visit("GET", host, "/abc/qr?format=svg"+query).Body.String() }
+		if own := code("go.example", ""); own != code("kgs.example", "&domain=go.example") || own == code("kgs.example", "") {
+			t.Error("the QR code is not that of the domain")
+		}
+		n.s.trusted = []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}
+		if got := n.visit("GET", "node1", "/abc", proxied).Header(); mentions(got.Get("Location")) != "second" || !strings.HasPrefix(got.Get("Cache-Control"), "private") {
+			t.Errorf("behind a proxy: %v", got)
+		}
+		if n.s.isOwnHost("go.example") {
+			t.Error("a domain is exempt from the check for DNS rebinding")
+		}
+	})
+}
+
+// laggingDomains learns of the domains while it looks for a link.
+type laggingDomains struct {
+	*cluster.Node
+	set *fsm.DomainSet
+}
+
+func (n *laggingDomains) DomainSet() *fsm.DomainSet { return n.set }
+
+func (n *laggingDomains) Link(ctx context.Context, l cluster.Level, key string) (string, *pb.Link, error) {
+	n.set = n.Node.DomainSet()
+	return n.Node.Link(ctx, l, key)
+}
+
+func TestNodeLearnsOfDomainDuringVisit(t *testing.T) {
+	withDomains(t, func(t *testing.T, n *listedNode) {
+		n.s = limitedServer(t, Config{Service: &laggingDomains{Node: n.Node}})
+		if got := n.visit("GET", "go.example", "/abc").Header().Get("Location"); mentions(got) != "second" {
+			t.Errorf("redirected to %q", got)
+		}
+	})
+}
+
+func TestRequestsSeeOneDomainUnlessTheyAsk(t *testing.T) {
+	withDomains(t, func(t *testing.T, n *listedNode) {
+		want := map[string]string{
+			"/v1/links?domain=*&search=http://GO.example/abc": "second", "/v1/links?search=go.example/abc": "",
+			"/v1/links?domain=*&search=kgs.example/abc": "first", "/rest/v3/short-urls": "firstsecond",
+			"/rest/v3/short-urls?domain=DEFAULT": "first", "/rest/v3/short-urls/abc?domain=go.example": "second",
+		}
+		for _, path := range []string{"/v1/links?", "/v1/links?order=newest&", "/v1/tags?", "/v1/watch?after=1&"} {
+			want[path], want[path+"domain=go.example"], want[path+"domain=*"] = "first", "second", "firstsecond"
+		}
+		for target, links := range want {
+			if w := n.visit("GET", "go.example", target); w.Code != 200 || mentions(w.Body.String()) != links {
+				t.Errorf("%s: want %q: %s", target, links, w.Body)
+			}
+		}
+	})
+}
+
+func TestTokenStaysInItsDomain(t *testing.T) {
+	withDomains(t, func(t *testing.T, n *listedNode) {
+		var token tokenJSON
+		if err := json.Unmarshal(n.send("POST", "/v1/tokens", `{"role":"write","domain":"go.example"}`).Body.Bytes(), &token); err != nil {
+			t.Fatal(err)
+		}
+		n.send("PATCH", "/v1/links/abc", `{"max_visits":5}`).wantStatus(200)
+		n.s = limitedServer(t, Config{Service: n.Node, BaseURL: base, Auth: true})
+		auth := "X-Api-Key: " + token.Token
+		for _, r := range n.s.apiRoutes() {
+			if r.method != "GET" || r.least == public || r.path == "/v1/cluster/watch" {
+				continue
+			}
+			for _, query := range []string{"", "?domain=*", "?domain=default", "?after=1", "?search=kgs.example/abc"} {
+				w := n.visit("GET", "kgs.example", strings.Replace(r.path, ":key", "abc", 1)+query, auth)
+				if strings.Contains(mentions(w.Body.String()), "first") || w.Code == 200 && (r.reach() == closed || r.reach() > neutral && query == "?domain=default") {
+					t.Errorf("%s%s: %s", r.path, query, w.Body)
+				}
+			}
+		}
+		for header, want := range map[string]string{"": "", "X-Kgs-Timeout: 5s": "second"} {
+			if got := n.visit("HEAD", "kgs.example", "/abc", auth, header).Header().Get("Location"); mentions(got) != want {
+				t.Errorf("HEAD with %q: %s", header, got)
+			}
+		}
+		for _, c := range [][4]string{
+			{"POST", "/v1/links", `{"url":"https://a.example/","domain":"default"}`, "wrong_domain"},
+			{"POST", "/v1/links/batch", `{"url":"https://a.example/","domain":"kgs.example"}`, "wrong_domain"},
+			{"POST", "/rest/v3/short-urls", `{"longUrl":"https://a.example/"}`, `"domain":"go.example"`},
+			{"POST", "/v1/links/bulk/delete?domain=*", `{"keys":["default/abc"]}`, "wrong_domain"},
+			{"POST", "/v1/tags/delete?domain=*", `{"tag":"first"}`, `"count":0`},
+			{"DELETE", "/rest/v3/tags?tags[]=first"},
+			{"POST", "/v1/links/bulk/delete?domain=*", `{"all":true}`, `"count":2`},
+			{"DELETE", "/v1/links/abc", "", "link_not_found"},
+		} {
+			if got := send(t, n.s, c[0], c[1], c[2], auth).Body.String(); !strings.Contains(got, c[3]) {
+				t.Errorf("%q: %s", c, got)
+			}
+		}
+		if _, link, err := n.Link(t.Context(), cluster.Local, "abc"); err != nil || link.Version != 1 {
+			t.Errorf("the link of the default domain: %v, %v", link, err)
+		}
+	})
+}
