@@ -29,7 +29,7 @@ func TestAppendLink(t *testing.T) {
 		"visits":           {"a.example", &pb.Link{Url: "https://b.example/", MaxVisits: 2, Visits: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, r := &Server{}, httptest.NewRequest("POST", "/v1/links", nil)
+			s, r := &Server{domains: onlyDefault{}}, httptest.NewRequest("POST", "/v1/links", nil)
 			r.Host = c.host
 			var got, want bytes.Buffer
 			if err := s.appendLink(&got, r, "aB3-_9", c.link); err != nil {

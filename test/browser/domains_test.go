@@ -1,23 +1,33 @@
 package browser
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
 
 // Two links with the same key stay apart in the list, the details, the export and a bulk action.
 func TestDomains(t *testing.T) {
+	var axe string
+	t.Run("axe", func(t *testing.T) { axe = fetchAxe(t) })
+	for _, width := range widths {
+		t.Run(fmt.Sprint(width), func(t *testing.T) { useDomains(t, width, axe) })
+	}
+}
+
+func useDomains(t *testing.T, width int64, axe string) {
 	node := single(t)
 	command(t, node, "", "links", "create", "https://go.dev/", "--alias", "jobs")
-	p := open(t, 1280, node.URL+"/ui/#domains")
+	p := open(t, width, node.URL+"/ui/#domains")
+	p.run(axe)
 	p.click("#add-domain")
 	p.fill("dialog [name=root_url]", "example.com/welcome")
 	p.enter("dialog [name=domain]", "no domain")
 	p.shows("dialog .fault", "Domain: use a host name")
-	p.inspectDomains("domain-add")
+	p.accessible("domain-add")
 	p.enter("dialog [name=domain]", "https://Go.Example.com/")
 	p.shows("#domain-list", "example.com/welcome")
-	p.inspectDomains("domains")
+	p.accessible("domains")
 
 	p.part("links")
 	p.run(`$("#create [name=domain]").value = "go.example.com"`)
@@ -25,7 +35,7 @@ func TestDomains(t *testing.T) {
 	p.fill("#create [name=alias]", "jobs")
 	p.enter("#create [name=url]", "example.com/careers")
 	p.lists("#link-list .name", "example.com/careers|go.dev")
-	p.inspectDomains("domain-links")
+	p.accessible("domain-links")
 	const row = `[data-key="go.example.com/jobs"]`
 	p.click(row + " .name")
 	p.shows("#link-facts", "example.com/careers")

@@ -18,13 +18,13 @@ func TestRoles(t *testing.T) {
 	p := open(t, 1280, node.URL+"/ui/")
 	const look, change = "Visits and QR code|Copy short link", "Visits and QR code|Copy short link|Edit|Delete"
 	for _, tt := range []struct{ role, nav, forms, own, others string }{
-		{"admin", "Tokens|", "create take new-space", change, change},
-		{"write", "", "create take", change, look},
-		{"keys", "", "take", look, look},
-		{"read", "", "", look, look},
+		{"admin", "Domains|Keys|Cluster|Tokens|", "create take new-space", change, change},
+		{"write", "Keys|Cluster|", "create take", change, look},
+		{"keys", "Keys|Cluster|", "take", look, look},
+		{"read", "Keys|Cluster|", "", look, look},
 	} {
 		p.signIn(tokens[tt.role], tt.role)
-		p.lists(".top nav a", "Links|Tags|Keys|Cluster|"+tt.nav+"API")
+		p.lists(".top nav a", "Links|Tags|"+tt.nav+"API")
 		if got := evaluate[string](p, `[...document.forms].filter((f) => f.closest("[data-needs]:not([hidden])")).map((f) => f.id).join(" ")`); got != tt.forms {
 			t.Errorf("%s has the forms %q, want %q", tt.role, got, tt.forms)
 		}

@@ -165,7 +165,7 @@ async function failover() {
   console.log(`${made.length} short URLs, ${after} of them after the leader's death`);
 }
 
-for (const part of [links, lists, refusals, tags, failover]) {
+for (const part of [links, lists, refusals, tags, domains, failover]) {
   await part();
   console.log(`${part.name}: ok`);
 }
