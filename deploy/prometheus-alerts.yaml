@@ -209,3 +209,20 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of all requests fail"
           description: kgs_http_problems_total says with which code; 'internal' is logged with its cause.
+
+      - alert: KgsWebhookBehind
+        expr: min by (job, webhook) (kgs_webhook_backlog_age_seconds{job="kgs"}) > 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Webhook {{ $labels.webhook }} is {{ $value | humanizeDuration }} behind"
+          description: >-
+            'kgs webhooks get' shows whether it is paused or fails, and why. If the receiver is only slow,
+            raise the webhook's --batch-size.
+
+      - alert: KgsWebhookDropsEvents
+        expr: min by (job, webhook) (delta(kgs_webhook_dropped_events_total{job="kgs"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Webhook {{ $labels.webhook }} has lost events"
+          description: Its backlog is full, or an admin discarded it. Repair the receiver, which is told of the gap, or delete the webhook.

@@ -66,6 +66,15 @@ var leastRoles = map[string]pb.Role{
 	"GET /v1/tokens/self":   pb.Role_READ,
 	"DELETE /v1/tokens/:id": pb.Role_ADMIN,
 
+	"POST /v1/webhooks":               pb.Role_ADMIN,
+	"GET /v1/webhooks":                pb.Role_ADMIN,
+	"GET /v1/webhooks/:id":            pb.Role_ADMIN,
+	"PATCH /v1/webhooks/:id":          pb.Role_ADMIN,
+	"DELETE /v1/webhooks/:id":         pb.Role_ADMIN,
+	"POST /v1/webhooks/:id/test":      pb.Role_ADMIN,
+	"POST /v1/webhooks/:id/rotate":    pb.Role_ADMIN,
+	"DELETE /v1/webhooks/:id/backlog": pb.Role_ADMIN,
+
 	"GET /v1/cluster/watch": pb.Role_READ,
 	"GET /v1/watch":         pb.Role_READ,
 

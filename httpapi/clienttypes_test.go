@@ -29,6 +29,8 @@ func TestClientTypesAreInStep(t *testing.T) {
 		{restoredJSON{}, client.Restored{}, nil},
 		{restoreJobJSON{}, client.RestoreJob{}, nil},
 		{tokenJSON{}, client.Token{}, nil},
+		{webhookJSON{}, client.Webhook{}, nil},
+		{webhookTestJSON{}, client.WebhookTest{}, nil},
 		{problemJSON{}, client.Error{}, []string{"type", "link", "invalidElements", "shortCode", "customSlug"}},
 	} {
 		written, read := jsonShape(reflect.TypeOf(pair.server)).(map[string]any), jsonShape(reflect.TypeOf(pair.client))

@@ -48,6 +48,9 @@ type Config struct {
 	// CORSOrigins are the origins whose web pages may use the API, such as "https://app.example.org", or "*"
 	// for all. They require Auth: otherwise any page could do whatever the browser's network position allows.
 	CORSOrigins []string
+	// WebhookAllow are the networks to which webhooks may send although they are not public. Events are only sent
+	// while Serve runs on the leader.
+	WebhookAllow []netip.Prefix
 	// Tracer creates a span for each request, as a child of the span in the traceparent header; nil: no
 	// spans.
 	Tracer trace.Tracer
@@ -128,6 +131,11 @@ func (c Config) Validate() error {
 	}{{"rate limit", c.RateLimit}, {"miss limit", c.MissLimit}} {
 		if rate.value != 0 && !(rate.value >= MinRate && rate.value <= MaxRate) { // false for NaN
 			faults = append(faults, fmt.Errorf("%s %v: want %v to %d per second, or 0 for no limit", rate.name, rate.value, MinRate, MaxRate))
+		}
+	}
+	for _, network := range c.WebhookAllow {
+		if !network.IsValid() || network.Addr().Is4In6() {
+			faults = append(faults, fmt.Errorf("network for webhooks %v: want an IPv4 or IPv6 network, such as 10.0.0.0/8", network))
 		}
 	}
 	for _, proxies := range c.TrustedProxies {

@@ -53,6 +53,8 @@ var errorTable = []errorRow{
 	{fsm.ErrTooManyTokens, kindTooManyTokens},
 	{fsm.ErrTokenNotFound, kindTokenNotFound},
 	{fsm.ErrLastAdmin, kindLastAdmin},
+	{fsm.ErrWebhookNotFound, kindWebhookNotFound},
+	{fsm.ErrTooManyWebhooks, kindTooManyWebhooks},
 	{fsm.ErrNodeNotFound, kindNodeNotFound},
 	{fsm.ErrNodeConflict, kindNodeConflict},
 	{fsm.ErrNodeBarred, kindNodeConflict},

@@ -67,6 +67,8 @@ var nodeErrors = []struct {
 	{"fsm.ErrNotStaged", fsm.ErrNotStaged, 409, "not_restored"},
 	{"fsm.ErrNotStopped", fsm.ErrNotStopped, 503, "no_leader"},
 	{"fsm.ErrTooManyTokens", fsm.ErrTooManyTokens, 409, "too_many_tokens"},
+	{"fsm.ErrTooManyWebhooks", fsm.ErrTooManyWebhooks, 409, "too_many_webhooks"},
+	{"fsm.ErrWebhookNotFound", fsm.ErrWebhookNotFound, 404, "webhook_not_found"},
 	{"fsm.ErrTokenNotFound", fsm.ErrTokenNotFound, 404, "token_not_found"},
 	{"fsm.ErrKeyspaceExists", fsm.ErrKeyspaceExists, 409, "keyspace_exists"},
 	{"fsm.ErrKeyspacesMeet", fsm.ErrKeyspacesMeet, 409, "keyspaces_meet"},

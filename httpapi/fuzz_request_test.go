@@ -82,6 +82,7 @@ func FuzzRequest(f *testing.F) {
 	add("POST", "/v1/tokens", `{"role":"read","name":"é","ttl":"720h"}`)
 	add("GET", "/v1/tokens?consistency=local", "")
 	add("DELETE", "/v1/tokens/Id345678", "", "Idempotency-Key: r")
+	add("POST", "/v1/webhooks", `{"url":"https://a.example/","events":["visits.counted"],"visits_interval":"1h","batch_size":9}`)
 	for fault := range errorTable {
 		f.Add([]byte(requestText("POST", "/v1/links", link)), uint8(fault))
 		f.Add([]byte(requestText("GET", "/abcdef", "")), uint8(fault))

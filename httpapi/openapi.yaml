@@ -43,6 +43,10 @@ tags:
       If Shlink has an equivalent error, errors have its type, title, status and `invalidElements`. They always have the `code` of kgs.
       Features that kgs lacks are refused, usually with 501 `not_supported`. A list reads at most 100,000 links, and its pages end at item 10,000.
   - {name: tokens, description: 'Access control. Tokens are checked with `--auth on`.'}
+  - name: webhooks
+    description: |
+      The cluster posts link changes and visit counts to other services: in order, at least once, and signed as
+      [Standard Webhooks](https://www.standardwebhooks.com) specifies. The body of each request is a `WebhookEvent`.
   - {name: health, description: For load balancers and monitoring.}
   - {name: pages, description: The web interface and this document.}
 
@@ -726,6 +730,123 @@ paths:
       responses:
         '204': {description: 'The job has ended, and nothing was restored.'}
 
+  /v1/webhooks:
+    post:
+      tags: [webhooks]
+      operationId: createWebhook
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Create a webhook
+      description: It gets the events from now on. A cluster can have 16 webhooks.
+      parameters: [Idempotency-Key]
+      x-codes: [invalid_url, domain_not_found, too_many_webhooks, idempotency_mismatch, too_many_records]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: NewWebhook, example: {url: "https://crm.example/kgs", events: [link.created], paused: true}}
+      responses:
+        '201':
+          description: The new webhook, with its secret.
+          content:
+            application/json: {schema: Webhook, example: &newWebhook {id: wh_k3tq7mzp2a, url: "https://crm.example/kgs", events: [link.created],
+              visits_interval: 1m, batch_size: 1, created_at: "2026-03-04T05:06:07.089Z", dropped: 0, failures: 0,
+              state: paused, paused_by: admin, backlog: 0, delivered: 0, secret: whsec_dGhpcyBpcyBvbmx5IGFuIGV4YW1wbGUu}}
+    get:
+      tags: [webhooks]
+      operationId: listWebhooks
+      summary: List webhooks
+      parameters: [Consistency]
+      responses:
+        '200':
+          description: All webhooks without their secrets, oldest first.
+          content:
+            application/json: {schema: Webhooks, example: {webhooks: [&webhook {id: wh_k3tq7mzp2a, url: "https://crm.example/kgs", events: [link.created],
+              visits_interval: 1m, batch_size: 1, created_at: "2026-03-04T05:06:07.089Z", dropped: 0, failures: 0,
+              state: active, backlog: 0, delivered: 12, last_delivery_at: "2026-03-04T06:00:00.012Z"}]}}
+  /v1/webhooks/{id}:
+    get:
+      tags: [webhooks]
+      operationId: getWebhook
+      summary: Get a webhook
+      parameters: [WebhookID, Consistency]
+      x-codes: [webhook_not_found]
+      responses:
+        '200':
+          description: The settings, and the state of the deliveries.
+          content:
+            application/json: {schema: Webhook, example: *webhook}
+    patch:
+      tags: [webhooks]
+      operationId: updateWebhook
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Change, pause or resume a webhook
+      description: The backlog stays. After any change, a failing webhook retries at once.
+      parameters: [WebhookID, Idempotency-Key]
+      x-codes: [webhook_not_found, invalid_url, domain_not_found, idempotency_mismatch, too_many_records]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: WebhookChanges, example: {paused: false}}
+      responses:
+        '200':
+          description: The changed webhook.
+          content:
+            application/json: {schema: Webhook, example: *webhook}
+    delete:
+      tags: [webhooks]
+      operationId: deleteWebhook
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Delete a webhook
+      parameters: [WebhookID, Idempotency-Key]
+      x-codes: [webhook_not_found, idempotency_mismatch, too_many_records]
+      responses:
+        '204':
+          description: The webhook and its backlog are deleted.
+  /v1/webhooks/{id}/test:
+    post:
+      tags: [webhooks]
+      operationId: testWebhook
+      summary: Send a test event
+      description: |
+        This node sends a `webhook.test`, even if the webhook is paused or has a backlog, and does not record the outcome. It waits for
+        15 seconds, or for a shorter `X-Kgs-Timeout`.
+      parameters: [WebhookID]
+      x-codes: [webhook_not_found]
+      responses:
+        '200':
+          description: The outcome, also if the delivery failed.
+          content:
+            application/json: {schema: WebhookTest, example: {delivered: true, status: 204, duration_ms: 41, node: n1}}
+  /v1/webhooks/{id}/rotate:
+    post:
+      tags: [webhooks]
+      operationId: rotateWebhook
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Replace the secret of a webhook
+      parameters: [WebhookID, Idempotency-Key]
+      x-codes: [webhook_not_found, idempotency_mismatch, too_many_records]
+      requestBody:
+        content:
+          application/json: {schema: WebhookRotation, example: {overlap: 1h}}
+      responses:
+        '200':
+          description: The webhook, with its new secret.
+          content:
+            application/json: {schema: Webhook, example: *newWebhook}
+  /v1/webhooks/{id}/backlog:
+    delete:
+      tags: [webhooks]
+      operationId: discardBacklog
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Discard the backlog of a webhook
+      description: One `webhook.gap` replaces all events that await delivery.
+      parameters: [WebhookID, Idempotency-Key]
+      x-codes: [webhook_not_found, idempotency_mismatch, too_many_records]
+      responses:
+        '200':
+          description: The webhook afterwards.
+          content:
+            application/json: {schema: Webhook, example: *webhook}
+
   /v1/tokens:
     post:
       tags: [tokens]
@@ -1327,6 +1448,7 @@ components:
     Name: {name: name, in: path, required: true, description: The name of a key space., schema: {type: string}, example: default}
     NodeID: {name: id, in: path, required: true, schema: NodeName, example: n4}
     TokenID: {name: id, in: path, required: true, schema: {type: string}, example: Id345678}
+    WebhookID: {name: id, in: path, required: true, schema: {type: string}, example: wh_k3tq7mzp2a}
     File: {name: file, in: path, required: true, schema: {type: string}, example: app.js}
     Keyspace: {name: keyspace, in: query, schema: {type: string, default: default}}
     Consistency:
@@ -2011,6 +2133,96 @@ components:
       required: [name, burned, high_water_mark, left]
       properties: {name: {type: string}, length: {type: integer}, burned: {type: integer}, high_water_mark: {type: integer, description: New keys are issued from this position on.}, left: {type: integer}}
 
+    NewWebhook:
+      type: object
+      additionalProperties: false
+      required: [url]
+      properties:
+        url: &webhookURL {type: string, maxLength: 2048, description: 'http or https, without a user name. A private address needs `--webhook-allow`.'}
+        name: {type: string, maxLength: 64}
+        events: &webhookEvents {type: array, minItems: 1, items: {type: string, enum: [link.created, link.changed, link.deleted, visits.counted]},
+          description: 'A new webhook gets the first three by default. Notices of gaps, restores and recoveries are always sent.'}
+        domain: &webhookDomain {type: string, description: 'Only links of this domain cause events. `*` means all, the default for a new webhook.'}
+        visits_interval: &webhookInterval {$ref: '#/components/schemas/Duration', description: 'How often visit counts are sent, `10s` to `24h`. The default for a new webhook is `1m`.'}
+        batch_size: &webhookBatch {type: integer, minimum: 1, maximum: 1000,
+          description: 'The most events in one request. Above 1, the default for a new webhook, every request is a `webhook.batch`.'}
+        paused: &webhookPaused {type: boolean, description: The events of a paused webhook wait in its backlog.}
+        secret: &webhookSecret {type: string, description: '`whsec_` and 24 to 64 bytes in base64. By default, a random secret.'}
+    WebhookChanges:
+      type: object
+      additionalProperties: false
+      minProperties: 1
+      properties:
+        url: *webhookURL
+        name: {type: string, maxLength: 64}
+        events: *webhookEvents
+        domain: *webhookDomain
+        visits_interval: *webhookInterval
+        batch_size: *webhookBatch
+        paused: *webhookPaused
+    WebhookRotation:
+      type: object
+      additionalProperties: false
+      properties:
+        secret: *webhookSecret
+        overlap: {$ref: '#/components/schemas/Duration', description: 'How long requests are also signed with the previous secret, `0s` to `720h`. By default, `24h`.'}
+    Webhook:
+      type: object
+      required: [id, url, events, visits_interval, batch_size, created_at, state, backlog, delivered, dropped, failures]
+      properties:
+        id: {type: string}
+        url: {type: string}
+        name: {type: string}
+        events: {type: array, items: {type: string}}
+        domain: {type: string, description: Absent if the webhook is for all domains.}
+        visits_interval: {$ref: '#/components/schemas/Duration'}
+        batch_size: {type: integer}
+        created_at: {$ref: '#/components/schemas/Time'}
+        secret: {type: string, description: Only in the response to a request that sets it.}
+        old_secret_until: {$ref: '#/components/schemas/Time', description: The end of the overlap of the last rotation.}
+        state: {type: string, enum: [active, failing, paused]}
+        paused_by: {type: string, enum: [admin, receiver, recovery], description: A receiver pauses its webhook with the status 410.}
+        backlog: {type: integer, description: Events that await delivery.}
+        backlog_since: {$ref: '#/components/schemas/Time', description: The time of the oldest one.}
+        backlog_full: {type: boolean, description: 'The backlog has reached 1,000,000 events or 256 MiB, and new events are dropped.'}
+        delivered: {type: integer, description: Events that the receiver has accepted.}
+        last_delivery_at: {$ref: '#/components/schemas/Time'}
+        dropped: {type: integer, description: 'Events that did not fit into the backlog, or were discarded.'}
+        failures: {type: integer, description: Failed requests since the last delivery or change.}
+        retry_at: {$ref: '#/components/schemas/Time'}
+        last_error: {type: string, description: It stays after later deliveries.}
+        last_error_at: {$ref: '#/components/schemas/Time'}
+    Webhooks: {type: object, required: [webhooks], properties: {webhooks: {type: array, items: Webhook}}}
+    WebhookTest:
+      type: object
+      required: [delivered, duration_ms, node]
+      properties:
+        delivered: {type: boolean}
+        status: {type: integer, description: Absent if the receiver did not answer.}
+        error: {type: string}
+        duration_ms: {type: integer}
+        node: {type: string, description: The node that sent the event.}
+    WebhookEvent:
+      type: object
+      description: What a receiver gets. It should accept and ignore types that it does not know.
+      required: [type, timestamp, webhook, data]
+      properties:
+        type: {type: string, examples: [link.created]}
+        timestamp: {$ref: '#/components/schemas/Time'}
+        webhook: {type: string, description: The id of the webhook.}
+        sequence: {type: integer, format: int64, description: Grows with each event of the webhook. Tests and batches have none.}
+        index: {type: integer, format: int64, description: 'The log index, as in `X-Kgs-Index` and `GET /v1/watch`.'}
+        data:
+          type: object
+          additionalProperties: true
+          description: |
+            - `link.created`, `link.changed`: the `Link` after the change
+            - `link.deleted`: `key`, `short_url`, and `domain` outside the default domain
+            - `visits.counted`: `from`, `to`, and up to 250 `links` with the same fields, `visits` and `bots`
+            - `webhook.gap`: the number of events that were `dropped` between `from` and `to`
+            - `cluster.restored`: `backup_time`
+            - `cluster.recovered`, `webhook.test`: nothing
+            - `webhook.batch`: `events`, a list of the other types
     NewToken:
       type: object
       additionalProperties: false

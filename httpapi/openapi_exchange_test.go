@@ -159,6 +159,8 @@ var badInput = []struct{ operation, code, target, body, header string }{
 	{"cancelRestore", "restore_not_found", "/v1/cluster/restores/nope", "", ""},
 	{"createToken", "invalid_request", "", `{"role":"root"}`, ""},
 	{"createToken", "idempotency_unsupported", "", "", "Idempotency-Key: k"},
+	{"createWebhook", "invalid_url", "", `{}`, ""},
+	{"updateWebhook", "invalid_url", "", `{"url":"/"}`, ""},
 	{"shlinkList", "invalid_request", "/rest/v3/short-urls?page=0", "", ""},
 	{"shlinkList", "not_supported", "/rest/v3/short-urls?page=1001", "", ""},
 	{"shlinkCreate", "invalid_url", "", `{"longUrl":"/"}`, ""},

@@ -184,6 +184,7 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 		"Stats": statsJSON{}, "Day": client.DayVisits{}, "Name": client.NamedVisits{}, "Keyspace": client.Keyspace{}, "Keyspaces": keyspacesJSON{},
 		"Row": rowJSON{}, "RowPage": rowPage{}, "Status": statusJSON{}, "Digest": client.Digest{}, "Node": client.Node{},
 		"RestoreJob": restoreJobJSON{}, "RestoreNode": client.RestoreNode{},
+		"Webhook": webhookJSON{}, "WebhookTest": webhookTestJSON{}, "WebhookEvent": webhookEventJSON{},
 		"Restored": restoredJSON{}, "Backup": backupJSON{}, "RestoredKeyspace": client.RestoredKeyspace{}, "Token": tokenJSON{}, "BulkStep": bulkJSON{},
 		"ShortUrl": shortURLJSON{}, "ShortUrlMeta": shortURLMetaJSON{}, "VisitsSummary": visitsSummaryJSON{}, "Pagination": paginationJSON{},
 		"TagStats": tagStatsJSON{}, "RedirectRules": redirectRulesJSON{}, "Domain": domainJSON{}, "NotFoundRedirects": redirectsJSON{},
@@ -236,10 +237,12 @@ func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
 		fields[function] = append(fields[function], fields["decode"]...)
 	}
 	fields["bulkUpdate"] = append(fields["bulkUpdate"], fields["decodeBulk"]...)
+	fields["createWebhook"] = append(fields["createWebhook"], fields["decodeWebhook"]...)
 	delete(fields, "decodeUpdate")
 	delete(fields, "decode")
 	for function, schema := range map[string]string{
 		"decodeTake": "TakeKeys", "returnKeys": "ReturnKeys", "decodeCreate": "NewLink", "readBatch": "LineExtras", "appendCommon": "LinkChanges",
+		"createWebhook": "NewWebhook", "decodeWebhook": "WebhookChanges", "decodeRotation": "WebhookRotation",
 		"decodeKeyspace": "NewKeyspace", "updateKeyspace": "KeyspaceChanges", "joinNode": "NewNode", "transferLeader": "Transfer", "setClock": "SetClock", "decodeToken": "NewToken",
 		"decodeRule": "Rule", "decodeRedirectRules": "NewRedirectRules",
 		"decodeNewShortURL": "NewShortUrl", "editable": "ShortUrlChanges", "decodeBulk": "BulkDelete",

@@ -55,6 +55,7 @@ var (
 	kindDomainNotFound   = newKind(http.StatusNotFound, "domain_not_found", "No such domain")
 	kindNotInKeyspace    = newKind(http.StatusNotFound, "not_in_keyspace", "Not a key of this key space")
 	kindTokenNotFound    = newKind(http.StatusNotFound, "token_not_found", "No such token")
+	kindWebhookNotFound  = newKind(http.StatusNotFound, "webhook_not_found", "No such webhook")
 	kindRestoreNotFound  = newKind(http.StatusNotFound, "restore_not_found", "No such restore")
 	kindNodeNotFound     = newKind(http.StatusNotFound, "node_not_found", "No such node")
 	kindMethodNotAllowed = newKind(http.StatusMethodNotAllowed, "method_not_allowed", "Method not allowed")
@@ -84,6 +85,8 @@ var (
 	kindKeyspacesMeet  = newKind(http.StatusConflict, "keyspaces_meet", "The key space overlaps with another one")
 	kindTooManySpaces  = newKind(http.StatusConflict, "too_many_keyspaces", "Too many key spaces")
 	kindWrongCluster   = newKind(http.StatusConflict, "wrong_cluster", "The node belongs to another cluster")
+
+	kindTooManyWebhooks = newKind(http.StatusConflict, "too_many_webhooks", "Too many webhooks")
 
 	kindBodyTooSlow          = newKind(http.StatusRequestTimeout, "body_too_slow", "The request body arrived too slowly")
 	kindBodyTooLarge         = newKind(http.StatusRequestEntityTooLarge, "body_too_large", "The request body is too large")

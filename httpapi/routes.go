@@ -88,6 +88,15 @@ func (s *Server) apiRoutes() []route {
 		{http.MethodGet, "/v1/tokens/self", read, s.ownToken},
 		{http.MethodDelete, "/v1/tokens/:id", admin, s.revokeToken},
 
+		{http.MethodPost, "/v1/webhooks", admin, s.createWebhook},
+		{http.MethodGet, "/v1/webhooks", admin, s.listWebhooks},
+		{http.MethodGet, "/v1/webhooks/:id", admin, s.getWebhook},
+		{http.MethodPatch, "/v1/webhooks/:id", admin, s.updateWebhook},
+		{http.MethodDelete, "/v1/webhooks/:id", admin, s.deleteWebhook},
+		{http.MethodPost, "/v1/webhooks/:id/test", admin, s.testWebhook},
+		{http.MethodPost, "/v1/webhooks/:id/rotate", admin, s.rotateWebhook},
+		{http.MethodDelete, "/v1/webhooks/:id/backlog", admin, s.discardBacklog},
+
 		{http.MethodGet, "/livez", public, s.livez},
 		{http.MethodGet, "/readyz", public, s.readyz},
 		{http.MethodGet, "/readyz/redirects", public, s.redirectsReady},

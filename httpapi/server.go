@@ -62,6 +62,7 @@ type Server struct {
 	bodyGrace      time.Duration
 	watch          *watch
 	streams        streams
+	webhooks       serverWebhooks
 	beat           time.Duration // streamBeat
 	visits         *visits.Counter
 	countryOf      func(netip.Addr) string
@@ -115,6 +116,9 @@ func New(c Config) (*Server, error) {
 	s.watch, s.streams.of, s.beat = newWatch(c.Service), map[limiterKey]int{}, streamBeat
 	s.ending, s.end = context.WithCancel(context.Background())
 	s.openAPI = sync.OnceValues(func() (uiAsset, error) { return openAPI(c.Version, s.prefix) })
+	if err := s.initWebhooks(c); err != nil {
+		return nil, fmt.Errorf("httpapi: %w", err)
+	}
 	s.belowPrefix = routesBelow(s.prefix, s.apiRoutes())
 	unrouted := s.metrics.forRoute("", "none")
 	s.api = s.newRouter(s.apiRoutes(), unrouted)
@@ -178,10 +182,11 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 		ConnContext:       conns.WithConn,
 		ErrorLog:          s.log.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
 	}
-	var counting sync.WaitGroup
-	count, stop := context.WithCancel(context.WithoutCancel(ctx))
-	counting.Go(func() { s.visits.Run(count) })
-	defer counting.Wait()
+	var tasks sync.WaitGroup
+	background, stop := context.WithCancel(context.WithoutCancel(ctx))
+	tasks.Go(func() { s.visits.Run(background) })
+	tasks.Go(func() { s.webhooks.run(background) })
+	defer tasks.Wait()
 	defer stop()
 	listener = conns.Limit(listener, s.maxConns, s.metrics.connections, s.log)
 	ended := make(chan error, 1)
@@ -207,7 +212,7 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 		server.Close()
 	}
 	stop()
-	counting.Wait()
+	tasks.Wait()
 	s.visits.Finish(drain)
 	return nil
 }

@@ -17,12 +17,23 @@ import (
 
 // noData are commands that print no data for programs.
 var noData = []string{
+	"kgs webhooks delete",
 	"kgs links delete", "kgs cluster join", "kgs cluster remove", "kgs cluster readmit", "kgs snapshot cancel", "kgs token revoke", "kgs serve", "kgs completion", "kgs help",
 }
 
 // printing defines how each other command is run. With a route, it prints the response of that route. Without
 // one, it needs no server or a real one at KGS_ADDR.
 var printing = map[string]struct{ args, route string }{
+	"kgs webhooks create":          {"https://x/", "POST /v1/webhooks"},
+	"kgs webhooks list":            {"", "GET /v1/webhooks"},
+	"kgs webhooks get":             {"w", "GET /v1/webhooks/{id}"},
+	"kgs webhooks update":          {"w --name x", "PATCH /v1/webhooks/{id}"},
+	"kgs webhooks pause":           {"w", "PATCH /v1/webhooks/{id}"},
+	"kgs webhooks resume":          {"w", "PATCH /v1/webhooks/{id}"},
+	"kgs webhooks test":            {"w", "POST /v1/webhooks/{id}/test"},
+	"kgs webhooks rotate":          {"w", "POST /v1/webhooks/{id}/rotate"},
+	"kgs webhooks discard-backlog": {"w", "DELETE /v1/webhooks/{id}/backlog"},
+
 	"kgs links create":            {"https://x/", "POST /v1/links"},
 	"kgs links get":               {"abc", "GET /v1/links/{key}"},
 	"kgs links stats":             {"abc", "GET /v1/links/{key}/stats"},

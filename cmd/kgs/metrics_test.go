@@ -36,7 +36,10 @@ own name stands first. Written by ` + "`KGS_UPDATE=1 go test ./cmd/kgs -run Test
 
 // TestMetricsAreDocumented: the page lists exactly the metrics that the nodes of a cluster export.
 func TestMetricsAreDocumented(t *testing.T) {
-	urls := serveThree(t)
+	urls := serveThree(t, "--webhook-allow", "127.0.0.1")
+	if got := kgs(t, "", "webhooks", "create", urls[0], "--paused", "--addr", urls[0]); got.code != exitDone { // each has its own series
+		t.Fatalf("%+v", got)
+	}
 	for _, path := range []string{"/v1/cluster", "/v1/links/nothing-there"} { // these metrics appear with the first event
 		for _, url := range urls {
 			response, err := http.Get(url + path)

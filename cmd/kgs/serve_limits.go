@@ -17,6 +17,7 @@ import (
 type limitFlags struct {
 	rate, misses   float64
 	trustedProxies []string
+	webhookAllow   []string
 	connections    int
 }
 
@@ -25,6 +26,7 @@ func (f *limitFlags) register(flags *pflag.FlagSet) {
 	flags.Float64Var(&f.misses, "miss-limit", 0, "unknown keys per second that one address may request before this node refuses its redirects; 0: no limit")
 	flags.IntVar(&f.connections, "max-connections", 16_384, "maximum number of open client connections; further ones displace idle ones, or wait")
 	flags.StringSliceVar(&f.trustedProxies, "trusted-proxies", nil, "`CIDR,...` of proxies whose X-Forwarded-For, X-Forwarded-Proto and Forwarded are trusted (default none)")
+	flags.StringSliceVar(&f.webhookAllow, "webhook-allow", nil, "`CIDR,...` of private networks to which webhooks may send; the same on every node (default: only public addresses)")
 }
 
 // into sets the limits in c. It reports all mistakes at once.
@@ -34,14 +36,17 @@ func (f *limitFlags) into(c *httpapi.Config) error {
 	if f.connections < 0 {
 		faults = append(faults, fmt.Errorf("--max-connections %d: want a number above 0", f.connections))
 	}
-	for _, text := range f.trustedProxies {
-		proxies, err := parseProxies(strings.TrimSpace(text))
-		if err != nil {
-			faults = append(faults, err)
-			continue
+	networks := func(flag string, texts []string) (all []netip.Prefix) {
+		for _, text := range texts {
+			if network, err := parseNetwork(flag, strings.TrimSpace(text)); err != nil {
+				faults = append(faults, err)
+			} else {
+				all = append(all, network)
+			}
 		}
-		c.TrustedProxies = append(c.TrustedProxies, proxies)
+		return all
 	}
+	c.TrustedProxies, c.WebhookAllow = networks("--trusted-proxies", f.trustedProxies), networks("--webhook-allow", f.webhookAllow)
 	return errors.Join(faults...)
 }
 
@@ -54,17 +59,17 @@ func checkRate(flag string, rate float64) error {
 	return fmt.Errorf("%s %v: want %v to %d per second, or 0 for no limit", flag, rate, httpapi.MinRate, httpapi.MaxRate)
 }
 
-// parseProxies parses a network or a single address.
-func parseProxies(text string) (netip.Prefix, error) {
+// parseNetwork parses a network or a single address.
+func parseNetwork(flag, text string) (netip.Prefix, error) {
 	if address, err := netip.ParseAddr(text); err == nil && address.Zone() == "" {
 		address = address.Unmap()
 		return netip.PrefixFrom(address, address.BitLen()), nil
 	}
-	proxies, err := netip.ParsePrefix(text)
-	if err != nil || proxies.Addr().Is4In6() {
-		return netip.Prefix{}, fmt.Errorf("--trusted-proxies %q: want networks or addresses such as 10.0.0.0/8 or 2001:db8::7, separated by commas", text)
+	network, err := netip.ParsePrefix(text)
+	if err != nil || network.Addr().Is4In6() {
+		return netip.Prefix{}, fmt.Errorf("%s %q: want networks or addresses such as 10.0.0.0/8 or 2001:db8::7, separated by commas", flag, text)
 	}
-	return proxies, nil
+	return network, nil
 }
 
 // ownFiles is about how many files a node opens besides client connections, mostly for the store.

@@ -97,6 +97,30 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"DeleteDomain": func(ctx context.Context, c *client.Client) error {
 		return withoutDomains(c.DeleteDomain(ctx, "go.example"))
 	},
+	"CreateWebhook": func(ctx context.Context, c *client.Client) error {
+		return second(c.CreateWebhook(ctx, client.NewWebhook{URL: "https://a.example/", VisitsInterval: time.Hour}))
+	},
+	"Webhooks": func(ctx context.Context, c *client.Client) error {
+		return second(c.Webhooks(ctx))
+	},
+	"Webhook": func(ctx context.Context, c *client.Client) error {
+		return second(c.Webhook(ctx, fakenode.WebhookID))
+	},
+	"UpdateWebhook": func(ctx context.Context, c *client.Client) error {
+		return second(c.UpdateWebhook(ctx, fakenode.WebhookID, client.WebhookChanges{VisitsInterval: time.Hour}))
+	},
+	"RotateWebhookSecret": func(ctx context.Context, c *client.Client) error {
+		return second(c.RotateWebhookSecret(ctx, fakenode.WebhookID, "", 0))
+	},
+	"DiscardWebhookBacklog": func(ctx context.Context, c *client.Client) error {
+		return second(c.DiscardWebhookBacklog(ctx, fakenode.WebhookID))
+	},
+	"DeleteWebhook": func(ctx context.Context, c *client.Client) error {
+		return c.DeleteWebhook(ctx, fakenode.WebhookID)
+	},
+	"TestWebhook": func(ctx context.Context, c *client.Client) error {
+		return second(c.TestWebhook(ctx, fakenode.WebhookID))
+	},
 	"KeyRows": func(ctx context.Context, c *client.Client) error {
 		return second(c.KeyRows(ctx, "default", client.UsedKeys, 1, ""))
 	},

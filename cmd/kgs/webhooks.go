@@ -1,0 +1,279 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+func newWebhooks() *cobra.Command {
+	f := &clientFlags{}
+	return f.register(newGroup("webhooks", "Send link changes and visit counts to other services",
+		newWebhookCreate(f), newWebhookList(f), newWebhookGet(f), newWebhookUpdate(f), newWebhookTest(f),
+		newWebhookPause(f), newWebhookResume(f), newWebhookRotate(f), newWebhookDiscard(f), newWebhookDelete(f)))
+}
+
+// webhookFlags adds the flags that create and update share.
+func webhookFlags(cmd *cobra.Command, w *client.NewWebhook) {
+	flags := cmd.Flags()
+	flags.StringVar(&w.Name, "name", "", "a `NAME` for people")
+	flags.StringSliceVar(&w.Events, "events", nil, "`TYPE,...` of link.created, link.changed, link.deleted and visits.counted")
+	flags.StringVar(&w.Domain, "domain", "", "only the links of this `DOMAIN`; '*' for all")
+	flags.DurationVar(&w.VisitsInterval, "visits-interval", 0, "how often visit counts are sent, 10s to 24h")
+	flags.IntVar(&w.BatchSize, "batch-size", 0, "maximum number of events in a request, 1 to 1000; above 1, every request is a batch")
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { // the client would leave out a zero
+		if flags.Changed("visits-interval") && w.VisitsInterval == 0 {
+			return usageError(cmd, "--visits-interval 0: want 10s to 24h")
+		}
+		if flags.Changed("batch-size") && w.BatchSize == 0 {
+			return usageError(cmd, "--batch-size 0: want 1 to 1000")
+		}
+		return nil
+	}
+}
+
+// secretFlag adds --secret-file to a command that has its RunE. Other users can see arguments, so no flag takes the
+// secret itself.
+func secretFlag(cmd *cobra.Command, secret *string) *cobra.Command {
+	path := cmd.Flags().String("secret-file", "", "`FILE` with the secret, which starts with whsec_ (default: a random secret)")
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed("secret-file") {
+			text, err := os.ReadFile(*path)
+			if err != nil {
+				return fmt.Errorf("--secret-file: %w", err)
+			}
+			if *secret = strings.TrimSpace(string(text)); *secret == "" {
+				return fmt.Errorf("--secret-file: %s is empty", *path)
+			}
+		}
+		return run(cmd, args)
+	}
+	return cmd
+}
+
+// forWebhook completes a command whose argument is the id of a webhook.
+func (f *clientFlags) forWebhook(cmd *cobra.Command, do func(ctx context.Context, s *session, id string) error) *cobra.Command {
+	cmd.Args, cmd.ValidArgsFunction = wantArgs("ID"), f.completeFirst(askWebhooks)
+	cmd.RunE = f.run(func(ctx context.Context, s *session, args []string) error { return do(ctx, s, args[0]) })
+	return cmd
+}
+
+func askWebhooks(ctx context.Context, s *session) (ids []cobra.Completion, err error) {
+	hooks, err := s.Webhooks(ctx)
+	for _, w := range hooks {
+		ids = append(ids, cobra.CompletionWithDesc(w.ID, w.Name))
+	}
+	return ids, err
+}
+
+func newWebhookCreate(f *clientFlags) *cobra.Command {
+	var w client.NewWebhook
+	cmd := &cobra.Command{
+		Use:   "create URL",
+		Short: "Create a webhook; its secret is shown only once",
+		Long: `Create a webhook. From now on, the cluster posts events to the URL: in order, at least once,
+and signed as Standard Webhooks specifies. The secret is shown only once.
+
+By default, the webhook gets the changes of all links, one per request. With visits.counted,
+it gets visit counts every minute. Private addresses need 'kgs serve --webhook-allow'.`,
+		Example: `  kgs webhooks create https://crm.example/kgs --name crm
+  kgs webhooks create https://stats.example/kgs --events visits.counted --visits-interval 1h`,
+		Args: wantArgs("URL"),
+		RunE: f.run(func(ctx context.Context, s *session, args []string) error {
+			w.URL = args[0]
+			return s.printWebhook(s.CreateWebhook(ctx, w))
+		}),
+	}
+	webhookFlags(cmd, &w)
+	cmd.Flags().BoolVar(&w.Paused, "paused", false, "keep the events until 'kgs webhooks resume'")
+	return secretFlag(cmd, &w.Secret)
+}
+
+func newWebhookList(f *clientFlags) *cobra.Command {
+	return &cobra.Command{
+		Use:     "list",
+		Short:   "List webhooks with their state and backlog",
+		Example: `  kgs webhooks list`,
+		Args:    wantArgs(),
+		RunE: f.run(func(ctx context.Context, s *session, _ []string) error {
+			hooks, err := s.Webhooks(ctx)
+			if err != nil {
+				return err
+			}
+			return s.out.print(map[string]any{"webhooks": hooks}, func(t *table) {
+				t.head("ID", "NAME", "STATE", "BACKLOG", "URL", "ERROR")
+				for _, w := range hooks {
+					if w.Failures == 0 {
+						w.LastError = ""
+					}
+					t.row(w.ID, free(w.Name), webhookState(w), w.Backlog, free(w.URL), free(w.LastError))
+				}
+			})
+		}),
+	}
+}
+
+func newWebhookGet(f *clientFlags) *cobra.Command {
+	return f.forWebhook(&cobra.Command{
+		Use:     "get ID",
+		Short:   "Show a webhook's settings, backlog and last error",
+		Example: `  kgs webhooks get ID`,
+	}, func(ctx context.Context, s *session, id string) error { return s.printWebhook(s.Webhook(ctx, id)) })
+}
+
+func newWebhookUpdate(f *clientFlags) *cobra.Command {
+	var w client.NewWebhook
+	cmd := &cobra.Command{
+		Use:     "update ID",
+		Short:   "Change a webhook; it keeps its backlog and secret",
+		Example: `  kgs webhooks update ID --url https://crm.example/v2/kgs --batch-size 100`,
+	}
+	cmd.Flags().StringVar(&w.URL, "url", "", "`URL` of the receiver")
+	webhookFlags(cmd, &w)
+	cmd.MarkFlagsOneRequired("url", "name", "events", "domain", "visits-interval", "batch-size")
+	given := func(flag, value string) *string {
+		if !cmd.Flags().Changed(flag) {
+			return nil
+		}
+		return &value
+	}
+	return f.forWebhook(cmd, func(ctx context.Context, s *session, id string) error {
+		return s.printWebhook(s.UpdateWebhook(ctx, id, client.WebhookChanges{
+			URL: given("url", w.URL), Name: given("name", w.Name), Domain: given("domain", w.Domain),
+			Events: w.Events, VisitsInterval: w.VisitsInterval, BatchSize: w.BatchSize,
+		}))
+	})
+}
+
+func newWebhookTest(f *clientFlags) *cobra.Command {
+	return f.forWebhook(&cobra.Command{
+		Use:   "test ID",
+		Short: "Send a test event",
+		Long: `Send an event of the type webhook.test, even if the webhook is paused or has a backlog. The
+node that gets this request sends it, so --addr can test each node. If the receiver does not
+accept the event, the exit code is 2.`,
+		Example: `  kgs webhooks test ID`,
+	}, func(ctx context.Context, s *session, id string) error {
+		test, err := s.TestWebhook(ctx, id)
+		if err != nil {
+			return err
+		}
+		err = s.out.print(test, func(t *table) {
+			t.row("sent by", test.Node)
+			if test.Status != 0 {
+				t.row("status", test.Status)
+			}
+			t.row("took", (time.Duration(test.DurationMS) * time.Millisecond).String())
+		})
+		if err == nil && !test.Delivered {
+			err = fmt.Errorf("not delivered: %s", test.Error)
+		}
+		return err
+	})
+}
+
+func newWebhookPause(f *clientFlags) *cobra.Command {
+	return f.forWebhook(&cobra.Command{
+		Use:     "pause ID",
+		Short:   "Stop deliveries; events wait in the backlog",
+		Example: `  kgs webhooks pause ID`,
+	}, func(ctx context.Context, s *session, id string) error {
+		return s.printWebhook(s.UpdateWebhook(ctx, id, client.WebhookChanges{Paused: new(true)}))
+	})
+}
+
+func newWebhookResume(f *clientFlags) *cobra.Command {
+	return f.forWebhook(&cobra.Command{
+		Use:     "resume ID",
+		Short:   "Resume a paused webhook, or retry a failing one now",
+		Example: `  kgs webhooks resume ID`,
+	}, func(ctx context.Context, s *session, id string) error {
+		return s.printWebhook(s.UpdateWebhook(ctx, id, client.WebhookChanges{Paused: new(false)}))
+	})
+}
+
+func newWebhookRotate(f *clientFlags) *cobra.Command {
+	var secret string
+	cmd := &cobra.Command{
+		Use:     "rotate ID",
+		Short:   "Replace the secret; the new one is shown only once",
+		Example: `  kgs webhooks rotate ID --overlap 1h`,
+	}
+	overlap := cmd.Flags().Duration("overlap", 24*time.Hour, "how long requests are also signed with the previous secret, up to 720h")
+	f.forWebhook(cmd, func(ctx context.Context, s *session, id string) error {
+		return s.printWebhook(s.RotateWebhookSecret(ctx, id, secret, *overlap))
+	})
+	return secretFlag(cmd, &secret)
+}
+
+func newWebhookDiscard(f *clientFlags) *cobra.Command {
+	return f.forWebhook(&cobra.Command{
+		Use:     "discard-backlog ID",
+		Short:   "Drop the waiting events; the receiver is told of the gap",
+		Example: `  kgs webhooks discard-backlog ID`,
+	}, func(ctx context.Context, s *session, id string) error {
+		return s.printWebhook(s.DiscardWebhookBacklog(ctx, id))
+	})
+}
+
+func newWebhookDelete(f *clientFlags) *cobra.Command {
+	return f.forWebhook(&cobra.Command{
+		Use:     "delete ID",
+		Short:   "Delete a webhook and its backlog",
+		Example: `  kgs webhooks delete ID`,
+	}, func(ctx context.Context, s *session, id string) error {
+		if err := s.DeleteWebhook(ctx, id); err != nil {
+			return err
+		}
+		fmt.Fprintf(s.cmd.ErrOrStderr(), "deleted %s\n", id)
+		return nil
+	})
+}
+
+// printWebhook prints the result of a call, or returns its error.
+func (s *session) printWebhook(w client.Webhook, err error) error {
+	if err != nil {
+		return err
+	}
+	return s.out.print(w, func(t *table) {
+		rowIf := func(applies bool, name string, value any) {
+			if applies {
+				t.row(name, value)
+			}
+		}
+		t.row("id", w.ID)
+		rowIf(w.Secret != "", "secret", w.Secret)
+		rowIf(w.OldSecretUntil.After(time.Now()), "old secret until", when(w.OldSecretUntil))
+		rowIf(w.Name != "", "name", w.Name)
+		t.row("url", w.URL)
+		t.row("events", strings.Replace(strings.Join(w.Events, ", "), "visits.counted", "visits.counted every "+w.VisitsInterval, 1))
+		rowIf(w.Domain != "", "domain", w.Domain)
+		t.row("batch size", w.BatchSize)
+		t.row("state", webhookState(w))
+		t.row("backlog", w.Backlog)
+		rowIf(w.Backlog > 0, "backlog since", when(w.BacklogSince))
+		t.row("delivered", w.Delivered)
+		rowIf(w.Delivered > 0, "last delivery", when(w.LastDeliveryAt))
+		rowIf(w.Dropped > 0, "dropped", w.Dropped)
+		rowIf(w.LastError != "", "last error", when(w.LastErrorAt)+": "+w.LastError)
+		rowIf(!w.RetryAt.IsZero(), "next attempt", when(w.RetryAt))
+	})
+}
+
+func webhookState(w client.Webhook) string {
+	state := w.State
+	if w.PausedBy != "" {
+		state += " by " + w.PausedBy
+	}
+	if w.BacklogFull {
+		state += ", dropping events"
+	}
+	return state
+}

@@ -1,0 +1,143 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// Webhook is a receiver of events, and the state of their delivery. Times are zero if they do not apply.
+type Webhook struct {
+	ID             string    `json:"id"`
+	URL            string    `json:"url"`
+	Name           string    `json:"name,omitempty"`
+	Events         []string  `json:"events"`
+	Domain         string    `json:"domain,omitempty"` // "": all
+	VisitsInterval string    `json:"visits_interval"`  // for time.ParseDuration
+	BatchSize      int       `json:"batch_size"`
+	CreatedAt      time.Time `json:"created_at"`
+	Secret         string    `json:"secret,omitempty"` // only returned by CreateWebhook and RotateWebhookSecret
+	OldSecretUntil time.Time `json:"old_secret_until,omitzero"`
+
+	State          string    `json:"state"`               // active, failing or paused
+	PausedBy       string    `json:"paused_by,omitempty"` // admin, receiver or recovery
+	Backlog        uint64    `json:"backlog"`             // events that await delivery
+	BacklogSince   time.Time `json:"backlog_since,omitzero"`
+	BacklogFull    bool      `json:"backlog_full,omitempty"` // new events are dropped
+	Delivered      uint64    `json:"delivered"`
+	LastDeliveryAt time.Time `json:"last_delivery_at,omitzero"`
+	Dropped        uint64    `json:"dropped"`
+	Failures       int       `json:"failures"` // since the last delivery or change
+	RetryAt        time.Time `json:"retry_at,omitzero"`
+	LastError      string    `json:"last_error,omitempty"` // stays after later deliveries
+	LastErrorAt    time.Time `json:"last_error_at,omitzero"`
+}
+
+// NewWebhook describes a webhook to create. Only URL is required.
+type NewWebhook struct {
+	URL  string `json:"url"`
+	Name string `json:"name,omitempty"`
+	// Events are some of link.created, link.changed, link.deleted and visits.counted; nil: the first three.
+	Events         []string      `json:"events,omitzero"`
+	Domain         string        `json:"domain,omitempty"`     // only links of this domain cause events; "": all
+	VisitsInterval time.Duration `json:"-"`                    // 10 s to 24 h; 0: a minute
+	BatchSize      int           `json:"batch_size,omitempty"` // events per request, up to 1,000; 0: one
+	Paused         bool          `json:"paused,omitempty"`
+	Secret         string        `json:"secret,omitempty"` // "whsec_" and base64; "": a random one
+}
+
+// WebhookChanges are changes to the fields of NewWebhook; fields with the zero value remain unchanged.
+type WebhookChanges struct {
+	URL            *string       `json:"url,omitempty"`
+	Name           *string       `json:"name,omitempty"`
+	Events         []string      `json:"events,omitzero"`
+	Domain         *string       `json:"domain,omitempty"`
+	VisitsInterval time.Duration `json:"-"`
+	BatchSize      int           `json:"batch_size,omitempty"`
+	Paused         *bool         `json:"paused,omitempty"`
+}
+
+// textDuration is a duration as the API expects it.
+type textDuration time.Duration
+
+func (d textDuration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
+
+func webhookPath(id string) string { return "/v1/webhooks/" + url.PathEscape(id) }
+
+// CreateWebhook creates a webhook, which gets the events from now on. The result contains its secret.
+func (c *Client) CreateWebhook(ctx context.Context, w NewWebhook, opts ...Option) (made Webhook, err error) {
+	_, err = c.mutate(ctx, http.MethodPost, "/v1/webhooks", struct {
+		NewWebhook
+		Interval textDuration `json:"visits_interval,omitempty"`
+	}{w, textDuration(w.VisitsInterval)}, opts, &made)
+	return made, err
+}
+
+// Webhooks returns all webhooks, oldest first.
+func (c *Client) Webhooks(ctx context.Context, opts ...Option) ([]Webhook, error) {
+	var body struct {
+		Webhooks []Webhook `json:"webhooks"`
+	}
+	err := c.read(ctx, "/v1/webhooks", nil, opts, &body)
+	return body.Webhooks, err
+}
+
+// Webhook returns a webhook.
+func (c *Client) Webhook(ctx context.Context, id string, opts ...Option) (w Webhook, err error) {
+	err = c.read(ctx, webhookPath(id), nil, opts, &w)
+	return w, err
+}
+
+// UpdateWebhook changes, pauses or resumes a webhook. After any change, a failing webhook retries at once.
+func (c *Client) UpdateWebhook(ctx context.Context, id string, changes WebhookChanges, opts ...Option) (w Webhook, err error) {
+	_, err = c.mutate(ctx, http.MethodPatch, webhookPath(id), struct {
+		WebhookChanges
+		Interval textDuration `json:"visits_interval,omitempty"`
+	}{changes, textDuration(changes.VisitsInterval)}, opts, &w)
+	return w, err
+}
+
+// RotateWebhookSecret gives a webhook a new secret, a random one if secret is "". During overlap, requests are also
+// signed with the previous one.
+func (c *Client) RotateWebhookSecret(ctx context.Context, id, secret string, overlap time.Duration, opts ...Option) (w Webhook, err error) {
+	_, err = c.mutate(ctx, http.MethodPost, webhookPath(id)+"/rotate", struct {
+		Secret  string       `json:"secret,omitempty"`
+		Overlap textDuration `json:"overlap"`
+	}{secret, textDuration(overlap)}, opts, &w)
+	return w, err
+}
+
+// DiscardWebhookBacklog replaces the events that await delivery with one of the type webhook.gap.
+func (c *Client) DiscardWebhookBacklog(ctx context.Context, id string, opts ...Option) (w Webhook, err error) {
+	got, err := c.do(ctx, &call{method: http.MethodDelete, path: webhookPath(id) + "/backlog", idempotencyKey: keyOr(apply(opts).idempotencyKey)})
+	if err == nil {
+		err = got.decode(&w)
+	}
+	return w, err
+}
+
+// DeleteWebhook deletes a webhook and its backlog.
+func (c *Client) DeleteWebhook(ctx context.Context, id string, opts ...Option) error {
+	_, err := c.do(ctx, &call{method: http.MethodDelete, path: webhookPath(id), idempotencyKey: keyOr(apply(opts).idempotencyKey)})
+	return err
+}
+
+// WebhookTest is the outcome of a test delivery.
+type WebhookTest struct {
+	Delivered  bool   `json:"delivered"`
+	Status     int    `json:"status,omitempty"` // of the receiver's response; 0 without one
+	Error      string `json:"error,omitempty"`
+	DurationMS int64  `json:"duration_ms"`
+	Node       string `json:"node"` // that sent the event
+}
+
+// TestWebhook has a node send an event of the type webhook.test. A failed delivery is a result, not an error.
+func (c *Client) TestWebhook(ctx context.Context, id string) (t WebhookTest, err error) {
+	const hold = 16 * time.Second // a receiver may take 15 s
+	got, err := c.do(ctx, &call{method: http.MethodPost, path: webhookPath(id) + "/test", dryRun: true, alone: true, hold: hold})
+	if err == nil {
+		err = got.decode(&t)
+	}
+	return t, err
+}

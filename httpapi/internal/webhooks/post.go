@@ -1,0 +1,124 @@
+package webhooks
+
+import (
+	"bytes"
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+const (
+	timeout     = 15 * time.Second // of one request
+	maxResponse = 64 << 10         // bytes that are read of a response's header, and of its body
+	maxError    = 240              // characters
+)
+
+// NewTransport returns a transport that only connects to what the guard allows. It uses no proxy, which would hide
+// the address, and no HTTP/2, with which webhooks would share a connection.
+func NewTransport(g Guard) *http.Transport {
+	return &http.Transport{
+		DialContext:            (&net.Dialer{Control: g.control, Timeout: timeout}).DialContext,
+		TLSHandshakeTimeout:    timeout,
+		IdleConnTimeout:        time.Minute,
+		MaxIdleConns:           2 * fsm.MaxWebhooks,
+		MaxIdleConnsPerHost:    fsm.MaxWebhooks,
+		MaxResponseHeaderBytes: maxResponse,
+		DisableCompression:     true,
+	}
+}
+
+// Outcome is the result of one request.
+type Outcome struct {
+	Status     int    // 0 without a response
+	Error      string // "" if the receiver has accepted the request
+	retryAfter time.Duration
+}
+
+// Post sends events in one request. The outcome contains neither the response's body nor the URL, whose path may be
+// a secret.
+func (s *Sender) Post(ctx context.Context, h *pb.Webhook, id string, events ...*pb.WebhookEvent) Outcome {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	body, err := s.Encode(h, events)
+	if err != nil {
+		return failure(err)
+	}
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, h.Url, bytes.NewReader(body))
+	if err != nil {
+		return Outcome{Error: "the URL is invalid"}
+	}
+	start := time.Now()
+	r.Header.Set("Content-Type", "application/json")
+	r.Header.Set("User-Agent", s.UserAgent)
+	r.Header["Idempotency-Key"] = nil // not sent; lets net/http retry if the receiver has just closed an idle connection
+	sign(r.Header, h, id, start, body)
+	response, err := s.Transport.RoundTrip(r) // unlike http.Client, it follows no redirects
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("no answer within %s", time.Since(start).Round(100*time.Millisecond))
+	}
+	if err != nil {
+		return failure(err)
+	}
+	defer response.Body.Close()
+	_, _ = io.CopyN(io.Discard, response.Body, maxResponse) // so that the connection can be reused
+	return outcomeOf(response)
+}
+
+// failure limits the text of an error, which may quote the receiver.
+func failure(err error) Outcome {
+	return Outcome{Error: strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return ' '
+	}, fmt.Sprintf("%.*s", maxError, err.Error()))}
+}
+
+func outcomeOf(r *http.Response) Outcome {
+	o := Outcome{Status: r.StatusCode}
+	if o.Status/100 == 2 {
+		return o
+	}
+	o.Error = strings.TrimSpace(fmt.Sprintf("the receiver answered %d %s", o.Status, http.StatusText(o.Status)))
+	if o.Status/100 == 3 {
+		o.Error += "; redirects are not followed, so give the webhook the final URL"
+	}
+	after := r.Header.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(after, 10, 32); err == nil {
+		o.retryAfter = time.Duration(seconds) * time.Second
+	} else if at, err := http.ParseTime(after); err == nil {
+		o.retryAfter = time.Until(at)
+	}
+	return o
+}
+
+// sign adds the headers of Standard Webhooks (https://www.standardwebhooks.com). id must not contain a dot.
+func sign(header http.Header, h *pb.Webhook, id string, now time.Time, body []byte) {
+	seconds := strconv.FormatInt(now.Unix(), 10)
+	with := func(secret []byte) string {
+		mac := hmac.New(sha256.New, secret)
+		mac.Write([]byte(id + "." + seconds + "."))
+		mac.Write(body)
+		return "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))
+	}
+	signatures := with(h.Secret)
+	if now.UnixMilli() < h.OldSecretUntil {
+		signatures += " " + with(h.OldSecret)
+	}
+	header.Set("Webhook-Id", id)
+	header.Set("Webhook-Timestamp", seconds)
+	header.Set("Webhook-Signature", signatures)
+}
