@@ -1,0 +1,229 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+const allEvents = math.MaxUint32
+
+func addWebhook(id string, types uint32) *pb.Command {
+	return cmd(&pb.PutWebhook{Id: id, Create: true, Url: new("https://receiver.example/"), Types: &types, Secret: []byte("first")})
+}
+
+func visitedOnce(key string) *pb.Command {
+	return cmd(&pb.AddVisits{Links: []*pb.LinkVisits{{Key: key, Visits: &pb.Visits{Visits: 1}}}})
+}
+
+// hook returns the published row of a webhook, or nil.
+func (d *driver) hook(id string) *pb.Webhook {
+	hooks, _ := d.m.Webhooks()
+	for _, h := range hooks {
+		if h.Id == id {
+			return h
+		}
+	}
+	return nil
+}
+
+func (d *driver) backlog(id string) []*pb.WebhookEvent {
+	return must(d.m.WebhookEvents(d.hook(id), MaxWebhookBacklog, math.MaxInt))
+}
+
+func (d *driver) wantBacklog(id, want string) {
+	d.t.Helper()
+	var got []string
+	for _, e := range d.backlog(id) {
+		got = append(got, strings.TrimSpace(fmt.Sprint(e.Sequence, " ", e.Type, " ", e.Key)))
+	}
+	equal(d.t, strings.Join(got, ", "), want)
+}
+
+// sweepOf returns the next SweepWebhook.
+func (d *driver) sweepOf(id string) *pb.Command {
+	op := &pb.SweepWebhook{Id: id}
+	if periods := d.hook(id).GetPeriods(); len(periods) > 0 {
+		op.Period = periods[0].Number
+	}
+	return cmd(op)
+}
+
+func TestWebhookQueues(t *testing.T) {
+	d := newDriver(t)
+	d.apply(alias("before"), visitedOnce("before"))
+	equal(t, d.count(store.Webhooks), 0)
+	d.apply(addWebhook("all", allEvents), addWebhook("deletions", 1<<pb.WebhookEvent_LINK_DELETED), addWebhook("other", allEvents),
+		cmd(&pb.PutWebhook{Id: "other", Domain: new("b.example")}), cmd(&pb.PutDomain{Name: "b.example", Create: true}))
+	d.apply(alias("a"), alias("a"), cmd(&pb.UpdateLink{Key: "a", Title: new("t")}), cmd(&pb.DeleteLink{Key: "a"}),
+		cmd(&pb.CreateLink{Alias: "a", Domain: "b.example", Link: &pb.Link{Url: "https://c.example/"}}))
+	d.reopen()
+	d.wantBacklog("all", "1 LINK_CREATED a, 2 LINK_CHANGED a, 3 LINK_DELETED a, 4 LINK_CREATED ~b.example/a")
+	d.wantBacklog("other", "1 LINK_CREATED ~b.example/a")
+	equal(t, string(d.backlog("other")[0].Link), string(d.backlog("all")[3].Link))
+
+	stale, failed := d.hook("all"), cmd(&pb.RecordDelivery{Id: "all", Revision: 1, Error: "down"})
+	d.apply(failed, failed)
+	equal(t, d.hook("all").Failures, 1)
+	d.apply(cmd(&pb.PutWebhook{Id: "all"}), failed) // the failure belongs to the old settings
+	equal(t, d.hook("all").Failures, 0)
+	d.apply(cmd(&pb.RecordDelivery{Id: "all", Head: 3}), cmd(&pb.RecordDelivery{Id: "all", Head: 2}))
+	d.wantBacklog("all", "4 LINK_CREATED ~b.example/a")
+	d.wantBacklog("deletions", "1 LINK_DELETED a")
+	equal(t, len(must(d.m.WebhookEvents(stale, 10, math.MaxInt))), 0)
+
+	d.refused(pb.Code_INVALID, cmd(&pb.RecordDelivery{Id: "all", Head: 5}))
+	d.refused(pb.Code_INVALID, cmd(&pb.PutWebhook{Id: "all", Interval: new(int64(0))}))
+	d.refused(pb.Code_INVALID, addWebhook("all", 0))
+	d.refused(pb.Code_WEBHOOK_NOT_FOUND, cmd(&pb.PutWebhook{Id: "none"}))
+	for i := 3; i < MaxWebhooks; i++ {
+		d.ok(addWebhook(fmt.Sprint(i), 0))
+	}
+	d.refused(pb.Code_TOO_MANY_WEBHOOKS, addWebhook("more", 0))
+}
+
+func TestFullWebhookQueue(t *testing.T) {
+	d := newDriver(t)
+	d.apply(addWebhook("w", allEvents), alias("a"), alias("b"), alias("c"))
+	d.m.hooks.all[0].Bytes += MaxWebhookBytes
+	d.ok(alias("lost1"))
+	d.m.hooks.all[0].Bytes -= MaxWebhookBytes / 20
+	d.now += minute
+	d.apply(cmd(&pb.RecordDelivery{Id: "w", Head: 1}), alias("lost2"))
+	d.m.hooks.all[0].Bytes -= MaxWebhookBytes / 2
+	d.apply(cmd(&pb.RecordDelivery{Id: "w", Head: 2}), alias("d"))
+	d.wantBacklog("w", "3 LINK_CREATED c, 4 GAP, 5 LINK_CREATED d")
+	if gap := d.backlog("w")[1]; gap.Dropped != 2 || gap.From != d.now-minute || gap.To != d.now {
+		t.Fatal(gap)
+	}
+	d.apply(cmd(&pb.PutWebhook{Id: "w", Discard: true}), cmd(&pb.RecordDelivery{Id: "w", Head: 3}))
+	d.wantBacklog("w", "6 GAP")
+}
+
+func TestWebhookVisits(t *testing.T) {
+	d := newDriver(t)
+	d.ok(addWebhook("w", 1<<pb.WebhookEvent_VISITS))
+	commands := []*pb.Command{visitedOnce("unknown")}
+	for i := range linksPerEvent + 1 {
+		key := fmt.Sprint("k", i)
+		commands = append(commands, alias(key), visitedOnce(key), visitedOnce(key))
+	}
+	d.apply(commands...)
+	d.apply(d.sweepOf("w"), visitedOnce("k0")) // too late for the first period
+	for range 2 * maxPeriods {
+		d.now += minute
+		d.ok(visitedOnce("k0"))
+	}
+	for range maxPeriods {
+		d.ok(d.sweepOf("w"))
+	}
+	events, sum := d.backlog("w"), uint64(0)
+	for _, e := range events {
+		for _, v := range e.Visits {
+			sum += v.Visits
+		}
+	}
+	equal(t, sum, 2*(linksPerEvent+1)+1+2*maxPeriods)
+	equal(t, len(events[0].Visits), linksPerEvent)
+	equal(t, events[0].To-events[0].From, minute)
+	equal(t, d.count(store.Webhooks), 1+len(events))
+}
+
+func TestWebhooksInRestoresAndRecoveries(t *testing.T) {
+	d := newDriver(t)
+	d.apply(addWebhook("w", allEvents), alias("a"), alias("b"))
+	file := d.backup()
+	d.restored(file, 0)
+	complete := d.stageJob(file, 0)
+	d.prepare()
+	d.apply(alias("c"), cmd(&pb.RecordDelivery{Id: "w", Head: 1}))
+	d.ok(complete)
+	equal(t, d.hook("w").Pause, pb.Webhook_RUNNING)
+	d.ok(cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}}))
+	d.wantBacklog("w", "2 LINK_CREATED b, 3 RESTORED, 4 LINK_CREATED c, 5 RESTORED, 1000000000006 RECOVERED")
+	equal(t, d.hook("w").Pause, pb.Webhook_BY_RECOVERY)
+
+	staging := elsewhere(t)
+	staging.restored(file, 1)
+	equal(t, staging.count(store.Webhooks), 0)
+}
+
+func TestWebhookSecrets(t *testing.T) {
+	d := newDriver(t)
+	rotate := cmd(&pb.PutWebhook{Id: "w", Secret: []byte("second"), Overlap: minute})
+	d.apply(addWebhook("w", 0), rotate, rotate)
+	equal(t, string(d.hook("w").OldSecret), "first")
+	if row := d.ok(cmd(&pb.PutWebhook{Id: "w"})).Webhook; row.Secret != nil || row.OldSecret != nil {
+		t.Fatal(row)
+	}
+	d.ok(cmd(&pb.PutWebhook{Id: "w", Secret: []byte("third")}))
+	equal(t, d.hook("w").OldSecretUntil, 0)
+}
+
+// randomWebhookCommand returns a command that may affect the webhooks 0 to 2.
+func (d *driver) randomWebhookCommand(random *rand.Rand) *pb.Command {
+	id, key := fmt.Sprint(random.IntN(3)), fmt.Sprint("k", d.index/4+random.Uint64N(4))
+	h := d.hook(id)
+	choices := []*pb.Command{
+		addWebhook(id, random.Uint32()|random.Uint32()), d.sweepOf(id),
+		cmd(&pb.RecordDelivery{Id: id, Head: h.GetHead() + random.Uint64N(3)}),
+		cmd(&pb.RecordDelivery{Id: id, Revision: h.GetRevision(), Failures: h.GetFailures(), Error: "down"}),
+		alias(key), visitedOnce(key), cmd(&pb.UpdateLink{Key: key, Title: &id}),
+	}
+	if random.IntN(8) == 0 {
+		choices = []*pb.Command{cmd(&pb.DeleteWebhook{Id: id}), cmd(&pb.DeleteLink{Key: key}), cmd(&pb.PutWebhook{Id: id, Discard: true}),
+			cmd(&pb.PutWebhook{Id: id, Interval: new(random.Int64N(3) * minute)})}
+	}
+	return choices[random.IntN(len(choices))]
+}
+
+// Replicas agree on random logs, the counters match the queues, and deleted webhooks leave no rows.
+func TestWebhookReplicasAreEqual(t *testing.T) {
+	for seed := range uint64(4) {
+		d, h, random := newDriver(t), &history{}, rand.New(rand.NewPCG(seed, 1))
+		complete := d.stageJob(d.backup(), 0)
+		start := d.stream()
+		for i := range 150 {
+			d.now += random.Int64N(minute / 4)
+			commands := []*pb.Command{d.randomWebhookCommand(random), d.randomWebhookCommand(random), d.randomWebhookCommand(random)}
+			if i == 60 {
+				commands = []*pb.Command{complete}
+			}
+			h.entries = append(h.entries, d.entry(commands...))
+			h.results = append(h.results, must(d.m.Apply(h.entries[i:]))[0])
+			h.applied, h.digests = append(h.applied, d.m.db.Applied()), append(h.digests, d.digest())
+		}
+		equal(t, h.results[60][0].Code, pb.Code_OK)
+		r := &replica{driver: newDriver(t), h: h}
+		check(t, r.m.Restore(bytes.NewReader(start)))
+		for r.next < len(h.entries) {
+			r.take(1+random.IntN(10), 0)
+			switch random.IntN(12) {
+			case 0:
+				r.move()
+			case 1:
+				r.crash(50, seed)
+			}
+		}
+		hooks, _ := d.m.Webhooks()
+		for _, hook := range hooks {
+			size := 0
+			for _, e := range d.backlog(hook.Id) {
+				size += proto.Size(e)
+			}
+			equal(t, uint64(size), hook.Bytes)
+			for d.do(cmd(&pb.DeleteWebhook{Id: hook.Id})); d.hook(hook.Id) != nil; {
+				d.ok(d.sweepOf(hook.Id))
+			}
+		}
+		equal(t, d.count(store.Webhooks), 0)
+	}
+}

@@ -1,0 +1,224 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/harness"
+	"github.com/kgs-cluster/kgs/test/memnet"
+)
+
+// hookedCluster is a cluster whose webhooks all lead to one server in memory. Each path is a receiver.
+type hookedCluster struct {
+	*harness.Cluster
+	t       *testing.T
+	s       *Server // of n1
+	outside *memnet.Net
+
+	mu       sync.Mutex
+	status   map[string]int // by path; without one, the receiver never answers
+	received map[string][]string
+}
+
+func withHookedCluster(t *testing.T, nodes int, test func(t *testing.T, c *hookedCluster)) {
+	specificationFor(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := &hookedCluster{Cluster: harness.Start(t, nodes, nil), t: t, outside: memnet.New(), status: map[string]int{}, received: map[string][]string{}}
+		listener, err := c.outside.Node("receiver").Listen("receiver:80")
+		if err != nil {
+			t.Fatal(err)
+		}
+		server := &http.Server{Handler: c}
+		go server.Serve(listener)
+		t.Cleanup(func() { server.Close() })
+		for _, id := range c.Up() {
+			c.startSender(id)
+		}
+		test(t, c)
+	})
+}
+
+func (c *hookedCluster) startSender(id string) {
+	s := limitedServer(c.t, Config{Service: c.Node(id)})
+	s.webhooks.sender.Transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
+		return c.outside.Node(id).Dial("receiver:80", time.Second)
+	}
+	go s.webhooks.run(c.t.Context())
+	if id == "n1" {
+		c.s = s
+	}
+}
+
+func (c *hookedCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	body, _ := io.ReadAll(r.Body)
+	c.mu.Lock()
+	status := c.status[r.URL.Path]
+	c.received[r.URL.Path] = append(c.received[r.URL.Path], r.Header.Get("Webhook-Id")+" "+string(body))
+	c.mu.Unlock()
+	if status == 0 {
+		<-r.Context().Done()
+		panic(http.ErrAbortHandler)
+	}
+	w.WriteHeader(status)
+}
+
+func (c *hookedCluster) answer(path string, status int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.status[path] = status
+}
+
+// wantRequests waits for requests whose id and body contain these texts, in this order. Exact repeats count once.
+func (c *hookedCluster) wantRequests(path string, texts ...string) {
+	c.t.Helper()
+	harness.Await(c.t, "requests to "+path, func() error {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if got := slices.Compact(slices.Clone(c.received[path])); !slices.EqualFunc(got, texts, strings.Contains) {
+			return fmt.Errorf("got\n%s\nwant %q", strings.Join(got, "\n"), texts)
+		}
+		return nil
+	})
+}
+
+func (c *hookedCluster) call(method, path, body string, headers ...string) (w webhookJSON) {
+	c.t.Helper()
+	e := send(c.t, c.s, method, "/v1/webhooks"+path, body, append(headers, "X-Kgs-Timeout: 30s")...)
+	if err := json.Unmarshal(e.Body.Bytes(), &w); err != nil || e.Code >= 300 {
+		c.t.Fatal(e.Code, e.Body)
+	}
+	return w
+}
+
+func (c *hookedCluster) wantState(id, state string, backlog uint64) (w webhookJSON) {
+	c.t.Helper()
+	for range 120 {
+		if w = c.call("GET", "/"+id, ""); w.State == state && w.Backlog == backlog && w.Secret == "" {
+			return w
+		}
+		time.Sleep(time.Second / 2)
+	}
+	c.t.Fatalf("%+v, want %s with a backlog of %d", w, state, backlog)
+	return w
+}
+
+func (c *hookedCluster) link(aliases ...string) {
+	c.t.Helper()
+	for _, alias := range aliases {
+		send(c.t, c.s, "POST", "/v1/links", `{"url":"https://a.example/","alias":"`+alias+`"}`, "X-Kgs-Timeout: 30s").wantStatus(201)
+	}
+}
+
+func TestWebhooksSurviveLeadersAndRestarts(t *testing.T) {
+	withHookedCluster(t, 3, func(t *testing.T, c *hookedCluster) {
+		slow, fast := c.call("POST", "", `{"url":"http://receiver/slow"}`), c.call("POST", "", `{"url":"http://receiver/fast"}`)
+		c.call("POST", "", `{"url":"http://receiver/visits","events":["visits.counted"],"visits_interval":"10s"}`)
+		c.answer("/fast", 204)
+		c.answer("/visits", 200)
+		c.link("one", "two")
+		c.wantState(fast.ID, "active", 0)
+		c.wantRequests("/slow", "/one")
+		if err := c.Node("n1").AddVisits(t.Context(), &pb.AddVisits{Links: []*pb.LinkVisits{{Key: "one", Visits: &pb.Visits{Visits: 3, Bots: 1}}}}); err != nil {
+			t.Fatal(err)
+		}
+
+		leader := c.WaitLeader()
+		c.Kill(leader) // with a request in flight
+		c.WaitLeaderOther(leader)
+		c.Restart(leader)
+		c.startSender(leader)
+		c.link("three")
+		if w := c.wantState(slow.ID, "failing", 3); w.Error != "no answer within 15s" {
+			t.Errorf("%+v", w)
+		}
+
+		all := c.Up()
+		for _, id := range all {
+			c.Kill(id)
+		}
+		c.answer("/slow", 200)
+		for _, id := range all {
+			c.Restart(id)
+			c.startSender(id)
+		}
+		c.link("four")
+		c.wantState(slow.ID, "active", 0)
+		c.wantRequests("/slow", "/one", "/two", "/three", "/four")
+		c.wantRequests("/fast", "/one", "/two", "/three", "/four")
+		c.wantRequests("/visits", `"links":[{"key":"one","short_url":"http://node1.test:8080/one","visits":3,"bots":1}]`)
+		c.WaitEqual(t)
+	})
+}
+
+func TestLifeOfAWebhook(t *testing.T) {
+	withHookedCluster(t, 1, func(t *testing.T, c *hookedCluster) {
+		const settings = `{"url":"http://receiver/","batch_size":3,"paused":true,"domain":"*"}`
+		made := c.call("POST", "", settings, "Idempotency-Key: k")
+		id, path := made.ID, "/"+made.ID
+		if again := c.call("POST", "", settings, "Idempotency-Key: k"); again.ID != id || again.Secret != made.Secret {
+			t.Errorf("%+v, then %+v", made, again)
+		}
+		if rotated := c.call("POST", path+"/rotate", ""); len(rotated.Secret) != 50 || rotated.Secret == made.Secret || rotated.OldSecretUntil == "" {
+			t.Errorf("%+v", rotated)
+		}
+		c.link("one", "two")
+		c.answer("/", 500)
+		if got := send(t, c.s, "POST", "/v1/webhooks"+path+"/test", "").Body.String(); !strings.Contains(got, `"delivered":false,"status":500`) {
+			t.Error(got)
+		}
+		c.call("PATCH", path, `{"paused":false}`)
+		c.wantState(id, "failing", 2)
+		c.link("three") // does not join the batch that is being retried
+		c.answer("/", 410)
+		c.wantState(id, "paused", 3)
+		if got := send(t, c.s, "GET", "/metrics", "").Body.String(); !strings.Contains(got, `kgs_webhook_backlog_events{webhook="`+id+`"} 3`) {
+			t.Error(got)
+		}
+		c.call("DELETE", path+"/backlog", "")
+		send(t, c.s, "DELETE", "/v1/links/one", "").wantStatus(204)
+		c.answer("/", 200)
+		c.call("PATCH", path, `{"paused":false,"batch_size":1}`)
+		c.wantRequests("/", `"events":[{"type":"webhook.test"`, id+`_1_2 {"type":"webhook.batch"`, `"dropped":3`, id+`_5 {"type":"link.deleted"`)
+
+		send(t, c.s, "DELETE", "/v1/webhooks"+path, "").wantStatus(204)
+		send(t, c.s, "GET", "/v1/webhooks"+path, "").wantProblem(404, "webhook_not_found")
+		send(t, c.s, "DELETE", "/v1/webhooks/%ff", "").wantProblem(404, "webhook_not_found")
+		harness.AwaitTrue(t, "the sweep", func() bool {
+			hooks, _ := c.Node("n1").Machine().Webhooks()
+			return len(hooks) == 0
+		})
+	})
+}
+
+func TestInvalidWebhooks(t *testing.T) {
+	node := &fakenode.Node{}
+	s := newServer(t, node)
+	for url, detail := range map[string]string{
+		"ftp://a.example/": "want http", "https://u:p@a.example/": "user names", "https://a.example/%zz": "escape",
+		"http://10.0.0.1/": "--webhook-allow", "http://localhost/": "--webhook-allow", "http://[::ffff:10.0.0.1]/": "--webhook-allow",
+	} {
+		send(t, s, "POST", "/v1/webhooks", `{"url":"`+url+`"}`).wantProblem(400, "invalid_url", detail)
+	}
+	for member, detail := range map[string]string{
+		`"events":[]`: "at least one", `"events":["webhook.gap"]`: "link.created", `"batch_size":1001`: "1 to 1000", `"batch_size":-1`: "above 0",
+		`"visits_interval":"9s"`: "10s to 24h", `"secret":"whsec_AAAA"`: "24 to 64", `"secret":""`: "whsec_", `"name":"\n"`: "control",
+	} {
+		send(t, s, "POST", "/v1/webhooks", `{"url":"https://a.example/",`+member+`}`).wantProblem(400, "invalid_request", detail)
+	}
+	send(t, s, "PATCH", "/v1/webhooks/w", `{}`).wantProblem(400, "invalid_request", "nothing to change")
+	send(t, s, "POST", "/v1/webhooks/w/rotate", `{"overlap":"-1s"}`).wantProblem(400, "invalid_request", "0s to 720h")
+	wantUnasked(t, node)
+	send(t, s, "PATCH", "/v1/webhooks/w", `{"domain":"unknown.example"}`).wantProblem(404, "domain_not_found")
+}
