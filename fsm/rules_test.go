@@ -65,9 +65,9 @@ func TestOnlyUnlockedVisitsCount(t *testing.T) {
 	d := driverOf(t, 6)
 	d.ok(cmd(&pb.CreateLink{Alias: "locked", Link: &pb.Link{MaxVisits: 1, PasswordHash: "new"}}))
 	for _, hash := range []string{"", "old"} {
-		equal(t, d.ok(cmd(&pb.VisitLink{Key: "locked", PasswordHash: hash})).Link.Visits, 0)
+		equal(t, d.ok(cmd(&pb.VisitLink{Key: "locked", PasswordHash: hash})).Link.Visits, uint64(0))
 	}
-	equal(t, d.ok(cmd(&pb.VisitLink{Key: "locked", PasswordHash: "new"})).Link.Visits, 1)
+	equal(t, d.ok(cmd(&pb.VisitLink{Key: "locked", PasswordHash: "new"})).Link.Visits, uint64(1))
 }
 
 func TestBackupKeepsRulesAndPassword(t *testing.T) {

@@ -43,8 +43,8 @@ func newLinksImport(f *clientFlags) *cobra.Command {
 start of the file. If that is ambiguous, nothing is imported: set --from.
 
   jsonl    {"url": "https://...", "alias"?, "title"?, "tags"?: [...], "redirect"?,
-           "expires_at"?, "not_before"?, "max_visits"?, "forward_query"?}, or the output
-           of 'kgs links export'; also as an array
+           "expires_at"?, "not_before"?, "max_visits"?, "forward_query"?, "rules"?,
+           "password"?}, or the output of 'kgs links export'; also as an array
   csv      the same fields as columns in any order, with a header row; tags as a;b
   urls     one URL per line
   shlink, yourls, bitly

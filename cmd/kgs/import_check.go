@@ -103,5 +103,6 @@ func matchesRow(link client.Link, want client.NewLink) bool {
 	return link.URL == want.URL && link.Title == want.Title && slices.Equal(link.Tags, tags) &&
 		link.Redirect == cmp.Or(want.Redirect, http.StatusFound) && link.MaxVisits == want.MaxVisits &&
 		link.ExpiresAt.Equal(want.ExpiresAt.Truncate(time.Millisecond)) && link.NotBefore.Equal(want.NotBefore.Truncate(time.Millisecond)) &&
-		link.ForwardQuery == want.ForwardQuery
+		link.ForwardQuery == want.ForwardQuery && slices.EqualFunc(link.Rules, want.Rules, client.Rule.Equal) &&
+		link.HasPassword == (want.Password != "") && want.PasswordHash == "" // only the node can compare hashes
 }

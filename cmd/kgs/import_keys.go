@@ -32,6 +32,9 @@ func (k *rowKeys) of(link client.NewLink) (string, error) {
 	if link.Alias != "" {
 		return "", nil
 	}
+	if link.Password != "" {
+		link.Password = "yes" // the cluster stores the key, which must not be a fast hash of the password
+	}
 	hash := sha256.New()
 	encodeLine(hash, link) // writing to a hash cannot fail
 	io.WriteString(hash, k.salt)

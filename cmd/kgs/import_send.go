@@ -124,7 +124,7 @@ func (im *importer) start(ctx context.Context, entries *linkfile.File, position 
 // readBatch reads the next batch. With an error, it returns the rows read so far.
 func (im *importer) readBatch(entries *linkfile.File) (*importBatch, error) {
 	b := &importBatch{done: make(chan struct{})}
-	for size := 0; len(b.entries) < importBatchLines && size < importBatchBytes; {
+	for size, passwords := 0, 0; len(b.entries) < importBatchLines && size < importBatchBytes && passwords < client.MaxBatchPasswords; {
 		e, err := entries.Next()
 		if err != nil {
 			return b, err
@@ -135,7 +135,10 @@ func (im *importer) readBatch(entries *linkfile.File) (*importBatch, error) {
 			}
 		}
 		b.entries = append(b.entries, e)
-		size += len(e.Link.URL) + len(e.Link.Title) + importEntryExtras
+		size += len(e.Link.URL) + len(e.Link.Title) + len(linkfile.RulesCell(e.Link.Rules)) + importEntryExtras
+		if e.Link.Password != "" {
+			passwords++
+		}
 		for _, tag := range e.Link.Tags {
 			size += len(tag)
 		}

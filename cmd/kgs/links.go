@@ -21,15 +21,24 @@ func newLinks() *cobra.Command {
 
 func newLinksCreate(f *clientFlags) *cobra.Command {
 	var link client.NewLink
+	var secret passwordFlags
 	cmd := &cobra.Command{
 		Use:   "create URL",
 		Short: "Create a short link",
 		Long: `Create a short link with a new key or an alias. When the command succeeds, a majority of
-the nodes has the link on disk.`,
+the nodes has the link on disk.` + rulesHelp,
 		Example: `  kgs links create https://go.dev/
   kgs links create https://go.dev/ --alias golang --title "The Go language" --tag go
-  kgs links create https://go.dev/blog/ --ttl 24h --max-visits 100`,
+  kgs links create https://go.dev/blog/ --ttl 24h --max-visits 100
+  kgs links create https://go.dev/ --rule 'device=mobile https://go.dev/play/'`,
 		Args: wantArgs("URL"),
+		PreRunE: func(cmd *cobra.Command, _ []string) error {
+			text, err := secret.read(cmd)
+			if text != nil {
+				link.Password = *text
+			}
+			return err
+		},
 		RunE: f.run(func(ctx context.Context, s *session, args []string) error {
 			link.URL = args[0]
 			created, err := s.CreateLink(ctx, link)
@@ -52,6 +61,8 @@ the nodes has the link on disk.`,
 	flags.Var((*instant)(&link.NotBefore), "not-before", "`TIME` before which the link does not redirect")
 	flags.IntVar(&link.MaxVisits, "max-visits", 0, "number of redirects after which the link stops working")
 	flags.BoolVar(&link.ForwardQuery, "forward-query", false, "append the query of the request to the target URL")
+	flags.Var((*ruleList)(&link.Rules), "rule", "conditions and the URL for visitors who meet them; can be repeated")
+	secret.register(cmd)
 	flags.BoolVar(&link.FindIfExists, "find-if-exists", false, "return an existing link with the same URL and options, if there is one")
 	return cmd
 }
@@ -137,12 +148,14 @@ func newLinksUpdate(f *clientFlags) *cobra.Command {
 	var redirect, maxVisits int
 	var ttl, expiresAt, notBefore string
 	var forward bool
+	var rules []client.Rule
+	var secret passwordFlags
 	var version uint64
 	cmd := &cobra.Command{
 		Use:   "update KEY",
-		Short: "Change a link's target, title, tags, redirect or limits",
-		Long: `Change the given properties of a link. "" removes a title, tags or a time, and 0 removes a
-visit limit.`,
+		Short: "Change a link's target, title, tags, redirect, limits, rules or password",
+		Long: `Change the given properties of a link. "" removes a title, tags, rules or a time, and 0
+removes a visit limit.` + rulesHelp,
 		Example: `  kgs links update golang --url https://go.dev/doc/ --tag go --tag doc
   kgs links update golang --title ""`,
 		Args: wantArgs("KEY"),
@@ -157,6 +170,9 @@ visit limit.`,
 	flags.StringVar(&notBefore, "not-before", "", "`TIME` before which the link does not redirect")
 	flags.IntVar(&maxVisits, "max-visits", 0, "number of redirects, counted from the link's creation, after which it stops working")
 	flags.BoolVar(&forward, "forward-query", false, "append the query of the request to the target URL, or not with --forward-query=false")
+	flags.Var((*ruleList)(&rules), "rule", "new redirect rule, replacing all existing ones; can be repeated")
+	secret.register(cmd)
+	flags.BoolVar(&secret.remove, "no-password", false, "remove the password")
 	flags.Uint64Var(&version, "if-version", 0, "fail unless the link has this `VERSION`; a new link has 0")
 	update := func(change client.LinkChange) action {
 		return func(ctx context.Context, s *session, args []string) error {
@@ -181,8 +197,13 @@ visit limit.`,
 		given(flags, "not-before", &change.NotBefore, &notBefore)
 		given(flags, "max-visits", &change.MaxVisits, &maxVisits)
 		given(flags, "forward-query", &change.ForwardQuery, &forward)
+		given(flags, "rule", &change.Rules, &rules)
+		var err error
+		if change.Password, err = secret.read(cmd); err != nil {
+			return err
+		}
 		if change == (client.LinkChange{}) {
-			return usageError(cmd, "nothing to change: give at least one of --url, --title, --tag, --redirect, --ttl, --expires-at, --not-before, --max-visits and --forward-query")
+			return usageError(cmd, "nothing to change: give at least one of --url, --title, --tag, --redirect, --ttl, --expires-at, --not-before, --max-visits, --forward-query, --rule and the flags for the password")
 		}
 		given(flags, "if-version", &change.IfVersion, &version)
 		return f.run(update(change))(cmd, args)
@@ -227,6 +248,12 @@ func (s *session) printLink(link client.Link) error {
 		}
 		if link.ForwardQuery {
 			t.row("query", "forwarded")
+		}
+		for i, rule := range link.Rules {
+			t.row(fmt.Sprint("rule ", i+1), formatRule(rule))
+		}
+		if link.HasPassword {
+			t.row("password", "required")
 		}
 		if link.Version != 0 {
 			t.row("version", link.Version)

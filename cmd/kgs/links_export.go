@@ -58,14 +58,17 @@ func exportLinks(ctx context.Context, s *session, to string, textKeys bool) erro
 	}
 	notes := s.cmd.ErrOrStderr()
 	bar, began := newProgress(notes, -1), time.Now()
-	count := 0
-	for page, err := range s.LinkPages(ctx, client.LinkQuery{Limit: maxPage}, client.WithReadAhead()) {
+	count, withoutHash := 0, 0
+	for page, err := range s.pagesWithHashes(ctx, client.LinkQuery{Limit: maxPage}) {
 		if err != nil {
 			bar.clear()
 			return fmt.Errorf("after %d links: %w", count, err)
 		}
 		bar.clear()
 		for _, link := range page.Links {
+			if lacksHash(link) {
+				withoutHash++
+			}
 			link.Version = 0 // means nothing elsewhere, and earlier builds could not import it
 			if err := write(link); err != nil {
 				return local(err)
@@ -80,12 +83,15 @@ func exportLinks(ctx context.Context, s *session, to string, textKeys bool) erro
 	}
 	bar.clear()
 	fmt.Fprintf(notes, "exported %d links\n", count)
+	if withoutHash > 0 {
+		fmt.Fprintf(notes, "an import will refuse %s with a password: only the owner's write token or an admin token can export its hash\n", plural(withoutHash, "link"))
+	}
 	return nil
 }
 
 // exportColumns are the columns of an exported CSV file. The import reads them too.
 var exportColumns = []string{"key", "url", "short_url", "alias", "title", "tags", "redirect",
-	"created_at", "updated_at", "expires_at", "not_before", "max_visits", "visits", "owner", "forward_query"}
+	"created_at", "updated_at", "expires_at", "not_before", "max_visits", "visits", "owner", "forward_query", "rules", "has_password", "password_hash"}
 
 // csvExport writes the header and returns functions that write links.
 func csvExport(out *bufio.Writer, textKeys, withDomains bool) (write func(client.Link) error, flush func() error) {
@@ -102,7 +108,8 @@ func csvExport(out *bufio.Writer, textKeys, withDomains bool) (write func(client
 			l.Key = "'" + l.Key
 		}
 		return row(l.Domain, []string{l.Key, linkfile.InertURL(l.URL), l.ShortURL, strconv.FormatBool(l.Alias), linkfile.Inert(l.Title), linkfile.Inert(linkfile.JoinTags(l.Tags)), strconv.Itoa(l.Redirect),
-			cellTime(l.CreatedAt), cellTime(l.UpdatedAt), cellTime(l.ExpiresAt), cellTime(l.NotBefore), cellCount(l.MaxVisits), cellCount(l.Visits), linkfile.Inert(l.Owner), cellFlag(l.ForwardQuery)})
+			cellTime(l.CreatedAt), cellTime(l.UpdatedAt), cellTime(l.ExpiresAt), cellTime(l.NotBefore), cellCount(l.MaxVisits), cellCount(l.Visits), linkfile.Inert(l.Owner), cellFlag(l.ForwardQuery),
+			linkfile.RulesCell(l.Rules), cellFlag(l.HasPassword), l.PasswordHash})
 	}
 	flush = func() error {
 		w.Flush()

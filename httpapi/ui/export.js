@@ -12,13 +12,16 @@ import { download } from "./save.js";
 const mostLinks = 1_000_000; // the browser holds the file until it is complete
 
 export const exportColumns = ["key", "url", "short_url", "alias", "title", "tags", "redirect",
-  "created_at", "updated_at", "expires_at", "not_before", "max_visits", "visits", "owner", "forward_query"];
+  "created_at", "updated_at", "expires_at", "not_before", "max_visits", "visits", "owner", "forward_query", "rules", "has_password", "password_hash"];
 
-const cells = { url: markURL, title: markText, owner: markText, tags: (tags) => markText(joinTags(tags)), visits: (n) => String(n || "") };
+const cells = {
+  url: markURL, title: markText, owner: markText, tags: (tags) => markText(joinTags(tags)), visits: (n) => String(n || ""),
+  rules: (rules) => JSON.stringify(rules).replaceAll(";", "\\u003b"),
+};
 
 const formats = (columns) => ({
   csv: { header: csvLine(columns), line: (link) => csvLine(columns.map((name) => (name in link ? (cells[name] ?? String)(link[name]) : ""))) },
-  jsonl: { header: "", line: (link) => `${JSON.stringify(link, columns)}\n` },
+  jsonl: { header: "", line: (link) => `${JSON.stringify(Object.fromEntries(columns.map((name) => [name, link[name]])))}\n` },
 });
 
 export function exportLinks(filter) {
@@ -31,20 +34,23 @@ export function exportLinks(filter) {
   });
 }
 
-async function write(filter, format, { signal, report }) {
+async function write(filter, format, { signal, report, finish }) {
   await learnDomains({ signal }); // one may be new
   const { header, line } = formats(hasOtherDomains() ? [...exportColumns, "domain"] : exportColumns)[format];
   const parts = [header];
   let cursor = null;
   let read = 0;
+  let withoutHash = 0;
   do {
     if (read >= mostLinks) throw new Error(`The page exports up to ${count(mostLinks)} links. Filter the list, or run “kgs links export”.`);
-    const page = await getIndexed(listPath(filter, { limit: 1000, cursor }), { signal, building: (percent) => report(`Preparing: ${percent} %`) });
+    const page = await getIndexed(listPath(filter, { limit: 1000, cursor, include: "password_hashes" }), { signal, building: (percent) => report(`Preparing: ${percent} %`) });
     parts.push(new Blob([page.links.map(line).join("")]));
     read += page.links.length;
+    withoutHash += page.links.filter((link) => link.has_password && !link.password_hash).length;
     cursor = page.next_cursor;
     report(`Read ${plural(read, "link")}…`);
   } while (cursor);
   download(`links.${format}`, parts);
+  if (withoutHash) return finish(`Exported ${plural(read, "link")}. An import will refuse the ${count(withoutHash)} whose password only the owner or an admin can export.`);
   toast(`Exported ${plural(read, "link")}`);
 }

@@ -24,8 +24,11 @@ const columnNames = {
   max_visits: ["maxvisits", "clickslimit", "visitlimit"],
   visits: ["visits", "visitscount", "clicks"],
   forward_query: ["forwardquery"],
+  rules: ["rules"],
+  password_hash: ["passwordhash"],
+  password: ["password"],
   disabled: ["isdisabled", "banned", "paused"],
-  locked: ["haspassword", "password", "secretkey"],
+  locked: ["haspassword", "secretkey"],
 };
 
 // readFile returns the names of the ignored columns, and {line, link} or {line, reason} for each row.
@@ -121,14 +124,31 @@ const isSet = (value) => truthOf(value) !== false;
 
 // linkOf refuses links that did not redirect for everybody, because the import would open them.
 function linkOf(row) {
-  if (isSet(row.disabled) || isSet(row.locked)) throw new Error("The link is disabled or has a password");
+  if (isSet(row.disabled)) throw new Error("The link is disabled");
   const link = {
     url: withScheme(row.url), alias: aliasOf(row), domain: typeof row.domain === "string" && row.domain, title: row.title, tags: row.tags?.length && row.tags,
     redirect: number(row, "redirect"), max_visits: number(row, "max_visits"),
     expires_at: time(row, "expires_at"), not_before: time(row, "not_before"), forward_query: truth(row, "forward_query"),
+    rules: rulesOf(row), password_hash: passwordHashOf(row),
   };
   if (link.max_visits && Number(row.visits) >= link.max_visits) throw new Error("The link has reached its visit limit");
   return Object.fromEntries(Object.entries(link).filter(([, value]) => value));
+}
+
+function rulesOf({ rules }) {
+  try {
+    return rules && typeof rules === "string" ? JSON.parse(rules) : rules;
+  } catch {
+    throw mistake("rules", "the cell is not a JSON list");
+  }
+}
+
+// Kutt has a bcrypt hash in the column password.
+function passwordHashOf({ password_hash: hash, password, locked }) {
+  if (/^\$2[aby]\$/.test(password)) return password;
+  if (truthOf(password) === undefined) throw new Error("The link has a password in plain text; “kgs links import” can import it");
+  if (!hash && (isSet(password) || isSet(locked))) throw new Error("The link has a password that is not in the file");
+  return hash;
 }
 
 // aliasOf prefers the short URL if a spreadsheet may have changed a key such as 00123 or dec1.

@@ -8,7 +8,7 @@ import { showNew } from "./links.js";
 import { toast } from "./notify.js";
 import { mistake } from "./problem.js";
 
-const options = new Fields(["alias", "title", "tags", "redirect", "not_before", "expires_at", "max_visits", "forward_query"]);
+const options = new Fields(["alias", "title", "tags", "redirect", "not_before", "expires_at", "max_visits", "password", "forward_query"]);
 const reveal = disclosure($("show-options"));
 $("options").append(options.el);
 $("options").addEventListener("invalid", () => reveal(true), true);

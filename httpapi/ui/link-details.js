@@ -10,6 +10,7 @@ import { redirects } from "./link-fields.js";
 import { copyLink, emblem, nameOf, obstacle, shortLink, stateBadge, tagLink } from "./link-parts.js";
 import { labels } from "./problem.js";
 import { hashOf, lastHash, refresh, replace } from "./router.js";
+import { rulesPanel } from "./rules.js";
 import { mayChange } from "./session.js";
 import { drawVisits } from "./visits.js";
 
@@ -50,6 +51,7 @@ async function load(key, params, options) {
   render($("link-short"), shortLink(link), stateBadge(link) || h("span", { className: "badge good" }, "Active"));
   render($("link-actions"), actions(link));
   render($("link-facts"), facts(link));
+  render($("link-rules"), rulesPanel(link));
   render($("link-qr"), qrCode(link));
   drawVisits(stats, params, (range) => replace(hashOf(`links/${key}`, range)));
   $("link-body").hidden = false;
@@ -77,6 +79,7 @@ const facts = (link) => [
   fact(labels.max_visits, link.max_visits ? `${count(link.visits)} of ${count(link.max_visits)} used` : "None"),
   fact(labels.redirect, redirects.get(link.redirect)),
   fact(labels.forward_query, link.forward_query ? "Yes" : "No"),
+  fact(labels.password, link.has_password ? "Required" : "None"),
   link.owner && fact(labels.owner, h("a", { href: hashOf("links", { owner: link.owner }) }, h("bdi", {}, link.owner))),
   fact("Created", when(link.created_at)),
   link.updated_at && fact("Changed", when(link.updated_at)),

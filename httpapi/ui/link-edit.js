@@ -8,7 +8,7 @@ import { Fields, same } from "./link-fields.js";
 import { toast } from "./notify.js";
 import { labels } from "./problem.js";
 
-const editable = ["url", "title", "tags", "not_before", "expires_at", "max_visits", "redirect", "forward_query"];
+const editable = ["url", "title", "tags", "not_before", "expires_at", "max_visits", "redirect", "password", "forward_query"];
 
 // editLink calls done with the changed link.
 export function editLink(link, done) {
@@ -48,6 +48,7 @@ async function save(link, changes) {
 
 function conflict(before, now) {
   const theirs = editable.filter((name) => !same(before[name], now[name])).map((name) => `${labels[name]} is now ${describe(name, now[name])}. `);
+  if (before.has_password !== now.has_password) theirs.push(`It now has ${now.has_password ? "a" : "no"} password. `);
   return new Error(`Not saved: someone else has changed this link. ${theirs.join("")}Save again to apply your changes over theirs.`);
 }
 

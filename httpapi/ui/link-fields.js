@@ -28,6 +28,24 @@ const kinds = {
     const el = labelled(select, "Browsers cache permanent ones for an hour");
     return { el, get: () => Number(select.value), set(value = 302) { select.value = value; } };
   },
+  // The API never returns a password. undefined keeps it, and "" removes it.
+  password(name) {
+    // With the type password, browsers would offer to replace the saved token.
+    const control = h("input", { name, autocomplete: "off", autocapitalize: "off" });
+    control.spellcheck = false;
+    const box = h("input", { name: "no_password", type: "checkbox", onchange: () => { control.disabled = box.checked; } });
+    const removal = h("label", { className: "check" }, box, "Remove the password");
+    return {
+      el: h("div", {}, labelled(control, "Visitors must enter it. It is not shown again"), removal),
+      get: () => (box.checked ? "" : control.value || undefined),
+      set(value, link) {
+        control.value = value ?? "";
+        control.placeholder = link.has_password ? "Unchanged" : "None";
+        removal.hidden = !link.has_password;
+        control.disabled = box.checked = value === "" && !removal.hidden;
+      },
+    };
+  },
   forward_query(name) {
     const box = h("input", { name, type: "checkbox" });
     return { el: h("label", { className: "check" }, box, labels[name]), get: () => box.checked, set(value = false) { box.checked = value; } };
@@ -48,12 +66,14 @@ function input(name, props = {}, { help, invalid, read = String, show = String }
   };
 }
 
+export const localTime = (text) => new Date(Date.parse(text) - new Date(text).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+
 // The control has local time in minutes, the API has UTC.
 const time = (name, help) => input(name, { type: "datetime-local" }, {
   help,
   invalid: "the date or the time is incomplete",
   read: (text) => text && new Date(text).toISOString(),
-  show: (text) => new Date(Date.parse(text) - new Date(text).getTimezoneOffset() * 60_000).toISOString().slice(0, 16),
+  show: localTime,
 });
 
 export const same = (a, b) => JSON.stringify(a) === JSON.stringify(b);
@@ -71,9 +91,9 @@ export class Fields {
   // show fills in the values of a link, and then the changes that the user wants to keep.
   show(link, changes = {}) {
     for (const [name, field] of this.#fields) {
-      field.set(link[name]);
+      field.set(link[name], link);
       this.#shown[name] = field.get();
-      if (name in changes) field.set(changes[name]);
+      if (name in changes) field.set(changes[name], link);
     }
   }
 

@@ -6,6 +6,7 @@ import { deleteLink, editLink } from "./link-edit.js";
 import { hashWithTag } from "./link-filter.js";
 import { copyLink, emblem, nameOf, shortLink, stateBadge, tagLink } from "./link-parts.js";
 import { openMenu } from "./popup.js";
+import { editRules } from "./rule-editor.js";
 import { may, mayChange } from "./session.js";
 
 const mostTags = 2;
@@ -29,8 +30,11 @@ export function row(link, { isNew, selected, busiest, time, on }) {
     }, icon("more"))));
 }
 
+const trait = (symbol, name) => h("span", { className: "trait", role: "img", ariaLabel: name, title: name }, icon(symbol));
+
 const summary = (link) => h("div", { className: "summary" }, emblem(link),
-  h("p", {}, h("a", { className: "name", href: `#links/${idOf(link)}`, title: link.url }, h("bdi", {}, nameOf(link))), stateBadge(link)),
+  h("p", {}, h("a", { className: "name", href: `#links/${idOf(link)}`, title: link.url }, h("bdi", {}, nameOf(link))),
+    link.has_password && trait("lock", "Has a password"), link.rules && trait("rules", "Has redirect rules"), stateBadge(link)),
   h("p", {}, shortLink(link),
     button({ className: "plain tiny", ariaLabel: `Copy ${bare(link.short_url)}`, title: "Copy", onclick: () => copyLink(link) }, icon("copy")),
     link.title && h("span", { className: "target", title: link.url }, bare(link.url))));
@@ -39,5 +43,6 @@ const actions = (link, on) => [
   { text: "Visits and QR code", symbol: "chart", run: () => location.assign(`#links/${idOf(link)}`) },
   { text: "Copy short link", symbol: "copy", run: () => copyLink(link) },
   mayChange(link) && { text: "Edit", symbol: "edit", run: () => editLink(link, on.edited) },
+  mayChange(link) && { text: "Redirect rules", symbol: "rules", run: () => editRules(link, on.edited) },
   mayChange(link) && { text: "Delete", symbol: "trash", danger: true, run: () => deleteLink(link, () => on.deleted(link)) },
 ];

@@ -2,7 +2,7 @@
 
 export const labels = {
   url: "Long URL", alias: "Alias", title: "Title", tags: "Tags", redirect: "Redirect", not_before: "Active from",
-  expires_at: "Expires", max_visits: "Visit limit", forward_query: "Pass on query parameters",
+  expires_at: "Expires", max_visits: "Visit limit", forward_query: "Pass on query parameters", password: "Password", rules: "Redirect rules",
   add_tags: "Add tags", remove_tags: "Remove tags", to: "New name", search: "Search", owner: "Owner", ttl: "Valid for", name: "Name", count: "Count",
   domain: "Domain", root_url: "Home page", unknown_key_url: "Unknown links", unknown_path_url: "Other addresses",
 };
@@ -14,6 +14,7 @@ const advice = (detail) => detail.replace(/\bwant /, "use ").replace("h0m0s", "h
 
 const byCode = {
   invalid_url(detail) {
+    if (detail.startsWith("rule ")) return byCode.invalid_request(detail);
     const [, field = "url", text] = /^(?:(\w+_url): )?(.*)/s.exec(detail);
     return mistake(field, text.startsWith("want http") ? "enter a web address such as example.com/page" : advice(text));
   },

@@ -53,6 +53,9 @@ async function links() {
   assert.equal((await visit('my-slug?utm=1', 1)).headers.get('Location'), 'https://example.org/new');
   assert.deepEqual(await first.getShortUrlRedirectRules({ shortCode: 'my-slug' }),
     { defaultLongUrl: 'https://example.org/new', redirectRules: [] });
+  const rule = { longUrl: 'https://example.org/app', conditions: [{ type: 'query-param', matchKey: 'from', matchValue: 'app' }] };
+  assert.deepEqual((await first.setShortUrlRedirectRules({ shortCode: 'my-slug' }, { redirectRules: [rule] })).redirectRules, [{ ...rule, priority: 1 }]);
+  assert.equal((await second.getShortUrl({ shortCode: 'my-slug' })).hasRedirectRules, true);
 
   for (let summary = { total: 0 }; summary.total < 3; await sleep(100)) { // within the test's deadline
     summary = (await first.getShortUrl({ shortCode: 'my-slug' })).visitsSummary;
@@ -118,7 +121,6 @@ async function refusals() {
   for (const call of [
     () => first.getShortUrlVisits(id), () => first.getTagVisits('odd'), () => first.getDomainVisits('DEFAULT'), () => first.getOrphanVisits(),
     () => second.getNonOrphanVisits(), () => second.deleteShortUrlVisits(id), () => second.deleteOrphanVisits(),
-    () => first.setShortUrlRedirectRules(id, { redirectRules: [] }),
   ]) await notHere(call());
 }
 

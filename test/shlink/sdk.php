@@ -103,6 +103,7 @@ same(['third', 15], [$stats[0]->tag, $stats[0]->shortUrlsCount]);
 same(0, $visits->getVisitsOverview()->nonOrphanVisits->total);
 same([true], array_map(fn ($domain) => $domain->isDefault, iterator_to_array($domains->listDomains())));
 same(403, fails(HttpException::class, fn () => $domains->configureDomainRedirects(DomainRedirectsConfig::forDomain('DEFAULT')->removingBaseUrlRedirect()))->status);
+same(0, count($rules->setShortUrlRedirectRules(ShortUrlIdentifier::fromShortUrl($made), SetRedirectRules::fromScratch())));
 same(0, count($rules->getShortUrlRedirectRules(ShortUrlIdentifier::fromShortUrl($made))));
 foreach ($urls->listShortUrlsWithFilter($filter->containingSomeTags('list')) as $url) { // the list becomes shorter
     $urls->deleteShortUrl(ShortUrlIdentifier::fromShortUrl($url));
@@ -123,7 +124,6 @@ foreach ([
     fn () => $visits->listShortUrlVisitsWithFilter(ShortUrlIdentifier::fromShortUrl($made), VisitsFilter::create()->excludingBots()), fn () => $visits->listTagVisits('list'),
     fn () => $visits->listOrphanVisits(), fn () => $visits->listNonOrphanVisits(), fn () => $visits->listDefaultDomainVisits(),
     fn () => $visits->deleteOrphanVisits(), fn () => $visits->deleteShortUrlVisits(ShortUrlIdentifier::fromShortUrl($made)),
-    fn () => $rules->setShortUrlRedirectRules(ShortUrlIdentifier::fromShortUrl($made), SetRedirectRules::fromScratch()),
 ] as $call) {
     $e = fails(HttpException::class, $call);
     same([501, true], [$e->status, $e->detail !== '']);

@@ -26,7 +26,7 @@ var (
 	errNoURL    = errors.New("the row has no URL")
 	errNoCode   = errors.New("the row has no short code to keep")
 	errDisabled = errors.New("the link was disabled in the other service")
-	errLocked   = errors.New("the link is protected by a password, which kgs does not support")
+	errLocked   = errors.New("the link has a password that is not in the file; add it as password")
 )
 
 var redirectStatus = regexp.MustCompile(`^30[1-8]$`)
@@ -35,6 +35,7 @@ var redirectStatus = regexp.MustCompile(`^30[1-8]$`)
 func (c *columns) link(cells []string, keep keeping) (link client.NewLink, err error) {
 	var custom, code, short string
 	var visits int
+	var locked bool
 	var badVisits error // only reported if the link has a visit limit
 	link.ForwardQuery = c.product != nil && c.product.forwards
 	for i, cell := range cells {
@@ -67,9 +68,14 @@ func (c *columns) link(cells []string, keep keeping) (link client.NewLink, err e
 			if badVisits != nil {
 				badVisits = fmt.Errorf("visits %q: want a number like 1000", cell)
 			}
-		case fieldDisabled, fieldLocked:
+		case fieldLocked:
+			set, err := flagOf(cell)
+			locked = locked || set || err != nil
+		case "password":
+			locked = setPassword(&link, cells[i]) || locked
+		case fieldDisabled:
 			if set, err := flagOf(cell); err != nil || set {
-				return link, map[string]error{fieldDisabled: errDisabled, fieldLocked: errLocked}[field]
+				return link, errDisabled
 			}
 		case "tags":
 			link.Tags = c.tags(cell)
@@ -102,7 +108,7 @@ func (c *columns) link(cells []string, keep keeping) (link client.NewLink, err e
 	if link.MaxVisits > 0 && badVisits != nil {
 		return link, badVisits
 	}
-	return link, checkVisits(link, visits)
+	return link, cmp.Or(checkLocked(link, locked), checkVisits(link, visits))
 }
 
 // tidy trims a cell. It also undoes Inert, or turns NULL into an empty cell, depending on who wrote the file.
@@ -178,6 +184,10 @@ func setField(link *client.NewLink, field, cell string) (err error) {
 		link.URL = cell
 	case "title":
 		link.Title = cell
+	case "rules":
+		link.Rules, err = rulesOf(cell)
+	case "password_hash":
+		link.PasswordHash = cell
 	case "redirect":
 		if link.Redirect, err = countOf(cell); err != nil {
 			return fmt.Errorf("redirect %q: want 301, 302, 307 or 308", cell)

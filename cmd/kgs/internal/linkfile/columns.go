@@ -15,7 +15,7 @@ const (
 	fieldDomain   = "domain"   // the host of the short URL
 	fieldVisits   = "visits"   // visits so far, to compare with max_visits
 	fieldDisabled = "disabled" // whether the link is disabled
-	fieldLocked   = "locked"   // the password, or whether there is one
+	fieldLocked   = "locked"   // whether the link has a password
 )
 
 // fieldNames lists the names of columns and members for each field, in normal form. If a file has several
@@ -40,7 +40,10 @@ var fieldNames = []struct {
 	{fieldVisits, []string{"visits", "visitssummary", "visitscount"}},
 	{"forward_query", []string{"forwardquery", "forwardparameters"}},
 	{fieldDisabled, []string{"isdisabled", "banned", "paused"}},
-	{fieldLocked, []string{"haspassword", "password", "secretkey"}},
+	{fieldLocked, []string{"haspassword", "secretkey"}},
+	{"password", []string{"password"}},
+	{"password_hash", []string{"passwordhash"}},
+	{"rules", []string{"rules"}},
 }
 
 // product describes the files of another link shortener.
@@ -142,6 +145,7 @@ func columnsOf(names []string, format string) (c columns, ok bool) {
 	delete(has, "")
 	c.product = productOf(has, format)
 	if c.product != nil {
+		delete(has, "rules") // not in the format of kgs
 		for name, field := range c.product.fields {
 			if at := has[name]; at > 0 {
 				c.fields[at-1] = field

@@ -61,6 +61,7 @@ func openJSON(l *lineReader, start []byte, o Options) (*File, error) {
 
 // ownMembers are the members of importedLink.
 var ownMembers = []string{"url", "alias", "title", "tags", "redirect", "expires_at", "not_before", "max_visits", "forward_query",
+	"rules", "password", "password_hash", "has_password",
 	"key", "domain", "short_url", "created_at", "updated_at", "visits", "owner", "version", "total_visits", ReasonColumn}
 
 // isOwn reports whether the members are those of a kgs link. An object with ttl or keyspace counts as one, so
@@ -153,7 +154,7 @@ func (d *document) member(name string) (first json.Token, part bool, err error) 
 }
 
 // values are members of a row whose values can be lists or objects.
-var values = []string{"tags", "meta", "domain", "custombitlinks", "visitssummary"}
+var values = []string{"tags", "rules", "meta", "domain", "custombitlinks", "visitssummary"}
 
 // row converts an object to a row. It returns false if the object is not a row.
 func (d *document) row(l level) (Row, bool) {

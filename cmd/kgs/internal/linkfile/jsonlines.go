@@ -58,6 +58,11 @@ type importedLink struct {
 
 	ForwardQuery bool `json:"forward_query"`
 
+	Rules        []client.Rule   `json:"rules"`
+	Password     json.RawMessage `json:"password"` // a string, or whether there is one
+	PasswordHash string          `json:"password_hash"`
+	HasPassword  bool            `json:"has_password"`
+
 	Key       string          `json:"key"`
 	ShortURL  json.RawMessage `json:"short_url"`
 	CreatedAt json.RawMessage `json:"created_at"`
@@ -109,7 +114,14 @@ func parseLink(text []byte) (client.NewLink, error) {
 		return client.NewLink{}, errors.New("not a JSON link: there is more text after it on the line")
 	}
 	link := client.NewLink{URL: in.URL, Alias: in.Key, Domain: in.Domain, Title: in.Title, Tags: in.Tags, Redirect: int(in.Redirect),
-		ExpiresAt: time.Time(in.ExpiresAt), NotBefore: time.Time(in.NotBefore), MaxVisits: int(in.MaxVisits), ForwardQuery: in.ForwardQuery}
+		ExpiresAt: time.Time(in.ExpiresAt), NotBefore: time.Time(in.NotBefore), MaxVisits: int(in.MaxVisits), ForwardQuery: in.ForwardQuery,
+		Rules: in.Rules, PasswordHash: in.PasswordHash}
+	if len(in.Password) > 0 && json.Unmarshal(in.Password, &link.Password) != nil && string(in.Password) != "false" {
+		in.HasPassword = true
+	}
+	if err := checkLocked(link, in.HasPassword); err != nil {
+		return client.NewLink{}, err
+	}
 	if err := checkVisits(link, int(in.Visits)); err != nil {
 		return client.NewLink{}, err
 	}

@@ -12,6 +12,7 @@
 //	table.go, list.go, document.go, jsonlines.go   return the rows, one at a time
 //	cells.go      converts the cells of a row to a link
 //	domains.go    finds its domain
+//	rules.go      reads its redirect rules and password
 //	formulas.go   keeps spreadsheets from evaluating the cells of an export
 //	mangled.go    repairs short codes that a spreadsheet has converted
 //

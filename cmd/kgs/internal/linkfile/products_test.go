@@ -199,10 +199,10 @@ func TestProducts(t *testing.T) {
 	}
 	for file, want := range map[string]string{
 		"short_url,long_url,is_disabled,is_custom\nx,https://a.test/,1,0\n":                                                                      "! the link was disabled in the other service\n",
-		`{"links":[{"originalURL":"https://a.test/","path":"k","shortURL":"https://go.test/k","hasPassword":true}]}`:                             "! the link is protected by a password, which kgs does not support\n",
+		`{"links":[{"originalURL":"https://a.test/","path":"k","shortURL":"https://go.test/k","hasPassword":true}]}`:                             "! the link has a password that is not in the file; add it as password\n",
 		`{"links":[{"originalURL":"https://a.test/","path":"k","shortURL":"https://go.test/k","hasPassword":false,"clicksLimit":5,"clicks":5}]}`: "! the link is used up: it had 5 of 5 visits\n",
 		`{"links":[{"originalURL":"https://a.test/","path":"k","shortURL":"https://go.test/k","clicksLimit":null,"redirectType":"301"}]}`:        "https://a.test/ k|||301\n",
-		`[{"address":"x","target":"https://a.test/","password":true}]`:                                                                           "! the link is protected by a password, which kgs does not support\n",
+		`[{"address":"x","target":"https://a.test/","password":true}]`:                                                                           "! the link has a password that is not in the file; add it as password\n",
 		"keyword\turl\ttitle\nk\thttps://a.test/\t\"One\"\nl\thttps://b.test/\tC:\\\\new\\tx\nm\thttps://c.test/\tNULL\n":                        "https://a.test/ k|\"One\"||0\nhttps://b.test/ l|C:\\new x||0\nhttps://c.test/ m|||0\n",
 		"keyword\turl\ttitle\nk\thttps://a.test/\t\"One, two\"\nl\thttps://b.test/\t\"a \"\"b\"\"\"\n":                                           "https://a.test/ k|One, two||0\nhttps://b.test/ l|a \"b\"||0\n",
 		"\"k\",\"https://a.test/\",\"The \\\"best\\\" page\",\"2026-05-01 12:00:00\",\"127.0.0.1\",\"7\"\n":                                      "https://a.test/ k|The \"best\" page||0\n",

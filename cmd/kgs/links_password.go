@@ -1,0 +1,130 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"os"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+// passwordFlags say where the password of a link comes from. No flag contains it, because other users can see
+// command lines, and shells save them.
+type passwordFlags struct {
+	ask, remove bool
+	file        string
+}
+
+const maxPasswordFile = 1024 // bytes
+
+func (p *passwordFlags) register(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&p.ask, "ask-password", false, "ask on the terminal for a password that visitors must enter")
+	cmd.Flags().StringVar(&p.file, "password-file", "", "`FILE` with a password that visitors must enter, or - for stdin")
+}
+
+// read returns the password, "" to remove it, or nil if no flag was given.
+func (p *passwordFlags) read(cmd *cobra.Command) (*string, error) {
+	var text string
+	var err error
+	switch fromFile := cmd.Flags().Changed("password-file"); {
+	case p.ask && fromFile, p.remove && (p.ask || fromFile):
+		return nil, usageError(cmd, "give only one of the flags for the password")
+	case p.remove:
+		return &text, nil
+	case p.ask:
+		text, err = askNewPassword(cmd)
+	case fromFile:
+		text, err = readPasswordFile(p.file, cmd.InOrStdin())
+	default:
+		return nil, nil
+	}
+	if err == nil && text == "" { // an unset variable in a script must not leave the link open
+		err = errors.New("the password is empty")
+	}
+	if err == nil && !utf8.ValidString(text) {
+		err = errors.New("the password is not valid UTF-8")
+	}
+	return &text, local(err)
+}
+
+func readPasswordFile(path string, stdin io.Reader) (string, error) {
+	in, _, err := openInput(path, stdin)
+	if err != nil {
+		return "", fmt.Errorf("--password-file: %w", err)
+	}
+	defer in.Close()
+	data, err := io.ReadAll(io.LimitReader(in, maxPasswordFile+1))
+	text := strings.TrimRight(strings.TrimPrefix(string(data), "\ufeff"), "\r\n")
+	if len(data) > maxPasswordFile || strings.Contains(text, "\n") {
+		return "", errors.New("--password-file: want one line of at most 128 characters")
+	}
+	return text, err
+}
+
+func askNewPassword(cmd *cobra.Command) (string, error) {
+	in, ok := cmd.InOrStdin().(*os.File)
+	if !ok || !term.IsTerminal(int(in.Fd())) {
+		return "", errors.New("--ask-password needs a terminal; --password-file - reads stdin")
+	}
+	first, err := readHidden(cmd, int(in.Fd()), "Password: ")
+	if err != nil || first == "" {
+		return "", err
+	}
+	second, err := readHidden(cmd, int(in.Fd()), "Repeat it: ")
+	if err == nil && first != second {
+		err = errors.New("the passwords differ")
+	}
+	return first, err
+}
+
+// readHidden reads a line without showing it. Ctrl-C ends the context but not the read, so it restores the terminal
+// itself.
+func readHidden(cmd *cobra.Command, fd int, prompt string) (string, error) {
+	state, err := term.GetState(fd)
+	if err != nil {
+		return "", err
+	}
+	fmt.Fprint(cmd.ErrOrStderr(), prompt)
+	defer fmt.Fprintln(cmd.ErrOrStderr())
+	var line []byte
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		line, err = term.ReadPassword(fd)
+	}()
+	select {
+	case <-done:
+		return string(line), err
+	case <-cmd.Context().Done():
+		return "", errors.Join(errors.New("interrupted"), term.Restore(fd, state))
+	}
+}
+
+// pagesWithHashes returns all links with the hashes of their passwords. It asks for hashes only from the first page
+// that needs them, because nodes of earlier versions refuse that.
+func (s *session) pagesWithHashes(ctx context.Context, q client.LinkQuery) iter.Seq2[client.LinkPage, error] {
+	return func(yield func(client.LinkPage, error) bool) {
+		for page, err := range s.LinkPages(ctx, q, client.WithReadAhead()) {
+			if q.WithPasswordHashes = slices.ContainsFunc(page.Links, lacksHash); q.WithPasswordHashes {
+				break
+			}
+			if q.Cursor = page.NextCursor; !yield(page, err) {
+				return
+			}
+		}
+		if q.WithPasswordHashes {
+			s.LinkPages(ctx, q, client.WithReadAhead())(yield)
+		}
+	}
+}
+
+func lacksHash(link client.Link) bool { return link.HasPassword && link.PasswordHash == "" }

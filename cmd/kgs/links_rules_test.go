@@ -1,0 +1,109 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/linkfile"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+func TestRulesAndPasswordSurviveAnExport(t *testing.T) {
+	addr := startServe(t)
+	c, err := client.New(client.Config{Addrs: []string{addr}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	awaitCommands(t, c)
+	links := func(stdin string, args ...string) string {
+		t.Helper()
+		got := kgs(t, stdin, append([]string{"links", "--addr", addr}, args...)...)
+		if got.code != exitDone {
+			t.Fatalf("%v: %+v", args, got)
+		}
+		return got.stdout
+	}
+	const rule = "device=ios language=de,pt-BR country=AT query=a=b+c query=d from=2020-01-01T00:00:00Z before=2120-01-01T00:00:00Z https://b.example/;=1"
+	links("sesame\r\n", "create", "https://a.example/", "--alias", "original", "--rule", rule, "--password-file", "-")
+	for format, file := range map[string]string{"csv": links("", "export", "--to", "csv"), "jsonl": links("", "export")} {
+		links(file, "import", "-") // finds the link
+		links(strings.ReplaceAll(file, "original", format), "import", "-")
+		if shown := links("", "get", format); !strings.Contains(shown, rule) || format == "csv" && strings.Contains(file, ";") {
+			t.Errorf("%s\nfrom\n%s", shown, file)
+		}
+		visitor := http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+		response, err := visitor.PostForm(addr+"/"+format+"/unlock", url.Values{"password": {"sesame"}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if response.Body.Close(); response.Header.Get("Location") != "https://a.example/" {
+			t.Errorf("%s: %+v", format, response)
+		}
+	}
+	if _, err := c.Resolve(t.Context(), "csv"); !client.HasCode(err, client.CodePasswordRequired) {
+		t.Errorf("Resolve: %v", err)
+	}
+	if shown := links("", "update", "csv", "--rule", "", "--no-password"); strings.Contains(shown, "rule") || strings.Contains(shown, "password") {
+		t.Error(shown)
+	}
+}
+
+func TestBadRuleAndPasswordFlags(t *testing.T) {
+	addr := api(t, nil)
+	for flags, want := range map[string]string{
+		"--rule=https://b.example/":                         "want conditions",
+		"--rule=os=ios https://b.example/":                  "want device, language",
+		"--rule=device=ios device=linux https://b.example/": "given twice",
+		"--rule=from=soon https://b.example/":               "want date",
+		"--password-file=-":                                 "the password is empty",
+		"--password-file=":                                  "--password-file",
+		"--password-file=" + writeFile(t, "a\nb"):           "want one line",
+		"--ask-password":                                    "needs a terminal",
+		"--ask-password|--no-password":                      "only one",
+	} {
+		got := kgs(t, "\n", append([]string{"links", "update", "abc", "--addr", addr}, strings.Split(flags, "|")...)...)
+		if got.code != exitLocal || !strings.Contains(got.stderr, want) {
+			t.Errorf("%s: %+v", flags, got)
+		}
+	}
+}
+
+func TestImportOfPasswords(t *testing.T) {
+	read := func(text string) []linkfile.Row {
+		t.Helper()
+		file, err := linkfile.Open(strings.NewReader(text), linkfile.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		b, err := (&importer{keys: newRowKeys("")}).readBatch(file)
+		if err != nil && err != io.EOF {
+			t.Fatal(err)
+		}
+		return b.entries
+	}
+	many, other := read("url,password\n"+strings.Repeat("https://a.example/,one\n", 40)), read(`{"url":"https://a.example/","password":"two"}`)
+	if len(many) != client.MaxBatchPasswords || many[0].Link.Password != "one" || other[0].Link.Password != "two" {
+		t.Errorf("a batch of %d rows: %+v; %+v", len(many), many[0], other)
+	}
+	if many[0].Link.IdempotencyKey != other[0].Link.IdempotencyKey {
+		t.Error("the idempotency key depends on the password")
+	}
+	if kutt := read("address,target,password\nabc,https://a.example/,$2a$12$abc\n")[0].Link; kutt.PasswordHash != "$2a$12$abc" || kutt.Password != "" {
+		t.Errorf("%+v", kutt)
+	}
+	for _, text := range []string{
+		`{"url":"https://a.example/","has_password":true}`,
+		`{"url":"https://a.example/","password":true}`,
+		`{"url":"https://a.example/","rules":[{"os":"ios"}]}`,
+		"key,url,has_password,password_hash\nabc,https://a.example/,true,\n",
+		"key,url,rules\nabc,https://a.example/,ios\n",
+	} {
+		if row := read(text)[0]; row.Fault == nil {
+			t.Errorf("%s is imported as %+v", text, row.Link)
+		}
+	}
+}

@@ -1,0 +1,245 @@
+package httpapi
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http/httptest"
+	"net/netip"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/crypto/bcrypt"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/harness"
+)
+
+// sesameHash is a hash of "sesame" that is quick to verify.
+var sesameHash = sync.OnceValue(func() string {
+	hash, _ := bcrypt.GenerateFromPassword([]byte("sesame"), bcrypt.MinCost)
+	return string(hash)
+})
+
+const asForm = "Content-Type: " + typeForm
+
+// postAs sends a POST from the address 192.0.2.visitor to a server of any node.
+func postAs(t *testing.T, s *Server, visitor int, target, body string, headers ...string) exchange {
+	r, w := httptest.NewRequest("POST", target, strings.NewReader(body)), httptest.NewRecorder()
+	r.RemoteAddr = fmt.Sprintf("192.0.2.%d:1234", visitor)
+	for _, header := range headers {
+		name, value, _ := strings.Cut(header, ": ")
+		r.Header.Set(name, value)
+	}
+	s.ServeHTTP(w, r)
+	return exchange{ResponseRecorder: w, t: t}
+}
+
+func TestPasswordHidesTheLink(t *testing.T) {
+	withListedNode(t, func(t *testing.T, n *listedNode) {
+		const link = `{"url":"https://private.example/","title":"private","redirect":308,"max_visits":2,"rules":[{"query":["a"],"url":"https://private.example/a"}],`
+		n.send("POST", "/v1/links", link+`"alias":"door","password_hash":"`+sesameHash()+`"}`).wantStatus(201)
+		for _, request := range []string{"GET /door", "HEAD /door", "GET /door+", "POST /door", "PUT /door", "GET /door?password=sesame", "POST /door/unlock"} {
+			method, path, _ := strings.Cut(request, " ")
+			for _, header := range []string{"Accept: text/html", "User-Agent: Slackbot-LinkExpanding 1.0", "Sec-Purpose: prefetch"} {
+				e := send(t, n.s, method, path, "password=wrong", header, asForm).wantStatus(403).wantHeader("Cache-Control", "no-store")
+				if all := fmt.Sprint(e.Header(), e.Body); strings.Contains(all, "private") || strings.Contains(all, sesameHash()) {
+					t.Errorf("%s, %s: %s", request, header, all)
+				}
+			}
+		}
+		n.send("POST", "/v1/links", link+`"find_if_exists":true}`).wantStatus(201)
+		if shown := n.send("GET", "/v1/links?q=door", "").Body.String(); strings.Contains(shown, "hash") || !strings.Contains(shown, `"visits":0`) {
+			t.Error(shown)
+		}
+		unlock := func() exchange { return postAs(t, n.s, 1, "/door/unlock?a", "password=sesame", asForm) }
+		unlock().wantStatus(303).wantHeader("Location", "https://private.example/a").wantHeader("Cache-Control", "no-store")
+
+		n.send("PATCH", "/v1/links/door", `{"password":""}`).wantStatus(200) // while a visitor has the form open
+		unlock().wantStatus(303).wantHeader("Location", "../door?a")
+		n.send("GET", "/door", "").wantStatus(308)
+		n.send("GET", "/door", "").wantStatus(410)
+	})
+}
+
+func TestPasswordFormFindsItsRoute(t *testing.T) {
+	node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{
+		"go": {Url: "https://a.example/", PasswordHash: sesameHash()}, "unlock": {Url: "https://b.example/", Redirect: 307}}}
+	s := limitedServer(t, Config{Service: node, BaseURL: base + "/go"})
+	for path, want := range map[string]string{"/go": "go/unlock", "/go/go+": "go/unlock", "/go/go/": "../go/unlock", "/go/go%3C/a%3E": "../go/unlock", `/go?a="`: "go/unlock?a=%22"} {
+		page := from(t, s, "192.0.2.1", "GET", path, "Accept: text/html", "Referer: https://news.example/today").Body.String()
+		if !strings.Contains(page, `action="`+want+`"`) || !strings.Contains(page, `value="https://news.example/"`) {
+			t.Errorf("%s: want the action %s:\n%s", path, want, page)
+		}
+	}
+	for _, path := range []string{"/go/go/unlock", "/go/unlock"} { // a proxy may remove the prefix
+		postAs(t, s, 1, path, "password=sesame", asForm).wantStatus(303).wantHeader("Location", "https://a.example/")
+	}
+}
+
+func TestBadPasswords(t *testing.T) {
+	node := &fakenode.Node{}
+	s := newServer(t, node)
+	for _, members := range []string{`"password":1`, `"password":"sesame\n"`, `"password":"` + strings.Repeat("sesame", 22) + `"`,
+		`"password":"sesame","find_if_exists":true`, `"password":"sesame","password_hash":""`, `"password_hash":"sesame"`, `"password_hash":"?"`,
+		`"password_hash":"` + strings.Replace(sesameHash(), "$04$", "$13$", 1) + `"`} {
+		e := send(t, s, "POST", "/v1/links", `{"url":"https://a.example/",`+members+`}`).wantProblem(400, "invalid_request", "password")
+		if strings.Contains(e.Body.String(), "sesame") {
+			t.Errorf("the problem repeats the password: %s", e.Body)
+		}
+	}
+	wantUnasked(t, node)
+	var b batch
+	for i := range client.MaxBatchPasswords + 1 {
+		if err := b.notePassword(&pb.Link{PasswordHash: unhashed}, nil); (err != nil) != (i == client.MaxBatchPasswords) {
+			t.Errorf("password %d of a batch: %v", i+1, err)
+		}
+	}
+}
+
+func TestGuessesAreLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t, &fakenode.Node{Stored: map[string]*pb.Link{"door": {Url: "https://a.example/", PasswordHash: sesameHash()}}})
+		try := func(visitor int, text string) exchange {
+			return postAs(t, s, visitor, "/door/unlock", "password="+text, asForm)
+		}
+		var checked atomic.Int32
+		var all sync.WaitGroup
+		for range 30 {
+			all.Go(func() {
+				if try(1, "wrong").Code == 403 {
+					checked.Add(1)
+				}
+			})
+		}
+		if all.Wait(); checked.Load() < 10 || checked.Load() >= 10+maxHashing {
+			t.Errorf("%d concurrent guesses were checked", checked.Load())
+		}
+		try(1, "sesame").wantProblem(429, "too_many_requests")
+		try(2, "sesame").wantStatus(303)
+		for visitor := checked.Load(); visitor < 100; visitor++ {
+			try(int(visitor), "wrong").wantProblem(403, "wrong_password")
+		}
+		try(2, "sesame").wantProblem(429, "too_many_requests")
+		time.Sleep(maxHashing * time.Minute)
+		try(1, "sesame").wantStatus(303)
+	})
+}
+
+func TestHashingIsBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newHashing()
+		ctx, cancel := context.WithTimeout(t.Context(), 9500*time.Millisecond)
+		defer cancel()
+		var hashed, refused atomic.Int32
+		var all sync.WaitGroup
+		for i := range 2 * maxHashQueue {
+			all.Go(func() {
+				if h.run(ctx, limiterKey{address: netip.AddrFrom4([4]byte{3: byte(i)})}, func() { hashed.Add(1); time.Sleep(time.Second) }) != nil {
+					refused.Add(1)
+				}
+			})
+		}
+		if synctest.Wait(); refused.Load() != maxHashQueue {
+			t.Errorf("%d requests were refused at once", refused.Load())
+		}
+		if all.Wait(); int(hashed.Load()) != 5*cap(h.slots.all) || len(h.of) != 0 {
+			t.Errorf("%d hashes of a second in 10 s with %d slots; %d clients are left", hashed.Load(), cap(h.slots.all), len(h.of))
+		}
+	})
+}
+
+// proposals records what a server asks the log to store.
+type proposals struct {
+	*fakenode.Node
+	hash string
+	idem *cluster.Idempotency
+}
+
+func (p *proposals) CreateLinks(ctx context.Context, rs []cluster.CreateRequest) []cluster.Outcome {
+	last := rs[len(rs)-1]
+	p.hash, p.idem = last.Create.Link.PasswordHash, last.Idempotency
+	return p.Node.CreateLinks(ctx, rs)
+}
+
+func (p *proposals) UpdateLink(ctx context.Context, u *pb.UpdateLink, idem *cluster.Idempotency) cluster.Outcome {
+	p.hash, p.idem = u.GetPasswordHash(), idem
+	return p.Node.UpdateLink(ctx, u, idem)
+}
+
+func TestOnlyTheSlowHashIsProposed(t *testing.T) {
+	specificationFor(t)
+	synctest.Test(t, func(t *testing.T) {
+		node, seen := &proposals{Node: &fakenode.Node{Name: "n1"}}, map[string]bool{}
+		s := limitedServer(t, Config{Service: node})
+		const rest = `{"url":"https://a.example/"}`
+		for i, c := range [][3]string{{"POST", "/v1/links"}, {"POST", "/v1/links"}, {"PATCH", "/v1/links/g00000"}, {"POST", "/v1/links/batch", "x\n" + rest + "\n"}} {
+			send(t, s, c[0], c[1], c[2]+`{"p\u0061ssword":"sesame",`+rest[1:], fmt.Sprint("Idempotency-Key: ", i))
+			want := fingerprint(httptest.NewRequest(c[0], c[1], nil), []byte(rest+node.hash))
+			if !strings.HasPrefix(node.hash, "$argon2id$") || seen[node.hash] || !bytes.Equal(node.idem.Fingerprint, want) {
+				t.Errorf("%v: hash %s, fingerprint %x, want %x", c, node.hash, node.idem.Fingerprint, want)
+			}
+			seen[node.hash] = true
+		}
+	})
+}
+
+func TestWhoGetsPasswordHashes(t *testing.T) {
+	withListedNode(t, func(t *testing.T, n *listedNode) {
+		n.send("PATCH", "/v1/links/a", `{"password_hash":"`+sesameHash()+`"}`).wantStatus(200) // it belongs to ann
+		s := limitedServer(t, Config{Service: n, Auth: true})
+		for who, want := range map[cluster.TokenRequest]bool{{Role: read, Name: "ann"}: false, {Role: write, Name: "bob"}: false, {Role: write, Name: "ann"}: true, {Role: admin}: true} {
+			token, err := n.CreateToken(t.Context(), who)
+			if err != nil {
+				t.Fatal(err)
+			}
+			page := send(t, s, "GET", "/v1/links?include=password_hashes", "", "X-Api-Key: "+token.Text).wantStatus(200).Body.String()
+			if strings.Contains(page, sesameHash()) != want {
+				t.Errorf("%+v gets %s", who, page)
+			}
+		}
+	})
+}
+
+func TestRulesAndPasswordWhileTheLeaderDies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		time.Sleep(5 * time.Second) // until the cluster uses the newest commands
+		leader := c.WaitLeader()
+		var servers []*Server
+		for _, id := range c.Followers(leader) {
+			servers = append(servers, limitedServer(t, Config{Service: c.Node(id), BaseURL: base}))
+		}
+		const patient = "X-Kgs-Timeout: 30s"
+		create := func(s *Server, text string) exchange {
+			return postAs(t, s, 1, "/v1/links", `{"alias":"door","url":"https://a.example/","max_visits":2,"password":"`+text+
+				`","rules":[{"device":"ios","url":"https://b.example/"}]}`, "Idempotency-Key: k", patient)
+		}
+		first := create(servers[0], "café").wantStatus(201).Body.String()
+		var admitted atomic.Int32
+		var visitors sync.WaitGroup
+		for i := range 4 {
+			visitors.Go(func() {
+				if e := postAs(t, servers[i%2], i, "/door/unlock", "password=cafe%CC%81", asForm, onIPhone, patient); e.Code != 410 {
+					e.wantHeader("Location", "https://b.example/")
+					admitted.Add(1)
+				}
+			})
+		}
+		c.Kill(leader)
+		if visitors.Wait(); admitted.Load() != 2 {
+			t.Errorf("%d visitors were admitted, want 2", admitted.Load())
+		}
+		create(servers[1], "café").wantBody(first).wantHeader("Idempotent-Replay", "true")
+		create(servers[1], "other").wantProblem(422, "idempotency_mismatch")
+		c.Restart(leader)
+		c.WaitEqual(t)
+	})
+}
