@@ -137,7 +137,10 @@ func (s *Server) serveDomain(ctx context.Context, c echo.Context, put *pb.PutDom
 		return err
 	}
 	idem, err := idempotency(c, body)
-	targets := targetFields(put, "root_url", "unknown_key_url", "unknown_path_url")
+	targets := append([]field(nil),
+		field{"root_url", &put.RootUrl, wantTarget},
+		field{"unknown_key_url", &put.UnknownKeyUrl, wantTarget},
+		field{"unknown_path_url", &put.UnknownPathUrl, wantTarget})
 	if err = cmp.Or(err, decodeObject(body, nullIsWrong, append(more, targets...)...)); err != nil {
 		return err
 	}
@@ -151,11 +154,7 @@ func (s *Server) serveDomain(ctx context.Context, c echo.Context, put *pb.PutDom
 	return respondJSON(c, status, s.newDomainJSON(c.Request(), row))
 }
 
-// targetFields returns the fields for the targets of a domain, under these names.
-func targetFields(put *pb.PutDomain, root, key, path string) []field {
-	const want = `a URL, or "" for none`
-	return []field{{root, &put.RootUrl, want}, {key, &put.UnknownKeyUrl, want}, {path, &put.UnknownPathUrl, want}}
-}
+const wantTarget = `a URL, or "" for none`
 
 // putDomain checks and proposes a decoded command.
 func (s *Server) putDomain(ctx context.Context, c echo.Context, put *pb.PutDomain, targets []field, idem *cluster.Idempotency) (*pb.Domain, error) {

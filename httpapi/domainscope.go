@@ -109,6 +109,9 @@ func (s *Server) allowedDomain(c echo.Context, text string) (string, error) {
 	if limit := bearerOf(c).Domain; err == nil && limit != "" && name != limit {
 		err = refusef(kindWrongDomain, "it can use %s, not %s", limit, name)
 	}
+	if _, plain := s.domains.(onlyDefault); plain && err == nil && name != fsm.DefaultDomain { // it would ignore the domain
+		err = refusef(kindDomainNotFound, "%s; this node has only the default domain", name)
+	}
 	return name, err
 }
 

@@ -341,7 +341,7 @@ paths:
           content:
             application/json:
               schema: LinkDomains
-              example: {domains: [&domain {name: go.example.com, base_url: "https://go.example.com/", links: 12, root_url: "https://example.com/"}]}
+              example: {domains: [&domain {name: go.example.com, base_url: "https://go.example.com/", links: 12, root_url: "https://www.example.com/"}]}
     post:
       tags: [domains]
       operationId: addDomain
@@ -353,7 +353,7 @@ paths:
       requestBody:
         required: true
         content:
-          application/json: {schema: NewDomain, example: {name: go.example.com, root_url: "https://example.com/"}}
+          application/json: {schema: NewDomain, example: {name: go.example.com, root_url: "https://www.example.com/"}}
       responses:
         '201': &theDomain
           description: The domain.
@@ -377,7 +377,7 @@ paths:
       requestBody:
         required: true
         content:
-          application/json: {schema: DomainChanges, example: {unknown_key_url: "https://example.com/not-found"}}
+          application/json: {schema: DomainChanges, example: {unknown_key_url: "https://www.example.com/not-found"}}
       responses: {'200': *theDomain}
     delete:
       tags: [domains]
@@ -1363,8 +1363,6 @@ paths:
       description: |
         Browsers are redirected to the `root_url` of the domain. Without one, the default domain leads to the web interface, and others return 404.
         Other clients, such as monitors, get the answer of `/readyz/redirects`, except from an added domain with a `root_url`.
-      x-headers: [Vary]
-      x-codes: [not_found]
       responses:
         '200':
           description: The node can redirect.
@@ -1374,6 +1372,10 @@ paths:
         '302':
           description: The redirect to /ui/.
           headers: [Location, Vary, Cache-Control]
+        '404':
+          description: The page for an added domain without a `root_url`.
+          content:
+            text/html: {schema: {type: string}}
         '503':
           description: The node is starting or stopping.
           headers: [Vary, Cache-Control]

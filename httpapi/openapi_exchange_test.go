@@ -92,6 +92,7 @@ func (x exchanger) server(o operation, node *fakenode.Node, rate float64) *Serve
 	if err != nil {
 		x.t.Fatal(err)
 	}
+	s.domains = fakenode.Domains{Node: node}
 	s.end() // streams end at once
 	return s
 }
@@ -146,6 +147,9 @@ var badInput = []struct{ operation, code, target, body, header string }{
 	{"deleteLink", "link_not_found", "/v1/links/nope", "", ""},
 	{"linkStats", "link_not_found", "/v1/links/nope/stats", "", ""},
 	{"createKeyspace", "invalid_keyspace", "", `{"name":"v","alphabet":"aa","length":7}`, ""},
+	{"addDomain", "invalid_url", "", `{"name":"a.example","root_url":"/"}`, ""},
+	{"updateDomain", "invalid_url", "", `{"root_url":"/"}`, ""},
+	{"shlinkDomainRedirects", "invalid_url", "", `{"domain":"DEFAULT","baseUrlRedirect":"/"}`, ""},
 	{"getKeyspace", "keyspace_not_found", "/v1/keyspaces/nope", "", ""},
 	{"unusedKeys", "invalid_request", "/v1/keyspaces/default/unused?cursor=!", "", ""},
 	{"watchLinks", "invalid_request", "/v1/watch?after=soon", "", ""},
@@ -236,6 +240,13 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 		if len(*o.Security) > 0 {
 			x.send(o, stockedNode(noFault), "X-Api-Key: nobody's").wantStatus(401)
 			x.send(o, stockedNode(noFault), "X-Api-Key: r")
+		}
+		if o.codes()["wrong_domain"] {
+			other, node := o, stockedNode(noFault)
+			if node.Domain = "own.example"; o.Parameters.GetByInAndName("query", "domain") != nil {
+				other.target += "?domain=default"
+			}
+			x.send(other, node).wantStatus(403)
 		}
 		if o.codes()["cross_origin"] {
 			s := x.server(o, stockedNode(noFault), 0)

@@ -187,7 +187,7 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 		"Webhook": webhookJSON{}, "WebhookTest": webhookTestJSON{}, "WebhookEvent": webhookEventJSON{},
 		"Restored": restoredJSON{}, "Backup": backupJSON{}, "RestoredKeyspace": client.RestoredKeyspace{}, "Token": tokenJSON{}, "BulkStep": bulkJSON{},
 		"ShortUrl": shortURLJSON{}, "ShortUrlMeta": shortURLMetaJSON{}, "VisitsSummary": visitsSummaryJSON{}, "Pagination": paginationJSON{},
-		"TagStats": tagStatsJSON{}, "RedirectRules": redirectRulesJSON{}, "Domain": domainJSON{}, "NotFoundRedirects": redirectsJSON{},
+		"TagStats": tagStatsJSON{}, "RedirectRules": redirectRulesJSON{}, "Domain": shlinkDomainJSON{}, "LinkDomain": domainJSON{}, "NotFoundRedirects": redirectsJSON{},
 	}
 	for name, value := range types {
 		schema := specificationFor(t).specified.Components.Schemas[name].Value
@@ -238,6 +238,7 @@ func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
 	}
 	fields["bulkUpdate"] = append(fields["bulkUpdate"], fields["decodeBulk"]...)
 	fields["createWebhook"] = append(fields["createWebhook"], fields["decodeWebhook"]...)
+	fields["createDomain"] = append(fields["createDomain"], fields["serveDomain"]...)
 	delete(fields, "decodeUpdate")
 	delete(fields, "decode")
 	for function, schema := range map[string]string{
@@ -246,6 +247,7 @@ func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
 		"decodeKeyspace": "NewKeyspace", "updateKeyspace": "KeyspaceChanges", "joinNode": "NewNode", "transferLeader": "Transfer", "setClock": "SetClock", "decodeToken": "NewToken",
 		"decodeRule": "Rule", "decodeRedirectRules": "NewRedirectRules",
 		"decodeNewShortURL": "NewShortUrl", "editable": "ShortUrlChanges", "decodeBulk": "BulkDelete",
+		"createDomain": "NewDomain", "serveDomain": "DomainChanges", "shlinkRedirects": "DomainRedirects",
 		"bulkUpdate": "BulkUpdate", "renameTag": "TagRename", "deleteTag": "TagDelete", "shlinkRenameTag": "TagNames",
 	} {
 		properties := specificationFor(t).specified.Components.Schemas[schema].Value.Properties

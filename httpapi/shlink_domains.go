@@ -68,7 +68,10 @@ func (s *Server) shlinkRedirects(ctx context.Context, c echo.Context) error {
 	}
 	var name *string
 	put := &pb.PutDomain{}
-	targets := targetFields(put, "baseUrlRedirect", "invalidShortUrlRedirect", "regular404Redirect")
+	targets := append([]field(nil),
+		field{"baseUrlRedirect", &put.RootUrl, wantTarget},
+		field{"invalidShortUrlRedirect", &put.UnknownKeyUrl, wantTarget},
+		field{"regular404Redirect", &put.UnknownPathUrl, wantTarget})
 	if err := decodeShlink(body, c.Request(), nullClears, append(targets, field{"domain", &name, wantString})...); err != nil {
 		return err
 	}

@@ -54,7 +54,7 @@ func (s *Server) createToken(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	if request.Domain != "" {
-		if request.Domain, err = s.readDomain(c.Request(), request.Domain); err != nil {
+		if request.Domain, err = s.allowedDomain(c, request.Domain); err != nil {
 			return err
 		}
 	}

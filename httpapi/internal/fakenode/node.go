@@ -31,6 +31,7 @@ type Node struct {
 	Leading  bool
 	Roles    map[string]pb.Role // roles of the valid tokens by their text, which is also their owner
 	MaxLinks uint64             // of all tokens
+	Domain   string             // of all tokens
 	AuthErr  error              // returned by Authenticate
 	FindErr  error              // returned by FindLinks
 	File     []byte             // content of backups; Asked contains restored ones
