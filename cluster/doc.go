@@ -31,6 +31,7 @@
 //	transfer*.go           transfers leadership without losing buffered keys; chooses the next leader
 //	version*.go            enables newer commands once all members support them
 //	lists.go               lists of links and tags, and the builds of their indexes
+//	webhooks.go            webhooks, and the leader's work on their queues
 //	keyspaces_aliases.go   new key spaces claim existing aliases that are among their keys
 //	clock.go               the cluster's time; keeps nodes with a wrong clock from leading
 //	restore.go             a restore, during which no keys are issued

@@ -72,9 +72,9 @@ func TestWebhookQueues(t *testing.T) {
 
 	stale, failed := d.hook("all"), cmd(&pb.RecordDelivery{Id: "all", Revision: 1, Error: "down"})
 	d.apply(failed, failed)
-	equal(t, d.hook("all").Failures, 1)
+	equal(t, d.hook("all").Failures, uint32(1))
 	d.apply(cmd(&pb.PutWebhook{Id: "all"}), failed) // the failure belongs to the old settings
-	equal(t, d.hook("all").Failures, 0)
+	equal(t, d.hook("all").Failures, uint32(0))
 	d.apply(cmd(&pb.RecordDelivery{Id: "all", Head: 3}), cmd(&pb.RecordDelivery{Id: "all", Head: 2}))
 	d.wantBacklog("all", "4 LINK_CREATED ~b.example/a")
 	d.wantBacklog("deletions", "1 LINK_DELETED a")
@@ -131,7 +131,7 @@ func TestWebhookVisits(t *testing.T) {
 			sum += v.Visits
 		}
 	}
-	equal(t, sum, 2*(linksPerEvent+1)+1+2*maxPeriods)
+	equal(t, int(sum), 2*(linksPerEvent+1)+1+2*maxPeriods)
 	equal(t, len(events[0].Visits), linksPerEvent)
 	equal(t, events[0].To-events[0].From, minute)
 	equal(t, d.count(store.Webhooks), 1+len(events))
@@ -165,7 +165,7 @@ func TestWebhookSecrets(t *testing.T) {
 		t.Fatal(row)
 	}
 	d.ok(cmd(&pb.PutWebhook{Id: "w", Secret: []byte("third")}))
-	equal(t, d.hook("w").OldSecretUntil, 0)
+	equal(t, d.hook("w").OldSecretUntil, int64(0))
 }
 
 // randomWebhookCommand returns a command that may affect the webhooks 0 to 2.

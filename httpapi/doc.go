@@ -20,6 +20,7 @@
 //	                (links with limits), and internal/visits (counts visits, recognizes bots)
 //	pages.go, qr.go what visitors of a link see: preview, problems, QR code
 //	stream.go       event streams: watchlinks.go is GET /v1/watch, watch.go is GET /v1/cluster/watch
+//	webhooks*.go    webhooks and the bodies of their events; internal/webhooks sends them
 //	shlink*.go      Shlink's REST API, on top of the same functions
 //	ui.go           the web page; its files are in ui/
 //	openapi.go      the OpenAPI document, from openapi.yaml and the tables of this package

@@ -34,6 +34,7 @@ highest term, then the highest index.
   - That node is then the whole cluster. Start it as before.
   - Changes that only the lost nodes had are lost. New links are gone and their aliases
     are free again; deleted links and revoked tokens are back.
+  - Webhooks are paused until 'kgs webhooks resume', in case this node is a copy.
   - No key is issued twice. All keys that the lost nodes may have issued are burned: all
     unused keys, and 10 million more, or a tenth of a smaller key space. Set a higher
     --floor if the survivor was away for so long that the others may have issued more.
@@ -244,6 +245,7 @@ func (v survivorView) table(t *table) {
 	if v.Recovered {
 		t.text("%s is now the whole cluster. Start it as before.", v.Node)
 		t.text("Empty the data directories of the other nodes, then start them with --join.")
+		t.text("Any webhooks are paused: see 'kgs webhooks list'.")
 		return
 	}
 	t.text("Nothing was changed. If a majority is permanently lost, run this on every survivor. Then")

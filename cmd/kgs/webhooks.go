@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -137,19 +138,25 @@ func newWebhookUpdate(f *clientFlags) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&w.URL, "url", "", "`URL` of the receiver")
 	webhookFlags(cmd, &w)
-	cmd.MarkFlagsOneRequired("url", "name", "events", "domain", "visits-interval", "batch-size")
 	given := func(flag, value string) *string {
 		if !cmd.Flags().Changed(flag) {
 			return nil
 		}
 		return &value
 	}
-	return f.forWebhook(cmd, func(ctx context.Context, s *session, id string) error {
+	f.forWebhook(cmd, func(ctx context.Context, s *session, id string) error {
 		return s.printWebhook(s.UpdateWebhook(ctx, id, client.WebhookChanges{
 			URL: given("url", w.URL), Name: given("name", w.Name), Domain: given("domain", w.Domain),
 			Events: w.Events, VisitsInterval: w.VisitsInterval, BatchSize: w.BatchSize,
 		}))
 	})
+	cmd.Args = cobra.MatchAll(cmd.Args, func(cmd *cobra.Command, _ []string) error {
+		if flags := []string{"url", "name", "events", "domain", "visits-interval", "batch-size"}; !slices.ContainsFunc(flags, cmd.Flags().Changed) {
+			return usageError(cmd, "nothing to change: set one of --%s", strings.Join(flags, ", --"))
+		}
+		return nil
+	})
+	return cmd
 }
 
 func newWebhookTest(f *clientFlags) *cobra.Command {

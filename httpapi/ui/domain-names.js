@@ -5,6 +5,8 @@ import { bare } from "./format.js";
 
 let names = [];
 
+export const domainNames = () => names;
+
 export const hasOtherDomains = () => names.some((name) => name !== "default");
 
 export const hostOf = (domain) => (domain.name === "default" ? bare(domain.base_url).replace(/\/$/, "") : domain.name);

@@ -11,7 +11,7 @@ export async function copy(text, what) {
   } catch {
     const focused = document.activeElement;
     const area = h("textarea", { value: text, readOnly: true, className: "unseen" });
-    document.body.append(area);
+    (document.querySelector("dialog[open]") ?? document.body).append(area); // the page behind a dialog is inert
     area.select();
     done = document.execCommand("copy");
     area.remove();

@@ -18,7 +18,7 @@ func TestRoles(t *testing.T) {
 	p := open(t, 1280, node.URL+"/ui/")
 	const look, change = "Visits and QR code|Copy short link", "Visits and QR code|Copy short link|Edit|Delete"
 	for _, tt := range []struct{ role, nav, forms, own, others string }{
-		{"admin", "Domains|Keys|Cluster|Tokens|", "create take new-space", change, change},
+		{"admin", "Domains|Keys|Cluster|Webhooks|Tokens|", "create take new-space", change, change},
 		{"write", "Keys|Cluster|", "create take", change, look},
 		{"keys", "Keys|Cluster|", "take", look, look},
 		{"read", "Keys|Cluster|", "", look, look},

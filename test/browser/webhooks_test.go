@@ -1,0 +1,57 @@
+package browser
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/test/proc"
+)
+
+func TestWebhooks(t *testing.T) {
+	findBrowser(t)
+	var status atomic.Int32
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(int(status.Load())) }))
+	defer receiver.Close()
+	node := proc.Start(t, 1, "--webhook-allow", "127.0.0.1").Nodes[0]
+	var axe string
+	t.Run("axe", func(t *testing.T) { axe = fetchAxe(t) })
+	for _, width := range widths {
+		status.Store(http.StatusServiceUnavailable)
+		p := open(t, width, node.URL+"/ui/#webhooks")
+		p.run(axe)
+		p.click("#add-webhook")
+		p.fill("dialog [name=name]", "<b>crm")
+		p.enter("dialog [name=url]", receiver.URL+"/%zz")
+		p.shows("dialog .fault", "Receiver URL: ")
+		p.click(`dialog [value="visits.counted"]`)
+		p.accessible("webhook-form")
+		p.enter("dialog [name=url]", receiver.URL)
+		p.shows("dialog code", "whsec_")
+		p.choose("dialog", "Close")
+
+		command(t, node, "", "links", "create", "https://go.dev/")
+		p.shows("#webhook-list .fault", "answered 503")
+		p.accessible("webhooks")
+		p.act("<b>crm", "Pause")
+		p.shows("#webhook-list .badge", "Paused")
+		status.Store(http.StatusOK)
+		for action, result := range map[string]string{"Send a test event": "Delivered", "Rotate the secret": "whsec_"} {
+			p.act("<b>crm", action)
+			p.click("dialog .primary")
+			p.shows("dialog", result)
+			p.choose("dialog", "Close")
+		}
+		p.act("<b>crm", "Discard the backlog")
+		p.confirm()
+		p.act("<b>crm", "Edit")
+		p.enter("dialog [name=name]", "shop")
+		p.act("shop", "Resume")
+		p.shows("#webhook-list dl", "Backlog 0 Delivered 1")
+		p.act("shop", "Delete")
+		p.confirm()
+		p.shows("#no-webhooks", "No webhooks yet")
+		p.quiet("status of 400")
+	}
+}
