@@ -39,8 +39,8 @@ func (n *Node) TagTotals(ctx context.Context, l Level, domain string, tags []str
 	return totals, err
 }
 
-// Misses returns the visits to keys without a link in a domain, or in all domains for "".
-func (n *Node) Misses(ctx context.Context, l Level, domain string) (*pb.Visits, error) {
+// UnknownVisits returns the visits to keys without a link in a domain, or in all domains for "".
+func (n *Node) UnknownVisits(ctx context.Context, l Level, domain string) (*pb.Visits, error) {
 	if err := n.catchUp(ctx, l); err != nil {
 		return nil, err
 	}

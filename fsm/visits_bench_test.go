@@ -8,9 +8,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Entries with one visit each for 96 of 100,000 links, which have one of 1,000 tags.
+// Entries with one visit each for 96 of 20,000 links, which have one of 1,000 tags.
 func BenchmarkAddVisits(b *testing.B) {
-	const links, perEntry = 100_000, 96
+	const links, perEntry = 20_000, 96
 	d := driverOf(b, 5)
 	d.options.CacheBytes, d.options.MemTableBytes = 0, 0
 	d.reopen()

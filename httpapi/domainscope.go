@@ -39,10 +39,11 @@ var reaches = map[string]reach{
 	"/v1/links/batch": oneDomain,
 	"/v1/links":       anyDomains, "/v1/links/bulk/delete": anyDomains, "/v1/links/bulk/update": anyDomains,
 	"/v1/tags": anyDomains, "/v1/tags/rename": anyDomains, "/v1/tags/delete": anyDomains, "/v1/watch": anyDomains,
+	"/v1/visits": anyDomains, "/v1/visits/unknown": anyDomains,
 
 	shlinkRoot + "/domains": neutral, shlinkRoot + "/mercure-info": neutral,
 	shlinkRoot + "/short-urls": spanning, shlinkRoot + "/tags": spanning, shlinkRoot + "/tags/stats": spanning,
-	shlinkRoot + "/visits": spanning,
+	shlinkRoot + "/visits": spanning, shlinkRoot + "/visits/orphan": spanning,
 }
 
 func (r route) reach() reach {

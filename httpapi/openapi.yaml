@@ -31,6 +31,7 @@ servers:
 tags:
   - {name: keys, description: Unique keys. Each one is issued once.}
   - {name: links, description: Short links.}
+  - {name: visits, description: 'How often links are followed, by hour, day and country.'}
   - {name: redirects, description: What visitors see when they follow a link.}
   - {name: domains, description: Host names with their own links.}
   - {name: key spaces, description: A key space defines which keys exist. Each has its own alphabet and length.}
@@ -389,6 +390,62 @@ paths:
       x-codes: [domain_not_found, domain_in_use, idempotency_mismatch, too_many_records]
       responses:
         '204': {description: The domain is deleted.}
+
+  /v1/visits:
+    get:
+      tags: [visits]
+      operationId: visits
+      summary: Get the visits of a tag, a domain or all links
+      description: The sum over the links that exist and have the tag now. The first request builds an index.
+      parameters: [VisitTag, VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitFormat, VisitTable, Consistency]
+      x-codes: [index_building, upgrade_pending, disk_full, wrong_clock]
+      responses: &visitReport
+        '200':
+          description: The periods that overlap with the range, among the last 400 days or 192 hours.
+          content:
+            application/json:
+              schema: VisitReport
+              example:
+                interval: day
+                visits: 5
+                periods: [{start: "2026-11-24T00:00:00Z", visits: 0}, {start: "2026-11-25T00:00:00Z", visits: 5}]
+                all_time: {visits: 9, bots: 3, countries: [{name: DE, visits: 4}, {name: unknown, visits: 2}]}
+            text/csv: {schema: {type: string}, example: "day,visits\n2026-11-24,0\n2026-11-25,5\n"}
+  /v1/visits/unknown:
+    get:
+      tags: [visits]
+      operationId: unknownVisits
+      summary: Get the visits to unknown keys
+      description: Requests for keys without a link. The keys are not stored.
+      parameters: [VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitFormat, VisitTable, Consistency]
+      x-codes: [upgrade_pending]
+      responses: *visitReport
+    delete:
+      tags: [visits]
+      operationId: deleteUnknownVisits
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Delete the visits to unknown keys
+      parameters: [Idempotency-Key]
+      x-codes: [idempotency_mismatch, too_many_records]
+      responses: &deletedVisits
+        '200': {description: The visits were deleted., content: {application/json: {schema: DeletedVisits, example: {deleted: 9}}}}
+  /v1/links/{key}/visits:
+    get:
+      tags: [visits]
+      operationId: linkVisits
+      summary: Get a link's visits over time
+      parameters: [Key, VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitFormat, VisitTable, Consistency]
+      x-codes: [link_not_found, link_expired, upgrade_pending]
+      responses: *visitReport
+    delete:
+      tags: [visits]
+      operationId: deleteLinkVisits
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Delete a link's visits
+      description: They still count towards `max_visits`.
+      parameters: [Key, Idempotency-Key]
+      x-codes: [link_not_found, not_owner, idempotency_mismatch, too_many_records]
+      responses: *deletedVisits
 
   /v1/keyspaces:
     get:
@@ -1014,14 +1071,23 @@ paths:
       responses: {'200': *shlinkRules}
   /rest/v3/short-urls/{key}/visits:
     get: {tags: [shlink], operationId: shlinkVisits, summary: Not supported. kgs stores no individual visits, parameters: [Key], x-codes: [not_supported], responses: {}}
-    delete: {tags: [shlink], operationId: shlinkDeleteVisits, summary: Not supported. kgs stores no individual visits, parameters: [Key], x-codes: [not_supported], responses: {}}
+    delete:
+      tags: [shlink]
+      operationId: shlinkDeleteVisits
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Delete the visits of a short URL
+      description: They still count towards `maxVisits`.
+      parameters: [Key, Idempotency-Key]
+      x-codes: [link_not_found, not_owner, idempotency_mismatch, too_many_records]
+      responses: &shlinkDeletedVisits
+        '200': {description: The visits were deleted., content: {application/json: {schema: VisitsDeletion, example: {deletedVisits: 9}}}}
   /rest/v3/tags:
     get:
       tags: [shlink]
       operationId: shlinkTags
       summary: List tags
       parameters: [Page, ItemsPerTagPage, SearchTerm, OrderTags, Consistency]
-      x-codes: [not_supported]
+      x-codes: [not_supported, index_building]
       responses:
         '200':
           description: All tags, or a page of them.
@@ -1055,7 +1121,7 @@ paths:
       summary: Count the short URLs and visits of tags
       description: Covers all tags, or those of one page. Together they can have at most 100,000 short URLs.
       parameters: [Page, ItemsPerTagPage, SearchTerm, OrderTags, Consistency]
-      x-codes: [not_supported]
+      x-codes: [not_supported, index_building]
       responses:
         '200':
           description: The counts per tag.
@@ -1069,10 +1135,10 @@ paths:
       operationId: shlinkOverview
       summary: Count all visits
       description: |
-        `nonOrphanVisits` counts the visits of all existing short URLs, which must be 100,000 or fewer. `orphanVisits` counts requests for
-        short codes without a link; bots are not told apart there.
+        `nonOrphanVisits` counts the visits of all existing short URLs. `orphanVisits` counts requests for
+        short codes without a link. The first request builds an index.
       parameters: [Consistency]
-      x-codes: [not_supported]
+      x-codes: [not_supported, index_building]
       responses:
         '200':
           description: The counts.
@@ -1082,7 +1148,14 @@ paths:
     get: {tags: [shlink], operationId: shlinkNonOrphanVisits, summary: Not supported. kgs stores no individual visits, parameters: [], x-codes: [not_supported], responses: {}}
   /rest/v3/visits/orphan:
     get: {tags: [shlink], operationId: shlinkOrphanVisits, summary: Not supported. kgs stores no individual visits, parameters: [], x-codes: [not_supported], responses: {}}
-    delete: {tags: [shlink], operationId: shlinkDeleteOrphanVisits, summary: Not supported. kgs stores no individual visits, parameters: [], x-codes: [not_supported], responses: {}}
+    delete:
+      tags: [shlink]
+      operationId: shlinkDeleteOrphanVisits
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Delete the visits to short codes without a link
+      parameters: [Idempotency-Key]
+      x-codes: [idempotency_mismatch, too_many_records]
+      responses: *shlinkDeletedVisits
   /rest/v3/domains:
     get:
       tags: [shlink]
@@ -1471,6 +1544,13 @@ components:
     State: {name: state, in: query, description: &state 'Only links that redirect, are before their `not_before`, have expired, or have reached their `max_visits`.', schema: {type: string, enum: &states [active, scheduled, expired, used_up]}}
     Include: {name: include, in: query, description: '`total` adds the number of matching links, `visits` the `total_visits` of each link, `password_hashes` its `password_hash`.', schema: {type: string, pattern: '^(total|visits|password_hashes)(,(total|visits|password_hashes))*$'}}
     IfVersion: {name: if_version, in: query, description: &ifVersion Refuse with `link_changed` if the link has another `version`., schema: {type: integer, minimum: 0}}
+    VisitTag: {name: tag, in: query, description: Only the links with this tag., schema: {type: string, minLength: 1, maxLength: 64}}
+    VisitInterval: {name: interval, in: query, description: The length of a period. Days are in UTC., schema: {type: string, enum: [day, hour], default: day}}
+    VisitsLast: {name: last, in: query, description: 'The number of periods, up to 400 days or 192 hours. Default: 30 days or 24 hours.', schema: {type: integer, minimum: 1, maximum: 400}}
+    VisitsSince: {name: since, in: query, description: 'Instead of `last`: the start of the range, as a date in UTC or a time in RFC 3339.', schema: {type: string}}
+    VisitsBefore: {name: before, in: query, description: 'The range ends before this date or time. Default: now.', schema: {type: string}}
+    VisitFormat: {name: format, in: query, description: The format of the response., schema: {type: string, enum: [json, csv], default: json}}
+    VisitTable: {name: table, in: query, description: 'With `format=csv`: the rows of the file. Default: `periods`.', schema: {type: string, enum: [periods, countries]}}
     TagText: {name: q, in: query, description: 'Only tags that contain this text, ignoring case.', schema: {type: string, maxLength: 256}}
     Text: {name: q, in: query, description: 'Only links whose key, URL, title or tags contain this text, ignoring case. At most 256 bytes.', schema: {type: string, maxLength: 256}}
     After: {name: after, in: query, description: 'The `id` of an event, or a log index. The stream starts with the next change.', schema: {type: string, pattern: '^[0-9]+(-[0-9]+)?(\.[0-9a-z]+)?$'}}
@@ -1788,6 +1868,25 @@ components:
         referrers: {type: array, items: Name, description: 'The hosts of the referring pages. At most 64; frequent ones displace rare ones, whose visits count as other.'}
         browsers: {type: array, items: Name}
         systems: {type: array, items: Name}
+        countries: &visitCountries {type: array, items: Name, description: 'Codes of ISO 3166-1 and `unknown`, most frequent first, without bots. There are none until a node with `--geoip` has found a country.'}
+    VisitReport:
+      type: object
+      required: [interval, visits, periods, all_time]
+      properties:
+        interval: {type: string, enum: [day, hour]}
+        visits: {type: integer, description: The sum of the periods.}
+        periods: {type: array, items: PeriodVisits, description: 'Oldest first, without gaps. They include bots.'}
+        all_time: {$ref: '#/components/schemas/VisitTotals'}
+    PeriodVisits: {type: object, required: [start, visits], properties: {start: {type: string, format: date-time}, visits: {type: integer}}}
+    VisitTotals:
+      type: object
+      required: [visits, bots, countries]
+      properties:
+        visits: {type: integer, description: 'All visits, including those of bots.'}
+        bots: {type: integer}
+        countries: *visitCountries
+    DeletedVisits: {type: object, required: [deleted], properties: {deleted: {type: integer}}}
+    VisitsDeletion: {type: object, required: [deletedVisits], properties: {deletedVisits: {type: integer}}}
     Day: {type: object, required: [date, visits], properties: {date: {type: string, format: date, description: UTC.}, visits: {type: integer}}}
     Name: {type: object, required: [name, visits], properties: {name: {type: string, description: '`other` sums up the rest if there are too many names.'}, visits: {type: integer}}}
 

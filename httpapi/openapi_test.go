@@ -181,6 +181,7 @@ func TestOpenAPIHasEveryCode(t *testing.T) {
 func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 	types := map[string]any{
 		"Problem": problemJSON{}, "KeyState": keyJSON{}, "Lease": leaseJSON{}, "Link": linkJSON{}, "Replay": replayJSON{}, "Rule": ruleJSON{}, "LinkPage": linkPage{},
+		"VisitReport": client.VisitReport{}, "PeriodVisits": client.PeriodVisits{}, "VisitTotals": client.VisitTotals{},
 		"Stats": statsJSON{}, "Day": client.DayVisits{}, "Name": client.NamedVisits{}, "Keyspace": client.Keyspace{}, "Keyspaces": keyspacesJSON{},
 		"Row": rowJSON{}, "RowPage": rowPage{}, "Status": statusJSON{}, "Digest": client.Digest{}, "Node": client.Node{},
 		"RestoreJob": restoreJobJSON{}, "RestoreNode": client.RestoreNode{},

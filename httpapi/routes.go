@@ -51,6 +51,12 @@ func (s *Server) apiRoutes() []route {
 		{http.MethodPatch, "/v1/links/:key", write, s.updateLink},
 		{http.MethodDelete, "/v1/links/:key", write, s.deleteLink},
 
+		{http.MethodGet, "/v1/visits", read, s.visitsOfLinks},
+		{http.MethodGet, "/v1/visits/unknown", read, s.unknownVisits},
+		{http.MethodDelete, "/v1/visits/unknown", write, s.deleteUnknownVisits},
+		{http.MethodGet, "/v1/links/:key/visits", read, s.linkVisits},
+		{http.MethodDelete, "/v1/links/:key/visits", write, s.deleteLinkVisits},
+
 		{http.MethodGet, "/v1/tags", read, s.listTags},
 		{http.MethodPost, "/v1/tags/rename", write, s.renameTag},
 		{http.MethodPost, "/v1/tags/delete", write, s.deleteTag},

@@ -30,7 +30,7 @@ func isShlink(path string) bool { return strings.HasPrefix(path, "/rest/") }
 
 func (s *Server) shlinkRoutes() []route {
 	const (
-		visits = "kgs counts visits and does not store them individually; GET /v1/links/{key}/stats returns the counts by day, referrer, browser and system"
+		visits = "kgs counts visits and does not store them individually; /ui/#visits, GET /v1/visits and GET /v1/links/{key}/stats have the counts"
 	)
 	table := []route{
 		{http.MethodGet, "/short-urls", read, s.listShortURLs},
@@ -41,7 +41,7 @@ func (s *Server) shlinkRoutes() []route {
 		{http.MethodGet, "/short-urls/:key/redirect-rules", read, s.redirectRules},
 		{http.MethodPost, "/short-urls/:key/redirect-rules", write, s.setRedirectRules},
 		{http.MethodGet, "/short-urls/:key/visits", read, unsupported(visits)},
-		{http.MethodDelete, "/short-urls/:key/visits", write, unsupported(visits)},
+		{http.MethodDelete, "/short-urls/:key/visits", write, s.deleteLinkVisits},
 
 		{http.MethodGet, "/tags", read, s.shlinkTags},
 		{http.MethodGet, "/tags/stats", read, s.shlinkTagStats},
@@ -52,7 +52,7 @@ func (s *Server) shlinkRoutes() []route {
 		{http.MethodGet, "/visits", read, s.visitsOverview},
 		{http.MethodGet, "/visits/non-orphan", read, unsupported(visits)},
 		{http.MethodGet, "/visits/orphan", read, unsupported(visits)},
-		{http.MethodDelete, "/visits/orphan", write, unsupported(visits)},
+		{http.MethodDelete, "/visits/orphan", write, s.deleteUnknownVisits},
 
 		{http.MethodGet, "/domains", read, s.shlinkDomains},
 		{http.MethodGet, "/domains/:domain/visits", read, unsupported(visits)},

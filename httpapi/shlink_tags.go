@@ -164,6 +164,22 @@ func (s *Server) shlinkTagStats(ctx context.Context, c echo.Context) error {
 
 // countTags returns the statistics of tags.
 func (s *Server) countTags(ctx context.Context, c echo.Context, tags []string) (data []tagStatsJSON, err error) {
+	err = s.sumOrWalk(func(node visitService) error {
+		totals, err := node.TagTotals(ctx, cluster.Local, domainOf(c), tags)
+		data = make([]tagStatsJSON, len(totals))
+		for i, t := range totals {
+			visits := visitsSummaryJSON{Total: t.Visits, NonBots: t.Visits - t.Bots, Bots: t.Bots}
+			data[i] = tagStatsJSON{tags[i], int(t.Links), visits, visits.forEarlier(c.Request())}
+		}
+		return err
+	}, func() (err error) {
+		data, err = s.walkTags(ctx, c, tags)
+		return err
+	})
+	return data, err
+}
+
+func (s *Server) walkTags(ctx context.Context, c echo.Context, tags []string) (data []tagStatsJSON, err error) {
 	w := s.newWalk(ctx, c, cluster.Local)
 	defer w.end()
 	data = make([]tagStatsJSON, len(tags))
@@ -201,8 +217,7 @@ type visitsOverviewJSON struct {
 	OrphanVisitsCount *uint64 `json:"orphanVisitsCount,omitempty"`
 }
 
-// visitsOverview is GET /rest/v3/visits. kgs stores nothing about requests for missing links but their
-// number, not even whether they came from bots.
+// visitsOverview is GET /rest/v3/visits.
 func (s *Server) visitsOverview(ctx context.Context, c echo.Context) error {
 	level, err := readLevel(c.Request())
 	if err != nil {
@@ -213,13 +228,24 @@ func (s *Server) visitsOverview(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	var overview visitsOverviewJSON
-	w := s.newWalk(ctx, c, cluster.Local)
-	defer w.end()
-	if _, err := s.sumVisits(w, "", &overview.NonOrphan); err != nil {
+	err = s.sumOrWalk(func(node visitService) error {
+		sum, err := node.SumVisits(ctx, cluster.Local, domainOf(c), "")
+		overview.NonOrphan.add(sum)
+		return err
+	}, func() error {
+		w := s.newWalk(ctx, c, cluster.Local)
+		defer w.end()
+		_, err := s.sumVisits(w, "", &overview.NonOrphan)
+		return err
+	})
+	misses := &pb.Visits{Visits: counts.Misses}
+	if node, ok := s.service.(visitService); ok && err == nil && node.CountsHours() == nil {
+		misses, err = node.UnknownVisits(ctx, cluster.Local, domainOf(c))
+	}
+	if err != nil {
 		return err
 	}
-	w.end()
-	overview.Orphan.add(&pb.Visits{Visits: counts.Misses})
+	overview.Orphan.add(misses)
 	overview.VisitsCount, overview.OrphanVisitsCount = overview.NonOrphan.forEarlier(c.Request()), overview.Orphan.forEarlier(c.Request())
 	return respondJSON(c, http.StatusOK, struct {
 		Visits visitsOverviewJSON `json:"visits"`

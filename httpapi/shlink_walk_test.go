@@ -89,3 +89,6 @@ func TestSlowClientsKeepNoWalk(t *testing.T) {
 		}
 	})
 }
+
+// A library has no sums of visits, so the server walks over its links.
+func (l *library) CountsHours() error { return errNoVisitService }

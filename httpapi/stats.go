@@ -22,6 +22,7 @@ type statsJSON struct {
 	Referrers []client.NamedVisits `json:"referrers"`
 	Browsers  []client.NamedVisits `json:"browsers"`
 	Systems   []client.NamedVisits `json:"systems"`
+	Countries []client.NamedVisits `json:"countries,omitempty"`
 }
 
 // linkStats is GET /v1/links/{key}/stats.
@@ -41,6 +42,7 @@ func (s *Server) linkStats(ctx context.Context, c echo.Context) error {
 	stats := statsJSON{
 		Visits: v.GetVisits(), Bots: v.GetBots(), Days: make([]client.DayVisits, len(v.GetDays())),
 		Referrers: namesJSON(v.GetReferrers()), Browsers: namesJSON(v.GetBrowsers()), Systems: namesJSON(v.GetSystems()),
+		Countries: countriesJSON(v),
 	}
 	stats.Domain, stats.Key = fsm.SplitID(key)
 	if v.GetLast() != 0 {

@@ -44,7 +44,7 @@ First steps:
 		id, title string
 		members   []*cobra.Command
 	}{
-		{partUse, "Use a cluster", []*cobra.Command{newLinks(), newTags(), newDomains(), newKeys(), newKeyspace()}},
+		{partUse, "Use a cluster", []*cobra.Command{newLinks(), newTags(), newVisits(), newDomains(), newKeys(), newKeyspace()}},
 		{partKeep, "Operate a cluster", []*cobra.Command{newStatus(), newCluster(), newToken(), newWebhooks(), newSnapshot(), newHealth(), newBench()}},
 		{partRun, "Run a cluster", []*cobra.Command{newDev(), newServe(), newConfig(), newTLS()}},
 		{partMore, "More", []*cobra.Command{newCompletion(), newVersion()}},

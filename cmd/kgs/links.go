@@ -109,7 +109,8 @@ func newLinksStats(f *clientFlags) *cobra.Command {
 		Use:   "stats KEY",
 		Short: "Show the visits of a link",
 		Long: `Show the visits of a link: in total, on each of the last days (UTC), and by referring host,
-browser and system. Visits are included about a second later.`,
+browser, system and country. Visits are included about a second later. 'kgs visits show'
+has hours, other ranges and CSV.`,
 		Example: `  kgs links stats golang`,
 		Args:    wantArgs("KEY"),
 		RunE: f.run(func(ctx context.Context, s *session, args []string) error {
@@ -129,7 +130,7 @@ browser and system. Visits are included about a second later.`,
 				for _, list := range []struct {
 					title string
 					names []client.NamedVisits
-				}{{"from", stats.Referrers}, {"browser", stats.Browsers}, {"system", stats.Systems}} {
+				}{{"from", stats.Referrers}, {"browser", stats.Browsers}, {"system", stats.Systems}, {"country", stats.Countries}} {
 					for _, n := range list.names[:min(len(list.names), shownNames)] {
 						t.row(list.title+" "+n.Name, n.Visits)
 					}

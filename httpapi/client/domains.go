@@ -49,7 +49,7 @@ func splitName(domain, name string) (_, key string) {
 }
 
 // domainPaths start the paths that have the parameter domain.
-var domainPaths = []string{"/v1/links", "/v1/tags", "/v1/watch"}
+var domainPaths = []string{"/v1/links", "/v1/tags", "/v1/visits", "/v1/watch"}
 
 // in returns the call as a client of this domain sends it.
 func (c *call) in(domain string) *call {

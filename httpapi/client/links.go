@@ -154,6 +154,7 @@ type LinkStats struct {
 	Referrers []NamedVisits `json:"referrers"`
 	Browsers  []NamedVisits `json:"browsers"`
 	Systems   []NamedVisits `json:"systems"`
+	Countries []NamedVisits `json:"countries,omitempty"` // as in VisitTotals
 }
 
 // DayVisits is the number of visits on one day.
@@ -162,7 +163,7 @@ type DayVisits = struct {
 	Visits int    `json:"visits"`
 }
 
-// NamedVisits is the number of visits with the same referrer, browser or system.
+// NamedVisits is the number of visits with the same referrer, browser, system or country.
 type NamedVisits struct {
 	Name   string `json:"name"`
 	Visits int    `json:"visits"`

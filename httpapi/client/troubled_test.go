@@ -37,6 +37,21 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"DeleteLink": func(ctx context.Context, c *client.Client) error { return c.DeleteLink(ctx, "old") },
 	"Keyspaces":  func(ctx context.Context, c *client.Client) error { return second(c.Keyspaces(ctx)) },
 	"Keyspace":   func(ctx context.Context, c *client.Client) error { return second(c.Keyspace(ctx, "default")) },
+	"Visits": func(ctx context.Context, c *client.Client) error {
+		return second(c.Visits(ctx, "", client.VisitQuery{}))
+	},
+	"LinkVisits": func(ctx context.Context, c *client.Client) error {
+		return second(c.LinkVisits(ctx, "mine", client.VisitQuery{}))
+	},
+	"UnknownVisits": func(ctx context.Context, c *client.Client) error {
+		return second(c.UnknownVisits(ctx, client.VisitQuery{}))
+	},
+	"DeleteLinkVisits": func(ctx context.Context, c *client.Client) error {
+		return second(c.DeleteLinkVisits(ctx, "mine"))
+	},
+	"DeleteUnknownVisits": func(ctx context.Context, c *client.Client) error {
+		return second(c.DeleteUnknownVisits(ctx))
+	},
 	"Join": func(ctx context.Context, c *client.Client) error {
 		return c.Join(ctx, client.NewNode{ID: "n4", Cluster: "h:1"})
 	},

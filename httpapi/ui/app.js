@@ -15,12 +15,13 @@ import { learnSelf } from "./session.js";
 import { watch } from "./stream.js";
 import { showTags } from "./tags.js";
 import { showTokens } from "./tokens.js";
+import { showVisits } from "./visits-overview.js";
 import { showWebhooks } from "./webhooks.js";
 import "./keyspace-create.js";
 import "./link-create.js";
 import "./theme-button.js";
 
-start({ links: showLinks, link: showLink, tags: showTags, domains: showDomains, tokens: showTokens, webhooks: showWebhooks, "sign-in": () => $("secret").focus() });
+start({ links: showLinks, link: showLink, visits: showVisits, tags: showTags, domains: showDomains, tokens: showTokens, webhooks: showWebhooks, "sign-in": () => $("secret").focus() });
 learnSelf();
 
 watch({

@@ -12,7 +12,7 @@ import { labels } from "./problem.js";
 import { hashOf, lastHash, refresh, replace } from "./router.js";
 import { rulesPanel } from "./rules.js";
 import { mayChange } from "./session.js";
-import { drawVisits } from "./visits.js";
+import { allHours, drawVisits, isHourly } from "./visits.js";
 
 const period = 3000; // ms; nodes write their counts to the log every second
 let shown = ""; // the key
@@ -44,7 +44,9 @@ function clear(key) {
 
 async function load(key, params, options) {
   const level = readLevel();
-  const [link, stats] = await Promise.all([get(linkPath(fromID(key), "", level), options), get(linkPath(fromID(key), "/stats", level), options)]);
+  const read = (below, query) => get(linkPath(fromID(key), below, { ...query, ...level }), options);
+  const [link, stats, hours] = await Promise.all([read(""), read("/stats"), isHourly(params) && read("/visits", allHours)]);
+  const periods = hours ? hours.periods : stats.days.map(({ date, visits }) => ({ start: date, visits }));
   fault($("link-fault"), null);
   put($("link-title"), nameOf(link));
   render($("link-emblem"), emblem(link));
@@ -53,7 +55,7 @@ async function load(key, params, options) {
   render($("link-facts"), facts(link));
   render($("link-rules"), rulesPanel(link));
   render($("link-qr"), qrCode(link));
-  drawVisits(stats, params, (range) => replace(hashOf(`links/${key}`, range)));
+  drawVisits($("link-body"), { ...stats, periods, title: "Visits", name: key }, params, (range) => replace(hashOf(`links/${key}`, range)));
   $("link-body").hidden = false;
 }
 

@@ -53,6 +53,7 @@ function item({ tag, links }, most) {
   return h("li", { className: "item", "data-key": tag },
     h("div", { className: "what" }, tagLink(tag)),
     h("span", { className: "amount", style: `--share: ${links / most}` }, plural(links, "link")),
+    h("a", { className: "button plain", href: hashOf("visits", { tag }), ariaLabel: `Visits of ${tag}`, title: "Visits" }, icon("chart")),
     may("write") && button({
       className: "plain", ariaLabel: `Actions for ${tag}`, ariaHasPopup: "menu", onclick: (event) => openMenu(event.currentTarget, actions),
     }, icon("more")));

@@ -2,14 +2,17 @@
 import { h } from "./dom.js";
 import { count, plural } from "./format.js";
 
-const mostBars = 100; // a longer range has a bar per week
+const mostBars = 100; // a range with more days has a bar per week
 
 const dateFormat = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeZone: "UTC" });
-export const dayName = (date) => dateFormat.format(new Date(date));
+const hourFormat = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short", hour: "2-digit", minute: "2-digit", timeZone: "UTC" });
+export const periodName = ({ start }, hourly) => (hourly ? hourFormat : dateFormat).format(start);
 
-// chart takes {date, visits} for each day.
-export function chart(days) {
-  const [unit, bars] = days.length > mostBars ? ["week", group(days, 7)] : ["day", group(days, 1)];
+// chart takes {start, visits} for each day or hour.
+export function chart(periods, hourly) {
+  const weekly = !hourly && periods.length > mostBars;
+  const unit = weekly ? "week" : hourly ? "hour" : "day";
+  const bars = weekly ? group(periods, 7) : periods.map((p) => ({ name: periodName(p, hourly), visits: p.visits }));
   const peak = bars.reduce((a, b) => (b.visits >= a.visits ? b : a));
   const top = ceiling(peak.visits);
   const summary = peak.visits ? `Visits per ${unit}, at most ${count(peak.visits)}: ${peak.name}` : "No visits in this range";
@@ -18,7 +21,7 @@ export function chart(days) {
     h("div", { className: "bars" },
       bars.map(({ name, visits }) => h("i", { style: `--share: ${visits / top}`, "data-tip": `${name}: ${plural(visits, "visit")}` })),
       !peak.visits && h("p", {}, summary)),
-    h("div", { className: "axis" }, [dayName(days[0].date), `per ${unit}, UTC`, dayName(days.at(-1).date)].map((text) => h("span", {}, text))));
+    h("div", { className: "axis" }, [periodName(periods[0], hourly), `per ${unit}, UTC`, periodName(periods.at(-1), hourly)].map((text) => h("span", {}, text))));
 }
 
 // group counts back from the last day, so that the latest bar is a full one.
@@ -26,7 +29,7 @@ function group(days, size) {
   const bars = [];
   for (let end = days.length; end > 0; end -= size) {
     const part = days.slice(Math.max(0, end - size), end);
-    bars.unshift({ name: dateFormat.formatRange(new Date(part[0].date), new Date(part.at(-1).date)), visits: part.reduce((n, d) => n + d.visits, 0) });
+    bars.unshift({ name: dateFormat.formatRange(part[0].start, part.at(-1).start), visits: part.reduce((n, d) => n + d.visits, 0) });
   }
   return bars;
 }

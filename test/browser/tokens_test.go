@@ -24,7 +24,7 @@ func TestRoles(t *testing.T) {
 		{"read", "Keys|Cluster|", "", look, look},
 	} {
 		p.signIn(tokens[tt.role], tt.role)
-		p.lists(".top nav a", "Links|Tags|"+tt.nav+"API")
+		p.lists(".top nav a", "Links|Visits|Tags|"+tt.nav+"API")
 		if got := evaluate[string](p, `[...document.forms].filter((f) => f.closest("[data-needs]:not([hidden])")).map((f) => f.id).join(" ")`); got != tt.forms {
 			t.Errorf("%s has the forms %q, want %q", tt.role, got, tt.forms)
 		}

@@ -120,8 +120,11 @@ async function refusals() {
   assert.equal((await of(process.env.KGS_READER).getShortUrl(id)).shortCode, 'my-slug');
   for (const call of [
     () => first.getShortUrlVisits(id), () => first.getTagVisits('odd'), () => first.getDomainVisits('DEFAULT'), () => first.getOrphanVisits(),
-    () => second.getNonOrphanVisits(), () => second.deleteShortUrlVisits(id), () => second.deleteOrphanVisits(),
+    () => second.getNonOrphanVisits(),
   ]) await notHere(call());
+  assert.deepEqual(await second.deleteShortUrlVisits(id), { deletedVisits: 3 });
+  assert.equal((await first.getShortUrl(id)).visitsSummary.total, 0);
+  assert.ok((await second.deleteOrphanVisits()).deletedVisits >= 0);
 }
 
 async function domains() {

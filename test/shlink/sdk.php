@@ -101,6 +101,8 @@ foreach (TagsListOrderField::cases() as $field) {
 $stats = iterator_to_array($tags->listTagsWithStatsWithFilter(TagsFilter::create()->orderingAscBy(TagsListOrderField::SHORT_URLS_COUNT)), false);
 same(['third', 15], [$stats[0]->tag, $stats[0]->shortUrlsCount]);
 same(0, $visits->getVisitsOverview()->nonOrphanVisits->total);
+same(0, $visits->deleteShortUrlVisits(ShortUrlIdentifier::fromShortUrl($made))->deletedVisits);
+same(true, $visits->deleteOrphanVisits()->deletedVisits >= 0);
 same([true], array_map(fn ($domain) => $domain->isDefault, iterator_to_array($domains->listDomains())));
 same(403, fails(HttpException::class, fn () => $domains->configureDomainRedirects(DomainRedirectsConfig::forDomain('DEFAULT')->removingBaseUrlRedirect()))->status);
 same(0, count($rules->setShortUrlRedirectRules(ShortUrlIdentifier::fromShortUrl($made), SetRedirectRules::fromScratch())));
@@ -123,7 +125,6 @@ foreach ([
 foreach ([
     fn () => $visits->listShortUrlVisitsWithFilter(ShortUrlIdentifier::fromShortUrl($made), VisitsFilter::create()->excludingBots()), fn () => $visits->listTagVisits('list'),
     fn () => $visits->listOrphanVisits(), fn () => $visits->listNonOrphanVisits(), fn () => $visits->listDefaultDomainVisits(),
-    fn () => $visits->deleteOrphanVisits(), fn () => $visits->deleteShortUrlVisits(ShortUrlIdentifier::fromShortUrl($made)),
 ] as $call) {
     $e = fails(HttpException::class, $call);
     same([501, true], [$e->status, $e->detail !== '']);

@@ -1,0 +1,171 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+func newVisits() *cobra.Command {
+	f := &clientFlags{}
+	return f.registerInDomain(newGroup("visits", "Show visits over time and by country", newVisitsShow(f), newVisitsDelete(f)))
+}
+
+const byCountry = "country"
+
+var visitViews = []string{client.ByDay, client.ByHour, byCountry}
+
+// visitsShow is the command 'kgs visits show'.
+type visitsShow struct {
+	query        client.VisitQuery
+	by, tag      string
+	unknown, csv bool
+}
+
+func newVisitsShow(f *clientFlags) *cobra.Command {
+	v := &visitsShow{}
+	cmd := &cobra.Command{
+		Use:   "show [KEY]",
+		Short: "Show the visits of a link, a tag or all links",
+		Long: `Show the visits of a link, of the links with a tag, of all links, or to unknown keys.
+
+The cluster keeps 400 days and 192 hours, in UTC; both include bots. Countries cover all
+time, leave out bots, and need 'kgs serve --geoip'. The first call for many links adds up
+their visits, which takes a while with millions of links.`,
+		Example: `  kgs visits show --last 7
+  kgs links create https://go.dev/blog/ --alias go-news
+  kgs visits show go-news --by hour
+  kgs visits show --tag go --by country
+  kgs visits show --unknown --csv`,
+		Args: func(cmd *cobra.Command, keys []string) error { return v.check(cmd, keys, f.format) },
+		RunE: f.run(v.run),
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&v.tag, "tag", "", "the links with this `TAG`")
+	flags.BoolVar(&v.unknown, "unknown", false, "keys without a link")
+	flags.StringVar(&v.by, "by", client.ByDay, "`UNIT` of the rows: day, hour or country")
+	flags.IntVar(&v.query.Last, "last", 0, "number of days or hours (default: 30 days or 24 hours)")
+	flags.Func("since", "start at this `TIME` instead, such as 2027-01-31 (UTC) or 2027-01-31T12:00:00Z", setUTC(&v.query.Since))
+	flags.Func("before", "end before this `TIME` (default: now)", setUTC(&v.query.Before))
+	flags.BoolVar(&v.csv, "csv", false, "print CSV")
+	_ = cmd.RegisterFlagCompletionFunc("by", cobra.FixedCompletions(visitViews, cobra.ShellCompDirectiveNoFileComp))
+	_ = cmd.RegisterFlagCompletionFunc("tag", f.completeFirst(askTags))
+	return cmd
+}
+
+// setUTC parses a date or a time. A date is in UTC, like the days of visits.
+func setUTC(at *time.Time) func(string) error {
+	return func(text string) (err error) {
+		for _, layout := range []string{time.DateOnly, time.RFC3339} {
+			if *at, err = time.Parse(layout, text); err == nil {
+				return nil
+			}
+		}
+		return errors.New("want a date like 2027-01-31, or a time like 2027-01-31T12:00:00Z")
+	}
+}
+
+func (v *visitsShow) check(cmd *cobra.Command, keys []string, format outputFormat) error {
+	switch given := cmd.Flags().Changed; {
+	case len(keys) > 1 || len(keys) == 1 && (given("tag") || v.unknown) || given("tag") && v.unknown:
+		return usageError(cmd, "want only one of KEY, --tag and --unknown")
+	case given("tag") && v.tag == "":
+		return usageError(cmd, "--tag is empty: name a tag, or leave it out")
+	case given("last") && (v.query.Last < 1 || given("since")):
+		return usageError(cmd, "--last %d: want 1 or more, and no --since", v.query.Last)
+	case !slices.Contains(visitViews, v.by):
+		return usageError(cmd, "--by %s: want day, hour or country", v.by)
+	case v.by == byCountry && slices.ContainsFunc([]string{"last", "since", "before"}, given):
+		return usageError(cmd, "countries are counted for all time: leave out --last, --since and --before")
+	case v.csv && format == formatJSON:
+		return usageError(cmd, "want either --csv or JSON")
+	}
+	return nil
+}
+
+func (v *visitsShow) run(ctx context.Context, s *session, keys []string) error {
+	report, err := v.read(ctx, s, keys)
+	if err != nil {
+		return err
+	}
+	if v.by == byCountry && len(report.AllTime.Countries) == 0 {
+		fmt.Fprintln(s.cmd.ErrOrStderr(), "No country is known. Nodes need --geoip for that, and bots are left out.")
+	}
+	switch {
+	case !v.csv:
+		return s.out.print(report, func(t *table) { v.draw(t, report) })
+	case v.by == byCountry:
+		_, err = s.out.w.Write(report.CountriesCSV())
+	default:
+		_, err = s.out.w.Write(report.PeriodsCSV())
+	}
+	return local(err)
+}
+
+func (v *visitsShow) read(ctx context.Context, s *session, keys []string) (client.VisitReport, error) {
+	if v.by != byCountry {
+		v.query.Interval = v.by
+	}
+	switch {
+	case len(keys) > 0:
+		return s.LinkVisits(ctx, keys[0], v.query)
+	case v.unknown:
+		return s.UnknownVisits(ctx, v.query)
+	}
+	return s.Visits(ctx, v.tag, v.query)
+}
+
+func (v *visitsShow) draw(t *table, report client.VisitReport) {
+	t.head(strings.ToUpper(v.by), "VISITS")
+	if v.by == byCountry {
+		for _, country := range report.AllTime.Countries {
+			t.row(country.Name, country.Visits)
+		}
+		return
+	}
+	layout := time.DateOnly
+	if v.by == client.ByHour {
+		layout += " 15:04 UTC"
+	}
+	for _, p := range report.Periods {
+		t.row(p.Start.UTC().Format(layout), p.Visits)
+	}
+	t.row("total", report.Visits)
+}
+
+func newVisitsDelete(f *clientFlags) *cobra.Command {
+	var unknown bool
+	cmd := &cobra.Command{
+		Use:     "delete [KEY]",
+		Short:   "Delete the counted visits of a link, or to unknown keys",
+		Long:    "Delete the counted visits of a link, or to unknown keys. The link stays, and its visits still\ncount towards its visit limit.",
+		Example: "  kgs visits delete go-news\n  kgs visits delete --unknown",
+		Args: func(cmd *cobra.Command, keys []string) error {
+			if len(keys) > 1 || unknown == (len(keys) == 1) {
+				return usageError(cmd, "want either one KEY or --unknown")
+			}
+			return nil
+		},
+		RunE: f.run(func(ctx context.Context, s *session, keys []string) (err error) {
+			var deleted int
+			if unknown {
+				deleted, err = s.DeleteUnknownVisits(ctx)
+			} else {
+				deleted, err = s.DeleteLinkVisits(ctx, keys[0])
+			}
+			if err != nil {
+				return err
+			}
+			return s.out.print(map[string]int{"deleted": deleted}, func(t *table) { t.row("deleted", plural(deleted, "visit")) })
+		}),
+	}
+	cmd.Flags().BoolVar(&unknown, "unknown", false, "delete the visits to keys without a link")
+	return cmd
+}

@@ -1,0 +1,35 @@
+package fakenode
+
+import (
+	"context"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// These methods only record their calls. The tests of sums use a real node.
+
+func (n *Node) SumVisits(ctx context.Context, l cluster.Level, domain, tag string) (*pb.Visits, error) {
+	return &pb.Visits{}, n.enter(ctx, "SumVisits", l, domain, tag)
+}
+
+func (n *Node) TagTotals(ctx context.Context, l cluster.Level, domain string, tags []string) ([]fsm.TagTotal, error) {
+	return make([]fsm.TagTotal, len(tags)), n.enter(ctx, "TagTotals", l, domain, tags)
+}
+
+func (n *Node) UnknownVisits(ctx context.Context, l cluster.Level, domain string) (*pb.Visits, error) {
+	return &pb.Visits{}, n.enter(ctx, "UnknownVisits", l, domain)
+}
+
+func (n *Node) DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *cluster.Idempotency) (uint64, cluster.Outcome) {
+	return 0, cluster.Outcome{Err: n.enter(ctx, "DeleteVisits", d, idem)}
+}
+
+// CountsHours makes Shlink's routes walk over the links of an Endless node.
+func (n *Node) CountsHours() error {
+	if n.Endless {
+		return cluster.ErrUpgrade
+	}
+	return nil
+}
