@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -162,7 +163,7 @@ func (s *session) spanDomains(ctx context.Context) (others bool, err error) {
 	if others = slices.ContainsFunc(domains, func(d client.Domain) bool { return d.Name != client.DefaultDomain }); others {
 		s.Client = s.InDomain(client.AllDomains)
 	}
-	if client.HasCode(err, client.CodeNotFound) {
+	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Status == http.StatusNotFound {
 		err = nil
 	}
 	return others, err

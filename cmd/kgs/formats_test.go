@@ -17,7 +17,7 @@ import (
 
 // noData are commands that print no data for programs.
 var noData = []string{
-	"kgs webhooks delete",
+	"kgs domains delete", "kgs webhooks delete",
 	"kgs links delete", "kgs cluster join", "kgs cluster remove", "kgs cluster readmit", "kgs snapshot cancel", "kgs token revoke", "kgs serve", "kgs completion", "kgs help",
 }
 
@@ -45,6 +45,9 @@ var printing = map[string]struct{ args, route string }{
 	"kgs tags list":               {"", ""},
 	"kgs tags rename":             {"a b --yes", ""},
 	"kgs tags delete":             {"a --yes", ""},
+	"kgs domains add":             {"a.example", "POST /v1/domains"},
+	"kgs domains list":            {"", "GET /v1/domains"},
+	"kgs domains update":          {"a.example --root-url https://x/", "PATCH /v1/domains/{name}"},
 	"kgs keys take":               {"", "POST /v1/keys"},
 	"kgs keys inspect":            {"abc", "GET /v1/keys/{key}"},
 	"kgs keys return":             {"--receipt r abc", "POST /v1/keys/return"},
