@@ -46,8 +46,8 @@ function item(w) {
     h("p", { className: "tags" }, [...events, w.domain && `Domain: ${w.domain}`, w.batch_size > 1 && `Batches of ${count(w.batch_size)}`]
       .map((text) => text && h("span", { className: "role" }, text))),
     h("dl", {},
-      fact("Backlog", count(w.backlog), w.backlog_since && h("small", {}, " oldest ", age(w.backlog_since))),
-      fact("Delivered", count(w.delivered), w.last_delivery_at && h("small", {}, " last ", age(w.last_delivery_at))),
+      fact("Backlog", count(w.backlog), w.backlog_since && h("small", {}, " · oldest: ", age(w.backlog_since))),
+      fact("Delivered", count(w.delivered), w.last_delivery_at && h("small", {}, " · last: ", age(w.last_delivery_at))),
       fact("Dropped", count(w.dropped)),
       fact("ID", h("code", {}, w.id))),
     notes(w));
