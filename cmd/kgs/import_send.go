@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -64,6 +65,7 @@ type importer struct {
 	timeout time.Duration // for a batch, all tries included
 	waiting func(error)   // called before each retry, from any goroutine
 	checks  chan struct{} // limits concurrent lookups
+	hashing sync.Mutex    // held by a batch with passwords: several would take turns, and all time out
 }
 
 // importRun is an import under way.
@@ -217,6 +219,10 @@ func keyAfter(key, deleted string) string {
 // submit sends a batch, and retries all of it until every answer is final. The cluster replays the answers for links
 // that it has already created. If no attempt was answered, answers is nil.
 func (im *importer) submit(ctx context.Context, links []client.NewLink) (answers []client.BatchResult, err error) {
+	if slices.ContainsFunc(links, func(l client.NewLink) bool { return l.Password != "" }) {
+		im.hashing.Lock()
+		defer im.hashing.Unlock()
+	}
 	err = im.persist(ctx, func(ctx context.Context) error {
 		got, err := im.api.CreateLinks(ctx, links)
 		if err != nil {

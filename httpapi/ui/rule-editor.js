@@ -12,6 +12,7 @@ const mostRules = 32;
 // editRules calls done with the changed link.
 export function editRules(link, done) {
   const list = new RuleList(link.rules ?? [{ device: "mobile" }]);
+  list.el.querySelector("input, select").autofocus = true; // instead of a button that removes a rule
   ask({
     title: `Redirect rules of ${idOf(link)}`,
     body: [h("p", { className: "dim" }, "A rule applies if a visitor meets all its conditions. The first one that applies wins."), list.el],

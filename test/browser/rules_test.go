@@ -42,7 +42,7 @@ func TestRulesAndPassword(t *testing.T) {
 	p.choose("#link-actions", "Edit")
 	p.enter("dialog [name=password]", " sésame ")
 	p.shows("#link-facts", "Password Required")
-	p.accessible("rules")
+	p.fits()
 
 	p.part("links")
 	file := p.download(func() {

@@ -1,0 +1,28 @@
+package cluster_test
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/harness"
+)
+
+// An older node would redirect everybody to the link's URL.
+func TestRulesAndPasswordsWaitForAnUpgrade(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+			if cfg.NodeID == "n3" {
+				cfg.KnowCommands(5)
+			}
+		})
+		c.WaitEqual(t)
+		for _, link := range []*pb.Link{{PasswordHash: "hash"}, {Rules: []*pb.Rule{{Device: "ios"}}}} {
+			if o := c.Node("n1").CreateLinks(t.Context(), []cluster.CreateRequest{{Create: &pb.CreateLink{Link: link}}})[0]; !errors.Is(o.Err, cluster.ErrUpgrade) {
+				t.Errorf("%v: %v", link, o.Err)
+			}
+		}
+	})
+}
