@@ -350,7 +350,7 @@ func TestWhichRoutesAreLimited(t *testing.T) {
 			free = append(free, r.path)
 		}
 	}
-	if got := fmt.Sprint(slices.Compact(free)); got != "[/rest/v3/health /rest/health /livez /readyz /readyz/redirects /health /healthz /metrics /openapi.json /docs /robots.txt /favicon.ico /ui /ui/ /ui/:file / /:key /:key/qr /:key/qr-code]" {
+	if got := fmt.Sprint(slices.Compact(free)); got != "[/rest/v3/health /rest/health /livez /readyz /readyz/redirects /health /healthz /metrics /openapi.json /docs /robots.txt /favicon.ico /ui /ui/ /ui/:file / /:key /:key/unlock /:key/qr /:key/qr-code]" {
 		t.Errorf("not limited: %s", got)
 	}
 }

@@ -34,6 +34,8 @@ func changes() map[string]change {
 	link, shlink := `{"url":"https://a.example/"}`, `{"longUrl":"https://a.example/"}`
 	receipt := base64.RawURLEncoding.EncodeToString([]byte(fakenode.Receipt))
 	return map[string]change{
+		"POST /rest/v3/short-urls/:key/redirect-rules": {path: "/rest/v3/short-urls/abc/redirect-rules", body: `{"redirectRules":[]}`, status: 200, replayed: true},
+
 		"POST /v1/keys":                      {path: "/v1/keys", body: `{"count":2}`, status: 201, replayed: true},
 		"POST /v1/keys/return":               {path: "/v1/keys/return", body: `{"receipt":"` + receipt + `","keys":["k00000"]}`, status: 200, replayed: true},
 		"POST /v1/links":                     {path: "/v1/links", body: link, status: 201, replayed: true},

@@ -11,12 +11,12 @@ import (
 
 const rulesHelp = `
 
-A --rule sends the visitors who meet all its conditions to another URL. The first rule that
+A rule sends the visitors who meet all its conditions to another URL. The first rule that
 applies wins. Write the conditions and then the URL, separated by spaces:
 
   device=ios          android, ios, mobile, windows, macos, linux, chromeos or desktop
   language=de,pt-BR   the visitor's first language is one of these
-  country=DE,AT       the visitor is in one of these; the nodes need --geoip
+  country=DE,AT       the visitor is in one of these; the nodes need a GeoIP file
   query=NAME[=VALUE]  the short link has this parameter; write a space as %20
   from=TIME           from this time on, such as 2027-01-31T12:00:00Z
   before=TIME         before this time`

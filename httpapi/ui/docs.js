@@ -56,13 +56,16 @@ function shape(schema) {
   }));
 }
 
-const exampleText = (example) => (typeof example === "string" ? example : JSON.stringify(example, null, 2));
+function exampleText(example, type) {
+  if (type === "application/x-www-form-urlencoded") return String(new URLSearchParams(example));
+  return typeof example === "string" ? example : JSON.stringify(example, null, 2);
+}
 
 function content(of) {
   return Object.entries(of?.content ?? {}).flatMap(([type, media]) => [
     h("p", { className: "dim" }, h("code", {}, type), " ", deref(media.schema).properties ? typeOf(media.schema) : ""),
     shape(media.schema),
-    media.example !== undefined && h("pre", { className: "sample", tabIndex: 0 }, exampleText(media.example).trimEnd()),
+    media.example !== undefined && h("pre", { className: "sample", tabIndex: 0 }, exampleText(media.example, type).trimEnd()),
   ]);
 }
 
@@ -95,7 +98,7 @@ function tryIt(path, method, op, params) {
   const file = type === "application/octet-stream";
   const answer = Object.values(op.responses).flatMap((response) => Object.keys(deref(response).content ?? {}));
   const stream = answer.includes("text/event-stream"), download = answer.includes("application/octet-stream");
-  const body = type && !file && h("textarea", { value: exampleText(media.example).trimEnd(), spellcheck: false, rows: Math.min(10, exampleText(media.example).split("\n").length + 1) });
+  const body = type && !file && h("textarea", { value: exampleText(media.example, type).trimEnd(), spellcheck: false, rows: Math.min(10, exampleText(media.example, type).split("\n").length + 1) });
   const curl = h("code"), out = h("pre", { className: "sample", hidden: true, tabIndex: 0 });
   const request = () => {
     const of = (place) => inputs.filter(({ p, input }) => p.in === place && input.value !== "").map(({ p, input }) => [p.name, input.value]);
