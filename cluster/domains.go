@@ -13,7 +13,7 @@ func (n *Node) PutDomain(ctx context.Context, put *pb.PutDomain, idem *Idempoten
 	return a.result.GetDomain(), a.outcome()
 }
 
-// DeleteDomain deletes a domain that has neither links nor tokens.
+// DeleteDomain deletes a domain that has no links, tokens or webhooks.
 func (n *Node) DeleteDomain(ctx context.Context, name string, idem *Idempotency) Outcome {
 	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_DeleteDomain{DeleteDomain: &pb.DeleteDomain{Name: name}}})
 }

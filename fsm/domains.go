@@ -126,6 +126,11 @@ func (m *Machine) deleteDomain(op *pb.DeleteDomain) *pb.Result {
 	if len(tokens) > 0 {
 		return refuse(pb.Code_DOMAIN_IN_USE, "%s has tokens (%d), such as %s; revoke them first", op.Name, len(tokens), slices.Min(tokens))
 	}
+	for _, hook := range m.hooks.all {
+		if hook.Domain == op.Name {
+			return refuse(pb.Code_DOMAIN_IN_USE, "%s has the webhook %s; delete it first", op.Name, hook.Id)
+		}
+	}
 	m.batch.Delete(store.Domains, []byte(op.Name))
 	m.batch.Delete(store.LinkVisits, missKey(op.Name))
 	delete(m.domains.rows, op.Name)

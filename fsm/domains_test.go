@@ -93,6 +93,10 @@ func TestDomainRefusals(t *testing.T) {
 	d.refused(pb.Code_DOMAIN_IN_USE, deleteDomain(oneDomain))
 	d.now += minute
 	d.ok(deleteDomain(oneDomain))
+	hook := addWebhook("w", 1)
+	hook.GetPutWebhook().Domain = new(otherDomain)
+	d.ok(hook)
+	d.refused(pb.Code_DOMAIN_IN_USE, deleteDomain(otherDomain))
 	var more []*pb.Command
 	for i := range MaxDomains - 1 {
 		more = append(more, addDomain(fmt.Sprint("d", i)))

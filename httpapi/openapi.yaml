@@ -385,7 +385,7 @@ paths:
       operationId: deleteDomain
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Delete a domain
-      description: It must have neither links nor tokens. Its host then serves the default domain.
+      description: It must have no links, tokens or webhooks. Its host then serves the default domain.
       parameters: [HostName, Idempotency-Key]
       x-codes: [domain_not_found, domain_in_use, idempotency_mismatch, too_many_records]
       responses:

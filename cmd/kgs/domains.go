@@ -89,7 +89,7 @@ func newDomainsDelete(f *clientFlags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "delete DOMAIN",
 		Short: "Delete a domain that has no links",
-		Long: `Delete a domain that has neither links nor tokens. Its host then serves the links of the
+		Long: `Delete a domain that has no links, tokens or webhooks. Its host then serves the links of the
 default domain, so remove its DNS record first.`,
 		Example: `  kgs links delete --domain go.example.com --all --yes
   kgs domains delete go.example.com`,

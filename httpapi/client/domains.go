@@ -123,7 +123,7 @@ func (c *Client) UpdateDomain(ctx context.Context, name string, targets DomainTa
 	return d, err
 }
 
-// DeleteDomain deletes a domain. The error has CodeDomainInUse while it has links or tokens.
+// DeleteDomain deletes a domain. The error has CodeDomainInUse while it has links, tokens or webhooks.
 func (c *Client) DeleteDomain(ctx context.Context, name string, opts ...Option) error {
 	_, err := c.do(ctx, &call{method: http.MethodDelete, path: domainPath(name), idempotencyKey: keyOr(apply(opts).idempotencyKey)})
 	return err

@@ -49,7 +49,7 @@ var fixes = []bug{
 	{name: "alias-in-two-cases", words: "an alias that is older than a case-insensitive key space is given again in lower case",
 		edits: []edit{
 			{"fsm/links.go", "		if !taken && s.row.ClaimFrom != ", "		if false && s.row.ClaimFrom != "},
-			{"fsm/links.go", " || written != alias && m.uses(3) && m.batch.Has(store.Links, []byte(written)) {", " {"}},
+			{"fsm/links.go", " || written != alias && m.uses(3) && m.batch.Has(store.Links, []byte(LinkID(domain, written))) {", " {"}},
 		pkg: "./fsm", run: "TestAliasesOfBeforeACaseInsensitiveKeyspace|TestOneLinkAWord", profile: "partitions"},
 	{name: "wrong-clock-leads", words: "a leader whose clock is wrong stamps entries",
 		edits: []edit{{"cluster/clock.go", "	case sure && wrong == 0:\n", "	case wrong == 0 || sure || !sure:\n"}},
