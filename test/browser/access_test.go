@@ -176,7 +176,7 @@ func accessLinks(p *page, key string) {
 	p.run(`$("#link-list .col-menu button").focus()`)
 	p.press(kb.Enter)
 	p.accessible("menu")
-	p.press(kb.ArrowUp + kb.ArrowUp + kb.Enter)
+	p.press(kb.ArrowUp + kb.ArrowUp + kb.ArrowUp + kb.Enter)
 	p.shows("dialog h2", "Edit")
 	p.accessible("edit")
 	p.press(kb.Escape)
