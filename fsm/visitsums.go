@@ -43,9 +43,19 @@ func appendSumKey(b []byte, tag, domain string) []byte {
 
 // sumJournal is the journal in memory.
 type sumJournal struct {
-	oldest  int                   // the slot that is overwritten next
-	pending map[string][]byte     // encoded tallies by the key of their sum
-	changes map[string]*pb.Visits // of the current entry
+	oldest  int               // the slot that is overwritten next
+	pending map[string][]byte // encoded tallies by the key of their sum
+	changes map[string][]byte // the same for the current entry
+	scratch *pb.Visits
+}
+
+// zero returns an empty tally, which is valid until the next call.
+func (j *sumJournal) zero() *pb.Visits {
+	j.scratch.Visits, j.scratch.Bots = 0, 0
+	for _, h := range histogramsOf(j.scratch) {
+		*h.keys, *h.counts = (*h.keys)[:0], (*h.counts)[:0]
+	}
+	return j.scratch
 }
 
 // readJournal returns the pending changes of the wanted sums.
@@ -86,6 +96,7 @@ func (m *Machine) loadSums() error {
 	}
 	defer r.Close()
 	m.sums, err = listReader{r}.readJournal(func([]byte) bool { return true })
+	m.sums.changes, m.sums.scratch = map[string][]byte{}, &pb.Visits{}
 	return err
 }
 
@@ -99,25 +110,19 @@ func sumsOf(link *pb.Link) []string {
 	if link == nil {
 		return nil
 	}
-	tags := append([]string{""}, link.Tags...)
+	tags := append(make([]string, 1, 1+len(link.Tags)), link.Tags...)
 	slices.Sort(tags)
 	return slices.Compact(tags)
 }
 
 // changeSums adds visits to the sums of some tags in the domain of a link, or subtracts them.
 func (m *Machine) changeSums(link string, tags []string, visits *pb.Visits, sign uint64) {
-	if m.sums.changes == nil {
-		m.sums.changes = map[string]*pb.Visits{}
-	}
-	key := make([]byte, 0, 128)
+	change := m.sums.zero()
+	addTally(change, visits, sign)
+	key, tally := make([]byte, 0, 128), appendTally(make([]byte, 0, 128), change)
 	for _, tag := range tags {
 		key = appendSumKey(key[:0], tag, domainOf(link))
-		change := m.sums.changes[string(key)]
-		if change == nil {
-			change = &pb.Visits{}
-			m.sums.changes[string(key)] = change
-		}
-		addTally(change, visits, sign)
+		m.sums.changes[string(key)] = append(m.sums.changes[string(key)], tally...)
 	}
 }
 
@@ -152,7 +157,9 @@ func (m *Machine) writeSums() {
 	m.settleOldest()
 	var row, tally []byte
 	for _, key := range slices.Sorted(maps.Keys(j.changes)) {
-		if tally = appendTally(tally[:0], j.changes[key]); len(tally) > maxJournalChange || len(row) > maxJournalRow {
+		change := j.zero()
+		m.damage = cmp.Or(m.damage, addEncoded(change, j.changes[key]))
+		if tally = appendTally(tally[:0], change); len(tally) > maxJournalChange || len(row) > maxJournalRow {
 			m.addToSum(key, tally)
 			continue
 		}
@@ -166,7 +173,8 @@ func (m *Machine) writeSums() {
 		row = append(protowire.AppendString(row, key), tally...)
 	}
 	m.batch.Put(store.VisitSums, journalKey(j.oldest), row)
-	j.oldest, j.changes = (j.oldest+1)%journalRows, nil
+	clear(j.changes)
+	j.oldest = (j.oldest + 1) % journalRows
 	m.batch.Put(store.VisitSums, journalHead, []byte{byte(j.oldest)})
 }
 
@@ -184,7 +192,7 @@ func (m *Machine) settleOldest() {
 
 // addToSum adds encoded tallies to the row of a sum. A sum without visits has no row.
 func (m *Machine) addToSum(key string, tallies []byte) {
-	sum := &pb.Visits{}
+	sum := m.sums.zero()
 	row, _ := m.batch.Get(store.VisitSums, []byte(key))
 	m.damage = cmp.Or(m.damage, addEncoded(sum, row), addEncoded(sum, tallies))
 	if sum.Visits == 0 && m.sums.pending[key] == nil {
