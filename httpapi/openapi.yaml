@@ -402,6 +402,7 @@ paths:
       responses: &visitReport
         '200':
           description: The periods that overlap with the range, among the last 400 days or 192 hours.
+          headers: [Cache-Control, Content-Disposition]
           content:
             application/json:
               schema: VisitReport

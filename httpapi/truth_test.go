@@ -36,6 +36,11 @@ func changes() map[string]change {
 	return map[string]change{
 		"POST /rest/v3/short-urls/:key/redirect-rules": {path: "/rest/v3/short-urls/abc/redirect-rules", body: `{"redirectRules":[]}`, status: 200, replayed: true},
 
+		"DELETE /v1/links/:key/visits":           {path: "/v1/links/abc/visits", status: 200, replayed: true},
+		"DELETE /v1/visits/unknown":              {path: "/v1/visits/unknown", status: 200, replayed: true},
+		"DELETE /rest/v3/short-urls/:key/visits": {path: "/rest/v3/short-urls/abc/visits", status: 200, replayed: true},
+		"DELETE /rest/v3/visits/orphan":          {path: "/rest/v3/visits/orphan", status: 200, replayed: true},
+
 		"POST /v1/keys":                      {path: "/v1/keys", body: `{"count":2}`, status: 201, replayed: true},
 		"POST /v1/keys/return":               {path: "/v1/keys/return", body: `{"receipt":"` + receipt + `","keys":["k00000"]}`, status: 200, replayed: true},
 		"POST /v1/links":                     {path: "/v1/links", body: link, status: 201, replayed: true},

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"encoding/json"
+	"net/http/httptest"
 	"net/netip"
 	"strings"
 	"testing"
@@ -73,7 +74,7 @@ func TestVisitsOfDomains(t *testing.T) {
 		}
 		n.send("POST", "/v1/links?domain=go.example", `{"url":"https://target.example/","alias":"a","tags":["x"]}`).wantStatus(201)
 		for target := range strings.FieldsSeq("/a /a /nope /nope http://go.example/a http://go.example/nope http://go.example.org/nope") {
-			n.send("GET", target, "")
+			sendRequest(t, n.s, httptest.NewRequest("GET", target, nil))
 		}
 		n.wantVisits("GET /v1/visits/unknown?domain=*", `"day","visits":4`)
 		n.wantVisits("GET /v1/visits/unknown?domain=go.example", `"day","visits":1`)

@@ -42,6 +42,8 @@ var printing = map[string]struct{ args, route string }{
 	"kgs links import":            {"urls.txt", ""},
 	"kgs links export":            {"", ""},
 	"kgs links bulk-update":       {"abc --ttl 1h", ""},
+	"kgs visits show":             {"", "GET /v1/visits"},
+	"kgs visits delete":           {"abc", "DELETE /v1/links/{key}/visits"},
 	"kgs tags list":               {"", ""},
 	"kgs tags rename":             {"a b --yes", ""},
 	"kgs tags delete":             {"a --yes", ""},

@@ -23,7 +23,10 @@ func (n *Node) UnknownVisits(ctx context.Context, l cluster.Level, domain string
 }
 
 func (n *Node) DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *cluster.Idempotency) (uint64, cluster.Outcome) {
-	return 0, cluster.Outcome{Err: n.enter(ctx, "DeleteVisits", d, idem)}
+	if err := n.enter(ctx, "DeleteVisits", d, idem); err != nil {
+		return 0, cluster.Outcome{Err: err}
+	}
+	return 0, n.once(idem, func() cluster.Outcome { return cluster.Outcome{Index: 13} })
 }
 
 // CountsHours makes Shlink's routes walk over the links of an Endless node.
