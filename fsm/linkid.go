@@ -52,13 +52,17 @@ func domainOf(id string) string {
 	return DefaultDomain
 }
 
-// idRange returns the half-open range of the IDs in a domain, or of all IDs for "".
-func idRange(domain string) (from, to string) {
+// idRange is a half-open range of IDs.
+type idRange struct{ from, to string }
+
+// idRanges returns the IDs of a domain in order, or those of all links for "".
+func idRanges(domain string) []idRange {
+	beyond := idRange{"\x7f", "\xff"} // the HTTP API refuses such aliases, but the machine accepts them
 	switch domain {
 	case "":
-		return "", boundMark
+		return []idRange{{"", boundMark}, beyond}
 	case DefaultDomain:
-		return "", domainMark
+		return []idRange{{"", domainMark}, beyond}
 	}
-	return LinkID(domain, ""), LinkID(domain, "\xff")
+	return []idRange{{LinkID(domain, ""), LinkID(domain, "\xff")}}
 }

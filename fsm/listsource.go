@@ -96,14 +96,32 @@ type candidate func(position, key, row []byte) bool
 // each visits the candidates after a position, in order.
 func (l *listing) each(s source, after string, visit candidate) error {
 	from := string(successor([]byte(after)))
-	first, end := idRange(l.Domain)
 	switch {
 	case len(l.Keys) > 0:
 		return l.eachKey(after, visit)
-	case l.Order == ByKey && from >= end:
-		return nil
-	case s.index == ofAll:
-		return l.Scan(store.Links, []byte(max(from, first)), []byte(end), func(key, row []byte) bool { return visit(key, key, row) })
+	case l.Order != ByKey && s.index != ofAll:
+		return l.eachFrom(s, from, "", visit)
+	}
+	more := true
+	for _, ids := range idRanges(l.Domain) {
+		if !more || from >= ids.to {
+			continue
+		}
+		err := l.eachFrom(s, max(from, ids.from), ids.to, func(position, key, row []byte) bool {
+			more = visit(position, key, row)
+			return more
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// eachFrom visits the candidates from a position on. A source in key order stops before the ID end.
+func (l *listing) eachFrom(s source, from, end string, visit candidate) error {
+	if s.index == ofAll {
+		return l.Scan(store.Links, []byte(from), []byte(end), func(key, row []byte) bool { return visit(key, key, row) })
 	}
 	table, prefix, keyAt := store.LinkLists, s.index.prefix(l.Domain, s.name), rankSize
 	if s.index == ofTag {
@@ -112,7 +130,7 @@ func (l *listing) each(s source, after string, visit candidate) error {
 	to := rank(0) + "\xff" // keys are UTF-8, which has no such byte
 	switch l.Order {
 	case ByKey:
-		keyAt, from, to = 0, max(from, first), end
+		keyAt, to = 0, end
 	case ByNewest:
 		to = rank(uint64(max(l.CreatedSince, 0))) + "\xff"
 		if l.CreatedBefore > 0 {
