@@ -97,7 +97,9 @@ func Needs(cmd *pb.Command) uint32 {
 		return max(needs(2, slices.ContainsFunc(op.Release.Grants, func(g *pb.Grant) bool { return g.Space != 0 })), needs(3, op.Release.Term != 0))
 	case *pb.Command_StageBackup:
 		return max(backupNeeds(op.StageBackup), needs(5, op.StageBackup.GetJob()))
-	case *pb.Command_BeginRestore, *pb.Command_AbortRestore:
+	case *pb.Command_BeginRestore:
+		return max(5, needs(6, op.BeginRestore.GetBackup().GetDomainLinks() != 0))
+	case *pb.Command_AbortRestore:
 		return 5
 	case *pb.Command_RestoreBackup:
 		return needs(2, len(op.RestoreBackup.Floors) > 0 || op.RestoreBackup.Grow)

@@ -41,6 +41,11 @@ func changes() map[string]change {
 		"DELETE /rest/v3/short-urls/:key/visits": {path: "/rest/v3/short-urls/abc/visits", status: 200, replayed: true},
 		"DELETE /rest/v3/visits/orphan":          {path: "/rest/v3/visits/orphan", status: 200, replayed: true},
 
+		"POST /v1/domains":                 {path: "/v1/domains", body: `{"name":"new.example"}`, status: 201, replayed: true},
+		"PATCH /v1/domains/:name":          {path: "/v1/domains/go.example.com", body: `{"root_url":""}`, status: 200, replayed: true},
+		"DELETE /v1/domains/:name":         {path: "/v1/domains/go.example.com", status: 204, replayed: true},
+		"PATCH /rest/v3/domains/redirects": {path: "/rest/v3/domains/redirects", body: `{"domain":"go.example.com","baseUrlRedirect":null}`, status: 200},
+
 		"POST /v1/keys":                      {path: "/v1/keys", body: `{"count":2}`, status: 201, replayed: true},
 		"POST /v1/keys/return":               {path: "/v1/keys/return", body: `{"receipt":"` + receipt + `","keys":["k00000"]}`, status: 200, replayed: true},
 		"POST /v1/links":                     {path: "/v1/links", body: link, status: 201, replayed: true},
@@ -114,7 +119,9 @@ func (c change) try(t *testing.T, method, header string) {
 			t.Errorf("%s has %s left", call, time.Until(deadline))
 		}
 	}
-	dial := serveInMemory(t, newServer(t, node))
+	server := newServer(t, node)
+	server.domains = fakenode.Domains{Node: node}
+	dial := serveInMemory(t, server)
 	status, key := c.status, header != ""
 	if key && c.key != 0 {
 		status = c.key

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -179,13 +180,16 @@ func similar(flags *pflag.FlagSet, name string) (hint string) {
 	return hint
 }
 
+// clientVariables configure client commands, which often run in the shell that started a node.
+var clientVariables = []string{"KGS_ADDR", "KGS_CA", "KGS_TOKEN", "KGS_TOKEN_FILE"}
+
 // misspelledVariables returns a warning for each variable that resembles a setting, such as KGS_BACKUPDIR.
 // They are not errors, because scripts and Kubernetes set other variables that start with KGS_.
 func misspelledVariables(flags *pflag.FlagSet) (warnings []string) {
 	for _, pair := range os.Environ() {
 		variable, _, _ := strings.Cut(pair, "=")
 		name, ours := strings.CutPrefix(strings.ToLower(strings.ReplaceAll(variable, "_", "-")), "kgs-")
-		if !ours || flags.Lookup(name) != nil && envName(name) == variable {
+		if !ours || slices.Contains(clientVariables, variable) || flags.Lookup(name) != nil && envName(name) == variable {
 			continue
 		}
 		if like := similarFlags(flags, name); len(like) > 0 {

@@ -18,9 +18,16 @@ func (d Domains) Domains(ctx context.Context, l cluster.Level) ([]*pb.Domain, er
 }
 
 func (d Domains) PutDomain(ctx context.Context, put *pb.PutDomain, idem *cluster.Idempotency) (*pb.Domain, cluster.Outcome) {
-	return &pb.Domain{Name: put.Name}, refused(d.Node.enter(ctx, "PutDomain", put, idem), 19)
+	return &pb.Domain{Name: put.Name}, d.change(ctx, "PutDomain", put, idem)
 }
 
 func (d Domains) DeleteDomain(ctx context.Context, name string, idem *cluster.Idempotency) cluster.Outcome {
-	return refused(d.Node.enter(ctx, "DeleteDomain", name, idem), 19)
+	return d.change(ctx, "DeleteDomain", name, idem)
+}
+
+func (d Domains) change(ctx context.Context, method string, arg any, idem *cluster.Idempotency) cluster.Outcome {
+	if err := d.Node.enter(ctx, method, arg, idem); err != nil {
+		return refused(err, 19)
+	}
+	return d.Node.once(idem, func() cluster.Outcome { return cluster.Outcome{Index: 19} })
 }
