@@ -61,7 +61,7 @@ func (s *Server) hashPassword(ctx context.Context, c echo.Context, body []byte, 
 	if err != nil {
 		return err
 	}
-	r := c.Request()
+	r, rest := c.Request(), inDomain(c, rest)
 	var salt password.Salt
 	if idem == nil {
 		rand.Read(salt[:])

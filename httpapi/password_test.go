@@ -243,3 +243,10 @@ func TestRulesAndPasswordWhileTheLeaderDies(t *testing.T) {
 		c.WaitEqual(t)
 	})
 }
+
+func TestPasswordInAnotherDomainIsAnotherRequest(t *testing.T) {
+	withDomains(t, func(t *testing.T, n *listedNode) {
+		send(t, n.s, "PATCH", "/v1/links/abc", `{"password":"sesame"}`, "Idempotency-Key: k").wantStatus(200)
+		send(t, n.s, "PATCH", "/v1/links/abc?domain=go.example", `{"password":"sesame"}`, "Idempotency-Key: k").wantProblem(422, "idempotency_mismatch")
+	})
+}
