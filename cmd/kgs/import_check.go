@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,6 +16,9 @@ import (
 
 // errDeleted means that an earlier import created the row's link, which was deleted since.
 var errDeleted = errors.New("its link was deleted")
+
+// errOtherPassword explains a mismatch of a row's idempotency key, which covers everything but the password.
+var errOtherPassword = errors.New("an earlier import created this link with another password; --anew creates another link")
 
 // checkAll turns answers into results, and fetches the links of ambiguous answers. If the cluster stops responding,
 // the remaining results are open.
@@ -26,7 +30,7 @@ func (im *importer) checkAll(ctx context.Context, links []client.NewLink, answer
 	for i, a := range answers {
 		key := im.toCheck(links[i], a)
 		if key == "" {
-			results[i] = im.known(a)
+			results[i] = im.known(links[i], a)
 			continue
 		}
 		im.checks <- struct{}{}
@@ -56,10 +60,12 @@ func (im *importer) toCheck(want client.NewLink, a client.BatchResult) string {
 }
 
 // known returns the result of an unambiguous answer.
-func (im *importer) known(a client.BatchResult) rowResult {
+func (im *importer) known(want client.NewLink, a client.BatchResult) rowResult {
 	switch {
 	case a.Own != nil:
 		return rowResult{link: a.Own, before: im.isOlder(a.Own)}
+	case a.Err != nil && a.Err.Code == client.CodeIdempotencyMismatch && want.Password != "":
+		return rowResult{err: errOtherPassword}
 	case a.Err != nil:
 		return rowResult{err: a.Err, open: mayChange(a.Err)}
 	case a.Replay == client.ReplayDeleted:
@@ -103,6 +109,17 @@ func matchesRow(link client.Link, want client.NewLink) bool {
 	return link.URL == want.URL && link.Title == want.Title && slices.Equal(link.Tags, tags) &&
 		link.Redirect == cmp.Or(want.Redirect, http.StatusFound) && link.MaxVisits == want.MaxVisits &&
 		link.ExpiresAt.Equal(want.ExpiresAt.Truncate(time.Millisecond)) && link.NotBefore.Equal(want.NotBefore.Truncate(time.Millisecond)) &&
-		link.ForwardQuery == want.ForwardQuery && slices.EqualFunc(link.Rules, want.Rules, client.Rule.Equal) &&
+		link.ForwardQuery == want.ForwardQuery && slices.EqualFunc(link.Rules, want.Rules, matchesRule) &&
 		link.HasPassword == (want.Password != "") && want.PasswordHash == "" // only the node can compare hashes
+}
+
+// matchesRule reports whether rule equals want in its stored form, with the usual spelling of each code.
+func matchesRule(rule, want client.Rule) bool {
+	sameLanguage := func(tag, want string) bool { return strings.EqualFold(tag, strings.ReplaceAll(want, "_", "-")) }
+	sameCountry := func(code, want string) bool {
+		return strings.EqualFold(code, want) || code == "GB" && strings.EqualFold(want, "UK")
+	}
+	return rule.URL == want.URL && strings.EqualFold(rule.Device, want.Device) && slices.Equal(rule.Query, want.Query) &&
+		slices.EqualFunc(rule.Languages, want.Languages, sameLanguage) && slices.EqualFunc(rule.Countries, want.Countries, sameCountry) &&
+		rule.From.Equal(want.From.Truncate(time.Millisecond)) && rule.Before.Equal(want.Before.Truncate(time.Millisecond))
 }

@@ -50,6 +50,20 @@ func TestRulesAndPasswordSurviveAnExport(t *testing.T) {
 	if shown := links("", "update", "csv", "--rule", "", "--no-password"); strings.Contains(shown, "rule") || strings.Contains(shown, "password") {
 		t.Error(shown)
 	}
+
+	const typed = `{"url":"https://a.example/","alias":"typed","password":"one","rules":[{"url":"https://b.example/",` +
+		`"device":"iOS","languages":["pt_br"],"countries":["de","uk"],"from":"2020-01-01T00:00:00.0001Z"}]}`
+	links(typed, "import", "-")
+	links(typed, "import", "-") // finds the link, although the node has changed the spelling
+	links(`{"url":"https://a.example/","password":"one"}`, "import", "-")
+	for row, want := range map[string]string{
+		strings.Replace(typed, "uk", "us", 1):           "alias_taken",
+		`{"url":"https://a.example/","password":"two"}`: "another password",
+	} {
+		if got := kgs(t, row, "links", "import", "-", "--addr", addr); got.code == exitDone || !strings.Contains(got.stderr, want) {
+			t.Errorf("%s: %+v", row, got)
+		}
+	}
 }
 
 func TestBadRuleAndPasswordFlags(t *testing.T) {

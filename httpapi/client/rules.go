@@ -1,9 +1,6 @@
 package client
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // Rule redirects the visitors who meet all its conditions to URL. It needs at least one condition. The first rule of a
 // link that applies wins.
@@ -19,11 +16,4 @@ type Rule struct {
 	Query  []string  `json:"query,omitempty"`
 	From   time.Time `json:"from,omitzero"`
 	Before time.Time `json:"before,omitzero"`
-}
-
-// Equal reports whether two rules have the same URL and conditions.
-func (r Rule) Equal(other Rule) bool {
-	return r.URL == other.URL && r.Device == other.Device && slices.Equal(r.Languages, other.Languages) &&
-		slices.Equal(r.Countries, other.Countries) && slices.Equal(r.Query, other.Query) &&
-		r.From.Equal(other.From) && r.Before.Equal(other.Before)
 }
