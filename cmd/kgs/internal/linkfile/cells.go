@@ -72,7 +72,7 @@ func (c *columns) link(cells []string, keep keeping) (link client.NewLink, err e
 			set, err := flagOf(cell)
 			locked = locked || set || err != nil
 		case "password":
-			locked = setPassword(&link, cells[i]) || locked
+			locked = c.setPassword(&link, cells[i]) || locked
 		case fieldDisabled:
 			if set, err := flagOf(cell); err != nil || set {
 				return link, errDisabled

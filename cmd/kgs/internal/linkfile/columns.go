@@ -178,7 +178,7 @@ func columnsOf(names []string, format string) (c columns, ok bool) {
 // productOf returns the product of a format, or if format is "", the first one whose signs match. It returns
 // nil if there is none.
 func productOf(has map[string]int, format string) *product {
-	if format == "" && has["url"] > 0 && has["key"] > 0 && has["domain"] > 0 && has["short_url"]+has["alias"] > 0 {
+	if format == "" && has["url"] > 0 && has["key"] > 0 && has["domain"] > 0 && has["short_url"]+has["alias"]+has["rules"] > 0 {
 		return nil // an export of kgs, although it has the signs of Dub
 	}
 	for _, p := range products {

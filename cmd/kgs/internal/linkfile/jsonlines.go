@@ -58,7 +58,7 @@ type importedLink struct {
 
 	ForwardQuery bool `json:"forward_query"`
 
-	Rules        []client.Rule   `json:"rules"`
+	Rules        []importedRule  `json:"rules"`
 	Password     json.RawMessage `json:"password"` // a string, or whether there is one
 	PasswordHash string          `json:"password_hash"`
 	HasPassword  bool            `json:"has_password"`
@@ -115,7 +115,7 @@ func parseLink(text []byte) (client.NewLink, error) {
 	}
 	link := client.NewLink{URL: in.URL, Alias: in.Key, Domain: in.Domain, Title: in.Title, Tags: in.Tags, Redirect: int(in.Redirect),
 		ExpiresAt: time.Time(in.ExpiresAt), NotBefore: time.Time(in.NotBefore), MaxVisits: int(in.MaxVisits), ForwardQuery: in.ForwardQuery,
-		Rules: in.Rules, PasswordHash: in.PasswordHash}
+		Rules: plainRules(in.Rules), PasswordHash: in.PasswordHash}
 	if len(in.Password) > 0 && json.Unmarshal(in.Password, &link.Password) != nil && string(in.Password) != "false" {
 		in.HasPassword = true
 	}
