@@ -10,6 +10,7 @@ import (
 	"io"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -35,10 +36,26 @@ func (u *upload) close() {
 	u.node.restoring.Unlock()
 }
 
+// lockUpload admits one upload at a time. It waits for the previous one unless its job is running, because the
+// upload of a job that has just ended may still be writing a part.
+func (n *Node) lockUpload(ctx context.Context) error {
+	wait := 5 * time.Second
+	running, _ := n.machine.RunningRestore()
+	if job := n.attending.Load(); job != nil && *job == running.ID() {
+		wait = 0
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	if n.restoring.Lock(ctx) != nil {
+		return fmt.Errorf("%w: a restore is under way through this node; see `kgs snapshot status`", ErrRefused)
+	}
+	return nil
+}
+
 // receiveBackup stores and verifies a backup. The caller must close the upload.
 func (n *Node) receiveBackup(ctx context.Context, r io.Reader, request RestoreRequest) (*upload, error) {
-	if !n.restoring.TryLock() {
-		return nil, fmt.Errorf("%w: a restore is under way through this node; see `kgs snapshot status`", ErrRefused)
+	if err := n.lockUpload(ctx); err != nil {
+		return nil, err
 	}
 	u := &upload{floors: request.Floors, node: n,
 		spool: spool{fs: n.cfg.Disk.Files(), path: filepath.Join(n.cfg.DataDir, spoolPrefix+randomID())}}

@@ -191,6 +191,23 @@ func TestRestoreJobFails(t *testing.T) {
 	})
 }
 
+// A node takes one upload at a time. That of a canceled job does not count, although it is still writing a part.
+func TestRestoreRightAfterACanceledOne(t *testing.T) {
+	withJobRig(t, func(t *testing.T, r *jobRig) {
+		r.before("stage", slowStep)
+		id := r.start("n1").Job.ID()
+		synctest.Wait()
+		if _, err := r.Node("n1").StartRestore(patient(t), bytes.NewReader(r.file), cluster.RestoreRequest{}); !errors.Is(err, cluster.ErrRefused) {
+			t.Errorf("a second restore: %v", err)
+		}
+		if _, err := r.Node("n1").CancelRestore(patient(t), id); err != nil {
+			t.Fatal(err)
+		}
+		r.before("stage", nil)
+		r.ends(r.start("n1").Job.ID(), pb.RestoreJob_NONE)
+	})
+}
+
 // A job may itself be what fills the disks. It must be able to end, and must not complete once there is space.
 func TestRestoreJobEndsOnFullDisks(t *testing.T) {
 	withJobRig(t, func(t *testing.T, r *jobRig) {
