@@ -63,6 +63,7 @@ func TestIdempotencyKeysAreTheirBearers(t *testing.T) {
 		node := &fakenode.Node{Name: "n1", Idempotent: true, Roles: map[string]pb.Role{"ann": pb.Role_ADMIN, "bob": pb.Role_ADMIN},
 			Spaces: []cluster.KeyspaceStats{{Name: "vouchers"}}}
 		s := guardedServer(t, node)
+		s.domains = fakenode.Domains{Node: node}
 		method, _, _ := strings.Cut(route, " ")
 		repeated := func(token string) bool {
 			node.Stored = map[string]*pb.Link{"abc": {Url: "https://a.example/"}}
@@ -73,7 +74,7 @@ func TestIdempotencyKeysAreTheirBearers(t *testing.T) {
 			return e.Header().Get("Idempotent-Replay") == "true"
 		}
 		if repeated("ann") || repeated("bob") || !repeated("ann") || !repeated("bob") {
-			t.Errorf("%s: one has another's answer, or not his own", route)
+			t.Errorf("%s: an owner got the other's answer, or not its own", route)
 		}
 	}
 }
