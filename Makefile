@@ -23,7 +23,7 @@ export GOFLAGS    += -trimpath
 REAL := $(addprefix github.com/kgs-cluster/kgs/test/,chaos install process shlink)
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package test test-real lint vulncheck api-check race microbench bench bench-growth bench-check sim chaos mutants fuzz report proto mutants-sim clean
+.PHONY: help run build package test test-real lint vulncheck api-check race microbench bench bench-growth bench-tasks bench-check sim chaos mutants fuzz report proto mutants-sim clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -88,6 +88,9 @@ bench: ## kgs against etcd, Postgres, Redis and its limits; quick: ROUNDS=1 SECO
 
 bench-growth: ## curves over links, nodes, clients, used keys, aliases; up to LINKS (1000000) links, some curves: ONLY=REGEXP
 	export KGS_BENCH_GROWTH=1; $(BENCH) -run TestGrowth
+
+bench-tasks: ## exports, deletions, restores and the like with LINKS (1000000) links, beside a steady client; some: ONLY=REGEXP
+	export KGS_BENCH_TASKS=1; $(BENCH) -run TestTasks
 
 bench-check: ## fails if a ratio of make bench is a fifth worse than in test/bench/baseline.json; UPDATE=1 writes that file
 	export KGS_BENCH_CHECK=1 KGS_BENCH_UPDATE='$(UPDATE)'; $(BENCH) -run TestCheck

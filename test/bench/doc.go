@@ -2,6 +2,7 @@
 //
 //	make bench          the table; ROUNDS, SECONDS and LINKS change its duration
 //	make bench-growth   curves over links, nodes, clients, aliases and used keys
+//	make bench-tasks    what admins do with a large cluster, and what other clients notice of it
 //	make bench-check    checks that no ratio is worse than in the committed baseline.json
 //
 // The package is a separate module, so that kgs does not depend on its rivals. All servers are processes on

@@ -154,10 +154,9 @@ func (g *growth) join(c *proc.Cluster) (took float64, during sample) {
 	return took, newSample(run.Wait())
 }
 
-// snapshot returns the duration in ms of the slowest of sequential creations while the leader takes a raft
-// snapshot. To request snapshots, it ends the cluster's processes and runs the nodes in this process. It
-// waits until their background work after the start is done.
-func (g *growth) snapshot(c *proc.Cluster) float64 {
+// embed ends the cluster's processes and runs its nodes in this process, with the leader first. It waits until their
+// background work after the start is done.
+func (g *growth) embed(c *proc.Cluster, now func() time.Time) []*cluster.Node {
 	initial := map[string]string{}
 	for _, n := range c.Nodes {
 		n.Stop()
@@ -165,10 +164,17 @@ func (g *growth) snapshot(c *proc.Cluster) float64 {
 	}
 	var nodes []*cluster.Node
 	for _, n := range c.Nodes {
-		nodes = append(nodes, g.open(cluster.Config{NodeID: n.ID, DataDir: n.Dir, ClusterAddr: n.Addr, InitialCluster: initial}))
+		nodes = append(nodes, g.open(cluster.Config{NodeID: n.ID, DataDir: n.Dir, ClusterAddr: n.Addr, InitialCluster: initial, Now: now}))
 	}
 	g.leaderFirst(nodes)
 	settle(os.Getpid())
+	return nodes
+}
+
+// snapshot returns the duration in ms of the slowest of sequential creations while the leader takes a raft
+// snapshot. Only embedded nodes can be asked for one.
+func (g *growth) snapshot(c *proc.Cluster) float64 {
+	nodes := g.embed(c, time.Now)
 	create := func() time.Duration {
 		start := time.Now()
 		o := nodes[0].CreateLinks(g.ctx, []cluster.CreateRequest{{Create: &pb.CreateLink{Link: &pb.Link{Url: g.urls.Next()}}}})[0]
