@@ -73,7 +73,9 @@ func (s *Sender) Post(ctx context.Context, h *pb.Webhook, id string, events ...*
 		return failure(err)
 	}
 	defer response.Body.Close()
-	_, _ = io.CopyN(io.Discard, response.Body, maxResponse) // so that the connection can be reused
+	if response.StatusCode != http.StatusSwitchingProtocols { // its body is the connection itself, which ignores ctx
+		_, _ = io.CopyN(io.Discard, response.Body, maxResponse) // so that the connection can be reused
+	}
 	return outcomeOf(response)
 }
 

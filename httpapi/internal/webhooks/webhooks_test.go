@@ -1,13 +1,18 @@
 package webhooks
 
 import (
+	"bufio"
+	"context"
 	"errors"
+	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -33,6 +38,8 @@ func TestGuard(t *testing.T) {
 	}
 }
 
+func noBody(*pb.Webhook, []*pb.WebhookEvent) ([]byte, error) { return nil, nil }
+
 func TestPostIsGuardedAndFollowsNoRedirect(t *testing.T) {
 	var requests atomic.Int32
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -42,12 +49,29 @@ func TestPostIsGuardedAndFollowsNoRedirect(t *testing.T) {
 	defer receiver.Close()
 	own := netip.MustParseAddrPort(receiver.Listener.Addr().String()).Addr()
 	for want, g := range map[string]Guard{"--webhook-allow": nil, "not followed": {netip.PrefixFrom(own, own.BitLen())}} {
-		s := Sender{Transport: NewTransport(g), Encode: func(*pb.Webhook, []*pb.WebhookEvent) ([]byte, error) { return nil, nil }}
+		s := Sender{Transport: NewTransport(g), Encode: noBody}
 		o := s.Post(t.Context(), &pb.Webhook{Url: receiver.URL + "/secret"}, "id")
 		if n := int(requests.Swap(0)); !strings.Contains(o.Error, want) || strings.Contains(o.Error, "secret") || n != len(g) {
 			t.Errorf("allowing %v: %+v after %d requests", g, o, n)
 		}
 	}
+}
+
+// After status 101, net/http no longer closes the connection when the context ends.
+func TestPostEndsIfTheReceiverSwitchesProtocols(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		conn, receiver := net.Pipe()
+		go func() {
+			_, _ = http.ReadRequest(bufio.NewReader(receiver))
+			_, _ = io.WriteString(receiver, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
+			_, _ = io.Copy(io.Discard, receiver)
+		}()
+		s := Sender{Transport: NewTransport(nil), Encode: noBody}
+		s.Transport.DialContext = func(context.Context, string, string) (net.Conn, error) { return conn, nil }
+		if o := s.Post(t.Context(), &pb.Webhook{Url: "http://receiver/"}, "id"); !strings.Contains(o.Error, "answered 101") {
+			t.Errorf("%+v", o)
+		}
+	})
 }
 
 // The signatures are from: printf 'id.1000.{}' | openssl dgst -sha256 -hmac SECRET -binary | base64
