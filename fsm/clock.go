@@ -65,6 +65,7 @@ func (m *Machine) setClock(op *pb.SetClock) (*pb.Result, error) {
 	r := &restamping{m: m, now: now, left: setClockWork}
 	r.sessions()
 	r.tokens()
+	r.webhooks()
 	if m.staged != nil && m.staged.Time > now {
 		m.staged.Time = now
 		m.put(store.Meta, stagedRow, m.staged)
@@ -126,6 +127,20 @@ func (r *restamping) tokens() {
 			r.m.put(store.Tokens, []byte(id), row)
 			r.m.tokens[id] = row
 			r.m.unpublished = true
+		}
+	}
+}
+
+// webhooks leaves the queued events as they are, because a receiver may have seen them. The leader ends periods
+// that lie too far ahead.
+func (r *restamping) webhooks() {
+	overlap := r.now + MaxWebhookOverlap.Milliseconds()
+	for _, h := range r.m.hooks.all {
+		if (max(h.CreatedAt, h.Oldest, h.DeliveredAt, h.ErrorAt) > r.now || h.OldSecretUntil > overlap) && r.spend() {
+			for _, stamp := range []*int64{&h.CreatedAt, &h.Oldest, &h.DeliveredAt, &h.ErrorAt} {
+				*stamp = min(*stamp, r.now)
+			}
+			h.OldSecretUntil, h.dirty = min(h.OldSecretUntil, overlap), true
 		}
 	}
 }

@@ -130,7 +130,7 @@ func (m *Machine) restoreBackup(op *pb.RestoreBackup) (*pb.Result, error) {
 	case err != nil:
 		return nil, err
 	}
-	m.announceRestore(r.backup.header)
+	m.announceRestore(r)
 	return &pb.Result{Restored: r.result}, nil
 }
 

@@ -151,6 +151,9 @@ func (m *Machine) putWebhook(op *pb.PutWebhook) *pb.Result {
 		op.Overlap < 0 || op.Overlap > MaxWebhookOverlap.Milliseconds() || proto.Size(op) > maxWebhookSettings {
 		return refuse(pb.Code_INVALID, "a setting of the webhook is out of range")
 	}
+	if refused := m.needDomain(op.GetDomain()); refused != nil {
+		return refused
+	}
 	h, refused := m.hooks.get(op.Id)
 	if op.Create {
 		h, refused = m.hooks.add(op, m.state.Clock)

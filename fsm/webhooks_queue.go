@@ -26,8 +26,8 @@ const (
 	// reopenPercent is how far a full queue must drain before it takes events again. Without this margin, a slow
 	// receiver would get a notice after each event.
 	reopenPercent = 90
-	// recoveryJump is added to sequence numbers by a recovery, because the lost entries may have used the next ones.
-	recoveryJump = 1_000_000_000_000
+	// lostSequences is the least number of sequence numbers that skipLost skips.
+	lostSequences = 1_000_000_000
 	// webhookSweep is the number of discarded events that one command deletes.
 	webhookSweep = 1000
 )
@@ -106,14 +106,25 @@ func (m *Machine) discardBacklog(h *webhook) {
 	}
 }
 
+// skipLost skips the sequence numbers that a lost part of the log may have used, because the receiver would ignore
+// events that have them. That part may have skipped numbers itself, so the new ones follow the time in microseconds,
+// which grows faster than any sequence and stays exact in JSON until 2255.
+func (m *Machine) skipLost(h *webhook) {
+	h.Sequence = max(h.Sequence+lostSequences, uint64(max(m.entry.time, 0))*1000)
+}
+
 // announceRestore tells all receivers that the current entry restores a backup. Webhooks belong to the cluster, like
 // tokens: a restore keeps them, and a backup has none, so a staging cluster never calls the receivers of production.
-func (m *Machine) announceRestore(backup *pb.BackupHeader) {
+func (m *Machine) announceRestore(r *restoration) {
 	for _, h := range m.hooks.all {
-		if !h.Deleted {
-			m.closeGap(h)
-			m.queueEvent(h, &pb.WebhookEvent{Type: pb.WebhookEvent_RESTORED, From: backup.Time})
+		if h.Deleted {
+			continue
 		}
+		if r.ahead {
+			m.skipLost(h)
+		}
+		m.closeGap(h)
+		m.queueEvent(h, &pb.WebhookEvent{Type: pb.WebhookEvent_RESTORED, From: r.backup.header.Time})
 	}
 }
 
@@ -124,7 +135,7 @@ func (m *Machine) announceRecovery() {
 		if h.Deleted {
 			continue
 		}
-		h.Sequence += recoveryJump
+		m.skipLost(h)
 		m.closeGap(h)
 		m.queueEvent(h, &pb.WebhookEvent{Type: pb.WebhookEvent_RECOVERED})
 		if h.Pause == pb.Webhook_RUNNING {
@@ -177,7 +188,7 @@ func (m *Machine) dequeue(h *webhook, head uint64) error {
 		return err
 	}
 	h.Delivered += head - h.Head
-	h.Head, h.Oldest, h.DeliveredAt = head, next.Time, m.state.Clock
+	h.Head, h.Oldest, h.DeliveredAt = head, min(next.Time, m.state.Clock), m.state.Clock // SetClock does not correct events
 	h.Failures, h.RetryAt, h.dirty = 0, 0, true
 	if !h.filled(reopenPercent) {
 		m.closeGap(h)

@@ -62,7 +62,7 @@ func TestWebhookQueues(t *testing.T) {
 	d.apply(alias("before"), visitedOnce("before"))
 	equal(t, d.count(store.Webhooks), 0)
 	d.apply(addWebhook("all", allEvents), addWebhook("deletions", 1<<pb.WebhookEvent_LINK_DELETED), addWebhook("other", allEvents),
-		cmd(&pb.PutWebhook{Id: "other", Domain: new("b.example")}), cmd(&pb.PutDomain{Name: "b.example", Create: true}))
+		cmd(&pb.PutDomain{Name: "b.example", Create: true}), cmd(&pb.PutWebhook{Id: "other", Domain: new("b.example")}))
 	d.apply(alias("a"), alias("a"), cmd(&pb.UpdateLink{Key: "a", Title: new("t")}), cmd(&pb.DeleteLink{Key: "a"}),
 		cmd(&pb.CreateLink{Alias: "a", Domain: "b.example", Link: &pb.Link{Url: "https://c.example/"}}))
 	d.reopen()
@@ -148,12 +148,60 @@ func TestWebhooksInRestoresAndRecoveries(t *testing.T) {
 	d.ok(complete)
 	equal(t, d.hook("w").Pause, pb.Webhook_RUNNING)
 	d.ok(cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}}))
-	d.wantBacklog("w", "2 LINK_CREATED b, 3 RESTORED, 4 LINK_CREATED c, 5 RESTORED, 1000000000006 RECOVERED")
+	d.wantBacklog("w", "2 LINK_CREATED b, 3 RESTORED, 4 LINK_CREATED c, 5 RESTORED, 60000000000001 RECOVERED")
 	equal(t, d.hook("w").Pause, pb.Webhook_BY_RECOVERY)
 
 	staging := elsewhere(t)
 	staging.restored(file, 1)
 	equal(t, staging.count(store.Webhooks), 0)
+}
+
+// A receiver skips what is not above the last sequence number that it has seen, even in a history that is lost.
+func TestWebhookSequenceExceedsLostHistories(t *testing.T) {
+	recovery := cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}})
+	for name, goOn := range map[string]func(survivor *driver, file []byte){
+		"another recovery": func(d *driver, _ []byte) { d.ok(recovery) },
+		"a later backup":   func(d *driver, file []byte) { d.restored(file, 1) },
+	} {
+		lost, survivor := newDriver(t), newDriver(t)
+		lost.ok(addWebhook("w", allEvents))
+		survivor.ok(addWebhook("w", allEvents))
+		lost.ok(recovery)
+		lost.apply(alias("a"), alias("b"))
+		survivor.now += minute
+		goOn(survivor, lost.backup())
+		if notice, seen := survivor.backlog("w")[0], lost.hook("w").Sequence; notice.Sequence <= seen {
+			t.Errorf("%s: %v after sequence %d", name, notice, seen)
+		}
+	}
+}
+
+// The domain may be deleted after the front end has checked it.
+func TestWebhookNeedsItsDomain(t *testing.T) {
+	d := newDriver(t)
+	create := addWebhook("w", allEvents)
+	create.GetPutWebhook().Domain = new("b.example")
+	d.refused(pb.Code_DOMAIN_NOT_FOUND, create)
+	d.ok(addWebhook("w", allEvents))
+	d.refused(pb.Code_DOMAIN_NOT_FOUND, cmd(&pb.PutWebhook{Id: "w", Domain: new("b.example")}))
+	d.ok(cmd(&pb.PutWebhook{Id: "w", Domain: new(DefaultDomain)}))
+}
+
+func TestSetClockCorrectsWebhooks(t *testing.T) {
+	d := newDriver(t)
+	now := d.now
+	d.now += 365 * 24 * 60 * minute
+	d.apply(addWebhook("w", allEvents), alias("a"), alias("b"), alias("c"), cmd(&pb.RecordDelivery{Id: "w", Head: 1}),
+		cmd(&pb.RecordDelivery{Id: "w", Revision: 1, Error: "down"}), cmd(&pb.PutWebhook{Id: "w", Secret: []byte("second"), Overlap: minute}))
+	d.now = now
+	d.ok(setClock(now, ""))
+	d.reopen()
+	if h := d.hook("w"); max(h.CreatedAt, h.Oldest, h.DeliveredAt, h.ErrorAt) != now || h.OldSecretUntil != now+MaxWebhookOverlap.Milliseconds() {
+		t.Errorf("at %d: %v", now, h)
+	}
+	d.ok(cmd(&pb.RecordDelivery{Id: "w", Head: 2}))
+	equal(t, d.hook("w").Oldest, now)
+	equal(t, d.ok(setClock(now, "")).Count, uint64(0))
 }
 
 func TestWebhookSecrets(t *testing.T) {
