@@ -159,14 +159,20 @@ func newWebhookUpdate(f *clientFlags) *cobra.Command {
 	return cmd
 }
 
+// webhookTestTimeout is the default of --timeout for a test. The client gives a node half of the time, and a receiver
+// may take 15 s.
+const webhookTestTimeout = 40 * time.Second
+
 func newWebhookTest(f *clientFlags) *cobra.Command {
 	return f.forWebhook(&cobra.Command{
 		Use:   "test ID",
 		Short: "Send a test event",
 		Long: `Send an event of the type webhook.test, even if the webhook is paused or has a backlog. The
 node that gets this request sends it, so --addr can test each node. If the receiver does not
-accept the event, the exit code is 2.`,
+accept the event, the exit code is 2. It has 15s to answer, or half of a given --timeout if
+that is less.`,
 		Example: `  kgs webhooks test ID`,
+		PreRun:  func(cmd *cobra.Command, _ []string) { f.timeout = f.within(cmd, webhookTestTimeout) },
 	}, func(ctx context.Context, s *session, id string) error {
 		test, err := s.TestWebhook(ctx, id)
 		if err != nil {

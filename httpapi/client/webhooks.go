@@ -133,6 +133,7 @@ type WebhookTest struct {
 }
 
 // TestWebhook has a node send an event of the type webhook.test. A failed delivery is a result, not an error.
+// The receiver has 15 s to answer, as for real events, but at most half of the call's time: see Config.Timeout.
 func (c *Client) TestWebhook(ctx context.Context, id string) (t WebhookTest, err error) {
 	const hold = 16 * time.Second // a receiver may take 15 s
 	got, err := c.do(ctx, &call{method: http.MethodPost, path: webhookPath(id) + "/test", dryRun: true, alone: true, hold: hold})
