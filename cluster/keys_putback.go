@@ -43,8 +43,10 @@ func keyUnused(a answer, key string) bool {
 	}
 	switch a.result.Code {
 	case pb.Code_OK:
-		return a.result.Key != "" && a.result.Key != key
-	case pb.Code_TOO_MANY_LINKS, pb.Code_LINK_TIMES, pb.Code_IDEMPOTENCY_MISMATCH, pb.Code_TOO_MANY_RECORDS, pb.Code_URLS_NOT_INDEXED:
+		_, linked := fsm.SplitID(a.result.Key)
+		return linked != "" && linked != key
+	case pb.Code_TOO_MANY_LINKS, pb.Code_LINK_TIMES, pb.Code_IDEMPOTENCY_MISMATCH, pb.Code_TOO_MANY_RECORDS,
+		pb.Code_DOMAIN_NOT_FOUND, pb.Code_URLS_NOT_INDEXED:
 		return true
 	}
 	return false
