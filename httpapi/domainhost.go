@@ -73,10 +73,11 @@ func (s *Server) hostDomain(c echo.Context, set *fsm.DomainSet) string {
 	if domain != "" || set == nil {
 		return domain
 	}
-	if domain = domainAt(set, s.forwardedHost(c.Request())); domain != "" {
-		keepPrivate(c)
+	forwarded, _ := cutPort(s.forwardedHost(c.Request()))
+	if host, _ := cutPort(c.Request().Host); forwarded != "" && !strings.EqualFold(forwarded, host) {
+		keepPrivate(c) // also in the default domain, whose link a cache would serve for all domains
 	}
-	return domain
+	return domainAt(set, forwarded)
 }
 
 // keepPrivate keeps a response out of shared caches, which would store it for the wrong domain. Many of them

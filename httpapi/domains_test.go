@@ -115,6 +115,12 @@ func TestHostSelectsDomain(t *testing.T) {
 		if got := n.visit("GET", "node1", "/abc", proxied).Header(); mentions(got.Get("Location")) != "second" || !strings.HasPrefix(got.Get("Cache-Control"), "private") {
 			t.Errorf("behind a proxy: %v", got)
 		}
+		n.send("PATCH", "/v1/links/abc", `{"redirect":301}`).wantStatus(200)
+		for host, want := range map[string]string{"node1": "private", "kgs.example:8080": "public"} {
+			if got := n.visit("GET", host, "/abc", "X-Forwarded-Host: kgs.example").Header().Get("Cache-Control"); !strings.HasPrefix(got, want) {
+				t.Errorf("the default domain behind a proxy that sends the host %s: %s", host, got)
+			}
+		}
 		if n.s.isOwnHost("go.example") {
 			t.Error("a domain is exempt from the check for DNS rebinding")
 		}
@@ -191,6 +197,7 @@ func TestTokenStaysInItsDomain(t *testing.T) {
 			{"POST", "/v1/links/batch", `{"url":"https://a.example/","domain":"kgs.example"}`, "wrong_domain"},
 			{"POST", "/rest/v3/short-urls", `{"longUrl":"https://a.example/"}`, `"domain":"go.example"`},
 			{"POST", "/v1/links/bulk/delete?domain=*", `{"keys":["default/abc"]}`, "wrong_domain"},
+			{"GET", "/v1/links/abc?domain=*", "", "second.example"},
 			{"POST", "/v1/tags/delete?domain=*", `{"tag":"first"}`, `"count":0`},
 			{"DELETE", "/rest/v3/tags?tags[]=first"},
 			{"POST", "/v1/links/bulk/delete?domain=*", `{"all":true}`, `"count":2`},

@@ -84,7 +84,7 @@ func (s *Server) enterDomain(ctx context.Context, c echo.Context, to route) erro
 	if err != nil || !query.Has("domain") || query.Get("domain") == "" && isShlink(to.path) {
 		return err
 	}
-	if query.Get("domain") == allDomains && reach == oneDomain {
+	if query.Get("domain") == allDomains && reach == oneDomain && limit == "" {
 		return invalidf("domain: this request needs one domain, not %s", allDomains).of("domain")
 	}
 	return s.chooseDomain(ctx, c, query.Get("domain"))
