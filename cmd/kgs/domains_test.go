@@ -28,6 +28,8 @@ func TestDomains(t *testing.T) {
 	do("", "links create https://second.example/ --alias abc --domain go.example", "http://go.example:")
 	do("", "links list", "go.example/abc")
 	do("", "links get go.example/abc", "second.example")
+	do("", "links get go.example/abc --domain Go.Example", "second.example")
+	do("", "links get default/abc --domain go.example", "link_not_found")
 	do("", "links delete abc --domain=", "want one domain")
 	for _, to := range []string{"csv", "jsonl"} {
 		file := do("", "links export --to "+to, "exported 2 links")

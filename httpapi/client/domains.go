@@ -20,7 +20,8 @@ const (
 // Without InDomain, or with "", they act on the domain of the token, or else on the default domain.
 //
 // With AllDomains, lists, bulk actions and watches cover all domains that the token may use. A key then no longer
-// identifies a link, so pass [Link.Name] wherever a key is expected.
+// identifies a link, so pass [Link.Name] wherever a key is expected. A client of one domain accepts the names of
+// that domain's links, too.
 func (c *Client) InDomain(domain string) *Client {
 	in := *c
 	in.domain = domain
@@ -39,13 +40,14 @@ func linkName(domain, key string) string {
 
 // splitName returns the domain and the key that a client of this domain means by a name.
 func splitName(domain, name string) (_, key string) {
-	if domain != AllDomains {
-		return domain, name
+	named, key, ok := strings.Cut(name, "/")
+	switch {
+	case ok && named != "" && (domain == AllDomains || strings.EqualFold(named, domain)):
+		return named, key
+	case domain == AllDomains:
+		return "", name
 	}
-	if domain, key, ok := strings.Cut(name, "/"); ok && domain != "" {
-		return domain, key
-	}
-	return "", name
+	return domain, name
 }
 
 // domainPaths start the paths that have the parameter domain.
