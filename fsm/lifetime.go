@@ -64,7 +64,8 @@ func (m *Machine) visitLink(op *pb.VisitLink) (*pb.Result, error) {
 	return &pb.Result{Key: key, Link: link}, nil
 }
 
-// sweepLinks replaces links that expired more than ExpiredKept ago with tombstones, up to limit of them.
+// sweepLinks replaces links that expired more than ExpiredKept ago with tombstones, up to limit of them. It stops
+// early when subtracting their visits from the sums has taken as long as a step of a build.
 func (m *Machine) sweepLinks(limit int) error {
 	now := m.dueBy() - ExpiredKept.Milliseconds()
 	if now < m.linkExpiry {
@@ -81,10 +82,15 @@ func (m *Machine) sweepLinks(limit int) error {
 		due = append(due, string(key[8:]))
 		return true
 	})
+	m.sums.work = 0
 	for _, key := range due {
 		link := &pb.Link{}
 		if _, err := m.getRow(store.Links, []byte(key), link); err != nil {
 			return err
+		}
+		if m.sums.work >= buildStep {
+			m.linkExpiry = link.ExpiresAt
+			break
 		}
 		tombstone := m.tombstone(link)
 		tombstone.ExpiresAt = link.ExpiresAt

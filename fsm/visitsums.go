@@ -46,6 +46,7 @@ type sumJournal struct {
 	oldest  int               // the slot that is overwritten next
 	pending map[string][]byte // encoded tallies by the key of their sum
 	changes map[string][]byte // the same for the current entry
+	work    int               // of moveVisits, since the last sweep of links began
 	scratch *pb.Visits
 }
 
@@ -145,7 +146,9 @@ func (m *Machine) moveVisits(key string, old, link *pb.Link) (work int) {
 	m.damage = cmp.Or(m.damage, row.decode(value))
 	m.changeSums(key, from, &row.counts, minus)
 	m.changeSums(key, to, &row.counts, plus)
-	return (len(from) + len(to)) * (2 + len(value)/1024)
+	work = (len(from) + len(to)) * (2 + len(value)/1024)
+	m.sums.work += work
+	return work
 }
 
 // writeSums writes the changes of the current entry.

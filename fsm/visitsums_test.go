@@ -187,3 +187,42 @@ func TestEncodedRowsMergeLikeDecodedOnes(t *testing.T) {
 		}
 	}
 }
+
+// Each sum of a swept link takes time, so an entry sweeps fewer links if they are in many sums.
+func TestSweepingSummedLinksIsSpreadOverEntries(t *testing.T) {
+	const links = 300
+	d, replica := newDriver(t), newDriver(t)
+	apply := func(cmds ...*pb.Command) {
+		replica.now = d.now
+		d.apply(cmds...)
+		replica.apply(cmds...)
+	}
+	var keys []string
+	var create []*pb.Command
+	for i := range links {
+		keys = append(keys, fmt.Sprint("link-", i))
+		create = append(create, cmd(&pb.CreateLink{Alias: keys[i], Link: &pb.Link{Url: "u", Tags: manyTags("tag")}, Ttl: int64(1 + i/7)}))
+	}
+	apply(append(create, buildSums(), visitsOfLinks(visitsAt(d.now, 1, "DE"), keys...))...)
+	d.now += ExpiredKept.Milliseconds() + minute
+	apply()
+	d.now += dueAfter.Milliseconds()
+
+	large := slices.Repeat([]*pb.Command{deleteLink("none")}, links)
+	for _, left := range []uint64{182, 64, 0} {
+		apply(large...)
+		equal(t, must(d.m.State()).Links, left)
+		equal(t, must(d.m.SumVisits("", "")).Visits, 2*left)
+		replica.reopen()
+	}
+	equal(t, replica.m.db.Applied(), d.m.db.Applied())
+}
+
+func TestWorkIncludesSums(t *testing.T) {
+	d := newDriver(t)
+	d.ok(buildSums())
+	add, create := visitsOfLinks(visitsAt(d.now, 1, ""), "a", "b"), alias("a")
+	create.GetCreateLink().Link.Tags = manyTags("tag")
+	equal(t, d.m.Work(add)-Work(add), 24)
+	equal(t, d.m.Work(create), Work(create)) // a new link has no visits
+}

@@ -57,14 +57,16 @@ func (x listIndex) mostWrites(cmd *pb.Command) int {
 		if x.scope() <= ofOwner {
 			return 1
 		}
-		if x == visitSums && cmd.GetCreateLink() == nil { // its rows are large
+		if x == visitSums { // its rows are large
 			return 6 * tags
 		}
 		return tags
 	}
 	switch op := cmd.Op.(type) {
 	case *pb.Command_CreateLink:
-		return rows(len(op.CreateLink.GetLink().GetTags()))
+		if x != visitSums {
+			return rows(len(op.CreateLink.GetLink().GetTags()))
+		}
 	case *pb.Command_DeleteLink:
 		return rows(16)
 	case *pb.Command_UpdateLink:
@@ -76,6 +78,8 @@ func (x listIndex) mostWrites(cmd *pb.Command) int {
 	case *pb.Command_AddVisits:
 		if x.order() == ByVisits {
 			return 2 * rows(16) * len(op.AddVisits.GetLinks())
+		} else if x == visitSums {
+			return rows(16) * len(op.AddVisits.GetLinks())
 		}
 	}
 	return 0
