@@ -52,7 +52,7 @@ func (m *Machine) addMisses(op *pb.AddVisits) error {
 
 // deleteMisses deletes those of a domain, or of all domains for "".
 func (m *Machine) deleteMisses(domain string) (_ *pb.Result, err error) {
-	result := &pb.Result{}
+	result := &pb.Result{Key: string(missKey(domain))} // a restore drops the idempotency records that have a key
 	if hasDefault(domain) && !m.batch.Has(store.LinkVisits, missKey(DefaultDomain)) {
 		result.Count = m.state.Misses
 	}

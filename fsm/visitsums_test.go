@@ -226,3 +226,17 @@ func TestWorkIncludesSums(t *testing.T) {
 	equal(t, d.m.Work(add)-Work(add), 24)
 	equal(t, d.m.Work(create), Work(create)) // a new link has no visits
 }
+
+// A client that repeats a deletion after a restore has undone it wants it to be made again.
+func TestDeletingMissesAgainAfterARestore(t *testing.T) {
+	d := newDriver(t)
+	d.ok(missesIn("", visitsAt(d.now, 1, "")))
+	file := d.backup()
+	for range 2 {
+		remove := cmd(&pb.DeleteVisits{Missed: true})
+		remove.Idempotency = &pb.IdempotencyKey{Key: "once"}
+		equal(t, d.ok(remove).Count, uint64(2))
+		equal(t, must(d.m.Misses("")).Visits, uint64(0))
+		equal(t, d.restore(file, 0).Code, pb.Code_OK)
+	}
+}

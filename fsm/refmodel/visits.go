@@ -68,7 +68,7 @@ func (m *Model) deleteVisits(op *pb.DeleteVisits) *pb.Result {
 	case op.Missed:
 		visits := m.defaultMisses().Visits
 		m.Visits[defaultMisses] = &pb.Visits{}
-		return &pb.Result{Count: visits}
+		return &pb.Result{Key: "\x00" + op.Key, Count: visits}
 	case link == nil || link.DeletedAt != 0:
 		return code(pb.Code_LINK_NOT_FOUND)
 	case op.As != "" && link.Owner != "" && link.Owner != op.As:
