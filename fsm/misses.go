@@ -12,14 +12,19 @@ import (
 )
 
 // Misses are visits to keys without a link. Each domain counts them in a row of link_visits, under a key that no
-// link has. Before version 6 there was only ClusterState.Misses. The row of the default domain is written first,
-// and starts with that number.
+// link has. Before version 6 there was only ClusterState.Misses, which no backup contains.
 
 const missMark = "\x00"
 
 func missKey(domain string) []byte { return []byte(missMark + domain) }
 
-// addMisses must be called before ClusterState.Misses is increased.
+// adoptMisses gives the default domain the misses from before version 6.
+func (m *Machine) adoptMisses() {
+	if m.state.Misses > 0 {
+		m.put(store.LinkVisits, missKey(DefaultDomain), &pb.Visits{Visits: m.state.Misses})
+	}
+}
+
 func (m *Machine) addMisses(op *pb.AddVisits) error {
 	if op.Misses == 0 {
 		return nil
@@ -37,10 +42,7 @@ func (m *Machine) addMisses(op *pb.AddVisits) error {
 	}
 	adds[DefaultDomain].Visits += left // from a node that did not know of the upgrade yet
 	for _, domain := range slices.Sorted(maps.Keys(adds)) {
-		value, ok := m.batch.Get(store.LinkVisits, missKey(domain))
-		if !ok && domain == DefaultDomain {
-			adds[domain].Visits += m.state.Misses
-		}
+		value, _ := m.batch.Get(store.LinkVisits, missKey(domain))
 		value, _, err := m.addToRow(value, adds[domain])
 		if err != nil {
 			return err
@@ -53,9 +55,6 @@ func (m *Machine) addMisses(op *pb.AddVisits) error {
 // deleteMisses deletes those of a domain, or of all domains for "".
 func (m *Machine) deleteMisses(domain string) (_ *pb.Result, err error) {
 	result := &pb.Result{Key: string(missKey(domain))} // a restore drops the idempotency records that have a key
-	if hasDefault(domain) && !m.batch.Has(store.LinkVisits, missKey(DefaultDomain)) {
-		result.Count = m.state.Misses
-	}
 	from, to := domainRows(missKey(""), domain)
 	m.batch.Scan(store.LinkVisits, from, to, func(key, row []byte) bool {
 		var visits uint64
@@ -64,33 +63,22 @@ func (m *Machine) deleteMisses(domain string) (_ *pb.Result, err error) {
 		m.batch.Delete(store.LinkVisits, key)
 		return err == nil
 	})
-	if hasDefault(domain) {
-		m.batch.Put(store.LinkVisits, missKey(DefaultDomain), nil)
-	}
 	return result, err
 }
 
-func hasDefault(domain string) bool { return domain == "" || domain == DefaultDomain }
-
-// Misses is like SumVisits for the visits to keys without a link. It needs no index.
+// Misses is like SumVisits for the visits to keys without a link. It needs version 6, but no index.
 func (m *Machine) Misses(domain string) (*pb.Visits, error) {
 	snapshot, err := m.db.Reader()
 	if err != nil {
 		return nil, err
 	}
 	defer snapshot.Close()
-	r, sum, found := listReader{snapshot}, &pb.Visits{}, false
+	r, sum := listReader{snapshot}, &pb.Visits{}
 	err = r.eachDomain(store.LinkVisits, missKey(""), domain, func(value []byte) error {
 		row := &pb.Visits{}
 		err := proto.Unmarshal(value, row)
 		addTally(sum, row, plus)
-		found = true
 		return err
 	})
-	if err == nil && !found && hasDefault(domain) {
-		state := &pb.ClusterState{}
-		err = r.row(store.Meta, stateRow, state)
-		sum.Visits = state.Misses
-	}
 	return sum, err
 }

@@ -168,6 +168,9 @@ func (m *Machine) use(version uint32) {
 	if !m.uses(3) && version >= 3 {
 		m.burnBeyondUsedUp()
 	}
+	if !m.uses(6) && version >= 6 {
+		m.adoptMisses()
+	}
 	m.state.Version = max(m.state.Version, version)
 }
 

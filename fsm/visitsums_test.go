@@ -240,3 +240,19 @@ func TestDeletingMissesAgainAfterARestore(t *testing.T) {
 		equal(t, d.restore(file, 0).Code, pb.Code_OK)
 	}
 }
+
+func TestARestoreBringsBackTheMissesOfTheBackup(t *testing.T) {
+	d := driverOf(t, 5)
+	d.ok(cmd(&pb.AddVisits{Misses: 3}))
+	older := d.backup()
+	d.ok(raise(6))
+	upgraded := d.backup()
+	d.ok(missesIn("", visitsAt(d.now, 1, "")))
+	equal(t, d.ok(cmd(&pb.DeleteVisits{Missed: true})).Count, uint64(5))
+	for want, file := range map[uint64][]byte{0: older, 3: upgraded} {
+		equal(t, d.restore(file, 0).Code, pb.Code_OK)
+		equal(t, must(d.m.Misses("")).Visits, want)
+		d.ok(cmd(&pb.AddVisits{Misses: 1}))
+		equal(t, must(d.m.Misses("")).Visits, want+1)
+	}
+}

@@ -212,6 +212,9 @@ func (m *Model) use(version uint32) {
 			s.burnNext(s.Row.HighWaterMark, adoptMargin, widened(true)) // recoveries before version 3 did not record this
 		}
 	}
+	if version >= 6 && !m.since(6) && m.State.Misses > 0 {
+		m.Visits[defaultMisses] = &pb.Visits{Visits: m.State.Misses}
+	}
 	m.State.Version = max(m.State.Version, version)
 }
 

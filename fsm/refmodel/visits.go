@@ -45,7 +45,7 @@ func (m *Model) addMisses(op *pb.AddVisits) {
 	if !m.since(6) || op.Misses == 0 {
 		return
 	}
-	row := proto.CloneOf(m.defaultMisses())
+	row := proto.CloneOf(cmp.Or(m.Visits[defaultMisses], &pb.Visits{}))
 	row.Visits += op.Misses
 	m.addDetails(row, &pb.Visits{})
 	for _, add := range op.Missed {
@@ -56,18 +56,14 @@ func (m *Model) addMisses(op *pb.AddVisits) {
 	m.Visits[defaultMisses] = row
 }
 
-func (m *Model) defaultMisses() *pb.Visits {
-	return cmp.Or(m.Visits[defaultMisses], &pb.Visits{Visits: m.State.Misses})
-}
-
 func (m *Model) deleteVisits(op *pb.DeleteVisits) *pb.Result {
 	key := m.LinkOf(op.Key)
 	switch link := m.Links[key]; {
 	case !m.since(6):
 		return code(pb.Code_INVALID)
 	case op.Missed:
-		visits := m.defaultMisses().Visits
-		m.Visits[defaultMisses] = &pb.Visits{}
+		visits := m.Visits[defaultMisses].GetVisits()
+		delete(m.Visits, defaultMisses)
 		return &pb.Result{Key: "\x00" + op.Key, Count: visits}
 	case link == nil || link.DeletedAt != 0:
 		return code(pb.Code_LINK_NOT_FOUND)
