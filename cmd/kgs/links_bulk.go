@@ -181,11 +181,8 @@ func (b *bulkCommand) send(ctx context.Context, s *session, dryRun bool) (client
 	bulk.DryRun = dryRun
 	bulk.Progress = func(r client.BulkResult) { bar.at(int64(r.Count), linkRate(r.Count, began)) }
 	result, err := b.call(s.Client, ctx, bulk)
-	switch {
-	case err != nil && ctx.Err() != nil:
+	if err != nil && ctx.Err() != nil {
 		err = local(errors.New("interrupted"))
-	case client.HasCode(err, client.CodeNotFound):
-		err = fmt.Errorf("%w; upgrade the node to %s by filter", err, b.verb)
 	}
 	return result, err
 }

@@ -61,11 +61,13 @@ func TestHelpIsData(t *testing.T) {
 
 func TestServerErrors(t *testing.T) {
 	refusing := api(t, map[string]http.HandlerFunc{"/": answers(404, `{"status":404,"code":"link_not_found","title":"No such link","detail":"nope"}`)})
+	older := api(t, map[string]http.HandlerFunc{"/": answers(404, `{"status":404,"code":"not_found","title":"Not found"}`)})
 	absent := "http://" + freeAddr(t)
 	for name, tt := range map[string]struct {
 		args []string
 		want []string
 	}{
+		"older node":       {[]string{"webhooks", "list", "--addr", older}, []string{"not_found", "upgrade the node"}},
 		"refused":          {[]string{"links", "get", "abc", "--addr", refusing}, []string{"kgs links get: ", "link_not_found", "nope"}},
 		"absent":           {[]string{"cluster", "status", "--timeout", "50ms", "--addr", absent}, []string{absent, "is a node running there?"}},
 		"nothing imported": {[]string{"links", "import", writeFile(t, "https://a.example/\n"), "--addr", absent}, []string{absent, "is a node running there?"}},
