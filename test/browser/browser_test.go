@@ -68,6 +68,7 @@ func open(t *testing.T, width int64, url string) *page {
 	t.Helper()
 	if browser == nil {
 		options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(findBrowser(t)), chromedp.DisableGPU,
+			chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
 			chromedp.NoSandbox, chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"), // it only opens pages of the test
 			chromedp.Flag("force-prefers-reduced-motion", true), chromedp.Env("TZ=Asia/Kolkata"),
 			chromedp.WSURLReadTimeout(90*time.Second)) // a busy machine starts the browser slowly

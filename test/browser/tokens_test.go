@@ -16,7 +16,7 @@ func TestRoles(t *testing.T) {
 	}
 	command(t, node, tokens["write"], "links", "create", "https://go.dev/", "--alias", "writers")
 	p := open(t, 1280, node.URL+"/ui/")
-	const look, change = "Visits and QR code|Copy short link", "Visits and QR code|Copy short link|Edit|Delete"
+	const look, change = "Visits and QR code|Copy short link", "Visits and QR code|Copy short link|Edit|Redirect rules|Delete"
 	for _, tt := range []struct{ role, nav, forms, own, others string }{
 		{"admin", "Domains|Keys|Cluster|Webhooks|Tokens|", "create take new-space", change, change},
 		{"write", "Keys|Cluster|", "create take", change, look},
