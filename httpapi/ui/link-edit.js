@@ -6,7 +6,7 @@ import { idOf, linkPath } from "./domain-names.js";
 import { bare, when } from "./format.js";
 import { Fields, same } from "./link-fields.js";
 import { toast } from "./notify.js";
-import { labels } from "./problem.js";
+import { labels, mistake } from "./problem.js";
 
 const editable = ["url", "title", "tags", "not_before", "expires_at", "max_visits", "redirect", "password", "forward_query"];
 
@@ -20,6 +20,7 @@ export function editLink(link, done) {
     async work() {
       const changes = fields.changes();
       if (!Object.keys(changes).length) return;
+      if (changes.url === "") throw mistake("url", "enter the address that the link leads to");
       const saved = await save(link, changes);
       if (!saved) {
         const before = link;
@@ -49,6 +50,7 @@ async function save(link, changes) {
 function conflict(before, now) {
   const theirs = editable.filter((name) => !same(before[name], now[name])).map((name) => `${labels[name]} is now ${describe(name, now[name])}. `);
   if (before.has_password !== now.has_password) theirs.push(`It now has ${now.has_password ? "a" : "no"} password. `);
+  if (!same(before.rules, now.rules)) theirs.push("It has other redirect rules, which stay. ");
   return new Error(`Not saved: someone else has changed this link. ${theirs.join("")}Save again to apply your changes over theirs.`);
 }
 

@@ -13,13 +13,17 @@ export const mistake = (field, text) => Object.assign(new Error(`${labels[field]
 
 const advice = (detail) => detail.replace(/\bwant /, "use ").replace("h0m0s", "h");
 
+const urlAdvice = (text) => (text.startsWith("want http") ? "enter a web address such as example.com/page" : advice(text));
+
 const byCode = {
   invalid_url(detail) {
-    if (detail.startsWith("rule ")) return byCode.invalid_request(detail);
+    const [, rule, reason] = /^rule (\d+): URL: (.*)/s.exec(detail) ?? [];
+    if (rule) return new Error(`Rule ${rule}: Redirect to: ${urlAdvice(reason)}`);
     const [, field = "url", text] = /^(?:(\w+_url): )?(.*)/s.exec(detail);
-    return mistake(field, text.startsWith("want http") ? "enter a web address such as example.com/page" : advice(text));
+    return mistake(field, urlAdvice(text));
   },
   domain_not_found: (detail) => mistake("domain", `${detail.split(";")[0]} does not exist; an admin can add it under Domains`),
+  domain_exists: (detail) => mistake("domain", detail.includes(" ") ? detail : `${detail} exists already`),
   invalid_alias: (detail) => mistake("alias", advice(detail)),
   alias_taken: () => mistake("alias", "it is or was in use; choose another one"),
   invalid_times: () => mistake("expires_at", `choose a time in the future, and after “${labels.not_before}”`),
@@ -28,7 +32,8 @@ const byCode = {
   outcome_unknown: () => new Error("The cluster did not confirm the change in time. It may or may not have taken effect."),
   invalid_request(detail) {
     const [, field, text] = /^(?:field )?"?(\w+)"?(?: ".*?")?: (.*)/.exec(detail) ?? [];
-    return Object.hasOwn(labels, field) ? mistake(field, advice(text)) : new Error(advice(detail).replace(/^./, (c) => c.toUpperCase()));
+    if (Object.hasOwn(labels, field)) return mistake(field, advice(text));
+    return Object.assign(new Error(advice(detail).replace(/^./, (c) => c.toUpperCase())), field === "tag" && { field: "tags" });
   },
 };
 

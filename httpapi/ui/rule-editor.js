@@ -19,20 +19,28 @@ export function editRules(link, done) {
     action: "Save",
     async work() {
       const rules = list.read();
-      const before = link;
-      link = await get(linkPath(link)); // changes of other fields are no conflict
-      if (!same(link.rules, before.rules)) throw new Error("Not saved: someone else has changed these rules. Save again to replace theirs, or cancel to see them.");
-      const saved = await call("PATCH", linkPath(link), { rules, if_version: link.version ?? 0 }).catch((error) => { throw located(error); });
+      let saved;
+      while (!(saved = await save(link, rules))) {
+        const before = link;
+        link = await get(linkPath(link)); // changes of other fields are no conflict
+        if (!same(link.rules, before.rules)) throw new Error("Not saved: someone else has changed these rules. Save again to replace theirs, or cancel to see them.");
+      }
       toast(`Saved the rules of ${idOf(link)}`);
       done(saved);
     },
   });
 }
 
+// save returns the changed link, or null if someone else changed it first.
+const save = (link, rules) => call("PATCH", linkPath(link), { rules, if_version: link.version ?? 0 }).catch((error) => {
+  if (error.code !== "link_changed") throw located(error);
+  return null;
+});
+
 // located adds the control that an error of the API is about.
 function located(error) {
   const [, number, word] = /^Rule (\d+): (\w+)/.exec(error.message) ?? [];
-  const name = { URL: "url", language: "languages", country: "countries", it: "before" }[word];
+  const name = { Redirect: "url", language: "languages", country: "countries", it: "before" }[word];
   return Object.assign(error, { field: name && `${name}-${number}` });
 }
 

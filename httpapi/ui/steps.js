@@ -46,5 +46,5 @@ export function inSteps({ path, request, verb, done }) {
 
 export const leftOut = ({ skipped, failed, failure }) => [
   skipped && `Left out: ${plural(skipped, "link")} of other owners.`,
-  failed && `${plural(failed, "link")} could not be changed, such as ${failure}.`,
+  failed && `${plural(failed, "link")} could not be changed, such as ${failure.replace(/expires_at must .*/, "it would expire before it is active")}.`,
 ].filter(Boolean).join(" ");
