@@ -4,8 +4,11 @@ import { h, render } from "./dom.js";
 import { bare } from "./format.js";
 
 let names = [];
+let hosts = {}; // by name
 
-export const domainNames = () => names;
+export const domainHosts = () => hosts;
+
+export const hostNamed = (name) => (Object.hasOwn(hosts, name) ? hosts[name] : name);
 
 export const hasOtherDomains = () => names.some((name) => name !== "default");
 
@@ -24,8 +27,17 @@ export const withParams = (path, params) => `${path}?${new URLSearchParams(param
 // linkPath returns the request for a link, or for something below it.
 export const linkPath = ({ domain, key }, below = "", params = {}) => withParams(`v1/links/${key}${below}`, { ...params, ...(domain && { domain }) });
 
-// learnDomains reads the domains, and offers them in each element with data-domains. A value of that attribute
-// is the text of a first option that selects none.
+// offerDomains fills the select within el, or hides el if there is no choice. The value of its data-domains is the
+// text of a first option that selects none.
+export function offerDomains(el) {
+  el.hidden = names.length < 2;
+  render(el.querySelector("select"), !el.hidden && [
+    el.dataset.domains && h("option", { value: "" }, el.dataset.domains),
+    names.map((name) => h("option", { value: name, "data-key": name }, hosts[name])),
+  ]);
+}
+
+// learnDomains reads the domains, and offers them in each element with data-domains.
 export async function learnDomains(options, level = { consistency: "local" }) {
   const { domains } = await get(withParams("v1/domains", level), options).catch((error) => {
     if (error.code !== "not_found") throw error;
@@ -33,13 +45,8 @@ export async function learnDomains(options, level = { consistency: "local" }) {
   });
   const before = String(names);
   names = domains.map(({ name }) => name);
-  for (const el of document.querySelectorAll("[data-domains]")) {
-    el.hidden = domains.length < 2;
-    render(el.querySelector("select"), !el.hidden && [
-      el.dataset.domains && h("option", { value: "" }, el.dataset.domains),
-      domains.map((domain) => h("option", { value: domain.name, "data-key": domain.name }, hostOf(domain))),
-    ]);
-  }
+  hosts = Object.fromEntries(domains.map((domain) => [domain.name, hostOf(domain)]));
+  document.querySelectorAll("[data-domains]").forEach(offerDomains);
   if (before && before !== String(names)) document.dispatchEvent(new Event("kgs-self"));
   return domains;
 }

@@ -3,7 +3,7 @@ import { call, jsonLines } from "./api.js";
 import { csvLine, markText } from "./csv.js";
 import { ask } from "./dialog.js";
 import { button, h, icon, put, render } from "./dom.js";
-import { hasOtherDomains } from "./domain-names.js";
+import { offerDomains } from "./domain-names.js";
 import { count, plural } from "./format.js";
 import { readFile } from "./import-file.js";
 import { problem } from "./problem.js";
@@ -16,13 +16,16 @@ const mostShown = 5; // rejected rows
 export function importLinks(done) {
   const file = h("input", { type: "file", name: "file" });
   const keep = h("input", { type: "checkbox", name: "keep", checked: true });
-  const keepDomains = h("input", { type: "checkbox", name: "keep-domains", checked: hasOtherDomains() });
+  const keepDomains = h("input", { type: "checkbox", name: "keep-domains", checked: true });
   const domainsOption = h("label", { className: "check", hidden: true }, keepDomains, "Keep the domains in the file");
+  const domain = h("select", { name: "domain" });
+  const domainField = h("label", { className: "field" }, "Domain", domain, h("small", {}, "Links go here unless they keep a domain from the file."));
+  offerDomains(domainField);
   const preview = h("p", { role: "status" });
   const body = h("div", { className: "stack" },
     h("label", { className: "field" }, "File", file,
       h("small", {}, "One URL per line, an export of kgs, or CSV with a header such as url, alias, title, tags.")),
-    h("label", { className: "check" }, keep, "Keep the keys and aliases in the file"), domainsOption, preview);
+    domainField, h("label", { className: "check" }, keep, "Keep the keys and aliases in the file"), domainsOption, preview);
   let reading = null; // a promise of the file's rows
   file.onchange = file.oncancel = async () => { // choosing a corrected file of the same name counts as cancel
     const chosen = (reading = file.files[0] && readFile(file.files[0]));
@@ -40,7 +43,7 @@ export function importLinks(done) {
       if (!reading) throw new Error("Choose a file.");
       put(preview, "");
       const { rows } = await reading;
-      const { created, existing, rejected } = await send(keepDomains.checked ? rows : rows.map(withoutDomain), keep.checked, dialog).finally(done);
+      const { created, existing, rejected } = await send(rows.map(inDomain(domain.value, keepDomains.checked)), keep.checked, dialog).finally(done);
       render(body, rejected.length > 0 && rejections(rejected.sort((a, b) => a.line - b.line)));
       return dialog.finish([
         `Imported ${plural(created, "link")}.`, existing && `${count(existing)} existed before.`, rejected.length && `Rejected ${plural(rejected.length, "row")}.`,
@@ -49,7 +52,9 @@ export function importLinks(done) {
   });
 }
 
-const withoutDomain = (row) => ({ ...row, link: row.link && { ...row.link, domain: undefined } });
+// The default domain stays unnamed, so that a row has the same idempotency key after a domain was added.
+const inDomain = (chosen, keep) => (row) =>
+  ({ ...row, link: row.link && { ...row.link, domain: (keep && row.link.domain) || (chosen !== "default" && chosen) || undefined } });
 
 const describe = ({ rows, ignored }) => `The file has ${plural(rows.length, "row")}.${ignored.length ? ` Ignored columns: ${ignored.join(", ")}.` : ""}`;
 

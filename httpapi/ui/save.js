@@ -2,8 +2,8 @@
 import { h } from "./dom.js";
 import { toast } from "./notify.js";
 
-// copy writes to the clipboard. Browsers allow the clipboard API only for https and
-// localhost; elsewhere execCommand still works.
+// copy writes to the clipboard, and shows and returns the outcome. Browsers allow the clipboard API only for https
+// and localhost; elsewhere execCommand still works.
 export async function copy(text, what) {
   let done = true;
   try {
@@ -17,7 +17,9 @@ export async function copy(text, what) {
     area.remove();
     focused.focus();
   }
-  toast(done ? `Copied ${what}` : "Not copied: the browser does not allow it");
+  const outcome = done ? `Copied ${what}` : "Not copied: the browser does not allow it";
+  toast(outcome);
+  return outcome;
 }
 
 // download saves strings or blobs as one file.

@@ -1,7 +1,7 @@
 // The visits of all links, a tag or a domain, or to unknown keys, updated while the page is open.
 import { get, pause } from "./api.js";
 import { $, button, put, render } from "./dom.js";
-import { scope, withParams } from "./domain-names.js";
+import { hostNamed, scope, withParams } from "./domain-names.js";
 import { fault } from "./forms.js";
 import { readLevel } from "./health.js";
 import { hashOf, replace } from "./router.js";
@@ -55,7 +55,8 @@ function drawScope(unknown, links) {
 async function load(unknown, links, params, options) {
   const query = { ...links, ...scope(links.domain), ...(isHourly(params) ? allHours : allDays), ...readLevel() };
   const report = await get(withParams(unknown ? "v1/visits/unknown" : "v1/visits", query), options);
-  const title = unknown ? "Unknown keys" : links.tag ? `Links tagged ${links.tag}` : "All links";
+  const which = `${links.domain ? ` of ${hostNamed(links.domain)}` : ""}${links.tag ? ` tagged ${links.tag}` : ""}`;
+  const title = unknown ? `Unknown keys${which}` : which ? `Links${which}` : "All links";
   const name = unknown ? "unknown" : links.tag ?? links.domain ?? "all";
   explain(null);
   drawVisits($("visits-body"), { ...report.all_time, periods: report.periods, title, name }, params,

@@ -2,7 +2,7 @@
 import { call } from "./api.js";
 import { ask } from "./dialog.js";
 import { button, h, icon } from "./dom.js";
-import { domainNames } from "./domain-names.js";
+import { domainHosts } from "./domain-names.js";
 import { bare } from "./format.js";
 import { withScheme } from "./link-fields.js";
 import { toast } from "./notify.js";
@@ -17,7 +17,7 @@ export const nameOf = (w) => w.name || bare(w.url).split(/[/?#]/)[0];
 export const pathOf = (w) => `v1/webhooks/${w.id}`;
 
 const defaults = { url: "", events: ["link.created", "link.changed", "link.deleted"], visits_interval: "1m", batch_size: 1 };
-const intervals = { "10s": "10 seconds", "1m": "Minute", "15m": "15 minutes", "1h": "Hour", "24h": "Day (UTC)" };
+export const intervals = { "10s": "10 seconds", "1m": "Minute", "15m": "15 minutes", "1h": "Hour", "24h": "Day (UTC)" };
 const overlaps = { "0s": "No time", "1h": "An hour", "24h": "A day", "168h": "A week" };
 
 const field = (label, control, help) => h("label", { className: "field" }, label, control, help && h("small", {}, help));
@@ -33,7 +33,7 @@ function settings(w) {
   const boxes = Object.keys(eventNames).map((value) => h("input", { type: "checkbox", value, checked: w.events.includes(value) }));
   const interval = select("visits_interval", intervals, w.visits_interval);
   const batch = h("input", { name: "batch_size", type: "number", min: 1, max: 1000, value: w.batch_size, inputMode: "numeric" });
-  const domain = select("domain", { "*": "All domains", ...Object.fromEntries(domainNames().map((d) => [d, d])) }, w.domain ?? "*");
+  const domain = select("domain", { "*": "All domains", ...domainHosts() }, w.domain ?? "*");
   const body = h("div", { className: "grid webhook-fields" },
     field(labels.receiver, url), field(labels.name, name),
     (domain.length > 2 || w.domain) && field(labels.domain, domain),
@@ -60,7 +60,7 @@ function reveal(dialog, fields, { secret }, text) {
   if (dialog.signal.aborted) return dialog.finish(`${text} Rotate the secret to get one that you can copy.`);
   fields.replaceWith(h("div", { className: "made-token stack" },
     h("p", {}, "The receiver needs this secret to verify requests. Copy it now: it is not shown again."),
-    h("p", { className: "bar-line" }, h("code", {}, secret), button({ onclick: () => copy(secret, "the secret") }, icon("copy"), "Copy"))));
+    h("p", { className: "bar-line" }, h("code", {}, secret), button({ onclick: async () => dialog.report(await copy(secret, "the secret")) }, icon("copy"), "Copy"))));
   return dialog.finish(text);
 }
 

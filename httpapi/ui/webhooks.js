@@ -2,14 +2,14 @@
 import { call, get, pause } from "./api.js";
 import { ask } from "./dialog.js";
 import { $, button, fact, h, icon, neighbor, put, render } from "./dom.js";
-import { withParams } from "./domain-names.js";
+import { hostNamed, withParams } from "./domain-names.js";
 import { age, count, plural, span, when } from "./format.js";
 import { fault } from "./forms.js";
 import { readLevel } from "./health.js";
 import { toast } from "./notify.js";
 import { openMenu } from "./popup.js";
 import { refresh } from "./router.js";
-import { addWebhook, editWebhook, eventNames, nameOf, pathOf, rotateSecret } from "./webhook-edit.js";
+import { addWebhook, editWebhook, eventNames, intervals, nameOf, pathOf, rotateSecret } from "./webhook-edit.js";
 
 const period = 2000; // ms between updates
 
@@ -35,19 +35,21 @@ const pauses = {
   recovery: "The cluster was recovered. Resume the webhook, unless this cluster is a copy of another one.",
 };
 
+const intervalName = (interval) => intervals[interval]?.replace(/^./, (c) => c.toLowerCase()) ?? interval;
+
 function item(w) {
   const [className, state] = badges[w.state];
-  const events = w.events.map((type) => (type === "visits.counted" ? `Visits every ${w.visits_interval}` : eventNames[type] ?? type));
+  const events = w.events.map((type) => (type === "visits.counted" ? `Visit counts every ${intervalName(w.visits_interval)}` : eventNames[type] ?? type));
   return h("li", { className: "item", "data-key": w.id },
     h("div", { className: "what" },
       h("div", { className: "bar-line" }, h("h2", { dir: "auto" }, nameOf(w)), h("span", { className }, state)),
       h("p", { className: "dim receiver", title: w.url }, w.url)),
     button({ className: "plain", ariaLabel: `Actions for ${nameOf(w)}`, ariaHasPopup: "menu", onclick: (event) => openMenu(event.currentTarget, actions(w)) }, icon("more")),
-    h("p", { className: "tags" }, [...events, w.domain && `Domain: ${w.domain}`, w.batch_size > 1 && `Batches of ${count(w.batch_size)}`]
+    h("p", { className: "tags" }, [...events, w.domain && `Only ${hostNamed(w.domain)}`, w.batch_size > 1 && `Batches of ${count(w.batch_size)}`]
       .map((text) => text && h("span", { className: "role" }, text))),
     h("dl", {},
-      fact("Backlog", count(w.backlog), w.backlog_since && h("small", {}, " · oldest: ", age(w.backlog_since))),
-      fact("Delivered", count(w.delivered), w.last_delivery_at && h("small", {}, " · last: ", age(w.last_delivery_at))),
+      fact("Backlog", count(w.backlog), w.backlog_since && h("small", {}, "Oldest: ", age(w.backlog_since))),
+      fact("Delivered", count(w.delivered), w.last_delivery_at && h("small", {}, "Last: ", age(w.last_delivery_at))),
       fact("Dropped", count(w.dropped)),
       fact("ID", h("code", {}, w.id))),
     notes(w));
