@@ -24,6 +24,7 @@ export async function showDomains({ signal }) {
     const most = Math.max(1, ...domains.map(({ links }) => links));
     fault($("domains-fault"), null);
     put($("domain-count"), plural(domains.length, "domain"));
+    $("no-domains").hidden = domains.length > 1;
     render($("domain-list"), domains.map((domain) => item(domain, most)));
   } catch (error) {
     if (!signal.aborted) fault($("domains-fault"), error);
@@ -38,11 +39,11 @@ function item(domain, most) {
     !isDefault && { text: "Delete", symbol: "trash", danger: true, run: () => remove(domain) },
   ];
   return h("li", { className: "item", "data-key": domain.name },
-    h("div", { className: "what" },
-      h("p", { className: "bar-line" }, h("a", { href: hashOf("links", { domain: domain.name }) }, hostOf(domain)), isDefault && h("span", { className: "badge good" }, "Default")),
-      set.map((name) => h("p", { className: "dim", title: domain[name] }, `${labels[name]} → `, h("bdi", {}, bare(domain[name]))))),
+    h("p", { className: "what bar-line" },
+      h("a", { href: hashOf("links", { domain: domain.name }) }, hostOf(domain)), isDefault && h("span", { className: "badge good" }, "Default")),
     h("span", { className: "amount", style: `--share: ${domain.links / most}` }, plural(domain.links, "link")),
-    button({ className: "plain", ariaLabel: `Actions for ${hostOf(domain)}`, ariaHasPopup: "menu", onclick: (event) => openMenu(event.currentTarget, actions) }, icon("more")));
+    button({ className: "plain", ariaLabel: `Actions for ${hostOf(domain)}`, ariaHasPopup: "menu", onclick: (event) => openMenu(event.currentTarget, actions) }, icon("more")),
+    set.map((name) => h("p", { className: "dim", title: domain[name] }, `${labels[name]} → `, h("bdi", {}, bare(domain[name])))));
 }
 
 const field = (name, value, placeholder, help) => h("label", { className: "field" }, labels[name],

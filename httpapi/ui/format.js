@@ -22,7 +22,7 @@ export function span(seconds) {
       return plural(shown, name);
     }
   }
-  return `${Math.max(0, Math.round(seconds))} s`;
+  return `${Math.max(0, Math.round(seconds))}\u00a0s`;
 }
 
 export function percent(part, all) {

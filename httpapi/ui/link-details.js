@@ -2,7 +2,7 @@
 import { address, get, pause } from "./api.js";
 import { $, button, fact, h, icon, put, render } from "./dom.js";
 import { fromID, idOf, linkPath, withParams } from "./domain-names.js";
-import { count, when } from "./format.js";
+import { bare, count, when } from "./format.js";
 import { fault } from "./forms.js";
 import { readLevel } from "./health.js";
 import { deleteLink, editLink } from "./link-edit.js";
@@ -50,7 +50,8 @@ async function load(key, params, options) {
   fault($("link-fault"), null);
   put($("link-title"), nameOf(link));
   render($("link-emblem"), emblem(link));
-  render($("link-short"), shortLink(link), stateBadge(link) || h("span", { className: "badge good" }, "Active"));
+  render($("link-short"), shortLink(link), stateBadge(link) || h("span", { className: "badge good" }, "Active"),
+    h("span", { className: "target wide-only", title: link.url }, bare(link.url)));
   render($("link-actions"), actions(link));
   render($("link-facts"), facts(link));
   render($("link-rules"), rulesPanel(link));

@@ -43,11 +43,18 @@ export function refresh() {
     if (before) enter(current);
   }
   for (const a of tabs()) a.ariaCurrent = a.hash === `#${tab}` ? "page" : null;
+  if (before?.id !== id) revealTab();
   document.title = `${key || $(`${id}-title`).textContent} · kgs`;
   views[id]?.({ key, params, signal: current.abort.signal });
 }
 
 const tabs = () => [...document.querySelectorAll(".top nav a:not([hidden])")];
+
+// revealTab centers the current tab where the tabs scroll.
+function revealTab() {
+  const a = tabs().find((tab) => tab.ariaCurrent);
+  if (a) a.parentElement.scrollLeft = a.offsetLeft - (a.parentElement.clientWidth - a.offsetWidth) / 2;
+}
 
 function route() {
   if (locked()) return { id: "sign-in" };
