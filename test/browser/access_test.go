@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -14,24 +15,33 @@ import (
 	"github.com/chromedp/chromedp/kb"
 )
 
-// fetchAxe returns the source of axe-core, or skips the test if npm cannot provide it.
-func fetchAxe(t *testing.T) string {
-	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("test/browser/testdata/axe")); err != nil {
-		t.Fatal(err)
+// axe returns the source of axe-core, which npm fetches once for all tests.
+var axe = sync.OnceValues(func() (string, error) {
+	dir, err := os.MkdirTemp("", "kgs-axe-")
+	if err != nil {
+		return "", err
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer os.RemoveAll(dir)
+	if err := os.CopyFS(dir, os.DirFS("test/browser/testdata/axe")); err != nil {
+		return "", err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	npm := exec.CommandContext(ctx, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline", "--fetch-retries=0")
 	npm.Dir, npm.WaitDelay = dir, time.Second
 	if out, err := npm.CombinedOutput(); err != nil {
-		t.Skipf("npm cannot fetch axe-core: %v\n%s", err, out)
+		return "", fmt.Errorf("npm cannot fetch axe-core: %w\n%s", err, out)
 	}
 	source, err := os.ReadFile(filepath.Join(dir, "node_modules/axe-core/axe.min.js"))
-	if err != nil {
-		t.Fatal(err)
+	return string(source), err
+})
+
+// TestAxe is skipped if the other tests run without axe.
+func TestAxe(t *testing.T) {
+	findBrowser(t)
+	if _, err := axe(); err != nil {
+		t.Skip(err)
 	}
-	return string(source)
 }
 
 // violations lists what axe finds. It leaves the contrast to legible, which is faster and includes placeholders.
@@ -79,7 +89,7 @@ const legible = `(() => {
 	return faults.join("\n");
 })()`
 
-// accessible checks the contrast in both themes, the width, the keyboard, and the rules of axe if it is loaded.
+// accessible checks the contrast in both themes, the width, the keyboard, and the rules of axe if it is available.
 func (p *page) accessible(where string) {
 	p.t.Helper()
 	p.until(`!$("#progress")`)
@@ -88,6 +98,9 @@ func (p *page) accessible(where string) {
 		if faults := evaluate[string](p, fmt.Sprintf(`document.documentElement.dataset.theme = %q; %s`, theme, legible)); faults != "" {
 			p.t.Errorf("%s, %s: too little contrast:\n%s", where, theme, faults)
 		}
+	}
+	if source, err := axe(); err == nil && evaluate[bool](p, "!window.axe") {
+		p.run(source)
 	}
 	if faults := evaluate[string](p, violations); faults != "" {
 		p.t.Errorf("%s: axe reports:\n%s", where, faults)
@@ -130,8 +143,6 @@ func (p *page) reachable(where string) {
 // TestAccess checks the views, menus and dialogs at both widths, with the longest texts that a link can have.
 func TestAccess(t *testing.T) {
 	node, admin := guarded(t)
-	var axe string
-	t.Run("axe", func(t *testing.T) { axe = fetchAxe(t) })
 	key := strings.Repeat("W", 64)
 	command(t, node, admin, "links", "create", "https://example.org/"+strings.Repeat("long", 500), "--alias", key,
 		"--title", strings.Repeat("A long title. ", 36), "--tag", key, "--max-visits", "7", "--ttl", "24h")
@@ -139,12 +150,15 @@ func TestAccess(t *testing.T) {
 	for _, width := range widths {
 		t.Run(fmt.Sprint(width), func(t *testing.T) {
 			p := open(t, width, node.URL+"/ui/")
-			p.run(axe)
 			p.enter("#secret", "kgs_wrong")
 			p.shows("#sign-in .fault", "unknown")
 			p.accessible("sign-in")
 			p.signIn(admin, "admin")
 			accessLinks(p, key)
+			p.part("visits")
+			p.enter("#visit-scope [name=tag]", key)
+			p.shows("#visit-title", key)
+			p.accessible("visits-of-tag")
 			p.part("tags")
 			p.shows("#tag-list", key)
 			p.accessible("tags")
@@ -185,4 +199,8 @@ func accessLinks(p *page, key string) {
 	p.click("#link-list .name")
 	p.shows("#tops", "news.example")
 	p.accessible("details")
+	p.choose("#link-rules", "Add rules")
+	p.accessible("rule-editor")
+	p.press(kb.Escape)
+	p.focused("#link-rules button")
 }

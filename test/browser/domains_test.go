@@ -8,18 +8,15 @@ import (
 
 // Two links with the same key stay apart in the list, the details, the export and a bulk action.
 func TestDomains(t *testing.T) {
-	var axe string
-	t.Run("axe", func(t *testing.T) { axe = fetchAxe(t) })
 	for _, width := range widths {
-		t.Run(fmt.Sprint(width), func(t *testing.T) { useDomains(t, width, axe) })
+		t.Run(fmt.Sprint(width), func(t *testing.T) { useDomains(t, width) })
 	}
 }
 
-func useDomains(t *testing.T, width int64, axe string) {
+func useDomains(t *testing.T, width int64) {
 	node := single(t)
 	command(t, node, "", "links", "create", "https://go.dev/", "--alias", "jobs")
 	p := open(t, width, node.URL+"/ui/#domains")
-	p.run(axe)
 	p.click("#add-domain")
 	p.fill("dialog [name=root_url]", "example.com/welcome")
 	p.enter("dialog [name=domain]", "no domain")
@@ -55,4 +52,32 @@ func useDomains(t *testing.T, width int64, axe string) {
 	p.confirm()
 	p.shows("#domain-count", "1 domain")
 	p.quiet("status of 400")
+}
+
+// An import never moves links to the default domain unasked, because their aliases would stay used there.
+func TestImportIntoDomains(t *testing.T) {
+	node := single(t)
+	const file = "key,url,domain\njobs,https://go.dev/,go.example.com\nblog,https://go.dev/blog,\n"
+	p := open(t, 1280, node.URL+"/ui/")
+	p.importFile(file, "go.example.com does not exist")
+	p.lists("#link-list .short b", "/blog")
+
+	for _, name := range []string{"go.example.com", "shop.example"} {
+		command(t, node, "", "domains", "add", name)
+	}
+	p.reread()
+	p.until(`$("#create [name=domain]")`)
+	p.click("#files")
+	p.choose("#menu", "Import")
+	p.upload(tempFile(t, file))
+	p.fill("dialog [name=domain]", "shop.example")
+	p.accessible("import")
+	p.click("dialog .primary")
+	p.shows("dialog", "Imported 2 links")
+	p.choose("dialog", "Close")
+	p.until(`$('[data-key="go.example.com/jobs"]') && $('[data-key="shop.example/blog"]')`)
+
+	p.part("visits")
+	p.fill("#visit-domain", "shop.example")
+	p.lists("#visit-title", "Links of shop.example")
 }

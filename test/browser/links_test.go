@@ -73,6 +73,7 @@ func TestMistakes(t *testing.T) {
 		{"url", "https://go.dev/" + strings.Repeat("x", 3000), "Long URL: use 1 to 2048 bytes"},
 		{"alias", "taken", "Alias: it is or was in use"},
 		{"title", strings.Repeat("x", 513), "Title: at most 512"},
+		{"tags", strings.Repeat("x", 65), "use 1 to 64 characters"},
 		{"max_visits", "0", "Visit limit: enter a whole number from 1"},
 		{"expires_at", "2020-01-01T00:00", "Expires: choose a time in the future"},
 	} {

@@ -16,6 +16,8 @@ func TestOrdersAndFilters(t *testing.T) {
 	command(t, node, "", "links", "create", "https://go.dev/", "--alias", "latest", "--title", "The Go blog", "--ttl", "1ms")
 	p := open(t, 1280, node.URL+"/ui/")
 	p.lists(firstKey, "/latest")
+	p.click(".mark") // the browser must not scroll to the element with the id in the address
+	p.until(`location.hash === "#links" && scrollY === 0`)
 	p.until(`$$("#link-list tr")[7].getBoundingClientRect().bottom <= innerHeight`)
 	p.click("#next")
 	p.lists("#page-range", "51–61 of 61 links")
@@ -73,6 +75,12 @@ func TestBulkActions(t *testing.T) {
 	p.confirm()
 	p.click("[data-key=k002] .name")
 	p.until(`$('time[datetime^="2099-01-31T06:30:00"]')`) // the browser is in India
+
+	command(t, node, "", "links", "update", "k000", "--not-before", "2098-01-01T00:00:00Z")
+	p.click("#to-links", `[aria-label="Select k000"]`, "#bulk-expiry")
+	p.enter("dialog [name=expires_at]", "2097-01-31T12:00")
+	p.shows("dialog .report", "such as k000: it would expire before it is active.")
+	p.choose("dialog", "Close")
 
 	p.part("tags")
 	p.act("sale", "Rename")

@@ -16,10 +16,9 @@ func TestRulesAndPassword(t *testing.T) {
 		fmt.Fprintf(w, "<p>%s %s with %d bytes", r.Method, r.URL.Path, r.ContentLength)
 	}))
 	t.Cleanup(target.Close)
-	node, axe := single(t), fetchAxe(t)
+	node := single(t)
 	command(t, node, "", "links", "create", target.URL, "--alias", "original", "--redirect", "307")
 	p := open(t, 360, node.URL+"/ui/#links/original")
-	p.run(axe)
 	p.choose("#link-rules", "Add rules")
 	p.choose(".rule", "Add condition")
 	p.enter("[name=languages-1]", "german")
@@ -36,6 +35,13 @@ func TestRulesAndPassword(t *testing.T) {
 	p.click(".rule + .rule [title='Move up']")
 	p.focused(".rule:first-child [title='Move down']")
 	p.accessible("rule-editor")
+
+	// Neither a change of another field nor the own one, whose answer was lost, is a conflict.
+	command(t, node, "", "links", "update", "original", "--title", "Theirs")
+	p.intercept(`if (options.method === "PATCH" && (await node(url, options)).ok) return refuse(500, { title: "Lost" })`)
+	p.click("dialog .primary")
+	p.shows("dialog .fault", "Lost")
+	p.intercept("")
 	p.confirm()
 	p.lists("#link-rules bdi", "from=<b>;|Phone or tablet|German or French")
 
@@ -59,9 +65,8 @@ func TestRulesAndPassword(t *testing.T) {
 	p.do(chromedp.Navigate(node.URL + "/copy/?from=%3Cb%3E%3B"))
 	p.enter("#password", "sesame")
 	p.shows("#problem", "Wrong password")
-	p.run(axe)
 	p.accessible("password")
 	p.enter("#password", " sésame ")
 	p.shows("p", "GET /mail with 0 bytes")
-	p.quiet("status of 400", "status of 403", "status of 503")
+	p.quiet("status of 400", "status of 403", "status of 409", "status of 503")
 }

@@ -10,8 +10,6 @@ import (
 
 func TestVisits(t *testing.T) {
 	findBrowser(t)
-	var axe string
-	t.Run("axe", func(t *testing.T) { axe = fetchAxe(t) })
 	countries := tempFile(t, string(geotest.File(map[string]geotest.Record{"127.0.0.0/8": geotest.Country("NZ")})))
 	node := proc.Start(t, 1, "--geoip", countries).Nodes[0]
 	for _, key := range []string{"sale", "news"} {
@@ -19,7 +17,6 @@ func TestVisits(t *testing.T) {
 		visit(t, node.URL+"/"+key, "")
 	}
 	p := open(t, 360, node.URL+"/ui/#visits")
-	p.run(axe)
 	p.shows("#visit-figures", "In this range 2")
 	p.lists("#tops bdi", "New Zealand")
 	p.enter("#visit-scope [name=tag]", "sale")

@@ -15,11 +15,8 @@ func TestWebhooks(t *testing.T) {
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(int(status.Load())) }))
 	defer receiver.Close()
 	node := proc.Start(t, 1, "--webhook-allow", "127.0.0.1").Nodes[0]
-	var axe string
-	t.Run("axe", func(t *testing.T) { axe = fetchAxe(t) })
 	status.Store(http.StatusServiceUnavailable)
 	p := open(t, 360, node.URL+"/ui/#webhooks")
-	p.run(axe)
 	p.click("#add-webhook")
 	p.fill("dialog [name=name]", "<b>crm")
 	p.enter("dialog [name=url]", receiver.URL+"/%zz")
