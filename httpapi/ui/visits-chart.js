@@ -19,7 +19,8 @@ export function chart(periods, hourly) {
   return h("div", { className: "chart", role: "img", ariaLabel: summary },
     h("div", { className: "scale" }, [top, top / 2, 0].map((n) => h("span", {}, count(n)))),
     h("div", { className: "bars" },
-      bars.map(({ name, visits }) => h("i", { style: `--share: ${visits / top}`, "data-tip": `${name}: ${plural(visits, "visit")}` })),
+      bars.map(({ name, visits }, i) =>
+        h("i", { style: `--share: ${visits / top}; --at: ${(100 * (i + 0.5)) / bars.length}%`, "data-tip": `${name}: ${plural(visits, "visit")}` })),
       !peak.visits && h("p", {}, summary)),
     h("div", { className: "axis" }, [periodName(periods[0], hourly), `per ${unit}, UTC`, periodName(periods.at(-1), hourly)].map((text) => h("span", {}, text))));
 }
@@ -36,6 +37,7 @@ function group(days, size) {
 
 // ceiling returns a round, even number of at least n.
 function ceiling(n) {
-  const step = Math.max(2, 10 ** Math.floor(Math.log10(n)));
+  const power = 10 ** Math.floor(Math.log10(n));
+  const step = Math.max(2, n < 3 * power ? power / 5 : power);
   return Math.max(step, Math.ceil(n / step) * step);
 }
