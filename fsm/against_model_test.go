@@ -163,7 +163,8 @@ func (d *driver) positions(table store.Table, space uint32) map[uint64]*pb.Used 
 func (d *driver) readLinks(m *refmodel.Model) {
 	d.t.Helper()
 	for key := range m.Links {
-		if loud := strings.ToUpper(key); loud != key { // another spelling, if the key space is case-insensitive
+		domain, own := SplitID(key)
+		if loud := LinkID(domain, strings.ToUpper(own)); loud != key { // another spelling, if the key space is case-insensitive
 			at, _, _ := d.m.Find(loud)
 			equal(d.t, at, m.LinkOf(loud))
 		}
@@ -210,6 +211,7 @@ func (d *driver) compareLinks(m *refmodel.Model) {
 	if !slices.Equal(got, live) {
 		d.t.Fatalf("links %v, want %v", got, live)
 	}
+	d.compareDomains(m, live)
 	for _, tag := range []string{"x", "y", "z"} {
 		if got, _ := d.pages(LinkQuery{Limit: 3, Tag: tag}); !slices.Equal(got, tagged[tag]) {
 			d.t.Fatalf("tag %s: %v, want %v", tag, got, tagged[tag])

@@ -20,6 +20,8 @@ import (
 //	        restore or a recovery no key comes again that was ever issued before
 //	links   a name is given to one link, ever; a link resolves until it is deleted, expires
 //	        or is lost by a restore that says so
+//	domains a key that was leased has one link in the whole cluster, and is no alias in any
+//	        domain; a domain exists as long as it has links
 //	counts  the counters are what the answers add up to
 type promises struct {
 	d      *driver
@@ -31,6 +33,7 @@ type promises struct {
 	lied    map[string]bool // keys that a drawn leader released although they have links
 	links   map[string]*pb.Link
 	names   map[string]string // of all links ever: the key space of the key, "" for an alias
+	linked  map[string]string // the same by key, without the domain
 	aliases []string
 	claimed map[uint32]*claims
 
@@ -55,11 +58,12 @@ type holder struct {
 type claims struct {
 	of, count int // of is how many aliases were looked at
 	above     uint64
+	seen      map[uint64]bool // several aliases can have one position
 }
 
 func newPromises(d *driver) *promises {
 	return &promises{d: d, keys: map[nameOfKey]*holder{}, held: map[string]int{}, lied: map[string]bool{},
-		links: map[string]*pb.Link{}, names: map[string]string{}, claimed: map[uint32]*claims{},
+		links: map[string]*pb.Link{}, names: map[string]string{}, linked: map[string]string{}, claimed: map[uint32]*claims{},
 		backups: map[[32]byte]map[string]*pb.Link{}, staged: map[string][]byte{}}
 }
 
@@ -158,7 +162,7 @@ func (p *promises) leased(op *pb.Lease, r *pb.Result) string {
 			if was := p.keys[at]; was != nil && (was.burned || !was.gone) {
 				return fmt.Sprintf("%s was issued before: %+v", key, *was)
 			}
-			if of, linked := p.names[key]; linked && (of == "" || of == space) && !p.lied[key] {
+			if of, linked := p.linked[key]; linked && (of == "" || of == space) && !p.lied[key] {
 				return fmt.Sprintf("%s names a link, or did", key)
 			}
 			p.keys[at] = &holder{lease: g.Lease, term: r.Term, direct: op.Direct}
@@ -174,7 +178,7 @@ func (p *promises) released(op *pb.Release, r *pb.Result) string {
 	space := spaceName(op.Keyspace)
 	for _, key := range p.d.keysOf(space, r) {
 		h := p.keys[nameOfKey{space, key}]
-		_, linked := p.names[key]
+		_, linked := p.linked[key]
 		switch {
 		case h == nil || h.gone || h.direct:
 			return fmt.Sprintf("%s is in no buffer: %+v", key, h)
@@ -214,7 +218,7 @@ func (p *promises) returned(op *pb.ReturnKeys, r *pb.Result) string {
 		}
 		h := p.keys[nameOfKey{s.row.Name, key}]
 		lease, ok := proven[key]
-		if _, linked := p.names[key]; !ok || linked || h == nil || h.gone || h.burned || h.lease != lease {
+		if _, linked := p.linked[key]; !ok || linked || h == nil || h.gone || h.burned || h.lease != lease {
 			if !op.Partly {
 				return fmt.Sprintf("%s is not the caller's to return: %+v, linked %t", key, h, linked)
 			}
@@ -230,6 +234,10 @@ func (p *promises) returned(op *pb.ReturnKeys, r *pb.Result) string {
 }
 
 func (p *promises) created(op *pb.CreateLink, r *pb.Result) string {
+	_, key := SplitID(r.Key)
+	if r.Key != LinkID(op.Domain, key) {
+		return "another domain"
+	}
 	if r.Found {
 		return p.changed(r, &op.Link.Url)
 	}
@@ -239,21 +247,25 @@ func (p *promises) created(op *pb.CreateLink, r *pb.Result) string {
 	if r.Link.Url != op.Link.Url {
 		return "another URL"
 	}
+	if of, ever := p.linked[key]; ever && (op.Alias == "" || of != "" && !p.lied[key]) {
+		return "the key had a link in another domain"
+	}
 	if op.Alias != "" {
 		for at, h := range p.keys {
-			if at.key == r.Key && !h.gone {
+			if at.key == key && !h.gone {
 				return fmt.Sprintf("the alias is a key that somebody has: %v %+v", at, *h)
 			}
 		}
 		p.names[r.Key] = ""
-		p.aliases = append(p.aliases, r.Key)
+		p.aliases = append(p.aliases, key)
 	} else {
 		space := spaceName(op.Keyspace)
-		if h := p.keys[nameOfKey{space, r.Key}]; h == nil || h.gone {
+		if h := p.keys[nameOfKey{space, key}]; h == nil || h.gone {
 			return fmt.Sprintf("nobody has the key: %+v", h)
 		}
 		p.names[r.Key] = space
 	}
+	p.linked[key] = p.names[r.Key]
 	p.links[r.Key] = proto.CloneOf(r.Link)
 	return ""
 }
@@ -313,11 +325,14 @@ func (p *promises) compare() string {
 	for key := range p.names {
 		link, err := p.d.m.Link(key)
 		must := p.mustBe(key)
+		domain, _ := SplitID(key)
 		switch {
 		case must && (err != nil || link.Url != p.links[key].Url):
 			return fmt.Sprintf("%s is %v, %v, and was promised to be %v", key, link, err, p.links[key])
 		case p.links[key] == nil && err == nil:
 			return fmt.Sprintf("%s is gone, and resolves: %v", key, link)
+		case must && domain != "" && p.d.m.DomainSet().Get(domain) == nil:
+			return fmt.Sprintf("%s has lost its domain", key)
 		case must:
 			sure++
 		}
@@ -347,8 +362,12 @@ func (p *promises) claims(s *space) int {
 		c = &claims{}
 		p.claimed[s.row.Id] = c
 	}
+	if c.seen == nil {
+		c.seen = map[uint64]bool{}
+	}
 	for _, key := range p.aliases[c.of:] {
-		if pos, ok := s.perm.Position(key); ok && pos >= c.above {
+		if pos, ok := s.perm.Position(key); ok && pos >= c.above && !c.seen[pos] {
+			c.seen[pos] = true
 			c.count++
 		}
 	}

@@ -34,6 +34,7 @@ type world struct {
 	backups     *backups // nil if this world has no backups
 	grown       bool     // key spaces are used up and grow
 	issuing     bool     // most commands generate keys or lease them, and a recovery has no floor
+	linking     bool     // the newest version is used from the start, and most commands are about few keys
 	recovery    int      // number of entries until the cluster is recovered; 0 if it is not
 }
 
@@ -93,7 +94,7 @@ func (w *world) next() (e *pb.Entry, want []*pb.Result) {
 		if w.chance(2, "either case") {
 			e.Commands = append(e.Commands, createKeyspace(codes))
 		}
-	} else if w.index < 5 && w.chance(2, "newest") {
+	} else if w.index < 5 && (w.linking || w.chance(2, "newest")) {
 		e.Version = Version
 		e.Commands = append(e.Commands, raise(Version))
 	} else if w.backups != nil && w.chance(3, "backups") {
@@ -167,7 +168,11 @@ func (w *world) command() *pb.Command {
 		}
 		return w.send(front, c)
 	}
-	c := w.operation()
+	draw := w.operation
+	if w.model.State.Version >= 6 {
+		draw = w.amongDomains
+	}
+	c := draw()
 	if w.chance(5, "idempotent") {
 		c = idempotent(c, fmt.Sprint("k", w.draw(12, "key")))
 	}

@@ -288,7 +288,7 @@ func (m *Model) release(op *pb.Release) *pb.Result {
 			u := s.Used(pos)
 			mine = u != nil && u.Purpose == pb.Purpose_LEASE && u.Lease == g.Lease && u.Term == term && !u.Direct
 			if mine && late {
-				mine = m.Links[string(s.Perm.AppendKey(nil, pos))] == nil &&
+				mine = !m.hadLink(string(s.Perm.AppendKey(nil, pos))) &&
 					!slices.ContainsFunc(m.State.Recoveries, func(r *pb.Recovery) bool { return r.Index >= u.Index })
 			}
 		}
@@ -324,7 +324,7 @@ func (m *Model) returnKeys(op *pb.ReturnKeys) *pb.Result {
 	positions := map[uint64]bool{}
 	for _, key := range op.Keys {
 		pos, ok := s.Perm.Position(key)
-		may := ok && m.Links[m.folded(key)] == nil && grantedTo(grants, pos, s.Used(pos))
+		may := ok && !m.hadLink(m.folded(key)) && grantedTo(grants, pos, s.Used(pos))
 		if !may && op.Partly {
 			continue
 		}

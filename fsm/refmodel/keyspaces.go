@@ -161,17 +161,18 @@ func told(row *pb.Keyspace) *pb.Keyspace {
 	return row
 }
 
-// folded returns the canonical form of a key, under which links are stored.
-func (m *Model) folded(key string) string {
+// folded returns the canonical form of a key or a link's ID, under which links are stored.
+func (m *Model) folded(id string) string {
+	domain, key := splitID(id)
 	for _, s := range m.Spaces {
 		if _, ok := s.Perm.Position(key); ok && s.Row.CaseInsensitive {
 			if strings.ToLower(s.Row.Prefix+s.Row.Alphabet) == s.Row.Prefix+s.Row.Alphabet {
-				return strings.ToLower(key)
+				return linkID(domain, strings.ToLower(key))
 			}
-			return strings.ToUpper(key)
+			return linkID(domain, strings.ToUpper(key))
 		}
 	}
-	return key
+	return id
 }
 
 // LinkOf returns the key of the link that a spelling of a key refers to.
@@ -217,7 +218,8 @@ func (m *Model) claim(s *Space) {
 	}
 	var keys []string
 	for _, key := range slices.Sorted(maps.Keys(m.Links)) {
-		if key >= s.Row.ClaimFrom && (s.Row.Prefix == "" || s.Row.CaseInsensitive || strings.HasPrefix(key, s.Row.Prefix)) {
+		domain, _ := splitID(key)
+		if key >= s.Row.ClaimFrom && (s.Row.Prefix == "" || s.Row.CaseInsensitive || strings.HasPrefix(key, s.Row.Prefix) || domain != "") {
 			keys = append(keys, key)
 		}
 	}
@@ -228,7 +230,8 @@ func (m *Model) claim(s *Space) {
 			s.Row.ClaimFrom = keys[i]
 			break
 		}
-		if pos, ok := s.Perm.Position(keys[i]); ok {
+		_, key := splitID(keys[i])
+		if pos, ok := s.Perm.Position(key); ok {
 			found++
 			if s.Used(pos) == nil {
 				s.set(pos)

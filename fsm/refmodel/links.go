@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -11,8 +12,11 @@ import (
 )
 
 func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
-	if op.Link == nil {
+	if op.Link == nil || m.since(6) && strings.HasPrefix(op.Alias, "~") {
 		return code(pb.Code_INVALID)
+	}
+	if !m.hasDomain(op.Domain) {
+		return code(pb.Code_DOMAIN_NOT_FOUND)
 	}
 	link := madeFrom(op, m.State.Clock)
 	if m.neverRedirects(link) {
@@ -34,7 +38,7 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 	switch {
 	case op.Alias != "":
 		key = m.folded(op.Alias)
-		refusal = m.checkAlias(op.Alias, key)
+		refusal = m.checkAlias(op.Domain, op.Alias, key)
 	case op.TakenKey != "":
 		key, refusal = m.folded(op.TakenKey), m.checkTaken(op)
 	case op.FindIfExists && op.Generated == nil:
@@ -45,15 +49,22 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 	if refusal != pb.Code_OK {
 		return code(refusal)
 	}
+	binds := op.Alias == ""
 	for _, s := range m.Spaces {
-		if pos, ok := s.Perm.Position(key); ok && op.Alias != "" {
+		pos, ok := s.Perm.Position(key)
+		if ok && op.Alias != "" && s.Used(pos) == nil {
 			m.newRow(s, pb.Purpose_ALIAS)
 			s.set(pos)
 		}
+		binds = binds || ok && s.Row.CaseInsensitive
 	}
-	m.Links[key] = link
-	m.State.Links++
-	return &pb.Result{Key: key, Link: link}
+	id := linkID(op.Domain, key)
+	if id != key && binds {
+		m.Links[bound+key] = &pb.Link{DeletedAt: 1}
+	}
+	m.Links[id] = link
+	m.countLink(id, 1)
+	return &pb.Result{Key: id, Link: link}
 }
 
 // owned returns the number of links of each owner.
@@ -115,7 +126,10 @@ func (m *Model) find(op *pb.CreateLink, want *pb.Link) (key string) {
 func (m *Model) findWith(op *pb.CreateLink, want *pb.Link, noOthers bool) string {
 	for _, key := range slices.Sorted(maps.Keys(m.Links)) {
 		has := m.Links[key]
-		if name := m.LinkOf(op.Alias + op.TakenKey); name != "" && name != key {
+		if name := op.Alias + op.TakenKey; name != "" && m.LinkOf(linkID(op.Domain, name)) != key {
+			continue
+		}
+		if _, own := splitID(key); m.since(6) && linkID(op.Domain, own) != key {
 			continue
 		}
 		does := has.DeletedAt == 0 && has.Url == want.Url && has.Owner == want.Owner && cmp.Or(has.Redirect, 302) == cmp.Or(want.Redirect, 302) &&
@@ -177,8 +191,8 @@ func (m *Model) sweepLinks(limit int) {
 	}
 }
 
-func (m *Model) checkAlias(written, key string) pb.Code {
-	if m.Links[key] != nil || m.State.Version >= 3 && m.Links[written] != nil {
+func (m *Model) checkAlias(domain, written, key string) pb.Code {
+	if m.Links[linkID(domain, key)] != nil || m.State.Version >= 3 && m.Links[linkID(domain, written)] != nil {
 		return pb.Code_ALIAS_TAKEN
 	}
 	for _, s := range m.Spaces {
@@ -192,7 +206,7 @@ func (m *Model) checkAlias(written, key string) pb.Code {
 				return pb.Code_ALIASES_NOT_CLAIMED
 			}
 		}
-		if ok && s.Used(pos) != nil {
+		if ok && s.Used(pos) != nil && !m.sharesAlias(s, pos, key) {
 			return pb.Code_ALIAS_TAKEN
 		}
 	}
@@ -218,7 +232,7 @@ func (m *Model) checkTaken(op *pb.CreateLink) pb.Code {
 		return pb.Code_RECEIPT_REQUIRED
 	case len(op.Receipt) > 0 && !m.proves(op, s, pos):
 		return pb.Code_INVALID_RECEIPT
-	case m.Links[key] != nil:
+	case m.hadLink(key):
 		return pb.Code_KEY_BOUND
 	}
 	return pb.Code_OK
@@ -242,7 +256,7 @@ func (m *Model) checkGenerated(space string, g *pb.GeneratedKey) pb.Code {
 		return pb.Code_INVALID
 	}
 	u := s.Used(g.GetPosition())
-	if u == nil || u.Purpose != pb.Purpose_LEASE || u.Lease != g.GetLease() || m.Links[g.GetKey()] != nil {
+	if u == nil || u.Purpose != pb.Purpose_LEASE || u.Lease != g.GetLease() || m.hadLink(g.GetKey()) {
 		return pb.Code_GENERATED_KEY_BOUND
 	}
 	return pb.Code_OK
@@ -322,7 +336,7 @@ func (m *Model) deleteLink(key string) *pb.Result {
 		return code(pb.Code_LINK_NOT_FOUND)
 	}
 	m.Links[key] = &pb.Link{CreatedAt: old.CreatedAt, DeletedAt: max(m.State.Clock, 1), Alias: old.Alias}
-	m.State.Links--
+	m.countLink(key, -1)
 	delete(m.Visits, key)
 	return &pb.Result{Key: key}
 }

@@ -1,6 +1,7 @@
 package refmodel
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"maps"
@@ -12,12 +13,18 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
+const perDomain = 0x40 // a flag of an index
+
 // buildIndex changes nothing: the model has no indexes, and no result depends on them.
 func (m *Model) buildIndex(op *pb.BuildIndex) *pb.Result {
 	if op.Index == visitSums && m.since(6) {
 		return code(pb.Code_OK)
 	}
-	if !m.since(5) || !slices.Contains([]uint32{1, 2, 3, 0x10, 0x11, 0x12, 0x13, 0x21, 0x22, 0x23, 0x30}, op.Index) {
+	index := op.Index
+	if m.since(6) && index != perDomain+0x10 { // in the order of keys, the links of a domain are adjacent anyway
+		index &^= perDomain
+	}
+	if !m.since(5) || !slices.Contains([]uint32{1, 2, 3, 0x10, 0x11, 0x12, 0x13, 0x21, 0x22, 0x23, 0x30}, index) {
 		return code(pb.Code_INVALID)
 	}
 	return code(pb.Code_OK)
@@ -47,13 +54,16 @@ func (l *loader) lists() error {
 }
 
 func (l *loader) addListRows(rows map[string]uint64, index byte, key string) {
-	link, scope, order := l.Links[key], index/16, index%16
+	link, scope, order := l.Links[key], index&^perDomain/16, index%16
 	tags, edited := slices.Compact(slices.Sorted(slices.Values(link.Tags))), link.UpdatedAt
 	if edited == 0 {
 		edited = link.CreatedAt
 	}
 	for _, name := range [][]string{{""}, {link.Owner}, tags, tags}[scope] {
 		row := []byte{index}
+		if domain, _ := splitID(key); index&perDomain != 0 {
+			row = append(row, cmp.Or(domain, defaultDomain)+"\x00"...)
+		}
 		switch {
 		case scope == 3:
 			rows[string(row)+name]++

@@ -34,7 +34,7 @@ type State interface {
 func Load(rows State) (*Model, error) {
 	l := loader{Model: New(), rows: rows}
 	l.Model.index, l.Model.term = rows.Applied().Index, rows.Applied().Term
-	for _, part := range []func() error{l.state, l.spaces, l.used, l.unused, l.quarantine, l.links, l.tags, l.urls, l.expiries, l.visits, l.lists, l.owners, l.nodes, l.tokens, l.sessions, l.records, l.staged} {
+	for _, part := range []func() error{l.state, l.spaces, l.used, l.unused, l.quarantine, l.links, l.domains, l.tags, l.urls, l.expiries, l.visits, l.lists, l.owners, l.nodes, l.tokens, l.sessions, l.records, l.staged} {
 		if err := part(); err != nil {
 			return nil, err
 		}
@@ -289,7 +289,7 @@ func (l *loader) urls() error {
 		}
 		either := []string{string(hash[:8]) + key} // the form of version 2, that of version 3, or both
 		if s.Version >= 3 {
-			either = append(either, string(hash[:8])+likeness(link)+key)
+			either = append(either, string(hash[:8])+likeness(key, link)+key)
 		}
 		rows := slices.DeleteFunc(slices.Clone(either), func(row string) bool { return !l.has(store.LinkURLs, row) })
 		if len(rows) == 0 && (s.Version < 2 || s.IndexUrlsFrom == "" || key < s.IndexUrlsFrom) {
@@ -300,12 +300,14 @@ func (l *loader) urls() error {
 }
 
 // likeness returns the fingerprint of a link in link_urls.
-func likeness(link *pb.Link) string {
+func likeness(id string, link *pb.Link) string {
 	var numbers []byte
 	for _, n := range []uint64{uint64(cmp.Or(link.Redirect, 302))*4 + count(link.ForwardQuery) + 2*count(link.MaxVisits != 0 && link.Visits >= link.MaxVisits),
 		uint64(link.ExpiresAt), uint64(link.NotBefore), link.MaxVisits} {
 		numbers = binary.AppendUvarint(numbers, n)
 	}
+	domain, _ := splitID(id)
+	numbers = append(numbers, domain...)
 	if link.PasswordHash != "" {
 		numbers = append(numbers, 1)
 	}

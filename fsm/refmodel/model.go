@@ -9,6 +9,7 @@
 //	keys.go        the keys of a key space
 //	keyspaces.go   creating and growing key spaces
 //	links.go       links
+//	domains.go     domains
 //	tokens.go      tokens
 //	restore.go     staging and restoring backups
 //	jobs.go        restore jobs
@@ -40,6 +41,7 @@ type Model struct {
 	Spaces   []*Space         // ordered by id
 	Links    map[string]*pb.Link
 	Visits   map[string]*pb.Visits
+	Domains  map[string]*pb.Domain
 	Nodes    map[string]*pb.Node
 	Tokens   map[string]*pb.Token
 	Sessions map[uint64]*Session
@@ -69,7 +71,7 @@ func New() *Model {
 	return &Model{
 		State: &pb.ClusterState{NextLease: 1, NextKeyspace: 1},
 		Links: map[string]*pb.Link{}, Visits: map[string]*pb.Visits{}, Nodes: map[string]*pb.Node{}, Tokens: map[string]*pb.Token{},
-		Sessions: map[uint64]*Session{}, Records: map[string]*Record{},
+		Sessions: map[uint64]*Session{}, Records: map[string]*Record{}, Domains: map[string]*pb.Domain{},
 	}
 }
 
@@ -118,6 +120,10 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 		r = m.createToken(op.CreateToken)
 	case *pb.Command_RevokeToken:
 		r = m.revokeToken(op.RevokeToken.Id)
+	case *pb.Command_PutDomain:
+		r = m.putDomain(op.PutDomain)
+	case *pb.Command_DeleteDomain:
+		r = m.deleteDomain(op.DeleteDomain.Name)
 	case *pb.Command_CreateKeyspace:
 		r = m.createKeyspace(op.CreateKeyspace)
 	case *pb.Command_GrowKeyspace:

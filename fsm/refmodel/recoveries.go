@@ -110,7 +110,7 @@ func permutationKey(first *Space, s keyspace.Space) []byte {
 	return mac.Sum(nil)
 }
 
-// dropUndone deletes the answers to changes of links, and refusals, that came after the common part of this
+// dropUndone deletes the answers to changes of links and domains, and refusals, that came after the common part of this
 // log and that of the backup.
 func (m *Model) dropUndone(h *pb.BackupHeader, adopts bool) {
 	if !m.since(3) {
@@ -119,7 +119,7 @@ func (m *Model) dropUndone(h *pb.BackupHeader, adopts bool) {
 	common := m.common(h)
 	m.expiring = slices.DeleteFunc(m.expiring, func(e expiry) bool {
 		r := m.Records[e.key].Result
-		undone := r.Index > common && (r.Key != "" || r.Code != pb.Code_OK || adopts && r.Keyspace != nil)
+		undone := r.Index > common && (r.Key != "" || r.Domain != nil || r.Code != pb.Code_OK || adopts && r.Keyspace != nil)
 		if undone {
 			delete(m.Records, e.key)
 		}

@@ -18,8 +18,11 @@ var tokenID = regexp.MustCompile("^[0-9A-Za-z]{8}$")
 
 func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
 	if !tokenID.MatchString(op.Id) || len(op.Hash) != 32 || op.Role < pb.Role_READ || op.Role > pb.Role_ADMIN ||
-		len(op.Name) > maxTokenName || op.Ttl < 0 || op.Ttl > maxTokenTTL || m.Tokens[op.Id] != nil {
+		len(op.Name) > maxTokenName || op.Ttl < 0 || op.Ttl > maxTokenTTL || m.Tokens[op.Id] != nil || op.Domain != "" && op.Role == pb.Role_ADMIN {
 		return code(pb.Code_INVALID)
+	}
+	if !m.hasDomain(op.Domain) {
+		return code(pb.Code_DOMAIN_NOT_FOUND)
 	}
 	left := map[string]*pb.Token{}
 	for id, t := range m.Tokens {
@@ -30,7 +33,7 @@ func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
 	if len(left) >= maxTokens {
 		return code(pb.Code_TOO_MANY_TOKENS)
 	}
-	t := &pb.Token{Hash: op.Hash, Role: op.Role, Name: op.Name, CreatedAt: m.State.Clock, MaxLinks: op.MaxLinks}
+	t := &pb.Token{Hash: op.Hash, Role: op.Role, Name: op.Name, CreatedAt: m.State.Clock, MaxLinks: op.MaxLinks, Domain: op.Domain}
 	if op.Ttl != 0 {
 		t.ExpiresAt = m.State.Clock + op.Ttl
 	}

@@ -40,20 +40,28 @@ func (m *Model) addDetails(row, add *pb.Visits) {
 	}
 }
 
-// addMisses knows only the default domain.
+// addMisses counts for the default domain whatever belongs to no added one.
 func (m *Model) addMisses(op *pb.AddVisits) {
 	if !m.since(6) || op.Misses == 0 {
 		return
 	}
-	row := proto.CloneOf(cmp.Or(m.Visits[defaultMisses], &pb.Visits{}))
-	row.Visits += op.Misses
-	m.addDetails(row, &pb.Visits{})
-	for _, add := range op.Missed {
-		row.Bots += add.Visits.Bots
-		row.Days, row.Counts = addCounts(row.Days, row.Counts, add.Visits.Days, add.Visits.Counts, 0)
-		m.addDetails(row, add.Visits)
+	count := func(key string, add *pb.Visits) {
+		row := proto.CloneOf(cmp.Or(m.Visits[key], &pb.Visits{}))
+		row.Visits, row.Bots = row.Visits+add.Visits, row.Bots+add.Bots
+		row.Days, row.Counts = addCounts(row.Days, row.Counts, add.Days, add.Counts, 0)
+		m.addDetails(row, add)
+		m.Visits[key] = row
 	}
-	m.Visits[defaultMisses] = row
+	left := op.Misses
+	for _, add := range op.Missed {
+		key := defaultMisses
+		if m.Domains[add.Key] != nil {
+			key = "\x00" + add.Key
+		}
+		count(key, add.Visits)
+		left -= min(left, add.Visits.Visits)
+	}
+	count(defaultMisses, &pb.Visits{Visits: left})
 }
 
 func (m *Model) deleteVisits(op *pb.DeleteVisits) *pb.Result {
@@ -62,9 +70,14 @@ func (m *Model) deleteVisits(op *pb.DeleteVisits) *pb.Result {
 	case !m.since(6):
 		return code(pb.Code_INVALID)
 	case op.Missed:
-		visits := m.Visits[defaultMisses].GetVisits()
-		delete(m.Visits, defaultMisses)
-		return &pb.Result{Key: "\x00" + op.Key, Count: visits}
+		r := &pb.Result{Key: "\x00" + op.Key}
+		for key, row := range m.Visits {
+			if key == r.Key || op.Key == "" && isMisses(key) {
+				r.Count += row.Visits
+				delete(m.Visits, key)
+			}
+		}
+		return r
 	case link == nil || link.DeletedAt != 0:
 		return code(pb.Code_LINK_NOT_FOUND)
 	case op.As != "" && link.Owner != "" && link.Owner != op.As:
