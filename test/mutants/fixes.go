@@ -87,4 +87,7 @@ var fixes = []bug{
 	{name: "dead-leader-awaited", words: "the successor of a dead leader waits for the election timeout",
 		edits: []edit{{"cluster/node.go", "	n.spawn(n.runFailover)\n", ""}},
 		pkg:   "./test", run: "TestP9_ADeadProcessIsSucceededAtOnce", profile: "one death at a time"},
+	{name: "domain-key-put-back", words: "the key of a link in an added domain counts as unused, and is issued again",
+		edits: []edit{{"cluster/keys_putback.go", "linked != key", "a.result.Key != key"}},
+		pkg:   "./cluster", run: "TestKeysOfLinksInDomains", profile: "kills"},
 }

@@ -6,12 +6,16 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // signature tells the commands of clients apart as far as both the log and the
-// history know them; "" for other commands.
+// history know them; "" for other commands. A history has no requests for links in added domains.
 func signature(c *pb.Command) string {
+	if !fsm.InDomain(fsm.LinkID(c.GetCreateLink().GetDomain(), c.GetUpdateLink().GetKey()+c.GetDeleteLink().GetKey()), fsm.DefaultDomain) {
+		return ""
+	}
 	o := Op{Idempotency: c.GetIdempotency().GetKey()}
 	switch op := c.Op.(type) {
 	case *pb.Command_CreateLink:

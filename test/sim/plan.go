@@ -44,6 +44,7 @@ type profile struct {
 	audited  bool  // the books are checked between faults
 	badStart bool  // the first start meets a fault
 	migrates bool  // a user imports aliases and creates a key space for them
+	domains  bool  // a user has links in added domains; no restore or recovery may lose them
 	users    bool  // others than clients do all that there is to do
 	sizes    []int // of the cluster at first; nil: three, sometimes five
 }

@@ -2,23 +2,23 @@ package sim
 
 // profiles take turns over the seeds.
 var profiles = []profile{
-	{name: "kills", overlap: true, faults: []weighted{{killLeader, 16}, {killFollower, 2}, {killMajority, 2}, {killAll, 2}, {powerLoss, 4}, {powerLossAll, 2}, {transfer, 2}, {clockJump, 1}, {setClock, 1}}},
-	{name: "all", overlap: true, faults: []weighted{{killLeader, 24}, {killFollower, 2}, {killMajority, 2}, {killAll, 2}, {powerLoss, 3}, {powerLossAll, 2}, {stopLeader, 2},
+	{name: "kills", domains: true, overlap: true, faults: []weighted{{killLeader, 16}, {killFollower, 2}, {killMajority, 2}, {killAll, 2}, {powerLoss, 4}, {powerLossAll, 2}, {transfer, 2}, {clockJump, 1}, {setClock, 1}}},
+	{name: "all", domains: true, overlap: true, faults: []weighted{{killLeader, 24}, {killFollower, 2}, {killMajority, 2}, {killAll, 2}, {powerLoss, 3}, {powerLossAll, 2}, {stopLeader, 2},
 		{isolateLeader, 3}, {isolateFollower, 2}, {deafLeader, 2}, {muteLeader, 2}, {bridge, 2}, {halves, 2}, {flapping, 2}, {slowLinks, 2}, {poorLinks, 2}, {resets, 2},
 		{hungDisk, 2}, {slowDisk, 2}, {failingDisk, 2}, {brokenDisk, 2}, {fullDisks, 1}, {frozen, 3}, {snapshotNow, 3}, {clockJump, 2}, {setClock, 2},
 		{transfer, 3}, {transferAndCut, 2}, {transferTo, 2}, {addNode, 1}, {removeNode, 1}, {replaceNode, 1}}},
 	{name: "one death at a time", calm: true, faults: []weighted{{killLeader, 16}, {killFollower, 2}, {powerLoss, 3}, {snapshotNow, 2}, {wrongClock, 4}}},
 	{name: "lulls", lulls: true, audited: true, sizes: []int{3, 5, 5}, faults: []weighted{{inLull(split), 16}, {split, 2}, {inLull(stuckState), 3}, {inLull(handOver), 1}, {handOverInVain, 1}, {inLull(renewDisk), 1}, {inLull(killLeader), 1}, {inLull(powerLossAll), 1}}},
 	{name: "graceful", calm: true, graceful: true, audited: true, faults: []weighted{{transfer, 5}, {stopLeader, 4}, {rollingRestart, 1}, {snapshotNow, 2}, {clockJump, 1}, {setClock, 1}}},
-	{name: "partitions", migrates: true, overlap: true, faults: []weighted{{killLeader, 16}, {isolateLeader, 4}, {isolateFollower, 2}, {deafLeader, 3}, {muteLeader, 3}, {bridge, 3}, {halves, 3}, {flapping, 3}, {slowLinks, 2}, {poorLinks, 3}, {resets, 3}, {transfer, 2}, {transferAndCut, 3}, {transferTo, 3}}},
+	{name: "partitions", domains: true, migrates: true, overlap: true, faults: []weighted{{killLeader, 16}, {isolateLeader, 4}, {isolateFollower, 2}, {deafLeader, 3}, {muteLeader, 3}, {bridge, 3}, {halves, 3}, {flapping, 3}, {slowLinks, 2}, {poorLinks, 3}, {resets, 3}, {transfer, 2}, {transferAndCut, 3}, {transferTo, 3}}},
 	{name: "disks", badStart: true, overlap: true, faults: []weighted{{killLeader, 14}, {powerLoss, 5}, {powerLossAll, 3}, {hungDisk, 3}, {slowDisk, 2}, {failingDisk, 3}, {brokenDisk, 3}, {fullDisks, 2}, {transfer, 2}, {frozen, 4}, {snapshotNow, 3}}},
 	{name: "restores", overlap: true, restores: true, faults: []weighted{{killLeader, 10}, {backup, 4}, {restoreBackup, 2}, {powerLoss, 2}, {isolateLeader, 2}, {transfer, 2}, {snapshotNow, 2}, {killAll, 1}}},
 	{name: "outages", quiet: true, faults: []weighted{{outage, 8}, {promoted, 2}, {renewDisk, 3}, {rejoin, 3}, {snapshotNow, 2}, {stopLeader, 1}, {killLeader, 2}, {transfer, 1}}},
 	{name: "recoveries", restores: true, sizes: []int{2, 3, 3, 4, 5}, faults: []weighted{{lostMajority, 2}, {killLeader, 3}, {outage, 1}, {renewDisk, 1}, {powerLoss, 2}, {snapshotNow, 3}, {transfer, 1}}},
 	{name: "admins", badStart: true, sizes: []int{1, 2, 3, 4, 4}, faults: []weighted{{admins, 8}, {renewUnnoticed, 2}, {killLeader, 1}, {transfer, 1}, {snapshotNow, 1}}},
-	{name: "members", overlap: true, faults: []weighted{{killLeader, 16}, {killFollower, 2}, {isolateLeader, 2}, {addNode, 3}, {addReplica, 1}, {removeJoiner, 3}, {removeNode, 3}, {replaceNode, 3}, {transfer, 2}, {snapshotNow, 2}}},
+	{name: "members", domains: true, overlap: true, faults: []weighted{{killLeader, 16}, {killFollower, 2}, {isolateLeader, 2}, {addNode, 3}, {addReplica, 1}, {removeJoiner, 3}, {removeNode, 3}, {replaceNode, 3}, {transfer, 2}, {snapshotNow, 2}}},
 	{name: "wrong clocks", calm: true, users: true, faults: []weighted{{ages, 6}, {wrongClock, 6}, {killLeader, 6}, {powerLoss, 2}, {transfer, 2}, {snapshotNow, 2}}},
-	{name: "long lives", overlap: true, users: true, faults: []weighted{{ages, 8}, {killLeader, 16}, {killMajority, 2}, {powerLossAll, 2}, {isolateLeader, 2}, {stopLeader, 2}, {transfer, 2}, {snapshotNow, 2}}},
+	{name: "long lives", domains: true, overlap: true, users: true, faults: []weighted{{ages, 8}, {killLeader, 16}, {killMajority, 2}, {powerLossAll, 2}, {isolateLeader, 2}, {stopLeader, 2}, {transfer, 2}, {snapshotNow, 2}}},
 	{name: "writes", badStart: true, busy: true, sizes: []int{3, 4, 4}, faults: []weighted{{trapMembers, 8}, {trapEntries, 2}, {trapTerm, 2}, {trapVote, 2}, {trapTruncation, 2}, {renewUnnoticed, 1}}},
 	{name: "one failure at a time", busy: true, faults: []weighted{{absence, 4}, {vanishing, 6}, {stuckLeader, 1}, {crashLoop, 1}, {slowReturn, 1}}},
 }

@@ -67,6 +67,9 @@ func (w *world) live() {
 	if w.plan.profile.users {
 		w.invite(&working, stop)
 	}
+	if w.plan.profile.domains {
+		w.addBrand(&working, stop)
+	}
 	if w.plan.profile.restores {
 		v := &printer{w: w, random: rand.New(rand.NewPCG(w.plan.seed, 10)), printed: map[string]bool{}}
 		working.Go(func() { v.run(stop) })
