@@ -130,10 +130,10 @@ func TestDomainsAgainstModel(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 4))
 		w := newWorld(func(n int, _ string) int { return random.IntN(n) })
 		w.linking = true
-		switch seed % 3 {
-		case 1:
+		if seed%3 == 1 {
 			w.backups = &backups{}
-		case 2:
+		}
+		if seed == 2 { // a recovery is slow to compute in the model
 			w.recovery = 40
 		}
 		p := play(t, w, times(80)).promises
