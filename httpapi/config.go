@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"net/url"
 	"strings"
@@ -51,6 +52,9 @@ type Config struct {
 	// WebhookAllow are the networks to which webhooks may send although they are not public. Events are only sent
 	// while Serve runs on the leader.
 	WebhookAllow []netip.Prefix
+	// WebhookDial opens the connections of webhooks, for tests without a network. kgs does not check the
+	// addresses that it connects to. nil: TCP, to public addresses and those in WebhookAllow.
+	WebhookDial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Tracer creates a span for each request, as a child of the span in the traceparent header; nil: no
 	// spans.
 	Tracer trace.Tracer

@@ -45,6 +45,9 @@ func (s *Server) initWebhooks(c Config) error {
 	w := &s.webhooks
 	w.guard, w.tests = c.WebhookAllow, newSlots(maxWebhookTests)
 	w.sender = &webhooks.Sender{Transport: webhooks.NewTransport(w.guard), Encode: s.encodeEvents, UserAgent: "kgs/" + c.Version, Log: c.Logger}
+	if c.WebhookDial != nil {
+		w.sender.Transport.DialContext = c.WebhookDial
+	}
 	w.service, _ = c.Service.(webhookService)
 	if w.node, _ = c.Service.(webhooks.Node); w.node == nil {
 		return nil

@@ -10,6 +10,7 @@
 //	keyspaces.go   creating and growing key spaces
 //	links.go       links
 //	domains.go     domains
+//	webhooks.go    answers to the creation of webhooks
 //	tokens.go      tokens
 //	restore.go     staging and restoring backups
 //	jobs.go        restore jobs
@@ -124,6 +125,10 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 		r = m.putDomain(op.PutDomain)
 	case *pb.Command_DeleteDomain:
 		r = m.deleteDomain(op.DeleteDomain.Name)
+	case *pb.Command_PutWebhook:
+		r = m.putWebhook(op.PutWebhook)
+	case *pb.Command_RecordDelivery:
+		r = code(pb.Code_OK)
 	case *pb.Command_CreateKeyspace:
 		r = m.createKeyspace(op.CreateKeyspace)
 	case *pb.Command_GrowKeyspace:

@@ -11,12 +11,14 @@ import (
 )
 
 // brand is a user with domains of its own. It creates, follows and deletes links in them, and takes keys from the
-// same key space. Its requests stay out of the history, whose judges know only the default domain.
+// same key space. The first domain may have a webhook. Its requests stay out of the history, whose judges know only the
+// default domain.
 type brand struct {
-	w      *world
-	random *rand.Rand
-	setUp  int // steps that are done
-	number int
+	w       *world
+	random  *rand.Rand
+	setUp   int // steps that are done
+	number  int
+	webhook string // its id
 
 	issued map[string]bool
 	spare  []string // taken keys that it has not tried to use
@@ -65,17 +67,24 @@ func (b *brand) run(stop <-chan struct{}) {
 
 func (b *brand) node() *process { return (&nemesis{w: b.w, random: b.random}).anyone() }
 
-// ready creates the domains and the key space, and reports whether all exist.
+// ready creates the domains, the key space and the webhook, and reports whether all exist.
 func (b *brand) ready(p *process) bool {
 	steps := [][2]string{
 		{"/v1/domains", object("name", brandDomains[0])},
 		{"/v1/domains", object("name", brandDomains[1])},
 		{"/v1/keyspaces", object("name", branded, "alphabet", "digits", "length", 6, "prefix", "brand-")},
 	}
+	if b.w.plan.profile.webhook {
+		steps = append(steps, [2]string{"/v1/webhooks", object("url", "http://receiver.example/", "domain", brandDomains[0], "batch_size", 1+4*b.random.IntN(2))})
+	}
 	for _, step := range steps[b.setUp:] {
 		a := b.w.send(p, request{method: http.MethodPost, path: step[0], body: step[1], timeout: patience})
 		if a.status/100 != 2 && a.code() != "domain_exists" {
 			return false
+		}
+		var created struct{ ID string }
+		if step[0] == "/v1/webhooks" && a.decode(&created) == nil {
+			b.webhook = created.ID
 		}
 		b.setUp++
 	}
@@ -190,5 +199,8 @@ func (b *brand) judge(w *world) {
 				w.violate("domains", "%s still has the deleted link %+v", p.name, *link)
 			}
 		}
+	}
+	if w.plan.profile.webhook {
+		w.receiver.judge(b.webhook, brandDomains[0], b.links)
 	}
 }

@@ -13,7 +13,7 @@
 //
 // Clients work through the HTTP front ends: client.go, readers that go from node to
 // node (watcher.go), and bearers of revoked tokens (intruder.go). In some profiles users do
-// everything else (users.go, brand.go), and days go by in one step (ages.go). A nemesis
+// everything else (users.go, brand.go, receiver.go), and days go by in one step (ages.go). A nemesis
 // (nemesis.go, faults.go, outage.go, admins.go, traps.go, failures.go, lulls.go)
 // breaks one thing after the other; its
 // schedule comes from the seed alone. Everything that a client saw, everything that was committed and what

@@ -45,6 +45,7 @@ type profile struct {
 	badStart bool  // the first start meets a fault
 	migrates bool  // a user imports aliases and creates a key space for them
 	domains  bool  // a user has links in added domains; no restore or recovery may lose them
+	webhook  bool  // and a webhook; the reference cannot replay how setClock corrects it
 	users    bool  // others than clients do all that there is to do
 	sizes    []int // of the cluster at first; nil: three, sometimes five
 }

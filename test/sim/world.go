@@ -47,6 +47,7 @@ type world struct {
 	acks       []acknowledgment // since the last recovery
 	lives      []life           // that a recovery has ended
 	intruder   *intruder
+	receiver   *receiver
 	unanswered uint64         // keys that processes requested from leaders without an answer, see oracle.Rules
 	judges     []func(*world) // of who works only in some profiles
 
@@ -126,6 +127,7 @@ func newWorld(p plan, log func(id string) hclog.Logger) *world {
 	w := &world{plan: p, began: time.Now(), net: memnet.New(), archive: newArchive(),
 		history: &oracle.History{}, counts: newCounts(), log: log}
 	w.intruder = &intruder{w: w, random: rand.New(rand.NewPCG(p.seed, 4))}
+	w.receiver = newReceiver(w)
 	return w
 }
 
@@ -237,7 +239,7 @@ func (w *world) run(p *process) {
 		return
 	}
 	for front, auth := range map[**httpapi.Server]bool{&p.http: false, &p.guarded: true} {
-		if *front, err = httpapi.New(httpapi.Config{Service: node, BaseURL: "https://kgs.example", Auth: auth}); err != nil {
+		if *front, err = httpapi.New(httpapi.Config{Service: node, BaseURL: "https://kgs.example", Auth: auth, WebhookDial: w.receiver.dial}); err != nil {
 			panic(err)
 		}
 	}
