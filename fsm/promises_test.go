@@ -93,18 +93,19 @@ func (p *promises) judge(index uint64, c *pb.Command, r *pb.Result) string {
 	if r.Index != index || r.Replayed {
 		return "" // answered before
 	}
-	if errors.Is(ResultError(r), ErrLinkNotFound) {
+	notFound := errors.Is(ResultError(r), ErrLinkNotFound)
+	if id := c.Request; (r.Code == pb.Code_OK || notFound) && id != nil {
+		if p.done[[2]uint64{id.Session, id.Seq}] {
+			return "" // the same request twice in an entry
+		}
+		p.done[[2]uint64{id.Session, id.Seq}] = true
+	}
+	if notFound {
 		for _, key := range []string{c.GetUpdateLink().GetKey(), c.GetDeleteLink().GetKey(), c.GetVisitLink().GetKey()} {
 			if p.mustBe(key) {
 				return "the link is there"
 			}
 		}
-	}
-	if id := c.Request; r.Code == pb.Code_OK && id != nil {
-		if p.done[[2]uint64{id.Session, id.Seq}] {
-			return "" // the same request twice in an entry
-		}
-		p.done[[2]uint64{id.Session, id.Seq}] = true
 	}
 	if r.Code != pb.Code_OK {
 		return ""
