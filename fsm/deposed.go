@@ -22,10 +22,7 @@ func (m *Machine) releaseLate(lengths []*space, op *pb.Release) *pb.Result {
 	if op.Term >= m.entry.term {
 		return refuse(pb.Code_INVALID, "term %d is not over in term %d", op.Term, m.entry.term)
 	}
-	var recovered uint64
-	if n := len(m.state.Recoveries); n > 0 {
-		recovered = m.state.Recoveries[n-1].Index
-	}
+	recovered := m.lastRecovery()
 	result := &pb.Result{}
 	limit := uint64(MaxLate)
 	for _, g := range op.Grants {

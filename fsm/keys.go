@@ -235,6 +235,9 @@ func (m *Machine) returnable(s *space, receipt Receipt, key string) (uint64, *pb
 	if row == nil || row.Lease != lease || row.Purpose != pb.Purpose_LEASE {
 		return 0, refuse(pb.Code_NOT_RETURNABLE, "%s was returned before", key)
 	}
+	if m.uses(6) && row.Index <= m.lastRecovery() { // a repeated request gets a new receipt, but lost entries may have bound the key
+		return 0, refuse(pb.Code_NOT_RETURNABLE, "%s was taken before the cluster was recovered", key)
+	}
 	if m.isBound(s, lease, pos, m.folding.canonical(key)) {
 		return 0, refuse(pb.Code_NOT_RETURNABLE, "%s is, or was, bound to a link", key)
 	}

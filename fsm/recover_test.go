@@ -57,6 +57,23 @@ func TestRecoveryIssuesNoLostKey(t *testing.T) {
 	}
 }
 
+// A repeated request for keys gets a receipt that is valid after a recovery. It must not return them either: the lost
+// nodes may have bound them to links.
+func TestKeysFromBeforeARecoveryAreNotReturned(t *testing.T) {
+	d := newDriver(t)
+	give := func(g *pb.Grant) *pb.Command {
+		receipt := Receipt{Space: 1, Grants: []Grant{{g.Lease, g.From, g.Count}}}.Seal(nil, d.m.ReceiptSecret())
+		return cmd(&pb.ReturnKeys{Receipt: receipt, Keys: []string{d.key(digits, g.From)}})
+	}
+	d.ok(generate(digits, 100))
+	before := d.ok(lease(digits, 10)).Grants[0]
+	d.ok(cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}}))
+	d.ok(generate(digits, 100))
+	after := d.ok(lease(digits, 10)).Grants[0]
+	d.refused(pb.Code_NOT_RETURNABLE, give(before))
+	d.ok(give(after))
+}
+
 // The recovery keeps the survivor's state. Keys that may have been issued elsewhere are not issued again.
 func TestRecover(t *testing.T) {
 	d := newDriver(t)

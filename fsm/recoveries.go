@@ -19,6 +19,14 @@ func (m *Machine) recovered(state *pb.ClusterState) {
 	state.Recoveries = append(state.Recoveries, &pb.Recovery{Index: m.entry.index, Time: m.entry.time, LastIndex: last.Index, LastTerm: last.Term})
 }
 
+// lastRecovery returns the index of the latest break in the log, or 0.
+func (m *Machine) lastRecovery() uint64 {
+	if n := len(m.state.Recoveries); n > 0 {
+		return m.state.Recoveries[n-1].Index
+	}
+	return 0
+}
+
 // sharedUntil returns the last index, up to that of the backup, at which the logs of this cluster and of the
 // backup's cluster can have the same entry. The survivor of a recovery may have entries at the end of its log
 // that were never committed, at indexes where a later leader wrote others. The two differ in their terms.

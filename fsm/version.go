@@ -28,7 +28,8 @@ import (
 //	5  restore jobs: BeginRestore, AbortRestore;
 //	   BuildIndex; links have versions, on which changes can depend; a new key space
 //	   skips keys for each recovery
-//	6  domains; redirect rules; link passwords; visits by country and hour; webhooks
+//	6  domains; redirect rules; link passwords; visits by country and hour; webhooks;
+//	   no receipt returns keys that were taken before a recovery
 //
 // A new command, a new field of a command or a changed effect needs a new version, unless the newest one has
 // not been released yet. Add it to this list and to [Needs], and make a changed effect depend on

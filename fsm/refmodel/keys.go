@@ -325,6 +325,9 @@ func (m *Model) returnKeys(op *pb.ReturnKeys) *pb.Result {
 	for _, key := range op.Keys {
 		pos, ok := s.Perm.Position(key)
 		may := ok && !m.hadLink(m.folded(key)) && grantedTo(grants, pos, s.Used(pos))
+		if may && m.since(6) {
+			may = !slices.ContainsFunc(m.State.Recoveries, func(r *pb.Recovery) bool { return r.Index >= s.Used(pos).Index })
+		}
 		if !may && op.Partly {
 			continue
 		}
