@@ -29,8 +29,8 @@ import (
 // of the store. It may be ahead of the noted index; the follower's machine then skips the log
 // entries that it already contains.
 //
-// A snapshot received from another node is a complete stream. It stays in a file until the
-// machine has restored it. From then on, its note is sufficient.
+// A snapshot received from another node is a complete stream. It stays in a file until there
+// is a newer snapshot, although its note is sufficient once the machine has restored it.
 //
 //	DIR/ID.json   the note, made visible by rename
 //	DIR/ID.data   the stream of a received snapshot, complete if the note exists
