@@ -16,6 +16,12 @@ func (n *Node) Propose(ctx context.Context, cmd *pb.Command) error {
 	return n.mutate(ctx, nil, cmd).Err
 }
 
+// ElectNow makes the node start an election.
+func (n *Node) ElectNow(ctx context.Context) { n.transport.ElectNow(ctx) }
+
+// Elected reports whether the node is raft's leader, even if it does not serve yet.
+func (n *Node) Elected() bool { return n.raft.State() == raft.Leader }
+
 // SlowApplies has wait called before each batch of entries is applied.
 func (c *Config) SlowApplies(wait func()) {
 	c.wrapFSM = func(inner raft.BatchingFSM) raft.BatchingFSM { return slowFSM{inner, wait} }

@@ -92,9 +92,14 @@ func (n *Node) hasApplied(index uint64) bool {
 	return err == nil && n.machine.Applied() >= command
 }
 
-// setAgeAtStepDown sets the age when this node stops leading. A majority confirmed its leadership at most one lease
-// ago or, if the process was paused, before the pause.
-func (n *Node) setAgeAtStepDown() { n.fresh.advance(time.Now().Add(-max(n.lease(), n.leader.seen()))) }
+// setAgeAtStepDown sets the age when this node stops serving as the leader of a term. The lease is no bound for it:
+// a leader notices the end of its term late if its disk hangs, its process is paused, or old answers arrive.
+func (n *Node) setAgeAtStepDown(term uint64) {
+	servers := n.raft.GetConfiguration().Configuration().Servers
+	if until, known := n.transport.FollowedUntil(raft.ServerID(n.cfg.NodeID), servers, term); known {
+		n.fresh.advance(until)
+	}
+}
 
 // setAgeAtStart estimates the age from the timestamp of the last applied entry.
 func (n *Node) setAgeAtStart() {

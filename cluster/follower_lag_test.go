@@ -133,3 +133,104 @@ func TestTheAgeOfAnswersUnderLoad(t *testing.T) {
 		writers.Wait()
 	})
 }
+
+// A leader may learn of its successor long after its lease has ended: its disk hangs, or old answers
+// renew the lease. Or it never had all entries, although it was elected.
+func TestTheAgeOfAFormerLeader(t *testing.T) {
+	const delay = 4 * time.Second // raft waits 5 s for an answer
+	// n3 has a long lease, which outlasts delayed answers.
+	start := func(t *testing.T, beforeApply func()) *harness.Cluster {
+		c := harness.New(t, 3, nil)
+		for _, id := range []string{"n1", "n2", "n3"} {
+			cfg := c.Config(id)
+			if id == "n3" {
+				cfg.Heartbeat, cfg.Election = 2*delay, 2*delay
+				cfg.SlowApplies(beforeApply)
+			}
+			c.RunWith(cfg)
+		}
+		c.WaitLeader()
+		c.WaitEqual(t)
+		return c
+	}
+	write := func(t *testing.T, leader *cluster.Node) (acknowledged time.Time) {
+		t.Helper()
+		create := &pb.CreateLink{Alias: "missed", Link: &pb.Link{Url: "http://example.com/"}}
+		if o := leader.CreateLinks(t.Context(), []cluster.CreateRequest{{Create: create}})[0]; o.Err != nil {
+			t.Fatal(o.Err)
+		}
+		return time.Now()
+	}
+	// check waits until n3, which is cut off, has stepped down.
+	check := func(t *testing.T, c *harness.Cluster, missed time.Time) {
+		t.Helper()
+		<-time.After(4 * delay)
+		if age, leading := c.Node("n3").Age(); leading || age < time.Since(missed) {
+			t.Errorf("it lacks a change of %s ago, and states an age of %s (leading: %v)", time.Since(missed), age, leading)
+		}
+	}
+	lead := func(t *testing.T, c *harness.Cluster) {
+		t.Helper()
+		if err := c.Node(c.WaitLeader()).Transfer(t.Context(), "n3"); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(time.Second)
+	}
+
+	t.Run("late answers", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			c := start(t, func() {})
+			lead(t, c)
+			for _, other := range c.Followers("n3") {
+				c.Net.Delay(other, "n3", delay)
+			}
+			<-time.After(delay / 10) // answers are in transit
+			for _, other := range c.Followers("n3") {
+				c.Net.Cut("n3", other)
+			}
+			check(t, c, write(t, c.Node(c.WaitLeaderOther("n3"))))
+		})
+	})
+	t.Run("planned transfer", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			c := start(t, func() {})
+			lead(t, c)
+			<-time.After(time.Minute)
+			c.Stop("n2") // the majority counts, not the slowest peer
+			<-time.After(time.Minute)
+			if err := c.Node("n3").Transfer(t.Context(), "n1"); err != nil {
+				t.Fatal(err)
+			}
+			<-time.After(time.Millisecond)
+			if age, leading := c.Node("n3").Age(); leading || age > delay {
+				t.Errorf("an age of %s (leading: %v)", age, leading)
+			}
+		})
+	})
+	t.Run("never complete", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			var hangs atomic.Bool
+			resume := make(chan struct{})
+			defer close(resume)
+			c := start(t, func() {
+				if hangs.Load() {
+					<-resume
+				}
+			})
+			hangs.Store(true)
+			missed := write(t, c.Node(c.WaitLeader()))
+			<-time.After(4 * delay)
+			for _, other := range c.Followers("n3") {
+				c.Net.Delay("n3", other, 50*time.Millisecond) // so that it commits nothing
+			}
+			c.Node("n3").ElectNow(t.Context())
+			for began := time.Now(); !c.Node("n3").Elected(); <-time.After(time.Millisecond) {
+				if time.Since(began) > time.Second {
+					t.Fatal("n3 was not elected: this test has shown nothing")
+				}
+			}
+			c.Isolate("n3")
+			check(t, c, missed)
+		})
+	})
+}

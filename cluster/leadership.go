@@ -35,17 +35,11 @@ const barrierTimeout = 5 * time.Second
 // never waits for this work, because raft blocks when nobody reads the channel.
 func (n *Node) runLeadership(ctx context.Context) {
 	leading, stop := false, func() {}
-	end := func() {
-		stop()
-		if stop = func() {}; leading {
-			n.setAgeAtStepDown()
-		}
-	}
-	defer end()
+	defer func() { stop() }()
 	for {
 		select {
 		case next := <-n.notify:
-			end()
+			stop()
 			if leading = next; leading {
 				stop = n.startLeading(ctx)
 			} else {
@@ -80,6 +74,9 @@ func (n *Node) startLeading(ctx context.Context) (stop func()) {
 	tasks.Go(func() { n.runTerm(ctx, &tasks) })
 	tasks.Go(func() { n.heartbeatOlderNodes(ctx) })
 	end := func() {
+		if term := n.lead.ready.Load(); term != 0 {
+			n.setAgeAtStepDown(term)
+		}
 		n.lead.ready.Store(0)
 		n.closeBuffers()
 	}

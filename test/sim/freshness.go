@@ -25,23 +25,32 @@ func (w *world) acknowledged(index uint64) {
 }
 
 // judgeAge: a node that states the age of its answer has every change that was acknowledged
-// longer ago (P6). Until it has first caught up, the age relies on clocks, which may be wrong.
+// longer ago (P6).
 func (w *world) judgeAge(p *process, asked time.Duration, a answer) {
-	ms, err := strconv.Atoi(a.header.Get("X-Kgs-Age"))
-	if err != nil || slices.ContainsFunc(p.node.Ready(), func(c cluster.Check) bool { return c.Starting }) {
-		return
+	if ms, err := strconv.Atoi(a.header.Get("X-Kgs-Age")); err == nil {
+		w.judgeAgeAt(p, asked, time.Duration(ms+1)*time.Millisecond) // the header is rounded down
+		w.counts.checked("age", 1)
 	}
-	asOf := asked - time.Duration(ms+1)*time.Millisecond // the header is rounded down
+	// An age may be wrong for a moment only, when no client happens to ask that node.
+	for _, p := range w.alive() {
+		if age, leading := p.node.Age(); !leading {
+			w.judgeAgeAt(p, w.now(), age)
+		}
+	}
+}
+
+// judgeAgeAt excuses a node that has not caught up since its start. Its age relies on clocks, which may be wrong.
+func (w *world) judgeAgeAt(p *process, now, age time.Duration) {
 	var due acknowledgment
 	w.mu.Lock()
-	if n := sort.Search(len(w.acks), func(i int) bool { return w.acks[i].at >= asOf }); n > 0 {
+	if n := sort.Search(len(w.acks), func(i int) bool { return w.acks[i].at >= now-age }); n > 0 {
 		due = w.acks[n-1]
 	}
 	w.mu.Unlock()
-	if applied := p.node.Machine().Applied(); applied < due.index {
-		w.violate("age", "%s is at index %d and states an age of %d ms; index %d was acknowledged %s before the request", p.member.id, applied, ms, due.index, asked-due.at)
+	applied := p.node.Machine().Applied()
+	if applied < due.index && !slices.ContainsFunc(p.node.Ready(), func(c cluster.Check) bool { return c.Starting }) {
+		w.violate("age", "%s is at index %d and states an age of %s; index %d was acknowledged %s earlier", p.member.id, applied, age, due.index, now-due.at)
 	}
-	w.counts.checked("age", 1)
 }
 
 // settlesWithin is how long after its start a node holds local reads back if it has not caught up.

@@ -3,6 +3,7 @@ package raftnet
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -79,6 +80,12 @@ func (t *Transport) BeginRound() (round uint64) { return t.quorum.begin() }
 // false if ctx ends. Only one caller at a time may use it.
 func (t *Transport) AwaitRound(ctx context.Context, self raft.ServerID, servers []raft.Server, term, round uint64) bool {
 	return t.quorum.await(ctx, self, servers, confirmation{term, round})
+}
+
+// FollowedUntil returns the latest time at which a majority of the voters is known to have followed this
+// node in the term. No later leader has committed anything before that time.
+func (t *Transport) FollowedUntil(self raft.ServerID, servers []raft.Server, term uint64) (_ time.Time, known bool) {
+	return t.followed.until(self, servers, term)
 }
 
 // SendCommit sends the commit index to a peer that waits for an entry; see parallelAppend.

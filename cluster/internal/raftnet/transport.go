@@ -8,6 +8,7 @@
 //	commit.go      sends the latest commit index
 //	idle.go        sends only one message per heartbeat while nobody writes
 //	quorum.go      whether a majority still follows this leader
+//	followed.go    until when a majority followed this leader
 //	away.go        holds back entries for an unreachable peer until it is back
 //	stale.go       repeats calls on connections that the peer has closed
 //	parts.go       splits large appends
@@ -69,6 +70,7 @@ type Transport struct {
 	retention  *retention
 	away       *away
 	idle       idlePeers
+	followed   followed
 	unmarked   sync.Map                    // peers to which an unmarked append may be in flight; see commit.go
 	standsBack atomic.Pointer[func() bool] // this node should not start an election
 	leads      atomic.Pointer[func(term uint64) bool]
@@ -270,6 +272,9 @@ func (t *Transport) append(id raft.ServerID, target raft.ServerAddress, args *ra
 	t.away.note(id, args.Term, err)
 	if err == nil && resp.Term == args.Term {
 		t.quorum.add(id, confirmation{args.Term, round})
+		if leads := t.leads.Load(); leads != nil && (*leads)(args.Term) { // this node counts for the majority too
+			t.followed.add(id, args.Term, start)
+		}
 	}
 	return err
 }
