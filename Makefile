@@ -23,7 +23,7 @@ export GOFLAGS    += -trimpath
 REAL := $(addprefix github.com/kgs-cluster/kgs/test/,chaos install process shlink)
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package test test-real lint vulncheck api-check race microbench bench bench-growth bench-tasks bench-check sim chaos mutants fuzz report proto mutants-sim clean
+.PHONY: help run build package test test-real lint vulncheck api-check race microbench bench bench-growth bench-tasks bench-check bench-against sim chaos mutants fuzz report proto mutants-sim clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -94,6 +94,9 @@ bench-tasks: ## exports, deletions, restores and the like with LINKS (1000000) l
 
 bench-check: ## fails if a ratio of make bench is a fifth worse than in test/bench/baseline.json; UPDATE=1 writes that file
 	export KGS_BENCH_CHECK=1 KGS_BENCH_UPDATE='$(UPDATE)'; $(BENCH) -run TestCheck
+
+bench-against: ## this tree against the build of COMMIT (HEAD), in turns; fails if it is a fifth slower; some rows: ONLY=REGEXP
+	export KGS_BENCH_AGAINST='$(or $(COMMIT),HEAD)'; $(BENCH) -run TestAgainst
 
 sim: ## the death of leaders in virtual time: SEEDS (16) runs of 90 virtual seconds
 	KGS_REPORT_DIR=$(REPORT) KGS_SIM_SEEDS=$(SEEDS) go test ./test/sim -run TestSim -count=1 -v -timeout 0

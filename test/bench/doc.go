@@ -4,6 +4,7 @@
 //	make bench-growth   curves over links, nodes, clients, aliases and used keys
 //	make bench-tasks    what admins do with a large cluster, and what other clients notice of it
 //	make bench-check    checks that no ratio is worse than in the committed baseline.json
+//	make bench-against  compares this tree with the build of another commit
 //
 // The package is a separate module, so that kgs does not depend on its rivals. All servers are processes on
 // loopback with their data on a real disk: kgs as built by make build; etcd, NATS, the echo server and the bare raft

@@ -4,10 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -136,36 +133,16 @@ func (r *run) commands(n *proc.Node) uint32 {
 	return status.Commands
 }
 
-// buildOlder builds an older commit in a separate clone: the one named by KGS_CHAOS_FROM, or the last one
-// before fsm.Version was raised.
+// buildOlder builds the commit named by KGS_CHAOS_FROM, or the last one before fsm.Version was raised.
 func buildOlder(t *testing.T) string {
 	t.Helper()
-	dir := t.TempDir()
-	git := func(args ...string) string {
-		out, err := exec.Command("git", args...).CombinedOutput()
-		if err != nil {
-			t.Skipf("needs a git clone with its history: git %s: %v: %s", strings.Join(args, " "), err, out)
-		}
-		return strings.TrimSpace(string(out))
-	}
-	root := git("rev-parse", "--show-toplevel")
 	from := os.Getenv("KGS_CHAOS_FROM")
 	if from == "" {
-		raised := git("-C", root, "log", "-1", "--format=%H", "-G", "^const Version = ", "--", "fsm/version.go")
+		raised := proc.Git(t, "log", "-1", "--format=%H", "-G", "^const Version = ", "--", ":/fsm/version.go")
 		if raised == "" {
 			t.Skip("needs a git clone with its history")
 		}
 		from = raised + "^"
 	}
-	commit := git("-C", root, "rev-parse", "--verify", from)
-	git("clone", "--quiet", "--no-checkout", "--shared", root, dir)
-	git("-C", dir, "checkout", "--quiet", commit)
-	binary := filepath.Join(dir, "kgs-old")
-	build := exec.Command("go", "build", "-o", binary, "./cmd/kgs")
-	build.Dir = dir
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", commit, err, out)
-	}
-	t.Logf("from %s", git("-C", root, "log", "-1", "--oneline", commit))
-	return binary
+	return proc.BinaryOf(t, from)
 }
