@@ -1,12 +1,12 @@
 package bench
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"slices"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/kgs-cluster/kgs/test/proc"
 )
@@ -29,70 +29,56 @@ var againstRows = []row{
 // shows what the code has changed, because both builds run on the same machine within seconds.
 func TestAgainst(t *testing.T) {
 	setting(t, "KGS_BENCH_AGAINST")
-	o := options{rounds: 8, seconds: 1, links: 100_000}
+	o := options{rounds: 6, seconds: 2, links: 100_000}
 	o.read(t)
 	commit, ctx := os.Getenv("KGS_BENCH_AGAINST"), interruptible(t)
-	ours, theirs := newBench(t, ctx, seconds(o.seconds), o.links), newBench(t, ctx, seconds(o.seconds), o.links)
-	theirs.kgs = theirs.cluster("kgs", proc.Layout{Nodes: 3, Binary: proc.BinaryOf(t, commit)})
-	builds := [2]*bench{ours, theirs}
-
+	binaries := map[string]string{thisTree: proc.Binary(t), commit: proc.BinaryOf(t, commit)}
 	result := newResult(o)
 	for _, r := range againstRows {
 		if !o.only.MatchString(r.id) {
 			continue
 		}
-		r.rival, r.target = commit, 1-tolerance
-		m := newTaken(ours)
-		m.samples[r.kgs], m.samples[r.rival] = inTurns(t, builds, r.kgs, o.rounds)
-		measured := m.row(r)
-		measured.Rival = "kgs " + commit
-		result.Rows = append(result.Rows, measured)
-		if measured.Ratio < r.target {
-			t.Errorf("%s: %s times the rate of %s", r.id, figure(measured.Ratio), commit)
+		c := cells[slices.IndexFunc(cells, func(c cell) bool { return c.name == r.kgs })]
+		m, builds := newTaken(nil), []string{thisTree, commit}
+		for range o.rounds {
+			for _, build := range builds {
+				s := o.onNewCluster(t, ctx, binaries[build], c)
+				fmt.Printf("%-22s %-10s %s\n", c.name, build, s)
+				m.samples[build] = append(m.samples[build], s)
+			}
+			slices.Reverse(builds)
+		}
+		r.kgs, r.rival, r.target = thisTree, commit, 1-tolerance
+		row := m.row(r)
+		row.Kgs, row.Rival = c.what, "kgs "+commit
+		if result.Rows = append(result.Rows, row); row.Ratio < r.target {
+			t.Errorf("%s: %s times the rate of %s", r.id, figure(row.Ratio), commit)
 		}
 	}
 	result.print(os.Stdout)
 	result.save(t, "against")
 }
 
-// inTurns measures a cell with two builds, in alternating order.
-func inTurns(t *testing.T, builds [2]*bench, name string, rounds int) (first, second []sample) {
-	c := cells[slices.IndexFunc(cells, func(c cell) bool { return c.name == name })]
-	var measures [2]measure
-	for i, b := range builds {
-		var err error
-		if measures[i], err = c.start(b); err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-	}
-	var samples [2][]sample
-	for turn := range 2 * rounds {
-		i := (turn + turn/2) % 2 // 0 1, 1 0, 0 1, ...
-		s, err := alone(builds[i], builds[1-i], measures[i])
-		if err != nil {
-			t.Fatalf("%s: %v", name, err)
-		}
-		fmt.Printf("%-22s build %d %s\n", name, i+1, s)
-		samples[i] = append(samples[i], s)
-	}
-	return samples[0], samples[1]
-}
+const thisTree = "this tree"
 
-// alone measures one cluster while the other one is paused. Idle nodes of older builds use a fifth of a core.
-func alone(b, other *bench, measure measure) (sample, error) {
-	signal := func(s syscall.Signal) {
-		for _, n := range other.kgs().Nodes {
-			n.Signal(s)
+// onNewCluster measures a cell on a cluster that runs only meanwhile. So both builds start from the same
+// state, and neither takes CPU time from the other.
+func (o options) onNewCluster(t *testing.T, ctx context.Context, binary string, c cell) (s sample) {
+	t.Run("cluster", func(t *testing.T) {
+		b := newBench(t, ctx, seconds(o.seconds), o.links)
+		b.kgs = b.cluster("kgs", proc.Layout{Nodes: 3, Binary: binary})
+		measure, err := c.start(b)
+		if err != nil {
+			t.Fatal(err)
 		}
+		b.measured = pidsOf(b.kgs())
+		syscall.Sync()
+		if s, err = measure(); err != nil {
+			t.Fatal(err)
+		}
+	})
+	if s == nil {
+		t.FailNow()
 	}
-	signal(syscall.SIGSTOP)
-	defer signal(syscall.SIGCONT)
-	time.Sleep(time.Second) // its own pause may have caused an election
-	for _, n := range b.kgs().Nodes {
-		n.WaitReady(time.Minute)
-	}
-	b.measured = pidsOf(b.kgs())
-	settleBelow(0.4, b.measured)
-	syscall.Sync()
-	return measure()
+	return s
 }

@@ -58,15 +58,12 @@ func cpuTime(pid int) time.Duration {
 
 // settle waits until the processes have finished their background work, that is, until they use less than a
 // tenth of a core. It waits for a minute at most.
-func settle(pids ...int) { settleBelow(0.1, pids) }
-
-// settleBelow is settle for another share of a core.
-func settleBelow(share float64, pids []int) {
+func settle(pids ...int) {
 	const pause = 200 * time.Millisecond
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); {
 		meter := startCPUMeter(pids...)
 		time.Sleep(pause)
-		if meter.used().Seconds() < share*pause.Seconds() {
+		if meter.used() < pause/10 {
 			return
 		}
 	}
