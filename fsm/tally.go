@@ -91,10 +91,10 @@ func (h histogram) trim(first uint32, most int) {
 	*h.keys, *h.counts = (*h.keys)[at:], (*h.counts)[at:]
 }
 
-// expire drops the periods that are no longer kept. It goes by dueBy, so a clock that is wrong for a moment
-// deletes nothing. For the same reason it leaves room for periods in the future.
-func (m *Machine) expire(h histogram, period time.Duration, kept int) {
-	h.trim(uint32(max(0, m.state.DueBy/period.Milliseconds()-int64(kept))), 2*kept)
+// expireHours drops the hours that are no longer kept. It goes by dueBy, so a clock that is wrong for a moment
+// deletes nothing. For the same reason it leaves room for hours in the future.
+func (m *Machine) expireHours(v *pb.Visits) {
+	hoursOf(v).trim(uint32(max(0, m.state.DueBy/time.Hour.Milliseconds()-VisitHours)), 2*VisitHours)
 }
 
 // A tally is the part of a pb.Visits that can be subtracted again: totals, days, hours and countries. Its

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -39,7 +38,7 @@ func (m *Machine) addToRow(value []byte, add *pb.Visits) (_ []byte, before uint6
 	before = row.counts.Visits
 	mergeCounts(&row.counts, add)
 	addHoursAndCountries(&row.counts, add, plus)
-	m.expire(hoursOf(&row.counts), time.Hour, VisitHours)
+	m.expireHours(&row.counts)
 	value, err = marshal.MarshalAppend(make([]byte, 0, len(value)+128), &row.counts)
 	for i, names := range [...]map[string]uint64{add.Referrers, add.Browsers, add.Systems} {
 		row.names[i] = row.names[i].with(names)

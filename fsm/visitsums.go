@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"maps"
 	"slices"
-	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -26,6 +25,9 @@ const (
 	// Changes beyond these sizes in bytes go directly to their rows. This bounds the journal, which each query
 	// reads.
 	maxJournalRow, maxJournalChange = 32 << 10, 512
+	// A sum keeps its latest days by number, as links do, so that a wrong clock cannot expire them. It has room for
+	// some days in the future.
+	maxSumDays = VisitDays + 32
 
 	// A row of the journal is a sequence of protobuf fields with these numbers. Each holds the key of a sum with
 	// its length, and a tally.
@@ -202,7 +204,7 @@ func (m *Machine) addToSum(key string, tallies []byte) {
 		m.batch.Delete(store.VisitSums, []byte(key))
 		return
 	}
-	m.expire(daysOf(sum), 24*time.Hour, VisitDays)
-	m.expire(hoursOf(sum), time.Hour, VisitHours)
+	daysOf(sum).trim(0, maxSumDays)
+	m.expireHours(sum)
 	m.batch.Put(store.VisitSums, []byte(key), appendTally(nil, sum))
 }

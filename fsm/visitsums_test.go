@@ -124,6 +124,22 @@ func TestSumsFollowTheirLinks(t *testing.T) {
 	equal(t, d.count(store.VisitSums), 1+journalRows+1) // nothing is left of the tags
 }
 
+// Links keep their days while the clock is wrong, so their sums must keep them too.
+func TestSumsKeepTheirDaysWhileTheClockIsAhead(t *testing.T) {
+	d := newDriver(t)
+	now := d.now
+	d.apply(alias("link"), buildSums(), visitsOfLinks(visitsAt(now, 1, ""), "link"))
+	d.now += 2 * VisitDays * 24 * 60 * minute
+	for range journalRows { // the last one settles the sum
+		d.now += minute
+		d.ok(visitsOfLinks(visitsAt(d.now, 1, ""), "link"))
+	}
+	d.now = now
+	d.ok(setClock(now, ""))
+	_, row, _ := d.m.Visits("link")
+	equal(t, fmt.Sprint(must(d.m.SumVisits("", "")).Days), fmt.Sprint(row.Days))
+}
+
 func TestSumsIncludeVisitsBeforeTheUpgrade(t *testing.T) {
 	d := driverOf(t, 5)
 	var keys []string
