@@ -26,7 +26,7 @@ const (
 	// reopenPercent is how far a full queue must drain before it takes events again. Without this margin, a slow
 	// receiver would get a notice after each event.
 	reopenPercent = 90
-	// lostSequences is the least number of sequence numbers that skipLost skips.
+	// lostSequences is how many sequence numbers skipLost skips if the clock is behind them.
 	lostSequences = 1_000_000_000
 	// webhookSweep is the number of discarded events that one command deletes.
 	webhookSweep = 1000
@@ -110,7 +110,11 @@ func (m *Machine) discardBacklog(h *webhook) {
 // events that have them. That part may have skipped numbers itself, so the new ones follow the time in microseconds,
 // which grows faster than any sequence and stays exact in JSON until 2255.
 func (m *Machine) skipLost(h *webhook) {
-	h.Sequence = max(h.Sequence+lostSequences, uint64(max(m.entry.time, 0))*1000)
+	if now := uint64(max(m.entry.time, 0)) * 1000; now > h.Sequence {
+		h.Sequence = now // a higher number could be above that of a later recovery from an older state
+	} else {
+		h.Sequence += lostSequences
+	}
 }
 
 // announceRestore tells all receivers that the current entry restores a backup. Webhooks belong to the cluster, like

@@ -176,6 +176,23 @@ func TestWebhookSequenceExceedsLostHistories(t *testing.T) {
 	}
 }
 
+// An operator may recover several times within minutes, and then start again from the first copy.
+func TestWebhookSequenceExceedsRepeatedRecoveries(t *testing.T) {
+	recovery := cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}})
+	lost, survivor := newDriver(t), newDriver(t)
+	lost.ok(addWebhook("w", allEvents))
+	survivor.ok(addWebhook("w", allEvents))
+	for range 2 {
+		lost.now += minute
+		lost.ok(recovery)
+	}
+	survivor.now = lost.now + minute
+	survivor.ok(recovery)
+	if notice, seen := survivor.backlog("w")[0], lost.hook("w").Sequence; notice.Sequence <= seen {
+		t.Errorf("%v after sequence %d", notice, seen)
+	}
+}
+
 // The domain may be deleted after the front end has checked it.
 func TestWebhookNeedsItsDomain(t *testing.T) {
 	d := newDriver(t)
