@@ -31,10 +31,6 @@ func Work(cmd *pb.Command) int {
 		return buildStep / 8
 	case *pb.Command_DeleteDomain: // looks at every token
 		return 10
-	case *pb.Command_RecordDelivery: // assumes a full batch
-		return MaxWebhookBatch / 16
-	case *pb.Command_SweepWebhook:
-		return (webhookSweep + linksPerEvent) / 16
 	case *pb.Command_CreateKeyspace:
 		return 100
 	}
