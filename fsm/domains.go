@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	// MaxDomains limits the domains besides the default one: every node keeps them in memory.
+	// MaxDomains limits the domains besides the default one: every node keeps them in memory. Only a restore
+	// can exceed it.
 	MaxDomains = 1000
 	// MaxDomainName is the maximum length of a domain's name in bytes, as in the DNS.
 	MaxDomainName = 253
@@ -97,7 +98,7 @@ func (m *Machine) putDomain(op *pb.PutDomain) *pb.Result {
 	case op.Create && missing == nil:
 		return refuse(pb.Code_DOMAIN_EXISTS, "%s", op.Name)
 	case op.Create && m.domains.count() >= MaxDomains:
-		return refuse(pb.Code_TOO_MANY_DOMAINS, "the limit is %d; delete an unused one", MaxDomains)
+		return refuse(pb.Code_TOO_MANY_DOMAINS, "the limit is %d; delete unused ones", MaxDomains)
 	case op.Create:
 		row.CreatedAt = m.state.Clock
 	}

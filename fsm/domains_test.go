@@ -135,6 +135,58 @@ func TestRestoreDomains(t *testing.T) {
 	}
 }
 
+// restoreAround restores a backup, and calls during while a job is being prepared, or else before.
+func (d *driver) restoreAround(file []byte, asJob bool, during func()) {
+	if !asJob {
+		during()
+		d.restored(file, 0)
+		return
+	}
+	finish := d.stageJob(file, 0)
+	d.prepare()
+	during()
+	d.ok(finish)
+}
+
+// A restore undoes only the changes of the default domain and of those in the backup.
+func TestRepeatedChangesOfDomainsAfterARestore(t *testing.T) {
+	for _, asJob := range []bool{false, true} {
+		d := driverWithDomains(t)
+		file := d.backup()
+		stay := []*pb.Command{idempotent(addDomain("early.example"), "a"), idempotent(addDomain("late.example"), "b")}
+		undone := []*pb.Command{idempotent(deleteDomain(oneDomain), "c"), idempotent(deleteDomain(otherDomain), "d"),
+			idempotent(cmd(&pb.PutDomain{Name: DefaultDomain, RootUrl: new("https://b.example/")}), "e")}
+		d.apply(stay[0], undone[0], undone[2])
+		d.restoreAround(file, asJob, func() { d.apply(stay[1], undone[1]) })
+		equal(t, int(must(d.m.State()).IdempotencyRecords), d.count(store.Idempotency))
+		equal(t, d.count(store.IdempotencyExpiry), d.count(store.Idempotency))
+		for _, c := range stay {
+			equal(t, d.ok(c).Replayed, true)
+		}
+		for _, c := range undone {
+			equal(t, d.ok(c).Replayed, false)
+		}
+	}
+}
+
+// The host of a dropped domain would serve the default one, and its tokens would be valid for its next user.
+func TestARestoreKeepsDomainsBeyondTheLimit(t *testing.T) {
+	for _, asJob := range []bool{false, true} {
+		d := newDriver(t)
+		var all []*pb.Command
+		for i := range MaxDomains {
+			all = append(all, addDomain(fmt.Sprint("d", i)))
+		}
+		d.apply(all...)
+		d.restoreAround(d.backup(), asJob, func() { d.apply(deleteDomain("d0"), addDomain(oneDomain)) })
+		equal(t, d.m.DomainSet().Get(oneDomain).GetName(), oneDomain)
+		d.refused(pb.Code_TOO_MANY_DOMAINS, addDomain(otherDomain))
+		d.ok(cmd(&pb.PutDomain{Name: DefaultDomain}))
+		d.restored(d.backup(), 0)
+		equal(t, d.count(store.Domains), MaxDomains+2)
+	}
+}
+
 // A domain's page does not read the links of others, and lists keep working while their new index is built.
 func TestSmallDomainBesideALargeOne(t *testing.T) {
 	d := driverWithDomains(t)

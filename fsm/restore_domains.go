@@ -12,8 +12,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// A restore brings back the domains of the backup. Those that only this cluster has stay, without links, as far
-// as MaxDomains allows. Otherwise their hosts would start to serve the links of the default domain.
+// A restore brings back the domains of the backup. Those that only this cluster has stay, without links, even
+// beyond MaxDomains. Otherwise their hosts would start to serve the links of the default domain, and their tokens
+// and webhooks would be valid for the next user of the name.
 
 // mergeDomains is the step for a restore without a job.
 func (r *restoration) mergeDomains() error {
@@ -39,16 +40,15 @@ func (s *switchover) mergeDomains() (err error) {
 	return errors.Join(err, s.draft.rows.Err(), s.r.putDomains(rows))
 }
 
-func (r *restoration) putDomains(backup map[string]*pb.Domain) error {
-	all := domainState{rows: backup}
-	for _, name := range slices.Sorted(maps.Keys(r.m.domains.rows)) {
-		if all.rows[name] == nil && name != DefaultDomain && all.count() < MaxDomains {
-			all.rows[name] = proto.CloneOf(r.m.domains.rows[name])
-			all.rows[name].Links = 0
+func (r *restoration) putDomains(rows map[string]*pb.Domain) error {
+	for name, own := range r.m.domains.rows {
+		if rows[name] == nil && name != DefaultDomain {
+			rows[name] = proto.CloneOf(own)
+			rows[name].Links = 0
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(all.rows)) {
-		if err := r.putRow(store.Domains, []byte(name), all.rows[name]); err != nil {
+	for _, name := range slices.Sorted(maps.Keys(rows)) {
+		if err := r.putRow(store.Domains, []byte(name), rows[name]); err != nil {
 			return err
 		}
 	}
@@ -81,8 +81,8 @@ func (c *domainCheck) row(name, value []byte) error {
 		return err
 	}
 	switch c.rows++; {
-	case row.Name != string(name) || !isDomainRow(row) || c.rows > MaxDomains+1:
-		return errors.New("an invalid domain, or too many")
+	case row.Name != string(name) || !isDomainRow(row):
+		return errors.New("an invalid domain")
 	case row.Links != c.links[row.Name] || row.Name == DefaultDomain && row.Links > 0:
 		return fmt.Errorf("%d links, the row says %d", c.links[row.Name], row.Links)
 	}

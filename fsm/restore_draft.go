@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"maps"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -164,7 +165,7 @@ func (e *draftEdit) put(t store.Table, key []byte, row proto.Message) {
 	e.rows.Put(t, key, value)
 }
 
-// addPresent adds what the current state contributes to used_keys and links.
+// addPresent adds what the current state contributes to used_keys and links, and decides the doubtful records.
 func (e *draftEdit) addPresent() {
 	e.now.rows.Scan(store.UsedKeys, nil, nil, func(key, value []byte) bool {
 		e.usedRow(key, value, true)
@@ -174,6 +175,9 @@ func (e *draftEdit) addPresent() {
 		e.addLink(key, value)
 		return e.ok()
 	})
+	for _, key := range slices.Sorted(maps.Keys(e.undone.doubtful)) {
+		e.record([]byte(key))
+	}
 }
 
 // burn raises the mark of a key space. Below it, there are only the backup's rows and blocked rows between them.
@@ -300,7 +304,7 @@ func (e *draftEdit) record(key []byte) {
 		return
 	}
 	e.note(proto.Unmarshal(value, record))
-	drop, err := e.undone.has(record)
+	drop, err := e.undone.has(key, record)
 	if e.note(err); !drop {
 		e.rows.Put(store.Idempotency, key, value)
 		e.rows.Put(store.IdempotencyExpiry, timeKey(record.ExpiresAt, key), nil)

@@ -31,6 +31,7 @@ type restoration struct {
 	spaces  []*restoredSpace // ordered by id; nil until the plan has been made
 	counted bool             // the rows of spaces contain the number of used positions
 	owners  map[string]uint64
+	domains map[string]bool // those of the backup; the first run collects them
 	result  *pb.Restored
 	refused *pb.Result
 
@@ -46,7 +47,8 @@ type backupRow struct {
 }
 
 func newRestoration(now present, op *pb.RestoreBackup) *restoration {
-	return &restoration{now: now, parts: op.Parts, floors: Floors{op.Floor, op.Floors}, grow: op.Grow, result: &pb.Restored{}, put: discardRow}
+	return &restoration{now: now, parts: op.Parts, floors: Floors{op.Floor, op.Floors}, grow: op.Grow, result: &pb.Restored{}, put: discardRow,
+		domains: map[string]bool{}}
 }
 
 func discardRow(store.Table, []byte, []byte) error { return nil }
@@ -95,6 +97,9 @@ func (r *restoration) advance() (err error) {
 	case err == io.EOF:
 		return nil
 	case err == nil && r.check != nil:
+		if r.row.table == store.Domains {
+			r.domains[string(r.row.key)] = true
+		}
 		return r.check.row(r.row.table, r.row.key, r.row.value)
 	}
 	return err

@@ -11,28 +11,38 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// undone selects the idempotency records that a restore drops. They belong to changes of links that the
-// restore undoes, or to key spaces that it replaces with those of the backup. A client that repeats such a
-// change wants it to be made again.
+// undone selects the idempotency records that a restore drops. They belong to changes of links and domains
+// that the restore undoes, or to key spaces that it replaces with those of the backup. A client that repeats such
+// a change wants it to be made again.
 type undone struct {
 	adopted     bool   // all key spaces come from the backup
 	after       uint64 // changes after this log index are undone
 	count       uint64
 	first, last int64 // earliest and latest expiry of the dropped records
+
+	// A backup ends with its domains, so a draft learns of them after it has copied the records.
+	domains  map[string]bool // those of the backup, as far as it has been read
+	doubtful map[string]bool // keys of the records that are kept unless domains has their domain
 }
 
-func (u *undone) has(record *pb.IdempotencyRecord) (bool, error) {
+func (u *undone) has(key []byte, record *pb.IdempotencyRecord) (bool, error) {
 	result := &pb.Result{}
 	if err := proto.Unmarshal(record.Result, result); err != nil {
 		return false, err
 	}
-	gone := result.Key != "" || result.Domain != nil || u.adopted && result.Keyspace != nil
-	return result.Index > u.after && (gone || result.Code != pb.Code_OK), nil
+	if result.Index <= u.after {
+		return false, nil
+	}
+	if d := result.Domain; d != nil && d.Name != DefaultDomain && !u.domains[d.Name] { // the restore leaves it as it is
+		u.doubtful[string(key)] = true
+		return false, nil
+	}
+	return result.Key != "" || result.Domain != nil || u.adopted && result.Keyspace != nil || result.Code != pb.Code_OK, nil
 }
 
 // undoes returns the selection of the records to drop, before any are counted.
 func (r *restoration) undoes() undone {
-	u := undone{adopted: r.result.Adopted, after: math.MaxUint64, first: math.MaxInt64}
+	u := undone{adopted: r.result.Adopted, after: math.MaxUint64, first: math.MaxInt64, domains: r.domains, doubtful: map[string]bool{}}
 	if r.now.uses(3) {
 		u.after = sharedUntil(r.now.state, r.backup.header)
 	}
@@ -48,7 +58,7 @@ func (r *restoration) keepIdempotency() error {
 	r.now.rows.Scan(store.Idempotency, nil, nil, func(key, value []byte) bool {
 		drop := false
 		if failed = proto.Unmarshal(value, record); failed == nil {
-			drop, failed = u.has(record)
+			drop, failed = u.has(key, record)
 		}
 		switch {
 		case failed != nil:
@@ -67,7 +77,7 @@ func (r *restoration) keepIdempotency() error {
 		if at := int64(binary.BigEndian.Uint64(key)); at >= u.first && at <= u.last {
 			drop := false
 			if failed = readRow(r.now.rows, store.Idempotency, key[8:], record); failed == nil {
-				drop, failed = u.has(record)
+				drop, failed = u.has(key[8:], record)
 			}
 			if drop || failed != nil {
 				return failed == nil

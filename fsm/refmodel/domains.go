@@ -111,7 +111,7 @@ func (m *Model) sharesAlias(s *Space, pos uint64, key string) bool {
 func (m *Model) mergeDomains(b *backup) map[string]*pb.Domain {
 	all := maps.Clone(b.Domains)
 	for _, name := range slices.Sorted(maps.Keys(m.Domains)) {
-		if all[name] == nil && name != defaultDomain && added(all) < maxDomains {
+		if all[name] == nil && name != defaultDomain {
 			all[name] = proto.CloneOf(m.Domains[name])
 			all[name].Links = 0
 		}

@@ -110,16 +110,17 @@ func permutationKey(first *Space, s keyspace.Space) []byte {
 	return mac.Sum(nil)
 }
 
-// dropUndone deletes the answers to changes of links and domains, and refusals, that came after the common part of this
-// log and that of the backup.
-func (m *Model) dropUndone(h *pb.BackupHeader, adopts bool) {
+// dropUndone deletes the answers to changes of links and of the backup's domains, and refusals, that came after the
+// common part of this log and that of the backup.
+func (m *Model) dropUndone(b *backup, adopts bool) {
 	if !m.since(3) {
 		return
 	}
-	common := m.common(h)
+	common := m.common(b.header)
 	m.expiring = slices.DeleteFunc(m.expiring, func(e expiry) bool {
 		r := m.Records[e.key].Result
-		undone := r.Index > common && (r.Key != "" || r.Domain != nil || r.Code != pb.Code_OK || adopts && r.Keyspace != nil)
+		replaced := r.Domain != nil && (r.Domain.Name == defaultDomain || b.Domains[r.Domain.Name] != nil)
+		undone := r.Index > common && (r.Key != "" || replaced || r.Code != pb.Code_OK || adopts && r.Keyspace != nil)
 		if undone {
 			delete(m.Records, e.key)
 		}
