@@ -56,7 +56,7 @@ Links from 'kgs links export' keep their keys. Links of other services keep thei
 codes with --keep-codes; for Bitly, the custom code is preferred. Rows whose code is already
 in use, or cannot be a key, are refused. Creation dates, visits and owners are not imported.
 Links from Shlink forward query parameters, unless the file says otherwise.
-Links of an export keep their domains, those of other services with --keep-domains. The
+Links of an export keep their domains, those of other files with --keep-domains. The
 domains must exist. Rows without one go to --domain.
 
 For every link, this prints KEY<TAB>URL, or the link with --format json, in the order of

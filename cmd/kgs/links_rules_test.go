@@ -112,9 +112,9 @@ func TestImportOfPasswords(t *testing.T) {
 	for _, text := range []string{
 		`{"url":"https://a.example/","has_password":true}`,
 		`{"url":"https://a.example/","password":true}`,
-		`{"url":"https://a.example/","rules":[{"os":"ios"}]}`,
+		`{"url":"https://a.example/","rules":[{"os":"ios","url":"https://b.example/"}]}`,
 		"key,url,has_password,password_hash\nabc,https://a.example/,true,\n",
-		"key,url,rules\nabc,https://a.example/,ios\n",
+		"key,url,rules\nabc,https://a.example/,[{url: ios}]\n",
 	} {
 		if row := read(text)[0]; row.Fault == nil {
 			t.Errorf("%s is imported as %+v", text, row.Link)

@@ -135,9 +135,13 @@ function linkOf(row) {
   return Object.fromEntries(Object.entries(link).filter(([, value]) => value));
 }
 
+// Any table can have a column called rules. This also matches malformed ones, which must not be ignored.
+const rulesStart = /^\s*\[?\s*\{.*\burl\b/is;
+
 function rulesOf({ rules }) {
+  const text = typeof rules === "string" ? rules : JSON.stringify(rules ?? null);
   try {
-    return rules && typeof rules === "string" ? JSON.parse(rules) : rules;
+    return rulesStart.test(text) && JSON.parse(text);
   } catch {
     throw mistake("rules", "the cell is not a JSON list");
   }

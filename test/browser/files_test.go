@@ -51,7 +51,7 @@ func TestImportAndExport(t *testing.T) {
 	const list = "https://go.dev/\r\n\r\nhttps://go.dev/\r\nexample.com/page\r\nftp://example.com/"
 	p.importFile(list, "Line 5. Long URL")
 	p.importFile(list, "Imported 0 links. 3 existed before. Rejected 1 row.")
-	p.importFile("\ufeffLong URL;Slug;Tags;Password;Expires\ngo.dev;sheet;a, b;;2099-01-31\ngo.dev;;;secret;\ngo.dev;;;;6/7/2099\n", "Imported 1 link. Rejected 2 rows.")
+	p.importFile("\ufeffLong URL;Slug;Tags;Password;Expires;Rules\ngo.dev;sheet;a, b;;2099-01-31;no ads\ngo.dev;;;secret;\ngo.dev;;;;6/7/2099\n", "Imported 1 link. Rejected 2 rows.")
 	p.lists("[data-key=sheet] .tag", "a|b")
 	p.importFile("https://go.dev/,Go\n", "without a header")
 	p.importFile("url\n\"https://go.dev/\n", "Line 2 has a quote")

@@ -130,6 +130,7 @@ type columns struct {
 	names    []string
 	fields   []string // by column; "": the column is ignored
 	exact    bool     // kgs wrote the file, so every character counts
+	export   bool     // exact, with a column that only kgs writes beside the key; its domains are those of kgs
 	ruleCode bool     // the column code may contain HTTP statuses instead of short codes
 	typed    bool     // JSON members, to which Inert was not applied
 }
@@ -144,6 +145,9 @@ func columnsOf(names []string, format string) (c columns, ok bool) {
 	}
 	delete(has, "")
 	c.product = productOf(has, format)
+	if has["password"] > 0 {
+		delete(has, "secretkey") // then it is something else
+	}
 	if c.product != nil {
 		delete(has, "rules") // not in the format of kgs
 		for name, field := range c.product.fields {
@@ -167,6 +171,7 @@ func columnsOf(names []string, format string) (c columns, ok bool) {
 	}
 	c.exact = c.product == nil && c.has(fieldKey) && has["url"] > 0
 	if c.exact {
+		c.export = isExport(has)
 		c.drop("alias") // it says whether the key is an alias
 	}
 	if at := slices.Index(c.fields, "url"); at >= 0 && c.has(fieldCustom) && normal(names[at]) == "link" {
@@ -178,8 +183,8 @@ func columnsOf(names []string, format string) (c columns, ok bool) {
 // productOf returns the product of a format, or if format is "", the first one whose signs match. It returns
 // nil if there is none.
 func productOf(has map[string]int, format string) *product {
-	if format == "" && has["url"] > 0 && has["key"] > 0 && has["domain"] > 0 && has["short_url"]+has["alias"]+has["rules"] > 0 {
-		return nil // an export of kgs, although it has the signs of Dub
+	if format == "" && has["domain"] > 0 && isExport(has) {
+		return nil // although it has the signs of Dub
 	}
 	for _, p := range products {
 		isIt := func(sign []string) bool {
@@ -190,6 +195,11 @@ func productOf(has map[string]int, format string) *product {
 		}
 	}
 	return nil
+}
+
+// isExport reports whether the columns are those of a kgs export, of which some may have been removed.
+func isExport(has map[string]int) bool {
+	return has["url"] > 0 && has["key"] > 0 && (has["alias"] > 0 || has["has_password"] > 0 && has["password_hash"] > 0)
 }
 
 func (c *columns) has(field string) bool { return slices.Contains(c.fields, field) }
@@ -217,7 +227,7 @@ func (c *columns) notes(keep keeping) (notes []string) {
 	case keep.codes && len(notes) > 0 && !hasCodes && !c.has(fieldKey) && !c.has("alias"):
 		notes = append(notes, noteNoCodes)
 	}
-	if c.has(fieldDomain) && !c.exact && !keep.domains {
+	if c.has(fieldDomain) && !c.export && !keep.domains {
 		notes = append(notes, noteOneDomain)
 	}
 	return notes

@@ -13,7 +13,7 @@ import (
 )
 
 // document reads rows from JSON documents, one after the other: every object with a URL, at any depth, and
-// the URLs of a plain list. It never holds a whole document in memory.
+// the URLs of a plain list. It holds no list of rows in memory, unless that is called rules.
 type document struct {
 	format  string
 	keep    keeping
@@ -22,6 +22,7 @@ type document struct {
 	open    []level // the lists and objects around the current token
 	columns         // those of the last row
 	file    *File
+	nested  *document // see enterRules
 }
 
 // level is a list, or an object with the members read so far.
@@ -30,6 +31,7 @@ type level struct {
 	line    int
 	listed  bool // an object in a list, so most likely a row
 	part    bool // not a row, whatever members it has
+	rules   int  // the line of the member rules, if that may contain rows
 }
 
 // inside are members that contain rows, whatever other members their object has.
@@ -48,32 +50,39 @@ func openJSON(l *lineReader, start []byte, o Options) (*File, error) {
 		delete(members, ReasonColumn)
 		c, _ := columnsOf(slices.Collect(maps.Keys(members)), "")
 		if (o.Format == "" || o.Format == "jsonl") && (c.isOwn(members) || len(members) == 0) {
-			return &File{source: jsonLines{l}}, nil
+			return &File{source: jsonLines{l, o.keeping()}}, nil
 		}
 	}
 	f := &File{}
-	lines := &lineCounter{r: l.r, line: l.line + 1}
-	d := &document{format: o.Format, keep: o.keeping(), lines: lines, d: json.NewDecoder(lines), file: f}
-	d.d.UseNumber()
-	f.source = d
+	f.source = newDocument(&lineCounter{r: l.r, line: l.line + 1}, o.Format, o.keeping(), f)
 	return f, nil
 }
 
-// ownMembers are the members of importedLink.
+func newDocument(lines *lineCounter, format string, keep keeping, f *File) *document {
+	d := &document{format: format, keep: keep, lines: lines, d: json.NewDecoder(lines), file: f}
+	d.d.UseNumber()
+	return d
+}
+
+// ownMembers are the members of importedLink, except for those that isOwnMember checks.
 var ownMembers = []string{"url", "alias", "title", "tags", "redirect", "expires_at", "not_before", "max_visits", "forward_query",
-	"rules", "password", "password_hash", "has_password",
-	"key", "domain", "short_url", "created_at", "updated_at", "visits", "owner", "version", "total_visits", ReasonColumn}
+	"key", "short_url", "created_at", "updated_at", "visits", "owner", ReasonColumn}
 
 // isOwn reports whether the members are those of a kgs link. An object with ttl or keyspace counts as one, so
 // that parseLink refuses these members; otherwise they would be ignored.
 func (c *columns) isOwn(members map[string]json.RawMessage) bool {
-	isKnown := func(name string) bool { return slices.Contains(ownMembers, name) }
-	areKnown := !slices.ContainsFunc(c.names, func(name string) bool { return !isKnown(name) })
+	areKnown := !slices.ContainsFunc(c.names, func(name string) bool { return !isOwnMember(members, name) })
 	return c.product == nil && members["url"] != nil && (areKnown || members["ttl"] != nil || members["keyspace"] != nil)
 }
 
 func (d *document) next() (Row, error) {
 	for {
+		if d.nested != nil {
+			if row, err := d.nested.next(); err != io.EOF {
+				return row, err
+			}
+			d.nested = nil
+		}
 		token, err := d.d.Token()
 		if err == io.EOF && len(d.open) == 0 {
 			return Row{}, err
@@ -90,6 +99,7 @@ func (d *document) next() (Row, error) {
 				}
 				return row, nil
 			}
+			d.enterRules(ended)
 			continue
 		}
 		part := false
@@ -107,8 +117,17 @@ func (d *document) next() (Row, error) {
 			d.open = append(d.open, level{})
 		case json.Delim('{'):
 			listed := len(d.open) > 0 && d.top().members == nil
-			d.open = append(d.open, level{map[string]json.RawMessage{}, d.lines.at(d.d.InputOffset()), listed, part})
+			d.open = append(d.open, level{members: map[string]json.RawMessage{}, line: d.lines.at(d.d.InputOffset()), listed: listed, part: part})
 		}
+	}
+}
+
+// enterRules makes next look for rows in the member rules of an object that is not a row. Only the end of the
+// object tells a list of redirects from the rules of one link.
+func (d *document) enterRules(l level) {
+	if l.rules > 0 {
+		text := slices.Concat([]byte(`{"":`), l.members["rules"], []byte("}"))
+		d.nested = newDocument(&lineCounter{r: bytes.NewReader(text), line: l.rules}, d.format, d.keep, d.file)
 	}
 }
 
@@ -137,7 +156,10 @@ func (d *document) member(name string) (first json.Token, part bool, err error) 
 		first, err = d.d.Token()
 		return first, isRow && first == json.Delim('{'), err
 	}
-	if in.listed || isRow || slices.Contains(values, normal(name)) {
+	if name == "rules" && !in.listed && !isRow {
+		in.rules = d.lines.at(d.d.InputOffset())
+	}
+	if in.listed || isRow || name == "rules" || slices.Contains(values, normal(name)) {
 		var value json.RawMessage
 		err = d.d.Decode(&value)
 		in.members[name] = value
@@ -154,7 +176,7 @@ func (d *document) member(name string) (first json.Token, part bool, err error) 
 }
 
 // values are members of a row whose values can be lists or objects.
-var values = []string{"tags", "rules", "meta", "domain", "custombitlinks", "visitssummary"}
+var values = []string{"tags", "meta", "domain", "custombitlinks", "visitssummary"}
 
 // row converts an object to a row. It returns false if the object is not a row.
 func (d *document) row(l level) (Row, bool) {
@@ -182,7 +204,7 @@ func (d *document) row(l level) (Row, bool) {
 	d.note()
 	row := Row{Line: l.line, Source: bytes.TrimSpace(jsonLine(l.members))}
 	if d.isOwn(l.members) {
-		row.Link, row.Fault = parseLink(row.Source)
+		row.Link, row.Fault = parseLink(row.Source, d.keep)
 		return row, true
 	}
 	d.typed = true
@@ -193,6 +215,7 @@ func (d *document) row(l level) (Row, bool) {
 			return row, true
 		}
 	}
+	row.ignored = d.dropForeign(cells)
 	if row.Link, row.Fault = d.link(cells, d.keep); row.Fault == nil && d.format == "" {
 		row.Fault = d.checkTargets([][]string{cells})
 	}

@@ -23,7 +23,7 @@ func (c *columns) domain(cells []string, keep keeping) string {
 		return ""
 	}
 	switch {
-	case !c.exact && !keep.domains:
+	case !c.export && !keep.domains:
 		return ""
 	case c.exact || c.has(fieldDomain) && !strings.HasPrefix(cell(fieldDomain), "{"): // Rebrandly has an object
 		return cell(fieldDomain)

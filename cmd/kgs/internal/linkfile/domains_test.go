@@ -7,7 +7,7 @@ import (
 
 func TestDomains(t *testing.T) {
 	for text, want := range map[string][2]string{ // without and with KeepDomains
-		"key,url,short_url,domain\nabc,https://a.test/,https://go.test/abc,go.test":                 {"go.test", "go.test"},
+		"key,url,alias,domain\nabc,https://a.test/,true,go.test":                                    {"go.test", "go.test"},
 		"key,url,short_url\nabc,https://a.test/,https://kgs.test/abc":                               {"else", "else"},
 		`{"key":"abc","domain":"go.test","url":"https://a.test/","alias":true}`:                     {"go.test", "go.test"},
 		`{"key":"abc","domain":"dub.sh","url":"https://a.test/"}`:                                   {"else", "dub.sh"},
@@ -23,6 +23,20 @@ func TestDomains(t *testing.T) {
 			if row, err := f.Next(); err != nil || row.Fault != nil || row.Link.Alias != "abc" || row.Link.Domain != want[i] {
 				t.Errorf("%s, keeping %t: %+v, %v, %v", text, keep, row.Link, row.Fault, err)
 			}
+		}
+	}
+}
+
+func TestDomainInLaterLine(t *testing.T) {
+	const text = `{"url":"https://a.test/"}` + "\n" + `{"url":"https://a.test/","domain":"go.test"}`
+	for _, keep := range []bool{false, true} {
+		f, err := Open(strings.NewReader(text), Options{KeepDomains: keep})
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.Next()
+		if row, err := f.Next(); err != nil || (row.Fault == nil) != keep || (row.Link.Domain == "go.test") != keep {
+			t.Errorf("keeping %t: %+v, %v, %v", keep, row.Link, row.Fault, err)
 		}
 	}
 }

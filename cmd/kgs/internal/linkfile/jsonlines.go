@@ -14,11 +14,14 @@ import (
 )
 
 // jsonLines reads links in the format of kgs, one JSON object per line.
-type jsonLines struct{ lines *lineReader }
+type jsonLines struct {
+	lines *lineReader
+	keep  keeping
+}
 
 func (j jsonLines) next() (Row, error) {
 	for {
-		row, err := j.lines.nextRow(parseLink)
+		row, err := j.lines.nextRow(func(text []byte) (client.NewLink, error) { return parseLink(text, j.keep) })
 		if row.Fault != errOnlyReason {
 			return row, err
 		}
@@ -97,7 +100,7 @@ func (c *jsonCount) UnmarshalJSON(data []byte) error {
 	return err
 }
 
-func parseLink(text []byte) (client.NewLink, error) {
+func parseLink(text []byte, keep keeping) (client.NewLink, error) {
 	if text = withoutReason(text); text == nil {
 		return client.NewLink{}, errOnlyReason
 	}
@@ -118,6 +121,9 @@ func parseLink(text []byte) (client.NewLink, error) {
 		Rules: plainRules(in.Rules), PasswordHash: in.PasswordHash}
 	if len(in.Password) > 0 && json.Unmarshal(in.Password, &link.Password) != nil && string(in.Password) != "false" {
 		in.HasPassword = true
+	}
+	if in.Domain != "" && !keep.domains && !isExported(in.Alias) { // in the first line, it would be ignored
+		return client.NewLink{}, errors.New("the link has a domain: use --keep-domains, or remove it")
 	}
 	if err := checkLocked(link, in.HasPassword); err != nil {
 		return client.NewLink{}, err

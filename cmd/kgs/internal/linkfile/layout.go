@@ -198,7 +198,8 @@ func (c *columns) known() (n int) {
 // duplicate returns the name of a column that occurs twice, or "".
 func (t *layout) duplicate() string {
 	for i, name := range t.names {
-		if t.fields[i] != "" && slices.ContainsFunc(t.names[i+1:], func(other string) bool { return normal(other) == normal(name) }) {
+		isUsed := t.fields[i] != "" && (t.export || !slices.Contains(commonFields, t.fields[i]))
+		if isUsed && slices.ContainsFunc(t.names[i+1:], func(other string) bool { return normal(other) == normal(name) }) {
 			return name
 		}
 	}

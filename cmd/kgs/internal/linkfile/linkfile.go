@@ -13,6 +13,7 @@
 //	cells.go      converts the cells of a row to a link
 //	domains.go    finds its domain
 //	rules.go      reads its redirect rules and password
+//	foreign.go    recognises columns that only have the same name as those of kgs
 //	formulas.go   keeps spreadsheets from evaluating the cells of an export
 //	mangled.go    repairs short codes that a spreadsheet has converted
 //
@@ -59,15 +60,18 @@ type Row struct {
 	Link   client.NewLink
 	Fault  error
 	Source []byte // the row as in the file, in UTF-8, without its line ending
+
+	ignored []string // the columns whose cells were dropped, see dropForeign
 }
 
 // File is a file of links.
 type File struct {
 	source
-	rows   int
-	domain string
-	notes  []string
-	titles struct{ shortened, first int }
+	rows    int
+	domain  string
+	notes   []string
+	ignored []string // the columns that notes has named
+	titles  struct{ shortened, first int }
 }
 
 // ErrNoLinks means that the file has no rows.
@@ -91,6 +95,12 @@ func (f *File) Next() (Row, error) {
 	}
 	if f.rows++; err != nil || row.Fault != nil {
 		return row, err
+	}
+	for _, name := range row.ignored {
+		if !slices.Contains(f.ignored, name) {
+			f.ignored = append(f.ignored, name)
+			f.notes = append(f.notes, fmt.Sprintf("the column %q is ignored where it does not mean the same as in kgs, first in line %d", name, row.Line))
+		}
 	}
 	row.Link.Domain = cmp.Or(row.Link.Domain, f.domain)
 	row.Link.Title = strings.Map(spaceForControl, row.Link.Title)

@@ -15,7 +15,7 @@ func TestRulesAndPasswordsAsPeopleWriteThem(t *testing.T) {
 		target + `"password":" a ","note":""}`:                                                                  target + `"password":" a "}`,
 		target + `"rules":[{"url":"https://b.example/","from":"2027-01-31","before":""}]}`:                      target + rules,
 		"url,rules\n" + `https://a.example/,"[{""url"":""https://b.example/"",""from"":""2027-01-31 00:00""}]"`: target + rules,
-		target + `"key":"abc","domain":"go.example",` + rules:                                                   target + `"domain":"go.example","alias":"abc",` + rules,
+		target + `"key":"abc","alias":true,"domain":"go.example",` + rules:                                      target + `"domain":"go.example","alias":"abc",` + rules,
 		target + `"rules":[{"url":"https://b.example/","from":"1/2/2027"}]}`:                                    "want a time like",
 	} {
 		file, err := Open(strings.NewReader(text), Options{})

@@ -324,7 +324,7 @@ func TestLookalikes(t *testing.T) {
 
 // TestJSONOfScripts: times and numbers in JSON may be written like cells.
 func TestJSONOfScripts(t *testing.T) {
-	link, err := parseLink([]byte(`{"url":"https://a.test/","expires_at":"2027-06-30 12:00:00","not_before":null,"max_visits":5.0,"redirect":"301"}`))
+	link, err := parseLink([]byte(`{"url":"https://a.test/","expires_at":"2027-06-30 12:00:00","not_before":null,"max_visits":5.0,"redirect":"301"}`), keeping{})
 	if err != nil || link.ExpiresAt.Unix() != 1814356800 || !link.NotBefore.IsZero() || link.MaxVisits != 5 || link.Redirect != 301 {
 		t.Errorf("%+v, %v", link, err)
 	}

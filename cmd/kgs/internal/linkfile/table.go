@@ -79,6 +79,7 @@ func (t *tableRows) nextRecord() (Row, error) {
 			row.Fault = errOpenQuote
 		} else if err == nil || err == errEmptyRow || lines == 1 {
 			if t.ahead = t.ahead[lines:]; err == nil {
+				row.ignored = t.dropForeign(cells)
 				row.Link, row.Fault = t.link(cells, t.keep)
 				if row.Fault == nil && t.pasted {
 					row.Link.URL, row.Fault = pastedURL(row.Link.URL)

@@ -1,0 +1,69 @@
+package linkfile
+
+import (
+	"encoding/json"
+	"regexp"
+	"slices"
+)
+
+// Any table can have a column called rules, domain or password_hash. The name alone does not say that it means
+// the same as in kgs.
+
+// commonFields may occur twice in such a table.
+var commonFields = []string{"rules", fieldDomain, "password_hash"}
+
+// rulesStart also matches malformed rules, which must be refused instead of ignored.
+var rulesStart = regexp.MustCompile(`(?is)^\[?\s*\{.*\burl\b`)
+
+// isForeign reports whether a cell has nothing to do with its field.
+func isForeign(field, cell string) bool {
+	return field == "rules" && !rulesStart.MatchString(cell) || field == "password_hash" && !hashStart.MatchString(cell)
+}
+
+// dropForeign clears the cells that mean something else than in kgs, and returns the names of their columns.
+func (c *columns) dropForeign(cells []string) (names []string) {
+	for i, field := range c.fields {
+		if field != "rules" && field != "password_hash" && field != "password" {
+			continue
+		}
+		cell := c.tidy(field, cells[i])
+		if !isForeign(field, cell) && (field != "password" || !c.isOpen(cells)) {
+			continue
+		}
+		if cells[i] = ""; isSet(cell) && cell != "[]" {
+			names = append(names, c.names[i])
+		}
+	}
+	return names
+}
+
+// isOpen reports whether a row says that its link has no password. Exports of kgs do not count, because people add
+// passwords to them.
+func (c *columns) isOpen(cells []string) bool {
+	at := slices.Index(c.fields, fieldLocked)
+	return at >= 0 && !c.has("password_hash") && !isSet(c.tidy(fieldLocked, cells[at]))
+}
+
+// isSet reports whether a cell is neither empty nor a word for no.
+func isSet(cell string) bool {
+	set, err := flagOf(cell)
+	return cell != "" && (set || err != nil)
+}
+
+// isOwnMember reports whether a member of an object is one of importedLink, with the same meaning.
+func isOwnMember(members map[string]json.RawMessage, name string) bool {
+	switch name {
+	case "rules", "password_hash":
+		return !isForeign(name, cellOf(members[name]))
+	case "password", "has_password":
+		return isSet(cellOf(members[name]))
+	case "domain", "version", "total_visits":
+		return isExported(members["alias"])
+	}
+	return slices.Contains(ownMembers, name)
+}
+
+// isExported reports whether kgs wrote the object that has this member alias. Elsewhere it is a string.
+func isExported(alias json.RawMessage) bool {
+	return string(alias) == "true" || string(alias) == "false"
+}
