@@ -187,6 +187,14 @@ func TestRedirectOfRest(t *testing.T) {
 	send(t, s, "GET", "/rest/", "").wantProblem(404, "not_found")
 }
 
+func TestUnlockRest(t *testing.T) {
+	s := newServer(t, &fakenode.Node{Stored: map[string]*pb.Link{"rest": {Url: "https://a.example/", PasswordHash: sesameHash()}}})
+	postAs(t, s, 1, "/rest/unlock", "password=sesame", asForm).wantStatus(303).wantHeader("Location", "https://a.example/")
+	if page := postAs(t, s, 1, "/rest/unlock", "password=wrong", asForm, "Accept: text/html").wantStatus(403).Body.String(); !strings.Contains(page, "<form") {
+		t.Error(page)
+	}
+}
+
 // However a key is spelled, responses and visits use the key of the link.
 func TestLinkInEitherCase(t *testing.T) {
 	node := &fakenode.Node{AnyCase: true, Stored: map[string]*pb.Link{

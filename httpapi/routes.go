@@ -143,8 +143,8 @@ var apiSegments = map[string]bool{"v1": true, "rest": true, "livez": true, "read
 
 // isAPI reports whether apiRoutes handles the path.
 func isAPI(path string) bool {
-	segment, _, within := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-	return apiSegments[segment] && (within || segment != "rest") // "rest" alone may be an alias from an earlier version
+	segment, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	return apiSegments[segment] && (segment != "rest" || isShlink(path)) // "rest" may be an alias from an earlier version
 }
 
 // newRouter builds an echo instance. It wraps each handler once, because echo's middleware builds its chain

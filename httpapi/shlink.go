@@ -26,7 +26,8 @@ const (
 	shlinkVersion = "4.6.0"
 )
 
-func isShlink(path string) bool { return strings.HasPrefix(path, "/rest/") }
+// isShlink reports whether a path is below /rest, and is not where a link with the key "rest" gets its password.
+func isShlink(path string) bool { return strings.HasPrefix(path, "/rest/") && path != "/rest/unlock" }
 
 func (s *Server) shlinkRoutes() []route {
 	const (
