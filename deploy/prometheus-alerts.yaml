@@ -211,7 +211,8 @@ groups:
           description: kgs_http_problems_total says with which code; 'internal' is logged with its cause.
 
       - alert: KgsWebhookBehind
-        expr: min by (job, webhook) (kgs_webhook_backlog_age_seconds{job="kgs"}) > 3600
+        # A node that is cut off reports an old backlog, which is too small or ages forever.
+        expr: max by (job, webhook) (kgs_webhook_backlog_age_seconds{job="kgs"} and on (job, instance) kgs_ready{job="kgs"} == 1) > 3600
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -221,7 +222,8 @@ groups:
             raise the webhook's --batch-size.
 
       - alert: KgsWebhookDropsEvents
-        expr: min by (job, webhook) (delta(kgs_webhook_dropped_events_total{job="kgs"}[15m])) > 0
+        # The largest count is the newest, so a node that lags neither hides a loss nor repeats it.
+        expr: delta(max by (job, webhook) (kgs_webhook_dropped_events_total{job="kgs"})[15m:1m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "Webhook {{ $labels.webhook }} has lost events"

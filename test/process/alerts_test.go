@@ -172,6 +172,23 @@ func TestAlerts(t *testing.T) {
 	wantAlerts(t, "all nodes down", nil, scrape(t, c.Nodes...), "KgsDown", "KgsNodeDown")
 }
 
+// A node that is cut off reports an old state of the webhooks.
+func TestWebhookAlertsIgnoreCutOffNode(t *testing.T) {
+	needPromtool(t)
+	nodes := func(age, cutOffAge, dropped float64) samples {
+		s := samples{}
+		for id, values := range map[string][]float64{"n1": {1, 1, age, dropped}, "n2": {0, 1, age, dropped}, "n3": {0, 0, cutOffAge, 0}} {
+			labels := fmt.Sprintf(`{job="kgs",instance=%q`, id)
+			s["up"+labels+"}"], s["kgs_leading"+labels+"}"], s["kgs_ready"+labels+"}"] = 1, values[0], values[1]
+			labels += `,webhook="w"}`
+			s["kgs_webhook_backlog_age_seconds"+labels], s["kgs_webhook_dropped_events_total"+labels] = values[2], values[3]
+		}
+		return s
+	}
+	wantAlerts(t, "the receiver fails", nodes(7200, 0, 0), nodes(7200, 0, 5), "KgsNodeNotReady", "KgsWebhookBehind", "KgsWebhookDropsEvents")
+	wantAlerts(t, "the receiver works", nodes(0, 7200, 5), nodes(0, 7200, 5), "KgsNodeNotReady")
+}
+
 func TestAlertsWithoutKeys(t *testing.T) {
 	needPromtool(t)
 	c := proc.Start(t, 1)
