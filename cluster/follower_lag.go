@@ -18,7 +18,8 @@ import (
 // marks an append as partial if its index may not cover all committed entries. Take two consecutive appends A and B
 // that are not partial. The leader reads the commit index for B after the follower has received A. Once the follower
 // has applied that index, it has everything that was committed when A arrived. Neither a slow network nor a paused
-// process can make the age too low.
+// process can make the age too low. Nor can a leader that was deposed without knowing it: B is partial unless a
+// majority has followed the leader since A arrived.
 
 // freshness tracks the age of a follower's state.
 type freshness struct {

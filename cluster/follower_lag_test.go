@@ -191,6 +191,26 @@ func TestTheAgeOfAFormerLeader(t *testing.T) {
 			check(t, c, write(t, c.Node(c.WaitLeaderOther("n3"))))
 		})
 	})
+	t.Run("a replica still follows it", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			c := start(t, func() {})
+			replica := c.RunJoining("n4", func(cfg *cluster.Config) { cfg.NonVoter = true })
+			c.WaitEqual(t)
+			lead(t, c)
+			if age, _ := replica.Age(); age > harness.Heartbeat {
+				t.Errorf("an age of %s in a healthy cluster", age)
+			}
+			for _, other := range []string{"n1", "n2"} {
+				c.Net.CutBoth("n3", other)
+				c.Net.CutBoth("n4", other)
+			}
+			missed := write(t, c.Node(c.WaitLeaderOther("n3")))
+			<-time.After(delay)
+			if age, _ := replica.Age(); age < time.Since(missed) {
+				t.Errorf("it lacks a change of %s ago, and states an age of %s", time.Since(missed), age)
+			}
+		})
+	})
 	t.Run("planned transfer", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := start(t, func() {})

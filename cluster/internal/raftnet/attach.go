@@ -29,6 +29,7 @@ func (t *Transport) Attach(r *raft.Raft, log raft.LogStore, snaps *snapshots.Sto
 	t.idle.timeout.Store(int64(r.ReloadableConfig().HeartbeatTimeout))
 	t.leads.Store(new(n.leads))
 	t.complete.Store(&h.KnowsCommitted)
+	t.servers.Store(new(n.servers))
 	t.told.Store(&h.Appended)
 	t.parallel.commit.Store(new(n.commitOfTerm))
 	t.away.wanted.Store(new(n.replicatesTo))
@@ -49,6 +50,9 @@ func (n node) leads(term uint64) bool {
 	return n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term
 }
 
+// servers returns the members in the latest configuration.
+func (n node) servers() []raft.Server { return n.raft.GetConfiguration().Configuration().Servers }
+
 // commitOfTerm returns the commit index if this node leads in the term, and 0 otherwise. It checks
 // that after it has read the index, which could be that of a later leader.
 func (n node) commitOfTerm(term uint64) uint64 {
@@ -63,7 +67,7 @@ func (n node) replicatesTo(id raft.ServerID, term uint64) bool {
 	if !n.leads(term) {
 		return false
 	}
-	for _, s := range n.raft.GetConfiguration().Configuration().Servers {
+	for _, s := range n.servers() {
 		if s.ID == id {
 			return true
 		}
@@ -85,7 +89,7 @@ func (t *Transport) AwaitRound(ctx context.Context, self raft.ServerID, servers 
 // FollowedUntil returns the latest time at which a majority of the voters is known to have followed this
 // node in the term. No later leader has committed anything before that time.
 func (t *Transport) FollowedUntil(self raft.ServerID, servers []raft.Server, term uint64) (_ time.Time, known bool) {
-	return t.followed.until(self, servers, term)
+	return t.followed.until(servers, term, self)
 }
 
 // SendCommit sends the commit index to a peer that waits for an entry; see parallelAppend.

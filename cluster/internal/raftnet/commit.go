@@ -2,6 +2,7 @@ package raftnet
 
 import (
 	"bytes"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -9,6 +10,7 @@ import (
 // Followers derive the age of their state from the commit index in appends. So the leader sends its
 // latest commit index, and marks the append if more entries may be committed than it says. Followers
 // rely on getting the unmarked appends one after the other, so only one of them is in flight at a time.
+// One that has timed out may still be in flight, so appends are also marked until the peer answers again.
 
 // partial is that mark. It takes the place of the leader's address, which raft only reads if the
 // header does not contain it. Older nodes never set it.
@@ -20,19 +22,41 @@ func IsPartial(r *raft.AppendEntriesRequest) bool {
 	return bytes.Equal(r.Leader, partial)
 }
 
-// tellCommitted updates the commit index of an append. If it returns true, the caller must delete the
-// peer from t.unmarked after the answer.
+// tellCommitted updates the commit index of an append. If it returns true, the caller must call
+// endClaim after the answer.
 func (t *Transport) tellCommitted(id raft.ServerID, args *raft.AppendEntriesRequest) (claimed bool) {
 	commit, complete := t.parallel.commit.Load(), t.complete.Load()
 	if commit == nil || complete == nil || isHeartbeat(args) {
 		return false
 	}
 	_, overlaps := t.unmarked.LoadOrStore(id, nil)
-	committed := (*commit)(args.Term)
+	unsure := overlaps || t.away.has(id, args.Term) || !t.followedSinceUnmarked(id, args)
+	committed := (*commit)(args.Term) // last, because it checks that this node still leads
 	args.LeaderCommitIndex = max(args.LeaderCommitIndex, committed)
-	if overlaps || committed == 0 || committed > args.PrevLogEntry+uint64(len(args.Entries)) || !(*complete)(args.Term) {
+	if unsure || committed == 0 || committed > args.PrevLogEntry+uint64(len(args.Entries)) || !(*complete)(args.Term) {
 		//lint:ignore SA1019 see IsPartial
 		args.Leader = partial
 	}
 	return !overlaps
+}
+
+// endClaim allows the next unmarked append to the peer.
+func (t *Transport) endClaim(id raft.ServerID, marked bool) {
+	if !marked {
+		t.unmarkedAt.Store(id, time.Now())
+	}
+	t.unmarked.Delete(id)
+}
+
+// followedSinceUnmarked reports whether a majority has followed this node since the peer received the last
+// unmarked append. Otherwise a later leader may have committed entries by then. The peer itself counts,
+// because it ignores the append if it knows a later term. So a voter in a cluster of three needs no other node.
+func (t *Transport) followedSinceUnmarked(id raft.ServerID, args *raft.AppendEntriesRequest) bool {
+	servers := t.servers.Load()
+	last, ok := t.unmarkedAt.Load(id)
+	if servers == nil || !ok {
+		return true
+	}
+	until, known := t.followed.until((*servers)(), args.Term, raft.ServerID(args.ID), id)
+	return known && !until.Before(last.(time.Time))
 }

@@ -31,18 +31,19 @@ func (f *followed) add(peer raft.ServerID, term uint64, sent time.Time) {
 	}
 }
 
-// until returns the latest time at which a majority of the voters is known to have been in the term.
-func (f *followed) until(self raft.ServerID, servers []raft.Server, term uint64) (_ time.Time, known bool) {
+// until returns the latest time at which a majority of the voters is known to have been in the term. The
+// present nodes count as being in it now.
+func (f *followed) until(servers []raft.Server, term uint64, present ...raft.ServerID) (_ time.Time, known bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	var times []time.Time
+	times := make([]time.Time, 0, 8) // on the stack
 	voters := 0
 	for _, s := range servers {
 		if s.Suffrage != raft.Voter {
 			continue
 		}
 		voters++
-		if s.ID == self {
+		if slices.Contains(present, s.ID) {
 			times = append(times, time.Now())
 		} else if last := f.newest[s.ID]; last.term == term {
 			times = append(times, last.sent)

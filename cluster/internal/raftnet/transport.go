@@ -72,9 +72,11 @@ type Transport struct {
 	idle       idlePeers
 	followed   followed
 	unmarked   sync.Map                    // peers to which an unmarked append may be in flight; see commit.go
+	unmarkedAt sync.Map                    // by peer, the time at which the last unmarked append ended
 	standsBack atomic.Pointer[func() bool] // this node should not start an election
 	leads      atomic.Pointer[func(term uint64) bool]
 	complete   atomic.Pointer[func(term uint64) bool]
+	servers    atomic.Pointer[func() []raft.Server]
 	told       atomic.Pointer[func(*raft.AppendEntriesRequest)]
 	snapshot   atomic.Pointer[raftlog.Position] // end of the newest snapshot; see truncate.go
 	receiver   atomic.Pointer[receiver]         // nil: raft reads snapshots itself
@@ -253,7 +255,7 @@ func (t *Transport) appendPart(id raft.ServerID, target raft.ServerAddress, args
 func (t *Transport) append(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	claimed := t.tellCommitted(id, args)
 	if claimed {
-		defer t.unmarked.Delete(id)
+		defer t.endClaim(id, IsPartial(args))
 	}
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
 	round := t.quorum.latest()
