@@ -102,12 +102,15 @@ func (n *Node) setAgeAtStepDown(term uint64) {
 	}
 }
 
-// setAgeAtStart estimates the age from the timestamp of the last applied entry.
+// setAgeAtStart estimates the age from the timestamp of the last applied entry. If that is far in the future,
+// the age is unknown, like that of an empty state.
 func (n *Node) setAgeAtStart() {
 	n.fresh.start = n.started
-	if clock := n.clock(); !clock.Cluster.IsZero() {
-		n.fresh.currentAt.Store(-int64(max(0, clock.Nodes.Sub(clock.Cluster))))
+	clock := n.clock()
+	if clock.Cluster.IsZero() || clock.Ahead() != 0 {
+		clock.Cluster = time.UnixMilli(0)
 	}
+	n.fresh.currentAt.Store(-int64(max(0, clock.Nodes.Sub(clock.Cluster))))
 }
 
 // Age returns how far this node's state may lag: it contains every change that was acknowledged longer ago. leading

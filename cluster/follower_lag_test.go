@@ -254,3 +254,21 @@ func TestTheAgeOfAFormerLeader(t *testing.T) {
 		})
 	})
 }
+
+// A timestamp in the future says nothing about the age of the state.
+func TestTheAgeAtAStartWithAClockThatIsBehind(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const off = time.Minute
+		c := harness.Start(t, 3, nil)
+		c.WaitEqual(t)
+		id := c.Followers(c.WaitLeader())[0]
+		c.Stop(id)
+		c.Isolate(id)
+		<-time.After(off)
+		cfg := c.Config(id)
+		cfg.Now = func() time.Time { return time.Now().Add(-time.Hour) }
+		if age, _ := c.RunWith(cfg).Age(); age < off {
+			t.Errorf("off for %s, and an age of %s", off, age)
+		}
+	})
+}
