@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
@@ -42,6 +43,28 @@ func TestALostEndOfTheLogIsNoticedAfterAReceivedSnapshot(t *testing.T) {
 		}
 		if _, err := c.TryRun(cfg); !errors.Is(err, cluster.ErrLogCorrupt) {
 			t.Errorf("start: %v", err)
+		}
+	})
+}
+
+// The last entries of a snapshot may be raft's own. Its receiver cannot look them up in its log.
+func TestASnapshotThatEndsWithoutACommand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.TrailingLogs = 1 })
+		leader := c.Node(c.WaitLeader())
+		<-time.After(time.Second) // until all have registered
+		id := c.Followers(leader.ID())[0]
+		c.Stop(id)
+		c.RunJoining("n4", nil) // its promotion is the last entry
+		<-time.After(5 * time.Second)
+		if err := leader.Snapshot(); err != nil {
+			t.Fatal(err)
+		}
+		n := c.Restart(id)
+		c.WaitEqual(t)
+		<-time.After(2 * time.Second)
+		if age, _ := n.Age(); age > time.Second {
+			t.Errorf("it has everything, and an age of %s", age)
 		}
 	})
 }

@@ -94,7 +94,7 @@ func (n *Node) confirmedIndex() (uint64, error) {
 // lastCommand returns the newest entry up to index that the state machine applies. A reader would wait
 // in vain for one of raft's own entries.
 func (n *Node) lastCommand(index uint64) (uint64, error) {
-	for ; index > n.machine.Applied(); index-- {
+	for ; index > n.machine.Applied() && !n.transport.InSnapshot(index); index-- { // the log may lack what is in a snapshot
 		var entry raft.Log
 		if err := n.logs.GetLog(index, &entry); err != nil {
 			return 0, fmt.Errorf("%w: log entry %d: %w", ErrNotLeader, index, err)

@@ -55,3 +55,9 @@ func (t *Transport) TruncateAfterSnapshot(snaps *snapshots.Store, log raft.LogSt
 
 // SetSnapshot records the end of the newest snapshot that the machine contains.
 func (t *Transport) SetSnapshot(end raftlog.Position) { t.snapshot.Store(&end) }
+
+// InSnapshot reports whether the machine contains a snapshot that includes the log index.
+func (t *Transport) InSnapshot(index uint64) bool {
+	end := t.snapshot.Load()
+	return end != nil && index <= end.Index
+}
