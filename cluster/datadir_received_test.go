@@ -66,5 +66,8 @@ func TestASnapshotThatEndsWithoutACommand(t *testing.T) {
 		if age, _ := n.Age(); age > time.Second {
 			t.Errorf("it has everything, and an age of %s", age)
 		}
+		if streams, err := filepath.Glob(filepath.Join(c.Dir(id), "snapshots", "*.data")); len(streams) > 0 || err != nil {
+			t.Errorf("the restored stream is still there: %v, %v", streams, err)
+		}
 	})
 }

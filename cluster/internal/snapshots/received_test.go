@@ -43,3 +43,39 @@ func TestReceivedUpToOutlivesItsNote(t *testing.T) {
 		}
 	}
 }
+
+func (r *replica) dropRestored() {
+	r.t.Helper()
+	if err := r.snaps.DropRestored(); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// Two leaders may send snapshots with the same index, and the second one may have applied less.
+func TestOnlyARestoredStreamIsDropped(t *testing.T) {
+	leader, follower := openReplica(t, t.TempDir()), openReplica(t, t.TempDir())
+	leader.apply(20)
+	leader.snapshot(20)
+	behind := leader.stream()
+	leader.apply(30)
+	id := follower.receive(20, leader.stream())
+	if follower.dropRestored(); follower.files()[id+".data"] == 0 {
+		t.Fatal("the stream is gone before it was restored")
+	}
+	follower.restore(id)
+	for range 4 { // the names are random
+		follower.dropRestored()
+		id = follower.receive(20, behind)
+		follower.restore(id)
+		if follower.dropRestored(); follower.files()[id+".data"] != 0 {
+			t.Fatal("the restored stream is still there")
+		}
+		if got := follower.stream(); string(got) != string(behind) {
+			t.Error("it would send another state")
+		}
+	}
+	follower = follower.reopen()
+	if err := follower.snaps.Recover(follower.machine); err != nil || follower.machine.Applied() != 20 {
+		t.Errorf("at index %d after a restart: %v", follower.machine.Applied(), err)
+	}
+}

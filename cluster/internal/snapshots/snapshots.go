@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -29,8 +30,8 @@ import (
 // of the store. It may be ahead of the noted index; the follower's machine then skips the log
 // entries that it already contains.
 //
-// A snapshot received from another node is a complete stream. It stays in a file until there
-// is a newer snapshot, although its note is sufficient once the machine has restored it.
+// A snapshot received from another node is a complete stream. It stays in a file until the
+// machine has restored it. From then on, its note is sufficient.
 //
 //	DIR/ID.json   the note, made visible by rename
 //	DIR/ID.data   the stream of a received snapshot, complete if the note exists
@@ -83,11 +84,27 @@ func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, configu
 	if err := s.isNewest(index); err != nil {
 		return nil, err
 	}
-	id := fmt.Sprintf("%020d-%020d-%016x", index, term, rand.Uint64())
+	id, err := s.newID(index, term)
+	if err != nil {
+		return nil, err
+	}
 	return &sink{store: s, note: note{Applied: s.db.Applied().Index, SnapshotMeta: raft.SnapshotMeta{ // not flushed yet
 		Version: version, ID: id, Index: index, Term: term,
 		Configuration: configuration, ConfigurationIndex: configurationIndex,
 	}}}, nil
+}
+
+// newID returns an id that sorts after those of earlier snapshots with the same index. Their states may be
+// ahead of the new one, and the newest note must be that of the state which the machine restores last.
+func (s *Store) newID(index, term uint64) (string, error) {
+	notes, err := s.notes()
+	prefix, last := fmt.Sprintf("%020d-%020d-", index, term), uint64(0)
+	for _, n := range notes {
+		if suffix, ok := strings.CutPrefix(n.ID, prefix); ok {
+			last, _ = strconv.ParseUint(suffix, 16, 64)
+		}
+	}
+	return fmt.Sprintf("%s%016x", prefix, last+1+uint64(rand.Uint32())), err // random, because two sinks may be open
 }
 
 // isNewest returns an error if there is a snapshot with a higher index.
@@ -209,7 +226,7 @@ func (s *Store) Recover(m *fsm.Machine) error {
 	if m.Applied() >= newest.Applied {
 		return nil
 	}
-	if !newest.Received {
+	if _, err := s.fs.Stat(s.path(newest.ID, ".data")); !newest.Received || errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("the state is damaged: it is at index %d, but was flushed at %d; remove this node from the cluster, empty its data directory, and join it again", m.Applied(), newest.Applied)
 	}
 	_, stream, err := s.Open(newest.ID)
@@ -223,6 +240,20 @@ func (s *Store) Recover(m *fsm.Machine) error {
 		return errors.Join(s.fs.Remove(s.path(newest.ID, ".json")), s.fs.Remove(s.path(newest.ID, ".data")))
 	}
 	return nil
+}
+
+// DropRestored removes the stream of the newest snapshot. Call it only after Recover, or after the machine
+// has restored that snapshot: then the state that replaces the stream is durable.
+func (s *Store) DropRestored() error {
+	notes, err := s.notes()
+	if err != nil || len(notes) == 0 {
+		return err
+	}
+	newest := notes[len(notes)-1]
+	if s.db.Applied().Index < newest.Applied {
+		return nil
+	}
+	return s.removeIfThere(s.path(newest.ID, ".data"))
 }
 
 // dropOld removes old notes and all streams except those of the newest note and of keep, which

@@ -133,10 +133,19 @@ func TestSnapshotReceivedAgainIsKept(t *testing.T) {
 	from.snapshot(10)
 	data := from.stream()
 	to := openReplica(t, t.TempDir())
-	for range 8 { // the names are random
-		to.restore(to.receive(10, data))
-		sameState(t, from, to)
+	var id string
+	for range 12 { // the names are random
+		own, again := to.create(10), to.create(10) // either may sort last
+		_, err := again.Write(data)
+		if err := errors.Join(err, own.Close(), again.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if id = again.ID(); to.files()[id+".data"] == 0 {
+			t.Fatalf("files %v", to.files())
+		}
 	}
+	to.restore(id)
+	sameState(t, from, to)
 }
 
 // If the node's own snapshot completes while a stream is being received, it does not touch the
@@ -225,6 +234,10 @@ func TestSnapshotCrashAtEachStep(t *testing.T) {
 		}, 10},
 		{"received, not restored", func(r *replica) { r.receive(50, data) }, 50},
 		{"restored", func(r *replica) { r.restore(r.receive(50, data)) }, 50},
+		{"restored, and the stream is removed", func(r *replica) {
+			r.restore(r.receive(50, data))
+			r.dropRestored()
+		}, 50},
 		{"restored, and entries came", func(r *replica) {
 			r.restore(r.receive(50, data))
 			r.apply(60)
