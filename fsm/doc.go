@@ -121,6 +121,7 @@
 // # Files
 //
 //	machine.go         the Machine and Apply
+//	internal/codec     decodes entries and encodes links faster than package proto
 //	raft.go            the adapter for raft, the only file that imports it
 //	version.go         the versions of the command set, RaiseVersion
 //	errors.go          the errors of refused commands

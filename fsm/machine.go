@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/codec"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -288,7 +289,7 @@ func (m *Machine) Apply(entries []LogEntry) ([][]*pb.Result, error) {
 
 func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 	var entry pb.Entry
-	if err := proto.Unmarshal(e.Data, &entry); err != nil {
+	if err := codec.DecodeEntry(e.Data, &entry); err != nil {
 		return nil, fmt.Errorf("decode: %w", err)
 	}
 	if entry.Version < 1 || entry.Version > Version {
@@ -367,13 +368,20 @@ func (m *Machine) add(t store.Table, key []byte, row proto.Message) {
 }
 
 func (m *Machine) write(to func(store.Table, []byte, []byte), t store.Table, key []byte, row proto.Message) {
-	encoded, err := marshal.MarshalAppend(m.scratch[:0], row)
+	encoded, err := appendRow(m.scratch[:0], row)
 	if err != nil { // cannot happen with a decoded command
 		m.damage = fmt.Errorf("table %s: %w", t, err)
 		return
 	}
 	m.scratch = encoded
 	to(t, key, m.scratch)
+}
+
+func appendRow(b []byte, row proto.Message) ([]byte, error) {
+	if link, ok := row.(*pb.Link); ok {
+		return codec.AppendLink(b, link)
+	}
+	return marshal.MarshalAppend(b, row)
 }
 
 // Deterministic field order: the encoded rows enter the hash chain.

@@ -106,5 +106,7 @@ var lastTime = time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli() - 1
 // timestamp formats a time of the state machine (Unix milliseconds) in RFC 3339. Times outside the years 1970
 // to 9999 become the nearest valid time.
 func timestamp(ms int64) string {
-	return time.UnixMilli(min(max(ms, 0), lastTime)).UTC().Format("2006-01-02T15:04:05.000Z")
+	ms = min(max(ms, 0), lastTime)
+	text := time.UnixMilli(ms).UTC().AppendFormat(make([]byte, 0, 24), time.RFC3339) // faster than any other layout
+	return string(append(text[:len(text)-1], '.', '0'+byte(ms/100%10), '0'+byte(ms/10%10), '0'+byte(ms%10), 'Z'))
 }
