@@ -149,7 +149,6 @@ func columnsOf(names []string, format string) (c columns, ok bool) {
 		delete(has, "secretkey") // then it is something else
 	}
 	if c.product != nil {
-		delete(has, "rules") // not in the format of kgs
 		for name, field := range c.product.fields {
 			if at := has[name]; at > 0 {
 				c.fields[at-1] = field

@@ -27,7 +27,15 @@ func (c *columns) dropForeign(cells []string) (names []string) {
 			continue
 		}
 		cell := c.tidy(field, cells[i])
-		if !isForeign(field, cell) && (field != "password" || !c.isOpen(cells)) {
+		foreign := isForeign(field, cell)
+		switch {
+		case field == "password":
+			foreign = c.isOpen(cells)
+		case field == "rules" && c.product != nil && !foreign: // an edited export of kgs can look like another product's
+			_, err := rulesOf(cell)
+			foreign = err != nil
+		}
+		if !foreign {
 			continue
 		}
 		if cells[i] = ""; isSet(cell) && cell != "[]" {

@@ -20,7 +20,8 @@ func TestForeignColumns(t *testing.T) {
 		{"url,password_hash\nhttps://a.example/,none\n", plain, `"password_hash" is ignored where`},
 		{"url,has password,password\nhttps://a.example/,no,-\n", plain, `"password" is ignored where`},
 		{"url,password,secret key\nhttps://a.example/,,x\n", plain, "ignored columns: secret key"},
-		{"key,url,domain,short_url,rules,password_hash\nabc,https://a.example/,a.example,,,\n", plain, "format dub"},
+		{"key,url,domain,short_url,rules,password_hash\nabc,https://a.example/,a.example,,,\n", plain, "--keep-codes"},
+		{`{"longUrl":"https://a.example/","shortCode":"a","forwardQuery":false,"rules":[{"if":"ios","url":"x"}]}`, plain, `"rules" is ignored where`},
 		{target + `,"domain":"a.example"}`, plain, "--keep-domains"},
 		{target + `,"rules":"no ads"}`, plain, `"rules" is ignored where`},
 		{target + `,"rules":[{"geo":"DE"}]}`, plain, `"rules" is ignored where`},
@@ -33,6 +34,8 @@ func TestForeignColumns(t *testing.T) {
 		{`{"note":"",` + rules + `,"url":"https://a.example/"}`, target + "," + rules + "}", ""},
 		{"url,has password,password\nhttps://a.example/,yes,sesame\n", target + `,"password":"sesame"}`, ""},
 		{"key,url,has_password,password_hash,password\nabc,https://a.example/,,,sesame\n", target + `,"alias":"abc","password":"sesame"}`, ""},
+		{target + `,"key":"abc","domain":"go.example",` + rules + "}", target + "," + rules + "}", ""},                  // like Dub
+		{target + `,"key":"abc","short_url":"","note":"",` + rules + "}", target + `,"alias":"abc",` + rules + "}", ""}, // like tiny.cc
 		{target + `,"alias":false,"domain":"go.example"}`, target + `,"domain":"go.example"}`, ""},
 	} {
 		file, err := Open(strings.NewReader(c.text), Options{})
