@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -269,6 +270,27 @@ func TestTheAgeAtAStartWithAClockThatIsBehind(t *testing.T) {
 		cfg.Now = func() time.Time { return time.Now().Add(-time.Hour) }
 		if age, _ := c.RunWith(cfg).Age(); age < off {
 			t.Errorf("off for %s, and an age of %s", off, age)
+		}
+	})
+}
+
+// A replica's age depends on the answers of voters, which are rare if their heartbeat timeout is long.
+func TestAReplicaWithAShorterHeartbeatStaysCurrent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 1, func(cfg *cluster.Config) { cfg.Heartbeat, cfg.Election = 10*time.Second, 10*time.Second })
+		voter := c.RunJoining("n2", nil)
+		replica := c.RunJoining("n3", func(cfg *cluster.Config) { cfg.NonVoter, cfg.Heartbeat = true, harness.Heartbeat })
+		for _, n := range []*cluster.Node{voter, replica} {
+			harness.AwaitTrue(t, "readiness", func() bool {
+				return !slices.ContainsFunc(n.Ready(), func(c cluster.Check) bool { return !c.OK })
+			})
+		}
+		<-time.After(5 * time.Second)
+		for range 50 {
+			<-time.After(100 * time.Millisecond)
+			if age, _ := replica.Age(); age > time.Second {
+				t.Fatalf("an age of %s: %+v", age, replica.Ready())
+			}
 		}
 	})
 }

@@ -104,6 +104,13 @@ func (i *idlePeers) stored(last uint64) {
 	i.wakeAll()
 }
 
+// interrupt ends all parked appends.
+func (i *idlePeers) interrupt() {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.wakeAll()
+}
+
 // wakeAll needs the lock.
 func (i *idlePeers) wakeAll() {
 	for _, p := range i.parked {
@@ -117,7 +124,13 @@ func (t *Transport) appendEmpty(id raft.ServerID, target raft.ServerAddress, arg
 	if err := t.appendPart(id, target, args, resp); err != nil || !resp.Success {
 		return err
 	}
-	if args.LeaderCommitIndex < args.PrevLogEntry || IsPartial(args) || !t.idle.heartbeatsSuffice(resp) || !t.waitWhileIdle(id, args) {
+	if !t.idle.heartbeatsSuffice(resp) {
+		if IsPartial(args) { // the mark stays until other voters answer, and their heartbeats are too rare for this peer
+			t.idle.interrupt()
+		}
+		return nil
+	}
+	if args.LeaderCommitIndex < args.PrevLogEntry || IsPartial(args) || !t.waitWhileIdle(id, args) {
 		return nil
 	}
 	// Raft renews the leader's lease when this call succeeds, so the old answer is not enough.
@@ -169,8 +182,6 @@ func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args 
 // append when it transfers leadership, and when it shuts down.
 func (t *Transport) StayAwake() (done func()) {
 	t.idle.awake.Add(1)
-	t.idle.mu.Lock()
-	defer t.idle.mu.Unlock()
-	t.idle.wakeAll()
+	t.idle.interrupt()
 	return func() { t.idle.awake.Add(-1) }
 }
