@@ -93,8 +93,8 @@ func (n *Node) hasApplied(index uint64) bool {
 	return err == nil && n.machine.Applied() >= command
 }
 
-// setAgeAtStepDown sets the age when this node stops serving as the leader of a term. The lease is no bound for it:
-// a leader notices the end of its term late if its disk hangs, its process is paused, or old answers arrive.
+// setAgeAtStepDown sets the age when this node stops serving as the leader of a term. The lease does not limit
+// that age: a leader notices the end of its term late if its disk hangs, it is paused, or old answers arrive.
 func (n *Node) setAgeAtStepDown(term uint64) {
 	servers := n.raft.GetConfiguration().Configuration().Servers
 	if until, known := n.transport.FollowedUntil(raft.ServerID(n.cfg.NodeID), servers, term); known {

@@ -211,7 +211,7 @@ groups:
           description: kgs_http_problems_total says with which code; 'internal' is logged with its cause.
 
       - alert: KgsWebhookBehind
-        # A node that is cut off reports an old backlog, which is too small or ages forever.
+        # Only ready nodes count: one that is cut off misses new events, and never sees old ones delivered.
         expr: max by (job, webhook) (kgs_webhook_backlog_age_seconds{job="kgs"} and on (job, instance) kgs_ready{job="kgs"} == 1) > 3600
         for: 5m
         labels: {severity: warning}

@@ -20,9 +20,10 @@ type undone struct {
 	count       uint64
 	first, last int64 // earliest and latest expiry of the dropped records
 
-	// A backup ends with its domains, so a draft learns of them after it has copied the records.
-	domains  map[string]bool // those of the backup, as far as it has been read
-	doubtful map[string]bool // keys of the records that are kept unless domains has their domain
+	// A backup ends with its domains, so a draft copies the records before it knows them. It checks the doubtful
+	// records again afterwards.
+	domains  map[string]bool // the backup's domains that have been read so far
+	doubtful map[string]bool // keys of the records that were kept because their domain was not among them
 }
 
 func (u *undone) has(key []byte, record *pb.IdempotencyRecord) (bool, error) {

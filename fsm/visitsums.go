@@ -25,8 +25,8 @@ const (
 	// Changes beyond these sizes in bytes go directly to their rows. This bounds the journal, which each query
 	// reads.
 	maxJournalRow, maxJournalChange = 32 << 10, 512
-	// A sum keeps its latest days by number, as links do, so that a wrong clock cannot expire them. It has room for
-	// some days in the future.
+	// Like a link, a sum keeps a fixed number of days, whatever their age, so that a wrong clock cannot expire them.
+	// The extra ones leave room for days in the future.
 	maxSumDays = VisitDays + 32
 
 	// A row of the journal is a sequence of protobuf fields with these numbers. Each holds the key of a sum with

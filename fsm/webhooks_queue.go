@@ -26,7 +26,7 @@ const (
 	// reopenPercent is how far a full queue must drain before it takes events again. Without this margin, a slow
 	// receiver would get a notice after each event.
 	reopenPercent = 90
-	// lostSequences is how many sequence numbers skipLost skips if the clock is behind them.
+	// lostSequences is how many numbers skipLost skips if the sequence is already ahead of the clock.
 	lostSequences = 1_000_000_000
 	// webhookSweep is the number of discarded events that one command deletes.
 	webhookSweep = 1000
@@ -111,7 +111,7 @@ func (m *Machine) discardBacklog(h *webhook) {
 // which grows faster than any sequence and stays exact in JSON until 2255.
 func (m *Machine) skipLost(h *webhook) {
 	if now := uint64(max(m.entry.time, 0)) * 1000; now > h.Sequence {
-		h.Sequence = now // a higher number could be above that of a later recovery from an older state
+		h.Sequence = now // no higher, so that a later recovery from an older state still skips past it
 	} else {
 		h.Sequence += lostSequences
 	}

@@ -10,7 +10,7 @@ import (
 // Followers derive the age of their state from the commit index in appends. So the leader sends its
 // latest commit index, and marks the append if more entries may be committed than it says. Followers
 // rely on getting the unmarked appends one after the other, so only one of them is in flight at a time.
-// One that has timed out may still be in flight, so appends are also marked until the peer answers again.
+// An append that timed out may still arrive, so the leader then marks all appends until the peer answers.
 
 // partial is that mark. It takes the place of the leader's address, which raft only reads if the
 // header does not contain it. Older nodes never set it.
@@ -49,8 +49,9 @@ func (t *Transport) endClaim(id raft.ServerID, marked bool) {
 }
 
 // followedSinceUnmarked reports whether a majority has followed this node since the peer received the last
-// unmarked append. Otherwise a later leader may have committed entries by then. The peer itself counts,
-// because it ignores the append if it knows a later term. So a voter in a cluster of three needs no other node.
+// unmarked append. If not, a later leader may already have committed entries at that time. The peer itself
+// counts, because it ignores the append if it knows a later term. So with three voters, the leader and the peer
+// are enough.
 func (t *Transport) followedSinceUnmarked(id raft.ServerID, args *raft.AppendEntriesRequest) bool {
 	servers := t.servers.Load()
 	last, ok := t.unmarkedAt.Load(id)

@@ -94,8 +94,9 @@ func (s *Store) Create(version raft.SnapshotVersion, index, term uint64, configu
 	}}}, nil
 }
 
-// newID returns an id that sorts after those of earlier snapshots with the same index. Their states may be
-// ahead of the new one, and the newest note must be that of the state which the machine restores last.
+// newID returns an id that sorts after those of earlier snapshots with the same index and term. Recover
+// compares the machine with the last note. An earlier snapshot may hold a later state, so its note must
+// not be the last.
 func (s *Store) newID(index, term uint64) (string, error) {
 	notes, err := s.notes()
 	prefix, last := fmt.Sprintf("%020d-%020d-", index, term), uint64(0)

@@ -130,7 +130,7 @@ type columns struct {
 	names    []string
 	fields   []string // by column; "": the column is ignored
 	exact    bool     // kgs wrote the file, so every character counts
-	export   bool     // exact, with a column that only kgs writes beside the key; its domains are those of kgs
+	export   bool     // exact, and isExport holds; its domains are kept without --keep-domains
 	ruleCode bool     // the column code may contain HTTP statuses instead of short codes
 	typed    bool     // JSON members, to which Inert was not applied
 }
@@ -146,7 +146,7 @@ func columnsOf(names []string, format string) (c columns, ok bool) {
 	delete(has, "")
 	c.product = productOf(has, format)
 	if has["password"] > 0 {
-		delete(has, "secretkey") // then it is something else
+		delete(has, "secretkey") // beside a password, a secret key does not mean that the link is locked
 	}
 	if c.product != nil {
 		for name, field := range c.product.fields {

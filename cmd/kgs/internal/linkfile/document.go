@@ -13,7 +13,7 @@ import (
 )
 
 // document reads rows from JSON documents, one after the other: every object with a URL, at any depth, and
-// the URLs of a plain list. It holds no list of rows in memory, unless that is called rules.
+// the URLs of a plain list. It streams lists of rows, except for a member called rules.
 type document struct {
 	format  string
 	keep    keeping
@@ -122,8 +122,8 @@ func (d *document) next() (Row, error) {
 	}
 }
 
-// enterRules makes next look for rows in the member rules of an object that is not a row. Only the end of the
-// object tells a list of redirects from the rules of one link.
+// enterRules makes next look for rows in the member rules of an object that is not a row. That member may be a list
+// of redirects or the rules of one link, and which one is known only at the end of the object.
 func (d *document) enterRules(l level) {
 	if l.rules > 0 {
 		text := slices.Concat([]byte(`{"":`), l.members["rules"], []byte("}"))

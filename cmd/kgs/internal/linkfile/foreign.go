@@ -9,7 +9,7 @@ import (
 // Any table can have a column called rules, domain or password_hash. The name alone does not say that it means
 // the same as in kgs.
 
-// commonFields may occur twice in such a table.
+// commonFields may occur twice in a table that is not an export of kgs.
 var commonFields = []string{"rules", fieldDomain, "password_hash"}
 
 // rulesStart also matches malformed rules, which must be refused instead of ignored.
@@ -71,7 +71,7 @@ func isOwnMember(members map[string]json.RawMessage, name string) bool {
 	return slices.Contains(ownMembers, name)
 }
 
-// isExported reports whether kgs wrote the object that has this member alias. Elsewhere it is a string.
+// isExported reports whether an object's alias is a boolean, as in an export of kgs. Other files have a string.
 func isExported(alias json.RawMessage) bool {
 	return string(alias) == "true" || string(alias) == "false"
 }

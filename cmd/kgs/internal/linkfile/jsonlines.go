@@ -122,7 +122,7 @@ func parseLink(text []byte, keep keeping) (client.NewLink, error) {
 	if len(in.Password) > 0 && json.Unmarshal(in.Password, &link.Password) != nil && string(in.Password) != "false" {
 		in.HasPassword = true
 	}
-	if in.Domain != "" && !keep.domains && !isExported(in.Alias) { // in the first line, it would be ignored
+	if in.Domain != "" && !keep.domains && !isExported(in.Alias) { // such a domain in the first line only gets a note
 		return client.NewLink{}, errors.New("the link has a domain: use --keep-domains, or remove it")
 	}
 	if err := checkLocked(link, in.HasPassword); err != nil {

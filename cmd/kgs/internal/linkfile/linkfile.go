@@ -70,7 +70,7 @@ type File struct {
 	rows    int
 	domain  string
 	notes   []string
-	ignored []string // the columns that notes has named
+	ignored []string // the columns with dropped cells that already have a note
 	titles  struct{ shortened, first int }
 }
 
