@@ -35,11 +35,18 @@ func (w *worker) plain(ctx context.Context, method, path, body string, header ..
 	first := w.random.IntN(len(w.urls))
 	for i := range w.urls {
 		a, err = plainRequest(ctx, method, w.urls[(first+i)%len(w.urls)]+path, body, header...)
-		if !errors.Is(err, syscall.ECONNREFUSED) {
+		if !isRefused(err) {
 			break
 		}
 	}
 	return a, err
+}
+
+// isRefused reports whether a node has refused the connection. If it closes its listener during the
+// handshake, the dial ends with a reset instead. In both cases the request was not sent.
+func isRefused(err error) bool {
+	var op *net.OpError
+	return errors.As(err, &op) && op.Op == "dial" && (errors.Is(op, syscall.ECONNREFUSED) || errors.Is(op, syscall.ECONNRESET))
 }
 
 func plainRequest(ctx context.Context, method, url, body string, header ...string) (plainAnswer, error) {

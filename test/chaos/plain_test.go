@@ -1,0 +1,25 @@
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"syscall"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/test/proc"
+)
+
+func TestIsRefused(t *testing.T) {
+	_, err := plainRequest(context.Background(), http.MethodGet, fmt.Sprint("http://127.0.0.1:", proc.FreePorts(t, 1)[0]), "")
+	if !isRefused(err) {
+		t.Errorf("a closed port: %v", err)
+	}
+	for op, want := range map[string]bool{"dial": true, "read": false, "write": false} {
+		if err := (&net.OpError{Op: op, Err: os.NewSyscallError("call", syscall.ECONNRESET)}); isRefused(err) != want {
+			t.Errorf("%v: refused is %v", err, !want)
+		}
+	}
+}
