@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -139,20 +140,22 @@ func TestParallelAppendFails(t *testing.T) {
 		"later term": {raft.AppendEntriesResponse{Term: 4}, []uint64{6}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newAheadRig(t)
-			r.acknowledged(5)
-			r.entries(commands(3, 6))
-			r.begun(6)
-			go r.ends(c.answer)
-			left, err := r.asks(6)
-			if !slices.Equal(left, c.left) || err != c.err {
-				t.Errorf("raft sends %v, %v", left, err)
-			}
-			r.calls.Wait()
-			if c.left != nil { // raft determines what the peer has
-				r.entries(commands(3, 7))
-				r.wantLeft(r.asks(3, 4))(3, 4)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				r := newAheadRig(t)
+				r.acknowledged(5)
+				r.entries(commands(3, 6))
+				r.begun(6)
+				time.AfterFunc(time.Second, func() { r.done <- c.answer }) // once raft waits for it
+				left, err := r.asks(6)
+				if !slices.Equal(left, c.left) || err != c.err {
+					t.Errorf("raft sends %v, %v", left, err)
+				}
+				r.calls.Wait()
+				if c.left != nil { // raft determines what the peer has
+					r.entries(commands(3, 7))
+					r.wantLeft(r.asks(3, 4))(3, 4)
+				}
+			})
 		})
 	}
 }

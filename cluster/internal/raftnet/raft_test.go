@@ -200,7 +200,12 @@ func (r *rig) converged(within time.Duration) (time.Duration, error) {
 			return time.Since(start), r.sameLogs()
 		}
 		if time.Since(start) > within {
-			return 0, errors.New("not converged")
+			var nodes []string
+			for _, n := range r.nodes {
+				last, _ := n.guard.LastIndex()
+				nodes = append(nodes, fmt.Sprintf("%s: %s in term %d, log up to %d, applied %d", n.id, n.raft.State(), n.raft.CurrentTerm(), last, n.raft.AppliedIndex()))
+			}
+			return 0, fmt.Errorf("not converged: %q", nodes)
 		}
 		<-time.After(10 * time.Millisecond)
 	}
