@@ -152,7 +152,7 @@ type Stable struct {
 // SetUint64 stores a number.
 func (s *Stable) SetUint64(k []byte, v uint64) error {
 	if full := s.Full.Load(); full != 0 {
-		s.Full.Store(max(full-1, -1))
+		s.Full.CompareAndSwap(full, max(full-1, -1)) // the test may just have freed the disk
 		return syscall.ENOSPC
 	}
 	return s.StableStore.SetUint64(k, v)
