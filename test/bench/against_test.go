@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"syscall"
 	"testing"
@@ -32,6 +33,9 @@ func TestAgainst(t *testing.T) {
 	o := options{rounds: 6, seconds: 2, links: 100_000}
 	o.read(t)
 	commit, ctx := os.Getenv("KGS_BENCH_AGAINST"), interruptible(t)
+	if out, err := exec.Command("git", "rev-parse", "--verify", commit+"^{commit}").CombinedOutput(); err != nil {
+		t.Fatalf("COMMIT=%s: %v: %s", commit, err, out) // BinaryOf would only skip the test
+	}
 	binaries := map[string]string{thisTree: proc.Binary(t), commit: proc.BinaryOf(t, commit)}
 	result := newResult(o)
 	for _, r := range againstRows {
