@@ -12,7 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
-// A request that has not reached the log by its deadline never does, and its error says so.
+// A request that still waits in a queue at its deadline never reaches the log, and its error says so.
 func TestNothingIsProposedAfterItsDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		disks := memDisks{}
@@ -47,6 +47,35 @@ func TestNothingIsProposedAfterItsDeadline(t *testing.T) {
 		}
 		if known <= len(c.Up()) {
 			t.Errorf("%d of %d errors say that nothing happened: %v", known, len(errs), errs)
+		}
+	})
+}
+
+// The network can deliver a forwarded change long after its client has given up. If the client has repeated
+// it with the same idempotency key, the late copy does not undo later changes.
+func TestALateCopyOfARepeatedChangeHasNoEffect(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		leader := c.Node(c.WaitLeader())
+		follower := c.Node(c.Followers(leader.ID())[0])
+		r := newRegister(t, follower)
+
+		c.Net.Cut(follower.ID(), leader.ID())
+		if r.write(within(t, harness.Heartbeat/4), follower) {
+			t.Fatal("a write crossed the cut")
+		}
+		for range 2 {
+			if !r.write(patient(t), leader) {
+				t.Fatal("the leader accepted no write")
+			}
+		}
+		<-time.After(time.Second)
+
+		before := leader.Machine().Applied()
+		c.Heal()
+		harness.AwaitTrue(t, "the late copy", func() bool { return leader.Machine().Applied() > before })
+		if !r.read(patient(t), leader) {
+			t.Error("the leader answered no read")
 		}
 	})
 }

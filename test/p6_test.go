@@ -23,7 +23,6 @@ type register struct {
 	t     *testing.T
 	key   string
 	acked atomic.Int64
-	next  int64
 	reads atomic.Int64
 }
 
@@ -33,18 +32,19 @@ func newRegister(t *testing.T, n *cluster.Node) *register {
 
 func numbered(v int64) string { return fmt.Sprintf("http://example.com/%d", v) }
 
-// write increases the number. If the outcome is unknown, only the attempt counts.
+// write increases the number. After a failure, the next call repeats the write with the same idempotency key.
+// An abandoned write could arrive after later ones, and decrease the number.
 func (r *register) write(ctx context.Context, n *cluster.Node) bool {
-	r.next++
-	url := numbered(r.next)
-	o := n.UpdateLink(ctx, &pb.UpdateLink{Key: r.key, Url: &url}, nil)
+	next := r.acked.Load() + 1
+	url := numbered(next)
+	o := n.UpdateLink(ctx, &pb.UpdateLink{Key: r.key, Url: &url}, idem(url))
 	if o.Err != nil {
 		if !mayFail(o.Err) {
 			r.t.Errorf("write through %s: %v", n.ID(), o.Err)
 		}
 		return false
 	}
-	r.acked.Store(r.next)
+	r.acked.Store(next)
 	return true
 }
 
