@@ -38,9 +38,19 @@ func dial(t *testing.T, address string) rawConn {
 // connection.
 func (c rawConn) take(t *testing.T) (last bool) {
 	t.Helper()
+	c.askForKey(t)
+	return c.awaitKey(t)
+}
+
+func (c rawConn) askForKey(t *testing.T) {
+	t.Helper()
 	if _, err := io.WriteString(c, "POST /v1/keys HTTP/1.1\r\nHost: kgs\r\nContent-Length: 0\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}
+}
+
+func (c rawConn) awaitKey(t *testing.T) (last bool) {
+	t.Helper()
 	response, err := http.ReadResponse(c.read, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -88,6 +98,67 @@ func TestServeEndsOpenConnectionsWithAnAnswer(t *testing.T) {
 	if _, err := idle.read.ReadByte(); !errors.Is(err, io.EOF) {
 		t.Errorf("after the last answer: %v", err)
 	}
+	if err := <-stopped; err != nil {
+		t.Error(err)
+	}
+}
+
+// slowListener accepts late, as on a busy machine.
+type slowListener struct{ *net.TCPListener }
+
+func (l slowListener) Accept() (net.Conn, error) {
+	time.Sleep(20 * time.Millisecond)
+	return l.TCPListener.Accept()
+}
+
+// A client can connect and send its request before the server has accepted the connection.
+func TestServeAnswersTheKernelsBacklog(t *testing.T) {
+	s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, DrainTimeout: time.Minute})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.lingerTime = time.Minute
+	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	clients := make([]rawConn, 5)
+	for i := range clients {
+		clients[i] = dial(t, listener.Addr().String())
+		clients[i].askForKey(t)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	stopped := make(chan error, 1)
+	go func() { stopped <- s.Serve(ctx, slowListener{listener}) }()
+	for _, c := range clients {
+		c.awaitKey(t)
+		c.Close()
+	}
+	if err := <-stopped; err != nil {
+		t.Error(err)
+	}
+}
+
+// A connection that waits for room below the limit is answered too.
+func TestServeAnswersAConnectionAboveTheLimit(t *testing.T) {
+	logged := make(chan string, 8)
+	s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, MaxConns: 1, DrainTimeout: time.Minute, Logger: hclog.New(&hclog.LoggerOptions{Output: lines(logged)})})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.lingerTime = time.Minute
+	address, stop := serve(t, s)
+	first, waiting := dial(t, address), dial(t, address)
+	waiting.askForKey(t)
+	if line := <-logged; !strings.Contains(line, "new clients must wait") {
+		t.Fatal(line)
+	}
+	stopped := make(chan error, 1)
+	go func() { stopped <- stop() }()
+	waiting.awaitKey(t)
+	first.Close()
+	waiting.Close()
 	if err := <-stopped; err != nil {
 		t.Error(err)
 	}

@@ -188,9 +188,9 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	tasks.Go(func() { s.webhooks.run(background) })
 	defer tasks.Wait()
 	defer stop()
-	listener = conns.Limit(listener, s.maxConns, s.metrics.connections, s.log)
+	limited := conns.Limit(listener, s.maxConns, s.metrics.connections, s.log)
 	ended := make(chan error, 1)
-	go func() { ended <- serveOn(server, listener) }()
+	go func() { ended <- serveOn(server, limited) }()
 	select {
 	case err := <-ended:
 		return fmt.Errorf("httpapi: %w", err)
@@ -202,7 +202,10 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	defer cancel()
 	fit := s.handOver == nil || s.handOver(drain) == nil
 	s.closing.Store(true)
-	listener.Close()
+	if fit {
+		conns.AwaitBacklog(drain, listener, s.lingerTime)
+	}
+	limited.Close()
 	<-ended
 	if fit {
 		open.Linger(drain, s.lingerTime)

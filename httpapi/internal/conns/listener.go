@@ -1,6 +1,6 @@
 // Package conns manages the client connections of an http.Server. [Limit] bounds their number and makes their
-// deadlines cheap. [Tracker] lets them finish during a shutdown. The server must use [Tracker.Track] and
-// [WithConn] as its hooks.
+// deadlines cheap. [AwaitBacklog] and [Tracker] let them finish during a shutdown. The server must use
+// [Tracker.Track] and [WithConn] as its hooks.
 package conns
 
 import (
@@ -79,7 +79,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 	if l.crowded.Load() && time.Since(l.reached) > crowdedFor {
 		l.crowded.Store(false)
 	}
-	for !l.add(conn) {
+	for limit := l.limit; !l.add(conn, limit); {
 		l.crowded.Store(true)
 		l.reached = time.Now()
 		l.warning.Do(func() { l.log.Warn("connection limit reached, new clients must wait", "connections", l.limit) })
@@ -88,8 +88,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		case <-l.left:
 		case <-time.After(roomStep):
 		case <-l.closed:
-			accepted.Close()
-			return nil, net.ErrClosed
+			limit++ // its client may have sent a request
 		}
 	}
 	return newLateConn(conn), nil
@@ -101,10 +100,10 @@ func (l *limitedListener) Close() error {
 }
 
 // add returns false if the limit is reached.
-func (l *limitedListener) add(conn *countedConn) bool {
+func (l *limitedListener) add(conn *countedConn, limit int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.open) >= l.limit {
+	if len(l.open) >= limit {
 		return false
 	}
 	conn.idle.Store(l.now())
