@@ -182,8 +182,9 @@ func columnsOf(names []string, format string) (c columns, ok bool) {
 // productOf returns the product of a format, or if format is "", the first one whose signs match. It returns
 // nil if there is none.
 func productOf(has map[string]int, format string) *product {
-	if format == "" && has["domain"] > 0 && isExport(has) {
-		return nil // although it has the signs of Dub
+	withoutKeys := has["url"] > 0 && has["alias"] > 0 && has["forward_query"] > 0
+	if format == "" && (isExport(has) || withoutKeys) {
+		return nil // although a column such as domain, note or clicks gives an export the signs of another product
 	}
 	for _, p := range products {
 		isIt := func(sign []string) bool {

@@ -37,6 +37,12 @@ func TestForeignColumns(t *testing.T) {
 		{target + `,"key":"abc","domain":"go.example",` + rules + "}", target + "," + rules + "}", ""},                  // like Dub
 		{target + `,"key":"abc","short_url":"","note":"",` + rules + "}", target + `,"alias":"abc",` + rules + "}", ""}, // like tiny.cc
 		{target + `,"alias":false,"domain":"go.example"}`, target + `,"domain":"go.example"}`, ""},
+
+		// An export with another column has the signs of tiny.cc or YOURLS.
+		{"key,url,short_url,alias,title,note\nabc,https://a.example/,,false,One,x\n", target + `,"alias":"abc","title":"One"}`, "ignored columns: note"},
+		{"key,url,short_url,alias,clicks\nabc,https://a.example/,,true,3\n", target + `,"alias":"abc"}`, "ignored columns: clicks"},
+		{"url,short_url,alias,title,forward_query,note\nhttps://a.example/,,false,One,,x\n", target + `,"title":"One"}`, "ignored columns: note"},
+		{target + `,"key":"abc","short_url":"","alias":false,"title":"One","note":"x"}`, target + `,"alias":"abc","title":"One"}`, "ignored columns: note"},
 	} {
 		file, err := Open(strings.NewReader(c.text), Options{})
 		if err != nil {
