@@ -60,6 +60,9 @@ func (o *Op) verdict() bool {
 	return false
 }
 
+// answered: the client was told what the cluster remembers under an Idempotency-Key.
+func (o *Op) answered() bool { return o.Outcome == OK || o.verdict() }
+
 // says orders tries by how much they tell of the effect.
 func (o *Op) says() int {
 	switch {
@@ -115,7 +118,14 @@ func requests(ops []Op, r Rules) [][]*Op {
 			}
 			// Once a restore has undone the answer, another try is a new request.
 			best := bestOf(all[at])
-			undone := (best.Outcome == OK || best.verdict()) && undoneBetween(restores, best, op)
+			undone := best.answered() && undoneBetween(restores, best, op)
+			if op.Replayed && !best.answered() { // an older try without an answer may have had the effect
+				for _, older := range known[:len(known)-1] {
+					if !bestOf(all[older]).answered() {
+						all[at] = append(all[at], all[older]...)
+					}
+				}
+			}
 			if op.Replayed || r.remembered(all[at][0], op) && !undone {
 				all[at] = append(all[at], op)
 				continue

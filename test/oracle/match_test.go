@@ -84,6 +84,24 @@ func TestCheck(t *testing.T) {
 	}
 }
 
+// A try that waits while a day goes by may take effect after it. A much later replay tells of that effect,
+// also if another try came in between.
+func TestCheckReplayOfALongTry(t *testing.T) {
+	l := newLog()
+	l.add(idempotentOf("k", createOf("y", "u"))) // 4
+	l.add(updateOf("y", "v"))                    // 5
+	state := mustReplay(t, l)
+	const day = 25 * hour
+	first, changed := unknown(under("k", alias(0, day+1, "y", "u"))), index(5, update(day+2, day+3, "y", "v"))
+	second, third := under("k", alias(day+4, day+5, "y", "u")), index(4, replayed(under("k", alias(day+6, day+7, "y", "u"))))
+	for _, second := range []Op{unknown(second), refused("no_leader", second)} {
+		h := history(first, changed, second, third)
+		expect(t, state.Check(h, rules), "")
+		expect(t, Linearizable(state.Resolve(h, rules), rules), "")
+		expect(t, state.Check(history(changed, second, third), rules), "later in the log")
+	}
+}
+
 // lose makes requests of unknown outcome.
 func lose(ops map[string]*Op, names ...string) {
 	for _, name := range names {
