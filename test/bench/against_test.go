@@ -32,16 +32,17 @@ func TestAgainst(t *testing.T) {
 	setting(t, "KGS_BENCH_AGAINST")
 	o := options{rounds: 6, seconds: 2, links: 100_000}
 	o.read(t)
+	chosen := slices.DeleteFunc(slices.Clone(againstRows), func(r row) bool { return !o.only.MatchString(r.id) })
+	if len(chosen) == 0 {
+		t.Fatalf("ONLY=%s: no such row", o.only)
+	}
 	commit, ctx := os.Getenv("KGS_BENCH_AGAINST"), interruptible(t)
 	if out, err := exec.Command("git", "rev-parse", "--verify", commit+"^{commit}").CombinedOutput(); err != nil {
 		t.Fatalf("COMMIT=%s: %v: %s", commit, err, out) // BinaryOf would only skip the test
 	}
 	binaries := map[string]string{thisTree: proc.Binary(t), commit: proc.BinaryOf(t, commit)}
 	result := newResult(o)
-	for _, r := range againstRows {
-		if !o.only.MatchString(r.id) {
-			continue
-		}
+	for _, r := range chosen {
 		c := cells[slices.IndexFunc(cells, func(c cell) bool { return c.name == r.kgs })]
 		m, builds := newTaken(nil), []string{thisTree, commit}
 		for range o.rounds {
