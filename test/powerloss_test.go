@@ -201,6 +201,7 @@ func TestAPowerLossAfterAPromotion(t *testing.T) {
 		mustTransferTo(t, c, "n1")
 		c.RunJoining("n3", nil)
 		awaitRole(t, c, "n3", nonvoter)
+		mustCreate(t, c.Node("n1"), linkTo("http://example.com/")) // commits the addition of n3, which needs n2
 		c.Net.CutBoth("n2", "n1")
 		c.Net.CutBoth("n2", "n3")
 		awaitRole(t, c, "n3", voter)
