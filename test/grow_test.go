@@ -29,6 +29,22 @@ func current(t testing.TB, c *harness.Cluster) {
 	}
 }
 
+// claimSixDigits creates an alias of six digits. Any given one may be in the leader's buffer.
+func claimSixDigits(t *testing.T, n *cluster.Node) string {
+	t.Helper()
+	for number := 900_000; number < 900_010; number++ {
+		o := create(patient(t), n, aliasTo(fmt.Sprint(number), "http://example.com/"), nil)
+		if o.Err == nil {
+			return o.Key
+		}
+		if !errors.Is(o.Err, fsm.ErrAliasTaken) {
+			t.Fatal(o.Err)
+		}
+	}
+	t.Fatal("ten aliases in a row are taken")
+	return ""
+}
+
 // P1: a key space is used up while clients take keys in every way, create aliases of both lengths and return
 // keys, backups are restored, and leaders are killed and moved. It continues with longer keys. No key is
 // issued twice, and no client is told that there are no keys left.
@@ -39,10 +55,11 @@ func TestP1_AKeySpaceGrows(t *testing.T) {
 		c.WaitLeader()
 		current(t, c)
 		issued := newKeyring(t)
-		early := []string{"123456", "1234567", "7654321"}
+		early := []string{"1234567", "7654321"}
 		for _, alias := range early {
 			mustCreate(t, c.Node("n1"), aliasTo(alias, "http://example.com/"))
 		}
+		early = append(early, claimSixDigits(t, c.Node("n1")))
 		issued.add("alias", early...)
 
 		ctx, stop := context.WithCancel(t.Context())
