@@ -110,7 +110,14 @@ func TestLeaderAnswersAtOnceIfAsked(t *testing.T) {
 		if _, err := n.CreateKeyspace(ctx, KeyspaceRequest{Name: space, Space: keyspace.Space{Alphabet: keyspace.Base62, Length: length}}, nil); err != nil {
 			t.Fatal(err)
 		}
+		release, err := n.HoldLeases(space) // or the keys may arrive before the leader looks for them
+		if err != nil {
+			t.Fatal(err)
+		}
 		for _, atOnce := range []bool{true, false} {
+			if !atOnce {
+				release()
+			}
 			name := fmt.Sprintf("%s, at once %v", space, atOnce)
 			if i == 0 {
 				request := &clusterpb.TakeRequest{Takes: []*clusterpb.TakeOne{{Keyspace: space, Count: 1000}, {Count: 1}}, AtOnce: atOnce}
