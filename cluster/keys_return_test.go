@@ -25,6 +25,7 @@ func scattered(t *testing.T, n *Node, count int) (receipt []byte, keys []string)
 		keys = append(keys, string(taken.Bytes[2*i*taken.Length:][:taken.Length]))
 	}
 	rand.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
+	synctest.Wait() // the leader has raised the version and refilled its buffer: the next entries are the test's
 	return taken.Receipt, keys
 }
 
