@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/pipenet"
 )
 
@@ -122,7 +123,7 @@ func alone(t testing.TB) *Node {
 	})
 }
 
-// openAlone opens the only node of a cluster and waits until it has keys.
+// openAlone opens the only node of a cluster and waits until it has keys and uses its newest commands.
 func openAlone(t testing.TB, cfg Config) *Node {
 	t.Helper()
 	n, err := Open(cfg)
@@ -135,6 +136,7 @@ func openAlone(t testing.TB, cfg Config) *Node {
 	if _, err := n.TakeKeys(ctx, TakeRequest{Count: 1}); err != nil {
 		t.Fatal(err)
 	}
+	check.Eventually(t, "the version is raised", 20*time.Second, func() bool { return n.machine.Version() >= n.cfg.commands })
 	return n
 }
 
