@@ -95,21 +95,30 @@ func userTime() time.Duration {
 	return time.Duration(usage.Utime.Nano())
 }
 
+// listening is TCP on a port that is open already, so that nobody else can take it.
+type listening struct {
+	TCP
+	net.Listener
+}
+
+func (l listening) Listen(string) (net.Listener, error) { return l.Listener, nil }
+
 // followerOfTwo is the follower of a cluster of two over loopback.
 func followerOfTwo(tb testing.TB, cfg Config) *Node {
 	tb.Helper()
-	initial := map[string]string{}
+	initial, networks := map[string]string{}, map[string]Network{}
 	for _, id := range []string{"n1", "n2"} {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		listener, err := TCP{}.Listen("127.0.0.1:0")
 		if err != nil {
 			tb.Fatal(err)
 		}
-		initial[id] = listener.Addr().String()
-		listener.Close()
+		tb.Cleanup(func() { listener.Close() })
+		initial[id], networks[id] = listener.Addr().String(), listening{Listener: listener}
 	}
 	nodes := map[string]*Node{}
 	for id, addr := range initial {
 		cfg.NodeID, cfg.DataDir, cfg.ClusterAddr, cfg.InitialCluster = id, tb.TempDir(), addr, initial
+		cfg.Network = networks[id]
 		n, err := Open(cfg)
 		if err != nil {
 			tb.Fatal(err)
