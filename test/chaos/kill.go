@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -73,13 +72,20 @@ func (r *run) countDeath(victims []*proc.Node) {
 
 const oracleRedirects = "P9 redirects without a majority"
 
-// followWithoutLeader requests a link that existed before the fault.
+// followWithoutLeader requests a link that existed before the fault, unless its client has deleted it since:
+// a node needs the leader to answer that a link is gone.
 func (r *run) followWithoutLeader(n *proc.Node, l *link) {
+	if l.ever(gone) {
+		return
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
 	a, err := plainRequest(ctx, http.MethodGet, n.URL+"/"+l.key, "")
+	if err != nil && l.ever(gone) { // it was deleted during the request
+		return
+	}
 	r.checked(oracleRedirects, 1)
-	if err != nil && !client.HasCode(err, "link_not_found") || !l.ever(redirected(a.header)) {
+	if err != nil || !l.ever(redirected(a.header)) {
 		r.violatef(oracleRedirects, "GET /%s through %s: status %d, %v", l.key, n.ID, a.status, err)
 	}
 }
