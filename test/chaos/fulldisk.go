@@ -85,7 +85,7 @@ func fillLeader(r *run) []*proc.Node {
 // fillAll fills the disks of all nodes. Writes are refused, redirects continue.
 func fillAll(r *run) []*proc.Node {
 	r.withSmallDisks(r.cluster.Nodes, func() {
-		known := r.ledger.settled()
+		known := r.replicated()
 		r.deaths++
 		var free []func()
 		for _, n := range r.cluster.Nodes {

@@ -38,6 +38,17 @@ func (r *run) heal() {
 	r.healed(healedLeader, since)
 	r.write(r.cluster.Nodes, oracleHeal)
 	r.healed(healedWrite, since)
+	r.awaitApplied()
+	r.healed(healedAll, since)
+	for _, n := range r.cluster.Nodes {
+		n.WaitReady(busy * caughtUpWithin)
+	}
+	r.checked(oracleHeal, 1)
+}
+
+// awaitApplied waits until every node has applied the latest write by a probe.
+func (r *run) awaitApplied() {
+	r.tb.Helper()
 	index := r.newestWrite()
 	for _, n := range r.cluster.Nodes {
 		r.within(caughtUpWithin, n.ID+" to catch up", func() (bool, string) {
@@ -48,11 +59,6 @@ func (r *run) heal() {
 			return err == nil && uint64(m["kgs_applied_index"]) >= index, "it has not applied the newest write"
 		})
 	}
-	r.healed(healedAll, since)
-	for _, n := range r.cluster.Nodes {
-		n.WaitReady(busy * caughtUpWithin)
-	}
-	r.checked(oracleHeal, 1)
 }
 
 // healed records how long a recovery took.
@@ -143,6 +149,7 @@ func (r *run) writeOnce(n *proc.Node, url string, began time.Time, limit time.Du
 			last = now
 		}
 		if last == done {
+			r.wrote(got.Meta.Index) // before the caller goes on and asks for it
 			first <- time.Since(began)
 			break
 		}
@@ -151,7 +158,6 @@ func (r *run) writeOnce(n *proc.Node, url string, began time.Time, limit time.Du
 	case done:
 		r.ledger.issue("a probe", got.Key)
 		r.ledger.add(got.Key, url, "")
-		r.wrote(got.Meta.Index)
 	case unknown:
 		r.ledger.addUnclear("", url)
 	}

@@ -40,7 +40,7 @@ func killFollower(r *run) []*proc.Node {
 
 // killMajority leaves too few nodes for writes. The remaining ones still redirect.
 func killMajority(r *run) []*proc.Node {
-	known := r.ledger.settled()
+	known := r.replicated()
 	victims, left := r.split(len(r.cluster.Nodes)/2 + 1)
 	r.countDeath(victims)
 	r.burst()
@@ -71,6 +71,15 @@ func (r *run) countDeath(victims []*proc.Node) {
 }
 
 const oracleRedirects = "P9 redirects without a majority"
+
+// replicated returns some links that every node has. A follower learns of a link after its client does.
+func (r *run) replicated() []*link {
+	r.tb.Helper()
+	known := r.ledger.settled()
+	r.write(r.cluster.Nodes, oracleHeal)
+	r.awaitApplied()
+	return known
+}
 
 // followWithoutLeader requests a link that existed before the fault, unless its client has deleted it since:
 // a node needs the leader to answer that a link is gone.
