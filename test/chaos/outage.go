@@ -164,7 +164,9 @@ func revoked(r *run) []*proc.Node {
 		return client.HasCode(err, "unauthorized"), err.Error()
 	})
 	r.checked(oracleTokens, 1)
-	r.countDeath([]*proc.Node{n})
+	if r.findLeader() == nil { // n may lead, but it shows no metrics without a token
+		r.deaths++
+	}
 	n.Kill()
 	n.Args = plain
 	n.Start()
