@@ -47,7 +47,7 @@ func (d *recordedDisk) replay(t *testing.T, record string) {
 		if at == nil {
 			t.Fatalf("strace says %.200q", line)
 		}
-		if strings.HasSuffix(at[2], "+++") || strings.HasPrefix(at[2], "???(") { // the thread has ended, perhaps in a call
+		if strings.HasSuffix(at[2], "+++") || strings.Contains(at[2], "???") { // the thread has ended, perhaps before strace could see its call
 			continue
 		}
 		thread, call := at[1], begun[at[1]]+at[2]
@@ -123,4 +123,19 @@ func (d *recordedDisk) afterPowerLoss(random *rand.Rand) []byte {
 		}
 	}
 	return file
+}
+
+// A thread that is killed as it enters a call leaves a call without a name, which other threads may interrupt.
+func TestRecordedCallWithoutName(t *testing.T) {
+	var d recordedDisk
+	d.replay(t, `7 pwrite64(5, "\x61", 1, 0) = 1
+7 fsync(5)                          = 0
+7 ???( <unfinished ...>
+8 +++ killed by SIGKILL +++
+7 <... ??? resumed>)                = ?
+7 +++ killed by SIGKILL +++
+`)
+	if string(d.synced) != "a" || len(d.unsynced) > 0 {
+		t.Errorf("%+v", d)
+	}
 }
