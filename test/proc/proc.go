@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -47,30 +46,6 @@ var binary struct {
 
 // Clean deletes the binary. Call it at the end of TestMain.
 func Clean() { os.RemoveAll(filepath.Dir(binary.path)) }
-
-// FreePorts returns n ports on loopback that are currently free.
-func FreePorts(tb testing.TB, n int) []int {
-	tb.Helper()
-	ports := make([]int, n)
-	for i := range ports {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			tb.Fatal(err)
-		}
-		defer ln.Close()
-		ports[i] = ln.Addr().(*net.TCPAddr).Port
-	}
-	return ports
-}
-
-// PortFree reports whether a port on loopback is currently free.
-func PortFree(port int) bool {
-	ln, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
-	if err != nil {
-		return false
-	}
-	return ln.Close() == nil
-}
 
 // web has a timeout, because nodes may be frozen, and never uses a proxy.
 var web = &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{}}

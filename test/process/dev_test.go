@@ -56,7 +56,7 @@ func TestDevAnnouncesDeletion(t *testing.T) {
 
 // A removed node is not restarted, and does not prevent the next start of the cluster.
 func TestDevLeavesRemovedNodeStopped(t *testing.T) {
-	http, cluster := freeRange(t, 3), freeRange(t, 3)
+	http, cluster := proc.FreePorts(t, 3)[0], proc.FreePorts(t, 3)[0]
 	args := []string{"--data-dir", t.TempDir(), "--http-port", strconv.Itoa(http), "--cluster-port", strconv.Itoa(cluster)}
 	for run := range 2 {
 		out, stop := runDev(t, args...)

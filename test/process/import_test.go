@@ -119,7 +119,7 @@ type dev struct {
 func startDev(t *testing.T) *dev {
 	t.Helper()
 	dir := t.TempDir()
-	http, cluster := freeRange(t, 3), freeRange(t, 3)
+	http, cluster := proc.FreePorts(t, 3)[0], proc.FreePorts(t, 3)[0]
 	cmd := exec.Command(proc.Binary(t), "dev", "--http-port", strconv.Itoa(http), "--cluster-port", strconv.Itoa(cluster),
 		"--data-dir", dir, "--restart-after", "300ms")
 	said := &proc.Output{}
@@ -142,22 +142,6 @@ func startDev(t *testing.T) *dev {
 	}
 	d.waitReady(t)
 	return d
-}
-
-// freeRange returns the first of n consecutive free ports.
-func freeRange(t *testing.T, n int) int {
-	t.Helper()
-	first := 0
-	proc.Until(t, 10*time.Second, func() (bool, string) {
-		first = proc.FreePorts(t, 1)[0]
-		for i := range n {
-			if !proc.PortFree(first + i) {
-				return false, "no consecutive free ports"
-			}
-		}
-		return first+n < 65536, "ports too high"
-	})
-	return first
 }
 
 func (d *dev) waitReady(t *testing.T) {
