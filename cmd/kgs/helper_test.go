@@ -3,13 +3,14 @@ package main
 import (
 	"bytes"
 	"context"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/test/ports"
 )
 
 // result is the result of a run of kgs.
@@ -58,12 +59,7 @@ func answers(status int, body string) http.HandlerFunc {
 // freeAddr returns an address where nothing listens.
 func freeAddr(t *testing.T) string {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listener.Close()
-	return listener.Addr().String()
+	return ports.Reserve(t)
 }
 
 func writeFile(t *testing.T, content string) string {

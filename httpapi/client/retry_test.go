@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/ports"
 )
 
 // script is a server with a list of responses. It repeats the last one.
@@ -85,14 +85,7 @@ var (
 )
 
 // refusing returns an address where nothing listens.
-func refusing(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return "http://" + l.Addr().String()
-}
+func refusing(t *testing.T) string { return "http://" + ports.Reserve(t) }
 
 func create(c *client.Client) error {
 	_, err := c.CreateLink(context.Background(), client.NewLink{URL: "https://a.example/"})

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/httpapi"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/ports"
 )
 
 // serve runs the real server with a fake node.
@@ -144,14 +145,13 @@ func TestConnectionsAreKept(t *testing.T) {
 }
 
 func TestNextAddress(t *testing.T) {
-	gone := httptest.NewServer(nil)
-	gone.Close()
+	gone := "http://" + ports.Reserve(t)
 	target := serve(t)
-	target.Addrs = append([]string{gone.URL}, target.Addrs...)
+	target.Addrs = append([]string{gone}, target.Addrs...)
 	if s := runOn(t, target, TakeKeys(1, false)); s.Operations != 20 {
 		t.Errorf("%+v", s)
 	}
-	if _, err := Dial(t.Context(), []string{gone.URL}, "", nil, 0); Code(err) != "connection" {
+	if _, err := Dial(t.Context(), []string{gone}, "", nil, 0); Code(err) != "connection" {
 		t.Errorf("error %v", err)
 	}
 	if _, err := Dial(t.Context(), []string{"ftp://x"}, "", nil, 0); err == nil {
