@@ -14,7 +14,6 @@ func TestDomains(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	awaitCommands(t, c)
 	do := func(stdin, line, want string) string {
 		t.Helper()
 		got := kgs(t, stdin, append(strings.Fields(line), "--addr", addr)...)

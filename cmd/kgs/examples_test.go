@@ -55,6 +55,7 @@ func oneNode(t *testing.T) string {
 	if err := awaitReady(ready, devNode{httpAddr: args[6]}); err != nil {
 		t.Fatalf("%v\n%s", err, &log)
 	}
+	awaitCommands(t, args[6])
 	return "http://" + args[6]
 }
 

@@ -29,6 +29,7 @@ func startServe(t *testing.T) (url string) {
 	if err := awaitReady(ready, devNode{httpAddr: args[6]}); err != nil {
 		t.Fatalf("%v\n%s", err, &stderr)
 	}
+	awaitCommands(t, args[6])
 	return "http://" + args[6]
 }
 
@@ -41,7 +42,6 @@ func TestExportImport(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	awaitCommands(t, c)
 	at := time.Date(2126, 1, 2, 3, 4, 5, 678e6, time.UTC)
 	links := []client.NewLink{
 		{URL: "https://a.example/?q=\"x\",y;z&\\t='#,"},
@@ -68,7 +68,6 @@ func TestExportImport(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer others.Close()
-		awaitCommands(t, others)
 		file := kgs(t, "", "links", "export", "--to", format, "--addr", from)
 		if file.code != exitDone || file.stderr != "exported 8 links\n" {
 			t.Fatalf("%+v", file)
@@ -102,9 +101,14 @@ func TestExportImport(t *testing.T) {
 	}
 }
 
-// awaitCommands waits until the cluster uses the newest commands.
-func awaitCommands(t *testing.T, c *client.Client) {
+// awaitCommands waits until the cluster uses the newest commands. A new one is ready before that.
+func awaitCommands(t *testing.T, addr string) {
 	t.Helper()
+	c, err := client.New(client.Config{Addrs: []string{addr}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
 	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
 		status, err := c.ClusterStatus(t.Context())
 		if err == nil && len(status.Nodes) > 0 && status.Commands == status.Nodes[0].Commands {

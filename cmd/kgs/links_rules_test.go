@@ -18,7 +18,6 @@ func TestRulesAndPasswordSurviveAnExport(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	awaitCommands(t, c)
 	links := func(stdin string, args ...string) string {
 		t.Helper()
 		got := kgs(t, stdin, append([]string{"links", "--addr", addr}, args...)...)

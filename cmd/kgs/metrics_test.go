@@ -136,6 +136,7 @@ func serveThreeLogging(t *testing.T, flags ...string) (urls []string, logs *sync
 			t.Fatalf("%v\n%s", err, logs)
 		}
 	}
+	awaitCommands(t, urls[0])
 	if got := kgs(t, "", "keys", "take", "--addr", urls[0]); got.code != exitDone {
 		t.Fatalf("%+v\n%s", got, logs)
 	}

@@ -68,6 +68,12 @@ func TestRefusalsNameTheToken(t *testing.T) {
 // serving runs a node until use returns, and returns its output.
 func serving(t *testing.T, args []string, use func(addr string)) (stdout, stderr string) {
 	t.Helper()
+	return servingLogged(t, args, func(addr string, _ *syncBuffer) { use(addr) })
+}
+
+// servingLogged lets use read the log.
+func servingLogged(t *testing.T, args []string, use func(addr string, log *syncBuffer)) (stdout, stderr string) {
+	t.Helper()
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var out, log syncBuffer
@@ -78,7 +84,7 @@ func serving(t *testing.T, args []string, use func(addr string)) (stdout, stderr
 	if err := awaitReady(ready, devNode{httpAddr: args[6]}); err != nil {
 		t.Fatalf("%v\n%s", err, &log)
 	}
-	use(args[6])
+	use(args[6], &log)
 	stop()
 	if code := <-ended; code != exitDone {
 		t.Errorf("exit code %d\n%s", code, &log)
@@ -91,12 +97,13 @@ func TestServeWithTokens(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "n1")
 	args := serveArgs(t, dir)
 	var token string
-	stdout, log := serving(t, append(args, "--auth", "on"), func(addr string) {
-		for deadline := time.Now().Add(20 * time.Second); token == ""; {
+	stdout, log := servingLogged(t, append(args, "--auth", "on"), func(addr string, log *syncBuffer) {
+		const remembered = "the cluster now requires tokens"
+		for deadline := time.Now().Add(20 * time.Second); token == "" || !strings.Contains(log.String(), remembered); time.Sleep(10 * time.Millisecond) {
 			data, _ := os.ReadFile(filepath.Join(dir, adminTokenFile))
 			token = strings.TrimSpace(string(data))
 			if time.Now().After(deadline) {
-				t.Fatal("no admin token")
+				t.Fatalf("no admin token, or no %q:\n%s", remembered, log)
 			}
 		}
 		if got := kgs(t, "", "keys", "take", "--addr", addr); got.code != exitServer {
