@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"reflect"
 	"strings"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -143,28 +143,23 @@ func (n slowRestore) RestoreBackup(ctx context.Context, r io.Reader, request clu
 
 // The timeouts of a connection must not interrupt a request while the node is working on it.
 func TestALongRestoreIsNotCutOff(t *testing.T) {
-	s, err := New(Config{Service: slowRestore{&fakenode.Node{Name: "n1"}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.stall = 200 * time.Millisecond
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	server := &http.Server{Handler: s, ReadTimeout: 200 * time.Millisecond, WriteTimeout: 200 * time.Millisecond}
-	go server.Serve(listener)
-	defer server.Close()
-	request, err := http.NewRequest("PUT", "http://"+listener.Addr().String()+snapshotPath, strings.NewReader("x"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close()
-	if response.StatusCode != 200 {
-		t.Errorf("status %d", response.StatusCode)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s, err := New(Config{Service: slowRestore{&fakenode.Node{Name: "n1"}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.stall = 200 * time.Millisecond
+		request, err := http.NewRequest("PUT", "http://n1"+snapshotPath, strings.NewReader("x"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		response, err := serveHastily(t, s, 200*time.Millisecond, nil).RoundTrip(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer response.Body.Close()
+		if response.StatusCode != 200 {
+			t.Errorf("status %d", response.StatusCode)
+		}
+	})
 }

@@ -7,11 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -20,6 +22,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 // changingNode is a node whose cluster changes while it is watched.
@@ -193,30 +196,48 @@ func waitFor(t *testing.T, condition func() bool) {
 func TestWatchOutlivesRequests(t *testing.T) {
 	certified := httptest.NewTLSServer(nil) // provides a certificate
 	defer certified.Close()
+	trust := certified.Client().Transport.(*http.Transport).TLSClientConfig
 	for _, http2 := range []bool{false, true} {
-		node := &changingNode{status: cluster.Status{Term: 1}}
-		node.Name = "n1"
-		s, err := New(Config{Service: node})
-		if err != nil {
-			t.Fatal(err)
-		}
-		server := httptest.NewUnstartedServer(quickly(s))
-		server.Config.ReadTimeout, server.Config.WriteTimeout = 400*time.Millisecond, 400*time.Millisecond
-		server.EnableHTTP2 = http2
-		server.TLS = &tls.Config{Certificates: certified.TLS.Certificates}
-		server.StartTLS()
-		watcher := openStream(t, server.Client(), server.URL)
-		began := time.Now()
-		for term := uint64(2); time.Since(began) < time.Second; term++ { // more than twice the timeout of a request
-			node.set(func() { node.status.Term = term })
-			watcher.until("event: cluster", "")
-		}
-		s.end()
-		if err := watcher.end(); err != nil {
-			t.Errorf("http2 %v: the stream broke off: %v", http2, err)
-		}
-		server.Close()
+		synctest.Test(t, func(t *testing.T) {
+			node := &changingNode{status: cluster.Status{Term: 1}}
+			node.Name = "n1"
+			s, err := New(Config{Service: node})
+			if err != nil {
+				t.Fatal(err)
+			}
+			transport := serveHastily(t, quickly(s), 400*time.Millisecond, &tls.Config{Certificates: certified.TLS.Certificates})
+			transport.TLSClientConfig, transport.ForceAttemptHTTP2 = trust.Clone(), http2
+			watcher := openStream(t, &http.Client{Transport: transport}, "https://example.com")
+			began := time.Now()
+			for term := uint64(2); time.Since(began) < time.Second; term++ { // more than twice the timeout of a request
+				node.set(func() { node.status.Term = term })
+				watcher.until("event: cluster", "")
+			}
+			s.end()
+			if err := watcher.end(); err != nil {
+				t.Errorf("http2 %v: the stream broke off: %v", http2, err)
+			}
+		})
 	}
+}
+
+// serveHastily serves s in memory with a short timeout for reading and writing. All requests of the transport
+// lead there.
+func serveHastily(t *testing.T, s *Server, timeout time.Duration, protection *tls.Config) *http.Transport {
+	t.Helper()
+	network := memnet.New()
+	listener, err := network.Node("n1").Listen("n1:80")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &http.Server{Handler: s, ReadTimeout: timeout, WriteTimeout: timeout, TLSConfig: protection}
+	go serveOn(server, listener)
+	t.Cleanup(func() { server.Close() })
+	transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
+		return network.Node("client").Dial("n1:80", time.Second)
+	}}
+	t.Cleanup(transport.CloseIdleConnections)
+	return transport
 }
 
 func TestServeEndsStreams(t *testing.T) {
