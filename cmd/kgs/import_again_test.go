@@ -173,6 +173,7 @@ func TestImportExpiredAlias(t *testing.T) {
 // TestImportAdvice: an import that was interrupted says what is done, and how to go on
 // so that nothing is made twice.
 func TestImportAdvice(t *testing.T) {
+	t.Parallel() // it waits for a timeout, within which a slow machine must send a batch
 	const lines = 3 * importBatchLines
 	ctx, interrupt := context.WithCancel(t.Context())
 	s := newLinkAPI(t, func(int) string {
@@ -191,7 +192,7 @@ func TestImportAdvice(t *testing.T) {
 		}
 		return "lost"
 	})
-	got = kgs(t, urls(lines), "links", "import", "-", "--anew", "--timeout", "300ms", "--addr", s.url)
+	got = kgs(t, urls(lines), "links", "import", "-", "--anew", "--timeout", "5s", "--addr", s.url)
 	key := regexp.MustCompile(`run it again with --idempotency-key (\S+) instead of --anew`).FindStringSubmatch(got.stderr)
 	if got.code != exitServer || key == nil || s.made() == 0 {
 		t.Fatalf("%d links: %+v", s.made(), got)

@@ -241,8 +241,8 @@ func TestImportGivesUp(t *testing.T) {
 		return "503"
 	})
 	got := kgs(t, urls(100*importBatchLines), "links", "import", "-", "--timeout", "400ms", "--addr", s.url)
-	if got.code != exitServer || len(s.created) > importBatchLines {
-		t.Errorf("exit code %d, %d created", got.code, len(s.created))
+	if got.code != exitServer || s.made() > importBatchLines {
+		t.Errorf("exit code %d, %d created", got.code, s.made())
 	}
 	for _, want := range []string{"no answer yet, retrying for 400ms: ", "000 failed: gave up: ", "no_leader", "were not tried"} {
 		if !strings.Contains(got.stderr, want) {
