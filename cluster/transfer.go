@@ -85,6 +85,7 @@ func (n *Node) transfer(ctx context.Context, term uint64, to raft.Server, begun 
 		return err
 	}
 	if err = n.transferInRaft(ctx, to); err == nil {
+		n.awaitTermEnd(term)
 		return nil
 	}
 	n.resume(term)
@@ -92,6 +93,17 @@ func (n *Node) transfer(ctx context.Context, term uint64, to raft.Server, begun 
 		return fsm.ErrOutcomeUnknown
 	}
 	return fmt.Errorf("%w: leadership stays with %s: %v", ErrRefused, n.cfg.NodeID, err)
+}
+
+// awaitTermEnd waits until runLeadership has noticed that raft no longer leads in the term. Until then, this
+// node would still report that it leads.
+func (n *Node) awaitTermEnd(term uint64) {
+	n.lead.mu.Lock()
+	open := n.lead.open
+	n.lead.mu.Unlock()
+	if open != nil && open.term == term {
+		<-open.ctx.Done() // also when the node closes
+	}
 }
 
 // returnKeys returns the buffered keys of the term. From then on, the node issues no keys until resume
