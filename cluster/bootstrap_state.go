@@ -63,8 +63,11 @@ func (n *Node) formCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = n.proposeOne(ctx, first, members...)
-	return err
+	if _, err = n.proposeOne(ctx, first, members...); err != nil {
+		return err
+	}
+	n.raiseVersionOnce(ctx) // before any node is ready, so that the first client can use every feature
+	return nil
 }
 
 // firstMembers returns commands that list the members that answer. Others register themselves.

@@ -20,12 +20,8 @@ func (n *Node) raiseVersion(ctx context.Context) {
 	tick := time.NewTicker(versionTick)
 	defer tick.Stop()
 	for n.machine.Version() < n.cfg.commands {
-		if common := n.commonVersion(ctx); common > n.machine.Version() {
-			_, err := n.proposeOne(ctx, &pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: common}}})
-			if err == nil {
-				n.log.Info("all nodes are upgraded: commands of a new version are used", "version", common)
-				continue
-			}
+		if n.raiseVersionOnce(ctx) {
+			continue
 		}
 		select {
 		case <-tick.C:
@@ -33,6 +29,19 @@ func (n *Node) raiseVersion(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// raiseVersionOnce enables the commands that all members know now, and reports whether any of them are new.
+func (n *Node) raiseVersionOnce(ctx context.Context) bool {
+	common := n.commonVersion(ctx)
+	if common <= n.machine.Version() {
+		return false
+	}
+	_, err := n.proposeOne(ctx, &pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: common}}})
+	if err == nil {
+		n.log.Info("all nodes are upgraded: commands of a new version are used", "version", common)
+	}
+	return err == nil
 }
 
 // olderBeat is how often nodes of version 2, whose timeout is 300 ms, hear from a leader.

@@ -3,11 +3,14 @@ package test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/test/harness"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
@@ -32,6 +35,32 @@ func noCluster(t *testing.T, c *harness.Cluster) {
 			t.Errorf("%s knows a cluster: %+v, %v", id, s, err)
 		}
 	}
+}
+
+// A script that waits until a new cluster is ready can use every feature at once.
+func TestANewClusterIsReadyWithTheNewestCommands(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.New(t, 3, nil)
+		ids := []string{"n1", "n2", "n3"}
+		for _, from := range ids {
+			for _, to := range ids {
+				c.Net.Delay(from, to, 10*time.Millisecond)
+			}
+		}
+		for _, id := range ids {
+			c.Run(id)
+		}
+		for _, id := range ids {
+			n := c.Node(id)
+			harness.AwaitTrue(t, id+" is ready", func() bool {
+				return !slices.ContainsFunc(n.Ready(), func(c cluster.Check) bool { return !c.OK })
+			})
+			if got := n.Machine().Version(); got != fsm.Version {
+				t.Errorf("%s is ready with commands of version %d", id, got)
+			}
+		}
+	})
 }
 
 func TestBootstrapNeedsAllNodes(t *testing.T) {

@@ -101,7 +101,8 @@ func TestExportImport(t *testing.T) {
 	}
 }
 
-// awaitCommands waits until the cluster uses the newest commands. A new one is ready before that.
+// awaitCommands waits until the cluster uses the newest commands. A new one is ready before that if a
+// node has answered late.
 func awaitCommands(t *testing.T, addr string) {
 	t.Helper()
 	c, err := client.New(client.Config{Addrs: []string{addr}})
