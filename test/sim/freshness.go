@@ -47,8 +47,10 @@ func (w *world) judgeAgeAt(p *process, now, age time.Duration) {
 		due = w.acks[n-1]
 	}
 	w.mu.Unlock()
-	applied := p.node.Machine().Applied()
-	if applied < due.index && !slices.ContainsFunc(p.node.Ready(), func(c cluster.Check) bool { return c.Starting }) {
+	if p.node.Machine().Applied() >= due.index || slices.ContainsFunc(p.node.Ready(), func(c cluster.Check) bool { return c.Starting }) {
+		return
+	}
+	if applied := p.node.Machine().Applied(); applied < due.index { // again, because it may just have caught up
 		w.violate("age", "%s is at index %d and states an age of %s; index %d was acknowledged %s earlier", p.member.id, applied, age, due.index, now-due.at)
 	}
 }
