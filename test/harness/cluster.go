@@ -2,6 +2,7 @@ package harness
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -275,8 +276,9 @@ func (c *Cluster) close() {
 		c.bury(id, m, node, nil)
 	}
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, m := range c.nodes {
+	members := maps.Clone(c.nodes)
+	c.mu.Unlock() // a node may fail while it closes
+	for _, m := range members {
 		<-m.closed
 	}
 }
