@@ -108,6 +108,7 @@ func startVolatile(t *testing.T) (*harness.Cluster, *volatileDisks) {
 // replaceAsDocumented replaces the disk of n3 by an empty one, following the documentation.
 func replaceAsDocumented(t *testing.T, c *harness.Cluster, disks *volatileDisks) (old *volatileDisk) {
 	t.Helper()
+	awaitHealthy(t, c)
 	mustRemove(t, c, "n3")
 	old = disks.replace("n3", nil)
 	c.RunJoining("n3", nil)

@@ -32,6 +32,19 @@ func roleOf(t *testing.T, c *harness.Cluster, id string) (string, error) {
 	return absent, nil
 }
 
+// awaitHealthy waits until the leader reaches every running node. After a failed dial, it pauses for a moment.
+func awaitHealthy(t *testing.T, c *harness.Cluster) {
+	t.Helper()
+	harness.Await(t, "the running nodes are healthy", func() error {
+		for _, n := range mustStatus(t, c).Nodes {
+			if !n.Healthy && c.Node(n.ID) != nil {
+				return fmt.Errorf("%s: %s", n.ID, n.Problem)
+			}
+		}
+		return nil
+	})
+}
+
 // awaitRole waits until the node has the role.
 func awaitRole(t *testing.T, c *harness.Cluster, id, want string) {
 	t.Helper()
