@@ -36,7 +36,9 @@ func (n *Node) openBuffers(open *openBuffers) {
 		return err != nil
 	})
 	n.lead.open = open
-	n.openBuffer(fsm.DefaultKeyspace) // if this fails, the first request tries again
+	if !n.stopping.Load() { // the others may be stopping too, and then nobody takes the keys back
+		n.openBuffer(fsm.DefaultKeyspace) // if this fails, the first request tries again
+	}
 }
 
 // openBuffer opens the buffer of a key space. The caller holds the lock.

@@ -104,7 +104,7 @@ func (n *Node) awaitLeaderStop() {
 			continue
 		}
 		status, err := n.statusOf(ctx, leader.addr)
-		if err != nil || !status.Stopping && waited {
+		if waited && (err != nil || !status.Stopping) { // a leader that is gone may have a successor that stops, too
 			return
 		}
 	}

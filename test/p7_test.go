@@ -309,3 +309,43 @@ func TestP7_StoppingAllNodesLosesNoKey(t *testing.T) {
 		}
 	})
 }
+
+// A node that is elected while it stops leases no keys ahead of time, because it may not get to return them.
+func TestP7_AStoppingLeaderLeasesOnlyOnDemand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 3, memDisks{}.tune)
+		stopping := c.Node(c.Followers(c.WaitLeader())[0])
+		stopping.HandOver(patient(t))
+		mustTransferTo(t, c, stopping.ID())
+		<-time.After(time.Second)
+		if s, err := stopping.Keyspace(patient(t), cluster.Linearizable, ""); err != nil || s.Used != 0 {
+			t.Errorf("%d keys are used, %v", s.Used, err)
+		}
+		mustTake(t, stopping, 1)
+	})
+}
+
+// A follower that stops does not leave as soon as the leader is gone. The next leader may be stopping too, and
+// needs a majority to return its keys.
+func TestP7_AStoppingFollowerWaitsForTheNextLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 3, memDisks{}.tune)
+		awaitRegistered(t, c)
+		mustTransferTo(t, c, "n1")
+		c.WaitEqual(t)
+		stopped := make(chan struct{})
+		go func() {
+			defer close(stopped)
+			c.Stop("n3")
+		}()
+		synctest.Wait()
+		c.Net.CutBoth("n2", "n3") // so that n3 hears of no other leader
+		c.Stop("n1")
+		select {
+		case <-stopped:
+			t.Error("n3 has left with the leader")
+		case <-time.After(20 * time.Millisecond):
+		}
+		<-stopped
+	})
+}
