@@ -104,7 +104,8 @@ func (n *Node) awaitLeaderStop() {
 			continue
 		}
 		status, err := n.statusOf(ctx, leader.addr)
-		if waited && (err != nil || !status.Stopping) { // a leader that is gone may have a successor that stops, too
+		gone := err != nil && time.Since(began) > stoppedTogether // until then, a successor may turn up that stops, too
+		if gone || waited && !status.Stopping {
 			return
 		}
 	}

@@ -349,3 +349,22 @@ func TestP7_AStoppingFollowerWaitsForTheNextLeader(t *testing.T) {
 		<-stopped
 	})
 }
+
+// A follower that stops waits only once for a leader that does not answer.
+func TestP7_AStoppingFollowerAsksASilentLeaderOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disks := memDisks{}
+		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+			disks.tune(cfg)
+			cfg.Heartbeat, cfg.Election = 3*time.Second, 3*time.Second // so that the follower does not forget the leader
+		})
+		leader := c.WaitLeader()
+		follower := c.Followers(leader)[0]
+		c.Net.CutBoth(leader, follower)
+		began := time.Now()
+		c.Stop(follower)
+		if took := time.Since(began); took > 1500*time.Millisecond {
+			t.Errorf("the stop took %s", took)
+		}
+	})
+}
