@@ -164,10 +164,10 @@ func serveOn(server *http.Server, listener net.Listener) error {
 }
 
 // Serve serves the listener until ctx is canceled, then shuts down gracefully and returns nil. During the
-// shutdown it reports not ready, calls HandOver, accepts no more connections, asks each client to close its
-// connection (see drain.go), and waits for running requests for up to the drain timeout. Clients that try
-// another node when a connection is refused see no errors. Stop the node only after Serve has returned,
-// because running requests need it.
+// shutdown it reports not ready, calls HandOver, accepts the connections that wait and then no more, asks each
+// client to close its connection (see drain.go), and waits for running requests for up to the drain timeout.
+// Clients that try another node when a connection is refused or reset see no errors. Stop the node only after
+// Serve has returned, because running requests need it.
 func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	var open conns.Tracker
 	server := &http.Server{
