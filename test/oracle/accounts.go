@@ -113,10 +113,16 @@ func (m *matching) accounts(h *History, rules Rules) {
 		m.report("%d keys were leased and went to nobody; %d count as lost, %d as in the buffer, %d were for callers whose answer was lost, %d may be with callers who were not answered, and %d were requested by nodes that got no answer",
 			left, row.Lost, row.Buffered, unanswered, doubtful, rules.Unanswered)
 	}
+	most, excused := rules.Buffer+largest+doubtful, rules.Unanswered // an unanswered key excuses one term only
 	for _, term := range slices.Sorted(maps.Keys(terms)) {
-		if most := rules.Buffer + largest + doubtful; rules.Buffer > 0 && terms[term] > most {
-			m.report("in term %d %d keys were leased and went to nobody; a leader may lose %d", term, terms[term], most)
+		if rules.Buffer == 0 || terms[term] <= most {
+			continue
 		}
+		if terms[term]-most > excused {
+			m.report("in term %d %d keys were leased and went to nobody; a leader may lose %d, and %d more in answers to other nodes",
+				term, terms[term], most, excused)
+		}
+		excused -= min(excused, terms[term]-most)
 	}
 }
 

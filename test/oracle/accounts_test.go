@@ -72,3 +72,14 @@ func TestCheckAccounts(t *testing.T) {
 		})
 	}
 }
+
+// A leader can lose more than its buffer if its answers to other nodes are lost.
+func TestCheckAccountsOfUnansweredKeys(t *testing.T) {
+	l := newLog()
+	l.add(leaseOf(2000)) // 3,000 with those of the new log
+	for unanswered, want := range map[uint64]string{499: "a leader may lose", 500: ""} {
+		rules := rules
+		rules.Buffer, rules.Unanswered = 2500, unanswered
+		expect(t, mustReplay(t, l).Check(history(), rules), want)
+	}
+}
