@@ -2,9 +2,12 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/pipenet"
@@ -32,6 +35,41 @@ func TestTakenKeyAfterAFailedHandOver(t *testing.T) {
 	for range 5 {
 		takeAndBind(t, n, func(ctx context.Context) { failTransfer(t, n, ctx) })
 	}
+}
+
+// A request for a key that is still in the buffer keeps its answer after somebody else has taken that key.
+func TestARefusedGuessIsRemembered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := alone(t)
+		take := func() string {
+			keys, err := n.TakeKeys(t.Context(), TakeRequest{Count: 1})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return string(keys.Bytes)
+		}
+		perm, _, err := n.machine.Space("")
+		if err != nil {
+			t.Fatal(err)
+		}
+		at, _ := perm.Position(take())
+		next := string(perm.AppendKey(nil, at+1))
+		guess := func() Outcome {
+			return n.CreateLinks(t.Context(), []CreateRequest{{
+				Create:      &pb.CreateLink{TakenKey: next, Link: &pb.Link{Url: "https://a.example/"}},
+				Idempotency: &Idempotency{Key: "guess", Fingerprint: []byte("guess")},
+			}})[0]
+		}
+		if o := guess(); !errors.Is(o.Err, fsm.ErrKeyNotTaken) {
+			t.Fatalf("while the key is in the buffer: %+v", o)
+		}
+		if got := take(); got != next {
+			t.Fatalf("this test has shown nothing: %s was issued, not %s", got, next)
+		}
+		if o := guess(); !errors.Is(o.Err, fsm.ErrKeyNotTaken) || !o.Replayed {
+			t.Errorf("after the key was issued: %+v", o)
+		}
+	})
 }
 
 // The first keys of a lease are handed out while the last are still encoded.

@@ -135,14 +135,17 @@ func (n *Node) prepare(ctx context.Context, commands []*pb.Command, again bool) 
 		case op == nil || op.Alias != "":
 			p.dropToken(i)
 		case op.TakenKey != "":
-			held, settledTo, err := n.holdsKey(op.Keyspace, op.TakenKey)
+			held, blocked, settledTo, err := n.holdsKey(op.Keyspace, op.TakenKey)
 			if err != nil {
 				p.refuse(i, answer{err: err})
 				continue
 			}
-			if held {
+			if blocked || held && cmd.Idempotency == nil {
 				p.refuse(i, answer{result: &pb.Result{Code: pb.Code_KEY_NOT_TAKEN, Detail: op.TakenKey}})
 				continue
+			}
+			if held { // The log must remember the refusal, or a repeat could get a key that was issued in between.
+				settledTo = 0 // it refuses every key that this leader has leased for its buffer
 			}
 			p.addKey(i, &keyedLink{create: pb.CreateLink{TakenKey: op.TakenKey, BufferedTo: settledTo}})
 		case search && !again:
@@ -203,20 +206,20 @@ func (n *Node) addKeys(ctx context.Context, p *prepared, space string, links []i
 	}
 }
 
-// holdsKey reports whether a key in used_keys was never issued, so that no caller may bind it: it is in
+// holdsKey reports whether a key in used_keys was never issued, so that no caller may bind it: it is held in
 // this leader's buffer, or blocked. settledTo is the log index of the buffer's latest lease.
-func (n *Node) holdsKey(space, key string) (held bool, settledTo uint64, err error) {
+func (n *Node) holdsKey(space, key string) (held, blocked bool, settledTo uint64, err error) {
 	b, err := n.bufferOf(space)
 	if errors.Is(err, fsm.ErrKeyspaceNotFound) {
-		return false, 0, nil // the state machine will refuse it
+		return false, false, 0, nil // the state machine will refuse it
 	}
 	if err != nil {
-		return false, 0, err
+		return false, false, 0, err
 	}
 	perm, length, pos, ok, err := n.machine.Locate(space, key)
 	if err != nil || !ok {
-		return false, 0, nil // the state machine will refuse it
+		return false, false, 0, nil // the state machine will refuse it
 	}
 	held, settledTo, err = b.Holds(length, pos)
-	return held || n.encoder(length, perm).Blocks(pos), settledTo, err
+	return held, n.encoder(length, perm).Blocks(pos), settledTo, err
 }
