@@ -145,7 +145,7 @@ func (n *Node) prepare(ctx context.Context, commands []*pb.Command, again bool) 
 				continue
 			}
 			if held { // The log must remember the refusal, or a repeat could get a key that was issued in between.
-				settledTo = 0 // it refuses every key that this leader has leased for its buffer
+				settledTo = 0 // it then refuses every key that was leased for the buffer in the term of the entry
 			}
 			p.addKey(i, &keyedLink{create: pb.CreateLink{TakenKey: op.TakenKey, BufferedTo: settledTo}})
 		case search && !again:
