@@ -32,7 +32,7 @@ func roleOf(t *testing.T, c *harness.Cluster, id string) (string, error) {
 	return absent, nil
 }
 
-// awaitHealthy waits until the leader reaches every running node. After a failed dial, it pauses for a moment.
+// awaitHealthy waits until the leader reaches every running node. The leader backs off after a failed dial.
 func awaitHealthy(t *testing.T, c *harness.Cluster) {
 	t.Helper()
 	harness.Await(t, "the running nodes are healthy", func() error {
