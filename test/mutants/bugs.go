@@ -139,7 +139,7 @@ var bugs = []bug{
 			"		if !slices.Contains(servers, s) && false {\n"}},
 		profile: "admins"},
 	{name: "sick-voters-count", words: "voters with a fault count as healthy when another one is removed",
-		edits:   []edit{{"cluster/members.go", "			} else if status.Fault != \"\" {\n", "			} else if false {\n"}},
+		edits:   []edit{{"cluster/members_health.go", "		case status.Fault != \"\":\n", "		case false:\n"}},
 		profile: "admins"},
 	{name: "sick-joiners-promoted", words: "nodes become voters with a full disk, or before they have applied anything",
 		edits: []edit{
