@@ -71,6 +71,13 @@ var golden = map[string]struct {
 		equal(t, d.m.Version(), uint32(5))
 		equal(t, d.link("edited").Version, uint64(1))
 	}},
+	// The same for version 6, with restores, two recoveries and webhooks. At the end, a key space is created, and a
+	// restore job brings a deleted link back.
+	"testdata/v6.drawn.entries": {nil, func(t *testing.T, d *driver) {
+		equal(t, d.m.Version(), uint32(6))
+		equal(t, d.urlOf("edited"), "https://example.com/edited")
+		equal(t, d.keyspace(wide).HighWaterMark, uint64(20_202_000))
+	}},
 }
 
 // Logs of earlier versions must remain readable and result in the same state. Otherwise, nodes of two

@@ -30,12 +30,13 @@ import (
 //	   skips keys for each recovery
 //	6  domains; redirect rules; link passwords; visits by country and hour; webhooks;
 //	   no receipt returns keys that were taken before a recovery
+//	7  no changes yet
 //
 // A new command, a new field of a command or a changed effect needs a new version, unless the newest one has
 // not been released yet. Add it to this list and to [Needs], and make a changed effect depend on
 // Machine.uses. The text of a refusal is an effect, too: it is stored for retries, so it enters the hash
 // chain.
-const Version = 6
+const Version = 7
 
 // Needs returns the lowest version of the command set that has this command with these fields.
 func Needs(cmd *pb.Command) uint32 {
