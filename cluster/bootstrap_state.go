@@ -80,11 +80,7 @@ func (n *Node) firstMembers(ctx context.Context) ([]*pb.Command, error) {
 	var asked sync.WaitGroup
 	for i, s := range servers {
 		asked.Go(func() {
-			status, err := n.ownStatus(), error(nil)
-			if string(s.ID) != n.cfg.NodeID {
-				status, err = n.statusOf(ctx, string(s.Address))
-			}
-			if err == nil && status.Node == string(s.ID) && status.Disk != "" {
+			if status, err := n.memberStatus(ctx, s); err == nil && status.Disk != "" {
 				rows[i] = &pb.Node{Id: status.Node, DiskId: status.Disk, Http: status.Http, Cluster: string(s.Address)}
 			}
 		})

@@ -94,8 +94,8 @@ func (n *Node) isGone(ctx context.Context, leader leaderRef) bool {
 			return true // a timeout counts too: a container's address vanishes with its process
 		}
 		conn.Close()
-		if status, err := n.statusOf(ctx, leader.addr); err == nil {
-			return status.Node == leader.id && !status.Leading && status.Leader != leader.id
+		if status, err := n.statusOf(ctx, mux.At(leader.id, leader.addr)); err == nil {
+			return !status.Leading && status.Leader != leader.id
 		}
 	}
 	return false
@@ -128,7 +128,7 @@ func (n *Node) campaign(ctx context.Context, leader leaderRef) bool {
 			waiting++
 			go func() {
 				answer := &clusterpb.GoneResponse{}
-				if n.call(asking, string(s.Address), methodGone, &clusterpb.GoneRequest{Leader: leader.id}, answer) != nil {
+				if n.call(asking, targetOf(s), methodGone, &clusterpb.GoneRequest{Leader: leader.id}, answer) != nil {
 					answer.Gone = false // unreachable, or an older version without this method
 				}
 				answers <- survivor{id, answer}

@@ -37,7 +37,7 @@ func newLeaving() leaving {
 func (n *Node) askToLeave(ctx context.Context, member raft.Server) {
 	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
-	err := n.call(ctx, string(member.Address), methodLeave, &clusterpb.RemoveRequest{Id: string(member.ID)}, &clusterpb.RemoveResponse{})
+	err := n.call(ctx, targetOf(member), methodLeave, &clusterpb.RemoveRequest{Id: string(member.ID)}, &clusterpb.RemoveResponse{})
 	if err != nil {
 		n.log.Info("a member is removed without having ended its requests", "node", member.ID, "reason", err)
 	}
@@ -103,7 +103,7 @@ func (n *Node) awaitLeaderStop() {
 			}
 			continue
 		}
-		status, err := n.statusOf(ctx, leader.addr)
+		status, err := n.statusOf(ctx, mux.At(leader.id, leader.addr))
 		gone := err != nil && time.Since(began) > stoppedTogether // until then, a successor may turn up that stops, too
 		if gone || waited && !status.Stopping {
 			return

@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 )
 
@@ -141,7 +142,12 @@ func (peerCollector) Describe(ch chan<- *prometheus.Desc) { sendDescs(ch, rpcFai
 
 // Collect implements prometheus.Collector.
 func (c peerCollector) Collect(ch chan<- prometheus.Metric) {
-	for addr, failures := range c.client.Failures() {
+	byAddr := map[string]uint64{}
+	for target, failures := range c.client.Failures() {
+		_, addr := mux.Split(target)
+		byAddr[addr] += failures
+	}
+	for addr, failures := range byAddr {
 		rpcFailures.send(ch, float64(failures), addr)
 	}
 }

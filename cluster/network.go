@@ -5,6 +5,8 @@ import (
 	"net"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 )
 
@@ -45,6 +47,9 @@ type RefusedError mux.RefusedError
 
 func (e *RefusedError) Error() string { return (*mux.RefusedError)(e).Error() }
 func (e *RefusedError) Unwrap() error { return e.Err }
+
+// targetOf returns the target that reaches this member, and no other node at its address.
+func targetOf(s raft.Server) string { return mux.At(string(s.ID), string(s.Address)) }
 
 // dialRPC opens an RPC connection to another node. If either side refuses it, the error is a
 // *RefusedError.

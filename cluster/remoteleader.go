@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -29,6 +30,7 @@ const (
 type remoteLeader struct {
 	node     *Node
 	id, addr string
+	target   string // see mux.At
 	commands rpcQueue[*call]
 	takes    rpcQueue[*takeCall]
 	reads    rounds
@@ -37,7 +39,7 @@ type remoteLeader struct {
 
 func newRemoteLeader(n *Node, id, addr string) *remoteLeader {
 	ctx, stop := context.WithCancel(n.ctx)
-	r := &remoteLeader{node: n, id: id, addr: addr, stop: stop}
+	r := &remoteLeader{node: n, id: id, addr: addr, target: mux.At(id, addr), stop: stop}
 	r.commands = newRPCQueue(ctx, maxRPCCommands, maxRPCBytes, (*call).size, r.sendCommands)
 	r.takes = newRPCQueue(ctx, maxRPCTakes, maxRPCTakenKeys, (*takeCall).size, r.sendTakes)
 	return r
@@ -74,7 +76,7 @@ func (r *remoteLeader) readIndex(ctx context.Context) (uint64, error) {
 }
 
 func (r *remoteLeader) change(ctx context.Context, m rpc.Method, request, response proto.Message) error {
-	return r.node.call(ctx, r.addr, m, request, response)
+	return r.node.call(ctx, r.target, m, request, response)
 }
 
 // propose sends the commands together with those of other requests.
@@ -202,7 +204,7 @@ func (r *remoteLeader) call(deadline, told time.Time, m rpc.Method, request, res
 	}
 	ctx, cancel := context.WithDeadline(now.ctx, deadline)
 	defer cancel()
-	return r.node.call(toldContext{ctx, told}, r.addr, m, request, response)
+	return r.node.call(toldContext{ctx, told}, r.target, m, request, response)
 }
 
 // errUnencodable: no message was sent.

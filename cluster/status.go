@@ -3,7 +3,6 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"sync"
 	"time"
 
@@ -62,11 +61,7 @@ func (n *Node) memberStatus(ctx context.Context, s raft.Server) (*clusterpb.Stat
 	if string(s.ID) == n.cfg.NodeID {
 		return n.ownStatus(), nil
 	}
-	status, err := n.statusOf(ctx, string(s.Address))
-	if err == nil && status.Node != string(s.ID) {
-		err = fmt.Errorf("%s answers at %s", status.Node, s.Address)
-	}
-	return status, err
+	return n.statusOf(ctx, targetOf(s))
 }
 
 // ownStatus returns the status of this node.

@@ -65,7 +65,7 @@ type candidate struct {
 
 func (n *Node) candidate(ctx context.Context, s raft.Server, leaves bool) candidate {
 	c := candidate{Server: s}
-	if c.status, c.err = n.statusOf(ctx, string(s.Address)); c.err == nil && n.transport.SendsSnapshot(s.ID) {
+	if c.status, c.err = n.memberStatus(ctx, s); c.err == nil && n.transport.SendsSnapshot(s.ID) {
 		c.err = errors.New("it is being sent the whole state")
 	}
 	if c.err == nil && n.transport.IsAway(s.ID, n.raft.CurrentTerm()) {

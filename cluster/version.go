@@ -68,8 +68,8 @@ func (n *Node) commonVersion(ctx context.Context) uint32 {
 		if string(s.ID) == n.cfg.NodeID {
 			continue
 		}
-		status, err := n.statusOf(ctx, string(s.Address))
-		if err != nil || status.Node != string(s.ID) {
+		status, err := n.memberStatus(ctx, s)
+		if err != nil {
 			return 0
 		}
 		common = min(common, commandsOf(status))

@@ -80,7 +80,7 @@ var errNotKGS = errors.New("the other side does not speak the protocol of kgs no
 
 // offerHandshake is the dialer's side of the handshake. conn has a deadline, which is removed
 // on success.
-func (m *Mux) offerHandshake(conn net.Conn, kind Kind, addr string) (peer Identity, err error) {
+func (m *Mux) offerHandshake(conn net.Conn, kind Kind, want, addr string) (peer Identity, err error) {
 	head := append([]byte(magic), byte(kind))
 	var welcome pb.Welcome
 	err = writeMessage(conn, head, m.cfg.Self().hello())
@@ -99,6 +99,9 @@ func (m *Mux) offerHandshake(conn net.Conn, kind Kind, addr string) (peer Identi
 	}
 	peer = identityOf(welcome.GetHello())
 	refusal := m.checkCertificate(conn, peer)
+	if refusal == nil && want != "" && peer.NodeID != want {
+		refusal = fmt.Errorf("%s answers at the address of %s", peer.NodeID, want)
+	}
 	if refusal == nil {
 		refusal = m.cfg.Check(kind, peer)
 	}

@@ -97,7 +97,7 @@ func TestAFailedHandshakeKeepsItsCause(t *testing.T) {
 	m := start(t, pipenet.New(), "a", nil)
 	conn, peer := net.Pipe()
 	peer.Close()
-	if _, err := m.offerHandshake(conn, RPC, "b"); !errors.Is(err, io.ErrClosedPipe) {
+	if _, err := m.offerHandshake(conn, RPC, "", "b"); !errors.Is(err, io.ErrClosedPipe) {
 		t.Error(err)
 	}
 }

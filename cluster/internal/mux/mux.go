@@ -226,9 +226,10 @@ func (m *Mux) logRefusal(remote net.Addr, peer Identity, err error) {
 	}
 }
 
-// Dial connects and performs the handshake within timeout. If either side refuses the
-// connection, the error is a *RefusedError; if TLS fails, a *tlsError.
-func (m *Mux) Dial(kind Kind, addr string, timeout time.Duration) (net.Conn, Identity, error) {
+// Dial connects to a target (see At) and performs the handshake within timeout. If either side
+// refuses the connection, the error is a *RefusedError; if TLS fails, a *tlsError.
+func (m *Mux) Dial(kind Kind, target string, timeout time.Duration) (net.Conn, Identity, error) {
+	want, addr := Split(target)
 	deadline := time.Now().Add(timeout)
 	raw, err := m.cfg.Network.Dial(addr, timeout)
 	if err != nil {
@@ -244,7 +245,7 @@ func (m *Mux) Dial(kind Kind, addr string, timeout time.Duration) (net.Conn, Ide
 		stream, err = m.secure(conn, addr, true)
 	}
 	if err == nil {
-		peer, err = m.offerHandshake(stream, kind, addr)
+		peer, err = m.offerHandshake(stream, kind, want, addr)
 	}
 	if err == nil && kind == Raft && !m.raft.adopt(conn) {
 		err = net.ErrClosed

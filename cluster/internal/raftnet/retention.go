@@ -156,7 +156,7 @@ func (l retainingLog) DeleteRange(first, last uint64) error {
 func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	t.away.await(id, args.Term, awaySnapshot)
 	defer t.retention.begin(id, args.LastLogIndex, args.Size)()
-	return t.NetworkTransport.InstallSnapshot(id, target, args, resp, paced{data, t.retention.pace})
+	return t.NetworkTransport.InstallSnapshot(id, only(id, target), args, resp, paced{data, t.retention.pace})
 }
 
 // paced limits the rate of a reader to sendRate.

@@ -29,6 +29,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftmetrics"
 )
@@ -109,6 +110,12 @@ func newTransport(layer raft.StreamLayer, logger hclog.Logger, timeout time.Dura
 	t.parallel.send = t.append
 	t.installs.Go(t.receive) // starts the other goroutines of installs
 	return t
+}
+
+// only returns the address under which the stream layer connects to this member and to no other node. Raft
+// credits each answer to the member that it has dialed, and never checks who answered.
+func only(id raft.ServerID, addr raft.ServerAddress) raft.ServerAddress {
+	return raft.ServerAddress(mux.At(string(id), string(addr)))
 }
 
 // Consumer returns the channel from which raft takes the requests of other nodes.
@@ -261,7 +268,7 @@ func (t *Transport) append(id raft.ServerID, target raft.ServerAddress, args *ra
 	round := t.quorum.latest()
 	start := time.Now()
 	err := skipStale(func() error {
-		err := t.NetworkTransport.AppendEntries(id, target, args, resp)
+		err := t.NetworkTransport.AppendEntries(id, only(id, target), args, resp)
 		if err != nil && claimed { // it may have arrived, and more may be committed by now
 			//lint:ignore SA1019 see IsPartial
 			args.Leader = partial
@@ -292,5 +299,5 @@ func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 		response.Term = request.Term
 		return nil // not granted
 	}
-	return skipStale(func() error { return t.NetworkTransport.RequestPreVote(id, target, request, response) })
+	return skipStale(func() error { return t.NetworkTransport.RequestPreVote(id, only(id, target), request, response) })
 }

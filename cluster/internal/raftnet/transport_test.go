@@ -44,10 +44,10 @@ func TestTransportHeartbeatsTakeTheConsumer(t *testing.T) {
 		Term:      7,
 	}
 	var resp raft.AppendEntriesResponse
-	if err := tr.AppendEntries("n", tr.LocalAddr(), heartbeat, &resp); err != nil || resp.Term != 7 {
+	if err := tr.AppendEntries("127.0.0.1:0", tr.LocalAddr(), heartbeat, &resp); err != nil || resp.Term != 7 {
 		t.Fatal(resp, err)
 	}
-	if _, err := tr.AppendEntriesPipeline("n", tr.LocalAddr()); err != raft.ErrPipelineReplicationNotSupported {
+	if _, err := tr.AppendEntriesPipeline("127.0.0.1:0", tr.LocalAddr()); err != raft.ErrPipelineReplicationNotSupported {
 		t.Fatal("one RPC in flight, and still a pipeline:", err)
 	}
 	w.Close()

@@ -117,7 +117,7 @@ func TestRPCErrorsOfHandlers(t *testing.T) {
 	ctx := within(t, 30*time.Second)
 	_, err := p.client.Call(ctx, p.addr, mFail, nil)
 	if !errors.Is(err, errTest) ||
-		errors.Is(err, ErrNoAnswer) || errors.Is(err, ErrNotSent) || !strings.Contains(err.Error(), "dear node-") {
+		errors.Is(err, ErrNoAnswer) || errors.Is(err, ErrNotSent) || !strings.Contains(err.Error(), "dear 127.0.0.1:0") {
 		t.Fatalf("%#v", err)
 	}
 	for _, m := range []Method{mHuge, 99} {

@@ -28,7 +28,7 @@ func (TCP) Dial(addr string, timeout time.Duration) (net.Conn, error) {
 	return net.DialTimeout("tcp", addr, timeout)
 }
 
-// Start starts a port that accepts all nodes. It closes with the test.
+// Start starts a port that accepts all nodes. Its node id is addr. It closes with the test.
 func Start(t testing.TB, network Network, addr string) *mux.Mux {
 	t.Helper()
 	listener, err := network.Listen(addr)
@@ -38,7 +38,7 @@ func Start(t testing.TB, network Network, addr string) *mux.Mux {
 	w := mux.New(mux.Config{
 		Listener: listener, Network: network, Advertise: listener.Addr().String(),
 		Self: func() mux.Identity {
-			return mux.Identity{ClusterID: "c", NodeID: "node-" + addr, DiskID: "disk-" + addr}
+			return mux.Identity{ClusterID: "c", NodeID: addr, DiskID: "disk-" + addr}
 		},
 		Check:  func(mux.Kind, mux.Identity) error { return nil },
 		Logger: hclog.NewNullLogger(),
