@@ -41,6 +41,11 @@ type Config struct {
 	BufferMin int // minimum size of the leader's buffer, in keys; default 10,000
 	BufferMax int // maximum size; default 1,000,000
 
+	// NoJumps makes a new term continue at the next unused key instead of a random distance ahead, and restores
+	// and recoveries assume the same of lost logs. It is for tests, in which jumps would hide faults that issue
+	// a key twice. All nodes that ever belong to a cluster need the same value.
+	NoJumps bool
+
 	// CacheBytes is the size of the cache for blocks of the state's files; default 64 MiB. Lookups are much slower
 	// if the files' indexes and filters do not fit: allow 3 bytes per link.
 	CacheBytes int64

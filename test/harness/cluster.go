@@ -79,6 +79,7 @@ func (c *Cluster) Config(id string) cluster.Config {
 		NodeID: id, DataDir: c.Dir(id), ClusterAddr: Addr(id), InitialCluster: c.initial,
 		HTTPAdvertise: "http://" + id + ":8080",
 		BufferMin:     500, BufferMax: 4000,
+		NoJumps:   true, // they would hide most faults that issue a key twice
 		Heartbeat: Heartbeat, Election: Heartbeat,
 		Network: c.Net.Node(id), Logger: logger(id),
 	}

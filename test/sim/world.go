@@ -179,7 +179,7 @@ func (w *world) add(id string, initial map[string]string) *member {
 	m.cfg = cluster.Config{
 		NodeID: id, DataDir: dataDir, ClusterAddr: addr(id), HTTPAdvertise: "http://" + id,
 		InitialCluster: initial, Keyspace: w.plan.space, BufferMin: bufferMin, BufferMax: bufferMax,
-		Heartbeat: heartbeat, Election: heartbeat, Reserved: httpapi.Reserved,
+		Heartbeat: heartbeat, Election: heartbeat, Reserved: httpapi.Reserved, NoJumps: true,
 		SnapshotInterval: 2 * time.Second, SnapshotThreshold: w.plan.snapshotEach, TrailingLogs: w.plan.trailing,
 		Logger: w.log(id), Now: func() time.Time { return w.today().Add(time.Duration(m.clock.Load())) },
 	}
