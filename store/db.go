@@ -175,6 +175,14 @@ func (db *DB) Flush() error {
 	return s.flush()
 }
 
+// Err returns why the store accepts no writes (ErrFailed or ErrClosed), or nil if it does.
+func (db *DB) Err() error {
+	if s := db.current.Load(); s != nil {
+		return s.failure.Err()
+	}
+	return ErrClosed
+}
+
 // Applied returns the log position of the last Commit or Restore. Reads that start afterwards see the rows
 // up to that position. After Close it returns the zero value.
 func (db *DB) Applied() Applied {

@@ -89,3 +89,29 @@ func TestP9_ARemovalDoesNotRelyOnAVoterThatNeedsASnapshot(t *testing.T) {
 		})
 	})
 }
+
+// The next leader has an older snapshot than the one that the voter could not restore.
+func TestP8_ASnapshotThatWasNotRestoredDoesNotCount(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		t.Run(fmt.Sprint("restarts=", restarts), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := startStuckVoter(t)
+				mustTransferTo(t, c.Cluster, c.other)
+				if restarts {
+					<-time.After(3 * time.Second)
+					synctest.Wait() // between two attempts: the start would repeat an interrupted restore
+					c.Stop(c.stuck)
+					c.Restart(c.stuck)
+				}
+				c.files.on.Store(false)
+				<-time.After(15 * time.Second) // raft's longest pause between attempts is 10 s
+				c.WaitEqual(t)
+				for _, key := range c.keys {
+					if _, _, err := c.Node(c.stuck).Link(within(t, time.Second), cluster.Linearizable, key); err != nil {
+						t.Fatalf("%s: %v", key, err)
+					}
+				}
+			})
+		})
+	}
+}

@@ -97,6 +97,9 @@ func (t *Transport) takeIn(r *receiver, rpc raft.RPC, request *raft.InstallSnaps
 	}
 	select {
 	case answer = <-answers:
+		if answer.Error != nil {
+			answer.Error = errors.Join(answer.Error, spool.Withdraw())
+		}
 		return answer, nil
 	case <-t.closed:
 		return answer, raft.ErrTransportShutdown

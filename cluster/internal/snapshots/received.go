@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"math/rand/v2"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -18,6 +19,7 @@ type Received struct {
 	path  string
 	End   raftlog.Position
 	Size  int64
+	id    string // of its note, once raft has taken the file
 }
 
 // Receive writes a snapshot from another node to a file. If ctx ends, it returns the cause.
@@ -26,7 +28,7 @@ func (s *Store) Receive(ctx context.Context, end raftlog.Position, stream io.Rea
 	if err := errors.Join(s.isNewest(end.Index), s.Room(2*size)); err != nil {
 		return nil, err
 	}
-	k := &Received{s, s.path(fmt.Sprintf("arriving-%016x", rand.Uint64()), ".data"), end, size}
+	k := &Received{store: s, path: s.path(fmt.Sprintf("arriving-%016x", rand.Uint64()), ".data"), End: end, Size: size}
 	f, err := s.fs.Create(k.path, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return nil, err
@@ -58,6 +60,27 @@ func (s *Store) Offered() *Received { return s.offered.Load() }
 // Remove deletes the file unless raft has installed the snapshot.
 func (k *Received) Remove() error { return k.store.removeIfThere(k.path) }
 
+// Withdraw deletes a snapshot that raft has failed to install. Raft makes the note visible before the
+// machine restores the stream, and leaves it there after an error. The node would then refuse older
+// snapshots, drop the notes that its log follows, and start from a state that it never had. The leader
+// got no acknowledgement, and raft has not deleted any entries.
+//
+// The note stays if the state may have been replaced before the error.
+func (k *Received) Withdraw() error {
+	s := k.store
+	if k.id == "" {
+		return nil
+	}
+	n, err := s.note(k.id)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return s.removeIfThere(s.path(k.id, ".data"))
+	case err != nil, s.db.Applied().Index == n.Applied, s.db.Err() != nil:
+		return err
+	}
+	return s.drop(k.id)
+}
+
 // checkedWriter calls check before each write.
 type checkedWriter struct {
 	io.Writer
@@ -86,5 +109,6 @@ func (k *sink) ReadFrom(r io.Reader) (int64, error) {
 		return 0, errors.Join(err, k.store.fs.Remove(k.data()))
 	}
 	k.file, k.note.Received, k.note.Size = f, true, arrived.Size
+	arrived.id = k.note.ID
 	return arrived.Size, nil
 }

@@ -1,6 +1,7 @@
 package snapshots
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"strings"
@@ -77,5 +78,33 @@ func TestOnlyARestoredStreamIsDropped(t *testing.T) {
 	follower = follower.reopen()
 	if err := follower.snaps.Recover(follower.machine); err != nil || follower.machine.Applied() != 20 {
 		t.Errorf("at index %d after a restart: %v", follower.machine.Applied(), err)
+	}
+}
+
+// Raft may also fail after the restore. Then only the note explains why the state is ahead of the log.
+func TestAWithdrawnSnapshotStaysOnlyIfItWasRestored(t *testing.T) {
+	leader := openReplica(t, t.TempDir())
+	leader.apply(50)
+	leader.snapshot(50)
+	data := leader.stream()
+	for restored, want := range map[bool]uint64{false: 10, true: 50} {
+		r := openReplica(t, t.TempDir())
+		r.apply(10)
+		r.snapshot(10)
+		arrived, err := r.snaps.Receive(t.Context(), raftlog.Position{Index: 50, Term: 1}, bytes.NewReader(data), int64(len(data)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		done, k := arrived.Offer(), r.create(50)
+		_, err = k.(io.ReaderFrom).ReadFrom(nil)
+		if err := errors.Join(err, k.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if done(); restored {
+			r.restore(k.ID())
+		}
+		if err := arrived.Withdraw(); err != nil || r.list()[0].Index != want || !restored && len(r.files()) != 1 {
+			t.Errorf("restored: %v; files %v, %v", restored, r.files(), err)
+		}
 	}
 }

@@ -31,7 +31,7 @@ import (
 // entries that it already contains.
 //
 // A snapshot received from another node is a complete stream. It stays in a file until the
-// machine has restored it. From then on, its note is sufficient.
+// machine has restored it. From then on, its note is sufficient. If the restore fails, both are deleted.
 //
 //	DIR/ID.json   the note, made visible by rename
 //	DIR/ID.data   the stream of a received snapshot, complete if the note exists
@@ -215,9 +215,9 @@ func (c *closeOnce) Close() error {
 	return c.err
 }
 
-// Recover restores the newest snapshot if a crash prevented this after its receipt. It drops a
-// damaged stream, which is safe: raft has not deleted any log entries that follow the previous
-// snapshot.
+// Recover restores the newest snapshot if a crash prevented this after its receipt. If that fails, it
+// drops the snapshot, provided that the state contains the previous one. This is safe: the node has not
+// acknowledged the snapshot, and raft has not deleted any log entries that follow the previous one.
 func (s *Store) Recover(m *fsm.Machine) error {
 	notes, err := s.notes()
 	if err != nil || len(notes) == 0 {
@@ -235,12 +235,24 @@ func (s *Store) Recover(m *fsm.Machine) error {
 		return err
 	}
 	if err := errors.Join(m.Restore(stream), stream.Close()); err != nil {
-		if len(notes) == 1 {
+		if len(notes) == 1 || m.Applied() < notes[len(notes)-2].Applied || s.db.Applied().Index >= newest.Applied || s.db.Err() != nil {
 			return fmt.Errorf("received snapshot %s: %w", newest.ID, err)
 		}
-		return errors.Join(s.fs.Remove(s.path(newest.ID, ".json")), s.fs.Remove(s.path(newest.ID, ".data")))
+		return s.drop(newest.ID)
 	}
 	return nil
+}
+
+// drop deletes a snapshot that was not restored. The note goes first: without its stream, it would
+// pass for restored.
+func (s *Store) drop(id string) error {
+	if err := s.fs.Remove(s.path(id, ".json")); err != nil {
+		return err
+	}
+	if err := disk.SyncDir(s.fs, s.dir); err != nil {
+		return err
+	}
+	return s.removeIfThere(s.path(id, ".data"))
 }
 
 // DropRestored removes the stream of the newest snapshot. Call it only after Recover, or after the machine

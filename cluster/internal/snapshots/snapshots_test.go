@@ -340,3 +340,25 @@ func TestSnapshotReaderGivenUpHalfWay(t *testing.T) {
 	}
 	r.reopen() // hangs if the view is still open
 }
+
+// Earlier versions kept such notes. Raft must not start from the older one.
+func TestSnapshotRecoverAfterTwoThatWereNotRestored(t *testing.T) {
+	leader, r := openReplica(t, t.TempDir()), openReplica(t, t.TempDir())
+	leader.apply(50)
+	leader.snapshot(50)
+	data := leader.stream()
+	r.apply(10)
+	r.receive(50, data)
+	stream := r.snaps.path(r.receive(50, data), ".data")
+	if err := os.WriteFile(stream, data[:len(data)/2], 0o600); err != nil {
+		t.Fatal(err)
+	}
+	r = r.reopen()
+	if err := r.snaps.Recover(r.machine); err == nil {
+		t.Fatalf("the state is at index %d, and raft would begin at %d", r.machine.Applied(), r.list()[0].Index)
+	}
+	if err := errors.Join(os.WriteFile(stream, data, 0o600), r.snaps.Recover(r.machine)); err != nil {
+		t.Fatal(err)
+	}
+	sameState(t, leader, r)
+}
