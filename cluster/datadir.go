@@ -38,6 +38,7 @@ type dataDir struct {
 	logs    raft.LogStore
 	stable  raft.StableStore
 	endLogs func() error
+	format  int // of the log, on the default disk
 	snaps   *snapshots.Store
 
 	running atomic.Pointer[raft.Raft] // set once raft runs
@@ -67,6 +68,9 @@ func (d *dataDir) guardDisk() (err error) {
 // openState opens the state, raft's log and the snapshots. If a crash prevented the restore of
 // the newest snapshot, it restores it.
 func (d *dataDir) openState() (err error) {
+	if err := d.findLog(); err != nil {
+		return fmt.Errorf("log: %w", err)
+	}
 	if err := removeSpools(d.files, d.path); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
@@ -77,27 +81,9 @@ func (d *dataDir) openState() (err error) {
 	if d.machine, err = fsm.New(d.db); err != nil {
 		return fmt.Errorf("state: %w", err)
 	}
-	log, err := d.openLog()
-	if err != nil {
+	if err := d.openLog(); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
-	d.logs, d.stable, d.endLogs = raftlog.Guard(log, raftlog.Config{
-		OnStall: func(err error) {
-			d.stalled.Store(&err)
-			d.log.Error("this node cannot lead", "reason", err)
-		},
-		OnRecover: func() {
-			d.stalled.Store(nil)
-			d.log.Warn("the log's disk takes writes again")
-		},
-		OnDead:   d.fail,
-		RaftRuns: func() bool { return d.running.Load() != nil },
-		Leads: func() bool {
-			r := d.running.Load()
-			return r != nil && r.State() == raft.Leader
-		},
-		Disk: d.disk,
-	})
 	if d.snaps, err = snapshots.New(d.files, filepath.Join(d.path, "snapshots"), d.db); err != nil {
 		return fmt.Errorf("snapshots: %w", err)
 	}
@@ -105,49 +91,7 @@ func (d *dataDir) openState() (err error) {
 	if err := d.snaps.Recover(d.machine); err != nil {
 		return err
 	}
-	// The cache serves entries to followers without the disk.
-	if d.logs, err = raft.NewLogCache(128, d.logs); err != nil {
-		return err
-	}
 	return d.checkLog()
-}
-
-// walVersion is the version of the command set that introduced the write-ahead log (raftlog.Move).
-const walVersion = 4
-
-// openLog opens raft's log. It converts the log to the newest format only once the cluster uses
-// walVersion, because until then an admin may still downgrade.
-func (d *dataDir) openLog() (Log, error) {
-	dir := d.logDir()
-	if mover, ok := d.device.(logMover); ok && d.machine.Version() >= walVersion {
-		if err := mover.MoveLog(dir, d.disk.RoomFor); errors.Is(err, ErrLogCorrupt) {
-			return nil, err
-		} else if err != nil {
-			d.log.Warn("the log keeps its old format until the next start", "reason", err)
-		}
-	}
-	return d.device.OpenLog(dir)
-}
-
-// checkLog refuses a state whose log is gone, or ends before the state does: the log contained votes
-// and entries that this node has promised to keep. A state received from another node may be ahead of the log.
-func (d *dataDir) checkLog() error {
-	known, err := d.hasLog()
-	if err != nil {
-		return fmt.Errorf("log: %w", err)
-	}
-	if !known && d.machine.Applied() > 0 {
-		return fmt.Errorf("the state is at log index %d but the raft log is gone: remove this node from the cluster, empty its data directory and join it again", d.machine.Applied())
-	}
-	end, err := d.logEnd()
-	if err != nil || end >= d.machine.Applied() {
-		return err
-	}
-	received, err := d.snaps.ReceivedUpTo()
-	if err == nil && received < d.machine.Applied() {
-		err = fmt.Errorf("%w: it ends at index %d, and the state is at %d", ErrLogCorrupt, end, d.machine.Applied())
-	}
-	return err
 }
 
 // fail records why the node cannot continue, and reports it to the process once. A flush that was

@@ -2,13 +2,144 @@ package cluster
 
 import (
 	"errors"
+	"fmt"
 	"path/filepath"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 )
 
 func (d *dataDir) logDir() string { return filepath.Join(d.path, "raft") }
+
+// hadLog reports whether the identity testifies that there was a log. A node learns its cluster only after
+// prepareLog.
+func (d *dataDir) hadLog() bool { return d.id != nil && d.id.self().ClusterID != "" }
+
+// findLog refuses a directory that has lost all files of its log, before anything is created in it. Other
+// disks need not have files; checkLog covers them.
+func (d *dataDir) findLog() error {
+	if _, ok := d.device.(osDisk); !ok || !d.hadLog() {
+		return nil
+	}
+	exists, err := raftlog.Exists(d.logDir())
+	if err == nil && !exists {
+		err = fmt.Errorf("%w: this node belongs to a cluster, but %s is missing or empty", ErrLogCorrupt, d.logDir())
+	}
+	return err
+}
+
+// openLog opens raft's log in the format that it has.
+func (d *dataDir) openLog() error {
+	log, err := d.device.OpenLog(d.logDir())
+	if err != nil {
+		return err
+	}
+	d.format = raftlog.Format(log)
+	if ended, ok := log.(interface{ Torn() int64 }); ok && ended.Torn() > 0 {
+		d.log.Warn("the raft log ends with an incomplete write, as after a crash; it is ignored", "bytes", ended.Torn())
+	}
+	d.logs, d.stable, d.endLogs = raftlog.Guard(log, raftlog.Config{
+		OnStall: func(err error) {
+			d.stalled.Store(&err)
+			d.log.Error("this node cannot lead", "reason", err)
+		},
+		OnRecover: func() {
+			d.stalled.Store(nil)
+			d.log.Warn("the log's disk takes writes again")
+		},
+		OnDead:   d.fail,
+		RaftRuns: func() bool { return d.running.Load() != nil },
+		Leads: func() bool {
+			r := d.running.Load()
+			return r != nil && r.State() == raft.Leader
+		},
+		Disk: d.disk,
+	})
+	// The cache serves entries to followers without the disk.
+	d.logs, err = raft.NewLogCache(128, d.logs)
+	return err
+}
+
+// checkLog refuses a log that has lost votes or entries that this node has promised to keep.
+func (d *dataDir) checkLog() error {
+	term, err := d.stable.GetUint64(raftlog.CurrentTermKey)
+	switch {
+	case raftlog.IsUnset(err) && d.hadLog():
+		return fmt.Errorf("%w: this node belongs to a cluster, but the raft log is gone", ErrLogCorrupt)
+	case err != nil && !raftlog.IsUnset(err):
+		return fmt.Errorf("log: %w", err)
+	}
+	first, err1 := d.logs.FirstIndex()
+	last, err2 := d.logs.LastIndex()
+	snapshots, err3 := d.snaps.List()
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return fmt.Errorf("log: %w", err)
+	}
+	var snapshot uint64
+	if len(snapshots) > 0 {
+		snapshot = snapshots[0].Index
+	}
+	var newest raft.Log
+	if last > 0 {
+		if err := d.logs.GetLog(last, &newest); err != nil {
+			return fmt.Errorf("log: %w", err)
+		}
+	}
+	applied, end := d.machine.Applied(), max(last, snapshot)
+	switch {
+	case newest.Term > term: // raft stores a term before its entries
+		return fmt.Errorf("%w: it has entries of term %d, but has stored term %d", ErrLogCorrupt, newest.Term, term)
+	case first > max(applied, snapshot)+1:
+		return fmt.Errorf("%w: it begins at index %d, and the state is at %d", ErrLogCorrupt, first, applied)
+	case end >= applied:
+		return nil
+	case end == 0:
+		return fmt.Errorf("%w: the state is at index %d, but the raft log is gone", ErrLogCorrupt, applied)
+	}
+	received, err := d.snaps.ReceivedUpTo() // a state from another node may be ahead of the log
+	if err == nil && received < applied {
+		err = fmt.Errorf("%w: it ends at index %d, and the state is at %d", ErrLogCorrupt, end, applied)
+	}
+	return err
+}
+
+// logFormat returns the newest format of the log that all builds with this command set can read.
+func logFormat(commands uint32) int {
+	switch {
+	case commands >= 7:
+		return 3
+	case commands >= 4:
+		return 2
+	}
+	return 1
+}
+
+// prepareLog makes the changes to a checked log that only a starting node may make. It stores a term, so that
+// checkLog can tell this log from a new one. And it converts the log, but only to the format of the cluster's
+// command set, because an admin may still downgrade to any build that knows it.
+func (d *dataDir) prepareLog() error {
+	if _, err := d.stable.GetUint64(raftlog.CurrentTermKey); raftlog.IsUnset(err) {
+		return d.stable.SetUint64(raftlog.CurrentTermKey, 0)
+	}
+	format := logFormat(d.machine.Version())
+	if _, ok := d.device.(osDisk); !ok || d.format >= format {
+		return nil
+	}
+	if err := d.endLogs(); err != nil {
+		return err
+	}
+	switch err := raftlog.Convert(d.logDir(), format, d.disk.RoomFor); {
+	case errors.Is(err, ErrLogCorrupt):
+		return err
+	case err != nil:
+		d.log.Warn("the log keeps its old format until the next start", "reason", err)
+	default:
+		d.log.Info("the raft log has a new format, which older builds refuse", "format", format)
+	}
+	return d.openLog()
+}
 
 // logBytes returns the size of the log's files.
 func (d *dataDir) logBytes() int64 { return disk.Size(d.files, d.logDir()) }

@@ -20,14 +20,10 @@ type Disk interface {
 type Log raftlog.Log
 
 // OpenLog opens or creates the write-ahead log in dir, for a Disk that has its own file system. The
-// log begins a new file after segmentBytes; 0 means 16 MiB. It does not read the bbolt logs of older
-// versions, so it is not for directories that the default Disk has used.
+// log begins a new file after segmentBytes; 0 means 16 MiB. It keeps term and vote too, and reads
+// no bbolt files, so it is not for directories that the default Disk has used.
 func OpenLog(files vfs.FS, dir string, segmentBytes int64) (Log, error) {
-	log, err := raftlog.OpenWAL(files, dir, segmentBytes)
-	if err != nil {
-		return nil, err
-	}
-	return log, nil
+	return raftlog.OpenWAL(files, dir, segmentBytes)
 }
 
 // osDisk is the operating system's file system.
@@ -36,10 +32,3 @@ type osDisk struct{}
 func (osDisk) Files() vfs.FS { return vfs.Default }
 
 func (osDisk) OpenLog(dir string) (Log, error) { return raftlog.OpenFile(dir) }
-
-// logMover is implemented by disks whose logs may have an older format.
-type logMover interface {
-	MoveLog(dir string, room func(bytes int64) error) error
-}
-
-func (osDisk) MoveLog(dir string, room func(int64) error) error { return raftlog.Move(dir, room) }

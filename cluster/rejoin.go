@@ -125,7 +125,7 @@ func (r *rejoin) makeFresh(old *identity) error {
 	if fresh.Replaces == old.Disk {
 		return nil
 	}
-	fresh.Disk, fresh.Cluster, fresh.Replaces = randomID(), old.Cluster, old.Disk
+	fresh.Disk, fresh.Replaces = randomID(), old.Disk
 	return fresh.save()
 }
 

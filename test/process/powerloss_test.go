@@ -64,6 +64,10 @@ func TestP3_PowerLoss(t *testing.T) {
 			t.Fatal("no sync of the log was recorded: this test has shown nothing")
 		}
 		t.Logf("%d syncs, %d writes after the last one", disk.syncs, len(disk.unsynced))
+		// Term and vote were synced. The mark of the last write never is, so the old one stays.
+		if err := os.Rename(filepath.Join(n.Dir, "raft", "vote.db"), filepath.Join(old, "raft", "vote.db")); err != nil {
+			t.Fatal(err)
+		}
 		if err := os.RemoveAll(n.Dir); err != nil {
 			t.Fatal(err)
 		}

@@ -21,16 +21,20 @@ import (
 // check and to the use.
 const lockWait = 400 * time.Millisecond
 
-// openBolt opens the log in a bbolt file, which also contains the stable store.
-//
-// It first checks the whole tree (checkBoltTree): page headers and keys, but not the entries.
-// bbolt walks the tree at each open too, to find free pages.
+// openBolt opens a log of format 1.
 func openBolt(dir string) (*boltLog, error) {
 	if err := disk.MakeDir(vfs.Default, dir); err != nil {
 		return nil, err
 	}
-	path := filepath.Join(dir, FileName)
-	if err := checkFile(path); err != nil {
+	return openBoltFile(filepath.Join(dir, FileName))
+}
+
+// openBoltFile opens or creates a store of raft-boltdb.
+//
+// It first checks the whole tree (checkBoltTree): page headers and keys, but not the entries.
+// bbolt walks the tree at each open too, to find free pages.
+func openBoltFile(path string) (*boltLog, error) {
+	if err := viewBolt(path, func(*bbolt.Tx) error { return syncHeads(path) }); err != nil {
 		return nil, err
 	}
 	db, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltOptions()})
@@ -40,7 +44,7 @@ func openBolt(dir string) (*boltLog, error) {
 	if err := checkEnds(db); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w: %w", path, ErrCorrupt, err), db.Close())
 	}
-	if err := disk.SyncDir(vfs.Default, dir); err != nil { // bbolt syncs the file, but not its directory entry
+	if err := disk.SyncDir(vfs.Default, filepath.Dir(path)); err != nil { // bbolt syncs the file, but not its directory entry
 		return nil, errors.Join(err, db.Close())
 	}
 	return &boltLog{Log: db, path: path}, nil
@@ -63,9 +67,9 @@ func openError(path string, err error) error {
 	return fmt.Errorf("open %s: %w", path, err)
 }
 
-// checkFile checks that bbolt can use the file without a panic, and that the metadata that
-// bbolt will read is on the disk.
-func checkFile(path string) error {
+// viewBolt checks that bbolt can use the file without a panic, and then calls view, unless the
+// file is missing or empty. Unlike raft-boltdb, it commits nothing.
+func viewBolt(path string, view func(*bbolt.Tx) error) error {
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
 		return nil
@@ -85,7 +89,7 @@ func checkFile(path string) error {
 	if err = checkBoltTree(path); err != nil {
 		err = fmt.Errorf("%s: %w: %w", path, ErrCorrupt, err)
 	} else {
-		err = syncHeads(path)
+		err = db.View(view)
 	}
 	return errors.Join(err, db.Close())
 }

@@ -203,7 +203,7 @@ func BenchmarkLogOpen(b *testing.B) {
 	closeLog()
 	b.Run("check", func(b *testing.B) {
 		for b.Loop() {
-			if err := checkFile(filepath.Join(dir, FileName)); err != nil {
+			if err := checkBoltTree(filepath.Join(dir, FileName)); err != nil {
 				b.Fatal(err)
 			}
 		}

@@ -3,82 +3,137 @@ package raftlog
 import (
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
-	"os"
 	"path/filepath"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/wal"
 )
 
-// The directory of the log has one of two formats:
-//
-//	1  FileName is a bbolt file (commit 87b1e59).
-//	2  The directory dirName contains a write-ahead log, and FileName this note. Older programs
-//	   take the note for a damaged log, so they refuse to start without the entries that they
-//	   would not find.
-const (
-	FileName = "raft.db"
-	dirName  = "log"
-	note     = "The raft log is in the directory log. Only newer versions of kgs can read it.\n"
-)
-
-// OpenFile opens the log in a directory. It creates one if there is none.
+// OpenFile opens the log in a directory. If there is no trace of one, it creates one of format 3.
+// It returns ErrCorrupt if a part of the log is damaged, missing, or older than another part knows it
+// to be. In that case it removes and overwrites nothing that the log has stored.
 func OpenFile(dir string) (Log, error) {
-	if err := disk.MakeDir(vfs.Default, dir); err != nil {
+	found, err := look(vfs.Default, dir)
+	switch {
+	case err != nil:
 		return nil, err
+	case found.bolt:
+		return openFirstFormat(dir)
+	case found.any() && !found.entries:
+		return nil, errMissing(filepath.Join(dir, dirName))
 	}
-	format, err := formatOf(dir)
+	log, err := openStore(dir)
 	if err != nil {
 		return nil, err
 	}
-	if format == 1 {
-		return openBolt(dir)
+	err = writeNote(dir)
+	if err == nil && !found.any() { // a crash before this leaves a log of format 2
+		err = log.pair(dir)
 	}
-	log, err := openWAL(dir)
 	if err != nil {
-		return nil, err
-	}
-	if err := writeNote(dir); err != nil { // again, in case that the one that Move wrote is not on the disk yet
 		return nil, errors.Join(err, log.Close())
 	}
 	return log, nil
 }
 
-// formatOf returns the format of the log; 0 if there is none, or if its creation was interrupted.
-func formatOf(dir string) (int, error) {
-	file, err := os.Open(filepath.Join(dir, FileName))
-	if errors.Is(err, fs.ErrNotExist) {
-		return 0, nil
+// Format returns the format of a log that OpenFile has returned.
+func Format(log Log) int {
+	switch s, ok := log.(*store); {
+	case !ok:
+		return 1
+	case s.ballots == nil:
+		return 2
+	}
+	return 3
+}
+
+// openFirstFormat opens a log of format 1. A write-ahead log beside it is the copy of an interrupted Move,
+// unless it knows more: then FileName was replaced, and is not the log.
+func openFirstFormat(dir string) (Log, error) {
+	found, err := look(vfs.Default, dir)
+	if err != nil {
+		return nil, err
+	}
+	log, err := openBolt(dir)
+	if err != nil {
+		return nil, err
+	}
+	replaced := found.ballots || found.mark
+	if found.entries && !replaced {
+		if other, err := openWAL(vfs.Default, dir, 0); err == nil { // a copy that was being removed may have gaps
+			copied, _ := other.LastIndex()
+			last, err := log.LastIndex()
+			if err := errors.Join(err, other.Close()); err != nil {
+				return nil, errors.Join(err, log.Close())
+			}
+			replaced = copied > last
+		}
+	}
+	if replaced {
+		return nil, errors.Join(fmt.Errorf("%w: %s is older than the files beside it", ErrCorrupt, log.path), log.Close())
+	}
+	return log, nil
+}
+
+// openStore opens a log of format 2 or 3, or creates one of format 2.
+func openStore(dir string) (*store, error) {
+	s, seen, err := openEntries(vfs.Default, dir, 0)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.openBallots(dir, seen); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+// OpenWAL opens or creates a log of format 2, without the note, in any file system. bbolt only runs on that of
+// the operating system. See wal.OpenSized for segmentSize.
+func OpenWAL(files vfs.FS, dir string, segmentSize int64) (Log, error) {
+	s, _, err := openEntries(files, dir, segmentSize)
+	if err != nil {
+		return nil, err
+	}
+	if s.Paired() {
+		return nil, errors.Join(fmt.Errorf("term and vote are in %s: open the node with the default disk", filepath.Join(dir, ballotName)), s.Close())
+	}
+	return s, nil
+}
+
+// openEntries opens or creates the write-ahead log, and checks it against the mark, which it also returns.
+func openEntries(files vfs.FS, dir string, segmentSize int64) (*store, progress, error) {
+	path := filepath.Join(dir, markName)
+	seen, err := readMark(files, path)
+	if err != nil {
+		return nil, seen, err
+	}
+	exists, err := wal.Exists(files, filepath.Join(dir, dirName))
+	if err != nil {
+		return nil, seen, err
+	}
+	if !exists && seen != (progress{}) {
+		return nil, seen, errMissing(filepath.Join(dir, dirName))
+	}
+	log, err := openWAL(files, dir, segmentSize)
+	if err != nil {
+		return nil, seen, err
+	}
+	s := &store{Log: log}
+	if seen != (progress{}) {
+		err = s.reaches(seen, path)
+	}
+	if err == nil {
+		s.mark, err = openMark(files, path)
 	}
 	if err != nil {
-		return 0, err
+		return nil, seen, errors.Join(err, log.Close())
 	}
-	defer file.Close()
-	head, err := io.ReadAll(io.LimitReader(file, int64(len(note))))
-	switch {
-	case err != nil || len(head) == 0: // bbolt creates an empty file first
-		return 0, err
-	case string(head) == note:
-		return 2, nil
-	}
-	return 1, nil
+	return s, seen, nil
 }
 
-func writeNote(dir string) error {
-	return disk.ReplaceFile(vfs.Default, filepath.Join(dir, FileName), []byte(note))
-}
-
-func openWAL(dir string) (*wal.Log, error) { return OpenWAL(vfs.Default, dir, 0) }
-
-// OpenWAL opens or creates the write-ahead log of a directory in any file system. See wal.OpenSized
-// for segmentSize.
-func OpenWAL(files vfs.FS, dir string, segmentSize int64) (*wal.Log, error) {
+func openWAL(files vfs.FS, dir string, segmentSize int64) (*wal.Log, error) {
 	path := filepath.Join(dir, dirName)
 	if err := disk.MakeDir(files, path); err != nil {
 		return nil, err
@@ -90,73 +145,4 @@ func OpenWAL(files vfs.FS, dir string, segmentSize int64) (*wal.Log, error) {
 	return log, err
 }
 
-// moveBytes is about the size of the batches in which Move copies the entries.
-const moveBytes = 4 << 20
-
-// Move changes a log of format 1 to format 2. If it fails or is interrupted, the log has not changed.
-// After it, older programs cannot use the log. room returns an error if there is no space for that many bytes.
-func Move(dir string, room func(bytes int64) error) error {
-	if format, err := formatOf(dir); format != 1 || err != nil {
-		return err
-	}
-	if err := os.RemoveAll(filepath.Join(dir, dirName)); err != nil { // of an earlier try
-		return err
-	}
-	from, err := openBolt(dir)
-	if err != nil {
-		return err
-	}
-	to, err := openWAL(dir)
-	if err != nil {
-		return errors.Join(err, from.Close())
-	}
-	if err := errors.Join(copyLog(from, to, room), from.Close(), to.Close()); err != nil {
-		return errors.Join(err, os.RemoveAll(filepath.Join(dir, dirName)))
-	}
-	return writeNote(dir)
-}
-
-func copyLog(from Log, to *wal.Log, room func(int64) error) error {
-	for _, key := range [][]byte{CurrentTermKey, VoteTermKey, CommittedKey} {
-		value, err := from.GetUint64(key)
-		if err == nil {
-			err = to.SetUint64(key, value)
-		}
-		if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
-			return err
-		}
-	}
-	candidate, err := from.Get(voteCandidateKey)
-	if err == nil {
-		err = to.Set(voteCandidateKey, candidate)
-	}
-	if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
-		return err
-	}
-	first, err1 := from.FirstIndex()
-	last, err2 := from.LastIndex()
-	if err := errors.Join(err1, err2); err != nil || last == 0 {
-		return err
-	}
-	var batch []*raft.Log
-	size, total := 0, int64(0)
-	for index := first; index <= last; index++ {
-		entry := new(raft.Log)
-		if err := from.GetLog(index, entry); err != nil {
-			return fmt.Errorf("entry %d: %w", index, err)
-		}
-		batch = append(batch, entry)
-		if size += len(entry.Data) + len(entry.Extensions); size < moveBytes && index < last {
-			continue
-		}
-		total += int64(size)
-		if err := room(total); err != nil {
-			return err
-		}
-		if err := to.StoreLogs(batch); err != nil {
-			return err
-		}
-		batch, size = nil, 0
-	}
-	return nil
-}
+func errMissing(path string) error { return fmt.Errorf("%w: %s is missing or empty", ErrCorrupt, path) }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog/logtest"
-	"github.com/kgs-cluster/kgs/cluster/internal/wal"
 )
 
 // oldLog creates a log of format 1.
@@ -77,8 +76,8 @@ func TestMove(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, ok := log.(*wal.Log); !ok {
-		t.Errorf("the log is still a %T", log)
+	if format := Format(log); format != 2 {
+		t.Errorf("the log has format %d", format)
 	}
 	if got := logtest.Contents(t, log) + state(t, log); got != want {
 		t.Errorf("the log is %q, want %q", got, want)

@@ -187,7 +187,7 @@ func (g *guardedLog) suffix(from, last uint64) (*logView, error) {
 	size := 0
 	for index := from; index <= last; index++ {
 		entry := new(raft.Log)
-		if err := g.inner.GetLog(index, entry); errors.Is(err, raft.ErrLogNotFound) {
+		if err := g.read(index, entry); errors.Is(err, raft.ErrLogNotFound) {
 			continue // a hole
 		} else if err != nil {
 			return nil, err

@@ -31,7 +31,7 @@ func (g *guardedLog) mustStore(first *raft.Log) bool {
 	last, err := g.inner.LastIndex()
 	for index := view.from; err == nil && index <= last; index++ {
 		var entry raft.Log
-		if err = g.inner.GetLog(index, &entry); err == nil && entry.Type == raft.LogConfiguration {
+		if err = g.read(index, &entry); err == nil && entry.Type == raft.LogConfiguration {
 			return true
 		}
 	}

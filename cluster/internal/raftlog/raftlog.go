@@ -13,9 +13,10 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 )
 
-// ErrCorrupt: the log is damaged. Entries that the node has acknowledged may be lost, so it must
+// ErrCorrupt: the log is damaged or lost. Entries that the node has acknowledged may be lost, so it must
 // neither vote nor append any more.
-var ErrCorrupt = errors.New("the raft log of this node is damaged: remove the node from the cluster, empty its data directory, and join it again")
+var ErrCorrupt = errors.New("the raft log of this node is damaged (if the cluster has other members, start this node once with --wipe-and-rejoin; " +
+	"if it is the only member, run `kgs cluster recover --data-dir DIR --yes`)")
 
 // Config sets the time limits for writes to the log, and the callbacks for stalls. The callbacks
 // run under a lock: they must neither block nor call into raft or the log.

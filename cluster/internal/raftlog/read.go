@@ -1,9 +1,13 @@
 package raftlog
 
 import (
+	"errors"
+	"fmt"
 	"sort"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/wal"
 )
 
 // The read methods of guardedLog. They never wait for a write: where the log is being changed,
@@ -21,7 +25,7 @@ type logView struct {
 func (g *guardedLog) GetLog(index uint64, entry *raft.Log) error {
 	view := g.view.Load()
 	if view == nil || index < view.from {
-		return g.inner.GetLog(index, entry)
+		return g.read(index, entry)
 	}
 	if view.lost {
 		return ErrStalled
@@ -32,6 +36,28 @@ func (g *guardedLog) GetLog(index uint64, entry *raft.Log) error {
 	}
 	*entry = *view.entries[i]
 	return nil
+}
+
+// read reads a stored entry, and ends the node if it cannot. Raft would only log the error and retry:
+// a leader would keep its office, and the follower that needs the entry would never catch up.
+func (g *guardedLog) read(index uint64, entry *raft.Log) error {
+	err := g.inner.GetLog(index, entry)
+	switch {
+	case err == nil || errors.Is(err, raft.ErrLogNotFound):
+		return err
+	case errors.Is(err, wal.ErrDamaged):
+		err = fmt.Errorf("%w: %w", ErrCorrupt, err)
+	default:
+		err = fmt.Errorf("cannot read the raft log; check the disk and restart the node: %w", err)
+	}
+	select {
+	case <-g.closed:
+	default:
+		if g.cfg.RaftRuns() { // before that, the caller reports it
+			g.end(err)
+		}
+	}
+	return err
 }
 
 // FirstIndex returns the index of the oldest entry, or 0 if the log is empty.

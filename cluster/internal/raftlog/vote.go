@@ -18,6 +18,9 @@ var (
 // CommittedKey is the key of the commit index that a node records while there are no writes.
 var CommittedKey = []byte("Committed")
 
+// IsUnset reports whether a stable store has no value for a key. Like raft, it compares the text.
+func IsUnset(err error) bool { return err != nil && err.Error() == "not found" }
+
 // voteStore stores the candidate of a vote before its term. Raft uses the reverse order
 // (persistVote in raft.go), so a crash in between leaves the new term with the candidate of an
 // older vote (raft#661). If that candidate asked for a vote in the new term, raft would
@@ -26,7 +29,7 @@ var CommittedKey = []byte("Committed")
 // The new candidate with the old term is harmless. Before raft votes in a term, it has stored
 // that term as its current one, and never grants a vote in an older term again.
 //
-// A write-ahead log stores both at once, with one sync.
+// A log of format 2 or 3 stores both in one write.
 type voteStore struct {
 	raft.StableStore
 	setAll func(map[string][]byte) error // nil: the log cannot do that

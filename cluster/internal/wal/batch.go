@@ -17,6 +17,7 @@ import (
 //	entry     index u64 | term u64 | type u8 | time i64 | size of the extensions u32 | extensions | data
 //	truncate  index u64: all entries from here on are deleted
 //	value     size of the key u32 | key | value
+//	paired    nothing: see Log.Pair
 //
 // The id is random. So no data of a user can look like a batch, and a search for the id finds all
 // batches, even behind a damaged one. Zeros follow the last batch of a file.
@@ -28,6 +29,7 @@ const (
 	kindEntry    = 1
 	kindTruncate = 2
 	kindValue    = 3
+	kindPaired   = 4
 )
 
 var (
@@ -44,6 +46,7 @@ type batch struct {
 	first     uint64     // index of the first entry
 	entries   []position // relative to the batch, without a segment
 	values    map[string][]byte
+	pairs     bool
 }
 
 // newBatch begins a batch with entries of this size. The first one of a segment contains all stable values. The
@@ -53,6 +56,9 @@ func (l *Log) newBatch(size int) *batch {
 	if l.end >= l.size {
 		for key, value := range l.values {
 			b.set(key, value)
+		}
+		if l.paired {
+			b.pair()
 		}
 	}
 	return b
@@ -101,6 +107,11 @@ func (b *batch) set(key string, value []byte) {
 		to = order.AppendUint32(to, uint32(len(key)))
 		return append(append(to, key...), value...)
 	})
+}
+
+func (b *batch) pair() {
+	b.pairs = true
+	b.record(kindPaired, func(to []byte) []byte { return to })
 }
 
 // finish completes the header.
@@ -163,6 +174,8 @@ func (b *batch) read(record []byte, at int) error {
 		}
 		key := order.Uint32(content)
 		b.values[string(content[4:4+key])] = bytes.Clone(content[4+key:])
+	case kind == kindPaired && len(content) == 0:
+		b.pairs = true
 	default:
 		return fmt.Errorf("%w: a record of kind %d", ErrDamaged, kind)
 	}

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -20,6 +21,15 @@ const suffix = ".wal"
 
 // segmentName is made of the number of the segment's first batch.
 func segmentName(first uint64) string { return fmt.Sprintf("%016x%s", first, suffix) }
+
+// Exists reports whether a directory contains a log, or a part of one.
+func Exists(files vfs.FS, dir string) (bool, error) {
+	names, err := files.List(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, suffix) }), err
+}
 
 // Open opens the log in a directory, which must exist, or creates one. No other process may use the
 // directory.
@@ -143,7 +153,8 @@ func (l *Log) follows(b *batch) error {
 // a batch that was not completed. But if there is a later one, that batch was complete once.
 //
 // The process before may have ended before the last batch was on the disk, or because the disk failed. So
-// the batch is written again, with zeros over the remains of the next one.
+// the batch is written again. The remains of the next one stay until the first write, because the caller
+// may yet find that they are a damaged batch, and refuse the log.
 func (l *Log) endAt(s *segment, data []byte, from, to int) error {
 	id := order.AppendUint64(nil, l.id)
 	rest := data[to:]
@@ -156,14 +167,13 @@ func (l *Log) endAt(s *segment, data []byte, from, to int) error {
 			at += skip
 		}
 	}
-	remains := len(bytes.TrimRight(rest, "\x00"))
-	clear(rest[:remains])
-	if _, err := s.file.WriteAt(data[from:to+remains], int64(from)); err != nil {
+	if _, err := s.file.WriteAt(data[from:to], int64(from)); err != nil {
 		return err
 	}
 	if err := s.file.SyncData(); err != nil {
 		return err
 	}
-	l.end, l.filled = int64(to), int64(len(data))
+	l.torn = int64(len(bytes.TrimRight(rest, "\x00")))
+	l.end, l.remains, l.filled = int64(to), int64(to)+l.torn, int64(len(data))
 	return disk.SyncDir(l.fs, l.dir)
 }

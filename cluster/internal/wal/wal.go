@@ -40,17 +40,20 @@ type Log struct {
 	dir  string
 	id   uint64 // in the header of each batch
 	size int64  // from which on a new segment begins
+	torn int64  // see Torn
 
 	writing  sync.Mutex // held by the current write; guards the following fields
-	next     uint64     // number of the next batch
 	end      int64      // of the last batch in the last segment
 	filled   int64      // the last segment contains zeros from end to here
+	remains  int64      // of a torn write, up to here in the last segment; the next write erases them
 	doubtful bool       // the last write failed; the next process may find it unless another one replaces it
 	removed  bool       // the removal of a segment is not synced yet
 	failed   error      // if set, nothing more is written
 
 	mu       sync.RWMutex // guards what follows; never held during a system call
-	first    uint64       // index of the first entry
+	next     uint64       // number of the next batch
+	paired   bool
+	first    uint64 // index of the first entry
 	entries  []position
 	values   map[string][]byte
 	segments []*segment // at least one; the last one is written to
@@ -135,6 +138,24 @@ func (l *Log) last() uint64 {
 	}
 	return l.first + uint64(len(l.entries)) - 1
 }
+
+// Progress returns the id of the log and the number of its last batch, which is on the disk. The number never
+// decreases. The log cannot tell a lost end from one that was never written, but whoever retains the number can.
+func (l *Log) Progress() (id, batch uint64) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.id, l.next - 1
+}
+
+// Paired reports whether Pair was ever called for this log.
+func (l *Log) Paired() bool {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.paired
+}
+
+// Torn returns how many bytes Open has found behind the last complete batch. They are not part of the log.
+func (l *Log) Torn() int64 { return l.torn }
 
 // Get returns a stable value.
 func (l *Log) Get(key []byte) ([]byte, error) {

@@ -82,6 +82,16 @@ func (l *Log) SetAll(values map[string][]byte) error {
 	return l.append(b)
 }
 
+// Pair records for good that the log is incomplete without another store. Programs that do not know
+// this record refuse the log, and leave it as it is.
+func (l *Log) Pair() error {
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	b := l.newBatch(0)
+	b.pair()
+	return l.append(b)
+}
+
 // DeleteRange deletes the entries from first to last, which must be the start or the end of the log. After a
 // power loss, some entries of a deleted start may be there again.
 func (l *Log) DeleteRange(first, last uint64) error {
@@ -133,6 +143,9 @@ func (l *Log) append(b *batch) error {
 	if zeros := min(zerosAhead, l.size/4); end > l.filled && int64(len(data)) < zeros {
 		data = append(data, make([]byte, zeros)...)
 		filled += zeros
+	}
+	if left := l.remains - l.end - int64(len(data)); left > 0 {
+		data = append(data, make([]byte, left)...)
 	}
 	tail := l.segments[len(l.segments)-1]
 	_, err := tail.file.WriteAt(data, l.end)
@@ -226,8 +239,9 @@ func (l *Log) apply(b *batch, s *segment, at int64) {
 	for key, value := range b.values {
 		l.values[key] = value
 	}
+	l.paired = l.paired || b.pairs
 	l.next++
-	l.doubtful = false
+	l.doubtful, l.remains = false, 0
 }
 
 // removeSegments removes the segments before the first entry, the oldest first. The caller holds writing.

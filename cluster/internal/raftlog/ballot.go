@@ -1,0 +1,108 @@
+package raftlog
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"sync"
+	"sync/atomic"
+
+	"go.etcd.io/bbolt"
+)
+
+// ballot is the term and the vote of a log of format 3. It is one value in raft-boltdb, which can only store one
+// key per transaction: a vote must be stored entirely or not at all. It has a checksum, because bbolt has none.
+type ballot struct {
+	Progress progress          // with this ballot; the first one has the number 0
+	Values   map[string][]byte // by raft's keys
+}
+
+var (
+	ballotKey    = []byte("Ballot")
+	ballotBucket = []byte("conf") // where raft-boltdb keeps stable values
+)
+
+// inBallot reports whether a stable value belongs to the ballot.
+func inBallot(key string) bool {
+	return key == string(CurrentTermKey) || key == string(VoteTermKey) || key == string(voteCandidateKey)
+}
+
+func (b *ballot) storeIn(db Log) error {
+	data, err := json.Marshal(b)
+	if err != nil {
+		return err
+	}
+	return db.Set(ballotKey, seal(data))
+}
+
+// readBallot returns the ballot in a file, or nil if the file is missing or empty. It changes nothing.
+func readBallot(path string) (b *ballot, err error) {
+	err = viewBolt(path, func(tx *bbolt.Tx) error {
+		if bucket := tx.Bucket(ballotBucket); bucket != nil {
+			if data, ok := unseal(bucket.Get(ballotKey)); ok && json.Unmarshal(data, &b) == nil {
+				return nil
+			}
+		}
+		return fmt.Errorf("%w: term and vote in %s cannot be read", ErrCorrupt, path)
+	})
+	return b, err
+}
+
+// createBallots creates a file with its first ballot. The file gets its name when it is complete.
+func createBallots(path string, first *ballot) error {
+	tmp := path + ".tmp"
+	if err := os.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	db, err := openBoltFile(tmp)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(first.storeIn(db), db.Close()); err != nil {
+		return err
+	}
+	return os.Rename(tmp, path) // openBallots syncs the directory
+}
+
+// ballots is the open file of the ballot.
+type ballots struct {
+	writing sync.Mutex
+	db      *boltLog
+	last    atomic.Pointer[ballot] // it is on the disk
+}
+
+// openBallots opens a file that contains last.
+func openBallots(path string, last *ballot) (*ballots, error) {
+	db, err := openBoltFile(path)
+	if err != nil {
+		return nil, err
+	}
+	b := &ballots{db: db}
+	b.last.Store(last)
+	return b, nil
+}
+
+// set stores values, all or none. batch is the last one of the write-ahead log. A commit takes two syncs, so
+// there is none if nothing changes: raft stores the same term again at its start and when a candidate loses.
+func (b *ballots) set(values map[string][]byte, batch uint64) error {
+	b.writing.Lock()
+	defer b.writing.Unlock()
+	last := b.last.Load()
+	next := &ballot{progress{Log: last.Progress.Log, Batch: batch, Ballot: last.Progress.Ballot + 1}, map[string][]byte{}}
+	maps.Copy(next.Values, last.Values)
+	for key, value := range values {
+		next.Values[key] = bytes.Clone(value)
+	}
+	if maps.EqualFunc(next.Values, last.Values, bytes.Equal) {
+		return nil
+	}
+	if err := next.storeIn(b.db); err != nil {
+		return err
+	}
+	b.last.Store(next)
+	return nil
+}
