@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
+	"github.com/kgs-cluster/kgs/cluster/internal/pinned"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/internal/snapshots"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -31,6 +32,7 @@ type dataDir struct {
 	log    hclog.Logger
 	fatal  func(error) // called once, when the node cannot continue
 
+	pinned  *pinned.Dir // nil unless the default disk is in use; see pin
 	id      *identity
 	disk    *disk.Guard
 	db      *store.DB
@@ -54,6 +56,9 @@ func (d *dataDir) configure(ctx context.Context, cfg Config) {
 
 // lock locks the directory, reads or creates its identity, and checks that the disk has space.
 func (d *dataDir) lock() (err error) {
+	if err := d.pin(); err != nil {
+		return err
+	}
 	if d.id, err = openIdentity(d.files, d.path, d.node); err != nil {
 		return err
 	}
@@ -97,6 +102,7 @@ func (d *dataDir) openState() (err error) {
 // fail records why the node cannot continue, and reports it to the process once. A flush that was
 // given up on a full disk because the node closes is not reported.
 func (d *dataDir) fail(err error) {
+	err = d.pinned.Explain(err)
 	noRoom := disk.IsFull(err)
 	if noRoom {
 		err = fmt.Errorf("%w: %w", ErrDiskFull, err)
@@ -123,6 +129,9 @@ func (d *dataDir) closeFiles() error {
 	}
 	if d.id != nil && !errors.Is(err, raftlog.ErrStalled) { // a late write would damage the log while the next process uses it
 		err = errors.Join(err, d.id.close())
+	}
+	if !errors.Is(err, raftlog.ErrStalled) {
+		err = errors.Join(err, d.pinned.Close())
 	}
 	return err
 }

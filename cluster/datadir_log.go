@@ -11,7 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 )
 
-func (d *dataDir) logDir() string { return filepath.Join(d.path, "raft") }
+func (d *dataDir) logDir() string { return d.pinned.Path(filepath.Join(d.path, "raft")) }
 
 // hadLog reports whether the identity testifies that there was a log. A node learns its cluster only after
 // prepareLog.

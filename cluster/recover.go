@@ -68,7 +68,7 @@ func OpenStopped(cfg Config) (*Stopped, error) {
 	s := &Stopped{dir: &dataDir{}, now: cfg.Now, stop: stop, http: map[string]string{}}
 	s.dir.configure(ctx, cfg)
 	if err := s.open(); err != nil {
-		return nil, errors.Join(err, s.Close())
+		return nil, s.dir.pinned.Explain(errors.Join(err, s.Close()))
 	}
 	return s, nil
 }

@@ -58,7 +58,7 @@ func (n *Node) receiveBackup(ctx context.Context, r io.Reader, request RestoreRe
 		return nil, err
 	}
 	u := &upload{floors: request.Floors, node: n,
-		spool: spool{fs: n.cfg.Disk.Files(), path: filepath.Join(n.cfg.DataDir, spoolPrefix+randomID())}}
+		spool: spool{fs: n.files, path: filepath.Join(n.path, spoolPrefix+randomID())}}
 	backup, err := u.fill(r, n.disk.RoomFor)
 	if err == nil {
 		err = n.mayRestore(ctx, backup.Header, request.Floors, u.size)

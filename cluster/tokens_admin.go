@@ -59,7 +59,7 @@ func (n *Node) keepAdminToken(ctx context.Context) {
 			begun = true
 		case err.Error() != said:
 			begun, said = true, err.Error()
-			n.log.Warn("cannot create an admin token", "reason", err)
+			n.log.Warn("cannot create an admin token", "reason", n.pinned.Explain(err))
 		}
 		select {
 		case <-tick.C:
@@ -74,15 +74,18 @@ func (n *Node) lacksAdmin() bool {
 	return err == nil && !n.machine.HasAdmin(n.cfg.Now().UnixMilli())
 }
 
+// tokenPath returns the path of one of the files above for package os.
+func (n *Node) tokenPath(name string) string { return n.pinned.Path(filepath.Join(n.path, name)) }
+
 func (n *Node) adminRequested() bool {
-	_, err := os.Stat(filepath.Join(n.cfg.DataDir, tokenRequestFile))
+	_, err := os.Stat(n.tokenPath(tokenRequestFile))
 	return err == nil
 }
 
 // ensureAdminToken creates an admin token if this node leads and there is none, or if one was
 // requested, and completes what an earlier attempt has begun.
 func (n *Node) ensureAdminToken(ctx context.Context, requested bool) error {
-	path := filepath.Join(n.cfg.DataDir, pendingTokenFile)
+	path := n.tokenPath(pendingTokenFile)
 	text, err := readToken(path)
 	if err != nil {
 		return err
@@ -133,7 +136,7 @@ func (n *Node) createRequestedToken(ctx context.Context, text string) error {
 		return err
 	}
 	path := filepath.Join(n.cfg.DataDir, tokenRequestFile)
-	content, err := os.ReadFile(path)
+	content, err := os.ReadFile(n.tokenPath(tokenRequestFile))
 	if err != nil {
 		return err
 	}
@@ -156,11 +159,11 @@ func (n *Node) createRequestedToken(ctx context.Context, text string) error {
 func (n *Node) showAdminToken(pending, text string) error {
 	id, _, _ := fsm.ParseToken(text)
 	// Remove the request first. If it survived a crash, the node would create a second token.
-	if err := removeToken(filepath.Join(n.cfg.DataDir, tokenRequestFile)); err != nil {
+	if err := removeToken(n.tokenPath(tokenRequestFile)); err != nil {
 		return err
 	}
 	path := filepath.Join(n.cfg.DataDir, adminTokenFile)
-	if err := errors.Join(os.Rename(pending, path), disk.SyncDir(vfs.Default, n.cfg.DataDir)); err != nil {
+	if err := errors.Join(os.Rename(pending, n.tokenPath(adminTokenFile)), disk.SyncDir(vfs.Default, filepath.Dir(pending))); err != nil {
 		return err
 	}
 	n.cfg.AuditLogger.Info("admin token created", "id", id, "index", n.machine.Applied())

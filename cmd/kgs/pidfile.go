@@ -2,30 +2,27 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
-	"strconv"
 )
 
 const pidFile = "kgs.pid"
 
-// writePID writes the pid of this process to its data directory, which must be locked. remove deletes the
-// file at a clean exit. After a crash it remains.
-func writePID(dir string) (remove func() error, err error) {
-	path := filepath.Join(dir, pidFile)
-	tmp := path + ".tmp"
-	pid := strconv.Itoa(os.Getpid())
-	if err := os.WriteFile(tmp, []byte(pid+"\n"), 0o644); err != nil {
-		return nil, err
+// writePID writes the pid of this process to its data directory, which must be locked. After a crash the
+// file remains.
+func writePID(dir *os.Root) error {
+	const tmp = pidFile + ".tmp"
+	if err := dir.WriteFile(tmp, fmt.Appendln(nil, os.Getpid()), 0o644); err != nil {
+		return err
 	}
-	if err := os.Rename(tmp, path); err != nil { // so that readers never see a partial file
-		return nil, err
+	return dir.Rename(tmp, pidFile) // so that readers never see a partial file
+}
+
+// removePID deletes the file at a clean exit.
+func removePID(dir *os.Root) error {
+	if err := dir.Remove(pidFile); !errors.Is(err, fs.ErrNotExist) {
+		return err
 	}
-	return func() error {
-		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		return nil
-	}, nil
+	return nil
 }

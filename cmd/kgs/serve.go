@@ -126,7 +126,11 @@ func serve(ctx context.Context, f *serveFlags, stdout io.Writer, log hclog.Logge
 		return err
 	}
 	defer listener.Close() // does nothing if Serve has closed it
-	removePID, err := writePID(config.DataDir)
+	dataDir, err := node.OpenDataDir()
+	if err == nil {
+		defer dataDir.Close()
+		err = writePID(dataDir)
+	}
 	if errors.Is(err, syscall.ENOSPC) { // the space was used up again
 		return startAgainError{errors.Join(err, closeNode(node))}
 	}
@@ -162,7 +166,7 @@ func serve(ctx context.Context, f *serveFlags, stdout io.Writer, log hclog.Logge
 		return errors.Join(err, closing)
 	}
 	log.Info("stopped")
-	return errors.Join(err, removePID())
+	return errors.Join(err, removePID(dataDir))
 }
 
 // errLeaving means that the cluster continues without this node. errNotRemoved means that it is still a

@@ -1,0 +1,139 @@
+// Package pinned ties a process to the directory that it has opened, whatever is mounted, renamed or linked
+// over its path later. Otherwise a node that started before its volume was mounted would write the files of
+// an empty state into the volume.
+//
+// On Linux, paths are resolved through /proc/self/fd, which leads to the open directory itself. This works
+// for libraries that take only a path, and costs nothing once a file is open. Without /proc, Path checks
+// the directory at each call instead, which does not cover the time until its result is used.
+package pinned
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"sync/atomic"
+	"syscall"
+	"time"
+)
+
+// ErrReplaced means that the path no longer leads to the directory.
+var ErrReplaced = errors.New("was moved, deleted or mounted over while this process used it")
+
+// watchInterval is how often Watch checks the path.
+const watchInterval = 500 * time.Millisecond
+
+// Dir is an open directory. It is safe for concurrent use. A nil Dir pins nothing.
+type Dir struct {
+	path   string // as the user gave it
+	abs    string // differs in effect if something is mounted over the working directory
+	handle string // a path that always leads to the directory; "" if the system has none
+	file   *os.File
+	info   fs.FileInfo
+	closed atomic.Bool
+}
+
+// Open pins an existing directory.
+func Open(path string) (*Dir, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	d := &Dir{path: filepath.Clean(path), file: file}
+	if d.info, err = file.Stat(); err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	if d.abs, err = filepath.Abs(path); err != nil || !d.isAt(d.abs) {
+		d.abs = d.path
+	}
+	if handle := fmt.Sprintf("/proc/self/fd/%d", file.Fd()); d.isAt(handle + "/.") {
+		d.handle = handle
+	}
+	return d, nil
+}
+
+func (d *Dir) isAt(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && os.SameFile(info, d.info)
+}
+
+// Path returns the path under which the operating system finds name, a path in the directory that begins
+// like the one given to Open. Other names stay as they are. The result is valid until Close.
+func (d *Dir) Path(name string) string {
+	if d == nil {
+		return name
+	}
+	rel, err := filepath.Rel(d.path, name)
+	switch {
+	case err != nil || !filepath.IsLocal(rel):
+		return name
+	case d.closed.Load(), d.handle == "" && d.Check() != nil:
+		return os.DevNull + "/" + rel // nothing can be created there
+	case d.handle == "":
+		return name
+	}
+	return d.handle + "/" + rel
+}
+
+// Check returns ErrReplaced if the path leads elsewhere now. Other errors of the file system prove nothing.
+func (d *Dir) Check() error {
+	if d == nil {
+		return nil
+	}
+	info, err := os.Stat(d.abs)
+	if err == nil && !os.SameFile(info, d.info) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return fmt.Errorf("data directory %s %w; its data is in the directory that it opened, not in the one that is there now: "+
+			"make sure that the right one is there, and start kgs again", d.path, ErrReplaced)
+	}
+	return nil
+}
+
+// Watch returns the first error of Check, or nil when ctx ends.
+func (d *Dir) Watch(ctx context.Context) error {
+	if d == nil {
+		return nil
+	}
+	tick := time.NewTicker(watchInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return nil
+		}
+		if err := d.Check(); err != nil {
+			return err
+		}
+	}
+}
+
+// Explain returns err with the user's path in the place of those that Path has returned.
+func (d *Dir) Explain(err error) error {
+	if d == nil || d.handle == "" || err == nil {
+		return err
+	}
+	text := regexp.MustCompile(d.handle+`\b`).ReplaceAllLiteralString(err.Error(), d.path)
+	if text == err.Error() {
+		return err
+	}
+	return explained{text, err}
+}
+
+type explained struct {
+	text string
+	err  error
+}
+
+func (e explained) Error() string { return e.text }
+func (e explained) Unwrap() error { return e.err }
+
+// Close releases the directory.
+func (d *Dir) Close() error {
+	if d == nil || d.closed.Swap(true) {
+		return nil
+	}
+	return d.file.Close()
+}
