@@ -1,61 +1,86 @@
 package cluster
 
 import (
-	"errors"
+	"archive/zip"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/pipenet"
 )
 
-// oldDisk keeps the log in a bbolt file, like versions up to 87b1e59.
-type oldDisk struct{}
-
-func (oldDisk) Files() vfs.FS { return vfs.Default }
-
-func (oldDisk) OpenLog(dir string) (Log, error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return nil, err
+// releasedDir returns the settings for a copy of a data directory that a released build has written. Its only node
+// created the link before-stopped, was restarted, created before-killed, and was killed.
+func releasedDir(t *testing.T, commit string) Config {
+	t.Helper()
+	archive, err := zip.OpenReader(filepath.Join("testdata", "datadir-"+commit+".zip"))
+	if err != nil {
+		t.Fatal(err)
 	}
-	return raftboltdb.NewBoltStore(filepath.Join(dir, "raft.db"))
+	defer archive.Close()
+	const addr = "127.0.0.1:21011"
+	cfg := Config{
+		NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: addr, InitialCluster: map[string]string{"n1": addr},
+		Heartbeat: 50 * time.Millisecond, Election: 50 * time.Millisecond,
+	}
+	if err := os.CopyFS(cfg.DataDir, archive); err != nil {
+		t.Fatal(err)
+	}
+	return cfg
 }
 
-// The log of a released data directory gets the new format at the first start at which all members know
-// the new commands, and the node goes on where it was.
+// The log of a released data directory gets a new format at the first start after the cluster has begun to use the
+// commands that came with it, and the node goes on where it was.
 func TestAnOldLogMoves(t *testing.T) {
-	for version, moves := range map[uint32]bool{3: false, 4: true} {
-		cfg := Config{
-			NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
-			Heartbeat: 50 * time.Millisecond, Election: 50 * time.Millisecond,
-			Network: pipenet.New(), Disk: oldDisk{}, commands: version,
-		}
-		links := map[string]string{}
-		for range 3 {
-			n := openAlone(t, cfg)
-			for key, url := range links {
-				if _, link, err := n.Link(t.Context(), Linearizable, key); err != nil || link.Url != url {
-					t.Fatal(link, err)
+	type start struct {
+		commands uint32 // that the build knows
+		format   int    // of the log while it runs
+	}
+	for _, test := range []struct {
+		name, commit string
+		starts       []start
+	}{
+		{"1 to 3", "87b1e59", []start{{3, 1}, {7, 1}, {7, 3}, {7, 3}}},
+		{"1 to 2 to 3", "87b1e59", []start{{4, 1}, {7, 2}, {7, 3}}},
+		{"2 to 3", "32b1723", []start{{6, 2}, {7, 2}, {7, 3}, {7, 3}}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			if test.commit == "87b1e59" && os.Getpagesize() != 4096 {
+				t.Skip("the bbolt file has pages of another size")
+			}
+			cfg := releasedDir(t, test.commit)
+			links := map[string]string{"before-stopped": "https://example.org/stopped", "before-killed": "https://example.org/killed"}
+			term, format := uint64(3), test.starts[0].format
+			for i, start := range test.starts {
+				stopped, err := OpenStopped(cfg)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if err := stopped.Close(); err != nil || stopped.dir.format != format {
+					t.Errorf("before start %d, a look at the directory finds format %d, want %d; %v", i, stopped.dir.format, format, err)
+				}
+				cfg.Network, cfg.commands = pipenet.New(), start.commands
+				n := openAlone(t, cfg)
+				if n.format != start.format || n.raft.CurrentTerm() <= term {
+					t.Errorf("start %d: format %d, want %d; term %d after %d", i, n.format, start.format, n.raft.CurrentTerm(), term)
+				}
+				term, format = n.raft.CurrentTerm(), n.format
+				for key, url := range links {
+					if _, link, err := n.Link(t.Context(), Linearizable, key); err != nil || link.Url != url {
+						t.Fatal(key, link, err)
+					}
+				}
+				created := n.CreateLinks(t.Context(), []CreateRequest{{Create: &pb.CreateLink{Link: &pb.Link{Url: "https://example.org/"}}}})[0]
+				if created.Err != nil {
+					t.Fatal(created.Err)
+				}
+				links[created.Key] = "https://example.org/"
+				if err := n.Close(); err != nil {
+					t.Fatal(err)
 				}
 			}
-			created := n.CreateLinks(t.Context(), []CreateRequest{{Create: &pb.CreateLink{Link: &pb.Link{Url: "https://example.org/"}}}})[0]
-			if created.Err != nil {
-				t.Fatal(created.Err)
-			}
-			links[created.Key] = "https://example.org/"
-			if err := n.Close(); err != nil {
-				t.Fatal(err)
-			}
-			cfg.Disk, cfg.Network = nil, pipenet.New()
-		}
-		_, err := os.Stat(filepath.Join(cfg.DataDir, "raft", "log"))
-		if moved := !errors.Is(err, os.ErrNotExist); moved != moves {
-			t.Errorf("version %d: the log has moved: %t, want %t", version, moved, moves)
-		}
+		})
 	}
 }

@@ -231,3 +231,20 @@ func TestDamage(t *testing.T) {
 		t.Errorf("only %d of %d damaged logs were refused", refused, end)
 	}
 }
+
+// Each segment says that the log is paired, so that older programs refuse whatever is left of it.
+func TestPairOutlivesItsSegment(t *testing.T) {
+	defer func(size int64) { segmentSize = size }(segmentSize)
+	segmentSize = 1
+	fs := vfs.NewMem()
+	l := newLog(t, fs)
+	if l.Paired() {
+		t.Error("a new log is paired")
+	}
+	if err := errors.Join(l.Pair(), l.StoreLogs(run(1, 2, 1)), l.StoreLogs(run(3, 4, 1)), l.DeleteRange(1, 2), l.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if l = newLog(t, fs); !l.Paired() || len(l.segments) != 1 {
+		t.Errorf("paired: %t, with %d segments", l.Paired(), len(l.segments))
+	}
+}

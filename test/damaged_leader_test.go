@@ -1,0 +1,53 @@
+package test
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/harness"
+)
+
+// A follower needs an entry that has rotted on the leader's disk. The leader ends, and the next one sends it.
+func TestALeaderThatCannotReadAnEntryEnds(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		awaitRegistered(t, c)
+		leader := c.WaitLeader()
+		away := c.Followers(leader)[0]
+		c.Stop(away)
+		const url = "http://example.com/rots"
+		key := mustCreate(t, c.Node(leader), linkTo(url))
+		for range 130 { // until it has left the cache
+			mustCreate(t, c.Node(leader), linkTo("http://example.com/later"))
+		}
+		segment := filepath.Join(c.Dir(leader), "raft", "log", "0000000000000001.wal")
+		data, err := os.ReadFile(segment)
+		if err != nil {
+			t.Fatal(err)
+		}
+		at := bytes.Index(data, []byte(url))
+		file, err := os.OpenFile(segment, os.O_WRONLY, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = file.WriteAt([]byte{data[at] ^ 1}, int64(at))
+		if err := errors.Join(err, file.Close()); err != nil {
+			t.Fatal(err)
+		}
+
+		c.Restart(away)
+		check.Eventually(t, "the leader ends", time.Minute, func() bool { return errors.Is(c.Fatal(leader), cluster.ErrLogCorrupt) })
+		c.Kill(leader)
+		if _, link, err := c.Node(away).Link(patient(t), cluster.Linearizable, key); err != nil || link.Url != url {
+			t.Errorf("%s has %v, %v", away, link, err)
+		}
+	})
+}
