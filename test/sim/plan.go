@@ -55,8 +55,19 @@ type weighted struct {
 	weight int
 }
 
+// The seeds from FirstMistakes on have the profile Mistakes, which has its own world: package mistakes.
+const (
+	Mistakes      = "mistakes"
+	FirstMistakes = 1_000_000
+)
+
 // Profile returns the name of the mix of faults that a seed uses.
-func Profile(seed uint64) string { return newPlan(seed, 0).profile.name }
+func Profile(seed uint64) string {
+	if seed >= FirstMistakes {
+		return Mistakes
+	}
+	return newPlan(seed, 0).profile.name
+}
 
 // newPlan draws the plan of a seed. The profiles take turns.
 func newPlan(seed uint64, length time.Duration) plan {

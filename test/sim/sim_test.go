@@ -28,39 +28,26 @@ const (
 	seedLength = 90 * time.Second
 )
 
-// TestSim runs KGS_SIM_SEEDS seeds (2 if unset) from KGS_SIM_FROM (0) on, or
-// just the one that KGS_SIM_SEED names, with its whole schedule. KGS_SIM_PROFILE
-// leaves out all other profiles; KGS_SIM_STOP leaves out the rest after the first
-// violation.
+// TestSim runs the seeds that the environment chooses. KGS_SIM_STOP leaves out the rest after the
+// first violation.
 func TestSim(t *testing.T) {
-	from, seeds := number(t, "KGS_SIM_FROM", 0), number(t, "KGS_SIM_SEEDS", defaultSeeds)
-	if testing.Short() {
-		seeds = min(seeds, uint64(len(profiles)))
-	}
-	verbose := os.Getenv("KGS_SIM_SEED") != ""
-	if verbose {
-		from, seeds = number(t, "KGS_SIM_SEED", 0), 1
-	}
-	stop := os.Getenv("KGS_SIM_STOP") != ""
-	profile := os.Getenv("KGS_SIM_PROFILE")
-	if profile != "" && !slices.ContainsFunc(profiles, named(profile)) {
-		t.Fatalf("KGS_SIM_PROFILE=%s: there is no such profile; see profiles.go", profile)
-	}
+	verbose, stop := os.Getenv("KGS_SIM_SEED") != "", os.Getenv("KGS_SIM_STOP") != ""
+	seeds := chooseSeeds(t)
 	total := newTotal()
 	t.Run("seeds", func(t *testing.T) {
 		// A seed keeps one core busy, but for many short waits.
 		slots := make(chan struct{}, 2*runtime.GOMAXPROCS(0))
-		for seed := from; seeds > 0; seed++ {
-			if profile != "" && Profile(seed) != profile {
-				continue
-			}
-			seeds--
+		for _, seed := range seeds {
 			t.Run(fmt.Sprint(seed), func(t *testing.T) {
 				t.Parallel()
 				slots <- struct{}{}
 				defer func() { <-slots }()
 				if stop && total.failed() {
 					t.Skip("a seed before has failed")
+				}
+				if Profile(seed) == Mistakes {
+					makeMistakes(t, seed, total, verbose)
+					return
 				}
 				w := simulate(t, newPlan(seed, seedLength))
 				witnessed := w.judgeHistory()
@@ -78,6 +65,37 @@ func TestSim(t *testing.T) {
 	if err := report.Save("sim", total.result()); err != nil {
 		t.Error(err)
 	}
+}
+
+// chooseSeeds returns the seed that KGS_SIM_SEED names, or else KGS_SIM_SEEDS seeds (2 if unset) from
+// KGS_SIM_FROM (0) on, and half as many of the profile "mistakes". KGS_SIM_PROFILE leaves out all
+// other profiles.
+func chooseSeeds(t *testing.T) []uint64 {
+	if os.Getenv("KGS_SIM_SEED") != "" {
+		return []uint64{number(t, "KGS_SIM_SEED", 0)}
+	}
+	from, count := number(t, "KGS_SIM_FROM", 0)%FirstMistakes, number(t, "KGS_SIM_SEEDS", defaultSeeds)
+	if testing.Short() {
+		count = min(count, uint64(len(profiles)))
+	}
+	profile := os.Getenv("KGS_SIM_PROFILE")
+	take := func(from, count uint64) (seeds []uint64) {
+		for seed := from; uint64(len(seeds)) < count; seed++ {
+			if profile == "" || Profile(seed) == profile || seed >= FirstMistakes {
+				seeds = append(seeds, seed)
+			}
+		}
+		return seeds
+	}
+	switch {
+	case profile == "":
+		return append(take(from, count), take(FirstMistakes+from, count/2)...)
+	case profile == Mistakes:
+		from += FirstMistakes
+	case !slices.ContainsFunc(profiles, named(profile)):
+		t.Fatalf("KGS_SIM_PROFILE=%s: there is no such profile; see profiles.go", profile)
+	}
+	return take(from, count)
 }
 
 func named(name string) func(profile) bool {
@@ -142,9 +160,10 @@ func show(t *testing.T, h *oracle.History, rules oracle.Rules) {
 
 // total is the sum of all seeds.
 type total struct {
-	mu   sync.Mutex
-	run  report.Run
-	vain map[string]int // faults without an effect
+	mu     sync.Mutex
+	run    report.Run
+	vain   map[string]int // faults without an effect
+	worlds int
 }
 
 func newTotal() *total {
@@ -153,7 +172,7 @@ func newTotal() *total {
 	return &total{run: run, vain: map[string]int{}}
 }
 
-// add reports whether it is the first.
+// add reports whether it is the first world.
 func (t *total) add(w *world) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -176,7 +195,8 @@ func (t *total) add(w *world) bool {
 	for _, v := range w.violations {
 		sum.Violations = append(sum.Violations, report.Violation{Oracle: v.oracle, Seed: w.plan.seed, Text: v.text})
 	}
-	return len(sum.Seeds) == 1
+	t.worlds++
+	return t.worlds == 1
 }
 
 // enoughTries of a fault have an effect at least once.

@@ -1,0 +1,275 @@
+package mistakes
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/memnet"
+)
+
+// Result is what happened in a run.
+type Result struct {
+	Trace       []string
+	Violations  []Violation    // at most one
+	Mistakes    map[string]int // how often each was made
+	Last        string         // the mistake that was made last
+	Machines    int
+	Keys, Links int
+	Lasted      time.Duration
+}
+
+// Violation is a broken promise.
+type Violation struct{ Oracle, Text string }
+
+// Run simulates one seed. The caller provides the synctest bubble, and a logger for each machine.
+func Run(seed uint64, log func(machine string) hclog.Logger) Result {
+	w := &world{began: time.Now(), net: memnet.New(), books: books{keys: map[string]string{}, links: map[string]link{}}}
+	w.result.Mistakes = map[string]int{}
+	ctx, stop := context.WithCancel(context.Background())
+	w.tasks.Go(func() { w.watch(ctx) })
+	(&admin{world: w, random: rand.New(rand.NewPCG(seed, 0)), log: log, shelf: map[*machine][]*disk{}}).work(seed)
+	w.result.Machines, w.result.Lasted = len(w.machines), time.Since(w.began)
+	w.kill(w.machines...)
+	stop()
+	w.tasks.Wait()
+	return w.result
+}
+
+// admin makes the mistakes and repairs them, on one goroutine.
+type admin struct {
+	*world
+	random   *rand.Rand
+	log      func(string) hclog.Logger
+	defaults cluster.Config
+	members  []*machine           // as the cluster should list them
+	shelf    map[*machine][]*disk // copies of their disks
+	ids      int                  // used so far
+	addrs    int
+}
+
+// over is the panic with which the admin leaves a run that cannot go on.
+type over struct{}
+
+// mistake needs a cluster of at least so many members.
+type mistake struct {
+	name    string
+	members int
+	make    func(*admin)
+}
+
+// The first mistake of a run takes turns over the seeds, so that a few seeds make them all.
+var mistakes = []mistake{
+	{"a stranger at a member's address", 2, (*admin).stranger},
+	{"an old copy", 2, (*admin).oldCopy},
+	{"lost disks", 2, (*admin).lostDisks},
+	{"nodes move", 1, (*admin).move},
+	{"recoveries", 2, (*admin).recoveries},
+	{"clones", 1, (*admin).clones},
+	{"lost files", 1, (*admin).lostFiles},
+	{"a name leads to the wrong node", 2, (*admin).wrongName},
+	{"a joiner with a loopback address", 1, (*admin).loopbackJoiner},
+	{"nodes at each other's addresses", 2, (*admin).swap},
+	{"a machine that was replaced by its copy returns", 2, (*admin).leftBehind},
+	{"a former member runs a new cluster", 2, (*admin).reusedMachine},
+	{"a recovery drill", 2, (*admin).drill},
+}
+
+const (
+	mistakesPerRun = 3
+	bufferKeys     = 20 // so few that most requests for keys need a lease
+	cacheBytes     = 1 << 20
+)
+
+func (a *admin) work(seed uint64) {
+	defer func() {
+		if fault := recover(); fault != nil && fault != (over{}) {
+			panic(fault)
+		}
+	}()
+	next := mistakes[seed%uint64(len(mistakes))]
+	a.form(next.members)
+	for range mistakesPerRun {
+		for len(a.members) < next.members {
+			a.grow(false)
+		}
+		if a.oneIn(3) {
+			a.backUp(a.pick(a.members))
+		}
+		a.begin(next.name)
+		next.make(a)
+		a.lull.Store(false)
+		a.awaitWhole()
+		next = mistakes[a.random.IntN(len(mistakes))]
+	}
+}
+
+func (a *admin) begin(name string) {
+	a.note("== %s, among %v", name, a.members)
+	a.locked(func() { a.result.Last = name })
+	a.count(name)
+}
+
+func (a *admin) count(name string) { a.locked(func() { a.result.Mistakes[name]++ }) }
+
+// form starts a cluster of at least so many members: all at once, or one that grows.
+func (a *admin) form(least int) {
+	heartbeat := []time.Duration{300 * time.Millisecond, cluster.DefaultHeartbeat}[a.random.IntN(2)]
+	a.defaults = cluster.Config{DataDir: dataDir, Heartbeat: heartbeat, Election: heartbeat, BufferMin: bufferKeys, BufferMax: bufferKeys, CacheBytes: cacheBytes}
+	if a.oneIn(2) {
+		a.defaults.SnapshotInterval, a.defaults.SnapshotThreshold, a.defaults.TrailingLogs = 2*time.Second, 30, 5
+	}
+	voters := max(least, []int{1, 2, 3, 3, 3, 3, 3, 4, 5}[a.random.IntN(9)])
+	founders := voters
+	if a.oneIn(3) {
+		founders = 1
+	}
+	a.result.Last = "the first start"
+	initial := map[string]string{}
+	for range founders {
+		m := a.newMachine(a.newID(), a.newAddr())
+		if founders == 1 && a.oneIn(3) { // as the package installs it
+			m.cfg.ClusterAddr = loopback
+		}
+		initial[m.id()], m.cfg.InitialCluster, m.cfg.Join = m.addr(), initial, nil
+		a.members = append(a.members, m)
+	}
+	a.stands(sound, a.members...)
+	a.start(a.members...)
+	a.awaitWhole()
+	if first := a.members[0]; first.addr() == loopback {
+		a.stop(first)
+		a.readdress(map[*machine]string{first: a.newAddr()})
+		a.start(first)
+		a.judgeMajority()
+	}
+	if founders == 1 {
+		a.backUp(a.members[0])
+	}
+	for len(a.members) < voters {
+		a.grow(false)
+	}
+	if a.oneIn(3) {
+		a.grow(true)
+	}
+}
+
+func (a *admin) newID() string {
+	a.ids++
+	return fmt.Sprint("n", a.ids)
+}
+
+func (a *admin) newAddr() string {
+	a.addrs++
+	return fmt.Sprintf("host%d:9080", a.addrs)
+}
+
+// newMachine has an empty disk, and the settings to join the members.
+func (a *admin) newMachine(id, addr string) *machine {
+	m := &machine{name: id, cfg: a.defaults, disk: newDisk(), standing: waiting}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, other := range a.machines {
+		if other.id() == id {
+			m.name += "'"
+		}
+	}
+	for _, other := range a.machines {
+		delay := a.upTo(2 * time.Millisecond)
+		a.net.Delay(m.name, other.name, delay)
+		a.net.Delay(other.name, m.name, delay)
+	}
+	m.cfg.NodeID, m.cfg.ClusterAddr, m.cfg.Join, m.cfg.Logger = id, addr, addrsOf(a.members), a.log(m.name)
+	a.machines = append(a.machines, m)
+	return m
+}
+
+func addrsOf(machines []*machine) (addrs []string) {
+	for _, m := range machines {
+		addrs = append(addrs, m.addr())
+	}
+	return addrs
+}
+
+// grow adds a member.
+func (a *admin) grow(replica bool) {
+	m := a.newMachine(a.newID(), a.newAddr())
+	m.cfg.NonVoter = replica
+	a.members = append(a.members, m)
+	a.start(m)
+	a.awaitWhole()
+}
+
+func (a *admin) voters() []*machine { return a.those(a.members, (*machine).isVoter) }
+
+// stop stops machines, each gracefully or not.
+func (a *admin) stop(machines ...*machine) {
+	for _, m := range machines {
+		if a.oneIn(3) {
+			a.shutDown(m)
+		}
+		a.kill(m)
+	}
+}
+
+// upset stops the victims of a mistake under random circumstances. Before, a member may miss
+// some writes. Afterwards, each other member may be down, or have restarted.
+func (a *admin) upset(victims ...*machine) {
+	var lagging *machine
+	if len(a.members) > 1 && !a.oneIn(3) {
+		if lagging = a.pick(a.members); a.oneIn(2) {
+			a.note("%s is cut off", lagging)
+			a.cutOff(lagging, true)
+		} else {
+			a.stop(lagging)
+		}
+		time.Sleep(time.Second + a.upTo(3*time.Second))
+	}
+	a.stop(victims...)
+	var up []*machine
+	for _, m := range without(a.members, victims...) {
+		down := m != lagging && a.oneIn(2)
+		if down || a.oneIn(3) {
+			a.kill(m)
+		}
+		if !down {
+			up = append(up, m)
+		}
+	}
+	if lagging != nil {
+		a.cutOff(lagging, false)
+	}
+	a.start(up...)
+	time.Sleep(a.upTo(time.Second) + time.Millisecond)
+}
+
+// linger leaves the mistake in place while the sound members return, except for some.
+func (a *admin) linger(except ...*machine) {
+	time.Sleep(a.defaults.Heartbeat*3 + a.upTo(2*time.Second))
+	a.judgeMajority()
+	down := a.those(without(a.members, except...), func(m *machine) bool { return m.standing == sound && m.process == nil })
+	for _, m := range a.shuffled(down) {
+		a.start(m)
+		time.Sleep(a.upTo(time.Second))
+	}
+	a.judgeMajority()
+}
+
+func (a *admin) oneIn(n int) bool                   { return a.random.IntN(n) == 0 }
+func (a *admin) upTo(d time.Duration) time.Duration { return time.Duration(a.random.Int64N(int64(d))) }
+func (a *admin) pick(machines []*machine) *machine  { return machines[a.random.IntN(len(machines))] }
+
+func (a *admin) shuffled(machines []*machine) []*machine {
+	all := without(machines)
+	a.random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	return all
+}
+
+// some returns at least so many of the machines.
+func (a *admin) some(least int, machines []*machine) []*machine {
+	return a.shuffled(machines)[:least+a.random.IntN(len(machines)-least+1)]
+}

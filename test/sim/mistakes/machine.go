@@ -1,0 +1,102 @@
+package mistakes
+
+import (
+	"maps"
+	"math/rand/v2"
+	"net"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/memnet"
+)
+
+// machine is a computer with the settings of a node. Its fields are guarded by world.mu. The
+// admin may read cfg and name without it, because nobody else changes them.
+type machine struct {
+	name     string // on the network, and in the trace
+	cfg      cluster.Config
+	disk     *disk
+	standing standing
+	since    time.Time // of the standing
+	process  *process  // the last one, which may be dead; nil once the admin has stopped it
+	ends     int       // of processes by themselves, since the admin started one
+	cut      bool      // from all other machines
+}
+
+func (m *machine) id() string     { return m.cfg.NodeID }
+func (m *machine) addr() string   { return m.cfg.ClusterAddr }
+func (m *machine) isVoter() bool  { return !m.cfg.NonVoter }
+func (m *machine) String() string { return m.name }
+
+// standing is what the cluster owes a machine.
+type standing string
+
+const (
+	sound   standing = "sound"   // a member with all its data: it must not end
+	waiting standing = "waiting" // no member yet: it may end, and must not count for a majority
+	damaged standing = "damaged" // it lacks files: it may end, or do without them
+	rival   standing = "rival"   // one of several recovered nodes: all but one must end
+	stale   standing = "stale"   // it must end, and again at each start
+	apart   standing = "apart"   // another cluster, which clients do not use: it must not end
+)
+
+const dataDir = "/data"
+
+// disk implements cluster.Disk. It also records what its node must know.
+type disk struct {
+	files   *vfs.MemFS
+	applied uint64          // by the last process that has ended
+	starts  int             // of processes
+	knows   map[string]news // by node id
+}
+
+func newDisk() *disk { return (&disk{files: vfs.NewCrashableMem(), knows: map[string]news{}}).roomy() }
+
+func (d *disk) roomy() *disk {
+	d.files.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 2 << 30, TotalBytes: 4 << 30})
+	return d
+}
+
+// copy is a snapshot of the volume, with all that was written.
+func (d *disk) copy() *disk {
+	c := *d
+	c.files = d.files.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(0, 0))})
+	c.knows = maps.Clone(d.knows)
+	return c.roomy()
+}
+
+func (d *disk) Files() vfs.FS { return d.files }
+
+func (d *disk) OpenLog(dir string) (cluster.Log, error) { return cluster.OpenLog(d.files, dir, 32<<10) }
+
+// loopback is the default address of a node.
+const loopback = "127.0.0.1:9080"
+
+// port implements cluster.Network for one process. The loopback address leads to the process
+// itself, and no other machine can reach a process that listens only there.
+type port struct {
+	*memnet.Host
+	w   *world
+	own string // where the process listens on the network
+}
+
+func (w *world) portOf(m *machine) port {
+	p := port{w.net.Node(m.name), w, m.addr()}
+	if p.own == loopback {
+		p.own = "loopback of " + m.name
+	}
+	return p
+}
+
+func (p port) Listen(string) (net.Listener, error) { return p.Host.Listen(p.own) }
+
+func (p port) Dial(addr string, timeout time.Duration) (net.Conn, error) {
+	if addr == loopback {
+		addr = p.own
+	} else if to, wrong := p.w.wrongNames.Load(addr); wrong {
+		addr = to.(string)
+	}
+	return p.Host.Dial(addr, timeout)
+}

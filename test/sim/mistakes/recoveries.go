@@ -1,0 +1,132 @@
+package mistakes
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+)
+
+// recover does what `kgs cluster recover --yes` does on a stopped machine.
+func (a *admin) recover(m *machine) {
+	a.note("%s is recovered", m)
+	stopped, err := cluster.OpenStopped(cluster.Config{NodeID: m.id(), DataDir: dataDir, Disk: m.disk, CacheBytes: cacheBytes, Logger: m.cfg.Logger})
+	if err == nil {
+		err = errors.Join(stopped.Recover(cluster.Floors{}), stopped.Close())
+	}
+	if err != nil {
+		a.fail("repair", "%s cannot be recovered: %v", m, err)
+	}
+	time.Sleep(poll + a.upTo(time.Second)) // no two recoveries have the same time
+}
+
+// recoveries: the admin gives up all members but one, perhaps twice, or too early. The others return.
+func (a *admin) recoveries() {
+	if len(a.voters()) < 2 {
+		a.grow(false)
+	}
+	clear(a.shelf) // whom these copies know may be gone
+	if m := a.pick(a.voters()); a.canSpare(m) && a.oneIn(5) {
+		a.needlessRecovery(m)
+		return
+	}
+	lost := a.giveUp()
+	if a.oneIn(3) { // again, and another one of the first members survives
+		first, second := a.members[0], a.pick(lost)
+		if second.isVoter() {
+			a.bringBack(second)
+			a.kill(first, second)
+			a.forgive(second.disk)
+			a.recover(second)
+			a.members, lost = []*machine{second}, append(without(lost, second), first)
+			a.awaitWhole()
+		}
+	}
+	back := a.some(0, lost)
+	a.kill(back...)
+	a.stands(stale, back...)
+	for _, m := range back {
+		if a.start(m); a.oneIn(3) {
+			time.Sleep(a.upTo(time.Second))
+		}
+	}
+	a.awaitEnd(back...)
+	a.linger()
+	a.kill(lost...)
+	for _, m := range a.some(0, lost) {
+		a.bringBack(m)
+	}
+}
+
+// giveUp stops all members, and goes on with one. The admin may recover two by mistake. It returns
+// the machines that are no members any more.
+func (a *admin) giveUp() (lost []*machine) {
+	voters := a.shuffled(a.voters())
+	recovered := voters[:1+a.random.IntN(2)]
+	a.upset(a.members...)
+	for _, m := range recovered {
+		a.forgive(m.disk)
+		a.recover(m)
+	}
+	a.stands(rival, recovered...)
+	for _, m := range a.shuffled(recovered) {
+		if a.start(m); a.oneIn(2) {
+			time.Sleep(a.upTo(4 * time.Second))
+		}
+	}
+	var left []*machine
+	await(endsWithin, func() bool { left = without(recovered, a.those(recovered, hasEnded)...); return len(left) <= 1 })
+	if len(left) != 1 {
+		a.fail("one cluster", "of the recovered nodes %v, %v go on", recovered, left)
+	}
+	lost = without(a.members, left...)
+	a.members = left
+	a.stands(stale, lost...)
+	a.stands(sound, left...)
+	a.awaitWhole()
+	return lost
+}
+
+// needlessRecovery: a member is recovered while the others run and have a leader. It must yield.
+func (a *admin) needlessRecovery(m *machine) {
+	a.stop(m)
+	right := m.disk.copy()
+	a.stands(stale, m)
+	a.judgeMajority()
+	a.recover(m)
+	a.start(m)
+	a.awaitEnd(m)
+	a.linger()
+	a.replace(m, right, true)
+}
+
+// bringBack makes a machine that was given up a member again.
+func (a *admin) bringBack(m *machine) {
+	refused := slices.Contains(a.those([]*machine{m}, hasEnded), m)
+	a.members = append(a.members, m)
+	if refused && a.oneIn(2) {
+		a.rejoin(m)
+	} else {
+		a.joinsOthers(m)
+		a.empty(m)
+	}
+	a.awaitWhole()
+}
+
+// drill: the admin practices a recovery on a copy, while its original runs.
+func (a *admin) drill() {
+	original := a.pick(a.voters())
+	m := a.twin(original, a.copyOf(original))
+	a.recover(m)
+	a.stands(apart, m)
+	a.start(m)
+	if !await(writesWithin, func() bool { return isReady(a.nodeOf(m)) }) {
+		a.fail("progress", "the recovered copy %s is not ready within %s", m, writesWithin)
+	}
+	if others := without(a.members, original); a.oneIn(2) {
+		a.stop(a.some(1, others)...)
+	}
+	a.linger()
+	a.kill(m)
+}

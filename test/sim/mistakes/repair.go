@@ -1,0 +1,138 @@
+package mistakes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+)
+
+// repairedWithin is how long one step of a repair may take.
+const repairedWithin = 30 * time.Second
+
+// awaitWhole waits until all members run, are ready, and are listed as they are. Then they are sound.
+func (a *admin) awaitWhole() {
+	a.start(a.members...)
+	var err error
+	if !await(repairedWithin, func() bool { a.check(); err = a.whole(); return err == nil }) {
+		a.fail("repair", "the cluster of %v is not whole within %s: %v", a.members, repairedWithin, err)
+	}
+	a.stands(sound, a.members...)
+	a.judgeMajority()
+	a.judgeLinks()
+}
+
+// whole returns what is missing.
+func (a *admin) whole() error {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*requestTimeout)
+	defer cancel()
+	nodes := map[*machine]*cluster.Node{}
+	for _, m := range a.members {
+		if nodes[m] = a.nodeOf(m); nodes[m] == nil {
+			return fmt.Errorf("%s does not run", m)
+		}
+		for _, c := range nodes[m].Ready() {
+			if !c.OK {
+				return fmt.Errorf("%s is not ready: %s", m, c.Detail)
+			}
+		}
+	}
+	for _, asked := range a.members {
+		status, err := nodes[asked].Status(ctx)
+		if err != nil {
+			return err
+		}
+		for _, m := range a.members {
+			if len(status.Nodes) != len(a.members) || !slices.ContainsFunc(status.Nodes, func(n cluster.NodeStatus) bool {
+				return n.ID == m.id() && n.Cluster == m.addr() && n.Healthy && (n.Role != cluster.RoleNonvoter) == m.isVoter()
+			}) {
+				return fmt.Errorf("%s is at %s, and %s lists %+v", m, m.addr(), asked, status.Nodes)
+			}
+		}
+	}
+	return nil
+}
+
+// canSpare reports whether the cluster can remove these members without their help.
+func (a *admin) canSpare(lost ...*machine) bool {
+	voters := a.voters()
+	return len(without(voters, lost...)) > len(voters)/2
+}
+
+// remove removes a member through another one.
+func (a *admin) remove(m *machine) {
+	a.note("%s is removed", m)
+	var err error
+	if !await(repairedWithin, func() bool {
+		a.check()
+		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		defer cancel()
+		node := a.nodeOf(a.those(without(a.members, m), runsSound)[0])
+		if node == nil {
+			return false
+		}
+		err = node.Remove(ctx, m.id(), false)
+		return err == nil || errors.Is(err, cluster.ErrUnknownNode)
+	}) {
+		a.fail("repair", "%s cannot be removed within %s: %v", m, repairedWithin, err)
+	}
+}
+
+// change changes the disk or the settings of a machine that is stopped.
+func (a *admin) change(m *machine, as standing, do func()) {
+	a.kill(m)
+	a.locked(do)
+	a.stands(as, m)
+}
+
+// joinsOthers replaces the initial cluster in the settings by the addresses of the other members.
+func (a *admin) joinsOthers(m *machine) {
+	a.change(m, waiting, func() { m.cfg.InitialCluster, m.cfg.Join = nil, addrsOf(without(a.members, m)) })
+}
+
+// empty gives a machine an empty disk. It goes on counting processes, for those who knew the old disk.
+func (a *admin) empty(m *machine) {
+	a.change(m, waiting, func() {
+		starts := m.disk.starts
+		m.disk = newDisk()
+		m.disk.starts = starts
+	})
+}
+
+// rejoin does what `kgs serve --wipe-and-rejoin` does.
+func (a *admin) rejoin(m *machine) {
+	a.joinsOthers(m)
+	a.note("%s is wiped and rejoins", m)
+	var err error
+	if !awaitEach(time.Second, repairedWithin, func() bool {
+		cfg, port := m.cfg, a.portOf(m)
+		defer port.Kill()
+		cfg.Disk, cfg.Network = m.disk, port
+		_, err = cluster.Rejoin(context.Background(), cfg)
+		return err == nil
+	}) {
+		a.fail("repair", "%s cannot rejoin: %v", m, err)
+	}
+	a.locked(func() { clear(m.disk.knows) })
+	a.start(m)
+}
+
+// replace repairs a member that has ended: its right disk turns up, or it rejoins, or it is
+// removed and joins with an empty disk.
+func (a *admin) replace(m *machine, right *disk, canRejoin bool) {
+	switch {
+	case !a.canSpare(m) || a.oneIn(4):
+		a.note("%s gets its right disk back", m)
+		a.change(m, sound, func() { m.disk = right })
+	case canRejoin && !a.oneIn(3):
+		a.rejoin(m)
+	default:
+		a.kill(m)
+		a.remove(m)
+		a.joinsOthers(m)
+		a.empty(m)
+	}
+}
