@@ -19,10 +19,11 @@ type disk struct {
 	files  *vfs.MemFS
 	log    *mirror
 	faults *diskFaults
+	syncs  *syncJudge
 }
 
 func newDisk(random *rand.Rand, a *archive) *disk {
-	d := &disk{files: vfs.NewCrashableMem(), log: &mirror{archive: a}, faults: newDiskFaults(random)}
+	d := &disk{files: vfs.NewCrashableMem(), log: &mirror{archive: a}, faults: newDiskFaults(random), syncs: newSyncJudge()}
 	d.leave(roomy)
 	return d
 }
@@ -46,7 +47,9 @@ func (d *disk) heal() {
 }
 
 // Files implements cluster.Disk.
-func (d *disk) Files() vfs.FS { return errorfs.Wrap(d.files, d.faults) }
+func (d *disk) Files() vfs.FS {
+	return judgedFS{errorfs.Wrap(d.files, errorfs.Any(d.faults, d.syncs)), d.syncs}
+}
 
 // newestSnapshot tells which entry the newest snapshot ends with.
 func (d *disk) newestSnapshot() (index, term uint64) {
@@ -81,7 +84,7 @@ func (d *disk) isAhead(other *disk) bool {
 // the process (100) nothing is lost.
 func (d *disk) crash(unsynced int, random *rand.Rand) *disk {
 	files := d.files.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: unsynced, RNG: random})
-	next := &disk{files: files, log: d.log.clone(), faults: newDiskFaults(random)}
+	next := &disk{files: files, log: d.log.clone(), faults: newDiskFaults(random), syncs: newSyncJudge()}
 	next.leave(roomy)
 	return next
 }
@@ -99,6 +102,7 @@ type diskFaults struct {
 	meets   int                    // writes that hung, failed or were slow
 	slow    int                    // those of them that were only slow
 	trap    func(writeKind, *fate) // may change the fate of a write
+	before  func(errorfs.Op)       // is called before each write of other files
 }
 
 // soundSync is the most that a sync takes on a sound disk.
@@ -194,6 +198,11 @@ func (f *diskFaults) MaybeError(op errorfs.Op) error {
 		return nil
 	}
 	f.mu.Lock()
+	if before := f.before; before != nil {
+		f.mu.Unlock()
+		before(op)
+		f.mu.Lock()
+	}
 	defer f.mu.Unlock()
 	if f.broken && (op.Kind == errorfs.OpFileWrite || op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData || op.Kind == errorfs.OpCreate) {
 		f.meets++

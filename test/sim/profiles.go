@@ -19,6 +19,6 @@ var profiles = []profile{
 	{name: "members", domains: true, webhook: true, overlap: true, faults: []weighted{{killLeader, 16}, {killFollower, 2}, {isolateLeader, 2}, {addNode, 3}, {addReplica, 1}, {removeJoiner, 3}, {removeNode, 3}, {replaceNode, 3}, {transfer, 2}, {snapshotNow, 2}}},
 	{name: "wrong clocks", calm: true, users: true, faults: []weighted{{ages, 6}, {wrongClock, 6}, {killLeader, 6}, {powerLoss, 2}, {transfer, 2}, {snapshotNow, 2}}},
 	{name: "long lives", domains: true, webhook: true, overlap: true, users: true, faults: []weighted{{ages, 8}, {killLeader, 16}, {killMajority, 2}, {powerLossAll, 2}, {isolateLeader, 2}, {stopLeader, 2}, {transfer, 2}, {snapshotNow, 2}}},
-	{name: "writes", badStart: true, busy: true, sizes: []int{3, 4, 4}, faults: []weighted{{trapMembers, 8}, {trapEntries, 2}, {trapTerm, 2}, {trapVote, 2}, {trapTruncation, 2}, {renewUnnoticed, 1}}},
+	{name: "writes", badStart: true, busy: true, sizes: []int{3, 4, 4}, faults: []weighted{{trapMembers, 8}, {trapEntries, 2}, {trapTerm, 2}, {trapVote, 2}, {trapTruncation, 2}, {cutInstall, 4}, {renewUnnoticed, 1}}},
 	{name: "one failure at a time", busy: true, faults: []weighted{{absence, 4}, {vanishing, 6}, {stuckLeader, 1}, {crashLoop, 1}, {slowReturn, 1}}},
 }

@@ -69,6 +69,7 @@ func (w *world) live() {
 	}
 	if w.plan.profile.domains {
 		w.addBrand(&working, stop)
+		w.addEditor(&working, stop)
 	}
 	if w.plan.profile.restores {
 		v := &printer{w: w, random: rand.New(rand.NewPCG(w.plan.seed, 10)), printed: map[string]bool{}}

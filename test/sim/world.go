@@ -312,6 +312,9 @@ func (w *world) end(p *process, unsynced int) bool {
 		p.member.knows = max(p.member.knows, p.node.Machine().Applied())
 		w.unanswered += p.node.UnansweredKeys()
 	}
+	if broken := p.disk.syncs.verdict(); broken != "" && !p.disk.faults.harmed() {
+		w.violations = append(w.violations, violation{"syncs", p.member.id + " " + broken})
+	}
 	p.host.Kill()
 	p.member.disk = p.disk.crash(unsynced, p.member.random)
 	p.disk.log.keepIn(newArchive())

@@ -1,0 +1,178 @@
+package sim
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// editor uses the conditions and fields that no other user does. It works in rounds, each with
+// new names, so that it knows the only right answer to every request. It gives a round up
+// when the cluster fails to answer. Its links are in domains of its own, outside the history.
+type editor struct {
+	w      *world
+	random *rand.Rand
+	round  int
+	spaces int      // created so far
+	at     *process // where the last request went
+}
+
+const editorDomain = "edited.example"
+
+// addEditor starts one.
+func (w *world) addEditor(working *sync.WaitGroup, stop <-chan struct{}) {
+	e := &editor{w: w, random: rand.New(rand.NewPCG(w.plan.seed, 600))}
+	working.Go(func() { e.run(stop) })
+}
+
+func (e *editor) run(stop <-chan struct{}) {
+	rounds := []func(){e.editLink, e.findLink, e.editLink, e.useReceipts, e.editLink, e.changeDomain, e.changeInBulk}
+	for ready := false; ; e.round++ {
+		select {
+		case <-stop:
+			return
+		case <-time.After(time.Duration(e.random.IntN(int(3 * time.Second)))):
+		}
+		if ready {
+			rounds[e.round%len(rounds)]()
+			continue
+		}
+		a := e.send(e.node(), http.MethodPost, "/v1/domains", object("name", editorDomain))
+		ready = a.status/100 == 2 || a.code() == "domain_exists"
+	}
+}
+
+func (e *editor) node() *process {
+	e.at = (&nemesis{w: e.w, random: e.random}).anyone()
+	return e.at
+}
+
+func (e *editor) send(p *process, method, path, body string) answer {
+	if p == nil {
+		return answer{}
+	}
+	return e.w.send(p, request{method: method, path: path, body: body, timeout: patience})
+}
+
+// decided reports whether the answer says something about the request, not only about the cluster.
+func (a answer) decided() bool {
+	return a.heard && a.status < 500 && a.code() != "upgrade_pending" && a.code() != "index_building"
+}
+
+// fields are those of a JSON object.
+type fields map[string]any
+
+// refusal is the answer with a code.
+func refusal(code string) fields { return fields{"code": code} }
+
+// expect sends a request through any node. The answer must have the wanted fields, and be a success
+// unless they name a code. It returns nil if the round cannot go on.
+func (e *editor) expect(method, path string, body, want fields) fields {
+	text := ""
+	if body != nil {
+		text = toJSON(body)
+	}
+	a := e.send(e.node(), method, path, text)
+	if !a.decided() {
+		return nil
+	}
+	e.w.counts.checked("conditions", 1)
+	got := fields{}
+	a.decode(&got) // a deletion has no body
+	if name := got.differ(want); name != "" || want["code"] == nil && a.status/100 != 2 {
+		e.w.violate("conditions", "%s answers %s %s %s with %d %s; want %s", e.at.name, method, path, text, a.status, a.body, toJSON(want))
+		return nil
+	}
+	return got
+}
+
+// differ returns the name of a wanted field that has another value, or "". Empty fields may be absent.
+func (f fields) differ(want fields) string {
+	var normal fields
+	json.Unmarshal([]byte(toJSON(want)), &normal)
+	for name, value := range normal {
+		absent := f[name] == nil && slices.Contains([]string{`""`, "0", "false", "[]"}, toJSON(value))
+		if !absent && !reflect.DeepEqual(f[name], value) {
+			return name
+		}
+	}
+	return ""
+}
+
+func toJSON(v any) string {
+	data, err := json.Marshal(v)
+	if err != nil {
+		panic(err)
+	}
+	return string(data)
+}
+
+// name is one that no earlier round has used.
+func (e *editor) name(kind string) string { return fmt.Sprint(kind, "-", e.round) }
+
+// useReceipts creates a key space that requires receipts, and lifts the requirement.
+func (e *editor) useReceipts() {
+	if e.spaces == 2 { // each costs the leaders a buffer
+		return
+	}
+	e.spaces++
+	space := e.name("receipts")
+	settings := fields{"name": space, "prefix": space + "-", "check": true, "require_receipt": true}
+	body := settings.with(fields{"alphabet": "wxyz", "length": 10, "blocklist": []string{"xyz"}})
+	if e.expect(http.MethodPost, "/v1/keyspaces", body, settings) == nil {
+		return
+	}
+	taken := e.expect(http.MethodPost, "/v1/keys", fields{"keyspace": space, "count": 30}, nil)
+	other := e.expect(http.MethodPost, "/v1/keys", fields{"keyspace": space, "count": 1}, nil)
+	if taken == nil || other == nil {
+		return
+	}
+	keys := taken["keys"].([]any)
+	for _, key := range keys {
+		if strings.Contains(key.(string), "xyz") {
+			e.w.violate("conditions", "%s contains a blocked word", key)
+		}
+	}
+	bind := func(key, receipt any, want fields) bool {
+		body := fields{"url": editorSite, "domain": editorDomain, "keyspace": space, "key": key, "receipt": receipt}
+		return e.expect(http.MethodPost, "/v1/links", body, want) != nil
+	}
+	lifted := fields{"require_receipt": false}
+	_ = bind(keys[0], nil, refusal("receipt_required")) &&
+		bind(keys[0], other["receipt"], refusal("invalid_receipt")) &&
+		bind(keys[0], taken["receipt"], fields{"key": keys[0]}) &&
+		e.expect(http.MethodPatch, "/v1/keyspaces/"+space, lifted, lifted) != nil &&
+		bind(keys[1], nil, fields{"key": keys[1]})
+}
+
+// with returns a copy with more fields.
+func (f fields) with(more fields) fields {
+	all := fields{}
+	maps.Copy(all, f)
+	maps.Copy(all, more)
+	return all
+}
+
+// changeDomain creates, changes and deletes a domain.
+func (e *editor) changeDomain() {
+	name := e.name("domain") + ".example"
+	path, link := "/v1/domains/"+name, "/v1/links/page?domain="+name
+	domain := fields{"name": name, "root_url": "https://root.example.org/", "unknown_key_url": "https://key.example.org/"}
+	change := fields{"unknown_path_url": "https://path.example.org/", "root_url": ""}
+	_ = e.expect(http.MethodPatch, path, change, refusal("domain_not_found")) != nil &&
+		e.expect(http.MethodPost, "/v1/domains", domain, domain) != nil &&
+		e.expect(http.MethodPost, "/v1/domains", fields{"name": name}, refusal("domain_exists")) != nil &&
+		e.expect(http.MethodPatch, path, change, domain.with(change)) != nil &&
+		e.expect(http.MethodPost, "/v1/links", fields{"url": editorSite, "alias": "page", "domain": name}, nil) != nil &&
+		e.expect(http.MethodDelete, path, nil, refusal("domain_in_use")) != nil &&
+		e.expect(http.MethodDelete, link, nil, nil) != nil &&
+		e.expect(http.MethodDelete, path, nil, nil) != nil &&
+		e.expect(http.MethodGet, path, nil, refusal("domain_not_found")) != nil
+}

@@ -1,0 +1,162 @@
+package sim
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+)
+
+// passwordHash is that of a password that no visitor knows. A real password would cost too much time.
+const passwordHash = "$argon2id$v=19$m=19456,t=2,p=1$RcDP5CYrTgHcsAeQlJvJ8A$99ilQpbbaHih40lm+qPPLOdfeP1XkVzpEKg1ibvRQD4"
+
+const (
+	farAhead   = "2080-01-01T00:00:00.000Z"
+	editorSite = "https://edited.example.org/"
+)
+
+// linkValues are what the fields of a link may be set to.
+var linkValues = map[string][]any{
+	"url":           {editorSite + "a", editorSite + "b"},
+	"title":         {"", "One", "Another"},
+	"tags":          {[]string{}, []string{"a"}, []string{"a", "b"}},
+	"redirect":      {301, 302, 307, 308},
+	"forward_query": {false, true},
+	"max_visits":    {100, 200},
+	"expires_at":    {"2090-01-01T00:00:00.000Z", "2091-01-01T00:00:00.000Z"},
+	"not_before":    {"1999-01-01T00:00:00.000Z", "1999-02-01T00:00:00.000Z", farAhead},
+	"password_hash": {"", "", passwordHash},
+	"rules":         {[]fields{}, []fields{{"url": editorSite + "de", "languages": []string{"de"}}}},
+}
+
+// someValues draws values for the URL and about half of the other fields.
+func (e *editor) someValues() fields {
+	f := fields{}
+	for _, name := range slices.Sorted(maps.Keys(linkValues)) {
+		if values := linkValues[name]; name == "url" || e.random.IntN(2) == 0 {
+			f[name] = values[e.random.IntN(len(values))]
+		}
+	}
+	return f
+}
+
+// shown is how the API shows a link with these values.
+func shown(values fields) fields {
+	link := values.with(fields{"has_password": values["password_hash"] == passwordHash})
+	delete(link, "password_hash")
+	return link
+}
+
+func linkPath(key string) string { return "/v1/links/" + key + "?domain=" + editorDomain }
+
+// editLink is the life of a link whose changes depend on its version.
+func (e *editor) editLink() {
+	key, values := e.name("link"), e.someValues()
+	path := linkPath(key)
+	link := e.expect(http.MethodPost, "/v1/links", values.with(fields{"alias": key, "domain": editorDomain}), shown(values))
+	if link == nil || !e.visit(key, values) {
+		return
+	}
+	old, change := link.version(), e.someValues()
+	values = values.with(change)
+	link = e.expect(http.MethodPatch, path, change.with(fields{"if_version": old}), shown(values))
+	_ = link != nil && e.visit(key, values) &&
+		e.expect(http.MethodPatch, path, e.someValues().with(fields{"if_version": old}), refusal("link_changed")) != nil &&
+		e.expect(http.MethodDelete, fmt.Sprint(path, "&if_version=", old), nil, refusal("link_changed")) != nil &&
+		e.expect(http.MethodGet, path, nil, shown(values).with(fields{"version": link.version()})) != nil &&
+		e.race(path, link.version()) &&
+		e.expect(http.MethodDelete, "/v1/links/"+key+"/visits?domain="+editorDomain, nil, nil) != nil &&
+		e.deleteLink(path)
+}
+
+func (f fields) version() uint64 {
+	version, _ := f["version"].(float64) // absent: 0
+	return uint64(version)
+}
+
+// visit follows a link through the node that has just changed it.
+func (e *editor) visit(key string, values fields) bool {
+	a := e.send(e.at, http.MethodGet, "https://"+editorDomain+"/"+key+"?from=mail", "")
+	if !a.decided() {
+		return false
+	}
+	got := fields{"status": float64(a.status), "code": a.code(), "target": a.header.Get("Location")}
+	want := fields{"status": http.StatusFound, "target": values["url"]}
+	if status, set := values["redirect"]; set {
+		want["status"] = status
+	}
+	if values["forward_query"] == true {
+		want["target"] = fmt.Sprint(values["url"], "?from=mail")
+	}
+	if values["not_before"] == farAhead {
+		want = refusal("link_not_yet")
+	} else if values["password_hash"] == passwordHash {
+		want = refusal("password_required")
+	}
+	e.w.counts.checked("conditions", 1)
+	if got.differ(want) != "" {
+		e.w.violate("conditions", "%s answers a visitor of the link %s with %s; want %s", e.at.name, toJSON(values), toJSON(got), toJSON(want))
+	}
+	return true
+}
+
+// race sends two changes of one version at once. Exactly one may succeed.
+func (e *editor) race(path string, version uint64) bool {
+	var answers [2]answer
+	var sent sync.WaitGroup
+	for i := range answers {
+		p := e.node()
+		sent.Go(func() {
+			answers[i] = e.send(p, http.MethodPatch, path, object("title", fmt.Sprint("Racer ", i), "if_version", version))
+		})
+	}
+	sent.Wait()
+	a, b := answers[0], answers[1]
+	if !a.decided() || !b.decided() {
+		return false
+	}
+	if a.code()+b.code() != "link_changed" {
+		e.w.violate("conditions", "two changes of version %d of %s are answered with %s and %s", version, path, a.body, b.body)
+	}
+	return true
+}
+
+func (e *editor) deleteLink(path string) bool {
+	link := e.expect(http.MethodGet, path, nil, nil)
+	return link != nil && e.expect(http.MethodDelete, fmt.Sprint(path, "&if_version=", link.version()), nil, nil) != nil &&
+		e.expect(http.MethodGet, path, nil, refusal("link_not_found")) != nil
+}
+
+// findLink asks twice for a link that is to exist only once.
+func (e *editor) findLink() {
+	body := fields{"url": editorSite + e.name("found"), "domain": editorDomain, "keyspace": branded, "find_if_exists": true}
+	if !e.send(e.node(), http.MethodGet, "/v1/keyspaces/"+branded, "").is(http.StatusOK) {
+		return // the brand has yet to create it
+	}
+	if link := e.expect(http.MethodPost, "/v1/links", body, nil); link != nil {
+		e.expect(http.MethodPost, "/v1/links", body, fields{"key": link["key"]})
+	}
+}
+
+func (a answer) is(status int) bool { return a.heard && a.status == status }
+
+// changeInBulk changes and deletes the one of two links that has a tag.
+func (e *editor) changeInBulk() {
+	tagged, spared := e.name("tagged"), e.name("spared")
+	create := func(key string) bool {
+		body := fields{"url": editorSite, "domain": editorDomain, "alias": key, "tags": []string{key}}
+		return e.expect(http.MethodPost, "/v1/links", body, nil) != nil
+	}
+	bulk := func(action string, body fields) bool {
+		step := e.expect(http.MethodPost, "/v1/links/bulk/"+action+"?domain="+editorDomain, body.with(fields{"tag": tagged}), nil)
+		return step != nil && step["next_cursor"] == nil
+	}
+	_ = create(tagged) && create(spared) &&
+		bulk("delete", fields{"dry_run": true}) &&
+		bulk("update", fields{"add_tags": []string{"z"}}) &&
+		e.expect(http.MethodGet, linkPath(tagged), nil, fields{"tags": []string{tagged, "z"}}) != nil &&
+		bulk("delete", nil) &&
+		e.expect(http.MethodGet, linkPath(tagged), nil, refusal("link_not_found")) != nil &&
+		e.expect(http.MethodGet, linkPath(spared), nil, fields{"tags": []string{spared}}) != nil
+}
