@@ -1,5 +1,7 @@
 package main
 
+import "slices"
+
 // bug is a mistake that somebody could make. It is planted by changing the text
 // of some files; each old text must be there exactly once.
 type bug struct {
@@ -14,7 +16,9 @@ type bug struct {
 
 type edit struct{ file, old, new string }
 
-var bugs = []bug{
+var bugs = slices.Concat(assorted, conditions, syncs)
+
+var assorted = []bug{
 	{name: "heartbeat-fast-path", words: "heartbeats are processed beside raft's main loop (hashicorp/raft#695)",
 		edits: []edit{{"cluster/internal/raftnet/transport.go", "func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}",
 			"func (t *Transport) SetHeartbeatHandler(h func(raft.RPC)) { t.NetworkTransport.SetHeartbeatHandler(h) }"}},

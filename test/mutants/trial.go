@@ -51,6 +51,9 @@ const (
 func simulated(b bug, seeds int) []trial {
 	var likely, others []trial
 	for seed := range seeds {
+		if b.profile == sim.Mistakes {
+			seed += sim.FirstMistakes
+		}
 		t := trial{pkg: simulation, run: simulationTest, seeds: 1, seed: strconv.Itoa(seed), limit: seedLimit}
 		if sim.Profile(uint64(seed)) == b.profile {
 			likely = append(likely, t)

@@ -120,6 +120,7 @@ func (a *admin) count(name string) { a.locked(func() { a.result.Mistakes[name]++
 func (a *admin) form(least int) {
 	heartbeat := []time.Duration{300 * time.Millisecond, cluster.DefaultHeartbeat}[a.random.IntN(2)]
 	a.defaults = cluster.Config{DataDir: dataDir, Heartbeat: heartbeat, Election: heartbeat, BufferMin: bufferKeys, BufferMax: bufferKeys, CacheBytes: cacheBytes}
+	a.defaults.NoJumps = true // they would hide keys that are issued twice
 	if a.oneIn(2) {
 		a.defaults.SnapshotInterval, a.defaults.SnapshotThreshold, a.defaults.TrailingLogs = 2*time.Second, 30, 5
 	}
