@@ -125,18 +125,18 @@ func (e *editor) useReceipts() {
 	e.spaces++
 	space := e.name("receipts")
 	settings := fields{"name": space, "prefix": space + "-", "check": true, "require_receipt": true}
-	body := settings.with(fields{"alphabet": "wxyz", "length": 10, "blocklist": []string{"xyz"}})
+	body := settings.with(fields{"alphabet": "wxyz", "length": 10, "blocklist": []string{"xyzw"}})
 	if e.expect(http.MethodPost, "/v1/keyspaces", body, settings) == nil {
 		return
 	}
-	taken := e.expect(http.MethodPost, "/v1/keys", fields{"keyspace": space, "count": 30}, nil)
+	taken := e.expect(http.MethodPost, "/v1/keys", fields{"keyspace": space, "count": 150}, nil)
 	other := e.expect(http.MethodPost, "/v1/keys", fields{"keyspace": space, "count": 1}, nil)
 	if taken == nil || other == nil {
 		return
 	}
 	keys := taken["keys"].([]any)
 	for _, key := range keys {
-		if strings.Contains(key.(string), "xyz") {
+		if strings.Contains(key.(string), "xyzw") {
 			e.w.violate("conditions", "%s contains a blocked word", key)
 		}
 	}

@@ -89,7 +89,7 @@ func chooseSeeds(t *testing.T) []uint64 {
 	}
 	switch {
 	case profile == "":
-		return append(take(from, count), take(FirstMistakes+from, count/2)...)
+		return take(from, count)
 	case profile == Mistakes:
 		from += FirstMistakes
 	case !slices.ContainsFunc(profiles, named(profile)):
