@@ -214,6 +214,7 @@ func (n *Node) write(ctx context.Context, commands []*pb.Command) []answer {
 	}
 	n.proposeOnLeader(ctx, commands[:first], answers[:first])
 	others.Wait()
+	n.recallAnswers(ctx, commands, answers)
 	n.awaitOwn(ctx, commands, answers)
 	return answers
 }

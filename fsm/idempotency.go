@@ -109,9 +109,18 @@ func (m *Machine) roomFor(cmd *pb.Command) (remembered bool, refused *pb.Result)
 }
 
 func (m *Machine) replay(cmd *pb.Command, record *pb.IdempotencyRecord) (*pb.Result, error) {
+	result, err := recordedAnswer(cmd, record)
+	if result.GetCode() == pb.Code_IDEMPOTENCY_MISMATCH && result.Index == 0 {
+		m.stamped(result)
+	}
+	return result, err
+}
+
+// recordedAnswer returns the answer in the record, or a refusal if it belongs to another request.
+func recordedAnswer(cmd *pb.Command, record *pb.IdempotencyRecord) (*pb.Result, error) {
 	if !bytes.Equal(record.Fingerprint, cmd.Idempotency.Fingerprint) {
 		key, _, _ := strings.Cut(cmd.Idempotency.Key, "\x01") // in the form in which the client sent it
-		return m.stamped(refuse(pb.Code_IDEMPOTENCY_MISMATCH, "%q", key)), nil
+		return refuse(pb.Code_IDEMPOTENCY_MISMATCH, "%q", key), nil
 	}
 	result := &pb.Result{}
 	if err := proto.Unmarshal(record.Result, result); err != nil {

@@ -84,24 +84,12 @@ func (m *Machine) loadSessions() error {
 		if s == nil {
 			return nil
 		}
-		of := &answersRow{index: binary.BigEndian.Uint64(key[8:]), term: row.Term, time: row.Time}
-		if len(key) > 16 {
-			of.part = key[16]
-		}
-		for _, a := range row.Answers {
-			k := kept{row: of, key: a.Key}
-			if a.Key == "" {
-				k.result = &pb.Result{}
-				if err := proto.Unmarshal(a.Result, k.result); err != nil {
-					return err
-				}
+		return eachAnswer(key, row, func(seq uint64, k kept) {
+			if seq >= s.row.Answered {
+				s.answers[seq] = k
+				k.row.left++
 			}
-			if a.Seq >= s.row.Answered {
-				s.answers[a.Seq] = k
-				of.left++
-			}
-		}
-		return nil
+		})
 	})
 }
 

@@ -84,6 +84,14 @@ func (s *Server) readBatch(c echo.Context) (*batch, error) {
 		request, own := cluster.CreateRequest{}, ""
 		if l.err == nil {
 			request.Create, l.err = s.decodeCreate(l.data, r, field{"idempotency_key", &own, wantString})
+			lineKey := own
+			if own == "" && key != "" {
+				lineKey = key + "#" + strconv.Itoa(len(b.faults)+1)
+			}
+			request.Idempotency = lineIdempotency(r, by.Owner, lineKey, inDomain(c, l.data))
+		}
+		if l.err != nil && s.isRepeat(request.Idempotency) {
+			request.Create, l.err = s.decodeCreate(l.data, asRepeat(r), field{"idempotency_key", &own, wantString})
 		}
 		if l.err == nil {
 			request.Create.Domain, l.err = s.domainOfNew(c, request.Create.Domain)
@@ -97,10 +105,6 @@ func (s *Server) readBatch(c echo.Context) (*batch, error) {
 		b.faults = append(b.faults, l.err)
 		if l.err == nil {
 			setOwner(request.Create, by)
-			if own == "" && key != "" {
-				own = key + "#" + strconv.Itoa(len(b.faults))
-			}
-			request.Idempotency = lineIdempotency(r, by.Owner, own, inDomain(c, l.data))
 			b.requests = append(b.requests, request)
 		}
 	})

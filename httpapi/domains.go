@@ -166,6 +166,9 @@ func (s *Server) putDomain(ctx context.Context, c echo.Context, put *pb.PutDomai
 	if put.Create && s.servesDefault(r, name) {
 		return nil, refusef(kindDomainExists, "%.253s serves the default domain, whose short links would stop working; if it should not, set --base-url", put.Name)
 	}
+	if s.isRepeat(idem) {
+		r = asRepeat(r)
+	}
 	for _, f := range targets {
 		target := value(*f.into.(**string))
 		if target == "" {

@@ -99,6 +99,9 @@ func (s *Server) chooseDomain(ctx context.Context, c echo.Context, text string) 
 	name, err := s.allowedDomain(c, text)
 	if err == nil && name != fsm.DefaultDomain && s.domains.DomainSet().Get(name) == nil {
 		_, err = s.findDomain(ctx, cluster.Linearizable, name) // it may have been added through another node
+		if idem, _ := idempotency(c, nil); err != nil && c.Request().Method != http.MethodGet && s.isRepeat(idem) {
+			err = nil // or deleted since the first attempt
+		}
 	}
 	c.Set(domainKey, name)
 	return err

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"crypto/sha256"
 	"net/http"
 
@@ -30,6 +31,20 @@ func lineIdempotency(r *http.Request, owner, key string, line []byte) *cluster.I
 		return nil
 	}
 	return &cluster.Idempotency{Key: ownedKey(owner, key), Fingerprint: fingerprint(r, line)}
+}
+
+// isRepeat reports whether the node has an answer under the idempotency key. Checks that depend on the domains do
+// not apply to such a request: these may have changed since, and the request will get the stored answer.
+func (s *Server) isRepeat(idem *cluster.Idempotency) bool {
+	node, ok := s.service.(interface{ Remembers(key string) bool })
+	return ok && idem != nil && node.Remembers(idem.Key)
+}
+
+type repeatKey struct{}
+
+// asRepeat marks a request for which isRepeat holds, so that checkURL accepts URLs of this service.
+func asRepeat(r *http.Request) *http.Request {
+	return r.WithContext(context.WithValue(r.Context(), repeatKey{}, true))
 }
 
 // ownedKey makes an idempotency key unique to its owner. Otherwise another owner with the same key would receive

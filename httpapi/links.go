@@ -41,6 +41,9 @@ func (s *Server) create(ctx context.Context, c echo.Context, decode func(*Server
 		return cluster.Outcome{}, err
 	}
 	create, err := decode(s, body, c.Request())
+	if err != nil && s.isRepeat(idem) {
+		create, err = decode(s, body, asRepeat(c.Request()))
+	}
 	if err != nil {
 		return cluster.Outcome{}, err
 	}
@@ -109,6 +112,9 @@ func (s *Server) update(ctx context.Context, c echo.Context, decode func(*Server
 		return "", nil, err
 	}
 	update, err := decode(s, body, c.Request())
+	if err != nil && s.isRepeat(idem) {
+		update, err = decode(s, body, asRepeat(c.Request()))
+	}
 	if err != nil {
 		return "", nil, err
 	}

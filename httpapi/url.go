@@ -77,7 +77,7 @@ func (own ownOrigins) checkURL(raw string, r *http.Request) error {
 		here, err := parseAuthority(r.Host)
 		isOwn = err == nil && target == here || (target.port == "" || target.port == here.port) && domainAt(own.domains(), target.host) != ""
 	}
-	if isOwn && isBelow(raw, prefix) {
+	if isOwn && isBelow(raw, prefix) && r.Context().Value(repeatKey{}) == nil {
 		return refusef(kindInvalidURL, "the URL points to this service itself")
 	}
 	return nil

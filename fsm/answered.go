@@ -1,0 +1,88 @@
+package fsm
+
+import (
+	"cmp"
+	"encoding/binary"
+	"math"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// Answered returns, for each command, the stored answer that Apply would repeat for it now, or nil if there is
+// none. It finds answers by idempotency key, and by request id for commands without a key.
+func (m *Machine) Answered(commands []*pb.Command) ([]*pb.Result, error) {
+	view, err := m.db.View()
+	if err != nil {
+		return nil, err
+	}
+	defer view.Close()
+	rows := view.Cursor()
+	defer rows.Close()
+	state := &pb.ClusterState{}
+	if err := readRow(rows, store.Meta, stateRow, state); err != nil {
+		return nil, err
+	}
+	results := make([]*pb.Result, len(commands))
+	sessions := map[uint64]map[uint64]kept{}
+	for i, cmd := range commands {
+		cmd = proto.CloneOf(cmd) // the answer to a creation is built in its command
+		if key := cmd.Idempotency; key != nil {
+			record := &pb.IdempotencyRecord{}
+			if err = readRow(rows, store.Idempotency, []byte(key.Key), record); err == nil && record.ExpiresAt > state.Clock {
+				results[i], err = recordedAnswer(cmd, record)
+			}
+		} else if id := cmd.Request; id != nil {
+			if sessions[id.Session] == nil {
+				sessions[id.Session], err = readAnswers(rows, id.Session)
+			}
+			if k, ok := sessions[id.Session][id.Seq]; ok {
+				results[i] = k.repeat(cmd)
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return results, nil
+}
+
+// readAnswers returns the stored answers of a session by the numbers of their requests.
+func readAnswers(rows rowReader, session uint64) (answers map[uint64]kept, err error) {
+	answers = map[uint64]kept{}
+	rows.Scan(store.Requests, requestKey(session, 0), requestKey(session, math.MaxUint64), func(key, value []byte) bool {
+		row := &pb.Answers{}
+		if err = proto.Unmarshal(value, row); err == nil {
+			err = eachAnswer(key, row, func(seq uint64, k kept) { answers[seq] = k })
+		}
+		return err == nil
+	})
+	return answers, cmp.Or(err, rows.Err())
+}
+
+// eachAnswer visits the answers in a row of the requests table.
+func eachAnswer(key []byte, row *pb.Answers, visit func(seq uint64, k kept)) error {
+	of := &answersRow{index: binary.BigEndian.Uint64(key[8:]), term: row.Term, time: row.Time}
+	if len(key) > 16 {
+		of.part = key[16]
+	}
+	for _, a := range row.Answers {
+		k := kept{row: of, key: a.Key}
+		if a.Key == "" {
+			k.result = &pb.Result{}
+			if err := proto.Unmarshal(a.Result, k.result); err != nil {
+				return err
+			}
+		}
+		visit(a.Seq, k)
+	}
+	return nil
+}
+
+// HasRecord reports whether an answer is stored under an idempotency key. It may have expired.
+func (m *Machine) HasRecord(key string) (bool, error) {
+	_, found, err := m.db.Get(store.Idempotency, []byte(key))
+	return found, err
+}
