@@ -17,6 +17,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // Config is what a node needs to know. Fields without "required" have a default.
@@ -91,6 +92,11 @@ type Config struct {
 	// Leave is called when this node is about to be removed from the cluster: the
 	// process should end its requests and call Left. nil: there are none.
 	Leave func()
+
+	// Issued, if not nil, is called with the keys that this node as the leader hands out for TakeKeys of any node,
+	// except those with an idempotency key, which the log records. It must not block. The simulation uses it to
+	// tell keys that a leader lost from those whose answer was lost.
+	Issued func(keyspace string, keys *pb.Grant)
 
 	// Only tests set these: wrapFSM and wrapLog slow the state machine and the log down, and commands replaces
 	// fsm.Version to simulate an older build.

@@ -19,6 +19,9 @@ func (n *Node) Propose(ctx context.Context, cmd *pb.Command) error {
 // ElectNow makes the node start an election.
 func (n *Node) ElectNow(ctx context.Context) { n.transport.ElectNow(ctx) }
 
+// Term returns raft's current term.
+func (n *Node) Term() uint64 { return n.raft.CurrentTerm() }
+
 // Elected reports whether the node is raft's leader, even if it does not serve yet.
 func (n *Node) Elected() bool { return n.raft.State() == raft.Leader }
 

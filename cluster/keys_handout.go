@@ -2,11 +2,9 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
-	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -17,6 +15,7 @@ func (n *Node) takeBuffered(space string, count int, l *keybuf.Loan) (grants []k
 		return nil, false
 	}
 	grants, err = popAtOnce(b, count, l)
+	n.reportIssued(space, grants, l)
 	return grants, err == nil
 }
 
@@ -34,7 +33,7 @@ func popAtOnce(b *keybuf.Buffer, count int, l *keybuf.Loan) ([]keybuf.Grant, err
 
 // take takes keys from the buffer, and waits if it has too few. l is nil to hand them to a client of this
 // node, keybuf.ToPeer to hand them to another node, or a loan if unused keys will be put back.
-func (n *Node) take(ctx context.Context, space string, count int, l *keybuf.Loan) ([]keybuf.Grant, error) {
+func (n *Node) take(ctx context.Context, space string, count int, l *keybuf.Loan) (grants []keybuf.Grant, err error) {
 	b, err := n.bufferOf(space)
 	if err != nil {
 		return nil, err
@@ -42,13 +41,26 @@ func (n *Node) take(ctx context.Context, space string, count int, l *keybuf.Loan
 	if b.Exhausted() {
 		b.RetryExhausted(n.supply(space), time.Now())
 	}
-	if isAtOnce(ctx) {
-		return popAtOnce(b, count, l)
+	switch {
+	case isAtOnce(ctx):
+		grants, err = popAtOnce(b, count, l)
+	case count <= b.MaxTake():
+		grants, err = b.Take(ctx, nil, count, l)
+	default:
+		grants, err = n.takeDirect(ctx, b, space, count, l)
 	}
-	if count <= b.MaxTake() {
-		return b.Take(ctx, nil, count, l)
+	n.reportIssued(space, grants, l)
+	return grants, err
+}
+
+// reportIssued calls Config.Issued, unless the keys are only lent.
+func (n *Node) reportIssued(space string, grants []keybuf.Grant, l *keybuf.Loan) {
+	if n.cfg.Issued == nil || l != nil && l != keybuf.ToPeer {
+		return
 	}
-	return n.takeDirect(ctx, b, space, count, l)
+	for _, g := range grants {
+		n.cfg.Issued(nameOf(space), &pb.Grant{Space: g.Space, Lease: g.Lease, From: g.From, Count: g.Count})
+	}
 }
 
 // takeLast takes the remaining keys, at most count, of a key space that has fewer.
@@ -63,42 +75,6 @@ func (n *Node) takeLast(ctx context.Context, space string, count int, l *keybuf.
 		}
 	}
 	return b.PopLast(count, l)
-}
-
-// takeDirect leases keys for one caller. The log counts them as buffered until the leader reports that
-// they were issued. So if the lease is abandoned, they are counted as lost with the term.
-func (n *Node) takeDirect(ctx context.Context, b *keybuf.Buffer, space string, count int, l *keybuf.Loan) ([]keybuf.Grant, error) {
-	if b.Leasing.Lock(ctx) != nil { // a transfer waits, so that it can report them
-		return nil, ErrBusy
-	}
-	defer b.Leasing.Unlock()
-	term, err := n.leading()
-	if err != nil || n.lead.paused.Load() {
-		return nil, ErrNotLeader
-	}
-	var grants []keybuf.Grant
-	var leased, index uint64 // some may be blocked
-	for left := uint64(count); left > 0; left = uint64(count) - keybuf.CountKeys(grants) {
-		result, err := n.leaseKeys(ctx, &pb.Lease{Keyspace: space, Count: left, LastLength: n.hasGrown(space)}, true)
-		if errors.Is(err, fsm.ErrOutcomeUnknown) {
-			return nil, noKeys(ctx)
-		}
-		if err == nil && result.Term != term {
-			return nil, ErrNotLeader
-		}
-		if err != nil {
-			return nil, err
-		}
-		leased, index = leased+result.Count, result.Index
-		encoded, err := n.encode(space, result.Grants)
-		if err != nil {
-			return nil, err
-		}
-		grants = keybuf.SameLength(grants, encoded)
-	}
-	b.RecordDirect(term, leased, grants, l)
-	b.Settle(term, index, 0, nil)
-	return grants, nil
 }
 
 // noKeys returns the error for a caller who got no keys because the outcome of a log entry is unknown.

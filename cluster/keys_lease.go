@@ -149,7 +149,7 @@ const generateAhead = 10_000_000
 func (n *Node) leaseKeys(ctx context.Context, op *pb.Lease, whole bool) (*pb.Result, error) {
 	cmd := &pb.Command{Op: &pb.Command_Lease{Lease: op}}
 	for {
-		result, err := n.proposeOne(ctx, cmd)
+		result, err := n.proposeInTerm(ctx, cmd).get()
 		if !errors.Is(err, fsm.ErrNotEnoughUnused) {
 			return result, err
 		}
@@ -159,6 +159,13 @@ func (n *Node) leaseKeys(ctx context.Context, op *pb.Lease, whole bool) (*pb.Res
 		}
 		op.Count = min(op.Count, unused)
 	}
+}
+
+// proposeInTerm is proposeOne for commands that move keys. It has no timeout, because a slow lease still commits,
+// and giving up on it would lose its keys. The wait ends with the term at the latest.
+func (n *Node) proposeInTerm(ctx context.Context, cmd *pb.Command) answer {
+	commands := []*pb.Command{cmd}
+	return n.proposer.submit(ctx, commands, sizeOf(commands))[0]
 }
 
 // generateFor generates keys until count keys of the newest length are unused, and returns how

@@ -13,7 +13,8 @@ import (
 type move struct {
 	index    uint64
 	term     uint64
-	direct   bool // for one caller, not for the buffer
+	direct   bool   // for one caller, not for the buffer
+	asked    string // the signature of that caller's request
 	released bool
 	grants   []*pb.Grant
 }
@@ -22,9 +23,9 @@ type move struct {
 type held struct {
 	space    uint32 // as in grants
 	from, to uint64
-	term     uint64
-	direct   bool
+	lease    *move
 	left     uint64 // that nobody was given
+	issued   uint64 // those of them that the leader has handed out
 }
 
 // holdings are sorted, and do not overlap.
@@ -47,7 +48,7 @@ func (h holdings) without(g *pb.Grant) holdings {
 	var rest holdings
 	part := func(x held, from, to uint64) {
 		if from < to {
-			rest = append(rest, held{x.space, from, to, x.term, x.direct, to - from})
+			rest = append(rest, held{space: x.space, from: from, to: to, lease: x.lease, left: to - from})
 		}
 	}
 	for ; last < len(h) && h[last].space == g.Space && h[last].from < g.From+g.Count; last++ {
@@ -57,15 +58,21 @@ func (h holdings) without(g *pb.Grant) holdings {
 	return slices.Replace(h, first, last, rest...)
 }
 
-func (h holdings) give(space uint32, pos uint64) {
-	if at := h.at(space, pos); at < len(h) && h[at].space == space && h[at].from <= pos {
-		h[at].left--
+// with returns the run with a position, or nil.
+func (h holdings) with(p position) *held {
+	if at := h.at(p.space, p.at); at < len(h) && h[at].space == p.space && h[at].from <= p.at {
+		return &h[at]
 	}
+	return nil
+}
+
+type position struct {
+	space uint32 // as in grants
+	at    uint64
 }
 
 // accounts sees that each key of the default key space that was ever leased went to a
-// caller, or counts as lost or as in the leader's buffer; and that no term lost more than
-// its leader's buffer can hold, and one large Take (P7). Keys that were leased for one
+// caller, or counts as lost or as in the leader's buffer. Keys that were leased for one
 // caller are in no buffer: if the answer is lost on its way, the front end asks again. So it
 // does for keys of the buffer, and counts them (rules.Unanswered).
 func (m *matching) accounts(h *History, rules Rules) {
@@ -74,13 +81,16 @@ func (m *matching) accounts(h *History, rules Rules) {
 		return // blocked keys are leased, too, and nobody gets them
 	}
 	leased := stillLeased(m.moves, math.MaxUint64)
-	given := map[string]bool{}
+	given := map[position]bool{}
 	give := func(key string) {
-		if space, of, pos := locate(lengths, key); space != nil && !given[key] {
-			given[key] = true
-			leased.give(of, pos)
+		if space, of, pos := locate(lengths, key); space != nil && !given[position{of, pos}] {
+			given[position{of, pos}] = true
+			if x := leased.with(position{of, pos}); x != nil {
+				x.left--
+			}
 		}
 	}
+	unsure := map[string]bool{}  // signatures of requests that were not answered once
 	var doubtful, largest uint64 // keys of those who may have been given some
 	for _, tries := range requests(h.Ops(), rules) {
 		op := bestOf(tries)
@@ -90,6 +100,9 @@ func (m *matching) accounts(h *History, rules Rules) {
 		largest = max(largest, uint64(op.Count))
 		if op.Outcome == Unknown {
 			doubtful += uint64(op.Count)
+		}
+		if op.Idempotency != "" && slices.ContainsFunc(tries, func(op *Op) bool { return op.Outcome == Unknown }) {
+			unsure[op.signature()] = true
 		}
 		for _, key := range op.GotKeys {
 			give(key)
@@ -101,28 +114,60 @@ func (m *matching) accounts(h *History, rules Rules) {
 		}
 	}
 	var left, unanswered uint64
-	terms := map[uint64]uint64{}
 	for _, x := range leased {
-		if x.direct && x.left == x.to-x.from {
+		if x.lease.direct && x.left == x.to-x.from {
 			unanswered += x.left
 		}
 		left += x.left
-		terms[x.term] += x.left
 	}
 	if row := lengths[0].Row; left > row.Lost+row.Buffered+doubtful+unanswered+rules.Unanswered {
 		m.report("%d keys were leased and went to nobody; %d count as lost, %d as in the buffer, %d were for callers whose answer was lost, %d may be with callers who were not answered, and %d were requested by nodes that got no answer",
 			left, row.Lost, row.Buffered, unanswered, doubtful, rules.Unanswered)
 	}
-	most, excused := rules.Buffer+largest+doubtful, rules.Unanswered // an unanswered key excuses one term only
-	for _, term := range slices.Sorted(maps.Keys(terms)) {
-		if rules.Buffer == 0 || terms[term] <= most {
-			continue
+	if issued := leased.markIssued(rules.Issued, given); issued > doubtful+rules.Unanswered {
+		m.report("leaders handed out %d keys that reached nobody; %d may be with callers who were not answered, and %d were requested by nodes that got no answer",
+			issued, doubtful, rules.Unanswered)
+	}
+	if rules.Buffer > 0 {
+		m.terms(leased, unsure, rules.Buffer, largest)
+	}
+}
+
+// markIssued notes which of the keys that nobody was given have left their leader, and returns their number.
+func (h holdings) markIssued(issued []*pb.Grant, given map[position]bool) (all uint64) {
+	for _, g := range issued {
+		for p := (position{g.Space, g.From}); p.at < g.From+g.Count; p.at++ {
+			if x := h.with(p); x != nil && x.lease.grants[0].Lease == g.Lease && !given[p] {
+				x.issued++
+				all++
+			}
 		}
-		if terms[term]-most > excused {
-			m.report("in term %d %d keys were leased and went to nobody; a leader may lose %d, and %d more in answers to other nodes",
-				term, terms[term], most, excused)
+	}
+	return all
+}
+
+// terms sees that no term lost more than its leader's buffer can hold, and its last lease, which may have been on
+// its way to a large Take (P7). Only keys that are known to have left that leader do not count.
+func (m *matching) terms(leased holdings, unsure map[string]bool, buffer, largest uint64) {
+	last := map[uint64]uint64{} // the index of each term's last lease
+	for _, x := range m.moves {
+		if !x.released && !x.direct {
+			last[x.term] = x.index
 		}
-		excused -= min(excused, terms[term]-most)
+	}
+	lost, inFlight := map[uint64]uint64{}, map[uint64]uint64{}
+	for _, x := range leased {
+		if !unsure[x.lease.asked] {
+			lost[x.lease.term] += x.left - x.issued
+		}
+		if !x.lease.direct && x.lease.index == last[x.lease.term] && x.left-x.issued == x.to-x.from {
+			inFlight[x.lease.term] += x.left
+		}
+	}
+	for _, term := range slices.Sorted(maps.Keys(lost)) {
+		if most := buffer + min(inFlight[term], largest); lost[term] > most {
+			m.report("in term %d %d keys were leased and never handed out; a leader may lose %d", term, lost[term], most)
+		}
 	}
 }
 
@@ -136,7 +181,7 @@ func stillLeased(moves []move, last uint64) (all holdings) {
 		for _, g := range move.grants {
 			all = all.without(g)
 			if !move.released {
-				all = slices.Insert(all, all.at(g.Space, g.From), held{g.Space, g.From, g.From + g.Count, move.term, move.direct, g.Count})
+				all = slices.Insert(all, all.at(g.Space, g.From), held{space: g.Space, from: g.From, to: g.From + g.Count, lease: &move, left: g.Count})
 			}
 		}
 	}

@@ -73,13 +73,41 @@ func TestCheckAccounts(t *testing.T) {
 	}
 }
 
-// A leader can lose more than its buffer if its answers to other nodes are lost.
+// Keys in lost answers excuse only the term whose leader has sent them.
 func TestCheckAccountsOfUnansweredKeys(t *testing.T) {
 	l := newLog()
 	l.add(leaseOf(2000)) // 3,000 with those of the new log
-	for unanswered, want := range map[uint64]string{499: "a leader may lose", 500: ""} {
+	sent := func(lease, count uint64) []*pb.Grant { return []*pb.Grant{{Lease: lease, From: 1000, Count: count}} }
+	for name, c := range map[string]struct {
+		unanswered uint64
+		issued     []*pb.Grant
+		want       string
+	}{
+		"sent and missed":               {500, sent(2, 500), ""},
+		"too few were sent":             {500, sent(2, 499), "a leader may lose"},
+		"sent under another lease":      {500, sent(7, 500), "a leader may lose"},
+		"missed, but never sent":        {5000, nil, "a leader may lose"},
+		"sent, but no node missed them": {499, sent(2, 500), "reached nobody"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			rules := rules
+			rules.Buffer, rules.Unanswered, rules.Issued = 2500, c.unanswered, c.issued
+			expect(t, mustReplay(t, l).Check(history(), rules), c.want)
+		})
+	}
+}
+
+// A term may end with one lease in flight, however many callers have given up.
+func TestCheckAccountsOfAbandonedLeases(t *testing.T) {
+	for leases, want := range map[int]string{1: "", 2: "a leader may lose"} {
+		l := newLog()
+		var ops []Op
+		for range leases {
+			l.add(leaseOf(700))
+			ops = append(ops, unknown(req(0, 1, Op{Kind: Take, Count: 700})))
+		}
 		rules := rules
-		rules.Buffer, rules.Unanswered = 2500, unanswered
-		expect(t, mustReplay(t, l).Check(history(), rules), want)
+		rules.Buffer = 1000
+		expect(t, mustReplay(t, l).Check(history(ops...), rules), want)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // History is what all clients of a run asked and saw. It keeps everything.
@@ -60,6 +62,8 @@ type Rules struct {
 	Buffer uint64
 	// Unanswered is how many keys nodes have requested from leaders without getting the answer.
 	Unanswered uint64
+	// Issued are the keys of the default key space that leaders have handed out, see cluster.Config.Issued.
+	Issued []*pb.Grant
 	// Budget is for the search of an order of one key's requests; 0: a minute.
 	Budget time.Duration
 }

@@ -178,7 +178,7 @@ func (r *Replayed) note(index uint64, c *pb.Command, result *pb.Result) {
 		r.leases[name] = append(r.leases[name], result.Grants...)
 	}
 	if op := c.GetLease(); op != nil && r.Model.Space(op.Keyspace) == r.Model.Space("") {
-		r.moves = append(r.moves, move{index: index, term: result.Term, direct: op.Direct, grants: result.Grants})
+		r.moves = append(r.moves, move{index: index, term: result.Term, direct: op.Direct, asked: signature(c), grants: result.Grants})
 	}
 	if op := c.GetRelease(); op != nil && r.Model.Space(op.Keyspace) == r.Model.Space("") {
 		r.moves = append(r.moves, move{index: index, released: true, grants: result.Grants})

@@ -141,6 +141,7 @@ func (w *world) rules() oracle.Rules {
 	defer w.mu.Unlock()
 	return oracle.Rules{
 		Unanswered: w.unanswered, // all of them once the world is closed
+		Issued:     w.issued.all(),
 		Quarantine: fsm.Quarantine - turned, Kept: fsm.IdempotencyKept - turned, Buffer: bufferMax,
 		IsKey: func(s string) bool {
 			s = s[strings.LastIndexByte(s, '-')+1:] // without a prefix

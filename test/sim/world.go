@@ -48,6 +48,7 @@ type world struct {
 	lives      []life           // that a recovery has ended
 	intruder   *intruder
 	receiver   *receiver
+	issued     issuedKeys
 	unanswered uint64         // keys that processes requested from leaders without an answer, see oracle.Rules
 	judges     []func(*world) // of who works only in some profiles
 
@@ -231,6 +232,7 @@ func (w *world) confirm(m *member) {
 func (w *world) run(p *process) {
 	cfg := p.member.cfg
 	cfg.Network, cfg.Disk = p.host, p.disk
+	cfg.Issued = w.issued.by(p)
 	cfg.Fatal = func(err error) { go w.fatal(p, err) }
 	p.addGates(&cfg, w.plan.applies)
 	node, err := cluster.Open(cfg)

@@ -1,0 +1,96 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// A request for more keys than the buffer may give gets a lease of its own. A proposed lease cannot be withdrawn,
+// so the leader sees it through even if the caller gives up, and then releases the keys. It holds Buffer.Leasing
+// all the while. So a term ends with at most one lease in flight, and a transfer waits for it (P7).
+
+// takeDirect leases keys for one caller. The log counts them as buffered until the leader reports that
+// they were issued. So if the term ends first, they are counted as lost with it.
+func (n *Node) takeDirect(ctx context.Context, b *keybuf.Buffer, space string, count int, l *keybuf.Loan) ([]keybuf.Grant, error) {
+	if b.Leasing.Lock(ctx) != nil {
+		return nil, ErrBusy
+	}
+	term, err := n.leading()
+	if err != nil || n.lead.paused.Load() {
+		b.Leasing.Unlock()
+		return nil, ErrNotLeader
+	}
+	c := &takeCall{done: make(chan struct{})}
+	traced := context.WithoutCancel(ctx)
+	n.spawn(func(running context.Context) {
+		defer b.Leasing.Unlock()
+		ctx, cancel := context.WithCancel(traced)
+		defer cancel()
+		defer context.AfterFunc(running, cancel)()
+		lease, err := n.leaseDirect(ctx, term, space, uint64(count))
+		if c.claim.take() {
+			if c.err = err; err == nil {
+				c.grants = lease.keys
+				b.RecordDirect(term, lease.count, lease.keys, l)
+				b.Settle(term, lease.index, 0, nil)
+				close(c.done)
+				return
+			}
+			close(c.done)
+		}
+		n.releaseUnissued(ctx, term, space, lease.grants)
+	})
+	select {
+	case <-c.done:
+	case <-ctx.Done():
+		if c.claim.take() {
+			return nil, ErrBusy
+		}
+		<-c.done
+	}
+	return c.grants, c.err
+}
+
+// directLease is what was leased for one caller.
+type directLease struct {
+	keys         []keybuf.Grant
+	grants       []*pb.Grant // with the positions of blocked keys
+	count, index uint64      // positions in grants, and the log index of the last of them
+}
+
+// leaseDirect leases until it has count keys that are not blocked. After an error, it returns what it has leased so
+// far.
+func (n *Node) leaseDirect(ctx context.Context, term uint64, space string, count uint64) (lease directLease, _ error) {
+	for left := count; left > 0; left = count - keybuf.CountKeys(lease.keys) {
+		result, err := n.leaseKeys(ctx, &pb.Lease{Keyspace: space, Count: left, LastLength: n.hasGrown(space)}, true)
+		if errors.Is(err, fsm.ErrOutcomeUnknown) || err == nil && result.Term != term {
+			return lease, ErrNotLeader
+		}
+		if err != nil {
+			return lease, err
+		}
+		lease.grants, lease.count, lease.index = append(lease.grants, result.Grants...), lease.count+result.Count, result.Index
+		encoded, err := n.encode(space, result.Grants)
+		if err != nil {
+			return lease, err
+		}
+		lease.keys = keybuf.SameLength(lease.keys, encoded)
+	}
+	return lease, nil
+}
+
+// releaseUnissued returns keys that nobody has received, unless the term ends first. Nobody can have bound one of
+// them, because the buffer has not settled their lease.
+func (n *Node) releaseUnissued(ctx context.Context, term uint64, space string, grants []*pb.Grant) {
+	cmd := &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: space, Grants: grants}}}
+	for len(grants) > 0 && n.leads(term) && ctx.Err() == nil {
+		if a := n.proposeInTerm(ctx, cmd); a.err == nil || maybeDone(a.err) {
+			return
+		}
+		pause(ctx, fillRetry)
+	}
+}
