@@ -65,6 +65,7 @@ func (n *Node) settle(ctx context.Context) {
 		}
 		n.settling.has.Store(true)
 		n.settling.once.Store(true)
+		n.life.Nudge()
 		n.endSettling()
 		select {
 		case <-n.settling.lost:

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -30,7 +31,7 @@ type Config struct {
 	HTTPAdvertise    string // URL of the HTTP front end, for clients and the status
 
 	// Exactly one of these two says how a node without state finds its cluster.
-	// They are ignored once there is state.
+	// Once there is state, they only help to find members that have moved.
 	InitialCluster map[string]string // node id -> host:port, the same on all initial nodes; if their cluster exists, the node joins it
 	Join           []string          // host:port of members of a running cluster
 	NonVoter       bool              // with Join: stay a read replica
@@ -187,7 +188,7 @@ func (c Config) Validate() error {
 	if len(c.InitialCluster) > 0 {
 		if addr, ok := c.InitialCluster[c.NodeID]; !ok {
 			fault("node id %q is not in the initial cluster (%s): correct one of them", c.NodeID, c.initialCluster())
-		} else if addr != c.ClusterAdvertise && !hasJoined(c.Disk.Files(), c.DataDir) { // a member may have moved
+		} else if addr != c.ClusterAdvertise && !c.hasJoined() { // a member may have moved
 			fault("the initial cluster has %s at %s, but this node advertises %s: correct one of them", c.NodeID, addr, c.ClusterAdvertise)
 		}
 		if c.NonVoter {
@@ -212,6 +213,12 @@ func (c Config) Validate() error {
 		fault("dead nodes removed after %s: choose 1m or more, so that a node has time to restart, or 0 for never", c.RemoveDeadAfter)
 	}
 	return errors.Join(faults...)
+}
+
+// hasJoined reports whether the data directory belongs to a cluster, or has replaced one that did.
+func (c Config) hasJoined() bool {
+	name, _ := identity.Read(c.Disk.Files(), c.DataDir) // Open reports an error
+	return name.Cluster != "" || name.Replaces != ""
 }
 
 func checkAddr(addr string) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
+	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/pinned"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/internal/snapshots"
@@ -33,7 +34,7 @@ type dataDir struct {
 	fatal  func(error) // called once, when the node cannot continue
 
 	pinned  *pinned.Dir // nil unless the default disk is in use; see pin
-	id      *identity
+	id      *identity.File
 	disk    *disk.Guard
 	db      *store.DB
 	machine *fsm.Machine
@@ -59,7 +60,7 @@ func (d *dataDir) lock() (err error) {
 	if err := d.pin(); err != nil {
 		return err
 	}
-	if d.id, err = openIdentity(d.files, d.path, d.node); err != nil {
+	if d.id, err = identity.Open(d.files, d.path, d.node); err != nil {
 		return err
 	}
 	return d.guardDisk()
@@ -128,7 +129,7 @@ func (d *dataDir) closeFiles() error {
 		err = errors.Join(err, d.endLogs())
 	}
 	if d.id != nil && !errors.Is(err, raftlog.ErrStalled) { // a late write would damage the log while the next process uses it
-		err = errors.Join(err, d.id.close())
+		err = errors.Join(err, d.id.Close())
 	}
 	if !errors.Is(err, raftlog.ErrStalled) {
 		err = errors.Join(err, d.pinned.Close())

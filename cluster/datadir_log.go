@@ -15,7 +15,7 @@ func (d *dataDir) logDir() string { return d.pinned.Path(filepath.Join(d.path, "
 
 // hadLog reports whether the identity testifies that there was a log. A node learns its cluster only after
 // prepareLog.
-func (d *dataDir) hadLog() bool { return d.id != nil && d.id.self().ClusterID != "" }
+func (d *dataDir) hadLog() bool { return d.id != nil && d.id.Name().Cluster != "" }
 
 // findLog refuses a directory that has lost all files of its log, before anything is created in it. Other
 // disks need not have files; checkLog covers them.

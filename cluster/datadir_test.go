@@ -5,6 +5,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 )
 
@@ -13,7 +14,7 @@ import (
 func TestDirectoryStaysLockedWhileTheLogHangs(t *testing.T) {
 	for _, hangs := range []bool{false, true} {
 		files := vfs.NewMem()
-		id, err := openIdentity(files, "n1", "n1")
+		id, err := identity.Open(files, "n1", "n1")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -26,7 +27,7 @@ func TestDirectoryStaysLockedWhileTheLogHangs(t *testing.T) {
 		if err := d.closeFiles(); (err != nil) != hangs {
 			t.Error(err)
 		}
-		if _, err := openIdentity(files, "n1", "n1"); (err != nil) != hangs {
+		if _, err := identity.Open(files, "n1", "n1"); (err != nil) != hangs {
 			t.Errorf("the log hangs: %t, another node opens the directory: %v", hangs, err)
 		}
 	}

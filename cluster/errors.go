@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
+	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -41,7 +42,7 @@ var (
 	// ErrStopped: this node is shutting down, or has stopped after a fault.
 	ErrStopped = errors.New("the node is stopping")
 	// ErrWrongCluster: the other side belongs to another cluster.
-	ErrWrongCluster = errors.New("another cluster")
+	ErrWrongCluster = identity.ErrOtherCluster
 )
 
 // UnknownOutcomeError: the deadline passed while the request may have reached

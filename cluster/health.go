@@ -38,8 +38,8 @@ func (n *Node) Ready() []Check {
 
 func (n *Node) joinedCheck() Check {
 	c := Check{Name: "cluster", OK: n.machine.ClusterID() != "", Detail: "not formed, or not joined yet"}
-	if reason := n.outside.Load(); reason != nil {
-		c.Detail = "not joined yet: " + *reason
+	if reason := n.life.Outside(); reason != "" {
+		c.Detail = "not joined yet: " + reason
 	}
 	return c
 }

@@ -112,6 +112,9 @@ func (n *Node) runTerm(ctx context.Context, tasks *sync.WaitGroup) {
 	if n.raft.CurrentTerm() != term || n.raft.State() != raft.Leader {
 		return // another notification follows
 	}
+	if !n.life.MayLead(ctx) {
+		return
+	}
 	n.verifyClock(ctx)
 	if !n.awaitFormation(ctx, term) {
 		return

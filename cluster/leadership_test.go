@@ -64,7 +64,7 @@ func TestTheFirstEntryKnowsTheMembers(t *testing.T) {
 			}
 		}
 		for id, n := range nodes {
-			if disk := n.id.self().DiskID; rows[id] != disk {
+			if disk := n.id.Name().Disk; rows[id] != disk {
 				t.Errorf("%s has the data directory %s, the log says %q", id, disk, rows[id])
 			}
 		}

@@ -73,9 +73,7 @@ func (n *Node) Left(ctx context.Context) error {
 		if fault := n.fault.Load(); fault != nil {
 			return *fault
 		}
-		if err := n.refusalByMembers(); err != nil {
-			return err
-		}
+		n.life.Hurry()
 	}
 	return nil
 }

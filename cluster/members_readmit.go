@@ -2,14 +2,11 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"strings"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
-	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
-	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -49,46 +46,17 @@ func (n *Node) readmitJoiner(ctx context.Context, r *clusterpb.JoinRequest) erro
 
 // barredAt reports whether the barred node with this id answers at addr.
 func (n *Node) barredAt(id, addr string) bool {
-	conn, err := dialRPC(n.mux, addr)
-	if err == nil {
-		conn.Close()
-	}
-	return errors.Is(err, barredError(id))
+	met, _ := n.mux.Greet(mux.At(id, addr), dialTimeout)
+	return met.Ours != nil && met.Ours.Reason == identity.Barred
 }
 
 // barsRemoved reports whether a node that an admin removes is barred.
 func (n *Node) barsRemoved() bool { return n.machine.TokensRequired() && n.machine.Version() >= 4 }
 
-// isBarred reports whether a peer is barred. A node that does not lead may have an old state, so it believes a peer that
-// knows more of the log.
-func (n *Node) isBarred(row *pb.Node, at raftlog.Position, peer mux.Identity) bool {
-	if !row.Barred || !n.machine.TokensRequired() {
-		return false
-	}
-	_, following := n.leading()
-	return following == nil || !at.Before(raftlog.Position{Index: peer.MemberAt, Term: peer.MemberTerm})
-}
-
-// barredError is the refusal of the node with this id.
-type barredError string
-
-func (e barredError) Error() string {
-	return fmt.Sprintf("%v: kgs cluster readmit %s", fsm.ErrNodeBarred, string(e))
-}
-
-func (barredError) Unwrap() error { return fsm.ErrNodeBarred }
-
-// awaitsReadmission reports whether a peer has refused this node because it is barred. The handshake
-// carries only the text of a refusal.
-func awaitsReadmission(err error) bool {
-	var refused *RefusedError
-	return errors.As(err, &refused) && refused.ByPeer && strings.HasPrefix(refused.Reason, fsm.ErrNodeBarred.Error())
-}
-
 // notJoined returns the reason why the cluster does not let this node join, as an error for its clients.
 func (n *Node) notJoined() error {
-	if reason := n.outside.Load(); reason != nil && !n.settling.once.Load() { // only a member can catch up
-		return fmt.Errorf("%w: %s", ErrNoLeader, *reason)
+	if reason := n.life.Outside(); reason != "" && !n.settling.once.Load() { // only a member can catch up
+		return fmt.Errorf("%w: %s", ErrNoLeader, reason)
 	}
 	return nil
 }

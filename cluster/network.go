@@ -38,8 +38,14 @@ func (TCP) Dial(addr string, timeout time.Duration) (net.Conn, error) {
 // Credentials are the certificate of a node with TLS and the roots that it trusts.
 type Credentials mux.Credentials
 
-// Identity is what a node sends about itself on each connection; see package mux.
-type Identity mux.Identity
+// Identity is the part of what a node sends about itself that all builds know.
+//
+// Deprecated: no function takes or returns it.
+type Identity struct {
+	ClusterID, NodeID, DiskID string
+	MemberAt, MemberTerm      uint64
+	Began, BeganBefore        uint64
+}
 
 // RefusedError: one side refused the connection of the other. Retrying only helps after something
 // has changed on one of them.
@@ -53,10 +59,14 @@ func targetOf(s raft.Server) string { return mux.At(string(s.ID), string(s.Addre
 
 // dialRPC opens an RPC connection to another node. If either side refuses it, the error is a
 // *RefusedError.
-func dialRPC(w *mux.Mux, addr string) (net.Conn, error) {
-	conn, _, err := w.Dial(mux.RPC, addr, dialTimeout)
+func dialRPC(w *mux.Mux, target string) (net.Conn, error) {
+	conn, _, err := w.Dial(mux.RPC, target, dialTimeout)
+	return conn, publicError(err)
+}
+
+func publicError(err error) error {
 	if refused, ok := err.(*mux.RefusedError); ok {
-		err = (*RefusedError)(refused)
+		return (*RefusedError)(refused)
 	}
-	return conn, err
+	return err
 }

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,7 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/disk"
+	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -55,13 +54,12 @@ type SurvivorMember struct {
 // refuses a directory that is in use.
 func OpenStopped(cfg Config) (*Stopped, error) {
 	cfg = cfg.withDefaults()
-	data, err := disk.ReadFile(cfg.Disk.Files(), filepath.Join(cfg.DataDir, identityFile))
+	id, err := identity.Read(cfg.Disk.Files(), cfg.DataDir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s is not the data directory of a node: there is no %s", cfg.DataDir, identityFile)
+		return nil, fmt.Errorf("%s is not the data directory of a node: there is no %s", cfg.DataDir, identity.NameFile)
 	}
-	var id identity
-	if err := errors.Join(err, json.Unmarshal(data, &id)); err != nil {
-		return nil, fmt.Errorf("%s: %w", filepath.Join(cfg.DataDir, identityFile), err)
+	if err != nil {
+		return nil, err
 	}
 	cfg.NodeID = id.Node
 	ctx, stop := context.WithCancel(context.Background())
@@ -167,7 +165,7 @@ func (s *Stopped) addSpaces(spaces ...*pb.Keyspace) {
 
 // Survivor describes the directory.
 func (s *Stopped) Survivor() Survivor {
-	self := s.dir.id.self()
+	self := s.dir.id.Card()
 	found := Survivor{Node: self.NodeID, Cluster: self.ClusterID, LastTerm: s.last.Term, LastIndex: s.last.Index}
 	for _, server := range s.members.Servers {
 		found.Members = append(found.Members, SurvivorMember{
@@ -186,21 +184,24 @@ func (s *Stopped) Survivor() Survivor {
 func (s *Stopped) Recover(floors Floors) error {
 	d := s.dir
 	self := raft.Server{ID: raft.ServerID(d.node)}
+	lost := map[string]string{}
 	for _, server := range s.members.Servers {
 		if server.ID == self.ID {
 			self.Address = server.Address
+		} else {
+			lost[string(server.ID)] = string(server.Address)
 		}
 	}
 	switch {
 	case self.Address == "":
 		return fmt.Errorf("%w: %s is no member of the cluster any more", ErrRefused, self.ID)
-	case len(s.members.Servers) == 1:
+	case len(lost) == 0 && d.id.Verdict() == nil:
 		return fmt.Errorf("%w: %s is the only member already; start it", ErrRefused, self.ID)
 	}
 	if err := floors.Fit(s.spaces); err != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	row := &pb.Node{Id: d.node, DiskId: d.id.self().DiskID, Cluster: string(self.Address), Http: s.http[d.node]}
+	row := &pb.Node{Id: d.node, DiskId: d.id.Name().Disk, Cluster: string(self.Address), Http: s.http[d.node]}
 	recovery := &pb.Command{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{
 		Node: row, Grow: true, Version: fsm.Version, Floor: floors.Others, Floors: floors.Named}}}
 	if err := d.replay(); err != nil {
@@ -230,6 +231,9 @@ func (s *Stopped) Recover(floors Floors) error {
 	))
 	if err != nil {
 		return fmt.Errorf("log: %w", err)
+	}
+	if err := d.id.Recover(s.last, lost); err != nil {
+		return fmt.Errorf("data directory: %w", err)
 	}
 	return s.readLog()
 }

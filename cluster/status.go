@@ -64,9 +64,17 @@ func (n *Node) memberStatus(ctx context.Context, s raft.Server) (*clusterpb.Stat
 	return n.statusOf(ctx, targetOf(s))
 }
 
+// statusOf asks a target (mux.At) for its status.
+func (n *Node) statusOf(ctx context.Context, target string) (*clusterpb.StatusResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	response := &clusterpb.StatusResponse{}
+	return response, n.call(ctx, target, methodStatus, &clusterpb.StatusRequest{}, response)
+}
+
 // ownStatus returns the status of this node.
 func (n *Node) ownStatus() *clusterpb.StatusResponse {
-	self := n.id.self()
+	self := n.id.Card()
 	_, leading := n.Age()
 	s := &clusterpb.StatusResponse{
 		Node: self.NodeID, Disk: self.DiskID, ClusterId: self.ClusterID,

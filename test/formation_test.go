@@ -177,16 +177,18 @@ func TestANodeOfAnotherClusterIsRefused(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		net := memnet.New()
-		a, b := harness.NewOn(t, net, "a", 1, nil), harness.NewOn(t, net, "b", 1, nil)
+		a, b := harness.NewOn(t, net, "a", 1, nil), harness.NewOn(t, net, "b", 2, nil)
 		a.Run("a1")
 		a.WaitLeader()
 		b.Run("b1")
+		b.Run("b2")
 		b.WaitLeader()
 		before := mustStatus(t, a)
 
+		b.Stop("b2")
 		b.Stop("b1")
-		stray := b.Config("b1") // with the data directory of another cluster
-		stray.InitialCluster, stray.Join = nil, []string{harness.Addr("a1")}
+		stray := b.Config("b1") // its only peer's address leads to another cluster
+		stray.Network = named{stray.Network, &names{at: map[string]string{harness.Addr("b2"): harness.Addr("a1")}}}
 		b.RunWith(stray)
 		awaitFatal(t, b, "b1", "another cluster")
 

@@ -2,7 +2,6 @@ package test
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -78,7 +77,7 @@ func TestADamagedNodeRejoins(t *testing.T) {
 					t.Fatal(err)
 				}
 				rejoins(t, c, victim, made)
-				kept, err := filepath.Glob(c.Dir(victim) + ".damaged-*/node.json")
+				kept, err := filepath.Glob(c.Dir(victim) + "/damaged-*/node.json")
 				if err != nil || len(kept) != 1 {
 					t.Fatalf("kept: %v, %v", kept, err)
 				}
@@ -89,7 +88,7 @@ func TestADamagedNodeRejoins(t *testing.T) {
 				if now, err := os.ReadFile(filepath.Join(c.Dir(victim), "node.json")); err != nil || strings.Contains(string(now), "replaces") {
 					t.Errorf("the identity still names the replaced node: %s, %v", now, err)
 				}
-				if _, err := os.Stat(c.Dir(victim) + ".rejoin"); !errors.Is(err, os.ErrNotExist) {
+				if _, err := os.Stat(c.Dir(victim) + "/rejoin.json"); !errors.Is(err, os.ErrNotExist) {
 					t.Errorf("temporary files remain: %v", err)
 				}
 				c.Kill(victim)
@@ -153,75 +152,74 @@ func TestASoundNodeIsNotWiped(t *testing.T) {
 	})
 }
 
-// givenUp starts a Rejoin that reaches no other node, and cancels it.
-func givenUp(t *testing.T, c *harness.Cluster, victim string) {
+// givenUp makes a Rejoin that reaches no other node, and returns the name that it has planned.
+func givenUp(t *testing.T, c *harness.Cluster, victim string) (plan map[string]string) {
 	t.Helper()
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	cfg := c.Config(victim)
-	cfg.InitialCluster, cfg.Join = nil, []string{"nowhere:1"}
-	done := make(chan error, 1)
-	go func() {
-		_, err := cluster.Rejoin(ctx, cfg)
-		done <- err
-	}()
-	harness.AwaitTrue(t, "the directory is renamed", func() bool {
-		kept, _ := filepath.Glob(c.Dir(victim) + ".damaged-*")
-		return len(kept) == 1
-	})
-	cancel()
-	if err := <-done; err == nil || !strings.Contains(err.Error(), "takes this node back") {
+	c.Isolate(victim)
+	defer c.Heal()
+	if _, err := cluster.Rejoin(within(t, 5*time.Second), c.Config(victim)); err == nil || !strings.Contains(err.Error(), "takes this node back") {
 		t.Fatalf("without other nodes: %v", err)
 	}
-	if kept, _ := filepath.Glob(c.Dir(victim) + ".damaged-*"); len(kept) != 0 {
-		t.Fatalf("still renamed: %v", kept)
+	if kept, _ := filepath.Glob(c.Dir(victim) + "/damaged-*"); len(kept) != 0 {
+		t.Fatalf("the data was moved: %v", kept)
 	}
+	data, err := os.ReadFile(filepath.Join(c.Dir(victim), "rejoin.json"))
+	if err = errors.Join(err, json.Unmarshal(data, &plan)); err != nil {
+		t.Fatal(err)
+	}
+	return plan
 }
 
-// A Rejoin that reached no cluster has changed nothing. One that was interrupted at any step
-// is completed by the next.
+// A Rejoin that reached no cluster has moved nothing. One that was interrupted later is completed by the next.
+// Package identity tests a crash while the data moves.
 func TestARejoinIsFinished(t *testing.T) {
 	t.Parallel()
-	for name, cut := range map[string]func(t *testing.T, c *harness.Cluster, dir, victim string){
-		"given up": func(*testing.T, *harness.Cluster, string, string) {},
-		"between the renames": func(t *testing.T, _ *harness.Cluster, dir, _ string) {
-			if err := os.Rename(dir, dir+".damaged-cut"); err != nil {
-				t.Fatal(err)
-			}
-		},
-		"before the cluster was asked": func(t *testing.T, _ *harness.Cluster, dir, _ string) {
-			if err := errors.Join(os.Rename(dir, dir+".damaged-cut"), os.Rename(dir+".rejoin", dir)); err != nil {
-				t.Fatal(err)
-			}
-		},
-		"before the cluster's answer": func(t *testing.T, c *harness.Cluster, dir, victim string) {
-			var fresh struct{ Disk string }
-			data, err := os.ReadFile(filepath.Join(dir+".rejoin", "node.json"))
-			if err = errors.Join(err, json.Unmarshal(data, &fresh)); err != nil {
-				t.Fatal(err)
-			}
+	for name, cut := range map[string]func(t *testing.T, c *harness.Cluster, victim, disk string) error{
+		"given up": func(*testing.T, *harness.Cluster, string, string) error { return nil },
+		"before the cluster's answer": func(t *testing.T, c *harness.Cluster, victim, disk string) error {
 			leader := c.Node(c.WaitLeader())
-			err = errors.Join(leader.Remove(patient(t), victim, false),
-				leader.Join(patient(t), cluster.JoinRequest{ID: victim, DiskID: fresh.Disk, Cluster: harness.Addr(victim)}))
-			if err != nil {
-				t.Fatal(err)
-			}
+			return errors.Join(leader.Remove(patient(t), victim, false),
+				leader.Join(patient(t), cluster.JoinRequest{ID: victim, DiskID: disk, Cluster: harness.Addr(victim)}))
 		},
-		"before the new member has state": func(t *testing.T, c *harness.Cluster, _, victim string) {
-			if _, err := cluster.Rejoin(patient(t), c.Config(victim)); err != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(time.Second) // the backup directory is named after the current time
+		"before the new member has state": func(t *testing.T, c *harness.Cluster, victim, _ string) error {
+			_, err := cluster.Rejoin(patient(t), c.Config(victim))
+			return err
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				c, victim, made := damaged(t, "raft/log/*")
-				givenUp(t, c, victim)
-				cut(t, c, c.Dir(victim), victim)
+				if err := cut(t, c, victim, givenUp(t, c, victim)["disk"]); err != nil {
+					t.Fatal(err)
+				}
 				rejoins(t, c, victim, made)
 			})
 		})
 	}
+}
+
+// The directory itself is never renamed, so it may be a symbolic link or a mount point.
+func TestARejoinStaysInsideItsDirectory(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, victim, made := damaged(t, "raft/log/*")
+		cfg, link := c.Config(victim), filepath.Join(t.TempDir(), "link")
+		if err := os.Symlink(cfg.DataDir, link); err != nil {
+			t.Fatal(err)
+		}
+		cfg.DataDir = link + "/"
+		cfg, err := cluster.Rejoin(patient(t), cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.RunWith(cfg)
+		resolves(t, c, made)
+		if beside, _ := filepath.Glob(link + "?*"); len(beside) > 0 {
+			t.Errorf("beside the directory: %v", beside)
+		}
+		if kept, _ := filepath.Glob(c.Dir(victim) + "/damaged-*/raft"); len(kept) != 1 {
+			t.Errorf("kept: %v", kept)
+		}
+	})
 }

@@ -35,10 +35,21 @@ type Hello struct {
 	// member with this disk; 0: it has not. A node that knows less of the log takes its word.
 	MemberAt   uint64 `protobuf:"varint,4,opt,name=member_at,json=memberAt,proto3" json:"member_at,omitempty"`
 	MemberTerm uint64 `protobuf:"varint,7,opt,name=member_term,json=memberTerm,proto3" json:"member_term,omitempty"`
-	// When this process began, and the one before it with the same disk, by the disk's
-	// own count; 0: not known. An old copy of a disk does not know of the last one.
-	Began         uint64 `protobuf:"varint,5,opt,name=began,proto3" json:"began,omitempty"`
-	BeganBefore   uint64 `protobuf:"varint,6,opt,name=began_before,json=beganBefore,proto3" json:"began_before,omitempty"`
+	// Only builds before command set 7 send these, and judge a node only if it does.
+	Began       uint64 `protobuf:"varint,5,opt,name=began,proto3" json:"began,omitempty"`
+	BeganBefore uint64 `protobuf:"varint,6,opt,name=began_before,json=beganBefore,proto3" json:"began_before,omitempty"`
+	// See identity.Card for the following fields. Older builds do not know them.
+	Process      uint64            `protobuf:"fixed64,8,opt,name=process,proto3" json:"process,omitempty"`
+	Incarnations []uint64          `protobuf:"fixed64,9,rep,packed,name=incarnations,proto3" json:"incarnations,omitempty"`
+	Lineage      *Lineage          `protobuf:"bytes,10,opt,name=lineage,proto3" json:"lineage,omitempty"`
+	Stored       uint64            `protobuf:"varint,11,opt,name=stored,proto3" json:"stored,omitempty"`
+	Committed    uint64            `protobuf:"varint,12,opt,name=committed,proto3" json:"committed,omitempty"`
+	HasLeader    bool              `protobuf:"varint,13,opt,name=has_leader,json=hasLeader,proto3" json:"has_leader,omitempty"`
+	Damaged      bool              `protobuf:"varint,14,opt,name=damaged,proto3" json:"damaged,omitempty"`
+	Address      string            `protobuf:"bytes,15,opt,name=address,proto3" json:"address,omitempty"`
+	Moved        map[string]string `protobuf:"bytes,16,rep,name=moved,proto3" json:"moved,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The id of the node that the dialer means; empty: any.
+	Wanted        string `protobuf:"bytes,17,opt,name=wanted,proto3" json:"wanted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -122,6 +133,161 @@ func (x *Hello) GetBeganBefore() uint64 {
 	return 0
 }
 
+func (x *Hello) GetProcess() uint64 {
+	if x != nil {
+		return x.Process
+	}
+	return 0
+}
+
+func (x *Hello) GetIncarnations() []uint64 {
+	if x != nil {
+		return x.Incarnations
+	}
+	return nil
+}
+
+func (x *Hello) GetLineage() *Lineage {
+	if x != nil {
+		return x.Lineage
+	}
+	return nil
+}
+
+func (x *Hello) GetStored() uint64 {
+	if x != nil {
+		return x.Stored
+	}
+	return 0
+}
+
+func (x *Hello) GetCommitted() uint64 {
+	if x != nil {
+		return x.Committed
+	}
+	return 0
+}
+
+func (x *Hello) GetHasLeader() bool {
+	if x != nil {
+		return x.HasLeader
+	}
+	return false
+}
+
+func (x *Hello) GetDamaged() bool {
+	if x != nil {
+		return x.Damaged
+	}
+	return false
+}
+
+func (x *Hello) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *Hello) GetMoved() map[string]string {
+	if x != nil {
+		return x.Moved
+	}
+	return nil
+}
+
+func (x *Hello) GetWanted() string {
+	if x != nil {
+		return x.Wanted
+	}
+	return ""
+}
+
+// Lineage is an identity.Lineage.
+type Lineage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Count         uint64                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	Id            uint64                 `protobuf:"fixed64,2,opt,name=id,proto3" json:"id,omitempty"`
+	FromIndex     uint64                 `protobuf:"varint,3,opt,name=from_index,json=fromIndex,proto3" json:"from_index,omitempty"`
+	FromTerm      uint64                 `protobuf:"varint,4,opt,name=from_term,json=fromTerm,proto3" json:"from_term,omitempty"`
+	Untried       bool                   `protobuf:"varint,5,opt,name=untried,proto3" json:"untried,omitempty"`
+	Branch        uint64                 `protobuf:"fixed64,6,opt,name=branch,proto3" json:"branch,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Lineage) Reset() {
+	*x = Lineage{}
+	mi := &file_cluster_pb_handshake_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Lineage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Lineage) ProtoMessage() {}
+
+func (x *Lineage) ProtoReflect() protoreflect.Message {
+	mi := &file_cluster_pb_handshake_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
+func (*Lineage) Descriptor() ([]byte, []int) {
+	return file_cluster_pb_handshake_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *Lineage) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Lineage) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *Lineage) GetFromIndex() uint64 {
+	if x != nil {
+		return x.FromIndex
+	}
+	return 0
+}
+
+func (x *Lineage) GetFromTerm() uint64 {
+	if x != nil {
+		return x.FromTerm
+	}
+	return 0
+}
+
+func (x *Lineage) GetUntried() bool {
+	if x != nil {
+		return x.Untried
+	}
+	return false
+}
+
+func (x *Lineage) GetBranch() uint64 {
+	if x != nil {
+		return x.Branch
+	}
+	return 0
+}
+
 // Welcome answers a Hello.
 type Welcome struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -129,14 +295,15 @@ type Welcome struct {
 	// Why the connection is refused; empty: it is not.
 	Refusal string `protobuf:"bytes,2,opt,name=refusal,proto3" json:"refusal,omitempty"`
 	// The node that refuses has yet to catch up: it may think otherwise then.
-	Unsure        bool `protobuf:"varint,3,opt,name=unsure,proto3" json:"unsure,omitempty"`
+	Unsure        bool    `protobuf:"varint,3,opt,name=unsure,proto3" json:"unsure,omitempty"`
+	Ground        *Ground `protobuf:"bytes,4,opt,name=ground,proto3" json:"ground,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Welcome) Reset() {
 	*x = Welcome{}
-	mi := &file_cluster_pb_handshake_proto_msgTypes[1]
+	mi := &file_cluster_pb_handshake_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -148,7 +315,7 @@ func (x *Welcome) String() string {
 func (*Welcome) ProtoMessage() {}
 
 func (x *Welcome) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_handshake_proto_msgTypes[1]
+	mi := &file_cluster_pb_handshake_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -161,7 +328,7 @@ func (x *Welcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Welcome.ProtoReflect.Descriptor instead.
 func (*Welcome) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_handshake_proto_rawDescGZIP(), []int{1}
+	return file_cluster_pb_handshake_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *Welcome) GetHello() *Hello {
@@ -185,18 +352,27 @@ func (x *Welcome) GetUnsure() bool {
 	return false
 }
 
+func (x *Welcome) GetGround() *Ground {
+	if x != nil {
+		return x.Ground
+	}
+	return nil
+}
+
 // Verdict is the dialer's answer to a Welcome without refusal.
 type Verdict struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Why the connection is refused; empty: it is not.
-	Refusal       string `protobuf:"bytes,1,opt,name=refusal,proto3" json:"refusal,omitempty"`
+	// As in Welcome.
+	Refusal       string  `protobuf:"bytes,1,opt,name=refusal,proto3" json:"refusal,omitempty"`
+	Unsure        bool    `protobuf:"varint,2,opt,name=unsure,proto3" json:"unsure,omitempty"`
+	Ground        *Ground `protobuf:"bytes,3,opt,name=ground,proto3" json:"ground,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_cluster_pb_handshake_proto_msgTypes[2]
+	mi := &file_cluster_pb_handshake_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -208,7 +384,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_cluster_pb_handshake_proto_msgTypes[2]
+	mi := &file_cluster_pb_handshake_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -221,7 +397,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_cluster_pb_handshake_proto_rawDescGZIP(), []int{2}
+	return file_cluster_pb_handshake_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Verdict) GetRefusal() string {
@@ -231,11 +407,86 @@ func (x *Verdict) GetRefusal() string {
 	return ""
 }
 
+func (x *Verdict) GetUnsure() bool {
+	if x != nil {
+		return x.Unsure
+	}
+	return false
+}
+
+func (x *Verdict) GetGround() *Ground {
+	if x != nil {
+		return x.Ground
+	}
+	return nil
+}
+
+// Ground is a refusal for programs; see identity.Refusal. Older builds send none.
+type Ground struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
+	Incarnation   uint64                 `protobuf:"fixed64,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Index         uint64                 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Ground) Reset() {
+	*x = Ground{}
+	mi := &file_cluster_pb_handshake_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Ground) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Ground) ProtoMessage() {}
+
+func (x *Ground) ProtoReflect() protoreflect.Message {
+	mi := &file_cluster_pb_handshake_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Ground.ProtoReflect.Descriptor instead.
+func (*Ground) Descriptor() ([]byte, []int) {
+	return file_cluster_pb_handshake_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Ground) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Ground) GetIncarnation() uint64 {
+	if x != nil {
+		return x.Incarnation
+	}
+	return 0
+}
+
+func (x *Ground) GetIndex() uint64 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
 var File_cluster_pb_handshake_proto protoreflect.FileDescriptor
 
 const file_cluster_pb_handshake_proto_rawDesc = "" +
 	"\n" +
-	"\x1acluster/pb/handshake.proto\x12\x0ekgs.cluster.v1\"\xcf\x01\n" +
+	"\x1acluster/pb/handshake.proto\x12\x0ekgs.cluster.v1\"\xd3\x04\n" +
 	"\x05Hello\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -245,13 +496,44 @@ const file_cluster_pb_handshake_proto_rawDesc = "" +
 	"\vmember_term\x18\a \x01(\x04R\n" +
 	"memberTerm\x12\x14\n" +
 	"\x05began\x18\x05 \x01(\x04R\x05began\x12!\n" +
-	"\fbegan_before\x18\x06 \x01(\x04R\vbeganBefore\"h\n" +
+	"\fbegan_before\x18\x06 \x01(\x04R\vbeganBefore\x12\x18\n" +
+	"\aprocess\x18\b \x01(\x06R\aprocess\x12\"\n" +
+	"\fincarnations\x18\t \x03(\x06R\fincarnations\x121\n" +
+	"\alineage\x18\n" +
+	" \x01(\v2\x17.kgs.cluster.v1.LineageR\alineage\x12\x16\n" +
+	"\x06stored\x18\v \x01(\x04R\x06stored\x12\x1c\n" +
+	"\tcommitted\x18\f \x01(\x04R\tcommitted\x12\x1d\n" +
+	"\n" +
+	"has_leader\x18\r \x01(\bR\thasLeader\x12\x18\n" +
+	"\adamaged\x18\x0e \x01(\bR\adamaged\x12\x18\n" +
+	"\aaddress\x18\x0f \x01(\tR\aaddress\x126\n" +
+	"\x05moved\x18\x10 \x03(\v2 .kgs.cluster.v1.Hello.MovedEntryR\x05moved\x12\x16\n" +
+	"\x06wanted\x18\x11 \x01(\tR\x06wanted\x1a8\n" +
+	"\n" +
+	"MovedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9d\x01\n" +
+	"\aLineage\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\x06R\x02id\x12\x1d\n" +
+	"\n" +
+	"from_index\x18\x03 \x01(\x04R\tfromIndex\x12\x1b\n" +
+	"\tfrom_term\x18\x04 \x01(\x04R\bfromTerm\x12\x18\n" +
+	"\auntried\x18\x05 \x01(\bR\auntried\x12\x16\n" +
+	"\x06branch\x18\x06 \x01(\x06R\x06branch\"\x98\x01\n" +
 	"\aWelcome\x12+\n" +
 	"\x05hello\x18\x01 \x01(\v2\x15.kgs.cluster.v1.HelloR\x05hello\x12\x18\n" +
 	"\arefusal\x18\x02 \x01(\tR\arefusal\x12\x16\n" +
-	"\x06unsure\x18\x03 \x01(\bR\x06unsure\"#\n" +
+	"\x06unsure\x18\x03 \x01(\bR\x06unsure\x12.\n" +
+	"\x06ground\x18\x04 \x01(\v2\x16.kgs.cluster.v1.GroundR\x06ground\"k\n" +
 	"\aVerdict\x12\x18\n" +
-	"\arefusal\x18\x01 \x01(\tR\arefusalB'Z%github.com/kgs-cluster/kgs/cluster/pbb\x06proto3"
+	"\arefusal\x18\x01 \x01(\tR\arefusal\x12\x16\n" +
+	"\x06unsure\x18\x02 \x01(\bR\x06unsure\x12.\n" +
+	"\x06ground\x18\x03 \x01(\v2\x16.kgs.cluster.v1.GroundR\x06ground\"X\n" +
+	"\x06Ground\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\tR\x06reason\x12 \n" +
+	"\vincarnation\x18\x02 \x01(\x06R\vincarnation\x12\x14\n" +
+	"\x05index\x18\x03 \x01(\x04R\x05indexB'Z%github.com/kgs-cluster/kgs/cluster/pbb\x06proto3"
 
 var (
 	file_cluster_pb_handshake_proto_rawDescOnce sync.Once
@@ -265,19 +547,26 @@ func file_cluster_pb_handshake_proto_rawDescGZIP() []byte {
 	return file_cluster_pb_handshake_proto_rawDescData
 }
 
-var file_cluster_pb_handshake_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_cluster_pb_handshake_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_cluster_pb_handshake_proto_goTypes = []any{
 	(*Hello)(nil),   // 0: kgs.cluster.v1.Hello
-	(*Welcome)(nil), // 1: kgs.cluster.v1.Welcome
-	(*Verdict)(nil), // 2: kgs.cluster.v1.Verdict
+	(*Lineage)(nil), // 1: kgs.cluster.v1.Lineage
+	(*Welcome)(nil), // 2: kgs.cluster.v1.Welcome
+	(*Verdict)(nil), // 3: kgs.cluster.v1.Verdict
+	(*Ground)(nil),  // 4: kgs.cluster.v1.Ground
+	nil,             // 5: kgs.cluster.v1.Hello.MovedEntry
 }
 var file_cluster_pb_handshake_proto_depIdxs = []int32{
-	0, // 0: kgs.cluster.v1.Welcome.hello:type_name -> kgs.cluster.v1.Hello
-	1, // [1:1] is the sub-list for method output_type
-	1, // [1:1] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	1, // 0: kgs.cluster.v1.Hello.lineage:type_name -> kgs.cluster.v1.Lineage
+	5, // 1: kgs.cluster.v1.Hello.moved:type_name -> kgs.cluster.v1.Hello.MovedEntry
+	0, // 2: kgs.cluster.v1.Welcome.hello:type_name -> kgs.cluster.v1.Hello
+	4, // 3: kgs.cluster.v1.Welcome.ground:type_name -> kgs.cluster.v1.Ground
+	4, // 4: kgs.cluster.v1.Verdict.ground:type_name -> kgs.cluster.v1.Ground
+	5, // [5:5] is the sub-list for method output_type
+	5, // [5:5] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_cluster_pb_handshake_proto_init() }
@@ -291,7 +580,7 @@ func file_cluster_pb_handshake_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_cluster_pb_handshake_proto_rawDesc), len(file_cluster_pb_handshake_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   3,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

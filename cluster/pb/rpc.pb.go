@@ -1085,7 +1085,9 @@ type JoinRequest struct {
 	// The data directory that this one replaces: the member with that one is removed first.
 	Replaces string `protobuf:"bytes,6,opt,name=replaces,proto3" json:"replaces,omitempty"`
 	// As in StatusResponse.
-	Commands      uint32 `protobuf:"varint,7,opt,name=commands,proto3" json:"commands,omitempty"`
+	Commands uint32 `protobuf:"varint,7,opt,name=commands,proto3" json:"commands,omitempty"`
+	// The node itself asks, and answers at its cluster address.
+	Listens       bool `protobuf:"varint,8,opt,name=listens,proto3" json:"listens,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1167,6 +1169,13 @@ func (x *JoinRequest) GetCommands() uint32 {
 		return x.Commands
 	}
 	return 0
+}
+
+func (x *JoinRequest) GetListens() bool {
+	if x != nil {
+		return x.Listens
+	}
+	return false
 }
 
 type JoinResponse struct {
@@ -1462,7 +1471,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\fBufferStatus\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x1a\n" +
 	"\bbuffered\x18\x02 \x01(\x04R\bbuffered\x12\x12\n" +
-	"\x04rate\x18\x03 \x01(\x01R\x04rate\"\xb4\x01\n" +
+	"\x04rate\x18\x03 \x01(\x01R\x04rate\"\xce\x01\n" +
 	"\vJoinRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x12\n" +
@@ -1470,7 +1479,8 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\acluster\x18\x04 \x01(\tR\acluster\x12\x1b\n" +
 	"\tnon_voter\x18\x05 \x01(\bR\bnonVoter\x12\x1a\n" +
 	"\breplaces\x18\x06 \x01(\tR\breplaces\x12\x1a\n" +
-	"\bcommands\x18\a \x01(\rR\bcommands\"-\n" +
+	"\bcommands\x18\a \x01(\rR\bcommands\x12\x18\n" +
+	"\alistens\x18\b \x01(\bR\alistens\"-\n" +
 	"\fJoinResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\"5\n" +

@@ -14,7 +14,7 @@ import (
 const identityFile = "node.json"
 
 // nodeFiles are what a node creates in its data directory.
-var nodeFiles = []string{identityFile, "LOCK", "ballast", "raft", "snapshots", "state", pidFile, adminTokenFile}
+var nodeFiles = []string{identityFile, "history.json", "rejoin.json", "LOCK", "ballast", "raft", "snapshots", "state", pidFile, adminTokenFile}
 
 // keepPrivate hides a node's files from other users, including the files of earlier versions. They contain
 // all links, and the secrets from which keys are derived.

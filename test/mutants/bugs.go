@@ -128,7 +128,7 @@ var assorted = []bug{
 	// What a node holds after a crash, and who may change the members.
 	{name: "members-by-flushed-state", words: "peers are judged by the state of the last flush, as a crash leaves it",
 		edits: []edit{
-			{"cluster/peercheck.go", "	row, at, err := n.member(peer.NodeID)\n", "	at := raftlog.Position{Index: n.db.Applied().Index, Term: n.db.Applied().Term}\n	row, err := n.machine.Node(peer.NodeID)\n"},
+			{"cluster/internal/identity/roster.go", "		err = r.follow(r.log, applied.Index)\n", "\n"},
 			{"cluster/node.go", "	if err := n.replay(); err != nil {\n", "	if err := error(nil); err != nil {\n"}},
 		profile: "outages"},
 	{name: "old-members-judge", words: "a node refuses its vote to who became a voter in entries that it lacks",
@@ -163,7 +163,7 @@ var assorted = []bug{
 		pkg:   "./cluster/internal/snapshots", run: "TestSnapshotReceivedAgainIsKept"},
 	// Whole kinds of bugs that only a test of their own found at first.
 	{name: "healthy-member-refused", words: "a member that was killed is refused for good as an old copy of itself",
-		edits:   []edit{{"cluster/members_log.go", "peer.BeganBefore < last && peer.Began != last", "peer.BeganBefore <= last && peer.Began != last"}},
+		edits:   []edit{{"cluster/internal/identity/card.go", "return c.Stored < m.Index || ", "return c.Stored <= m.Index && m.Index > 0 || "}},
 		profile: "kills"},
 	{name: "exhausted-too-early", words: "keys are reported exhausted while some are not generated yet",
 		edits:   []edit{{"cluster/localleader.go", "		_, err := l.generateFor(ctx, op.Keyspace, op.Count, true) // repeated if other callers take them first\n", "		err := fsm.ErrKeyspaceExhausted\n"}},

@@ -6,16 +6,15 @@ package main
 var fixes = []bug{
 	{name: "lagging-member-refuses", words: "a member that lags turns a healthy one away for good",
 		edits: []edit{
-			{"cluster/peercheck.go", "	case at.Before(raftlog.Position{Index: peer.MemberAt, Term: peer.MemberTerm}): // it knows more of the log\n", "	case at.Before(raftlog.Position{}):\n"},
-			{"cluster/peercheck.go", "		if !n.settling.has.Load() || !n.inTouch() {", "		if false {"}},
+			{"cluster/internal/identity/rule.go", "	knowsMore := row.At.Before(", "	knowsMore := false && row.At.Before("}},
 		pkg: "./test", run: "TestAPowerLossAfterADiskWasReplaced|TestAPowerLossAfterAPromotion", profile: "outages"},
 	{name: "first-refusal-is-final", words: "a node that joins ends when a member that lags refuses it",
 		edits: []edit{
-			{"cluster/bootstrap.go", "				if !refusal.Unsure { // otherwise keep asking\n", "				if true {\n"},
-			{"cluster/peercheck_refused.go", "const refusedRounds = 10\n", "const refusedRounds = 1\n"}},
+			{"cluster/internal/identity/rule.go", "refuse(Occupied, k.Current, ", "refuse(Occupied, true, "},
+			{"cluster/internal/life/life.go", "const patience = 2 * time.Second\n", "const patience = 0\n"}},
 		pkg: "./cluster", run: "TestAJoinerOutlastsARefusalForLackOfNews", profile: "admins"},
 	{name: "full-first-start", words: "a new cluster on full disks is not set up when there is space again",
-		edits: []edit{{"cluster/bootstrap_state.go", "		if ctx.Err() != nil || !n.leads(term) {\n			return false\n", "		if true {\n			return false\n"}},
+		edits: []edit{{"cluster/formation.go", "		if ctx.Err() != nil || !n.leads(term) {\n			return false\n", "		if true {\n			return false\n"}},
 		pkg:   "./test", run: "TestDiskFullAtTheFirstStart", profile: "writes"},
 	{name: "old-links-after-restart", words: "a node that has just started serves links as they were at its last flush",
 		edits: []edit{
@@ -38,7 +37,7 @@ var fixes = []bug{
 		edits: []edit{{"cluster/internal/raftnet/away.go", "	if last.term != term || wanted == nil {\n", "	if last.term != term || wanted == nil || true {\n"}},
 		pkg:   "./test", run: "TestReadyNodesCanBeCountedOn", profile: "one failure at a time"},
 	{name: "removed-node-served", words: "the leader goes on answering a node that was removed",
-		edits: []edit{{"cluster/peercheck.go", "following == nil {\n", "following == nil && false {\n"}},
+		edits: []edit{{"cluster/life.go", "following == nil {\n", "following == nil && false {\n"}},
 		pkg:   "./cluster", run: "TestARemovedNodeIsNotServed", profile: "writes"},
 	{name: "expired-answer", words: "an idempotency key answers after its time, with keys that are somebody else's by now",
 		edits: []edit{{"fsm/idempotency.go", "	if found && m.uses(3) && record.ExpiresAt <= m.state.Clock {", "	if found && false {"}},

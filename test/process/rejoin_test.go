@@ -56,7 +56,7 @@ func TestWipeAndRejoin(t *testing.T) {
 		}
 		victim.Start()
 		victim.WaitReady(30 * time.Second)
-		if kept, _ := filepath.Glob(victim.Dir + ".damaged-*"); len(kept) != round+1 {
+		if kept, _ := filepath.Glob(victim.Dir + "/damaged-*"); len(kept) != round+1 {
 			t.Errorf("kept: %v", kept)
 		}
 		checkLinks(t, c, &links)
@@ -87,13 +87,13 @@ func TestWipeAndRejoin(t *testing.T) {
 	before := namesIn(t, victim.Dir)
 	victim.Start()
 	proc.Until(t, 30*time.Second, func() (bool, string) {
-		return strings.Count(victim.Output.String(), "kept under another name") == 4, "the node has not renamed its directory"
+		return strings.Count(victim.Output.String(), "asking the cluster to replace") == 4, "the node has not asked"
 	})
 	victim.Signal(syscall.SIGTERM) // otherwise the node would continue to retry for a while
 	if code := victim.WaitExit(time.Minute); code != 1 || !strings.Contains(victim.Output.String(), "no member of the cluster takes this node back") {
 		t.Errorf("without a cluster: exit code %d:\n%s", code, victim.Output)
 	}
-	if after := namesIn(t, victim.Dir); !slices.Equal(after, before) {
+	if after := slices.DeleteFunc(namesIn(t, victim.Dir), func(name string) bool { return strings.HasSuffix(name, "rejoin.json") }); !slices.Equal(after, before) {
 		t.Errorf("the files changed from %v to %v", before, after)
 	}
 }

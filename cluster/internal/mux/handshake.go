@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"strings"
 	"sync"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/pb"
 )
 
@@ -35,27 +35,6 @@ const (
 	maxReason        = 1 << 10 // maximum length of a refusal's text in bytes
 )
 
-// Identity is what a node sends about itself on each connection.
-type Identity struct {
-	ClusterID string // "" until the node knows its cluster
-	NodeID    string
-	DiskID    string // identifies its data directory, and so tells a node from its predecessor with a lost disk
-	// MemberAt and MemberTerm are the position of the log entry up to which its own state lists
-	// it as a member with this disk; 0 if it is not listed.
-	MemberAt, MemberTerm uint64
-	// Began is when its process started, and BeganBefore when the previous one did, as recorded
-	// in the data directory: Unix milliseconds that never decrease. 0: unknown.
-	Began, BeganBefore uint64
-}
-
-func (id Identity) hello() *pb.Hello {
-	return &pb.Hello{ClusterId: id.ClusterID, NodeId: id.NodeID, DiskId: id.DiskID, MemberAt: id.MemberAt, MemberTerm: id.MemberTerm, Began: id.Began, BeganBefore: id.BeganBefore}
-}
-
-func identityOf(h *pb.Hello) Identity {
-	return Identity{ClusterID: h.GetClusterId(), NodeID: h.GetNodeId(), DiskID: h.GetDiskId(), MemberAt: h.GetMemberAt(), MemberTerm: h.GetMemberTerm(), Began: h.GetBegan(), BeganBefore: h.GetBeganBefore()}
-}
-
 // RefusedError: one side refused the connection of the other. Retrying only helps after
 // something has changed on one of them.
 type RefusedError struct {
@@ -64,7 +43,7 @@ type RefusedError struct {
 	ByPeer bool  // the other side refused; otherwise this one
 	Unsure bool  // the other side has not caught up yet and may accept later
 	Alien  bool  // the other side belongs to another cluster
-	Err    error // this side's reason; nil if ByPeer
+	Err    error // this side's reason, or a verdict against it; otherwise nil
 }
 
 func (e *RefusedError) Error() string {
@@ -80,38 +59,66 @@ var errNotKGS = errors.New("the other side does not speak the protocol of kgs no
 
 // offerHandshake is the dialer's side of the handshake. conn has a deadline, which is removed
 // on success.
-func (m *Mux) offerHandshake(conn net.Conn, kind Kind, want, addr string) (peer Identity, err error) {
+func (m *Mux) offerHandshake(conn net.Conn, kind Kind, wanted, addr string) (identity.Meeting, error) {
+	met := identity.Meeting{Raft: kind == Raft, Dialed: addr, Wanted: wanted}
 	head := append([]byte(magic), byte(kind))
 	var welcome pb.Welcome
-	err = writeMessage(conn, head, m.cfg.Self().hello())
+	err := writeMessage(conn, head, helloOf(m.cfg.Self(), wanted))
 	if err == nil {
 		err = readMessage(conn, &welcome)
 	}
 	switch {
 	case err != nil && m.cfg.TLS != nil:
-		return peer, explainTLS(addr, err) // the acceptor only checks the certificate after the dialer has finished its part of TLS
+		return met, explainTLS(addr, err) // the acceptor only checks the certificate after the dialer has finished its part of TLS
 	case err != nil:
-		return peer, fmt.Errorf("handshake with %s: %w", addr, err)
+		return met, fmt.Errorf("handshake with %s: %w", addr, err)
 	}
-	if reason := welcome.GetRefusal(); reason != "" {
-		own, its := m.cfg.Self().ClusterID, welcome.GetHello().GetClusterId()
-		return peer, &RefusedError{Addr: addr, Reason: reason, ByPeer: true, Unsure: welcome.Unsure, Alien: own != "" && its != "" && own != its}
+	met.Theirs = refusalOf(welcome.Refusal, welcome.Unsure, welcome.Ground)
+	if welcome.Hello == nil && met.Theirs != nil { // it does not say who it is
+		met.Theirs.Reason = identity.Unjudged
+		return met, refusedError(addr, met)
 	}
-	peer = identityOf(welcome.GetHello())
-	refusal := m.checkCertificate(conn, peer)
-	if refusal == nil && want != "" && peer.NodeID != want {
-		refusal = fmt.Errorf("%s answers at the address of %s", peer.NodeID, want)
+	peer := identityOf(welcome.Hello)
+	if err := m.checkCertificate(conn, peer); err != nil {
+		var verdict pb.Verdict
+		verdict.Refusal = reasonOf(err)
+		_ = writeMessage(conn, nil, &verdict) // the connection ends anyway
+		return identity.Meeting{}, &RefusedError{Addr: addr, Reason: verdict.Refusal, Err: err}
 	}
-	if refusal == nil {
-		refusal = m.cfg.Check(kind, peer)
+	met.Peer = peer
+	met.Ours = m.cfg.Check(met)
+	if met.Ours != nil && met.Ours.Reason == identity.WrongNode && met.Theirs != nil {
+		met.Theirs = nil // whatever it says, it is not the node that was asked
+	} else if met.Theirs == nil {
+		var verdict pb.Verdict
+		verdict.Refusal, verdict.Unsure, verdict.Ground = wordsOf(met.Ours)
+		if err := writeMessage(conn, nil, &verdict); err != nil {
+			return met, fmt.Errorf("handshake with %s: %w", addr, err)
+		}
 	}
-	if err := writeMessage(conn, nil, &pb.Verdict{Refusal: reasonOf(refusal)}); err != nil {
-		return peer, fmt.Errorf("handshake with %s: %w", addr, err)
+	return met, m.conclude(conn, addr, met)
+}
+
+// conclude ends a handshake in which the peer has shown who it is.
+func (m *Mux) conclude(conn net.Conn, addr string, met identity.Meeting) error {
+	var err error
+	if m.cfg.Met != nil {
+		err = m.cfg.Met(met)
 	}
-	if refusal != nil {
-		return peer, &RefusedError{Addr: addr, Reason: reasonOf(refusal), Err: refusal}
+	switch {
+	case !met.Agreed():
+		return refusedError(addr, met)
+	case err != nil:
+		return &RefusedError{Addr: addr, Reason: reasonOf(err), Err: err}
 	}
-	return peer, conn.SetDeadline(time.Time{})
+	return conn.SetDeadline(time.Time{})
+}
+
+func refusedError(addr string, met identity.Meeting) *RefusedError {
+	if r := met.Theirs; r != nil {
+		return &RefusedError{Addr: addr, Reason: r.Text, ByPeer: true, Unsure: !r.Sure, Alien: r.Reason == identity.OtherCluster}
+	}
+	return &RefusedError{Addr: addr, Reason: reasonOf(met.Ours), Err: met.Ours}
 }
 
 // answerHandshake is the acceptor's side of the handshake. conn has a deadline, which is
@@ -136,33 +143,26 @@ func (m *Mux) answerHandshake(conn net.Conn) (kind Kind, peer Identity, err erro
 		return 0, peer, err
 	}
 	peer = identityOf(&hello)
-	welcome := &pb.Welcome{}
-	refusal := m.checkCertificate(conn, peer)
-	if refusal == nil {
-		welcome.Hello = m.cfg.Self().hello()
-		refusal = m.cfg.Check(kind, peer)
+	addr := conn.RemoteAddr().String()
+	if err := m.checkCertificate(conn, peer); err != nil {
+		refused := &RefusedError{Addr: addr, Reason: reasonOf(err), Err: err}
+		return 0, peer, errors.Join(refused, writeMessage(conn, nil, &pb.Welcome{Refusal: refused.Reason}))
 	}
-	welcome.Refusal, welcome.Unsure = reasonOf(refusal), errors.As(refusal, new(interface{ Unsure() bool }))
+	met := identity.Meeting{Peer: peer, Raft: kind == Raft, Wanted: hello.Wanted}
+	met.Ours = m.cfg.Check(met)
+	welcome := &pb.Welcome{Hello: helloOf(m.cfg.Self(), "")}
+	welcome.Refusal, welcome.Unsure, welcome.Ground = wordsOf(met.Ours)
 	if err := writeMessage(conn, nil, welcome); err != nil {
 		return 0, peer, err
 	}
-	addr := conn.RemoteAddr().String()
-	if refusal != nil {
-		return 0, peer, &RefusedError{Addr: addr, Reason: reasonOf(refusal), Err: refusal}
-	}
-	var verdict pb.Verdict
-	if err := readMessage(conn, &verdict); err != nil {
-		return 0, peer, err
-	}
-	if reason := verdict.GetRefusal(); reason != "" {
-		return 0, peer, &RefusedError{Addr: addr, Reason: reason, ByPeer: true}
-	}
-	if m.cfg.Agreed != nil {
-		if err := m.cfg.Agreed(kind, peer); err != nil {
-			return 0, peer, &RefusedError{Addr: addr, Reason: reasonOf(err), Err: err}
+	if met.Ours == nil {
+		var verdict pb.Verdict
+		if err := readMessage(conn, &verdict); err != nil {
+			return 0, peer, err
 		}
+		met.Theirs = refusalOf(verdict.Refusal, verdict.Unsure, verdict.Ground)
 	}
-	return kind, peer, conn.SetDeadline(time.Time{})
+	return kind, peer, m.conclude(conn, addr, met)
 }
 
 var errVersion = errors.New("unknown version of the protocol between nodes")
@@ -179,22 +179,6 @@ func (m *Mux) refuseVersion(conn net.Conn, version byte) error {
 		return err
 	}
 	return &RefusedError{Addr: conn.RemoteAddr().String(), Reason: reasonOf(refusal), Err: refusal}
-}
-
-// reasonOf returns the text of a refusal to send. It is never empty, fits in a message and is
-// valid UTF-8, as protobuf requires. For nil it returns "".
-func reasonOf(refusal error) string {
-	if refusal == nil {
-		return ""
-	}
-	text := refusal.Error()
-	if len(text) > maxReason {
-		text = text[:maxReason]
-	}
-	if text == "" {
-		text = "no reason given"
-	}
-	return strings.ToValidUTF8(text, "?")
 }
 
 // writeMessage sends head and m in one write.

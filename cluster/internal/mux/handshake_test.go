@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -22,7 +23,7 @@ func TestHelloOfVersion1(t *testing.T) {
 	old := Identity{ClusterID: "cae9609a01ac59aa", NodeID: "n2", DiskID: "0123456789abcdef"}
 	if os.Getenv("KGS_UPDATE") != "" {
 		var said bytes.Buffer
-		if err := writeMessage(&said, append([]byte(magic), byte(RPC)), old.hello()); err != nil {
+		if err := writeMessage(&said, append([]byte(magic), byte(RPC)), helloOf(old, "")); err != nil {
 			t.Fatal(err)
 		}
 		if err := os.WriteFile(goldenHello, said.Bytes(), 0o644); err != nil {
@@ -40,7 +41,7 @@ func TestHelloOfVersion1(t *testing.T) {
 	}
 	select {
 	case in := <-w.queues[RPC]:
-		if in.peer != old {
+		if !reflect.DeepEqual(in.peer, old) {
 			t.Errorf("%+v of %q", in.peer, hello)
 		}
 		in.conn.Close()

@@ -14,6 +14,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 )
 
 // Kind is the purpose of a connection. It is the byte after the magic.
@@ -53,14 +55,15 @@ type Config struct {
 	Network   Dialer
 	Advertise string // its own address, host:port, for raft.StreamLayer.Addr
 	Self      func() Identity
-	// Check is called by both sides with the identity of the other. It is called concurrently
-	// and must not block. An error refuses the connection, and its text is sent to the other
-	// side. If this node has not caught up yet and may accept the other one later, the error has
-	// a method Unsure() bool.
-	Check func(kind Kind, peer Identity) error
-	// Agreed is called on the accepting side after both checks have passed. An error closes the
-	// connection. nil: not called.
-	Agreed func(kind Kind, peer Identity) error
+	// Check is called by both sides, and returns why this one refuses the other, or nil. It is called
+	// concurrently and must not block.
+	Check func(identity.Meeting) *identity.Refusal
+	// Met is called by both sides after Check, with the refusals. An error closes the connection. nil: not called.
+	Met func(identity.Meeting) error
+	// Resolve returns the address that Dial uses for a target with an id. nil: that of the target.
+	Resolve func(id, addr string) string
+	// Ready is closed when the other functions may be called. Until then, connections wait. nil: at once.
+	Ready <-chan struct{}
 	// Ended is called when the other side closes a raft connection that it had opened. It must
 	// not block. nil: not called.
 	Ended  func(peer Identity)
@@ -106,8 +109,21 @@ func New(cfg Config) *Mux {
 	return m
 }
 
+// awaitReady returns false if the Mux is closed first.
+func (m *Mux) awaitReady() bool {
+	if m.cfg.Ready == nil {
+		return true
+	}
+	select {
+	case <-m.cfg.Ready:
+		return true
+	case <-m.closed:
+		return false
+	}
+}
+
 func (m *Mux) acceptLoop() {
-	for {
+	for m.awaitReady() {
 		conn, err := m.cfg.Listener.Accept()
 		if err != nil {
 			if errors.Is(err, net.ErrClosed) {
@@ -221,6 +237,9 @@ func (m *Mux) logRefusal(remote net.Addr, peer Identity, err error) {
 		m.cfg.Logger.Debug("handshake failed", "remote", remote, "error", err)
 		return
 	}
+	if own := new(identity.Refusal); errors.As(err, &own) && own.Reason == identity.Itself { // it looks for a clone
+		return
+	}
 	if m.warned.first(peer.NodeID + "\x00" + refused.Reason) {
 		m.cfg.Logger.Warn("connection refused", "remote", remote, "node", peer.NodeID, "by_peer", refused.ByPeer, "reason", refused.Reason)
 	}
@@ -229,32 +248,52 @@ func (m *Mux) logRefusal(remote net.Addr, peer Identity, err error) {
 // Dial connects to a target (see At) and performs the handshake within timeout. If either side
 // refuses the connection, the error is a *RefusedError; if TLS fails, a *tlsError.
 func (m *Mux) Dial(kind Kind, target string, timeout time.Duration) (net.Conn, Identity, error) {
-	want, addr := Split(target)
+	id, addr := Split(target)
+	if id != "" && m.cfg.Resolve != nil {
+		addr = m.cfg.Resolve(id, addr)
+	}
+	conn, met, err := m.dial(kind, id, addr, timeout)
+	return conn, met.Peer, err
+}
+
+// Greet is like Dial for the handshake alone. It dials the very address of the target.
+func (m *Mux) Greet(target string, timeout time.Duration) (identity.Meeting, error) {
+	id, addr := Split(target)
+	conn, met, err := m.dial(RPC, id, addr, timeout)
+	if err == nil {
+		conn.Close()
+	}
+	return met, err
+}
+
+func (m *Mux) dial(kind Kind, id, addr string, timeout time.Duration) (_ net.Conn, met identity.Meeting, _ error) {
+	if !m.awaitReady() {
+		return nil, met, net.ErrClosed
+	}
 	deadline := time.Now().Add(timeout)
 	raw, err := m.cfg.Network.Dial(addr, timeout)
 	if err != nil {
-		return nil, Identity{}, err
+		return nil, met, err
 	}
 	conn, err := m.track(raw)
 	if err != nil {
-		return nil, Identity{}, err
+		return nil, met, err
 	}
-	var peer Identity
 	var stream net.Conn
 	if err = conn.SetDeadline(deadline); err == nil {
 		stream, err = m.secure(conn, addr, true)
 	}
 	if err == nil {
-		peer, err = m.offerHandshake(stream, kind, want, addr)
+		met, err = m.offerHandshake(stream, kind, id, addr)
 	}
 	if err == nil && kind == Raft && !m.raft.adopt(conn) {
 		err = net.ErrClosed
 	}
 	if err != nil {
 		conn.Close()
-		return nil, peer, err
+		return nil, met, err
 	}
-	return stream, peer, nil
+	return stream, met, nil
 }
 
 // AcceptRPC waits for the next RPC connection. After Close it returns net.ErrClosed.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -14,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/pipenet"
 )
@@ -42,7 +44,7 @@ func start(t testing.TB, network testNetwork, addr string, change func(*Config))
 	cfg := Config{
 		Listener: listener, Network: network, Advertise: listener.Addr().String(),
 		Self:   func() Identity { return Identity{ClusterID: "c", NodeID: "node-" + addr, DiskID: "disk-" + addr} },
-		Check:  func(Kind, Identity) error { return nil },
+		Check:  func(identity.Meeting) *identity.Refusal { return nil },
 		Logger: hclog.NewNullLogger(),
 	}
 	if change != nil {
@@ -62,11 +64,11 @@ func TestWireKindsAndIdentities(t *testing.T) {
 			addr := server.RaftLayer().Addr().String()
 
 			conn, peer, err := client.Dial(RPC, addr, 5*time.Second)
-			if err != nil || peer != server.cfg.Self() {
+			if err != nil || !reflect.DeepEqual(peer, server.cfg.Self()) {
 				t.Fatal(peer, err)
 			}
 			got, from, err := server.AcceptRPC()
-			if err != nil || from != client.cfg.Self() {
+			if err != nil || !reflect.DeepEqual(from, client.cfg.Self()) {
 				t.Fatal(from, err)
 			}
 			echo(t, conn, got)
@@ -117,8 +119,8 @@ func echo(t *testing.T, a, b net.Conn) {
 
 func TestWireRefusal(t *testing.T) {
 	check.Leaks(t)
-	reason := errors.New("another cluster")
-	refuse := func(c *Config) { c.Check = func(Kind, Identity) error { return reason } }
+	reason := &identity.Refusal{Text: "another cluster"}
+	refuse := func(c *Config) { c.Check = func(identity.Meeting) *identity.Refusal { return reason } }
 	open := start(t, tcp{}, "127.0.0.1:0", nil)
 	strict := start(t, tcp{}, "127.0.0.1:0", refuse)
 
@@ -140,7 +142,7 @@ func TestWireRefusal(t *testing.T) {
 func TestWireRefusalOfLongAndEmptyReasons(t *testing.T) {
 	for _, reason := range []string{"", strings.Repeat("ä", maxHandshakeSize), "\xff"} {
 		strict := start(t, tcp{}, "127.0.0.1:0", func(c *Config) {
-			c.Check = func(Kind, Identity) error { return errors.New(reason) }
+			c.Check = func(identity.Meeting) *identity.Refusal { return &identity.Refusal{Text: reason} }
 		})
 		var refused *RefusedError
 		_, _, err := strict.Dial(RPC, strict.cfg.Advertise, 5*time.Second)

@@ -39,21 +39,27 @@ func (l *raftLayer) Addr() net.Addr { return address(l.mux.cfg.Advertise) }
 // leaves a goroutine blocked on each.
 func (l *raftLayer) Close() error {
 	l.once.Do(func() {
-		m := l.mux
-		var conns []*trackedConn
-		m.mu.Lock()
+		l.mux.mu.Lock()
 		close(l.closed)
-		for conn := range m.conns {
-			if conn.raft {
-				conns = append(conns, conn)
-			}
-		}
-		m.mu.Unlock()
-		for _, conn := range conns {
-			conn.Close()
-		}
+		l.mux.mu.Unlock()
+		l.mux.DropRaft()
 	})
 	return nil
+}
+
+// DropRaft closes the connections that raft has now.
+func (m *Mux) DropRaft() {
+	var conns []*trackedConn
+	m.mu.Lock()
+	for conn := range m.conns {
+		if conn.raft {
+			conns = append(conns, conn)
+		}
+	}
+	m.mu.Unlock()
+	for _, conn := range conns {
+		conn.Close()
+	}
 }
 
 // adopt registers conn to be closed by Close. It returns false if the layer is already closed.

@@ -237,7 +237,7 @@ func TestWireTLSTellsStrangersNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if err := writeMessage(conn, []byte(magic+"K"), w.cfg.Self().hello()); err != nil {
+	if err := writeMessage(conn, []byte(magic+"K"), helloOf(w.cfg.Self(), "")); err != nil {
 		t.Fatal(err)
 	}
 	if said, _ := io.ReadAll(conn); bytes.Contains(said, []byte("disk")) || !bytes.Contains(said, []byte(errNoNode.Error())) {
@@ -368,7 +368,7 @@ func TestWireTLSFlood(t *testing.T) {
 		case 20:
 			_ = tls.Client(conn, &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{*foreign}}).Handshake()
 		case 30:
-			_ = writeMessage(conn, []byte(magic+"K"), w.cfg.Self().hello())
+			_ = writeMessage(conn, []byte(magic+"K"), helloOf(w.cfg.Self(), ""))
 		case 99:
 			if _, _, err := peer.Dial(RPC, w.cfg.Advertise, 5*time.Second); err != nil {
 				t.Fatalf("after %d strangers: %v", i, err)

@@ -20,6 +20,8 @@ type Hooks struct {
 	KnowsCommitted func(term uint64) bool
 	// Appended is called with each append of a leader, except heartbeats, before raft receives it.
 	Appended func(*raft.AppendEntriesRequest)
+	// Follower is called before each append. Its result is called with a committed index that the follower holds.
+	Follower func(id string) (holds func(index uint64))
 }
 
 // Attach connects the transport to the raft node that uses it. Until then, the transport corrects
@@ -31,6 +33,7 @@ func (t *Transport) Attach(r *raft.Raft, log raft.LogStore, snaps *snapshots.Sto
 	t.complete.Store(&h.KnowsCommitted)
 	t.servers.Store(new(n.servers))
 	t.told.Store(&h.Appended)
+	t.follower.Store(&h.Follower)
 	t.parallel.commit.Store(new(n.commitOfTerm))
 	t.away.wanted.Store(new(n.replicatesTo))
 	t.votersID.Store(new(n.votersID))

@@ -79,6 +79,7 @@ type Transport struct {
 	complete   atomic.Pointer[func(term uint64) bool]
 	servers    atomic.Pointer[func() []raft.Server]
 	told       atomic.Pointer[func(*raft.AppendEntriesRequest)]
+	follower   atomic.Pointer[func(id string) func(index uint64)]
 	snapshot   atomic.Pointer[raftlog.Position] // end of the newest snapshot; see truncate.go
 	receiver   atomic.Pointer[receiver]         // nil: raft reads snapshots itself
 	votersID   atomic.Pointer[func(candidate []byte, last raftlog.Position) []byte]
@@ -265,6 +266,10 @@ func (t *Transport) append(id raft.ServerID, target raft.ServerAddress, args *ra
 		defer t.endClaim(id, IsPartial(args))
 	}
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
+	var holds func(index uint64)
+	if follower := t.follower.Load(); follower != nil && args.LeaderCommitIndex > 0 {
+		holds = (*follower)(string(id))
+	}
 	round := t.quorum.latest()
 	start := time.Now()
 	err := skipStale(func() error {
@@ -277,6 +282,9 @@ func (t *Transport) append(id raft.ServerID, target raft.ServerAddress, args *ra
 	})
 	if err == nil && !isHeartbeat(args) {
 		raftmetrics.ObserveAppend(string(id), start)
+	}
+	if err == nil && resp.Success && holds != nil {
+		holds(args.LeaderCommitIndex)
 	}
 	t.away.note(id, args.Term, err)
 	if err == nil && resp.Term == args.Term {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 )
 
@@ -40,7 +41,7 @@ func Start(t testing.TB, network Network, addr string) *mux.Mux {
 		Self: func() mux.Identity {
 			return mux.Identity{ClusterID: "c", NodeID: addr, DiskID: "disk-" + addr}
 		},
-		Check:  func(mux.Kind, mux.Identity) error { return nil },
+		Check:  func(identity.Meeting) *identity.Refusal { return nil },
 		Logger: hclog.NewNullLogger(),
 	})
 	t.Cleanup(func() { w.Close() })

@@ -46,7 +46,7 @@ func (n *Node) formCluster(ctx context.Context) error {
 	if n.machine.ClusterID() != "" {
 		return nil
 	}
-	id := n.id.self().ClusterID
+	id := n.id.Name().Cluster
 	if id == "" {
 		id = randomID()
 	}

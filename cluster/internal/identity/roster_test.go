@@ -1,4 +1,4 @@
-package cluster
+package identity
 
 import (
 	"testing"
@@ -25,7 +25,7 @@ func TestRosterFollowsTheLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	log := raft.NewInmemStore()
-	n := &Node{dataDir: dataDir{db: db, machine: machine, logs: log}}
+	roster := NewRoster(db, machine, log)
 	put := func(disk string) *pb.Command {
 		return &pb.Command{Op: &pb.Command_PutNode{PutNode: &pb.PutNode{Node: &pb.Node{Id: "n3", DiskId: disk}}}}
 	}
@@ -54,9 +54,9 @@ func TestRosterFollowsTheLog(t *testing.T) {
 	}
 	expect := func(when, disk string, removed bool, at uint64) {
 		t.Helper()
-		row, known, err := n.member("n3")
-		if err != nil || row.GetDiskId() != disk || row.GetRemoved() != removed || known.Index != at {
-			t.Errorf("%s: %v as of %d, %v; want disk %q, removed %v, as of %d", when, row, known, err, disk, removed, at)
+		row, err := roster.Row("n3")
+		if want := (Row{Listed: disk != "", Disk: disk, Removed: removed, At: row.At, Applied: at == machine.Applied()}); err != nil || row != want || row.At.Index != at {
+			t.Errorf("%s: %+v, %v; want %+v as of %d", when, row, err, want, at)
 		}
 	}
 	expect("nothing", "", false, 0)
@@ -117,7 +117,7 @@ func TestRosterMissesNothingThatIsReplaced(t *testing.T) {
 		write(2, 2, "new")
 		write(3, 2, "newer")
 	}
-	r := &roster{}
+	r := &Roster{}
 	for range 2 {
 		if err := r.follow(log, 0); err != nil {
 			t.Fatal(err)

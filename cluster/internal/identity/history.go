@@ -1,0 +1,281 @@
+package identity
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
+)
+
+// What a node records about itself is on the disk before it shows on its card. What it records about others
+// counts at once, and reaches the disk with the next Sync.
+
+// peer is what a node remembers of another member.
+type peer struct {
+	Addr string `json:"address"`
+	Disk string `json:"disk,omitempty"`
+	Mark
+
+	process uint64 // that has last raised the mark
+	raised  time.Time
+}
+
+// Name returns the name of the directory.
+func (f *File) Name() Name {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.now.Name
+}
+
+// Card returns the part of the node's card that the file knows.
+func (f *File) Card() Card {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return Card{ClusterID: f.now.Cluster, NodeID: f.now.Node, DiskID: f.now.Disk, Lineage: f.now.Lineage, Incarnations: f.now.Incarnations}
+}
+
+func (h *history) adopt(cluster string) error {
+	if h.Cluster != "" && h.Cluster != cluster {
+		return fmt.Errorf("%w: this data directory belongs to cluster %s, not to %s", ErrOtherCluster, h.Cluster, cluster)
+	}
+	h.Name = Name{Node: h.Node, Disk: h.Disk, Cluster: cluster}
+	return nil
+}
+
+// Adopt records the cluster that the node belongs to.
+func (f *File) Adopt(cluster string) error {
+	if f.Name().Cluster == cluster {
+		return nil
+	}
+	return f.update(func(h *history) error { return h.adopt(cluster) })
+}
+
+// Follow records cluster and lineage of the node from which this one is about to get its first entries.
+func (f *File) Follow(leader Card) error {
+	lineage := leader.Lineage
+	lineage.Untried = false
+	if own := f.Card(); own.ClusterID == leader.ClusterID && own.Lineage == lineage {
+		return nil
+	}
+	return f.update(func(h *history) error {
+		h.Lineage = lineage
+		return h.adopt(leader.ClusterID)
+	})
+}
+
+// ErrExpected is the error of Found in a directory that knows members of an existing cluster.
+var ErrExpected = errors.New("a cluster expects this node")
+
+// Found draws the id of a new cluster, unless an earlier call has.
+func (f *File) Found() error {
+	cluster := randomID()
+	return f.update(func(h *history) error {
+		if len(h.Peers) > 0 {
+			return ErrExpected
+		}
+		if h.Cluster != "" {
+			return nil
+		}
+		return h.adopt(cluster)
+	})
+}
+
+// Expected records that a member of a cluster has called this empty node as one of its own. From now on, the
+// node forms no cluster, and joins no other one.
+func (f *File) Expected(by Card) error {
+	if f.Name().Cluster == by.ClusterID && f.Addresses()[by.NodeID] == by.Address {
+		return nil
+	}
+	return f.update(func(h *history) error {
+		h.put(by.NodeID, peer{Addr: by.Address})
+		return h.adopt(by.ClusterID)
+	})
+}
+
+// Incarnate begins a new incarnation.
+func (f *File) Incarnate() error {
+	random := rand.Uint32()
+	return f.update(func(h *history) error {
+		h.Incarnations = nextIncarnations(h.Incarnations, random)
+		return nil
+	})
+}
+
+// Recover begins a lineage whose only member is this node. from is its last entry, and lost has the addresses of
+// the other members. Recover lifts a verdict.
+func (f *File) Recover(from raftlog.Position, lost map[string]string) error {
+	id := rand.Uint64()
+	return f.update(func(h *history) error {
+		if len(lost) > 0 || !h.Lineage.Untried {
+			h.Lost = lost
+		}
+		h.Lineage = Lineage{Count: h.Lineage.Count + 1, ID: id, From: from, Untried: true, Branch: h.Lineage.Branch}
+		if h.Verdict != nil && h.Verdict.Reason == Twin {
+			h.drill()
+		}
+		h.Peers, h.Verdict = nil, nil
+		return nil
+	})
+}
+
+// note makes a change in memory. change reports whether there was something to change.
+func (f *File) note(change func(*history) bool) (changed bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	changed = change(&f.now)
+	f.dirty = f.dirty || changed
+	return changed
+}
+
+// Tried records that the node is about to lead. It counts even if it cannot be saved yet.
+func (f *File) Tried() error {
+	if f.note(func(h *history) (was bool) { was, h.Lineage.Untried = h.Lineage.Untried, false; return was }) {
+		return f.Sync()
+	}
+	return nil
+}
+
+// Drill records that this recovered node is a copy of one that still runs. It reports whether that is news.
+func (f *File) Drill() bool { return f.note((*history).drill) }
+
+func (h *history) drill() bool {
+	if !h.Lineage.Untried || h.Lineage.Branch == h.Lineage.ID {
+		return false
+	}
+	h.Lineage.Branch, h.Lost = h.Lineage.ID, nil
+	return true
+}
+
+// Condemn records a verdict against this node, and the member that has told it. The first verdict stays.
+func (f *File) Condemn(verdict *Refusal, by Card) {
+	f.note(func(h *history) bool {
+		if h.Verdict != nil {
+			return false
+		}
+		h.Verdict = &Refusal{Reason: verdict.Reason, Text: verdict.Text, By: by.Address}
+		if by.NodeID != h.Node && by.Address != "" {
+			h.put(by.NodeID, peer{Addr: by.Address}) // it can take this node back
+		}
+		return true
+	})
+}
+
+// Verdict returns the verdict against this node, or nil.
+func (f *File) Verdict() *Refusal {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.now.Verdict
+}
+
+func (h *history) put(id string, p peer) {
+	if h.Peers == nil {
+		h.Peers = map[string]peer{}
+	}
+	h.Peers[id] = p
+}
+
+// Witness records a member that this node has found at addr and has accepted. It reports whether the member has a
+// new incarnation.
+func (f *File) Witness(member Card, addr string) (news bool) {
+	f.note(func(h *history) bool {
+		old := h.Peers[member.NodeID]
+		p := old
+		if p.Disk != member.DiskID {
+			p = peer{Disk: member.DiskID}
+		}
+		p.Addr, news = addr, member.Incarnation() > p.Incarnation
+		p.raise(member.Process, member.Mark())
+		h.put(member.NodeID, p)
+		return p != old
+	})
+	return news
+}
+
+// Holds records that a member of which Witness was told has acknowledged a committed index.
+func (f *File) Holds(member *Card, index uint64) {
+	f.note(func(h *history) bool {
+		p := h.Peers[member.NodeID]
+		if p.Disk != member.DiskID || !p.raise(member.Process, Mark{Index: index}) {
+			return false
+		}
+		h.put(member.NodeID, p)
+		return true
+	})
+}
+
+// raise adds to the mark what a process has shown, and reports whether that is news.
+func (p *peer) raise(process uint64, shown Mark) bool {
+	mark := p.Mark.join(shown)
+	if mark == p.Mark {
+		return false
+	}
+	p.Mark, p.process, p.raised = mark, process, time.Now()
+	return true
+}
+
+// cardAge is the longest time between the making of a card and its judgment.
+const cardAge = 5 * time.Second
+
+// Mark returns what the node with this card must have. It is nothing if this very process has just raised the
+// mark, possibly after it made the card. Later the mark counts again: a virtual machine can be set back with its
+// processes.
+func (f *File) Mark(of Card) Mark {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	p := f.now.Peers[of.NodeID]
+	if p.Disk != of.DiskID || p.process == of.Process && time.Since(p.raised) < cardAge {
+		return Mark{}
+	}
+	return p.Mark
+}
+
+// Knows reports whether the file has the latest incarnation of the node with this card.
+func (f *File) Knows(member Card) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	p := f.now.Peers[member.NodeID]
+	return member.Incarnation() == 0 || p.Disk == member.DiskID && p.Incarnation >= member.Incarnation()
+}
+
+// Retain forgets all nodes but the members. It forgets the lost ones once the cluster has grown again.
+func (f *File) Retain(members map[string]string) {
+	f.note(func(h *history) bool {
+		before := len(h.Peers) + len(h.Lost)
+		maps.DeleteFunc(h.Peers, func(id string, _ peer) bool { return members[id] == "" })
+		if len(members) > 1 {
+			h.Lost = nil
+		}
+		return len(h.Peers)+len(h.Lost) < before
+	})
+}
+
+// addresses returns the peers without their marks.
+func (h *history) addresses() map[string]peer {
+	peers := map[string]peer{}
+	for id, p := range h.Peers {
+		peers[id] = peer{Addr: p.Addr}
+	}
+	return peers
+}
+
+// Addresses returns, by id, where this node has last met other members.
+func (f *File) Addresses() map[string]string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	addrs := map[string]string{}
+	for id, p := range f.now.Peers {
+		addrs[id] = p.Addr
+	}
+	return addrs
+}
+
+// Lost returns the addresses of the members that a recovery has left behind, by id. A drill has none. The caller
+// must not change the map.
+func (f *File) Lost() map[string]string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.now.Lost
+}

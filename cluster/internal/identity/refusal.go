@@ -1,0 +1,81 @@
+package identity
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/fsm"
+)
+
+// ErrOtherCluster is the error of a refusal for OtherCluster.
+var ErrOtherCluster = errors.New("another cluster")
+
+// Reason is why a node refuses another one. The values are sent in handshakes and stored in files.
+type Reason string
+
+// The reasons of Judge, in the order in which it checks them.
+const (
+	OtherCluster Reason = "other-cluster"
+	WrongNode    Reason = "wrong-node"    // the dialer meant another one
+	Itself       Reason = "itself"        // the node has dialed itself
+	Namesake     Reason = "namesake"      // it has the judge's id and another disk
+	Twin         Reason = "twin"          // it has the judge's id and disk
+	OtherLineage Reason = "other-lineage" // a recovery has parted the two
+	Removed      Reason = "removed"       // its disk was a member, and never will be again
+	Barred       Reason = "barred"        // an admin must readmit its id
+	Occupied     Reason = "occupied"      // another disk is the member with its id
+	NotJoined    Reason = "not-joined"    // it is no member, and the connection is raft's
+	OldCopy      Reason = "old-copy"
+
+	// Unjudged is the reason of refusals that say nothing about the other node, such as those of a node that ends.
+	Unjudged Reason = "unjudged"
+)
+
+// Refusal is one node's reason not to talk to another one. Its text tells an admin what to do.
+type Refusal struct {
+	Reason Reason `json:"reason"`
+	Text   string `json:"text"`
+	By     string `json:"by,omitempty"` // of a verdict: the address of the node that has proved it
+	Sure   bool   `json:"-"`            // the judge would say the same if it had caught up
+	Mark   Mark   `json:"-"`            // with OldCopy: what the node lacks
+}
+
+func (r *Refusal) Error() string { return r.Text }
+
+// Unwrap returns the error by which callers outside of this package know the reason, or nil.
+func (r *Refusal) Unwrap() error {
+	switch r.Reason {
+	case OtherCluster:
+		return ErrOtherCluster
+	case Barred:
+		return fsm.ErrNodeBarred
+	case Namesake, Twin, OtherLineage, Removed, Occupied, OldCopy:
+		return fsm.ErrNodeConflict
+	}
+	return nil
+}
+
+// refuse returns a refusal whose text begins with that of its error.
+func refuse(reason Reason, sure bool, format string, args ...any) *Refusal {
+	r := &Refusal{Reason: reason, Sure: sure, Text: fmt.Sprintf(format, args...)}
+	if err := r.Unwrap(); err != nil {
+		r.Text = err.Error() + ": " + r.Text
+	}
+	return r
+}
+
+// Bar returns the refusal of a barred node.
+func Bar(id string) *Refusal { return refuse(Barred, false, "kgs cluster readmit %s", id) }
+
+// Parse returns the refusal that an older build has sent as a mere text. It is never a verdict, because older
+// builds take a clone's word.
+func Parse(text string, sure bool) *Refusal {
+	r := &Refusal{Reason: Unjudged, Text: text, Sure: sure}
+	for _, reason := range []Reason{OtherCluster, Barred, Occupied} {
+		if strings.HasPrefix(text, (&Refusal{Reason: reason}).Unwrap().Error()) {
+			r.Reason = reason
+		}
+	}
+	return r
+}

@@ -1,0 +1,165 @@
+package identity
+
+import (
+	"errors"
+	"sync"
+
+	"github.com/hashicorp/raft"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// Roster knows which disk belongs to which member, according to the whole log. Raft also counts votes using the
+// latest configuration in its log, committed or not. The state alone is not sufficient: it lags behind the log,
+// after a crash by a lot. It is safe for concurrent use.
+type Roster struct {
+	db      *store.DB
+	machine *fsm.Machine
+	log     raft.LogStore
+
+	mu      sync.Mutex
+	read    raftlog.Position // last log entry that was read
+	changes []membership     // after the state, in log order
+
+	applied sync.Map // of appliedRow, by id
+}
+
+// membership is a command that may change the table of nodes, and its position.
+type membership struct {
+	at  raftlog.Position
+	cmd *pb.Command
+}
+
+// NewRoster returns the roster of a state and the log that follows it.
+func NewRoster(db *store.DB, machine *fsm.Machine, log raft.LogStore) *Roster {
+	return &Roster{db: db, machine: machine, log: log}
+}
+
+// stateRow returns the row of an id in the state, or nil, and the position of that state.
+func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err error) {
+	view, err := r.db.View()
+	if err != nil {
+		return nil, at, err
+	}
+	defer view.Close()
+	at = raftlog.Position{Index: view.Applied().Index, Term: view.Applied().Term}
+	value, ok, err := view.Get(store.Nodes, []byte(id))
+	if err != nil || !ok {
+		return nil, at, err
+	}
+	row = &pb.Node{}
+	return row, at, proto.Unmarshal(value, row)
+}
+
+// MemberAt returns the position of the state if that lists the directory as a member, and otherwise zero.
+func (r *Roster) MemberAt(name Name) raftlog.Position {
+	if row, at, err := r.stateRow(name.Node); err == nil && row.GetDiskId() == name.Disk && !row.GetRemoved() {
+		return at
+	}
+	return raftlog.Position{}
+}
+
+// Row returns the row of an id according to the whole log.
+func (r *Roster) Row(id string) (Row, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	row, applied, err := r.stateRow(id)
+	if err == nil {
+		err = r.follow(r.log, applied.Index)
+	}
+	if err != nil {
+		return Row{}, err
+	}
+	at := applied
+	for _, c := range r.changes {
+		if next := fsm.NodeAfter(id, row, c.cmd); next != row {
+			row, at = next, c.at
+		}
+	}
+	return r.rowOf(row, at, at == applied), nil
+}
+
+func (r *Roster) rowOf(row *pb.Node, at raftlog.Position, applied bool) Row {
+	return Row{Listed: row != nil, Disk: row.GetDiskId(), Removed: row.GetRemoved(), Barred: row.GetBarred() && r.machine.TokensRequired(), At: at, Applied: applied}
+}
+
+// appliedRow is a row of the state, which is valid until the state's revision changes.
+type appliedRow struct {
+	row      *pb.Node
+	at       raftlog.Position
+	revision uint64
+}
+
+// Recheck judges the disk of a peer again, by the state alone. The leader calls it for each request, because a
+// removed node may keep using the connections that it has.
+func (r *Roster) Recheck(peer Card) error {
+	revision := r.machine.Revision()
+	cached, _ := r.applied.Load(peer.NodeID)
+	last, ok := cached.(appliedRow)
+	if !ok || last.revision != revision || last.row.Removed { // a node can join without a new revision
+		row, at, err := r.stateRow(peer.NodeID)
+		if err != nil || row == nil {
+			return err
+		}
+		last = appliedRow{row, at, revision}
+		r.applied.Store(peer.NodeID, last)
+	}
+	if last.row.DiskId == peer.DiskID && !last.row.Removed {
+		return nil
+	}
+	k := Knowledge{Row: r.rowOf(last.row, last.at, true), Leads: true}
+	if refusal := judgeDisk(Card{ClusterID: r.machine.ClusterID()}, k, Meeting{Peer: peer}); refusal != nil {
+		return refusal
+	}
+	return nil
+}
+
+// follow reads the new log entries after the applied index.
+func (r *Roster) follow(log raft.LogStore, applied uint64) error {
+	last, err := log.LastIndex()
+	if err != nil {
+		return err
+	}
+	var entry raft.Log
+	if r.read.Index > applied { // a new leader may have replaced the entries that were read
+		err := log.GetLog(r.read.Index, &entry)
+		if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
+			return err
+		}
+		if err != nil || entry.Term != r.read.Term {
+			r.read, r.changes = raftlog.Position{}, nil
+		}
+	}
+	for len(r.changes) > 0 && r.changes[0].at.Index <= applied {
+		r.changes = r.changes[1:]
+	}
+	for index := max(r.read.Index, applied) + 1; index <= last; index++ {
+		entry = raft.Log{}
+		if err := log.GetLog(index, &entry); errors.Is(err, raft.ErrLogNotFound) {
+			return nil // being compacted or replaced; the next call continues here
+		} else if err != nil {
+			return err
+		}
+		r.read = raftlog.Position{Index: index, Term: entry.Term}
+		if entry.Type == raft.LogCommand {
+			r.note(r.read, entry.Data)
+		}
+	}
+	return nil
+}
+
+func (r *Roster) note(at raftlog.Position, data []byte) {
+	var entry pb.Entry
+	if proto.Unmarshal(data, &entry) != nil {
+		return // the machine will report it
+	}
+	for _, cmd := range entry.Commands {
+		if cmd.GetPutNode() != nil || cmd.GetRemoveNode() != nil || cmd.GetReadmitNode() != nil || cmd.GetRecoverCluster() != nil {
+			r.changes = append(r.changes, membership{at, cmd})
+		}
+	}
+}

@@ -1,0 +1,135 @@
+package identity
+
+import (
+	"cmp"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
+)
+
+// Meeting is a handshake as one of its two nodes sees it.
+type Meeting struct {
+	Peer   Card
+	Raft   bool   // raft will use the connection
+	Dialed string // the address that this node has dialed; "" if it was called
+	Wanted string // the id that the dialer meant; "" for any
+
+	Ours, Theirs *Refusal // by this node and by the peer; nil if it has none
+}
+
+// Agreed reports whether neither node has refused the other.
+func (m Meeting) Agreed() bool { return m.Ours == nil && m.Theirs == nil }
+
+// Found reports whether this node has dialed the very node that it met. Only such a meeting is evidence.
+func (m Meeting) Found() bool { return m.Dialed != "" && m.Wanted == m.Peer.NodeID }
+
+// Row is what a node's log says about an id.
+type Row struct {
+	Listed  bool // there is a row
+	Disk    string
+	Removed bool
+	Barred  bool
+	At      raftlog.Position // the row is valid at this position
+	Applied bool             // it is committed
+}
+
+// Knowledge is what a node knows about the id of a peer, and about itself.
+type Knowledge struct {
+	Row  Row
+	Mark Mark // of the peer's disk
+
+	Current  bool // this node has caught up, and has just heard from the leader or leads
+	Leads    bool
+	Upgraded bool // every member shows a whole card
+}
+
+// rejoin is the repair of a data directory that cannot be a member again.
+const rejoin = "start it once with --wipe-and-rejoin"
+
+// Judge returns why a node refuses the peer of a meeting, or nil if it accepts it.
+func Judge(self Card, k Knowledge, m Meeting) *Refusal {
+	peer, answers := m.Peer, self
+	if m.Dialed != "" {
+		answers = peer
+	}
+	switch {
+	case self.ClusterID != "" && peer.ClusterID != "" && self.ClusterID != peer.ClusterID:
+		return refuse(OtherCluster, true, "%s belongs to cluster %s, but %s to %s; give each node its own data directory, and the addresses of its own cluster",
+			peer.NodeID, peer.ClusterID, self.NodeID, self.ClusterID)
+	case m.Wanted != "" && m.Wanted != answers.NodeID:
+		return refuse(WrongNode, false, "%s answers at the address of %s", answers.NodeID, m.Wanted)
+	case peer.NodeID == self.NodeID && peer.Process == self.Process:
+		return refuse(Itself, false, "%s has dialed itself", self.NodeID)
+	case peer.NodeID == self.NodeID && peer.DiskID != self.DiskID:
+		return refuse(Namesake, false, "two nodes have the id %s", self.NodeID)
+	case peer.NodeID == self.NodeID:
+		return refuse(Twin, false, "two processes run on copies of the data directory of %s", self.NodeID)
+	case self.HasLog() && peer.HasLog() && !self.Lineage.Same(peer.Lineage):
+		return parted(self, peer)
+	}
+	if refusal := judgeDisk(self, k, m); refusal != nil {
+		return refusal
+	}
+	// An older build shows no incarnations. It may be a member until all are upgraded.
+	if !peer.Damaged && (peer.Process != 0 || k.Upgraded) && peer.lacks(k.Mark) {
+		refusal := refuse(OldCopy, true, "%s has an old copy of its data directory, which lacks its later votes and log entries; %s", peer.NodeID, rejoin)
+		refusal.Mark = k.Mark
+		return refusal
+	}
+	return nil
+}
+
+// parted returns the refusal of a peer of another lineage.
+func parted(self, peer Card) *Refusal {
+	switch {
+	case !peer.yields(self):
+		return refuse(OtherLineage, false, "%s and %s were parted by a recovery of cluster %s", self.NodeID, peer.NodeID, self.ClusterID)
+	case peer.Lineage.Untried:
+		return refuse(OtherLineage, true, "%s was recovered, but cluster %s goes on without it on %s; %s", peer.NodeID, self.ClusterID, self.NodeID, rejoin)
+	}
+	return refuse(OtherLineage, true, "%s was removed from cluster %s by a recovery, and the cluster goes on with %s; %s", peer.NodeID, self.ClusterID, self.NodeID, rejoin)
+}
+
+// judgeDisk compares the peer's disk with the row of its id.
+func judgeDisk(self Card, k Knowledge, m Meeting) *Refusal {
+	peer, row := m.Peer, k.Row
+	knowsMore := row.At.Before(raftlog.Position{Index: peer.MemberAt, Term: peer.MemberTerm})
+	switch {
+	case !row.Listed, row.Disk == peer.DiskID && !row.Removed:
+		return nil
+	case row.Disk == peer.DiskID, peer.MemberAt > 0 && !knowsMore:
+		readmit := ""
+		if row.Barred {
+			readmit = "run kgs cluster readmit " + peer.NodeID + ", and "
+		}
+		return refuse(Removed, row.Applied, "%s was removed from cluster %s; to bring it back, %s%s", peer.NodeID, self.ClusterID, readmit, rejoin)
+	case row.Barred && (k.Leads || !knowsMore): // a stolen node may claim anything
+		return Bar(peer.NodeID)
+	case knowsMore:
+		return nil
+	case !row.Removed:
+		return refuse(Occupied, k.Current, "%s is a member of cluster %s with another data directory; start it with that one, or if that is lost, run kgs cluster remove %s",
+			peer.NodeID, self.ClusterID, peer.NodeID)
+	case m.Raft:
+		return refuse(NotJoined, false, "%s has not joined again since its removal", peer.NodeID)
+	}
+	return nil
+}
+
+// Concede returns the verdict against this node that a meeting proves, or nil. A verdict is final: the data
+// directory can never be a member again. alone tells that the node's log lists no other member.
+func Concede(self Card, alone bool, m Meeting) *Refusal {
+	ours, theirs := cmp.Or(m.Ours, &Refusal{}), cmp.Or(m.Theirs, &Refusal{})
+	switch {
+	case ours.Reason == Twin && m.Found() && !alone:
+		return refuse(Twin, true, "this data directory is a clone: %s runs at its address %s; delete the clone, or make a cluster of its own from it with kgs cluster recover --yes --force",
+			self.NodeID, m.Dialed)
+	case ours.Reason == OtherLineage && m.Found() && self.yields(m.Peer):
+		return parted(m.Peer, self)
+	case ours.Reason == Removed || ours.Reason == Barred: // it has no say
+	case theirs.Reason == Removed && theirs.Sure:
+		return theirs
+	case theirs.Reason == OldCopy && self.lacks(theirs.Mark): // the card that it has judged may be out of date
+		return theirs
+	}
+	return nil
+}

@@ -1,0 +1,71 @@
+package mux
+
+import (
+	"strings"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/identity"
+	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
+	"github.com/kgs-cluster/kgs/cluster/pb"
+)
+
+// Identity is what a node sends about itself on each connection.
+type Identity = identity.Card
+
+func helloOf(c Identity, wanted string) *pb.Hello {
+	h := &pb.Hello{
+		ClusterId: c.ClusterID, NodeId: c.NodeID, DiskId: c.DiskID, MemberAt: c.MemberAt, MemberTerm: c.MemberTerm,
+		Process: c.Process, Incarnations: c.Incarnations, Stored: c.Stored, Committed: c.Committed, HasLeader: c.HasLeader,
+		Damaged: c.Damaged, Address: c.Address, Moved: c.Moved, Wanted: wanted,
+	}
+	if l := c.Lineage; l.Count > 0 {
+		h.Lineage = &pb.Lineage{Count: l.Count, Id: l.ID, FromIndex: l.From.Index, FromTerm: l.From.Term, Untried: l.Untried, Branch: l.Branch}
+	}
+	return h
+}
+
+func identityOf(h *pb.Hello) Identity {
+	l := h.GetLineage()
+	return Identity{
+		ClusterID: h.GetClusterId(), NodeID: h.GetNodeId(), DiskID: h.GetDiskId(), MemberAt: h.GetMemberAt(), MemberTerm: h.GetMemberTerm(),
+		Process: h.GetProcess(), Incarnations: h.GetIncarnations(), Stored: h.GetStored(), Committed: h.GetCommitted(), HasLeader: h.GetHasLeader(),
+		Damaged: h.GetDamaged(), Address: h.GetAddress(), Moved: h.GetMoved(),
+		Lineage: identity.Lineage{
+			Count: l.GetCount(), ID: l.GetId(), From: raftlog.Position{Index: l.GetFromIndex(), Term: l.GetFromTerm()},
+			Untried: l.GetUntried(), Branch: l.GetBranch(),
+		},
+	}
+}
+
+// wordsOf returns the fields of a message that send a refusal, which may be nil.
+func wordsOf(r *identity.Refusal) (text string, unsure bool, ground *pb.Ground) {
+	if r == nil {
+		return "", false, nil
+	}
+	return reasonOf(r), !r.Sure, &pb.Ground{Reason: string(r.Reason), Incarnation: r.Mark.Incarnation, Index: r.Mark.Index}
+}
+
+// refusalOf reverses wordsOf.
+func refusalOf(text string, unsure bool, ground *pb.Ground) *identity.Refusal {
+	switch {
+	case text == "":
+		return nil
+	case ground == nil:
+		return identity.Parse(text, !unsure)
+	}
+	return &identity.Refusal{
+		Reason: identity.Reason(ground.Reason), Text: text, Sure: !unsure, Mark: identity.Mark{Incarnation: ground.Incarnation, Index: ground.Index},
+	}
+}
+
+// reasonOf returns the text of a refusal to send. It is never empty, fits in a message and is
+// valid UTF-8, as protobuf requires.
+func reasonOf(refusal error) string {
+	text := refusal.Error()
+	if len(text) > maxReason {
+		text = text[:maxReason]
+	}
+	if text == "" {
+		text = "no reason given"
+	}
+	return strings.ToValidUTF8(text, "?")
+}

@@ -1,0 +1,125 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/identity"
+	"github.com/kgs-cluster/kgs/cluster/internal/life"
+	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/fsm"
+)
+
+// cardVersion is the version of the command set since which all nodes show a whole identity.Card.
+const cardVersion = 7
+
+// living is a node as package life sees it.
+type living struct{ n *Node }
+
+// begin returns the node's life, which does nothing before Run.
+func (l living) begin() *life.Life {
+	n := l.n
+	return life.Begin(life.Config{
+		File: n.id, Roster: n.roster, Node: l,
+		Greet: func(target string) (identity.Meeting, error) {
+			met, err := n.mux.Greet(target, dialTimeout)
+			return met, publicError(err)
+		},
+		Address: n.cfg.ClusterAdvertise, Initial: n.cfg.InitialCluster, InitialList: n.cfg.initialCluster(), Join: n.cfg.Join,
+		Heartbeat: n.cfg.Heartbeat, Log: n.log,
+	})
+}
+
+func (l living) Facts() life.Facts {
+	n := l.n
+	_, following := n.leading()
+	f := life.Facts{
+		Members: map[string]string{}, Stored: n.raft.LastIndex(), HasLeader: n.leader.current().id != "", CaughtUp: n.settling.once.Load(),
+		Current: n.settling.has.Load() && n.inTouch(), Leads: following == nil, Upgraded: n.machine.Version() >= cardVersion,
+	}
+	f.Committed = min(n.raft.CommitIndex(), f.Stored)
+	for _, s := range n.raft.GetConfiguration().Configuration().Servers {
+		f.Members[string(s.ID)] = string(s.Address)
+	}
+	return f
+}
+
+func (l living) Status(ctx context.Context, target string) (*clusterpb.StatusResponse, error) {
+	l.n.client.ResetBackoff(target) // a greeting has just succeeded
+	return l.n.statusOf(ctx, target)
+}
+
+func (l living) Join(ctx context.Context, target string, moves bool) (cluster string, err error) {
+	n := l.n
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	request := &clusterpb.JoinRequest{
+		Id: n.cfg.NodeID, Disk: n.id.Name().Disk, Http: n.cfg.HTTPAdvertise, Cluster: n.cfg.ClusterAdvertise,
+		NonVoter: n.cfg.NonVoter && !moves, Commands: n.cfg.commands, Listens: true,
+	}
+	if target == "" {
+		return "", n.joinHere(ctx, request)
+	}
+	response := &clusterpb.JoinResponse{}
+	n.client.ResetBackoff(target)
+	err = n.call(ctx, target, methodJoin, request, response)
+	if errors.As(err, new(*RemoteError)) && (errors.Is(err, fsm.ErrNodeConflict) || errors.Is(err, ErrUpgrade)) {
+		err = fmt.Errorf("%w: %w", life.ErrUnwelcome, err)
+	}
+	return response.ClusterId, err
+}
+
+func (l living) Found() error {
+	n := l.n
+	var c raft.Configuration
+	for id, addr := range n.cfg.InitialCluster {
+		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(addr)})
+	}
+	if err := n.inFlight.awaitUntil(n.ctx, func() raft.Future { return n.raft.BootstrapCluster(c) }); err != nil {
+		return err
+	}
+	if !n.standsBack() { // it has waited for a heartbeat timeout already
+		n.transport.ElectNow(n.ctx)
+	}
+	return nil
+}
+
+// End does not wait for the process to stop: the node must neither vote nor issue another key.
+func (l living) End(why error) {
+	n := l.n
+	if n.ctx.Err() != nil {
+		return
+	}
+	if verdict, ok := why.(*identity.Refusal); ok {
+		why = &RefusedError{Addr: verdict.By, Reason: verdict.Text, ByPeer: true, Err: verdict}
+	}
+	n.mux.DropRaft()
+	n.fail(why)
+	if term, err := n.leading(); err == nil {
+		n.restartLeading(term) // which life.MayLead now prevents
+	}
+}
+
+// fromMembers wraps the handlers so that the leader rejects peers that were removed after their handshake.
+// Followers skip the check: their state may be old, and they change nothing without the leader.
+func (n *Node) fromMembers(handlers map[rpc.Method]rpc.Handler) map[rpc.Method]rpc.Handler {
+	for m, answer := range handlers {
+		if m == methodStatus {
+			continue
+		}
+		handlers[m] = func(ctx context.Context, from mux.Identity, payload []byte) ([]byte, error) {
+			if _, following := n.leading(); following == nil {
+				if err := n.roster.Recheck(from); err != nil { // ErrNotLeader makes the peer's clients try another node
+					return nil, fmt.Errorf("%w of this node: %v", ErrNotLeader, err)
+				}
+			}
+			return answer(ctx, from, payload)
+		}
+	}
+	return handlers
+}

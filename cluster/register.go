@@ -1,0 +1,76 @@
+package cluster
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// enterRetry is the wait between two attempts to enter the cluster.
+const enterRetry = 200 * time.Millisecond
+
+// register updates this node's row in the table of nodes, its data directory and addresses,
+// once the initial state of the cluster is known here.
+func (n *Node) register(ctx context.Context) {
+	for ctx.Err() == nil && n.awaitFormed(ctx) != nil {
+		pause(ctx, enterRetry)
+	}
+	for ctx.Err() == nil {
+		if err := n.registerOnce(ctx); err == nil {
+			return
+		} else if errors.Is(err, fsm.ErrNodeConflict) {
+			n.fail(err)
+			return
+		}
+		pause(ctx, enterRetry)
+	}
+}
+
+func (n *Node) registerOnce(ctx context.Context) error {
+	try, done := context.WithTimeout(ctx, askTimeout)
+	defer done()
+	if err := n.catchUp(try, Linearizable); err != nil {
+		return err
+	}
+	if err := n.id.Adopt(n.machine.ClusterID()); err != nil {
+		n.fail(err)
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	old, err := n.machine.Node(n.cfg.NodeID)
+	if err != nil {
+		return err
+	}
+	row := &pb.Node{
+		Id: n.cfg.NodeID, DiskId: n.id.Name().Disk, Http: n.cfg.HTTPAdvertise,
+		Cluster: n.cfg.ClusterAdvertise, NonVoter: old.GetNonVoter() || n.cfg.NonVoter,
+	}
+	if proto.Equal(old, row) {
+		return nil
+	}
+	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_PutNode{PutNode: &pb.PutNode{Node: row}}}).Err
+}
+
+func randomID() string {
+	var b [8]byte
+	rand.Read(b[:])
+	return hex.EncodeToString(b[:])
+}
+
+// pause waits for d or until ctx ends.
+func pause(ctx context.Context, d time.Duration) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+}
