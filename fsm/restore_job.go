@@ -109,6 +109,9 @@ func (m *Machine) beginRestore(op *pb.BeginRestore, key *pb.IdempotencyKey) *pb.
 	}
 	m.supersede()
 	job := &pb.RestoreJob{Request: op, Idempotency: key, Leader: m.entry.node, Index: m.entry.index, Term: m.entry.term, Time: m.state.Clock}
+	if m.uses(7) {
+		job.NextLease = m.state.NextLease
+	}
 	m.jobs = append([]*pb.RestoreJob{job}, m.jobs[:min(len(m.jobs), maxRestoreJobs-1)]...)
 	m.putJobs()
 	m.staged = &pb.Staged{Restore: op.Restore, Time: m.state.Clock}

@@ -210,3 +210,38 @@ func TestPreparationDoesNotWaitForTheSwitch(t *testing.T) {
 	d.ok(complete)
 	equal(t, disk.built.Load(), int64(1))
 }
+
+// The log was set back, and a later backup is restored. Staging takes more entries than were lost, and clients take
+// more leases.
+func TestABackupStaysAheadDuringItsJob(t *testing.T) {
+	for _, ahead := range []string{"entries", "leases"} {
+		t.Run(ahead, func(t *testing.T) {
+			lost, d := newDriver(t), newDriver(t)
+			for _, d := range []*driver{lost, d} {
+				d.ok(addWebhook("w", allEvents))
+				d.ok(generate(digits, 100))
+			}
+			lost.apply(alias("one"), alias("two"), alias("three"))
+			if ahead == "entries" {
+				lost.apply()
+			} else {
+				lost.apply(lease(digits, 1), lease(digits, 1))
+				d.apply()
+			}
+			file, seen := lost.backup(), lost.hook("w").Sequence
+
+			undone := idempotent(alias("undone"), "k")
+			d.ok(undone)
+			restore := d.stageJob(file, 1000)
+			d.prepare()
+			d.apply(lease(digits, 1), lease(digits, 1), lease(digits, 1))
+			d.ok(restore)
+
+			if events := d.backlog("w"); events[len(events)-1].Sequence <= seen {
+				t.Errorf("a receiver that has seen %d skips %v", seen, events[len(events)-1])
+			}
+			equal(t, d.do(undone).Replayed, false)
+			equal(t, len(must(d.m.State()).Recoveries), 1)
+		})
+	}
+}

@@ -20,7 +20,7 @@ type restoredSpace struct {
 func (r *restoration) plan(backup []*pb.Keyspace) {
 	own, header := r.now.state.ClusterId, r.backup.header
 	r.result.Adopted = header.ClusterId != own || !r.now.hasSpaces(backup)
-	r.ahead = !r.result.Adopted && r.now.uses(3) && isAhead(header, r.now.state, r.now.index)
+	r.ahead = !r.result.Adopted && r.now.isBehind(header)
 	above := margin{restoreMargin, marginShare}
 	if r.ahead {
 		above = adoptedMargin(true)

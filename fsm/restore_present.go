@@ -15,8 +15,9 @@ type present struct {
 	rows   rowReader
 	state  *pb.ClusterState
 	spaces []*pb.Keyspace
-	index  uint64     // of the restore's entry
-	paced  *pacedRows // the same as rows in the background, otherwise nil
+	index  uint64         // of the restore's entry
+	job    *pb.RestoreJob // nil if the restore has none
+	paced  *pacedRows     // the same as rows in the background, otherwise nil
 }
 
 // rowReader reads a batch or a view. Errors are sticky.
@@ -33,10 +34,19 @@ func readRow(rows rowReader, t store.Table, key []byte, row proto.Message) error
 }
 
 func (m *Machine) present() present {
-	return present{rows: m.batch, state: m.state, spaces: rowsOf(m.spaces), index: m.entry.index}
+	return present{rows: m.batch, state: m.state, spaces: rowsOf(m.spaces), index: m.entry.index, job: m.job().RestoreJob}
 }
 
 func (p present) uses(version uint32) bool { return inUse(p.state) >= version }
+
+// isBehind reports whether a backup of this cluster is ahead of the log. For a job, that is decided when it starts:
+// staging adds entries, and clients add leases, but neither brings back the entries that were lost.
+func (p present) isBehind(h *pb.BackupHeader) bool {
+	if p.job.GetNextLease() != 0 && (h.Index >= p.job.Index || h.NextLease > p.job.NextLease) {
+		return true
+	}
+	return p.uses(3) && isAhead(h, p.state, p.index)
+}
 
 // step counts work that reads no rows of p. If it returns false, rows has an error.
 func (p present) step() bool { return p.paced == nil || p.paced.step() }

@@ -47,6 +47,9 @@ func (r *restoration) undoes() undone {
 	if r.now.uses(3) {
 		u.after = sharedUntil(r.now.state, r.backup.header)
 	}
+	if r.now.uses(7) && r.ahead && u.after == r.backup.header.Index { // the log was set back, and nobody knows how far
+		u.after = 0
+	}
 	return u
 }
 

@@ -30,7 +30,7 @@ import (
 //	   skips keys for each recovery
 //	6  domains; redirect rules; link passwords; visits by country and hour; webhooks;
 //	   no receipt returns keys that were taken before a recovery
-//	7  no changes yet
+//	7  a backup that is ahead of the log when its job starts stays ahead
 //
 // A new command, a new field of a command or a changed effect needs a new version, unless the newest one has
 // not been released yet. Add it to this list and to [Needs], and make a changed effect depend on

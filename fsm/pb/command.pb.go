@@ -2761,7 +2761,9 @@ type RestoreJob struct {
 	Restored *Restored          `protobuf:"bytes,9,opt,name=restored,proto3" json:"restored,omitempty"`
 	Failure  RestoreJob_Failure `protobuf:"varint,10,opt,name=failure,proto3,enum=kgs.fsm.v1.RestoreJob_Failure" json:"failure,omitempty"`
 	// Explanation of the failure for people.
-	Detail        string `protobuf:"bytes,11,opt,name=detail,proto3" json:"detail,omitempty"`
+	Detail string `protobuf:"bytes,11,opt,name=detail,proto3" json:"detail,omitempty"`
+	// ClusterState.next_lease when the job started; 0 before version 7.
+	NextLease     uint64 `protobuf:"varint,12,opt,name=next_lease,json=nextLease,proto3" json:"next_lease,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2871,6 +2873,13 @@ func (x *RestoreJob) GetDetail() string {
 		return x.Detail
 	}
 	return ""
+}
+
+func (x *RestoreJob) GetNextLease() uint64 {
+	if x != nil {
+		return x.NextLease
+	}
+	return 0
 }
 
 // RestoreBackup replaces the links with those of the staged backup and burns keys. It must be the
@@ -4195,7 +4204,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\afailure\x18\x02 \x01(\x0e2\x1e.kgs.fsm.v1.RestoreJob.FailureR\afailure\x12\x16\n" +
 	"\x06detail\x18\x03 \x01(\tR\x06detail\"9\n" +
 	"\vRestoreJobs\x12*\n" +
-	"\x04jobs\x18\x01 \x03(\v2\x16.kgs.fsm.v1.RestoreJobR\x04jobs\"\x80\x04\n" +
+	"\x04jobs\x18\x01 \x03(\v2\x16.kgs.fsm.v1.RestoreJobR\x04jobs\"\x9f\x04\n" +
 	"\n" +
 	"RestoreJob\x122\n" +
 	"\arequest\x18\x01 \x01(\v2\x18.kgs.fsm.v1.BeginRestoreR\arequest\x12<\n" +
@@ -4209,7 +4218,9 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\brestored\x18\t \x01(\v2\x14.kgs.fsm.v1.RestoredR\brestored\x128\n" +
 	"\afailure\x18\n" +
 	" \x01(\x0e2\x1e.kgs.fsm.v1.RestoreJob.FailureR\afailure\x12\x16\n" +
-	"\x06detail\x18\v \x01(\tR\x06detail\"n\n" +
+	"\x06detail\x18\v \x01(\tR\x06detail\x12\x1d\n" +
+	"\n" +
+	"next_lease\x18\f \x01(\x04R\tnextLease\"n\n" +
 	"\aFailure\x12\b\n" +
 	"\x04NONE\x10\x00\x12\x0f\n" +
 	"\vINTERRUPTED\x10\x01\x12\f\n" +

@@ -39,6 +39,9 @@ func (m *Model) beginRestore(op *pb.BeginRestore, key *pb.IdempotencyKey) *pb.Re
 	}
 	m.endJob(nil, pb.RestoreJob_SUPERSEDED)
 	m.Jobs = slices.Insert(m.Jobs, 0, &pb.RestoreJob{Request: proto.CloneOf(op), Idempotency: key, Leader: m.node, Index: m.index, Term: m.term, Time: m.State.Clock})
+	if m.since(7) {
+		m.Jobs[0].NextLease = m.State.NextLease
+	}
 	m.Jobs = m.Jobs[:min(len(m.Jobs), maxJobs)]
 	m.Staged = &Staged{Row: &pb.Staged{Restore: op.Restore, Time: m.State.Clock}}
 	return &pb.Result{Restore: op.Restore}

@@ -43,7 +43,11 @@ func (m *Model) common(h *pb.BackupHeader) uint64 {
 
 // isAhead reports whether the backup contains entries that this log does not have.
 func (m *Model) isAhead(h *pb.BackupHeader) bool {
-	return m.since(3) && (m.common(h) < h.Index || h.Index > m.index || h.NextLease > m.State.NextLease)
+	index, lease := m.index, m.State.NextLease
+	if job := m.Job(); job.GetNextLease() != 0 { // as it was before the job
+		index, lease = job.Index-1, job.NextLease
+	}
+	return m.since(3) && (m.common(h) < h.Index || h.Index > index || h.NextLease > lease)
 }
 
 // burnNext records how much of the next length is burned when this one is burned up to mark.
@@ -112,11 +116,14 @@ func permutationKey(first *Space, s keyspace.Space) []byte {
 
 // dropUndone deletes the answers to changes of links and of the backup's domains, and refusals, that came after the
 // common part of this log and that of the backup.
-func (m *Model) dropUndone(b *backup, adopts bool) {
+func (m *Model) dropUndone(b *backup, adopts, ahead bool) {
 	if !m.since(3) {
 		return
 	}
 	common := m.common(b.header)
+	if m.since(7) && ahead && common == b.header.Index { // no recovery says where the logs part
+		common = 0
+	}
 	m.expiring = slices.DeleteFunc(m.expiring, func(e expiry) bool {
 		r := m.Records[e.key].Result
 		replaced := r.Domain != nil && (r.Domain.Name == defaultDomain || b.Domains[r.Domain.Name] != nil)

@@ -212,7 +212,7 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 				m.Nodes[id] = &pb.Node{Id: id, Removed: true, Barred: true}
 			}
 		}
-		m.dropUndone(b, adopts)
+		m.dropUndone(b, adopts, ahead)
 		if adopts || ahead {
 			m.noteRecovery()
 		}
