@@ -27,7 +27,7 @@ func (n *Node) recallAnswers(ctx context.Context, commands []*pb.Command, answer
 	var stored []*pb.Result
 	err := n.catchUp(ctx, Linearizable)
 	if err == nil {
-		stored, err = n.machine.Answered(refused)
+		stored, err = n.machine.Answered(refused, n.cfg.Now().UnixMilli())
 	}
 	for j, i := range at {
 		switch _, refusal := answers[i].get(); {

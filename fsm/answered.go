@@ -11,9 +11,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Answered returns, for each command, the stored answer that Apply would repeat for it now, or nil if there is
-// none. It finds answers by idempotency key, and by request id for commands without a key.
-func (m *Machine) Answered(commands []*pb.Command) ([]*pb.Result, error) {
+// Answered returns, for each command, the stored answer that Apply would repeat for it at a time in Unix
+// milliseconds, or nil if there is none. It finds answers by idempotency key, or else by request id.
+func (m *Machine) Answered(commands []*pb.Command, now int64) ([]*pb.Result, error) {
 	view, err := m.db.View()
 	if err != nil {
 		return nil, err
@@ -31,7 +31,7 @@ func (m *Machine) Answered(commands []*pb.Command) ([]*pb.Result, error) {
 		cmd = proto.CloneOf(cmd) // the answer to a creation is built in its command
 		if key := cmd.Idempotency; key != nil {
 			record := &pb.IdempotencyRecord{}
-			if err = readRow(rows, store.Idempotency, []byte(key.Key), record); err == nil && record.ExpiresAt > state.Clock {
+			if err = readRow(rows, store.Idempotency, []byte(key.Key), record); err == nil && record.ExpiresAt != 0 && !isExpired(record, state, now) {
 				results[i], err = recordedAnswer(cmd, record)
 			}
 		} else if id := cmd.Request; id != nil {

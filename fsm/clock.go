@@ -18,8 +18,8 @@ import (
 // time as if it were the new time. It needs no record of what happened, so it can be repeated at any time: it
 // continues where it stopped, or finds nothing to do.
 //
-// Deleted rows cannot be brought back. Therefore links are deleted only after the clock has moved
-// on for a while, see dueBy.
+// Deleted rows cannot be brought back. Therefore links, tokens and idempotency records are deleted only
+// after the clock has moved on for a while, see dueBy.
 
 const (
 	// clockDoubt is the largest accepted difference between the clocks of the leader and of the caller.
@@ -45,6 +45,23 @@ func (m *Machine) dueBy() int64 {
 	return s.DueBy
 }
 
+// sweepBy returns the time that decides which expired tokens and idempotency records are deleted.
+func (m *Machine) sweepBy() int64 {
+	if m.uses(7) {
+		return m.state.DueBy
+	}
+	return m.state.Clock
+}
+
+// now returns the time that decides whether tokens and idempotency records are valid. It is that of the entry, which
+// is right again as soon as the leader's clock is.
+func (m *Machine) now() int64 {
+	if m.uses(7) {
+		return m.entry.time
+	}
+	return m.state.Clock
+}
+
 func (m *Machine) setClock(op *pb.SetClock) (*pb.Result, error) {
 	now := m.entry.time
 	if doubt := clockDoubt.Milliseconds(); op.Time < now-doubt || op.Time > now+doubt {
@@ -52,11 +69,11 @@ func (m *Machine) setClock(op *pb.SetClock) (*pb.Result, error) {
 			time.UnixMilli(now).UTC().Format(time.RFC3339), time.UnixMilli(op.Time).UTC().Format(time.RFC3339)), nil
 	}
 	next := max(op.From, "\x00") // lower than the key of any link
-	// A record that has expired by the wrong clock stays expired: its keys may have been
-	// issued to another caller since.
+	// A record that was due for deletion stays expired. Before version 7, nothing else kept a repeated
+	// request from getting keys that have been issued to another caller since.
 	const most = setClockWork / rewrittenRow
 	records := m.state.IdempotencyRecords
-	m.sweepIdempotency(most)
+	m.sweepIdempotency(m.sweepBy(), most)
 	if gone := records - m.state.IdempotencyRecords; gone == most { // there may be more
 		return &pb.Result{Count: gone, Next: next}, nil
 	}

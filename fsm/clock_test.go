@@ -31,6 +31,13 @@ func (d *driver) goOn() {
 	d.now += dueAfter.Milliseconds()
 }
 
+// makeDue lets two hours pass, so that the next entry deletes the tokens and records that have expired now.
+func (d *driver) makeDue() {
+	d.now += dueAfter.Milliseconds()
+	d.goOn()
+	d.apply()
+}
+
 // If a leader's clock is a year ahead for a moment, no link is deleted. If it is still ahead an hour later,
 // the machine cannot distinguish it from a correct clock.
 func TestAMomentAheadDeletesNoLink(t *testing.T) {
@@ -58,8 +65,51 @@ func TestAMomentAheadDeletesNoLink(t *testing.T) {
 	}
 }
 
-// An idempotency record that has expired by the wrong clock is not restored: its keys may have been
-// issued to another caller since.
+// aMomentAhead applies an entry from a leader whose clock is a year ahead.
+func (d *driver) aMomentAhead(cmds ...*pb.Command) {
+	right := d.now
+	d.now += year
+	d.apply(cmds...)
+	d.now = right + minute
+}
+
+// Until the clock is corrected, tokens are as valid as they are for the nodes.
+func TestAMomentAheadExpiresNoToken(t *testing.T) {
+	d := newDriver(t)
+	d.ok(cmd(&pb.PutDomain{Name: "a.example", Create: true}))
+	limited := createToken("LLLLLLLL", pb.Role_WRITE, year/2)
+	limited.GetCreateToken().Domain = "a.example"
+	d.apply(limited, createToken("AAAAAAAA", pb.Role_ADMIN, year/2))
+	d.aMomentAhead(createToken("BBBBBBBB", pb.Role_READ, 0))
+	d.ok(createToken("CCCCCCCC", pb.Role_READ, 0))
+	d.refused(pb.Code_LAST_ADMIN, revokeToken("AAAAAAAA"))
+	d.refused(pb.Code_DOMAIN_IN_USE, cmd(&pb.DeleteDomain{Name: "a.example"}))
+	d.ok(setClock(d.now, ""))
+	equal(t, len(d.m.Tokens()), 4)
+}
+
+// Repeats get their answers, except for keys that another caller may have by now.
+func TestAMomentAheadExpiresNoRecord(t *testing.T) {
+	d := newDriver(t)
+	d.ok(generate(digits, 20))
+	link, returned, kept := idempotent(alias("a"), "link"), idempotent(lease(digits, 10), "returned"), idempotent(lease(digits, 10), "kept")
+	d.ok(link)
+	first := d.ok(returned)
+	d.ok(returnKeys(d.receiptOf(digits, first), d.keysOf(digits, first)...))
+	d.ok(kept)
+	d.aMomentAhead(lease(digits, 10)) // gets the returned keys
+	for range 2 {
+		equal(t, d.ok(link).Replayed, true)
+		equal(t, d.ok(kept).Replayed, true)
+		if stored := must(d.m.Answered([]*pb.Command{link, returned}, d.now)); stored[0].GetKey() != "a" || stored[1] != nil {
+			t.Errorf("the stored answers are %v", stored)
+		}
+		d.ok(setClock(d.now, ""))
+	}
+	equal(t, d.do(returned).Code, pb.Code_NOT_ENOUGH_UNUSED)
+}
+
+// An idempotency record that was due for deletion by the wrong clock stays expired.
 func TestSetClockBringsNoRecordBack(t *testing.T) {
 	d := newDriver(t)
 	right := d.now
@@ -71,7 +121,7 @@ func TestSetClockBringsNoRecordBack(t *testing.T) {
 		d.apply(cmds...)
 	}
 	d.now += year
-	d.apply()
+	d.makeDue()
 	d.now = right + minute
 	for from := ""; ; {
 		r := d.ok(setClock(d.now, from))
@@ -129,10 +179,10 @@ func TestSetClock(t *testing.T) {
 	equal(t, d.count(store.Sessions), 0)
 	d.now += 24*hour - 22*minute - 1
 	d.apply()
-	equal(t, d.count(store.Idempotency), 1)
+	once := []*pb.Command{idempotent(alias("once"), "k")}
+	equal(t, must(d.m.Answered(once, d.now))[0].GetKey(), "once")
 	d.now++
-	d.apply()
-	equal(t, d.count(store.Idempotency), 0)
+	equal(t, must(d.m.Answered(once, d.now))[0].GetKey(), "")
 	d.now += hour - 1
 	d.ok(lease(digits, 1))
 	equal(t, d.count(store.Quarantine), 1)

@@ -120,7 +120,7 @@ func (m *Machine) deleteDomain(op *pb.DeleteDomain) *pb.Result {
 	}
 	var tokens []string // they would be valid again for the next user of the name
 	for id, token := range m.tokens {
-		if token.Domain == op.Name && !tokenExpired(token, m.state.Clock) {
+		if token.Domain == op.Name && !tokenExpired(token, m.now()) {
 			tokens = append(tokens, id)
 		}
 	}

@@ -41,7 +41,7 @@ func (m *Machine) applyIdempotent(cmd *pb.Command) (*pb.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if found && m.uses(3) && record.ExpiresAt <= m.state.Clock { // expired, but not swept yet
+	if found && isExpired(record, m.state, m.entry.time) { // but not swept yet
 		m.forgetRecord(timeKey(record.ExpiresAt, []byte(key.Key)))
 		found = false
 	}
@@ -77,6 +77,19 @@ func (m *Machine) applyIdempotent(cmd *pb.Command) (*pb.Result, error) {
 	return result, nil
 }
 
+// isExpired reports whether a record no longer answers a request that the leader has received at a time.
+func isExpired(record *pb.IdempotencyRecord, state *pb.ClusterState, now int64) bool {
+	if version := inUse(state); version < 7 {
+		return version >= 3 && record.ExpiresAt <= state.Clock
+	}
+	if record.ExpiresAt <= max(now, state.DueBy) {
+		return true
+	}
+	// A quarantine outlasts the records of its keys, unless a wrong clock has ended it.
+	result := &pb.Result{}
+	return proto.Unmarshal(record.Result, result) == nil && len(result.Grants) > 0 && result.Index <= state.ReissuedTo
+}
+
 // roomFor reports whether the answer to cmd will be stored. It returns a refusal if the answer would have to
 // be stored but there is no room for it.
 func (m *Machine) roomFor(cmd *pb.Command) (remembered bool, refused *pb.Result) {
@@ -94,7 +107,7 @@ func (m *Machine) roomFor(cmd *pb.Command) (remembered bool, refused *pb.Result)
 		limit = maxCreations
 	}
 	if m.state.IdempotencyRecords >= limit { // some records may have expired without having been swept yet
-		m.sweepIdempotency(sweepForRoom)
+		m.sweepIdempotency(m.now(), sweepForRoom)
 	}
 	switch {
 	case m.state.IdempotencyRecords < limit:
@@ -134,9 +147,9 @@ func recordedAnswer(cmd *pb.Command, record *pb.IdempotencyRecord) (*pb.Result, 
 	return result, nil
 }
 
-// sweepIdempotency removes up to limit expired records.
-func (m *Machine) sweepIdempotency(limit int) {
-	if m.state.Clock < m.expiry {
+// sweepIdempotency removes up to limit records that had expired at a time.
+func (m *Machine) sweepIdempotency(by int64, limit int) {
+	if by < m.expiry {
 		return
 	}
 	from := timeKey(m.expiry, nil) // the rows below this key are deleted, and skipping them takes time
@@ -144,7 +157,7 @@ func (m *Machine) sweepIdempotency(limit int) {
 	var expired [][]byte
 	m.batch.Scan(store.IdempotencyExpiry, from, nil, func(key, _ []byte) bool {
 		at := int64(binary.BigEndian.Uint64(key))
-		if at > m.state.Clock || len(expired) == limit {
+		if at > by || len(expired) == limit {
 			m.expiry = at
 			return false
 		}

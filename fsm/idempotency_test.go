@@ -55,9 +55,11 @@ func TestIdempotencyKeyExpiresByLogTime(t *testing.T) {
 	d.now += IdempotencyKept.Milliseconds() - 1
 	equal(t, d.do(c).Replayed, true)
 	d.now++
+	equal(t, d.ok(c).Replayed, false)
+	d.now += IdempotencyKept.Milliseconds()
+	d.makeDue()
 	d.apply()
 	equal(t, d.count(store.Idempotency)+d.count(store.IdempotencyExpiry), 0)
-	equal(t, d.ok(c).Replayed, false)
 	equal(t, d.keyspace(digits).HighWaterMark, uint64(20))
 }
 
@@ -73,6 +75,7 @@ func TestIdempotencyExpiryIsBounded(t *testing.T) {
 			}
 			d.apply(cmds...)
 			d.now += 2 * IdempotencyKept.Milliseconds()
+			d.makeDue()
 			for left := n; left > 0; {
 				if restarts {
 					d.reopen()

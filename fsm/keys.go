@@ -302,7 +302,12 @@ func (m *Machine) endQuarantine(s *space) (more bool) {
 	})
 	for _, r := range over {
 		m.batch.Delete(store.Quarantine, r.key)
-		returned := m.used(s).Cut(r.run, func(u *pb.Used) bool { return u.Purpose == pb.Purpose_RETURNED })
+		returned := m.used(s).Cut(r.run, func(u *pb.Used) bool {
+			if m.uses(7) {
+				m.state.ReissuedTo = max(m.state.ReissuedTo, u.Index)
+			}
+			return u.Purpose == pb.Purpose_RETURNED
+		})
 		m.expect(returned && m.unused(s).Add(r.run), s, r.run, "in quarantine, but not returned")
 		s.row.Returned -= r.run.Len()
 		s.row.Used -= r.run.Len()

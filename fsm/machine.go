@@ -111,12 +111,12 @@ type entryContext struct {
 	time        int64
 	version     uint32
 	node        string
-	alone       bool // the entry has only one command
-	indexed     bool // the entry has indexed its share of older URLs
-	renewed     int  // URL index rows that the entry has written for older links
-	moved       int  // runs moved out of quarantine, minus runs returned
-	noneExpired bool // no token has expired at the entry's time
-	claimed     bool // the entry has claimed its share of existing aliases
+	alone       bool  // the entry has only one command
+	indexed     bool  // the entry has indexed its share of older URLs
+	renewed     int   // URL index rows that the entry has written for older links
+	moved       int   // runs moved out of quarantine, minus runs returned
+	tokensSwept int64 // no token had expired at this time
+	claimed     bool  // the entry has claimed its share of existing aliases
 }
 
 // published is a copy of rows that readers need often.
@@ -312,7 +312,7 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 		results[i] = result
 	}
 	m.sweepSessions()
-	m.sweepIdempotency(2*len(entry.Commands) + 8)
+	m.sweepIdempotency(m.sweepBy(), 2*len(entry.Commands)+8)
 	if m.restoring == nil { // a restoration needs the staged backup, and has already counted the links
 		m.sweepStaged()
 		if err := m.sweepLinks(2*len(entry.Commands) + 8); err != nil {

@@ -42,6 +42,7 @@ func TestExpiredIdempotencyKeyIsForgotten(t *testing.T) {
 		d.now += IdempotencyKept.Milliseconds() - 1
 		equal(t, d.do(take).Replayed, true) // a new record is kept for the full time
 		d.now++
+		d.makeDue()
 		d.apply()
 		equal(t, records(), 0)
 	}
@@ -53,16 +54,18 @@ func TestIdempotencySweepGoesOnWhereItWas(t *testing.T) {
 	d := newDriver(t)
 	d.ok(idempotent(alias("a"), "first"))
 	d.now += IdempotencyKept.Milliseconds()
+	d.makeDue()
 	d.ok(idempotent(alias("b"), "second"))
 	equal(t, d.count(store.IdempotencyExpiry), 1)
 
 	passed := d.m.db.NewBatch()
-	passed.Put(store.IdempotencyExpiry, timeKey(d.now-1, []byte("passed")), nil)
+	passed.Put(store.IdempotencyExpiry, timeKey(d.m.state.DueBy-1, []byte("passed")), nil)
 	d.index++
 	passed.EndEntry(d.index, d.term)
 	check(t, passed.Commit())
 	passed.Close()
 	d.now += IdempotencyKept.Milliseconds()
+	d.makeDue()
 	d.apply()
 	equal(t, d.count(store.Idempotency), 0)
 	equal(t, d.count(store.IdempotencyExpiry), 1) // the sweep did not reach this row

@@ -46,12 +46,11 @@ func (m *Machine) createToken(op *pb.CreateToken) *pb.Result {
 	if refused := m.needDomain(op.Domain); refused != nil {
 		return refused
 	}
-	expired := m.expiredTokens()
-	if len(m.tokens)-len(expired) >= MaxTokens {
-		return refuse(pb.Code_TOO_MANY_TOKENS, "there are %d", MaxTokens)
+	if m.sweepTokens(m.sweepBy()); len(m.tokens) >= MaxTokens {
+		m.sweepTokens(m.now())
 	}
-	for _, id := range expired {
-		m.deleteToken(id)
+	if len(m.tokens) >= MaxTokens {
+		return refuse(pb.Code_TOO_MANY_TOKENS, "there are %d", MaxTokens)
 	}
 	row := &pb.Token{Hash: op.Hash, Role: op.Role, Name: op.Name, CreatedAt: m.state.Clock, MaxLinks: op.MaxLinks, Domain: op.Domain}
 	if op.Ttl > 0 {
@@ -65,20 +64,22 @@ func (m *Machine) createToken(op *pb.CreateToken) *pb.Result {
 	return &pb.Result{Token: public}
 }
 
-// expiredTokens returns the ids of all expired tokens in order. If there are none, it does not
-// search again during the entry.
-func (m *Machine) expiredTokens() (ids []string) {
-	if m.entry.noneExpired {
-		return nil
+// sweepTokens deletes the tokens that had expired at a time. It does not search twice during an entry.
+func (m *Machine) sweepTokens(by int64) {
+	if by <= m.entry.tokensSwept {
+		return
 	}
+	m.entry.tokensSwept = by
+	var ids []string
 	for id, row := range m.tokens {
-		if tokenExpired(row, m.state.Clock) {
+		if tokenExpired(row, by) {
 			ids = append(ids, id)
 		}
 	}
 	slices.Sort(ids)
-	m.entry.noneExpired = len(ids) == 0
-	return ids
+	for _, id := range ids {
+		m.deleteToken(id)
+	}
 }
 
 func tokenExpired(row *pb.Token, clock int64) bool {
@@ -97,7 +98,7 @@ func (m *Machine) revokeToken(op *pb.RevokeToken) *pb.Result {
 	if row == nil {
 		return refuse(pb.Code_TOKEN_NOT_FOUND, "%s", op.Id)
 	}
-	if isAdmin(row, m.state.Clock) && !hasAdmin(m.tokens, op.Id, m.state.Clock) {
+	if isAdmin(row, m.now()) && !hasAdmin(m.tokens, op.Id, m.now()) {
 		return refuse(pb.Code_LAST_ADMIN, "%s", op.Id)
 	}
 	m.deleteToken(op.Id)

@@ -132,6 +132,7 @@ func TestTokenExpires(t *testing.T) {
 	d.now++
 	d.wantRole(text, pb.Role_NO_ROLE, true)
 	equal(t, d.count(store.Tokens), 1)
+	d.makeDue()
 	d.addToken(pb.Role_READ, 0)
 	equal(t, d.count(store.Tokens), 1) // the row of the expired token has been deleted
 	d.wantRole(text, pb.Role_NO_ROLE, false)

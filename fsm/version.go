@@ -30,7 +30,8 @@ import (
 //	   skips keys for each recovery
 //	6  domains; redirect rules; link passwords; visits by country and hour; webhooks;
 //	   no receipt returns keys that were taken before a recovery
-//	7  a backup that is ahead of the log when its job starts stays ahead
+//	7  a backup that is ahead of the log when its job starts stays ahead; a clock that is
+//	   ahead for a moment expires no tokens and idempotency records
 //
 // A new command, a new field of a command or a changed effect needs a new version, unless the newest one has
 // not been released yet. Add it to this list and to [Needs], and make a changed effect depend on
@@ -172,6 +173,9 @@ func (m *Machine) use(version uint32) {
 	}
 	if !m.uses(6) && version >= 6 {
 		m.adoptMisses()
+	}
+	if !m.uses(7) && version >= 7 && m.state.Clock > m.entry.time+clockDoubt.Milliseconds() {
+		m.state.ReissuedTo = m.entry.index // the wrong clock may have ended quarantines
 	}
 	m.state.Version = max(m.state.Version, version)
 }

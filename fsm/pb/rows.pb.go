@@ -1334,11 +1334,11 @@ type ClusterState struct {
 	DueNext int64 `protobuf:"varint,14,opt,name=due_next,json=dueNext,proto3" json:"due_next,omitempty"`
 	// Whether every front end requires tokens, see RequireTokens.
 	TokensRequired bool `protobuf:"varint,15,opt,name=tokens_required,json=tokensRequired,proto3" json:"tokens_required,omitempty"`
-	// Keys that were taken before this log index may have been returned and issued again, so no repeated request
+	// Keys that were taken up to this log index may have been returned and issued again, so no repeated request
 	// gets them. From version 7 on.
-	ReissuedBefore uint64 `protobuf:"varint,20,opt,name=reissued_before,json=reissuedBefore,proto3" json:"reissued_before,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	ReissuedTo    uint64 `protobuf:"varint,20,opt,name=reissued_to,json=reissuedTo,proto3" json:"reissued_to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClusterState) Reset() {
@@ -1483,9 +1483,9 @@ func (x *ClusterState) GetTokensRequired() bool {
 	return false
 }
 
-func (x *ClusterState) GetReissuedBefore() uint64 {
+func (x *ClusterState) GetReissuedTo() uint64 {
 	if x != nil {
-		return x.ReissuedBefore
+		return x.ReissuedTo
 	}
 	return 0
 }
@@ -2194,7 +2194,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\n" +
 	"expires_at\x18\x05 \x01(\x03R\texpiresAt\x12\x1b\n" +
 	"\tmax_links\x18\x06 \x01(\x04R\bmaxLinks\x12\x16\n" +
-	"\x06domain\x18P \x01(\tR\x06domain\"\xcf\x04\n" +
+	"\x06domain\x18P \x01(\tR\x06domain\"\xc7\x04\n" +
 	"\fClusterState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12%\n" +
@@ -2216,8 +2216,9 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"recoveries\x12\x15\n" +
 	"\x06due_by\x18\r \x01(\x03R\x05dueBy\x12\x19\n" +
 	"\bdue_next\x18\x0e \x01(\x03R\adueNext\x12'\n" +
-	"\x0ftokens_required\x18\x0f \x01(\bR\x0etokensRequired\x12'\n" +
-	"\x0freissued_before\x18\x14 \x01(\x04R\x0ereissuedBefore\"p\n" +
+	"\x0ftokens_required\x18\x0f \x01(\bR\x0etokensRequired\x12\x1f\n" +
+	"\vreissued_to\x18\x14 \x01(\x04R\n" +
+	"reissuedTo\"p\n" +
 	"\bRecovery\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x1d\n" +

@@ -23,7 +23,7 @@ func (m *Model) setClock(op *pb.SetClock) *pb.Result {
 	}
 	r := &pb.Result{Next: max(op.From, "\x00")}
 	records := len(m.Records)
-	m.sweepRecords(setClockWork / rewritten)
+	m.sweepRecords(m.sweepBy(), setClockWork/rewritten)
 	if r.Count = uint64(records - len(m.Records)); r.Count == setClockWork/rewritten {
 		return r
 	}
@@ -114,4 +114,20 @@ func (m *Model) dueBy() int64 {
 		s.DueBy, s.DueNext = s.DueNext, s.Clock
 	}
 	return s.DueBy
+}
+
+// sweepBy returns the time up to which expired tokens and records are deleted without need.
+func (m *Model) sweepBy() int64 {
+	if m.since(7) {
+		return m.State.DueBy
+	}
+	return m.State.Clock
+}
+
+// now returns the time by which tokens and records expire.
+func (m *Model) now() int64 {
+	if m.since(7) {
+		return m.time
+	}
+	return m.State.Clock
 }

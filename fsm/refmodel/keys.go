@@ -155,6 +155,9 @@ func (m *Model) endQuarantine(s *Space) bool {
 			return true
 		}
 		run := s.returned[0]
+		if m.since(7) {
+			m.State.ReissuedTo = max(m.State.ReissuedTo, s.Used(run.from).Index)
+		}
 		for pos := run.from; pos < run.to; pos++ {
 			s.put(pos, 0)
 		}

@@ -88,7 +88,7 @@ func (m *Model) Apply(index, term uint64, e *pb.Entry) []*pb.Result {
 		results[i] = m.request(c)
 	}
 	m.sweepSessions()
-	m.sweepRecords(2*len(e.Commands) + 8)
+	m.sweepRecords(m.sweepBy(), 2*len(e.Commands)+8)
 	m.sweepStaged()
 	if m.restored == nil {
 		m.sweepLinks(2*len(e.Commands) + 8)
@@ -225,6 +225,9 @@ func (m *Model) use(version uint32) {
 	}
 	if version >= 6 && !m.since(6) && m.State.Misses > 0 {
 		m.Visits[defaultMisses] = &pb.Visits{Visits: m.State.Misses}
+	}
+	if version >= 7 && !m.since(7) && m.State.Clock-m.time > clockDoubt {
+		m.State.ReissuedTo = m.index
 	}
 	m.State.Version = max(m.State.Version, version)
 }

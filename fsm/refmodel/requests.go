@@ -129,7 +129,8 @@ func (m *Model) idempotent(c *pb.Command) *pb.Result {
 		return m.execute(c)
 	}
 	key, session, seq := c.Idempotency.Key, c.Request.GetSession(), c.Request.GetSeq()
-	if old := m.Records[key]; old != nil && old.Expires <= m.State.Clock && m.State.Version >= 3 {
+	if old := m.Records[key]; old != nil && m.since(3) &&
+		(old.Expires <= max(m.now(), m.sweepBy()) || len(old.Result.Grants) > 0 && old.Result.Index <= m.State.ReissuedTo) {
 		delete(m.Records, key)
 		m.expiring = slices.DeleteFunc(m.expiring, func(e expiry) bool { return e.key == key })
 	}
@@ -174,7 +175,7 @@ func (m *Model) full(c *pb.Command) bool {
 		limit = maxCreations
 	}
 	if len(m.Records) >= limit {
-		m.sweepRecords(100)
+		m.sweepRecords(m.now(), 100)
 	}
 	return len(m.Records) >= limit
 }
@@ -190,8 +191,8 @@ func insert[T any](list []T, e T, compare func(a, b T) int) []T {
 	return slices.Insert(list, at, e)
 }
 
-func (m *Model) sweepRecords(limit int) {
-	for ; limit > 0 && len(m.expiring) > 0 && m.expiring[0].at <= m.State.Clock; limit-- {
+func (m *Model) sweepRecords(by int64, limit int) {
+	for ; limit > 0 && len(m.expiring) > 0 && m.expiring[0].at <= by; limit-- {
 		delete(m.Records, m.expiring[0].key)
 		m.expiring = m.expiring[1:]
 	}

@@ -1,6 +1,7 @@
 package refmodel
 
 import (
+	"maps"
 	"regexp"
 
 	"google.golang.org/protobuf/proto"
@@ -24,11 +25,10 @@ func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
 	if !m.hasDomain(op.Domain) {
 		return code(pb.Code_DOMAIN_NOT_FOUND)
 	}
-	left := map[string]*pb.Token{}
-	for id, t := range m.Tokens {
-		if m.valid(t) {
-			left[id] = t
-		}
+	left := maps.Clone(m.Tokens)
+	maps.DeleteFunc(left, func(_ string, t *pb.Token) bool { return t.ExpiresAt != 0 && t.ExpiresAt <= m.sweepBy() })
+	if len(left) >= maxTokens {
+		maps.DeleteFunc(left, func(_ string, t *pb.Token) bool { return !m.valid(t) })
 	}
 	if len(left) >= maxTokens {
 		return code(pb.Code_TOO_MANY_TOKENS)
@@ -45,7 +45,7 @@ func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
 }
 
 func (m *Model) valid(t *pb.Token) bool {
-	return t.ExpiresAt == 0 || t.ExpiresAt > m.State.Clock
+	return t.ExpiresAt == 0 || t.ExpiresAt > m.now()
 }
 
 func (m *Model) revokeToken(id string) *pb.Result {

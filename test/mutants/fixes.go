@@ -40,7 +40,7 @@ var fixes = []bug{
 		edits: []edit{{"cluster/life.go", "following == nil {\n", "following == nil && false {\n"}},
 		pkg:   "./cluster", run: "TestARemovedNodeIsNotServed", profile: "writes"},
 	{name: "expired-answer", words: "an idempotency key answers after its time, with keys that are somebody else's by now",
-		edits: []edit{{"fsm/idempotency.go", "	if found && m.uses(3) && record.ExpiresAt <= m.state.Clock {", "	if found && false {"}},
+		edits: []edit{{"fsm/idempotency.go", "	if found && isExpired(record, m.state, m.entry.time) {", "	if found && false {"}},
 		pkg:   "./fsm", run: "TestExpiredIdempotencyKeyIsForgotten", profile: "long lives"},
 	{name: "growth-begins-anew", words: "after a recovery, longer keys that were issued before are issued again",
 		edits: []edit{{"fsm/grow.go", "	beginAt(next, row.NextBurned)\n", ""}},
