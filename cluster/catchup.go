@@ -15,7 +15,7 @@ import (
 // after its start. Until then:
 //
 //	peers         are judged by the whole log, and by their own claim if they know
-//	              more of the log (members_log.go, checkPeer)
+//	              more of the log (package identity)
 //	local reads   wait until the node is settled, but at most settleTime after the
 //	              start, so that redirects work without a majority
 //	tokens        likewise; for changes, and on a new node, there is no time limit

@@ -52,8 +52,8 @@
 //	members_leave.go       a member finishes its requests before it is removed
 //	members_dead.go        removes members that do not answer
 //	members_readmit.go     a node that an admin has removed stays out until it is readmitted
-//	peercheck.go           which nodes this one refuses
-//	peercheck_refused.go   what this node does when the others refuse it
+//	members_address.go     the address of a node that joins or moves
+//	members_health.go      whether a voter can store new entries
 //	status.go              who leads, who lags, who is unreachable
 //
 // # Safety
@@ -64,12 +64,12 @@
 //     still issue different keys.
 //   - A write that may have reached the log is never reported as failed. It is retried with its
 //     request id. If the outcome is unknown at the deadline, the answer is UnknownOutcomeError.
-//   - A cluster cannot split into two clusters: see bootstrap.go.
+//   - A cluster cannot split into two clusters: see internal/life.
 //
 // # After a start
 //
 // The state on disk may be older than what the node has acknowledged. catchup.go defines what
-// the node may conclude from it until it has caught up; members_log.go defines who is a member.
+// the node may conclude from it until it has caught up.
 //
 // # Tokens
 //
@@ -88,7 +88,8 @@
 // # Lower layers
 //
 //	node.go                start and stop, in order
-//	bootstrap*.go          the first start: forming or joining a cluster, and its initial state
+//	life.go                what internal/life needs of the node
+//	formation.go           the initial state of a new cluster; register.go records each node in it
 //	datadir*.go            the data directory: identity, state, log and snapshots
 //	replay.go              applies committed entries that the state lacks
 //	recover.go             continues with one node after a majority was lost for good
@@ -102,9 +103,11 @@
 // These are packages of their own, in internal. Each row may use the rows below it.
 //
 //	delays        warns about slow disks, late heartbeats and CPU starvation
+//	life          a node's life: new, joining, member, removed, refused
 //	raftnet       raft's transport
 //	rpc           calls between nodes
 //	mux           one port for raft and RPC: the handshake with identities, TLS (package certs)
+//	identity      who a node is, and whom it accepts
 //	snapshots     raft's snapshot store; a node's own snapshots copy no data
 //	raftlog       raft's log, guarded against a disk that hangs, fails or is full
 //	disk          free disk space, and a ballast file that can be released; file helpers

@@ -65,14 +65,24 @@ func (a *addresses) found(id, configured, actual string) (news bool) {
 	return news
 }
 
-func (a *addresses) resolve(id, addr string) string {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if d, ok := a.detours[id]; ok && d.configured == addr {
+// Resolve returns the address at which to dial the member whose configured address is addr.
+func (l *Life) Resolve(id, addr string) string {
+	l.addresses.mu.Lock()
+	defer l.addresses.mu.Unlock()
+	if d, ok := l.addresses.detours[id]; ok && (addr == d.configured || addr == Vacated(id)) {
 		return d.actual
 	}
 	return addr
 }
+
+// IsElsewhere reports whether a member, which may be this node, is known not to be at its configured address.
+func (l *Life) IsElsewhere(id, configured string) bool {
+	return id == l.id && configured != l.Address || l.Resolve(id, configured) != configured
+}
+
+// Vacated returns what the configuration has for a member between giving up its address and getting another one.
+// Dialing it fails at once.
+func Vacated(id string) string { return "(" + id + " is moving)" }
 
 // moved returns the detours that are still needed, for other nodes.
 func (a *addresses) moved(members map[string]string) (moved map[string]string) {

@@ -66,7 +66,7 @@ func (l *Life) Nudge() {
 
 // pause returns how long the loop waits if nothing happens.
 func (l *Life) pause(f Facts) time.Duration {
-	switch left := l.Heartbeat - time.Since(l.began); {
+	switch left := time.Until(l.listens); {
 	case left > 0: // see admit and stepNew
 		return min(left, l.quickly())
 	case l.state == Member && f.HasLeader && f.CaughtUp && !l.hurries():

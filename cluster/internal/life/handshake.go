@@ -93,6 +93,3 @@ func (l *Life) Follower(id string) (holds func(index uint64)) {
 	}
 	return func(uint64) {}
 }
-
-// Resolve returns the address at which to dial the member whose configured address is addr.
-func (l *Life) Resolve(id, addr string) string { return l.addresses.resolve(id, addr) }

@@ -74,7 +74,7 @@ type Life struct {
 	Config
 	id      string
 	process uint64
-	began   time.Time
+	listens time.Time // until then, the node waits for silent peers and for callers
 
 	probes    sync.WaitGroup
 	addresses addresses
@@ -124,7 +124,7 @@ func (l *Life) Run(ctx context.Context) {
 func (l *Life) Wait() { l.probes.Wait() }
 
 func (l *Life) loop(ctx context.Context) error {
-	l.began = time.Now()
+	l.listens = time.Now().Add(l.Heartbeat + rand.N(l.Heartbeat/10)) // random like raft's timeout, which it stands in for
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -234,7 +234,7 @@ func (l *Life) admit() {
 	if isClosed(l.admitted) {
 		return
 	}
-	if l.state == Member && (time.Since(l.began) < l.Heartbeat || l.File.Card().Lineage.Untried) {
+	if l.state == Member && (time.Now().Before(l.listens) || l.File.Card().Lineage.Untried) {
 		for _, c := range l.contacts {
 			if !c.answered() {
 				return

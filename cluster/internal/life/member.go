@@ -75,7 +75,8 @@ func (l *Life) search(ctx context.Context, a answer, id, configured string) answ
 
 // moves reports whether the cluster has yet to record this node's address. If an admin changes that later, it stays.
 func (l *Life) moves(f Facts) bool {
-	return !l.placed && f.CaughtUp && f.Members[l.id] != "" && f.Members[l.id] != l.Address
+	at := f.Members[l.id]
+	return f.CaughtUp && at != "" && at != l.Address && (!l.placed || at == Vacated(l.id))
 }
 
 // stepMember keeps the file in step with the members.

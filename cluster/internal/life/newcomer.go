@@ -64,7 +64,7 @@ func (l *Life) stepNew() error {
 		l.report(hclog.Info, "waiting for the first node to form the cluster", fmt.Errorf("that is %s", founder))
 	case missing != nil:
 		l.report(hclog.Info, "waiting for all nodes of the initial cluster", missing)
-	case time.Since(l.began) >= l.Heartbeat:
+	case !time.Now().Before(l.listens):
 		return l.found()
 	}
 	return nil
@@ -145,8 +145,11 @@ func (l *Life) stepJoining() error {
 		case c == nil || !c.answered():
 		case errors.Is(c.failed, ErrUnwelcome):
 			return fmt.Errorf("%s: %w", addr, c.failed)
-		case l.noteOutside(c) || c.failed != nil:
-			level, why = hclog.Warn, errors.Join(c.err, c.failed)
+		case l.noteOutside(c):
+			level, why = hclog.Warn, c.err
+		case c.failed != nil:
+			level, why = hclog.Warn, c.failed
+			l.outside.Store(new(why.Error()))
 		case why == nil:
 			why = c.err
 		}

@@ -1,0 +1,222 @@
+package test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/harness"
+)
+
+// copyOfDir returns a copy of a data directory to which nobody is writing.
+func copyOfDir(t *testing.T, dir string) string {
+	t.Helper()
+	synctest.Wait()
+	to := filepath.Join(t.TempDir(), "copy")
+	if err := os.CopyFS(to, os.DirFS(dir)); err != nil {
+		t.Fatal(err)
+	}
+	return to
+}
+
+// onDir returns the configuration of a node that runs on another directory.
+func onDir(c *harness.Cluster, id, dir string) cluster.Config {
+	cfg := c.Config(id)
+	cfg.DataDir = dir
+	return cfg
+}
+
+// onAnotherHost starts a second process of a node at another address. It returns where its fatal error arrives.
+func onAnotherHost(t *testing.T, c *harness.Cluster, id, dir string) (*cluster.Node, cluster.Config, <-chan error) {
+	t.Helper()
+	cfg, ended := onDir(c, id, dir), make(chan error, 1)
+	cfg.ClusterAddr, cfg.Network, cfg.Fatal = harness.Addr("other"), c.Net.Node("other"), func(err error) { ended <- err }
+	n, err := cluster.Open(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { n.Close() })
+	return n, cfg, ended
+}
+
+func noneHasEnded(t *testing.T, c *harness.Cluster) {
+	t.Helper()
+	for _, id := range c.Up() {
+		if err := c.Fatal(id); err != nil {
+			t.Errorf("%s has ended: %v", id, err)
+		}
+	}
+}
+
+// A snapshot of a running machine is restored right after a write. The copy is of the same incarnation, so only
+// its acknowledgments betray it. It stays refused when nobody who knows is left, until it rejoins.
+func TestACopyOfARunningNodeStaysRefused(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		awaitRegistered(t, c)
+		n1 := mustTransferTo(t, c, "n1")
+		time.Sleep(2 * time.Second)
+		old := onDir(c, "n3", copyOfDir(t, c.Dir("n3")))
+		c.Isolate("n2")
+		const url = "http://example.com/acknowledged"
+		made := map[string]string{mustCreate(t, n1, linkTo(url)): url}
+		time.Sleep(20 * time.Millisecond)
+		c.Kill("n3")
+		c.RunWith(old)
+		awaitFatal(t, c, "n3", "old copy")
+
+		c.Kill("n3")
+		c.Kill("n1")
+		c.Heal()
+		c.RunWith(old)
+		awaitFatal(t, c, "n3", "--wipe-and-rejoin")
+		time.Sleep(2 * time.Second)
+		if leader := c.Leader(); leader != "" {
+			t.Errorf("%s leads", leader)
+		}
+		c.Stop("n3")
+		c.Restart("n1")
+		c.WaitLeader()
+		fresh, err := cluster.Rejoin(patient(t), old)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.RunWith(fresh)
+		awaitRole(t, c, "n3", voter)
+		resolves(t, c, made)
+	})
+}
+
+// A copy from the time when a node was the only member knows nobody to ask. The others tell it, however far it
+// has come by itself, and it remembers whom to ask for its way back.
+func TestACopyThatLeadsAloneIsTold(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 1, nil)
+		works(t, c)
+		old := onDir(c, "n1", copyOfDir(t, c.Dir("n1")))
+		for _, id := range []string{"n2", "n3"} {
+			c.RunJoining(id, nil)
+			awaitRole(t, c, id, voter)
+		}
+		c.Stop("n1")
+		c.Net.CutBoth("n1", "n2")
+		c.Net.CutBoth("n1", "n3")
+		alone := c.RunWith(old)
+		for range 50 {
+			mustCreate(t, alone, linkTo("http://example.com/"))
+		}
+		c.Heal()
+		awaitFatal(t, c, "n1", "old copy")
+		if _, err := alone.TakeKeys(within(t, time.Second), cluster.TakeRequest{Count: 1}); err == nil {
+			t.Error("it still issues keys")
+		}
+		c.Stop("n1")
+		fresh, err := cluster.Rejoin(patient(t), old)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.RunWith(fresh)
+		awaitRole(t, c, "n1", voter)
+		works(t, c)
+	})
+}
+
+func TestACloneEndsAndItsOriginalStays(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		awaitRegistered(t, c)
+		time.Sleep(2 * time.Second)
+		clone, cfg, ended := onAnotherHost(t, c, "n2", copyOfDir(t, c.Dir("n2")))
+		time.Sleep(3 * time.Second)
+		if len(ended) == 0 {
+			t.Fatal("the clone runs")
+		}
+		if err := <-ended; !strings.Contains(err.Error(), "is a clone") {
+			t.Error(err)
+		}
+		clone.Close()
+		if _, err := cluster.Rejoin(patient(t), cfg); !errors.Is(err, cluster.ErrRefused) {
+			t.Errorf("the clone asks to replace its original: %v", err)
+		}
+
+		// The way out that the message names.
+		recoverNode(t, cfg)
+		own, _, _ := onAnotherHost(t, c, "n2", cfg.DataDir)
+		c.Stop("n2")
+		mustCreate(t, own, linkTo("http://example.com/"))
+		time.Sleep(3 * time.Second)
+		c.Restart("n2")
+		time.Sleep(3 * time.Second)
+		works(t, c)
+		noneHasEnded(t, c)
+	})
+}
+
+// An admin practices a recovery on a copy, within reach of the cluster.
+func TestARecoveryDrillEndsNobody(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		awaitRegistered(t, c)
+		dir := copyOfDir(t, c.Dir("n3"))
+		recoverNode(t, onDir(c, "n3", dir))
+		drill, _, ended := onAnotherHost(t, c, "n3", dir)
+		mustCreate(t, drill, linkTo("http://example.com/"))
+		c.Stop("n3")
+		time.Sleep(5 * time.Second)
+		works(t, c)
+		noneHasEnded(t, c)
+		if len(ended) > 0 {
+			t.Errorf("the drill has ended: %v", <-ended)
+		}
+	})
+}
+
+// After recoveries, the nodes of one lineage go on, and all others end.
+func TestOneLineageSurvives(t *testing.T) {
+	t.Parallel()
+	for name, history := range map[string]struct{ recovered, first, then, ends []string }{
+		"the lost majority returns":      {recovered: []string{"n3"}, first: []string{"n3"}, then: []string{"n1", "n2"}, ends: []string{"n1", "n2"}},
+		"the majority was not lost":      {recovered: []string{"n3"}, first: []string{"n1", "n2"}, then: []string{"n3"}, ends: []string{"n3"}},
+		"two survivors, n2 serves first": {recovered: []string{"n2", "n3"}, first: []string{"n2"}, then: []string{"n3"}, ends: []string{"n3"}},
+		"two survivors, n3 serves first": {recovered: []string{"n2", "n3"}, first: []string{"n3"}, then: []string{"n2"}, ends: []string{"n2"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				c := harness.Start(t, 3, memDisks{}.tune)
+				awaitRegistered(t, c)
+				for _, id := range c.Up() {
+					c.Stop(id)
+				}
+				for _, id := range history.recovered {
+					recoverNode(t, c.Config(id))
+				}
+				for _, id := range history.first {
+					c.Run(id)
+				}
+				works(t, c)
+				for _, id := range history.then {
+					c.Run(id)
+				}
+				for _, id := range history.ends {
+					if o := create(within(t, 3*time.Second), c.Node(id), linkTo("http://example.com/"), nil); o.Err == nil {
+						t.Errorf("%s has created a link", id)
+					}
+					awaitFatal(t, c, id, "recover")
+					c.Stop(id)
+				}
+				works(t, c)
+				noneHasEnded(t, c)
+			})
+		})
+	}
+}
