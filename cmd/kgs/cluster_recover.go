@@ -39,9 +39,9 @@ highest term, then the highest index.
     unused keys, and 10 million more, or a tenth of a smaller key space. Set a higher
     --floor if the survivor was away for so long that the others may have issued more.
     Keys taken before can still be bound to links, but not returned.
-  - The lost nodes are removed. Never start them again with their data. A single one is
-    refused and ends, but two of three would form a cluster of their own and issue the
-    same keys. Empty their data directories, then start them with --join.
+  - The lost nodes are removed. If they start with their data, they end once they reach
+    this node; until then, a majority of them would run as a second cluster. Empty their
+    data directories, then start them with --join.
 
 If a majority of the nodes can be started again, start them instead. Then nothing is lost.`,
 		Example: `  kgs cluster recover --data-dir /var/lib/kgs    # with TLS: --ca ca.crt, too
