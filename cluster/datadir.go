@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/pinned"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
+	"github.com/kgs-cluster/kgs/cluster/internal/repair"
 	"github.com/kgs-cluster/kgs/cluster/internal/snapshots"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/store"
@@ -74,18 +75,17 @@ func (d *dataDir) guardDisk() (err error) {
 // openState opens the state, raft's log and the snapshots. If a crash prevented the restore of
 // the newest snapshot, it restores it.
 func (d *dataDir) openState() (err error) {
+	if _, err := repair.Finish(d.files, d.path); err != nil {
+		return fmt.Errorf("data directory: %w", err)
+	}
 	if err := d.findLog(); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
 	if err := removeSpools(d.files, d.path); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	d.db, err = store.Open(store.Options{Dir: filepath.Join(d.path, "state"), FS: d.files, CacheBytes: d.cache, OnFatal: d.fail, AwaitRoom: d.disk.Await})
-	if err != nil {
-		return fmt.Errorf("state: %w", err)
-	}
-	if d.machine, err = fsm.New(d.db); err != nil {
-		return fmt.Errorf("state: %w", err)
+	if err := d.openMachine(); err != nil {
+		return err
 	}
 	if err := d.openLog(); err != nil {
 		return fmt.Errorf("log: %w", err)
@@ -98,6 +98,17 @@ func (d *dataDir) openState() (err error) {
 		return err
 	}
 	return d.checkLog()
+}
+
+func (d *dataDir) openMachine() (err error) {
+	d.db, err = store.Open(store.Options{Dir: filepath.Join(d.path, "state"), FS: d.files, CacheBytes: d.cache, OnFatal: d.fail, AwaitRoom: d.disk.Await})
+	if err != nil {
+		return fmt.Errorf("state: %w", err)
+	}
+	if d.machine, err = fsm.New(d.db); err != nil {
+		return fmt.Errorf("state: %w", err)
+	}
+	return nil
 }
 
 // fail records why the node cannot continue, and reports it to the process once. A flush that was

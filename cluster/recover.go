@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -21,7 +22,7 @@ import (
 )
 
 // Stopped is the data directory of a node that is not running. With it, one node can continue
-// alone after a majority of the nodes was lost for good.
+// alone after a majority of the nodes was lost for good, or after its own log was.
 type Stopped struct {
 	dir     *dataDir
 	now     func() time.Time
@@ -33,6 +34,9 @@ type Stopped struct {
 	term    uint64            // the latest term in which the node has entries or has voted
 	last    raftlog.Position
 	logEnd  uint64 // last index of the snapshot and the log; the state may be ahead of it
+
+	damage   *damaged  // nil if the directory is sound
+	nameless io.Closer // the lock, while the directory has no identity
 }
 
 // Survivor describes such a directory. Among the survivors of a lost majority, the newest has the
@@ -41,6 +45,7 @@ type Survivor struct {
 	Node, Cluster       string
 	LastTerm, LastIndex uint64
 	Members             []SurvivorMember
+	Damage              *Damage // nil if the directory is sound
 }
 
 // SurvivorMember is a member of the cluster according to the directory.
@@ -54,42 +59,34 @@ type SurvivorMember struct {
 // refuses a directory that is in use.
 func OpenStopped(cfg Config) (*Stopped, error) {
 	cfg = cfg.withDefaults()
-	id, err := identity.Read(cfg.Disk.Files(), cfg.DataDir)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s is not the data directory of a node: there is no %s", cfg.DataDir, identity.NameFile)
-	}
-	if err != nil {
-		return nil, err
-	}
+	id, unnamed := identity.Read(cfg.Disk.Files(), cfg.DataDir)
 	cfg.NodeID = id.Node
 	ctx, stop := context.WithCancel(context.Background())
 	s := &Stopped{dir: &dataDir{}, now: cfg.Now, stop: stop, http: map[string]string{}}
 	s.dir.configure(ctx, cfg)
-	if err := s.open(); err != nil {
+	if err := s.open(unnamed); err != nil {
 		return nil, s.dir.pinned.Explain(errors.Join(err, s.Close()))
 	}
 	return s, nil
 }
 
-func (s *Stopped) open() (err error) {
+// open locks and reads the directory. unnamed is the error of identity.Read.
+func (s *Stopped) open(unnamed error) (err error) {
 	d := s.dir
-	if err := d.lock(); err != nil {
-		return err
+	switch {
+	case unnamed == nil:
+		err = d.lock()
+	case errors.Is(unnamed, identity.ErrNameless) && d.canRepair():
+		s.nameless, err = d.lockNameless()
+	case errors.Is(unnamed, fs.ErrNotExist):
+		err = fmt.Errorf("%s is not the data directory of a node: there is no %s", d.path, identity.NameFile)
+	default:
+		err = unnamed
 	}
-	if err := d.openState(); err != nil {
-		return err
-	}
-	rows, err := d.machine.Nodes()
 	if err != nil {
 		return err
 	}
-	for _, row := range rows {
-		s.http[row.Id] = row.Http
-	}
-	if s.spaces, err = d.machine.Keyspaces(); err != nil {
-		return err
-	}
-	if err := s.readLog(); err != nil {
+	if err := s.openOrExamine(unnamed); err != nil {
 		return err
 	}
 	if len(s.members.Servers) == 0 {
@@ -109,13 +106,27 @@ func (s *Stopped) readLog() error {
 	if len(snapshots) > 0 {
 		s.members, s.last = snapshots[0].Configuration, raftlog.Position{Index: snapshots[0].Index, Term: snapshots[0].Term}
 	}
-	end, err := d.logs.LastIndex()
-	if err != nil {
+	return s.readEntries()
+}
+
+// readEntries reads the state, and the log after s.last.
+func (s *Stopped) readEntries() error {
+	d := s.dir
+	rows, err1 := d.machine.Nodes()
+	spaces, err2 := d.machine.Keyspaces()
+	end, err3 := d.logs.LastIndex()
+	if err := errors.Join(err1, err2, err3); err != nil {
 		return err
 	}
+	for _, row := range rows {
+		s.http[row.Id] = row.Http
+	}
+	s.addSpaces(spaces...)
 	for index := s.last.Index + 1; index <= end; index++ {
 		var entry raft.Log
-		if err := d.logs.GetLog(index, &entry); err != nil {
+		if err := d.logs.GetLog(index, &entry); errors.Is(err, raft.ErrLogNotFound) {
+			return fmt.Errorf("%w: entry %d is neither in the log nor in a snapshot", ErrLogCorrupt, index)
+		} else if err != nil {
 			return fmt.Errorf("log entry %d: %w", index, err)
 		}
 		switch entry.Type {
@@ -123,7 +134,7 @@ func (s *Stopped) readLog() error {
 			s.members = raft.DecodeConfiguration(entry.Data)
 		case raft.LogCommand:
 			if err := s.readCommands(entry.Data); err != nil {
-				return fmt.Errorf("log entry %d: %w", index, err)
+				return fmt.Errorf("%w: entry %d: %w", ErrLogCorrupt, index, err)
 			}
 		}
 		s.last = raftlog.Position{Index: index, Term: entry.Term}
@@ -165,8 +176,15 @@ func (s *Stopped) addSpaces(spaces ...*pb.Keyspace) {
 
 // Survivor describes the directory.
 func (s *Stopped) Survivor() Survivor {
-	self := s.dir.id.Card()
-	found := Survivor{Node: self.NodeID, Cluster: self.ClusterID, LastTerm: s.last.Term, LastIndex: s.last.Index}
+	found := Survivor{Node: s.dir.node, LastTerm: s.last.Term, LastIndex: s.last.Index}
+	if s.damage != nil {
+		found.Damage = new(s.damage.Damage)
+	}
+	if s.damage != nil && s.damage.name != nil {
+		found.Cluster = s.damage.name.Cluster
+	} else {
+		found.Cluster = s.dir.id.Name().Cluster
+	}
 	for _, server := range s.members.Servers {
 		found.Members = append(found.Members, SurvivorMember{
 			ID: string(server.ID), Cluster: string(server.Address), HTTP: s.http[string(server.ID)], Voter: server.Suffrage == raft.Voter,
@@ -181,6 +199,9 @@ func (s *Stopped) Survivor() Survivor {
 // lets it elect itself and commit all earlier entries. The second is a command that removes the
 // other nodes, and retires the keys that they may have issued in entries that this node does not
 // have. A crash leaves both entries or none.
+//
+// Recover also repairs the Damage that Survivor reports. If the node is the only member and has lost no entry, it
+// does nothing else, and floors have no effect.
 func (s *Stopped) Recover(floors Floors) error {
 	d := s.dir
 	self := raft.Server{ID: raft.ServerID(d.node)}
@@ -195,11 +216,17 @@ func (s *Stopped) Recover(floors Floors) error {
 	switch {
 	case self.Address == "":
 		return fmt.Errorf("%w: %s is no member of the cluster any more", ErrRefused, self.ID)
-	case len(lost) == 0 && d.id.Verdict() == nil:
+	case len(lost) == 0 && s.damage == nil && d.id.Verdict() == nil:
 		return fmt.Errorf("%w: %s is the only member already; start it", ErrRefused, self.ID)
 	}
 	if err := floors.Fit(s.spaces); err != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
+	}
+	if err := s.restoreName(); err != nil {
+		return err
+	}
+	if len(lost) == 0 && d.id.Verdict() == nil && !s.damage.Lossy {
+		return s.finishRepair()
 	}
 	row := &pb.Node{Id: d.node, DiskId: d.id.Name().Disk, Cluster: string(self.Address), Http: s.http[d.node]}
 	recovery := &pb.Command{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{
@@ -235,6 +262,9 @@ func (s *Stopped) Recover(floors Floors) error {
 	if err := d.id.Recover(s.last, lost); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
+	if s.damage != nil {
+		return s.finishRepair()
+	}
 	return s.readLog()
 }
 
@@ -246,7 +276,7 @@ const termLeap = 1_000_000
 func (s *Stopped) Close() (err error) {
 	s.closed.Do(func() {
 		s.stop()
-		err = s.dir.closeFiles()
+		err = errors.Join(s.dir.closeFiles(), s.unlockNameless())
 	})
 	return err
 }

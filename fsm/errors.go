@@ -83,7 +83,9 @@ var ErrOutcomeUnknown = errors.New("outcome unknown")
 var ErrDiverged = errors.New("this node's state differs from the leader's")
 
 // ErrDamaged means that this replica's tables contradict each other.
-var ErrDamaged = errors.New("the key tables of this node are damaged: remove the node from the cluster, empty its data directory, and join it again")
+var ErrDamaged = errors.New("the key tables of this node are damaged (if the cluster has other members, " +
+	"remove this node and join it again with a new data directory; if it is the only member, keep this directory, " +
+	"and restore a backup into a new one with `kgs snapshot restore`)")
 
 // ErrUnknownCommand means that the log contains a command that this version cannot apply.
 var ErrUnknownCommand = errors.New("the log contains a command of a newer version: upgrade this node")

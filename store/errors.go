@@ -35,8 +35,8 @@ var (
 	ErrMisuse = errors.New("store: misuse")
 )
 
-const adviceCorrupt = "remove this node from the cluster and join it again with an empty data directory; " +
-	"the data of the other nodes is not affected"
+const adviceCorrupt = "if the cluster has other members, start this node once with --wipe-and-rejoin; " +
+	"if it is the only member, keep this directory, and restore a backup into a new one with `kgs snapshot restore`"
 
 func corrupt(dir string, cause error) error {
 	if errors.Is(cause, ErrCorrupt) {

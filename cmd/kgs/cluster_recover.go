@@ -25,7 +25,7 @@ func newClusterRecover(f *clientFlags) *cobra.Command {
 	r := &recovery{clientFlags: f}
 	cmd := &cobra.Command{
 		Use:   "recover --data-dir DIR [--yes]",
-		Short: "Recover from the permanent loss of a majority, on the machine of a stopped survivor",
+		Short: "Recover from the loss of a majority, or repair a single node, on the machine of the stopped node",
 		Long: `Continue with a single node after a majority of the nodes is permanently lost. Stop the
 survivors and run this on each of their machines. Without --yes, it only shows the state
 of the node. Then run it with --yes on the survivor with the newest last entry: the
@@ -43,7 +43,11 @@ highest term, then the highest index.
     this node; until then, a majority of them would run as a second cluster. Empty their
     data directories, then start them with --join.
 
-If a majority of the nodes can be started again, start them instead. Then nothing is lost.`,
+If a majority of the nodes can be started again, start them instead. Then nothing is lost.
+
+This also repairs the only member of a cluster whose raft log, snapshots or node.json are
+damaged or missing, if its state is intact. The damaged files are kept. If acknowledged
+changes may be lost, it says so, and burns keys as above. A damaged survivor is repaired too.`,
 		Example: `  kgs cluster recover --data-dir /var/lib/kgs    # with TLS: --ca ca.crt, too
   kgs cluster recover --data-dir /var/lib/kgs --yes`,
 		Args: wantArgs(),
@@ -71,6 +75,14 @@ type survivorView struct {
 	LastIndex uint64       `json:"last_index"`
 	Members   []memberView `json:"members"`
 	Recovered bool         `json:"recovered"`
+	Damage    *damageView  `json:"damage,omitempty"`
+}
+
+type damageView struct {
+	Problem  string `json:"problem"`
+	Lossy    bool   `json:"changes_may_be_lost"`
+	Nameless bool   `json:"-"`
+	Aside    string `json:"set_aside,omitempty"`
 }
 
 type memberView struct {
@@ -111,6 +123,7 @@ func (r *recovery) run(ctx context.Context, s *session) (err error) {
 	if err := stopped.Recover(r.floors.Floors); err != nil {
 		return err
 	}
+	view.Damage = (*damageView)(stopped.Survivor().Damage)
 	if err := stopped.Close(); err != nil {
 		return err
 	}
@@ -133,12 +146,13 @@ func (v survivorView) refusal() (err error) {
 
 func newSurvivorView(ctx context.Context, web *http.Client, found cluster.Survivor, within time.Duration) survivorView {
 	view := survivorView{Node: found.Node, Cluster: found.Cluster, LastTerm: found.LastTerm, LastIndex: found.LastIndex}
+	view.Damage = (*damageView)(found.Damage)
 	view.Members = make([]memberView, len(found.Members))
 	var asked sync.WaitGroup
 	for i, m := range found.Members {
 		member := &view.Members[i]
 		*member = memberView{ID: m.ID, HTTP: m.HTTP, Cluster: m.Cluster, Voter: m.Voter}
-		if m.ID == found.Node {
+		if m.ID == found.Node && (found.Damage == nil || !found.Damage.Nameless) { // otherwise the real one may be running
 			member.State, member.away = "this node", true
 			continue
 		}
@@ -232,6 +246,9 @@ func nobodyThere(err error) bool {
 func (v survivorView) table(t *table) {
 	t.row("node", fmt.Sprintf("%s of cluster %s", v.Node, v.Cluster))
 	t.row("last entry", fmt.Sprintf("term %d, index %d", v.LastTerm, v.LastIndex))
+	if v.Damage != nil {
+		t.row("damage", v.Damage.Problem)
+	}
 	t.text("")
 	t.head("MEMBER", "VOTER", "HTTP", "CLUSTER", "STATE")
 	for _, m := range v.Members {
@@ -242,6 +259,12 @@ func (v survivorView) table(t *table) {
 		t.row(m.ID, voter, m.HTTP, m.Cluster, m.State)
 	}
 	t.text("")
+	if v.Damage != nil {
+		v.repairText(t)
+	}
+	if len(v.Members) == 1 && v.Damage != nil {
+		return
+	}
 	if v.Recovered {
 		t.text("%s is now the whole cluster. Start it as before.", v.Node)
 		t.text("Empty the data directories of the other nodes, then start them with --join.")
@@ -250,4 +273,27 @@ func (v survivorView) table(t *table) {
 	}
 	t.text("Nothing was changed. If a majority is permanently lost, run this on every survivor. Then")
 	t.text("run it with --yes where the last entry is the newest (highest term, then highest index).")
+}
+
+// repairText says what the repair of a damaged directory costs, and for the only member what to do next.
+func (v survivorView) repairText(t *table) {
+	alone := len(v.Members) == 1
+	if v.Damage.Lossy {
+		t.text("Log entries are missing, so acknowledged changes may be lost. The repair burns the keys that they")
+		t.text("may have issued, up to the limit in 'kgs cluster recover --help'; --floor burns more.")
+	} else if alone {
+		t.text("No change is lost, and no key is burned.")
+	}
+	if v.Damage.Aside != "" {
+		t.text("The damaged files are in %s. Delete them when you no longer need them.", v.Damage.Aside)
+	}
+	switch {
+	case !alone:
+	case !v.Recovered:
+		t.text("Nothing was changed. Run this with --yes to repair %s.", v.Node)
+	case v.Damage.Lossy:
+		t.text("%s is repaired. Start it as before. Any webhooks are paused: see 'kgs webhooks list'.", v.Node)
+	default:
+		t.text("%s is repaired. Start it as before.", v.Node)
+	}
 }

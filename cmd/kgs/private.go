@@ -40,7 +40,8 @@ func keepPrivate(dataDir string) error {
 // keepOwner gives the files that root has created in a data directory to the user who runs the node.
 // Otherwise the node could not open them after 'sudo kgs cluster recover'.
 func keepOwner(dataDir string) error {
-	if os.Geteuid() != 0 || !hasNode(dataDir) {
+	_, noState := os.Lstat(filepath.Join(dataDir, "state", "CURRENT-STATE")) // the identity may be lost
+	if os.Geteuid() != 0 || !hasNode(dataDir) && noState != nil {
 		return nil
 	}
 	root, err := os.OpenRoot(dataDir) // symbolic links must not lead outside

@@ -15,8 +15,11 @@ import (
 
 // ErrCorrupt: the log is damaged or lost. Entries that the node has acknowledged may be lost, so it must
 // neither vote nor append any more.
-var ErrCorrupt = errors.New("the raft log of this node is damaged (if the cluster has other members, start this node once with --wipe-and-rejoin; " +
-	"if it is the only member, run `kgs cluster recover --data-dir DIR --yes`)")
+var ErrCorrupt = errors.New("the raft log of this node is damaged" + Advice)
+
+// Advice ends the message about damage to raft's files.
+const Advice = " (if the cluster has other members, start this node once with --wipe-and-rejoin; " +
+	"if it is the only member, run `kgs cluster recover --data-dir DIR --yes`)"
 
 // Config sets the time limits for writes to the log, and the callbacks for stalls. The callbacks
 // run under a lock: they must neither block nor call into raft or the log.

@@ -45,6 +45,9 @@ type Store struct {
 	offered atomic.Pointer[Received]
 }
 
+// ErrDamaged means that a note cannot be read, or that the state lacks what a note says it has.
+var ErrDamaged = errors.New("the snapshots or the state of this node are damaged" + raftlog.Advice)
+
 // keptNotes is the number of notes to retain. Raft only needs the newest.
 const keptNotes = 2
 
@@ -171,7 +174,7 @@ func (s *Store) note(id string) (n note, err error) {
 		return n, err
 	}
 	if err := json.Unmarshal(data, &n); err != nil {
-		return n, fmt.Errorf("snapshot note %s is damaged: %w", id, err)
+		return n, fmt.Errorf("%w: note %s: %w", ErrDamaged, id, err)
 	}
 	return n, nil
 }
@@ -228,7 +231,7 @@ func (s *Store) Recover(m *fsm.Machine) error {
 		return nil
 	}
 	if _, err := s.fs.Stat(s.path(newest.ID, ".data")); !newest.Received || errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("the state is damaged: it is at index %d, but was flushed at %d; remove this node from the cluster, empty its data directory, and join it again", m.Applied(), newest.Applied)
+		return fmt.Errorf("%w: the state is at index %d, but was flushed at %d", ErrDamaged, m.Applied(), newest.Applied)
 	}
 	_, stream, err := s.Open(newest.ID)
 	if err != nil {
