@@ -108,9 +108,11 @@
 //	rpc           calls between nodes
 //	mux           one port for raft and RPC: the handshake with identities, TLS (package certs)
 //	identity      who a node is, and whom it accepts
+//	repair        new files for raft, from the state and what is left of the log
 //	snapshots     raft's snapshot store; a node's own snapshots copy no data
 //	raftlog       raft's log, guarded against a disk that hangs, fails or is full
 //	disk          free disk space, and a ballast file that can be released; file helpers
+//	pinned        keeps writes in the locked directory, whatever is mounted over its path
 //	keybuf        the leader's buffer of keys that are ready to be issued
 //	ctxlock       a mutex with a deadline
 //	raftmetrics   metrics of raft
