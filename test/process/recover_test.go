@@ -88,3 +88,21 @@ func TestRecoverAsRoot(t *testing.T) {
 		t.Errorf("%v; root owns:\n%s", err, out)
 	}
 }
+
+// The command says what the repair costs before it changes anything.
+func TestRepairASingleNode(t *testing.T) {
+	c := proc.Start(t, 1)
+	n := c.Nodes[0]
+	n.Kill()
+	if err := os.Remove(n.Dir + "/raft/vote.db"); err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range []struct{ flag, want string }{{"--yes=false", "No change is lost"}, {"--yes", "damaged-1"}} {
+		said, err := exec.Command(proc.Binary(t), "cluster", "recover", "--data-dir", n.Dir, step.flag).CombinedOutput()
+		if err != nil || !strings.Contains(string(said), step.want) {
+			t.Fatalf("%s: %v:\n%s", step.flag, err, said)
+		}
+	}
+	n.Start()
+	n.WaitReady(30 * time.Second)
+}
