@@ -38,6 +38,9 @@ type RestoreRequest struct {
 // Floors are those of package fsm.
 type Floors = fsm.Floors
 
+// FloorCost is that of package fsm.
+type FloorCost = fsm.FloorCost
+
 // RestoreResult is what a restore did.
 type RestoreResult struct {
 	Backup   *pb.BackupHeader
@@ -89,7 +92,7 @@ func (n *Node) RestoreBackup(ctx context.Context, r io.Reader, request RestoreRe
 // restoreAtOnce restores without a job, while some nodes do not support jobs. Writes wait until every node has
 // rewritten its state.
 func (n *Node) restoreAtOnce(ctx context.Context, u *upload) (RestoreResult, error) {
-	op := &pb.RestoreBackup{Restore: randomID(), Floor: u.floors.Others, Floors: u.floors.Named}
+	op := &pb.RestoreBackup{Restore: randomID(), Floor: u.floors.Others, Floors: u.floors.Named, AutoFloor: u.floors.Auto}
 	for ; int64(op.Parts)*backupPart < u.size; op.Parts++ {
 		data, err := u.part(op.Parts, backupPart)
 		if err == nil {

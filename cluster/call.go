@@ -92,9 +92,9 @@ func (c *call) abortsRestore() bool {
 	return len(c.commands) == 1 && c.commands[0].GetAbortRestore() != nil
 }
 
-// needsOwnEntry reports whether the command is refused in a log entry with others.
+// needsOwnEntry reports whether the command must not share a call or a log entry with others.
 func needsOwnEntry(cmd *pb.Command) bool {
-	return isRestore(cmd) || cmd.GetRaiseVersion() != nil || cmd.GetSetClock() != nil
+	return isRestore(cmd) || hasFloor(cmd) || cmd.GetRaiseVersion() != nil || cmd.GetSetClock() != nil
 }
 
 // dropUnencodable fails the calls with a command that protobuf cannot encode because of invalid UTF-8,

@@ -23,8 +23,8 @@ type openBuffers struct {
 	buffers map[string]*keybuf.Buffer
 }
 
-// openBuffers opens the buffer of the default key space. Those of others, of which there may be a
-// thousand, are opened when somebody first requests a key.
+// openBuffers allows the buffers of a term to be opened. prefill opens that of the default key space. Those of
+// others, of which there may be a thousand, are opened when somebody first requests a key.
 func (n *Node) openBuffers(open *openBuffers) {
 	n.lead.mu.Lock()
 	defer n.lead.mu.Unlock()
@@ -36,9 +36,6 @@ func (n *Node) openBuffers(open *openBuffers) {
 		return err != nil
 	})
 	n.lead.open = open
-	if !n.stopping.Load() { // the others may be stopping too, and then nobody takes the keys back
-		n.openBuffer(fsm.DefaultKeyspace) // if this fails, the first request tries again
-	}
 }
 
 // openBuffer opens the buffer of a key space. The caller holds the lock.

@@ -11,7 +11,7 @@ import (
 // takeBuffered takes keys if this node leads and its buffer has them. It never waits.
 func (n *Node) takeBuffered(space string, count int, l *keybuf.Loan) (grants []keybuf.Grant, ok bool) {
 	b, err := n.bufferOf(space)
-	if err != nil {
+	if err != nil || n.isSealed(space) {
 		return nil, false
 	}
 	grants, err = popAtOnce(b, count, l)
@@ -37,6 +37,11 @@ func (n *Node) take(ctx context.Context, space string, count int, l *keybuf.Loan
 	b, err := n.bufferOf(space)
 	if err != nil {
 		return nil, err
+	}
+	if n.isSealed(space) {
+		if err := n.breakSeal(ctx); err != nil {
+			return nil, err
+		}
 	}
 	if b.Exhausted() {
 		b.RetryExhausted(n.supply(space), time.Now())

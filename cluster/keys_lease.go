@@ -72,7 +72,7 @@ func (n *Node) refill(ctx context.Context, term uint64, space string, b *keybuf.
 	switch {
 	case count > 0:
 		of := n.supply(space) // before the lease, so that a change during it is noticed
-		result, err = n.leaseKeys(ctx, &pb.Lease{Keyspace: space, Count: n.leasable(space, uint64(count)), HandedOut: handedOut}, false)
+		result, err = n.leaseKeys(ctx, &pb.Lease{Keyspace: space, Count: n.leasable(space, uint64(count)), HandedOut: handedOut, Sealed: n.sealsLease(space)}, false)
 		if errors.Is(err, fsm.ErrKeyspaceExhausted) {
 			b.Exhaust(err, of, time.Now())
 		}
@@ -139,16 +139,13 @@ func (n *Node) leasable(space string, count uint64) uint64 {
 	return count
 }
 
-// generateAhead is how many keys to generate when a lease finds too few. For a small key space it
-// is a part of that, because a restore retires all generated keys.
-const generateAhead = 10_000_000
-
 // leaseKeys proposes a lease. If there are too few keys, it generates some and tries again. At
 // the end of the key space, a lease for the buffer gets the remaining keys. A lease for one
 // caller must be whole, because the caller could not use a part, and its keys would be lost.
 func (n *Node) leaseKeys(ctx context.Context, op *pb.Lease, whole bool) (*pb.Result, error) {
 	cmd := &pb.Command{Op: &pb.Command_Lease{Lease: op}}
 	for {
+		op.Jump = n.jump()
 		result, err := n.proposeInTerm(ctx, cmd).get()
 		if !errors.Is(err, fsm.ErrNotEnoughUnused) {
 			return result, err
@@ -199,7 +196,7 @@ func (n *Node) generate(ctx context.Context, space string, count uint64) error {
 	if err != nil {
 		return err
 	}
-	ahead := min(generateAhead, perm.Size()/keybuf.MaxShare)
+	ahead := fsm.GenerateAhead(perm.Size())
 	_, err = n.proposeOne(ctx, &pb.Command{Op: &pb.Command_Generate{
 		Generate: &pb.Generate{Keyspace: space, Count: max(count, ahead)}}})
 	return err

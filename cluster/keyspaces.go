@@ -34,7 +34,7 @@ func (n *Node) UpdateKeyspace(ctx context.Context, name string, grow *bool, idem
 // ChangeKeyspace changes the settings of a key space that can change.
 func (n *Node) ChangeKeyspace(ctx context.Context, c KeyspaceChange, idem *Idempotency) (CreatedKeyspace, error) {
 	return n.changeKeyspace(ctx, &pb.Command{Idempotency: idem.command(), Op: &pb.Command_UpdateKeyspace{
-		UpdateKeyspace: &pb.UpdateKeyspace{Keyspace: c.Name, Grow: c.Grow, RequireReceipt: c.RequireReceipt}}})
+		UpdateKeyspace: &pb.UpdateKeyspace{Keyspace: c.Name, Grow: c.Grow, RequireReceipt: c.RequireReceipt, Floor: c.Floor}}})
 }
 
 // changeKeyspace applies cmd and returns the key space. The statistics of its newest length are from the

@@ -18,6 +18,8 @@ type leadership struct {
 	// ready is the term in which this node serves as the leader: it has applied everything that was
 	// committed in earlier terms. 0 if it does not serve.
 	ready atomic.Uint64
+	jump  atomic.Uint64 // see drawJump
+	seal  atomic.Uint32 // see keys_seal.go
 
 	mu      sync.Mutex
 	buffers map[string]*keybuf.Buffer // by key space; kept for later terms, but closed
@@ -116,17 +118,23 @@ func (n *Node) runTerm(ctx context.Context, tasks *sync.WaitGroup) {
 		return
 	}
 	n.verifyClock(ctx)
+	n.lead.jump.Store(n.drawJump(term, n.machine.ClusterID() == ""))
 	if !n.awaitFormation(ctx, term) {
 		return
 	}
 	n.lead.paused.Store(false)
+	n.startSeal()
 	n.openBuffers(&openBuffers{ctx, term, tasks, map[string]*keybuf.Buffer{}})
+	n.prefill()
 	n.lead.ready.Store(term)
 	n.log.Info("leading", "term", term, "after", time.Since(start).Round(time.Millisecond))
 	if n.cfg.RemoveDeadAfter > 0 {
 		tasks.Go(func() { n.removeDead(ctx) })
 	}
-	tasks.Go(func() { n.raiseVersion(ctx) })
+	tasks.Go(func() {
+		n.raiseVersion(ctx)
+		n.prefill()
+	})
 	tasks.Go(func() { n.keepTokenRule(ctx) })
 	tasks.Go(func() { n.claimAliases(ctx) })
 	tasks.Go(func() { n.buildIndexes(ctx) })

@@ -45,7 +45,7 @@ func (l localLeader) propose(ctx context.Context, commands []*pb.Command) []answ
 	if _, err := l.leading(); err != nil {
 		return failAll(len(commands), err)
 	}
-	if len(commands) == 1 && isRestore(commands[0]) {
+	if len(commands) == 1 && l.burnsKeys(commands[0]) {
 		return []answer{l.restoreHere(ctx, commands[0])}
 	}
 	l.lead.serving.Add(1) // before reading paused: either a transfer waits for this call, or the call sees it

@@ -132,6 +132,8 @@ func (n *Node) prepare(ctx context.Context, commands []*pb.Command, again bool) 
 			p.refuse(i, answer{err: fmt.Errorf("%w: a recovery, while the cluster has a leader", ErrRefused)})
 		case size > maxCommandBytes:
 			p.refuse(i, answer{err: fmt.Errorf("%w: a command of %d bytes", ErrRefused, size)})
+		case cmd.GetLease() != nil && n.jump() != 0:
+			p.addJump(i, n.jump())
 		case op == nil || op.Alias != "":
 			p.dropToken(i)
 		case op.TakenKey != "":

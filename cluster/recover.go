@@ -26,6 +26,7 @@ import (
 type Stopped struct {
 	dir     *dataDir
 	now     func() time.Time
+	jumps   bool
 	stop    context.CancelFunc
 	closed  sync.Once
 	members raft.Configuration
@@ -55,14 +56,14 @@ type SurvivorMember struct {
 }
 
 // OpenStopped opens and locks the data directory in cfg. It only uses the fields DataDir, Disk,
-// Logger and Now. It changes nothing, except that it completes what a crash has interrupted. It
+// Logger, Now and NoJumps. It changes nothing, except that it completes what a crash has interrupted. It
 // refuses a directory that is in use.
 func OpenStopped(cfg Config) (*Stopped, error) {
 	cfg = cfg.withDefaults()
 	id, unnamed := identity.Read(cfg.Disk.Files(), cfg.DataDir)
 	cfg.NodeID = id.Node
 	ctx, stop := context.WithCancel(context.Background())
-	s := &Stopped{dir: &dataDir{}, now: cfg.Now, stop: stop, http: map[string]string{}}
+	s := &Stopped{dir: &dataDir{}, now: cfg.Now, jumps: !cfg.NoJumps, stop: stop, http: map[string]string{}}
 	s.dir.configure(ctx, cfg)
 	if err := s.open(unnamed); err != nil {
 		return nil, s.dir.pinned.Explain(errors.Join(err, s.Close()))
@@ -230,7 +231,8 @@ func (s *Stopped) Recover(floors Floors) error {
 	}
 	row := &pb.Node{Id: d.node, DiskId: d.id.Name().Disk, Cluster: string(self.Address), Http: s.http[d.node]}
 	recovery := &pb.Command{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{
-		Node: row, Grow: true, Version: fsm.Version, Floor: floors.Others, Floors: floors.Named}}}
+		Node: row, Grow: true, Version: fsm.Version, Floor: floors.Others, Floors: floors.Named,
+		AutoFloor: floors.Auto, Jumps: s.jumps}}}
 	if err := d.replay(); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}

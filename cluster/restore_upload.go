@@ -80,6 +80,9 @@ func (n *Node) restoreKey(backup fsm.Backup, request RestoreRequest) *pb.Idempot
 	for _, f := range request.Floors.Named {
 		print = binary.BigEndian.AppendUint64(append(print, f.Keyspace...), f.Position)
 	}
+	if request.Floors.Auto {
+		print = append(print, "auto"...)
+	}
 	sum := sha256.Sum256(print)
 	key := &pb.IdempotencyKey{Key: request.IdempotencyKey, Fingerprint: sum[:16]}
 	if request.Owner != "" && n.machine.Version() >= 3 { // older nodes do not add the owner to a retry

@@ -116,6 +116,7 @@ type KeyspaceRequest struct {
 type KeyspaceChange struct {
 	Name                 string // "" is the default one
 	Grow, RequireReceipt *bool  // as in KeyspaceRequest
+	Floor                uint64 // no key below this position is issued from now on; 0 changes nothing
 }
 
 // CreatedKeyspace is the result of creating or changing a key space.

@@ -52,7 +52,7 @@ func (m *Machine) releaseLate(lengths []*space, op *pb.Release) *pb.Result {
 // all of the grant or nothing.
 func (m *Machine) free(s *space, g *pb.Grant, may func(*pb.Used) bool) bool {
 	run := keyspace.Run{From: g.From, To: g.From + g.Count}
-	ok := m.used(s).Cut(run, func(u *pb.Used) bool {
+	ok := g.From >= s.row.Floor && m.used(s).Cut(run, func(u *pb.Used) bool {
 		return u.Lease == g.Lease && u.Purpose == pb.Purpose_LEASE && !u.Direct && may(u)
 	})
 	if ok {

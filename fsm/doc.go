@@ -30,6 +30,8 @@
 //
 // The rules are:
 //
+//   - A lease takes the lowest unused positions from a cursor on. The first lease of a new leader moves the
+//     cursor a random distance, in case this log was set back unnoticed (jumps.go).
 //   - A deleted link leaves a tombstone. Its key or alias stays used forever: it can be neither reused for a
 //     new link nor returned.
 //   - If an alias is also a key of some key space, the entry that creates the link marks the alias as used
@@ -83,7 +85,8 @@
 //   - Key spaces: no key below the new high-water mark is unused. The mark lies above those of the backup
 //     and of this cluster, if necessary in the next length. All leased, returned and unused positions become
 //     blocked: their keys cannot be issued, bound to a link or returned, so old receipts are void. Aliases
-//     above the mark stay used.
+//     above the mark stay used. As the only exception, a job keeps the positions that jumps have skipped,
+//     unless another history may have issued them (restore_skipped.go).
 //   - Members, cluster id, receipt secret, tokens and clock: those of this cluster. A revoked token stays
 //     revoked. A node that the backup bars is barred, unless this cluster knows it. The ids of the next lease
 //     and key space are the larger ones.
@@ -93,9 +96,10 @@
 //     made again.
 //
 // No key is issued twice: every issued key was leased by a log entry. This cluster's high-water mark covers
-// all entries before the restore, and all keys leased after it lie above the new mark. So the state at the
-// restore's entry is sufficient, and no mark has to be stored elsewhere. The margin on top covers what this
-// argument does not: a cluster whose data directories were all reset to an older state from outside.
+// all entries before the restore, and all keys leased after it lie above the new mark or were never leased
+// before. So the state at the restore's entry is sufficient, and no mark has to be stored elsewhere. The
+// margin on top covers what this argument does not: a cluster whose data directories were all reset to
+// an older state from outside.
 //
 // A backup of another cluster, or one with other key spaces, brings its own permutations. This cluster's keys
 // have other positions there, so the backup is refused if this cluster has ever issued a key or created a
@@ -132,6 +136,8 @@
 //	work.go            how long a command takes to apply
 //
 //	keys.go            Generate, Lease, Release, ReturnKeys
+//	jumps.go           which positions a Lease takes
+//	internal/jump      the arithmetic of jumps
 //	returning.go       splits a large ReturnKeys
 //	deposed.go         Release by a deposed leader
 //	bound.go           which keys of the newest leases have links
@@ -167,6 +173,8 @@
 //	backup_check.go    verifies its rows
 //	restore.go         StageBackup, RestoreBackup
 //	restore_plan.go    up to which position keys are burned
+//	margins.go         how far that is above the known ones
+//	restore_skipped.go the skipped keys that stay unused
 //	restore_merge.go   builds the new state
 //	restore_keys.go    its table used_keys
 //	restore_records.go its idempotency records
@@ -179,6 +187,7 @@
 //	recover.go         RecoverCluster
 //	recoveries.go      the places where the log has lost entries
 //	floors.go          positions below which the operator forbids new keys
+//	floors_raise.go    raises them in a key space that exists
 //
 //	reads.go           reads for other packages
 //	lists.go           lists of links

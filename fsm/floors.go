@@ -17,10 +17,19 @@ import (
 type Floors struct {
 	Others uint64 // for key spaces without a floor of their own; 0 if unset
 	Named  []*pb.Floor
+	// Auto replaces Others. It assumes that at most a billion keys were issued, or a tenth of a smaller key space.
+	Auto bool
 }
 
-// Set adds a floor in text form: POSITION, or NAME=POSITION for one key space.
+// Set adds a floor in text form: auto, POSITION, or NAME=POSITION for one key space.
 func (f *Floors) Set(text string) error {
+	if text == "auto" {
+		if f.Auto || f.Others != 0 {
+			return fmt.Errorf("floor %q: a floor for all key spaces was already given", text)
+		}
+		f.Auto = true
+		return nil
+	}
 	name, number, named := strings.Cut(text, "=")
 	if !named {
 		number = text
@@ -28,8 +37,8 @@ func (f *Floors) Set(text string) error {
 	pos, err := strconv.ParseUint(number, 10, 64)
 	switch at, twice := slices.BinarySearchFunc(f.Named, name, func(n *pb.Floor, name string) int { return cmp.Compare(n.Keyspace, name) }); {
 	case err != nil || pos == 0 || named && name == "":
-		return fmt.Errorf("floor %.100q: want a position above 0, or NAME=POSITION for one key space", text)
-	case !named && f.Others != 0, named && twice:
+		return fmt.Errorf("floor %.100q: want auto, a position above 0, or NAME=POSITION for one key space", text)
+	case !named && (f.Others != 0 || f.Auto), named && twice:
 		return fmt.Errorf("floor %.100q: it was already given", text)
 	case named:
 		f.Named = slices.Insert(f.Named, at, &pb.Floor{Keyspace: name, Position: pos})
@@ -42,6 +51,9 @@ func (f *Floors) Set(text string) error {
 // String returns the floors in the form that Set accepts.
 func (f *Floors) String() string {
 	var texts []string
+	if f.Auto {
+		texts = append(texts, "auto")
+	}
 	if f.Others != 0 {
 		texts = append(texts, strconv.FormatUint(f.Others, 10))
 	}
@@ -61,10 +73,16 @@ func (f Floors) Of(space string) (floor uint64, named bool) {
 	return f.Others, false
 }
 
+// isAuto reports whether the floor of a key space is automatic.
+func (f Floors) isAuto(space string) bool {
+	_, named := f.Of(space)
+	return f.Auto && !named
+}
+
 // missing returns a key space without a floor, or nil if each has one.
 func (f Floors) missing(rows []*pb.Keyspace) *pb.Keyspace {
 	for _, row := range rows {
-		if floor, named := f.Of(row.Name); floor == 0 && !named {
+		if floor, named := f.Of(row.Name); floor == 0 && !named && !f.Auto {
 			return row
 		}
 	}
@@ -154,7 +172,7 @@ func (f Floors) fit(rows []*pb.Keyspace, version uint32) error {
 // refusal checks the floors for a backup after which keys may have been issued that this cluster does not
 // know of. It returns a refusal if a key space has no floor or a floor names an unknown key space, and nil
 // otherwise.
-func (f Floors) refusal(h *pb.BackupHeader, own string, ahead bool) *pb.Result {
+func (f Floors) refusal(h *pb.BackupHeader, state *pb.ClusterState, ahead bool) *pb.Result {
 	if name := f.unknown(h.Keyspaces); name != "" && !ahead { // if ahead, the key space may have been created after the backup
 		return noSuchFloor(name)
 	}
@@ -162,11 +180,15 @@ func (f Floors) refusal(h *pb.BackupHeader, own string, ahead bool) *pb.Result {
 	if missing == nil {
 		return nil
 	}
-	text := fmt.Sprintf("it is of cluster %s at log index %d, this is cluster %s, and how many keys that one issued afterwards is unknown here; ", h.ClusterId, h.Index, own)
+	text := fmt.Sprintf("it is of cluster %s at log index %d, this is cluster %s, and how many keys that one issued afterwards is unknown here; ", h.ClusterId, h.Index, state.ClusterId)
 	if ahead {
 		text = fmt.Sprintf("it was made at log index %d of a part of the log that this cluster has lost, and how many keys were issued afterwards is unknown here; ", h.Index)
 	}
-	text += "name a floor, the position that no key it may have issued lies above:"
+	if inUse(state) >= 7 {
+		text += "use --floor auto, or name a floor, the number of positions then plus the keys issued since:"
+	} else {
+		text += "name a floor, the position that no key it may have issued lies above:"
+	}
 	for _, s := range h.Keyspaces {
 		if before, last := placeOf(s, h.Keyspaces); last {
 			text += fmt.Sprintf(" %q had generated %d positions then,", s.Name, before+s.HighWaterMark)

@@ -42,7 +42,7 @@ func TestFloorsOfKeyspaces(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := elsewhere(t)
-			err := d.m.MayRestore(header, Floors{c.floor, c.named})
+			err := d.m.MayRestore(header, Floors{Others: c.floor, Named: c.named})
 			r := d.restore(file, c.floor, c.named...)
 			if c.want != "" {
 				if err == nil || !strings.Contains(err.Error(), c.want) || r.Code != pb.Code_RESTORE_REFUSED {
@@ -98,7 +98,7 @@ func TestFloorOfKeyspaceThatTheBackupLacks(t *testing.T) {
 	file := lost.backup()
 	d.ok(recoverWith())
 	d.ok(createKeyspace(vouchers))
-	floors := Floors{1000, []*pb.Floor{{Keyspace: vouchers.Name, Position: 200_000}}}
+	floors := Floors{Others: 1000, Named: []*pb.Floor{{Keyspace: vouchers.Name, Position: 200_000}}}
 	check(t, d.m.MayRestore(must(InspectBackup(bytes.NewReader(file))), floors))
 	equal(t, d.restore(file, floors.Others, floors.Named...).Code, pb.Code_OK)
 }

@@ -118,6 +118,11 @@ func (m *Machine) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 	if refused != nil {
 		return refused
 	}
+	if op.Floor > 0 {
+		if refused := m.raiseFloor(m.lengths[s.row.Name], op.Floor, op.GetGrow() || op.Grow == nil && grows(s.row)); refused != nil {
+			return refused
+		}
+	}
 	if op.Grow != nil {
 		s.row.Grow = op.Grow
 		s.dirty = true

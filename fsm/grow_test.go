@@ -181,7 +181,7 @@ func TestBurnReachesTheNextLength(t *testing.T) {
 		op := d.stage(file)
 		op.Floors = []*pb.Floor{{Keyspace: digits, Position: floor}}
 		op.Floor, op.Grow = 1000, true
-		check(t, d.m.MayRestore(must(InspectBackup(bytes.NewReader(file))), Floors{op.Floor, op.Floors}))
+		check(t, d.m.MayRestore(must(InspectBackup(bytes.NewReader(file))), Floors{Others: op.Floor, Named: op.Floors}))
 		equal(t, d.do(cmd(op)).Code, want)
 		return d
 	}

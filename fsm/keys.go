@@ -71,19 +71,25 @@ func (m *Machine) generate(op *pb.Generate) *pb.Result {
 			return &pb.Result{}
 		}
 	}
-	from := s.row.HighWaterMark
-	ungenerated := s.perm.Size() - from
-	if ungenerated == 0 {
+	if s.row.HighWaterMark == s.perm.Size() {
 		if more && m.uses(3) {
 			return &pb.Result{} // the next Generate continues with the quarantine
 		}
 		return refuse(pb.Code_KEYSPACE_EXHAUSTED, "all %d keys of %q are generated", s.perm.Size(), s.row.Name)
 	}
-	// The permutation spreads the positions of claimed aliases evenly.
-	claimed := s.row.Unused + s.row.Used - from
-	spacing := min(ungenerated/(claimed+1)+1, MaxLease)
-	run := keyspace.Run{From: from, To: from + min(op.Count, ungenerated, MaxLease, maxGenerateRuns*spacing)}
-	var added uint64
+	return &pb.Result{Count: m.generateSome(s, op.Count)}
+}
+
+// generateSome generates up to count positions, within the limits of one command.
+func (m *Machine) generateSome(s *space, count uint64) (added uint64) {
+	ungenerated := s.perm.Size() - s.row.HighWaterMark
+	spacing := min(ungenerated/(s.claimedAhead()+1)+1, MaxLease) // the permutation spreads aliases evenly
+	return m.generateUpTo(s, s.row.HighWaterMark+min(count, ungenerated, MaxLease, maxGenerateRuns*spacing))
+}
+
+// generateUpTo raises the high-water mark to at least mark, and returns the number of new unused positions.
+func (m *Machine) generateUpTo(s *space, mark uint64) (added uint64) {
+	run := keyspace.Run{From: s.row.HighWaterMark, To: max(mark, s.row.HighWaterMark)}
 	for _, gap := range m.used(s).Gaps(run) { // skip aliases that were claimed before
 		m.expect(m.unused(s).Add(gap), s, gap, "generated before")
 		added += gap.Len()
@@ -91,8 +97,11 @@ func (m *Machine) generate(op *pb.Generate) *pb.Result {
 	s.row.HighWaterMark = run.To
 	s.row.Unused += added
 	s.dirty = true
-	return &pb.Result{Count: added}
+	return added
 }
+
+// claimedAhead returns the number of aliases above the high-water mark.
+func (s *space) claimedAhead() uint64 { return s.row.Unused + s.row.Used - s.row.HighWaterMark }
 
 func (m *Machine) lease(op *pb.Lease) *pb.Result {
 	lengths, refused := m.lengthsOf(op.Keyspace)
@@ -114,6 +123,15 @@ func (m *Machine) lease(op *pb.Lease) *pb.Result {
 	if count == 0 || count > s.row.Unused {
 		return refuse(pb.Code_NOT_ENOUGH_UNUSED, "asked for %d of %d", op.Count, s.row.Unused)
 	}
+	if s.row.ClaimFrom != "" && m.uses(7) { // a restore has spared keys, and Generate has yet to look for aliases among them
+		return refuse(pb.Code_NOT_ENOUGH_UNUSED, "aliases are being claimed")
+	}
+	if op.Sealed && MaySeal(s.row) {
+		s.row.Seal = pb.Keyspace_SEALED
+	} else {
+		endSeal(s.row)
+	}
+	m.jump(s, op.Jump)
 	var id uint32 // for the grants; 0 is the first length
 	if s != lengths[0] {
 		id = s.row.Id
@@ -127,11 +145,12 @@ func (m *Machine) lease(op *pb.Lease) *pb.Result {
 	}
 	m.state.NextLease++
 	result := &pb.Result{}
-	for _, run := range m.unused(s).Take(count, maxLeaseRuns) {
+	runs, skipped := m.takeUnused(s, count)
+	for _, run := range runs {
 		m.expect(m.used(s).Insert(run, row), s, run, "unused, and used too")
 		result.Grants = append(result.Grants, &pb.Grant{Lease: row.Lease, From: run.From, Count: run.Len(), Space: id})
 		result.Count += run.Len()
-		if run.From >= s.row.LeasedTo {
+		if run.From >= s.row.LeasedTo || slices.ContainsFunc(skipped, func(r keyspace.Run) bool { return r.Contains(run.From) && run.To <= r.To }) {
 			m.watch(s, row, run)
 		}
 		s.row.LeasedTo = max(s.row.LeasedTo, run.To)
@@ -161,6 +180,9 @@ func (m *Machine) release(op *pb.Release) *pb.Result {
 	lengths, refused := m.lengthsOf(op.Keyspace)
 	if refused != nil {
 		return refused
+	}
+	if op.Unseal {
+		lengths[0].row.Seal, lengths[0].dirty = pb.Keyspace_UNSEALED, true
 	}
 	if op.Term != 0 && m.uses(3) {
 		return m.releaseLate(lengths, op)
@@ -237,6 +259,9 @@ func (m *Machine) returnable(s *space, receipt Receipt, key string) (uint64, *pb
 	}
 	if m.uses(6) && row.Index <= m.lastRecovery() { // a repeated request gets a new receipt, but lost entries may have bound the key
 		return 0, refuse(pb.Code_NOT_RETURNABLE, "%s was taken before the cluster was recovered", key)
+	}
+	if pos < s.row.Floor {
+		return 0, refuse(pb.Code_NOT_RETURNABLE, "%s is below the floor of the key space", key)
 	}
 	if m.isBound(s, lease, pos, m.folding.canonical(key)) {
 		return 0, refuse(pb.Code_NOT_RETURNABLE, "%s is, or was, bound to a link", key)

@@ -43,7 +43,11 @@ func (m *Machine) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 			row.RequireReceipt && !last.RequireReceipt {
 			return refuse(pb.Code_KEYSPACE_EXISTS, "%q, and it is another one", row.Name)
 		}
-		if before, _ := placeOf(last, rowsOf(m.spaces)); op.Floor > before+last.HighWaterMark+last.NextBurned {
+		if m.uses(7) && op.Floor > 0 {
+			if refused := m.raiseFloor(lengths, op.Floor, grows(last)); refused != nil {
+				return refused
+			}
+		} else if before, _ := placeOf(last, rowsOf(m.spaces)); op.Floor > before+last.HighWaterMark+last.NextBurned {
 			return refuse(pb.Code_KEYSPACE_EXISTS, "%q, and it may issue keys below %d", row.Name, op.Floor)
 		}
 		return &pb.Result{Keyspace: withoutSecret(last)}
@@ -77,23 +81,25 @@ func (m *Machine) continueLost(row *pb.Keyspace, floor uint64) *pb.Result {
 	if len(m.spaces) > 0 {
 		row.PermutationKey = permutationKey(m.spaces[0].row.PermutationKey, spaceOf(row))
 	}
-	size := spaceOf(row).Size()
-	if floor >= size && !grows(row) {
-		return refuse(pb.Code_INVALID_KEYSPACE, "the floor %d leaves nothing of %d positions, and the key space is not to grow", floor, size)
-	}
-	named := Floors{Named: []*pb.Floor{{Keyspace: row.Name, Position: floor}}}
-	if refused := named.refuseUnreachable(row, rowsOf(m.spaces)); refused != nil {
-		refused.Code = pb.Code_INVALID_KEYSPACE
+	if refused := m.refuseFloor(row, floor, grows(row)); refused != nil {
 		return refused
 	}
 	// A key space that was created after one recovery may have been lost in the next, so each adds a margin.
-	recoveries := uint64(len(m.state.Recoveries))
+	losses, size := lossesOf(m.state.Recoveries), spaceOf(row).Size()
+	recoveries := losses.Count
 	if !m.uses(5) {
 		recoveries = min(recoveries, 1)
 	}
-	skipped := recoveries * adoptedMargin(true).of(size)
-	if skipped >= size {
+	skipped := recoveries * adoptedMargin(true).withJumps(losses.Jumps).widened(losses.AutoFloor).of(size)
+	switch {
+	case skipped >= size && m.uses(7):
+		return refuse(pb.Code_INVALID_KEYSPACE, "after %d recoveries, a new key space of %d keys would have none left: choose longer ones", recoveries, size)
+	case skipped >= size:
 		return refuse(pb.Code_INVALID_KEYSPACE, "after %d recoveries, a new key space needs more than %d keys: choose longer ones", recoveries, recoveries*adoptMargin)
+	}
+	floor = m.aboveLostJumps(floor, row)
+	if m.uses(7) {
+		row.Floor = min(floor, size)
 	}
 	beginAt(row, max(floor, skipped))
 	return nil

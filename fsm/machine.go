@@ -92,8 +92,8 @@ type space struct {
 	list  *keyspace.Blocklist
 	dirty bool // the current entry changed row
 
-	unusedSkips, usedSkips skips
-	ended                  []byte // the quarantine table has no rows of this space below this key
+	unusedSkips, usedSkips, skippedSkips skips
+	ended                                []byte // the quarantine table has no rows of this space below this key
 }
 
 // leaseRow is a row of used_keys in memory.

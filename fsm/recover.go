@@ -33,7 +33,7 @@ func (m *Machine) recoverCluster(op *pb.RecoverCluster) (*pb.Result, error) {
 	}
 	m.use(op.Version) // the only member knows this version
 	if m.uses(3) {
-		m.recovered(m.state)
+		m.recovered(m.state, nil, op.Jumps, op.AutoFloor)
 		if err := m.forgetTakes(m.entry.committed); err != nil {
 			return nil, err
 		}
@@ -112,11 +112,8 @@ func (m *Machine) burnedTo(s *space, op *pb.RecoverCluster) uint64 {
 	if !last {
 		return mark
 	}
-	margin := adoptedMargin(op.Grow)
-	mark += margin.of(size)
-	if floor, _ := (Floors{op.Floor, op.Floors}).Of(s.row.Name); floor > before {
-		mark = max(mark, floor-before)
-	}
+	floors := Floors{Others: op.Floor, Named: op.Floors, Auto: op.AutoFloor}
+	mark, margin := floors.mark(s.row, before, adoptedMargin(op.Grow).withJumps(op.Jumps), op.Jumps)
 	grown := false
 	if mark >= size && op.Grow {
 		_, refused := m.grow(s)
@@ -135,11 +132,13 @@ func (m *Machine) burnUnused(s *space, mark uint64) *pb.RestoredKeyspace {
 	blocked := m.blocked()
 	m.dropQuarantine(s, blocked)
 	m.unused(s).Take(s.row.Unused, math.MaxInt)
+	m.unskip(s, keyspace.Run{To: mark})
 	for _, gap := range m.used(s).Gaps(keyspace.Run{To: mark}) {
 		m.used(s).Insert(gap, blocked)
 		s.row.Used += gap.Len()
 	}
 	s.row.HighWaterMark, s.row.LeasedTo, s.row.Unused = mark, mark, 0
+	endSeal(s.row)
 	s.row.Lost += s.row.Buffered
 	s.row.Buffered = 0
 	s.dirty = true

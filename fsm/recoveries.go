@@ -14,9 +14,25 @@ import (
 
 // recovered records that the log continues after a lost part. It uses the entry's own time, because the
 // machine's clock stands still while it is ahead.
-func (m *Machine) recovered(state *pb.ClusterState) {
+// backup are the breaks that a restored backup knows of.
+func (m *Machine) recovered(state *pb.ClusterState, backup []*pb.Recovery, jumps, autoFloor bool) {
 	last := m.entry.last
-	state.Recoveries = append(state.Recoveries, &pb.Recovery{Index: m.entry.index, Time: m.entry.time, LastIndex: last.Index, LastTerm: last.Term})
+	r := &pb.Recovery{Index: m.entry.index, Time: m.entry.time, LastIndex: last.Index, LastTerm: last.Term}
+	if own, theirs := lossesOf(state.Recoveries), lossesOf(backup); m.uses(7) {
+		r.Losses = &pb.Losses{
+			Count: max(own.Count, theirs.Count) + 1,
+			Jumps: jumps || own.Jumps || theirs.Jumps, AutoFloor: autoFloor || own.AutoFloor || theirs.AutoFloor,
+		}
+	}
+	state.Recoveries = append(state.Recoveries, r)
+}
+
+// lossesOf sums up the breaks of a log.
+func lossesOf(all []*pb.Recovery) *pb.Losses {
+	if n := len(all); n > 0 && all[n-1].Losses != nil {
+		return all[n-1].Losses
+	}
+	return &pb.Losses{Count: uint64(len(all))}
 }
 
 // lastRecovery returns the index of the latest break in the log, or 0.

@@ -174,7 +174,7 @@ func (m *Machine) MayRestore(h *pb.BackupHeader, floors Floors) error {
 	}
 	ahead := h.ClusterId == state.ClusterId && inUse(state) >= 3 && isAhead(h, state, m.Applied())
 	if h.ClusterId != state.ClusterId || ahead {
-		if refused := floors.refusal(h, state.ClusterId, ahead); refused != nil {
+		if refused := floors.refusal(h, state, ahead); refused != nil {
 			return ResultError(refused)
 		}
 	}

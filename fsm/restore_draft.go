@@ -134,8 +134,13 @@ func (d *draft) edit(r *restoration, change func(*draftEdit)) error {
 		e.burn(s.row.Id, s.row.HighWaterMark)
 	}
 	change(e)
+	if r.now.paced == nil { // in the entry that completes the job
+		e.findSpared(r)
+	}
 	for _, s := range r.spaces {
-		s.row.Used = d.spaces[s.row.Id].used
+		s.row.Unused = lengthOfRuns(s.spared)
+		s.row.Skipped = s.row.Unused
+		s.row.Used = d.spaces[s.row.Id].used - s.row.Unused
 		s.report.Burned = s.row.Used - s.backed
 	}
 	r.result.Links, r.result.LinksLost = r.backup.header.Links, d.lost

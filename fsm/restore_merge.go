@@ -23,6 +23,7 @@ type restoration struct {
 	parts  uint64
 	floors Floors
 	grow   bool
+	jumps  bool
 	ahead  bool // the backup contains entries that this cluster's log does not have
 	put    func(t store.Table, key, value []byte) error
 
@@ -47,8 +48,8 @@ type backupRow struct {
 }
 
 func newRestoration(now present, op *pb.RestoreBackup) *restoration {
-	return &restoration{now: now, parts: op.Parts, floors: Floors{op.Floor, op.Floors}, grow: op.Grow, result: &pb.Restored{}, put: discardRow,
-		domains: map[string]bool{}}
+	return &restoration{now: now, parts: op.Parts, floors: Floors{Others: op.Floor, Named: op.Floors, Auto: op.AutoFloor}, grow: op.Grow, jumps: op.Jumps,
+		result: &pb.Restored{}, put: discardRow, domains: map[string]bool{}}
 }
 
 func discardRow(store.Table, []byte, []byte) error { return nil }
@@ -289,7 +290,7 @@ func (r *restoration) putState() error {
 	state.Links, state.DomainLinks = r.result.Links, h.DomainLinks
 	state.IdempotencyRecords -= r.undone.count
 	if (r.result.Adopted || r.ahead) && inUse(state) >= 3 {
-		r.m.recovered(state)
+		r.m.recovered(state, h.Recoveries, r.jumps, r.floors.Auto)
 	}
 	if inUse(state) >= 2 {
 		state.UrlsIndexed, state.IndexUrlsFrom = h.UrlsIndexed || h.Version < 2, h.IndexUrlsFrom

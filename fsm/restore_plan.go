@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -12,7 +13,9 @@ import (
 type restoredSpace struct {
 	row    *pb.Keyspace
 	report *pb.RestoredKeyspace
-	backed uint64 // number of positions that are used in the backup
+	backed uint64         // number of positions that are used in the backup
+	spares bool           // its skipped keys may stay unused
+	spared []keyspace.Run // those that do
 }
 
 // plan decides whether a backup with these key spaces may be restored, and up to which position each key
@@ -21,26 +24,29 @@ func (r *restoration) plan(backup []*pb.Keyspace) {
 	own, header := r.now.state.ClusterId, r.backup.header
 	r.result.Adopted = header.ClusterId != own || !r.now.hasSpaces(backup)
 	r.ahead = !r.result.Adopted && r.now.isBehind(header)
-	above := margin{restoreMargin, marginShare}
+	above := margin{positions: restoreMargin, share: marginShare}
 	if r.ahead {
-		above = adoptedMargin(true)
+		above = adoptedMargin(true).withJumps(r.jumps)
 	}
 	switch {
 	case header.Version > inUse(r.now.state):
 		r.refused = tooNew(header, inUse(r.now.state))
 	case r.ahead && r.floors.missing(backup) != nil:
-		r.refused = r.floors.refusal(header, own, true)
+		r.refused = r.floors.refusal(header, r.now.state, true)
 	case !r.result.Adopted:
 		rows := slices.Clone(r.now.spaces)
 		for i, own := range rows {
 			rows[i] = continued(own, find(backup, own.Id))
 		}
 		r.burn(rows, above)
+		for i, s := range r.spaces[:min(len(r.spaces), len(r.now.spaces))] {
+			s.spares = r.maySpare(r.now.spaces[i], find(backup, s.row.Id))
+		}
 		if name := r.floors.unknown(rows); name != "" {
 			r.refused = noSuchFloor(name)
 		}
 	case r.floors.missing(backup) != nil || r.floors.unknown(backup) != "":
-		r.refused = r.floors.refusal(header, own, false)
+		r.refused = r.floors.refusal(header, r.now.state, false)
 	case !r.now.pristine():
 		r.refused = refuse(pb.Code_RESTORE_REFUSED, "it has the key spaces of cluster %s, but this cluster has issued keys of its own; form a new cluster for it", header.ClusterId)
 	default:
@@ -48,7 +54,7 @@ func (r *restoration) plan(backup []*pb.Keyspace) {
 		for i, row := range backup {
 			rows[i] = adopted(row)
 		}
-		r.burn(rows, adoptedMargin(r.grow))
+		r.burn(rows, adoptedMargin(r.grow).withJumps(r.jumps))
 	}
 }
 
@@ -73,34 +79,17 @@ func adopted(backup *pb.Keyspace) *pb.Keyspace {
 	return row
 }
 
-// margin is the number of positions burned above the high-water mark, but at most 1/share of a key space.
-type margin struct{ positions, share uint64 }
-
-func (m margin) of(size uint64) uint64 { return min(m.positions, size/m.share) }
-
-// adoptedMargin returns the margin for key spaces from which another cluster, or a lost part of the log, may
-// have issued more keys. If key spaces can grow, leaders generate a hundredth of a small one at a time. A
-// tenth leaves room for several of these steps and for the largest request.
-func adoptedMargin(grow bool) margin {
-	if grow {
-		return margin{adoptMargin, marginShare / 10}
-	}
-	return margin{adoptMargin, marginShare}
-}
-
 // burn adds the key spaces to the restoration. It burns each up to its known high-water mark plus margin, or
 // up to its floor if that is higher. If that uses up a key space, burn adds its next length.
-func (r *restoration) burn(rows []*pb.Keyspace, m margin) {
+func (r *restoration) burn(rows []*pb.Keyspace, above margin) {
 	r.nextKeyspace = max(r.now.state.NextKeyspace, r.backup.header.NextKeyspace)
 	for i := 0; i < len(rows) && r.refused == nil; i++ {
 		row := rows[i]
 		size, known, mark := spaceOf(row).Size(), row.HighWaterMark, row.HighWaterMark
 		if before, last := placeOf(row, rows); last {
-			mark += m.of(size)
-			floor, named := r.floors.Of(row.Name)
-			if floor > before {
-				mark = max(mark, floor-before)
-			}
+			var m margin
+			mark, m = r.floors.mark(row, before, above, r.jumps)
+			_, named := r.floors.Of(row.Name)
 			if named && r.now.uses(3) {
 				r.refused = r.floors.refuseUnreachable(row, rows)
 			}
@@ -148,6 +137,8 @@ func (r *restoration) growTo(row *pb.Keyspace, rows *[]*pb.Keyspace) bool {
 func (r *restoration) add(row *pb.Keyspace, mark, known, size uint64) {
 	row.HighWaterMark = mark
 	row.Unused, row.Used, row.Returned, row.LeasedTo = 0, 0, 0, mark
+	row.Skipped, row.JumpTerm = 0, 0
+	endSeal(row)
 	report := &pb.RestoredKeyspace{Name: row.Name, HighWaterMark: mark, Margin: mark - known, Left: size - mark}
 	if r.grow {
 		report.Length = row.Length

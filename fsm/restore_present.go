@@ -66,11 +66,23 @@ func (p present) hasSpaces(rows []*pb.Keyspace) bool {
 // in its buffer just before it proposes a restore, so in the background only links count.
 func (p present) pristine() bool {
 	for _, row := range p.spaces {
-		if row.Used > 0 && p.paced == nil {
+		if row.Used > 0 && row.Seal != pb.Keyspace_SEALED && p.paced == nil {
 			return false
 		}
 	}
 	links := false
 	p.rows.Scan(store.Links, nil, nil, func(_, _ []byte) bool { links = true; return false })
 	return !links
+}
+
+// MaySeal reports whether a sealed lease would leave a key space known to have issued no key.
+func MaySeal(row *pb.Keyspace) bool {
+	return row.Seal == pb.Keyspace_SEALED || row.Seal == pb.Keyspace_NO_SEAL && row.Used == 0
+}
+
+// endSeal records that keys may have been issued.
+func endSeal(row *pb.Keyspace) {
+	if row.Seal == pb.Keyspace_SEALED {
+		row.Seal = pb.Keyspace_UNSEALED
+	}
 }

@@ -9,7 +9,8 @@ import (
 
 // Command returns the command that completes the job. The leader has to set its term.
 func (j RestoreJob) Command() *pb.Command {
-	op := &pb.RestoreBackup{Restore: j.ID(), Parts: j.Parts(), Floor: j.Request.Floor, Floors: j.Request.Floors, Grow: true}
+	op := &pb.RestoreBackup{Restore: j.ID(), Parts: j.Parts(), Floor: j.Request.Floor, Floors: j.Request.Floors, Grow: true,
+		Jumps: j.Request.Jumps, AutoFloor: j.Request.AutoFloor}
 	return &pb.Command{Idempotency: j.Idempotency, Token: j.Request.Token, Op: &pb.Command_RestoreBackup{RestoreBackup: op}}
 }
 
@@ -100,6 +101,9 @@ func (s *switchover) addRest() error {
 	r, rows := s.r, s.draft.rows
 	changes, err := s.m.batch.Changes(store.Idempotency, store.Webhooks)
 	if err = errors.Join(err, s.draft.update(r, s.m.batch, changes)); err != nil {
+		return err
+	}
+	if err := s.draft.freeSpared(r); err != nil {
 		return err
 	}
 	r.m, r.put = s.m, func(t store.Table, key, value []byte) error {

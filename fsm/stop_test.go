@@ -80,7 +80,7 @@ func (d *driver) damage(table store.Table, key []byte) {
 	b := d.m.db.NewBatch()
 	defer b.Close()
 	if table == store.UnusedKeys {
-		unusedRows{b, 1}.Put(keyspace.Run{From: 3, To: 4}, struct{}{})
+		unusedRows{b, store.UnusedKeys, 1}.Put(keyspace.Run{From: 3, To: 4}, struct{}{})
 	} else {
 		b.Put(table, key, []byte{0xff})
 	}

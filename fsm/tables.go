@@ -21,6 +21,7 @@ import (
 //	staging             part (8 bytes)                                   a part of a backup
 //	keyspaces           id (4)                                           pb.Keyspace
 //	unused_keys         id, first position (8)                           end of the run (8)
+//	skipped_keys        id, first position                               end of the run
 //	used_keys           id, first position                               pb.Used
 //	quarantine          id, end of the quarantine (8), first position    end of the run
 //	links               key                                              pb.Link
@@ -119,7 +120,13 @@ func (m *Machine) getRow(t store.Table, key []byte, row proto.Message) (bool, er
 
 // unused returns the table unused_keys of one key space.
 func (m *Machine) unused(s *space) keyspace.Set {
-	return keyspace.NewSet(skippingRows[struct{}]{unusedRows{m.batch, s.row.Id}, &s.unusedSkips, m.batch.Passed})
+	return keyspace.NewSet(skippingRows[struct{}]{unusedRows{m.batch, store.UnusedKeys, s.row.Id}, &s.unusedSkips, m.batch.Passed})
+}
+
+// skipped returns the table skipped_keys of one key space: the positions that jumps have passed and that were never
+// leased. Aliases may have been claimed among them.
+func (m *Machine) skipped(s *space) keyspace.Set {
+	return keyspace.NewSet(skippingRows[struct{}]{unusedRows{m.batch, store.SkippedKeys, s.row.Id}, &s.skippedSkips, m.batch.Passed})
 }
 
 // used returns the table used_keys of one key space.
@@ -142,23 +149,24 @@ func (m *Machine) expect(ok bool, s *space, run keyspace.Run, found string) {
 // unusedRows implements the rows of a keyspace.Set in the store.
 type unusedRows struct {
 	batch *store.Batch
+	table store.Table
 	space uint32
 }
 
 func (r unusedRows) Floor(pos uint64) (keyspace.Run, struct{}, bool) {
-	return unusedRow(r.batch.Floor(store.UnusedKeys, spaceKey(r.space), positionKey(r.space, pos)))
+	return unusedRow(r.batch.Floor(r.table, spaceKey(r.space), positionKey(r.space, pos)))
 }
 
 func (r unusedRows) Ceil(pos uint64) (keyspace.Run, struct{}, bool) {
-	return unusedRow(r.batch.Ceil(store.UnusedKeys, spaceKey(r.space), positionKey(r.space, pos)))
+	return unusedRow(r.batch.Ceil(r.table, spaceKey(r.space), positionKey(r.space, pos)))
 }
 
 func (r unusedRows) Put(run keyspace.Run, _ struct{}) {
-	r.batch.Put(store.UnusedKeys, positionKey(r.space, run.From), binary.BigEndian.AppendUint64(nil, run.To))
+	r.batch.Put(r.table, positionKey(r.space, run.From), binary.BigEndian.AppendUint64(nil, run.To))
 }
 
 func (r unusedRows) Delete(from uint64) {
-	r.batch.Delete(store.UnusedKeys, positionKey(r.space, from))
+	r.batch.Delete(r.table, positionKey(r.space, from))
 }
 
 func unusedRow(key, value []byte, ok bool) (keyspace.Run, struct{}, bool) {

@@ -31,7 +31,9 @@ import (
 //	6  domains; redirect rules; link passwords; visits by country and hour; webhooks;
 //	   no receipt returns keys that were taken before a recovery
 //	7  a backup that is ahead of the log when its job starts stays ahead; a clock that is
-//	   ahead for a moment expires no tokens and idempotency records
+//	   ahead for a moment expires no tokens and idempotency records;
+//	   leases jump, and margins cover that; automatic floors; floors for key spaces that exist;
+//	   a restore keeps the number of recoveries that the backup knows of; sealed leases
 //
 // A new command, a new field of a command or a changed effect needs a new version, unless the newest one has
 // not been released yet. Add it to this list and to [Needs], and make a changed effect depend on
@@ -78,13 +80,9 @@ func Needs(cmd *pb.Command) uint32 {
 	case *pb.Command_GrowKeyspace:
 		return 2
 	case *pb.Command_UpdateKeyspace:
-		return max(2, needs(4, op.UpdateKeyspace.RequireReceipt != nil))
+		return max(2, needs(4, op.UpdateKeyspace.RequireReceipt != nil), needs(7, op.UpdateKeyspace.Floor != 0))
 	case *pb.Command_InitCluster:
-		version := uint32(1)
-		for _, row := range op.InitCluster.Keyspaces {
-			version = max(version, keyspaceNeeds(row))
-		}
-		return version
+		return keyspacesNeed(op.InitCluster.Keyspaces)
 	case *pb.Command_CreateKeyspace:
 		return max(keyspaceNeeds(op.CreateKeyspace.Keyspace), needs(3, op.CreateKeyspace.Floor != 0))
 	case *pb.Command_ReturnKeys:
@@ -95,20 +93,23 @@ func Needs(cmd *pb.Command) uint32 {
 	case *pb.Command_UpdateLink:
 		return max(needs(2, op.UpdateLink.ForwardQuery != nil), needs(5, op.UpdateLink.IfVersion != nil))
 	case *pb.Command_Lease:
-		return needs(2, op.Lease.LastLength)
+		return max(needs(2, op.Lease.LastLength), needs(7, op.Lease.Jump != 0 || op.Lease.Sealed))
 	case *pb.Command_Release:
-		return max(needs(2, slices.ContainsFunc(op.Release.Grants, func(g *pb.Grant) bool { return g.Space != 0 })), needs(3, op.Release.Term != 0))
+		return max(needs(2, slices.ContainsFunc(op.Release.Grants, func(g *pb.Grant) bool { return g.Space != 0 })), needs(3, op.Release.Term != 0),
+			needs(7, op.Release.Unseal))
 	case *pb.Command_StageBackup:
 		return max(backupNeeds(op.StageBackup), needs(5, op.StageBackup.GetJob()))
 	case *pb.Command_BeginRestore:
-		return max(5, needs(6, op.BeginRestore.GetBackup().GetDomainLinks() != 0))
+		return max(5, needs(6, op.BeginRestore.GetBackup().GetDomainLinks() != 0), needs(7, op.BeginRestore.Jumps || op.BeginRestore.AutoFloor),
+			needs(7, slices.ContainsFunc(op.BeginRestore.GetBackup().GetRecoveries(), func(r *pb.Recovery) bool { return r.Losses != nil })),
+			keyspacesNeed(op.BeginRestore.GetBackup().GetKeyspaces()))
 	case *pb.Command_AbortRestore:
 		return 5
 	case *pb.Command_RestoreBackup:
-		return needs(2, len(op.RestoreBackup.Floors) > 0 || op.RestoreBackup.Grow)
+		return max(needs(2, len(op.RestoreBackup.Floors) > 0 || op.RestoreBackup.Grow), needs(7, op.RestoreBackup.Jumps || op.RestoreBackup.AutoFloor))
 	case *pb.Command_RecoverCluster:
 		return max(needs(2, len(op.RecoverCluster.Floors) > 0 || op.RecoverCluster.Grow), needs(3, op.RecoverCluster.Version != 0),
-			needs(4, op.RecoverCluster.GetNode().GetBarred()))
+			needs(4, op.RecoverCluster.GetNode().GetBarred()), needs(7, op.RecoverCluster.Jumps || op.RecoverCluster.AutoFloor))
 	}
 	return 1
 }
@@ -132,8 +133,18 @@ func backupNeeds(part *pb.StageBackup) uint32 {
 	return 1
 }
 
+func keyspacesNeed(rows []*pb.Keyspace) uint32 {
+	version := uint32(1)
+	for _, row := range rows {
+		version = max(version, keyspaceNeeds(row))
+	}
+	return version
+}
+
 func keyspaceNeeds(row *pb.Keyspace) uint32 {
 	switch {
+	case row.GetCursor()|row.GetJump()|row.GetJumpTerm()|row.GetReached()|row.GetSkipped()|row.GetFloor() != 0, row.GetSeal() != 0:
+		return 7
 	case row.GetRequireReceipt():
 		return 4
 	case row.GetNextBurned() != 0, row.GetRegained() != 0:

@@ -109,7 +109,8 @@ func (s *Server) updateKeyspace(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	change := cluster.KeyspaceChange{Name: pathParam(c, "name")}
-	err = decodeObject(body, nullIsWrong, field{"grow", &change.Grow, wantBool}, field{"require_receipt", &change.RequireReceipt, wantBool})
+	err = decodeObject(body, nullIsWrong, field{"grow", &change.Grow, wantBool}, field{"require_receipt", &change.RequireReceipt, wantBool},
+		field{"floor", &change.Floor, "a whole number"})
 	if err != nil {
 		return err
 	}

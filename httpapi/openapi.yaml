@@ -467,7 +467,7 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Create a key space
       description: |
-        A key space cannot be deleted, and only `grow` and `require_receipt` can be changed. A definition that could produce keys of another key space is refused.
+        A key space cannot be deleted, and only `grow`, `require_receipt` and `floor` can be changed. A definition that could produce keys of another key space is refused.
       parameters: [Idempotency-Key]
       x-codes: [invalid_keyspace, keyspace_exists, keyspaces_meet, too_many_keyspaces, idempotency_mismatch, too_many_records]
       requestBody:
@@ -500,9 +500,9 @@ paths:
       tags: [key spaces]
       operationId: updateKeyspace
       x-headers: [X-Kgs-Index, Idempotent-Replay]
-      summary: Change whether a key space grows or requires receipts
+      summary: Change whether a key space grows or requires receipts, or raise its floor
       parameters: [Name, Idempotency-Key]
-      x-codes: [keyspace_not_found, idempotency_mismatch, too_many_records]
+      x-codes: [keyspace_not_found, invalid_keyspace, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
         content:
@@ -1565,8 +1565,10 @@ components:
       description: |
         Required for a backup of another cluster, or one that includes log entries which this cluster has lost. Keys below this position
         are never issued. `NAME=NUMBER` applies to one key space; a plain number applies to all others and must leave keys in each of
-        them. In a key space that has grown, the positions of longer keys follow those of shorter ones.
-      schema: {type: array, items: {type: string, pattern: '^([A-Za-z0-9_-]+=)?[0-9]+$'}}
+        them. In a key space that has grown, the positions of longer keys follow those of shorter ones. `auto` instead of a plain number
+        assumes that at most a billion keys were issued after the backup, or a tenth of a smaller key space. The cluster adds the positions
+        that new terms may have skipped.
+      schema: {type: array, items: {type: string, pattern: '^(auto|([A-Za-z0-9_-]+=)?[0-9]+)$'}}
       example: ['12000000', 'vouchers=40000']
     Page: {name: page, in: query, schema: {type: integer, minimum: 1, default: 1}}
     ItemsPerPage: {name: itemsPerPage, in: query, description: '-1 means 10,000. A larger number is refused if the list has more than 10,000 items.', schema: {type: integer, minimum: -1, default: 10}}
@@ -2079,6 +2081,7 @@ components:
       properties:
         grow: {type: boolean, description: Whether keys get one character longer when all are used.}
         require_receipt: *requireReceipt
+        floor: {type: integer, minimum: 0, description: 'No key below this position is issued from now on. This cannot be undone.'}
     Keyspace:
       type: object
       description: A key space. The counts are numbers of keys.

@@ -119,6 +119,9 @@ func (s earlierService) ChangeKeyspace(ctx context.Context, c cluster.KeyspaceCh
 	if c.RequireReceipt != nil {
 		return cluster.CreatedKeyspace{}, refusef(kindNotFound, "this node has no key spaces that require receipts")
 	}
+	if c.Floor != 0 {
+		return cluster.CreatedKeyspace{}, refusef(kindNotFound, "this node cannot raise floors")
+	}
 	return s.UpdateKeyspace(ctx, c.Name, c.Grow, idem)
 }
 

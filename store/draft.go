@@ -116,6 +116,15 @@ func (d *Draft) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) 
 	}
 }
 
+// Floor is like Batch.Floor.
+func (d *Draft) Floor(t Table, prefix, key []byte) (k, value []byte, ok bool) {
+	if d.cursor.err != nil {
+		return nil, nil, false
+	}
+	k, value, ok, d.cursor.err = floorRow(d.cursor.from, t, prefix, key)
+	return k, value, ok
+}
+
 // Err returns the first error, or nil.
 func (d *Draft) Err() error { return d.cursor.err }
 

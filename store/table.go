@@ -29,9 +29,10 @@ const (
 	Domains
 	VisitSums
 	Webhooks
+	SkippedKeys
 
 	internal  Table = 0 // the applied row, which belongs to the store
-	lastTable       = Webhooks
+	lastTable       = SkippedKeys
 )
 
 var tableNames = [...]string{
@@ -58,6 +59,7 @@ var tableNames = [...]string{
 	Domains:           "domains",
 	VisitSums:         "visit_sums",
 	Webhooks:          "webhooks",
+	SkippedKeys:       "skipped_keys",
 }
 
 func (t Table) String() string {

@@ -80,21 +80,24 @@ func (v *View) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) e
 
 // Floor returns copies of the row with the greatest key <= key among the keys with the given prefix.
 func (v *View) Floor(t Table, prefix, key []byte) (k, value []byte, ok bool, err error) {
-	lower := rowKey(nil, t, prefix)
-	err = v.read(func(snap *pebble.Snapshot) error {
-		it, err := snap.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: after(lower)})
-		if err != nil {
-			return readError(v.s.dir, err)
-		}
-		if it.SeekLT(append(rowKey(nil, t, key), 0)) { // the smallest key after key
-			found, err := it.ValueAndErr()
-			if err != nil {
-				return readError(v.s.dir, errors.Join(err, it.Close()))
-			}
-			k, value, ok = append([]byte{}, it.Key()[1:]...), append([]byte{}, found...), true
-		}
-		return readError(v.s.dir, it.Close())
+	err = v.read(func(snap *pebble.Snapshot) (err error) {
+		k, value, ok, err = floorRow(snap, t, prefix, key)
+		return readError(v.s.dir, err)
 	})
+	return k, value, ok, err
+}
+
+func floorRow(from pebble.Reader, t Table, prefix, key []byte) (k, value []byte, ok bool, err error) {
+	lower := rowKey(nil, t, prefix)
+	it, err := from.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: after(lower)})
+	if err != nil {
+		return nil, nil, false, err
+	}
+	if ok = it.SeekLT(append(rowKey(nil, t, key), 0)); ok { // the smallest key after key
+		value, err = it.ValueAndErr()
+		k, value = append([]byte{}, it.Key()[1:]...), append([]byte{}, value...)
+	}
+	err = errors.Join(err, it.Close())
 	return k, value, ok && err == nil, err
 }
 

@@ -36,8 +36,9 @@ highest term, then the highest index.
     are free again; deleted links and revoked tokens are back.
   - Webhooks are paused until 'kgs webhooks resume', in case this node is a copy.
   - No key is issued twice. All keys that the lost nodes may have issued are burned: all
-    unused keys, and 10 million more, or a tenth of a smaller key space. Set a higher
-    --floor if the survivor was away for so long that the others may have issued more.
+    unused keys, a twentieth of the key space that new leaders may have skipped, and 10
+    million more, or a tenth of a smaller key space. If the survivor was away for so long
+    that the others may have issued more, set --floor auto for a billion, or a position.
     Keys taken before can still be bound to links, but not returned.
   - The lost nodes are removed. If they start with their data, they end once they reach
     this node; until then, a majority of them would run as a second cluster. Empty their
@@ -75,6 +76,7 @@ type survivorView struct {
 	LastIndex uint64       `json:"last_index"`
 	Members   []memberView `json:"members"`
 	Recovered bool         `json:"recovered"`
+	Costs     []floorCost  `json:"costs"`
 	Damage    *damageView  `json:"damage,omitempty"`
 }
 
@@ -114,6 +116,7 @@ func (r *recovery) run(ctx context.Context, s *session) (err error) {
 	defer stopped.Close()
 	within := max(askWithin, r.within(s.cmd, askWithin)) // a shorter timeout could mistake a slow member for a lost one
 	view := newSurvivorView(ctx, r.web(), stopped.Survivor(), within)
+	view.Costs = floorCosts(stopped.FloorCosts(r.floors.Floors))
 	if !r.yes {
 		return s.out.print(view, view.table)
 	}
@@ -246,6 +249,7 @@ func nobodyThere(err error) bool {
 func (v survivorView) table(t *table) {
 	t.row("node", fmt.Sprintf("%s of cluster %s", v.Node, v.Cluster))
 	t.row("last entry", fmt.Sprintf("term %d, index %d", v.LastTerm, v.LastIndex))
+	costRows(t, v.Costs)
 	if v.Damage != nil {
 		t.row("damage", v.Damage.Problem)
 	}

@@ -92,13 +92,16 @@ func boolFlag(cmd *cobra.Command, name, usage string) (given func() *bool) {
 
 func newKeyspaceUpdate(f *clientFlags) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "update NAME [--grow=true|false] [--require-receipt=true|false]",
-		Short: "Change whether a key space grows or requires receipts",
+		Use:   "update NAME [--grow=true|false] [--require-receipt=true|false] [--floor POSITION]",
+		Short: "Change whether a key space grows or requires receipts, or raise its floor",
 		Long: `Change the options of a key space.
 
 With --grow, keys get one character longer when all are used. By default, only the key
 space "default" grows. With --require-receipt, creating a link under a taken key needs the
-receipt that came with the key.`,
+receipt that came with the key.
+
+--floor burns all keys below a position, for example if the floor of a restore or a recovery
+was too low. This cannot be undone.`,
 		Example: `  kgs keyspace update default --grow=false
   kgs keyspace update default --require-receipt`,
 		Args:              wantArgs("NAME"),
@@ -106,16 +109,17 @@ receipt that came with the key.`,
 	}
 	grow := boolFlag(cmd, "grow", "whether keys get one character longer when all are used")
 	receipt := boolFlag(cmd, "require-receipt", "whether links under taken keys need the receipt")
+	floor := cmd.Flags().Uint64("floor", 0, "`POSITION` below which no keys are issued from now on")
 	update := f.run(func(ctx context.Context, s *session, args []string) error {
-		k, err := s.UpdateKeyspace(ctx, args[0], client.KeyspaceChanges{Grow: grow(), RequireReceipt: receipt()})
+		k, err := s.UpdateKeyspace(ctx, args[0], client.KeyspaceChanges{Grow: grow(), RequireReceipt: receipt(), Floor: *floor})
 		if err != nil {
 			return err
 		}
 		return s.out.print(k, func(t *table) { describe(t, k) })
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if grow() == nil && receipt() == nil {
-			return usageError(cmd, "want --grow=true, --grow=false, --require-receipt=true or --require-receipt=false")
+		if grow() == nil && receipt() == nil && *floor == 0 {
+			return usageError(cmd, "want --grow=true, --grow=false, --require-receipt=true, --require-receipt=false or --floor POSITION")
 		}
 		return update(cmd, args)
 	}

@@ -57,13 +57,20 @@ The file contains all links and the secrets of the key spaces: protect it like a
 }
 
 func newSnapshotInspect(f *snapshotFlags) *cobra.Command {
-	return f.readSnapshot("inspect", "Show the contents of a backup file; needs no cluster", func(path string, file io.Reader, size int64) (snapshotInfo, error) {
+	var floors floorsFlag
+	cmd := f.readSnapshot("inspect", "Show the contents of a backup file; needs no cluster", func(path string, file io.Reader, size int64) (snapshotInfo, error) {
 		header, err := cluster.InspectBackup(file)
 		if err != nil {
 			return snapshotInfo{}, fmt.Errorf("%s: %w", path, err)
 		}
-		return newSnapshotInfo(path, size, header), nil
+		info := newSnapshotInfo(path, size, header)
+		if floors.String() != "" {
+			info.Costs = floorCosts(floors.Costs(header.Keyspaces))
+		}
+		return info, floors.Fit(header.Keyspaces)
 	})
+	cmd.Flags().Var(&floors, "floor", "show what a restore into another cluster burns with this `POSITION`, NAME=POSITION or auto; can be repeated")
+	return cmd
 }
 
 func newSnapshotVerify(f *snapshotFlags) *cobra.Command {
@@ -122,8 +129,11 @@ and 'kgs snapshot status' shows its outcome.
 
 A backup of another cluster can only be restored into a new one. It needs --floor, because
 the backup does not show how many keys the other cluster issued afterwards. So does a
-backup that includes log entries which this cluster lost in a recovery.`,
+backup that includes log entries which this cluster lost in a recovery. --floor auto is
+safe unless more than a billion keys were issued, or more than a tenth of a smaller key
+space. 'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
 		Example: `  kgs snapshot restore kgs.backup
+  kgs snapshot restore other.backup --floor auto
   kgs snapshot restore other.backup --floor 120000000 --floor vouchers=400000`,
 		Args:              wantArgs("FILE"),
 		ValidArgsFunction: completeFile,
@@ -169,6 +179,9 @@ func (s *session) restore(ctx context.Context, file *os.File, size int64, floors
 	for _, f := range floors.Named {
 		opts = append(opts, client.WithFloor(f.Keyspace, f.Position))
 	}
+	if floors.Auto {
+		opts = append(opts, client.WithAutoFloor())
+	}
 	if detach {
 		job, err := s.StartRestore(ctx, sent, size, floors.Others, opts...)
 		if shown.bar.clear(); err != nil {
@@ -194,7 +207,27 @@ type floorsFlag struct{ cluster.Floors }
 func (*floorsFlag) Type() string { return "POSITION" }
 
 func (f *floorsFlag) add(cmd *cobra.Command) {
-	cmd.Flags().Var(f, "floor", "`POSITION` below which no keys are issued afterwards, for all key spaces, or for one as NAME=POSITION; can be repeated")
+	cmd.Flags().Var(f, "floor", "`POSITION` below which no keys are issued afterwards, for all key spaces, or for one as NAME=POSITION, or auto; can be repeated")
+}
+
+// floorCost is what a restore or a recovery costs a key space.
+type floorCost struct {
+	Keyspace string `json:"keyspace"`
+	Burned   uint64 `json:"burned"`
+	Left     uint64 `json:"left"`
+}
+
+func floorCosts(of []cluster.FloorCost) (costs []floorCost) {
+	for _, c := range of {
+		costs = append(costs, floorCost(c))
+	}
+	return costs
+}
+
+func costRows(t *table, costs []floorCost) {
+	for _, c := range costs {
+		t.row("cost", fmt.Sprintf("%s: about %d keys burned, %d left", c.Keyspace, c.Burned, c.Left))
+	}
 }
 
 // sentFile shows the progress while a file is sent.

@@ -25,6 +25,7 @@ type snapshotInfo struct {
 	Time      time.Time          `json:"time"`
 	Links     uint64             `json:"links"`
 	Keyspaces []snapshotKeyspace `json:"keyspaces"`
+	Costs     []floorCost        `json:"costs,omitempty"` // only with --floor
 }
 
 type snapshotKeyspace struct {
@@ -58,6 +59,7 @@ func (s *session) printSnapshot(info snapshotInfo) error {
 		for _, k := range info.Keyspaces {
 			t.row("key space", fmt.Sprintf("%s: length %d, %d keys used, generated up to position %d", k.Name, k.Length, k.Used, k.HighWaterMark))
 		}
+		costRows(t, info.Costs)
 	})
 }
 

@@ -1,5 +1,10 @@
 package keyspace
 
+import (
+	"iter"
+	"math"
+)
+
 // Set is a set of positions without values: the table `unused_keys`. Adjacent runs are merged, so no row
 // ends where the next one begins, and equal sets have equal rows.
 type Set struct{ rows Rows[struct{}] }
@@ -38,24 +43,47 @@ func (s Set) Add(r Run) bool {
 // Take removes the lowest positions of the set: up to n positions in at most maxRuns runs. It returns the
 // runs in ascending order. They have fewer than n positions if the set or its first maxRuns rows have
 // fewer.
-func (s Set) Take(n uint64, maxRuns int) []Run {
+func (s Set) Take(n uint64, maxRuns int) []Run { return s.TakeIn(Run{0, math.MaxUint64}, n, maxRuns) }
+
+// TakeIn is Take for the positions of the set that are in r.
+func (s Set) TakeIn(r Run, n uint64, maxRuns int) []Run {
 	var taken []Run
-	var next uint64 // continue here, so that the store need not step over the deleted rows again
-	for n > 0 && len(taken) < maxRuns {
-		row, _, ok := s.rows.Ceil(next)
-		if !ok {
+	for n > 0 && len(taken) < maxRuns && !r.empty() {
+		row, ok := s.next(r.From, len(taken) == 0)
+		if !ok || row.From >= r.To {
 			break
 		}
-		part := row
-		if row.Len() > n {
-			part.To = row.From + n
+		part := Run{max(row.From, r.From), min(row.To, r.To)}
+		if part.Len() > n {
+			part.To = part.From + n
 		}
 		remainder(s.rows, row, part, struct{}{})
 		taken = append(taken, part)
 		n -= part.Len()
-		next = part.To
+		r.From = part.To // continue here, so that the store need not step over the deleted rows again
 	}
 	return taken
+}
+
+// From returns the positions of the set from pos on, in ascending order.
+func (s Set) From(pos uint64) iter.Seq[Run] {
+	return func(yield func(Run) bool) {
+		row, ok := s.next(pos, true)
+		for ok && yield(Run{max(row.From, pos), row.To}) {
+			row, ok = s.next(row.To, false)
+		}
+	}
+}
+
+// next returns the first row that ends after pos. inside says that a row may start before pos and contain it.
+func (s Set) next(pos uint64, inside bool) (Run, bool) {
+	if inside && pos > 0 {
+		if row, _, ok := s.rows.Floor(pos); ok && row.Contains(pos) {
+			return row, true
+		}
+	}
+	row, _, ok := s.rows.Ceil(pos)
+	return row, ok
 }
 
 // Remove removes r. It returns false and changes nothing if r is empty or any position of r is not in the

@@ -1394,7 +1394,12 @@ type Lease struct {
 	Owner string `protobuf:"bytes,5,opt,name=owner,proto3" json:"owner,omitempty"`
 	// Take the keys from the last length, as a direct lease does, because a caller gets keys of one length.
 	// Otherwise the first length with enough unused keys is used.
-	LastLength    bool `protobuf:"varint,6,opt,name=last_length,json=lastLength,proto3" json:"last_length,omitempty"`
+	LastLength bool `protobuf:"varint,6,opt,name=last_length,json=lastLength,proto3" json:"last_length,omitempty"`
+	// A random number of the leader, the same in all its leases. A length that sees another number than before
+	// moves its cursor ahead first. 0 moves nothing.
+	Jump uint64 `protobuf:"fixed64,7,opt,name=jump,proto3" json:"jump,omitempty"`
+	// The leader hands out none of the keys before Release.unseal.
+	Sealed        bool `protobuf:"varint,8,opt,name=sealed,proto3" json:"sealed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1471,6 +1476,20 @@ func (x *Lease) GetLastLength() bool {
 	return false
 }
 
+func (x *Lease) GetJump() uint64 {
+	if x != nil {
+		return x.Jump
+	}
+	return 0
+}
+
+func (x *Lease) GetSealed() bool {
+	if x != nil {
+		return x.Sealed
+	}
+	return false
+}
+
 // Release returns leased positions that were never handed out. Only the leader that leased them sends it.
 type Release struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -1479,7 +1498,9 @@ type Release struct {
 	// As in Lease.
 	HandedOut uint64 `protobuf:"varint,3,opt,name=handed_out,json=handedOut,proto3" json:"handed_out,omitempty"`
 	// Term of the leases if their leader has been deposed since, or 0 if it is the term of the entry.
-	Term          uint64 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`
+	Term uint64 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`
+	// Keys of sealed leases may be handed out from now on.
+	Unseal        bool `protobuf:"varint,5,opt,name=unseal,proto3" json:"unseal,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1540,6 +1561,13 @@ func (x *Release) GetTerm() uint64 {
 		return x.Term
 	}
 	return 0
+}
+
+func (x *Release) GetUnseal() bool {
+	if x != nil {
+		return x.Unseal
+	}
+	return false
 }
 
 // ReturnKeys returns keys that were handed out. They can be issued again after their quarantine.
@@ -2541,7 +2569,10 @@ type BeginRestore struct {
 	Token string `protobuf:"bytes,8,opt,name=token,proto3" json:"token,omitempty"`
 	// The client waits for the result within its request. It may not know about jobs, so the leader aborts the
 	// job once no such request is left. A repeated command without this field clears it.
-	Attended      bool `protobuf:"varint,9,opt,name=attended,proto3" json:"attended,omitempty"`
+	Attended bool `protobuf:"varint,9,opt,name=attended,proto3" json:"attended,omitempty"`
+	// As in RestoreBackup.
+	Jumps         bool `protobuf:"varint,20,opt,name=jumps,proto3" json:"jumps,omitempty"`
+	AutoFloor     bool `protobuf:"varint,21,opt,name=auto_floor,json=autoFloor,proto3" json:"auto_floor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2635,6 +2666,20 @@ func (x *BeginRestore) GetToken() string {
 func (x *BeginRestore) GetAttended() bool {
 	if x != nil {
 		return x.Attended
+	}
+	return false
+}
+
+func (x *BeginRestore) GetJumps() bool {
+	if x != nil {
+		return x.Jumps
+	}
+	return false
+}
+
+func (x *BeginRestore) GetAutoFloor() bool {
+	if x != nil {
+		return x.AutoFloor
 	}
 	return false
 }
@@ -2896,7 +2941,12 @@ type RestoreBackup struct {
 	Term   uint64   `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`
 	Floors []*Floor `protobuf:"bytes,5,rep,name=floors,proto3" json:"floors,omitempty"`
 	// If the positions to burn exceed a key space that can grow, it grows and they continue in its next length.
-	Grow          bool `protobuf:"varint,6,opt,name=grow,proto3" json:"grow,omitempty"`
+	Grow bool `protobuf:"varint,6,opt,name=grow,proto3" json:"grow,omitempty"`
+	// Leases jump, see Lease.jump. So floors, and margins for a lost log, also cover what jumps can skip. If no log
+	// was lost, a job keeps the skipped keys.
+	Jumps bool `protobuf:"varint,20,opt,name=jumps,proto3" json:"jumps,omitempty"`
+	// A large margin replaces the floor of key spaces that are not in floors.
+	AutoFloor     bool `protobuf:"varint,21,opt,name=auto_floor,json=autoFloor,proto3" json:"auto_floor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2969,6 +3019,20 @@ func (x *RestoreBackup) GetFloors() []*Floor {
 func (x *RestoreBackup) GetGrow() bool {
 	if x != nil {
 		return x.Grow
+	}
+	return false
+}
+
+func (x *RestoreBackup) GetJumps() bool {
+	if x != nil {
+		return x.Jumps
+	}
+	return false
+}
+
+func (x *RestoreBackup) GetAutoFloor() bool {
+	if x != nil {
+		return x.AutoFloor
 	}
 	return false
 }
@@ -3179,7 +3243,10 @@ type RecoverCluster struct {
 	Floors []*Floor `protobuf:"bytes,3,rep,name=floors,proto3" json:"floors,omitempty"`
 	Grow   bool     `protobuf:"varint,4,opt,name=grow,proto3" json:"grow,omitempty"`
 	// Version of the command set that the cluster uses from now on; 0 means 2 if grow is set, else no change.
-	Version       uint32 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
+	Version uint32 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
+	// As in RestoreBackup.
+	Jumps         bool `protobuf:"varint,20,opt,name=jumps,proto3" json:"jumps,omitempty"`
+	AutoFloor     bool `protobuf:"varint,21,opt,name=auto_floor,json=autoFloor,proto3" json:"auto_floor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3249,12 +3316,27 @@ func (x *RecoverCluster) GetVersion() uint32 {
 	return 0
 }
 
+func (x *RecoverCluster) GetJumps() bool {
+	if x != nil {
+		return x.Jumps
+	}
+	return false
+}
+
+func (x *RecoverCluster) GetAutoFloor() bool {
+	if x != nil {
+		return x.AutoFloor
+	}
+	return false
+}
+
 // CreateKeyspace adds a key space. It uses only the fields of the row that define one. If the same key space
 // already exists, the command succeeds and returns it.
 type CreateKeyspace struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Keyspace *Keyspace              `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
-	// No position below this one is issued: a lost key space with the same keys may have issued them.
+	// No position below this one is issued: a lost key space with the same keys may have issued them. From version
+	// 7 on, it is UpdateKeyspace.floor for a key space that exists.
 	Floor         uint64 `protobuf:"varint,2,opt,name=floor,proto3" json:"floor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3513,8 +3595,10 @@ type UpdateKeyspace struct {
 	Keyspace       string                 `protobuf:"bytes,1,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
 	Grow           *bool                  `protobuf:"varint,2,opt,name=grow,proto3,oneof" json:"grow,omitempty"`
 	RequireReceipt *bool                  `protobuf:"varint,3,opt,name=require_receipt,json=requireReceipt,proto3,oneof" json:"require_receipt,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// No position below this one is issued from now on; 0 if unset.
+	Floor         uint64 `protobuf:"varint,4,opt,name=floor,proto3" json:"floor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *UpdateKeyspace) Reset() {
@@ -3566,6 +3650,13 @@ func (x *UpdateKeyspace) GetRequireReceipt() bool {
 		return *x.RequireReceipt
 	}
 	return false
+}
+
+func (x *UpdateKeyspace) GetFloor() uint64 {
+	if x != nil {
+		return x.Floor
+	}
+	return 0
 }
 
 // Grant is a run [from, from+count) of positions of one lease.
@@ -4074,7 +4165,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"<\n" +
 	"\bGenerate\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x04R\x05count\"\xa7\x01\n" +
+	"\x05count\x18\x02 \x01(\x04R\x05count\"\xd3\x01\n" +
 	"\x05Lease\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x14\n" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\x12\x16\n" +
@@ -4083,13 +4174,16 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"handed_out\x18\x04 \x01(\x04R\thandedOut\x12\x14\n" +
 	"\x05owner\x18\x05 \x01(\tR\x05owner\x12\x1f\n" +
 	"\vlast_length\x18\x06 \x01(\bR\n" +
-	"lastLength\"\x83\x01\n" +
+	"lastLength\x12\x12\n" +
+	"\x04jump\x18\a \x01(\x06R\x04jump\x12\x16\n" +
+	"\x06sealed\x18\b \x01(\bR\x06sealed\"\x9b\x01\n" +
 	"\aRelease\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12)\n" +
 	"\x06grants\x18\x02 \x03(\v2\x11.kgs.fsm.v1.GrantR\x06grants\x12\x1d\n" +
 	"\n" +
 	"handed_out\x18\x03 \x01(\x04R\thandedOut\x12\x12\n" +
-	"\x04term\x18\x04 \x01(\x04R\x04term\"b\n" +
+	"\x04term\x18\x04 \x01(\x04R\x04term\x12\x16\n" +
+	"\x06unseal\x18\x05 \x01(\bR\x06unseal\"b\n" +
 	"\n" +
 	"ReturnKeys\x12\x18\n" +
 	"\areceipt\x18\x01 \x01(\fR\areceipt\x12\x12\n" +
@@ -4188,7 +4282,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\arestore\x18\x01 \x01(\tR\arestore\x12\x12\n" +
 	"\x04part\x18\x02 \x01(\x04R\x04part\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\x12\x10\n" +
-	"\x03job\x18< \x01(\bR\x03job\"\x92\x02\n" +
+	"\x03job\x18< \x01(\bR\x03job\"\xc7\x02\n" +
 	"\fBeginRestore\x12\x18\n" +
 	"\arestore\x18\x01 \x01(\tR\arestore\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x12\n" +
@@ -4198,7 +4292,10 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x05floor\x18\x06 \x01(\x04R\x05floor\x12)\n" +
 	"\x06floors\x18\a \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\x12\x14\n" +
 	"\x05token\x18\b \x01(\tR\x05token\x12\x1a\n" +
-	"\battended\x18\t \x01(\bR\battended\"z\n" +
+	"\battended\x18\t \x01(\bR\battended\x12\x14\n" +
+	"\x05jumps\x18\x14 \x01(\bR\x05jumps\x12\x1d\n" +
+	"\n" +
+	"auto_floor\x18\x15 \x01(\bR\tautoFloor\"z\n" +
 	"\fAbortRestore\x12\x18\n" +
 	"\arestore\x18\x01 \x01(\tR\arestore\x128\n" +
 	"\afailure\x18\x02 \x01(\x0e2\x1e.kgs.fsm.v1.RestoreJob.FailureR\afailure\x12\x16\n" +
@@ -4229,14 +4326,17 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"SUPERSEDED\x10\x03\x12\v\n" +
 	"\aREFUSED\x10\x04\x12\x10\n" +
 	"\fNOT_PREPARED\x10\x05\x12\v\n" +
-	"\aREVOKED\x10\x06\"\xa8\x01\n" +
+	"\aREVOKED\x10\x06\"\xdd\x01\n" +
 	"\rRestoreBackup\x12\x18\n" +
 	"\arestore\x18\x01 \x01(\tR\arestore\x12\x14\n" +
 	"\x05parts\x18\x02 \x01(\x04R\x05parts\x12\x14\n" +
 	"\x05floor\x18\x03 \x01(\x04R\x05floor\x12\x12\n" +
 	"\x04term\x18\x04 \x01(\x04R\x04term\x12)\n" +
 	"\x06floors\x18\x05 \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\x12\x12\n" +
-	"\x04grow\x18\x06 \x01(\bR\x04grow\"?\n" +
+	"\x04grow\x18\x06 \x01(\bR\x04grow\x12\x14\n" +
+	"\x05jumps\x18\x14 \x01(\bR\x05jumps\x12\x1d\n" +
+	"\n" +
+	"auto_floor\x18\x15 \x01(\bR\tautoFloor\"?\n" +
 	"\x05Floor\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\"\xb2\x01\n" +
@@ -4249,13 +4349,16 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\tmax_links\x18\x06 \x01(\x04R\bmaxLinks\x12\x16\n" +
 	"\x06domain\x18P \x01(\tR\x06domain\"\x1d\n" +
 	"\vRevokeToken\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\xa5\x01\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\xda\x01\n" +
 	"\x0eRecoverCluster\x12$\n" +
 	"\x04node\x18\x01 \x01(\v2\x10.kgs.fsm.v1.NodeR\x04node\x12\x14\n" +
 	"\x05floor\x18\x02 \x01(\x04R\x05floor\x12)\n" +
 	"\x06floors\x18\x03 \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\x12\x12\n" +
 	"\x04grow\x18\x04 \x01(\bR\x04grow\x12\x18\n" +
-	"\aversion\x18\x05 \x01(\rR\aversion\"X\n" +
+	"\aversion\x18\x05 \x01(\rR\aversion\x12\x14\n" +
+	"\x05jumps\x18\x14 \x01(\bR\x05jumps\x12\x1d\n" +
+	"\n" +
+	"auto_floor\x18\x15 \x01(\bR\tautoFloor\"X\n" +
 	"\x0eCreateKeyspace\x120\n" +
 	"\bkeyspace\x18\x01 \x01(\v2\x14.kgs.fsm.v1.KeyspaceR\bkeyspace\x12\x14\n" +
 	"\x05floor\x18\x02 \x01(\x04R\x05floor\"(\n" +
@@ -4269,11 +4372,12 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\fGrowKeyspace\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x1f\n" +
 	"\vfrom_length\x18\x02 \x01(\rR\n" +
-	"fromLength\"\x90\x01\n" +
+	"fromLength\"\xa6\x01\n" +
 	"\x0eUpdateKeyspace\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x17\n" +
 	"\x04grow\x18\x02 \x01(\bH\x00R\x04grow\x88\x01\x01\x12,\n" +
-	"\x0frequire_receipt\x18\x03 \x01(\bH\x01R\x0erequireReceipt\x88\x01\x01B\a\n" +
+	"\x0frequire_receipt\x18\x03 \x01(\bH\x01R\x0erequireReceipt\x88\x01\x01\x12\x14\n" +
+	"\x05floor\x18\x04 \x01(\x04R\x05floorB\a\n" +
 	"\x05_growB\x12\n" +
 	"\x10_require_receipt\"]\n" +
 	"\x05Grant\x12\x14\n" +

@@ -131,6 +131,56 @@ func (Role) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{1}
 }
 
+type Keyspace_Seal int32
+
+const (
+	Keyspace_NO_SEAL Keyspace_Seal = 0
+	// All leases so far were sealed, so no key has been issued.
+	Keyspace_SEALED   Keyspace_Seal = 1
+	Keyspace_UNSEALED Keyspace_Seal = 2
+)
+
+// Enum value maps for Keyspace_Seal.
+var (
+	Keyspace_Seal_name = map[int32]string{
+		0: "NO_SEAL",
+		1: "SEALED",
+		2: "UNSEALED",
+	}
+	Keyspace_Seal_value = map[string]int32{
+		"NO_SEAL":  0,
+		"SEALED":   1,
+		"UNSEALED": 2,
+	}
+)
+
+func (x Keyspace_Seal) Enum() *Keyspace_Seal {
+	p := new(Keyspace_Seal)
+	*p = x
+	return p
+}
+
+func (x Keyspace_Seal) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Keyspace_Seal) Descriptor() protoreflect.EnumDescriptor {
+	return file_fsm_pb_rows_proto_enumTypes[2].Descriptor()
+}
+
+func (Keyspace_Seal) Type() protoreflect.EnumType {
+	return &file_fsm_pb_rows_proto_enumTypes[2]
+}
+
+func (x Keyspace_Seal) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Keyspace_Seal.Descriptor instead.
+func (Keyspace_Seal) EnumDescriptor() ([]byte, []int) {
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{0, 0}
+}
+
 // Keyspace is a row of keyspaces: one length of a key space. A key space that has grown has several rows with
 // the same name, ordered by id.
 type Keyspace struct {
@@ -157,7 +207,7 @@ type Keyspace struct {
 	BufferTerm uint64 `protobuf:"varint,12,opt,name=buffer_term,json=bufferTerm,proto3" json:"buffer_term,omitempty"`
 	// Upper bound of the number of keys lost in the buffers of crashed leaders.
 	Lost uint64 `protobuf:"varint,13,opt,name=lost,proto3" json:"lost,omitempty"`
-	// No position from this one on has ever been leased.
+	// No position from this one on has ever been leased or skipped.
 	LeasedTo uint64 `protobuf:"varint,14,opt,name=leased_to,json=leasedTo,proto3" json:"leased_to,omitempty"`
 	// Added before and after the characters of the alphabet in each key.
 	Prefix string `protobuf:"bytes,15,opt,name=prefix,proto3" json:"prefix,omitempty"`
@@ -181,8 +231,20 @@ type Keyspace struct {
 	Regained uint64 `protobuf:"varint,22,opt,name=regained,proto3" json:"regained,omitempty"`
 	// Creating a link under a key that was taken needs the receipt. The row of the last length decides.
 	RequireReceipt bool `protobuf:"varint,23,opt,name=require_receipt,json=requireReceipt,proto3" json:"require_receipt,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Leases take the lowest unused positions from this one on.
+	Cursor uint64 `protobuf:"varint,24,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// Lease.jump of the latest lease that had one, and its term.
+	Jump     uint64 `protobuf:"fixed64,25,opt,name=jump,proto3" json:"jump,omitempty"`
+	JumpTerm uint64 `protobuf:"varint,26,opt,name=jump_term,json=jumpTerm,proto3" json:"jump_term,omitempty"`
+	// The end of the highest lease since the cursor last moved. The next jump starts here. Unset while jump is.
+	Reached uint64 `protobuf:"varint,27,opt,name=reached,proto3" json:"reached,omitempty"`
+	// Number of positions in skipped_keys.
+	Skipped uint64 `protobuf:"varint,28,opt,name=skipped,proto3" json:"skipped,omitempty"`
+	// No position below this one becomes unused again, see UpdateKeyspace.floor.
+	Floor         uint64        `protobuf:"varint,29,opt,name=floor,proto3" json:"floor,omitempty"`
+	Seal          Keyspace_Seal `protobuf:"varint,30,opt,name=seal,proto3,enum=kgs.fsm.v1.Keyspace_Seal" json:"seal,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Keyspace) Reset() {
@@ -374,6 +436,55 @@ func (x *Keyspace) GetRequireReceipt() bool {
 		return x.RequireReceipt
 	}
 	return false
+}
+
+func (x *Keyspace) GetCursor() uint64 {
+	if x != nil {
+		return x.Cursor
+	}
+	return 0
+}
+
+func (x *Keyspace) GetJump() uint64 {
+	if x != nil {
+		return x.Jump
+	}
+	return 0
+}
+
+func (x *Keyspace) GetJumpTerm() uint64 {
+	if x != nil {
+		return x.JumpTerm
+	}
+	return 0
+}
+
+func (x *Keyspace) GetReached() uint64 {
+	if x != nil {
+		return x.Reached
+	}
+	return 0
+}
+
+func (x *Keyspace) GetSkipped() uint64 {
+	if x != nil {
+		return x.Skipped
+	}
+	return 0
+}
+
+func (x *Keyspace) GetFloor() uint64 {
+	if x != nil {
+		return x.Floor
+	}
+	return 0
+}
+
+func (x *Keyspace) GetSeal() Keyspace_Seal {
+	if x != nil {
+		return x.Seal
+	}
+	return Keyspace_NO_SEAL
 }
 
 // Used is a row of used_keys. The row's key contains the first position of the run.
@@ -1500,8 +1611,10 @@ type Recovery struct {
 	Time int64 `protobuf:"varint,2,opt,name=time,proto3" json:"time,omitempty"`
 	// Position of the machine's last entry before it. A log that continued elsewhere may have entries of later
 	// terms at the same indexes.
-	LastIndex     uint64 `protobuf:"varint,3,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
-	LastTerm      uint64 `protobuf:"varint,4,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
+	LastIndex uint64 `protobuf:"varint,3,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
+	LastTerm  uint64 `protobuf:"varint,4,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`
+	// Unset before version 7.
+	Losses        *Losses `protobuf:"bytes,20,opt,name=losses,proto3" json:"losses,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1564,6 +1677,75 @@ func (x *Recovery) GetLastTerm() uint64 {
 	return 0
 }
 
+func (x *Recovery) GetLosses() *Losses {
+	if x != nil {
+		return x.Losses
+	}
+	return nil
+}
+
+// Losses sums up the parts of the log that were lost so far, including those that restored backups knew of.
+type Losses struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Count uint64                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	// A restore or recovery had these fields set, see RestoreBackup.
+	Jumps         bool `protobuf:"varint,2,opt,name=jumps,proto3" json:"jumps,omitempty"`
+	AutoFloor     bool `protobuf:"varint,3,opt,name=auto_floor,json=autoFloor,proto3" json:"auto_floor,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Losses) Reset() {
+	*x = Losses{}
+	mi := &file_fsm_pb_rows_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Losses) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Losses) ProtoMessage() {}
+
+func (x *Losses) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_rows_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Losses.ProtoReflect.Descriptor instead.
+func (*Losses) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *Losses) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Losses) GetJumps() bool {
+	if x != nil {
+		return x.Jumps
+	}
+	return false
+}
+
+func (x *Losses) GetAutoFloor() bool {
+	if x != nil {
+		return x.AutoFloor
+	}
+	return false
+}
+
 // Session is a row of sessions. Each belongs to one process of a front end.
 type Session struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1580,7 +1762,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[12]
+	mi := &file_fsm_pb_rows_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1592,7 +1774,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[12]
+	mi := &file_fsm_pb_rows_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1605,7 +1787,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{12}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Session) GetAnswered() uint64 {
@@ -1643,7 +1825,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[13]
+	mi := &file_fsm_pb_rows_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1655,7 +1837,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[13]
+	mi := &file_fsm_pb_rows_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1668,7 +1850,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Answers) GetTerm() uint64 {
@@ -1706,7 +1888,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[14]
+	mi := &file_fsm_pb_rows_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1718,7 +1900,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[14]
+	mi := &file_fsm_pb_rows_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1731,7 +1913,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{14}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Answer) GetSeq() uint64 {
@@ -1772,7 +1954,7 @@ type IdempotencyRecord struct {
 
 func (x *IdempotencyRecord) Reset() {
 	*x = IdempotencyRecord{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[15]
+	mi := &file_fsm_pb_rows_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1784,7 +1966,7 @@ func (x *IdempotencyRecord) String() string {
 func (*IdempotencyRecord) ProtoMessage() {}
 
 func (x *IdempotencyRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[15]
+	mi := &file_fsm_pb_rows_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1797,7 +1979,7 @@ func (x *IdempotencyRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IdempotencyRecord.ProtoReflect.Descriptor instead.
 func (*IdempotencyRecord) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{15}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *IdempotencyRecord) GetFingerprint() []byte {
@@ -1848,7 +2030,7 @@ type Staged struct {
 
 func (x *Staged) Reset() {
 	*x = Staged{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[16]
+	mi := &file_fsm_pb_rows_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1860,7 +2042,7 @@ func (x *Staged) String() string {
 func (*Staged) ProtoMessage() {}
 
 func (x *Staged) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[16]
+	mi := &file_fsm_pb_rows_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1873,7 +2055,7 @@ func (x *Staged) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Staged.ProtoReflect.Descriptor instead.
 func (*Staged) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{16}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Staged) GetRestore() string {
@@ -1927,7 +2109,7 @@ type BackupHeader struct {
 
 func (x *BackupHeader) Reset() {
 	*x = BackupHeader{}
-	mi := &file_fsm_pb_rows_proto_msgTypes[17]
+	mi := &file_fsm_pb_rows_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1939,7 +2121,7 @@ func (x *BackupHeader) String() string {
 func (*BackupHeader) ProtoMessage() {}
 
 func (x *BackupHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_rows_proto_msgTypes[17]
+	mi := &file_fsm_pb_rows_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1952,7 +2134,7 @@ func (x *BackupHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupHeader.ProtoReflect.Descriptor instead.
 func (*BackupHeader) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{17}
+	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *BackupHeader) GetClusterId() string {
@@ -2065,7 +2247,7 @@ var File_fsm_pb_rows_proto protoreflect.FileDescriptor
 const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\n" +
 	"\x11fsm/pb/rows.proto\x12\n" +
-	"kgs.fsm.v1\"\xa6\x05\n" +
+	"kgs.fsm.v1\"\x97\a\n" +
 	"\bKeyspace\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\balphabet\x18\x02 \x01(\tR\balphabet\x12\x16\n" +
@@ -2094,7 +2276,19 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\vnext_burned\x18\x15 \x01(\x04R\n" +
 	"nextBurned\x12\x1a\n" +
 	"\bregained\x18\x16 \x01(\x04R\bregained\x12'\n" +
-	"\x0frequire_receipt\x18\x17 \x01(\bR\x0erequireReceiptB\a\n" +
+	"\x0frequire_receipt\x18\x17 \x01(\bR\x0erequireReceipt\x12\x16\n" +
+	"\x06cursor\x18\x18 \x01(\x04R\x06cursor\x12\x12\n" +
+	"\x04jump\x18\x19 \x01(\x06R\x04jump\x12\x1b\n" +
+	"\tjump_term\x18\x1a \x01(\x04R\bjumpTerm\x12\x18\n" +
+	"\areached\x18\x1b \x01(\x04R\areached\x12\x18\n" +
+	"\askipped\x18\x1c \x01(\x04R\askipped\x12\x14\n" +
+	"\x05floor\x18\x1d \x01(\x04R\x05floor\x12-\n" +
+	"\x04seal\x18\x1e \x01(\x0e2\x19.kgs.fsm.v1.Keyspace.SealR\x04seal\"-\n" +
+	"\x04Seal\x12\v\n" +
+	"\aNO_SEAL\x10\x00\x12\n" +
+	"\n" +
+	"\x06SEALED\x10\x01\x12\f\n" +
+	"\bUNSEALED\x10\x02B\a\n" +
 	"\x05_grow\"\xdb\x01\n" +
 	"\x04Used\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\x04R\x02to\x12-\n" +
@@ -2218,13 +2412,19 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\bdue_next\x18\x0e \x01(\x03R\adueNext\x12'\n" +
 	"\x0ftokens_required\x18\x0f \x01(\bR\x0etokensRequired\x12\x1f\n" +
 	"\vreissued_to\x18\x14 \x01(\x04R\n" +
-	"reissuedTo\"p\n" +
+	"reissuedTo\"\x9c\x01\n" +
 	"\bRecovery\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x1d\n" +
 	"\n" +
 	"last_index\x18\x03 \x01(\x04R\tlastIndex\x12\x1b\n" +
-	"\tlast_term\x18\x04 \x01(\x04R\blastTerm\"a\n" +
+	"\tlast_term\x18\x04 \x01(\x04R\blastTerm\x12*\n" +
+	"\x06losses\x18\x14 \x01(\v2\x12.kgs.fsm.v1.LossesR\x06losses\"S\n" +
+	"\x06Losses\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x14\n" +
+	"\x05jumps\x18\x02 \x01(\bR\x05jumps\x12\x1d\n" +
+	"\n" +
+	"auto_floor\x18\x03 \x01(\bR\tautoFloor\"a\n" +
 	"\aSession\x12\x1a\n" +
 	"\banswered\x18\x01 \x01(\x04R\banswered\x12\x1b\n" +
 	"\tlast_seen\x18\x02 \x01(\x03R\blastSeen\x12\x1d\n" +
@@ -2294,49 +2494,53 @@ func file_fsm_pb_rows_proto_rawDescGZIP() []byte {
 	return file_fsm_pb_rows_proto_rawDescData
 }
 
-var file_fsm_pb_rows_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_fsm_pb_rows_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_fsm_pb_rows_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
 var file_fsm_pb_rows_proto_goTypes = []any{
 	(Purpose)(0),              // 0: kgs.fsm.v1.Purpose
 	(Role)(0),                 // 1: kgs.fsm.v1.Role
-	(*Keyspace)(nil),          // 2: kgs.fsm.v1.Keyspace
-	(*Used)(nil),              // 3: kgs.fsm.v1.Used
-	(*Link)(nil),              // 4: kgs.fsm.v1.Link
-	(*Rule)(nil),              // 5: kgs.fsm.v1.Rule
-	(*Domain)(nil),            // 6: kgs.fsm.v1.Domain
-	(*IndexBuild)(nil),        // 7: kgs.fsm.v1.IndexBuild
-	(*Owner)(nil),             // 8: kgs.fsm.v1.Owner
-	(*Visits)(nil),            // 9: kgs.fsm.v1.Visits
-	(*Node)(nil),              // 10: kgs.fsm.v1.Node
-	(*Token)(nil),             // 11: kgs.fsm.v1.Token
-	(*ClusterState)(nil),      // 12: kgs.fsm.v1.ClusterState
-	(*Recovery)(nil),          // 13: kgs.fsm.v1.Recovery
-	(*Session)(nil),           // 14: kgs.fsm.v1.Session
-	(*Answers)(nil),           // 15: kgs.fsm.v1.Answers
-	(*Answer)(nil),            // 16: kgs.fsm.v1.Answer
-	(*IdempotencyRecord)(nil), // 17: kgs.fsm.v1.IdempotencyRecord
-	(*Staged)(nil),            // 18: kgs.fsm.v1.Staged
-	(*BackupHeader)(nil),      // 19: kgs.fsm.v1.BackupHeader
-	nil,                       // 20: kgs.fsm.v1.Visits.ReferrersEntry
-	nil,                       // 21: kgs.fsm.v1.Visits.BrowsersEntry
-	nil,                       // 22: kgs.fsm.v1.Visits.SystemsEntry
+	(Keyspace_Seal)(0),        // 2: kgs.fsm.v1.Keyspace.Seal
+	(*Keyspace)(nil),          // 3: kgs.fsm.v1.Keyspace
+	(*Used)(nil),              // 4: kgs.fsm.v1.Used
+	(*Link)(nil),              // 5: kgs.fsm.v1.Link
+	(*Rule)(nil),              // 6: kgs.fsm.v1.Rule
+	(*Domain)(nil),            // 7: kgs.fsm.v1.Domain
+	(*IndexBuild)(nil),        // 8: kgs.fsm.v1.IndexBuild
+	(*Owner)(nil),             // 9: kgs.fsm.v1.Owner
+	(*Visits)(nil),            // 10: kgs.fsm.v1.Visits
+	(*Node)(nil),              // 11: kgs.fsm.v1.Node
+	(*Token)(nil),             // 12: kgs.fsm.v1.Token
+	(*ClusterState)(nil),      // 13: kgs.fsm.v1.ClusterState
+	(*Recovery)(nil),          // 14: kgs.fsm.v1.Recovery
+	(*Losses)(nil),            // 15: kgs.fsm.v1.Losses
+	(*Session)(nil),           // 16: kgs.fsm.v1.Session
+	(*Answers)(nil),           // 17: kgs.fsm.v1.Answers
+	(*Answer)(nil),            // 18: kgs.fsm.v1.Answer
+	(*IdempotencyRecord)(nil), // 19: kgs.fsm.v1.IdempotencyRecord
+	(*Staged)(nil),            // 20: kgs.fsm.v1.Staged
+	(*BackupHeader)(nil),      // 21: kgs.fsm.v1.BackupHeader
+	nil,                       // 22: kgs.fsm.v1.Visits.ReferrersEntry
+	nil,                       // 23: kgs.fsm.v1.Visits.BrowsersEntry
+	nil,                       // 24: kgs.fsm.v1.Visits.SystemsEntry
 }
 var file_fsm_pb_rows_proto_depIdxs = []int32{
-	0,  // 0: kgs.fsm.v1.Used.purpose:type_name -> kgs.fsm.v1.Purpose
-	5,  // 1: kgs.fsm.v1.Link.rules:type_name -> kgs.fsm.v1.Rule
-	20, // 2: kgs.fsm.v1.Visits.referrers:type_name -> kgs.fsm.v1.Visits.ReferrersEntry
-	21, // 3: kgs.fsm.v1.Visits.browsers:type_name -> kgs.fsm.v1.Visits.BrowsersEntry
-	22, // 4: kgs.fsm.v1.Visits.systems:type_name -> kgs.fsm.v1.Visits.SystemsEntry
-	1,  // 5: kgs.fsm.v1.Token.role:type_name -> kgs.fsm.v1.Role
-	13, // 6: kgs.fsm.v1.ClusterState.recoveries:type_name -> kgs.fsm.v1.Recovery
-	16, // 7: kgs.fsm.v1.Answers.answers:type_name -> kgs.fsm.v1.Answer
-	2,  // 8: kgs.fsm.v1.BackupHeader.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	13, // 9: kgs.fsm.v1.BackupHeader.recoveries:type_name -> kgs.fsm.v1.Recovery
-	10, // [10:10] is the sub-list for method output_type
-	10, // [10:10] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	2,  // 0: kgs.fsm.v1.Keyspace.seal:type_name -> kgs.fsm.v1.Keyspace.Seal
+	0,  // 1: kgs.fsm.v1.Used.purpose:type_name -> kgs.fsm.v1.Purpose
+	6,  // 2: kgs.fsm.v1.Link.rules:type_name -> kgs.fsm.v1.Rule
+	22, // 3: kgs.fsm.v1.Visits.referrers:type_name -> kgs.fsm.v1.Visits.ReferrersEntry
+	23, // 4: kgs.fsm.v1.Visits.browsers:type_name -> kgs.fsm.v1.Visits.BrowsersEntry
+	24, // 5: kgs.fsm.v1.Visits.systems:type_name -> kgs.fsm.v1.Visits.SystemsEntry
+	1,  // 6: kgs.fsm.v1.Token.role:type_name -> kgs.fsm.v1.Role
+	14, // 7: kgs.fsm.v1.ClusterState.recoveries:type_name -> kgs.fsm.v1.Recovery
+	15, // 8: kgs.fsm.v1.Recovery.losses:type_name -> kgs.fsm.v1.Losses
+	18, // 9: kgs.fsm.v1.Answers.answers:type_name -> kgs.fsm.v1.Answer
+	3,  // 10: kgs.fsm.v1.BackupHeader.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	14, // 11: kgs.fsm.v1.BackupHeader.recoveries:type_name -> kgs.fsm.v1.Recovery
+	12, // [12:12] is the sub-list for method output_type
+	12, // [12:12] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_rows_proto_init() }
@@ -2350,8 +2554,8 @@ func file_fsm_pb_rows_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_rows_proto_rawDesc), len(file_fsm_pb_rows_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   21,
+			NumEnums:      3,
+			NumMessages:   22,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

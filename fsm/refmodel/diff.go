@@ -75,6 +75,9 @@ func diffSpace(got, want *Space) error {
 	if !slices.Equal(got.returned, want.returned) {
 		return fmt.Errorf("%s: in quarantine %v, want %v", want.Row.Name, got.returned, want.returned)
 	}
+	if !slices.Equal(got.skipped, want.skipped) {
+		return fmt.Errorf("%s: other positions are skipped: %d, want %d", want.Row.Name, len(got.skipped), len(want.skipped))
+	}
 	var same [2]*pb.Used // the last pair compared: adjacent positions usually share their row
 	check := func(pos uint64) error {
 		pair := [2]*pb.Used{got.Used(pos), want.Used(pos)}

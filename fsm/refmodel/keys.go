@@ -33,6 +33,7 @@ type Space struct {
 	far      map[uint64]uint32 // the same for positions that are not in near
 	rows     []*pb.Used
 	first    uint64        // no position below this one is unused
+	skipped  []uint64      // positions that jumps have passed and that were never leased, in ascending order
 	returned []returnedRun // in the order in which their quarantine ends
 }
 
@@ -124,6 +125,8 @@ func (s *Space) place(pos uint64, row uint32) {
 	}
 	if pos < uint64(len(s.near)) {
 		s.near[pos] = row
+	} else if row == 0 {
+		delete(s.far, pos)
 	} else {
 		s.far[pos] = row
 	}
@@ -183,9 +186,7 @@ func (m *Model) generate(op *pb.Generate) *pb.Result {
 	if ahead == 0 {
 		return code(pb.Code_KEYSPACE_EXHAUSTED)
 	}
-	claimed := s.Row.Unused + s.Row.Used - s.Row.HighWaterMark
-	spacing := min(ahead/(claimed+1)+1, maxMoved)
-	count := min(op.Count, ahead, maxMoved, maxGenerateRuns*spacing)
+	count := s.generatable(op.Count)
 	r := &pb.Result{Count: count}
 	to := s.Row.HighWaterMark + count
 	for pos := range s.far { // claimed above the high-water mark
@@ -203,6 +204,13 @@ func (m *Model) generate(op *pb.Generate) *pb.Result {
 	return r
 }
 
+// generatable returns count, or fewer at the limits of one command.
+func (s *Space) generatable(count uint64) uint64 {
+	ahead, claimed := s.Perm.Size()-s.Row.HighWaterMark, s.Row.Unused+s.Row.Used-s.Row.HighWaterMark
+	spacing := min(ahead/(claimed+1)+1, maxMoved)
+	return min(count, ahead, maxMoved, maxGenerateRuns*spacing)
+}
+
 func (m *Model) lease(op *pb.Lease) *pb.Result {
 	all := m.Lengths(op.Keyspace)
 	if len(all) == 0 {
@@ -217,9 +225,15 @@ func (m *Model) lease(op *pb.Lease) *pb.Result {
 			s = length
 		}
 	}
-	if count == 0 || s == nil {
+	if count == 0 || s == nil || s.Row.ClaimFrom != "" {
 		return code(pb.Code_NOT_ENOUGH_UNUSED)
 	}
+	if !op.Sealed {
+		s.unseal()
+	} else if s.Row.Seal == pb.Keyspace_NO_SEAL && s.Row.Used == 0 {
+		s.Row.Seal = pb.Keyspace_SEALED
+	}
+	s.jump(op.Jump, m.term)
 	used := m.newRow(s, pb.Purpose_LEASE)
 	used.Lease, used.Direct = m.State.NextLease, op.Direct
 	if op.Direct {
@@ -227,30 +241,30 @@ func (m *Model) lease(op *pb.Lease) *pb.Result {
 	}
 	m.State.NextLease++
 	r := &pb.Result{}
-	for ; r.Count < count && s.first < s.Row.HighWaterMark; s.first++ {
-		if !s.Unused(s.first) {
-			continue
-		}
-		if n := len(r.Grants); n > 0 && r.Grants[n-1].From+r.Grants[n-1].Count == s.first {
+	for _, pos := range s.take(count) {
+		if n := len(r.Grants); n > 0 && r.Grants[n-1].From+r.Grants[n-1].Count == pos {
 			r.Grants[n-1].Count++
-		} else if n == maxLeaseRuns {
-			break
 		} else {
-			g := &pb.Grant{Lease: used.Lease, From: s.first, Count: 1}
+			g := &pb.Grant{Lease: used.Lease, From: pos, Count: 1}
 			if s != all[0] {
 				g.Space = s.Row.Id
 			}
 			r.Grants = append(r.Grants, g)
 		}
-		s.set(s.first)
 		r.Count++
-		s.Row.LeasedTo = max(s.Row.LeasedTo, s.first+1)
 	}
 	all[0].handedOut(m.term, op.HandedOut)
 	if !op.Direct {
 		all[0].Row.Buffered += r.Count
 	}
 	return r
+}
+
+// unseal records that keys may have been issued.
+func (s *Space) unseal() {
+	if s.Row.Seal == pb.Keyspace_SEALED {
+		s.Row.Seal = pb.Keyspace_UNSEALED
+	}
 }
 
 // handedOut removes n keys from the buffer of this term. The keys in the buffer of another term are lost.
@@ -266,6 +280,9 @@ func (m *Model) release(op *pb.Release) *pb.Result {
 	all := m.Lengths(op.Keyspace)
 	if len(all) == 0 {
 		return code(pb.Code_KEYSPACE_NOT_FOUND)
+	}
+	if op.Unseal {
+		all[0].Row.Seal = pb.Keyspace_UNSEALED
 	}
 	r, term, limit := &pb.Result{}, m.term, uint64(math.MaxUint64)
 	late := op.Term != 0 && m.since(3)
@@ -287,6 +304,7 @@ func (m *Model) release(op *pb.Release) *pb.Result {
 		if mine {
 			limit -= g.Count
 		}
+		mine = mine && g.From >= s.Row.Floor
 		for pos := g.From; mine && pos < to; pos++ {
 			u := s.Used(pos)
 			mine = u != nil && u.Purpose == pb.Purpose_LEASE && u.Lease == g.Lease && u.Term == term && !u.Direct
@@ -327,7 +345,7 @@ func (m *Model) returnKeys(op *pb.ReturnKeys) *pb.Result {
 	positions := map[uint64]bool{}
 	for _, key := range op.Keys {
 		pos, ok := s.Perm.Position(key)
-		may := ok && !m.hadLink(m.folded(key)) && grantedTo(grants, pos, s.Used(pos))
+		may := ok && pos >= s.Row.Floor && !m.hadLink(m.folded(key)) && grantedTo(grants, pos, s.Used(pos))
 		if may && m.since(6) {
 			may = !slices.ContainsFunc(m.State.Recoveries, func(r *pb.Recovery) bool { return r.Index >= s.Used(pos).Index })
 		}

@@ -62,7 +62,11 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 		for _, s := range all[:len(all)-1] {
 			mark += s.Perm.Size()
 		}
-		if op.Floor > mark {
+		if m.since(7) && op.Floor > 0 {
+			if !m.raiseFloor(all, op.Floor, mayGrow(last)) {
+				return code(pb.Code_INVALID_KEYSPACE)
+			}
+		} else if op.Floor > mark {
 			return code(pb.Code_KEYSPACE_EXISTS)
 		}
 		return &pb.Result{Keyspace: told(last)}
@@ -85,7 +89,17 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 	row.ClaimFrom = claimStart(row)
 	s := newSpace(row, perm)
 	if m.since(3) {
-		m.begin(s, m.lost(described(row), op.Floor))
+		floor, lost := op.Floor, m.lost(described(row))
+		if lost >= perm.Size() {
+			return code(pb.Code_INVALID_KEYSPACE)
+		}
+		if floor > 0 && losses(m.State.Recoveries).Jumps {
+			floor = s.aboveJumps(floor)
+		}
+		if m.since(7) {
+			row.Floor = min(floor, perm.Size())
+		}
+		m.begin(s, max(floor, lost))
 	}
 	m.Spaces = append(m.Spaces, s)
 	m.State.NextKeyspace++
@@ -145,6 +159,9 @@ func (m *Model) updateKeyspace(op *pb.UpdateKeyspace) *pb.Result {
 	s := m.Space(op.Keyspace)
 	if s == nil {
 		return code(pb.Code_KEYSPACE_NOT_FOUND)
+	}
+	if op.Floor > 0 && !m.raiseFloor(m.Lengths(op.Keyspace), op.Floor, op.GetGrow() || op.Grow == nil && mayGrow(s.Row)) {
+		return code(pb.Code_INVALID_KEYSPACE)
 	}
 	if op.Grow != nil {
 		s.Row.Grow = op.Grow

@@ -7,6 +7,7 @@
 //	model.go       Model, Apply, membership
 //	requests.go    request ids, idempotency keys
 //	keys.go        the keys of a key space
+//	jumps.go       which of them a lease takes; floors
 //	keyspaces.go   creating and growing key spaces
 //	links.go       links
 //	domains.go     domains
@@ -220,7 +221,7 @@ func (m *Model) use(version uint32) {
 	}
 	for _, s := range m.Spaces {
 		if version >= 3 && !m.since(3) && m.Space(s.Row.Name) == s {
-			s.burnNext(s.Row.HighWaterMark, adoptMargin, widened(true)) // recoveries before version 3 did not record this
+			s.burnNext(s.Row.HighWaterMark, margin{adoptMargin, widened(true), false}) // recoveries before version 3 did not record this
 		}
 	}
 	if version >= 6 && !m.since(6) && m.State.Misses > 0 {

@@ -27,7 +27,7 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 		m.use(2)
 	}
 	m.use(op.Version)
-	m.noteRecovery()
+	m.noteRecovery(nil, op.Jumps, op.AutoFloor)
 	m.endJob(nil, pb.RestoreJob_SUPERSEDED)
 	if m.since(3) { // others may have been given the keys
 		m.expiring = slices.DeleteFunc(m.expiring, func(e expiry) bool {
@@ -45,32 +45,26 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 		size, known, used := s.Perm.Size(), s.Row.HighWaterMark, s.Row.Used
 		mark := known
 		if m.Space(s.Row.Name) == s {
-			mark = s.mark(m.Lengths(s.Row.Name), known, adoptMargin, widened(op.Grow), floorOf(s, op.Floor, op.Floors))
+			g := margin{adoptMargin, widened(op.Grow), op.Jumps}
+			if op.AutoFloor && !named(s, op.Floors) {
+				g = margin{autoMargin, widened(true), op.Jumps}
+			}
+			mark = max(known+g.of(size), s.floor(m.Lengths(s.Row.Name), floorOf(s, op.Floor, op.Floors), op.Jumps))
 			if next, _ := nextOf(s, m.Spaces); mark >= size && op.Grow && next != nil {
 				next.Row.Id, next.Row.CreatedAt = m.State.NextKeyspace, m.State.Clock
 				m.begin(next, s.Row.NextBurned)
 				m.State.NextKeyspace++
 				m.Spaces = append(m.Spaces, next)
 			} else if m.since(3) {
-				s.burnNext(mark, adoptMargin, widened(op.Grow))
+				s.burnNext(mark, g)
 			}
 			mark = min(mark, size)
 		}
 		s.Row.HighWaterMark, s.Row.Unused = mark, mark-s.usedBelow(mark)
-		m.newRow(s, pb.Purpose_BLOCKED)
-		for _, run := range s.returned {
-			for pos := run.from; pos < run.to; pos++ {
-				s.set(pos)
-			}
-		}
-		s.returned = nil
-		for pos := range mark {
-			if s.Used(pos) == nil {
-				s.set(pos)
-			}
-		}
+		m.block(s, mark)
+		s.unseal()
 		s.first = mark
-		s.Row.LeasedTo, s.Row.Returned = mark, 0
+		s.Row.LeasedTo = mark
 		s.Row.Lost, s.Row.Buffered = s.Row.Lost+s.Row.Buffered, 0
 		told.Keyspaces = append(told.Keyspaces, &pb.RestoredKeyspace{
 			Name: s.Row.Name, HighWaterMark: mark, Burned: s.Row.Used - used, Margin: mark - known, Left: size - mark, Length: lengthTold(s, op.Grow),
@@ -79,15 +73,18 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	return &pb.Result{Restored: told}
 }
 
-// mark returns the position up to which the last length of a key space is burned. If that is beyond its end,
-// the next length is burned, too. The floor counts through all lengths.
-func (s *Space) mark(all []*Space, known, margin, share, floor uint64) uint64 {
+// floor returns the position in the last length of a key space for a floor that counts through all lengths. If that
+// is beyond its end, the next length is burned, too.
+func (s *Space) floor(all []*Space, floor uint64, jumps bool) uint64 {
 	for _, older := range all {
 		if older != s {
 			floor -= min(floor, older.Perm.Size())
 		}
 	}
-	return max(floor, known+min(margin, s.Perm.Size()/share))
+	if jumps && floor > 0 {
+		return s.aboveJumps(floor)
+	}
+	return floor
 }
 
 func widened(grow bool) uint64 {

@@ -1,6 +1,7 @@
 package refmodel
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
 	"fmt"
@@ -16,10 +17,40 @@ import (
 func (m *Model) since(version uint32) bool { return m.State.Version >= version }
 
 // noteRecovery records that the log may lack entries from here on that another one has.
-func (m *Model) noteRecovery() {
-	if m.since(3) {
-		m.State.Recoveries = append(m.State.Recoveries, &pb.Recovery{Index: m.index, Time: m.time, LastIndex: m.lastIndex, LastTerm: m.lastTerm})
+func (m *Model) noteRecovery(backup []*pb.Recovery, jumps, auto bool) {
+	r := &pb.Recovery{Index: m.index, Time: m.time, LastIndex: m.lastIndex, LastTerm: m.lastTerm}
+	if m.since(7) {
+		r.Losses = &pb.Losses{Jumps: jumps, AutoFloor: auto}
+		for _, known := range []*pb.Losses{losses(m.State.Recoveries), losses(backup)} {
+			r.Losses.Count = max(r.Losses.Count, known.Count+1)
+			r.Losses.Jumps, r.Losses.AutoFloor = r.Losses.Jumps || known.Jumps, r.Losses.AutoFloor || known.AutoFloor
+		}
 	}
+	if m.since(3) {
+		m.State.Recoveries = append(m.State.Recoveries, r)
+	}
+}
+
+func losses(all []*pb.Recovery) *pb.Losses {
+	sum := &pb.Losses{Count: uint64(len(all))}
+	for _, r := range all {
+		sum = cmp.Or(r.Losses, sum)
+	}
+	return sum
+}
+
+// margin is how much is burned above what is known: keys, but at most 1/share of a length, and with jumps what they
+// can skip.
+type margin struct {
+	keys, share uint64
+	jumps       bool
+}
+
+func (g margin) of(size uint64) uint64 {
+	if g.jumps {
+		return min(g.keys, size/g.share) + jumpRange(size)
+	}
+	return min(g.keys, size/g.share)
 }
 
 // common returns the index up to which this log and that of the backup are the same.
@@ -51,11 +82,11 @@ func (m *Model) isAhead(h *pb.BackupHeader) bool {
 }
 
 // burnNext records how much of the next length is burned when this one is burned up to mark.
-func (s *Space) burnNext(mark, margin, share uint64) {
+func (s *Space) burnNext(mark uint64, g margin) {
 	if size := s.Perm.Size(); mark >= size {
 		longer := described(s.Row)
 		longer.Length++
-		s.Row.NextBurned = max(s.Row.NextBurned+min(margin, longer.Size()/share), mark-size)
+		s.Row.NextBurned = max(s.Row.NextBurned+g.of(longer.Size()), mark-size)
 	}
 }
 
@@ -64,7 +95,7 @@ func (m *Model) begin(s *Space, mark uint64) {
 	if mark == 0 {
 		return
 	}
-	s.burnNext(mark, adoptMargin, widened(true))
+	s.burnNext(mark, margin{adoptMargin, widened(true), false})
 	s.Row.HighWaterMark = min(mark, s.Perm.Size())
 	s.Row.LeasedTo, s.first = s.Row.HighWaterMark, s.Row.HighWaterMark
 	m.newRow(s, pb.Purpose_BLOCKED)
@@ -96,12 +127,16 @@ func beyondAll(floor uint64, lengths, all []*Space) bool {
 
 // lost returns the number of positions that a new key space must not issue, because a lost one
 // may have had the same keys.
-func (m *Model) lost(s keyspace.Space, floor uint64) uint64 {
-	recoveries := uint64(len(m.State.Recoveries))
-	if m.State.Version < 5 {
-		recoveries = min(recoveries, 1)
+func (m *Model) lost(s keyspace.Space) uint64 {
+	all := losses(m.State.Recoveries)
+	each := margin{adoptMargin, widened(true), all.Jumps}
+	if all.AutoFloor {
+		each.keys = autoMargin
 	}
-	return max(floor, recoveries*min(adoptMargin, s.Size()/widened(true)))
+	if m.State.Version < 5 {
+		return min(all.Count, 1) * each.of(s.Size())
+	}
+	return all.Count * each.of(s.Size())
 }
 
 func permutationKey(first *Space, s keyspace.Space) []byte {

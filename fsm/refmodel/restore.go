@@ -132,19 +132,19 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 	if b.header.Version > max(m.State.Version, 1) {
 		return code(pb.Code_RESTORE_REFUSED)
 	}
-	spaces, margin, share, adopts := slices.Clone(m.Spaces), uint64(restoreMargin), uint64(marginShare), !m.hasSpaces(b)
+	spaces, above, adopts := slices.Clone(m.Spaces), margin{restoreMargin, marginShare, false}, !m.hasSpaces(b)
 	ahead := !adopts && m.isAhead(b.header)
 	if ahead {
 		if !eachHasFloor(b.Spaces, op) {
 			return code(pb.Code_RESTORE_REFUSED)
 		}
-		margin, share = adoptMargin, widened(true)
+		above = margin{adoptMargin, widened(true), op.Jumps}
 	}
 	if adopts {
 		if !eachHasFloor(b.Spaces, op) || !m.pristine() {
 			return code(pb.Code_RESTORE_REFUSED)
 		}
-		spaces, margin, share = slices.Clone(b.Spaces), adoptMargin, widened(op.Grow)
+		spaces, above = slices.Clone(b.Spaces), margin{adoptMargin, widened(op.Grow), op.Jumps}
 	}
 	for _, f := range op.Floors {
 		if !slices.ContainsFunc(spaces, func(s *Space) bool { return s.Row.Name == f.Keyspace }) {
@@ -168,17 +168,20 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 			spaces[i] = s
 		}
 		size, known := s.Perm.Size(), max(s.Row.HighWaterMark, theirs.Row.HighWaterMark)
-		mark := known
+		mark, g, auto := known, above, op.AutoFloor && !named(s, op.Floors)
+		if auto {
+			g = margin{autoMargin, widened(true), op.Jumps}
+		}
 		lengths := (&Model{Spaces: spaces}).Lengths(s.Row.Name)
 		if lengths[len(lengths)-1] == s {
-			mark = s.mark(lengths, known, margin, share, floorOf(s, op.Floor, op.Floors))
+			mark = max(known+g.of(size), s.floor(lengths, floorOf(s, op.Floor, op.Floors), op.Jumps))
 			grown, _ := nextOf(s, spaces)
 			grows := mark >= size && op.Grow && grown != nil
 			if m.since(3) && named(s, op.Floors) {
 				if beyondAll(floorOf(s, op.Floor, op.Floors), lengths, spaces) {
 					return code(pb.Code_RESTORE_REFUSED)
 				}
-			} else if over := s.mark(lengths, 0, 0, 1, floorOf(s, op.Floor, op.Floors)); (over > size && !(grows && named(s, op.Floors))) || over == size && !named(s, op.Floors) {
+			} else if over := s.floor(lengths, floorOf(s, op.Floor, op.Floors), false); (over > size && !(grows && named(s, op.Floors))) || over == size && !named(s, op.Floors) {
 				return code(pb.Code_RESTORE_REFUSED)
 			}
 			if grows {
@@ -187,11 +190,15 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 				nextID++
 				spaces = append(spaces, grown)
 			} else if m.since(3) {
-				s.burnNext(mark, margin, share)
+				s.burnNext(mark, g)
 			}
 			mark = min(mark, size)
 		}
 		burnt := m.burn(s, theirs, mark)
+		trusted := !adopts && !ahead && !auto && floorOf(s, op.Floor, op.Floors) == 0 && theirs.Row.LeasedTo <= s.Row.LeasedTo
+		if m.Job() != nil && op.Jumps && trusted && (burnt.Row.ClaimFrom == "" || (&Model{Spaces: spaces}).Space(s.Row.Name) == s) {
+			burnt.spare(s, theirs)
+		}
 		next = append(next, burnt)
 		told.Keyspaces = append(told.Keyspaces, &pb.RestoredKeyspace{
 			Name: s.Row.Name, Burned: burnt.Row.Used - theirs.Row.Used, HighWaterMark: mark, Margin: mark - known, Left: size - mark, Length: lengthTold(s, op.Grow),
@@ -214,7 +221,7 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 		}
 		m.dropUndone(b, adopts, ahead)
 		if adopts || ahead {
-			m.noteRecovery()
+			m.noteRecovery(b.header.Recoveries, op.Jumps, op.AutoFloor)
 		}
 		m.State.IdempotencyRecords = uint64(len(m.Records))
 		if m.State.Version >= 2 {
@@ -226,7 +233,7 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 
 func eachHasFloor(spaces []*Space, op *pb.RestoreBackup) bool {
 	for _, s := range spaces {
-		if op.Floor == 0 && !named(s, op.Floors) {
+		if op.Floor == 0 && !op.AutoFloor && !named(s, op.Floors) {
 			return false
 		}
 	}
@@ -263,7 +270,7 @@ func (m *Model) hasSpaces(b *backup) bool {
 
 func (m *Model) pristine() bool {
 	for _, s := range m.Spaces {
-		if s.Row.Used > 0 {
+		if s.Row.Used > 0 && s.Row.Seal != pb.Keyspace_SEALED {
 			return false
 		}
 	}
@@ -278,10 +285,12 @@ func (m *Model) burn(s, theirs *Space, mark uint64) *Space {
 		row.BufferTerm = 0
 	}
 	row.Unused, row.Used, row.Returned, row.Buffered = 0, 0, 0, 0
+	row.Skipped, row.JumpTerm = 0, 0
 	if s != theirs && (row.ClaimFrom != "" || theirs.Row.ClaimFrom != "") {
 		row.ClaimFrom = claimStart(row)
 	}
 	burnt := newSpace(row, s.Perm)
+	burnt.unseal()
 	for _, u := range theirs.rows[1:] { // the copies keep their indexes
 		u = proto.CloneOf(u)
 		if u.Purpose != pb.Purpose_ALIAS {

@@ -83,6 +83,8 @@ func (c *Client) CreateKeyspace(ctx context.Context, k NewKeyspace, opts ...Opti
 type KeyspaceChanges struct {
 	Grow           *bool `json:"grow,omitempty"`            // as in NewKeyspace
 	RequireReceipt *bool `json:"require_receipt,omitempty"` // as in NewKeyspace
+	// Floor is a position below which no key is issued from now on; 0 changes nothing.
+	Floor uint64 `json:"floor,omitempty"`
 }
 
 // UpdateKeyspace changes a key space.

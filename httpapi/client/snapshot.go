@@ -63,6 +63,12 @@ func WithFloor(keyspace string, position uint64) Option {
 	return func(o *options) { o.floors = append(o.floors, fmt.Sprintf("%s=%d", keyspace, position)) }
 }
 
+// WithAutoFloor lets the cluster choose the floor of a restore for all key spaces without [WithFloor]. It assumes
+// that at most a billion keys were issued after the backup, or a tenth of a smaller key space.
+func WithAutoFloor() Option {
+	return func(o *options) { o.floors = append(o.floors, "auto") }
+}
+
 // Restore restores the backup in file into the running cluster. Afterwards, no key below the position floor
 // is issued, in any key space without its own floor ([WithFloor]); 0 means no floor. A backup from another
 // cluster needs a floor for each key space. Retries use the same idempotency key, so the backup is restored

@@ -120,6 +120,9 @@ func (t *Transport) storing(entries []*raft.Log) {
 // Wait returns when no parallel append is in progress.
 func (t *Transport) Wait() { t.parallel.calls.Wait() }
 
+// HandedOver reports whether a leader has asked this node to succeed it since the last call.
+func (t *Transport) HandedOver() bool { return t.handedOver.Swap(false) }
+
 // ElectNow makes raft start an election immediately, like a leader that transfers its leadership.
 // It returns false if raft did not take the request before ctx ended.
 func (t *Transport) ElectNow(ctx context.Context) bool {

@@ -66,6 +66,8 @@ const maxRPCsInFlight = 1
 // WithPeers, which only tests use.
 type Transport struct {
 	*raft.NetworkTransport
+	handedOver atomic.Bool // see HandedOver
+
 	quorum     *readQuorum
 	parallel   *parallelAppend
 	retention  *retention
@@ -154,6 +156,9 @@ func (t *Transport) receive() {
 					if len(request.Entries) == 0 && t.idle.timeout.Load() != 0 {
 						t.stateTimeout(&rpc)
 					}
+				}
+				if _, ok := rpc.Command.(*raft.TimeoutNowRequest); ok {
+					t.handedOver.Store(true)
 				}
 				waiting = append(waiting, waitingRequest{rpc, time.Now()})
 			}

@@ -1,0 +1,67 @@
+package fsm
+
+import (
+	"math"
+
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// raiseFloor burns the keys below a floor in a key space that exists. Keys that callers have can still be bound to
+// links, but never become unused again. The leader empties its buffers first. grow says whether the key space may
+// grow after the command.
+func (m *Machine) raiseFloor(lengths []*space, floor uint64, grow bool) *pb.Result {
+	last := lengths[len(lengths)-1]
+	if refused := m.refuseFloor(last.row, floor, grow); refused != nil {
+		return refused
+	}
+	floor = m.aboveLostJumps(floor, lengths[0].row)
+	for _, s := range lengths {
+		below := min(floor, s.perm.Size())
+		m.burnBelow(s, below)
+		floor -= below
+	}
+	last.row.NextBurned = max(last.row.NextBurned, floor)
+	last.dirty = true
+	return nil
+}
+
+// refuseFloor refuses a floor that would leave a key space without keys. last is the row of its last length.
+func (m *Machine) refuseFloor(last *pb.Keyspace, floor uint64, grow bool) *pb.Result {
+	before, _ := placeOf(last, rowsOf(m.spaces))
+	if size := before + spaceOf(last).Size(); floor >= size && !grow {
+		return refuse(pb.Code_INVALID_KEYSPACE, "the floor %d leaves nothing of %d positions, and the key space is not to grow", floor, size)
+	}
+	named := Floors{Named: []*pb.Floor{{Keyspace: last.Name, Position: floor}}}
+	refused := named.refuseUnreachable(last, rowsOf(m.spaces))
+	if refused != nil {
+		refused.Code = pb.Code_INVALID_KEYSPACE
+	}
+	return refused
+}
+
+// aboveLostJumps is aboveJumps if a part of the log was lost in which leases may have jumped.
+func (m *Machine) aboveLostJumps(floor uint64, first *pb.Keyspace) uint64 {
+	if floor == 0 || !lossesOf(m.state.Recoveries).Jumps {
+		return floor
+	}
+	return aboveJumps(floor, first)
+}
+
+// burnBelow blocks the positions below floor that are not used, and all that are in quarantine.
+func (m *Machine) burnBelow(s *space, floor uint64) {
+	if floor <= s.row.Floor {
+		return
+	}
+	blocked, below := m.blocked(), keyspace.Run{To: floor}
+	m.dropQuarantine(s, blocked)
+	m.generateUpTo(s, floor)
+	m.unskip(s, below)
+	for _, run := range m.unused(s).TakeIn(below, math.MaxUint64, math.MaxInt) {
+		m.expect(m.used(s).Insert(run, blocked), s, run, "unused, and used too")
+		s.row.Unused -= run.Len()
+		s.row.Used += run.Len()
+	}
+	s.row.Floor, s.row.LeasedTo = floor, max(s.row.LeasedTo, floor)
+	s.dirty = true
+}

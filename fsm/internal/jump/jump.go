@@ -1,0 +1,48 @@
+// Package jump computes where the leases of a new term begin. It is pure arithmetic.
+//
+// Two histories with a common past, such as a cluster before and after all its disks were set back, would
+// continue at the same position and issue the same keys. So each term skips a random number of positions
+// first. The histories then differ, unless one uses up the distance between them.
+//
+// Jumps that only went forward would have no bound: a lost log with enough elections could have issued any
+// key, and no margin of a restore would be safe. So at most [Range] positions are skipped at a time. Together
+// with those that may still be skipped, they form a [Ring], in which jumps go round. A history that leases n
+// keys therefore ends at most n + Range positions above its start, however often it jumps.
+package jump
+
+import "math"
+
+const (
+	// A jump is at most 1/share of the positions, and at most maxDistance, so that recoveries cost a large key
+	// space next to nothing.
+	share       = 1000
+	maxDistance = 1_000_000_000
+	// perRound is the least number of jumps that go once round a full ring.
+	perRound = 50
+	// maxAliases limits the expected number of aliases that one jump passes, because each costs a row.
+	maxAliases = 2048
+)
+
+// Range returns the maximum number of skipped positions in a key space of this size.
+func Range(size uint64) uint64 { return perRound * longest(size) }
+
+func longest(size uint64) uint64 { return min(size/share, maxDistance) }
+
+// Distance turns a random number into the length of a jump: between a two-thousandth and a thousandth of size.
+// It is less if the ungenerated positions contain many aliases.
+func Distance(random, size, ungenerated, aliases uint64) uint64 {
+	most := longest(size)
+	if aliases > maxAliases {
+		most = min(most, min(ungenerated/aliases, maxDistance)*maxAliases)
+	}
+	return most/2 + random%(most-most/2+1)
+}
+
+// Above returns a floor plus the range of the length in which it lies. The floor counts from the first position
+// of a length with this size, and each further length has radix times as many.
+func Above(floor, size, radix uint64) uint64 {
+	for rest := floor; rest > size && longest(size) < maxDistance; size *= radix {
+		rest -= size
+	}
+	return floor + min(Range(size), math.MaxUint64-floor)
+}

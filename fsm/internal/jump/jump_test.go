@@ -1,0 +1,74 @@
+package jump
+
+import (
+	"iter"
+	"math"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+)
+
+const base62x6 = 56_800_235_584
+
+func TestDistance(t *testing.T) {
+	for _, c := range []struct{ size, aliases, least, most uint64 }{
+		{1_000_000, 0, 500, 1000},
+		{base62x6, 1_000_000, 28_400_117, 56_800_235},
+		{base62x6, 30_000_000, 1_938_432, 3_876_864},
+		{1 << 63, 3000, 500_000_000, 1_000_000_000},
+	} {
+		for random, want := range map[uint64]uint64{0: c.least, c.most - c.least: c.most, c.most - c.least + 1: c.least} {
+			if got := Distance(random, c.size, c.size, c.aliases); got != want {
+				t.Errorf("%+v: %d gives %d, want %d", c, random, got, want)
+			}
+		}
+	}
+}
+
+func TestAbove(t *testing.T) {
+	for floor, want := range map[uint64]uint64{
+		1: 50_001, 1_000_000: 1_050_000, 1_000_001: 1_500_001, 11_000_001: 16_000_001,
+		1 << 63: 1<<63 + 50_000_000_000, math.MaxUint64 - 1: math.MaxUint64,
+	} {
+		if got := Above(floor, 1_000_000, 10); got != want {
+			t.Errorf("%d gives %d, want %d", floor, got, want)
+		}
+	}
+}
+
+func ring(frontier uint64, skipped ...keyspace.Run) Ring {
+	r := Ring{Size: 1_000_000, Frontier: frontier}
+	for _, run := range skipped {
+		r.Skipped += run.Len()
+	}
+	r.Runs = func(from uint64) iter.Seq[keyspace.Run] {
+		return func(yield func(keyspace.Run) bool) {
+			for _, run := range skipped {
+				if run.From = max(run.From, from); run.Len() > 0 && !yield(run) {
+					return
+				}
+			}
+		}
+	}
+	return r
+}
+
+func TestLand(t *testing.T) {
+	nearlyFull := ring(60_000, keyspace.Run{From: 100, To: 200}, keyspace.Run{From: 10_000, To: 59_600}) // room for 300
+	for name, c := range map[string]struct {
+		ring                 Ring
+		from, distance, want uint64
+	}{
+		"ahead":              {ring(70), 70, 500, 570},
+		"over leased keys":   {nearlyFull, 150, 60, 10_010},
+		"into the room":      {nearlyFull, 59_500, 399, 60_299},
+		"round":              {nearlyFull, 59_500, 400, 100},
+		"round at the end":   {ring(999_990, keyspace.Run{From: 5, To: 1000}), 999_990, 30, 25},
+		"in a small ring":    {ring(1_000_000, keyspace.Run{From: 5, To: 15}), 7, 503, 10},
+		"nowhere to jump to": {ring(1_000_000), 7, 500, 7},
+	} {
+		if got := c.ring.Land(c.from, c.distance); got != c.want {
+			t.Errorf("%s: %d, want %d", name, got, c.want)
+		}
+	}
+}

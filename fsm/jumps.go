@@ -1,0 +1,108 @@
+package fsm
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/jump"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Leases take the lowest unused positions from a cursor on. Each carries a random number that the leader drew
+// for its term. When a length sees a new number, it moves its cursor by a distance that follows from it
+// (package jump). The positions in between stay in unused_keys. The table skipped_keys lists them too, because
+// other unused positions may have been leased before. Without jumps the cursor stays at 0.
+
+// GenerateAhead returns how many positions to generate when a key space of this size has too few. For a small
+// one it is a part of it, because a restore burns them.
+func GenerateAhead(size uint64) uint64 { return min(10_000_000, size/100) }
+
+// jump moves the cursor, unless it has already been moved for this random number.
+func (m *Machine) jump(s *space, random uint64) {
+	row := s.row
+	if random == 0 {
+		return
+	}
+	if row.JumpTerm = m.entry.term; random == row.Jump {
+		return
+	}
+	if row.Jump == 0 {
+		row.Reached = row.LeasedTo
+	}
+	ring := jump.Ring{Size: s.perm.Size(), Frontier: row.LeasedTo, Skipped: row.Skipped, Runs: m.skipped(s).From}
+	to := ring.Land(row.Reached, jump.Distance(random, ring.Size, ring.Size-row.HighWaterMark, s.claimedAhead()))
+	if to > row.LeasedTo {
+		m.generateUpTo(s, to)
+		run := keyspace.Run{From: row.LeasedTo, To: to}
+		m.expect(m.skipped(s).Add(run), s, run, "skipped before")
+		row.Skipped += run.Len()
+		row.LeasedTo = to
+	}
+	row.Jump, row.Cursor, row.Reached = random, to, to
+}
+
+// takeUnused removes up to count positions from unused_keys, which must have that many, and returns them in
+// ascending order. Leaders only generate keys if too few are unused, so it does that itself to avoid the skipped
+// ones. At the end of the length it continues at the start. It also returns positions that were skipped.
+func (m *Machine) takeUnused(s *space, count uint64) (runs, skipped []keyspace.Run) {
+	row := s.row
+	take := func() (short bool) {
+		taken := m.unused(s).TakeIn(keyspace.Run{From: row.Cursor, To: math.MaxUint64}, count, maxLeaseRuns-len(runs))
+		if len(taken) > 0 {
+			span := keyspace.Run{From: taken[0].From, To: taken[len(taken)-1].To}
+			skipped = append(skipped, m.unskip(s, span)...)
+			if row.Jump != 0 {
+				row.Reached = max(row.Reached, span.To)
+			}
+		}
+		runs, count = append(runs, taken...), count-lengthOfRuns(taken)
+		return count > 0 && len(runs) < maxLeaseRuns && row.Cursor > 0
+	}
+	if !take() {
+		return runs, skipped
+	}
+	m.generateSome(s, max(count, GenerateAhead(s.perm.Size())))
+	if take() && (row.HighWaterMark == s.perm.Size() || len(runs) == 0) {
+		row.Cursor, row.Reached = 0, 0
+		take()
+	}
+	return joinRuns(runs), skipped
+}
+
+// unskip removes the positions of a run from skipped_keys, and returns those that were there.
+func (m *Machine) unskip(s *space, run keyspace.Run) []keyspace.Run {
+	if s.row.Skipped == 0 || run.From >= s.row.LeasedTo {
+		return nil
+	}
+	removed := m.skipped(s).TakeIn(run, math.MaxUint64, math.MaxInt)
+	s.row.Skipped -= lengthOfRuns(removed)
+	return removed
+}
+
+func lengthOfRuns(runs []keyspace.Run) (n uint64) {
+	for _, run := range runs {
+		n += run.Len()
+	}
+	return n
+}
+
+// joinRuns sorts disjoint runs and merges those that touch.
+func joinRuns(runs []keyspace.Run) (joined []keyspace.Run) {
+	slices.SortFunc(runs, func(a, b keyspace.Run) int { return cmp.Compare(a.From, b.From) })
+	for _, run := range runs {
+		if n := len(joined); n > 0 && joined[n-1].To == run.From {
+			joined[n-1].To = run.To
+		} else {
+			joined = append(joined, run)
+		}
+	}
+	return joined
+}
+
+// aboveJumps adds to a floor the positions that jumps may have skipped below it, so that an admin only has to
+// count keys. The floor counts from the first position of the row's length.
+func aboveJumps(floor uint64, row *pb.Keyspace) uint64 {
+	return jump.Above(floor, spaceOf(row).Size(), uint64(len(row.Alphabet)))
+}

@@ -1,0 +1,103 @@
+package fsm
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/fsm/refmodel"
+)
+
+// jumpWorld draws logs with many elections in small key spaces, and applies them to a machine and to the model.
+// The common world has key spaces whose jumps are too long for the model.
+type jumpWorld struct {
+	*jumper
+	model   *refmodel.Model
+	backups [][]byte
+	last    *pb.Result // a lease of digits
+}
+
+func (w *jumpWorld) both(c *pb.Command) *pb.Result {
+	w.t.Helper()
+	got := w.do(c)
+	e := &pb.Entry{Version: Version, Time: w.now, Node: w.node, Commands: []*pb.Command{proto.CloneOf(c)}}
+	expectAnswer(w.t, c, got, w.model.Apply(w.index, w.term, e)[0])
+	for i, s := range w.model.Spaces {
+		if row := w.m.spaces[i].row; !proto.Equal(row, s.Row) {
+			w.t.Fatalf("after %.200v\n got %v\nwant %v", c, withoutSecret(row), withoutSecret(s.Row))
+		}
+	}
+	return got
+}
+
+func (w *jumpWorld) oneOf(numbers ...uint64) uint64 { return numbers[w.random.IntN(len(numbers))] }
+
+func (w *jumpWorld) step() {
+	space := []string{digits, digits, digits, vouchers.Name}[w.random.IntN(4)]
+	switch n := w.random.IntN(200); {
+	case n < 160:
+		if n < 130 {
+			w.elect()
+		}
+		c := cmd(&pb.Lease{Keyspace: space, Count: w.oneOf(1, 1, 20, 20, 20, 700, 15_000), Jump: w.jump})
+		r := w.both(c)
+		if r.Code == pb.Code_NOT_ENOUGH_UNUSED && w.both(generate(space, 15_000)).Code == pb.Code_KEYSPACE_EXHAUSTED && n < 20 {
+			w.both(grow(space, 6))
+		}
+		if r.Code == pb.Code_OK && space == digits {
+			w.last = r
+		}
+	case n < 170 && w.last != nil:
+		w.both(cmd(&pb.Release{Grants: w.last.Grants}))
+	case n < 175 && w.last != nil && w.last.Count < 100:
+		w.both(returnKeys(w.receiptOf(digits, w.last), w.keysOf(digits, w.last)...))
+		w.now += int64(w.oneOf(0, 1)) * Quarantine.Milliseconds()
+	case n < 190:
+		row := w.model.Spaces[w.random.IntN(len(w.model.Spaces))]
+		w.both(alias(string(row.Perm.AppendKey(nil, w.random.Uint64N(min(row.Row.LeasedTo+3000, row.Perm.Size()))))))
+	case n < 193:
+		w.backups = append(w.backups, w.backup())
+	case n < 195:
+		w.both(cmd(&pb.CreateKeyspace{Keyspace: vouchers, Floor: w.oneOf(0, 0, 5000, 980_000)}))
+	case n < 196:
+		w.both(cmd(&pb.UpdateKeyspace{Keyspace: space, Floor: w.oneOf(2000, 30_000, 900_000)}))
+	case n < 199 && len(w.backups) > 0:
+		w.restoreAny()
+	case n == 199 && w.random.IntN(2) == 0:
+		w.both(cmd(&pb.RecoverCluster{Node: &pb.Node{Id: "n1"}, Grow: true, Jumps: true, AutoFloor: w.random.IntN(2) == 0}))
+	}
+}
+
+func (w *jumpWorld) restoreAny() {
+	file, id := w.backups[w.random.IntN(len(w.backups))], fmt.Sprint(w.index)
+	w.both(cmd(&pb.BeginRestore{Restore: id, Size: uint64(len(file)), PartSize: uint32(len(file)), Jumps: true,
+		Floor: w.oneOf(0, 0, 0, 0, 0, 100_000), AutoFloor: w.random.IntN(10) == 0}))
+	w.both(cmd(&pb.StageBackup{Restore: id, Data: file, Job: true}))
+	if w.random.IntN(2) == 0 {
+		w.prepare()
+	}
+	w.elect()
+	w.both(cmd(&pb.Lease{Count: 5, Jump: w.jump}))
+	c := w.lastJob().Command()
+	c.GetRestoreBackup().Term = w.term
+	w.both(c)
+}
+
+func TestJumpsAgainstModel(t *testing.T) {
+	for seed := range uint64(2) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			w := &jumpWorld{jumper: &jumper{driver: emptyDriver(t), random: rand.New(rand.NewPCG(seed, 1))}, model: refmodel.New()}
+			t.Cleanup(w.close)
+			w.both(cmd(onlyDigits("c")))
+			w.both(raise(Version))
+			for range 500 {
+				w.step()
+			}
+			w.checkCounters(digits)
+			check(t, refmodel.Diff(must(refmodel.Load(w.m.db)), w.model))
+		})
+	}
+}

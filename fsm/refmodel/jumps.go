@@ -1,0 +1,189 @@
+package refmodel
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+const (
+	maxJump        = 1_000_000_000
+	jumpsPerRound  = 50
+	maxJumpAliases = 2048
+	autoMargin     = 1_000_000_000
+)
+
+// jumpRange returns how many positions may be skipped at a time.
+func jumpRange(size uint64) uint64 { return jumpsPerRound * min(size/1000, maxJump) }
+
+// jump moves the cursor if the random number is a new one.
+func (s *Space) jump(random, term uint64) {
+	row, size := s.Row, s.Perm.Size()
+	if random == 0 {
+		return
+	}
+	if row.JumpTerm = term; random == row.Jump {
+		return
+	}
+	if row.Jump == 0 {
+		row.Reached = row.LeasedTo
+	}
+	row.Jump = random
+	most := min(size/1000, maxJump)
+	if aliases := row.Unused + row.Used - row.HighWaterMark; aliases > maxJumpAliases {
+		most = min(most, (size-row.HighWaterMark)/aliases*maxJumpAliases)
+	}
+	ring := slices.Clone(s.skipped)
+	for pos := row.LeasedTo; pos < size && uint64(len(ring)) < jumpRange(size); pos++ {
+		ring = append(ring, pos)
+	}
+	if len(ring) > 0 {
+		at, _ := slices.BinarySearch(ring, row.Reached)
+		row.Reached = ring[(uint64(at)+most/2+random%(most-most/2+1))%uint64(len(ring))]
+	}
+	row.Cursor = row.Reached
+	s.generateUpTo(row.Cursor)
+	s.grow(row.Cursor)
+	for ; row.LeasedTo < row.Cursor; row.LeasedTo++ {
+		s.skipped = append(s.skipped, row.LeasedTo)
+	}
+	row.Skipped = uint64(len(s.skipped))
+}
+
+func (s *Space) generateUpTo(mark uint64) {
+	for ; s.Row.HighWaterMark < mark; s.Row.HighWaterMark++ {
+		if s.Used(s.Row.HighWaterMark) == nil {
+			s.Row.Unused++
+		}
+	}
+}
+
+// unskip removes the positions from one up to another from the skipped ones.
+func (s *Space) unskip(from, to uint64) {
+	s.skipped = slices.DeleteFunc(s.skipped, func(pos uint64) bool { return from <= pos && pos < to })
+	s.Row.Skipped = uint64(len(s.skipped))
+}
+
+// take assigns up to count unused positions to the latest row, and returns them in ascending order.
+func (s *Space) take(count uint64) (taken []uint64) {
+	row, runs := s.Row, 0
+	pass := func() (short bool) {
+		before := len(taken)
+		for s.first < row.HighWaterMark && !s.Unused(s.first) {
+			s.first++
+		}
+		for pos := max(s.first, row.Cursor); uint64(len(taken)) < count && pos < row.HighWaterMark; pos++ {
+			if !s.Unused(pos) {
+				continue
+			}
+			if len(taken) == before || taken[len(taken)-1] != pos-1 {
+				if runs == maxLeaseRuns {
+					break
+				}
+				runs++
+			}
+			s.set(pos)
+			taken = append(taken, pos)
+		}
+		if len(taken) > before {
+			end := taken[len(taken)-1] + 1
+			s.unskip(taken[before], end)
+			if row.LeasedTo = max(row.LeasedTo, end); row.Jump != 0 {
+				row.Reached = max(row.Reached, end)
+			}
+		}
+		return uint64(len(taken)) < count && runs < maxLeaseRuns && row.Cursor > 0
+	}
+	if pass() {
+		s.generateUpTo(row.HighWaterMark + s.generatable(max(count-uint64(len(taken)), min(10_000_000, s.Perm.Size()/100))))
+		if pass() && (row.HighWaterMark == s.Perm.Size() || len(taken) == 0) {
+			row.Cursor, row.Reached = 0, 0
+			pass()
+		}
+	}
+	slices.Sort(taken)
+	return taken
+}
+
+// aboveJumps returns a floor, counted from the start of s, plus the range of the length in which it lies.
+func (s *Space) aboveJumps(floor uint64) uint64 {
+	form := described(s.Row)
+	for end := form.Size(); floor > end; end += form.Size() {
+		form.Length++
+	}
+	return floor + jumpRange(form.Size())
+}
+
+// raiseFloor burns the keys below a floor. It returns false if that would leave none.
+func (m *Model) raiseFloor(all []*Space, floor uint64, grows bool) bool {
+	var size uint64
+	for _, s := range all {
+		size += s.Perm.Size()
+	}
+	if floor >= size && (!grows || beyondAll(floor, all, m.Spaces)) {
+		return false
+	}
+	if losses(m.State.Recoveries).Jumps {
+		floor = all[0].aboveJumps(floor)
+	}
+	for _, s := range all {
+		below := min(floor, s.Perm.Size())
+		if floor -= below; below > s.Row.Floor {
+			s.generateUpTo(below)
+			m.block(s, below)
+			s.Row.Floor, s.Row.LeasedTo = below, max(s.Row.LeasedTo, below)
+		}
+	}
+	last := all[len(all)-1].Row
+	last.NextBurned = max(last.NextBurned, floor)
+	return true
+}
+
+// block blocks the positions in quarantine, and the unused ones below mark.
+func (m *Model) block(s *Space, mark uint64) {
+	m.newRow(s, pb.Purpose_BLOCKED)
+	for _, run := range s.returned {
+		for pos := run.from; pos < run.to; pos++ {
+			s.set(pos)
+		}
+	}
+	s.returned, s.Row.Returned = nil, 0
+	for pos := range mark {
+		if s.Used(pos) == nil {
+			s.set(pos)
+		}
+	}
+	s.unskip(0, mark)
+}
+
+// spare frees the positions in burnt that are skipped and unused in own, unless the backup has used one of them.
+func (burnt *Space) spare(own, backup *Space) {
+	spared := slices.DeleteFunc(slices.Clone(own.skipped), func(pos uint64) bool { return own.Used(pos) != nil })
+	if slices.ContainsFunc(spared, func(pos uint64) bool { return backup.Used(pos) != nil }) {
+		return
+	}
+	for _, pos := range spared {
+		burnt.put(pos, 0)
+	}
+	burnt.skipped, burnt.Row.Skipped = spared, uint64(len(spared))
+}
+
+func (l *loader) skipped() error {
+	return each(l.rows, store.SkippedKeys, nil, func(key, value []byte) error {
+		s, from, err := l.run(key)
+		if err != nil {
+			return err
+		}
+		to := binary.BigEndian.Uint64(value)
+		if from >= to || to > s.Row.LeasedTo {
+			return fmt.Errorf("a run ends at %d, but leases only came up to %d", to, s.Row.LeasedTo)
+		}
+		for pos := from; pos < to; pos++ {
+			s.skipped = append(s.skipped, pos)
+		}
+		return nil
+	})
+}
