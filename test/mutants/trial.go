@@ -34,6 +34,9 @@ func named(b bug) []trial {
 		return []trial{{pkg: b.pkg, run: b.run, limit: testLimit}}
 	}
 	t := trial{pkg: simulation, run: simulationTest, profile: b.profile, seeds: 18, limit: testLimit}
+	if b.profile == sim.Mistakes { // they are short
+		t.seeds = 250
+	}
 	if b.hangs {
 		t.seeds, t.limit = 8, 0
 	}

@@ -89,7 +89,7 @@ func chooseSeeds(t *testing.T) []uint64 {
 	}
 	switch {
 	case profile == "":
-		return take(from, count)
+		return append(take(from, count), take(FirstMistakes+from, count/2)...)
 	case profile == Mistakes:
 		from += FirstMistakes
 	case !slices.ContainsFunc(profiles, named(profile)):

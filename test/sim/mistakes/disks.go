@@ -155,7 +155,7 @@ func (a *admin) lostDisks() {
 	}
 }
 
-// losses are the files that a data directory may lose, by the beginning of their paths.
+// losses are the files and folders that a data directory may lose.
 var losses = [][]string{
 	{"raft/"}, {"raft/log/"}, {"raft/", "state/", "snapshots/"}, {"raft/", "state/"}, {"node.json"}, {"snapshots/"}, {"state/"},
 }
@@ -168,9 +168,7 @@ func (a *admin) lostFiles() {
 	a.note("%s loses %s", m, strings.Join(lost, ", "))
 	a.change(m, damaged, func() {
 		for _, name := range lost {
-			if err := m.disk.files.RemoveAll(path.Join(dataDir, name)); err != nil {
-				panic(err)
-			}
+			m.disk.remove(path.Join(dataDir, name))
 		}
 	})
 	a.start(m)

@@ -1,9 +1,11 @@
 package mistakes
 
 import (
+	"errors"
 	"maps"
 	"math/rand/v2"
 	"net"
+	"path"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -65,6 +67,17 @@ func (d *disk) copy() *disk {
 	c.files = d.files.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(0, 0))})
 	c.knows = maps.Clone(d.knows)
 	return c.roomy()
+}
+
+// remove deletes a file or folder. Without the sync, the next copy would have it again.
+func (d *disk) remove(name string) {
+	dir, err := d.files.OpenDir(path.Dir(name))
+	if err == nil {
+		err = errors.Join(d.files.RemoveAll(name), dir.Sync(), dir.Close())
+	}
+	if err != nil {
+		panic(err)
+	}
 }
 
 func (d *disk) Files() vfs.FS { return d.files }
