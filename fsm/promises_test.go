@@ -141,6 +141,8 @@ func (p *promises) judge(index uint64, c *pb.Command, r *pb.Result) string {
 	case *pb.Command_CreateKeyspace, *pb.Command_GrowKeyspace:
 		if row := r.Keyspace; r.Count == 1 {
 			p.claimed[row.Id] = &claims{count: int(row.HighWaterMark), above: row.HighWaterMark}
+		} else if c.GetCreateKeyspace().GetFloor() > 0 {
+			p.uncounted = true // the floor of a key space that exists may burn keys
 		}
 	case *pb.Command_RecoverCluster:
 		p.burn()
