@@ -101,7 +101,7 @@ func Read(files vfs.FS, dir string) (Name, error) {
 
 // read returns the identity, and the content of NameFile.
 func read(files vfs.FS, dir string) (h history, named Name, err error) {
-	if planned, err := readJSON[Name](files, dir, planFile); err == nil && planned.Aside != "" {
+	if planned, ok := replacement(files, dir); ok {
 		return history{Name: planned}, named, nil // the name of the directory is about to be this one
 	}
 	named, err = readJSON[Name](files, dir, NameFile)
@@ -163,8 +163,9 @@ func (f *File) load(node string) (err error) {
 		return err
 	case f.now.Node != node:
 		return fmt.Errorf("data directory %s belongs to node %q, but this node is %q: correct the node id or the directory", f.dir, f.now.Node, node)
-	case f.now.Aside != "" && f.named != f.now.Name:
-		return f.moveAside(f.now.Name)
+	}
+	if planned, ok := replacement(f.fs, f.dir); ok {
+		return f.moveAside(planned)
 	}
 	return nil
 }
@@ -196,9 +197,11 @@ func (f *File) update(change func(*history) error) error {
 
 // Sync writes the changes that are only in memory.
 func (f *File) Sync() error {
+	f.saving.Lock() // a write in progress has cleared dirty, but is not durable yet
 	f.mu.Lock()
 	dirty := f.dirty
 	f.mu.Unlock()
+	f.saving.Unlock()
 	if !dirty {
 		return nil
 	}

@@ -52,6 +52,12 @@ func (f *File) Replace(next Name, now time.Time) (aside string, err error) {
 	return filepath.Join(f.dir, next.Aside), f.moveAside(next)
 }
 
+// replacement returns the new name if a Replace has begun and is not complete.
+func replacement(files vfs.FS, dir string) (next Name, ok bool) {
+	next, err := readJSON[Name](files, dir, planFile)
+	return next, err == nil && next.Aside != ""
+}
+
 func (f *File) moveAside(next Name) error {
 	aside := filepath.Join(f.dir, next.Aside)
 	if err := disk.MakeDir(f.fs, aside); err != nil {
@@ -65,17 +71,26 @@ func (f *File) moveAside(next Name) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errDamaged) {
 		return err
 	}
-	for _, name := range append([]string{NameFile}, data...) {
+	names := data
+	if named, _ := readJSON[Name](f.fs, f.dir, NameFile); named != next { // a power loss may leave both ends of the last rename
+		names = append([]string{NameFile}, data...)
+	}
+	for _, name := range names {
 		if err := f.fs.Rename(filepath.Join(f.dir, name), filepath.Join(aside, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
-	if err := errors.Join(disk.SyncDir(f.fs, aside), disk.SyncDir(f.fs, f.dir)); err != nil {
-		return err
+	for _, dir := range []string{aside, f.dir} { // the data must be there before it is gone from here
+		if err := disk.SyncDir(f.fs, dir); err != nil {
+			return err
+		}
 	}
 	if err := f.fs.Rename(filepath.Join(f.dir, planFile), filepath.Join(f.dir, NameFile)); err != nil {
 		return err
 	}
 	f.named, f.now, f.dirty = next, history{Name: next, Peers: old.addresses()}, true
-	return disk.SyncDir(f.fs, f.dir)
+	if err := disk.SyncDir(f.fs, f.dir); err != nil {
+		return err
+	}
+	return f.Sync() // or a lost NameFile would bring back the old name
 }
