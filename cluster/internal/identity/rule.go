@@ -116,16 +116,18 @@ func judgeDisk(self Card, k Knowledge, m Meeting) *Refusal {
 }
 
 // Concede returns the verdict against this node that a meeting proves, or nil. A verdict is final: the data
-// directory can never be a member again. alone tells that the node's log lists no other member.
-func Concede(self Card, alone bool, m Meeting) *Refusal {
+// directory can never be a member again. members has the addresses in the node's log, by id.
+func Concede(self Card, members map[string]string, m Meeting) *Refusal {
 	ours, theirs := cmp.Or(m.Ours, &Refusal{}), cmp.Or(m.Theirs, &Refusal{})
 	switch {
-	case ours.Reason == Twin && m.Found() && !alone:
+	case ours.Reason == Twin && m.Found() && len(members) != 1:
 		return refuse(Twin, true, "this data directory is a clone: %s runs at its address %s; delete the clone, or make a cluster of its own from it with kgs cluster recover --yes --force",
 			self.NodeID, m.Dialed)
 	case ours.Reason == OtherLineage && m.Found() && self.yields(m.Peer):
 		return parted(m.Peer, self)
-	case ours.Reason == Removed || ours.Reason == Barred: // it has no say
+	case ours.Reason == Removed || ours.Reason == Barred || ours.Reason == OldCopy: // it has no say
+	case m.Dialed == "" && members[m.Peer.NodeID] != "" && members[m.Peer.NodeID] != m.Peer.Address:
+		// It may be a clone. If the member has moved, this node will find it and hear the same.
 	case theirs.Reason == Removed && theirs.Sure:
 		return theirs
 	case theirs.Reason == OldCopy && self.lacks(theirs.Mark): // the card that it has judged may be out of date

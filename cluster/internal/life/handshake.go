@@ -33,7 +33,7 @@ func (l *Life) Judge(m identity.Meeting) *identity.Refusal {
 func (l *Life) Met(m identity.Meeting) error {
 	f := l.Node.Facts()
 	self := l.card(f)
-	if verdict := identity.Concede(self, len(f.Members) == 1, m); verdict != nil {
+	if verdict := identity.Concede(self, f.Members, m); verdict != nil {
 		l.File.Condemn(verdict, m.Peer)
 		l.Nudge()
 		return nil // one side has refused already

@@ -1,0 +1,168 @@
+package identity
+
+import (
+	"fmt"
+	"hash/maphash"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// TestEveryHistory takes every sequence of a few steps from several beginnings. In each state that it reaches, it
+// lets every node dial every other one, and checks the handshake. KGS_MODEL_DEEPER=n adds n steps; each costs
+// about fifteen times as much.
+func TestEveryHistory(t *testing.T) {
+	deeper, _ := strconv.Atoi(os.Getenv("KGS_MODEL_DEEPER"))
+	for _, c := range []struct {
+		members, depth int
+		beginning      string
+	}{
+		{3, 3, ""},
+		{4, 2, "a writes"},
+		{5, 2, "restart a, stop e, a writes"},
+		{3, 3, "a writes, stop c, roll back a"},
+		{3, 2, "clone a, clone b, x writes"},
+		{3, 2, "stop c, empty b, restart c, remove b, stop c, b joins"},
+		{3, 2, "empty c, remove c, c joins, a writes, stop c, roll back a, roll back b, a writes, a writes"},
+		{3, 2, "empty b, empty c, recover a, b joins, a writes"},
+	} {
+		t.Run(fmt.Sprint(c.members, " ", c.beginning), func(t *testing.T) {
+			all, start := steps(c.members), newWorld(c.members)
+			for name := range strings.SplitSeq(c.beginning, ", ") {
+				if name != "" {
+					all[slices.IndexFunc(all, func(s step) bool { return s.name == name })].do(&start)
+				}
+			}
+			explore(t, start, all, c.depth+deeper)
+		})
+	}
+}
+
+// explore searches breadth-first, so it reports a shortest history. To save memory, it keeps paths and hashes.
+func explore(t *testing.T, start world, all []step, depth int) {
+	seed, known, paths := maphash.MakeSeed(), map[uint64]bool{}, [][]*step{nil}
+	for range depth {
+		var longer [][]*step
+		for _, path := range paths {
+			from, names := start, ""
+			for _, s := range path {
+				s.do(&from)
+				names += s.name + ", "
+			}
+			for i := range all {
+				w := from
+				all[i].do(&w)
+				hash := maphash.Comparable(seed, w)
+				if known[hash] {
+					continue
+				}
+				known[hash], longer = true, append(longer, append(slices.Clip(path), &all[i]))
+				if fault := w.check(seed, known); fault != "" {
+					t.Fatalf("%s%s; then %s", names, all[i].name, fault)
+				}
+			}
+		}
+		paths = longer
+	}
+	t.Log(len(paths), "states in the last round")
+}
+
+// check returns what is wrong with a handshake that could happen next. A stopped node could be started for it.
+func (w *world) check(seed maphash.Seed, known map[uint64]bool) (fault string) {
+	hashes := make([]uint64, len(w.nodes))
+	for i, n := range w.nodes {
+		if n.stopped = false; n.runs() {
+			hashes[i] = maphash.Comparable(seed, n)
+		}
+	}
+	for i := range w.nodes {
+		for j := range w.nodes {
+			a, b, pair := &w.nodes[i], &w.nodes[j], 3*hashes[i]+hashes[j]
+			if hashes[i] == 0 || hashes[j] == 0 || known[pair] {
+				continue
+			}
+			known[pair] = true
+			if fault := checkCall(a, b); fault != "" {
+				return fmt.Sprintf("%c dials %c: %s", "abcdexy"[i], "abcdexy"[j], fault)
+			}
+		}
+	}
+	return ""
+}
+
+func checkCall(a, b *node) (fault string) {
+	for id, r := range a.rows {
+		if r.member() && r.addr == b.addr && id != b.id {
+			if out, in := handshake(a, b, ids[id], true); out.Ours == nil || in.Ours == nil || a.concede(out) != nil || b.concede(in) != nil {
+				return "a call for another node is accepted, or ends one"
+			}
+		}
+	}
+	out, in := handshake(a, b, ids[b.id], true)
+	verdict := a.concede(out)
+	switch {
+	case a.id == b.id:
+		twins := a != b && a.disk == b.disk && len(a.members()) != 1
+		if out.Ours == nil || in.Ours == nil || b.concede(in) != nil || (verdict != nil) != twins {
+			return "of two nodes with one id, only a dialer that finds its twin ends, and neither accepts the other"
+		}
+		return ""
+	case a.log != "" && b.log != "" && !a.card().Lineage.Same(b.card().Lineage):
+		back, _ := handshake(b, a, ids[a.id], true)
+		ours, theirs := a.card().Lineage, b.card().Lineage
+		switch ends, endsToo := verdict != nil, b.concede(back) != nil; {
+		case out.Ours == nil || in.Ours == nil:
+			return "another lineage is accepted"
+		case b.concede(in) != nil:
+			return "a caller of another lineage is believed"
+		case ours.Branch != theirs.Branch && ends:
+			return "a drill ends a node"
+		case ours.Branch == theirs.Branch && ends == endsToo:
+			return "not exactly one lineage yields"
+		case ends && a.hasLeader && theirs.Untried:
+			return "a cluster that has a leader yields to a recovery that has done nothing"
+		}
+		return ""
+	}
+	if fault := checkJudge(a, b, out); fault != "" {
+		return "the dialer " + fault
+	}
+	if fault := checkJudge(b, a, in); fault != "" {
+		return "the acceptor " + fault
+	}
+	return ""
+}
+
+// checkJudge checks one side of a handshake between different ids of one lineage.
+func checkJudge(n, peer *node, m Meeting) (fault string) {
+	r, seen := n.rows[peer.id], n.seen[peer.id]
+	forked := !strings.HasPrefix(n.log, peer.log) && !strings.HasPrefix(peer.log, n.log)
+	listed := r.member() && r.disk == peer.disk
+	joinedLater := peer.isMember() && len(peer.log) > len(n.log) && r.disk != peer.disk
+	// A mark cannot tell a log that has grown anew from the one that it has seen, so only the length counts.
+	lacks := seen.disk == peer.disk && (len(peer.log) < seen.entries ||
+		seen.incarnation != 0 && !slices.Contains(m.Peer.Incarnations, seen.incarnation))
+	atHome := m.Found() || r.addr == peer.addr
+	verdict := n.concede(m)
+	switch {
+	case m.Ours == nil && n.log != "" && !listed && !joinedLater:
+		return "accepts a disk that is not the member's"
+	case m.Ours == nil && lacks:
+		return "accepts a directory that lacks what it has seen"
+	case m.Ours != nil && n.original && peer.original && !forked && (listed || joinedLater):
+		return "refuses a sound member: " + m.Ours.Text
+	case verdict != nil && n.original && !excused(n, peer, m):
+		return "is sound, but ends: " + verdict.Text
+	case verdict == nil && m.Ours == nil && m.Theirs != nil && n.log != "" && atHome && (!forked || m.Theirs.Reason == OldCopy):
+		return "goes on although it is refused: " + m.Theirs.Text
+	}
+	return ""
+}
+
+// excused reports whether a sound node has no way to doubt a peer that tells it to end.
+func excused(n, peer *node, m Meeting) bool {
+	leftBehind := n.log == "" && peer.card().Lineage.Count > 0 // by a recovery, before its first entry
+	return leftBehind || m.Ours == nil && peer.clone && (m.Found() || n.rows[peer.id].addr == peer.addr)
+}
