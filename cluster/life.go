@@ -43,9 +43,13 @@ func (l living) Facts() life.Facts {
 		Current: n.settling.has.Load() && n.inTouch(), Leads: following == nil, Upgraded: n.machine.Version() >= cardVersion,
 	}
 	f.Committed = min(n.raft.CommitIndex(), f.Stored)
+	var voters []raft.ServerID
 	for _, s := range n.raft.GetConfiguration().Configuration().Servers {
-		f.Members[string(s.ID)] = string(s.Address)
+		if f.Members[string(s.ID)] = string(s.Address); s.Suffrage == raft.Voter {
+			voters = append(voters, s.ID)
+		}
 	}
+	f.Alone = len(voters) == 1 && string(voters[0]) == n.cfg.NodeID
 	return f
 }
 

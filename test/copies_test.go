@@ -220,3 +220,60 @@ func TestOneLineageSurvives(t *testing.T) {
 		})
 	}
 }
+
+// A recovery that has yielded is started again and again. The others must not yield to it while they have no leader.
+func TestAVoidRecoveryEndsNobody(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 3, memDisks{}.tune)
+		awaitRegistered(t, c)
+		c.Stop("n3")
+		works(t, c)
+		recoverNode(t, c.Config("n3"))
+		c.Run("n3")
+		awaitFatal(t, c, "n3", "goes on without it")
+		c.Stop("n1")
+		time.Sleep(3 * time.Second)
+		c.Restart("n1")
+		time.Sleep(3 * time.Second)
+		c.Stop("n3")
+		works(t, c)
+		noneHasEnded(t, c)
+	})
+}
+
+// The survivor runs on another machine. If it is a copy that its original has outlived, the others go on, even
+// while the original is down. Otherwise they end, even if the survivor's cluster has grown since.
+func TestASurvivorAtAnotherAddress(t *testing.T) {
+	t.Parallel()
+	for name, outlived := range map[string]bool{"a copy": true, "the original": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				c := harness.Start(t, 3, nil)
+				awaitRegistered(t, c)
+				c.Stop("n3")
+				dir := copyOfDir(t, c.Dir("n3"))
+				if outlived {
+					c.Restart("n3")
+					time.Sleep(2 * time.Second)
+				}
+				for _, id := range c.Up() {
+					c.Stop(id)
+				}
+				recoverNode(t, onDir(c, "n3", dir))
+				onAnotherHost(t, c, "n3", dir)
+				n4 := c.RunJoining("n4", func(cfg *cluster.Config) { cfg.Join = []string{harness.Addr("other")} })
+				harness.AwaitTrue(t, "n4 has joined", func() bool { return ready(n4) })
+				c.Restart("n1")
+				c.Restart("n2")
+				time.Sleep(5 * time.Second)
+				for _, id := range []string{"n1", "n2"} {
+					if err := c.Fatal(id); (err == nil) != outlived {
+						t.Errorf("%s has ended with: %v", id, err)
+					}
+				}
+			})
+		})
+	}
+}

@@ -22,7 +22,7 @@ type Card struct {
 	Stored       uint64 // the end of its log
 	Committed    uint64 // up to here, it knows that its log is committed
 	HasLeader    bool
-	Damaged      bool // it has no log to show, and only asks to be replaced
+	Damaged      bool // its log counts for nothing: it is ending, or asks to be replaced
 
 	Address string            // that it advertises
 	Moved   map[string]string // by id, where it has found members that are not at their configured address

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -42,6 +43,7 @@ type history struct {
 	Incarnations []uint64          `json:"incarnations,omitempty"`
 	Peers        map[string]peer   `json:"peers,omitempty"`
 	Lost         map[string]string `json:"lost,omitempty"` // addresses of the members that a recovery has left behind
+	LostAt       time.Time         `json:"lost_at,omitzero"`
 	Verdict      *Refusal          `json:"verdict,omitempty"`
 }
 

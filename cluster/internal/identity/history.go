@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
@@ -107,10 +108,10 @@ func (f *File) Incarnate() error {
 // Recover begins a lineage whose only member is this node. from is its last entry, and lost has the addresses of
 // the other members. Recover lifts a verdict.
 func (f *File) Recover(from raftlog.Position, lost map[string]string) error {
-	id := rand.Uint64()
+	id, now := rand.Uint64(), time.Now()
 	return f.update(func(h *history) error {
 		if len(lost) > 0 || !h.Lineage.Untried {
-			h.Lost = lost
+			h.Lost, h.LostAt = lost, now
 		}
 		h.Lineage = Lineage{Count: h.Lineage.Count + 1, ID: id, From: from, Untried: true, Branch: h.Lineage.Branch}
 		if h.Verdict != nil && h.Verdict.Reason == Twin {
@@ -240,14 +241,18 @@ func (f *File) Knows(member Card) bool {
 	return member.Incarnation() == 0 || p.Disk == member.DiskID && p.Incarnation >= member.Incarnation()
 }
 
-// Retain forgets all nodes but the members. It forgets the lost ones once the cluster has grown again.
+// lostFor is how long after a recovery the survivor looks for the lost nodes.
+const lostFor = 30 * 24 * time.Hour
+
+// Retain forgets all nodes but the members. It forgets a lost one once a member has its address, or after lostFor.
 func (f *File) Retain(members map[string]string) {
 	f.note(func(h *history) bool {
 		before := len(h.Peers) + len(h.Lost)
 		maps.DeleteFunc(h.Peers, func(id string, _ peer) bool { return members[id] == "" })
-		if len(members) > 1 {
-			h.Lost = nil
-		}
+		h.Lost = maps.Clone(h.Lost) // others may be reading it
+		maps.DeleteFunc(h.Lost, func(_, addr string) bool {
+			return time.Since(h.LostAt) > lostFor || slices.Contains(slices.Collect(maps.Values(members)), addr)
+		})
 		return len(h.Peers)+len(h.Lost) < before
 	})
 }

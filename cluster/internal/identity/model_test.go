@@ -115,12 +115,18 @@ func checkCall(a, b *node) (fault string) {
 		switch ends, endsToo := verdict != nil, b.concede(back) != nil; {
 		case out.Ours == nil || in.Ours == nil:
 			return "another lineage is accepted"
-		case b.concede(in) != nil:
-			return "a caller of another lineage is believed"
+		case b.concede(in) != nil && (len(b.members()) > 1 || b.rows[a.id].disk != 0):
+			return "a caller of another lineage is believed by a node that could call back"
+		case ends && b.addr != a.rows[b.id].addr && a.seen[b.id].disk == b.disk && uint64(a.seen[b.id].entries) > theirs.From.Index:
+			return "a node yields to a recovered old copy that runs elsewhere"
 		case ours.Branch != theirs.Branch && ends:
 			return "a drill ends a node"
-		case ours.Branch == theirs.Branch && ends == endsToo:
-			return "not exactly one lineage yields"
+		case ends && endsToo:
+			return "both lineages yield"
+		case ours.Branch == theirs.Branch && !ends && !endsToo && a.members()[ids[b.id]] == label(b.addr) && a.card().yields(b.card()):
+			return "a node goes on although it has found a better lineage at a member's address"
+		case ours.Branch == theirs.Branch && a.card().yields(b.card()) == b.card().yields(a.card()):
+			return "not exactly one lineage is the better one"
 		case ends && a.hasLeader && theirs.Untried:
 			return "a cluster that has a leader yields to a recovery that has done nothing"
 		}

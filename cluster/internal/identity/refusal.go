@@ -22,6 +22,7 @@ const (
 	Namesake     Reason = "namesake"      // it has the judge's id and another disk
 	Twin         Reason = "twin"          // it has the judge's id and disk
 	OtherLineage Reason = "other-lineage" // a recovery has parted the two
+	LeftBehind   Reason = "left-behind"   // likewise, and it is the judge that must end
 	Removed      Reason = "removed"       // its disk was a member, and never will be again
 	Barred       Reason = "barred"        // an admin must readmit its id
 	Occupied     Reason = "occupied"      // another disk is the member with its id
@@ -50,7 +51,7 @@ func (r *Refusal) Unwrap() error {
 		return ErrOtherCluster
 	case Barred:
 		return fsm.ErrNodeBarred
-	case Namesake, Twin, OtherLineage, Removed, Occupied, OldCopy:
+	case Namesake, Twin, OtherLineage, LeftBehind, Removed, Occupied, OldCopy:
 		return fsm.ErrNodeConflict
 	}
 	return nil

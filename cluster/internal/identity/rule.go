@@ -34,9 +34,11 @@ type Row struct {
 
 // Knowledge is what a node knows about the id of a peer, and about itself.
 type Knowledge struct {
-	Row  Row
-	Mark Mark // of the peer's disk
+	Row     Row
+	Mark    Mark   // of the peer's disk
+	Address string // of the id in the configuration, or in that before a recovery
 
+	Alone    bool // this node is the only voter
 	Current  bool // this node has caught up, and has just heard from the leader or leads
 	Leads    bool
 	Upgraded bool // every member shows a whole card
@@ -64,6 +66,9 @@ func Judge(self Card, k Knowledge, m Meeting) *Refusal {
 	case peer.NodeID == self.NodeID:
 		return refuse(Twin, false, "two processes run on copies of the data directory of %s", self.NodeID)
 	case self.HasLog() && peer.HasLog() && !self.Lineage.Same(peer.Lineage):
+		if self.yields(peer) && isHeir(k, m) {
+			return refuse(LeftBehind, false, "%s yields to %s after a recovery", self.NodeID, peer.NodeID)
+		}
 		return parted(self, peer)
 	}
 	if refusal := judgeDisk(self, k, m); refusal != nil {
@@ -76,6 +81,19 @@ func Judge(self Card, k Knowledge, m Meeting) *Refusal {
 		return refusal
 	}
 	return nil
+}
+
+// isHeir reports whether a peer of another lineage is more than a recovered copy of a member, which must end nobody.
+func isHeir(k Knowledge, m Meeting) bool {
+	survivor := m.Peer
+	survivor.Stored = survivor.Lineage.From.Index
+	switch {
+	case m.Found(): // where the member belongs, or with all that the member had
+		return m.Dialed == k.Address || k.Row.Disk == survivor.DiskID && !survivor.lacks(k.Mark)
+	case m.Dialed == "": // a node that knows nobody to ask has only the caller's word
+		return m.Wanted != "" && k.Alone && !k.Row.Listed
+	}
+	return false
 }
 
 // parted returns the refusal of a peer of another lineage.
@@ -120,10 +138,10 @@ func judgeDisk(self Card, k Knowledge, m Meeting) *Refusal {
 func Concede(self Card, members map[string]string, m Meeting) *Refusal {
 	ours, theirs := cmp.Or(m.Ours, &Refusal{}), cmp.Or(m.Theirs, &Refusal{})
 	switch {
-	case ours.Reason == Twin && m.Found() && len(members) != 1:
+	case ours.Reason == Twin && m.Found() && !m.Peer.Damaged && len(members) != 1:
 		return refuse(Twin, true, "this data directory is a clone: %s runs at its address %s; delete the clone, or make a cluster of its own from it with kgs cluster recover --yes --force",
 			self.NodeID, m.Dialed)
-	case ours.Reason == OtherLineage && m.Found() && self.yields(m.Peer):
+	case ours.Reason == LeftBehind:
 		return parted(m.Peer, self)
 	case ours.Reason == Removed || ours.Reason == Barred || ours.Reason == OldCopy: // it has no say
 	case m.Dialed == "" && members[m.Peer.NodeID] != "" && members[m.Peer.NodeID] != m.Peer.Address:

@@ -87,7 +87,8 @@ func TestConcede(t *testing.T) {
 		{"an old copy", Meeting{Peer: member("b"), Theirs: &Refusal{Reason: OldCopy, Mark: Mark{Index: 11}}}, true},
 		{"its card was out of date", Meeting{Peer: member("b"), Theirs: &Refusal{Reason: OldCopy, Mark: Mark{Index: 10}}}, false},
 		{"a twin where any node may answer", Meeting{Peer: self, Dialed: "seed", Ours: &Refusal{Reason: Twin}}, false},
-		{"a lineage where any node may answer", Meeting{Peer: later, Dialed: "seed", Ours: &Refusal{Reason: OtherLineage}}, false},
+		{"a twin that is ending", Meeting{Peer: Card{NodeID: "a", Damaged: true}, Dialed: "at a", Wanted: "a", Ours: &Refusal{Reason: Twin}}, false},
+		{"a lineage where any node may answer", Meeting{Peer: later, Dialed: "seed", Ours: Judge(self, Knowledge{Address: "seed"}, Meeting{Peer: later, Dialed: "seed"})}, false},
 	} {
 		if got := Concede(self, map[string]string{"a": "at a", "b": "at b"}, c.m); (got != nil) != c.ends {
 			t.Errorf("%s: %v", c.name, got)

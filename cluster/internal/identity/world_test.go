@@ -138,7 +138,7 @@ func (n *node) judge(peer *node, m Meeting) *Refusal {
 	r := n.rows[peer.id]
 	return Judge(n.card(), Knowledge{
 		Row:  Row{Listed: r.disk != 0, Disk: label(r.disk), Removed: r.removed, At: n.end(), Applied: true},
-		Mark: n.file().Mark(m.Peer), Current: n.hasLeader, Upgraded: true,
+		Mark: n.file().Mark(m.Peer), Address: n.members()[m.Peer.NodeID], Alone: len(n.members()) == 1, Current: n.hasLeader, Upgraded: true,
 	}, m)
 }
 

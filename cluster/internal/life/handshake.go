@@ -1,6 +1,8 @@
 package life
 
 import (
+	"maps"
+
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 )
 
@@ -9,6 +11,9 @@ func (l *Life) Card() identity.Card { return l.card(l.Node.Facts()) }
 
 func (l *Life) card(f Facts) identity.Card {
 	c, at := l.File.Card(), l.Roster.MemberAt(l.File.Name())
+	if l.File.Verdict() != nil { // nobody may yield to it
+		return identity.Card{ClusterID: c.ClusterID, NodeID: c.NodeID, DiskID: c.DiskID, Process: l.process, Damaged: true}
+	}
 	c.MemberAt, c.MemberTerm = at.Index, at.Term
 	c.Process, c.Stored, c.Committed, c.HasLeader = l.process, f.Stored, f.Committed, f.HasLeader
 	c.Address, c.Moved = l.Address, l.addresses.moved(f.Members)
@@ -25,7 +30,18 @@ func (l *Life) Judge(m identity.Meeting) *identity.Refusal {
 		return &identity.Refusal{Reason: identity.Unjudged, Text: err.Error()}
 	}
 	f := l.Node.Facts()
-	return identity.Judge(l.card(f), identity.Knowledge{Row: row, Mark: l.File.Mark(m.Peer), Current: f.Current, Leads: f.Leads, Upgraded: f.Upgraded}, m)
+	return identity.Judge(l.card(f), identity.Knowledge{
+		Row: row, Mark: l.File.Mark(m.Peer), Address: l.known(f)[m.Peer.NodeID],
+		Alone: f.Alone, Current: f.Current, Leads: f.Leads, Upgraded: f.Upgraded,
+	}, m)
+}
+
+// known returns the addresses of the members, and of the nodes that a recovery has left behind.
+func (l *Life) known(f Facts) map[string]string {
+	known := map[string]string{}
+	maps.Copy(known, l.File.Lost())
+	maps.Copy(known, f.Members)
+	return known
 }
 
 // Met draws the conclusions from a handshake, however it has ended. If raft is to use the connection, Met waits
@@ -37,6 +53,9 @@ func (l *Life) Met(m identity.Meeting) error {
 		l.File.Condemn(verdict, m.Peer)
 		l.Nudge()
 		return nil // one side has refused already
+	}
+	if self.Damaged || m.Peer.Damaged {
+		return nil
 	}
 	if l.isExpected(self, m) {
 		defer l.Nudge()
@@ -62,21 +81,21 @@ func (l *Life) Met(m identity.Meeting) error {
 
 // learn notes what a node of this cluster has shown. What a caller says is only a reason to greet it.
 func (l *Life) learn(self identity.Card, f Facts, m identity.Meeting) {
-	peer := m.Peer
+	peer, known := m.Peer, l.known(f)
 	switch {
 	case peer.NodeID == l.id:
 		if m.Found() && peer.DiskID == self.DiskID && l.File.Drill() {
 			l.Log.Warn("the original of this recovered node still runs; the two clusters ignore each other", "address", m.Dialed)
 		}
 	case peer.HasLog() && peer.Lineage.Branch != self.Lineage.Branch:
-	case m.Found() && m.Agreed():
-		l.addresses.hear(peer, f.Members)
+	case m.Found() && m.Agreed() && f.Members[peer.NodeID] != "":
+		l.addresses.hear(peer, known)
 		if l.File.Witness(peer, m.Dialed) {
 			_ = l.File.Sync() // the loop repeats it, and reports an error
 		}
-	case f.Members[peer.NodeID] != "" || l.File.Lost()[peer.NodeID] != "":
-		moved, called := l.addresses.hear(peer, f.Members), m.Dialed == ""
-		if called && m.Agreed() && !l.File.Knows(peer) {
+	case known[peer.NodeID] != "":
+		moved, called := l.addresses.hear(peer, known), m.Dialed == ""
+		if called && m.Agreed() && f.Members[peer.NodeID] != "" && !l.File.Knows(peer) {
 			l.greetNow()
 		}
 		if moved || called && peer.HasLog() && !peer.Lineage.Same(self.Lineage) {

@@ -66,7 +66,7 @@ type Facts struct {
 	HasLeader         bool
 	CaughtUp          bool // at some time since its start
 
-	Current, Leads, Upgraded bool // as in identity.Knowledge
+	Alone, Current, Leads, Upgraded bool // as in identity.Knowledge
 }
 
 // Life is the life of one process.
@@ -214,7 +214,7 @@ func (l *Life) rejection(f Facts) error {
 			firm = c.err
 		}
 	}
-	if firm == nil && allAlien { // a single one may just have the address of a lost member
+	if firm == nil && allAlien && !f.Alone { // a single one may just have the address of a lost member
 		firm = alien
 	}
 	switch {

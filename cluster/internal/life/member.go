@@ -20,8 +20,11 @@ func (l *Life) addMembers(f Facts, add func(id, addr string, counts bool) *conta
 			checked = c.answered()
 		}
 	}
-	if len(f.Members) == 1 && checked { // a drill would have been recognized by now
-		for id, addr := range l.File.Lost() {
+	for id, addr := range l.File.Lost() {
+		if f.Members[id] != "" { // it has joined again elsewhere; whoever is left here will call back
+			id = ""
+		}
+		if checked { // a drill would have been recognized by now
 			add(id, addr, false)
 		}
 	}
@@ -41,14 +44,14 @@ func (l *Life) askAsMember(f Facts) func(ctx context.Context, id, addr string) a
 		switch {
 		case id == l.id && len(f.Members) == 1:
 			through = ""
-		case id == l.id || id == "":
+		case id == l.id, id == "":
 			return a
 		default:
 			if a = l.search(ctx, a, id, addr); a.err != nil {
 				return a
 			}
 		}
-		if moves {
+		if moves && (through == "" || f.Members[id] != "") {
 			_, a.failed = l.Node.Join(ctx, through, true)
 		}
 		return a
