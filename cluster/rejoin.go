@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -171,7 +172,7 @@ func askToReplace(ctx context.Context, cfg Config, old, next identity.Name) (err
 			}
 		}
 	}
-	return fmt.Errorf("no member of the cluster takes this node back: %w", errors.Join(err, context.Cause(ctx)))
+	return fmt.Errorf("no member of the cluster takes this node back: %w; if no majority of sound nodes is left, stop all nodes and run kgs cluster recover on them", cmp.Or(err, ctx.Err()))
 }
 
 // askOnce asks one member, and shows it the card.

@@ -101,7 +101,7 @@ If the cluster requires tokens, the node can only join again after 'kgs cluster 
 			if err := s.Remove(ctx, args[0], force); err != nil {
 				return err
 			}
-			fmt.Fprintf(s.cmd.ErrOrStderr(), "%s is no longer a member, and its process ends by itself; empty its data directory before it joins again. If the cluster requires tokens, 'kgs cluster readmit %s' allows that\n", args[0], args[0])
+			fmt.Fprintf(s.cmd.ErrOrStderr(), "%s is no longer a member, and its process ends by itself; to bring it back, start it once with --wipe-and-rejoin. If the cluster requires tokens, 'kgs cluster readmit %s' allows that\n", args[0], args[0])
 			return nil
 		}),
 	}

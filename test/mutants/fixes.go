@@ -10,7 +10,7 @@ var fixes = []bug{
 		pkg: "./test", run: "TestAPowerLossAfterADiskWasReplaced|TestAPowerLossAfterAPromotion", profile: "outages"},
 	{name: "first-refusal-is-final", words: "a node that joins ends when a member that lags refuses it",
 		edits: []edit{
-			{"cluster/internal/identity/rule.go", "refuse(Occupied, k.Current, ", "refuse(Occupied, true, "},
+			{"cluster/internal/identity/rule.go", "refuse(Occupied, k.Current && !knowsMore, ", "refuse(Occupied, true, "},
 			{"cluster/internal/life/life.go", "const patience = 2 * time.Second\n", "const patience = 0\n"}},
 		pkg: "./cluster", run: "TestAJoinerOutlastsARefusalForLackOfNews", profile: "admins"},
 	{name: "full-first-start", words: "a new cluster on full disks is not set up when there is space again",

@@ -49,6 +49,9 @@ type history struct {
 
 // File is the identity of a data directory, which it keeps locked. It is safe for concurrent use.
 type File struct {
+	// Damage is why Open has ignored the history; nil if it has not. The node can run without one.
+	Damage error
+
 	fs   vfs.FS
 	dir  string
 	lock io.Closer
@@ -156,6 +159,9 @@ func (f *File) write(file string, content any) error {
 func (f *File) load(node string) (err error) {
 	f.now, f.named, err = read(f.fs, f.dir)
 	f.dirty = true // one of the files may be missing
+	if _, unread := readJSON[history](f.fs, f.dir, historyFile); errors.Is(unread, errDamaged) {
+		f.Damage = unread
+	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		f.now.Name = Name{Node: node, Disk: randomID()}

@@ -102,7 +102,7 @@ func parted(self, peer Card) *Refusal {
 	case !peer.yields(self):
 		return refuse(OtherLineage, false, "%s and %s were parted by a recovery of cluster %s", self.NodeID, peer.NodeID, self.ClusterID)
 	case peer.Lineage.Untried:
-		return refuse(OtherLineage, true, "%s was recovered, but cluster %s goes on without it on %s; %s", peer.NodeID, self.ClusterID, self.NodeID, rejoin)
+		return refuse(OtherLineage, true, "%s was recovered, but cluster %s goes on without it on %s; if this is a copy for a drill, delete it, and start the next one while its original runs; otherwise %s", peer.NodeID, self.ClusterID, self.NodeID, rejoin)
 	}
 	return refuse(OtherLineage, true, "%s was removed from cluster %s by a recovery, and the cluster goes on with %s; %s", peer.NodeID, self.ClusterID, self.NodeID, rejoin)
 }
@@ -110,7 +110,8 @@ func parted(self, peer Card) *Refusal {
 // judgeDisk compares the peer's disk with the row of its id.
 func judgeDisk(self Card, k Knowledge, m Meeting) *Refusal {
 	peer, row := m.Peer, k.Row
-	knowsMore := row.At.Before(raftlog.Position{Index: peer.MemberAt, Term: peer.MemberTerm})
+	// A later term at an earlier index is a fork, unless this node's entries are not committed.
+	knowsMore := row.At.Before(raftlog.Position{Index: peer.MemberAt, Term: peer.MemberTerm}) && (peer.MemberAt > row.At.Index || !row.Applied)
 	switch {
 	case !row.Listed, row.Disk == peer.DiskID && !row.Removed:
 		return nil
@@ -122,10 +123,10 @@ func judgeDisk(self Card, k Knowledge, m Meeting) *Refusal {
 		return refuse(Removed, row.Applied, "%s was removed from cluster %s; to bring it back, %s%s", peer.NodeID, self.ClusterID, readmit, rejoin)
 	case row.Barred && (k.Leads || !knowsMore): // a stolen node may claim anything
 		return Bar(peer.NodeID)
-	case knowsMore:
+	case knowsMore && !k.Current: // otherwise the leader will soon tell
 		return nil
 	case !row.Removed:
-		return refuse(Occupied, k.Current, "%s is a member of cluster %s with another data directory; start it with that one, or if that is lost, run kgs cluster remove %s",
+		return refuse(Occupied, k.Current && !knowsMore, "%s is a member of cluster %s with another data directory; start it with that one, or if that is lost, run kgs cluster remove %s",
 			peer.NodeID, self.ClusterID, peer.NodeID)
 	case m.Raft:
 		return refuse(NotJoined, false, "%s has not joined again since its removal", peer.NodeID)
@@ -148,6 +149,9 @@ func Concede(self Card, members map[string]string, m Meeting) *Refusal {
 		// It may be a clone. If the member has moved, this node will find it and hear the same.
 	case theirs.Reason == Removed && theirs.Sure:
 		return theirs
+	case theirs.Reason == Occupied && m.Ours == nil && m.Dialed == "" && m.Peer.Process != 0 && len(members) == 1 && members[self.NodeID] != "":
+		// An only member that really knew more would know the caller, and refuse it as removed.
+		return refuse(Removed, true, "%s was removed from cluster %s, which goes on with %s; to bring it back, %s", self.NodeID, self.ClusterID, m.Peer.NodeID, rejoin)
 	case theirs.Reason == OldCopy && self.lacks(theirs.Mark): // the card that it has judged may be out of date
 		return theirs
 	}

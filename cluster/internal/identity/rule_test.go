@@ -46,7 +46,9 @@ func TestJudge(t *testing.T) {
 		{"a barred id", func(k *K, m *M) { m.Peer, k.Row.Removed, k.Row.Barred = newcomer, true, true }, Barred, false, "readmit b"},
 		{"a barred id may be readmitted by now", func(k *K, m *M) { k.Row.Disk, k.Row.Barred, m.Peer.MemberAt = "old", true, 11 }, "", false, ""},
 		{"the leader would know that", func(k *K, m *M) { k.Row.Disk, k.Row.Barred, m.Peer.MemberAt, k.Leads = "old", true, 11, true }, Barred, false, ""},
-		{"a later term knows more", func(k *K, m *M) { k.Row.Disk, m.Peer.MemberAt, m.Peer.MemberTerm = "old", 9, 3 }, "", false, ""},
+		{"a later term replaces uncommitted entries", func(k *K, m *M) { k.Row.Disk, k.Row.Applied, m.Peer.MemberAt, m.Peer.MemberTerm = "old", false, 9, 3 }, "", false, ""},
+		{"a later term at an earlier index is a fork", func(k *K, m *M) { k.Row.Disk, m.Peer.MemberAt, m.Peer.MemberTerm = "new", 9, 3 }, Removed, true, ""},
+		{"a current node waits for the leader's word", func(k *K, m *M) { k.Row.Disk, m.Peer.MemberAt, k.Current = "old", 11, true }, Occupied, false, ""},
 		{"an old copy", func(k *K, m *M) { k.Mark.Index = 11 }, OldCopy, true, rejoin},
 		{"a damaged node asks to be replaced", func(k *K, m *M) { k.Mark.Index, m.Peer.Damaged = 11, true }, "", false, ""},
 		{"an older build", func(k *K, m *M) { k.Mark.Index, m.Peer.Process, m.Peer.Stored = 5, 0, 0 }, "", false, ""},
@@ -93,6 +95,17 @@ func TestConcede(t *testing.T) {
 		if got := Concede(self, map[string]string{"a": "at a", "b": "at b"}, c.m); (got != nil) != c.ends {
 			t.Errorf("%s: %v", c.name, got)
 		}
+	}
+}
+
+// A replaced disk from the time when its node was alone can lead by itself, and then seems to know more.
+func TestAnOnlyMemberLearnsThatItWasReplaced(t *testing.T) {
+	m := Meeting{Peer: member("b"), Wanted: "a", Theirs: &Refusal{Reason: Occupied}}
+	if got := Concede(member("a"), map[string]string{"a": "at a"}, m); got == nil || got.Reason != Removed {
+		t.Errorf("alone: %v", got)
+	}
+	if got := Concede(member("a"), map[string]string{"a": "at a", "b": "at b"}, m); got != nil {
+		t.Errorf("the caller is a member that may lag: %v", got)
 	}
 }
 

@@ -61,7 +61,7 @@ func (l *Life) Met(m identity.Meeting) error {
 		defer l.Nudge()
 		return l.File.Expected(m.Peer)
 	}
-	if self.HasLog() && m.Peer.ClusterID == self.ClusterID && m.Peer.Process != 0 && m.Peer.Process != l.process {
+	if self.HasLog() && m.Peer.ClusterID == self.ClusterID && m.Peer.Process != l.process {
 		l.learn(self, f, m)
 	}
 	if !m.Raft || !m.Agreed() {
@@ -87,6 +87,7 @@ func (l *Life) learn(self identity.Card, f Facts, m identity.Meeting) {
 		if m.Found() && peer.DiskID == self.DiskID && l.File.Drill() {
 			l.Log.Warn("the original of this recovered node still runs; the two clusters ignore each other", "address", m.Dialed)
 		}
+	case peer.Process == 0: // an older build shows too little
 	case peer.HasLog() && peer.Lineage.Branch != self.Lineage.Branch:
 	case m.Found() && m.Agreed() && f.Members[peer.NodeID] != "":
 		l.addresses.hear(peer, known)

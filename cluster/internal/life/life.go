@@ -110,6 +110,9 @@ func Begin(cfg Config) *Life {
 
 // Run drives the state machine until ctx is done or the node has ended.
 func (l *Life) Run(ctx context.Context) {
+	if l.File.Damage != nil {
+		l.Log.Warn("this node has forgotten its earlier starts, so other members may take it for an old copy", "reason", l.File.Damage)
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	err := l.loop(ctx)
 	cancel()

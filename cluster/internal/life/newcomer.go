@@ -114,6 +114,9 @@ func Entrances(file *identity.File, initial map[string]string, join []string) []
 // askToJoin asks one member at a time, because two addresses may lead to different clusters.
 func (l *Life) askToJoin(ctx context.Context, _, addr string) answer {
 	a := l.greet("", addr)
+	if a.err == nil && !a.meeting.Peer.HasLog() {
+		a.err = fmt.Errorf("%s at %s is in no cluster either", a.meeting.Peer.NodeID, addr)
+	}
 	if a.err != nil {
 		return a
 	}
@@ -153,6 +156,9 @@ func (l *Life) stepJoining() error {
 		case why == nil:
 			why = c.err
 		}
+	}
+	if cluster := l.File.Name().Cluster; why != nil && level == hclog.Info && cluster != "" {
+		level, why = hclog.Warn, fmt.Errorf("%w; this node waits for cluster %s; to form a new cluster instead, stop all nodes, and only then empty their data directories", why, cluster)
 	}
 	if why != nil {
 		l.report(level, "not joined yet", why)
