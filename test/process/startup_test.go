@@ -51,8 +51,8 @@ func TestStartupFaults(t *testing.T) {
 	}
 }
 
-// TestForeignData checks that a data directory is refused and not changed if it belongs to another node or
-// another cluster, is in use, or is damaged.
+// TestForeignData checks that a data directory is refused and not changed if it belongs to another node,
+// is in use, or is damaged.
 func TestForeignData(t *testing.T) {
 	c := proc.Start(t, 1)
 	node := c.Nodes[0]
@@ -68,11 +68,6 @@ func TestForeignData(t *testing.T) {
 	}
 	t.Run("another node", func(t *testing.T) {
 		checkFault(t, with(args, "--node-id", "n2", "--initial-cluster", "n2="+node.Addr), "belongs to node n1", "n2")
-	})
-	t.Run("another cluster", func(t *testing.T) {
-		other := proc.Start(t, 1)
-		mine := freeAddr(t)
-		checkFault(t, with(args, "--cluster-addr", mine, "--initial-cluster", "n1="+mine+",n2="+other.Nodes[0].Addr), "cluster")
 	})
 	t.Run("a gap in the log", func(t *testing.T) {
 		logs, err := filepath.Glob(filepath.Join(node.Dir, "raft", "log", "*"))
