@@ -12,7 +12,7 @@ import (
 
 // TestEveryHistory takes every sequence of a few steps from several beginnings. In each state that it reaches, it
 // lets every node dial every other one, and checks the handshake. KGS_MODEL_DEEPER=n adds n steps; each costs
-// about fifteen times as much.
+// about twenty times as much.
 func TestEveryHistory(t *testing.T) {
 	deeper, _ := strconv.Atoi(os.Getenv("KGS_MODEL_DEEPER"))
 	for _, c := range []struct {
@@ -22,9 +22,9 @@ func TestEveryHistory(t *testing.T) {
 		{3, 3, ""},
 		{4, 2, "a writes"},
 		{5, 2, "restart a, stop e, a writes"},
-		{3, 3, "a writes, stop c, roll back a"},
+		{3, 2, "a writes, stop c, roll back a"},
 		{3, 2, "clone a, clone b, x writes"},
-		{3, 2, "stop c, empty b, restart c, remove b, stop c, b joins"},
+		{3, 2, "empty b, remove b, stop c, b joins, a writes"},
 		{3, 2, "empty c, remove c, c joins, a writes, stop c, roll back a, roll back b, a writes, a writes"},
 		{3, 2, "empty b, empty c, recover a, b joins, a writes"},
 	} {

@@ -35,6 +35,8 @@ func TestJudge(t *testing.T) {
 		{"another cluster", func(k *K, m *M) { m.Peer.ClusterID = "d" }, OtherCluster, true, "cluster d"},
 		{"itself", func(k *K, m *M) { m.Peer = member("a") }, Itself, false, ""},
 		{"a call for another node", func(k *K, m *M) { m.Wanted = "c" }, WrongNode, false, "a answers"},
+		{"a call for any node", func(k *K, m *M) { m.Wanted = "" }, "", false, ""},
+		{"replaced", func(k *K, m *M) { k.Row.Disk = "new" }, Removed, true, "back, " + rejoin},
 		{"an unlisted id", func(k *K, m *M) { k.Row, m.Peer = Row{}, newcomer }, "", false, ""},
 		{"removed", func(k *K, m *M) { k.Row.Removed = true }, Removed, true, rejoin},
 		{"removed, uncommitted", func(k *K, m *M) { k.Row.Removed, k.Row.Applied = true, false }, Removed, false, ""},
@@ -54,6 +56,7 @@ func TestJudge(t *testing.T) {
 		{"an older build", func(k *K, m *M) { k.Mark.Index, m.Peer.Process, m.Peer.Stored = 5, 0, 0 }, "", false, ""},
 		{"an older build after the upgrade", func(k *K, m *M) { k.Mark.Index, m.Peer.Process, m.Peer.Stored, k.Upgraded = 5, 0, 0, true }, OldCopy, true, ""},
 		{"an older build of another lineage", func(k *K, m *M) { m.Peer.Process, m.Peer.Stored, m.Peer.Lineage = 0, 0, Lineage{} }, OtherLineage, true, "by a recovery"},
+		{"a later lineage, whose state lags", func(k *K, m *M) { m.Peer.Lineage.Count, m.Peer.MemberAt = 2, 0 }, OtherLineage, false, ""},
 		{"a later lineage", func(k *K, m *M) { m.Peer.Lineage.Count++ }, OtherLineage, false, "parted"},
 		{"an untried lineage", func(k *K, m *M) { m.Peer.Lineage.ID, m.Peer.Lineage.Untried = 9, true }, OtherLineage, true, "b was recovered"},
 	} {
@@ -63,6 +66,9 @@ func TestJudge(t *testing.T) {
 		k := K{Row: Row{Listed: true, Disk: m.Peer.DiskID, At: raftlog.Position{Index: 10, Term: 2}, Applied: true}}
 		c.change(&k, &m)
 		got := Judge(self, k, m)
+		if (M{Ours: got}).Agreed() != (got == nil) || (M{Theirs: got}).Agreed() != (got == nil) {
+			t.Errorf("%s: Agreed contradicts %v", c.name, got)
+		}
 		if got == nil {
 			got = &Refusal{}
 		}
@@ -125,6 +131,17 @@ func TestTheBetterLineageGoesOn(t *testing.T) {
 	}
 }
 
+func TestExactlyOneLineageYields(t *testing.T) {
+	card := func(bits, id uint64) Card {
+		return Card{HasLeader: bits&1 != 0, Lineage: Lineage{ID: id, Untried: bits&2 != 0, Count: 1 + bits>>2&1, From: raftlog.Position{Index: bits >> 3}}}
+	}
+	for bits := range uint64(256) {
+		if a, b := card(bits%16, 1), card(bits/16, 2); a.yields(b) == b.yields(a) {
+			t.Errorf("%+v and %+v: both or neither", a, b)
+		}
+	}
+}
+
 func TestOlderBuildsGiveNoVerdict(t *testing.T) {
 	for text, want := range map[string]Reason{
 		ErrOtherCluster.Error() + ": b belongs to d":    OtherCluster,
@@ -173,7 +190,7 @@ func TestIncarnationsBeyondTheCard(t *testing.T) {
 func TestAMarkSparesOnlyARecentCard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, b := new(File), member("b")
-		b.Committed = 8
+		b.Committed, b.Incarnations = 8, []uint64{3}
 		f.Witness(b, "at b")
 		f.Holds(&b, 12)
 		f.Holds(&b, 11)
@@ -184,7 +201,7 @@ func TestAMarkSparesOnlyARecentCard(t *testing.T) {
 			t.Errorf("at once: %v for the process, %v for another one", f.Mark(b), f.Mark(restarted))
 		}
 		time.Sleep(cardAge)
-		if f.Mark(b).Index != 12 || f.Mark(replaced).Index != 0 {
+		if f.Mark(b) != (Mark{3, 12}) || f.Mark(replaced).Index != 0 {
 			t.Errorf("later: %v for the process, %v for another disk", f.Mark(b), f.Mark(replaced))
 		}
 	})
