@@ -10,10 +10,10 @@ import (
 	"testing"
 )
 
-// TestEveryHistory takes every sequence of a few steps from several beginnings. In each state that it reaches, it
+// TestRuleAgainstModel takes every sequence of a few steps from several beginnings. In each state that it reaches, it
 // lets every node dial every other one, and checks the handshake. KGS_MODEL_DEEPER=n adds n steps; each costs
 // about twenty times as much.
-func TestEveryHistory(t *testing.T) {
+func TestRuleAgainstModel(t *testing.T) {
 	deeper, _ := strconv.Atoi(os.Getenv("KGS_MODEL_DEEPER"))
 	for _, c := range []struct {
 		members, depth int

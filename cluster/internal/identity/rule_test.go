@@ -12,7 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
-// These tests cover what the world of TestEveryHistory does not have.
+// These tests cover what the world of TestRuleAgainstModel does not have.
 
 func member(id string) Card {
 	return Card{ClusterID: "c", NodeID: id, DiskID: "disk of " + id, Process: 1, MemberAt: 10, MemberTerm: 2, Stored: 10, Address: "at " + id}

@@ -13,7 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 )
 
-// This file is a small world for TestEveryHistory. Its nodes use the real rule and the real history, and draw the
+// This file is a small world for TestRuleAgainstModel. Its nodes use the real rule and the real history, and draw the
 // conclusions that package life draws. Raft is reduced to one step, in which a majority commits an entry.
 
 const (
