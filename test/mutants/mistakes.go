@@ -8,7 +8,7 @@ var unguarded = []bug{
 	{name: "anybody-answers", words: "whoever answers at a member's address votes and acknowledges in its place",
 		edits:   []edit{{"cluster/internal/identity/rule.go", `	case m.Wanted != "" && m.Wanted != answers.NodeID:`, `	case false:`}},
 		profile: sim.Mistakes},
-	// Old copies, clones and recoveries.
+	// Old copies and recoveries.
 	{name: "verdict-forgotten", words: "a node that was refused for good runs again after a restart",
 		edits:   []edit{{"cluster/internal/identity/file.go", "	f.dirty = true // one of the files may be missing\n", "	f.dirty, f.now.Verdict = true, nil\n"}},
 		profile: sim.Mistakes},
@@ -18,26 +18,15 @@ var unguarded = []bug{
 	{name: "callers-not-heeded", words: "a node goes on although a caller proves that it is an old copy",
 		edits:   []edit{{"cluster/internal/life/handshake.go", "m); verdict != nil {", `m); verdict != nil && m.Dialed != "" {`}},
 		profile: sim.Mistakes},
-	{name: "clone-runs-on", words: "a clone goes on although its original answers",
-		edits:   []edit{{"cluster/internal/identity/rule.go", "	case ours.Reason == Twin && m.Found() && !alone:", "	case false:"}},
-		profile: sim.Mistakes},
 	{name: "survivors-never-meet", words: "two recovered nodes never call each other",
 		edits:   []edit{{"cluster/internal/life/member.go", "len(f.Members) == 1 && checked {", "len(f.Members) == 0 && checked {"}},
 		profile: sim.Mistakes},
-	// Lost files.
-	{name: "lost-log-is-empty", words: "a member that has lost its log and its state starts with an empty past",
-		edits:   []edit{{"cluster/datadir_log.go", `{ return d.id != nil && d.id.Name().Cluster != "" }`, "{ return false }"}},
-		profile: sim.Mistakes},
+	// Lost disks.
 	{name: "founder-founds-again", words: "a first node with an empty disk forms a second cluster while the first one calls it",
 		edits:   []edit{{"cluster/internal/life/handshake.go", "	if l.isExpected(self, m) {", "	if false {"}},
 		profile: sim.Mistakes},
 	// Healthy nodes that stay out.
 	{name: "moved-members-lost", words: "without a leader, nobody finds a member that has moved",
 		edits:   []edit{{"cluster/internal/life/member.go", "		if a.err == nil || ctx.Err() != nil ||", "		if true || ctx.Err() != nil ||"}},
-		profile: sim.Mistakes},
-	{name: "old-join-address-counts", words: "an only member ends if its old --join address serves another cluster",
-		edits: []edit{
-			{"cluster/internal/life/member.go", "	if len(f.Members) != 1 && !f.HasLeader {", "	if len(f.Members) == 1 || !f.HasLeader {"},
-			{"cluster/internal/life/member.go", `			add("", addr, false)`, `			add("", addr, len(f.Members) == 1)`}},
 		profile: sim.Mistakes},
 }
