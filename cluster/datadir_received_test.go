@@ -71,3 +71,35 @@ func TestASnapshotThatEndsWithoutACommand(t *testing.T) {
 		}
 	})
 }
+
+// At a shutdown, raft reports that the snapshot has failed, and goes on restoring it.
+func TestANodeThatStopsDuringARestoreStartsAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.TrailingLogs = 1 })
+		leader := c.Node(c.WaitLeader())
+		<-time.After(time.Second) // until all have registered
+		id := c.Followers(leader.ID())[0]
+		c.Stop(id)
+		for range 5 {
+			if o := leader.CreateLinks(t.Context(), []cluster.CreateRequest{{Create: &pb.CreateLink{Link: &pb.Link{Url: "https://a.example/"}}}})[0]; o.Err != nil {
+				t.Fatal(o.Err)
+			}
+		}
+		if err := leader.Snapshot(); err != nil {
+			t.Fatal(err)
+		}
+		cfg, restoring := c.Config(id), make(chan struct{})
+		cfg.SlowRestores(func() { close(restoring); <-time.After(9 * time.Second) }) // longer than Close waits for the leader
+		c.RunWith(cfg)
+		select {
+		case <-restoring:
+		case <-time.After(time.Minute):
+			t.Fatal("no snapshot has arrived")
+		}
+		c.Stop(id)
+		if _, err := c.TryRun(c.Config(id)); err != nil {
+			t.Fatal(err)
+		}
+		c.WaitEqual(t)
+	})
+}

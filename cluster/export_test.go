@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"io"
 
 	"github.com/hashicorp/raft"
 
@@ -38,6 +39,18 @@ type slowFSM struct {
 func (f slowFSM) ApplyBatch(logs []*raft.Log) []any {
 	f.wait()
 	return f.BatchingFSM.ApplyBatch(logs)
+}
+
+// SlowRestores has wait called before each snapshot is restored.
+func (c *Config) SlowRestores(wait func()) {
+	c.wrapFSM = func(inner raft.BatchingFSM) raft.BatchingFSM { return slowRestorer{inner, wait} }
+}
+
+type slowRestorer slowFSM
+
+func (f slowRestorer) Restore(stream io.ReadCloser) error {
+	f.wait()
+	return f.BatchingFSM.Restore(stream)
 }
 
 // HoldLeases has the buffer of a key space get no keys until release is called. The

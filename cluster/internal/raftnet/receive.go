@@ -97,7 +97,8 @@ func (t *Transport) takeIn(r *receiver, rpc raft.RPC, request *raft.InstallSnaps
 	}
 	select {
 	case answer = <-answers:
-		if answer.Error != nil {
+		// At a shutdown, raft answers while the machine may still be restoring. The next start settles it.
+		if answer.Error != nil && !errors.Is(answer.Error, raft.ErrRaftShutdown) {
 			answer.Error = errors.Join(answer.Error, spool.Withdraw())
 		}
 		return answer, nil

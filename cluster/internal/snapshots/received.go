@@ -65,7 +65,7 @@ func (k *Received) Remove() error { return k.store.removeIfThere(k.path) }
 // snapshots, drop the notes that its log follows, and start from a state that it never had. The leader
 // got no acknowledgement, and raft has not deleted any entries.
 //
-// The note stays if the state may have been replaced before the error.
+// The note stays if the state may have been replaced before the error. No restore may be running.
 func (k *Received) Withdraw() error {
 	s := k.store
 	if k.id == "" {
