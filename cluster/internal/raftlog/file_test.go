@@ -65,6 +65,20 @@ func TestMoveNeedsRoom(t *testing.T) {
 	}
 }
 
+// The node goes on with the old log, whose end a new leader may delete. A copy would then seem to know more.
+func TestAMoveThatFailsAtItsNoteLeavesNoCopy(t *testing.T) {
+	dir, _ := oldLog(t)
+	must(t, os.MkdirAll(filepath.Join(dir, FileName+".tmp", "in the way"), 0o700))
+	if err := Move(dir, anyRoom); err == nil {
+		t.Fatal("the note was written")
+	}
+	log := mustOpen(t, dir)
+	must(t, log.DeleteRange(8, 9), log.StoreLog(logtest.Entry(8, 5, "x")), log.Close())
+	if got := logtest.Contents(t, mustOpen(t, dir)); got != "7@2 8@5 " {
+		t.Errorf("the log is %q", got)
+	}
+}
+
 func TestMove(t *testing.T) {
 	dir, want := oldLog(t)
 	for range 2 { // the second time there is nothing to do

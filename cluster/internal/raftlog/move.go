@@ -50,7 +50,13 @@ func Move(dir string, room func(bytes int64) error) error {
 	if err := errors.Join(copyLog(from, to, room), from.Close(), to.Close()); err != nil {
 		return errors.Join(err, os.RemoveAll(path))
 	}
-	return writeNote(dir)
+	if err = writeNote(dir); err != nil {
+		// The node goes on with the old log, unless the note has replaced it. A stale copy could pass for a newer log.
+		if found, unknown := look(vfs.Default, dir); unknown == nil && found.bolt {
+			err = errors.Join(err, os.RemoveAll(path))
+		}
+	}
+	return err
 }
 
 func copyLog(from Log, to *wal.Log, room func(int64) error) error {
