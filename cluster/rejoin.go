@@ -84,10 +84,11 @@ func examine(ctx context.Context, cfg Config, id *identity.File) (damage, err er
 	}
 	cfg.Fatal = func(error) {} // readAll reports it as damage
 	closing, stop := context.WithCancel(ctx)
-	d := &dataDir{}
+	d := &dataDir{id: id}
 	d.configure(closing, cfg)
 	defer func() {
 		stop()
+		d.id = nil // the caller closes it
 		if err := d.closeFiles(); damage == nil {
 			damage = err
 		}

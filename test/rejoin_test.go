@@ -99,6 +99,33 @@ func TestADamagedNodeRejoins(t *testing.T) {
 	}
 }
 
+// The snapshot covers the whole state, so only the identity knows that there was a log. The admin may yet find it.
+func TestANodeThatHasLostItsLogRejoins(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		awaitRegistered(t, c)
+		made := map[string]string{mustCreate(t, c.Node("n1"), linkTo("http://example.com/old")): "http://example.com/old"}
+		<-time.After(5 * time.Second)
+		victim := c.Followers(c.WaitLeader())[0]
+		if err := c.Node(victim).Snapshot(); err != nil {
+			t.Fatal(err)
+		}
+		c.Stop(victim)
+		if err := os.RemoveAll(filepath.Join(c.Dir(victim), "raft")); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.TryRun(c.Config(victim)); !errors.Is(err, cluster.ErrLogCorrupt) {
+			t.Fatalf("start: %v", err)
+		}
+		c.Net.Up(victim)
+		rejoins(t, c, victim, made)
+		if logs, err := filepath.Glob(c.Dir(victim) + "/damaged-*/raft"); len(logs) > 0 || err != nil {
+			t.Errorf("an empty log has taken the place of the lost one: %v, %v", logs, err)
+		}
+	})
+}
+
 // One byte of a link is damaged. No check at startup reads it.
 func TestDamageThatOnlyAReadFinds(t *testing.T) {
 	t.Parallel()
