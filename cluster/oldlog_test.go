@@ -47,9 +47,6 @@ func TestAnOldLogMoves(t *testing.T) {
 		{"2 to 3", "32b1723", []start{{6, 2}, {7, 2}, {7, 3}, {7, 3}}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			if test.commit == "87b1e59" && os.Getpagesize() != 4096 {
-				t.Skip("the bbolt file has pages of another size")
-			}
 			cfg := releasedDir(t, test.commit)
 			links := map[string]string{"before-stopped": "https://example.org/stopped", "before-killed": "https://example.org/killed"}
 			term, format := uint64(3), test.starts[0].format

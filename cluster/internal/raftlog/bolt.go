@@ -77,8 +77,8 @@ func viewBolt(path string, view func(*bbolt.Tx) error) error {
 	if err != nil {
 		return err
 	}
-	if info.Size() < 4*int64(os.Getpagesize()) { // the size of a new bbolt file
-		return fmt.Errorf("%s: %w: it has only %d bytes", path, ErrCorrupt, info.Size())
+	if err := checkBoltSize(path, info.Size()); err != nil {
+		return err
 	}
 	options := boltOptions()
 	options.ReadOnly = true // takes bbolt's lock without searching for free pages
@@ -92,6 +92,18 @@ func viewBolt(path string, view func(*bbolt.Tx) error) error {
 		err = db.View(view)
 	}
 	return errors.Join(err, db.Close())
+}
+
+// checkBoltSize refuses a file that is too short for bbolt to read its meta pages.
+func checkBoltSize(path string, size int64) error {
+	heads, err := readHeads(path)
+	switch {
+	case errors.Is(err, errBadPage):
+		return fmt.Errorf("%s: %w: %w", path, ErrCorrupt, err)
+	case size < 2*int64(len(heads)): // a new file has four pages
+		return fmt.Errorf("%s: %w: it has only %d bytes", path, ErrCorrupt, size)
+	}
+	return err
 }
 
 // checkEnds decodes the first and the last entry.

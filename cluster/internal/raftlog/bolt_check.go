@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"io"
 	"os"
 	"runtime/debug"
 	"syscall"
@@ -31,6 +32,8 @@ const (
 	boltLeafPage   = 2
 	boltBucketLeaf = 1
 	boltMaxDepth   = 64 // no valid tree is deeper
+	boltMinPage    = 1 << 10
+	boltMaxPage    = 1 << 24
 )
 
 var errBadPage = errors.New("bad page")
@@ -80,26 +83,46 @@ func checkBoltTree(path string) (err error) {
 
 // readMeta uses the newer valid meta page, like bbolt.
 func (t *boltTree) readMeta() error {
+	file := bytes.NewReader(t.data)
+	size, err := boltPageSize(file)
+	if err != nil {
+		return err
+	}
 	var newest uint64
 	le := binary.LittleEndian
-	for at := uint64(0); at <= uint64(os.Getpagesize()); at += uint64(os.Getpagesize()) {
-		if at+boltPageHead+boltMeta > uint64(len(t.data)) {
-			break
+	for _, at := range []int64{0, size} {
+		if m := metaAt(file, at); m != nil && le.Uint64(m[48:]) >= newest {
+			t.root, t.pages, newest = le.Uint64(m[16:]), le.Uint64(m[40:]), le.Uint64(m[48:])
 		}
-		m := t.data[at+boltPageHead:][:boltMeta]
-		sum := fnv.New64a()
-		sum.Write(m[:boltMeta-8])
-		txid := le.Uint64(m[48:])
-		if le.Uint32(m) != boltMagic || le.Uint32(m[4:]) != boltVersion || le.Uint64(m[56:]) != sum.Sum64() || t.pageSize != 0 && txid < newest {
-			continue
-		}
-		newest = txid
-		t.pageSize, t.root, t.pages = uint64(le.Uint32(m[8:])), le.Uint64(m[16:]), le.Uint64(m[40:])
 	}
-	if t.pageSize != uint64(os.Getpagesize()) || t.pages > uint64(len(t.data))/t.pageSize {
+	if t.pageSize = uint64(size); t.pages > uint64(len(t.data))/t.pageSize {
 		return fmt.Errorf("%w: the metadata is damaged, or the file is truncated after %d bytes", errBadPage, len(t.data))
 	}
 	return nil
+}
+
+// boltPageSize returns the page size of a file, which is that of the machine that created it. If the first meta
+// page is damaged, it searches for the second one, like bbolt.
+func boltPageSize(file io.ReaderAt) (int64, error) {
+	for at := int64(0); at <= boltMaxPage; at = max(2*at, boltMinPage) {
+		if m := metaAt(file, at); m != nil {
+			if size := int64(binary.LittleEndian.Uint32(m[8:])); size >= boltMinPage && size <= boltMaxPage && (at == 0 || at == size) {
+				return size, nil
+			}
+		}
+	}
+	return 0, fmt.Errorf("%w: the metadata is damaged", errBadPage)
+}
+
+// metaAt returns the content of the meta page at an offset, or nil if there is no valid one.
+func metaAt(file io.ReaderAt, at int64) []byte {
+	m, sum, le := make([]byte, boltMeta), fnv.New64a(), binary.LittleEndian
+	_, err := file.ReadAt(m, at+boltPageHead)
+	sum.Write(m[:boltMeta-8])
+	if err != nil || le.Uint32(m) != boltMagic || le.Uint32(m[4:]) != boltVersion || le.Uint64(m[56:]) != sum.Sum64() {
+		return nil
+	}
+	return m
 }
 
 // page checks a page and everything that it refers to. Its keys must be at least low and below

@@ -93,7 +93,11 @@ func readHeads(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer file.Close()
-	heads := make([]byte, 2*os.Getpagesize())
+	size, err := boltPageSize(file)
+	if err != nil {
+		return nil, err
+	}
+	heads := make([]byte, 2*size)
 	_, err = io.ReadFull(file, heads)
 	return heads, err
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog/logtest"
@@ -299,5 +300,34 @@ func TestAnUnreadableEntryEndsTheNode(t *testing.T) {
 	}
 	if err := log.StoreLog(entry); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("the next write: %v", err)
+	}
+}
+
+// bbolt gives a new file the page size of the machine. The directory may move to another machine or kernel.
+func TestTermAndVoteFromAMachineWithOtherPages(t *testing.T) {
+	_, late, want := history(t)
+	for _, size := range []int{1 << 10, 4 << 10, 16 << 10, 64 << 10} { // on most machines, 1 KiB stands for smaller pages
+		path := filepath.Join(late.dir(t), ballotName)
+		last, err := readBallot(path)
+		must(t, err, os.Remove(path))
+		db, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{PageSize: size, NoFreelistSync: true, NoSync: true}})
+		must(t, err)
+		must(t, last.storeIn(db), last.storeIn(db), db.Close())
+		moved := readFiles(t, filepath.Dir(path))
+		for name, ballots := range map[string][]byte{
+			"intact":               moved[ballotName],
+			"first meta page torn": flipped(moved[ballotName], boltPageHead+9), // in its page size
+		} {
+			t.Run(fmt.Sprint(size, " ", name), func(t *testing.T) {
+				dir := moved.with(ballotName, ballots).dir(t)
+				if heads, err := readHeads(filepath.Join(dir, ballotName)); err != nil || len(heads) != 2*size {
+					t.Errorf("the meta pages have %d bytes, %v", len(heads), err)
+				}
+				log := mustOpen(t, dir)
+				if got := logtest.Contents(t, log) + state(t, log); got != want {
+					t.Errorf("the log is %q, want %q", got, want)
+				}
+			})
+		}
 	}
 }
