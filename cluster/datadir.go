@@ -45,6 +45,8 @@ type dataDir struct {
 	format  int // of the log, on the default disk
 	snaps   *snapshots.Store
 
+	voteName []byte // what raft stores as a vote for this node; set before running
+
 	running atomic.Pointer[raft.Raft] // set once raft runs
 	stalled atomic.Pointer[error]     // why raft's log accepts no writes
 	fault   atomic.Pointer[error]     // why the node cannot continue

@@ -55,6 +55,12 @@ func (d *dataDir) openLog() error {
 			r := d.running.Load()
 			return r != nil && r.State() == raft.Leader
 		},
+		Candidate: func() []byte {
+			if r := d.running.Load(); r != nil && r.State() == raft.Candidate {
+				return d.voteName
+			}
+			return nil
+		},
 		Disk: d.disk,
 	})
 	// The cache serves entries to followers without the disk.

@@ -94,7 +94,7 @@ type logWrite struct {
 func Guard(inner Log, cfg Config) (log raft.LogStore, stable raft.StableStore, closeLog func() error) {
 	g := newGuardedLog(inner, cfg)
 	guarded := &guardedStable{inner, g.watch, g.cfg.Disk}
-	votes := &voteStore{StableStore: guarded}
+	votes := &voteStore{StableStore: guarded, candidate: g.cfg.Candidate}
 	if log, ok := inner.(batchLog); ok {
 		g.chunk = walChunk
 		votes.setAll = func(values map[string][]byte) error {

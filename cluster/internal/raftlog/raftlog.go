@@ -31,6 +31,7 @@ type Config struct {
 	OnDead        func(error)   // only a restart can help; may be called more than once
 	RaftRuns      func() bool   // raft's main goroutine is running, where nothing recovers a panic
 	Leads         func() bool   // this node is the raft leader, so new entries are its own; default: never
+	Candidate     func() []byte // this node as raft names it in a vote if it is a candidate now, or nil; default: nil
 	Disk          Disk          // tells whether there is space for entries; default: always
 }
 
@@ -48,6 +49,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Leads == nil {
 		c.Leads = func() bool { return false }
+	}
+	if c.Candidate == nil {
+		c.Candidate = func() []byte { return nil }
 	}
 	if c.OnDead == nil {
 		c.OnDead = func(error) {}

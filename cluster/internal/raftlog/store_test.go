@@ -283,6 +283,24 @@ func TestCommitsOfAnElection(t *testing.T) {
 	}
 }
 
+// A candidate needs one commit. It never replaces a vote that it has given in the same term.
+func TestACandidateStoresItsVoteWithItsTerm(t *testing.T) {
+	_, late, _ := history(t)
+	inner := mustOpen(t, late.dir(t))
+	_, stable, closeLog := Guard(inner, Config{Candidate: func() []byte { return []byte("n1") }})
+	defer closeLog()
+	commits := func() uint64 { return inner.(*store).progress().Ballot }
+	before := commits()
+	must(t, stable.SetUint64(CurrentTermKey, 2))
+	if candidate, err := inner.Get(voteCandidateKey); string(candidate) != "n2" {
+		t.Errorf("the vote of term 2 is for %s, %v", candidate, err)
+	}
+	must(t, stable.SetUint64(CurrentTermKey, 3), stable.SetUint64(VoteTermKey, 3), stable.Set(voteCandidateKey, []byte("n1")))
+	if got, now := commits()-before, state(t, inner); got != 1 || now != "term 3, voted in 3 for n1, committed 3" {
+		t.Errorf("%s after %d commits, want 1", now, got)
+	}
+}
+
 func TestAnUnreadableEntryEndsTheNode(t *testing.T) {
 	_, late, _ := history(t)
 	dir := late.dir(t)

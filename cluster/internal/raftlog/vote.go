@@ -32,15 +32,25 @@ func IsUnset(err error) bool { return err != nil && err.Error() == "not found" }
 // A log of format 2 or 3 stores both in one write.
 type voteStore struct {
 	raft.StableStore
-	setAll func(map[string][]byte) error // nil: the log cannot do that
-	term   uint64                        // of the vote being stored; used by raft's main goroutine only
+	setAll    func(map[string][]byte) error // nil: the log cannot do that
+	candidate func() []byte                 // see Config.Candidate
+	term      uint64                        // of the vote being stored; used by raft's main goroutine only
 }
 
 // SetUint64 stores a number. The term of a vote is stored later, with the candidate.
+//
+// A candidate only stores a term to begin an election, and then votes for itself (electSelf in raft.go). That
+// vote may delay its requests to the others, so it is stored with the term, and raft's own write changes nothing.
 func (s *voteStore) SetUint64(key []byte, value uint64) error {
 	if bytes.Equal(key, VoteTermKey) {
 		s.term = value
 		return nil
+	}
+	if bytes.Equal(key, CurrentTermKey) && s.setAll != nil {
+		stored, err := s.GetUint64(key)
+		if self := s.candidate(); self != nil && err == nil && value > stored { // there is no vote in a new term
+			return s.setAll(map[string][]byte{string(key): wal.Number(value), string(VoteTermKey): wal.Number(value), string(voteCandidateKey): self})
+		}
 	}
 	return s.StableStore.SetUint64(key, value)
 }
