@@ -87,6 +87,7 @@ func (l living) Found() error {
 	if err := n.inFlight.awaitUntil(n.ctx, func() raft.Future { return n.raft.BootstrapCluster(c) }); err != nil {
 		return err
 	}
+	n.log.Info("cluster formed", "cluster", n.id.Name().Cluster, "nodes", n.cfg.initialCluster())
 	if !n.standsBack() { // it has waited for a heartbeat timeout already
 		n.transport.ElectNow(n.ctx)
 	}

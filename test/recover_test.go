@@ -221,12 +221,7 @@ func TestRecoveryOfANodeThatIsNotRegistered(t *testing.T) {
 			c.Run(id)
 		}
 		m := c.Node("n3").Machine()
-		harness.Await(t, "the first keys", func() error {
-			if ks, err := m.Keyspace("default"); err != nil || ks.HighWaterMark == 0 {
-				return fmt.Errorf("%v, %v", ks, err)
-			}
-			return nil
-		})
+		harness.AwaitTrue(t, "the first state", func() bool { return m.ClusterID() != "" })
 		c.Isolate("n3")
 		if row, err := m.Node("n3"); row != nil || err != nil {
 			t.Fatalf("the node is registered: %v, %v", row, err)

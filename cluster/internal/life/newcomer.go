@@ -84,7 +84,6 @@ func (l *Life) found() error {
 	if err != nil {
 		return fmt.Errorf("bootstrap: %w", err)
 	}
-	l.Log.Info("cluster formed", "cluster", l.File.Name().Cluster, "nodes", l.InitialList)
 	return nil
 }
 
