@@ -82,10 +82,21 @@ func (d *disk) overwrite(root, part string) {
 				panic(err)
 			}
 			damaged++
+			d.syncDir(root + "/" + dir) // or a power loss would bring the intact file back
 		}
 	}
 	if damaged == 0 {
 		panic("there is nothing to damage in " + root)
+	}
+}
+
+func (d *disk) syncDir(name string) {
+	dir, err := d.files.OpenDir(name)
+	if err == nil {
+		err = errors.Join(dir.Sync(), dir.Close())
+	}
+	if err != nil {
+		panic(err)
 	}
 }
 
