@@ -109,6 +109,60 @@ func TestAMomentAheadExpiresNoRecord(t *testing.T) {
 	equal(t, d.do(returned).Code, pb.Code_NOT_ENOUGH_UNUSED)
 }
 
+// The clock is wrong while the cluster moves on to version 7, and has already ended a quarantine.
+func TestAnUpgradeUnderAWrongClockRevivesNoTake(t *testing.T) {
+	for _, stillWrong := range []bool{false, true} {
+		d := driverOf(t, 6)
+		d.ok(generate(digits, 11))
+		for i := range 100 { // more than the sweeps reach
+			d.ok(idempotent(alias(fmt.Sprint("a", i)), fmt.Sprint("k", i)))
+		}
+		take, later := idempotent(lease(digits, 10), "take"), idempotent(lease(digits, 1), "later")
+		first := d.ok(take)
+		d.ok(returnKeys(d.receiptOf(digits, first), d.keysOf(digits, first)...))
+		right := d.now
+		d.now += year
+		d.ok(lease(digits, 10)) // gets the returned keys
+		d.ok(later)
+		if !stillWrong {
+			d.now = right
+		}
+		d.ok(raise(7))
+		d.now = right + minute
+		if r := d.do(take); r.Code != pb.Code_NOT_ENOUGH_UNUSED {
+			t.Errorf("still wrong: %t; another caller has the keys of %v", stillWrong, r)
+		}
+		if r := d.do(later); !r.Replayed {
+			t.Errorf("still wrong: %t; the later request got %v", stillWrong, r)
+		}
+	}
+}
+
+// A clock that is minutes ahead ends no quarantine too early.
+func TestAnUpgradeKeepsRecentTakes(t *testing.T) {
+	d := driverOf(t, 6)
+	d.ok(generate(digits, 20))
+	take := idempotent(lease(digits, 10), "take")
+	d.now += 10 * minute
+	d.ok(take)
+	d.now -= 10 * minute
+	d.ok(raise(7))
+	equal(t, d.ok(take).Replayed, true)
+}
+
+// A token that had only expired by a wrong clock gives no access to the next domain of the same name.
+func TestADeletedDomainLeavesNoToken(t *testing.T) {
+	d := newDriver(t)
+	d.ok(cmd(&pb.PutDomain{Name: "a.example", Create: true}))
+	limited := createToken("LLLLLLLL", pb.Role_WRITE, year/2)
+	limited.GetCreateToken().Domain = "a.example"
+	d.apply(limited, createToken("AAAAAAAA", pb.Role_ADMIN, year/2))
+	d.aMomentAhead(cmd(&pb.DeleteDomain{Name: "a.example"}))
+	d.ok(cmd(&pb.PutDomain{Name: "a.example", Create: true}))
+	equal(t, d.m.HasToken("LLLLLLLL", d.now), false)
+	equal(t, d.m.HasToken("AAAAAAAA", d.now), true)
+}
+
 // An idempotency record that was due for deletion by the wrong clock stays expired.
 func TestSetClockBringsNoRecordBack(t *testing.T) {
 	d := newDriver(t)

@@ -118,10 +118,14 @@ func (m *Machine) deleteDomain(op *pb.DeleteDomain) *pb.Result {
 	case row.Links > 0:
 		return refuse(pb.Code_DOMAIN_IN_USE, "%s has links (%d); delete them first", op.Name, row.Links)
 	}
-	var tokens []string // they would be valid again for the next user of the name
+	var tokens, expired []string // they would be valid again for the next user of the name
 	for id, token := range m.tokens {
-		if token.Domain == op.Name && !tokenExpired(token, m.now()) {
+		switch {
+		case token.Domain != op.Name:
+		case !tokenExpired(token, m.now()):
 			tokens = append(tokens, id)
+		case m.uses(7): // perhaps only by a wrong clock
+			expired = append(expired, id)
 		}
 	}
 	if len(tokens) > 0 {
@@ -131,6 +135,10 @@ func (m *Machine) deleteDomain(op *pb.DeleteDomain) *pb.Result {
 		if hook.Domain == op.Name {
 			return refuse(pb.Code_DOMAIN_IN_USE, "%s has the webhook %s; delete it first", op.Name, hook.Id)
 		}
+	}
+	slices.Sort(expired)
+	for _, id := range expired {
+		m.deleteToken(id)
 	}
 	m.batch.Delete(store.Domains, []byte(op.Name))
 	m.batch.Delete(store.LinkVisits, missKey(op.Name))

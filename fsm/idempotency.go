@@ -2,7 +2,9 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -88,6 +90,30 @@ func isExpired(record *pb.IdempotencyRecord, state *pb.ClusterState, now int64) 
 	// A quarantine outlasts the records of its keys, unless a wrong clock has ended it.
 	result := &pb.Result{}
 	return proto.Unmarshal(record.Result, result) == nil && len(result.Grants) > 0 && result.Index <= state.ReissuedTo
+}
+
+// estimateReissued sets ReissuedTo, which versions before 7 did not keep. It covers the records that are still stored
+// although a quarantine of their keys can have ended: if the clock is wrong, they become valid again.
+func (m *Machine) estimateReissued() {
+	overdue := timeKey(max(0, m.state.Clock-(Quarantine-IdempotencyKept).Milliseconds()+1), nil)
+	first := func(from, to []byte) (key []byte) {
+		m.batch.Scan(store.IdempotencyExpiry, from, to, func(row, _ []byte) bool {
+			key = slices.Clone(row[8:])
+			return false
+		})
+		return key
+	}
+	if first(nil, overdue) == nil {
+		return
+	}
+	next := &pb.Result{Index: m.entry.index} // records expire in the order of their entries
+	if key := first(overdue, nil); key != nil {
+		record := &pb.IdempotencyRecord{}
+		if err := cmp.Or(readRow(m.batch, store.Idempotency, key, record), proto.Unmarshal(record.Result, next)); err != nil {
+			m.damage = fmt.Errorf("table %s: %w", store.Idempotency, err)
+		}
+	}
+	m.state.ReissuedTo = next.Index - 1
 }
 
 // roomFor reports whether the answer to cmd will be stored. It returns a refusal if the answer would have to

@@ -185,8 +185,8 @@ func (m *Machine) use(version uint32) {
 	if !m.uses(6) && version >= 6 {
 		m.adoptMisses()
 	}
-	if !m.uses(7) && version >= 7 && m.state.Clock > m.entry.time+clockDoubt.Milliseconds() {
-		m.state.ReissuedTo = m.entry.index // the wrong clock may have ended quarantines
+	if !m.uses(7) && version >= 7 {
+		m.estimateReissued()
 	}
 	m.state.Version = max(m.state.Version, version)
 }

@@ -131,3 +131,13 @@ func (m *Model) now() int64 {
 	}
 	return m.State.Clock
 }
+
+// estimateReissued covers the records that expired at least an hour ago: their keys may have left a quarantine.
+func (m *Model) estimateReissued() {
+	switch next := slices.IndexFunc(m.expiring, func(e expiry) bool { return e.at > m.State.Clock-hour }); {
+	case next > 0:
+		m.State.ReissuedTo = m.Records[m.expiring[next].key].Result.Index - 1
+	case next < 0 && len(m.expiring) > 0:
+		m.State.ReissuedTo = m.index - 1
+	}
+}

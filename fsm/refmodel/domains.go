@@ -85,6 +85,11 @@ func (m *Model) deleteDomain(name string) *pb.Result {
 	case row == nil:
 		return code(pb.Code_DOMAIN_NOT_FOUND)
 	}
+	for id, t := range m.Tokens {
+		if m.since(7) && t.Domain == name {
+			delete(m.Tokens, id)
+		}
+	}
 	delete(m.Domains, name)
 	delete(m.Visits, "\x00"+name)
 	return &pb.Result{Domain: row}

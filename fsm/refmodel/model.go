@@ -227,8 +227,8 @@ func (m *Model) use(version uint32) {
 	if version >= 6 && !m.since(6) && m.State.Misses > 0 {
 		m.Visits[defaultMisses] = &pb.Visits{Visits: m.State.Misses}
 	}
-	if version >= 7 && !m.since(7) && m.State.Clock-m.time > clockDoubt {
-		m.State.ReissuedTo = m.index
+	if version >= 7 && !m.since(7) {
+		m.estimateReissued()
 	}
 	m.State.Version = max(m.State.Version, version)
 }
