@@ -52,9 +52,9 @@ func mayBeAnswered(ctx context.Context, cmd *pb.Command, a answer) bool {
 	return cmd.Idempotency != nil && !retryable(a.err) && !errors.Is(a.err, ErrBusy)
 }
 
-// Remembers reports whether this node has an answer under an idempotency key. A front end asks before it refuses
-// a request because of something that may have changed since the first attempt.
+// Remembers reports whether this node has an unexpired answer under an idempotency key. A front end asks before it
+// refuses a request because of something that may have changed since the first attempt.
 func (n *Node) Remembers(key string) bool {
-	found, err := n.machine.HasRecord(key)
-	return err == nil && found
+	stored, err := n.machine.Answered([]*pb.Command{{Idempotency: &pb.IdempotencyKey{Key: key}}}, n.cfg.Now().UnixMilli())
+	return err == nil && stored[0] != nil // a mismatch, because the command has no fingerprint
 }

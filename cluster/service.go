@@ -103,7 +103,8 @@ func (n *Node) takeOnce(ctx context.Context, r TakeRequest, keys *Keys) ([]keybu
 		if err != nil {
 			return nil, err
 		}
-		grants = keybuf.SameLength(grants, encoded)
+		// A stored part can have more keys than are missing, if the one before it had expired.
+		grants = keybuf.First(keybuf.SameLength(grants, encoded), uint64(r.Count))
 		left = uint64(r.Count) - keybuf.CountKeys(grants)
 	}
 	return grants, nil

@@ -80,9 +80,3 @@ func eachAnswer(key []byte, row *pb.Answers, visit func(seq uint64, k kept)) err
 	}
 	return nil
 }
-
-// HasRecord reports whether an answer is stored under an idempotency key. It may have expired.
-func (m *Machine) HasRecord(key string) (bool, error) {
-	_, found, err := m.db.Get(store.Idempotency, []byte(key))
-	return found, err
-}

@@ -5,8 +5,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -132,6 +134,56 @@ func TestP5_ARepeatIsAnsweredAfterDomainsHaveChanged(t *testing.T) {
 			}
 			if body := send(request, "new").Body.String(); !strings.Contains(body, "invalid_url") && !strings.Contains(body, "domain_not_found") {
 				t.Errorf("%s, as a new request: %s", request, body)
+			}
+		}
+	})
+}
+
+// An expired answer stays on disk for a while. A request with its key is a new one, and is checked like any other.
+func TestP5_AnExpiredKeyIsNoRepeat(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var ahead atomic.Int64
+		c := harness.Start(t, 1, func(cfg *cluster.Config) {
+			cfg.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
+		})
+		current(t, c)
+		s, err := httpapi.New(httpapi.Config{Service: c.Node("n1")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		post := func(url string) *httptest.ResponseRecorder {
+			r, w := httptest.NewRequest(http.MethodPost, "http://short.example/v1/links", strings.NewReader(`{"url":"`+url+`"}`)), httptest.NewRecorder()
+			r.Header.Set("Idempotency-Key", "daily")
+			s.ServeHTTP(w, r)
+			return w
+		}
+		if w := post("https://a.example/"); w.Code != http.StatusCreated {
+			t.Fatalf("%d %s", w.Code, w.Body)
+		}
+		ahead.Store(int64(fsm.IdempotencyKept + time.Minute))
+		harness.AwaitTrue(t, "the node trusts its clock", func() bool { return time.Until(c.Node("n1").Now()) > fsm.IdempotencyKept })
+		if w := post("http://short.example/loop"); !strings.Contains(w.Body.String(), "invalid_url") {
+			t.Errorf("%d %s", w.Code, w.Body)
+		}
+	})
+}
+
+// A take has a second part for blocked keys, which can be remembered for longer than the first. A new first part
+// may lack fewer keys than the second one has.
+func TestP5_OnlyTheSecondPartOfATakeIsRemembered(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 1, nil)
+		n := c.Node(c.WaitLeader())
+		mustCreateKeyspace(t, n, cluster.KeyspaceRequest{
+			Name: "words", Space: keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "W-"}, Blocklist: []string{"123", "456", "789"}})
+		const count = 5000 // about 60 are blocked
+		for _, key := range []string{"take\x001", "take"} {
+			keys, err := n.TakeKeys(patient(t), cluster.TakeRequest{
+				Keyspace: "words", Count: count, Idempotency: &cluster.Idempotency{Key: key, Fingerprint: []byte("same")}})
+			if err != nil || len(keys.Bytes) != count*keys.Length {
+				t.Fatalf("%q: %d bytes, %v", key, len(keys.Bytes), err)
 			}
 		}
 	})

@@ -15,6 +15,20 @@ func (g *Grant) Split(n uint64) Grant {
 	return first
 }
 
+// First returns the grants without the keys after the first n. It may modify them.
+func First(grants []Grant, n uint64) []Grant {
+	for i := range grants {
+		if n == 0 {
+			return grants[:i]
+		}
+		if grants[i].Count > n {
+			grants[i] = grants[i].Split(n)
+		}
+		n -= grants[i].Count
+	}
+	return grants
+}
+
 // CountKeys returns the number of keys in the grants.
 func CountKeys(grants []Grant) (n uint64) {
 	for _, g := range grants {
