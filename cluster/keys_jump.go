@@ -46,4 +46,9 @@ func (p *prepared) addJump(i int, jump uint64) {
 }
 
 // FloorCosts estimates what Recover burns with these floors.
-func (s *Stopped) FloorCosts(floors Floors) []FloorCost { return floors.Costs(s.spaces) }
+func (s *Stopped) FloorCosts(floors Floors) []FloorCost {
+	if len(s.members.Servers) == 1 && s.dir.id.Verdict() == nil && (s.damage == nil || !s.damage.Lossy) {
+		return nil // the only member has lost no entry
+	}
+	return floors.Costs(s.spaces)
+}

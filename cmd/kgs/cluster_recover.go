@@ -116,7 +116,7 @@ func (r *recovery) run(ctx context.Context, s *session) (err error) {
 	defer stopped.Close()
 	within := max(askWithin, r.within(s.cmd, askWithin)) // a shorter timeout could mistake a slow member for a lost one
 	view := newSurvivorView(ctx, r.web(), stopped.Survivor(), within)
-	view.Costs = floorCosts(stopped.FloorCosts(r.floors.Floors))
+	view.Costs = append([]floorCost{}, floorCosts(stopped.FloorCosts(r.floors.Floors))...)
 	if !r.yes {
 		return s.out.print(view, view.table)
 	}

@@ -99,7 +99,7 @@ func TestRepairASingleNode(t *testing.T) {
 	}
 	for _, step := range []struct{ flag, want string }{{"--yes=false", "No change is lost"}, {"--yes", "damaged-1"}} {
 		said, err := exec.Command(proc.Binary(t), "cluster", "recover", "--data-dir", n.Dir, step.flag).CombinedOutput()
-		if err != nil || !strings.Contains(string(said), step.want) {
+		if err != nil || !strings.Contains(string(said), step.want) || strings.Contains(string(said), "keys burned") {
 			t.Fatalf("%s: %v:\n%s", step.flag, err, said)
 		}
 	}
