@@ -165,6 +165,11 @@ func (f Floors) fit(rows []*pb.Keyspace, version uint32) error {
 			}
 			return ResultError(refused)
 		}
+		if floor, _ := f.Of(row.Name); version >= 7 && floor > before && before+aboveJumps(floor-before, row) >= size && Growth(row, rows) != nil {
+			return ResultError(refuse(pb.Code_RESTORE_REFUSED,
+				"the floor %d, plus the positions that leaders may have skipped, leaves nothing of key space %q; if it has come so far, say so: --floor %s=%d",
+				floor, row.Name, row.Name, floor))
+		}
 	}
 	return nil
 }

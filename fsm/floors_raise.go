@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"fmt"
 	"math"
 
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -12,10 +13,10 @@ import (
 // grow after the command.
 func (m *Machine) raiseFloor(lengths []*space, floor uint64, grow bool) *pb.Result {
 	last := lengths[len(lengths)-1]
-	if refused := m.refuseFloor(last.row, floor, grow); refused != nil {
+	floor, refused := m.effectiveFloor(lengths[0].row, last.row, floor, grow)
+	if refused != nil {
 		return refused
 	}
-	floor = m.aboveLostJumps(floor, lengths[0].row)
 	for _, s := range lengths {
 		below := min(floor, s.perm.Size())
 		m.burnBelow(s, below)
@@ -40,12 +41,18 @@ func (m *Machine) refuseFloor(last *pb.Keyspace, floor uint64, grow bool) *pb.Re
 	return refused
 }
 
-// aboveLostJumps is aboveJumps if a part of the log was lost in which leases may have jumped.
-func (m *Machine) aboveLostJumps(floor uint64, first *pb.Keyspace) uint64 {
-	if floor == 0 || !lossesOf(m.state.Recoveries).Jumps {
-		return floor
+// effectiveFloor returns the position up to which a floor burns, or a refusal. It is above the floor if a part of
+// the log was lost in which leases may have jumped. first and last are the rows of these lengths.
+func (m *Machine) effectiveFloor(first, last *pb.Keyspace, floor uint64, grow bool) (uint64, *pb.Result) {
+	refused := m.refuseFloor(last, floor, grow)
+	if refused != nil || floor == 0 || !lossesOf(m.state.Recoveries).Jumps {
+		return floor, refused
 	}
-	return aboveJumps(floor, first)
+	raised := aboveJumps(floor, first)
+	if refused = m.refuseFloor(last, raised, grow); refused != nil {
+		refused.Detail += fmt.Sprintf("; it includes %d positions that lost leaders may have skipped", raised-floor)
+	}
+	return raised, refused
 }
 
 // burnBelow blocks the positions below floor that are not used, and all that are in quarantine.

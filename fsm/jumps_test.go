@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -190,9 +191,11 @@ func TestRestoreSparesSkippedKeys(t *testing.T) {
 	skipped := j.keyspace(digits).Skipped - 1
 	for range 3 {
 		used := j.keyspace(digits).Used
-		equal(t, j.restoreJob(file, &pb.BeginRestore{}).Code, pb.Code_OK)
+		r := j.restoreJob(file, &pb.BeginRestore{})
+		equal(t, r.Code, pb.Code_OK)
 		j.checkCounters(digits)
 		equal(t, j.keyspace(digits).Unused, skipped)
+		equal(t, r.Restored.Keyspaces[0].Left, 1_000_000-j.keyspace(digits).Used)
 		if burned := j.keyspace(digits).Used - used; burned > 20_000 {
 			t.Errorf("%d keys are burned", burned)
 		}
@@ -255,4 +258,25 @@ func TestRaisingAFloor(t *testing.T) {
 			equal(t, d.ok(lease(digits, 1)).Grants[0].From, uint64(7))
 		})
 	}
+}
+
+// The range of the jumps is added to a floor, so one in the last twentieth would burn all keys.
+func TestFloorThatJumpsPushToTheEnd(t *testing.T) {
+	const tooHigh = 950_000
+	j := newJumper(t, "c", 11)
+	j.ok(mayGrow(digits, false))
+	rows := must(j.m.Keyspaces())
+	if err := (Floors{Others: tooHigh}).Fit(rows); !errors.Is(err, ErrRestoreRefused) {
+		t.Errorf("a floor for all key spaces leaves no keys: %v", err)
+	}
+	check(t, Floors{Others: tooHigh - 1}.Fit(rows))
+	check(t, Floors{Named: []*pb.Floor{{Keyspace: digits, Position: tooHigh}}}.Fit(rows))
+
+	j.ok(recoverJumps())
+	fixed := &pb.Keyspace{Name: "fixed", Alphabet: "0123456789", Length: 6, Prefix: "F", PermutationKey: vouchers.PermutationKey}
+	j.refused(pb.Code_INVALID_KEYSPACE, cmd(&pb.CreateKeyspace{Keyspace: fixed, Floor: tooHigh}))
+	j.ok(cmd(&pb.CreateKeyspace{Keyspace: fixed, Floor: tooHigh - 1}))
+	j.refused(pb.Code_INVALID_KEYSPACE, cmd(&pb.UpdateKeyspace{Floor: tooHigh}))
+	j.ok(cmd(&pb.UpdateKeyspace{Floor: tooHigh - 1}))
+	equal(t, j.take(digits, 1).Grants[0].From, uint64(999_999))
 }

@@ -81,7 +81,8 @@ func (m *Machine) continueLost(row *pb.Keyspace, floor uint64) *pb.Result {
 	if len(m.spaces) > 0 {
 		row.PermutationKey = permutationKey(m.spaces[0].row.PermutationKey, spaceOf(row))
 	}
-	if refused := m.refuseFloor(row, floor, grows(row)); refused != nil {
+	floor, refused := m.effectiveFloor(row, row, floor, grows(row))
+	if refused != nil {
 		return refused
 	}
 	// A key space that was created after one recovery may have been lost in the next, so each adds a margin.
@@ -97,7 +98,6 @@ func (m *Machine) continueLost(row *pb.Keyspace, floor uint64) *pb.Result {
 	case skipped >= size:
 		return refuse(pb.Code_INVALID_KEYSPACE, "after %d recoveries, a new key space needs more than %d keys: choose longer ones", recoveries, recoveries*adoptMargin)
 	}
-	floor = m.aboveLostJumps(floor, row)
 	if m.uses(7) {
 		row.Floor = min(floor, size)
 	}

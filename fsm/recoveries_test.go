@@ -159,7 +159,8 @@ func TestKeyspaceThatWasLost(t *testing.T) {
 	d.ok(recreate)
 	noneAgain(t, issued, d.issue("vouchers", 100_000))
 	d.ok(recreate) // already exists
-	d.refused(pb.Code_KEYSPACE_EXISTS, cmd(&pb.CreateKeyspace{Keyspace: again, Floor: 300_000}))
+	d.ok(cmd(&pb.CreateKeyspace{Keyspace: again, Floor: 300_000})) // raises the floor
+	equal(t, d.issue("vouchers", 1)[0], d.key("vouchers", 300_000))
 	d.checkCounters("vouchers")
 
 	// Without a floor, a tenth of the keys are assumed to have been issued.

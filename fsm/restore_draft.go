@@ -142,6 +142,7 @@ func (d *draft) edit(r *restoration, change func(*draftEdit)) error {
 		s.row.Skipped = s.row.Unused
 		s.row.Used = d.spaces[s.row.Id].used - s.row.Unused
 		s.report.Burned = s.row.Used - s.backed
+		s.report.Left = spaceOf(s.row).Size() - s.row.HighWaterMark + s.row.Unused
 	}
 	r.result.Links, r.result.LinksLost = r.backup.header.Links, d.lost
 	r.undone.count = r.now.state.IdempotencyRecords - d.records

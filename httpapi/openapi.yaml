@@ -2236,7 +2236,7 @@ components:
     RestoredKeyspace:
       type: object
       required: [name, burned, high_water_mark, left]
-      properties: {name: {type: string}, length: {type: integer}, burned: {type: integer}, high_water_mark: {type: integer, description: New keys are issued from this position on.}, left: {type: integer}}
+      properties: {name: {type: string}, length: {type: integer}, burned: {type: integer}, high_water_mark: {type: integer, description: New keys are generated from this position on.}, left: {type: integer}}
 
     NewWebhook:
       type: object

@@ -123,11 +123,12 @@ func (m *Model) raiseFloor(all []*Space, floor uint64, grows bool) bool {
 	for _, s := range all {
 		size += s.Perm.Size()
 	}
-	if floor >= size && (!grows || beyondAll(floor, all, m.Spaces)) {
-		return false
-	}
-	if losses(m.State.Recoveries).Jumps {
+	tooHigh := func() bool { return floor >= size && (!grows || beyondAll(floor, all, m.Spaces)) }
+	if !tooHigh() && losses(m.State.Recoveries).Jumps {
 		floor = all[0].aboveJumps(floor)
+	}
+	if tooHigh() {
+		return false
 	}
 	for _, s := range all {
 		below := min(floor, s.Perm.Size())

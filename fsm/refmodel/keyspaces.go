@@ -95,6 +95,9 @@ func (m *Model) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 		}
 		if floor > 0 && losses(m.State.Recoveries).Jumps {
 			floor = s.aboveJumps(floor)
+			if floor >= perm.Size() && (!mayGrow(row) || beyondAll(floor, []*Space{s}, m.Spaces)) {
+				return code(pb.Code_INVALID_KEYSPACE)
+			}
 		}
 		if m.since(7) {
 			row.Floor = min(floor, perm.Size())

@@ -201,7 +201,7 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 		}
 		next = append(next, burnt)
 		told.Keyspaces = append(told.Keyspaces, &pb.RestoredKeyspace{
-			Name: s.Row.Name, Burned: burnt.Row.Used - theirs.Row.Used, HighWaterMark: mark, Margin: mark - known, Left: size - mark, Length: lengthTold(s, op.Grow),
+			Name: s.Row.Name, Burned: burnt.Row.Used - theirs.Row.Used, HighWaterMark: mark, Margin: mark - known, Left: size - mark + burnt.Row.Skipped, Length: lengthTold(s, op.Grow),
 		})
 	}
 	links, lost := m.mergeLinks(b)

@@ -55,7 +55,7 @@ type RestoredKeyspace struct {
 	Length        int    `json:"length,omitempty"` // if the key space has grown; it then has an entry for each length
 	Burned        uint64 `json:"burned"`           // keys that cannot be issued any more
 	HighWaterMark uint64 `json:"high_water_mark"`
-	Left          uint64 `json:"left"` // keys that can still be generated
+	Left          uint64 `json:"left"` // keys that can still be generated, and skipped ones that stay unused
 }
 
 // WithFloor sets the floor of a restore for one key space.
