@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -15,6 +16,9 @@ const identityFile = "node.json"
 
 // nodeFiles are what a node creates in its data directory.
 var nodeFiles = []string{identityFile, "history.json", "rejoin.json", "LOCK", "ballast", "raft", "snapshots", "state", pidFile, adminTokenFile}
+
+// repairFiles matches what a repair creates there. The node completes one that was interrupted.
+var repairFiles = regexp.MustCompile(`^(repair\.(tmp|ready)|damaged-\d+)$`)
 
 // keepPrivate hides a node's files from other users, including the files of earlier versions. They contain
 // all links, and the secrets from which keys are derived.
@@ -49,12 +53,8 @@ func keepOwner(dataDir string) error {
 		return err
 	}
 	defer root.Close()
-	info, err := root.Stat("state") // the data directory itself may be root's mount point
-	if err != nil {
-		return nil // a node without a state could not be opened either
-	}
-	owner := info.Sys().(*syscall.Stat_t)
-	if owner.Uid == 0 {
+	owner := nodeOwner(root)
+	if owner == nil {
 		return nil
 	}
 	return fs.WalkDir(root.FS(), ".", func(path string, entry fs.DirEntry, err error) error {
@@ -62,11 +62,22 @@ func keepOwner(dataDir string) error {
 			return err
 		}
 		info, err := entry.Info()
-		if top, _, _ := strings.Cut(path, "/"); err != nil || !slices.Contains(nodeFiles, top) || info.Sys().(*syscall.Stat_t).Uid != 0 {
+		if top, _, _ := strings.Cut(path, "/"); err != nil || !slices.Contains(nodeFiles, top) && !repairFiles.MatchString(top) || info.Sys().(*syscall.Stat_t).Uid != 0 {
 			return err
 		}
 		return root.Lchown(path, int(owner.Uid), int(owner.Gid))
 	})
+}
+
+// nodeOwner returns the owner of the node's files, or nil if that is root. The data directory itself may be root's
+// mount point, and root has just created the state if it was lost.
+func nodeOwner(dataDir *os.Root) *syscall.Stat_t {
+	for _, name := range []string{"state", "LOCK"} {
+		if info, err := dataDir.Stat(name); err == nil && info.Sys().(*syscall.Stat_t).Uid != 0 {
+			return info.Sys().(*syscall.Stat_t)
+		}
+	}
+	return nil
 }
 
 // hasNode reports whether a node was started in the directory before.

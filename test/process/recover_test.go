@@ -1,6 +1,7 @@
 package process
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -83,9 +84,15 @@ func TestRecoverAsRoot(t *testing.T) {
 	if out, err := exec.Command("chown", "-R", "65532", dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	kgs(t, "cluster", "recover", "--data-dir", dir, "--yes", "--force")
-	if out, err := exec.Command("find", dir, "-uid", "0").CombinedOutput(); err != nil || len(out) > 0 {
-		t.Errorf("%v; root owns:\n%s", err, out)
+	// The command creates a state, a log, and a folder for the damaged one.
+	if err := errors.Join(os.RemoveAll(dir+"/state"), os.Remove(dir+"/raft/vote.db")); err != nil {
+		t.Fatal(err)
+	}
+	for _, flag := range []string{"--yes=false", "--yes"} {
+		kgs(t, "cluster", "recover", "--data-dir", dir, flag, "--force")
+		if out, err := exec.Command("find", dir, "-uid", "0").CombinedOutput(); err != nil || len(out) > 0 {
+			t.Fatalf("%s: %v; root owns:\n%s", flag, err, out)
+		}
 	}
 }
 

@@ -16,12 +16,12 @@ import (
 
 // A repair passes through three folders in the data directory:
 //
-//	repair.tmp/new/   the new files are written; after a crash, the next repair starts over
-//	repair/new/       they are complete, and replace the old ones, which go to repair/; see Finish
-//	damaged-N/        what was repair/
+//	repair.tmp/new/     the new files are written; after a crash, the next repair starts over
+//	repair.ready/new/   they are complete, and replace the old ones, which go to repair.ready/; see Finish
+//	damaged-N/          what was repair.ready/
 const (
 	draftDir = "repair.tmp"
-	readyDir = "repair"
+	readyDir = "repair.ready" // an admin may well name a folder "repair"
 	newDir   = "new"
 )
 
