@@ -45,10 +45,10 @@ func (p *prepared) addJump(i int, jump uint64) {
 	p.replace(i, &pb.Command{Request: from.Request, Idempotency: from.Idempotency, Op: &pb.Command_Lease{Lease: op}})
 }
 
-// FloorCosts estimates what Recover burns with these floors.
+// FloorCosts estimates what Recover burns with these floors. It returns nil if Recover burns nothing.
 func (s *Stopped) FloorCosts(floors Floors) []FloorCost {
-	if len(s.members.Servers) == 1 && s.dir.id.Verdict() == nil && (s.damage == nil || !s.damage.Lossy) {
-		return nil // the only member has lost no entry
+	if !s.burns(floors) {
+		return nil
 	}
 	return floors.Costs(s.spaces)
 }

@@ -132,7 +132,10 @@ func (s *Stopped) readEntries() error {
 		}
 		switch entry.Type {
 		case raft.LogConfiguration:
-			s.members = raft.DecodeConfiguration(entry.Data)
+			var err error
+			if s.members, err = raftlog.Configuration(&entry); err != nil {
+				return err
+			}
 		case raft.LogCommand:
 			if err := s.readCommands(entry.Data); err != nil {
 				return fmt.Errorf("%w: entry %d: %w", ErrLogCorrupt, index, err)
@@ -202,7 +205,7 @@ func (s *Stopped) Survivor() Survivor {
 // have. A crash leaves both entries or none.
 //
 // Recover also repairs the Damage that Survivor reports. If the node is the only member and has lost no entry, it
-// does nothing else, and floors have no effect.
+// does nothing else, unless there is a floor.
 func (s *Stopped) Recover(floors Floors) error {
 	d := s.dir
 	self := raft.Server{ID: raft.ServerID(d.node)}
@@ -226,7 +229,10 @@ func (s *Stopped) Recover(floors Floors) error {
 	if err := s.restoreName(); err != nil {
 		return err
 	}
-	if len(lost) == 0 && d.id.Verdict() == nil && !s.damage.Lossy {
+	if !s.burns(floors) {
+		if !s.damage.files {
+			return nil
+		}
 		return s.finishRepair()
 	}
 	row := &pb.Node{Id: d.node, DiskId: d.id.Name().Disk, Cluster: string(self.Address), Http: s.http[d.node]}
@@ -268,6 +274,19 @@ func (s *Stopped) Recover(floors Floors) error {
 		return s.finishRepair()
 	}
 	return s.readLog()
+}
+
+// burns reports whether Recover does more than repair files.
+func (s *Stopped) burns(floors Floors) bool {
+	id := s.dir.id
+	switch {
+	case len(s.members.Servers) > 1, id != nil && id.Verdict() != nil:
+		return true
+	case s.damage == nil:
+		return false
+	}
+	// A repair that was interrupted may have lifted a verdict, and not installed the recovery.
+	return s.damage.Lossy || floors.String() != "" || id != nil && id.Card().Lineage.Untried
 }
 
 // termLeap takes the survivor to terms that the lost nodes will not reach. Otherwise their logs

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/raft"
@@ -33,8 +35,9 @@ type Damage struct {
 // damaged is the repair that a Stopped has prepared. It has changed no file yet.
 type damaged struct {
 	Damage
-	plan *repair.Plan   // nil if raft's files are sound
-	name *identity.Name // nil if the identity is sound
+	plan  *repair.Plan
+	files bool           // raft's files are damaged
+	name  *identity.Name // nil if the identity is sound
 }
 
 func (d *dataDir) repairDir() repair.Dir {
@@ -87,19 +90,35 @@ func (s *Stopped) openOrExamine(unnamed error) error {
 		return err
 	}
 	text := d.pinned.Explain(errors.Join(unnamed, problem)).Error()
-	s.damage = &damaged{Damage: Damage{Problem: strings.NewReplacer(raftlog.Advice, "", ": "+identity.ErrNameless.Error(), "", "\n", "; ").Replace(text)}}
-	if problem != nil {
-		s.damage.plan, s.damage.Lossy = plan, plan.Lossy
-	}
+	s.damage = &damaged{plan: plan, files: problem != nil, Damage: Damage{Problem: strings.NewReplacer(raftlog.Advice, "", ": "+identity.ErrNameless.Error(), "", "\n", "; ").Replace(text)}}
+	s.damage.Lossy = problem != nil && plan.Lossy
 	if row := plan.Only(); unnamed != nil && row == nil {
 		return fmt.Errorf("this is one of several members, and nothing says which: %w", unnamed)
 	} else if unnamed != nil {
 		d.node, s.damage.name, s.damage.Nameless = row.Id, &identity.Name{Node: row.Id, Disk: row.DiskId, Cluster: plan.Cluster}, true
 	}
+	if d.id == nil && plan.Shared { // a removed node knows the same members, but not what they did afterwards
+		s.damage.Lossy = true
+		s.damage.Problem += "; if this is the directory of a former member, it lacks all later changes"
+	}
 	d.logs, d.stable, s.last = plan.Log, plan.Log, plan.Base
 	err = s.readEntries()
-	s.members = plan.Members
+	s.members = plan.Members.Clone()
+	if s.damage.Lossy && d.id != nil {
+		s.addPeers()
+	}
 	return err
+}
+
+// addPeers adds the members that the identity remembers. They may have joined in entries that are lost, and be a
+// majority that still runs.
+func (s *Stopped) addPeers() {
+	peers := s.dir.id.Addresses()
+	for _, id := range slices.Sorted(maps.Keys(peers)) {
+		if !slices.ContainsFunc(s.members.Servers, func(m raft.Server) bool { return string(m.ID) == id }) && id != s.dir.node {
+			s.members.Servers = append(s.members.Servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(peers[id])})
+		}
+	}
 }
 
 // openSound opens the directory like a start, but creates no log in one that has lost its identity too.
@@ -182,9 +201,6 @@ func (s *Stopped) unlockNameless() (err error) {
 // finishRepair writes the repaired log to the disk, with what Recover has added to it.
 func (s *Stopped) finishRepair() error {
 	d := s.dir
-	if s.damage.plan == nil {
-		return nil
-	}
 	aside, err := s.damage.plan.Install(d.repairDir())
 	if err != nil {
 		return d.pinned.Explain(err)

@@ -136,12 +136,21 @@ func (r *recovery) run(ctx context.Context, s *session) (err error) {
 
 // refusal returns an error if the majority may not be lost.
 func (v survivorView) refusal() (err error) {
+	instead, ifMajority := "start this node", ""
+	switch {
+	case v.Damage == nil:
+	case v.Damage.Nameless:
+		instead = "start this node with an empty data directory and --join"
+	default:
+		instead = "start this node once with --wipe-and-rejoin"
+		ifMajority = " If there is one, " + instead + "."
+	}
 	for _, m := range v.Members {
 		if m.ready {
-			return fmt.Errorf("%s at %s is ready, so the cluster has a majority without this node: start this node, or add --force if that is another cluster", m.ID, m.HTTP)
+			return fmt.Errorf("%s at %s is ready, so the cluster has a majority without this node: %s, or add --force if that is another cluster", m.ID, m.HTTP, instead)
 		}
 		if !m.away && err == nil {
-			err = fmt.Errorf("%s %s; there may be a majority without this node. If there is none, add --force", m.ID, m.State)
+			err = fmt.Errorf("%s %s; there may be a majority without this node.%s If there is none, add --force", m.ID, m.State, ifMajority)
 		}
 	}
 	return err
@@ -281,21 +290,23 @@ func (v survivorView) table(t *table) {
 
 // repairText says what the repair of a damaged directory costs, and for the only member what to do next.
 func (v survivorView) repairText(t *table) {
-	alone := len(v.Members) == 1
+	alone, burns := len(v.Members) == 1, len(v.Costs) > 0
 	if v.Damage.Lossy {
-		t.text("Log entries are missing, so acknowledged changes may be lost. The repair burns the keys that they")
-		t.text("may have issued, up to the limit in 'kgs cluster recover --help'; --floor burns more.")
-	} else if alone {
+		t.text("Log entries may be missing, so acknowledged changes may be lost, also later ones that depend on them. The repair")
+		t.text("burns the keys that they may have issued, up to the limit in 'kgs cluster recover --help'; --floor burns more.")
+	} else if !burns {
 		t.text("No change is lost, and no key is burned.")
 	}
 	if v.Damage.Aside != "" {
 		t.text("The damaged files are in %s. Delete them when you no longer need them.", v.Damage.Aside)
 	}
 	switch {
+	case !alone && !v.Recovered:
+		t.text("If the other members still have a majority, start this node once with --wipe-and-rejoin instead.")
 	case !alone:
 	case !v.Recovered:
 		t.text("Nothing was changed. Run this with --yes to repair %s.", v.Node)
-	case v.Damage.Lossy:
+	case burns:
 		t.text("%s is repaired. Start it as before. Any webhooks are paused: see 'kgs webhooks list'.", v.Node)
 	default:
 		t.text("%s is repaired. Start it as before.", v.Node)

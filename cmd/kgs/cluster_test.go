@@ -207,6 +207,16 @@ func TestRecoveryIsRefusedWhileAMemberAnswers(t *testing.T) {
 	}
 }
 
+// A damaged node cannot simply be started, so the refusal names what works.
+func TestRecoverAdvisesADamagedMember(t *testing.T) {
+	for _, member := range []memberView{{ID: "n2", ready: true}, {ID: "n2"}} {
+		err := survivorView{Members: []memberView{member}, Damage: &damageView{}}.refusal()
+		if err == nil || !strings.Contains(err.Error(), "--wipe-and-rejoin") {
+			t.Errorf("%+v: %v", member, err)
+		}
+	}
+}
+
 // slowNode responds after this time.
 type slowNode time.Duration
 

@@ -3,6 +3,7 @@ package raftlog
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"path/filepath"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -62,6 +63,16 @@ func Salvage(dir string, keep func(*raft.Log) bool) (Remains, error) {
 		}
 	}
 	return remains, nil
+}
+
+// Configuration is raft.DecodeConfiguration, but returns ErrCorrupt where that panics.
+func Configuration(entry *raft.Log) (config raft.Configuration, err error) {
+	defer func() {
+		if fault := recover(); fault != nil {
+			err = fmt.Errorf("%w: entry %d: %v", ErrCorrupt, entry.Index, fault)
+		}
+	}()
+	return raft.DecodeConfiguration(entry.Data), nil
 }
 
 func salvageBolt(log Log, keep func(*raft.Log) bool) (Remains, error) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -29,10 +30,13 @@ func newMembers(machine *fsm.Machine, note raft.SnapshotMeta) (*members, error) 
 	return m, err
 }
 
-func (m *members) configure(index uint64, config raft.Configuration) {
-	if index >= m.index {
-		m.config, m.index = config, index
+// configure notes an entry with a configuration.
+func (m *members) configure(e *raft.Log) error {
+	config, err := raftlog.Configuration(e)
+	if err == nil && e.Index >= m.index {
+		m.config, m.index = config, e.Index
 	}
+	return err
 }
 
 // read notes a command that the state lacks.

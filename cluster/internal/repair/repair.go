@@ -49,6 +49,7 @@ type Plan struct {
 	Base    raftlog.Position    // of the state
 	Log     *raft.InmemStore    // the term, and the entries after Base
 	Lossy   bool                // acknowledged entries may be missing
+	Shared  bool                // the cluster has or had more than one member
 }
 
 // Examine reads the whole state, and what is readable of the closed log and the snapshots.
@@ -82,6 +83,11 @@ func Examine(d Dir) (*Plan, error) {
 		return nil, fmt.Errorf("the state is empty, and the log lacks the start of the cluster; %w", ErrStateLost)
 	}
 	p.Members, p.Rows = members.result()
+	rows := 0 // Machine.Nodes leaves out those of removed nodes
+	if err := d.DB.Scan(store.Nodes, nil, nil, func(_, _ []byte) bool { rows++; return true }); err != nil {
+		return nil, err
+	}
+	p.Shared = max(rows, len(p.Rows)) > 1
 	p.Lossy = !remains.Ends || complete != remains.Last
 	if p.Lossy || len(p.Members.Servers) > 1 { // with other members, a lost batch may have replaced entries
 		return p, p.dropChecks()
@@ -125,10 +131,8 @@ func (p *Plan) fill(remains raftlog.Remains, members *members) (complete uint64,
 	complete = last.Index
 	for _, e := range remains.Entries {
 		var commands pb.Entry
-		switch {
-		case e.Type == raft.LogConfiguration:
-			members.configure(e.Index, raft.DecodeConfiguration(e.Data))
-		case e.Type == raft.LogCommand && proto.Unmarshal(e.Data, &commands) != nil: // a log of format 1 has no checksums
+		if e.Type == raft.LogConfiguration && members.configure(&e) != nil ||
+			e.Type == raft.LogCommand && proto.Unmarshal(e.Data, &commands) != nil { // a log of format 1 has no checksums
 			continue
 		}
 		if e.Index <= last.Index || e.Term < last.Term {
@@ -183,11 +187,12 @@ func Renote(node string, db *store.DB, machine *fsm.Machine, log raft.LogStore, 
 	}
 	for index := first; index <= min(last, machine.Applied()); index++ { // raft reads the later ones itself
 		var e raft.Log
-		if err := log.GetLog(index, &e); err != nil {
-			return false, err
+		err := log.GetLog(index, &e)
+		if err == nil && e.Type == raft.LogConfiguration {
+			err = members.configure(&e)
 		}
-		if e.Type == raft.LogConfiguration {
-			members.configure(index, raft.DecodeConfiguration(e.Data))
+		if err != nil {
+			return false, err
 		}
 	}
 	// With other members, the rows do not tell who votes.
