@@ -158,7 +158,7 @@ func TestKeyspaceThatWasLost(t *testing.T) {
 	d.refused(pb.Code_INVALID_KEYSPACE, cmd(&pb.CreateKeyspace{Keyspace: again, Floor: size}))
 	d.ok(recreate)
 	noneAgain(t, issued, d.issue("vouchers", 100_000))
-	d.ok(recreate) // already exists
+	d.ok(recreate)                                                 // already exists
 	d.ok(cmd(&pb.CreateKeyspace{Keyspace: again, Floor: 300_000})) // raises the floor
 	equal(t, d.issue("vouchers", 1)[0], d.key("vouchers", 300_000))
 	d.checkCounters("vouchers")
