@@ -19,7 +19,7 @@ var unguarded = []bug{
 		edits:   []edit{{"cluster/internal/life/handshake.go", "m); verdict != nil {", `m); verdict != nil && m.Dialed != "" {`}},
 		profile: sim.Mistakes},
 	{name: "survivors-never-meet", words: "two recovered nodes never call each other",
-		edits:   []edit{{"cluster/internal/life/member.go", "len(f.Members) == 1 && checked {", "len(f.Members) == 0 && checked {"}},
+		edits:   []edit{{"cluster/internal/life/member.go", "		if checked {", "		if checked && false {"}},
 		profile: sim.Mistakes},
 	// Lost disks.
 	{name: "founder-founds-again", words: "a first node with an empty disk forms a second cluster while the first one calls it",
