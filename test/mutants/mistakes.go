@@ -5,7 +5,7 @@ import "github.com/kgs-cluster/kgs/test/sim"
 // unguarded are guards against admins' mistakes that are taken out. The product has had all these bugs.
 var unguarded = []bug{
 	// Who answers at a member's address.
-	{name: "anybody-answers", words: "whoever answers at a member's address votes and acknowledges in its place",
+	{name: "anybody-answers", words: "any node that answers at a member's address votes and acknowledges in its place",
 		edits:   []edit{{"cluster/internal/identity/rule.go", `	case m.Wanted != "" && m.Wanted != answers.NodeID:`, `	case false:`}},
 		profile: sim.Mistakes},
 	// Old copies and recoveries.

@@ -21,7 +21,7 @@ func (l *Life) addMembers(f Facts, add func(id, addr string, counts bool) *conta
 		}
 	}
 	for id, addr := range l.File.Lost() {
-		if f.Members[id] != "" { // it has joined again elsewhere; whoever is left here will call back
+		if f.Members[id] != "" { // the id has joined again elsewhere; a lost node at this address will call back
 			id = ""
 		}
 		if checked { // a drill would have been recognized by now

@@ -140,7 +140,7 @@ func (l *Log) last() uint64 {
 }
 
 // Progress returns the id of the log and the number of its last batch, which is on the disk. The number never
-// decreases. The log cannot tell a lost end from one that was never written, but whoever retains the number can.
+// decreases. The log cannot tell a lost end from one that was never written, but a caller that retains the number can.
 func (l *Log) Progress() (id, batch uint64) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
