@@ -145,21 +145,12 @@ func (r *Roster) follow(log raft.LogStore, applied uint64) error {
 			return err
 		}
 		r.read = raftlog.Position{Index: index, Term: entry.Term}
-		if entry.Type == raft.LogCommand {
-			r.note(r.read, entry.Data)
+		if entry.Type != raft.LogCommand {
+			continue
+		}
+		for _, cmd := range nodeCommands(entry.Data) {
+			r.changes = append(r.changes, membership{r.read, cmd})
 		}
 	}
 	return nil
-}
-
-func (r *Roster) note(at raftlog.Position, data []byte) {
-	var entry pb.Entry
-	if proto.Unmarshal(data, &entry) != nil {
-		return // the machine will report it
-	}
-	for _, cmd := range entry.Commands {
-		if cmd.GetPutNode() != nil || cmd.GetRemoveNode() != nil || cmd.GetReadmitNode() != nil || cmd.GetRecoverCluster() != nil {
-			r.changes = append(r.changes, membership{at, cmd})
-		}
-	}
 }

@@ -1,0 +1,62 @@
+package identity
+
+import (
+	"iter"
+	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+var (
+	entryFields   = new(pb.Entry).ProtoReflect().Descriptor().Fields()
+	commandFields = new(pb.Command).ProtoReflect().Descriptor().Fields()
+
+	commandsField = entryFields.ByName("commands").Number()
+	nodeFields    = []protowire.Number{
+		commandFields.ByName("put_node").Number(), commandFields.ByName("remove_node").Number(),
+		commandFields.ByName("readmit_node").Number(), commandFields.ByName("recover_cluster").Number(),
+	}
+)
+
+// nodeCommands returns the commands of an encoded log entry that may change the table of nodes. It decodes no
+// others: each handshake reads all entries that wait to be applied, which under load are thousands of links.
+func nodeCommands(entry []byte) (commands []*pb.Command) {
+	for number, encoded := range messages(entry) {
+		if number != commandsField {
+			continue
+		}
+		for number := range messages(encoded) {
+			if !slices.Contains(nodeFields, number) {
+				continue
+			}
+			if cmd := new(pb.Command); proto.Unmarshal(encoded, cmd) == nil {
+				commands = append(commands, cmd)
+			}
+			break
+		}
+	}
+	return commands
+}
+
+// messages yields the length-delimited fields of an encoded message. It stops at damage, which the state machine
+// reports.
+func messages(data []byte) iter.Seq2[protowire.Number, []byte] {
+	return func(yield func(protowire.Number, []byte) bool) {
+		for rest := data; len(rest) > 0; {
+			number, kind, size := protowire.ConsumeField(rest)
+			if size < 0 {
+				return
+			}
+			if kind == protowire.BytesType {
+				_, _, tag := protowire.ConsumeTag(rest)
+				if value, _ := protowire.ConsumeBytes(rest[tag:]); !yield(number, value) {
+					return
+				}
+			}
+			rest = rest[size:]
+		}
+	}
+}
