@@ -93,8 +93,8 @@ func (n *Node) RestoreBackup(ctx context.Context, r io.Reader, request RestoreRe
 // rewritten its state.
 func (n *Node) restoreAtOnce(ctx context.Context, u *upload) (RestoreResult, error) {
 	op := &pb.RestoreBackup{Restore: randomID(), Floor: u.floors.Others, Floors: u.floors.Named, AutoFloor: u.floors.Auto}
-	for ; int64(op.Parts)*backupPart < u.size; op.Parts++ {
-		data, err := u.part(op.Parts, backupPart)
+	for ; int64(op.Parts)*backupPart < u.Size(); op.Parts++ {
+		data, err := u.Part(op.Parts, backupPart)
 		if err == nil {
 			part := &pb.StageBackup{Restore: op.Restore, Part: op.Parts, Data: data}
 			_, err = n.writeWithin(ctx, stageTimeout, &pb.Command{Op: &pb.Command_StageBackup{StageBackup: part}})

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
-
-	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 )
 
 // The state on disk is that of the last flush. Before there is a leader, raft does not know
@@ -134,28 +132,4 @@ func (n *Node) settleFor(ctx context.Context) error {
 func (n *Node) inTouch() bool {
 	age, _ := n.Age()
 	return age < n.cfg.Heartbeat && n.leader.seen() < n.lease()
-}
-
-// idleTick is how often a node checks whether to record the commit index. It does so if entries
-// were applied, but none since the previous check.
-const idleTick = time.Second
-
-// noteCommitted records the commit index while there are no writes. Flushing the state instead
-// would cost far more: with many links, several megabytes for each single new one.
-func (n *Node) noteCommitted(ctx context.Context) {
-	tick := time.NewTicker(idleTick)
-	defer tick.Stop()
-	var seen, noted uint64
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
-		applied := n.machine.Applied()
-		if applied == seen && applied != noted && n.stable.SetUint64(raftlog.CommittedKey, applied) == nil { // after an error, the log has reported it
-			noted = applied
-		}
-		seen = applied
-	}
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -174,42 +174,34 @@ func (n *Node) entryTime() (ms int64, refusal error) {
 
 // compareClocks asks all other voters what time it is.
 func (n *Node) compareClocks(ctx context.Context) {
-	servers, err := n.servers()
+	voters, err := n.peers.Poll(ctx, peers.IsVoter)
 	if err != nil {
 		return
 	}
-	var asked sync.WaitGroup
 	var others []raft.ServerID
-	voters := 0
-	for _, s := range servers {
-		if s.Suffrage != raft.Voter {
+	for _, m := range voters {
+		if string(m.ID) == n.cfg.NodeID {
 			continue
 		}
-		if voters++; string(s.ID) == n.cfg.NodeID {
-			continue
+		if others = append(others, m.ID); m.Err == nil {
+			n.clocks.hear(m.ID, m.Status.Clock, m.Asked, m.Answered)
 		}
-		others = append(others, s.ID)
-		asked.Go(func() {
-			before := n.clocks.steady()
-			if status, err := n.memberStatus(ctx, s); err == nil {
-				n.clocks.hear(s.ID, status.Clock, before)
-			}
-		})
 	}
-	asked.Wait()
-	n.clocks.judge(others, voters)
+	n.clocks.judge(others, len(voters))
 }
 
-// hear records a voter's time, in Unix milliseconds. before is when the request was sent.
-func (c *clocks) hear(from raft.ServerID, clock int64, before time.Time) {
-	after := c.steady()
-	took := after.Sub(before)
+// hear records a voter's time, in Unix milliseconds.
+func (c *clocks) hear(from raft.ServerID, clock int64, asked, answered time.Time) {
+	took := answered.Sub(asked)
 	if took > clocksAgree { // this process did not run meanwhile
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.heard[from] = heardClock{time.UnixMilli(clock).Sub(before.Add(took / 2)), time.Since(c.started), clock == 0}
+	halfway := asked.Add(took / 2).Sub(c.started)
+	if halfway >= c.heard[from].at { // polls may overlap
+		c.heard[from] = heardClock{time.UnixMilli(clock).Sub(c.started.Round(0).Add(halfway)), halfway, clock == 0}
+	}
 }
 
 // judge recomputes the view. others lists the voters except this node.
@@ -321,14 +313,6 @@ func (n *Node) Now() time.Time { return n.cfg.Now() }
 func (n *Node) clockCheck() Check {
 	fault := n.clocks.fault()
 	return Check{Name: "clock", OK: fault == "", Detail: fault, Remark: n.clock().remark()}
-}
-
-// clockAhead estimates from a status response how far the peer's clock is ahead.
-func clockAhead(status *clusterpb.StatusResponse, asked, answered time.Time) time.Duration {
-	if status.Clock == 0 {
-		return 0
-	}
-	return time.UnixMilli(status.Clock).Sub(asked.Add(answered.Sub(asked) / 2))
 }
 
 // ClockSet is the result of SetClock.

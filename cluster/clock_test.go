@@ -54,7 +54,7 @@ func clockOf(others ...time.Duration) (n *Node, ahead *time.Duration, ask func()
 	ids := []raft.ServerID{"n2", "n3"}
 	ask = func() {
 		for i, other := range others {
-			n.clocks.hear(ids[i], time.Now().Add(other).UnixMilli(), n.clocks.steady())
+			n.clocks.hear(ids[i], time.Now().Add(other).UnixMilli(), time.Now(), time.Now())
 		}
 		n.clocks.judge(ids, 3)
 	}
@@ -120,7 +120,7 @@ func TestClockAfterASleep(t *testing.T) {
 		t.Errorf("before anybody was asked: %v", err)
 	}
 	for _, id := range []raft.ServerID{"n2", "n3"} {
-		n.clocks.hear(id, time.Now().Add(time.Hour).UnixMilli(), n.clocks.steady())
+		n.clocks.hear(id, time.Now().Add(time.Hour).UnixMilli(), time.Now(), time.Now())
 	}
 	n.clocks.judge([]raft.ServerID{"n2", "n3"}, 3)
 	if ms, err := n.entryTime(); err != nil || ms < time.Now().Add(time.Hour-time.Minute).UnixMilli() {
@@ -132,7 +132,7 @@ func TestClockAfterASleep(t *testing.T) {
 func TestSilentVoters(t *testing.T) {
 	n, ahead, _ := clockOf(0, 0)
 	*ahead = time.Hour
-	n.clocks.hear("n2", time.Now().UnixMilli(), n.clocks.steady())
+	n.clocks.hear("n2", time.Now().UnixMilli(), time.Now(), time.Now())
 	n.clocks.judge([]raft.ServerID{"n2", "n3"}, 3)
 	if n.clocks.wrong() == 0 {
 		t.Error("the clock of one that is gone was forgotten")
@@ -142,8 +142,8 @@ func TestSilentVoters(t *testing.T) {
 		t.Error("nobody was heard, and it is sure")
 	}
 	*ahead = time.Hour
-	n.clocks.hear("n2", 0, n.clocks.steady())
-	n.clocks.hear("n3", time.Now().UnixMilli(), n.clocks.steady())
+	n.clocks.hear("n2", 0, time.Now(), time.Now())
+	n.clocks.hear("n3", time.Now().UnixMilli(), time.Now(), time.Now())
 	n.clocks.judge([]raft.ServerID{"n2", "n3"}, 3)
 	if n.clocks.wrong() != 0 || !n.clocks.sure() {
 		t.Error("one voter's word counts")

@@ -3,6 +3,7 @@ package cluster
 import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/datadir"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 )
 
@@ -32,3 +33,12 @@ type osDisk struct{}
 func (osDisk) Files() vfs.FS { return vfs.Default }
 
 func (osDisk) OpenLog(dir string) (Log, error) { return raftlog.OpenFile(dir) }
+
+// dataDir returns the settings of the data directory.
+func (c Config) dataDir() datadir.Config {
+	dir := datadir.Config{Path: c.DataDir, Node: c.NodeID, CacheBytes: c.CacheBytes, Files: c.Disk.Files(), Log: c.Logger, Fatal: c.Fatal}
+	if _, ok := c.Disk.(osDisk); !ok {
+		dir.OpenLog = func(path string) (raftlog.Log, error) { return c.Disk.OpenLog(path) }
+	}
+	return dir
+}

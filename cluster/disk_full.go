@@ -4,11 +4,12 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 )
 
 // How a cluster handles full disks:
@@ -86,7 +87,7 @@ func (n *Node) watchDisks(ctx context.Context) {
 	for {
 		select {
 		case <-tick.C:
-		case <-n.disk.Changed:
+		case <-n.dir.Disk.Changed:
 		case <-ctx.Done():
 			return
 		}
@@ -106,38 +107,21 @@ func (n *Node) watchDisks(ctx context.Context) {
 	}
 }
 
-// askDisks asks all voters concurrently.
+// askDisks asks all voters.
 func (n *Node) askDisks(ctx context.Context) ([]voterDisk, error) {
-	servers, err := n.servers()
-	if err != nil {
-		return nil, err
+	members, err := n.peers.Poll(ctx, peers.IsVoter)
+	voters := make([]voterDisk, len(members))
+	for i, m := range members {
+		voters[i] = voterDisk{id: string(m.ID), away: m.Err != nil, full: m.Status.GetDiskFull()}
 	}
-	voters := make([]voterDisk, 0, len(servers))
-	var asked sync.WaitGroup
-	for _, s := range servers {
-		if s.Suffrage != raft.Voter {
-			continue
-		}
-		voters = append(voters, voterDisk{id: string(s.ID)})
-		v := &voters[len(voters)-1]
-		if v.id == n.cfg.NodeID {
-			v.full, _ = n.disk.Fullness()
-			continue
-		}
-		asked.Go(func() {
-			status, err := n.memberStatus(ctx, s)
-			v.away, v.full = err != nil, status.GetDiskFull()
-		})
-	}
-	asked.Wait()
-	return voters, nil
+	return voters, err
 }
 
 // admit decides whether a call may be written to the log. On a spent disk, it rejects the call
 // with ErrNotLeader until it is known who else can lead, because a failed write would make raft
 // give up leadership.
 func (n *Node) admit(c *call) error {
-	_, spent := n.disk.Fullness()
+	_, spent := n.dir.Disk.Fullness()
 	refusal := n.disks.current().refusal
 	switch {
 	case refusal != nil && (spent || !c.returnsKeys() && !c.abortsRestore()): // both are allowed as long as there is any space
@@ -155,8 +139,8 @@ func (n *Node) leaderlessAfter() time.Duration { return 3*n.cfg.Heartbeat + time
 // standsBack reports whether another node should be elected if possible. A node that is not fit
 // to lead leaves the election to others for a while.
 func (n *Node) standsBack() bool {
-	full, _ := n.disk.Fullness()
-	if full == "" && !n.stopping.Load() && n.stalled.Load() == nil && n.clocks.wrong() == 0 {
+	full, _ := n.dir.Disk.Fullness()
+	if full == "" && !n.stopping.Load() && n.dir.Stall() == nil && n.clocks.wrong() == 0 {
 		return false
 	}
 	return n.silence() < n.leaderlessAfter()

@@ -9,9 +9,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
-
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
 // A process that dies closes its connections and its port. A stalled machine or a lossy network closes
@@ -94,7 +94,7 @@ func (n *Node) isGone(ctx context.Context, leader leaderRef) bool {
 			return true // a timeout counts too: a container's address vanishes with its process
 		}
 		conn.Close()
-		if status, err := n.statusOf(ctx, mux.At(leader.id, leader.addr)); err == nil {
+		if status, err := n.peers.StatusAt(ctx, mux.At(leader.id, leader.addr)); err == nil {
 			return !status.Leading && status.Leader != leader.id
 		}
 	}
@@ -128,7 +128,7 @@ func (n *Node) campaign(ctx context.Context, leader leaderRef) bool {
 			waiting++
 			go func() {
 				answer := &clusterpb.GoneResponse{}
-				if n.call(asking, targetOf(s), methodGone, &clusterpb.GoneRequest{Leader: leader.id}, answer) != nil {
+				if peers.Call(asking, n.client, peers.Target(s), peers.MethodGone, &clusterpb.GoneRequest{Leader: leader.id}, answer) != nil {
 					answer.Gone = false // unreachable, or an older version without this method
 				}
 				answers <- survivor{id, answer}
@@ -202,10 +202,10 @@ func (n *Node) goneAnswer(leader leaderRef, gone bool) *clusterpb.GoneResponse {
 	}
 	answer := &clusterpb.GoneResponse{Gone: gone, LastLog: n.raft.LastIndex(), Fit: !n.standsBack()}
 	var last raft.Log
-	if err := n.logs.GetLog(answer.LastLog, &last); err == nil {
+	if err := n.dir.Logs.GetLog(answer.LastLog, &last); err == nil {
 		answer.LastTerm = last.Term
 	} else { // the log is empty after a snapshot
-		answer.LastTerm = n.db.Applied().Term
+		answer.LastTerm = n.dir.DB.Applied().Term
 	}
 	if gone {
 		b.said, b.term, b.at = answer, leader.term, time.Now()

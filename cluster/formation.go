@@ -4,9 +4,9 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"sync"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -46,7 +46,7 @@ func (n *Node) formCluster(ctx context.Context) error {
 	if n.machine.ClusterID() != "" {
 		return nil
 	}
-	id := n.id.Name().Cluster
+	id := n.dir.ID.Name().Cluster
 	if id == "" {
 		id = randomID()
 	}
@@ -72,23 +72,14 @@ func (n *Node) formCluster(ctx context.Context) error {
 
 // firstMembers returns commands that list the members that answer. Others register themselves.
 func (n *Node) firstMembers(ctx context.Context) ([]*pb.Command, error) {
-	servers, err := n.servers()
+	members, err := n.peers.Poll(ctx, peers.All)
 	if err != nil {
 		return nil, raftError(err)
 	}
-	rows := make([]*pb.Node, len(servers))
-	var asked sync.WaitGroup
-	for i, s := range servers {
-		asked.Go(func() {
-			if status, err := n.memberStatus(ctx, s); err == nil && status.Disk != "" {
-				rows[i] = &pb.Node{Id: status.Node, DiskId: status.Disk, Http: status.Http, Cluster: string(s.Address)}
-			}
-		})
-	}
-	asked.Wait()
 	var commands []*pb.Command
-	for _, row := range rows {
-		if row != nil {
+	for _, m := range members {
+		if m.Status.GetDisk() != "" {
+			row := &pb.Node{Id: m.Status.Node, DiskId: m.Status.Disk, Http: m.Status.Http, Cluster: string(m.Address)}
 			commands = append(commands, &pb.Command{Op: &pb.Command_PutNode{PutNode: &pb.PutNode{Node: row}}})
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -18,7 +19,7 @@ import (
 )
 
 // asked are the methods that change no membership.
-var asked = []rpc.Method{methodStatus, methodPropose, methodTake, methodReadIndex}
+var asked = []rpc.Method{peers.MethodStatus, peers.MethodPropose, peers.MethodTake, peers.MethodReadIndex}
 
 // peerSeeds are what peers say, and what none should.
 func peerSeeds(t testing.TB) map[rpc.Method][]proto.Message {
@@ -30,14 +31,14 @@ func peerSeeds(t testing.TB) map[rpc.Method][]proto.Message {
 	propose := func(commands ...*pb.Command) proto.Message { return &clusterpb.ProposeRequest{Commands: commands} }
 	link := &pb.Link{Url: "https://a.example/"}
 	return map[rpc.Method][]proto.Message{
-		methodStatus:    {&clusterpb.StatusRequest{}},
-		methodReadIndex: {&clusterpb.ReadIndexRequest{}},
-		methodTake: {
+		peers.MethodStatus:    {&clusterpb.StatusRequest{}},
+		peers.MethodReadIndex: {&clusterpb.ReadIndexRequest{}},
+		peers.MethodTake: {
 			&clusterpb.TakeRequest{Takes: []*clusterpb.TakeOne{{Count: 3}, {Keyspace: "nope", Count: 1}, {}}},
 			&clusterpb.TakeRequest{Takes: []*clusterpb.TakeOne{{Count: 1 << 63}, {Count: 1<<64 - 1}, {Count: maxTakenKeys + 1}}},
 			&clusterpb.TakeRequest{Takes: make([]*clusterpb.TakeOne, maxRPCTakes+1)},
 		},
-		methodPropose: {
+		peers.MethodPropose: {
 			propose(),
 			propose(&pb.Command{Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{Link: link}}}, newer, &pb.Command{}),
 			propose(&pb.Command{Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{Alias: "abc", Link: link}}, Request: &pb.RequestID{Session: 1, Seq: 1}}),
@@ -118,7 +119,7 @@ func checkPeerAnswer(t *testing.T, m rpc.Method, payload, answer []byte) {
 		}
 	}
 	switch m {
-	case methodPropose:
+	case peers.MethodPropose:
 		request, response := &clusterpb.ProposeRequest{}, &clusterpb.ProposeResponse{}
 		decode(payload, request)
 		decode(answer, response)
@@ -130,7 +131,7 @@ func checkPeerAnswer(t *testing.T, m rpc.Method, payload, answer []byte) {
 		if len(response.Answers) != len(request.Commands) {
 			t.Fatalf("%d answers to %d commands", len(response.Answers), len(request.Commands))
 		}
-	case methodTake:
+	case peers.MethodTake:
 		request, response := &clusterpb.TakeRequest{}, &clusterpb.TakeResponse{}
 		decode(payload, request)
 		decode(answer, response)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"os"
 	"runtime"
 	"testing"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux/muxtest"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	"github.com/kgs-cluster/kgs/cluster/pb"
@@ -35,8 +35,8 @@ func newWireTarget(t testing.TB) *wireTarget {
 	target := &wireTarget{network: pipenet.New()}
 	target.mux = muxtest.Start(t, target.network, "a")
 	server := rpc.NewServer(target.mux.AcceptRPC, map[rpc.Method]rpc.Handler{
-		methodStatus: func(_ context.Context, _ mux.Identity, payload []byte) ([]byte, error) { return payload, nil },
-		methodTake:   func(context.Context, mux.Identity, []byte) ([]byte, error) { return nil, ErrNotLeader },
+		peers.MethodStatus: func(_ context.Context, _ mux.Identity, payload []byte) ([]byte, error) { return payload, nil },
+		peers.MethodTake:   func(context.Context, mux.Identity, []byte) ([]byte, error) { return nil, ErrNotLeader },
 	}, encodeError, hclog.NewNullLogger())
 	target.client = rpcClientOf(target.mux)
 	t.Cleanup(func() { errors.Join(target.client.Close(), server.Close(), target.mux.Close()) })
@@ -61,7 +61,7 @@ func newWireTarget(t testing.TB) *wireTarget {
 }
 
 func rpcClientOf(m *mux.Mux) *rpc.Client {
-	return rpc.NewClient(func(_ context.Context, addr string) (net.Conn, error) { return dialRPC(m, addr) }, decodeError)
+	return peers.NewClient(m, decodeError)
 }
 
 // conversations returns what real callers send to a target.
@@ -79,7 +79,7 @@ func (target *wireTarget) conversations(t testing.TB) (all [][]byte) {
 		defer c.Close()
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
-		for _, m := range []rpc.Method{methodStatus, methodTake, 99} {
+		for _, m := range []rpc.Method{peers.MethodStatus, peers.MethodTake, 99} {
 			c.Call(ctx, "a", m, []byte("payload"))
 		}
 	})
@@ -158,7 +158,7 @@ func (target *wireTarget) serves(t testing.TB) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	if got, err := target.client.Call(ctx, "a", methodStatus, []byte("still there")); err != nil || string(got) != "still there" {
+	if got, err := target.client.Call(ctx, "a", peers.MethodStatus, []byte("still there")); err != nil || string(got) != "still there" {
 		t.Fatalf("%q, %v", got, err)
 	}
 }

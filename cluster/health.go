@@ -14,7 +14,7 @@ func (n *Node) Ready() []Check {
 	check := func(name string, ok bool, format string, args ...any) Check {
 		return Check{Name: name, OK: ok, Detail: fmt.Sprintf(format, args...)}
 	}
-	full, _ := n.disk.Fullness()
+	full, _ := n.dir.Disk.Fullness()
 	leader := n.leader.current().id
 	silence := n.silence()
 	_, leading := n.Age()
@@ -64,11 +64,11 @@ func (n *Node) ready() bool {
 
 // problem says why the node cannot go on, or what holds it up; "" if nothing.
 func (n *Node) problem() string {
-	if fault := n.fault.Load(); fault != nil {
-		return (*fault).Error()
+	if fault := n.dir.Fault(); fault != nil {
+		return fault.Error()
 	}
-	if stalled := n.stalled.Load(); stalled != nil {
-		return (*stalled).Error()
+	if stalled := n.dir.Stall(); stalled != nil {
+		return stalled.Error()
 	}
 	return ""
 }

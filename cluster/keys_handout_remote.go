@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
@@ -94,7 +95,7 @@ func (r *remoteLeader) takeTogether(calls []*takeCall, merged int, atOnce bool) 
 		}
 	}
 	response := &clusterpb.TakeResponse{}
-	err := r.call(until.last, until.told(atOnce), methodTake, request, response)
+	err := r.call(until.last, until.told(atOnce), peers.MethodTake, request, response)
 	if err == nil && len(response.Answers) != len(groups) {
 		err = fmt.Errorf("%w: %d answers to %d requests", rpc.ErrNoAnswer, len(response.Answers), len(groups))
 	}

@@ -39,7 +39,7 @@ func (n *Node) fill(ctx context.Context, term uint64, space string, b *keybuf.Bu
 			} else if errors.Is(err, ErrDiskFull) || errors.Is(err, ErrClock) {
 				b.FailWaits(err)
 			}
-			if full, _ := n.disk.Fullness(); full != "" || errors.Is(err, ErrDiskFull) {
+			if full, _ := n.dir.Disk.Fullness(); full != "" || errors.Is(err, ErrDiskFull) {
 				pause(ctx, disk.RetryInterval) // the disk guard has logged this
 			} else if !n.lead.paused.Load() && why != said {
 				said = why

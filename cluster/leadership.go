@@ -102,7 +102,7 @@ func (n *Node) runTerm(ctx context.Context, tasks *sync.WaitGroup) {
 			break
 		}
 		if errors.Is(err, raft.ErrLeadershipTransferInProgress) && time.Since(start) > transferStuck {
-			n.fail(errTransferStuck)
+			n.dir.Fail(errTransferStuck)
 			return
 		}
 		pause(ctx, fillRetry)

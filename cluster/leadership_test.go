@@ -38,7 +38,7 @@ func TestTheFirstEntryKnowsTheMembers(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-time.After(10 * time.Second) // each has registered itself, if need be
-		last, err := nodes["n1"].logs.LastIndex()
+		last, err := nodes["n1"].dir.Logs.LastIndex()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -46,7 +46,7 @@ func TestTheFirstEntryKnowsTheMembers(t *testing.T) {
 		for i := uint64(1); i <= last; i++ {
 			var l raft.Log
 			var entry pb.Entry
-			if err := nodes["n1"].logs.GetLog(i, &l); err != nil {
+			if err := nodes["n1"].dir.Logs.GetLog(i, &l); err != nil {
 				t.Fatal(err)
 			}
 			if l.Type != raft.LogCommand || proto.Unmarshal(l.Data, &entry) != nil {
@@ -64,7 +64,7 @@ func TestTheFirstEntryKnowsTheMembers(t *testing.T) {
 			}
 		}
 		for id, n := range nodes {
-			if disk := n.id.Name().Disk; rows[id] != disk {
+			if disk := n.dir.ID.Name().Disk; rows[id] != disk {
 				t.Errorf("%s has the data directory %s, the log says %q", id, disk, rows[id])
 			}
 		}

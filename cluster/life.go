@@ -10,6 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/life"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -25,10 +26,10 @@ type living struct{ n *Node }
 func (l living) begin() *life.Life {
 	n := l.n
 	return life.Begin(life.Config{
-		File: n.id, Roster: n.roster, Node: l,
+		File: n.dir.ID, Roster: n.roster, Node: l,
 		Greet: func(target string) (identity.Meeting, error) {
-			met, err := n.mux.Greet(target, dialTimeout)
-			return met, publicError(err)
+			met, err := n.mux.Greet(target, peers.DialTimeout)
+			return met, peers.PublicError(err)
 		},
 		Address: n.cfg.ClusterAdvertise, Initial: n.cfg.InitialCluster, InitialList: n.cfg.initialCluster(), Join: n.cfg.Join,
 		Heartbeat: n.cfg.Heartbeat, Log: n.log,
@@ -55,7 +56,7 @@ func (l living) Facts() life.Facts {
 
 func (l living) Status(ctx context.Context, target string) (*clusterpb.StatusResponse, error) {
 	l.n.client.ResetBackoff(target) // a greeting has just succeeded
-	return l.n.statusOf(ctx, target)
+	return l.n.peers.StatusAt(ctx, target)
 }
 
 func (l living) Join(ctx context.Context, target string, moves bool) (cluster string, err error) {
@@ -63,7 +64,7 @@ func (l living) Join(ctx context.Context, target string, moves bool) (cluster st
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	request := &clusterpb.JoinRequest{
-		Id: n.cfg.NodeID, Disk: n.id.Name().Disk, Http: n.cfg.HTTPAdvertise, Cluster: n.cfg.ClusterAdvertise,
+		Id: n.cfg.NodeID, Disk: n.dir.ID.Name().Disk, Http: n.cfg.HTTPAdvertise, Cluster: n.cfg.ClusterAdvertise,
 		NonVoter: n.cfg.NonVoter && !moves, Commands: n.cfg.commands, Listens: true,
 	}
 	if target == "" {
@@ -71,7 +72,7 @@ func (l living) Join(ctx context.Context, target string, moves bool) (cluster st
 	}
 	response := &clusterpb.JoinResponse{}
 	n.client.ResetBackoff(target)
-	err = n.call(ctx, target, methodJoin, request, response)
+	err = peers.Call(ctx, n.client, target, peers.MethodJoin, request, response)
 	if errors.As(err, new(*RemoteError)) && (errors.Is(err, fsm.ErrNodeConflict) || errors.Is(err, ErrUpgrade)) {
 		err = fmt.Errorf("%w: %w", life.ErrUnwelcome, err)
 	}
@@ -87,7 +88,7 @@ func (l living) Found() error {
 	if err := n.inFlight.awaitUntil(n.ctx, func() raft.Future { return n.raft.BootstrapCluster(c) }); err != nil {
 		return err
 	}
-	n.log.Info("cluster formed", "cluster", n.id.Name().Cluster, "nodes", n.cfg.initialCluster())
+	n.log.Info("cluster formed", "cluster", n.dir.ID.Name().Cluster, "nodes", n.cfg.initialCluster())
 	if !n.standsBack() { // it has waited for a heartbeat timeout already
 		n.transport.ElectNow(n.ctx)
 	}
@@ -104,7 +105,7 @@ func (l living) End(why error) {
 		why = &RefusedError{Addr: verdict.By, Reason: verdict.Text, ByPeer: true, Err: verdict}
 	}
 	n.mux.DropRaft()
-	n.fail(why)
+	n.dir.Fail(why)
 	if term, err := n.leading(); err == nil {
 		n.restartLeading(term) // which life.MayLead now prevents
 	}
@@ -114,7 +115,7 @@ func (l living) End(why error) {
 // Followers skip the check: their state may be old, and they change nothing without the leader.
 func (n *Node) fromMembers(handlers map[rpc.Method]rpc.Handler) map[rpc.Method]rpc.Handler {
 	for m, answer := range handlers {
-		if m == methodStatus {
+		if m == peers.MethodStatus {
 			continue
 		}
 		handlers[m] = func(ctx context.Context, from mux.Identity, payload []byte) ([]byte, error) {

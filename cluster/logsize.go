@@ -48,7 +48,7 @@ func (n *Node) tuneLog(ctx context.Context) {
 // snapshotDue takes a snapshot if one is already due at the start. Raft checks only after
 // SnapshotInterval, so the log of a node that restarts more often would grow without bound.
 func (n *Node) snapshotDue(ctx context.Context) {
-	notes, err := n.snaps.List()
+	notes, err := n.dir.Snapshots.List()
 	if err != nil {
 		return // raft will say so
 	}

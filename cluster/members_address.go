@@ -19,7 +19,7 @@ func (n *Node) askJoiner(ctx context.Context, r *clusterpb.JoinRequest) error {
 	status, err := n.ownStatus(), error(nil)
 	if r.Id != n.cfg.NodeID || r.Cluster != n.cfg.ClusterAdvertise {
 		n.client.ResetBackoff(r.Cluster) // the node may just have started, or been readmitted
-		status, err = n.statusOf(ctx, r.Cluster)
+		status, err = n.peers.StatusAt(ctx, r.Cluster)
 	}
 	if own := new(identity.Refusal); errors.As(err, &own) && own.Reason == identity.Itself {
 		status, err = n.ownStatus(), nil
@@ -47,7 +47,7 @@ func (n *Node) checkReplaced(ctx context.Context, r *clusterpb.JoinRequest, at s
 	if at == "" || at == r.Cluster {
 		return nil
 	}
-	if status, err := n.memberStatus(ctx, raft.Server{ID: raft.ServerID(r.Id), Address: raft.ServerAddress(at)}); err == nil && status.Disk == r.Replaces {
+	if m := n.peers.Ask(ctx, raft.Server{ID: raft.ServerID(r.Id), Address: raft.ServerAddress(at)}); m.Status.GetDisk() == r.Replaces {
 		return fmt.Errorf("%w: %s runs at %s, and this data directory is a copy of its own; delete the copy", ErrRefused, r.Id, at)
 	}
 	return nil

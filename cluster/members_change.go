@@ -24,7 +24,7 @@ func (n *Node) changeMembers(ctx context.Context, check func() (change func(term
 	}
 	var change func(uint64) error
 	term, err := n.leading()
-	if _, spent := n.disk.Fullness(); err == nil && spent { // if the change could not be written, this node would end
+	if _, spent := n.dir.Disk.Fullness(); err == nil && spent { // if the change could not be written, this node would end
 		err = cmp.Or(n.disks.current().refusal, ErrNotLeader)
 	}
 	if err == nil {

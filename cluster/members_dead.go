@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 )
 
 // deadTick is how often the leader probes the members if Config.RemoveDeadAfter is set. It always leaves
@@ -20,30 +22,17 @@ const (
 // failed probes instead of elapsed time, so that a new or paused leader does not remove a healthy member.
 func (n *Node) removeDead(ctx context.Context) {
 	missed := map[raft.ServerID]time.Duration{}
-	tick := time.NewTicker(deadTick)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
-		servers, err := n.servers()
-		if err != nil {
-			continue
-		}
+	for members := range n.peers.Watch(ctx, deadTick, peers.All) {
 		voters := 0
-		for _, s := range servers {
-			if s.Suffrage == raft.Voter {
+		for _, m := range members {
+			if m.Suffrage == raft.Voter {
 				voters++
 			}
 		}
 		removed := false
-		for _, s := range servers {
-			if s.ID == raft.ServerID(n.cfg.NodeID) {
-				continue
-			}
-			if _, err := n.memberStatus(ctx, s); err == nil {
+		for _, m := range members {
+			s := m.Server
+			if m.Err == nil {
 				delete(missed, s.ID)
 				continue
 			}
@@ -75,7 +64,7 @@ func (n *Node) checkDead(ctx context.Context, s raft.Server, left int) error {
 	if s.Suffrage == raft.Voter && left < deadVoters {
 		return fmt.Errorf("%w: %d voters would remain", ErrRefused, left)
 	}
-	if _, err := n.memberStatus(ctx, s); err == nil {
+	if n.peers.Ask(ctx, s).Err == nil {
 		return fmt.Errorf("%w: %s answers again", ErrRefused, s.ID)
 	}
 	return nil

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -20,18 +19,13 @@ const (
 func (n *Node) storesEntries(ctx context.Context, s raft.Server) error {
 	committed := n.raft.CommitIndex()
 	for start := time.Now(); ; pause(ctx, storeTick) {
-		status, err := n.memberStatus(ctx, s)
-		switch {
-		case err != nil:
+		m := n.peers.Ask(ctx, s)
+		if err := m.Problem(); err != nil {
 			return err
-		case status.Fault != "":
-			return errors.New(status.Fault)
-		case n.transport.SendsSnapshot(s.ID):
-			err = errors.New("it is being sent the whole state")
-		case n.transport.IsAway(s.ID, n.raft.CurrentTerm()):
-			err = errors.New("its raft does not answer")
-		case status.LastLog < committed:
-			err = fmt.Errorf("its log is at index %d of %d", status.LastLog, committed)
+		}
+		err := m.Unreplicated
+		if err == nil && m.Status.LastLog < committed {
+			err = fmt.Errorf("its log is at index %d of %d", m.Status.LastLog, committed)
 		}
 		if err == nil || ctx.Err() != nil || time.Since(start) >= storeWithin {
 			return err

@@ -8,9 +8,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
-
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
 // A node acknowledges a write only after it has applied it, and a removed node receives no more entries.
@@ -37,7 +37,7 @@ func newLeaving() leaving {
 func (n *Node) askToLeave(ctx context.Context, member raft.Server) {
 	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
-	err := n.call(ctx, targetOf(member), methodLeave, &clusterpb.RemoveRequest{Id: string(member.ID)}, &clusterpb.RemoveResponse{})
+	err := peers.Call(ctx, n.client, peers.Target(member), peers.MethodLeave, &clusterpb.RemoveRequest{Id: string(member.ID)}, &clusterpb.RemoveResponse{})
 	if err != nil {
 		n.log.Info("a member is removed without having ended its requests", "node", member.ID, "reason", err)
 	}
@@ -70,8 +70,8 @@ func (n *Node) Left(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, removalTimeout)
 	defer cancel()
 	for pause(ctx, leavePoll); ctx.Err() == nil; pause(ctx, leavePoll) {
-		if fault := n.fault.Load(); fault != nil {
-			return *fault
+		if fault := n.dir.Fault(); fault != nil {
+			return fault
 		}
 		n.life.Hurry()
 	}
@@ -101,9 +101,9 @@ func (n *Node) awaitLeaderStop() {
 			}
 			continue
 		}
-		status, err := n.statusOf(ctx, mux.At(leader.id, leader.addr))
+		status, err := n.peers.StatusAt(ctx, mux.At(leader.id, leader.addr))
 		gone := err != nil && time.Since(began) > stoppedTogether // until then, a successor may turn up that stops, too
-		if gone || waited && !status.Stopping {
+		if gone || waited && !status.GetStopping() {
 			return
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 )
 
 // promoteTick is how often the leader checks whether non-voters have caught up. A node is
@@ -28,32 +30,19 @@ type applicant struct {
 // promoteNodes makes non-voters voters once they have caught up and are stable.
 func (n *Node) promoteNodes(ctx context.Context) {
 	var known map[raft.ServerID]applicant
-	tick := time.NewTicker(promoteTick)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
-		servers, err := n.servers()
-		if err != nil {
-			continue
-		}
+	for members := range n.peers.Watch(ctx, promoteTick, n.wantsToVote) {
 		now := map[raft.ServerID]applicant{}
-		for _, s := range servers {
-			if s.Suffrage == raft.Voter {
-				continue
-			}
+		for _, m := range members {
+			s := m.Server
 			row, err := n.machine.Node(string(s.ID))
-			if err != nil || row == nil || row.NonVoter || row.Removed {
+			if err != nil || row == nil {
 				continue
 			}
 			a, ok := known[s.ID]
 			if !ok || a.disk != row.DiskId {
 				a = applicant{disk: row.DiskId, from: n.machine.Applied()}
 			}
-			if a.good++; n.fitToVote(ctx, s, a) != nil {
+			if a.good++; n.fitToVote(m, a) != nil {
 				a.good = 0
 			}
 			if a.good < promoteChecks {
@@ -68,18 +57,26 @@ func (n *Node) promoteNodes(ctx context.Context) {
 	}
 }
 
+// wantsToVote reports whether a member is a non-voter that has not asked to stay one.
+func (n *Node) wantsToVote(s raft.Server) bool {
+	if s.Suffrage == raft.Voter {
+		return false
+	}
+	row, err := n.machine.Node(string(s.ID))
+	return err == nil && row != nil && !row.NonVoter && !row.Removed
+}
+
 // fitToVote returns an error if the node could not contribute to a majority.
-func (n *Node) fitToVote(ctx context.Context, s raft.Server, a applicant) error {
-	status, err := n.memberStatus(ctx, s)
+func (n *Node) fitToVote(m peers.Member, a applicant) error {
 	switch applied := n.machine.Applied(); {
-	case err != nil:
-		return err
-	case status.Disk != a.disk:
-		return fmt.Errorf("%w: %s does not have the data directory with which it joined", ErrRefused, s.ID)
-	case status.Fault != "":
-		return fmt.Errorf("%w: %s: %s", ErrRefused, s.ID, status.Fault)
-	case status.Applied < a.from || status.Applied+promoteLag < applied:
-		return fmt.Errorf("%w: %s is at log index %d of %d", ErrRefused, s.ID, status.Applied, applied)
+	case m.Err != nil:
+		return m.Err
+	case m.Status.Disk != a.disk:
+		return fmt.Errorf("%w: %s does not have the data directory with which it joined", ErrRefused, m.ID)
+	case m.Problem() != nil:
+		return fmt.Errorf("%w: %s: %v", ErrRefused, m.ID, m.Problem())
+	case m.Status.Applied < a.from || m.Status.Applied+promoteLag < applied:
+		return fmt.Errorf("%w: %s is at log index %d of %d", ErrRefused, m.ID, m.Status.Applied, applied)
 	}
 	return nil
 }
@@ -96,7 +93,7 @@ func (n *Node) promote(ctx context.Context, s raft.Server, a applicant) error {
 		if !slices.Contains(servers, s) {
 			return nil, fmt.Errorf("%w: %s was removed, or has another address", ErrUnknownNode, s.ID)
 		}
-		if err := n.fitToVote(ctx, s, a); err != nil {
+		if err := n.fitToVote(n.peers.Ask(ctx, s), a); err != nil {
 			return nil, err
 		}
 		return func(term uint64) error {

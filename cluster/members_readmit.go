@@ -6,6 +6,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -46,7 +47,7 @@ func (n *Node) readmitJoiner(ctx context.Context, r *clusterpb.JoinRequest) erro
 
 // barredAt reports whether the barred node with this id answers at addr.
 func (n *Node) barredAt(id, addr string) bool {
-	met, _ := n.mux.Greet(mux.At(id, addr), dialTimeout)
+	met, _ := n.mux.Greet(mux.At(id, addr), peers.DialTimeout)
 	return met.Ours != nil && met.Ours.Reason == identity.Barred
 }
 

@@ -3,9 +3,9 @@ package cluster
 import (
 	"errors"
 
-	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftmetrics"
 	"github.com/kgs-cluster/kgs/fsm"
 )
@@ -45,23 +45,25 @@ func (n *Node) gauges() []prometheus.Collector {
 	gauge("commit_lag", "Committed log entries not applied yet.", func() float64 {
 		return float64(int64(n.raft.CommitIndex()) - int64(n.raft.AppliedIndex()))
 	})
-	gauge("voters", "Voting members.", func() float64 { return float64(n.countVoters()) })
+	gauge("voters", "Voting members.", func() float64 {
+		voters, _ := n.peers.Servers(peers.IsVoter)
+		return float64(len(voters))
+	})
 	gauge("diverged", "1 once this node's state differs from the leader's: the node stops.", func() float64 {
-		fault := n.fault.Load()
-		return oneIf(fault != nil && errors.Is(*fault, fsm.ErrDiverged))
+		return oneIf(errors.Is(n.dir.Fault(), fsm.ErrDiverged))
 	})
 	gauge("commands_waiting", "Commands that wait for the next log entry.", func() float64 {
 		return float64(len(n.proposer.group.queue))
 	})
-	gauge("disk_free_bytes", "Free space of the data directory's disk that the node may use.", func() float64 { return float64(n.disk.Free()) })
-	gauge("disk_reserve_bytes", "Free space below which the node takes no commands as the leader.", func() float64 { return float64(n.disk.Reserve()) })
+	gauge("disk_free_bytes", "Free space of the data directory's disk that the node may use.", func() float64 { return float64(n.dir.Disk.Free()) })
+	gauge("disk_reserve_bytes", "Free space below which the node takes no commands as the leader.", func() float64 { return float64(n.dir.Disk.Reserve()) })
 	gauge("disk_full", "1 while the disk is too full for new commands.", func() float64 {
-		full, _ := n.disk.Fullness()
+		full, _ := n.dir.Disk.Fullness()
 		return oneIf(full != "")
 	})
-	gauge("log_disk_bytes", "Size of the raft log's files.", func() float64 { return float64(n.logBytes()) })
-	gauge("log_entries", "Entries in the raft log. Old ones are deleted after a snapshot.", func() float64 { return float64(n.logEntries()) })
-	gauge("log_stalled", "1 while the log's disk hangs or fails: this node cannot lead.", func() float64 { return oneIf(n.stalled.Load() != nil) })
+	gauge("log_disk_bytes", "Size of the raft log's files.", func() float64 { return float64(n.dir.LogBytes()) })
+	gauge("log_entries", "Entries in the raft log. Old ones are deleted after a snapshot.", func() float64 { return float64(n.dir.LogEntries()) })
+	gauge("log_stalled", "1 while the log's disk hangs or fails: this node cannot lead.", func() float64 { return oneIf(n.dir.Stall() != nil) })
 	gauge("clock_ahead_seconds", "How far this node's clock is ahead of the majority's; negative if it is behind. Beyond a minute the node cannot lead.", func() float64 {
 		return n.clocks.ahead().Seconds()
 	})
@@ -104,16 +106,6 @@ func oneIf(holds bool) float64 {
 		return 1
 	}
 	return 0
-}
-
-func (n *Node) countVoters() (count int) {
-	servers, _ := n.servers()
-	for _, s := range servers {
-		if s.Suffrage == raft.Voter {
-			count++
-		}
-	}
-	return count
 }
 
 // newEntryMetrics are those of the log entries that this node proposes.

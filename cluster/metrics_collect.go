@@ -120,7 +120,7 @@ func (storeCollector) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c storeCollector) Collect(ch chan<- prometheus.Metric) {
-	s, err := c.node.db.Stats()
+	s, err := c.node.dir.DB.Stats()
 	if err != nil {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	"github.com/kgs-cluster/kgs/test/pipenet"
 	"github.com/kgs-cluster/kgs/test/promtest"
@@ -72,11 +73,11 @@ func TestRPCFailuresAreCounted(t *testing.T) {
 	c := rpc.NewClient(func(context.Context, string) (net.Conn, error) { return nil, refused }, decodeError)
 	defer c.Close()
 	for range 3 {
-		c.Call(t.Context(), "n2:1", methodStatus, nil)
+		c.Call(t.Context(), "n2:1", peers.MethodStatus, nil)
 	}
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
-	c.Call(gone, "n2:1", methodStatus, nil)
+	c.Call(gone, "n2:1", peers.MethodStatus, nil)
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(peerCollector{c})
 	if got := promtest.Sums(t, registry, "kgs_rpc_failures_total"); len(got) != 1 || got["n2:1"] != 3 {

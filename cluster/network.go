@@ -5,9 +5,8 @@ import (
 	"net"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 )
 
 // Network makes connections. Tests replace it by an in-memory network that can delay and drop
@@ -47,26 +46,6 @@ type Identity struct {
 	Began, BeganBefore        uint64
 }
 
-// RefusedError: one side refused the connection of the other. Retrying only helps after something
-// has changed on one of them.
-type RefusedError mux.RefusedError
-
-func (e *RefusedError) Error() string { return (*mux.RefusedError)(e).Error() }
-func (e *RefusedError) Unwrap() error { return e.Err }
-
-// targetOf returns the target that reaches this member, and no other node at its address.
-func targetOf(s raft.Server) string { return mux.At(string(s.ID), string(s.Address)) }
-
-// dialRPC opens an RPC connection to another node. If either side refuses it, the error is a
-// *RefusedError.
-func dialRPC(w *mux.Mux, target string) (net.Conn, error) {
-	conn, _, err := w.Dial(mux.RPC, target, dialTimeout)
-	return conn, publicError(err)
-}
-
-func publicError(err error) error {
-	if refused, ok := err.(*mux.RefusedError); ok {
-		return (*RefusedError)(refused)
-	}
-	return err
-}
+// RefusedError means that one side refused the connection of the other. A retry only helps after something has
+// changed on one of them. Its fields are Addr, Reason, ByPeer and Err.
+type RefusedError = peers.RefusedError

@@ -55,15 +55,15 @@ func TestAnOldLogMoves(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if err := stopped.Close(); err != nil || stopped.dir.format != format {
-					t.Errorf("before start %d, a look at the directory finds format %d, want %d; %v", i, stopped.dir.format, format, err)
+				if err := stopped.Close(); err != nil || stopped.dir.LogFormat() != format {
+					t.Errorf("before start %d, a look at the directory finds format %d, want %d; %v", i, stopped.dir.LogFormat(), format, err)
 				}
 				cfg.Network, cfg.commands = pipenet.New(), start.commands
 				n := openAlone(t, cfg)
-				if n.format != start.format || n.raft.CurrentTerm() <= term {
-					t.Errorf("start %d: format %d, want %d; term %d after %d", i, n.format, start.format, n.raft.CurrentTerm(), term)
+				if n.dir.LogFormat() != start.format || n.raft.CurrentTerm() <= term {
+					t.Errorf("start %d: format %d, want %d; term %d after %d", i, n.dir.LogFormat(), start.format, n.raft.CurrentTerm(), term)
 				}
-				term, format = n.raft.CurrentTerm(), n.format
+				term, format = n.raft.CurrentTerm(), n.dir.LogFormat()
 				for key, url := range links {
 					if _, link, err := n.Link(t.Context(), Linearizable, key); err != nil || link.Url != url {
 						t.Fatal(key, link, err)

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -41,13 +42,13 @@ func TestARemovedNodeIsNotServed(t *testing.T) {
 		}
 		ask := func(to string) (propose, take, join error) {
 			cmd, _ := createToken(fsm.NewToken(), TokenRequest{Role: pb.Role_ADMIN})
-			propose = nodes[gone].call(t.Context(), initial[to], methodPropose, &clusterpb.ProposeRequest{Commands: []*pb.Command{cmd}}, &clusterpb.ProposeResponse{})
-			take = nodes[gone].call(t.Context(), initial[to], methodTake, &clusterpb.TakeRequest{Takes: []*clusterpb.TakeOne{{Count: 3}}}, &clusterpb.TakeResponse{})
-			join = nodes[gone].call(t.Context(), initial[to], methodJoin, &clusterpb.JoinRequest{Id: "n5", Disk: "d", Cluster: "n5:1"}, &clusterpb.JoinResponse{})
+			propose = peers.Call(t.Context(), nodes[gone].client, initial[to], peers.MethodPropose, &clusterpb.ProposeRequest{Commands: []*pb.Command{cmd}}, &clusterpb.ProposeResponse{})
+			take = peers.Call(t.Context(), nodes[gone].client, initial[to], peers.MethodTake, &clusterpb.TakeRequest{Takes: []*clusterpb.TakeOne{{Count: 3}}}, &clusterpb.TakeResponse{})
+			join = peers.Call(t.Context(), nodes[gone].client, initial[to], peers.MethodJoin, &clusterpb.JoinRequest{Id: "n5", Disk: "d", Cluster: "n5:1"}, &clusterpb.JoinResponse{})
 			return propose, take, join
 		}
 		for _, to := range []string{leader, next} { // both have a connection now
-			if _, err := nodes[gone].statusOf(t.Context(), initial[to]); err != nil {
+			if _, err := nodes[gone].peers.StatusAt(t.Context(), initial[to]); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -72,7 +73,7 @@ func TestARemovedNodeIsNotServed(t *testing.T) {
 			}
 		}
 		<-time.After(10 * time.Second)
-		if fault := nodes[gone].fault.Load(); fault == nil || !errors.Is(*fault, fsm.ErrNodeConflict) && !errors.As(*fault, new(*RefusedError)) {
+		if fault := nodes[gone].dir.Fault(); fault == nil || !errors.Is(fault, fsm.ErrNodeConflict) && !errors.As(fault, new(*RefusedError)) {
 			t.Errorf("%s was removed and knows only %v", gone, fault)
 		}
 	})

@@ -96,7 +96,7 @@ func (n *Node) confirmedIndex() (uint64, error) {
 func (n *Node) lastCommand(index uint64) (uint64, error) {
 	for ; index > n.machine.Applied() && !n.transport.InSnapshot(index); index-- { // the log may lack what is in a snapshot
 		var entry raft.Log
-		if err := n.logs.GetLog(index, &entry); err != nil {
+		if err := n.dir.Logs.GetLog(index, &entry); err != nil {
 			return 0, fmt.Errorf("%w: log entry %d: %w", ErrNotLeader, index, err)
 		}
 		if entry.Type == raft.LogCommand {

@@ -4,17 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/datadir"
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -24,7 +22,8 @@ import (
 // Stopped is the data directory of a node that is not running. With it, one node can continue
 // alone after a majority of the nodes was lost for good, or after its own log was.
 type Stopped struct {
-	dir     *dataDir
+	dir     *datadir.Dir
+	node    string // its id
 	now     func() time.Time
 	jumps   bool
 	stop    context.CancelFunc
@@ -36,8 +35,7 @@ type Stopped struct {
 	last    raftlog.Position
 	logEnd  uint64 // last index of the snapshot and the log; the state may be ahead of it
 
-	damage   *damaged  // nil if the directory is sound
-	nameless io.Closer // the lock, while the directory has no identity
+	damage *damaged // nil if the directory is sound
 }
 
 // Survivor describes such a directory. Among the survivors of a lost majority, the newest has the
@@ -63,10 +61,9 @@ func OpenStopped(cfg Config) (*Stopped, error) {
 	id, unnamed := identity.Read(cfg.Disk.Files(), cfg.DataDir)
 	cfg.NodeID = id.Node
 	ctx, stop := context.WithCancel(context.Background())
-	s := &Stopped{dir: &dataDir{}, now: cfg.Now, jumps: !cfg.NoJumps, stop: stop, http: map[string]string{}}
-	s.dir.configure(ctx, cfg)
+	s := &Stopped{dir: datadir.New(ctx, cfg.dataDir()), node: id.Node, now: cfg.Now, jumps: !cfg.NoJumps, stop: stop, http: map[string]string{}}
 	if err := s.open(unnamed); err != nil {
-		return nil, s.dir.pinned.Explain(errors.Join(err, s.Close()))
+		return nil, s.dir.Pinned.Explain(errors.Join(err, s.Close()))
 	}
 	return s, nil
 }
@@ -76,11 +73,11 @@ func (s *Stopped) open(unnamed error) (err error) {
 	d := s.dir
 	switch {
 	case unnamed == nil:
-		err = d.lock()
-	case errors.Is(unnamed, identity.ErrNameless) && d.canRepair():
-		s.nameless, err = d.lockNameless()
+		err = d.Lock()
+	case errors.Is(unnamed, identity.ErrNameless) && d.CanRepair():
+		err = d.LockNameless()
 	case errors.Is(unnamed, fs.ErrNotExist):
-		err = fmt.Errorf("%s is not the data directory of a node: there is no %s", d.path, identity.NameFile)
+		err = fmt.Errorf("%s is not the data directory of a node: there is no %s", d.Path(), identity.NameFile)
 	default:
 		err = unnamed
 	}
@@ -91,7 +88,7 @@ func (s *Stopped) open(unnamed error) (err error) {
 		return err
 	}
 	if len(s.members.Servers) == 0 {
-		return fmt.Errorf("%s has no state: this node never was a member of a cluster", d.path)
+		return fmt.Errorf("%s has no state: this node never was a member of a cluster", d.Path())
 	}
 	return nil
 }
@@ -100,7 +97,7 @@ func (s *Stopped) open(unnamed error) (err error) {
 // may be far behind the log.
 func (s *Stopped) readLog() error {
 	d := s.dir
-	snapshots, err := d.snaps.List()
+	snapshots, err := d.Snapshots.List()
 	if err != nil {
 		return err
 	}
@@ -113,9 +110,9 @@ func (s *Stopped) readLog() error {
 // readEntries reads the state, and the log after s.last.
 func (s *Stopped) readEntries() error {
 	d := s.dir
-	rows, err1 := d.machine.Nodes()
-	spaces, err2 := d.machine.Keyspaces()
-	end, err3 := d.logs.LastIndex()
+	rows, err1 := d.Machine.Nodes()
+	spaces, err2 := d.Machine.Keyspaces()
+	end, err3 := d.Logs.LastIndex()
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return err
 	}
@@ -125,7 +122,7 @@ func (s *Stopped) readEntries() error {
 	s.addSpaces(spaces...)
 	for index := s.last.Index + 1; index <= end; index++ {
 		var entry raft.Log
-		if err := d.logs.GetLog(index, &entry); errors.Is(err, raft.ErrLogNotFound) {
+		if err := d.Logs.GetLog(index, &entry); errors.Is(err, raft.ErrLogNotFound) {
 			return fmt.Errorf("%w: entry %d is neither in the log nor in a snapshot", ErrLogCorrupt, index)
 		} else if err != nil {
 			return fmt.Errorf("log entry %d: %w", index, err)
@@ -145,10 +142,10 @@ func (s *Stopped) readEntries() error {
 	}
 	s.logEnd = s.last.Index
 	// A state received from another node may be ahead of the log.
-	if applied := d.db.Applied(); applied.Index > s.last.Index {
+	if applied := d.DB.Applied(); applied.Index > s.last.Index {
 		s.last = raftlog.Position{Index: applied.Index, Term: max(applied.Term, s.last.Term)}
 	}
-	voted, err := d.stable.GetUint64(raftlog.CurrentTermKey)
+	voted, err := d.Stable.GetUint64(raftlog.CurrentTermKey)
 	s.term = max(voted, s.last.Term)
 	return err
 }
@@ -180,14 +177,14 @@ func (s *Stopped) addSpaces(spaces ...*pb.Keyspace) {
 
 // Survivor describes the directory.
 func (s *Stopped) Survivor() Survivor {
-	found := Survivor{Node: s.dir.node, LastTerm: s.last.Term, LastIndex: s.last.Index}
+	found := Survivor{Node: s.node, LastTerm: s.last.Term, LastIndex: s.last.Index}
 	if s.damage != nil {
 		found.Damage = new(s.damage.Damage)
 	}
 	if s.damage != nil && s.damage.name != nil {
 		found.Cluster = s.damage.name.Cluster
 	} else {
-		found.Cluster = s.dir.id.Name().Cluster
+		found.Cluster = s.dir.ID.Name().Cluster
 	}
 	for _, server := range s.members.Servers {
 		found.Members = append(found.Members, SurvivorMember{
@@ -208,7 +205,7 @@ func (s *Stopped) Survivor() Survivor {
 // does nothing else, unless there is a floor.
 func (s *Stopped) Recover(floors Floors) error {
 	d := s.dir
-	self := raft.Server{ID: raft.ServerID(d.node)}
+	self := raft.Server{ID: raft.ServerID(s.node)}
 	lost := map[string]string{}
 	for _, server := range s.members.Servers {
 		if server.ID == self.ID {
@@ -220,14 +217,16 @@ func (s *Stopped) Recover(floors Floors) error {
 	switch {
 	case self.Address == "":
 		return fmt.Errorf("%w: %s is no member of the cluster any more", ErrRefused, self.ID)
-	case len(lost) == 0 && s.damage == nil && d.id.Verdict() == nil:
+	case len(lost) == 0 && s.damage == nil && d.ID.Verdict() == nil:
 		return fmt.Errorf("%w: %s is the only member already; start it", ErrRefused, self.ID)
 	}
 	if err := floors.Fit(s.spaces); err != nil {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	if err := s.restoreName(); err != nil {
-		return err
+	if s.damage != nil && s.damage.name != nil {
+		if err := d.RestoreName(s.damage.name); err != nil {
+			return err
+		}
 	}
 	if !s.burns(floors) {
 		if !s.damage.files {
@@ -235,17 +234,17 @@ func (s *Stopped) Recover(floors Floors) error {
 		}
 		return s.finishRepair()
 	}
-	row := &pb.Node{Id: d.node, DiskId: d.id.Name().Disk, Cluster: string(self.Address), Http: s.http[d.node]}
+	row := &pb.Node{Id: s.node, DiskId: d.ID.Name().Disk, Cluster: string(self.Address), Http: s.http[s.node]}
 	recovery := &pb.Command{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{
 		Node: row, Grow: true, Version: fsm.Version, Floor: floors.Others, Floors: floors.Named,
 		AutoFloor: floors.Auto, Jumps: s.jumps}}}
-	if err := d.replay(); err != nil {
+	if err := d.Replay(); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
-	committed, chain := d.machine.Position()
+	committed, chain := d.Machine.Position()
 	command, err := proto.Marshal(&pb.Entry{
 		CheckIndex: committed, CheckChain: chain,
-		Version: max(d.machine.Version(), fsm.Needs(recovery)), Time: s.now().UnixMilli(), Node: d.node,
+		Version: max(d.Machine.Version(), fsm.Needs(recovery)), Time: s.now().UnixMilli(), Node: s.node,
 		Commands: []*pb.Command{recovery},
 	})
 	if err != nil {
@@ -257,17 +256,17 @@ func (s *Stopped) Recover(floors Floors) error {
 		entries = append(entries, &raft.Log{Index: index, Term: term, Type: raft.LogNoop})
 	}
 	alone := raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{self}})
-	if err := d.stable.SetUint64(raftlog.CurrentTermKey, term); err != nil {
+	if err := d.Stable.SetUint64(raftlog.CurrentTermKey, term); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
-	err = d.logs.StoreLogs(append(entries,
+	err = d.Logs.StoreLogs(append(entries,
 		&raft.Log{Index: s.last.Index + 1, Term: term, Type: raft.LogConfiguration, Data: alone},
 		&raft.Log{Index: s.last.Index + 2, Term: term, Type: raft.LogCommand, Data: command},
 	))
 	if err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
-	if err := d.id.Recover(s.last, lost); err != nil {
+	if err := d.ID.Recover(s.last, lost); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	if s.damage != nil {
@@ -278,7 +277,7 @@ func (s *Stopped) Recover(floors Floors) error {
 
 // burns reports whether Recover does more than repair files.
 func (s *Stopped) burns(floors Floors) bool {
-	id := s.dir.id
+	id := s.dir.ID
 	switch {
 	case len(s.members.Servers) > 1, id != nil && id.Verdict() != nil:
 		return true
@@ -297,18 +296,7 @@ const termLeap = 1_000_000
 func (s *Stopped) Close() (err error) {
 	s.closed.Do(func() {
 		s.stop()
-		err = errors.Join(s.dir.closeFiles(), s.unlockNameless())
+		err = s.dir.Close()
 	})
 	return err
-}
-
-// refusePeersFile refuses to start if there is a peers.json, with which other programs that use
-// raft recover from a lost majority. kgs would issue keys twice if it did that.
-func refusePeersFile(files vfs.FS, dir string) error {
-	for _, path := range []string{filepath.Join(dir, "peers.json"), filepath.Join(dir, "raft", "peers.json")} {
-		if _, err := files.Stat(path); err == nil {
-			return fmt.Errorf("%s: kgs does not read this file; if a majority is lost for good, `kgs cluster recover` goes on with one node; remove the file", path)
-		}
-	}
-	return nil
 }

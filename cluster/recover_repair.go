@@ -1,19 +1,14 @@
 package cluster
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/raft"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/internal/repair"
@@ -40,37 +35,6 @@ type damaged struct {
 	name  *identity.Name // nil if the identity is sound
 }
 
-func (d *dataDir) repairDir() repair.Dir {
-	return repair.Dir{Path: d.pinned.Path(d.path), DB: d.db, Machine: d.machine}
-}
-
-// replaceLostNote lets the only member of a cluster start without its snapshot note.
-func (d *dataDir) replaceLostNote() error {
-	replaced, err := repair.Renote(d.node, d.db, d.machine, d.logs, d.snaps)
-	if replaced && err == nil {
-		d.log.Warn("a file in the folder snapshots was missing, and was written again; nothing is lost")
-	}
-	return err
-}
-
-// canRepair reports whether the directory has a state, on a disk whose log package repair can replace.
-func (d *dataDir) canRepair() bool {
-	_, onDefault := d.device.(osDisk)
-	_, err := d.files.Stat(filepath.Join(d.path, "state", "CURRENT-STATE"))
-	return onDefault && err == nil
-}
-
-// lockNameless is lock for a directory whose identity cannot be read.
-func (d *dataDir) lockNameless() (lock io.Closer, err error) {
-	if err := d.pin(); err != nil {
-		return nil, err
-	}
-	if lock, err = identity.Lock(d.files, d.path); err != nil {
-		return nil, err
-	}
-	return lock, d.guardDisk()
-}
-
 // openOrExamine opens the state and the log. If the log, the snapshots or the identity are damaged, it prepares
 // their repair. unnamed is why the identity cannot be read, or nil.
 func (s *Stopped) openOrExamine(unnamed error) error {
@@ -82,29 +46,29 @@ func (s *Stopped) openOrExamine(unnamed error) error {
 			return nil
 		}
 	case problem == nil:
-	case d.pinned == nil, !errors.Is(problem, ErrLogCorrupt) && !errors.Is(problem, snapshots.ErrDamaged):
+	case d.Pinned == nil, !errors.Is(problem, ErrLogCorrupt) && !errors.Is(problem, snapshots.ErrDamaged):
 		return problem
 	}
-	plan, err := s.examine()
+	plan, err := d.PlanRepair()
 	if err != nil {
 		return err
 	}
-	text := d.pinned.Explain(errors.Join(unnamed, problem)).Error()
+	text := d.Pinned.Explain(errors.Join(unnamed, problem)).Error()
 	s.damage = &damaged{plan: plan, files: problem != nil, Damage: Damage{Problem: strings.NewReplacer(raftlog.Advice, "", ": "+identity.ErrNameless.Error(), "", "\n", "; ").Replace(text)}}
 	s.damage.Lossy = problem != nil && plan.Lossy
 	if row := plan.Only(); unnamed != nil && row == nil {
 		return fmt.Errorf("this is one of several members, and nothing says which: %w", unnamed)
 	} else if unnamed != nil {
-		d.node, s.damage.name, s.damage.Nameless = row.Id, &identity.Name{Node: row.Id, Disk: row.DiskId, Cluster: plan.Cluster}, true
+		s.node, s.damage.name, s.damage.Nameless = row.Id, &identity.Name{Node: row.Id, Disk: row.DiskId, Cluster: plan.Cluster}, true
 	}
-	if d.id == nil && plan.Shared { // a removed node knows the same members, but not what they did afterwards
+	if d.ID == nil && plan.Shared { // a removed node knows the same members, but not what they did afterwards
 		s.damage.Lossy = true
 		s.damage.Problem += "; if this is the directory of a former member, it lacks all later changes"
 	}
-	d.logs, d.stable, s.last = plan.Log, plan.Log, plan.Base
+	d.Logs, d.Stable, s.last = plan.Log, plan.Log, plan.Base
 	err = s.readEntries()
 	s.members = plan.Members.Clone()
-	if s.damage.Lossy && d.id != nil {
+	if s.damage.Lossy && d.ID != nil {
 		s.addPeers()
 	}
 	return err
@@ -113,9 +77,9 @@ func (s *Stopped) openOrExamine(unnamed error) error {
 // addPeers adds the members that the identity remembers. They may have joined in entries that are lost, and be a
 // majority that still runs.
 func (s *Stopped) addPeers() {
-	peers := s.dir.id.Addresses()
+	peers := s.dir.ID.Addresses()
 	for _, id := range slices.Sorted(maps.Keys(peers)) {
-		if !slices.ContainsFunc(s.members.Servers, func(m raft.Server) bool { return string(m.ID) == id }) && id != s.dir.node {
+		if !slices.ContainsFunc(s.members.Servers, func(m raft.Server) bool { return string(m.ID) == id }) && id != s.node {
 			s.members.Servers = append(s.members.Servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(peers[id])})
 		}
 	}
@@ -125,13 +89,11 @@ func (s *Stopped) addPeers() {
 func (s *Stopped) openSound(unnamed error) error {
 	d := s.dir
 	if unnamed != nil {
-		if exists, err := raftlog.Exists(d.logDir()); err != nil {
+		if err := d.RequireLog(); err != nil {
 			return err
-		} else if !exists {
-			return fmt.Errorf("%w: %s is missing or empty", ErrLogCorrupt, d.logDir())
 		}
 	}
-	if err := d.openState(); err != nil {
+	if err := d.Open(); err != nil {
 		return err
 	}
 	return s.readLog()
@@ -141,70 +103,20 @@ func (s *Stopped) openSound(unnamed error) error {
 // a new identity when they started without one.
 func (s *Stopped) checkDisk() error {
 	d := s.dir
-	row, err := d.machine.Node(d.node)
-	alone := len(s.members.Servers) == 1 && s.members.Servers[0].ID == raft.ServerID(d.node)
-	if err != nil || d.pinned == nil || !alone || row.GetDiskId() == "" || row.Removed || row.DiskId == d.id.Name().Disk {
+	row, err := d.Machine.Node(s.node)
+	alone := len(s.members.Servers) == 1 && s.members.Servers[0].ID == raft.ServerID(s.node)
+	if err != nil || d.Pinned == nil || !alone || row.GetDiskId() == "" || row.Removed || row.DiskId == d.ID.Name().Disk {
 		return nil
 	}
-	return fmt.Errorf("%s does not belong to the state beside it", filepath.Join(d.path, identity.NameFile))
-}
-
-func (s *Stopped) examine() (*repair.Plan, error) {
-	d := s.dir
-	if end := d.endLogs; end != nil {
-		d.endLogs = nil
-		if err := end(); err != nil {
-			return nil, err
-		}
-	}
-	if d.db == nil {
-		if err := d.openMachine(); err != nil {
-			return nil, err
-		}
-	}
-	return repair.Examine(d.repairDir())
-}
-
-// restoreName writes the identity again if it is lost, and sets a wrong one aside.
-func (s *Stopped) restoreName() (err error) {
-	d := s.dir
-	if s.damage == nil || s.damage.name == nil {
-		return nil
-	}
-	if _, err := repair.SetAside(d.files, d.path, identity.NameFile, identity.NameFile+".damaged"); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	data, err := json.MarshalIndent(s.damage.name, "", "  ")
-	if err == nil {
-		err = disk.ReplaceFile(d.files, filepath.Join(d.path, identity.NameFile), append(data, '\n'))
-	}
-	if err != nil {
-		return err
-	}
-	if d.id != nil { // meanwhile the lock of the state keeps others out
-		err, d.id = d.id.Close(), nil
-	}
-	if err := errors.Join(err, s.unlockNameless()); err != nil {
-		return err
-	}
-	d.id, err = identity.Open(d.files, d.path, d.node)
-	return err
-}
-
-func (s *Stopped) unlockNameless() (err error) {
-	if s.nameless != nil {
-		err, s.nameless = s.nameless.Close(), nil
-	}
-	return err
+	return fmt.Errorf("%s does not belong to the state beside it", d.Path(identity.NameFile))
 }
 
 // finishRepair writes the repaired log to the disk, with what Recover has added to it.
 func (s *Stopped) finishRepair() error {
-	d := s.dir
-	aside, err := s.damage.plan.Install(d.repairDir())
+	aside, err := s.dir.Repair(s.damage.plan)
 	if err != nil {
-		return d.pinned.Explain(err)
+		return err
 	}
-	s.damage.Aside = filepath.Join(d.path, aside)
+	s.damage.Aside = aside
 	return s.readEntries()
 }

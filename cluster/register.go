@@ -26,7 +26,7 @@ func (n *Node) register(ctx context.Context) {
 		if err := n.registerOnce(ctx); err == nil {
 			return
 		} else if errors.Is(err, fsm.ErrNodeConflict) {
-			n.fail(err)
+			n.dir.Fail(err)
 			return
 		}
 		pause(ctx, enterRetry)
@@ -39,8 +39,8 @@ func (n *Node) registerOnce(ctx context.Context) error {
 	if err := n.catchUp(try, Linearizable); err != nil {
 		return err
 	}
-	if err := n.id.Adopt(n.machine.ClusterID()); err != nil {
-		n.fail(err)
+	if err := n.dir.ID.Adopt(n.machine.ClusterID()); err != nil {
+		n.dir.Fail(err)
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
@@ -50,7 +50,7 @@ func (n *Node) registerOnce(ctx context.Context) error {
 		return err
 	}
 	row := &pb.Node{
-		Id: n.cfg.NodeID, DiskId: n.id.Name().Disk, Http: n.cfg.HTTPAdvertise,
+		Id: n.cfg.NodeID, DiskId: n.dir.ID.Name().Disk, Http: n.cfg.HTTPAdvertise,
 		Cluster: n.cfg.ClusterAdvertise, NonVoter: old.GetNonVoter() || n.cfg.NonVoter,
 	}
 	if proto.Equal(old, row) {

@@ -12,11 +12,12 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/datadir"
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/life"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
-	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/store"
@@ -84,19 +85,19 @@ func examine(ctx context.Context, cfg Config, id *identity.File) (damage, err er
 	}
 	cfg.Fatal = func(error) {} // readAll reports it as damage
 	closing, stop := context.WithCancel(ctx)
-	d := &dataDir{id: id}
-	d.configure(closing, cfg)
+	d := datadir.New(closing, cfg.dataDir())
+	d.ID = id
 	defer func() {
 		stop()
-		d.id = nil // the caller closes it
-		if err := d.closeFiles(); damage == nil {
+		d.ID = nil // the caller closes it
+		if err := d.Close(); damage == nil {
 			damage = err
 		}
 	}()
-	if err := d.guardDisk(); err != nil {
+	if err := d.GuardDisk(); err != nil {
 		return nil, err
 	}
-	damage = d.readAll(id.Name().Replaces != "")
+	damage = readAll(d, id.Name().Replaces != "")
 	for _, other := range []error{fs.ErrPermission, store.ErrVersion, store.ErrLocked, store.ErrUnwritable} {
 		if errors.Is(damage, other) {
 			return nil, damage
@@ -110,16 +111,16 @@ func examine(ctx context.Context, cfg Config, id *identity.File) (damage, err er
 
 // readAll opens the state and the log, and reads every row and every entry. Unless the directory is fresh, it is
 // an error if there are none.
-func (d *dataDir) readAll(fresh bool) (err error) {
+func readAll(d *datadir.Dir, fresh bool) (err error) {
 	defer func() {
 		if fault := recover(); fault != nil { // raft panics at an entry that it cannot read
 			err = fmt.Errorf("%w: %v", ErrLogCorrupt, fault)
 		}
 	}()
-	if err := d.openState(); err != nil {
+	if err := d.Open(); err != nil {
 		return err
 	}
-	known, err := raft.HasExistingState(d.logs, d.stable, d.snaps)
+	known, err := raft.HasExistingState(d.Logs, d.Stable, d.Snapshots)
 	if err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
@@ -132,7 +133,7 @@ func (d *dataDir) readAll(fresh bool) (err error) {
 	if err := (&Stopped{dir: d, http: map[string]string{}}).readLog(); err != nil {
 		return err
 	}
-	view, err := d.db.View()
+	view, err := d.DB.View()
 	if err != nil {
 		return fmt.Errorf("state: %w", err)
 	}
@@ -140,10 +141,7 @@ func (d *dataDir) readAll(fresh bool) (err error) {
 	if _, err := view.WriteTo(io.Discard); err != nil {
 		return fmt.Errorf("state: %w", err)
 	}
-	if fault := d.fault.Load(); fault != nil {
-		return *fault
-	}
-	return nil
+	return d.Fault()
 }
 
 // askToReplace asks the cluster to replace the member with the old disk by one with the next.
@@ -184,13 +182,11 @@ func askOnce(ctx context.Context, cfg Config, addr string, self identity.Card, r
 		TLS:   cfg.TLS, Logger: cfg.Logger.Named("wire"),
 	})
 	defer port.Close()
-	client := rpc.NewClient(func(_ context.Context, addr string) (net.Conn, error) {
-		return dialRPC(port, addr)
-	}, decodeError)
+	client := peers.NewClient(port, decodeError)
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	return callPeer(ctx, client, addr, methodJoin, request, &clusterpb.JoinResponse{})
+	return peers.Call(ctx, client, addr, peers.MethodJoin, request, &clusterpb.JoinResponse{})
 }
 
 // noListener accepts no connections.

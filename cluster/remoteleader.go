@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -70,13 +71,13 @@ func (r *remoteLeader) readIndex(ctx context.Context) (uint64, error) {
 	return r.reads.do(ctx, func() (uint64, error) {
 		response := &clusterpb.ReadIndexResponse{}
 		deadline := time.Now().Add(askTimeout)
-		err := r.call(deadline, deadline, methodReadIndex, &clusterpb.ReadIndexRequest{}, response)
+		err := r.call(deadline, deadline, peers.MethodReadIndex, &clusterpb.ReadIndexRequest{}, response)
 		return response.Index, err
 	})
 }
 
 func (r *remoteLeader) change(ctx context.Context, m rpc.Method, request, response proto.Message) error {
-	return r.node.call(ctx, r.target, m, request, response)
+	return peers.Call(ctx, r.node.client, r.target, m, request, response)
 }
 
 // propose sends the commands together with those of other requests.
@@ -140,7 +141,7 @@ func spaceOf(cmd *pb.Command) string {
 func (r *remoteLeader) sendCommands(calls []*call, atOnce bool) {
 	calls = inTime(calls)
 	err := r.sendTogether(calls, atOnce)
-	if errors.Is(err, errUnencodable) { // because of one of them: send the others without it
+	if errors.Is(err, peers.ErrUnencodable) { // because of one of them: send the others without it
 		calls = dropUnencodable(calls)
 		err = r.sendTogether(calls, atOnce)
 	}
@@ -166,7 +167,7 @@ func (r *remoteLeader) sendTogether(calls []*call, atOnce bool) error {
 		}
 	}
 	response := &clusterpb.ProposeResponse{}
-	if err := r.call(until.last, until.told(atOnce), methodPropose, request, response); err != nil {
+	if err := r.call(until.last, until.told(atOnce), peers.MethodPropose, request, response); err != nil {
 		return err
 	}
 	answers := response.Answers
@@ -204,25 +205,5 @@ func (r *remoteLeader) call(deadline, told time.Time, m rpc.Method, request, res
 	}
 	ctx, cancel := context.WithDeadline(now.ctx, deadline)
 	defer cancel()
-	return r.node.call(toldContext{ctx, told}, r.target, m, request, response)
-}
-
-// errUnencodable: no message was sent.
-var errUnencodable = errors.New("a message that protobuf cannot encode")
-
-// call makes one RPC with protobuf messages.
-func (n *Node) call(ctx context.Context, addr string, m rpc.Method, request, response proto.Message) error {
-	return callPeer(ctx, n.client, addr, m, request, response)
-}
-
-func callPeer(ctx context.Context, client *rpc.Client, addr string, m rpc.Method, request, response proto.Message) error {
-	payload, err := proto.Marshal(request)
-	if err != nil {
-		return fmt.Errorf("%w: %w", errUnencodable, err)
-	}
-	answer, err := client.Call(ctx, addr, m, payload)
-	if err != nil {
-		return err
-	}
-	return proto.Unmarshal(answer, response)
+	return peers.Call(toldContext{ctx, told}, r.node.client, r.target, m, request, response)
 }

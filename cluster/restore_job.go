@@ -86,7 +86,7 @@ func (n *Node) beginRestore(ctx context.Context, u *upload, attended bool) (Star
 	}
 	h := u.header
 	op := &pb.BeginRestore{
-		Restore: randomID(), Node: n.cfg.NodeID, Size: uint64(u.size), PartSize: backupPart, Floor: u.floors.Others, Floors: u.floors.Named,
+		Restore: randomID(), Node: n.cfg.NodeID, Size: uint64(u.Size()), PartSize: backupPart, Floor: u.floors.Others, Floors: u.floors.Named,
 		Backup: &pb.BackupHeader{ClusterId: h.ClusterId, Index: h.Index, Term: h.Term, Time: h.Time, Links: h.Links}, Attended: attended,
 		Jumps: n.jumps(), AutoFloor: u.floors.Auto,
 	}
@@ -117,7 +117,7 @@ func (n *Node) stageJob(ctx context.Context, u *upload, timeout time.Duration) e
 		if job.ID() != u.job || job.Preparing() {
 			return nil
 		}
-		data, err := u.part(job.Staged, int64(job.Request.PartSize))
+		data, err := u.Part(job.Staged, int64(job.Request.PartSize))
 		if err == nil {
 			op := &pb.StageBackup{Restore: u.job, Part: job.Staged, Data: data, Job: true}
 			_, err = n.writeWithin(ctx, timeout, &pb.Command{Op: &pb.Command_StageBackup{StageBackup: op}})

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -35,25 +35,20 @@ type restoringMember struct {
 
 // askRestore asks all members concurrently. It returns none if the node is stopping.
 func (n *Node) askRestore(ctx context.Context, id string) []restoringMember {
-	servers, _ := n.servers()
-	members := make([]restoringMember, len(servers))
-	var asked sync.WaitGroup
-	for i, s := range servers {
+	answers, _ := n.peers.Poll(ctx, peers.All)
+	members := make([]restoringMember, len(answers))
+	for i, a := range answers {
 		m := &members[i]
-		m.Node, m.voter = string(s.ID), s.Suffrage == raft.Voter
-		asked.Go(func() {
-			status, err := n.memberStatus(ctx, s)
-			switch r := status.GetRestore(); {
-			case err != nil:
-				m.away, m.Problem = true, "it does not answer"
-			case r.GetId() == id:
-				m.Percent, m.Problem, m.attending, m.steps = int(r.Percent), r.Problem, r.Attending, r.Steps
-			default: // it has to catch up first
-				m.steps = status.Applied
-			}
-		})
+		m.Node, m.voter = string(a.ID), a.Suffrage == raft.Voter
+		switch r := a.Status.GetRestore(); {
+		case a.Err != nil:
+			m.away, m.Problem = true, "it does not answer"
+		case r.GetId() == id:
+			m.Percent, m.Problem, m.attending, m.steps = int(r.Percent), r.Problem, r.Attending, r.Steps
+		default: // it has to catch up first
+			m.steps = a.Status.Applied
+		}
 	}
-	asked.Wait()
 	return members
 }
 

@@ -60,9 +60,9 @@ func (n *Node) prepareRestore(ctx context.Context, id string) {
 		if now, _ := n.machine.RunningRestore(); now.ID() != id {
 			return fsm.ErrNotStaged
 		}
-		return errors.Join(ctx.Err(), n.disk.RoomFor(0))
+		return errors.Join(ctx.Err(), n.dir.Disk.RoomFor(0))
 	}
-	err := n.disk.RoomFor(int64(job.Request.Size))
+	err := n.dir.Disk.RoomFor(int64(job.Request.Size))
 	for round := 0; err == nil && ctx.Err() == nil; round++ {
 		var rows int
 		if rows, err = n.machine.PrepareRestore(progress); err != nil || rows > readyRows && round < maxCatchUps {
@@ -74,7 +74,7 @@ func (n *Node) prepareRestore(ctx context.Context, id string) {
 			report()
 		}
 		pause(ctx, prepareTick)
-		err = n.disk.RoomFor(0) // full disks stop all changes, and without changes nothing calls progress
+		err = n.dir.Disk.RoomFor(0) // full disks stop all changes, and without changes nothing calls progress
 	}
 	if ctx.Err() == nil && !errors.Is(err, fsm.ErrNotStaged) {
 		n.log.Error("cannot prepare the restore", "restore", id, "reason", err)

@@ -5,22 +5,18 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
-	"strings"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
+	"github.com/kgs-cluster/kgs/cluster/internal/datadir"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // upload is a verified backup on the disk of this node. There is one at a time.
 type upload struct {
-	spool
+	*datadir.Spool
 	header *pb.BackupHeader
 	floors Floors
 	key    *pb.IdempotencyKey // may be nil
@@ -32,7 +28,7 @@ type upload struct {
 
 func (u *upload) close() {
 	u.node.attending.Store(nil)
-	u.remove()
+	u.Remove()
 	u.node.restoring.Unlock()
 }
 
@@ -57,11 +53,10 @@ func (n *Node) receiveBackup(ctx context.Context, r io.Reader, request RestoreRe
 	if err := n.lockUpload(ctx); err != nil {
 		return nil, err
 	}
-	u := &upload{floors: request.Floors, node: n,
-		spool: spool{fs: n.files, path: filepath.Join(n.path, spoolPrefix+randomID())}}
-	backup, err := u.fill(r, n.disk.RoomFor)
+	u := &upload{floors: request.Floors, node: n, Spool: n.dir.NewSpool()}
+	backup, err := u.Fill(r)
 	if err == nil {
-		err = n.mayRestore(ctx, backup.Header, request.Floors, u.size)
+		err = n.mayRestore(ctx, backup.Header, request.Floors, u.Size())
 	}
 	if err != nil {
 		u.close()
@@ -104,64 +99,5 @@ func (n *Node) mayRestore(ctx context.Context, h *pb.BackupHeader, floors Floors
 	if err := n.machine.MayRestore(h, floors); err != nil {
 		return err
 	}
-	return n.disk.RoomFor(restoreRoom * size)
-}
-
-// spool is a temporary file that holds an uploaded backup.
-type spool struct {
-	fs   vfs.FS
-	path string
-	size int64
-}
-
-const spoolPrefix = "restore-"
-
-// fill copies the backup to the file and verifies it. It calls room before each write.
-func (s *spool) fill(r io.Reader, room func(int64) error) (fsm.Backup, error) {
-	f, err := s.fs.Create(s.path, vfs.WriteCategoryUnspecified)
-	if err != nil {
-		return fsm.Backup{}, err
-	}
-	backup, err := fsm.VerifyBackup(io.TeeReader(r, spoolWriter{s, f, room}))
-	return backup, errors.Join(err, f.Close())
-}
-
-type spoolWriter struct {
-	*spool
-	file vfs.File
-	room func(int64) error
-}
-
-func (w spoolWriter) Write(p []byte) (int, error) {
-	if err := w.room(int64(len(p))); err != nil {
-		return 0, err
-	}
-	w.size += int64(len(p))
-	return w.file.Write(p)
-}
-
-// part reads a part of the file into a new buffer: an earlier attempt may still be sending the last one.
-func (s *spool) part(number uint64, size int64) ([]byte, error) {
-	f, err := s.fs.Open(s.path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	from := int64(number) * size
-	data := make([]byte, min(size, s.size-from))
-	_, err = io.ReadFull(io.NewSectionReader(f, from, size), data)
-	return data, err
-}
-
-func (s *spool) remove() { _ = s.fs.Remove(s.path) } // if this fails, the next start removes it
-
-// removeSpools removes what a crash left.
-func removeSpools(fs vfs.FS, dir string) error {
-	names, err := fs.List(dir)
-	for _, name := range names {
-		if strings.HasPrefix(name, spoolPrefix) {
-			err = errors.Join(err, fs.Remove(filepath.Join(dir, name)))
-		}
-	}
-	return err
+	return n.dir.Disk.RoomFor(restoreRoom * size)
 }

@@ -10,48 +10,36 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// The methods that nodes call on each other.
-const (
-	methodStatus rpc.Method = iota + 1
-	methodPropose
-	methodTake
-	methodReadIndex
-	methodJoin
-	methodRemove
-	methodTransfer
-	methodLeave
-	methodGone
-)
-
 // handlers returns the handlers for calls from other nodes.
 func (n *Node) handlers() map[rpc.Method]rpc.Handler {
 	return map[rpc.Method]rpc.Handler{
-		methodStatus: handle(func(_ context.Context, _ mux.Identity, _ *clusterpb.StatusRequest) (*clusterpb.StatusResponse, error) {
+		peers.MethodStatus: handle(func(_ context.Context, _ mux.Identity, _ *clusterpb.StatusRequest) (*clusterpb.StatusResponse, error) {
 			return n.ownStatus(), nil
 		}),
-		methodPropose: handle(n.handlePropose),
-		methodTake:    handle(n.handleTake),
-		methodReadIndex: handle(func(_ context.Context, from mux.Identity, _ *clusterpb.ReadIndexRequest) (*clusterpb.ReadIndexResponse, error) {
+		peers.MethodPropose: handle(n.handlePropose),
+		peers.MethodTake:    handle(n.handleTake),
+		peers.MethodReadIndex: handle(func(_ context.Context, from mux.Identity, _ *clusterpb.ReadIndexRequest) (*clusterpb.ReadIndexResponse, error) {
 			index, err := localLeader{n}.readIndex(n.ctx)
 			if err == nil {
 				n.transport.SendCommit(raft.ServerID(from.NodeID))
 			}
 			return &clusterpb.ReadIndexResponse{Index: index}, err
 		}),
-		methodJoin: handle(n.handleJoin),
-		methodRemove: handle(func(ctx context.Context, _ mux.Identity, r *clusterpb.RemoveRequest) (*clusterpb.RemoveResponse, error) {
+		peers.MethodJoin: handle(n.handleJoin),
+		peers.MethodRemove: handle(func(ctx context.Context, _ mux.Identity, r *clusterpb.RemoveRequest) (*clusterpb.RemoveResponse, error) {
 			return &clusterpb.RemoveResponse{}, n.removeHere(ctx, r.Id, r.Force)
 		}),
-		methodTransfer: handle(func(ctx context.Context, _ mux.Identity, r *clusterpb.TransferRequest) (*clusterpb.TransferResponse, error) {
+		peers.MethodTransfer: handle(func(ctx context.Context, _ mux.Identity, r *clusterpb.TransferRequest) (*clusterpb.TransferResponse, error) {
 			return &clusterpb.TransferResponse{}, n.transferHere(ctx, r.To)
 		}),
-		methodLeave: handle(n.handleLeave),
-		methodGone:  handle(n.handleGone),
+		peers.MethodLeave: handle(n.handleLeave),
+		peers.MethodGone:  handle(n.handleGone),
 	}
 }
 

@@ -197,7 +197,7 @@ const maxCallCommands = 512
 // write has the leader apply the commands, and returns an answer for each once this node has applied
 // them too.
 func (n *Node) write(ctx context.Context, commands []*pb.Command) []answer {
-	if full, spent := n.disk.Fullness(); spent { // this node could not apply them, see awaitOwn
+	if full, spent := n.dir.Disk.Fullness(); spent { // this node could not apply them, see awaitOwn
 		return failAll(len(commands), fmt.Errorf("%w on %s", ErrDiskFull, full))
 	}
 	if err := n.allKnown(ctx, commands); err != nil {

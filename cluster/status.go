@@ -3,14 +3,14 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"sync"
+	"errors"
 	"time"
 
 	"github.com/hashicorp/raft"
 
-	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
-
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
 // Status asks every member and says who leads, who lags and who is away.
@@ -19,62 +19,57 @@ func (n *Node) Status(ctx context.Context) (Status, error) {
 	status := Status{ClusterID: n.machine.ClusterID(), Leader: leader.id, Term: n.raft.CurrentTerm(), Commands: n.machine.Version()}
 	status.Applied, status.Chain = n.machine.Position()
 	status.Clock = n.clock()
-	servers, err := n.servers()
+	members, err := n.peers.Poll(ctx, peers.All)
 	if err != nil {
 		return Status{}, err
 	}
-	status.Nodes = make([]NodeStatus, len(servers))
-	var asked sync.WaitGroup
-	for i, s := range servers {
-		asked.Go(func() { status.Nodes[i] = n.nodeStatus(ctx, s, leader.id) })
+	status.Nodes = make([]NodeStatus, len(members))
+	for i, m := range members {
+		status.Nodes[i] = n.nodeStatus(m, leader.id)
 	}
-	asked.Wait()
 	return status, nil
 }
 
-func (n *Node) nodeStatus(ctx context.Context, s raft.Server, leader string) NodeStatus {
-	ns := NodeStatus{ID: string(s.ID), Role: RoleFollower, Cluster: string(s.Address)}
+func (n *Node) nodeStatus(m peers.Member, leader string) NodeStatus {
+	ns := NodeStatus{ID: string(m.ID), Role: RoleFollower, Cluster: string(m.Address), Healthy: true}
 	switch {
-	case s.Suffrage != raft.Voter:
+	case m.Suffrage != raft.Voter:
 		ns.Role = RoleNonvoter
-	case string(s.ID) == leader:
+	case ns.ID == leader:
 		ns.Role = RoleLeader
 	}
 	if row, err := n.machine.Node(ns.ID); err == nil && row != nil {
 		ns.HTTP = row.Http
 	}
-	asked := n.cfg.Now()
-	own, err := n.memberStatus(ctx, s)
-	if err != nil {
-		ns.Problem = err.Error()
+	if err := m.Problem(); err != nil {
+		ns.Healthy, ns.Problem = false, err.Error()
+	}
+	if m.Err != nil {
 		return ns
 	}
-	ns.ClockAhead = clockAhead(own, asked, n.cfg.Now())
-	ns.Healthy, ns.Problem = own.Fault == "", own.Fault
-	ns.Applied, ns.Version, ns.Commands = own.Applied, own.Version, commandsOf(own)
-	ns.LastContact = time.Duration(own.LastContactMs) * time.Millisecond
+	ns.Applied, ns.Version, ns.Commands = m.Status.Applied, m.Status.Version, peers.Commands(m.Status)
+	ns.LastContact = time.Duration(m.Status.LastContactMs) * time.Millisecond
+	if m.Status.Clock != 0 { // older builds do not report it
+		halfway := m.Asked.Add(m.Answered.Sub(m.Asked) / 2)
+		ns.ClockAhead = time.UnixMilli(m.Status.Clock).Sub(n.cfg.Now().Add(-time.Since(halfway)))
+	}
 	return ns
 }
 
-// memberStatus returns the status of a member, which may be this node.
-func (n *Node) memberStatus(ctx context.Context, s raft.Server) (*clusterpb.StatusResponse, error) {
-	if string(s.ID) == n.cfg.NodeID {
-		return n.ownStatus(), nil
+// unreplicated returns why raft cannot send entries to a member now, or nil.
+func (n *Node) unreplicated(id raft.ServerID) error {
+	switch {
+	case n.transport.SendsSnapshot(id):
+		return errors.New("it is being sent the whole state")
+	case n.transport.IsAway(id, n.raft.CurrentTerm()):
+		return errors.New("its raft does not answer")
 	}
-	return n.statusOf(ctx, targetOf(s))
-}
-
-// statusOf asks a target (mux.At) for its status.
-func (n *Node) statusOf(ctx context.Context, target string) (*clusterpb.StatusResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	response := &clusterpb.StatusResponse{}
-	return response, n.call(ctx, target, methodStatus, &clusterpb.StatusRequest{}, response)
+	return nil
 }
 
 // ownStatus returns the status of this node.
 func (n *Node) ownStatus() *clusterpb.StatusResponse {
-	self := n.id.Card()
+	self := n.dir.ID.Card()
 	_, leading := n.Age()
 	s := &clusterpb.StatusResponse{
 		Node: self.NodeID, Disk: self.DiskID, ClusterId: self.ClusterID,
@@ -85,7 +80,7 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 		Version: n.cfg.Version, Commands: n.cfg.commands, RequiresTokens: n.cfg.AdminToken != nil, Leading: leading, Fault: cmp.Or(n.problem(), n.clocks.fault()),
 		Clock: n.clocks.own().UnixMilli(), Restore: n.ownRestore(),
 	}
-	if s.DiskFull, _ = n.disk.Fullness(); s.DiskFull != "" && s.Fault == "" {
+	if s.DiskFull, _ = n.dir.Disk.Fullness(); s.DiskFull != "" && s.Fault == "" {
 		s.Fault = "disk full on " + s.DiskFull
 	}
 	if s.Stopping = n.stopping.Load(); s.Stopping && s.Fault == "" {
@@ -104,11 +99,8 @@ func (n *Node) leaderBuffers(ctx context.Context) map[string]keybuf.Stats {
 	if leader.id == "" {
 		return buffers
 	}
-	status, err := n.memberStatus(ctx, raft.Server{ID: raft.ServerID(leader.id), Address: raft.ServerAddress(leader.addr)})
-	if err != nil {
-		return buffers
-	}
-	for _, b := range status.Buffers {
+	m := n.peers.Ask(ctx, raft.Server{ID: raft.ServerID(leader.id), Address: raft.ServerAddress(leader.addr)})
+	for _, b := range m.Status.GetBuffers() {
 		buffers[b.Keyspace] = keybuf.Stats{Available: int(b.Buffered), Rate: b.Rate}
 	}
 	return buffers

@@ -59,7 +59,7 @@ func (n *Node) keepAdminToken(ctx context.Context) {
 			begun = true
 		case err.Error() != said:
 			begun, said = true, err.Error()
-			n.log.Warn("cannot create an admin token", "reason", n.pinned.Explain(err))
+			n.log.Warn("cannot create an admin token", "reason", n.dir.Pinned.Explain(err))
 		}
 		select {
 		case <-tick.C:
@@ -75,7 +75,7 @@ func (n *Node) lacksAdmin() bool {
 }
 
 // tokenPath returns the path of one of the files above for package os.
-func (n *Node) tokenPath(name string) string { return n.pinned.Path(filepath.Join(n.path, name)) }
+func (n *Node) tokenPath(name string) string { return n.dir.Pinned.Path(n.dir.Path(name)) }
 
 func (n *Node) adminRequested() bool {
 	_, err := os.Stat(n.tokenPath(tokenRequestFile))

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -56,17 +57,17 @@ func (n *Node) setTokenRule(ctx context.Context, required bool) error {
 // tokenSettings returns the members that are set to require tokens, and those that are not. complete
 // reports whether all have answered.
 func (n *Node) tokenSettings(ctx context.Context) (on, off []string, complete bool) {
-	servers, err := n.servers()
-	for _, s := range servers {
-		switch status, err := n.memberStatus(ctx, s); {
-		case err != nil:
-		case status.RequiresTokens:
-			on = append(on, status.Node)
+	members, err := n.peers.Poll(ctx, peers.All)
+	for _, m := range members {
+		switch {
+		case m.Err != nil:
+		case m.Status.RequiresTokens:
+			on = append(on, m.Status.Node)
 		default:
-			off = append(off, status.Node)
+			off = append(off, m.Status.Node)
 		}
 	}
-	return on, off, err == nil && len(on)+len(off) == len(servers)
+	return on, off, err == nil && len(on)+len(off) == len(members)
 }
 
 func (n *Node) knownToRequireTokens() bool {
@@ -88,7 +89,7 @@ func (n *Node) TokensRequired(ctx context.Context, change bool) (bool, error) {
 		err := n.awaitTokens(ctx)
 		return n.machine.TokensRequired(), err
 	}
-	if full, _ := n.disk.Fullness(); full != "" {
+	if full, _ := n.dir.Disk.Fullness(); full != "" {
 		return false, fmt.Errorf("%w on %s", ErrDiskFull, full)
 	}
 	err := n.settleFor(ctx)

@@ -74,7 +74,7 @@ var errPaused = fmt.Errorf("%w: another transfer, or a restore, is in progress",
 // that this node commits afterwards in the same term shows that it still leads.
 func (n *Node) transfer(ctx context.Context, term uint64, to raft.Server, begun *claim) error {
 	err := n.returnKeys(ctx, term)
-	if _, spent := n.disk.Fullness(); spent && n.leads(term) {
+	if _, spent := n.dir.Disk.Fullness(); spent && n.leads(term) {
 		err = nil // the log of such a leader accepts no keys, and another node must lead
 	}
 	if err == nil && !begun.take() {
@@ -219,7 +219,7 @@ func (n *Node) watchTransfer(ctx context.Context) error {
 		pause(ctx, 100*time.Millisecond)
 	}
 	if n.ctx.Err() == nil {
-		n.fail(errTransferStuck)
+		n.dir.Fail(errTransferStuck)
 	}
 	return errTransferStuck
 }

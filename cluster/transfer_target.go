@@ -1,8 +1,8 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -64,13 +64,8 @@ type candidate struct {
 }
 
 func (n *Node) candidate(ctx context.Context, s raft.Server, leaves bool) candidate {
-	c := candidate{Server: s}
-	if c.status, c.err = n.memberStatus(ctx, s); c.err == nil && n.transport.SendsSnapshot(s.ID) {
-		c.err = errors.New("it is being sent the whole state")
-	}
-	if c.err == nil && n.transport.IsAway(s.ID, n.raft.CurrentTerm()) {
-		c.err = errors.New("its raft does not answer")
-	}
+	m := n.peers.Ask(ctx, s)
+	c := candidate{s, m.Status, cmp.Or(m.Err, m.Unreplicated)}
 	if c.err == nil && !leaves { // it does not matter if raft gets stuck on a node that stops
 		c.err = n.lead.mayTransferTo(s.ID)
 	}

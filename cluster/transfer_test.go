@@ -64,7 +64,7 @@ func TestATransferThatEndedDoesNotEndTheNode(t *testing.T) {
 	n := alone(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	if err := n.watchTransfer(ctx); err != nil || n.fault.Load() != nil {
+	if err := n.watchTransfer(ctx); err != nil || n.dir.Fault() != nil {
 		t.Error("gave up")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -59,26 +60,19 @@ func (n *Node) heartbeatOlderNodes(ctx context.Context) {
 // commonVersion is the newest version of the command set that all members know; 0
 // if one does not answer.
 func (n *Node) commonVersion(ctx context.Context) uint32 {
-	servers, err := n.servers()
+	members, err := n.peers.Poll(ctx, peers.All)
 	if err != nil {
 		return 0
 	}
 	common := n.cfg.commands
-	for _, s := range servers {
-		if string(s.ID) == n.cfg.NodeID {
-			continue
-		}
-		status, err := n.memberStatus(ctx, s)
-		if err != nil {
+	for _, m := range members {
+		if m.Err != nil {
 			return 0
 		}
-		common = min(common, commandsOf(status))
+		common = min(common, peers.Commands(m.Status))
 	}
 	return common
 }
-
-// commandsOf returns the newest version that a node supports. Nodes of version 1 report 0.
-func commandsOf(s interface{ GetCommands() uint32 }) uint32 { return max(s.GetCommands(), 1) }
 
 // known refuses a command that a member may not know yet.
 func (n *Node) known(cmd *pb.Command) error {
@@ -110,7 +104,7 @@ func (n *Node) allKnown(ctx context.Context, commands []*pb.Command) error {
 
 // admitJoiner refuses a node that does not know the commands in use.
 func (n *Node) admitJoiner(r *clusterpb.JoinRequest) error {
-	if knows, used := commandsOf(r), n.machine.Version(); knows < used {
+	if knows, used := peers.Commands(r), n.machine.Version(); knows < used {
 		return fmt.Errorf("%w: the cluster uses commands of version %d, %s knows version %d; upgrade %s first", ErrUpgrade, used, r.Id, knows, r.Id)
 	}
 	return nil

@@ -1,4 +1,4 @@
-package cluster
+package datadir
 
 import (
 	"testing"
@@ -18,13 +18,13 @@ func TestDirectoryStaysLockedWhileTheLogHangs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		d := dataDir{id: id, endLogs: func() error {
+		d := Dir{ID: id, endLogs: func() error {
 			if hangs {
 				return raftlog.ErrStalled
 			}
 			return nil
 		}}
-		if err := d.closeFiles(); (err != nil) != hangs {
+		if err := d.Close(); (err != nil) != hangs {
 			t.Error(err)
 		}
 		if _, err := identity.Open(files, "n1", "n1"); (err != nil) != hangs {

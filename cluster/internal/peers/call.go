@@ -1,0 +1,74 @@
+// Package peers is a node's view of the other members: it calls them, and keeps the table of their latest status.
+// It also defines when a member is healthy (Member.Problem).
+package peers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
+)
+
+// The methods that nodes call on each other. Their numbers are part of the protocol.
+const (
+	MethodStatus rpc.Method = iota + 1
+	MethodPropose
+	MethodTake
+	MethodReadIndex
+	MethodJoin
+	MethodRemove
+	MethodTransfer
+	MethodLeave
+	MethodGone
+)
+
+// DialTimeout limits a connection to another node with its handshake, and a request for its status.
+const DialTimeout = time.Second
+
+// ErrUnencodable means that no message was sent.
+var ErrUnencodable = errors.New("a message that protobuf cannot encode")
+
+// NewClient returns a client that dials through the port. decode turns a handler's answer into its error.
+func NewClient(port *mux.Mux, decode func([]byte) error) *rpc.Client {
+	return rpc.NewClient(func(_ context.Context, target string) (net.Conn, error) {
+		conn, _, err := port.Dial(mux.RPC, target, DialTimeout)
+		return conn, PublicError(err)
+	}, decode)
+}
+
+// Call makes one RPC with protobuf messages. target is an address, or a Target.
+func Call(ctx context.Context, client *rpc.Client, target string, m rpc.Method, request, response proto.Message) error {
+	payload, err := proto.Marshal(request)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrUnencodable, err)
+	}
+	answer, err := client.Call(ctx, target, m, payload)
+	if err != nil {
+		return err
+	}
+	return proto.Unmarshal(answer, response)
+}
+
+// Target returns the target that reaches this member, and no other node at its address.
+func Target(s raft.Server) string { return mux.At(string(s.ID), string(s.Address)) }
+
+// RefusedError is cluster.RefusedError. All its methods are public.
+type RefusedError mux.RefusedError
+
+func (e *RefusedError) Error() string { return (*mux.RefusedError)(e).Error() }
+func (e *RefusedError) Unwrap() error { return e.Err }
+
+// PublicError turns a refused handshake into a *RefusedError, and returns other errors as they are.
+func PublicError(err error) error {
+	if refused, ok := err.(*mux.RefusedError); ok {
+		return (*RefusedError)(refused)
+	}
+	return err
+}

@@ -1,0 +1,45 @@
+package peers
+
+import (
+	"errors"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+)
+
+// Member is a member of the cluster, and its answer to a request for its status.
+type Member struct {
+	raft.Server
+	Status *clusterpb.StatusResponse // nil unless it has answered; shared, so it must not be changed
+	Err    error                     // why it has not answered
+	// Unreplicated is why this node's raft cannot send entries to a member that has answered, or nil. Only the
+	// leader can tell.
+	Unreplicated error
+
+	Asked, Answered time.Time
+}
+
+// Problem returns nil if the member is healthy: it answers, and reports no fault. A fault is a full disk, a log
+// that hangs, a wrong clock, or that the member is stopping.
+func (m Member) Problem() error {
+	if m.Err == nil && m.Status.Fault != "" {
+		return errors.New(m.Status.Fault)
+	}
+	return m.Err
+}
+
+// A Filter selects members.
+type Filter func(raft.Server) bool
+
+// All selects all members.
+func All(raft.Server) bool { return true }
+
+// IsVoter selects the members that vote.
+func IsVoter(s raft.Server) bool { return s.Suffrage == raft.Voter }
+
+// Commands returns the newest version of the command set that a node supports. Nodes of version 1 report 0.
+func Commands(message interface{ GetCommands() uint32 }) uint32 {
+	return max(message.GetCommands(), 1)
+}
