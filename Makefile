@@ -65,7 +65,7 @@ vulncheck: ## fails if kgs calls code with a known vulnerability; skipped withou
 	@if curl -fsS --max-time 10 -o /dev/null https://vuln.go.dev/index/db.json; then go run $(GOVULNCHECK) ./cmd/kgs; \
 	else echo "SKIPPED govulncheck: its database cannot be reached"; fi
 
-api-check: ## fails if the exported Go API has an incompatible change since the released commit
+api-check: ## fails if an exported Go name of a release is lost, or a new one is not listed in test/api
 	@.ci/api-check
 
 # Long tests that have nothing to race with.
