@@ -39,8 +39,8 @@ func (s *Server) audit(c echo.Context) {
 	if !c.Response().Committed { // the handler panicked
 		status = http.StatusInternalServerError
 	}
-	if node, ok := s.service.(interface{ Machine() *fsm.Machine }); ok && index == "" && status < 300 {
-		index = strconv.FormatUint(node.Machine().Applied(), 10) // membership changes return no index, but have been applied
+	if machine := s.service.Machine(); machine != nil && index == "" && status < 300 {
+		index = strconv.FormatUint(machine.Applied(), 10) // membership changes return no index, but have been applied
 	}
 	r := c.Request()
 	path := loggedPath(r)

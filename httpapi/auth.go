@@ -8,7 +8,6 @@ import (
 
 	"github.com/labstack/echo/v4"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -44,11 +43,12 @@ func (s *Server) authorize(ctx context.Context, c echo.Context, least pb.Role) (
 	if token == "" {
 		return false, errNoToken
 	}
-	authenticate := s.service.Authenticate
-	if node, ok := s.service.(changeAuthenticator); ok && isMutation(c.Request()) {
-		authenticate = node.AuthenticateChange
+	var bearer fsm.Bearer
+	if isMutation(c.Request()) {
+		bearer, err = s.service.AuthenticateChange(ctx, token)
+	} else {
+		bearer, err = s.service.Authenticate(ctx, token)
 	}
-	bearer, err := authenticate(ctx, token)
 	switch {
 	case err != nil:
 		return false, err
@@ -61,16 +61,10 @@ func (s *Server) authorize(ctx context.Context, c echo.Context, least pb.Role) (
 	return true, nil
 }
 
-// tokenRule is a node whose cluster may require tokens even if Config.Auth is off.
-type tokenRule interface {
-	TokensRequired(ctx context.Context, change bool) (bool, error)
-}
-
 // needsToken reports whether the request needs a token. It stores the result for guarded.
 func (s *Server) needsToken(ctx context.Context, c echo.Context) (needed bool, err error) {
-	needed = s.auth
-	if node, ok := s.service.(tokenRule); ok && !needed {
-		needed, err = node.TokensRequired(ctx, isMutation(c.Request()))
+	if needed = s.auth; !needed {
+		needed, err = s.service.TokensRequired(ctx, isMutation(c.Request()))
 	}
 	if needed {
 		c.Set(guardedKey, true)
@@ -91,17 +85,6 @@ func (s *Server) mayRead(ctx context.Context, c echo.Context, id string) bool {
 
 // guarded reports whether the request needed a token.
 func guarded(c echo.Context) bool { return c.Get(guardedKey) != nil }
-
-// changeAuthenticator is a service that may have outdated tokens. AuthenticateChange makes sure that they are
-// current before a request changes something.
-type changeAuthenticator interface {
-	AuthenticateChange(ctx context.Context, token string) (fsm.Bearer, error)
-}
-
-var (
-	_ changeAuthenticator = (*cluster.Node)(nil)
-	_ tokenRule           = (*cluster.Node)(nil)
-)
 
 func isMutation(r *http.Request) bool {
 	return r.Method != http.MethodGet && r.Method != http.MethodHead

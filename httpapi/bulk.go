@@ -134,7 +134,7 @@ func (b *bulkStep) run(ctx context.Context) error {
 
 func (b *bulkStep) read(ctx context.Context, filter fsm.LinkFilter, limit int) (fsm.List, error) {
 	filter.Now = b.server.service.Now().UnixMilli()
-	return b.server.list(ctx, cluster.Linearizable, fsm.ListQuery{LinkFilter: filter, After: b.after, Limit: limit, MayScan: true})
+	return b.server.service.List(ctx, cluster.Linearizable, fsm.ListQuery{LinkFilter: filter, After: b.after, Limit: limit, MayScan: true})
 }
 
 // choose returns the changes for one log entry, or all of the page in a dry run. next is the cursor after them.
@@ -191,14 +191,14 @@ func (b *bulkStep) propose(ctx context.Context, changes []cluster.LinkChange, ma
 
 // send deletes unconditionally while links have no versions, because bulk deletions must work during an upgrade.
 func (b *bulkStep) send(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
-	outcomes := b.server.changeLinks(ctx, changes...)
+	outcomes := b.server.service.ChangeLinks(ctx, changes)
 	if changes[0].Delete == nil || slices.ContainsFunc(outcomes, func(o cluster.Outcome) bool { return !errors.Is(o.Err, cluster.ErrUpgrade) }) {
 		return outcomes
 	}
 	for i, c := range changes {
 		changes[i].Delete = &pb.DeleteLink{Key: c.Delete.Key, As: b.as}
 	}
-	return b.server.changeLinks(ctx, changes...)
+	return b.server.service.ChangeLinks(ctx, changes)
 }
 
 // throttle pauses for as long as the work since began took. This leaves about half of the time to other

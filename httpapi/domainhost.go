@@ -126,14 +126,14 @@ func (s *Server) visitedDomain(ctx context.Context, c echo.Context, set *fsm.Dom
 // visitedLink finds the link that a visitor means by a key. The lookup may make this node catch up and learn of
 // the visitor's domain; it is then repeated.
 func (s *Server) visitedLink(ctx context.Context, c echo.Context, key string) (id string, link *pb.Link, err error) {
-	set := s.domains.DomainSet()
+	set := s.service.DomainSet()
 	for again := true; ; again = false {
 		domain, err := s.visitedDomain(ctx, c, set)
 		if err != nil {
 			return key, nil, err
 		}
 		id, link, err = s.service.Link(ctx, cluster.Local, fsm.LinkID(domain, key))
-		now := s.domains.DomainSet()
+		now := s.service.DomainSet()
 		if now == set || !again || err != nil && !errors.Is(err, fsm.ErrLinkNotFound) {
 			return id, link, err
 		}
@@ -155,7 +155,7 @@ func (s *Server) domainURL(r *http.Request, domain, key string) string {
 
 // defaultHost returns a host of the default domain, for nodes without a base URL.
 func (s *Server) defaultHost(r *http.Request) string {
-	if domainAt(s.domains.DomainSet(), r.Host) == "" {
+	if domainAt(s.service.DomainSet(), r.Host) == "" {
 		return r.Host
 	}
 	if local, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr); ok {
@@ -167,7 +167,7 @@ func (s *Server) defaultHost(r *http.Request) string {
 // sendElsewhere redirects a visitor who has found nothing to their domain's target for that case, and reports
 // whether there is one.
 func (s *Server) sendElsewhere(c echo.Context, why *kind) bool {
-	r, set := c.Request(), s.domains.DomainSet()
+	r, set := c.Request(), s.service.DomainSet()
 	if set == nil || isMutation(r) || isAPI(r.URL.Path) || isResolving(r) {
 		return false
 	}
@@ -184,7 +184,7 @@ func (s *Server) sendElsewhere(c echo.Context, why *kind) bool {
 // domainRoot handles GET / if that depends on the domain. Load balancers check the default domain, so it only
 // redirects browsers. Other domains do not lead visitors to the web page.
 func (s *Server) domainRoot(c echo.Context) (handled bool, err error) {
-	set, byBrowser := s.domains.DomainSet(), prefersPage(c.Request().Header)
+	set, byBrowser := s.service.DomainSet(), prefersPage(c.Request().Header)
 	domain := s.hostDomain(c, set)
 	switch {
 	case domain == "":

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"net/http"
 	"slices"
 
@@ -13,43 +12,6 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
-
-// domainService are optional methods of a Service.
-type domainService interface {
-	DomainSet() *fsm.DomainSet
-	Domains(ctx context.Context, l cluster.Level) ([]*pb.Domain, error)
-	PutDomain(ctx context.Context, put *pb.PutDomain, idem *cluster.Idempotency) (*pb.Domain, cluster.Outcome)
-	DeleteDomain(ctx context.Context, name string, idem *cluster.Idempotency) cluster.Outcome
-}
-
-var _ domainService = (*cluster.Node)(nil)
-
-func domainsOf(service Service) domainService {
-	if node, ok := service.(domainService); ok {
-		return node
-	}
-	return onlyDefault{complete(service)}
-}
-
-// onlyDefault stands in for the methods of a Service that has no domains.
-type onlyDefault struct{ service fullService }
-
-var errNoDomains = fmt.Errorf("%w: this node has only the default domain", cluster.ErrUpgrade)
-
-func (onlyDefault) DomainSet() *fsm.DomainSet { return nil }
-
-func (o onlyDefault) Domains(ctx context.Context, l cluster.Level) ([]*pb.Domain, error) {
-	counts, err := o.service.Counts(ctx, l)
-	return []*pb.Domain{{Name: fsm.DefaultDomain, Links: counts.Links}}, err
-}
-
-func (onlyDefault) PutDomain(context.Context, *pb.PutDomain, *cluster.Idempotency) (*pb.Domain, cluster.Outcome) {
-	return nil, cluster.Outcome{Err: errNoDomains}
-}
-
-func (onlyDefault) DeleteDomain(context.Context, string, *cluster.Idempotency) cluster.Outcome {
-	return cluster.Outcome{Err: errNoDomains}
-}
 
 // domainJSON is a domain in a response.
 type domainJSON struct {
@@ -77,13 +39,13 @@ func (s *Server) visibleDomains(ctx context.Context, c echo.Context) ([]*pb.Doma
 	if err != nil {
 		return nil, err
 	}
-	rows, err := s.domains.Domains(ctx, level)
+	rows, err := s.service.Domains(ctx, level)
 	limit := bearerOf(c).Domain
 	return slices.DeleteFunc(rows, func(row *pb.Domain) bool { return limit != "" && row.Name != limit }), err
 }
 
 func (s *Server) findDomain(ctx context.Context, level cluster.Level, name string) (*pb.Domain, error) {
-	rows, err := s.domains.Domains(ctx, level)
+	rows, err := s.service.Domains(ctx, level)
 	at := slices.IndexFunc(rows, func(row *pb.Domain) bool { return row.Name == name })
 	if err != nil || at < 0 {
 		return nil, cmp.Or[error](err, refusef(kindDomainNotFound, "%s; an admin can add it with 'kgs domains add'", name))
@@ -182,7 +144,7 @@ func (s *Server) putDomain(ctx context.Context, c echo.Context, put *pb.PutDomai
 		}
 	}
 	put.Name = name
-	row, outcome := s.domains.PutDomain(ctx, put, idem)
+	row, outcome := s.service.PutDomain(ctx, put, idem)
 	markMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
 	return row, outcome.Err
 }
@@ -203,7 +165,7 @@ func (s *Server) deleteDomain(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	outcome := s.domains.DeleteDomain(ctx, name, idem)
+	outcome := s.service.DeleteDomain(ctx, name, idem)
 	markMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
 	if outcome.Err != nil {
 		return outcome.Err

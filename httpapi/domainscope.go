@@ -97,7 +97,7 @@ func (s *Server) chooseDomain(ctx context.Context, c echo.Context, text string) 
 		return nil
 	}
 	name, err := s.allowedDomain(c, text)
-	if err == nil && name != fsm.DefaultDomain && s.domains.DomainSet().Get(name) == nil {
+	if err == nil && name != fsm.DefaultDomain && s.service.DomainSet().Get(name) == nil {
 		_, err = s.findDomain(ctx, cluster.Linearizable, name) // it may have been added through another node
 		if idem, _ := idempotency(c, nil); err != nil && c.Request().Method != http.MethodGet && s.isRepeat(idem) {
 			err = nil // or deleted since the first attempt
@@ -113,7 +113,7 @@ func (s *Server) allowedDomain(c echo.Context, text string) (string, error) {
 	if limit := bearerOf(c).Domain; err == nil && limit != "" && name != limit {
 		err = refusef(kindWrongDomain, "it can use %s, not %s", limit, name)
 	}
-	if _, plain := s.domains.(onlyDefault); plain && err == nil && name != fsm.DefaultDomain { // it would ignore the domain
+	if !s.hasDomains && err == nil && name != fsm.DefaultDomain { // it would ignore the domain
 		err = refusef(kindDomainNotFound, "%s; this node has only the default domain", name)
 	}
 	return name, err
@@ -123,7 +123,7 @@ func (s *Server) allowedDomain(c echo.Context, text string) (string, error) {
 // for it.
 func (s *Server) readDomain(r *http.Request, text string) (string, error) {
 	name, err := domainName(text)
-	if at, bad := parseAuthority(text); bad == nil && s.domains.DomainSet().Get(name) == nil {
+	if at, bad := parseAuthority(text); bad == nil && s.service.DomainSet().Get(name) == nil {
 		// If the request's host is a valid name, it may be a domain that this node does not know yet. Only
 		// Shlink's clients depend on it.
 		if s.own.has(at) && (err != nil || name == at.host) || (err != nil || isShlink(r.URL.Path)) && strings.EqualFold(text, s.domain(r)) {

@@ -25,7 +25,7 @@ func TestSchemeBehindAProxy(t *testing.T) {
 		{"192.0.2.1:5", "X-Forwarded-Proto: https", false, "http"}, {"192.0.2.1:5", "Forwarded: proto=http", true, "https"},
 	} {
 		s := proxied()
-		s.domains = onlyDefault{}
+		s.service = adapt(&fakenode.Node{})
 		r := httptest.NewRequest("GET", "/", nil)
 		r.Host, r.RemoteAddr = "s.example", c.peer
 		if c.tls {

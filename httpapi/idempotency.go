@@ -36,8 +36,7 @@ func lineIdempotency(r *http.Request, owner, key string, line []byte) *cluster.I
 // isRepeat reports whether the node has an answer under the idempotency key. Checks that depend on the domains do
 // not apply to such a request: these may have changed since, and the request will get the stored answer.
 func (s *Server) isRepeat(idem *cluster.Idempotency) bool {
-	node, ok := s.service.(interface{ Remembers(key string) bool })
-	return ok && idem != nil && node.Remembers(idem.Key)
+	return idem != nil && s.service.Remembers(idem.Key)
 }
 
 type repeatKey struct{}

@@ -89,7 +89,7 @@ func (s *Server) keyOfShortURL(word string, r *http.Request) (key string, ok boo
 		word = rest
 	}
 	host, path, _ := strings.Cut(word, "/")
-	if domain, _ := domainName(host); domainAt(s.domains.DomainSet(), domain) != "" {
+	if domain, _ := domainName(host); domainAt(s.service.DomainSet(), domain) != "" {
 		key = strings.TrimRight(path, "/+.")
 		return fsm.LinkID(domain, key), isKey(key)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 )
 
 // The fast path must write the same line as the encoder.
@@ -29,7 +30,7 @@ func TestAppendLink(t *testing.T) {
 		"visits":           {"a.example", &pb.Link{Url: "https://b.example/", MaxVisits: 2, Visits: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, r := &Server{domains: onlyDefault{}}, httptest.NewRequest("POST", "/v1/links", nil)
+			s, r := &Server{service: adapt(&fakenode.Node{})}, httptest.NewRequest("POST", "/v1/links", nil)
 			r.Host = c.host
 			var got, want bytes.Buffer
 			if err := s.appendLink(&got, r, "aB3-_9", c.link); err != nil {

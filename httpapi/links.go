@@ -147,7 +147,7 @@ func (s *Server) deleteLink(ctx context.Context, c echo.Context) error {
 	} else if version, err := strconv.ParseUint(condition, 10, 64); err != nil {
 		return invalidf("if_version %.40q: want %s", condition, wantVersion)
 	} else {
-		outcome = s.changeLinks(ctx, cluster.LinkChange{Delete: &pb.DeleteLink{Key: key, As: actor(c), IfVersion: &version}, Idempotency: idem})[0]
+		outcome = s.service.ChangeLinks(ctx, []cluster.LinkChange{{Delete: &pb.DeleteLink{Key: key, As: actor(c), IfVersion: &version}, Idempotency: idem}})[0]
 	}
 	markMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
 	if outcome.Err != nil {

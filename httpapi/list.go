@@ -111,12 +111,12 @@ const maxEmptyPages = 10
 // findLinks returns a page with at least one link, if it finds one within maxEmptyPages pages. If few links
 // match, the service may return empty pages before the last one. Index and total are those of the first.
 func (s *Server) findLinks(ctx context.Context, level cluster.Level, q fsm.ListQuery) (fsm.List, error) {
-	list, err := s.list(ctx, level, q)
+	list, err := s.service.List(ctx, level, q)
 	isFirst := q.After == ""
 	for n := 1; err == nil && len(list.Links) == 0 && list.Next != "" && n < maxEmptyPages && ctx.Err() == nil; n++ {
 		var more fsm.List
 		q.After, q.WithTotal = list.Next, false
-		more, err = s.list(ctx, cluster.Local, q)
+		more, err = s.service.List(ctx, cluster.Local, q)
 		list.Links, list.Visits, list.Next = more.Links, more.Visits, more.Next
 	}
 	if list.Total = max(list.Total, uint64(len(list.Links))); isFirst && list.Next == "" {

@@ -88,11 +88,10 @@ func (x exchanger) server(o operation, node *fakenode.Node, rate float64) *Serve
 	}
 	node.Replace(5) // earlier changes can no longer be watched
 	node.Name, node.Roles = "n1", map[string]pb.Role{"r": pb.Role_READ, "a": pb.Role_ADMIN}
-	s, err := New(Config{Service: node, Auth: true, RateLimit: rate, MissLimit: rate})
+	s, err := New(Config{Service: fakenode.WithDomains{Node: node}, Auth: true, RateLimit: rate, MissLimit: rate})
 	if err != nil {
 		x.t.Fatal(err)
 	}
-	s.domains = fakenode.Domains{Node: node}
 	s.end() // streams end at once
 	return s
 }

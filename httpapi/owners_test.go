@@ -62,8 +62,7 @@ func TestIdempotencyKeysAreTheirBearers(t *testing.T) {
 		}
 		node := &fakenode.Node{Name: "n1", Idempotent: true, Roles: map[string]pb.Role{"ann": pb.Role_ADMIN, "bob": pb.Role_ADMIN},
 			Spaces: []cluster.KeyspaceStats{{Name: "vouchers"}}}
-		s := guardedServer(t, node)
-		s.domains = fakenode.Domains{Node: node}
+		s := guardedServer(t, fakenode.WithDomains{Node: node})
 		method, _, _ := strings.Cut(route, " ")
 		repeated := func(token string) bool {
 			node.Stored = map[string]*pb.Link{"abc": {Url: "https://a.example/"}}

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"io"
 	"net/http"
 	"strings"
 
@@ -11,36 +10,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
-
-// restoreService runs restores as jobs. A Service need not implement it.
-type restoreService interface {
-	StartRestore(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.StartedRestore, error)
-	Restores(ctx context.Context, l cluster.Level) ([]cluster.RestoreJob, error)
-	CancelRestore(ctx context.Context, id string) (found bool, err error)
-}
-
-var _ restoreService = (*cluster.Node)(nil)
-
-func (s *Server) restores() restoreService {
-	if jobs, ok := s.service.(restoreService); ok {
-		return jobs
-	}
-	return withoutJobs{s.service}
-}
-
-// withoutJobs completes each restore within its request.
-type withoutJobs struct{ SnapshotService }
-
-func (s withoutJobs) StartRestore(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.StartedRestore, error) {
-	result, err := s.RestoreBackup(ctx, r, request)
-	return cluster.StartedRestore{Result: &result}, err
-}
-
-func (withoutJobs) Restores(context.Context, cluster.Level) ([]cluster.RestoreJob, error) {
-	return nil, nil
-}
-
-func (withoutJobs) CancelRestore(context.Context, string) (bool, error) { return false, nil }
 
 // prefersAsync reports whether the client accepts a job as the response (RFC 7240, section 4.1).
 func prefersAsync(header http.Header) bool {
@@ -96,7 +65,7 @@ func (s *Server) readRestores(ctx context.Context, c echo.Context) ([]cluster.Re
 	if err != nil {
 		return nil, err
 	}
-	return s.restores().Restores(ctx, level)
+	return s.service.Restores(ctx, level)
 }
 
 // listRestores is GET /v1/cluster/restores.
@@ -133,7 +102,7 @@ func (s *Server) cancelRestore(ctx context.Context, c echo.Context) error {
 	if _, err := idempotencyKey(c.Request().Header); err != nil {
 		return err
 	}
-	found, err := s.restores().CancelRestore(ctx, pathParam(c, "id"))
+	found, err := s.service.CancelRestore(ctx, pathParam(c, "id"))
 	if err != nil {
 		return err
 	}

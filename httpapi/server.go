@@ -34,7 +34,7 @@ const (
 
 // Server is the HTTP front end of one node. It is safe for concurrent use.
 type Server struct {
-	service        fullService
+	service        node
 	log, auditLog  hclog.Logger
 	auth           bool
 	requestLimits  *limiters // nil: none
@@ -47,7 +47,7 @@ type Server struct {
 	prefix         string   // the path of baseURL, such as "/go"
 	belowPrefix    []string // see routesBelow
 	own            ownOrigins
-	domains        domainService
+	hasDomains     bool
 	pages          *http.CrossOriginProtection // without authentication: the sites whose pages may send changes
 	node           []string                    // value of X-Kgs-Node
 	metrics        *metrics
@@ -94,7 +94,7 @@ func New(c Config) (*Server, error) {
 		return nil, fmt.Errorf("httpapi: %w", err)
 	}
 	s := &Server{
-		service: complete(c.Service), log: c.Logger, auditLog: c.AuditLogger, auth: c.Auth, baseURL: c.BaseURL, prefix: pathOf(c.BaseURL), own: own,
+		service: adapt(c.Service), log: c.Logger, auditLog: c.AuditLogger, auth: c.Auth, baseURL: c.BaseURL, prefix: pathOf(c.BaseURL), own: own,
 		node: []string{c.Service.ID()}, metrics: metrics,
 		metricsHandler: promhttp.HandlerFor(c.Registry, promhttp.HandlerOpts{}),
 		batches:        newSlots(c.MaxBatches), snapshots: newSlots(maxSnapshots), walks: newSlots(maxWalks), returns: newSlots(maxReturns),
@@ -102,8 +102,8 @@ func New(c Config) (*Server, error) {
 		drainTimeout: c.DrainTimeout, lingerTime: lingerTime, handOver: c.HandOver, maxConns: c.MaxConns, tls: c.TLS, trusted: c.TrustedProxies, tracer: c.Tracer,
 		requestLimits: newLimiters(c.RateLimit, requestBurst), missLimits: newLimiters(c.MissLimit, missBurst),
 	}
-	s.domains = domainsOf(c.Service)
-	s.own.domains = s.domains.DomainSet
+	s.hasDomains = hasDomains(c.Service)
+	s.own.domains = s.service.DomainSet
 	s.guesses, s.hashing = newGuesses(), newHashing()
 	metrics.maxConnections.Set(float64(c.MaxConns))
 	s.pages = http.NewCrossOriginProtection()
@@ -185,7 +185,9 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	var tasks sync.WaitGroup
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	tasks.Go(func() { s.visits.Run(background) })
-	tasks.Go(func() { s.webhooks.run(background) })
+	if s.service.Machine() != nil {
+		tasks.Go(func() { s.webhooks.sender.Run(background, s.service) })
+	}
 	defer tasks.Wait()
 	defer stop()
 	limited := conns.Limit(listener, s.maxConns, s.metrics.connections, s.log)

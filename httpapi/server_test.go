@@ -5,7 +5,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 )
 
@@ -246,23 +244,5 @@ func TestTransferNamesTheNewLeader(t *testing.T) {
 	send(t, newServer(t, node), "POST", "/v1/cluster/transfer", "").wantStatus(200).wantBody(`{"leader":"n2"}` + "\n")
 	if call := node.Asked()[1].(fakenode.Call); call.Method != "Counts" || call.Args[0] != cluster.Linearizable {
 		t.Errorf("asked for %v", call)
-	}
-}
-
-// earlierNode implements Service without the methods added later.
-type earlierNode struct{ Service }
-
-func TestAnEarlierService(t *testing.T) {
-	s := complete(earlierNode{&fakenode.Node{Stored: map[string]*pb.Link{"mine": {Url: "https://a.example/"}}}})
-	var found []string
-	err := s.FindLinks(t.Context(), []string{"mine", "none"}, func(_ int, _ string, link *pb.Link) { found = append(found, link.GetUrl()) })
-	if err != nil || !slices.Equal(found, []string{"https://a.example/", ""}) {
-		t.Errorf("%q, %v", found, err)
-	}
-	if since := time.Since(s.Now()); since < 0 || since > time.Hour {
-		t.Errorf("its clock is %s behind", since)
-	}
-	if _, err := s.SetClock(t.Context(), time.Now(), ""); err == nil {
-		t.Error("it has no clock to set")
 	}
 }

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"errors"
 	"io"
 	"time"
 
@@ -13,6 +12,14 @@ import (
 
 // Service is the node as this package uses it, implemented by *cluster.Node. All methods are safe for
 // concurrent use. They return soon after the context is done, with an error of package cluster or fsm.
+//
+// Features that came after the first release, such as domains and webhooks, need further methods of *cluster.Node.
+// Without those, their routes answer like a cluster that is not upgraded yet. To wrap a node and keep all features,
+// embed *cluster.Node.
+//
+// A wrapper requires tokens whenever its node does, if the node is in a field whose type implements Service or one of
+// its parts when New is called. A Service that reaches its node in another way, such as a closure or a network, must
+// forward cluster.Node.TokensRequired or set Config.Auth.
 type Service interface {
 	KeyService
 	LinkService
@@ -80,58 +87,4 @@ type HealthService interface {
 	Ready() []cluster.Check
 	// Age returns how old this node's answers may be, and whether it is the leader.
 	Age() (age time.Duration, leading bool)
-}
-
-// fullService adds the methods that *cluster.Node gained after the first release. Adding them to Service
-// would break its other implementations.
-type fullService interface {
-	Service
-	// FindLinks calls found for each key, with a nil link if there is none.
-	FindLinks(ctx context.Context, keys []string, found func(i int, at string, link *pb.Link)) error
-	// Now returns the time by which links expire. This machine's clock may be wrong.
-	Now() time.Time
-	SetClock(ctx context.Context, now time.Time, from string) (cluster.ClockSet, error)
-	Readmit(ctx context.Context, id string) error
-	ChangeKeyspace(ctx context.Context, c cluster.KeyspaceChange, idem *cluster.Idempotency) (cluster.CreatedKeyspace, error)
-}
-
-// complete implements the missing methods of s.
-func complete(s Service) fullService {
-	if full, ok := s.(fullService); ok {
-		return full
-	}
-	return earlierService{s}
-}
-
-type earlierService struct{ Service }
-
-func (earlierService) Now() time.Time { return time.Now() }
-
-func (earlierService) SetClock(context.Context, time.Time, string) (cluster.ClockSet, error) {
-	return cluster.ClockSet{}, refusef(kindNotFound, "this node has no replicated clock that can be set")
-}
-
-func (earlierService) Readmit(context.Context, string) error {
-	return refusef(kindNotFound, "this node does not support readmission")
-}
-
-func (s earlierService) ChangeKeyspace(ctx context.Context, c cluster.KeyspaceChange, idem *cluster.Idempotency) (cluster.CreatedKeyspace, error) {
-	if c.RequireReceipt != nil {
-		return cluster.CreatedKeyspace{}, refusef(kindNotFound, "this node has no key spaces that require receipts")
-	}
-	if c.Floor != 0 {
-		return cluster.CreatedKeyspace{}, refusef(kindNotFound, "this node cannot raise floors")
-	}
-	return s.UpdateKeyspace(ctx, c.Name, c.Grow, idem)
-}
-
-func (s earlierService) FindLinks(ctx context.Context, keys []string, found func(i int, at string, link *pb.Link)) error {
-	for i, key := range keys {
-		at, link, err := s.Link(ctx, cluster.Linearizable, key)
-		if err != nil && !errors.Is(err, fsm.ErrLinkNotFound) {
-			return err
-		}
-		found(i, at, link)
-	}
-	return nil
 }

@@ -109,11 +109,7 @@ func (s *Server) tagsIn(ctx context.Context, level cluster.Level, domain, after 
 	if domain == "" {
 		return s.service.Tags(ctx, level, after, maxPage)
 	}
-	node, ok := s.service.(tagCounter)
-	if !ok {
-		return nil, errEarlierService
-	}
-	counts, _, err := node.TagCounts(ctx, level, fsm.TagQuery{Domain: domain, After: after, Limit: maxPage})
+	counts, _, err := s.service.TagCounts(ctx, level, fsm.TagQuery{Domain: domain, After: after, Limit: maxPage})
 	for _, tag := range counts {
 		tags = append(tags, tag.Name)
 	}

@@ -238,7 +238,7 @@ func (f *listFilter) findIndexed(s *Server, w *walk, p pageNumber) (page []count
 	w.links = func(ctx context.Context, level cluster.Level, from fsm.LinkQuery) (cluster.LinkPage, error) {
 		q := f.indexed
 		q.Tags, q.Texts, q.After, q.Limit = f.tags, []string{f.text}, from.After, from.Limit
-		list, err := s.list(ctx, level, q)
+		list, err := s.service.List(ctx, level, q)
 		return cluster.LinkPage{Links: list.Links, Next: list.Next}, err
 	}
 	page, total, whole, indexErr := sorted.find(s, w, p)

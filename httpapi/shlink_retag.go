@@ -51,7 +51,7 @@ func (s *Server) shlinkRenameTag(ctx context.Context, c echo.Context) error {
 }
 
 func (s *Server) tagExists(ctx context.Context, domain, tag string) (bool, error) {
-	list, err := s.list(ctx, cluster.Linearizable, fsm.ListQuery{LinkFilter: fsm.LinkFilter{Tags: []string{tag}, Domain: domain}, Limit: 1})
+	list, err := s.service.List(ctx, cluster.Linearizable, fsm.ListQuery{LinkFilter: fsm.LinkFilter{Tags: []string{tag}, Domain: domain}, Limit: 1})
 	return len(list.Links) > 0, err
 }
 

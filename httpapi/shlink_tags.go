@@ -164,8 +164,8 @@ func (s *Server) shlinkTagStats(ctx context.Context, c echo.Context) error {
 
 // countTags returns the statistics of tags.
 func (s *Server) countTags(ctx context.Context, c echo.Context, tags []string) (data []tagStatsJSON, err error) {
-	err = s.sumOrWalk(func(node visitService) error {
-		totals, err := node.TagTotals(ctx, cluster.Local, domainOf(c), tags)
+	err = s.sumOrWalk(func() error {
+		totals, err := s.service.TagTotals(ctx, cluster.Local, domainOf(c), tags)
 		data = make([]tagStatsJSON, len(totals))
 		for i, t := range totals {
 			visits := visitsSummaryJSON{Total: t.Visits, NonBots: t.Visits - t.Bots, Bots: t.Bots}
@@ -228,8 +228,8 @@ func (s *Server) visitsOverview(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	var overview visitsOverviewJSON
-	err = s.sumOrWalk(func(node visitService) error {
-		sum, err := node.SumVisits(ctx, cluster.Local, domainOf(c), "")
+	err = s.sumOrWalk(func() error {
+		sum, err := s.service.SumVisits(ctx, cluster.Local, domainOf(c), "")
 		overview.NonOrphan.add(sum)
 		return err
 	}, func() error {
@@ -239,8 +239,8 @@ func (s *Server) visitsOverview(ctx context.Context, c echo.Context) error {
 		return err
 	})
 	misses := &pb.Visits{Visits: counts.Misses}
-	if node, ok := s.service.(visitService); ok && err == nil && node.CountsHours() == nil {
-		misses, err = node.UnknownVisits(ctx, cluster.Local, domainOf(c))
+	if err == nil && s.service.CountsHours() == nil {
+		misses, err = s.service.UnknownVisits(ctx, cluster.Local, domainOf(c))
 	}
 	if err != nil {
 		return err

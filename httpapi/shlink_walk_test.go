@@ -91,4 +91,4 @@ func TestSlowClientsKeepNoWalk(t *testing.T) {
 }
 
 // A library has no sums of visits, so the server walks over its links.
-func (l *library) CountsHours() error { return errNoVisitService }
+func (l *library) CountsHours() error { return errNoVisitSums }

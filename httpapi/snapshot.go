@@ -109,11 +109,13 @@ func (s *Server) restoreSnapshot(ctx context.Context, c echo.Context) error {
 	if guarded(c) {
 		unbounded = cluster.WithToken(unbounded, requestToken(c.Request().Header))
 	}
-	restores := s.restores()
-	if !prefersAsync(c.Request().Header) {
-		restores = withoutJobs{s.service}
+	var started cluster.StartedRestore
+	if prefersAsync(c.Request().Header) {
+		started, err = s.service.StartRestore(unbounded, body, request)
+	} else {
+		started.Result = new(cluster.RestoreResult)
+		*started.Result, err = s.service.RestoreBackup(unbounded, body, request)
 	}
-	started, err := restores.StartRestore(unbounded, body, request)
 	answer.within(s.stall)
 	if body.err != nil && body.err != io.EOF {
 		return bodyError(body.err)

@@ -37,11 +37,7 @@ func (s *Server) listTags(ctx context.Context, c echo.Context) error {
 	if err != nil || len(after) > maxTag*utf8.UTFMax {
 		return errCursor
 	}
-	node, ok := s.service.(tagCounter)
-	if !ok {
-		return errEarlierService
-	}
-	counts, next, err := node.TagCounts(ctx, level, fsm.TagQuery{Domain: domainOf(c), After: string(after), Limit: limit, Text: query.Get("q")})
+	counts, next, err := s.service.TagCounts(ctx, level, fsm.TagQuery{Domain: domainOf(c), After: string(after), Limit: limit, Text: query.Get("q")})
 	if err != nil {
 		return err
 	}

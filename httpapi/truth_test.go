@@ -119,9 +119,8 @@ func (c change) try(t *testing.T, method, header string) {
 			t.Errorf("%s has %s left", call, time.Until(deadline))
 		}
 	}
-	server := newServer(t, node)
-	server.domains = fakenode.Domains{Node: node}
-	dial := serveInMemory(t, server)
+	node.Name = "n1"
+	dial := serveInMemory(t, limitedServer(t, Config{Service: fakenode.WithDomains{Node: node}, BaseURL: base}))
 	status, key := c.status, header != ""
 	if key && c.key != 0 {
 		status = c.key

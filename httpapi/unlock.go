@@ -11,7 +11,6 @@ import (
 
 	"github.com/labstack/echo/v4"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -22,13 +21,6 @@ import (
 const maxUnlockBody = 4 << 10 // bytes
 
 var errPasswordRequired = refusef(kindPasswordRequired, "open it in a browser, or POST the form field password to /{key}/unlock")
-
-// unlockedVisitor is an optional method of a Service.
-type unlockedVisitor interface {
-	VisitUnlocked(ctx context.Context, key, passwordHash string) cluster.Outcome
-}
-
-var _ unlockedVisitor = (*cluster.Node)(nil)
 
 // unlock is POST /{key}/unlock.
 func (s *Server) unlock(ctx context.Context, c echo.Context) error {
@@ -65,11 +57,7 @@ func (s *Server) visitWithPassword(ctx context.Context, r *http.Request, id stri
 	if err := s.verifyPassword(ctx, r, link.PasswordHash, text); err != nil || link.MaxVisits == 0 {
 		return link, err
 	}
-	node, ok := s.service.(unlockedVisitor)
-	if !ok {
-		return nil, refusef(kindUpgradePending, "this node cannot limit the visits of a link with a password")
-	}
-	outcome := node.VisitUnlocked(ctx, id, link.PasswordHash)
+	outcome := s.service.VisitUnlocked(ctx, id, link.PasswordHash)
 	if outcome.Err == nil && outcome.Link.PasswordHash != link.PasswordHash { // it has just been changed
 		return nil, errWrongPassword
 	}

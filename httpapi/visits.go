@@ -4,28 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 
 	"github.com/labstack/echo/v4"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
-
-// visitService has optional methods of a Service, like linkLister.
-type visitService interface {
-	SumVisits(ctx context.Context, l cluster.Level, domain, tag string) (*pb.Visits, error)
-	TagTotals(ctx context.Context, l cluster.Level, domain string, tags []string) ([]fsm.TagTotal, error)
-	UnknownVisits(ctx context.Context, l cluster.Level, domain string) (*pb.Visits, error)
-	DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *cluster.Idempotency) (uint64, cluster.Outcome)
-	CountsHours() error
-}
-
-var _ visitService = (*cluster.Node)(nil)
-
-var errNoVisitService = fmt.Errorf("%w: this node has only the visits of single links by day", cluster.ErrUpgrade)
 
 // visitsOfLinks is GET /v1/visits.
 func (s *Server) visitsOfLinks(ctx context.Context, c echo.Context) error {
@@ -36,16 +21,16 @@ func (s *Server) visitsOfLinks(ctx context.Context, c echo.Context) error {
 	if _, err := cleanTags(tags); err != nil {
 		return err
 	}
-	return s.reportVisits(c, func(node visitService, q visitQuery) (*pb.Visits, error) {
-		return node.SumVisits(ctx, q.level, domainOf(c), c.QueryParam("tag"))
+	return s.reportVisits(c, func(q visitQuery) (*pb.Visits, error) {
+		return s.service.SumVisits(ctx, q.level, domainOf(c), c.QueryParam("tag"))
 	})
 }
 
 // unknownVisits is GET /v1/visits/unknown.
 func (s *Server) unknownVisits(ctx context.Context, c echo.Context) error {
-	return s.reportVisits(c, func(node visitService, q visitQuery) (*pb.Visits, error) {
-		v, err := node.UnknownVisits(ctx, q.level, domainOf(c))
-		return v, cmp.Or(err, node.CountsHours())
+	return s.reportVisits(c, func(q visitQuery) (*pb.Visits, error) {
+		v, err := s.service.UnknownVisits(ctx, q.level, domainOf(c))
+		return v, cmp.Or(err, s.service.CountsHours())
 	})
 }
 
@@ -55,26 +40,22 @@ func (s *Server) linkVisits(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.reportVisits(c, func(node visitService, q visitQuery) (*pb.Visits, error) {
+	return s.reportVisits(c, func(q visitQuery) (*pb.Visits, error) {
 		_, v, err := s.service.Visits(ctx, q.level, key)
 		if err == nil && q.interval == hourly {
-			err = node.CountsHours()
+			err = s.service.CountsHours()
 		}
 		return v, err
 	})
 }
 
 // reportVisits responds with the visits that read returns.
-func (s *Server) reportVisits(c echo.Context, read func(visitService, visitQuery) (*pb.Visits, error)) error {
+func (s *Server) reportVisits(c echo.Context, read func(visitQuery) (*pb.Visits, error)) error {
 	q, err := readVisitQuery(c.Request(), s.service.Now())
 	if err != nil {
 		return err
 	}
-	node, ok := s.service.(visitService)
-	if !ok {
-		return errNoVisitService
-	}
-	v, err := read(node, q)
+	v, err := read(q)
 	if err != nil {
 		return err
 	}
@@ -109,11 +90,7 @@ func (s *Server) deleteVisits(ctx context.Context, c echo.Context, op *pb.Delete
 	if err != nil {
 		return err
 	}
-	node, ok := s.service.(visitService)
-	if !ok {
-		return errNoVisitService
-	}
-	count, outcome := node.DeleteVisits(ctx, op, idem)
+	count, outcome := s.service.DeleteVisits(ctx, op, idem)
 	if markMutation(c.Response().Header(), outcome.Index, outcome.Replayed); outcome.Err != nil {
 		return outcome.Err
 	}
@@ -124,12 +101,11 @@ func (s *Server) deleteVisits(ctx context.Context, c echo.Context, op *pb.Delete
 }
 
 // sumOrWalk reads sums of visits for Shlink's routes. While the cluster has none, it walks over the links instead.
-func (s *Server) sumOrWalk(sum func(visitService) error, walk func() error) error {
-	node, ok := s.service.(visitService)
-	if !ok || node.CountsHours() != nil {
+func (s *Server) sumOrWalk(sum, walk func() error) error {
+	if s.service.CountsHours() != nil {
 		return walk()
 	}
-	err := sum(node)
+	err := sum()
 	if err == nil {
 		return nil
 	}

@@ -3,14 +3,12 @@ package httpapi
 import (
 	"context"
 	"crypto/rand"
-	"fmt"
 	"net/http"
 	"strings"
 	"time"
 
 	"github.com/labstack/echo/v4"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/webhooks"
 )
@@ -18,27 +16,11 @@ import (
 // maxWebhookTests limits the test deliveries in flight on a node.
 const maxWebhookTests = 8
 
-// webhookService is an optional part of a Service.
-type webhookService interface {
-	Webhooks(ctx context.Context, l cluster.Level) ([]*pb.Webhook, error)
-	PutWebhook(ctx context.Context, op *pb.PutWebhook, idem *cluster.Idempotency) (*pb.Webhook, cluster.Outcome)
-	DeleteWebhook(ctx context.Context, id string, idem *cluster.Idempotency) cluster.Outcome
-}
-
-var _ interface {
-	webhookService
-	webhooks.Node
-} = (*cluster.Node)(nil)
-
-var errNoWebhooks = fmt.Errorf("%w: this node has no webhooks", cluster.ErrUpgrade)
-
 // serverWebhooks is what a Server needs for webhooks.
 type serverWebhooks struct {
-	service webhookService // nil if the Service has no webhooks, like node
-	node    webhooks.Node
-	guard   webhooks.Guard
-	sender  *webhooks.Sender
-	tests   *slots
+	guard  webhooks.Guard
+	sender *webhooks.Sender
+	tests  *slots
 }
 
 func (s *Server) initWebhooks(c Config) error {
@@ -48,26 +30,18 @@ func (s *Server) initWebhooks(c Config) error {
 	if c.WebhookDial != nil {
 		w.sender.Transport.DialContext = c.WebhookDial
 	}
-	w.service, _ = c.Service.(webhookService)
-	if w.node, _ = c.Service.(webhooks.Node); w.node == nil {
+	if s.service.Machine() == nil {
 		return nil
 	}
-	return c.Registry.Register(webhooks.Collector{Node: w.node})
-}
-
-// run delivers events until ctx ends.
-func (w *serverWebhooks) run(ctx context.Context) {
-	if w.node != nil {
-		w.sender.Run(ctx, w.node)
-	}
+	return c.Registry.Register(webhooks.Collector{Node: s.service})
 }
 
 func (s *Server) readWebhooks(ctx context.Context, c echo.Context) ([]*pb.Webhook, error) {
 	level, err := readLevel(c.Request())
-	if err != nil || s.webhooks.service == nil {
+	if err != nil {
 		return nil, err
 	}
-	return s.webhooks.service.Webhooks(ctx, level)
+	return s.service.Webhooks(ctx, level)
 }
 
 // webhookID returns the id in the path, in a form that can enter the log.
@@ -172,10 +146,7 @@ func (s *Server) putWebhook(ctx context.Context, c echo.Context, body []byte, op
 	if err != nil {
 		return err
 	}
-	if s.webhooks.service == nil {
-		return errNoWebhooks
-	}
-	h, outcome := s.webhooks.service.PutWebhook(ctx, op, idem)
+	h, outcome := s.service.PutWebhook(ctx, op, idem)
 	markMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
 	if outcome.Err != nil {
 		return outcome.Err
@@ -196,10 +167,7 @@ func (s *Server) deleteWebhook(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	if s.webhooks.service == nil {
-		return errNoWebhooks
-	}
-	outcome := s.webhooks.service.DeleteWebhook(ctx, webhookID(c), idem)
+	outcome := s.service.DeleteWebhook(ctx, webhookID(c), idem)
 	markMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
 	if outcome.Err != nil {
 		return outcome.Err

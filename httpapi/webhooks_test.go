@@ -55,7 +55,7 @@ func (c *hookedCluster) startSender(id string) {
 	s.webhooks.sender.Transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
 		return c.outside.Node(id).Dial("receiver:80", time.Second)
 	}
-	go s.webhooks.run(c.t.Context())
+	go s.webhooks.sender.Run(c.t.Context(), s.service)
 	if id == "n1" {
 		c.s = s
 	}

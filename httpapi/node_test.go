@@ -1,0 +1,118 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/harness"
+)
+
+// wrapper has the methods of Service and no others.
+type wrapper struct{ Service }
+
+func TestALegacyService(t *testing.T) {
+	s := adapt(wrapper{&fakenode.Node{Stored: map[string]*pb.Link{"mine": {Url: "https://a.example/"}}}})
+	var found []string
+	err := s.FindLinks(t.Context(), []string{"mine", "none"}, func(_ int, _ string, link *pb.Link) { found = append(found, link.GetUrl()) })
+	if err != nil || !slices.Equal(found, []string{"https://a.example/", ""}) {
+		t.Errorf("%q, %v", found, err)
+	}
+	if since := time.Since(s.Now()); since < 0 || since > time.Hour {
+		t.Errorf("its clock is %s behind", since)
+	}
+	if _, err := s.SetClock(t.Context(), time.Now(), ""); err == nil {
+		t.Error("it has no clock to set")
+	}
+}
+
+// privateWrapper forwards to a node that no exported field leads to.
+type privateWrapper struct {
+	privateService
+	self Service
+}
+
+type privateService interface{ Service }
+
+// composed takes only its links from the node.
+type composed struct {
+	KeyService
+	LinkService
+	ClusterService
+	TokenService
+	SnapshotService
+	HealthService
+}
+
+func wrappersOf(node Service) map[string]Service {
+	cyclic, other := &privateWrapper{privateService: node}, &fakenode.Node{Name: "n1"}
+	cyclic.self = cyclic
+	return map[string]Service{
+		"struct":     wrapper{node},
+		"pointer":    &wrapper{node},
+		"twice":      wrapper{&struct{ wrapper }{wrapper{node}}},
+		"unexported": privateWrapper{privateService: node},
+		"cyclic":     cyclic,
+		"composed":   composed{other, node, other, node, other, other},
+	}
+}
+
+// The server is not set to require tokens, so only the node knows that it must.
+func TestAWrappedNodeRequiresTokens(t *testing.T) {
+	specificationFor(t)
+	for _, required := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			token := make(chan string, 1)
+			node := harness.Start(t, 1, func(c *cluster.Config) {
+				if required {
+					c.AdminToken = func(text, _ string) { token <- text }
+				}
+			}).Node("n1")
+			var header []string
+			if required {
+				header = []string{"Authorization: Bearer " + <-token}
+			}
+			for name, service := range wrappersOf(node) {
+				s := limitedServer(t, Config{Service: service})
+				for _, method := range []string{"GET", "POST"} {
+					body := map[string]string{"POST": `{"url":"https://a.example/"}`}[method]
+					if status := send(t, s, method, "/v1/links", body).Code; (status == 401) != required {
+						t.Errorf("%s, tokens required: %v: %s without a token: %d", name, required, method, status)
+					}
+					if e := send(t, s, method, "/v1/links", body, header...); e.Code >= 300 {
+						t.Errorf("%s, tokens required: %v: %s: %s", name, required, method, e.Body)
+					}
+				}
+			}
+		})
+	}
+}
+
+// undecidedNode cannot tell whether its cluster requires tokens.
+type undecidedNode struct{ *fakenode.Node }
+
+func (undecidedNode) TokensRequired(context.Context, bool) (bool, error) {
+	return false, cluster.ErrNoLeader
+}
+
+func TestAWrappedNodeFailsClosed(t *testing.T) {
+	node := undecidedNode{&fakenode.Node{Name: "n1"}}
+	for _, service := range wrappersOf(node) {
+		send(t, limitedServer(t, Config{Service: service}), "GET", "/v1/links", "").wantProblem(503, "no_leader")
+	}
+	wantUnasked(t, node.Node)
+}
+
+// A Service without a node inside needs no tokens, even if it leaves parts of itself nil.
+func TestAnotherServiceNeedsNoTokens(t *testing.T) {
+	fake := &fakenode.Node{Name: "n1", AuthErr: errors.New("no tokens here")}
+	for _, service := range []Service{fake, wrapper{fake}, composed{KeyService: fake, ClusterService: fake, LinkService: (*cluster.Node)(nil)}} {
+		send(t, limitedServer(t, Config{Service: service}), "POST", "/v1/keys", "").wantStatus(201)
+	}
+}
