@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/test/pipenet"
+	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 // An entry that cannot be decoded is reported at the start, without a panic.
@@ -29,7 +29,7 @@ func TestNodeWithADamagedEntryDoesNotStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	cfg := n.cfg
-	cfg.Network = pipenet.New()
+	cfg.Network = memnet.New().Node("n1")
 	if _, err := Open(cfg); !errors.Is(err, ErrLogCorrupt) {
 		t.Errorf("opened: %v", err)
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
-	"github.com/kgs-cluster/kgs/test/pipenet"
+	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 // A node whose log is empty, though it has applied entries, does not take part: it has
@@ -26,7 +26,7 @@ func TestNodeWithoutItsLogDoesNotStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	cfg := n.cfg
-	cfg.Network = pipenet.New()
+	cfg.Network = memnet.New().Node("n1")
 	if n, err := Open(cfg); err == nil {
 		n.Close()
 		t.Error("it starts")
@@ -50,7 +50,7 @@ func TestNodeWhoseLogHasLostItsEndDoesNotStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	cfg := n.cfg
-	cfg.Network = pipenet.New()
+	cfg.Network = memnet.New().Node("n1")
 	if n, err := Open(cfg); !errors.Is(err, ErrLogCorrupt) {
 		t.Errorf("opened: %v", err)
 		if err == nil {

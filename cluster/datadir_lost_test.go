@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
-	"github.com/kgs-cluster/kgs/test/pipenet"
+	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 // ownDisk is a Disk of a program that embeds a node. Each write begins a new segment.
@@ -27,7 +27,7 @@ func stoppedOn(t *testing.T, disk Disk) Config {
 	t.Helper()
 	cfg := Config{
 		NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
-		Heartbeat: 50 * time.Millisecond, Election: 50 * time.Millisecond, Network: pipenet.New(), Disk: disk,
+		Heartbeat: 50 * time.Millisecond, Election: 50 * time.Millisecond, Network: memnet.New().Node("n1"), Disk: disk,
 	}
 	if err := openAlone(t, cfg).Close(); err != nil {
 		t.Fatal(err)
@@ -39,7 +39,7 @@ func stoppedOn(t *testing.T, disk Disk) Config {
 func refusesItsLog(t *testing.T, cfg Config, why string) {
 	t.Helper()
 	for range 2 {
-		cfg.Network = pipenet.New()
+		cfg.Network = memnet.New().Node("n1")
 		n, err := Open(cfg)
 		if err == nil {
 			n.Close()
@@ -113,7 +113,7 @@ func TestATornWriteIsLogged(t *testing.T) {
 	}
 	for _, want := range []bool{true, false} {
 		var output bytes.Buffer
-		cfg.Network, cfg.Logger = pipenet.New(), hclog.New(&hclog.LoggerOptions{Output: &output})
+		cfg.Network, cfg.Logger = memnet.New().Node("n1"), hclog.New(&hclog.LoggerOptions{Output: &output})
 		if err := openAlone(t, cfg).Close(); err != nil {
 			t.Fatal(err)
 		}

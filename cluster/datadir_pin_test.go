@@ -11,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cluster/internal/pinned"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -32,7 +33,7 @@ func TestANodeWritesNothingIntoADirectoryThatReplacesItsOwn(t *testing.T) {
 		if err := errors.Join(n.CreateLinks(t.Context(), []cluster.CreateRequest{{Create: link}})[0].Err, n.Snapshot()); err != nil {
 			t.Fatal(err)
 		}
-		harness.AwaitTrue(t, "the end of the node", func() bool { return errors.Is(c.Fatal("n1"), pinned.ErrReplaced) })
+		check.AwaitTrue(t, "the end of the node", func() bool { return errors.Is(c.Fatal("n1"), pinned.ErrReplaced) })
 		c.Stop("n1")
 		err := fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
 			if err == nil && !entry.IsDir() {

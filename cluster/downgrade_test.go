@@ -14,7 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/check"
-	"github.com/kgs-cluster/kgs/test/pipenet"
+	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 // A log that a newer program has written, then the older one again: it must not
@@ -24,7 +24,7 @@ func TestAnOlderProgramStopsAtANewerLog(t *testing.T) {
 	var fatal atomic.Pointer[error]
 	cfg := Config{
 		NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
-		Network: pipenet.New(), Fatal: func(err error) { fatal.Store(&err) },
+		Network: memnet.New().Node("n1"), Fatal: func(err error) { fatal.Store(&err) },
 	}
 	newer, err := proto.Marshal(&pb.Entry{Version: fsm.Version + 1})
 	if err != nil {
@@ -44,7 +44,7 @@ func TestAnOlderProgramStopsAtANewerLog(t *testing.T) {
 			cancel()
 			n.raft.Apply(newer, time.Second)
 		}
-		check.Eventually(t, life, 20*time.Second, func() bool { return fatal.Load() != nil })
+		check.AwaitTrue(t, life, func() bool { return fatal.Load() != nil })
 		said := *fatal.Swap(nil)
 		if !errors.Is(said, fsm.ErrUnknownCommand) || !strings.Contains(said.Error(), fmt.Sprintf("version %d, this program knows %d", fsm.Version+1, fsm.Version)) {
 			t.Errorf("%s: %v", life, said)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -281,7 +282,7 @@ func TestAReplicaWithAShorterHeartbeatStaysCurrent(t *testing.T) {
 		voter := c.RunJoining("n2", nil)
 		replica := c.RunJoining("n3", func(cfg *cluster.Config) { cfg.NonVoter, cfg.Heartbeat = true, harness.Heartbeat })
 		for _, n := range []*cluster.Node{voter, replica} {
-			harness.AwaitTrue(t, "readiness", func() bool {
+			check.AwaitTrue(t, "readiness", func() bool {
 				return !slices.ContainsFunc(n.Ready(), func(c cluster.Check) bool { return !c.OK })
 			})
 		}

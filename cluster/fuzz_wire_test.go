@@ -21,18 +21,18 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	"github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/test/check"
-	"github.com/kgs-cluster/kgs/test/pipenet"
+	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 // wireTarget is a port with raft's transport and RPC behind it.
 type wireTarget struct {
-	network *pipenet.Net
+	network *memnet.Host
 	mux     *mux.Mux
 	client  *rpc.Client
 }
 
 func newWireTarget(t testing.TB) *wireTarget {
-	target := &wireTarget{network: pipenet.New()}
+	target := &wireTarget{network: memnet.New().Node("a")}
 	target.mux = muxtest.Start(t, target.network, "a")
 	server := rpc.NewServer(target.mux.AcceptRPC, map[rpc.Method]rpc.Handler{
 		peers.MethodStatus: func(_ context.Context, _ mux.Identity, payload []byte) ([]byte, error) { return payload, nil },
@@ -68,7 +68,7 @@ func rpcClientOf(m *mux.Mux) *rpc.Client {
 func (target *wireTarget) conversations(t testing.TB) (all [][]byte) {
 	t.Helper()
 	say := func(what func(*mux.Mux)) {
-		rec := &pipenet.Recorder{Network: target.network}
+		rec := &memnet.Recorder{Network: target.network}
 		w := muxtest.Start(t, rec, "b")
 		what(w)
 		w.Close()
@@ -143,7 +143,9 @@ func FuzzWire(f *testing.F) {
 			t.Fatal("neither read nor closed")
 		}
 		conn.Close()
-		check.Eventually(t, "the connection is given up", 10*time.Second, func() bool { return target.mux.Connections() <= 2 /* both ends of its own call */ })
+		check.Until(t, 10*time.Second, func() (bool, string) {
+			return target.mux.Connections() <= 2 /* both ends of its own call */, "the connection is given up"
+		})
 		runtime.ReadMemStats(&after)
 		cost := after.TotalAlloc - before.TotalAlloc
 		if cost > claimed+100*uint64(len(said)) && !bytes.HasPrefix(said, []byte("KGS1R")) {

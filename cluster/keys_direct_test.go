@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -55,7 +56,7 @@ func TestSlowLeasesLoseNoKeys(t *testing.T) {
 					t.Fatal(err)
 				}
 				n = nodes.Node(nodes.WaitLeaderOther(leader))
-				harness.AwaitTrue(t, "the next leader has leased keys", func() bool {
+				check.AwaitTrue(t, "the next leader has leased keys", func() bool {
 					row, err := n.Machine().Keyspace("")
 					return err == nil && row.Buffered > 0 && row.BufferTerm == n.Term()
 				})

@@ -10,7 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/test/pipenet"
+	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 // takeAndBind takes a key, does something, and makes a link under the key.
@@ -77,7 +77,7 @@ func TestTakenKeyOfALeaseOnItsWay(t *testing.T) {
 	const addr = "n1:1"
 	n, err := Open(Config{
 		NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: addr, InitialCluster: map[string]string{"n1": addr},
-		Heartbeat: 50 * time.Millisecond, Election: 50 * time.Millisecond, Network: pipenet.New(),
+		Heartbeat: 50 * time.Millisecond, Election: 50 * time.Millisecond, Network: memnet.New().Node("n1"),
 		Keyspace: keyspace.Space{Alphabet: keyspace.Base62, Length: 6}, BufferMin: 1_000_000, BufferMax: 1_000_000,
 	})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -154,7 +155,7 @@ func TestANodeThatLagsIsNotReady(t *testing.T) {
 		}
 		lag(id)
 		n := c.Restart(id)
-		harness.AwaitTrue(t, "ready", func() bool {
+		check.AwaitTrue(t, "ready", func() bool {
 			return !slices.ContainsFunc(n.Ready(), func(c cluster.Check) bool { return !c.OK })
 		})
 		if _, err := n.Machine().Link("known"); err != nil {
@@ -170,7 +171,7 @@ func TestAJoinerOutlastsARefusalForLackOfNews(t *testing.T) {
 		leader := c.WaitLeader()
 		others := c.Followers(leader)
 		late, again := others[0], others[1]
-		harness.AwaitTrue(t, "all are registered", func() bool {
+		check.AwaitTrue(t, "all are registered", func() bool {
 			rows, err := c.Node(late).Machine().Nodes()
 			return err == nil && len(rows) == 5
 		})
@@ -187,7 +188,7 @@ func TestAJoinerOutlastsARefusalForLackOfNews(t *testing.T) {
 		c.RunWith(cfg)
 		<-time.After(time.Second)
 		c.Net.HealAll()
-		harness.AwaitTrue(t, again+" takes part", func() bool {
+		check.AwaitTrue(t, again+" takes part", func() bool {
 			return c.Fatal(again) != nil || c.Node(again).Machine().ClusterID() != ""
 		})
 		if err := c.Fatal(again); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -65,7 +66,7 @@ func TestIndexBuildSurvivesTheLeader(t *testing.T) {
 			t.Fatal("the leader died after the build")
 		}
 		wantResponse(t, node, "DELETE /v1/links/link-0", "204")
-		harness.AwaitTrue(t, "the index is complete", complete)
+		check.AwaitTrue(t, "the index is complete", complete)
 		c.Restart(leader)
 		c.WaitEqual(t)
 		wantResponse(t, c.Node(leader), "GET /v1/tags", `{"tag":"p","links":1199}`)
@@ -138,7 +139,7 @@ func TestListsDuringAnUpgrade(t *testing.T) {
 		c.Stop(older)
 		older = ""
 		c.Run("n3")
-		harness.AwaitTrue(t, "the upgrade is complete", func() bool { return node.Machine().Version() == fsm.Version })
+		check.AwaitTrue(t, "the upgrade is complete", func() bool { return node.Machine().Version() == fsm.Version })
 		for _, request := range waiting {
 			want := "200 {"
 			if strings.HasPrefix(request, "DELETE") {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -29,7 +30,7 @@ func TestARemovalWhoseAnswerIsLost(t *testing.T) {
 		})
 		leader := c.WaitLeader()
 		asked, leaves := c.Node(c.Followers(leader)[0]), c.Followers(leader)[1]
-		harness.AwaitTrue(t, "all nodes are registered", func() bool {
+		check.AwaitTrue(t, "all nodes are registered", func() bool {
 			rows, err := asked.Machine().Nodes()
 			return err == nil && len(rows) == 4
 		})
@@ -38,7 +39,7 @@ func TestARemovalWhoseAnswerIsLost(t *testing.T) {
 		slow.Store(leader) // it commits, and is late to apply, and so to answer
 		removed := make(chan error, 1)
 		go func() { removed <- asked.Remove(ctx, leaves, false) }()
-		harness.AwaitTrue(t, "a follower has the removal", func() bool {
+		check.AwaitTrue(t, "a follower has the removal", func() bool {
 			row, err := asked.Machine().Node(leaves)
 			return err == nil && row.Removed
 		})
@@ -64,7 +65,7 @@ func TestARemovalWhoseAnswerIsLostAtALaggingNode(t *testing.T) {
 		})
 		leader := c.WaitLeader()
 		asked, leaves := c.Followers(leader)[0], c.Followers(leader)[1]
-		harness.AwaitTrue(t, "all nodes are registered", func() bool {
+		check.AwaitTrue(t, "all nodes are registered", func() bool {
 			rows, err := c.Node(asked).Machine().Nodes()
 			return err == nil && len(rows) == 5
 		})
@@ -75,7 +76,7 @@ func TestARemovalWhoseAnswerIsLostAtALaggingNode(t *testing.T) {
 		c.Net.Delay(leader, asked, 200*time.Millisecond)
 		removed := make(chan error, 1)
 		go func() { removed <- c.Node(asked).Remove(ctx, leaves, false) }()
-		harness.AwaitTrue(t, "the leader has the removal", func() bool {
+		check.AwaitTrue(t, "the leader has the removal", func() bool {
 			row, err := c.Node(leader).Machine().Node(leaves)
 			return err == nil && row.Removed
 		})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
-	"github.com/kgs-cluster/kgs/test/pipenet"
+	"github.com/kgs-cluster/kgs/test/memnet"
 	"github.com/kgs-cluster/kgs/test/promtest"
 )
 
@@ -19,7 +19,7 @@ func TestMetricsOfTwoOpens(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	cfg := Config{NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"}, Registry: registry}
 	for range 2 {
-		cfg.Network = pipenet.New()
+		cfg.Network = memnet.New().Node("n1")
 		n, err := Open(cfg)
 		if err != nil {
 			t.Fatal(err)

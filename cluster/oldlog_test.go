@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/test/pipenet"
+	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 // releasedDir returns the settings for a copy of a data directory that a released build has written. Its only node
@@ -58,7 +58,7 @@ func TestAnOldLogMoves(t *testing.T) {
 				if err := stopped.Close(); err != nil || stopped.dir.LogFormat() != format {
 					t.Errorf("before start %d, a look at the directory finds format %d, want %d; %v", i, stopped.dir.LogFormat(), format, err)
 				}
-				cfg.Network, cfg.commands = pipenet.New(), start.commands
+				cfg.Network, cfg.commands = memnet.New().Node("n1"), start.commands
 				n := openAlone(t, cfg)
 				if n.dir.LogFormat() != start.format || n.raft.CurrentTerm() <= term {
 					t.Errorf("start %d: format %d, want %d; term %d after %d", i, n.dir.LogFormat(), start.format, n.raft.CurrentTerm(), term)

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
@@ -35,6 +36,6 @@ func TestALostMembersAddressEndsNobody(t *testing.T) {
 			t.Fatalf("n1 gives up: %v", err)
 		}
 		c.Restart("n2")
-		harness.AwaitTrue(t, "ready", func() bool { return isReady(c.Node("n1")) && isReady(c.Node("n2")) })
+		check.AwaitTrue(t, "ready", func() bool { return isReady(c.Node("n1")) && isReady(c.Node("n2")) })
 	})
 }

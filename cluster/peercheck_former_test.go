@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
@@ -21,7 +22,7 @@ func TestAFormerMembersAddressEndsNobody(t *testing.T) {
 		}
 		c.WaitLeader()
 		n4 := c.RunJoining("n4", nil)
-		harness.AwaitTrue(t, "n4 is ready", func() bool { return isReady(n4) })
+		check.AwaitTrue(t, "n4 is ready", func() bool { return isReady(n4) })
 		<-time.After(5 * time.Second) // it is a voter
 		if err := n4.Remove(t.Context(), "n2", false); err != nil {
 			t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -31,6 +32,6 @@ func TestAMemberThatIsCutOffTurnsNobodyAway(t *testing.T) {
 			t.Fatalf("%s gives up: %v", gone, err)
 		}
 		c.Heal()
-		harness.AwaitTrue(t, "it joins", func() bool { return isReady(n) })
+		check.AwaitTrue(t, "it joins", func() bool { return isReady(n) })
 	})
 }

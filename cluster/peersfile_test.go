@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/test/pipenet"
+	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 // Users who know the recovery procedure of other raft programs are told about that of kgs.
@@ -19,7 +19,7 @@ func TestPeersFileIsRefused(t *testing.T) {
 		if err := os.WriteFile(path, []byte("[]"), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		n, err := Open(Config{NodeID: "n1", DataDir: strings.TrimSuffix(path, "/"+file), Network: pipenet.New(),
+		n, err := Open(Config{NodeID: "n1", DataDir: strings.TrimSuffix(path, "/"+file), Network: memnet.New().Node("n1"),
 			InitialCluster: map[string]string{"n1": "127.0.0.1:9080"}})
 		if err == nil {
 			n.Close()

@@ -13,7 +13,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/test/check"
-	"github.com/kgs-cluster/kgs/test/pipenet"
+	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 // A reader that comes while a round is under way waits for the next one: the
@@ -118,7 +118,7 @@ func alone(t testing.TB) *Node {
 	const addr = "n1:1"
 	return openAlone(t, Config{
 		NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: addr, InitialCluster: map[string]string{"n1": addr},
-		Heartbeat: 50 * time.Millisecond, Election: 50 * time.Millisecond, Network: pipenet.New(),
+		Heartbeat: 50 * time.Millisecond, Election: 50 * time.Millisecond, Network: memnet.New().Node("n1"),
 		Keyspace: keyspace.Space{Alphabet: keyspace.Base62, Length: 10}, // a fuzzer takes 100 million keys at a time
 	})
 }
@@ -136,7 +136,7 @@ func openAlone(t testing.TB, cfg Config) *Node {
 	if _, err := n.TakeKeys(ctx, TakeRequest{Count: 1}); err != nil {
 		t.Fatal(err)
 	}
-	check.Eventually(t, "the version is raised", 20*time.Second, func() bool { return n.machine.Version() >= n.cfg.commands })
+	check.AwaitTrue(t, "the version is raised", func() bool { return n.machine.Version() >= n.cfg.commands })
 	return n
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -41,7 +42,7 @@ func TestANewLeaderServesOnlyAfterItsBarrier(t *testing.T) {
 		c.Kill(old)
 
 		var elected *cluster.Node // by raft's word; whether it is ready is up to the node
-		harness.AwaitTrue(t, "an election", func() bool {
+		check.AwaitTrue(t, "an election", func() bool {
 			for _, id := range c.Up() {
 				elected = c.Node(id)
 				if s, err := elected.Status(t.Context()); err == nil && s.Leader == id {

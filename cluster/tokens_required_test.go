@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -22,7 +23,7 @@ func TestTheTokenRuleDoesNotWaitForAnUpgrade(t *testing.T) {
 			}
 		})
 		for _, id := range c.Up() {
-			harness.AwaitTrue(t, id+" requires tokens", func() bool { return c.Node(id).Machine().TokensRequired() })
+			check.AwaitTrue(t, id+" requires tokens", func() bool { return c.Node(id).Machine().TokensRequired() })
 		}
 	})
 }
@@ -33,7 +34,7 @@ func TestANewNodeDoesNotFollowAnOldTokenRule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := requiringTokensLate(t)
 		n2 := c.RunJoining("n2", func(cfg *cluster.Config) { cfg.SlowApplies(func() { time.Sleep(5 * time.Second) }) })
-		harness.AwaitTrue(t, "n2 has a link", func() bool { return n2.Machine().Applied() > 20 })
+		check.AwaitTrue(t, "n2 has a link", func() bool { return n2.Machine().Applied() > 20 })
 		if n2.Machine().TokensRequired() {
 			t.Fatal("it has caught up already")
 		}
@@ -42,7 +43,7 @@ func TestANewNodeDoesNotFollowAnOldTokenRule(t *testing.T) {
 		if required, err := n2.TokensRequired(ctx, false); !required && err == nil {
 			t.Error("anybody may read the links on a node that has not caught up")
 		}
-		harness.AwaitTrue(t, "n2 requires tokens", func() bool {
+		check.AwaitTrue(t, "n2 requires tokens", func() bool {
 			required, err := n2.TokensRequired(t.Context(), false)
 			return required && err == nil
 		})
@@ -55,7 +56,7 @@ func TestARestartedNewNodeDoesNotFollowAnOldTokenRule(t *testing.T) {
 		c := requiringTokensLate(t)
 		c.Net.Delay("n1", "n2", 100*time.Millisecond)
 		n2 := c.RunJoining("n2", nil)
-		harness.AwaitTrue(t, "n2 has a link", func() bool { return n2.Machine().Applied() > 20 })
+		check.AwaitTrue(t, "n2 has a link", func() bool { return n2.Machine().Applied() > 20 })
 		c.Isolate("n2")
 		c.Stop("n2")
 		if n2 = c.Restart("n2"); n2.Machine().TokensRequired() {
@@ -82,6 +83,6 @@ func requiringTokensLate(t *testing.T) *harness.Cluster {
 	cfg.AdminToken = func(string, string) {}
 	c.Stop("n1")
 	n1 := c.RunWith(cfg)
-	harness.AwaitTrue(t, "n1 requires tokens", func() bool { return n1.Machine().TokensRequired() })
+	check.AwaitTrue(t, "n1 requires tokens", func() bool { return n1.Machine().TokensRequired() })
 	return c
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/test/pipenet"
+	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 // guarded is a node alone that looks at tokens.
@@ -30,7 +30,7 @@ func (g *guarded) open() {
 	var err error
 	g.Node, err = Open(Config{
 		NodeID: "n1", DataDir: g.dir, ClusterAddr: addr, InitialCluster: map[string]string{"n1": addr},
-		Heartbeat: 50 * time.Millisecond, Election: 50 * time.Millisecond, Network: pipenet.New(),
+		Heartbeat: 50 * time.Millisecond, Election: 50 * time.Millisecond, Network: memnet.New().Node("n1"),
 		Now: func() time.Time { return time.Now().Add(time.Duration(g.ahead.Load())) },
 		AdminToken: func(text, file string) {
 			if file != g.path(adminTokenFile) {

@@ -11,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -61,7 +62,7 @@ func TestNewerCommandsWaitForTheLastNode(t *testing.T) {
 		delete(older, "n3")
 		c.Run("n3")
 		for _, id := range c.Up() {
-			harness.AwaitTrue(t, id+" uses them", func() bool { return c.Node(id).Machine().Version() == fsm.Version })
+			check.AwaitTrue(t, id+" uses them", func() bool { return c.Node(id).Machine().Version() == fsm.Version })
 			if err := c.Node(id).Propose(t.Context(), newer); err != nil {
 				t.Errorf("through %s: %v", id, err)
 			}
@@ -70,7 +71,7 @@ func TestNewerCommandsWaitForTheLastNode(t *testing.T) {
 			}
 		}
 		c.RunJoining("n4", nil)
-		harness.AwaitTrue(t, "n4 is refused", func() bool { return c.Fatal("n4") != nil })
+		check.AwaitTrue(t, "n4 is refused", func() bool { return c.Fatal("n4") != nil })
 		if said := c.Fatal("n4"); !errors.Is(said, cluster.ErrUpgrade) || !strings.Contains(said.Error(), "upgrade n4 first") {
 			t.Errorf("n4: %v", said)
 		}

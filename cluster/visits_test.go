@@ -8,6 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -29,7 +30,7 @@ func TestVisitSumsSurviveTheLeader(t *testing.T) {
 		leader, killed := c.WaitLeader(), make(chan struct{})
 		node := c.Node(c.Followers(leader)[0])
 		createTagged(t, node, 1, "t")
-		harness.AwaitTrue(t, "the sums exist", func() bool {
+		check.AwaitTrue(t, "the sums exist", func() bool {
 			_, err := node.SumVisits(t.Context(), cluster.Linearizable, "", "")
 			return err == nil
 		})
@@ -66,7 +67,7 @@ func TestVisitsDuringAnUpgrade(t *testing.T) {
 		c.Stop(older)
 		older = ""
 		c.Run("n3")
-		harness.AwaitTrue(t, "the upgrade is complete", func() bool { return node.Machine().Version() == fsm.Version })
+		check.AwaitTrue(t, "the upgrade is complete", func() bool { return node.Machine().Version() == fsm.Version })
 		addVisit(t, node)
 		wantResponse(t, node, "GET /v1/visits?tag=t", `"day","visits":2`)
 		wantResponse(t, node, "GET /v1/visits?interval=hour", `"hour","visits":1`)

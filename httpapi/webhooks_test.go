@@ -16,6 +16,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
@@ -83,7 +84,7 @@ func (c *hookedCluster) answer(path string, status int) {
 // wantRequests waits for requests whose id and body contain these texts, in this order. Exact repeats count once.
 func (c *hookedCluster) wantRequests(path string, texts ...string) {
 	c.t.Helper()
-	harness.Await(c.t, "requests to "+path, func() error {
+	check.Await(c.t, "requests to "+path, func() error {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if got := slices.Compact(slices.Clone(c.received[path])); !slices.EqualFunc(got, texts, strings.Contains) {
@@ -195,7 +196,7 @@ func TestLifeOfAWebhook(t *testing.T) {
 		send(t, c.s, "DELETE", "/v1/webhooks"+path, "").wantStatus(204)
 		send(t, c.s, "GET", "/v1/webhooks"+path, "").wantProblem(404, "webhook_not_found")
 		send(t, c.s, "DELETE", "/v1/webhooks/%ff", "").wantProblem(404, "webhook_not_found")
-		harness.AwaitTrue(t, "the sweep", func() bool {
+		check.AwaitTrue(t, "the sweep", func() bool {
 			hooks, _ := c.Node("n1").Machine().Webhooks()
 			return len(hooks) == 0
 		})

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -50,5 +51,5 @@ func TestTheLeaderNamesNodesThatNeedNoToken(t *testing.T) {
 
 func (a *auditLog) await(t *testing.T, text string) {
 	t.Helper()
-	harness.AwaitTrue(t, "the log has "+text, func() bool { return strings.Contains(a.String(), text) })
+	check.AwaitTrue(t, "the log has "+text, func() bool { return strings.Contains(a.String(), text) })
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -62,7 +63,7 @@ func TestANodeIsRemovedWhileItIsPromoted(t *testing.T) {
 			c.Net.Delay("n1", "n2", 50*time.Millisecond)
 			c.Net.Delay("n2", "n1", 50*time.Millisecond)
 			c.RunJoining("n2", nil)
-			harness.AwaitTrue(t, "n2 is a member", func() bool { return len(mustStatus(t, c).Nodes) == 2 })
+			check.AwaitTrue(t, "n2 is a member", func() bool { return len(mustStatus(t, c).Nodes) == 2 })
 			<-time.After(after)
 			if err := c.Node("n1").Remove(patient(t), "n2", false); err != nil {
 				t.Fatal(err)
@@ -103,7 +104,7 @@ func TestAVoterWithoutRoomIsNotHealthy(t *testing.T) {
 		}
 		c.Kill(others[1])
 		disks.fill(diskRoomy, others[0])
-		harness.Await(t, "a link after the disks have space again", func() error {
+		check.Await(t, "a link after the disks have space again", func() error {
 			return create(patient(t), c.Node(leader), linkTo("http://example.com/"), nil).Err
 		})
 		awaitRole(t, c, others[1], absent)
@@ -144,7 +145,7 @@ func TestALeaderWithoutAMajorityOfDisksStops(t *testing.T) {
 		complains(t, c.Node(other), true)
 		c.Stop(leader)
 		c.Restart(leader)
-		harness.AwaitTrue(t, leader+" is elected again", func() bool {
+		check.AwaitTrue(t, leader+" is elected again", func() bool {
 			s, err := c.Node(leader).Status(patient(t))
 			return err == nil && s.Leader == leader
 		})

@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -122,7 +123,7 @@ func TestSetTheClock(t *testing.T) {
 			}
 			return s.Clock
 		}
-		harness.AwaitTrue(t, "the status shows the wrong clock", func() bool { return status().Ahead() > 364*24*time.Hour })
+		check.AwaitTrue(t, "the status shows the wrong clock", func() bool { return status().Ahead() > 364*24*time.Hour })
 		for _, check := range c.Node("n1").Ready() {
 			if check.Name == "clock" && (!check.OK || check.Remark == "") {
 				t.Errorf("%+v", check)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -264,7 +265,7 @@ func TestASurvivorAtAnotherAddress(t *testing.T) {
 				recoverNode(t, onDir(c, "n3", dir))
 				onAnotherHost(t, c, "n3", dir)
 				n4 := c.RunJoining("n4", func(cfg *cluster.Config) { cfg.Join = []string{harness.Addr("other")} })
-				harness.AwaitTrue(t, "n4 has joined", func() bool { return ready(n4) })
+				check.AwaitTrue(t, "n4 has joined", func() bool { return ready(n4) })
 				c.Restart("n1")
 				c.Restart("n2")
 				time.Sleep(5 * time.Second)

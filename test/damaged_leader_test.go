@@ -44,7 +44,7 @@ func TestALeaderThatCannotReadAnEntryEnds(t *testing.T) {
 		}
 
 		c.Restart(away)
-		check.Eventually(t, "the leader ends", time.Minute, func() bool { return errors.Is(c.Fatal(leader), cluster.ErrLogCorrupt) })
+		check.Until(t, time.Minute, func() (bool, string) { return errors.Is(c.Fatal(leader), cluster.ErrLogCorrupt), "the leader ends" })
 		c.Kill(leader)
 		if _, link, err := c.Node(away).Link(patient(t), cluster.Linearizable, key); err != nil || link.Url != url {
 			t.Errorf("%s has %v, %v", away, link, err)

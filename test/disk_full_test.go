@@ -20,6 +20,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -99,7 +100,7 @@ func onDisks(t *testing.T, n int, heartbeat time.Duration) (*harness.Cluster, *d
 // complains waits until the node reports that its disk is full, or that it is not.
 func complains(t *testing.T, n *cluster.Node, want bool) {
 	t.Helper()
-	harness.AwaitTrue(t, "the disk check of "+n.ID(), func() bool {
+	check.AwaitTrue(t, "the disk check of "+n.ID(), func() bool {
 		for _, check := range n.Ready() {
 			if check.Name == "disk" {
 				return check.OK != want && (check.OK || strings.Contains(check.Detail, "bytes free, needs"))
@@ -112,7 +113,7 @@ func complains(t *testing.T, n *cluster.Node, want bool) {
 func allReady(t *testing.T, c *harness.Cluster) {
 	t.Helper()
 	for _, id := range c.Up() {
-		harness.AwaitTrue(t, id+" is ready", func() bool {
+		check.AwaitTrue(t, id+" is ready", func() bool {
 			for _, check := range c.Node(id).Ready() {
 				if !check.OK {
 					return false
@@ -228,7 +229,7 @@ func TestDiskFullEverywhere(t *testing.T) {
 				for _, id := range c.Up() {
 					complains(t, c.Node(id), true)
 				}
-				harness.AwaitTrue(t, "changes are refused", func() bool {
+				check.AwaitTrue(t, "changes are refused", func() bool {
 					return errors.Is(create(patient(t), c.Node(c.WaitLeader()), aliasTo("settled", "http://example.com/"), nil).Err, cluster.ErrDiskFull)
 				})
 				settled := linkCount(t, c.Node(c.WaitLeader()))
@@ -257,7 +258,7 @@ func TestDiskFullEverywhere(t *testing.T) {
 					t.Errorf("%d links, but %d before the refused changes", got, settled)
 				}
 				for _, id := range c.Up() {
-					harness.Await(t, "a link and keys through "+id, func() error {
+					check.Await(t, "a link and keys through "+id, func() error {
 						_, err := c.Node(id).TakeKeys(within(t, clientDeadline), cluster.TakeRequest{Count: 600})
 						return errors.Join(err, create(within(t, clientDeadline), c.Node(id), linkTo("http://example.com/"), nil).Err)
 					})
@@ -358,7 +359,7 @@ func TestDiskFullOnTheOnlyNode(t *testing.T) {
 		c.Kill("n1")
 		c.Restart("n1")
 		n = c.Node("n1")
-		harness.Await(t, "a read after a restart on a full disk", func() error {
+		check.Await(t, "a read after a restart on a full disk", func() error {
 			ctx, cancel := context.WithTimeout(t.Context(), clientDeadline)
 			defer cancel()
 			_, _, err := n.Link(ctx, cluster.Linearizable, known)
@@ -403,7 +404,7 @@ func TestFailingLogLosesLeadership(t *testing.T) {
 		c, disks := onDisks(t, 3, harness.Heartbeat)
 		leader := c.WaitLeader()
 		disks.of(leader).failing.Store(true)
-		harness.Await(t, "a link through another node", func() error {
+		check.Await(t, "a link through another node", func() error {
 			return create(within(t, clientDeadline), c.Node(c.Followers(leader)[0]), linkTo("http://example.com/"), nil).Err
 		})
 		if next := c.WaitLeader(); next == leader {

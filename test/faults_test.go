@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -73,7 +74,7 @@ var faults = []fault{
 // if the target does not answer in time.
 func transfer(t *testing.T, c *harness.Cluster) {
 	t.Helper()
-	harness.Await(t, "a transfer", func() error {
+	check.Await(t, "a transfer", func() error {
 		leader := c.WaitLeader()
 		return c.Node(leader).Transfer(within(t, clientDeadline), c.Followers(leader)[0])
 	})
@@ -82,7 +83,7 @@ func transfer(t *testing.T, c *harness.Cluster) {
 // mustTransferTo makes a node the leader.
 func mustTransferTo(t *testing.T, c *harness.Cluster, id string) *cluster.Node {
 	t.Helper()
-	harness.Await(t, "leadership of "+id, func() error {
+	check.Await(t, "leadership of "+id, func() error {
 		if leader := c.WaitLeader(); leader != id {
 			return errAfter(c.Node(leader).Transfer(within(t, clientDeadline), id), leader+" leads")
 		}

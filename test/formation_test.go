@@ -11,6 +11,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
@@ -18,7 +19,7 @@ import (
 // awaitFatal waits until the node has failed, and checks the reason.
 func awaitFatal(t *testing.T, c *harness.Cluster, id, why string) error {
 	t.Helper()
-	harness.Await(t, id+" fails", func() error { return errIfNil(c.Fatal(id), "it is still running") })
+	check.Await(t, id+" fails", func() error { return errIfNil(c.Fatal(id), "it is still running") })
 	err := c.Fatal(id)
 	if !strings.Contains(err.Error(), why) {
 		t.Errorf("%s failed with %q, want %q in the message", id, err, why)
@@ -53,7 +54,7 @@ func TestANewClusterIsReadyWithTheNewestCommands(t *testing.T) {
 		}
 		for _, id := range ids {
 			n := c.Node(id)
-			harness.AwaitTrue(t, id+" is ready", func() bool {
+			check.AwaitTrue(t, id+" is ready", func() bool {
 				return !slices.ContainsFunc(n.Ready(), func(c cluster.Check) bool { return !c.OK })
 			})
 			if got := n.Machine().Version(); got != fsm.Version {
@@ -73,7 +74,7 @@ func TestBootstrapNeedsAllNodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		harness.AwaitTrue(t, "the first node has dialed the third one", func() bool { return c.Net.Dials("n1", "n3") >= 3 })
+		check.AwaitTrue(t, "the first node has dialed the third one", func() bool { return c.Net.Dials("n1", "n3") >= 3 })
 		noCluster(t, c)
 		l.Close()
 		c.Run("n3")
@@ -109,7 +110,7 @@ func TestBootstrapNeedsTheSameListEverywhere(t *testing.T) {
 // awaitRegistered waits until every node knows the data directories of all nodes.
 func awaitRegistered(t *testing.T, c *harness.Cluster) {
 	t.Helper()
-	harness.Await(t, "all nodes are registered", func() error {
+	check.Await(t, "all nodes are registered", func() error {
 		for _, id := range c.Up() {
 			rows, err := c.Node(id).Machine().Nodes()
 			if err != nil || len(rows) != len(c.Up()) {
@@ -167,7 +168,7 @@ func TestAWipedMajorityWaitsForTheSurvivor(t *testing.T) {
 		c.Net.CutBoth("n2", "n3")
 		c.Run("n1")
 		c.Run("n2")
-		harness.AwaitTrue(t, "attempts to reach the survivor", func() bool { return c.Net.Dials("n1", "n3") >= dialled+3 })
+		check.AwaitTrue(t, "attempts to reach the survivor", func() bool { return c.Net.Dials("n1", "n3") >= dialled+3 })
 		c.Kill("n3") // it has a cluster, so the others must not form one
 		noCluster(t, c)
 	})

@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 	"github.com/kgs-cluster/kgs/test/oracle"
 )
@@ -25,7 +26,7 @@ func sixDigits(cfg *cluster.Config) { cfg.Keyspace = keyspace.Space{Alphabet: "0
 func current(t testing.TB, c *harness.Cluster) {
 	t.Helper()
 	for _, id := range c.Up() {
-		harness.AwaitTrue(t, id+" uses the newest version of the command set", func() bool { return c.Node(id).Machine().Version() == fsm.Version })
+		check.AwaitTrue(t, id+" uses the newest version of the command set", func() bool { return c.Node(id).Machine().Version() == fsm.Version })
 	}
 }
 
@@ -118,7 +119,7 @@ func TestP1_AKeySpaceGrows(t *testing.T) {
 		}
 		for i := 0; count(7) < 60_000; i++ { // while the key space grows
 			before := count(6) + count(7)
-			harness.Await(t, "more keys", func() error {
+			check.Await(t, "more keys", func() error {
 				if count(6)+count(7) < before+150_000 && count(7) < 60_000 {
 					return fmt.Errorf("%d keys of six and %d of seven digits", count(6), count(7))
 				}

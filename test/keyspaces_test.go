@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -243,7 +244,7 @@ func TestAliasBeforeACaseInsensitiveKeyspace(t *testing.T) {
 			t.Fatalf("created again: %+v", o)
 		}
 		mustCreateKeyspace(t, n, sevenDigits)
-		harness.AwaitTrue(t, "all aliases are claimed", func() bool {
+		check.AwaitTrue(t, "all aliases are claimed", func() bool {
 			row, err := n.Machine().Keyspace("d7")
 			return err == nil && row.ClaimFrom == ""
 		})
@@ -351,7 +352,7 @@ func TestManyKeyspacesAcrossLeaders(t *testing.T) {
 		}
 		for i := range 4 {
 			goal := count() + 2000
-			harness.Await(t, "more keys", func() error {
+			check.Await(t, "more keys", func() error {
 				if count() < goal {
 					return errors.New("no more keys are issued")
 				}

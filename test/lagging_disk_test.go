@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -20,7 +21,7 @@ func TestANodeCatchesUpAfterAFullDiskBeforeItIsReady(t *testing.T) {
 		key := mustCreate(t, c.Node(leader), linkTo("http://example.com/"))
 		<-time.After(2 * time.Minute)
 		disks.fill(diskRoomy, full)
-		harness.AwaitTrue(t, "ready", func() bool { return ready(c.Node(full)) })
+		check.AwaitTrue(t, "ready", func() bool { return ready(c.Node(full)) })
 		if _, err := c.Node(full).Machine().Link(key); err != nil {
 			t.Errorf("%s is ready: %v", full, err)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -73,7 +74,7 @@ func TestALateCopyOfARepeatedChangeHasNoEffect(t *testing.T) {
 
 		before := leader.Machine().Applied()
 		c.Heal()
-		harness.AwaitTrue(t, "the late copy", func() bool { return leader.Machine().Applied() > before })
+		check.AwaitTrue(t, "the late copy", func() bool { return leader.Machine().Applied() > before })
 		if !r.read(patient(t), leader) {
 			t.Error("the leader answered no read")
 		}

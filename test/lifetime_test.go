@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -108,7 +109,7 @@ func TestFindIfExistsHasNoRace(t *testing.T) {
 func spending(t *testing.T, c *harness.Cluster) func(more uint64) {
 	handedOut := func() (n uint64) {
 		var seen [2]uint64 // keys in transit to the buffer are already counted as used
-		harness.AwaitTrue(t, "the buffer does not change", func() bool {
+		check.AwaitTrue(t, "the buffer does not change", func() bool {
 			s, last := stats(t, c.Node(c.WaitLeader())), seen
 			seen = [2]uint64{s.Used, s.Buffered}
 			return seen == last
@@ -119,7 +120,7 @@ func spending(t *testing.T, c *harness.Cluster) func(more uint64) {
 	before := handedOut()
 	return func(more uint64) {
 		t.Helper()
-		harness.AwaitTrue(t, fmt.Sprintf("%d keys have been used", more), func() bool { // the buffer was lost with its leader's term
+		check.AwaitTrue(t, fmt.Sprintf("%d keys have been used", more), func() bool { // the buffer was lost with its leader's term
 			return handedOut() == before+more || c.Leader() != leader // its buffer died with its term
 		})
 	}

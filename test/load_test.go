@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -68,7 +69,7 @@ func (l *load) end() {
 func (l *load) progress(more int64) {
 	l.t.Helper()
 	from := l.worked.Load()
-	harness.Await(l.t, fmt.Sprintf("%d more requests", more), func() error {
+	check.Await(l.t, fmt.Sprintf("%d more requests", more), func() error {
 		if now := l.worked.Load(); now < from+more {
 			return fmt.Errorf("only %d", now-from)
 		}

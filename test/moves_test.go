@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -48,7 +49,7 @@ func TestMembersFindEachOtherAfterAMove(t *testing.T) {
 					}
 					c.RunWith(cfg)
 				}
-				harness.Await(t, "the cluster has the new addresses", func() error {
+				check.Await(t, "the cluster has the new addresses", func() error {
 					for _, n := range mustStatus(t, c).Nodes {
 						if to := move.to[n.ID]; to != "" && n.Cluster != to || !n.Healthy || n.Role == cluster.RoleNonvoter {
 							return fmt.Errorf("%+v", n)

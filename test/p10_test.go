@@ -12,6 +12,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -48,7 +49,7 @@ func TestP10_WithoutALeaderNothingHappens(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.Kill("n1")
 		c.Kill("n2")
-		harness.AwaitTrue(t, "no leader", func() bool {
+		check.AwaitTrue(t, "no leader", func() bool {
 			s, err := c.Node("n3").Status(t.Context())
 			return err == nil && s.Leader == ""
 		})

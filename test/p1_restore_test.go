@@ -17,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -35,7 +36,7 @@ func restore(ctx context.Context, n *cluster.Node, file []byte, r cluster.Restor
 
 func mustRestore(t testing.TB, n *cluster.Node, file []byte) *pb.Restored {
 	t.Helper()
-	done, err := restore(within(t, harness.Patience), n, file, cluster.RestoreRequest{})
+	done, err := restore(within(t, check.Patience), n, file, cluster.RestoreRequest{})
 	if err != nil {
 		t.Fatalf("restore through %s: %v", n.ID(), err)
 	}
@@ -174,7 +175,7 @@ func TestP1_RestoreAcrossALeaderKill(t *testing.T) {
 			n := c.Node(c.Followers(leader)[0])
 			done := make(chan error, 1)
 			go func() {
-				_, err := restore(within(t, harness.Patience), n, file, cluster.RestoreRequest{})
+				_, err := restore(within(t, check.Patience), n, file, cluster.RestoreRequest{})
 				done <- err
 			}()
 			<-time.After(moment * time.Millisecond)

@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -104,7 +105,7 @@ func TestP2_AReceiptIsVoidOnceTheKeyIsLeasedAnew(t *testing.T) {
 		}
 		ahead.Store(int64(fsm.Quarantine + time.Minute))
 		var second cluster.Keys
-		harness.AwaitTrue(t, "the key is issued again", func() bool {
+		check.AwaitTrue(t, "the key is issued again", func() bool {
 			second = mustTake(t, n, 100)
 			return slices.Contains(list(second), key)
 		})

@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -63,7 +64,7 @@ func TestP5_FrontEndRepeatsWhenNoKeyIsLeft(t *testing.T) {
 		c.Net.Cut(leader, front.ID())
 		outcome := make(chan cluster.Outcome, 1)
 		go func() { outcome <- create(patient(t), front, link, nil) }()
-		harness.AwaitTrue(t, "the link is committed", func() bool { return links(t, other) == 1 })
+		check.AwaitTrue(t, "the link is committed", func() bool { return links(t, other) == 1 })
 		c.Kill(leader)
 		c.Heal()
 		o := <-outcome
@@ -81,7 +82,7 @@ func TestP5_ARepeatIsAnsweredOnAFullDisk(t *testing.T) {
 		n, link := c.Node("n1"), linkTo("http://example.com/")
 		first := create(patient(t), n, link, idem("first"))
 		disks.fill(diskFull, "n1")
-		harness.AwaitTrue(t, "writes are refused", func() bool { return errors.Is(create(patient(t), n, link, nil).Err, cluster.ErrDiskFull) })
+		check.AwaitTrue(t, "writes are refused", func() bool { return errors.Is(create(patient(t), n, link, nil).Err, cluster.ErrDiskFull) })
 		if o := create(patient(t), n, link, idem("first")); o.Err != nil || o.Key != first.Key {
 			t.Errorf("%+v, want %+v", o, first)
 		}
@@ -162,7 +163,7 @@ func TestP5_AnExpiredKeyIsNoRepeat(t *testing.T) {
 			t.Fatalf("%d %s", w.Code, w.Body)
 		}
 		ahead.Store(int64(fsm.IdempotencyKept + time.Minute))
-		harness.AwaitTrue(t, "the node trusts its clock", func() bool { return time.Until(c.Node("n1").Now()) > fsm.IdempotencyKept })
+		check.AwaitTrue(t, "the node trusts its clock", func() bool { return time.Until(c.Node("n1").Now()) > fsm.IdempotencyKept })
 		if w := post("http://short.example/loop"); !strings.Contains(w.Body.String(), "invalid_url") {
 			t.Errorf("%d %s", w.Code, w.Body)
 		}

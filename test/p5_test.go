@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -128,11 +129,11 @@ func TestP5_FrontEndRepeatsWhatTheLeaderHadCommitted(t *testing.T) {
 		leader := c.WaitLeader()
 		followers := c.Followers(leader)
 		front, other := c.Node(followers[0]), followers[1]
-		harness.AwaitTrue(t, "keys are buffered", func() bool { return stats(t, front).Buffered > 0 })
+		check.AwaitTrue(t, "keys are buffered", func() bool { return stats(t, front).Buffered > 0 })
 		c.Net.Cut(leader, front.ID())
 		outcome := make(chan cluster.Outcome, 1)
 		go func() { outcome <- create(patient(t), front, linkTo("http://example.com/lost-answer"), nil) }()
-		harness.AwaitTrue(t, "the link is committed", func() bool {
+		check.AwaitTrue(t, "the link is committed", func() bool {
 			page, err := c.Node(other).Links(patient(t), cluster.Local, fsm.LinkQuery{Limit: 1})
 			return err == nil && len(page.Links) == 1
 		})

@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -96,7 +97,7 @@ func TestP6_LinearizableReadsAreNeverStale(t *testing.T) {
 		})
 		written := func(more int64) {
 			from := r.acked.Load()
-			harness.AwaitTrue(t, "more writes", func() bool { return r.acked.Load() >= from+more })
+			check.AwaitTrue(t, "more writes", func() bool { return r.acked.Load() >= from+more })
 		}
 		written(5)
 		for _, f := range faults {
@@ -143,7 +144,7 @@ func TestP6_APartitionedLeaderAnswersNoLinearizableRead(t *testing.T) {
 			t.Errorf("local read: %v, %v", link, err)
 		}
 		c.Heal()
-		harness.AwaitTrue(t, "the old leader catches up", func() bool { return r.read(patient(t), old) })
+		check.AwaitTrue(t, "the old leader catches up", func() bool { return r.read(patient(t), old) })
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -21,7 +22,7 @@ import (
 // missing. missing checks the number of missing keys.
 func awaitBalance(t *testing.T, c *harness.Cluster, keys *keyring, missing func(uint64, cluster.KeyspaceStats) error) {
 	t.Helper()
-	harness.Await(t, "the keys to add up", func() error {
+	check.Await(t, "the keys to add up", func() error {
 		s := stats(t, c.Node(c.WaitLeader()))
 		gone := s.Used - s.Returned - s.Buffered - keys.count()
 		if err := missing(gone, s); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -67,7 +68,7 @@ func TestP8_AReplicaThatDiffersStops(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.RunWith(c.Config(liar)) // with its own registry
-		harness.Await(t, liar+" stops", func() error {
+		check.Await(t, liar+" stops", func() error {
 			create(t.Context(), c.Node(c.Followers(liar)[0]), linkTo("http://example.com/"), nil) // may fail: only the log entry matters
 			return errIfNil(c.Fatal(liar), "it is still running")
 		})

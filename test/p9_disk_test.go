@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -92,7 +93,7 @@ func TestEntriesTravelWhileTheLeaderWrites(t *testing.T) {
 		outcome := make(chan cluster.Outcome, 1)
 		go func() { outcome <- create(patient(t), front, linkTo("http://example.com/2"), nil) }()
 		for _, id := range others {
-			harness.AwaitTrue(t, id+" has written the entry", func() bool { return written(id) > before })
+			check.AwaitTrue(t, id+" has written the entry", func() bool { return written(id) > before })
 		}
 		<-time.After(100 * time.Millisecond) // time for some heartbeats
 		if written(leader) != before {

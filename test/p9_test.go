@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -84,10 +85,10 @@ func TestP9_RedirectsGoOnWithoutAMajority(t *testing.T) {
 		key := mustCreate(t, c.Node("n1"), linkTo("http://example.com/"))
 		c.WaitEqual(t)
 		last := c.Node("n3")
-		harness.AwaitTrue(t, "n3 is ready", func() bool { return ready(last) }) // otherwise it waits for a leader first
+		check.AwaitTrue(t, "n3 is ready", func() bool { return ready(last) }) // otherwise it waits for a leader first
 		c.Kill("n1")
 		c.Kill("n2")
-		harness.AwaitTrue(t, "the survivor has noticed that it is alone", func() bool { return c.Leader() == "" })
+		check.AwaitTrue(t, "the survivor has noticed that it is alone", func() bool { return c.Leader() == "" })
 		over, cancel := context.WithCancel(t.Context())
 		cancel() // leaves no time to ask other nodes
 		for range 100 {

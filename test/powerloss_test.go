@@ -12,6 +12,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -336,7 +337,7 @@ func TestAnOldCopyOfADataDirectoryIsRefused(t *testing.T) {
 		copied := disks.replace("n3", nil).afterPowerLoss(t)
 		disks.replace("n3", copied.afterPowerLoss(t))
 		c.Run("n3")
-		harness.AwaitTrue(t, "n3 is back", func() bool { return ready(c.Node("n3")) })
+		check.AwaitTrue(t, "n3 is back", func() bool { return ready(c.Node("n3")) })
 		given := newKeyring(t)
 		key := aloneTogether(t, c, given)
 		c.Stop("n3")

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -38,7 +39,7 @@ func (a *auditLog) String() string {
 func awaitTokensRequired(t *testing.T, c *harness.Cluster, want bool) {
 	t.Helper()
 	for _, id := range c.Up() {
-		harness.AwaitTrue(t, id+" knows whether tokens are required", func() bool { return c.Node(id).Machine().TokensRequired() == want })
+		check.AwaitTrue(t, id+" knows whether tokens are required", func() bool { return c.Node(id).Machine().TokensRequired() == want })
 	}
 }
 
@@ -255,7 +256,7 @@ func TestANodeThatAnAdminAddsForgetsItsRefusal(t *testing.T) {
 		leader := c.WaitLeader()
 		asked := c.Followers(leader)[0]
 		n := c.RunJoining("n3", func(cfg *cluster.Config) { cfg.Join = []string{harness.Addr(asked)} })
-		harness.AwaitTrue(t, "n3 is refused", func() bool { return strings.Contains(clusterCheck(n), "readmit") })
+		check.AwaitTrue(t, "n3 is refused", func() bool { return strings.Contains(clusterCheck(n), "readmit") })
 		c.Net.CutBoth("n3", asked)
 		if c.Node(leader).Join(patient(t), cluster.JoinRequest{ID: "typo", Cluster: harness.Addr("n3")}) == nil { // a failed dial must not outlast its cause
 			t.Fatal("n3 has joined under another id")

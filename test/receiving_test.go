@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -51,7 +52,7 @@ func sendsItsState(t *testing.T, follower int, full bool) (c *harness.Cluster, f
 	before := streams[lagging].received.Load()
 	c.Heal()
 	if !full {
-		harness.AwaitTrue(t, "a snapshot in transit", func() bool { return streams[lagging].received.Load() > before })
+		check.AwaitTrue(t, "a snapshot in transit", func() bool { return streams[lagging].received.Load() > before })
 	}
 	<-time.After(3 * time.Second)
 	return c, files, leader, lagging, other

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -110,7 +111,7 @@ func TestRecoveryOfAStateAheadOfItsLog(t *testing.T) {
 		newest := c.Node(leader).Machine().Applied()
 		c.Heal()
 		c.Net.Delay(leader, survivor, 500*time.Millisecond)
-		harness.Await(t, "the state", func() error {
+		check.Await(t, "the state", func() error {
 			if at := c.Node(survivor).Machine().Applied(); at < newest-1 {
 				return fmt.Errorf("the node is at log index %d", at)
 			}
@@ -221,7 +222,7 @@ func TestRecoveryOfANodeThatIsNotRegistered(t *testing.T) {
 			c.Run(id)
 		}
 		m := c.Node("n3").Machine()
-		harness.AwaitTrue(t, "the first state", func() bool { return m.ClusterID() != "" })
+		check.AwaitTrue(t, "the first state", func() bool { return m.ClusterID() != "" })
 		c.Isolate("n3")
 		if row, err := m.Node("n3"); row != nil || err != nil {
 			t.Fatalf("the node is registered: %v, %v", row, err)

@@ -17,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -71,13 +72,13 @@ func withJobRig(t *testing.T, test func(t *testing.T, r *jobRig)) {
 		d := &r.disks
 		r.Cluster = harness.Start(t, 3, func(cfg *cluster.Config) { cfg.Disk = jobDisk{d.of(cfg.NodeID), d.of(cfg.NodeID), r} })
 		n := r.Node(r.WaitLeader())
-		harness.AwaitTrue(t, "the newest commands", func() bool { return n.Machine().Version() == fsm.Version })
+		check.AwaitTrue(t, "the newest commands", func() bool { return n.Machine().Version() == fsm.Version })
 		linked(t, n, 200)
 		r.file = mustBackup(t, n)
 		mustCreate(t, n, aliasTo("late", "http://example.com/"))
 		test(t, r)
 		r.WaitEqual(t)
-		harness.AwaitTrue(t, "one state on each node, and no upload", func() bool {
+		check.AwaitTrue(t, "one state on each node, and no upload", func() bool {
 			states, _ := filepath.Glob(filepath.Join(r.Dir("n?"), "state", "state-*"))
 			uploads, _ := filepath.Glob(filepath.Join(r.Dir("n?"), "restore-*"))
 			return len(states) == 3 && len(uploads) == 0
@@ -106,7 +107,7 @@ func (r *jobRig) start(through string) cluster.StartedRestore {
 func (r *jobRig) await(state func(cluster.RestoreJob) bool) (job cluster.RestoreJob) {
 	r.t.Helper()
 	for _, id := range r.Up() {
-		harness.AwaitTrue(r.t, "the state of the job", func() bool {
+		check.AwaitTrue(r.t, "the state of the job", func() bool {
 			time.Sleep(100 * time.Millisecond)
 			jobs, err := r.Node(id).Restores(patient(r.t), cluster.Linearizable)
 			if err == nil {

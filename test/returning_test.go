@@ -7,6 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -28,7 +29,7 @@ func TestReadyNodesCanBeCountedOn(t *testing.T) {
 				<-time.After(away)
 				n := c.Restart(others[0])
 				back := time.Now()
-				harness.AwaitTrue(t, "ready", func() bool { return ready(n) })
+				check.AwaitTrue(t, "ready", func() bool { return ready(n) })
 				if took := time.Since(back); took > time.Second { // virtual time only advances while everything waits
 					t.Errorf("ready after %s", took)
 				}

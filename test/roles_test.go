@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -35,7 +36,7 @@ func roleOf(t *testing.T, c *harness.Cluster, id string) (string, error) {
 // awaitHealthy waits until the leader reaches every running node. The leader backs off after a failed dial.
 func awaitHealthy(t *testing.T, c *harness.Cluster) {
 	t.Helper()
-	harness.Await(t, "the running nodes are healthy", func() error {
+	check.Await(t, "the running nodes are healthy", func() error {
 		for _, n := range mustStatus(t, c).Nodes {
 			if !n.Healthy && c.Node(n.ID) != nil {
 				return fmt.Errorf("%s: %s", n.ID, n.Problem)
@@ -48,7 +49,7 @@ func awaitHealthy(t *testing.T, c *harness.Cluster) {
 // awaitRole waits until the node has the role.
 func awaitRole(t *testing.T, c *harness.Cluster, id, want string) {
 	t.Helper()
-	harness.Await(t, id+" is "+want, func() error {
+	check.Await(t, id+" is "+want, func() error {
 		role, err := roleOf(t, c, id)
 		if err == nil && role != want {
 			err = fmt.Errorf("it is %s", role)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -54,7 +55,7 @@ func awaitSnapshot(t *testing.T, c *harness.Cluster, made map[string]string, ids
 	t.Helper()
 	for _, id := range ids {
 		before := fmt.Sprint(notes(t, c, id))
-		harness.AwaitTrue(t, "a snapshot on "+id, func() bool {
+		check.AwaitTrue(t, "a snapshot on "+id, func() bool {
 			url := fmt.Sprintf("http://example.com/%d", len(made))
 			made[mustCreate(t, c.Node(id), linkTo(url))] = url
 			return fmt.Sprint(notes(t, c, id)) != before
@@ -97,7 +98,7 @@ func TestAFollowerFarBehindGetsTheState(t *testing.T) {
 			awaitSnapshot(t, c, made, c.Up()...)
 			keys.add("while the node is down", list(mustTake(t, c.Node(leader), 100))...)
 			c.Restart(behind)
-			harness.AwaitTrue(t, "a stream to "+behind, func() bool { return received(t, c, behind) })
+			check.AwaitTrue(t, "a stream to "+behind, func() bool { return received(t, c, behind) })
 			resolves(t, c, made)
 			c.WaitEqual(t)
 			keys.add("afterwards", list(mustTake(t, mustTransferTo(t, c, behind), 100))...)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/httpapi"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -38,7 +39,7 @@ func TestANodeAddedWithoutTokensLetsNobodyIn(t *testing.T) {
 		c := harness.Start(t, 3, require)
 		awaitRule := func(want bool) {
 			t.Helper()
-			harness.Await(t, fmt.Sprint("tokens required: ", want), func() error {
+			check.Await(t, fmt.Sprint("tokens required: ", want), func() error {
 				for _, id := range c.Up() {
 					if c.Node(id).Machine().TokensRequired() != want {
 						return fmt.Errorf("not on %s", id)

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -75,7 +76,7 @@ func TestARemovalOnFullDisks(t *testing.T) {
 		for _, id := range c.Up() {
 			complains(t, c.Node(id), true)
 		}
-		harness.AwaitTrue(t, "a refusal", func() bool {
+		check.AwaitTrue(t, "a refusal", func() bool {
 			return errors.Is(c.Node("n1").Remove(patient(t), "n2", false), cluster.ErrDiskFull)
 		})
 		disks.fill(diskRoomy, c.Up()...)

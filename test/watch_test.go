@@ -21,6 +21,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -147,7 +148,7 @@ func TestWatchersMissNothingAcrossDeaths(t *testing.T) {
 	}
 	for range 4 {
 		before := len(mirrors[0].copied())
-		harness.AwaitTrue(t, "links are created and watched", func() bool { return len(mirrors[0].copied()) > before+20 })
+		check.AwaitTrue(t, "links are created and watched", func() bool { return len(mirrors[0].copied()) > before+20 })
 		leader := c.WaitLeader()
 		fronts[leader].kill()
 		c.Kill(leader)
@@ -175,7 +176,7 @@ func TestWatchersMissNothingAcrossDeaths(t *testing.T) {
 		}
 	}
 	for i, m := range mirrors {
-		harness.Await(t, fmt.Sprintf("client %d has the links", i), func() error {
+		check.Await(t, fmt.Sprintf("client %d has the links", i), func() error {
 			if got := m.copied(); !reflect.DeepEqual(got, want) {
 				return fmt.Errorf("%d links by the changes, %d in the list", len(got), len(want))
 			}
@@ -207,7 +208,7 @@ func TestAWatchGoesOnAtANodeThatLags(t *testing.T) {
 	}
 	mustCreate(t, c.Node(leader), aliasTo("next", "http://example.com/"))
 	var changes []fsm.Change
-	harness.AwaitTrue(t, "a change", func() bool {
+	check.AwaitTrue(t, "a change", func() bool {
 		changes, _, err = watch.Next()
 		return err != nil || len(changes) > 0
 	})

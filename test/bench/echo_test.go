@@ -8,7 +8,7 @@ import (
 
 	"github.com/labstack/echo/v4"
 
-	"github.com/kgs-cluster/kgs/test/proc"
+	"github.com/kgs-cluster/kgs/test/ports"
 )
 
 // The responses of the bare echo server are as long as those of kgs.
@@ -37,6 +37,6 @@ func serveEcho(args []byte) error {
 
 // startEcho starts the echo server and returns its URL.
 func startEcho(t *testing.T) (string, error) {
-	addr := loopback(proc.FreePorts(t, 1)[0])
+	addr := ports.Reserve(t)
 	return "http://" + addr, startChild(t, "echo", addr)
 }

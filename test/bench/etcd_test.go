@@ -16,7 +16,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
-	"github.com/kgs-cluster/kgs/test/proc"
+	"github.com/kgs-cluster/kgs/test/ports"
 )
 
 // etcdNode contains the arguments of one of three etcd servers.
@@ -52,11 +52,11 @@ func serveEtcd(args []byte) error {
 
 // startEtcd starts three servers and returns the leader's address. prefix is as in startChild.
 func startEtcd(t *testing.T, prefix ...string) (string, error) {
-	ports := proc.FreePorts(t, 6)
+	free := ports.Free(t, 6)
 	var nodes []etcdNode
 	var cluster []string
 	for i := range 3 {
-		node := etcdNode{Name: fmt.Sprintf("e%d", i+1), Dir: t.TempDir(), Client: loopback(ports[2*i]), Peer: loopback(ports[2*i+1])}
+		node := etcdNode{Name: fmt.Sprintf("e%d", i+1), Dir: t.TempDir(), Client: loopback(free[2*i]), Peer: loopback(free[2*i+1])}
 		nodes = append(nodes, node)
 		cluster = append(cluster, node.Name+"=http://"+node.Peer)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
-	"github.com/kgs-cluster/kgs/test/proc"
+	"github.com/kgs-cluster/kgs/test/ports"
 )
 
 // small is a key space of a million keys, which can be filled up.
@@ -56,7 +56,7 @@ func (g *growth) overFill() {
 // last percent of the keys available to both ways.
 func (g *growth) startSmall() []*cluster.Node {
 	initial := map[string]string{}
-	for i, port := range proc.FreePorts(g.t, 3) {
+	for i, port := range ports.Free(g.t, 3) {
 		initial[fmt.Sprintf("n%d", i+1)] = loopback(port)
 	}
 	var nodes []*cluster.Node

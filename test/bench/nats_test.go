@@ -14,7 +14,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
-	"github.com/kgs-cluster/kgs/test/proc"
+	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/ports"
 )
 
 // natsNode contains the arguments of one of three NATS servers. It is named after its port for clients.
@@ -48,21 +49,21 @@ func serveNATS(args []byte) error {
 
 // startNATS starts three servers with a bucket of three replicas, and returns the address of its leader.
 func startNATS(t *testing.T) (string, error) {
-	ports := proc.FreePorts(t, 6)
+	free := ports.Free(t, 6)
 	var routes []string
-	for _, port := range ports[3:] {
+	for _, port := range free[3:] {
 		routes = append(routes, "nats://"+loopback(port))
 	}
 	for i := range 3 {
-		if err := startChild(t, "nats", natsNode{t.TempDir(), strings.Join(routes, ","), ports[i], ports[3+i]}); err != nil {
+		if err := startChild(t, "nats", natsNode{t.TempDir(), strings.Join(routes, ","), free[i], free[3+i]}); err != nil {
 			return "", err
 		}
 	}
-	js, err := dialNATS(t, loopback(ports[0]))
+	js, err := dialNATS(t, loopback(free[0]))
 	if err != nil {
 		return "", err
 	}
-	proc.Until(t, time.Minute, func() (bool, string) { // until the servers have elected a leader
+	check.Until(t, time.Minute, func() (bool, string) { // until the servers have elected a leader
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		_, err := js.CreateKeyValue(ctx, jetstream.KeyValueConfig{Bucket: natsBucket, Replicas: 3})

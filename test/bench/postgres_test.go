@@ -15,7 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
-	"github.com/kgs-cluster/kgs/test/proc"
+	"github.com/kgs-cluster/kgs/test/ports"
 )
 
 // postgresBin returns the directory with the programs of the newest installed PostgreSQL.
@@ -59,7 +59,7 @@ func runPostgres(t *testing.T, program string, args ...string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	dir, port := filepath.Join(t.TempDir(), "pg"), proc.FreePorts(t, 1)[0]
+	dir, port := filepath.Join(t.TempDir(), "pg"), ports.Free(t, 1)[0]
 	if err := giveTo(dir, "postgres"); err != nil {
 		return "", err
 	}

@@ -17,7 +17,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
-	"github.com/kgs-cluster/kgs/test/proc"
+	"github.com/kgs-cluster/kgs/test/ports"
 )
 
 // raftNode contains the arguments of one of three nodes of a bare raft group.
@@ -98,14 +98,14 @@ func (a applier) Close() error { return nil }
 
 // startRaft starts three nodes and returns their control addresses.
 func startRaft(t *testing.T) ([]string, error) {
-	ports := proc.FreePorts(t, 6)
+	free := ports.Free(t, 6)
 	var servers []raft.Server
 	for i := range 3 {
-		servers = append(servers, raft.Server{ID: raft.ServerID(fmt.Sprint(i)), Address: raft.ServerAddress(loopback(ports[i]))})
+		servers = append(servers, raft.Server{ID: raft.ServerID(fmt.Sprint(i)), Address: raft.ServerAddress(loopback(free[i]))})
 	}
 	var controls []string
 	for i := range 3 {
-		node := raftNode{ID: fmt.Sprint(i), Dir: t.TempDir(), Addr: loopback(ports[i]), Control: loopback(ports[3+i]), Servers: servers}
+		node := raftNode{ID: fmt.Sprint(i), Dir: t.TempDir(), Addr: loopback(free[i]), Control: loopback(free[3+i]), Servers: servers}
 		controls = append(controls, node.Control)
 		if err := startChild(t, "raft", node); err != nil {
 			return nil, err

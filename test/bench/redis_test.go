@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
-	"github.com/kgs-cluster/kgs/test/proc"
+	"github.com/kgs-cluster/kgs/test/ports"
 )
 
 // startRedis starts a server that syncs its log before each response. In its favor,
@@ -22,7 +22,7 @@ func startRedis(t *testing.T) (string, error) {
 	if err != nil {
 		return "", errors.New("Redis is not installed: apt-get install redis-server")
 	}
-	port := proc.FreePorts(t, 1)[0]
+	port := ports.Free(t, 1)[0]
 	return loopback(port), startServer(t, port, "", program, "--port", strconv.Itoa(port), "--bind", "127.0.0.1",
 		"--dir", t.TempDir(), "--save", "", "--appendonly", "yes", "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0")
 }

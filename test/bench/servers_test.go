@@ -14,6 +14,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -110,7 +111,7 @@ func (b *bench) slowLeader() load.Target {
 
 func (b *bench) secureLeader() load.Target {
 	c := b.secureKgs()
-	proc.Until(b.t, time.Minute, func() (bool, string) {
+	check.Until(b.t, time.Minute, func() (bool, string) {
 		for _, n := range c.Nodes {
 			if token, err := os.ReadFile(filepath.Join(n.Dir, "admin.token")); err == nil {
 				c.Token = strings.TrimSpace(string(token))

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/proc"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // startPostgresTrio starts a primary and two standbys. A commit waits until one standby has synced it, so it
@@ -28,7 +28,7 @@ func startPostgresTrio(t *testing.T) (string, error) {
 		return "", err
 	}
 	defer db.Close(t.Context())
-	proc.Until(t, time.Minute, func() (bool, string) {
+	check.Until(t, time.Minute, func() (bool, string) {
 		var n int
 		err := db.QueryRow(t.Context(), `SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'`).Scan(&n)
 		return n == 2, fmt.Sprintf("%d standbys in the quorum: %v", n, err)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -147,7 +148,7 @@ func (p *page) until(js string) {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, 40*time.Second)
 	defer cancel()
-	proc.Until(p.t, 30*time.Second, func() (bool, string) {
+	check.Until(p.t, 30*time.Second, func() (bool, string) {
 		done, err := chromedp.Run(ctx, chromedp.Evaluate[bool](inScope("!!("+js+")")))
 		if !done {
 			time.Sleep(40 * time.Millisecond) // faster polling takes the CPU from the page

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -26,7 +27,7 @@ func guarded(t *testing.T) (node *proc.Node, admin string) {
 	t.Helper()
 	findBrowser(t)
 	node = proc.Start(t, 1, "--auth", "on").Nodes[0]
-	proc.Until(t, 20*time.Second, func() (bool, string) {
+	check.Until(t, 20*time.Second, func() (bool, string) {
 		found := regexp.MustCompile(`admin token stored in (\S+)`).FindStringSubmatch(node.Output.String())
 		if found != nil {
 			text, err := os.ReadFile(found[1])

@@ -2,18 +2,17 @@ package chaos
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"net/http"
 	"os"
 	"syscall"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/test/proc"
+	"github.com/kgs-cluster/kgs/test/ports"
 )
 
 func TestIsRefused(t *testing.T) {
-	_, err := plainRequest(context.Background(), http.MethodGet, fmt.Sprint("http://127.0.0.1:", proc.FreePorts(t, 1)[0]), "")
+	_, err := plainRequest(context.Background(), http.MethodGet, "http://"+ports.Reserve(t), "")
 	if !isRefused(err) {
 		t.Errorf("a closed port: %v", err)
 	}

@@ -1,9 +1,8 @@
-// Package check provides checks that many tests need.
+// Package check waits for conditions and finds leaked goroutines. It imports nothing of kgs, so every test can use it.
 package check
 
 import (
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 )
@@ -12,19 +11,4 @@ import (
 func Leaks(t testing.TB) {
 	ignore := goleak.IgnoreCurrent()
 	t.Cleanup(func() { goleak.VerifyNone(t, ignore) })
-}
-
-// Eventually polls for a condition, and fails the test at the deadline.
-func Eventually(t testing.TB, what string, within time.Duration, ok func() bool) {
-	t.Helper()
-	timeout := time.After(within)
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for !ok() {
-		select {
-		case <-timeout:
-			t.Fatalf("not within %s: %s", within, what)
-		case <-tick.C:
-		}
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -37,7 +38,7 @@ func TestAnIsolatedLeaderStepsDown(t *testing.T) {
 	old := c.WaitLeader()
 	c.Isolate(old)
 	c.WaitLeaderOther(old)
-	harness.AwaitTrue(t, "only one leader", func() bool { return c.Leader() != "" && c.Leader() != old })
+	check.AwaitTrue(t, "only one leader", func() bool { return c.Leader() != "" && c.Leader() != old })
 	c.Heal()
 	c.WaitEqual(t)
 }

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // Leader returns the id of the node that leads and serves requests, or "" if there is none or more than one.
@@ -26,7 +28,7 @@ func (c *Cluster) Leader() string {
 func (c *Cluster) WaitLeader() string {
 	c.T.Helper()
 	var leader string
-	AwaitTrue(c.T, "a leader", func() bool {
+	check.AwaitTrue(c.T, "a leader", func() bool {
 		leader = c.Leader()
 		return leader != ""
 	})
@@ -37,7 +39,7 @@ func (c *Cluster) WaitLeader() string {
 func (c *Cluster) WaitLeaderOther(old string) string {
 	c.T.Helper()
 	var leader string
-	AwaitTrue(c.T, "a leader other than "+old, func() bool {
+	check.AwaitTrue(c.T, "a leader other than "+old, func() bool {
 		for _, id := range c.Up() {
 			if id == old {
 				continue
@@ -78,7 +80,7 @@ func (c *Cluster) Heal() { c.Net.HealAll() }
 // WaitEqual waits until all running nodes have the same digest of their state at the same log index.
 func (c *Cluster) WaitEqual(t testing.TB) {
 	t.Helper()
-	Await(t, "equal states", func() error {
+	check.Await(t, "equal states", func() error {
 		var first string
 		var index uint64
 		var digest [32]byte

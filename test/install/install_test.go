@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/ports"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -66,8 +68,8 @@ func TestPackages(t *testing.T) {
 		t.Errorf("the version is %q", got)
 	}
 
-	ports := proc.FreePorts(t, 2)
-	web, peers := fmt.Sprintf("127.0.0.1:%d", ports[0]), fmt.Sprintf("127.0.0.1:%d", ports[1])
+	free := ports.Free(t, 2)
+	web, peers := fmt.Sprintf("127.0.0.1:%d", free[0]), fmt.Sprintf("127.0.0.1:%d", free[1])
 	env := []string{"KGS_ADDR=http://" + web, "KGS_HTTP_ADDR=" + web, "KGS_CLUSTER_ADDR=" + peers, "KGS_INITIAL_CLUSTER=n1=" + peers}
 	node := exec.Command(kgs, command(t, root)...)
 	var log proc.Output
@@ -83,7 +85,7 @@ func TestPackages(t *testing.T) {
 			t.Log(log.String())
 		}
 	})
-	proc.Until(t, time.Minute, func() (bool, string) {
+	check.Until(t, time.Minute, func() (bool, string) {
 		err := exec.Command(kgs, "health", "--addr", "http://"+web).Run()
 		return err == nil, fmt.Sprintf("not healthy: %v\n%s", err, log.String())
 	})

@@ -1,31 +1,64 @@
-// Package ports finds addresses for tests on the real network.
+// Package ports finds free ports on loopback for tests on the real network.
 package ports
 
 import (
+	"fmt"
+	"math/rand/v2"
 	"net"
 	"testing"
 )
 
-// Reserve returns a loopback address where nothing listens. The test may listen there. Until it ends, the system
-// gives the port to nobody who asks for any free one.
+// The ports of tests lie below those that the system gives to outgoing connections and to listeners on
+// port 0. One of those could be taken before a node starts, or while it is down.
+const (
+	firstPort = 20000
+	lastPort  = 29999
+)
+
+// Free returns n consecutive free ports on loopback. Until the test ends, no other call returns them,
+// not even in another process.
+func Free(tb testing.TB, n int) []int {
+	tb.Helper()
+	var ports []int
+	var err error
+	const count = lastPort - firstPort + 1
+	for i, start := 0, rand.IntN(count); i < count && len(ports) < n; i++ {
+		port := firstPort + (start+i)%count
+		if port == firstPort {
+			ports = nil
+		}
+		if err = claim(tb, port); err != nil {
+			ports = nil
+			continue
+		}
+		ports = append(ports, port)
+	}
+	if len(ports) < n {
+		tb.Fatalf("no %d consecutive free ports from %d to %d: %v", n, firstPort, lastPort, err)
+	}
+	return ports
+}
+
+// Reserve returns the address of one free port. Nothing listens there unless the test does.
 func Reserve(tb testing.TB) string {
 	tb.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	return address(Free(tb, 1)[0])
+}
+
+func address(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
+
+// claim takes a free TCP port for a test. The UDP port with the same number serves as the lock.
+func claim(tb testing.TB, port int) error {
+	addr := address(port)
+	lock, err := net.ListenPacket("udp", addr)
 	if err != nil {
-		tb.Fatal(err)
+		return err
 	}
-	defer listener.Close()
-	addr := listener.Addr().String()
-	// An accepted connection keeps the port in use, but is no obstacle to a new listener.
-	dialed, err := net.Dial("tcp", addr)
+	ln, err := net.Listen("tcp", addr)
 	if err != nil {
-		tb.Fatal(err)
+		lock.Close()
+		return err
 	}
-	tb.Cleanup(func() { dialed.Close() })
-	accepted, err := listener.Accept()
-	if err != nil {
-		tb.Fatal(err)
-	}
-	tb.Cleanup(func() { accepted.Close() })
-	return addr
+	tb.Cleanup(func() { lock.Close() })
+	return ln.Close()
 }

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // Node is a member of the cluster. Its process can be stopped and started again.
@@ -139,7 +141,7 @@ func (n *Node) WaitReady(d time.Duration) {
 	n.mu.Lock()
 	exited := n.exited
 	n.mu.Unlock()
-	Until(n.cluster.tb, d, func() (bool, string) {
+	check.Until(n.cluster.tb, d, func() (bool, string) {
 		select {
 		case <-exited:
 			n.cluster.tb.Fatalf("%s ended during startup; it wrote:\n%s", n.ID, n.Output)

@@ -3,7 +3,6 @@
 package proc
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -15,6 +14,9 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/ports"
 )
 
 // Binary builds cmd/kgs once per test process and returns the path of the binary.
@@ -151,9 +153,9 @@ func (c *Cluster) Forget(node *Node) {
 // place adds nodes and chooses their addresses. It does not start them.
 func (c *Cluster) place(ids []string) {
 	c.tb.Helper()
-	var ports []int
+	var free []int
 	if c.layout.Host == nil {
-		ports = FreePorts(c.tb, 3*len(ids))
+		free = ports.Free(c.tb, 3*len(ids))
 	}
 	scheme := "http"
 	if c.layout.TLS {
@@ -165,9 +167,9 @@ func (c *Cluster) place(ids []string) {
 		if c.layout.Host != nil {
 			host = c.layout.Host(id)
 		} else {
-			web, peer = ports[3*i], ports[3*i+1]
+			web, peer = free[3*i], free[3*i+1]
 			if c.layout.Debug {
-				debug = fmt.Sprintf("%s:%d", host.IP, ports[3*i+2])
+				debug = fmt.Sprintf("%s:%d", host.IP, free[3*i+2])
 			}
 		}
 		c.Nodes = append(c.Nodes, &Node{
@@ -190,7 +192,7 @@ func (c *Cluster) URLs() []string {
 func (c *Cluster) Leader() *Node {
 	c.tb.Helper()
 	var leader *Node
-	Until(c.tb, 20*time.Second, func() (bool, string) {
+	check.Until(c.tb, 20*time.Second, func() (bool, string) {
 		for _, n := range c.Nodes {
 			var status struct{ Leader string }
 			request, err := http.NewRequest(http.MethodGet, n.URL+"/v1/cluster", nil)
@@ -215,24 +217,4 @@ func (c *Cluster) Leader() *Node {
 		return leader != nil, "no leader"
 	})
 	return leader
-}
-
-// Until polls a condition for up to d. If it does not become true, the test fails with the last state.
-func Until(tb testing.TB, d time.Duration, condition func() (done bool, state string)) {
-	tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), d)
-	defer cancel()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		done, state := condition()
-		if done {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			tb.Fatalf("not within %s: %s", d, state)
-		}
-	}
 }

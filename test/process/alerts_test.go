@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -120,7 +121,7 @@ func (s samples) sum(metric, label string) (total float64) {
 // scrapeWhen returns the first scrape that meets a condition.
 func scrapeWhen(t *testing.T, c *proc.Cluster, condition func(samples) bool) (s samples) {
 	t.Helper()
-	proc.Until(t, time.Minute, func() (bool, string) {
+	check.Until(t, time.Minute, func() (bool, string) {
 		s = scrape(t, c.Nodes...)
 		return condition(s), fmt.Sprintf("%v nodes are ready, %v lead", s.sum("kgs_ready", ""), s.sum("kgs_leading", ""))
 	})

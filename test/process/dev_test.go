@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/ports"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -31,7 +33,7 @@ func runDev(t *testing.T, args ...string) (out *proc.Output, stop func()) {
 
 func awaitText(t *testing.T, out *proc.Output, text string) {
 	t.Helper()
-	proc.Until(t, time.Minute, func() (bool, string) {
+	check.Until(t, time.Minute, func() (bool, string) {
 		return strings.Contains(out.String(), text), "want " + text + " in\n" + out.String()
 	})
 }
@@ -47,8 +49,8 @@ func kgs(t *testing.T, args ...string) string {
 }
 
 func TestDevAnnouncesDeletion(t *testing.T) {
-	ports := proc.FreePorts(t, 2)
-	out, stop := runDev(t, "--nodes", "1", "--http-port", strconv.Itoa(ports[0]), "--cluster-port", strconv.Itoa(ports[1]))
+	free := ports.Free(t, 2)
+	out, stop := runDev(t, "--nodes", "1", "--http-port", strconv.Itoa(free[0]), "--cluster-port", strconv.Itoa(free[1]))
 	awaitText(t, out, "DELETES its data")
 	stop()
 	awaitText(t, out, "with all keys and links.\nTo keep the data, start with --data-dir")
@@ -56,7 +58,7 @@ func TestDevAnnouncesDeletion(t *testing.T) {
 
 // A removed node is not restarted, and does not prevent the next start of the cluster.
 func TestDevLeavesRemovedNodeStopped(t *testing.T) {
-	http, cluster := proc.FreePorts(t, 3)[0], proc.FreePorts(t, 3)[0]
+	http, cluster := ports.Free(t, 3)[0], ports.Free(t, 3)[0]
 	args := []string{"--data-dir", t.TempDir(), "--http-port", strconv.Itoa(http), "--cluster-port", strconv.Itoa(cluster)}
 	for run := range 2 {
 		out, stop := runDev(t, args...)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -118,7 +119,7 @@ func (l *clients) once(t *testing.T, api *client.Client, url string) {
 func (l *clients) progress(t *testing.T, requests int64) {
 	t.Helper()
 	want := l.acknowledged.Load() + requests
-	proc.Until(t, time.Minute, func() (bool, string) {
+	check.Until(t, time.Minute, func() (bool, string) {
 		return l.acknowledged.Load() >= want, fmt.Sprintf("%d requests acknowledged, waiting for %d", l.acknowledged.Load(), want)
 	})
 }
@@ -149,11 +150,11 @@ func answer(t *testing.T, method, url, body string) (status int, text string) {
 // changes for the same reason.
 func refuses(t *testing.T, n *proc.Node) {
 	t.Helper()
-	proc.Until(t, time.Minute, func() (bool, string) {
+	check.Until(t, time.Minute, func() (bool, string) {
 		status, text := answer(t, "GET", n.URL+"/readyz?verbose", "")
 		return status == 503 && strings.Contains(text, "full on "+n.ID), text
 	})
-	proc.Until(t, time.Minute, func() (bool, string) {
+	check.Until(t, time.Minute, func() (bool, string) {
 		status, text := answer(t, "POST", n.URL+"/v1/links", `{"url":"https://example.org/refused"}`)
 		return status == 503 && strings.Contains(text, `"disk_full"`) && strings.Contains(text, "bytes free, needs"), text
 	})
@@ -163,7 +164,7 @@ func refuses(t *testing.T, n *proc.Node) {
 // and cannot say how much it needs.
 func refusesLinks(t *testing.T, n *proc.Node) {
 	t.Helper()
-	proc.Until(t, time.Minute, func() (bool, string) {
+	check.Until(t, time.Minute, func() (bool, string) {
 		status, text := answer(t, "POST", n.URL+"/v1/links", `{"url":"https://example.org/refused"}`)
 		return status == 503 && strings.Contains(text, `"disk_full"`), text
 	})
@@ -220,7 +221,7 @@ func TestDiskFullRecoversByItself(t *testing.T) {
 	}
 	load.end()
 	load.running.Wait()
-	proc.Until(t, time.Minute, func() (bool, string) { // until the last follower has caught up
+	check.Until(t, time.Minute, func() (bool, string) { // until the last follower has caught up
 		_, text := answer(t, "GET", leader.URL+"/v1/cluster", "")
 		return strings.Count(text, `"healthy":true`) == len(c.Nodes), text
 	})
@@ -283,7 +284,7 @@ func TestDiskFullSyncStartsAgain(t *testing.T) {
 	})
 	t.Cleanup(detach)
 	load := startClients(t, c, 1900)
-	proc.Until(t, 5*time.Minute, func() (bool, string) { // by then its memory is full, however slow the disk is
+	check.Until(t, 5*time.Minute, func() (bool, string) { // by then its memory is full, however slow the disk is
 		if len(ended) > 0 {
 			t.Skip("strace may not trace another process here")
 		}
@@ -304,7 +305,7 @@ func TestDiskFullSyncStartsAgain(t *testing.T) {
 // refusesStart checks that a node that cannot start reports this to clients.
 func refusesStart(t *testing.T, n *proc.Node) {
 	t.Helper()
-	proc.Until(t, time.Minute, func() (bool, string) {
+	check.Until(t, time.Minute, func() (bool, string) {
 		status, text := answer(t, "POST", n.URL+"/v1/keys", "")
 		return status == 503 && strings.Contains(text, `"disk_full"`), text
 	})

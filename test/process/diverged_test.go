@@ -11,6 +11,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -48,7 +49,7 @@ func TestP8_DivergedProcessEnds(t *testing.T) {
 	}
 	liar.Start()
 
-	proc.Until(t, 30*time.Second, func() (bool, string) {
+	check.Until(t, 30*time.Second, func() (bool, string) {
 		if _, err := api.CreateLink(ctx, client.NewLink{URL: "https://example.org/"}); err != nil {
 			t.Fatal(err)
 		}
@@ -58,7 +59,7 @@ func TestP8_DivergedProcessEnds(t *testing.T) {
 	if code := liar.WaitExit(time.Second); code != 1 || !strings.Contains(said, "differs from the leader's") || !strings.Contains(said, "empty its data directory and join it again") {
 		t.Errorf("exit code %d:\n%s", code, said)
 	}
-	proc.Until(t, 10*time.Second, func() (bool, string) {
+	check.Until(t, 10*time.Second, func() (bool, string) {
 		a, errA := api.ClusterStatus(ctx)
 		b, errB := connect(t, other.URL).ClusterStatus(ctx)
 		if err := errors.Join(errA, errB); err != nil {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -33,7 +34,7 @@ func TestHangupDuringTheStart(t *testing.T) {
 	defer cmd.Process.Kill()
 	answer := func(text string, first func()) {
 		t.Helper()
-		proc.Until(t, time.Minute, func() (bool, string) {
+		check.Until(t, time.Minute, func() (bool, string) {
 			pipe, err := os.OpenFile(settings, os.O_WRONLY|syscall.O_NONBLOCK, 0) // fails unless the node has opened the pipe
 			if err != nil {
 				return false, "nobody reads the settings; the log:\n" + said.String()
@@ -48,7 +49,7 @@ func TestHangupDuringTheStart(t *testing.T) {
 	}
 	says := func(text string) {
 		t.Helper()
-		proc.Until(t, time.Minute, func() (bool, string) {
+		check.Until(t, time.Minute, func() (bool, string) {
 			return strings.Contains(said.String(), text), "no " + text + " in the log:\n" + said.String()
 		})
 	}

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/ports"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -119,7 +121,7 @@ type dev struct {
 func startDev(t *testing.T) *dev {
 	t.Helper()
 	dir := t.TempDir()
-	http, cluster := proc.FreePorts(t, 3)[0], proc.FreePorts(t, 3)[0]
+	http, cluster := ports.Free(t, 3)[0], ports.Free(t, 3)[0]
 	cmd := exec.Command(proc.Binary(t), "dev", "--http-port", strconv.Itoa(http), "--cluster-port", strconv.Itoa(cluster),
 		"--data-dir", dir, "--restart-after", "300ms")
 	said := &proc.Output{}
@@ -147,7 +149,7 @@ func startDev(t *testing.T) *dev {
 func (d *dev) waitReady(t *testing.T) {
 	t.Helper()
 	for _, url := range d.urls {
-		proc.Until(t, 30*time.Second, func() (bool, string) {
+		check.Until(t, 30*time.Second, func() (bool, string) {
 			response, err := http.Get(url + "/readyz")
 			if err != nil {
 				return false, err.Error()
@@ -177,7 +179,7 @@ func (d *dev) killLeader(t *testing.T) {
 	}
 	var old string
 	var term uint64
-	proc.Until(t, 10*time.Second, func() (bool, string) { old, term = leader(); return old != "", "no leader" })
+	check.Until(t, 10*time.Second, func() (bool, string) { old, term = leader(); return old != "", "no leader" })
 	text, err := os.ReadFile(filepath.Join(d.dir, old, "kgs.pid"))
 	if err != nil {
 		t.Fatal(err)
@@ -189,7 +191,7 @@ func (d *dev) killLeader(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	proc.Until(t, 10*time.Second, func() (bool, string) {
+	check.Until(t, 10*time.Second, func() (bool, string) {
 		now, later := leader() // the killed node may be back and win again
 		return now != "" && later > term, "no new leader after " + old
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -29,7 +30,7 @@ func TestLeave(t *testing.T) {
 	}
 	says := func(text string) {
 		t.Helper()
-		proc.Until(t, time.Minute, func() (bool, string) {
+		check.Until(t, time.Minute, func() (bool, string) {
 			if !gone.Running() {
 				t.Skip("the leader was paused too late: the node has already been removed")
 			}
@@ -49,7 +50,7 @@ func TestLeave(t *testing.T) {
 	<-first
 
 	leader.WaitReady(time.Minute)
-	proc.Until(t, time.Minute, func() (bool, string) {
+	check.Until(t, time.Minute, func() (bool, string) {
 		err := remove(t.Context())
 		return err == nil || client.HasCode(err, "node_not_found"), fmt.Sprint("not removed: ", err)
 	})

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -126,7 +127,7 @@ const maxRecorded = 1 << 20
 func awaitRecord(t *testing.T, calls string, pid int) (record string) {
 	t.Helper()
 	end := regexp.MustCompile(fmt.Sprintf(`(?m)^%d +\+\+\+ killed by SIGKILL`, pid))
-	proc.Until(t, 30*time.Second, func() (bool, string) {
+	check.Until(t, 30*time.Second, func() (bool, string) {
 		data, err := os.ReadFile(calls)
 		record = string(data)
 		return err == nil && end.MatchString(record), "strace has not seen the end of the process"

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/ports"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -15,7 +16,7 @@ import (
 // further lines ends neither the node nor a cluster of kgs dev.
 func TestOutputWithoutReader(t *testing.T) {
 	binary := proc.Binary(t)
-	serve, ports := []string{"serve"}, proc.FreePorts(t, 2)
+	serve, free := []string{"serve"}, ports.Free(t, 2)
 	args := serveArgs(t, t.TempDir())
 	for flag, value := range args {
 		serve = append(serve, flag, value)
@@ -25,8 +26,8 @@ func TestOutputWithoutReader(t *testing.T) {
 		url  string
 	}{
 		{serve, "http://" + args["--http-addr"]},
-		{[]string{"dev", "--nodes", "1", "--http-port", strconv.Itoa(ports[0]), "--cluster-port", strconv.Itoa(ports[1])},
-			"http://127.0.0.1:" + strconv.Itoa(ports[0])},
+		{[]string{"dev", "--nodes", "1", "--http-port", strconv.Itoa(free[0]), "--cluster-port", strconv.Itoa(free[1])},
+			"http://127.0.0.1:" + strconv.Itoa(free[0])},
 	} {
 		t.Run(c.args[0], func(t *testing.T) {
 			reader, writer, err := os.Pipe()

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/ports"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -30,13 +31,13 @@ func TestReadme(t *testing.T) {
 	if n := strings.Count(block, "\n") + 1; n > 10 {
 		t.Errorf("%d commands, want at most 10", n)
 	}
-	ports := map[string]int{}
-	free := proc.FreePorts(t, 6)
+	replaced := map[string]int{}
+	free := ports.Free(t, 6)
 	block = regexp.MustCompile(`127\.0\.0\.1:\d+`).ReplaceAllStringFunc(block, func(address string) string {
-		if ports[address] == 0 {
-			ports[address], free = free[0], free[1:]
+		if replaced[address] == 0 {
+			replaced[address], free = free[0], free[1:]
 		}
-		return fmt.Sprintf("127.0.0.1:%d", ports[address])
+		return fmt.Sprintf("127.0.0.1:%d", replaced[address])
 	})
 
 	dir := t.TempDir()

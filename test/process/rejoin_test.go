@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -60,7 +61,7 @@ func TestWipeAndRejoin(t *testing.T) {
 			t.Errorf("kept: %v", kept)
 		}
 		checkLinks(t, c, &links)
-		proc.Until(t, 30*time.Second, func() (bool, string) {
+		check.Until(t, 30*time.Second, func() (bool, string) {
 			status, err := api.ClusterStatus(t.Context())
 			for _, n := range status.Nodes {
 				if n.ID == victim.ID {
@@ -86,7 +87,7 @@ func TestWipeAndRejoin(t *testing.T) {
 	victim.Args = wiping
 	before := namesIn(t, victim.Dir)
 	victim.Start()
-	proc.Until(t, 30*time.Second, func() (bool, string) {
+	check.Until(t, 30*time.Second, func() (bool, string) {
 		return strings.Count(victim.Output.String(), "asking the cluster to replace") == 4, "the node has not asked"
 	})
 	victim.Signal(syscall.SIGTERM) // otherwise the node would continue to retry for a while

@@ -17,6 +17,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/ports"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -26,7 +28,7 @@ func startMinIO(t *testing.T) *minio.Client {
 	if _, err := exec.LookPath("minio"); err != nil {
 		t.Skip("minio is not installed (conda-forge: minio-server)")
 	}
-	addr, secret, home := fmt.Sprintf("127.0.0.1:%d", proc.FreePorts(t, 1)[0]), rand.Text(), t.TempDir()
+	addr, secret, home := ports.Reserve(t), rand.Text(), t.TempDir()
 	var log proc.Output
 	server := exec.CommandContext(t.Context(), "minio", "server", "--address", addr, filepath.Join(home, "data"))
 	server.Env = []string{"HOME=" + home, "MINIO_ROOT_USER=tester", "MINIO_ROOT_PASSWORD=" + secret, "MINIO_UPDATE=off", "MINIO_BROWSER=off"}
@@ -44,7 +46,7 @@ func startMinIO(t *testing.T) *minio.Client {
 	if err != nil {
 		t.Fatal(err)
 	}
-	proc.Until(t, time.Minute, func() (bool, string) {
+	check.Until(t, time.Minute, func() (bool, string) {
 		err := s3.MakeBucket(t.Context(), "backups", minio.MakeBucketOptions{})
 		return err == nil, fmt.Sprint(err, &log)
 	})
@@ -109,7 +111,7 @@ func TestS3ScheduledBackups(t *testing.T) {
 	c := proc.Start(t, 3, "--backup-dir", "s3://backups/kgs/", "--s3-endpoint", os.Getenv("KGS_S3_ENDPOINT"), "--backup-interval", "1s", "--backup-keep", "2")
 	kgs(t, "snapshot", "save", "s3://backups/kgs/mine.backup", "--addr", c.Nodes[0].URL)
 	scheduled, seen := regexp.MustCompile(`s3://backups/kgs/kgs-\S+`), map[string]bool{}
-	proc.Until(t, 2*time.Minute, func() (bool, string) {
+	check.Until(t, 2*time.Minute, func() (bool, string) {
 		list := kgs(t, "snapshot", "list", "s3://backups/kgs")
 		names := scheduled.FindAllString(list, -1)
 		for _, name := range names {

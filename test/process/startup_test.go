@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/ports"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -57,10 +58,10 @@ func TestForeignData(t *testing.T) {
 	c := proc.Start(t, 1)
 	node := c.Nodes[0]
 	args := map[string]string{"--node-id": "n1", "--data-dir": node.Dir,
-		"--http-addr": freeAddr(t), "--cluster-addr": node.Addr, "--initial-cluster": "n1=" + node.Addr}
+		"--http-addr": ports.Reserve(t), "--cluster-addr": node.Addr, "--initial-cluster": "n1=" + node.Addr}
 
 	t.Run("in use", func(t *testing.T) {
-		other := freeAddr(t)
+		other := ports.Reserve(t)
 		checkFault(t, with(args, "--cluster-addr", other, "--initial-cluster", "n1="+other), "in use")
 	})
 	if code := node.Stop(); code != 0 {
@@ -96,8 +97,8 @@ func TestForeignData(t *testing.T) {
 }
 
 func serveArgs(t *testing.T, dir string) map[string]string {
-	addr := freeAddr(t)
-	return map[string]string{"--node-id": "n1", "--data-dir": dir, "--http-addr": freeAddr(t),
+	addr := ports.Reserve(t)
+	return map[string]string{"--node-id": "n1", "--data-dir": dir, "--http-addr": ports.Reserve(t),
 		"--cluster-addr": addr, "--initial-cluster": "n1=" + addr}
 }
 
@@ -141,9 +142,4 @@ func checkFault(t *testing.T, args map[string]string, want ...string) {
 			t.Errorf("the last line does not contain %s: %s", strconv.Quote(w), last)
 		}
 	}
-}
-
-func freeAddr(t *testing.T) string {
-	t.Helper()
-	return "127.0.0.1:" + strconv.Itoa(proc.FreePorts(t, 1)[0])
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -53,7 +54,7 @@ func TestTLS(t *testing.T) {
 		before := serialOf(t, c, n)
 		c.Certify(n.ID)
 		n.Signal(syscall.SIGHUP)
-		proc.Until(t, 20*time.Second, func() (bool, string) {
+		check.Until(t, 20*time.Second, func() (bool, string) {
 			return serialOf(t, c, n) != before, n.ID + " still uses its old certificate"
 		})
 	}
@@ -107,7 +108,7 @@ func TestTLSStrangers(t *testing.T) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		proc.Until(t, 20*time.Second, func() (bool, string) {
+		check.Until(t, 20*time.Second, func() (bool, string) {
 			return strings.Contains(said.String(), "not joined yet") && strings.Contains(said.String(), "must be issued by the cluster's CA"), said.String()
 		})
 		cmd.Process.Kill()

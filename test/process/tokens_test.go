@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -20,7 +21,7 @@ func TestTokens(t *testing.T) {
 	c := proc.Start(t, 3, "--auth", "on")
 	printed := regexp.MustCompile(`admin token stored in (\S+)`)
 	var token string
-	proc.Until(t, 20*time.Second, func() (bool, string) {
+	check.Until(t, 20*time.Second, func() (bool, string) {
 		for _, n := range c.Nodes {
 			if found := printed.FindStringSubmatch(n.Output.String()); found != nil {
 				data, err := os.ReadFile(found[1])
@@ -104,7 +105,7 @@ func TestTokens(t *testing.T) {
 	leader.Start() // its state still contains the token
 	leader.WaitReady(30 * time.Second)
 	for _, n := range c.Nodes {
-		proc.Until(t, 20*time.Second, func() (bool, string) {
+		check.Until(t, 20*time.Second, func() (bool, string) {
 			err := may(n, made.Text)
 			return client.HasCode(err, "unauthorized"), n.ID + " still accepts the revoked token"
 		})

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -119,7 +120,7 @@ func TestSDK(t *testing.T) {
 // awaitToken waits until a leader has created the admin token.
 func awaitToken(t *testing.T, c *proc.Cluster) {
 	t.Helper()
-	proc.Until(t, 20*time.Second, func() (bool, string) {
+	check.Until(t, 20*time.Second, func() (bool, string) {
 		for _, n := range c.Nodes {
 			if data, err := os.ReadFile(filepath.Join(n.Dir, "admin.token")); err == nil {
 				c.Token = strings.TrimSpace(string(data))

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/pb"
-	"github.com/kgs-cluster/kgs/test/pipenet"
+	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 // goldenHello is the first message of a dialer of version 1.
@@ -69,7 +69,7 @@ func TestHelloOfANewerVersionIsRefused(t *testing.T) {
 // knock connects to a Mux whose queues the test drains.
 func knock(t *testing.T) (*Mux, net.Conn) {
 	t.Helper()
-	network := pipenet.New()
+	network := memnet.New().Node("a")
 	w := start(t, network, "a", nil)
 	conn, err := network.Dial("a", 10*time.Second)
 	if err != nil {
@@ -95,7 +95,7 @@ func sayGolden(t *testing.T, conn net.Conn, change func([]byte)) []byte {
 }
 
 func TestAFailedHandshakeKeepsItsCause(t *testing.T) {
-	m := start(t, pipenet.New(), "a", nil)
+	m := start(t, memnet.New().Node("a"), "a", nil)
 	conn, peer := net.Pipe()
 	peer.Close()
 	if _, err := m.offerHandshake(conn, RPC, "", "b"); !errors.Is(err, io.ErrClosedPipe) {

@@ -17,7 +17,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/test/check"
-	"github.com/kgs-cluster/kgs/test/pipenet"
+	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 // testNetwork makes connections.
@@ -57,7 +57,7 @@ func start(t testing.TB, network testNetwork, addr string, change func(*Config))
 
 func TestWireKindsAndIdentities(t *testing.T) {
 	check.Leaks(t)
-	for name, network := range map[string]testNetwork{"tcp": tcp{}, "pipe": pipenet.New()} {
+	for name, network := range map[string]testNetwork{"tcp": tcp{}, "memory": memnet.New().Node("a")} {
 		t.Run(name, func(t *testing.T) {
 			server := start(t, network, "127.0.0.1:0", nil)
 			client := start(t, network, "localhost:0", nil)
@@ -133,7 +133,7 @@ func TestWireRefusal(t *testing.T) {
 	if !errors.As(err, &refused) || refused.ByPeer || !errors.Is(err, reason) {
 		t.Fatalf("%#v", err)
 	}
-	check.Eventually(t, "the acceptor has dropped it too", 5*time.Second, func() bool { return len(open.slots) == 0 })
+	check.Until(t, 5*time.Second, func() (bool, string) { return len(open.slots) == 0, "the acceptor has dropped it too" })
 	if len(open.queues[Raft]) != 0 {
 		t.Fatal("a connection that its dialer refused was accepted")
 	}
@@ -174,7 +174,7 @@ func TestWireGarbage(t *testing.T) {
 
 func TestWireOversizedHelloIsNotWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := pipenet.New()
+		network := memnet.New().Node("a")
 		w := start(t, network, "a", nil)
 		conn, err := network.Dial("a", time.Second)
 		if err != nil {
@@ -201,7 +201,7 @@ func TestWireSilentStrangersAreBounded(t *testing.T) {
 		defer conn.Close()
 		strangers = append(strangers, conn)
 	}
-	check.Eventually(t, "all handshakes under way", 5*time.Second, func() bool { return len(w.slots) == maxHandshakes })
+	check.Until(t, 5*time.Second, func() (bool, string) { return len(w.slots) == maxHandshakes, "all handshakes under way" })
 	conn, _, err := w.Dial(RPC, w.cfg.Advertise, 5*time.Second)
 	if err != nil {
 		t.Fatal("strangers keep a node out:", err)
@@ -215,7 +215,7 @@ func TestWireSilentStrangersAreBounded(t *testing.T) {
 
 func TestWireDeadlinesAreCleared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := start(t, pipenet.New(), "a", nil)
+		w := start(t, memnet.New().Node("a"), "a", nil)
 		conn, _, err := w.Dial(RPC, "a", time.Second)
 		if err != nil {
 			t.Fatal(err)
@@ -233,7 +233,7 @@ func TestWireDeadlinesAreCleared(t *testing.T) {
 
 func TestWireUnacceptedConnectionsAreClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := start(t, pipenet.New(), "a", nil)
+		w := start(t, memnet.New().Node("a"), "a", nil)
 		closed := make(chan bool, acceptQueue+1)
 		for range acceptQueue + 1 {
 			conn, _, err := w.Dial(RPC, "a", time.Second)

@@ -23,7 +23,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/certs"
 	"github.com/kgs-cluster/kgs/test/check"
-	"github.com/kgs-cluster/kgs/test/pipenet"
+	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 // testCA is a certificate authority with its files.
@@ -122,7 +122,7 @@ func TestWireTLS(t *testing.T) {
 	check.Leaks(t)
 	ca := newTestCA(t)
 	server, _ := secured(t, "n1", ca.node("n1"))
-	network := &pipenet.Recorder{Network: tcp{}}
+	network := &memnet.Recorder{Network: tcp{}}
 	client := start(t, network, "127.0.0.1:0", func(cfg *Config) {
 		cfg.Self = func() Identity { return Identity{ClusterID: "c", NodeID: "n2", DiskID: "disk"} }
 		cfg.TLS = ca.node("n2")
@@ -214,7 +214,7 @@ func TestWireTLSRefusals(t *testing.T) {
 					t.Errorf("%#v: want a RefusedError or a tlsError", err)
 				}
 			}
-			check.Eventually(t, "the acceptor has dropped it too", 5*time.Second, func() bool { return len(acceptor.slots) == 0 })
+			check.Until(t, 5*time.Second, func() (bool, string) { return len(acceptor.slots) == 0, "the acceptor has dropped it too" })
 			if len(acceptor.queues[Raft]) != 0 {
 				t.Error("it was let in")
 			}

@@ -99,7 +99,7 @@ func (r *rig) others(than *rigNode) (others []*rigNode) {
 
 // successor waits until another node considers itself the leader.
 func (r *rig) successor(old *rigNode) (next *rigNode) {
-	check.Eventually(r.t, "a successor", 20*time.Second, func() bool {
+	check.AwaitTrue(r.t, "a successor", func() bool {
 		for _, n := range r.others(old) {
 			if n.raft.State() == raft.Leader {
 				next = n

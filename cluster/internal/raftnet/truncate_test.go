@@ -13,7 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog/logtest"
 	"github.com/kgs-cluster/kgs/test/check"
-	"github.com/kgs-cluster/kgs/test/pipenet"
+	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 // The log is only truncated after the machine has restored the snapshot.
@@ -39,7 +39,7 @@ func (f failingFSM) Restore(io.ReadCloser) error { return f.err }
 // It compares all others.
 func TestTransportPassesWhatFollowsOnASnapshot(t *testing.T) {
 	check.Leaks(t)
-	w := muxtest.Start(t, pipenet.New(), "a")
+	w := muxtest.Start(t, memnet.New().Node("a"), "a")
 	tr := newTransport(w.RaftLayer(), hclog.NewNullLogger(), 5*time.Second, maxRPCsInFlight)
 	defer tr.Close()
 	got := make(chan raft.AppendEntriesRequest, 1)

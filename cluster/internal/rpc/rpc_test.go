@@ -21,7 +21,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux/muxtest"
 	"github.com/kgs-cluster/kgs/test/check"
-	"github.com/kgs-cluster/kgs/test/pipenet"
+	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 const (
@@ -149,7 +149,7 @@ func TestRPCConnectionLost(t *testing.T) {
 	if err := <-failed; !errors.Is(err, ErrNoAnswer) || errors.Is(err, ErrNotSent) {
 		t.Fatal(err)
 	}
-	check.Eventually(t, "a new connection", 5*time.Second, func() bool {
+	check.AwaitTrue(t, "a new connection", func() bool {
 		_, err := p.client.Call(ctx, p.addr, mEcho, nil)
 		return err == nil
 	})
@@ -197,7 +197,7 @@ func TestRPCCancelledCallDoesNotEndTheSharedDial(t *testing.T) {
 
 func TestRPCDeadlineTravels(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPair(t, pipenet.New(), "a")
+		p := newPair(t, memnet.New().Node("a"), "a")
 		var left time.Duration
 		p.server.handlers[mEcho] = func(ctx context.Context, _ mux.Identity, _ []byte) ([]byte, error) {
 			deadline, _ := ctx.Deadline()
@@ -216,7 +216,7 @@ func TestRPCDeadlineTravels(t *testing.T) {
 
 func TestRPCLateAnswerIsDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPair(t, pipenet.New(), "a")
+		p := newPair(t, memnet.New().Node("a"), "a")
 		p.server.handlers[mHang] = func(context.Context, mux.Identity, []byte) ([]byte, error) {
 			<-time.After(2 * time.Second)
 			return []byte("late"), nil
@@ -277,7 +277,7 @@ func TestRPCHalfOpenConnectionIsClosed(t *testing.T) {
 
 func TestRPCIdleConnectionIsNotTakenForHalfOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPair(t, pipenet.New(), "a")
+		p := newPair(t, memnet.New().Node("a"), "a")
 		for range 3 {
 			if _, err := p.client.Call(within(t, time.Second), "a", mEcho, nil); err != nil {
 				t.Fatal(err)
@@ -349,7 +349,7 @@ func TestRPCCloseWithPendingCalls(t *testing.T) {
 
 func TestRPCServerCloseWaitsForHandlers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPair(t, pipenet.New(), "a")
+		p := newPair(t, memnet.New().Node("a"), "a")
 		ended := false
 		p.server.handlers[mHang] = func(ctx context.Context, _ mux.Identity, _ []byte) ([]byte, error) {
 			p.hung <- struct{}{}

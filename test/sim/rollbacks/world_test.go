@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -64,7 +65,7 @@ func start(t *testing.T, on disks, digits int, jumps bool) *history {
 func (h *history) leader() *cluster.Node { return h.Node(h.WaitLeader()) }
 
 func (h *history) patient() context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), check.Patience)
 	h.T.Cleanup(cancel)
 	return ctx
 }
