@@ -78,6 +78,17 @@ var golden = map[string]struct {
 		equal(t, d.urlOf("edited"), "https://example.com/edited")
 		equal(t, d.keyspace(wide).HighWaterMark, uint64(20_202_000))
 	}},
+	// The same for version 7, with restores and a recovery.
+	"testdata/v7.drawn.entries": {nil, func(t *testing.T, d *driver) {
+		equal(t, d.m.Version(), uint32(7))
+		equal(t, d.m.Applied(), uint64(232))
+	}},
+	// Leaders of version 7 jump, between restores and raised floors (jumps_model_test.go). At the end, 120 of them
+	// return their buffers, which later jumps leave out.
+	"testdata/v7.jumps.entries": {nil, func(t *testing.T, d *driver) {
+		equal(t, d.m.Version(), uint32(7))
+		equal(t, d.keyspace(digits).LeasedTo, uint64(614_334))
+	}},
 }
 
 // Logs of earlier versions must remain readable and result in the same state. Otherwise, nodes of two
