@@ -57,6 +57,7 @@ func (m *Machine) free(s *space, g *pb.Grant, may func(*pb.Used) bool) bool {
 	})
 	if ok {
 		m.expect(m.unused(s).Add(run), s, run, "leased, and unused too")
+		m.rewind(s, run)
 		s.row.Used -= g.Count
 		s.row.Unused += g.Count
 		s.dirty = true

@@ -12,8 +12,8 @@ import (
 
 // Leases take the lowest unused positions from a cursor on. Each carries a random number that the leader drew
 // for its term. When a length sees a new number, it moves its cursor by a distance that follows from it
-// (package jump). The positions in between stay in unused_keys. The table skipped_keys lists them too, because
-// other unused positions may have been leased before. Without jumps the cursor stays at 0.
+// (package jump). The positions in between stay in unused_keys. The table skipped_keys lists those that were never
+// leased: a restore spares only these. Without jumps the cursor stays at 0.
 
 // GenerateAhead returns how many positions to generate when a key space of this size has too few. For a small
 // one it is a part of it, because a restore burns them.
@@ -31,8 +31,8 @@ func (m *Machine) jump(s *space, random uint64) {
 	if row.Jump == 0 {
 		row.Reached = row.LeasedTo
 	}
-	ring := jump.Ring{Size: s.perm.Size(), Frontier: row.LeasedTo, Skipped: row.Skipped, Runs: m.skipped(s).From}
-	to := ring.Land(row.Reached, jump.Distance(random, ring.Size, ring.Size-row.HighWaterMark, s.claimedAhead()))
+	size := s.perm.Size()
+	to := m.ring(s).Land(row.Reached, jump.Distance(random, size, size-row.HighWaterMark, s.claimedAhead()))
 	if to > row.LeasedTo {
 		m.generateUpTo(s, to)
 		run := keyspace.Run{From: row.LeasedTo, To: to}
@@ -41,6 +41,23 @@ func (m *Machine) jump(s *space, random uint64) {
 		row.LeasedTo = to
 	}
 	row.Jump, row.Cursor, row.Reached = random, to, to
+}
+
+// ring returns the positions at which a jump can land. Version 7 leaves out those that were leased before, so each
+// returned buffer moves its ring up.
+func (m *Machine) ring(s *space) jump.Ring {
+	if !m.uses(8) {
+		return jump.Ring{Size: s.perm.Size(), Frontier: s.row.LeasedTo, Free: s.row.Skipped, Runs: m.skipped(s).From}
+	}
+	return jump.Ring{Size: s.perm.Size(), Frontier: s.row.HighWaterMark, Free: s.row.Unused, Runs: m.unused(s).From}
+}
+
+// rewind makes the next jump start at a buffer that its leader has returned, and not behind it. Otherwise a few
+// restarts would take the jumps round the ring of a small key space, and back to the keys of a lost history.
+func (m *Machine) rewind(s *space, returned keyspace.Run) {
+	if m.uses(8) && returned.From >= s.row.Cursor {
+		s.row.Reached = min(s.row.Reached, returned.From)
+	}
 }
 
 // takeUnused removes up to count positions from unused_keys, which must have that many, and returns them in

@@ -92,8 +92,11 @@ func TestJumpsAgainstModel(t *testing.T) {
 			w := &jumpWorld{jumper: &jumper{driver: emptyDriver(t), random: rand.New(rand.NewPCG(seed, 1))}, model: refmodel.New()}
 			t.Cleanup(w.close)
 			w.both(cmd(onlyDigits("c")))
-			w.both(raise(Version))
-			for range 500 {
+			w.both(raise(7))
+			for i := range 500 {
+				if i == 200*int(seed) {
+					w.both(raise(Version))
+				}
 				w.step()
 			}
 			w.checkCounters(digits)

@@ -229,6 +229,27 @@ func TestRestoreKeepsTheCountOfRecoveries(t *testing.T) {
 	}
 }
 
+// Each recovery adds its margin to what a new key space skips. docs/backup.md names these limits.
+func TestRecoveriesLimitNewKeyspaces(t *testing.T) {
+	for _, c := range []struct {
+		length     uint32
+		auto       bool
+		recoveries int
+	}{{8, false, 7}, {10, true, 7}, {12, false, 20}} {
+		create := func(name string) *pb.Command {
+			return createKeyspace(&pb.Keyspace{Name: name, Prefix: name, Alphabet: "0123456789", Length: c.length, PermutationKey: vouchers.PermutationKey})
+		}
+		j, recovery := newJumper(t, "c", 15), recoverJumps()
+		recovery.GetRecoverCluster().AutoFloor = c.auto
+		for range c.recoveries - 1 {
+			j.ok(recovery)
+		}
+		j.ok(create("A"))
+		j.ok(recovery)
+		j.refused(pb.Code_INVALID_KEYSPACE, create("B"))
+	}
+}
+
 func TestRaisingAFloor(t *testing.T) {
 	for name, raise := range map[string]func(uint64) *pb.Command{
 		"update": func(floor uint64) *pb.Command { return cmd(&pb.UpdateKeyspace{Floor: floor}) },

@@ -34,12 +34,13 @@ import (
 //	   ahead for a moment expires no tokens and idempotency records;
 //	   leases jump, and margins cover that; automatic floors; floors for key spaces that exist;
 //	   a restore keeps the number of recoveries that the backup knows of; sealed leases
+//	8  jumps land among the lowest unused positions, so returned buffers do not move the leases up
 //
 // A new command, a new field of a command or a changed effect needs a new version, unless the newest one has
 // not been released yet. Add it to this list and to [Needs], and make a changed effect depend on
 // Machine.uses. The text of a refusal is an effect, too: it is stored for retries, so it enters the hash
 // chain.
-const Version = 7
+const Version = 8
 
 // Needs returns the lowest version of the command set that has this command with these fields.
 func Needs(cmd *pb.Command) uint32 {

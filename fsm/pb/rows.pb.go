@@ -236,7 +236,8 @@ type Keyspace struct {
 	// Lease.jump of the latest lease that had one, and its term.
 	Jump     uint64 `protobuf:"fixed64,25,opt,name=jump,proto3" json:"jump,omitempty"`
 	JumpTerm uint64 `protobuf:"varint,26,opt,name=jump_term,json=jumpTerm,proto3" json:"jump_term,omitempty"`
-	// The end of the highest lease since the cursor last moved. The next jump starts here. Unset while jump is.
+	// The end of the highest lease since the cursor last moved, or from version 8 on the start of the keys that a
+	// leader has returned since. The next jump starts here. Unset while jump is.
 	Reached uint64 `protobuf:"varint,27,opt,name=reached,proto3" json:"reached,omitempty"`
 	// Number of positions in skipped_keys.
 	Skipped uint64 `protobuf:"varint,28,opt,name=skipped,proto3" json:"skipped,omitempty"`

@@ -20,7 +20,7 @@ const (
 func jumpRange(size uint64) uint64 { return jumpsPerRound * min(size/1000, maxJump) }
 
 // jump moves the cursor if the random number is a new one.
-func (s *Space) jump(random, term uint64) {
+func (s *Space) jump(random, term uint64, version uint32) {
 	row, size := s.Row, s.Perm.Size()
 	if random == 0 {
 		return
@@ -36,11 +36,7 @@ func (s *Space) jump(random, term uint64) {
 	if aliases := row.Unused + row.Used - row.HighWaterMark; aliases > maxJumpAliases {
 		most = min(most, (size-row.HighWaterMark)/aliases*maxJumpAliases)
 	}
-	ring := slices.Clone(s.skipped)
-	for pos := row.LeasedTo; pos < size && uint64(len(ring)) < jumpRange(size); pos++ {
-		ring = append(ring, pos)
-	}
-	if len(ring) > 0 {
+	if ring := s.ring(version); len(ring) > 0 {
 		at, _ := slices.BinarySearch(ring, row.Reached)
 		row.Reached = ring[(uint64(at)+most/2+random%(most-most/2+1))%uint64(len(ring))]
 	}
@@ -51,6 +47,22 @@ func (s *Space) jump(random, term uint64) {
 		s.skipped = append(s.skipped, row.LeasedTo)
 	}
 	row.Skipped = uint64(len(s.skipped))
+}
+
+// ring returns the positions at which a jump can land: the lowest ones that are unused or not generated yet. In
+// version 7 they are the lowest ones that were never leased.
+func (s *Space) ring(version uint32) []uint64 {
+	size := s.Perm.Size()
+	ring, pos := make([]uint64, 0, jumpRange(size)), s.first
+	if version < 8 {
+		ring, pos = append(ring, s.skipped...), s.Row.LeasedTo
+	}
+	for ; pos < size && uint64(len(ring)) < jumpRange(size); pos++ {
+		if version < 8 || pos >= s.Row.HighWaterMark || s.Unused(pos) {
+			ring = append(ring, pos)
+		}
+	}
+	return ring
 }
 
 func (s *Space) generateUpTo(mark uint64) {

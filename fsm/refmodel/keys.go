@@ -233,7 +233,7 @@ func (m *Model) lease(op *pb.Lease) *pb.Result {
 	} else if s.Row.Seal == pb.Keyspace_NO_SEAL && s.Row.Used == 0 {
 		s.Row.Seal = pb.Keyspace_SEALED
 	}
-	s.jump(op.Jump, m.term)
+	s.jump(op.Jump, m.term, m.State.Version)
 	used := m.newRow(s, pb.Purpose_LEASE)
 	used.Lease, used.Direct = m.State.NextLease, op.Direct
 	if op.Direct {
@@ -316,6 +316,9 @@ func (m *Model) release(op *pb.Release) *pb.Result {
 		if mine {
 			for pos := g.From; pos < to; pos++ {
 				s.put(pos, 0)
+			}
+			if m.since(8) && s.Row.Cursor <= g.From && g.From < s.Row.Reached {
+				s.Row.Reached = g.From
 			}
 			r.Grants = append(r.Grants, g)
 			r.Count += g.Count

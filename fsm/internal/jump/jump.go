@@ -5,9 +5,10 @@
 // first. The histories then differ, unless one uses up the distance between them.
 //
 // Jumps that only went forward would have no bound: a lost log with enough elections could have issued any
-// key, and no margin of a restore would be safe. So at most [Range] positions are skipped at a time. Together
-// with those that may still be skipped, they form a [Ring], in which jumps go round. A history that leases n
-// keys therefore ends at most n + Range positions above its start, however often it jumps.
+// key, and no margin of a restore would be safe. So jumps go round in a [Ring]: the lowest [Range] free
+// positions. Leases take the next free positions from there on, so they never leave more than Range behind. A
+// history that has at most n more keys in use than at its start therefore ends at most n + Range positions above
+// its start, however often it jumps, and however many keys it leases and frees again.
 package jump
 
 import "math"
@@ -23,7 +24,7 @@ const (
 	maxAliases = 2048
 )
 
-// Range returns the maximum number of skipped positions in a key space of this size.
+// Range returns the number of positions in a full ring of a key space of this size.
 func Range(size uint64) uint64 { return perRound * longest(size) }
 
 func longest(size uint64) uint64 { return min(size/share, maxDistance) }

@@ -36,14 +36,14 @@ func TestAbove(t *testing.T) {
 	}
 }
 
-func ring(frontier uint64, skipped ...keyspace.Run) Ring {
+func ring(frontier uint64, free ...keyspace.Run) Ring {
 	r := Ring{Size: 1_000_000, Frontier: frontier}
-	for _, run := range skipped {
-		r.Skipped += run.Len()
+	for _, run := range free {
+		r.Free += run.Len()
 	}
 	r.Runs = func(from uint64) iter.Seq[keyspace.Run] {
 		return func(yield func(keyspace.Run) bool) {
-			for _, run := range skipped {
+			for _, run := range free {
 				if run.From = max(run.From, from); run.Len() > 0 && !yield(run) {
 					return
 				}
@@ -55,17 +55,21 @@ func ring(frontier uint64, skipped ...keyspace.Run) Ring {
 
 func TestLand(t *testing.T) {
 	nearlyFull := ring(60_000, keyspace.Run{From: 100, To: 200}, keyspace.Run{From: 10_000, To: 59_600}) // room for 300
+	overfull := ring(80_000, keyspace.Run{From: 100, To: 200}, keyspace.Run{From: 10_000, To: 70_000})   // ends at 59,900
 	for name, c := range map[string]struct {
 		ring                 Ring
 		from, distance, want uint64
 	}{
-		"ahead":              {ring(70), 70, 500, 570},
-		"over leased keys":   {nearlyFull, 150, 60, 10_010},
-		"into the room":      {nearlyFull, 59_500, 399, 60_299},
-		"round":              {nearlyFull, 59_500, 400, 100},
-		"round at the end":   {ring(999_990, keyspace.Run{From: 5, To: 1000}), 999_990, 30, 25},
-		"in a small ring":    {ring(1_000_000, keyspace.Run{From: 5, To: 15}), 7, 503, 10},
-		"nowhere to jump to": {ring(1_000_000), 7, 500, 7},
+		"ahead":                 {ring(70), 70, 500, 570},
+		"over leased keys":      {nearlyFull, 150, 60, 10_010},
+		"into the room":         {nearlyFull, 59_500, 399, 60_299},
+		"round":                 {nearlyFull, 59_500, 400, 100},
+		"round at the end":      {ring(999_990, keyspace.Run{From: 5, To: 1000}), 999_990, 30, 25},
+		"in a small ring":       {ring(1_000_000, keyspace.Run{From: 5, To: 15}), 7, 503, 10},
+		"to the ring's end":     {overfull, 59_500, 399, 59_899},
+		"round below free keys": {overfull, 59_500, 400, 100},
+		"from above the ring":   {overfull, 65_000, 500, 10_400},
+		"nowhere to jump to":    {ring(1_000_000), 7, 500, 7},
 	} {
 		if got := c.ring.Land(c.from, c.distance); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)

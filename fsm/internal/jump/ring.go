@@ -6,35 +6,44 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// Ring is the positions at which a jump can land: those that were skipped, followed by as many from Frontier on
-// as may still be skipped. None of them has ever been leased.
+// Ring is the positions at which a jump can land: the lowest [Range] free ones.
 type Ring struct {
 	Size     uint64 // of the key space
-	Frontier uint64 // no position from this one on has been leased or skipped
-	Skipped  uint64 // number of skipped positions
-	// Runs returns the skipped positions from a position on, in ascending order.
+	Frontier uint64 // all positions from this one on are free
+	Free     uint64 // number of free positions below Frontier
+	// Runs returns the free positions below Frontier from a position on, in ascending order.
 	Runs func(from uint64) iter.Seq[keyspace.Run]
 }
 
-// Land returns the position that is distance positions of the ring after from. If it is above Frontier, the
-// caller must add the positions in between to the skipped ones. An empty ring returns from.
+// Land returns the position that is distance positions of the ring after from, which must not be above Frontier.
+// If from is above the ring, the distance counts from the ring's start. An empty ring returns from.
 func (r Ring) Land(from, distance uint64) uint64 {
-	room := min(Range(r.Size)-min(r.Skipped, Range(r.Size)), r.Size-r.Frontier)
-	if r.Skipped+room == 0 {
+	free := r.Free + (r.Size - r.Frontier)
+	length := min(Range(r.Size), free)
+	if length == 0 {
 		return from
 	}
-	distance %= r.Skipped + room
-	for _, start := range []uint64{from, 0} {
-		for run := range r.Runs(start) {
-			if distance < run.Len() {
-				return run.From + distance
-			}
-			distance -= run.Len()
-		}
-		if distance < room {
-			return r.Frontier + distance
-		}
-		distance -= room
+	distance %= length
+	beyond := free - length // free positions above the ring
+	if ahead := max(r.count(from, distance+beyond+1), beyond) - beyond; ahead <= distance {
+		from, distance = 0, distance-ahead
 	}
-	return from // Skipped was too high
+	for run := range r.Runs(from) {
+		if distance < run.Len() {
+			return run.From + distance
+		}
+		distance -= run.Len()
+	}
+	return r.Frontier + distance
+}
+
+// count returns the number of free positions from a position on. It stops counting when it has enough.
+func (r Ring) count(from, enough uint64) uint64 {
+	n := r.Size - r.Frontier
+	for run := range r.Runs(from) {
+		if n += run.Len(); n >= enough {
+			break
+		}
+	}
+	return n
 }
