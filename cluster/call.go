@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -111,9 +112,6 @@ func dropUnencodable(calls []*call) []*call {
 	})
 }
 
-// errNoTurn: the call was still in a queue at its deadline, so it had no effect.
-var errNoTurn = fmt.Errorf("%w: no turn came before the deadline", ErrBusy)
-
 // wait returns the answers. If ctx ends first, the call leaves its queue. If it has already left, the
 // outcome is unknown, because the commands may be in the log.
 func (c *call) wait(ctx context.Context, pulse *pulse) []answer {
@@ -121,7 +119,7 @@ func (c *call) wait(ctx context.Context, pulse *pulse) []answer {
 		return c.answers
 	}
 	if c.claim.take() {
-		return failAll(len(c.commands), errNoTurn)
+		return failAll(len(c.commands), failure.ErrNoTurn)
 	}
 	return failAll(len(c.commands), fsm.ErrOutcomeUnknown)
 }
@@ -135,7 +133,7 @@ func inTime(calls []*call) []*call {
 		}
 		late := now.After(c.deadline)
 		if late {
-			c.fail(errNoTurn)
+			c.fail(failure.ErrNoTurn)
 		}
 		return late
 	})

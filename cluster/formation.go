@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -74,7 +75,7 @@ func (n *Node) formCluster(ctx context.Context) error {
 func (n *Node) firstMembers(ctx context.Context) ([]*pb.Command, error) {
 	members, err := n.peers.Poll(ctx, peers.All)
 	if err != nil {
-		return nil, raftError(err)
+		return nil, failure.FromRaft(err)
 	}
 	var commands []*pb.Command
 	for _, m := range members {

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
@@ -124,7 +125,7 @@ func checkPeerAnswer(t *testing.T, m rpc.Method, payload, answer []byte) {
 		decode(payload, request)
 		decode(answer, response)
 		for i, a := range response.Answers {
-			if request.Commands[i].Op == nil && a.Error != uint32(errorToCode(ErrRefused)) {
+			if request.Commands[i].Op == nil && a.Error != uint32(failure.Code(ErrRefused)) {
 				t.Fatalf("an unknown command is answered %v", a)
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux/muxtest"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
@@ -37,7 +38,7 @@ func newWireTarget(t testing.TB) *wireTarget {
 	server := rpc.NewServer(target.mux.AcceptRPC, map[rpc.Method]rpc.Handler{
 		peers.MethodStatus: func(_ context.Context, _ mux.Identity, payload []byte) ([]byte, error) { return payload, nil },
 		peers.MethodTake:   func(context.Context, mux.Identity, []byte) ([]byte, error) { return nil, ErrNotLeader },
-	}, encodeError, hclog.NewNullLogger())
+	}, failure.Encode, hclog.NewNullLogger())
 	target.client = rpcClientOf(target.mux)
 	t.Cleanup(func() { errors.Join(target.client.Close(), server.Close(), target.mux.Close()) })
 	tr := raftnet.New(target.mux.RaftLayer(), hclog.NewNullLogger())
@@ -61,7 +62,7 @@ func newWireTarget(t testing.TB) *wireTarget {
 }
 
 func rpcClientOf(m *mux.Mux) *rpc.Client {
-	return peers.NewClient(m, decodeError)
+	return peers.NewClient(m, failure.Decode)
 }
 
 // conversations returns what real callers send to a target.

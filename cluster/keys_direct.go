@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -88,7 +89,7 @@ func (n *Node) leaseDirect(ctx context.Context, term uint64, space string, count
 func (n *Node) releaseUnissued(ctx context.Context, term uint64, space string, grants []*pb.Grant) {
 	cmd := &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: space, Grants: grants}}}
 	for len(grants) > 0 && n.leads(term) && ctx.Err() == nil {
-		if a := n.proposeInTerm(ctx, cmd); a.err == nil || maybeDone(a.err) {
+		if a := n.proposeInTerm(ctx, cmd); a.err == nil || failure.MaybeDone(a.err) {
 			return
 		}
 		pause(ctx, fillRetry)

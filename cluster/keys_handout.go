@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -19,14 +20,14 @@ func (n *Node) takeBuffered(space string, count int, l *keybuf.Loan) (grants []k
 	return grants, err == nil
 }
 
-// popAtOnce returns errLater if the buffer has too few keys.
+// popAtOnce returns ErrLater if the buffer has too few keys.
 func popAtOnce(b *keybuf.Buffer, count int, l *keybuf.Loan) ([]keybuf.Grant, error) {
 	if count > b.MaxTake() { // needs a lease of its own; see takeDirect
-		return nil, errLater
+		return nil, failure.ErrLater
 	}
 	grants, more, err := b.Pop(nil, count, l)
 	if more != nil {
-		return nil, errLater
+		return nil, failure.ErrLater
 	}
 	return grants, err
 }

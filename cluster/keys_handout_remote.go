@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
@@ -39,12 +40,12 @@ func (r *remoteLeader) takeKeys(ctx context.Context, space string, count int) ([
 		if err = c.wait(ctx, &r.node.leader.pulse); err == nil {
 			return c.grants, nil
 		}
-		if err == errLater {
+		if err == failure.ErrLater {
 			c = &takeCall{space: space, count: count, origin: c.origin, deadline: c.deadline, done: make(chan struct{})}
 			err = r.takes.bySpace.add(ctx, space, c)
 		}
 	}
-	if maybeDone(err) {
+	if failure.MaybeDone(err) {
 		r.node.unanswered.Add(uint64(count))
 	}
 	return nil, err
@@ -57,7 +58,7 @@ func (c *takeCall) wait(ctx context.Context, pulse *pulse) error {
 	case pulse.await(ctx, c.done):
 		return c.err
 	case c.claim.take():
-		return errNoTurn
+		return failure.ErrNoTurn
 	}
 	return rpc.ErrNoAnswer
 }
@@ -103,9 +104,9 @@ func (r *remoteLeader) takeTogether(calls []*takeCall, merged int, atOnce bool) 
 		refused := err
 		if err == nil {
 			if a := response.Answers[i]; a.Later {
-				refused = errLater
+				refused = failure.ErrLater
 			} else if a.Error != 0 || len(a.Grants) == 0 {
-				if refused = codeToError(uint16(a.Error), a.Detail); len(group) > 1 && !retryable(refused) && !errors.Is(refused, ErrBusy) {
+				if refused = failure.FromCode(uint16(a.Error), a.Detail); len(group) > 1 && !failure.Retryable(refused) && !errors.Is(refused, ErrBusy) {
 					again = append(again, group...)
 					continue
 				}

@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
@@ -131,7 +132,7 @@ func (l localLeader) shouldRetry(ctx context.Context, cmd *pb.Command, r *pb.Res
 			return false, nil
 		}
 		if isAtOnce(ctx) {
-			return false, errLater
+			return false, failure.ErrLater
 		}
 		_, err := l.generateFor(ctx, op.Keyspace, op.Count, true) // repeated if other callers take them first
 		switch {

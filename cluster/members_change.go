@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
@@ -65,7 +66,7 @@ func (n *Node) reconfigure(term uint64, ask func() raft.IndexFuture) error {
 	if errors.Is(err, context.Canceled) || change != nil && change.Index() != 0 {
 		return fsm.ErrOutcomeUnknown // it is in the log, or raft may still append it
 	}
-	refused := raftError(err)
+	refused := failure.FromRaft(err)
 	switch {
 	case errors.Is(err, raft.ErrRaftShutdown):
 		return ErrStopped

@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	"github.com/kgs-cluster/kgs/test/memnet"
@@ -70,7 +71,7 @@ func TestLeaderChanges(t *testing.T) {
 
 func TestRPCFailuresAreCounted(t *testing.T) {
 	refused := errors.New("connection refused")
-	c := rpc.NewClient(func(context.Context, string) (net.Conn, error) { return nil, refused }, decodeError)
+	c := rpc.NewClient(func(context.Context, string) (net.Conn, error) { return nil, refused }, failure.Decode)
 	defer c.Close()
 	for range 3 {
 		c.Call(t.Context(), "n2:1", peers.MethodStatus, nil)

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -156,24 +156,11 @@ func (p *proposer) answer(calls []*call, entry raft.ApplyFuture, start time.Time
 // entryResults waits for an entry until it is applied or leadership is lost.
 func entryResults(future raft.ApplyFuture) ([]*pb.Result, error) {
 	if err := future.Error(); err != nil {
-		return nil, raftError(err)
+		return nil, failure.FromRaft(err)
 	}
 	reply, ok := future.Response().(fsm.Reply)
 	if !ok || reply.Err != nil {
 		return nil, fsm.ErrOutcomeUnknown
 	}
 	return reply.Results, nil
-}
-
-// raftError distinguishes between entries that were certainly not proposed and those that may have been.
-// Only the former have failed.
-func raftError(err error) error {
-	switch {
-	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress):
-		return ErrNotLeader
-	case errors.Is(err, raft.ErrEnqueueTimeout):
-		return ErrBusy
-	default: // leadership lost, shutdown, a failed log write
-		return fsm.ErrOutcomeUnknown
-	}
 }

@@ -1,12 +1,9 @@
 package cluster
 
 import (
-	"errors"
 	"slices"
 	"testing"
 	"testing/synctest"
-
-	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -71,21 +68,4 @@ func TestLongCommandsFillAnEntry(t *testing.T) {
 			t.Errorf("512 links with tags take %d entries, and %d with indexes", before, after)
 		}
 	})
-}
-
-// Only what certainly was not proposed may be called failed.
-func TestProposeErrors(t *testing.T) {
-	for _, c := range []struct{ raft, want error }{
-		{raft.ErrNotLeader, ErrNotLeader},
-		{raft.ErrLeadershipTransferInProgress, ErrNotLeader},
-		{raft.ErrEnqueueTimeout, ErrBusy},
-		{raft.ErrLeadershipLost, fsm.ErrOutcomeUnknown},
-		{raft.ErrRaftShutdown, fsm.ErrOutcomeUnknown},
-		{raft.ErrAbortedByRestore, fsm.ErrOutcomeUnknown},
-		{errors.New("a log write failed"), fsm.ErrOutcomeUnknown},
-	} {
-		if got := raftError(c.raft); !errors.Is(got, c.want) {
-			t.Errorf("%v: %v, want %v", c.raft, got, c.want)
-		}
-	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/datadir"
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/life"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
@@ -182,7 +183,7 @@ func askOnce(ctx context.Context, cfg Config, addr string, self identity.Card, r
 		TLS:   cfg.TLS, Logger: cfg.Logger.Named("wire"),
 	})
 	defer port.Close()
-	client := peers.NewClient(port, decodeError)
+	client := peers.NewClient(port, failure.Decode)
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()

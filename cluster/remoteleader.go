@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
@@ -89,7 +90,7 @@ func (r *remoteLeader) propose(ctx context.Context, commands []*pb.Command) []an
 		return failAll(len(commands), err)
 	}
 	answers := c.wait(ctx, &r.node.leader.pulse)
-	for slices.ContainsFunc(answers, func(a answer) bool { return a.err == errLater }) {
+	for slices.ContainsFunc(answers, func(a answer) bool { return a.err == failure.ErrLater }) {
 		r.proposeBySpace(ctx, commands, answers)
 	}
 	return answers
@@ -105,7 +106,7 @@ func (r *remoteLeader) newCall(ctx context.Context, commands []*pb.Command) *cal
 func (r *remoteLeader) proposeBySpace(ctx context.Context, commands []*pb.Command, answers []answer) {
 	later := map[string][]int{} // indexes of commands, by key space
 	for i, a := range answers {
-		if a.err == errLater {
+		if a.err == failure.ErrLater {
 			space := spaceOf(commands[i])
 			later[space] = append(later[space], i)
 		}
@@ -192,9 +193,9 @@ func answerOf(a *clusterpb.ProposeAnswer) answer {
 		return answer{result: a.Result}
 	}
 	if a.Later {
-		return answer{err: errLater}
+		return answer{err: failure.ErrLater}
 	}
-	return answer{err: codeToError(uint16(a.Error), a.Detail)}
+	return answer{err: failure.FromCode(uint16(a.Error), a.Detail)}
 }
 
 // call makes an RPC, which ends when the leader changes. told is the deadline for the leader.

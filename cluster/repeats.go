@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -33,7 +34,7 @@ func (n *Node) recallAnswers(ctx context.Context, commands []*pb.Command, answer
 		switch _, refusal := answers[i].get(); {
 		case err == nil && stored[j] != nil:
 			answers[i] = answer{result: stored[j]}
-		case err != nil && !maybeDone(refusal): // the refusal may be wrong
+		case err != nil && !failure.MaybeDone(refusal): // the refusal may be wrong
 			answers[i] = answer{err: err}
 		}
 	}
@@ -49,7 +50,7 @@ func mayBeAnswered(ctx context.Context, cmd *pb.Command, a answer) bool {
 	case errors.Is(a.err, ErrRevoked): // the caller has no right to the answer
 		return false
 	}
-	return cmd.Idempotency != nil && !retryable(a.err) && !errors.Is(a.err, ErrBusy)
+	return cmd.Idempotency != nil && !failure.Retryable(a.err) && !errors.Is(a.err, ErrBusy)
 }
 
 // Remembers reports whether this node has an unexpired answer under an idempotency key. A front end asks before it

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -98,6 +97,3 @@ func (s *idSession) finish(seq uint64) {
 		s.answered++
 	}
 }
-
-// requestName returns the name of a request in logs and errors.
-func requestName(id *pb.RequestID) string { return fmt.Sprintf("%016x-%d", id.Session, id.Seq) }

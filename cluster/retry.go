@@ -4,25 +4,14 @@ import (
 	"context"
 	"errors"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// retryable reports whether another attempt, perhaps at another leader, can succeed.
-func retryable(err error) bool {
-	return errors.Is(err, ErrNotLeader) || errors.Is(err, ErrNoLeader) || errors.Is(err, fsm.ErrOutcomeUnknown) ||
-		errors.Is(err, rpc.ErrNotSent) || errors.Is(err, rpc.ErrNoAnswer) || errors.Is(err, ErrStopped)
-}
-
 // retryable also retries what was waiting at a leader when another one was elected.
 func (r leaderRef) retryable(err error) bool {
-	return retryable(err) || errors.Is(err, ErrBusy) && r.ctx.Err() != nil
-}
-
-// maybeDone reports whether the attempt may have succeeded although it returned an error.
-func maybeDone(err error) bool {
-	return errors.Is(err, fsm.ErrOutcomeUnknown) || errors.Is(err, rpc.ErrNoAnswer)
+	return failure.Retryable(err) || errors.Is(err, ErrBusy) && r.ctx.Err() != nil
 }
 
 // retryOnLeader calls attempt for the current leader, and for the next one after an election, until
@@ -41,7 +30,7 @@ func (n *Node) retryOnLeader(ctx context.Context, attempt func(ctx context.Conte
 			if !to.retryable(err) {
 				return err
 			}
-			unknown = unknown || maybeDone(err)
+			unknown = unknown || failure.MaybeDone(err)
 		}
 		switch {
 		case ctx.Err() == nil && n.ctx.Err() == nil:
@@ -73,11 +62,11 @@ func (n *Node) proposeOnLeader(ctx context.Context, commands []*pb.Command, answ
 		var last error
 		for i, a := range to.propose(ctx, attempted) {
 			at := open[i]
-			unknown[at] = unknown[at] || maybeDone(a.err)
+			unknown[at] = unknown[at] || failure.MaybeDone(a.err)
 			if answers[at] = a; to.retryable(a.err) {
 				again, last = append(again, at), a.err
 			} else if a.err != nil && unknown[at] { // this attempt failed, but an earlier one may have succeeded
-				answers[at].err = unknownOutcome(commands[at])
+				answers[at].err = failure.UnknownOutcome(commands[at])
 			}
 		}
 		open = again
@@ -86,7 +75,7 @@ func (n *Node) proposeOnLeader(ctx context.Context, commands []*pb.Command, answ
 	for _, at := range open {
 		switch {
 		case unknown[at]:
-			answers[at].err = unknownOutcome(commands[at])
+			answers[at].err = failure.UnknownOutcome(commands[at])
 		case err != nil && !errors.Is(err, fsm.ErrOutcomeUnknown): // that of another command
 			answers[at].err = err
 		default:
@@ -94,5 +83,3 @@ func (n *Node) proposeOnLeader(ctx context.Context, commands []*pb.Command, answ
 		}
 	}
 }
-
-func unknownOutcome(cmd *pb.Command) error { return &UnknownOutcomeError{requestName(cmd.Request)} }

@@ -142,33 +142,6 @@ func TestRetryOnLeaderEndsWithTheNode(t *testing.T) {
 	}
 }
 
-// Errors keep across an RPC what the caller decides by.
-func TestErrorsKeepTheirIdentityOnTheWire(t *testing.T) {
-	for code, sentinel := range wireErrors {
-		if code == 0 {
-			continue
-		}
-		there := fmt.Errorf("%w: with a detail", sentinel)
-		back := codeToError(errorToCode(there), there.Error())
-		if !errors.Is(back, sentinel) || back.Error() != there.Error() {
-			t.Errorf("%v became %v", there, back)
-		}
-		if retryable(back) != retryable(sentinel) || maybeDone(back) != maybeDone(sentinel) {
-			t.Errorf("%v is treated otherwise after an RPC", sentinel)
-		}
-	}
-	if back := codeToError(errorToCode(errors.New("odd")), "odd"); back.Error() != "odd" || retryable(back) {
-		t.Errorf("%v", back)
-	}
-	if err := codeToError(60_000, "of a newer version"); err == nil || retryable(err) {
-		t.Errorf("%v", err)
-	}
-	unknown := &UnknownOutcomeError{Request: "r"}
-	if back := codeToError(errorToCode(unknown), unknown.Error()); !maybeDone(back) {
-		t.Errorf("%v became %v", unknown, back)
-	}
-}
-
 // A command whose first try may be in the log is not called failed because a
 // later try certainly was not proposed (P10); and a leader that was overtaken
 // while the command waited there is no reason to fail it (P9).

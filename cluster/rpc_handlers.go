@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
@@ -68,10 +69,10 @@ func (n *Node) handlePropose(ctx context.Context, from mux.Identity, r *clusterp
 	response := &clusterpb.ProposeResponse{Answers: make([]*clusterpb.ProposeAnswer, len(answers))}
 	applied := false
 	for i, a := range answers {
-		if a.err == errLater {
+		if a.err == failure.ErrLater {
 			response.Answers[i] = &clusterpb.ProposeAnswer{Later: true}
 		} else if a.err != nil {
-			response.Answers[i] = &clusterpb.ProposeAnswer{Error: uint32(errorToCode(a.err)), Detail: a.err.Error()}
+			response.Answers[i] = &clusterpb.ProposeAnswer{Error: uint32(failure.Code(a.err)), Detail: a.err.Error()}
 		} else {
 			response.Answers[i], applied = &clusterpb.ProposeAnswer{Result: a.result}, true
 		}
@@ -111,11 +112,11 @@ func (n *Node) handleTake(ctx context.Context, from mux.Identity, r *clusterpb.T
 }
 
 func takeAnswer(grants []keybuf.Grant, err error) *clusterpb.TakeAnswer {
-	if err == errLater {
+	if err == failure.ErrLater {
 		return &clusterpb.TakeAnswer{Later: true}
 	}
 	if err != nil {
-		return &clusterpb.TakeAnswer{Error: uint32(errorToCode(err)), Detail: err.Error()}
+		return &clusterpb.TakeAnswer{Error: uint32(failure.Code(err)), Detail: err.Error()}
 	}
 	a := &clusterpb.TakeAnswer{}
 	for _, g := range grants {

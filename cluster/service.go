@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -236,7 +237,7 @@ func (n *Node) awaitOwn(ctx context.Context, commands []*pb.Command, answers []a
 	applied := n.machine.Applied()
 	for i, a := range answers {
 		if a.err == nil && a.result.Index > applied {
-			answers[i] = answer{err: unknownOutcome(commands[i])}
+			answers[i] = answer{err: failure.UnknownOutcome(commands[i])}
 		}
 	}
 }

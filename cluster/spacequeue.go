@@ -3,21 +3,19 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 )
 
 // A shared RPC is answered when all its requests are. So the leader refuses requests in it that would
-// have to wait for keys (errLater). The front end repeats them in separate RPCs for one key space each,
+// have to wait for keys (ErrLater). The front end repeats them in separate RPCs for one key space each,
 // which may take as long as they need.
-
-// errLater: there are not enough keys at once. The request had no effect.
-var errLater = fmt.Errorf("%w: no keys at once", ErrBusy)
 
 type atOnceKey struct{}
 
-// atOnce makes localLeader return errLater instead of waiting for keys.
+// atOnce makes localLeader return ErrLater instead of waiting for keys.
 func atOnce(ctx context.Context, wanted bool) context.Context {
 	if !wanted {
 		return ctx
@@ -132,10 +130,10 @@ func (d *deadlines) told(atOnce bool) time.Time {
 	return d.first.Add(-min(answerRoom, time.Until(d.first)/10))
 }
 
-// refusal returns errLater for a caller who still has time when another one's deadline ended the RPC.
+// refusal returns ErrLater for a caller who still has time when another one's deadline ended the RPC.
 func (d *deadlines) refusal(err error, deadline time.Time) error {
 	if errors.Is(err, ErrBusy) && deadline.Sub(d.first) > answerRoom {
-		return errLater
+		return failure.ErrLater
 	}
 	return err
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -55,7 +56,7 @@ func (n *Node) keepAdminToken(ctx context.Context) {
 		switch {
 		case err == nil:
 			begun, said = false, ""
-		case retryable(err) || ctx.Err() != nil:
+		case failure.Retryable(err) || ctx.Err() != nil:
 			begun = true
 		case err.Error() != said:
 			begun, said = true, err.Error()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
@@ -28,7 +29,7 @@ func (n *Node) successor(ctx context.Context, to string, leaves bool) (raft.Serv
 	}
 	servers, err := n.servers()
 	if err != nil {
-		return raft.Server{}, raftError(err)
+		return raft.Server{}, failure.FromRaft(err)
 	}
 	var voters []raft.Server
 	known := false
