@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -36,13 +36,13 @@ type call struct {
 	deadline time.Time         // of the caller
 	origin   *clusterpb.Origin // for a remote leader; may be nil
 	waits    waits             // for traces, on the leader
-	claim    claim
+	claim    await.Claim
 	answers  []answer // set before done is closed
 	done     chan struct{}
 }
 
 func newCall(ctx context.Context, commands []*pb.Command, bytes int) *call {
-	return &call{commands: commands, bytes: bytes, deadline: deadlineOf(ctx), done: make(chan struct{})}
+	return &call{commands: commands, bytes: bytes, deadline: await.Deadline(ctx), done: make(chan struct{})}
 }
 
 func sizeOf(commands []*pb.Command) (bytes int) {
@@ -50,17 +50,6 @@ func sizeOf(commands []*pb.Command) (bytes int) {
 		bytes += proto.Size(cmd)
 	}
 	return bytes
-}
-
-// maxRequestTime limits how long a request waits. It is a little more than the longest deadline that
-// clients may set.
-const maxRequestTime = 35 * time.Second
-
-func deadlineOf(ctx context.Context) time.Time {
-	if d, ok := ctx.Deadline(); ok {
-		return d
-	}
-	return time.Now().Add(maxRequestTime)
 }
 
 // fail answers all commands with err.
@@ -114,11 +103,11 @@ func dropUnencodable(calls []*call) []*call {
 
 // wait returns the answers. If ctx ends first, the call leaves its queue. If it has already left, the
 // outcome is unknown, because the commands may be in the log.
-func (c *call) wait(ctx context.Context, pulse *pulse) []answer {
-	if pulse.await(ctx, c.done) {
+func (c *call) wait(ctx context.Context, pulse *await.Pulse) []answer {
+	if pulse.Await(ctx, c.done) {
 		return c.answers
 	}
-	if c.claim.take() {
+	if c.claim.Take() {
 		return failAll(len(c.commands), failure.ErrNoTurn)
 	}
 	return failAll(len(c.commands), fsm.ErrOutcomeUnknown)
@@ -128,7 +117,7 @@ func (c *call) wait(ctx context.Context, pulse *pulse) []answer {
 func inTime(calls []*call) []*call {
 	now := time.Now()
 	return slices.DeleteFunc(calls, func(c *call) bool {
-		if !c.claim.take() {
+		if !c.claim.Take() {
 			return true
 		}
 		late := now.After(c.deadline)
@@ -138,9 +127,3 @@ func inTime(calls []*call) []*call {
 		return late
 	})
 }
-
-// claim decides what happens to a call in a queue: either a log entry or an RPC takes it, or its caller
-// withdraws it and knows that it had no effect.
-type claim struct{ taken atomic.Bool }
-
-func (c *claim) take() bool { return c.taken.CompareAndSwap(false, true) }

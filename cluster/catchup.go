@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync/atomic"
 	"time"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 )
 
 // The state on disk is that of the last flush. Before there is a leader, raft does not know
@@ -58,7 +60,7 @@ func (n *Node) settle(ctx context.Context) {
 		err := n.catchUp(try, Linearizable)
 		cancel()
 		if err != nil {
-			pause(ctx, retryPause)
+			await.Sleep(ctx, retryPause)
 			continue
 		}
 		n.settling.has.Store(true)

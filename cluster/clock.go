@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -242,7 +243,7 @@ func (n *Node) verifyClock(ctx context.Context) {
 	defer cancel()
 	for !n.clocks.sure() && ctx.Err() == nil {
 		n.compareClocks(ctx)
-		pause(ctx, clockAgain)
+		await.Sleep(ctx, clockAgain)
 	}
 }
 
@@ -327,7 +328,7 @@ type ClockSet struct {
 // the Next of the previous call. SetClock is safe to repeat.
 func (n *Node) SetClock(ctx context.Context, now time.Time, from string) (ClockSet, error) {
 	set, began := ClockSet{Next: from}, time.Now()
-	enough := began.Add(time.Until(deadlineOf(ctx)) / 2)
+	enough := began.Add(time.Until(await.Deadline(ctx)) / 2)
 	for {
 		op := &pb.SetClock{Time: now.Add(time.Since(began)).UnixMilli(), From: set.Next}
 		r, err := n.writeOne(ctx, &pb.Command{Op: &pb.Command_SetClock{SetClock: op}})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
@@ -85,7 +86,7 @@ func (n *Node) runFailover(ctx context.Context) {
 func (n *Node) isGone(ctx context.Context, leader leaderRef) bool {
 	ctx, cancel := context.WithTimeout(ctx, goneLook)
 	defer cancel()
-	for ; ctx.Err() == nil; pause(ctx, goneRetry) {
+	for ; ctx.Err() == nil; await.Sleep(ctx, goneRetry) {
 		if !n.disconnects.recently(leader.id) { // no connection has closed yet
 			continue
 		}
@@ -145,7 +146,7 @@ func (n *Node) campaign(ctx context.Context, leader leaderRef) bool {
 	}
 	patience := time.Duration(turn) * goneTurn
 	for now := leader; ; now = n.leader.current() {
-		pause(now.ctx, patience)
+		await.Sleep(now.ctx, patience)
 		if now.ctx.Err() == nil {
 			n.log.Info("the leader's process is gone: standing for election", "leader", leader.id, "term", leader.term)
 			electing, cancel := context.WithTimeout(now.ctx, goneAsk) // raft's main loop may have other work

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -18,7 +19,7 @@ const formRetry = 200 * time.Millisecond
 // awaitFormation sets up the cluster if it is new. It retries while this node leads in the term,
 // and returns false when it no longer does.
 func (n *Node) awaitFormation(ctx context.Context, term uint64) bool {
-	for said := ""; ; pause(ctx, formRetry) {
+	for said := ""; ; await.Sleep(ctx, formRetry) {
 		err := n.formCluster(ctx)
 		if err == nil {
 			return true

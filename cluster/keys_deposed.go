@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -72,7 +73,7 @@ func (n *Node) giveBack(ctx context.Context, commands []*pb.Command) (count int,
 		}
 		to.awaitChange(ctx)
 	}
-	ctx, cancel := context.WithTimeout(ctx, maxRequestTime)
+	ctx, cancel := context.WithTimeout(ctx, await.MaxRequestTime)
 	defer cancel()
 	for some := range slices.Chunk(commands, giveBackCommands) {
 		for _, a := range n.write(ctx, some) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -33,7 +34,7 @@ func (n *Node) takeDirect(ctx context.Context, b *keybuf.Buffer, space string, c
 		defer cancel()
 		defer context.AfterFunc(running, cancel)()
 		lease, err := n.leaseDirect(ctx, term, space, uint64(count))
-		if c.claim.take() {
+		if c.claim.Take() {
 			if c.err = err; err == nil {
 				c.grants = lease.keys
 				b.RecordDirect(term, lease.count, lease.keys, l)
@@ -48,7 +49,7 @@ func (n *Node) takeDirect(ctx context.Context, b *keybuf.Buffer, space string, c
 	select {
 	case <-c.done:
 	case <-ctx.Done():
-		if c.claim.take() {
+		if c.claim.Take() {
 			return nil, ErrBusy
 		}
 		<-c.done
@@ -92,6 +93,6 @@ func (n *Node) releaseUnissued(ctx context.Context, term uint64, space string, g
 		if a := n.proposeInTerm(ctx, cmd); a.err == nil || failure.MaybeDone(a.err) {
 			return
 		}
-		pause(ctx, fillRetry)
+		await.Sleep(ctx, fillRetry)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -48,7 +49,7 @@ func (n *Node) take(ctx context.Context, space string, count int, l *keybuf.Loan
 		b.RetryExhausted(n.supply(space), time.Now())
 	}
 	switch {
-	case isAtOnce(ctx):
+	case await.IsAtOnce(ctx):
 		grants, err = popAtOnce(b, count, l)
 	case count <= b.MaxTake():
 		grants, err = b.Take(ctx, nil, count, l)

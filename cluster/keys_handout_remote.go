@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
@@ -23,7 +24,7 @@ type takeCall struct {
 	grants   []keybuf.Grant
 	room     [1]keybuf.Grant // for grants; nearly always enough
 	err      error
-	claim    claim
+	claim    await.Claim
 	done     chan struct{}
 }
 
@@ -34,8 +35,8 @@ func (c *takeCall) size() (int, int) { return 1, c.count }
 func (r *remoteLeader) takeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error) {
 	ctx, answered := r.node.forwarding(ctx, r.id)
 	defer answered()
-	c := &takeCall{space: space, count: count, origin: r.node.origin(ctx), deadline: deadlineOf(ctx), done: make(chan struct{})}
-	err := r.takes.add(ctx, c)
+	c := &takeCall{space: space, count: count, origin: r.node.origin(ctx), deadline: await.Deadline(ctx), done: make(chan struct{})}
+	err := r.takes.Add(ctx, c)
 	for err == nil {
 		if err = c.wait(ctx, &r.node.leader.pulse); err == nil {
 			return c.grants, nil
@@ -53,11 +54,11 @@ func (r *remoteLeader) takeKeys(ctx context.Context, space string, count int) ([
 
 // wait returns once the call is answered. When ctx ends first, the call leaves its queue. If it was
 // already sent, the leader may have issued the keys.
-func (c *takeCall) wait(ctx context.Context, pulse *pulse) error {
+func (c *takeCall) wait(ctx context.Context, pulse *await.Pulse) error {
 	switch {
-	case pulse.await(ctx, c.done):
+	case pulse.Await(ctx, c.done):
 		return c.err
-	case c.claim.take():
+	case c.claim.Take():
 		return failure.ErrNoTurn
 	}
 	return rpc.ErrNoAnswer
@@ -66,7 +67,7 @@ func (c *takeCall) wait(ctx context.Context, pulse *pulse) error {
 // sendTakes answers the calls with one RPC, in which it merges requests for the same key space. If the
 // leader has too few keys for a merged request, it gives none. Then each of its requests is sent again.
 func (r *remoteLeader) sendTakes(calls []*takeCall, atOnce bool) {
-	calls = slices.DeleteFunc(calls, func(c *takeCall) bool { return !c.claim.take() })
+	calls = slices.DeleteFunc(calls, func(c *takeCall) bool { return !c.claim.Take() })
 	if len(calls) == 0 {
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -40,12 +41,12 @@ func (n *Node) fill(ctx context.Context, term uint64, space string, b *keybuf.Bu
 				b.FailWaits(err)
 			}
 			if full, _ := n.dir.Disk.Fullness(); full != "" || errors.Is(err, ErrDiskFull) {
-				pause(ctx, disk.RetryInterval) // the disk guard has logged this
+				await.Sleep(ctx, disk.RetryInterval) // the disk guard has logged this
 			} else if !n.lead.paused.Load() && why != said {
 				said = why
 				n.log.Warn("no keys leased", "keyspace", space, "reason", err)
 			}
-			pause(ctx, fillRetry)
+			await.Sleep(ctx, fillRetry)
 		}
 		select {
 		case <-b.Low:

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -43,7 +44,7 @@ func (n *Node) returnAll(ctx context.Context, op *pb.ReturnKeys, idem *Idempoten
 	// Finish even if the caller gives up, because it could not tell which keys are left.
 	done := make(chan Outcome, 1)
 	n.spawn(func(context.Context) {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), maxRequestTime)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), await.MaxRequestTime)
 		defer cancel()
 		done <- n.returnOthers(ctx, first, len(keys), parts, idem)
 	})

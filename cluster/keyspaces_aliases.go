@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -13,7 +14,7 @@ const claimTick = time.Second
 // claimAliases marks existing aliases as used in each new key space that contains them. It runs in the
 // background, so that the first request for that key space does not have to wait for it.
 func (n *Node) claimAliases(ctx context.Context) {
-	for done := uint64(0); ctx.Err() == nil; pause(ctx, claimTick) {
+	for done := uint64(0); ctx.Err() == nil; await.Sleep(ctx, claimTick) {
 		if revision := n.machine.Revision(); revision != done && n.claimAll(ctx) {
 			done = revision
 		}
@@ -37,7 +38,7 @@ func (n *Node) claimAll(ctx context.Context) bool {
 			if _, err := n.proposeOne(ctx, claim); err != nil || n.lead.paused.Load() {
 				return false
 			}
-			pause(ctx, time.Since(start)) // leave half of the time to other writes
+			await.Sleep(ctx, time.Since(start)) // leave half of the time to other writes
 		}
 	}
 	return true

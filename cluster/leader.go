@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -34,7 +35,7 @@ func (n *Node) leaderAt(id, addr string) leader {
 		if last.id == id && last.addr == addr {
 			return last
 		}
-		time.AfterFunc(maxRequestTime, last.stop) // until then, its queues refuse the requests that still reach them
+		time.AfterFunc(await.MaxRequestTime, last.stop) // until then, its queues refuse the requests that still reach them
 	}
 	n.remote = newRemoteLeader(n, id, addr)
 	return n.remote

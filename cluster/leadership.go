@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -105,7 +106,7 @@ func (n *Node) runTerm(ctx context.Context, tasks *sync.WaitGroup) {
 			n.dir.Fail(errTransferStuck)
 			return
 		}
-		pause(ctx, fillRetry)
+		await.Sleep(ctx, fillRetry)
 		if n.raft.State() != raft.Leader || ctx.Err() != nil {
 			return
 		}
@@ -146,7 +147,7 @@ func (n *Node) runTerm(ctx context.Context, tasks *sync.WaitGroup) {
 // barrier returns when this node has applied everything that is in its log now. timeout only
 // limits the wait for space in raft's queue.
 func (n *Node) barrier(timeout time.Duration) error {
-	return n.inFlight.awaitUntil(n.ctx, func() raft.Future { return n.raft.Barrier(timeout) })
+	return n.futures.AwaitUntil(n.ctx, func() raft.Future { return n.raft.Barrier(timeout) })
 }
 
 // leading returns the term in which this node serves as the leader.

@@ -2,10 +2,13 @@ package cluster
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 )
 
 // leaderRef refers to the leader as this node knows it.
@@ -42,7 +45,7 @@ type leaderWatch struct {
 	raft     *raft.Raft
 	lease    time.Duration
 	leaderAt func(id, addr string) leader
-	pulse    pulse
+	pulse    await.Pulse
 	ref      atomic.Pointer[leaderRef]
 	looked   atomic.Int64 // when look was last called, in Unix nanoseconds
 
@@ -122,3 +125,65 @@ func (w *leaderWatch) current() leaderRef { return *w.ref.Load() }
 // seen returns how long ago the node looked. This is at most a third of the lease, unless the
 // process was paused.
 func (w *leaderWatch) seen() time.Duration { return time.Since(time.Unix(0, w.looked.Load())) }
+
+// attemptContext ends with the context of a request or that of a leader. It joins them only when a caller
+// waits for it.
+type attemptContext struct {
+	context.Context
+	leader context.Context
+
+	mu       sync.Mutex
+	both     context.Context // nil until Done is called
+	end      func()
+	released bool
+}
+
+func (t *attemptContext) Done() <-chan struct{} {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.both == nil {
+		both, cancel := context.WithCancel(t.Context)
+		stop := context.AfterFunc(t.leader, cancel)
+		t.both, t.end = both, func() {
+			stop()
+			cancel()
+		}
+		if t.released {
+			t.end()
+		}
+	}
+	return t.both.Done()
+}
+
+func (t *attemptContext) Err() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case t.both != nil:
+		return t.both.Err()
+	case t.released:
+		return context.Canceled
+	case t.Context.Err() != nil:
+		return t.Context.Err()
+	}
+	return t.leader.Err()
+}
+
+func (t *attemptContext) Value(key any) any {
+	t.mu.Lock()
+	both := t.both
+	t.mu.Unlock()
+	if both != nil {
+		return both.Value(key) // lets child contexts attach without a goroutine
+	}
+	return t.Context.Value(key)
+}
+
+func (t *attemptContext) release() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.released = true
+	if t.end != nil {
+		t.end()
+	}
+}

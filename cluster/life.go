@@ -85,7 +85,7 @@ func (l living) Found() error {
 	for id, addr := range n.cfg.InitialCluster {
 		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(addr)})
 	}
-	if err := n.inFlight.awaitUntil(n.ctx, func() raft.Future { return n.raft.BootstrapCluster(c) }); err != nil {
+	if err := n.futures.AwaitUntil(n.ctx, func() raft.Future { return n.raft.BootstrapCluster(c) }); err != nil {
 		return err
 	}
 	n.log.Info("cluster formed", "cluster", n.dir.ID.Name().Cluster, "nodes", n.cfg.initialCluster())

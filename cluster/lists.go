@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -49,7 +50,7 @@ func (n *Node) readIndexed(ctx context.Context, l Level, read func() error) erro
 			return err
 		}
 		if missing.Started {
-			pause(ctx, indexTick/4)
+			await.Sleep(ctx, indexTick/4)
 		} else if _, err := n.writeOne(ctx, buildIndex(missing.Index)); errors.Is(err, fsm.ErrOutcomeUnknown) {
 			return missing // a read has no outcome
 		} else if err != nil {
@@ -64,7 +65,7 @@ func buildIndex(index uint32) *pb.Command {
 
 // buildIndexes completes the builds that reads have started, under this leader or an earlier one.
 func (n *Node) buildIndexes(ctx context.Context) {
-	for done := uint64(0); ctx.Err() == nil; pause(ctx, indexTick) {
+	for done := uint64(0); ctx.Err() == nil; await.Sleep(ctx, indexTick) {
 		if revision := n.machine.Revision(); revision != done && n.buildAll(ctx) {
 			done = revision
 		}
@@ -82,7 +83,7 @@ func (n *Node) buildAll(ctx context.Context) bool {
 		if _, err := n.proposeOne(ctx, buildIndex(indexes[0])); err != nil {
 			return false
 		}
-		pause(ctx, time.Since(start)) // leave half of the time to other writes
+		await.Sleep(ctx, time.Since(start)) // leave half of the time to other writes
 	}
 	return false
 }

@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
@@ -24,7 +25,7 @@ func (l localLeader) takeKeys(ctx context.Context, space string, count int) ([]k
 }
 
 func (l localLeader) readIndex(ctx context.Context) (uint64, error) {
-	return l.ledReads.do(ctx, l.confirmedIndex)
+	return l.ledReads.Do(ctx, l.confirmedIndex)
 }
 
 func (l localLeader) change(ctx context.Context, _ rpc.Method, request, response proto.Message) error {
@@ -131,7 +132,7 @@ func (l localLeader) shouldRetry(ctx context.Context, cmd *pb.Command, r *pb.Res
 		if op == nil {
 			return false, nil
 		}
-		if isAtOnce(ctx) {
+		if await.IsAtOnce(ctx) {
 			return false, failure.ErrLater
 		}
 		_, err := l.generateFor(ctx, op.Keyspace, op.Count, true) // repeated if other callers take them first

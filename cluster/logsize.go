@@ -5,6 +5,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
 )
 
@@ -63,7 +64,7 @@ func (n *Node) snapshotDue(ctx context.Context) {
 		if n.raft.AppliedIndex() >= last && n.Snapshot() == nil {
 			return
 		}
-		pause(ctx, logSizeInterval/10)
+		await.Sleep(ctx, logSizeInterval/10)
 	}
 }
 

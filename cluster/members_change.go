@@ -59,7 +59,7 @@ func (n *Node) reconfigure(term uint64, ask func() raft.IndexFuture) error {
 		return ErrNotLeader
 	}
 	var change raft.IndexFuture
-	err := n.inFlight.awaitUntil(n.ctx, func() raft.Future { change = ask(); return change })
+	err := n.futures.AwaitUntil(n.ctx, func() raft.Future { change = ask(); return change })
 	if err == nil {
 		return nil
 	}

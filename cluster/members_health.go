@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 )
 
 // A healthy voter has stored all committed entries within storeWithin. It is asked every storeTick.
@@ -18,7 +20,7 @@ const (
 // leader can tell.
 func (n *Node) storesEntries(ctx context.Context, s raft.Server) error {
 	committed := n.raft.CommitIndex()
-	for start := time.Now(); ; pause(ctx, storeTick) {
+	for start := time.Now(); ; await.Sleep(ctx, storeTick) {
 		m := n.peers.Ask(ctx, s)
 		if err := m.Problem(); err != nil {
 			return err

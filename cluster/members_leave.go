@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
@@ -69,7 +70,7 @@ func (n *Node) Left(ctx context.Context) error {
 	n.leave.close()
 	ctx, cancel := context.WithTimeout(ctx, removalTimeout)
 	defer cancel()
-	for pause(ctx, leavePoll); ctx.Err() == nil; pause(ctx, leavePoll) {
+	for await.Sleep(ctx, leavePoll); ctx.Err() == nil; await.Sleep(ctx, leavePoll) {
 		if fault := n.dir.Fault(); fault != nil {
 			return fault
 		}
@@ -90,7 +91,7 @@ const (
 func (n *Node) awaitLeaderStop() {
 	ctx, cancel := context.WithTimeout(context.Background(), leaderStopTimeout)
 	defer cancel()
-	for began := time.Now(); ctx.Err() == nil; pause(ctx, leavePoll/5) {
+	for began := time.Now(); ctx.Err() == nil; await.Sleep(ctx, leavePoll/5) {
 		leader, waited := n.leader.current(), time.Since(began) > stoppedTogether
 		switch leader.id {
 		case n.cfg.NodeID:

@@ -53,7 +53,7 @@ func (n *Node) gauges() []prometheus.Collector {
 		return oneIf(errors.Is(n.dir.Fault(), fsm.ErrDiverged))
 	})
 	gauge("commands_waiting", "Commands that wait for the next log entry.", func() float64 {
-		return float64(len(n.proposer.group.queue))
+		return float64(n.proposer.group.Queued())
 	})
 	gauge("disk_free_bytes", "Free space of the data directory's disk that the node may use.", func() float64 { return float64(n.dir.Disk.Free()) })
 	gauge("disk_reserve_bytes", "Free space below which the node takes no commands as the leader.", func() float64 { return float64(n.dir.Disk.Reserve()) })

@@ -11,6 +11,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -27,26 +28,26 @@ const (
 
 // proposer combines waiting commands into log entries (group commit).
 type proposer struct {
-	node     string
-	raft     *raft.Raft
-	inFlight *inFlight
-	machine  *fsm.Machine
-	time     func() (ms int64, refusal error) // the time of an entry, or why it may only return keys
-	admit    func(*call) error                // why a call must not go into the log now
-	pulse    *pulse
-	group    *batcher[*call]
+	node    string
+	raft    *raft.Raft
+	futures *await.Futures
+	machine *fsm.Machine
+	time    func() (ms int64, refusal error) // the time of an entry, or why it may only return keys
+	admit   func(*call) error                // why a call must not go into the log now
+	pulse   *await.Pulse
+	group   *await.Batcher[*call]
 
 	tracer trace.Tracer // nil: none
 
 	commands, took prometheus.Histogram // of each entry
 }
 
-func newProposer(ctx context.Context, node string, r *raft.Raft, f *inFlight, machine *fsm.Machine, entryTime func() (int64, error), admit func(*call) error, pulse *pulse, tracer trace.Tracer) *proposer {
-	p := &proposer{node: node, raft: r, inFlight: f, machine: machine, time: entryTime, admit: admit, pulse: pulse, tracer: tracer}
+func newProposer(ctx context.Context, node string, r *raft.Raft, f *await.Futures, machine *fsm.Machine, entryTime func() (int64, error), admit func(*call) error, pulse *await.Pulse, tracer trace.Tracer) *proposer {
+	p := &proposer{node: node, raft: r, futures: f, machine: machine, time: entryTime, admit: admit, pulse: pulse, tracer: tracer}
 	p.commands, p.took = newEntryMetrics()
-	p.group = newBatcher(ctx, batcherConfig{
-		queued: maxQueuedCalls, inFlight: maxEntriesAhead, even: true,
-		maxCount: maxEntryCommands, maxBytes: maxEntryBytes,
+	p.group = await.NewBatcher(ctx, await.Limits{
+		Queued: maxQueuedCalls, InFlight: maxEntriesAhead, Even: true,
+		Count: maxEntryCommands, Bytes: maxEntryBytes,
 	}, (*call).size, func(calls []*call, done func()) { p.appendEntry(inTime(calls), done) })
 	return p
 }
@@ -79,7 +80,7 @@ func (p *proposer) enqueue(ctx context.Context, commands []*pb.Command, bytes in
 	if p.tracer != nil {
 		c.waits = newWaits(ctx)
 	}
-	if err := p.group.add(ctx, c); err != nil {
+	if err := p.group.Add(ctx, c); err != nil {
 		c.fail(err)
 	}
 	return c
@@ -115,7 +116,7 @@ func (p *proposer) appendEntry(calls []*call, done func()) {
 		p.appendEntry(dropUnencodable(calls), done)
 		return
 	}
-	if !p.inFlight.begin() {
+	if !p.futures.Begin() {
 		for _, c := range calls {
 			c.fail(ErrStopped)
 		}
@@ -127,7 +128,7 @@ func (p *proposer) appendEntry(calls []*call, done func()) {
 	future := p.raft.Apply(data, enqueueTimeout)
 	go func() {
 		defer done()
-		defer p.inFlight.end()
+		defer p.futures.End()
 		p.answer(calls, future, start, len(entry.Commands))
 	}()
 }

@@ -3,62 +3,10 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
 )
-
-// rounds lets all waiting readers share one answer. A reader joins the next round, not the current one,
-// so that its answer is not older than its question. etcd's LinearizableReadLoop does the same.
-type rounds struct {
-	mu      sync.Mutex
-	next    *round
-	running bool
-}
-
-type round struct {
-	done  chan struct{}
-	index uint64
-	err   error
-}
-
-// do returns the answer of a round that begins after the call. ask must end by itself, because it does
-// not depend on the context of a single reader.
-func (r *rounds) do(ctx context.Context, ask func() (uint64, error)) (uint64, error) {
-	r.mu.Lock()
-	if r.next == nil {
-		r.next = &round{done: make(chan struct{})}
-	}
-	joined := r.next
-	if !r.running {
-		r.running = true
-		go r.run(ask)
-	}
-	r.mu.Unlock()
-	select {
-	case <-joined.done:
-		return joined.index, joined.err
-	case <-ctx.Done():
-		return 0, ErrNoLeader
-	}
-}
-
-func (r *rounds) run(ask func() (uint64, error)) {
-	for {
-		r.mu.Lock()
-		current := r.next
-		r.next = nil
-		if current == nil {
-			r.running = false
-			r.mu.Unlock()
-			return
-		}
-		r.mu.Unlock()
-		current.index, current.err = ask()
-		close(current.done)
-	}
-}
 
 // confirmedIndex returns the read index as the leader. The order of its steps makes it safe: First it reads
 // the commit index. What this node has applied is not enough, because a follower may have applied more and
@@ -77,7 +25,7 @@ func (n *Node) confirmedIndex() (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := n.inFlight.await(n.raft.VerifyLeader); err != nil {
+	if err := n.futures.Await(n.raft.VerifyLeader); err != nil {
 		return 0, ErrNotLeader
 	}
 	if !n.confirmed(term, round) {

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -20,7 +21,7 @@ const enterRetry = 200 * time.Millisecond
 // once the initial state of the cluster is known here.
 func (n *Node) register(ctx context.Context) {
 	for ctx.Err() == nil && n.awaitFormed(ctx) != nil {
-		pause(ctx, enterRetry)
+		await.Sleep(ctx, enterRetry)
 	}
 	for ctx.Err() == nil {
 		if err := n.registerOnce(ctx); err == nil {
@@ -29,7 +30,7 @@ func (n *Node) register(ctx context.Context) {
 			n.dir.Fail(err)
 			return
 		}
-		pause(ctx, enterRetry)
+		await.Sleep(ctx, enterRetry)
 	}
 }
 
@@ -63,14 +64,4 @@ func randomID() string {
 	var b [8]byte
 	rand.Read(b[:])
 	return hex.EncodeToString(b[:])
-}
-
-// pause waits for d or until ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/datadir"
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
@@ -153,7 +154,7 @@ func askToReplace(ctx context.Context, cfg Config, old, next identity.Name) (err
 		Id: next.Node, Disk: next.Disk, Http: cfg.HTTPAdvertise,
 		Cluster: cfg.ClusterAdvertise, NonVoter: cfg.NonVoter, Replaces: old.Disk, Commands: fsm.Version,
 	}
-	for ; ctx.Err() == nil; pause(ctx, enterRetry) {
+	for ; ctx.Err() == nil; await.Sleep(ctx, enterRetry) {
 		for _, addr := range cfg.Join {
 			self := identity.Card{ClusterID: old.Cluster, NodeID: old.Node, DiskID: old.Disk, Damaged: true}
 			answer := askOnce(ctx, cfg, addr, self, request)

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
@@ -35,7 +36,7 @@ type remoteLeader struct {
 	target   string // see mux.At
 	commands rpcQueue[*call]
 	takes    rpcQueue[*takeCall]
-	reads    rounds
+	reads    await.Rounds
 	stop     context.CancelFunc // ends the queues
 }
 
@@ -50,13 +51,13 @@ func newRemoteLeader(n *Node, id, addr string) *remoteLeader {
 // rpcQueue holds requests of one kind to a leader. While RPCs are in flight, requests wait and share the
 // next one. Those that must wait for keys then go to bySpace.
 type rpcQueue[T any] struct {
-	*batcher[T]
+	*await.Batcher[T]
 	bySpace *spaceQueue[T]
 }
 
 func newRPCQueue[T any](ctx context.Context, maxCount, maxBytes int, size func(T) (count, bytes int), send func(calls []T, atOnce bool)) rpcQueue[T] {
 	return rpcQueue[T]{
-		newBatcher(ctx, batcherConfig{queued: maxQueuedCalls, inFlight: maxRPCsAhead, maxCount: maxCount, maxBytes: maxBytes}, size,
+		await.NewBatcher(ctx, await.Limits{Queued: maxQueuedCalls, InFlight: maxRPCsAhead, Count: maxCount, Bytes: maxBytes}, size,
 			func(calls []T, done func()) {
 				go func() {
 					defer done()
@@ -69,7 +70,7 @@ func newRPCQueue[T any](ctx context.Context, maxCount, maxBytes int, size func(T
 
 // readIndex shares one RPC among all readers that wait for the next one.
 func (r *remoteLeader) readIndex(ctx context.Context) (uint64, error) {
-	return r.reads.do(ctx, func() (uint64, error) {
+	return r.reads.Do(ctx, func() (uint64, error) {
 		response := &clusterpb.ReadIndexResponse{}
 		deadline := time.Now().Add(askTimeout)
 		err := r.call(deadline, deadline, peers.MethodReadIndex, &clusterpb.ReadIndexRequest{}, response)
@@ -86,7 +87,7 @@ func (r *remoteLeader) propose(ctx context.Context, commands []*pb.Command) []an
 	ctx, answered := r.node.forwarding(ctx, r.id)
 	defer answered()
 	c := r.newCall(ctx, commands)
-	if err := r.commands.add(ctx, c); err != nil {
+	if err := r.commands.Add(ctx, c); err != nil {
 		return failAll(len(commands), err)
 	}
 	answers := c.wait(ctx, &r.node.leader.pulse)

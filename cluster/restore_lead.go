@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -132,7 +133,7 @@ func (n *Node) leadRestore(ctx context.Context, id string) {
 				wait = maxRestorePoll
 			}
 		}
-		pause(ctx, wait)
+		await.Sleep(ctx, wait)
 	}
 }
 

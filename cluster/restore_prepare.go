@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 )
@@ -73,7 +74,7 @@ func (n *Node) prepareRestore(ctx context.Context, id string) {
 			p.percent = 100
 			report()
 		}
-		pause(ctx, prepareTick)
+		await.Sleep(ctx, prepareTick)
 		err = n.dir.Disk.RoomFor(0) // full disks stop all changes, and without changes nothing calls progress
 	}
 	if ctx.Err() == nil && !errors.Is(err, fsm.ErrNotStaged) {

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -77,9 +78,9 @@ func TestRetryOnLeaderGivesUpAnOldLeader(t *testing.T) {
 		lead("old", 1)
 		start := time.Now()
 		go func() {
-			pause(t.Context(), 100*time.Millisecond)
+			await.Sleep(t.Context(), 100*time.Millisecond)
 			lead("", 2)
-			pause(t.Context(), 100*time.Millisecond)
+			await.Sleep(t.Context(), 100*time.Millisecond)
 			lead("new", 3)
 		}()
 		var asked []string
@@ -129,7 +130,7 @@ func TestRetryOnLeaderEndsWithTheNode(t *testing.T) {
 				n, lead := retrying(t, fakeLeader{})
 				lead("n1", 1)
 				go func() {
-					pause(t.Context(), time.Second)
+					await.Sleep(t.Context(), time.Second)
 					n.stop()
 				}()
 				ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
@@ -193,20 +194,72 @@ func TestQueuesOfAFormerLeaderEnd(t *testing.T) {
 		if n.leaderAt("n3", "n3:1") != current {
 			t.Error("a re-elected leader got new queues")
 		}
-		time.Sleep(2 * maxRequestTime)
+		time.Sleep(2 * await.MaxRequestTime)
+		withdrawnCall, withdrawnTake := &call{}, &takeCall{} // never sent
+		withdrawnCall.claim.Take()
+		withdrawnTake.claim.Take()
 		for _, l := range []leader{former, current} {
 			r := l.(*remoteLeader)
-			for _, stopped := range []chan struct{}{r.commands.stopped, r.takes.stopped} {
-				ended := false
-				select {
-				case <-stopped:
-					ended = true
-				default:
-				}
+			for _, ended := range []bool{hasEnded(t, r.commands.Batcher, withdrawnCall), hasEnded(t, r.takes.Batcher, withdrawnTake)} {
 				if ended != (l == former) {
 					t.Errorf("a queue to %s has ended: %v", r.id, ended)
 				}
 			}
 		}
 	})
+}
+
+// A try ends with its request, with its leader, and when it is over, whether or not
+// somebody waited on it before that.
+func TestTryContext(t *testing.T) {
+	type key struct{}
+	for _, waitedOn := range []bool{false, true} {
+		for name, c := range map[string]struct {
+			end  func(request, leader, release func())
+			want error
+		}{
+			"request ends": {func(request, _, _ func()) { request() }, context.Canceled},
+			"leader ends":  {func(_, leader, _ func()) { leader() }, context.Canceled},
+			"over":         {func(_, _, release func()) { release() }, context.Canceled},
+			"deadline":     {func(_, _, _ func()) { time.Sleep(time.Minute) }, context.DeadlineExceeded},
+		} {
+			synctest.Test(t, func(t *testing.T) {
+				parent, request := context.WithTimeout(context.WithValue(t.Context(), key{}, "v"), time.Second)
+				leader, end := context.WithCancel(t.Context())
+				defer end()
+				defer request()
+				try, release := leaderRef{ctx: leader}.bound(parent)
+				defer release()
+				if waitedOn {
+					try.Done()
+				}
+				synctest.Wait()
+				if at, ok := try.Deadline(); try.Err() != nil || try.Value(key{}) != "v" || !ok || time.Until(at) != time.Second {
+					t.Errorf("%s: %v, %v", name, try.Err(), at)
+				}
+				c.end(request, end, release)
+				synctest.Wait()
+				if err := try.Err(); !errors.Is(err, c.want) {
+					t.Errorf("%s: %v, not %v", name, err, c.want)
+				}
+				child, cancel := context.WithCancel(try)
+				defer cancel()
+				select {
+				case <-child.Done():
+				case <-time.After(time.Second):
+					t.Errorf("%s, waited on before: %v: whoever waits does not hear of it", name, waitedOn)
+				}
+			})
+		}
+	}
+}
+
+// hasEnded reports whether a queue overflows because nothing empties it any more.
+func hasEnded[T any](t *testing.T, queue *await.Batcher[T], item T) bool {
+	for range maxQueuedCalls + 1 {
+		if err := queue.Add(t.Context(), item); err != nil {
+			return errors.Is(err, ErrStopped)
+		}
+	}
+	return false
 }

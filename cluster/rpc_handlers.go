@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
@@ -65,7 +66,7 @@ func handle[Q any, QM interface {
 func (n *Node) handlePropose(ctx context.Context, from mux.Identity, r *clusterpb.ProposeRequest) (*clusterpb.ProposeResponse, error) {
 	ctx, answered := n.arrived(ctx, "propose", from, r.Origins)
 	defer answered()
-	answers := localLeader{n}.propose(atOnce(ctx, r.AtOnce), r.Commands)
+	answers := localLeader{n}.propose(await.AtOnce(ctx, r.AtOnce), r.Commands)
 	response := &clusterpb.ProposeResponse{Answers: make([]*clusterpb.ProposeAnswer, len(answers))}
 	applied := false
 	for i, a := range answers {
@@ -86,7 +87,7 @@ func (n *Node) handlePropose(ctx context.Context, from mux.Identity, r *clusterp
 // handleTake answers the requests for keys in one RPC. If some must wait for keys, they do not delay the
 // others from taking theirs.
 func (n *Node) handleTake(ctx context.Context, from mux.Identity, r *clusterpb.TakeRequest) (*clusterpb.TakeResponse, error) {
-	ctx, answered := n.arrived(atOnce(ctx, r.AtOnce), "take", from, r.Origins)
+	ctx, answered := n.arrived(await.AtOnce(ctx, r.AtOnce), "take", from, r.Origins)
 	defer answered()
 	if len(r.Takes) > maxRPCTakes {
 		return nil, fmt.Errorf("%w: %d requests at once", ErrRefused, len(r.Takes))

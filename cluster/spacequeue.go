@@ -13,18 +13,6 @@ import (
 // have to wait for keys (ErrLater). The front end repeats them in separate RPCs for one key space each,
 // which may take as long as they need.
 
-type atOnceKey struct{}
-
-// atOnce makes localLeader return ErrLater instead of waiting for keys.
-func atOnce(ctx context.Context, wanted bool) context.Context {
-	if !wanted {
-		return ctx
-	}
-	return context.WithValue(ctx, atOnceKey{}, true)
-}
-
-func isAtOnce(ctx context.Context) bool { return ctx.Value(atOnceKey{}) != nil }
-
 const (
 	maxSpaceRPCs  = 64 // in flight; together with the shared ones less than rpc's maxHandlers
 	minSpaceCalls = 64 // how many calls may always wait for one key space

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -130,7 +131,7 @@ func createAdminToken(text string) *pb.Command {
 // createRequestedToken creates an admin token. If the cluster has fsm.MaxTokens, it makes room by revoking the
 // token that the request file names, because the operator has no admin token with which to do that.
 func (n *Node) createRequestedToken(ctx context.Context, text string) error {
-	ctx, cancel := context.WithTimeout(ctx, maxRequestTime)
+	ctx, cancel := context.WithTimeout(ctx, await.MaxRequestTime)
 	defer cancel()
 	_, err := n.writeOne(ctx, createAdminToken(text))
 	if !errors.Is(err, fsm.ErrTooManyTokens) {

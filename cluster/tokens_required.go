@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -28,7 +29,7 @@ func (n *Node) keepTokenRule(ctx context.Context) {
 	if own && n.machine.TokensRequired() {
 		return
 	}
-	for warned := false; ctx.Err() == nil; pause(ctx, ruleTick) {
+	for warned := false; ctx.Err() == nil; await.Sleep(ctx, ruleTick) {
 		on, off, complete := n.tokenSettings(ctx)
 		mixed, required := len(on) > 0 && len(off) > 0, n.machine.TokensRequired()
 		if mixed && !required && !warned {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
 	"github.com/kgs-cluster/kgs/fsm"
 )
@@ -35,16 +36,16 @@ func (n *Node) transferHere(ctx context.Context, to string) error {
 	if !n.lead.paused.CompareAndSwap(false, true) {
 		return errPaused
 	}
-	var begun claim // taken when raft's transfer begins, or by a caller who gives up before that
+	var begun await.Claim // taken when raft's transfer begins, or by a caller who gives up before that
 	done := make(chan error, 1)
 	n.spawn(func(ctx context.Context) { done <- n.transfer(ctx, term, successor, &begun) })
-	timer := time.NewTimer(time.Until(deadlineOf(ctx))) // not ctx itself, which also ends with this leadership
+	timer := time.NewTimer(time.Until(await.Deadline(ctx))) // not ctx itself, which also ends with this leadership
 	defer timer.Stop()
 	select {
 	case err := <-done:
 		return err
 	case <-timer.C:
-		if begun.take() {
+		if begun.Take() {
 			return fmt.Errorf("%w: leadership stays with %s: the buffered keys were not returned in time", ErrRefused, n.cfg.NodeID)
 		}
 		return fsm.ErrOutcomeUnknown
@@ -72,12 +73,12 @@ var errPaused = fmt.Errorf("%w: another transfer, or a restore, is in progress",
 // transfer returns the buffered keys and transfers leadership, unless the caller has given up by then.
 // Even if raft reports a failure, it may have told the other node to start an election. Only an entry
 // that this node commits afterwards in the same term shows that it still leads.
-func (n *Node) transfer(ctx context.Context, term uint64, to raft.Server, begun *claim) error {
+func (n *Node) transfer(ctx context.Context, term uint64, to raft.Server, begun *await.Claim) error {
 	err := n.returnKeys(ctx, term)
 	if _, spent := n.dir.Disk.Fullness(); spent && n.leads(term) {
 		err = nil // the log of such a leader accepts no keys, and another node must lead
 	}
-	if err == nil && !begun.take() {
+	if err == nil && !begun.Take() {
 		err = errGivenUp
 	}
 	if err != nil {
@@ -131,7 +132,7 @@ func (n *Node) transferInRaft(ctx context.Context, to raft.Server) error {
 	defer cancel()
 	defer n.transport.StayAwake()()
 	n.stepDowns.pending.CompareAndSwap(nil, byTransfer)
-	err := n.inFlight.awaitUntil(ctx, func() raft.Future { return n.raft.LeadershipTransferToServer(to.ID, to.Address) })
+	err := n.futures.AwaitUntil(ctx, func() raft.Future { return n.raft.LeadershipTransferToServer(to.ID, to.Address) })
 	if err == nil {
 		return nil
 	}
@@ -159,7 +160,7 @@ func (n *Node) transferOnClose(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return errPaused
 		}
-		pause(ctx, 10*time.Millisecond) // the transfer in progress may succeed
+		await.Sleep(ctx, 10*time.Millisecond) // the transfer in progress may succeed
 	}
 	to, chosen := n.successor(ctx, "", true)
 	n.awaitServed(ctx)
@@ -216,7 +217,7 @@ func (n *Node) watchTransfer(ctx context.Context) error {
 		if err := n.barrier(time.Second); !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 			return err
 		}
-		pause(ctx, 100*time.Millisecond)
+		await.Sleep(ctx, 100*time.Millisecond)
 	}
 	if n.ctx.Err() == nil {
 		n.dir.Fail(errTransferStuck)
@@ -236,6 +237,6 @@ func (n *Node) awaitServed(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, servedTimeout)
 	defer cancel()
 	for n.lead.serving.Load() > 0 && ctx.Err() == nil {
-		pause(ctx, time.Millisecond)
+		await.Sleep(ctx, time.Millisecond)
 	}
 }

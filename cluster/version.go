@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -52,8 +53,8 @@ const olderBeat = 50 * time.Millisecond
 // shorter timeout causes no election during an upgrade.
 func (n *Node) heartbeatOlderNodes(ctx context.Context) {
 	for n.machine.Version() < 3 && ctx.Err() == nil {
-		_ = n.inFlight.awaitUntil(ctx, n.raft.VerifyLeader) // sends one to each
-		pause(ctx, olderBeat)
+		_ = n.futures.AwaitUntil(ctx, n.raft.VerifyLeader) // sends one to each
+		await.Sleep(ctx, olderBeat)
 	}
 }
 

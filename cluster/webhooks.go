@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -88,10 +89,10 @@ func (n *Node) sweepWebhooks(ctx context.Context) {
 			}
 			start := time.Now()
 			if n.proposeUnpaused(ctx, &pb.Command{Op: &pb.Command_SweepWebhook{SweepWebhook: op}}) != nil {
-				pause(ctx, sweepRetry)
+				await.Sleep(ctx, sweepRetry)
 				break
 			}
-			pause(ctx, time.Since(start)) // leave half of the time to other writes
+			await.Sleep(ctx, time.Since(start)) // leave half of the time to other writes
 		}
 		select {
 		case <-changed:

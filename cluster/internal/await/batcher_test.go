@@ -1,4 +1,4 @@
-package cluster
+package await
 
 import (
 	"context"
@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 )
 
 // sentBatch is a batch of strings. Call done to answer it.
@@ -15,21 +17,21 @@ type sentBatch struct {
 	done  func()
 }
 
-func startBatcher(t *testing.T, c batcherConfig) (*batcher[string], chan sentBatch, context.CancelFunc) {
+func startBatcher(t *testing.T, c Limits) (*Batcher[string], chan sentBatch, context.CancelFunc) {
 	ctx, stop := context.WithCancel(t.Context())
 	t.Cleanup(stop)
 	groups := make(chan sentBatch, 100)
-	g := newBatcher(ctx, c, func(s string) (int, int) { return 1, len(s) },
+	g := NewBatcher(ctx, c, func(s string) (int, int) { return 1, len(s) },
 		func(group []string, done func()) { groups <- sentBatch{slices.Clone(group), done} })
 	return g, groups, stop
 }
 
-var roomy = batcherConfig{queued: 100, inFlight: 1, maxCount: 100, maxBytes: 1000}
+var roomy = Limits{Queued: 100, InFlight: 1, Count: 100, Bytes: 1000}
 
-func addAll(t *testing.T, g *batcher[string], items ...string) {
+func addAll(t *testing.T, g *Batcher[string], items ...string) {
 	t.Helper()
 	for _, item := range items {
-		if err := g.add(t.Context(), item); err != nil {
+		if err := g.Add(t.Context(), item); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -82,15 +84,15 @@ func TestBatcherSendsALoneItemAtOnceAndGroupsTheRest(t *testing.T) {
 func TestBatcherKeepsItsBoundsAndTheOrder(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		config batcherConfig
+		config Limits
 		items  []string
 		want   [][]string
 	}{
-		{"count", batcherConfig{queued: 100, inFlight: 1, maxCount: 2, maxBytes: 1000},
+		{"count", Limits{Queued: 100, InFlight: 1, Count: 2, Bytes: 1000},
 			[]string{"b", "c", "d", "e", "f"}, [][]string{{"b", "c"}, {"d", "e"}, {"f"}}},
-		{"bytes", batcherConfig{queued: 100, inFlight: 1, maxCount: 100, maxBytes: 4},
+		{"bytes", Limits{Queued: 100, InFlight: 1, Count: 100, Bytes: 4},
 			[]string{"bb", "cc", "d", "eeee", "f"}, [][]string{{"bb", "cc"}, {"d"}, {"eeee"}, {"f"}}},
-		{"an item over the bound goes alone", batcherConfig{queued: 100, inFlight: 1, maxCount: 100, maxBytes: 3},
+		{"an item over the bound goes alone", Limits{Queued: 100, InFlight: 1, Count: 100, Bytes: 3},
 			[]string{"b", "cccccc", "d", "e"}, [][]string{{"b"}, {"cccccc"}, {"d", "e"}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -126,7 +128,7 @@ func TestBatcherKeepsGroupsEven(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				config := batcherConfig{queued: 100, inFlight: 10, maxCount: 3, maxBytes: 9, even: true}
+				config := Limits{Queued: 100, InFlight: 10, Count: 3, Bytes: 9, Even: true}
 				g, groups, _ := startBatcher(t, config)
 				addAll(t, g, c.underWay...)
 				ends := []func(){next(t, groups, c.underWay...)}
@@ -158,7 +160,7 @@ func TestBatcherKeepsGroupsEven(t *testing.T) {
 func TestBatcherLeavesAsOthersEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := roomy
-		c.inFlight, c.even = 10, true
+		c.InFlight, c.Even = 10, true
 		g, groups, stop := startBatcher(t, c)
 		addAll(t, g, "a")
 		first := next(t, groups, "a")
@@ -181,7 +183,7 @@ func TestBatcherLeavesAsOthersEnd(t *testing.T) {
 func TestBatcherHasSomeGroupsUnderWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := roomy
-		c.inFlight = 2
+		c.InFlight = 2
 		g, groups, _ := startBatcher(t, c)
 		addAll(t, g, "a")
 		first := next(t, groups, "a")
@@ -197,18 +199,18 @@ func TestBatcherHasSomeGroupsUnderWay(t *testing.T) {
 func TestBatcherRefusesWhenItsQueueIsFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := roomy
-		c.queued = 2
+		c.Queued = 2
 		g, groups, stop := startBatcher(t, c)
 		addAll(t, g, "a")
 		done := next(t, groups, "a")
 		addAll(t, g, "b", "c")
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := g.add(ctx, "d"); !errors.Is(err, ErrBusy) {
+		if err := g.Add(ctx, "d"); !errors.Is(err, failure.ErrBusy) {
 			t.Errorf("a full queue: %v", err)
 		}
 		waiting := make(chan error, 1)
-		go func() { waiting <- g.add(t.Context(), "e") }()
+		go func() { waiting <- g.Add(t.Context(), "e") }()
 		synctest.Wait()
 		done()
 		next(t, groups, "b", "c", "e")
@@ -216,10 +218,10 @@ func TestBatcherRefusesWhenItsQueueIsFull(t *testing.T) {
 			t.Errorf("there is room again: %v", err)
 		}
 		addAll(t, g, "f", "h")
-		go func() { waiting <- g.add(t.Context(), "g") }()
+		go func() { waiting <- g.Add(t.Context(), "g") }()
 		synctest.Wait()
 		stop()
-		if err := <-waiting; !errors.Is(err, ErrStopped) {
+		if err := <-waiting; !errors.Is(err, failure.ErrStopped) {
 			t.Errorf("at the end: %v", err)
 		}
 	})

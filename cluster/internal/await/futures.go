@@ -1,4 +1,4 @@
-package cluster
+package await
 
 import (
 	"context"
@@ -9,32 +9,33 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// inFlight tracks the requests to raft that are not answered yet. Raft answers all of them while
+// Futures tracks the requests to raft that are not answered yet. Raft answers all of them while
 // it runs. But when it shuts down, it forgets those that are still in its queues, and later
 // accepts new ones: the callers would wait forever, even beyond the timeout of their request. So
 // the node sends no requests once it closes, and shuts raft down only after the last answer.
-type inFlight struct {
+type Futures struct {
 	mu     sync.Mutex
 	open   int
 	closed bool
 	idle   chan struct{} // closed when no request is open and none can follow
 }
 
-func newInFlight() *inFlight { return &inFlight{idle: make(chan struct{})} }
+// NewFutures returns a tracker without requests.
+func NewFutures() *Futures { return &Futures{idle: make(chan struct{})} }
 
-// await sends a request to raft and waits for the answer.
-func (f *inFlight) await(ask func() raft.Future) error {
-	if !f.begin() {
+// Await sends a request to raft and waits for the answer.
+func (f *Futures) Await(ask func() raft.Future) error {
+	if !f.Begin() {
 		return raft.ErrRaftShutdown
 	}
-	defer f.end()
+	defer f.End()
 	return ask().Error()
 }
 
-// awaitUntil is await with a context. If ctx ends first, raft may still carry out the request.
-func (f *inFlight) awaitUntil(ctx context.Context, ask func() raft.Future) error {
+// AwaitUntil is Await with a context. If ctx ends first, raft may still carry out the request.
+func (f *Futures) AwaitUntil(ctx context.Context, ask func() raft.Future) error {
 	answer := make(chan error, 1)
-	go func() { answer <- f.await(ask) }()
+	go func() { answer <- f.Await(ask) }()
 	select {
 	case err := <-answer:
 		return err
@@ -43,7 +44,8 @@ func (f *inFlight) awaitUntil(ctx context.Context, ask func() raft.Future) error
 	}
 }
 
-func (f *inFlight) begin() bool {
+// Begin reports whether the caller may send a request to raft. If so, it must call End after the answer.
+func (f *Futures) Begin() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed {
@@ -53,25 +55,26 @@ func (f *inFlight) begin() bool {
 	return true
 }
 
-func (f *inFlight) end() {
+// End records the answer to a request that Begin has allowed.
+func (f *Futures) End() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.open--
-	f.settle()
+	f.signalIdle()
 }
 
-func (f *inFlight) settle() {
+func (f *Futures) signalIdle() {
 	if f.closed && f.open == 0 {
 		close(f.idle)
 	}
 }
 
-// close rejects further requests and waits for the remaining answers.
-func (f *inFlight) close(within time.Duration) error {
+// Close rejects further requests and waits for the remaining answers.
+func (f *Futures) Close(within time.Duration) error {
 	f.mu.Lock()
 	if !f.closed {
 		f.closed = true
-		f.settle()
+		f.signalIdle()
 	}
 	f.mu.Unlock()
 	timer := time.NewTimer(within)

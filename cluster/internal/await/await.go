@@ -1,0 +1,55 @@
+// Package await provides the ways in which requests wait. Its types hold no state but their own queues.
+//
+// Under load, many requests wait for the same thing, so they share the cost: a Batcher combines them into one
+// log entry or RPC, Rounds into one question, and a Pulse gives them one timer. Futures makes sure that nobody
+// waits for a raft that has shut down.
+package await
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+)
+
+// Sleep returns after d, or when ctx ends.
+func Sleep(ctx context.Context, d time.Duration) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+}
+
+// MaxRequestTime limits how long a request waits. It is a little more than the longest deadline that
+// clients may set.
+const MaxRequestTime = 35 * time.Second
+
+// Deadline returns the deadline of ctx, or else the time after MaxRequestTime.
+func Deadline(ctx context.Context) time.Time {
+	if d, ok := ctx.Deadline(); ok {
+		return d
+	}
+	return time.Now().Add(MaxRequestTime)
+}
+
+type atOnceKey struct{}
+
+// AtOnce marks a request, if wanted is set, as one that must not wait for keys. The leader then refuses it
+// with failure.ErrLater instead.
+func AtOnce(ctx context.Context, wanted bool) context.Context {
+	if !wanted {
+		return ctx
+	}
+	return context.WithValue(ctx, atOnceKey{}, true)
+}
+
+// IsAtOnce reports whether AtOnce has marked the request.
+func IsAtOnce(ctx context.Context) bool { return ctx.Value(atOnceKey{}) != nil }
+
+// Claim decides the race between a worker that begins a request and a caller that gives up on it. If the
+// caller wins, it knows that the request had no effect.
+type Claim struct{ taken atomic.Bool }
+
+// Take reports true to its first caller only.
+func (c *Claim) Take() bool { return c.taken.CompareAndSwap(false, true) }

@@ -1,0 +1,130 @@
+package await
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+)
+
+// Batcher combines the items that arrive while earlier batches are in flight. It has no timer: when
+// idle, it sends an item immediately, and under load the batches grow by themselves.
+type Batcher[T any] struct {
+	queue   chan T
+	slots   chan struct{} // one per batch in flight
+	limits  Limits
+	size    func(T) (count, bytes int)
+	flush   func(batch []T, done func())
+	stopped chan struct{}
+
+	inFlight atomic.Int64  // total count of the batches in flight
+	ended    chan struct{} // cap 1; signaled when a batch ends
+}
+
+// Limits bound the queue and the batches of a Batcher.
+type Limits struct {
+	Queued   int // waiting items
+	InFlight int // batches in flight
+	Count    int // commands, or requests for keys, in one batch
+	Bytes    int // in one batch
+	// Even keeps batches equally large: while others are in flight, a batch is only sent once its
+	// count reaches their total. Otherwise many small batches take the place of a few large ones,
+	// although the cost of a batch hardly depends on its size.
+	Even bool
+}
+
+// NewBatcher starts a batcher that ends with ctx. Items that are still queued then are not answered, so their
+// callers need deadlines. flush must call its second argument once the batch is answered.
+func NewBatcher[T any](ctx context.Context, limits Limits, size func(T) (int, int), flush func([]T, func())) *Batcher[T] {
+	b := &Batcher[T]{
+		queue: make(chan T, limits.Queued), slots: make(chan struct{}, limits.InFlight),
+		limits: limits, size: size, flush: flush,
+		stopped: make(chan struct{}), ended: make(chan struct{}, 1),
+	}
+	go b.run(ctx)
+	return b
+}
+
+// Add queues an item. After an error, the item has had no effect.
+func (b *Batcher[T]) Add(ctx context.Context, item T) error {
+	select {
+	case b.queue <- item:
+		return nil
+	default:
+	}
+	select {
+	case b.queue <- item:
+		return nil
+	case <-b.stopped:
+		return failure.ErrStopped
+	case <-ctx.Done():
+		return failure.ErrBusy
+	}
+}
+
+// Queued returns how many items wait for a batch.
+func (b *Batcher[T]) Queued() int { return len(b.queue) }
+
+func (b *Batcher[T]) run(ctx context.Context) {
+	defer close(b.stopped)
+	var left *T // taken from the queue, but too much for the last batch
+	for {
+		select {
+		case b.slots <- struct{}{}:
+		case <-ctx.Done():
+			return
+		}
+		batch, count, bytes := []T(nil), 0, 0
+		take := func(item T) bool {
+			c, size := b.size(item)
+			if len(batch) > 0 && (count+c > b.limits.Count || bytes+size > b.limits.Bytes) {
+				left = &item
+				return false
+			}
+			batch, count, bytes = append(batch, item), count+c, bytes+size
+			return true
+		}
+		if left != nil {
+			item := *left
+			left = nil
+			take(item)
+		} else {
+			select {
+			case item := <-b.queue:
+				take(item)
+			case <-ctx.Done():
+				return
+			}
+		}
+		for more := true; more; {
+			select {
+			case item := <-b.queue:
+				more = take(item)
+				continue
+			default:
+			}
+			if !b.limits.Even || count >= min(int(b.inFlight.Load()), b.limits.Count) {
+				break
+			}
+			select {
+			case item := <-b.queue:
+				more = take(item)
+			case <-b.ended:
+			case <-ctx.Done():
+				more = false
+			}
+		}
+		b.inFlight.Add(int64(count))
+		b.flush(batch, func() { b.end(count) })
+	}
+}
+
+// end makes room for another batch.
+func (b *Batcher[T]) end(count int) {
+	b.inFlight.Add(int64(-count))
+	<-b.slots
+	select {
+	case b.ended <- struct{}{}:
+	default:
+	}
+}
