@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 )
 
 // How a cluster handles full disks:
@@ -120,11 +121,11 @@ func (n *Node) askDisks(ctx context.Context) ([]voterDisk, error) {
 // admit decides whether a call may be written to the log. On a spent disk, it rejects the call
 // with ErrNotLeader until it is known who else can lead, because a failed write would make raft
 // give up leadership.
-func (n *Node) admit(c *call) error {
+func (n *Node) admit(c *propose.Call) error {
 	_, spent := n.dir.Disk.Fullness()
 	refusal := n.disks.current().refusal
 	switch {
-	case refusal != nil && (spent || !c.returnsKeys() && !c.abortsRestore()): // both are allowed as long as there is any space
+	case refusal != nil && (spent || !c.ReturnsKeys() && !c.AbortsRestore()): // both are allowed as long as there is any space
 		return refusal
 	case spent:
 		return ErrNotLeader

@@ -10,7 +10,7 @@ import (
 // PutDomain adds or changes a domain, and returns its row.
 func (n *Node) PutDomain(ctx context.Context, put *pb.PutDomain, idem *Idempotency) (*pb.Domain, Outcome) {
 	a := n.write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_PutDomain{PutDomain: put}}})[0]
-	return a.result.GetDomain(), a.outcome()
+	return a.Result.GetDomain(), outcomeOf(a)
 }
 
 // DeleteDomain deletes a domain that has no links, tokens or webhooks.

@@ -65,7 +65,7 @@ func (n *Node) formCluster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err = n.proposeOne(ctx, first, members...); err != nil {
+	if _, err = n.proposer.Apply(ctx, first, members...); err != nil {
 		return err
 	}
 	n.raiseVersionOnce(ctx) // before any node is ready, so that the first client can use every feature

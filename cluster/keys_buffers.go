@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -158,7 +159,7 @@ func (n *Node) releaseBuffers(ctx context.Context, term uint64, leaving bool) er
 	}
 	for len(releases) > 0 {
 		count, bytes := 0, 0
-		for count < min(len(releases), maxEntryCommands) && (count == 0 || bytes < maxEntryBytes) {
+		for count < min(len(releases), propose.MaxEntryCommands) && (count == 0 || bytes < propose.MaxEntryBytes) {
 			bytes += proto.Size(releases[count].command)
 			count++
 		}
@@ -184,19 +185,19 @@ func (n *Node) release(ctx context.Context, releases []release, bytes int) error
 	}
 	var returned uint64
 	var failed error
-	for i, a := range n.proposer.submit(ctx, commands, bytes) {
+	for i, a := range n.proposer.Submit(ctx, commands, bytes) {
 		b, op := releases[i].buffer, commands[i].GetRelease()
-		if a.err == nil {
-			returned += a.result.Count
-			a.err = fsm.ResultError(a.result)
+		if a.Err == nil {
+			returned += a.Result.Count
+			a.Err = fsm.ResultError(a.Result)
 		}
-		if a.err == nil {
+		if a.Err == nil {
 			continue
 		}
-		if a.result != nil || errors.Is(a.err, fsm.ErrOutcomeUnknown) || !b.Undrain() {
+		if a.Result != nil || errors.Is(a.Err, fsm.ErrOutcomeUnknown) || !b.Undrain() {
 			b.Abandon(op.Grants)
 		}
-		failed = a.err // mostly the same for all
+		failed = a.Err // mostly the same for all
 	}
 	n.log.Info("buffered keys returned", "keyspaces", len(releases), "count", returned)
 	return failed

@@ -77,7 +77,7 @@ func (n *Node) giveBack(ctx context.Context, commands []*pb.Command) (count int,
 	defer cancel()
 	for some := range slices.Chunk(commands, giveBackCommands) {
 		for _, a := range n.write(ctx, some) {
-			o := a.outcome()
+			o := outcomeOf(a)
 			if o.Err != nil {
 				return count, o.Err
 			}

@@ -90,7 +90,7 @@ func (n *Node) leaseDirect(ctx context.Context, term uint64, space string, count
 func (n *Node) releaseUnissued(ctx context.Context, term uint64, space string, grants []*pb.Grant) {
 	cmd := &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: space, Grants: grants}}}
 	for len(grants) > 0 && n.leads(term) && ctx.Err() == nil {
-		if a := n.proposeInTerm(ctx, cmd); a.err == nil || failure.MaybeDone(a.err) {
+		if a := n.proposeInTerm(ctx, cmd); a.Err == nil || failure.MaybeDone(a.Err) {
 			return
 		}
 		await.Sleep(ctx, fillRetry)

@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -78,7 +79,7 @@ func (n *Node) refill(ctx context.Context, term uint64, space string, b *keybuf.
 			b.Exhaust(err, of, time.Now())
 		}
 	case handedOut > 0:
-		result, err = n.proposeOne(ctx, &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: space, HandedOut: handedOut}}})
+		result, err = n.proposer.Apply(ctx, &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: space, HandedOut: handedOut}}})
 	default:
 		return false, nil
 	}
@@ -147,7 +148,7 @@ func (n *Node) leaseKeys(ctx context.Context, op *pb.Lease, whole bool) (*pb.Res
 	cmd := &pb.Command{Op: &pb.Command_Lease{Lease: op}}
 	for {
 		op.Jump = n.jump()
-		result, err := n.proposeInTerm(ctx, cmd).get()
+		result, err := n.proposeInTerm(ctx, cmd).Get()
 		if !errors.Is(err, fsm.ErrNotEnoughUnused) {
 			return result, err
 		}
@@ -161,9 +162,9 @@ func (n *Node) leaseKeys(ctx context.Context, op *pb.Lease, whole bool) (*pb.Res
 
 // proposeInTerm is proposeOne for commands that move keys. It has no timeout, because a slow lease still commits,
 // and giving up on it would lose its keys. The wait ends with the term at the latest.
-func (n *Node) proposeInTerm(ctx context.Context, cmd *pb.Command) answer {
+func (n *Node) proposeInTerm(ctx context.Context, cmd *pb.Command) propose.Answer {
 	commands := []*pb.Command{cmd}
-	return n.proposer.submit(ctx, commands, sizeOf(commands))[0]
+	return n.proposer.Submit(ctx, commands, propose.Size(commands))[0]
 }
 
 // generateFor generates keys until count keys of the newest length are unused, and returns how
@@ -198,7 +199,7 @@ func (n *Node) generate(ctx context.Context, space string, count uint64) error {
 		return err
 	}
 	ahead := fsm.GenerateAhead(perm.Size())
-	_, err = n.proposeOne(ctx, &pb.Command{Op: &pb.Command_Generate{
+	_, err = n.proposer.Apply(ctx, &pb.Command{Op: &pb.Command_Generate{
 		Generate: &pb.Generate{Keyspace: space, Count: max(count, ahead)}}})
 	return err
 }
@@ -221,10 +222,10 @@ func growCommand(row *pb.Keyspace) *pb.Command {
 
 func (n *Node) grow(ctx context.Context, row *pb.Keyspace) error {
 	cmd := growCommand(row)
-	if err := n.known(cmd); err != nil {
+	if err := propose.CheckSupported(n.machine, cmd); err != nil {
 		return err
 	}
-	result, err := n.proposeOne(ctx, cmd)
+	result, err := n.proposer.Apply(ctx, cmd)
 	if err == nil && result.Count > 0 {
 		n.log.Warn("all keys are generated: the key space goes on with longer ones", "keyspace", row.Name, "length", result.Keyspace.Length)
 	}

@@ -4,12 +4,13 @@ import (
 	"errors"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // putBack returns the keys that were not used, according to the answers.
-func (p *prepared) putBack(answers []answer) {
+func (p *prepared) putBack(answers []propose.Answer) {
 	for _, l := range p.loans {
 		var back []keybuf.Grant
 		for i, cmd := range p.commands {
@@ -18,7 +19,7 @@ func (p *prepared) putBack(answers []answer) {
 				continue
 			}
 			if !keyUnused(answers[i], op.Generated.Key) {
-				if answers[i].err != nil {
+				if answers[i].Err != nil {
 					l.Unsure++
 				}
 				continue
@@ -37,13 +38,13 @@ func (p *prepared) putBack(answers []answer) {
 
 // keyUnused reports whether the key of a new link was certainly not used: the command was not proposed,
 // found another link, or was refused before the key mattered.
-func keyUnused(a answer, key string) bool {
-	if a.err != nil {
-		return !errors.Is(a.err, fsm.ErrOutcomeUnknown)
+func keyUnused(a propose.Answer, key string) bool {
+	if a.Err != nil {
+		return !errors.Is(a.Err, fsm.ErrOutcomeUnknown)
 	}
-	switch a.result.Code {
+	switch a.Result.Code {
 	case pb.Code_OK:
-		_, linked := fsm.SplitID(a.result.Key)
+		_, linked := fsm.SplitID(a.Result.Key)
 		return linked != "" && linked != key
 	case pb.Code_TOO_MANY_LINKS, pb.Code_LINK_TIMES, pb.Code_IDEMPOTENCY_MISMATCH, pb.Code_TOO_MANY_RECORDS,
 		pb.Code_DOMAIN_NOT_FOUND, pb.Code_URLS_NOT_INDEXED:

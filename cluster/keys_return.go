@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -28,7 +29,7 @@ func (n *Node) ReturnKeys(ctx context.Context, as string, receipt []byte, keys [
 func (n *Node) returnAll(ctx context.Context, op *pb.ReturnKeys, idem *Idempotency) Outcome {
 	keys := op.Keys
 	if len(keys) <= fsm.MaxReturn || n.machine.Version() < 3 { // another node may not know the parts
-		return n.returnPart(ctx, op, idem).outcome()
+		return outcomeOf(n.returnPart(ctx, op, idem))
 	}
 	if err := n.catchUp(ctx, Linearizable); err != nil {
 		return Outcome{Err: err}
@@ -37,7 +38,7 @@ func (n *Node) returnAll(ctx context.Context, op *pb.ReturnKeys, idem *Idempoten
 	if err != nil {
 		return Outcome{Err: err}
 	}
-	first := n.returnPart(ctx, parts[0], idem).outcome()
+	first := outcomeOf(n.returnPart(ctx, parts[0], idem))
 	if first.Err != nil || first.Count >= len(keys) { // a replayed answer from a version that did not split requests
 		return first
 	}
@@ -61,11 +62,11 @@ func (n *Node) returnOthers(ctx context.Context, all Outcome, keys int, parts []
 	leftOut := ""
 	for i, part := range parts[1:] {
 		a := n.returnPart(ctx, part, idem.part(i+1))
-		o := a.outcome()
+		o := outcomeOf(a)
 		if o.Err != nil {
 			return Outcome{Err: fmt.Errorf("%w: %d of %d keys were returned: %v", fsm.ErrOutcomeUnknown, all.Count, keys, o.Err)}
 		}
-		leftOut = cmp.Or(leftOut, a.result.Detail)
+		leftOut = cmp.Or(leftOut, a.Result.Detail)
 		o.Count += all.Count
 		all = o
 	}
@@ -75,6 +76,6 @@ func (n *Node) returnOthers(ctx context.Context, all Outcome, keys int, parts []
 	return all
 }
 
-func (n *Node) returnPart(ctx context.Context, op *pb.ReturnKeys, idem *Idempotency) answer {
+func (n *Node) returnPart(ctx context.Context, op *pb.ReturnKeys, idem *Idempotency) propose.Answer {
 	return n.write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_ReturnKeys{ReturnKeys: op}}})[0]
 }

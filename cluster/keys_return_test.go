@@ -73,7 +73,7 @@ func TestReturnManyKeys(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i, part := range parts[:3] {
-			if o := n.returnPart(t.Context(), part, idem.part(i)).outcome(); o.Err != nil {
+			if o := outcomeOf(n.returnPart(t.Context(), part, idem.part(i))); o.Err != nil {
 				t.Fatal(o.Err)
 			}
 		}
@@ -83,7 +83,7 @@ func TestReturnManyKeys(t *testing.T) {
 		// Returned by one command, before there were parts.
 		receipt, keys = scattered(t, n, count)
 		idem.Key = "whole"
-		expect(n.returnPart(t.Context(), &pb.ReturnKeys{Receipt: receipt, Keys: keys}, idem).outcome(), false, 3*count)
+		expect(outcomeOf(n.returnPart(t.Context(), &pb.ReturnKeys{Receipt: receipt, Keys: keys}, idem)), false, 3*count)
 		expect(n.ReturnKeys(t.Context(), "", receipt, keys, idem), true, 3*count)
 	})
 }

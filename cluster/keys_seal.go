@@ -42,7 +42,7 @@ func (n *Node) isSealed(space string) bool {
 func (n *Node) breakSeal(ctx context.Context) error {
 	n.lead.seal.CompareAndSwap(sealIntact, sealBreaking)
 	if n.machine.Version() >= 7 { // otherwise no lease was sealed, and none will be
-		_, err := n.proposeOne(ctx, &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Unseal: true}}})
+		_, err := n.proposer.Apply(ctx, &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Unseal: true}}})
 		if errors.Is(err, fsm.ErrOutcomeUnknown) {
 			return noKeys(ctx)
 		}

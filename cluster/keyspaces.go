@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -123,7 +124,7 @@ func (n *Node) keyspaceStats(lengths, all []*pb.Keyspace, b keybuf.Stats) Keyspa
 		s.Regained += row.Regained
 	}
 	s.Generated = s.Unused + s.Used
-	if err := cmp.Or(fsm.Growth(row, all), n.known(growCommand(row))); err == nil {
+	if err := cmp.Or(fsm.Growth(row, all), propose.CheckSupported(n.machine, growCommand(row))); err == nil {
 		s.Grows = true
 	} else if !errors.Is(err, fsm.ErrKeyspaceExhausted) {
 		s.GrowthBlocked = err.Error()

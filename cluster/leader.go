@@ -8,6 +8,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -16,7 +17,7 @@ import (
 // one attempt and ends with its context. retry.go decides whether another attempt follows.
 type leader interface {
 	// propose has the commands applied, and returns an answer for each.
-	propose(ctx context.Context, commands []*pb.Command) []answer
+	propose(ctx context.Context, commands []*pb.Command) []propose.Answer
 	// takeKeys takes keys for good from the buffer of a key space.
 	takeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error)
 	// readIndex returns the log index that a linearizable read must see.

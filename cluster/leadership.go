@@ -11,7 +11,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
-	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // leadership is the state that a node has only while it leads.
@@ -156,13 +155,4 @@ func (n *Node) leading() (term uint64, err error) {
 		return 0, ErrNotLeader
 	}
 	return term, nil
-}
-
-// proposeOne proposes a command of the leader itself, together with others in one log entry, and returns
-// its result. It needs no request id, because it is never retried.
-func (n *Node) proposeOne(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
-	defer cancel()
-	commands := append([]*pb.Command{cmd}, others...)
-	return n.proposer.submit(ctx, commands, sizeOf(commands))[0].get()
 }

@@ -80,7 +80,7 @@ func (n *Node) buildAll(ctx context.Context) bool {
 			return err == nil
 		}
 		start := time.Now()
-		if _, err := n.proposeOne(ctx, buildIndex(indexes[0])); err != nil {
+		if _, err := n.proposer.Apply(ctx, buildIndex(indexes[0])); err != nil {
 			return false
 		}
 		await.Sleep(ctx, time.Since(start)) // leave half of the time to other writes

@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -43,17 +44,17 @@ func (l localLeader) change(ctx context.Context, _ rpc.Method, request, response
 
 // propose adds keys to new links that need one, and proposes the commands. It retries those whose refusal
 // is transient.
-func (l localLeader) propose(ctx context.Context, commands []*pb.Command) []answer {
+func (l localLeader) propose(ctx context.Context, commands []*pb.Command) []propose.Answer {
 	if _, err := l.leading(); err != nil {
-		return failAll(len(commands), err)
+		return propose.FailAll(len(commands), err)
 	}
 	if len(commands) == 1 && l.burnsKeys(commands[0]) {
-		return []answer{l.restoreHere(ctx, commands[0])}
+		return []propose.Answer{l.restoreHere(ctx, commands[0])}
 	}
 	l.lead.serving.Add(1) // before reading paused: either a transfer waits for this call, or the call sees it
 	defer l.lead.serving.Add(-1)
 	if l.lead.paused.Load() {
-		return failAll(len(commands), ErrNotLeader)
+		return propose.FailAll(len(commands), ErrNotLeader)
 	}
 	answers := l.submit(ctx, commands, false)
 	for done := (repeats{}); ; {
@@ -72,9 +73,9 @@ func (l localLeader) propose(ctx context.Context, commands []*pb.Command) []answ
 }
 
 // submit proposes the commands with the keys that they need, and returns unused keys to the buffers.
-func (l localLeader) submit(ctx context.Context, commands []*pb.Command, again bool) []answer {
+func (l localLeader) submit(ctx context.Context, commands []*pb.Command, again bool) []propose.Answer {
 	p := l.prepare(ctx, commands, again)
-	answers := p.answers(l.proposer.submit(ctx, p.accepted(), p.bytes))
+	answers := p.answers(l.proposer.Submit(ctx, p.accepted(), p.bytes))
 	p.putBack(answers)
 	return answers
 }
@@ -99,16 +100,16 @@ func searches(r *pb.Result) bool {
 
 // transient returns the indexes of the commands to repeat, and whether some of them search through more
 // links.
-func (l localLeader) transient(ctx context.Context, commands []*pb.Command, answers []answer, done *repeats) (again []int, searching bool) {
+func (l localLeader) transient(ctx context.Context, commands []*pb.Command, answers []propose.Answer, done *repeats) (again []int, searching bool) {
 	for i, a := range answers {
-		if a.err != nil {
+		if a.Err != nil {
 			continue
 		}
-		if repeat, err := l.shouldRetry(ctx, commands[i], a.result, *done); err != nil {
-			answers[i] = answer{err: err}
+		if repeat, err := l.shouldRetry(ctx, commands[i], a.Result, *done); err != nil {
+			answers[i] = propose.Answer{Err: err}
 		} else if repeat {
 			again = append(again, i)
-			searching = searching || searches(a.result)
+			searching = searching || searches(a.Result)
 		}
 	}
 	if searching {

@@ -17,7 +17,8 @@ func (n *Node) registerMetrics() {
 		return
 	}
 	n.collectors = append(n.gauges(), n.counters()...)
-	n.collectors = append(n.collectors, n.proposer.commands, n.proposer.took, n.stepDowns.counts, n.delays.Counts,
+	n.collectors = append(n.collectors, n.proposer.Collectors()...)
+	n.collectors = append(n.collectors, n.stepDowns.counts, n.delays.Counts,
 		keyspaceCollector{n}, storeCollector{n}, peerCollector{n.client})
 	n.cfg.Registry.MustRegister(n.collectors...)
 }
@@ -53,7 +54,7 @@ func (n *Node) gauges() []prometheus.Collector {
 		return oneIf(errors.Is(n.dir.Fault(), fsm.ErrDiverged))
 	})
 	gauge("commands_waiting", "Commands that wait for the next log entry.", func() float64 {
-		return float64(n.proposer.group.Queued())
+		return float64(n.proposer.Queued())
 	})
 	gauge("disk_free_bytes", "Free space of the data directory's disk that the node may use.", func() float64 { return float64(n.dir.Disk.Free()) })
 	gauge("disk_reserve_bytes", "Free space below which the node takes no commands as the leader.", func() float64 { return float64(n.dir.Disk.Reserve()) })
@@ -106,19 +107,6 @@ func oneIf(holds bool) float64 {
 		return 1
 	}
 	return 0
-}
-
-// newEntryMetrics are those of the log entries that this node proposes.
-func newEntryMetrics() (commands, took prometheus.Histogram) {
-	commands = prometheus.NewHistogram(prometheus.HistogramOpts{
-		Namespace: "kgs", Name: "entry_commands", Buckets: raftmetrics.CountBuckets,
-		Help: "Commands in each log entry that this node proposed.",
-	})
-	took = prometheus.NewHistogram(prometheus.HistogramOpts{
-		Namespace: "kgs", Name: "entry_duration_seconds", Buckets: raftmetrics.SecondsBuckets,
-		Help: "From the proposal of a log entry by this node to its application.",
-	})
-	return commands, took
 }
 
 // BridgeRaftMetrics registers the measurements of hashicorp/raft and raft-boltdb. These

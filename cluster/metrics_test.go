@@ -90,7 +90,7 @@ func TestRPCFailuresAreCounted(t *testing.T) {
 func TestEntriesAreMeasured(t *testing.T) {
 	n := alone(t)
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(n.proposer.commands, n.proposer.took)
+	registry.MustRegister(n.proposer.Collectors()...)
 	before := promtest.Sums(t, registry, "kgs_entry_commands")[""]
 	if before < 1 || promtest.Sums(t, registry, "kgs_entry_duration_seconds")[""] == 0 {
 		t.Fatalf("%v commands", before)

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -23,9 +24,9 @@ const maxCommandBytes = 8 << 20
 type prepared struct {
 	given    []*pb.Command // not modified, because an earlier attempt may still be sending them
 	commands []*pb.Command
-	bytes    int            // how much of a log entry they count for
-	refused  []answer       // of the commands that cannot be proposed; nil if all can
-	loans    []*keybuf.Loan // the added keys
+	bytes    int              // how much of a log entry they count for
+	refused  []propose.Answer // of the commands that cannot be proposed; nil if all can
+	loans    []*keybuf.Loan   // the added keys
 }
 
 const (
@@ -33,7 +34,7 @@ const (
 	keyBytes = 32
 	// workBytes converts fsm.Work to bytes. A short command that is slow to apply counts as a large one,
 	// because it delays later entries. An entry still has room for maxEntryCommands new links with keys.
-	workBytes = maxEntryBytes/maxEntryCommands - keyBytes
+	workBytes = propose.MaxEntryBytes/propose.MaxEntryCommands - keyBytes
 )
 
 // keyedLink is a command that creates a link, with its key, in one allocation.
@@ -72,14 +73,16 @@ func (p *prepared) dropToken(i int) {
 	}
 }
 
-func (p *prepared) refuse(i int, a answer) {
+func (p *prepared) refuse(i int, a propose.Answer) {
 	if p.refused == nil {
-		p.refused = make([]answer, len(p.given))
+		p.refused = make([]propose.Answer, len(p.given))
 	}
 	p.refused[i] = a
 }
 
-func (p *prepared) isRefused(i int) bool { return p.refused != nil && p.refused[i] != (answer{}) }
+func (p *prepared) isRefused(i int) bool {
+	return p.refused != nil && p.refused[i] != (propose.Answer{})
+}
 
 // accepted returns the commands that were not refused.
 func (p *prepared) accepted() []*pb.Command {
@@ -96,7 +99,7 @@ func (p *prepared) accepted() []*pb.Command {
 }
 
 // answers returns the answers to all commands, given those to the accepted ones.
-func (p *prepared) answers(accepted []answer) []answer {
+func (p *prepared) answers(accepted []propose.Answer) []propose.Answer {
 	if p.refused == nil {
 		return accepted
 	}
@@ -123,15 +126,15 @@ func (n *Node) prepare(ctx context.Context, commands []*pb.Command, again bool) 
 		}
 		switch {
 		case cmd.Op == nil: // in the log, it would stop every node that does not know it
-			p.refuse(i, answer{err: fmt.Errorf("%w: the leader %s does not know this command; it runs an older version", ErrRefused, n.cfg.NodeID)})
-		case n.known(cmd) != nil: // the front end has checked this too, with a newer state
-			p.refuse(i, answer{err: n.known(cmd)})
+			p.refuse(i, propose.Answer{Err: fmt.Errorf("%w: the leader %s does not know this command; it runs an older version", ErrRefused, n.cfg.NodeID)})
+		case propose.CheckSupported(n.machine, cmd) != nil: // the front end has checked this too, with a newer state
+			p.refuse(i, propose.Answer{Err: propose.CheckSupported(n.machine, cmd)})
 		case cmd.Token != "" && cmd.GetRevokeToken().GetId() != cmd.Token && !n.machine.HasToken(cmd.Token, n.cfg.Now().UnixMilli()):
-			p.refuse(i, answer{err: ErrRevoked})
+			p.refuse(i, propose.Answer{Err: ErrRevoked})
 		case cmd.GetRecoverCluster() != nil: // see recover.go: it has no place in a cluster that runs
-			p.refuse(i, answer{err: fmt.Errorf("%w: a recovery, while the cluster has a leader", ErrRefused)})
+			p.refuse(i, propose.Answer{Err: fmt.Errorf("%w: a recovery, while the cluster has a leader", ErrRefused)})
 		case size > maxCommandBytes:
-			p.refuse(i, answer{err: fmt.Errorf("%w: a command of %d bytes", ErrRefused, size)})
+			p.refuse(i, propose.Answer{Err: fmt.Errorf("%w: a command of %d bytes", ErrRefused, size)})
 		case cmd.GetLease() != nil && n.jump() != 0:
 			p.addJump(i, n.jump())
 		case op == nil || op.Alias != "":
@@ -139,11 +142,11 @@ func (n *Node) prepare(ctx context.Context, commands []*pb.Command, again bool) 
 		case op.TakenKey != "":
 			held, blocked, settledTo, err := n.holdsKey(op.Keyspace, op.TakenKey)
 			if err != nil {
-				p.refuse(i, answer{err: err})
+				p.refuse(i, propose.Answer{Err: err})
 				continue
 			}
 			if blocked || held && cmd.Idempotency == nil {
-				p.refuse(i, answer{result: &pb.Result{Code: pb.Code_KEY_NOT_TAKEN, Detail: op.TakenKey}})
+				p.refuse(i, propose.Answer{Result: &pb.Result{Code: pb.Code_KEY_NOT_TAKEN, Detail: op.TakenKey}})
 				continue
 			}
 			if held { // The log must remember the refusal, or a repeat could get a key that was issued in between.
@@ -204,7 +207,7 @@ func (n *Node) addKeys(ctx context.Context, p *prepared, space string, links []i
 		}
 	}
 	for _, i := range links {
-		p.refuse(i, answer{err: err})
+		p.refuse(i, propose.Answer{Err: err})
 	}
 }
 

@@ -28,10 +28,10 @@ func TestLongCommandsFillAnEntry(t *testing.T) {
 			t.Helper()
 			var indexes []uint64
 			for _, a := range (localLeader{n}).propose(t.Context(), slices.Repeat([]*pb.Command{of}, 512)) {
-				if a.err != nil || a.result.Code != pb.Code_OK {
+				if a.Err != nil || a.Result.Code != pb.Code_OK {
 					t.Fatal(a)
 				}
-				indexes = append(indexes, a.result.Index)
+				indexes = append(indexes, a.Result.Index)
 			}
 			if of.GetCreateLink() != nil && !slices.IsSorted(indexes) { // of two links with one alias, the first should get it
 				t.Errorf("%v: applied out of order", of)

@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -20,7 +21,7 @@ import (
 
 // Limits of the RPCs to a leader.
 const (
-	maxRPCCommands  = 1024
+	maxRPCCommands  = propose.MaxEntryCommands // so a call that needs its own entry fills an RPC too
 	maxRPCBytes     = 1 << 20
 	maxRPCsAhead    = 4       // shared RPCs of one kind in flight
 	maxRPCTakes     = 1024    // requests for keys in one RPC
@@ -34,7 +35,7 @@ type remoteLeader struct {
 	node     *Node
 	id, addr string
 	target   string // see mux.At
-	commands rpcQueue[*call]
+	commands rpcQueue[*propose.Call]
 	takes    rpcQueue[*takeCall]
 	reads    await.Rounds
 	stop     context.CancelFunc // ends the queues
@@ -43,7 +44,7 @@ type remoteLeader struct {
 func newRemoteLeader(n *Node, id, addr string) *remoteLeader {
 	ctx, stop := context.WithCancel(n.ctx)
 	r := &remoteLeader{node: n, id: id, addr: addr, target: mux.At(id, addr), stop: stop}
-	r.commands = newRPCQueue(ctx, maxRPCCommands, maxRPCBytes, (*call).size, r.sendCommands)
+	r.commands = newRPCQueue(ctx, maxRPCCommands, maxRPCBytes, (*propose.Call).Size, r.sendCommands)
 	r.takes = newRPCQueue(ctx, maxRPCTakes, maxRPCTakenKeys, (*takeCall).size, r.sendTakes)
 	return r
 }
@@ -57,7 +58,7 @@ type rpcQueue[T any] struct {
 
 func newRPCQueue[T any](ctx context.Context, maxCount, maxBytes int, size func(T) (count, bytes int), send func(calls []T, atOnce bool)) rpcQueue[T] {
 	return rpcQueue[T]{
-		await.NewBatcher(ctx, await.Limits{Queued: maxQueuedCalls, InFlight: maxRPCsAhead, Count: maxCount, Bytes: maxBytes}, size,
+		await.NewBatcher(ctx, await.Limits{Queued: propose.MaxQueuedCalls, InFlight: maxRPCsAhead, Count: maxCount, Bytes: maxBytes}, size,
 			func(calls []T, done func()) {
 				go func() {
 					defer done()
@@ -83,36 +84,36 @@ func (r *remoteLeader) change(ctx context.Context, m rpc.Method, request, respon
 }
 
 // propose sends the commands together with those of other requests.
-func (r *remoteLeader) propose(ctx context.Context, commands []*pb.Command) []answer {
+func (r *remoteLeader) propose(ctx context.Context, commands []*pb.Command) []propose.Answer {
 	ctx, answered := r.node.forwarding(ctx, r.id)
 	defer answered()
 	c := r.newCall(ctx, commands)
 	if err := r.commands.Add(ctx, c); err != nil {
-		return failAll(len(commands), err)
+		return propose.FailAll(len(commands), err)
 	}
-	answers := c.wait(ctx, &r.node.leader.pulse)
-	for slices.ContainsFunc(answers, func(a answer) bool { return a.err == failure.ErrLater }) {
+	answers := c.Wait(ctx, &r.node.leader.pulse)
+	for slices.ContainsFunc(answers, func(a propose.Answer) bool { return a.Err == failure.ErrLater }) {
 		r.proposeBySpace(ctx, commands, answers)
 	}
 	return answers
 }
 
-func (r *remoteLeader) newCall(ctx context.Context, commands []*pb.Command) *call {
-	c := newCall(ctx, commands, sizeOf(commands))
-	c.origin = r.node.origin(ctx)
+func (r *remoteLeader) newCall(ctx context.Context, commands []*pb.Command) *propose.Call {
+	c := propose.NewCall(ctx, commands, propose.Size(commands))
+	c.Origin = r.node.origin(ctx)
 	return c
 }
 
 // proposeBySpace proposes the commands that must wait for keys, and replaces their answers.
-func (r *remoteLeader) proposeBySpace(ctx context.Context, commands []*pb.Command, answers []answer) {
+func (r *remoteLeader) proposeBySpace(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
 	later := map[string][]int{} // indexes of commands, by key space
 	for i, a := range answers {
-		if a.err == failure.ErrLater {
+		if a.Err == failure.ErrLater {
 			space := spaceOf(commands[i])
 			later[space] = append(later[space], i)
 		}
 	}
-	calls := map[string]*call{}
+	calls := map[string]*propose.Call{}
 	for space, indexes := range later {
 		waiting := make([]*pb.Command, len(indexes))
 		for i, at := range indexes {
@@ -120,12 +121,12 @@ func (r *remoteLeader) proposeBySpace(ctx context.Context, commands []*pb.Comman
 		}
 		c := r.newCall(ctx, waiting)
 		if err := r.commands.bySpace.add(ctx, space, c); err != nil {
-			c.fail(err)
+			c.Fail(err)
 		}
 		calls[space] = c
 	}
 	for space, c := range calls {
-		for i, a := range c.wait(ctx, &r.node.leader.pulse) {
+		for i, a := range c.Wait(ctx, &r.node.leader.pulse) {
 			answers[later[space][i]] = a
 		}
 	}
@@ -140,32 +141,32 @@ func spaceOf(cmd *pb.Command) string {
 }
 
 // sendCommands answers the calls with one RPC.
-func (r *remoteLeader) sendCommands(calls []*call, atOnce bool) {
-	calls = inTime(calls)
+func (r *remoteLeader) sendCommands(calls []*propose.Call, atOnce bool) {
+	calls = propose.InTime(calls)
 	err := r.sendTogether(calls, atOnce)
 	if errors.Is(err, peers.ErrUnencodable) { // because of one of them: send the others without it
-		calls = dropUnencodable(calls)
+		calls = propose.DropUnencodable(calls)
 		err = r.sendTogether(calls, atOnce)
 	}
 	if err != nil {
 		for _, c := range calls {
-			c.fail(err)
+			c.Fail(err)
 		}
 	}
 }
 
 // sendTogether answers the calls, unless it returns an error.
-func (r *remoteLeader) sendTogether(calls []*call, atOnce bool) error {
+func (r *remoteLeader) sendTogether(calls []*propose.Call, atOnce bool) error {
 	if len(calls) == 0 {
 		return nil
 	}
 	request := &clusterpb.ProposeRequest{AtOnce: atOnce}
 	var until deadlines
 	for _, c := range calls {
-		until.add(c.deadline)
-		request.Commands = append(request.Commands, c.commands...)
-		if c.origin != nil {
-			request.Origins = append(request.Origins, c.origin)
+		until.add(c.Deadline)
+		request.Commands = append(request.Commands, c.Commands...)
+		if c.Origin != nil {
+			request.Origins = append(request.Origins, c.Origin)
 		}
 	}
 	response := &clusterpb.ProposeResponse{}
@@ -177,26 +178,26 @@ func (r *remoteLeader) sendTogether(calls []*call, atOnce bool) error {
 		return fmt.Errorf("%w: %d answers to %d commands", rpc.ErrNoAnswer, len(answers), len(request.Commands))
 	}
 	for _, c := range calls {
-		c.answers = make([]answer, len(c.commands))
-		for i := range c.answers {
-			if c.answers[i] = answerOf(answers[i]); !atOnce {
-				c.answers[i].err = until.refusal(c.answers[i].err, c.deadline)
+		own := make([]propose.Answer, len(c.Commands))
+		for i := range own {
+			if own[i] = answerOf(answers[i]); !atOnce {
+				own[i].Err = until.refusal(own[i].Err, c.Deadline)
 			}
 		}
-		answers = answers[len(c.commands):]
-		close(c.done)
+		answers = answers[len(c.Commands):]
+		c.Finish(own)
 	}
 	return nil
 }
 
-func answerOf(a *clusterpb.ProposeAnswer) answer {
+func answerOf(a *clusterpb.ProposeAnswer) propose.Answer {
 	if a.Result != nil {
-		return answer{result: a.Result}
+		return propose.Answer{Result: a.Result}
 	}
 	if a.Later {
-		return answer{err: failure.ErrLater}
+		return propose.Answer{Err: failure.ErrLater}
 	}
-	return answer{err: failure.FromCode(uint16(a.Error), a.Detail)}
+	return propose.Answer{Err: failure.FromCode(uint16(a.Error), a.Detail)}
 }
 
 // call makes an RPC, which ends when the leader changes. told is the deadline for the leader.

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -14,7 +15,7 @@ import (
 // on. This needs no log entry, so it also works while the leader accepts none.
 
 // recallAnswers replaces refusals that did not come from the log with the stored answers, where there are any.
-func (n *Node) recallAnswers(ctx context.Context, commands []*pb.Command, answers []answer) {
+func (n *Node) recallAnswers(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
 	var refused []*pb.Command
 	var at []int
 	for i, a := range answers {
@@ -31,26 +32,26 @@ func (n *Node) recallAnswers(ctx context.Context, commands []*pb.Command, answer
 		stored, err = n.machine.Answered(refused, n.cfg.Now().UnixMilli())
 	}
 	for j, i := range at {
-		switch _, refusal := answers[i].get(); {
+		switch _, refusal := answers[i].Get(); {
 		case err == nil && stored[j] != nil:
-			answers[i] = answer{result: stored[j]}
+			answers[i] = propose.Answer{Result: stored[j]}
 		case err != nil && !failure.MaybeDone(refusal): // the refusal may be wrong
-			answers[i] = answer{err: err}
+			answers[i] = propose.Answer{Err: err}
 		}
 	}
 }
 
 // mayBeAnswered reports whether it is worth looking for a stored answer to a command that got this one.
-func mayBeAnswered(ctx context.Context, cmd *pb.Command, a answer) bool {
+func mayBeAnswered(ctx context.Context, cmd *pb.Command, a propose.Answer) bool {
 	switch {
-	case a.err == nil:
-		return cmd.Idempotency != nil && a.result.Index == 0 && a.result.Code != pb.Code_OK
-	case errors.Is(a.err, fsm.ErrOutcomeUnknown): // perhaps only the retry after an election was refused
+	case a.Err == nil:
+		return cmd.Idempotency != nil && a.Result.Index == 0 && a.Result.Code != pb.Code_OK
+	case errors.Is(a.Err, fsm.ErrOutcomeUnknown): // perhaps only the retry after an election was refused
 		return ctx.Err() == nil
-	case errors.Is(a.err, ErrRevoked): // the caller has no right to the answer
+	case errors.Is(a.Err, ErrRevoked): // the caller has no right to the answer
 		return false
 	}
-	return cmd.Idempotency != nil && !failure.Retryable(a.err) && !errors.Is(a.err, ErrBusy)
+	return cmd.Idempotency != nil && !failure.Retryable(a.Err) && !errors.Is(a.Err, ErrBusy)
 }
 
 // Remembers reports whether this node has an unexpired answer under an idempotency key. A front end asks before it

@@ -140,7 +140,7 @@ func (n *Node) leadRestore(ctx context.Context, id string) {
 // advanceRestore completes or aborts the job if it is time.
 func (n *Node) advanceRestore(ctx context.Context, job fsm.RestoreJob, watch *restoreWatch) error {
 	abort := func(failure pb.RestoreJob_Failure, reason error) error {
-		_, err := n.proposeOne(ctx, abortRestore(job.ID(), failure, reason.Error()))
+		_, err := n.proposer.Apply(ctx, abortRestore(job.ID(), failure, reason.Error()))
 		return err
 	}
 	members := n.askRestore(ctx, job.ID())
@@ -167,12 +167,12 @@ func (n *Node) advanceRestore(ctx context.Context, job fsm.RestoreJob, watch *re
 	defer cancel()
 	a := n.restoreHere(proposing, job.Command())
 	switch {
-	case errors.Is(a.err, ErrRevoked):
-		return abort(pb.RestoreJob_REVOKED, a.err)
-	case a.err == nil && (a.result.Replayed || a.result.Code == pb.Code_IDEMPOTENCY_MISMATCH):
+	case errors.Is(a.Err, ErrRevoked):
+		return abort(pb.RestoreJob_REVOKED, a.Err)
+	case a.Err == nil && (a.Result.Replayed || a.Result.Code == pb.Code_IDEMPOTENCY_MISMATCH):
 		return abort(pb.RestoreJob_REFUSED, errors.New("another request has used its idempotency key in the meantime"))
 	}
-	return a.err
+	return a.Err
 }
 
 // logRestore logs the outcome of a job.

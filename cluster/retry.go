@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -47,7 +48,7 @@ func (n *Node) retryOnLeader(ctx context.Context, attempt func(ctx context.Conte
 
 // proposeOnLeader has the leader apply the commands, and fills in their answers. It retries those
 // without a final answer. Their request ids make this harmless.
-func (n *Node) proposeOnLeader(ctx context.Context, commands []*pb.Command, answers []answer) {
+func (n *Node) proposeOnLeader(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
 	open := make([]int, len(commands)) // indexes of the commands without a final answer
 	for i := range open {
 		open[i] = i
@@ -62,11 +63,11 @@ func (n *Node) proposeOnLeader(ctx context.Context, commands []*pb.Command, answ
 		var last error
 		for i, a := range to.propose(ctx, attempted) {
 			at := open[i]
-			unknown[at] = unknown[at] || failure.MaybeDone(a.err)
-			if answers[at] = a; to.retryable(a.err) {
-				again, last = append(again, at), a.err
-			} else if a.err != nil && unknown[at] { // this attempt failed, but an earlier one may have succeeded
-				answers[at].err = failure.UnknownOutcome(commands[at])
+			unknown[at] = unknown[at] || failure.MaybeDone(a.Err)
+			if answers[at] = a; to.retryable(a.Err) {
+				again, last = append(again, at), a.Err
+			} else if a.Err != nil && unknown[at] { // this attempt failed, but an earlier one may have succeeded
+				answers[at].Err = failure.UnknownOutcome(commands[at])
 			}
 		}
 		open = again
@@ -75,11 +76,11 @@ func (n *Node) proposeOnLeader(ctx context.Context, commands []*pb.Command, answ
 	for _, at := range open {
 		switch {
 		case unknown[at]:
-			answers[at].err = failure.UnknownOutcome(commands[at])
+			answers[at].Err = failure.UnknownOutcome(commands[at])
 		case err != nil && !errors.Is(err, fsm.ErrOutcomeUnknown): // that of another command
-			answers[at].err = err
+			answers[at].Err = err
 		default:
-			answers[at].err = ErrNoLeader
+			answers[at].Err = ErrNoLeader
 		}
 	}
 }

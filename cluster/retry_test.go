@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -17,10 +18,12 @@ import (
 // fakeLeader answers commands as the test says.
 type fakeLeader struct {
 	leader
-	answer func() answer
+	answer func() propose.Answer
 }
 
-func (l fakeLeader) propose(context.Context, []*pb.Command) []answer { return []answer{l.answer()} }
+func (l fakeLeader) propose(context.Context, []*pb.Command) []propose.Answer {
+	return []propose.Answer{l.answer()}
+}
 
 // retrying returns a node that only retries, and a function that says who leads.
 func retrying(t *testing.T, l leader) (*Node, func(id string, term uint64)) {
@@ -147,24 +150,24 @@ func TestRetryOnLeaderEndsWithTheNode(t *testing.T) {
 // later try certainly was not proposed (P10); and a leader that was overtaken
 // while the command waited there is no reason to fail it (P9).
 func TestProposeOnLeaderSaysWhatIsKnown(t *testing.T) {
-	done := answer{result: &pb.Result{Key: "k"}}
+	done := propose.Answer{Result: &pb.Result{Key: "k"}}
 	for _, c := range []struct {
 		name      string
-		tries     []answer
+		tries     []propose.Answer
 		overtaken int // the try during which another leader appears; 0: none
 		want      error
 	}{
-		{"busy", []answer{{err: ErrBusy}}, 0, ErrBusy},
-		{"busy after an unknown try", []answer{{err: rpc.ErrNoAnswer}, {err: ErrBusy}}, 0, fsm.ErrOutcomeUnknown},
-		{"refused after an unknown try", []answer{{err: fsm.ErrOutcomeUnknown}, {err: fsm.ErrKeyspaceExhausted}}, 0, fsm.ErrOutcomeUnknown},
-		{"a result after an unknown try", []answer{{err: rpc.ErrNoAnswer}, done}, 0, nil},
-		{"busy at a leader that was overtaken", []answer{{err: ErrBusy}, done}, 1, nil},
+		{"busy", []propose.Answer{{Err: ErrBusy}}, 0, ErrBusy},
+		{"busy after an unknown try", []propose.Answer{{Err: rpc.ErrNoAnswer}, {Err: ErrBusy}}, 0, fsm.ErrOutcomeUnknown},
+		{"refused after an unknown try", []propose.Answer{{Err: fsm.ErrOutcomeUnknown}, {Err: fsm.ErrKeyspaceExhausted}}, 0, fsm.ErrOutcomeUnknown},
+		{"a result after an unknown try", []propose.Answer{{Err: rpc.ErrNoAnswer}, done}, 0, nil},
+		{"busy at a leader that was overtaken", []propose.Answer{{Err: ErrBusy}, done}, 1, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				tries := 0
 				var lead func(id string, term uint64)
-				n, lead := retrying(t, fakeLeader{answer: func() answer {
+				n, lead := retrying(t, fakeLeader{answer: func() propose.Answer {
 					a := c.tries[min(tries, len(c.tries)-1)]
 					if tries++; tries == c.overtaken {
 						lead("n2", 2)
@@ -175,9 +178,9 @@ func TestProposeOnLeaderSaysWhatIsKnown(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 				defer cancel()
 				commands := []*pb.Command{{Request: &pb.RequestID{Session: 1, Seq: 1}}}
-				answers := make([]answer, 1)
+				answers := make([]propose.Answer, 1)
 				n.proposeOnLeader(ctx, commands, answers)
-				if err := answers[0].err; !errors.Is(err, c.want) {
+				if err := answers[0].Err; !errors.Is(err, c.want) {
 					t.Errorf("after %d tries: %v, want %v", tries, err, c.want)
 				}
 				n.stop()
@@ -195,8 +198,8 @@ func TestQueuesOfAFormerLeaderEnd(t *testing.T) {
 			t.Error("a re-elected leader got new queues")
 		}
 		time.Sleep(2 * await.MaxRequestTime)
-		withdrawnCall, withdrawnTake := &call{}, &takeCall{} // never sent
-		withdrawnCall.claim.Take()
+		withdrawnCall, withdrawnTake := propose.NewCall(t.Context(), nil, 0), &takeCall{} // never sent
+		propose.InTime([]*propose.Call{withdrawnCall})
 		withdrawnTake.claim.Take()
 		for _, l := range []leader{former, current} {
 			r := l.(*remoteLeader)
@@ -256,7 +259,7 @@ func TestTryContext(t *testing.T) {
 
 // hasEnded reports whether a queue overflows because nothing empties it any more.
 func hasEnded[T any](t *testing.T, queue *await.Batcher[T], item T) bool {
-	for range maxQueuedCalls + 1 {
+	for range propose.MaxQueuedCalls + 1 {
 		if err := queue.Add(t.Context(), item); err != nil {
 			return errors.Is(err, ErrStopped)
 		}

@@ -70,12 +70,12 @@ func (n *Node) handlePropose(ctx context.Context, from mux.Identity, r *clusterp
 	response := &clusterpb.ProposeResponse{Answers: make([]*clusterpb.ProposeAnswer, len(answers))}
 	applied := false
 	for i, a := range answers {
-		if a.err == failure.ErrLater {
+		if a.Err == failure.ErrLater {
 			response.Answers[i] = &clusterpb.ProposeAnswer{Later: true}
-		} else if a.err != nil {
-			response.Answers[i] = &clusterpb.ProposeAnswer{Error: uint32(failure.Code(a.err)), Detail: a.err.Error()}
+		} else if a.Err != nil {
+			response.Answers[i] = &clusterpb.ProposeAnswer{Error: uint32(failure.Code(a.Err)), Detail: a.Err.Error()}
 		} else {
-			response.Answers[i], applied = &clusterpb.ProposeAnswer{Result: a.result}, true
+			response.Answers[i], applied = &clusterpb.ProposeAnswer{Result: a.Result}, true
 		}
 	}
 	if applied { // the other node must apply them before it answers its clients

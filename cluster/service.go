@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -122,7 +123,7 @@ func (n *Node) CreateLinks(ctx context.Context, rs []CreateRequest) []Outcome {
 	}
 	outcomes := make([]Outcome, len(rs))
 	for i, a := range n.write(ctx, commands) {
-		outcomes[i] = a.outcome()
+		outcomes[i] = outcomeOf(a)
 	}
 	return outcomes
 }
@@ -176,19 +177,19 @@ func (n *Node) ChangeLinks(ctx context.Context, changes []LinkChange) []Outcome 
 	}
 	outcomes := make([]Outcome, len(changes))
 	for i, a := range n.write(ctx, commands) {
-		outcomes[i] = a.outcome()
+		outcomes[i] = outcomeOf(a)
 	}
 	return outcomes
 }
 
 func (n *Node) mutate(ctx context.Context, idem *Idempotency, cmd *pb.Command) Outcome {
 	cmd.Idempotency = idem.command()
-	return n.write(ctx, []*pb.Command{cmd})[0].outcome()
+	return outcomeOf(n.write(ctx, []*pb.Command{cmd})[0])
 }
 
 // writeOne returns the result of one command, or its refusal as an error.
 func (n *Node) writeOne(ctx context.Context, cmd *pb.Command) (*pb.Result, error) {
-	return n.write(ctx, []*pb.Command{cmd})[0].get()
+	return n.write(ctx, []*pb.Command{cmd})[0].Get()
 }
 
 // maxCallCommands is how many commands of one request are proposed together. The rest of a larger
@@ -197,17 +198,17 @@ const maxCallCommands = 512
 
 // write has the leader apply the commands, and returns an answer for each once this node has applied
 // them too.
-func (n *Node) write(ctx context.Context, commands []*pb.Command) []answer {
+func (n *Node) write(ctx context.Context, commands []*pb.Command) []propose.Answer {
 	if full, spent := n.dir.Disk.Fullness(); spent { // this node could not apply them, see awaitOwn
-		return failAll(len(commands), fmt.Errorf("%w on %s", ErrDiskFull, full))
+		return propose.FailAll(len(commands), fmt.Errorf("%w on %s", ErrDiskFull, full))
 	}
 	if err := n.allKnown(ctx, commands); err != nil {
 		return n.writeKnown(ctx, commands, err)
 	}
 	attachToken(ctx, commands)
-	n.requests.number(commands)
-	defer n.requests.finish(commands)
-	answers := make([]answer, len(commands))
+	n.requests.Number(commands)
+	defer n.requests.Finish(commands)
+	answers := make([]propose.Answer, len(commands))
 	first := min(len(commands), maxCallCommands)
 	var others sync.WaitGroup
 	for from := first; from < len(commands); from += maxCallCommands {
@@ -223,11 +224,11 @@ func (n *Node) write(ctx context.Context, commands []*pb.Command) []answer {
 
 // awaitOwn waits until this node has applied what it is about to acknowledge, so that a client that
 // stays on this node sees its own writes.
-func (n *Node) awaitOwn(ctx context.Context, commands []*pb.Command, answers []answer) {
+func (n *Node) awaitOwn(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
 	var index uint64
 	for _, a := range answers {
-		if a.err == nil {
-			index = max(index, a.result.Index)
+		if a.Err == nil {
+			index = max(index, a.Result.Index)
 		}
 	}
 	if n.machine.WaitApplied(ctx, index) == nil {
@@ -236,8 +237,8 @@ func (n *Node) awaitOwn(ctx context.Context, commands []*pb.Command, answers []a
 	// The writes have succeeded, but the client would not see them here.
 	applied := n.machine.Applied()
 	for i, a := range answers {
-		if a.err == nil && a.result.Index > applied {
-			answers[i] = answer{err: failure.UnknownOutcome(commands[i])}
+		if a.Err == nil && a.Result.Index > applied {
+			answers[i] = propose.Answer{Err: failure.UnknownOutcome(commands[i])}
 		}
 	}
 }
@@ -257,11 +258,11 @@ func (i *Idempotency) command() *pb.IdempotencyKey {
 	return &pb.IdempotencyKey{Key: i.Key, Fingerprint: i.Fingerprint}
 }
 
-func (a answer) outcome() Outcome {
-	if a.err != nil {
-		return Outcome{Err: a.err}
+func outcomeOf(a propose.Answer) Outcome {
+	if a.Err != nil {
+		return Outcome{Err: a.Err}
 	}
-	r := a.result
+	r := a.Result
 	return Outcome{
 		Err: fsm.ResultError(r), Index: r.Index, Replayed: r.Replayed,
 		Key: r.Key, Link: r.Link, Count: int(r.Count), Found: r.Found,

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 )
 
 // A shared RPC is answered when all its requests are. So the leader refuses requests in it that would
@@ -49,7 +50,7 @@ func (q *spaceQueue[T]) add(ctx context.Context, space string, call T) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	calls, running := q.waiting[space]
-	if q.count >= maxQueuedCalls && len(calls) >= minSpaceCalls {
+	if q.count >= propose.MaxQueuedCalls && len(calls) >= minSpaceCalls {
 		return ErrBusy
 	}
 	q.count++

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -81,10 +82,10 @@ func TestSpaceQueueIsBounded(t *testing.T) {
 		a, groups, answer := startQueue("a", "b")
 		ctx, leave := context.WithCancel(t.Context())
 		var err error
-		for n := 0; err == nil && n < 2*maxQueuedCalls; n++ {
+		for n := 0; err == nil && n < 2*propose.MaxQueuedCalls; n++ {
 			err = a.add(ctx, "a", "a")
 		}
-		if !errors.Is(err, ErrBusy) || a.count > maxQueuedCalls {
+		if !errors.Is(err, ErrBusy) || a.count > propose.MaxQueuedCalls {
 			t.Errorf("%d wait: %v", a.count, err)
 		}
 		if err := a.add(t.Context(), "b", "b"); err != nil {

@@ -115,7 +115,7 @@ func (n *Node) ensureAdminToken(ctx context.Context, requested bool) error {
 	if requested {
 		err = n.createRequestedToken(ctx, text)
 	} else {
-		_, err = n.proposeOne(ctx, createAdminToken(text))
+		_, err = n.proposer.Apply(ctx, createAdminToken(text))
 	}
 	if err != nil {
 		return err

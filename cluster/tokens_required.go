@@ -44,7 +44,7 @@ func (n *Node) keepTokenRule(ctx context.Context) {
 }
 
 func (n *Node) setTokenRule(ctx context.Context, required bool) error {
-	result, err := n.proposeOne(ctx, &pb.Command{Op: &pb.Command_RequireTokens{RequireTokens: &pb.RequireTokens{Required: required}}})
+	result, err := n.proposer.Apply(ctx, &pb.Command{Op: &pb.Command_RequireTokens{RequireTokens: &pb.RequireTokens{Required: required}}})
 	switch {
 	case err != nil:
 	case required:

@@ -294,7 +294,7 @@ func TestARequestedAdminTokenAtTheLimit(t *testing.T) {
 		commands[i], _ = createToken(texts[i], TokenRequest{Role: pb.Role_READ})
 	}
 	for _, a := range g.write(g.ctx(), commands) {
-		if _, err := a.get(); err != nil {
+		if _, err := a.Get(); err != nil {
 			t.Fatal(err)
 		}
 	}

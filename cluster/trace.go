@@ -2,15 +2,13 @@ package cluster
 
 import (
 	"context"
-	"time"
 
 	"go.opentelemetry.io/otel/attribute"
-	"go.opentelemetry.io/otel/codes"
 	"go.opentelemetry.io/otel/trace"
 
-	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
-
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
 // The id of a request (WithRequestID) is sent to the leader, which logs it at level debug. With Config.Tracer,
@@ -64,8 +62,6 @@ func (n *Node) forwarding(ctx context.Context, leader string) (context.Context, 
 	return ctx, func() { span.End() }
 }
 
-type parentsKey struct{}
-
 // arrived logs the requests that another node forwards, and begins their spans.
 func (n *Node) arrived(ctx context.Context, name string, from mux.Identity, origins []*clusterpb.Origin) (context.Context, func()) {
 	if len(origins) == 0 {
@@ -90,35 +86,9 @@ func (n *Node) arrived(ctx context.Context, name string, from mux.Identity, orig
 	if len(spans) == 0 {
 		return ctx, nothing
 	}
-	return context.WithValue(ctx, parentsKey{}, parents), func() {
+	return propose.WithParents(ctx, parents), func() {
 		for _, span := range spans {
 			span.End()
 		}
-	}
-}
-
-// waits traces how long a call waits for its log entry.
-type waits struct {
-	parents []context.Context // of the traced requests; usually none
-	since   time.Time
-}
-
-func newWaits(ctx context.Context) waits {
-	parents, _ := ctx.Value(parentsKey{}).([]context.Context)
-	if parents == nil && trace.SpanContextFromContext(ctx).IsSampled() {
-		parents = []context.Context{ctx}
-	}
-	return waits{parents, time.Now()}
-}
-
-func (w waits) end(tracer trace.Tracer, proposed time.Time, commands int, err error) {
-	for _, parent := range w.parents {
-		_, queue := tracer.Start(parent, "queue", trace.WithTimestamp(w.since))
-		queue.End(trace.WithTimestamp(proposed))
-		_, commit := tracer.Start(parent, "commit", trace.WithTimestamp(proposed), trace.WithAttributes(attribute.Int("kgs.entry_commands", commands)))
-		if err != nil {
-			commit.SetStatus(codes.Error, err.Error())
-		}
-		commit.End()
 	}
 }

@@ -7,8 +7,8 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
-	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -39,7 +39,7 @@ func (n *Node) raiseVersionOnce(ctx context.Context) bool {
 	if common <= n.machine.Version() {
 		return false
 	}
-	_, err := n.proposeOne(ctx, &pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: common}}})
+	_, err := n.proposer.Apply(ctx, &pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: common}}})
 	if err == nil {
 		n.log.Info("all nodes are upgraded: commands of a new version are used", "version", common)
 	}
@@ -75,20 +75,11 @@ func (n *Node) commonVersion(ctx context.Context) uint32 {
 	return common
 }
 
-// known refuses a command that a member may not know yet.
-func (n *Node) known(cmd *pb.Command) error {
-	if need := fsm.Needs(cmd); need > n.machine.Version() {
-		return fmt.Errorf("%w: it needs commands of version %d, and the cluster uses version %d until every node is upgraded and reachable; see `kgs cluster status`",
-			ErrUpgrade, need, n.machine.Version())
-	}
-	return nil
-}
-
 // allKnown calls known for each command. This node may lag, so it catches up before it refuses one.
 func (n *Node) allKnown(ctx context.Context, commands []*pb.Command) error {
 	unknown := func() error {
 		for _, cmd := range commands {
-			if err := n.known(cmd); err != nil {
+			if err := propose.CheckSupported(n.machine, cmd); err != nil {
 				return err
 			}
 		}

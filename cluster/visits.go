@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -17,8 +18,8 @@ func (n *Node) AddVisits(ctx context.Context, v *pb.AddVisits) error {
 // DeleteVisits deletes counted visits and returns their number.
 func (n *Node) DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *Idempotency) (uint64, Outcome) {
 	a := n.write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_DeleteVisits{DeleteVisits: d}}})[0]
-	result, _ := a.get()
-	return result.GetCount(), a.outcome()
+	result, _ := a.Get()
+	return result.GetCount(), outcomeOf(a)
 }
 
 // SumVisits returns the visits of many links, see fsm.Machine.SumVisits. It builds its index as List does.
@@ -49,5 +50,5 @@ func (n *Node) UnknownVisits(ctx context.Context, l Level, domain string) (*pb.V
 
 // CountsHours returns ErrUpgrade until the cluster counts visits by hour and country, and misses by time.
 func (n *Node) CountsHours() error {
-	return n.known(&pb.Command{Op: &pb.Command_AddVisits{AddVisits: &pb.AddVisits{Missed: []*pb.LinkVisits{{}}}}})
+	return propose.CheckSupported(n.machine, &pb.Command{Op: &pb.Command_AddVisits{AddVisits: &pb.AddVisits{Missed: []*pb.LinkVisits{{}}}}})
 }

@@ -20,7 +20,7 @@ const sweepRetry = time.Second
 // PutWebhook adds or changes a webhook, and returns its row. The row has a secret only if op has one.
 func (n *Node) PutWebhook(ctx context.Context, op *pb.PutWebhook, idem *Idempotency) (*pb.Webhook, Outcome) {
 	a := n.write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_PutWebhook{PutWebhook: op}}})[0]
-	return a.result.GetWebhook(), a.outcome()
+	return a.Result.GetWebhook(), outcomeOf(a)
 }
 
 // DeleteWebhook deletes a webhook and its queue.
@@ -63,7 +63,7 @@ func (n *Node) proposeUnpaused(ctx context.Context, cmd *pb.Command) error {
 	if n.lead.ready.Load() == 0 || n.lead.paused.Load() {
 		return ErrNotLeader
 	}
-	_, err := n.proposeOne(ctx, cmd)
+	_, err := n.proposer.Apply(ctx, cmd)
 	return err
 }
 

@@ -1,4 +1,4 @@
-package cluster
+package propose
 
 import (
 	"slices"
@@ -87,7 +87,7 @@ func (l *appliedLog) remembered() (n int) {
 func TestRequestIDsWithAMachine(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		const heldBack, most, mostOpen = 5, 4, 10
-		log, ids := newAppliedLog(t), newRequestIDs()
+		log, ids := newAppliedLog(t), NewRequestIDs()
 		ids.heldBack = heldBack
 		var open [][]*pb.Command // calls under way
 		var late []*pb.Command   // finished
@@ -97,7 +97,7 @@ func TestRequestIDsWithAMachine(t *testing.T) {
 			for i := range call {
 				call[i] = generating()
 			}
-			ids.number(call)
+			ids.Number(call)
 			executed += n
 			for i, r := range log.apply(call...) {
 				if r.Code != pb.Code_OK {
@@ -107,7 +107,7 @@ func TestRequestIDsWithAMachine(t *testing.T) {
 			return call
 		}
 		finish := func(call []*pb.Command) {
-			ids.finish(call)
+			ids.Finish(call)
 			late = append(late, call...)
 		}
 		t.Repeat(map[string]func(*rapid.T){
@@ -167,18 +167,18 @@ func TestRequestIDsWithAMachine(t *testing.T) {
 
 // One command is under way for long, and others follow in any number.
 func TestALongRequestHoldsBackFewAnswers(t *testing.T) {
-	ids := newRequestIDs()
-	ids.number([]*pb.Command{{}})
+	ids := NewRequestIDs()
+	ids.Number([]*pb.Command{{}})
 	held := 0
 	call := make([]*pb.Command, 1000)
 	for i := range call {
 		call[i] = &pb.Command{}
 	}
 	for range 2 * fsm.MaxSessionResults / len(call) {
-		ids.number(call)
+		ids.Number(call)
 		last := call[len(call)-1].Request
 		held = max(held, int(last.Seq-last.Answered))
-		ids.finish(call)
+		ids.Finish(call)
 	}
 	if held > maxHeldBack+2*len(call) {
 		t.Errorf("%d answers are held back", held)
@@ -186,7 +186,7 @@ func TestALongRequestHoldsBackFewAnswers(t *testing.T) {
 }
 
 func TestRequestIDsOfTwoProcessesDiffer(t *testing.T) {
-	if a, b := newRequestIDs(), newRequestIDs(); a.newest.id == b.newest.id {
+	if a, b := NewRequestIDs(), NewRequestIDs(); a.newest.id == b.newest.id {
 		t.Errorf("both have session %x", a.newest.id)
 	}
 }

@@ -1,4 +1,4 @@
-package cluster
+package propose
 
 import (
 	"testing"
@@ -9,8 +9,8 @@ import (
 // A restore fills a log entry, and an RPC, by itself: a batcher keeps its bounds.
 func TestARestoreGoesAlone(t *testing.T) {
 	restore := &pb.Command{Op: &pb.Command_RestoreBackup{RestoreBackup: &pb.RestoreBackup{}}}
-	count, _ := newCall(t.Context(), []*pb.Command{restore}, 0).size()
-	if count < maxEntryCommands || count < maxRPCCommands {
+	count, _ := NewCall(t.Context(), []*pb.Command{restore}, 0).Size()
+	if count < MaxEntryCommands {
 		t.Errorf("it counts as %d commands", count)
 	}
 }

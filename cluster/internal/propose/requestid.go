@@ -1,4 +1,4 @@
-package cluster
+package propose
 
 import (
 	"math/rand/v2"
@@ -15,9 +15,9 @@ const (
 	maxOldSessions = 64   // with commands in progress; then the newest session grows up to fsm.MaxSessionResults
 )
 
-// requestIDs numbers the commands of this process. It tracks up to which number all are finished, so that the
+// RequestIDs numbers the commands of this process. It tracks up to which number all are finished, so that the
 // state machine can forget their results.
-type requestIDs struct {
+type RequestIDs struct {
 	heldBack int // maxHeldBack
 
 	mu     sync.Mutex
@@ -33,14 +33,15 @@ type idSession struct {
 	finished map[uint64]struct{}
 }
 
-func newRequestIDs() *requestIDs { return &requestIDs{heldBack: maxHeldBack, newest: newIDSession()} }
+// NewRequestIDs begins a new session.
+func NewRequestIDs() *RequestIDs { return &RequestIDs{heldBack: maxHeldBack, newest: newIDSession()} }
 
 func newIDSession() *idSession {
 	return &idSession{id: rand.Uint64(), next: 1, answered: 1, finished: map[uint64]struct{}{}}
 }
 
-// number gives each command its id.
-func (r *requestIDs) number(commands []*pb.Command) {
+// Number gives each command its id.
+func (r *RequestIDs) Number(commands []*pb.Command) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.newest.finished) >= r.heldBack && len(r.old) < maxOldSessions {
@@ -63,8 +64,8 @@ func (s *idSession) number(commands []*pb.Command) {
 	}
 }
 
-// finish records that the commands will never be sent again.
-func (r *requestIDs) finish(commands []*pb.Command) {
+// Finish records that the commands will never be sent again.
+func (r *RequestIDs) Finish(commands []*pb.Command) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, cmd := range commands {
@@ -75,7 +76,7 @@ func (r *requestIDs) finish(commands []*pb.Command) {
 }
 
 // session returns nil for a session that has ended.
-func (r *requestIDs) session(id uint64) *idSession {
+func (r *RequestIDs) session(id uint64) *idSession {
 	if r.newest.id == id {
 		return r.newest
 	}
