@@ -110,7 +110,7 @@ func (n *Node) upToDate(ctx context.Context) error {
 	if !n.settling.has.Load() || !n.inTouch() {
 		return n.settleFor(ctx)
 	}
-	if _, err := n.leading(); err == nil {
+	if n.lead.Serves() {
 		return nil // the leader has applied everything that it has acknowledged
 	}
 	index, err := n.lastCommand(n.raft.CommitIndex())

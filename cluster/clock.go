@@ -265,7 +265,7 @@ func (n *Node) watchClocks(ctx context.Context) {
 			}
 		}
 		stuck := false
-		if _, following := n.leading(); wrong && following == nil {
+		if wrong && n.lead.Serves() {
 			err := n.transferHere(ctx, "")
 			stuck = errors.Is(err, ErrRefused) && err != errPaused
 		}

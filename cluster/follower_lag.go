@@ -73,10 +73,6 @@ func (f *freshness) observe(r *raft.AppendEntriesRequest, now time.Time, applied
 	}
 }
 
-// knowsCommitted reports whether this node leads in the term and knows all committed entries. A leader knows them
-// once it has committed an entry of its own.
-func (n *Node) knowsCommitted(term uint64) bool { return n.lead.ready.Load() == term }
-
 // observeAppend is called with each append before raft receives it.
 func (n *Node) observeAppend(r *raft.AppendEntriesRequest) {
 	if r.Term >= n.raft.CurrentTerm() {
@@ -116,7 +112,7 @@ func (n *Node) setAgeAtStart() {
 // Age returns how far this node's state may lag: it contains every change that was acknowledged longer ago. leading
 // reports whether this node is the leader. Age does not allocate, because every redirect calls it.
 func (n *Node) Age() (age time.Duration, leading bool) {
-	if n.lead.ready.Load() != 0 {
+	if n.lead.Serves() {
 		return 0, true
 	}
 	return n.fresh.age(), false
@@ -124,7 +120,7 @@ func (n *Node) Age() (age time.Duration, leading bool) {
 
 // silence returns the time since this node last heard from the leader, or 0 if it leads.
 func (n *Node) silence() time.Duration {
-	if n.lead.ready.Load() != 0 {
+	if n.lead.Serves() {
 		return 0
 	}
 	last := n.raft.LastContact()

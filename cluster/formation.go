@@ -24,7 +24,7 @@ func (n *Node) awaitFormation(ctx context.Context, term uint64) bool {
 		if err == nil {
 			return true
 		}
-		if ctx.Err() != nil || !n.leads(term) {
+		if ctx.Err() != nil || !n.lead.IsElected(term) {
 			return false
 		}
 		if err.Error() != said {

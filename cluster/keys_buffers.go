@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -27,32 +28,32 @@ type openBuffers struct {
 // openBuffers allows the buffers of a term to be opened. prefill opens that of the default key space. Those of
 // others, of which there may be a thousand, are opened when somebody first requests a key.
 func (n *Node) openBuffers(open *openBuffers) {
-	n.lead.mu.Lock()
-	defer n.lead.mu.Unlock()
-	if n.lead.buffers == nil {
-		n.lead.buffers = map[string]*keybuf.Buffer{}
+	n.keys.mu.Lock()
+	defer n.keys.mu.Unlock()
+	if n.keys.buffers == nil {
+		n.keys.buffers = map[string]*keybuf.Buffer{}
 	}
-	maps.DeleteFunc(n.lead.buffers, func(space string, _ *keybuf.Buffer) bool { // a restore may have removed key spaces
+	maps.DeleteFunc(n.keys.buffers, func(space string, _ *keybuf.Buffer) bool { // a restore may have removed key spaces
 		_, _, err := n.machine.Space(space)
 		return err != nil
 	})
-	n.lead.open = open
+	n.keys.open = open
 }
 
 // openBuffer opens the buffer of a key space. The caller holds the lock.
 func (n *Node) openBuffer(space string) (*keybuf.Buffer, error) {
-	open := n.lead.open
-	if open == nil || open.ctx.Err() != nil || n.lead.paused.Load() {
+	open := n.keys.open
+	if open == nil || open.ctx.Err() != nil || n.lead.Paused() {
 		return nil, ErrNotLeader
 	}
 	keys, err := n.lastEncoder(space)
 	if err != nil {
 		return nil, err
 	}
-	b := n.lead.buffers[space]
+	b := n.keys.buffers[space]
 	if b == nil || b.Encoder.Perm != keys.Perm { // the key space has grown, or a restore has replaced it
 		b = n.bufferFor(space, keys).Continue(b)
-		n.lead.buffers[space] = b
+		n.keys.buffers[space] = b
 	}
 	b.Open(open.term, time.Now())
 	open.buffers[space] = b
@@ -69,27 +70,27 @@ func (n *Node) bufferFor(space string, keys keybuf.Encoder) *keybuf.Buffer {
 }
 
 func (n *Node) closeBuffers() {
-	n.lead.mu.Lock()
-	defer n.lead.mu.Unlock()
-	for _, b := range n.lead.buffers {
+	n.keys.mu.Lock()
+	defer n.keys.mu.Unlock()
+	for _, b := range n.keys.buffers {
 		b.Close()
 	}
-	n.lead.open = nil
+	n.keys.open = nil
 }
 
 // bufferOf returns the leader's buffer of a key space, and opens it if necessary. "" is the
 // default key space.
 func (n *Node) bufferOf(space string) (*keybuf.Buffer, error) {
-	if _, err := n.leading(); err != nil {
+	if _, err := n.lead.Leading(); err != nil {
 		return nil, err
 	}
 	if space == "" {
 		space = fsm.DefaultKeyspace
 	}
-	n.lead.mu.Lock()
-	defer n.lead.mu.Unlock()
-	if n.lead.open != nil {
-		if b := n.lead.open.buffers[space]; b != nil {
+	n.keys.mu.Lock()
+	defer n.keys.mu.Unlock()
+	if n.keys.open != nil {
+		if b := n.keys.open.buffers[space]; b != nil {
 			return b, nil
 		}
 	}
@@ -113,12 +114,12 @@ const leavingTimeout = 2 * time.Second
 
 // buffersOf returns the buffers of the term by key space, or nil if the term is over.
 func (n *Node) buffersOf(term uint64) map[string]*keybuf.Buffer {
-	n.lead.mu.Lock()
-	defer n.lead.mu.Unlock()
-	if n.lead.open == nil || n.lead.open.term != term {
+	n.keys.mu.Lock()
+	defer n.keys.mu.Unlock()
+	if n.keys.open == nil || n.keys.open.term != term {
 		return nil
 	}
-	return maps.Clone(n.lead.open.buffers) // callers wait for the log without holding the lock
+	return maps.Clone(n.keys.open.buffers) // callers wait for the log without holding the lock
 }
 
 // releaseBuffers empties the buffers of the term and returns their keys through the log. It uses as few
@@ -201,4 +202,15 @@ func (n *Node) release(ctx context.Context, releases []release, bytes int) error
 	}
 	n.log.Info("buffered keys returned", "keyspaces", len(releases), "count", returned)
 	return failed
+}
+
+// leaderKeys is the state of the leader's key buffers.
+type leaderKeys struct {
+	jump    atomic.Uint64 // see drawJump
+	seal    atomic.Uint32 // see keys_seal.go
+	serving atomic.Int64  // calls that may hold keys from a buffer
+
+	mu      sync.Mutex
+	buffers map[string]*keybuf.Buffer // by key space; kept for later terms, but closed
+	open    *openBuffers              // nil if no buffer may be open
 }

@@ -25,9 +25,9 @@ const (
 
 // leftovers returns the commands that release what the buffers held when they closed.
 func (n *Node) leftovers() (commands []*pb.Command) {
-	n.lead.mu.Lock()
-	defer n.lead.mu.Unlock()
-	for space, b := range n.lead.buffers {
+	n.keys.mu.Lock()
+	defer n.keys.mu.Unlock()
+	for space, b := range n.keys.buffers {
 		left := b.Leftover()
 		if left == nil || len(left.Grants) == 0 {
 			continue

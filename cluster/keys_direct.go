@@ -21,8 +21,8 @@ func (n *Node) takeDirect(ctx context.Context, b *keybuf.Buffer, space string, c
 	if b.Leasing.Lock(ctx) != nil {
 		return nil, ErrBusy
 	}
-	term, err := n.leading()
-	if err != nil || n.lead.paused.Load() {
+	term, err := n.lead.Leading()
+	if err != nil || n.lead.Paused() {
 		b.Leasing.Unlock()
 		return nil, ErrNotLeader
 	}
@@ -89,7 +89,7 @@ func (n *Node) leaseDirect(ctx context.Context, term uint64, space string, count
 // them, because the buffer has not settled their lease.
 func (n *Node) releaseUnissued(ctx context.Context, term uint64, space string, grants []*pb.Grant) {
 	cmd := &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: space, Grants: grants}}}
-	for len(grants) > 0 && n.leads(term) && ctx.Err() == nil {
+	for len(grants) > 0 && n.lead.IsElected(term) && ctx.Err() == nil {
 		if a := n.proposeInTerm(ctx, cmd); a.Err == nil || failure.MaybeDone(a.Err) {
 			return
 		}

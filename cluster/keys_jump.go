@@ -35,7 +35,7 @@ func (n *Node) jump() uint64 {
 	if !n.jumps() {
 		return 0
 	}
-	return n.lead.jump.Load()
+	return n.keys.jump.Load()
 }
 
 // addJump replaces a front end's lease by a copy with the leader's number, and without the token.

@@ -43,7 +43,7 @@ func (n *Node) fill(ctx context.Context, term uint64, space string, b *keybuf.Bu
 			}
 			if full, _ := n.dir.Disk.Fullness(); full != "" || errors.Is(err, ErrDiskFull) {
 				await.Sleep(ctx, disk.RetryInterval) // the disk guard has logged this
-			} else if !n.lead.paused.Load() && why != said {
+			} else if !n.lead.Paused() && why != said {
 				said = why
 				n.log.Warn("no keys leased", "keyspace", space, "reason", err)
 			}
@@ -66,7 +66,7 @@ func (n *Node) refill(ctx context.Context, term uint64, space string, b *keybuf.
 		return false, err
 	}
 	defer b.Leasing.Unlock()
-	if n.lead.paused.Load() {
+	if n.lead.Paused() {
 		return true, ErrNotLeader
 	}
 	count, handedOut := b.Want(time.Now())
@@ -172,7 +172,7 @@ func (n *Node) proposeInTerm(ctx context.Context, cmd *pb.Command) propose.Answe
 // key space grows: immediately if whole is set, otherwise after the last keys were leased. This
 // may take many log entries. A transfer of leadership waits for at most one of them.
 func (n *Node) generateFor(ctx context.Context, space string, count uint64, whole bool) (unused uint64, err error) {
-	for !n.lead.paused.Load() {
+	for !n.lead.Paused() {
 		generated := n.generate(ctx, space, count)
 		if generated != nil && !errors.Is(generated, fsm.ErrKeyspaceExhausted) {
 			return 0, generated

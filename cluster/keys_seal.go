@@ -25,22 +25,22 @@ func (n *Node) startSeal() {
 	if row, err := n.machine.Keyspace(fsm.DefaultKeyspace); err == nil && fsm.MaySeal(row) {
 		state = sealIntact
 	}
-	n.lead.seal.Store(state)
+	n.keys.seal.Store(state)
 }
 
 // sealsLease returns the value for Lease.Sealed. It reads the version first, see breakSeal.
 func (n *Node) sealsLease(space string) bool {
-	return n.machine.Version() >= 7 && n.isSealed(space) && n.lead.seal.Load() == sealIntact
+	return n.machine.Version() >= 7 && n.isSealed(space) && n.keys.seal.Load() == sealIntact
 }
 
 // isSealed reports whether breakSeal must be called before keys of the space are handed out.
 func (n *Node) isSealed(space string) bool {
-	return n.lead.seal.Load() != sealBroken && nameOf(space) == fsm.DefaultKeyspace
+	return n.keys.seal.Load() != sealBroken && nameOf(space) == fsm.DefaultKeyspace
 }
 
 // breakSeal takes one log entry, once in the life of a cluster. Even a shared RPC can wait for that.
 func (n *Node) breakSeal(ctx context.Context) error {
-	n.lead.seal.CompareAndSwap(sealIntact, sealBreaking)
+	n.keys.seal.CompareAndSwap(sealIntact, sealBreaking)
 	if n.machine.Version() >= 7 { // otherwise no lease was sealed, and none will be
 		_, err := n.proposer.Apply(ctx, &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Unseal: true}}})
 		if errors.Is(err, fsm.ErrOutcomeUnknown) {
@@ -50,7 +50,7 @@ func (n *Node) breakSeal(ctx context.Context) error {
 			return err
 		}
 	}
-	n.lead.seal.CompareAndSwap(sealBreaking, sealBroken)
+	n.keys.seal.CompareAndSwap(sealBreaking, sealBroken)
 	return nil
 }
 
@@ -59,10 +59,10 @@ func (n *Node) prefill() {
 	if n.stopping.Load() { // the others may be stopping too, and then nobody takes the keys back
 		return
 	}
-	n.lead.mu.Lock()
-	defer n.lead.mu.Unlock()
+	n.keys.mu.Lock()
+	defer n.keys.mu.Unlock()
 	waits := n.isSealed("") && n.machine.Version() < min(7, n.cfg.commands)
-	if open := n.lead.open; !waits && open != nil && open.buffers[fsm.DefaultKeyspace] == nil {
+	if open := n.keys.open; !waits && open != nil && open.buffers[fsm.DefaultKeyspace] == nil {
 		n.openBuffer(fsm.DefaultKeyspace) // if this fails, the first request tries again
 	}
 }

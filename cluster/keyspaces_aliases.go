@@ -35,7 +35,7 @@ func (n *Node) claimAll(ctx context.Context) bool {
 			}
 			start := time.Now()
 			claim := &pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: row.Name}}} // generates no keys, only claims
-			if _, err := n.proposer.Apply(ctx, claim); err != nil || n.lead.paused.Load() {
+			if _, err := n.proposer.Apply(ctx, claim); err != nil || n.lead.Paused() {
 				return false
 			}
 			await.Sleep(ctx, time.Since(start)) // leave half of the time to other writes

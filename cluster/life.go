@@ -38,10 +38,9 @@ func (l living) begin() *life.Life {
 
 func (l living) Facts() life.Facts {
 	n := l.n
-	_, following := n.leading()
 	f := life.Facts{
 		Members: map[string]string{}, Stored: n.raft.LastIndex(), HasLeader: n.leader.current().id != "", CaughtUp: n.settling.once.Load(),
-		Current: n.settling.has.Load() && n.inTouch(), Leads: following == nil, Upgraded: n.machine.Version() >= cardVersion,
+		Current: n.settling.has.Load() && n.inTouch(), Leads: n.lead.Serves(), Upgraded: n.machine.Version() >= cardVersion,
 	}
 	f.Committed = min(n.raft.CommitIndex(), f.Stored)
 	var voters []raft.ServerID
@@ -106,8 +105,8 @@ func (l living) End(why error) {
 	}
 	n.mux.DropRaft()
 	n.dir.Fail(why)
-	if term, err := n.leading(); err == nil {
-		n.restartLeading(term) // which life.MayLead now prevents
+	if term, err := n.lead.Leading(); err == nil {
+		n.lead.Restart(term) // which life.MayLead now prevents
 	}
 }
 
@@ -119,7 +118,7 @@ func (n *Node) fromMembers(handlers map[rpc.Method]rpc.Handler) map[rpc.Method]r
 			continue
 		}
 		handlers[m] = func(ctx context.Context, from mux.Identity, payload []byte) ([]byte, error) {
-			if _, following := n.leading(); following == nil {
+			if n.lead.Serves() {
 				if err := n.roster.Recheck(from); err != nil { // ErrNotLeader makes the peer's clients try another node
 					return nil, fmt.Errorf("%w of this node: %v", ErrNotLeader, err)
 				}

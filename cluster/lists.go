@@ -74,7 +74,7 @@ func (n *Node) buildIndexes(ctx context.Context) {
 
 // buildAll reports whether all indexes are complete.
 func (n *Node) buildAll(ctx context.Context) bool {
-	for ctx.Err() == nil && !n.lead.paused.Load() {
+	for ctx.Err() == nil && !n.lead.Paused() {
 		indexes, err := n.machine.IncompleteIndexes()
 		if err != nil || len(indexes) == 0 {
 			return err == nil

@@ -45,15 +45,15 @@ func (l localLeader) change(ctx context.Context, _ rpc.Method, request, response
 // propose adds keys to new links that need one, and proposes the commands. It retries those whose refusal
 // is transient.
 func (l localLeader) propose(ctx context.Context, commands []*pb.Command) []propose.Answer {
-	if _, err := l.leading(); err != nil {
+	if _, err := l.lead.Leading(); err != nil {
 		return propose.FailAll(len(commands), err)
 	}
 	if len(commands) == 1 && l.burnsKeys(commands[0]) {
 		return []propose.Answer{l.restoreHere(ctx, commands[0])}
 	}
-	l.lead.serving.Add(1) // before reading paused: either a transfer waits for this call, or the call sees it
-	defer l.lead.serving.Add(-1)
-	if l.lead.paused.Load() {
+	l.keys.serving.Add(1) // before reading paused: either a transfer waits for this call, or the call sees it
+	defer l.keys.serving.Add(-1)
+	if l.lead.Paused() {
 		return propose.FailAll(len(commands), ErrNotLeader)
 	}
 	answers := l.submit(ctx, commands, false)

@@ -24,7 +24,7 @@ func (n *Node) changeMembers(ctx context.Context, check func() (change func(term
 		return fmt.Errorf("%w: another change of the members is under way", ErrBusy)
 	}
 	var change func(uint64) error
-	term, err := n.leading()
+	term, err := n.lead.Leading()
 	if _, spent := n.dir.Disk.Fullness(); err == nil && spent { // if the change could not be written, this node would end
 		err = cmp.Or(n.disks.current().refusal, ErrNotLeader)
 	}
@@ -55,7 +55,7 @@ func (n *Node) changeMembers(ctx context.Context, check func() (change func(term
 // reconfigure changes raft's configuration. It returns once a majority has committed the change, or when this
 // node no longer leads.
 func (n *Node) reconfigure(term uint64, ask func() raft.IndexFuture) error {
-	if now, err := n.leading(); err != nil || now != term {
+	if now, err := n.lead.Leading(); err != nil || now != term {
 		return ErrNotLeader
 	}
 	var change raft.IndexFuture

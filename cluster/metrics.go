@@ -18,7 +18,7 @@ func (n *Node) registerMetrics() {
 	}
 	n.collectors = append(n.gauges(), n.counters()...)
 	n.collectors = append(n.collectors, n.proposer.Collectors()...)
-	n.collectors = append(n.collectors, n.stepDowns.counts, n.delays.Counts,
+	n.collectors = append(n.collectors, n.lead.Collector(), n.delays.Counts,
 		keyspaceCollector{n}, storeCollector{n}, peerCollector{n.client})
 	n.cfg.Registry.MustRegister(n.collectors...)
 }
@@ -36,7 +36,7 @@ func (n *Node) gauges() []prometheus.Collector {
 		all = append(all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "kgs", Name: name, Help: help}, value))
 	}
 	gauge("ready", "1 while this node can serve, as GET /readyz says.", func() float64 { return oneIf(n.ready()) })
-	gauge("leading", "1 while this node leads and serves.", func() float64 { return oneIf(n.lead.ready.Load() != 0) })
+	gauge("leading", "1 while this node leads and serves.", func() float64 { return oneIf(n.lead.Serves()) })
 	gauge("leader_known", "1 while this node knows of a leader.", func() float64 { return oneIf(n.leader.current().id != "") })
 	gauge("leader_contact_seconds", "Time since this node heard from the leader.", func() float64 {
 		return n.silence().Seconds()

@@ -59,7 +59,7 @@ func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 	if err != nil {
 		return
 	}
-	leading := c.node.lead.ready.Load() != 0
+	leading := c.node.lead.Serves()
 	buffers := c.node.allBuffers()
 	for _, stats := range c.node.allStats(rows, buffers) {
 		b := buffers[stats.Name]
@@ -93,10 +93,10 @@ func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 
 // allBuffers returns the statistics of this node's buffers. They are empty unless it leads.
 func (n *Node) allBuffers() map[string]keybuf.Stats {
-	n.lead.mu.Lock()
-	defer n.lead.mu.Unlock()
+	n.keys.mu.Lock()
+	defer n.keys.mu.Unlock()
 	buffers := map[string]keybuf.Stats{}
-	for space, b := range n.lead.buffers {
+	for space, b := range n.keys.buffers {
 		buffers[space] = b.Stats()
 	}
 	return buffers

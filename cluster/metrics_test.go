@@ -11,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
 	"github.com/kgs-cluster/kgs/test/promtest"
 )
@@ -49,7 +50,10 @@ func TestKeyCountersOutliveLeadership(t *testing.T) {
 	if before < 6 || promtest.Sums(t, registry, "kgs_buffer_leases_total")["default"] < 1 {
 		t.Errorf("%v keys counted", before)
 	}
-	n.lead.ready.Store(0)
+	setTransferInProgress(n.raft, true) // so that the barrier fails
+	defer setTransferInProgress(n.raft, false)
+	n.lead.Restart(n.raft.CurrentTerm())
+	check.AwaitTrue(t, "the node has stopped serving", func() bool { return !n.lead.Serves() })
 	if after := promtest.Sums(t, registry, "kgs_keys_handed_out_total")["default"]; after != before {
 		t.Errorf("from %v to %v", before, after)
 	}

@@ -62,7 +62,7 @@ func TestARemovedNodeIsNotServed(t *testing.T) {
 			if err := nodes[leader].Transfer(t.Context(), to); err != nil {
 				t.Fatal(err)
 			}
-			for nodes[to].lead.ready.Load() == 0 {
+			for !nodes[to].lead.Serves() {
 				<-time.After(time.Millisecond)
 			}
 			propose, take, join := ask(to)

@@ -16,10 +16,14 @@ import (
 // a process that was paused, or whose answers took long, would confirm itself. confirmedIndex calls it only
 // because it sends a heartbeat to every peer. The transport decides which answers count.
 func (n *Node) confirmedIndex() (uint64, error) {
-	term, err := n.leading()
+	term, err := n.lead.Leading()
 	if err != nil {
 		return 0, err
 	}
+	return n.confirmIn(term)
+}
+
+func (n *Node) confirmIn(term uint64) (uint64, error) {
 	round := n.transport.BeginRound()
 	index, err := n.lastCommand(n.raft.CommitIndex())
 	if err != nil {
@@ -31,9 +35,9 @@ func (n *Node) confirmedIndex() (uint64, error) {
 	if !n.confirmed(term, round) {
 		return 0, ErrNotLeader
 	}
-	// ready is not enough: it may take a while to notice that leadership was lost and won again, and
+	// ServesIn is not enough: it may take a while to notice that leadership was lost and won again, and
 	// another leader may have written in between.
-	if n.lead.ready.Load() != term || n.raft.State() != raft.Leader || n.raft.CurrentTerm() != term {
+	if !n.lead.ServesIn(term) || !n.lead.IsElected(term) {
 		return 0, ErrNotLeader
 	}
 	return index, nil

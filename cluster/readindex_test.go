@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/leadership"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
@@ -48,8 +52,7 @@ func TestReadIndexIsOfTheTermThatTheNodeIsReadyFor(t *testing.T) {
 	if index, err := n.confirmedIndex(); err != nil || index == 0 {
 		t.Fatalf("%d, %v", index, err)
 	}
-	n.lead.ready.Store(n.raft.CurrentTerm() - 1)
-	if index, err := n.confirmedIndex(); !errors.Is(err, ErrNotLeader) {
+	if index, err := n.confirmIn(n.raft.CurrentTerm() - 1); !errors.Is(err, ErrNotLeader) {
 		t.Errorf("ready for an older term: %d, %v", index, err)
 	}
 }
@@ -58,16 +61,25 @@ func TestReadIndexIsOfTheTermThatTheNodeIsReadyFor(t *testing.T) {
 func TestLeadershipThatEndsWhileItBegins(t *testing.T) {
 	n := alone(t)
 	for i := range 200 {
-		stop := n.startLeading(t.Context())
+		lead, c := leadership.New(n.ctx, n.futures, n.log, n.dir.Fail), &raft.Config{}
+		lead.Observe(c)
+		lead.Attach(n.raft)
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		running.Go(func() { lead.Run(ctx, n.leaderWork()) })
+		for c.NotifyCh <- true; len(c.NotifyCh) > 0; {
+			runtime.Gosched()
+		}
 		for range i % 20 {
 			n.raft.CurrentTerm() // takes a moment
 			runtime.Gosched()
 		}
 		stop()
-		if term := n.lead.ready.Load(); term != 0 {
+		running.Wait()
+		if term, err := lead.Leading(); err == nil {
 			t.Fatalf("try %d: the node still serves term %d", i, term)
 		}
-		for space, b := range n.lead.buffers {
+		for space, b := range n.keys.buffers {
 			if grants, _, err := b.Pop(nil, 1, nil); !errors.Is(err, ErrNotLeader) {
 				t.Fatalf("try %d: the buffer of %q still hands out: %v, %v", i, space, grants, err)
 			}

@@ -14,16 +14,16 @@ import (
 // again once the leader has started its work anew, after a barrier. So no key that was leased before the
 // restore is issued after it, whatever the outcome of the proposal.
 func (n *Node) restoreHere(ctx context.Context, cmd *pb.Command) propose.Answer {
-	if !n.lead.paused.CompareAndSwap(false, true) {
+	if !n.lead.Pause() {
 		return propose.Answer{Err: ErrNotLeader} // a transfer is in progress, so another node may lead soon
 	}
 	if cmd.Token != "" && !n.machine.HasToken(cmd.Token, n.cfg.Now().UnixMilli()) {
-		n.lead.paused.Store(false)
+		n.lead.Unpause()
 		return propose.Answer{Err: ErrRevoked}
 	}
-	term, err := n.leading() // the pause ends with this term, or when it begins anew
+	term, err := n.lead.Leading() // the pause ends with this term, or when it begins anew
 	if err != nil {
-		n.lead.paused.Store(false)
+		n.lead.Unpause()
 		return propose.Answer{Err: err}
 	}
 	n.awaitServed(ctx)
@@ -31,7 +31,7 @@ func (n *Node) restoreHere(ctx context.Context, cmd *pb.Command) propose.Answer 
 		n.resume(term)
 		return propose.Answer{Err: ErrNotLeader} // not proposed yet
 	}
-	defer n.restartLeading(term)
+	defer n.lead.Restart(term)
 	cmd = proto.CloneOf(cmd) // the given one may still be on its way from an earlier try
 	cmd.Token = ""
 	if op := cmd.GetRestoreBackup(); op != nil {

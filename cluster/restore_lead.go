@@ -124,7 +124,7 @@ func (n *Node) leadRestore(ctx context.Context, id string) {
 			n.logRestore(id)
 			return
 		}
-		if term, err := n.leading(); err == nil {
+		if term, err := n.lead.Leading(); err == nil {
 			if term != watched {
 				watch, watched = newRestoreWatch(n.cfg.NodeID, time.Now()), term
 			}

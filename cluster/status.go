@@ -107,13 +107,13 @@ func (n *Node) leaderBuffers(ctx context.Context) map[string]keybuf.Stats {
 }
 
 func (n *Node) ownBuffers() map[string]keybuf.Stats {
-	n.lead.mu.Lock()
-	defer n.lead.mu.Unlock()
+	n.keys.mu.Lock()
+	defer n.keys.mu.Unlock()
 	buffers := map[string]keybuf.Stats{}
-	if n.lead.ready.Load() == 0 {
+	if !n.lead.Serves() {
 		return buffers
 	}
-	for space, b := range n.lead.buffers {
+	for space, b := range n.keys.buffers {
 		buffers[space] = b.Stats()
 	}
 	return buffers

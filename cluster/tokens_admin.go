@@ -72,7 +72,7 @@ func (n *Node) keepAdminToken(ctx context.Context) {
 }
 
 func (n *Node) lacksAdmin() bool {
-	_, err := n.leading()
+	_, err := n.lead.Leading()
 	return err == nil && !n.machine.HasAdmin(n.cfg.Now().UnixMilli())
 }
 
@@ -94,7 +94,7 @@ func (n *Node) ensureAdminToken(ctx context.Context, requested bool) error {
 	}
 	// Look for any admin first. If the pending token is still unknown after that, the admin is another one.
 	now := n.cfg.Now().UnixMilli()
-	_, following := n.leading()
+	_, following := n.lead.Leading()
 	others := n.machine.HasAdmin(now)
 	role, _ := n.machine.Authenticate(text, now)
 	switch {

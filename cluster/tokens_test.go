@@ -93,7 +93,7 @@ func (g *guarded) next() string {
 // wantNone: the node leads, has ended what was begun, and makes no token.
 func (g *guarded) wantNone() {
 	g.t.Helper()
-	for g.lead.ready.Load() == 0 {
+	for !g.lead.Serves() {
 		if g.ctx().Err() != nil {
 			g.t.Fatal("it does not lead")
 		}

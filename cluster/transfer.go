@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/leadership"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
 	"github.com/kgs-cluster/kgs/fsm"
 )
@@ -19,7 +20,7 @@ import (
 // transferHere transfers leadership to the voter with this id, or to a suitable one if to is "". If
 // this node still leads afterwards, it serves again, even if ctx has ended.
 func (n *Node) transferHere(ctx context.Context, to string) error {
-	term, err := n.leading()
+	term, err := n.lead.Leading()
 	if err != nil {
 		return err
 	}
@@ -33,7 +34,7 @@ func (n *Node) transferHere(ctx context.Context, to string) error {
 	if err != nil {
 		return err
 	}
-	if !n.lead.paused.CompareAndSwap(false, true) {
+	if !n.lead.Pause() {
 		return errPaused
 	}
 	var begun await.Claim // taken when raft's transfer begins, or by a caller who gives up before that
@@ -56,7 +57,7 @@ func (n *Node) transferHere(ctx context.Context, to string) error {
 // closed soon, and still serves until then. If the transfer fails, Close tries again.
 func (n *Node) HandOver(ctx context.Context) {
 	n.stopping.Store(true)
-	if _, err := n.leading(); err != nil {
+	if _, err := n.lead.Leading(); err != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
@@ -75,7 +76,7 @@ var errPaused = fmt.Errorf("%w: another transfer, or a restore, is in progress",
 // that this node commits afterwards in the same term shows that it still leads.
 func (n *Node) transfer(ctx context.Context, term uint64, to raft.Server, begun *await.Claim) error {
 	err := n.returnKeys(ctx, term)
-	if _, spent := n.dir.Disk.Fullness(); spent && n.leads(term) {
+	if _, spent := n.dir.Disk.Fullness(); spent && n.lead.IsElected(term) {
 		err = nil // the log of such a leader accepts no keys, and another node must lead
 	}
 	if err == nil && !begun.Take() {
@@ -86,25 +87,14 @@ func (n *Node) transfer(ctx context.Context, term uint64, to raft.Server, begun 
 		return err
 	}
 	if err = n.transferInRaft(ctx, to); err == nil {
-		n.awaitTermEnd(term)
+		n.lead.AwaitEnd(term)
 		return nil
 	}
 	n.resume(term)
-	if n.watchTransfer(ctx) != nil || !n.leads(term) {
+	if n.lead.AwaitCommit(ctx) != nil || !n.lead.IsElected(term) {
 		return fsm.ErrOutcomeUnknown
 	}
 	return fmt.Errorf("%w: leadership stays with %s: %v", ErrRefused, n.cfg.NodeID, err)
-}
-
-// awaitTermEnd waits until runLeadership has noticed that raft no longer leads in the term. Until then, this
-// node would still report that it leads.
-func (n *Node) awaitTermEnd(term uint64) {
-	n.lead.mu.Lock()
-	open := n.lead.open
-	n.lead.mu.Unlock()
-	if open != nil && open.term == term {
-		<-open.ctx.Done() // also when the node closes
-	}
 }
 
 // returnKeys returns the buffered keys of the term. From then on, the node issues no keys until resume
@@ -112,7 +102,7 @@ func (n *Node) awaitTermEnd(term uint64) {
 func (n *Node) returnKeys(ctx context.Context, term uint64) error {
 	n.awaitServed(ctx)
 	err := n.releaseBuffers(ctx, term, false)
-	if err != nil && !n.leads(term) {
+	if err != nil && !n.lead.IsElected(term) {
 		return ErrNotLeader
 	}
 	if err != nil {
@@ -121,23 +111,18 @@ func (n *Node) returnKeys(ctx context.Context, term uint64) error {
 	return nil
 }
 
-// leads reports whether this node leads in the term, according to raft.
-func (n *Node) leads(term uint64) bool {
-	return n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term
-}
-
 // transferInRaft returns when raft's transfer has ended, or with ctx.
 func (n *Node) transferInRaft(ctx context.Context, to raft.Server) error {
-	ctx, cancel := context.WithTimeout(ctx, transferStuck)
+	ctx, cancel := context.WithTimeout(ctx, leadership.StuckAfter)
 	defer cancel()
 	defer n.transport.StayAwake()()
-	n.stepDowns.pending.CompareAndSwap(nil, byTransfer)
+	failed := n.lead.ExpectTransfer()
 	err := n.futures.AwaitUntil(ctx, func() raft.Future { return n.raft.LeadershipTransferToServer(to.ID, to.Address) })
 	if err == nil {
 		return nil
 	}
-	n.stepDowns.pending.CompareAndSwap(byTransfer, nil)
-	n.lead.failedTransfers.Store(to.ID, time.Now())
+	failed()
+	n.failedTransfers.Store(to.ID, time.Now())
 	n.log.Warn("the leadership transfer failed", "to", to.ID, "reason", err)
 	if ctx.Err() != nil {
 		return errors.New("the transfer did not end")
@@ -151,10 +136,10 @@ func (n *Node) transferOnClose(ctx context.Context) error {
 	var term uint64
 	for {
 		var err error
-		if term, err = n.leading(); err != nil {
+		if term, err = n.lead.Leading(); err != nil {
 			return err
 		}
-		if n.lead.paused.CompareAndSwap(false, true) {
+		if n.lead.Pause() {
 			break
 		}
 		if ctx.Err() != nil {
@@ -175,54 +160,30 @@ func (n *Node) transferOnClose(ctx context.Context) error {
 
 // resume lets a leader serve again in the same term after a failed transfer.
 func (n *Node) resume(term uint64) {
-	n.lead.mu.Lock()
-	defer n.lead.mu.Unlock()
-	if open := n.lead.open; open == nil || open.term != term || !n.leads(term) {
+	n.keys.mu.Lock()
+	defer n.keys.mu.Unlock()
+	if open := n.keys.open; open == nil || open.term != term || !n.lead.IsElected(term) {
 		return // the term is ending; a new one begins by itself
 	}
-	for _, b := range n.lead.open.buffers {
+	for _, b := range n.keys.open.buffers {
 		b.Reopen(term, time.Now())
 	}
-	n.lead.paused.Store(false)
+	n.lead.Unpause()
 }
 
 // transferAgain is the wait after a failed transfer before the next one to the same node. Raft must have
 // tried to replicate to that node by then, which its backoff delays by up to 10.24 s. Otherwise the flag
-// that transferStuck describes could stay set.
+// that leadership.StuckAfter describes could stay set.
 const transferAgain = raftnet.Timeout + 11*time.Second
 
 // mayTransferTo returns an error if a transfer to the node has failed within transferAgain.
-func (l *leadership) mayTransferTo(id raft.ServerID) error {
-	if at, failed := l.failedTransfers.Load(id); failed {
+func (n *Node) mayTransferTo(id raft.ServerID) error {
+	if at, failed := n.failedTransfers.Load(id); failed {
 		if since := time.Since(at.(time.Time)); since < transferAgain {
 			return fmt.Errorf("the last transfer failed %s ago; another one is safe after %s", since.Round(time.Second), transferAgain)
 		}
 	}
 	return nil
-}
-
-// transferStuck is how long raft may refuse entries after a failed transfer. A transfer ends within
-// raft's timeout and two elections. But raft's flag "transfer in progress" can stay set after the
-// transfer and even after the term. Then only a restart clears it (hashicorp/raft#696).
-const transferStuck = 15 * time.Second
-
-var errTransferStuck = errors.New("raft is stuck in a leadership transfer that has ended; the node must be restarted")
-
-// watchTransfer makes sure that raft accepts entries again in the same term, and returns nil once one is
-// committed. In a new term, runTerm does this.
-func (n *Node) watchTransfer(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, transferStuck)
-	defer cancel()
-	for ctx.Err() == nil {
-		if err := n.barrier(time.Second); !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
-			return err
-		}
-		await.Sleep(ctx, 100*time.Millisecond)
-	}
-	if n.ctx.Err() == nil {
-		n.dir.Fail(errTransferStuck)
-	}
-	return errTransferStuck
 }
 
 // servedTimeout limits how long a transfer waits for calls in progress.
@@ -231,12 +192,13 @@ const servedTimeout = 2 * time.Second
 // awaitServed waits until no call holds keys that it has not used yet. Calls that wait for more keys
 // fail.
 func (n *Node) awaitServed(ctx context.Context) {
-	for _, b := range n.buffersOf(n.lead.ready.Load()) {
+	term, _ := n.lead.Leading()
+	for _, b := range n.buffersOf(term) {
 		b.StopWaits()
 	}
 	ctx, cancel := context.WithTimeout(ctx, servedTimeout)
 	defer cancel()
-	for n.lead.serving.Load() > 0 && ctx.Err() == nil {
+	for n.keys.serving.Load() > 0 && ctx.Err() == nil {
 		await.Sleep(ctx, time.Millisecond)
 	}
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // Raft chooses the target of a transfer by its log, even if it is unreachable. A transfer to a voter whose
-// replication is backing off fails, and the next one can leave raft stuck (see transferStuck). So the
+// replication is backing off fails, and the next one can leave raft stuck (see leadership.StuckAfter). So the
 // leader probes the voters first.
 
 var errOnlyVoter = fmt.Errorf("%w: there is no other voter", ErrRefused)
@@ -68,7 +68,7 @@ func (n *Node) candidate(ctx context.Context, s raft.Server, leaves bool) candid
 	m := n.peers.Ask(ctx, s)
 	c := candidate{s, m.Status, cmp.Or(m.Err, m.Unreplicated)}
 	if c.err == nil && !leaves { // it does not matter if raft gets stuck on a node that stops
-		c.err = n.lead.mayTransferTo(s.ID)
+		c.err = n.mayTransferTo(s.ID)
 	}
 	return c
 }

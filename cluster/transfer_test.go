@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"reflect"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -14,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/leadership"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
@@ -22,8 +22,8 @@ import (
 // behind raft's back: for good, it leaves a goroutine of raft for good, too.
 func TestAStuckTransferEndsTheNode(t *testing.T) {
 	for name, again := range map[string]func(*Node, context.Context){
-		"same term":  func(n *Node, ctx context.Context) { _ = n.watchTransfer(ctx) },
-		"later term": func(n *Node, ctx context.Context) { n.runTerm(ctx, new(sync.WaitGroup)) },
+		"same term":  func(n *Node, ctx context.Context) { _ = n.lead.AwaitCommit(ctx) },
+		"later term": func(n *Node, _ context.Context) { n.lead.Restart(n.raft.CurrentTerm()) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -43,12 +43,12 @@ func TestAStuckTransferEndsTheNode(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				done := make(chan struct{})
 				go func() { defer close(done); again(n, ctx) }()
-				<-time.After(transferStuck / 2)
+				<-time.After(leadership.StuckAfter / 2)
 				if fatal.Load() != nil {
 					t.Errorf("a transfer may still be under way, and the node says %v", *fatal.Load())
 				}
-				<-time.After(transferStuck)
-				if err := fatal.Load(); err == nil || !errors.Is(*err, errTransferStuck) {
+				<-time.After(leadership.StuckAfter)
+				if err := fatal.Load(); err == nil || !errors.Is(*err, leadership.ErrStuck) {
 					t.Errorf("the node says %v", err)
 				}
 				cancel()
@@ -64,7 +64,7 @@ func TestATransferThatEndedDoesNotEndTheNode(t *testing.T) {
 	n := alone(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	if err := n.watchTransfer(ctx); err != nil || n.dir.Fault() != nil {
+	if err := n.lead.AwaitCommit(ctx); err != nil || n.dir.Fault() != nil {
 		t.Error("gave up")
 	}
 }
@@ -72,8 +72,8 @@ func TestATransferThatEndedDoesNotEndTheNode(t *testing.T) {
 // failTransfer returns the buffered keys, and then the transfer fails.
 func failTransfer(t *testing.T, n *Node, ctx context.Context) {
 	t.Helper()
-	term, err := n.leading()
-	if err != nil || !n.lead.paused.CompareAndSwap(false, true) {
+	term, err := n.lead.Leading()
+	if err != nil || !n.lead.Pause() {
 		t.Fatal("cannot transfer", err)
 	}
 	if err := n.returnKeys(ctx, term); err != nil {
@@ -115,8 +115,8 @@ func TestAHandOverThatReturnsNothingKeepsTheKeys(t *testing.T) {
 				}
 				before := b.Stats()
 				end := hinder(n, b)
-				term, _ := n.leading()
-				n.lead.paused.Store(true)
+				term, _ := n.lead.Leading()
+				n.lead.Pause()
 				if err := n.returnKeys(t.Context(), term); !errors.Is(err, ErrRefused) {
 					t.Errorf("prepared: %v", err)
 				}

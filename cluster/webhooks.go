@@ -39,19 +39,6 @@ func (n *Node) Webhooks(ctx context.Context, l Level) ([]*pb.Webhook, error) {
 	return hooks, nil
 }
 
-// AwaitLeading waits until this node leads and has applied all entries of earlier terms. It returns a context that
-// ends with the leadership, or earlier if the leader restarts its work.
-func (n *Node) AwaitLeading(ctx context.Context) (context.Context, error) {
-	select {
-	case term := <-n.terms:
-		return term, nil
-	case <-n.ctx.Done():
-		return nil, ErrStopped
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-}
-
 // RecordDelivery records the outcome of a request to a webhook's receiver. It is not forwarded, so a deposed leader
 // cannot proceed to the next request. After an error, the caller may repeat it.
 func (n *Node) RecordDelivery(ctx context.Context, op *pb.RecordDelivery) error {
@@ -60,21 +47,11 @@ func (n *Node) RecordDelivery(ctx context.Context, op *pb.RecordDelivery) error 
 
 // proposeUnpaused is proposeOne, except during a transfer or a restore.
 func (n *Node) proposeUnpaused(ctx context.Context, cmd *pb.Command) error {
-	if n.lead.ready.Load() == 0 || n.lead.paused.Load() {
+	if !n.lead.Serves() || n.lead.Paused() {
 		return ErrNotLeader
 	}
 	_, err := n.proposer.Apply(ctx, cmd)
 	return err
-}
-
-// offerTerm answers AwaitLeading until the term ends.
-func (n *Node) offerTerm(term context.Context) {
-	for term.Err() == nil {
-		select {
-		case n.terms <- term:
-		case <-term.Done():
-		}
-	}
 }
 
 // sweepWebhooks ends the periods in which webhooks count visits, and deletes discarded events.
