@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/issuer"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -56,9 +57,9 @@ func (f slowRestorer) Restore(stream io.ReadCloser) error {
 // HoldLeases has the buffer of a key space get no keys until release is called. The
 // node leads.
 func (n *Node) HoldLeases(space string) (release func(), err error) {
-	b, err := n.bufferOf(space)
-	if err != nil {
+	if _, _, _, err := n.keys.Holds(space, ""); err != nil { // opens the buffer
 		return nil, err
 	}
+	b := n.keys.Buffers()[issuer.SpaceName(space)]
 	return b.Leasing.Unlock, b.Leasing.Lock(n.ctx)
 }

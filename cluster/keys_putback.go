@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -15,7 +16,7 @@ func (p *prepared) putBack(answers []propose.Answer) {
 		var back []keybuf.Grant
 		for i, cmd := range p.commands {
 			op := cmd.GetCreateLink()
-			if cmd == p.given[i] || op.GetGenerated() == nil || nameOf(op.Keyspace) != l.Keyspace {
+			if cmd == p.given[i] || op.GetGenerated() == nil || issuer.SpaceName(op.Keyspace) != l.Keyspace {
 				continue
 			}
 			if !keyUnused(answers[i], op.Generated.Key) {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -124,7 +125,7 @@ func (n *Node) keyspaceStats(lengths, all []*pb.Keyspace, b keybuf.Stats) Keyspa
 		s.Regained += row.Regained
 	}
 	s.Generated = s.Unused + s.Used
-	if err := cmp.Or(fsm.Growth(row, all), propose.CheckSupported(n.machine, growCommand(row))); err == nil {
+	if err := cmp.Or(fsm.Growth(row, all), propose.CheckSupported(n.machine, issuer.GrowCommand(row))); err == nil {
 		s.Grows = true
 	} else if !errors.Is(err, fsm.ErrKeyspaceExhausted) {
 		s.GrowthBlocked = err.Error()

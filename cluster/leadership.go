@@ -2,10 +2,12 @@ package cluster
 
 import (
 	"context"
-	"sync"
+	"slices"
+	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/leadership"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // leaderWork returns what this node does as the leader.
@@ -13,15 +15,11 @@ func (n *Node) leaderWork() leadership.Work {
 	w := leadership.Work{
 		Elected: n.heartbeatOlderNodes,
 		Prepare: n.prepareTerm,
-		Open: func(ctx context.Context, term uint64, tasks *sync.WaitGroup) {
-			n.startSeal()
-			n.openBuffers(&openBuffers{ctx, term, tasks, map[string]*keybuf.Buffer{}})
-			n.prefill()
-		},
+		Open:    n.keys.Open,
 		Tasks: []func(context.Context){
 			func(ctx context.Context) {
 				n.raiseVersion(ctx)
-				n.prefill()
+				n.keys.Prefill()
 			},
 			n.keepTokenRule,
 			n.claimAliases,
@@ -30,7 +28,7 @@ func (n *Node) leaderWork() leadership.Work {
 			n.promoteNodes,
 		},
 		StepDown: n.setAgeAtStepDown,
-		Close:    n.closeBuffers,
+		Close:    n.keys.Close,
 		Deposed:  n.startGivingBack,
 	}
 	if n.cfg.RemoveDeadAfter > 0 {
@@ -45,10 +43,56 @@ func (n *Node) prepareTerm(ctx context.Context, term uint64) bool {
 		return false
 	}
 	n.verifyClock(ctx)
-	n.keys.jump.Store(n.drawJump(term, n.machine.ClusterID() == ""))
+	n.keys.DrawJump(term, n.transport.HandedOver())
 	return n.awaitFormation(ctx, term)
 }
 
 // AwaitLeading waits until this node leads and has applied all entries of earlier terms. It returns a context that
 // ends with the leadership, or earlier if the leader restarts its work.
 func (n *Node) AwaitLeading(ctx context.Context) (context.Context, error) { return n.lead.Await(ctx) }
+
+const (
+	giveBackTime     = 10 * time.Minute // a node that is cut off waits this long for another leader
+	giveBackCommands = 4                // proposed at once: they fit into one log entry
+)
+
+// startGivingBack returns the keys that a deposed leader has left in its buffers, through the new leader. It
+// tries once, in the background until stop.
+func (n *Node) startGivingBack(ctx context.Context) (stop func()) {
+	commands := n.keys.Leftovers()
+	if len(commands) == 0 {
+		return func() {}
+	}
+	ctx, stop = context.WithTimeout(ctx, giveBackTime)
+	n.spawn(func(context.Context) {
+		defer stop()
+		count, err := n.giveBack(ctx, commands)
+		if err != nil {
+			n.log.Warn("buffered keys are lost", "returned", count, "reason", err)
+			return
+		}
+		n.log.Info("buffered keys returned through the new leader", "count", count)
+	})
+	return stop
+}
+
+func (n *Node) giveBack(ctx context.Context, commands []*pb.Command) (count int, err error) {
+	for to := n.leader.current(); to.id == "" || to.id == n.cfg.NodeID; to = n.leader.current() {
+		if ctx.Err() != nil {
+			return 0, ErrNoLeader
+		}
+		to.awaitChange(ctx)
+	}
+	ctx, cancel := context.WithTimeout(ctx, await.MaxRequestTime)
+	defer cancel()
+	for some := range slices.Chunk(commands, giveBackCommands) {
+		for _, a := range n.write(ctx, some) {
+			o := outcomeOf(a)
+			if o.Err != nil {
+				return count, o.Err
+			}
+			count += o.Count
+		}
+	}
+	return count, nil
+}

@@ -22,7 +22,7 @@ type localLeader struct{ *Node }
 
 // takeKeys waits for keys if the buffer has too few.
 func (l localLeader) takeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error) {
-	return l.take(ctx, space, count, nil)
+	return l.keys.Take(ctx, space, count, nil)
 }
 
 func (l localLeader) readIndex(ctx context.Context) (uint64, error) {
@@ -51,11 +51,10 @@ func (l localLeader) propose(ctx context.Context, commands []*pb.Command) []prop
 	if len(commands) == 1 && l.burnsKeys(commands[0]) {
 		return []propose.Answer{l.restoreHere(ctx, commands[0])}
 	}
-	l.keys.serving.Add(1) // before reading paused: either a transfer waits for this call, or the call sees it
-	defer l.keys.serving.Add(-1)
-	if l.lead.Paused() {
+	if !l.keys.Enter() {
 		return propose.FailAll(len(commands), ErrNotLeader)
 	}
+	defer l.keys.Leave()
 	answers := l.submit(ctx, commands, false)
 	for done := (repeats{}); ; {
 		again, searching := l.transient(ctx, commands, answers, &done)
@@ -136,12 +135,9 @@ func (l localLeader) shouldRetry(ctx context.Context, cmd *pb.Command, r *pb.Res
 		if await.IsAtOnce(ctx) {
 			return false, failure.ErrLater
 		}
-		_, err := l.generateFor(ctx, op.Keyspace, op.Count, true) // repeated if other callers take them first
-		switch {
-		case errors.Is(err, fsm.ErrKeyspaceExhausted):
+		err := l.keys.Generate(ctx, op.Keyspace, op.Count)
+		if errors.Is(err, fsm.ErrKeyspaceExhausted) {
 			return false, nil
-		case errors.Is(err, fsm.ErrOutcomeUnknown): // only that of Generate; the lease had no effect
-			err = noKeys(ctx)
 		}
 		return err == nil, err
 	default:

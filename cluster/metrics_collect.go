@@ -60,7 +60,10 @@ func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 		return
 	}
 	leading := c.node.lead.Serves()
-	buffers := c.node.allBuffers()
+	buffers := map[string]keybuf.Stats{}
+	for space, b := range c.node.keys.Buffers() {
+		buffers[space] = b.Stats()
+	}
 	for _, stats := range c.node.allStats(rows, buffers) {
 		b := buffers[stats.Name]
 		keysUnused.send(ch, float64(stats.Unused), stats.Name)
@@ -89,17 +92,6 @@ func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 		}
 		exhaustion.send(ch, left, stats.Name)
 	}
-}
-
-// allBuffers returns the statistics of this node's buffers. They are empty unless it leads.
-func (n *Node) allBuffers() map[string]keybuf.Stats {
-	n.keys.mu.Lock()
-	defer n.keys.mu.Unlock()
-	buffers := map[string]keybuf.Stats{}
-	for space, b := range n.keys.buffers {
-		buffers[space] = b.Stats()
-	}
-	return buffers
 }
 
 // storeCollector exports Pebble's statistics.

@@ -3,12 +3,12 @@ package cluster
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -135,12 +135,12 @@ func (n *Node) prepare(ctx context.Context, commands []*pb.Command, again bool) 
 			p.refuse(i, propose.Answer{Err: fmt.Errorf("%w: a recovery, while the cluster has a leader", ErrRefused)})
 		case size > maxCommandBytes:
 			p.refuse(i, propose.Answer{Err: fmt.Errorf("%w: a command of %d bytes", ErrRefused, size)})
-		case cmd.GetLease() != nil && n.jump() != 0:
-			p.addJump(i, n.jump())
+		case cmd.GetLease() != nil && n.keys.Jump() != 0:
+			p.addJump(i, n.keys.Jump())
 		case op == nil || op.Alias != "":
 			p.dropToken(i)
 		case op.TakenKey != "":
-			held, blocked, settledTo, err := n.holdsKey(op.Keyspace, op.TakenKey)
+			held, blocked, settledTo, err := n.keys.Holds(op.Keyspace, op.TakenKey)
 			if err != nil {
 				p.refuse(i, propose.Answer{Err: err})
 				continue
@@ -160,7 +160,7 @@ func (n *Node) prepare(ctx context.Context, commands []*pb.Command, again bool) 
 		}
 	}
 	// Always in the same order of key spaces, so that calls cannot block each other.
-	spaceAt := func(i int) string { return nameOf(commands[i].GetCreateLink().Keyspace) }
+	spaceAt := func(i int) string { return issuer.SpaceName(commands[i].GetCreateLink().Keyspace) }
 	slices.SortStableFunc(keyless, func(a, b int) int { return cmp.Compare(spaceAt(a), spaceAt(b)) })
 	for len(keyless) > 0 {
 		space, count := spaceAt(keyless[0]), 1
@@ -173,9 +173,6 @@ func (n *Node) prepare(ctx context.Context, commands []*pb.Command, again bool) 
 	return p
 }
 
-// nameOf is the name of a key space as commands have it: "" is the default one.
-func nameOf(space string) string { return cmp.Or(space, fsm.DefaultKeyspace) }
-
 // mayExist reports whether there may be a link with this URL. It ignores errors of the store, which
 // show up elsewhere soon enough.
 func (n *Node) mayExist(url string) bool {
@@ -187,10 +184,7 @@ func (n *Node) mayExist(url string) bool {
 // left, it refuses the remaining links.
 func (n *Node) addKeys(ctx context.Context, p *prepared, space string, links []int) {
 	l := &keybuf.Loan{Keyspace: space}
-	grants, err := n.take(ctx, space, len(links), l)
-	if len(links) > 1 && errors.Is(err, fsm.ErrKeyspaceExhausted) {
-		grants = n.takeLast(ctx, space, len(links), l)
-	}
+	grants, err := n.keys.Lend(ctx, l, len(links))
 	if l.Made() {
 		p.loans = append(p.loans, l)
 	}
@@ -211,20 +205,9 @@ func (n *Node) addKeys(ctx context.Context, p *prepared, space string, links []i
 	}
 }
 
-// holdsKey reports whether a key in used_keys was never issued, so that no caller may bind it: it is held in
-// this leader's buffer, or blocked. settledTo is the log index of the buffer's latest lease.
-func (n *Node) holdsKey(space, key string) (held, blocked bool, settledTo uint64, err error) {
-	b, err := n.bufferOf(space)
-	if errors.Is(err, fsm.ErrKeyspaceNotFound) {
-		return false, false, 0, nil // the state machine will refuse it
-	}
-	if err != nil {
-		return false, false, 0, err
-	}
-	perm, length, pos, ok, err := n.machine.Locate(space, key)
-	if err != nil || !ok {
-		return false, false, 0, nil // the state machine will refuse it
-	}
-	held, settledTo, err = b.Holds(length, pos)
-	return held, n.encoder(length, perm).Blocks(pos), settledTo, err
+// addJump replaces a front end's lease by a copy with the leader's number, and without the token.
+func (p *prepared) addJump(i int, jump uint64) {
+	from, given := p.given[i], p.given[i].GetLease()
+	op := &pb.Lease{Keyspace: given.Keyspace, Count: given.Count, Direct: given.Direct, Owner: given.Owner, Jump: jump}
+	p.replace(i, &pb.Command{Request: from.Request, Idempotency: from.Idempotency, Op: &pb.Command_Lease{Lease: op}})
 }

@@ -79,7 +79,7 @@ func TestLeadershipThatEndsWhileItBegins(t *testing.T) {
 		if term, err := lead.Leading(); err == nil {
 			t.Fatalf("try %d: the node still serves term %d", i, term)
 		}
-		for space, b := range n.keys.buffers {
+		for space, b := range n.keys.Buffers() {
 			if grants, _, err := b.Pop(nil, 1, nil); !errors.Is(err, ErrNotLeader) {
 				t.Fatalf("try %d: the buffer of %q still hands out: %v, %v", i, space, grants, err)
 			}

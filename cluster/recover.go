@@ -300,3 +300,11 @@ func (s *Stopped) Close() (err error) {
 	})
 	return err
 }
+
+// FloorCosts estimates what Recover burns with these floors. It returns nil if Recover burns nothing.
+func (s *Stopped) FloorCosts(floors Floors) []FloorCost {
+	if !s.burns(floors) {
+		return nil
+	}
+	return floors.Costs(s.spaces)
+}

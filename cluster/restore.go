@@ -26,9 +26,8 @@ func (n *Node) restoreHere(ctx context.Context, cmd *pb.Command) propose.Answer 
 		n.lead.Unpause()
 		return propose.Answer{Err: err}
 	}
-	n.awaitServed(ctx)
-	if err := n.releaseBuffers(ctx, term, false); err != nil {
-		n.resume(term)
+	if err := n.keys.Release(ctx, term, false); err != nil {
+		n.keys.Resume(term)
 		return propose.Answer{Err: ErrNotLeader} // not proposed yet
 	}
 	defer n.lead.Restart(term)

@@ -88,7 +88,7 @@ func (n *Node) beginRestore(ctx context.Context, u *upload, attended bool) (Star
 	op := &pb.BeginRestore{
 		Restore: randomID(), Node: n.cfg.NodeID, Size: uint64(u.Size()), PartSize: backupPart, Floor: u.floors.Others, Floors: u.floors.Named,
 		Backup: &pb.BackupHeader{ClusterId: h.ClusterId, Index: h.Index, Term: h.Term, Time: h.Time, Links: h.Links}, Attended: attended,
-		Jumps: n.jumps(), AutoFloor: u.floors.Auto,
+		Jumps: n.keys.Jumps(), AutoFloor: u.floors.Auto,
 	}
 	op.Token, _ = ctx.Value(tokenKey{}).(string)
 	running, _ := n.machine.RunningRestore()

@@ -99,12 +99,12 @@ func (n *Node) handleTake(ctx context.Context, from mux.Identity, r *clusterpb.T
 			response.Answers[i] = takeAnswer(nil, fmt.Errorf("%w: %d keys at once", ErrRefused, take.Count))
 			continue
 		}
-		if grants, ok := n.takeBuffered(take.Keyspace, int(take.Count), keybuf.ToPeer); ok {
+		if grants, ok := n.keys.TakeBuffered(take.Keyspace, int(take.Count), keybuf.ToPeer); ok {
 			response.Answers[i] = takeAnswer(grants, nil)
 			continue
 		}
 		slow.Go(func() {
-			grants, err := n.take(ctx, take.Keyspace, int(take.Count), keybuf.ToPeer)
+			grants, err := n.keys.Take(ctx, take.Keyspace, int(take.Count), keybuf.ToPeer)
 			response.Answers[i] = takeAnswer(grants, err)
 		})
 	}

@@ -74,7 +74,7 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 // takeKeys takes keys from the leader's buffer. If this node leads, they are nearly always there, and
 // nothing waits.
 func (n *Node) takeKeys(ctx context.Context, space string, count int) (grants []keybuf.Grant, err error) {
-	if grants, ok := n.takeBuffered(space, count, nil); ok {
+	if grants, ok := n.keys.TakeBuffered(space, count, nil); ok {
 		return grants, nil
 	}
 	err = n.retryOnLeader(ctx, func(ctx context.Context, to leaderRef) error {
@@ -101,7 +101,7 @@ func (n *Node) takeOnce(ctx context.Context, r TakeRequest, keys *Keys) ([]keybu
 			return nil, err
 		}
 		keys.Index, keys.Replayed = leased.Index, leased.Replayed
-		encoded, err := n.encode(r.Keyspace, leased.Grants)
+		encoded, err := n.keys.Encode(r.Keyspace, leased.Grants)
 		if err != nil {
 			return nil, err
 		}

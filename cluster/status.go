@@ -86,8 +86,11 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 	if s.Stopping = n.stopping.Load(); s.Stopping && s.Fault == "" {
 		s.Fault = "it is being stopped"
 	}
-	for space, b := range n.ownBuffers() {
-		s.Buffers = append(s.Buffers, &clusterpb.BufferStatus{Keyspace: space, Buffered: uint64(b.Available), Rate: b.Rate})
+	if leading {
+		for space, b := range n.keys.Buffers() {
+			stats := b.Stats()
+			s.Buffers = append(s.Buffers, &clusterpb.BufferStatus{Keyspace: space, Buffered: uint64(stats.Available), Rate: stats.Rate})
+		}
 	}
 	return s
 }
@@ -102,19 +105,6 @@ func (n *Node) leaderBuffers(ctx context.Context) map[string]keybuf.Stats {
 	m := n.peers.Ask(ctx, raft.Server{ID: raft.ServerID(leader.id), Address: raft.ServerAddress(leader.addr)})
 	for _, b := range m.Status.GetBuffers() {
 		buffers[b.Keyspace] = keybuf.Stats{Available: int(b.Buffered), Rate: b.Rate}
-	}
-	return buffers
-}
-
-func (n *Node) ownBuffers() map[string]keybuf.Stats {
-	n.keys.mu.Lock()
-	defer n.keys.mu.Unlock()
-	buffers := map[string]keybuf.Stats{}
-	if !n.lead.Serves() {
-		return buffers
-	}
-	for space, b := range n.keys.buffers {
-		buffers[space] = b.Stats()
 	}
 	return buffers
 }

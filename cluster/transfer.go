@@ -83,14 +83,14 @@ func (n *Node) transfer(ctx context.Context, term uint64, to raft.Server, begun 
 		err = errGivenUp
 	}
 	if err != nil {
-		n.resume(term)
+		n.keys.Resume(term)
 		return err
 	}
 	if err = n.transferInRaft(ctx, to); err == nil {
 		n.lead.AwaitEnd(term)
 		return nil
 	}
-	n.resume(term)
+	n.keys.Resume(term)
 	if n.lead.AwaitCommit(ctx) != nil || !n.lead.IsElected(term) {
 		return fsm.ErrOutcomeUnknown
 	}
@@ -100,8 +100,7 @@ func (n *Node) transfer(ctx context.Context, term uint64, to raft.Server, begun 
 // returnKeys returns the buffered keys of the term. From then on, the node issues no keys until resume
 // or a new term.
 func (n *Node) returnKeys(ctx context.Context, term uint64) error {
-	n.awaitServed(ctx)
-	err := n.releaseBuffers(ctx, term, false)
+	err := n.keys.Release(ctx, term, false)
 	if err != nil && !n.lead.IsElected(term) {
 		return ErrNotLeader
 	}
@@ -148,27 +147,13 @@ func (n *Node) transferOnClose(ctx context.Context) error {
 		await.Sleep(ctx, 10*time.Millisecond) // the transfer in progress may succeed
 	}
 	to, chosen := n.successor(ctx, "", true)
-	n.awaitServed(ctx)
-	if err := n.releaseBuffers(ctx, term, true); err != nil {
+	if err := n.keys.Release(ctx, term, true); err != nil {
 		n.log.Warn("buffered keys are lost", "reason", err)
 	}
 	if chosen != nil {
 		return chosen
 	}
 	return n.transferInRaft(ctx, to)
-}
-
-// resume lets a leader serve again in the same term after a failed transfer.
-func (n *Node) resume(term uint64) {
-	n.keys.mu.Lock()
-	defer n.keys.mu.Unlock()
-	if open := n.keys.open; open == nil || open.term != term || !n.lead.IsElected(term) {
-		return // the term is ending; a new one begins by itself
-	}
-	for _, b := range n.keys.open.buffers {
-		b.Reopen(term, time.Now())
-	}
-	n.lead.Unpause()
 }
 
 // transferAgain is the wait after a failed transfer before the next one to the same node. Raft must have
@@ -184,21 +169,4 @@ func (n *Node) mayTransferTo(id raft.ServerID) error {
 		}
 	}
 	return nil
-}
-
-// servedTimeout limits how long a transfer waits for calls in progress.
-const servedTimeout = 2 * time.Second
-
-// awaitServed waits until no call holds keys that it has not used yet. Calls that wait for more keys
-// fail.
-func (n *Node) awaitServed(ctx context.Context) {
-	term, _ := n.lead.Leading()
-	for _, b := range n.buffersOf(term) {
-		b.StopWaits()
-	}
-	ctx, cancel := context.WithTimeout(ctx, servedTimeout)
-	defer cancel()
-	for n.keys.serving.Load() > 0 && ctx.Err() == nil {
-		await.Sleep(ctx, time.Millisecond)
-	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/leadership"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
@@ -79,7 +80,7 @@ func failTransfer(t *testing.T, n *Node, ctx context.Context) {
 	if err := n.returnKeys(ctx, term); err != nil {
 		t.Fatal(err)
 	}
-	n.resume(term)
+	n.keys.Resume(term)
 }
 
 // What was certainly not returned is not given up: neither while a lease is on its
@@ -109,10 +110,7 @@ func TestAHandOverThatReturnsNothingKeepsTheKeys(t *testing.T) {
 					t.Fatal(err)
 				}
 				<-time.After(3 * time.Second) // the buffer is full, and all is reported
-				b, err := n.bufferOf("")
-				if err != nil {
-					t.Fatal(err)
-				}
+				b := n.keys.Buffers()[fsm.DefaultKeyspace]
 				before := b.Stats()
 				end := hinder(n, b)
 				term, _ := n.lead.Leading()
@@ -120,7 +118,7 @@ func TestAHandOverThatReturnsNothingKeepsTheKeys(t *testing.T) {
 				if err := n.returnKeys(t.Context(), term); !errors.Is(err, ErrRefused) {
 					t.Errorf("prepared: %v", err)
 				}
-				n.resume(term)
+				n.keys.Resume(term)
 				end()
 				if after := b.Stats(); before.Available == 0 || after.Available != before.Available || after.Lost != before.Lost {
 					t.Errorf("the buffer held %+v, and holds %+v", before, after)

@@ -1,4 +1,4 @@
-package cluster
+package issuer
 
 import (
 	"context"
@@ -17,23 +17,23 @@ import (
 
 // takeDirect leases keys for one caller. The log counts them as buffered until the leader reports that
 // they were issued. So if the term ends first, they are counted as lost with it.
-func (n *Node) takeDirect(ctx context.Context, b *keybuf.Buffer, space string, count int, l *keybuf.Loan) ([]keybuf.Grant, error) {
+func (is *Issuer) takeDirect(ctx context.Context, b *keybuf.Buffer, space string, count int, l *keybuf.Loan) ([]keybuf.Grant, error) {
 	if b.Leasing.Lock(ctx) != nil {
-		return nil, ErrBusy
+		return nil, failure.ErrBusy
 	}
-	term, err := n.lead.Leading()
-	if err != nil || n.lead.Paused() {
+	term, err := is.cfg.Leader.Leading()
+	if err != nil || is.cfg.Leader.Paused() {
 		b.Leasing.Unlock()
-		return nil, ErrNotLeader
+		return nil, failure.ErrNotLeader
 	}
-	c := &takeCall{done: make(chan struct{})}
+	c := &directCall{done: make(chan struct{})}
 	traced := context.WithoutCancel(ctx)
-	n.spawn(func(running context.Context) {
+	is.cfg.Spawn(func(running context.Context) {
 		defer b.Leasing.Unlock()
 		ctx, cancel := context.WithCancel(traced)
 		defer cancel()
 		defer context.AfterFunc(running, cancel)()
-		lease, err := n.leaseDirect(ctx, term, space, uint64(count))
+		lease, err := is.leaseDirect(ctx, term, space, uint64(count))
 		if c.claim.Take() {
 			if c.err = err; err == nil {
 				c.grants = lease.keys
@@ -44,17 +44,25 @@ func (n *Node) takeDirect(ctx context.Context, b *keybuf.Buffer, space string, c
 			}
 			close(c.done)
 		}
-		n.releaseUnissued(ctx, term, space, lease.grants)
+		is.releaseUnissued(ctx, term, space, lease.grants)
 	})
 	select {
 	case <-c.done:
 	case <-ctx.Done():
 		if c.claim.Take() {
-			return nil, ErrBusy
+			return nil, failure.ErrBusy
 		}
 		<-c.done
 	}
 	return c.grants, c.err
+}
+
+// directCall is a caller that waits for a lease of its own.
+type directCall struct {
+	claim  await.Claim // taken when the lease has ended, or when the caller gives up
+	grants []keybuf.Grant
+	err    error
+	done   chan struct{}
 }
 
 // directLease is what was leased for one caller.
@@ -66,17 +74,17 @@ type directLease struct {
 
 // leaseDirect leases until it has count keys that are not blocked. After an error, it returns what it has leased so
 // far.
-func (n *Node) leaseDirect(ctx context.Context, term uint64, space string, count uint64) (lease directLease, _ error) {
+func (is *Issuer) leaseDirect(ctx context.Context, term uint64, space string, count uint64) (lease directLease, _ error) {
 	for left := count; left > 0; left = count - keybuf.CountKeys(lease.keys) {
-		result, err := n.leaseKeys(ctx, &pb.Lease{Keyspace: space, Count: left, LastLength: n.hasGrown(space)}, true)
+		result, err := is.leaseKeys(ctx, &pb.Lease{Keyspace: space, Count: left, LastLength: is.hasGrown(space)}, true)
 		if errors.Is(err, fsm.ErrOutcomeUnknown) || err == nil && result.Term != term {
-			return lease, ErrNotLeader
+			return lease, failure.ErrNotLeader
 		}
 		if err != nil {
 			return lease, err
 		}
 		lease.grants, lease.count, lease.index = append(lease.grants, result.Grants...), lease.count+result.Count, result.Index
-		encoded, err := n.encode(space, result.Grants)
+		encoded, err := is.Encode(space, result.Grants)
 		if err != nil {
 			return lease, err
 		}
@@ -87,10 +95,10 @@ func (n *Node) leaseDirect(ctx context.Context, term uint64, space string, count
 
 // releaseUnissued returns keys that nobody has received, unless the term ends first. Nobody can have bound one of
 // them, because the buffer has not settled their lease.
-func (n *Node) releaseUnissued(ctx context.Context, term uint64, space string, grants []*pb.Grant) {
+func (is *Issuer) releaseUnissued(ctx context.Context, term uint64, space string, grants []*pb.Grant) {
 	cmd := &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: space, Grants: grants}}}
-	for len(grants) > 0 && n.lead.IsElected(term) && ctx.Err() == nil {
-		if a := n.proposeInTerm(ctx, cmd); a.Err == nil || failure.MaybeDone(a.Err) {
+	for len(grants) > 0 && is.cfg.Leader.IsElected(term) && ctx.Err() == nil {
+		if a := is.proposeInTerm(ctx, cmd); a.Err == nil || failure.MaybeDone(a.Err) {
 			return
 		}
 		await.Sleep(ctx, fillRetry)

@@ -1,0 +1,54 @@
+package issuer
+
+import (
+	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// encoder returns the encoder for a key space's keys of one length, given by its permutation.
+func (is *Issuer) encoder(space uint32, perm *keyspace.Permutation) keybuf.Encoder {
+	return keybuf.NewEncoder(space, perm, is.cfg.Reserved, is.cfg.Machine.Blocklist(perm))
+}
+
+// lastEncoder returns the encoder for a key space's newest length.
+func (is *Issuer) lastEncoder(space string) (keybuf.Encoder, error) {
+	perm, id, err := is.cfg.Machine.Space(space)
+	if err != nil {
+		return keybuf.Encoder{}, err
+	}
+	if !is.hasGrown(space) {
+		id = 0 // as in pb.Grant
+	}
+	return is.encoder(id, perm), nil
+}
+
+// grantEncoder returns the encoder for the grants of one lease, which this node has applied. Call
+// it only then: before, the key space may grow, or a restore may replace its permutation.
+func (is *Issuer) grantEncoder(space string, grants []*pb.Grant) (keybuf.Encoder, error) {
+	var of uint32
+	if len(grants) > 0 {
+		of = grants[0].Space
+	}
+	perm, _, err := is.cfg.Machine.GrantSpace(space, of)
+	if err != nil {
+		return keybuf.Encoder{}, err
+	}
+	return is.encoder(of, perm), nil
+}
+
+// Encode returns the keys of a lease, without those that must not be issued.
+func (is *Issuer) Encode(space string, grants []*pb.Grant) ([]keybuf.Grant, error) {
+	e, err := is.grantEncoder(space, grants)
+	if err != nil {
+		return nil, err
+	}
+	return e.Encode(grants), nil
+}
+
+// hasGrown reports whether the key space has keys of several lengths.
+func (is *Issuer) hasGrown(space string) bool {
+	_, first, _ := is.cfg.Machine.GrantSpace(space, 0)
+	_, last, err := is.cfg.Machine.Space(space)
+	return err == nil && first != last
+}

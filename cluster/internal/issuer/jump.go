@@ -1,0 +1,41 @@
+package issuer
+
+import (
+	"crypto/rand"
+	"encoding/binary"
+
+	"github.com/kgs-cluster/kgs/fsm"
+)
+
+// Every lease carries the leader's random number, and a key space that sees a new one jumps ahead (see package fsm).
+// The number is only in memory, so a node that starts from a copy of its disk draws another one.
+
+// DrawJump sets the number for the leases of a term. Call it before the leader forms a new cluster, which has no
+// past that another history could share. After a planned transfer (handedOver), the leader continues with the number
+// of its predecessor, so only key spaces that the predecessor did not use still jump.
+func (is *Issuer) DrawJump(term uint64, handedOver bool) {
+	is.jump.Store(is.nextJump(term, handedOver))
+}
+
+func (is *Issuer) nextJump(term uint64, handedOver bool) uint64 {
+	if is.cfg.Machine.ClusterID() == "" || is.cfg.NoJumps {
+		return 0
+	}
+	if row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace); handedOver && err == nil && row.JumpTerm == term-1 && row.Jump != 0 {
+		return row.Jump
+	}
+	var random [8]byte
+	rand.Read(random[:])
+	return max(binary.BigEndian.Uint64(random[:]), 1)
+}
+
+// Jumps reports whether leases jump.
+func (is *Issuer) Jumps() bool { return !is.cfg.NoJumps && is.cfg.Machine.Version() >= 7 }
+
+// Jump returns the value for Lease.Jump; 0 if leases do not jump.
+func (is *Issuer) Jump() uint64 {
+	if !is.Jumps() {
+		return 0
+	}
+	return is.jump.Load()
+}

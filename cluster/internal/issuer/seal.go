@@ -1,0 +1,55 @@
+package issuer
+
+import (
+	"context"
+	"errors"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Only a cluster that has never issued a key can adopt another one's backup. After a crash, nobody knows which
+// keys of a buffer were issued. So the leaders of a new cluster fill the default buffer with sealed leases, and
+// break the seal in the log before they hand out the first key.
+
+// The states of Issuer.seal.
+const (
+	sealBroken uint32 = iota
+	sealIntact
+	sealBreaking // new leases are not sealed, but earlier ones may be
+)
+
+// startSeal sets the state for a new term.
+func (is *Issuer) startSeal() {
+	state := sealBroken
+	if row, err := is.cfg.Machine.Keyspace(fsm.DefaultKeyspace); err == nil && fsm.MaySeal(row) {
+		state = sealIntact
+	}
+	is.seal.Store(state)
+}
+
+// sealsLease returns the value for Lease.Sealed. It reads the version first, see breakSeal.
+func (is *Issuer) sealsLease(space string) bool {
+	return is.cfg.Machine.Version() >= 7 && is.isSealed(space) && is.seal.Load() == sealIntact
+}
+
+// isSealed reports whether breakSeal must be called before keys of the space are handed out.
+func (is *Issuer) isSealed(space string) bool {
+	return is.seal.Load() != sealBroken && SpaceName(space) == fsm.DefaultKeyspace
+}
+
+// breakSeal takes one log entry, once in the life of a cluster. Even a shared RPC can wait for that.
+func (is *Issuer) breakSeal(ctx context.Context) error {
+	is.seal.CompareAndSwap(sealIntact, sealBreaking)
+	if is.cfg.Machine.Version() >= 7 { // otherwise no lease was sealed, and none will be
+		_, err := is.cfg.Proposer.Apply(ctx, &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Unseal: true}}})
+		if errors.Is(err, fsm.ErrOutcomeUnknown) {
+			return noKeys(ctx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	is.seal.CompareAndSwap(sealBreaking, sealBroken)
+	return nil
+}
