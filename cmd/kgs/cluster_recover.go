@@ -19,10 +19,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/backup"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/nodedir"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 )
 
-func newClusterRecover(f *clientFlags) *cobra.Command {
-	r := &recovery{clientFlags: f}
+func newClusterRecover(f *remote.Flags) *cobra.Command {
+	r := &recovery{Flags: f}
 	cmd := &cobra.Command{
 		Use:   "recover --data-dir DIR [--yes]",
 		Short: "Recover from the loss of a majority, or repair a single node, on the machine of the stopped node",
@@ -51,33 +56,33 @@ damaged or missing, if its state is intact. The damaged files are kept. If ackno
 changes may be lost, it says so, and burns keys as above. A damaged survivor is repaired too.`,
 		Example: `  kgs cluster recover --data-dir /var/lib/kgs    # with TLS: --ca ca.crt, too
   kgs cluster recover --data-dir /var/lib/kgs --yes`,
-		Args: wantArgs(),
-		RunE: f.run(func(ctx context.Context, s *session, _ []string) error { return local(r.run(ctx, s)) }),
+		Args: cli.Args(),
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error { return cli.Local(r.run(ctx, s)) }),
 	}
 	cmd.Flags().StringVar(&r.dataDir, "data-dir", "", "data `DIR` of the survivor")
 	cmd.Flags().BoolVar(&r.yes, "yes", false, "recover; without it, nothing is changed")
 	cmd.Flags().BoolVar(&r.force, "force", false, "recover even if another member answers")
-	r.floors.add(cmd)
+	r.floors.Register(cmd)
 	return cmd
 }
 
 type recovery struct {
-	*clientFlags
+	*remote.Flags
 	dataDir    string
 	yes, force bool
-	floors     floorsFlag
+	floors     backup.FloorsFlag
 }
 
 // survivorView is the output of the command.
 type survivorView struct {
-	Node      string       `json:"node"`
-	Cluster   string       `json:"cluster"`
-	LastTerm  uint64       `json:"last_term"`
-	LastIndex uint64       `json:"last_index"`
-	Members   []memberView `json:"members"`
-	Recovered bool         `json:"recovered"`
-	Costs     []floorCost  `json:"costs"`
-	Damage    *damageView  `json:"damage,omitempty"`
+	Node      string             `json:"node"`
+	Cluster   string             `json:"cluster"`
+	LastTerm  uint64             `json:"last_term"`
+	LastIndex uint64             `json:"last_index"`
+	Members   []memberView       `json:"members"`
+	Recovered bool               `json:"recovered"`
+	Costs     []backup.FloorCost `json:"costs"`
+	Damage    *damageView        `json:"damage,omitempty"`
 }
 
 type damageView struct {
@@ -94,33 +99,33 @@ type memberView struct {
 	Voter   bool   `json:"voter"`
 	State   string `json:"state"` // "this node", "ready", or why it is not known to be ready
 	ready   bool
-	away    bool // nothing listens there; otherwise the majority may not be lost
+	absent  bool // nothing listens there; otherwise the majority may not be lost
 }
 
-func (r *recovery) run(ctx context.Context, s *session) (err error) {
+func (r *recovery) run(ctx context.Context, s *remote.Session) (err error) {
 	if r.dataDir == "" {
-		return usageError(s.cmd, "set the survivor's data directory with --data-dir")
+		return cli.UsageError(s.Cmd, "set the survivor's data directory with --data-dir")
 	}
 	if _, err := os.Stat(r.dataDir); err != nil {
 		return err
 	}
-	if err := keepPrivate(r.dataDir); err != nil {
+	if err := nodedir.MakePrivate(r.dataDir); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, keepOwner(r.dataDir)) }()
-	log := hclog.New(&hclog.LoggerOptions{Level: hclog.Warn, Output: s.cmd.ErrOrStderr()})
+	defer func() { err = errors.Join(err, nodedir.RestoreOwner(r.dataDir)) }()
+	log := hclog.New(&hclog.LoggerOptions{Level: hclog.Warn, Output: s.Stderr})
 	stopped, err := cluster.OpenStopped(cluster.Config{DataDir: r.dataDir, Logger: log})
 	if err != nil {
 		return err
 	}
 	defer stopped.Close()
-	within := max(askWithin, r.within(s.cmd, askWithin)) // a shorter timeout could mistake a slow member for a lost one
-	view := newSurvivorView(ctx, r.web(), stopped.Survivor(), within)
-	view.Costs = append([]floorCost{}, floorCosts(stopped.FloorCosts(r.floors.Floors))...)
+	within := max(remote.ProbeTimeout, r.TimeoutOr(s.Cmd, remote.ProbeTimeout)) // a shorter timeout could mistake a slow member for a lost one
+	view := newSurvivorView(ctx, r.HTTPClient(), stopped.Survivor(), within)
+	view.Costs = append([]backup.FloorCost{}, backup.FloorCosts(stopped.FloorCosts(r.floors.Floors))...)
 	if !r.yes {
-		return s.out.print(view, view.table)
+		return s.Out.Print(view, view.table)
 	}
-	if err := view.refusal(); err != nil && !r.force {
+	if err := view.checkMajorityLost(); err != nil && !r.force {
 		return err
 	}
 	if err := stopped.Recover(r.floors.Floors); err != nil {
@@ -131,11 +136,11 @@ func (r *recovery) run(ctx context.Context, s *session) (err error) {
 		return err
 	}
 	view.Recovered = true
-	return s.out.print(view, view.table)
+	return s.Out.Print(view, view.table)
 }
 
-// refusal returns an error if the majority may not be lost.
-func (v survivorView) refusal() (err error) {
+// checkMajorityLost returns an error if the majority may not be lost.
+func (v survivorView) checkMajorityLost() (err error) {
 	instead, ifMajority := "start this node", ""
 	switch {
 	case v.Damage == nil:
@@ -149,7 +154,7 @@ func (v survivorView) refusal() (err error) {
 		if m.ready {
 			return fmt.Errorf("%s at %s is ready, so the cluster has a majority without this node: %s, or add --force if that is another cluster", m.ID, m.HTTP, instead)
 		}
-		if !m.away && err == nil {
+		if !m.absent && err == nil {
 			err = fmt.Errorf("%s %s; there may be a majority without this node.%s If there is none, add --force", m.ID, m.State, ifMajority)
 		}
 	}
@@ -165,56 +170,56 @@ func newSurvivorView(ctx context.Context, web *http.Client, found cluster.Surviv
 		member := &view.Members[i]
 		*member = memberView{ID: m.ID, HTTP: m.HTTP, Cluster: m.Cluster, Voter: m.Voter}
 		if m.ID == found.Node && (found.Damage == nil || !found.Damage.Nameless) { // otherwise the real one may be running
-			member.State, member.away = "this node", true
+			member.State, member.absent = "this node", true
 			continue
 		}
-		asked.Go(func() { member.ask(ctx, web, within) })
+		asked.Go(func() { member.probe(ctx, web, within) })
 	}
 	asked.Wait()
 	slices.SortFunc(view.Members, func(a, b memberView) int { return strings.Compare(a.ID, b.ID) })
 	return view
 }
 
-// ask determines the state of a member. A member is only ready if it has a majority. Anything else that
+// probe determines the state of a member. A member is only ready if it has a majority. Anything else that
 // accepts connections at its addresses may be the running member: its certificate may be unverifiable, it may
 // be suspended, or its HTTP port may be closed to this machine.
-func (m *memberView) ask(ctx context.Context, web *http.Client, within time.Duration) {
-	var said error
+func (m *memberView) probe(ctx context.Context, web *http.Client, within time.Duration) {
+	var notReady error
 	if m.HTTP != "" {
-		if said = askReady(ctx, web, m.HTTP, within); said == nil {
+		if notReady = remote.CheckReady(ctx, web, m.HTTP, within); notReady == nil {
 			m.ready, m.State = true, "ready"
 			return
 		}
 		switch err := connect(ctx, hostOf(m.HTTP), within); {
 		case err == nil:
-			m.State = "answers, " + whatAnswers(said)
+			m.State = "answers, " + describeAnswer(notReady)
 			return
-		case !nobodyThere(err):
-			m.State = "cannot be asked: " + oneLine(err)
+		case !isAbsent(err):
+			m.State = "cannot be asked: " + display.OneLine(err)
 			return
 		default:
-			m.State = "no answer: " + oneLine(err)
+			m.State = "no answer: " + display.OneLine(err)
 		}
 	}
 	switch err := connect(ctx, m.Cluster, within); {
 	case err == nil:
 		m.State = "answers at its cluster address " + m.Cluster + ": stop it, and compare its last entry"
-	case !nobodyThere(err):
-		m.State = "cannot be asked: " + oneLine(err)
+	case !isAbsent(err):
+		m.State = "cannot be asked: " + display.OneLine(err)
 	default:
-		if m.away = true; m.State == "" {
-			m.State = "no answer: " + oneLine(err)
+		if m.absent = true; m.State == "" {
+			m.State = "no answer: " + display.OneLine(err)
 		}
 	}
 }
 
-// whatAnswers describes a member that responds but is not ready.
-func whatAnswers(said error) string {
+// describeAnswer describes a member that responds but is not ready.
+func describeAnswer(notReady error) string {
 	switch {
-	case errors.As(said, new(*tls.CertificateVerificationError)):
+	case errors.As(notReady, new(*tls.CertificateVerificationError)):
 		return "but its certificate cannot be verified: set the cluster's CA with --ca"
-	case errors.As(said, new(*url.Error)):
-		return "but not like a kgs node: " + requestOf.ReplaceAllString(oneLine(said), "")
+	case errors.As(notReady, new(*url.Error)):
+		return "but not like a kgs node: " + remote.Reason(notReady)
 	}
 	return "and is not ready: stop it, and compare its last entry"
 }
@@ -240,9 +245,9 @@ func hostOf(addr string) string {
 	return u.Host
 }
 
-// nobodyThere reports whether an error of connect means that no host or process is there. Other errors mean
+// isAbsent reports whether an error of connect means that no host or process is there. Other errors mean
 // that connect could not find out, for example without a network or if the host name cannot be resolved.
-func nobodyThere(err error) bool {
+func isAbsent(err error) bool {
 	if errors.As(err, new(*net.DNSError)) {
 		return false
 	}
@@ -255,23 +260,23 @@ func nobodyThere(err error) bool {
 	return errors.As(err, &silent) && silent.Timeout()
 }
 
-func (v survivorView) table(t *table) {
-	t.row("node", fmt.Sprintf("%s of cluster %s", v.Node, v.Cluster))
-	t.row("last entry", fmt.Sprintf("term %d, index %d", v.LastTerm, v.LastIndex))
-	costRows(t, v.Costs)
+func (v survivorView) table(t *display.Table) {
+	t.Row("node", fmt.Sprintf("%s of cluster %s", v.Node, v.Cluster))
+	t.Row("last entry", fmt.Sprintf("term %d, index %d", v.LastTerm, v.LastIndex))
+	backup.CostRows(t, v.Costs)
 	if v.Damage != nil {
-		t.row("damage", v.Damage.Problem)
+		t.Row("damage", v.Damage.Problem)
 	}
-	t.text("")
-	t.head("MEMBER", "VOTER", "HTTP", "CLUSTER", "STATE")
+	t.Line("")
+	t.Head("MEMBER", "VOTER", "HTTP", "CLUSTER", "STATE")
 	for _, m := range v.Members {
 		voter := "no"
 		if m.Voter {
 			voter = "yes"
 		}
-		t.row(m.ID, voter, m.HTTP, m.Cluster, m.State)
+		t.Row(m.ID, voter, m.HTTP, m.Cluster, m.State)
 	}
-	t.text("")
+	t.Line("")
 	if v.Damage != nil {
 		v.repairText(t)
 	}
@@ -279,36 +284,36 @@ func (v survivorView) table(t *table) {
 		return
 	}
 	if v.Recovered {
-		t.text("%s is now the whole cluster. Start it as before.", v.Node)
-		t.text("Empty the data directories of the other nodes, then start them with --join.")
-		t.text("Any webhooks are paused: see 'kgs webhooks list'.")
+		t.Line("%s is now the whole cluster. Start it as before.", v.Node)
+		t.Line("Empty the data directories of the other nodes, then start them with --join.")
+		t.Line("Any webhooks are paused: see 'kgs webhooks list'.")
 		return
 	}
-	t.text("Nothing was changed. If a majority is permanently lost, run this on every survivor. Then")
-	t.text("run it with --yes where the last entry is the newest (highest term, then highest index).")
+	t.Line("Nothing was changed. If a majority is permanently lost, run this on every survivor. Then")
+	t.Line("run it with --yes where the last entry is the newest (highest term, then highest index).")
 }
 
 // repairText says what the repair of a damaged directory costs, and for the only member what to do next.
-func (v survivorView) repairText(t *table) {
+func (v survivorView) repairText(t *display.Table) {
 	alone, burns := len(v.Members) == 1, len(v.Costs) > 0
 	if v.Damage.Lossy {
-		t.text("Log entries may be missing, so acknowledged changes may be lost, also later ones that depend on them. The repair")
-		t.text("burns the keys that they may have issued, up to the limit in 'kgs cluster recover --help'; --floor burns more.")
+		t.Line("Log entries may be missing, so acknowledged changes may be lost, also later ones that depend on them. The repair")
+		t.Line("burns the keys that they may have issued, up to the limit in 'kgs cluster recover --help'; --floor burns more.")
 	} else if !burns {
-		t.text("No change is lost, and no key is burned.")
+		t.Line("No change is lost, and no key is burned.")
 	}
 	if v.Damage.Aside != "" {
-		t.text("The damaged files are in %s. Delete them when you no longer need them.", v.Damage.Aside)
+		t.Line("The damaged files are in %s. Delete them when you no longer need them.", v.Damage.Aside)
 	}
 	switch {
 	case !alone && !v.Recovered:
-		t.text("If the other members still have a majority, start this node once with --wipe-and-rejoin instead.")
+		t.Line("If the other members still have a majority, start this node once with --wipe-and-rejoin instead.")
 	case !alone:
 	case !v.Recovered:
-		t.text("Nothing was changed. Run this with --yes to repair %s.", v.Node)
+		t.Line("Nothing was changed. Run this with --yes to repair %s.", v.Node)
 	case burns:
-		t.text("%s is repaired. Start it as before. Any webhooks are paused: see 'kgs webhooks list'.", v.Node)
+		t.Line("%s is repaired. Start it as before. Any webhooks are paused: see 'kgs webhooks list'.", v.Node)
 	default:
-		t.text("%s is repaired. Start it as before.", v.Node)
+		t.Line("%s is repaired. Start it as before.", v.Node)
 	}
 }

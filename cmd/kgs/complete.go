@@ -1,93 +1,22 @@
 package main
 
 import (
-	"context"
-	"fmt"
+	"io"
 	"maps"
 	"slices"
-	"time"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/settings"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
-// completeWithin is how long a completion may wait for the cluster. Errors are ignored, because the command
-// line is the wrong place to show them.
-const completeWithin = time.Second
-
-// ask requests the possible values from the cluster.
-type ask func(ctx context.Context, s *session) ([]cobra.Completion, error)
-
-// complete completes a flag with values from the cluster.
-func (f *clientFlags) complete(ask ask) cobra.CompletionFunc {
-	return func(cmd *cobra.Command, _ []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		ctx, cancel := context.WithTimeout(cmd.Context(), completeWithin)
-		defer cancel()
-		var names []cobra.Completion
-		if s, err := f.open(cmd); err == nil {
-			defer s.Close()
-			names, _ = ask(ctx, s)
-		}
-		return names, cobra.ShellCompDirectiveNoFileComp
-	}
-}
-
-// completeFirst completes a command's first argument.
-func (f *clientFlags) completeFirst(ask ask) cobra.CompletionFunc {
-	first := f.complete(ask)
-	return func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
-		if len(args) > 0 {
-			return nil, cobra.ShellCompDirectiveNoFileComp
-		}
-		return first(cmd, args, typed)
-	}
-}
-
-func askNodes(ctx context.Context, s *session) (names []cobra.Completion, err error) {
-	status, err := s.ClusterStatus(ctx)
-	for _, n := range status.Nodes {
-		health := "healthy"
-		if !n.Healthy {
-			health = "unhealthy"
-		}
-		names = append(names, cobra.CompletionWithDesc(n.ID, n.Role+", "+health))
-	}
-	return names, err
-}
-
-func askKeyspaces(ctx context.Context, s *session) (names []cobra.Completion, err error) {
-	spaces, err := s.Keyspaces(ctx)
-	for _, k := range spaces {
-		names = append(names, cobra.CompletionWithDesc(k.Name, fmt.Sprintf("%d used of %d", k.Used, k.Size)))
-	}
-	return names, err
-}
-
-func askTokens(ctx context.Context, s *session) (names []cobra.Completion, err error) {
-	tokens, err := s.Tokens(ctx)
-	for _, t := range tokens {
-		names = append(names, cobra.CompletionWithDesc(t.ID, t.Role+" "+t.Name))
-	}
-	return names, err
-}
-
-// keyspaceFlag adds the flag --keyspace.
-func (f *clientFlags) keyspaceFlag(cmd *cobra.Command, into *string) {
-	cmd.Flags().StringVar(into, "keyspace", "", "`NAME` of the key space (default \"default\")")
-	completeFlag(cmd, "keyspace", f.complete(askKeyspaces))
-}
-
-func completeFlag(cmd *cobra.Command, name string, complete cobra.CompletionFunc) {
-	if err := cmd.RegisterFlagCompletionFunc(name, complete); err != nil {
-		panic(err) // the flag does not exist
-	}
-}
-
-// words are the values of flags with few possible values.
-var words = map[string][]cobra.Completion{
-	"format":     {string(formatTable), string(formatJSON)},
+// flagValues are the values of flags with few possible values.
+var flagValues = map[string][]cobra.Completion{
+	"format":     {string(cli.FormatTable), string(cli.FormatJSON)},
 	"role":       {"read\tread", "keys\ttake keys", "write\tcreate links", "admin\teverything"},
 	"redirect":   {"301\tcached", "302\tnot cached", "307\tnot cached, keeps the method", "308\tcached, keeps the method"},
 	"alphabet":   slices.Sorted(maps.Keys(keyspace.Alphabets)),
@@ -100,16 +29,13 @@ var words = map[string][]cobra.Completion{
 
 // fileFlags take a file, dirFlags a directory.
 var (
-	fileFlags = []string{"ca", "from", "rejects", "urls", "blocklist", configFlag, "tls-cert", "tls-key", "tls-ca", "http-tls-cert", "http-tls-key"}
+	fileFlags = []string{"ca", "from", "rejects", "urls", "blocklist", settings.ConfigFlag, "tls-cert", "tls-key", "tls-ca", "http-tls-cert", "http-tls-key"}
 	dirFlags  = []string{"data-dir", "dir", "backup-dir"}
 )
 
-// completeFile completes an argument that names a file.
-var completeFile = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault)
-
-// complete sets the completion of all flags and arguments. Without it, the shell would complete all of them
+// setCompletions sets the completion of all flags and arguments. Without it, the shell would complete all of them
 // with file names.
-func complete(cmd *cobra.Command) {
+func setCompletions(cmd *cobra.Command) {
 	if cmd.ValidArgs == nil && cmd.ValidArgsFunction == nil {
 		cmd.ValidArgsFunction = cobra.NoFileCompletions
 	}
@@ -117,17 +43,42 @@ func complete(cmd *cobra.Command) {
 		if _, known := cmd.GetFlagCompletionFunc(flag.Name); known || slices.Contains(fileFlags, flag.Name) {
 			return
 		}
-		how := cobra.FixedCompletions(words[flag.Name], cobra.ShellCompDirectiveNoFileComp)
+		how := cobra.FixedCompletions(flagValues[flag.Name], cobra.ShellCompDirectiveNoFileComp)
 		if slices.Contains(dirFlags, flag.Name) {
 			how = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)
 		}
-		if err := cmd.RegisterFlagCompletionFunc(flag.Name, how); err != nil {
-			panic(err) // the flag does not exist
-		}
+		cli.CompleteFlag(cmd, flag.Name, how)
 	}
 	cmd.PersistentFlags().VisitAll(each)
 	cmd.Flags().VisitAll(each)
 	for _, member := range cmd.Commands() {
-		complete(member)
+		setCompletions(member)
+	}
+}
+
+func newCompletion() *cobra.Command {
+	shells := []string{"bash", "zsh", "fish", "powershell"}
+	return &cobra.Command{
+		Use:   "completion SHELL",
+		Short: "Print a completion script for bash, zsh, fish or powershell",
+		Long: `Print a script that makes the Tab key complete commands and flags. If a cluster answers
+within a second, its nodes, key spaces and tokens are completed too. bash needs the
+package bash-completion; in zsh, compinit must have run.`,
+		Example: `  source <(kgs completion bash)    # in ~/.bashrc, or in ~/.zshrc with zsh
+  kgs completion fish >~/.config/fish/completions/kgs.fish`,
+		Args:      cli.Args("SHELL"),
+		ValidArgs: shells,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			write := map[string]func(io.Writer) error{
+				"bash":       func(w io.Writer) error { return cmd.Root().GenBashCompletionV2(w, true) },
+				"zsh":        cmd.Root().GenZshCompletion,
+				"fish":       func(w io.Writer) error { return cmd.Root().GenFishCompletion(w, true) },
+				"powershell": cmd.Root().GenPowerShellCompletionWithDesc,
+			}[args[0]]
+			if write == nil {
+				return cli.UsageError(cmd, "%q: want %s", args[0], strings.Join(shells, ", "))
+			}
+			return write(cmd.OutOrStdout())
+		},
 	}
 }

@@ -8,17 +8,21 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/test/ports"
 )
 
 // TestComplete requests completions like the shell scripts: the candidates with descriptions, and whether
 // files are allowed.
 func TestComplete(t *testing.T) {
-	url := api(t, map[string]http.HandlerFunc{
-		"GET /v1/cluster":   answers(200, statusAnswer),
-		"GET /v1/keyspaces": answers(200, `{"keyspaces":[{"name":"default","size":100,"used":7},{"name":"vouchers","size":50,"used":0}]}`),
-		"GET /v1/tokens":    answers(200, `{"tokens":[{"id":"abc","role":"read","name":"shop"},{"id":"def","role":"admin"}]}`),
+	url := clitest.API(t, map[string]http.HandlerFunc{
+		"GET /v1/cluster":   clitest.Answer(200, clitest.Status),
+		"GET /v1/keyspaces": clitest.Answer(200, `{"keyspaces":[{"name":"default","size":100,"used":7},{"name":"vouchers","size":50,"used":0}]}`),
+		"GET /v1/tokens":    clitest.Answer(200, `{"tokens":[{"id":"abc","role":"read","name":"shop"},{"id":"def","role":"admin"}]}`),
 	})
-	refusing := api(t, map[string]http.HandlerFunc{"/": answers(401, `{"status":401,"code":"unauthorized","title":"t","detail":"d"}`)})
+	refusing := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(401, `{"status":401,"code":"unauthorized","title":"t","detail":"d"}`)})
 	const none, anyFile, directory = ":4", ":0", ":16"
 	for args, want := range map[string]string{
 		"li":                            "links\tCreate, show, change, delete, import and export short links " + none,
@@ -54,29 +58,29 @@ func TestComplete(t *testing.T) {
 		t.Setenv("KGS_ADDR", refusing)
 		checkCompletion(t, args, none)
 	}
-	t.Setenv("KGS_ADDR", freeAddr(t)) // nothing listens there
+	t.Setenv("KGS_ADDR", ports.Reserve(t)) // nothing listens there
 	checkCompletion(t, "token revoke ", none)
 }
 
 func checkCompletion(t *testing.T, args, want string) {
 	t.Helper()
-	got := kgs(t, "", append([]string{cobra.ShellCompRequestCmd}, strings.Split(args, " ")...)...)
-	if text := strings.Join(strings.Split(strings.TrimSpace(got.stdout), "\n"), " "); got.code != exitDone || text != want {
+	got := kgs.Run(t, "", append([]string{cobra.ShellCompRequestCmd}, strings.Split(args, " ")...)...)
+	if text := strings.Join(strings.Split(strings.TrimSpace(got.Stdout), "\n"), " "); got.Code != cli.ExitOK || text != want {
 		t.Errorf("%q: %q, want %q (%+v)", args, text, want, got)
 	}
-	if strings.Contains(got.stderr, "rror") {
-		t.Errorf("%q says %s", args, got.stderr)
+	if strings.Contains(got.Stderr, "rror") {
+		t.Errorf("%q says %s", args, got.Stderr)
 	}
 }
 
 // TestCompleteFlags: the lists of flags contain only existing flags.
 func TestCompleteFlags(t *testing.T) {
 	there := map[string]bool{}
-	for _, cmd := range leaves(newRoot(terminal{})) {
+	for _, cmd := range leaves(newRoot()) {
 		_ = cmd.InheritedFlags() // adds them
 		cmd.Flags().VisitAll(func(flag *pflag.Flag) { there[flag.Name] = true })
 	}
-	for name := range words {
+	for name := range flagValues {
 		if !there[name] {
 			t.Errorf("there is no --%s any more", name)
 		}
@@ -92,8 +96,8 @@ func TestCompleteFlags(t *testing.T) {
 func TestCompletionScripts(t *testing.T) {
 	for _, shell := range []string{"bash", "zsh", "fish"} {
 		t.Run(shell, func(t *testing.T) {
-			got := kgs(t, "", "completion", shell)
-			if got.code != exitDone || got.stderr != "" {
+			got := kgs.Run(t, "", "completion", shell)
+			if got.Code != cli.ExitOK || got.Stderr != "" {
 				t.Fatalf("%+v", got)
 			}
 			path, err := exec.LookPath(shell)
@@ -101,13 +105,13 @@ func TestCompletionScripts(t *testing.T) {
 				t.Skip(err)
 			}
 			cmd := exec.Command(path, "-n")
-			cmd.Stdin = strings.NewReader(got.stdout)
+			cmd.Stdin = strings.NewReader(got.Stdout)
 			if out, err := cmd.CombinedOutput(); err != nil {
 				t.Errorf("%v: %s", err, out)
 			}
 		})
 	}
-	if got := kgs(t, "", "completion", "tcsh"); got.code != exitLocal || !strings.Contains(got.stderr, "want bash, zsh, fish, powershell") {
+	if got := kgs.Run(t, "", "completion", "tcsh"); got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "want bash, zsh, fish, powershell") {
 		t.Errorf("%+v", got)
 	}
 }

@@ -4,23 +4,20 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 func TestDomains(t *testing.T) {
-	addr := startServe(t)
-	c, err := client.New(client.Config{Addrs: []string{addr}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	addr := oneNode(t)
+	c := clitest.NewClient(t, addr)
 	do := func(stdin, line, want string) string {
 		t.Helper()
-		got := kgs(t, stdin, append(strings.Fields(line), "--addr", addr)...)
-		if !strings.Contains(got.stdout+got.stderr, want) {
+		got := kgs.Run(t, stdin, append(strings.Fields(line), "--addr", addr)...)
+		if !strings.Contains(got.Stdout+got.Stderr, want) {
 			t.Fatalf("%s: want %q: %+v", line, want, got)
 		}
-		return got.stdout
+		return got.Stdout
 	}
 	do("", "domains add Go.Example --unknown-key-url https://lost.example/", "go.example")
 	do("", "links create https://first.example/ --alias abc", "abc")

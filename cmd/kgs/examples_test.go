@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -9,9 +8,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 )
 
 // asKgs makes the test binary behave like kgs: "run" runs the command, "parse" only checks the command, its
@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 	case "run":
 		main()
 	case "parse":
-		cmd, args, err := newRoot(terminal{}).Find(os.Args[1:])
+		cmd, args, err := newRoot().Find(os.Args[1:])
 		if err == nil {
 			err = cmd.ParseFlags(args)
 		}
@@ -34,29 +34,11 @@ func TestMain(m *testing.M) {
 		}
 		if err != nil || !cmd.Runnable() {
 			fmt.Fprintf(os.Stderr, "%q: %v\n", os.Args[1:], err)
-			os.Exit(exitLocal)
+			os.Exit(cli.ExitLocal)
 		}
-		os.Exit(exitDone)
+		os.Exit(cli.ExitOK)
 	}
 	os.Exit(m.Run())
-}
-
-// oneNode runs a cluster with one node until the test ends, and returns its address.
-func oneNode(t *testing.T) string {
-	t.Helper()
-	args := serveArgs(t, filepath.Join(t.TempDir(), "n1"))
-	ctx, stop := context.WithCancel(t.Context())
-	var log syncBuffer
-	ended := make(chan int, 1)
-	go func() { ended <- run(ctx, args, nil, &log, &log) }()
-	t.Cleanup(func() { stop(); <-ended })
-	ready, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	if err := awaitReady(ready, devNode{httpAddr: args[6]}); err != nil {
-		t.Fatalf("%v\n%s", err, &log)
-	}
-	awaitCommands(t, args[6])
-	return "http://" + args[6]
 }
 
 // leaves returns all commands that are not groups.
@@ -112,7 +94,7 @@ func TestExamples(t *testing.T) {
 			t.Errorf("%s: %v\n%s", line, err, out)
 		}
 	}
-	root := newRoot(terminal{})
+	root := newRoot()
 	all := leaves(root)
 	spaces := func(cmd *cobra.Command) bool { return cmd.Parent().Name() == "keyspace" }
 	all = append(slices.DeleteFunc(slices.Clone(all), func(cmd *cobra.Command) bool { return !spaces(cmd) }), // other examples use their keys

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 )
 
 // noData are commands that print no data for programs.
@@ -92,11 +94,11 @@ func TestFormats(t *testing.T) {
 	if err := os.WriteFile("urls.txt", []byte("https://x/\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got := kgs(t, "", "snapshot", "save", "a.backup"); got.code != exitDone {
+	if got := kgs.Run(t, "", "snapshot", "save", "a.backup"); got.Code != cli.ExitOK {
 		t.Fatalf("%+v", got)
 	}
 	document := openAPIOf(t, url)
-	for _, cmd := range leaves(newRoot(terminal{})) {
+	for _, cmd := range leaves(newRoot()) {
 		path := cmd.CommandPath()
 		if slices.Contains(noData, path) {
 			continue
@@ -117,12 +119,12 @@ func TestFormats(t *testing.T) {
 			want = answer
 			args = append(args, "--addr", serveOnce(t, run.route, status, answer))
 		}
-		got := kgs(t, "", append(args, "--format", "json")...)
-		if got.code != exitDone {
+		got := kgs.Run(t, "", append(args, "--format", "json")...)
+		if got.Code != cli.ExitOK {
 			t.Errorf("%s: %+v", path, got)
 			continue
 		}
-		values := decodeAll(t, path, got.stdout)
+		values := decodeAll(t, path, got.Stdout)
 		if run.route != "" && !(len(values) == 1 && reflect.DeepEqual(values[0], want)) {
 			t.Errorf("%s prints %v\nand the API says %v", path, values, want)
 		}
@@ -137,8 +139,8 @@ func checkFormatFlag(t *testing.T, cmd *cobra.Command) {
 		t.Errorf("%s: %+v as --format", cmd.CommandPath(), flag)
 		return
 	}
-	got := kgs(t, "", append(strings.Fields(cmd.CommandPath())[1:], "--format", "xml")...)
-	if got.code != exitLocal || !strings.Contains(got.stderr, "--format xml: want table or json; see 'kgs help") {
+	got := kgs.Run(t, "", append(strings.Fields(cmd.CommandPath())[1:], "--format", "xml")...)
+	if got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "--format xml: want table or json; see 'kgs help") {
 		t.Errorf("%s --format xml: %+v", cmd.CommandPath(), got)
 	}
 }

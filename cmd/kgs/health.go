@@ -5,12 +5,16 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 )
 
 func newHealth() *cobra.Command {
-	f := &clientFlags{}
+	f := &remote.Flags{}
 	redirects := false
-	cmd := f.register(&cobra.Command{
+	cmd := f.Register(&cobra.Command{
 		Use:   "health",
 		Short: "Check that a node is ready; if not, print why and exit with code 2",
 		Long: `Check that a node can serve requests, like GET /readyz. Use this for health checks of
@@ -19,33 +23,28 @@ containers and in scripts. If --addr has several addresses, all of these nodes m
 Without a leader, no node is ready, but all still redirect. Use --redirects if a failed check
 restarts the node or takes it out of a load balancer.`,
 		Example: `  kgs health && echo ready`,
-		Args:    wantArgs(),
-		RunE: f.run(func(ctx context.Context, s *session, _ []string) error {
+		Args:    cli.Args(),
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 			page := "/readyz?verbose"
 			if redirects {
 				page = "/readyz/redirects"
 			}
-			for _, addr := range f.addrs {
-				if err := probe(ctx, f.web(), addr, page, f.timeout); err != nil {
-					if next := nextStep(err.Error()); next != "" {
-						err = fmt.Errorf("%w; %s", err, next)
-					}
-					return fmt.Errorf("%s is not ready: %w", addr, err)
+			for _, addr := range f.Addrs {
+				if err := remote.Probe(ctx, f.HTTPClient(), addr, page, f.Timeout); err != nil {
+					return fmt.Errorf("%s is not ready: %w", addr, remote.ExplainNotReady(err))
 				}
 			}
 			answer := struct {
 				Ready []string `json:"ready"`
-			}{f.addrs}
-			return s.out.print(answer, func(t *table) {
-				for _, addr := range f.addrs {
-					t.row(addr, "ready")
+			}{f.Addrs}
+			return s.Out.Print(answer, func(t *display.Table) {
+				for _, addr := range f.Addrs {
+					t.Row(addr, "ready")
 				}
 			})
 		}),
 	})
 	cmd.Flags().BoolVar(&redirects, "redirects", false, "only check that the node can redirect, like GET /readyz/redirects: it fails while the node starts or stops")
-	f.timeout = askWithin
-	timeout := cmd.PersistentFlags().Lookup("timeout")
-	timeout.Usage, timeout.DefValue = "for each node", askWithin.String()
+	f.SetDefaultTimeout(cmd, remote.ProbeTimeout, "for each node")
 	return cmd
 }

@@ -3,28 +3,34 @@ package main
 import (
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
+	"github.com/kgs-cluster/kgs/test/ports"
 )
 
 func TestHealth(t *testing.T) {
-	ready := api(t, map[string]http.HandlerFunc{"GET /readyz": answers(http.StatusOK, "ok")})
-	waits := api(t, map[string]http.HandlerFunc{"GET /readyz": answers(http.StatusServiceUnavailable, "[+]node ok\n[-]leader no leader is known\nnot ready")})
-	if got := kgs(t, "", "health", "--addr", ready); got.code != exitDone || got.stdout != ready+"  ready\n" {
+	ready := clitest.API(t, map[string]http.HandlerFunc{"GET /readyz": clitest.Answer(http.StatusOK, "ok")})
+	waits := clitest.API(t, map[string]http.HandlerFunc{"GET /readyz": clitest.Answer(http.StatusServiceUnavailable, "[+]node ok\n[-]leader no leader is known\nnot ready")})
+	if got := kgs.Run(t, "", "health", "--addr", ready); got.Code != cli.ExitOK || got.Stdout != ready+"  ready\n" {
 		t.Errorf("%+v", got)
 	}
-	if got := kgs(t, "", "health", "--addr", ready, "--format", "json"); got.stdout != `{"ready":["`+ready+`"]}`+"\n" {
+	if got := kgs.Run(t, "", "health", "--addr", ready, "--format", "json"); got.Stdout != `{"ready":["`+ready+`"]}`+"\n" {
 		t.Errorf("%+v", got)
 	}
-	got := kgs(t, "", "health", "--addr", ready+","+waits)
-	if got.code != exitServer || got.stdout != "" {
+	got := kgs.Run(t, "", "health", "--addr", ready+","+waits)
+	if got.Code != cli.ExitServer || got.Stdout != "" {
 		t.Errorf("%+v", got)
 	}
-	checkOneLine(t, got.stderr, waits+" is not ready", "[-]leader no leader is known")
-	still := api(t, map[string]http.HandlerFunc{"GET /readyz": answers(http.StatusServiceUnavailable, "not ready"), "GET /readyz/redirects": answers(http.StatusOK, "ok")})
-	if got := kgs(t, "", "health", "--redirects", "--addr", still); got.code != exitDone {
+	clitest.CheckOneLine(t, got.Stderr, waits+" is not ready", "[-]leader no leader is known")
+	still := clitest.API(t, map[string]http.HandlerFunc{"GET /readyz": clitest.Answer(http.StatusServiceUnavailable, "not ready"), "GET /readyz/redirects": clitest.Answer(http.StatusOK, "ok")})
+	if got := kgs.Run(t, "", "health", "--redirects", "--addr", still); got.Code != cli.ExitOK {
 		t.Errorf("a node that only redirects: %+v", got)
 	}
-	if got := kgs(t, "", "health", "--addr", freeAddr(t)); got.code != exitServer {
+	if got := kgs.Run(t, "", "health", "--addr", ports.Reserve(t)); got.Code != cli.ExitServer {
 		t.Errorf("nobody there: %+v", got)
 	}
 	exact := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -33,10 +39,31 @@ func TestHealth(t *testing.T) {
 		}
 	}))
 	defer exact.Close()
-	if got := kgs(t, "", "health", "--addr", exact.URL+"/"); got.code != exitDone {
+	if got := kgs.Run(t, "", "health", "--addr", exact.URL+"/"); got.Code != cli.ExitOK {
 		t.Errorf("with a slash: %+v", got)
 	}
-	if got := kgs(t, "", "health", "--addr", ready, "--timeout", "1ns"); got.code != exitServer {
+	if got := kgs.Run(t, "", "health", "--addr", ready, "--timeout", "1ns"); got.Code != cli.ExitServer {
 		t.Errorf("without time: %+v", got)
 	}
+}
+
+// Without a leader, commands say what to do, and status does not refer to itself.
+func TestAdviceWithoutLeader(t *testing.T) {
+	for report, want := range map[string]string{
+		"[-]cluster not formed\n[-]leader no leader is known": remote.AdviceNotJoined,
+		"[+]cluster ok\n[-]leader no leader is known":         remote.AdviceNoMajority,
+	} {
+		url := clitest.API(t, map[string]http.HandlerFunc{
+			"GET /v1/cluster": clitest.Answer(409, `{"status":409,"code":"no_leader","title":"T"}`), // a 503 would be retried
+			"GET /readyz":     clitest.Answer(503, report),
+		})
+		for _, command := range []string{"status", "health"} {
+			got := kgs.Run(t, "", command, "--addr", url)
+			if clitest.CheckOneLine(t, got.Stderr, want); strings.Contains(got.Stderr, "'kgs cluster status'") {
+				t.Error(got.Stderr)
+			}
+		}
+	}
+	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.Answer(200, `{"nodes":[{"id":"n1","healthy":true},{"id":"n2"}]}`)})
+	clitest.CheckContains(t, kgs.Run(t, "", "status", "--addr", url).Stdout, "cluster recover")
 }

@@ -11,19 +11,19 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 func newKeys() *cobra.Command {
-	f := &clientFlags{}
-	return f.register(newGroup("keys", "Take, inspect and return keys",
+	f := &remote.Flags{}
+	return f.Register(cli.NewGroup("keys", "Take, inspect and return keys",
 		newKeysTake(f), newKeysInspect(f), newKeysReturn(f)))
 }
 
-// maxTake is the maximum number of keys per request.
-const maxTake = 100_000
-
-func newKeysTake(f *clientFlags) *cobra.Command {
+func newKeysTake(f *remote.Flags) *cobra.Command {
 	var count int
 	var keyspace string
 	cmd := &cobra.Command{
@@ -34,20 +34,20 @@ also prints the receipt, which is needed to return keys.`,
 		Example: `  kgs keys take
   kgs keys take -n 1000 >keys.txt
   kgs keys take -n 10 --format json >taken.json`,
-		Args: wantArgs(),
+		Args: cli.Args(),
 	}
 	cmd.Flags().IntVarP(&count, "count", "n", 1, "number of keys")
-	f.keyspaceFlag(cmd, &keyspace)
-	take := f.run(func(ctx context.Context, s *session, _ []string) error {
+	keyspaceFlag(f, cmd, &keyspace)
+	take := f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 		keys, err := s.Take(ctx, keyspace, count)
 		if err != nil {
 			return err
 		}
-		return s.printKeys(ctx, keys)
+		return printKeys(ctx, s, keys)
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if count < 1 || count > maxTake {
-			return usageError(cmd, "-n %d: want 1 to %d", count, maxTake)
+		if count < 1 || count > remote.MaxTake {
+			return cli.UsageError(cmd, "-n %d: want 1 to %d", count, remote.MaxTake)
 		}
 		return take(cmd, args)
 	}
@@ -56,37 +56,37 @@ also prints the receipt, which is needed to return keys.`,
 
 // printKeys prints keys. It returns those that it could not print to the cluster, because no one has seen
 // them.
-func (s *session) printKeys(ctx context.Context, keys client.Keys) error {
+func printKeys(ctx context.Context, s *remote.Session, keys client.Keys) error {
 	var text bytes.Buffer
-	if s.out.json {
-		if err := encodeLine(&text, keys); err != nil {
-			return local(err)
+	if s.Out.JSON {
+		if err := cli.WriteJSON(&text, keys); err != nil {
+			return cli.Local(err)
 		}
 	} else {
 		for _, key := range keys.Keys {
 			text.WriteString(key + "\n")
 		}
 	}
-	n, err := s.out.w.Write(text.Bytes())
+	n, err := s.Out.W.Write(text.Bytes())
 	if err == nil {
 		return nil
 	}
 	seen := 0
-	if n > 0 && s.out.json {
+	if n > 0 && s.Out.JSON {
 		seen = len(keys.Keys)
 	} else if n > 0 {
 		seen = 1 + bytes.Count(text.Bytes()[:n], []byte("\n"))
 	}
 	if left := keys.Keys[min(seen, len(keys.Keys)):]; len(left) > 0 {
 		if _, failed := s.Return(ctx, keys.Receipt, left); failed != nil {
-			return local(fmt.Errorf("%w; %s lost: %w", err, plural(len(left), "key"), failed))
+			return cli.Local(fmt.Errorf("%w; %s lost: %w", err, display.Plural(len(left), "key"), failed))
 		}
-		err = fmt.Errorf("%w; %s returned", err, plural(len(left), "key"))
+		err = fmt.Errorf("%w; %s returned", err, display.Plural(len(left), "key"))
 	}
-	return local(err)
+	return cli.Local(err)
 }
 
-func newKeysInspect(f *clientFlags) *cobra.Command {
+func newKeysInspect(f *remote.Flags) *cobra.Command {
 	var keyspace string
 	cmd := &cobra.Command{
 		Use:   "inspect KEY",
@@ -95,29 +95,29 @@ func newKeysInspect(f *clientFlags) *cobra.Command {
 its purpose and lease. KEY can be any key of the key space.`,
 		Example: `  kgs keys inspect golang
   kgs keys inspect V-J86XAG3X2GH --keyspace vouchers`,
-		Args: wantArgs("KEY"),
-		RunE: f.run(func(ctx context.Context, s *session, args []string) error {
+		Args: cli.Args("KEY"),
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 			state, err := s.Inspect(ctx, keyspace, args[0])
 			if err != nil {
 				return err
 			}
-			return s.out.print(state, func(t *table) {
-				t.row("key", state.Key)
-				t.row("keyspace", state.Keyspace)
-				t.row("state", state.State)
-				t.row("purpose", state.Purpose)
-				t.row("link", state.Link)
+			return s.Out.Print(state, func(t *display.Table) {
+				t.Row("key", state.Key)
+				t.Row("keyspace", state.Keyspace)
+				t.Row("state", state.State)
+				t.Row("purpose", state.Purpose)
+				t.Row("link", state.Link)
 				if l := state.Lease; l != nil {
-					t.row("lease", fmt.Sprintf("%s of %s, term %d, index %d, %s", l.ID, l.Node, l.Term, l.Index, when(l.Time)))
+					t.Row("lease", fmt.Sprintf("%s of %s, term %d, index %d, %s", l.ID, l.Node, l.Term, l.Index, display.Time(l.Time)))
 				}
 			})
 		}),
 	}
-	f.keyspaceFlag(cmd, &keyspace)
+	keyspaceFlag(f, cmd, &keyspace)
 	return cmd
 }
 
-func newKeysReturn(f *clientFlags) *cobra.Command {
+func newKeysReturn(f *remote.Flags) *cobra.Command {
 	var receipt, from string
 	cmd := &cobra.Command{
 		Use:   "return (--receipt RECEIPT KEY... | --from FILE [KEY...])",
@@ -131,7 +131,7 @@ arguments, all of its keys are returned.`,
 	}
 	cmd.Flags().StringVar(&receipt, "receipt", "", "the `RECEIPT` that came with the keys")
 	cmd.Flags().StringVar(&from, "from", "", "`FILE` with the receipt and the keys")
-	give := f.run(func(ctx context.Context, s *session, keys []string) error {
+	give := f.Run(func(ctx context.Context, s *remote.Session, keys []string) error {
 		returned, err := s.Return(ctx, receipt, keys)
 		if err != nil {
 			return err
@@ -139,14 +139,14 @@ arguments, all of its keys are returned.`,
 		answer := struct {
 			Returned int `json:"returned"`
 		}{returned}
-		return s.out.print(answer, func(t *table) { t.row("returned", returned) })
+		return s.Out.Print(answer, func(t *display.Table) { t.Row("returned", returned) })
 	})
 	cmd.RunE = func(cmd *cobra.Command, keys []string) error {
 		switch {
 		case (receipt == "") == (from == ""):
-			return usageError(cmd, "want either --receipt or --from")
+			return cli.UsageError(cmd, "want either --receipt or --from")
 		case receipt != "" && len(keys) == 0:
-			return usageError(cmd, "name the keys to return")
+			return cli.UsageError(cmd, "name the keys to return")
 		case from != "":
 			taken, err := readTaken(from, cmd.InOrStdin())
 			if err != nil {

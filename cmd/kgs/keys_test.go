@@ -7,6 +7,11 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
 )
 
 // roomFor is a file on a disk with space for some bytes.
@@ -22,12 +27,12 @@ func (r roomFor) Write(p []byte) (int, error) {
 // Keys that could not be printed are returned.
 func TestTakeOntoFullDisk(t *testing.T) {
 	var returned string
-	url := api(t, map[string]http.HandlerFunc{
-		"POST /v1/keys": answers(201, `{"keyspace":"default","keys":["aaaaaa","bbbbbb","cccccc"],"receipt":"R"}`),
+	url := clitest.API(t, map[string]http.HandlerFunc{
+		"POST /v1/keys": clitest.Answer(201, `{"keyspace":"default","keys":["aaaaaa","bbbbbb","cccccc"],"receipt":"R"}`),
 		"POST /v1/keys/return": func(w http.ResponseWriter, r *http.Request) {
 			data, _ := io.ReadAll(r.Body)
 			returned = strings.TrimSpace(string(data))
-			answers(200, `{"returned":1}`)(w, r)
+			clitest.Answer(200, `{"returned":1}`)(w, r)
 		},
 	})
 	for _, tt := range []struct {
@@ -42,12 +47,41 @@ func TestTakeOntoFullDisk(t *testing.T) {
 	} {
 		returned = ""
 		var stderr bytes.Buffer
-		code := run(t.Context(), []string{"keys", "take", "-n", "3", "--format", tt.format, "--addr", url}, nil, tt.room, &stderr)
+		code := kgs.RunIO(t.Context(), []string{"keys", "take", "-n", "3", "--format", tt.format, "--addr", url}, nil, tt.room, &stderr)
 		if want := `{"receipt":"R","keys":` + tt.want + `}`; tt.want != "" && returned != want || tt.want == "" && returned != "" {
 			t.Errorf("room for %d bytes of %s: returned %s", tt.room, tt.format, returned)
 		}
-		if (code == exitDone) != (tt.room == 1000) || strings.Contains(stderr.String(), "returned") != (tt.want != "") {
+		if (code == cli.ExitOK) != (tt.room == 1000) || strings.Contains(stderr.String(), "returned") != (tt.want != "") {
 			t.Errorf("exit code %d: %s", code, &stderr)
 		}
+	}
+}
+
+func TestKeysCommands(t *testing.T) {
+	var body string
+	url := clitest.API(t, map[string]http.HandlerFunc{
+		"POST /v1/keys": clitest.Answer(201, `{"keyspace":"default","keys":["aaaaaa","bbbbbb"],"receipt":"R"}`),
+		"GET /v1/keys/aaaaaa": clitest.Answer(200, `{"key":"aaaaaa","keyspace":"default","state":"used","purpose":"lease",
+			"lease":{"id":"7","node":"n1","term":2,"index":9,"time":"2026-01-02T03:04:05Z"},"link":false}`),
+		"POST /v1/keys/return": func(w http.ResponseWriter, r *http.Request) {
+			data, _ := io.ReadAll(r.Body)
+			body = strings.TrimSpace(string(data))
+			clitest.Answer(200, `{"returned":2}`)(w, r)
+		},
+	})
+	taken := `{"keyspace":"default","keys":["aaaaaa","bbbbbb"],"receipt":"R"}` + "\n"
+	kgs.CheckOutput(t, url, []string{"keys", "take", "-n", "2"}, "aaaaaa\nbbbbbb\n", taken)
+
+	at := display.Time(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))
+	kgs.CheckOutput(t, url, []string{"keys", "inspect", "aaaaaa"},
+		"key       aaaaaa\nkeyspace  default\nstate     used\npurpose   lease\nlink      false\nlease     7 of n1, term 2, index 9, "+at+"\n",
+		`{"key":"aaaaaa","keyspace":"default","state":"used","purpose":"lease","lease":{"id":"7","node":"n1","term":2,"index":9,"time":"2026-01-02T03:04:05Z"},"link":false}`+"\n")
+
+	kgs.CheckOutput(t, url, []string{"keys", "return", "--receipt", "R", "aaaaaa"}, "returned  2\n", `{"returned":2}`+"\n")
+	if body != `{"receipt":"R","keys":["aaaaaa"]}` {
+		t.Errorf("sent %s", body)
+	}
+	if got := kgs.Run(t, taken, "keys", "return", "--from", "-", "--addr", url); got.Code != cli.ExitOK || body != `{"receipt":"R","keys":["aaaaaa","bbbbbb"]}` {
+		t.Errorf("--from: %+v, sent %s", got, body)
 	}
 }

@@ -12,85 +12,77 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/linkfile"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 func newKeyspace() *cobra.Command {
-	f := &clientFlags{}
-	return f.register(newGroup("keyspace", "Create key spaces, and show how many keys are left",
+	f := &remote.Flags{}
+	return f.Register(cli.NewGroup("keyspace", "Create key spaces, and show how many keys are left",
 		newKeyspaceList(f), newKeyspaceCreate(f), newKeyspaceUpdate(f), newKeyspaceStats(f)))
 }
 
-func newKeyspaceList(f *clientFlags) *cobra.Command {
+func newKeyspaceList(f *remote.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "list",
 		Short: "List key spaces",
 		Long: `List all key spaces with their size, their unused and used keys, and when all keys will
 be used at the current rate.`,
 		Example: `  kgs keyspace list`,
-		Args:    wantArgs(),
-		RunE: f.run(func(ctx context.Context, s *session, _ []string) error {
+		Args:    cli.Args(),
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 			spaces, err := s.Keyspaces(ctx)
 			if err != nil {
 				return err
 			}
-			return s.out.print(map[string]any{"keyspaces": spaces}, func(t *table) {
-				t.head("NAME", "LENGTH", "SIZE", "UNUSED", "USED", "BUFFERED", "LOST", "KEYS/S", "EXHAUSTED")
+			return s.Out.Print(map[string]any{"keyspaces": spaces}, func(t *display.Table) {
+				t.Head("NAME", "LENGTH", "SIZE", "UNUSED", "USED", "BUFFERED", "LOST", "KEYS/S", "EXHAUSTED")
 				for _, k := range spaces {
-					t.row(k.Name, k.Length, k.Size, k.Unused, k.Used, k.Buffered, k.Lost, fmt.Sprintf("%.1f", k.Rate), exhaustion(k))
+					t.Row(k.Name, k.Length, k.Size, k.Unused, k.Used, k.Buffered, k.Lost, fmt.Sprintf("%.1f", k.Rate), exhaustion(k))
 				}
 			})
 		}),
 	}
 }
 
-func describe(t *table, k client.Keyspace) {
-	t.row("name", k.Name)
-	t.row("alphabet", k.Alphabet)
-	t.row("length", k.Length)
+func keyspaceRows(t *display.Table, k client.Keyspace) {
+	t.Row("name", k.Name)
+	t.Row("alphabet", k.Alphabet)
+	t.Row("length", k.Length)
 	if k.Prefix != "" {
-		t.row("prefix", k.Prefix)
+		t.Row("prefix", k.Prefix)
 	}
 	if k.Check {
-		t.row("check", "a character at the end")
+		t.Row("check", "a character at the end")
 	}
 	if k.AnyCase {
-		t.row("case", "either: abc is ABC")
+		t.Row("case", "either: abc is ABC")
 	}
 	if k.Blocked > 0 {
-		t.row("blocked", fmt.Sprintf("%d words", k.Blocked))
+		t.Row("blocked", fmt.Sprintf("%d words", k.Blocked))
 	}
-	t.row("size", k.Size)
+	t.Row("size", k.Size)
 	if len(k.Lengths) > 1 {
 		for _, l := range k.Lengths {
-			t.row("  length", fmt.Sprintf("%d: %d keys, %d used, %d unused", l.Length, l.Size, l.Used, l.Unused))
+			t.Row("  length", fmt.Sprintf("%d: %d keys, %d used, %d unused", l.Length, l.Size, l.Used, l.Unused))
 		}
 	}
 	switch {
 	case k.Grows:
-		t.row("grows", fmt.Sprintf("to length %d when all are used", k.Length+1))
+		t.Row("grows", fmt.Sprintf("to length %d when all are used", k.Length+1))
 	case k.GrowthBlocked != "":
-		t.row("grows", "no: "+k.GrowthBlocked)
+		t.Row("grows", "no: "+k.GrowthBlocked)
 	}
 	if k.RequireReceipt {
-		t.row("receipt", "required for links under taken keys")
+		t.Row("receipt", "required for links under taken keys")
 	}
 }
 
-// boolFlag adds a flag. given returns nil if it was not used.
-func boolFlag(cmd *cobra.Command, name, usage string) (given func() *bool) {
-	value := cmd.Flags().Bool(name, false, usage)
-	return func() *bool {
-		if !cmd.Flags().Changed(name) {
-			return nil
-		}
-		return value
-	}
-}
-
-func newKeyspaceUpdate(f *clientFlags) *cobra.Command {
+func newKeyspaceUpdate(f *remote.Flags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "update NAME [--grow=true|false] [--require-receipt=true|false] [--floor POSITION]",
 		Short: "Change whether a key space grows or requires receipts, or raise its floor",
@@ -104,29 +96,33 @@ receipt that came with the key.
 was too low. This cannot be undone.`,
 		Example: `  kgs keyspace update default --grow=false
   kgs keyspace update default --require-receipt`,
-		Args:              wantArgs("NAME"),
-		ValidArgsFunction: f.completeFirst(askKeyspaces),
+		Args:              cli.Args("NAME"),
+		ValidArgsFunction: f.CompleteFirst(completeKeyspaces),
 	}
-	grow := boolFlag(cmd, "grow", "whether keys get one character longer when all are used")
-	receipt := boolFlag(cmd, "require-receipt", "whether links under taken keys need the receipt")
+	grow := cmd.Flags().Bool("grow", false, "whether keys get one character longer when all are used")
+	receipt := cmd.Flags().Bool("require-receipt", false, "whether links under taken keys need the receipt")
 	floor := cmd.Flags().Uint64("floor", 0, "`POSITION` below which no keys are issued from now on")
-	update := f.run(func(ctx context.Context, s *session, args []string) error {
-		k, err := s.UpdateKeyspace(ctx, args[0], client.KeyspaceChanges{Grow: grow(), RequireReceipt: receipt(), Floor: *floor})
+	var changes client.KeyspaceChanges
+	update := f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
+		k, err := s.UpdateKeyspace(ctx, args[0], changes)
 		if err != nil {
 			return err
 		}
-		return s.out.print(k, func(t *table) { describe(t, k) })
+		return s.Out.Print(k, func(t *display.Table) { keyspaceRows(t, k) })
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if grow() == nil && receipt() == nil && *floor == 0 {
-			return usageError(cmd, "want --grow=true, --grow=false, --require-receipt=true, --require-receipt=false or --floor POSITION")
+		changes.Grow = ifGiven(cmd.Flags(), "grow", grow)
+		changes.RequireReceipt = ifGiven(cmd.Flags(), "require-receipt", receipt)
+		changes.Floor = *floor
+		if changes == (client.KeyspaceChanges{}) {
+			return cli.UsageError(cmd, "want --grow=true, --grow=false, --require-receipt=true, --require-receipt=false or --floor POSITION")
 		}
 		return update(cmd, args)
 	}
 	return cmd
 }
 
-func newKeyspaceCreate(f *clientFlags) *cobra.Command {
+func newKeyspaceCreate(f *remote.Flags) *cobra.Command {
 	var k client.NewKeyspace
 	var blocklist string
 	cmd := &cobra.Command{
@@ -142,7 +138,7 @@ Alphabets: ` + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") 
 2 to 64 characters of A-Z a-z 0-9 _ -`,
 		Example: `  kgs keyspace create vouchers --alphabet crockford32 --length 10 --prefix V- --check
   kgs keys take -n 5 --keyspace vouchers`,
-		Args: wantArgs("NAME"),
+		Args: cli.Args("NAME"),
 	}
 	cmd.Flags().StringVar(&k.Alphabet, "alphabet", "", "name of an alphabet, or its characters")
 	cmd.Flags().IntVar(&k.Length, "length", 0, "length of the keys without prefix and check character")
@@ -152,22 +148,22 @@ Alphabets: ` + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") 
 	cmd.Flags().StringVar(&blocklist, "blocklist", "", "`FILE` of words that no key may contain in upper or lower case, one per line; # starts a comment")
 	cmd.Flags().Uint64Var(&k.Floor, "floor", 0, "to recreate a key space that a recovery or a restore has lost: a `POSITION` above all keys that it may have issued")
 	cmd.Flags().BoolVar(&k.RequireReceipt, "require-receipt", false, "require a taken key's receipt to create a link under it")
-	grow := boolFlag(cmd, "grow", "make keys one character longer when all are used")
-	create := f.run(func(ctx context.Context, s *session, args []string) error {
-		k.Name, k.Grow = args[0], grow()
+	grow := cmd.Flags().Bool("grow", false, "make keys one character longer when all are used")
+	create := f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
+		k.Name, k.Grow = args[0], ifGiven(cmd.Flags(), "grow", grow)
 		made, err := s.CreateKeyspace(ctx, k)
 		if err != nil {
 			return err
 		}
-		return s.out.print(made, func(t *table) { describe(t, made) })
+		return s.Out.Print(made, func(t *display.Table) { keyspaceRows(t, made) })
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if k.Alphabet == "" || k.Length == 0 {
-			return usageError(cmd, "set --alphabet and --length, for example --alphabet crockford32 --length 10")
+			return cli.UsageError(cmd, "set --alphabet and --length, for example --alphabet crockford32 --length 10")
 		}
 		if blocklist != "" {
 			if k.Blocklist, err = readWords(blocklist); err != nil {
-				return local(err)
+				return cli.Local(err)
 			}
 			if len(k.Blocklist) == 0 {
 				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s contains no words, so none is blocked\n", blocklist)
@@ -202,7 +198,7 @@ func readWords(path string) (words []string, err error) {
 	return words, nil
 }
 
-func newKeyspaceStats(f *clientFlags) *cobra.Command {
+func newKeyspaceStats(f *remote.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "stats [NAME]",
 		Short: "Show how many keys of a key space are used (default: the key space \"default\")",
@@ -211,9 +207,9 @@ have been leased, are the alias of a link, or are blocked. Returned keys become 
 after 25 hours. Buffered keys are in the leader's memory. Lost keys were in the memory of a
 leader that crashed, and are never issued.`,
 		Example:           `  kgs keyspace stats`,
-		Args:              wantArgs("[NAME]"),
-		ValidArgsFunction: f.completeFirst(askKeyspaces),
-		RunE: f.run(func(ctx context.Context, s *session, args []string) error {
+		Args:              cli.Args("[NAME]"),
+		ValidArgsFunction: f.CompleteFirst(completeKeyspaces),
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 			name := "default"
 			if len(args) > 0 {
 				name = args[0]
@@ -222,16 +218,16 @@ leader that crashed, and are never issued.`,
 			if err != nil {
 				return err
 			}
-			return s.out.print(k, func(t *table) {
-				describe(t, k)
-				t.row("generated", k.Generated)
-				t.row("unused", k.Unused)
-				t.row("used", k.Used)
-				t.row("  returned", k.Returned)
-				t.row("  buffered", k.Buffered)
-				t.row("  lost", k.Lost)
-				t.row("keys/s", fmt.Sprintf("%.1f", k.Rate))
-				t.row("exhausted", exhaustion(k))
+			return s.Out.Print(k, func(t *display.Table) {
+				keyspaceRows(t, k)
+				t.Row("generated", k.Generated)
+				t.Row("unused", k.Unused)
+				t.Row("used", k.Used)
+				t.Row("  returned", k.Returned)
+				t.Row("  buffered", k.Buffered)
+				t.Row("  lost", k.Lost)
+				t.Row("keys/s", fmt.Sprintf("%.1f", k.Rate))
+				t.Row("exhausted", exhaustion(k))
 			})
 		}),
 	}
@@ -253,4 +249,18 @@ func exhaustion(k client.Keyspace) string {
 		text += ", then longer keys"
 	}
 	return text
+}
+
+func completeKeyspaces(ctx context.Context, s *remote.Session) (names []cobra.Completion, err error) {
+	spaces, err := s.Keyspaces(ctx)
+	for _, k := range spaces {
+		names = append(names, cobra.CompletionWithDesc(k.Name, fmt.Sprintf("%d used of %d", k.Used, k.Size)))
+	}
+	return names, err
+}
+
+// keyspaceFlag adds the flag --keyspace.
+func keyspaceFlag(f *remote.Flags, cmd *cobra.Command, into *string) {
+	cmd.Flags().StringVar(into, "keyspace", "", "`NAME` of the key space (default \"default\")")
+	cli.CompleteFlag(cmd, "keyspace", f.Complete(completeKeyspaces))
 }

@@ -9,17 +9,22 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/importer"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
+	"github.com/kgs-cluster/kgs/httpapi"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 func newLinks() *cobra.Command {
-	f := &clientFlags{}
-	return f.registerInDomain(newGroup("links", "Create, show, change, delete, import and export short links",
+	f := &remote.Flags{}
+	return registerInDomain(f, cli.NewGroup("links", "Create, show, change, delete, import and export short links",
 		newLinksCreate(f), newLinksGet(f), newLinksStats(f), newLinksUpdate(f), newLinksBulkUpdate(f), newLinksList(f), newLinksDelete(f),
-		newLinksImport(f), newLinksExport(f), newLinksWatch(f)))
+		importer.NewCommand(f, httpapi.Reserved), newLinksExport(f), newLinksWatch(f)))
 }
 
-func newLinksCreate(f *clientFlags) *cobra.Command {
+func newLinksCreate(f *remote.Flags) *cobra.Command {
 	var link client.NewLink
 	var secret passwordFlags
 	cmd := &cobra.Command{
@@ -31,7 +36,7 @@ the nodes has the link on disk.` + rulesHelp,
   kgs links create https://go.dev/ --alias golang --title "The Go language" --tag go
   kgs links create https://go.dev/blog/ --ttl 24h --max-visits 100
   kgs links create https://go.dev/ --rule 'device=mobile https://go.dev/play/'`,
-		Args: wantArgs("URL"),
+		Args: cli.Args("URL"),
 		PreRunE: func(cmd *cobra.Command, _ []string) error {
 			text, err := secret.read(cmd)
 			if text != nil {
@@ -39,13 +44,13 @@ the nodes has the link on disk.` + rulesHelp,
 			}
 			return err
 		},
-		RunE: f.run(func(ctx context.Context, s *session, args []string) error {
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 			link.URL = args[0]
 			created, err := s.CreateLink(ctx, link)
 			if err != nil {
 				return err
 			}
-			return s.printLink(created)
+			return printLink(s, created)
 		}),
 	}
 	flags := cmd.Flags()
@@ -57,8 +62,8 @@ the nodes has the link on disk.` + rulesHelp,
 	flags.StringArrayVar(&link.Tags, "tag", nil, "a tag; can be repeated")
 	flags.IntVar(&link.Redirect, "redirect", 0, "redirect status: 301, 302, 307 or 308 (default 302)")
 	flags.StringVar(&link.TTL, "ttl", "", "how long the link is valid, such as 24h")
-	flags.Var((*instant)(&link.ExpiresAt), "expires-at", "`TIME` at which the link expires, such as 2027-01-31T12:00:00Z")
-	flags.Var((*instant)(&link.NotBefore), "not-before", "`TIME` before which the link does not redirect")
+	flags.Var((*timeFlag)(&link.ExpiresAt), "expires-at", "`TIME` at which the link expires, such as 2027-01-31T12:00:00Z")
+	flags.Var((*timeFlag)(&link.NotBefore), "not-before", "`TIME` before which the link does not redirect")
 	flags.IntVar(&link.MaxVisits, "max-visits", 0, "number of redirects after which the link stops working")
 	flags.BoolVar(&link.ForwardQuery, "forward-query", false, "append the query of the request to the target URL")
 	flags.Var((*ruleList)(&link.Rules), "rule", "conditions and the URL for visitors who meet them; can be repeated")
@@ -67,44 +72,44 @@ the nodes has the link on disk.` + rulesHelp,
 	return cmd
 }
 
-// instant is a flag with a time.
-type instant time.Time
+// timeFlag is a flag with a time.
+type timeFlag time.Time
 
-func (t *instant) Type() string { return "TIME" }
+func (t *timeFlag) Type() string { return "TIME" }
 
-func (t *instant) String() string {
+func (t *timeFlag) String() string {
 	if time.Time(*t).IsZero() {
 		return ""
 	}
 	return time.Time(*t).Format(time.RFC3339)
 }
 
-func (t *instant) Set(text string) error {
+func (t *timeFlag) Set(text string) error {
 	at, err := time.Parse(time.RFC3339, text)
 	if err != nil {
 		return fmt.Errorf("want date, time and time zone, such as %s", time.Now().AddDate(0, 1, 0).UTC().Format(time.RFC3339))
 	}
-	*t = instant(at)
+	*t = timeFlag(at)
 	return nil
 }
 
-func newLinksGet(f *clientFlags) *cobra.Command {
+func newLinksGet(f *remote.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:     "get KEY",
 		Short:   "Show a link",
 		Example: `  kgs links get golang`,
-		Args:    wantArgs("KEY"),
-		RunE: f.run(func(ctx context.Context, s *session, args []string) error {
+		Args:    cli.Args("KEY"),
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 			link, err := s.GetLink(ctx, args[0])
 			if err != nil {
 				return err
 			}
-			return s.printLink(link)
+			return printLink(s, link)
 		}),
 	}
 }
 
-func newLinksStats(f *clientFlags) *cobra.Command {
+func newLinksStats(f *remote.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "stats KEY",
 		Short: "Show the visits of a link",
@@ -112,27 +117,27 @@ func newLinksStats(f *clientFlags) *cobra.Command {
 browser, system and country. Visits are included about a second later. 'kgs visits show'
 has hours, other ranges and CSV.`,
 		Example: `  kgs links stats golang`,
-		Args:    wantArgs("KEY"),
-		RunE: f.run(func(ctx context.Context, s *session, args []string) error {
+		Args:    cli.Args("KEY"),
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 			stats, err := s.LinkStats(ctx, args[0])
 			if err != nil {
 				return err
 			}
-			return s.out.print(stats, func(t *table) {
-				t.row("visits", stats.Visits)
-				t.row("bots", stats.Bots)
+			return s.Out.Print(stats, func(t *display.Table) {
+				t.Row("visits", stats.Visits)
+				t.Row("bots", stats.Bots)
 				if !stats.LastVisit.IsZero() {
-					t.row("last", when(stats.LastVisit))
+					t.Row("last", display.Time(stats.LastVisit))
 				}
 				for _, day := range stats.Days[max(0, len(stats.Days)-shownDays):] {
-					t.row(day.Date, day.Visits)
+					t.Row(day.Date, day.Visits)
 				}
 				for _, list := range []struct {
 					title string
 					names []client.NamedVisits
 				}{{"from", stats.Referrers}, {"browser", stats.Browsers}, {"system", stats.Systems}, {"country", stats.Countries}} {
 					for _, n := range list.names[:min(len(list.names), shownNames)] {
-						t.row(list.title+" "+n.Name, n.Visits)
+						t.Row(list.title+" "+n.Name, n.Visits)
 					}
 				}
 			})
@@ -143,7 +148,7 @@ has hours, other ranges and CSV.`,
 // How much of a link's visits the table shows. --format json shows everything.
 const shownDays, shownNames = 14, 5
 
-func newLinksUpdate(f *clientFlags) *cobra.Command {
+func newLinksUpdate(f *remote.Flags) *cobra.Command {
 	var url, title string
 	var tags []string
 	var redirect, maxVisits int
@@ -159,7 +164,7 @@ func newLinksUpdate(f *clientFlags) *cobra.Command {
 removes a visit limit.` + rulesHelp,
 		Example: `  kgs links update golang --url https://go.dev/doc/ --tag go --tag doc
   kgs links update golang --title ""`,
-		Args: wantArgs("KEY"),
+		Args: cli.Args("KEY"),
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&url, "url", "", "new target URL")
@@ -175,13 +180,13 @@ removes a visit limit.` + rulesHelp,
 	secret.register(cmd)
 	flags.BoolVar(&secret.remove, "no-password", false, "remove the password")
 	flags.Uint64Var(&version, "if-version", 0, "fail unless the link has this `VERSION`; a new link has 0")
-	update := func(change client.LinkChange) action {
-		return func(ctx context.Context, s *session, args []string) error {
+	update := func(change client.LinkChange) remote.Action {
+		return func(ctx context.Context, s *remote.Session, args []string) error {
 			link, err := s.UpdateLink(ctx, args[0], change)
 			if err != nil {
 				return err
 			}
-			return s.printLink(link)
+			return printLink(s, link)
 		}
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -189,75 +194,76 @@ removes a visit limit.` + rulesHelp,
 		if len(tags) == 1 && tags[0] == "" {
 			tags = nil
 		}
-		given(flags, "url", &change.URL, &url)
-		given(flags, "title", &change.Title, &title)
-		given(flags, "tag", &change.Tags, &tags)
-		given(flags, "redirect", &change.Redirect, &redirect)
-		given(flags, "ttl", &change.TTL, &ttl)
-		given(flags, "expires-at", &change.ExpiresAt, &expiresAt)
-		given(flags, "not-before", &change.NotBefore, &notBefore)
-		given(flags, "max-visits", &change.MaxVisits, &maxVisits)
-		given(flags, "forward-query", &change.ForwardQuery, &forward)
-		given(flags, "rule", &change.Rules, &rules)
+		change.URL = ifGiven(flags, "url", &url)
+		change.Title = ifGiven(flags, "title", &title)
+		change.Tags = ifGiven(flags, "tag", &tags)
+		change.Redirect = ifGiven(flags, "redirect", &redirect)
+		change.TTL = ifGiven(flags, "ttl", &ttl)
+		change.ExpiresAt = ifGiven(flags, "expires-at", &expiresAt)
+		change.NotBefore = ifGiven(flags, "not-before", &notBefore)
+		change.MaxVisits = ifGiven(flags, "max-visits", &maxVisits)
+		change.ForwardQuery = ifGiven(flags, "forward-query", &forward)
+		change.Rules = ifGiven(flags, "rule", &rules)
 		var err error
 		if change.Password, err = secret.read(cmd); err != nil {
 			return err
 		}
 		if change == (client.LinkChange{}) {
-			return usageError(cmd, "nothing to change: give at least one of --url, --title, --tag, --redirect, --ttl, --expires-at, --not-before, --max-visits, --forward-query, --rule and the flags for the password")
+			return cli.UsageError(cmd, "nothing to change: give at least one of --url, --title, --tag, --redirect, --ttl, --expires-at, --not-before, --max-visits, --forward-query, --rule and the flags for the password")
 		}
-		given(flags, "if-version", &change.IfVersion, &version)
-		return f.run(update(change))(cmd, args)
+		change.IfVersion = ifGiven(flags, "if-version", &version)
+		return f.Run(update(change))(cmd, args)
 	}
 	return cmd
 }
 
-// given sets a field if the flag was used.
-func given[T any](flags *pflag.FlagSet, name string, field **T, value *T) {
-	if flags.Changed(name) {
-		*field = value
-	}
-}
-
-func (s *session) printLink(link client.Link) error {
-	return s.out.print(link, func(t *table) {
-		t.row("key", link.Key)
+func printLink(s *remote.Session, link client.Link) error {
+	return s.Out.Print(link, func(t *display.Table) {
+		t.Row("key", link.Key)
 		if link.Domain != "" {
-			t.row("domain", link.Domain)
+			t.Row("domain", link.Domain)
 		}
-		t.row("short url", link.ShortURL)
-		t.row("url", link.URL)
-		t.row("redirect", link.Redirect)
-		t.row("created", when(link.CreatedAt))
+		t.Row("short url", link.ShortURL)
+		t.Row("url", link.URL)
+		t.Row("redirect", link.Redirect)
+		t.Row("created", display.Time(link.CreatedAt))
 		if !link.UpdatedAt.IsZero() {
-			t.row("updated", when(link.UpdatedAt))
+			t.Row("updated", display.Time(link.UpdatedAt))
 		}
 		if link.Title != "" {
-			t.row("title", link.Title)
+			t.Row("title", link.Title)
 		}
 		if len(link.Tags) > 0 {
-			t.row("tags", strings.Join(link.Tags, ", "))
+			t.Row("tags", strings.Join(link.Tags, ", "))
 		}
 		if !link.NotBefore.IsZero() {
-			t.row("not before", when(link.NotBefore))
+			t.Row("not before", display.Time(link.NotBefore))
 		}
 		if !link.ExpiresAt.IsZero() {
-			t.row("expires", when(link.ExpiresAt))
+			t.Row("expires", display.Time(link.ExpiresAt))
 		}
 		if link.MaxVisits != 0 {
-			t.row("visits", fmt.Sprintf("%d of %d", link.Visits, link.MaxVisits))
+			t.Row("visits", fmt.Sprintf("%d of %d", link.Visits, link.MaxVisits))
 		}
 		if link.ForwardQuery {
-			t.row("query", "forwarded")
+			t.Row("query", "forwarded")
 		}
 		for i, rule := range link.Rules {
-			t.row(fmt.Sprint("rule ", i+1), formatRule(rule))
+			t.Row(fmt.Sprint("rule ", i+1), formatRule(rule))
 		}
 		if link.HasPassword {
-			t.row("password", "required")
+			t.Row("password", "required")
 		}
 		if link.Version != 0 {
-			t.row("version", link.Version)
+			t.Row("version", link.Version)
 		}
 	})
+}
+
+// ifGiven returns the value of a flag if it is on the command line, otherwise nil.
+func ifGiven[T any](flags *pflag.FlagSet, name string, value *T) *T {
+	if flags.Changed(name) {
+		return value
+	}
+	return nil
 }

@@ -9,10 +9,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-func newLinksBulkUpdate(f *clientFlags) *cobra.Command {
+func newLinksBulkUpdate(f *remote.Flags) *cobra.Command {
 	var change client.BulkChange
 	var ttl, expiresAt string
 	cmd := &cobra.Command{
@@ -35,15 +38,15 @@ needs --yes. Concurrent edits are kept. If it is interrupted, run it again.`,
 	flags.StringVar(&expiresAt, "expires-at", "", "`TIME` at which the links expire; \"\" for never")
 	cmd.Args = b.check
 	cmd.RunE = func(cmd *cobra.Command, keys []string) error {
-		given(flags, "ttl", &change.TTL, &ttl)
-		given(flags, "expires-at", &change.ExpiresAt, &expiresAt)
+		change.TTL = ifGiven(flags, "ttl", &ttl)
+		change.ExpiresAt = ifGiven(flags, "expires-at", &expiresAt)
 		if len(change.AddTags)+len(change.RemoveTags) == 0 && change.TTL == nil && change.ExpiresAt == nil {
-			return usageError(cmd, "nothing to change: give at least one of --add-tag, --remove-tag, --ttl and --expires-at")
+			return cli.UsageError(cmd, "nothing to change: give at least one of --add-tag, --remove-tag, --ttl and --expires-at")
 		}
 		if len(keys) > 0 {
 			b.Keys, b.yes = &keys, true
 		}
-		return f.run(b.run)(cmd, nil)
+		return f.Run(b.run)(cmd, nil)
 	}
 	return cmd
 }
@@ -70,10 +73,10 @@ func (b *bulkCommand) register(flags *pflag.FlagSet) {
 	flags.BoolVarP(&b.yes, "yes", "y", false, "do not ask for confirmation")
 }
 
-func (b *bulkCommand) registerFilters(cmd *cobra.Command, f *clientFlags) {
+func (b *bulkCommand) registerFilters(cmd *cobra.Command, f *remote.Flags) {
 	flags := cmd.Flags()
 	flags.StringVar(&b.Tag, "tag", "", "only links with this `TAG`")
-	f.filterFlags(cmd, &b.LinkFilter)
+	filterFlags(f, cmd, &b.LinkFilter)
 	flags.BoolVar(&b.expired, "expired", false, "only links that have expired")
 	flags.BoolVar(&b.All, "all", false, "all links")
 	b.register(flags)
@@ -100,28 +103,28 @@ func (v *countedValue) Set(text string) error {
 
 // check completes the filter, and refuses a command line that could affect more than its author meant.
 func (b *bulkCommand) check(cmd *cobra.Command, keys []string) error {
-	given(cmd.Flags(), "expired", &b.Expired, &b.expired)
+	b.Expired = ifGiven(cmd.Flags(), "expired", &b.expired)
 	for _, name := range valueFilters {
 		switch v := cmd.Flags().Lookup(name).Value.(*countedValue); {
 		case v.times > 1:
-			return usageError(cmd, "--%s can be given only once", name)
+			return cli.UsageError(cmd, "--%s can be given only once", name)
 		case v.times == 1 && v.String() == "":
-			return usageError(cmd, "--%s is empty", name)
+			return cli.UsageError(cmd, "--%s is empty", name)
 		}
 	}
 	switch filtered := b.LinkFilter != (client.LinkFilter{All: b.All}); {
 	case len(keys) > 0 && (filtered || b.All || b.DryRun || b.Cursor != ""):
-		return usageError(cmd, "keys cannot be combined with filters, --all, --dry-run or --cursor")
+		return cli.UsageError(cmd, "keys cannot be combined with filters, --all, --dry-run or --cursor")
 	case len(keys) == 0 && filtered == b.All:
-		return usageError(cmd, "want KEY..., or filters such as --tag, or --all")
+		return cli.UsageError(cmd, "want KEY..., or filters such as --tag, or --all")
 	}
 	return nil
 }
 
-func (b *bulkCommand) run(ctx context.Context, s *session, _ []string) error {
-	notes := s.cmd.ErrOrStderr()
-	if !b.DryRun && !b.yes && !s.interactive() {
-		return local(fmt.Errorf("nothing was %s: add --yes to %s the links, or --dry-run to count them", b.done, b.verb))
+func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) error {
+	notes := s.Stderr
+	if !b.DryRun && !b.yes && !s.Interactive() {
+		return cli.Local(fmt.Errorf("nothing was %s: add --yes to %s the links, or --dry-run to count them", b.done, b.verb))
 	}
 	if b.DryRun || !b.yes {
 		found, err := b.send(ctx, s, true)
@@ -133,8 +136,8 @@ func (b *bulkCommand) run(ctx context.Context, s *session, _ []string) error {
 			return b.print(s, found)
 		}
 		fmt.Fprint(notes, b.question+" [y/N] ")
-		if b.yes = readYes(ctx, s.cmd.InOrStdin()); !b.yes {
-			return local(errors.New("nothing was " + b.done))
+		if b.yes = cli.ReadYes(ctx, s.Cmd.InOrStdin()); !b.yes {
+			return cli.Local(errors.New("nothing was " + b.done))
 		}
 		if b.hasFilters { // the answer does not cover links that were created after the count
 			b.All, b.CreatedBefore = false, found.Newest.Add(time.Millisecond)
@@ -146,7 +149,7 @@ func (b *bulkCommand) run(ctx context.Context, s *session, _ []string) error {
 		fmt.Fprintf(notes, "%s %s\n", b.done, bulkCounts(result))
 	case err != nil && result.NextCursor != b.Cursor:
 		fmt.Fprintf(notes, "%s at least %s; to continue, add --cursor %s\n", b.done, bulkCounts(result), result.NextCursor)
-		s.printed = true
+		s.Printed = true
 	case result.Undercounted:
 		fmt.Fprintf(notes, "%s at least %s; the count lacks links whose answer was lost\n", b.done, bulkCounts(result))
 	}
@@ -157,39 +160,39 @@ func (b *bulkCommand) run(ctx context.Context, s *session, _ []string) error {
 }
 
 // print prints the result for scripts that ask for JSON. It returns an error if some links failed.
-func (b *bulkCommand) print(s *session, r client.BulkResult) error {
+func (b *bulkCommand) print(s *remote.Session, r client.BulkResult) error {
 	if b.Keys != nil && !r.Undercounted {
 		if rest := len(*b.Keys) - r.Count - r.Skipped - r.Failed; rest > 0 {
-			fmt.Fprintf(s.cmd.ErrOrStderr(), "%s had no link, or nothing to change\n", plural(rest, "key"))
+			fmt.Fprintf(s.Stderr, "%s had no link, or nothing to change\n", display.Plural(rest, "key"))
 		}
 	}
-	if s.out.json {
-		if err := encodeLine(s.out.w, r); err != nil {
-			return local(err)
+	if s.Out.JSON {
+		if err := cli.WriteJSON(s.Out.W, r); err != nil {
+			return cli.Local(err)
 		}
 	}
 	if r.Failed > 0 {
-		return fmt.Errorf("%s cannot be %s; the first is %s", plural(r.Failed, "link"), b.done, r.Failure)
+		return fmt.Errorf("%s cannot be %s; the first is %s", display.Plural(r.Failed, "link"), b.done, r.Failure)
 	}
 	return nil
 }
 
 // send runs all steps and shows their progress.
-func (b *bulkCommand) send(ctx context.Context, s *session, dryRun bool) (client.BulkResult, error) {
-	bar, began, bulk := newProgress(s.cmd.ErrOrStderr(), -1), time.Now(), b.Bulk
-	defer bar.clear()
+func (b *bulkCommand) send(ctx context.Context, s *remote.Session, dryRun bool) (client.BulkResult, error) {
+	bar, began, bulk := display.NewProgress(s.Stderr, -1), time.Now(), b.Bulk
+	defer bar.Clear()
 	bulk.DryRun = dryRun
-	bulk.Progress = func(r client.BulkResult) { bar.at(int64(r.Count), linkRate(r.Count, began)) }
+	bulk.Progress = func(r client.BulkResult) { bar.Set(int64(r.Count), display.LinkRate(r.Count, began)) }
 	result, err := b.call(s.Client, ctx, bulk)
 	if err != nil && ctx.Err() != nil {
-		err = local(errors.New("interrupted"))
+		err = cli.Local(errors.New("interrupted"))
 	}
 	return result, err
 }
 
 func bulkCounts(r client.BulkResult) string {
 	if r.Skipped == 0 {
-		return plural(r.Count, "link")
+		return display.Plural(r.Count, "link")
 	}
-	return fmt.Sprintf("%s, but not %d of other owners", plural(r.Count, "link"), r.Skipped)
+	return fmt.Sprintf("%s, but not %d of other owners", display.Plural(r.Count, "link"), r.Skipped)
 }

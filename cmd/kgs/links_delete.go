@@ -6,10 +6,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-func newLinksDelete(f *clientFlags) *cobra.Command {
+func newLinksDelete(f *remote.Flags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete [KEY...]",
 		Short: "Delete links by key or by filter; their keys are never issued again",
@@ -30,34 +32,34 @@ interrupted, run it again.`,
 	cmd.Args = d.check
 	cmd.RunE = func(cmd *cobra.Command, keys []string) error {
 		if len(keys) > 0 {
-			return f.run(deleteKeys())(cmd, keys)
+			return f.Run(deleteKeys())(cmd, keys)
 		}
-		return f.run(d.run)(cmd, nil)
+		return f.Run(d.run)(cmd, nil)
 	}
 	return cmd
 }
 
-func deleteKeys() action {
+func deleteKeys() remote.Action {
 	done, failed := 0, 0 // a retry continues where the last attempt stopped
-	return func(ctx context.Context, s *session, keys []string) error {
-		notes := s.cmd.ErrOrStderr()
+	return func(ctx context.Context, s *remote.Session, keys []string) error {
+		notes := s.Stderr
 		for _, key := range keys[done:] {
 			err := s.DeleteLink(ctx, key)
-			switch its := client.HasCode(err, client.CodeLinkNotFound) || client.HasCode(err, client.CodeNotOwner); {
+			switch skip := client.HasCode(err, client.CodeLinkNotFound) || client.HasCode(err, client.CodeNotOwner); {
 			case err == nil:
 				fmt.Fprintf(notes, "deleted %s\n", key)
 			case len(keys) == 1:
 				return err
-			case its:
-				fmt.Fprintf(notes, "%s was not deleted: %s\n", key, oneLine(err))
+			case skip:
+				fmt.Fprintf(notes, "%s was not deleted: %s\n", key, display.OneLine(err))
 				failed++
 			default:
-				return fmt.Errorf("%s, after %s of %d: %w", key, plural(done, "link"), len(keys), err)
+				return fmt.Errorf("%s, after %s of %d: %w", key, display.Plural(done, "link"), len(keys), err)
 			}
 			done++
 		}
 		if failed > 0 {
-			return fmt.Errorf("%s of %d were not deleted", plural(failed, "link"), len(keys))
+			return fmt.Errorf("%s of %d were not deleted", display.Plural(failed, "link"), len(keys))
 		}
 		return nil
 	}

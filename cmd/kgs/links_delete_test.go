@@ -9,29 +9,31 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 func TestLinksDeleteByFilter(t *testing.T) {
 	var lost atomic.Bool
-	url := api(t, map[string]http.HandlerFunc{"POST /v1/links/bulk/delete": func(w http.ResponseWriter, r *http.Request) {
+	url := clitest.API(t, map[string]http.HandlerFunc{"POST /v1/links/bulk/delete": func(w http.ResponseWriter, r *http.Request) {
 		switch body, _ := io.ReadAll(r.Body); string(body) {
 		case `{"tag":"x","expired":true}`, `{"all":true}`:
-			answers(200, `{"count":2,"skipped":1,"next_cursor":"YQ"}`)(w, r)
+			clitest.Answer(200, `{"count":2,"skipped":1,"next_cursor":"YQ"}`)(w, r)
 		case `{"tag":"x","expired":true,"cursor":"YQ"}`, `{"q":"x","dry_run":true}`:
-			answers(200, `{"count":3,"skipped":0,"next_cursor":null}`)(w, r)
+			clitest.Answer(200, `{"count":3,"skipped":0,"next_cursor":null}`)(w, r)
 		case `{"all":true,"cursor":"YQ"}`:
-			answers(401, `{"code":"unauthorized"}`)(w, r)
+			clitest.Answer(401, `{"code":"unauthorized"}`)(w, r)
 		case `{"tag":"lost"}`:
 			if !lost.Swap(true) {
-				answers(504, `{"status":504,"code":"outcome_unknown"}`)(w, r)
+				clitest.Answer(504, `{"status":504,"code":"outcome_unknown"}`)(w, r)
 				return
 			}
-			answers(200, `{"count":0}`)(w, r)
+			clitest.Answer(200, `{"count":0}`)(w, r)
 		case `{"tag":"unknown"}`:
-			answers(200, `{"count":2,"undercounted":true,"next_cursor":"YQ"}`)(w, r)
+			clitest.Answer(200, `{"count":2,"undercounted":true,"next_cursor":"YQ"}`)(w, r)
 		case `{"tag":"unknown","cursor":"YQ"}`:
-			answers(200, `{"count":3}`)(w, r)
+			clitest.Answer(200, `{"count":3}`)(w, r)
 		default:
 			t.Errorf("sent %s", body)
 		}
@@ -57,12 +59,12 @@ func TestLinksDeleteByFilter(t *testing.T) {
 		{"--tag x --created-before 0001-01-01T00:00:00Z --yes", "is empty", false},
 		{"abc --dry-run", "cannot be combined", false},
 	} {
-		got := kgs(t, "y\n", append([]string{"links", "delete", "--addr", url}, strings.Fields(c.args)...)...)
-		if (got.code == exitDone) != c.ok || got.stdout != "" || !strings.Contains(got.stderr, c.want) {
+		got := kgs.Run(t, "y\n", append([]string{"links", "delete", "--addr", url}, strings.Fields(c.args)...)...)
+		if (got.Code == cli.ExitOK) != c.ok || got.Stdout != "" || !strings.Contains(got.Stderr, c.want) {
 			t.Errorf("%s: %+v", c.args, got)
 		}
 	}
-	if got := kgs(t, "", "links", "delete", "--addr", url, "--query", "x", "--dry-run", "--json"); !strings.Contains(got.stdout, `"count":3`) {
+	if got := kgs.Run(t, "", "links", "delete", "--addr", url, "--query", "x", "--dry-run", "--json"); !strings.Contains(got.Stdout, `"count":3`) {
 		t.Errorf("--json: %+v", got)
 	}
 }
@@ -71,21 +73,17 @@ func TestLinksDeleteByFilter(t *testing.T) {
 func TestLinksDeleteInterrupted(t *testing.T) {
 	interrupting := func() (context.Context, string) {
 		ctx, cancel := context.WithCancel(t.Context())
-		return ctx, api(t, map[string]http.HandlerFunc{"POST /v1/links/bulk/delete": func(http.ResponseWriter, *http.Request) {
+		return ctx, clitest.API(t, map[string]http.HandlerFunc{"POST /v1/links/bulk/delete": func(http.ResponseWriter, *http.Request) {
 			cancel()
 			panic(http.ErrAbortHandler)
 		}})
 	}
 	ctx, url := interrupting()
-	if got := kgsWithin(t, ctx, "", "links", "delete", "--all", "--yes", "--addr", url); !strings.Contains(got.stderr, "deleted at least") {
+	if got := kgs.RunContext(ctx, "", "links", "delete", "--all", "--yes", "--addr", url); !strings.Contains(got.Stderr, "deleted at least") {
 		t.Errorf("%+v", got)
 	}
 	ctx, url = interrupting()
-	c, err := client.New(client.Config{Addrs: []string{url}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	c := clitest.NewClient(t, url)
 	if _, err := c.DeleteLinks(ctx, client.Bulk{LinkFilter: client.LinkFilter{All: true}, DryRun: true}); err == nil || errors.Is(err, client.ErrOutcomeUnknown) {
 		t.Errorf("a dry run: %v", err)
 	}

@@ -6,16 +6,21 @@ import (
 	"encoding/csv"
 	"errors"
 	"fmt"
+	"iter"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/linkfile"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-func newLinksExport(f *clientFlags) *cobra.Command {
+func newLinksExport(f *remote.Flags) *cobra.Command {
 	var to string
 	var textKeys bool
 	cmd := &cobra.Command{
@@ -27,64 +32,64 @@ spreadsheet would treat as a formula starts with a ', which the import removes. 
 no effect on the export. Without --domain, it has the links of all domains.`,
 		Example: `  kgs links export > links.jsonl
   kgs links export --to csv > links.csv`,
-		Args: wantArgs(),
+		Args: cli.Args(),
 	}
 	cmd.Flags().StringVar(&to, "to", "jsonl", "output format: jsonl or csv")
 	cmd.Flags().BoolVar(&textKeys, "text-keys", false, "with --to csv: start each key with ', so that spreadsheets do not change keys such as 00123")
-	run := f.run(func(ctx context.Context, s *session, _ []string) error {
+	run := f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 		return exportLinks(ctx, s, to, textKeys)
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if to != "jsonl" && to != "csv" {
-			return usageError(cmd, "--to %s: want jsonl or csv", to)
+			return cli.UsageError(cmd, "--to %s: want jsonl or csv", to)
 		}
 		if textKeys && to != "csv" {
-			return usageError(cmd, "--text-keys needs --to csv")
+			return cli.UsageError(cmd, "--text-keys needs --to csv")
 		}
 		return run(cmd, args)
 	}
 	return cmd
 }
 
-func exportLinks(ctx context.Context, s *session, to string, textKeys bool) error {
-	withDomains, err := s.spanDomains(ctx)
+func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys bool) error {
+	withDomains, err := spanDomains(ctx, s)
 	if err != nil {
 		return err
 	}
-	out := bufio.NewWriterSize(s.out.w, 256<<10) // about a page
-	write, flush := func(link client.Link) error { return encodeLine(out, link) }, out.Flush
+	out := bufio.NewWriterSize(s.Out.W, 256<<10) // about a page
+	write, flush := func(link client.Link) error { return cli.WriteJSON(out, link) }, out.Flush
 	if to == "csv" {
 		write, flush = csvExport(out, textKeys, withDomains)
 	}
-	notes := s.cmd.ErrOrStderr()
-	bar, began := newProgress(notes, -1), time.Now()
+	notes := s.Stderr
+	bar, began := display.NewProgress(notes, -1), time.Now()
 	count, withoutHash := 0, 0
-	for page, err := range s.pagesWithHashes(ctx, client.LinkQuery{Limit: maxPage}) {
+	for page, err := range pagesWithHashes(ctx, s, client.LinkQuery{Limit: maxPage}) {
 		if err != nil {
-			bar.clear()
+			bar.Clear()
 			return fmt.Errorf("after %d links: %w", count, err)
 		}
-		bar.clear()
+		bar.Clear()
 		for _, link := range page.Links {
 			if lacksHash(link) {
 				withoutHash++
 			}
 			link.Version = 0 // means nothing elsewhere, and earlier builds could not import it
 			if err := write(link); err != nil {
-				return local(err)
+				return cli.Local(err)
 			}
 		}
 		if err := flush(); err != nil {
-			return local(err)
+			return cli.Local(err)
 		}
 		count += len(page.Links)
-		s.printed = true
-		bar.at(int64(count), linkRate(count, began))
+		s.Printed = true
+		bar.Set(int64(count), display.LinkRate(count, began))
 	}
-	bar.clear()
+	bar.Clear()
 	fmt.Fprintf(notes, "exported %d links\n", count)
 	if withoutHash > 0 {
-		fmt.Fprintf(notes, "an import will refuse %s with a password: only the owner's write token or an admin token can export its hash\n", plural(withoutHash, "link"))
+		fmt.Fprintf(notes, "an import will refuse %s with a password: only the owner's write token or an admin token can export its hash\n", display.Plural(withoutHash, "link"))
 	}
 	return nil
 }
@@ -138,3 +143,23 @@ func cellCount(n int) string {
 	}
 	return strconv.Itoa(n)
 }
+
+// pagesWithHashes returns all links with the hashes of their passwords. It asks for hashes only from the first page
+// that needs them, because nodes of earlier versions refuse that.
+func pagesWithHashes(ctx context.Context, s *remote.Session, q client.LinkQuery) iter.Seq2[client.LinkPage, error] {
+	return func(yield func(client.LinkPage, error) bool) {
+		for page, err := range s.LinkPages(ctx, q, client.WithReadAhead()) {
+			if q.WithPasswordHashes = slices.ContainsFunc(page.Links, lacksHash); q.WithPasswordHashes {
+				break
+			}
+			if q.Cursor = page.NextCursor; !yield(page, err) {
+				return
+			}
+		}
+		if q.WithPasswordHashes {
+			s.LinkPages(ctx, q, client.WithReadAhead())(yield)
+		}
+	}
+}
+
+func lacksHash(link client.Link) bool { return link.HasPassword && link.PasswordHash == "" }

@@ -8,6 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
@@ -16,7 +19,7 @@ var (
 	linkStates = []string{client.LinkActive, client.LinkScheduled, client.LinkExpired, client.LinkUsedUp}
 )
 
-func newLinksList(f *clientFlags) *cobra.Command {
+func newLinksList(f *remote.Flags) *cobra.Command {
 	var query client.LinkQuery
 	var filter client.LinkFilter
 	var tags []string
@@ -30,26 +33,26 @@ with millions of links. Without --domain, the table shows all domains, and JSON 
   kgs links list --order visits --state active --limit 10
   kgs links list --search "doc go" --total
   kgs links list --query go.dev --limit 1000 --format json`,
-		Args: wantArgs(),
+		Args: cli.Args(),
 	}
-	list := f.run(func(ctx context.Context, s *session, _ []string) error {
-		if !s.out.json { // scripts may take the key for the whole name of a link
-			if _, err := s.spanDomains(ctx); err != nil {
+	list := f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
+		if !s.Out.JSON { // scripts may take the key for the whole name of a link
+			if _, err := spanDomains(ctx, s); err != nil {
 				return err
 			}
 		}
-		page, err := s.collectForOutput(ctx, query)
+		page, err := collectForOutput(ctx, s, query)
 		if err != nil {
 			return err
 		}
-		return s.printLinks(page, query.WithVisits)
+		return printLinks(s, page, query.WithVisits)
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if query.Limit < 1 {
-			return usageError(cmd, "--limit %d: want 1 or more", query.Limit)
+			return cli.UsageError(cmd, "--limit %d: want 1 or more", query.Limit)
 		}
 		if query.Order != "" && !slices.Contains(linkOrders, query.Order) {
-			return usageError(cmd, "--order %s: want newest, updated, visits or key", query.Order)
+			return cli.UsageError(cmd, "--order %s: want newest, updated, visits or key", query.Order)
 		}
 		tags = slices.DeleteFunc(tags, func(tag string) bool { return tag == "" })
 		query.Tags, query.Text, query.Search, query.Owner = &tags, filter.Text, filter.Search, filter.Owner
@@ -64,70 +67,70 @@ with millions of links. Without --domain, the table shows all domains, and JSON 
 	flags.StringArrayVar(&tags, "tag", nil, "only links with this `TAG`; can be repeated")
 	flags.BoolVar(&query.WithVisits, "visits", false, "show the visits of each link")
 	flags.BoolVar(&query.WithTotal, "total", false, "show how many links match")
-	f.filterFlags(cmd, &filter)
-	completeFlag(cmd, "order", cobra.FixedCompletions(linkOrders, cobra.ShellCompDirectiveNoFileComp))
+	filterFlags(f, cmd, &filter)
+	cli.CompleteFlag(cmd, "order", cobra.FixedCompletions(linkOrders, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
 
 // filterFlags adds the filters that lists and bulk actions share. The command must have --tag.
-func (f *clientFlags) filterFlags(cmd *cobra.Command, into *client.LinkFilter) {
+func filterFlags(f *remote.Flags, cmd *cobra.Command, into *client.LinkFilter) {
 	flags := cmd.Flags()
 	flags.StringVar(&into.Text, "query", "", "only links whose key, URL, title or tags contain this text")
 	flags.StringVar(&into.Search, "search", "", "like --query, but `WORDS` in any order, or a short URL")
 	flags.StringVar(&into.Owner, "owner", "", "only links of this owner")
 	flags.StringVar(&into.State, "state", "", "only links in this `STATE`: active, scheduled, expired or used_up")
-	flags.Var((*instant)(&into.CreatedSince), "created-since", "only links created at or after this `TIME`")
-	flags.Var((*instant)(&into.CreatedBefore), "created-before", "only links created before this `TIME`, such as 2027-01-31T12:00:00Z")
-	completeFlag(cmd, "state", cobra.FixedCompletions(linkStates, cobra.ShellCompDirectiveNoFileComp))
-	completeFlag(cmd, "tag", f.complete(askTags))
+	flags.Var((*timeFlag)(&into.CreatedSince), "created-since", "only links created at or after this `TIME`")
+	flags.Var((*timeFlag)(&into.CreatedBefore), "created-before", "only links created before this `TIME`, such as 2027-01-31T12:00:00Z")
+	cli.CompleteFlag(cmd, "state", cobra.FixedCompletions(linkStates, cobra.ShellCompDirectiveNoFileComp))
+	cli.CompleteFlag(cmd, "tag", f.Complete(completeTags))
 }
 
 // noOrderCodes are the errors after which a list by key may still work. An older node refuses the order as
 // invalid, and every node refuses a cursor of a list by key.
 var noOrderCodes = []string{client.CodeUpgradePending, client.CodeIndexBuilding, client.CodeDiskFull, client.CodeWrongClock, client.CodeInvalidRequest}
 
-// collectForOutput is collect with the default order of the output format.
-func (s *session) collectForOutput(ctx context.Context, query client.LinkQuery) (client.LinkPage, error) {
-	if query.Order != "" || s.out.json {
-		return s.collect(ctx, query)
+// collectForOutput is collectPages with the default order of the output format.
+func collectForOutput(ctx context.Context, s *remote.Session, query client.LinkQuery) (client.LinkPage, error) {
+	if query.Order != "" || s.Out.JSON {
+		return collectPages(ctx, s, query)
 	}
 	newest := query
 	newest.Order = client.OrderNewest
-	page, err := s.collect(ctx, newest)
+	page, err := collectPages(ctx, s, newest)
 	if !slices.ContainsFunc(noOrderCodes, func(code string) bool { return client.HasCode(err, code) }) {
 		return page, err
 	}
-	if page, err = s.collect(ctx, query); err == nil && query.Cursor == "" {
-		fmt.Fprintln(s.cmd.ErrOrStderr(), "ordered by key: the cluster cannot list the newest first yet; --order newest says why")
+	if page, err = collectPages(ctx, s, query); err == nil && query.Cursor == "" {
+		fmt.Fprintln(s.Stderr, "ordered by key: the cluster cannot list the newest first yet; --order newest says why")
 	}
 	return page, err
 }
 
-func (s *session) printLinks(page client.LinkPage, withVisits bool) error {
-	err := s.out.print(page, func(t *table) {
+func printLinks(s *remote.Session, page client.LinkPage, withVisits bool) error {
+	err := s.Out.Print(page, func(t *display.Table) {
 		if withVisits {
-			t.head("KEY", "VISITS", "URL", "CREATED", "TAGS", "TITLE")
+			t.Head("KEY", "VISITS", "URL", "CREATED", "TAGS", "TITLE")
 		} else {
-			t.head("KEY", "URL", "CREATED", "TAGS", "TITLE")
+			t.Head("KEY", "URL", "CREATED", "TAGS", "TITLE")
 		}
 		for _, link := range page.Links {
 			cells := []any{link.Name()}
 			if withVisits && link.TotalVisits != nil {
 				cells = append(cells, *link.TotalVisits)
 			}
-			t.row(append(cells, free(link.URL), when(link.CreatedAt), free(strings.Join(link.Tags, ",")), free(link.Title))...)
+			t.Row(append(cells, display.Free(link.URL), display.Time(link.CreatedAt), display.Free(strings.Join(link.Tags, ",")), display.Free(link.Title))...)
 		}
 	})
-	if err != nil || s.out.json {
+	if err != nil || s.Out.JSON {
 		return err
 	}
-	notes := s.cmd.ErrOrStderr()
+	notes := s.Stderr
 	if page.Total != nil {
 		about := "about "
 		if page.TotalExact {
 			about = ""
 		}
-		fmt.Fprintf(notes, "%d of %s%s\n", len(page.Links), about, plural(*page.Total, "link"))
+		fmt.Fprintf(notes, "%d of %s%s\n", len(page.Links), about, display.Plural(*page.Total, "link"))
 	}
 	if page.NextCursor != "" {
 		fmt.Fprintf(notes, "there may be more: --cursor %s\n", page.NextCursor)
@@ -138,20 +141,20 @@ func (s *session) printLinks(page client.LinkPage, withVisits bool) error {
 // maxPage is the maximum page size of the API.
 const maxPage = 1000
 
-// collect reads pages until it has query.Limit links or there are no more.
-func (s *session) collect(ctx context.Context, query client.LinkQuery) (client.LinkPage, error) {
+// collectPages reads pages until it has query.Limit links or there are no more.
+func collectPages(ctx context.Context, s *remote.Session, query client.LinkQuery) (client.LinkPage, error) {
 	all := client.LinkPage{Links: []client.Link{}}
-	var bar progress // only if one request is not enough
-	defer func() { bar.clear() }()
+	var bar display.Progress // only if one request is not enough
+	defer func() { bar.Clear() }()
 	for want, pages := query.Limit, int64(0); ; pages++ {
 		query.Limit = min(want-len(all.Links), maxPage)
 		if query.Limit < 1 {
 			return all, nil
 		}
 		if pages == 1 {
-			bar = newProgress(s.cmd.ErrOrStderr(), -1)
+			bar = display.NewProgress(s.Stderr, -1)
 		}
-		bar.at(pages, fmt.Sprintf("searching: %s on %d pages", plural(len(all.Links), "link"), pages))
+		bar.Set(pages, fmt.Sprintf("searching: %s on %d pages", display.Plural(len(all.Links), "link"), pages))
 		page, err := s.ListLinks(ctx, query)
 		if err != nil {
 			return all, err

@@ -1,10 +1,16 @@
 package main
 
 import (
+	"encoding/json"
+	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 func TestListsTagsAndBulkUpdates(t *testing.T) {
@@ -30,12 +36,12 @@ func TestListsTagsAndBulkUpdates(t *testing.T) {
 		{"links update aaa --title t --if-version 0", `has version 3, not 0`, true},
 		{"links update aaa --title t --if-version 3", `version +4`, false},
 	} {
-		got := kgs(t, "", strings.Fields(c.args)...)
-		if (got.code != exitDone) != c.fails || !regexp.MustCompile("(?s)"+c.want).MatchString(got.stdout+got.stderr) {
+		got := kgs.Run(t, "", strings.Fields(c.args)...)
+		if (got.Code != cli.ExitOK) != c.fails || !regexp.MustCompile("(?s)"+c.want).MatchString(got.Stdout+got.Stderr) {
 			t.Errorf("%s: %+v", c.args, got)
 		}
 	}
-	if got := kgs(t, "", "links", "export"); !strings.Contains(got.stdout, "aaa") || strings.Contains(got.stdout, "version") {
+	if got := kgs.Run(t, "", "links", "export"); !strings.Contains(got.Stdout, "aaa") || strings.Contains(got.Stdout, "version") {
 		t.Errorf("earlier builds cannot import %+v", got)
 	}
 }
@@ -43,18 +49,61 @@ func TestListsTagsAndBulkUpdates(t *testing.T) {
 // Only the table asks for the newest first, and it also works during an upgrade.
 func TestDefaultOrderOfLists(t *testing.T) {
 	for _, code := range []string{"upgrade_pending", "invalid_request"} {
-		t.Setenv("KGS_ADDR", api(t, map[string]http.HandlerFunc{"GET /v1/links": func(w http.ResponseWriter, r *http.Request) {
+		t.Setenv("KGS_ADDR", clitest.API(t, map[string]http.HandlerFunc{"GET /v1/links": func(w http.ResponseWriter, r *http.Request) {
 			if r.FormValue("order") == "newest" {
-				answers(400, `{"code":"`+code+`"}`)(w, r)
+				clitest.Answer(400, `{"code":"`+code+`"}`)(w, r)
 			} else {
-				answers(200, `{"links":[{"key":"abc"}]}`)(w, r)
+				clitest.Answer(200, `{"links":[{"key":"abc"}]}`)(w, r)
 			}
 		}}))
 		for _, format := range []string{"table", "json"} {
-			got := kgs(t, "", "links", "list", "--format", format)
-			if !strings.Contains(got.stdout, "abc") || strings.Contains(got.stderr, "ordered by key") != (format == "table") {
+			got := kgs.Run(t, "", "links", "list", "--format", format)
+			if !strings.Contains(got.Stdout, "abc") || strings.Contains(got.Stderr, "ordered by key") != (format == "table") {
 				t.Errorf("%s, %s: %+v", code, format, got)
 			}
 		}
+	}
+}
+
+// TestPages: list and export read all pages, including short ones.
+func TestPages(t *testing.T) {
+	pages := map[string]string{ // cursor -> keys and next cursor
+		"":   "a b > c1",
+		"c1": "> c2",
+		"c2": "c >",
+	}
+	var asked []string
+	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/links": func(w http.ResponseWriter, r *http.Request) {
+		query := r.URL.Query()
+		asked = append(asked, query.Get("limit")+"/"+query.Get("tag"))
+		keys, next, _ := strings.Cut(pages[query.Get("cursor")], ">")
+		page := client.LinkPage{NextCursor: strings.TrimSpace(next), Links: []client.Link{}}
+		for key := range strings.FieldsSeq(keys) {
+			page.Links = append(page.Links, client.Link{Key: key, URL: "http://" + key})
+		}
+		json.NewEncoder(w).Encode(page)
+	}})
+	list := kgs.Run(t, "", "links", "list", "--limit", "2500", "--tag", "t", "--addr", url)
+	if list.Code != cli.ExitOK || strings.Join(strings.Fields(clitest.Column(strings.ReplaceAll(list.Stdout, " ", "\t"), 0)), " ") != "KEY a b c" {
+		t.Errorf("list: %+v", list)
+	}
+	if fmt.Sprint(asked) != "[1000/t 1000/t 1000/t]" {
+		t.Errorf("asked for %v", asked)
+	}
+	some := kgs.Run(t, "", "links", "list", "--limit", "2", "--addr", url)
+	if !strings.Contains(some.Stderr, "--cursor c1") || strings.Count(some.Stdout, "\n") != 3 {
+		t.Errorf("list --limit 2: %+v", some)
+	}
+	export := kgs.Run(t, "", "links", "export", "--addr", url)
+	var keys string
+	for line := range strings.Lines(export.Stdout) {
+		var link client.Link
+		if err := json.Unmarshal([]byte(line), &link); err != nil {
+			t.Fatal(err)
+		}
+		keys += link.Key
+	}
+	if export.Code != cli.ExitOK || keys != "abc" || export.Stderr != "exported 3 links\n" {
+		t.Errorf("export: %q, %+v", keys, export)
 	}
 }

@@ -1,20 +1,17 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"iter"
 	"os"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 )
 
 // passwordFlags say where the password of a link comes from. No flag contains it, because other users can see
@@ -37,7 +34,7 @@ func (p *passwordFlags) read(cmd *cobra.Command) (*string, error) {
 	var err error
 	switch fromFile := cmd.Flags().Changed("password-file"); {
 	case p.ask && fromFile, p.remove && (p.ask || fromFile):
-		return nil, usageError(cmd, "give only one of the flags for the password")
+		return nil, cli.UsageError(cmd, "give only one of the flags for the password")
 	case p.remove:
 		return &text, nil
 	case p.ask:
@@ -53,11 +50,11 @@ func (p *passwordFlags) read(cmd *cobra.Command) (*string, error) {
 	if err == nil && !utf8.ValidString(text) {
 		err = errors.New("the password is not valid UTF-8")
 	}
-	return &text, local(err)
+	return &text, cli.Local(err)
 }
 
 func readPasswordFile(path string, stdin io.Reader) (string, error) {
-	in, _, err := openInput(path, stdin)
+	in, _, err := cli.OpenInput(path, stdin)
 	if err != nil {
 		return "", fmt.Errorf("--password-file: %w", err)
 	}
@@ -108,23 +105,3 @@ func readHidden(cmd *cobra.Command, fd int, prompt string) (string, error) {
 		return "", errors.Join(errors.New("interrupted"), term.Restore(fd, state))
 	}
 }
-
-// pagesWithHashes returns all links with the hashes of their passwords. It asks for hashes only from the first page
-// that needs them, because nodes of earlier versions refuse that.
-func (s *session) pagesWithHashes(ctx context.Context, q client.LinkQuery) iter.Seq2[client.LinkPage, error] {
-	return func(yield func(client.LinkPage, error) bool) {
-		for page, err := range s.LinkPages(ctx, q, client.WithReadAhead()) {
-			if q.WithPasswordHashes = slices.ContainsFunc(page.Links, lacksHash); q.WithPasswordHashes {
-				break
-			}
-			if q.Cursor = page.NextCursor; !yield(page, err) {
-				return
-			}
-		}
-		if q.WithPasswordHashes {
-			s.LinkPages(ctx, q, client.WithReadAhead())(yield)
-		}
-	}
-}
-
-func lacksHash(link client.Link) bool { return link.HasPassword && link.PasswordHash == "" }

@@ -75,9 +75,9 @@ func setCondition(rule *client.Rule, name, value string) (err error) {
 		}
 		rule.Query = append(rule.Query, value)
 	case "from":
-		return (*instant)(&rule.From).Set(value)
+		return (*timeFlag)(&rule.From).Set(value)
 	case "before":
-		return (*instant)(&rule.Before).Set(value)
+		return (*timeFlag)(&rule.Before).Set(value)
 	default:
 		return errors.New("want device, language, country, query, from or before")
 	}

@@ -1,30 +1,26 @@
 package main
 
 import (
-	"io"
 	"net/http"
 	"net/url"
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/linkfile"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 func TestRulesAndPasswordSurviveAnExport(t *testing.T) {
-	addr := startServe(t)
-	c, err := client.New(client.Config{Addrs: []string{addr}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
+	addr := oneNode(t)
+	c := clitest.NewClient(t, addr)
 	links := func(stdin string, args ...string) string {
 		t.Helper()
-		got := kgs(t, stdin, append([]string{"links", "--addr", addr}, args...)...)
-		if got.code != exitDone {
+		got := kgs.Run(t, stdin, append([]string{"links", "--addr", addr}, args...)...)
+		if got.Code != cli.ExitOK {
 			t.Fatalf("%v: %+v", args, got)
 		}
-		return got.stdout
+		return got.Stdout
 	}
 	const rule = "device=ios language=de,pt-BR country=AT query=a=b+c query=d from=2020-01-01T00:00:00Z before=2120-01-01T00:00:00Z https://b.example/;=1"
 	links("sesame\r\n", "create", "https://a.example/", "--alias", "original", "--rule", rule, "--password-file", "-")
@@ -59,14 +55,14 @@ func TestRulesAndPasswordSurviveAnExport(t *testing.T) {
 		strings.Replace(typed, "uk", "us", 1):           "alias_taken",
 		`{"url":"https://a.example/","password":"two"}`: "another password",
 	} {
-		if got := kgs(t, row, "links", "import", "-", "--addr", addr); got.code == exitDone || !strings.Contains(got.stderr, want) {
+		if got := kgs.Run(t, row, "links", "import", "-", "--addr", addr); got.Code == cli.ExitOK || !strings.Contains(got.Stderr, want) {
 			t.Errorf("%s: %+v", row, got)
 		}
 	}
 }
 
 func TestBadRuleAndPasswordFlags(t *testing.T) {
-	addr := api(t, nil)
+	addr := clitest.API(t, nil)
 	for flags, want := range map[string]string{
 		"--rule=https://b.example/":                         "want conditions",
 		"--rule=os=ios https://b.example/":                  "want device, language",
@@ -74,49 +70,13 @@ func TestBadRuleAndPasswordFlags(t *testing.T) {
 		"--rule=from=soon https://b.example/":               "want date",
 		"--password-file=-":                                 "the password is empty",
 		"--password-file=":                                  "--password-file",
-		"--password-file=" + writeFile(t, "a\nb"):           "want one line",
+		"--password-file=" + clitest.WriteFile(t, "a\nb"):   "want one line",
 		"--ask-password":                                    "needs a terminal",
 		"--ask-password|--no-password":                      "only one",
 	} {
-		got := kgs(t, "\n", append([]string{"links", "update", "abc", "--addr", addr}, strings.Split(flags, "|")...)...)
-		if got.code != exitLocal || !strings.Contains(got.stderr, want) {
+		got := kgs.Run(t, "\n", append([]string{"links", "update", "abc", "--addr", addr}, strings.Split(flags, "|")...)...)
+		if got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, want) {
 			t.Errorf("%s: %+v", flags, got)
-		}
-	}
-}
-
-func TestImportOfPasswords(t *testing.T) {
-	read := func(text string) []linkfile.Row {
-		t.Helper()
-		file, err := linkfile.Open(strings.NewReader(text), linkfile.Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		b, err := (&importer{keys: newRowKeys("")}).readBatch(file)
-		if err != nil && err != io.EOF {
-			t.Fatal(err)
-		}
-		return b.entries
-	}
-	many, other := read("url,password\n"+strings.Repeat("https://a.example/,one\n", 40)), read(`{"url":"https://a.example/","password":"two"}`)
-	if len(many) != client.MaxBatchPasswords || many[0].Link.Password != "one" || other[0].Link.Password != "two" {
-		t.Errorf("a batch of %d rows: %+v; %+v", len(many), many[0], other)
-	}
-	if many[0].Link.IdempotencyKey != other[0].Link.IdempotencyKey {
-		t.Error("the idempotency key depends on the password")
-	}
-	if kutt := read("address,target,password\nabc,https://a.example/,$2a$12$abc\n")[0].Link; kutt.PasswordHash != "$2a$12$abc" || kutt.Password != "" {
-		t.Errorf("%+v", kutt)
-	}
-	for _, text := range []string{
-		`{"url":"https://a.example/","has_password":true}`,
-		`{"url":"https://a.example/","password":true}`,
-		`{"url":"https://a.example/","rules":[{"os":"ios","url":"https://b.example/"}]}`,
-		"key,url,has_password,password_hash\nabc,https://a.example/,true,\n",
-		"key,url,rules\nabc,https://a.example/,[{url: ios}]\n",
-	} {
-		if row := read(text)[0]; row.Fault == nil {
-			t.Errorf("%s is imported as %+v", text, row.Link)
 		}
 	}
 }

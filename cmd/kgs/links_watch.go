@@ -1,12 +1,17 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
@@ -19,7 +24,7 @@ type changeLine struct {
 	Link   *client.Link `json:"link,omitempty"`
 }
 
-func newLinksWatch(f *clientFlags) *cobra.Command {
+func newLinksWatch(f *remote.Flags) *cobra.Command {
 	var after string
 	cmd := &cobra.Command{
 		Use:   "watch",
@@ -29,24 +34,24 @@ a node cannot be reached, the command continues at the next one without missing 
 At the end, it prints the --after with which to continue.`,
 		Example: `  kgs links watch
   kgs links watch --after 1234 >> changes.jsonl`,
-		Args: wantArgs(),
-		RunE: f.run(func(ctx context.Context, s *session, _ []string) error {
+		Args: cli.Args(),
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 			began := false
 			err := s.Watch(ctx, after, func(e client.Event) error {
 				if !began {
 					began = true
-					fmt.Fprintf(s.cmd.ErrOrStderr(), "watching changes after %s\n", e.ID)
+					fmt.Fprintf(s.Stderr, "watching changes after %s\n", e.ID)
 				}
 				if e.Kind != client.LogIndex {
-					if err := appendLine(s.out.w, changeLine{e.ID, e.Kind, e.Key, e.Domain, e.Link}); err != nil {
-						return local(err) // after remains the last change that was written
+					if err := appendLine(s.Out.W, changeLine{e.ID, e.Kind, e.Key, e.Domain, e.Link}); err != nil {
+						return cli.Local(err) // after remains the last change that was written
 					}
 				}
 				after = e.ID
 				return nil
 			})
 			if began && after != "" && !client.HasCode(err, "watch_gone") {
-				fmt.Fprintf(s.cmd.ErrOrStderr(), "continue with --after %s\n", after)
+				fmt.Fprintf(s.Stderr, "continue with --after %s\n", after)
 			}
 			if errors.Is(err, context.Canceled) { // by the user
 				return nil
@@ -56,4 +61,29 @@ At the end, it prints the --after with which to continue.`,
 	}
 	cmd.Flags().StringVar(&after, "after", "", "`ID` of a change, or a log index: print the changes after it")
 	return cmd
+}
+
+// appendLine writes v as a line of JSON, completely or not at all. A partial line, such as a full disk
+// causes, would make the next line of the file unreadable.
+func appendLine(w io.Writer, v any) error {
+	var line bytes.Buffer
+	if err := cli.WriteJSON(&line, v); err != nil {
+		return err
+	}
+	n, err := w.Write(line.Bytes())
+	if file, ok := w.(*os.File); ok && err != nil {
+		takeBack(file, n)
+	}
+	return err
+}
+
+// takeBack removes the last n bytes of a regular file, which have just been written.
+func takeBack(file *os.File, n int) {
+	there, err := file.Stat()
+	if err != nil || !there.Mode().IsRegular() {
+		return
+	}
+	if at, err := file.Seek(0, io.SeekCurrent); err == nil && at == there.Size() {
+		_ = file.Truncate(at - int64(n)) // the caller reports the error of the write
+	}
 }

@@ -9,12 +9,15 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 )
 
 // stdout contains only changes. The position and the error go to stderr.
 func TestLinksWatch(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
-	url := api(t, map[string]http.HandlerFunc{"GET /v1/watch": func(w http.ResponseWriter, r *http.Request) {
+	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/watch": func(w http.ResponseWriter, r *http.Request) {
 		switch after := r.URL.Query().Get("after"); after {
 		case "5":
 			for _, e := range [][3]string{
@@ -28,25 +31,25 @@ func TestLinksWatch(t *testing.T) {
 			interrupt()
 			<-r.Context().Done()
 		case "x":
-			answers(400, `{"status":400,"code":"invalid_request","title":"T","detail":"D"}`)(w, r)
+			clitest.Answer(400, `{"status":400,"code":"invalid_request","title":"T","detail":"D"}`)(w, r)
 		default:
-			answers(410, `{"status":410,"code":"watch_gone","title":"T","detail":"D"}`)(w, r)
+			clitest.Answer(410, `{"status":410,"code":"watch_gone","title":"T","detail":"D"}`)(w, r)
 		}
 	}})
-	got := kgsWithin(t, ctx, "", "links", "watch", "--after", "5", "--addr", url)
-	want := result{exitDone, `{"id":"6-0","event":"created","key":"abc","link":{"key":"abc","short_url":"http://s/abc","url":"https://a.example/?<&>","created_at":"2026-01-02T03:04:05Z","redirect":302,"alias":true}}
+	got := kgs.RunContext(ctx, "", "links", "watch", "--after", "5", "--addr", url)
+	want := clitest.Result{Code: cli.ExitOK, Stdout: `{"id":"6-0","event":"created","key":"abc","link":{"key":"abc","short_url":"http://s/abc","url":"https://a.example/?<&>","created_at":"2026-01-02T03:04:05Z","redirect":302,"alias":true}}
 {"id":"6","event":"deleted","key":"abc"}
-`, "watching changes after 5\ncontinue with --after 6\n"}
+`, Stderr: "watching changes after 5\ncontinue with --after 6\n"}
 	if got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	got = kgs(t, "", "links", "watch", "--after", "1", "--addr", url)
-	if got.code != exitServer || got.stdout != "" {
+	got = kgs.Run(t, "", "links", "watch", "--after", "1", "--addr", url)
+	if got.Code != cli.ExitServer || got.Stdout != "" {
 		t.Errorf("%+v", got)
 	}
-	checkOneLine(t, got.stderr, "watch_gone")
-	got = kgs(t, "", "links", "watch", "--after", "x", "--addr", url)
-	checkOneLine(t, got.stderr, "invalid_request") // must not suggest to continue after x
+	clitest.CheckOneLine(t, got.Stderr, "watch_gone")
+	got = kgs.Run(t, "", "links", "watch", "--after", "x", "--addr", url)
+	clitest.CheckOneLine(t, got.Stderr, "invalid_request") // must not suggest to continue after x
 }
 
 // fullAfter is a file on a disk with space for some writes.
@@ -61,21 +64,21 @@ func (f *fullAfter) Write(p []byte) (int, error) {
 
 // TestLinksWatchFullDisk: a change that could not be written is after the position from which to continue.
 func TestLinksWatchFullDisk(t *testing.T) {
-	url := api(t, map[string]http.HandlerFunc{"GET /v1/watch": func(w http.ResponseWriter, _ *http.Request) {
+	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/watch": func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, "id: 5\nevent: index\ndata: {\"index\":5,\"age_ms\":0}\n\n")
 		for id := 6; id < 9; id++ {
 			fmt.Fprintf(w, "id: %d\nevent: deleted\ndata: {\"key\":\"abc\",\"index\":%d}\n\n", id, id)
 		}
 	}})
 	var stderr bytes.Buffer
-	code := run(t.Context(), []string{"links", "watch", "--addr", url}, nil, &fullAfter{writes: 1}, &stderr)
-	if code != exitLocal || !strings.Contains(stderr.String(), "continue with --after 6\n") {
+	code := kgs.RunIO(t.Context(), []string{"links", "watch", "--addr", url}, nil, &fullAfter{writes: 1}, &stderr)
+	if code != cli.ExitLocal || !strings.Contains(stderr.String(), "continue with --after 6\n") {
 		t.Errorf("exit code %d: %s", code, &stderr)
 	}
 }
 
 func TestTakeBack(t *testing.T) {
-	path := writeFile(t, "a line\n")
+	path := clitest.WriteFile(t, "a line\n")
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
 	if err != nil {
 		t.Fatal(err)

@@ -1,23 +1,24 @@
-// Command kgs runs a node (serve), runs a cluster on one machine to try it (dev), and is the client for a
-// running cluster.
+// Command kgs runs a node, runs a cluster on one machine to try it, and is the client for a running cluster.
 //
-//	main.go run.go help.go  start, exit codes, usage errors; all commands and their help
-//	serve*.go               a node: its flags, start and stop
-//	settings*.go spelling.go config.go  settings from flags, the environment and a file
-//	reload.go               settings that SIGHUP changes
-//	serve_notify.go         notifications for systemd
-//	serve_tls.go tls.go     certificates: their reload while a node runs, and their creation
-//	backups*.go s3.go       scheduled backups, to a directory or a bucket
-//	noleader.go             advice for a cluster without a leader
-//	memory.go               tuning of the garbage collector
-//	again.go                waiting for disk space, and restarts after a full disk
-//	dev*.go                 node processes and their supervision
-//	session.go persist.go complete.go  what client commands share; completion
-//	output.go table.go terminal.go     JSON, tables, properties of the terminal
-//	keys.go keyspace.go links*.go import*.go cluster*.go health.go snapshot*.go token.go bench*.go
-//	                        the client commands
+// A command that only calls the API and prints the answer is in this package, in a file with its name. A command
+// with machinery of its own has a package in internal:
 //
-// Data goes to stdout, everything else to stderr.
+//	serve     a node: its settings, start, reload and stop
+//	dev       a cluster of child processes
+//	backup    'kgs snapshot', and a node's scheduled backups
+//	importer  'kgs links import'
+//	status    'kgs cluster status' and 'kgs cluster clock'
+//	bench     load for a running cluster
+//
+// All commands build on four packages, each of which may use those below it:
+//
+//	remote    the connection to a cluster: addresses, token, retries, advice for errors
+//	cli       help, usage errors, exit codes, table or JSON
+//	settings  values from flags, the environment and a file
+//	display   tables, progress bars, the terminal
+//
+// The others have one task each: linkfile parses files of links, bucket accesses S3, geoip finds countries, traces
+// exports spans, nodedir protects a data directory, and hangup ignores an early SIGHUP. Tests run commands with clitest.
 package main
 
 import (
@@ -26,7 +27,14 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/backup"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/bench"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/dev"
 	_ "github.com/kgs-cluster/kgs/cmd/kgs/internal/hangup" // must be initialized early
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/serve"
 )
 
 func main() {
@@ -36,14 +44,53 @@ func main() {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), signals...)
 	context.AfterFunc(ctx, stop) // a second signal ends the process immediately
-	code := run(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
-	if code == exitAgain {
-		code = startAgain(ctx)
-	}
-	os.Exit(code)
+	err := cli.Run(ctx, newRoot(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
+	serve.RestartIfNeeded(ctx, err)
+	os.Exit(cli.ExitCode(err))
 }
 
-// outliveReaders keeps the process running if no one reads its output any more; the output is lost. By
-// default, the first write to a closed pipe ends the process. That is right for a command in a pipeline, but
-// a node must not stop because a log reader died.
-func outliveReaders() { signal.Ignore(syscall.SIGPIPE) }
+// Groups of commands in the help.
+const (
+	partUse     = "use"
+	partOperate = "operate"
+	partRun     = "run"
+	partMore    = "more"
+)
+
+// newRoot returns the tree of all commands.
+func newRoot() *cobra.Command {
+	root := &cobra.Command{
+		Use:     "kgs",
+		Short:   "A replicated key generation service with a URL shortener on top",
+		Version: buildVersion(), // adds --version
+		Long: `kgs issues short, unique, random-looking keys, and short links that use them. It runs as
+a cluster, which keeps working if one of its nodes fails.
+
+First steps:
+  kgs dev                             run a cluster on this machine; Ctrl-C stops it
+  kgs links create https://go.dev/    in another terminal, create a short link
+  kgs cluster status --watch          see who leads; kill that node and watch the election`,
+		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true}, // replaced by newCompletion
+	}
+	root.SetVersionTemplate(versionText() + "\n")
+	node := serve.NewCommand(root.Version)
+	for _, part := range []struct {
+		id, title string
+		members   []*cobra.Command
+	}{
+		{partUse, "Use a cluster", []*cobra.Command{newLinks(), newTags(), newVisits(), newDomains(), newKeys(), newKeyspace()}},
+		{partOperate, "Operate a cluster", []*cobra.Command{newStatus(), newCluster(), newToken(), newWebhooks(), backup.NewCommand(), newHealth(), bench.NewCommand()}},
+		{partRun, "Run a cluster", []*cobra.Command{dev.NewCommand(node.Flags()), node, serve.NewConfigCommand(), newTLS()}},
+		{partMore, "More", []*cobra.Command{newCompletion(), newVersion()}},
+	} {
+		root.AddGroup(&cobra.Group{ID: part.id, Title: part.title})
+		for _, member := range part.members {
+			member.GroupID = part.id
+			root.AddCommand(member)
+		}
+	}
+	cli.Setup(root)
+	root.SetHelpCommandGroupID(partMore)
+	setCompletions(root)
+	return root
+}

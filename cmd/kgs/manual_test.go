@@ -20,7 +20,7 @@ func TestManual(t *testing.T) {
 	if dir == "" {
 		dir = t.TempDir()
 	}
-	root := newRoot(terminal{})
+	root := newRoot()
 	for path, write := range map[string]func(io.Writer) error{
 		"bash-completion/completions/kgs":    func(w io.Writer) error { return root.GenBashCompletionV2(w, true) },
 		"zsh/site-functions/_kgs":            root.GenZshCompletion,

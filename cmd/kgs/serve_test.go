@@ -2,55 +2,38 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"io/fs"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
-	"time"
-)
 
-// serveArgs returns the arguments for a cluster with one node.
-func serveArgs(t *testing.T, dir string, more ...string) []string {
-	addr := freeAddr(t)
-	return append([]string{
-		"serve", "--node-id", "n1", "--data-dir", dir,
-		"--http-addr", freeAddr(t), "--cluster-addr", addr, "--initial-cluster", "n1=" + addr,
-	}, more...)
-}
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/nodedir"
+	"github.com/kgs-cluster/kgs/test/check"
+)
 
 func TestServe(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "n1")
-	args := serveArgs(t, dir, "--http-advertise", "http://kgs.example:81")
-	ctx, stop := context.WithCancel(t.Context())
-	var stdout, stderr syncBuffer
-	ended := make(chan int, 1)
-	go func() { ended <- run(ctx, args, nil, &stdout, &stderr) }()
-
-	ready, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	if err := awaitReady(ready, devNode{httpAddr: args[6]}); err != nil {
-		t.Fatalf("%v\n%s", err, &stderr)
-	}
-	pid, err := os.ReadFile(filepath.Join(dir, pidFile))
+	node := kgs.Serve(t, clitest.ServeArgs(t, dir, "--http-advertise", "http://kgs.example:81"))
+	pid, err := os.ReadFile(filepath.Join(dir, "kgs.pid"))
 	if err != nil || string(pid) != strconv.Itoa(os.Getpid())+"\n" {
 		t.Errorf("pid file: %q, %v", pid, err)
 	}
-	own := kgs(t, "", "links", "create", "http://kgs.example:81/x", "--addr", args[6])
-	if own.code != exitServer || !strings.Contains(own.stderr, "invalid_url") {
+	own := kgs.Run(t, "", "links", "create", "http://kgs.example:81/x", "--addr", node.URL)
+	if own.Code != cli.ExitServer || !strings.Contains(own.Stderr, "invalid_url") {
 		t.Errorf("a link to the node itself: %+v", own)
 	}
-	word := kgs(t, "", "links", "create", "https://go.dev/", "--alias", "metrics", "--addr", args[6])
-	if word.code != exitServer || !strings.Contains(word.stderr, "invalid_alias") {
+	word := kgs.Run(t, "", "links", "create", "https://go.dev/", "--alias", "metrics", "--addr", node.URL)
+	if word.Code != cli.ExitServer || !strings.Contains(word.Stderr, "invalid_alias") {
 		t.Errorf("a reserved alias: %+v", word)
 	}
-	if response, err := http.Get("http://" + args[6] + "/metrics"); err != nil {
+	if response, err := http.Get(node.URL + "/metrics"); err != nil {
 		t.Error(err)
 	} else {
 		var metrics bytes.Buffer
@@ -63,154 +46,123 @@ func TestServe(t *testing.T) {
 		}
 	}
 
-	stop()
-	if code := <-ended; code != exitDone {
-		t.Errorf("exit code %d\n%s", code, &stderr)
-	}
-	if _, err := os.Stat(filepath.Join(dir, pidFile)); !errors.Is(err, fs.ErrNotExist) {
+	node.Stop()
+	if _, err := os.Stat(filepath.Join(dir, "kgs.pid")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the pid file stays after a clean exit: %v", err)
 	}
-	if stdout.String() != "" {
-		t.Errorf("stdout: %q", &stdout)
+	if node.Stdout.String() != "" {
+		t.Errorf("stdout: %q", &node.Stdout)
 	}
-	for _, want := range []string{"node is up: node=n1 http=http://kgs.example:81", "stopped"} {
-		if !strings.Contains(stderr.String(), want) {
-			t.Errorf("the log lacks %q:\n%s", want, &stderr)
-		}
+	clitest.CheckContains(t, node.Log.String(), "node is up: node=n1 http=http://kgs.example:81", "stopped")
+}
+
+// oneNode runs a cluster with one node until the test ends, and returns its URL.
+func oneNode(t *testing.T) string {
+	t.Helper()
+	node := kgs.Serve(t, clitest.ServeArgs(t, filepath.Join(t.TempDir(), "n1")))
+	node.AwaitNewestCommands()
+	return node.URL
+}
+
+// awaitAdminToken returns the token that the node in dir creates.
+func awaitAdminToken(t *testing.T, dir string) (token string) {
+	t.Helper()
+	check.AwaitTrue(t, "the admin token", func() bool {
+		data, _ := os.ReadFile(filepath.Join(dir, nodedir.AdminTokenFile))
+		token = strings.TrimSpace(string(data))
+		return token != ""
+	})
+	return token
+}
+
+func TestServeWithTokens(t *testing.T) {
+	t.Setenv("KGS_TOKEN", "")
+	dir := filepath.Join(t.TempDir(), "n1")
+	args := clitest.ServeArgs(t, dir)
+
+	node := kgs.Serve(t, append(args, "--auth", "on"))
+	token := awaitAdminToken(t, dir)
+	check.AwaitTrue(t, "the cluster requires tokens", func() bool {
+		return strings.Contains(node.Log.String(), "the cluster now requires tokens")
+	})
+	if got := kgs.Run(t, "", "keys", "take", "--addr", node.URL); got.Code != cli.ExitServer {
+		t.Errorf("without a token: %+v", got)
+	}
+	if got := kgs.Run(t, "", "keys", "take", "--addr", node.URL, "--token", token); got.Code != cli.ExitOK {
+		t.Errorf("with the token: %+v", got)
+	}
+	node.Stop()
+	clitest.CheckOneLine(t, node.Stdout.String(), "admin token", filepath.Join(dir, nodedir.AdminTokenFile))
+	if strings.Contains(node.Stdout.String()+node.Log.String(), token) { // stdout is no terminal
+		t.Error("the log has the token")
+	}
+
+	node = kgs.Serve(t, append(args, "--auth", "on"))
+	if got := kgs.Run(t, "", "keys", "take", "--addr", node.URL, "--token", token); got.Code != cli.ExitOK {
+		t.Errorf("after a restart: %+v", got)
+	}
+	if node.Stop(); node.Stdout.String() != "" {
+		t.Errorf("shown again: %s", &node.Stdout)
+	}
+
+	node = kgs.Serve(t, args)
+	check.AwaitTrue(t, "--auth off takes effect", func() bool {
+		return kgs.Run(t, "", "keys", "take", "--addr", node.URL).Code == cli.ExitOK
+	})
+	if node.Stop(); strings.Count(node.Log.String(), "the cluster requires tokens, so this node does too") != 1 {
+		t.Error("no warning that the cluster requires tokens, or more than one")
+	}
+
+	node = kgs.Serve(t, args)
+	if node.Stop(); strings.Count(node.Log.String(), "ignores them: start it with --auth on") != 1 {
+		t.Error("no warning that the node ignores tokens, or more than one")
 	}
 }
 
-func TestServeFaults(t *testing.T) {
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
+// Changes of membership have no X-Kgs-Index, but their audit lines have an index.
+func TestAuditLinesOfMembershipHaveAnIndex(t *testing.T) {
+	node := kgs.Serve(t, clitest.ServeArgs(t, filepath.Join(t.TempDir(), "n1")))
+	if got := kgs.Run(t, "", "cluster", "transfer-leader", "n1", "--addr", node.URL); got.Code != cli.ExitOK {
+		t.Errorf("%+v", got)
+	}
+	if node.Stop(); !regexp.MustCompile(`/transfer status=200 index=[1-9]`).MatchString(node.Log.String()) {
+		t.Error("no audit line with an index")
+	}
+}
+
+// Other users cannot read the data, whatever the mode of the directory that the operator has created.
+func TestOtherUsersCannotReadTheData(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "n1")
+	kgs.Serve(t, clitest.ServeArgs(t, dir)).Stop()
+	for _, path := range []string{dir, filepath.Join(dir, "state"), filepath.Join(dir, "node.json")} { // as earlier versions left it
+		if err := os.Chmod(path, 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	node := kgs.Serve(t, clitest.ServeArgs(t, dir, "--auth", "on", "--log-level", "error"))
+	awaitAdminToken(t, dir)
+	t.Setenv("KGS_TOKEN", "")
+	t.Setenv("KGS_TOKEN_FILE", filepath.Join(dir, nodedir.AdminTokenFile))
+	if got := kgs.Run(t, "", "token", "create", "--role", "read", "--addr", node.URL); got.Code != cli.ExitOK {
+		t.Errorf("with --token-file: %+v", got)
+	}
+	if got := kgs.Run(t, "", "token", "create", "--role", "read", "--name", "alice ", "--addr", node.URL); got.Code != cli.ExitServer {
+		t.Errorf("an owner that looks like another: %+v", got)
+	}
+	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if err != nil || filepath.Dir(path) != dir {
+			return err
+		}
+		info, err := e.Info()
+		if err == nil && info.Mode().Perm()&0o077 != 0 {
+			t.Errorf("%s: %s", path, info.Mode())
+		}
+		return err
+	})
 	if err != nil {
-		t.Fatal(err)
+		t.Error(err)
 	}
-	defer taken.Close()
-	file := writeFile(t, "")
-	for name, tt := range map[string]struct {
-		flag, value string
-		want        string
-	}{
-		"HTTP port taken":     {"--http-addr", taken.Addr().String(), "is in use: stop the program that listens there, or choose another address with --http-addr"},
-		"no HTTP address":     {"--http-addr", "8080", "want HOST:PORT"},
-		"no such port":        {"--http-addr", "127.0.0.1:99999", "want HOST:PORT"},
-		"no such port either": {"--cluster-addr", "127.0.0.1:99999", "want HOST:PORT"},
-		"joins without port":  {"--join", "n1", "want HOST:PORT"},
-		"one port for both":   {"--http-addr=127.0.0.1:1", "--cluster-addr=127.0.0.1:1", "want two ports"},
-		"address twice":       {"--initial-cluster", "n1=a:1,n2=a:1", "n1 and n2 at the same address"},
-		"no id":               {"--initial-cluster", "n 1=a:1", "want ID=HOST:PORT"},
-		"profiles on no port": {"--debug-addr", "127.0.0.1:99999", "--debug-addr"},
-		"base URL in short":   {"--base-url", "s.example", "--base-url: base URL"},
-		"no certificates":     {"--http-tls-cert", "absent", "--http-tls-key"},
-		"HTTP exposed":        {"--http-addr", "10.0.0.1:8080", "--insecure"},
-		"cluster exposed":     {"--cluster-addr", "n1.example:9080", "--insecure"},
-		"HTTP everywhere":     {"--http-addr", ":8080", "--http-advertise"},
-		"no member":           {"--node-id", "n2", `"n2" is not in the initial cluster`},
-		"member twice":        {"--initial-cluster", "n1=a:1,n1=b:1", "n1 twice"},
-		"malformed members":   {"--initial-cluster", "n1", "want ID=HOST:PORT"},
-		"data dir is a file":  {"--data-dir", file, "data directory"},
-		"base URL":            {"--base-url", "ftp://x", "--base-url: base URL"},
-		"advertised port":     {"--http-advertise", "http://a:99999", "--http-advertise: "},
-		"log level":           {"--log-level", "loud", "--log-level"},
-		"log format":          {"--log-format", "xml", "--log-format"},
-		"buffer upside down":  {"--buffer-max", "5", "buffer"},
-		"auth":                {"--auth", "maybe", `--auth "maybe": want on or off`},
-		"rate limit":          {"--rate-limit", "-1", "--rate-limit -1: want 0.001 to 1000000"},
-		"miss limit":          {"--miss-limit", "nan", "--miss-limit NaN: want"},
-		"trusted proxies":     {"--trusted-proxies", "10.0.0.0/8,proxy.example", `--trusted-proxies "proxy.example": want networks`},
-		"heartbeat too short": {"--heartbeat", "1ms", "heartbeat"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			dir := filepath.Join(t.TempDir(), "n1")
-			got := kgs(t, "", serveArgs(t, dir, tt.flag, tt.value)...)
-			if got.code != exitLocal || got.stdout != "" {
-				t.Errorf("exit code %d, stdout %q", got.code, got.stdout)
-			}
-			checkOneLine(t, got.stderr, "kgs serve: ", tt.want)
-			if name != "HTTP port taken" { // which the node itself may have taken
-				printed := kgs(t, "", append([]string{"config", "print"}, serveArgs(t, dir, tt.flag, tt.value)[1:]...)...)
-				if printed.code != exitLocal || !strings.Contains(printed.stderr, tt.want) {
-					t.Errorf("config print: exit code %d, %s", printed.code, printed.stderr)
-				}
-			}
-			if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
-				t.Errorf("the data directory was made: %v", err)
-			}
-		})
+	if node.Stop(); strings.Count(node.Log.String(), "admin action") != 2 { // whatever the log level
+		t.Error("not one audit line for each request")
 	}
-}
-
-func TestServeConfig(t *testing.T) {
-	members := "n1=10.0.0.1:9080,n2=10.0.0.2:9080"
-	base := serveFlags{
-		nodeID: "n1", dataDir: "d", httpAddr: "127.0.0.1:8080", clusterAddr: "10.0.0.1:9080", initialCluster: members,
-		auth: "off", bufferMin: 10, cacheMiB: defaultCacheMiB, heartbeat: time.Second, election: time.Second, logLevel: "info", logFormat: "text", insecure: true,
-	}
-	t.Run("advertises where it listens", func(t *testing.T) {
-		f := base
-		c, err := f.cluster()
-		if err != nil || c.ClusterAdvertise != "10.0.0.1:9080" || c.BufferMax != 1_000_000 || len(c.InitialCluster) != 2 {
-			t.Errorf("%+v, %v", c, err)
-		}
-	})
-	t.Run("advertises HOST:PORT", func(t *testing.T) {
-		f := serveFlags{httpAdvertise: "n1:8080"}
-		if c, _ := f.cluster(); c.HTTPAdvertise != "http://n1:8080" {
-			t.Errorf("clients are sent to %q", c.HTTPAdvertise)
-		}
-	})
-	t.Run("listens everywhere, advertises its place in the list", func(t *testing.T) {
-		f := base
-		f.clusterAddr = "0.0.0.0:9080"
-		c, err := f.cluster()
-		if err != nil || c.ClusterAdvertise != "10.0.0.1:9080" {
-			t.Errorf("%+v, %v", c, err)
-		}
-	})
-	t.Run("a large floor raises the ceiling", func(t *testing.T) {
-		f := base
-		f.bufferMin = 2_000_000
-		if c, err := f.cluster(); err != nil || c.BufferMax != 2_000_000 {
-			t.Errorf("%+v, %v", c, err)
-		}
-	})
-	t.Run("all faults at once", func(t *testing.T) {
-		f := base
-		f.nodeID, f.logLevel, f.httpAddr, f.insecure, f.corsOrigins = "", "x", "y", false, []string{"*"}
-		_, err := f.cluster()
-		for _, want := range []string{"node id", "--log-level", "--http-addr", "--insecure", "--cors-origins"} {
-			if err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("%v does not say %q", err, want)
-			}
-		}
-	})
-}
-
-func TestLoopback(t *testing.T) {
-	for host, want := range map[string]bool{
-		"localhost": true, "127.0.0.1": true, "127.3.2.1": true, "::1": true, "::ffff:127.0.0.1": true,
-		"": false, "0.0.0.0": false, "::": false, "10.0.0.1": false, "localhost.example": false,
-	} {
-		if got := loopback(host); got != want {
-			t.Errorf("%q: %v", host, got)
-		}
-	}
-}
-
-// syncBuffer is a buffer that is safe for concurrent use.
-type syncBuffer struct {
-	mu     sync.Mutex
-	buffer bytes.Buffer
-}
-
-func (b *syncBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.buffer.Write(p)
-}
-
-func (b *syncBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.buffer.String()
 }

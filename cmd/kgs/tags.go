@@ -5,22 +5,25 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 func newTags() *cobra.Command {
-	f := &clientFlags{}
-	return f.registerInDomain(newGroup("tags", "List, rename and delete the tags of links", newTagsList(f), newTagsRename(f), newTagsDelete(f)))
+	f := &remote.Flags{}
+	return registerInDomain(f, cli.NewGroup("tags", "List, rename and delete the tags of links", newTagsList(f), newTagsRename(f), newTagsDelete(f)))
 }
 
-func newTagsList(f *clientFlags) *cobra.Command {
+func newTagsList(f *remote.Flags) *cobra.Command {
 	query := client.TagQuery{Limit: maxPage}
 	cmd := &cobra.Command{
 		Use:     "list",
 		Short:   "List tags with their numbers of links",
 		Example: `  kgs tags list --query sale`,
-		Args:    wantArgs(),
-		RunE: f.run(func(ctx context.Context, s *session, _ []string) error {
+		Args:    cli.Args(),
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 			all := client.TagPage{Tags: []client.TagCount{}}
 			for page, err := range s.TagPages(ctx, query) {
 				if err != nil {
@@ -28,10 +31,10 @@ func newTagsList(f *clientFlags) *cobra.Command {
 				}
 				all.Tags = append(all.Tags, page.Tags...)
 			}
-			return s.out.print(all, func(t *table) {
-				t.head("TAG", "LINKS")
+			return s.Out.Print(all, func(t *display.Table) {
+				t.Head("TAG", "LINKS")
 				for _, tag := range all.Tags {
-					t.row(free(tag.Tag), tag.Links)
+					t.Row(display.Free(tag.Tag), tag.Links)
 				}
 			})
 		}),
@@ -44,44 +47,44 @@ const retagHelp = `
 Links of other owners are skipped. The command counts the links and asks first; outside a
 terminal it needs --yes. If it is interrupted, run it again.`
 
-func newTagsRename(f *clientFlags) *cobra.Command {
+func newTagsRename(f *remote.Flags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "rename TAG NEW",
 		Short:   "Rename a tag on all links",
 		Long:    "Rename a tag on all links. If the new name exists, the two tags are merged." + retagHelp,
 		Example: `  kgs tags rename golang go --yes`,
-		Args:    wantArgs("TAG", "NEW"),
+		Args:    cli.Args("TAG", "NEW"),
 	}
-	return f.retagging(cmd, func(c *client.Client, ctx context.Context, b client.Bulk) (client.BulkResult, error) {
+	return retagging(f, cmd, func(c *client.Client, ctx context.Context, b client.Bulk) (client.BulkResult, error) {
 		return c.RenameTag(ctx, cmd.Flags().Arg(0), cmd.Flags().Arg(1), b)
 	})
 }
 
-func newTagsDelete(f *clientFlags) *cobra.Command {
+func newTagsDelete(f *remote.Flags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "delete TAG",
 		Short:   "Remove a tag from all links",
 		Long:    "Remove a tag from all links. The links stay." + retagHelp,
 		Example: `  kgs tags delete spring-sale --yes`,
-		Args:    wantArgs("TAG"),
+		Args:    cli.Args("TAG"),
 	}
-	return f.retagging(cmd, func(c *client.Client, ctx context.Context, b client.Bulk) (client.BulkResult, error) {
+	return retagging(f, cmd, func(c *client.Client, ctx context.Context, b client.Bulk) (client.BulkResult, error) {
 		return c.DeleteTag(ctx, cmd.Flags().Arg(0), b)
 	})
 }
 
 // retagging completes a command that changes all links with a tag.
-func (f *clientFlags) retagging(cmd *cobra.Command, call bulkCall) *cobra.Command {
+func retagging(f *remote.Flags, cmd *cobra.Command, call bulkCall) *cobra.Command {
 	b := newBulkChange(call)
 	b.register(cmd.Flags())
-	cmd.RunE, cmd.ValidArgsFunction = f.run(b.run), f.completeFirst(askTags)
+	cmd.RunE, cmd.ValidArgsFunction = f.Run(b.run), f.CompleteFirst(completeTags)
 	return cmd
 }
 
-func askTags(ctx context.Context, s *session) (names []cobra.Completion, err error) {
+func completeTags(ctx context.Context, s *remote.Session) (names []cobra.Completion, err error) {
 	page, err := s.ListTags(ctx, client.TagQuery{Limit: maxPage})
 	for _, tag := range page.Tags {
-		names = append(names, cobra.CompletionWithDesc(tag.Tag, plural(tag.Links, "link")))
+		names = append(names, cobra.CompletionWithDesc(tag.Tag, display.Plural(tag.Links, "link")))
 	}
 	return names, err
 }

@@ -15,6 +15,8 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cluster/certs"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
 )
 
 // tlsInit contains the flags of 'kgs tls init'.
@@ -29,12 +31,12 @@ type tlsInit struct {
 const maxCertDays = 36500
 
 func newTLS() *cobra.Command {
-	return newGroup("tls", "Create certificates for the nodes of a cluster", newTLSInit())
+	return cli.NewGroup("tls", "Create certificates for the nodes of a cluster", newTLSInit())
 }
 
 func newTLSInit() *cobra.Command {
 	c := tlsInit{}
-	var as outputFormat
+	var as cli.Format
 	cmd := &cobra.Command{
 		Use:   "init --dir DIR --nodes ID,...",
 		Short: "Create a CA and a certificate for each node",
@@ -49,12 +51,12 @@ nodes load them automatically.
 
 Keep ca.key away from the nodes: anyone who has it can add nodes to the cluster.`,
 		Example: `  kgs tls init --dir tls --nodes n1,n2,n3 --hosts kgs.example.org,10.0.0.1,10.0.0.2,10.0.0.3`,
-		Args:    wantArgs(),
+		Args:    cli.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := c.validate(); err != nil {
-				return usageError(cmd, "%v", err)
+				return cli.UsageError(cmd, "%v", err)
 			}
-			return c.run(as.output(cmd))
+			return c.run(as.Output(cmd))
 		},
 	}
 	flags := cmd.Flags()
@@ -63,7 +65,7 @@ Keep ca.key away from the nodes: anyone who has it can add nodes to the cluster.
 	flags.StringSliceVar(&c.nodes, "nodes", nil, "`ID,...` of the nodes, as in 'kgs serve --node-id'")
 	flags.StringSliceVar(&c.hosts, "hosts", nil, "`HOST,...` names and addresses at which clients reach the nodes, in addition to localhost")
 	flags.IntVar(&c.days, "days", 825, "how long the certificates are valid; at most as long as their CA, which is valid for 10 years")
-	as.register(flags)
+	as.Register(flags)
 	return cmd
 }
 
@@ -94,7 +96,7 @@ func (c tlsInit) validate() error {
 var hostName = regexp.MustCompile(`^(\*\.)?[A-Za-z0-9_]([A-Za-z0-9_.-]*[A-Za-z0-9_])?$`)
 
 // run creates the files and describes their use. It creates nothing if any of the nodes already has files.
-func (c tlsInit) run(out output) error {
+func (c tlsInit) run(out cli.Output) error {
 	for _, node := range c.nodes {
 		for _, path := range []string{certs.CertFile(c.dir, node), certs.KeyFile(c.dir, node)} {
 			if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
@@ -117,7 +119,7 @@ func (c tlsInit) run(out output) error {
 		}
 		view.Nodes = append(view.Nodes, tlsNode{node, certs.CertFile(c.dir, node), certs.KeyFile(c.dir, node), expires})
 	}
-	return out.print(view, view.table)
+	return out.Print(view, view.table)
 }
 
 // tlsView is the output of the command.
@@ -135,17 +137,17 @@ type tlsNode struct {
 	Expires time.Time `json:"expires_at"`
 }
 
-func (v tlsView) table(t *table) {
-	t.head("FILE", "FOR", "EXPIRES")
+func (v tlsView) table(t *display.Table) {
+	t.Head("FILE", "FOR", "EXPIRES")
 	if v.CAKey != "" {
-		t.row(v.CA, "all nodes and clients", when(v.Expires))
-		t.row(v.CAKey, "this command only; keep it away from the nodes")
+		t.Row(v.CA, "all nodes and clients", display.Time(v.Expires))
+		t.Row(v.CAKey, "this command only; keep it away from the nodes")
 	}
 	for _, n := range v.Nodes {
-		t.row(n.Cert, n.ID, when(n.Expires))
-		t.row(n.Key, n.ID+" only")
+		t.Row(n.Cert, n.ID, display.Time(n.Expires))
+		t.Row(n.Key, n.ID+" only")
 	}
-	t.text(`
+	t.Line(`
 Copy %[1]s and the node's own two files to each node, and start it with
   kgs serve --node-id %[2]s ... --tls-cert %[2]s.crt --tls-key %[2]s.key --tls-ca ca.crt
 

@@ -9,17 +9,20 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 func newToken() *cobra.Command {
-	f := &clientFlags{}
-	return f.register(newGroup("token", "Manage the tokens of clients",
+	f := &remote.Flags{}
+	return f.Register(cli.NewGroup("token", "Manage the tokens of clients",
 		newTokenCreate(f), newTokenList(f), newTokenRevoke(f)))
 }
 
-func newTokenCreate(f *clientFlags) *cobra.Command {
+func newTokenCreate(f *remote.Flags) *cobra.Command {
 	var token client.NewToken
 	cmd := &cobra.Command{
 		Use:   "create --role ROLE",
@@ -32,68 +35,68 @@ func newTokenCreate(f *clientFlags) *cobra.Command {
   admin  everything else, such as members, key spaces, backups and tokens`,
 		Example: `  kgs token create --role write --name shop
   kgs token create --role keys --name worker --ttl 720h --format json`,
-		Args: wantArgs(),
+		Args: cli.Args(),
 	}
 	cmd.Flags().StringVar(&token.Role, "role", "", "`ROLE`: read, keys, write or admin")
 	cmd.Flags().StringVar(&token.Name, "name", "", "owner: tokens with the same name own the same links and keys (default: the token's id)")
 	cmd.Flags().Uint64Var(&token.MaxLinks, "max-links", 0, "maximum number of links that the owner may have (default no limit)")
 	cmd.Flags().DurationVar(&token.TTL, "ttl", 0, "how long the token is valid, such as 720h (default: no expiry)")
-	f.domainFlag(cmd, &token.Domain, "the only `DOMAIN` whose links the token can read and change (default: all)")
-	create := f.run(func(ctx context.Context, s *session, _ []string) error {
+	domainFlag(f, cmd, &token.Domain, "the only `DOMAIN` whose links the token can read and change (default: all)")
+	create := f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 		made, err := s.CreateToken(ctx, token)
 		if err != nil {
 			return err
 		}
-		return s.out.print(made, func(t *table) {
-			t.row("token", made.Text)
-			t.row("id", made.ID)
-			t.row("role", made.Role)
-			t.row("name", made.Name)
-			t.row("expires", expiry(made))
+		return s.Out.Print(made, func(t *display.Table) {
+			t.Row("token", made.Text)
+			t.Row("id", made.ID)
+			t.Row("role", made.Role)
+			t.Row("name", made.Name)
+			t.Row("expires", expiry(made))
 			if made.Domain != "" {
-				t.row("domain", made.Domain)
+				t.Row("domain", made.Domain)
 			}
 		})
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if token.Role == "" {
-			return usageError(cmd, "set --role: read, keys, write or admin")
+			return cli.UsageError(cmd, "set --role: read, keys, write or admin")
 		}
 		if cmd.Flags().Changed("ttl") && token.TTL <= 0 {
-			return usageError(cmd, "--ttl %s: want more than 0", token.TTL)
+			return cli.UsageError(cmd, "--ttl %s: want more than 0", token.TTL)
 		}
 		return create(cmd, args)
 	}
 	return cmd
 }
 
-func newTokenList(f *clientFlags) *cobra.Command {
+func newTokenList(f *remote.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:     "list",
 		Short:   "List tokens, without their secrets",
 		Example: `  kgs token list`,
-		Args:    wantArgs(),
-		RunE: f.run(func(ctx context.Context, s *session, _ []string) error {
+		Args:    cli.Args(),
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 			tokens, err := s.Tokens(ctx)
 			if err != nil {
 				return err
 			}
-			return s.out.print(map[string]any{"tokens": tokens}, func(t *table) {
+			return s.Out.Print(map[string]any{"tokens": tokens}, func(t *display.Table) {
 				head := []string{"ID", "ROLE", "NAME", "CREATED", "EXPIRES"}
 				if slices.ContainsFunc(tokens, func(token client.Token) bool { return token.Domain != "" }) {
 					head = append(head, "DOMAIN")
 				}
-				t.head(head...)
+				t.Head(head...)
 				for _, token := range tokens {
-					cells := []any{token.ID, token.Role, free(token.Name), when(token.CreatedAt), expiry(token), token.Domain}
-					t.row(cells[:len(head)]...)
+					cells := []any{token.ID, token.Role, display.Free(token.Name), display.Time(token.CreatedAt), expiry(token), token.Domain}
+					t.Row(cells[:len(head)]...)
 				}
 			})
 		}),
 	}
 }
 
-func newTokenRevoke(f *clientFlags) *cobra.Command {
+func newTokenRevoke(f *remote.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "revoke ID",
 		Short: "Revoke a token",
@@ -101,9 +104,9 @@ func newTokenRevoke(f *clientFlags) *cobra.Command {
 the owner, whose other tokens remain valid. The last valid admin token cannot be revoked.`,
 		Example: `  kgs token list         # shows the ids
   kgs token revoke ID`,
-		Args:              wantArgs("ID"),
-		ValidArgsFunction: f.completeFirst(askTokens),
-		RunE: f.run(func(ctx context.Context, s *session, args []string) error {
+		Args:              cli.Args("ID"),
+		ValidArgsFunction: f.CompleteFirst(completeTokens),
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 			id := args[0]
 			if of, _, ok := fsm.ParseToken(strings.TrimSpace(id)); ok { // the whole token
 				id = of
@@ -111,7 +114,7 @@ the owner, whose other tokens remain valid. The last valid admin token cannot be
 			if err := s.RevokeToken(ctx, id); err != nil {
 				return err
 			}
-			fmt.Fprintf(s.cmd.ErrOrStderr(), "revoked %s\n", id)
+			fmt.Fprintf(s.Stderr, "revoked %s\n", id)
 			return nil
 		}),
 	}
@@ -124,5 +127,13 @@ func expiry(t client.Token) string {
 	case !time.Now().Before(t.ExpiresAt):
 		return "has expired"
 	}
-	return when(t.ExpiresAt)
+	return display.Time(t.ExpiresAt)
+}
+
+func completeTokens(ctx context.Context, s *remote.Session) (names []cobra.Completion, err error) {
+	tokens, err := s.Tokens(ctx)
+	for _, t := range tokens {
+		names = append(names, cobra.CompletionWithDesc(t.ID, t.Role+" "+t.Name))
+	}
+	return names, err
 }

@@ -6,6 +6,9 @@ import (
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
 )
 
 // version is set by the Makefile with -ldflags "-X main.version=...".
@@ -47,12 +50,12 @@ func versionText() string {
 }
 
 func newVersion() *cobra.Command {
-	var as outputFormat
+	var as cli.Format
 	cmd := &cobra.Command{
 		Use:     "version",
 		Short:   "Print the version",
 		Example: `  kgs version --format json`,
-		Args:    wantArgs(),
+		Args:    cli.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			v := struct {
 				Version string `json:"version"`
@@ -60,9 +63,9 @@ func newVersion() *cobra.Command {
 				OS      string `json:"os"`
 				Arch    string `json:"arch"`
 			}{buildVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH}
-			return as.output(cmd).print(v, func(t *table) { t.text("%s", versionText()) })
+			return as.Output(cmd).Print(v, func(t *display.Table) { t.Line("%s", versionText()) })
 		},
 	}
-	as.register(cmd.Flags())
+	as.Register(cmd.Flags())
 	return cmd
 }

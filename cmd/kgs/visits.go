@@ -10,12 +10,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 func newVisits() *cobra.Command {
-	f := &clientFlags{}
-	return f.registerInDomain(newGroup("visits", "Show visits over time and by country", newVisitsShow(f), newVisitsDelete(f)))
+	f := &remote.Flags{}
+	return registerInDomain(f, cli.NewGroup("visits", "Show visits over time and by country", newVisitsShow(f), newVisitsDelete(f)))
 }
 
 const byCountry = "country"
@@ -29,7 +32,7 @@ type visitsShow struct {
 	unknown, csv bool
 }
 
-func newVisitsShow(f *clientFlags) *cobra.Command {
+func newVisitsShow(f *remote.Flags) *cobra.Command {
 	v := &visitsShow{}
 	cmd := &cobra.Command{
 		Use:   "show [KEY]",
@@ -44,8 +47,8 @@ their visits, which takes a while with millions of links.`,
   kgs visits show go-news --by hour
   kgs visits show --tag go --by country
   kgs visits show --unknown --csv`,
-		Args: func(cmd *cobra.Command, keys []string) error { return v.check(cmd, keys, f.format) },
-		RunE: f.run(v.run),
+		Args: func(cmd *cobra.Command, keys []string) error { return v.check(cmd, keys, f.Format) },
+		RunE: f.Run(v.run),
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&v.tag, "tag", "", "the links with this `TAG`")
@@ -55,8 +58,8 @@ their visits, which takes a while with millions of links.`,
 	flags.Func("since", "start at this `TIME` instead, such as 2027-01-31 (UTC) or 2027-01-31T12:00:00Z", setUTC(&v.query.Since))
 	flags.Func("before", "end before this `TIME` (default: now)", setUTC(&v.query.Before))
 	flags.BoolVar(&v.csv, "csv", false, "print CSV")
-	_ = cmd.RegisterFlagCompletionFunc("by", cobra.FixedCompletions(visitViews, cobra.ShellCompDirectiveNoFileComp))
-	_ = cmd.RegisterFlagCompletionFunc("tag", f.completeFirst(askTags))
+	cli.CompleteFlag(cmd, "by", cobra.FixedCompletions(visitViews, cobra.ShellCompDirectiveNoFileComp))
+	cli.CompleteFlag(cmd, "tag", f.CompleteFirst(completeTags))
 	return cmd
 }
 
@@ -72,44 +75,44 @@ func setUTC(at *time.Time) func(string) error {
 	}
 }
 
-func (v *visitsShow) check(cmd *cobra.Command, keys []string, format outputFormat) error {
+func (v *visitsShow) check(cmd *cobra.Command, keys []string, format cli.Format) error {
 	switch given := cmd.Flags().Changed; {
 	case len(keys) > 1 || len(keys) == 1 && (given("tag") || v.unknown) || given("tag") && v.unknown:
-		return usageError(cmd, "want only one of KEY, --tag and --unknown")
+		return cli.UsageError(cmd, "want only one of KEY, --tag and --unknown")
 	case given("tag") && v.tag == "":
-		return usageError(cmd, "--tag is empty: name a tag, or leave it out")
+		return cli.UsageError(cmd, "--tag is empty: name a tag, or leave it out")
 	case given("last") && (v.query.Last < 1 || given("since")):
-		return usageError(cmd, "--last %d: want 1 or more, and no --since", v.query.Last)
+		return cli.UsageError(cmd, "--last %d: want 1 or more, and no --since", v.query.Last)
 	case !slices.Contains(visitViews, v.by):
-		return usageError(cmd, "--by %s: want day, hour or country", v.by)
+		return cli.UsageError(cmd, "--by %s: want day, hour or country", v.by)
 	case v.by == byCountry && slices.ContainsFunc([]string{"last", "since", "before"}, given):
-		return usageError(cmd, "countries are counted for all time: leave out --last, --since and --before")
-	case v.csv && format == formatJSON:
-		return usageError(cmd, "want either --csv or JSON")
+		return cli.UsageError(cmd, "countries are counted for all time: leave out --last, --since and --before")
+	case v.csv && format == cli.FormatJSON:
+		return cli.UsageError(cmd, "want either --csv or JSON")
 	}
 	return nil
 }
 
-func (v *visitsShow) run(ctx context.Context, s *session, keys []string) error {
+func (v *visitsShow) run(ctx context.Context, s *remote.Session, keys []string) error {
 	report, err := v.read(ctx, s, keys)
 	if err != nil {
 		return err
 	}
 	if v.by == byCountry && len(report.AllTime.Countries) == 0 {
-		fmt.Fprintln(s.cmd.ErrOrStderr(), "No country is known. Nodes need --geoip for that, and bots are left out.")
+		fmt.Fprintln(s.Stderr, "No country is known. Nodes need --geoip for that, and bots are left out.")
 	}
 	switch {
 	case !v.csv:
-		return s.out.print(report, func(t *table) { v.draw(t, report) })
+		return s.Out.Print(report, func(t *display.Table) { v.draw(t, report) })
 	case v.by == byCountry:
-		_, err = s.out.w.Write(report.CountriesCSV())
+		_, err = s.Out.W.Write(report.CountriesCSV())
 	default:
-		_, err = s.out.w.Write(report.PeriodsCSV())
+		_, err = s.Out.W.Write(report.PeriodsCSV())
 	}
-	return local(err)
+	return cli.Local(err)
 }
 
-func (v *visitsShow) read(ctx context.Context, s *session, keys []string) (client.VisitReport, error) {
+func (v *visitsShow) read(ctx context.Context, s *remote.Session, keys []string) (client.VisitReport, error) {
 	if v.by != byCountry {
 		v.query.Interval = v.by
 	}
@@ -122,11 +125,11 @@ func (v *visitsShow) read(ctx context.Context, s *session, keys []string) (clien
 	return s.Visits(ctx, v.tag, v.query)
 }
 
-func (v *visitsShow) draw(t *table, report client.VisitReport) {
-	t.head(strings.ToUpper(v.by), "VISITS")
+func (v *visitsShow) draw(t *display.Table, report client.VisitReport) {
+	t.Head(strings.ToUpper(v.by), "VISITS")
 	if v.by == byCountry {
 		for _, country := range report.AllTime.Countries {
-			t.row(country.Name, country.Visits)
+			t.Row(country.Name, country.Visits)
 		}
 		return
 	}
@@ -135,12 +138,12 @@ func (v *visitsShow) draw(t *table, report client.VisitReport) {
 		layout += " 15:04 UTC"
 	}
 	for _, p := range report.Periods {
-		t.row(p.Start.UTC().Format(layout), p.Visits)
+		t.Row(p.Start.UTC().Format(layout), p.Visits)
 	}
-	t.row("total", report.Visits)
+	t.Row("total", report.Visits)
 }
 
-func newVisitsDelete(f *clientFlags) *cobra.Command {
+func newVisitsDelete(f *remote.Flags) *cobra.Command {
 	var unknown bool
 	cmd := &cobra.Command{
 		Use:     "delete [KEY]",
@@ -149,11 +152,11 @@ func newVisitsDelete(f *clientFlags) *cobra.Command {
 		Example: "  kgs visits delete go-news\n  kgs visits delete --unknown",
 		Args: func(cmd *cobra.Command, keys []string) error {
 			if len(keys) > 1 || unknown == (len(keys) == 1) {
-				return usageError(cmd, "want either one KEY or --unknown")
+				return cli.UsageError(cmd, "want either one KEY or --unknown")
 			}
 			return nil
 		},
-		RunE: f.run(func(ctx context.Context, s *session, keys []string) (err error) {
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, keys []string) (err error) {
 			var deleted int
 			if unknown {
 				deleted, err = s.DeleteUnknownVisits(ctx)
@@ -163,7 +166,7 @@ func newVisitsDelete(f *clientFlags) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return s.out.print(map[string]int{"deleted": deleted}, func(t *table) { t.row("deleted", plural(deleted, "visit")) })
+			return s.Out.Print(map[string]int{"deleted": deleted}, func(t *display.Table) { t.Row("deleted", display.Plural(deleted, "visit")) })
 		}),
 	}
 	cmd.Flags().BoolVar(&unknown, "unknown", false, "delete the visits to keys without a link")

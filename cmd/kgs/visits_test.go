@@ -6,10 +6,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 )
 
 func TestVisitsCommands(t *testing.T) {
-	var seen syncBuffer
+	var seen clitest.Buffer
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(&seen, r.Method, " ", r.URL)
 		w.Header().Set("Content-Type", "application/json")
@@ -29,9 +31,9 @@ func TestVisitsCommands(t *testing.T) {
 		{"show --by country --last 3", "", "for all time"},
 		{"show --since yesterday", "", "want a date"},
 	} {
-		var out syncBuffer
+		var out clitest.Buffer
 		before := len(seen.String())
-		run(t.Context(), strings.Fields("visits "+tt.args+" --addr "+node.URL), nil, &out, &out)
+		kgs.RunIO(t.Context(), strings.Fields("visits "+tt.args+" --addr "+node.URL), nil, &out, &out)
 		if request := seen.String()[before:]; request != tt.request || !strings.Contains(strings.Join(strings.Fields(out.String()), " "), tt.output) {
 			t.Errorf("%s: %s\n%s", tt.args, request, &out)
 		}

@@ -10,12 +10,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 func newWebhooks() *cobra.Command {
-	f := &clientFlags{}
-	return f.register(newGroup("webhooks", "Send link changes and visit counts to other services",
+	f := &remote.Flags{}
+	return f.Register(cli.NewGroup("webhooks", "Send link changes and visit counts to other services",
 		newWebhookCreate(f), newWebhookList(f), newWebhookGet(f), newWebhookUpdate(f), newWebhookTest(f),
 		newWebhookPause(f), newWebhookResume(f), newWebhookRotate(f), newWebhookDiscard(f), newWebhookDelete(f)))
 }
@@ -30,10 +33,10 @@ func webhookFlags(cmd *cobra.Command, w *client.NewWebhook) {
 	flags.IntVar(&w.BatchSize, "batch-size", 0, "maximum number of events in a request, 1 to 1000; above 1, every request is a batch")
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { // the client would leave out a zero
 		if flags.Changed("visits-interval") && w.VisitsInterval == 0 {
-			return usageError(cmd, "--visits-interval 0: want 10s to 24h")
+			return cli.UsageError(cmd, "--visits-interval 0: want 10s to 24h")
 		}
 		if flags.Changed("batch-size") && w.BatchSize == 0 {
-			return usageError(cmd, "--batch-size 0: want 1 to 1000")
+			return cli.UsageError(cmd, "--batch-size 0: want 1 to 1000")
 		}
 		return nil
 	}
@@ -60,13 +63,13 @@ func secretFlag(cmd *cobra.Command, secret *string) *cobra.Command {
 }
 
 // forWebhook completes a command whose argument is the id of a webhook.
-func (f *clientFlags) forWebhook(cmd *cobra.Command, do func(ctx context.Context, s *session, id string) error) *cobra.Command {
-	cmd.Args, cmd.ValidArgsFunction = wantArgs("ID"), f.completeFirst(askWebhooks)
-	cmd.RunE = f.run(func(ctx context.Context, s *session, args []string) error { return do(ctx, s, args[0]) })
+func forWebhook(f *remote.Flags, cmd *cobra.Command, do remote.Action) *cobra.Command {
+	cmd.Args, cmd.ValidArgsFunction = cli.Args("ID"), f.CompleteFirst(completeWebhooks)
+	cmd.RunE = f.Run(do)
 	return cmd
 }
 
-func askWebhooks(ctx context.Context, s *session) (ids []cobra.Completion, err error) {
+func completeWebhooks(ctx context.Context, s *remote.Session) (ids []cobra.Completion, err error) {
 	hooks, err := s.Webhooks(ctx)
 	for _, w := range hooks {
 		ids = append(ids, cobra.CompletionWithDesc(w.ID, w.Name))
@@ -74,7 +77,7 @@ func askWebhooks(ctx context.Context, s *session) (ids []cobra.Completion, err e
 	return ids, err
 }
 
-func newWebhookCreate(f *clientFlags) *cobra.Command {
+func newWebhookCreate(f *remote.Flags) *cobra.Command {
 	var w client.NewWebhook
 	cmd := &cobra.Command{
 		Use:   "create URL",
@@ -86,50 +89,52 @@ By default, the webhook gets the changes of all links, one per request. With vis
 it gets visit counts every minute. Private addresses need 'kgs serve --webhook-allow'.`,
 		Example: `  kgs webhooks create https://crm.example/kgs --name crm
   kgs webhooks create https://stats.example/kgs --events visits.counted --visits-interval 1h`,
-		Args: wantArgs("URL"),
-		RunE: f.run(func(ctx context.Context, s *session, args []string) error {
-			w.URL = args[0]
-			return s.printWebhook(s.CreateWebhook(ctx, w))
-		}),
+		Args: cli.Args("URL"),
+		RunE: f.Run(showWebhook(func(ctx context.Context, s *remote.Session, url string) (client.Webhook, error) {
+			w.URL = url
+			return s.CreateWebhook(ctx, w)
+		})),
 	}
 	webhookFlags(cmd, &w)
 	cmd.Flags().BoolVar(&w.Paused, "paused", false, "keep the events until 'kgs webhooks resume'")
 	return secretFlag(cmd, &w.Secret)
 }
 
-func newWebhookList(f *clientFlags) *cobra.Command {
+func newWebhookList(f *remote.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:     "list",
 		Short:   "List webhooks with their state and backlog",
 		Example: `  kgs webhooks list`,
-		Args:    wantArgs(),
-		RunE: f.run(func(ctx context.Context, s *session, _ []string) error {
+		Args:    cli.Args(),
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 			hooks, err := s.Webhooks(ctx)
 			if err != nil {
 				return err
 			}
-			return s.out.print(map[string]any{"webhooks": hooks}, func(t *table) {
-				t.head("ID", "NAME", "STATE", "BACKLOG", "URL", "ERROR")
+			return s.Out.Print(map[string]any{"webhooks": hooks}, func(t *display.Table) {
+				t.Head("ID", "NAME", "STATE", "BACKLOG", "URL", "ERROR")
 				for _, w := range hooks {
 					if w.Failures == 0 {
 						w.LastError = ""
 					}
-					t.row(w.ID, free(w.Name), webhookState(w), w.Backlog, free(w.URL), free(w.LastError))
+					t.Row(w.ID, display.Free(w.Name), webhookState(w), w.Backlog, display.Free(w.URL), display.Free(w.LastError))
 				}
 			})
 		}),
 	}
 }
 
-func newWebhookGet(f *clientFlags) *cobra.Command {
-	return f.forWebhook(&cobra.Command{
+func newWebhookGet(f *remote.Flags) *cobra.Command {
+	return forWebhook(f, &cobra.Command{
 		Use:     "get ID",
 		Short:   "Show a webhook's settings, backlog and last error",
 		Example: `  kgs webhooks get ID`,
-	}, func(ctx context.Context, s *session, id string) error { return s.printWebhook(s.Webhook(ctx, id)) })
+	}, showWebhook(func(ctx context.Context, s *remote.Session, id string) (client.Webhook, error) {
+		return s.Webhook(ctx, id)
+	}))
 }
 
-func newWebhookUpdate(f *clientFlags) *cobra.Command {
+func newWebhookUpdate(f *remote.Flags) *cobra.Command {
 	var w client.NewWebhook
 	cmd := &cobra.Command{
 		Use:     "update ID",
@@ -138,21 +143,15 @@ func newWebhookUpdate(f *clientFlags) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&w.URL, "url", "", "`URL` of the receiver")
 	webhookFlags(cmd, &w)
-	given := func(flag, value string) *string {
-		if !cmd.Flags().Changed(flag) {
-			return nil
-		}
-		return &value
-	}
-	f.forWebhook(cmd, func(ctx context.Context, s *session, id string) error {
-		return s.printWebhook(s.UpdateWebhook(ctx, id, client.WebhookChanges{
-			URL: given("url", w.URL), Name: given("name", w.Name), Domain: given("domain", w.Domain),
+	forWebhook(f, cmd, showWebhook(func(ctx context.Context, s *remote.Session, id string) (client.Webhook, error) {
+		return s.UpdateWebhook(ctx, id, client.WebhookChanges{
+			URL: ifGiven(cmd.Flags(), "url", &w.URL), Name: ifGiven(cmd.Flags(), "name", &w.Name), Domain: ifGiven(cmd.Flags(), "domain", &w.Domain),
 			Events: w.Events, VisitsInterval: w.VisitsInterval, BatchSize: w.BatchSize,
-		}))
-	})
+		})
+	}))
 	cmd.Args = cobra.MatchAll(cmd.Args, func(cmd *cobra.Command, _ []string) error {
 		if flags := []string{"url", "name", "events", "domain", "visits-interval", "batch-size"}; !slices.ContainsFunc(flags, cmd.Flags().Changed) {
-			return usageError(cmd, "nothing to change: set one of --%s", strings.Join(flags, ", --"))
+			return cli.UsageError(cmd, "nothing to change: set one of --%s", strings.Join(flags, ", --"))
 		}
 		return nil
 	})
@@ -163,8 +162,8 @@ func newWebhookUpdate(f *clientFlags) *cobra.Command {
 // may take 15 s.
 const webhookTestTimeout = 40 * time.Second
 
-func newWebhookTest(f *clientFlags) *cobra.Command {
-	return f.forWebhook(&cobra.Command{
+func newWebhookTest(f *remote.Flags) *cobra.Command {
+	return forWebhook(f, &cobra.Command{
 		Use:   "test ID",
 		Short: "Send a test event",
 		Long: `Send an event of the type webhook.test, even if the webhook is paused or has a backlog. The
@@ -172,18 +171,18 @@ node that gets this request sends it, so --addr can test each node. If the recei
 accept the event, the exit code is 2. It has 15s to answer, or half of a given --timeout if
 that is less.`,
 		Example: `  kgs webhooks test ID`,
-		PreRun:  func(cmd *cobra.Command, _ []string) { f.timeout = f.within(cmd, webhookTestTimeout) },
-	}, func(ctx context.Context, s *session, id string) error {
-		test, err := s.TestWebhook(ctx, id)
+		PreRun:  func(cmd *cobra.Command, _ []string) { f.Timeout = f.TimeoutOr(cmd, webhookTestTimeout) },
+	}, func(ctx context.Context, s *remote.Session, args []string) error {
+		test, err := s.TestWebhook(ctx, args[0])
 		if err != nil {
 			return err
 		}
-		err = s.out.print(test, func(t *table) {
-			t.row("sent by", test.Node)
+		err = s.Out.Print(test, func(t *display.Table) {
+			t.Row("sent by", test.Node)
 			if test.Status != 0 {
-				t.row("status", test.Status)
+				t.Row("status", test.Status)
 			}
-			t.row("took", (time.Duration(test.DurationMS) * time.Millisecond).String())
+			t.Row("took", (time.Duration(test.DurationMS) * time.Millisecond).String())
 		})
 		if err == nil && !test.Delivered {
 			err = fmt.Errorf("not delivered: %s", test.Error)
@@ -192,27 +191,27 @@ that is less.`,
 	})
 }
 
-func newWebhookPause(f *clientFlags) *cobra.Command {
-	return f.forWebhook(&cobra.Command{
+func newWebhookPause(f *remote.Flags) *cobra.Command {
+	return forWebhook(f, &cobra.Command{
 		Use:     "pause ID",
 		Short:   "Stop deliveries; events wait in the backlog",
 		Example: `  kgs webhooks pause ID`,
-	}, func(ctx context.Context, s *session, id string) error {
-		return s.printWebhook(s.UpdateWebhook(ctx, id, client.WebhookChanges{Paused: new(true)}))
-	})
+	}, showWebhook(func(ctx context.Context, s *remote.Session, id string) (client.Webhook, error) {
+		return s.UpdateWebhook(ctx, id, client.WebhookChanges{Paused: new(true)})
+	}))
 }
 
-func newWebhookResume(f *clientFlags) *cobra.Command {
-	return f.forWebhook(&cobra.Command{
+func newWebhookResume(f *remote.Flags) *cobra.Command {
+	return forWebhook(f, &cobra.Command{
 		Use:     "resume ID",
 		Short:   "Resume a paused webhook, or retry a failing one now",
 		Example: `  kgs webhooks resume ID`,
-	}, func(ctx context.Context, s *session, id string) error {
-		return s.printWebhook(s.UpdateWebhook(ctx, id, client.WebhookChanges{Paused: new(false)}))
-	})
+	}, showWebhook(func(ctx context.Context, s *remote.Session, id string) (client.Webhook, error) {
+		return s.UpdateWebhook(ctx, id, client.WebhookChanges{Paused: new(false)})
+	}))
 }
 
-func newWebhookRotate(f *clientFlags) *cobra.Command {
+func newWebhookRotate(f *remote.Flags) *cobra.Command {
 	var secret string
 	cmd := &cobra.Command{
 		Use:     "rotate ID",
@@ -220,63 +219,70 @@ func newWebhookRotate(f *clientFlags) *cobra.Command {
 		Example: `  kgs webhooks rotate ID --overlap 1h`,
 	}
 	overlap := cmd.Flags().Duration("overlap", 24*time.Hour, "how long requests are also signed with the previous secret, up to 720h")
-	f.forWebhook(cmd, func(ctx context.Context, s *session, id string) error {
-		return s.printWebhook(s.RotateWebhookSecret(ctx, id, secret, *overlap))
-	})
+	forWebhook(f, cmd, showWebhook(func(ctx context.Context, s *remote.Session, id string) (client.Webhook, error) {
+		return s.RotateWebhookSecret(ctx, id, secret, *overlap)
+	}))
 	return secretFlag(cmd, &secret)
 }
 
-func newWebhookDiscard(f *clientFlags) *cobra.Command {
-	return f.forWebhook(&cobra.Command{
+func newWebhookDiscard(f *remote.Flags) *cobra.Command {
+	return forWebhook(f, &cobra.Command{
 		Use:     "discard-backlog ID",
 		Short:   "Drop the waiting events; the receiver is told of the gap",
 		Example: `  kgs webhooks discard-backlog ID`,
-	}, func(ctx context.Context, s *session, id string) error {
-		return s.printWebhook(s.DiscardWebhookBacklog(ctx, id))
-	})
+	}, showWebhook(func(ctx context.Context, s *remote.Session, id string) (client.Webhook, error) {
+		return s.DiscardWebhookBacklog(ctx, id)
+	}))
 }
 
-func newWebhookDelete(f *clientFlags) *cobra.Command {
-	return f.forWebhook(&cobra.Command{
+func newWebhookDelete(f *remote.Flags) *cobra.Command {
+	return forWebhook(f, &cobra.Command{
 		Use:     "delete ID",
 		Short:   "Delete a webhook and its backlog",
 		Example: `  kgs webhooks delete ID`,
-	}, func(ctx context.Context, s *session, id string) error {
-		if err := s.DeleteWebhook(ctx, id); err != nil {
+	}, func(ctx context.Context, s *remote.Session, args []string) error {
+		if err := s.DeleteWebhook(ctx, args[0]); err != nil {
 			return err
 		}
-		fmt.Fprintf(s.cmd.ErrOrStderr(), "deleted %s\n", id)
+		fmt.Fprintf(s.Stderr, "deleted %s\n", args[0])
 		return nil
 	})
 }
 
-// printWebhook prints the result of a call, or returns its error.
-func (s *session) printWebhook(w client.Webhook, err error) error {
-	if err != nil {
-		return err
+// showWebhook returns an action that makes a call with the command's argument, and prints the resulting webhook.
+func showWebhook(call func(ctx context.Context, s *remote.Session, arg string) (client.Webhook, error)) remote.Action {
+	return func(ctx context.Context, s *remote.Session, args []string) error {
+		w, err := call(ctx, s, args[0])
+		if err != nil {
+			return err
+		}
+		return printWebhook(s, w)
 	}
-	return s.out.print(w, func(t *table) {
+}
+
+func printWebhook(s *remote.Session, w client.Webhook) error {
+	return s.Out.Print(w, func(t *display.Table) {
 		rowIf := func(applies bool, name string, value any) {
 			if applies {
-				t.row(name, value)
+				t.Row(name, value)
 			}
 		}
-		t.row("id", w.ID)
+		t.Row("id", w.ID)
 		rowIf(w.Secret != "", "secret", w.Secret)
-		rowIf(w.OldSecretUntil.After(time.Now()), "old secret until", when(w.OldSecretUntil))
+		rowIf(w.OldSecretUntil.After(time.Now()), "old secret until", display.Time(w.OldSecretUntil))
 		rowIf(w.Name != "", "name", w.Name)
-		t.row("url", w.URL)
-		t.row("events", strings.Replace(strings.Join(w.Events, ", "), "visits.counted", "visits.counted every "+w.VisitsInterval, 1))
+		t.Row("url", w.URL)
+		t.Row("events", strings.Replace(strings.Join(w.Events, ", "), "visits.counted", "visits.counted every "+w.VisitsInterval, 1))
 		rowIf(w.Domain != "", "domain", w.Domain)
-		t.row("batch size", w.BatchSize)
-		t.row("state", webhookState(w))
-		t.row("backlog", w.Backlog)
-		rowIf(w.Backlog > 0, "backlog since", when(w.BacklogSince))
-		t.row("delivered", w.Delivered)
-		rowIf(w.Delivered > 0, "last delivery", when(w.LastDeliveryAt))
+		t.Row("batch size", w.BatchSize)
+		t.Row("state", webhookState(w))
+		t.Row("backlog", w.Backlog)
+		rowIf(w.Backlog > 0, "backlog since", display.Time(w.BacklogSince))
+		t.Row("delivered", w.Delivered)
+		rowIf(w.Delivered > 0, "last delivery", display.Time(w.LastDeliveryAt))
 		rowIf(w.Dropped > 0, "dropped", w.Dropped)
-		rowIf(w.LastError != "", "last error", when(w.LastErrorAt)+": "+w.LastError)
-		rowIf(!w.RetryAt.IsZero(), "next attempt", when(w.RetryAt))
+		rowIf(w.LastError != "", "last error", display.Time(w.LastErrorAt)+": "+w.LastError)
+		rowIf(!w.RetryAt.IsZero(), "next attempt", display.Time(w.RetryAt))
 	})
 }
 

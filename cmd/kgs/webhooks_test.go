@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"testing"
 	"time"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 )
 
 // A test must not fail a receiver that is fast enough for real events.
@@ -15,7 +17,7 @@ func TestWebhookTestWaitsForASlowReceiver(t *testing.T) {
 		fmt.Fprintf(w, `{"delivered":%t,"error":"no answer within %s"}`, granted >= 15*time.Second, granted)
 	}))
 	defer node.Close()
-	if got := kgs(t, "", "webhooks", "test", "w", "--addr", node.URL); got.code != exitDone {
+	if got := kgs.Run(t, "", "webhooks", "test", "w", "--addr", node.URL); got.Code != cli.ExitOK {
 		t.Errorf("%+v", got)
 	}
 }

@@ -1,0 +1,106 @@
+package main
+
+import (
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
+	"github.com/kgs-cluster/kgs/test/ports"
+)
+
+// A majority is only lost if nothing is there. A member may also have an unverifiable certificate, an unknown
+// protocol, or be suspended.
+func TestRecoveryIsRefusedWhileAMemberAnswers(t *testing.T) {
+	ready := clitest.API(t, map[string]http.HandlerFunc{"GET /readyz": clitest.Answer(200, "ok")})
+	unready := clitest.API(t, map[string]http.HandlerFunc{"GET /readyz": clitest.Answer(503, "not ready")})
+	secure := httptest.NewTLSServer(clitest.Answer(200, "ok"))
+	secure.Config.ErrorLog = log.New(io.Discard, "", 0) // hides the errors of handshakes
+	t.Cleanup(secure.Close)
+	silent, err := net.Listen("tcp", "127.0.0.1:0") // like a suspended process
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { silent.Close() })
+	nobody := ports.Reserve(t)
+	for name, c := range map[string]struct {
+		http, cluster string
+		want          string // expected refusal; "": none
+	}{
+		"lost":                       {"http://" + nobody, nobody, ""},
+		"lost before it was known":   {"", nobody, ""},
+		"ready":                      {ready, nobody, "majority without this node"},
+		"not ready":                  {unready, nobody, "stop it"},
+		"a certificate of nobody":    {secure.URL, nobody, "--ca"},
+		"not the protocol":           {strings.Replace(ready, "http:", "https:", 1), nobody, "--force"},
+		"says nothing":               {"http://" + silent.Addr().String(), nobody, "--force"},
+		"not with HTTP from here":    {"http://" + nobody, silent.Addr().String(), "cluster address"},
+		"its HTTP port is not known": {"", silent.Addr().String(), "cluster address"},
+		"an address of nothing":      {"http://" + nobody, "127.0.0.1", "cannot be asked"},
+		"a name that is not known":   {"", "n3.invalid:9080", "cannot be asked"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			view := newSurvivorView(t.Context(), http.DefaultClient, cluster.Survivor{Node: "n1", Members: []cluster.SurvivorMember{
+				{ID: "n1"}, {ID: "n2", HTTP: "http://" + nobody, Cluster: nobody}, {ID: "n3", HTTP: c.http, Cluster: c.cluster},
+			}}, remote.ProbeTimeout)
+			err := view.checkMajorityLost()
+			if (err == nil) != (c.want == "") || err != nil && (!strings.Contains(err.Error(), c.want) || !strings.HasPrefix(err.Error(), "n3 ")) {
+				t.Errorf("refusal %v, want %q; members %+v", err, c.want, view.Members)
+			}
+		})
+	}
+}
+
+// A damaged node cannot simply be started, so the refusal names what works.
+func TestRecoverAdvisesADamagedMember(t *testing.T) {
+	for _, member := range []memberView{{ID: "n2", ready: true}, {ID: "n2"}} {
+		err := survivorView{Members: []memberView{member}, Damage: &damageView{}}.checkMajorityLost()
+		if err == nil || !strings.Contains(err.Error(), "--wipe-and-rejoin") {
+			t.Errorf("%+v: %v", member, err)
+		}
+	}
+}
+
+// slowNode responds after this time.
+type slowNode time.Duration
+
+func (d slowNode) RoundTrip(r *http.Request) (*http.Response, error) {
+	select {
+	case <-time.After(time.Duration(d)):
+		return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
+	case <-r.Context().Done():
+		return nil, r.Context().Err()
+	}
+}
+
+func TestRecoveryWaitsForSlowMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		view := newSurvivorView(t.Context(), &http.Client{Transport: slowNode(10 * remote.ProbeTimeout)}, cluster.Survivor{
+			Node: "n1", Members: []cluster.SurvivorMember{{ID: "n2", HTTP: "http://n2"}}}, 11*remote.ProbeTimeout)
+		if !view.Members[0].ready {
+			t.Errorf("%+v", view.Members)
+		}
+	})
+}
+
+// Raft returns the members in any order.
+func TestSurvivorsMembersAreInOrder(t *testing.T) {
+	view := newSurvivorView(t.Context(), nil, cluster.Survivor{Node: "n3", Members: []cluster.SurvivorMember{{ID: "n3"}, {ID: "n1"}, {ID: "n2"}}}, remote.ProbeTimeout)
+	var ids []string
+	for _, m := range view.Members {
+		ids = append(ids, m.ID)
+	}
+	if !slices.Equal(ids, []string{"n1", "n2", "n3"}) || view.Members[2].State != "this node" {
+		t.Errorf("%+v", view.Members)
+	}
+}

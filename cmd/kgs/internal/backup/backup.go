@@ -1,0 +1,89 @@
+// Package backup moves backups between a cluster and a directory or an S3 bucket. 'kgs snapshot' saves, checks and
+// restores them on request, and a node writes them on a Schedule.
+//
+// A file gets its name only after the whole backup has been verified. Package cluster defines its content.
+package backup
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
+)
+
+// defaultTimeout is the default of --timeout for snapshot commands, because backups may be large.
+const defaultTimeout = time.Hour
+
+// commandFlags are the flags of all snapshot commands.
+type commandFlags struct {
+	remote.Flags
+	s3 s3Flags
+}
+
+// NewCommand returns 'kgs snapshot'.
+func NewCommand() *cobra.Command {
+	f := &commandFlags{}
+	group := f.Register(cli.NewGroup("snapshot", "Back up and restore the cluster",
+		newSave(f), newRestore(f), newStatus(f), newCancel(f),
+		newList(f), newInspect(f), newVerify(f)))
+	f.s3.register(group.PersistentFlags())
+	f.SetDefaultTimeout(group, defaultTimeout, "")
+	f.NoRetry = true
+	return group
+}
+
+func newInspect(f *commandFlags) *cobra.Command {
+	var floors FloorsFlag
+	cmd := f.newReadCommand("inspect", "Show the contents of a backup file; needs no cluster", func(path string, file io.Reader, size int64) (fileInfo, error) {
+		header, err := cluster.InspectBackup(file)
+		if err != nil {
+			return fileInfo{}, fmt.Errorf("%s: %w", path, err)
+		}
+		info := newFileInfo(path, size, header)
+		if floors.String() != "" {
+			info.Costs = FloorCosts(floors.Costs(header.Keyspaces))
+		}
+		return info, floors.Fit(header.Keyspaces)
+	})
+	cmd.Flags().Var(&floors, "floor", "show what a restore into another cluster burns with this `POSITION`, NAME=POSITION or auto; can be repeated")
+	return cmd
+}
+
+func newVerify(f *commandFlags) *cobra.Command {
+	return f.newReadCommand("verify", "Check every byte of a backup file; needs no cluster", verify)
+}
+
+// newReadCommand returns a command that reads a backup file and prints its description.
+func (f *commandFlags) newReadCommand(name, short string, read func(path string, file io.Reader, size int64) (fileInfo, error)) *cobra.Command {
+	return &cobra.Command{
+		Use:               name + " FILE",
+		Short:             short,
+		Example:           "  kgs snapshot " + name + " links.backup",
+		Args:              cli.Args("FILE"),
+		ValidArgsFunction: cli.CompleteFile,
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
+			ctx, cancel := context.WithTimeout(ctx, f.Timeout)
+			defer cancel()
+			file, size, err := f.s3.read(ctx, args[0])
+			if err != nil {
+				return cli.Local(err)
+			}
+			defer file.Close()
+			source := &sourceReader{Reader: file}
+			info, err := read(args[0], source, size)
+			if err != nil && source.err != nil {
+				err = fmt.Errorf("cannot read %s: %w", args[0], source.err)
+			}
+			if err != nil {
+				return cli.Local(err)
+			}
+			return printInfo(s, info)
+		}),
+	}
+}

@@ -1,0 +1,251 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// newTestBackups writes backups with the given content to a temporary directory. fail makes them fail with an
+// error.
+func newTestBackups(t *testing.T, content []byte) (b *scheduler, fail func(error)) {
+	t.Helper()
+	b = (&Schedule{store: dirStore(filepath.Join(t.TempDir(), "made")), interval: time.Hour, keep: 3}).
+		newScheduler(hclog.NewNullLogger(), prometheus.NewRegistry())
+	var failure atomic.Pointer[error]
+	b.cluster = func() string { return "c1" }
+	b.write = func(_ context.Context, w io.Writer) error {
+		if failed := failure.Load(); failed != nil && *failed != nil {
+			w.Write(content[:len(content)/2])
+			return *failed
+		}
+		_, err := w.Write(content)
+		return err
+	}
+	return b, func(err error) { failure.Store(&err) }
+}
+
+func (b *scheduler) dir() string { return string(b.store.(dirStore)) }
+
+// value returns the value of a gauge or a counter.
+func value(t *testing.T, m prometheus.Collector) float64 {
+	t.Helper()
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(m)
+	families, err := registry.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	metric := families[0].Metric[0]
+	return metric.GetGauge().GetValue() + metric.GetCounter().GetValue()
+}
+
+func files(t *testing.T, dir string) (names []string) {
+	t.Helper()
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+	return names
+}
+
+// There is one backup per interval, and a restart causes no extra one. Only the newest ones are kept; other
+// files are not touched.
+func TestBackupsAreMadeWhenDue(t *testing.T) {
+	content := golden(t)
+	synctest.Test(t, func(t *testing.T) {
+		b, _ := newTestBackups(t, content)
+		if err := os.MkdirAll(b.dir(), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		foreign := []string{"kgs-c2-20000101T000000Z.backup", "notes"}
+		for _, name := range foreign {
+			if err := os.WriteFile(filepath.Join(b.dir(), name), nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		go b.run(ctx)
+		time.Sleep(2 * time.Second)
+		first := files(t, b.dir())[0]
+		if data, err := os.ReadFile(filepath.Join(b.dir(), first)); err != nil || !bytes.Equal(data, content) {
+			t.Errorf("%s: %d bytes, %v", first, len(data), err)
+		}
+		go b.run(ctx) // another node or process
+		time.Sleep(30 * time.Minute)
+		if n := len(files(t, b.dir())); n != 1+len(foreign) {
+			t.Errorf("%d files before the second backup is due", n)
+		}
+		time.Sleep(5 * time.Hour)
+		now := files(t, b.dir())
+		if len(now) != 3+len(foreign) || slices.Contains(now, first) {
+			t.Errorf("after five hours there are %v", now)
+		}
+		for _, name := range foreign {
+			if !slices.Contains(now, name) {
+				t.Errorf("%s is gone", name)
+			}
+		}
+		if last := value(t, b.last); time.Since(time.Unix(int64(last), 0)) > 62*time.Minute || value(t, b.lastTimestamp) != last {
+			t.Errorf("the metric says %v", last)
+		}
+	})
+}
+
+// A failed backup leaves existing files unchanged and is soon retried.
+func TestBackupThatFails(t *testing.T) {
+	content := golden(t)
+	synctest.Test(t, func(t *testing.T) {
+		b, fail := newTestBackups(t, content)
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		go b.run(ctx)
+		time.Sleep(2 * time.Second)
+		before := files(t, b.dir())
+		fail(errors.New("no leader"))
+		time.Sleep(3 * time.Hour)
+		if now := files(t, b.dir()); !slices.Equal(now, before) {
+			t.Errorf("there were %v, there are %v", before, now)
+		}
+		if n := value(t, b.failed); n < 2 {
+			t.Errorf("%v failures counted", n)
+		}
+		fail(nil)
+		time.Sleep(2 * retryInterval)
+		if n := len(files(t, b.dir())); n != 2 {
+			t.Errorf("%d files after it works again", n)
+		}
+	})
+}
+
+// A damaged backup is not kept.
+func TestDamagedBackupIsNotKept(t *testing.T) {
+	content := golden(t)
+	content[len(content)/2] ^= 1
+	b, _ := newTestBackups(t, content)
+	if err := b.runDue(t.Context()); err == nil {
+		t.Error("a damaged backup was kept")
+	}
+	if names := files(t, b.dir()); len(names) != 0 {
+		t.Errorf("there are %v", names)
+	}
+}
+
+// An incomplete backup left by a crash is eventually removed. A running one is not, and delays the next.
+func TestPartsOfBackups(t *testing.T) {
+	b, _ := newTestBackups(t, golden(t))
+	if err := os.MkdirAll(b.dir(), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	old, young := filepath.Join(b.dir(), ".kgs-c1-x.backup.1.part"), filepath.Join(b.dir(), ".kgs-c1-x.backup.2.part")
+	for _, path := range []string{old, young} {
+		if err := os.WriteFile(path, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	past := time.Now().Add(-2 * abandonedAfter)
+	if err := os.Chtimes(old, past, past); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.runDue(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if names := files(t, b.dir()); len(names) != 1 || names[0] != filepath.Base(young) {
+		t.Errorf("there are %v", names)
+	}
+	past = time.Now().Add(-2 * retryInterval) // no process is writing it any more
+	if err := os.Chtimes(young, past, past); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.runDue(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if names := files(t, b.dir()); len(names) != 2 {
+		t.Errorf("there are %v", names)
+	}
+}
+
+// Files with a time in the future, caused by a wrong clock, neither prevent backups nor displace real ones.
+func TestBackupsOfTheFuture(t *testing.T) {
+	content := golden(t)
+	synctest.Test(t, func(t *testing.T) {
+		b, _ := newTestBackups(t, content)
+		if err := os.MkdirAll(b.dir(), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range []string{"29990101", "29990102", "29990103"} {
+			if err := os.WriteFile(filepath.Join(b.dir(), "kgs-c1-"+name+"T000000Z.backup"), nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for range b.keep + 1 {
+			if err := b.runDue(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(b.every)
+		}
+		if names := files(t, b.dir()); len(names) != 3+b.keep {
+			t.Errorf("there are %v", names)
+		}
+		if last := value(t, b.last); last > float64(time.Now().Unix()) {
+			t.Errorf("the metric says %v", last)
+		}
+	})
+}
+
+// Another node that shares the directory has already removed the oldest backup.
+func TestBackupsThatAnotherNodeRemoves(t *testing.T) {
+	content := golden(t)
+	synctest.Test(t, func(t *testing.T) {
+		b, _ := newTestBackups(t, content)
+		write := b.write
+		b.write = func(ctx context.Context, w io.Writer) error {
+			if names, _, _, err := b.list(ctx); err != nil || len(names) == b.keep {
+				err = errors.Join(err, os.Remove(filepath.Join(b.dir(), names[0])))
+				if err != nil {
+					t.Error(err)
+				}
+			}
+			return write(ctx, w)
+		}
+		for range b.keep + 2 {
+			if err := b.runDue(t.Context()); err != nil {
+				t.Error(err)
+			}
+			time.Sleep(b.every)
+		}
+		if names := files(t, b.dir()); len(names) != b.keep {
+			t.Errorf("there are %v", names)
+		}
+	})
+}
+
+// After a restart, the metric shows the newest backup even if the next one fails. A part from the future does
+// not prevent that attempt.
+func TestBackupFailsAfterRestart(t *testing.T) {
+	b, fail := newTestBackups(t, golden(t))
+	fail(errors.New("no leader"))
+	part, future := filepath.Join(b.dir(), ".kgs-c1-x.backup.1.part"), time.Now().AddDate(1, 0, 0)
+	if err := errors.Join(os.Mkdir(b.dir(), 0o700), os.WriteFile(part, nil, 0o600), os.Chtimes(part, future, future),
+		os.WriteFile(filepath.Join(b.dir(), "kgs-c1-20010909T014640Z.backup"), nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.runDue(t.Context()); err == nil || value(t, b.last) != 1e9 {
+		t.Errorf("%v; the metric is %v", err, value(t, b.last))
+	}
+}

@@ -1,0 +1,120 @@
+package importer
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/binary"
+	"errors"
+	"io"
+	"os"
+	"strconv"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+const (
+	rowKeyBytes = 12      // bytes of the hash; the chance of a collision among 4 million rows is 1 in 10^16
+	rowsInMem   = 1 << 18 // distinct rows that are counted in memory; further ones go to a file
+)
+
+// rowKeys derives a row's idempotency key from its content and the number of identical rows before it. So the key is
+// the same in every run, even if rows are reordered. A row with an alias needs none.
+type rowKeys struct {
+	salt string
+	seen map[uint64]int // by the start of the hash; a collision is harmless
+	more *countFile     // rows beyond rowsInMem, or nil
+}
+
+// newRowKeys returns the keys for one run. Runs with the same salt get the same keys.
+func newRowKeys(salt string) *rowKeys { return &rowKeys{salt: salt, seen: map[uint64]int{}} }
+
+// of returns the key of the next row.
+func (k *rowKeys) of(link client.NewLink) (string, error) {
+	if link.Alias != "" {
+		return "", nil
+	}
+	if link.Password != "" {
+		link.Password = "yes" // the cluster stores the key, which must not be a fast hash of the password
+	}
+	hash := sha256.New()
+	cli.WriteJSON(hash, link) // writing to a hash cannot fail
+	io.WriteString(hash, k.salt)
+	sum := hash.Sum(nil)
+	key := base64.RawURLEncoding.EncodeToString(sum[:rowKeyBytes])
+	n, err := k.repeats(binary.BigEndian.Uint64(sum))
+	if n > 0 {
+		key += "#" + strconv.Itoa(n)
+	}
+	return key, err
+}
+
+// repeats counts a row, and returns how often it has occurred before.
+func (k *rowKeys) repeats(row uint64) (n int, err error) {
+	n, known := k.seen[row]
+	if known || len(k.seen) < rowsInMem {
+		k.seen[row]++
+		return n, nil
+	}
+	if k.more == nil {
+		if k.more, err = newCountFile(); err != nil {
+			return 0, err
+		}
+	}
+	return k.more.add(row)
+}
+
+func (k *rowKeys) close() {
+	if k.more != nil {
+		k.more.close()
+	}
+}
+
+// countFile counts 64-bit numbers in a temporary file, so that memory does not grow with the
+// rows of an import. It is a hash table with linear probing in a sparse file.
+type countFile struct {
+	file *os.File
+	used int
+}
+
+const (
+	countSlots = 1 << 24 // the cluster remembers 10 million rows
+	countSize  = 16      // of a slot: the number and its count
+)
+
+func newCountFile() (*countFile, error) {
+	file, err := os.CreateTemp("", "kgs-import-")
+	if err != nil {
+		return nil, err
+	}
+	os.Remove(file.Name()) // so that a crash leaves nothing behind; close tries again
+	return &countFile{file: file}, nil
+}
+
+func (c *countFile) add(number uint64) (before int, err error) {
+	var slot [countSize]byte
+	for at := number % countSlots; ; at = (at + 1) % countSlots {
+		clear(slot[:])
+		if _, err := c.file.ReadAt(slot[:], int64(at*countSize)); err != nil && err != io.EOF {
+			return 0, err
+		}
+		count := binary.LittleEndian.Uint64(slot[8:])
+		if count > 0 && binary.LittleEndian.Uint64(slot[:]) != number {
+			continue
+		}
+		if count == 0 {
+			if c.used++; c.used > countSlots/16*15 {
+				return 0, errors.New("the file has too many rows: split it")
+			}
+		}
+		binary.LittleEndian.PutUint64(slot[:], number)
+		binary.LittleEndian.PutUint64(slot[8:], count+1)
+		_, err := c.file.WriteAt(slot[:], int64(at*countSize))
+		return int(count), err
+	}
+}
+
+func (c *countFile) close() {
+	c.file.Close()
+	os.Remove(c.file.Name())
+}

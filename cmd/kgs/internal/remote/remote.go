@@ -1,0 +1,62 @@
+// Package remote connects a client command to a running cluster. It owns the flags that all such commands share,
+// finds the token, retries until --timeout, and adds advice to errors.
+//
+// A command calls Flags.Register, and passes its Action to Flags.Run.
+package remote
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+// Session is one run of a client command: its client and its output.
+type Session struct {
+	*client.Client
+	Cmd    *cobra.Command
+	Out    cli.Output
+	Stderr io.Writer
+	// Printed must be set after the first output, which a retry would repeat.
+	Printed bool
+}
+
+// Action is the function of a client command. Its errors come from the server unless they are marked by cli.Local.
+type Action func(ctx context.Context, s *Session, args []string) error
+
+// Run returns an action as the RunE of a command.
+func (f *Flags) Run(do Action) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		s, err := f.open(cmd)
+		if err != nil {
+			return err
+		}
+		defer func() { s.Close() }() // retry may have replaced the client
+		err = f.retry(cmd.Context(), s, do, args)
+		if err == nil || cli.IsLocal(err) {
+			return err
+		}
+		if f.tokenFrom != "" && client.HasCode(err, "unauthorized") {
+			return cli.Server(fmt.Errorf("%w; set another one with %s", err, f.tokenFrom))
+		}
+		if client.HasCode(err, "no_leader") {
+			return cli.Server(f.explainNoLeader(cmd, err))
+		}
+		return cli.Server(Explain(err))
+	}
+}
+
+// Interactive reports whether a person runs the command. Any redirection, or JSON output, indicates a script.
+func (s *Session) Interactive() bool {
+	stdin, ok := s.Cmd.InOrStdin().(*os.File)
+	return ok && display.IsTerminal(stdin) && display.IsTerminal(s.Cmd.OutOrStdout()) && display.IsTerminal(s.Stderr) && !s.Out.JSON
+}
+
+// MaxTake is the maximum number of keys per request.
+const MaxTake = 100_000

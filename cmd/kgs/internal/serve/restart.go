@@ -1,0 +1,98 @@
+package serve
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/httpapi"
+)
+
+// A node must recover from a full disk by itself once there is space again, without a supervisor. A running
+// node waits for space in nearly all cases. There are two exceptions: after a failed sync, its files can only
+// be trusted once they have been reopened; and a start may find no space.
+
+// restartError is an error after which the node should restart.
+type restartError struct{ err error }
+
+func (e restartError) Error() string { return e.err.Error() + "; starting again" }
+func (e restartError) Unwrap() error { return e.err }
+
+// diskFullRetry is the interval between attempts to start while the disk is full.
+const diskFullRetry = time.Second
+
+// RestartIfNeeded restarts the node if the command has ended with an error that calls for it. It replaces the
+// process with a new one of the same program and settings. This removes whatever is blocked in the old process, and
+// a supervisor notices no exit. It returns if no restart is needed, if the restart fails, or if ctx ends.
+func RestartIfNeeded(ctx context.Context, err error) {
+	if !errors.As(err, new(restartError)) {
+		return
+	}
+	select {
+	case <-time.After(diskFullRetry):
+	case <-ctx.Done():
+		return
+	}
+	signal.Ignore(syscall.SIGHUP) // stays in effect until the new process listens for the signal
+	program, err := os.Executable()
+	if err == nil {
+		err = syscall.Exec(program, restartArgs(os.Args), os.Environ())
+	}
+	fmt.Fprintf(os.Stderr, "kgs: restart: %v\n", err)
+}
+
+// restartArgs returns the arguments for the restart. --wipe-and-rejoin must happen only once; a second time it
+// would be refused.
+func restartArgs(args []string) []string {
+	const done = "--wipe-and-rejoin=false"
+	if slices.Contains(args, done) {
+		return args
+	}
+	return append(slices.Clip(args), done)
+}
+
+// openNode opens the node. While the disk is too full, it tells clients so and retries; in that case it
+// returns a new listener. It returns neither a node nor an error if ctx ends.
+func openNode(ctx context.Context, config cluster.Config, listener net.Listener, tlsConfig *tls.Config, manager *serviceManager) (*cluster.Node, net.Listener, error) {
+	node, err := cluster.Open(config)
+	if err == nil {
+		return node, listener, nil
+	}
+	if !errors.Is(err, cluster.ErrDiskFull) {
+		return nil, nil, errors.Join(err, listener.Close())
+	}
+	config.Logger.Error("waiting for free disk space before starting", "reason", err)
+	server := &http.Server{Handler: httpapi.Waiting(err), ReadHeaderTimeout: diskFullRetry, TLSConfig: tlsConfig}
+	if tlsConfig != nil {
+		go server.ServeTLS(listener, "", "")
+	} else {
+		go server.Serve(listener)
+	}
+	manager.serving() // the service manager must not wait for disk space
+	tick := time.NewTicker(diskFullRetry)
+	defer tick.Stop()
+	for errors.Is(err, cluster.ErrDiskFull) {
+		select {
+		case <-tick.C:
+			node, err = cluster.Open(config)
+		case <-ctx.Done():
+			return nil, nil, server.Close()
+		}
+	}
+	if err = errors.Join(err, server.Close()); err == nil {
+		listener, err = listenHTTP(listener.Addr().String())
+	}
+	if err != nil && node != nil {
+		err = errors.Join(err, closeNode(node))
+	}
+	return node, listener, err
+}

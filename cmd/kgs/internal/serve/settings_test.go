@@ -1,0 +1,226 @@
+package serve
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/nodedir"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/settings"
+)
+
+// TestSpellings: a value means the same however people and programs write it, in a file, in the environment and
+// on the command line.
+func TestSpellings(t *testing.T) {
+	home := t.TempDir()
+	t.Setenv("HOME", home)
+	t.Chdir(t.TempDir())
+	if err := os.MkdirAll("~/old", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct{ flag, text, want string }{
+		{"buffer-min", "020000", "20000"},
+		{"buffer-min", "20_000", "20000"},
+		{"buffer-min", "20000.0", "20000"},
+		{"buffer-min", "0", "0"},
+		{"buffer-min", "+020000", "20000"},
+		{"join", "a:1, b:2,", "a:1,b:2"},
+		{"data-dir", "/srv/kgs\n", "/srv/kgs"},
+		{"insecure", "yes", "true"},
+		{"insecure", "Off", "false"},
+		{"auth", "true", "on"},
+		{"auth", "No", "off"},
+		{"auth", "ON", "on"},
+		{"remove-dead-after", "7d", "168h0m0s"},
+		{"remove-dead-after", "1w1.5d12h", "216h0m0s"},
+		{"heartbeat", "300 ms", "300ms"},
+		{"join", " a:1 , b:2", "a:1,b:2"},
+		{"data-dir", "~/kgs", filepath.Join(home, "kgs")},
+		{"data-dir", "~/old", "~/old"}, // an earlier version created it
+		{"tls-cert", "~/n1.crt", filepath.Join(home, "n1.crt")},
+		{"base-url", "~", "~"}, // not a path
+
+		{"buffer-min", "20,000", "! want a whole number"},
+		{"buffer-min", "2e4", "! want a whole number"},
+		{"rate-limit", "0,5", "! want a number"},
+		{"insecure", "maybe", "! want true or false"},
+		{"backup-interval", "1 2h", "! want a duration"},
+		{"heartbeat", "300", "! want a duration"},
+		{"data-dir", "$HOME/kgs", "! write the whole path"},
+		{"data-dir", "/srv/${NODE}", "! write the whole path"},
+		{"data-dir", "~kgs/data", "! write the whole path"},
+	} {
+		_, flags := newNodeFlags()
+		got := ""
+		if err := flags.Set(tt.flag, tt.text); err != nil {
+			got = "! " + err.Error()
+		} else {
+			got = settings.Text(flags.Lookup(tt.flag))
+		}
+		if want, fails := strings.CutPrefix(tt.want, "! "); fails && !strings.Contains(got, want) || !fails && got != want {
+			t.Errorf("%s %q: got %q, want %q", tt.flag, tt.text, got, tt.want)
+		}
+	}
+}
+
+// TestPlaces: an error names a setting as the user wrote it.
+func TestPlaces(t *testing.T) {
+	file := clitest.WriteFile(t, "node-id: n 1\ndata-dir: d\ninitial-cluster: n1=127.0.0.1:9080\nlog-level: loud\nelection: 1ms\n")
+	t.Setenv("KGS_HTTP_ADDR", "8080")
+	t.Setenv("KGS_CLUSTER_ADVERTISE", "n1")
+	got := kgs.Run(t, "", "config", "print", "--config", file, "--base-url", "s.example", "--heartbeat", "1ms")
+	clitest.CheckOneLine(t, got.Stderr, "node-id ("+file+":1): node id", "log-level ("+file+`:4) "loud"`, "election ("+file+":5): election 1ms",
+		`KGS_HTTP_ADDR "8080": want HOST:PORT`, "KGS_CLUSTER_ADVERTISE: advertised", "--base-url: base URL", "--heartbeat: heartbeat 1ms")
+}
+
+// TestQuotedVariables: env files and lists in YAML keep quotes and comments, which a shell would remove.
+func TestQuotedVariables(t *testing.T) {
+	for value, want := range map[string]string{
+		`"https://s.example"`:    "KGS_BASE_URL is in quotes",
+		`'https://s.example'`:    "KGS_BASE_URL is in quotes",
+		"https://s.example # us": "KGS_BASE_URL contains a comment",
+		"s.example":              "KGS_BASE_URL: base URL",
+	} {
+		t.Setenv("KGS_BASE_URL", value)
+		dir := filepath.Join(t.TempDir(), "n1")
+		for _, command := range []string{"config print", "serve"} {
+			args := append(strings.Fields(command), clitest.ServeArgs(t, dir)[1:]...)
+			if got := kgs.Run(t, "", args...); got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, want) {
+				t.Errorf("%s with %s: %+v", command, value, got)
+			}
+		}
+		if nodedir.HasNode(dir) {
+			t.Errorf("%s: the node has a state", value)
+		}
+	}
+	t.Setenv("KGS_BASE_URL", "https://s.example\r")
+	if got := kgs.Run(t, "", append([]string{"config", "print", "--format", "json"}, clitest.ServeArgs(t, t.TempDir())[1:]...)...); !strings.Contains(got.Stdout, `"https://s.example"`) {
+		t.Errorf("with a carriage return: %+v", got)
+	}
+}
+
+// TestInitialClusterOfOthers: a node that joins ignores the initial cluster that is set for the first nodes.
+func TestInitialClusterOfOthers(t *testing.T) {
+	file := clitest.WriteFile(t, "initial-cluster: n1=127.0.0.1:9080\n")
+	both := clitest.WriteFile(t, "initial-cluster: n1=127.0.0.1:9080\njoin: 127.0.0.1:9080\n")
+	const members = "n1=127.0.0.1:9080"
+	node := []string{"config", "print", "--node-id", "n4", "--data-dir", "d"}
+	for _, tt := range []struct {
+		env  map[string]string
+		args []string
+		want string // source of the initial cluster, or an error
+	}{
+		{map[string]string{"KGS_INITIAL_CLUSTER": members}, []string{"--join", "127.0.0.1:9080"}, "ignored: env KGS_INITIAL_CLUSTER"},
+		{map[string]string{"KGS_INITIAL_CLUSTER": members, "KGS_JOIN": "127.0.0.1:9080"}, nil, "ignored: env KGS_INITIAL_CLUSTER"},
+		{nil, []string{"--config", file, "--join", "127.0.0.1:9080"}, "ignored: file " + file + ":1"},
+		{nil, []string{"--config", both}, "! initial-cluster (" + both + ":1) and join (" + both + ":2): both"},
+		{map[string]string{"KGS_JOIN": "127.0.0.1:9080"}, []string{"--initial-cluster", members}, "! --initial-cluster and KGS_JOIN: both"},
+	} {
+		t.Run(tt.want, func(t *testing.T) {
+			for name, value := range tt.env {
+				t.Setenv(name, value)
+			}
+			got := kgs.Run(t, "", append(node, tt.args...)...)
+			if fault, fails := strings.CutPrefix(tt.want, "! "); fails && !strings.Contains(got.Stderr, fault) || !fails && (got.Code != cli.ExitOK || !strings.Contains(got.Stdout, tt.want)) {
+				t.Errorf("%+v", got)
+			}
+		})
+	}
+}
+
+// TestPrecedence: flags take precedence over the environment, the file and the defaults, in this order.
+func TestPrecedence(t *testing.T) {
+	file := clitest.WriteFile(t, `# of n1
+node-id: file
+buffer-min: 7
+non-voter: true
+join: [a:1, b:2]
+log-level: warn
+election: 2s
+`)
+	t.Setenv("KGS_CONFIG", file)
+	t.Setenv("KGS_NODE_ID", "env")
+	t.Setenv("KGS_LOG_LEVEL", "error")
+	t.Setenv("KGS_HEARTBEAT", "1s")
+	t.Setenv("KGS_BASE_URL", "") // the same as unset
+	f, flags := newNodeFlags()
+	if err := flags.Parse([]string{"--node-id", "flag"}); err != nil {
+		t.Fatal(err)
+	}
+	from, err := settings.Apply(flags)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{
+		"node-id": "flag", "log-level": "env KGS_LOG_LEVEL", "buffer-min": "file " + file + ":3", "http-addr": "default",
+	} {
+		if got := from.Of(name); got != want {
+			t.Errorf("%s is from %q, want %q", name, got, want)
+		}
+	}
+	for name, pair := range map[string][2]any{
+		"flag over all":      {f.nodeID, "flag"},
+		"environment":        {f.logLevel, "error"},
+		"environment only":   {f.heartbeat, time.Second},
+		"file over default":  {f.bufferMin, 7},
+		"file, boolean":      {f.nonVoter, true},
+		"file, list":         {strings.Join(f.join, " "), "a:1 b:2"},
+		"file, duration":     {f.election, 2 * time.Second},
+		"default":            {f.httpAddr, "127.0.0.1:8080"},
+		"empty in the env":   {f.baseURL, ""},
+		"default, untouched": {f.insecure, false},
+	} {
+		if pair[0] != pair[1] {
+			t.Errorf("%s: got %v, want %v", name, pair[0], pair[1])
+		}
+	}
+}
+
+func TestSettingsFaults(t *testing.T) {
+	for name, tt := range map[string]struct {
+		env, file string
+		want      string
+	}{
+		"environment":         {"soon", `{}`, "KGS_HEARTBEAT=soon: want a duration"},
+		"unknown key":         {"", "log-level: info\nnode: n1", `:2: unknown key "node"`},
+		"config in itself":    {"", "config: x", `unknown key "config"`},
+		"wrong value":         {"", `{"heartbeat": "soon"}`, "heartbeat soon: want a duration"},
+		"nested":              {"", "heartbeat:\n  of: 1s", ":1: heartbeat: settings cannot be nested"},
+		"unknown, nested":     {"", "tls:\n  cert: x", `unknown key "tls"`},
+		"list of maps":        {"", `{"join": [{}]}`, "join: want a list of plain values"},
+		"no value":            {"", "heartbeat:", "heartbeat: the value is missing"},
+		"binary":              {"", "node-id: !!binary bjE=", "node-id: value of type !!binary"},
+		"reference":           {"", "node-id: &a n1\ndata-dir: *a", "data-dir: want a value, not a YAML alias"},
+		"twice":               {"", "node-id: a\ndata-dir: b\nnode-id: c", "line 3: node-id is already set in line 1"},
+		"twice, JSON":         {"", `{"node-id": "a", "node-id": "b"}`, "node-id is already set"},
+		"cut off":             {"", `{"node-id":`, "line 1: "},
+		"not settings":        {"", `[]`, "want one setting per line"},
+		"more than one":       {"", "node-id: a\n---\nnode-id: b", "line 2: a second YAML document starts"},
+		"more than one, JSON": {"", `{} {}`, "document start"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("KGS_HEARTBEAT", tt.env)
+			got := kgs.Run(t, "", "serve", "--config", clitest.WriteFile(t, tt.file))
+			if got.Code != cli.ExitLocal {
+				t.Errorf("exit code %d", got.Code)
+			}
+			clitest.CheckOneLine(t, got.Stderr, tt.want)
+		})
+	}
+	if got := kgs.Run(t, "", "serve", "--config", "/does/not/exist"); got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "configuration file") {
+		t.Errorf("missing file: %+v", got)
+	}
+}
+
+// TestEmptySettingsFile: a file with only comments sets nothing.
+func TestEmptySettingsFile(t *testing.T) {
+	for _, content := range []string{"", "# node-id: n1\n", "{}", "---\n# node-id: n1\n", "{}\n---\n"} {
+		if got := kgs.Run(t, "", "config", "print", "--config", clitest.WriteFile(t, content)); !strings.Contains(got.Stdout, "node-id ") {
+			t.Errorf("%q: %+v", content, got)
+		}
+	}
+}

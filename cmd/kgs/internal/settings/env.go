@@ -1,0 +1,81 @@
+package settings
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+)
+
+func isSet(env string) bool {
+	_, ok := os.LookupEnv(env)
+	return ok
+}
+
+// EnvName returns the variable of a flag, such as KGS_NODE_ID for node-id.
+func EnvName(flag string) string {
+	return "KGS_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+}
+
+// Getenv returns the value of a variable without surrounding spaces, such as the carriage return that
+// Windows adds to each line of a file.
+func Getenv(name string) (string, error) {
+	value := strings.TrimSpace(os.Getenv(name))
+	switch {
+	case isQuoted(value):
+		return "", fmt.Errorf("%s is in quotes: leave them out, because only a shell removes them", name)
+	case strings.Contains(value, " #"):
+		return "", fmt.Errorf("%s contains a comment: leave it out, because only a shell removes it", name)
+	}
+	return value, nil
+}
+
+// isQuoted reports whether a text begins and ends with quotes, including those of word processors.
+func isQuoted(text string) bool {
+	const quotes = `"'“”„‘’‚`
+	runes := []rune(text)
+	return len(runes) > 1 && strings.ContainsRune(quotes, runes[0]) && strings.ContainsRune(quotes, runes[len(runes)-1])
+}
+
+// clientVariables configure client commands, which often run in the shell that started a node.
+var clientVariables = []string{"KGS_ADDR", "KGS_CA", "KGS_TOKEN", "KGS_TOKEN_FILE"}
+
+// MisspelledVariables returns a warning for each variable that resembles a setting, such as KGS_BACKUPDIR.
+// They are not errors, because scripts and Kubernetes set other variables that start with KGS_.
+func MisspelledVariables(flags *pflag.FlagSet) (warnings []string) {
+	for _, pair := range os.Environ() {
+		variable, _, _ := strings.Cut(pair, "=")
+		name, ours := strings.CutPrefix(strings.ToLower(strings.ReplaceAll(variable, "_", "-")), "kgs-")
+		if !ours || slices.Contains(clientVariables, variable) || flags.Lookup(name) != nil && EnvName(name) == variable {
+			continue
+		}
+		if like := SimilarFlags(flags, name); len(like) > 0 {
+			warnings = append(warnings, fmt.Sprintf("%s is not a setting: did you mean %s?", variable, EnvName(like[0])))
+		}
+	}
+	return warnings
+}
+
+// SetFromEnv sets a flag that is not on the command line from its variable, and records the source.
+func (s Sources) SetFromEnv(flags *pflag.FlagSet, name string) error {
+	flag, variable := flags.Lookup(name), EnvName(name)
+	if flag.Changed {
+		return nil
+	}
+	text, err := Getenv(variable)
+	switch {
+	case err != nil:
+		return err
+	case text == "" && name == "auth" && isSet(variable): // an unset shell variable must not turn tokens off
+		return fmt.Errorf("%s is empty: set it to on or off, or unset it", variable)
+	case text == "" || name == "help":
+		return nil
+	}
+	s[name] = fromEnv + variable
+	if err := flag.Value.Set(text); err != nil {
+		return fmt.Errorf("%s=%s: %w", variable, text, err)
+	}
+	return nil
+}

@@ -1,0 +1,162 @@
+package settings
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// spelled is the value of a flag that can be written in more ways than pflag accepts. The same text then means
+// the same on the command line, in a YAML file and in the environment.
+type spelled struct {
+	pflag.Value
+	spelling
+}
+
+// spelling defines the additional forms of a type.
+type spelling struct {
+	read func(text string) (string, error) // returns the text for pflag; nil: unchanged
+	want string                            // the error for an invalid text; "" keeps pflag's
+}
+
+func (v spelled) Set(text string) error {
+	if v.read != nil {
+		var err error
+		if text, err = v.read(text); err != nil {
+			return err
+		}
+	}
+	if err := v.Value.Set(text); err != nil && v.want != "" {
+		return errors.New(v.want)
+	} else if err != nil {
+		return err
+	}
+	return nil
+}
+
+// spellings maps pflag's type names to their spellings.
+var spellings = map[string]spelling{
+	"int":      {readInt, "want a whole number, in digits only"},
+	"uint64":   {readInt, "want a whole number, in digits only"},
+	"float64":  {nil, "want a number, such as 0.5"},
+	"bool":     {readBool, "want true or false"},
+	"duration": {readDuration, "want a duration, such as 30s or 1h30m"},
+	"stringSlice": {func(text string) (string, error) {
+		return strings.TrimSuffix(spacedComma.ReplaceAllString(strings.TrimSpace(text), ","), ","), nil
+	}, ""},
+}
+
+// Spell makes all flags accept the additional spellings of their types, such as 7d for a duration.
+func Spell(flags *pflag.FlagSet) {
+	flags.VisitAll(func(flag *pflag.Flag) {
+		how, known := spellings[flag.Value.Type()]
+		switch name, _ := pflag.UnquoteUsage(flag); {
+		case known:
+		case name == "FILE" || name == "DIR":
+			how = spelling{read: readPath}
+		case flag.Name == "auth":
+			how = spelling{read: readSwitch}
+		case flag.Name == "ttl":
+			how = spelling{read: readDuration}
+		default:
+			return
+		}
+		if _, done := flag.Value.(spelled); !done {
+			flag.Value = spelled{flag.Value, how}
+		}
+		if flag.DefValue == "0s" || flag.DefValue == "[]" {
+			flag.DefValue = "" // the help leaves out zero values, but does not know this type
+		}
+	})
+}
+
+// SpellAll is Spell for a command and all below it.
+func SpellAll(cmd *cobra.Command) {
+	Spell(cmd.PersistentFlags())
+	Spell(cmd.Flags())
+	for _, member := range cmd.Commands() {
+		SpellAll(member)
+	}
+}
+
+var spacedComma = regexp.MustCompile(`\s*,\s*`)
+
+// readInt removes leading zeros, which would make the number octal, and the .0 that some programs write.
+func readInt(text string) (string, error) {
+	text = strings.TrimSuffix(strings.TrimPrefix(text, "+"), ".0")
+	if digits := strings.TrimLeft(text, "0"); digits != "" && digits[0] >= '1' && digits[0] <= '9' {
+		return digits, nil
+	}
+	return text, nil
+}
+
+// readBool reads the booleans of YAML 1.1.
+func readBool(text string) (string, error) {
+	switch text = strings.ToLower(text); text {
+	case "yes", "on":
+		return "true", nil
+	case "no", "off":
+		return "false", nil
+	}
+	return text, nil
+}
+
+// readSwitch is for a setting whose value is on or off, which YAML 1.1 and many tools treat as booleans.
+func readSwitch(text string) (string, error) {
+	switch lower := strings.ToLower(text); lower {
+	case "on", "yes", "true":
+		return "on", nil
+	case "off", "no", "false":
+		return "off", nil
+	}
+	return text, nil
+}
+
+var (
+	days       = regexp.MustCompile(`([0-9.]+)([dw])`)
+	twoNumbers = regexp.MustCompile(`[0-9] +[0-9]`)
+)
+
+// readDuration adds days and weeks to the units of Go.
+func readDuration(text string) (string, error) {
+	if twoNumbers.MatchString(text) {
+		return text, nil // "1 2h" is invalid, not 12h
+	}
+	return days.ReplaceAllStringFunc(strings.ReplaceAll(text, " ", ""), func(part string) string {
+		n, err := strconv.ParseFloat(part[:len(part)-1], 64)
+		if err != nil {
+			return part
+		}
+		if n *= 24; part[len(part)-1] == 'w' {
+			n *= 7
+		}
+		return strconv.FormatFloat(n, 'f', -1, 64) + "h"
+	}), nil
+}
+
+var variable = regexp.MustCompile(`(^|/)\$`)
+
+// readPath expands ~, which no shell does in a file or after --flag=. A path that exists as written takes
+// precedence, because earlier versions created a directory named ~.
+func readPath(text string) (string, error) {
+	if _, err := os.Lstat(text); err == nil {
+		return text, nil
+	}
+	switch text = strings.TrimSpace(text); { // a YAML block ends with a line break
+	case text == "~" || strings.HasPrefix(text, "~/"):
+		home, err := os.UserHomeDir()
+		if err != nil {
+			return "", fmt.Errorf("~ is unknown, because %w: write the whole path", err)
+		}
+		return home + text[1:], nil
+	case strings.HasPrefix(text, "~") || variable.MatchString(text):
+		return "", errors.New("only a shell replaces ~USER and $VARIABLE: write the whole path")
+	}
+	return text, nil
+}

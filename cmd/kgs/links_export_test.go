@@ -1,0 +1,134 @@
+package main
+
+import (
+	"cmp"
+	"encoding/csv"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+// An import of an export creates the same links with the same keys, in another cluster and in the same one.
+func TestExportImport(t *testing.T) {
+	from, to := oneNode(t), map[string]string{"csv": oneNode(t), "jsonl": oneNode(t)}
+	c := clitest.NewClient(t, from)
+	at := time.Date(2126, 1, 2, 3, 4, 5, 678e6, time.UTC)
+	links := []client.NewLink{
+		{URL: "https://a.example/?q=\"x\",y;z&\\t='#,"},
+		{URL: "https://a.example/\u00fc\u4e2d\U0001f600", Title: "  \"quoted\", 'single'; \\back\\ \u00fc\u4e2d\U0001f600\u202e=1+1  ", Alias: "ali-as_1"},
+		{URL: "http://b.example/", Tags: []string{"a,b", "c;d", `e"f`, " g ", `\h`, "\u4e2d", "[i]"}, Redirect: 308},
+		{URL: "http://b.example/", Tags: []string{`["j"]`}, Title: `{"k":1}`},
+		{URL: "http://b.example/", Tags: []string{"plain", "tags"}, Title: "reason,url"},
+		{URL: "http://b.example/", Tags: []string{"'-2", "x"}, Title: "=HYPERLINK(A1)"},
+		{URL: "http://b.example/", Tags: []string{"@x"}, Title: "'tis"},
+		{URL: "http://c.example/", ExpiresAt: at, NotBefore: at.Add(-time.Hour), MaxVisits: 3, Redirect: 301, ForwardQuery: true},
+	}
+	made, err := c.CreateLinks(t.Context(), links)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, result := range made {
+		if result.Err != nil {
+			t.Fatalf("link %d: %v", i, result.Err)
+		}
+	}
+	for format, other := range to {
+		others := clitest.NewClient(t, other)
+		file := kgs.Run(t, "", "links", "export", "--to", format, "--addr", from)
+		if file.Code != cli.ExitOK || file.Stderr != "exported 8 links\n" {
+			t.Fatalf("%+v", file)
+		}
+		if rows, err := csv.NewReader(strings.NewReader(file.Stdout)).ReadAll(); format == "csv" {
+			for _, cell := range slices.Concat(rows...) {
+				if err != nil || strings.IndexAny(cell, "=+-@") == 0 {
+					t.Errorf("a spreadsheet calculates %q; %v", cell, err)
+				}
+			}
+		}
+		// With --anew, the second import must compare each row with the existing link.
+		for _, more := range [][]string{nil, {"--anew"}} {
+			got := kgs.Run(t, file.Stdout, append([]string{"links", "import", "-", "--addr", other}, more...)...)
+			if got.Code != cli.ExitOK || !strings.Contains(got.Stderr, "imported 8, refused 0") {
+				t.Errorf("%s %v: %+v", format, more, got)
+			}
+		}
+		if back := kgs.Run(t, file.Stdout, "links", "import", "-", "--addr", from); back.Code != cli.ExitOK {
+			t.Errorf("%s into the same cluster: %+v", format, back)
+		}
+		if again := kgs.Run(t, "", "links", "export", "--to", format, "--addr", other); !strings.Contains(again.Stderr, "exported 8 links") {
+			t.Errorf("%s: %+v", format, again)
+		}
+		for i, result := range made {
+			copied, err := others.GetLink(t.Context(), result.Link.Key)
+			if err != nil || !isMadeFrom(copied, links[i]) {
+				t.Errorf("%s: link %d: %v\nwas %+v\nis  %+v", format, i, err, result.Link, copied)
+			}
+		}
+	}
+}
+
+// Codes that are taken or invalid are refused one by one.
+func TestImportTaken(t *testing.T) {
+	url := oneNode(t)
+	if got := kgs.Run(t, "", "links", "create", "https://other.example/", "--alias", "taken", "--addr", url); got.Code != cli.ExitOK {
+		t.Fatal(got.Stderr)
+	}
+	file := "keyword,url,title\ntaken,https://a.example/,A\nb.,https://b.example/,B\nmetrics,https://c.example/,C\ngood,https://d.example/,D\ngood,https://e.example/,E\n"
+	got := kgs.Run(t, file, "links", "import", "-", "--keep-codes", "--addr", url)
+	if got.Code != cli.ExitServer || got.Stdout != "good\thttps://d.example/\n" {
+		t.Errorf("%+v", got)
+	}
+	for _, want := range []string{"line 2: alias_taken", "line 3: invalid_alias", "line 4: invalid_alias", "line 6: alias_taken", "imported 1, refused 4"} {
+		if !strings.Contains(got.Stderr, want) {
+			t.Errorf("%q does not say %q", got.Stderr, want)
+		}
+	}
+	again := kgs.Run(t, file, "links", "import", "-", "--keep-codes", "--anew", "--addr", url)
+	if again.Stdout != got.Stdout || !strings.Contains(again.Stderr, "imported 1, refused 4") {
+		t.Errorf("again: %+v", again)
+	}
+}
+
+// A spreadsheet finds no formula in an export, even if it splits rows at semicolons. An import restores all texts.
+func TestExportForSpreadsheets(t *testing.T) {
+	addr := oneNode(t)
+	c := clitest.NewClient(t, addr)
+	links := []client.NewLink{
+		{Alias: "00123", URL: "https://a.example/;=1+1;@x;y", Title: `x;"=2; +3`},
+		{Alias: "1e5", URL: "https://a.example/;'=1", Title: "=1;;-1;''-2", Tags: []string{"a;=1"}},
+		{Alias: "-1-1", URL: "https://a.example/"},
+	}
+	if _, err := c.CreateLinks(t.Context(), links); err != nil {
+		t.Fatal(err)
+	}
+	for prefix, flags := range map[string][]string{"": nil, "'": {"--text-keys"}} {
+		file := kgs.Run(t, "", append([]string{"links", "export", "--to", "csv", "--addr", addr}, flags...)...).Stdout
+		if regexp.MustCompile(`[;,][ "]*[-=+@]`).MatchString(file) {
+			t.Errorf("a formula in\n%s", file)
+		}
+		for _, link := range links {
+			if !strings.Contains(file, "\n"+prefix+link.Alias+",") {
+				t.Errorf("no key %s in\n%s", prefix+link.Alias, file)
+			}
+		}
+		// The import refuses a row that differs from the link with its key.
+		if got := kgs.Run(t, file, "links", "import", "-", "--anew", "--addr", addr); !strings.Contains(got.Stderr, "imported 3, refused 0") {
+			t.Errorf("%v: %+v", flags, got)
+		}
+	}
+}
+
+// isMadeFrom reports whether link has all properties that want asks for, and no others.
+func isMadeFrom(link client.Link, want client.NewLink) bool {
+	return link.URL == want.URL && link.Title == want.Title && slices.Equal(link.Tags, want.Tags) &&
+		link.Redirect == cmp.Or(want.Redirect, http.StatusFound) && link.MaxVisits == want.MaxVisits &&
+		link.ExpiresAt.Equal(want.ExpiresAt) && link.NotBefore.Equal(want.NotBefore) &&
+		link.ForwardQuery == want.ForwardQuery && len(link.Rules) == 0 && !link.HasPassword
+}

@@ -1,0 +1,133 @@
+package main
+
+import (
+	"encoding/json"
+	"net/http"
+	"os"
+	"regexp"
+	"runtime/debug"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+)
+
+var kgs = clitest.Program(newRoot)
+
+func TestUsageErrors(t *testing.T) {
+	for _, tt := range []struct {
+		args string
+		want string
+	}{
+		{"bogus", "bogus"},
+		{"help bogus", "no command"},
+		{"keys", "name a command: take, inspect, return; see 'kgs help keys'"},
+		{"keys bogus", `no command "bogus"`},
+		{"keys take -format=json", "-format: write --format, with two dashes"},
+		{"keys take -x", "unknown shorthand flag"},
+		{"keys take --bogus", "unknown flag: --bogus; see 'kgs help keys take'"},
+		{"keys take extra", `unexpected "extra"`},
+		{"keys take -n 0", "want 1 to 100000"},
+		{"keys take -n x", "--count x: want a whole number"},
+		{"keys inspect", "want KEY, not 0 arguments"},
+		{"keys return a", "--receipt or --from"},
+		{"keys return --receipt r", "name the keys"},
+		{"keys return --from /does/not/exist", "no such file"},
+		{"links get a b", "want KEY, not 2 arguments"},
+		{"links update a", "nothing to change"},
+		{"links import /does/not/exist", "no such file"},
+		{"links import /", "is a directory"},
+		{"links list --format xml", "want table or json"},
+		{"links list --timeout 0s", "--timeout"},
+		{"links list --addr ftp://x", "ftp://x"},
+		{"cluster join n4", "want ID HOST:PORT"},
+		{"version x", "unexpected"},
+		{"dev --nodes 0", "--nodes 0: want 1 to 9"},
+		{"dev --http-port 20080 --cluster-port 20082", "too close"},
+		{"dev --restart-after -1s", "--restart-after"},
+		{"serve", "node id"},
+	} {
+		t.Run(tt.args, func(t *testing.T) {
+			got := kgs.Run(t, "", strings.Fields(tt.args)...)
+			if got.Code != cli.ExitLocal || got.Stdout != "" {
+				t.Errorf("exit code %d, stdout %q", got.Code, got.Stdout)
+			}
+			clitest.CheckOneLine(t, got.Stderr, tt.want)
+		})
+	}
+}
+
+func TestHelpIsData(t *testing.T) {
+	for _, args := range []string{"", "help", "--help", "help keys take", "links import --help", "help serve"} {
+		got := kgs.Run(t, "", strings.Fields(args)...)
+		if got.Code != cli.ExitOK || got.Stdout == "" || got.Stderr != "" {
+			t.Errorf("kgs %s: %+v", args, got)
+		}
+	}
+}
+
+func TestVersion(t *testing.T) {
+	if got := kgs.Run(t, "", "version"); got.Code != cli.ExitOK || !strings.HasPrefix(got.Stdout, "kgs ") {
+		t.Errorf("%+v", got)
+	}
+	vcs := func(modified string) *debug.BuildInfo {
+		return &debug.BuildInfo{Main: debug.Module{Version: "(devel)"}, Settings: []debug.BuildSetting{
+			{Key: "vcs.revision", Value: "0123456789abcdef"}, {Key: "vcs.modified", Value: modified}}}
+	}
+	for want, info := range map[string]*debug.BuildInfo{
+		"dev":                {},
+		"v1.2.3":             {Main: debug.Module{Version: "v1.2.3"}},
+		"0123456789ab":       vcs("false"),
+		"0123456789ab-dirty": vcs("true"),
+	} {
+		if got := versionOf(info); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+// TestHabits: what users of gh, kubectl and consul type works, too.
+func TestHabits(t *testing.T) {
+	here := clitest.API(t, map[string]http.HandlerFunc{
+		"GET /v1/cluster":         clitest.Answer(200, clitest.Status),
+		"DELETE /v1/links/{key}":  clitest.Answer(204, ""),
+		"DELETE /v1/links/absent": clitest.Answer(404, `{"status":404,"code":"link_not_found","title":"No such link","detail":"absent"}`),
+	})
+	t.Setenv("KGS_ADDR", here)
+	same := kgs.Run(t, "", "cluster", "status", "--format", "json").Stdout
+	for _, args := range []string{"status -o json", "status --json", "status -ojson", "cluster status --json"} {
+		if got := kgs.Run(t, "", strings.Fields(args)...); got.Code != cli.ExitOK || got.Stdout != same {
+			t.Errorf("%s: %+v", args, got)
+		}
+	}
+	if got := kgs.Run(t, "", "--version"); got != kgs.Run(t, "", "version") || got.Code != cli.ExitOK {
+		t.Errorf("--version: %+v", got)
+	}
+	if got := kgs.Run(t, "", "status", "--json=name"); got.Code != cli.ExitLocal {
+		t.Errorf("fields: %+v", got)
+	}
+	if got := kgs.Run(t, "", "links", "delete", "a", "b"); got.Code != cli.ExitOK || got.Stderr != "deleted a\ndeleted b\n" {
+		t.Errorf("delete: %+v", got)
+	}
+	got := kgs.Run(t, "", "links", "delete", "absent", "b")
+	if got.Code != cli.ExitServer || !strings.Contains(got.Stderr, "absent was not deleted: link_not_found") || !strings.Contains(got.Stderr, "deleted b\n") || !strings.Contains(got.Stderr, "1 link of 2 ") {
+		t.Errorf("delete one of two: %+v", got)
+	}
+}
+
+// TestDockerfile: the health check of the image is an existing command.
+func TestDockerfile(t *testing.T) {
+	file, err := os.ReadFile("../../deploy/Dockerfile")
+	if err != nil {
+		t.Fatal(err)
+	}
+	check := regexp.MustCompile(`(?m)^HEALTHCHECK .*CMD (\[.*\])$`).FindSubmatch(file)
+	var command []string
+	if check == nil || json.Unmarshal(check[1], &command) != nil || command[0] != "/kgs" {
+		t.Fatalf("no health check: %q", check)
+	}
+	if cmd, left, err := newRoot().Find(command[1:]); err != nil || cmd.RunE == nil || cmd.ParseFlags(left) != nil || cmd.Flags().NArg() > 0 {
+		t.Errorf("%q: %v %q", command, err, left)
+	}
+}
