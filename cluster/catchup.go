@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 )
 
 // The state on disk is that of the last flush. Before there is a leader, raft does not know
@@ -35,6 +36,9 @@ import (
 // settleTime is how long after the start local reads wait. It is longer than an election.
 const settleTime = 2 * time.Second
 
+// catchUpRetry is the pause after a failed attempt to catch up.
+const catchUpRetry = 20 * time.Millisecond
+
 // settling tracks whether a node is settled.
 type settling struct {
 	over atomic.Bool // settled or timed out: nobody waits any more
@@ -56,11 +60,11 @@ func (n *Node) settle(ctx context.Context) {
 	timer := time.AfterFunc(time.Until(n.started.Add(settleTime)), n.endSettling)
 	defer timer.Stop()
 	for ctx.Err() == nil {
-		try, cancel := context.WithTimeout(ctx, askTimeout)
+		try, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 		err := n.catchUp(try, Linearizable)
 		cancel()
 		if err != nil {
-			await.Sleep(ctx, retryPause)
+			await.Sleep(ctx, catchUpRetry)
 			continue
 		}
 		n.settling.has.Store(true)
@@ -133,5 +137,5 @@ func (n *Node) settleFor(ctx context.Context) error {
 // has not been paused since.
 func (n *Node) inTouch() bool {
 	age, _ := n.Age()
-	return age < n.cfg.Heartbeat && n.leader.seen() < n.lease()
+	return age < n.cfg.Heartbeat && n.leader.Seen() < n.lease()
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
@@ -69,9 +70,9 @@ func (n *Node) runFailover(ctx context.Context) {
 	for {
 		select {
 		case <-n.disconnects.wake:
-			leader := n.leader.current()
-			if leader.term > stood && leader.id != n.cfg.NodeID && n.disconnects.recently(leader.id) && n.isGone(ctx, leader) && n.campaign(ctx, leader) {
-				stood = leader.term
+			leader := n.leader.Current()
+			if leader.Term > stood && leader.ID != n.cfg.NodeID && n.disconnects.recently(leader.ID) && n.isGone(ctx, leader) && n.campaign(ctx, leader) {
+				stood = leader.Term
 			}
 		case <-ctx.Done():
 			return
@@ -83,20 +84,20 @@ func (n *Node) runFailover(ctx context.Context) {
 // node. In addition, its port must refuse connections, or belong to a restarted process that does not
 // lead. The port alone is no proof: a firewall or a DNS failure blocks new connections while the existing
 // ones keep working.
-func (n *Node) isGone(ctx context.Context, leader leaderRef) bool {
+func (n *Node) isGone(ctx context.Context, leader forward.Ref) bool {
 	ctx, cancel := context.WithTimeout(ctx, goneLook)
 	defer cancel()
 	for ; ctx.Err() == nil; await.Sleep(ctx, goneRetry) {
-		if !n.disconnects.recently(leader.id) { // no connection has closed yet
+		if !n.disconnects.recently(leader.ID) { // no connection has closed yet
 			continue
 		}
-		conn, err := n.cfg.Network.Dial(leader.addr, goneLook)
+		conn, err := n.cfg.Network.Dial(leader.Addr, goneLook)
 		if err != nil {
 			return true // a timeout counts too: a container's address vanishes with its process
 		}
 		conn.Close()
-		if status, err := n.peers.StatusAt(ctx, mux.At(leader.id, leader.addr)); err == nil {
-			return !status.Leading && status.Leader != leader.id
+		if status, err := n.peers.StatusAt(ctx, mux.At(leader.ID, leader.Addr)); err == nil {
+			return !status.Leading && status.Leader != leader.ID
 		}
 	}
 	return false
@@ -110,7 +111,7 @@ type survivor struct {
 
 // campaign waits for this node's turn and starts an election, if a majority finds the leader gone. It
 // reports whether it started one.
-func (n *Node) campaign(ctx context.Context, leader leaderRef) bool {
+func (n *Node) campaign(ctx context.Context, leader forward.Ref) bool {
 	servers, err := n.servers()
 	if err != nil {
 		return false
@@ -125,11 +126,11 @@ func (n *Node) campaign(ctx context.Context, leader leaderRef) bool {
 	defer cancel()
 	waiting := 1
 	for _, s := range servers {
-		if id := string(s.ID); id != n.cfg.NodeID && id != leader.id {
+		if id := string(s.ID); id != n.cfg.NodeID && id != leader.ID {
 			waiting++
 			go func() {
 				answer := &clusterpb.GoneResponse{}
-				if peers.Call(asking, n.client, peers.Target(s), peers.MethodGone, &clusterpb.GoneRequest{Leader: leader.id}, answer) != nil {
+				if peers.Call(asking, n.client, peers.Target(s), peers.MethodGone, &clusterpb.GoneRequest{Leader: leader.ID}, answer) != nil {
 					answer.Gone = false // unreachable, or an older version without this method
 				}
 				answers <- survivor{id, answer}
@@ -145,15 +146,15 @@ func (n *Node) campaign(ctx context.Context, leader leaderRef) bool {
 		return false
 	}
 	patience := time.Duration(turn) * goneTurn
-	for now := leader; ; now = n.leader.current() {
-		await.Sleep(now.ctx, patience)
-		if now.ctx.Err() == nil {
-			n.log.Info("the leader's process is gone: standing for election", "leader", leader.id, "term", leader.term)
-			electing, cancel := context.WithTimeout(now.ctx, goneAsk) // raft's main loop may have other work
+	for now := leader; ; now = n.leader.Current() {
+		await.Sleep(now.Context(), patience)
+		if now.Context().Err() == nil {
+			n.log.Info("the leader's process is gone: standing for election", "leader", leader.ID, "term", leader.Term)
+			electing, cancel := context.WithTimeout(now.Context(), goneAsk) // raft's main loop may have other work
 			defer cancel()
 			return n.transport.ElectNow(electing)
 		}
-		if ctx.Err() != nil || n.leader.current().id != "" {
+		if ctx.Err() != nil || n.leader.Current().ID != "" {
 			return false
 		}
 		patience = time.Duration(max(turn, 1)) * goneTurn // another node is a candidate, but may fail
@@ -194,11 +195,11 @@ func (n *Node) turnAmong(agree []survivor) (turn int, fit bool) {
 // goneAnswer returns this node's answer to a GoneRequest. Once the leader is gone, every caller gets the
 // same answer, although entries may still arrive in the log. Otherwise two voters could rank the
 // candidates differently and split the vote.
-func (n *Node) goneAnswer(leader leaderRef, gone bool) *clusterpb.GoneResponse {
+func (n *Node) goneAnswer(leader forward.Ref, gone bool) *clusterpb.GoneResponse {
 	b := n.disconnects
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if gone && b.term == leader.term && time.Since(b.at) < goneFresh {
+	if gone && b.term == leader.Term && time.Since(b.at) < goneFresh {
 		return b.said
 	}
 	answer := &clusterpb.GoneResponse{Gone: gone, LastLog: n.raft.LastIndex(), Fit: !n.standsBack()}
@@ -209,12 +210,12 @@ func (n *Node) goneAnswer(leader leaderRef, gone bool) *clusterpb.GoneResponse {
 		answer.LastTerm = n.dir.DB.Applied().Term
 	}
 	if gone {
-		b.said, b.term, b.at = answer, leader.term, time.Now()
+		b.said, b.term, b.at = answer, leader.Term, time.Now()
 	}
 	return answer
 }
 
 func (n *Node) handleGone(ctx context.Context, _ mux.Identity, r *clusterpb.GoneRequest) (*clusterpb.GoneResponse, error) {
-	leader := n.leader.current()
-	return n.goneAnswer(leader, leader.id == r.Leader && leader.id != n.cfg.NodeID && n.isGone(ctx, leader)), nil
+	leader := n.leader.Current()
+	return n.goneAnswer(leader, leader.ID == r.Leader && leader.ID != n.cfg.NodeID && n.isGone(ctx, leader)), nil
 }

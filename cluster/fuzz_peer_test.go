@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
@@ -36,8 +37,8 @@ func peerSeeds(t testing.TB) map[rpc.Method][]proto.Message {
 		peers.MethodReadIndex: {&clusterpb.ReadIndexRequest{}},
 		peers.MethodTake: {
 			&clusterpb.TakeRequest{Takes: []*clusterpb.TakeOne{{Count: 3}, {Keyspace: "nope", Count: 1}, {}}},
-			&clusterpb.TakeRequest{Takes: []*clusterpb.TakeOne{{Count: 1 << 63}, {Count: 1<<64 - 1}, {Count: maxTakenKeys + 1}}},
-			&clusterpb.TakeRequest{Takes: make([]*clusterpb.TakeOne, maxRPCTakes+1)},
+			&clusterpb.TakeRequest{Takes: []*clusterpb.TakeOne{{Count: 1 << 63}, {Count: 1<<64 - 1}, {Count: forward.MaxTakenKeys + 1}}},
+			&clusterpb.TakeRequest{Takes: make([]*clusterpb.TakeOne, forward.MaxTakes+1)},
 		},
 		peers.MethodPropose: {
 			propose(),
@@ -73,10 +74,10 @@ func FuzzPeer(f *testing.F) {
 		if err == nil {
 			checkPeerAnswer(t, m, payload, answer)
 		}
-		grants, err := localLeader{n}.takeKeys(ctx, "", 1)
+		grants, err := localLeader{n}.TakeKeys(ctx, "", 1)
 		for errors.Is(err, ErrNotLeader) && ctx.Err() == nil { // a process that gets no time for a while serves anew
 			time.Sleep(10 * time.Millisecond)
-			grants, err = localLeader{n}.takeKeys(ctx, "", 1)
+			grants, err = localLeader{n}.TakeKeys(ctx, "", 1)
 		}
 		if fault := n.problem(); fault != "" || err != nil || len(grants) != 1 || grants[0].Count != 1 {
 			t.Fatalf("afterwards the node has %q and gives %v, %v", fault, grants, err)
@@ -94,7 +95,7 @@ func TestCommandsThatWouldStopTheClusterAreRefused(t *testing.T) {
 	n := alone(t)
 	huge := &pb.Link{Url: "https://a.example/", Title: strings.Repeat("x", store.MaxRow)}
 	good := &pb.Link{Url: "https://a.example/"}
-	answers := localLeader{n}.propose(t.Context(), []*pb.Command{
+	answers := localLeader{n}.Propose(t.Context(), []*pb.Command{
 		{},
 		{Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{Alias: "huge", Link: huge}}},
 		{Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{Alias: "good", Link: good}}},

@@ -15,7 +15,7 @@ func (n *Node) Ready() []Check {
 		return Check{Name: name, OK: ok, Detail: fmt.Sprintf(format, args...)}
 	}
 	full, _ := n.dir.Disk.Fullness()
-	leader := n.leader.current().id
+	leader := n.leader.Current().ID
 	silence := n.silence()
 	_, leading := n.Age()
 	lag := int64(n.raft.CommitIndex()) - int64(n.raft.AppliedIndex())

@@ -77,11 +77,11 @@ func (n *Node) startGivingBack(ctx context.Context) (stop func()) {
 }
 
 func (n *Node) giveBack(ctx context.Context, commands []*pb.Command) (count int, err error) {
-	for to := n.leader.current(); to.id == "" || to.id == n.cfg.NodeID; to = n.leader.current() {
+	for to := n.leader.Current(); to.ID == "" || to.ID == n.cfg.NodeID; to = n.leader.Current() {
 		if ctx.Err() != nil {
 			return 0, ErrNoLeader
 		}
-		to.awaitChange(ctx)
+		to.AwaitChange(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, await.MaxRequestTime)
 	defer cancel()

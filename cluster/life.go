@@ -39,7 +39,7 @@ func (l living) begin() *life.Life {
 func (l living) Facts() life.Facts {
 	n := l.n
 	f := life.Facts{
-		Members: map[string]string{}, Stored: n.raft.LastIndex(), HasLeader: n.leader.current().id != "", CaughtUp: n.settling.once.Load(),
+		Members: map[string]string{}, Stored: n.raft.LastIndex(), HasLeader: n.leader.Current().ID != "", CaughtUp: n.settling.once.Load(),
 		Current: n.settling.has.Load() && n.inTouch(), Leads: n.lead.Serves(), Upgraded: n.machine.Version() >= cardVersion,
 	}
 	f.Committed = min(n.raft.CommitIndex(), f.Stored)
@@ -60,7 +60,7 @@ func (l living) Status(ctx context.Context, target string) (*clusterpb.StatusRes
 
 func (l living) Join(ctx context.Context, target string, moves bool) (cluster string, err error) {
 	n := l.n
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
 	request := &clusterpb.JoinRequest{
 		Id: n.cfg.NodeID, Disk: n.dir.ID.Name().Disk, Http: n.cfg.HTTPAdvertise, Cluster: n.cfg.ClusterAdvertise,

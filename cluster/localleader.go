@@ -20,16 +20,16 @@ import (
 // (rpc_handlers.go). If it does not lead, its methods return ErrNotLeader.
 type localLeader struct{ *Node }
 
-// takeKeys waits for keys if the buffer has too few.
-func (l localLeader) takeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error) {
+// TakeKeys waits for keys if the buffer has too few.
+func (l localLeader) TakeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error) {
 	return l.keys.Take(ctx, space, count, nil)
 }
 
-func (l localLeader) readIndex(ctx context.Context) (uint64, error) {
+func (l localLeader) ReadIndex(ctx context.Context) (uint64, error) {
 	return l.ledReads.Do(ctx, l.confirmedIndex)
 }
 
-func (l localLeader) change(ctx context.Context, _ rpc.Method, request, response proto.Message) error {
+func (l localLeader) Change(ctx context.Context, _ rpc.Method, request, response proto.Message) error {
 	switch r := request.(type) {
 	case *clusterpb.JoinRequest:
 		response.(*clusterpb.JoinResponse).ClusterId = l.machine.ClusterID()
@@ -42,9 +42,9 @@ func (l localLeader) change(ctx context.Context, _ rpc.Method, request, response
 	return ErrRefused
 }
 
-// propose adds keys to new links that need one, and proposes the commands. It retries those whose refusal
+// Propose adds keys to new links that need one, and proposes the commands. It retries those whose refusal
 // is transient.
-func (l localLeader) propose(ctx context.Context, commands []*pb.Command) []propose.Answer {
+func (l localLeader) Propose(ctx context.Context, commands []*pb.Command) []propose.Answer {
 	if _, err := l.lead.Leading(); err != nil {
 		return propose.FailAll(len(commands), err)
 	}

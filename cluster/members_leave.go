@@ -46,7 +46,7 @@ func (n *Node) askToLeave(ctx context.Context, member raft.Server) {
 
 // handleLeave answers once no request is left here.
 func (n *Node) handleLeave(ctx context.Context, from mux.Identity, r *clusterpb.RemoveRequest) (*clusterpb.RemoveResponse, error) {
-	if leader := n.leader.current().id; r.Id != n.cfg.NodeID || from.NodeID != leader {
+	if leader := n.leader.Current().ID; r.Id != n.cfg.NodeID || from.NodeID != leader {
 		return nil, fmt.Errorf("%w: %s asks %s to leave, the leader is %q", ErrRefused, from.NodeID, r.Id, leader)
 	}
 	if n.cfg.Leave == nil {
@@ -92,8 +92,8 @@ func (n *Node) awaitLeaderStop() {
 	ctx, cancel := context.WithTimeout(context.Background(), leaderStopTimeout)
 	defer cancel()
 	for began := time.Now(); ctx.Err() == nil; await.Sleep(ctx, leavePoll/5) {
-		leader, waited := n.leader.current(), time.Since(began) > stoppedTogether
-		switch leader.id {
+		leader, waited := n.leader.Current(), time.Since(began) > stoppedTogether
+		switch leader.ID {
 		case n.cfg.NodeID:
 			return
 		case "": // this node may not have heard of it yet
@@ -102,7 +102,7 @@ func (n *Node) awaitLeaderStop() {
 			}
 			continue
 		}
-		status, err := n.peers.StatusAt(ctx, mux.At(leader.id, leader.addr))
+		status, err := n.peers.StatusAt(ctx, mux.At(leader.ID, leader.Addr))
 		gone := err != nil && time.Since(began) > stoppedTogether // until then, a successor may turn up that stops, too
 		if gone || waited && !status.GetStopping() {
 			return

@@ -37,7 +37,7 @@ func (n *Node) gauges() []prometheus.Collector {
 	}
 	gauge("ready", "1 while this node can serve, as GET /readyz says.", func() float64 { return oneIf(n.ready()) })
 	gauge("leading", "1 while this node leads and serves.", func() float64 { return oneIf(n.lead.Serves()) })
-	gauge("leader_known", "1 while this node knows of a leader.", func() float64 { return oneIf(n.leader.current().id != "") })
+	gauge("leader_known", "1 while this node knows of a leader.", func() float64 { return oneIf(n.leader.Current().ID != "") })
 	gauge("leader_contact_seconds", "Time since this node heard from the leader.", func() float64 {
 		return n.silence().Seconds()
 	})
@@ -88,7 +88,7 @@ func (n *Node) counters() []prometheus.Collector {
 			prometheus.CounterOpts{Namespace: "kgs", Name: name, Help: help, ConstLabels: labels},
 			func() float64 { return float64(value()) }))
 	}
-	counter("leader_changes_total", "Times this node saw leadership move to a different node.", nil, n.leader.changes.Load)
+	counter("leader_changes_total", "Times this node saw leadership move to a different node.", nil, n.leader.Changes)
 	counter("keys_unanswered_total", "Upper bound of the keys that were lost with a leader's answer to this node, which then requested others.", nil, n.UnansweredKeys)
 	counter("chain_checks_total", "Log entries at which this node compared its state with the leader's.", nil, n.machine.Compared)
 	counter("dead_nodes_removed_total", "Members that this node, as the leader, removed because they did not answer.", nil, n.deadRemoved.Load)
@@ -100,7 +100,7 @@ func (n *Node) counters() []prometheus.Collector {
 
 // UnansweredKeys returns how many keys this node has requested from leaders whose answers were lost. It is
 // an upper bound of the keys lost this way. KeyspaceStats.Lost may not include them.
-func (n *Node) UnansweredKeys() uint64 { return n.unanswered.Load() }
+func (n *Node) UnansweredKeys() uint64 { return n.leader.Unanswered() }
 
 func oneIf(holds bool) float64 {
 	if holds {

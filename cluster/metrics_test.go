@@ -62,17 +62,6 @@ func TestKeyCountersOutliveLeadership(t *testing.T) {
 	}
 }
 
-// TestLeaderChanges: a term without a leader, or a new one of the same, is none.
-func TestLeaderChanges(t *testing.T) {
-	w := &leaderWatch{}
-	for _, id := range []string{"", "n1", "", "n1", "n2", "", "n3"} {
-		w.count(id)
-	}
-	if got := w.changes.Load(); got != 2 {
-		t.Errorf("%d changes", got)
-	}
-}
-
 func TestRPCFailuresAreCounted(t *testing.T) {
 	refused := errors.New("connection refused")
 	c := rpc.NewClient(func(context.Context, string) (net.Conn, error) { return nil, refused }, failure.Decode)

@@ -33,7 +33,7 @@ func TestARemovedNodeIsNotServed(t *testing.T) {
 			}
 		}
 		<-time.After(5 * time.Second) // all are registered
-		leader := nodes["n1"].leader.current().id
+		leader := nodes["n1"].leader.Current().ID
 		gone, next := "", ""
 		for id := range nodes {
 			if id != leader {

@@ -1,11 +1,17 @@
 package cluster
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
@@ -27,7 +33,7 @@ func TestLongCommandsFillAnEntry(t *testing.T) {
 		entries := func(of *pb.Command) int {
 			t.Helper()
 			var indexes []uint64
-			for _, a := range (localLeader{n}).propose(t.Context(), slices.Repeat([]*pb.Command{of}, 512)) {
+			for _, a := range (localLeader{n}).Propose(t.Context(), slices.Repeat([]*pb.Command{of}, 512)) {
 				if a.Err != nil || a.Result.Code != pb.Code_OK {
 					t.Fatal(a)
 				}
@@ -41,7 +47,7 @@ func TestLongCommandsFillAnEntry(t *testing.T) {
 		if _, err := n.TakeKeys(t.Context(), TakeRequest{Count: 1}); err != nil { // it leads
 			t.Fatal(err)
 		}
-		localLeader{n}.propose(t.Context(), []*pb.Command{create("http://a.example/", true)}) // the index of URLs begins
+		localLeader{n}.Propose(t.Context(), []*pb.Command{create("http://a.example/", true)}) // the index of URLs begins
 		for _, c := range []struct {
 			what    string
 			command *pb.Command
@@ -68,4 +74,43 @@ func TestLongCommandsFillAnEntry(t *testing.T) {
 			t.Errorf("512 links with tags take %d entries, and %d with indexes", before, after)
 		}
 	})
+}
+
+// Who asks so is answered at once; who does not, as nodes of older versions, waits.
+func TestLeaderAnswersAtOnceIfAsked(t *testing.T) {
+	n := alone(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	for i, length := range []int{6, 7, 8} {
+		space := fmt.Sprintf("new%d", i)
+		if _, err := n.CreateKeyspace(ctx, KeyspaceRequest{Name: space, Space: keyspace.Space{Alphabet: keyspace.Base62, Length: length}}, nil); err != nil {
+			t.Fatal(err)
+		}
+		release, err := n.HoldLeases(space) // or the keys may arrive before the leader looks for them
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, atOnce := range []bool{true, false} {
+			if !atOnce {
+				release()
+			}
+			name := fmt.Sprintf("%s, at once %v", space, atOnce)
+			if i == 0 {
+				request := &clusterpb.TakeRequest{Takes: []*clusterpb.TakeOne{{Keyspace: space, Count: 1000}, {Count: 1}}, AtOnce: atOnce}
+				a, err := n.forwardServer().Take(ctx, mux.Identity{NodeID: "n2"}, request)
+				if err != nil || a.Answers[0].Later != atOnce || len(a.Answers[0].Keys) > 0 == atOnce || len(a.Answers[1].Keys) == 0 {
+					t.Errorf("keys of %s: %v, %v", name, a, err)
+				}
+				continue
+			}
+			cmd := &pb.Command{Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{Keyspace: space, Link: &pb.Link{Url: "https://a.example/"}}}}
+			if i == 2 {
+				cmd = &pb.Command{Op: &pb.Command_Lease{Lease: &pb.Lease{Keyspace: space, Count: 1000}}}
+			}
+			a, err := n.forwardServer().Propose(ctx, mux.Identity{NodeID: "n2"}, &clusterpb.ProposeRequest{Commands: []*pb.Command{cmd}, AtOnce: atOnce})
+			if err != nil || a.Answers[0].Later != atOnce || (a.Answers[0].GetResult() == nil) != atOnce {
+				t.Errorf("a command in %s: %v, %v", name, a, err)
+			}
+		}
+	}
 }

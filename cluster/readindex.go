@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -69,6 +68,3 @@ func (n *Node) confirmed(term, round uint64) bool {
 	defer cancel()
 	return n.transport.AwaitRound(ctx, raft.ServerID(n.cfg.NodeID), servers, term, round)
 }
-
-// askTimeout limits one question to another node.
-const askTimeout = 2 * time.Second

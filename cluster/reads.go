@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/forward"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -143,8 +144,8 @@ func (n *Node) catchUp(ctx context.Context, l Level) error {
 		return n.awaitSettled(ctx)
 	}
 	var index uint64
-	err := n.retryOnLeader(ctx, func(ctx context.Context, to leaderRef) (err error) {
-		index, err = to.readIndex(ctx)
+	err := n.leader.Retry(ctx, func(ctx context.Context, to forward.Ref) (err error) {
+		index, err = to.ReadIndex(ctx)
 		return err
 	})
 	if errors.Is(err, fsm.ErrOutcomeUnknown) {

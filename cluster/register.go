@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -35,7 +36,7 @@ func (n *Node) register(ctx context.Context) {
 }
 
 func (n *Node) registerOnce(ctx context.Context) error {
-	try, done := context.WithTimeout(ctx, askTimeout)
+	try, done := context.WithTimeout(ctx, peers.AskTimeout)
 	defer done()
 	if err := n.catchUp(try, Linearizable); err != nil {
 		return err
@@ -44,7 +45,7 @@ func (n *Node) registerOnce(ctx context.Context) error {
 		n.dir.Fail(err)
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
 	old, err := n.machine.Node(n.cfg.NodeID)
 	if err != nil {

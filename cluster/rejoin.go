@@ -186,7 +186,7 @@ func askOnce(ctx context.Context, cfg Config, addr string, self identity.Card, r
 	defer port.Close()
 	client := peers.NewClient(port, failure.Decode)
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
 	return peers.Call(ctx, client, addr, peers.MethodJoin, request, &clusterpb.JoinResponse{})
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -77,8 +78,8 @@ func (n *Node) takeKeys(ctx context.Context, space string, count int) (grants []
 	if grants, ok := n.keys.TakeBuffered(space, count, nil); ok {
 		return grants, nil
 	}
-	err = n.retryOnLeader(ctx, func(ctx context.Context, to leaderRef) error {
-		grants, err = to.takeKeys(ctx, space, count)
+	err = n.leader.Retry(ctx, func(ctx context.Context, to forward.Ref) error {
+		grants, err = to.TakeKeys(ctx, space, count)
 		return err
 	})
 	if errors.Is(err, fsm.ErrOutcomeUnknown) {
@@ -213,9 +214,9 @@ func (n *Node) write(ctx context.Context, commands []*pb.Command) []propose.Answ
 	var others sync.WaitGroup
 	for from := first; from < len(commands); from += maxCallCommands {
 		to := min(from+maxCallCommands, len(commands))
-		others.Go(func() { n.proposeOnLeader(ctx, commands[from:to], answers[from:to]) })
+		others.Go(func() { n.leader.Propose(ctx, commands[from:to], answers[from:to]) })
 	}
-	n.proposeOnLeader(ctx, commands[:first], answers[:first])
+	n.leader.Propose(ctx, commands[:first], answers[:first])
 	others.Wait()
 	n.recallAnswers(ctx, commands, answers)
 	n.awaitOwn(ctx, commands, answers)
@@ -267,4 +268,9 @@ func outcomeOf(a propose.Answer) Outcome {
 		Err: fsm.ResultError(r), Index: r.Index, Replayed: r.Replayed,
 		Key: r.Key, Link: r.Link, Count: int(r.Count), Found: r.Found,
 	}
+}
+
+// WithRequestID sets the id of a request for the logs.
+func WithRequestID(ctx context.Context, id string) context.Context {
+	return forward.WithRequestID(ctx, id)
 }

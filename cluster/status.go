@@ -15,8 +15,8 @@ import (
 
 // Status asks every member and says who leads, who lags and who is away.
 func (n *Node) Status(ctx context.Context) (Status, error) {
-	leader := n.leader.current()
-	status := Status{ClusterID: n.machine.ClusterID(), Leader: leader.id, Term: n.raft.CurrentTerm(), Commands: n.machine.Version()}
+	leader := n.leader.Current()
+	status := Status{ClusterID: n.machine.ClusterID(), Leader: leader.ID, Term: n.raft.CurrentTerm(), Commands: n.machine.Version()}
 	status.Applied, status.Chain = n.machine.Position()
 	status.Clock = n.clock()
 	members, err := n.peers.Poll(ctx, peers.All)
@@ -25,7 +25,7 @@ func (n *Node) Status(ctx context.Context) (Status, error) {
 	}
 	status.Nodes = make([]NodeStatus, len(members))
 	for i, m := range members {
-		status.Nodes[i] = n.nodeStatus(m, leader.id)
+		status.Nodes[i] = n.nodeStatus(m, leader.ID)
 	}
 	return status, nil
 }
@@ -74,7 +74,7 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 	s := &clusterpb.StatusResponse{
 		Node: self.NodeID, Disk: self.DiskID, ClusterId: self.ClusterID,
 		HasState: n.raft.LastIndex() > 0, InitialCluster: n.cfg.initialCluster(),
-		Leader: n.leader.current().id, Term: n.raft.CurrentTerm(),
+		Leader: n.leader.Current().ID, Term: n.raft.CurrentTerm(),
 		Applied: n.machine.Applied(), LastLog: n.raft.LastIndex(),
 		Http: n.cfg.HTTPAdvertise, LastContactMs: n.silence().Milliseconds(),
 		Version: n.cfg.Version, Commands: n.cfg.commands, RequiresTokens: n.cfg.AdminToken != nil, Leading: leading, Fault: cmp.Or(n.problem(), n.clocks.fault()),
@@ -98,11 +98,11 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 // leaderBuffers returns the statistics of the leader's buffers, or none if the leader is unreachable.
 func (n *Node) leaderBuffers(ctx context.Context) map[string]keybuf.Stats {
 	buffers := map[string]keybuf.Stats{}
-	leader := n.leader.current()
-	if leader.id == "" {
+	leader := n.leader.Current()
+	if leader.ID == "" {
 		return buffers
 	}
-	m := n.peers.Ask(ctx, raft.Server{ID: raft.ServerID(leader.id), Address: raft.ServerAddress(leader.addr)})
+	m := n.peers.Ask(ctx, raft.Server{ID: raft.ServerID(leader.ID), Address: raft.ServerAddress(leader.Addr)})
 	for _, b := range m.Status.GetBuffers() {
 		buffers[b.Keyspace] = keybuf.Stats{Available: int(b.Buffered), Rate: b.Rate}
 	}

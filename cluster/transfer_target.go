@@ -22,8 +22,8 @@ var errOnlyVoter = fmt.Errorf("%w: there is no other voter", ErrRefused)
 // successor returns the target of a transfer: the voter named by to or, if to is "", the healthy voter
 // with the longest log. If the leader is stopping (leaves), a voter with a full disk is the last resort.
 func (n *Node) successor(ctx context.Context, to string, leaves bool) (raft.Server, error) {
-	if leader := n.leader.current(); leader.id == n.cfg.NodeID { // stop probing when leadership ends
-		bound, cancel := leader.bound(ctx)
+	if leader := n.leader.Current(); leader.ID == n.cfg.NodeID { // stop probing when leadership ends
+		bound, cancel := leader.Bind(ctx)
 		defer cancel()
 		ctx = bound
 	}

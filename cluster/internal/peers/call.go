@@ -32,6 +32,9 @@ const (
 // DialTimeout limits a connection to another node with its handshake, and a request for its status.
 const DialTimeout = time.Second
 
+// AskTimeout limits one question to another node.
+const AskTimeout = 2 * time.Second
+
 // ErrUnencodable means that no message was sent.
 var ErrUnencodable = errors.New("a message that protobuf cannot encode")
 

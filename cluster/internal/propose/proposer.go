@@ -45,14 +45,14 @@ type Config struct {
 	Machine *fsm.Machine
 	Time    func() (ms int64, refusal error) // the time of an entry, or why it may only return keys
 	Admit   func(*Call) error                // why a call must not go into the log now
-	Pulse   *await.Pulse
-	Tracer  trace.Tracer // may be nil
+	Tracer  trace.Tracer                     // may be nil
 }
 
 // Proposer combines waiting commands into log entries.
 type Proposer struct {
 	cfg   Config
 	group *await.Batcher[*Call]
+	pulse await.Pulse
 
 	commands, took prometheus.Histogram // of each entry
 }
@@ -98,7 +98,7 @@ func (p *Proposer) Submit(ctx context.Context, commands []*pb.Command, bytes int
 	}
 	entries := min(1+(bytes-1)/MaxEntryBytes, len(commands))
 	if entries == 1 {
-		return p.enqueue(ctx, commands, bytes).Wait(ctx, p.cfg.Pulse)
+		return p.enqueue(ctx, commands, bytes).Wait(ctx, &p.pulse)
 	}
 	answers := make([]Answer, len(commands))
 	each := len(commands) / entries
@@ -106,7 +106,7 @@ func (p *Proposer) Submit(ctx context.Context, commands []*pb.Command, bytes int
 	for from := 0; from < len(commands); from += each {
 		to := min(from+each, len(commands))
 		c := p.enqueue(ctx, commands[from:to], bytes/entries)
-		calls.Go(func() { copy(answers[from:to], c.Wait(ctx, p.cfg.Pulse)) })
+		calls.Go(func() { copy(answers[from:to], c.Wait(ctx, &p.pulse)) })
 	}
 	calls.Wait()
 	return answers

@@ -1,4 +1,4 @@
-package cluster
+package forward
 
 import (
 	"context"
@@ -30,15 +30,15 @@ type takeCall struct {
 
 func (c *takeCall) size() (int, int) { return 1, c.count }
 
-// takeKeys requests keys together with other callers. If the answer is lost, so are the keys: no other
+// TakeKeys requests keys together with other callers. If the answer is lost, so are the keys: no other
 // caller gets them.
-func (r *remoteLeader) takeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error) {
-	ctx, answered := r.node.forwarding(ctx, r.id)
+func (r *remoteLeader) TakeKeys(ctx context.Context, space string, count int) ([]keybuf.Grant, error) {
+	ctx, answered := r.router.forwarding(ctx, r.id)
 	defer answered()
-	c := &takeCall{space: space, count: count, origin: r.node.origin(ctx), deadline: await.Deadline(ctx), done: make(chan struct{})}
+	c := &takeCall{space: space, count: count, origin: r.router.origin(ctx), deadline: await.Deadline(ctx), done: make(chan struct{})}
 	err := r.takes.Add(ctx, c)
 	for err == nil {
-		if err = c.wait(ctx, &r.node.leader.pulse); err == nil {
+		if err = c.wait(ctx, &r.router.pulse); err == nil {
 			return c.grants, nil
 		}
 		if err == failure.ErrLater {
@@ -47,7 +47,7 @@ func (r *remoteLeader) takeKeys(ctx context.Context, space string, count int) ([
 		}
 	}
 	if failure.MaybeDone(err) {
-		r.node.unanswered.Add(uint64(count))
+		r.router.unanswered.Add(uint64(count))
 	}
 	return nil, err
 }
@@ -107,7 +107,7 @@ func (r *remoteLeader) takeTogether(calls []*takeCall, merged int, atOnce bool) 
 			if a := response.Answers[i]; a.Later {
 				refused = failure.ErrLater
 			} else if a.Error != 0 || len(a.Grants) == 0 {
-				if refused = failure.FromCode(uint16(a.Error), a.Detail); len(group) > 1 && !failure.Retryable(refused) && !errors.Is(refused, ErrBusy) {
+				if refused = failure.FromCode(uint16(a.Error), a.Detail); len(group) > 1 && !failure.Retryable(refused) && !errors.Is(refused, failure.ErrBusy) {
 					again = append(again, group...)
 					continue
 				}
@@ -130,7 +130,7 @@ func share(a *clusterpb.TakeAnswer, calls []*takeCall) error {
 	left := make([]keybuf.Grant, len(a.Grants))
 	var total, wanted uint64
 	for i, g := range a.Grants {
-		if g.Count == 0 || g.Count > maxTakenKeys {
+		if g.Count == 0 || g.Count > MaxTakenKeys {
 			return fmt.Errorf("%w: a grant of %d keys", rpc.ErrNoAnswer, g.Count)
 		}
 		left[i] = keybuf.Grant{Space: g.Space, Lease: g.Lease, From: g.From, Count: g.Count}

@@ -1,4 +1,4 @@
-package cluster
+package forward
 
 import (
 	"context"
@@ -51,7 +51,7 @@ func (q *spaceQueue[T]) add(ctx context.Context, space string, call T) error {
 	defer q.mu.Unlock()
 	calls, running := q.waiting[space]
 	if q.count >= propose.MaxQueuedCalls && len(calls) >= minSpaceCalls {
-		return ErrBusy
+		return failure.ErrBusy
 	}
 	q.count++
 	q.waiting[space] = append(calls, waitingCall[T]{ctx, call})
@@ -121,7 +121,7 @@ func (d *deadlines) told(atOnce bool) time.Time {
 
 // refusal returns ErrLater for a caller who still has time when another one's deadline ended the RPC.
 func (d *deadlines) refusal(err error, deadline time.Time) error {
-	if errors.Is(err, ErrBusy) && deadline.Sub(d.first) > answerRoom {
+	if errors.Is(err, failure.ErrBusy) && deadline.Sub(d.first) > answerRoom {
 		return failure.ErrLater
 	}
 	return err

@@ -1,4 +1,4 @@
-package cluster
+package forward
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -17,27 +18,24 @@ import (
 
 // fakeLeader answers commands as the test says.
 type fakeLeader struct {
-	leader
+	Leader
 	answer func() propose.Answer
 }
 
-func (l fakeLeader) propose(context.Context, []*pb.Command) []propose.Answer {
+func (l fakeLeader) Propose(context.Context, []*pb.Command) []propose.Answer {
 	return []propose.Answer{l.answer()}
 }
 
-// retrying returns a node that only retries, and a function that says who leads.
-func retrying(t *testing.T, l leader) (*Node, func(id string, term uint64)) {
-	n := &Node{}
-	n.ctx, n.stop = context.WithCancel(t.Context())
-	t.Cleanup(n.stop)
-	n.leader.leaderAt = func(string, string) leader { return l }
-	lead := func(id string, term uint64) { n.leader.set(n.ctx, id, id+":1", term) }
+// retrying returns the router of node n1, and a function that says who leads.
+func retrying(t *testing.T, local Leader) (*Router, func(id string, term uint64)) {
+	r := &Router{ctx: t.Context(), cfg: Config{Node: "n1", Local: local}}
+	lead := func(id string, term uint64) { r.set(id, id+":1", term) }
 	lead("", 0)
-	return n, lead
+	return r, lead
 }
 
 // What the last word is when no try has succeeded before the deadline.
-func TestRetryOnLeaderSaysWhatIsKnown(t *testing.T) {
+func TestRetrySaysWhatIsKnown(t *testing.T) {
 	refused := errors.New("refused")
 	for _, c := range []struct {
 		name   string
@@ -46,22 +44,22 @@ func TestRetryOnLeaderSaysWhatIsKnown(t *testing.T) {
 		want   error
 		not    error
 	}{
-		{"no leader", "", nil, ErrNoLeader, fsm.ErrOutcomeUnknown},
-		{"certainly not proposed", "n1", []error{ErrNotLeader, fmt.Errorf("%w: x", rpc.ErrNotSent)}, ErrNoLeader, fsm.ErrOutcomeUnknown},
-		{"no answer once", "n1", []error{rpc.ErrNoAnswer, ErrNotLeader}, fsm.ErrOutcomeUnknown, ErrNoLeader},
-		{"unknown once", "n1", []error{ErrNotLeader, fsm.ErrOutcomeUnknown, ErrNotLeader}, fsm.ErrOutcomeUnknown, ErrNoLeader},
-		{"success after all", "n1", []error{rpc.ErrNoAnswer, ErrNotLeader, nil}, nil, ErrNoLeader},
-		{"a refusal is final", "n1", []error{ErrNotLeader, refused, nil}, refused, ErrNoLeader},
-		{"busy is final", "n1", []error{ErrBusy, nil}, ErrBusy, ErrNoLeader},
+		{"no leader", "", nil, failure.ErrNoLeader, fsm.ErrOutcomeUnknown},
+		{"certainly not proposed", "n1", []error{failure.ErrNotLeader, fmt.Errorf("%w: x", rpc.ErrNotSent)}, failure.ErrNoLeader, fsm.ErrOutcomeUnknown},
+		{"no answer once", "n1", []error{rpc.ErrNoAnswer, failure.ErrNotLeader}, fsm.ErrOutcomeUnknown, failure.ErrNoLeader},
+		{"unknown once", "n1", []error{failure.ErrNotLeader, fsm.ErrOutcomeUnknown, failure.ErrNotLeader}, fsm.ErrOutcomeUnknown, failure.ErrNoLeader},
+		{"success after all", "n1", []error{rpc.ErrNoAnswer, failure.ErrNotLeader, nil}, nil, failure.ErrNoLeader},
+		{"a refusal is final", "n1", []error{failure.ErrNotLeader, refused, nil}, refused, failure.ErrNoLeader},
+		{"busy is final", "n1", []error{failure.ErrBusy, nil}, failure.ErrBusy, failure.ErrNoLeader},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n, lead := retrying(t, fakeLeader{})
+				r, lead := retrying(t, fakeLeader{})
 				lead(c.leader, 1)
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
 				tries := 0
-				err := n.retryOnLeader(ctx, func(context.Context, leaderRef) error {
+				err := r.Retry(ctx, func(context.Context, Ref) error {
 					err := c.errs[min(tries, len(c.errs)-1)]
 					tries++
 					return err
@@ -75,9 +73,9 @@ func TestRetryOnLeaderSaysWhatIsKnown(t *testing.T) {
 }
 
 // A try at a leader that is one no more is given up at once, not at its deadline.
-func TestRetryOnLeaderGivesUpAnOldLeader(t *testing.T) {
+func TestRetryGivesUpAnOldLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, lead := retrying(t, fakeLeader{})
+		r, lead := retrying(t, fakeLeader{})
 		lead("old", 1)
 		start := time.Now()
 		go func() {
@@ -89,9 +87,9 @@ func TestRetryOnLeaderGivesUpAnOldLeader(t *testing.T) {
 		var asked []string
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		err := n.retryOnLeader(ctx, func(ctx context.Context, to leaderRef) error {
-			asked = append(asked, to.id)
-			if to.id == "old" {
+		err := r.Retry(ctx, func(ctx context.Context, to Ref) error {
+			asked = append(asked, to.ID)
+			if to.ID == "old" {
 				<-ctx.Done()
 				return rpc.ErrNoAnswer
 			}
@@ -104,15 +102,15 @@ func TestRetryOnLeaderGivesUpAnOldLeader(t *testing.T) {
 }
 
 // A try that was cut short by another leader's election was busy for nothing.
-func TestRetryOnLeaderRepeatsWhatAnElectionCutShort(t *testing.T) {
+func TestRetryRepeatsWhatAnElectionCutShort(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, lead := retrying(t, fakeLeader{})
+		r, lead := retrying(t, fakeLeader{})
 		lead("old", 1)
-		err := n.retryOnLeader(t.Context(), func(ctx context.Context, to leaderRef) error {
-			if to.id == "old" {
+		err := r.Retry(t.Context(), func(ctx context.Context, to Ref) error {
+			if to.ID == "old" {
 				lead("new", 2)
 				<-ctx.Done()
-				return ErrBusy
+				return failure.ErrBusy
 			}
 			return nil
 		})
@@ -122,23 +120,25 @@ func TestRetryOnLeaderRepeatsWhatAnElectionCutShort(t *testing.T) {
 	})
 }
 
-func TestRetryOnLeaderEndsWithTheNode(t *testing.T) {
+func TestRetryEndsWithTheNode(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		err  error
 		want error
-	}{{"nothing happened", ErrNotLeader, ErrStopped}, {"perhaps", rpc.ErrNoAnswer, fsm.ErrOutcomeUnknown}} {
+	}{{"nothing happened", failure.ErrNotLeader, failure.ErrStopped}, {"perhaps", rpc.ErrNoAnswer, fsm.ErrOutcomeUnknown}} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n, lead := retrying(t, fakeLeader{})
+				r, lead := retrying(t, fakeLeader{})
+				var stop func()
+				r.ctx, stop = context.WithCancel(r.ctx)
 				lead("n1", 1)
 				go func() {
 					await.Sleep(t.Context(), time.Second)
-					n.stop()
+					stop()
 				}()
 				ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 				defer cancel()
-				if err := n.retryOnLeader(ctx, func(context.Context, leaderRef) error { return c.err }); !errors.Is(err, c.want) {
+				if err := r.Retry(ctx, func(context.Context, Ref) error { return c.err }); !errors.Is(err, c.want) {
 					t.Errorf("%v, want %v", err, c.want)
 				}
 			})
@@ -149,7 +149,7 @@ func TestRetryOnLeaderEndsWithTheNode(t *testing.T) {
 // A command whose first try may be in the log is not called failed because a
 // later try certainly was not proposed (P10); and a leader that was overtaken
 // while the command waited there is no reason to fail it (P9).
-func TestProposeOnLeaderSaysWhatIsKnown(t *testing.T) {
+func TestProposeSaysWhatIsKnown(t *testing.T) {
 	done := propose.Answer{Result: &pb.Result{Key: "k"}}
 	for _, c := range []struct {
 		name      string
@@ -157,20 +157,20 @@ func TestProposeOnLeaderSaysWhatIsKnown(t *testing.T) {
 		overtaken int // the try during which another leader appears; 0: none
 		want      error
 	}{
-		{"busy", []propose.Answer{{Err: ErrBusy}}, 0, ErrBusy},
-		{"busy after an unknown try", []propose.Answer{{Err: rpc.ErrNoAnswer}, {Err: ErrBusy}}, 0, fsm.ErrOutcomeUnknown},
+		{"busy", []propose.Answer{{Err: failure.ErrBusy}}, 0, failure.ErrBusy},
+		{"busy after an unknown try", []propose.Answer{{Err: rpc.ErrNoAnswer}, {Err: failure.ErrBusy}}, 0, fsm.ErrOutcomeUnknown},
 		{"refused after an unknown try", []propose.Answer{{Err: fsm.ErrOutcomeUnknown}, {Err: fsm.ErrKeyspaceExhausted}}, 0, fsm.ErrOutcomeUnknown},
 		{"a result after an unknown try", []propose.Answer{{Err: rpc.ErrNoAnswer}, done}, 0, nil},
-		{"busy at a leader that was overtaken", []propose.Answer{{Err: ErrBusy}, done}, 1, nil},
+		{"busy at a leader that was overtaken", []propose.Answer{{Err: failure.ErrBusy}, done}, 1, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				tries := 0
 				var lead func(id string, term uint64)
-				n, lead := retrying(t, fakeLeader{answer: func() propose.Answer {
+				r, lead := retrying(t, fakeLeader{answer: func() propose.Answer {
 					a := c.tries[min(tries, len(c.tries)-1)]
 					if tries++; tries == c.overtaken {
-						lead("n2", 2)
+						lead("n1", 2)
 					}
 					return a
 				}})
@@ -179,11 +179,10 @@ func TestProposeOnLeaderSaysWhatIsKnown(t *testing.T) {
 				defer cancel()
 				commands := []*pb.Command{{Request: &pb.RequestID{Session: 1, Seq: 1}}}
 				answers := make([]propose.Answer, 1)
-				n.proposeOnLeader(ctx, commands, answers)
+				r.Propose(ctx, commands, answers)
 				if err := answers[0].Err; !errors.Is(err, c.want) {
 					t.Errorf("after %d tries: %v, want %v", tries, err, c.want)
 				}
-				n.stop()
 			})
 		})
 	}
@@ -192,20 +191,20 @@ func TestProposeOnLeaderSaysWhatIsKnown(t *testing.T) {
 // Nodes come and go, so a former leader must leave nothing behind.
 func TestQueuesOfAFormerLeaderEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, _ := retrying(t, nil)
-		former, current := n.leaderAt("n2", "n2:1"), n.leaderAt("n3", "n3:1")
-		if n.leaderAt("n3", "n3:1") != current {
+		r, _ := retrying(t, nil)
+		former, current := r.leaderAt("n2", "n2:1"), r.leaderAt("n3", "n3:1")
+		if r.leaderAt("n3", "n3:1") != current {
 			t.Error("a re-elected leader got new queues")
 		}
 		time.Sleep(2 * await.MaxRequestTime)
 		withdrawnCall, withdrawnTake := propose.NewCall(t.Context(), nil, 0), &takeCall{} // never sent
 		propose.InTime([]*propose.Call{withdrawnCall})
 		withdrawnTake.claim.Take()
-		for _, l := range []leader{former, current} {
-			r := l.(*remoteLeader)
-			for _, ended := range []bool{hasEnded(t, r.commands.Batcher, withdrawnCall), hasEnded(t, r.takes.Batcher, withdrawnTake)} {
+		for _, l := range []Leader{former, current} {
+			to := l.(*remoteLeader)
+			for _, ended := range []bool{hasEnded(t, to.commands.Batcher, withdrawnCall), hasEnded(t, to.takes.Batcher, withdrawnTake)} {
 				if ended != (l == former) {
-					t.Errorf("a queue to %s has ended: %v", r.id, ended)
+					t.Errorf("a queue to %s has ended: %v", to.id, ended)
 				}
 			}
 		}
@@ -231,7 +230,7 @@ func TestTryContext(t *testing.T) {
 				leader, end := context.WithCancel(t.Context())
 				defer end()
 				defer request()
-				try, release := leaderRef{ctx: leader}.bound(parent)
+				try, release := Ref{ctx: leader}.Bind(parent)
 				defer release()
 				if waitedOn {
 					try.Done()
@@ -261,8 +260,19 @@ func TestTryContext(t *testing.T) {
 func hasEnded[T any](t *testing.T, queue *await.Batcher[T], item T) bool {
 	for range propose.MaxQueuedCalls + 1 {
 		if err := queue.Add(t.Context(), item); err != nil {
-			return errors.Is(err, ErrStopped)
+			return errors.Is(err, failure.ErrStopped)
 		}
 	}
 	return false
+}
+
+// TestLeaderChanges: a term without a leader, or a new one of the same, is none.
+func TestLeaderChanges(t *testing.T) {
+	w := &Router{}
+	for _, id := range []string{"", "n1", "", "n1", "n2", "", "n3"} {
+		w.count(id)
+	}
+	if got := w.Changes(); got != 2 {
+		t.Errorf("%d changes", got)
+	}
 }

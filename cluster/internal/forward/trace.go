@@ -1,4 +1,4 @@
-package cluster
+package forward
 
 import (
 	"context"
@@ -34,13 +34,13 @@ const (
 )
 
 // origin returns what the leader needs to log and trace a request, or nil.
-func (n *Node) origin(ctx context.Context) *clusterpb.Origin {
+func (r *Router) origin(ctx context.Context) *clusterpb.Origin {
 	id, _ := ctx.Value(requestIDKey{}).(string)
 	if id == "" {
 		return nil
 	}
 	o := &clusterpb.Origin{Request: id}
-	if n.cfg.Tracer == nil {
+	if r.cfg.Tracer == nil {
 		return o
 	}
 	if s := trace.SpanContextFromContext(ctx); s.IsSampled() {
@@ -53,33 +53,33 @@ func (n *Node) origin(ctx context.Context) *clusterpb.Origin {
 func nothing() {}
 
 // forwarding begins the span of an attempt at a leader on another node.
-func (n *Node) forwarding(ctx context.Context, leader string) (context.Context, func()) {
-	if n.cfg.Tracer == nil || !trace.SpanContextFromContext(ctx).IsSampled() {
+func (r *Router) forwarding(ctx context.Context, leader string) (context.Context, func()) {
+	if r.cfg.Tracer == nil || !trace.SpanContextFromContext(ctx).IsSampled() {
 		return ctx, nothing
 	}
-	ctx, span := n.cfg.Tracer.Start(ctx, "forward", trace.WithSpanKind(trace.SpanKindClient),
+	ctx, span := r.cfg.Tracer.Start(ctx, "forward", trace.WithSpanKind(trace.SpanKindClient),
 		trace.WithAttributes(attribute.String("kgs.leader", leader)))
 	return ctx, func() { span.End() }
 }
 
 // arrived logs the requests that another node forwards, and begins their spans.
-func (n *Node) arrived(ctx context.Context, name string, from mux.Identity, origins []*clusterpb.Origin) (context.Context, func()) {
+func (s *Server) arrived(ctx context.Context, name string, from mux.Identity, origins []*clusterpb.Origin) (context.Context, func()) {
 	if len(origins) == 0 {
 		return ctx, nothing
 	}
 	var spans []trace.Span
 	var parents []context.Context
 	for _, o := range origins {
-		if n.log.IsDebug() && len(o.Request) <= maxOriginBytes {
-			n.log.Debug("forwarded request", "request", o.Request, "from", from.NodeID, "rpc", name)
+		if s.Log.IsDebug() && len(o.Request) <= maxOriginBytes {
+			s.Log.Debug("forwarded request", "request", o.Request, "from", from.NodeID, "rpc", name)
 		}
-		if n.cfg.Tracer == nil || len(o.Trace) != tracedBytes {
+		if s.Tracer == nil || len(o.Trace) != tracedBytes {
 			continue
 		}
 		above := trace.NewSpanContext(trace.SpanContextConfig{
 			TraceID: trace.TraceID(o.Trace[:16]), SpanID: trace.SpanID(o.Trace[16:24]), TraceFlags: trace.TraceFlags(o.Trace[24]), Remote: true,
 		})
-		parent, span := n.cfg.Tracer.Start(trace.ContextWithSpanContext(ctx, above), name, trace.WithSpanKind(trace.SpanKindServer),
+		parent, span := s.Tracer.Start(trace.ContextWithSpanContext(ctx, above), name, trace.WithSpanKind(trace.SpanKindServer),
 			trace.WithAttributes(attribute.String("kgs.from", from.NodeID), attribute.String("kgs.request_id", o.Request)))
 		spans, parents = append(spans, span), append(parents, parent)
 	}

@@ -1,4 +1,4 @@
-package cluster
+package forward
 
 import (
 	"context"
@@ -24,15 +24,15 @@ const (
 	maxRPCCommands  = propose.MaxEntryCommands // so a call that needs its own entry fills an RPC too
 	maxRPCBytes     = 1 << 20
 	maxRPCsAhead    = 4       // shared RPCs of one kind in flight
-	maxRPCTakes     = 1024    // requests for keys in one RPC
+	MaxTakes        = 1024    // requests for keys in one RPC
 	maxRPCTakenKeys = 100_000 // keys in one RPC, unless one request is for more
 	maxMergedKeys   = 256     // keys of merged requests
-	maxTakenKeys    = 1 << 18 // keys of one request; even the longest ones fit into a frame
+	MaxTakenKeys    = 1 << 18 // keys of one request; even the longest ones fit into a frame
 )
 
 // remoteLeader is another node as the leader.
 type remoteLeader struct {
-	node     *Node
+	router   *Router
 	id, addr string
 	target   string // see mux.At
 	commands rpcQueue[*propose.Call]
@@ -41,11 +41,11 @@ type remoteLeader struct {
 	stop     context.CancelFunc // ends the queues
 }
 
-func newRemoteLeader(n *Node, id, addr string) *remoteLeader {
-	ctx, stop := context.WithCancel(n.ctx)
-	r := &remoteLeader{node: n, id: id, addr: addr, target: mux.At(id, addr), stop: stop}
+func newRemoteLeader(router *Router, id, addr string) *remoteLeader {
+	ctx, stop := context.WithCancel(router.ctx)
+	r := &remoteLeader{router: router, id: id, addr: addr, target: mux.At(id, addr), stop: stop}
 	r.commands = newRPCQueue(ctx, maxRPCCommands, maxRPCBytes, (*propose.Call).Size, r.sendCommands)
-	r.takes = newRPCQueue(ctx, maxRPCTakes, maxRPCTakenKeys, (*takeCall).size, r.sendTakes)
+	r.takes = newRPCQueue(ctx, MaxTakes, maxRPCTakenKeys, (*takeCall).size, r.sendTakes)
 	return r
 }
 
@@ -69,29 +69,29 @@ func newRPCQueue[T any](ctx context.Context, maxCount, maxBytes int, size func(T
 	}
 }
 
-// readIndex shares one RPC among all readers that wait for the next one.
-func (r *remoteLeader) readIndex(ctx context.Context) (uint64, error) {
+// ReadIndex shares one RPC among all readers that wait for the next one.
+func (r *remoteLeader) ReadIndex(ctx context.Context) (uint64, error) {
 	return r.reads.Do(ctx, func() (uint64, error) {
 		response := &clusterpb.ReadIndexResponse{}
-		deadline := time.Now().Add(askTimeout)
+		deadline := time.Now().Add(peers.AskTimeout)
 		err := r.call(deadline, deadline, peers.MethodReadIndex, &clusterpb.ReadIndexRequest{}, response)
 		return response.Index, err
 	})
 }
 
-func (r *remoteLeader) change(ctx context.Context, m rpc.Method, request, response proto.Message) error {
-	return peers.Call(ctx, r.node.client, r.target, m, request, response)
+func (r *remoteLeader) Change(ctx context.Context, m rpc.Method, request, response proto.Message) error {
+	return peers.Call(ctx, r.router.cfg.Client, r.target, m, request, response)
 }
 
-// propose sends the commands together with those of other requests.
-func (r *remoteLeader) propose(ctx context.Context, commands []*pb.Command) []propose.Answer {
-	ctx, answered := r.node.forwarding(ctx, r.id)
+// Propose sends the commands together with those of other requests.
+func (r *remoteLeader) Propose(ctx context.Context, commands []*pb.Command) []propose.Answer {
+	ctx, answered := r.router.forwarding(ctx, r.id)
 	defer answered()
 	c := r.newCall(ctx, commands)
 	if err := r.commands.Add(ctx, c); err != nil {
 		return propose.FailAll(len(commands), err)
 	}
-	answers := c.Wait(ctx, &r.node.leader.pulse)
+	answers := c.Wait(ctx, &r.router.pulse)
 	for slices.ContainsFunc(answers, func(a propose.Answer) bool { return a.Err == failure.ErrLater }) {
 		r.proposeBySpace(ctx, commands, answers)
 	}
@@ -100,7 +100,7 @@ func (r *remoteLeader) propose(ctx context.Context, commands []*pb.Command) []pr
 
 func (r *remoteLeader) newCall(ctx context.Context, commands []*pb.Command) *propose.Call {
 	c := propose.NewCall(ctx, commands, propose.Size(commands))
-	c.Origin = r.node.origin(ctx)
+	c.Origin = r.router.origin(ctx)
 	return c
 }
 
@@ -126,7 +126,7 @@ func (r *remoteLeader) proposeBySpace(ctx context.Context, commands []*pb.Comman
 		calls[space] = c
 	}
 	for space, c := range calls {
-		for i, a := range c.Wait(ctx, &r.node.leader.pulse) {
+		for i, a := range c.Wait(ctx, &r.router.pulse) {
 			answers[later[space][i]] = a
 		}
 	}
@@ -202,11 +202,11 @@ func answerOf(a *clusterpb.ProposeAnswer) propose.Answer {
 
 // call makes an RPC, which ends when the leader changes. told is the deadline for the leader.
 func (r *remoteLeader) call(deadline, told time.Time, m rpc.Method, request, response proto.Message) error {
-	now := r.node.leader.current()
-	if now.leader != leader(r) {
-		return ErrNotLeader // it changed while the requests waited: nothing was sent
+	now := r.router.Current()
+	if now.Leader != Leader(r) {
+		return failure.ErrNotLeader // it changed while the requests waited: nothing was sent
 	}
 	ctx, cancel := context.WithDeadline(now.ctx, deadline)
 	defer cancel()
-	return peers.Call(toldContext{ctx, told}, r.node.client, r.target, m, request, response)
+	return peers.Call(toldContext{ctx, told}, r.router.cfg.Client, r.target, m, request, response)
 }

@@ -1,4 +1,4 @@
-package cluster
+package forward
 
 import (
 	"context"
@@ -11,21 +11,21 @@ import (
 )
 
 // retryable also retries what was waiting at a leader when another one was elected.
-func (r leaderRef) retryable(err error) bool {
-	return failure.Retryable(err) || errors.Is(err, ErrBusy) && r.ctx.Err() != nil
+func (r Ref) retryable(err error) bool {
+	return failure.Retryable(err) || errors.Is(err, failure.ErrBusy) && r.ctx.Err() != nil
 }
 
-// retryOnLeader calls attempt for the current leader, and for the next one after an election, until
+// Retry calls attempt for the current leader, and for the next one after an election, until
 // the result is final or ctx ends. So front ends hold requests while there is no leader. The context
 // of an attempt also ends when its leader does. If no attempt succeeds in time, the error is
 // ErrNoLeader, or fsm.ErrOutcomeUnknown if one may have succeeded.
-func (n *Node) retryOnLeader(ctx context.Context, attempt func(ctx context.Context, to leaderRef) error) error {
+func (r *Router) Retry(ctx context.Context, attempt func(ctx context.Context, to Ref) error) error {
 	unknown := false
 	for {
-		to := n.leader.current()
-		err := ErrNoLeader
-		if to.leader != nil {
-			bound, release := to.bound(ctx)
+		to := r.Current()
+		err := failure.ErrNoLeader
+		if to.Leader != nil {
+			bound, release := to.Bind(ctx)
 			err = attempt(bound, to)
 			release()
 			if !to.retryable(err) {
@@ -34,34 +34,34 @@ func (n *Node) retryOnLeader(ctx context.Context, attempt func(ctx context.Conte
 			unknown = unknown || failure.MaybeDone(err)
 		}
 		switch {
-		case ctx.Err() == nil && n.ctx.Err() == nil:
-			to.awaitChange(ctx)
+		case ctx.Err() == nil && r.ctx.Err() == nil:
+			to.AwaitChange(ctx)
 		case unknown:
 			return fsm.ErrOutcomeUnknown
-		case n.ctx.Err() != nil, errors.Is(err, ErrStopped):
-			return ErrStopped
+		case r.ctx.Err() != nil, errors.Is(err, failure.ErrStopped):
+			return failure.ErrStopped
 		default:
-			return ErrNoLeader
+			return failure.ErrNoLeader
 		}
 	}
 }
 
-// proposeOnLeader has the leader apply the commands, and fills in their answers. It retries those
+// Propose has the leader apply the commands, and fills in their answers. It retries those
 // without a final answer. Their request ids make this harmless.
-func (n *Node) proposeOnLeader(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
+func (r *Router) Propose(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
 	open := make([]int, len(commands)) // indexes of the commands without a final answer
 	for i := range open {
 		open[i] = i
 	}
 	unknown := make([]bool, len(commands)) // whether an attempt may have succeeded
-	err := n.retryOnLeader(ctx, func(ctx context.Context, to leaderRef) error {
+	err := r.Retry(ctx, func(ctx context.Context, to Ref) error {
 		attempted := make([]*pb.Command, len(open))
 		for i, at := range open {
 			attempted[i] = commands[at]
 		}
 		var again []int
 		var last error
-		for i, a := range to.propose(ctx, attempted) {
+		for i, a := range to.Propose(ctx, attempted) {
 			at := open[i]
 			unknown[at] = unknown[at] || failure.MaybeDone(a.Err)
 			if answers[at] = a; to.retryable(a.Err) {
@@ -80,7 +80,7 @@ func (n *Node) proposeOnLeader(ctx context.Context, commands []*pb.Command, answ
 		case err != nil && !errors.Is(err, fsm.ErrOutcomeUnknown): // that of another command
 			answers[at].Err = err
 		default:
-			answers[at].Err = ErrNoLeader
+			answers[at].Err = failure.ErrNoLeader
 		}
 	}
 }

@@ -1,19 +1,14 @@
-package cluster
+package forward
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
-	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
-	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
-	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // startQueue answers a group when something is sent to its key space's channel.
@@ -85,7 +80,7 @@ func TestSpaceQueueIsBounded(t *testing.T) {
 		for n := 0; err == nil && n < 2*propose.MaxQueuedCalls; n++ {
 			err = a.add(ctx, "a", "a")
 		}
-		if !errors.Is(err, ErrBusy) || a.count > propose.MaxQueuedCalls {
+		if !errors.Is(err, failure.ErrBusy) || a.count > propose.MaxQueuedCalls {
 			t.Errorf("%d wait: %v", a.count, err)
 		}
 		if err := a.add(t.Context(), "b", "b"); err != nil {
@@ -99,43 +94,4 @@ func TestSpaceQueueIsBounded(t *testing.T) {
 			t.Errorf("%d wait, %d groups went", a.count, len(groups))
 		}
 	})
-}
-
-// Who asks so is answered at once; who does not, as nodes of older versions, waits.
-func TestLeaderAnswersAtOnceIfAsked(t *testing.T) {
-	n := alone(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
-	for i, length := range []int{6, 7, 8} {
-		space := fmt.Sprintf("new%d", i)
-		if _, err := n.CreateKeyspace(ctx, KeyspaceRequest{Name: space, Space: keyspace.Space{Alphabet: keyspace.Base62, Length: length}}, nil); err != nil {
-			t.Fatal(err)
-		}
-		release, err := n.HoldLeases(space) // or the keys may arrive before the leader looks for them
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, atOnce := range []bool{true, false} {
-			if !atOnce {
-				release()
-			}
-			name := fmt.Sprintf("%s, at once %v", space, atOnce)
-			if i == 0 {
-				request := &clusterpb.TakeRequest{Takes: []*clusterpb.TakeOne{{Keyspace: space, Count: 1000}, {Count: 1}}, AtOnce: atOnce}
-				a, err := n.handleTake(ctx, mux.Identity{NodeID: "n2"}, request)
-				if err != nil || a.Answers[0].Later != atOnce || len(a.Answers[0].Keys) > 0 == atOnce || len(a.Answers[1].Keys) == 0 {
-					t.Errorf("keys of %s: %v, %v", name, a, err)
-				}
-				continue
-			}
-			cmd := &pb.Command{Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{Keyspace: space, Link: &pb.Link{Url: "https://a.example/"}}}}
-			if i == 2 {
-				cmd = &pb.Command{Op: &pb.Command_Lease{Lease: &pb.Lease{Keyspace: space, Count: 1000}}}
-			}
-			a, err := n.handlePropose(ctx, mux.Identity{NodeID: "n2"}, &clusterpb.ProposeRequest{Commands: []*pb.Command{cmd}, AtOnce: atOnce})
-			if err != nil || a.Answers[0].Later != atOnce || (a.Answers[0].GetResult() == nil) != atOnce {
-				t.Errorf("a command in %s: %v, %v", name, a, err)
-			}
-		}
-	}
 }
