@@ -14,10 +14,10 @@ import (
 // Backup writes a backup of everything acknowledged so far. It works on any node. ctx limits only the wait
 // for this node to catch up; to cancel the writing, make w fail.
 func (n *Node) Backup(ctx context.Context, w io.Writer) error {
-	if err := n.awaitFormed(ctx); err != nil {
+	if err := n.reads.AwaitFormed(ctx); err != nil {
 		return err
 	}
-	if err := n.catchUp(ctx, Linearizable); err != nil {
+	if err := n.reads.CatchUp(ctx); err != nil {
 		return err
 	}
 	_, err := n.machine.WriteBackup(w, n.cfg.Now().UnixMilli())

@@ -144,5 +144,5 @@ func (n *Node) standsBack() bool {
 	if full == "" && !n.stopping.Load() && n.dir.Stall() == nil && n.clocks.wrong() == 0 {
 		return false
 	}
-	return n.silence() < n.leaderlessAfter()
+	return n.reads.Silence() < n.leaderlessAfter()
 }

@@ -16,7 +16,7 @@ func (n *Node) Ready() []Check {
 	}
 	full, _ := n.dir.Disk.Fullness()
 	leader := n.leader.Current().ID
-	silence := n.silence()
+	silence := n.reads.Silence()
 	_, leading := n.Age()
 	lag := int64(n.raft.CommitIndex()) - int64(n.raft.AppliedIndex())
 	checks := []Check{
@@ -47,8 +47,8 @@ func (n *Node) joinedCheck() Check {
 // caughtUp checks that this node has applied everything acknowledged before its start, and lags little
 // now.
 func (n *Node) caughtUp(lag int64) Check {
-	c := Check{Name: "caught-up", OK: lag < readyLag, Detail: fmt.Sprintf("%d log entries behind", lag), Starting: !n.settling.once.Load()}
-	if c.OK && !n.settling.has.Load() {
+	c := Check{Name: "caught-up", OK: lag < readyLag, Detail: fmt.Sprintf("%d log entries behind", lag), Starting: !n.progress.EverCaughtUp()}
+	if c.OK && !n.progress.CaughtUp() {
 		c.OK, c.Detail = false, "still catching up after its start"
 	}
 	if age, _ := n.Age(); c.OK && age >= n.leaderlessAfter() {

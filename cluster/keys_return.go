@@ -31,7 +31,7 @@ func (n *Node) returnAll(ctx context.Context, op *pb.ReturnKeys, idem *Idempoten
 	if len(keys) <= fsm.MaxReturn || n.machine.Version() < 3 { // another node may not know the parts
 		return outcomeOf(n.returnPart(ctx, op, idem))
 	}
-	if err := n.catchUp(ctx, Linearizable); err != nil {
+	if err := n.reads.CatchUp(ctx); err != nil {
 		return Outcome{Err: err}
 	}
 	parts, err := n.machine.ReturnParts(op)

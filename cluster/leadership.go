@@ -27,7 +27,7 @@ func (n *Node) leaderWork() leadership.Work {
 			n.sweepWebhooks,
 			n.promoteNodes,
 		},
-		StepDown: n.setAgeAtStepDown,
+		StepDown: n.reads.StepDown,
 		Close:    n.keys.Close,
 		Deposed:  n.startGivingBack,
 	}

@@ -39,8 +39,8 @@ func (l living) begin() *life.Life {
 func (l living) Facts() life.Facts {
 	n := l.n
 	f := life.Facts{
-		Members: map[string]string{}, Stored: n.raft.LastIndex(), HasLeader: n.leader.Current().ID != "", CaughtUp: n.settling.once.Load(),
-		Current: n.settling.has.Load() && n.inTouch(), Leads: n.lead.Serves(), Upgraded: n.machine.Version() >= cardVersion,
+		Members: map[string]string{}, Stored: n.raft.LastIndex(), HasLeader: n.leader.Current().ID != "", CaughtUp: n.progress.EverCaughtUp(),
+		Current: n.progress.CaughtUp() && n.reads.InTouch(), Leads: n.lead.Serves(), Upgraded: n.machine.Version() >= cardVersion,
 	}
 	f.Committed = min(n.raft.CommitIndex(), f.Stored)
 	var voters []raft.ServerID

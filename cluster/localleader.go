@@ -26,7 +26,7 @@ func (l localLeader) TakeKeys(ctx context.Context, space string, count int) ([]k
 }
 
 func (l localLeader) ReadIndex(ctx context.Context) (uint64, error) {
-	return l.ledReads.Do(ctx, l.confirmedIndex)
+	return l.reads.ReadIndex(ctx)
 }
 
 func (l localLeader) Change(ctx context.Context, _ rpc.Method, request, response proto.Message) error {

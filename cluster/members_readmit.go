@@ -28,7 +28,7 @@ func readmission(id string) *pb.Command {
 // readmitJoiner readmits a barred node that an admin adds. It checks the address first, so that a mistyped
 // request does not lift the ban.
 func (n *Node) readmitJoiner(ctx context.Context, r *clusterpb.JoinRequest) error {
-	if err := n.catchUp(ctx, Linearizable); err != nil {
+	if err := n.reads.CatchUp(ctx); err != nil {
 		return err
 	}
 	if row, err := n.machine.Node(r.Id); err != nil || !row.GetBarred() {
@@ -56,7 +56,7 @@ func (n *Node) barsRemoved() bool { return n.machine.TokensRequired() && n.machi
 
 // notJoined returns the reason why the cluster does not let this node join, as an error for its clients.
 func (n *Node) notJoined() error {
-	if reason := n.life.Outside(); reason != "" && !n.settling.once.Load() { // only a member can catch up
+	if reason := n.life.Outside(); reason != "" && !n.progress.EverCaughtUp() { // only a member can catch up
 		return fmt.Errorf("%w: %s", ErrNoLeader, reason)
 	}
 	return nil

@@ -39,7 +39,7 @@ func (n *Node) gauges() []prometheus.Collector {
 	gauge("leading", "1 while this node leads and serves.", func() float64 { return oneIf(n.lead.Serves()) })
 	gauge("leader_known", "1 while this node knows of a leader.", func() float64 { return oneIf(n.leader.Current().ID != "") })
 	gauge("leader_contact_seconds", "Time since this node heard from the leader.", func() float64 {
-		return n.silence().Seconds()
+		return n.reads.Silence().Seconds()
 	})
 	gauge("term", "Raft term.", func() float64 { return float64(n.raft.CurrentTerm()) })
 	gauge("applied_index", "Index of the last log entry that readers see.", func() float64 { return float64(n.machine.Applied()) })

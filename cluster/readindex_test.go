@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/leadership"
+	"github.com/kgs-cluster/kgs/cluster/internal/reads"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
@@ -44,15 +45,27 @@ func openAlone(t testing.TB, cfg Config) *Node {
 	return n
 }
 
+// servesEarlier is a leader that still serves in the term before raft's.
+type servesEarlier struct{ *leadership.Leadership }
+
+func (l servesEarlier) ServesIn(term uint64) bool { return l.Leadership.ServesIn(term + 1) }
+
+func (l servesEarlier) Leading() (uint64, error) {
+	term, err := l.Leadership.Leading()
+	return term - 1, err
+}
+
 // The word that leadership was lost, and won again, comes late: the node leads
 // in a later term than the one it is ready for, and others may have written in
 // between.
 func TestReadIndexIsOfTheTermThatTheNodeIsReadyFor(t *testing.T) {
 	n := alone(t)
-	if index, err := n.confirmedIndex(); err != nil || index == 0 {
+	if index, err := n.reads.ReadIndex(t.Context()); err != nil || index == 0 {
 		t.Fatalf("%d, %v", index, err)
 	}
-	if index, err := n.confirmIn(n.raft.CurrentTerm() - 1); !errors.Is(err, ErrNotLeader) {
+	cfg := n.readsConfig()
+	cfg.Leader = servesEarlier{n.lead}
+	if index, err := reads.New(n.ctx, cfg, 0).ReadIndex(t.Context()); !errors.Is(err, ErrNotLeader) {
 		t.Errorf("ready for an older term: %d, %v", index, err)
 	}
 }

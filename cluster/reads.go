@@ -4,8 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/reads"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -16,7 +17,7 @@ import (
 // been created through another node, or by a restore.
 func (n *Node) Link(ctx context.Context, l Level, key string) (at string, link *pb.Link, err error) {
 	if l == Local {
-		if err := n.awaitSettled(ctx); err != nil {
+		if err := n.progress.AwaitStart(ctx); err != nil {
 			return key, nil, err
 		}
 		at, link, err = n.machine.Find(key)
@@ -24,7 +25,7 @@ func (n *Node) Link(ctx context.Context, l Level, key string) (at string, link *
 			return at, link, err
 		}
 	}
-	if err := n.catchUp(ctx, Linearizable); err != nil {
+	if err := n.reads.CatchUp(ctx); err != nil {
 		return key, nil, err
 	}
 	return n.machine.Find(key)
@@ -33,7 +34,7 @@ func (n *Node) Link(ctx context.Context, l Level, key string) (at string, link *
 // FindLinks finds links like Link at level Linearizable, but asks the leader only once. It calls found for
 // each key in order, with nil if there is no such link, or no longer.
 func (n *Node) FindLinks(ctx context.Context, keys []string, found func(i int, at string, link *pb.Link)) error {
-	if err := n.catchUp(ctx, Linearizable); err != nil {
+	if err := n.reads.CatchUp(ctx); err != nil {
 		return err
 	}
 	for i, key := range keys {
@@ -62,7 +63,7 @@ func (n *Node) Links(ctx context.Context, l Level, q fsm.LinkQuery) (LinkPage, e
 // may not have that change at all.
 func (n *Node) WatchLinks(ctx context.Context, after fsm.ChangeID) (*fsm.LinkWatch, error) {
 	if after.Index > n.machine.Applied() || n.machine.IsOfAnotherLog(after) {
-		if err := n.catchUp(ctx, Linearizable); err != nil {
+		if err := n.reads.CatchUp(ctx); err != nil {
 			return nil, err
 		}
 		if last := n.machine.Applied(); after.Index > last {
@@ -141,35 +142,29 @@ func (n *Node) KeyRows(ctx context.Context, l Level, used bool, space string, fr
 // catchUp waits until this node's state is as fresh as the level requires.
 func (n *Node) catchUp(ctx context.Context, l Level) error {
 	if l == Local {
-		return n.awaitSettled(ctx)
+		return n.progress.AwaitStart(ctx)
 	}
-	var index uint64
-	err := n.leader.Retry(ctx, func(ctx context.Context, to forward.Ref) (err error) {
-		index, err = to.ReadIndex(ctx)
-		return err
-	})
-	if errors.Is(err, fsm.ErrOutcomeUnknown) {
-		return ErrNoLeader // a read has no outcome
-	}
-	if err != nil {
-		return err
-	}
-	return n.awaitApplied(ctx, index)
+	return n.reads.CatchUp(ctx)
 }
 
-func (n *Node) awaitApplied(ctx context.Context, index uint64) error {
-	if n.machine.WaitApplied(ctx, index) != nil {
-		return fmt.Errorf("%w: this node is at log index %d, the read needs %d", ErrBusy, n.machine.Applied(), index)
+// Age returns how far this node's state may lag: it contains every change that was acknowledged longer ago. leading
+// reports whether this node is the leader. Age does not allocate, because every redirect calls it.
+func (n *Node) Age() (age time.Duration, leading bool) { return n.reads.Age() }
+
+func (n *Node) readsConfig() reads.Config {
+	return reads.Config{
+		Node: n.cfg.NodeID, Started: n.started, Heartbeat: n.cfg.Heartbeat,
+		Machine: n.machine, Raft: n.raft, Futures: n.futures, Logs: n.dir.Logs, Transport: n.transport, Servers: n.servers,
+		Leader: n.lead, Router: n.leader, Progress: n.progress,
 	}
-	return nil
 }
 
-// awaitFormed waits until this node has applied the initial state of the cluster.
-func (n *Node) awaitFormed(ctx context.Context) error {
-	for n.machine.ClusterID() == "" {
-		if n.machine.WaitApplied(ctx, n.machine.Applied()+1) != nil {
-			return ErrNoLeader
-		}
+// ageAtStart estimates the age of the state from the timestamp of the last applied entry. If that is far in the
+// future, the age is unknown, like that of an empty state.
+func (n *Node) ageAtStart() time.Duration {
+	clock := n.clock()
+	if clock.Cluster.IsZero() || clock.Ahead() != 0 {
+		clock.Cluster = time.UnixMilli(0)
 	}
-	return nil
+	return max(0, clock.Nodes.Sub(clock.Cluster))
 }

@@ -21,7 +21,7 @@ const enterRetry = 200 * time.Millisecond
 // register updates this node's row in the table of nodes, its data directory and addresses,
 // once the initial state of the cluster is known here.
 func (n *Node) register(ctx context.Context) {
-	for ctx.Err() == nil && n.awaitFormed(ctx) != nil {
+	for ctx.Err() == nil && n.reads.AwaitFormed(ctx) != nil {
 		await.Sleep(ctx, enterRetry)
 	}
 	for ctx.Err() == nil {
@@ -38,7 +38,7 @@ func (n *Node) register(ctx context.Context) {
 func (n *Node) registerOnce(ctx context.Context) error {
 	try, done := context.WithTimeout(ctx, peers.AskTimeout)
 	defer done()
-	if err := n.catchUp(try, Linearizable); err != nil {
+	if err := n.reads.CatchUp(try); err != nil {
 		return err
 	}
 	if err := n.dir.ID.Adopt(n.machine.ClusterID()); err != nil {

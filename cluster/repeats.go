@@ -27,7 +27,7 @@ func (n *Node) recallAnswers(ctx context.Context, commands []*pb.Command, answer
 		return
 	}
 	var stored []*pb.Result
-	err := n.catchUp(ctx, Linearizable)
+	err := n.reads.CatchUp(ctx)
 	if err == nil {
 		stored, err = n.machine.Answered(refused, n.cfg.Now().UnixMilli())
 	}

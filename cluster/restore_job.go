@@ -161,7 +161,7 @@ func (n *Node) awaitJob(ctx context.Context, id string) (fsm.RestoreJob, error) 
 			continue
 		case <-time.After(stageTimeout):
 			contact, cancel := context.WithTimeout(ctx, restoreTimeout)
-			err := n.catchUp(contact, Linearizable)
+			err := n.reads.CatchUp(contact)
 			if cancel(); err == nil {
 				continue
 			}
@@ -210,7 +210,7 @@ func (n *Node) Restores(ctx context.Context, l Level) ([]RestoreJob, error) {
 // CancelRestore ends a job without restoring anything, and reports whether the job exists. Canceling a failed
 // job does nothing. If the backup is already restored, the error is ErrRefused.
 func (n *Node) CancelRestore(ctx context.Context, id string) (found bool, err error) {
-	if err := n.catchUp(ctx, Linearizable); err != nil {
+	if err := n.reads.CatchUp(ctx); err != nil {
 		return false, err
 	}
 	job, _, err := n.findJob(id)

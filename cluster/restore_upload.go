@@ -90,10 +90,10 @@ func (n *Node) restoreKey(backup fsm.Backup, request RestoreRequest) *pb.Idempot
 func (n *Node) mayRestore(ctx context.Context, h *pb.BackupHeader, floors Floors, size int64) error {
 	ctx, cancel := context.WithTimeout(ctx, stageTimeout)
 	defer cancel()
-	if err := n.awaitFormed(ctx); err != nil {
+	if err := n.reads.AwaitFormed(ctx); err != nil {
 		return err
 	}
-	if err := n.catchUp(ctx, Linearizable); err != nil { // the backup may be newer than what this node has applied
+	if err := n.reads.CatchUp(ctx); err != nil { // the backup may be newer than what this node has applied
 		return err
 	}
 	if err := n.machine.MayRestore(h, floors); err != nil {

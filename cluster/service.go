@@ -22,12 +22,12 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 	if r.Count < 1 {
 		return Keys{}, fmt.Errorf("cluster: %d keys asked for", r.Count)
 	}
-	if err := n.awaitFormed(ctx); err != nil {
+	if err := n.reads.AwaitFormed(ctx); err != nil {
 		return Keys{}, err
 	}
 	_, id, err := n.machine.GrantSpace(r.Keyspace, 0)
 	if err != nil { // it may have been created through another node
-		if err := n.catchUp(ctx, Linearizable); err != nil {
+		if err := n.reads.CatchUp(ctx); err != nil {
 			return Keys{}, err
 		}
 		if _, id, err = n.machine.GrantSpace(r.Keyspace, 0); err != nil {

@@ -76,7 +76,7 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 		HasState: n.raft.LastIndex() > 0, InitialCluster: n.cfg.initialCluster(),
 		Leader: n.leader.Current().ID, Term: n.raft.CurrentTerm(),
 		Applied: n.machine.Applied(), LastLog: n.raft.LastIndex(),
-		Http: n.cfg.HTTPAdvertise, LastContactMs: n.silence().Milliseconds(),
+		Http: n.cfg.HTTPAdvertise, LastContactMs: n.reads.Silence().Milliseconds(),
 		Version: n.cfg.Version, Commands: n.cfg.commands, RequiresTokens: n.cfg.AdminToken != nil, Leading: leading, Fault: cmp.Or(n.problem(), n.clocks.fault()),
 		Clock: n.clocks.own().UnixMilli(), Restore: n.ownRestore(),
 	}

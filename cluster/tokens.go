@@ -21,7 +21,7 @@ func (n *Node) Authenticate(ctx context.Context, token string) (fsm.Bearer, erro
 	if known {
 		return bearer, nil
 	}
-	if err := n.catchUp(ctx, Linearizable); err != nil {
+	if err := n.reads.CatchUp(ctx); err != nil {
 		return fsm.Bearer{}, err
 	}
 	bearer, _ = n.machine.Authenticate(token, n.cfg.Now().UnixMilli())
@@ -32,10 +32,10 @@ func (n *Node) Authenticate(ctx context.Context, token string) (fsm.Bearer, erro
 // settleTime, except on a new node, which replays the log from the beginning and so sees tokens that were
 // revoked long ago.
 func (n *Node) awaitTokens(ctx context.Context) error {
-	if n.settling.isNew && !n.settling.once.Load() {
-		return n.settleFor(ctx)
+	if n.isNew && !n.progress.EverCaughtUp() {
+		return n.reads.CatchUpAfterStart(ctx)
 	}
-	return n.awaitSettled(ctx)
+	return n.progress.AwaitStart(ctx)
 }
 
 // AuthenticateChange is Authenticate for a request that changes something: a node
@@ -44,7 +44,7 @@ func (n *Node) AuthenticateChange(ctx context.Context, token string) (fsm.Bearer
 	if err := n.notJoined(); err != nil {
 		return fsm.Bearer{}, err
 	}
-	if err := n.upToDate(ctx); err != nil {
+	if err := n.reads.CatchUpIfBehind(ctx); err != nil {
 		return fsm.Bearer{}, err
 	}
 	return n.Authenticate(ctx, token)
@@ -69,7 +69,7 @@ func (n *Node) recheckToken(ctx context.Context) error {
 	if !ok {
 		return nil
 	}
-	if err := n.catchUp(ctx, Linearizable); err != nil {
+	if err := n.reads.CatchUp(ctx); err != nil {
 		return err
 	}
 	if !n.machine.HasToken(id, n.cfg.Now().UnixMilli()) {

@@ -86,13 +86,13 @@ func (n *Node) TokensRequired(ctx context.Context, change bool) (bool, error) {
 	if err := n.notJoined(); err != nil {
 		return false, err
 	}
-	if !change || n.settling.once.Load() {
+	if !change || n.progress.EverCaughtUp() {
 		err := n.awaitTokens(ctx)
 		return n.machine.TokensRequired(), err
 	}
 	if full, _ := n.dir.Disk.Fullness(); full != "" {
 		return false, fmt.Errorf("%w on %s", ErrDiskFull, full)
 	}
-	err := n.settleFor(ctx)
+	err := n.reads.CatchUpAfterStart(ctx)
 	return n.machine.TokensRequired(), err
 }

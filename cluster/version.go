@@ -88,7 +88,7 @@ func (n *Node) allKnown(ctx context.Context, commands []*pb.Command) error {
 	if unknown() == nil {
 		return nil
 	}
-	if err := n.catchUp(ctx, Linearizable); err != nil {
+	if err := n.reads.CatchUp(ctx); err != nil {
 		return err
 	}
 	return unknown()

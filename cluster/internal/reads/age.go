@@ -1,4 +1,4 @@
-package cluster
+package reads
 
 import (
 	"sync"
@@ -45,87 +45,76 @@ func (f *freshness) age() time.Duration {
 }
 
 // observe updates the age from an append that arrives at now. applied reports whether the state includes a log index.
-func (f *freshness) observe(r *raft.AppendEntriesRequest, now time.Time, applied func(index uint64) bool) {
+func (f *freshness) observe(req *raft.AppendEntriesRequest, now time.Time, applied func(index uint64) bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if r.Term < f.term {
+	if req.Term < f.term {
 		return // raft refuses it
 	}
-	if r.Term > f.term {
-		f.term, f.lastAppend, f.pendingIndex = r.Term, time.Time{}, 0
+	if req.Term > f.term {
+		f.term, f.lastAppend, f.pendingIndex = req.Term, time.Time{}, 0
 	}
 	if f.pendingIndex != 0 && applied(f.pendingIndex) {
 		f.advance(f.pendingAt)
 		f.pendingIndex = 0
 	}
-	if raftnet.IsPartial(r) {
+	if raftnet.IsPartial(req) {
 		return
 	}
 	previous := f.lastAppend
 	f.lastAppend = now
-	if f.pendingIndex != 0 || previous.IsZero() || r.LeaderCommitIndex == 0 {
+	if f.pendingIndex != 0 || previous.IsZero() || req.LeaderCommitIndex == 0 {
 		return
 	}
-	if applied(r.LeaderCommitIndex) {
+	if applied(req.LeaderCommitIndex) {
 		f.advance(previous)
 	} else {
-		f.pendingIndex, f.pendingAt = r.LeaderCommitIndex, previous
+		f.pendingIndex, f.pendingAt = req.LeaderCommitIndex, previous
 	}
 }
 
-// observeAppend is called with each append before raft receives it.
-func (n *Node) observeAppend(r *raft.AppendEntriesRequest) {
-	if r.Term >= n.raft.CurrentTerm() {
-		n.fresh.observe(r, time.Now(), n.hasApplied)
+// ObserveAppend must be called with each append before raft receives it.
+func (r *Reader) ObserveAppend(req *raft.AppendEntriesRequest) {
+	if req.Term >= r.cfg.Raft.CurrentTerm() {
+		r.fresh.observe(req, time.Now(), r.hasApplied)
 	}
 }
 
 // hasApplied reports whether the state machine has applied all commands up to index.
-func (n *Node) hasApplied(index uint64) bool {
-	if n.raft.AppliedIndex() < index {
+func (r *Reader) hasApplied(index uint64) bool {
+	if r.cfg.Raft.AppliedIndex() < index {
 		return false
 	}
-	command, err := n.lastCommand(index) // raft's index includes entries that are only queued for the state machine
-	return err == nil && n.machine.Applied() >= command
+	command, err := r.lastCommand(index) // raft's index includes entries that are only queued for the state machine
+	return err == nil && r.cfg.Machine.Applied() >= command
 }
 
-// setAgeAtStepDown sets the age when this node stops serving as the leader of a term. The lease does not limit
+// StepDown sets the age when this node stops serving as the leader of a term. The lease does not limit
 // that age: a leader notices the end of its term late if its disk hangs, it is paused, or old answers arrive.
-func (n *Node) setAgeAtStepDown(term uint64) {
-	servers := n.raft.GetConfiguration().Configuration().Servers
-	if until, known := n.transport.FollowedUntil(raft.ServerID(n.cfg.NodeID), servers, term); known {
-		n.fresh.advance(until)
+func (r *Reader) StepDown(term uint64) {
+	servers := r.cfg.Raft.GetConfiguration().Configuration().Servers
+	if until, known := r.cfg.Transport.FollowedUntil(raft.ServerID(r.cfg.Node), servers, term); known {
+		r.fresh.advance(until)
 	}
-}
-
-// setAgeAtStart estimates the age from the timestamp of the last applied entry. If that is far in the future,
-// the age is unknown, like that of an empty state.
-func (n *Node) setAgeAtStart() {
-	n.fresh.start = n.started
-	clock := n.clock()
-	if clock.Cluster.IsZero() || clock.Ahead() != 0 {
-		clock.Cluster = time.UnixMilli(0)
-	}
-	n.fresh.currentAt.Store(-int64(max(0, clock.Nodes.Sub(clock.Cluster))))
 }
 
 // Age returns how far this node's state may lag: it contains every change that was acknowledged longer ago. leading
 // reports whether this node is the leader. Age does not allocate, because every redirect calls it.
-func (n *Node) Age() (age time.Duration, leading bool) {
-	if n.lead.Serves() {
+func (r *Reader) Age() (age time.Duration, leading bool) {
+	if r.cfg.Leader.Serves() {
 		return 0, true
 	}
-	return n.fresh.age(), false
+	return r.fresh.age(), false
 }
 
-// silence returns the time since this node last heard from the leader, or 0 if it leads.
-func (n *Node) silence() time.Duration {
-	if n.lead.Serves() {
+// Silence returns the time since this node last heard from the leader, or 0 if it leads.
+func (r *Reader) Silence() time.Duration {
+	if r.cfg.Leader.Serves() {
 		return 0
 	}
-	last := n.raft.LastContact()
+	last := r.cfg.Raft.LastContact()
 	if last.IsZero() {
-		last = n.started
+		last = r.cfg.Started
 	}
 	return time.Since(last)
 }
