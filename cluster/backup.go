@@ -116,7 +116,7 @@ func (n *Node) restoreAtOnce(ctx context.Context, u *upload) (RestoreResult, err
 func (n *Node) writeWithin(ctx context.Context, timeout time.Duration, cmd *pb.Command) (*pb.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return n.writeOne(ctx, cmd)
+	return n.writes.WriteOne(ctx, cmd)
 }
 
 // harmless returns the error of a command that restores nothing, even if its own outcome is unknown.

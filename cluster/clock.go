@@ -331,7 +331,7 @@ func (n *Node) SetClock(ctx context.Context, now time.Time, from string) (ClockS
 	enough := began.Add(time.Until(await.Deadline(ctx)) / 2)
 	for {
 		op := &pb.SetClock{Time: now.Add(time.Since(began)).UnixMilli(), From: set.Next}
-		r, err := n.writeOne(ctx, &pb.Command{Op: &pb.Command_SetClock{SetClock: op}})
+		r, err := n.writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_SetClock{SetClock: op}})
 		if err != nil {
 			return set, err
 		}

@@ -9,7 +9,7 @@ import (
 
 // PutDomain adds or changes a domain, and returns its row.
 func (n *Node) PutDomain(ctx context.Context, put *pb.PutDomain, idem *Idempotency) (*pb.Domain, Outcome) {
-	a := n.write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_PutDomain{PutDomain: put}}})[0]
+	a := n.writes.Write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_PutDomain{PutDomain: put}}})[0]
 	return a.Result.GetDomain(), outcomeOf(a)
 }
 

@@ -77,5 +77,5 @@ func (n *Node) returnOthers(ctx context.Context, all Outcome, keys int, parts []
 }
 
 func (n *Node) returnPart(ctx context.Context, op *pb.ReturnKeys, idem *Idempotency) propose.Answer {
-	return n.write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_ReturnKeys{ReturnKeys: op}}})[0]
+	return n.writes.Write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_ReturnKeys{ReturnKeys: op}}})[0]
 }

@@ -42,7 +42,7 @@ func (n *Node) ChangeKeyspace(ctx context.Context, c KeyspaceChange, idem *Idemp
 // changeKeyspace applies cmd and returns the key space. The statistics of its newest length are from the
 // command's result, those of older lengths from the current state.
 func (n *Node) changeKeyspace(ctx context.Context, cmd *pb.Command) (CreatedKeyspace, error) {
-	r, err := n.writeOne(ctx, cmd)
+	r, err := n.writes.WriteOne(ctx, cmd)
 	if err != nil {
 		return CreatedKeyspace{}, err
 	}

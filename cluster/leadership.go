@@ -86,7 +86,7 @@ func (n *Node) giveBack(ctx context.Context, commands []*pb.Command) (count int,
 	ctx, cancel := context.WithTimeout(ctx, await.MaxRequestTime)
 	defer cancel()
 	for some := range slices.Chunk(commands, giveBackCommands) {
-		for _, a := range n.write(ctx, some) {
+		for _, a := range n.writes.Write(ctx, some) {
 			o := outcomeOf(a)
 			if o.Err != nil {
 				return count, o.Err

@@ -51,7 +51,7 @@ func (n *Node) readIndexed(ctx context.Context, l Level, read func() error) erro
 		}
 		if missing.Started {
 			await.Sleep(ctx, indexTick/4)
-		} else if _, err := n.writeOne(ctx, buildIndex(missing.Index)); errors.Is(err, fsm.ErrOutcomeUnknown) {
+		} else if _, err := n.writes.WriteOne(ctx, buildIndex(missing.Index)); errors.Is(err, fsm.ErrOutcomeUnknown) {
 			return missing // a read has no outcome
 		} else if err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/writes"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -90,7 +91,7 @@ func (n *Node) beginRestore(ctx context.Context, u *upload, attended bool) (Star
 		Backup: &pb.BackupHeader{ClusterId: h.ClusterId, Index: h.Index, Term: h.Term, Time: h.Time, Links: h.Links}, Attended: attended,
 		Jumps: n.keys.Jumps(), AutoFloor: u.floors.Auto,
 	}
-	op.Token, _ = ctx.Value(tokenKey{}).(string)
+	op.Token = writes.Token(ctx)
 	running, _ := n.machine.RunningRestore()
 	u.repeated = u.key != nil && u.key.Key == running.GetIdempotency().GetKey()
 	r, err := n.writeWithin(ctx, stageTimeout, &pb.Command{Idempotency: u.key, Op: &pb.Command_BeginRestore{BeginRestore: op}})
@@ -215,7 +216,7 @@ func (n *Node) CancelRestore(ctx context.Context, id string) (found bool, err er
 	}
 	job, _, err := n.findJob(id)
 	if job.Running() {
-		if _, err := n.writeOne(ctx, abortRestore(id, pb.RestoreJob_CANCELED, "an admin canceled the restore")); !errors.Is(err, fsm.ErrNotStaged) {
+		if _, err := n.writes.WriteOne(ctx, abortRestore(id, pb.RestoreJob_CANCELED, "an admin canceled the restore")); !errors.Is(err, fsm.ErrNotStaged) {
 			return true, err
 		}
 		job, _, err = n.findJob(id) // it has just ended

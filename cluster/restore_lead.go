@@ -165,7 +165,7 @@ func (n *Node) advanceRestore(ctx context.Context, job fsm.RestoreJob, watch *re
 	}
 	proposing, cancel := context.WithTimeout(ctx, restoreTimeout)
 	defer cancel()
-	a := n.restoreHere(proposing, job.Command())
+	a := n.leaderWrites.ProposePaused(proposing, job.Command())
 	switch {
 	case errors.Is(a.Err, ErrRevoked):
 		return abort(pb.RestoreJob_REVOKED, a.Err)

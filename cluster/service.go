@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
@@ -94,7 +92,7 @@ func (n *Node) takeOnce(ctx context.Context, r TakeRequest, keys *Keys) ([]keybu
 	var grants []keybuf.Grant
 	left := uint64(r.Count)
 	for part := 0; left > 0; part++ { // a second part replaces blocked keys of the first, see also keybuf.SameLength
-		leased, err := n.writeOne(ctx, &pb.Command{
+		leased, err := n.writes.WriteOne(ctx, &pb.Command{
 			Idempotency: r.Idempotency.part(part).command(),
 			Op:          &pb.Command_Lease{Lease: &pb.Lease{Keyspace: r.Keyspace, Count: left, Direct: true, Owner: r.Owner}},
 		})
@@ -123,7 +121,7 @@ func (n *Node) CreateLinks(ctx context.Context, rs []CreateRequest) []Outcome {
 		}
 	}
 	outcomes := make([]Outcome, len(rs))
-	for i, a := range n.write(ctx, commands) {
+	for i, a := range n.writes.Write(ctx, commands) {
 		outcomes[i] = outcomeOf(a)
 	}
 	return outcomes
@@ -177,7 +175,7 @@ func (n *Node) ChangeLinks(ctx context.Context, changes []LinkChange) []Outcome 
 		}
 	}
 	outcomes := make([]Outcome, len(changes))
-	for i, a := range n.write(ctx, commands) {
+	for i, a := range n.writes.Write(ctx, commands) {
 		outcomes[i] = outcomeOf(a)
 	}
 	return outcomes
@@ -185,63 +183,7 @@ func (n *Node) ChangeLinks(ctx context.Context, changes []LinkChange) []Outcome 
 
 func (n *Node) mutate(ctx context.Context, idem *Idempotency, cmd *pb.Command) Outcome {
 	cmd.Idempotency = idem.command()
-	return outcomeOf(n.write(ctx, []*pb.Command{cmd})[0])
-}
-
-// writeOne returns the result of one command, or its refusal as an error.
-func (n *Node) writeOne(ctx context.Context, cmd *pb.Command) (*pb.Result, error) {
-	return n.write(ctx, []*pb.Command{cmd})[0].Get()
-}
-
-// maxCallCommands is how many commands of one request are proposed together. The rest of a larger
-// batch goes separately, so that other requests fit into the same log entries.
-const maxCallCommands = 512
-
-// write has the leader apply the commands, and returns an answer for each once this node has applied
-// them too.
-func (n *Node) write(ctx context.Context, commands []*pb.Command) []propose.Answer {
-	if full, spent := n.dir.Disk.Fullness(); spent { // this node could not apply them, see awaitOwn
-		return propose.FailAll(len(commands), fmt.Errorf("%w on %s", ErrDiskFull, full))
-	}
-	if err := n.allKnown(ctx, commands); err != nil {
-		return n.writeKnown(ctx, commands, err)
-	}
-	attachToken(ctx, commands)
-	n.requests.Number(commands)
-	defer n.requests.Finish(commands)
-	answers := make([]propose.Answer, len(commands))
-	first := min(len(commands), maxCallCommands)
-	var others sync.WaitGroup
-	for from := first; from < len(commands); from += maxCallCommands {
-		to := min(from+maxCallCommands, len(commands))
-		others.Go(func() { n.leader.Propose(ctx, commands[from:to], answers[from:to]) })
-	}
-	n.leader.Propose(ctx, commands[:first], answers[:first])
-	others.Wait()
-	n.recallAnswers(ctx, commands, answers)
-	n.awaitOwn(ctx, commands, answers)
-	return answers
-}
-
-// awaitOwn waits until this node has applied what it is about to acknowledge, so that a client that
-// stays on this node sees its own writes.
-func (n *Node) awaitOwn(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
-	var index uint64
-	for _, a := range answers {
-		if a.Err == nil {
-			index = max(index, a.Result.Index)
-		}
-	}
-	if n.machine.WaitApplied(ctx, index) == nil {
-		return
-	}
-	// The writes have succeeded, but the client would not see them here.
-	applied := n.machine.Applied()
-	for i, a := range answers {
-		if a.Err == nil && a.Result.Index > applied {
-			answers[i] = propose.Answer{Err: failure.UnknownOutcome(commands[i])}
-		}
-	}
+	return outcomeOf(n.writes.Write(ctx, []*pb.Command{cmd})[0])
 }
 
 // part returns the idempotency key of one of the commands of a request, counted from 0.
@@ -273,4 +215,11 @@ func outcomeOf(a propose.Answer) Outcome {
 // WithRequestID sets the id of a request for the logs.
 func WithRequestID(ctx context.Context, id string) context.Context {
 	return forward.WithRequestID(ctx, id)
+}
+
+// Remembers reports whether this node has an unexpired answer under an idempotency key. A front end asks before it
+// refuses a request because of something that may have changed since the first attempt.
+func (n *Node) Remembers(key string) bool {
+	stored, err := n.machine.Answered([]*pb.Command{{Idempotency: &pb.IdempotencyKey{Key: key}}}, n.cfg.Now().UnixMilli())
+	return err == nil && stored[0] != nil // a mismatch, because the command has no fingerprint
 }

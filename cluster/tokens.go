@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/writes"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -50,8 +51,6 @@ func (n *Node) AuthenticateChange(ctx context.Context, token string) (fsm.Bearer
 	return n.Authenticate(ctx, token)
 }
 
-type tokenKey struct{}
-
 // WithToken returns a context whose changes are refused if the token is no longer valid. The leader makes
 // this check, because it knows every acknowledged revocation.
 func WithToken(ctx context.Context, token string) context.Context {
@@ -59,14 +58,14 @@ func WithToken(ctx context.Context, token string) context.Context {
 	if !ok {
 		return ctx
 	}
-	return context.WithValue(ctx, tokenKey{}, id)
+	return writes.WithToken(ctx, id)
 }
 
 // recheckToken returns ErrRevoked if the context's token is no longer valid. Changes of membership need
 // it, because they carry no token to the leader.
 func (n *Node) recheckToken(ctx context.Context) error {
-	id, ok := ctx.Value(tokenKey{}).(string)
-	if !ok {
+	id := writes.Token(ctx)
+	if id == "" {
 		return nil
 	}
 	if err := n.reads.CatchUp(ctx); err != nil {
@@ -78,21 +77,12 @@ func (n *Node) recheckToken(ctx context.Context) error {
 	return nil
 }
 
-// attachToken adds the id of the context's token to the commands.
-func attachToken(ctx context.Context, commands []*pb.Command) {
-	if id, ok := ctx.Value(tokenKey{}).(string); ok {
-		for _, cmd := range commands {
-			cmd.Token = id
-		}
-	}
-}
-
 // CreateToken creates a token. If the outcome is unknown, the secret is lost: the caller should create
 // another token, and revoke this one if Tokens lists it.
 func (n *Node) CreateToken(ctx context.Context, r TokenRequest) (CreatedToken, error) {
 	text := fsm.NewToken()
 	cmd, id := createToken(text, r)
-	created, err := n.writeOne(ctx, cmd)
+	created, err := n.writes.WriteOne(ctx, cmd)
 	if err != nil {
 		return CreatedToken{}, err
 	}

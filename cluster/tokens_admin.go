@@ -133,7 +133,7 @@ func createAdminToken(text string) *pb.Command {
 func (n *Node) createRequestedToken(ctx context.Context, text string) error {
 	ctx, cancel := context.WithTimeout(ctx, await.MaxRequestTime)
 	defer cancel()
-	_, err := n.writeOne(ctx, createAdminToken(text))
+	_, err := n.writes.WriteOne(ctx, createAdminToken(text))
 	if !errors.Is(err, fsm.ErrTooManyTokens) {
 		return err
 	}
@@ -149,12 +149,12 @@ func (n *Node) createRequestedToken(ctx context.Context, text string) error {
 	if !n.machine.HasToken(id, n.cfg.Now().UnixMilli()) { // the error omits the content, which may be a secret
 		return fmt.Errorf("the cluster has %d tokens: write one that may be revoked, or its id, into %s", fsm.MaxTokens, path)
 	}
-	revoked, err := n.writeOne(ctx, &pb.Command{Op: &pb.Command_RevokeToken{RevokeToken: &pb.RevokeToken{Id: id}}})
+	revoked, err := n.writes.WriteOne(ctx, &pb.Command{Op: &pb.Command_RevokeToken{RevokeToken: &pb.RevokeToken{Id: id}}})
 	if err != nil {
 		return err
 	}
 	n.cfg.AuditLogger.Info("token revoked to make room for an admin token", "id", id, "index", revoked.Index)
-	_, err = n.writeOne(ctx, createAdminToken(text))
+	_, err = n.writes.WriteOne(ctx, createAdminToken(text))
 	return err
 }
 

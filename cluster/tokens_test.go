@@ -6,10 +6,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
+	"github.com/kgs-cluster/kgs/cluster/internal/writes"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/memnet"
@@ -232,13 +235,26 @@ func TestTheLogHoldsNoTokens(t *testing.T) {
 		{Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{Link: link, TakenKey: "abcdefghij"}}},
 		{Op: &pb.Command_DeleteLink{DeleteLink: &pb.DeleteLink{Key: "alias"}}},
 	}
-	attachToken(WithToken(ctx, token.Text), given)
-	st := n.prepare(ctx, given, false)
-	for i, cmd := range st.commands {
-		if given[i].Token != token.ID || cmd.Token != "" || st.isRefused(i) {
-			t.Errorf("%v became %v", given[i], cmd)
+	proposed := &recordingProposer{Proposer: n.proposer}
+	n.leaderWrites.Proposer = proposed
+	n.writes.Write(WithToken(ctx, token.Text), given)
+	for _, cmd := range given {
+		i := slices.IndexFunc(proposed.commands, func(p *pb.Command) bool { return p.Request == cmd.Request })
+		if cmd.Token != token.ID || i < 0 || proposed.commands[i].Token != "" {
+			t.Errorf("%v became one of %v", cmd, proposed.commands)
 		}
 	}
+}
+
+// recordingProposer records the commands that go into the log.
+type recordingProposer struct {
+	writes.Proposer
+	commands []*pb.Command
+}
+
+func (r *recordingProposer) Submit(ctx context.Context, commands []*pb.Command, bytes int) []propose.Answer {
+	r.commands = append(r.commands, commands...)
+	return r.Proposer.Submit(ctx, commands, bytes)
 }
 
 // An operator who can write to the data directory gets an admin token.
@@ -293,7 +309,7 @@ func TestARequestedAdminTokenAtTheLimit(t *testing.T) {
 		texts[i] = fsm.NewToken()
 		commands[i], _ = createToken(texts[i], TokenRequest{Role: pb.Role_READ})
 	}
-	for _, a := range g.write(g.ctx(), commands) {
+	for _, a := range g.writes.Write(g.ctx(), commands) {
 		if _, err := a.Get(); err != nil {
 			t.Fatal(err)
 		}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
-	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -73,25 +72,6 @@ func (n *Node) commonVersion(ctx context.Context) uint32 {
 		common = min(common, peers.Commands(m.Status))
 	}
 	return common
-}
-
-// allKnown calls known for each command. This node may lag, so it catches up before it refuses one.
-func (n *Node) allKnown(ctx context.Context, commands []*pb.Command) error {
-	unknown := func() error {
-		for _, cmd := range commands {
-			if err := propose.CheckSupported(n.machine, cmd); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	if unknown() == nil {
-		return nil
-	}
-	if err := n.reads.CatchUp(ctx); err != nil {
-		return err
-	}
-	return unknown()
 }
 
 // admitJoiner refuses a node that does not know the commands in use.

@@ -17,7 +17,7 @@ func (n *Node) AddVisits(ctx context.Context, v *pb.AddVisits) error {
 
 // DeleteVisits deletes counted visits and returns their number.
 func (n *Node) DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *Idempotency) (uint64, Outcome) {
-	a := n.write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_DeleteVisits{DeleteVisits: d}}})[0]
+	a := n.writes.Write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_DeleteVisits{DeleteVisits: d}}})[0]
 	result, _ := a.Get()
 	return result.GetCount(), outcomeOf(a)
 }

@@ -19,7 +19,7 @@ const sweepRetry = time.Second
 
 // PutWebhook adds or changes a webhook, and returns its row. The row has a secret only if op has one.
 func (n *Node) PutWebhook(ctx context.Context, op *pb.PutWebhook, idem *Idempotency) (*pb.Webhook, Outcome) {
-	a := n.write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_PutWebhook{PutWebhook: op}}})[0]
+	a := n.writes.Write(ctx, []*pb.Command{{Idempotency: idem.command(), Op: &pb.Command_PutWebhook{PutWebhook: op}}})[0]
 	return a.Result.GetWebhook(), outcomeOf(a)
 }
 

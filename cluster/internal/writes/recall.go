@@ -1,4 +1,4 @@
-package cluster
+package writes
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 // on. This needs no log entry, so it also works while the leader accepts none.
 
 // recallAnswers replaces refusals that did not come from the log with the stored answers, where there are any.
-func (n *Node) recallAnswers(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
+func (w *Writer) recallAnswers(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
 	var refused []*pb.Command
 	var at []int
 	for i, a := range answers {
@@ -27,9 +27,9 @@ func (n *Node) recallAnswers(ctx context.Context, commands []*pb.Command, answer
 		return
 	}
 	var stored []*pb.Result
-	err := n.reads.CatchUp(ctx)
+	err := w.cfg.CatchUp(ctx)
 	if err == nil {
-		stored, err = n.machine.Answered(refused, n.cfg.Now().UnixMilli())
+		stored, err = w.cfg.Machine.Answered(refused, w.cfg.Now().UnixMilli())
 	}
 	for j, i := range at {
 		switch _, refusal := answers[i].Get(); {
@@ -48,15 +48,8 @@ func mayBeAnswered(ctx context.Context, cmd *pb.Command, a propose.Answer) bool 
 		return cmd.Idempotency != nil && a.Result.Index == 0 && a.Result.Code != pb.Code_OK
 	case errors.Is(a.Err, fsm.ErrOutcomeUnknown): // perhaps only the retry after an election was refused
 		return ctx.Err() == nil
-	case errors.Is(a.Err, ErrRevoked): // the caller has no right to the answer
+	case errors.Is(a.Err, failure.ErrRevoked): // the caller has no right to the answer
 		return false
 	}
-	return cmd.Idempotency != nil && !failure.Retryable(a.Err) && !errors.Is(a.Err, ErrBusy)
-}
-
-// Remembers reports whether this node has an unexpired answer under an idempotency key. A front end asks before it
-// refuses a request because of something that may have changed since the first attempt.
-func (n *Node) Remembers(key string) bool {
-	stored, err := n.machine.Answered([]*pb.Command{{Idempotency: &pb.IdempotencyKey{Key: key}}}, n.cfg.Now().UnixMilli())
-	return err == nil && stored[0] != nil // a mismatch, because the command has no fingerprint
+	return cmd.Idempotency != nil && !failure.Retryable(a.Err) && !errors.Is(a.Err, failure.ErrBusy)
 }
