@@ -14,6 +14,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/transfer"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -266,8 +267,8 @@ func (n *Node) watchClocks(ctx context.Context) {
 		}
 		stuck := false
 		if wrong && n.lead.Serves() {
-			err := n.transferHere(ctx, "")
-			stuck = errors.Is(err, ErrRefused) && err != errPaused
+			err := n.transfers.To(ctx, "")
+			stuck = errors.Is(err, ErrRefused) && err != transfer.ErrInProgress
 		}
 		n.clocks.stuck.Store(stuck)
 		wait := clockPoll

@@ -103,7 +103,7 @@ func (n *Node) watchDisks(ctx context.Context) {
 		view := judgeDisks(n.cfg.NodeID, voters)
 		n.disks.view.Store(&view)
 		if view.move {
-			n.log.Debug("leadership transfer to a node with free disk space", "error", n.transferHere(ctx, ""))
+			n.log.Debug("leadership transfer to a node with free disk space", "error", n.transfers.To(ctx, ""))
 		}
 	}
 }

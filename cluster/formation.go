@@ -36,7 +36,7 @@ func (n *Node) awaitFormation(ctx context.Context, term uint64) bool {
 		if errors.Is(err, ErrDiskFull) || errors.Is(err, fsm.ErrOutcomeUnknown) {
 			continue
 		}
-		if to, err := n.successor(ctx, "", false); err == nil && n.transferInRaft(ctx, to) == nil {
+		if n.transfers.BeforeServing(ctx) == nil {
 			return false
 		}
 	}

@@ -2,11 +2,13 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/leadership"
+	"github.com/kgs-cluster/kgs/cluster/internal/transfer"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -95,4 +97,18 @@ func (n *Node) giveBack(ctx context.Context, commands []*pb.Command) (count int,
 		}
 	}
 	return count, nil
+}
+
+// HandOver transfers leadership if this node leads and another one can. It is for a node that will be
+// closed soon, and still serves until then. If the transfer fails, Close tries again.
+func (n *Node) HandOver(ctx context.Context) {
+	n.stopping.Store(true)
+	if _, err := n.lead.Leading(); err != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
+	defer cancel()
+	if err := n.transfers.To(ctx, ""); err != nil && !errors.Is(err, transfer.ErrOnlyVoter) {
+		n.log.Warn("stopping as the leader", "reason", err)
+	}
 }

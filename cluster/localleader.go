@@ -33,7 +33,7 @@ func (l localLeader) Change(ctx context.Context, _ rpc.Method, request, response
 	case *clusterpb.RemoveRequest:
 		return l.removeHere(ctx, r.Id, r.Force)
 	case *clusterpb.TransferRequest:
-		return l.transferHere(ctx, r.To)
+		return l.transfers.To(ctx, r.To)
 	}
 	return ErrRefused
 }

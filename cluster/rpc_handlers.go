@@ -34,7 +34,7 @@ func (n *Node) handlers() map[rpc.Method]rpc.Handler {
 			return &clusterpb.RemoveResponse{}, n.removeHere(ctx, r.Id, r.Force)
 		}),
 		peers.MethodTransfer: handle(func(ctx context.Context, _ mux.Identity, r *clusterpb.TransferRequest) (*clusterpb.TransferResponse, error) {
-			return &clusterpb.TransferResponse{}, n.transferHere(ctx, r.To)
+			return &clusterpb.TransferResponse{}, n.transfers.To(ctx, r.To)
 		}),
 		peers.MethodLeave: handle(n.handleLeave),
 		peers.MethodGone:  handle(n.handleGone),

@@ -77,7 +77,7 @@ func failTransfer(t *testing.T, n *Node, ctx context.Context) {
 	if err != nil || !n.lead.Pause() {
 		t.Fatal("cannot transfer", err)
 	}
-	if err := n.returnKeys(ctx, term); err != nil {
+	if err := n.keys.Release(ctx, term, false); err != nil {
 		t.Fatal(err)
 	}
 	n.keys.Resume(term)
@@ -98,14 +98,7 @@ func TestAHandOverThatReturnsNothingKeepsTheKeys(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n, err := Open(Config{
-					NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
-					Network: memnet.New().Node("n1"),
-				})
-				if err != nil {
-					t.Fatal(err)
-				}
-				defer n.Close()
+				n := leaderOfTwo(t)
 				if _, err := n.TakeKeys(t.Context(), TakeRequest{Count: 1}); err != nil {
 					t.Fatal(err)
 				}
@@ -113,12 +106,9 @@ func TestAHandOverThatReturnsNothingKeepsTheKeys(t *testing.T) {
 				b := n.keys.Buffers()[fsm.DefaultKeyspace]
 				before := b.Stats()
 				end := hinder(n, b)
-				term, _ := n.lead.Leading()
-				n.lead.Pause()
-				if err := n.returnKeys(t.Context(), term); !errors.Is(err, ErrRefused) {
-					t.Errorf("prepared: %v", err)
+				if err := n.transfers.To(t.Context(), ""); !errors.Is(err, ErrRefused) {
+					t.Errorf("the transfer: %v", err)
 				}
-				n.keys.Resume(term)
 				end()
 				if after := b.Stats(); before.Available == 0 || after.Available != before.Available || after.Lost != before.Lost {
 					t.Errorf("the buffer held %+v, and holds %+v", before, after)
@@ -138,4 +128,22 @@ func setTransferInProgress(r *raft.Raft, on bool) {
 		value = 1
 	}
 	atomic.StoreInt32((*int32)(unsafe.Pointer(flag.UnsafeAddr())), value)
+}
+
+// leaderOfTwo returns the leader of a new cluster of two nodes.
+func leaderOfTwo(t *testing.T) *Node {
+	t.Helper()
+	net, initial, nodes := memnet.New(), map[string]string{"n1": "n1:1", "n2": "n2:1"}, map[string]*Node{}
+	for id, addr := range initial {
+		n, err := Open(Config{NodeID: id, DataDir: t.TempDir(), ClusterAddr: addr, InitialCluster: initial, Network: net.Node(id)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { n.Close() })
+		nodes[id] = n
+	}
+	if _, err := nodes["n1"].TakeKeys(t.Context(), TakeRequest{Count: 1}); err != nil {
+		t.Fatal(err)
+	}
+	return nodes[nodes["n1"].leader.Current().ID]
 }

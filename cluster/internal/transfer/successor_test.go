@@ -1,4 +1,4 @@
-package cluster
+package transfer
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
@@ -30,7 +31,7 @@ func TestChooseSuccessor(t *testing.T) {
 		"if it is there":            {[]candidate{away}, true, false, ""},
 	} {
 		got, err := choose(c.found, c.named, c.leaves)
-		if string(got.ID) != c.want || (c.want == "") != errors.Is(err, ErrRefused) {
+		if string(got.ID) != c.want || (c.want == "") != errors.Is(err, failure.ErrRefused) {
 			t.Errorf("%s: %q, %v", name, got.ID, err)
 		}
 		if err != nil && !strings.Contains(err.Error(), "away: connection refused") {

@@ -1,4 +1,4 @@
-package cluster
+package transfer
 
 import (
 	"cmp"
@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
@@ -17,17 +20,15 @@ import (
 // replication is backing off fails, and the next one can leave raft stuck (see leadership.StuckAfter). So the
 // leader probes the voters first.
 
-var errOnlyVoter = fmt.Errorf("%w: there is no other voter", ErrRefused)
-
 // successor returns the target of a transfer: the voter named by to or, if to is "", the healthy voter
 // with the longest log. If the leader is stopping (leaves), a voter with a full disk is the last resort.
-func (n *Node) successor(ctx context.Context, to string, leaves bool) (raft.Server, error) {
-	if leader := n.leader.Current(); leader.ID == n.cfg.NodeID { // stop probing when leadership ends
+func (m *Mover) successor(ctx context.Context, to string, leaves bool) (raft.Server, error) {
+	if leader := m.cfg.Router.Current(); leader.ID == m.cfg.Node { // stop probing when leadership ends
 		bound, cancel := leader.Bind(ctx)
 		defer cancel()
 		ctx = bound
 	}
-	servers, err := n.servers()
+	servers, err := m.cfg.Peers.Servers(peers.All)
 	if err != nil {
 		return raft.Server{}, failure.FromRaft(err)
 	}
@@ -35,23 +36,23 @@ func (n *Node) successor(ctx context.Context, to string, leaves bool) (raft.Serv
 	known := false
 	for _, s := range servers {
 		known = known || string(s.ID) == to
-		if s.Suffrage == raft.Voter && string(s.ID) != n.cfg.NodeID && (to == "" || string(s.ID) == to) {
+		if s.Suffrage == raft.Voter && string(s.ID) != m.cfg.Node && (to == "" || string(s.ID) == to) {
 			voters = append(voters, s)
 		}
 	}
 	switch {
 	case len(voters) > 0:
 	case to == "":
-		return raft.Server{}, errOnlyVoter
+		return raft.Server{}, ErrOnlyVoter
 	case known:
-		return raft.Server{}, fmt.Errorf("%w: %s is a non-voter", ErrRefused, to)
+		return raft.Server{}, fmt.Errorf("%w: %s is a non-voter", failure.ErrRefused, to)
 	default:
-		return raft.Server{}, fmt.Errorf("%w: %s", ErrUnknownNode, to)
+		return raft.Server{}, fmt.Errorf("%w: %s", failure.ErrUnknownNode, to)
 	}
 	found := make([]candidate, len(voters))
 	var asked sync.WaitGroup
 	for i, s := range voters {
-		asked.Go(func() { found[i] = n.candidate(ctx, s, leaves) })
+		asked.Go(func() { found[i] = m.candidate(ctx, s, leaves) })
 	}
 	asked.Wait()
 	return choose(found, to != "", leaves)
@@ -64,11 +65,11 @@ type candidate struct {
 	err    error // why it cannot lead
 }
 
-func (n *Node) candidate(ctx context.Context, s raft.Server, leaves bool) candidate {
-	m := n.peers.Ask(ctx, s)
-	c := candidate{s, m.Status, cmp.Or(m.Err, m.Unreplicated)}
+func (m *Mover) candidate(ctx context.Context, s raft.Server, leaves bool) candidate {
+	peer := m.cfg.Peers.Ask(ctx, s)
+	c := candidate{s, peer.Status, cmp.Or(peer.Err, peer.Unreplicated)}
 	if c.err == nil && !leaves { // it does not matter if raft gets stuck on a node that stops
-		c.err = n.mayTransferTo(s.ID)
+		c.err = m.mayTransferTo(s.ID)
 	}
 	return c
 }
@@ -96,7 +97,7 @@ func choose(found []candidate, named, leaves bool) (raft.Server, error) {
 		best = full
 	}
 	if best == nil {
-		return raft.Server{}, fmt.Errorf("%w: no voter can take leadership over (%s)", ErrRefused, strings.Join(reasons, "; "))
+		return raft.Server{}, fmt.Errorf("%w: no voter can take leadership over (%s)", failure.ErrRefused, strings.Join(reasons, "; "))
 	}
 	return best.Server, nil
 }
@@ -106,4 +107,19 @@ func longer(a, b *candidate) *candidate {
 		return a
 	}
 	return b
+}
+
+// transferAgain is the wait after a failed transfer before the next one to the same node. Raft must have
+// tried to replicate to that node by then, which its backoff delays by up to 10.24 s. Otherwise the flag
+// "transfer in progress" could stay set (see leadership.StuckAfter).
+const transferAgain = raftnet.Timeout + 11*time.Second
+
+// mayTransferTo returns an error if a transfer to the node has failed within transferAgain.
+func (m *Mover) mayTransferTo(id raft.ServerID) error {
+	if at, failed := m.failedTransfers.Load(id); failed {
+		if since := time.Since(at.(time.Time)); since < transferAgain {
+			return fmt.Errorf("the last transfer failed %s ago; another one is safe after %s", since.Round(time.Second), transferAgain)
+		}
+	}
+	return nil
 }
