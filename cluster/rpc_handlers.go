@@ -37,7 +37,7 @@ func (n *Node) handlers() map[rpc.Method]rpc.Handler {
 			return &clusterpb.TransferResponse{}, n.transfers.To(ctx, r.To)
 		}),
 		peers.MethodLeave: handle(n.handleLeave),
-		peers.MethodGone:  handle(n.handleGone),
+		peers.MethodGone:  handle(n.failover.Answer),
 	}
 }
 
