@@ -24,9 +24,9 @@ func (n *Node) leaderWork() leadership.Work {
 				n.keys.Prefill()
 			},
 			n.keepTokenRule,
-			n.claimAliases,
-			n.buildIndexes,
-			n.sweepWebhooks,
+			n.upkeep.ClaimAliases,
+			n.upkeep.BuildIndexes,
+			n.upkeep.SweepWebhooks,
 			n.promoteNodes,
 		},
 		StepDown: n.reads.StepDown,

@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/upkeep"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 const (
-	indexWait = time.Second            // how long a read waits for an index
-	indexTick = 100 * time.Millisecond // how often the leader checks for new indexes
+	indexWait = time.Second           // how long a read waits for an index
+	indexPoll = 25 * time.Millisecond // how often it tries meanwhile
 )
 
 // List returns a page of links. If it needs an index that the cluster lacks, it starts the build. If that takes
@@ -50,40 +50,11 @@ func (n *Node) readIndexed(ctx context.Context, l Level, read func() error) erro
 			return err
 		}
 		if missing.Started {
-			await.Sleep(ctx, indexTick/4)
-		} else if _, err := n.writes.WriteOne(ctx, buildIndex(missing.Index)); errors.Is(err, fsm.ErrOutcomeUnknown) {
+			await.Sleep(ctx, indexPoll)
+		} else if _, err := n.writes.WriteOne(ctx, upkeep.IndexCommand(missing.Index)); errors.Is(err, fsm.ErrOutcomeUnknown) {
 			return missing // a read has no outcome
 		} else if err != nil {
 			return err
 		}
 	}
-}
-
-func buildIndex(index uint32) *pb.Command {
-	return &pb.Command{Op: &pb.Command_BuildIndex{BuildIndex: &pb.BuildIndex{Index: index}}}
-}
-
-// buildIndexes completes the builds that reads have started, under this leader or an earlier one.
-func (n *Node) buildIndexes(ctx context.Context) {
-	for done := uint64(0); ctx.Err() == nil; await.Sleep(ctx, indexTick) {
-		if revision := n.machine.Revision(); revision != done && n.buildAll(ctx) {
-			done = revision
-		}
-	}
-}
-
-// buildAll reports whether all indexes are complete.
-func (n *Node) buildAll(ctx context.Context) bool {
-	for ctx.Err() == nil && !n.lead.Paused() {
-		indexes, err := n.machine.IncompleteIndexes()
-		if err != nil || len(indexes) == 0 {
-			return err == nil
-		}
-		start := time.Now()
-		if _, err := n.proposer.Apply(ctx, buildIndex(indexes[0])); err != nil {
-			return false
-		}
-		await.Sleep(ctx, time.Since(start)) // leave half of the time to other writes
-	}
-	return false
 }
