@@ -2,11 +2,9 @@ package cluster
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"io"
-	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/restores"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -24,108 +22,11 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) error {
 	return err
 }
 
-// RestoreRequest says how to restore.
-type RestoreRequest struct {
-	// Floors are positions below which no key is issued after the restore. A backup
-	// of another cluster needs one for each key space.
-	Floors Floors
-	// IdempotencyKey, if set, makes the restore safe to retry.
-	IdempotencyKey string
-	// Owner is the caller's name. Each owner has its own idempotency keys.
-	Owner string
-}
-
 // Floors are those of package fsm.
 type Floors = fsm.Floors
 
 // FloorCost is that of package fsm.
 type FloorCost = fsm.FloorCost
-
-// RestoreResult is what a restore did.
-type RestoreResult struct {
-	Backup   *pb.BackupHeader
-	Restored *pb.Restored
-	Index    uint64 // of the log
-	Replayed bool   // the answer of an earlier restore with the same idempotency key
-}
-
-const (
-	// backupPart is how much of a backup goes into one log entry.
-	backupPart = 256 << 10
-	// stageTimeout bounds the wait for one part to be applied.
-	stageTimeout = 30 * time.Second
-	// restoreTimeout limits the wait for the restore itself, in which a node may rewrite its state. The state
-	// machine remembers request ids for much longer.
-	restoreTimeout = 4 * time.Minute
-	// restoreRoom is the disk space that a restore needs, as a multiple of the backup's size: for the log, the
-	// staged parts and the new state.
-	restoreRoom = 4
-)
-
-// RestoreBackup restores a backup into the running cluster, as package fsm describes. It reads and
-// verifies the whole backup first. After an error, the cluster is unchanged, unless the outcome is
-// unknown. It works on any node, even if the leader changes in the meantime. If ctx ends before the
-// leader has decided to switch, the job fails; Restores tells the outcome.
-func (n *Node) RestoreBackup(ctx context.Context, r io.Reader, request RestoreRequest) (RestoreResult, error) {
-	u, err := n.receiveBackup(ctx, r, request)
-	if err != nil {
-		return RestoreResult{}, err
-	}
-	defer u.close()
-	started, err := n.beginRestore(ctx, u, true)
-	if err == nil && started.Result == nil {
-		err = n.stageJob(ctx, u, stageTimeout)
-	}
-	if err != nil {
-		return RestoreResult{}, err
-	}
-	if started.Result != nil {
-		return *started.Result, nil
-	}
-	job, err := n.awaitJob(ctx, u.job)
-	if err != nil {
-		return RestoreResult{}, err
-	}
-	return RestoreResult{Backup: u.header, Restored: job.Restored, Index: job.EndIndex}, nil
-}
-
-// restoreAtOnce restores without a job, while some nodes do not support jobs. Writes wait until every node has
-// rewritten its state.
-func (n *Node) restoreAtOnce(ctx context.Context, u *upload) (RestoreResult, error) {
-	op := &pb.RestoreBackup{Restore: randomID(), Floor: u.floors.Others, Floors: u.floors.Named, AutoFloor: u.floors.Auto}
-	for ; int64(op.Parts)*backupPart < u.Size(); op.Parts++ {
-		data, err := u.Part(op.Parts, backupPart)
-		if err == nil {
-			part := &pb.StageBackup{Restore: op.Restore, Part: op.Parts, Data: data}
-			_, err = n.writeWithin(ctx, stageTimeout, &pb.Command{Op: &pb.Command_StageBackup{StageBackup: part}})
-		}
-		if err != nil {
-			return RestoreResult{}, fmt.Errorf("%w (nothing was restored)", harmless(err))
-		}
-	}
-	restored, err := n.writeWithin(ctx, restoreTimeout, &pb.Command{Idempotency: u.key, Op: &pb.Command_RestoreBackup{RestoreBackup: op}})
-	if err != nil {
-		return RestoreResult{}, err
-	}
-	done := RestoreResult{Backup: u.header, Restored: restored.Restored, Index: restored.Index, Replayed: restored.Replayed}
-	n.log.Info("a backup is restored", "backup", u.header.Index, "index", done.Index,
-		"links", done.Restored.Links, "links_lost", done.Restored.LinksLost, "adopted", done.Restored.Adopted)
-	return done, nil
-}
-
-func (n *Node) writeWithin(ctx context.Context, timeout time.Duration, cmd *pb.Command) (*pb.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	return n.writes.WriteOne(ctx, cmd)
-}
-
-// harmless returns the error of a command that restores nothing, even if its own outcome is unknown.
-func harmless(err error) error {
-	if errors.Is(err, fsm.ErrOutcomeUnknown) {
-		return ErrNoLeader
-	}
-	return err
-}
 
 // BackupHeader describes a backup.
 type BackupHeader = pb.BackupHeader
@@ -136,3 +37,50 @@ func InspectBackup(r io.Reader) (*BackupHeader, error) { return fsm.InspectBacku
 // VerifyBackup reads a whole backup file and checks everything there is to check.
 // The error is fsm.ErrBackup, or the reader's.
 func VerifyBackup(r io.Reader) (fsm.Backup, error) { return fsm.VerifyBackup(r) }
+
+// RestoreRequest says how to restore. Its Floors are positions below which no key is issued afterwards; a backup of
+// another cluster needs one for each key space. An IdempotencyKey makes the restore safe to retry, and belongs to
+// the Owner.
+type RestoreRequest = restores.Request
+
+// RestoreResult is what a restore did: the header of the Backup, what was Restored, at which log Index, and whether
+// the answer is Replayed.
+type RestoreResult = restores.Result
+
+// RestoreJob is a restore that is running or has ended. While it is preparing, Nodes has the progress of all members.
+type RestoreJob = restores.Job
+
+// RestoreProgress is how far a member has prepared a restore.
+type RestoreProgress = restores.Progress
+
+// StartedRestore is the answer of StartRestore: a Job, or the Result if no job was needed.
+type StartedRestore = restores.Started
+
+// RestoreBackup restores a backup into the running cluster, as package fsm describes. It reads and
+// verifies the whole backup first. After an error, the cluster is unchanged, unless the outcome is
+// unknown. It works on any node, even if the leader changes in the meantime. If ctx ends before the
+// leader has decided to switch, the job fails; Restores tells the outcome.
+func (n *Node) RestoreBackup(ctx context.Context, r io.Reader, request RestoreRequest) (RestoreResult, error) {
+	return n.restores.Restore(ctx, r, request)
+}
+
+// StartRestore is RestoreBackup, but returns as soon as the backup is verified and a job is recorded. This node
+// then stages the backup. If it stops before that is complete, the job fails, unless the request is repeated in
+// time with the same idempotency key. Afterwards the job does not depend on any single node.
+func (n *Node) StartRestore(ctx context.Context, r io.Reader, request RestoreRequest) (StartedRestore, error) {
+	return n.restores.Start(ctx, r, request)
+}
+
+// Restores returns the latest restore jobs, newest first. Only the first one can be running.
+func (n *Node) Restores(ctx context.Context, l Level) ([]RestoreJob, error) {
+	if err := n.catchUp(ctx, l); err != nil {
+		return nil, err
+	}
+	return n.restores.Jobs(ctx), nil
+}
+
+// CancelRestore ends a job without restoring anything, and reports whether the job exists. Canceling a failed
+// job does nothing. If the backup is already restored, the error is ErrRefused.
+func (n *Node) CancelRestore(ctx context.Context, id string) (found bool, err error) {
+	return n.restores.Cancel(ctx, id)
+}

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -57,11 +56,6 @@ func (n *Node) caughtUp(lag int64) Check {
 	return c
 }
 
-// ready reports whether all checks of Ready pass.
-func (n *Node) ready() bool {
-	return !slices.ContainsFunc(n.Ready(), func(c Check) bool { return !c.OK })
-}
-
 // problem says why the node cannot go on, or what holds it up; "" if nothing.
 func (n *Node) problem() string {
 	if fault := n.dir.Fault(); fault != nil {
@@ -71,4 +65,26 @@ func (n *Node) problem() string {
 		return stalled.Error()
 	}
 	return ""
+}
+
+// notJoined returns the reason why the cluster does not let this node join, as an error for its clients.
+func (n *Node) notJoined() error {
+	if reason := n.life.Outside(); reason != "" && !n.progress.EverCaughtUp() { // only a member can catch up
+		return fmt.Errorf("%w: %s", ErrNoLeader, reason)
+	}
+	return nil
+}
+
+// leaderlessAfter is how long to wait for another leader before this node no longer stands
+// back. After that time, either this node is cut off, or the others cannot lead.
+func (n *Node) leaderlessAfter() time.Duration { return 3*n.cfg.Heartbeat + time.Second }
+
+// avoidsLeadership reports whether another node should be elected if possible. A node that is not fit
+// to lead leaves the election to others for a while.
+func (n *Node) avoidsLeadership() bool {
+	full, _ := n.dir.Disk.Fullness()
+	if full == "" && !n.stopping.Load() && n.dir.Stall() == nil && n.clock.Wrong() == 0 {
+		return false
+	}
+	return n.reads.Silence() < n.leaderlessAfter()
 }

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/formation"
 	"github.com/kgs-cluster/kgs/cluster/internal/leadership"
+	"github.com/kgs-cluster/kgs/cluster/internal/tokens"
 	"github.com/kgs-cluster/kgs/cluster/internal/transfer"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -15,26 +17,28 @@ import (
 // leaderWork returns what this node does as the leader.
 func (n *Node) leaderWork() leadership.Work {
 	w := leadership.Work{
-		Elected: n.heartbeatOlderNodes,
+		Elected: n.upgrades.HeartbeatOlderNodes,
 		Prepare: n.prepareTerm,
 		Open:    n.keys.Open,
 		Tasks: []func(context.Context){
 			func(ctx context.Context) {
-				n.raiseVersion(ctx)
+				n.upgrades.Run(ctx)
 				n.keys.Prefill()
 			},
-			n.keepTokenRule,
+			tokens.Rule{
+				Required: n.cfg.AdminToken != nil, Machine: n.machine, Peers: n.peers, Apply: n.proposer.Apply, Log: n.log, Audit: n.cfg.AuditLogger,
+			}.Run,
 			n.upkeep.ClaimAliases,
 			n.upkeep.BuildIndexes,
 			n.upkeep.SweepWebhooks,
-			n.promoteNodes,
+			n.members.Promote,
 		},
 		StepDown: n.reads.StepDown,
 		Close:    n.keys.Close,
 		Deposed:  n.startGivingBack,
 	}
 	if n.cfg.RemoveDeadAfter > 0 {
-		w.Tasks = append(w.Tasks, n.removeDead)
+		w.Tasks = append(w.Tasks, func(ctx context.Context) { n.members.RemoveDead(ctx, n.cfg.RemoveDeadAfter) })
 	}
 	return w
 }
@@ -44,9 +48,13 @@ func (n *Node) prepareTerm(ctx context.Context, term uint64) bool {
 	if !n.life.MayLead(ctx) {
 		return false
 	}
-	n.verifyClock(ctx)
+	n.clock.Verify(ctx, n.peers)
 	n.keys.DrawJump(term, n.transport.HandedOver())
-	return n.awaitFormation(ctx, term)
+	return formation.Founder{
+		ID: n.dir.ID, Keyspace: n.cfg.Keyspace, Machine: n.machine, Peers: n.peers, Log: n.log,
+		Apply: n.proposer.Apply, IsElected: n.lead.IsElected, Transfer: n.transfers.BeforeServing,
+		Formed: n.upgrades.Try, // before any node is ready, so that the first client can use every feature
+	}.Form(ctx, term)
 }
 
 // AwaitLeading waits until this node leads and has applied all entries of earlier terms. It returns a context that

@@ -67,7 +67,7 @@ func (l living) Join(ctx context.Context, target string, moves bool) (cluster st
 		NonVoter: n.cfg.NonVoter && !moves, Commands: n.cfg.commands, Listens: true,
 	}
 	if target == "" {
-		return "", n.joinHere(ctx, request)
+		return "", n.members.Join(ctx, request)
 	}
 	response := &clusterpb.JoinResponse{}
 	n.client.ResetBackoff(target)
@@ -88,7 +88,7 @@ func (l living) Found() error {
 		return err
 	}
 	n.log.Info("cluster formed", "cluster", n.dir.ID.Name().Cluster, "nodes", n.cfg.initialCluster())
-	if !n.standsBack() { // it has waited for a heartbeat timeout already
+	if !n.avoidsLeadership() { // it has waited for a heartbeat timeout already
 		n.transport.ElectNow(n.ctx)
 	}
 	return nil

@@ -29,9 +29,9 @@ func (l localLeader) Change(ctx context.Context, _ rpc.Method, request, response
 	switch r := request.(type) {
 	case *clusterpb.JoinRequest:
 		response.(*clusterpb.JoinResponse).ClusterId = l.machine.ClusterID()
-		return l.joinHere(ctx, r)
+		return l.members.Join(ctx, r)
 	case *clusterpb.RemoveRequest:
-		return l.removeHere(ctx, r.Id, r.Force)
+		return l.members.Remove(ctx, r.Id, r.Force)
 	case *clusterpb.TransferRequest:
 		return l.transfers.To(ctx, r.To)
 	}

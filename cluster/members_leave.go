@@ -6,22 +6,17 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
-	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
 // A node acknowledges a write only after it has applied it, and a removed node receives no more entries.
 // Its requests in flight would never finish. So the leader first asks the member to drain its requests,
-// and removes it when it is done, or after leaveTimeout.
+// and removes it when it is done, or after a timeout.
 
-const (
-	leaveTimeout   = 3 * time.Second // for a member to end its requests
-	removalTimeout = 8 * time.Second // for that member to be removed afterwards
-)
+// removalTimeout is how long a member that has drained its requests waits for its removal.
+const removalTimeout = 8 * time.Second
 
 // leaving signals that a node has drained its requests before its removal.
 type leaving struct {
@@ -32,16 +27,6 @@ type leaving struct {
 func newLeaving() leaving {
 	drained := make(chan struct{})
 	return leaving{drained, sync.OnceFunc(func() { close(drained) })}
-}
-
-// askToLeave asks a member to drain its requests. The removal proceeds even if the member does not answer.
-func (n *Node) askToLeave(ctx context.Context, member raft.Server) {
-	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
-	defer cancel()
-	err := peers.Call(ctx, n.client, peers.Target(member), peers.MethodLeave, &clusterpb.RemoveRequest{Id: string(member.ID)}, &clusterpb.RemoveResponse{})
-	if err != nil {
-		n.log.Info("a member is removed without having ended its requests", "node", member.ID, "reason", err)
-	}
 }
 
 // handleLeave answers once no request is left here.

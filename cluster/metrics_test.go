@@ -1,16 +1,11 @@
 package cluster
 
 import (
-	"context"
-	"errors"
-	"net"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/failure"
-	"github.com/kgs-cluster/kgs/cluster/internal/peers"
-	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
+	"github.com/kgs-cluster/kgs/cluster/internal/metrics"
 	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
 	"github.com/kgs-cluster/kgs/test/promtest"
@@ -45,7 +40,7 @@ func TestKeyCountersOutliveLeadership(t *testing.T) {
 		t.Fatal(err)
 	}
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(keyspaceCollector{n})
+	metrics.Register(registry, n.metricSources())
 	before := promtest.Sums(t, registry, "kgs_keys_handed_out_total")["default"]
 	if before < 6 || promtest.Sums(t, registry, "kgs_buffer_leases_total")["default"] < 1 {
 		t.Errorf("%v keys counted", before)
@@ -62,28 +57,11 @@ func TestKeyCountersOutliveLeadership(t *testing.T) {
 	}
 }
 
-func TestRPCFailuresAreCounted(t *testing.T) {
-	refused := errors.New("connection refused")
-	c := rpc.NewClient(func(context.Context, string) (net.Conn, error) { return nil, refused }, failure.Decode)
-	defer c.Close()
-	for range 3 {
-		c.Call(t.Context(), "n2:1", peers.MethodStatus, nil)
-	}
-	gone, cancel := context.WithCancel(t.Context())
-	cancel()
-	c.Call(gone, "n2:1", peers.MethodStatus, nil)
-	registry := prometheus.NewRegistry()
-	registry.MustRegister(peerCollector{c})
-	if got := promtest.Sums(t, registry, "kgs_rpc_failures_total"); len(got) != 1 || got["n2:1"] != 3 {
-		t.Errorf("%v", got)
-	}
-}
-
 // TestEntriesAreMeasured: each log entry counts, with its commands.
 func TestEntriesAreMeasured(t *testing.T) {
 	n := alone(t)
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(n.proposer.Collectors()...)
+	metrics.Register(registry, n.metricSources())
 	before := promtest.Sums(t, registry, "kgs_entry_commands")[""]
 	if before < 1 || promtest.Sums(t, registry, "kgs_entry_duration_seconds")[""] == 0 {
 		t.Fatalf("%v commands", before)
@@ -99,7 +77,7 @@ func TestEntriesAreMeasured(t *testing.T) {
 func TestTheLogIsMeasured(t *testing.T) {
 	n := alone(t)
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(n.gauges()...)
+	metrics.Register(registry, n.metricSources())
 	written := float64(n.raft.LastIndex())
 	entries, bytes := promtest.Sums(t, registry, "kgs_log_entries")[""], promtest.Sums(t, registry, "kgs_log_disk_bytes")[""]
 	if entries < written || bytes < 32*written {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
@@ -55,15 +56,18 @@ func TestAnOldLogMoves(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if err := stopped.Close(); err != nil || stopped.dir.LogFormat() != format {
-					t.Errorf("before start %d, a look at the directory finds format %d, want %d; %v", i, stopped.dir.LogFormat(), format, err)
+				if err := stopped.Close(); err != nil {
+					t.Fatal(err)
+				}
+				if got := logFormat(t, cfg); got != format {
+					t.Errorf("before start %d, a look at the directory leaves format %d, want %d", i, got, format)
 				}
 				cfg.Network, cfg.commands = memnet.New().Node("n1"), start.commands
 				n := openAlone(t, cfg)
-				if n.dir.LogFormat() != start.format || n.raft.CurrentTerm() <= term {
-					t.Errorf("start %d: format %d, want %d; term %d after %d", i, n.dir.LogFormat(), start.format, n.raft.CurrentTerm(), term)
+				if n.raft.CurrentTerm() <= term {
+					t.Errorf("start %d: term %d after %d", i, n.raft.CurrentTerm(), term)
 				}
-				term, format = n.raft.CurrentTerm(), n.dir.LogFormat()
+				term = n.raft.CurrentTerm()
 				for key, url := range links {
 					if _, link, err := n.Link(t.Context(), Linearizable, key); err != nil || link.Url != url {
 						t.Fatal(key, link, err)
@@ -77,7 +81,20 @@ func TestAnOldLogMoves(t *testing.T) {
 				if err := n.Close(); err != nil {
 					t.Fatal(err)
 				}
+				if format = logFormat(t, cfg); format != start.format {
+					t.Errorf("start %d: format %d, want %d", i, format, start.format)
+				}
 			}
 		})
 	}
+}
+
+func logFormat(t *testing.T, cfg Config) int {
+	t.Helper()
+	log, err := raftlog.OpenFile(filepath.Join(cfg.DataDir, "raft"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	return raftlog.Format(log)
 }

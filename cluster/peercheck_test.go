@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/tokens"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -41,7 +42,7 @@ func TestARemovedNodeIsNotServed(t *testing.T) {
 			}
 		}
 		ask := func(to string) (propose, take, join error) {
-			cmd, _ := createToken(fsm.NewToken(), TokenRequest{Role: pb.Role_ADMIN})
+			cmd := tokens.Create(fsm.NewToken(), &pb.CreateToken{Role: pb.Role_ADMIN})
 			propose = peers.Call(t.Context(), nodes[gone].client, initial[to], peers.MethodPropose, &clusterpb.ProposeRequest{Commands: []*pb.Command{cmd}}, &clusterpb.ProposeResponse{})
 			take = peers.Call(t.Context(), nodes[gone].client, initial[to], peers.MethodTake, &clusterpb.TakeRequest{Takes: []*clusterpb.TakeOne{{Count: 3}}}, &clusterpb.TakeResponse{})
 			join = peers.Call(t.Context(), nodes[gone].client, initial[to], peers.MethodJoin, &clusterpb.JoinRequest{Id: "n5", Disk: "d", Cluster: "n5:1"}, &clusterpb.JoinResponse{})

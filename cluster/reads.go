@@ -162,7 +162,7 @@ func (n *Node) readsConfig() reads.Config {
 // ageAtStart estimates the age of the state from the timestamp of the last applied entry. If that is far in the
 // future, the age is unknown, like that of an empty state.
 func (n *Node) ageAtStart() time.Duration {
-	clock := n.clock()
+	clock := n.clusterClock()
 	if clock.Cluster.IsZero() || clock.Ahead() != 0 {
 		clock.Cluster = time.UnixMilli(0)
 	}

@@ -31,7 +31,7 @@ func (n *Node) handlers() map[rpc.Method]rpc.Handler {
 		}),
 		peers.MethodJoin: handle(n.handleJoin),
 		peers.MethodRemove: handle(func(ctx context.Context, _ mux.Identity, r *clusterpb.RemoveRequest) (*clusterpb.RemoveResponse, error) {
-			return &clusterpb.RemoveResponse{}, n.removeHere(ctx, r.Id, r.Force)
+			return &clusterpb.RemoveResponse{}, n.members.Remove(ctx, r.Id, r.Force)
 		}),
 		peers.MethodTransfer: handle(func(ctx context.Context, _ mux.Identity, r *clusterpb.TransferRequest) (*clusterpb.TransferResponse, error) {
 			return &clusterpb.TransferResponse{}, n.transfers.To(ctx, r.To)

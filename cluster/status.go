@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -18,7 +19,7 @@ func (n *Node) Status(ctx context.Context) (Status, error) {
 	leader := n.leader.Current()
 	status := Status{ClusterID: n.machine.ClusterID(), Leader: leader.ID, Term: n.raft.CurrentTerm(), Commands: n.machine.Version()}
 	status.Applied, status.Chain = n.machine.Position()
-	status.Clock = n.clock()
+	status.Clock = n.clusterClock()
 	members, err := n.peers.Poll(ctx, peers.All)
 	if err != nil {
 		return Status{}, err
@@ -77,8 +78,8 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 		Leader: n.leader.Current().ID, Term: n.raft.CurrentTerm(),
 		Applied: n.machine.Applied(), LastLog: n.raft.LastIndex(),
 		Http: n.cfg.HTTPAdvertise, LastContactMs: n.reads.Silence().Milliseconds(),
-		Version: n.cfg.Version, Commands: n.cfg.commands, RequiresTokens: n.cfg.AdminToken != nil, Leading: leading, Fault: cmp.Or(n.problem(), n.clocks.fault()),
-		Clock: n.clocks.own().UnixMilli(), Restore: n.ownRestore(),
+		Version: n.cfg.Version, Commands: n.cfg.commands, RequiresTokens: n.cfg.AdminToken != nil, Leading: leading, Fault: cmp.Or(n.problem(), n.clock.Fault()),
+		Clock: n.clock.Own().UnixMilli(), Restore: n.restores.Status(),
 	}
 	if s.DiskFull, _ = n.dir.Disk.Fullness(); s.DiskFull != "" && s.Fault == "" {
 		s.Fault = "disk full on " + s.DiskFull
@@ -107,4 +108,14 @@ func (n *Node) leaderBuffers(ctx context.Context) map[string]keybuf.Stats {
 		buffers[b.Keyspace] = keybuf.Stats{Available: int(b.Buffered), Rate: b.Rate}
 	}
 	return buffers
+}
+
+// servers returns the members.
+func (n *Node) servers() ([]raft.Server, error) {
+	var f raft.ConfigurationFuture
+	err := n.futures.Await(func() raft.Future { f = n.raft.GetConfiguration(); return f })
+	if err != nil {
+		return nil, err
+	}
+	return slices.Clone(f.Configuration().Servers), nil // raft shares its own slice
 }

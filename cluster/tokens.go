@@ -2,7 +2,9 @@ package cluster
 
 import (
 	"context"
+	"fmt"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/tokens"
 	"github.com/kgs-cluster/kgs/cluster/internal/writes"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -81,18 +83,12 @@ func (n *Node) recheckToken(ctx context.Context) error {
 // another token, and revoke this one if Tokens lists it.
 func (n *Node) CreateToken(ctx context.Context, r TokenRequest) (CreatedToken, error) {
 	text := fsm.NewToken()
-	cmd, id := createToken(text, r)
-	created, err := n.writes.WriteOne(ctx, cmd)
+	op := &pb.CreateToken{Role: r.Role, Name: r.Name, Ttl: r.TTL.Milliseconds(), MaxLinks: r.MaxLinks, Domain: r.Domain}
+	created, err := n.writes.WriteOne(ctx, tokens.Create(text, op))
 	if err != nil {
 		return CreatedToken{}, err
 	}
-	return CreatedToken{Text: text, ID: id, Row: created.Token, Index: created.Index}, nil
-}
-
-func createToken(text string, r TokenRequest) (cmd *pb.Command, id string) {
-	id, hash, _ := fsm.ParseToken(text) // from fsm.NewToken, so it is well-formed
-	return &pb.Command{Op: &pb.Command_CreateToken{CreateToken: &pb.CreateToken{
-		Id: id, Hash: hash[:], Role: r.Role, Name: r.Name, Ttl: r.TTL.Milliseconds(), MaxLinks: r.MaxLinks, Domain: r.Domain}}}, id
+	return CreatedToken{Text: text, ID: op.Id, Row: created.Token, Index: created.Index}, nil
 }
 
 // RevokeToken makes a token invalid for good, unless it is the last valid one of
@@ -107,4 +103,30 @@ func (n *Node) Tokens(ctx context.Context, l Level) ([]fsm.IdentifiedToken, erro
 		return nil, err
 	}
 	return n.machine.Tokens(), nil
+}
+
+func (n *Node) knownToRequireTokens() bool {
+	return n.cfg.AdminToken != nil || n.machine.TokensRequired()
+}
+
+// TokensRequired reports whether requests to this node need a token, because of its own setting or the
+// cluster's. After a start, the node's state may predate the cluster's decision, so the node catches up
+// first. For a read, awaitTokens limits this wait. Catching up once is enough: the cluster cannot start to
+// require tokens while this member does not.
+func (n *Node) TokensRequired(ctx context.Context, change bool) (bool, error) {
+	if n.knownToRequireTokens() {
+		return true, nil
+	}
+	if err := n.notJoined(); err != nil {
+		return false, err
+	}
+	if !change || n.progress.EverCaughtUp() {
+		err := n.awaitTokens(ctx)
+		return n.machine.TokensRequired(), err
+	}
+	if full, _ := n.dir.Disk.Fullness(); full != "" {
+		return false, fmt.Errorf("%w on %s", ErrDiskFull, full)
+	}
+	err := n.reads.CatchUpAfterStart(ctx)
+	return n.machine.TokensRequired(), err
 }

@@ -150,9 +150,6 @@ func (d *Dir) PrepareLog() error {
 	return d.openLog()
 }
 
-// LogFormat returns the format of the log on the operating system's disk.
-func (d *Dir) LogFormat() int { return d.format }
-
 // LogBytes returns the size of the log's files.
 func (d *Dir) LogBytes() int64 { return disk.Size(d.cfg.Files, d.logDir()) }
 

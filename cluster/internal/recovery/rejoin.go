@@ -1,0 +1,208 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/datadir"
+	"github.com/kgs-cluster/kgs/cluster/internal/disk"
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/identity"
+	"github.com/kgs-cluster/kgs/cluster/internal/life"
+	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
+	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// A data directory that is damaged, old or removed has lost votes and entries that its node promised to keep. So
+// the node returns as a new member with the same id: the leader removes the old one, unless that would cost the
+// majority, and adds the new one as a non-voter. Only then the data is set aside (identity.File.Replace).
+
+const (
+	rejoinTimeout = 30 * time.Second       // for finding a member that takes this node back
+	rejoinRetry   = 200 * time.Millisecond // between two rounds
+)
+
+// Member holds the settings of the node that rejoins.
+type Member struct {
+	Dir           datadir.Config
+	Initial       map[string]string // addresses by id
+	Join          []string
+	HTTP, Address string // as advertised
+	NonVoter      bool
+	Network       mux.Dialer
+	TLS           mux.Credentials
+	Now           func() time.Time
+}
+
+// Rejoin has the cluster replace the member, and moves its data to a subdirectory. It returns the addresses that
+// the node must then join. After an error, the data is where it was.
+func Rejoin(ctx context.Context, m Member) (join []string, err error) {
+	if _, err := identity.Read(m.Dir.Files, m.Dir.Path); errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("no node has used %s: nothing is damaged; start this node without --wipe-and-rejoin", m.Dir.Path)
+	}
+	id, err := identity.Open(m.Dir.Files, m.Dir.Path, m.Dir.Node)
+	if err != nil {
+		return nil, err
+	}
+	defer id.Close()
+	m.Join = life.Entrances(id, m.Initial, m.Join)
+	damage, err := examine(ctx, m, id)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(m.Join) == 0:
+		return nil, fmt.Errorf("%w: there is no other node that could take %s back; the only member of a cluster is repaired by kgs cluster recover --yes", failure.ErrRefused, m.Dir.Node)
+	case damage == nil && id.Name().Replaces != "": // an earlier call has done it
+		return m.Join, nil
+	case damage == nil:
+		return nil, fmt.Errorf("%w: %s is not damaged; start this node without --wipe-and-rejoin", failure.ErrRefused, m.Dir.Path)
+	}
+	next, err := id.Successor()
+	if err != nil {
+		return nil, fmt.Errorf("data directory: %w", err)
+	}
+	m.Dir.Log.Warn("asking the cluster to replace this node", "reason", damage)
+	if err := askToReplace(ctx, m, id.Name(), next); err != nil {
+		return nil, err
+	}
+	aside, err := id.Replace(next, m.Now())
+	if err != nil {
+		return nil, fmt.Errorf("data directory: %w", err)
+	}
+	m.Dir.Log.Warn("the old data is kept; delete it once this node is ready", "kept", aside)
+	return m.Join, nil
+}
+
+// examine returns why the directory cannot be a member, or nil. It reads all of it, and returns err if it cannot
+// do so for a reason other than damage.
+func examine(ctx context.Context, m Member, id *identity.File) (damage, err error) {
+	if verdict := id.Verdict(); verdict != nil && verdict.Reason == identity.Twin {
+		return nil, fmt.Errorf("%w: %w", failure.ErrRefused, verdict) // it would replace its original
+	} else if verdict != nil {
+		return verdict, nil
+	}
+	m.Dir.Fatal = func(error) {} // readAll reports it as damage
+	closing, stop := context.WithCancel(ctx)
+	d := datadir.New(closing, m.Dir)
+	d.ID = id
+	defer func() {
+		stop()
+		d.ID = nil // the caller closes it
+		if err := d.Close(); damage == nil {
+			damage = err
+		}
+	}()
+	if err := d.GuardDisk(); err != nil {
+		return nil, err
+	}
+	damage = readAll(d, id.Name().Replaces != "")
+	for _, other := range []error{fs.ErrPermission, store.ErrVersion, store.ErrLocked, store.ErrUnwritable} {
+		if errors.Is(damage, other) {
+			return nil, damage
+		}
+	}
+	if disk.IsFull(damage) || ctx.Err() != nil {
+		return nil, errors.Join(damage, ctx.Err())
+	}
+	return damage, nil
+}
+
+// readAll opens the state and the log, and reads every row and every entry. Unless the directory is fresh, it is
+// an error if there are none.
+func readAll(d *datadir.Dir, fresh bool) (err error) {
+	defer func() {
+		if fault := recover(); fault != nil { // raft panics at an entry that it cannot read
+			err = fmt.Errorf("%w: %v", raftlog.ErrCorrupt, fault)
+		}
+	}()
+	if err := d.Open(); err != nil {
+		return err
+	}
+	known, err := raft.HasExistingState(d.Logs, d.Stable, d.Snapshots)
+	if err != nil {
+		return fmt.Errorf("log: %w", err)
+	}
+	if !known {
+		if fresh {
+			return nil
+		}
+		return errors.New("the state is gone")
+	}
+	if err := (&Stopped{dir: d, http: map[string]string{}}).readLog(); err != nil {
+		return err
+	}
+	view, err := d.DB.View()
+	if err != nil {
+		return fmt.Errorf("state: %w", err)
+	}
+	defer view.Close()
+	if _, err := view.WriteTo(io.Discard); err != nil {
+		return fmt.Errorf("state: %w", err)
+	}
+	return d.Fault()
+}
+
+// askToReplace asks the cluster to replace the member with the old disk by one with the next.
+func askToReplace(ctx context.Context, m Member, old, next identity.Name) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, rejoinTimeout)
+	defer cancel()
+	request := &clusterpb.JoinRequest{
+		Id: next.Node, Disk: next.Disk, Http: m.HTTP,
+		Cluster: m.Address, NonVoter: m.NonVoter, Replaces: old.Disk, Commands: fsm.Version,
+	}
+	for ; ctx.Err() == nil; await.Sleep(ctx, rejoinRetry) {
+		for _, addr := range m.Join {
+			self := identity.Card{ClusterID: old.Cluster, NodeID: old.Node, DiskID: old.Disk, Damaged: true}
+			answer := askOnce(ctx, m, addr, self, request)
+			if errors.As(answer, new(*peers.RefusedError)) { // the old member was already replaced or removed
+				self.DiskID = next.Disk
+				answer = askOnce(ctx, m, addr, self, request)
+			}
+			if answer == nil {
+				m.Dir.Log.Info("the cluster has replaced this node", "through", addr)
+			}
+			if answer == nil || errors.Is(answer, failure.ErrRefused) {
+				return answer
+			}
+			if err == nil || errors.As(answer, new(*peers.RefusedError)) || errors.As(answer, new(*failure.RemoteError)) { // it says more than silence
+				err = answer
+			}
+		}
+	}
+	return fmt.Errorf("no member of the cluster takes this node back: %w; if no majority of sound nodes is left, stop all nodes and run kgs cluster recover on them", cmp.Or(err, ctx.Err()))
+}
+
+// askOnce asks one member, and shows it the card.
+func askOnce(ctx context.Context, m Member, addr string, self identity.Card, request *clusterpb.JoinRequest) error {
+	port := mux.New(mux.Config{
+		Listener: noListener{}, Network: m.Network, Advertise: m.Address, Self: func() mux.Identity { return self },
+		Check: func(met identity.Meeting) *identity.Refusal { return identity.Judge(self, identity.Knowledge{}, met) },
+		TLS:   m.TLS, Logger: m.Dir.Log.Named("wire"),
+	})
+	defer port.Close()
+	client := peers.NewClient(port, failure.Decode)
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
+	defer cancel()
+	return peers.Call(ctx, client, addr, peers.MethodJoin, request, &clusterpb.JoinResponse{})
+}
+
+// noListener accepts no connections.
+type noListener struct{}
+
+func (noListener) Accept() (net.Conn, error) { return nil, net.ErrClosed }
+func (noListener) Close() error              { return nil }
+func (noListener) Addr() net.Addr            { return &net.TCPAddr{} }

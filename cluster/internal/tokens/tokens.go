@@ -1,0 +1,19 @@
+// Package tokens is a node's background work on access tokens, which the state machine stores and checks. Admin creates
+// an admin token when there is none. Rule records in the replicated state whether the cluster requires tokens.
+package tokens
+
+import (
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Create completes op with the id and hash of a token from fsm.NewToken, and returns it as a command.
+func Create(text string, op *pb.CreateToken) *pb.Command {
+	id, hash, _ := fsm.ParseToken(text)
+	op.Id, op.Hash = id, hash[:]
+	return &pb.Command{Op: &pb.Command_CreateToken{CreateToken: op}}
+}
+
+func revoke(id string) *pb.Command {
+	return &pb.Command{Op: &pb.Command_RevokeToken{RevokeToken: &pb.RevokeToken{Id: id}}}
+}

@@ -1,0 +1,98 @@
+package cluster
+
+import (
+	"context"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/failover"
+	"github.com/kgs-cluster/kgs/cluster/internal/formation"
+	"github.com/kgs-cluster/kgs/cluster/internal/fulldisk"
+	"github.com/kgs-cluster/kgs/cluster/internal/issuer"
+	"github.com/kgs-cluster/kgs/cluster/internal/logsize"
+	"github.com/kgs-cluster/kgs/cluster/internal/membership"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
+	"github.com/kgs-cluster/kgs/cluster/internal/restores"
+	"github.com/kgs-cluster/kgs/cluster/internal/tokens"
+	"github.com/kgs-cluster/kgs/cluster/internal/transfer"
+	"github.com/kgs-cluster/kgs/cluster/internal/upgrade"
+	"github.com/kgs-cluster/kgs/cluster/internal/upkeep"
+	"github.com/kgs-cluster/kgs/cluster/internal/writes"
+)
+
+// assemble creates the parts that need raft, each after those that it uses. None of them runs yet.
+func (n *Node) assemble() {
+	n.peers = peers.NewPoller(peers.Config{
+		Self: raft.ServerID(n.cfg.NodeID), Client: n.client, Servers: n.servers, OwnStatus: n.ownStatus, Unreplicated: n.unreplicated,
+	})
+	n.disks = fulldisk.New(fulldisk.Config{
+		Self: n.cfg.NodeID, Disk: n.dir.Disk, Peers: n.peers, Log: n.log, Transfer: n.transferToAny,
+		IsElected: func() bool { return n.raft.State() == raft.Leader },
+	})
+	n.proposer = propose.New(n.ctx, propose.Config{
+		Node: n.cfg.NodeID, Raft: n.raft, Futures: n.futures, Machine: n.machine,
+		Time: n.clock.EntryTime, Admit: n.disks.Admit, Tracer: n.cfg.Tracer,
+	})
+	n.keys = issuer.New(issuer.Config{
+		Leader: n.lead, Proposer: n.proposer, Machine: n.machine, Disk: n.dir.Disk, Log: n.log,
+		Spawn: n.spawn, Stopping: n.stopping.Load, Commands: n.cfg.commands,
+		BufferMin: n.cfg.BufferMin, BufferMax: n.cfg.BufferMax, Reserved: n.cfg.Reserved, NoJumps: n.cfg.NoJumps, Issued: n.cfg.Issued,
+	})
+	n.writes = writes.NewWriter(writes.Config{Router: n.leader, Machine: n.machine, Disk: n.dir.Disk, CatchUp: n.reads.CatchUp, Now: n.cfg.Now})
+	n.leaderWrites = &writes.Leader{Node: n.cfg.NodeID, Term: n.lead, Keys: n.keys, Proposer: n.proposer, Machine: n.machine, Now: n.cfg.Now}
+	n.transfers = transfer.New(transfer.Config{
+		Node: n.cfg.NodeID, Term: n.lead, Keys: n.keys, Router: n.leader, Peers: n.peers,
+		Raft: n.raft, Futures: n.futures, Transport: n.transport, Disk: n.dir.Disk, Log: n.log, Spawn: n.spawn,
+	})
+	n.failover = failover.New(failover.Config{
+		Node: n.cfg.NodeID, Disconnects: n.disconnects, Router: n.leader, Peers: n.peers, Client: n.client, Dial: n.cfg.Network.Dial,
+		Raft: n.raft, Logs: n.dir.Logs, Log: n.log, AppliedTerm: func() uint64 { return n.dir.DB.Applied().Term },
+		AvoidsLeadership: n.avoidsLeadership, ElectNow: n.transport.ElectNow,
+	})
+	n.upkeep = &upkeep.Tasks{Leader: n.lead, Proposer: n.proposer, Machine: n.machine, Now: n.cfg.Now}
+	n.members = membership.New(n.ctx, membership.Config{
+		Self: n.cfg.NodeID, Address: n.cfg.ClusterAdvertise, Raft: n.raft, Futures: n.futures, Machine: n.machine,
+		Peers: n.peers, Client: n.client, Log: n.log, Audit: n.cfg.AuditLogger,
+		Leading: n.lead.Leading, Apply: n.proposer.Apply, Transfer: n.transferToAny, CheckDisk: n.disks.CheckSpent,
+		OwnStatus: n.ownStatus, IsElsewhere: n.life.IsElsewhere, Greet: n.mux.Greet,
+	})
+	n.upgrades = upgrade.New(upgrade.Config{
+		Commands: n.cfg.commands, Machine: n.machine, Peers: n.peers, Log: n.log, Apply: n.proposer.Apply,
+		Heartbeat: func(ctx context.Context) { _ = n.futures.AwaitUntil(ctx, n.raft.VerifyLeader) },
+	})
+	n.restores = restores.New(n.ctx, restores.Config{
+		Self: n.cfg.NodeID, Dir: n.dir, Machine: n.machine, Peers: n.peers, Log: n.log,
+		AwaitFormed: n.reads.AwaitFormed, CatchUp: n.reads.CatchUp, Write: n.writes.WriteOne, Jumps: n.keys.Jumps,
+		Leading: n.lead.Leading, Apply: n.proposer.Apply, DiskRefusal: n.disks.Refusal, Switch: n.leaderWrites.ProposePaused,
+	})
+}
+
+// startTasks starts what runs on every node until it closes. The leader's own tasks are in leaderWork.
+func (n *Node) startTasks() {
+	if n.cfg.SnapshotThreshold == 0 && n.cfg.TrailingLogs == 0 {
+		n.spawn(func(ctx context.Context) { logsize.Tune(ctx, n.raft, n.adaptor.Applied, n.log) })
+	}
+	n.spawn(n.leader.Run)
+	n.spawn(n.failover.Run)
+	n.spawn(n.disks.Run)
+	n.spawn(n.watchClock)
+	n.spawn(n.delays.Run)
+	n.spawn(func(ctx context.Context) { n.lead.Run(ctx, n.leaderWork()) })
+	n.spawn(n.life.Run)
+	n.spawn(func(ctx context.Context) { n.reads.Run(ctx, n.life.Nudge) })
+	n.spawn(n.dir.NoteCommitted)
+	n.spawn(formation.Registrar{
+		ID: n.dir.ID, HTTP: n.cfg.HTTPAdvertise, Address: n.cfg.ClusterAdvertise, NonVoter: n.cfg.NonVoter, Machine: n.machine,
+		AwaitFormed: n.reads.AwaitFormed, CatchUp: n.reads.CatchUp, Write: n.writes.WriteOne, Fail: n.dir.Fail,
+	}.Register)
+	n.spawn(tokens.Admin{
+		Dir: n.dir, Log: n.log, Audit: n.cfg.AuditLogger, Now: n.cfg.Now, Required: n.knownToRequireTokens, Show: n.cfg.AdminToken,
+		Leading: n.lead.Leading, Apply: n.proposer.Apply, Write: n.writes.WriteOne,
+	}.Run)
+	n.spawn(n.restores.Stage)
+	n.spawn(n.restores.Prepare)
+	n.spawn(n.restores.Lead)
+}
+
+func (n *Node) transferToAny(ctx context.Context) error { return n.transfers.To(ctx, "") }

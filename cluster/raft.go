@@ -1,0 +1,96 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/logsize"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
+	"github.com/kgs-cluster/kgs/cluster/internal/reads"
+	"github.com/kgs-cluster/kgs/fsm"
+)
+
+func (n *Node) startRaft() error {
+	c := raft.DefaultConfig()
+	c.LocalID = raft.ServerID(n.cfg.NodeID)
+	c.HeartbeatTimeout = n.cfg.Heartbeat
+	c.ElectionTimeout = n.cfg.Election
+	c.LeaderLeaseTimeout = n.lease()
+	// Followers learn the commit index with the next entries or after this.
+	c.CommitTimeout = 5 * time.Millisecond
+	c.SnapshotInterval = n.cfg.SnapshotInterval
+	c.SnapshotThreshold = cmp.Or(n.cfg.SnapshotThreshold, logsize.FirstLimit)
+	c.TrailingLogs = cmp.Or(n.cfg.TrailingLogs, logsize.FirstLimit)
+	c.BatchApplyCh = true
+	c.NoSnapshotRestoreOnStart = true // the store itself is the snapshot; see datadir.Dir.Open
+	c.ShutdownOnRemove = false
+	c.NoLegacyTelemetry = true // these metrics are duplicates
+	c.Logger = raftnet.NewLogger(n.log, n.ctx.Done())
+	n.lead.Observe(c)
+	n.transport = raftnet.New(n.mux.RaftLayer(), c.Logger)
+	restored := func() error {
+		if err := n.dir.Snapshots.DropRestored(); err != nil {
+			n.log.Warn("cannot remove the received snapshot", "reason", err)
+		}
+		return n.transport.TruncateAfterSnapshot(n.dir.Snapshots, n.dir.Logs)
+	}
+	if err := restored(); err != nil {
+		return fmt.Errorf("log: %w", err)
+	}
+	if err := n.dir.Replay(); err != nil {
+		n.dir.Fail(err) // like any other failure to apply an entry
+	}
+	n.dir.Snapshots.Took = n.transport.SetSnapshot
+	n.adaptor = fsm.NewRaft(n.machine, n.dir.DB.Flush, n.dir.Fail)
+	machine := raft.BatchingFSM(raftnet.RestoringFSM{BatchingFSM: n.adaptor, Restored: restored})
+	if n.cfg.wrapFSM != nil {
+		machine = n.cfg.wrapFSM(machine)
+	}
+	log := n.transport.Log(n.delays.Log(n.dir.Logs), n.progress.FallBehind)
+	if n.cfg.wrapLog != nil {
+		log = n.cfg.wrapLog(log)
+	}
+	var err error
+	n.raft, err = newRaft(c, machine, log, n.dir.Stable, n.dir.Snapshots, n.delays.Transport(n.transport))
+	if err != nil {
+		return fmt.Errorf("raft: %w", err)
+	}
+	n.lead.Attach(n.raft)
+	n.dir.Attach(n.raft, n.voteName())
+	n.client = peers.NewClient(n.mux, failure.Decode)
+	n.leader = forward.NewRouter(n.ctx, forward.Config{
+		Node: n.cfg.NodeID, Raft: n.raft, Lease: n.lease(), Local: localLeader{n}, Client: n.client, Tracer: n.cfg.Tracer,
+	})
+	n.reads = reads.New(n.ctx, n.readsConfig(), n.ageAtStart())
+	n.transport.Attach(n.raft, n.dir.Logs, n.dir.Snapshots, n.log, raftnet.Hooks{StandsBack: n.avoidsLeadership, KnowsCommitted: n.lead.ServesIn, Appended: n.reads.ObserveAppend, Follower: n.life.Follower})
+	return nil
+}
+
+// voteName returns what raft stores as a vote for this node.
+func (n *Node) voteName() []byte {
+	return n.transport.EncodePeer(raft.ServerID(n.cfg.NodeID), n.transport.LocalAddr())
+}
+
+// newRaft calls raft.NewRaft, and turns its panic at an unreadable entry into an error. Raft has started
+// no goroutines at that point.
+func newRaft(c *raft.Config, machine raft.FSM, logs raft.LogStore, stable raft.StableStore, snaps raft.SnapshotStore, transport raft.Transport) (r *raft.Raft, err error) {
+	defer func() {
+		if fault := recover(); fault != nil {
+			if err = fmt.Errorf("%v", fault); !strings.HasPrefix(err.Error(), "failed to save current term") { // a write, not damage
+				err = fmt.Errorf("%w: %w", ErrLogCorrupt, err)
+			}
+		}
+	}()
+	return raft.NewRaft(c, machine, logs, stable, snaps, transport)
+}
+
+// lease returns how long a leader keeps leading without contact to a majority. It is the maximum that raft
+// allows, because this machine may just have stalled. Reads do not rely on it.
+func (n *Node) lease() time.Duration { return n.cfg.Heartbeat }
