@@ -72,8 +72,10 @@ func TestExamples(t *testing.T) {
 		t.Fatal(err)
 	}
 	url, dir := oneNode(t), t.TempDir()
+	if err := os.Symlink(self, filepath.Join(dir, "kgs")); err != nil {
+		t.Fatal(err)
+	}
 	for name, content := range map[string]string{
-		"kgs":      fmt.Sprintf("#!/bin/sh\nexec %q \"$@\"\n", self),
 		"mysql":    "#!/bin/sh\n",
 		"urls.txt": "https://go.dev/\nhttps://go.dev/doc/\n",
 		"kgs.yaml": "node-id: n1\ndata-dir: data\ninitial-cluster: n1=127.0.0.1:9080\n",
@@ -115,8 +117,9 @@ func TestExamples(t *testing.T) {
 			if len(strings.TrimRight(line, "\n")) > 100 {
 				t.Errorf("%s: too long: %q", cmd.CommandPath(), line)
 			}
-			shell("parse", line)
-			if !slices.Contains(notRun, cmd.CommandPath()) && !strings.Contains(line, "--watch") {
+			if slices.Contains(notRun, cmd.CommandPath()) || strings.Contains(line, "--watch") {
+				shell("parse", line)
+			} else {
 				shell("run", line)
 			}
 		}

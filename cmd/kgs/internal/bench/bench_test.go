@@ -119,12 +119,15 @@ func TestBenchUnanswered(t *testing.T) {
 		<-r.Context().Done()
 	}})
 	for _, pace := range []string{"", "--rate 10"} {
-		line := "bench create --clients 2 --warmup 500ms --duration 50ms --timeout 500ms --addr " + url + " " + pace
-		got := kgs.Run(t, "", strings.Fields(line)...)
-		if got.Code != cli.ExitServer || !strings.HasPrefix(got.Stdout, "requests  0 in ") {
-			t.Errorf("%s: %+v", line, got)
-		}
-		clitest.CheckOneLine(t, got.Stderr, "no request was answered", "--timeout")
+		t.Run(pace, func(t *testing.T) {
+			t.Parallel()
+			line := "bench create --clients 2 --warmup 500ms --duration 50ms --timeout 500ms --addr " + url + " " + pace
+			got := kgs.Run(t, "", strings.Fields(line)...)
+			if got.Code != cli.ExitServer || !strings.HasPrefix(got.Stdout, "requests  0 in ") {
+				t.Errorf("%s: %+v", line, got)
+			}
+			clitest.CheckOneLine(t, got.Stderr, "no request was answered", "--timeout")
+		})
 	}
 }
 

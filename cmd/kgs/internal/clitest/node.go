@@ -20,6 +20,7 @@ func ServeArgs(t *testing.T, dir string, more ...string) []string {
 	return append([]string{
 		"serve", "--node-id", "n1", "--data-dir", dir,
 		"--http-addr", ports.Reserve(t), "--cluster-addr", addr, "--initial-cluster", "n1=" + addr,
+		"--heartbeat", "100ms", // the node waits this long before it elects itself
 	}, more...)
 }
 

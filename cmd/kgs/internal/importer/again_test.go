@@ -172,7 +172,6 @@ func TestImportExpiredAlias(t *testing.T) {
 
 // An interrupted import says how far it got, and how to continue without duplicates.
 func TestImportAdvice(t *testing.T) {
-	t.Parallel() // it waits for a timeout, within which a slow machine must send a batch
 	const lines = 3 * batchLines
 	ctx, interrupt := context.WithCancel(t.Context())
 	s := newLinkAPI(t, func(int) string {
@@ -185,13 +184,17 @@ func TestImportAdvice(t *testing.T) {
 	}
 
 	var healed atomic.Bool
+	ctx, interruptLater := context.WithCancel(t.Context())
 	s = newLinkAPI(t, func(int) string {
 		if healed.Load() {
 			return ""
 		}
+		if len(s.created) > 0 {
+			interruptLater()
+		}
 		return "lost"
 	})
-	got = kgs.Run(t, urls(lines), "links", "import", "-", "--anew", "--timeout", "5s", "--addr", s.url)
+	got = kgs.RunContext(ctx, urls(lines), "links", "import", "-", "--anew", "--addr", s.url)
 	key := regexp.MustCompile(`run it again with --idempotency-key (\S+) instead of --anew`).FindStringSubmatch(got.Stderr)
 	if got.Code != cli.ExitServer || key == nil || s.made() == 0 {
 		t.Fatalf("%d links: %+v", s.made(), got)

@@ -238,11 +238,11 @@ func TestImportGivesUp(t *testing.T) {
 		}
 		return "503"
 	})
-	got := kgs.Run(t, urls(100*batchLines), "links", "import", "-", "--timeout", "400ms", "--addr", s.url)
+	got := kgs.Run(t, urls(30*batchLines), "links", "import", "-", "--anew", "--timeout", "400ms", "--addr", s.url)
 	if got.Code != cli.ExitServer || s.made() > batchLines {
 		t.Errorf("exit code %d, %d created", got.Code, s.made())
 	}
-	for _, want := range []string{"no answer yet, retrying for 400ms: ", "000 failed: gave up: ", "no_leader", "were not tried"} {
+	for _, want := range []string{"no answer yet, retrying for 400ms: ", "000 failed: gave up: ", "no_leader", "were not tried", "run it again with --idempotency-key "} {
 		if !strings.Contains(got.Stderr, want) {
 			t.Errorf("%q does not say %q", got.Stderr, want)
 		}
@@ -304,7 +304,7 @@ func (s *slowAPI) GetLink(context.Context, string, ...client.Option) (client.Lin
 func TestImportIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &slowAPI{release: make(chan struct{})}
-		input := &countingReader{r: strings.NewReader(urls(50 * batchLines))}
+		input := &countingReader{r: strings.NewReader(urls(20 * batchLines))}
 		entries, err := linkfile.Open(input, linkfile.Options{})
 		if err != nil {
 			t.Fatal(err)
@@ -324,7 +324,7 @@ func TestImportIsBounded(t *testing.T) {
 			<-b.done
 			batches++
 		}
-		if batches != 50 || !run.complete {
+		if batches != 20 || !run.complete {
 			t.Errorf("%d batches, %+v", batches, run)
 		}
 	})

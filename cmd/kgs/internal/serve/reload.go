@@ -38,9 +38,9 @@ func onHangup(ctx context.Context, hangups <-chan os.Signal, act func()) {
 // filePoll is the interval between checks of the TLS and GeoIP files.
 const filePoll = 10 * time.Second
 
-// watchFiles calls reload after each filePoll and each signal, until ctx ends. asked is true for a signal.
-func watchFiles(ctx context.Context, hangups <-chan os.Signal, reload func(asked bool)) {
-	tick := time.NewTicker(filePoll)
+// watchFiles calls reload at each interval and for each signal, until ctx ends. asked is true for a signal.
+func watchFiles(ctx context.Context, interval time.Duration, hangups <-chan os.Signal, reload func(asked bool)) {
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for {
 		select {

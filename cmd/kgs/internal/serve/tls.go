@@ -107,10 +107,10 @@ func (t nodeTLS) watch(ctx context.Context, log hclog.Logger) {
 	if t.cluster != nil && t.cluster != t.http {
 		watches = append(watches, &certWatch{source: t.cluster, log: log})
 	}
-	go watchCerts(ctx, watches, catchHangups())
+	go watchCerts(ctx, filePoll, watches, catchHangups())
 }
 
-func watchCerts(ctx context.Context, watches []*certWatch, hangups <-chan os.Signal) {
+func watchCerts(ctx context.Context, interval time.Duration, watches []*certWatch, hangups <-chan os.Signal) {
 	reload := func(asked bool) {
 		for _, w := range watches {
 			w.reload(asked)
@@ -118,7 +118,7 @@ func watchCerts(ctx context.Context, watches []*certWatch, hangups <-chan os.Sig
 		}
 	}
 	reload(false)
-	watchFiles(ctx, hangups, reload)
+	watchFiles(ctx, interval, hangups, reload)
 }
 
 // certWatch keeps a certificate up to date.

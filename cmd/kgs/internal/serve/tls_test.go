@@ -89,7 +89,8 @@ func TestCertWatch(t *testing.T) {
 		var said clitest.Buffer
 		logger := hclog.New(&hclog.LoggerOptions{Output: &said})
 		hangup := make(chan os.Signal)
-		go watchCerts(t.Context(), []*certWatch{{source: source, log: logger}}, hangup)
+		const interval = 10 * time.Minute // the test covers two days
+		go watchCerts(t.Context(), interval, []*certWatch{{source: source, log: logger}}, hangup)
 		expect := func(what string, want map[string]int) {
 			t.Helper()
 			synctest.Wait()
@@ -129,7 +130,7 @@ func TestCertWatch(t *testing.T) {
 		if _, err := authority.Issue("n1", nil, 100*24*time.Hour); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(filePoll)
+		time.Sleep(interval)
 		expect("a new pair", map[string]int{fresh: 1, fault: 2})
 		time.Sleep(25 * time.Hour)
 		expect("a day later", map[string]int{fresh: 1, soon: 2, fault: 2})
