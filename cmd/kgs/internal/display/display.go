@@ -37,7 +37,7 @@ type Style string
 
 // The styles. Good, Warning and Bad are green, yellow and red.
 const (
-	Plain   Style = ""
+	plain   Style = ""
 	Bold    Style = "1"
 	Faint   Style = "2"
 	Good    Style = "32"
@@ -47,7 +47,7 @@ const (
 
 // Paint returns text in a style if the terminal has colors.
 func (t Terminal) Paint(s Style, text string) string {
-	if !t.color || s == Plain || text == "" {
+	if !t.color || s == plain || text == "" {
 		return text
 	}
 	return "\x1b[" + string(s) + "m" + text + "\x1b[0m"

@@ -61,7 +61,7 @@ func (t *Table) Row(cells ...any) {
 }
 
 // Line writes a line outside the table.
-func (t *Table) Line(format string, args ...any) { t.StyledLine(Plain, format, args...) }
+func (t *Table) Line(format string, args ...any) { t.StyledLine(plain, format, args...) }
 
 // StyledLine is Line with a style.
 func (t *Table) StyledLine(s Style, format string, args ...any) {
