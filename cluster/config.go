@@ -112,7 +112,7 @@ var nodeIDPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 func ValidNodeID(id string) bool { return nodeIDPattern.MatchString(id) }
 
 // DefaultHeartbeat outlasts the stalls of up to 600 ms that are common on busy hosts. If the leader's
-// process dies, followers do not wait for this timeout; see failover.go.
+// process dies, followers do not wait for this timeout; they probe its port.
 const DefaultHeartbeat = 900 * time.Millisecond
 
 // withDefaults fills in what was left out.

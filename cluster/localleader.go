@@ -12,8 +12,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// localLeader is this node as the leader: for its own front end, and for those of other nodes
-// (rpc_handlers.go). If it does not lead, its methods return ErrNotLeader.
+// localLeader is this node as the leader: for its own front end, and for those of other nodes.
+// If it does not lead, its methods return ErrNotLeader.
 type localLeader struct{ *Node }
 
 // TakeKeys waits for keys if the buffer has too few.

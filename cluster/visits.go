@@ -8,6 +8,18 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
+// VisitLink counts a visit to a link with a limit of visits, or returns an error if the limit is reached.
+// The limit is exact, because the log decides.
+func (n *Node) VisitLink(ctx context.Context, key string) Outcome {
+	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_VisitLink{VisitLink: &pb.VisitLink{Key: key}}})
+}
+
+// VisitUnlocked is VisitLink for a visitor who has entered the password with this hash. If the link in the outcome
+// has another hash, the visit was not counted, and the visitor must not be redirected.
+func (n *Node) VisitUnlocked(ctx context.Context, key, passwordHash string) Outcome {
+	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_VisitLink{VisitLink: &pb.VisitLink{Key: key, PasswordHash: passwordHash}}})
+}
+
 // AddVisits counts visits. If the outcome is unknown, they may have been counted or not. During an upgrade it
 // leaves out the details that older nodes do not know.
 func (n *Node) AddVisits(ctx context.Context, v *pb.AddVisits) error {
@@ -51,4 +63,12 @@ func (n *Node) UnknownVisits(ctx context.Context, l Level, domain string) (*pb.V
 // CountsHours returns ErrUpgrade until the cluster counts visits by hour and country, and misses by time.
 func (n *Node) CountsHours() error {
 	return propose.CheckSupported(n.machine, &pb.Command{Op: &pb.Command_AddVisits{AddVisits: &pb.AddVisits{Missed: []*pb.LinkVisits{{}}}}})
+}
+
+// Visits returns the visits of a link, and its key, as Link does.
+func (n *Node) Visits(ctx context.Context, l Level, key string) (at string, v *pb.Visits, err error) {
+	if err := n.catchUp(ctx, l); err != nil {
+		return key, nil, err
+	}
+	return n.machine.Visits(key)
 }

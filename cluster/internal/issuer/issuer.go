@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
@@ -36,9 +37,7 @@ type Config struct {
 	Leader   Leader
 	Proposer Proposer
 	Machine  *fsm.Machine
-	Disk     interface {
-		Fullness() (text string, spent bool)
-	}
+	Disk     *disk.Guard
 	Log      hclog.Logger
 	Spawn    func(task func(context.Context)) // runs a task until the node closes
 	Stopping func() bool                      // whether the node is about to close

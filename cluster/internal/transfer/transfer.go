@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/leadership"
@@ -49,11 +50,9 @@ type Config struct {
 	Raft      *raft.Raft
 	Futures   *await.Futures
 	Transport *raftnet.Transport
-	Disk      interface {
-		Fullness() (text string, spent bool)
-	}
-	Log   hclog.Logger
-	Spawn func(task func(context.Context)) // runs a task until the node closes
+	Disk      *disk.Guard
+	Log       hclog.Logger
+	Spawn     func(task func(context.Context)) // runs a task until the node closes
 }
 
 // Mover moves leadership from this node to another one. It is safe for concurrent use.

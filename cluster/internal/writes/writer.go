@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
@@ -27,9 +28,7 @@ import (
 type Config struct {
 	Router  *forward.Router
 	Machine *fsm.Machine
-	Disk    interface {
-		Fullness() (text string, spent bool)
-	}
+	Disk    *disk.Guard
 	CatchUp func(context.Context) error // waits until this node has applied everything that was acknowledged
 	Now     func() time.Time
 }
