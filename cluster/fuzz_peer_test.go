@@ -67,13 +67,15 @@ func FuzzPeer(f *testing.F) {
 	n := alone(f)
 	handlers := n.handlers()
 	f.Fuzz(func(t *testing.T, which byte, payload []byte) {
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		request, cancel := context.WithTimeout(t.Context(), time.Second) // a huge lease generates keys until its deadline
 		defer cancel()
 		m := asked[int(which)%len(asked)]
-		answer, err := handlers[m](ctx, mux.Identity{NodeID: "n2"}, payload)
+		answer, err := handlers[m](request, mux.Identity{NodeID: "n2"}, payload)
 		if err == nil {
 			checkPeerAnswer(t, m, payload, answer)
 		}
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		defer cancel()
 		grants, err := localLeader{n}.TakeKeys(ctx, "", 1)
 		for errors.Is(err, ErrNotLeader) && ctx.Err() == nil { // a process that gets no time for a while serves anew
 			time.Sleep(10 * time.Millisecond)
