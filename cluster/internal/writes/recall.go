@@ -3,6 +3,8 @@ package writes
 import (
 	"context"
 	"errors"
+	"slices"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
@@ -52,4 +54,30 @@ func mayBeAnswered(ctx context.Context, cmd *pb.Command, a propose.Answer) bool 
 		return false
 	}
 	return cmd.Idempotency != nil && !failure.Retryable(a.Err) && !errors.Is(a.Err, failure.ErrBusy)
+}
+
+// recallPatience limits how long a node with a spent disk tries to catch up. If it lacks entries, it cannot store them.
+const recallPatience = 200 * time.Millisecond
+
+// recallOrRefuse answers commands on a node that cannot write: repeats with their stored answers, and all others
+// with the refusal. A stored answer is final, so an old state is good enough to find one.
+func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {
+	answers := propose.FailAll(len(commands), refusal)
+	if !slices.ContainsFunc(commands, func(cmd *pb.Command) bool { return cmd.Idempotency != nil }) {
+		return answers
+	}
+	ctx, cancel := context.WithTimeout(ctx, recallPatience)
+	defer cancel()
+	_ = w.cfg.CatchUp(ctx) // the first attempt may have gone through another node
+	now := w.cfg.Now().UnixMilli()
+	if id := Token(ctx); id != "" && !w.cfg.Machine.HasToken(id, now) {
+		return answers
+	}
+	stored, _ := w.cfg.Machine.Answered(commands, now) // after an error, the refusal stands
+	for i, result := range stored {
+		if result != nil {
+			answers[i] = propose.Answer{Result: result}
+		}
+	}
+	return answers
 }

@@ -63,7 +63,7 @@ const maxCallCommands = 512
 // them too.
 func (w *Writer) Write(ctx context.Context, commands []*pb.Command) []propose.Answer {
 	if full, spent := w.cfg.Disk.Fullness(); spent { // this node could not apply them, see awaitOwn
-		return propose.FailAll(len(commands), fmt.Errorf("%w on %s", failure.ErrDiskFull, full))
+		return w.recallOrRefuse(ctx, commands, fmt.Errorf("%w on %s", failure.ErrDiskFull, full))
 	}
 	if err := w.checkSupported(ctx, commands); err != nil {
 		return w.writeSupported(ctx, commands, err)
