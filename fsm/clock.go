@@ -78,7 +78,6 @@ func (m *Machine) setClock(op *pb.SetClock) (*pb.Result, error) {
 		return &pb.Result{Count: gone, Next: next}, nil
 	}
 	m.state.Clock, m.state.DueBy, m.state.DueNext = now, min(m.state.DueBy, now), min(m.state.DueNext, now)
-	m.expiry, m.linkExpiry = 0, 0
 	r := &restamping{m: m, now: now, left: setClockWork}
 	r.sessions()
 	r.tokens()
@@ -181,7 +180,6 @@ func (r *restamping) records() error {
 // quarantine corrects the returned keys that would wait for longer than new ones.
 func (r *restamping) quarantine(s *space) {
 	latest := r.now + Quarantine.Milliseconds()
-	s.ended = nil
 	for _, row := range r.rows(store.Quarantine, quarantineKey(s.row.Id, latest+1, 0), spaceKey(s.row.Id+1)) {
 		r.m.batch.Delete(store.Quarantine, row.key)
 		r.m.batch.Put(store.Quarantine, quarantineKey(s.row.Id, latest, binary.BigEndian.Uint64(row.key[12:])), row.value)

@@ -200,5 +200,4 @@
 //	waiters.go         waits until an entry has been applied
 //	linkcache.go       cache of recently read links
 //	tables.go          keys of rows; the key tables in the store
-//	skips.go           skips deleted rows of the key tables
 package fsm

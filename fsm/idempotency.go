@@ -3,9 +3,7 @@ package fsm
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -75,7 +73,6 @@ func (m *Machine) applyIdempotent(cmd *pb.Command) (*pb.Result, error) {
 	m.put(store.Idempotency, []byte(key.Key), record)
 	m.batch.Put(store.IdempotencyExpiry, timeKey(record.ExpiresAt, []byte(key.Key)), nil)
 	m.state.IdempotencyRecords++
-	m.expiry = min(m.expiry, record.ExpiresAt)
 	return result, nil
 }
 
@@ -175,22 +172,7 @@ func recordedAnswer(cmd *pb.Command, record *pb.IdempotencyRecord) (*pb.Result, 
 
 // sweepIdempotency removes up to limit records that had expired at a time.
 func (m *Machine) sweepIdempotency(by int64, limit int) {
-	if by < m.expiry {
-		return
-	}
-	from := timeKey(m.expiry, nil) // the rows below this key are deleted, and skipping them takes time
-	m.expiry = math.MaxInt64
-	var expired [][]byte
-	m.batch.Scan(store.IdempotencyExpiry, from, nil, func(key, _ []byte) bool {
-		at := int64(binary.BigEndian.Uint64(key))
-		if at > by || len(expired) == limit {
-			m.expiry = at
-			return false
-		}
-		expired = append(expired, slices.Clone(key))
-		return true
-	})
-	for _, key := range expired {
+	for _, key := range m.dueRows(store.IdempotencyExpiry, by, limit) {
 		m.forgetRecord(key)
 	}
 }

@@ -311,14 +311,8 @@ func (m *Machine) endQuarantine(s *space) (more bool) {
 		run keyspace.Run
 	}
 	var over []row
-	from, to := s.ended, quarantineKey(s.row.Id, m.state.Clock+1, 0)
-	if from == nil {
-		from = spaceKey(s.row.Id)
-	}
-	s.ended = to
-	m.batch.Scan(store.Quarantine, from, to, func(key, value []byte) bool {
+	m.batch.Scan(store.Quarantine, spaceKey(s.row.Id), quarantineKey(s.row.Id, m.state.Clock+1, 0), func(key, value []byte) bool {
 		if more = len(over) == most; more {
-			s.ended = slices.Clone(key)
 			return false
 		}
 		over = append(over, row{slices.Clone(key), keyspace.Run{

@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"encoding/binary"
-	"math"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -67,30 +65,15 @@ func (m *Machine) visitLink(op *pb.VisitLink) (*pb.Result, error) {
 // sweepLinks replaces links that expired more than ExpiredKept ago with tombstones, up to limit of them. It stops
 // early when subtracting their visits from the sums has taken as long as a step of a build.
 func (m *Machine) sweepLinks(limit int) error {
-	now := m.dueBy() - ExpiredKept.Milliseconds()
-	if now < m.linkExpiry {
-		return nil
-	}
-	from := timeKey(max(m.linkExpiry, 0), nil) // the rows below this key are deleted, and skipping them takes time
-	m.linkExpiry = math.MaxInt64
-	var due []string
-	m.batch.Scan(store.LinkExpiry, from, nil, func(key, _ []byte) bool {
-		if at := int64(binary.BigEndian.Uint64(key)); at > now || len(due) == limit {
-			m.linkExpiry = at
-			return false
-		}
-		due = append(due, string(key[8:]))
-		return true
-	})
 	m.sums.work = 0
-	for _, key := range due {
+	for _, due := range m.dueRows(store.LinkExpiry, m.dueBy()-ExpiredKept.Milliseconds(), limit) {
+		if m.sums.work >= buildStep {
+			break
+		}
+		key := string(due[8:])
 		link := &pb.Link{}
 		if _, err := m.getRow(store.Links, []byte(key), link); err != nil {
 			return err
-		}
-		if m.sums.work >= buildStep {
-			m.linkExpiry = link.ExpiresAt
-			break
 		}
 		tombstone := m.tombstone(link)
 		tombstone.ExpiresAt = link.ExpiresAt
@@ -122,7 +105,6 @@ func (m *Machine) addIndexes(key string, link *pb.Link) {
 func (m *Machine) putExpiry(key string, link *pb.Link) {
 	if link.ExpiresAt != 0 {
 		m.batch.Put(store.LinkExpiry, timeKey(link.ExpiresAt, []byte(key)), nil)
-		m.linkExpiry = min(m.linkExpiry, link.ExpiresAt)
 	}
 }
 

@@ -122,25 +122,19 @@ func TestBuryingIsSpreadOverEntries(t *testing.T) {
 // back below that position to check this.
 func TestASweepPassesNoDeletedRows(t *testing.T) {
 	d := newDriver(t)
-	for i := range 3 {
-		d.ok(cmd(&pb.CreateLink{Alias: fmt.Sprint("k", i), Link: &pb.Link{Url: "u"}, Ttl: int64(i+1) * minute}))
+	var commands []*pb.Command
+	for i := range 200 {
+		commands = append(commands, cmd(&pb.CreateLink{Alias: fmt.Sprint("k", i), Link: &pb.Link{Url: "u"}, Ttl: minute}))
 	}
-	d.ok(alias("stray"))
-	first := d.now + minute
-	d.now = first + ExpiredKept.Milliseconds()
+	d.apply(commands...)
+	d.ok(cmd(&pb.CreateLink{Alias: "later", Link: &pb.Link{Url: "u"}, Ttl: ExpiredKept.Milliseconds()}))
+	d.now += minute + ExpiredKept.Milliseconds()
 	d.goOn()
-	d.apply()
-	equal(t, d.count(store.LinkExpiry), 2)
-	b := d.m.db.NewBatch()
-	b.Put(store.LinkExpiry, timeKey(first, []byte("stray")), nil)
-	d.index++
-	b.EndEntry(d.index, d.term)
-	check(t, b.Commit())
-	b.Close()
-	d.goOn()
-	d.apply()
-	equal(t, d.link("stray").Url, "https://example.com/stray")
-	equal(t, d.count(store.LinkExpiry), 1) // the rows of k1 and k2 are deleted
+	for range 200 / 8 {
+		d.apply()
+	}
+	equal(t, d.count(store.LinkExpiry), 1)
+	d.wantNoDeletedRowsPassed(store.LinkExpiry)
 }
 
 func TestFindIfExists(t *testing.T) {

@@ -34,8 +34,6 @@ type Machine struct {
 	sessions      map[uint64]*session
 	dirtySessions []*session
 	swept         int64 // minute of the last sweep of sessions
-	expiry        int64 // no idempotency record expires before this time
-	linkExpiry    int64 // no link is due for deletion before this time
 	chains        chainRing
 	damage        error                // set when a table contradicts another one, see expect
 	failed        error                // sticky: after an error, the machine applies nothing
@@ -91,9 +89,6 @@ type space struct {
 	perm  *keyspace.Permutation
 	list  *keyspace.Blocklist
 	dirty bool // the current entry changed row
-
-	unusedSkips, usedSkips, skippedSkips skips
-	ended                                []byte // the quarantine table has no rows of this space below this key
 }
 
 // leaseRow is a row of used_keys in memory.
@@ -190,7 +185,7 @@ func (m *Machine) load() error {
 		return err
 	}
 	m.setSpaces(spaces)
-	m.swept, m.expiry, m.linkExpiry, m.damage, m.dirtySessions, m.watched = 0, 0, 0, nil, nil, nil
+	m.swept, m.damage, m.dirtySessions, m.watched = 0, nil, nil, nil
 	m.lastLease, m.lastKeys = leaseRow{}, keyRun{}
 	m.chains = chainRing{}
 	applied := m.db.Applied()

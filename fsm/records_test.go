@@ -48,27 +48,35 @@ func TestExpiredIdempotencyKeyIsForgotten(t *testing.T) {
 	}
 }
 
-// A sweep starts where the last one ended: skipping deleted rows takes as long as reading them, until the
-// store has removed them in a compaction.
+// A sweep does not step over the rows that earlier ones have deleted. That takes as long as reading them, until
+// the store has removed them in a compaction.
 func TestIdempotencySweepGoesOnWhereItWas(t *testing.T) {
 	d := newDriver(t)
-	d.ok(idempotent(alias("a"), "first"))
+	var commands []*pb.Command
+	for i := range 200 {
+		commands = append(commands, idempotent(deleteLink("none"), fmt.Sprint(i)))
+	}
+	d.apply(commands...)
 	d.now += IdempotencyKept.Milliseconds()
 	d.makeDue()
-	d.ok(idempotent(alias("b"), "second"))
+	d.ok(idempotent(alias("b"), "last"))
+	for d.count(store.Idempotency) > 1 {
+		d.apply()
+	}
 	equal(t, d.count(store.IdempotencyExpiry), 1)
+	d.wantNoDeletedRowsPassed(store.IdempotencyExpiry)
+}
 
-	passed := d.m.db.NewBatch()
-	passed.Put(store.IdempotencyExpiry, timeKey(d.m.state.DueBy-1, []byte("passed")), nil)
-	d.index++
-	passed.EndEntry(d.index, d.term)
-	check(t, passed.Commit())
-	passed.Close()
-	d.now += IdempotencyKept.Milliseconds()
-	d.makeDue()
+// wantNoDeletedRowsPassed checks that the next sweep of a table finds its first row at once.
+func (d *driver) wantNoDeletedRowsPassed(t store.Table) {
+	d.t.Helper()
 	d.apply()
-	equal(t, d.count(store.Idempotency), 0)
-	equal(t, d.count(store.IdempotencyExpiry), 1) // the sweep did not reach this row
+	b := d.m.db.NewBatch()
+	defer b.Close()
+	b.Scan(t, nil, nil, func(_, _ []byte) bool { return false })
+	if b.Passed() > 10 {
+		d.t.Fatalf("a sweep of %s steps over %d rows", t, b.Passed())
+	}
 }
 
 // If no more idempotency keys can be stored, commands that need a record are refused, and creations of links

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -118,15 +119,27 @@ func (m *Machine) getRow(t store.Table, key []byte, row proto.Message) (bool, er
 	return true, nil
 }
 
+// dueRows returns the first keys, up to limit, of a table that is ordered by time. They are those of time by or earlier.
+func (m *Machine) dueRows(t store.Table, by int64, limit int) (keys [][]byte) {
+	if by < 0 {
+		return nil
+	}
+	m.batch.Scan(t, nil, timeKey(by+1, nil), func(key, _ []byte) bool {
+		keys = append(keys, slices.Clone(key))
+		return len(keys) < limit
+	})
+	return keys
+}
+
 // unused returns the table unused_keys of one key space.
 func (m *Machine) unused(s *space) keyspace.Set {
-	return keyspace.NewSet(skippingRows[struct{}]{unusedRows{m.batch, store.UnusedKeys, s.row.Id}, &s.unusedSkips, m.batch.Passed})
+	return keyspace.NewSet(unusedRows{m.batch, store.UnusedKeys, s.row.Id})
 }
 
 // skipped returns the table skipped_keys of one key space: the positions that jumps have passed and that were never
 // leased. Aliases may have been claimed among them.
 func (m *Machine) skipped(s *space) keyspace.Set {
-	return keyspace.NewSet(skippingRows[struct{}]{unusedRows{m.batch, store.SkippedKeys, s.row.Id}, &s.skippedSkips, m.batch.Passed})
+	return keyspace.NewSet(unusedRows{m.batch, store.SkippedKeys, s.row.Id})
 }
 
 // used returns the table used_keys of one key space.
@@ -135,7 +148,7 @@ func (m *Machine) used(s *space) keyspace.Table[*pb.Used] {
 }
 
 func (m *Machine) usedRows(s *space) keyspace.Rows[*pb.Used] {
-	return skippingRows[*pb.Used]{usedRows{m, s.row.Id}, &s.usedSkips, m.batch.Passed}
+	return usedRows{m, s.row.Id}
 }
 
 // expect stops the machine if ok is false: the key tables contradict each other, and

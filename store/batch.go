@@ -26,8 +26,9 @@ type Batch struct {
 	point *pebble.Iterator // reused by lookups, see batch_read.go
 	near  *pebble.Iterator // reused by Floor and Ceil
 
-	passed int        // see Passed
-	listed []gapWrite // the writes to LinkLists
+	passed  int    // see Passed
+	gaps    gapSet // of the state with the writes of this batch
+	rowsPut int    // tells a scan whether its callback has put rows
 
 	added   *pebble.Batch // not indexed, see Add; committed before pb
 	addedIn [lastTable + 1]bool
@@ -52,7 +53,7 @@ func (db *DB) NewBatch() *Batch {
 		db.writing.Store(false)
 		return &Batch{err: err}
 	}
-	b := &Batch{db: db, s: s, pb: s.pdb.NewIndexedBatch(), added: s.pdb.NewBatch(), applied: *s.applied.Load()}
+	b := &Batch{db: db, s: s, pb: s.pdb.NewIndexedBatch(), added: s.pdb.NewBatch(), applied: *s.applied.Load(), gaps: s.gaps.forBatch()}
 	b.adds.Reset()
 	b.puts.Reset()
 	return b
@@ -90,9 +91,8 @@ func (b *Batch) set(to *pebble.Batch, sum *xxhash.Digest, t Table, key, value []
 		return false
 	}
 	b.count(to, from, sum)
-	if t == LinkLists {
-		b.listed = append(b.listed, gapWrite{key: string(b.key)})
-	}
+	b.gaps.put(b.key)
+	b.rowsPut++
 	return true
 }
 
@@ -130,9 +130,7 @@ func (b *Batch) Delete(t Table, key []byte) {
 		return
 	}
 	b.count(b.pb, from, &b.puts)
-	if t == LinkLists {
-		b.listed = append(b.listed, gapWrite{key: string(b.key), deleted: true})
-	}
+	b.gaps.deleted(b.key)
 }
 
 // EndEntry closes the current log entry, which owns all writes since the last EndEntry, and extends the
@@ -189,13 +187,16 @@ func (b *Batch) Commit() error {
 		b.fail(err)
 		return b.err
 	}
-	b.s.gaps.beforeCommit(b.listed)
+	if err := b.s.gaps.beforeCommit(all); err != nil {
+		b.fail(err)
+		return b.err
+	}
 	if err := b.db.commit(b.s, all); err != nil {
 		b.added = nil // Pebble may still be reading it
 		b.fail(err)
 		return b.err
 	}
-	b.s.gaps.afterCommit(b.listed)
+	b.s.gaps.afterCommit(&b.gaps)
 	applied := b.applied
 	b.s.applied.Store(&applied)
 	b.err = fmt.Errorf("%w: the batch is committed", ErrMisuse)

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -72,28 +74,36 @@ func (b *Batch) closeIterators() (err error) {
 
 // Floor returns copies of the row with the greatest key <= key among the keys with the given prefix.
 func (b *Batch) Floor(t Table, prefix, key []byte) (k, v []byte, ok bool) {
-	return b.nearest(t, prefix, func(it *pebble.Iterator) bool {
-		return it.SeekLT(append(rowKey(nil, t, key), 0)) // the smallest key after key
+	return b.nearest(t, prefix, func(rows *skipper, from, to []byte) bool {
+		if next := append(rowKey(nil, t, key), 0); bytes.Compare(next, to) < 0 {
+			to = next
+		}
+		return rows.last(from, to)
 	})
 }
 
 // Ceil returns copies of the row with the smallest key >= key among the keys with the given prefix.
 func (b *Batch) Ceil(t Table, prefix, key []byte) (k, v []byte, ok bool) {
-	return b.nearest(t, prefix, func(it *pebble.Iterator) bool {
-		return it.SeekGE(rowKey(nil, t, key))
+	return b.nearest(t, prefix, func(rows *skipper, from, to []byte) bool {
+		if bytes.Compare(key, prefix) > 0 {
+			from = rowKey(nil, t, key)
+		}
+		return rows.first(from, to, false)
 	})
 }
 
-func (b *Batch) nearest(t Table, prefix []byte, seek func(*pebble.Iterator) bool) (k, v []byte, ok bool) {
+// nearest returns the row that seek finds. from and to are the bounds of the keys with the prefix.
+func (b *Batch) nearest(t Table, prefix []byte, seek func(rows *skipper, from, to []byte) bool) (k, v []byte, ok bool) {
 	b.index(t)
-	lower := rowKey(nil, t, prefix)
-	it := b.keep(&b.near, &pebble.IterOptions{LowerBound: lower, UpperBound: after(lower)})
+	from := rowKey(nil, t, prefix)
+	to := after(from)
+	it := b.keep(&b.near, &pebble.IterOptions{LowerBound: from, UpperBound: to})
 	if it == nil {
 		return nil, nil, false
 	}
-	it.ResetStats()
-	err := error(nil)
-	if ok = seek(it); ok {
+	rows := skipper{it: it, known: b.gaps.of(t), found: b.gaps.add}
+	var err error
+	if ok = seek(&rows, from, to); ok {
 		v, err = it.ValueAndErr()
 	} else {
 		err = it.Error()
@@ -101,7 +111,7 @@ func (b *Batch) nearest(t Table, prefix []byte, seek func(*pebble.Iterator) bool
 	if err != nil {
 		b.fail(err)
 	}
-	b.countPassed(it)
+	b.passed = rows.steps
 	if !ok || err != nil {
 		return nil, nil, false
 	}
@@ -109,39 +119,25 @@ func (b *Batch) nearest(t Table, prefix []byte, seek func(*pebble.Iterator) bool
 }
 
 // Passed returns roughly how many rows the last Floor, Ceil or Scan stepped over. Deleted rows count until
-// Pebble compacts them away, so replicas may return different numbers.
+// Pebble compacts them away or the store has learned to skip them, so replicas may return different numbers.
 func (b *Batch) Passed() int { return b.passed }
-
-func (b *Batch) countPassed(it *pebble.Iterator) {
-	steps := it.Stats()
-	b.passed = steps.ForwardStepCount[pebble.InternalIterCall] + steps.ReverseStepCount[pebble.InternalIterCall]
-}
 
 // Scan is DB.Scan over the batch and the state below it. fn may read and write the batch; the scan sees the
 // rows as they were when it started.
+//
+// Scanning a queue from the start of its table is cheap, however many rows have been deleted there. Repeating a
+// scan that has found no row up to some key does not reach Pebble at all.
 func (b *Batch) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) {
+	b.passed = 0
+	b.key = rowKey(rowKey(b.key[:0], t, from), t, to)
+	if to != nil && b.gaps.of(t).cover(b.key[:1+len(from)], b.key[1+len(from):]) {
+		return
+	}
 	o, ok := scanBounds(t, from, to)
 	if !ok {
 		return
 	}
-	b.index(t)
-	b.iterate(o, func(it *pebble.Iterator) {
-		for valid := it.First(); valid; valid = it.Next() {
-			value, err := it.ValueAndErr()
-			if err != nil {
-				b.fail(err)
-				return
-			}
-			if !fn(it.Key()[1:], value) {
-				return
-			}
-		}
-	})
-}
-
-// iterate calls use with a new iterator and records the iterator's errors.
-func (b *Batch) iterate(o *pebble.IterOptions, use func(*pebble.Iterator)) {
-	if b.err != nil {
+	if b.index(t); b.err != nil {
 		return
 	}
 	it, err := b.pb.NewIter(o)
@@ -149,12 +145,15 @@ func (b *Batch) iterate(o *pebble.IterOptions, use func(*pebble.Iterator)) {
 		b.fail(err)
 		return
 	}
-	use(it)
-	b.countPassed(it)
-	if err := it.Error(); err != nil {
-		b.fail(err)
-	}
-	if err := it.Close(); err != nil {
+	rowsPut := b.rowsPut
+	rows := skipper{it: it, known: b.gaps.frozen(t), found: func(g gap) {
+		if b.rowsPut == rowsPut { // otherwise the gap may have rows that the scan does not see
+			b.gaps.add(g)
+		}
+	}}
+	err = rows.scan(o.LowerBound, o.UpperBound, fn)
+	b.passed = rows.steps
+	if err = cmp.Or(it.Close(), err); err != nil {
 		b.fail(err)
 	}
 }

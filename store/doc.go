@@ -7,8 +7,8 @@
 //
 // db.go (DB, Open), batch.go (writes), read.go and view.go (reads), stream.go and restore.go (snapshots),
 // replace.go (a log entry that replaces all rows), failure.go and fuse.go (disk failures), state.go (one
-// generation of the state and its references), reader.go and gaps.go (scans of indexes), draft.go, tracker.go
-// and cursor.go (a new state that is prepared in the background).
+// generation of the state and its references), reader.go (scans of indexes), gaps.go (skipping deleted rows),
+// draft.go, tracker.go and cursor.go (a new state that is prepared in the background).
 //
 // # On disk
 //

@@ -1,156 +1,184 @@
 package store
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/binary"
+	"math"
 	"slices"
 	"sort"
-	"sync"
 )
 
-// Pebble steps over deleted and overwritten rows one by one until it compacts them. In LinkLists they pile up
-// where most scans start: at the newest links, and at the most visited ones. So the store remembers where a scan
-// found many of them, and later scans seek past them. Replicas may know different gaps; this affects only speed.
+// Pebble steps over deleted and overwritten rows one by one until it compacts them. They pile up where most
+// lookups start: at the head of a queue, at the lowest unused keys, at the newest links. A million of them can lie
+// between two rows. So the store remembers where a Batch or a Reader has met many, and later ones seek past them.
+// Replicas may know different gaps; this affects only their speed.
 
 const (
+	// maxGaps limits the gaps of one table.
 	maxGaps = 1024
-	// worthAGap is the number of dead rows that take longer to step over than a seek.
-	worthAGap = 32
-	// maxMissed bounds the commits that are recorded for one Reader.
-	maxMissed = 1024
+	// minGapRows is the number of dead rows that take about as long to step over as a seek.
+	minGapRows = 16
 )
 
-// gap is a range [from, to) of keys without rows.
+// gap is a range [from, to) of on-disk keys without rows. Its keys are never modified.
 type gap struct {
-	from, to string
-	dead     int // estimated number of dead rows
+	from, to []byte
+	dead     int  // estimated number of dead rows
+	split    bool // it is what a new row has left of a gap
 }
 
-// gaps are in ascending order and do not touch.
+// gaps are those of one table. They are in ascending order and do not touch.
 type gaps []gap
 
 // after returns the gaps that end after key.
-func (g gaps) after(key string) gaps {
-	return g[sort.Search(len(g), func(i int) bool { return g[i].to > key }):]
+func (g gaps) after(key []byte) gaps {
+	return g[sort.Search(len(g), func(i int) bool { return bytes.Compare(g[i].to, key) > 0 }):]
 }
 
-// with merges a gap with those that it touches. If there are none, it is added if that is worthwhile.
-func (g gaps) with(add gap) gaps {
-	i := sort.Search(len(g), func(i int) bool { return g[i].to >= add.from })
-	j := i
-	for ; j < len(g) && g[j].from <= add.to; j++ {
-		add = gap{min(add.from, g[j].from), max(add.to, g[j].to), add.dead + g[j].dead}
-	}
-	if i == j && add.dead < worthAGap {
-		return g
-	}
-	return slices.Replace(g, i, j, add).bounded()
+// before returns the gaps that start before key.
+func (g gaps) before(key []byte) gaps {
+	return g[:sort.Search(len(g), func(i int) bool { return bytes.Compare(g[i].from, key) >= 0 })]
 }
 
-// without splits the gap that contains key.
-func (g gaps) without(key string) gaps {
-	i := len(g) - len(g.after(key))
-	if i == len(g) || g[i].from > key {
-		return g
+// touching returns the indexes [i, j) of the gaps that overlap or touch the range [from, to).
+func (g gaps) touching(from, to []byte) (i, j int) {
+	i = sort.Search(len(g), func(i int) bool { return bytes.Compare(g[i].to, from) >= 0 })
+	for j = i; j < len(g) && bytes.Compare(g[j].from, to) <= 0; {
+		j++
 	}
-	halves := []gap{{g[i].from, key, g[i].dead / 2}, {key + "\x00", g[i].to, g[i].dead / 2}}
-	halves = slices.DeleteFunc(halves, func(h gap) bool { return h.dead == 0 || h.from == h.to })
-	return slices.Replace(g, i, i+1, halves...).bounded()
+	return i, j
 }
 
-// withoutPuts splits the gaps at all rows that are put.
-func (g gaps) withoutPuts(writes []gapWrite) gaps {
-	for _, w := range writes {
-		if !w.deleted {
-			g = g.without(w.key)
+// cover reports whether one gap contains the whole range [from, to).
+func (g gaps) cover(from, to []byte) bool {
+	g = g.after(from)
+	return len(g) > 0 && bytes.Compare(g[0].from, from) <= 0 && bytes.Compare(to, g[0].to) <= 0
+}
+
+// gapSet holds the gaps of all tables. Copies share a table's gaps until one of them changes these.
+type gapSet struct {
+	tables [lastTable + 1]gaps
+	owned  [lastTable + 1]bool // no copy shares the table's gaps
+}
+
+// clone returns a copy that later changes of s do not affect.
+func (s *gapSet) clone() gapSet {
+	clear(s.owned[:])
+	return *s
+}
+
+// of returns the gaps of a table. They are valid until s changes.
+func (s *gapSet) of(t Table) gaps {
+	if !t.known() {
+		return nil
+	}
+	return s.tables[t]
+}
+
+// frozen is like of, but later changes of s do not affect the result.
+func (s *gapSet) frozen(t Table) gaps {
+	if t.known() {
+		s.owned[t] = false
+	}
+	return s.of(t)
+}
+
+// add merges a gap with those that it touches.
+func (s *gapSet) add(g gap) {
+	t := Table(g.from[0])
+	if !t.known() || s.of(t).cover(g.from, g.to) {
+		return
+	}
+	i, j := s.of(t).touching(g.from, g.to)
+	for _, other := range s.of(t)[i:j] {
+		if bytes.Compare(other.from, g.from) < 0 {
+			g.from = other.from
+		}
+		if bytes.Compare(other.to, g.to) > 0 {
+			g.to = other.to
+		}
+		g.dead += other.dead
+	}
+	s.replace(t, i, j, g)
+}
+
+// addAll adds the gaps of another set.
+func (s *gapSet) addAll(other *gapSet) {
+	for _, table := range &other.tables {
+		for _, g := range table {
+			s.add(g)
 		}
 	}
-	return g
 }
 
-// bounded keeps the more useful half if there are too many gaps.
-func (g gaps) bounded() gaps {
-	if len(g) > maxGaps {
+// deleted extends the gaps that touch a deleted row.
+func (s *gapSet) deleted(key []byte) {
+	known := s.of(Table(key[0]))
+	if len(known) == 0 {
+		return
+	}
+	next := successor(key)
+	if i, j := known.touching(key, next); i < j {
+		s.add(gap{from: next[:len(key)], to: next, dead: 1})
+	}
+}
+
+// put splits the gap that contains a new row.
+//
+// It drops a part that probably has no dead rows. Otherwise rows that are written in key order would leave a
+// useless gap each. The first split keeps both parts, because the estimate is poor if the gap ends at the bound of
+// a lookup, far from any row.
+func (s *gapSet) put(key []byte) {
+	t := Table(key[0])
+	ahead := s.of(t).after(key)
+	if len(ahead) == 0 || bytes.Compare(ahead[0].from, key) > 0 {
+		return
+	}
+	g, next := ahead[0], successor(key)
+	below := int(math.Round(g.shareBelow(key) * float64(g.dead)))
+	parts := make([]gap, 0, 2)
+	for _, part := range [...]gap{{g.from, next[:len(key)], below, true}, {next, g.to, g.dead - below, true}} {
+		if !g.split {
+			part.dead = max(part.dead, minGapRows)
+		}
+		if part.dead > 0 && !bytes.Equal(part.from, part.to) {
+			parts = append(parts, part)
+		}
+	}
+	i := len(s.of(t)) - len(ahead)
+	s.replace(t, i, i+1, parts...)
+}
+
+// shareBelow estimates which share of the gap's dead rows lies below one of its keys. It assumes that they are
+// spread evenly.
+func (g gap) shareBelow(key []byte) float64 {
+	common := 0
+	for common < len(g.from) && g.from[common] == g.to[common] {
+		common++
+	}
+	number := func(key []byte) uint64 {
+		var b [8]byte
+		copy(b[:], key[common:])
+		return binary.BigEndian.Uint64(b[:])
+	}
+	from := number(g.from)
+	return float64(number(key)-from) / max(float64(number(g.to)-from), 1)
+}
+
+// replace replaces the gaps [i, j) of a table. If there are too many then, it keeps the more useful half.
+func (s *gapSet) replace(t Table, i, j int, with ...gap) {
+	g := s.tables[t]
+	if !s.owned[t] {
+		g = slices.Clone(g)
+	}
+	if g = slices.Replace(g, i, j, with...); len(g) > maxGaps {
 		slices.SortFunc(g, func(a, b gap) int { return cmp.Compare(b.dead, a.dead) })
 		g = g[:maxGaps/2]
-		slices.SortFunc(g, func(a, b gap) int { return cmp.Compare(a.from, b.from) })
+		slices.SortFunc(g, func(a, b gap) int { return bytes.Compare(a.from, b.from) })
 	}
-	return g
+	s.tables[t], s.owned[t] = g, true
 }
 
-// gapWrite is a write to LinkLists.
-type gapWrite struct {
-	key     string
-	deleted bool
-}
-
-// gapTracker keeps the gaps of a state correct while it changes. Gaps shrink before a commit and grow after it,
-// so they are valid for a snapshot that is taken at any time.
-type gapTracker struct {
-	mu      sync.Mutex
-	known   gaps                     // replaced, not modified, because readers share it
-	pending []gapWrite               // of the running commit
-	next    gaps                     // replaces known after that commit
-	missed  map[*Reader][][]gapWrite // the commits that a reader's snapshot may lack
-}
-
-func (t *gapTracker) beforeCommit(writes []gapWrite) {
-	if len(writes) == 0 {
-		return
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.next = slices.Clone(t.known)
-	for _, w := range writes {
-		if w.deleted {
-			t.next = t.next.with(gap{w.key, w.key + "\x00", 1})
-		} else {
-			t.next = t.next.without(w.key)
-		}
-	}
-	t.known, t.pending = slices.Clone(t.known).withoutPuts(writes), writes
-	for r, missed := range t.missed {
-		if t.missed[r] = append(missed, writes); len(missed) == maxMissed {
-			delete(t.missed, r)
-		}
-	}
-}
-
-func (t *gapTracker) afterCommit(writes []gapWrite) {
-	if len(writes) == 0 {
-		return
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.known, t.next, t.pending = t.next, nil, nil
-}
-
-// open gives r a snapshot, and the gaps in it.
-func (t *gapTracker) open(r *Reader) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.missed == nil {
-		t.missed = map[*Reader][][]gapWrite{}
-	}
-	t.missed[r] = [][]gapWrite{t.pending}
-	r.snap, r.known = r.s.pdb.NewSnapshot(), t.known
-}
-
-// close remembers the gaps that r has found, as far as they still exist.
-func (t *gapTracker) close(r *Reader) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	missed, ok := t.missed[r]
-	delete(t.missed, r)
-	if !ok || len(r.found) == 0 {
-		return
-	}
-	for _, writes := range missed {
-		r.found = r.found.withoutPuts(writes)
-	}
-	t.known = slices.Clone(t.known)
-	for _, g := range r.found {
-		if t.known = t.known.with(g); t.pending != nil {
-			t.next = t.next.with(g)
-		}
-	}
-}
+// successor returns the smallest key greater than key.
+func successor(key []byte) []byte { return append(append(make([]byte, 0, len(key)+1), key...), 0) }

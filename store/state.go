@@ -15,7 +15,7 @@ type state struct {
 	pdb     *pebble.DB
 	failure *failure
 	applied atomic.Pointer[Applied] // of the last commit
-	gaps    gapTracker
+	gaps    sharedGaps
 
 	refs     atomic.Int64  // 1 for the current state, plus 1 per reader
 	idle     chan struct{} // closed when refs reaches 0
