@@ -216,7 +216,7 @@ func (c *Clock) judge(others []raft.ServerID, voters int) {
 	c.view.Store(&v)
 }
 
-// isSure tells whether enough voters were heard to know if this clock is wrong.
+// isSure reports whether enough voters were heard to know if this clock is wrong.
 func (c *Clock) isSure() bool {
 	v := c.view.Load()
 	return v != nil && v.sure

@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -27,7 +28,7 @@ type Founder struct {
 	Machine   *fsm.Machine
 	Peers     *peers.Poller
 	Log       hclog.Logger
-	Apply     func(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) // as the leader
+	Apply     propose.ApplyFunc
 	IsElected func(term uint64) bool
 	Transfer  func(ctx context.Context) error // moves leadership to any other voter, though this node does not serve
 	Formed    func(ctx context.Context)       // called once the first state is applied

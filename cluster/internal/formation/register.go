@@ -10,6 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/writes"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -21,9 +22,9 @@ type Registrar struct {
 	NonVoter      bool
 	Machine       *fsm.Machine
 	AwaitFormed   func(ctx context.Context) error
-	CatchUp       func(ctx context.Context) error                                // waits until the state has all that was acknowledged
-	Write         func(ctx context.Context, cmd *pb.Command) (*pb.Result, error) // through any leader
-	Fail          func(error)                                                    // ends the node
+	CatchUp       func(ctx context.Context) error // waits until the state has all that was acknowledged
+	Write         writes.WriteFunc
+	Fail          func(error) // ends the node
 }
 
 // registerRetry is the wait between two attempts to Register.

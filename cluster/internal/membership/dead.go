@@ -11,11 +11,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 )
 
-// deadTick is how often RemoveDead probes the members. It always leaves
-// at least deadVoters voters.
 const (
-	deadTick    = 5 * time.Second
-	deadVoters  = 3
+	deadTick    = 5 * time.Second  // between two probes
+	deadVoters  = 3                // the fewest voters that remain
 	deadTimeout = 15 * time.Second // of one removal
 )
 

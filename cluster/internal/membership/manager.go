@@ -25,10 +25,10 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // Raft is the part of raft that changes the configuration.
@@ -50,9 +50,9 @@ type Config struct {
 	Log, Audit    hclog.Logger
 
 	Leading     func() (term uint64, err error)
-	Apply       func(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) // as the leader
-	Transfer    func(ctx context.Context) error                                                       // moves leadership to any other voter
-	CheckDisk   func() error                                                                          // returns an error if raft's log has no space for a change
+	Apply       propose.ApplyFunc
+	Transfer    func(ctx context.Context) error // moves leadership to any other voter
+	CheckDisk   func() error                    // returns an error if raft's log has no space for a change
 	OwnStatus   func() *clusterpb.StatusResponse
 	IsElsewhere func(id, addr string) bool // whether the member is known to have left this address
 	Greet       func(target string, timeout time.Duration) (identity.Meeting, error)

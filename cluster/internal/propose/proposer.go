@@ -37,6 +37,9 @@ const (
 // ownTimeout limits the wait for a command of the leader itself.
 const ownTimeout = 5 * time.Second
 
+// ApplyFunc is Proposer.Apply, for the tasks of a leader.
+type ApplyFunc func(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error)
+
 // Config is what a Proposer needs of its node.
 type Config struct {
 	Node    string // its id

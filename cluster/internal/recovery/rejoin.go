@@ -28,7 +28,7 @@ import (
 
 // A data directory that is damaged, old or removed has lost votes and entries that its node promised to keep. So
 // the node returns as a new member with the same id: the leader removes the old one, unless that would cost the
-// majority, and adds the new one as a non-voter. Only then the data is set aside (identity.File.Replace).
+// majority, and adds the new one as a non-voter. Only then is the data set aside (identity.File.Replace).
 
 const (
 	rejoinTimeout = 30 * time.Second       // for finding a member that takes this node back

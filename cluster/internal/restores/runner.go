@@ -21,6 +21,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
+	"github.com/kgs-cluster/kgs/cluster/internal/writes"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -34,13 +35,13 @@ type Config struct {
 	Log     hclog.Logger
 
 	AwaitFormed func(ctx context.Context) error
-	CatchUp     func(ctx context.Context) error                                // waits until the state has all that was acknowledged
-	Write       func(ctx context.Context, cmd *pb.Command) (*pb.Result, error) // through any leader
-	Jumps       func() bool                                                    // whether leases jump
+	CatchUp     func(ctx context.Context) error // waits until the state has all that was acknowledged
+	Write       writes.WriteFunc
+	Jumps       func() bool // whether leases jump
 
 	Leading     func() (term uint64, err error)
-	Apply       func(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) // as the leader
-	DiskRefusal func() error                                                                          // why the leader refuses commands, or nil
+	Apply       propose.ApplyFunc
+	DiskRefusal func() error // why the leader refuses commands, or nil
 	// Switch proposes the command that completes a restore, and issues no keys meanwhile.
 	Switch func(ctx context.Context, cmd *pb.Command) propose.Answer
 }
@@ -124,7 +125,8 @@ func (r *Runner) writeWithin(ctx context.Context, timeout time.Duration, cmd *pb
 	return r.cfg.Write(ctx, cmd)
 }
 
-// asNotApplied turns an unknown outcome into a failure. It is for commands that restore nothing even if they were applied.
+// asNotApplied turns an unknown outcome into a failure. It is for commands that restore nothing, even if
+// they were applied.
 func asNotApplied(err error) error {
 	if errors.Is(err, fsm.ErrOutcomeUnknown) {
 		return failure.ErrNoLeader

@@ -17,6 +17,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/datadir"
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
+	"github.com/kgs-cluster/kgs/cluster/internal/writes"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -52,8 +54,8 @@ type Admin struct {
 	Required   func() bool             // whether this node is known to require tokens
 	Show       func(text, file string) // gets each new token; if nil, the log names the file
 	Leading    func() (term uint64, err error)
-	Apply      func(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) // as the leader
-	Write      func(ctx context.Context, cmd *pb.Command) (*pb.Result, error)                        // through any leader
+	Apply      propose.ApplyFunc
+	Write      writes.WriteFunc
 }
 
 // Run creates an admin token whenever one is missing or requested.
@@ -108,17 +110,18 @@ func (a Admin) ensure(ctx context.Context, requested bool) error {
 	}
 	// Look for any admin first. If the pending token is still unknown after that, the admin is another one.
 	now := a.Now().UnixMilli()
-	_, notLeading := a.Leading()
-	others := a.Dir.Machine.HasAdmin(now)
-	role, _ := a.Dir.Machine.Authenticate(text, now)
+	_, err = a.Leading()
+	leads := err == nil
+	hasAdmin := a.Dir.Machine.HasAdmin(now)
+	bearer, _ := a.Dir.Machine.Authenticate(text, now)
 	switch {
-	case role.Role == pb.Role_ADMIN:
+	case bearer.Role == pb.Role_ADMIN:
 		return a.show(path, text)
-	case !requested && notLeading != nil && text == "":
+	case !requested && !leads && text == "":
 		return nil
-	case !requested && notLeading != nil:
-		return notLeading // try again: this node may yet lead, or apply the token
-	case !requested && others:
+	case !requested && !leads:
+		return err // try again: this node may yet lead, or apply the token
+	case !requested && hasAdmin:
 		return removeToken(path)
 	case text == "":
 		text = fsm.NewToken()

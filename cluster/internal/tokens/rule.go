@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -28,7 +28,7 @@ type Rule struct {
 	Machine    *fsm.Machine
 	Peers      *peers.Poller
 	Log, Audit hclog.Logger
-	Apply      func(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) // as the leader
+	Apply      propose.ApplyFunc
 }
 
 // Run changes the flag when the members' settings agree. It returns once the flag is this node's setting.
@@ -36,19 +36,25 @@ func (r Rule) Run(ctx context.Context) {
 	for r.Machine.Version() < 3 && ctx.Err() == nil { // the members may not know the command
 		_ = r.Machine.WaitApplied(ctx, r.Machine.Applied()+1)
 	}
-	own := r.Required
-	if own && r.Machine.TokensRequired() {
+	if r.Required && r.Machine.TokensRequired() {
 		return
 	}
-	for warned := false; ctx.Err() == nil; await.Sleep(ctx, ruleTick) {
-		on, off, complete := r.settings(ctx)
+	warned := false
+	settle := func(members []peers.Member) (done bool) {
+		on, off := settings(members)
 		mixed, required := len(on) > 0 && len(off) > 0, r.Machine.TokensRequired()
 		if mixed && !required && !warned {
 			r.Log.Warn("only some nodes require tokens, and anybody who reaches the others is an admin; restart those with --auth on", "nodes", strings.Join(off, ","))
 			warned = true
 		}
 		// Only the leader changes the flag, and its own setting is fixed. So nothing is left to do once they agree.
-		if own == required || complete && !mixed && r.set(ctx, own) == nil {
+		return r.Required == required || len(on)+len(off) == len(members) && !mixed && r.set(ctx, r.Required) == nil
+	}
+	if members, err := r.Peers.Poll(ctx, peers.All); err != nil || ctx.Err() != nil || settle(members) {
+		return
+	}
+	for members := range r.Peers.Watch(ctx, ruleTick, peers.All) {
+		if settle(members) {
 			return
 		}
 	}
@@ -66,10 +72,9 @@ func (r Rule) set(ctx context.Context, required bool) error {
 	return err
 }
 
-// settings returns the members that are set to require tokens, and those that are not. complete
-// reports whether all have answered.
-func (r Rule) settings(ctx context.Context) (on, off []string, complete bool) {
-	members, err := r.Peers.Poll(ctx, peers.All)
+// settings returns the members that are set to require tokens, and those that are not. It omits those that
+// have not answered.
+func settings(members []peers.Member) (on, off []string) {
 	for _, m := range members {
 		switch {
 		case m.Err != nil:
@@ -79,5 +84,5 @@ func (r Rule) settings(ctx context.Context) (on, off []string, complete bool) {
 			off = append(off, m.Status.Node)
 		}
 	}
-	return on, off, err == nil && len(on)+len(off) == len(members)
+	return on, off
 }

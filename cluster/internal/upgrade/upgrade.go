@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -20,8 +21,8 @@ type Config struct {
 	Machine   *fsm.Machine
 	Peers     *peers.Poller
 	Log       hclog.Logger
-	Apply     func(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) // as the leader
-	Heartbeat func(ctx context.Context)                                                             // sends one to each member
+	Apply     propose.ApplyFunc
+	Heartbeat func(ctx context.Context) // sends one to each member
 }
 
 // Upgrader raises the version of the command set.
@@ -85,21 +86,4 @@ func (u *Upgrader) HeartbeatOlderNodes(ctx context.Context) {
 		u.cfg.Heartbeat(ctx)
 		await.Sleep(ctx, olderBeat)
 	}
-}
-
-// commonVersion is the newest version of the command set that all members know; 0
-// if one does not answer.
-func (u *Upgrader) commonVersion(ctx context.Context) uint32 {
-	members, err := u.cfg.Peers.Poll(ctx, peers.All)
-	if err != nil {
-		return 0
-	}
-	common := u.cfg.Commands
-	for _, m := range members {
-		if m.Err != nil {
-			return 0
-		}
-		common = min(common, peers.Commands(m.Status))
-	}
-	return common
 }

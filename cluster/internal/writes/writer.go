@@ -42,6 +42,9 @@ type Writer struct {
 // NewWriter returns a writer with a new session of request ids.
 func NewWriter(cfg Config) *Writer { return &Writer{cfg: cfg, requests: propose.NewRequestIDs()} }
 
+// WriteFunc is Writer.WriteOne, for the tasks of any node.
+type WriteFunc func(ctx context.Context, cmd *pb.Command) (*pb.Result, error)
+
 type tokenKey struct{}
 
 // WithToken returns a context whose writes the leader refuses unless the token with this id is valid.
