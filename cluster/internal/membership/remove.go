@@ -166,7 +166,8 @@ func (m *Manager) checkStoring(ctx context.Context, s raft.Server) error {
 // leaveTimeout is how long a member may take to drain its requests.
 const leaveTimeout = 3 * time.Second
 
-// askToLeave asks a member to drain its requests, which could not finish after its removal. The removal proceeds even if the member does not answer.
+// askToLeave asks a member to drain its requests, which could not finish after its removal. The removal
+// proceeds even if the member does not answer.
 func (m *Manager) askToLeave(ctx context.Context, member raft.Server) {
 	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
