@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"regexp"
 	"sort"
 	"strings"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -65,7 +65,7 @@ type Config struct {
 	RemoveDeadAfter time.Duration
 
 	SnapshotInterval  time.Duration // the node checks every one to two intervals whether a snapshot is due; default 10 s
-	SnapshotThreshold uint64        // number of new log entries that trigger a snapshot; the default depends on their size (logsize.go)
+	SnapshotThreshold uint64        // number of new log entries that trigger a snapshot; the default depends on their size
 	TrailingLogs      uint64        // log entries retained after a snapshot, for followers that lag; default: likewise
 
 	Version  string // shown in the status
@@ -81,9 +81,8 @@ type Config struct {
 	// the cluster requires tokens; default Logger with the name audit.
 	AuditLogger hclog.Logger
 
-	// AdminToken, if not nil, makes this node require tokens. Once all members do, the cluster does too
-	// (tokens_required.go). The node calls it with the text and the file of each admin token that it creates
-	// (tokens_admin.go).
+	// AdminToken, if not nil, makes this node require tokens. Once all members do, the cluster does too.
+	// The node calls it with the text and the file of each admin token that it creates.
 	AdminToken func(text, file string)
 
 	// Fatal is called once when the node cannot go on: its state may no longer
@@ -106,10 +105,8 @@ type Config struct {
 	commands uint32
 }
 
-var nodeIDPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
-
 // ValidNodeID reports whether id is a valid node id. Valid ids are safe as file names.
-func ValidNodeID(id string) bool { return nodeIDPattern.MatchString(id) }
+func ValidNodeID(id string) bool { return peers.ValidID(id) }
 
 // DefaultHeartbeat outlasts the stalls of up to 600 ms that are common on busy hosts. If the leader's
 // process dies, followers do not wait for this timeout; they probe its port.
@@ -170,7 +167,7 @@ func (c Config) Validate() error {
 		fault("no data directory: name one that belongs to this node alone")
 	}
 	for name, addr := range map[string]string{"cluster address": c.ClusterAddr, "advertised cluster address": c.ClusterAdvertise} {
-		if err := checkAddr(addr); err != nil {
+		if err := peers.CheckAddr(addr); err != nil {
 			fault("%s %q: %v", name, addr, err)
 		}
 	}
@@ -219,17 +216,6 @@ func (c Config) Validate() error {
 func (c Config) hasJoined() bool {
 	name, _ := identity.Read(c.Disk.Files(), c.DataDir) // Open reports an error
 	return name.Cluster != "" || name.Replaces != ""
-}
-
-func checkAddr(addr string) error {
-	_, port, err := net.SplitHostPort(addr)
-	if err == nil && port == "" {
-		err = errors.New("no port")
-	}
-	if err != nil {
-		return fmt.Errorf("want HOST:PORT: %w", err)
-	}
-	return nil
 }
 
 // initialCluster is the list in a form that is the same on every node.

@@ -1,60 +1,40 @@
-// Package cluster is one node of kgs. It connects the replicated state machine (package fsm),
-// its store and hashicorp/raft to the network, and serves the front end. To learn how it works,
-// read the files in the order in which a request passes through them.
+// Package cluster is one node of kgs. It connects the replicated state machine (package fsm), its store and
+// hashicorp/raft to the network, and serves the front end.
 //
-// # The write path
+// A Node only assembles the parts and offers their API. Each part is a package in internal, which owns its state.
 //
-//	service.go       CreateLinks, TakeKeys, ...: the API for front ends; keyspaces.go, keys_return.go
-//	retry.go         retries on the leader, through elections
-//	leader.go        the leader is this node (localleader.go) or another one (remoteleader.go)
-//	localleader.go   adds keys to new links (prepare.go, keys_handout.go), and repeats transient refusals
-//	proposer.go      combines waiting commands into one log entry (group commit)
+// # A write
 //
-// leaderwatch.go tracks which node leads. A remote leader gets the commands of several requests in one
-// RPC (batcher.go). It answers those that must wait for keys separately (spacequeue.go).
+//	writes      numbers the command, and later waits until this node has applied it
+//	forward     sends it to the leader, and to the next one after an election
+//	issuer      gives a new link its key; its comment explains why no key is issued twice
+//	propose     combines all waiting commands into one log entry
+//	raftnet     sends the entry to the followers while raftlog writes it
 //
-// Then raft replicates the entry. Followers write it in parallel with the leader (raftnet),
-// and fsm.Machine applies it. A node acknowledges a write only after it has applied the entry
-// itself (awaitOwn), so a client that stays on one node sees its own writes.
+// # A read
 //
-// # The read path
-//
-// reads.go calls catchUp with the requested read level. readindex.go determines the log index
-// that the read must see. All waiting reads share one round, in which a majority confirms the
-// leader (raftnet). Then the node answers from its own state machine.
+// Every node answers reads from its own state. For a linearizable one, package reads first gets a log index
+// from the leader, and waits until this node has applied it.
 //
 // # The leader
 //
-//	leadership.go          a term of leadership: the barrier, then the tasks that only the leader runs
-//	leadership_lost.go     counts and explains each loss of leadership
-//	failover.go            starts an election as soon as the leader's process has died
-//	transfer*.go           transfers leadership without losing buffered keys; chooses the next leader
-//	version*.go            enables newer commands once all members support them
-//	lists.go               lists of links and tags, and the builds of their indexes
-//	webhooks.go            webhooks, and the leader's work on their queues
-//	keyspaces_aliases.go   new key spaces claim existing aliases that are among their keys
-//	clock.go               the cluster's time; keeps nodes with a wrong clock from leading
-//	restore.go             a restore, during which no keys are issued
+//	leadership  when a node serves as the leader
+//	transfer    moves leadership without losing a key
+//	failover    starts an election as soon as the leader's process has died
+//	membership  who is a member, and who may vote
+//	upgrade     enables newer commands once all members support them
+//	upkeep      builds indexes, claims aliases and cleans up the queues of webhooks
+//	fulldisk    what the leader does while disks are full
+//	clocks      keeps a wrong clock out of the log
 //
-// # Keys
+// # A node's life
 //
-//	keys_buffers.go        the leader's key buffers, one for each key space
-//	keys_lease.go          fills the buffers; keys_encode.go turns positions into keys
-//	keys_handout*.go       hands out keys from a buffer, on this node or through another one
-//	keys_putback.go        puts a key back into the buffer if its link was not created
-//	keys_deposed.go        returns buffered keys after leadership was lost
-//	keys_return.go         takes back keys that a client returns
-//
-// # Members
-//
-//	members.go             join and remove; members_change.go allows one change at a time
-//	members_promote.go     non-voters become voters once they have caught up
-//	members_leave.go       a member finishes its requests before it is removed
-//	members_dead.go        removes members that do not answer
-//	members_readmit.go     a node that an admin has removed stays out until it is readmitted
-//	members_address.go     the address of a node that joins or moves
-//	members_health.go      whether a voter can store new entries
-//	status.go              who leads, who lags, who is unreachable
+//	datadir     the files of a node
+//	identity    who a node is, and whom it accepts
+//	life        new, joining, member, removed or refused
+//	formation   the first state of a new cluster
+//	restores    takes a backup to all nodes
+//	recovery    continues after a majority or a log was lost
 //
 // # Safety
 //
@@ -66,56 +46,8 @@
 //     request id. If the outcome is unknown at the deadline, the answer is UnknownOutcomeError.
 //   - A cluster cannot split into two clusters: see internal/life.
 //
-// # After a start
-//
-// The state on disk may be older than what the node has acknowledged. catchup.go defines what
-// the node may conclude from it until it has caught up.
-//
-// # Tokens
-//
-// tokens.go tells a front end what the bearer of a token may do, using the state in memory. For
-// each change, the leader checks the token again. tokens_admin.go creates the first admin token.
-// Nodes trust each other otherwise: they forward what a front end has authorized.
-//
-// # Backup and restore
-//
-// backup.go: any node can write a backup, and any node can accept one for a restore. It
-// verifies the file (restore_upload.go), records a job, and writes the file to the log in parts
-// (restore_job.go). Every node then builds the new state in the background (restore_prepare.go).
-// Whichever node leads proposes the switch when they are ready, or aborts the job (restore_lead.go).
-// Package fsm documents what a restore does and why it never causes a key to be issued twice.
-//
-// # Lower layers
-//
-//	node.go                start and stop, in order
-//	life.go                what internal/life needs of the node
-//	formation.go           the initial state of a new cluster; register.go records each node in it
-//	datadir*.go            the data directory: identity, state, log and snapshots
-//	replay.go              applies committed entries that the state lacks
-//	recover.go             continues with one node after a majority was lost for good
-//	rejoin.go              replaces a damaged data directory
-//	network.go             the network that a node uses
-//	disk_full.go           how the leader and elections react to full disks
-//	follower_lag.go        how far this node's state may lag behind the leader's
-//	health.go              readiness
-//	metrics*.go            metrics of the node
-//
-// These are packages of their own, in internal. Each row may use the rows below it.
-//
-//	delays        warns about slow disks, late heartbeats and CPU starvation
-//	life          a node's life: new, joining, member, removed, refused
-//	raftnet       raft's transport
-//	rpc           calls between nodes
-//	mux           one port for raft and RPC: the handshake with identities, TLS (package certs)
-//	identity      who a node is, and whom it accepts
-//	repair        new files for raft, from the state and what is left of the log
-//	snapshots     raft's snapshot store; a node's own snapshots copy no data
-//	raftlog       raft's log, guarded against a disk that hangs, fails or is full
-//	disk          free disk space, and a ballast file that can be released; file helpers
-//	pinned        keeps writes in the locked directory, whatever is mounted over its path
-//	keybuf        the leader's buffer of keys that are ready to be issued
-//	ctxlock       a mutex with a deadline
-//	raftmetrics   metrics of raft
+// Nodes trust each other: they forward what a front end has authorized. For each change, the leader only checks
+// the token again.
 //
 // # Design decisions
 //
@@ -137,6 +69,6 @@
 //     still work. A reserve remains for raft's own entries and for the writes of commands that
 //     were accepted before.
 //   - Writes that fail on a full disk anyway wait for space: the flushes of the state in store,
-//     raft's term and votes in guardedStable. Only a failed sync, or a start on a full disk,
+//     raft's term and votes in raftlog. Only a failed sync, or a start on a full disk,
 //     ends with ErrDiskFull. Then the process should open the node again.
 package cluster

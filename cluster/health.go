@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -24,7 +25,7 @@ func (n *Node) Ready() []Check {
 		n.clockCheck(),
 		n.joinedCheck(),
 		check("leader", leader != "", "no leader is known"),
-		n.caughtUp(lag),
+		n.caughtUpCheck(lag),
 	}
 	if leader != "" && !leading && leader != n.cfg.NodeID {
 		checks = append(checks, check("leader-contact", silence < n.leaderlessAfter(), "nothing heard for %s", silence.Round(time.Millisecond)))
@@ -43,9 +44,9 @@ func (n *Node) joinedCheck() Check {
 	return c
 }
 
-// caughtUp checks that this node has applied everything acknowledged before its start, and lags little
+// caughtUpCheck checks that this node has applied everything acknowledged before its start, and lags little
 // now.
-func (n *Node) caughtUp(lag int64) Check {
+func (n *Node) caughtUpCheck(lag int64) Check {
 	c := Check{Name: "caught-up", OK: lag < readyLag, Detail: fmt.Sprintf("%d log entries behind", lag), Starting: !n.progress.EverCaughtUp()}
 	if c.OK && !n.progress.CaughtUp() {
 		c.OK, c.Detail = false, "still catching up after its start"
@@ -56,27 +57,16 @@ func (n *Node) caughtUp(lag int64) Check {
 	return c
 }
 
-// problem says why the node cannot go on, or what holds it up; "" if nothing.
+// problem says why the node cannot continue, or why its log hangs; "" if neither is so.
 func (n *Node) problem() string {
-	if fault := n.dir.Fault(); fault != nil {
-		return fault.Error()
-	}
-	if stalled := n.dir.Stall(); stalled != nil {
-		return stalled.Error()
+	if err := cmp.Or(n.dir.Fault(), n.dir.Stall()); err != nil {
+		return err.Error()
 	}
 	return ""
 }
 
-// notJoined returns the reason why the cluster does not let this node join, as an error for its clients.
-func (n *Node) notJoined() error {
-	if reason := n.life.Outside(); reason != "" && !n.progress.EverCaughtUp() { // only a member can catch up
-		return fmt.Errorf("%w: %s", ErrNoLeader, reason)
-	}
-	return nil
-}
-
-// leaderlessAfter is how long to wait for another leader before this node no longer stands
-// back. After that time, either this node is cut off, or the others cannot lead.
+// leaderlessAfter is how long to wait for another leader before this node no longer avoids
+// leadership. After that time, either this node is cut off, or the others cannot lead.
 func (n *Node) leaderlessAfter() time.Duration { return 3*n.cfg.Heartbeat + time.Second }
 
 // avoidsLeadership reports whether another node should be elected if possible. A node that is not fit

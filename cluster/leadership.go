@@ -3,15 +3,11 @@ package cluster
 import (
 	"context"
 	"errors"
-	"slices"
-	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/formation"
 	"github.com/kgs-cluster/kgs/cluster/internal/leadership"
 	"github.com/kgs-cluster/kgs/cluster/internal/tokens"
 	"github.com/kgs-cluster/kgs/cluster/internal/transfer"
-	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // leaderWork returns what this node does as the leader.
@@ -61,11 +57,6 @@ func (n *Node) prepareTerm(ctx context.Context, term uint64) bool {
 // ends with the leadership, or earlier if the leader restarts its work.
 func (n *Node) AwaitLeading(ctx context.Context) (context.Context, error) { return n.lead.Await(ctx) }
 
-const (
-	giveBackTime     = 10 * time.Minute // a node that is cut off waits this long for another leader
-	giveBackCommands = 4                // proposed at once: they fit into one log entry
-)
-
 // startGivingBack returns the keys that a deposed leader has left in its buffers, through the new leader. It
 // tries once, in the background until stop.
 func (n *Node) startGivingBack(ctx context.Context) (stop func()) {
@@ -73,10 +64,10 @@ func (n *Node) startGivingBack(ctx context.Context) (stop func()) {
 	if len(commands) == 0 {
 		return func() {}
 	}
-	ctx, stop = context.WithTimeout(ctx, giveBackTime)
+	ctx, stop = context.WithCancel(ctx)
 	n.spawn(func(context.Context) {
 		defer stop()
-		count, err := n.giveBack(ctx, commands)
+		count, err := n.writes.GiveBack(ctx, n.cfg.NodeID, commands)
 		if err != nil {
 			n.log.Warn("buffered keys are lost", "returned", count, "reason", err)
 			return
@@ -84,27 +75,6 @@ func (n *Node) startGivingBack(ctx context.Context) (stop func()) {
 		n.log.Info("buffered keys returned through the new leader", "count", count)
 	})
 	return stop
-}
-
-func (n *Node) giveBack(ctx context.Context, commands []*pb.Command) (count int, err error) {
-	for to := n.leader.Current(); to.ID == "" || to.ID == n.cfg.NodeID; to = n.leader.Current() {
-		if ctx.Err() != nil {
-			return 0, ErrNoLeader
-		}
-		to.AwaitChange(ctx)
-	}
-	ctx, cancel := context.WithTimeout(ctx, await.MaxRequestTime)
-	defer cancel()
-	for some := range slices.Chunk(commands, giveBackCommands) {
-		for _, a := range n.writes.Write(ctx, some) {
-			o := outcomeOf(a)
-			if o.Err != nil {
-				return count, o.Err
-			}
-			count += o.Count
-		}
-	}
-	return count, nil
 }
 
 // HandOver transfers leadership if this node leads and another one can. It is for a node that will be

@@ -57,6 +57,12 @@ func (n *Node) assemble() {
 		Leading: n.lead.Leading, Apply: n.proposer.Apply, Transfer: n.transferToAny, CheckDisk: n.disks.CheckSpent,
 		OwnStatus: n.ownStatus, IsElsewhere: n.life.IsElsewhere, Greet: n.mux.Greet,
 	})
+	n.tokens = &tokens.Checker{
+		Setting: n.cfg.AdminToken != nil, IsNew: n.life.Card().MemberAt == 0, Machine: n.machine, Disk: n.dir.Disk,
+		Reads: n.reads, Progress: n.progress, Now: n.cfg.Now, Outside: n.life.Outside,
+	}
+	n.changes = &membership.Client{Local: n.members, Router: n.leader, CatchUp: n.reads.CatchUp, Write: n.writes.WriteOne, CheckToken: n.tokens.Recheck}
+	n.departure = membership.NewDeparture(n.cfg.NodeID, n.leader, n.cfg.Leave, n.log)
 	n.upgrades = upgrade.New(upgrade.Config{
 		Commands: n.cfg.commands, Machine: n.machine, Peers: n.peers, Log: n.log, Apply: n.proposer.Apply,
 		Heartbeat: func(ctx context.Context) { _ = n.futures.AwaitUntil(ctx, n.raft.VerifyLeader) },
@@ -87,7 +93,7 @@ func (n *Node) startTasks() {
 		AwaitFormed: n.reads.AwaitFormed, CatchUp: n.reads.CatchUp, Write: n.writes.WriteOne, Fail: n.dir.Fail,
 	}.Register)
 	n.spawn(tokens.Admin{
-		Dir: n.dir, Log: n.log, Audit: n.cfg.AuditLogger, Now: n.cfg.Now, Required: n.knownToRequireTokens, Show: n.cfg.AdminToken,
+		Dir: n.dir, Log: n.log, Audit: n.cfg.AuditLogger, Now: n.cfg.Now, Required: n.tokens.KnownRequired, Show: n.cfg.AdminToken,
 		Leading: n.lead.Leading, Apply: n.proposer.Apply, Write: n.writes.WriteOne,
 	}.Run)
 	n.spawn(n.restores.Stage)

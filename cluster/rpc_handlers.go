@@ -29,14 +29,14 @@ func (n *Node) handlers() map[rpc.Method]rpc.Handler {
 			}
 			return &clusterpb.ReadIndexResponse{Index: index}, err
 		}),
-		peers.MethodJoin: handle(n.handleJoin),
+		peers.MethodJoin: handle(n.changes.Join),
 		peers.MethodRemove: handle(func(ctx context.Context, _ mux.Identity, r *clusterpb.RemoveRequest) (*clusterpb.RemoveResponse, error) {
 			return &clusterpb.RemoveResponse{}, n.members.Remove(ctx, r.Id, r.Force)
 		}),
 		peers.MethodTransfer: handle(func(ctx context.Context, _ mux.Identity, r *clusterpb.TransferRequest) (*clusterpb.TransferResponse, error) {
 			return &clusterpb.TransferResponse{}, n.transfers.To(ctx, r.To)
 		}),
-		peers.MethodLeave: handle(n.handleLeave),
+		peers.MethodLeave: handle(n.departure.Drain),
 		peers.MethodGone:  handle(n.failover.Answer),
 	}
 }

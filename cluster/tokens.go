@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/tokens"
 	"github.com/kgs-cluster/kgs/cluster/internal/writes"
@@ -14,43 +13,13 @@ import (
 // leader only if the token's id is unknown here. Such calls share one read index, so invalid tokens cannot
 // overload the leader. An error means that this node could not catch up.
 func (n *Node) Authenticate(ctx context.Context, token string) (fsm.Bearer, error) {
-	if err := n.notJoined(); err != nil {
-		return fsm.Bearer{}, err
-	}
-	if err := n.awaitTokens(ctx); err != nil {
-		return fsm.Bearer{}, err
-	}
-	bearer, known := n.machine.Authenticate(token, n.cfg.Now().UnixMilli())
-	if known {
-		return bearer, nil
-	}
-	if err := n.reads.CatchUp(ctx); err != nil {
-		return fsm.Bearer{}, err
-	}
-	bearer, _ = n.machine.Authenticate(token, n.cfg.Now().UnixMilli())
-	return bearer, nil
-}
-
-// awaitTokens waits until this node's state is recent enough to authorize reads. It waits at most
-// settleTime, except on a new node, which replays the log from the beginning and so sees tokens that were
-// revoked long ago.
-func (n *Node) awaitTokens(ctx context.Context) error {
-	if n.isNew && !n.progress.EverCaughtUp() {
-		return n.reads.CatchUpAfterStart(ctx)
-	}
-	return n.progress.AwaitStart(ctx)
+	return n.tokens.Authenticate(ctx, token)
 }
 
 // AuthenticateChange is Authenticate for a request that changes something: a node
 // that may be behind catches up first, since the token may have been revoked.
 func (n *Node) AuthenticateChange(ctx context.Context, token string) (fsm.Bearer, error) {
-	if err := n.notJoined(); err != nil {
-		return fsm.Bearer{}, err
-	}
-	if err := n.reads.CatchUpIfBehind(ctx); err != nil {
-		return fsm.Bearer{}, err
-	}
-	return n.Authenticate(ctx, token)
+	return n.tokens.AuthenticateChange(ctx, token)
 }
 
 // WithToken returns a context whose changes are refused if the token is no longer valid. The leader makes
@@ -61,22 +30,6 @@ func WithToken(ctx context.Context, token string) context.Context {
 		return ctx
 	}
 	return writes.WithToken(ctx, id)
-}
-
-// recheckToken returns ErrRevoked if the context's token is no longer valid. Changes of membership need
-// it, because they carry no token to the leader.
-func (n *Node) recheckToken(ctx context.Context) error {
-	id := writes.Token(ctx)
-	if id == "" {
-		return nil
-	}
-	if err := n.reads.CatchUp(ctx); err != nil {
-		return err
-	}
-	if !n.machine.HasToken(id, n.cfg.Now().UnixMilli()) {
-		return ErrRevoked
-	}
-	return nil
 }
 
 // CreateToken creates a token. If the outcome is unknown, the secret is lost: the caller should create
@@ -105,28 +58,8 @@ func (n *Node) Tokens(ctx context.Context, l Level) ([]fsm.IdentifiedToken, erro
 	return n.machine.Tokens(), nil
 }
 
-func (n *Node) knownToRequireTokens() bool {
-	return n.cfg.AdminToken != nil || n.machine.TokensRequired()
-}
-
 // TokensRequired reports whether requests to this node need a token, because of its own setting or the
-// cluster's. After a start, the node's state may predate the cluster's decision, so the node catches up
-// first. For a read, awaitTokens limits this wait. Catching up once is enough: the cluster cannot start to
-// require tokens while this member does not.
+// cluster's. After a start, the node catches up first; unless the request is a change, it waits only briefly.
 func (n *Node) TokensRequired(ctx context.Context, change bool) (bool, error) {
-	if n.knownToRequireTokens() {
-		return true, nil
-	}
-	if err := n.notJoined(); err != nil {
-		return false, err
-	}
-	if !change || n.progress.EverCaughtUp() {
-		err := n.awaitTokens(ctx)
-		return n.machine.TokensRequired(), err
-	}
-	if full, _ := n.dir.Disk.Fullness(); full != "" {
-		return false, fmt.Errorf("%w on %s", ErrDiskFull, full)
-	}
-	err := n.reads.CatchUpAfterStart(ctx)
-	return n.machine.TokensRequired(), err
+	return n.tokens.Required(ctx, change)
 }

@@ -17,11 +17,4 @@
 //
 // The loop learns everything by greeting: it dials a node, makes the handshake, and hangs up. A member greets all
 // others before it votes, and again whenever the log has grown, a leader is missing, or a caller brings news.
-//
-//	life.go        the loop
-//	contacts.go    whom it greets, and when
-//	newcomer.go    the states New and Joining
-//	member.go      the state Member
-//	handshake.go   the node's part in every handshake
-//	addresses.go   where members are that have moved
 package life

@@ -16,8 +16,8 @@ import (
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
-// ProbeJoiner checks that the joining node answers at its address, and asks it for the missing fields of the request.
-func (m *Manager) ProbeJoiner(ctx context.Context, r *clusterpb.JoinRequest) error {
+// probeJoiner checks that the joining node answers at its address, and asks it for the missing fields of the request.
+func (m *Manager) probeJoiner(ctx context.Context, r *clusterpb.JoinRequest) error {
 	status, err := m.cfg.OwnStatus(), error(nil)
 	if r.Id != m.cfg.Self || r.Cluster != m.cfg.Address {
 		m.cfg.Client.ResetBackoff(r.Cluster) // the node may just have started, or been readmitted

@@ -15,9 +15,9 @@ import (
 // with an empty directory keeps asking. Without tokens, anybody who reaches the cluster is an admin, and a
 // removed node joins again by itself, as does one that was removed because it was dead.
 
-// NeedsReadmission reports whether a node that an admin adds is barred. It then checks the address, so that a
+// needsReadmission reports whether a node that an admin adds is barred. It then checks the address, so that a
 // mistyped request does not lift the ban.
-func (m *Manager) NeedsReadmission(ctx context.Context, r *clusterpb.JoinRequest) (bool, error) {
+func (m *Manager) needsReadmission(ctx context.Context, r *clusterpb.JoinRequest) (bool, error) {
 	if row, err := m.cfg.Machine.Node(r.Id); err != nil || !row.GetBarred() {
 		return false, err
 	}
@@ -27,12 +27,12 @@ func (m *Manager) NeedsReadmission(ctx context.Context, r *clusterpb.JoinRequest
 	if r.Disk != "" || m.isBarredAt(r.Id, r.Cluster) { // with a disk id, the node need not be running
 		return true, nil
 	}
-	err := m.ProbeJoiner(ctx, r)
+	err := m.probeJoiner(ctx, r)
 	return err == nil, err
 }
 
-// Readmission returns the command that lifts the ban on an id.
-func Readmission(id string) *pb.Command {
+// readmission returns the command that lifts the ban on an id.
+func readmission(id string) *pb.Command {
 	return &pb.Command{Op: &pb.Command_ReadmitNode{ReadmitNode: &pb.ReadmitNode{Id: id}}}
 }
 

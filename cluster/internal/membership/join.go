@@ -35,7 +35,7 @@ func (m *Manager) Join(ctx context.Context, r *clusterpb.JoinRequest) error {
 		if row, err := m.cfg.Machine.Node(r.Id); err == nil && at == r.Cluster { // a repeated join
 			r.Http = cmp.Or(r.Http, row.GetHttp())
 		}
-		if err := m.ProbeJoiner(ctx, r); err != nil {
+		if err := m.probeJoiner(ctx, r); err != nil {
 			return err
 		}
 	}
@@ -71,7 +71,7 @@ func (m *Manager) Join(ctx context.Context, r *clusterpb.JoinRequest) error {
 		}
 		return func(term uint64) error {
 			if old.GetBarred() { // when tokens were still required
-				if _, err := m.cfg.Apply(m.ctx, Readmission(r.Id)); err != nil {
+				if _, err := m.cfg.Apply(m.ctx, readmission(r.Id)); err != nil {
 					return err
 				}
 			}

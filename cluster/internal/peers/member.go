@@ -2,6 +2,9 @@ package peers
 
 import (
 	"errors"
+	"fmt"
+	"net"
+	"regexp"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -43,3 +46,20 @@ func IsVoter(s raft.Server) bool { return s.Suffrage == raft.Voter }
 func Commands(message interface{ GetCommands() uint32 }) uint32 {
 	return max(message.GetCommands(), 1)
 }
+
+var nodeIDPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
+
+// CheckAddr returns an error unless addr is HOST:PORT.
+func CheckAddr(addr string) error {
+	_, port, err := net.SplitHostPort(addr)
+	if err == nil && port == "" {
+		err = errors.New("no port")
+	}
+	if err != nil {
+		return fmt.Errorf("want HOST:PORT: %w", err)
+	}
+	return nil
+}
+
+// ValidID reports whether id is a valid node id.
+func ValidID(id string) bool { return nodeIDPattern.MatchString(id) }

@@ -2,21 +2,10 @@
 // wait for wrongly, writes entries to followers in parallel with the leader, and sends snapshots
 // without slowing down clients.
 //
-//	transport.go   the transport that raft uses, without raft's fast path for heartbeats
-//	attach.go      what the transport needs from the node, and offers to it
-//	parallel.go    sends entries to followers while the leader writes them
-//	commit.go      sends the latest commit index
-//	idle.go        sends only one message per heartbeat while nobody writes
-//	quorum.go      whether a majority still follows this leader
-//	followed.go    until when a majority followed this leader
-//	away.go        holds back entries for an unreachable peer until it is back
-//	stale.go       repeats calls on connections that the peer has closed
-//	parts.go       splits large appends
-//	retention.go   sends snapshots, and retains the log that their receivers need next
-//	receive.go     receives snapshots without blocking raft
-//	truncate.go    truncates the log after a snapshot from another node
-//	candidates.go  who may be elected
-//	logger.go      raft's log messages
+// Raft's fast path for heartbeats is off. While nobody writes, a follower gets one message per heartbeat. Large
+// appends are split, entries for an unreachable peer wait until it is back, and the log that the receiver of a
+// snapshot needs next is retained. The transport also knows whether a majority still follows this leader, which
+// linearizable reads rely on.
 package raftnet
 
 import (

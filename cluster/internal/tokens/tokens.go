@@ -1,5 +1,6 @@
-// Package tokens is a node's background work on access tokens, which the state machine stores and checks. Admin creates
-// an admin token when there is none. Rule records in the replicated state whether the cluster requires tokens.
+// Package tokens is a node's work on access tokens, which the state machine stores. Checker checks those of requests.
+// Admin creates an admin token when there is none. Rule records in the replicated state whether the cluster
+// requires tokens.
 package tokens
 
 import (
