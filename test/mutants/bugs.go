@@ -152,7 +152,7 @@ var assorted = []bug{
 		profile: "admins"},
 	{name: "revoked-token-changes", words: "a node that lags lets a revoked token change things",
 		edits: []edit{
-			{"cluster/tokens.go", "	if err := n.reads.CatchUpIfBehind(ctx); err != nil {\n", "	if err := error(nil); err != nil {\n"},
+			{"cluster/internal/tokens/checker.go", "	if err := c.Reads.CatchUpIfBehind(ctx); err != nil {\n", "	if err := error(nil); err != nil {\n"},
 			{"cluster/internal/writes/prepare.go", "		case cmd.Token != \"\" && ", "		case false && "}},
 		profile: "kills"},
 	{name: "leader-lags-behind", words: "the read index is what the leader has applied, and a follower has shown more",

@@ -28,7 +28,7 @@ var fixes = []bug{
 		edits: []edit{{"cluster/links.go", "		if !errors.Is(err, fsm.ErrLinkNotFound) {\n", "		if !errors.Is(err, fsm.ErrLinkNotFound) || errors.Is(err, fsm.ErrLinkDeleted) {\n"}},
 		pkg:   "./cluster", run: "TestARestoredLinkIsNotDeletedAnywhere", profile: "restores"},
 	{name: "removal-denied", words: "a removal whose answer was lost is reported as that of an unknown node",
-		edits: []edit{{"cluster/members.go", "		if tried && errors.Is(err, ErrUnknownNode) {\n", "		if false {\n"}},
+		edits: []edit{{"cluster/internal/membership/client.go", "		if tried && errors.Is(err, failure.ErrUnknownNode) {\n", "		if false {\n"}},
 		pkg:   "./cluster", run: "TestARemovalWhoseAnswerIsLost", profile: "writes"},
 	{name: "failed-transfer-drops-keys", words: "a leader that stays one after a failed transfer forgets its buffered keys",
 		edits: []edit{{"cluster/internal/keybuf/buffer.go", "	if b.term == 0 {\n		b.begin(term, now)\n	}\n", "	b.begin(term, now)\n"}},
