@@ -47,7 +47,7 @@ func TestCharactersAttachedToALink(t *testing.T) {
 func TestMissesWithAttachedCharacters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{"abcdef": {Url: "https://a.example/"}}}
-		s := limitedServer(t, Config{Service: node, MissLimit: 1})
+		s := serverWith(t, Config{Service: node, MissLimit: 1})
 		for range 20 {
 			from(t, s, "192.0.2.1", "GET", "/abcdef_").wantStatus(302)
 		}

@@ -3,13 +3,11 @@ package httpapi
 import (
 	"bytes"
 	"context"
-	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
-	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
@@ -27,7 +25,7 @@ func TestAdminActionsAreLogged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.end() // streams end at once
+	s.drain.Begin() // streams end at once
 	for route, least := range leastRoles {
 		method, path, _ := strings.Cut(route, " ")
 		path = pathParams.Replace(path)
@@ -88,35 +86,5 @@ func TestRefusedRequestsAreNobodysActions(t *testing.T) {
 	s.ServeHTTP(answer, r)
 	if answer.Code != 400 || strings.Contains(log.String(), "admin action") {
 		t.Errorf("%d, logged %s", answer.Code, &log)
-	}
-}
-
-// The client may have read the first part of a backup that was cut off.
-func TestAnAnswerThatBreaksOffIsLogged(t *testing.T) {
-	var log bytes.Buffer
-	s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, Logger: hclog.New(&hclog.LoggerOptions{Output: &log})})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, handler := range []handler{
-		func(context.Context, echo.Context) error { panic(http.ErrAbortHandler) },
-		func(_ context.Context, c echo.Context) error {
-			c.Response().WriteHeader(200)
-			panic(http.ErrAbortHandler)
-		},
-	} {
-		log.Reset()
-		c := echo.New().NewContext(httptest.NewRequest("GET", "/v1/cluster/snapshot", nil), httptest.NewRecorder())
-		func() {
-			defer func() { _ = recover() }()
-			_ = s.auditing(handler)(t.Context(), c)
-		}()
-		want := "status=500"
-		if c.Response().Committed {
-			want = "status=200"
-		}
-		if !strings.Contains(log.String(), want) {
-			t.Errorf("want %s: %s", want, &log)
-		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -208,7 +209,7 @@ func (n *guardedNode) credentials(t *testing.T) []credential {
 	all := []credential{{"no token", "", 0}, {"no such form", "no-such-form", 0}, {"unknown", fsm.NewToken(), 0}}
 	for role := pb.Role_READ; role <= pb.Role_ADMIN; role++ {
 		text, _ := n.addToken(t, role, 0)
-		all = append(all, credential{roleNames[role], text, role})
+		all = append(all, credential{access.RoleName(role), text, role})
 	}
 	expired, _ := n.addToken(t, pb.Role_ADMIN, machineNow-1)
 	revoked, id := n.addToken(t, pb.Role_ADMIN, 0)
@@ -223,31 +224,31 @@ func TestEveryRouteNeedsItsRole(t *testing.T) {
 	node := newGuardedNode(t)
 	node.Name = "n1"
 	s := guardedServer(t, node)
-	s.end() // streams end at once
+	s.drain.Begin() // streams end at once
 	credentials := node.credentials(t)
-	routes := append(s.apiRoutes(), s.keyRoutes()...)
+	routes := s.routes()
 	if len(routes) != len(leastRoles) {
 		t.Errorf("%d routes, %d in the contract", len(routes), len(leastRoles))
 	}
 	for _, r := range routes {
-		least, ok := leastRoles[r.method+" "+r.path]
+		least, ok := leastRoles[r.Method+" "+r.Path]
 		if !ok {
-			t.Errorf("%s %s is not in the contract", r.method, r.path)
+			t.Errorf("%s %s is not in the contract", r.Method, r.Path)
 			continue
 		}
-		methods := []string{r.method}
-		if r.method == http.MethodGet {
+		methods := []string{r.Method}
+		if r.Method == http.MethodGet {
 			methods = append(methods, http.MethodHead)
 		}
 		for _, method := range methods {
 			for _, b := range credentials {
-				t.Run(method+" "+r.path+" "+b.name, func(t *testing.T) {
+				t.Run(method+" "+r.Path+" "+b.name, func(t *testing.T) {
 					var headers []string
 					if b.token != "" {
 						headers = append(headers, "Authorization: Bearer "+b.token)
 					}
 					node.Asked()
-					e := send(t, s, method, pathParams.Replace(r.path), "", headers...)
+					e := send(t, s, method, pathParams.Replace(r.Path), "", headers...)
 					switch {
 					case b.role >= least:
 						if e.Code == 401 || e.Code == 403 {
@@ -257,7 +258,7 @@ func TestEveryRouteNeedsItsRole(t *testing.T) {
 						e.wantProblem(401, "unauthorized").wantHeader("WWW-Authenticate", "Bearer")
 						wantUnasked(t, &node.Node)
 					default:
-						e.wantProblem(403, "forbidden", "role "+roleNames[least], "is "+roleNames[b.role]).wantHeader("WWW-Authenticate", "")
+						e.wantProblem(403, "forbidden", "role "+access.RoleName(least), "is "+access.RoleName(b.role)).wantHeader("WWW-Authenticate", "")
 						wantUnasked(t, &node.Node)
 					}
 					if b.token != "" && strings.Contains(e.Body.String(), b.token) {

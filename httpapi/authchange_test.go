@@ -21,15 +21,15 @@ func TestChangesNeedATokenOfNow(t *testing.T) {
 	node.Name = "n1"
 	admin, _ := node.addToken(t, pb.Role_ADMIN, 0)
 	s := guardedServer(t, node)
-	s.end() // streams end at once
+	s.drain.Begin() // streams end at once
 	changes := 0
-	for _, r := range s.apiRoutes() {
-		if r.least == public {
+	for _, r := range s.routes() {
+		if r.IsPublic() {
 			continue
 		}
-		e := send(t, s, r.method, pathParams.Replace(r.path), "", "Authorization: Bearer "+admin)
-		if reads := r.method == "GET" || r.method == "HEAD"; reads == (e.Code == 401) {
-			t.Errorf("%s %s: %d", r.method, r.path, e.Code)
+		e := send(t, s, r.Method, pathParams.Replace(r.Path), "", "Authorization: Bearer "+admin)
+		if reads := r.Method == "GET" || r.Method == "HEAD"; reads == (e.Code == 401) {
+			t.Errorf("%s %s: %d", r.Method, r.Path, e.Code)
 		} else if !reads {
 			changes++
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 )
 
 const ndjson = "Content-Type: application/x-ndjson"
@@ -75,7 +76,7 @@ func TestBatchLimits(t *testing.T) {
 	send(t, s, "POST", "/v1/links/batch", line, "Content-Type: application/json").wantProblem(415, "unsupported_media_type")
 	send(t, s, "POST", "/v1/links/batch", strings.Repeat(line, maxLines+1), ndjson).wantProblem(413, "body_too_large", "10000 lines")
 	send(t, s, "POST", "/v1/links/batch", strings.Repeat("\n", maxLines)+line, ndjson).wantProblem(413, "body_too_large")
-	large := line + strings.Repeat(" ", maxBatchBody)
+	large := line + strings.Repeat(" ", request.MaxBatchBody)
 	send(t, s, "POST", "/v1/links/batch", large, ndjson).wantProblem(413, "body_too_large", "16777216")
 	unsized := httptest.NewRequest("POST", "/v1/links/batch", strings.NewReader(large))
 	unsized.ContentLength = -1
@@ -224,26 +225,6 @@ func TestBatchesAreBounded(t *testing.T) {
 	})
 }
 
-func TestCommonRefusal(t *testing.T) {
-	busy, leaderless := cluster.Outcome{Err: cluster.ErrBusy}, cluster.Outcome{Err: cluster.ErrNoLeader}
-	created, unknown := cluster.Outcome{Key: "abc"}, cluster.Outcome{Err: &cluster.UnknownOutcomeError{}}
-	for _, row := range []struct {
-		outcomes []cluster.Outcome
-		refused  bool
-	}{
-		{nil, false},
-		{[]cluster.Outcome{busy, busy}, true},
-		{[]cluster.Outcome{busy, leaderless}, false},
-		{[]cluster.Outcome{busy, created}, false},
-		{[]cluster.Outcome{created, busy}, false},
-		{[]cluster.Outcome{busy, unknown}, false},
-	} {
-		if err := commonRefusal(row.outcomes); (err != nil) != row.refused {
-			t.Errorf("%v: %v", row.outcomes, err)
-		}
-	}
-}
-
 // A client that does not read its response does not delay other batches, unless such responses use too much
 // memory, and then only for a while.
 func TestBatchAnswersNobodyReads(t *testing.T) {
@@ -257,7 +238,7 @@ func TestBatchAnswersNobodyReads(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				s.unread.Store(row.unread)
+				s.capacity.unread.Add(row.unread)
 				dial := serveInMemory(t, s)
 				idle := dial()
 				defer idle.Close()
@@ -270,8 +251,11 @@ func TestBatchAnswersNobodyReads(t *testing.T) {
 				}
 				time.Sleep(2 * snapshotStall)
 				send(t, s, "POST", "/v1/links/batch", line, ndjson).wantStatus(200)
-				if n, err := io.Copy(io.Discard, idle); n > int64(len(batch.body)) || s.unread.Load() != row.unread {
-					t.Errorf("%d bytes came, %v, and %d are still unread", n, err, s.unread.Load())
+				if n, err := io.Copy(io.Discard, idle); n > int64(len(batch.body)) {
+					t.Errorf("%d bytes came, %v", n, err)
+				}
+				if !s.capacity.unread.Add(maxUnread-row.unread) || s.capacity.unread.Add(1) {
+					t.Error("the response has not given back exactly its bytes")
 				}
 			})
 		})
@@ -285,7 +269,7 @@ func TestBatchAnswersThatAreReadSlowly(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.unread.Store(maxUnread)
+		s.capacity.unread.Add(maxUnread)
 		slow := serveInMemory(t, s)()
 		defer slow.Close()
 		batch := changes()["POST /v1/links/batch"]

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 )
 
 // Many clients read the response only after they have sent the whole body. They must still see an early
@@ -24,13 +25,13 @@ func TestARefusedBodyIsReadToItsEnd(t *testing.T) {
 		header string
 		status int
 	}{
-		{"/v1/links/batch", maxBatchBody + 1, "", 413},
-		{"/v1/links/batch", maxBody, "Content-Type: image/png\r\n", 415},
-		{"/v1/links", 2 * maxBody, "", 413},
-		{"/v1/links", maxBody, "X-Kgs-Timeout: soon\r\n", 400},
-		{"/v1/links", maxBody, "Expect: 100-continue\r\nX-Kgs-Timeout: soon\r\n", 400},
-		{"/v1/nothing", 2 * maxBody, "", 404},
-		{"/hook", 2 * maxBody, "", 307},
+		{"/v1/links/batch", request.MaxBatchBody + 1, "", 413},
+		{"/v1/links/batch", request.MaxBody, "Content-Type: image/png\r\n", 415},
+		{"/v1/links", 2 * request.MaxBody, "", 413},
+		{"/v1/links", request.MaxBody, "X-Kgs-Timeout: soon\r\n", 400},
+		{"/v1/links", request.MaxBody, "Expect: 100-continue\r\nX-Kgs-Timeout: soon\r\n", 400},
+		{"/v1/nothing", 2 * request.MaxBody, "", 404},
+		{"/hook", 2 * request.MaxBody, "", 307},
 	} {
 		for _, chunked := range []bool{false, true} {
 			t.Run(fmt.Sprint(row.path, row.header, chunked), func(t *testing.T) {
@@ -66,14 +67,14 @@ func TestARefusedBodyHoldsUpNoShutdown(t *testing.T) {
 		var conn net.Conn
 		var end time.Time
 		t.Cleanup(func() { // after the server has stopped
-			if took := time.Since(end); took > 3*lingerTime {
+			if took := time.Since(end); took > 3*time.Second {
 				t.Errorf("it took %s", took)
 			}
 			conn.Close()
 			time.Sleep(time.Second) // until net/http releases the connection
 		})
 		conn = serveInMemory(t, newServer(t, &fakenode.Node{}))()
-		fmt.Fprintf(conn, "POST /v1/nothing HTTP/1.1\r\nHost: kgs\r\nContent-Length: %d\r\n\r\n%s", 2*maxBody, strings.Repeat(" ", maxBody))
+		fmt.Fprintf(conn, "POST /v1/nothing HTTP/1.1\r\nHost: kgs\r\nContent-Length: %d\r\n\r\n%s", 2*request.MaxBody, strings.Repeat(" ", request.MaxBody))
 		if _, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil {
 			t.Fatal(err)
 		}

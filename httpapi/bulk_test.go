@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
 )
 
 const bulkPath = "/v1/links/bulk/delete"
@@ -37,7 +38,7 @@ func (n bulkNode) Links(_ context.Context, _ cluster.Level, q fsm.LinkQuery) (pa
 
 func bulkServer(t *testing.T, links map[string]*pb.Link) (*Server, *fakenode.Node) {
 	node := &fakenode.Node{Name: "n1", Stored: links, Roles: map[string]pb.Role{"root": pb.Role_ADMIN, "ann": pb.Role_WRITE}}
-	return limitedServer(t, Config{Service: bulkNode{node}, Auth: true}), node
+	return serverWith(t, Config{Service: bulkNode{node}, Auth: true}), node
 }
 
 func (e exchange) bulkStep() (step client.BulkResult) {
@@ -67,7 +68,7 @@ func TestBulkDeleteFilters(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s, node := bulkServer(t, map[string]*pb.Link{
 				"a": {Owner: "ann", Tags: []string{"x"}, CreatedAt: 1000, ExpiresAt: 5000},
-				"b": {Owner: "bob", Tags: []string{"x"}, CreatedAt: 2000, ExpiresAt: lastTime},
+				"b": {Owner: "bob", Tags: []string{"x"}, CreatedAt: 2000, ExpiresAt: strictjson.LastTime},
 				"c": {CreatedAt: 3000},
 			})
 			got := send(t, s, "POST", bulkPath, c.body, "X-Api-Key: "+c.token).bulkStep()
@@ -152,7 +153,7 @@ func TestBulkDeleteReadsBeforeEachEntry(t *testing.T) {
 		s, node := bulkServer(t, links)
 		node.Hook = func(_ context.Context, call string) {
 			if call == "DeleteLink" && len(links) == 2 {
-				links["z"] = &pb.Link{ExpiresAt: lastTime}
+				links["z"] = &pb.Link{ExpiresAt: strictjson.LastTime}
 			}
 		}
 		if got := send(t, s, "POST", bulkPath, `{"expired":true}`, "X-Api-Key: root").bulkStep(); got.Count != bulkEntry || links["z"] == nil {

@@ -4,70 +4,137 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
+	"path/filepath"
 	"reflect"
 	"strings"
+	"sync"
 	"testing"
-	"time"
 
-	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 )
 
-// Types with times or cursors are declared here and in package client. Both must have the same members, of the
+// Types with times or cursors are declared in the server and in package client. Both must have the same members, of the
 // same JSON types.
 func TestClientTypesAreInStep(t *testing.T) {
 	for _, pair := range []struct {
-		server, client any
+		server, client string
 		unread         []string // members that the client does not need
 	}{
-		{linkPage{}, client.LinkPage{}, nil},
-		{tagPageJSON{}, client.TagPage{}, nil},
-		{bulkJSON{}, client.BulkResult{}, nil},
-		{statsJSON{}, client.LinkStats{}, nil},
-		{keyJSON{}, client.KeyState{}, nil},
-		{rowPage{}, client.KeyRowPage{}, nil},
-		{statusJSON{}, client.ClusterStatus{}, nil},
-		{restoredJSON{}, client.Restored{}, nil},
-		{restoreJobJSON{}, client.RestoreJob{}, nil},
-		{tokenJSON{}, client.Token{}, nil},
-		{webhookJSON{}, client.Webhook{}, nil},
-		{webhookTestJSON{}, client.WebhookTest{}, nil},
-		{problemJSON{}, client.Error{}, []string{"type", "link", "invalidElements", "shortCode", "customSlug"}},
+		{"links.linkPage", "client.LinkPage", nil},
+		{"links.tagPageJSON", "client.TagPage", nil},
+		{"links.BulkResult", "client.BulkResult", nil},
+		{"stats.statsJSON", "client.LinkStats", nil},
+		{"keys.keyJSON", "client.KeyState", nil},
+		{"keys.rowPage", "client.KeyRowPage", nil},
+		{"members.statusJSON", "client.ClusterStatus", nil},
+		{"backups.restoredJSON", "client.Restored", nil},
+		{"backups.restoreJobJSON", "client.RestoreJob", nil},
+		{"tokens.tokenJSON", "client.Token", nil},
+		{"webhooks.webhookJSON", "client.Webhook", nil},
+		{"webhooks.webhookTestJSON", "client.WebhookTest", nil},
+		{"problem.Body", "client.Error", []string{"type", "link", "invalidElements", "shortCode", "customSlug"}},
 	} {
-		written, read := jsonShape(reflect.TypeOf(pair.server)).(map[string]any), jsonShape(reflect.TypeOf(pair.client))
+		written, read := jsonShape(t, pair.server).(map[string]any), jsonShape(t, pair.client)
 		for _, name := range pair.unread {
 			delete(written, name)
 		}
 		if !reflect.DeepEqual(written, read) {
-			t.Errorf("%T has\n%v\n%T has\n%v", pair.server, written, pair.client, read)
+			t.Errorf("%s has\n%v\n%s has\n%v", pair.server, written, pair.client, read)
 		}
 	}
 }
 
-// jsonShape describes the JSON of a type, including the types nested in it.
-func jsonShape(t reflect.Type) any {
-	switch zero := reflect.Zero(t); {
-	case t == reflect.TypeFor[time.Time]():
-		return "string"
-	case zero.CanInt() || zero.CanUint():
-		return "integer"
-	case t.Kind() == reflect.Pointer:
-		return jsonShape(t.Elem())
-	case t.Kind() == reflect.Slice:
-		return []any{jsonShape(t.Elem())}
-	case t.Kind() != reflect.Struct:
-		return t.Kind().String()
-	}
-	members := map[string]any{}
-	for f := range t.Fields() {
-		switch name, options, _ := strings.Cut(f.Tag.Get("json"), ","); {
-		case options == "string":
-			members[name] = "string"
-		case f.IsExported() && name != "-":
-			members[name] = jsonShape(f.Type)
+// jsonShape describes the JSON of a type such as "client.Link", including the types nested in it.
+func jsonShape(t *testing.T, name string) any {
+	pkg, _, _ := strings.Cut(name, ".")
+	var shape func(ast.Expr) any
+	shape = func(e ast.Expr) any {
+		switch e := e.(type) {
+		case *ast.StarExpr:
+			return shape(e.X)
+		case *ast.ArrayType:
+			return []any{shape(e.Elt)}
+		case *ast.StructType:
+			members := map[string]any{}
+			for _, field := range e.Fields.List {
+				switch member, options := jsonTag(field); {
+				case options == "string":
+					members[member] = "string"
+				case member != "-" && (field.Names == nil || field.Names[0].IsExported()):
+					members[member] = shape(field.Type)
+				}
+			}
+			return members
+		}
+		switch name := types.ExprString(e); {
+		case name == "time.Time":
+			return "string"
+		case strings.HasPrefix(strings.TrimPrefix(name, "u"), "int"):
+			return "integer"
+		case types.Universe.Lookup(name) != nil:
+			return name
+		case strings.Contains(name, "."):
+			return jsonShape(t, name)
+		default:
+			return jsonShape(t, pkg+"."+name)
 		}
 	}
-	return members
+	return shape(declaredType(t, name))
 }
+
+func jsonTag(field *ast.Field) (name, options string) {
+	if field.Tag != nil {
+		name, options, _ = strings.Cut(reflect.StructTag(strings.Trim(field.Tag.Value, "`")).Get("json"), ",")
+	}
+	return name, options
+}
+
+// declaredType returns the declaration of a type such as "keys.keyJSON". It reads the source, because most types of
+// responses are not exported.
+func declaredType(t *testing.T, name string) ast.Expr {
+	t.Helper()
+	pkg, local, _ := strings.Cut(name, ".")
+	for _, file := range sourceFiles(t) {
+		if file.Name.Name != pkg {
+			continue
+		}
+		for n := range ast.Preorder(file) {
+			if spec, ok := n.(*ast.TypeSpec); ok && spec.Name.Name == local {
+				return spec.Type
+			}
+		}
+	}
+	t.Fatalf("there is no type %s", name)
+	return nil
+}
+
+// sourceFiles returns the client and the internal packages, without their tests.
+func sourceFiles(t *testing.T) []*ast.File {
+	t.Helper()
+	files, err := parsedSource()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return files
+}
+
+var parsedSource = sync.OnceValues(func() (files []*ast.File, err error) {
+	for _, pattern := range []string{"client/*.go", "internal/*/*.go"} {
+		names, _ := filepath.Glob(pattern) // fails only for a bad pattern
+		for _, name := range names {
+			if strings.HasSuffix(name, "_test.go") {
+				continue
+			}
+			file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
+			if err != nil {
+				return nil, err
+			}
+			files = append(files, file)
+		}
+	}
+	return files, nil
+})
 
 func TestClientHasEveryCode(t *testing.T) {
 	file, err := parser.ParseFile(token.NewFileSet(), "client/codes.go", nil, 0)
@@ -80,11 +147,11 @@ func TestClientHasEveryCode(t *testing.T) {
 			constants[strings.Trim(c.Values[0].(*ast.BasicLit).Value, `"`)] = c.Names[0].Name
 		}
 	}
-	for _, k := range kinds {
-		if !strings.EqualFold(constants[k.code], "Code"+strings.ReplaceAll(k.code, "_", "")) {
-			t.Errorf("client/codes.go needs a constant named after %q", k.code)
+	for _, k := range problem.Kinds {
+		if !strings.EqualFold(constants[k.Code], "Code"+strings.ReplaceAll(k.Code, "_", "")) {
+			t.Errorf("client/codes.go needs a constant named after %q", k.Code)
 		}
-		delete(constants, k.code)
+		delete(constants, k.Code)
 	}
 	if len(constants) > 0 {
 		t.Errorf("the server never sends %v", constants)

@@ -14,6 +14,9 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
+
+	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
 )
 
 // Config of a Server. Only Service has no usable zero value.
@@ -37,8 +40,8 @@ type Config struct {
 	// the token is valid, otherwise by address. 0: no limit.
 	RateLimit float64
 	// MissLimit is the number of keys without a link that an address may request per second, with bursts of
-	// ten times that number; see limitMisses. It does not apply to /v1, so it protects keys only if Auth is on. 0:
-	// no limit.
+	// ten times that number. An address without budget gets no redirects at all. The limit does not apply to /v1,
+	// so it protects keys only if Auth is on. 0: no limit.
 	MissLimit float64
 	// TrustedProxies are the networks of proxies whose X-Forwarded-For and X-Forwarded-Proto, or Forwarded, are
 	// used. If nil, forwarded addresses are ignored, and any client may state its scheme.
@@ -122,7 +125,7 @@ func (c Config) Validate() error {
 		}
 	}
 	for _, host := range c.OwnHosts {
-		if _, err := parseAuthority(host); err != nil {
+		if _, err := weburl.ParseAuthority(host); err != nil {
 			faults = append(faults, fmt.Errorf("own host %q: %w", host, err))
 		}
 	}
@@ -155,7 +158,7 @@ func (c Config) Validate() error {
 func ValidOrigin(origin string) bool {
 	scheme, host, _ := strings.Cut(origin, "://")
 	usual, known := map[string]string{"https": ":443", "http": ":80"}[scheme]
-	_, err := parseAuthority(host)
+	_, err := weburl.ParseAuthority(host)
 	return origin == "*" || known && err == nil && host == strings.ToLower(host) && !strings.HasSuffix(host, usual) && !strings.Contains(host, "*")
 }
 
@@ -170,8 +173,18 @@ func checkBaseURL(base string) error {
 	if (u.Scheme != "http" && u.Scheme != "https") || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
 		return fmt.Errorf("base URL %q: want http or https, a host and optionally a path", base)
 	}
-	if _, err := parseAuthority(u.Host); err != nil {
+	if _, err := weburl.ParseAuthority(u.Host); err != nil {
 		return fmt.Errorf("base URL %q: %w", base, err)
 	}
 	return nil
 }
+
+// MinRate and MaxRate bound Config.RateLimit and Config.MissLimit, unless they are 0.
+const (
+	MinRate = 0.001
+	MaxRate = 1_000_000
+)
+
+// Reserved are the words that cannot be aliases, in lower case and sorted. A node should not issue them as
+// keys either; see cluster.Config.Reserved.
+var Reserved = paths.Reserved()

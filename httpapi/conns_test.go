@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"go.uber.org/goleak"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 )
 
 // A connection above the limit displaces the one that has been idle the longest. The log mentions it once.
@@ -81,39 +81,33 @@ func (l lines) Write(p []byte) (int, error) {
 
 // A batch whose body does not arrive releases its slot.
 func TestSlowBatchIsGivenUp(t *testing.T) {
-	defer goleak.VerifyNone(t)
-	node := &fakenode.Node{}
-	s := newServer(t, node)
-	s.bodyGrace = time.Millisecond
-	address, stop := serve(t, s)
-	for range 2 * cap(s.batches.all) {
-		conn, err := net.Dial("tcp", strings.TrimPrefix(address, "http://"))
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		node := &fakenode.Node{}
+		s := newServer(t, node)
+		dial := serveInMemory(t, s)
+		for range 2 * s.config.MaxBatches {
+			conn := dial()
+			io.WriteString(conn, "POST /v1/links/batch HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\n{")
+			response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if body, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusRequestTimeout || !strings.Contains(string(body), `"body_too_slow"`) {
+				t.Fatalf("%d %s", response.StatusCode, body)
+			}
+			conn.Close()
 		}
-		io.WriteString(conn, "POST /v1/links/batch HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\n{")
-		response, err := http.ReadResponse(bufio.NewReader(conn), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if body, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusRequestTimeout || !strings.Contains(string(body), `"body_too_slow"`) {
-			t.Fatalf("%d %s", response.StatusCode, body)
-		}
-		conn.Close()
-	}
-	if err := stop(); err != nil {
-		t.Error(err)
-	}
-	wantUnasked(t, node)
+		wantUnasked(t, node)
+	})
 }
 
 // An announced Content-Length uses no memory before the body arrives.
 func TestBodyMemoryFollowsItsBytes(t *testing.T) {
 	body := &firstRead{Reader: strings.NewReader(`{"url":"https://go.dev/"}`)}
 	r := httptest.NewRequest("POST", "/v1/links", body)
-	r.ContentLength = maxBody
+	r.ContentLength = request.MaxBody
 	sendRequest(t, newServer(t, &fakenode.Node{}), r).wantStatus(201)
-	if body.room > 2*bodyStep {
+	if body.room > 2*(16<<10) {
 		t.Errorf("%d bytes were made ready", body.room)
 	}
 }

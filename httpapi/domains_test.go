@@ -3,8 +3,9 @@ package httpapi
 import (
 	"context"
 	"encoding/json"
+	"net"
+	"net/http"
 	"net/http/httptest"
-	"net/netip"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,9 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -21,7 +25,7 @@ func withDomains(t *testing.T, test func(t *testing.T, n *listedNode)) {
 	specificationFor(t)
 	synctest.Test(t, func(t *testing.T) {
 		n := &listedNode{Node: harness.Start(t, 1, nil).Node("n1"), t: t}
-		n.s = limitedServer(t, Config{Service: n.Node, BaseURL: base})
+		n.s = serverWith(t, Config{Service: n.Node, BaseURL: base})
 		n.send("POST", "/v1/domains", `{"name":"Go.Example.:443"}`).wantStatus(201)
 		n.send("POST", "/v1/links", `{"alias":"abc","url":"https://first.example/","tags":["first"]}`).wantStatus(201)
 		n.send("POST", "/v1/links", `{"alias":"abc","url":"https://second.example/","tags":["second"],"redirect":301,"domain":"GO.example"}`).
@@ -60,7 +64,7 @@ func TestDomainNames(t *testing.T) {
 		"": "", "localhost": "", "192.0.2.1": "", "[::1]": "", "*.example": "", "https://a.example": "", "a.example/x": "",
 		"a..example": "", "a b": "", "xn--0.example": "", "a.example:x": "", strings.Repeat("a", 64) + ".example": "",
 	} {
-		if got, err := domainName(text); got != want || (err == nil) != (want != "") {
+		if got, err := weburl.DomainName(text); got != want || (err == nil) != (want != "") {
 			t.Errorf("%q: %q, %v", text, got, err)
 		}
 	}
@@ -111,7 +115,7 @@ func TestHostSelectsDomain(t *testing.T) {
 		if own := code("go.example", ""); own != code("kgs.example", "&domain=go.example") || own == code("kgs.example", "") {
 			t.Error("the QR code is not that of the domain")
 		}
-		n.s.trusted = []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}
+		n.reconfigure(trustProxies)
 		if got := n.visit("GET", "node1", "/abc", proxied).Header(); mentions(got.Get("Location")) != "second" || !strings.HasPrefix(got.Get("Cache-Control"), "private") {
 			t.Errorf("behind a proxy: %v", got)
 		}
@@ -121,9 +125,9 @@ func TestHostSelectsDomain(t *testing.T) {
 				t.Errorf("the default domain behind a proxy that sends the host %s: %s", host, got)
 			}
 		}
-		if n.s.isOwnHost("go.example") {
-			t.Error("a domain is exempt from the check for DNS rebinding")
-		}
+		r := httptest.NewRequest("GET", "http://go.example:8080/v1/links", nil)
+		r = r.WithContext(context.WithValue(r.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 8080}))
+		sendRequest(t, n.s, r, "User-Agent: Mozilla/5.0").wantProblem(403, "cross_origin") // a domain is not exempt from the check for DNS rebinding
 	})
 }
 
@@ -142,7 +146,7 @@ func (n *laggingDomains) Link(ctx context.Context, l cluster.Level, key string) 
 
 func TestNodeLearnsOfDomainDuringVisit(t *testing.T) {
 	withDomains(t, func(t *testing.T, n *listedNode) {
-		n.s = limitedServer(t, Config{Service: &laggingDomains{Node: n.Node}})
+		n.s = serverWith(t, Config{Service: &laggingDomains{Node: n.Node}})
 		if got := n.visit("GET", "go.example", "/abc").Header().Get("Location"); mentions(got) != "second" {
 			t.Errorf("redirected to %q", got)
 		}
@@ -169,21 +173,21 @@ func TestRequestsSeeOneDomainUnlessTheyAsk(t *testing.T) {
 
 func TestTokenStaysInItsDomain(t *testing.T) {
 	withDomains(t, func(t *testing.T, n *listedNode) {
-		var token tokenJSON
+		var token client.Token
 		if err := json.Unmarshal(n.send("POST", "/v1/tokens", `{"role":"write","domain":"go.example"}`).Body.Bytes(), &token); err != nil {
 			t.Fatal(err)
 		}
 		n.send("PATCH", "/v1/links/abc", `{"max_visits":5}`).wantStatus(200)
-		n.s = limitedServer(t, Config{Service: n.Node, BaseURL: base, Auth: true})
-		auth := "X-Api-Key: " + token.Token
-		for _, r := range n.s.apiRoutes() {
-			if r.method != "GET" || r.least == public || r.path == "/v1/cluster/watch" {
+		n.s = serverWith(t, Config{Service: n.Node, BaseURL: base, Auth: true})
+		auth := "X-Api-Key: " + token.Text
+		for _, r := range n.s.routes() {
+			if r.Method != "GET" || r.IsPublic() || r.Path == "/v1/cluster/watch" {
 				continue
 			}
 			for _, query := range []string{"", "?domain=*", "?domain=default", "?after=1", "?search=kgs.example/abc"} {
-				w := n.visit("GET", "kgs.example", strings.Replace(r.path, ":key", "abc", 1)+query, auth)
-				if strings.Contains(mentions(w.Body.String()), "first") || w.Code == 200 && (r.reach() == closed || r.reach() > neutral && query == "?domain=default") {
-					t.Errorf("%s%s: %s", r.path, query, w.Body)
+				w := n.visit("GET", "kgs.example", strings.Replace(r.Path, ":key", "abc", 1)+query, auth)
+				if strings.Contains(mentions(w.Body.String()), "first") || w.Code == 200 && (r.Reach == access.Closed || r.Reach > access.Neutral && query == "?domain=default") {
+					t.Errorf("%s%s: %s", r.Path, query, w.Body)
 				}
 			}
 		}

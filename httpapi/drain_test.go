@@ -75,7 +75,7 @@ func TestServeEndsOpenConnectionsWithAnAnswer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.lingerTime = time.Minute
+	s.drain.Linger = time.Minute
 	address, stop := serve(t, s)
 	idle := dial(t, address)
 	if idle.take(t) {
@@ -117,7 +117,7 @@ func TestServeAnswersTheKernelsBacklog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.lingerTime = time.Minute
+	s.drain.Linger = time.Minute
 	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		t.Fatal(err)
@@ -147,7 +147,7 @@ func TestServeAnswersAConnectionAboveTheLimit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.lingerTime = time.Minute
+	s.drain.Linger = time.Minute
 	address, stop := serve(t, s)
 	first, waiting := dial(t, address), dial(t, address)
 	waiting.askForKey(t)
@@ -171,7 +171,7 @@ func TestServeClosesSilentConnections(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.lingerTime = time.Millisecond
+	s.drain.Linger = time.Millisecond
 	address, stop := serve(t, s)
 	dial(t, address)
 	dial(t, address).take(t) // accepted after the unused one
@@ -189,8 +189,8 @@ func TestServeOfAnUnfitNodeEndsAtOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.lingerTime = time.Hour
-	s.drainTimeout = time.Hour
+	s.drain.Linger = time.Hour
+	s.config.DrainTimeout = time.Hour
 	address, stop := serve(t, s)
 	idle := dial(t, address)
 	idle.take(t)

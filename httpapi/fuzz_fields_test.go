@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"net/http"
@@ -21,6 +20,12 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/site"
+	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
 )
 
 // quoted returns text as a JSON string.
@@ -54,10 +59,14 @@ func FuzzURL(f *testing.F) {
 		s := newServer(t, node)
 		r := httptest.NewRequest("POST", "/v1/links", nil)
 		r.Host = host
-		err := s.own.checkURL(raw, r)
+		own, err := site.New(adapt(node), site.Config{BaseURL: s.config.BaseURL, OwnHosts: s.config.OwnHosts})
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = own.CheckTarget(raw, r)
 		if err == nil {
 			checkAccepted(t, raw, host)
-		} else if classify(err).kind != kindInvalidURL {
+		} else if problem.From(err).Kind != problem.InvalidURL {
 			t.Fatalf("refused as %v", err)
 		} else if plainURL.MatchString(raw) && len(raw) <= maxURL && !strings.Contains(raw, "xn--") && !isOwn(raw, host) {
 			t.Fatalf("%q is refused: %v", raw, err)
@@ -74,7 +83,7 @@ func FuzzURL(f *testing.F) {
 			return
 		}
 		e.wantStatus(201)
-		var link linkJSON
+		var link linkjson.Link
 		if json.Unmarshal(e.Body.Bytes(), &link) != nil || link.URL != raw || node.Stored["abc"].Url != raw {
 			t.Fatalf("%q became %s", raw, e.Body)
 		}
@@ -85,8 +94,8 @@ func FuzzURL(f *testing.F) {
 // checkLocation checks that the redirect differs from the URL only in the encoding of characters that no URI has.
 func checkLocation(t *testing.T, raw, sent string) {
 	t.Helper()
-	from, _ := parseTarget(raw)
-	to, err := parseTarget(sent)
+	from, _ := weburl.ParseTarget(raw)
+	to, err := weburl.ParseTarget(sent)
 	plain := func(text string) string {
 		rest := rfc3986.FindStringSubmatch(text)
 		return escaped.ReplaceAllStringFunc(rest[5]+rest[6]+rest[8], func(code string) string {
@@ -94,7 +103,7 @@ func checkLocation(t *testing.T, raw, sent string) {
 			return char
 		})
 	}
-	if !isVisibleASCII(sent) || isURI(raw) && sent != raw || err != nil || from != to || plain(raw) != plain(sent) {
+	if strings.ContainsFunc(sent, func(r rune) bool { return r <= ' ' || r > '~' }) || weburl.IsURI(raw) && sent != raw || err != nil || from != to || plain(raw) != plain(sent) {
 		t.Fatalf("%q redirects to %q", raw, sent)
 	}
 }
@@ -159,11 +168,11 @@ func FuzzAlias(f *testing.F) {
 		s := newServer(t, node)
 		e := send(t, s, "POST", "/v1/links", `{"url":"https://a.example/","alias":`+quoted(alias)+`}`)
 		alias = strings.ToValidUTF8(alias, "\ufffd") // like json.Marshal
-		word := reserved[strings.ToLower(alias)]
+		word := slices.Contains(Reserved, strings.ToLower(alias))
 		if !valid.MatchString(alias) || word {
 			e.wantProblem(400, "invalid_alias")
 			wantUnasked(t, node)
-			if !word && alias != "v1" && bareKey(alias) != "" {
+			if !word && alias != "v1" && paths.BareKey(alias) != "" {
 				e = send(t, s, "GET", "/"+url.PathEscape(alias), "")
 				if e.Code != 404 {
 					t.Fatalf("GET /%q: %d", alias, e.Code)
@@ -179,111 +188,6 @@ func FuzzAlias(f *testing.F) {
 		send(t, s, "GET", "/v1/links/"+alias, "").wantStatus(200)
 	})
 }
-
-// decodeObject accepts everything that encoding/json writes, and decodes it to the same values.
-func FuzzDecodeObject(f *testing.F) {
-	for _, seed := range []string{`{}`, `{"url":"x"}`, `{"url":"\ud83d\ude00"}`, `{"url":"\ud83d"}`, `{"tags":["a",null]}`, `{"url":1}x`, `{"url":"a"}x`, `{"url":"a","url":"b"}`,
-		` { "redirect" : 301 , "tags":["\\","é"], "title":null } `, `{"URL":"x"}`, `{"redirect":1e400}`, `[]`, `{"ttl":"1h"}`, "{\"url\":\"\xff\"}"} {
-		f.Add([]byte(seed))
-	}
-	type link struct {
-		URL      *string   `json:"url,omitempty"`
-		Title    *string   `json:"title,omitempty"`
-		Redirect *int      `json:"redirect,omitempty"`
-		Tags     *[]string `json:"tags,omitempty"`
-
-		ExpiresAt *string `json:"expires_at,omitempty"`
-		TTL       *string `json:"ttl,omitempty"`
-		NotBefore *string `json:"not_before,omitempty"`
-		MaxVisits *int    `json:"max_visits,omitempty"`
-		Forward   *bool   `json:"forward_query,omitempty"`
-	}
-	f.Fuzz(func(t *testing.T, data []byte) {
-		decode := func(data []byte) (link, error) {
-			var fields linkFields
-			err := decodeObject(data, nullIsAbsent, fields.common()...)
-			return link{fields.url, fields.title, fields.redirect, fields.tags,
-				fields.expiresAt, fields.ttl, fields.notBefore, fields.maxVisits, fields.forward}, err
-		}
-		got, err := decode(data)
-		var want link
-		wantErr := json.Unmarshal(data, &want)
-		if err == nil && (wantErr != nil || !utf8.Valid(data) || !reflect.DeepEqual(got, want)) {
-			t.Fatalf("%q is taken for %+v, encoding/json: %+v, %v", data, got, want, wantErr)
-		}
-		if err == nil {
-			checkMembers(t, data)
-		}
-		if k := classify(err).kind; err != nil && k != kindInvalidRequest {
-			t.Fatalf("%q: %v", data, err)
-		}
-		if wantErr == nil {
-			again, _ := json.Marshal(want)
-			if got, err := decode(again); err != nil || !reflect.DeepEqual(got, want) {
-				t.Fatalf("%s is taken for %+v, %v", again, got, err)
-			}
-		}
-	})
-}
-
-// Where decodePlain succeeds, the result is that of decodeStrictly. Otherwise it must not change the fields.
-func FuzzDecodePlain(f *testing.F) {
-	for _, seed := range []string{`{}`, ` { "url" : "x" , "redirect":301 } `, `{"url":"é","alias":"abc","count":7,"keyspace":"k"}`, `{"url":"a","url":"b"}`,
-		`{"redirect":null,"title":null}`, `{"redirect":01}`, `{"redirect":301.0}`, `{"redirect":-1}`, `{"redirect":1234567890}`, `{"redirect":7}x`, `{"url":"a",}`,
-		`{"url":"\n"}`, "{\"url\":\"\n\"}", "{\"url\":\"\xff\"}", `{"tags":["a"],"url":"b"}`, `{"ttl":"1h"}`, `{"url":"a"`, `{"url"`, `{"redirect":3`, `{"keyspace":null,"count":2}`} {
-		f.Add([]byte(seed))
-	}
-	type members struct {
-		linkFields
-		Count int
-		Space string
-	}
-	f.Fuzz(func(t *testing.T, data []byte) {
-		for _, null := range []nulls{nullIsAbsent, nullIsWrong} {
-			var whole, plain, strict members
-			fields := func(m *members) []field {
-				return append(m.common(), field{"alias", &m.alias, wantString}, field{"count", &m.Count, ""}, field{"keyspace", &m.Space, wantString})
-			}
-			wantErr := decodeStrictly(data, null, fields(&strict))
-			if decodePlain(data, fields(&plain)) && (wantErr != nil || !reflect.DeepEqual(plain, strict)) {
-				t.Fatalf("%q is plain: %+v; strictly: %+v, %v", data, plain, strict, wantErr)
-			}
-			err := decodeObject(data, null, fields(&whole)...)
-			if (err == nil) != (wantErr == nil) || err == nil && !reflect.DeepEqual(whole, strict) {
-				t.Fatalf("%q: %+v, %v; strictly: %+v, %v", data, whole, err, strict, wantErr)
-			}
-		}
-	})
-}
-
-// checkMembers checks that an accepted object has only known members, each once, and no replacement
-// characters added by encoding/json.
-func checkMembers(t *testing.T, data []byte) {
-	t.Helper()
-	var members map[string]any
-	json.Unmarshal(data, &members)
-	d := json.NewDecoder(bytes.NewReader(data))
-	names := 0
-	d.Token()
-	for ; d.More(); names++ {
-		d.Token()
-		d.Decode(new(any))
-	}
-	for name := range members {
-		if !slices.ContainsFunc((&linkFields{}).common(), func(f field) bool { return f.name == name }) {
-			t.Fatalf("%q: member %q is accepted", data, name)
-		}
-	}
-	if tags, _ := members["tags"].([]any); slices.Contains(tags, nil) {
-		t.Fatalf("%q: null is accepted as a tag", data)
-	}
-	said, _ := json.Marshal(members)
-	if names != len(members) || bytes.ContainsRune(said, utf8.RuneError) && !replacement.Match(data) {
-		t.Fatalf("accepted: %q", data)
-	}
-}
-
-var replacement = regexp.MustCompile(`(?i)\\ufffd|\x{fffd}`)
 
 // An Idempotency-Key is accepted if and only if the API allows it. A repeated request then gets the same
 // response without a second effect, and a different body is refused.
@@ -326,7 +230,7 @@ func FuzzQuery(f *testing.F) {
 	f.Fuzz(func(t *testing.T, cursor, limit, level, timeout string) {
 		next, cursorErr := base64.RawURLEncoding.DecodeString(cursor)
 		n, limitErr := strconv.Atoi(limit)
-		ok := cursorErr == nil && len(next) <= maxKey && limitErr == nil && n >= 1 && n <= 1000 && (level == "local" || level == "linearizable")
+		ok := cursorErr == nil && len(next) <= paths.MaxKey && limitErr == nil && n >= 1 && n <= 1000 && (level == "local" || level == "linearizable")
 		query := "?" + url.Values{"cursor": {cursor}, "limit": {limit}, "consistency": {level}}.Encode()
 		node := &fakenode.Node{}
 		s := newServer(t, node)
@@ -353,13 +257,13 @@ func FuzzQuery(f *testing.F) {
 			e.wantProblem(400, "invalid_request")
 		}
 		wantUnasked(t, node)
-		if given := newCursor(cursor); given != nil && len(cursor) <= maxKey {
-			if back, err := readCursor(url.Values{"cursor": {*given}}); err != nil || back != cursor {
+		if given := request.NewCursor(cursor); given != nil && len(cursor) <= paths.MaxKey {
+			if back, err := request.DecodeCursor(*given); err != nil || back != cursor {
 				t.Fatalf("%q came back as %q, %v", cursor, back, err)
 			}
 		}
-		d, err := requestTimeout(http.Header{"X-Kgs-Timeout": {timeout}})
-		if err == nil && (d <= 0 || d > maxTimeout) || err != nil && classify(err).kind != kindInvalidRequest {
+		d, err := request.Timeout(http.Header{"X-Kgs-Timeout": {timeout}})
+		if err == nil && (d <= 0 || d > request.MaxTimeout) || err != nil && problem.From(err).Kind != problem.InvalidRequest {
 			t.Fatalf("timeout %q: %v, %v", timeout, d, err)
 		}
 	})
@@ -387,7 +291,7 @@ func FuzzReceipt(f *testing.F) {
 		e := send(t, newServer(t, node), "POST", "/v1/keys/return", body)
 		want, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(sealed, "="))
 		switch {
-		case len(body) > maxBody:
+		case len(body) > request.MaxBody:
 			e.wantProblem(413, "body_too_large")
 		case count == 0:
 			e.wantProblem(400, "invalid_request")

@@ -16,6 +16,10 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
 )
 
 // stockedNode returns data for every route. If the error table has an entry with index fault, it fails with
@@ -34,8 +38,8 @@ func stockedNode(fault int) *fakenode.Node {
 		Stat:   cluster.Status{ClusterID: "c", Leader: "n1", Nodes: []cluster.NodeStatus{{ID: "n1", Role: cluster.RoleLeader}}},
 		Checks: []cluster.Check{{Name: "raft", OK: true}},
 	}
-	if fault < len(errorTable)-2 { // the last two come from the router
-		node.Err = errorTable[fault].err
+	if fault < len(nodeErrors) && nodeErrors[fault].code != "internal" {
+		node.Err = nodeErrors[fault].err
 	}
 	return node
 }
@@ -83,7 +87,7 @@ func FuzzRequest(f *testing.F) {
 	add("GET", "/v1/tokens?consistency=local", "")
 	add("DELETE", "/v1/tokens/Id345678", "", "Idempotency-Key: r")
 	add("POST", "/v1/webhooks", `{"url":"https://a.example/","events":["visits.counted"],"visits_interval":"1h","batch_size":9}`)
-	for fault := range errorTable {
+	for fault := range nodeErrors {
 		f.Add([]byte(requestText("POST", "/v1/links", link)), uint8(fault))
 		f.Add([]byte(requestText("GET", "/abcdef", "")), uint8(fault))
 	}
@@ -97,7 +101,7 @@ func FuzzRequest(f *testing.F) {
 		}
 		node := stockedNode(int(fault))
 		s := newServer(t, node)
-		s.end() // streams end at once
+		endLongRequests(s, r.URL.Path)
 		e := sendRequest(t, s, r)
 		checkAnswer(t, r, e, node)
 	})
@@ -113,9 +117,9 @@ func checkAnswer(t *testing.T, r *http.Request, e exchange, node *fakenode.Node)
 	switch contentType := e.Header().Get("Content-Type"); {
 	case !slices.Contains(statuses, e.Code):
 		t.Fatalf("status %d: %s", e.Code, e.Body)
-	case refused && contentType == typeHTML[0] && !isAPI(r.URL.Path) && prefersPage(r.Header):
+	case refused && contentType == respond.TypeHTML[0] && !paths.IsAPI(r.URL.Path) && request.PrefersPage(r.Header):
 	case refused:
-		var p problemJSON
+		var p problem.Body
 		json.Unmarshal(e.Body.Bytes(), &p)
 		e.wantProblem(e.Code, p.Code)
 		if asked := node.Asked(); e.Code >= 500 && node.Err == nil || e.Code == 400 && node.Err == nil && len(asked) > 0 {
@@ -167,15 +171,15 @@ func FuzzBatch(f *testing.F) {
 			t.Fatalf("%d lines, answers: %q", len(lines), answers)
 		}
 		for i, text := range lines {
-			var got, want problemJSON
+			var got, want problem.Body
 			if err := json.Unmarshal([]byte(answers[i]), &got); err != nil {
 				t.Fatalf("%v: %q", err, answers[i])
 			}
 			switch text {
 			case "blank":
-				want = problemJSON{Code: "invalid_request", Status: 400}
+				want = problem.Body{Code: "invalid_request", Status: 400}
 			case "long":
-				want = problemJSON{Code: "body_too_large", Status: 413}
+				want = problem.Body{Code: "body_too_large", Status: 413}
 			default:
 				alone := send(t, single, "POST", "/v1/links", text[1:])
 				if alone.Code == 201 {
@@ -191,4 +195,24 @@ func FuzzBatch(f *testing.F) {
 			}
 		}
 	})
+}
+
+// modelLines returns the lines of a batch: "blank", "long", or "=" and the text.
+func modelLines(input string) (lines []string) {
+	for _, text := range strings.Split(input, "\n") {
+		text = strings.TrimSuffix(text, "\r")
+		switch {
+		case len(text) > maxLine:
+			text = "long"
+		case strings.TrimSpace(text) == "":
+			text = "blank"
+		default:
+			text = "=" + text
+		}
+		lines = append(lines, text)
+	}
+	for len(lines) > 0 && lines[len(lines)-1] == "blank" {
+		lines = lines[:len(lines)-1]
+	}
+	return lines
 }

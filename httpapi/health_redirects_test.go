@@ -15,6 +15,6 @@ func TestRedirectsReady(t *testing.T) {
 	node.Checks = []cluster.Check{{Name: "leader", Detail: "no leader is known"}, {Name: "disk", Detail: "full"}, {Name: "caught-up"}}
 	send(t, s, "GET", "/readyz", "").wantStatus(503)
 	send(t, s, "GET", "/readyz/redirects", "").wantStatus(200).wantBody("ok")
-	s.draining.Store(true)
+	s.drain.Begin()
 	send(t, s, "GET", "/readyz/redirects", "").wantStatus(503).wantBody("stopping")
 }

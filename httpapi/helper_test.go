@@ -1,26 +1,51 @@
 package httpapi
 
 import (
+	"context"
 	"encoding/json"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/limits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 )
 
 const base = "https://kgs.example"
 
+// The limits that clients can observe. The internal packages declare them too.
+const (
+	defaultTimeout   = 5 * time.Second
+	maxURL           = 2048
+	maxLine          = 64 << 10
+	maxLines         = 10_000
+	maxTake          = 100_000
+	maxReceipt       = 12_000
+	maxReturnBody    = 16 << 20
+	maxEmptyPages    = 10
+	bulkEntry        = 64
+	bulkTries        = 4
+	maxStreams       = 64
+	maxClientStreams = 16
+	streamBeat       = 10 * time.Second
+	streamStall      = 10 * time.Second
+	snapshotStall    = time.Minute
+	shlinkWalk       = 100_000
+	maxTagWalk       = 50_000
+	walkWriteTimeout = 30 * time.Second
+	shlinkErrors     = "https://shlink.io/api/error/"
+)
+
 func newServer(t testing.TB, node *fakenode.Node) *Server {
 	t.Helper()
 	node.Name = "n1"
-	s, err := New(Config{Service: node, BaseURL: base, OwnHosts: []string{"short.example", "10.0.0.1:8080"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
+	return serverWith(t, Config{Service: node, BaseURL: base, OwnHosts: []string{"short.example", "10.0.0.1:8080"}})
 }
 
 // exchange is a request and its response. headers have the form "Name: value".
@@ -50,7 +75,7 @@ func sendRequest(t testing.TB, h http.Handler, r *http.Request, headers ...strin
 	if got := w.Header().Get("X-Kgs-Node"); got != "n1" {
 		t.Errorf("%s %s: X-Kgs-Node is %q", r.Method, r.URL, got)
 	}
-	return exchange{w, t, isShlink(r.URL.Path)}
+	return exchange{w, t, paths.IsShlink(r.URL.Path)}
 }
 
 func (e exchange) wantStatus(status int) exchange {
@@ -81,7 +106,7 @@ func (e exchange) wantBody(body string) exchange {
 func (e exchange) wantProblem(status int, code string, details ...string) exchange {
 	e.t.Helper()
 	e.wantStatus(status).wantHeader("Content-Type", "application/problem+json")
-	var p problemJSON
+	var p problem.Body
 	d := json.NewDecoder(strings.NewReader(e.Body.String()))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&p); err != nil {
@@ -109,5 +134,43 @@ func wantUnasked(t testing.TB, node *fakenode.Node) {
 	t.Helper()
 	if asked := node.Asked(); len(asked) > 0 {
 		t.Errorf("the node was asked: %+v", asked)
+	}
+}
+
+func serverWith(t testing.TB, c Config) *Server {
+	t.Helper()
+	s, err := New(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+// takeAll takes the free slots, each for another client, and returns their release functions.
+func takeAll(slots *limits.Slots) (release []func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel() // never wait
+	for {
+		one, err := slots.Take(ctx, limits.Client{Token: strconv.Itoa(len(release))})
+		if err != nil {
+			return release
+		}
+		release = append(release, one)
+	}
+}
+
+func freeSlots(slots *limits.Slots) int {
+	taken := takeAll(slots)
+	for _, release := range taken {
+		release()
+	}
+	return len(taken)
+}
+
+// endLongRequests begins a shutdown, so that streams and changes of endless tags end at once. It does so only for
+// their paths, because the health checks would report it.
+func endLongRequests(s *Server, path string) {
+	if strings.Contains(path, "/watch") || strings.Contains(path, "/tags") {
+		s.drain.Begin()
 	}
 }

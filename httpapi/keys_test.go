@@ -14,6 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 )
 
 const receipt = "AXJlY2VpcHT__g" // base64url of fakenode.Receipt
@@ -72,18 +74,18 @@ func TestTakeKeysRefusals(t *testing.T) {
 	send(t, s, "POST", "/v1/keys", `{"keyspace":"`+long+`"}`).wantProblem(404, "keyspace_not_found")
 	send(t, s, "POST", "/v1/links", `{"url":"https://a.example","key":"aB3xZ9","keyspace":"`+long+`"}`).wantProblem(404, "keyspace_not_found")
 	send(t, s, "POST", "/v1/keys", `{}`, "Content-Type: text/plain").wantProblem(415, "unsupported_media_type")
-	send(t, s, "POST", "/v1/keys", strings.Repeat(" ", maxBody+1)).wantProblem(413, "body_too_large")
+	send(t, s, "POST", "/v1/keys", strings.Repeat(" ", request.MaxBody+1)).wantProblem(413, "body_too_large")
 	announced := httptest.NewRequest("POST", "/v1/keys", iotest.ErrReader(errors.New("read")))
-	announced.ContentLength = maxBody + 1
+	announced.ContentLength = request.MaxBody + 1
 	sendRequest(t, s, announced).wantProblem(413, "body_too_large") // without reading the body
-	unsized := httptest.NewRequest("POST", "/v1/keys", strings.NewReader(strings.Repeat(" ", maxBody+1)))
+	unsized := httptest.NewRequest("POST", "/v1/keys", strings.NewReader(strings.Repeat(" ", request.MaxBody+1)))
 	unsized.ContentLength = -1
 	sendRequest(t, s, unsized).wantProblem(413, "body_too_large")
 	wantUnasked(t, node)
 	unsized = httptest.NewRequest("POST", "/v1/keys", strings.NewReader(""))
 	unsized.ContentLength = -1
 	sendRequest(t, s, unsized, "Content-Type: text/plain").wantStatus(201) // no body, no type
-	send(t, s, "POST", "/v1/keys", `{}`+strings.Repeat(" ", maxBody-2)).wantStatus(201)
+	send(t, s, "POST", "/v1/keys", `{}`+strings.Repeat(" ", request.MaxBody-2)).wantStatus(201)
 }
 
 func TestReturnKeys(t *testing.T) {
@@ -112,14 +114,12 @@ func TestReturnKeys(t *testing.T) {
 func TestReturnManyLongKeys(t *testing.T) {
 	node := &fakenode.Node{}
 	s := newServer(t, node)
-	keys := strings.Repeat(`"`+strings.Repeat("k", maxKey)+`", `, maxTake-1) + `"k"`
+	keys := strings.Repeat(`"`+strings.Repeat("k", paths.MaxKey)+`", `, maxTake-1) + `"k"`
 	receipt := strings.Repeat("A", base64.RawURLEncoding.EncodedLen(maxTake*fsm.ReceiptSize/4))
 	body := `{"receipt":"` + receipt + `","keys":[` + keys + `]}`
 	send(t, s, "POST", "/v1/keys/return", body).wantStatus(200).wantBody(`{"returned":100000}` + "\n")
 	send(t, s, "POST", "/v1/keys/return", strings.Repeat(" ", maxReturnBody+1)).wantProblem(413, "body_too_large")
-	for range maxReturns {
-		s.returns.all <- struct{}{}
-	}
+	takeAll(s.capacity.returns)
 	node.Asked()
 	send(t, s, "POST", "/v1/keys/return", body, "X-Kgs-Timeout: 1ms").wantProblem(503, "busy")
 	wantUnasked(t, node)

@@ -7,10 +7,7 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -24,15 +21,6 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 )
 
-func limitedServer(t *testing.T, c Config) *Server {
-	t.Helper()
-	s, err := New(c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
-}
-
 // from sends a request from an address. headers have the form "Name: value".
 func from(t *testing.T, s *Server, address, method, target string, headers ...string) exchange {
 	t.Helper()
@@ -43,7 +31,7 @@ func from(t *testing.T, s *Server, address, method, target string, headers ...st
 
 func wantLimited(t *testing.T, s *Server, limit string, want float64) {
 	t.Helper()
-	counter := map[string]prometheus.Counter{"requests": s.metrics.limitedRequests, "misses": s.metrics.limitedMisses, "streams": s.metrics.limitedStreams}[limit]
+	counter := map[string]prometheus.Counter{"requests": s.metrics.LimitedRequests, "misses": s.metrics.LimitedMisses, "streams": s.metrics.LimitedStreams}[limit]
 	var m dto.Metric
 	if err := counter.Write(&m); err != nil || m.GetCounter().GetValue() != want {
 		t.Errorf("%v limited by %s, want %v (%v)", m.GetCounter().GetValue(), limit, want, err)
@@ -53,7 +41,7 @@ func wantLimited(t *testing.T, s *Server, limit string, want float64) {
 func TestRequestsPerAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{"abcdef": {Url: "https://a.example/"}}}
-		s := limitedServer(t, Config{Service: node, RateLimit: 2})
+		s := serverWith(t, Config{Service: node, RateLimit: 2})
 		for range 4 { // the burst, for all routes together
 			from(t, s, "192.0.2.1", "GET", "/v1/cluster").wantStatus(200)
 		}
@@ -82,7 +70,7 @@ func TestRequestsPerAddress(t *testing.T) {
 
 func TestRetryAfterIsWhenOneIsThere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := limitedServer(t, Config{Service: &fakenode.Node{Name: "n1"}, RateLimit: 0.1})
+		s := serverWith(t, Config{Service: &fakenode.Node{Name: "n1"}, RateLimit: 0.1})
 		from(t, s, "192.0.2.1", "POST", "/v1/keys").wantStatus(201)
 		time.Sleep(2500 * time.Millisecond)
 		from(t, s, "192.0.2.1", "POST", "/v1/keys").wantProblem(429, "too_many_requests").wantHeader("Retry-After", "8")
@@ -93,7 +81,7 @@ func TestRetryAfterIsWhenOneIsThere(t *testing.T) {
 
 func TestAddressesOfOneClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := limitedServer(t, Config{Service: &fakenode.Node{Name: "n1"}, RateLimit: 0.5})
+		s := serverWith(t, Config{Service: &fakenode.Node{Name: "n1"}, RateLimit: 0.5})
 		from(t, s, "2001:db8::1", "POST", "/v1/keys").wantStatus(201)
 		from(t, s, "2001:db8::ffff:0:0:2", "POST", "/v1/keys").wantProblem(429, "too_many_requests")
 		from(t, s, "2001:db8:0:1::1", "POST", "/v1/keys").wantStatus(201)
@@ -110,7 +98,7 @@ func TestRequestsPerToken(t *testing.T) {
 	one, _ := node.addToken(t, pb.Role_KEYS, 0)
 	two, _ := node.addToken(t, pb.Role_KEYS, 0)
 	synctest.Test(t, func(t *testing.T) {
-		s := limitedServer(t, Config{Service: node, Auth: true, RateLimit: 1})
+		s := serverWith(t, Config{Service: node, Auth: true, RateLimit: 1})
 		forged := "X-Api-Key: " + one[:13] + two[13:]
 		from(t, s, "192.0.2.1", "POST", "/v1/keys", forged).wantProblem(401, "unauthorized")
 		from(t, s, "192.0.2.1", "POST", "/v1/keys").wantProblem(401, "unauthorized")
@@ -128,7 +116,7 @@ func TestTokensDoNotCountWithoutAuthentication(t *testing.T) {
 	node.Name = "n1"
 	one, _ := node.addToken(t, pb.Role_KEYS, 0)
 	synctest.Test(t, func(t *testing.T) {
-		s := limitedServer(t, Config{Service: node, RateLimit: 0.5})
+		s := serverWith(t, Config{Service: node, RateLimit: 0.5})
 		from(t, s, "192.0.2.1", "POST", "/v1/keys").wantStatus(201)
 		from(t, s, "192.0.2.1", "POST", "/v1/keys", "X-Api-Key: "+one).wantProblem(429, "too_many_requests")
 	})
@@ -137,7 +125,7 @@ func TestTokensDoNotCountWithoutAuthentication(t *testing.T) {
 func TestMisses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{"abcdef": {Url: "https://a.example/"}}}
-		s := limitedServer(t, Config{Service: node, MissLimit: 1})
+		s := serverWith(t, Config{Service: node, MissLimit: 1})
 		hit := func() exchange { return from(t, s, "192.0.2.1", "GET", "/abcdef") }
 		miss := func() exchange { return from(t, s, "192.0.2.1", "HEAD", "/abcdeg") }
 		for range 50 { // hits and invalid keys cost nothing
@@ -175,7 +163,7 @@ func TestOtherLooksAtAKeyAreMissesToo(t *testing.T) {
 	for _, suffix := range []string{"+", "/qr"} {
 		synctest.Test(t, func(t *testing.T) {
 			node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{"abcdef": {Url: "https://a.example/"}}}
-			s := limitedServer(t, Config{Service: node, MissLimit: 1})
+			s := serverWith(t, Config{Service: node, MissLimit: 1})
 			for range 50 {
 				from(t, s, "192.0.2.1", "GET", "/abcdef"+suffix).wantStatus(200)
 			}
@@ -194,90 +182,15 @@ func TestOtherLooksAtAKeyAreMissesToo(t *testing.T) {
 // Errors of the node do not count as misses.
 func TestFaultsAreNoMisses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := limitedServer(t, Config{Service: &fakenode.Node{Name: "n1", Err: cluster.ErrNoLeader}, MissLimit: 0.1})
+		s := serverWith(t, Config{Service: &fakenode.Node{Name: "n1", Err: cluster.ErrNoLeader}, MissLimit: 0.1})
 		for range 5 {
 			from(t, s, "192.0.2.1", "GET", "/abcdef").wantProblem(503, "no_leader")
 		}
 	})
 }
 
-// Concurrent guesses are answered, but all of them are charged.
-func TestMissesAtOnceAreAllCharged(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newLimiters(1, missBurst)
-		client := limiterKey{address: netip.MustParseAddr("192.0.2.1")}
-		for range 15 {
-			l.charge(client, time.Now())
-		}
-		if ok, wait := l.look(client, time.Now()); ok || wait != 6 {
-			t.Errorf("%v, wait %d s, want 6", ok, wait)
-		}
-		time.Sleep(6 * time.Second)
-		if ok, _ := l.look(client, time.Now()); !ok {
-			t.Error("still refused")
-		}
-	})
-}
-
-// Concurrent requests of a new client share one budget.
-func TestRequestsAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newLimiters(5, requestBurst)
-		var taken atomic.Int32
-		var all sync.WaitGroup
-		for range 100 {
-			all.Go(func() {
-				if ok, _ := l.take(limiterKey{token: "a"}, time.Now()); ok {
-					taken.Add(1)
-				}
-			})
-		}
-		all.Wait()
-		if taken.Load() != 10 {
-			t.Errorf("%d were let in, want 10", taken.Load())
-		}
-	})
-}
-
-func TestLimitersAreBounded(t *testing.T) {
-	now := time.Now()
-	l := newLimiters(1, 2*time.Second)
-	busy := limiterKey{token: "busy"}
-	for i := range 3 * maxLimiters {
-		if i%1000 == 0 {
-			l.take(busy, now)
-		}
-		client := limiterKey{token: strconv.Itoa(i)}
-		if ok, _ := l.look(client, now); !ok {
-			t.Fatalf("%v is refused", client)
-		}
-		l.take(client, now)
-		if known := len(l.young) + len(l.old); known > maxLimiters {
-			t.Fatalf("%d clients are known", known)
-		}
-	}
-	if known := len(l.young) + len(l.old); known < maxLimiters/2 {
-		t.Errorf("only %d clients are known", known)
-	}
-	if ok, _ := l.take(busy, now); ok {
-		t.Error("a client that kept coming was forgotten")
-	}
-	if l.find(limiterKey{token: "0"}, false) != nil {
-		t.Error("a client that came once is still known")
-	}
-}
-
-// Checking a client that never missed must not displace others.
-func TestLookingAddsNobody(t *testing.T) {
-	l := newLimiters(1, missBurst)
-	l.look(limiterKey{token: "a"}, time.Now())
-	if len(l.young) != 0 {
-		t.Error("it did")
-	}
-}
-
 func TestWithoutLimits(t *testing.T) {
-	s := limitedServer(t, Config{Service: &fakenode.Node{Name: "n1"}})
+	s := serverWith(t, Config{Service: &fakenode.Node{Name: "n1"}})
 	for range 1000 {
 		from(t, s, "192.0.2.1", "GET", "/v1/cluster").wantStatus(200)
 		from(t, s, "192.0.2.1", "GET", "/abcdef").wantStatus(404)
@@ -287,7 +200,7 @@ func TestWithoutLimits(t *testing.T) {
 func TestClientsBehindAProxy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		trusted := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
-		s := limitedServer(t, Config{Service: &fakenode.Node{Name: "n1"}, RateLimit: 0.5, MissLimit: 0.1, TrustedProxies: trusted})
+		s := serverWith(t, Config{Service: &fakenode.Node{Name: "n1"}, RateLimit: 0.5, MissLimit: 0.1, TrustedProxies: trusted})
 		for _, row := range []struct {
 			peer, forwarded string
 			status          int
@@ -309,7 +222,7 @@ func TestClientsBehindAProxy(t *testing.T) {
 func TestAuditNamesTheClientBehindAProxy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
-		s := limitedServer(t, Config{
+		s := serverWith(t, Config{
 			Service: &fakenode.Node{Name: "n1"}, RateLimit: 0.5, TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")},
 			Logger: hclog.New(&hclog.LoggerOptions{Output: &log, Level: hclog.Debug}),
 		})
@@ -345,9 +258,9 @@ func TestLimitsAreChecked(t *testing.T) {
 func TestWhichRoutesAreLimited(t *testing.T) {
 	s := newServer(t, &fakenode.Node{})
 	var free []string
-	for _, r := range slices.Concat(s.apiRoutes(), s.keyRoutes()) {
-		if !r.limited() {
-			free = append(free, r.path)
+	for _, r := range s.routes() {
+		if !r.IsLimited() {
+			free = append(free, r.Path)
 		}
 	}
 	if got := fmt.Sprint(slices.Compact(free)); got != "[/rest/v3/health /rest/health /livez /readyz /readyz/redirects /health /healthz /metrics /openapi.json /docs /robots.txt /favicon.ico /ui /ui/ /ui/:file / /:key /:key/unlock /:key/qr /:key/qr-code]" {

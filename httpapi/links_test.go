@@ -10,6 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
 )
 
 func TestCreateLink(t *testing.T) {
@@ -49,7 +50,7 @@ func TestURLBytesAreKept(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var link linkJSON
+		var link linkjson.Link
 		e := send(t, s, "POST", "/v1/links", `{"url":`+string(quoted)+`}`).wantStatus(201)
 		if err := json.Unmarshal(e.Body.Bytes(), &link); err != nil || link.URL != target {
 			t.Errorf("answered %q for %q (%v)", link.URL, target, err)
@@ -99,8 +100,8 @@ func TestCreateLinkLimits(t *testing.T) {
 		{with(`"redirect":303`), "invalid_request", "redirect"},
 		{with(`"redirect":0`), "invalid_request", "redirect"},
 		{with(`"redirect":"301"`), "invalid_request", "redirect"},
-		{with(`"title":"` + strings.Repeat("ü", maxTitle) + `"`), "", ""},
-		{with(`"title":"` + strings.Repeat("ü", maxTitle+1) + `"`), "invalid_request", "title"},
+		{with(`"title":"` + strings.Repeat("ü", linkjson.MaxTitle) + `"`), "", ""},
+		{with(`"title":"` + strings.Repeat("ü", linkjson.MaxTitle+1) + `"`), "invalid_request", "title"},
 		{with(`"title":"a\nb"`), "invalid_request", "title"},
 		{with(`"title":"a\u0000b"`), "invalid_request", "title"},
 		{with(`"tags":` + tags(16)), "", ""},
@@ -290,4 +291,9 @@ func TestListLinks(t *testing.T) {
 		send(t, s, "GET", "/v1/links?"+query, "").wantProblem(400, "invalid_request")
 	}
 	wantUnasked(t, node)
+}
+
+func TestAnyClientStatesItsSchemeWithoutTrustedProxies(t *testing.T) {
+	s := serverWith(t, Config{Service: &fakenode.Node{Name: "n1"}})
+	send(t, s, "POST", "/v1/links", `{"url":"https://a.example/"}`, "X-Forwarded-Proto: https").wantHeader("Location", "https://node1.test:8080/g00000")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net/netip"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -14,6 +15,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -29,11 +32,11 @@ func withListedNode(t *testing.T, test func(t *testing.T, n *listedNode)) {
 	specificationFor(t)
 	synctest.Test(t, func(t *testing.T) {
 		n := &listedNode{Node: harness.Start(t, 1, nil).Node("n1"), t: t, beforeChange: func() {}}
-		n.s = limitedServer(t, Config{Service: n, BaseURL: base})
+		n.s = serverWith(t, Config{Service: n, BaseURL: base})
 		for i, link := range []*pb.Link{
 			{Title: "Spring sale", Tags: []string{"x", "y"}, Owner: "ann"},
 			{Title: "Sale in spring", Tags: []string{"x"}, ExpiresAt: time.Now().Add(2 * time.Minute).UnixMilli()},
-			{Tags: []string{"y"}, Owner: "ann", NotBefore: lastTime},
+			{Tags: []string{"y"}, Owner: "ann", NotBefore: strictjson.LastTime},
 			{},
 		} {
 			link.Url = "https://target.example/a"
@@ -165,8 +168,8 @@ func TestShlinkListsLocallyWithoutALeader(t *testing.T) {
 	specificationFor(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
-		createMany(t, c.Node("n1"), maxPage+1)
-		s := limitedServer(t, Config{Service: c.Node("n1"), BaseURL: base})
+		createMany(t, c.Node("n1"), request.MaxPage+1)
+		s := serverWith(t, Config{Service: c.Node("n1"), BaseURL: base})
 		time.Sleep(3 * time.Second) // a node that has just started refuses all reads without a leader
 		c.Kill("n2")
 		c.Kill("n3")
@@ -226,7 +229,7 @@ func TestConcurrentEditsAreKept(t *testing.T) {
 
 func TestListsAndTagsRefuseBadInput(t *testing.T) {
 	node := &fakenode.Node{}
-	s, newest := newServer(t, node), *newListCursor(fsm.ByNewest, "12345678a")
+	s, newest := newServer(t, node), *request.NewCursor(string(byte(fsm.ByNewest)) + "12345678a")
 	for request, inputs := range map[string][]string{
 		"GET /v1/links?": {"order=", "order=old", "owner=", "state=gone", "include=all", "created_since=today", "created_before=", "tag=a&tag=",
 			"cursor=" + newest, "order=visits&cursor=" + newest, "order=newest&cursor=YWJj", "order=newest&cursor=AQ", "search=" + strings.Repeat("x", 257)},
@@ -250,4 +253,18 @@ func TestListsAndTagsRefuseBadInput(t *testing.T) {
 	}
 	send(t, s, "POST", "/v1/links/bulk/update", `{"all":true,"expires_at":"1999-01-01T00:00:00Z"}`).wantProblem(400, "invalid_times")
 	wantUnasked(t, node)
+}
+
+// reconfigure replaces the server by one with other settings.
+func (n *listedNode) reconfigure(change func(*Config)) {
+	n.t.Helper()
+	n.s.visits.Finish(n.t.Context())
+	c := n.s.config
+	c.Registry = nil
+	change(&c)
+	n.s = serverWith(n.t, c)
+}
+
+func trustProxies(c *Config) {
+	c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 )
 
 // legacyService builds the later methods of a node on those of Service. Where it cannot, it answers like a cluster
@@ -38,19 +39,19 @@ func (s legacyService) FindLinks(ctx context.Context, keys []string, found func(
 func (legacyService) Now() time.Time { return time.Now() }
 
 func (legacyService) SetClock(context.Context, time.Time, string) (cluster.ClockSet, error) {
-	return cluster.ClockSet{}, refusef(kindNotFound, "this node has no replicated clock that can be set")
+	return cluster.ClockSet{}, problem.NotFound.Errorf("this node has no replicated clock that can be set")
 }
 
 func (legacyService) Readmit(context.Context, string) error {
-	return refusef(kindNotFound, "this node does not support readmission")
+	return problem.NotFound.Errorf("this node does not support readmission")
 }
 
 func (s legacyService) ChangeKeyspace(ctx context.Context, c cluster.KeyspaceChange, idem *cluster.Idempotency) (cluster.CreatedKeyspace, error) {
 	if c.RequireReceipt != nil {
-		return cluster.CreatedKeyspace{}, refusef(kindNotFound, "this node has no key spaces that require receipts")
+		return cluster.CreatedKeyspace{}, problem.NotFound.Errorf("this node has no key spaces that require receipts")
 	}
 	if c.Floor != 0 {
-		return cluster.CreatedKeyspace{}, refusef(kindNotFound, "this node cannot raise floors")
+		return cluster.CreatedKeyspace{}, problem.NotFound.Errorf("this node cannot raise floors")
 	}
 	return s.UpdateKeyspace(ctx, c.Name, c.Grow, idem)
 }
@@ -114,7 +115,7 @@ func (s legacyService) ChangeLinks(ctx context.Context, changes []cluster.LinkCh
 }
 
 func (legacyService) VisitUnlocked(context.Context, string, string) cluster.Outcome {
-	return cluster.Outcome{Err: refusef(kindUpgradePending, "this node cannot limit the visits of a link with a password")}
+	return cluster.Outcome{Err: problem.UpgradePending.Errorf("this node cannot limit the visits of a link with a password")}
 }
 
 func (legacyService) SumVisits(context.Context, cluster.Level, string, string) (*pb.Visits, error) {

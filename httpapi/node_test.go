@@ -79,7 +79,7 @@ func TestAWrappedNodeRequiresTokens(t *testing.T) {
 				header = []string{"Authorization: Bearer " + <-token}
 			}
 			for name, service := range wrappersOf(node) {
-				s := limitedServer(t, Config{Service: service})
+				s := serverWith(t, Config{Service: service})
 				for _, method := range []string{"GET", "POST"} {
 					body := map[string]string{"POST": `{"url":"https://a.example/"}`}[method]
 					if status := send(t, s, method, "/v1/links", body).Code; (status == 401) != required {
@@ -104,7 +104,7 @@ func (undecidedNode) TokensRequired(context.Context, bool) (bool, error) {
 func TestAWrappedNodeFailsClosed(t *testing.T) {
 	node := undecidedNode{&fakenode.Node{Name: "n1"}}
 	for _, service := range wrappersOf(node) {
-		send(t, limitedServer(t, Config{Service: service}), "GET", "/v1/links", "").wantProblem(503, "no_leader")
+		send(t, serverWith(t, Config{Service: service}), "GET", "/v1/links", "").wantProblem(503, "no_leader")
 	}
 	wantUnasked(t, node.Node)
 }
@@ -113,6 +113,6 @@ func TestAWrappedNodeFailsClosed(t *testing.T) {
 func TestAnotherServiceNeedsNoTokens(t *testing.T) {
 	fake := &fakenode.Node{Name: "n1", AuthErr: errors.New("no tokens here")}
 	for _, service := range []Service{fake, wrapper{fake}, composed{KeyService: fake, ClusterService: fake, LinkService: (*cluster.Node)(nil)}} {
-		send(t, limitedServer(t, Config{Service: service}), "POST", "/v1/keys", "").wantStatus(201)
+		send(t, serverWith(t, Config{Service: service}), "POST", "/v1/keys", "").wantStatus(201)
 	}
 }

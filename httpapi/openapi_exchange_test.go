@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -19,6 +18,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 )
 
 // operation is an operation of the document, with the request from its examples.
@@ -47,7 +48,7 @@ func operations(t *testing.T) (all []operation) {
 				default:
 					data, _ := json.Marshal(example)
 					o.body = string(data)
-					if o.contentType == typeForm {
+					if o.contentType == request.FormType {
 						o.body = "password=sesame"
 					}
 				}
@@ -92,7 +93,7 @@ func (x exchanger) server(o operation, node *fakenode.Node, rate float64) *Serve
 	if err != nil {
 		x.t.Fatal(err)
 	}
-	s.end() // streams end at once
+	endLongRequests(s, o.path)
 	return s
 }
 
@@ -112,7 +113,7 @@ func (x exchanger) sendTo(s *Server, o operation, headers ...string) exchange {
 	}
 	code := "2xx"
 	if e.Code >= 400 {
-		var p problemJSON
+		var p problem.Body
 		json.Unmarshal(e.Body.Bytes(), &p)
 		code = p.Code
 	}
@@ -201,13 +202,14 @@ var badInput = []struct{ operation, code, target, body, header string }{
 	{"qr", "link_not_found", "/nope/qr", "", ""},
 	{"qr", "invalid_request", "/go-doc/qr?size=9", "", ""},
 	{"uiFile", "not_found", "/ui/nope", "", ""},
+	{"shlinkRenameTag", "not_found", "", `{"oldName":"nope","newName":"new"}`, ""},
 }
 
 // Sends the examples of each operation and invalid requests. Requests and responses must match the document:
 // status, headers, members and code.
 func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 	x := exchanger{t, map[string]map[string]bool{}}
-	all := operations(t)
+	all, tooLarge := operations(t), strings.Repeat(" ", maxReturnBody+1)
 	for _, o := range all {
 		e := x.send(o, stockedNode(noFault), "Accept: text/html,*/*")
 		if works := o.Responses.Status(200) != nil || !o.codes()["not_supported"]; works == (e.Code >= 400) {
@@ -233,7 +235,7 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 		if o.codes()["unsupported_media_type"] {
 			x.send(o, stockedNode(noFault), "Content-Type: text/csv")
 			large := o
-			large.body = strings.Repeat(" ", maxReturnBody+1)
+			large.body = tooLarge
 			x.send(large, stockedNode(noFault))
 		}
 		if len(*o.Security) > 0 {
@@ -248,9 +250,7 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 			x.send(other, node).wantStatus(403)
 		}
 		if o.codes()["cross_origin"] {
-			s := x.server(o, stockedNode(noFault), 0)
-			s.auth = false
-			x.sendTo(s, o, "Sec-Fetch-Site: cross-site").wantStatus(403)
+			x.sendTo(serverWith(t, Config{Service: &fakenode.Node{Name: "n1"}}), o, "Sec-Fetch-Site: cross-site").wantStatus(403)
 		}
 		limited := o
 		if strings.HasPrefix(o.path, "/{key}") {
@@ -260,11 +260,14 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 		for range 2 {
 			x.sendTo(s, limited)
 		}
-		for _, row := range append(slices.Clone(errorTable), struct {
-			err  error
-			kind *kind
-		}{errors.New("nobody knows"), kindInternal}) {
-			code := row.kind.code
+		tried := map[string]bool{}
+		for _, row := range nodeErrors {
+			code := row.code
+			form := fmt.Sprintf("%s %T", code, row.err)
+			if tried[form] { // another error with the same response
+				continue
+			}
+			tried[form] = true
 			if code == "timeout" && !o.codes()["timeout"] {
 				code = "outcome_unknown" // for a change
 			}

@@ -8,15 +8,13 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
-	"reflect"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -25,25 +23,37 @@ import (
 	"github.com/getkin/kin-openapi/openapi3filter"
 	"github.com/getkin/kin-openapi/routers"
 
-	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 )
 
 // specification is the document as clients read it. In strict, objects allow no additional properties, so
 // that undocumented members are errors.
-type specification struct{ specified, strict *openapi3.T }
+type specification struct {
+	specified, strict *openapi3.T
+
+	valid sync.Map // the validResponses so far, because the validator compiles a schema anew for each one
+}
+
+type validResponse struct {
+	described *openapi3.Response
+	text      string
+}
 
 var theSpecification = sync.OnceValues(func() (*specification, error) {
-	asset, err := openAPI("test", "")
+	s, err := New(Config{Service: &fakenode.Node{}, Version: "test"})
 	if err != nil {
 		return nil, err
 	}
-	specified, err := openapi3.NewLoader().LoadFromData(asset.data)
+	w := httptest.NewRecorder()
+	s.ServeHTTP(w, httptest.NewRequest("GET", "/openapi.json", nil))
+	specified, err := openapi3.NewLoader().LoadFromData(w.Body.Bytes())
 	if err != nil {
 		return nil, err
 	}
 	var tree any
-	if err := json.Unmarshal(asset.data, &tree); err != nil {
+	if err := json.Unmarshal(w.Body.Bytes(), &tree); err != nil {
 		return nil, err
 	}
 	closeObjects(tree)
@@ -52,7 +62,7 @@ var theSpecification = sync.OnceValues(func() (*specification, error) {
 		return nil, err
 	}
 	strict, err := openapi3.NewLoader().LoadFromData(data)
-	return &specification{specified, strict}, err
+	return &specification{specified: specified, strict: strict}, err
 })
 
 // closeObjects forbids additional properties in schemas that list their properties. Schemas that refer to
@@ -101,6 +111,11 @@ func TestOpenAPIIsValid(t *testing.T) {
 	}
 }
 
+// openAPIPath converts the path of a route to OpenAPI syntax, such as /v1/keys/{key}.
+func openAPIPath(path string) string {
+	return regexp.MustCompile(`:(\w+)`).ReplaceAllString(path, "{$1}")
+}
+
 func TestOpenAPIHasEveryRoute(t *testing.T) {
 	missing := map[string]bool{} // missing from the table
 	for path, item := range specificationFor(t).specified.Paths.Map() {
@@ -109,24 +124,24 @@ func TestOpenAPIHasEveryRoute(t *testing.T) {
 		}
 	}
 	delete(missing, "HEAD /{key}") // served by GET /:key
-	delete(missing, "GET "+previewPath)
+	delete(missing, "GET /{key}+")
 	s := newServer(t, &fakenode.Node{})
-	for _, r := range append(s.apiRoutes(), s.keyRoutes()...) {
-		name := r.method + " " + openAPIPath(r.path)
+	for _, r := range s.routes() {
+		name := r.Method + " " + openAPIPath(r.Path)
 		if !missing[name] {
 			t.Errorf("openapi.yaml lacks %s", name)
 			continue
 		}
 		delete(missing, name)
-		op := specificationFor(t).specified.Paths.Value(openAPIPath(r.path)).GetOperation(r.method)
+		op := specificationFor(t).specified.Paths.Value(openAPIPath(r.Path)).GetOperation(r.Method)
 		role, secured := "public", 0
-		if r.least != public {
-			role, secured = roleNames[r.least], 2
+		if !r.IsPublic() {
+			role, secured = access.RoleName(r.Role), 2
 		}
 		if op.Extensions["x-role"] != role || len(*op.Security) != secured || secured > 0 && (*op.Security)[0]["bearer"][0] != role {
 			t.Errorf("%s needs the role %s; the document says %v, %v", name, role, op.Extensions["x-role"], *op.Security)
 		}
-		for _, param := range regexp.MustCompile(`:(\w+)`).FindAllStringSubmatch(r.path, -1) {
+		for _, param := range regexp.MustCompile(`:(\w+)`).FindAllStringSubmatch(r.Path, -1) {
 			if op.Parameters.GetByInAndName("path", param[1]) == nil {
 				t.Errorf("%s: the parameter %s is not described", name, param[1])
 			}
@@ -138,19 +153,19 @@ func TestOpenAPIHasEveryRoute(t *testing.T) {
 }
 
 func TestOpenAPIHasEveryCode(t *testing.T) {
-	source, err := parser.ParseFile(token.NewFileSet(), "problem.go", nil, 0)
+	source, err := parser.ParseFile(token.NewFileSet(), "internal/problem/kinds.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	declared := 0
 	ast.Inspect(source, func(n ast.Node) bool {
-		if spec, ok := n.(*ast.ValueSpec); ok && strings.HasPrefix(spec.Names[0].Name, "kind") && spec.Names[0].Name != "kinds" {
+		if spec, ok := n.(*ast.ValueSpec); ok && spec.Names[0].Name != "Kinds" {
 			declared++
 		}
 		return true
 	})
-	if declared != len(kinds) {
-		t.Errorf("problem.go declares %d kinds, %d are known: make each with newKind", declared, len(kinds))
+	if declared != len(problem.Kinds) {
+		t.Errorf("kinds.go declares %d kinds, %d are known: make each with newKind", declared, len(problem.Kinds))
 	}
 	described, answered := map[any]bool{}, map[any]bool{}
 	for _, code := range specificationFor(t).specified.Components.Schemas["Problem"].Value.Properties["code"].Value.Enum {
@@ -163,14 +178,14 @@ func TestOpenAPIHasEveryCode(t *testing.T) {
 			}
 		}
 	}
-	for _, k := range kinds {
-		if !described[k.code] {
-			t.Errorf("the schema Problem lacks the code %s", k.code)
+	for _, k := range problem.Kinds {
+		if !described[k.Code] {
+			t.Errorf("the schema Problem lacks the code %s", k.Code)
 		}
-		if !answered[k.code] && k != kindMethodNotAllowed {
-			t.Errorf("no operation has %s: add it to the x-codes of those that answer it", k.code)
+		if !answered[k.Code] && k != problem.MethodNotAllowed {
+			t.Errorf("no operation has %s: add it to the x-codes of those that answer it", k.Code)
 		}
-		delete(answered, k.code)
+		delete(answered, k.Code)
 	}
 	if len(answered) > 0 {
 		t.Errorf("openapi.yaml has codes that nothing answers: %v", answered)
@@ -179,25 +194,29 @@ func TestOpenAPIHasEveryCode(t *testing.T) {
 
 // The Go types of responses have the same members as the document.
 func TestOpenAPISchemasAreTheTypes(t *testing.T) {
-	types := map[string]any{
-		"Problem": problemJSON{}, "KeyState": keyJSON{}, "Lease": leaseJSON{}, "Link": linkJSON{}, "Replay": replayJSON{}, "Rule": ruleJSON{}, "LinkPage": linkPage{},
-		"VisitReport": client.VisitReport{}, "PeriodVisits": client.PeriodVisits{}, "VisitTotals": client.VisitTotals{},
-		"Stats": statsJSON{}, "Day": client.DayVisits{}, "Name": client.NamedVisits{}, "Keyspace": client.Keyspace{}, "Keyspaces": keyspacesJSON{},
-		"Row": rowJSON{}, "RowPage": rowPage{}, "Status": statusJSON{}, "Digest": client.Digest{}, "Node": client.Node{},
-		"RestoreJob": restoreJobJSON{}, "RestoreNode": client.RestoreNode{},
-		"Webhook": webhookJSON{}, "WebhookTest": webhookTestJSON{}, "WebhookEvent": webhookEventJSON{},
-		"Restored": restoredJSON{}, "Backup": backupJSON{}, "RestoredKeyspace": client.RestoredKeyspace{}, "Token": tokenJSON{}, "BulkStep": bulkJSON{},
-		"ShortUrl": shortURLJSON{}, "ShortUrlMeta": shortURLMetaJSON{}, "VisitsSummary": visitsSummaryJSON{}, "Pagination": paginationJSON{},
-		"TagStats": tagStatsJSON{}, "RedirectRules": redirectRulesJSON{}, "Domain": shlinkDomainJSON{}, "LinkDomain": domainJSON{}, "NotFoundRedirects": redirectsJSON{},
-	}
-	for name, value := range types {
+	for name, goType := range map[string]string{
+		"Problem": "problem.Body", "Link": "linkjson.Link", "Rule": "linkjson.ruleJSON",
+		"Replay": "links.replayJSON", "LinkPage": "links.linkPage", "BulkStep": "links.BulkResult",
+		"KeyState": "keys.keyJSON", "Lease": "keys.leaseJSON", "Row": "keys.rowJSON", "RowPage": "keys.rowPage",
+		"Keyspace": "client.Keyspace", "Keyspaces": "keys.SpacesJSON",
+		"VisitReport": "client.VisitReport", "PeriodVisits": "client.PeriodVisits", "VisitTotals": "client.VisitTotals",
+		"Stats": "stats.statsJSON", "Day": "client.DayVisits", "Name": "client.NamedVisits",
+		"Status": "members.statusJSON", "Digest": "client.Digest", "Node": "client.Node",
+		"RestoreJob": "backups.restoreJobJSON", "RestoreNode": "client.RestoreNode",
+		"Restored": "backups.restoredJSON", "Backup": "backups.backupJSON", "RestoredKeyspace": "client.RestoredKeyspace",
+		"Webhook": "webhooks.webhookJSON", "WebhookTest": "webhooks.webhookTestJSON", "WebhookEvent": "webhooks.webhookEventJSON",
+		"Token": "tokens.tokenJSON", "LinkDomain": "domains.domainJSON",
+		"ShortUrl": "shlink.shortURLJSON", "ShortUrlMeta": "shlink.shortURLMetaJSON", "VisitsSummary": "shlink.visitsSummaryJSON",
+		"Pagination": "shlink.paginationJSON", "TagStats": "shlink.tagStatsJSON", "RedirectRules": "shlink.redirectRulesJSON",
+		"Domain": "shlink.domainJSON", "NotFoundRedirects": "shlink.redirectsJSON",
+	} {
 		schema := specificationFor(t).specified.Components.Schemas[name].Value
 		var members, required []string
-		for i := range reflect.TypeOf(value).NumField() {
-			tag := strings.Split(reflect.TypeOf(value).Field(i).Tag.Get("json"), ",")
-			members = append(members, tag[0])
-			if !slices.Contains(tag, "omitempty") {
-				required = append(required, tag[0])
+		for _, field := range declaredType(t, goType).(*ast.StructType).Fields.List {
+			member, options := jsonTag(field)
+			members = append(members, member)
+			if !strings.Contains(options, "omitempty") {
+				required = append(required, member)
 			}
 		}
 		wantSame(t, "schema "+name, "has", slices.Collect(maps.Keys(schema.Properties)), members)
@@ -205,57 +224,52 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 	}
 }
 
-// The documented request members are those of the decoders, which are named in each function.
-func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
-	fields := map[string][]string{}
-	files, _ := filepath.Glob("*.go")
-	for _, name := range files {
-		if strings.HasSuffix(name, "_test.go") {
-			continue
-		}
-		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+// decodedMembers returns the JSON members that each function names, as in strictjson.String("url", &url).
+func decodedMembers(t *testing.T) map[string][]string {
+	members := map[string][]string{}
+	constructor := regexp.MustCompile(`^strictjson\.(String|Strings|Bool|Number|Time|Duration|Custom)$`)
+	for _, file := range sourceFiles(t) {
 		for _, decl := range file.Decls {
 			function, ok := decl.(*ast.FuncDecl)
 			if !ok {
 				continue
 			}
-			ast.Inspect(function, func(n ast.Node) bool {
-				if literal, ok := n.(*ast.CompositeLit); ok && len(literal.Elts) == 3 && fmt.Sprint(literal.Type) == "field" {
-					text, _ := strconv.Unquote(literal.Elts[0].(*ast.BasicLit).Value)
-					fields[function.Name.Name] = append(fields[function.Name.Name], text)
+			name := file.Name.Name + "." + function.Name.Name
+			for n := range ast.Preorder(function) {
+				if call, ok := n.(*ast.CallExpr); ok && constructor.MatchString(types.ExprString(call.Fun)) {
+					members[name] = append(members[name], strings.Trim(types.ExprString(call.Args[0]), `"`))
 				}
-				return true
-			})
+			}
 		}
 	}
-	fields["decodeCreate"] = append(fields["decodeCreate"], fields["appendCommon"]...)
-	fields["decodeNewShortURL"] = append(fields["decodeNewShortURL"], fields["editable"]...)
-	fields["appendCommon"] = append(fields["appendCommon"], fields["decodeUpdate"]...)
-	for _, function := range []string{"decodeBulk", "renameTag", "deleteTag"} {
-		fields[function] = append(fields[function], fields["decode"]...)
-	}
-	fields["bulkUpdate"] = append(fields["bulkUpdate"], fields["decodeBulk"]...)
-	fields["createWebhook"] = append(fields["createWebhook"], fields["decodeWebhook"]...)
-	fields["createDomain"] = append(fields["createDomain"], fields["serveDomain"]...)
-	delete(fields, "decodeUpdate")
-	delete(fields, "decode")
-	for function, schema := range map[string]string{
-		"decodeTake": "TakeKeys", "returnKeys": "ReturnKeys", "decodeCreate": "NewLink", "readBatch": "LineExtras", "appendCommon": "LinkChanges",
-		"createWebhook": "NewWebhook", "decodeWebhook": "WebhookChanges", "decodeRotation": "WebhookRotation",
-		"decodeKeyspace": "NewKeyspace", "updateKeyspace": "KeyspaceChanges", "joinNode": "NewNode", "transferLeader": "Transfer", "setClock": "SetClock", "decodeToken": "NewToken",
-		"decodeRule": "Rule", "decodeRedirectRules": "NewRedirectRules",
-		"decodeNewShortURL": "NewShortUrl", "editable": "ShortUrlChanges", "decodeBulk": "BulkDelete",
-		"createDomain": "NewDomain", "serveDomain": "DomainChanges", "shlinkRedirects": "DomainRedirects",
-		"bulkUpdate": "BulkUpdate", "renameTag": "TagRename", "deleteTag": "TagDelete", "shlinkRenameTag": "TagNames",
+	return members
+}
+
+// The documented request members are those of the decoders.
+func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
+	decoded := decodedMembers(t)
+	unnamed := maps.Clone(decoded)
+	for schema, functions := range map[string]string{
+		"TakeKeys": "keys.decodeTake", "ReturnKeys": "keys.Return", "NewKeyspace": "keys.decodeKeyspace", "KeyspaceChanges": "keys.UpdateSpace",
+		"NewLink": "linkjson.DecodeCreate linkjson.appendCommon", "LinkChanges": "linkjson.DecodeUpdate linkjson.appendCommon",
+		"Rule": "linkjson.decodeRule", "LineExtras": "links.readBatch",
+		"BulkDelete": "links.decodeBulk links.decode", "BulkUpdate": "links.BulkUpdate links.decodeBulk links.decode",
+		"TagRename": "links.RenameTag links.decode", "TagDelete": "links.DeleteTag links.decode",
+		"NewWebhook": "webhooks.Create webhooks.decodeWebhook", "WebhookChanges": "webhooks.decodeWebhook", "WebhookRotation": "webhooks.decodeRotation",
+		"NewNode": "members.Join", "Transfer": "members.Transfer", "SetClock": "members.SetClock", "NewToken": "tokens.decodeToken",
+		"NewDomain": "domains.Create domains.serveDomain", "DomainChanges": "domains.serveDomain",
+		"NewShortUrl": "shlink.decodeNewShortURL shlink.editable", "ShortUrlChanges": "shlink.editable",
+		"NewRedirectRules": "shlink.decodeRedirectRules", "DomainRedirects": "shlink.SetRedirects", "TagNames": "shlink.RenameTag",
 	} {
+		var members []string
+		for function := range strings.FieldsSeq(functions) {
+			members = append(members, decoded[function]...)
+			delete(unnamed, function)
+		}
 		properties := specificationFor(t).specified.Components.Schemas[schema].Value.Properties
-		wantSame(t, "schema "+schema, "has", slices.Collect(maps.Keys(properties)), fields[function])
-		delete(fields, function)
+		wantSame(t, "schema "+schema, "has", slices.Collect(maps.Keys(properties)), members)
 	}
-	for function := range fields {
+	for function := range unnamed {
 		t.Errorf("%s decodes a request: name its schema here", function)
 	}
 }
@@ -384,7 +398,15 @@ func (s *specification) faults(r *http.Request, body string, w *httptest.Respons
 		options.ExcludeResponseBody = true
 		answer.Options = &options
 	}
-	return openapi3filter.ValidateResponse(context.Background(), answer.SetBodyBytes(w.Body.Bytes()))
+	seen := validResponse{response.Value, fmt.Sprint(r.Method, w.Code, answer.Options.ExcludeResponseBody, w.Header(), w.Body)}
+	if _, ok := s.valid.Load(seen); ok {
+		return nil
+	}
+	err := openapi3filter.ValidateResponse(context.Background(), answer.SetBodyBytes(w.Body.Bytes()))
+	if err == nil {
+		s.valid.Store(seen, true)
+	}
+	return err
 }
 
 // withoutNulls removes null members from a request body. They mean absent, except in a PATCH.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net/http/httptest"
-	"net/netip"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,8 +16,9 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -28,7 +28,7 @@ var sesameHash = sync.OnceValue(func() string {
 	return string(hash)
 })
 
-const asForm = "Content-Type: " + typeForm
+const asForm = "Content-Type: " + request.FormType
 
 // postAs sends a POST from the address 192.0.2.visitor to a server of any node.
 func postAs(t *testing.T, s *Server, visitor int, target, body string, headers ...string) exchange {
@@ -72,7 +72,7 @@ func TestPasswordHidesTheLink(t *testing.T) {
 func TestPasswordFormFindsItsRoute(t *testing.T) {
 	node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{
 		"go": {Url: "https://a.example/", PasswordHash: sesameHash()}, "unlock": {Url: "https://b.example/", Redirect: 307}}}
-	s := limitedServer(t, Config{Service: node, BaseURL: base + "/go"})
+	s := serverWith(t, Config{Service: node, BaseURL: base + "/go"})
 	for path, want := range map[string]string{"/go": "go/unlock", "/go/go+": "go/unlock", "/go/go/": "../go/unlock", "/go/go%3C/a%3E": "../go/unlock", `/go?a="`: "go/unlock?a=%22"} {
 		page := from(t, s, "192.0.2.1", "GET", path, "Accept: text/html", "Referer: https://news.example/today").Body.String()
 		if !strings.Contains(page, `action="`+want+`"`) || !strings.Contains(page, `value="https://news.example/"`) {
@@ -96,15 +96,10 @@ func TestBadPasswords(t *testing.T) {
 		}
 	}
 	wantUnasked(t, node)
-	var b batch
-	for i := range client.MaxBatchPasswords + 1 {
-		if err := b.notePassword(&pb.Link{PasswordHash: unhashed}, nil); (err != nil) != (i == client.MaxBatchPasswords) {
-			t.Errorf("password %d of a batch: %v", i+1, err)
-		}
-	}
 }
 
 func TestGuessesAreLimited(t *testing.T) {
+	const maxHashing = 4 // hashes at once
 	synctest.Test(t, func(t *testing.T) {
 		s := newServer(t, &fakenode.Node{Stored: map[string]*pb.Link{"door": {Url: "https://a.example/", PasswordHash: sesameHash()}}})
 		try := func(visitor int, text string) exchange {
@@ -133,29 +128,6 @@ func TestGuessesAreLimited(t *testing.T) {
 	})
 }
 
-func TestHashingIsBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		h := newHashing()
-		ctx, cancel := context.WithTimeout(t.Context(), 9500*time.Millisecond)
-		defer cancel()
-		var hashed, refused atomic.Int32
-		var all sync.WaitGroup
-		for i := range 2 * maxHashQueue {
-			all.Go(func() {
-				if h.run(ctx, limiterKey{address: netip.AddrFrom4([4]byte{3: byte(i)})}, func() { hashed.Add(1); time.Sleep(time.Second) }) != nil {
-					refused.Add(1)
-				}
-			})
-		}
-		if synctest.Wait(); refused.Load() != maxHashQueue {
-			t.Errorf("%d requests were refused at once", refused.Load())
-		}
-		if all.Wait(); int(hashed.Load()) != 5*cap(h.slots.all) || len(h.of) != 0 {
-			t.Errorf("%d hashes of a second in 10 s with %d slots; %d clients are left", hashed.Load(), cap(h.slots.all), len(h.of))
-		}
-	})
-}
-
 // proposals records what a server asks the log to store.
 type proposals struct {
 	*fakenode.Node
@@ -178,11 +150,11 @@ func TestOnlyTheSlowHashIsProposed(t *testing.T) {
 	specificationFor(t)
 	synctest.Test(t, func(t *testing.T) {
 		node, seen := &proposals{Node: &fakenode.Node{Name: "n1"}}, map[string]bool{}
-		s := limitedServer(t, Config{Service: node})
+		s := serverWith(t, Config{Service: node})
 		const rest = `{"url":"https://a.example/"}`
 		for i, c := range [][3]string{{"POST", "/v1/links"}, {"POST", "/v1/links"}, {"PATCH", "/v1/links/g00000"}, {"POST", "/v1/links/batch", "x\n" + rest + "\n"}} {
 			send(t, s, c[0], c[1], c[2]+`{"p\u0061ssword":"sesame",`+rest[1:], fmt.Sprint("Idempotency-Key: ", i))
-			want := fingerprint(httptest.NewRequest(c[0], c[1], nil), []byte(rest+node.hash))
+			want := access.Fingerprint(httptest.NewRequest(c[0], c[1], nil), []byte(rest+node.hash))
 			if !strings.HasPrefix(node.hash, "$argon2id$") || seen[node.hash] || !bytes.Equal(node.idem.Fingerprint, want) {
 				t.Errorf("%v: hash %s, fingerprint %x, want %x", c, node.hash, node.idem.Fingerprint, want)
 			}
@@ -194,7 +166,7 @@ func TestOnlyTheSlowHashIsProposed(t *testing.T) {
 func TestWhoGetsPasswordHashes(t *testing.T) {
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		n.send("PATCH", "/v1/links/a", `{"password_hash":"`+sesameHash()+`"}`).wantStatus(200) // it belongs to ann
-		s := limitedServer(t, Config{Service: n, Auth: true})
+		s := serverWith(t, Config{Service: n, Auth: true})
 		for who, want := range map[cluster.TokenRequest]bool{{Role: read, Name: "ann"}: false, {Role: write, Name: "bob"}: false, {Role: write, Name: "ann"}: true, {Role: admin}: true} {
 			token, err := n.CreateToken(t.Context(), who)
 			if err != nil {
@@ -215,7 +187,7 @@ func TestRulesAndPasswordWhileTheLeaderDies(t *testing.T) {
 		leader := c.WaitLeader()
 		var servers []*Server
 		for _, id := range c.Followers(leader) {
-			servers = append(servers, limitedServer(t, Config{Service: c.Node(id), BaseURL: base}))
+			servers = append(servers, serverWith(t, Config{Service: c.Node(id), BaseURL: base}))
 		}
 		const patient = "X-Kgs-Timeout: 30s"
 		create := func(s *Server, text string) exchange {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
 )
 
 // A proxy that serves https://s.example/go may remove the path or pass it on.
@@ -22,7 +23,7 @@ func TestBaseURLWithAPath(t *testing.T) {
 			r.Host = "s.example"
 			return sendRequest(t, s, r, headers...)
 		}
-		base = location(strings.TrimRight(base, "/"))
+		base = weburl.Location(strings.TrimRight(base, "/"))
 		prefix := strings.TrimPrefix(base, "https://s.example")
 		for _, at := range []string{"", prefix} {
 			sent("GET", at+"/abc", "").wantStatus(302).wantHeader("Location", "https://a.example/")

@@ -105,7 +105,7 @@ func TestQRIsRefused(t *testing.T) {
 	}
 	wantUnasked(t, node)
 
-	s.baseURL = "" // the short URL then contains the Host header, which can have any length
+	s = serverWith(t, Config{Service: node}) // the short URL then contains the Host header, which can have any length
 	for host, status := range map[int]int{100: 200, 1000: 400, 20_000: 400} {
 		r := httptest.NewRequest("GET", "/abc/qr?size=64", nil)
 		r.Host = strings.Repeat("h", host)
@@ -115,3 +115,5 @@ func TestQRIsRefused(t *testing.T) {
 		}
 	}
 }
+
+const qrMargin = 4 // modules, as required by ISO/IEC 18004

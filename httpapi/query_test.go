@@ -14,17 +14,17 @@ import (
 func TestQueriesAreReadStrictly(t *testing.T) {
 	node := &fakenode.Node{}
 	s := newServer(t, node)
-	for _, r := range s.apiRoutes() {
-		if !strings.HasPrefix(r.path, "/v1/") {
+	for _, r := range s.routes() {
+		if !strings.HasPrefix(r.Path, "/v1/") {
 			continue
 		}
 		var known []string
-		methods := []string{r.method}
-		if r.method == http.MethodGet {
+		methods := []string{r.Method}
+		if r.Method == http.MethodGet {
 			known, methods = []string{"consistency"}, []string{"GET", "HEAD"}
 		}
-		path := openAPIPath(r.path)
-		for _, p := range specificationFor(t).specified.Paths.Value(path).GetOperation(r.method).Parameters {
+		path := openAPIPath(r.Path)
+		for _, p := range specificationFor(t).specified.Paths.Value(path).GetOperation(r.Method).Parameters {
 			if p.Value.In == "query" && p.Value.Name != "consistency" {
 				known = append(known, p.Value.Name)
 			}
@@ -35,11 +35,11 @@ func TestQueriesAreReadStrictly(t *testing.T) {
 		}
 		for _, name := range known {
 			if name != "floor" && name != "tag" { // these are lists
-				send(t, s, r.method, path+"?"+name+"=local&"+name+"=local", "").wantProblem(400, "invalid_request", name+" is given twice")
+				send(t, s, r.Method, path+"?"+name+"=local&"+name+"=local", "").wantProblem(400, "invalid_request", name+" is given twice")
 			}
 		}
-		send(t, s, r.method, path+"?consistency=lokal", "").wantProblem(400, "invalid_request", "consistency")
-		send(t, s, r.method, path+"?consistency=%zz", "").wantProblem(400, "invalid_request", "%zz")
+		send(t, s, r.Method, path+"?consistency=lokal", "").wantProblem(400, "invalid_request", "consistency")
+		send(t, s, r.Method, path+"?consistency=%zz", "").wantProblem(400, "invalid_request", "%zz")
 	}
 	wantUnasked(t, node)
 	send(t, s, "GET", "/v1/links?tag=", "").wantProblem(400, "invalid_request", "tag")

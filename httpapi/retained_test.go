@@ -10,13 +10,14 @@ import (
 	"weak"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/limits"
 )
 
 // What a node remembers of a header must not keep the whole header in memory, because clients can send 32 KiB
 // with each request.
 func TestLongHeadersAreNotKept(t *testing.T) {
 	s := newServer(t, &fakenode.Node{})
-	limits := newLimiters(1, requestBurst)
+	rate := limits.NewRate(1, time.Second)
 	visit := func(agent, referrer string) {
 		s.visits.Count("abc", http.Header{"User-Agent": {agent}, "Referer": {referrer}}, "", time.Now())
 	}
@@ -27,7 +28,7 @@ func TestLongHeadersAreNotKept(t *testing.T) {
 		{"User-Agent of a browser", firefox[12:], func(value string) { visit(value, "") }},
 		{"User-Agent of a bot", "curl/8.9.1", func(value string) { visit(value, "") }},
 		{"Referer", "https://news.example/", func(value string) { visit(firefox[12:], value) }},
-		{"Authorization", "Id345678", func(value string) { limits.take(limiterKey{token: value[:8]}, time.Now()) }},
+		{"Authorization", "Id345678", func(value string) { rate.Take(limits.Client{Token: value[:8]}, time.Now()) }},
 	} {
 		kept := func() weak.Pointer[byte] {
 			value := row.begin + strings.Repeat("x", 30_000)
@@ -39,5 +40,5 @@ func TestLongHeadersAreNotKept(t *testing.T) {
 		}
 	}
 	runtime.KeepAlive(s)
-	runtime.KeepAlive(limits)
+	runtime.KeepAlive(rate)
 }

@@ -1,289 +1,171 @@
 package httpapi
 
 import (
-	"context"
-	"errors"
-	"fmt"
-	"net/http"
-	"runtime/debug"
 	"strings"
-	"time"
 
-	"github.com/labstack/echo/v4"
-
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/health"
+	"github.com/kgs-cluster/kgs/httpapi/internal/redirect"
+	"github.com/kgs-cluster/kgs/httpapi/internal/router"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shlink"
+	"github.com/kgs-cluster/kgs/httpapi/internal/ui"
 )
-
-// handler handles the requests of a route. Its waits end with ctx. An error becomes the response.
-type handler func(ctx context.Context, c echo.Context) error
-
-// route is a line of the route table. Each GET route also serves HEAD.
-type route struct {
-	method, path string
-	least        pb.Role // required role, see auth.go; public routes change nothing
-	handler      handler
-}
 
 // The roles of the route table. Each role includes the ones above it.
 const (
-	public = pb.Role_NO_ROLE
-	read   = pb.Role_READ
-	keys   = pb.Role_KEYS
-	write  = pb.Role_WRITE
-	admin  = pb.Role_ADMIN
+	public  = pb.Role_NO_ROLE
+	read    = pb.Role_READ
+	keyRole = pb.Role_KEYS
+	write   = pb.Role_WRITE
+	admin   = pb.Role_ADMIN
 )
 
-// apiRoutes are the routes whose first path segment is in apiSegments.
-func (s *Server) apiRoutes() []route {
-	return append(s.shlinkRoutes(), []route{
-		{http.MethodPost, "/v1/keys", keys, s.takeKeys},
-		{http.MethodPost, "/v1/keys/return", keys, s.returnKeys},
-		{http.MethodGet, "/v1/keys/:key", read, s.inspectKey},
+// How a route deals with domains; see access.Reach.
+const (
+	closed     = access.Closed
+	neutral    = access.Neutral
+	oneDomain  = access.OneDomain
+	anyDomains = access.AnyDomains
+	spanning   = access.Spanning
+)
 
-		{http.MethodPost, "/v1/links", write, s.createLink},
-		{http.MethodGet, "/v1/links", read, s.listLinks},
-		{http.MethodPost, "/v1/links/batch", write, s.createBatch},
-		{http.MethodPost, "/v1/links/bulk/delete", write, s.bulkDelete},
-		{http.MethodPost, "/v1/links/bulk/update", write, s.bulkUpdate},
-		{http.MethodGet, "/v1/links/:key", read, s.getLink},
-		{http.MethodGet, "/v1/links/:key/stats", read, s.linkStats},
-		{http.MethodPatch, "/v1/links/:key", write, s.updateLink},
-		{http.MethodDelete, "/v1/links/:key", write, s.deleteLink},
+var (
+	listParams  = []string{"limit", "cursor", "order", "tag", "q", "search", "owner", "created_since", "created_before", "state", "include"}
+	visitParams = []string{"interval", "since", "before", "last", "format", "table"}
+)
 
-		{http.MethodGet, "/v1/visits", read, s.visitsOfLinks},
-		{http.MethodGet, "/v1/visits/unknown", read, s.unknownVisits},
-		{http.MethodDelete, "/v1/visits/unknown", write, s.deleteUnknownVisits},
-		{http.MethodGet, "/v1/links/:key/visits", read, s.linkVisits},
-		{http.MethodDelete, "/v1/links/:key/visits", write, s.deleteLinkVisits},
-
-		{http.MethodGet, "/v1/tags", read, s.listTags},
-		{http.MethodPost, "/v1/tags/rename", write, s.renameTag},
-		{http.MethodPost, "/v1/tags/delete", write, s.deleteTag},
-
-		{http.MethodGet, "/v1/watch", read, s.watchLinks},
-
-		{http.MethodGet, "/v1/domains", read, s.listDomains},
-		{http.MethodPost, "/v1/domains", admin, s.createDomain},
-		{http.MethodGet, "/v1/domains/:name", read, s.getDomain},
-		{http.MethodPatch, "/v1/domains/:name", admin, s.updateDomain},
-		{http.MethodDelete, "/v1/domains/:name", admin, s.deleteDomain},
-
-		{http.MethodGet, "/v1/keyspaces", read, s.listKeyspaces},
-		{http.MethodPost, "/v1/keyspaces", admin, s.createKeyspace},
-		{http.MethodGet, "/v1/keyspaces/:name", read, s.getKeyspace},
-		{http.MethodPatch, "/v1/keyspaces/:name", admin, s.updateKeyspace},
-		{http.MethodGet, "/v1/keyspaces/:name/unused", read, s.unusedRows},
-		{http.MethodGet, "/v1/keyspaces/:name/used", read, s.usedRows},
-
-		{http.MethodGet, "/v1/cluster", read, s.clusterStatus},
-		{http.MethodGet, "/v1/cluster/watch", read, s.watchCluster},
-		{http.MethodPost, "/v1/cluster/nodes", admin, s.joinNode},
-		{http.MethodDelete, "/v1/cluster/nodes/:id", admin, s.removeNode},
-		{http.MethodPost, "/v1/cluster/nodes/:id/readmit", admin, s.readmitNode},
-		{http.MethodPost, "/v1/cluster/transfer", admin, s.transferLeader},
-		{http.MethodPut, "/v1/cluster/clock", admin, s.setClock},
-		{http.MethodGet, "/v1/cluster/snapshot", admin, s.saveSnapshot},
-		{http.MethodPut, "/v1/cluster/snapshot", admin, s.restoreSnapshot},
-		{http.MethodGet, "/v1/cluster/restores", admin, s.listRestores},
-		{http.MethodGet, "/v1/cluster/restores/:id", admin, s.getRestore},
-		{http.MethodDelete, "/v1/cluster/restores/:id", admin, s.cancelRestore},
-
-		{http.MethodPost, "/v1/tokens", admin, s.createToken},
-		{http.MethodGet, "/v1/tokens", admin, s.listTokens},
-		{http.MethodGet, "/v1/tokens/self", read, s.ownToken},
-		{http.MethodDelete, "/v1/tokens/:id", admin, s.revokeToken},
-
-		{http.MethodPost, "/v1/webhooks", admin, s.createWebhook},
-		{http.MethodGet, "/v1/webhooks", admin, s.listWebhooks},
-		{http.MethodGet, "/v1/webhooks/:id", admin, s.getWebhook},
-		{http.MethodPatch, "/v1/webhooks/:id", admin, s.updateWebhook},
-		{http.MethodDelete, "/v1/webhooks/:id", admin, s.deleteWebhook},
-		{http.MethodPost, "/v1/webhooks/:id/test", admin, s.testWebhook},
-		{http.MethodPost, "/v1/webhooks/:id/rotate", admin, s.rotateWebhook},
-		{http.MethodDelete, "/v1/webhooks/:id/backlog", admin, s.discardBacklog},
-
-		{http.MethodGet, "/livez", public, s.livez},
-		{http.MethodGet, "/readyz", public, s.readyz},
-		{http.MethodGet, "/readyz/redirects", public, s.redirectsReady},
-		{http.MethodGet, "/health", public, s.redirectsReady}, // monitors try /health and /healthz
-		{http.MethodGet, "/healthz", public, s.redirectsReady},
-		{http.MethodGet, "/metrics", read, s.metricsPage},
-
-		{http.MethodGet, "/openapi.json", public, s.openAPIPage},
-		{http.MethodGet, "/docs", public, s.docsPage},
-		{http.MethodGet, "/robots.txt", public, s.robots},
-		{http.MethodGet, "/favicon.ico", public, s.favicon},
-		{http.MethodGet, "/ui", public, s.uiMoved},
-		{http.MethodGet, "/ui/", public, s.uiFile},
-		{http.MethodGet, "/ui/:file", public, s.uiFile},
-	}...)
+// route returns a line of the route table. pattern is a method and a path.
+func route(pattern string, role pb.Role, reach access.Reach, handler router.Handler, params ...string) router.Route {
+	method, path, _ := strings.Cut(pattern, " ")
+	return router.Route{Method: method, Path: path, Role: role, Reach: reach, Handler: handler, Params: params}
 }
 
-// keyRoutes are the routes whose first path segment is a link's key or empty.
-func (s *Server) keyRoutes() []route {
-	return []route{
-		{http.MethodGet, "/", public, s.root},
-		{http.MethodGet, "/:key", public, s.redirect}, // and /{key}+
-		{http.MethodPost, "/:key", public, s.redirect},
-		{http.MethodPut, "/:key", public, s.redirect},
-		{http.MethodPatch, "/:key", public, s.redirect},
-		{http.MethodDelete, "/:key", public, s.redirect},
-		{http.MethodGet, "/:key/unlock", public, s.backToLink},
-		{http.MethodPost, "/:key/unlock", public, s.unlock},
-		{http.MethodGet, "/:key/qr", public, s.qrCode},
-		{http.MethodGet, "/:key/qr-code", public, s.shlinkQRCode},
-	}
-}
+// routes is the route table: who may call each route, in which domains, and with which parameters.
+func (s *Server) routes() []router.Route {
+	return []router.Route{
+		// Shlink's API.
+		route("GET /rest/v3/short-urls", read, spanning, s.shlink.List),
+		route("POST /rest/v3/short-urls", write, oneDomain, s.shlink.Create),
+		route("GET /rest/v3/short-urls/:key", read, oneDomain, s.shlink.Get),
+		route("PATCH /rest/v3/short-urls/:key", write, oneDomain, s.shlink.Update),
+		route("DELETE /rest/v3/short-urls/:key", write, oneDomain, s.links.Delete),
+		route("GET /rest/v3/short-urls/:key/redirect-rules", read, oneDomain, s.shlink.Rules),
+		route("POST /rest/v3/short-urls/:key/redirect-rules", write, oneDomain, s.shlink.SetRules),
+		route("GET /rest/v3/short-urls/:key/visits", read, oneDomain, shlink.NoSingleVisits),
+		route("DELETE /rest/v3/short-urls/:key/visits", write, oneDomain, s.stats.DeleteLinkVisits),
 
-// apiSegments are the first path segments that are not keys. They have a router of their own: a common one
-// would treat GET /v1/keys, which is an invalid method, as a redirect for the key "v1/keys".
-var apiSegments = map[string]bool{"v1": true, "rest": true, "livez": true, "readyz": true, "metrics": true, "ui": true,
-	"openapi.json": true, "docs": true, "robots.txt": true, "favicon.ico": true, "health": true, "healthz": true}
+		route("GET /rest/v3/tags", read, spanning, s.shlink.Tags),
+		route("GET /rest/v3/tags/stats", read, spanning, s.shlink.TagStats),
+		route("GET /rest/v3/tags/:tag/visits", read, closed, shlink.NoSingleVisits),
+		route("PUT /rest/v3/tags", write, spanning, s.shlink.RenameTag),
+		route("DELETE /rest/v3/tags", write, spanning, s.shlink.DeleteTags),
 
-// isAPI reports whether apiRoutes handles the path.
-func isAPI(path string) bool {
-	segment, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-	return apiSegments[segment] && (segment != "rest" || isShlink(path)) // "rest" may be an alias from an earlier version
-}
+		route("GET /rest/v3/visits", read, spanning, s.shlink.Visits),
+		route("GET /rest/v3/visits/non-orphan", read, closed, shlink.NoSingleVisits),
+		route("GET /rest/v3/visits/orphan", read, spanning, shlink.NoSingleVisits),
+		route("DELETE /rest/v3/visits/orphan", write, spanning, s.stats.DeleteUnknownVisits),
 
-// newRouter builds an echo instance. It wraps each handler once, because echo's middleware builds its chain
-// for every request.
-func (s *Server) newRouter(routes []route, unrouted *routeMetrics) *echo.Echo {
-	e := echo.New()
-	e.HTTPErrorHandler = func(err error, c echo.Context) { // only called for requests without a route
-		start := time.Now()
-		s.writeProblem(c, notRouted(c, err))
-		s.finish(unrouted, c, start)
-	}
-	for _, r := range routes {
-		if r.audited() {
-			r.handler = s.auditing(r.handler)
-		}
-		e.Add(r.method, r.path, s.wrap(r.method, r))
-		if r.method == http.MethodGet {
-			e.Add(http.MethodHead, r.path, s.wrap(http.MethodHead, r))
-		}
-	}
-	return e
-}
+		route("GET /rest/v3/domains", read, neutral, s.shlink.Domains),
+		route("GET /rest/v3/domains/:domain/visits", read, closed, shlink.NoSingleVisits),
+		route("PATCH /rest/v3/domains/redirects", admin, closed, s.shlink.SetRedirects),
 
-// notRouted returns the problem for a request without a route.
-func notRouted(c echo.Context, err error) error {
-	switch {
-	case errors.Is(err, echo.ErrNotFound) || !sameDepth(c):
-		c.Response().Header().Del(echo.HeaderAllow)
-		return errNoPage(c)
-	case errors.Is(err, echo.ErrMethodNotAllowed):
-		return refusef(kindMethodNotAllowed, "want %s", c.Response().Header().Get(echo.HeaderAllow))
-	}
-	return err
-}
+		route("GET /rest/v3/mercure-info", read, neutral, shlink.NoMercure),
+		route("GET /rest/v3/health", public, closed, s.shlink.Health),
+		route("GET /rest/health", public, closed, s.shlink.Health),
 
-// sameDepth reports whether the path has as many segments as its route. Echo lets the last parameter of a
-// route match the whole rest of the path.
-func sameDepth(c echo.Context) bool {
-	return strings.Count(c.Path(), "/") == strings.Count(echo.GetPath(c.Request()), "/")
-}
+		// The API of kgs.
+		route("POST /v1/keys", keyRole, neutral, s.keys.Take),
+		route("POST /v1/keys/return", keyRole, neutral, s.keys.Return),
+		route("GET /v1/keys/:key", read, closed, s.keys.Inspect, "keyspace"),
 
-func errNoPage(c echo.Context) error {
-	return refusef(kindNotFound, "%.200q", c.Request().URL.Path)
-}
+		route("POST /v1/links", write, oneDomain, s.links.Create),
+		route("GET /v1/links", read, anyDomains, s.links.List, listParams...),
+		route("POST /v1/links/batch", write, oneDomain, s.links.CreateBatch),
+		route("POST /v1/links/bulk/delete", write, anyDomains, s.links.BulkDelete),
+		route("POST /v1/links/bulk/update", write, anyDomains, s.links.BulkUpdate),
+		route("GET /v1/links/:key", read, oneDomain, s.links.Get),
+		route("GET /v1/links/:key/stats", read, oneDomain, s.stats.LinkSummary),
+		route("PATCH /v1/links/:key", write, oneDomain, s.links.Update),
+		route("DELETE /v1/links/:key", write, oneDomain, s.links.Delete, "if_version"),
 
-// wrap adds what all routes have in common to a handler.
-func (s *Server) wrap(method string, r route) echo.HandlerFunc {
-	metrics := s.metrics.forRoute(method, r.path)
-	tracer := s.tracer
-	if !r.traced() {
-		tracer = nil
-	}
-	return func(c echo.Context) error {
-		start := time.Now()
-		s.metrics.running.Inc()
-		defer s.metrics.running.Dec()
-		span := identify(c, tracer, method, r.path)
-		if span != nil {
-			defer func() { endSpan(span, c.Response().Status) }()
-		}
-		if err := s.call(c, start, r); err != nil {
-			s.writeProblem(c, err)
-		}
-		s.finish(metrics, c, start)
-		return nil
-	}
-}
+		route("GET /v1/visits", read, anyDomains, s.stats.AllVisits, append([]string{"tag"}, visitParams...)...),
+		route("GET /v1/visits/unknown", read, anyDomains, s.stats.UnknownVisits, visitParams...),
+		route("DELETE /v1/visits/unknown", write, anyDomains, s.stats.DeleteUnknownVisits),
+		route("GET /v1/links/:key/visits", read, oneDomain, s.stats.LinkVisits, visitParams...),
+		route("DELETE /v1/links/:key/visits", write, oneDomain, s.stats.DeleteLinkVisits),
 
-// call checks that the client may send the request, then runs the handler with the request's deadline. It
-// turns a panic into an error.
-func (s *Server) call(c echo.Context, start time.Time, to route) (err error) {
-	r := c.Request()
-	if !sameDepth(c) {
-		return errNoPage(c)
-	}
-	timeout, err := requestTimeout(r.Header)
-	if err != nil {
-		return err
-	}
-	ctx := withTimeout(c, start, timeout)
-	defer ctx.release()
-	defer func() {
-		if fault := recover(); fault != nil {
-			if fault == http.ErrAbortHandler { // the handler aborts the response
-				panic(fault)
-			}
-			if c.Response().Committed { // a partial response must not look complete
-				s.log.Error("panic", "path", loggedPath(r), "error", fault, "stack", string(debug.Stack()))
-				panic(http.ErrAbortHandler)
-			}
-			err = fmt.Errorf("panic: %v\n%s", fault, debug.Stack())
-		}
-	}()
-	if err := s.admit(ctx, c, to); err != nil {
-		return err
-	}
-	if err := to.checkQuery(r); err != nil {
-		return err
-	}
-	if to.least != public { // protected responses must not be cached
-		c.Response().Header()["Cache-Control"] = noStore
-		if err := s.enterDomain(ctx, c, to); err != nil {
-			return err
-		}
-	}
-	if guarded(c) && isMutation(r) {
-		return to.handler(cluster.WithToken(ctx, requestToken(r.Header)), c)
-	}
-	return to.handler(ctx, c)
-}
+		route("GET /v1/tags", read, anyDomains, s.links.ListTags, "limit", "cursor", "q"),
+		route("POST /v1/tags/rename", write, anyDomains, s.links.RenameTag),
+		route("POST /v1/tags/delete", write, anyDomains, s.links.DeleteTag),
 
-// admit refuses a request that the client may not send, or not now.
-func (s *Server) admit(ctx context.Context, c echo.Context, to route) (err error) {
-	valid := false
-	if to.least != public {
-		needed, fault := s.needsToken(ctx, c)
-		switch {
-		case fault != nil:
-			err = fault
-		case needed:
-			valid, err = s.authorize(ctx, c, to.least)
-		case s.pages.Check(c.Request()) != nil || s.isRebound(c.Request()):
-			return errCrossOrigin
-		}
-	}
-	if s.requestLimits != nil && to.limited() {
-		if limited := s.limitRequest(c.Request(), valid); limited != nil {
-			return limited
-		}
-	}
-	return err
-}
+		route("GET /v1/watch", read, anyDomains, s.links.Watch, "after"),
 
-func (s *Server) finish(m *routeMetrics, c echo.Context, start time.Time) {
-	elapsed := time.Since(start)
-	m.observe(c.Response().Status, elapsed)
-	if s.log.IsDebug() {
-		r := c.Request()
-		s.log.Debug("request", "method", r.Method, "path", loggedPath(r), "status", c.Response().Status,
-			"bytes", c.Response().Size, "took", elapsed, "from", s.clientName(r), "request", requestID(c))
+		route("GET /v1/domains", read, neutral, s.domains.List),
+		route("POST /v1/domains", admin, neutral, s.domains.Create),
+		route("GET /v1/domains/:name", read, neutral, s.domains.Get),
+		route("PATCH /v1/domains/:name", admin, neutral, s.domains.Update),
+		route("DELETE /v1/domains/:name", admin, neutral, s.domains.Delete),
+
+		route("GET /v1/keyspaces", read, neutral, s.keys.ListSpaces),
+		route("POST /v1/keyspaces", admin, neutral, s.keys.CreateSpace),
+		route("GET /v1/keyspaces/:name", read, neutral, s.keys.GetSpace),
+		route("PATCH /v1/keyspaces/:name", admin, neutral, s.keys.UpdateSpace),
+		route("GET /v1/keyspaces/:name/unused", read, closed, s.keys.UnusedRows, "limit", "cursor"),
+		route("GET /v1/keyspaces/:name/used", read, closed, s.keys.UsedRows, "limit", "cursor"),
+
+		route("GET /v1/cluster", read, neutral, s.members.Status),
+		route("GET /v1/cluster/watch", read, neutral, s.members.Watch),
+		route("POST /v1/cluster/nodes", admin, closed, s.members.Join),
+		route("DELETE /v1/cluster/nodes/:id", admin, closed, s.members.Remove, "force"),
+		route("POST /v1/cluster/nodes/:id/readmit", admin, closed, s.members.Readmit),
+		route("POST /v1/cluster/transfer", admin, closed, s.members.Transfer),
+		route("PUT /v1/cluster/clock", admin, closed, s.members.SetClock),
+		route("GET /v1/cluster/snapshot", admin, closed, s.backups.Save),
+		route("PUT /v1/cluster/snapshot", admin, closed, s.backups.Restore, "floor"),
+		route("GET /v1/cluster/restores", admin, closed, s.backups.ListJobs),
+		route("GET /v1/cluster/restores/:id", admin, closed, s.backups.GetJob),
+		route("DELETE /v1/cluster/restores/:id", admin, closed, s.backups.CancelJob),
+
+		route("POST /v1/tokens", admin, closed, s.tokens.Create),
+		route("GET /v1/tokens", admin, closed, s.tokens.List),
+		route("GET /v1/tokens/self", read, neutral, s.tokens.Self),
+		route("DELETE /v1/tokens/:id", admin, closed, s.tokens.Revoke),
+
+		route("POST /v1/webhooks", admin, closed, s.webhooks.Create),
+		route("GET /v1/webhooks", admin, closed, s.webhooks.List),
+		route("GET /v1/webhooks/:id", admin, closed, s.webhooks.Get),
+		route("PATCH /v1/webhooks/:id", admin, closed, s.webhooks.Update),
+		route("DELETE /v1/webhooks/:id", admin, closed, s.webhooks.Delete),
+		route("POST /v1/webhooks/:id/test", admin, closed, s.webhooks.Test),
+		route("POST /v1/webhooks/:id/rotate", admin, closed, s.webhooks.Rotate),
+		route("DELETE /v1/webhooks/:id/backlog", admin, closed, s.webhooks.DiscardBacklog),
+
+		route("GET /livez", public, closed, health.Live),
+		route("GET /readyz", public, closed, s.health.Ready),
+		route("GET /readyz/redirects", public, closed, s.health.RedirectsReady),
+		route("GET /health", public, closed, s.health.RedirectsReady), // monitors try /health and /healthz
+		route("GET /healthz", public, closed, s.health.RedirectsReady),
+		route("GET /metrics", read, closed, s.metrics.Serve),
+
+		route("GET /openapi.json", public, closed, s.openAPI),
+		route("GET /docs", public, closed, ui.Docs),
+		route("GET /robots.txt", public, closed, redirect.Robots),
+		route("GET /favicon.ico", public, closed, ui.Favicon),
+		route("GET /ui", public, closed, ui.Moved),
+		route("GET /ui/", public, closed, ui.File),
+		route("GET /ui/:file", public, closed, ui.File),
+
+		// Visitors of links. All other first segments of a path must be known to paths.IsAPI.
+		route("GET /", public, closed, s.redirect.Root),
+		route("GET /:key", public, closed, s.redirect.Follow), // and /{key}+
+		route("POST /:key", public, closed, s.redirect.Follow),
+		route("PUT /:key", public, closed, s.redirect.Follow),
+		route("PATCH /:key", public, closed, s.redirect.Follow),
+		route("DELETE /:key", public, closed, s.redirect.Follow),
+		route("GET /:key/unlock", public, closed, redirect.BackToLink),
+		route("POST /:key/unlock", public, closed, s.redirect.Unlock),
+		route("GET /:key/qr", public, closed, s.redirect.QRCode),
+		route("GET /:key/qr-code", public, closed, s.redirect.ShlinkQRCode),
 	}
 }

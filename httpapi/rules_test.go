@@ -37,7 +37,7 @@ func TestRuleConditions(t *testing.T) {
 		{`"before":"1999-01-01T00:00:00Z"`, "", "no-store", nil, []string{""}},
 	} {
 		t.Run(c.conditions, func(t *testing.T) {
-			s := limitedServer(t, Config{Service: &fakenode.Node{Name: "n1"}, Country: func(netip.Addr) string { return "GB" }})
+			s := serverWith(t, Config{Service: &fakenode.Node{Name: "n1"}, Country: func(netip.Addr) string { return "GB" }})
 			send(t, s, "POST", "/v1/links", `{"alias":"abc","url":"https://a.example/","redirect":301,"rules":[{"url":"https://b.example/",`+c.conditions+`}]}`).wantStatus(201)
 			for want, requests := range map[string][]string{"https://b.example/": c.meet, "https://a.example/": c.miss} {
 				for _, header := range requests {

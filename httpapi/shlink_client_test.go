@@ -10,9 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 )
 
 // ask sends a request as a client of Shlink does. Unlike send, it does not expect the form that openapi.yaml
@@ -108,7 +111,7 @@ func TestPHPSDKReadsLists(t *testing.T) {
 		t.Helper()
 		s := serverOf(t, newLibrary(45))
 		for page := 1; page < 10; page++ {
-			var answer map[string]listJSON[any]
+			var answer map[string]shlinkPage[any]
 			e := ask(t, s, "GET", fmt.Sprintf("%s&page=%d", target, page), "").wantStatus(200)
 			if err := json.Unmarshal(e.Body.Bytes(), &answer); err != nil {
 				t.Fatal(err)
@@ -172,8 +175,8 @@ func TestShlinkBodies(t *testing.T) {
 			`"forwardQuery":true,"customSlug":null,"findIfExists":true,"domain":null,"shortCodeLength":5}`, &pb.CreateLink{FindIfExists: true, Link: &pb.Link{ForwardQuery: true}}},
 		{"web client 3", "application/json", `{` + target + `,"validateUrl":false,"deviceLongUrls":{"android":null},"shortCodeLength":"8","maxVisits":"3","customSlug":""}`,
 			&pb.CreateLink{Link: &pb.Link{ForwardQuery: true, MaxVisits: 3}}},
-		{"PHP form", typeForm, form.Encode(), &pb.CreateLink{FindIfExists: true, Link: &pb.Link{Tags: []string{"a", "b"}, MaxVisits: 3}}},
-		{"curl -d", typeForm, `{` + target + `}`, &pb.CreateLink{Link: &pb.Link{ForwardQuery: true}}},
+		{"PHP form", request.FormType, form.Encode(), &pb.CreateLink{FindIfExists: true, Link: &pb.Link{Tags: []string{"a", "b"}, MaxVisits: 3}}},
+		{"curl -d", request.FormType, `{` + target + `}`, &pb.CreateLink{Link: &pb.Link{ForwardQuery: true}}},
 		{"PHP list with gaps", "", `{` + target + `,"tags":{"0":" a ","2":2026},"title":7}`, &pb.CreateLink{Link: &pb.Link{ForwardQuery: true, Tags: []string{"a", "2026"}, Title: "7"}}},
 		{"a page's title", "", `{` + target + `,"title":" a\n` + strings.Repeat("ü", 600) + `"}`, &pb.CreateLink{Link: &pb.Link{ForwardQuery: true, Title: "a " + strings.Repeat("ü", 510)}}},
 		{"slug", "", `{` + target + `,"customSlug":"my cool/slug","pathPrefix":"x-"}`, &pb.CreateLink{Alias: "x-my-cool-slug", Link: &pb.Link{ForwardQuery: true}}},
@@ -183,7 +186,8 @@ func TestShlinkBodies(t *testing.T) {
 			ask(t, newServer(t, node), "POST", "/rest/v3/short-urls", row.body, "Content-Type: "+row.contentType).php()
 			got, want := node.Asked()[0].(fakenode.Call).Args[0].([]cluster.CreateRequest)[0].Create, row.want
 			want.Link.Url = "https://a.example/"
-			if got.Alias != want.Alias || got.FindIfExists != want.FindIfExists || !isRequested(got.Link, want) {
+			want.Link.CreatedAt, want.Link.Alias = got.Link.CreatedAt, got.Link.Alias // set by the node
+			if got.Alias != want.Alias || got.FindIfExists != want.FindIfExists || got.Ttl != 0 || !proto.Equal(got.Link, want.Link) {
 				t.Errorf("asked for %v, want %v", got, want)
 			}
 		})
@@ -198,26 +202,6 @@ func TestShlinkManagerEdits(t *testing.T) {
 	u := node.Asked()[0].(fakenode.Call).Args[0].(*pb.UpdateLink)
 	if *u.Url != "https://b.example/" || *u.NotBefore != 0 || *u.ExpiresAt != 0 || *u.MaxVisits != 0 || *u.Title != "" || !slices.Equal(u.Tags, []string{"a"}) || !*u.ForwardQuery {
 		t.Errorf("asked for %v", u)
-	}
-}
-
-func TestShlinkTimes(t *testing.T) {
-	for text, want := range map[string]string{
-		"2026-01-02":                "2026-01-02T00:00:00+00:00",
-		"2026-01-02T03:04:05.678":   "2026-01-02T03:04:05+00:00", // Dart, local time
-		"2026-01-02T03:04:05.678Z":  "2026-01-02T03:04:05+00:00",
-		"2026-01-02T03:04:05+01:00": "2026-01-02T02:04:05+00:00",
-		"2026-01-02T03:04:05+0100":  "2026-01-02T02:04:05+00:00", // PHP's DATE_ISO8601
-		"2026-01-02T03:04:05 01:00": "2026-01-02T02:04:05+00:00", // + in a query
-		"2026-01-02 03:04:05":       "2026-01-02T03:04:05+00:00",
-		"2026-01-02T03:04":          "2026-01-02T03:04:00+00:00",
-		"":                          "1970-01-01T00:00:00+00:00", // none
-		"01/02/2026":                "", "2026-13-01": "", "tomorrow": "", "0001-01-01": "",
-	} {
-		ms, err := readShlinkTime("validSince", &text)
-		if (err != nil) != (want == "") || err == nil && shlinkTime(*ms) != want {
-			t.Errorf("%q: %v, %v, want %q", text, ms, err, want)
-		}
 	}
 }
 
@@ -305,11 +289,11 @@ func TestShlinkRefusesDamagedURLs(t *testing.T) {
 			ask(t, s, "GET", "/rest/v3/short-urls/shorten?longUrl="+long, "").wantStatus(400)
 		})
 		t.Run("form "+long, func(t *testing.T) {
-			ask(t, s, "POST", "/rest/v3/short-urls", "longUrl="+long, "Content-Type: "+typeForm).wantStatus(400)
+			ask(t, s, "POST", "/rest/v3/short-urls", "longUrl="+long, "Content-Type: "+request.FormType).wantStatus(400)
 		})
 	}
 	for _, form := range []string{"longUrl=https://a.example/?x=1&tags[]=a", "validateUrl=0&longUrl=https://a.example/?x=1", "longUrl=https://a.example/?x=1&validateUrl=0"} {
-		if u := ask(t, newServer(t, &fakenode.Node{}), "POST", "/rest/v3/short-urls", form, "Content-Type: "+typeForm).php(); u.LongURL != "https://a.example/?x=1" {
+		if u := ask(t, newServer(t, &fakenode.Node{}), "POST", "/rest/v3/short-urls", form, "Content-Type: "+request.FormType).php(); u.LongURL != "https://a.example/?x=1" {
 			t.Errorf("%s: %+v", form, u)
 		}
 	}

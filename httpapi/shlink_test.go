@@ -14,13 +14,15 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 )
 
 // wantShlink expects a problem with one of Shlink's types, or one of ours.
 func (e exchange) wantShlink(status int, kind string, elements ...string) exchange {
 	e.t.Helper()
 	e.wantStatus(status).wantHeader("Content-Type", "application/problem+json")
-	var p problemJSON
+	var p problem.Body
 	if err := json.Unmarshal(e.Body.Bytes(), &p); err != nil {
 		e.t.Fatal(err)
 	}
@@ -117,7 +119,7 @@ func TestBadShortURLs(t *testing.T) {
 		send(t, s, "POST", "/rest/v3/short-urls", body).wantShlink(400, "invalid-data")
 	}
 	for _, form := range []string{"longUrl=%", "longUrl=%ff", "title=a"} {
-		ask(t, s, "POST", "/rest/v3/short-urls", form, "Content-Type: "+typeForm).wantStatus(400)
+		ask(t, s, "POST", "/rest/v3/short-urls", form, "Content-Type: "+request.FormType).wantStatus(400)
 	}
 	send(t, s, "POST", "/rest/v3/short-urls", `{}`, "Content-Type: text/csv").wantShlink(415, "urn:kgs:problem:unsupported_media_type")
 	wantUnasked(t, node)
@@ -267,12 +269,18 @@ func serverOf(t *testing.T, service Service) *Server {
 	return s
 }
 
+// shlinkPage is a page of a list in Shlink's API.
+type shlinkPage[T any] struct {
+	Data       []T
+	Pagination struct{ CurrentPage, PagesCount, ItemsInCurrentPage, TotalItems int }
+}
+
 // list summarizes a list in a line: the last digits of its short codes, page/pages, and the total.
 func (e exchange) list() string {
 	e.t.Helper()
 	e.wantStatus(200)
 	var answer struct {
-		ShortURLs listJSON[shortURLJSON] `json:"shortUrls"`
+		ShortURLs shlinkPage[struct{ ShortCode string }] `json:"shortUrls"`
 	}
 	if err := json.Unmarshal(e.Body.Bytes(), &answer); err != nil {
 		e.t.Fatal(err)
@@ -410,7 +418,9 @@ func TestShlinkTagsAndVisits(t *testing.T) {
 	for order, want := range map[string]string{
 		"shortUrlsCount-DESC": "Even three rare", "visits-ASC": "rare Even three", "visitsCount-DESC": "three Even rare", "nonBotVisits": "rare Even three", "nope-DESC": "three rare Even",
 	} {
-		var answer struct{ Tags listJSON[tagStatsJSON] }
+		var answer struct {
+			Tags shlinkPage[struct{ Tag string }]
+		}
 		if err := json.Unmarshal(ask(t, s, "GET", "/rest/v3/tags/stats?page=0&itemsPerPage=0&orderBy="+order, "").wantStatus(200).Body.Bytes(), &answer); err != nil {
 			t.Fatal(err)
 		}

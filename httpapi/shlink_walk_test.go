@@ -76,14 +76,14 @@ func TestSlowClientsKeepNoWalk(t *testing.T) {
 				s.ServeHTTP(w, httptest.NewRequest("GET", "/rest/v3/"+target, nil))
 			}()
 			synctest.Wait()
-			if n := len(s.walks.all); n != slots {
+			if n := maxWalks - freeSlots(s.capacity.walks); n != slots {
 				t.Errorf("%s: %d slots while it is written, want %d", target, n, slots)
 			}
 			<-done
 			if took := time.Since(began); slots > 0 && took > walkWriteTimeout {
 				t.Errorf("%s: %v", target, took)
 			}
-			if n := len(s.walks.all); n != 0 {
+			if n := maxWalks - freeSlots(s.capacity.walks); n != 0 {
 				t.Errorf("%s: %d slots at the end", target, n)
 			}
 		}

@@ -7,19 +7,22 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+
+	"github.com/kgs-cluster/kgs/httpapi/internal/limits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 )
 
 // A client whose requests of a kind take long gets half of the slots for them. So other clients still find one.
 func TestNoClientTakesAllSlots(t *testing.T) {
 	for name, row := range map[string]struct {
 		method, path, body string
-		slots              func(*Server) *slots
+		slots              func(*Server) *limits.Slots
 	}{
-		"batches":  {"POST", "/v1/links/batch", `{"url":"https://a.example/"}`, func(s *Server) *slots { return s.batches }},
-		"returns":  {"POST", "/v1/keys/return", `{"receipt":"AQ","keys":["k"` + strings.Repeat(" ", maxBody) + `]}`, func(s *Server) *slots { return s.returns }},
-		"backups":  {"GET", snapshotPath, "", func(s *Server) *slots { return s.snapshots }},
-		"restores": {"PUT", snapshotPath, "x", func(s *Server) *slots { return s.snapshots }},
-		"lists":    {"GET", "/rest/v3/short-urls?orderBy=title&itemsPerPage=-1", "", func(s *Server) *slots { return s.walks }},
+		"batches":  {"POST", "/v1/links/batch", `{"url":"https://a.example/"}`, func(s *Server) *limits.Slots { return s.capacity.batches }},
+		"returns":  {"POST", "/v1/keys/return", `{"receipt":"AQ","keys":["k"` + strings.Repeat(" ", request.MaxBody) + `]}`, func(s *Server) *limits.Slots { return s.capacity.returns }},
+		"backups":  {"GET", snapshotPath, "", func(s *Server) *limits.Slots { return s.capacity.snapshots }},
+		"restores": {"PUT", snapshotPath, "x", func(s *Server) *limits.Slots { return s.capacity.snapshots }},
+		"lists":    {"GET", "/rest/v3/short-urls?orderBy=title&itemsPerPage=-1", "", func(s *Server) *limits.Slots { return s.capacity.walks }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -39,17 +42,17 @@ func TestNoClientTakesAllSlots(t *testing.T) {
 					return answer.Code
 				}
 				wait := func() { <-release }
-				total := cap(row.slots(s).all)
+				total := freeSlots(row.slots(s))
 				for range total {
 					busy.Go(func() { request("192.0.2.1", "30s", wait) })
 				}
 				synctest.Wait()
-				if taken := len(row.slots(s).all); taken != total/2 {
+				if taken := total - freeSlots(row.slots(s)); taken != total/2 {
 					t.Errorf("one client has %d of %d slots", taken, total)
 				}
 				busy.Go(func() { request("192.0.2.2", "1s", wait) })
 				synctest.Wait()
-				if taken := len(row.slots(s).all); taken != total/2+1 {
+				if taken := total - freeSlots(row.slots(s)); taken != total/2+1 {
 					t.Errorf("another client waits although %d of %d slots are free", total-taken, total)
 				}
 				if status := request("192.0.2.1", "1s", func() {}); status != 503 {
@@ -57,8 +60,8 @@ func TestNoClientTakesAllSlots(t *testing.T) {
 				}
 				close(release)
 				busy.Wait()
-				if s := row.slots(s); len(s.all)+len(s.of) != 0 {
-					t.Errorf("at the end, %d slots and %d clients are left", len(s.all), len(s.of))
+				if free := freeSlots(row.slots(s)); free != total {
+					t.Errorf("at the end, %d of %d slots are free", free, total)
 				}
 			})
 		})
@@ -74,18 +77,4 @@ type answerTo struct {
 func (a *answerTo) Write(p []byte) (int, error) {
 	a.read()
 	return a.ResponseRecorder.Write(p)
-}
-
-// A node with a free slot is not busy, even for a client that has given up.
-func TestAFreeSlotIsNeverRefused(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	s := newSlots(2)
-	for range 50 { // select chooses at random
-		release, err := s.take(ctx, limiterKey{}, "batches")
-		if err != nil {
-			t.Fatal(err)
-		}
-		release()
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 )
 
 // A client that stops in the middle of a body learns that nothing happened, and why.
@@ -49,7 +50,7 @@ func TestSlowReturnsGiveTheirPlacesBack(t *testing.T) {
 			fmt.Fprintf(conn, "POST /v1/keys/return HTTP/1.1\r\nHost: kgs\r\nContent-Length: %d\r\n\r\n{", maxReturnBody)
 		}
 		synctest.Wait()
-		many := `{"receipt":"AQ","keys":["k"` + strings.Repeat(" ", maxBody) + `]}`
+		many := `{"receipt":"AQ","keys":["k"` + strings.Repeat(" ", request.MaxBody) + `]}`
 		send(t, s, "POST", "/v1/keys/return", many, "X-Kgs-Timeout: 10s").wantStatus(200)
 	})
 }

@@ -136,7 +136,7 @@ func (n slowRestore) RestoreBackup(ctx context.Context, r io.Reader, request clu
 	select {
 	case <-ctx.Done():
 		return result, ctx.Err()
-	case <-time.After(600 * time.Millisecond):
+	case <-time.After(3 * snapshotStall):
 		return result, err
 	}
 }
@@ -148,12 +148,12 @@ func TestALongRestoreIsNotCutOff(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.stall = 200 * time.Millisecond
+
 		request, err := http.NewRequest("PUT", "http://n1"+snapshotPath, strings.NewReader("x"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		response, err := serveHastily(t, s, 200*time.Millisecond, nil).RoundTrip(request)
+		response, err := serveHastily(t, s, snapshotStall, nil).RoundTrip(request)
 		if err != nil {
 			t.Fatal(err)
 		}

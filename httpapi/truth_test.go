@@ -85,19 +85,19 @@ func changes() map[string]change {
 // response knows the outcome, and one that gets none can repeat the request.
 func TestTheAnswerIsWhatHappened(t *testing.T) {
 	table := changes()
-	for _, r := range newServer(t, &fakenode.Node{}).apiRoutes() {
-		if r.method == http.MethodGet {
+	for _, r := range newServer(t, &fakenode.Node{}).routes() {
+		if r.Method == http.MethodGet || r.IsPublic() {
 			continue
 		}
-		route := r.method + " " + r.path
+		route := r.Method + " " + r.Path
 		change, ok := table[route]
 		if !ok {
-			send(t, newServer(t, &fakenode.Node{}), r.method, r.path, "").wantProblem(501, "not_supported")
+			send(t, newServer(t, &fakenode.Node{}), r.Method, r.Path, "").wantProblem(501, "not_supported")
 			continue
 		}
 		for _, header := range []string{"", "Idempotency-Key: k\r\n"} {
 			t.Run(route+" "+header, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { change.try(t, r.method, header) })
+				synctest.Test(t, func(t *testing.T) { change.try(t, r.Method, header) })
 			})
 		}
 	}
@@ -120,7 +120,7 @@ func (c change) try(t *testing.T, method, header string) {
 		}
 	}
 	node.Name = "n1"
-	dial := serveInMemory(t, limitedServer(t, Config{Service: fakenode.WithDomains{Node: node}, BaseURL: base}))
+	dial := serveInMemory(t, serverWith(t, Config{Service: fakenode.WithDomains{Node: node}, BaseURL: base}))
 	status, key := c.status, header != ""
 	if key && c.key != 0 {
 		status = c.key

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"io/fs"
 	"net/http/httptest"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -44,7 +45,7 @@ func TestUI(t *testing.T) {
 	wantUnasked(t, node)
 
 	// The page must not contain what its policy forbids, or refer to missing files.
-	html := page.Body.String() + string(docsAsset.data)
+	html := page.Body.String() + send(t, s, "GET", "/docs", "").Body.String()
 	for _, refused := range []string{"<style", " style=", " onclick=", "javascript:", `src="http`, `href="http`, `="//`} {
 		if strings.Contains(html, refused) {
 			t.Errorf("the page has %q", refused)
@@ -56,13 +57,14 @@ func TestUI(t *testing.T) {
 		}
 	}
 	refers := regexp.MustCompile(`(?:<script[^>]* src=|<link[^>]* href=|(?m:^import [^"]*)|url\()"(?:\./|ui/)?([^"]+)"`)
-	files, err := fs.Glob(uiFiles, "ui/*")
+	static := os.DirFS("internal/ui/static")
+	files, err := fs.Glob(static, "*")
 	if err != nil || len(files) < 5 {
 		t.Fatal(files, err)
 	}
 	used := map[string]bool{"index.html": true, "docs.html": true}
 	for _, file := range files {
-		text, err := uiFiles.ReadFile(file)
+		text, err := fs.ReadFile(static, file)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -72,7 +74,7 @@ func TestUI(t *testing.T) {
 		}
 	}
 	for _, file := range files {
-		if !used[strings.TrimPrefix(file, "ui/")] {
+		if !used[file] {
 			t.Errorf("nothing refers to %s", file)
 		}
 	}
@@ -90,6 +92,6 @@ func TestRoot(t *testing.T) {
 	}
 	send(t, s, "GET", "/favicon.ico", "", browser).wantStatus(200).wantHeader("Content-Type", "image/svg+xml")
 	sendRequest(t, s, httptest.NewRequest("OPTIONS", "/", nil)).wantStatus(204).wantHeader("Allow", "OPTIONS, GET, HEAD")
-	s.draining.Store(true)
+	s.drain.Begin()
 	send(t, s, "HEAD", "/", "").wantStatus(503)
 }

@@ -23,12 +23,14 @@ func (n *listedNode) wantVisits(request, want string, headers ...string) {
 
 func TestVisitsOverTime(t *testing.T) {
 	withListedNode(t, func(t *testing.T, n *listedNode) {
-		n.s.countryOf = func(a netip.Addr) string {
-			return map[string]string{"203.0.113.1": "DE", "203.0.113.2": "JP"}[a.String()]
-		}
+		n.reconfigure(func(c *Config) {
+			c.Country = func(a netip.Addr) string {
+				return map[string]string{"203.0.113.1": "DE", "203.0.113.2": "JP"}[a.String()]
+			}
+		})
 		const forwarded = "X-Forwarded-For: 203.0.113.2, 203.0.113.1"
 		send(t, n.s, "GET", "/a", "", firefox, forwarded) // not from a trusted proxy
-		n.s.trusted = []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}
+		n.reconfigure(trustProxies)
 		for _, path := range []string{"/a", "/d", "/nope"} {
 			send(t, n.s, "GET", path, "", firefox, forwarded)
 			send(t, n.s, "GET", path, "", googlebot, forwarded)
@@ -85,10 +87,10 @@ func TestVisitsOfDomains(t *testing.T) {
 		}
 		limited := "Authorization: Bearer " + token.Text
 		for _, request := range []string{"GET /v1/visits?last=1", "GET /v1/visits?tag=x", "GET /v1/visits/unknown?last=1"} {
-			n.s.auth = false
+			n.reconfigure(func(c *Config) { c.Auth = false })
 			n.wantVisits(request, `"day","visits":2`)
 			n.wantVisits(request+"&domain=*", `"day","visits":3`)
-			n.s.auth = true
+			n.reconfigure(func(c *Config) { c.Auth = true })
 			n.wantVisits(request, "unauthorized")
 			n.wantVisits(request+"&domain=*", `"day","visits":1`, limited)
 			n.wantVisits(request+"&domain=default", "wrong_domain", limited)

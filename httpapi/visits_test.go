@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
 )
 
 const (
@@ -50,7 +51,7 @@ func TestVisitsAreCounted(t *testing.T) {
 	send(t, s, "GET", "/v1/links/abc/stats", "").wantStatus(200).wantBody(fmt.Sprintf(
 		`{"key":"abc","visits":5,"bots":3,"last_visit":%q,"days":[{"date":%q,"visits":5}],"referrers":[{"name":"news.example","visits":1}],`+
 			`"browsers":[{"name":"Firefox","visits":2}],"systems":[{"name":"Linux","visits":2}]}`+"\n",
-		timestamp(want.Last), time.UnixMilli(want.Last).UTC().Format(time.DateOnly)))
+		strictjson.FormatTime(want.Last), time.UnixMilli(want.Last).UTC().Format(time.DateOnly)))
 	send(t, s, "GET", "/v1/links/nope/stats", "").wantProblem(404, "link_not_found")
 	send(t, s, "GET", "/v1/links/.ab/stats", "").wantProblem(404, "link_not_found")
 	send(t, s, "GET", "/v1/links/abc/stats?consistency=x", "").wantProblem(400, "invalid_request")
@@ -97,7 +98,7 @@ func TestVisitsWithoutALeader(t *testing.T) {
 	if got := node.Visited["abc"].GetVisits(); got != 2 {
 		t.Errorf("%d visits, want 2", got)
 	}
-	if got := counterValue(t, s.metrics.visitsLost); got != 1 {
+	if got := counterValue(t, s.metrics.VisitsLost); got != 1 {
 		t.Errorf("%v lost, want 1", got)
 	}
 }

@@ -4,13 +4,18 @@ import (
 	"bytes"
 	"fmt"
 	"net/http"
+
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
 )
 
 // Waiting returns a handler that responds in place of a node that cannot start yet, with the reason.
 func Waiting(why error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		header := w.Header()
-		header["Cache-Control"], header["X-Content-Type-Options"], header["Referrer-Policy"] = noStore, noSniff, noReferrer
+		header["Cache-Control"] = respond.NoStore
+		respond.Harden(header)
 		switch r.URL.Path {
 		case "/livez":
 			fmt.Fprint(w, "ok")
@@ -18,11 +23,11 @@ func Waiting(why error) http.Handler {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			fmt.Fprintf(w, "[-]start %v\nnot ready", why)
 		default:
-			header["Content-Type"], header["Retry-After"] = typeProblem, retryAfter
-			p := classify(why)
+			header["Content-Type"], header["Retry-After"] = respond.TypeProblem, respond.RetryAfter
+			p := problem.From(why)
 			var body bytes.Buffer
-			p.appendTo(&body, 0)
-			w.WriteHeader(p.kind.status)
+			strictjson.Encode(&body, p.Body())
+			w.WriteHeader(p.Kind.Status)
 			w.Write(body.Bytes())
 		}
 	})

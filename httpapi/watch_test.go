@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	dto "github.com/prometheus/client_model/go"
 	"go.uber.org/goleak"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -60,27 +61,29 @@ func (n *changingNode) Authenticate(context.Context, string) (fsm.Bearer, error)
 	return fsm.Bearer{Role: n.role}, n.err
 }
 
-// quickly makes a server read the state of its cluster continuously.
-func quickly(s *Server) *Server {
-	s.watch.period, s.beat = time.Millisecond, time.Millisecond
-	return s
+// clientInMemory serves s inside the test's synctest bubble. All requests of the client lead there.
+func clientInMemory(t *testing.T, s *Server) *http.Client {
+	dial := serveInMemory(t, s)
+	transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return dial(), nil }}
+	t.Cleanup(transport.CloseIdleConnections)
+	return &http.Client{Transport: transport}
 }
 
-// stream reads server-sent events.
-type stream struct {
+// eventReader reads server-sent events.
+type eventReader struct {
 	t    *testing.T
 	body io.ReadCloser
 	*bufio.Scanner
 }
 
-func openStream(t *testing.T, client *http.Client, address string) *stream {
+func openStream(t *testing.T, client *http.Client, address string) *eventReader {
 	t.Helper()
 	return openStreamOf(t, client, address+"/v1/cluster/watch", "")
 }
 
-func openStreamOf(t *testing.T, client *http.Client, url, lastEventID string) *stream {
+func openStreamOf(t *testing.T, client *http.Client, url, lastEventID string) *eventReader {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // for the whole stream
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute) // for the whole stream
 	t.Cleanup(cancel)
 	request, err := http.NewRequestWithContext(ctx, "GET", url, nil)
 	if err != nil {
@@ -97,11 +100,11 @@ func openStreamOf(t *testing.T, client *http.Client, url, lastEventID string) *s
 	if response.StatusCode != 200 || response.Header.Get("Content-Type") != "text/event-stream" || response.Header.Get("Cache-Control") != "no-store" {
 		t.Fatalf("%s %v", response.Status, response.Header)
 	}
-	return &stream{t, response.Body, bufio.NewScanner(response.Body)}
+	return &eventReader{t, response.Body, bufio.NewScanner(response.Body)}
 }
 
 // until returns the lines up to the first one that begins with begin and contains text.
-func (s *stream) until(begin, text string) (before []string) {
+func (s *eventReader) until(begin, text string) (before []string) {
 	s.t.Helper()
 	for s.Scan() {
 		if line := s.Text(); strings.HasPrefix(line, begin) && strings.Contains(line, text) {
@@ -114,81 +117,66 @@ func (s *stream) until(begin, text string) (before []string) {
 }
 
 // end reads the rest and returns the final error.
-func (s *stream) end() error {
+func (s *eventReader) end() error {
 	for s.Scan() {
 	}
 	return s.Err()
 }
 
 func TestWatch(t *testing.T) {
-	defer goleak.VerifyNone(t)
-	node := &changingNode{status: cluster.Status{ClusterID: "c", Leader: "n1", Term: 4}}
-	node.Name, node.Spaces = "n1", []cluster.KeyspaceStats{{Name: "default"}}
-	s, err := New(Config{Service: node})
-	if err != nil {
-		t.Fatal(err)
-	}
-	address, stop := serve(t, quickly(s))
-	client := &http.Client{Transport: &http.Transport{}}
-	defer client.CloseIdleConnections()
+	synctest.Test(t, func(t *testing.T) {
+		node := &changingNode{status: cluster.Status{ClusterID: "c", Leader: "n1", Term: 4}}
+		node.Name, node.Spaces = "n1", []cluster.KeyspaceStats{{Name: "default"}}
+		s, err := New(Config{Service: node})
+		if err != nil {
+			t.Fatal(err)
+		}
+		client, address := clientInMemory(t, s), "http://n1"
 
-	first := openStream(t, client, address)
-	first.until("event: cluster", "")
-	first.until("data: ", `{"cluster_id":"c","leader":"n1","term":4,"nodes":[]`)
-	first.until("event: keyspaces", "")
-	first.until("data: ", `{"keyspaces":[{"name":"default"`)
+		first := openStream(t, client, address)
+		first.until("event: cluster", "")
+		first.until("data: ", `{"cluster_id":"c","leader":"n1","term":4,"nodes":[]`)
+		first.until("event: keyspaces", "")
+		first.until("data: ", `{"keyspaces":[{"name":"default"`)
 
-	// Unchanged data is not sent again, but there are signs of life.
-	if quiet := first.until(":", ""); len(quiet) > 1 {
-		t.Errorf("before the heartbeat: %q", quiet)
-	}
-	second := openStream(t, client, address) // also starts with the complete data
-	second.until("data: ", `"term":4`)
-	node.set(func() { node.status.Leader = "" })
-	for _, watcher := range []*stream{first, second} {
-		for _, line := range watcher.until("data: ", `"leader":""`) {
-			if strings.Contains(line, "keyspaces") && watcher == first {
-				t.Errorf("key spaces have not changed: %q", line)
+		// Unchanged data is not sent again, but there are signs of life.
+		if quiet := first.until(":", ""); len(quiet) > 1 {
+			t.Errorf("before the heartbeat: %q", quiet)
+		}
+		second := openStream(t, client, address) // also starts with the complete data
+		second.until("data: ", `"term":4`)
+		node.set(func() { node.status.Leader = "" })
+		for _, watcher := range []*eventReader{first, second} {
+			for _, line := range watcher.until("data: ", `"leader":""`) {
+				if strings.Contains(line, "keyspaces") && watcher == first {
+					t.Errorf("key spaces have not changed: %q", line)
+				}
 			}
 		}
-	}
-	// A failed read changes nothing.
-	for _, err := range []error{errors.New("broken"), nil} {
-		node.set(func() { node.err = err })
-		for looked := node.looked(); node.looked() < looked+3; {
-			if said := first.until(":", ""); len(said) > 1 {
-				t.Errorf("nothing has changed: %q", said)
+		// A failed read changes nothing.
+		for _, err := range []error{errors.New("broken"), nil} {
+			node.set(func() { node.err = err })
+			for looked := node.looked(); node.looked() < looked+3; {
+				if said := first.until(":", ""); len(said) > 1 {
+					t.Errorf("nothing has changed: %q", said)
+				}
 			}
 		}
-	}
 
-	// One goroutine serves both streams, and ends with the last one.
-	second.body.Close()
-	first.until(":", "")
-	looked := node.looked()
-	for node.looked() == looked {
+		// One goroutine serves both streams, and ends with the last one.
+		second.body.Close()
 		first.until(":", "")
-	}
-	first.body.Close()
-	waitFor(t, func() bool { return s.watch.idle() })
-	if err := stop(); err != nil {
-		t.Error(err)
-	}
-}
-
-func (w *watch) idle() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.watchers == 0 && w.seen == nil
-}
-
-func waitFor(t *testing.T, condition func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !condition(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("not within 10 s")
+		looked := node.looked()
+		for node.looked() == looked {
+			first.until(":", "")
 		}
-	}
+		first.body.Close()
+		time.Sleep(2 * streamBeat)
+		looked = node.looked()
+		if time.Sleep(time.Minute); node.looked() != looked {
+			t.Error("the cluster is polled without a stream")
+		}
+	})
 }
 
 // A stream continues beyond the deadlines of a request, with both protocols. A shutdown ends it properly and
@@ -205,15 +193,15 @@ func TestWatchOutlivesRequests(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			transport := serveHastily(t, quickly(s), 400*time.Millisecond, &tls.Config{Certificates: certified.TLS.Certificates})
+			transport := serveHastily(t, s, 4*time.Second, &tls.Config{Certificates: certified.TLS.Certificates})
 			transport.TLSClientConfig, transport.ForceAttemptHTTP2 = trust.Clone(), http2
 			watcher := openStream(t, &http.Client{Transport: transport}, "https://example.com")
 			began := time.Now()
-			for term := uint64(2); time.Since(began) < time.Second; term++ { // more than twice the timeout of a request
+			for term := uint64(2); time.Since(began) < 10*time.Second; term++ { // more than twice the timeout of a request
 				node.set(func() { node.status.Term = term })
 				watcher.until("event: cluster", "")
 			}
-			s.end()
+			s.drain.Begin()
 			if err := watcher.end(); err != nil {
 				t.Errorf("http2 %v: the stream broke off: %v", http2, err)
 			}
@@ -242,14 +230,14 @@ func serveHastily(t *testing.T, s *Server, timeout time.Duration, protection *tl
 
 func TestServeEndsStreams(t *testing.T) {
 	defer goleak.VerifyNone(t)
-	s := quickly(newServer(t, &fakenode.Node{}))
+	s := newServer(t, &fakenode.Node{})
 	address, stop := serve(t, s)
 	client := &http.Client{Transport: &http.Transport{}}
 	defer client.CloseIdleConnections()
 	watcher, links := openStream(t, client, address), openStreamOf(t, client, address+"/v1/watch", "")
 	stopped := make(chan error, 1)
 	go func() { stopped <- stop() }()
-	for _, stream := range []*stream{watcher, links} {
+	for _, stream := range []*eventReader{watcher, links} {
 		if err := stream.end(); err != nil {
 			t.Errorf("the stream broke off: %v", err)
 		}
@@ -261,39 +249,47 @@ func TestServeEndsStreams(t *testing.T) {
 
 // A revoked token ends the stream. If the node cannot check the token, the stream continues.
 func TestWatchEndsWithItsToken(t *testing.T) {
-	node := &changingNode{role: pb.Role_READ}
-	node.Name = "n1"
-	server := httptest.NewServer(quickly(guardedServer(t, node)))
-	defer server.Close()
-	watcher, links := openStream(t, server.Client(), server.URL), openStreamOf(t, server.Client(), server.URL+"/v1/watch", "")
-	watcher.until("event: cluster", "")
-	node.set(func() { node.err = cluster.ErrNoLeader })
-	for range 20 {
-		watcher.until(":", "")
-		links.until("event: index", "")
-	}
-	node.set(func() { node.err, node.role = nil, pb.Role_NO_ROLE })
-	for _, stream := range []*stream{watcher, links} {
-		if err := stream.end(); err != nil {
-			t.Errorf("the stream broke off: %v", err)
+	synctest.Test(t, func(t *testing.T) {
+		node := &changingNode{role: pb.Role_READ}
+		node.Name = "n1"
+		client := clientInMemory(t, guardedServer(t, node))
+		watcher, links := openStream(t, client, "http://n1"), openStreamOf(t, client, "http://n1/v1/watch", "")
+		watcher.until("event: cluster", "")
+		node.set(func() { node.err = cluster.ErrNoLeader })
+		for range 20 {
+			watcher.until(":", "")
+			links.until("event: index", "")
 		}
+		node.set(func() { node.err, node.role = nil, pb.Role_NO_ROLE })
+		for _, stream := range []*eventReader{watcher, links} {
+			if err := stream.end(); err != nil {
+				t.Errorf("the stream broke off: %v", err)
+			}
+		}
+	})
+}
+
+// openOne opens a stream from an address or with a token, inside a synctest bubble.
+func openOne(t *testing.T, s *Server, address string, headers ...string) (leave func()) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	r := httptest.NewRequestWithContext(ctx, "GET", "/v1/watch", nil)
+	r.RemoteAddr = address + ":1234"
+	done := make(chan exchange, 1)
+	go func() { done <- sendRequest(t, s, r, headers...) }()
+	synctest.Wait()
+	return func() {
+		cancel()
+		(<-done).wantStatus(200)
 	}
 }
 
-// openOne opens a stream from an address or with a token.
-func openOne(t *testing.T, s *Server, address string, headers ...string) (leave func()) {
+func wantOpenStreams(t *testing.T, s *Server, want float64) {
 	t.Helper()
-	r := httptest.NewRequest("GET", "/v1/watch", nil)
-	r.RemoteAddr = address + ":1234"
-	for _, header := range headers {
-		name, value, _ := strings.Cut(header, ": ")
-		r.Header.Set(name, value)
+	var m dto.Metric
+	if err := s.metrics.Watchers.Write(&m); err != nil || m.GetGauge().GetValue() != want {
+		t.Errorf("%v streams are open, want %v (%v)", m.GetGauge().GetValue(), want, err)
 	}
-	leave, err := s.enterStream(r, s.auth)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return leave
 }
 
 // A single client cannot occupy all streams of a node.
@@ -305,38 +301,41 @@ func TestStreamsOfOneClient(t *testing.T) {
 	for _, row := range []struct {
 		name, address, otherAddress string
 		client, other               []string // headers
-		server                      *Server
+		node                        Service
 	}{
-		{"address", "192.0.2.1", "192.0.2.2", nil, nil, newServer(t, &fakenode.Node{})},
-		{"token", "192.0.2.1", "192.0.2.1", []string{"X-Api-Key: " + one}, []string{"X-Api-Key: " + two}, guardedServer(t, guarded)},
+		{"address", "192.0.2.1", "192.0.2.2", nil, nil, &fakenode.Node{Name: "n1"}},
+		{"token", "192.0.2.1", "192.0.2.1", []string{"X-Api-Key: " + one}, []string{"X-Api-Key: " + two}, guarded},
 	} {
 		t.Run(row.name, func(t *testing.T) {
-			var leave []func()
-			for range maxClientStreams {
-				leave = append(leave, openOne(t, row.server, row.address, row.client...))
-			}
-			for _, path := range []string{"/v1/watch", "/v1/cluster/watch"} {
-				from(t, row.server, row.address, "HEAD", path, row.client...).wantProblem(429, "too_many_requests", "16 open streams").wantHeader("Retry-After", "10")
-				from(t, row.server, row.otherAddress, "HEAD", path, row.other...).wantStatus(200)
-			}
-			wantLimited(t, row.server, "streams", 2)
-			leave[0]()
-			from(t, row.server, row.address, "HEAD", "/v1/watch", row.client...).wantStatus(200)
-			for _, leave := range leave[1:] {
-				leave()
-			}
-			if left := &row.server.streams; left.open != 0 || len(left.of) != 0 {
-				t.Errorf("%d streams, %d clients are left", left.open, len(left.of))
-			}
+			synctest.Test(t, func(t *testing.T) {
+				s := serverWith(t, Config{Service: row.node, Auth: row.client != nil})
+				var leave []func()
+				for range maxClientStreams {
+					leave = append(leave, openOne(t, s, row.address, row.client...))
+				}
+				for _, path := range []string{"/v1/watch", "/v1/cluster/watch"} {
+					from(t, s, row.address, "HEAD", path, row.client...).wantProblem(429, "too_many_requests", "16 open streams").wantHeader("Retry-After", "10")
+					from(t, s, row.otherAddress, "HEAD", path, row.other...).wantStatus(200)
+				}
+				wantLimited(t, s, "streams", 2)
+				leave[0]()
+				from(t, s, row.address, "HEAD", "/v1/watch", row.client...).wantStatus(200)
+				for _, leave := range leave[1:] {
+					leave()
+				}
+				wantOpenStreams(t, s, 0)
+			})
 		})
 	}
 }
 
 func TestWatchersAreBounded(t *testing.T) {
-	s := newServer(t, &fakenode.Node{})
-	for i := range maxStreams {
-		defer openOne(t, s, fmt.Sprintf("198.51.100.%d", i))()
-	}
-	send(t, s, "GET", "/v1/cluster/watch", "").wantProblem(503, "busy", "64 streams")
-	send(t, s, "GET", "/v1/watch", "").wantProblem(503, "busy", "64 streams")
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t, &fakenode.Node{})
+		for i := range maxStreams {
+			defer openOne(t, s, fmt.Sprintf("198.51.100.%d", i))()
+		}
+		send(t, s, "GET", "/v1/cluster/watch", "").wantProblem(503, "busy", "64 streams")
+		send(t, s, "GET", "/v1/watch", "").wantProblem(503, "busy", "64 streams")
+	})
 }

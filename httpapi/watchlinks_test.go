@@ -29,7 +29,7 @@ func event(id, name, data string) string {
 }
 
 // want reads as many lines as text has and compares them. It skips heartbeats, which can come at any time.
-func (s *stream) want(text string) {
+func (s *eventReader) want(text string) {
 	s.t.Helper()
 	var got strings.Builder
 	for got.Len() < len(text) {
@@ -55,8 +55,8 @@ func TestWatchLinks(t *testing.T) {
 	s := newServer(t, node)
 	server := httptest.NewServer(s)
 	defer server.Close()
-	defer s.end()
-	watch := func(query, last string) *stream {
+	defer s.drain.Begin()
+	watch := func(query, last string) *eventReader {
 		return openStreamOf(t, server.Client(), server.URL+"/v1/watch"+query, last)
 	}
 	first := watch("", "")
@@ -101,18 +101,16 @@ func TestWatchLinks(t *testing.T) {
 
 // A stream without changes regularly reports the position in the log and its age.
 func TestWatchLinksBeats(t *testing.T) {
-	node := &fakenode.Node{}
-	s := quickly(newServer(t, node))
-	server := httptest.NewServer(s)
-	defer server.Close()
-	defer s.end()
-	watcher := openStreamOf(t, server.Client(), server.URL+"/v1/watch", "")
-	for range 3 {
-		watcher.until("data: ", `{"index":0,"age_ms":42}`)
-	}
-	node.Change(9) // an entry without link changes
-	watcher.until("id: 9", "")
-	watcher.until("data: ", `{"index":9,"age_ms":42}`)
+	synctest.Test(t, func(t *testing.T) {
+		node := &fakenode.Node{}
+		watcher := openStreamOf(t, clientInMemory(t, newServer(t, node)), "http://n1/v1/watch", "")
+		for range 3 {
+			watcher.until("data: ", `{"index":0,"age_ms":42}`)
+		}
+		node.Change(9) // an entry without link changes
+		watcher.until("id: 9", "")
+		watcher.until("data: ", `{"index":9,"age_ms":42}`)
+	})
 }
 
 func TestWatchLinksBadInput(t *testing.T) {
@@ -128,9 +126,7 @@ func TestWatchLinksBadInput(t *testing.T) {
 	send(t, s, "POST", "/v1/watch", "").wantProblem(405, "method_not_allowed")
 	node.Err = cluster.ErrNoLeader
 	send(t, s, "GET", "/v1/watch?after=7", "").wantProblem(503, "no_leader")
-	if n := s.streams.open; n != 0 {
-		t.Errorf("%d places are taken by nobody", n)
-	}
+	wantOpenStreams(t, s, 0)
 }
 
 // A client that reads nothing loses its stream, and does not block others until then.
@@ -164,10 +160,10 @@ func TestAClientThatTakesNothingAtTheEnd(t *testing.T) {
 		}()
 		synctest.Wait()
 		began := time.Now() // in virtual time
-		s.end()
+		s.drain.Begin()
 		<-done
-		if took := time.Since(began); took != lingerTime {
-			t.Errorf("it ends after %v, want %v", took, lingerTime)
+		if took := time.Since(began); took != s.drain.Linger {
+			t.Errorf("it ends after %v, want %v", took, s.drain.Linger)
 		}
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
@@ -52,11 +53,10 @@ func withHookedCluster(t *testing.T, nodes int, test func(t *testing.T, c *hooke
 }
 
 func (c *hookedCluster) startSender(id string) {
-	s := limitedServer(c.t, Config{Service: c.Node(id)})
-	s.webhooks.sender.Transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
+	s := serverWith(c.t, Config{Service: c.Node(id), WebhookDial: func(context.Context, string, string) (net.Conn, error) {
 		return c.outside.Node(id).Dial("receiver:80", time.Second)
-	}
-	go s.webhooks.sender.Run(c.t.Context(), s.service)
+	}})
+	go s.webhooks.Run(c.t.Context())
 	if id == "n1" {
 		c.s = s
 	}
@@ -94,7 +94,7 @@ func (c *hookedCluster) wantRequests(path string, texts ...string) {
 	})
 }
 
-func (c *hookedCluster) call(method, path, body string, headers ...string) (w webhookJSON) {
+func (c *hookedCluster) call(method, path, body string, headers ...string) (w client.Webhook) {
 	c.t.Helper()
 	e := send(c.t, c.s, method, "/v1/webhooks"+path, body, append(headers, "X-Kgs-Timeout: 30s")...)
 	if err := json.Unmarshal(e.Body.Bytes(), &w); err != nil || e.Code >= 300 {
@@ -103,7 +103,7 @@ func (c *hookedCluster) call(method, path, body string, headers ...string) (w we
 	return w
 }
 
-func (c *hookedCluster) wantState(id, state string, backlog uint64) (w webhookJSON) {
+func (c *hookedCluster) wantState(id, state string, backlog uint64) (w client.Webhook) {
 	c.t.Helper()
 	for range 120 {
 		if w = c.call("GET", "/"+id, ""); w.State == state && w.Backlog == backlog && w.Secret == "" {
@@ -141,7 +141,7 @@ func TestWebhooksSurviveLeadersAndRestarts(t *testing.T) {
 		c.Restart(leader)
 		c.startSender(leader)
 		c.link("three")
-		if w := c.wantState(slow.ID, "failing", 3); w.Error != "no answer within 15s" {
+		if w := c.wantState(slow.ID, "failing", 3); w.LastError != "no answer within 15s" {
 			t.Errorf("%+v", w)
 		}
 
@@ -171,7 +171,7 @@ func TestLifeOfAWebhook(t *testing.T) {
 		if again := c.call("POST", "", settings, "Idempotency-Key: k"); again.ID != id || again.Secret != made.Secret {
 			t.Errorf("%+v, then %+v", made, again)
 		}
-		if rotated := c.call("POST", path+"/rotate", ""); len(rotated.Secret) != 50 || rotated.Secret == made.Secret || rotated.OldSecretUntil == "" {
+		if rotated := c.call("POST", path+"/rotate", ""); len(rotated.Secret) != 50 || rotated.Secret == made.Secret || rotated.OldSecretUntil.IsZero() {
 			t.Errorf("%+v", rotated)
 		}
 		c.link("one", "two")

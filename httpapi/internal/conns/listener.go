@@ -1,6 +1,6 @@
 // Package conns manages the client connections of an http.Server. [Limit] bounds their number and makes their
-// deadlines cheap. [AwaitBacklog] and [Tracker] let them finish during a shutdown. The server must use
-// [Tracker.Track] and [WithConn] as its hooks.
+// deadlines cheap. [Drain] announces a shutdown, and [AwaitBacklog] and [Tracker] let connections finish during it.
+// The server must use [Tracker.Track] and [WithConn] as its hooks.
 package conns
 
 import (

@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// Guard keeps requests away from the networks around the node. Its elements are the exceptions.
-type Guard []netip.Prefix
+// guard keeps requests away from the networks around the node. Its elements are the exceptions.
+type guard []netip.Prefix
 
 var (
 	// special are the networks without public receivers that package netip counts as global and not private.
@@ -33,8 +33,8 @@ var (
 	nat64   = netip.MustParsePrefix("64:ff9b::/96")
 )
 
-// Check returns an error unless the address is public or allowed.
-func (g Guard) Check(addr netip.Addr) error {
+// check returns an error unless the address is public or allowed.
+func (g guard) check(addr netip.Addr) error {
 	addr = addr.WithZone("").Unmap()
 	if nat64.Contains(addr) {
 		addr, _ = netip.AddrFromSlice(addr.AsSlice()[12:])
@@ -47,23 +47,23 @@ func (g Guard) Check(addr netip.Addr) error {
 	return fmt.Errorf("%s is not a public address; to allow it, add it to --webhook-allow (KGS_WEBHOOK_ALLOW) on every node", addr)
 }
 
-// CheckHost reports early that requests to a host would be refused. It does not resolve names, whose addresses can
+// checkHost reports early that requests to a host would be refused. It does not resolve names, whose addresses can
 // change.
-func (g Guard) CheckHost(host string) error {
-	if strings.EqualFold(host, "localhost") && g.Check(netip.IPv6Loopback()) != nil {
+func (g guard) checkHost(host string) error {
+	if strings.EqualFold(host, "localhost") && g.check(netip.IPv6Loopback()) != nil {
 		host = "127.0.0.1"
 	}
 	if addr, err := netip.ParseAddr(host); err == nil {
-		return g.Check(addr)
+		return g.check(addr)
 	}
 	return nil
 }
 
 // control is a net.Dialer's Control. It sees the address of each connection attempt, so DNS cannot trick it.
-func (g Guard) control(_, address string, _ syscall.RawConn) error {
+func (g guard) control(_, address string, _ syscall.RawConn) error {
 	to, err := netip.ParseAddrPort(address)
 	if err != nil {
 		return err
 	}
-	return g.Check(to.Addr())
+	return g.check(to.Addr())
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Collector exports the replicated state of the webhooks, so all nodes report the same values.
-type Collector struct{ Node Node }
+// collector exports the replicated state of the webhooks, so all nodes report the same values.
+type collector struct{ Node Node }
 
 func describe(name, help string) *prometheus.Desc {
 	return prometheus.NewDesc(name, help, []string{"webhook"}, nil)
@@ -26,14 +26,14 @@ var (
 )
 
 // Describe implements prometheus.Collector.
-func (Collector) Describe(to chan<- *prometheus.Desc) {
+func (collector) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{backlogEvents, backlogBytes, backlogAge, failures, paused, delivered, dropped} {
 		to <- d
 	}
 }
 
 // Collect implements prometheus.Collector.
-func (c Collector) Collect(to chan<- prometheus.Metric) {
+func (c collector) Collect(to chan<- prometheus.Metric) {
 	hooks, _ := c.Node.Machine().Webhooks()
 	for _, h := range hooks {
 		if h.Deleted {

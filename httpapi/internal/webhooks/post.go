@@ -26,9 +26,9 @@ const (
 	maxError    = 240              // characters
 )
 
-// NewTransport returns a transport that only connects to what the guard allows. It uses no proxy, which would hide
+// newTransport returns a transport that only connects to what the guard allows. It uses no proxy, which would hide
 // the address, and no HTTP/2, with which webhooks would share a connection.
-func NewTransport(g Guard) *http.Transport {
+func newTransport(g guard) *http.Transport {
 	return &http.Transport{
 		DialContext:            (&net.Dialer{Control: g.control, Timeout: timeout}).DialContext,
 		TLSHandshakeTimeout:    timeout,
@@ -40,32 +40,32 @@ func NewTransport(g Guard) *http.Transport {
 	}
 }
 
-// Outcome is the result of one request.
-type Outcome struct {
-	Status     int    // 0 without a response
-	Error      string // "" if the receiver has accepted the request
+// outcome is the result of one request.
+type outcome struct {
+	status     int    // 0 without a response
+	failure    string // "" if the receiver has accepted the request
 	retryAfter time.Duration
 }
 
-// Post sends events in one request. The outcome contains neither the response's body nor the URL, whose path may be
+// post sends events in one request. The outcome contains neither the response's body nor the URL, whose path may be
 // a secret.
-func (s *Sender) Post(ctx context.Context, h *pb.Webhook, id string, events ...*pb.WebhookEvent) Outcome {
+func (s *sender) post(ctx context.Context, h *pb.Webhook, id string, events ...*pb.WebhookEvent) outcome {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	body, err := s.Encode(h, events)
+	body, err := s.encode(h, events)
 	if err != nil {
 		return failure(err)
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, h.Url, bytes.NewReader(body))
 	if err != nil {
-		return Outcome{Error: "the URL is invalid"}
+		return outcome{failure: "the URL is invalid"}
 	}
 	start := time.Now()
 	r.Header.Set("Content-Type", "application/json")
-	r.Header.Set("User-Agent", s.UserAgent)
+	r.Header.Set("User-Agent", s.userAgent)
 	r.Header["Idempotency-Key"] = nil // not sent; lets net/http retry if the receiver has just closed an idle connection
 	sign(r.Header, h, id, start, body)
-	response, err := s.Transport.RoundTrip(r) // unlike http.Client, it follows no redirects
+	response, err := s.transport.RoundTrip(r) // unlike http.Client, it follows no redirects
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("no answer within %s", time.Since(start).Round(100*time.Millisecond))
 	}
@@ -80,8 +80,8 @@ func (s *Sender) Post(ctx context.Context, h *pb.Webhook, id string, events ...*
 }
 
 // failure limits the text of an error, which may quote the receiver.
-func failure(err error) Outcome {
-	return Outcome{Error: strings.Map(func(r rune) rune {
+func failure(err error) outcome {
+	return outcome{failure: strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {
 			return r
 		}
@@ -89,14 +89,14 @@ func failure(err error) Outcome {
 	}, fmt.Sprintf("%.*s", maxError, err.Error()))}
 }
 
-func outcomeOf(r *http.Response) Outcome {
-	o := Outcome{Status: r.StatusCode}
-	if o.Status/100 == 2 {
+func outcomeOf(r *http.Response) outcome {
+	o := outcome{status: r.StatusCode}
+	if o.status/100 == 2 {
 		return o
 	}
-	o.Error = strings.TrimSpace(fmt.Sprintf("the receiver answered %d %s", o.Status, http.StatusText(o.Status)))
-	if o.Status/100 == 3 {
-		o.Error += "; redirects are not followed, so give the webhook the final URL"
+	o.failure = strings.TrimSpace(fmt.Sprintf("the receiver answered %d %s", o.status, http.StatusText(o.status)))
+	if o.status/100 == 3 {
+		o.failure += "; redirects are not followed, so give the webhook the final URL"
 	}
 	after := r.Header.Get("Retry-After")
 	if seconds, err := strconv.ParseUint(after, 10, 32); err == nil {

@@ -1,4 +1,5 @@
-// Package webhooks sends the events that the state machine has queued for webhooks.
+// Package webhooks serves the routes that manage webhooks, and sends the events that the state machine has queued for
+// them. It owns the connections to the receivers; all other state is in the log.
 //
 // Only the leader sends, with one goroutine and one request at a time for each webhook. It records the outcome of a
 // request in the log before it starts the next one. So a new leader repeats at most one request, and every node
@@ -35,17 +36,17 @@ type Node interface {
 	RecordDelivery(ctx context.Context, op *pb.RecordDelivery) error
 }
 
-// Sender sends requests to receivers. All fields must be set. It is safe for concurrent use.
-type Sender struct {
-	Transport *http.Transport
-	Encode    func(h *pb.Webhook, events []*pb.WebhookEvent) ([]byte, error) // returns the body of a request
-	UserAgent string
-	Log       hclog.Logger
+// sender sends requests to receivers. All fields must be set. It is safe for concurrent use.
+type sender struct {
+	transport *http.Transport
+	encode    func(h *pb.Webhook, events []*pb.WebhookEvent) ([]byte, error) // returns the body of a request
+	userAgent string
+	log       hclog.Logger
 }
 
-// Run delivers events whenever the node leads, until ctx ends or the node stops.
-func (s *Sender) Run(ctx context.Context, node Node) {
-	defer s.Transport.CloseIdleConnections()
+// run delivers events whenever the node leads, until ctx ends or the node stops.
+func (s *sender) run(ctx context.Context, node Node) {
+	defer s.transport.CloseIdleConnections()
 	for ctx.Err() == nil {
 		term, err := node.AwaitLeading(ctx)
 		if err != nil {
@@ -60,14 +61,14 @@ func (s *Sender) Run(ctx context.Context, node Node) {
 }
 
 // lead runs a worker for each webhook until ctx ends.
-func (s *Sender) lead(ctx context.Context, node Node) {
+func (s *sender) lead(ctx context.Context, node Node) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	stops := map[string]context.CancelFunc{}
 	for ctx.Err() == nil {
 		hooks, changed := node.Machine().Webhooks()
 		for id, stop := range stops {
-			if Find(hooks, id) == nil {
+			if find(hooks, id) == nil {
 				stop()
 				delete(stops, id)
 			}
@@ -76,15 +77,15 @@ func (s *Sender) lead(ctx context.Context, node Node) {
 			if !h.Deleted && stops[h.Id] == nil {
 				ctx, stop := context.WithCancel(ctx)
 				stops[h.Id] = stop
-				workers.Go(func() { (&worker{Sender: s, node: node}).run(ctx, h.Id) })
+				workers.Go(func() { (&worker{sender: s, node: node}).run(ctx, h.Id) })
 			}
 		}
 		await(ctx, changed, nil)
 	}
 }
 
-// Find returns the webhook with this id, or nil if there is none or it is deleted.
-func Find(hooks []*pb.Webhook, id string) *pb.Webhook {
+// find returns the webhook with this id, or nil if there is none or it is deleted.
+func find(hooks []*pb.Webhook, id string) *pb.Webhook {
 	for _, h := range hooks {
 		if h.Id == id && !h.Deleted {
 			return h
@@ -104,7 +105,7 @@ func await(ctx context.Context, changed <-chan struct{}, timer <-chan time.Time)
 
 // worker delivers the events of one webhook.
 type worker struct {
-	*Sender
+	*sender
 	node Node
 	sent int // number of events in the last request
 }
@@ -112,7 +113,7 @@ type worker struct {
 func (w *worker) run(ctx context.Context, id string) {
 	for ctx.Err() == nil {
 		hooks, changed := w.node.Machine().Webhooks()
-		h := Find(hooks, id)
+		h := find(hooks, id)
 		switch wait := time.Until(time.UnixMilli(h.GetRetryAt())); {
 		case h == nil || h.Pause != pb.Webhook_RUNNING || h.Head == h.Tail:
 			await(ctx, changed, nil)
@@ -132,13 +133,13 @@ func (w *worker) deliver(ctx context.Context, h *pb.Webhook) bool {
 	}
 	events, err := w.node.Machine().WebhookEvents(h, limit, batchBytes)
 	if err != nil && ctx.Err() == nil {
-		w.Log.Error("cannot read the events of a webhook", "webhook", h.Id, "error", err)
+		w.log.Error("cannot read the events of a webhook", "webhook", h.Id, "error", err)
 	}
 	if err != nil || len(events) == 0 {
 		return false
 	}
 	w.sent = len(events)
-	outcome := w.Post(ctx, h, messageID(h, events), events...)
+	outcome := w.post(ctx, h, messageID(h, events), events...)
 	if ctx.Err() == nil { // otherwise the receiver is not to blame
 		w.record(ctx, w.report(h, outcome))
 	}
@@ -154,21 +155,21 @@ func messageID(h *pb.Webhook, events []*pb.WebhookEvent) string {
 }
 
 // report returns the command for an outcome, and logs changes of the webhook's state.
-func (w *worker) report(h *pb.Webhook, o Outcome) *pb.RecordDelivery {
-	if o.Error == "" {
+func (w *worker) report(h *pb.Webhook, o outcome) *pb.RecordDelivery {
+	if o.failure == "" {
 		if h.Failures > 0 {
-			w.Log.Info("a webhook works again", "webhook", h.Id, "backlog", h.Tail-h.Head)
+			w.log.Info("a webhook works again", "webhook", h.Id, "backlog", h.Tail-h.Head)
 		}
 		return &pb.RecordDelivery{Id: h.Id, Head: h.Head + uint64(w.sent)}
 	}
-	gone := o.Status == http.StatusGone
+	gone := o.status == http.StatusGone
 	if gone {
-		w.Log.Warn("a webhook is paused until an admin resumes it", "webhook", h.Id, "error", o.Error)
+		w.log.Warn("a webhook is paused until an admin resumes it", "webhook", h.Id, "error", o.failure)
 	} else if h.Failures == 0 {
-		w.Log.Warn("a webhook fails; retrying", "webhook", h.Id, "error", o.Error)
+		w.log.Warn("a webhook fails; retrying", "webhook", h.Id, "error", o.failure)
 	}
 	retry := time.Now().Add(backoff(h.Failures, o.retryAfter))
-	return &pb.RecordDelivery{Id: h.Id, Revision: h.Revision, Failures: h.Failures, Error: o.Error, RetryAt: retry.UnixMilli(), Gone: gone}
+	return &pb.RecordDelivery{Id: h.Id, Revision: h.Revision, Failures: h.Failures, Error: o.failure, RetryAt: retry.UnixMilli(), Gone: gone}
 }
 
 // record retries the command instead of the request, so that a full disk does not flood the receiver with duplicates.

@@ -20,7 +20,7 @@ import (
 
 // This test opens no connection.
 func TestGuard(t *testing.T) {
-	g := Guard{netip.MustParsePrefix("10.1.0.0/16")}
+	g := guard{netip.MustParsePrefix("10.1.0.0/16")}
 	for allowed, addresses := range map[bool]string{
 		true: "11.0.0.1 172.32.0.1 [2a00::1] [64:ff9b::11.0.0.1] 10.1.2.3 [::ffff:10.1.2.3]",
 		false: `0.0.0.0 0.1.2.3 10.2.0.1 100.64.0.1 127.0.0.1 127.9.9.9 169.254.1.1 172.16.0.1 192.168.0.1 198.18.0.1 224.0.0.1
@@ -33,7 +33,7 @@ func TestGuard(t *testing.T) {
 			}
 		}
 	}
-	if g.CheckHost("name.example") != nil || g.CheckHost("LOCALHOST") == nil || g.CheckHost("::1") == nil {
+	if g.checkHost("name.example") != nil || g.checkHost("LOCALHOST") == nil || g.checkHost("::1") == nil {
 		t.Error("CheckHost must refuse exactly the hosts whose address is certain")
 	}
 }
@@ -48,10 +48,10 @@ func TestPostIsGuardedAndFollowsNoRedirect(t *testing.T) {
 	}))
 	defer receiver.Close()
 	own := netip.MustParseAddrPort(receiver.Listener.Addr().String()).Addr()
-	for want, g := range map[string]Guard{"--webhook-allow": nil, "not followed": {netip.PrefixFrom(own, own.BitLen())}} {
-		s := Sender{Transport: NewTransport(g), Encode: noBody}
-		o := s.Post(t.Context(), &pb.Webhook{Url: receiver.URL + "/secret"}, "id")
-		if n := int(requests.Swap(0)); !strings.Contains(o.Error, want) || strings.Contains(o.Error, "secret") || n != len(g) {
+	for want, g := range map[string]guard{"--webhook-allow": nil, "not followed": {netip.PrefixFrom(own, own.BitLen())}} {
+		s := sender{transport: newTransport(g), encode: noBody}
+		o := s.post(t.Context(), &pb.Webhook{Url: receiver.URL + "/secret"}, "id")
+		if n := int(requests.Swap(0)); !strings.Contains(o.failure, want) || strings.Contains(o.failure, "secret") || n != len(g) {
 			t.Errorf("allowing %v: %+v after %d requests", g, o, n)
 		}
 	}
@@ -66,9 +66,9 @@ func TestPostEndsIfTheReceiverSwitchesProtocols(t *testing.T) {
 			_, _ = io.WriteString(receiver, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
 			_, _ = io.Copy(io.Discard, receiver)
 		}()
-		s := Sender{Transport: NewTransport(nil), Encode: noBody}
-		s.Transport.DialContext = func(context.Context, string, string) (net.Conn, error) { return conn, nil }
-		if o := s.Post(t.Context(), &pb.Webhook{Url: "http://receiver/"}, "id"); !strings.Contains(o.Error, "answered 101") {
+		s := sender{transport: newTransport(nil), encode: noBody}
+		s.transport.DialContext = func(context.Context, string, string) (net.Conn, error) { return conn, nil }
+		if o := s.post(t.Context(), &pb.Webhook{Url: "http://receiver/"}, "id"); !strings.Contains(o.failure, "answered 101") {
 			t.Errorf("%+v", o)
 		}
 	})
@@ -104,7 +104,7 @@ func TestBackoff(t *testing.T) {
 
 // The state machine takes 1,000 bytes of valid UTF-8.
 func TestErrorsFitIntoTheLog(t *testing.T) {
-	got := failure(errors.New("\x1b\xff" + strings.Repeat("𝄞", 1000))).Error
+	got := failure(errors.New("\x1b\xff" + strings.Repeat("𝄞", 1000))).failure
 	if len(got) > 1000 || !strings.HasPrefix(got, " \ufffd𝄞") {
 		t.Errorf("%q", got)
 	}

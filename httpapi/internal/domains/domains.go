@@ -1,0 +1,171 @@
+// Package domains serves the routes that list, add, change and delete domains. It has no state. Package site finds the
+// domain of a visitor, and package access that of an API request.
+package domains
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/site"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
+)
+
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	PutDomain(ctx context.Context, put *pb.PutDomain, idem *cluster.Idempotency) (*pb.Domain, cluster.Outcome)
+	DeleteDomain(ctx context.Context, name string, idem *cluster.Idempotency) cluster.Outcome
+}
+
+// Handler serves /v1/domains. It is safe for concurrent use.
+type Handler struct {
+	node   Node
+	site   *site.Site
+	access *access.Checker
+}
+
+// New returns a Handler.
+func New(node Node, site *site.Site, access *access.Checker) *Handler {
+	return &Handler{node: node, site: site, access: access}
+}
+
+// domainJSON is a domain in a response.
+type domainJSON struct {
+	Name        string `json:"name"`
+	BaseURL     string `json:"base_url"`
+	Links       uint64 `json:"links"`
+	CreatedAt   string `json:"created_at,omitempty"`
+	Root        string `json:"root_url,omitempty"`
+	UnknownKey  string `json:"unknown_key_url,omitempty"`
+	UnknownPath string `json:"unknown_path_url,omitempty"`
+}
+
+func (h *Handler) newDomainJSON(r *http.Request, row *pb.Domain) domainJSON {
+	j := domainJSON{Name: row.Name, BaseURL: h.site.ShortURL(r, fsm.LinkID(row.Name, "")), Links: row.Links,
+		Root: row.RootUrl, UnknownKey: row.UnknownKeyUrl, UnknownPath: row.UnknownPathUrl}
+	if row.CreatedAt != 0 {
+		j.CreatedAt = strictjson.FormatTime(row.CreatedAt)
+	}
+	return j
+}
+
+// List is GET /v1/domains.
+func (h *Handler) List(ctx context.Context, c echo.Context) error {
+	rows, err := h.access.VisibleDomains(ctx, c)
+	if err != nil {
+		return err
+	}
+	list := make([]domainJSON, len(rows))
+	for i, row := range rows {
+		list[i] = h.newDomainJSON(c.Request(), row)
+	}
+	return respond.JSON(c, http.StatusOK, struct {
+		Domains []domainJSON `json:"domains"`
+	}{list})
+}
+
+// Get is GET /v1/domains/{name}.
+func (h *Handler) Get(ctx context.Context, c echo.Context) error {
+	level, _ := request.Level(c.Request()) // has been checked
+	name, err := h.access.AllowedDomain(c, request.PathParam(c, "name"))
+	if err != nil {
+		return err
+	}
+	row, err := h.access.FindDomain(ctx, level, name)
+	if err != nil {
+		return err
+	}
+	return respond.JSON(c, http.StatusOK, h.newDomainJSON(c.Request(), row))
+}
+
+// Create is POST /v1/domains.
+func (h *Handler) Create(ctx context.Context, c echo.Context) error {
+	put := &pb.PutDomain{Create: true}
+	return h.serveDomain(ctx, c, put, http.StatusCreated, strictjson.String("name", &put.Name))
+}
+
+// Update is PATCH /v1/domains/{name}.
+func (h *Handler) Update(ctx context.Context, c echo.Context) error {
+	return h.serveDomain(ctx, c, &pb.PutDomain{Name: request.PathParam(c, "name")}, http.StatusOK)
+}
+
+func (h *Handler) serveDomain(ctx context.Context, c echo.Context, put *pb.PutDomain, status int, more ...strictjson.Field) error {
+	body, err := request.RequireJSON(c)
+	if err != nil {
+		return err
+	}
+	idem, err := access.Idempotency(c, body)
+	targets := []strictjson.Field{
+		strictjson.Custom("root_url", &put.RootUrl, WantTarget),
+		strictjson.Custom("unknown_key_url", &put.UnknownKeyUrl, WantTarget),
+		strictjson.Custom("unknown_path_url", &put.UnknownPathUrl, WantTarget),
+	}
+	if err = cmp.Or(err, strictjson.Decode(body, strictjson.NullIsWrong, append(more, targets...)...)); err != nil {
+		return err
+	}
+	if !put.Create && cmp.Or(put.RootUrl, put.UnknownKeyUrl, put.UnknownPathUrl) == nil {
+		return problem.Invalidf("nothing to change: give at least one of root_url, unknown_key_url and unknown_path_url")
+	}
+	row, err := h.Put(ctx, c, put, targets, idem)
+	if err != nil {
+		return err
+	}
+	return respond.JSON(c, status, h.newDomainJSON(c.Request(), row))
+}
+
+// WantTarget describes the members that set the targets of a domain.
+const WantTarget = `a URL, or "" for none`
+
+// Put checks and proposes a decoded command. targets are the fields that its URLs were decoded from.
+func (h *Handler) Put(ctx context.Context, c echo.Context, put *pb.PutDomain, targets []strictjson.Field, idem *cluster.Idempotency) (*pb.Domain, error) {
+	r := c.Request()
+	name, err := h.site.DomainName(r, put.Name)
+	if err != nil {
+		return nil, err
+	}
+	if put.Create && h.site.ServesDefault(r, name) {
+		return nil, problem.DomainExists.Errorf("%.253s serves the default domain, whose short links would stop working; if it should not, set --base-url", put.Name)
+	}
+	if h.access.IsRepeat(idem) {
+		r = site.AsRepeat(r)
+	}
+	for _, f := range targets {
+		target := strictjson.Value(*f.Into.(**string))
+		if target == "" {
+			continue
+		}
+		if err := h.site.CheckTarget(target, r); err != nil {
+			return nil, problem.InvalidURL.Errorf("%s: %s", f.Name, problem.From(err).Detail).About(f.Name)
+		}
+		if at, _ := weburl.ParseTarget(target); at.Host == name {
+			return nil, problem.InvalidURL.Errorf("%s: the URL points to the domain itself", f.Name).About(f.Name)
+		}
+	}
+	put.Name = name
+	row, outcome := h.node.PutDomain(ctx, put, idem)
+	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
+	return row, outcome.Err
+}
+
+// Delete is DELETE /v1/domains/{name}.
+func (h *Handler) Delete(ctx context.Context, c echo.Context) error {
+	name, err := h.site.DomainName(c.Request(), request.PathParam(c, "name"))
+	if err != nil {
+		return err
+	}
+	idem, err := access.Idempotency(c, nil)
+	if err != nil {
+		return err
+	}
+	return respond.Deleted(c, h.node.DeleteDomain(ctx, name, idem))
+}

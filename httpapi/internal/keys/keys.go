@@ -1,0 +1,300 @@
+// Package keys serves the routes that issue, return and inspect keys, and those that manage key spaces. It has no
+// state: the leader issues the keys.
+package keys
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"net/http"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/limits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+)
+
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	ChangeKeyspace(ctx context.Context, c cluster.KeyspaceChange, idem *cluster.Idempotency) (cluster.CreatedKeyspace, error)
+	TakeKeys(ctx context.Context, r cluster.TakeRequest) (cluster.Keys, error)
+	ReturnKeys(ctx context.Context, as string, receipt []byte, keys []string, idem *cluster.Idempotency) cluster.Outcome
+	Key(ctx context.Context, l cluster.Level, space, key string) (fsm.KeyState, error)
+	Keyspaces(ctx context.Context, l cluster.Level) ([]cluster.KeyspaceStats, error)
+	Keyspace(ctx context.Context, l cluster.Level, name string) (cluster.KeyspaceStats, error)
+	CreateKeyspace(ctx context.Context, r cluster.KeyspaceRequest, idem *cluster.Idempotency) (cluster.CreatedKeyspace, error)
+	KeyRows(ctx context.Context, l cluster.Level, used bool, space string, from cluster.KeyPlace, limit int) ([]cluster.KeyRow, error)
+}
+
+// Handler serves /v1/keys and /v1/keyspaces. It is safe for concurrent use.
+type Handler struct {
+	node    Node
+	access  *access.Checker
+	returns *limits.Slots
+}
+
+// New returns a Handler. A return with a large body takes one of the returns while it is in memory.
+func New(node Node, access *access.Checker, returns *limits.Slots) *Handler {
+	return &Handler{node: node, access: access, returns: returns}
+}
+
+const (
+	maxTake = 100_000 // keys per request
+	// maxReceipt is the maximum length of a receipt in a header. Clients refuse responses with long headers,
+	// Node.js above 16 KiB. A receipt contains one item per run of consecutive keys. The receipt for maxText
+	// keys fits if at most a tenth of the key space is blocked.
+	maxReceipt = 12_000
+	maxText    = 10_000
+	// maxReturnBody fits maxTake keys of the maximum length, each from a different lease.
+	maxReturnBody = 16 << 20
+)
+
+// Take is POST /v1/keys.
+func (h *Handler) Take(ctx context.Context, c echo.Context) error {
+	body, err := request.ReadJSON(c)
+	if err != nil {
+		return err
+	}
+	if access.Guarded(c) && request.BodyWasLate(c) { // the leader checks the tokens of all other changes
+		if err := h.access.Check(ctx, c, pb.Role_KEYS); err != nil {
+			return err
+		}
+	}
+	take := cluster.TakeRequest{Count: 1, Owner: access.Bearer(c).Owner}
+	if len(body) > 0 {
+		if err := decodeTake(body, &take); err != nil {
+			return err
+		}
+	}
+	if take.Idempotency, err = access.Idempotency(c, body); err != nil {
+		return err
+	}
+	text := prefersText(c.Request().Header)
+	if text && take.Count > maxText {
+		if err := h.checkTextReceipt(ctx, take.Keyspace); err != nil {
+			return err
+		}
+	}
+	keys, err := h.node.TakeKeys(ctx, take)
+	header := c.Response().Header()
+	respond.MarkMutation(header, keys.Index, keys.Replayed)
+	if err != nil {
+		return err
+	}
+	if keys.Length <= 0 || len(keys.Bytes)%keys.Length != 0 {
+		return errors.New("the node returned an incomplete key")
+	}
+	buf := respond.GetBuffer()
+	defer respond.PutBuffer(buf)
+	buf.Grow(len(keys.Bytes) + 3*keys.Count() + 2*len(keys.Receipt) + len(keys.Keyspace) + 64)
+	if text {
+		if base64.RawURLEncoding.EncodedLen(len(keys.Receipt)) <= maxReceipt {
+			header["X-Kgs-Receipt"] = []string{base64.RawURLEncoding.EncodeToString(keys.Receipt)}
+		}
+		buf.Write(appendKeysText(buf.AvailableBuffer(), keys))
+		return respond.Bytes(c, http.StatusCreated, respond.TypeText, buf.Bytes())
+	}
+	buf.Write(appendKeysJSON(buf.AvailableBuffer(), keys))
+	return respond.Bytes(c, http.StatusCreated, respond.TypeJSON, buf.Bytes())
+}
+
+// checkTextReceipt refuses to take more than maxText keys as text from a key space with blocked words.
+func (h *Handler) checkTextReceipt(ctx context.Context, name string) error {
+	space, err := h.node.Keyspace(ctx, cluster.Linearizable, spaceOrDefault(name))
+	if err == nil && space.Blocked > 0 {
+		err = problem.NotAcceptable.Errorf("the key space has blocked words, so the receipt for more than %d keys is too long for a header: take fewer keys, or accept application/json", maxText)
+	}
+	return err
+}
+
+func decodeTake(body []byte, take *cluster.TakeRequest) error {
+	err := strictjson.Decode(body, strictjson.NullIsAbsent,
+		strictjson.Custom("count", &take.Count, "a whole number from 1 to 100000"),
+		strictjson.String("keyspace", &take.Keyspace))
+	if err == nil && (take.Count < 1 || take.Count > maxTake) {
+		err = problem.Invalidf("count %d: want 1 to %d", take.Count, maxTake)
+	}
+	if err == nil {
+		err = CheckSpaceName(take.Keyspace)
+	}
+	return err
+}
+
+// appendKeysJSON avoids encoding/json because this is the most performance-critical response. Names of key
+// spaces and keys consist of A-Za-z0-9_-, so nothing needs escaping.
+func appendKeysJSON(dst []byte, keys cluster.Keys) []byte {
+	dst = append(dst, `{"keyspace":"`...)
+	dst = append(dst, keys.Keyspace...)
+	dst = append(dst, `","keys":[`...)
+	for at := 0; at < len(keys.Bytes); at += keys.Length {
+		if at > 0 {
+			dst = append(dst, ',')
+		}
+		dst = append(dst, '"')
+		dst = append(dst, keys.Bytes[at:at+keys.Length]...)
+		dst = append(dst, '"')
+	}
+	dst = append(dst, `],"receipt":"`...)
+	dst = base64.RawURLEncoding.AppendEncode(dst, keys.Receipt)
+	return append(dst, "\"}\n"...)
+}
+
+func appendKeysText(dst []byte, keys cluster.Keys) []byte {
+	for at := 0; at < len(keys.Bytes); at += keys.Length {
+		dst = append(dst, keys.Bytes[at:at+keys.Length]...)
+		dst = append(dst, '\n')
+	}
+	return dst
+}
+
+// prefersText reports whether Accept names text/plain before JSON. It only considers the order, not quality
+// values. All other requests get JSON.
+func prefersText(header http.Header) bool {
+	values := header["Accept"]
+	if len(values) == 0 {
+		return false
+	}
+	for accepted := range strings.SplitSeq(values[0], ",") {
+		accepted, _, _ = strings.Cut(accepted, ";")
+		switch strings.ToLower(strings.TrimSpace(accepted)) {
+		case "text/plain":
+			return true
+		case "application/json", "*/*":
+			return false
+		}
+	}
+	return false
+}
+
+// Return is POST /v1/keys/return.
+func (h *Handler) Return(ctx context.Context, c echo.Context) error {
+	sent, err := request.BoundedBody(c, maxReturnBody)
+	if err != nil {
+		return err
+	}
+	if size := c.Request().ContentLength; size < 0 || size > request.MaxBody {
+		release, err := h.returns.Take(ctx, h.access.Client(c))
+		if err != nil {
+			return err
+		}
+		defer release()
+		sent = request.PacedBody(c, sent)
+	}
+	body, err := request.ReadJSONFrom(c, sent)
+	if err != nil {
+		return err
+	}
+	var sealed *string
+	var keys []string
+	err = strictjson.Decode(body, strictjson.NullIsAbsent, strictjson.String("receipt", &sealed), strictjson.Strings("keys", &keys))
+	if err != nil {
+		return err
+	}
+	if sealed == nil || len(keys) == 0 || len(keys) > maxTake {
+		return problem.Invalidf("want a receipt and 1 to %d keys", maxTake)
+	}
+	receipt, err := DecodeReceipt(*sealed)
+	if err != nil {
+		return err
+	}
+	idem, err := access.Idempotency(c, body)
+	if err != nil {
+		return err
+	}
+	outcome := h.node.ReturnKeys(ctx, access.Bearer(c).Owner, receipt, keys, idem)
+	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
+	if outcome.Err != nil {
+		return outcome.Err
+	}
+	return respond.JSON(c, http.StatusOK, struct {
+		Returned int `json:"returned"`
+	}{outcome.Count})
+}
+
+// keyJSON is the state of a key.
+type keyJSON struct {
+	Key      string     `json:"key"`
+	Keyspace string     `json:"keyspace"`
+	State    string     `json:"state"` // unused, used or ungenerated
+	Purpose  string     `json:"purpose,omitempty"`
+	Lease    *leaseJSON `json:"lease,omitempty"`
+	Link     bool       `json:"link"`
+}
+
+// leaseJSON is the lease of a used key. The id is a string because it may exceed the integers that JavaScript
+// represents exactly.
+type leaseJSON struct {
+	ID    uint64 `json:"id,string"`
+	Node  string `json:"node"`
+	Term  uint64 `json:"term"`
+	Index uint64 `json:"index"`
+	Time  string `json:"time"`
+}
+
+func newLeaseJSON(row *pb.Used) *leaseJSON {
+	return &leaseJSON{row.Lease, row.Node, row.Term, row.Index, strictjson.FormatTime(row.Time)}
+}
+
+func purpose(row *pb.Used) string { return strings.ToLower(row.Purpose.String()) }
+
+// Inspect is GET /v1/keys/{key}.
+func (h *Handler) Inspect(ctx context.Context, c echo.Context) error {
+	level, err := request.Level(c.Request())
+	if err != nil {
+		return err
+	}
+	key := request.PathParam(c, "key")
+	if !paths.IsKey(key) {
+		return problem.NotInKeyspace.Errorf("%.80q", key)
+	}
+	space := c.QueryParam("keyspace")
+	state, err := h.node.Key(ctx, level, space, key)
+	if err != nil {
+		return err
+	}
+	answer := keyJSON{Key: state.Key, Keyspace: state.Keyspace, State: "ungenerated", Link: state.Link}
+	if answer.Keyspace == "" {
+		answer.Keyspace = spaceOrDefault(space)
+	}
+	switch {
+	case state.Row != nil:
+		answer.State, answer.Purpose, answer.Lease = "used", purpose(state.Row), newLeaseJSON(state.Row)
+	case state.Unused:
+		answer.State = "unused"
+	}
+	return respond.JSON(c, http.StatusOK, answer)
+}
+
+func spaceOrDefault(space string) string {
+	if space == "" {
+		return fsm.DefaultKeyspace
+	}
+	return space
+}
+
+// DecodeReceipt returns the bytes of a receipt that a client has sent back.
+func DecodeReceipt(text string) ([]byte, error) {
+	receipt, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(text, "="))
+	if err != nil || len(receipt) == 0 {
+		return nil, problem.InvalidReceipt.Errorf("this service did not issue it")
+	}
+	return receipt, nil
+}
+
+// CheckSpaceName refuses names that no key space can have. The log only accepts UTF-8.
+func CheckSpaceName(name string) error {
+	if len(name) > fsm.MaxKeyspaceName || !utf8.ValidString(name) {
+		return problem.KeyspaceNotFound.Errorf("%.80q", name)
+	}
+	return nil
+}

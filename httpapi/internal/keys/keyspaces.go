@@ -1,0 +1,238 @@
+package keys
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+)
+
+func newKeyspaceJSON(k cluster.KeyspaceStats) client.Keyspace {
+	j := client.Keyspace{
+		Name: k.Name, Alphabet: k.Alphabet, Length: k.Length, Prefix: k.Prefix, Check: k.Check, AnyCase: k.CaseInsensitive, Blocked: k.Blocked, Size: k.Size,
+		Generated: k.Generated, Unused: k.Unused, Used: k.Used,
+		Returned: k.Returned, Buffered: k.Buffered, Lost: k.Lost, Rate: k.Rate,
+		Grows: k.Grows, GrowthBlocked: k.GrowthBlocked, RequireReceipt: k.RequireReceipt,
+	}
+	if len(k.Lengths) > 1 {
+		for _, l := range k.Lengths {
+			j.Lengths = append(j.Lengths, client.Length(l))
+		}
+	}
+	if k.Exhausted > 0 {
+		seconds := k.Exhausted.Seconds()
+		j.ExhaustedInSeconds = &seconds
+	}
+	return j
+}
+
+// ListSpaces is GET /v1/keyspaces.
+func (h *Handler) ListSpaces(ctx context.Context, c echo.Context) error {
+	level, err := request.Level(c.Request())
+	if err != nil {
+		return err
+	}
+	spaces, err := h.node.Keyspaces(ctx, level)
+	if err != nil {
+		return err
+	}
+	return respond.JSON(c, http.StatusOK, NewSpacesJSON(spaces))
+}
+
+// SpacesJSON is the list of key spaces in a response.
+type SpacesJSON struct {
+	Keyspaces []client.Keyspace `json:"keyspaces"`
+}
+
+// NewSpacesJSON returns the response of GET /v1/keyspaces.
+func NewSpacesJSON(spaces []cluster.KeyspaceStats) SpacesJSON {
+	answer := SpacesJSON{make([]client.Keyspace, len(spaces))}
+	for i, k := range spaces {
+		answer.Keyspaces[i] = newKeyspaceJSON(k)
+	}
+	return answer
+}
+
+// GetSpace is GET /v1/keyspaces/{name}.
+func (h *Handler) GetSpace(ctx context.Context, c echo.Context) error {
+	level, err := request.Level(c.Request())
+	if err != nil {
+		return err
+	}
+	stats, err := h.node.Keyspace(ctx, level, request.PathParam(c, "name"))
+	if err != nil {
+		return err
+	}
+	return respond.JSON(c, http.StatusOK, newKeyspaceJSON(stats))
+}
+
+// CreateSpace is POST /v1/keyspaces. It responds with 201, or with 200 if the same key space exists
+// already.
+func (h *Handler) CreateSpace(ctx context.Context, c echo.Context) error {
+	body, err := request.RequireJSON(c)
+	if err != nil {
+		return err
+	}
+	request, err := decodeKeyspace(body)
+	if err != nil {
+		return err
+	}
+	idem, err := access.Idempotency(c, body)
+	if err != nil {
+		return err
+	}
+	made, err := h.node.CreateKeyspace(ctx, request, idem)
+	return respondKeyspace(c, made, err)
+}
+
+func respondKeyspace(c echo.Context, made cluster.CreatedKeyspace, err error) error {
+	respond.MarkMutation(c.Response().Header(), made.Index, made.Replayed)
+	if err != nil {
+		return err
+	}
+	status := http.StatusOK
+	if made.New {
+		status = http.StatusCreated
+	}
+	return respond.JSON(c, status, newKeyspaceJSON(made.Stats))
+}
+
+// UpdateSpace is PATCH /v1/keyspaces/{name}.
+func (h *Handler) UpdateSpace(ctx context.Context, c echo.Context) error {
+	body, err := request.RequireJSON(c)
+	if err != nil {
+		return err
+	}
+	change := cluster.KeyspaceChange{Name: request.PathParam(c, "name")}
+	err = strictjson.Decode(body, strictjson.NullIsWrong, strictjson.Bool("grow", &change.Grow), strictjson.Bool("require_receipt", &change.RequireReceipt),
+		strictjson.Number("floor", &change.Floor))
+	if err != nil {
+		return err
+	}
+	if err := CheckSpaceName(change.Name); err != nil {
+		return err
+	}
+	idem, err := access.Idempotency(c, body)
+	if err != nil {
+		return err
+	}
+	changed, err := h.node.ChangeKeyspace(ctx, change, idem)
+	return respondKeyspace(c, changed, err)
+}
+
+func decodeKeyspace(body []byte) (r cluster.KeyspaceRequest, err error) {
+	err = strictjson.Decode(body, strictjson.NullIsAbsent,
+		strictjson.String("name", &r.Name),
+		strictjson.String("alphabet", &r.Space.Alphabet),
+		strictjson.Number("length", &r.Space.Length),
+		strictjson.String("prefix", &r.Space.Prefix),
+		strictjson.Bool("check", &r.Space.Check),
+		strictjson.Bool("case_insensitive", &r.Space.CaseInsensitive),
+		strictjson.Strings("blocklist", &r.Blocklist),
+		strictjson.Bool("grow", &r.Grow),
+		strictjson.Bool("require_receipt", &r.RequireReceipt),
+		strictjson.Number("floor", &r.Floor))
+	if err != nil {
+		return r, err
+	}
+	if named := keyspace.Alphabets[r.Space.Alphabet]; named != "" {
+		r.Space.Alphabet = named
+	}
+	if err := r.Space.Validate(); err != nil {
+		return r, problem.InvalidKeyspace.Errorf("%v", err)
+	}
+	if r.Blocklist, err = keyspace.CleanBlocklist(r.Space, r.Blocklist); err != nil {
+		return r, problem.InvalidKeyspace.Errorf("%v", err)
+	}
+	return r, nil
+}
+
+// rowJSON is a row of unused_keys or used_keys: a range of positions, not the keys at these positions.
+type rowJSON struct {
+	Length  int        `json:"length,omitempty"` // of the keys
+	From    uint64     `json:"from_position"`
+	To      uint64     `json:"to_position"` // exclusive
+	Count   uint64     `json:"count"`
+	Purpose string     `json:"purpose,omitempty"`
+	Lease   *leaseJSON `json:"lease,omitempty"`
+}
+
+type rowPage struct {
+	Keyspace string    `json:"keyspace"`
+	Rows     []rowJSON `json:"rows"`
+	Next     *string   `json:"next_cursor"`
+}
+
+// UnusedRows is GET /v1/keyspaces/{name}/unused.
+func (h *Handler) UnusedRows(ctx context.Context, c echo.Context) error {
+	return h.keyRows(ctx, c, false)
+}
+
+// UsedRows is GET /v1/keyspaces/{name}/used.
+func (h *Handler) UsedRows(ctx context.Context, c echo.Context) error {
+	return h.keyRows(ctx, c, true)
+}
+
+func (h *Handler) keyRows(ctx context.Context, c echo.Context, used bool) error {
+	level, err := request.Level(c.Request())
+	if err != nil {
+		return err
+	}
+	query := c.Request().URL.Query()
+	limit, err := request.PageLimit(query)
+	if err != nil {
+		return err
+	}
+	cursor, err := request.DecodeCursor(query.Get("cursor"))
+	if err != nil {
+		return err
+	}
+	var from cluster.KeyPlace
+	if cursor != "" {
+		length, position, found := strings.Cut(cursor, ".")
+		if !found { // a position of the first length
+			length, position = "0", cursor
+		}
+		from.Length, err = strconv.Atoi(length)
+		if err == nil {
+			from.Position, err = strconv.ParseUint(position, 10, 64)
+		}
+		if err != nil {
+			return request.ErrCursor
+		}
+	}
+	name := request.PathParam(c, "name")
+	rows, err := h.node.KeyRows(ctx, level, used, name, from, limit+1) // one more shows whether there is a next page
+	if err != nil {
+		return err
+	}
+	return respond.JSON(c, http.StatusOK, newRowPage(name, rows, limit))
+}
+
+func newRowPage(name string, rows []cluster.KeyRow, limit int) rowPage {
+	page := rowPage{Keyspace: name, Rows: []rowJSON{}}
+	if len(rows) > limit {
+		page.Next = request.NewCursor(fmt.Sprintf("%d.%d", rows[limit].Length, rows[limit].From))
+		rows = rows[:limit]
+	}
+	for _, row := range rows {
+		j := rowJSON{Length: row.Length, From: row.From, To: row.To, Count: row.Len()}
+		if row.Used != nil {
+			j.Purpose, j.Lease = purpose(row.Used), newLeaseJSON(row.Used)
+		}
+		page.Rows = append(page.Rows, j)
+	}
+	return page
+}

@@ -1,0 +1,112 @@
+// Package limits keeps the budgets that share a node between its clients: requests per second ([Rate]), requests at a
+// time ([Slots]), memory ([Budget]) and time for password hashes ([Hashing]). They are in memory and apply to each node
+// separately. The callers decide what to charge, and to which [Client].
+package limits
+
+import (
+	"math"
+	"net/netip"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+)
+
+// Client identifies a client by the id of its token, or by its address.
+type Client struct {
+	Token   string
+	Address netip.Addr
+}
+
+// ClientAt identifies the client by its address, or by the /64 network for IPv6, because one client may use
+// all addresses of a /64.
+func ClientAt(address netip.Addr) Client {
+	if address.Is6() {
+		network, _ := address.Prefix(64) // never fails for IPv6
+		address = network.Addr()
+	}
+	return Client{Address: address}
+}
+
+// maxClients bounds the number of clients that each limit remembers. Beyond it, the clients that were idle
+// the longest are forgotten and start with a full budget. This weakens nothing: a client that has so many addresses
+// also has as many budgets.
+const maxClients = 65_536
+
+// Rate gives each client a token bucket. It keeps them in two generations: an active client
+// moves to the young generation. When that is full it becomes the old one, and the previous old one is
+// dropped.
+type Rate struct {
+	rate  rate.Limit
+	burst int
+
+	mu         sync.Mutex
+	young, old map[Client]*rate.Limiter
+}
+
+// NewRate returns budgets that grow at this rate, up to what they earn in burst. It returns nil if the rate is 0.
+func NewRate(perSecond float64, burst time.Duration) *Rate {
+	if perSecond == 0 {
+		return nil
+	}
+	return &Rate{
+		rate: rate.Limit(perSecond), burst: int(math.Ceil(perSecond * burst.Seconds())),
+		young: map[Client]*rate.Limiter{},
+	}
+}
+
+// find returns the client's limiter. If there is none, it adds one or returns nil.
+func (l *Rate) find(client Client, add bool) *rate.Limiter {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if found := l.young[client]; found != nil {
+		return found
+	}
+	limiter := l.old[client]
+	if limiter == nil {
+		if !add {
+			return nil
+		}
+		limiter = rate.NewLimiter(l.rate, l.burst)
+	}
+	if len(l.young) >= maxClients/2 {
+		l.young, l.old = map[Client]*rate.Limiter{}, l.young
+	}
+	client.Token = strings.Clone(client.Token) // it is part of a header, which would stay in memory
+	l.young[client] = limiter
+	delete(l.old, client)
+	return limiter
+}
+
+// Take spends one token. If there is none, it returns the seconds until there is.
+func (l *Rate) Take(client Client, now time.Time) (ok bool, wait int) {
+	limiter := l.find(client, true)
+	if limiter.AllowN(now, 1) {
+		return true, 0
+	}
+	return false, l.wait(limiter.TokensAt(now))
+}
+
+// Peek is take without spending a token.
+func (l *Rate) Peek(client Client, now time.Time) (ok bool, wait int) {
+	limiter := l.find(client, false)
+	if limiter == nil {
+		return true, 0
+	}
+	left := limiter.TokensAt(now)
+	return left >= 1, l.wait(left)
+}
+
+// Charge spends a token even if there is none.
+func (l *Rate) Charge(client Client, now time.Time) {
+	l.find(client, true).ReserveN(now, 1)
+}
+
+// PerSecond returns the rate at which a budget grows.
+func (l *Rate) PerSecond() float64 { return float64(l.rate) }
+
+// wait returns the seconds until left has grown to 1: a whole number, at least 1.
+func (l *Rate) wait(left float64) int {
+	return max(1, int(math.Ceil((1-left)/float64(l.rate))))
+}

@@ -1,0 +1,151 @@
+package linkjson
+
+import (
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/kgs-cluster/kgs/httpapi/internal/password"
+	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+)
+
+// Limits of a link's fields.
+const (
+	MaxTitle = 512 // characters
+	MaxTags  = 16
+	MaxTag   = 64 // characters
+)
+
+func checkAlias(alias string) error {
+	if paths.IsReserved(alias) {
+		return problem.InvalidAlias.Errorf("%q is reserved", alias)
+	}
+	if !paths.IsKey(alias) {
+		return problem.InvalidAlias.Errorf("want 1 to %d characters of A-Z a-z 0-9 _ -, and dots between them", paths.MaxKey)
+	}
+	return nil
+}
+
+func checkRedirect(status int) error {
+	switch status {
+	case 301, 302, 307, 308:
+		return nil
+	}
+	return problem.Invalidf("redirect %d: want 301, 302, 307 or 308", status)
+}
+
+func checkTitle(title string) error {
+	if utf8.RuneCountInString(title) > MaxTitle {
+		return problem.Invalidf("title: at most %d characters", MaxTitle).About("title")
+	}
+	if strings.ContainsFunc(title, unicode.IsControl) {
+		return problem.Invalidf("title: no control characters").About("title")
+	}
+	return nil
+}
+
+// CheckTag refuses a tag that is empty, too long or not printable.
+func CheckTag(tag string) error {
+	if n := utf8.RuneCountInString(tag); n < 1 || n > MaxTag {
+		return problem.Invalidf("tag %.80q: want 1 to %d characters", tag, MaxTag).About("tags")
+	}
+	if !utf8.ValidString(tag) || strings.ContainsFunc(tag, func(r rune) bool { return !unicode.IsPrint(r) && r != zeroWidthJoiner }) {
+		return problem.Invalidf("tag %q: only printable characters", tag).About("tags")
+	}
+	return nil
+}
+
+const zeroWidthJoiner = '\u200d' // joins emoji
+
+// CleanTags removes duplicates and keeps the order. The limit applies before that.
+func CleanTags(tags []string) ([]string, error) {
+	if len(tags) > MaxTags {
+		return nil, problem.Invalidf("tags: at most %d", MaxTags).About("tags")
+	}
+	var clean []string
+	for _, tag := range tags {
+		if err := CheckTag(tag); err != nil {
+			return nil, err
+		}
+		if !slices.Contains(clean, tag) {
+			clean = append(clean, tag)
+		}
+	}
+	return clean, nil
+}
+
+const maxPassword = 128 // characters
+
+// Unhashed stands for the hash in a decoded request until the caller replaces it. So no command ever contains a
+// password.
+const Unhashed = "?"
+
+// checkPassword checks the password or its hash. Its errors quote neither.
+func (f *Fields) checkPassword() error {
+	text, hash := strictjson.Value(f.password), strictjson.Value(f.hash)
+	switch {
+	case f.password != nil && f.hash != nil:
+		return problem.Invalidf("give either password or password_hash, not both")
+	case hash != "" && !password.IsHash(hash):
+		return problem.Invalidf("password_hash: want %s", password.Formats)
+	case utf8.RuneCountInString(text) > maxPassword:
+		return problem.Invalidf("password: at most %d characters", maxPassword)
+	case strings.ContainsFunc(text, unicode.IsControl):
+		return problem.Invalidf("password: no control characters")
+	case strictjson.Value(f.FindIfExists) && (text != "" || hash != ""):
+		return problem.Invalidf("find_if_exists cannot be combined with a password: use an Idempotency-Key to create the link only once")
+	case text != "":
+		f.hash = new(Unhashed)
+	case f.password != nil:
+		f.hash = new("")
+	}
+	return nil
+}
+
+const (
+	maxTTL    = 100 * 365 * 24 * time.Hour
+	maxVisits = 1_000_000_000
+)
+
+// CheckLimits parses the limits. The state machine checks whether they are in the future, so that a replay
+// gets the original response.
+func (f *Fields) CheckLimits() (err error) {
+	if f.ExpiresAt != nil && f.TTL != nil {
+		return problem.Invalidf("give either expires_at or ttl, not both")
+	}
+	if f.Expires, err = strictjson.ParseTime("expires_at", f.ExpiresAt); err != nil {
+		return err
+	}
+	if f.Starts, err = strictjson.ParseTime("not_before", f.notBefore); err != nil {
+		return err
+	}
+	if f.TTL != nil {
+		ttl, err := strictjson.ParseDuration("ttl", *f.TTL)
+		if err != nil {
+			return err
+		}
+		if ttl < time.Millisecond || ttl > maxTTL {
+			return problem.Invalidf("ttl: want 1 millisecond to 100 years")
+		}
+		ms := ttl.Milliseconds()
+		f.Lifetime = &ms
+	}
+	f.Visits, err = CheckMaxVisits("max_visits", f.MaxVisits)
+	return err
+}
+
+// CheckMaxVisits checks a number of visits; nil if absent.
+func CheckMaxVisits(name string, n *int) (*uint64, error) {
+	if n == nil {
+		return nil, nil
+	}
+	if *n < 0 || *n > maxVisits {
+		return nil, problem.Invalidf("%s: want 1 to %d, or 0 for no limit", name, maxVisits).About(name)
+	}
+	visits := uint64(*n)
+	return &visits, nil
+}

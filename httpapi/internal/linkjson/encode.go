@@ -1,0 +1,109 @@
+package linkjson
+
+import (
+	"bytes"
+	"net/http"
+	"strconv"
+	"unicode/utf8"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/site"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+)
+
+// Link is a link in a response. It contains nothing that depends on the time or the node, so that a
+// replay returns the same response.
+type Link struct {
+	Key       string   `json:"key"`
+	Domain    string   `json:"domain,omitempty"` // "": the default domain
+	ShortURL  string   `json:"short_url"`
+	URL       string   `json:"url"`
+	CreatedAt string   `json:"created_at"`
+	Redirect  int      `json:"redirect"`
+	Alias     bool     `json:"alias"`
+	Title     string   `json:"title,omitempty"`
+	Tags      []string `json:"tags,omitempty"`
+	UpdatedAt string   `json:"updated_at,omitempty"`
+	ExpiresAt string   `json:"expires_at,omitempty"`
+	NotBefore string   `json:"not_before,omitempty"`
+	MaxVisits uint64   `json:"max_visits,omitempty"`
+	Forward   bool     `json:"forward_query,omitempty"`
+	Owner     string   `json:"owner,omitempty"`
+	Visits    *uint64  `json:"visits,omitempty"` // only with max_visits
+	Version   uint64   `json:"version,omitempty"`
+
+	Rules        []ruleJSON `json:"rules,omitempty"`
+	HasPassword  bool       `json:"has_password,omitempty"`
+	PasswordHash string     `json:"password_hash,omitempty"` // only in lists, on request
+
+	TotalVisits *uint64 `json:"total_visits,omitempty"` // only in lists, on request
+}
+
+// New returns the link with this ID as the client of r sees it.
+func New(own *site.Site, r *http.Request, key string, link *pb.Link) Link {
+	j := Link{
+		ShortURL: own.ShortURL(r, key), URL: link.GetUrl(),
+		CreatedAt: strictjson.FormatTime(link.GetCreatedAt()),
+		Redirect:  RedirectStatus(link), Alias: link.GetAlias(),
+		Title: link.GetTitle(), Tags: link.GetTags(), Version: link.GetVersion(),
+	}
+	j.Domain, j.Key = fsm.SplitID(key)
+	if link.GetUpdatedAt() != 0 {
+		j.UpdatedAt = strictjson.FormatTime(link.GetUpdatedAt())
+	}
+	if link.GetExpiresAt() != 0 {
+		j.ExpiresAt = strictjson.FormatTime(link.GetExpiresAt())
+	}
+	if link.GetNotBefore() != 0 {
+		j.NotBefore = strictjson.FormatTime(link.GetNotBefore())
+	}
+	j.Owner, j.Forward = link.GetOwner(), link.GetForwardQuery()
+	j.Rules, j.HasPassword = newRulesJSON(link.GetRules()), link.GetPasswordHash() != ""
+	if j.MaxVisits = link.GetMaxVisits(); j.MaxVisits != 0 {
+		j.Visits = &link.Visits
+	}
+	return j
+}
+
+// Append writes New as one line. It has a fast path for links without optional fields, because a
+// batch returns thousands.
+func Append(own *site.Site, buf *bytes.Buffer, r *http.Request, key string, link *pb.Link) error {
+	short := own.ShortURL(r, key)
+	if !isPlain(short) || !fsm.InDomain(key, fsm.DefaultDomain) || link.GetTitle() != "" || len(link.GetTags()) > 0 || link.GetUpdatedAt() != 0 || IsLimited(link) || link.GetOwner() != "" || link.GetForwardQuery() || !isPlain(link.GetUrl()) ||
+		len(link.GetRules()) > 0 || link.GetPasswordHash() != "" {
+		return strictjson.Encode(buf, New(own, r, key, link))
+	}
+	dst := buf.AvailableBuffer()
+	dst = append(append(dst, `{"key":"`...), key...) // consists of keyChars
+	dst = append(append(dst, `","short_url":"`...), short...)
+	dst = append(append(dst, `","url":"`...), link.GetUrl()...)
+	dst = append(append(dst, `","created_at":"`...), strictjson.FormatTime(link.GetCreatedAt())...)
+	dst = strconv.AppendInt(append(dst, `","redirect":`...), int64(RedirectStatus(link)), 10)
+	dst = strconv.AppendBool(append(dst, `,"alias":`...), link.GetAlias())
+	_, err := buf.Write(append(dst, "}\n"...))
+	return err
+}
+
+// isPlain reports whether text needs no escaping in JSON.
+func isPlain(text string) bool {
+	for i := range len(text) {
+		if c := text[i]; c < ' ' || c >= utf8.RuneSelf || c == '"' || c == '\\' {
+			return false
+		}
+	}
+	return true
+}
+
+// RedirectStatus returns the status of the link's redirect.
+func RedirectStatus(link *pb.Link) int {
+	if link.GetRedirect() == 0 {
+		return http.StatusFound
+	}
+	return int(link.GetRedirect())
+}
+
+// IsLimited reports whether the link has limits that may prevent a redirect.
+func IsLimited(link *pb.Link) bool {
+	return link.GetExpiresAt() != 0 || link.GetNotBefore() != 0 || link.GetMaxVisits() != 0
+}

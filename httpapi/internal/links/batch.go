@@ -1,0 +1,195 @@
+package links
+
+import (
+	"bytes"
+	"context"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/site"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+)
+
+// answerGrace is how long a client may wait before it reads the response to a batch. It must then
+// read at request.BodyRate.
+const answerGrace = time.Minute
+
+// batch is a decoded batch of links.
+type batch struct {
+	faults   []error // per line: why it was not sent to the node, or nil
+	requests []cluster.CreateRequest
+
+	passwords []passwordLine
+}
+
+// CreateBatch is POST /v1/links/batch.
+func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
+	switch request.MediaType(c.Request().Header) {
+	case "", "application/x-ndjson", "application/ndjson", "application/jsonl":
+	default:
+		return problem.UnsupportedMediaType.Errorf("want application/x-ndjson")
+	}
+	release, err := h.limits.Batches.Take(ctx, h.access.Client(c))
+	if err != nil {
+		return err
+	}
+	defer release()
+	b, err := h.readBatch(c)
+	if err != nil {
+		return err
+	}
+	if err := h.hashPasswords(ctx, c, b); err != nil {
+		return err
+	}
+	var outcomes []cluster.Outcome
+	if len(b.requests) > 0 {
+		outcomes = h.node.CreateLinks(ctx, b.requests)
+	}
+	if len(outcomes) != len(b.requests) {
+		return errOutcomes
+	}
+	if err := commonRefusal(outcomes); err != nil {
+		return err
+	}
+	markBatch(c.Response().Header(), outcomes)
+	buf := respond.GetBuffer()
+	defer respond.PutBuffer(buf)
+	if err := h.writeBatch(buf, c.Request(), b, outcomes, h.findExisting(ctx, b.requests, outcomes)); err != nil {
+		return err
+	}
+	size := int64(buf.Len())
+	defer h.limits.Unread.Add(-size)
+	if h.limits.Unread.Add(size) { // below the budget, a slow reader keeps no slot
+		release()
+	}
+	respond.DeadlineOf(c).Within(answerGrace + time.Duration(size)*time.Second/request.BodyRate)
+	return respond.Bytes(c, http.StatusOK, respond.TypeNDJSON, buf.Bytes())
+}
+
+// readBatch reads the whole body before any link is created.
+func (h *Handler) readBatch(c echo.Context) (*batch, error) {
+	r := c.Request()
+	key, err := request.IdempotencyKey(r.Header)
+	if err != nil {
+		return nil, err
+	}
+	body, err := request.BoundedBody(c, request.MaxBatchBody)
+	if err != nil {
+		return nil, err
+	}
+	b, by, began := &batch{}, access.Bearer(c), time.Now()
+	err = readLines(request.PacedBody(c, body), func(l line) {
+		req, own := cluster.CreateRequest{}, ""
+		if l.err == nil {
+			req.Create, l.err = linkjson.DecodeCreate(h.site, l.data, r, strictjson.String("idempotency_key", &own))
+			lineKey := own
+			if own == "" && key != "" {
+				lineKey = key + "#" + strconv.Itoa(len(b.faults)+1)
+			}
+			req.Idempotency = access.LineIdempotency(r, by.Owner, lineKey, access.WithDomain(c, l.data))
+		}
+		if l.err != nil && h.access.IsRepeat(req.Idempotency) {
+			req.Create, l.err = linkjson.DecodeCreate(h.site, l.data, site.AsRepeat(r), strictjson.String("idempotency_key", &own))
+		}
+		if l.err == nil {
+			req.Create.Domain, l.err = h.access.DomainOfNew(c, req.Create.Domain)
+		}
+		if l.err == nil && own != "" {
+			l.err = request.CheckIdempotencyKey(own)
+		}
+		if l.err == nil {
+			l.err = b.notePassword(req.Create.Link, l.data)
+		}
+		b.faults = append(b.faults, l.err)
+		if l.err == nil {
+			setOwner(req.Create, by)
+			b.requests = append(b.requests, req)
+		}
+	})
+	if err != nil {
+		return nil, request.BodyError(err)
+	}
+	request.BodyRead(c, began)
+	return b, nil
+}
+
+// commonRefusal returns the error of a batch that the node refused as a whole, for example without a leader.
+// It is nil if any line has a result of its own.
+func commonRefusal(outcomes []cluster.Outcome) error {
+	var common *problem.Error
+	for _, o := range outcomes {
+		if o.Err == nil {
+			return nil
+		}
+		p := problem.From(o.Err)
+		if p.Kind.Status != http.StatusServiceUnavailable || (common != nil && p.Kind != common.Kind) {
+			return nil
+		}
+		common = p
+	}
+	if common == nil {
+		return nil
+	}
+	return common
+}
+
+// markBatch sets the headers of a batch: the log index of its last line, and whether all lines were replays.
+func markBatch(header http.Header, outcomes []cluster.Outcome) {
+	var index uint64
+	replayed := len(outcomes) > 0
+	for _, o := range outcomes {
+		index = max(index, o.Index)
+		replayed = replayed && o.Replayed
+	}
+	respond.MarkMutation(header, index, replayed)
+}
+
+func (h *Handler) writeBatch(buf *bytes.Buffer, r *http.Request, b *batch, outcomes []cluster.Outcome, existing []existingLink) error {
+	at := 0 // index in outcomes
+	for i, fault := range b.faults {
+		var before existingLink
+		if fault == nil {
+			outcome := outcomes[at]
+			before = existing[at]
+			at++
+			if fault = outcome.Err; fault == nil {
+				if err := h.appendCreated(buf, r, outcome, before.replay); err != nil {
+					return err
+				}
+				continue
+			}
+		}
+		p := request.Problem(r, fault)
+		if p.Kind == problem.Internal {
+			h.log.Error("a line of a batch failed", "line", i+1, "error", fault)
+		}
+		answer := p.Body()
+		answer.Line = i + 1
+		if before.link != nil {
+			answer.Link = linkjson.New(h.site, r, before.key, before.link)
+		}
+		if err := strictjson.Encode(buf, answer); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (h *Handler) appendCreated(buf *bytes.Buffer, r *http.Request, outcome cluster.Outcome, replay string) error {
+	if replay == "" {
+		return linkjson.Append(h.site, buf, r, outcome.Key, outcome.Link)
+	}
+	return strictjson.Encode(buf, struct {
+		linkjson.Link
+		replayJSON
+	}{linkjson.New(h.site, r, outcome.Key, outcome.Link), replayJSON{replay}})
+}

@@ -1,0 +1,167 @@
+package links
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+)
+
+// BulkDelete is POST /v1/links/bulk/delete.
+func (h *Handler) BulkDelete(ctx context.Context, c echo.Context) error {
+	request, err := h.decodeBulk(c)
+	if err != nil {
+		return err
+	}
+	return h.runBulk(ctx, c, request, func(as string, l fsm.KeyedLink) (*cluster.LinkChange, error) {
+		return &cluster.LinkChange{Delete: &pb.DeleteLink{Key: l.Key, As: as, IfVersion: &l.Link.Version}}, nil
+	})
+}
+
+// BulkUpdate is POST /v1/links/bulk/update.
+func (h *Handler) BulkUpdate(ctx context.Context, c echo.Context) error {
+	var edit bulkEdit
+	var f linkjson.Fields
+	request, err := h.decodeBulk(c,
+		strictjson.Strings("add_tags", &edit.add),
+		strictjson.Strings("remove_tags", &edit.remove),
+		strictjson.Time("expires_at", &f.ExpiresAt),
+		strictjson.Duration("ttl", &f.TTL))
+	if err = cmp.Or(err, f.CheckLimits()); err != nil {
+		return err
+	}
+	edit.expires, edit.lives = f.Expires, f.Lifetime
+	if err := edit.check(request.filter.Now); err != nil {
+		return err
+	}
+	return h.runBulk(ctx, c, request, edit.action)
+}
+
+// decodeBulk decodes the selection of a bulk action. more are the fields of the action.
+func (h *Handler) decodeBulk(c echo.Context, more ...strictjson.Field) (r bulkRequest, err error) {
+	var f filterFields
+	var keys []string
+	var tag *string
+	var expired *bool
+	var all bool
+	err = r.decode(c, append(more,
+		strictjson.Strings("keys", &keys),
+		strictjson.String("tag", &tag),
+		strictjson.Strings("tags", &f.tags),
+		strictjson.String("q", &f.text),
+		strictjson.String("search", &f.search),
+		strictjson.String("owner", &f.owner),
+		strictjson.String("created_since", &f.since),
+		strictjson.String("created_before", &f.before),
+		strictjson.String("state", &f.state),
+		strictjson.Bool("expired", &expired),
+		strictjson.Bool("all", &all))...)
+	switch {
+	case err != nil:
+		return r, err
+	case f.tags != nil && len(f.tags) == 0:
+		return r, problem.Invalidf("tags: want at least one, or leave the field out")
+	case expired != nil && f.state != nil:
+		return r, problem.Invalidf("give either state or expired, not both")
+	case tag != nil:
+		f.tags = append(f.tags, *tag)
+	}
+	if r.filter, err = h.linkFilter(f, c.Request()); err != nil {
+		return r, err
+	}
+	if r.filter.Unexpired = expired != nil && !*expired; strictjson.Value(expired) {
+		r.filter.State = fsm.Expired
+	}
+	if err := h.selectKeys(c, &r, keys); err != nil {
+		return r, err
+	}
+	if all != (r.filter.Conditions() == 0) {
+		return r, problem.Invalidf(`give either a filter (keys, tag, tags, q, search, owner, created_since, created_before, state, expired) or "all": true`)
+	}
+	return r, nil
+}
+
+// decode decodes the fields that all bulk actions have, and more.
+func (r *bulkRequest) decode(c echo.Context, more ...strictjson.Field) error {
+	body, err := request.IdempotentBody(c, request.RequireJSON)
+	if err != nil {
+		return err
+	}
+	var cursor string
+	if err := strictjson.Decode(body, strictjson.NullIsWrong, append(more, strictjson.Bool("dry_run", &r.dryRun), strictjson.String("cursor", &cursor))...); err != nil {
+		return err
+	}
+	r.after, err = decodeListCursor(fsm.ByKey, cursor)
+	return err
+}
+
+func (h *Handler) selectKeys(c echo.Context, r *bulkRequest, keys []string) (err error) {
+	switch {
+	case keys == nil:
+		return nil
+	case len(keys) == 0 || len(keys) > request.MaxPage:
+		return problem.Invalidf("keys: want 1 to %d, or leave the field out", request.MaxPage)
+	case r.filter.Keys != nil:
+		return problem.Invalidf("give either keys or a search for short URLs, not both")
+	}
+	for i := 0; i < len(keys) && err == nil; i++ {
+		keys[i], err = h.access.LinkID(c, keys[i])
+	}
+	r.filter.Keys = keys
+	return err
+}
+
+// bulkEdit changes the tags and the expiry of links.
+type bulkEdit struct {
+	add, remove    []string
+	expires, lives *int64
+}
+
+func (e *bulkEdit) check(now int64) (err error) {
+	if e.add, err = linkjson.CleanTags(e.add); err != nil {
+		return err
+	}
+	e.remove, err = linkjson.CleanTags(e.remove)
+	switch both := slices.IndexFunc(e.add, e.removes); {
+	case err != nil:
+		return err
+	case both >= 0:
+		return problem.Invalidf("tag %q is both added and removed", e.add[both])
+	case len(e.add)+len(e.remove) == 0 && e.expires == nil && e.lives == nil:
+		return problem.Invalidf("nothing to change: give at least one of add_tags, remove_tags, expires_at and ttl")
+	case strictjson.Value(e.expires) != 0 && *e.expires <= now:
+		return fsm.ErrLinkTimes
+	}
+	return nil
+}
+
+func (e *bulkEdit) removes(tag string) bool { return slices.Contains(e.remove, tag) }
+
+// action is a bulkAction. New tags take the place of the first removed one, so a renamed tag stays where it was.
+func (e *bulkEdit) action(as string, l fsm.KeyedLink) (*cluster.LinkChange, error) {
+	old := l.Link.Tags
+	at := slices.IndexFunc(old, e.removes)
+	if at < 0 {
+		at = len(old)
+	}
+	added := slices.DeleteFunc(slices.Clone(e.add), func(tag string) bool { return slices.Contains(old, tag) })
+	tags := slices.Insert(slices.DeleteFunc(slices.Clone(old), e.removes), at, added...)
+	switch {
+	case len(tags) > linkjson.MaxTags:
+		return nil, fmt.Errorf("it would have more than %d tags", linkjson.MaxTags)
+	case slices.Equal(tags, old) && e.lives == nil && (e.expires == nil || *e.expires == l.Link.ExpiresAt):
+		return nil, nil
+	}
+	return &cluster.LinkChange{Update: &pb.UpdateLink{Key: l.Key, As: as, IfVersion: &l.Link.Version,
+		SetTags: true, Tags: tags, ExpiresAt: e.expires, Ttl: e.lives}}, nil
+}

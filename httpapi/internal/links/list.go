@@ -1,0 +1,131 @@
+package links
+
+import (
+	"context"
+	"encoding/base64"
+	"net/http"
+	"strings"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
+)
+
+var listOrders = map[string]fsm.Order{"key": fsm.ByKey, "newest": fsm.ByNewest, "updated": fsm.ByUpdated, "visits": fsm.ByVisits}
+
+// linkPage is a page of the list of links.
+type linkPage struct {
+	Links []linkjson.Link `json:"links"`
+	Total *uint64         `json:"total,omitempty"`
+	Exact *bool           `json:"total_exact,omitempty"`
+	Next  *string         `json:"next_cursor"` // null on the last page
+}
+
+// List is GET /v1/links.
+func (h *Handler) List(ctx context.Context, c echo.Context) error {
+	r := c.Request()
+	level, err := request.Level(r)
+	if err != nil {
+		return err
+	}
+	q, err := h.readListQuery(r)
+	if err != nil {
+		return err
+	}
+	q.Domain = access.Domain(c)
+	list, err := h.findLinks(ctx, level, q)
+	if err != nil {
+		return err
+	}
+	page := linkPage{Links: make([]linkjson.Link, len(list.Links)), Next: newListCursor(q.Order, list.Next)}
+	withHashes := strings.Contains(c.QueryParam("include"), "password_hashes")
+	for i, l := range list.Links {
+		if page.Links[i] = linkjson.New(h.site, r, l.Key, l.Link); q.WithVisits {
+			page.Links[i].TotalVisits = &list.Visits[i]
+		}
+		if withHashes {
+			page.Links[i].PasswordHash = exportedHash(c, l.Link)
+		}
+	}
+	if q.WithTotal {
+		page.Total, page.Exact = &list.Total, &list.Exact
+	}
+	respond.MarkMutation(c.Response().Header(), list.Index, false)
+	return respond.JSON(c, http.StatusOK, page)
+}
+
+func (h *Handler) readListQuery(r *http.Request) (q fsm.ListQuery, err error) {
+	query := r.URL.Query()
+	var known bool
+	if q.Order, known = listOrders[query.Get("order")]; !known && query.Has("order") {
+		return q, problem.Invalidf("order %.40q: want key, newest, updated or visits", query.Get("order"))
+	}
+	if q.Limit, err = request.PageLimit(query); err != nil {
+		return q, err
+	}
+	if q.After, err = decodeListCursor(q.Order, query.Get("cursor")); err != nil {
+		return q, err
+	}
+	for part := range strings.SplitSeq(query.Get("include"), ",") {
+		switch {
+		case part == "total":
+			q.WithTotal = true
+		case part == "visits":
+			q.WithVisits = true
+		case part == "password_hashes": // see List
+		case query.Has("include"):
+			return q, problem.Invalidf("include %.40q: want total, visits or password_hashes, or several with commas", part)
+		}
+	}
+	q.LinkFilter, err = h.linkFilter(filterParams(query), r)
+	return q, err
+}
+
+// In other orders than by key, a cursor starts with its order. No key starts with such a byte.
+
+func newListCursor(order fsm.Order, next string) *string {
+	if order != fsm.ByKey && next != "" {
+		next = string([]byte{byte(order)}) + next
+	}
+	return request.NewCursor(next)
+}
+
+func decodeListCursor(order fsm.Order, cursor string) (string, error) {
+	const head = 1 + 8 // order and rank
+	next, err := base64.RawURLEncoding.DecodeString(cursor)
+	switch {
+	case err != nil || len(next) == 0 || order == fsm.ByKey && next[0] > byte(fsm.ByVisits):
+		return request.DecodeCursor(cursor)
+	case next[0] != byte(order):
+		return "", problem.Invalidf("cursor: it belongs to a list in another order")
+	case len(next) <= head || !request.FitsKey(next[head:]):
+		return "", request.ErrCursor
+	}
+	return string(next[1:]), nil
+}
+
+// maxEmptyPages bounds how many empty pages of the service one request reads.
+const maxEmptyPages = 10
+
+// findLinks returns a page with at least one link, if it finds one within maxEmptyPages pages. If few links
+// match, the service may return empty pages before the last one. Index and total are those of the first.
+func (h *Handler) findLinks(ctx context.Context, level cluster.Level, q fsm.ListQuery) (fsm.List, error) {
+	list, err := h.node.List(ctx, level, q)
+	isFirst := q.After == ""
+	for n := 1; err == nil && len(list.Links) == 0 && list.Next != "" && n < maxEmptyPages && ctx.Err() == nil; n++ {
+		var more fsm.List
+		q.After, q.WithTotal = list.Next, false
+		more, err = h.node.List(ctx, cluster.Local, q)
+		list.Links, list.Visits, list.Next = more.Links, more.Visits, more.Next
+	}
+	if list.Total = max(list.Total, uint64(len(list.Links))); isFirst && list.Next == "" {
+		list.Total, list.Exact = uint64(len(list.Links)), true
+	}
+	return list, err
+}

@@ -1,0 +1,98 @@
+package links
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"net/http"
+	"unicode/utf8"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+)
+
+type tagJSON struct {
+	Tag   string `json:"tag"`
+	Links uint64 `json:"links"`
+}
+
+type tagPageJSON struct {
+	Tags []tagJSON `json:"tags"`
+	Next *string   `json:"next_cursor"`
+}
+
+// ListTags is GET /v1/tags.
+func (h *Handler) ListTags(ctx context.Context, c echo.Context) error {
+	level, err := request.Level(c.Request())
+	if err != nil {
+		return err
+	}
+	query := c.Request().URL.Query()
+	limit, err := request.PageLimit(query)
+	if err = cmp.Or(err, checkCondition("q", filterParams(query).text)); err != nil {
+		return err
+	}
+	after, err := base64.RawURLEncoding.DecodeString(query.Get("cursor"))
+	if err != nil || len(after) > linkjson.MaxTag*utf8.UTFMax {
+		return request.ErrCursor
+	}
+	counts, next, err := h.node.TagCounts(ctx, level, fsm.TagQuery{Domain: access.Domain(c), After: string(after), Limit: limit, Text: query.Get("q")})
+	if err != nil {
+		return err
+	}
+	page := tagPageJSON{make([]tagJSON, len(counts)), request.NewCursor(next)}
+	for i, tag := range counts {
+		page.Tags[i] = tagJSON{tag.Name, tag.Count}
+	}
+	return respond.JSON(c, http.StatusOK, page)
+}
+
+// RenameTag is POST /v1/tags/rename.
+func (h *Handler) RenameTag(ctx context.Context, c echo.Context) error {
+	var request bulkRequest
+	var tag, to string
+	if err := request.decode(c, strictjson.String("tag", &tag), strictjson.String("to", &to)); err != nil {
+		return err
+	}
+	if tag == "" || to == "" || to == tag {
+		return problem.Invalidf("want a tag, and a different name to rename it to")
+	}
+	return h.replaceTag(ctx, c, request, tag, to)
+}
+
+// DeleteTag is POST /v1/tags/delete.
+func (h *Handler) DeleteTag(ctx context.Context, c echo.Context) error {
+	var request bulkRequest
+	var tag string
+	if err := request.decode(c, strictjson.String("tag", &tag)); err != nil {
+		return err
+	}
+	return h.replaceTag(ctx, c, request, tag)
+}
+
+func (h *Handler) replaceTag(ctx context.Context, c echo.Context, request bulkRequest, tag string, with ...string) error {
+	edit := bulkEdit{remove: []string{tag}, add: with}
+	if err := edit.check(0); err != nil {
+		return err
+	}
+	request.filter.Tags = edit.remove
+	return h.runBulk(ctx, c, request, edit.action)
+}
+
+// RetagStep is one step of a bulk action that removes and adds tags. It covers the links with this tag whose keys
+// are greater than after. next is "" if it has reached the last one.
+func (h *Handler) RetagStep(ctx context.Context, c echo.Context, tag, after string, remove, add []string) (result BulkResult, next string, err error) {
+	edit := bulkEdit{remove: remove, add: add}
+	step, err := h.stepBulk(ctx, c, bulkRequest{filter: fsm.LinkFilter{Tags: []string{tag}}, after: after}, edit.action)
+	if err != nil {
+		return BulkResult{}, "", err
+	}
+	return step.BulkResult, step.after, nil
+}

@@ -1,0 +1,235 @@
+// Package members serves the routes that show and change the cluster's members, its leader and its clock. Its only
+// state is the poller that all streams of /v1/cluster/watch share.
+package members
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/stream"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+)
+
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	SetClock(ctx context.Context, now time.Time, from string) (cluster.ClockSet, error)
+	Readmit(ctx context.Context, id string) error
+	Keyspaces(ctx context.Context, l cluster.Level) ([]cluster.KeyspaceStats, error)
+	Counts(ctx context.Context, l cluster.Level) (cluster.Counts, error)
+	Status(ctx context.Context) (cluster.Status, error)
+	Join(ctx context.Context, r cluster.JoinRequest) error
+	Remove(ctx context.Context, id string, force bool) error
+	Transfer(ctx context.Context, to string) error
+}
+
+// Handler serves the routes for the cluster's members. It is safe for concurrent use.
+type Handler struct {
+	node   Node
+	stream *stream.Hub
+	watch  *watch
+}
+
+// New returns a Handler.
+func New(node Node, stream *stream.Hub) *Handler {
+	return &Handler{node: node, stream: stream, watch: &watch{node: node}}
+}
+
+type statusJSON struct {
+	ClusterID string        `json:"cluster_id"`
+	Leader    string        `json:"leader"` // "" when there is none
+	Term      uint64        `json:"term"`
+	Commands  uint32        `json:"commands,omitempty"` // version of the command set in use
+	Nodes     []client.Node `json:"nodes"`
+	Digest    client.Digest `json:"digest"`
+	Clock     *clockJSON    `json:"clock,omitempty"`
+}
+
+// clockJSON is cluster.Clock.
+type clockJSON struct {
+	Cluster string `json:"cluster"`
+	Nodes   string `json:"nodes"`
+}
+
+// Status is GET /v1/cluster. It returns the view of this node and needs no leader.
+func (h *Handler) Status(ctx context.Context, c echo.Context) error {
+	status, err := h.node.Status(ctx)
+	if err != nil {
+		return err
+	}
+	return respond.JSON(c, http.StatusOK, newStatusJSON(status))
+}
+
+func newStatusJSON(status cluster.Status) statusJSON {
+	answer := statusJSON{ClusterID: status.ClusterID, Leader: status.Leader, Term: status.Term, Commands: status.Commands, Nodes: []client.Node{},
+		Digest: client.Digest{Index: status.Applied, Chain: fmt.Sprintf("%016x", status.Chain)}}
+	for _, n := range status.Nodes {
+		answer.Nodes = append(answer.Nodes, client.Node{
+			ID: n.ID, Role: string(n.Role), HTTP: n.HTTP, Cluster: n.Cluster, Healthy: n.Healthy, Problem: n.Problem,
+			AppliedIndex: n.Applied, LastContactMS: n.LastContact.Milliseconds(), Version: n.Version, Commands: n.Commands,
+			ClockAheadMS: n.ClockAhead.Milliseconds(),
+		})
+	}
+	if c := status.Clock; !c.Cluster.IsZero() {
+		answer.Clock = &clockJSON{strictjson.FormatTime(c.Cluster.UnixMilli()), strictjson.FormatTime(c.Nodes.UnixMilli())}
+	}
+	return answer
+}
+
+// Join is POST /v1/cluster/nodes.
+func (h *Handler) Join(ctx context.Context, c echo.Context) error {
+	body, err := request.IdempotentBody(c, request.RequireJSON)
+	if err != nil {
+		return err
+	}
+	var join cluster.JoinRequest
+	err = strictjson.Decode(body, strictjson.NullIsAbsent,
+		strictjson.String("id", &join.ID),
+		strictjson.String("disk_id", &join.DiskID),
+		strictjson.String("http", &join.HTTP),
+		strictjson.String("cluster", &join.Cluster),
+		strictjson.Bool("non_voter", &join.NonVoter))
+	if err != nil {
+		return err
+	}
+	if err := checkJoin(join); err != nil {
+		return err
+	}
+	if err := h.node.Join(ctx, join); err != nil {
+		return err
+	}
+	return respond.JSON(c, http.StatusOK, struct {
+		ID string `json:"id"`
+	}{join.ID})
+}
+
+func checkJoin(join cluster.JoinRequest) error {
+	if !isNodeID(join.ID) {
+		return problem.Invalidf("id %.80q: want 1 to 64 characters of A-Z a-z 0-9 . _ -", join.ID)
+	}
+	if host, port, err := net.SplitHostPort(join.Cluster); err != nil || host == "" || port == "" {
+		return problem.Invalidf("cluster %.80q: want host:port", join.Cluster)
+	}
+	if join.HTTP != "" {
+		if u, err := url.Parse(join.HTTP); err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
+			return problem.Invalidf("http %.80q: want a URL", join.HTTP)
+		}
+	}
+	return nil
+}
+
+func isNodeID(id string) bool {
+	return id != "" && len(id) <= 64 && strings.Trim(id, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz._-") == ""
+}
+
+// Remove is DELETE /v1/cluster/nodes/{id}[?force=true].
+func (h *Handler) Remove(ctx context.Context, c echo.Context) error {
+	if _, err := request.IdempotencyKey(c.Request().Header); err != nil {
+		return err
+	}
+	id := request.PathParam(c, "id")
+	if !isNodeID(id) {
+		return problem.NodeNotFound.Errorf("%.80q", id)
+	}
+	force := false
+	switch given := c.QueryParam("force"); given {
+	case "", "false":
+	case "true":
+		force = true
+	default:
+		return problem.Invalidf("force %.40q: want true or false", given)
+	}
+	if err := h.node.Remove(ctx, id, force); err != nil {
+		return err
+	}
+	return c.NoContent(http.StatusNoContent)
+}
+
+// Readmit is POST /v1/cluster/nodes/{id}/readmit.
+func (h *Handler) Readmit(ctx context.Context, c echo.Context) error {
+	if _, err := request.IdempotencyKey(c.Request().Header); err != nil {
+		return err
+	}
+	id := request.PathParam(c, "id")
+	if !isNodeID(id) {
+		return problem.NodeNotFound.Errorf("%.80q", id)
+	}
+	if err := h.node.Readmit(ctx, id); err != nil {
+		return err
+	}
+	return c.NoContent(http.StatusNoContent)
+}
+
+// Transfer is POST /v1/cluster/transfer.
+func (h *Handler) Transfer(ctx context.Context, c echo.Context) error {
+	body, err := request.IdempotentBody(c, request.ReadJSON)
+	if err != nil {
+		return err
+	}
+	var to string
+	if len(body) > 0 {
+		if err := strictjson.Decode(body, strictjson.NullIsAbsent, strictjson.String("to", &to)); err != nil {
+			return err
+		}
+	}
+	if to != "" && !isNodeID(to) {
+		return problem.NodeNotFound.Errorf("%.80q", to)
+	}
+	if err := h.node.Transfer(ctx, to); err != nil {
+		return err
+	}
+	// Another node than the chosen one may win the election. Counts waits until this node knows the winner.
+	// The transfer is done, so errors do not matter.
+	if _, err := h.node.Counts(ctx, cluster.Linearizable); err == nil || to == "" {
+		if status, err := h.node.Status(ctx); err == nil && status.Leader != "" {
+			to = status.Leader
+		}
+	}
+	return respond.JSON(c, http.StatusOK, struct {
+		Leader string `json:"leader,omitempty"`
+	}{to})
+}
+
+// SetClock is PUT /v1/cluster/clock. If the change takes too long for one request, the response contains a
+// cursor to continue from.
+func (h *Handler) SetClock(ctx context.Context, c echo.Context) error {
+	body, err := request.IdempotentBody(c, request.RequireJSON)
+	if err != nil {
+		return err
+	}
+	var text, cursor string
+	if err := strictjson.Decode(body, strictjson.NullIsAbsent, strictjson.Time("time", &text), strictjson.String("cursor", &cursor)); err != nil {
+		return err
+	}
+	now, err := strictjson.ParseTime("time", &text)
+	if err != nil {
+		return err
+	}
+	if *now == 0 {
+		return problem.Invalidf("field \"time\": want the current time")
+	}
+	from, err := request.DecodeCursor(cursor)
+	if err != nil {
+		return err
+	}
+	set, err := h.node.SetClock(ctx, time.UnixMilli(*now), from)
+	if err != nil {
+		return err
+	}
+	respond.MarkMutation(c.Response().Header(), set.Index, false)
+	return respond.JSON(c, http.StatusOK, struct {
+		Changed uint64  `json:"changed"`
+		Next    *string `json:"next_cursor"`
+	}{set.Changed, request.NewCursor(set.Next)})
+}

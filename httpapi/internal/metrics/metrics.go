@@ -1,0 +1,120 @@
+// Package metrics owns the Prometheus collectors of the HTTP front end, and serves /metrics.
+package metrics
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/labstack/echo/v4"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+)
+
+// Set has the collectors of one server. Labels contain routes, not paths, so their number is bounded.
+type Set struct {
+	requests *prometheus.CounterVec
+	latency  *prometheus.HistogramVec
+	Running  prometheus.Gauge
+	Watchers prometheus.Gauge
+	page     http.Handler
+
+	Connections, MaxConnections prometheus.Gauge
+
+	Problems *prometheus.CounterVec // by a kind's code
+
+	LimitedRequests, LimitedMisses, LimitedStreams, LimitedGuesses, VisitsLost prometheus.Counter
+}
+
+// New registers the metrics.
+func New(registry *prometheus.Registry, version string) (*Set, error) {
+	labels := []string{"method", "route", "class"}
+	m := &Set{
+		page: promhttp.HandlerFor(registry, promhttp.HandlerOpts{}),
+		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "kgs_http_requests_total", Help: "Answered requests, by status class.",
+		}, labels),
+		latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+			Name: "kgs_http_request_duration_seconds", Help: "Time from the request's headers to the end of the response.",
+			Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30},
+		}, labels),
+		Running: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "kgs_http_requests_running", Help: "Requests in flight.",
+		}),
+		Watchers: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "kgs_http_watchers", Help: "Open streams of GET /v1/watch and /v1/cluster/watch; at most 64, and 16 per client.",
+		}),
+		Connections: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "kgs_http_connections", Help: "Open client connections.",
+		}),
+		MaxConnections: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "kgs_http_connections_limit", Help: "Maximum number of open client connections; further ones displace idle ones, or wait.",
+		}),
+		Problems: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "kgs_http_problems_total", Help: "Requests answered with an error, by problem code.",
+		}, []string{"code"}),
+	}
+	limited := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "kgs_http_rate_limited_total", Help: "Requests refused by a limit: --rate-limit (requests), --miss-limit (misses), wrong passwords of a link (guesses), or open streams per client (streams).",
+	}, []string{"limit"})
+	m.LimitedRequests, m.LimitedMisses, m.LimitedStreams = limited.WithLabelValues("requests"), limited.WithLabelValues("misses"), limited.WithLabelValues("streams")
+	m.LimitedGuesses = limited.WithLabelValues("guesses")
+	m.VisitsLost = prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "kgs_visits_lost_total", Help: "Visits that were not counted, because too many links were visited at once or the leader did not answer.",
+	})
+	build := prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "kgs_build_info", Help: "Always 1.", ConstLabels: prometheus.Labels{"version": version},
+	})
+	build.Set(1)
+	for _, collector := range []prometheus.Collector{m.requests, m.latency, m.Running, m.Watchers, m.Connections, m.MaxConnections, m.Problems, limited, m.VisitsLost, build} {
+		if err := registry.Register(collector); err != nil {
+			return nil, fmt.Errorf("metrics: %w", err)
+		}
+	}
+	return m, nil
+}
+
+// Route are the metrics of one route. Each status class is created on first use; afterwards, observe
+// does not allocate.
+type Route struct {
+	all           *Set
+	method, route string
+	classes       [6]atomic.Pointer[classMetrics] // 1xx to 5xx; 0 for other codes
+}
+
+type classMetrics struct {
+	requests prometheus.Counter
+	latency  prometheus.Observer
+}
+
+// ForRoute returns the metrics of one route.
+func (m *Set) ForRoute(method, route string) *Route {
+	return &Route{all: m, method: method, route: route}
+}
+
+// Observe counts a response.
+func (r *Route) Observe(status int, elapsed time.Duration) {
+	class := status / 100
+	if class < 1 || class > 5 {
+		class = 0
+	}
+	m := r.classes[class].Load()
+	if m == nil {
+		name := string('0'+rune(class)) + "xx"
+		m = &classMetrics{
+			r.all.requests.WithLabelValues(r.method, r.route, name),
+			r.all.latency.WithLabelValues(r.method, r.route, name),
+		}
+		r.classes[class].Store(m)
+	}
+	m.requests.Inc()
+	m.latency.Observe(elapsed.Seconds())
+}
+
+// Serve is GET /metrics: everything in the registry.
+func (m *Set) Serve(_ context.Context, c echo.Context) error {
+	m.page.ServeHTTP(c.Response(), c.Request())
+	return nil
+}

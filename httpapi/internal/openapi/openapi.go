@@ -1,0 +1,277 @@
+// Package openapi builds the OpenAPI document from openapi.yaml, the route table and the kinds of problems. Its only
+// state is the finished document.
+package openapi
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/labstack/echo/v4"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/router"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shlink"
+	"github.com/kgs-cluster/kgs/httpapi/internal/ui"
+)
+
+// NewHandler returns the handler of GET /openapi.json, for a service below the path prefix. It builds the document
+// for the first request, so routes may include the handler itself.
+func NewHandler(routes func() []router.Route, version, prefix string) router.Handler {
+	once := sync.OnceValues(func() (ui.Asset, error) { return build(routes(), version, prefix) })
+	return func(_ context.Context, c echo.Context) error {
+		asset, err := once()
+		if err != nil {
+			return err
+		}
+		return asset.Respond(c)
+	}
+}
+
+// document is the OpenAPI document as it is maintained. It leaves out what the route table and package problem
+// define; build adds it: the role for each operation, the codes that every operation may return, and the
+// responses for these codes.
+//
+//go:embed openapi.yaml
+var document []byte
+
+// build builds the document as JSON, for routes below prefix. Its members keep the order of the source.
+func build(routes []router.Route, version, prefix string) (ui.Asset, error) {
+	var source yaml.Node
+	if err := yaml.Unmarshal(document, &source); err != nil {
+		return ui.Asset{}, fmt.Errorf("openapi.yaml: %w", err)
+	}
+	doc := copied(source.Content[0])
+	expand(doc)
+	set(member(doc, "info"), "version", version)
+	set(member(doc, "servers").Content[0], "url", cmp.Or(prefix, "/"))
+	components := member(doc, "components")
+	set(components, "responses", map[string]any{})
+	refusals := member(components, "responses")
+	for _, r := range routes {
+		paths, methods := []string{pathOf(r.Path)}, []string{r.Method}
+		if r.Method == http.MethodGet {
+			methods = append(methods, http.MethodHead)
+			if r.Path == "/:key" {
+				paths = append(paths, previewPath)
+			}
+		}
+		for _, path := range paths {
+			for _, method := range methods {
+				if op := member(member(member(doc, "paths"), path), strings.ToLower(method)); op != nil {
+					describe(op, r, refusals)
+				}
+			}
+		}
+	}
+	var codes []string
+	for _, k := range problem.Kinds {
+		codes = append(codes, k.Code)
+	}
+	schema := member(member(components, "schemas"), "Problem")
+	set(member(member(schema, "properties"), "code"), "enum", codes)
+	set(schema, "description", member(schema, "description").Value+"\n\n"+listKinds(problem.Kinds))
+	data, err := appendYAML(nil, doc)
+	return ui.NewAsset(append(data, '\n'), "application/json"), err
+}
+
+// previewPath is handled by the route of /{key} and has no route of its own.
+const previewPath = "/{key}+"
+
+// pathOf converts the path of a route to OpenAPI syntax, such as /v1/keys/{key}.
+func pathOf(path string) string {
+	segments := strings.Split(path, "/")
+	for i, segment := range segments {
+		if name, ok := strings.CutPrefix(segment, ":"); ok {
+			segments[i] = "{" + name + "}"
+		}
+	}
+	return strings.Join(segments, "/")
+}
+
+var domainParameters = map[access.Reach]string{access.OneDomain: "Domain", access.AnyDomains: "Domains", access.Spanning: "ShlinkDomains"}
+
+// describe adds what the tables define to an operation.
+func describe(op *yaml.Node, r router.Route, refusals *yaml.Node) {
+	role, security := "public", []map[string][]string{}
+	if !r.IsPublic() {
+		role = access.RoleName(r.Role)
+		security = []map[string][]string{{"bearer": {role}}, {"apiKey": {role}}}
+	}
+	set(op, "x-role", role)
+	set(op, "security", security)
+	if name := domainParameters[r.Reach]; name != "" {
+		add(op, "parameters", reference("parameters", name))
+	}
+	add(op, "parameters", reference("parameters", "X-Kgs-Timeout"))
+	all := []string{"X-Kgs-Node"}
+	if paths.IsAPI(r.Path) {
+		all = append(all, "X-Content-Type-Options", "Referrer-Policy")
+	}
+	var written []string // headers named in the source
+	if headers := member(op, "x-headers"); headers != nil {
+		for _, header := range headers.Content {
+			written = append(written, header.Value)
+		}
+	}
+	if !r.IsPublic() && !slices.Contains(written, "Cache-Control") {
+		all = append(all, "Cache-Control")
+	}
+	responses := member(op, "responses")
+	for i := 1; i < len(responses.Content); i += 2 {
+		setHeaders(responses.Content[i], append(all, written...))
+	}
+	var answered []string
+	for _, group := range byStatus(codesOf(op, r), paths.IsShlink(r.Path)) {
+		status := strconv.Itoa(group[0].Status)
+		for _, k := range group {
+			answered = append(answered, k.Code)
+		}
+		if member(responses, status) != nil { // readyz, which responds in plain text
+			continue
+		}
+		headers := written
+		switch group[0].Status {
+		case http.StatusUnauthorized:
+			headers = []string{"WWW-Authenticate"}
+		case http.StatusMethodNotAllowed:
+			headers = append(slices.Clone(written), "Allow")
+		case http.StatusRequestTimeout, http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType: // refused before the node was asked
+			headers = nil
+		case http.StatusServiceUnavailable, http.StatusTooManyRequests:
+			headers = append(slices.Clone(written), "Retry-After")
+		}
+		name := refusalName(group, headers)
+		if paths.IsShlink(r.Path) {
+			name += ".shlink"
+		} else if !paths.IsAPI(r.Path) {
+			name += ".page"
+		}
+		set(responses, status, reference("responses", name))
+		if member(refusals, name) != nil {
+			continue
+		}
+		set(refusals, name, refusal(group))
+		setHeaders(member(refusals, name), append([]string{"X-Kgs-Node", "X-Content-Type-Options", "Referrer-Policy", "Cache-Control"}, headers...))
+		if !paths.IsAPI(r.Path) {
+			set(member(member(refusals, name), "content"), "text/html", map[string]any{"schema": map[string]any{"type": "string"}})
+			set(member(member(refusals, name), "headers"), "Content-Security-Policy",
+				map[string]any{"description": "Sent with HTML pages.", "schema": map[string]any{"type": "string"}})
+		}
+	}
+	set(op, "x-codes", answered)
+}
+
+// codesOf returns the problem codes of an operation: those that follow from its route, and those named in the
+// source.
+func codesOf(op *yaml.Node, r router.Route) []string {
+	codes := []string{"invalid_request"} // invalid X-Kgs-Timeout
+	if !r.IsPublic() {                   // authentication may involve the leader
+		codes = append(codes, "unauthorized", "no_leader", "busy", "stopped", "outcome_unknown", "internal")
+		if r.Method == http.MethodGet {
+			codes = append(codes, "timeout", "canceled")
+		} else {
+			codes = append(codes, "disk_full", "wrong_clock", "upgrade_pending", "cross_origin")
+		}
+	}
+	if r.Role > pb.Role_READ {
+		codes = append(codes, "forbidden")
+	}
+	if r.Reach >= access.OneDomain {
+		codes = append(codes, "domain_not_found")
+	}
+	if !r.IsPublic() && r.Role != pb.Role_ADMIN && r.Reach != access.Neutral {
+		codes = append(codes, "wrong_domain")
+	}
+	if r.IsLimited() {
+		codes = append(codes, "too_many_requests")
+	}
+	if body := member(op, "requestBody"); body != nil && !r.IsPublic() { // redirects read no body
+		codes = append(codes, "body_too_slow")
+		if member(member(body, "content"), "application/octet-stream") == nil {
+			codes = append(codes, "body_too_large", "unsupported_media_type")
+		}
+	}
+	if written := member(op, "x-codes"); written != nil {
+		for _, code := range written.Content {
+			codes = append(codes, code.Value)
+		}
+	}
+	for _, parameter := range member(op, "parameters").Content {
+		if strings.HasSuffix(member(parameter, "$ref").Value, "/Idempotency-Key") {
+			codes = append(codes, "invalid_idempotency_key")
+		}
+	}
+	return codes
+}
+
+// byStatus groups the kinds with these codes by status. For Shlink's API, it uses the statuses of that API.
+func byStatus(codes []string, forShlink bool) (groups [][]*problem.Kind) {
+	for _, k := range problem.Kinds {
+		if !slices.Contains(codes, k.Code) {
+			continue
+		}
+		if forShlink {
+			k = shlink.Kind(k)
+		}
+		at := slices.IndexFunc(groups, func(group []*problem.Kind) bool { return group[0].Status == k.Status })
+		if at < 0 {
+			at, groups = len(groups), append(groups, nil)
+		}
+		groups[at] = append(groups[at], k)
+	}
+	return groups
+}
+
+// refusal returns the response for kinds of the same status.
+func refusal(group []*problem.Kind) map[string]any {
+	codes := make([]string, len(group))
+	for i, k := range group {
+		codes[i] = k.Code
+	}
+	first := group[0]
+	return map[string]any{
+		"description": listKinds(group),
+		"content": map[string]any{"application/problem+json": map[string]any{
+			"schema": map[string]any{
+				"$ref": "#/components/schemas/Problem", "type": "object",
+				"properties": map[string]any{"status": map[string]any{"const": group[0].Status}, "code": map[string]any{"enum": codes}},
+			},
+			"example": map[string]any{
+				"type": "urn:kgs:problem:" + first.Code, "title": first.Title,
+				"status": first.Status, "detail": problem.ExampleDetail(first), "code": first.Code,
+			},
+		}},
+	}
+}
+
+// refusalName is equal for equal responses, so that operations can share them.
+func refusalName(group []*problem.Kind, headers []string) string {
+	names := make([]string, len(group))
+	for i, k := range group {
+		names[i] = k.Code
+	}
+	return strings.Join(append(names, headers...), ".")
+}
+
+func listKinds(list []*problem.Kind) string {
+	var text strings.Builder
+	for _, k := range list {
+		fmt.Fprintf(&text, "- `%s`: %s\n", k.Code, k.Title)
+	}
+	return text.String()
+}
+
+func reference(section, name string) map[string]any {
+	return map[string]any{"$ref": "#/components/" + section + "/" + name}
+}

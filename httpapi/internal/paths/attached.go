@@ -1,0 +1,67 @@
+package paths
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// BareKey removes the characters that mail programs, chats and word processors attach to a link: punctuation,
+// brackets, quotes, slashes, spaces and invisible characters, even if they are escaped twice. It also removes
+// text that follows the link without a space, see beginsText. It keeps a final "+", which requests the preview,
+// and "_" and "-", which may belong to the key.
+func BareKey(key string) string {
+	if end := strings.IndexFunc(key, beginsText); end > 0 {
+		key = key[:end]
+	}
+	if code := strings.IndexByte(key, '%'); code > 0 {
+		if rest, err := url.PathUnescape(key[code:]); err == nil && strings.TrimRightFunc(rest, isAttached) == "" {
+			key = key[:code]
+		}
+	}
+	key = strings.Map(func(r rune) rune {
+		if unicode.Is(unicode.Cf, r) { // such as a zero-width space or a soft hyphen
+			return -1
+		}
+		return r
+	}, key)
+	bare := strings.TrimRightFunc(key, isAttached)
+	rest := key[len(bare):]
+	return bare + rest[:len(rest)-len(strings.TrimLeft(rest, "_-"))]
+}
+
+// beginsText reports whether r starts the markup or the text after a link. A space does not: "summer sale" is more
+// likely a mistyped alias than the link "summer".
+func beginsText(r rune) bool {
+	return strings.ContainsRune("&<>\"[])|—\r\n", r) || r >= 0x2e80 && r != utf8.RuneError && !unicode.Is(unicode.Cf, r) // from CJK Radicals Supplement
+}
+
+func isAttached(r rune) bool { return r != '+' && !unicode.IsLetter(r) && !unicode.IsDigit(r) }
+
+// WithoutSlash removes attached text that contains a slash, because the router would take it for another
+// path segment: "/abc/", "/abc/)." and "/abc</a>" all become "/abc".
+func WithoutSlash(r *http.Request) *http.Request {
+	path := r.URL.Path
+	if last := strings.LastIndexByte(path, '/'); last > 0 {
+		if markup := strings.IndexAny(path[:last], `<>"]|`); markup > 1 {
+			path = path[:markup]
+		}
+	}
+	for end := strings.LastIndexByte(path, '/'); end > 0 && BareKey(path[end+1:]) == ""; end = strings.LastIndexByte(path, '/') {
+		path = path[:end]
+	}
+	if len(path) == len(r.URL.Path) {
+		return r
+	}
+	return With(r, path)
+}
+
+// With returns the request with another path.
+func With(r *http.Request, path string) *http.Request {
+	moved, to := *r, *r.URL
+	to.Path, to.RawPath = path, ""
+	moved.URL = &to
+	return &moved
+}

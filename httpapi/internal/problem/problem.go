@@ -1,0 +1,85 @@
+// Package problem defines the errors that clients see (RFC 9457). It has no state.
+//
+// A [Kind] has the status and the code that clients rely on. Handlers refuse a request with [Kind.Errorf], and return
+// the errors of the node as they are; [From] finds the kind of those in one table. A new kind also needs a constant in
+// package client, and a mention in openapi.yaml.
+package problem
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Error is an error as the client sees it.
+type Error struct {
+	Kind    *Kind
+	Detail  string
+	Member  string // the invalid member of the body or the query, if there is one
+	request string // id of a request with an unknown outcome
+	Wait    int    // seconds until the client may retry; 0: unknown
+	percent *int   // of an index that is being built
+
+}
+
+func (p *Error) Error() string { return p.Kind.Code + ": " + p.Detail }
+
+// About sets the member that is invalid.
+func (p *Error) About(member string) *Error {
+	p.Member = member
+	return p
+}
+
+// Body returns the body of the response.
+func (p *Error) Body() Body {
+	return Body{
+		Type:   p.Kind.URI,
+		Title:  p.Kind.Title,
+		Status: p.Kind.Status,
+		Detail: p.Detail,
+		Code:   p.Kind.Code, Request: p.request, Percent: p.percent,
+	}
+}
+
+// Invalidf returns a problem of the most common kind, InvalidRequest.
+func Invalidf(format string, args ...any) *Error {
+	return InvalidRequest.Errorf(format, args...)
+}
+
+// Errorf returns a problem of this kind.
+func (k *Kind) Errorf(format string, args ...any) *Error {
+	return &Error{Kind: k, Detail: fmt.Sprintf(format, args...)}
+}
+
+// RateLimited returns the problem for a client that must wait for this many seconds.
+func RateLimited(wait int, format string, args ...any) *Error {
+	p := TooManyRequests.Errorf(format, args...)
+	p.Wait = wait
+	return p
+}
+
+// Body is the body of a problem (RFC 9457) with the machine-readable field code. It is also the result
+// of a failed line in a batch.
+type Body struct {
+	Type    string `json:"type"`
+	Title   string `json:"title"`
+	Status  int    `json:"status"`
+	Detail  string `json:"detail"`
+	Code    string `json:"code"`
+	Request string `json:"request,omitempty"`
+	Line    int    `json:"line,omitempty"`
+	Percent *int   `json:"progress,omitempty"`
+
+	Link            any      `json:"link,omitempty"`            // in a batch, the existing link with this alias
+	InvalidElements []string `json:"invalidElements,omitempty"` // this and the following only in Shlink's API
+	ShortCode       string   `json:"shortCode,omitempty"`
+	CustomSlug      string   `json:"customSlug,omitempty"`
+}
+
+// Truncate truncates client input that a response quotes.
+func Truncate(text string) string {
+	const most = 100
+	if len(text) <= most {
+		return text
+	}
+	return strings.ToValidUTF8(text[:most], "") + "..."
+}

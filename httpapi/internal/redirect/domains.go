@@ -1,0 +1,131 @@
+package redirect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
+)
+
+// isResolving reports whether a request comes from client.Resolve, of any version.
+func isResolving(r *http.Request) bool {
+	return (r.Method == http.MethodHead || strings.HasSuffix(r.URL.Path, "+")) && r.Header["X-Kgs-Timeout"] != nil
+}
+
+// visitedDomain returns the domain in which a public route looks for its key. Programs get the same domain as in
+// the API, and a page can show the QR codes of all domains.
+func (h *Handler) visitedDomain(ctx context.Context, c echo.Context, set *fsm.DomainSet) (string, error) {
+	r := c.Request()
+	if r.URL.RawQuery != "" && strings.HasPrefix(c.Path(), "/:key/qr") && c.QueryParam("domain") != "" {
+		return h.site.DomainName(r, c.QueryParam("domain"))
+	}
+	if !isResolving(r) {
+		return h.site.HostDomain(c, set), nil
+	}
+	if set != nil {
+		respond.KeepPrivate(c)
+	}
+	if named := r.Header.Get("X-Kgs-Domain"); named != "" {
+		c.Response().Header().Set("X-Kgs-Domain", named) // older nodes ignore the header
+		return h.site.DomainName(r, named)
+	}
+	if token := access.Token(r.Header); token != "" && set != nil {
+		err := h.access.Check(ctx, c, pb.Role_READ) // a revoked token must not fall back to the default domain
+		return access.Bearer(c).Domain, err
+	}
+	return "", nil
+}
+
+// visitedLink finds the link that a visitor means by a key. The lookup may make this node catch up and learn of
+// the visitor's domain; it is then repeated.
+func (h *Handler) visitedLink(ctx context.Context, c echo.Context, key string) (id string, link *pb.Link, err error) {
+	set := h.node.DomainSet()
+	for again := true; ; again = false {
+		domain, err := h.visitedDomain(ctx, c, set)
+		if err != nil {
+			return key, nil, err
+		}
+		id, link, err = h.node.Link(ctx, cluster.Local, fsm.LinkID(domain, key))
+		now := h.node.DomainSet()
+		if now == set || !again || err != nil && !errors.Is(err, fsm.ErrLinkNotFound) {
+			return id, link, err
+		}
+		set = now
+	}
+}
+
+// SendElsewhere redirects a visitor who has found nothing to their domain's target for that case, and reports
+// whether there is one.
+func (h *Handler) SendElsewhere(c echo.Context, why *problem.Kind) bool {
+	r, set := c.Request(), h.node.DomainSet()
+	if set == nil || request.IsMutation(r) || paths.IsAPI(r.URL.Path) || isResolving(r) {
+		return false
+	}
+	row := set.Get(cmp.Or(h.site.HostDomain(c, set), fsm.DefaultDomain))
+	switch {
+	case why == problem.NotFound:
+		return sendTo(c, row.GetUnknownPathUrl())
+	case why == problem.LinkNotFound && c.Path() == "/:key" && !strings.HasSuffix(r.URL.Path, "+"):
+		return sendTo(c, row.GetUnknownKeyUrl())
+	}
+	return false
+}
+
+// serveDomainRoot handles GET / if that depends on the domain. Load balancers check the default domain, so it only
+// redirects browsers. Other domains do not lead visitors to the web page.
+func (h *Handler) serveDomainRoot(c echo.Context) (handled bool, err error) {
+	set, byBrowser := h.node.DomainSet(), request.PrefersPage(c.Request().Header)
+	domain := h.site.HostDomain(c, set)
+	switch {
+	case domain == "":
+		return byBrowser && sendTo(c, set.Get(fsm.DefaultDomain).GetRootUrl()), nil
+	case sendTo(c, set.Get(domain).GetRootUrl()):
+		return true, nil
+	case byBrowser:
+		return true, request.NotFound(c)
+	}
+	return false, nil
+}
+
+// sendTo redirects unless target is "". The response is not cached, because the key may get a link.
+func sendTo(c echo.Context, target string) bool {
+	if target != "" {
+		header := c.Response().Header()
+		header["Location"], header["Cache-Control"] = []string{weburl.Location(target)}, respond.NoStore
+		c.Response().WriteHeader(http.StatusFound)
+	}
+	return target != ""
+}
+
+// Root is GET /: a redirect to the page for browsers. Other clients, such as monitors, get the response of
+// /readyz/redirects.
+func (h *Handler) Root(ctx context.Context, c echo.Context) error {
+	header := c.Response().Header()
+	header["Vary"], header["Cache-Control"] = []string{"Accept"}, respond.NoStore
+	if handled, err := h.serveDomainRoot(c); handled {
+		return err
+	}
+	if !request.PrefersPage(c.Request().Header) {
+		return h.health.RedirectsReady(ctx, c)
+	}
+	to := "ui/"
+	if path, _, _ := strings.Cut(c.Request().RequestURI, "?"); h.site.Prefix() != "" && !strings.HasSuffix(path, "/") { // "/go"
+		to = path[strings.LastIndexByte(path, '/')+1:] + "/ui/"
+	}
+	header["Location"] = []string{to}
+	c.Response().WriteHeader(http.StatusFound)
+	return nil
+}

@@ -1,0 +1,93 @@
+package router
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+)
+
+// Handler handles the requests of a route. Its waits end with ctx. An error becomes the response.
+type Handler func(ctx context.Context, c echo.Context) error
+
+// Route is a line of the route table. Each GET route also serves HEAD.
+type Route struct {
+	Method, Path string
+	Role         pb.Role // the lowest role that may call it; pb.Role_NO_ROLE for a public route, which changes nothing
+	Reach        access.Reach
+	Handler      Handler
+	Params       []string // under /v1, the parameters of the query besides consistency and domain
+}
+
+// IsPublic reports whether the route never needs a token.
+func (r Route) IsPublic() bool { return r.Role == pb.Role_NO_ROLE }
+
+// IsLimited reports whether the rate limit applies to the route.
+func (r Route) IsLimited() bool {
+	return strings.HasPrefix(r.Path, "/v1/") || paths.IsShlink(r.Path) && !r.IsPublic()
+}
+
+// isTraced reports whether the route has spans. Health checks and scrapes have none, because no one looks for
+// them.
+func (r Route) isTraced() bool { return r.IsLimited() || r.Path == "/:key" }
+
+// isAudited reports whether calls of the route are logged: changes by admins, and backups, because they contain
+// the secrets of the key spaces.
+func (r Route) isAudited() bool {
+	return r.Role == pb.Role_ADMIN && (r.Method != http.MethodGet || r.Path == "/v1/cluster/snapshot")
+}
+
+// checkQuery refuses parameters that a route under /v1 would otherwise ignore. Bodies are decoded just as
+// strictly.
+func (r Route) checkQuery(req *http.Request) error {
+	if req.URL.RawQuery == "" || !strings.HasPrefix(r.Path, "/v1/") {
+		return nil
+	}
+	names := slices.Clip(r.Params)
+	if r.Reach >= access.OneDomain {
+		names = append(names, "domain")
+	}
+	query, err := readParams(req, names...)
+	if err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		if len(query[name]) > 1 && name != "floor" && name != "tag" {
+			return problem.Invalidf("parameter %s is given twice", name)
+		}
+	}
+	_, err = request.Level(req) // also for routes that always return this node's view
+	return err
+}
+
+// readParams parses the query. It refuses unknown parameters and invalid escapes, because ignoring them would
+// change the meaning of the request.
+func readParams(r *http.Request, names ...string) (url.Values, error) {
+	if !request.IsMutation(r) {
+		names = append(names, "consistency")
+	}
+	query, err := request.Query(r)
+	if err != nil {
+		return nil, err
+	}
+	known := "this route has none"
+	if len(names) > 0 {
+		known = "want " + strings.Join(names, ", ")
+	}
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		if !slices.Contains(names, name) {
+			return nil, problem.Invalidf("unknown parameter %.80q: %s", name, known).About(strings.TrimSuffix(name, "[]"))
+		}
+	}
+	return query, nil
+}

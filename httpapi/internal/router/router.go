@@ -1,0 +1,111 @@
+// Package router takes a request to the handler of its route, and does what all routes have in common. It has no state.
+//
+// Each request passes these steps in order:
+//
+//  1. The path loses the prefix of the base URL and any attached text, and selects a [Route].
+//  2. The request gets its id, its span and its deadline.
+//  3. Package access checks its token, its role and the rate limit.
+//  4. Unknown parameters are refused, and package access determines the domain.
+//  5. The handler runs. Actions of admins go to the audit log.
+//  6. An error or a panic becomes a problem: JSON, Shlink's JSON, or a page for browsers.
+//  7. Metrics and the debug log record the response.
+package router
+
+import (
+	"net/http"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/labstack/echo/v4"
+	"github.com/labstack/echo/v4/middleware"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/conns"
+	"github.com/kgs-cluster/kgs/httpapi/internal/metrics"
+	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/redirect"
+	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shlink"
+	"github.com/kgs-cluster/kgs/httpapi/internal/site"
+)
+
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	Machine() *fsm.Machine // may be nil
+}
+
+// Config has the parts that a Router uses. All must be set, except for Tracer and CORSOrigins.
+type Config struct {
+	Site          *site.Site
+	Access        *access.Checker
+	Redirect      *redirect.Handler // may redirect a visitor instead of showing a problem
+	Metrics       *metrics.Set
+	Drain         *conns.Drain
+	Tracer        trace.Tracer
+	Log, AuditLog hclog.Logger
+	CORSOrigins   []string
+}
+
+// Router is the http.Handler for a table of routes. It is safe for concurrent use.
+type Router struct {
+	node          Node
+	site          *site.Site
+	access        *access.Checker
+	redirect      *redirect.Handler
+	metrics       *metrics.Set
+	drain         *conns.Drain
+	tracer        trace.Tracer
+	log, auditLog hclog.Logger
+	prefix        string   // the path of the base URL, such as "/go"
+	belowPrefix   []string // see routesBelow
+
+	// The API and the keys have a router each. A common one would treat GET /v1/keys, which is an invalid method, as a
+	// redirect for the key "v1/keys".
+	api, keys *echo.Echo
+}
+
+// New returns a Router.
+func New(node Node, routes []Route, c Config) *Router {
+	rt := &Router{
+		node: node, site: c.Site, access: c.Access, redirect: c.Redirect, metrics: c.Metrics, drain: c.Drain,
+		tracer: c.Tracer, log: c.Log, auditLog: c.AuditLog, prefix: c.Site.Prefix(),
+	}
+	var api, keys []Route
+	for _, r := range routes {
+		if paths.IsAPI(r.Path) {
+			api = append(api, r)
+		} else {
+			keys = append(keys, r)
+		}
+	}
+	rt.belowPrefix = routesBelow(rt.prefix, api)
+	unrouted := rt.metrics.ForRoute("", "none")
+	rt.api, rt.keys = rt.newEcho(api, unrouted), rt.newEcho(keys, unrouted)
+	if len(c.CORSOrigins) > 0 {
+		rt.api.Pre(middleware.CORSWithConfig(cors(c.CORSOrigins)))
+	}
+	return rt
+}
+
+// ServeHTTP implements http.Handler.
+func (rt *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	r = shlink.Rewrite(rt.withoutPrefix(r))
+	if paths.IsAPI(r.URL.Path) {
+		respond.Harden(w.Header())
+		rt.api.ServeHTTP(w, r)
+		return
+	}
+	rt.keys.ServeHTTP(w, paths.WithoutSlash(r))
+}
+
+// cors allows pages of these origins to use the API, without cookies: the API has none.
+func cors(origins []string) middleware.CORSConfig {
+	return middleware.CORSConfig{
+		AllowOrigins:  origins,
+		AllowMethods:  []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete},
+		AllowHeaders:  []string{"Accept", "Authorization", "Content-Type", "Idempotency-Key", "Last-Event-ID", "X-Api-Key", "X-Kgs-Timeout", "X-Request-Id"},
+		ExposeHeaders: []string{"Idempotent-Replay", "Retry-After", "X-Kgs-Age", "X-Kgs-Index", "X-Kgs-Node", "X-Kgs-Receipt", "X-Request-Id"},
+		MaxAge:        3600,
+	}
+}

@@ -1,0 +1,176 @@
+package router
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net/http"
+	"runtime/debug"
+	"strings"
+	"time"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/metrics"
+	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/redirect"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/shlink"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+)
+
+// newEcho builds an echo instance. It wraps each handler once, because echo's middleware builds its chain
+// for every request.
+func (rt *Router) newEcho(routes []Route, unrouted *metrics.Route) *echo.Echo {
+	e := echo.New()
+	e.HTTPErrorHandler = func(err error, c echo.Context) { // only called for requests without a route
+		start := time.Now()
+		rt.writeProblem(c, notRouted(c, err))
+		rt.finish(unrouted, c, start)
+	}
+	for _, r := range routes {
+		if r.isAudited() {
+			r.Handler = rt.auditing(r.Handler)
+		}
+		e.Add(r.Method, r.Path, rt.wrap(r.Method, r))
+		if r.Method == http.MethodGet {
+			e.Add(http.MethodHead, r.Path, rt.wrap(http.MethodHead, r))
+		}
+	}
+	return e
+}
+
+// notRouted returns the problem for a request without a route.
+func notRouted(c echo.Context, err error) error {
+	switch {
+	case errors.Is(err, echo.ErrNotFound) || !sameDepth(c):
+		c.Response().Header().Del(echo.HeaderAllow)
+		return request.NotFound(c)
+	case errors.Is(err, echo.ErrMethodNotAllowed):
+		return problem.MethodNotAllowed.Errorf("want %s", c.Response().Header().Get(echo.HeaderAllow))
+	}
+	return err
+}
+
+// sameDepth reports whether the path has as many segments as its route. Echo lets the last parameter of a
+// route match the whole rest of the path.
+func sameDepth(c echo.Context) bool {
+	return strings.Count(c.Path(), "/") == strings.Count(echo.GetPath(c.Request()), "/")
+}
+
+// wrap adds what all routes have in common to a handler.
+func (rt *Router) wrap(method string, r Route) echo.HandlerFunc {
+	metrics := rt.metrics.ForRoute(method, r.Path)
+	tracer := rt.tracer
+	if !r.isTraced() {
+		tracer = nil
+	}
+	return func(c echo.Context) error {
+		start := time.Now()
+		rt.metrics.Running.Inc()
+		defer rt.metrics.Running.Dec()
+		span := identify(c, tracer, method, r.Path)
+		if span != nil {
+			defer func() { endSpan(span, c.Response().Status) }()
+		}
+		if err := rt.call(c, start, r); err != nil {
+			rt.writeProblem(c, err)
+		}
+		rt.finish(metrics, c, start)
+		return nil
+	}
+}
+
+// call checks that the client may send the request, then runs the handler with the request's deadline. It
+// turns a panic into an error.
+func (rt *Router) call(c echo.Context, start time.Time, to Route) (err error) {
+	r := c.Request()
+	if !sameDepth(c) {
+		return request.NotFound(c)
+	}
+	timeout, err := request.Timeout(r.Header)
+	if err != nil {
+		return err
+	}
+	ctx := request.WithTimeout(c, start, timeout)
+	defer ctx.Release()
+	defer func() {
+		if fault := recover(); fault != nil {
+			if fault == http.ErrAbortHandler { // the handler aborts the response
+				panic(fault)
+			}
+			if c.Response().Committed { // a partial response must not look complete
+				rt.log.Error("panic", "path", loggedPath(r), "error", fault, "stack", string(debug.Stack()))
+				panic(http.ErrAbortHandler)
+			}
+			err = fmt.Errorf("panic: %v\n%s", fault, debug.Stack())
+		}
+	}()
+	if err := rt.access.Admit(ctx, c, to.Role, to.IsLimited()); err != nil {
+		return err
+	}
+	if err := to.checkQuery(r); err != nil {
+		return err
+	}
+	if !to.IsPublic() { // protected responses must not be cached
+		c.Response().Header()["Cache-Control"] = respond.NoStore
+		if err := rt.access.EnterDomain(ctx, c, to.Reach); err != nil {
+			return err
+		}
+	}
+	if request.IsMutation(r) {
+		return to.Handler(access.WithToken(ctx, c), c)
+	}
+	return to.Handler(ctx, c)
+}
+
+func (rt *Router) finish(m *metrics.Route, c echo.Context, start time.Time) {
+	elapsed := time.Since(start)
+	m.Observe(c.Response().Status, elapsed)
+	if rt.log.IsDebug() {
+		r := c.Request()
+		rt.log.Debug("request", "method", r.Method, "path", loggedPath(r), "status", c.Response().Status,
+			"bytes", c.Response().Size, "took", elapsed, "from", rt.site.ClientName(r), "request", requestID(c))
+	}
+}
+
+// writeProblem responds with the problem for err. If a response has been started, err can only mean that the
+// client did not receive it, because all other errors occur earlier.
+func (rt *Router) writeProblem(c echo.Context, err error) {
+	r := c.Request()
+	if c.Response().Committed {
+		rt.log.Debug("answer not sent", "method", r.Method, "path", loggedPath(r), "request", requestID(c), "error", err)
+		return
+	}
+	p := request.Problem(r, err)
+	if p.Kind == problem.Internal {
+		rt.log.Error("request failed", "method", r.Method, "path", loggedPath(r), "request", requestID(c), "error", err)
+	}
+	rt.metrics.Problems.WithLabelValues(p.Kind.Code).Inc()
+	if rt.redirect.SendElsewhere(c, p.Kind) {
+		return
+	}
+	header := c.Response().Header()
+	respond.SetProblemHeaders(header, p)
+	var buf bytes.Buffer
+	status, contentType := p.Kind.Status, respond.TypeProblem
+	switch {
+	case paths.IsShlink(r.URL.Path):
+		answer := shlink.Problem(c, p, err)
+		status, err = answer.Status, strictjson.Encode(&buf, answer)
+	case !paths.IsAPI(r.URL.Path) && request.PrefersPage(r.Header):
+		contentType, err = respond.TypeHTML, redirect.AppendProblemPage(&buf, header, p, err)
+	default:
+		err = strictjson.Encode(&buf, p.Body())
+	}
+	if err != nil {
+		rt.log.Error("problem not encoded", "error", err)
+	}
+	if err := respond.Bytes(c, status, contentType, buf.Bytes()); err != nil {
+		rt.log.Debug("problem not sent", "error", err)
+	}
+	request.DiscardBody(c, rt.drain)
+}

@@ -1,0 +1,60 @@
+package site
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"path"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
+)
+
+func (s *Site) hasHost(host string) bool {
+	for at := range s.ownPaths {
+		if at.Host == host {
+			return true
+		}
+	}
+	return false
+}
+
+// CheckTarget refuses the target of a link if it is invalid or points to this service. Such a link would redirect to
+// another redirect, possibly forever.
+func (s *Site) CheckTarget(raw string, r *http.Request) error {
+	target, err := weburl.ParseTarget(raw)
+	if err != nil {
+		return problem.InvalidURL.Errorf("%v", err)
+	}
+	prefix, isOwn := s.ownPaths[target]
+	if !isOwn {
+		here, err := weburl.ParseAuthority(r.Host)
+		isOwn = err == nil && target == here || (target.Port == "" || target.Port == here.Port) && domainAt(s.node.DomainSet(), target.Host) != ""
+	}
+	if isOwn && isBelow(raw, prefix) && r.Context().Value(repeatKey{}) == nil {
+		return problem.InvalidURL.Errorf("the URL points to this service itself")
+	}
+	return nil
+}
+
+// isBelow reports whether the path of a valid URL is prefix or below it, as browsers and proxies interpret it.
+func isBelow(raw, prefix string) bool {
+	_, rest, _ := strings.Cut(raw, "://")
+	if end := strings.IndexAny(rest, "?#"); end >= 0 {
+		rest = rest[:end]
+	}
+	_, to, _ := strings.Cut(rest, "/")
+	if unescaped, err := url.PathUnescape(to); err == nil {
+		to = unescaped
+	}
+	to = path.Clean("/" + strings.ReplaceAll(to, `\`, "/"))
+	return strings.HasPrefix(to+"/", prefix+"/")
+}
+
+type repeatKey struct{}
+
+// AsRepeat marks a request that the node has already answered, so that CheckTarget accepts URLs of this service.
+func AsRepeat(r *http.Request) *http.Request {
+	return r.WithContext(context.WithValue(r.Context(), repeatKey{}, true))
+}

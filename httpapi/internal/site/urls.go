@@ -1,0 +1,103 @@
+package site
+
+import (
+	"cmp"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
+)
+
+// Prefix returns the path of the base URL, such as "/go", or "".
+func (s *Site) Prefix() string { return s.prefix }
+
+// ShortURL returns the short URL of a link, as the client of r should see it.
+func (s *Site) ShortURL(r *http.Request, id string) string {
+	domain, key := fsm.SplitID(id)
+	if domain != "" {
+		return s.domainURL(r, domain, key)
+	}
+	if s.baseURL != "" {
+		return s.baseURL + "/" + key
+	}
+	scheme := "http://"
+	if s.isSecure(r) {
+		scheme = "https://"
+	}
+	return scheme + s.defaultHost(r) + "/" + key
+}
+
+// domainURL returns the short URL of a link in another domain than the default one. Scheme and port are those of
+// the default domain.
+func (s *Site) domainURL(r *http.Request, domain, key string) string {
+	scheme, rest, _ := strings.Cut(s.ShortURL(r, ""), "://")
+	authority, _, _ := strings.Cut(rest, "/")
+	if s.baseURL == "" {
+		authority = cmp.Or(s.forwardedHost(r), r.Host)
+	}
+	_, port := weburl.CutPort(authority)
+	return scheme + "://" + domain + port + "/" + key
+}
+
+// defaultHost returns a host of the default domain, for nodes without a base URL.
+func (s *Site) defaultHost(r *http.Request) string {
+	if domainAt(s.node.DomainSet(), r.Host) == "" {
+		return r.Host
+	}
+	if local, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr); ok {
+		return local.String()
+	}
+	return "localhost"
+}
+
+// DefaultAuthority returns the host and port of the default domain.
+func (s *Site) DefaultAuthority(r *http.Request) string {
+	_, rest, _ := strings.Cut(s.ShortURL(r, ""), "://")
+	domain, _, _ := strings.Cut(rest, "/")
+	return domain
+}
+
+// Origin returns the scheme and host of the short URLs that a request sees.
+func (s *Site) Origin(r *http.Request) string {
+	scheme := "http"
+	if s.isSecure(r) {
+		scheme = "https"
+	}
+	return fmt.Sprintf("%s://%.260s", scheme, strings.ToValidUTF8(s.defaultHost(r), "")) // room for any host name and port
+}
+
+// RequestAt is the inverse of Origin: it returns a request that sees short URLs with this scheme and host.
+func RequestAt(origin string) *http.Request {
+	scheme, host, _ := strings.Cut(origin, "://")
+	r := &http.Request{Host: host, URL: &url.URL{}}
+	if scheme == "https" {
+		r.TLS = &tls.ConnectionState{}
+	}
+	return r
+}
+
+// IDOfShortURL recognizes a short URL of this service, with or without its scheme.
+func (s *Site) IDOfShortURL(word string, r *http.Request) (key string, ok bool) {
+	if end := strings.IndexAny(word, "?#"); end >= 0 {
+		word = word[:end]
+	}
+	if scheme, rest, ok := strings.Cut(word, "://"); ok && !strings.Contains(scheme, "/") {
+		word = rest
+	}
+	host, path, _ := strings.Cut(word, "/")
+	if domain, _ := weburl.DomainName(host); domainAt(s.node.DomainSet(), domain) != "" {
+		key = strings.TrimRight(path, "/+.")
+		return fsm.LinkID(domain, key), paths.IsKey(key)
+	}
+	at, err := weburl.ParseAuthority(host)
+	here, _ := weburl.ParseAuthority(r.Host)
+	prefix, isOwn := s.ownPaths[at]
+	key, ok = strings.CutPrefix("/"+strings.TrimRight(path, "/+."), prefix+"/")
+	return key, ok && err == nil && (isOwn || at == here) && paths.IsKey(key)
+}

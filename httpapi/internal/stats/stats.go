@@ -1,0 +1,94 @@
+// Package stats serves the reports of visits, by link, tag, period and country, and deletes visits. It has no state;
+// package visits does the counting.
+package stats
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+)
+
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	Now() time.Time // the time by which links expire; this machine's clock may be wrong
+	SumVisits(ctx context.Context, l cluster.Level, domain, tag string) (*pb.Visits, error)
+	UnknownVisits(ctx context.Context, l cluster.Level, domain string) (*pb.Visits, error)
+	DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *cluster.Idempotency) (uint64, cluster.Outcome)
+	CountsHours() error // nil once the cluster keeps sums of visits
+	Visits(ctx context.Context, l cluster.Level, key string) (at string, v *pb.Visits, err error)
+}
+
+// Handler serves the routes for visits. It is safe for concurrent use.
+type Handler struct {
+	node Node
+}
+
+// New returns a Handler.
+func New(node Node) *Handler {
+	return &Handler{node: node}
+}
+
+// statsJSON are the visits of a link.
+type statsJSON struct {
+	Key       string               `json:"key"`
+	Domain    string               `json:"domain,omitempty"`
+	Visits    uint64               `json:"visits"`
+	Bots      uint64               `json:"bots"`
+	LastVisit string               `json:"last_visit,omitempty"`
+	Days      []client.DayVisits   `json:"days"`
+	Referrers []client.NamedVisits `json:"referrers"`
+	Browsers  []client.NamedVisits `json:"browsers"`
+	Systems   []client.NamedVisits `json:"systems"`
+	Countries []client.NamedVisits `json:"countries,omitempty"`
+}
+
+// LinkSummary is GET /v1/links/{key}/stats.
+func (h *Handler) LinkSummary(ctx context.Context, c echo.Context) error {
+	level, err := request.Level(c.Request())
+	if err != nil {
+		return err
+	}
+	key, err := access.PathLinkID(c)
+	if err != nil {
+		return err
+	}
+	key, v, err := h.node.Visits(ctx, level, key)
+	if err != nil {
+		return err
+	}
+	stats := statsJSON{
+		Visits: v.GetVisits(), Bots: v.GetBots(), Days: make([]client.DayVisits, len(v.GetDays())),
+		Referrers: namesJSON(v.GetReferrers()), Browsers: namesJSON(v.GetBrowsers()), Systems: namesJSON(v.GetSystems()),
+		Countries: countriesJSON(v),
+	}
+	stats.Domain, stats.Key = fsm.SplitID(key)
+	if v.GetLast() != 0 {
+		stats.LastVisit = strictjson.FormatTime(v.GetLast())
+	}
+	for i, day := range v.GetDays() {
+		stats.Days[i] = client.DayVisits{Date: time.Unix(int64(day)*24*60*60, 0).UTC().Format(time.DateOnly), Visits: int(v.Counts[i])}
+	}
+	return respond.JSON(c, http.StatusOK, stats)
+}
+
+func namesJSON(counts map[string]uint64) []client.NamedVisits {
+	list := []client.NamedVisits{}
+	for _, n := range fsm.MostFirst(counts) {
+		if n.Name == "" {
+			n.Name = "other"
+		}
+		list = append(list, client.NamedVisits{Name: n.Name, Visits: int(n.Count)})
+	}
+	return list
+}

@@ -1,0 +1,49 @@
+package strictjson
+
+import (
+	"time"
+
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+)
+
+const (
+	wantTime     = `a time like "2027-01-31T12:00:00Z", or "" for none`
+	wantDuration = `a duration like "24h" or "90s"`
+)
+
+// LastTime is the last time that RFC 3339 can express in UTC, in Unix milliseconds.
+var LastTime = time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli() - 1
+
+// ParseTime parses a time: nil if absent, 0 if "".
+func ParseTime(name string, text *string) (*int64, error) {
+	var ms int64
+	switch {
+	case text == nil:
+		return nil, nil
+	case *text == "":
+		return &ms, nil
+	}
+	at, err := time.Parse(time.RFC3339, *text)
+	if err != nil || at.Year() < 1970 || at.Year() > 9999 {
+		return nil, problem.Invalidf("field %q: want %s", name, wantTime).About(name)
+	}
+	ms = min(max(at.UnixMilli(), 1), LastTime) // 0 would mean no limit; the year may differ in UTC
+	return &ms, nil
+}
+
+// ParseDuration parses the duration in the member with this name.
+func ParseDuration(name, text string) (time.Duration, error) {
+	d, err := time.ParseDuration(text)
+	if err != nil {
+		return 0, problem.Invalidf("field %q: want %s", name, wantDuration)
+	}
+	return d, nil
+}
+
+// FormatTime formats a time of the state machine (Unix milliseconds) in RFC 3339. Times outside the years 1970
+// to 9999 become the nearest valid time.
+func FormatTime(ms int64) string {
+	ms = min(max(ms, 0), LastTime)
+	text := time.UnixMilli(ms).UTC().AppendFormat(make([]byte, 0, 24), time.RFC3339) // package time has a fast path for it
+	return string(append(text[:len(text)-1], '.', '0'+byte(ms/100%10), '0'+byte(ms/10%10), '0'+byte(ms%10), 'Z'))
+}

@@ -1,0 +1,180 @@
+// Package tokens serves the routes that create, list and revoke tokens. It has no state; package access checks the
+// tokens of requests.
+package tokens
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/labstack/echo/v4"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+)
+
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	CreateToken(ctx context.Context, r cluster.TokenRequest) (cluster.CreatedToken, error)
+	RevokeToken(ctx context.Context, id string, idem *cluster.Idempotency) cluster.Outcome
+	Tokens(ctx context.Context, l cluster.Level) ([]fsm.IdentifiedToken, error)
+}
+
+// Handler serves /v1/tokens. It is safe for concurrent use.
+type Handler struct {
+	node   Node
+	access *access.Checker
+}
+
+// New returns a Handler.
+func New(node Node, access *access.Checker) *Handler {
+	return &Handler{node: node, access: access}
+}
+
+const (
+	maxTokenName = 64 // characters
+	minTokenTTL  = time.Second
+)
+
+// tokenJSON is a token in a response.
+type tokenJSON struct {
+	ID        string `json:"id"`
+	Token     string `json:"token,omitempty"` // the secret; only in the response to its creation
+	Role      string `json:"role"`
+	Name      string `json:"name,omitempty"`
+	CreatedAt string `json:"created_at"`
+	ExpiresAt string `json:"expires_at,omitempty"` // "": never
+	MaxLinks  uint64 `json:"max_links,omitempty"`  // 0: no limit
+	Domain    string `json:"domain,omitempty"`     // "": all
+}
+
+func newTokenJSON(id string, row *pb.Token) tokenJSON {
+	t := tokenJSON{ID: id, Role: access.RoleName(row.Role), Name: row.Name, CreatedAt: strictjson.FormatTime(row.CreatedAt), MaxLinks: row.MaxLinks, Domain: row.Domain}
+	if row.ExpiresAt != 0 {
+		t.ExpiresAt = strictjson.FormatTime(row.ExpiresAt)
+	}
+	return t
+}
+
+// Create is POST /v1/tokens. Only its response contains the token's secret.
+func (h *Handler) Create(ctx context.Context, c echo.Context) error {
+	if len(c.Request().Header["Idempotency-Key"]) > 0 {
+		return problem.IdempotencyUnsupported.Errorf("the token's secret is not stored, so a repeated request could not return it; send no Idempotency-Key, and revoke a token whose response was lost")
+	}
+	body, err := request.RequireJSON(c)
+	if err != nil {
+		return err
+	}
+	request, err := decodeToken(body)
+	if err != nil {
+		return err
+	}
+	if request.Domain != "" {
+		if request.Domain, err = h.access.AllowedDomain(c, request.Domain); err != nil {
+			return err
+		}
+	}
+	made, err := h.node.CreateToken(ctx, request)
+	if err != nil {
+		return err
+	}
+	header := c.Response().Header()
+	header["Cache-Control"] = respond.NoStore
+	respond.MarkMutation(header, made.Index, false)
+	answer := newTokenJSON(made.ID, made.Row)
+	answer.Token = made.Text
+	return respond.JSON(c, http.StatusCreated, answer)
+}
+
+func decodeToken(body []byte) (r cluster.TokenRequest, err error) {
+	var role, ttl string
+	var domain *string
+	err = strictjson.Decode(body, strictjson.NullIsAbsent,
+		strictjson.String("role", &role),
+		strictjson.String("name", &r.Name),
+		strictjson.String("domain", &domain),
+		strictjson.String("ttl", &ttl),
+		strictjson.Custom("max_links", &r.MaxLinks, "a whole number, or 0 for no limit"))
+	if err != nil {
+		return r, err
+	}
+	if r.Role, err = access.ParseRole(role); err != nil {
+		return r, err
+	}
+	if r.Domain = strictjson.Value(domain); domain != nil && r.Domain == "" {
+		return r, problem.Invalidf("domain: want a domain, or leave the field out for a token that can use all")
+	}
+	if domain != nil && r.Role == pb.Role_ADMIN {
+		return r, problem.Invalidf("an admin token cannot be limited to a domain: use the role write")
+	}
+	if utf8.RuneCountInString(r.Name) > maxTokenName || strings.ContainsFunc(r.Name, unicode.IsControl) {
+		return r, problem.Invalidf("name: want at most %d characters and no control characters", maxTokenName)
+	}
+	if strings.TrimSpace(r.Name) != r.Name { // "alice " looks like "alice" but would be another owner
+		return r, problem.Invalidf("name %.40q starts or ends with a space", r.Name)
+	}
+	if ttl == "" {
+		return r, nil
+	}
+	if r.TTL, err = time.ParseDuration(ttl); err != nil || r.TTL < minTokenTTL || r.TTL > fsm.MaxTokenTTL {
+		return r, problem.Invalidf("ttl %.40q: want %s to %s, such as 720h", ttl, minTokenTTL, fsm.MaxTokenTTL)
+	}
+	return r, nil
+}
+
+// List is GET /v1/tokens.
+func (h *Handler) List(ctx context.Context, c echo.Context) error {
+	level, err := request.Level(c.Request())
+	if err != nil {
+		return err
+	}
+	tokens, err := h.node.Tokens(ctx, level)
+	if err != nil {
+		return err
+	}
+	answer := struct {
+		Tokens []tokenJSON `json:"tokens"`
+	}{make([]tokenJSON, len(tokens))}
+	for i, t := range tokens {
+		answer.Tokens[i] = newTokenJSON(t.ID, t.Token)
+	}
+	return respond.JSON(c, http.StatusOK, answer)
+}
+
+// Self is GET /v1/tokens/self: the permissions of the request's own token. Without authentication,
+// everyone is an admin.
+func (h *Handler) Self(_ context.Context, c echo.Context) error {
+	answer := struct {
+		Auth   bool   `json:"auth"`
+		Role   string `json:"role"`
+		Owner  string `json:"owner,omitempty"` // of links and keys created with the token
+		Domain string `json:"domain,omitempty"`
+	}{access.Guarded(c), access.RoleName(pb.Role_ADMIN), "", access.Bearer(c).Domain}
+	if b := access.Bearer(c); access.Guarded(c) {
+		answer.Role, answer.Owner = access.RoleName(b.Role), b.Owner
+	}
+	c.Response().Header()["Cache-Control"] = respond.NoStore
+	return respond.JSON(c, http.StatusOK, answer)
+}
+
+// Revoke is DELETE /v1/tokens/{id}.
+func (h *Handler) Revoke(ctx context.Context, c echo.Context) error {
+	idem, err := access.Idempotency(c, nil)
+	if err != nil {
+		return err
+	}
+	id := strings.ToValidUTF8(request.PathParam(c, "id"), "\ufffd") // invalid UTF-8 would make the log entry, which contains other commands too, impossible to encode
+	if of, _, ok := fsm.ParseToken(id); ok {                        // the whole token
+		id = of
+	}
+	return respond.Deleted(c, h.node.RevokeToken(ctx, id, idem))
+}
