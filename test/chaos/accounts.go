@@ -81,7 +81,7 @@ func (r *run) audit() {
 	if space.Generated != space.Unused+space.Used {
 		r.violatef(oracleAccounts, "%d keys generated, %d unused and %d used", space.Generated, space.Unused, space.Used)
 	}
-	if given, _ := r.ledger.counts(); uint64(given) > space.Used {
+	if given, _ := r.history.counts(); uint64(given) > space.Used {
 		r.violatef(oracleAccounts, "clients have received %d keys, but only %d are used", given, space.Used)
 	}
 }

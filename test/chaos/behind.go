@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -19,13 +20,13 @@ func (r *run) newLink(alias string) *link {
 	ctx, cancel := context.WithTimeout(context.Background(), busy*writeWithin)
 	defer cancel()
 	r.probe++
-	url := fmt.Sprintf("https://example.org/probe/%d", r.probe)
-	got, err := r.api().CreateLink(ctx, client.NewLink{URL: url, Alias: alias})
+	op, began := oracle.Op{Kind: oracle.Create, Alias: alias, URL: fmt.Sprintf("https://example.org/probe/%d", r.probe)}, time.Now()
+	err := creation(ctx, r.api())(&op)
+	op = r.history.record(op, began, err)
 	if err != nil {
 		r.breakOff(oracleHeal, "no write succeeded within %s: %v", busy*writeWithin, err)
 	}
-	r.ledger.issue("a probe", got.Key)
-	return r.ledger.add(got.Key, url, "")
+	return r.load.links.add(op)
 }
 
 // changeBehind changes a link through the other nodes while its leader is frozen or isolated, and then
@@ -41,15 +42,15 @@ func (r *run) changeBehind(leader *proc.Node, l *link) (answered func()) {
 	defer api.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), busy*writeWithin)
 	defer cancel()
-	next := "https://example.org/behind/" + l.key
-	l.try(next)
+	op, began := oracle.Op{Kind: oracle.Update, Key: l.key, URL: "https://example.org/behind/" + l.key}, time.Now()
 	for {
-		_, err := api.UpdateLink(ctx, l.key, client.LinkChange{URL: &next}, client.WithIdempotencyKey("behind "+l.key))
+		_, err := api.UpdateLink(ctx, l.key, client.LinkChange{URL: &op.URL}, client.WithIdempotencyKey("behind "+l.key))
 		if err == nil {
-			l.settle(done, "")
+			r.history.record(op, began, nil)
 			break
 		}
 		if ctx.Err() != nil {
+			r.history.record(op, began, client.ErrOutcomeUnknown)
 			r.breakOff(oracleDeath, "no write succeeded within %s: %v", busy*writeWithin, err)
 		}
 	}

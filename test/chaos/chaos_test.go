@@ -48,9 +48,7 @@ func TestP1P3P9_LeaderKills(t *testing.T) {
 		r.strike(fault{class: "kill -9 of the leader", strike: killLeader})
 	}
 	r.finish()
-	keys, links := r.ledger.counts()
-	t.Logf("%d leaders killed: %s ms until a write through another node; none of %d keys was issued twice, none of %d links is missing",
-		kills, spread(r.recoveries), keys, links)
+	t.Logf("%d leaders killed: %s ms until a write through another node", kills, spread(r.recoveries))
 }
 
 // TestP7_GracefulMovesLoseNoKey moves leadership under load in every way that an admin can.

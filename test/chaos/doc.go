@@ -1,14 +1,9 @@
 // Package chaos injects faults into real kgs processes under load and checks what their clients see.
 //
-//	run.go        a run from starting the nodes to the last check
-//	schedule.go   chooses the faults
-//	fault.go      the classes of faults; kill.go, freeze.go, graceful.go, replace.go, ...: each class
-//	heal.go       checks that the cluster recovers after each fault, and how soon
-//	load*.go      the clients of each node
-//	ledger.go     the keys and links that clients know of; the oracles of P1, P3, P5 and P6
-//	sweep.go      compares the ledger with every node at the end
-//	accounts.go   P7: existing and lost keys
-//	bounds.go     memory, files, goroutines and disk usage at the end
+// A run starts a cluster and gives each node some clients, which use the whole API. It injects one fault after
+// the other, and checks after each that the cluster recovers in time and has lost no more keys than it may.
+// The clients record their requests in a history. At the end, package oracle judges that history and compares it
+// with the links on every node, and the run checks the nodes' memory, files, goroutines and disk usage.
 //
 // The seed determines the order of the faults, their victims and their durations. The timing of real
 // processes cannot be reproduced.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -110,12 +111,12 @@ func (r *run) within(limit time.Duration, what string, condition func() (bool, s
 }
 
 // write creates a link through the first of the nodes to succeed, and returns how long that took.
-func (r *run) write(nodes []*proc.Node, oracle string) time.Duration {
+func (r *run) write(nodes []*proc.Node, promise string) time.Duration {
 	r.tb.Helper()
-	return r.writeWithin(busy*writeWithin, nodes, oracle)
+	return r.writeWithin(busy*writeWithin, nodes, promise)
 }
 
-func (r *run) writeWithin(limit time.Duration, nodes []*proc.Node, oracle string) time.Duration {
+func (r *run) writeWithin(limit time.Duration, nodes []*proc.Node, promise string) time.Duration {
 	r.tb.Helper()
 	began := time.Now()
 	first := make(chan time.Duration, len(nodes))
@@ -126,10 +127,10 @@ func (r *run) writeWithin(limit time.Duration, nodes []*proc.Node, oracle string
 	}
 	select {
 	case took := <-first:
-		r.checked(oracle, 1)
+		r.checked(promise, 1)
 		return took
 	case <-time.After(limit):
-		r.breakOff(oracle, "no write succeeded within %s", limit)
+		r.breakOff(promise, "no write succeeded within %s", limit)
 		return 0
 	}
 }
@@ -140,27 +141,19 @@ func (r *run) writeOnce(n *proc.Node, url string, began time.Time, limit time.Du
 	defer api.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	var last outcome
-	var got client.Link
-	for ctx.Err() == nil {
-		var err error
-		got, err = api.CreateLink(ctx, client.NewLink{URL: url}, client.WithIdempotencyKey(url))
-		if now := classify(err); now == done || last != unknown {
-			last = now
+	op, outcome := oracle.Op{Kind: oracle.Create, URL: url}, error(client.ErrUnreachable)
+	for outcome != nil && ctx.Err() == nil {
+		got, err := api.CreateLink(ctx, client.NewLink{URL: url}, client.WithIdempotencyKey(url))
+		if err == nil || classify(outcome) != oracle.Unknown { // a later refusal does not settle an unknown outcome
+			outcome = err
 		}
-		if last == done {
+		if err == nil {
+			op.GotKey = got.Key
 			r.wrote(got.Meta.Index) // before the caller goes on and asks for it
 			first <- time.Since(began)
-			break
 		}
 	}
-	switch last {
-	case done:
-		r.ledger.issue("a probe", got.Key)
-		r.ledger.add(got.Key, url, "")
-	case unknown:
-		r.ledger.addUnclear("", url)
-	}
+	r.load.links.add(r.history.record(op, began, outcome))
 }
 
 // checkUndisturbed checks that no client of these nodes has seen an error since a moment.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/report"
 )
 
@@ -36,6 +37,13 @@ func (j *judge) violatef(oracle, format string, args ...any) {
 	defer j.mu.Unlock()
 	if len(j.violations) < maxViolations {
 		j.violations = append(j.violations, report.Violation{Oracle: oracle, Seed: j.runSeed, Text: fmt.Sprintf(format, args...)})
+	}
+}
+
+// accept records the violations that package oracle has found.
+func (j *judge) accept(found []oracle.Violation) {
+	for _, v := range found {
+		j.violatef(v.Oracle, "%s", v.Text)
 	}
 }
 

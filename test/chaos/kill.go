@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -75,7 +76,7 @@ const oracleRedirects = "P9 redirects without a majority"
 // replicated returns some links that every node has. A follower learns of a link after its client does.
 func (r *run) replicated() []*link {
 	r.tb.Helper()
-	known := r.ledger.settled()
+	known := r.load.links.certain(100)
 	r.write(r.cluster.Nodes, oracleHeal)
 	r.awaitApplied()
 	return known
@@ -84,17 +85,19 @@ func (r *run) replicated() []*link {
 // followWithoutLeader requests a link that existed before the fault, unless its client has deleted it since:
 // a node needs the leader to answer that a link is gone.
 func (r *run) followWithoutLeader(n *proc.Node, l *link) {
-	if l.ever(gone) {
+	if l.doubtful.Load() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
+	began := time.Now()
 	a, err := plainRequest(ctx, http.MethodGet, n.URL+"/"+l.key, "")
-	if err != nil && l.ever(gone) { // it was deleted during the request
+	r.history.record(oracle.Op{Kind: oracle.Redirect, Key: l.key, Node: n.ID, GotURL: redirected(a.header)}, began, err)
+	if err != nil && l.doubtful.Load() { // it was deleted during the request
 		return
 	}
 	r.checked(oracleRedirects, 1)
-	if err != nil || !l.ever(redirected(a.header)) {
+	if err != nil {
 		r.violatef(oracleRedirects, "GET /%s through %s: status %d, %v", l.key, n.ID, a.status, err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -28,9 +29,11 @@ const (
 
 // load is the set of clients of all nodes. They use the whole API.
 type load struct {
-	ledger *ledger
-	seed   uint64
-	pace   time.Duration
+	*judge
+	history *history
+	links   links
+	seed    uint64
+	pace    time.Duration
 
 	// still is held for reading by clients that use links or old responses, so that a restore can pause them.
 	// Clients that take keys are never paused.
@@ -60,8 +63,8 @@ func (t trouble) String() string {
 	return fmt.Sprintf("%s through %s, after %s: %v", t.kind, home(t.node), t.ended.Sub(t.began).Round(time.Millisecond), t.err)
 }
 
-func newLoad(l *ledger, seed uint64) *load {
-	return &load{ledger: l, seed: seed, pace: betweenRequests, stops: map[*proc.Node]context.CancelFunc{}, counts: map[string]int{}, outcomes: map[string]int{}}
+func newLoad(j *judge, h *history, seed uint64) *load {
+	return &load{judge: j, history: h, seed: seed, pace: betweenRequests, stops: map[*proc.Node]context.CancelFunc{}, counts: map[string]int{}, outcomes: map[string]int{}}
 }
 
 // attach starts the clients of a node.
@@ -137,7 +140,7 @@ func (l *load) troublesSince(since time.Time, nodes []*proc.Node) []trouble {
 }
 
 // note counts a request and its outcome.
-func (l *load) note(o outcome, t trouble) {
+func (l *load) note(o oracle.Outcome, t trouble) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.counts[t.kind]++
@@ -257,10 +260,10 @@ func redirected(header http.Header) string {
 var decodeLocation = strings.NewReplacer("%3Ca&b%3E", "<a&b>", "#%C3%BC", "#ü")
 
 // process identifies the process of the worker's node: whatever a client has seen through a process must stay
-// visible there. It is "" for a rover.
+// visible there. It is "any" for a rover.
 func (w *worker) process() string {
 	if w.node == nil {
-		return ""
+		return home(nil)
 	}
 	return fmt.Sprintf("%s/%d", w.node.ID, w.node.Pid())
 }

@@ -3,9 +3,10 @@ package chaos
 import (
 	"context"
 	"slices"
-	"time"
+	"strings"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/oracle"
 )
 
 // takeOps are the operations of clients that are never paused.
@@ -13,51 +14,38 @@ var takeOps = []func(*worker, context.Context){(*worker).take, (*worker).take, (
 
 // take takes some keys. If the response is lost, nobody has them.
 func (w *worker) take(ctx context.Context) {
-	epoch, began := w.epoch.Load(), time.Now()
-	keys, err := w.api.Take(ctx, "", 1+w.random.IntN(20))
-	if w.judgeAnswer("take", began, err) == done {
-		w.keep(receipt{keys.Receipt, keys.Keys, epoch})
-	}
+	epoch := w.epoch.Load()
+	w.keep(epoch, w.ask("take", oracle.Op{Kind: oracle.Take, Count: 1 + w.random.IntN(20)}, func(op *oracle.Op) error {
+		keys, err := w.api.Take(ctx, "", op.Count)
+		op.GotKeys, op.GotReceipt = keys.Keys, keys.Receipt
+		return err
+	}))
 }
 
 // takeText takes keys like a shell script does.
 func (w *worker) takeText(ctx context.Context) {
-	epoch, began := w.epoch.Load(), time.Now()
-	a, err := w.plain(ctx, "POST", "/v1/keys", `{"count":3}`, "Accept", "text/plain", "Content-Type", "application/json")
-	if w.judgeAnswer("take", began, err) == done {
-		w.keep(receipt{a.header.Get("X-Kgs-Receipt"), lines(a.body), epoch})
-	}
-}
-
-// takeIdempotent repeats a request with the same Idempotency-Key. The result must be the same.
-func (w *worker) takeIdempotent(ctx context.Context) {
-	count, key := 1+w.random.IntN(5), w.unique()
-	ask := func() (client.Keys, outcome) {
-		began := time.Now()
-		keys, err := w.api.Take(ctx, "", count, client.WithIdempotencyKey(key))
-		return keys, w.judgeAnswer("take", began, err)
-	}
-	first, o1 := ask()
-	again, o2 := ask()
-	if o1 == done && o2 == done {
-		w.ledger.checked(oracleReplay, 1)
-		if !slices.Equal(first.Keys, again.Keys) || !again.Meta.Replayed {
-			w.ledger.violatef(oracleReplay, "take with Idempotency-Key %s gave %v, then %v (replayed: %v)", key, first.Keys, again.Keys, again.Meta.Replayed)
+	epoch := w.epoch.Load()
+	w.keep(epoch, w.ask("take", oracle.Op{Kind: oracle.Take, Count: 3}, func(op *oracle.Op) error {
+		a, err := w.plain(ctx, "POST", "/v1/keys", `{"count":3}`, "Accept", "text/plain", "Content-Type", "application/json")
+		if err == nil {
+			op.GotKeys, op.GotReceipt = strings.Fields(a.body), a.header.Get("X-Kgs-Receipt")
 		}
-	}
-	switch {
-	case o1 == done:
-		w.keep(receipt{first.Receipt, first.Keys, w.epoch.Load()})
-	case o2 == done:
-		w.keep(receipt{again.Receipt, again.Keys, w.epoch.Load()})
-	}
+		return err
+	}))
 }
 
-// keep records keys and keeps some of them for later requests.
-func (w *worker) keep(r receipt) {
-	w.ledger.issue(w.name, r.keys...)
-	if len(w.taken) < maxTaken {
-		w.taken = append(w.taken, r)
+func (w *worker) takeTwice(ctx context.Context) {
+	w.keep(w.epoch.Load(), w.askTwice("take", oracle.Op{Kind: oracle.Take, Count: 1 + w.random.IntN(5)}, func(op *oracle.Op) error {
+		keys, err := w.api.Take(ctx, "", op.Count, client.WithIdempotencyKey(op.Idempotency))
+		op.GotKeys, op.GotReceipt, op.Replayed = keys.Keys, keys.Receipt, keys.Meta.Replayed
+		return err
+	}))
+}
+
+// keep keeps some of the keys that a request has taken for later requests.
+func (w *worker) keep(epoch uint64, take oracle.Op) {
+	if take.Outcome == oracle.OK && len(w.taken) < maxTaken {
+		w.taken = append(w.taken, receipt{take.GotReceipt, take.GotKeys, epoch})
 	}
 }
 
@@ -73,24 +61,21 @@ func (w *worker) draw() (receipt, bool) {
 	return r, true
 }
 
-// giveBack returns unused keys and checks that they cannot be returned twice.
+// giveBack returns unused keys, and then tries to return them again.
 func (w *worker) giveBack(ctx context.Context) {
 	r, ok := w.draw()
 	if !ok {
 		return
 	}
-	began := time.Now()
-	n, err := w.api.Return(ctx, r.text, r.keys)
-	if w.judgeAnswer("return", began, err) != done {
-		return
+	op := oracle.Op{Kind: oracle.Return, Receipt: r.text, Keys: r.keys}
+	send := func(*oracle.Op) error {
+		n, err := w.api.Return(ctx, r.text, r.keys)
+		if err == nil && n != len(r.keys) {
+			w.violatef(oracleReply, "%d keys returned, but the response says %d", len(r.keys), n)
+		}
+		return err
 	}
-	w.ledger.checked(oracleReplay, 1)
-	if n != len(r.keys) {
-		w.ledger.violatef(oracleReplay, "%d keys returned, but the response says %d", len(r.keys), n)
-	}
-	began = time.Now()
-	_, err = w.api.Return(ctx, r.text, r.keys)
-	if w.judgeAnswer("return", began, err, "not_returnable") == done {
-		w.ledger.violatef(oracleReplay, "keys %v were returned twice", r.keys)
+	if w.ask("return", op, send).Outcome == oracle.OK {
+		w.ask("return", op, send, "not_returnable")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/oracle"
 )
 
 // otherOps are the operations with links and earlier responses. Frequent ones are listed several times.
@@ -15,76 +16,49 @@ var otherOps = []func(*worker, context.Context){
 	(*worker).update, (*worker).update, (*worker).updateOnce, (*worker).updateHasty, (*worker).remove,
 	(*worker).read, (*worker).read, (*worker).readOther, (*worker).readOther,
 	(*worker).follow, (*worker).follow, (*worker).followOther, (*worker).followOther,
-	(*worker).takeIdempotent, (*worker).giveBack,
+	(*worker).takeTwice, (*worker).giveBack,
 }
 
-// made records the outcome of a creation. key is "" if it is not known in advance.
-func (w *worker) made(o outcome, key, url string) {
-	switch o {
-	case done:
-		made := w.ledger.add(key, url, w.process())
+// made keeps the link of a creation for later requests.
+func (w *worker) made(create oracle.Op) {
+	if l := w.links.add(create); create.Outcome == oracle.OK && l != nil {
 		if len(w.mine) == maxMine {
 			w.mine = slices.Delete(w.mine, 0, 1)
 		}
-		w.mine = append(w.mine, made)
-	case unknown:
-		w.ledger.addUnclear(key, url)
+		w.mine = append(w.mine, l)
+	}
+}
+
+// creation returns the function that sends a creation through the client library.
+func creation(ctx context.Context, api *client.Client) func(*oracle.Op) error {
+	return func(op *oracle.Op) error {
+		var options []client.Option
+		if op.Idempotency != "" {
+			options = append(options, client.WithIdempotencyKey(op.Idempotency))
+		}
+		got, err := api.CreateLink(ctx, client.NewLink{URL: op.URL, Alias: op.Alias, Key: op.TakenKey}, options...)
+		op.GotKey, op.Replayed = got.Key, got.Meta.Replayed && op.Idempotency != ""
+		return err
 	}
 }
 
 func (w *worker) create(ctx context.Context) {
-	url, began := w.newURL(), time.Now()
-	got, err := w.api.CreateLink(ctx, client.NewLink{URL: url})
-	o := w.judgeAnswer("create", began, err)
-	if o == done {
-		w.ledger.issue(w.name, got.Key)
-	}
-	w.made(o, got.Key, url)
+	w.made(w.ask("create", oracle.Op{Kind: oracle.Create, URL: w.newURL()}, creation(ctx, w.api)))
 }
 
-// createTwice repeats a creation with the same Idempotency-Key.
 func (w *worker) createTwice(ctx context.Context) {
-	url, key := w.newURL(), w.unique()
-	ask := func() (string, outcome) {
-		began := time.Now()
-		got, err := w.api.CreateLink(ctx, client.NewLink{URL: url}, client.WithIdempotencyKey(key))
-		return got.Key, w.judgeAnswer("create", began, err)
-	}
-	first, o1 := ask()
-	again, o2 := ask()
-	if o1 == done && o2 == done {
-		w.ledger.checked(oracleReplay, 1)
-		if first != again {
-			w.ledger.violatef(oracleReplay, "creation with Idempotency-Key %s gave %s, then %s", key, first, again)
-		}
-	}
-	switch {
-	case o1 == done:
-		w.ledger.issue(w.name, first)
-		w.made(done, first, url)
-	case o2 == done:
-		w.ledger.issue(w.name, again)
-		w.made(done, again, url)
-	case o1 == unknown || o2 == unknown:
-		w.made(unknown, "", url)
-	}
+	w.made(w.askTwice("create", oracle.Op{Kind: oracle.Create, URL: w.newURL()}, creation(ctx, w.api)))
 }
 
 // createAlias creates an alias: either a typical name, or one that is also a key of the key space
 // and may have been issued.
 func (w *worker) createAlias(ctx context.Context) {
-	alias, url := strings.ReplaceAll(w.unique(), ".", "_"), w.newURL()
+	op := oracle.Op{Kind: oracle.Create, Alias: strings.ReplaceAll(w.unique(), ".", "_"), URL: w.newURL()}
 	var expected []string
 	if w.random.IntN(2) == 0 {
-		alias, expected = w.randomKey(), []string{"alias_taken"}
+		op.Alias, expected = w.randomKey(), []string{"alias_taken"}
 	}
-	began := time.Now()
-	_, err := w.api.CreateLink(ctx, client.NewLink{URL: url, Alias: alias})
-	o := w.judgeAnswer("create", began, err, expected...)
-	if o == done {
-		w.ledger.issue(w.name+", as its alias", alias)
-	}
-	w.made(o, alias, url)
+	w.made(w.ask("create", op, creation(ctx, w.api), expected...))
 }
 
 func (w *worker) randomKey() string {
@@ -102,9 +76,7 @@ func (w *worker) createTaken(ctx context.Context) {
 	if !ok {
 		return
 	}
-	url, key, began := w.newURL(), r.keys[0], time.Now()
-	_, err := w.api.CreateLink(ctx, client.NewLink{URL: url, Key: key})
-	w.made(w.judgeAnswer("create", began, err), key, url)
+	w.made(w.ask("create", oracle.Op{Kind: oracle.Create, TakenKey: r.keys[0], URL: w.newURL()}, creation(ctx, w.api)))
 	if rest := r.keys[1:]; len(rest) > 0 {
 		w.taken = append(w.taken, receipt{r.text, rest, r.epoch})
 	}
@@ -117,59 +89,48 @@ func (w *worker) createBatch(ctx context.Context) {
 	}
 	began := time.Now()
 	results, err := w.api.CreateLinks(ctx, links)
-	o := w.judgeAnswer("batch", began, err)
+	w.judgeAnswer("batch", began, err)
 	for i, link := range links {
-		if o != done {
-			w.made(o, "", link.URL)
-			continue
+		op, lineErr := oracle.Op{Kind: oracle.Create, Node: w.process(), URL: link.URL}, err
+		if err == nil {
+			if results[i].Err != nil {
+				lineErr = results[i].Err
+			} else {
+				op.GotKey = results[i].Link.Key
+			}
+			w.judgeAnswer("line of a batch", began, lineErr)
 		}
-		var err error
-		key := ""
-		if results[i].Err != nil {
-			err = results[i].Err
-		} else {
-			key = results[i].Link.Key
-			w.ledger.issue(w.name, key)
-		}
-		w.made(w.judgeAnswer("line of a batch", began, err), key, link.URL)
+		w.made(w.history.record(op, began, lineErr))
 	}
-}
-
-// own returns a link that this worker may change, or nil if there is none.
-func (w *worker) own() *link {
-	if len(w.mine) == 0 {
-		return nil
-	}
-	if l := pick(w.random, w.mine); l.usable() {
-		return l
-	}
-	return nil
 }
 
 func (w *worker) update(ctx context.Context) {
-	w.change(ctx, "update", func(l *link, url string) error {
-		_, err := w.api.UpdateLink(ctx, l.key, client.LinkChange{URL: &url})
+	w.change(ctx, "update", oracle.Update, func(op *oracle.Op) error {
+		_, err := w.api.UpdateLink(ctx, op.Key, client.LinkChange{URL: &op.URL})
 		return err
 	})
 }
 
 func (w *worker) remove(ctx context.Context) {
-	w.change(ctx, "delete", func(l *link, _ string) error { return w.api.DeleteLink(ctx, l.key) })
+	w.change(ctx, "delete", oracle.Delete, func(op *oracle.Op) error { return w.api.DeleteLink(ctx, op.Key) })
 }
 
-// change changes one of the worker's links and immediately reads it through the same node.
-func (w *worker) change(ctx context.Context, kind string, send func(l *link, url string) error) {
-	l := w.own()
-	if l == nil {
+// change updates or deletes one of the worker's links and immediately reads it through the same node.
+func (w *worker) change(ctx context.Context, kind string, how oracle.Kind, send func(*oracle.Op) error) {
+	if len(w.mine) == 0 {
 		return
 	}
-	url := w.newURL()
-	if kind == "delete" {
-		l.try(gone)
-	} else {
-		l.try(url)
+	l := pick(w.random, w.mine)
+	if l.doubtful.Load() {
+		return
 	}
-	began := time.Now()
-	l.settle(w.judgeAnswer(kind, began, send(l, url)), w.process())
+	op := oracle.Op{Kind: how, Key: l.key}
+	if how == oracle.Delete {
+		l.doubtful.Store(true) // first, because readers can miss the link before the response arrives
+	} else {
+		op.URL = w.newURL()
+	}
+	op = w.ask(kind, op, send)
+	l.doubtful.Store(op.Outcome == oracle.Unknown || how == oracle.Delete && op.Outcome == oracle.OK)
 	w.followLink(ctx, l)
 }

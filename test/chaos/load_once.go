@@ -4,9 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
-	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/oracle"
 )
 
 // These requests are sent once, without an Idempotency-Key, and never retried, so no retry of a client hides
@@ -21,29 +21,25 @@ func (w *worker) createHasty(ctx context.Context) {
 }
 
 func (w *worker) createPlain(ctx context.Context, kind string, header ...string) {
-	url, began := w.newURL(), time.Now()
-	a, err := w.sendJSON(ctx, http.MethodPost, "/v1/links", client.NewLink{URL: url}, header...)
-	o := w.judgeAnswer(kind, began, err)
-	var got client.Link
-	if o == done {
-		if err := json.Unmarshal([]byte(a.body), &got); err != nil {
-			w.ledger.violatef(oracleReply, "a creation returned %q", a.body)
+	w.made(w.ask(kind, oracle.Op{Kind: oracle.Create, URL: w.newURL()}, func(op *oracle.Op) error {
+		a, err := w.sendJSON(ctx, http.MethodPost, "/v1/links", client.NewLink{URL: op.URL}, header...)
+		var got client.Link
+		if err == nil && json.Unmarshal([]byte(a.body), &got) != nil {
+			w.violatef(oracleReply, "a creation returned %q", a.body)
 		}
-		w.ledger.issue(w.name, got.Key)
-	}
-	w.made(o, got.Key, url)
-}
-
-func (w *worker) updateOnce(ctx context.Context) {
-	w.change(ctx, "update", func(l *link, url string) error {
-		_, err := w.sendJSON(ctx, http.MethodPatch, "/v1/links/"+l.key, client.LinkChange{URL: &url})
+		op.GotKey = got.Key
 		return err
-	})
+	}))
 }
 
+func (w *worker) updateOnce(ctx context.Context) { w.updatePlain(ctx, "update") }
 func (w *worker) updateHasty(ctx context.Context) {
-	w.change(ctx, hastyKind, func(l *link, url string) error {
-		_, err := w.sendJSON(ctx, http.MethodPatch, "/v1/links/"+l.key, client.LinkChange{URL: &url}, "X-Kgs-Timeout", hasty)
+	w.updatePlain(ctx, hastyKind, "X-Kgs-Timeout", hasty)
+}
+
+func (w *worker) updatePlain(ctx context.Context, kind string, header ...string) {
+	w.change(ctx, kind, oracle.Update, func(op *oracle.Op) error {
+		_, err := w.sendJSON(ctx, http.MethodPatch, "/v1/links/"+op.Key, client.LinkChange{URL: &op.URL}, header...)
 		return err
 	})
 }

@@ -85,5 +85,3 @@ func (a plainAnswer) problem() error {
 	e.Status = a.status
 	return e
 }
-
-func lines(text string) []string { return strings.Fields(text) }

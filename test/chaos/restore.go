@@ -1,15 +1,19 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -31,8 +35,10 @@ func restoreBackup(r *run) []*proc.Node {
 	defer os.Remove(file)
 	r.load.still.Lock()
 	r.probes.Wait()
+	began := time.Now()
 	err := r.snapshot("save", file)
-	then := r.ledger.snapshot()
+	backup := r.history.record(oracle.Op{Kind: oracle.Backup, File: file}, began, err)
+	saved := len(r.load.links.list())
 	r.load.still.Unlock()
 	if err != nil {
 		r.violatef(oracleReply, "backup: %v", err)
@@ -46,8 +52,11 @@ func restoreBackup(r *run) []*proc.Node {
 	r.restore(file)
 	r.restores++
 	r.load.epoch.Add(1)
-	r.ledger.rollBack(then)
+	for _, l := range r.load.links.list()[saved:] {
+		l.doubtful.Store(true)
+	}
 	r.heal()
+	r.sweepLinks(r.changedSince(backup.Call))
 	r.checkBurned(lost)
 	return nil
 }
@@ -58,7 +67,7 @@ const restoreTries = 3
 // restore retries a restore whose outcome is unknown. Restoring twice is harmless.
 func (r *run) restore(file string) {
 	r.tb.Helper()
-	ended := make(chan error, 1)
+	began, ended := time.Now(), make(chan error, 1)
 	go func() { ended <- r.snapshot("restore", file) }()
 	if r.random.IntN(3) == 0 {
 		leader := r.leader()
@@ -73,9 +82,24 @@ func (r *run) restore(file string) {
 		r.logf("retrying the restore: %v", err)
 		err = r.snapshot("restore", file)
 	}
+	op := oracle.Op{Kind: oracle.Restore, File: file}
 	if err != nil {
+		r.history.record(op, began, client.ErrOutcomeUnknown)
 		r.breakOff(oracleReply, "restore: %v", err)
 	}
+	r.history.record(op, began, nil)
+}
+
+// changedSince returns the keys of the links that clients have tried to create or change since a moment.
+func (r *run) changedSince(moment time.Duration) []string {
+	keys := map[string]bool{}
+	for _, op := range r.history.Ops() {
+		if op.Call >= moment && (op.Kind == oracle.Create || op.Kind == oracle.Update || op.Kind == oracle.Delete) {
+			keys[cmp.Or(op.Key, op.GotKey, op.Alias, op.TakenKey)] = true
+		}
+	}
+	delete(keys, "")
+	return slices.Collect(maps.Keys(keys))
 }
 
 // snapshot runs kgs snapshot like an admin does.

@@ -31,7 +31,7 @@ type run struct {
 	random    *rand.Rand
 	began     time.Time
 	cluster   *proc.Cluster
-	ledger    *ledger
+	history   *history
 	load      *load
 	network   *network // nil if all nodes are on loopback
 	noNetwork string   // the reason for that
@@ -75,8 +75,8 @@ func startOf(tb testing.TB, name string, s settings, nodes int, binary string) *
 		random: rand.New(rand.NewPCG(s.seed, 0)), began: time.Now(), newest: nodes,
 		recoveries: []float64{}, transfers: []float64{}, struck: map[string]int{}, skipped: map[string]string{}, healing: map[string][]float64{}, usage: map[string]float64{},
 	}
-	r.ledger = newLedger(r.judge)
-	r.load = newLoad(r.ledger, s.seed)
+	r.history = &history{began: r.began}
+	r.load = newLoad(r.judge, r.history, s.seed)
 	tb.Logf("KGS_CHAOS_SEED=%d, %d nodes", s.seed, nodes)
 	tb.Cleanup(r.conclude)
 	layout := proc.Layout{Nodes: nodes, Dir: newDir(tb), Binary: binary, Args: []string{
@@ -115,16 +115,17 @@ func (r *run) finish() {
 	r.logf("all checks are done")
 }
 
-// conclude saves the result. If it contains violations, the test fails.
+// conclude judges the history and saves the result. If there are violations, the test fails.
 func (r *run) conclude() {
 	r.load.stop()
 	r.probes.Wait()
+	r.judgeHistory()
 	found := r.found()
 	if r.tb.Failed() && len(found) == 0 {
 		r.violatef("the run", "it ended early: see the log of the test")
 		found = r.found()
 	}
-	keys, links := r.ledger.counts()
+	keys, links := r.history.counts()
 	result := report.Run{
 		Part: r.name, Version: version(), Started: r.began, Seconds: time.Since(r.began).Seconds(),
 		Seeds: []uint64{r.seed}, Nodes: r.newest,

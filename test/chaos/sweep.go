@@ -10,10 +10,14 @@ import (
 	"sync/atomic"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
-const oracleEqual = "P8 replicas are equal"
+const (
+	oracleEqual = "P8 replicas are equal"
+	oracleSweep = "sweep"
+)
 
 // awaitEqual waits until all nodes have applied the same log entries, and checks
 // that their digests are equal.
@@ -53,42 +57,52 @@ func readDigest(n *proc.Node) (client.Digest, error) {
 // sweepers is the number of goroutines that read from the nodes.
 const sweepers = 8
 
-// sweep reads every link from every node in both ways, and compares the values with what clients know and
-// between the nodes. Then it checks that the list of links contains none that no client has created.
+// sweep compares every link on every node, and each node's list of links, with what clients were told.
 func (r *run) sweep() {
-	links, unclear := r.ledger.all()
+	r.sweepLinks(oracle.Names(&r.history.History, rules))
+	for _, n := range r.cluster.Nodes {
+		listed, err := listLinks(n)
+		if err != nil {
+			r.violatef(oracleSweep, "list of links of %s: %v", n.ID, err)
+		}
+		r.accept(oracle.Listed(&r.history.History, rules, n.ID, listed))
+		r.checked(oracleSweep, len(listed))
+	}
+}
+
+// sweepLinks reads some links from every node, and has the oracle judge them. No client may change links meanwhile.
+func (r *run) sweepLinks(keys []string) {
+	type reading struct {
+		url string
+		err error
+	}
+	var read sync.Map // readings by node and key
 	var next atomic.Int64
 	var sweeping sync.WaitGroup
 	for range sweepers {
 		sweeping.Go(func() {
-			for i := next.Add(1) - 1; i < int64(len(links)); i = next.Add(1) - 1 {
-				r.sweepLink(links[i])
+			for i := next.Add(1) - 1; i < int64(len(keys)); i = next.Add(1) - 1 {
+				for _, n := range r.cluster.Nodes {
+					url, err := readBoth(n, keys[i])
+					read.Store([2]string{n.ID, keys[i]}, reading{url, err})
+				}
 			}
 		})
 	}
 	sweeping.Wait()
+	var ids []string
 	for _, n := range r.cluster.Nodes {
-		r.sweepList(n, unclear)
+		ids = append(ids, n.ID)
 	}
-}
-
-func (r *run) sweepLink(l *link) {
-	possible := l.possible()
-	var first string
-	for i, n := range r.cluster.Nodes {
-		value, err := readBoth(n, l.key)
-		r.checked(oracleLinks, 1)
-		switch {
-		case err != nil:
-			r.violatef(oracleLinks, "%s through %s: %v", l.key, n.ID, err)
-		case !slices.Contains(possible, value):
-			r.violatef(oracleLinks, "%s through %s: %q; clients were told %q", l.key, n.ID, value, possible)
-		case i == 0:
-			first = value
-		case value != first:
-			r.violatef(oracleEqual, "%s is %q through %s, %q through %s", l.key, first, r.cluster.Nodes[0].ID, value, n.ID)
+	r.accept(oracle.Sweep(&r.history.History, rules, func(node, key string) (string, bool, error) {
+		found, ok := read.Load([2]string{node, key})
+		if !ok {
+			return "", false, oracle.ErrNotRead
 		}
-	}
+		got := found.(reading)
+		return got.url, got.url != "", got.err
+	}, ids))
+	r.checked(oracleSweep, len(keys)*len(ids))
 }
 
 // readBoth reads a link by its redirect and through the API.
@@ -115,36 +129,25 @@ func readBoth(n *proc.Node, key string) (string, error) {
 	return stored.URL, nil
 }
 
-// sweepList checks the list of links of a node. It must contain no link that no client has created, and at
-// most one for a creation with an unknown outcome.
-func (r *run) sweepList(n *proc.Node, unclear map[string]bool) {
+// listLinks returns the URLs in a node's list of links, by key.
+func listLinks(n *proc.Node) (map[string]string, error) {
 	api := connect(n.URL)
 	defer api.Close()
-	seen := map[string]string{} // key by URL, for links whose key no client knows
+	urls := map[string]string{}
 	query := client.LinkQuery{Limit: 1000}
 	for {
 		page, err := api.ListLinks(context.Background(), query, client.WithLocalRead())
 		if err != nil {
-			r.violatef(oracleLinks, "list of links of %s: %v", n.ID, err)
-			return
+			return urls, err
 		}
-		for _, listed := range page.Links {
-			r.checked(oracleLinks, 1)
-			l := r.ledger.link(listed.Key)
-			before, twice := seen[listed.URL]
-			switch {
-			case l != nil && !slices.Contains(l.possible(), listed.URL):
-				r.violatef(oracleLinks, "%s lists %s as %q; clients were told %q", n.ID, listed.Key, listed.URL, l.possible())
-			case l == nil && !unclear[listed.URL]:
-				r.violatef(oracleLinks, "%s lists %s, to %s, which was never created or was refused", n.ID, listed.Key, listed.URL)
-			case l == nil && twice:
-				r.violatef(oracleReplay, "%s lists %s and %s for one request, to %s", n.ID, before, listed.Key, listed.URL)
-			case l == nil:
-				seen[listed.URL] = listed.Key
+		for _, l := range page.Links {
+			if _, twice := urls[l.Key]; twice {
+				return urls, fmt.Errorf("it contains %s twice", l.Key)
 			}
+			urls[l.Key] = l.URL
 		}
 		if query.Cursor = page.NextCursor; query.Cursor == "" {
-			return
+			return urls, nil
 		}
 	}
 }

@@ -9,7 +9,7 @@
 //	Linearizable   one order explains all answers about a name (P6, P10)
 //	LocalReads     what local reads and redirects promise (P6)
 //
-// and Sweep compares it with what each node has in the end (P3). Refused always
+// and Sweep and Listed compare it with what each node has in the end (P3). Refused always
 // means that it did not happen: a read that shows it nevertheless is a violation
 // of one of these.
 //

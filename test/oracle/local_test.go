@@ -120,3 +120,24 @@ func TestSweep(t *testing.T) {
 		})
 	}
 }
+
+func TestListed(t *testing.T) {
+	x, perhaps := alias(0, 9, "x", "u"), unknown(generated(0, 1, "", "w"))
+	for _, c := range []struct {
+		name   string
+		want   string
+		ops    []Op
+		listed map[string]string
+	}{
+		{"as stored", "", []Op{x}, map[string]string{"x": "u"}},
+		{"other bytes", "lists x", []Op{x}, map[string]string{"x": "U"}},
+		{"deleted", "lists x", []Op{x, remove(11, 12, "x")}, map[string]string{"x": "u"}},
+		{"refused", "lists k", []Op{refused("no_leader", perhaps)}, map[string]string{"k": "w"}},
+		{"unknown", "", []Op{perhaps}, map[string]string{"k": "w"}},
+		{"two links from one request", "lists l", []Op{perhaps}, map[string]string{"k": "w", "l": "w"}},
+		{"two links from two tries", "lists l", []Op{under("i", perhaps), under("i", generated(2, 3, "k", "w"))}, map[string]string{"k": "w", "l": "w"}},
+		{"somebody's link has another one's URL", "lists x", []Op{x, perhaps}, map[string]string{"x": "w"}},
+	} {
+		t.Run(c.name, func(t *testing.T) { expect(t, Listed(history(c.ops...), rules, "n1", c.listed), c.want) })
+	}
+}

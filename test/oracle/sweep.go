@@ -65,6 +65,31 @@ func Sweep(h *History, r Rules, read func(node, key string) (url string, found b
 	return violations
 }
 
+// Listed compares a node's list of links, URLs by key, with what clients were told. A link under a key that no
+// client knows needs a creation of unknown outcome, and each of those explains only one (P3, P5, P10).
+func Listed(h *History, r Rules, node string, listed map[string]string) []Violation {
+	all := effects(h.Ops(), r)
+	past := pastOf(all)
+	unknown := map[string]int{} // creations by URL
+	for _, e := range all {
+		if e.generated() && e.Outcome == Unknown {
+			unknown[e.URL]++
+		}
+	}
+	var violations []Violation
+	for _, key := range slices.Sorted(maps.Keys(listed)) {
+		url := listed[key]
+		switch {
+		case past.end(key)[url]:
+		case unknown[url] > 0 && !past.links[key].certain():
+			unknown[url]--
+		default:
+			violations = append(violations, Violation{"sweep", fmt.Sprintf("%s lists %s as %q, which no request explains", node, key, url)})
+		}
+	}
+	return violations
+}
+
 // certain: somebody was told that the link is, or was, there.
 func (w writes) certain() bool {
 	return slices.ContainsFunc(w, func(e *effect) bool { return e.Outcome == OK })

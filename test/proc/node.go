@@ -93,6 +93,9 @@ func (n *Node) Signal(s syscall.Signal) {
 func (n *Node) Pid() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.process == nil {
+		return 0
+	}
 	return n.process.Process.Pid
 }
 
