@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"sync"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/sim/disk"
 )
 
 // admins: several of them change the membership at the same time, without force,
@@ -40,7 +42,7 @@ var admins = &fault{name: "admins change the membership at once", alone: true, r
 		if n.random.IntN(2) == 0 {
 			room = "no room"
 			n.w.stands(m, ill)
-			m.disk.leave(little)
+			m.disk.Leave(disk.Little)
 			sick = append(sick, m)
 		}
 		n.w.note("%s: %s joins, with %s on its disk", name, m.id, room)
@@ -135,7 +137,7 @@ func (n *nemesis) dismiss(m *member, within time.Duration) (refusal string) {
 // sicken kills a node, or its disk, and lets the others notice.
 func (n *nemesis) sicken(name string, m *member) {
 	n.w.stands(m, ill)
-	disk := m.process.disk
+	d := m.process.disk
 	what := n.random.IntN(4)
 	n.w.note("%s: %s %s", name, m.id, [...]string{"is dead", "has a full disk", "has a disk that hangs", "has a disk that fails"}[what])
 	switch what {
@@ -143,13 +145,13 @@ func (n *nemesis) sicken(name string, m *member) {
 		n.w.end(m.process, keepUnsynced)
 		time.Sleep(2 * time.Second)
 	case 1:
-		disk.leave(little)
+		d.Leave(disk.Little)
 		time.Sleep(3 * time.Second)
 	case 2:
-		disk.faults.stall()
+		d.Faults.Stall()
 		time.Sleep(8 * time.Second)
 	case 3:
-		disk.faults.set(func(f *diskFaults) { f.fails = 1 })
+		d.Faults.FailLog(1)
 		time.Sleep(8 * time.Second)
 	}
 }
@@ -157,7 +159,7 @@ func (n *nemesis) sicken(name string, m *member) {
 // cure gives a node a sound disk, and starts it if it does not run.
 func (n *nemesis) cure(m *member) {
 	n.w.mu.Lock()
-	m.disk.heal()
+	m.disk.Heal()
 	if m.standing == ill {
 		m.standing = joining
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/test/oracle"
+	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
 
 // books account for each key of one key space (P7). In the default key space, requests of unknown
@@ -35,8 +36,8 @@ func (b *books) check(w *world) {
 	}
 	time.Sleep(100 * time.Millisecond) // for the lease that may follow
 	now := balance{office: in}
-	a := w.send(in.leader, request{method: http.MethodGet, path: "/v1/keyspaces/" + booked, timeout: patience})
-	if a.status != http.StatusOK || a.decode(&now) != nil || !b.take(w, in.leader) || w.office() != in {
+	a := w.send(in.leader, wire.Request{Method: http.MethodGet, Path: "/v1/keyspaces/" + booked, Timeout: patience})
+	if a.Status != http.StatusOK || a.Decode(&now) != nil || !b.take(w, in.leader) || w.office() != in {
 		return // the leader was handing over
 	}
 	now.missing = now.Used - now.Buffered - (b.given - 1)
@@ -50,11 +51,11 @@ func (b *books) check(w *world) {
 // take reports whether the user got a key.
 func (b *books) take(w *world, p *process) bool {
 	if b.given == 0 {
-		w.send(p, request{method: http.MethodPost, path: "/v1/keyspaces", timeout: patience,
-			body: object("name", booked, "alphabet", "digits", "length", 6, "prefix", "b-")})
+		w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/keyspaces", Timeout: patience,
+			Body: wire.Object("name", booked, "alphabet", "digits", "length", 6, "prefix", "b-")})
 	}
 	op := oracle.Op{Kind: oracle.Take, Keyspace: booked, Count: 1}
-	if decode(&op, w.send(p, encode(op, patience))); op.Outcome != oracle.OK {
+	if wire.Decode(&op, w.send(p, wire.Encode(op, patience))); op.Outcome != oracle.OK {
 		b.doubtful++
 		return false
 	}
@@ -71,7 +72,7 @@ func (b *books) guess(w *world, p *process) {
 	at, _ := perm.Position(b.newest)
 	// With limits, the judges that know who holds a key leave the link alone.
 	op, _ := w.ask(p, oracle.Op{Client: w.plan.clients + 1, Kind: oracle.Create, Keyspace: booked, TakenKey: string(perm.AppendKey(nil, at+1)),
-		URL: fmt.Sprint("https://guess.example/", w.history.Tick()), Limits: object("ttl", "720h")}, "", patience)
+		URL: fmt.Sprint("https://guess.example/", w.history.Tick()), Limits: wire.Object("ttl", "720h")}, "", patience)
 	w.counts.fault("a key of a deposed leader is guessed", op.Outcome == oracle.OK)
 }
 

@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/kgs-cluster/kgs/test/oracle"
+	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
 
 // client works at one node after the other, one request at a time.
@@ -274,5 +277,47 @@ func (c *client) remember(op oracle.Op) {
 		}
 	case oracle.Create:
 		c.pool.add(c.random, op.GotKey)
+	}
+}
+
+// batch creates some links in one request. Each line is a request of its own
+// to the judges.
+func (c *client) batch() {
+	n := 2 + c.random.IntN(20)
+	ops := make([]oracle.Op, n)
+	var body strings.Builder
+	for i := range ops {
+		c.number++
+		ops[i] = oracle.Op{Kind: oracle.Create, Client: c.id, URL: c.url(), Node: c.home.name, Call: c.w.lived()}
+		if c.random.IntN(10) == 0 {
+			ops[i].Alias = c.alias()
+		}
+		body.WriteString(wire.NewLink(ops[i]) + "\n")
+	}
+	began, timeout, on := c.w.history.Tick(), c.timeout(), c.home.occasion("")
+	a := c.w.send(c.home, wire.Request{Method: http.MethodPost, Path: "/v1/links/batch", Body: body.String(), Timeout: timeout,
+		Header: map[string]string{"Content-Type": "application/x-ndjson"}})
+	if a.Refused {
+		return
+	}
+	ended := c.w.history.Tick()
+	lines := strings.Split(strings.TrimSuffix(string(a.Body), "\n"), "\n")
+	for i := range ops {
+		ops[i].Return, ops[i].Began, ops[i].Ended = c.w.lived(), began, ended
+		line := wire.Answer{Heard: a.Heard, Status: a.Status, Header: a.Header, Body: a.Body}
+		if a.Status == http.StatusOK && len(lines) == n {
+			line.Body = []byte(lines[i])
+			var problem struct{ Status int }
+			if line.Decode(&problem); problem.Status != 0 {
+				line.Status = problem.Status
+				if fault := line.Fault(); fault != "" {
+					c.w.violate("answers", "%s answered a line of a batch with %s", c.home.member.id, fault)
+				}
+			}
+		}
+		wire.Decode(&ops[i], line)
+		ops[i].Index, ops[i].UpTo = 0, ops[i].Index
+		c.w.record(ops[i], c.home, on, timeout)
+		c.remember(ops[i])
 	}
 }

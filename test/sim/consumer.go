@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/test/oracle"
+	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
 
 // consumer is a client that uses key spaces up, so that they grow, and has new ones
@@ -81,34 +82,34 @@ func (c *consumer) create() {
 	}
 	name := fmt.Sprint("v", c.spaces.made)
 	c.spaces.mu.Unlock()
-	body := object("name", name, "alphabet", "digits", "length", 6, "prefix", name+"-", "grow", true, "floor", 1_000_000-leftAtFirst)
-	a := c.w.send(c.home, request{method: http.MethodPost, path: "/v1/keyspaces", body: body, timeout: patience})
+	body := wire.Object("name", name, "alphabet", "digits", "length", 6, "prefix", name+"-", "grow", true, "floor", 1_000_000-leftAtFirst)
+	a := c.w.send(c.home, wire.Request{Method: http.MethodPost, Path: "/v1/keyspaces", Body: body, Timeout: patience})
 	c.w.counts.checked("key spaces", 1)
 	c.spaces.mu.Lock()
 	defer c.spaces.mu.Unlock()
 	switch {
-	case !a.heard || a.status >= http.StatusInternalServerError:
-	case a.status == http.StatusCreated && c.spaces.told[name]:
+	case !a.Heard || a.Status >= http.StatusInternalServerError:
+	case a.Status == http.StatusCreated && c.spaces.told[name]:
 		c.w.violate("key spaces", "%s was made twice", name)
-	case a.status == http.StatusCreated:
+	case a.Status == http.StatusCreated:
 		c.spaces.told[name] = true
-	case a.status != http.StatusOK:
-		c.w.violate("key spaces", "%s, which everybody describes in the same way: %d %s", name, a.status, a.body)
+	case a.Status != http.StatusOK:
+		c.w.violate("key spaces", "%s, which everybody describes in the same way: %d %s", name, a.Status, a.Body)
 	}
 }
 
 // judge sees that the key spaces that were made are there, and counts those that have grown.
 func (k *keyspaces) judge(w *world) {
 	for i, p := range w.alive() {
-		a := w.send(p, request{method: http.MethodGet, path: "/v1/keyspaces", timeout: patience})
+		a := w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/keyspaces", Timeout: patience})
 		var known struct {
 			Keyspaces []struct {
 				Name    string
 				Lengths []struct{ Length int }
 			}
 		}
-		if err := a.decode(&known); err != nil {
-			w.violate("key spaces", "%s lists none: %d %v", p.name, a.status, err)
+		if err := a.Decode(&known); err != nil {
+			w.violate("key spaces", "%s lists none: %d %v", p.name, a.Status, err)
 		}
 		there := map[string]bool{}
 		for _, space := range known.Keyspaces {

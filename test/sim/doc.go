@@ -6,18 +6,17 @@
 // are shipped. Only what is below is replaced:
 //
 //	the network   test/memnet: links that are cut, delayed, narrow or lossy, each way
-//	the disk      disk.go: Pebble's crashable file system in memory; log.go: writes
-//	              and syncs of raft's log stall and fail on it
-//	the clock     synctest's: an hour passes in seconds; nodes' clocks may jump;
-//	              pauses.go: single goroutines stand still
+//	the disk      package disk: files in memory whose writes and syncs stall and fail
+//	the clock     synctest's: an hour passes in seconds; nodes' clocks may jump, and
+//	              single goroutines may stand still
 //
-// Clients work through the HTTP front ends: client.go, readers that go from node to
-// node (watcher.go), and bearers of revoked tokens (intruder.go). In some profiles users do
-// everything else (users.go, brand.go, receiver.go), and days go by in one step (ages.go). A nemesis
-// (nemesis.go, faults.go, outage.go, admins.go, traps.go, failures.go, lulls.go)
-// breaks one thing after the other; its
-// schedule comes from the seed alone. Everything that a client saw, everything that was committed and what
-// the nodes hold in the end goes to the judges (judge.go, package oracle).
+// A world holds the nodes and their processes. Clients work through the HTTP front ends, with the requests of
+// package wire. So do readers that go from node to node, and bearers of revoked tokens. In some profiles,
+// other users do everything else (see also package domains), and days go by in one step. A nemesis injects one
+// fault after the other; its schedule comes from the seed alone. The judges and package oracle get everything
+// that a client saw, everything that was committed, and what the nodes hold in the end.
+//
+// Packages mistakes and rollbacks have worlds of their own, for admins' mistakes and for disks that are set back.
 //
 // A seed fixes the faults, their times and the clients' choices; the order in
 // which goroutines run inside one instant is Go's. So a failing seed usually

@@ -92,7 +92,7 @@ var (
 				return // it has said why
 			}
 		}
-		if index, _ := p.disk.newestSnapshot(); index+n.w.plan.snapshotEach < middle {
+		if index, _ := p.disk.NewestSnapshot(); index+n.w.plan.snapshotEach < middle {
 			n.w.violate("bounded log", "the last snapshot of %s ends at %d, and the log reached %d three starts ago", p.member.id, index, middle)
 		}
 		n.w.counts.checked("bounded log", 1)
@@ -104,7 +104,7 @@ var (
 			return
 		}
 		n.spoil(name, "", 0, p, func() {
-			p.disk.faults.stall()
+			p.disk.Faults.Stall()
 			if why := n.w.write(backWithin); why != "" {
 				n.w.violate("liveness", "only the disk of %s hangs, and no write within %s: %s", p.member.id, backWithin, why)
 			}

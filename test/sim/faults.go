@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
 
 // fault is one thing that a nemesis does. It is over when run returns.
@@ -188,27 +190,27 @@ func (n *nemesis) links(left, right []*process, do func(a, b string)) {
 var (
 	hungDisk = &fault{name: "a disk hangs", run: func(n *nemesis, name string) {
 		if p := n.either(); p != nil {
-			n.spoil(name, "", n.between(200*time.Millisecond, 9*time.Second), p, p.disk.faults.stall)
+			n.spoil(name, "", n.between(200*time.Millisecond, 9*time.Second), p, p.disk.Faults.Stall)
 		}
 	}}
 	slowDisk = &fault{name: "a slow disk", run: func(n *nemesis, name string) {
 		if p := n.either(); p != nil {
 			slow := n.between(5*time.Millisecond, 150*time.Millisecond)
 			n.spoil(name, fmt.Sprint(" by ", slow), n.between(time.Second, 5*time.Second), p,
-				func() { p.disk.faults.set(func(f *diskFaults) { f.sync = slow }) })
+				func() { p.disk.Faults.SlowSyncs(slow) })
 		}
 	}}
 	failingDisk = &fault{name: "writes of the log fail", run: func(n *nemesis, name string) {
 		if p := n.either(); p != nil {
 			chance := []float64{0.02, 0.2, 1}[n.random.IntN(3)]
 			n.spoil(name, fmt.Sprint(", ", chance), n.between(200*time.Millisecond, 4*time.Second), p,
-				func() { p.disk.faults.set(func(f *diskFaults) { f.fails = chance }) })
+				func() { p.disk.Faults.FailLog(chance) })
 		}
 	}}
 	brokenDisk = &fault{name: "writes of the state fail", run: func(n *nemesis, name string) {
 		if p := n.either(); p != nil {
 			n.spoil(name, "", n.between(time.Second, 3*time.Second), p, func() {
-				p.disk.faults.set(func(f *diskFaults) { f.broken = true })
+				p.disk.Faults.FailState()
 				p.node.Snapshot() // which flushes the state; else nothing is written for long
 			})
 		}
@@ -217,11 +219,11 @@ var (
 	// run: nothing goes in or out, and what it would write waits.
 	frozen = &fault{name: "the leader freezes with writes queued", run: func(n *nemesis, name string) {
 		if p := n.leader(); p != nil {
-			p.disk.faults.stall()
+			p.disk.Faults.Stall()
 			time.Sleep(n.between(0, 100*time.Millisecond))
 			n.cut(name, n.between(300*time.Millisecond, 4*time.Second), p, true, true)
 			time.Sleep(n.between(0, 300*time.Millisecond))
-			p.disk.faults.heal()
+			p.disk.Faults.Heal()
 		}
 	}}
 	snapshotNow = &fault{name: "a snapshot", run: func(n *nemesis, name string) {
@@ -258,9 +260,9 @@ var (
 	setClock = &fault{name: "the replicated clock is set", run: func(n *nemesis, name string) {
 		if p := n.anyone(); p != nil {
 			body := fmt.Sprintf(`{"time":%q}`, n.w.today().Format(time.RFC3339))
-			a := n.w.send(p, request{method: http.MethodPut, path: "/v1/cluster/clock", body: body, timeout: patience})
-			n.w.note("%s, through %s: %d %s", name, p.member.id, a.status, a.body)
-			n.struck = a.status/100 == 2
+			a := n.w.send(p, wire.Request{Method: http.MethodPut, Path: "/v1/cluster/clock", Body: body, Timeout: patience})
+			n.w.note("%s, through %s: %d %s", name, p.member.id, a.Status, a.Body)
+			n.struck = a.Status/100 == 2
 		}
 	}}
 )
@@ -270,13 +272,13 @@ var (
 	transfer = &fault{name: "transfer of leadership", run: func(n *nemesis, name string) {
 		if p := n.anyone(); p != nil {
 			began, before := n.w.lived(), n.w.office()
-			a := n.w.send(p, request{method: http.MethodPost, path: "/v1/cluster/transfer", timeout: patience})
-			n.w.note("%s: %d %s", name, a.status, a.body)
-			n.struck = a.status/100 == 2
-			if a.status/100 == 2 && before.leader != nil && n.w.office() == before {
+			a := n.w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/cluster/transfer", Timeout: patience})
+			n.w.note("%s: %d %s", name, a.Status, a.Body)
+			n.struck = a.Status/100 == 2
+			if a.Status/100 == 2 && before.leader != nil && n.w.office() == before {
 				n.w.violate("membership", "leadership was transferred, and %s leads on in term %d", before.leader.member.id, before.term)
 			}
-			if a.status/100 == 2 && n.w.plan.profile.calm {
+			if a.Status/100 == 2 && n.w.plan.profile.calm {
 				n.w.counts.timed(&n.w.counts.moves, began)
 			}
 		}
@@ -292,7 +294,7 @@ var (
 			return
 		}
 		n.running.Go(func() {
-			n.w.send(p, request{method: http.MethodPost, path: "/v1/cluster/transfer", timeout: patience})
+			n.w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/cluster/transfer", Timeout: patience})
 		})
 		time.Sleep(n.between(0, 200*time.Millisecond))
 		n.cut(name, n.between(100*time.Millisecond, 3*time.Second), p, true, n.random.IntN(2) == 0)
@@ -331,8 +333,8 @@ var (
 func (n *nemesis) transferTo(m *member) bool {
 	for range 3 {
 		if p := n.other(m); p != nil {
-			a := n.w.send(p, request{method: http.MethodPost, path: "/v1/cluster/transfer", body: object("to", m.id), timeout: patience})
-			if n.w.note("transfer to %s: %d %s", m.id, a.status, a.code()); a.status/100 == 2 {
+			a := n.w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/cluster/transfer", Body: wire.Object("to", m.id), Timeout: patience})
+			if n.w.note("transfer to %s: %d %s", m.id, a.Status, a.Code()); a.Status/100 == 2 {
 				return true
 			}
 		}
@@ -346,9 +348,9 @@ func (n *nemesis) voters() int {
 	if p == nil {
 		return 0
 	}
-	a := n.w.send(p, request{method: http.MethodGet, path: "/v1/cluster?consistency=local", timeout: time.Second})
+	a := n.w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/cluster?consistency=local", Timeout: time.Second})
 	var status struct{ Nodes []struct{ Role string } }
-	if !a.heard || a.status != http.StatusOK || a.decode(&status) != nil {
+	if !a.Heard || a.Status != http.StatusOK || a.Decode(&status) != nil {
 		return 0
 	}
 	count := 0
@@ -370,10 +372,10 @@ func (n *nemesis) remove(name string, victim, through *process) {
 	n.w.note("%s: %s", name, victim.member.id)
 	a := n.askRemoval(victim.member, through, patience)
 	switch {
-	case a.status/100 == 2:
+	case a.Status/100 == 2:
 		n.struck = true
 		await(5*time.Second, victim.isDead)
-	case a.code() == refused:
+	case a.Code() == refused:
 		n.w.stands(victim.member, before)
 	}
 }

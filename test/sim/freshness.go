@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
 
 // acknowledgment is when a client first heard of a change at or after a log index.
@@ -26,8 +27,8 @@ func (w *world) acknowledged(index uint64) {
 
 // judgeAge: a node that states the age of its answer has every change that was acknowledged
 // longer ago (P6).
-func (w *world) judgeAge(p *process, asked time.Duration, a answer) {
-	if ms, err := strconv.Atoi(a.header.Get("X-Kgs-Age")); err == nil {
+func (w *world) judgeAge(p *process, asked time.Duration, a wire.Answer) {
+	if ms, err := strconv.Atoi(a.Header.Get("X-Kgs-Age")); err == nil {
 		w.judgeAgeAt(p, asked, time.Duration(ms+1)*time.Millisecond) // the header is rounded down
 		w.counts.checked("age", 1)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/test/oracle"
+	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
 
 // intruder is given tokens that are revoked soon, and goes on to use them: at once,
@@ -74,9 +75,9 @@ func (t *intruder) draw(n int) int {
 
 // create asks for a token as an admin does.
 func (t *intruder) create(p *process) {
-	a := t.w.send(p, request{method: http.MethodPost, path: "/v1/tokens", body: object("role", "admin", "name", "given"), timeout: patience})
+	a := t.w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/tokens", Body: wire.Object("role", "admin", "name", "given"), Timeout: patience})
 	var made struct{ ID, Token string }
-	if a.heard && a.status == http.StatusCreated && a.decode(&made) == nil {
+	if a.Heard && a.Status == http.StatusCreated && a.Decode(&made) == nil {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.valid = append(t.valid, token{id: made.ID, text: made.Token})
@@ -93,9 +94,9 @@ func (t *intruder) revoke(p *process) {
 	old := t.valid[0]
 	t.valid = t.valid[1:]
 	t.mu.Unlock()
-	a := t.w.send(p, request{method: http.MethodDelete, path: "/v1/tokens/" + old.id, timeout: patience})
-	if a.heard && a.status == http.StatusNoContent {
-		old.index = a.index()
+	a := t.w.send(p, wire.Request{Method: http.MethodDelete, Path: "/v1/tokens/" + old.id, Timeout: patience})
+	if a.Heard && a.Status == http.StatusNoContent {
+		old.index = a.Index()
 		t.mu.Lock()
 		t.revoked = append(t.revoked, old)
 		t.mu.Unlock()
@@ -142,8 +143,8 @@ func (t *intruder) intrude(p *process) {
 	t.w.counts.checked("tokens", 1)
 	switch what {
 	case 0:
-		a := t.w.send(p, request{method: http.MethodPost, path: "/v1/tokens", body: object("role", "admin", "name", forbidden), token: old.text, timeout: patience})
-		if a.heard && a.status/100 == 2 {
+		a := t.w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/tokens", Body: wire.Object("role", "admin", "name", forbidden), Token: old.text, Timeout: patience})
+		if a.Heard && a.Status/100 == 2 {
 			t.w.violate("tokens", "%s has made an admin token for the bearer of one that was revoked at %d", p.name, old.index)
 		}
 	case 1:
@@ -153,11 +154,11 @@ func (t *intruder) intrude(p *process) {
 		t.w.mu.Lock()
 		before := p.member.knows
 		t.w.mu.Unlock()
-		a := t.w.send(p, request{method: http.MethodGet, path: "/v1/tokens?consistency=local", token: old.text, timeout: time.Second})
+		a := t.w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/tokens?consistency=local", Token: old.text, Timeout: time.Second})
 		if !p.isBehind() {
 			known = max(known, before)
 		}
-		if a.heard && a.status == http.StatusOK && known >= old.index {
+		if a.Heard && a.Status == http.StatusOK && known >= old.index {
 			t.w.violate("tokens", "%s, which had applied entry %d, answers the bearer of a token that was revoked at %d", p.name, known, old.index)
 		}
 	}
@@ -181,11 +182,11 @@ func (t *intruder) link(p *process, with token) oracle.Op {
 // judge looks for what came of requests whose answers were lost.
 func (t *intruder) judge() {
 	for _, p := range t.w.alive() {
-		a := t.w.send(p, request{method: http.MethodGet, path: "/v1/tokens", timeout: patience})
-		if a.status != http.StatusOK {
-			t.w.violate("tokens", "all is well, and %s lists no tokens: %d %s", p.name, a.status, a.code())
+		a := t.w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/tokens", Timeout: patience})
+		if a.Status != http.StatusOK {
+			t.w.violate("tokens", "all is well, and %s lists no tokens: %d %s", p.name, a.Status, a.Code())
 		}
-		if strings.Contains(string(a.body), forbidden) {
+		if strings.Contains(string(a.Body), forbidden) {
 			t.w.violate("tokens", "on %s there is a token that was %s", p.name, forbidden)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/test/oracle"
+	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
 
 // How soon a healed cluster must be well again.
@@ -39,7 +40,7 @@ func (w *world) recover() (well bool) {
 	if well = await(levelWithin, w.level); !well {
 		w.violate("liveness", "healed, and not all have caught up within %s: %s", levelWithin, w.indexes())
 	}
-	if !await(time.Minute, func() bool { p := w.leader(); return p != nil && !p.occasion("").oldCommands }) {
+	if !await(time.Minute, func() bool { p := w.leader(); return p != nil && !p.occasion("").OldCommands }) {
 		w.violate("liveness", "healed, and the cluster does not use the newest commands")
 	}
 	w.counts.checked("liveness", 4)
@@ -86,19 +87,19 @@ func (w *world) write(within time.Duration) (refusal string) {
 // sent is false if the process takes none.
 func (w *world) ask(p *process, op oracle.Op, token string, timeout time.Duration) (_ oracle.Op, sent bool) {
 	op, a := w.exchange(p, op, token, timeout)
-	return op, !a.refused
+	return op, !a.Refused
 }
 
 // exchange is ask for those who want to see the answer.
-func (w *world) exchange(p *process, op oracle.Op, token string, timeout time.Duration) (oracle.Op, answer) {
+func (w *world) exchange(p *process, op oracle.Op, token string, timeout time.Duration) (oracle.Op, wire.Answer) {
 	op.Node, op.Call, op.Began = p.name, w.lived(), w.history.Tick()
-	r := encode(op, timeout)
-	r.token = token
+	r := wire.Encode(op, timeout)
+	r.Token = token
 	asked, on := w.now(), p.occasion(token)
 	a := w.send(p, r)
 	w.judgeAge(p, asked, a)
 	op.Return, op.Ended = w.lived(), w.history.Tick()
-	if decode(&op, a); !a.refused {
+	if wire.Decode(&op, a); !a.Refused {
 		w.record(op, p, on, timeout)
 	}
 	return op, a
@@ -177,8 +178,8 @@ func (w *world) readLinks() {
 		for _, key := range names {
 			w.counts.checked("sweep", 1)
 			op := oracle.Op{Kind: oracle.Redirect, Key: key}
-			a := w.send(p, encode(op, patience))
-			decode(&op, a)
+			a := w.send(p, wire.Encode(op, patience))
+			wire.Decode(&op, a)
 			link := seenLink{url: op.GotURL, found: op.Outcome == oracle.OK}
 			if !link.found && op.Code != "link_not_found" {
 				link.err = fmt.Errorf("%d %s", op.Status, op.Code)
@@ -248,22 +249,22 @@ func (w *world) judgeClock() {
 // on those that were removed.
 func (w *world) judgeLogs() {
 	for _, m := range w.members {
-		m.disk.log.giveUp()
+		m.disk.Log.GiveUp()
 	}
 	for _, p := range w.alive() {
-		entries := p.disk.log.upTo(p.node.Machine().Applied())
-		w.archive.add(entries)
+		entries := p.disk.Log.UpTo(p.node.Machine().Applied())
+		w.archive.Add(entries)
 		w.counts.checked("equal logs", len(entries))
 	}
-	for _, text := range w.archive.disagreements() {
+	for _, text := range w.archive.Disagreements() {
 		w.violate("equal logs", "%s", text)
 	}
 }
 
 // record keeps a request for the judges, and judges at once what needs to be
 // known of the moment.
-func (w *world) record(op oracle.Op, p *process, on occasion, timeout time.Duration) {
-	if why := unfounded(op, on); why != "" {
+func (w *world) record(op oracle.Op, p *process, on wire.Occasion, timeout time.Duration) {
+	if why := wire.Unfounded(op, on); why != "" {
 		w.violate("answers", "%s: %v", why, &op)
 	}
 	op.Behind = p.isBehind()
@@ -302,5 +303,5 @@ func (w *world) lossBound() uint64 {
 	if w.plan.profile.graceful {
 		return 0
 	}
-	return uint64(w.archive.terms()) * bufferMax
+	return uint64(w.archive.Terms()) * bufferMax
 }

@@ -18,32 +18,32 @@ type life struct {
 func (w *world) endLife(recovery *oracle.Recovery, members []*member, survivor *member) {
 	newest := survivor
 	for _, m := range members {
-		w.archive.add(m.disk.log.upTo(m.knows))
-		m.disk.log.giveUp()
-		if m.disk.isAhead(newest.disk) {
+		w.archive.Add(m.disk.Log.UpTo(m.knows))
+		m.disk.Log.GiveUp()
+		if m.disk.IsAhead(newest.disk) {
 			newest = m
 		}
 	}
 	// All that was committed is in the newest log, and had its node been the next leader,
 	// the rest of it would have been, too.
-	_, end := newest.disk.end()
-	w.archive.add(newest.disk.log.upTo(end))
+	_, end := newest.disk.End()
+	w.archive.Add(newest.disk.Log.UpTo(end))
 	ended := life{since: w.since(), until: recovery, index: end}
 	var err error
-	if ended.log, err = w.archive.commands(end); err != nil {
+	if ended.log, err = w.archive.Commands(end); err != nil {
 		w.violate("replay", "%v", err)
 		ended.index = 0
 	}
-	for _, text := range w.archive.disagreements() {
+	for _, text := range w.archive.Disagreements() {
 		w.violate("equal logs", "%s", text)
 	}
 	w.lives = append(w.lives, ended)
 	w.mu.Lock()
 	w.acks = nil
 	w.mu.Unlock()
-	w.archive, recovery.Shared = w.archive.fork(survivor.disk.log, recovery.Last)
+	w.archive, recovery.Shared = w.archive.Fork(survivor.disk.Log, recovery.Last)
 	w.note("%s has %d entries, %d of them its own, of %d", survivor.id, recovery.Last, recovery.Last-recovery.Shared, end)
-	survivor.disk.log.keepIn(w.archive)
+	survivor.disk.Log.KeepIn(w.archive)
 }
 
 // since is the last recovery, nil if there was none.
@@ -65,7 +65,7 @@ func (w *world) judgeHistory() *oracle.History {
 	}
 	last := life{since: w.since(), index: w.ended.index, digest: w.ended.digest}
 	var err error
-	if last.log, err = w.archive.commands(last.index); err != nil {
+	if last.log, err = w.archive.Commands(last.index); err != nil {
 		w.violate("replay", "%v", err)
 		last.index = 0
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/test/oracle"
+	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
 
 // Load hides faults: the next write wakes a reader that would wait forever, and a new leader's log
@@ -152,8 +153,8 @@ func (n *nemesis) goOn(majority []*process) {
 		}
 	}
 	if n.random.IntN(2) == 0 {
-		a := n.w.send(majority[0], request{method: http.MethodPost, path: "/v1/cluster/transfer", timeout: patience})
-		n.w.note("transfer within the majority: %d %s", a.status, a.code())
+		a := n.w.send(majority[0], wire.Request{Method: http.MethodPost, Path: "/v1/cluster/transfer", Timeout: patience})
+		n.w.note("transfer within the majority: %d %s", a.Status, a.Code())
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/test/oracle"
+	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
 
 // judgeMembers: once all is well, each node knows the members that were taken in and
@@ -61,7 +62,7 @@ func (w *world) judgeAgreement(about *member) {
 
 // askRemoval sends one request to remove a member, and judges the answer. The first such request
 // for a member cannot find it unknown (P10), and a removed node gets nothing from the cluster.
-func (n *nemesis) askRemoval(m *member, through *process, timeout time.Duration) answer {
+func (n *nemesis) askRemoval(m *member, through *process, timeout time.Duration) wire.Answer {
 	n.w.mu.Lock()
 	certain := m.certain
 	m.certain = false
@@ -69,15 +70,15 @@ func (n *nemesis) askRemoval(m *member, through *process, timeout time.Duration)
 	if n.random.IntN(3) == 0 { // the leader's answer may be lost
 		defer time.AfterFunc(n.between(0, 2*time.Millisecond), func() { n.w.net.KillConns(through.member.id) }).Stop()
 	}
-	a := n.w.send(through, request{method: http.MethodDelete, path: "/v1/cluster/nodes/" + m.id, timeout: timeout})
-	n.w.note("%s is to be removed, through %s: %d %s", m.id, through.member.id, a.status, a.body)
-	if certain && a.code() == "node_not_found" {
+	a := n.w.send(through, wire.Request{Method: http.MethodDelete, Path: "/v1/cluster/nodes/" + m.id, Timeout: timeout})
+	n.w.note("%s is to be removed, through %s: %d %s", m.id, through.member.id, a.Status, a.Body)
+	if certain && a.Code() == "node_not_found" {
 		n.w.violate("membership", "%s was a member, and the first request to remove it is told that there is no such node", m.id)
 	}
 	n.w.mu.Lock()
-	m.ousted = m.ousted || certain && a.status/100 == 2
+	m.ousted = m.ousted || certain && a.Status/100 == 2
 	n.w.mu.Unlock()
-	if p := n.w.up(m); p != nil && a.status/100 == 2 {
+	if p := n.w.up(m); p != nil && a.Status/100 == 2 {
 		if op, _ := n.w.ask(p, oracle.Op{Client: n.w.plan.clients + 1, Kind: oracle.Take, Count: 1}, "", heartbeat); op.Outcome == oracle.OK {
 			n.w.violate("membership", "%s was removed, and still issues keys: %v", m.id, &op)
 		}
@@ -95,7 +96,7 @@ type office struct {
 // office is the only one in the newest term; without a leader if there is none.
 func (w *world) office() (o office) {
 	for _, p := range w.alive() {
-		term := p.disk.log.term()
+		term := p.disk.Log.Term()
 		if _, leading := p.node.Age(); term > o.term || term == o.term && leading {
 			if o = (office{term: term}); leading {
 				o.leader = p

@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/kgs-cluster/kgs/test/oracle"
+	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
 
 // migration is a user who comes from another shortener. It imports its codes as aliases, and then
@@ -37,10 +38,10 @@ func (m *migration) run() {
 	for some := range slices.Chunk(codes, 200) {
 		m.claim(some)
 	}
-	body := object("name", migrated, "alphabet", "digits", "length", 6, "prefix", migrated+"-", "case_insensitive", m.folds)
+	body := wire.Object("name", migrated, "alphabet", "digits", "length", 6, "prefix", migrated+"-", "case_insensitive", m.folds)
 	created := awaitEach(100*time.Millisecond, levelWithin, func() bool {
 		p := m.node()
-		return p != nil && m.w.send(p, request{method: http.MethodPost, path: "/v1/keyspaces", body: body, timeout: patience}).status/100 == 2
+		return p != nil && m.w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/keyspaces", Body: body, Timeout: patience}).Status/100 == 2
 	})
 	if m.w.counts.fault("a key space covers older aliases", created); !created {
 		return
@@ -66,7 +67,7 @@ func (m *migration) claim(codes []string) {
 	for _, code := range codes {
 		code = strings.Map(func(r rune) rune { return []rune{r, unicode.ToUpper(r)}[m.random.IntN(2)] }, code)
 		// With limits, the judges that compare names byte for byte leave the link alone.
-		op := oracle.Op{Kind: oracle.Create, Alias: code, URL: fmt.Sprint("https://old.example/", m.w.history.Tick()), Limits: object("ttl", "720h")}
+		op := oracle.Op{Kind: oracle.Create, Alias: code, URL: fmt.Sprint("https://old.example/", m.w.history.Tick()), Limits: wire.Object("ttl", "720h")}
 		requests.Go(func() { m.ask(p, op) })
 	}
 	requests.Wait()

@@ -181,9 +181,9 @@ func (n *nemesis) during(name, what string, d time.Duration, begin, end func()) 
 
 // spoil applies something to a disk for a while. It counts if the disk was written to.
 func (n *nemesis) spoil(name, what string, d time.Duration, p *process, begin func()) {
-	before := p.disk.faults.met()
-	n.during(name, fmt.Sprint(p.member.id, what), d, begin, p.disk.faults.heal)
-	n.struck = n.struck || p.disk.faults.met() > before
+	before := p.disk.Faults.Met()
+	n.during(name, fmt.Sprint(p.member.id, what), d, begin, p.disk.Faults.Heal)
+	n.struck = n.struck || p.disk.Faults.Met() > before
 }
 
 // newID is that of a node that joins.

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/test/sim/disk"
+	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
 
 // What the state on disk knows after a power loss may be very old; the log and the
@@ -146,9 +149,9 @@ func (w *world) roles(p *process) map[string]string {
 	if p == nil {
 		return roles
 	}
-	a := w.send(p, request{method: http.MethodGet, path: "/v1/cluster", timeout: time.Second})
+	a := w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/cluster", Timeout: time.Second})
 	var status struct{ Nodes []struct{ ID, Role string } }
-	if a.heard && a.status == http.StatusOK && a.decode(&status) == nil {
+	if a.Heard && a.Status == http.StatusOK && a.Decode(&status) == nil {
 		for _, node := range status.Nodes {
 			roles[node.ID] = node.Role
 		}
@@ -161,14 +164,14 @@ func (w *world) roles(p *process) map[string]string {
 func (w *world) knowsThatItVotes(m *member) bool {
 	var newest uint64
 	for _, p := range w.alive() {
-		_, index := p.disk.log.members()
+		_, index := p.disk.Log.Members()
 		newest = max(newest, index)
 	}
 	p := w.up(m)
 	if p == nil {
 		return false
 	}
-	servers, index := p.disk.log.members()
+	servers, index := p.disk.Log.Members()
 	return index > 0 && index == newest && slices.ContainsFunc(servers, func(s raft.Server) bool {
 		return string(s.ID) == m.id && s.Suffrage == raft.Voter
 	})
@@ -233,7 +236,7 @@ func (n *nemesis) loseDisk(name string, m *member) {
 	m.own, m.disk = m.disk, m.removed
 	which := "an older disk, which was removed"
 	if m.disk == nil || n.random.IntN(2) == 0 {
-		which, m.disk = "an empty disk", newDisk(m.random, n.w.archive)
+		which, m.disk = "an empty disk", disk.New(m.random, n.w.archive)
 	}
 	n.w.trace = append(n.w.trace, fmt.Sprintf("%9.3fs  %s: %s comes back with %s", n.w.now().Seconds(), name, m.id, which))
 }
@@ -243,7 +246,7 @@ func (n *nemesis) loseDisk(name string, m *member) {
 func (n *nemesis) mendDisk(name string, m *member) {
 	await(n.between(time.Second, 10*time.Second), m.process.isDead)
 	n.w.end(m.process, keepUnsynced)
-	m.disk.log.giveUp()
+	m.disk.Log.GiveUp()
 	n.w.mu.Lock()
 	m.disk, m.own = m.own, nil
 	m.standing = settled
@@ -276,9 +279,9 @@ func (n *nemesis) renew(name string, m *member) {
 // joinEmpty has a node that is no member any more join with an empty disk.
 func (n *nemesis) joinEmpty(m *member) {
 	time.Sleep(time.Millisecond) // for who sees it end
-	m.disk.log.giveUp()
+	m.disk.Log.GiveUp()
 	n.w.mu.Lock()
-	m.removed, m.disk = m.disk, newDisk(m.random, n.w.archive)
+	m.removed, m.disk = m.disk, disk.New(m.random, n.w.archive)
 	m.disks++
 	m.gone, m.certain, m.ousted, m.knows, m.changes, m.standing = false, false, false, 0, nil, invited
 	m.cfg.InitialCluster, m.cfg.Join = nil, nil
@@ -308,8 +311,8 @@ func (n *nemesis) removeFor(m *member, within time.Duration) (refusal string) {
 			return false
 		}
 		a := n.askRemoval(m, through, 2*patience)
-		switch refusal = a.code(); {
-		case a.heard && a.status/100 == 2, refusal == "node_not_found": // it was there: an earlier try has done it
+		switch refusal = a.Code(); {
+		case a.Heard && a.Status/100 == 2, refusal == "node_not_found": // it was there: an earlier try has done it
 			refusal = ""
 			return true
 		case refusal == "no_leader":

@@ -24,8 +24,8 @@ var (
 		}
 		slow, met := n.between(time.Millisecond, 30*time.Millisecond), 0
 		for _, p := range alive {
-			met -= p.disk.faults.met()
-			p.disk.faults.set(func(f *diskFaults) { f.sync = slow })
+			met -= p.disk.Faults.Met()
+			p.disk.Faults.SlowSyncs(slow)
 		}
 		own := &nemesis{w: n.w, random: rand.New(rand.NewPCG(n.random.Uint64(), 7))}
 		n.running.Go(func() { own.cut(name, own.between(300*time.Millisecond, 3*time.Second), lags, true, true) })
@@ -40,8 +40,8 @@ var (
 		}
 		n.running.Wait()
 		for _, p := range alive {
-			met += p.disk.faults.met()
-			p.disk.faults.heal()
+			met += p.disk.Faults.Met()
+			p.disk.Faults.Heal()
 		}
 		n.struck = n.struck && was != "" && met > 0
 	}}

@@ -3,12 +3,10 @@ package sim
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/sim/disk"
 )
 
 // rejoin: the disk of a node is damaged, and the node starts with --wipe-and-rejoin,
@@ -54,50 +52,13 @@ var rejoin = &fault{name: "a damaged node is wiped and rejoins", alone: true, ru
 const startsWithin = 10 * time.Second
 
 // damage spoils a disk, and says what.
-func (n *nemesis) damage(d *disk) string {
+func (n *nemesis) damage(d *disk.Disk) string {
 	if n.random.IntN(2) == 0 {
-		d.overwrite(dataDir+"/raft", ".wal")
+		d.DamageLog()
 		return "a damaged log"
 	}
-	d.overwrite(dataDir+"/state", "MANIFEST")
+	d.DamageState()
 	return "a damaged state"
-}
-
-// overwrite damages the files in the subdirectories of root whose names contain part.
-func (d *disk) overwrite(root, part string) {
-	damaged := 0
-	dirs, _ := d.files.List(root)
-	for _, dir := range dirs {
-		files, _ := d.files.List(root + "/" + dir)
-		for _, file := range files {
-			if !strings.Contains(file, part) {
-				continue
-			}
-			f, err := d.files.Create(root+"/"+dir+"/"+file, vfs.WriteCategoryUnspecified)
-			if err == nil {
-				_, err = f.Write([]byte("not what was there"))
-				err = errors.Join(err, f.Sync(), f.Close())
-			}
-			if err != nil {
-				panic(err)
-			}
-			damaged++
-			d.syncDir(root + "/" + dir) // or a power loss would bring the intact file back
-		}
-	}
-	if damaged == 0 {
-		panic("there is nothing to damage in " + root)
-	}
-}
-
-func (d *disk) syncDir(name string) {
-	dir, err := d.files.OpenDir(name)
-	if err == nil {
-		err = errors.Join(dir.Sync(), dir.Close())
-	}
-	if err != nil {
-		panic(err)
-	}
 }
 
 // wipe is what `kgs serve --wipe-and-rejoin` does before it starts the node. It may be
@@ -108,11 +69,11 @@ func (n *nemesis) wipe(m *member) error {
 	cfg, host := m.cfg, n.w.net.Node(m.id)
 	defer host.Kill()
 	cfg.Disk, cfg.Network = m.disk, host
-	left := make(chan *disk, 1)
+	left := make(chan *disk.Disk, 1)
 	if unsynced := n.random.IntN(3) * 40; n.random.IntN(2) == 0 {
 		dies := time.AfterFunc(n.between(0, 3*time.Millisecond), func() {
 			host.Kill()
-			left <- m.disk.crash(unsynced, m.random)
+			left <- m.disk.Crash(unsynced, m.random)
 			cancel()
 		})
 		defer dies.Stop()
@@ -126,6 +87,6 @@ func (n *nemesis) wipe(m *member) error {
 		return err
 	}
 	m.cfg.InitialCluster, m.cfg.Join = nil, rejoined.Join
-	m.disk.log.truncate(0)
+	m.disk.Log.Clear()
 	return nil
 }

@@ -68,8 +68,7 @@ func (w *world) live() {
 		w.invite(&working, stop)
 	}
 	if w.plan.profile.domains {
-		w.addBrand(&working, stop)
-		w.addEditor(&working, stop)
+		w.inviteToDomains(&working, stop)
 	}
 	if w.plan.profile.restores {
 		v := &printer{w: w, random: rand.New(rand.NewPCG(w.plan.seed, 10)), printed: map[string]bool{}}

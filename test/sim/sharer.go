@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/test/oracle"
+	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
 
 // sharer makes links that end, by themselves or after some visits, and follows and lists
@@ -95,10 +96,10 @@ type shared struct {
 func (s *sharer) share(p *process) {
 	s.number++
 	link := &sharedLink{url: fmt.Sprintf("https://shared.example/%d/%d", s.id, s.number)}
-	limits := object("tags", []string{tag})
+	limits := wire.Object("tags", []string{tag})
 	if s.random.IntN(3) > 0 {
 		link.maxVisits = 1 + s.random.IntN(12)
-		limits = object("tags", []string{tag}, "max_visits", link.maxVisits)
+		limits = wire.Object("tags", []string{tag}, "max_visits", link.maxVisits)
 	}
 	if s.random.IntN(3) > 0 {
 		limits = strings.TrimSuffix(limits, "}") + fmt.Sprintf(`,"ttl":"%dh"}`, 1+s.random.IntN(60))
@@ -106,7 +107,7 @@ func (s *sharer) share(p *process) {
 	if made, a := s.ask(p, oracle.Op{Kind: oracle.Create, Keyspace: users, URL: link.url, Limits: limits}); made != nil {
 		link.key, link.expires = made.Key, made.Expires
 		if strings.Contains(limits, "ttl") == made.Expires.IsZero() {
-			s.w.violate("limits", "%s was asked for with %s, and is %s", made.Key, limits, a.body)
+			s.w.violate("limits", "%s was asked for with %s, and is %s", made.Key, limits, a.Body)
 		}
 		s.links.mu.Lock()
 		defer s.links.mu.Unlock()
@@ -115,11 +116,11 @@ func (s *sharer) share(p *process) {
 }
 
 // ask sends a change of a link, and returns what became of it if that is known.
-func (s *sharer) ask(p *process, op oracle.Op) (*shared, answer) {
+func (s *sharer) ask(p *process, op oracle.Op) (*shared, wire.Answer) {
 	op.Client = s.id
 	op, a := s.w.exchange(p, op, "", patience)
 	var made shared
-	if op.Outcome != oracle.OK || a.decode(&made) != nil {
+	if op.Outcome != oracle.OK || a.Decode(&made) != nil {
 		return nil, a
 	}
 	return &made, a
@@ -142,9 +143,9 @@ func (s *sharer) extend(p *process, link *sharedLink) {
 	switch {
 	case changed != nil:
 		link.expires = changed.Expires
-	case a.status/100 == 4: // refused
-		if now := s.w.today(); a.code() == "link_not_found" && !link.isBuried(now) {
-			s.w.violate("limits", "%s, which expires at %s, cannot be extended at %s: %s", link.key, link.expires, now, a.body)
+	case a.Status/100 == 4: // refused
+		if now := s.w.today(); a.Code() == "link_not_found" && !link.isBuried(now) {
+			s.w.violate("limits", "%s, which expires at %s, cannot be extended at %s: %s", link.key, link.expires, now, a.Body)
 		}
 	default:
 		return // nobody knows when it expires, for ever
@@ -164,17 +165,17 @@ func (s *sharer) visit(p *process, link *sharedLink) {
 	settled := s.w.now()-time.Duration(s.w.aged.Load()) > 2*ageEach // the nodes have compared their clocks
 	link.asked++
 	s.links.mu.Unlock()
-	a := s.w.send(p, request{method: http.MethodGet, path: "/" + link.key, timeout: patience})
+	a := s.w.send(p, wire.Request{Method: http.MethodGet, Path: "/" + link.key, Timeout: patience})
 	s.w.counts.checked("limits", 1)
 	s.links.mu.Lock()
 	defer s.links.mu.Unlock()
-	code := a.code()
+	code := a.Code()
 	known := version%2 == 0 && link.version == version && !link.expires.IsZero()
 	switch {
-	case !a.heard && !a.refused || code == "outcome_unknown":
+	case !a.Heard && !a.Refused || code == "outcome_unknown":
 		return
-	case a.status == http.StatusFound:
-		if to := a.header.Get("Location"); to != link.url {
+	case a.Status == http.StatusFound:
+		if to := a.Header.Get("Location"); to != link.url {
 			s.w.violate("limits", "%s redirects to %s, not to %s", link.key, to, link.url)
 		}
 		if link.visits++; link.maxVisits > 0 && link.visits > link.maxVisits {
@@ -209,12 +210,12 @@ func (s *sharer) list(p *process) {
 	listed, limit := map[string]shared{}, 1+s.random.IntN(50)
 	order := []string{"key", "newest"}[limit%2] // those in which links keep their places
 	for cursor := ""; ; {
-		a := s.w.send(p, request{method: http.MethodGet, path: fmt.Sprintf("/v1/links?order=%s&tag=%s&limit=%d&cursor=%s", order, tag, limit, cursor), timeout: patience})
+		a := s.w.send(p, wire.Request{Method: http.MethodGet, Path: fmt.Sprintf("/v1/links?order=%s&tag=%s&limit=%d&cursor=%s", order, tag, limit, cursor), Timeout: patience})
 		var page struct {
 			Links []shared
 			Next  string `json:"next_cursor"`
 		}
-		if !a.heard || a.status != http.StatusOK || a.decode(&page) != nil {
+		if !a.Heard || a.Status != http.StatusOK || a.Decode(&page) != nil {
 			return
 		}
 		for _, link := range page.Links {
@@ -249,7 +250,7 @@ var views = []string{"/KEY+", "/KEY/qr", "/v1/links/KEY", "/v1/links/KEY/stats",
 
 func (s *sharer) look(p *process, link *sharedLink) {
 	path := strings.ReplaceAll(views[s.random.IntN(len(views))], "KEY", link.key)
-	s.w.send(p, request{method: http.MethodGet, path: path, timeout: patience})
+	s.w.send(p, wire.Request{Method: http.MethodGet, Path: path, Timeout: patience})
 }
 
 // judge sees that no visit was counted twice, and how many links there are in the end.
@@ -257,8 +258,8 @@ func (l *sharedLinks) judge(w *world) {
 	for _, p := range w.alive() {
 		for _, link := range l.all {
 			var stats struct{ Visits int }
-			a := w.send(p, request{method: http.MethodGet, path: "/v1/links/" + link.key + "/stats", timeout: patience})
-			if a.status == http.StatusOK && a.decode(&stats) == nil && stats.Visits > link.asked {
+			a := w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/links/" + link.key + "/stats", Timeout: patience})
+			if a.Status == http.StatusOK && a.Decode(&stats) == nil && stats.Visits > link.asked {
 				w.violate("visits", "%s counts %d visits of %s, and there were at most %d", p.name, stats.Visits, link.key, link.asked)
 			}
 			w.counts.checked("visits", stats.Visits)

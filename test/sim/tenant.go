@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/test/oracle"
+	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
 
 // tenant has tokens as users have them: with a role, a quota and an end, and now and then
@@ -93,8 +94,8 @@ func (t *tenant) rotate(p *process) {
 		return
 	}
 	if old := t.now; old.id != "" {
-		a := t.w.send(p, request{method: http.MethodDelete, path: "/v1/tokens/" + old.id, timeout: patience})
-		if a.status == http.StatusNoContent || a.code() == "token_not_found" {
+		a := t.w.send(p, wire.Request{Method: http.MethodDelete, Path: "/v1/tokens/" + old.id, Timeout: patience})
+		if a.Status == http.StatusNoContent || a.Code() == "token_not_found" {
 			t.revoked = append(t.revoked, old.text)
 		}
 	}
@@ -106,13 +107,13 @@ func (t *tenant) rotate(p *process) {
 }
 
 func (t *tenant) make(p *process, role string) (pass, bool) {
-	body := object("role", role, "name", t.name, "max_links", quota, "ttl", fmt.Sprint(10+t.random.IntN(50), "h"))
-	a := t.w.send(p, request{method: http.MethodPost, path: "/v1/tokens", body: body, timeout: patience})
+	body := wire.Object("role", role, "name", t.name, "max_links", quota, "ttl", fmt.Sprint(10+t.random.IntN(50), "h"))
+	a := t.w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/tokens", Body: body, Timeout: patience})
 	var made struct {
 		ID, Token string
 		Expires   time.Time `json:"expires_at"`
 	}
-	ok := a.status == http.StatusCreated && a.decode(&made) == nil
+	ok := a.Status == http.StatusCreated && a.Decode(&made) == nil
 	return pass{made.ID, made.Token, made.Expires}, ok
 }
 

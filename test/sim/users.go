@@ -2,17 +2,22 @@ package sim
 
 import (
 	"net/http"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/sim/domains"
+	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
 
 // invite starts those who do what clients do not. The links of sharers and tenants have
 // keys that no client can come upon.
 func (w *world) invite(working *sync.WaitGroup, stop <-chan struct{}) {
-	body := object("name", users, "alphabet", "base62", "length", 5, "prefix", "u-")
+	body := wire.Object("name", users, "alphabet", "base62", "length", 5, "prefix", "u-")
 	made := await(levelWithin, func() bool {
 		for _, p := range w.alive() {
-			if a := w.send(p, request{method: http.MethodPost, path: "/v1/keyspaces", body: body, timeout: time.Second}); a.status/100 == 2 {
+			if a := w.send(p, wire.Request{Method: http.MethodPost, Path: "/v1/keyspaces", Body: body, Timeout: time.Second}); a.Status/100 == 2 {
 				return true
 			}
 		}
@@ -30,3 +35,37 @@ func (w *world) invite(working *sync.WaitGroup, stop <-chan struct{}) {
 
 // users is their key space.
 const users = "users"
+
+// inviteToDomains starts the users of package domains.
+func (w *world) inviteToDomains(working *sync.WaitGroup, stop <-chan struct{}) {
+	var receiver *domains.Receiver
+	if w.plan.profile.webhook {
+		receiver = w.receiver
+	}
+	brand := domains.NewBrand(forDomains{w}, w.plan.seed, receiver)
+	w.judges = append(w.judges, func(*world) { brand.Judge() })
+	working.Go(func() { brand.Run(stop) })
+	working.Go(func() { domains.NewEditor(forDomains{w}, w.plan.seed).Run(stop) })
+}
+
+// forDomains implements domains.Cluster.
+type forDomains struct{ w *world }
+
+func (c forDomains) Nodes() (nodes []*domains.Node) {
+	for _, p := range c.w.alive() {
+		nodes = append(nodes, &domains.Node{Name: p.name, Send: func(r wire.Request) wire.Answer { return c.w.send(p, r) }})
+	}
+	return nodes
+}
+
+func (c forDomains) AwaitDelivery(within time.Duration) bool {
+	return await(within, func() bool {
+		return !slices.ContainsFunc(c.w.alive(), func(p *process) bool {
+			hooks, _ := p.node.Machine().Webhooks()
+			return slices.ContainsFunc(hooks, func(h *pb.Webhook) bool { return h.Head < h.Tail })
+		})
+	})
+}
+
+func (c forDomains) Violate(oracle, format string, args ...any) { c.w.violate(oracle, format, args...) }
+func (c forDomains) Checked(oracle string, n int)               { c.w.counts.checked(oracle, n) }

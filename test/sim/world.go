@@ -16,6 +16,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi"
 	"github.com/kgs-cluster/kgs/test/memnet"
 	"github.com/kgs-cluster/kgs/test/oracle"
+	"github.com/kgs-cluster/kgs/test/sim/disk"
+	"github.com/kgs-cluster/kgs/test/sim/domains"
 )
 
 // world is one simulated cluster with all that is around it. It lives in a
@@ -30,7 +32,7 @@ type world struct {
 	repeats repeats
 	trap    atomic.Pointer[trap]
 	net     *memnet.Net
-	archive *archive
+	archive *disk.Archive
 	history *oracle.History
 	counts  *counts
 	log     func(id string) hclog.Logger
@@ -47,7 +49,7 @@ type world struct {
 	acks       []acknowledgment // since the last recovery
 	lives      []life           // that a recovery has ended
 	intruder   *intruder
-	receiver   *receiver
+	receiver   *domains.Receiver
 	issued     issuedKeys
 	unanswered uint64         // keys that processes requested from leaders without an answer, see oracle.Rules
 	judges     []func(*world) // of who works only in some profiles
@@ -74,14 +76,14 @@ type member struct {
 	random *rand.Rand   // of its disk
 
 	// Guarded by world.mu.
-	disk     *disk
-	own      *disk    // while the node runs on a foreign one
-	removed  *disk    // one that was removed from the cluster with this node's id; nil: none
-	process  *process // the last one; may be dead
-	gone     bool     // removed from the cluster: not started again
-	certain  bool     // it was seen as a member, and nobody has asked for its removal since
-	ousted   bool     // it was certain, and then its removal was acknowledged
-	disks    int      // replaced so far
+	disk     *disk.Disk
+	own      *disk.Disk // while the node runs on a foreign one
+	removed  *disk.Disk // one that was removed from the cluster with this node's id; nil: none
+	process  *process   // the last one; may be dead
+	gone     bool       // removed from the cluster: not started again
+	certain  bool       // it was seen as a member, and nobody has asked for its removal since
+	ousted   bool       // it was certain, and then its removal was acknowledged
+	disks    int        // replaced so far
 	standing standing
 	knows    uint64      // log index up to which a process that is dead has applied, on this disk
 	changes  []oracle.Op // the last ones that clients made through this node
@@ -106,7 +108,7 @@ type process struct {
 	// after a restart. With another disk it is another one to them.
 	name string
 	host *memnet.Host
-	disk *disk
+	disk *disk.Disk
 	dead chan struct{} // closed at its death: nothing that it says is heard any more
 
 	started  time.Time
@@ -125,10 +127,10 @@ type process struct {
 }
 
 func newWorld(p plan, log func(id string) hclog.Logger) *world {
-	w := &world{plan: p, began: time.Now(), net: memnet.New(), archive: newArchive(),
+	w := &world{plan: p, began: time.Now(), net: memnet.New(), archive: disk.NewArchive(),
 		history: &oracle.History{}, counts: newCounts(), log: log}
 	w.intruder = &intruder{w: w, random: rand.New(rand.NewPCG(p.seed, 4))}
-	w.receiver = newReceiver(w)
+	w.receiver = domains.NewReceiver(forDomains{w}, p.seed)
 	return w
 }
 
@@ -166,19 +168,14 @@ func (w *world) note(format string, args ...any) {
 	w.trace = append(w.trace, fmt.Sprintf("%9.3fs  %s", w.now().Seconds(), fmt.Sprintf(format, args...)))
 }
 
-const (
-	dataDir      = "/data"
-	snapshotsDir = dataDir + "/snapshots"
-)
-
 func addr(id string) string { return id + ":9080" }
 
 // add makes a member. initial is empty for one that joins.
 func (w *world) add(id string, initial map[string]string) *member {
 	m := &member{id: id, random: rand.New(rand.NewPCG(w.plan.seed, uint64(len(w.members)+1000)))}
-	m.disk = newDisk(m.random, w.archive)
+	m.disk = disk.New(m.random, w.archive)
 	m.cfg = cluster.Config{
-		NodeID: id, DataDir: dataDir, ClusterAddr: addr(id), HTTPAdvertise: "http://" + id,
+		NodeID: id, DataDir: disk.DataDir, ClusterAddr: addr(id), HTTPAdvertise: "http://" + id,
 		InitialCluster: initial, Keyspace: w.plan.space, BufferMin: bufferMin, BufferMax: bufferMax,
 		Heartbeat: heartbeat, Election: heartbeat, Reserved: httpapi.Reserved, NoJumps: true,
 		SnapshotInterval: 2 * time.Second, SnapshotThreshold: w.plan.snapshotEach, TrailingLogs: w.plan.trailing,
@@ -204,7 +201,7 @@ func (w *world) start(m *member) {
 	}
 	p := &process{name: fmt.Sprintf("%s (disk %d)", m.id, m.disks), member: m, host: w.net.Node(m.id), disk: m.disk, dead: make(chan struct{}), up: make(chan struct{})}
 	m.process, p.started = p, time.Now()
-	p.disk.faults.set(func(f *diskFaults) { f.trap = func(kind writeKind, next *fate) { w.spring(p, kind, next) } })
+	p.disk.Faults.OnLogWrite(func(kind disk.WriteKind, next *disk.Fate) bool { return w.spring(p, kind, next) })
 	w.takenDown.Go(func() { w.run(p) })
 }
 
@@ -241,7 +238,7 @@ func (w *world) run(p *process) {
 		return
 	}
 	for front, auth := range map[**httpapi.Server]bool{&p.http: false, &p.guarded: true} {
-		if *front, err = httpapi.New(httpapi.Config{Service: node, BaseURL: "https://kgs.example", Auth: auth, WebhookDial: w.receiver.dial}); err != nil {
+		if *front, err = httpapi.New(httpapi.Config{Service: node, BaseURL: "https://kgs.example", Auth: auth, WebhookDial: w.receiver.Dial}); err != nil {
 			panic(err)
 		}
 	}
@@ -284,7 +281,7 @@ func (w *world) failed(p *process, err error) {
 	switch {
 	case standing == foreign, standing == ill, refused && standing == leaving:
 		return
-	case !refused && standing == settled && !p.disk.faults.harmed() && !errors.Is(err, cluster.ErrDiskFull):
+	case !refused && standing == settled && !p.disk.Faults.Harmed() && !errors.Is(err, cluster.ErrDiskFull):
 		w.violate("availability", "%s has a sound disk, and its process ended: %v", p.member.id, err)
 	case refused && standing == invited:
 		w.stands(p.member, joining)
@@ -314,13 +311,13 @@ func (w *world) end(p *process, unsynced int) bool {
 		p.member.knows = max(p.member.knows, p.node.Machine().Applied())
 		w.unanswered += p.node.UnansweredKeys()
 	}
-	if broken := p.disk.syncs.verdict(); broken != "" && !p.disk.faults.harmed() {
+	if broken := p.disk.MissedSync(); broken != "" && !p.disk.Faults.Harmed() {
 		w.violations = append(w.violations, violation{"syncs", p.member.id + " " + broken})
 	}
 	p.host.Kill()
-	p.member.disk = p.disk.crash(unsynced, p.member.random)
-	p.disk.log.keepIn(newArchive())
-	p.disk.faults.heal() // for what is left of it to end
+	p.member.disk = p.disk.Crash(unsynced, p.member.random)
+	p.disk.Log.KeepIn(disk.NewArchive())
+	p.disk.Faults.Heal() // for what is left of it to end
 	return true
 }
 
@@ -414,7 +411,7 @@ func (w *world) heal() {
 	w.net.HealAll()
 	w.mu.Lock()
 	for _, m := range w.members {
-		m.disk.heal()
+		m.disk.Heal()
 	}
 	w.mu.Unlock()
 	for _, m := range w.down() {

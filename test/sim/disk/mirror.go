@@ -1,4 +1,4 @@
-package sim
+package disk
 
 import (
 	"cmp"
@@ -11,11 +11,11 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 )
 
-// mirror is the judges' copy of a node's log: what its files held when they were opened, and the
+// Mirror is the judges' copy of a node's log: what its files held when they were opened, and the
 // writes that have succeeded since. The node never reads it.
-type mirror struct {
+type Mirror struct {
 	mu      sync.Mutex
-	archive *archive
+	archive *Archive
 	entries []raft.Log // consecutive
 	ballot  ballot
 }
@@ -35,7 +35,7 @@ func ballotOf(log cluster.Log) (b ballot) { // an error means that there is no v
 }
 
 // load replaces the content by that of a log that was just opened.
-func (l *mirror) load(log cluster.Log) error {
+func (l *Mirror) load(log cluster.Log) error {
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()
 	if err := errors.Join(err1, err2); err != nil {
@@ -56,29 +56,28 @@ func (l *mirror) load(log cluster.Log) error {
 }
 
 // clone is the mirror of the disk that a crash leaves.
-func (l *mirror) clone() *mirror {
+func (l *Mirror) clone() *Mirror {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return &mirror{archive: l.archive, entries: slices.Clone(l.entries), ballot: l.ballot}
+	return &Mirror{archive: l.archive, entries: slices.Clone(l.entries), ballot: l.ballot}
 }
 
-// giveUp shows the archive entries that may have been committed.
-func (l *mirror) giveUp() {
+// GiveUp passes all entries to the archive, as ones that may have been committed.
+func (l *Mirror) GiveUp() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.archive.drop(l.entries)
 }
 
-// keepIn has another archive from now on.
-func (l *mirror) keepIn(a *archive) {
+// KeepIn makes the mirror report to another archive from now on.
+func (l *Mirror) KeepIn(a *Archive) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.archive = a
 }
 
-// members are those of the newest configuration in the log, and its index; 0 if there
-// is none.
-func (l *mirror) members() (servers []raft.Server, index uint64) {
+// Members returns the newest configuration in the log, and its index: 0 if there is none.
+func (l *Mirror) Members() (servers []raft.Server, index uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, e := range slices.Backward(l.entries) {
@@ -90,12 +89,12 @@ func (l *mirror) members() (servers []raft.Server, index uint64) {
 }
 
 // at is where the entry with the index is, or belongs.
-func (l *mirror) at(index uint64) (at int, found bool) {
+func (l *Mirror) at(index uint64) (at int, found bool) {
 	return slices.BinarySearchFunc(l.entries, index, func(e raft.Log, index uint64) int { return cmp.Compare(e.Index, index) })
 }
 
 // last returns the newest entry; its index is 0 if there is none.
-func (l *mirror) last() raft.Log {
+func (l *Mirror) last() raft.Log {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.entries) == 0 {
@@ -104,8 +103,8 @@ func (l *mirror) last() raft.Log {
 	return l.entries[len(l.entries)-1]
 }
 
-// upTo is a copy of the entries up to an index.
-func (l *mirror) upTo(index uint64) []raft.Log {
+// UpTo returns a copy of the entries up to an index.
+func (l *Mirror) UpTo(index uint64) []raft.Log {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	end, _ := l.at(index + 1)
@@ -113,7 +112,7 @@ func (l *mirror) upTo(index uint64) []raft.Log {
 }
 
 // store adds entries. They replace the whole log unless it has their predecessor.
-func (l *mirror) store(entries []*raft.Log) {
+func (l *Mirror) store(entries []*raft.Log) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var before uint64
@@ -132,36 +131,39 @@ func (l *mirror) store(entries []*raft.Log) {
 }
 
 // truncate removes the end of the log.
-func (l *mirror) truncate(from uint64) {
+func (l *Mirror) truncate(from uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	at, _ := l.at(from)
 	l.keep(at)
 }
 
+// Clear records that the whole log was wiped.
+func (l *Mirror) Clear() { l.truncate(0) }
+
 // keep removes all but the first n entries. The others may have been committed or not.
-func (l *mirror) keep(n int) {
+func (l *Mirror) keep(n int) {
 	l.archive.drop(l.entries[n:])
 	l.entries = l.entries[:n]
 }
 
 // compact removes the start of the log. Those entries are committed, unless the newest snapshot,
 // which ends at index and term, is that of a different log.
-func (l *mirror) compact(to, index, term uint64) {
+func (l *Mirror) compact(to, index, term uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	end, _ := l.at(to + 1)
 	if at, found := l.at(index); found && l.entries[at].Term != term {
 		l.archive.drop(l.entries[:end])
 	} else {
-		l.archive.add(l.entries[:end])
+		l.archive.Add(l.entries[:end])
 	}
 	l.entries = l.entries[end:]
 }
 
 // vote records a write of the stable store. The node may crash after any write, so each must keep
 // raft's rule that a vote is final for its term (Raft, section 5.2).
-func (l *mirror) vote(next ballot) {
+func (l *Mirror) vote(next ballot) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	old := l.ballot
@@ -171,8 +173,8 @@ func (l *mirror) vote(next ballot) {
 	}
 }
 
-// term returns the node's current term.
-func (l *mirror) term() uint64 {
+// Term returns the node's current term.
+func (l *Mirror) Term() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.ballot.term

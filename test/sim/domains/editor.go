@@ -1,4 +1,4 @@
-package sim
+package domains
 
 import (
 	"encoding/json"
@@ -9,30 +9,31 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
 
-// editor uses the conditions and fields that no other user does. It works in rounds, each with
+// Editor uses the conditions and fields that no other user does. It works in rounds, each with
 // new names, so that it knows the only right answer to every request. It gives a round up
-// when the cluster fails to answer. Its links are in domains of its own, outside the history.
-type editor struct {
-	w      *world
-	random *rand.Rand
-	round  int
-	spaces int      // created so far
-	at     *process // where the last request went
+// when the cluster fails to answer.
+type Editor struct {
+	cluster Cluster
+	random  *rand.Rand
+	round   int
+	spaces  int   // created so far
+	at      *Node // where the last request went
 }
 
 const editorDomain = "edited.example"
 
-// addEditor starts one.
-func (w *world) addEditor(working *sync.WaitGroup, stop <-chan struct{}) {
-	e := &editor{w: w, random: rand.New(rand.NewPCG(w.plan.seed, 600))}
-	working.Go(func() { e.run(stop) })
+// NewEditor returns an Editor.
+func NewEditor(c Cluster, seed uint64) *Editor {
+	return &Editor{cluster: c, random: rand.New(rand.NewPCG(seed, 600))}
 }
 
-func (e *editor) run(stop <-chan struct{}) {
+// Run works until stop is closed.
+func (e *Editor) Run(stop <-chan struct{}) {
 	rounds := []func(){e.editLink, e.findLink, e.editLink, e.useReceipts, e.editLink, e.changeDomain, e.changeInBulk}
 	for ready := false; ; e.round++ {
 		select {
@@ -44,26 +45,26 @@ func (e *editor) run(stop <-chan struct{}) {
 			rounds[e.round%len(rounds)]()
 			continue
 		}
-		a := e.send(e.node(), http.MethodPost, "/v1/domains", object("name", editorDomain))
-		ready = a.status/100 == 2 || a.code() == "domain_exists"
+		a := e.send(e.node(), http.MethodPost, "/v1/domains", wire.Object("name", editorDomain))
+		ready = a.Status/100 == 2 || a.Code() == "domain_exists"
 	}
 }
 
-func (e *editor) node() *process {
-	e.at = (&nemesis{w: e.w, random: e.random}).anyone()
+func (e *Editor) node() *Node {
+	e.at = anyNode(e.cluster, e.random)
 	return e.at
 }
 
-func (e *editor) send(p *process, method, path, body string) answer {
+func (e *Editor) send(p *Node, method, path, body string) wire.Answer {
 	if p == nil {
-		return answer{}
+		return wire.Answer{}
 	}
-	return e.w.send(p, request{method: method, path: path, body: body, timeout: patience})
+	return p.Send(wire.Request{Method: method, Path: path, Body: body, Timeout: patience})
 }
 
 // decided reports whether the answer says something about the request, not only about the cluster.
-func (a answer) decided() bool {
-	return a.heard && a.status < 500 && a.code() != "upgrade_pending" && a.code() != "index_building"
+func decided(a wire.Answer) bool {
+	return a.Heard && a.Status < 500 && a.Code() != "upgrade_pending" && a.Code() != "index_building"
 }
 
 // fields are those of a JSON object.
@@ -74,20 +75,20 @@ func refusal(code string) fields { return fields{"code": code} }
 
 // expect sends a request through any node. The answer must have the wanted fields, and be a success
 // unless they name a code. It returns nil if the round cannot go on.
-func (e *editor) expect(method, path string, body, want fields) fields {
+func (e *Editor) expect(method, path string, body, want fields) fields {
 	text := ""
 	if body != nil {
 		text = toJSON(body)
 	}
 	a := e.send(e.node(), method, path, text)
-	if !a.decided() {
+	if !decided(a) {
 		return nil
 	}
-	e.w.counts.checked("conditions", 1)
+	e.cluster.Checked("conditions", 1)
 	got := fields{}
-	a.decode(&got) // a deletion has no body
-	if name := got.differ(want); name != "" || want["code"] == nil && a.status/100 != 2 {
-		e.w.violate("conditions", "%s answers %s %s %s with %d %s; want %s", e.at.name, method, path, text, a.status, a.body, toJSON(want))
+	a.Decode(&got) // a deletion has no body
+	if name := got.differ(want); name != "" || want["code"] == nil && a.Status/100 != 2 {
+		e.cluster.Violate("conditions", "%s answers %s %s %s with %d %s; want %s", e.at.Name, method, path, text, a.Status, a.Body, toJSON(want))
 		return nil
 	}
 	return got
@@ -115,10 +116,10 @@ func toJSON(v any) string {
 }
 
 // name is one that no earlier round has used.
-func (e *editor) name(kind string) string { return fmt.Sprint(kind, "-", e.round) }
+func (e *Editor) name(kind string) string { return fmt.Sprint(kind, "-", e.round) }
 
 // useReceipts creates a key space that requires receipts, and lifts the requirement.
-func (e *editor) useReceipts() {
+func (e *Editor) useReceipts() {
 	if e.spaces == 2 { // each costs the leaders a buffer
 		return
 	}
@@ -137,7 +138,7 @@ func (e *editor) useReceipts() {
 	keys := taken["keys"].([]any)
 	for _, key := range keys {
 		if strings.Contains(key.(string), "xyzw") {
-			e.w.violate("conditions", "%s contains a blocked word", key)
+			e.cluster.Violate("conditions", "%s contains a blocked word", key)
 		}
 	}
 	bind := func(key, receipt any, want fields) bool {
@@ -161,7 +162,7 @@ func (f fields) with(more fields) fields {
 }
 
 // changeDomain creates, changes and deletes a domain.
-func (e *editor) changeDomain() {
+func (e *Editor) changeDomain() {
 	name := e.name("domain") + ".example"
 	path, link := "/v1/domains/"+name, "/v1/links/page?domain="+name
 	domain := fields{"name": name, "root_url": "https://root.example.org/", "unknown_key_url": "https://key.example.org/"}

@@ -1,4 +1,4 @@
-package sim
+package domains
 
 import (
 	"bufio"
@@ -9,17 +9,14 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
-
-	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// receiver is what all webhooks of a world connect to, through pipes. It is slow, and fails now and then, but
+// Receiver is what all webhooks of a cluster connect to, through pipes. It is slow, and fails now and then, but
 // never twice in a row, so that the pauses of the sender stay short.
-type receiver struct {
-	w *world
+type Receiver struct {
+	cluster Cluster
 
 	mu     sync.Mutex
 	random *rand.Rand
@@ -40,18 +37,19 @@ type event struct {
 // deliveredWithin is how soon a healed cluster has emptied its backlogs.
 const deliveredWithin = time.Minute
 
-func newReceiver(w *world) *receiver {
-	return &receiver{w: w, random: rand.New(rand.NewPCG(w.plan.seed, 501)), events: map[string][]event{}}
+// NewReceiver returns a Receiver without events.
+func NewReceiver(c Cluster, seed uint64) *Receiver {
+	return &Receiver{cluster: c, random: rand.New(rand.NewPCG(seed, 501)), events: map[string][]event{}}
 }
 
-// dial returns a connection for one request.
-func (r *receiver) dial(context.Context, string, string) (net.Conn, error) {
+// Dial returns a connection for one request.
+func (r *Receiver) Dial(context.Context, string, string) (net.Conn, error) {
 	theirs, ours := net.Pipe()
 	go r.serve(ours)
 	return theirs, nil
 }
 
-func (r *receiver) serve(conn net.Conn) {
+func (r *Receiver) serve(conn net.Conn) {
 	defer conn.Close()
 	conn.SetDeadline(time.Now().Add(time.Second)) // the sender may have died
 	request, err := http.ReadRequest(bufio.NewReader(conn))
@@ -68,7 +66,7 @@ func (r *receiver) serve(conn net.Conn) {
 }
 
 // receive decides on a request. One that fails may have been processed.
-func (r *receiver) receive(body []byte) (status int, delay time.Duration) {
+func (r *Receiver) receive(body []byte) (status int, delay time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	status, delay = http.StatusOK, time.Duration(r.random.IntN(int(500*time.Millisecond)))
@@ -80,7 +78,7 @@ func (r *receiver) receive(body []byte) (status int, delay time.Duration) {
 	}
 	var e event
 	if err := json.Unmarshal(body, &e); err != nil {
-		r.w.violate("webhooks", "%v: %.200s", err, body)
+		r.cluster.Violate("webhooks", "%v: %.200s", err, body)
 	} else if e.Type != "webhook.batch" {
 		r.process(e)
 	}
@@ -91,30 +89,30 @@ func (r *receiver) receive(body []byte) (status int, delay time.Duration) {
 }
 
 // process sees that an event is the next one, or a true repeat.
-func (r *receiver) process(e event) {
+func (r *Receiver) process(e event) {
 	seen := r.events[e.Webhook]
 	n := uint64(len(seen))
 	switch {
 	case e.Sequence == 0 || e.Sequence > n+1:
-		r.w.violate("webhooks", "%+v follows event %d", e, n)
+		r.cluster.Violate("webhooks", "%+v follows event %d", e, n)
 	case e.Sequence <= n:
 		if first := seen[e.Sequence-1]; fmt.Sprint(first) != fmt.Sprint(e) {
-			r.w.violate("webhooks", "%+v was %+v before", e, first)
+			r.cluster.Violate("webhooks", "%+v was %+v before", e, first)
 		}
 	default:
 		if n > 0 && e.Index < seen[n-1].Index {
-			r.w.violate("webhooks", "%+v follows %+v", e, seen[n-1])
+			r.cluster.Violate("webhooks", "%+v follows %+v", e, seen[n-1])
 		}
 		r.events[e.Webhook] = append(seen, e)
 	}
-	r.w.counts.checked("webhooks", 1)
+	r.cluster.Checked("webhooks", 1)
 }
 
 // judge sees that a webhook for one domain has told of each acknowledged change there, and of no other domain. It
 // waits for all webhooks: a creation of unknown outcome may have left another one.
-func (r *receiver) judge(webhook, domain string, links []*brandLink) {
-	if !await(deliveredWithin, r.isIdle) {
-		r.w.violate("webhooks", "healed, and there is still a backlog after %s", deliveredWithin)
+func (r *Receiver) judge(webhook, domain string, links []*brandLink) {
+	if !r.cluster.AwaitDelivery(deliveredWithin) {
+		r.cluster.Violate("webhooks", "healed, and there is still a backlog after %s", deliveredWithin)
 		return
 	}
 	r.mu.Lock()
@@ -122,19 +120,12 @@ func (r *receiver) judge(webhook, domain string, links []*brandLink) {
 	told := map[[3]string]bool{}
 	for _, e := range r.events[webhook] {
 		if told[[3]string{e.Type, e.Data.Key, e.Data.URL}] = true; e.Data.Domain != domain {
-			r.w.violate("webhooks", "a webhook for %s tells of %+v", domain, e)
+			r.cluster.Violate("webhooks", "a webhook for %s tells of %+v", domain, e)
 		}
 	}
 	for _, link := range links {
 		if link.domain == domain && (!told[[3]string{"link.created", link.key, link.url}] || link.deleted && !told[[3]string{"link.deleted", link.key}]) {
-			r.w.violate("webhooks", "an event is missing for %+v", *link)
+			r.cluster.Violate("webhooks", "an event is missing for %+v", *link)
 		}
 	}
-}
-
-func (r *receiver) isIdle() bool {
-	return !slices.ContainsFunc(r.w.alive(), func(p *process) bool {
-		hooks, _ := p.node.Machine().Webhooks()
-		return slices.ContainsFunc(hooks, func(h *pb.Webhook) bool { return h.Head < h.Tail })
-	})
 }

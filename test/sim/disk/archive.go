@@ -1,4 +1,4 @@
-package sim
+package disk
 
 import (
 	"bytes"
@@ -12,9 +12,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 )
 
-// archive is the committed log of the cluster, put together from all nodes: two
-// that disagree on a committed entry are found here.
-type archive struct {
+// Archive is the committed log of a cluster, assembled from the logs of all nodes. It notices if two nodes
+// disagree on an entry.
+type Archive struct {
 	mu      sync.Mutex
 	entries map[uint64]raft.Log
 	differs []string
@@ -23,8 +23,9 @@ type archive struct {
 	filled  [2]uint64                 // after the first up to the second a recovery has filled a hole in the survivor's log
 }
 
-func newArchive() *archive {
-	return &archive{entries: map[uint64]raft.Log{}, dropped: map[uint64][]raft.Log{}, stored: map[[2]uint64]storedEntry{}}
+// NewArchive returns an empty archive.
+func NewArchive() *Archive {
+	return &Archive{entries: map[uint64]raft.Log{}, dropped: map[uint64][]raft.Log{}, stored: map[[2]uint64]storedEntry{}}
 }
 
 // storedEntry is an entry, and the term of the one before it; 0 if that is not known.
@@ -35,7 +36,7 @@ type storedEntry struct {
 
 // match checks log matching for an entry that a node has stored, committed or not: index and term
 // determine an entry and its predecessor (Raft, section 5.3).
-func (a *archive) match(e raft.Log, before uint64) {
+func (a *Archive) match(e raft.Log, before uint64) {
 	a.mu.Lock()
 	at := [2]uint64{e.Index, e.Term}
 	old, known := a.stored[at]
@@ -50,14 +51,14 @@ func (a *archive) match(e raft.Log, before uint64) {
 	}
 }
 
-func (a *archive) disagree(format string, args ...any) {
+func (a *Archive) disagree(format string, args ...any) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.differs = append(a.differs, fmt.Sprintf(format, args...))
 }
 
-// add takes committed entries of one node.
-func (a *archive) add(entries []raft.Log) {
+// Add takes committed entries of one node.
+func (a *Archive) Add(entries []raft.Log) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, e := range entries {
@@ -77,7 +78,7 @@ func (a *archive) add(entries []raft.Log) {
 }
 
 // drop takes entries that one node has removed, or has at the end.
-func (a *archive) drop(entries []raft.Log) {
+func (a *Archive) drop(entries []raft.Log) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, e := range entries {
@@ -85,12 +86,10 @@ func (a *archive) drop(entries []raft.Log) {
 	}
 }
 
-// complete finds the committed entry at an index among what was dropped, when no
-// node at work ever showed it: those that had it were overtaken by snapshots of
-// one that got there by a snapshot itself, or were removed. Another form of it is of a leader that
-// was deposed before, and has a lower term. What is taken here is judged by the
-// replay like everything else.
-func (a *archive) complete(index uint64) (committed raft.Log, ok bool) {
+// complete finds the committed entry at an index among the dropped ones. That is necessary if all nodes that
+// had it were removed, or replaced it by a received snapshot. Any other entry at that index is from a leader
+// that was deposed before, and has a lower term. The replay judges the result like all other entries.
+func (a *Archive) complete(index uint64) (committed raft.Log, ok bool) {
 	next, last := a.entries[index+1]
 	for _, e := range a.dropped[index] {
 		if (!last || e.Term <= next.Term) && (!ok || e.Term > committed.Term) {
@@ -100,15 +99,15 @@ func (a *archive) complete(index uint64) (committed raft.Log, ok bool) {
 	return committed, ok
 }
 
-// fork is the archive of a log that goes on from one node's, which ends at last: what its
-// snapshots have replaced is known from the others. Up to shared the two are the same.
-func (a *archive) fork(own *mirror, last uint64) (next *archive, shared uint64) {
-	next, shared = newArchive(), last
+// Fork returns the archive that continues one node's log, which ends at last. The entries that its snapshots
+// have replaced come from this archive. Both archives have the same entries up to shared.
+func (a *Archive) Fork(own *Mirror, last uint64) (next *Archive, shared uint64) {
+	next, shared = NewArchive(), last
 	next.filled = [2]uint64{last, last}
 	if end := own.last().Index; end < last {
 		next.filled[0] = end
 	}
-	for _, e := range own.upTo(last) {
+	for _, e := range own.UpTo(last) {
 		next.entries[e.Index] = e
 	}
 	a.mu.Lock()
@@ -124,9 +123,9 @@ func (a *archive) fork(own *mirror, last uint64) (next *archive, shared uint64) 
 	return next, shared
 }
 
-// commands are the entries of the state machine up to an index, in order. An
+// Commands returns the entries of the state machine up to an index, in order. An
 // entry that no node has shown is an error.
-func (a *archive) commands(upTo uint64) ([]fsm.LogEntry, error) {
+func (a *Archive) Commands(upTo uint64) ([]fsm.LogEntry, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for index := upTo; index > 0; index-- {
@@ -150,8 +149,8 @@ func (a *archive) commands(upTo uint64) ([]fsm.LogEntry, error) {
 	return commands, nil
 }
 
-// terms counts those in which something was committed.
-func (a *archive) terms() int {
+// Terms counts the terms in which something was committed.
+func (a *Archive) Terms() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	terms := map[uint64]bool{}
@@ -161,8 +160,8 @@ func (a *archive) terms() int {
 	return len(terms)
 }
 
-// disagreements are the differences found so far.
-func (a *archive) disagreements() []string {
+// Disagreements returns the differences found so far.
+func (a *Archive) Disagreements() []string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return slices.Clone(a.differs)

@@ -1,4 +1,4 @@
-package sim
+package disk
 
 import (
 	"math/rand/v2"
@@ -20,17 +20,17 @@ func TestOvertakenEntriesAreNotCommitted(t *testing.T) {
 		{"00000000000000000009-00000000000000000004-aa.json", true}, // compacted before
 		{"00000000000000000003-00000000000000000004-aa.data", true}, // not there yet
 	} {
-		a := newArchive()
-		d := newDisk(rand.New(rand.NewPCG(1, 1)), a)
-		if err := d.files.MkdirAll(snapshotsDir, 0o755); err != nil {
+		a := NewArchive()
+		d := New(rand.New(rand.NewPCG(1, 1)), a)
+		if err := d.files.MkdirAll(SnapshotsDir, 0o755); err != nil {
 			t.Fatal(err)
 		}
-		f, err := d.files.Create(snapshotsDir+"/"+c.snapshot, vfs.WriteCategoryUnspecified)
+		f, err := d.files.Create(SnapshotsDir+"/"+c.snapshot, vfs.WriteCategoryUnspecified)
 		if err != nil {
 			t.Fatal(err)
 		}
 		f.Close()
-		log, _ := d.OpenLog(dataDir + "/raft")
+		log, _ := d.OpenLog(DataDir + "/raft")
 		for index := uint64(1); index <= 5; index++ {
 			if err := log.StoreLog(&raft.Log{Index: index, Term: 2}); err != nil {
 				t.Fatal(err)
@@ -50,22 +50,23 @@ func TestOvertakenEntriesAreNotCommitted(t *testing.T) {
 
 func TestAPowerLossKeepsOnlySyncedWrites(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 1))
-	d := newDisk(random, newArchive())
-	var before, after *disk
-	d.faults.trap = func(_ writeKind, f *fate) {
-		f.during = func() { before = d.crash(0, random) }
-		f.after = func() { after = d.crash(0, random) }
+	d := New(random, NewArchive())
+	var before, after *Disk
+	d.Faults.trap = func(_ WriteKind, f *Fate) bool {
+		f.During = func() { before = d.Crash(0, random) }
+		f.After = func() { after = d.Crash(0, random) }
+		return true
 	}
-	log, err := d.OpenLog(dataDir)
+	log, err := d.OpenLog(DataDir)
 	if err == nil {
 		err = log.StoreLog(&raft.Log{Index: 1, Term: 1})
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	for want, left := range []*disk{before, after} {
-		if _, err := left.OpenLog(dataDir); err != nil || left.log.last().Index != uint64(want) {
-			t.Errorf("the log ends at %d, want %d: %v", left.log.last().Index, want, err)
+	for want, left := range []*Disk{before, after} {
+		if _, err := left.OpenLog(DataDir); err != nil || left.Log.last().Index != uint64(want) {
+			t.Errorf("the log ends at %d, want %d: %v", left.Log.last().Index, want, err)
 		}
 	}
 }
@@ -83,13 +84,13 @@ func TestRaftsRulesForWrites(t *testing.T) {
 		"two votes in one term": {[]*raft.Log{{Index: 3, Term: 3}}, ballot{2, 2, "b"}, true},
 		"a forgotten vote":      {[]*raft.Log{{Index: 3, Term: 3}}, ballot{2, 1, "a"}, true},
 	} {
-		a := newArchive()
-		one, other := &mirror{archive: a}, &mirror{archive: a}
+		a := NewArchive()
+		one, other := &Mirror{archive: a}, &Mirror{archive: a}
 		one.store([]*raft.Log{{Index: 2, Term: 1}, {Index: 3, Term: 3}})
 		other.store(c.entries)
 		one.vote(ballot{2, 2, "a"})
 		one.vote(c.vote)
-		if found := a.disagreements(); len(found) > 0 != c.wrong {
+		if found := a.Disagreements(); len(found) > 0 != c.wrong {
 			t.Errorf("%s: %q", name, found)
 		}
 	}

@@ -1,10 +1,8 @@
-package sim
+package disk
 
 import (
 	"fmt"
-	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -12,8 +10,8 @@ import (
 )
 
 // Files beside the log are written within an instant, so a power loss at a random time never finds
-// one of their syncs missing. Two things do: a judge of all file operations, and a fault that cuts
-// the power between two of them.
+// one of their syncs missing. A judge of all file operations does, and so does a fault that cuts
+// the power between two of them (Faults.OnFileWrite).
 
 // syncJudge checks the rules by which a rename survives a power loss: the file's data is synced
 // before, and its directory soon after.
@@ -92,55 +90,4 @@ func (fs judgedFS) Rename(from, to string) error {
 	j.checkDir(dir)
 	j.renamed[dir] = rename{to, time.Now()}
 	return nil
-}
-
-// installOps is about the number of syncs and renames with which a node installs a snapshot.
-const installOps = 20
-
-// cutInstall: a follower needs a snapshot, and the power fails while it installs it.
-var cutInstall = &fault{name: "the power fails while a snapshot is installed", alone: true, run: func(n *nemesis, name string) {
-	p, before := n.healthy(n.follower)
-	if p == nil || before.leader == nil {
-		return
-	}
-	m := p.member
-	n.killNow(name+", first", keepUnsynced, m)
-	time.Sleep(time.Second)
-	n.w.note("a snapshot: %s: %v", before.leader.member.id, before.leader.node.Snapshot())
-	var left atomic.Int32
-	var arrived atomic.Bool
-	left.Store(int32(1 + n.random.IntN(1+n.random.IntN(installOps))))
-	unsynced, sprung := n.random.IntN(3)*40, make(chan struct{})
-	n.w.mu.Lock()
-	faults := m.disk.faults
-	n.w.mu.Unlock()
-	faults.set(func(f *diskFaults) {
-		f.before = func(op errorfs.Op) {
-			if op.Kind == errorfs.OpCreate && strings.HasPrefix(op.Path, snapshotsDir) && strings.HasSuffix(op.Path, ".data") {
-				arrived.Store(true)
-			}
-			durable := op.Kind == errorfs.OpRename || op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData
-			if durable && arrived.Load() && left.Add(-1) == 0 {
-				n.w.note("%s: %s, at %s", name, m.id, op.Path)
-				n.w.end(n.w.processOf(m), unsynced)
-				close(sprung)
-			}
-		}
-	})
-	n.w.start(m)
-	select {
-	case <-sprung:
-		n.struck = true
-	case <-time.After(2 * time.Second):
-		n.struck = false
-	}
-	faults.set(func(f *diskFaults) { f.before = nil })
-	time.Sleep(time.Millisecond) // in case it has sprung just now
-	n.w.start(m)
-}}
-
-func (w *world) processOf(m *member) *process {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return m.process
 }

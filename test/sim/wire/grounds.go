@@ -1,25 +1,20 @@
-package sim
+package wire
 
 import (
 	"slices"
 
-	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/test/oracle"
 )
 
-// occasion is how a request was sent.
-type occasion struct {
-	token       bool
-	oldCommands bool // a new cluster uses them until a leader has reached all members
+// Occasion is how a request was sent.
+type Occasion struct {
+	Token       bool
+	OldCommands bool // a new cluster uses them until a leader has reached all members
 }
 
-func (p *process) occasion(token string) occasion {
-	return occasion{token != "", p.node.Machine().Version() < fsm.Version}
-}
-
-// unfounded says why an answer cannot be right in any state of the cluster, or "". To the judges
+// Unfounded says why an answer cannot be right in any state of the cluster, or "". To the judges
 // of the history, such a request has merely failed, or has an unknown outcome.
-func unfounded(op oracle.Op, on occasion) string {
+func Unfounded(op oracle.Op, on Occasion) string {
 	switch {
 	case op.Status/100 == 2 && op.Outcome != oracle.OK:
 		return "a success that cannot be read"
@@ -32,14 +27,14 @@ func unfounded(op oracle.Op, on occasion) string {
 }
 
 // grounds returns the codes with which a well-formed request may be blamed.
-func grounds(op oracle.Op, on occasion) (codes []string) {
+func grounds(op oracle.Op, on Occasion) (codes []string) {
 	allow := func(so bool, more ...string) {
 		if so {
 			codes = append(codes, more...)
 		}
 	}
-	allow(on.oldCommands, "upgrade_pending")
-	allow(on.token, "unauthorized", "forbidden", "not_owner", "too_many_links")
+	allow(on.OldCommands, "upgrade_pending")
+	allow(on.Token, "unauthorized", "forbidden", "not_owner", "too_many_links")
 	allow(op.Idempotency != "", "idempotency_mismatch")
 	allow(op.Keyspace != "", "keyspace_not_found")
 	allow(op.Key != "", "link_not_found")

@@ -1,4 +1,4 @@
-package sim
+package domains
 
 import (
 	"fmt"
@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+
+	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
 
 // passwordHash is that of a password that no visitor knows. A real password would cost too much time.
@@ -31,7 +33,7 @@ var linkValues = map[string][]any{
 }
 
 // someValues draws values for the URL and about half of the other fields.
-func (e *editor) someValues() fields {
+func (e *Editor) someValues() fields {
 	f := fields{}
 	for _, name := range slices.Sorted(maps.Keys(linkValues)) {
 		if values := linkValues[name]; name == "url" || e.random.IntN(2) == 0 {
@@ -51,7 +53,7 @@ func shown(values fields) fields {
 func linkPath(key string) string { return "/v1/links/" + key + "?domain=" + editorDomain }
 
 // editLink is the life of a link whose changes depend on its version.
-func (e *editor) editLink() {
+func (e *Editor) editLink() {
 	key, values := e.name("link"), e.someValues()
 	path := linkPath(key)
 	link := e.expect(http.MethodPost, "/v1/links", values.with(fields{"alias": key, "domain": editorDomain}), shown(values))
@@ -76,12 +78,12 @@ func (f fields) version() uint64 {
 }
 
 // visit follows a link through the node that has just changed it.
-func (e *editor) visit(key string, values fields) bool {
+func (e *Editor) visit(key string, values fields) bool {
 	a := e.send(e.at, http.MethodGet, "https://"+editorDomain+"/"+key+"?from=mail", "")
-	if !a.decided() {
+	if !decided(a) {
 		return false
 	}
-	got := fields{"status": float64(a.status), "code": a.code(), "target": a.header.Get("Location")}
+	got := fields{"status": float64(a.Status), "code": a.Code(), "target": a.Header.Get("Location")}
 	want := fields{"status": http.StatusFound, "target": values["url"]}
 	if status, set := values["redirect"]; set {
 		want["status"] = status
@@ -94,44 +96,44 @@ func (e *editor) visit(key string, values fields) bool {
 	} else if values["password_hash"] == passwordHash {
 		want = refusal("password_required")
 	}
-	e.w.counts.checked("conditions", 1)
+	e.cluster.Checked("conditions", 1)
 	if got.differ(want) != "" {
-		e.w.violate("conditions", "%s answers a visitor of the link %s with %s; want %s", e.at.name, toJSON(values), toJSON(got), toJSON(want))
+		e.cluster.Violate("conditions", "%s answers a visitor of the link %s with %s; want %s", e.at.Name, toJSON(values), toJSON(got), toJSON(want))
 	}
 	return true
 }
 
 // race sends two changes of one version at once. Exactly one may succeed.
-func (e *editor) race(path string, version uint64) bool {
-	var answers [2]answer
+func (e *Editor) race(path string, version uint64) bool {
+	var answers [2]wire.Answer
 	var sent sync.WaitGroup
 	for i := range answers {
 		p := e.node()
 		sent.Go(func() {
-			answers[i] = e.send(p, http.MethodPatch, path, object("title", fmt.Sprint("Racer ", i), "if_version", version))
+			answers[i] = e.send(p, http.MethodPatch, path, wire.Object("title", fmt.Sprint("Racer ", i), "if_version", version))
 		})
 	}
 	sent.Wait()
 	a, b := answers[0], answers[1]
-	if !a.decided() || !b.decided() {
+	if !decided(a) || !decided(b) {
 		return false
 	}
-	if a.code()+b.code() != "link_changed" {
-		e.w.violate("conditions", "two changes of version %d of %s are answered with %s and %s", version, path, a.body, b.body)
+	if a.Code()+b.Code() != "link_changed" {
+		e.cluster.Violate("conditions", "two changes of version %d of %s are answered with %s and %s", version, path, a.Body, b.Body)
 	}
 	return true
 }
 
-func (e *editor) deleteLink(path string) bool {
+func (e *Editor) deleteLink(path string) bool {
 	link := e.expect(http.MethodGet, path, nil, nil)
 	return link != nil && e.expect(http.MethodDelete, fmt.Sprint(path, "&if_version=", link.version()), nil, nil) != nil &&
 		e.expect(http.MethodGet, path, nil, refusal("link_not_found")) != nil
 }
 
 // findLink asks twice for a link that is to exist only once.
-func (e *editor) findLink() {
+func (e *Editor) findLink() {
 	body := fields{"url": editorSite + e.name("found"), "domain": editorDomain, "keyspace": branded, "find_if_exists": true}
-	if !e.send(e.node(), http.MethodGet, "/v1/keyspaces/"+branded, "").is(http.StatusOK) {
+	if e.send(e.node(), http.MethodGet, "/v1/keyspaces/"+branded, "").Status != http.StatusOK {
 		return // the brand has yet to create it
 	}
 	if link := e.expect(http.MethodPost, "/v1/links", body, nil); link != nil {
@@ -139,10 +141,8 @@ func (e *editor) findLink() {
 	}
 }
 
-func (a answer) is(status int) bool { return a.heard && a.status == status }
-
 // changeInBulk changes and deletes the one of two links that has a tag.
-func (e *editor) changeInBulk() {
+func (e *Editor) changeInBulk() {
 	tagged, spared := e.name("tagged"), e.name("spared")
 	create := func(key string) bool {
 		body := fields{"url": editorSite, "domain": editorDomain, "alias": key, "tags": []string{key}}

@@ -1,4 +1,4 @@
-package sim
+package wire
 
 import "testing"
 
@@ -18,7 +18,7 @@ func TestFault(t *testing.T) {
 		{502, "<html>", false},
 		{404, "", false},
 	} {
-		if fault := (answer{heard: true, status: c.status, body: []byte(c.body)}).fault(); (fault == "") != c.sound {
+		if fault := (Answer{Heard: true, Status: c.status, Body: []byte(c.body)}).Fault(); (fault == "") != c.sound {
 			t.Errorf("%d %s: %q", c.status, c.body, fault)
 		}
 	}

@@ -1,4 +1,4 @@
-package sim
+package wire
 
 import (
 	"testing"
@@ -26,8 +26,8 @@ func TestUnfoundedAnswers(t *testing.T) {
 		{create, 401, `{"code":"unauthorized"}`, false, false},
 		{create, 503, `{"code":"no_leader"}`, false, true},
 	} {
-		decode(&c.op, answer{heard: true, status: c.status, body: []byte(c.body)})
-		if why := unfounded(c.op, occasion{token: c.token}); (why == "") != c.sound {
+		Decode(&c.op, Answer{Heard: true, Status: c.status, Body: []byte(c.body)})
+		if why := Unfounded(c.op, Occasion{Token: c.token}); (why == "") != c.sound {
 			t.Errorf("%s, %d %s: %q", c.op.Kind, c.status, c.body, why)
 		}
 	}

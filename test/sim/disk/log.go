@@ -1,4 +1,4 @@
-package sim
+package disk
 
 import (
 	"cmp"
@@ -21,38 +21,51 @@ const (
 	candidateKey = "LastVoteCand"
 )
 
+// WriteKind is what a write of the log is for.
+type WriteKind string
+
+const (
+	EntryWrite   WriteKind = "entries"
+	MembersWrite WriteKind = "a membership entry"
+	TermWrite    WriteKind = "a term"
+	VoteWrite    WriteKind = "a vote"
+	NoteWrite    WriteKind = "the commit index"
+	Truncation   WriteKind = "a truncation"
+	Compaction   WriteKind = "a compaction"
+)
+
 // observedLog is the product's write-ahead log on a simulated disk. It decides the fate of each
 // write, and reports the result to the disk's mirror. Reads go to the files.
 type observedLog struct {
 	cluster.Log
-	disk *disk
+	disk *Disk
 	// turn is held during a write. Virtual time would stop while another write waits for the
 	// log's own mutex.
 	turn chan struct{}
-	fate fate // of the write that holds turn
+	fate Fate // of the write that holds turn
 }
 
 // OpenLog implements cluster.Disk.
-func (d *disk) OpenLog(dir string) (_ cluster.Log, err error) {
+func (d *Disk) OpenLog(dir string) (_ cluster.Log, err error) {
 	l := &observedLog{disk: d, turn: make(chan struct{}, 1)}
 	if l.Log, err = cluster.OpenLog(logFS{d.files, l}, dir, segmentBytes); err != nil {
 		return nil, err
 	}
-	return l, d.log.load(l.Log)
+	return l, d.Log.load(l.Log)
 }
 
 // write runs one write of the log, and then done if it has succeeded.
-func (l *observedLog) write(kind writeKind, do func() error, done func()) error {
+func (l *observedLog) write(kind WriteKind, do func() error, done func()) error {
 	l.turn <- struct{}{}
 	defer func() { <-l.turn }()
-	l.fate = l.disk.faults.draw(kind)
-	l.disk.faults.wait()
+	l.fate = l.disk.Faults.draw(kind)
+	l.disk.Faults.wait()
 	err := do()
 	if err == nil {
 		done()
 	}
-	if l.fate.after != nil {
-		l.fate.after()
+	if l.fate.After != nil {
+		l.fate.After()
 	}
 	return err
 }
@@ -60,27 +73,27 @@ func (l *observedLog) write(kind writeKind, do func() error, done func()) error 
 func (l *observedLog) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
 
 func (l *observedLog) StoreLogs(entries []*raft.Log) error {
-	kind := entryWrite
+	kind := EntryWrite
 	if slices.ContainsFunc(entries, func(e *raft.Log) bool { return e.Type == raft.LogConfiguration }) {
-		kind = membersWrite
+		kind = MembersWrite
 	}
-	return l.write(kind, func() error { return l.Log.StoreLogs(entries) }, func() { l.disk.log.store(entries) })
+	return l.write(kind, func() error { return l.Log.StoreLogs(entries) }, func() { l.disk.Log.store(entries) })
 }
 
 func (l *observedLog) DeleteRange(from, to uint64) error {
-	kind := compaction
+	kind := Compaction
 	if last, _ := l.LastIndex(); to >= last {
-		kind = truncation
+		kind = Truncation
 	}
 	return l.write(kind, func() error {
-		if kind == compaction { // first, because a crash must not lose committed entries for the judges
-			index, term := l.disk.newestSnapshot()
-			l.disk.log.compact(to, index, term)
+		if kind == Compaction { // first, because a crash must not lose committed entries for the judges
+			index, term := l.disk.NewestSnapshot()
+			l.disk.Log.compact(to, index, term)
 		}
 		return l.Log.DeleteRange(from, to)
 	}, func() {
-		if kind == truncation {
-			l.disk.log.truncate(from)
+		if kind == Truncation {
+			l.disk.Log.truncate(from)
 		}
 	})
 }
@@ -101,14 +114,14 @@ func (l *observedLog) SetAll(values map[string][]byte) error {
 }
 
 func (l *observedLog) set(key string, do func() error) error {
-	kind := noteWrite
+	kind := NoteWrite
 	switch key {
 	case termKey:
-		kind = termWrite
+		kind = TermWrite
 	case voteTermKey, candidateKey:
-		kind = voteWrite
+		kind = VoteWrite
 	}
-	return l.write(kind, do, func() { l.disk.log.vote(ballotOf(l.Log)) })
+	return l.write(kind, do, func() { l.disk.Log.vote(ballotOf(l.Log)) })
 }
 
 func (l *observedLog) Close() error {
@@ -117,14 +130,14 @@ func (l *observedLog) Close() error {
 	return l.Log.Close()
 }
 
-// fate is what happens to the system calls of one write of the log.
-type fate struct {
-	took     time.Duration // by the sync
-	writeErr error
+// Fate is what happens to the system calls of one write of the log.
+type Fate struct {
+	Took     time.Duration // by the sync
+	WriteErr error
 	written  float64 // share of the data that is in the file in spite of writeErr
-	syncErr  error
-	during   func() // runs between write and sync
-	after    func() // runs before raft learns the result
+	SyncErr  error
+	During   func() // runs between write and sync
+	After    func() // runs before raft learns the result
 }
 
 // logFS opens files that meet the fate of the current write.
@@ -156,24 +169,24 @@ func (f logFile) WriteAt(p []byte, at int64) (int, error) {
 
 func (f logFile) write(p []byte, write func([]byte) (int, error)) (int, error) {
 	fate := &f.log.fate
-	if fate.writeErr != nil {
+	if fate.WriteErr != nil {
 		p = p[:int(fate.written*float64(len(p)))]
 	}
 	n, err := write(slices.Clone(p)) // under the race detector, Pebble's files overwrite their argument
-	return n, cmp.Or(err, fate.writeErr)
+	return n, cmp.Or(err, fate.WriteErr)
 }
 
 func (f logFile) SyncData() error { return f.Sync() }
 
 func (f logFile) Sync() error {
 	fate := &f.log.fate
-	time.Sleep(fate.took)
-	f.log.disk.faults.wait()
-	if fate.during != nil {
-		fate.during()
+	time.Sleep(fate.Took)
+	f.log.disk.Faults.wait()
+	if fate.During != nil {
+		fate.During()
 	}
-	if fate.syncErr != nil {
-		return fate.syncErr
+	if fate.SyncErr != nil {
+		return fate.SyncErr
 	}
 	return f.File.Sync()
 }
