@@ -1,0 +1,45 @@
+package docs
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+// Every test that docs/hazards.md names must exist.
+func TestHazardsHaveTheirTests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		page, err := os.ReadFile("../../docs/hazards.md")
+		if err != nil {
+			t.Fatal(err)
+		}
+		named := regexp.MustCompile("`((?:Test|Benchmark)\\w+)`").FindAllStringSubmatch(string(page), -1)
+		if len(named) < 40 {
+			t.Errorf("the page names only %d tests", len(named))
+		}
+		there := map[string]bool{}
+		function := regexp.MustCompile(`(?m)^func ((?:Test|Benchmark)\w+)\(`)
+		err = filepath.WalkDir("../..", func(path string, _ fs.DirEntry, err error) error {
+			if err != nil || !strings.HasSuffix(path, "_test.go") {
+				return err
+			}
+			text, err := os.ReadFile(path)
+			for _, f := range function.FindAllStringSubmatch(string(text), -1) {
+				there[f[1]] = true
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, name := range named {
+			if !there[name[1]] {
+				t.Errorf("the page names %s, which does not exist", name[1])
+			}
+		}
+	})
+}

@@ -1,0 +1,76 @@
+package harness
+
+import (
+	"sync"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster"
+)
+
+// MemDisk is a disk in memory, which has no delays. It survives restarts of the node, and writes to
+// its raft log can be blocked.
+type MemDisk struct {
+	FS  vfs.FS
+	Log *raft.InmemStore
+
+	mu   sync.Mutex
+	free chan struct{} // closed while writes to the log are not blocked
+}
+
+// Files implements cluster.Disk.
+func (d *MemDisk) Files() vfs.FS { return d.FS }
+
+// OpenLog implements cluster.Disk.
+func (d *MemDisk) OpenLog(string) (cluster.Log, error) { return &memLog{d.Log, d}, nil }
+
+// Hang blocks all writes to the log, like an fsync that does not return, until release is called.
+func (d *MemDisk) Hang() (release func()) {
+	free := make(chan struct{})
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.free = free
+	return func() { close(free) }
+}
+
+func (d *MemDisk) wait() {
+	d.mu.Lock()
+	free := d.free
+	d.mu.Unlock()
+	<-free
+}
+
+func newMemDisk() *MemDisk {
+	d := &MemDisk{FS: vfs.NewMem(), Log: raft.NewInmemStore(), free: make(chan struct{})}
+	close(d.free)
+	return d
+}
+
+// MemDisks assigns each node a disk in memory.
+type MemDisks map[string]*MemDisk
+
+// Tune gives a node its disk. Pass it to New or Start.
+func (m MemDisks) Tune(cfg *cluster.Config) {
+	if m[cfg.NodeID] == nil {
+		m[cfg.NodeID] = newMemDisk()
+	}
+	cfg.Disk = m[cfg.NodeID]
+}
+
+type memLog struct {
+	*raft.InmemStore
+	disk *MemDisk
+}
+
+func (l *memLog) StoreLogs(entries []*raft.Log) error {
+	l.disk.wait()
+	return l.InmemStore.StoreLogs(entries)
+}
+
+func (l *memLog) SetUint64(key []byte, value uint64) error { // raft stores terms and votes here
+	l.disk.wait()
+	return l.InmemStore.SetUint64(key, value)
+}
+
+func (l *memLog) Close() error { return nil }

@@ -1,0 +1,104 @@
+package storage
+
+import (
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/harness"
+)
+
+// A deposed leader has log entries that no other node has. Its successor has already compacted its log up to
+// one of these indexes, so it sends a snapshot that ends before or at the last of those entries. Raft keeps
+// the old entries, finds that log and snapshot differ, and sends the snapshot again and again (raft#697).
+func TestADeposedLeaderNeedsOneSnapshot(t *testing.T) {
+	t.Parallel()
+	for _, own := range []int{3, 4} { // a leader never has more in flight
+		for _, restart := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%d entries, restart %v", own, restart), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { deposedLeader(t, own, restart) })
+			})
+		}
+	}
+}
+
+func deposedLeader(t *testing.T, own int, restart bool) {
+	disks := harness.MemDisks{}
+	streams := map[string]*streamCounter{}
+	c := harness.Start(t, 3, func(cfg *cluster.Config) {
+		disks.Tune(cfg)
+		counter := &streamCounter{FS: disks[cfg.NodeID].FS}
+		disks[cfg.NodeID].FS, streams[cfg.NodeID] = counter, counter
+		cfg.SnapshotInterval, cfg.SnapshotThreshold, cfg.TrailingLogs = 20*time.Millisecond, 1, 1
+	})
+	<-time.After(time.Second) // the leader's first lease is committed
+	old := c.WaitLeader()
+	c.Isolate(old)
+	for i := range own {
+		go harness.Create(harness.Within(t, time.Second), c.Node(old), harness.AliasTo(fmt.Sprintf("never-%d", i), "http://example.com/"), nil)
+		<-time.After(time.Millisecond)
+	}
+	c.WaitLeaderOther(old) // the new leader writes three entries: raft's own two and a lease
+	<-time.After(5 * time.Second)
+	before := streams[old].received.Load()
+	c.Heal()
+	<-time.After(5 * time.Second)
+	if restart {
+		c.Kill(old)
+		c.Restart(old)
+		<-time.After(5 * time.Second)
+	}
+	if n := streams[old].received.Load() - before; n != 1 {
+		t.Errorf("%d snapshots were sent to %s", n, old)
+	}
+	c.CheckWrites(t)
+}
+
+// As above, but only the deposed leader has taken a snapshot, and its successor only has to send the entries
+// after it. Raft no longer finds the snapshot's last entry in the log. It would request older entries and
+// finally a snapshot, which the successor does not have.
+func TestADeposedLeaderGoesOnFromItsOwnSnapshot(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		disks := harness.MemDisks{}
+		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+			disks.Tune(cfg)
+			cfg.SnapshotInterval, cfg.SnapshotThreshold, cfg.TrailingLogs = 20*time.Millisecond, 1<<30, 1
+			if cfg.NodeID == "n1" {
+				cfg.SnapshotThreshold = 1
+			}
+		})
+		<-time.After(time.Second)
+		c.TransferTo(t, "n1")
+		<-time.After(time.Second)
+		c.Isolate("n1")
+		for i := range 3 {
+			go harness.Create(harness.Within(t, time.Second), c.Node("n1"), harness.AliasTo(fmt.Sprintf("never-%d", i), "http://example.com/"), nil)
+			<-time.After(time.Millisecond)
+		}
+		c.WaitLeaderOther("n1")
+		<-time.After(5 * time.Second)
+		c.Heal()
+		<-time.After(5 * time.Second)
+		c.CheckWrites(t)
+	})
+}
+
+// streamCounter counts the snapshots received from other nodes.
+type streamCounter struct {
+	vfs.FS
+	received atomic.Int64
+}
+
+func (c *streamCounter) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if strings.HasSuffix(name, ".data") {
+		c.received.Add(1)
+	}
+	return c.FS.Create(name, category)
+}
