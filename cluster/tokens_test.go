@@ -31,9 +31,10 @@ func TestTheLogHoldsNoTokens(t *testing.T) {
 		{Op: &pb.Command_CreateLink{CreateLink: &pb.CreateLink{Link: link, TakenKey: "abcdefghij"}}},
 		{Op: &pb.Command_DeleteLink{DeleteLink: &pb.DeleteLink{Key: "alias"}}},
 	}
-	proposed := &recordingProposer{Proposer: n.proposer}
-	n.leaderWrites.Proposer = proposed
-	n.writes.Write(WithToken(ctx, token.Text), given)
+	n.writes.Write(WithToken(ctx, token.Text), given) // adds the token and request ids
+	leader, proposed := *n.leaderWrites, &recordingProposer{Proposer: n.proposer}
+	leader.Proposer = proposed
+	leader.Propose(ctx, given)
 	for _, cmd := range given {
 		i := slices.IndexFunc(proposed.commands, func(p *pb.Command) bool { return p.Request == cmd.Request })
 		if cmd.Token != token.ID || i < 0 || proposed.commands[i].Token != "" {

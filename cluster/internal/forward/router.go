@@ -3,8 +3,8 @@
 //
 // A Router gives callers the same interface for this node and for another one, and retries through elections. It
 // keeps apart what certainly failed and what may have succeeded. Requests to another node share RPCs, which the
-// Server there answers. A request that must wait for keys would delay all others in its RPC. So the leader sends it
-// back, and it returns in an RPC for its key space alone.
+// Server there answers. A request that must wait for keys would delay all others in its RPC. So the leader refuses it,
+// and the router repeats it in an RPC for its key space alone.
 package forward
 
 import (

@@ -10,17 +10,13 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 )
 
-// A shared RPC is answered when all its requests are. So the leader refuses requests in it that would
-// have to wait for keys (ErrLater). The front end repeats them in separate RPCs for one key space each,
-// which may take as long as they need.
-
 const (
 	maxSpaceRPCs  = 64 // in flight; together with the shared ones less than rpc's maxHandlers
 	minSpaceCalls = 64 // how many calls may always wait for one key space
 )
 
 // spaceQueue groups calls by key space. Those that arrive while an RPC for their key space is in flight
-// share the next one.
+// share the next one. It holds the calls that got failure.ErrLater, so its RPCs may take as long as they need.
 type spaceQueue[T any] struct {
 	maxCount int
 	maxBytes int

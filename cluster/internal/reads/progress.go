@@ -125,7 +125,7 @@ func (r *Reader) CatchUpIfBehind(ctx context.Context) error {
 	return r.awaitApplied(ctx, index)
 }
 
-// CatchUpAfterStart is CatchUp for a request that cannot wait for Run. It records the Progress.
+// CatchUpAfterStart is CatchUp for a request that cannot wait for Run. After a success, EverCaughtUp is true.
 func (r *Reader) CatchUpAfterStart(ctx context.Context) error {
 	err := r.CatchUp(ctx)
 	if err == nil {
