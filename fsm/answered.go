@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -22,7 +23,7 @@ func (m *Machine) Answered(commands []*pb.Command, now int64) ([]*pb.Result, err
 	rows := view.Cursor()
 	defer rows.Close()
 	state := &pb.ClusterState{}
-	if err := readRow(rows, store.Meta, stateRow, state); err != nil {
+	if err := schema.ReadRow(rows, store.Meta, schema.StateKey, state); err != nil {
 		return nil, err
 	}
 	results := make([]*pb.Result, len(commands))
@@ -31,7 +32,7 @@ func (m *Machine) Answered(commands []*pb.Command, now int64) ([]*pb.Result, err
 		cmd = proto.CloneOf(cmd) // the answer to a creation is built in its command
 		if key := cmd.Idempotency; key != nil {
 			record := &pb.IdempotencyRecord{}
-			if err = readRow(rows, store.Idempotency, []byte(key.Key), record); err == nil && record.ExpiresAt != 0 && !isExpired(record, state, now) {
+			if err = schema.ReadRow(rows, store.Idempotency, []byte(key.Key), record); err == nil && record.ExpiresAt != 0 && !isExpired(record, state, now) {
 				results[i], err = recordedAnswer(cmd, record)
 			}
 		} else if id := cmd.Request; id != nil {
@@ -50,7 +51,7 @@ func (m *Machine) Answered(commands []*pb.Command, now int64) ([]*pb.Result, err
 }
 
 // readAnswers returns the stored answers of a session by the numbers of their requests.
-func readAnswers(rows rowReader, session uint64) (answers map[uint64]kept, err error) {
+func readAnswers(rows schema.Reader, session uint64) (answers map[uint64]kept, err error) {
 	answers = map[uint64]kept{}
 	rows.Scan(store.Requests, requestKey(session, 0), requestKey(session, math.MaxUint64), func(key, value []byte) bool {
 		row := &pb.Answers{}

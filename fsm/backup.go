@@ -10,6 +10,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -47,7 +50,7 @@ func (m *Machine) WriteBackup(w io.Writer, now int64) (*pb.BackupHeader, error) 
 	if err != nil {
 		return nil, err
 	}
-	encoded, err := marshal.Marshal(header)
+	encoded, err := schema.Marshal(header)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +73,7 @@ func (m *Machine) WriteBackup(w io.Writer, now int64) (*pb.BackupHeader, error) 
 
 func backupHeader(view *store.View, now int64) (*pb.BackupHeader, error) {
 	state := &pb.ClusterState{}
-	value, _, err := view.Get(store.Meta, stateRow)
+	value, _, err := view.Get(store.Meta, schema.StateKey)
 	if err = errors.Join(err, proto.Unmarshal(value, state)); err != nil {
 		return nil, err
 	}
@@ -100,8 +103,8 @@ func backupHeader(view *store.View, now int64) (*pb.BackupHeader, error) {
 // inHeader returns the form in which a backup's header holds the row of a key space, given the version of the
 // command set that the cluster uses.
 func inHeader(row *pb.Keyspace, version uint32) *pb.Keyspace {
-	row = withoutSecret(row)
-	if version >= 3 {
+	row = spacerow.WithoutSecret(row)
+	if version >= cmdset.ShortHeaders {
 		row.Blocklist = nil
 	}
 	return row

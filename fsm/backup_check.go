@@ -9,6 +9,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -67,12 +70,12 @@ func (c *backupCheck) keyspace(key, value []byte) error {
 	if err := proto.Unmarshal(value, row); err != nil {
 		return err
 	}
-	s, err := newSpace(row)
+	perm, err := spacerow.Permutation(row)
 	if err != nil {
 		return err
 	}
-	switch size := s.perm.Size(); {
-	case string(key) != string(spaceKey(row.Id)) || row.Id >= c.header.NextKeyspace:
+	switch size := perm.Size(); {
+	case string(key) != string(schema.SpaceKey(row.Id)) || row.Id >= c.header.NextKeyspace:
 		return fmt.Errorf("key space %d is out of place", row.Id)
 	case row.HighWaterMark > size:
 		return fmt.Errorf("high-water mark %d of %d", row.HighWaterMark, size)
@@ -89,10 +92,10 @@ func (c *backupCheck) keyspace(key, value []byte) error {
 func (c *backupCheck) follows(row *pb.Keyspace) bool {
 	for _, last := range slices.Backward(c.spaces) {
 		if last.row.Name == row.Name {
-			next := spaceOf(last.row)
+			next := spacerow.Space(last.row)
 			next.Length++
-			return last.row.HighWaterMark == last.size && spaceOf(row) == next &&
-				bytes.Equal(row.PermutationKey, nextPermutationKey(last.row.PermutationKey))
+			return last.row.HighWaterMark == last.size && spacerow.Space(row) == next &&
+				bytes.Equal(row.PermutationKey, spacerow.NextPermutationKey(last.row.PermutationKey))
 		}
 	}
 	return true
@@ -103,7 +106,7 @@ func (c *backupCheck) usedKeys(key, value []byte) error {
 	if err := proto.Unmarshal(value, row); err != nil {
 		return err
 	}
-	if len(key) != len(positionKey(0, 0)) {
+	if len(key) != len(schema.PositionKey(0, 0)) {
 		return fmt.Errorf("a key of %d bytes", len(key))
 	}
 	s := c.space(binary.BigEndian.Uint32(key))
@@ -148,7 +151,7 @@ func (c *backupCheck) link(key, value []byte) error {
 		c.domains.link(key)
 		c.owners[link.Owner]++
 		if link.ExpiresAt != 0 {
-			c.expire += rowSum(timeKey(link.ExpiresAt, key))
+			c.expire += rowSum(schema.TimeKey(link.ExpiresAt, key))
 		}
 	}
 	return nil
@@ -169,7 +172,7 @@ func checkVisits(value []byte, version uint32) error {
 		return fmt.Errorf("%d days with %d counts, or in disorder", len(row.Days), len(row.Counts))
 	}
 	for _, h := range histogramsOf(row) {
-		if version >= 6 && !h.valid() {
+		if version >= cmdset.VisitDetails && !h.valid() {
 			return fmt.Errorf("%d hours or countries with %d counts, or in disorder", len(*h.keys), len(*h.counts))
 		}
 	}

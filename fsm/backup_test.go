@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -117,25 +118,25 @@ func TestContradictoryBackup(t *testing.T) {
 		"a link of no kind":                 {store.Links, []byte("x"), []byte{0xff}},
 		"a link without a key":              {store.Links, nil, nil},
 		"a link that the header lacks":      {store.Links, []byte("x"), nil},
-		"a used row of no kind":             {store.UsedKeys, positionKey(1, 600), []byte{0xff}},
+		"a used row of no kind":             {store.UsedKeys, schema.PositionKey(1, 600), []byte{0xff}},
 		"a used row with a short key":       {store.UsedKeys, []byte{0, 0, 0, 1}, used(7)},
-		"a used row of no key space":        {store.UsedKeys, positionKey(9, 600), used(601)},
-		"an empty used row":                 {store.UsedKeys, positionKey(1, 600), used(600)},
-		"overlapping used rows":             {store.UsedKeys, positionKey(1, 50), used(120)},
-		"used beyond the key space":         {store.UsedKeys, positionKey(1, 999_999), used(1_000_001)},
-		"used in bulk above the mark":       {store.UsedKeys, positionKey(1, 999), used(1002)},
-		"used, and unused too":              {store.UsedKeys, positionKey(1, 600), used(601)},
+		"a used row of no key space":        {store.UsedKeys, schema.PositionKey(9, 600), used(601)},
+		"an empty used row":                 {store.UsedKeys, schema.PositionKey(1, 600), used(600)},
+		"overlapping used rows":             {store.UsedKeys, schema.PositionKey(1, 50), used(120)},
+		"used beyond the key space":         {store.UsedKeys, schema.PositionKey(1, 999_999), used(1_000_001)},
+		"used in bulk above the mark":       {store.UsedKeys, schema.PositionKey(1, 999), used(1002)},
+		"used, and unused too":              {store.UsedKeys, schema.PositionKey(1, 600), used(601)},
 		"an expiry with a short key":        {store.LinkExpiry, []byte{1}, nil},
-		"an expiry without its link":        {store.LinkExpiry, timeKey(1, []byte("x")), nil},
+		"an expiry without its link":        {store.LinkExpiry, schema.TimeKey(1, []byte("x")), nil},
 		"visits of no kind":                 {store.LinkVisits, []byte("x"), []byte{0xff}},
 		"visits of days without counts":     {store.LinkVisits, []byte("x"), must(proto.Marshal(&pb.Visits{Days: []uint32{1}}))},
 		"visits of days in disorder":        {store.LinkVisits, []byte("x"), must(proto.Marshal(&pb.Visits{Days: []uint32{2, 1}, Counts: []uint64{1, 1}}))},
-		"a key space of no kind":            {store.Keyspaces, spaceKey(1), []byte{0xff}},
-		"a key space out of place":          {store.Keyspaces, spaceKey(3), space(func(row *pb.Keyspace) {})},
-		"a key space from the future":       {store.Keyspaces, spaceKey(8), space(func(row *pb.Keyspace) { row.Id = 8 })},
-		"a key space that is none":          {store.Keyspaces, spaceKey(1), space(func(row *pb.Keyspace) { row.Length = 1 })},
-		"a key space beyond its end":        {store.Keyspaces, spaceKey(1), space(func(row *pb.Keyspace) { row.HighWaterMark = 1_000_001 })},
-		"a key space without its used keys": {store.Keyspaces, spaceKey(1), space(func(row *pb.Keyspace) {})},
+		"a key space of no kind":            {store.Keyspaces, schema.SpaceKey(1), []byte{0xff}},
+		"a key space out of place":          {store.Keyspaces, schema.SpaceKey(3), space(func(row *pb.Keyspace) {})},
+		"a key space from the future":       {store.Keyspaces, schema.SpaceKey(8), space(func(row *pb.Keyspace) { row.Id = 8 })},
+		"a key space that is none":          {store.Keyspaces, schema.SpaceKey(1), space(func(row *pb.Keyspace) { row.Length = 1 })},
+		"a key space beyond its end":        {store.Keyspaces, schema.SpaceKey(1), space(func(row *pb.Keyspace) { row.HighWaterMark = 1_000_001 })},
+		"a key space without its used keys": {store.Keyspaces, schema.SpaceKey(1), space(func(row *pb.Keyspace) {})},
 	} {
 		d := inhabited(t)
 		d.poke(row.table, row.key, row.value)

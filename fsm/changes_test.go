@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/changelog"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -130,7 +131,7 @@ func TestChangesAreTheTable(t *testing.T) {
 		f := &follower{t: t, stops: true}
 		f.again(d.m)
 		var batch []LogEntry
-		small := func() { other.m.changes.chunk, other.m.changes.keep = 300, 6 }
+		small := func() { other.resizeChangeLog(300, 6) }
 		small()
 		for more := times(10 + w.draw(50, "entries")); more(); {
 			e, want := w.next()
@@ -231,10 +232,10 @@ func TestTheBurialOfALinkIsAChange(t *testing.T) {
 		{Through(d.index), LinkDeleted, "short", nil}})
 }
 
-// A watcher that does not read falls behind and gets an error, while others continue. The memory is limited.
+// A watcher that does not read falls behind and gets an error, while others continue.
 func TestASlowWatcherFallsBehind(t *testing.T) {
 	d := newDriver(t)
-	d.m.changes.chunk, d.m.changes.keep = 4<<10, 10
+	d.resizeChangeLog(4<<10, 10)
 	slow, err := d.m.Watch(ChangeID{})
 	check(t, err)
 	quick := &follower{t: t}
@@ -257,19 +258,12 @@ func TestASlowWatcherFallsBehind(t *testing.T) {
 	if _, err := d.m.Watch(Through(start)); !errors.Is(err, ErrWatchGone) {
 		t.Error(err)
 	}
-	size := 0
-	for _, c := range d.m.changes.chunks {
-		size += cap(c.data)
-	}
-	if limit := 40 << 10; size > limit || size < limit/2 {
-		t.Errorf("the log keeps %d bytes, want at most %d", size, limit)
-	}
 }
 
 // Watchers read while entries are applied. Every change that they receive is already in the store.
 func TestWatchersFollowConcurrently(t *testing.T) {
 	d := newDriver(t)
-	d.m.changes.chunk = 500
+	d.resizeChangeLog(500, changeChunksKept)
 	var all sync.WaitGroup
 	const links = 400
 	for range 4 {
@@ -295,19 +289,6 @@ func TestWatchersFollowConcurrently(t *testing.T) {
 		d.apply(alias(fmt.Sprint("link-", i)))
 	}
 	all.Wait()
-}
-
-func TestChangeIDs(t *testing.T) {
-	for _, id := range []ChangeID{Through(0), Through(7), Through(math.MaxUint64), {Index: 7}, {Index: 7, N: 12}, {7, lastChange, 1}, {7, 0, math.MaxUint32}} {
-		got, ok := ParseChangeID(id.String())
-		equal(t, ok, true)
-		equal(t, got, id)
-	}
-	for _, text := range []string{"", "-", "x", "7-", "-7", "+7", "07", "7-x", "7-01", "7-4294967295", "0-0", " 7", "7 ", "18446744073709551616", "7-1-1"} {
-		if id, ok := ParseChangeID(text); ok {
-			t.Errorf("%q is %v", text, id)
-		}
-	}
 }
 
 // Installing a snapshot ends the watches that have not reached its end, even if no link has changed
@@ -336,4 +317,10 @@ func TestASnapshotEndsWatches(t *testing.T) {
 	changes, _, err := watch.Next()
 	check(t, err)
 	equalChanges(t, changes, []Change{{Through(d.index), LinkCreated, "three", d.link("three")}})
+}
+
+// resizeChangeLog gives the machine a new change log, as a restart does.
+func (d *driver) resizeChangeLog(chunkSize, keep int) {
+	d.m.changes = changelog.New(chunkSize, keep)
+	check(d.t, d.m.load())
 }

@@ -8,6 +8,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -19,7 +21,7 @@ import (
 // continues where it stopped, or finds nothing to do.
 //
 // Deleted rows cannot be brought back. Therefore links, tokens and idempotency records are deleted only
-// after the clock has moved on for a while, see dueBy.
+// after the clock has moved on for a while, see Txn.DueBy.
 
 const (
 	// clockDoubt is the largest accepted difference between the clocks of the leader and of the caller.
@@ -28,63 +30,31 @@ const (
 	// a row costs rewrittenRow.
 	setClockWork = 10_000
 	rewrittenRow = 10
-	// dueAfter is how far the clock must have moved on before expired links are deleted.
-	dueAfter = time.Hour
 )
 
-// dueBy returns the time that decides which expired links are deleted. The clock reached it at least dueAfter
-// ago, so no link is lost when the clock is wrong for a moment.
-func (m *Machine) dueBy() int64 {
-	s := m.state
-	if !m.uses(3) {
-		return s.Clock
-	}
-	if s.Clock >= s.DueNext+dueAfter.Milliseconds() {
-		s.DueBy, s.DueNext = s.DueNext, s.Clock
-	}
-	return s.DueBy
-}
-
-// sweepBy returns the time that decides which expired tokens and idempotency records are deleted.
-func (m *Machine) sweepBy() int64 {
-	if m.uses(7) {
-		return m.state.DueBy
-	}
-	return m.state.Clock
-}
-
-// now returns the time that decides whether tokens and idempotency records are valid. It is that of the entry, which
-// is right again as soon as the leader's clock is.
-func (m *Machine) now() int64 {
-	if m.uses(7) {
-		return m.entry.time
-	}
-	return m.state.Clock
-}
-
 func (m *Machine) setClock(op *pb.SetClock) (*pb.Result, error) {
-	now := m.entry.time
+	now := m.tx.Time
 	if doubt := clockDoubt.Milliseconds(); op.Time < now-doubt || op.Time > now+doubt {
-		return refuse(pb.Code_CLOCKS_DIFFER, "it is %s by the leader's clock, %s by that of who asks",
+		return refusal.New(pb.Code_CLOCKS_DIFFER, "it is %s by the leader's clock, %s by that of who asks",
 			time.UnixMilli(now).UTC().Format(time.RFC3339), time.UnixMilli(op.Time).UTC().Format(time.RFC3339)), nil
 	}
 	next := max(op.From, "\x00") // lower than the key of any link
 	// A record that was due for deletion stays expired. Before version 7, nothing else kept a repeated
 	// request from getting keys that have been issued to another caller since.
 	const most = setClockWork / rewrittenRow
-	records := m.state.IdempotencyRecords
-	m.sweepIdempotency(m.sweepBy(), most)
-	if gone := records - m.state.IdempotencyRecords; gone == most { // there may be more
+	records := m.tx.State.IdempotencyRecords
+	m.sweepIdempotency(m.tx.SweepBy(), most)
+	if gone := records - m.tx.State.IdempotencyRecords; gone == most { // there may be more
 		return &pb.Result{Count: gone, Next: next}, nil
 	}
-	m.state.Clock, m.state.DueBy, m.state.DueNext = now, min(m.state.DueBy, now), min(m.state.DueNext, now)
+	m.tx.State.Clock, m.tx.State.DueBy, m.tx.State.DueNext = now, min(m.tx.State.DueBy, now), min(m.tx.State.DueNext, now)
 	r := &restamping{m: m, now: now, left: setClockWork}
 	r.sessions()
 	r.tokens()
 	r.webhooks()
 	if m.staged != nil && m.staged.Time > now {
 		m.staged.Time = now
-		m.put(store.Meta, stagedRow, m.staged)
+		m.tx.Put(store.Meta, stagedRow, m.staged)
 	}
 	if err := r.records(); err != nil {
 		return nil, err
@@ -140,9 +110,9 @@ func (r *restamping) tokens() {
 				row.ExpiresAt -= row.CreatedAt - r.now
 			}
 			row.CreatedAt = r.now
-			r.m.put(store.Tokens, []byte(id), row)
+			r.m.tx.Put(store.Tokens, []byte(id), row)
 			r.m.tokens[id] = row
-			r.m.unpublished = true
+			r.m.tx.Unpublished = true
 		}
 	}
 }
@@ -164,15 +134,15 @@ func (r *restamping) webhooks() {
 // records corrects the idempotency records that would be kept for longer than a new one.
 func (r *restamping) records() error {
 	latest := r.now + IdempotencyKept.Milliseconds()
-	for _, row := range r.rows(store.IdempotencyExpiry, timeKey(latest+1, nil), nil) {
-		key, record := row.key[8:], &pb.IdempotencyRecord{}
-		if _, err := r.m.getRow(store.Idempotency, key, record); err != nil {
+	for _, row := range r.m.tx.Rows(store.IdempotencyExpiry, schema.TimeKey(latest+1, nil), nil, r.spend) {
+		key, record := row.Key[8:], &pb.IdempotencyRecord{}
+		if _, err := r.m.tx.Get(store.Idempotency, key, record); err != nil {
 			return err
 		}
 		record.ExpiresAt = latest
-		r.m.put(store.Idempotency, key, record)
-		r.m.batch.Delete(store.IdempotencyExpiry, row.key)
-		r.m.batch.Put(store.IdempotencyExpiry, timeKey(latest, key), nil)
+		r.m.tx.Put(store.Idempotency, key, record)
+		r.m.tx.Batch.Delete(store.IdempotencyExpiry, row.Key)
+		r.m.tx.Batch.Put(store.IdempotencyExpiry, schema.TimeKey(latest, key), nil)
 	}
 	return nil
 }
@@ -180,24 +150,10 @@ func (r *restamping) records() error {
 // quarantine corrects the returned keys that would wait for longer than new ones.
 func (r *restamping) quarantine(s *space) {
 	latest := r.now + Quarantine.Milliseconds()
-	for _, row := range r.rows(store.Quarantine, quarantineKey(s.row.Id, latest+1, 0), spaceKey(s.row.Id+1)) {
-		r.m.batch.Delete(store.Quarantine, row.key)
-		r.m.batch.Put(store.Quarantine, quarantineKey(s.row.Id, latest, binary.BigEndian.Uint64(row.key[12:])), row.value)
+	for _, row := range r.m.tx.Rows(store.Quarantine, quarantineKey(s.row.Id, latest+1, 0), schema.SpaceKey(s.row.Id+1), r.spend) {
+		r.m.tx.Batch.Delete(store.Quarantine, row.Key)
+		r.m.tx.Batch.Put(store.Quarantine, quarantineKey(s.row.Id, latest, binary.BigEndian.Uint64(row.Key[12:])), row.Value)
 	}
-}
-
-type keyedRow struct{ key, value []byte }
-
-// rows returns the rows of a range, as many as the command may still rewrite.
-func (r *restamping) rows(t store.Table, from, to []byte) (rows []keyedRow) {
-	r.m.batch.Scan(t, from, to, func(key, value []byte) bool {
-		ok := r.spend()
-		if ok {
-			rows = append(rows, keyedRow{slices.Clone(key), slices.Clone(value)})
-		}
-		return ok
-	})
-	return rows
 }
 
 // links corrects links, starting at a key. It returns the key to continue at, or "" at the end.
@@ -207,7 +163,7 @@ func (r *restamping) links(from string) (next string, err error) {
 		old, link *pb.Link
 	}
 	var changes []change
-	r.m.batch.Scan(store.Links, []byte(from), nil, func(key, value []byte) bool {
+	r.m.tx.Batch.Scan(store.Links, []byte(from), nil, func(key, value []byte) bool {
 		if r.left <= 0 {
 			next = string(key)
 			return false

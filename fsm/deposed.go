@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -19,10 +21,10 @@ import (
 const MaxLate = 8192
 
 func (m *Machine) releaseLate(lengths []*space, op *pb.Release) *pb.Result {
-	if op.Term >= m.entry.term {
-		return refuse(pb.Code_INVALID, "term %d is not over in term %d", op.Term, m.entry.term)
+	if op.Term >= m.tx.Term {
+		return refusal.New(pb.Code_INVALID, "term %d is not over in term %d", op.Term, m.tx.Term)
 	}
-	recovered := m.lastRecovery()
+	recovered := lostlog.LastRecovery(m.tx.State)
 	result := &pb.Result{}
 	limit := uint64(MaxLate)
 	for _, g := range op.Grants {

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -18,9 +20,7 @@ const (
 	// can exceed it.
 	MaxDomains = 1000
 	// MaxDomainName is the maximum length of a domain's name in bytes, as in the DNS.
-	MaxDomainName = 253
-
-	maxDomainURL = 2048 // bytes
+	MaxDomainName = schema.MaxDomainName
 )
 
 // The refusals that concern domains.
@@ -30,22 +30,6 @@ var (
 	ErrDomainInUse    = errors.New("the domain is in use")
 	ErrTooManyDomains = errors.New("too many domains")
 )
-
-// IsDomainName reports whether a name has the stored form. Front ends convert other spellings, because that
-// depends on the Unicode version of the build.
-func IsDomainName(name string) bool {
-	for label := range strings.SplitSeq(name, ".") {
-		if label == "" || len(label) > 63 || label[0] == '-' || label[len(label)-1] == '-' ||
-			strings.Trim(label, "abcdefghijklmnopqrstuvwxyz0123456789-") != "" {
-			return false
-		}
-	}
-	return len(name) <= MaxDomainName
-}
-
-func isDomainRow(row *pb.Domain) bool {
-	return IsDomainName(row.Name) && max(len(row.RootUrl), len(row.UnknownKeyUrl), len(row.UnknownPathUrl)) <= maxDomainURL
-}
 
 // domainState belongs to the applying goroutine.
 type domainState struct {
@@ -64,11 +48,11 @@ func (d *domainState) count() int {
 
 func (m *Machine) loadDomains() error {
 	m.domains = domainState{rows: map[string]*pb.Domain{}, dirty: map[string]bool{}}
-	err := m.db.Scan(store.Links, []byte(domainMark), nil, func(_, _ []byte) bool {
+	err := m.db.Scan(store.Links, []byte(schema.DomainMark), nil, func(_, _ []byte) bool {
 		m.domains.hadLinks = true
 		return false
 	})
-	return cmp.Or(err, scanRows(m.db, store.Domains, func(_ []byte, row *pb.Domain) error {
+	return cmp.Or(err, schema.ScanRows(m.db, store.Domains, func(_ []byte, row *pb.Domain) error {
 		m.domains.rows[row.Name] = row
 		return nil
 	}))
@@ -79,7 +63,7 @@ func (m *Machine) needDomain(name string) *pb.Result {
 	if name == "" || name == DefaultDomain || m.domains.rows[name] != nil {
 		return nil
 	}
-	return refuse(pb.Code_DOMAIN_NOT_FOUND, "%s; an admin can add it with 'kgs domains add'", name)
+	return refusal.New(pb.Code_DOMAIN_NOT_FOUND, "%s; an admin can add it with 'kgs domains add'", name)
 }
 
 func (m *Machine) putDomain(op *pb.PutDomain) *pb.Result {
@@ -87,24 +71,24 @@ func (m *Machine) putDomain(op *pb.PutDomain) *pb.Result {
 	if old := m.domains.rows[op.Name]; old != nil {
 		row = proto.CloneOf(old)
 	}
-	set(&row.RootUrl, op.RootUrl)
-	set(&row.UnknownKeyUrl, op.UnknownKeyUrl)
-	set(&row.UnknownPathUrl, op.UnknownPathUrl)
+	schema.Patch(&row.RootUrl, op.RootUrl)
+	schema.Patch(&row.UnknownKeyUrl, op.UnknownKeyUrl)
+	schema.Patch(&row.UnknownPathUrl, op.UnknownPathUrl)
 	switch missing := m.needDomain(op.Name); {
-	case !isDomainRow(row) || !m.uses(6):
-		return refuse(pb.Code_INVALID, "domain %.80q", op.Name)
+	case !schema.IsValidDomain(row) || !m.tx.Uses(cmdset.Domains):
+		return refusal.New(pb.Code_INVALID, "domain %.80q", op.Name)
 	case !op.Create && missing != nil:
 		return missing
 	case op.Create && missing == nil:
-		return refuse(pb.Code_DOMAIN_EXISTS, "%s", op.Name)
+		return refusal.New(pb.Code_DOMAIN_EXISTS, "%s", op.Name)
 	case op.Create && m.domains.count() >= MaxDomains:
-		return refuse(pb.Code_TOO_MANY_DOMAINS, "the limit is %d; delete unused ones", MaxDomains)
+		return refusal.New(pb.Code_TOO_MANY_DOMAINS, "the limit is %d; delete unused ones", MaxDomains)
 	case op.Create:
-		row.CreatedAt = m.state.Clock
+		row.CreatedAt = m.tx.State.Clock
 	}
-	m.put(store.Domains, []byte(row.Name), row)
-	m.domains.rows[row.Name], m.unpublished = row, true
-	return &pb.Result{Domain: withLinks(proto.CloneOf(row), m.state)}
+	m.tx.Put(store.Domains, []byte(row.Name), row)
+	m.domains.rows[row.Name], m.tx.Unpublished = row, true
+	return &pb.Result{Domain: withLinks(proto.CloneOf(row), m.tx.State)}
 }
 
 // deleteDomain leaves the tombstones of the domain's links, so their aliases stay used if it is added again.
@@ -112,39 +96,39 @@ func (m *Machine) deleteDomain(op *pb.DeleteDomain) *pb.Result {
 	row := m.domains.rows[op.Name]
 	switch {
 	case op.Name == DefaultDomain:
-		return refuse(pb.Code_DOMAIN_IN_USE, "the default domain cannot be deleted")
+		return refusal.New(pb.Code_DOMAIN_IN_USE, "the default domain cannot be deleted")
 	case row == nil:
-		return refuse(pb.Code_DOMAIN_NOT_FOUND, "%s", op.Name)
+		return refusal.New(pb.Code_DOMAIN_NOT_FOUND, "%s", op.Name)
 	case row.Links > 0:
-		return refuse(pb.Code_DOMAIN_IN_USE, "%s has links (%d); delete them first", op.Name, row.Links)
+		return refusal.New(pb.Code_DOMAIN_IN_USE, "%s has links (%d); delete them first", op.Name, row.Links)
 	}
 	var tokens, expired []string // they would be valid again for the next user of the name
 	for id, token := range m.tokens {
 		switch {
 		case token.Domain != op.Name:
-		case !tokenExpired(token, m.now()):
+		case !tokenExpired(token, m.tx.Now()):
 			tokens = append(tokens, id)
-		case m.uses(7): // perhaps only by a wrong clock
+		case m.tx.Uses(cmdset.ExpiryByEntryTime): // perhaps only by a wrong clock
 			expired = append(expired, id)
 		}
 	}
 	if len(tokens) > 0 {
-		return refuse(pb.Code_DOMAIN_IN_USE, "%s has tokens (%d), such as %s; revoke them first", op.Name, len(tokens), slices.Min(tokens))
+		return refusal.New(pb.Code_DOMAIN_IN_USE, "%s has tokens (%d), such as %s; revoke them first", op.Name, len(tokens), slices.Min(tokens))
 	}
 	for _, hook := range m.hooks.all {
 		if hook.Domain == op.Name {
-			return refuse(pb.Code_DOMAIN_IN_USE, "%s has the webhook %s; delete it first", op.Name, hook.Id)
+			return refusal.New(pb.Code_DOMAIN_IN_USE, "%s has the webhook %s; delete it first", op.Name, hook.Id)
 		}
 	}
 	slices.Sort(expired)
 	for _, id := range expired {
 		m.deleteToken(id)
 	}
-	m.batch.Delete(store.Domains, []byte(op.Name))
-	m.batch.Delete(store.LinkVisits, missKey(op.Name))
+	m.tx.Batch.Delete(store.Domains, []byte(op.Name))
+	m.tx.Batch.Delete(store.LinkVisits, missKey(op.Name))
 	delete(m.domains.rows, op.Name)
 	delete(m.domains.dirty, op.Name)
-	m.unpublished = true
+	m.tx.Unpublished = true
 	return &pb.Result{Domain: row}
 }
 
@@ -153,7 +137,7 @@ func (m *Machine) countInDomain(id string, links int) {
 	name, _ := SplitID(id)
 	if row := m.domains.rows[name]; row != nil {
 		row.Links += uint64(links)
-		m.state.DomainLinks += uint64(links)
+		m.tx.State.DomainLinks += uint64(links)
 		m.domains.dirty[name], m.domains.hadLinks = true, true
 	}
 }
@@ -163,7 +147,7 @@ func (m *Machine) writeDomains() {
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(m.domains.dirty)) {
-		m.put(store.Domains, []byte(name), m.domains.rows[name])
+		m.tx.Put(store.Domains, []byte(name), m.domains.rows[name])
 	}
 	clear(m.domains.dirty)
 }

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -10,17 +12,17 @@ import (
 
 // markBound records that a key has a link outside the default domain.
 func (m *Machine) markBound(key string) {
-	m.put(store.Links, []byte(boundMark+key), &pb.Link{DeletedAt: 1})
+	m.tx.Put(store.Links, []byte(schema.BoundMark+key), &pb.Link{DeletedAt: 1})
 }
 
 // hadLink reports whether a key has or had a link in the default domain, or was passed to markBound.
 func (m *Machine) hadLink(key []byte) bool {
-	return m.batch.Has(store.Links, key) || m.domains.hadLinks && m.batch.Has(store.Links, append([]byte(boundMark), key...))
+	return m.tx.Batch.Has(store.Links, key) || m.domains.hadLinks && m.tx.Batch.Has(store.Links, append([]byte(schema.BoundMark), key...))
 }
 
 func viewHadLink(view *store.View, key string) (had bool, err error) {
 	if _, had, err = view.Get(store.Links, []byte(key)); !had && err == nil {
-		_, had, err = view.Get(store.Links, []byte(boundMark+key))
+		_, had, err = view.Get(store.Links, []byte(schema.BoundMark+key))
 	}
 	return had, err
 }
@@ -29,7 +31,7 @@ func viewHadLink(view *store.View, key string) (had bool, err error) {
 // case-insensitive key space, the position may belong to an older spelling in the same domain, which no lookup
 // would find. So the alias must exist in its canonical form.
 func (m *Machine) isShared(s *space, used *pb.Used, alias string) bool {
-	return m.uses(6) && used.Purpose == pb.Purpose_ALIAS && (!s.row.CaseInsensitive || m.hadLink([]byte(alias)))
+	return m.tx.Uses(cmdset.Domains) && used.Purpose == pb.Purpose_ALIAS && (!s.row.CaseInsensitive || m.hadLink([]byte(alias)))
 }
 
 // hasLinkAnywhere reports whether a key has a link in any domain.

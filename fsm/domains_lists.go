@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -14,7 +15,7 @@ import (
 // domain returns the row of a domain with its number of links. It is empty if there is no such domain.
 func (r listReader) domain(name string) (*pb.Domain, error) {
 	row, state := &pb.Domain{}, &pb.ClusterState{}
-	err := cmp.Or(r.row(store.Domains, []byte(name), row), r.row(store.Meta, stateRow, state))
+	err := cmp.Or(r.row(store.Domains, []byte(name), row), r.row(store.Meta, schema.StateKey, state))
 	row.Name = name
 	return withLinks(row, state), err
 }
@@ -34,7 +35,7 @@ func (r listReader) narrowing(domain string) (string, error) {
 		return domain, nil
 	}
 	state := &pb.ClusterState{}
-	if err := r.row(store.Meta, stateRow, state); err != nil || state.DomainLinks == 0 {
+	if err := r.row(store.Meta, schema.StateKey, state); err != nil || state.DomainLinks == 0 {
 		return "", err
 	}
 	return domain, nil

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -129,7 +130,7 @@ func TestRestoreDomains(t *testing.T) {
 		d.refused(pb.Code_ALIAS_TAKEN, later[1])
 		d.restored(d.backup(), 0)
 
-		d.poke(store.Domains, []byte(oneDomain), must(marshal.Marshal(&pb.Domain{Name: oneDomain})))
+		d.poke(store.Domains, []byte(oneDomain), must(schema.Marshal(&pb.Domain{Name: oneDomain})))
 		_, err := VerifyBackup(bytes.NewReader(d.backup()))
 		equal(t, errors.Is(err, ErrBackup), true)
 	}
@@ -209,7 +210,7 @@ func randomDomainCommand(random *rand.Rand) *pb.Command {
 	domain, key := []string{"", oneDomain, otherDomain}[random.IntN(3)], fmt.Sprint(100_000+random.IntN(25))
 	link := &pb.Link{Url: "https://b.example/", Owner: []string{"", "ann"}[random.IntN(2)], Tags: []string{fmt.Sprint("t", random.IntN(2))}}
 	id := LinkID(domain, key)
-	return []*pb.Command{addDomain(domain), deleteDomain(domain), cmd(&pb.PutDomain{Name: domainOf(id), RootUrl: &key}),
+	return []*pb.Command{addDomain(domain), deleteDomain(domain), cmd(&pb.PutDomain{Name: schema.DomainOf(id), RootUrl: &key}),
 		cmd(&pb.CreateLink{Domain: domain, Alias: key, Link: link}), cmd(&pb.CreateLink{Domain: domain, FindIfExists: true, Link: link}),
 		deleteLink(id), cmd(&pb.UpdateLink{Key: id, SetTags: true, Tags: link.Tags}), addVisits(id, &pb.Visits{Visits: 2}),
 		buildIndex(listIndex(16*random.IntN(8) + random.IntN(4)))}[random.IntN(9)]

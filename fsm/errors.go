@@ -3,10 +3,9 @@ package fsm
 import (
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
-	"unicode/utf8"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/receipts"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -69,9 +68,6 @@ func (e *IndexError) Error() string {
 }
 func (e *IndexError) Unwrap() error { return ErrIndexBuilding }
 
-// ErrWatchGone means that this node no longer has all of the requested changes.
-var ErrWatchGone = errors.New("these changes are no longer available at this node: try another node, or list the links and watch from the X-Kgs-Index of the first page")
-
 // ErrBackup means that the data is not a complete, undamaged backup of a known version. Its text is part of a
 // replicated refusal, so it must not change.
 var ErrBackup = errors.New("not a sound backup")
@@ -81,11 +77,6 @@ var ErrOutcomeUnknown = errors.New("outcome unknown")
 
 // ErrDiverged means that this replica's state differs from the leader's at the same index.
 var ErrDiverged = errors.New("this node's state differs from the leader's")
-
-// ErrDamaged means that this replica's tables contradict each other.
-var ErrDamaged = errors.New("the key tables of this node are damaged (if the cluster has other members, " +
-	"remove this node and join it again with a new data directory; if it is the only member, keep this directory, " +
-	"and restore a backup into a new one with `kgs snapshot restore`)")
 
 // ErrUnknownCommand means that the log contains a command that this version cannot apply.
 var ErrUnknownCommand = errors.New("the log contains a command of a newer version: upgrade this node")
@@ -152,37 +143,19 @@ func ResultError(r *pb.Result) error {
 	if r.Detail == "" {
 		return err
 	}
-	if r.Detail == errReceipt.Error() { // the stored text is replicated state, so it cannot change
+	if r.Detail == receipts.ErrInvalid.Error() { // the stored text is replicated state, so it cannot change
 		return fmt.Errorf("%w: it belongs to another owner or cluster, or is damaged", err)
 	}
 	return fmt.Errorf("%w: %s", err, LinkName(r.Detail)) // details may start with the ID of a link
 }
 
-func refuse(code pb.Code, format string, args ...any) *pb.Result {
-	return &pb.Result{Code: code, Detail: fmt.Sprintf(format, args...)}
-}
+// ErrDamaged means that this replica's tables contradict each other.
+var ErrDamaged = schema.ErrDamaged
 
-// maxDetail limits the text of a refusal, in bytes. The text is stored as long as the result.
-const maxDetail = 1000
-
-// fixedText makes the text of a refusal identical on all builds: %q escapes what is not printable, and that
-// depends on the Unicode version of the Go release. It shortens a long text in the middle.
-func fixedText(text string) string {
-	if from := strings.IndexByte(text, '"'); from >= 0 {
-		quoted := []byte(text[:from])
-		for _, r := range text[from:] {
-			if r < utf8.RuneSelf {
-				quoted = append(quoted, byte(r))
-			} else {
-				escaped := strconv.QuoteRuneToASCII(r)
-				quoted = append(quoted, escaped[1:len(escaped)-1]...)
-			}
-		}
-		text = string(quoted)
+// refusalError is ResultError for a check that returns nil if it passes.
+func refusalError(refused *pb.Result) error {
+	if refused == nil {
+		return nil
 	}
-	if len(text) <= maxDetail {
-		return text
-	}
-	const end = (maxDetail - len("...")) / 2
-	return strings.ToValidUTF8(text[:end], "") + "..." + strings.ToValidUTF8(text[len(text)-end:], "")
+	return ResultError(refused)
 }

@@ -4,6 +4,10 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -29,12 +33,12 @@ func (m *Machine) raiseFloor(lengths []*space, floor uint64, grow bool) *pb.Resu
 
 // refuseFloor refuses a floor that would leave a key space without keys. last is the row of its last length.
 func (m *Machine) refuseFloor(last *pb.Keyspace, floor uint64, grow bool) *pb.Result {
-	before, _ := placeOf(last, rowsOf(m.spaces))
-	if size := before + spaceOf(last).Size(); floor >= size && !grow {
-		return refuse(pb.Code_INVALID_KEYSPACE, "the floor %d leaves nothing of %d positions, and the key space is not to grow", floor, size)
+	before, _ := spacerow.Place(last, rowsOf(m.spaces))
+	if size := before + spacerow.Space(last).Size(); floor >= size && !grow {
+		return refusal.New(pb.Code_INVALID_KEYSPACE, "the floor %d leaves nothing of %d positions, and the key space is not to grow", floor, size)
 	}
-	named := Floors{Named: []*pb.Floor{{Keyspace: last.Name, Position: floor}}}
-	refused := named.refuseUnreachable(last, rowsOf(m.spaces))
+	named := burn.Floors{Named: []*pb.Floor{{Keyspace: last.Name, Position: floor}}}
+	refused := named.RefuseUnreachable(last, rowsOf(m.spaces))
 	if refused != nil {
 		refused.Code = pb.Code_INVALID_KEYSPACE
 	}
@@ -45,10 +49,10 @@ func (m *Machine) refuseFloor(last *pb.Keyspace, floor uint64, grow bool) *pb.Re
 // the log was lost in which leases may have jumped. first and last are the rows of these lengths.
 func (m *Machine) effectiveFloor(first, last *pb.Keyspace, floor uint64, grow bool) (uint64, *pb.Result) {
 	refused := m.refuseFloor(last, floor, grow)
-	if refused != nil || floor == 0 || !lossesOf(m.state.Recoveries).Jumps {
+	if refused != nil || floor == 0 || !lostlog.Losses(m.tx.State.Recoveries).Jumps {
 		return floor, refused
 	}
-	raised := aboveJumps(floor, first)
+	raised := burn.AboveJumps(floor, first)
 	if refused = m.refuseFloor(last, raised, grow); refused != nil {
 		refused.Detail += fmt.Sprintf("; it includes %d positions that lost leaders may have skipped", raised-floor)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/burn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -71,7 +72,7 @@ func TestFloorsOfRecovery(t *testing.T) {
 	op := &pb.RecoverCluster{Node: &pb.Node{Id: "n1"}, Floor: 3_000_000,
 		Floors: []*pb.Floor{{Keyspace: digits, Position: 200_000}, {Keyspace: "nope", Position: 7}}}
 	told := d.ok(cmd(op)).Restored
-	for i, mark := range []uint64{200_000, 3_000_000, adoptMargin} {
+	for i, mark := range []uint64{200_000, 3_000_000, burn.AdoptedKeys} {
 		equal(t, told.Keyspaces[i].HighWaterMark, mark)
 		equal(t, must(d.m.Keyspaces())[i].HighWaterMark, mark)
 	}

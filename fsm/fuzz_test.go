@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"bytes"
 	"errors"
 	"math/rand/v2"
 	"testing"
@@ -202,38 +201,4 @@ func (d *driver) checkAllCounters() {
 			d.checkCounters(row.Name)
 		}
 	}
-}
-
-// A receipt is only accepted in its sealed form. The contents under a valid seal have the same meaning after
-// they are decoded and sealed again.
-func FuzzReceipt(f *testing.F) {
-	f.Add(Receipt{Space: 1, Grants: []Grant{{1, 2, 3}, {4, 1 << 60, 1 << 63}}}.Seal(nil, testSecret), 17)
-	f.Add(Receipt{Space: 2, Grants: []Grant{{9, 9, 9}}}.Seal(nil, testSecret), 8*receiptMAC)
-	f.Add(Receipt{}.Seal(nil, testSecret), 0)
-	f.Add([]byte{1}, 1)
-	f.Fuzz(func(t *testing.T, sealed []byte, flip int) {
-		if _, err := OpenReceipt(testSecret, sealed); err == nil && len(sealed) > 0 {
-			at := int(uint(flip) % uint(8*len(sealed)))
-			sealed[at/8] ^= 1 << (at % 8)
-			if _, err := OpenReceipt(testSecret, sealed); err == nil {
-				t.Fatalf("accepted with bit %d flipped", at)
-			}
-		}
-		body := sealed[min(len(sealed), receiptHeader):]
-		mac := seal(testSecret, receiptVersion, body)
-		r, err := OpenReceipt(testSecret, append(append([]byte{receiptVersion}, mac[:]...), body...))
-		if err != nil {
-			return
-		}
-		again, err := OpenReceipt(testSecret, r.Seal(nil, testSecret))
-		check(t, err)
-		if !bytes.Equal(again.Seal(nil, testSecret), r.Seal(nil, testSecret)) || len(again.Grants) != len(r.Grants) {
-			t.Fatalf("%v became %v", r, again)
-		}
-		for _, g := range r.Grants {
-			if _, ok := r.lease(g.From); g.Count > 0 && !ok {
-				t.Fatalf("%v does not hold its first position", g)
-			}
-		}
-	})
 }

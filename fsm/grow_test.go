@@ -10,6 +10,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -125,16 +127,16 @@ func TestGrowthIsRefused(t *testing.T) {
 	wordy := &pb.Keyspace{Name: "wordy", Alphabet: "0123456789", Length: 6, Prefix: string(bytes.Repeat([]byte("x"), 58)), Grow: proto.Bool(true)}
 	fits := &pb.Keyspace{Name: "fits", Alphabet: "0123456789", Length: 17, Prefix: "fits", Grow: proto.Bool(true)}
 	for _, row := range []*pb.Keyspace{long, wordy} {
-		if _, refused := nextLength(row, nil); refused.GetCode() != pb.Code_INVALID_KEYSPACE {
+		if _, refused := burn.NextLength(row, nil); refused.GetCode() != pb.Code_INVALID_KEYSPACE {
 			t.Errorf("%s: %v", row.Name, refused)
 		}
 	}
-	next, refused := nextLength(fits, nil)
+	next, refused := burn.NextLength(fits, nil)
 	equal(t, refused, (*pb.Result)(nil))
-	if _, refused := nextLength(next, nil); refused.GetCode() != pb.Code_INVALID_KEYSPACE {
+	if _, refused := burn.NextLength(next, nil); refused.GetCode() != pb.Code_INVALID_KEYSPACE {
 		t.Errorf("19 digits: %v", refused)
 	}
-	if _, refused := nextLength(sevenDigits, nil); refused.GetCode() != pb.Code_KEYSPACE_EXHAUSTED {
+	if _, refused := burn.NextLength(sevenDigits, nil); refused.GetCode() != pb.Code_KEYSPACE_EXHAUSTED {
 		t.Errorf("a named key space grows without being told to: %v", refused)
 	}
 	// A new key space that shares keys with a grown one is refused.
@@ -235,7 +237,7 @@ func TestBackupChecksLengths(t *testing.T) {
 		var err error
 		for _, row := range append(slices.Clone(rows[:3]), row) {
 			if err == nil {
-				err = c.keyspace(spaceKey(row.Id), must(proto.Marshal(row)))
+				err = c.keyspace(schema.SpaceKey(row.Id), must(proto.Marshal(row)))
 			}
 		}
 		if (err == nil) != (name == "") {
@@ -244,8 +246,8 @@ func TestBackupChecksLengths(t *testing.T) {
 	}
 	rows[0].HighWaterMark--
 	c := newBackupCheck(&pb.BackupHeader{NextKeyspace: 9})
-	check(t, c.keyspace(spaceKey(1), must(proto.Marshal(rows[0]))))
-	if c.keyspace(spaceKey(4), must(proto.Marshal(rows[3]))) == nil {
+	check(t, c.keyspace(schema.SpaceKey(1), must(proto.Marshal(rows[0]))))
+	if c.keyspace(schema.SpaceKey(4), must(proto.Marshal(rows[3]))) == nil {
 		t.Error("accepted a key space that grew before all its keys were generated")
 	}
 }

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"math"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -32,7 +34,7 @@ var (
 )
 
 func permutationOf(row *pb.Keyspace) *keyspace.Permutation {
-	perm, err := keyspace.NewPermutation(spaceOf(row), row.PermutationKey)
+	perm, err := keyspace.NewPermutation(spacerow.Space(row), row.PermutationKey)
 	if err != nil {
 		panic(err)
 	}
@@ -410,3 +412,10 @@ func equal(t tester, got, want any) {
 		t.Fatalf("got %v, want %v", got, want)
 	}
 }
+
+// Limits of the machine's parts, which the tests exceed or count on.
+const (
+	dueAfter      = time.Hour
+	restoreMargin = 100_000
+	marginShare   = 100
+)

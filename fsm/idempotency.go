@@ -10,6 +10,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -37,12 +40,12 @@ func (m *Machine) applyIdempotent(cmd *pb.Command) (*pb.Result, error) {
 		return m.stamped(result), err
 	}
 	record := &pb.IdempotencyRecord{}
-	found, err := m.getRow(store.Idempotency, []byte(key.Key), record)
+	found, err := m.tx.Get(store.Idempotency, []byte(key.Key), record)
 	if err != nil {
 		return nil, err
 	}
-	if found && isExpired(record, m.state, m.entry.time) { // but not swept yet
-		m.forgetRecord(timeKey(record.ExpiresAt, []byte(key.Key)))
+	if found && isExpired(record, m.tx.State, m.tx.Time) { // but not swept yet
+		m.forgetRecord(schema.TimeKey(record.ExpiresAt, []byte(key.Key)))
 		found = false
 	}
 	if found {
@@ -64,22 +67,22 @@ func (m *Machine) applyIdempotent(cmd *pb.Command) (*pb.Result, error) {
 	if created(cmd, result) {
 		kept = &pb.Result{Index: result.Index, Term: result.Term, Key: result.Key, Link: &pb.Link{CreatedAt: result.Link.CreatedAt}}
 	}
-	record.Result, err = marshal.Marshal(kept)
+	record.Result, err = schema.Marshal(kept)
 	if err != nil {
 		return nil, err
 	}
 	record.Session, record.Seq = cmd.Request.GetSession(), cmd.Request.GetSeq()
-	record.ExpiresAt = m.state.Clock + IdempotencyKept.Milliseconds()
-	m.put(store.Idempotency, []byte(key.Key), record)
-	m.batch.Put(store.IdempotencyExpiry, timeKey(record.ExpiresAt, []byte(key.Key)), nil)
-	m.state.IdempotencyRecords++
+	record.ExpiresAt = m.tx.State.Clock + IdempotencyKept.Milliseconds()
+	m.tx.Put(store.Idempotency, []byte(key.Key), record)
+	m.tx.Batch.Put(store.IdempotencyExpiry, schema.TimeKey(record.ExpiresAt, []byte(key.Key)), nil)
+	m.tx.State.IdempotencyRecords++
 	return result, nil
 }
 
 // isExpired reports whether a record no longer answers a request that the leader has received at a time.
 func isExpired(record *pb.IdempotencyRecord, state *pb.ClusterState, now int64) bool {
-	if version := inUse(state); version < 7 {
-		return version >= 3 && record.ExpiresAt <= state.Clock
+	if version := cmdset.Of(state); version < cmdset.ExpiryByEntryTime {
+		return version >= cmdset.RecordLimits && record.ExpiresAt <= state.Clock
 	}
 	if record.ExpiresAt <= max(now, state.DueBy) {
 		return true
@@ -92,9 +95,9 @@ func isExpired(record *pb.IdempotencyRecord, state *pb.ClusterState, now int64) 
 // estimateReissued sets ReissuedTo, which versions before 7 did not keep. It covers the records that are still stored
 // although a quarantine of their keys can have ended: if the clock is wrong, they become valid again.
 func (m *Machine) estimateReissued() {
-	overdue := timeKey(max(0, m.state.Clock-(Quarantine-IdempotencyKept).Milliseconds()+1), nil)
+	overdue := schema.TimeKey(max(0, m.tx.State.Clock-(Quarantine-IdempotencyKept).Milliseconds()+1), nil)
 	first := func(from, to []byte) (key []byte) {
-		m.batch.Scan(store.IdempotencyExpiry, from, to, func(row, _ []byte) bool {
+		m.tx.Batch.Scan(store.IdempotencyExpiry, from, to, func(row, _ []byte) bool {
 			key = slices.Clone(row[8:])
 			return false
 		})
@@ -103,14 +106,14 @@ func (m *Machine) estimateReissued() {
 	if first(nil, overdue) == nil {
 		return
 	}
-	next := &pb.Result{Index: m.entry.index} // records expire in the order of their entries
+	next := &pb.Result{Index: m.tx.Index} // records expire in the order of their entries
 	if key := first(overdue, nil); key != nil {
 		record := &pb.IdempotencyRecord{}
-		if err := cmp.Or(readRow(m.batch, store.Idempotency, key, record), proto.Unmarshal(record.Result, next)); err != nil {
-			m.damage = fmt.Errorf("table %s: %w", store.Idempotency, err)
+		if err := cmp.Or(schema.ReadRow(m.tx.Batch, store.Idempotency, key, record), proto.Unmarshal(record.Result, next)); err != nil {
+			m.tx.Fail(fmt.Errorf("table %s: %w", store.Idempotency, err))
 		}
 	}
-	m.state.ReissuedTo = next.Index - 1
+	m.tx.State.ReissuedTo = next.Index - 1
 }
 
 // roomFor reports whether the answer to cmd will be stored. It returns a refusal if the answer would have to
@@ -119,9 +122,9 @@ func (m *Machine) roomFor(cmd *pb.Command) (remembered bool, refused *pb.Result)
 	if cmd.GetBeginRestore() != nil { // the key is for the outcome of the job
 		return false, nil
 	}
-	if !m.uses(3) {
-		if m.state.IdempotencyRecords >= maxRecords2 {
-			refused = refuse(pb.Code_TOO_MANY_RECORDS, "%d keys; they are kept for %s", m.state.IdempotencyRecords, IdempotencyKept)
+	if !m.tx.Uses(cmdset.RecordLimits) {
+		if m.tx.State.IdempotencyRecords >= maxRecords2 {
+			refused = refusal.New(pb.Code_TOO_MANY_RECORDS, "%d keys; they are kept for %s", m.tx.State.IdempotencyRecords, IdempotencyKept)
 		}
 		return true, refused
 	}
@@ -129,19 +132,19 @@ func (m *Machine) roomFor(cmd *pb.Command) (remembered bool, refused *pb.Result)
 	if cmd.GetCreateLink() != nil {
 		limit = maxCreations
 	}
-	if m.state.IdempotencyRecords >= limit { // some records may have expired without having been swept yet
-		m.sweepIdempotency(m.now(), sweepForRoom)
+	if m.tx.State.IdempotencyRecords >= limit { // some records may have expired without having been swept yet
+		m.sweepIdempotency(m.tx.Now(), sweepForRoom)
 	}
 	switch {
-	case m.state.IdempotencyRecords < limit:
+	case m.tx.State.IdempotencyRecords < limit:
 		return true, nil
 	case cmd.GetRestoreBackup() != nil: // restores are rare, and repeating one would undo all changes made since
 		return true, nil
 	case cmd.GetDeleteLink() != nil, cmd.GetRevokeToken() != nil: // a retry finds nothing left to do, which is harmless
 		return false, nil
 	}
-	return false, refuse(pb.Code_TOO_MANY_RECORDS, "%d, each for %s: send the request without one, or again when the oldest are forgotten",
-		m.state.IdempotencyRecords, IdempotencyKept)
+	return false, refusal.New(pb.Code_TOO_MANY_RECORDS, "%d, each for %s: send the request without one, or again when the oldest are forgotten",
+		m.tx.State.IdempotencyRecords, IdempotencyKept)
 }
 
 func (m *Machine) replay(cmd *pb.Command, record *pb.IdempotencyRecord) (*pb.Result, error) {
@@ -156,7 +159,7 @@ func (m *Machine) replay(cmd *pb.Command, record *pb.IdempotencyRecord) (*pb.Res
 func recordedAnswer(cmd *pb.Command, record *pb.IdempotencyRecord) (*pb.Result, error) {
 	if !bytes.Equal(record.Fingerprint, cmd.Idempotency.Fingerprint) {
 		key, _, _ := strings.Cut(cmd.Idempotency.Key, "\x01") // in the form in which the client sent it
-		return refuse(pb.Code_IDEMPOTENCY_MISMATCH, "%q", key), nil
+		return refusal.New(pb.Code_IDEMPOTENCY_MISMATCH, "%q", key), nil
 	}
 	result := &pb.Result{}
 	if err := proto.Unmarshal(record.Result, result); err != nil {
@@ -172,14 +175,14 @@ func recordedAnswer(cmd *pb.Command, record *pb.IdempotencyRecord) (*pb.Result, 
 
 // sweepIdempotency removes up to limit records that had expired at a time.
 func (m *Machine) sweepIdempotency(by int64, limit int) {
-	for _, key := range m.dueRows(store.IdempotencyExpiry, by, limit) {
+	for _, key := range m.tx.DueRows(store.IdempotencyExpiry, by, limit) {
 		m.forgetRecord(key)
 	}
 }
 
 // forgetRecord deletes the idempotency record that belongs to a row of idempotency_expiry.
 func (m *Machine) forgetRecord(expiry []byte) {
-	m.batch.Delete(store.IdempotencyExpiry, expiry)
-	m.batch.Delete(store.Idempotency, expiry[8:])
-	m.state.IdempotencyRecords--
+	m.tx.Batch.Delete(store.IdempotencyExpiry, expiry)
+	m.tx.Batch.Delete(store.Idempotency, expiry[8:])
+	m.tx.State.IdempotencyRecords--
 }

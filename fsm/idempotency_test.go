@@ -95,7 +95,7 @@ func TestIdempotencyExpiryIsBounded(t *testing.T) {
 func TestIdempotencyRecordsAreBounded(t *testing.T) {
 	d := newDriver(t)
 	d.ok(idempotent(generate(digits, 1), "old"))
-	d.m.state.IdempotencyRecords = MaxIdempotencyRecords
+	d.m.tx.State.IdempotencyRecords = MaxIdempotencyRecords
 	d.refused(pb.Code_TOO_MANY_RECORDS, idempotent(generate(digits, 1), "new"))
 	equal(t, d.do(idempotent(generate(digits, 1), "old")).Replayed, true)
 	d.ok(generate(digits, 1))

@@ -5,9 +5,10 @@ import (
 	"math"
 	"slices"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/jump"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
-	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // Leases take the lowest unused positions from a cursor on. Each carries a random number that the leader drew
@@ -25,7 +26,7 @@ func (m *Machine) jump(s *space, random uint64) {
 	if random == 0 {
 		return
 	}
-	if row.JumpTerm = m.entry.term; random == row.Jump {
+	if row.JumpTerm = m.tx.Term; random == row.Jump {
 		return
 	}
 	if row.Jump == 0 {
@@ -46,7 +47,7 @@ func (m *Machine) jump(s *space, random uint64) {
 // ring returns the positions at which a jump can land. Version 7 leaves out those that were leased before, so each
 // returned buffer moves its ring up.
 func (m *Machine) ring(s *space) jump.Ring {
-	if !m.uses(8) {
+	if !m.tx.Uses(cmdset.JumpsAmongUnused) {
 		return jump.Ring{Size: s.perm.Size(), Frontier: s.row.LeasedTo, Free: s.row.Skipped, Runs: m.skipped(s).From}
 	}
 	return jump.Ring{Size: s.perm.Size(), Frontier: s.row.HighWaterMark, Free: s.row.Unused, Runs: m.unused(s).From}
@@ -55,7 +56,7 @@ func (m *Machine) ring(s *space) jump.Ring {
 // rewind makes the next jump start at a buffer that its leader has returned, and not behind it. Otherwise a few
 // restarts would take the jumps round the ring of a small key space, and back to the keys of a lost history.
 func (m *Machine) rewind(s *space, returned keyspace.Run) {
-	if m.uses(8) && returned.From >= s.row.Cursor {
+	if m.tx.Uses(cmdset.JumpsAmongUnused) && returned.From >= s.row.Cursor {
 		s.row.Reached = min(s.row.Reached, returned.From)
 	}
 }
@@ -74,7 +75,7 @@ func (m *Machine) takeUnused(s *space, count uint64) (runs, skipped []keyspace.R
 				row.Reached = max(row.Reached, span.To)
 			}
 		}
-		runs, count = append(runs, taken...), count-lengthOfRuns(taken)
+		runs, count = append(runs, taken...), count-schema.CountPositions(taken)
 		return count > 0 && len(runs) < maxLeaseRuns && row.Cursor > 0
 	}
 	if !take() {
@@ -94,15 +95,8 @@ func (m *Machine) unskip(s *space, run keyspace.Run) []keyspace.Run {
 		return nil
 	}
 	removed := m.skipped(s).TakeIn(run, math.MaxUint64, math.MaxInt)
-	s.row.Skipped -= lengthOfRuns(removed)
+	s.row.Skipped -= schema.CountPositions(removed)
 	return removed
-}
-
-func lengthOfRuns(runs []keyspace.Run) (n uint64) {
-	for _, run := range runs {
-		n += run.Len()
-	}
-	return n
 }
 
 // joinRuns sorts disjoint runs and merges those that touch.
@@ -116,10 +110,4 @@ func joinRuns(runs []keyspace.Run) (joined []keyspace.Run) {
 		}
 	}
 	return joined
-}
-
-// aboveJumps adds to a floor the positions that jumps may have skipped below it, so that an admin only has to
-// count keys. The floor counts from the first position of the row's length.
-func aboveJumps(floor uint64, row *pb.Keyspace) uint64 {
-	return jump.Above(floor, spaceOf(row).Size(), uint64(len(row.Alphabet)))
 }

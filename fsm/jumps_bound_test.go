@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/jump"
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -85,7 +86,7 @@ func (b *buffered) depose() {
 func (b *buffered) frontier() uint64 {
 	rows := must(b.m.Lengths(digits))
 	last := rows[len(rows)-1]
-	before, _ := placeOf(last, rows)
+	before, _ := spacerow.Place(last, rows)
 	return before + last.LeasedTo
 }
 
@@ -103,7 +104,7 @@ func TestAutomaticFloorCoversCleanRestarts(t *testing.T) {
 	j := newJumper(t, "new", 13)
 	equal(t, j.restoreJob(file, &pb.BeginRestore{AutoFloor: true}).Code, pb.Code_OK)
 	if row := j.keyspace(digits); row.Used <= highest || row.Unused > 0 {
-		t.Errorf("position %d was issued: %v", highest, withoutSecret(row))
+		t.Errorf("position %d was issued: %v", highest, spacerow.WithoutSecret(row))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
 )
@@ -27,7 +28,7 @@ func (w *jumpWorld) both(c *pb.Command) *pb.Result {
 	expectAnswer(w.t, c, got, w.model.Apply(w.index, w.term, e)[0])
 	for i, s := range w.model.Spaces {
 		if row := w.m.spaces[i].row; !proto.Equal(row, s.Row) {
-			w.t.Fatalf("after %.200v\n got %v\nwant %v", c, withoutSecret(row), withoutSecret(s.Row))
+			w.t.Fatalf("after %.200v\n got %v\nwant %v", c, spacerow.WithoutSecret(row), spacerow.WithoutSecret(s.Row))
 		}
 	}
 	return got

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -164,7 +165,7 @@ func TestMarginsCoverAllJumps(t *testing.T) {
 			}
 			j := c.goOn(t, file)
 			if row := j.keyspace(digits); row.Used < reached || row.Unused > 0 {
-				t.Errorf("keys up to %d were issued: %v", reached, withoutSecret(row))
+				t.Errorf("keys up to %d were issued: %v", reached, spacerow.WithoutSecret(row))
 			}
 		})
 	}

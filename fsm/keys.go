@@ -5,6 +5,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/receipts"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -12,7 +18,7 @@ import (
 
 const (
 	// DefaultKeyspace is the key space of requests that do not name one.
-	DefaultKeyspace = "default"
+	DefaultKeyspace = spacerow.Default
 	// MaxLease is the maximum number of keys that one Lease or Generate moves.
 	MaxLease = 100_000_000
 	// maxGenerateRuns limits the expected number of claimed aliases among the positions of one Generate: it
@@ -39,7 +45,7 @@ func (m *Machine) lengthsOf(name string) ([]*space, *pb.Result) {
 	if lengths := m.lengths[name]; lengths != nil {
 		return lengths, nil
 	}
-	return nil, refuse(pb.Code_KEYSPACE_NOT_FOUND, "%q", name)
+	return nil, refusal.New(pb.Code_KEYSPACE_NOT_FOUND, "%q", name)
 }
 
 // spaceNamed returns the last length of a key space.
@@ -72,10 +78,10 @@ func (m *Machine) generate(op *pb.Generate) *pb.Result {
 		}
 	}
 	if s.row.HighWaterMark == s.perm.Size() {
-		if more && m.uses(3) {
+		if more && m.tx.Uses(cmdset.EntryBudgets) {
 			return &pb.Result{} // the next Generate continues with the quarantine
 		}
-		return refuse(pb.Code_KEYSPACE_EXHAUSTED, "all %d keys of %q are generated", s.perm.Size(), s.row.Name)
+		return refusal.New(pb.Code_KEYSPACE_EXHAUSTED, "all %d keys of %q are generated", s.perm.Size(), s.row.Name)
 	}
 	return &pb.Result{Count: m.generateSome(s, op.Count)}
 }
@@ -121,15 +127,15 @@ func (m *Machine) lease(op *pb.Lease) *pb.Result {
 		}
 	}
 	if count == 0 || count > s.row.Unused {
-		return refuse(pb.Code_NOT_ENOUGH_UNUSED, "asked for %d of %d", op.Count, s.row.Unused)
+		return refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "asked for %d of %d", op.Count, s.row.Unused)
 	}
-	if s.row.ClaimFrom != "" && m.uses(7) { // a restore has spared keys, and Generate has yet to look for aliases among them
-		return refuse(pb.Code_NOT_ENOUGH_UNUSED, "aliases are being claimed")
+	if s.row.ClaimFrom != "" && m.tx.Uses(cmdset.Jumps) { // a restore has spared keys, and Generate has yet to look for aliases among them
+		return refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "aliases are being claimed")
 	}
 	if op.Sealed && MaySeal(s.row) {
 		s.row.Seal = pb.Keyspace_SEALED
 	} else {
-		endSeal(s.row)
+		spacerow.EndSeal(s.row)
 	}
 	m.jump(s, op.Jump)
 	var id uint32 // for the grants; 0 is the first length
@@ -137,13 +143,13 @@ func (m *Machine) lease(op *pb.Lease) *pb.Result {
 		id = s.row.Id
 	}
 	row := &pb.Used{
-		Purpose: pb.Purpose_LEASE, Lease: m.state.NextLease, Direct: op.Direct,
-		Node: m.entry.node, Term: m.entry.term, Index: m.entry.index, Time: m.state.Clock,
+		Purpose: pb.Purpose_LEASE, Lease: m.tx.State.NextLease, Direct: op.Direct,
+		Node: m.tx.Node, Term: m.tx.Term, Index: m.tx.Index, Time: m.tx.State.Clock,
 	}
 	if op.Direct {
 		row.Owner = op.Owner
 	}
-	m.state.NextLease++
+	m.tx.State.NextLease++
 	result := &pb.Result{}
 	runs, skipped := m.takeUnused(s, count)
 	for _, run := range runs {
@@ -169,9 +175,9 @@ func (m *Machine) lease(op *pb.Lease) *pb.Result {
 // those of all lengths. What a previous leader left in its buffer is counted as lost.
 func (m *Machine) accountBuffer(s *space, handedOut uint64) {
 	s.dirty = true
-	if s.row.BufferTerm != m.entry.term {
+	if s.row.BufferTerm != m.tx.Term {
 		s.row.Lost += s.row.Buffered
-		s.row.Buffered, s.row.BufferTerm = 0, m.entry.term
+		s.row.Buffered, s.row.BufferTerm = 0, m.tx.Term
 	}
 	s.row.Buffered -= min(handedOut, s.row.Buffered)
 }
@@ -184,13 +190,13 @@ func (m *Machine) release(op *pb.Release) *pb.Result {
 	if op.Unseal {
 		lengths[0].row.Seal, lengths[0].dirty = pb.Keyspace_UNSEALED, true
 	}
-	if op.Term != 0 && m.uses(3) {
+	if op.Term != 0 && m.tx.Uses(cmdset.LateRelease) {
 		return m.releaseLate(lengths, op)
 	}
 	result := &pb.Result{}
 	for _, g := range op.Grants {
 		s := grantSpace(lengths, g)
-		if s != nil && m.free(s, g, func(u *pb.Used) bool { return u.Term == m.entry.term }) {
+		if s != nil && m.free(s, g, func(u *pb.Used) bool { return u.Term == m.tx.Term }) {
 			result.Count += g.Count
 			result.Grants = append(result.Grants, g)
 		}
@@ -204,13 +210,13 @@ func (m *Machine) release(op *pb.Release) *pb.Result {
 // returnKeys moves keys into quarantine. By default it returns either all keys or none; with op.Partly it
 // skips those that cannot be returned. The result's detail says why the first of them cannot.
 func (m *Machine) returnKeys(op *pb.ReturnKeys) *pb.Result {
-	receipt, err := openReceiptOf(op.As, m.state.ReceiptSecret, op.Receipt)
+	receipt, err := receipts.OpenOwn(op.As, m.tx.State.ReceiptSecret, op.Receipt)
 	if err != nil {
-		return refuse(pb.Code_INVALID_RECEIPT, "%v", err)
+		return refusal.New(pb.Code_INVALID_RECEIPT, "%v", err)
 	}
 	s := m.spaceByID(receipt.Space)
 	if s == nil {
-		return refuse(pb.Code_INVALID_RECEIPT, "its key space is gone")
+		return refusal.New(pb.Code_INVALID_RECEIPT, "its key space is gone")
 	}
 	positions := make([]uint64, 0, len(op.Keys))
 	var others *pb.Result
@@ -228,13 +234,13 @@ func (m *Machine) returnKeys(op *pb.ReturnKeys) *pb.Result {
 	slices.Sort(positions)
 	for i := 1; i < len(positions); i++ {
 		if positions[i] == positions[i-1] {
-			return refuse(pb.Code_NOT_RETURNABLE, "%s is named twice", s.perm.AppendKey(nil, positions[i]))
+			return refusal.New(pb.Code_NOT_RETURNABLE, "%s is named twice", s.perm.AppendKey(nil, positions[i]))
 		}
 	}
 	for _, run := range runsOf(positions) {
 		m.quarantine(s, run)
 	}
-	if m.uses(3) {
+	if m.tx.Uses(cmdset.EntryBudgets) {
 		m.endQuarantine(s)
 	}
 	return &pb.Result{Count: uint64(len(positions)), Detail: others.GetDetail()}
@@ -244,27 +250,27 @@ func (m *Machine) returnKeys(op *pb.ReturnKeys) *pb.Result {
 func (m *Machine) returnable(s *space, receipt Receipt, key string) (uint64, *pb.Result) {
 	pos, ok := s.perm.Position(key)
 	if !ok {
-		return 0, refuse(pb.Code_NOT_RETURNABLE, "%s is not a key of %q: %s", key, s.row.Name, s.perm.Fault(key))
+		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is not a key of %q: %s", key, s.row.Name, s.perm.Fault(key))
 	}
-	lease, ok := receipt.lease(pos)
+	lease, ok := receipts.LeaseOf(receipt, pos)
 	if !ok {
-		return 0, refuse(pb.Code_NOT_RETURNABLE, "%s is not of this receipt", key)
+		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is not of this receipt", key)
 	}
 	row := m.leased(s, pos)
 	if row.GetPurpose() == pb.Purpose_BLOCKED {
-		return 0, refuse(pb.Code_NOT_RETURNABLE, "%s was burned by a restore", key)
+		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s was burned by a restore", key)
 	}
 	if row == nil || row.Lease != lease || row.Purpose != pb.Purpose_LEASE {
-		return 0, refuse(pb.Code_NOT_RETURNABLE, "%s was returned before", key)
+		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s was returned before", key)
 	}
-	if m.uses(6) && row.Index <= m.lastRecovery() { // a repeated request gets a new receipt, but lost entries may have bound the key
-		return 0, refuse(pb.Code_NOT_RETURNABLE, "%s was taken before the cluster was recovered", key)
+	if m.tx.Uses(cmdset.FinalRecoveries) && row.Index <= lostlog.LastRecovery(m.tx.State) { // a repeated request gets a new receipt, but lost entries may have bound the key
+		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s was taken before the cluster was recovered", key)
 	}
 	if pos < s.row.Floor {
-		return 0, refuse(pb.Code_NOT_RETURNABLE, "%s is below the floor of the key space", key)
+		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is below the floor of the key space", key)
 	}
-	if m.isBound(s, lease, pos, m.folding.canonical(key)) {
-		return 0, refuse(pb.Code_NOT_RETURNABLE, "%s is, or was, bound to a link", key)
+	if m.isBound(s, lease, pos, m.folding.Canonical(key)) {
+		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is, or was, bound to a link", key)
 	}
 	return pos, nil
 }
@@ -287,9 +293,9 @@ func (m *Machine) quarantine(s *space, run keyspace.Run) {
 	m.used(s).Cut(run, func(*pb.Used) bool { return true })
 	m.usedRows(s).Put(run, &pb.Used{ // Cut has removed all rows of the run
 		Purpose: pb.Purpose_RETURNED,
-		Node:    m.entry.node, Term: m.entry.term, Index: m.entry.index, Time: m.state.Clock,
+		Node:    m.tx.Node, Term: m.tx.Term, Index: m.tx.Index, Time: m.tx.State.Clock,
 	})
-	m.batch.Put(store.Quarantine, quarantineKey(s.row.Id, m.state.Clock+Quarantine.Milliseconds(), run.From),
+	m.tx.Batch.Put(store.Quarantine, quarantineKey(s.row.Id, m.tx.State.Clock+Quarantine.Milliseconds(), run.From),
 		binary.BigEndian.AppendUint64(nil, run.To))
 	m.entry.moved--
 	s.row.Returned += run.Len()
@@ -303,7 +309,7 @@ func (m *Machine) endQuarantine(s *space) (more bool) {
 		return false
 	}
 	most := oldQuarantineRows
-	if m.uses(3) {
+	if m.tx.Uses(cmdset.EntryBudgets) {
 		most = maxQuarantineRows - m.entry.moved
 	}
 	type row struct {
@@ -311,7 +317,7 @@ func (m *Machine) endQuarantine(s *space) (more bool) {
 		run keyspace.Run
 	}
 	var over []row
-	m.batch.Scan(store.Quarantine, spaceKey(s.row.Id), quarantineKey(s.row.Id, m.state.Clock+1, 0), func(key, value []byte) bool {
+	m.tx.Batch.Scan(store.Quarantine, schema.SpaceKey(s.row.Id), quarantineKey(s.row.Id, m.tx.State.Clock+1, 0), func(key, value []byte) bool {
 		if more = len(over) == most; more {
 			return false
 		}
@@ -320,10 +326,10 @@ func (m *Machine) endQuarantine(s *space) (more bool) {
 		return true
 	})
 	for _, r := range over {
-		m.batch.Delete(store.Quarantine, r.key)
+		m.tx.Batch.Delete(store.Quarantine, r.key)
 		returned := m.used(s).Cut(r.run, func(u *pb.Used) bool {
-			if m.uses(7) {
-				m.state.ReissuedTo = max(m.state.ReissuedTo, u.Index)
+			if m.tx.Uses(cmdset.ExpiryByEntryTime) {
+				m.tx.State.ReissuedTo = max(m.tx.State.ReissuedTo, u.Index)
 			}
 			return u.Purpose == pb.Purpose_RETURNED
 		})
@@ -345,3 +351,6 @@ func (m *Machine) spaceByID(id uint32) *space {
 	}
 	return nil
 }
+
+// MaySeal reports whether a sealed lease would leave a key space known to have issued no key.
+func MaySeal(row *pb.Keyspace) bool { return spacerow.MaySeal(row) }

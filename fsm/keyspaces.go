@@ -7,8 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
-
+	"github.com/kgs-cluster/kgs/fsm/internal/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -25,11 +29,6 @@ const (
 	maxClaimed = 1000
 )
 
-func spaceOf(row *pb.Keyspace) keyspace.Space {
-	return keyspace.Space{Alphabet: row.Alphabet, Length: int(row.Length), Prefix: row.Prefix, Check: row.Check,
-		CaseInsensitive: row.CaseInsensitive}
-}
-
 // createKeyspace adds a key space. It refuses one that could share a key with another key space: all links
 // are in one table, so the key could be issued to two callers.
 func (m *Machine) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
@@ -39,69 +38,69 @@ func (m *Machine) createKeyspace(op *pb.CreateKeyspace) *pb.Result {
 	}
 	if lengths := m.lengths[row.Name]; lengths != nil {
 		old, last := lengths[0].row, lengths[len(lengths)-1].row
-		if !slices.Equal(old.Blocklist, row.Blocklist) || spaceOf(old) != spaceOf(row) || row.Grow != nil && *row.Grow != grows(last) ||
+		if !slices.Equal(old.Blocklist, row.Blocklist) || spacerow.Space(old) != spacerow.Space(row) || row.Grow != nil && *row.Grow != spacerow.Grows(last) ||
 			row.RequireReceipt && !last.RequireReceipt {
-			return refuse(pb.Code_KEYSPACE_EXISTS, "%q, and it is another one", row.Name)
+			return refusal.New(pb.Code_KEYSPACE_EXISTS, "%q, and it is another one", row.Name)
 		}
-		if m.uses(7) && op.Floor > 0 {
-			if refused := m.raiseFloor(lengths, op.Floor, grows(last)); refused != nil {
+		if m.tx.Uses(cmdset.RaisedFloors) && op.Floor > 0 {
+			if refused := m.raiseFloor(lengths, op.Floor, spacerow.Grows(last)); refused != nil {
 				return refused
 			}
-		} else if before, _ := placeOf(last, rowsOf(m.spaces)); op.Floor > before+last.HighWaterMark+last.NextBurned {
-			return refuse(pb.Code_KEYSPACE_EXISTS, "%q, and it may issue keys below %d", row.Name, op.Floor)
+		} else if before, _ := spacerow.Place(last, rowsOf(m.spaces)); op.Floor > before+last.HighWaterMark+last.NextBurned {
+			return refusal.New(pb.Code_KEYSPACE_EXISTS, "%q, and it may issue keys below %d", row.Name, op.Floor)
 		}
-		return &pb.Result{Keyspace: withoutSecret(last)}
+		return &pb.Result{Keyspace: spacerow.WithoutSecret(last)}
 	}
 	if len(m.spaces) >= MaxKeyspaces {
-		return refuse(pb.Code_TOO_MANY_KEYSPACES, "there are %d", MaxKeyspaces)
+		return refusal.New(pb.Code_TOO_MANY_KEYSPACES, "there are %d", MaxKeyspaces)
 	}
 	for _, s := range m.spaces {
-		if spaceOf(s.row).Meets(spaceOf(row)) {
-			return refuse(pb.Code_KEYSPACES_MEET, "a key of %q could be one of %q: choose another length or prefix", row.Name, s.row.Name)
+		if spacerow.Space(s.row).Meets(spacerow.Space(row)) {
+			return refusal.New(pb.Code_KEYSPACES_MEET, "a key of %q could be one of %q: choose another length or prefix", row.Name, s.row.Name)
 		}
 	}
-	if m.uses(3) {
+	if m.tx.Uses(cmdset.Recoveries) {
 		if refused := m.continueLost(row, op.Floor); refused != nil {
 			return refused
 		}
 	}
 	s, err := newSpace(row)
 	if err != nil {
-		return refuse(pb.Code_INVALID_KEYSPACE, "%v", err)
+		return refusal.New(pb.Code_INVALID_KEYSPACE, "%v", err)
 	}
 	m.addSpace(s)
 	m.blockBelow(s)
 	m.claimAliases(s)
-	return &pb.Result{Keyspace: withoutSecret(row), Count: 1}
+	return &pb.Result{Keyspace: spacerow.WithoutSecret(row), Count: 1}
 }
 
 // continueLost prepares a new key space for the case that one with the same keys existed in a lost part of
 // the log: the new one has the same keys at the same positions, and does not issue the first ones.
 func (m *Machine) continueLost(row *pb.Keyspace, floor uint64) *pb.Result {
 	if len(m.spaces) > 0 {
-		row.PermutationKey = permutationKey(m.spaces[0].row.PermutationKey, spaceOf(row))
+		row.PermutationKey = permutationKey(m.spaces[0].row.PermutationKey, spacerow.Space(row))
 	}
-	floor, refused := m.effectiveFloor(row, row, floor, grows(row))
+	floor, refused := m.effectiveFloor(row, row, floor, spacerow.Grows(row))
 	if refused != nil {
 		return refused
 	}
 	// A key space that was created after one recovery may have been lost in the next, so each adds a margin.
-	losses, size := lossesOf(m.state.Recoveries), spaceOf(row).Size()
+	losses, size := lostlog.Losses(m.tx.State.Recoveries), spacerow.Space(row).Size()
 	recoveries := losses.Count
-	if !m.uses(5) {
+	if !m.tx.Uses(cmdset.MarginPerRecovery) {
 		recoveries = min(recoveries, 1)
 	}
-	skipped := recoveries * adoptedMargin(true).withJumps(losses.Jumps).widened(losses.AutoFloor).of(size)
+	skipped := recoveries * burn.AdoptedMargin(true).WithJumps(losses.Jumps).Widened(losses.AutoFloor).Of(size)
 	switch {
-	case skipped >= size && m.uses(7):
-		return refuse(pb.Code_INVALID_KEYSPACE, "after %d recoveries, a new key space of %d keys would have none left: choose longer ones", recoveries, size)
+	case skipped >= size && m.tx.Uses(cmdset.Jumps):
+		return refusal.New(pb.Code_INVALID_KEYSPACE, "after %d recoveries, a new key space of %d keys would have none left: choose longer ones", recoveries, size)
 	case skipped >= size:
-		return refuse(pb.Code_INVALID_KEYSPACE, "after %d recoveries, a new key space needs more than %d keys: choose longer ones", recoveries, recoveries*adoptMargin)
+		return refusal.New(pb.Code_INVALID_KEYSPACE, "after %d recoveries, a new key space needs more than %d keys: choose longer ones", recoveries, recoveries*burn.AdoptedKeys)
 	}
-	if m.uses(7) {
+	if m.tx.Uses(cmdset.RaisedFloors) {
 		row.Floor = min(floor, size)
 	}
-	beginAt(row, max(floor, skipped))
+	burn.BeginAt(row, max(floor, skipped))
 	return nil
 }
 
@@ -113,48 +112,34 @@ func permutationKey(secret []byte, s keyspace.Space) []byte {
 	fmt.Fprintf(mac, "%s %s %t %t", s.Alphabet, s.Prefix, s.Check, s.CaseInsensitive)
 	key := mac.Sum(nil)
 	for range s.Length {
-		key = nextPermutationKey(key)
+		key = spacerow.NextPermutationKey(key)
 	}
 	return key
 }
 
 // newKeyspace returns the row for a requested key space, after checking the request on its own.
 func (m *Machine) newKeyspace(given *pb.Keyspace) (*pb.Keyspace, *pb.Result) {
-	if m.state.ClusterId == "" {
-		return nil, refuse(pb.Code_INVALID, "a key space before there is a cluster")
+	if m.tx.State.ClusterId == "" {
+		return nil, refusal.New(pb.Code_INVALID, "a key space before there is a cluster")
 	}
 	name := given.GetName()
 	if name == "" || len(name) > MaxKeyspaceName || strings.Trim(name, keyspace.Base62+"_-") != "" {
-		return nil, refuse(pb.Code_INVALID_KEYSPACE, "name %.80q: want 1 to %d characters of A-Z a-z 0-9 _ -", name, MaxKeyspaceName)
+		return nil, refusal.New(pb.Code_INVALID_KEYSPACE, "name %.80q: want 1 to %d characters of A-Z a-z 0-9 _ -", name, MaxKeyspaceName)
 	}
 	row := &pb.Keyspace{
 		Name: name, Alphabet: given.Alphabet, Length: given.Length, Prefix: given.Prefix, Check: given.Check,
-		PermutationKey: given.PermutationKey, Id: m.state.NextKeyspace, CreatedAt: m.state.Clock, Grow: given.Grow,
+		PermutationKey: given.PermutationKey, Id: m.tx.State.NextKeyspace, CreatedAt: m.tx.State.Clock, Grow: given.Grow,
 		CaseInsensitive: given.CaseInsensitive, RequireReceipt: given.RequireReceipt,
 	}
-	if err := spaceOf(row).Validate(); err != nil {
-		return nil, refuse(pb.Code_INVALID_KEYSPACE, "%v", err)
+	if err := spacerow.Space(row).Validate(); err != nil {
+		return nil, refusal.New(pb.Code_INVALID_KEYSPACE, "%v", err)
 	}
-	words, err := keyspace.CleanBlocklist(spaceOf(row), given.Blocklist)
+	words, err := keyspace.CleanBlocklist(spacerow.Space(row), given.Blocklist)
 	if err != nil {
-		return nil, refuse(pb.Code_INVALID_KEYSPACE, "%v", err)
+		return nil, refusal.New(pb.Code_INVALID_KEYSPACE, "%v", err)
 	}
-	row.Blocklist, row.ClaimFrom = words, claimAll(row)
+	row.Blocklist, row.ClaimFrom = words, spacerow.ClaimStart(row)
 	return row, nil
-}
-
-func withoutSecret(row *pb.Keyspace) *pb.Keyspace {
-	public := proto.CloneOf(row)
-	public.PermutationKey = nil
-	return public
-}
-
-// claimAll returns the link key at which the search for aliases to claim starts.
-func claimAll(row *pb.Keyspace) string {
-	if row.Prefix != "" && !row.CaseInsensitive { // otherwise, aliases may have the prefix in another case
-		return row.Prefix
-	}
-	return "-" // the lowest character that keys consist of
 }
 
 // claimMore calls claimAliases for a command that creates an alias, at most once per entry. It reports
@@ -179,7 +164,7 @@ func (m *Machine) claimAliases(s *space) {
 	var found []uint64
 	seen, next := 0, ""
 	visit := func(id, _ []byte) bool {
-		if seen == claimStep || len(found) == maxClaimed && m.uses(3) {
+		if seen == claimStep || len(found) == maxClaimed && m.tx.Uses(cmdset.EntryBudgets) {
 			next = string(id)
 			return false
 		}
@@ -191,10 +176,10 @@ func (m *Machine) claimAliases(s *space) {
 		return true
 	}
 	if end == nil || s.row.ClaimFrom < string(end) {
-		m.batch.Scan(store.Links, []byte(s.row.ClaimFrom), end, visit)
+		m.tx.Batch.Scan(store.Links, []byte(s.row.ClaimFrom), end, visit)
 	}
-	if end != nil && next == "" && m.uses(6) { // IDs in other domains do not start with the prefix
-		m.batch.Scan(store.Links, []byte(max(s.row.ClaimFrom, domainMark)), []byte(boundMark), visit)
+	if end != nil && next == "" && m.tx.Uses(cmdset.Domains) { // IDs in other domains do not start with the prefix
+		m.tx.Batch.Scan(store.Links, []byte(max(s.row.ClaimFrom, schema.DomainMark)), []byte(schema.BoundMark), visit)
 	}
 	for _, pos := range found {
 		if _, _, taken := m.used(s).Find(pos); !taken {

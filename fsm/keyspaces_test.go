@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"pgregory.net/rapid"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -29,7 +30,7 @@ func TestCreateKeyspace(t *testing.T) {
 	if !proto.Equal(again.Keyspace, made.Keyspace) {
 		t.Fatalf("repeating the command returned %v, want %v", again.Keyspace, made.Keyspace)
 	}
-	equal(t, d.m.state.NextKeyspace, uint32(5))
+	equal(t, d.m.tx.State.NextKeyspace, uint32(5))
 	equal(t, d.m.Blocklist(d.perm("vouchers")).Blocks([]byte("V-FOO00")), true)
 	equal(t, d.m.Blocklist(d.perm(digits)).Blocks([]byte("V-FOO00")), false)
 
@@ -207,7 +208,7 @@ func TestKeyspacesNeverShareKeys(t *testing.T) {
 		}
 		for range 12 {
 			row := drawn()
-			if spaceOf(row).Validate() != nil {
+			if spacerow.Space(row).Validate() != nil {
 				continue
 			}
 			perm := permutationOf(row) // the first keys would be leased first

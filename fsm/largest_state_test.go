@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -115,20 +116,20 @@ func (l *large) fill() {
 			if i%10 == 0 {
 				link.ExpiresAt = expires(i)
 			}
-			check(l.t, put(store.Links, key[:], must(marshal.Marshal(link))))
+			check(l.t, put(store.Links, key[:], must(schema.Marshal(link))))
 		}
 		for first := range 1000 {
 			for i := first; i < len(keys); i += 1000 {
-				check(l.t, put(store.LinkTags, tagKey(someTag(i), string(keys[i][:])), nil))
+				check(l.t, put(store.LinkTags, schema.TagKey(someTag(i), string(keys[i][:])), nil))
 			}
 		}
 		for i := range l.scattered() {
 			pos := 2*l.scattered() + 2*i
 			check(l.t, put(store.Quarantine, quarantineKey(hexID, l.now, pos), binary.BigEndian.AppendUint64(nil, pos+1)))
 		}
-		state := proto.CloneOf(l.m.state)
+		state := proto.CloneOf(l.m.tx.State)
 		state.Links, state.UrlsIndexed, state.NextLease = l.links, true, heldLease+l.links/leaseSize+1
-		check(l.t, put(store.Meta, stateRow, must(marshal.Marshal(state))))
+		check(l.t, put(store.Meta, schema.StateKey, must(schema.Marshal(state))))
 		urls := make([][urlHash + len(linkKey{})]byte, len(keys))
 		for i, key := range keys {
 			copy(urls[i][:], urlKey(urlOf(key), string(key[:])))
@@ -138,7 +139,7 @@ func (l *large) fill() {
 			check(l.t, put(store.LinkURLs, key[:], nil))
 		}
 		for i := 0; i < len(keys); i += 10 {
-			check(l.t, put(store.LinkExpiry, timeKey(expires(i), keys[i][:]), nil))
+			check(l.t, put(store.LinkExpiry, schema.TimeKey(expires(i), keys[i][:]), nil))
 		}
 		return nil
 	}))
@@ -201,17 +202,17 @@ func (l *large) fillKeys(put putRow) {
 				row.LeasedTo = r.to
 			}
 		}
-		check(l.t, put(store.Keyspaces, spaceKey(row.Id), must(marshal.Marshal(row))))
+		check(l.t, put(store.Keyspaces, schema.SpaceKey(row.Id), must(schema.Marshal(row))))
 	}
 	for _, r := range runs {
 		if r.used == nil {
-			check(l.t, put(store.UnusedKeys, positionKey(r.space, r.from), binary.BigEndian.AppendUint64(nil, r.to)))
+			check(l.t, put(store.UnusedKeys, schema.PositionKey(r.space, r.from), binary.BigEndian.AppendUint64(nil, r.to)))
 		}
 	}
 	for _, r := range runs {
 		if r.used != nil {
 			r.used.To = r.to
-			check(l.t, put(store.UsedKeys, positionKey(r.space, r.from), must(marshal.Marshal(r.used))))
+			check(l.t, put(store.UsedKeys, schema.PositionKey(r.space, r.from), must(schema.Marshal(r.used))))
 		}
 	}
 }

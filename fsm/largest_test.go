@@ -119,7 +119,7 @@ func (l *large) entries() []largestEntry {
 			})
 		}},
 		{"create_link, not found among 100 of its URL", func() []*pb.Command {
-			l.m.state.IndexUrlsFrom = ""
+			l.m.tx.State.IndexUrlsFrom = ""
 			l.once("found", func() {
 				for range maxFound {
 					l.ok(l.createLink(&pb.Link{Url: "https://example.com/"}))
@@ -133,7 +133,7 @@ func (l *large) entries() []largestEntry {
 			})[:entryWork/SearchWork]
 		}},
 		{"create_link, the first to ask for a URL", func() []*pb.Command {
-			l.m.state.IndexUrlsFrom = l.someLink()
+			l.m.tx.State.IndexUrlsFrom = l.someLink()
 			return one(cmd(&pb.CreateLink{FindIfExists: true, Keyspace: wide, Link: &pb.Link{Url: "https://example.com/"}}))
 		}},
 		{"update_link with 16 tags", func() []*pb.Command {

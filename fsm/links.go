@@ -4,6 +4,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/receipts"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -11,10 +15,10 @@ import (
 // createLink creates a link under an alias, a key that the caller took before, or a generated key.
 func (m *Machine) createLink(op *pb.CreateLink) (*pb.Result, error) {
 	if op.Link == nil {
-		return refuse(pb.Code_INVALID, "no link to create"), nil
+		return refusal.New(pb.Code_INVALID, "no link to create"), nil
 	}
-	if m.uses(6) && strings.HasPrefix(op.Alias, domainMark) {
-		return refuse(pb.Code_INVALID, "an alias that starts with %s", domainMark), nil
+	if m.tx.Uses(cmdset.Domains) && strings.HasPrefix(op.Alias, schema.DomainMark) {
+		return refusal.New(pb.Code_INVALID, "an alias that starts with %s", schema.DomainMark), nil
 	}
 	if refused := m.needDomain(op.Domain); refused != nil {
 		return refused, nil
@@ -22,7 +26,7 @@ func (m *Machine) createLink(op *pb.CreateLink) (*pb.Result, error) {
 	if refused := checkRulesAndPassword(op.Link.Rules, op.Link.PasswordHash); refused != nil {
 		return refused, nil
 	}
-	link := createdLink(op, m.state.Clock)
+	link := schema.CreatedLink(op, m.tx.State.Clock)
 	if refused := m.checkTimes(link); refused != nil {
 		return refused, nil
 	}
@@ -32,19 +36,19 @@ func (m *Machine) createLink(op *pb.CreateLink) (*pb.Result, error) {
 		}
 	}
 	if op.MaxLinks != 0 && m.owners[link.Owner] >= op.MaxLinks {
-		return refuse(pb.Code_TOO_MANY_LINKS, "%s has %d", link.Owner, m.owners[link.Owner]), nil
+		return refusal.New(pb.Code_TOO_MANY_LINKS, "%s has %d", link.Owner, m.owners[link.Owner]), nil
 	}
 	var key string
 	var refused *pb.Result
 	switch {
 	case op.Alias != "":
-		key = m.folding.canonical(op.Alias)
+		key = m.folding.Canonical(op.Alias)
 		refused = m.claimAlias(op.Domain, op.Alias, key)
 	case op.TakenKey != "":
-		key = m.folding.canonical(op.TakenKey)
+		key = m.folding.Canonical(op.TakenKey)
 		refused = m.checkTaken(op, key)
 	case op.FindIfExists && op.Generated == nil: // the leader expected to find a link, so it sent no key
-		refused = refuse(pb.Code_GENERATED_KEY_BOUND, "none was given")
+		refused = refusal.New(pb.Code_GENERATED_KEY_BOUND, "none was given")
 	default:
 		key = op.Generated.GetKey()
 		refused = m.checkGenerated(op.Keyspace, op.Generated)
@@ -53,7 +57,7 @@ func (m *Machine) createLink(op *pb.CreateLink) (*pb.Result, error) {
 		return refused, nil
 	}
 	if id := LinkID(op.Domain, key); id != key {
-		if op.Alias == "" || m.folding.has(key) {
+		if op.Alias == "" || m.folding.Has(key) {
 			m.markBound(key)
 		}
 		key = id
@@ -63,27 +67,16 @@ func (m *Machine) createLink(op *pb.CreateLink) (*pb.Result, error) {
 	m.addIndexes(key, link)
 	m.relist(key, nil, link)
 	m.countLinks(link.Owner, 1)
-	m.state.Links++
+	m.tx.State.Links++
 	return &pb.Result{Key: key, Link: link}, nil
-}
-
-// createdLink returns the link of op in its state right after creation.
-func createdLink(op *pb.CreateLink, clock int64) *pb.Link {
-	link := op.Link
-	link.CreatedAt, link.UpdatedAt, link.DeletedAt = clock, 0, 0
-	link.Alias, link.Visits, link.Version = op.Alias != "", 0, 0
-	if op.Ttl != 0 {
-		link.ExpiresAt = clock + op.Ttl
-	}
-	return link
 }
 
 // claimAlias moves the alias to used_keys in every key space to which it belongs. It takes the alias as given
 // and in its canonical form. If it refuses, it may have called claimAliases but has changed nothing else.
 func (m *Machine) claimAlias(domain, written, alias string) *pb.Result {
 	id := LinkID(domain, alias)
-	if m.batch.Has(store.Links, []byte(id)) || written != alias && m.uses(3) && m.batch.Has(store.Links, []byte(LinkID(domain, written))) {
-		return refuse(pb.Code_ALIAS_TAKEN, "%s", id)
+	if m.tx.Batch.Has(store.Links, []byte(id)) || written != alias && m.tx.Uses(cmdset.OneAliasPerKey) && m.tx.Batch.Has(store.Links, []byte(LinkID(domain, written))) {
+		return refusal.New(pb.Code_ALIAS_TAKEN, "%s", id)
 	}
 	type claim struct {
 		space *space
@@ -96,7 +89,7 @@ func (m *Machine) claimAlias(domain, written, alias string) *pb.Result {
 			continue
 		}
 		_, used, taken := m.used(s).Find(pos)
-		if !taken && s.row.ClaimFrom != "" && s.row.CaseInsensitive && m.uses(3) {
+		if !taken && s.row.ClaimFrom != "" && s.row.CaseInsensitive && m.tx.Uses(cmdset.OneAliasPerKey) {
 			if !m.claimMore(s) {
 				return &pb.Result{Code: pb.Code_ALIASES_NOT_CLAIMED}
 			}
@@ -106,7 +99,7 @@ func (m *Machine) claimAlias(domain, written, alias string) *pb.Result {
 			continue
 		}
 		if taken {
-			return refuse(pb.Code_ALIAS_TAKEN, "%s", id)
+			return refusal.New(pb.Code_ALIAS_TAKEN, "%s", id)
 		}
 		claims = append(claims, claim{s, pos})
 	}
@@ -124,7 +117,7 @@ func (m *Machine) claim(s *space, pos uint64) {
 	}
 	m.expect(m.used(s).Insert(run, &pb.Used{
 		Purpose: pb.Purpose_ALIAS,
-		Node:    m.entry.node, Term: m.entry.term, Index: m.entry.index, Time: m.state.Clock,
+		Node:    m.tx.Node, Term: m.tx.Term, Index: m.tx.Index, Time: m.tx.State.Clock,
 	}), s, run, "free for an alias, and used too")
 	s.row.Used++
 	s.dirty = true
@@ -138,19 +131,19 @@ func (m *Machine) checkTaken(op *pb.CreateLink, key string) *pb.Result {
 	}
 	pos, ok := s.perm.Position(key)
 	if !ok {
-		return refuse(pb.Code_NOT_IN_KEYSPACE, "%s is not a key of %q: %s", key, s.row.Name, s.perm.Fault(key))
+		return refusal.New(pb.Code_NOT_IN_KEYSPACE, "%s is not a key of %q: %s", key, s.row.Name, s.perm.Fault(key))
 	}
 	_, row, ok := m.used(s).Find(pos)
 	// The key may have been leased by this leader, but not have been in its buffer yet when it checked.
-	notIssued := ok && !row.Direct && row.Term == m.entry.term && row.Index > op.BufferedTo
+	notIssued := ok && !row.Direct && row.Term == m.tx.Term && row.Index > op.BufferedTo
 	if !ok || row.Purpose != pb.Purpose_LEASE || notIssued {
-		return refuse(pb.Code_KEY_NOT_TAKEN, "%s", key)
+		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
 	}
 	if refused := m.checkReceipt(op, s, pos, row.Lease); refused != nil {
 		return refused
 	}
 	if m.isBound(s, row.Lease, pos, key) {
-		return refuse(pb.Code_KEY_BOUND, "%s", key)
+		return refusal.New(pb.Code_KEY_BOUND, "%s", key)
 	}
 	m.bind(s, pos, key)
 	return nil
@@ -163,14 +156,11 @@ func (m *Machine) checkReceipt(op *pb.CreateLink, s *space, pos, lease uint64) *
 		if lengths := m.lengths[s.row.Name]; !lengths[len(lengths)-1].row.RequireReceipt {
 			return nil
 		}
-		return refuse(pb.Code_RECEIPT_REQUIRED, "%s", op.TakenKey)
+		return refusal.New(pb.Code_RECEIPT_REQUIRED, "%s", op.TakenKey)
 	}
-	receipt, _, err := openOwned(m.state.ReceiptSecret, op.Receipt)
-	if err != nil { // perhaps one from before version 4
-		receipt, err = openReceiptOf(op.Link.Owner, m.state.ReceiptSecret, op.Receipt)
-	}
-	if granted, ok := receipt.lease(pos); err != nil || !ok || granted != lease || receipt.Space != s.row.Id {
-		return refuse(pb.Code_INVALID_RECEIPT, "it did not come with %s", op.TakenKey)
+	receipt, err := receipts.OpenAny(op.Link.Owner, m.tx.State.ReceiptSecret, op.Receipt)
+	if granted, ok := receipts.LeaseOf(receipt, pos); err != nil || !ok || granted != lease || receipt.Space != s.row.Id {
+		return refusal.New(pb.Code_INVALID_RECEIPT, "it did not come with %s", op.TakenKey)
 	}
 	return nil
 }
@@ -181,34 +171,21 @@ func (m *Machine) checkGenerated(space string, key *pb.GeneratedKey) *pb.Result 
 	if refused != nil {
 		return refused
 	}
-	if !m.lastKeys.has(s, key.GetPosition(), key.GetKey()) || m.folding.canonical(key.GetKey()) != key.GetKey() {
-		return refuse(pb.Code_INVALID, "%q is not the key at position %d of %q", key.GetKey(), key.GetPosition(), s.row.Name)
+	if !m.lastKeys.has(s, key.GetPosition(), key.GetKey()) || m.folding.Canonical(key.GetKey()) != key.GetKey() {
+		return refusal.New(pb.Code_INVALID, "%q is not the key at position %d of %q", key.GetKey(), key.GetPosition(), s.row.Name)
 	}
 	row := m.leased(s, key.GetPosition())
 	if row == nil || row.Lease != key.GetLease() || row.Purpose != pb.Purpose_LEASE ||
 		m.isBound(s, row.Lease, key.GetPosition(), key.GetKey()) {
-		return refuse(pb.Code_GENERATED_KEY_BOUND, "%s", key.GetKey())
+		return refusal.New(pb.Code_GENERATED_KEY_BOUND, "%s", key.GetKey())
 	}
 	m.bind(s, key.GetPosition(), key.GetKey())
 	return nil
 }
 
-// getLink returns a link that is not deleted, or a refusal.
-func (m *Machine) getLink(key string) (*pb.Link, *pb.Result, error) {
-	link := &pb.Link{}
-	found, err := m.getRow(store.Links, []byte(key), link)
-	if err != nil {
-		return nil, nil, err
-	}
-	if !found || link.DeletedAt != 0 {
-		return nil, refuse(pb.Code_LINK_NOT_FOUND, "%s", key), nil
-	}
-	return link, nil, nil
-}
-
 func (m *Machine) updateLink(op *pb.UpdateLink) (*pb.Result, error) {
 	key := m.linkKey(op.Key)
-	link, refused, err := m.getLink(key)
+	link, refused, err := m.tx.Link(key)
 	if link == nil {
 		return refused, err
 	}
@@ -222,12 +199,12 @@ func (m *Machine) updateLink(op *pb.UpdateLink) (*pb.Result, error) {
 		return refused, nil
 	}
 	old := link
-	if link = updated(old, op, m.state.Clock); op.ExpiresAt != nil || op.Ttl != nil || op.NotBefore != nil {
+	if link = updated(old, op, m.tx.State.Clock); op.ExpiresAt != nil || op.Ttl != nil || op.NotBefore != nil {
 		if refused := m.checkTimes(link); refused != nil {
 			return refused, nil
 		}
 	}
-	if m.uses(5) {
+	if m.tx.Uses(cmdset.LinkVersions) {
 		link.Version++
 	}
 	m.changeIndexes(key, old, link)
@@ -239,7 +216,7 @@ func (m *Machine) updateLink(op *pb.UpdateLink) (*pb.Result, error) {
 // hasVersion refuses a change that was meant for another version of the link.
 func hasVersion(key string, link *pb.Link, want *uint64) *pb.Result {
 	if want != nil && *want != link.Version {
-		return refuse(pb.Code_LINK_CHANGED, "%s has version %d, not %d", key, link.Version, *want)
+		return refusal.New(pb.Code_LINK_CHANGED, "%s has version %d, not %d", key, link.Version, *want)
 	}
 	return nil
 }
@@ -247,7 +224,7 @@ func hasVersion(key string, link *pb.Link, want *uint64) *pb.Result {
 // deleteLink replaces the link with a tombstone, so that its key is never issued again.
 func (m *Machine) deleteLink(op *pb.DeleteLink) (*pb.Result, error) {
 	key := m.linkKey(op.Key)
-	link, refused, err := m.getLink(key)
+	link, refused, err := m.tx.Link(key)
 	if link == nil {
 		return refused, err
 	}
@@ -262,31 +239,32 @@ func (m *Machine) deleteLink(op *pb.DeleteLink) (*pb.Result, error) {
 }
 
 func (m *Machine) tombstone(link *pb.Link) *pb.Link {
-	return &pb.Link{CreatedAt: link.CreatedAt, DeletedAt: max(m.state.Clock, 1), Alias: link.Alias}
+	return &pb.Link{CreatedAt: link.CreatedAt, DeletedAt: max(m.tx.State.Clock, 1), Alias: link.Alias}
 }
 
 func (m *Machine) putTags(key string, tags []string) {
 	for _, tag := range tags {
-		m.batch.Put(store.LinkTags, tagKey(tag, key), nil)
+		m.tx.Batch.Put(store.LinkTags, schema.TagKey(tag, key), nil)
 	}
 }
 
 func (m *Machine) deleteTags(key string, tags []string) {
 	for _, tag := range slices.Compact(slices.Sorted(slices.Values(tags))) {
-		m.batch.Delete(store.LinkTags, tagKey(tag, key))
+		m.tx.Batch.Delete(store.LinkTags, schema.TagKey(tag, key))
 	}
 }
 
 // putLink writes a link's row or the tombstone that replaces it.
 func (m *Machine) putLink(kind ChangeKind, key string, row *pb.Link) {
+	var encoded []byte
 	if kind == LinkCreated { // there has never been a row with this key
-		m.add(store.Links, []byte(key), row)
+		encoded = m.tx.Add(store.Links, []byte(key), row)
 	} else {
-		m.links.forget(key)
-		m.put(store.Links, []byte(key), row)
+		m.cache.Forget(key)
+		encoded = m.tx.Put(store.Links, []byte(key), row)
 	}
-	m.changes.Add(m.entry.index, kind, key, m.scratch)
-	m.queueChange(kind, key, m.scratch)
+	m.changes.Add(m.tx.Index, kind, key, encoded)
+	m.queueChange(kind, key, encoded)
 }
 
 // leased returns the used_keys row of a position, or nil. Generated keys come from few leases, so the last
@@ -328,4 +306,12 @@ func (r *keyRun) has(s *space, pos uint64, key string) bool {
 	length := len(r.keys) / int(r.to-r.from)
 	at := int(pos-r.from) * length
 	return string(r.keys[at:at+length]) == key
+}
+
+// linkKey returns the key under which a link is stored, given the key in a command.
+func (m *Machine) linkKey(key string) string {
+	if len(m.folding) == 0 || m.tx.Batch.Has(store.Links, []byte(key)) {
+		return key
+	}
+	return m.folding.Canonical(key)
 }

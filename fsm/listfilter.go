@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -60,8 +61,8 @@ func (f *LinkFilter) accepts(link *pb.Link) bool {
 	return (f.Owner == "" || link.Owner == f.Owner) &&
 		(f.CreatedSince == 0 || link.CreatedAt >= f.CreatedSince) &&
 		(f.CreatedBefore == 0 || link.CreatedAt < f.CreatedBefore) &&
-		(f.State == 0 || unusable(link, f.Now) == stateCodes[f.State]) &&
-		(!f.Unexpired || unusable(link, f.Now) != pb.Code_LINK_EXPIRED) &&
+		(f.State == 0 || schema.Unusable(link, f.Now) == stateCodes[f.State]) &&
+		(!f.Unexpired || schema.Unusable(link, f.Now) != pb.Code_LINK_EXPIRED) &&
 		!slices.ContainsFunc(f.Tags, func(tag string) bool { return !slices.Contains(link.Tags, tag) })
 }
 

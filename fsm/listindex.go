@@ -9,6 +9,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -68,10 +71,13 @@ func (x listIndex) exists() bool {
 
 // since returns the first version of the command set that has the index.
 func (x listIndex) since() uint32 {
-	if x&perDomain != 0 || x == visitSums {
-		return 6
+	switch {
+	case x&perDomain != 0:
+		return cmdset.Domains
+	case x == visitSums:
+		return cmdset.VisitDetails
 	}
-	return 5
+	return cmdset.ListIndexes
 }
 
 func (x listIndex) buildKey() []byte { return []byte{0, byte(x)} }
@@ -100,13 +106,13 @@ func (x listIndex) rows(key string, link *pb.Link, visits uint64) (rows []string
 	case link == nil || x == visitSums || x.scope() == ofOwner && link.Owner == "":
 		return nil
 	case x.scope() <= ofOwner:
-		return []string{x.prefix(domainOf(key), link.Owner) + x.order().position(key, link, visits)}
+		return []string{x.prefix(schema.DomainOf(key), link.Owner) + x.order().position(key, link, visits)}
 	}
 	for _, tag := range slices.Compact(slices.Sorted(slices.Values(link.Tags))) {
 		if x.scope() == tagCounts {
-			rows = append(rows, x.prefix(domainOf(key), tag))
+			rows = append(rows, x.prefix(schema.DomainOf(key), tag))
 		} else {
-			rows = append(rows, x.prefix(domainOf(key), tag)+x.order().position(key, link, visits))
+			rows = append(rows, x.prefix(schema.DomainOf(key), tag)+x.order().position(key, link, visits))
 		}
 	}
 	return rows
@@ -160,15 +166,15 @@ func (m *Machine) IncompleteIndexes() (indexes []uint32, err error) {
 const buildStep = 4000
 
 func (m *Machine) buildIndex(op *pb.BuildIndex) (_ *pb.Result, err error) {
-	if x := listIndex(op.Index); !x.exists() || !m.uses(x.since()) {
-		return refuse(pb.Code_INVALID, "no index %d", op.Index), nil
+	if x := listIndex(op.Index); !x.exists() || !m.tx.Uses(x.since()) {
+		return refusal.New(pb.Code_INVALID, "no index %d", op.Index), nil
 	}
 	x := m.startIndex(listIndex(op.Index))
 	if x.build.Complete {
 		return &pb.Result{}, nil
 	}
 	left, next := buildStep, ""
-	m.batch.Scan(store.Links, []byte(x.build.From), nil, func(key, value []byte) bool {
+	m.tx.Batch.Scan(store.Links, []byte(x.build.From), nil, func(key, value []byte) bool {
 		if left <= 0 {
 			next = string(key)
 			return false
@@ -187,7 +193,7 @@ func (m *Machine) buildIndex(op *pb.BuildIndex) (_ *pb.Result, err error) {
 		return err == nil
 	})
 	x.build.From, x.build.Complete = next, next == ""
-	m.put(store.LinkLists, x.buildKey(), x.build)
+	m.tx.Put(store.LinkLists, x.buildKey(), x.build)
 	return &pb.Result{}, err
 }
 
@@ -196,7 +202,7 @@ func (m *Machine) buildIndex(op *pb.BuildIndex) (_ *pb.Result, err error) {
 func (m *Machine) startIndex(id listIndex) startedIndex {
 	at, found := slices.BinarySearchFunc(m.indexes, id, func(x startedIndex, id listIndex) int { return cmp.Compare(x.listIndex, id) })
 	if !found {
-		m.indexes, m.unpublished = slices.Insert(m.indexes, at, startedIndex{id, &pb.IndexBuild{}}), true
+		m.indexes, m.tx.Unpublished = slices.Insert(m.indexes, at, startedIndex{id, &pb.IndexBuild{}}), true
 	}
 	return m.indexes[at]
 }
@@ -206,10 +212,10 @@ func (m *Machine) visitsFor(x startedIndex, key string) uint64 {
 	if x.order() != ByVisits {
 		return 0
 	}
-	row, _ := m.batch.Get(store.LinkVisits, []byte(key))
+	row, _ := m.tx.Batch.Get(store.LinkVisits, []byte(key))
 	visits, err := totalVisits(row)
 	if err != nil {
-		m.damage = fmt.Errorf("visits of %q: %w", key, err)
+		m.tx.Fail(fmt.Errorf("visits of %q: %w", key, err))
 	}
 	return visits
 }
@@ -244,14 +250,14 @@ func (m *Machine) replaceRows(x startedIndex, old, rows []string) {
 		if x.scope() == tagCounts {
 			m.tagChanges[row]--
 		} else if !slices.Contains(rows, row) {
-			m.batch.Delete(store.LinkLists, []byte(row))
+			m.tx.Batch.Delete(store.LinkLists, []byte(row))
 		}
 	}
 	for _, row := range rows {
 		if x.scope() == tagCounts {
 			m.tagChanges[row]++
 		} else if !slices.Contains(old, row) {
-			m.batch.Put(store.LinkLists, []byte(row), nil)
+			m.tx.Batch.Put(store.LinkLists, []byte(row), nil)
 		}
 	}
 }
@@ -265,12 +271,12 @@ func (m *Machine) writeTagCounts() {
 		if m.tagChanges[row] == 0 {
 			continue
 		}
-		value, _ := m.batch.Get(store.LinkLists, []byte(row))
+		value, _ := m.tx.Batch.Get(store.LinkLists, []byte(row))
 		count, _ := binary.Uvarint(value)
 		if count += uint64(m.tagChanges[row]); count == 0 {
-			m.batch.Delete(store.LinkLists, []byte(row))
+			m.tx.Batch.Delete(store.LinkLists, []byte(row))
 		} else {
-			m.batch.Put(store.LinkLists, []byte(row), binary.AppendUvarint(nil, count))
+			m.tx.Batch.Put(store.LinkLists, []byte(row), binary.AppendUvarint(nil, count))
 		}
 	}
 	m.tagChanges = map[string]int64{}

@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -72,7 +74,7 @@ type listing struct {
 	ListQuery
 	listReader
 	texts   []linkSearch
-	folding folding
+	folding spacerow.Folding
 }
 
 // List returns a page of links. Its work is bounded, however many links there are. It returns an *IndexError if
@@ -82,7 +84,7 @@ func (m *Machine) List(q ListQuery) (List, error) {
 		return List{}, fmt.Errorf("fsm: unknown order %d", q.Order)
 	}
 	list := List{Index: m.Applied()}
-	q.MayScan = q.MayScan || m.Version() < 5
+	q.MayScan = q.MayScan || m.Version() < cmdset.ListIndexes
 	r, err := m.db.Reader()
 	if err != nil {
 		return List{}, err

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -25,7 +26,7 @@ func (r listReader) row(t store.Table, key []byte, into proto.Message) error {
 
 func (r listReader) links() (uint64, error) {
 	state := &pb.ClusterState{}
-	err := r.row(store.Meta, stateRow, state)
+	err := r.row(store.Meta, schema.StateKey, state)
 	return state.Links, err
 }
 
@@ -125,7 +126,7 @@ func (l *listing) eachFrom(s source, from, end string, visit candidate) error {
 	}
 	table, prefix, keyAt := store.LinkLists, s.index.prefix(l.Domain, s.name), rankSize
 	if s.index == ofTag {
-		table, prefix = store.LinkTags, string(tagKey(s.name, ""))
+		table, prefix = store.LinkTags, string(schema.TagKey(s.name, ""))
 	}
 	to := rank(0) + "\xff" // keys are UTF-8, which has no such byte
 	switch l.Order {
@@ -149,11 +150,11 @@ func (l *listing) eachFrom(s source, from, end string, visit candidate) error {
 
 // eachKey is each for a query that names its links. It accepts the same spellings as Find.
 func (l *listing) eachKey(after string, visit candidate) error {
-	found := map[string]keyedRow{} // by position
+	found := map[string]schema.Row{} // by position
 	for _, key := range l.Keys {
 		row, ok, err := l.Get(store.Links, []byte(key))
 		if err == nil && !ok {
-			key = l.folding.canonical(key)
+			key = l.folding.Canonical(key)
 			row, ok, err = l.Get(store.Links, []byte(key))
 		}
 		row = slices.Clone(row)
@@ -166,13 +167,28 @@ func (l *listing) eachKey(after string, visit candidate) error {
 			return err
 		}
 		if position := l.Order.position(key, link, visits); ok && position > after {
-			found[position] = keyedRow{[]byte(key), row}
+			found[position] = schema.Row{Key: []byte(key), Value: row}
 		}
 	}
 	for _, position := range slices.Sorted(maps.Keys(found)) {
-		if !visit([]byte(position), found[position].key, found[position].value) {
+		if !visit([]byte(position), found[position].Key, found[position].Value) {
 			break
 		}
 	}
 	return nil
+}
+
+// idRange is a half-open range of IDs.
+type idRange struct{ from, to string }
+
+// idRanges returns the IDs of a domain in order, or those of all links for "".
+func idRanges(domain string) []idRange {
+	beyond := idRange{"\x7f", "\xff"} // the HTTP API refuses such aliases, but the machine accepts them
+	switch domain {
+	case "":
+		return []idRange{{"", schema.BoundMark}, beyond}
+	case DefaultDomain:
+		return []idRange{{"", schema.DomainMark}, beyond}
+	}
+	return []idRange{{LinkID(domain, ""), LinkID(domain, "\xff")}}
 }

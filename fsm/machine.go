@@ -9,7 +9,14 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/changelog"
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/codec"
+	"github.com/kgs-cluster/kgs/fsm/internal/linkcache"
+	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -27,17 +34,15 @@ type Machine struct {
 	db *store.DB
 
 	// Owned by the applying goroutine.
-	state         *pb.ClusterState
+	tx            txn.Txn
 	spaces        []*space            // ordered by id
 	lengths       map[string][]*space // by name; setSpaces sets spaces, lengths and folding together
-	folding       folding             // the permutations of case-insensitive key spaces
+	folding       spacerow.Folding    // the permutations of case-insensitive key spaces
 	sessions      map[uint64]*session
 	dirtySessions []*session
 	swept         int64 // minute of the last sweep of sessions
 	chains        chainRing
-	damage        error                // set when a table contradicts another one, see expect
 	failed        error                // sticky: after an error, the machine applies nothing
-	unpublished   bool                 // published is older than the state
 	staged        *pb.Staged           // nil if no backup is staged
 	tokens        map[string]*pb.Token // by id; rows are replaced, not modified, because published shares them
 	owners        map[string]uint64    // number of links by owner, without zeros
@@ -59,8 +64,6 @@ type Machine struct {
 	watched   []watchedRun
 	sums      sumJournal
 	visitRow  visitRow // scratch
-	batch     *store.Batch
-	scratch   []byte
 
 	// For readers.
 	mu             sync.RWMutex
@@ -68,13 +71,13 @@ type Machine struct {
 	applied        atomic.Uint64
 	version        atomic.Uint32
 	revision       atomic.Uint64
-	readFolding    atomic.Pointer[folding] // separate from published, because every redirect reads it
-	urlsIndexed    atomic.Bool             // the index covers all links
+	readFolding    atomic.Pointer[spacerow.Folding] // separate from published, because every redirect reads it
+	urlsIndexed    atomic.Bool                      // the index covers all links
 	readIndexes    atomic.Pointer[[]listIndex]
 	readDomains    atomic.Pointer[DomainSet]
 	tokensRequired atomic.Bool
 	compared       atomic.Uint64 // number of entries whose chain was compared
-	links          linkCache
+	cache          linkcache.Cache
 	waiters        waiters
 	changes        *ChangeLog
 	publishedJobs  []RestoreJob // guarded by mu, like jobsChanged
@@ -98,15 +101,8 @@ type leaseRow struct {
 	row   *pb.Used
 }
 
-// entryContext is the state that the commands of one entry share.
+// entryContext counts the background work of one entry.
 type entryContext struct {
-	index, term uint64
-	last        store.Applied // position of the entry before it
-	committed   uint64        // the author of the entry knew that entries up to this one were committed
-	time        int64
-	version     uint32
-	node        string
-	alone       bool  // the entry has only one command
 	indexed     bool  // the entry has indexed its share of older URLs
 	renewed     int   // URL index rows that the entry has written for older links
 	moved       int   // runs moved out of quarantine, minus runs returned
@@ -140,15 +136,15 @@ func New(db *store.DB) (*Machine, error) {
 
 // load reads the state that the machine keeps in memory.
 func (m *Machine) load() error {
-	m.state = &pb.ClusterState{NextLease: 1, NextKeyspace: 1}
-	if value, ok, err := m.db.Get(store.Meta, stateRow); err != nil {
+	m.tx = txn.Txn{State: &pb.ClusterState{NextLease: 1, NextKeyspace: 1}, Batch: m.tx.Batch}
+	if value, ok, err := m.db.Get(store.Meta, schema.StateKey); err != nil {
 		return err
 	} else if ok {
-		if err := proto.Unmarshal(value, m.state); err != nil {
+		if err := proto.Unmarshal(value, m.tx.State); err != nil {
 			return fmt.Errorf("cluster state row: %w", err)
 		}
 	}
-	if err := checkVersion(m.state); err != nil {
+	if err := checkVersion(m.tx.State); err != nil {
 		return err
 	}
 	if err := m.loadStaged(); err != nil {
@@ -176,7 +172,7 @@ func (m *Machine) load() error {
 		return err
 	}
 	var spaces []*space
-	err := scanRows(m.db, store.Keyspaces, func(_ []byte, row *pb.Keyspace) error {
+	err := schema.ScanRows(m.db, store.Keyspaces, func(_ []byte, row *pb.Keyspace) error {
 		s, err := newSpace(row)
 		spaces = append(spaces, s)
 		return err
@@ -185,7 +181,7 @@ func (m *Machine) load() error {
 		return err
 	}
 	m.setSpaces(spaces)
-	m.swept, m.damage, m.dirtySessions, m.watched = 0, nil, nil, nil
+	m.swept, m.dirtySessions, m.watched = 0, nil, nil
 	m.lastLease, m.lastKeys = leaseRow{}, keyRun{}
 	m.chains = chainRing{}
 	applied := m.db.Applied()
@@ -203,15 +199,15 @@ func (m *Machine) load() error {
 }
 
 func newSpace(row *pb.Keyspace) (*space, error) {
-	perm, err := keyspace.NewPermutation(spaceOf(row), row.PermutationKey)
+	perm, err := spacerow.Permutation(row)
 	if err != nil {
-		return nil, fmt.Errorf("key space %q: %w", row.Name, err)
+		return nil, err
 	}
 	return &space{row: row, perm: perm, list: keyspace.NewBlocklist(row.Blocklist)}, nil
 }
 
 func (m *Machine) publish() {
-	p := published{clusterID: m.state.ClusterId, secret: m.state.ReceiptSecret, tokens: maps.Clone(m.tokens),
+	p := published{clusterID: m.tx.State.ClusterId, secret: m.tx.State.ReceiptSecret, tokens: maps.Clone(m.tokens),
 		spaces: make(map[string][]publishedSpace, len(m.lengths))}
 	for _, s := range m.spaces {
 		p.spaces[s.row.Name] = append(p.spaces[s.row.Name], publishedSpace{s.row.Id, s.perm, s.list})
@@ -223,12 +219,12 @@ func (m *Machine) publish() {
 	m.readFolding.Store(&folding)
 	m.publishIndexes()
 	m.publishDomains()
-	m.version.Store(inUse(m.state))
-	m.tokensRequired.Store(m.state.TokensRequired)
-	m.urlsIndexed.Store(isURLIndexFull(m.state))
-	m.changes.setMark(logMark(m.state))
+	m.version.Store(cmdset.Of(m.tx.State))
+	m.tokensRequired.Store(m.tx.State.TokensRequired)
+	m.urlsIndexed.Store(isURLIndexFull(m.tx.State))
+	changelog.SetMark(m.changes, lostlog.Mark(m.tx.State))
 	m.revision.Add(1)
-	m.unpublished = false
+	m.tx.Unpublished = false
 }
 
 // Revision returns a number that changes whenever a node is removed or readmitted, or the state is replaced.
@@ -246,9 +242,9 @@ func (m *Machine) Apply(entries []LogEntry) ([][]*pb.Result, error) {
 	if m.failed != nil {
 		return nil, m.failed
 	}
-	m.batch = m.db.NewBatch()
-	defer func() { m.batch.Close() }() // restoring a backup replaces m.batch
-	defer m.links.settled()
+	m.tx.Batch = m.db.NewBatch()
+	defer func() { m.tx.Batch.Close() }() // restoring a backup replaces m.tx.Batch
+	defer m.cache.Settle()
 	defer m.endSwitch()
 	results := make([][]*pb.Result, len(entries))
 	for i, e := range entries {
@@ -259,14 +255,14 @@ func (m *Machine) Apply(entries []LogEntry) ([][]*pb.Result, error) {
 		}
 	}
 	m.endSwitch() // before a later job of this batch is published
-	if m.batch.Applied() == m.db.Applied() {
+	if m.tx.Batch.Applied() == m.db.Applied() {
 		return results, nil // nothing new
 	}
-	if err := m.batch.Commit(); err != nil {
+	if err := m.tx.Batch.Commit(); err != nil {
 		m.failed = fmt.Errorf("store: %w", err)
 		return nil, m.failed
 	}
-	if m.unpublished {
+	if m.tx.Unpublished {
 		m.publish()
 	}
 	if m.jobsUnpublished {
@@ -287,17 +283,21 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 	if err := codec.DecodeEntry(e.Data, &entry); err != nil {
 		return nil, fmt.Errorf("decode: %w", err)
 	}
-	if entry.Version < 1 || entry.Version > Version {
+	if entry.Version < cmdset.First || entry.Version > Version {
 		return nil, fmt.Errorf("version %d, this program knows %d: %w", entry.Version, Version, ErrUnknownCommand)
 	}
-	if e.Index <= m.batch.Applied().Index {
+	if e.Index <= m.tx.Batch.Applied().Index {
 		return m.recall(&entry), nil
 	}
 	if err := m.compareChains(&entry); err != nil {
 		return nil, err
 	}
-	m.entry = entryContext{index: e.Index, term: e.Term, last: m.batch.Applied(), committed: entry.CheckIndex, time: entry.Time, version: entry.Version, node: entry.Node, alone: len(entry.Commands) == 1}
-	m.state.Clock = max(m.state.Clock, entry.Time)
+	m.tx.Entry = txn.Entry{
+		Index: e.Index, Term: e.Term, Last: m.tx.Batch.Applied(), Committed: entry.CheckIndex,
+		Time: entry.Time, Version: entry.Version, Node: entry.Node, Alone: len(entry.Commands) == 1,
+	}
+	m.entry = entryContext{}
+	m.tx.State.Clock = max(m.tx.State.Clock, entry.Time)
 	results := make([]*pb.Result, len(entry.Commands))
 	for i, cmd := range entry.Commands {
 		result, err := m.applyOnce(cmd)
@@ -307,7 +307,7 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 		results[i] = result
 	}
 	m.sweepSessions()
-	m.sweepIdempotency(m.sweepBy(), 2*len(entry.Commands)+8)
+	m.sweepIdempotency(m.tx.SweepBy(), 2*len(entry.Commands)+8)
 	if m.restoring == nil { // a restoration needs the staged backup, and has already counted the links
 		m.sweepStaged()
 		if err := m.sweepLinks(2*len(entry.Commands) + 8); err != nil {
@@ -315,18 +315,18 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 		}
 	}
 	m.writeChanged()
-	if m.restoring != nil && m.damage == nil {
+	if m.restoring != nil && m.tx.Damage() == nil {
 		return results, m.replaceState(e.Index, e.Term)
 	}
-	m.batch.EndEntry(e.Index, e.Term)
-	if err := m.batch.Err(); err != nil {
+	m.tx.Batch.EndEntry(e.Index, e.Term)
+	if err := m.tx.Batch.Err(); err != nil {
 		return nil, err
 	}
-	if m.damage != nil {
-		return nil, m.damage
+	if m.tx.Damage() != nil {
+		return nil, m.tx.Damage()
 	}
 	m.changes.EndEntry(e.Index)
-	m.chains.add(e.Index, m.batch.Applied().Chain)
+	m.chains.add(e.Index, m.tx.Batch.Applied().Chain)
 	return results, nil
 }
 
@@ -334,12 +334,12 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 func (m *Machine) writeChanged() {
 	for _, s := range m.spaces {
 		if s.dirty {
-			m.put(store.Keyspaces, spaceKey(s.row.Id), s.row)
+			m.tx.Put(store.Keyspaces, schema.SpaceKey(s.row.Id), s.row)
 			s.dirty = false
 		}
 	}
 	for _, s := range m.dirtySessions {
-		m.put(store.Sessions, requestKey(s.id, 0)[:8], s.row)
+		m.tx.Put(store.Sessions, requestKey(s.id, 0)[:8], s.row)
 		m.writeAnswers(s)
 		s.dirty = false
 	}
@@ -349,38 +349,8 @@ func (m *Machine) writeChanged() {
 	m.writeOwners()
 	m.writeDomains()
 	m.writeTagCounts()
-	m.put(store.Meta, stateRow, m.state)
+	m.tx.Put(store.Meta, schema.StateKey, m.tx.State)
 }
-
-// put encodes row and writes it to the current batch.
-func (m *Machine) put(t store.Table, key []byte, row proto.Message) {
-	m.write(m.batch.Put, t, key, row)
-}
-
-// add is put for a row that is new, see store.Batch.Add.
-func (m *Machine) add(t store.Table, key []byte, row proto.Message) {
-	m.write(m.batch.Add, t, key, row)
-}
-
-func (m *Machine) write(to func(store.Table, []byte, []byte), t store.Table, key []byte, row proto.Message) {
-	encoded, err := appendRow(m.scratch[:0], row)
-	if err != nil { // cannot happen with a decoded command
-		m.damage = fmt.Errorf("table %s: %w", t, err)
-		return
-	}
-	m.scratch = encoded
-	to(t, key, m.scratch)
-}
-
-func appendRow(b []byte, row proto.Message) ([]byte, error) {
-	if link, ok := row.(*pb.Link); ok {
-		return codec.AppendLink(b, link)
-	}
-	return marshal.MarshalAppend(b, row)
-}
-
-// Deterministic field order: the encoded rows enter the hash chain.
-var marshal = proto.MarshalOptions{Deterministic: true}
 
 // execute applies a command that has not been answered before.
 func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
@@ -462,8 +432,8 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 // the stream cannot be read, the old state remains, in the store and in the machine. If the restored state
 // cannot be loaded, the machine fails.
 func (m *Machine) Restore(stream io.Reader) error {
-	m.links.forgetAll()
-	defer m.links.settled()
+	m.cache.ForgetAll()
+	defer m.cache.Settle()
 	if _, err := m.db.Restore(stream); err != nil {
 		return err
 	}

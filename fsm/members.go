@@ -5,38 +5,39 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
 
 // initCluster sets the cluster's identity. If the cluster already has one, it changes nothing.
 func (m *Machine) initCluster(op *pb.InitCluster) *pb.Result {
-	if m.state.ClusterId != "" {
+	if m.tx.State.ClusterId != "" {
 		return &pb.Result{}
 	}
 	if op.ClusterId == "" || len(op.ReceiptSecret) == 0 {
-		return refuse(pb.Code_INVALID, "a cluster needs an id and a secret for receipts")
+		return refusal.New(pb.Code_INVALID, "a cluster needs an id and a secret for receipts")
 	}
 	spaces := make([]*space, len(op.Keyspaces))
 	for i, given := range op.Keyspaces {
 		row := &pb.Keyspace{
 			Name: given.Name, Alphabet: given.Alphabet, Length: given.Length, Prefix: given.Prefix, Check: given.Check,
-			PermutationKey: given.PermutationKey, Id: m.state.NextKeyspace + uint32(i), CreatedAt: m.state.Clock,
+			PermutationKey: given.PermutationKey, Id: m.tx.State.NextKeyspace + uint32(i), CreatedAt: m.tx.State.Clock,
 		}
 		s, err := newSpace(row)
 		if err != nil {
-			return refuse(pb.Code_INVALID, "%v", err)
+			return refusal.New(pb.Code_INVALID, "%v", err)
 		}
 		if slices.ContainsFunc(spaces[:i], func(other *space) bool { return other.row.Name == row.Name }) {
-			return refuse(pb.Code_INVALID, "two key spaces are called %q", row.Name)
+			return refusal.New(pb.Code_INVALID, "two key spaces are called %q", row.Name)
 		}
 		s.dirty = true
 		spaces[i] = s
 	}
-	m.state.ClusterId, m.state.ReceiptSecret = op.ClusterId, op.ReceiptSecret
-	m.state.NextKeyspace += uint32(len(spaces))
+	m.tx.State.ClusterId, m.tx.State.ReceiptSecret = op.ClusterId, op.ReceiptSecret
+	m.tx.State.NextKeyspace += uint32(len(spaces))
 	m.setSpaces(spaces)
-	m.unpublished = true
+	m.tx.Unpublished = true
 	return &pb.Result{}
 }
 
@@ -44,19 +45,19 @@ func (m *Machine) initCluster(op *pb.InitCluster) *pb.Result {
 // node with an emptied directory has lost the votes and log entries that it acknowledged.
 func (m *Machine) putNode(op *pb.PutNode) (*pb.Result, error) {
 	if op.Node.GetId() == "" {
-		return refuse(pb.Code_INVALID, "a node needs an id"), nil
+		return refusal.New(pb.Code_INVALID, "a node needs an id"), nil
 	}
 	old, err := m.nodeRow(op.Node.Id)
 	if err != nil {
 		return nil, err
 	}
 	if conflict := nodeConflict(old, op.Node); conflict != "" {
-		return refuse(pb.Code_NODE_CONFLICT, "%s", conflict), nil
+		return refusal.New(pb.Code_NODE_CONFLICT, "%s", conflict), nil
 	}
 	if old.GetBarred() {
-		return refuse(pb.Code_NODE_BARRED, "%s", op.Node.Id), nil
+		return refusal.New(pb.Code_NODE_BARRED, "%s", op.Node.Id), nil
 	}
-	m.put(store.Nodes, []byte(op.Node.Id), op.Node)
+	m.tx.Put(store.Nodes, []byte(op.Node.Id), op.Node)
 	return &pb.Result{}, nil
 }
 
@@ -67,10 +68,10 @@ func (m *Machine) removeNode(op *pb.RemoveNode) (*pb.Result, error) {
 	}
 	node := removedNode(old, op)
 	if node == old {
-		return refuse(pb.Code_NODE_NOT_FOUND, "%s", op.Id), nil
+		return refusal.New(pb.Code_NODE_NOT_FOUND, "%s", op.Id), nil
 	}
-	m.put(store.Nodes, []byte(op.Id), node)
-	m.unpublished = true // see Revision
+	m.tx.Put(store.Nodes, []byte(op.Id), node)
+	m.tx.Unpublished = true // see Revision
 	return &pb.Result{}, nil
 }
 
@@ -95,12 +96,12 @@ func (m *Machine) readmitNode(op *pb.ReadmitNode) (*pb.Result, error) {
 		return nil, err
 	}
 	if node == nil {
-		return refuse(pb.Code_NODE_NOT_FOUND, "%s", op.Id), nil
+		return refusal.New(pb.Code_NODE_NOT_FOUND, "%s", op.Id), nil
 	}
 	if node.Barred {
 		node.Barred = false
-		m.put(store.Nodes, []byte(op.Id), node)
-		m.unpublished = true // see Revision
+		m.tx.Put(store.Nodes, []byte(op.Id), node)
+		m.tx.Unpublished = true // see Revision
 	}
 	return &pb.Result{}, nil
 }
@@ -108,7 +109,7 @@ func (m *Machine) readmitNode(op *pb.ReadmitNode) (*pb.Result, error) {
 // nodeRow returns the row of a node, or nil.
 func (m *Machine) nodeRow(id string) (*pb.Node, error) {
 	row := &pb.Node{}
-	if found, err := m.getRow(store.Nodes, []byte(id), row); err != nil || !found {
+	if found, err := m.tx.Get(store.Nodes, []byte(id), row); err != nil || !found {
 		return nil, err
 	}
 	return row, nil

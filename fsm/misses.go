@@ -20,8 +20,8 @@ func missKey(domain string) []byte { return []byte(missMark + domain) }
 
 // adoptMisses gives the default domain the misses from before version 6.
 func (m *Machine) adoptMisses() {
-	if m.state.Misses > 0 {
-		m.put(store.LinkVisits, missKey(DefaultDomain), &pb.Visits{Visits: m.state.Misses})
+	if m.tx.State.Misses > 0 {
+		m.tx.Put(store.LinkVisits, missKey(DefaultDomain), &pb.Visits{Visits: m.tx.State.Misses})
 	}
 }
 
@@ -42,12 +42,12 @@ func (m *Machine) addMisses(op *pb.AddVisits) error {
 	}
 	adds[DefaultDomain].Visits += left // from a node that did not know of the upgrade yet
 	for _, domain := range slices.Sorted(maps.Keys(adds)) {
-		value, _ := m.batch.Get(store.LinkVisits, missKey(domain))
+		value, _ := m.tx.Batch.Get(store.LinkVisits, missKey(domain))
 		value, _, err := m.addToRow(value, adds[domain])
 		if err != nil {
 			return err
 		}
-		m.batch.Put(store.LinkVisits, missKey(domain), value)
+		m.tx.Batch.Put(store.LinkVisits, missKey(domain), value)
 	}
 	return nil
 }
@@ -56,11 +56,11 @@ func (m *Machine) addMisses(op *pb.AddVisits) error {
 func (m *Machine) deleteMisses(domain string) (_ *pb.Result, err error) {
 	result := &pb.Result{Key: string(missKey(domain))} // a restore drops the idempotency records that have a key
 	from, to := domainRows(missKey(""), domain)
-	m.batch.Scan(store.LinkVisits, from, to, func(key, row []byte) bool {
+	m.tx.Batch.Scan(store.LinkVisits, from, to, func(key, row []byte) bool {
 		var visits uint64
 		visits, err = totalVisits(row)
 		result.Count += visits
-		m.batch.Delete(store.LinkVisits, key)
+		m.tx.Batch.Delete(store.LinkVisits, key)
 		return err == nil
 	})
 	return result, err

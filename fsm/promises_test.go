@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/receipts"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -203,7 +204,7 @@ func (p *promises) giveBack(space string, h *holder) {
 // returned: the caller has the key of the lease that its receipt names, and never bound it.
 // Of a part of the keys the answer does not say which they are.
 func (p *promises) returned(op *pb.ReturnKeys, r *pb.Result) string {
-	receipt, err := openReceiptOf(op.As, p.d.m.ReceiptSecret(), op.Receipt)
+	receipt, err := receipts.OpenOwn(op.As, p.d.m.ReceiptSecret(), op.Receipt)
 	s := p.d.m.spaceByID(receipt.Space)
 	if err != nil || s == nil {
 		return fmt.Sprint("the receipt is void: ", err)
@@ -340,7 +341,7 @@ func (p *promises) compare() string {
 			sure++
 		}
 	}
-	if got := int(p.d.m.state.Links); got < sure || got > len(p.links) {
+	if got := int(p.d.m.tx.State.Links); got < sure || got > len(p.links) {
 		return fmt.Sprintf("%d links are counted, there are %d to %d", got, sure, len(p.links))
 	}
 	if p.uncounted {

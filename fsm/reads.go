@@ -1,10 +1,13 @@
 package fsm
 
 import (
+	"errors"
 	"fmt"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -107,7 +110,7 @@ func (m *Machine) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist {
 // ErrLinkDeleted if it was deleted, and ErrLinkExpired if it was removed after it expired.
 func (m *Machine) Link(key string) (*pb.Link, error) {
 	link := &pb.Link{}
-	found, version, err := m.links.get(key, link)
+	found, version, err := m.cache.Get(key, link)
 	if err == nil && !found {
 		err = m.loadLink(key, link, version)
 	}
@@ -122,7 +125,7 @@ func (m *Machine) loadLink(key string, link *pb.Link, version uint64) error {
 	found, err := m.db.Use(store.Links, []byte(key), func(row []byte) error {
 		err := proto.Unmarshal(row, link)
 		if err == nil && link.DeletedAt == 0 {
-			m.links.put(key, row, version)
+			m.cache.Put(key, row, version)
 		}
 		return err
 	})
@@ -180,11 +183,11 @@ func (m *Machine) Key(space, key string) (KeyState, error) {
 		return KeyState{}, err
 	}
 	if state.Row == nil {
-		k, v, ok, err := view.Floor(store.UnusedKeys, spaceKey(id), positionKey(id, pos))
+		k, v, ok, err := view.Floor(store.UnusedKeys, schema.SpaceKey(id), schema.PositionKey(id, pos))
 		if err != nil {
 			return KeyState{}, err
 		}
-		run, _, ok := unusedRow(k, v, ok)
+		run, _, ok := schema.UnusedRow(k, v, ok)
 		state.Unused = ok && run.Contains(pos)
 	}
 	state.Link, err = m.hasLinkAnywhere(view, canonical)
@@ -202,11 +205,11 @@ func viewHasLink(view *store.View, key string) (bool, error) {
 }
 
 func viewUsed(view *store.View, id uint32, pos uint64) (*pb.Used, error) {
-	k, v, ok, err := view.Floor(store.UsedKeys, spaceKey(id), positionKey(id, pos))
+	k, v, ok, err := view.Floor(store.UsedKeys, schema.SpaceKey(id), schema.PositionKey(id, pos))
 	if err != nil {
 		return nil, err
 	}
-	run, row, ok := usedRow(k, v, ok)
+	run, row, ok := schema.UsedRow(k, v, ok)
 	if !ok || !run.Contains(pos) {
 		return nil, nil
 	}
@@ -216,7 +219,7 @@ func viewUsed(view *store.View, id uint32, pos uint64) (*pb.Used, error) {
 // Keyspaces returns the rows of all key spaces, including their secret permutation keys.
 func (m *Machine) Keyspaces() ([]*pb.Keyspace, error) {
 	var rows []*pb.Keyspace
-	err := scanRows(m.db, store.Keyspaces, func(_ []byte, row *pb.Keyspace) error {
+	err := schema.ScanRows(m.db, store.Keyspaces, func(_ []byte, row *pb.Keyspace) error {
 		rows = append(rows, row)
 		return nil
 	})
@@ -232,7 +235,7 @@ func (m *Machine) Lengths(name string) ([]*pb.Keyspace, error) {
 	rows := make([]*pb.Keyspace, len(lengths))
 	for i, s := range lengths {
 		rows[i] = &pb.Keyspace{}
-		value, ok, err := m.db.Get(store.Keyspaces, spaceKey(s.id))
+		value, ok, err := m.db.Get(store.Keyspaces, schema.SpaceKey(s.id))
 		if err == nil && !ok {
 			err = fmt.Errorf("%w: %q", ErrKeyspaceNotFound, name)
 		}
@@ -258,10 +261,7 @@ func (m *Machine) Keyspace(name string) (*pb.Keyspace, error) {
 // Growth returns the reason why a key space cannot grow when all its keys have been generated, or nil if it
 // can. last is the row of its last length, all is the result of Keyspaces.
 func Growth(last *pb.Keyspace, all []*pb.Keyspace) error {
-	if _, refused := nextLength(last, all); refused != nil {
-		return ResultError(refused)
-	}
-	return nil
+	return refusalError(spacerow.RefuseGrowth(last, all))
 }
 
 // KeyRow is a row of unused_keys (Used is nil) or of used_keys.
@@ -274,12 +274,12 @@ type KeyRow struct {
 // is the id of the key space's row.
 func (m *Machine) KeyRows(t store.Table, id uint32, from uint64, limit int) ([]KeyRow, error) {
 	var rows []KeyRow
-	err := m.db.Scan(t, positionKey(id, from), spaceKey(id+1), func(key, value []byte) bool {
+	err := m.db.Scan(t, schema.PositionKey(id, from), schema.SpaceKey(id+1), func(key, value []byte) bool {
 		row := KeyRow{}
 		if t == store.UsedKeys {
-			row.Run, row.Used, _ = usedRow(key, value, true)
+			row.Run, row.Used, _ = schema.UsedRow(key, value, true)
 		} else {
-			row.Run, _, _ = unusedRow(key, value, true)
+			row.Run, _, _ = schema.UnusedRow(key, value, true)
 		}
 		rows = append(rows, row)
 		return len(rows) < limit
@@ -290,7 +290,7 @@ func (m *Machine) KeyRows(t store.Table, id uint32, from uint64, limit int) ([]K
 // Nodes returns the rows of all nodes that have not been removed.
 func (m *Machine) Nodes() ([]*pb.Node, error) {
 	var rows []*pb.Node
-	err := scanRows(m.db, store.Nodes, func(_ []byte, row *pb.Node) error {
+	err := schema.ScanRows(m.db, store.Nodes, func(_ []byte, row *pb.Node) error {
 		if !row.Removed {
 			rows = append(rows, row)
 		}
@@ -311,7 +311,7 @@ func (m *Machine) Node(id string) (*pb.Node, error) {
 
 // State returns the row with the cluster's counters and clock.
 func (m *Machine) State() (*pb.ClusterState, error) {
-	value, ok, err := m.db.Get(store.Meta, stateRow)
+	value, ok, err := m.db.Get(store.Meta, schema.StateKey)
 	row := &pb.ClusterState{}
 	if err != nil || !ok {
 		return row, err
@@ -342,4 +342,18 @@ func (m *Machine) Digest() (index uint64, digest [32]byte, err error) {
 }
 
 // LinkCacheLookups returns the number of hits and misses of the link cache.
-func (m *Machine) LinkCacheLookups() (hits, misses uint64) { return m.links.lookups() }
+func (m *Machine) LinkCacheLookups() (hits, misses uint64) { return m.cache.Lookups() }
+
+// Find is like Link. But if there has never been a link with this spelling of the key, it looks for the
+// canonical form. at is the key of the link found.
+func (m *Machine) Find(key string) (at string, link *pb.Link, err error) {
+	folding := *m.readFolding.Load() // load before the lookup: from then on, no link is created under another spelling
+	link, err = m.Link(key)
+	if errors.Is(err, ErrLinkNotFound) && !errors.Is(err, ErrLinkDeleted) {
+		if canonical := folding.Canonical(key); canonical != key {
+			link, err = m.Link(canonical)
+			return canonical, link, err
+		}
+	}
+	return key, link, err
+}

@@ -91,12 +91,12 @@ func TestFullIdempotencyRecords(t *testing.T) {
 	under := func(c *pb.Command) *pb.Command { keys++; return idempotent(c, fmt.Sprint(keys)) }
 	renamed := cmd(&pb.UpdateLink{Key: "phishing", Title: proto.String("x")})
 
-	d.m.state.IdempotencyRecords = maxCreations
+	d.m.tx.State.IdempotencyRecords = maxCreations
 	d.refused(pb.Code_TOO_MANY_RECORDS, under(alias("new")))
 	d.ok(alias("new"))
 	d.ok(under(renamed))
 
-	d.m.state.IdempotencyRecords = MaxIdempotencyRecords
+	d.m.tx.State.IdempotencyRecords = MaxIdempotencyRecords
 	for _, c := range []*pb.Command{renamed, lease(digits, 1), mayGrow(digits, true), createKeyspace(vouchers), alias("newer")} {
 		d.refused(pb.Code_TOO_MANY_RECORDS, under(c))
 	}
@@ -123,7 +123,7 @@ func TestExpiredIdempotencyKeysMakeRoom(t *testing.T) {
 	}
 	d.apply(many...)
 	d.now += IdempotencyKept.Milliseconds()
-	d.m.state.IdempotencyRecords = maxCreations
+	d.m.tx.State.IdempotencyRecords = maxCreations
 	for i := range many {
 		many[i] = idempotent(alias(fmt.Sprint("b", i)), fmt.Sprint("b", i))
 	}

@@ -10,6 +10,12 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -23,18 +29,18 @@ import (
 // After the first check nothing can be refused: no caller waits for the result.
 func (m *Machine) recoverCluster(op *pb.RecoverCluster) (*pb.Result, error) {
 	if op.Node.GetId() == "" {
-		return refuse(pb.Code_INVALID, "a recovery needs its node"), nil
+		return refusal.New(pb.Code_INVALID, "a recovery needs its node"), nil
 	}
 	if err := m.removeOthers(op.Node); err != nil {
 		return nil, err
 	}
 	if op.Grow {
-		m.use(2)
+		m.upgradeTo(cmdset.Growth)
 	}
-	m.use(op.Version) // the only member knows this version
-	if m.uses(3) {
-		m.recovered(m.state, nil, op.Jumps, op.AutoFloor)
-		if err := m.forgetTakes(m.entry.committed); err != nil {
+	m.upgradeTo(op.Version) // the only member knows this version
+	if m.tx.Uses(cmdset.Recoveries) {
+		lostlog.Record(&m.tx, m.tx.State, nil, op.Jumps, op.AutoFloor)
+		if err := m.forgetTakes(m.tx.Committed); err != nil {
 			return nil, err
 		}
 	}
@@ -42,10 +48,10 @@ func (m *Machine) recoverCluster(op *pb.RecoverCluster) (*pb.Result, error) {
 		m.failRestore(pb.RestoreJob_SUPERSEDED, "the cluster was recovered")
 	}
 	m.announceRecovery()
-	m.state.ReceiptSecret = nextSecret(m.state.ReceiptSecret)
-	m.unpublished = true
-	m.changes.Cut(m.entry.index) // watchers may have seen a different end of the log
-	result := &pb.Restored{Links: m.state.Links}
+	m.tx.State.ReceiptSecret = nextSecret(m.tx.State.ReceiptSecret)
+	m.tx.Unpublished = true
+	m.changes.Cut(m.tx.Index) // watchers may have seen a different end of the log
+	result := &pb.Restored{Links: m.tx.State.Links}
 	for i := 0; i < len(m.spaces); i++ { // burnedTo may add lengths to m.spaces
 		s := m.spaces[i]
 		restored := m.burnUnused(s, m.burnedTo(s, op))
@@ -62,20 +68,20 @@ func (m *Machine) recoverCluster(op *pb.RecoverCluster) (*pb.Result, error) {
 func (m *Machine) forgetTakes(committed uint64) error {
 	var taken [][]byte
 	var failed error
-	m.batch.Scan(store.Idempotency, nil, nil, func(key, value []byte) bool {
+	m.tx.Batch.Scan(store.Idempotency, nil, nil, func(key, value []byte) bool {
 		record, result := &pb.IdempotencyRecord{}, &pb.Result{}
 		if failed = proto.Unmarshal(value, record); failed == nil {
 			failed = proto.Unmarshal(record.Result, result)
 		}
 		if failed == nil && result.Index > committed && len(result.Grants) > 0 {
-			taken = append(taken, timeKey(record.ExpiresAt, key))
+			taken = append(taken, schema.TimeKey(record.ExpiresAt, key))
 		}
 		return failed == nil
 	})
 	for _, key := range taken {
 		m.forgetRecord(key)
 	}
-	return errors.Join(failed, m.batch.Err())
+	return errors.Join(failed, m.tx.Batch.Err())
 }
 
 // nextSecret returns a secret that cannot be derived from receipts.
@@ -89,7 +95,7 @@ func nextSecret(secret []byte) []byte {
 func (m *Machine) removeOthers(left *pb.Node) error {
 	var nodes []*pb.Node
 	var failed error
-	m.batch.Scan(store.Nodes, nil, nil, func(_, value []byte) bool {
+	m.tx.Batch.Scan(store.Nodes, nil, nil, func(_, value []byte) bool {
 		node := &pb.Node{}
 		failed = proto.Unmarshal(value, node)
 		nodes = append(nodes, node)
@@ -97,9 +103,9 @@ func (m *Machine) removeOthers(left *pb.Node) error {
 	})
 	for _, node := range nodes {
 		node.Removed = true
-		m.put(store.Nodes, []byte(node.Id), node)
+		m.tx.Put(store.Nodes, []byte(node.Id), node)
 	}
-	m.put(store.Nodes, []byte(left.Id), left)
+	m.tx.Put(store.Nodes, []byte(left.Id), left)
 	return failed
 }
 
@@ -108,19 +114,19 @@ func (m *Machine) removeOthers(left *pb.Node) error {
 // the next length must start.
 func (m *Machine) burnedTo(s *space, op *pb.RecoverCluster) uint64 {
 	size, mark := s.perm.Size(), s.row.HighWaterMark
-	before, last := placeOf(s.row, rowsOf(m.spaces))
+	before, last := spacerow.Place(s.row, rowsOf(m.spaces))
 	if !last {
 		return mark
 	}
-	floors := Floors{Others: op.Floor, Named: op.Floors, Auto: op.AutoFloor}
-	mark, margin := floors.mark(s.row, before, adoptedMargin(op.Grow).withJumps(op.Jumps), op.Jumps)
+	floors := burn.Floors{Others: op.Floor, Named: op.Floors, Auto: op.AutoFloor}
+	mark, margin := floors.Mark(s.row, before, burn.AdoptedMargin(op.Grow).WithJumps(op.Jumps), op.Jumps)
 	grown := false
 	if mark >= size && op.Grow {
 		_, refused := m.grow(s)
 		grown = refused == nil
 	}
-	if !grown && m.uses(3) {
-		burnNext(s.row, mark, margin)
+	if !grown && m.tx.Uses(cmdset.Recoveries) {
+		burn.SpillOver(s.row, mark, margin)
 	}
 	return min(mark, size)
 }
@@ -138,7 +144,7 @@ func (m *Machine) burnUnused(s *space, mark uint64) *pb.RestoredKeyspace {
 		s.row.Used += gap.Len()
 	}
 	s.row.HighWaterMark, s.row.LeasedTo, s.row.Unused = mark, mark, 0
-	endSeal(s.row)
+	spacerow.EndSeal(s.row)
 	s.row.Lost += s.row.Buffered
 	s.row.Buffered = 0
 	s.dirty = true
@@ -149,20 +155,20 @@ func (m *Machine) burnUnused(s *space, mark uint64) *pb.RestoredKeyspace {
 
 // blocked returns the used_keys row for positions that the current entry blocks.
 func (m *Machine) blocked() *pb.Used {
-	return &pb.Used{Purpose: pb.Purpose_BLOCKED, Node: m.entry.node, Term: m.entry.term, Index: m.entry.index, Time: m.state.Clock}
+	return &pb.Used{Purpose: pb.Purpose_BLOCKED, Node: m.tx.Node, Term: m.tx.Term, Index: m.tx.Index, Time: m.tx.State.Clock}
 }
 
 // dropQuarantine blocks the returned positions.
 func (m *Machine) dropQuarantine(s *space, blocked *pb.Used) {
 	var keys [][]byte
 	var runs []keyspace.Run
-	m.batch.Scan(store.Quarantine, spaceKey(s.row.Id), spaceKey(s.row.Id+1), func(key, value []byte) bool {
+	m.tx.Batch.Scan(store.Quarantine, schema.SpaceKey(s.row.Id), schema.SpaceKey(s.row.Id+1), func(key, value []byte) bool {
 		keys = append(keys, slices.Clone(key))
 		runs = append(runs, keyspace.Run{From: binary.BigEndian.Uint64(key[12:]), To: binary.BigEndian.Uint64(value)})
 		return true
 	})
 	for i, run := range runs {
-		m.batch.Delete(store.Quarantine, keys[i])
+		m.tx.Batch.Delete(store.Quarantine, keys[i])
 		returned := m.used(s).Cut(run, func(u *pb.Used) bool { return u.Purpose == pb.Purpose_RETURNED })
 		m.expect(returned && m.used(s).Insert(run, blocked), s, run, "in quarantine, but not returned")
 	}

@@ -9,6 +9,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -314,7 +316,7 @@ func TestWatchAcrossVersion3(t *testing.T) {
 	d.ok(alias("one"))
 	changes, _, err := watch.Next()
 	check(t, err)
-	equal(t, changes[0].ID, ChangeID{d.index, lastChange, logMark(d.m.state)})
+	equal(t, changes[0].ID, ChangeID{Index: d.index, N: Through(0).N, Log: lostlog.Mark(d.m.tx.State)})
 	equal(t, watch.After(), changes[0].ID)
 }
 
@@ -322,9 +324,9 @@ func TestWatchAcrossVersion3(t *testing.T) {
 func TestARestoreThatBeginsAnew(t *testing.T) {
 	d := inhabited(t)
 	op := d.stage(d.backup())
-	d.m.batch = d.m.db.NewBatch()
-	defer d.m.batch.Close()
-	d.m.entry = entryContext{index: d.index + 1, term: d.term, alone: true}
+	d.m.tx.Batch = d.m.db.NewBatch()
+	defer d.m.tx.Batch.Close()
+	d.m.tx.Entry = txn.Entry{Index: d.index + 1, Term: d.term, Alone: true}
 	r := newRestoration(d.m.present(), op)
 	r.m = d.m
 	check(t, r.run(func(store.Table, []byte, []byte) error { return nil }))
@@ -400,6 +402,6 @@ func TestRecoveryForgetsWhoTookKeys(t *testing.T) {
 		t.Errorf("the answer of a committed entry is forgotten: %v", again)
 	}
 	noneAgain(t, late, d.keysOf(digits, take("late")))
-	equal(t, d.m.state.IdempotencyRecords, uint64(d.count(store.Idempotency)))
+	equal(t, d.m.tx.State.IdempotencyRecords, uint64(d.count(store.Idempotency)))
 	equal(t, d.count(store.IdempotencyExpiry), d.count(store.Idempotency))
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/receipts"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -45,9 +47,15 @@ func TestRefusalsAreShort(t *testing.T) {
 		for _, c := range []*pb.Command{generate(long, 1), deleteLink(long), taken(digits, long), returnKeys(receipt, long),
 			cmd(&pb.RemoveNode{Id: long}), revokeToken(long), createKeyspace(&pb.Keyspace{Name: "x", Alphabet: long, Prefix: long})} {
 			r := d.do(c)
-			if r.Code == pb.Code_OK || len(r.Detail) > maxDetail || !utf8.ValidString(r.Detail) {
+			if r.Code == pb.Code_OK || len(r.Detail) > refusal.MaxDetail || !utf8.ValidString(r.Detail) {
 				t.Errorf("%T: %v, a text of %d bytes: %.100q", c.Op, r.Code, len(r.Detail), r.Detail)
 			}
 		}
+	}
+}
+
+func TestRefusalOfReceiptMentionsOwner(t *testing.T) {
+	if err := ResultError(refusal.New(pb.Code_INVALID_RECEIPT, "%v", receipts.ErrInvalid)); !strings.Contains(err.Error(), "another owner") {
+		t.Error(err)
 	}
 }

@@ -10,6 +10,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -71,7 +74,7 @@ func newSession(id uint64, row *pb.Session) *session {
 
 func (m *Machine) loadSessions() error {
 	m.sessions = map[uint64]*session{}
-	err := scanRows(m.db, store.Sessions, func(key []byte, row *pb.Session) error {
+	err := schema.ScanRows(m.db, store.Sessions, func(key []byte, row *pb.Session) error {
 		id := binary.BigEndian.Uint64(key)
 		m.sessions[id] = newSession(id, row)
 		return nil
@@ -79,7 +82,7 @@ func (m *Machine) loadSessions() error {
 	if err != nil {
 		return err
 	}
-	return scanRows(m.db, store.Requests, func(key []byte, row *pb.Answers) error {
+	return schema.ScanRows(m.db, store.Requests, func(key []byte, row *pb.Answers) error {
 		s := m.sessions[binary.BigEndian.Uint64(key)]
 		if s == nil {
 			return nil
@@ -103,13 +106,13 @@ func (m *Machine) applyOnce(cmd *pb.Command) (*pb.Result, error) {
 	m.forgetAnswered(s, id.Answered)
 	if id.Seq < s.row.Answered {
 		// A late copy: the front end has received the answer or has given up.
-		return refuse(pb.Code_OUTCOME_UNKNOWN, "request %x-%d was closed by its sender", id.Session, id.Seq), nil
+		return refusal.New(pb.Code_OUTCOME_UNKNOWN, "request %x-%d was closed by its sender", id.Session, id.Seq), nil
 	}
 	if k, ok := s.answers[id.Seq]; ok {
 		return k.repeat(cmd), nil
 	}
 	if len(s.answers) >= MaxSessionResults {
-		return m.stamped(refuse(pb.Code_TOO_MANY_RECORDS, "session %x has %d unanswered requests", id.Session, len(s.answers))), nil
+		return m.stamped(refusal.New(pb.Code_TOO_MANY_RECORDS, "session %x has %d unanswered requests", id.Session, len(s.answers))), nil
 	}
 	result, err := m.applyIdempotent(cmd)
 	if err != nil {
@@ -125,16 +128,16 @@ func (m *Machine) applyOnce(cmd *pb.Command) (*pb.Result, error) {
 func (m *Machine) keep(s *session, seq uint64, cmd *pb.Command, result *pb.Result) {
 	k := kept{result: result}
 	size := 16
-	if result.Index == m.entry.index && !result.Replayed && created(cmd, result) {
+	if result.Index == m.tx.Index && !result.Replayed && created(cmd, result) {
 		k.key, k.result = result.Key, nil
 	} else {
 		size += proto.Size(result)
 	}
 	last := len(s.fresh) - 1
-	if last < 0 || s.fresh[last].bytes+size > maxAnswersRow || s.fresh[last].time != m.state.Clock { // SetClock has changed the clock within the entry
+	if last < 0 || s.fresh[last].bytes+size > maxAnswersRow || s.fresh[last].time != m.tx.State.Clock { // SetClock has changed the clock within the entry
 		last++
 		s.fresh = append(s.fresh, &answersRow{
-			index: m.entry.index, term: m.entry.term, part: byte(last), time: m.state.Clock, fresh: true})
+			index: m.tx.Index, term: m.tx.Term, part: byte(last), time: m.tx.State.Clock, fresh: true})
 		m.changed(s)
 	}
 	k.row = s.fresh[last]
@@ -160,7 +163,7 @@ func (k kept) repeat(cmd *pb.Command) *pb.Result {
 // recreated adds the link to the answer of a command that created it at the given time.
 func recreated(cmd *pb.Command, result *pb.Result, time int64) *pb.Result {
 	if op := cmd.GetCreateLink(); op.GetLink() != nil {
-		result.Link = createdLink(op, time)
+		result.Link = schema.CreatedLink(op, time)
 	}
 	return result
 }
@@ -188,13 +191,13 @@ func (m *Machine) writeRow(s *session, of *answersRow) {
 		a := &answers[len(row.Answers)]
 		if a.Seq, a.Key = seq, k.key; k.result != nil {
 			var err error
-			if a.Result, err = marshal.Marshal(k.result); err != nil { // cannot happen with a decoded command
-				m.damage = fmt.Errorf("table %s: %w", store.Requests, err)
+			if a.Result, err = schema.Marshal(k.result); err != nil { // cannot happen with a decoded command
+				m.tx.Fail(fmt.Errorf("table %s: %w", store.Requests, err))
 			}
 		}
 		row.Answers = append(row.Answers, a)
 	}
-	m.add(store.Requests, of.key(s.id), row)
+	m.tx.Add(store.Requests, of.key(s.id), row)
 }
 
 // transient reports whether the leader may retry the command after fixing the cause of the refusal.
@@ -231,7 +234,7 @@ func (m *Machine) changed(s *session) {
 }
 
 func (m *Machine) minute() int64 {
-	return m.state.Clock - m.state.Clock%time.Minute.Milliseconds()
+	return m.tx.State.Clock - m.tx.State.Clock%time.Minute.Milliseconds()
 }
 
 // forgetAnswered deletes the answers to all requests below answered.
@@ -261,7 +264,7 @@ func (m *Machine) forget(s *session, seq uint64) {
 	}
 	delete(s.answers, seq)
 	if k.row.left--; k.row.left == 0 && !k.row.fresh {
-		m.batch.Delete(store.Requests, k.row.key(s.id))
+		m.tx.Batch.Delete(store.Requests, k.row.key(s.id))
 	}
 }
 
@@ -281,7 +284,7 @@ func (m *Machine) sweepSessions() {
 				m.forget(s, seq)
 			}
 			delete(m.sessions, id)
-			m.batch.Delete(store.Sessions, requestKey(id, 0)[:8])
+			m.tx.Batch.Delete(store.Sessions, requestKey(id, 0)[:8])
 		case s.row.IdleSince == 0 && now-s.row.LastSeen > idle:
 			s.row.IdleSince = now
 			m.changed(s)
@@ -293,7 +296,7 @@ func (m *Machine) sweepSessions() {
 func (m *Machine) recall(entry *pb.Entry) []*pb.Result {
 	results := make([]*pb.Result, len(entry.Commands))
 	for i, cmd := range entry.Commands {
-		results[i] = refuse(pb.Code_OUTCOME_UNKNOWN, "applied before, its answer is gone")
+		results[i] = refusal.New(pb.Code_OUTCOME_UNKNOWN, "applied before, its answer is gone")
 		if s := m.sessions[cmd.Request.GetSession()]; s != nil {
 			if k, ok := s.answers[cmd.Request.GetSeq()]; ok {
 				results[i] = k.repeat(cmd)
@@ -309,9 +312,9 @@ func (m *Machine) stamped(r *pb.Result) *pb.Result {
 	if r == nil {
 		return nil
 	}
-	r.Index, r.Term = m.entry.index, m.entry.term
-	if r.Detail != "" && m.uses(3) {
-		r.Detail = fixedText(r.Detail)
+	r.Index, r.Term = m.tx.Index, m.tx.Term
+	if r.Detail != "" && m.tx.Uses(cmdset.FixedTexts) {
+		r.Detail = refusal.FixedText(r.Detail)
 	}
 	return r
 }

@@ -9,21 +9,13 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
-)
-
-// How many positions a restore burns; see the package documentation.
-const (
-	// restoreMargin is the number of positions burned above both high-water marks.
-	restoreMargin = 100_000
-	// adoptMargin is the number of positions burned above the high-water mark of another cluster's backup.
-	adoptMargin = 10_000_000
-	// marginShare limits the margin of a small key space to 1/marginShare of its positions.
-	marginShare = 100
-	// stagedKept is how long a staged backup waits for its next part or for the
-	// restore, by the machine's clock.
-	stagedKept = SessionIdle
 )
 
 var stagedRow = []byte("staged")
@@ -43,42 +35,42 @@ func (m *Machine) loadStaged() error {
 // restore has started, or this one waited too long.
 func (m *Machine) stageBackup(op *pb.StageBackup) *pb.Result {
 	if op.Restore == "" || len(op.Data) == 0 {
-		return refuse(pb.Code_INVALID, "a part without a restore or without data")
+		return refusal.New(pb.Code_INVALID, "a part without a restore or without data")
 	}
 	if op.Part == 0 && !op.Job {
 		m.supersede()
 		m.staged = &pb.Staged{Restore: op.Restore}
 	}
 	if m.staged.GetRestore() != op.Restore || m.staged.Parts != op.Part || m.job().Preparing() {
-		return refuse(pb.Code_NOT_STAGED, "part %d of %s", op.Part, op.Restore)
+		return refusal.New(pb.Code_NOT_STAGED, "part %d of %s", op.Part, op.Restore)
 	}
-	m.batch.Put(store.Staging, partKey(op.Part), op.Data)
-	m.staged.Parts, m.staged.Time = op.Part+1, m.state.Clock
-	m.put(store.Meta, stagedRow, m.staged)
+	m.tx.Batch.Put(store.Staging, partKey(op.Part), op.Data)
+	m.staged.Parts, m.staged.Time = op.Part+1, m.tx.State.Clock
+	m.tx.Put(store.Meta, stagedRow, m.staged)
 	m.jobsUnpublished = true
 	return &pb.Result{Count: m.staged.Parts}
 }
 
 func (m *Machine) dropStaged() {
 	for part := range m.staged.GetParts() {
-		m.batch.Delete(store.Staging, partKey(part))
+		m.tx.Batch.Delete(store.Staging, partKey(part))
 	}
 	if m.staged != nil {
-		m.batch.Delete(store.Meta, stagedRow)
+		m.tx.Batch.Delete(store.Meta, stagedRow)
 		m.staged = nil
 	}
 }
 
 // sweepStaged deletes a staged backup that has been waiting for too long. For a job, the leader decides that.
 func (m *Machine) sweepStaged() {
-	if m.staged != nil && !m.job().Running() && m.state.Clock-m.staged.Time > stagedKept.Milliseconds() {
+	if m.staged != nil && !m.job().Running() && m.tx.State.Clock-m.staged.Time > stagedKept.Milliseconds() {
 		m.dropStaged()
 	}
 }
 
 // stagedReader reads the concatenated parts of the staged backup.
 type stagedReader struct {
-	rows  rowReader
+	rows  schema.Reader
 	parts uint64
 	next  uint64 // number of the next part
 	part  []byte // unread rest of the current part
@@ -105,12 +97,12 @@ func (r *stagedReader) Read(p []byte) (int, error) {
 // replaceState then does it at the end of the entry.
 func (m *Machine) restoreBackup(op *pb.RestoreBackup) (*pb.Result, error) {
 	switch {
-	case !m.entry.alone:
-		return refuse(pb.Code_INVALID, "a restore needs a log entry of its own"), nil
-	case op.Term != m.entry.term:
-		return refuse(pb.Code_NOT_STOPPED, "the hand-out was stopped in term %d, this is term %d", op.Term, m.entry.term), nil
+	case !m.tx.Alone:
+		return refusal.New(pb.Code_INVALID, "a restore needs a log entry of its own"), nil
+	case op.Term != m.tx.Term:
+		return refusal.New(pb.Code_NOT_STOPPED, "the hand-out was stopped in term %d, this is term %d", op.Term, m.tx.Term), nil
 	case m.staged == nil || m.staged.Restore != op.Restore || m.staged.Parts != op.Parts, m.job().Running() && !m.job().Preparing():
-		return refuse(pb.Code_NOT_STAGED, "%s, %d parts", op.Restore, op.Parts), nil
+		return refusal.New(pb.Code_NOT_STAGED, "%s, %d parts", op.Restore, op.Parts), nil
 	}
 	restore := m.mergeAtOnce
 	if m.job().Running() {
@@ -123,10 +115,10 @@ func (m *Machine) restoreBackup(op *pb.RestoreBackup) (*pb.Result, error) {
 		return r.refused, nil
 	case errors.Is(err, ErrBackup):
 		m.failRestore(pb.RestoreJob_REFUSED, "the staged backup is damaged")
-		if m.uses(3) {
+		if m.tx.Uses(cmdset.FixedTexts) {
 			err = ErrBackup // the error may contain text of a library, which differs between builds
 		}
-		return refuse(pb.Code_INVALID, "%v", err), nil
+		return refusal.New(pb.Code_INVALID, "%v", err), nil
 	case err != nil:
 		return nil, err
 	}
@@ -140,7 +132,7 @@ func (m *Machine) mergeAtOnce(op *pb.RestoreBackup) (*restoration, error) {
 	r.m = m
 	err := r.run(discardRow)
 	if err == nil && r.refused == nil {
-		m.restoring = func(index, term uint64) error { return m.batch.Replace(index, term, r.run) }
+		m.restoring = func(index, term uint64) error { return m.tx.Batch.Replace(index, term, r.run) }
 	}
 	return r, err
 }
@@ -150,15 +142,15 @@ func (m *Machine) mergeAtOnce(op *pb.RestoreBackup) (*restoration, error) {
 func (m *Machine) replaceState(index, term uint64) error {
 	replace := m.restoring
 	m.restoring = nil
-	m.links.forgetAll()
+	m.cache.ForgetAll()
 	if err := replace(index, term); err != nil {
 		return err
 	}
-	m.batch.Close()
+	m.tx.Batch.Close()
 	if err := m.load(); err != nil {
 		return err
 	}
-	m.batch = m.db.NewBatch()
+	m.tx.Batch = m.db.NewBatch()
 	return nil
 }
 
@@ -172,16 +164,19 @@ func (m *Machine) MayRestore(h *pb.BackupHeader, floors Floors) error {
 	if err != nil {
 		return err
 	}
-	ahead := h.ClusterId == state.ClusterId && inUse(state) >= 3 && isAhead(h, state, m.Applied())
+	ahead := h.ClusterId == state.ClusterId && cmdset.Of(state) >= cmdset.Recoveries && lostlog.IsAhead(h, state, m.Applied())
 	if h.ClusterId != state.ClusterId || ahead {
-		if refused := floors.refusal(h, state, ahead); refused != nil {
+		if refused := burn.Floors(floors).RefuseIncomplete(h, state, ahead); refused != nil {
 			return ResultError(refused)
 		}
 	}
-	return floors.fit(h.Keyspaces, inUse(state))
+	return refusalError(burn.Floors(floors).RefuseUnfit(h.Keyspaces, cmdset.Of(state)))
 }
 
 // tooNew refuses a backup that uses a newer version of the command set than this cluster.
 func tooNew(h *pb.BackupHeader, used uint32) *pb.Result {
-	return refuse(pb.Code_RESTORE_REFUSED, "its cluster used commands of version %d, this one uses version %d until all its nodes have been upgraded", h.Version, used)
+	return refusal.New(pb.Code_RESTORE_REFUSED, "its cluster used commands of version %d, this one uses version %d until all its nodes have been upgraded", h.Version, used)
 }
+
+// stagedKept is how long a staged backup waits for its next part or for the restore, by the machine's clock.
+const stagedKept = SessionIdle

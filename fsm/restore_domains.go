@@ -8,6 +8,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -63,7 +65,7 @@ type domainCheck struct {
 }
 
 func (c *domainCheck) link(id []byte) {
-	if id[0] != domainMark[0] {
+	if id[0] != schema.DomainMark[0] {
 		return
 	}
 	if c.links == nil {
@@ -81,7 +83,7 @@ func (c *domainCheck) row(name, value []byte) error {
 		return err
 	}
 	switch c.rows++; {
-	case row.Name != string(name) || !isDomainRow(row):
+	case row.Name != string(name) || !schema.IsValidDomain(row):
 		return errors.New("an invalid domain")
 	case row.Links != c.links[row.Name] || row.Name == DefaultDomain && row.Links > 0:
 		return fmt.Errorf("%d links, the row says %d", c.links[row.Name], row.Links)
@@ -91,7 +93,7 @@ func (c *domainCheck) row(name, value []byte) error {
 }
 
 func (c *domainCheck) end(h *pb.BackupHeader) error {
-	if h.Version < 6 && c.rows > 0 || h.Version >= 6 && (len(c.links) > 0 || c.total != h.DomainLinks) {
+	if h.Version < cmdset.Domains && c.rows > 0 || h.Version >= cmdset.Domains && (len(c.links) > 0 || c.total != h.DomainLinks) {
 		return fmt.Errorf("%w: %s does not match its links or its header", ErrBackup, store.Domains)
 	}
 	return nil

@@ -9,6 +9,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -86,7 +88,7 @@ func (r *restoration) copyUsed() error {
 }
 
 // update brings the draft from the state before to that of r. After an error the draft is unusable.
-func (d *draft) update(r *restoration, before rowReader, changes store.Changes) error {
+func (d *draft) update(r *restoration, before schema.Reader, changes store.Changes) error {
 	if !d.fits(r) {
 		return errReplanned
 	}
@@ -138,11 +140,11 @@ func (d *draft) edit(r *restoration, change func(*draftEdit)) error {
 		e.findSpared(r)
 	}
 	for _, s := range r.spaces {
-		s.row.Unused = lengthOfRuns(s.spared)
+		s.row.Unused = schema.CountPositions(s.spared)
 		s.row.Skipped = s.row.Unused
 		s.row.Used = d.spaces[s.row.Id].used - s.row.Unused
 		s.report.Burned = s.row.Used - s.backed
-		s.report.Left = spaceOf(s.row).Size() - s.row.HighWaterMark + s.row.Unused
+		s.report.Left = spacerow.Space(s.row).Size() - s.row.HighWaterMark + s.row.Unused
 	}
 	r.result.Links, r.result.LinksLost = r.backup.header.Links, d.lost
 	r.undone.count = r.now.state.IdempotencyRecords - d.records
@@ -166,7 +168,7 @@ func (e *draftEdit) note(err error) {
 func (e *draftEdit) ok() bool { return e.err == nil && e.rows.Err() == nil }
 
 func (e *draftEdit) put(t store.Table, key []byte, row proto.Message) {
-	value, err := marshal.Marshal(row)
+	value, err := schema.Marshal(row)
 	e.note(err)
 	e.rows.Put(t, key, value)
 }
@@ -194,11 +196,11 @@ func (e *draftEdit) burn(id uint32, mark uint64) {
 	}
 	blockUpTo := func(to uint64) {
 		if to > s.gap {
-			e.setUsed(positionKey(id, s.gap), &pb.Used{
+			e.setUsed(schema.PositionKey(id, s.gap), &pb.Used{
 				To: to, Purpose: pb.Purpose_BLOCKED, Node: e.job.Leader, Term: e.job.Term, Index: e.job.Index, Time: e.job.Time})
 		}
 	}
-	e.rows.Scan(store.UsedKeys, positionKey(id, s.mark), positionKey(id, mark), func(key, value []byte) bool {
+	e.rows.Scan(store.UsedKeys, schema.PositionKey(id, s.mark), schema.PositionKey(id, mark), func(key, value []byte) bool {
 		if _, backed := e.backup.Get(store.UsedKeys, key); backed {
 			run := e.runOf(key, value)
 			blockUpTo(run.From)
@@ -302,7 +304,7 @@ func (e *draftEdit) record(key []byte) {
 	record := &pb.IdempotencyRecord{}
 	if old, had := e.rows.Delete(store.Idempotency, key); had {
 		e.note(proto.Unmarshal(old, record))
-		e.rows.Delete(store.IdempotencyExpiry, timeKey(record.ExpiresAt, key))
+		e.rows.Delete(store.IdempotencyExpiry, schema.TimeKey(record.ExpiresAt, key))
 		e.records--
 	}
 	value, ok := e.now.rows.Get(store.Idempotency, key)
@@ -313,7 +315,7 @@ func (e *draftEdit) record(key []byte) {
 	drop, err := e.undone.has(key, record)
 	if e.note(err); !drop {
 		e.rows.Put(store.Idempotency, key, value)
-		e.rows.Put(store.IdempotencyExpiry, timeKey(record.ExpiresAt, key), nil)
+		e.rows.Put(store.IdempotencyExpiry, schema.TimeKey(record.ExpiresAt, key), nil)
 		e.records++
 	}
 }

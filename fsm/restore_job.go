@@ -6,6 +6,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -83,13 +85,13 @@ func (m *Machine) job() RestoreJob {
 }
 
 func (m *Machine) putJobs() {
-	m.put(store.Meta, jobsRow, &pb.RestoreJobs{Jobs: m.jobs})
+	m.tx.Put(store.Meta, jobsRow, &pb.RestoreJobs{Jobs: m.jobs})
 	m.jobsUnpublished = true
 }
 
 func (m *Machine) beginRestore(op *pb.BeginRestore, key *pb.IdempotencyKey) *pb.Result {
 	if op.Restore == "" || op.Size == 0 || op.PartSize == 0 {
-		return refuse(pb.Code_INVALID, "a restore without an id or without a size")
+		return refusal.New(pb.Code_INVALID, "a restore without an id or without a size")
 	}
 	for _, job := range m.jobs {
 		if job.Request.Restore == op.Restore {
@@ -98,7 +100,7 @@ func (m *Machine) beginRestore(op *pb.BeginRestore, key *pb.IdempotencyKey) *pb.
 	}
 	if job := m.job(); key != nil && job.GetIdempotency() != nil && job.Idempotency.Key == key.Key {
 		if !bytes.Equal(job.Idempotency.Fingerprint, key.Fingerprint) {
-			return refuse(pb.Code_IDEMPOTENCY_MISMATCH, "the running restore has this key")
+			return refusal.New(pb.Code_IDEMPOTENCY_MISMATCH, "the running restore has this key")
 		}
 		if job.Request.Attended && !op.Attended {
 			m.jobs[0] = proto.CloneOf(job.RestoreJob) // readers share the row
@@ -108,25 +110,25 @@ func (m *Machine) beginRestore(op *pb.BeginRestore, key *pb.IdempotencyKey) *pb.
 		return &pb.Result{Restore: job.ID()}
 	}
 	m.supersede()
-	job := &pb.RestoreJob{Request: op, Idempotency: key, Leader: m.entry.node, Index: m.entry.index, Term: m.entry.term, Time: m.state.Clock}
-	if m.uses(7) {
-		job.NextLease = m.state.NextLease
+	job := &pb.RestoreJob{Request: op, Idempotency: key, Leader: m.tx.Node, Index: m.tx.Index, Term: m.tx.Term, Time: m.tx.State.Clock}
+	if m.tx.Uses(cmdset.RolledBackLogs) {
+		job.NextLease = m.tx.State.NextLease
 	}
 	m.jobs = append([]*pb.RestoreJob{job}, m.jobs[:min(len(m.jobs), maxRestoreJobs-1)]...)
 	m.putJobs()
-	m.staged = &pb.Staged{Restore: op.Restore, Time: m.state.Clock}
-	m.put(store.Meta, stagedRow, m.staged)
+	m.staged = &pb.Staged{Restore: op.Restore, Time: m.tx.State.Clock}
+	m.tx.Put(store.Meta, stagedRow, m.staged)
 	return &pb.Result{Restore: op.Restore}
 }
 
 func (m *Machine) abortRestore(op *pb.AbortRestore) *pb.Result {
 	switch job := m.job(); {
 	case op.Failure == pb.RestoreJob_NONE:
-		return refuse(pb.Code_INVALID, "an abort without a reason")
+		return refusal.New(pb.Code_INVALID, "an abort without a reason")
 	case !job.Running() || job.ID() != op.Restore:
-		return refuse(pb.Code_NOT_STAGED, "the restore is not running")
+		return refusal.New(pb.Code_NOT_STAGED, "the restore is not running")
 	case op.Failure == pb.RestoreJob_INTERRUPTED && job.Preparing() && !job.Request.Attended:
-		return refuse(pb.Code_INVALID, "the job no longer depends on a request")
+		return refusal.New(pb.Code_INVALID, "the job no longer depends on a request")
 	}
 	m.failRestore(op.Failure, op.Detail)
 	return &pb.Result{}
@@ -140,14 +142,14 @@ func (m *Machine) supersede() {
 // failRestore deletes the staged backup, and ends its job if it has one.
 func (m *Machine) failRestore(failure pb.RestoreJob_Failure, detail string) {
 	if m.job().Running() {
-		m.endJob(nil, failure, fixedText(detail))
+		m.endJob(nil, failure, refusal.FixedText(detail))
 	}
 	m.dropStaged()
 }
 
 func (m *Machine) endJob(restored *pb.Restored, failure pb.RestoreJob_Failure, detail string) {
 	job := proto.CloneOf(m.jobs[0]) // readers share the row
-	job.EndIndex, job.EndTime = m.entry.index, m.state.Clock
+	job.EndIndex, job.EndTime = m.tx.Index, m.tx.State.Clock
 	job.Restored, job.Failure, job.Detail = restored, failure, detail
 	m.jobs[0] = job
 	m.putJobs()

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -101,7 +102,7 @@ func (b *blocker) put(run keyspace.Run, used *pb.Used) error {
 	if !b.r.counted {
 		b.space.row.Used += run.Len()
 	}
-	return b.r.putRow(store.UsedKeys, positionKey(b.space.row.Id, run.From), used)
+	return b.r.putRow(store.UsedKeys, schema.PositionKey(b.space.row.Id, run.From), used)
 }
 
 func (b *blocker) blockUpTo(pos uint64) error {

@@ -10,6 +10,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -21,7 +25,7 @@ type restoration struct {
 	m      *Machine // nil while a draft is built
 	now    present
 	parts  uint64
-	floors Floors
+	floors burn.Floors
 	grow   bool
 	jumps  bool
 	ahead  bool // the backup contains entries that this cluster's log does not have
@@ -48,7 +52,7 @@ type backupRow struct {
 }
 
 func newRestoration(now present, op *pb.RestoreBackup) *restoration {
-	return &restoration{now: now, parts: op.Parts, floors: Floors{Others: op.Floor, Named: op.Floors, Auto: op.AutoFloor}, grow: op.Grow, jumps: op.Jumps,
+	return &restoration{now: now, parts: op.Parts, floors: burn.Floors{Others: op.Floor, Named: op.Floors, Auto: op.AutoFloor}, grow: op.Grow, jumps: op.Jumps,
 		result: &pb.Restored{}, put: discardRow, domains: map[string]bool{}}
 }
 
@@ -115,7 +119,7 @@ func (r *restoration) ended() error {
 
 // putRow encodes and writes a row.
 func (r *restoration) putRow(t store.Table, key []byte, row proto.Message) error {
-	value, err := marshal.Marshal(row)
+	value, err := schema.Marshal(row)
 	if err != nil {
 		return err
 	}
@@ -147,7 +151,7 @@ func (r *restoration) readKeyspaces(first bool) error {
 // putKeyspaces writes the rows of the key spaces. In the first run they lack the counts.
 func (r *restoration) putKeyspaces() error {
 	for _, s := range r.spaces {
-		if err := r.putRow(store.Keyspaces, spaceKey(s.row.Id), s.row); err != nil {
+		if err := r.putRow(store.Keyspaces, schema.SpaceKey(s.row.Id), s.row); err != nil {
 			return err
 		}
 	}
@@ -263,7 +267,7 @@ func (r *restoration) keepJobs() error {
 func (r *restoration) keepNodes() error {
 	rows := map[string][]byte{}
 	for _, id := range r.backup.header.Barred {
-		row, err := marshal.Marshal(&pb.Node{Id: id, Removed: true, Barred: true})
+		row, err := schema.Marshal(&pb.Node{Id: id, Removed: true, Barred: true})
 		if err != nil {
 			return err
 		}
@@ -281,19 +285,19 @@ func (r *restoration) keepNodes() error {
 }
 
 func (r *restoration) putState() error {
-	state, h := proto.CloneOf(r.m.state), r.backup.header
-	if !r.m.uses(3) { // from version 3 on, the clock of the backup's cluster is ignored
+	state, h := proto.CloneOf(r.m.tx.State), r.backup.header
+	if !r.m.tx.Uses(cmdset.ClockCorrection) { // from version 3 on, the clock of the backup's cluster is ignored
 		state.Clock = max(state.Clock, h.Clock)
 	}
 	state.NextLease = max(state.NextLease, h.NextLease)
 	state.NextKeyspace = r.nextKeyspace
 	state.Links, state.DomainLinks = r.result.Links, h.DomainLinks
 	state.IdempotencyRecords -= r.undone.count
-	if (r.result.Adopted || r.ahead) && inUse(state) >= 3 {
-		r.m.recovered(state, h.Recoveries, r.jumps, r.floors.Auto)
+	if (r.result.Adopted || r.ahead) && cmdset.Of(state) >= cmdset.Recoveries {
+		lostlog.Record(&r.m.tx, state, h.Recoveries, r.jumps, r.floors.Auto)
 	}
-	if inUse(state) >= 2 {
-		state.UrlsIndexed, state.IndexUrlsFrom = h.UrlsIndexed || h.Version < 2, h.IndexUrlsFrom
+	if cmdset.Of(state) >= cmdset.LazyURLIndex {
+		state.UrlsIndexed, state.IndexUrlsFrom = h.UrlsIndexed || h.Version < cmdset.LazyURLIndex, h.IndexUrlsFrom
 	}
-	return r.putRow(store.Meta, stateRow, state)
+	return r.putRow(store.Meta, schema.StateKey, state)
 }

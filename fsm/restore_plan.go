@@ -5,6 +5,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -24,15 +28,15 @@ func (r *restoration) plan(backup []*pb.Keyspace) {
 	own, header := r.now.state.ClusterId, r.backup.header
 	r.result.Adopted = header.ClusterId != own || !r.now.hasSpaces(backup)
 	r.ahead = !r.result.Adopted && r.now.isBehind(header)
-	above := margin{positions: restoreMargin, share: marginShare}
+	above := burn.OwnMargin()
 	if r.ahead {
-		above = adoptedMargin(true).withJumps(r.jumps)
+		above = burn.AdoptedMargin(true).WithJumps(r.jumps)
 	}
 	switch {
-	case header.Version > inUse(r.now.state):
-		r.refused = tooNew(header, inUse(r.now.state))
-	case r.ahead && r.floors.missing(backup) != nil:
-		r.refused = r.floors.refusal(header, r.now.state, true)
+	case header.Version > cmdset.Of(r.now.state):
+		r.refused = tooNew(header, cmdset.Of(r.now.state))
+	case r.ahead && r.floors.Missing(backup) != nil:
+		r.refused = r.floors.RefuseIncomplete(header, r.now.state, true)
 	case !r.result.Adopted:
 		rows := slices.Clone(r.now.spaces)
 		for i, own := range rows {
@@ -42,19 +46,19 @@ func (r *restoration) plan(backup []*pb.Keyspace) {
 		for i, s := range r.spaces[:min(len(r.spaces), len(r.now.spaces))] {
 			s.spares = r.maySpare(r.now.spaces[i], find(backup, s.row.Id))
 		}
-		if name := r.floors.unknown(rows); name != "" {
-			r.refused = noSuchFloor(name)
+		if name := r.floors.Unknown(rows); name != "" {
+			r.refused = burn.RefuseUnknown(name)
 		}
-	case r.floors.missing(backup) != nil || r.floors.unknown(backup) != "":
-		r.refused = r.floors.refusal(header, r.now.state, false)
+	case r.floors.Missing(backup) != nil || r.floors.Unknown(backup) != "":
+		r.refused = r.floors.RefuseIncomplete(header, r.now.state, false)
 	case !r.now.pristine():
-		r.refused = refuse(pb.Code_RESTORE_REFUSED, "it has the key spaces of cluster %s, but this cluster has issued keys of its own; form a new cluster for it", header.ClusterId)
+		r.refused = refusal.New(pb.Code_RESTORE_REFUSED, "it has the key spaces of cluster %s, but this cluster has issued keys of its own; form a new cluster for it", header.ClusterId)
 	default:
 		rows := make([]*pb.Keyspace, len(backup))
 		for i, row := range backup {
 			rows[i] = adopted(row)
 		}
-		r.burn(rows, adoptedMargin(r.grow).withJumps(r.jumps))
+		r.burn(rows, burn.AdoptedMargin(r.grow).WithJumps(r.jumps))
 	}
 }
 
@@ -67,7 +71,7 @@ func continued(own, backup *pb.Keyspace) *pb.Keyspace {
 	row.Lost += row.Buffered
 	row.Buffered = 0
 	if own.ClaimFrom != "" || backup == nil || backup.ClaimFrom != "" {
-		row.ClaimFrom = claimAll(row) // the backup may contain aliases that were claimed neither there nor here
+		row.ClaimFrom = spacerow.ClaimStart(row) // the backup may contain aliases that were claimed neither there nor here
 	}
 	return row
 }
@@ -81,41 +85,28 @@ func adopted(backup *pb.Keyspace) *pb.Keyspace {
 
 // burn adds the key spaces to the restoration. It burns each up to its known high-water mark plus margin, or
 // up to its floor if that is higher. If that uses up a key space, burn adds its next length.
-func (r *restoration) burn(rows []*pb.Keyspace, above margin) {
+func (r *restoration) burn(rows []*pb.Keyspace, above burn.Margin) {
 	r.nextKeyspace = max(r.now.state.NextKeyspace, r.backup.header.NextKeyspace)
 	for i := 0; i < len(rows) && r.refused == nil; i++ {
 		row := rows[i]
-		size, known, mark := spaceOf(row).Size(), row.HighWaterMark, row.HighWaterMark
-		if before, last := placeOf(row, rows); last {
-			var m margin
-			mark, m = r.floors.mark(row, before, above, r.jumps)
+		size, known, mark := spacerow.Space(row).Size(), row.HighWaterMark, row.HighWaterMark
+		if before, last := spacerow.Place(row, rows); last {
+			var m burn.Margin
+			mark, m = r.floors.Mark(row, before, above, r.jumps)
 			_, named := r.floors.Of(row.Name)
-			if named && r.now.uses(3) {
-				r.refused = r.floors.refuseUnreachable(row, rows)
+			if named && r.now.uses(cmdset.FloorsBeyondGrowth) {
+				r.refused = r.floors.RefuseUnreachable(row, rows)
 			}
 			grown := mark >= size && r.growTo(row, &rows)
-			if !named || !grown && !r.now.uses(3) { // a floor for all key spaces may use up one of them by mistake
-				r.refused = r.floors.refuseExhausting(row.Name, before+size)
+			if !named || !grown && !r.now.uses(cmdset.FloorsBeyondGrowth) { // a floor for all key spaces may use up one of them by mistake
+				r.refused = r.floors.RefuseExhausting(row.Name, before+size)
 			}
-			if !grown && r.now.uses(3) {
-				burnNext(row, mark, m)
+			if !grown && r.now.uses(cmdset.Recoveries) {
+				burn.SpillOver(row, mark, m)
 			}
 		}
 		r.add(row, min(mark, size), known, size)
 	}
-}
-
-// placeOf returns the number of positions in the shorter lengths of the row's key space, and whether
-// the row is the last length.
-func placeOf(row *pb.Keyspace, rows []*pb.Keyspace) (before uint64, last bool) {
-	for _, other := range rows {
-		if other.Name == row.Name && other.Id < row.Id {
-			before += spaceOf(other).Size()
-		} else if other.Name == row.Name && other.Id > row.Id {
-			return before, false
-		}
-	}
-	return before, true
 }
 
 // growTo adds the row of the next length to rows, if the key space can grow.
@@ -123,7 +114,7 @@ func (r *restoration) growTo(row *pb.Keyspace, rows *[]*pb.Keyspace) bool {
 	if !r.grow {
 		return false
 	}
-	next, refused := nextLength(row, *rows)
+	next, refused := burn.NextLength(row, *rows)
 	if refused != nil {
 		return false
 	}
@@ -138,7 +129,7 @@ func (r *restoration) add(row *pb.Keyspace, mark, known, size uint64) {
 	row.HighWaterMark = mark
 	row.Unused, row.Used, row.Returned, row.LeasedTo = 0, 0, 0, mark
 	row.Skipped, row.JumpTerm = 0, 0
-	endSeal(row)
+	spacerow.EndSeal(row)
 	report := &pb.RestoredKeyspace{Name: row.Name, HighWaterMark: mark, Margin: mark - known, Left: size - mark}
 	if r.grow {
 		report.Length = row.Length

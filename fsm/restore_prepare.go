@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -139,7 +140,7 @@ const reportSteps = 4096
 // plan plans the job as if its entry followed the view, which is at index.
 func (p *pacedRows) plan(job RestoreJob, index uint64) (*restoration, error) {
 	now, staged := present{rows: p, state: &pb.ClusterState{}, index: index + 1, job: job.RestoreJob, paced: p}, &pb.Staged{}
-	err := errors.Join(readRow(p, store.Meta, stateRow, now.state), readRow(p, store.Meta, stagedRow, staged))
+	err := errors.Join(schema.ReadRow(p, store.Meta, schema.StateKey, now.state), schema.ReadRow(p, store.Meta, stagedRow, staged))
 	p.Scan(store.Keyspaces, nil, nil, func(_, value []byte) bool {
 		row := &pb.Keyspace{}
 		err = errors.Join(err, proto.Unmarshal(value, row))

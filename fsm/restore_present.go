@@ -2,17 +2,18 @@ package fsm
 
 import (
 	"bytes"
-	"errors"
 
-	"google.golang.org/protobuf/proto"
-
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
 
 // present is the state that a restore replaces: that of the current entry, or a view in the background.
 type present struct {
-	rows   rowReader
+	rows   schema.Reader
 	state  *pb.ClusterState
 	spaces []*pb.Keyspace
 	index  uint64         // of the restore's entry
@@ -20,24 +21,11 @@ type present struct {
 	paced  *pacedRows     // the same as rows in the background, otherwise nil
 }
 
-// rowReader reads a batch or a view. Errors are sticky.
-type rowReader interface {
-	Get(t store.Table, key []byte) ([]byte, bool)
-	Scan(t store.Table, from, to []byte, fn func(key, value []byte) bool)
-	Err() error
-}
-
-// readRow decodes a row. An absent row is empty.
-func readRow(rows rowReader, t store.Table, key []byte, row proto.Message) error {
-	value, _ := rows.Get(t, key)
-	return errors.Join(rows.Err(), proto.Unmarshal(value, row))
-}
-
 func (m *Machine) present() present {
-	return present{rows: m.batch, state: m.state, spaces: rowsOf(m.spaces), index: m.entry.index, job: m.job().RestoreJob}
+	return present{rows: m.tx.Batch, state: m.tx.State, spaces: rowsOf(m.spaces), index: m.tx.Index, job: m.job().RestoreJob}
 }
 
-func (p present) uses(version uint32) bool { return inUse(p.state) >= version }
+func (p present) uses(version uint32) bool { return cmdset.Of(p.state) >= version }
 
 // isBehind reports whether a backup of this cluster is ahead of the log. For a job, that is decided when it starts:
 // staging adds entries, and clients add leases, but neither brings back the entries that were lost.
@@ -45,7 +33,7 @@ func (p present) isBehind(h *pb.BackupHeader) bool {
 	if p.job.GetNextLease() != 0 && (h.Index >= p.job.Index || h.NextLease > p.job.NextLease) {
 		return true
 	}
-	return p.uses(3) && isAhead(h, p.state, p.index)
+	return p.uses(cmdset.Recoveries) && lostlog.IsAhead(h, p.state, p.index)
 }
 
 // step counts work that reads no rows of p. If it returns false, rows has an error.
@@ -55,7 +43,7 @@ func (p present) step() bool { return p.paced == nil || p.paced.step() }
 func (p present) hasSpaces(rows []*pb.Keyspace) bool {
 	for _, row := range rows {
 		own := find(p.spaces, row.Id)
-		if own == nil || own.Name != row.Name || spaceOf(own) != spaceOf(row) || !bytes.Equal(own.PermutationKey, row.PermutationKey) {
+		if own == nil || own.Name != row.Name || spacerow.Space(own) != spacerow.Space(row) || !bytes.Equal(own.PermutationKey, row.PermutationKey) {
 			return false
 		}
 	}
@@ -73,16 +61,4 @@ func (p present) pristine() bool {
 	links := false
 	p.rows.Scan(store.Links, nil, nil, func(_, _ []byte) bool { links = true; return false })
 	return !links
-}
-
-// MaySeal reports whether a sealed lease would leave a key space known to have issued no key.
-func MaySeal(row *pb.Keyspace) bool {
-	return row.Seal == pb.Keyspace_SEALED || row.Seal == pb.Keyspace_NO_SEAL && row.Used == 0
-}
-
-// endSeal records that keys may have been issued.
-func endSeal(row *pb.Keyspace) {
-	if row.Seal == pb.Keyspace_SEALED {
-		row.Seal = pb.Keyspace_UNSEALED
-	}
 }

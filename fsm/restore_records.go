@@ -7,6 +7,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -44,10 +47,10 @@ func (u *undone) has(key []byte, record *pb.IdempotencyRecord) (bool, error) {
 // undoes returns the selection of the records to drop, before any are counted.
 func (r *restoration) undoes() undone {
 	u := undone{adopted: r.result.Adopted, after: math.MaxUint64, first: math.MaxInt64, domains: r.domains, doubtful: map[string]bool{}}
-	if r.now.uses(3) {
-		u.after = sharedUntil(r.now.state, r.backup.header)
+	if r.now.uses(cmdset.Recoveries) {
+		u.after = lostlog.SharedUntil(r.now.state, r.backup.header)
 	}
-	if r.now.uses(7) && r.ahead && u.after == r.backup.header.Index { // the log was set back, and nobody knows how far
+	if r.now.uses(cmdset.RolledBackLogs) && r.ahead && u.after == r.backup.header.Index { // the log was set back, and nobody knows how far
 		u.after = 0
 	}
 	return u
@@ -80,7 +83,7 @@ func (r *restoration) keepIdempotency() error {
 	r.now.rows.Scan(store.IdempotencyExpiry, nil, nil, func(key, value []byte) bool {
 		if at := int64(binary.BigEndian.Uint64(key)); at >= u.first && at <= u.last {
 			drop := false
-			if failed = readRow(r.now.rows, store.Idempotency, key[8:], record); failed == nil {
+			if failed = schema.ReadRow(r.now.rows, store.Idempotency, key[8:], record); failed == nil {
 				drop, failed = u.has(key[8:], record)
 			}
 			if drop || failed != nil {

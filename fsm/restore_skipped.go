@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -21,7 +22,7 @@ const maxSpared = 8192
 // maySpare reports whether nothing suggests that another history has issued keys of a length.
 func (r *restoration) maySpare(own, backup *pb.Keyspace) bool {
 	floor, _ := r.floors.Of(own.Name)
-	return r.jumps && !r.ahead && floor == 0 && !r.floors.isAuto(own.Name) && backup.GetLeasedTo() <= own.LeasedTo
+	return r.jumps && !r.ahead && floor == 0 && !r.floors.IsAuto(own.Name) && backup.GetLeasedTo() <= own.LeasedTo
 }
 
 // findSpared sets the runs that each length keeps.
@@ -39,14 +40,14 @@ func (e *draftEdit) findSpared(r *restoration) {
 // sparedOf returns the first runs of positions that are skipped and unused. It returns none if the backup has
 // used one of them, which then is of another history.
 func (e *draftEdit) sparedOf(id uint32, most int) (spared []keyspace.Run) {
-	e.now.rows.Scan(store.SkippedKeys, spaceKey(id), spaceKey(id+1), func(key, value []byte) bool {
-		rest, _, _ := unusedRow(key, value, true)
+	e.now.rows.Scan(store.SkippedKeys, schema.SpaceKey(id), schema.SpaceKey(id+1), func(key, value []byte) bool {
+		rest, _, _ := schema.UnusedRow(key, value, true)
 		keep := func(to uint64) {
 			if rest.From < to && len(spared) < most {
 				spared = append(spared, keyspace.Run{From: rest.From, To: to})
 			}
 		}
-		e.now.rows.Scan(store.UsedKeys, positionKey(id, rest.From), positionKey(id, rest.To), func(key, value []byte) bool {
+		e.now.rows.Scan(store.UsedKeys, schema.PositionKey(id, rest.From), schema.PositionKey(id, rest.To), func(key, value []byte) bool {
 			alias := e.runOf(key, value)
 			keep(alias.From)
 			rest.From = alias.To
@@ -66,7 +67,7 @@ func (e *draftEdit) sparedOf(id uint32, most int) (spared []keyspace.Run) {
 
 // rowAt returns the draft's row of used_keys for a position below the mark.
 func (e *draftEdit) rowAt(id uint32, pos uint64) (key []byte, row *pb.Used) {
-	key, value, _ := e.rows.Floor(store.UsedKeys, spaceKey(id), positionKey(id, pos))
+	key, value, _ := e.rows.Floor(store.UsedKeys, schema.SpaceKey(id), schema.PositionKey(id, pos))
 	row = &pb.Used{}
 	e.note(proto.Unmarshal(value, row))
 	return key, row
@@ -90,11 +91,11 @@ func (d *draft) freeSpared(r *restoration) error {
 				before.To = run.From
 				e.put(store.UsedKeys, key, before)
 			}
-			if key = positionKey(id, run.To); run.To < blocked.To {
+			if key = schema.PositionKey(id, run.To); run.To < blocked.To {
 				e.put(store.UsedKeys, key, blocked)
 			}
 			for _, t := range []store.Table{store.UnusedKeys, store.SkippedKeys} {
-				e.rows.Put(t, positionKey(id, run.From), binary.BigEndian.AppendUint64(nil, run.To))
+				e.rows.Put(t, schema.PositionKey(id, run.From), binary.BigEndian.AppendUint64(nil, run.To))
 			}
 		}
 	}

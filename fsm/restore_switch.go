@@ -58,7 +58,7 @@ func (s *switchover) usePreparation() bool {
 	if s.draft == nil || s.draft.job.Index != s.job.Index {
 		return false
 	}
-	changes, err := s.tracker.UpTo(s.m.batch)
+	changes, err := s.tracker.UpTo(s.m.tx.Batch)
 	if err != nil {
 		return false
 	}
@@ -74,7 +74,7 @@ func (s *switchover) build() (err error) {
 		if s.r, err = planRestore(s.m.present(), s.op); err == nil {
 			s.draft, err = newDraft(s.m.db, s.job, s.r)
 		}
-		if !s.m.batch.AwaitRoom(err) {
+		if !s.m.tx.Batch.AwaitRoom(err) {
 			return err
 		}
 	}
@@ -85,9 +85,9 @@ func (s *switchover) finish(index, term uint64) error {
 	for {
 		err := s.addRest()
 		if err == nil {
-			err = s.m.batch.Switch(index, term, s.draft.rows)
+			err = s.m.tx.Batch.Switch(index, term, s.draft.rows)
 		}
-		if s.close(); !s.m.batch.AwaitRoom(err) {
+		if s.close(); !s.m.tx.Batch.AwaitRoom(err) {
 			return err
 		}
 		if err := s.build(); err != nil {
@@ -99,8 +99,8 @@ func (s *switchover) finish(index, term uint64) error {
 // addRest adds the small tables to the draft, and the rows of large ones that the entry itself has changed.
 func (s *switchover) addRest() error {
 	r, rows := s.r, s.draft.rows
-	changes, err := s.m.batch.Changes(store.Idempotency, store.Webhooks)
-	if err = errors.Join(err, s.draft.update(r, s.m.batch, changes)); err != nil {
+	changes, err := s.m.tx.Batch.Changes(store.Idempotency, store.Webhooks)
+	if err = errors.Join(err, s.draft.update(r, s.m.tx.Batch, changes)); err != nil {
 		return err
 	}
 	if err := s.draft.freeSpared(r); err != nil {

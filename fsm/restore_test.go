@@ -9,6 +9,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -43,7 +45,7 @@ func (d *driver) restored(file []byte, floor uint64) *pb.Restored {
 	for i, row := range must(d.m.Keyspaces()) {
 		d.checkCounters(row.Name)
 		told := r.Restored.Keyspaces[i]
-		if told.Name != row.Name || told.HighWaterMark != row.HighWaterMark || told.Left != spaceOf(row).Size()-row.HighWaterMark {
+		if told.Name != row.Name || told.HighWaterMark != row.HighWaterMark || told.Left != spacerow.Space(row).Size()-row.HighWaterMark {
 			d.t.Fatalf("the result is %v for the row %v", told, row)
 		}
 	}
@@ -276,7 +278,7 @@ func TestRestoreAdoptsKeySpaces(t *testing.T) {
 	if !told.Adopted || told.Links != 5 || told.LinksLost != 0 {
 		t.Errorf("%v", told)
 	}
-	for i, mark := range []uint64{30_000, 1000*0 + 16*16*16*16*16*16/marginShare, 1000 + adoptMargin} {
+	for i, mark := range []uint64{30_000, 1000*0 + 16*16*16*16*16*16/marginShare, 1000 + burn.AdoptedKeys} {
 		equal(t, told.Keyspaces[i].HighWaterMark, max(mark, 30_000))
 	}
 	equal(t, d.m.ClusterID(), "present")

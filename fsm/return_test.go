@@ -239,7 +239,7 @@ func TestQuarantineIsLookedThroughOnce(t *testing.T) {
 	}
 	d.ok(returnKeys(receipt, keys[1]))
 	d.refused(pb.Code_NOT_ENOUGH_UNUSED, lease(digits, 2*n))
-	if passed := d.m.batch.Passed(); passed > 10 {
+	if passed := d.m.tx.Batch.Passed(); passed > 10 {
 		t.Errorf("a lease stepped over %d rows", passed)
 	}
 	d.now -= 3 * Quarantine.Milliseconds()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/receipts"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -24,12 +25,12 @@ func (m *Machine) ReturnParts(op *pb.ReturnKeys) ([]*pb.ReturnKeys, error) {
 		return &pb.ReturnKeys{As: op.As, Receipt: op.Receipt, Keys: keys}
 	}
 	secret := m.ReceiptSecret()
-	receipt, err := openReceiptOf(op.As, secret, op.Receipt)
+	receipt, err := receipts.OpenOwn(op.As, secret, op.Receipt)
 	perm := m.permutation(receipt.Space)
 	if err != nil || perm == nil {
 		return []*pb.ReturnKeys{first(op.Keys[0])}, nil
 	}
-	keys, other := receipt.find(perm, op.Keys)
+	keys, other := findInReceipt(receipt, perm, op.Keys)
 	if other != "" {
 		return []*pb.ReturnKeys{first(other)}, nil
 	}
@@ -59,9 +60,9 @@ type grantedKey struct {
 	grant Grant
 }
 
-// find returns the keys ordered by position, so that adjacent keys are returned together. If a key does not
+// findInReceipt returns the keys ordered by position, so that adjacent keys are returned together. If a key does not
 // belong to the receipt, it returns that key as other.
-func (r Receipt) find(perm *keyspace.Permutation, keys []string) (found []grantedKey, other string) {
+func findInReceipt(r Receipt, perm *keyspace.Permutation, keys []string) (found []grantedKey, other string) {
 	for _, key := range keys {
 		pos, ok := perm.Position(key)
 		if !ok {
@@ -103,7 +104,7 @@ func (m *Machine) unreturnable(space uint32, keys []grantedKey) ([]string, error
 				return nil, err
 			}
 		}
-		linked, err := viewHadLink(view, folding.canonical(k.key))
+		linked, err := viewHadLink(view, folding.Canonical(k.key))
 		if err != nil {
 			return nil, err
 		}

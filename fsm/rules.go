@@ -6,6 +6,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -31,17 +33,12 @@ func MeasureRules(rules []*pb.Rule) (values, bytes int) {
 	return values, bytes
 }
 
-// SameRules reports whether two links have the same rules in the same order.
-func SameRules(a, b *pb.Link) bool {
-	return slices.EqualFunc(a.Rules, b.Rules, func(a, b *pb.Rule) bool { return proto.Equal(a, b) })
-}
-
 func checkRulesAndPassword(rules []*pb.Rule, hash string) *pb.Result {
 	if values, bytes := MeasureRules(rules); len(rules) > MaxRules || values > MaxRuleValues || bytes > MaxRuleBytes {
-		return refuse(pb.Code_INVALID, "%d rules with %d values and %d bytes", len(rules), values, bytes)
+		return refusal.New(pb.Code_INVALID, "%d rules with %d values and %d bytes", len(rules), values, bytes)
 	}
 	if len(hash) > maxPasswordHash {
-		return refuse(pb.Code_INVALID, "a password hash of %d bytes", len(hash))
+		return refusal.New(pb.Code_INVALID, "a password hash of %d bytes", len(hash))
 	}
 	return nil
 }
@@ -70,3 +67,6 @@ func appendRules(to []byte, rules []*pb.Rule) []byte {
 	}
 	return to
 }
+
+// SameRules reports whether two links have the same rules in the same order.
+func SameRules(a, b *pb.Link) bool { return schema.SameRules(a, b) }

@@ -44,8 +44,9 @@ func TestRulesAreBounded(t *testing.T) {
 		Tags: slices.Repeat([]string{strings.Repeat("😀", 64)}, 16), PasswordHash: strings.Repeat("h", maxPasswordHash),
 		Rules: slices.Repeat([]*pb.Rule{{Url: strings.Repeat("u", MaxRuleBytes/MaxRules-3)}}, MaxRules)}
 	d.ok(cmd(&pb.CreateLink{Alias: "largest", Link: largest}))
-	if size := proto.Size(d.link("largest")); size > min(maxCachedRow, changeChunkSize) {
-		t.Errorf("the largest link has %d bytes", size)
+	size := proto.Size(d.link("largest"))
+	if cached, _, _ := d.m.cache.Get("largest", &pb.Link{}); !cached || size > changeChunkSize {
+		t.Errorf("the largest link has %d bytes; cached: %v", size, cached)
 	}
 	for _, link := range []*pb.Link{
 		{Rules: slices.Repeat([]*pb.Rule{{}}, MaxRules+1)},

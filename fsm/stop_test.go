@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -52,7 +53,7 @@ func TestMachineStops(t *testing.T) {
 			return encodeEntry(d.index, 1, &pb.Entry{Version: Version, CheckIndex: index, CheckChain: chain + 1})
 		}, ErrDiverged},
 		"contradicting tables": {func(d *driver) LogEntry {
-			d.damage(store.UnusedKeys, positionKey(1, 3))
+			d.damage(store.UnusedKeys, schema.PositionKey(1, 3))
 			return d.entry(lease(digits, 4))
 		}, ErrDamaged},
 		"undecodable row": {func(d *driver) LogEntry {
@@ -169,7 +170,7 @@ func TestRestoreAfterDamage(t *testing.T) {
 	d.ok(generate(digits, 10))
 	stream, at := d.stream(), d.index
 	d.ok(lease(digits, 6))
-	d.damage(store.UnusedKeys, positionKey(1, 3))
+	d.damage(store.UnusedKeys, schema.PositionKey(1, 3))
 	d.expectStop(ErrDamaged, d.entry(lease(digits, 4)))
 	check(t, d.m.Restore(bytes.NewReader(stream)))
 	d.index = at
@@ -198,7 +199,7 @@ func TestFailedRestoreKeepsTheOldState(t *testing.T) {
 // If the store accepts a state that the machine cannot read, the machine stops.
 func TestRestoreOfUnreadableState(t *testing.T) {
 	source := newDriver(t)
-	source.damage(store.Meta, stateRow)
+	source.damage(store.Meta, schema.StateKey)
 	stream := source.stream()
 	d := newDriver(t)
 	if err := d.m.Restore(bytes.NewReader(stream)); err == nil {

@@ -94,7 +94,7 @@ func (h histogram) trim(first uint32, most int) {
 // expireHours drops the hours that are no longer kept. It goes by dueBy, so a clock that is wrong for a moment
 // deletes nothing. For the same reason it leaves room for hours in the future.
 func (m *Machine) expireHours(v *pb.Visits) {
-	hoursOf(v).trim(uint32(max(0, m.state.DueBy/time.Hour.Milliseconds()-VisitHours)), 2*VisitHours)
+	hoursOf(v).trim(uint32(max(0, m.tx.State.DueBy/time.Hour.Milliseconds()-VisitHours)), 2*VisitHours)
 }
 
 // A tally is the part of a pb.Visits that can be subtracted again: totals, days, hours and countries. Its

@@ -7,6 +7,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -22,7 +24,7 @@ const (
 
 func (m *Machine) loadTokens() error {
 	m.tokens = map[string]*pb.Token{}
-	return scanRows(m.db, store.Tokens, func(id []byte, row *pb.Token) error {
+	return schema.ScanRows(m.db, store.Tokens, func(id []byte, row *pb.Token) error {
 		m.tokens[string(id)] = row
 		return nil
 	})
@@ -33,32 +35,32 @@ func (m *Machine) createToken(op *pb.CreateToken) *pb.Result {
 	_, known := pb.Role_name[int32(op.Role)]
 	switch {
 	case !isTokenID(op.Id) || len(op.Hash) != sha256.Size:
-		return refuse(pb.Code_INVALID, "a token needs an id and the hash of its secret")
+		return refusal.New(pb.Code_INVALID, "a token needs an id and the hash of its secret")
 	case !known || op.Role == pb.Role_NO_ROLE:
-		return refuse(pb.Code_INVALID, "a token without a role")
+		return refusal.New(pb.Code_INVALID, "a token without a role")
 	case len(op.Name) > MaxTokenName || op.Ttl < 0 || op.Ttl > MaxTokenTTL.Milliseconds():
-		return refuse(pb.Code_INVALID, "a token's name has at most %d bytes, its time is 0 to %s", MaxTokenName, MaxTokenTTL)
+		return refusal.New(pb.Code_INVALID, "a token's name has at most %d bytes, its time is 0 to %s", MaxTokenName, MaxTokenTTL)
 	case op.Domain != "" && op.Role == pb.Role_ADMIN:
-		return refuse(pb.Code_INVALID, "an admin token that is limited to a domain")
+		return refusal.New(pb.Code_INVALID, "an admin token that is limited to a domain")
 	case m.tokens[op.Id] != nil:
-		return refuse(pb.Code_INVALID, "there is a token %s", op.Id)
+		return refusal.New(pb.Code_INVALID, "there is a token %s", op.Id)
 	}
 	if refused := m.needDomain(op.Domain); refused != nil {
 		return refused
 	}
-	if m.sweepTokens(m.sweepBy()); len(m.tokens) >= MaxTokens {
-		m.sweepTokens(m.now())
+	if m.sweepTokens(m.tx.SweepBy()); len(m.tokens) >= MaxTokens {
+		m.sweepTokens(m.tx.Now())
 	}
 	if len(m.tokens) >= MaxTokens {
-		return refuse(pb.Code_TOO_MANY_TOKENS, "there are %d", MaxTokens)
+		return refusal.New(pb.Code_TOO_MANY_TOKENS, "there are %d", MaxTokens)
 	}
-	row := &pb.Token{Hash: op.Hash, Role: op.Role, Name: op.Name, CreatedAt: m.state.Clock, MaxLinks: op.MaxLinks, Domain: op.Domain}
+	row := &pb.Token{Hash: op.Hash, Role: op.Role, Name: op.Name, CreatedAt: m.tx.State.Clock, MaxLinks: op.MaxLinks, Domain: op.Domain}
 	if op.Ttl > 0 {
-		row.ExpiresAt = m.state.Clock + op.Ttl
+		row.ExpiresAt = m.tx.State.Clock + op.Ttl
 	}
-	m.put(store.Tokens, []byte(op.Id), row)
+	m.tx.Put(store.Tokens, []byte(op.Id), row)
 	m.tokens[op.Id] = row
-	m.unpublished = true
+	m.tx.Unpublished = true
 	public := proto.CloneOf(row)
 	public.Hash = nil
 	return &pb.Result{Token: public}
@@ -87,27 +89,27 @@ func tokenExpired(row *pb.Token, clock int64) bool {
 }
 
 func (m *Machine) deleteToken(id string) {
-	m.batch.Delete(store.Tokens, []byte(id))
+	m.tx.Batch.Delete(store.Tokens, []byte(id))
 	delete(m.tokens, id)
-	m.unpublished = true
+	m.tx.Unpublished = true
 }
 
 // revokeToken deletes a token, unless it is the last valid admin token.
 func (m *Machine) revokeToken(op *pb.RevokeToken) *pb.Result {
 	row := m.tokens[op.Id]
 	if row == nil {
-		return refuse(pb.Code_TOKEN_NOT_FOUND, "%s", op.Id)
+		return refusal.New(pb.Code_TOKEN_NOT_FOUND, "%s", op.Id)
 	}
-	if isAdmin(row, m.now()) && !hasAdmin(m.tokens, op.Id, m.now()) {
-		return refuse(pb.Code_LAST_ADMIN, "%s", op.Id)
+	if isAdmin(row, m.tx.Now()) && !hasAdmin(m.tokens, op.Id, m.tx.Now()) {
+		return refusal.New(pb.Code_LAST_ADMIN, "%s", op.Id)
 	}
 	m.deleteToken(op.Id)
 	return &pb.Result{}
 }
 
 func (m *Machine) requireTokens(op *pb.RequireTokens) *pb.Result {
-	m.state.TokensRequired = op.Required
-	m.unpublished = true
+	m.tx.State.TokensRequired = op.Required
+	m.tx.Unpublished = true
 	return &pb.Result{}
 }
 

@@ -10,6 +10,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -25,17 +27,19 @@ const (
 
 // indexesURLs reports whether new links are added to the URL index. Its rows cost as much as the links
 // themselves, so the index only exists after the first find_if_exists.
-func (m *Machine) indexesURLs() bool { return inUse(m.state) < 2 || m.state.UrlsIndexed }
+func (m *Machine) indexesURLs() bool {
+	return cmdset.Of(m.tx.State) < cmdset.LazyURLIndex || m.tx.State.UrlsIndexed
+}
 
 // isURLIndexFull reports whether the URL index contains all links.
 func isURLIndexFull(state *pb.ClusterState) bool {
-	return inUse(state) < 2 || state.UrlsIndexed && state.IndexUrlsFrom == ""
+	return cmdset.Of(state) < cmdset.LazyURLIndex || state.UrlsIndexed && state.IndexUrlsFrom == ""
 }
 
 // indexURLs adds links that are older than the URL index to it, up to indexStep per entry. It reports
 // whether the index is complete.
 func (m *Machine) indexURLs() (done bool, err error) {
-	if isURLIndexFull(m.state) {
+	if isURLIndexFull(m.tx.State) {
 		return true, nil
 	}
 	if m.entry.indexed {
@@ -43,7 +47,7 @@ func (m *Machine) indexURLs() (done bool, err error) {
 	}
 	seen, next := 0, ""
 	var rows [][]byte
-	m.batch.Scan(store.Links, []byte(m.state.IndexUrlsFrom), nil, func(key, value []byte) bool {
+	m.tx.Batch.Scan(store.Links, []byte(m.tx.State.IndexUrlsFrom), nil, func(key, value []byte) bool {
 		if seen == indexStep {
 			next = string(key)
 			return false
@@ -62,10 +66,10 @@ func (m *Machine) indexURLs() (done bool, err error) {
 		return false, err
 	}
 	for _, row := range rows {
-		m.batch.Put(store.LinkURLs, row, nil)
+		m.tx.Batch.Put(store.LinkURLs, row, nil)
 	}
-	m.state.UrlsIndexed, m.state.IndexUrlsFrom = true, next
-	m.entry.indexed, m.unpublished = true, true
+	m.tx.State.UrlsIndexed, m.tx.State.IndexUrlsFrom = true, next
+	m.entry.indexed, m.tx.Unpublished = true, true
 	return next == "", nil
 }
 
@@ -83,7 +87,7 @@ func (m *Machine) findLink(op *pb.CreateLink, want *pb.Link) (*pb.Result, error)
 	if done, err := m.indexURLs(); !done || err != nil {
 		return &pb.Result{Code: pb.Code_URLS_NOT_INDEXED}, err
 	}
-	if !m.uses(3) {
+	if !m.tx.Uses(cmdset.URLFingerprints) {
 		return m.firstEquivalent(want, m.keysOf(urlKey(want.Url, ""), urlHash)...)
 	}
 	known, done, err := m.renewRows(want.Url)
@@ -93,7 +97,7 @@ func (m *Machine) findLink(op *pb.CreateLink, want *pb.Link) (*pb.Result, error)
 	start := LinkID(op.Domain, "")
 	row := bytes.TrimSuffix(fingerprintKey(want, start), []byte(start))
 	candidates := func(prefix []byte) []string { // the fingerprints of two domains can collide
-		return slices.DeleteFunc(m.keysOf(prefix, len(row)), func(id string) bool { return domainOf(id) != domainOf(start) })
+		return slices.DeleteFunc(m.keysOf(prefix, len(row)), func(id string) bool { return schema.DomainOf(id) != schema.DomainOf(start) })
 	}
 	found, err := m.firstEquivalent(want, candidates(row)...)
 	if found == nil && err == nil && m.tagsExist(want.Tags) {
@@ -108,7 +112,7 @@ func (m *Machine) findLink(op *pb.CreateLink, want *pb.Link) (*pb.Result, error)
 // tagsExist reports whether every tag is used by at least one link.
 func (m *Machine) tagsExist(tags []string) bool {
 	return !slices.ContainsFunc(tags, func(tag string) bool {
-		_, _, ok := m.batch.Ceil(store.LinkTags, tagKey(tag, ""), tagKey(tag, ""))
+		_, _, ok := m.tx.Batch.Ceil(store.LinkTags, schema.TagKey(tag, ""), schema.TagKey(tag, ""))
 		return !ok
 	})
 }
@@ -116,7 +120,7 @@ func (m *Machine) tagsExist(tags []string) bool {
 // firstEquivalent returns the first of the keys whose link is equivalent to the wanted one.
 func (m *Machine) firstEquivalent(want *pb.Link, keys ...string) (*pb.Result, error) {
 	for _, key := range keys {
-		link, _, err := m.getLink(key)
+		link, _, err := m.tx.Link(key)
 		if err != nil {
 			return nil, err
 		}
@@ -130,7 +134,7 @@ func (m *Machine) firstEquivalent(want *pb.Link, keys ...string) (*pb.Result, er
 // keysOf returns the link keys of up to maxFound rows of the URL index with the prefix, in order. at is the
 // offset of the link's key in a row.
 func (m *Machine) keysOf(prefix []byte, at int) (keys []string) {
-	m.batch.Scan(store.LinkURLs, prefix, nil, func(row, _ []byte) bool {
+	m.tx.Batch.Scan(store.LinkURLs, prefix, nil, func(row, _ []byte) bool {
 		if !bytes.HasPrefix(row, prefix) || len(keys) == maxFound {
 			return false
 		}
@@ -146,7 +150,7 @@ func (m *Machine) keysOf(prefix []byte, at int) (keys []string) {
 func (m *Machine) renewRows(url string) (known, done bool, err error) {
 	prefix, left := urlKey(url, ""), indexStep-m.entry.renewed
 	var keys []string
-	m.batch.Scan(store.LinkURLs, prefix, nil, func(row, _ []byte) bool {
+	m.tx.Batch.Scan(store.LinkURLs, prefix, nil, func(row, _ []byte) bool {
 		known = known || bytes.HasPrefix(row, prefix)
 		if !bytes.HasPrefix(row, prefix) || len(row) > urlHash && row[urlHash] >= isFingerprint {
 			return false
@@ -156,13 +160,13 @@ func (m *Machine) renewRows(url string) (known, done bool, err error) {
 	})
 	done = len(keys) <= left
 	for _, key := range keys[:min(left, len(keys))] {
-		link, _, err := m.getLink(key)
+		link, _, err := m.tx.Link(key)
 		if err != nil {
 			return false, false, err
 		}
-		m.batch.Delete(store.LinkURLs, urlKey(url, key))
+		m.tx.Batch.Delete(store.LinkURLs, urlKey(url, key))
 		if link != nil {
-			m.batch.Put(store.LinkURLs, fingerprintKey(link, key), nil)
+			m.tx.Batch.Put(store.LinkURLs, fingerprintKey(link, key), nil)
 		}
 		m.entry.renewed++
 	}
@@ -178,7 +182,7 @@ func fingerprintKey(link *pb.Link, key string) []byte {
 	if link.ForwardQuery {
 		kind |= 1
 	}
-	if isUsedUp(link) {
+	if schema.IsUsedUp(link) {
 		kind |= 2
 	}
 	equal := append(make([]byte, 0, 64), link.Owner...)
@@ -211,7 +215,7 @@ const (
 
 // urlRow returns the key of a link's row in the URL index.
 func (m *Machine) urlRow(key string, link *pb.Link) []byte {
-	if m.uses(3) {
+	if m.tx.Uses(cmdset.URLFingerprints) {
 		return fingerprintKey(link, key)
 	}
 	return urlKey(link.Url, key)
@@ -219,21 +223,19 @@ func (m *Machine) urlRow(key string, link *pb.Link) []byte {
 
 // deleteURL deletes the link's row from the URL index, no matter which version wrote it.
 func (m *Machine) deleteURL(key string, link *pb.Link) {
-	m.batch.Delete(store.LinkURLs, urlKey(link.Url, key))
-	if m.uses(3) {
-		m.batch.Delete(store.LinkURLs, fingerprintKey(link, key))
+	m.tx.Batch.Delete(store.LinkURLs, urlKey(link.Url, key))
+	if m.tx.Uses(cmdset.URLFingerprints) {
+		m.tx.Batch.Delete(store.LinkURLs, fingerprintKey(link, key))
 	}
 }
 
 func equivalent(link, want *pb.Link) bool {
 	return link.Url == want.Url && link.Owner == want.Owner && status(link) == status(want) &&
 		link.ExpiresAt == want.ExpiresAt && link.NotBefore == want.NotBefore &&
-		link.ForwardQuery == want.ForwardQuery && link.MaxVisits == want.MaxVisits && !isUsedUp(link) &&
+		link.ForwardQuery == want.ForwardQuery && link.MaxVisits == want.MaxVisits && !schema.IsUsedUp(link) &&
 		link.PasswordHash == "" && want.PasswordHash == "" && SameRules(link, want) &&
 		!slices.ContainsFunc(want.Tags, func(tag string) bool { return !slices.Contains(link.Tags, tag) })
 }
-
-func isUsedUp(link *pb.Link) bool { return link.MaxVisits != 0 && link.Visits >= link.MaxVisits }
 
 func status(link *pb.Link) uint32 {
 	if link.Redirect == 0 {

@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -13,34 +16,15 @@ import (
 // Version is the newest version of the command set that this package supports. A cluster uses the newest
 // version that all its members support, so nodes of two releases can work together: RaiseVersion
 // switches the cluster to a version, and until then its commands are not proposed and its changed
-// effects do not apply. The versions are:
-//
-//	1  the first version
-//	2  RaiseVersion; floors for single key spaces in a restore or recovery; key spaces
-//	   that grow; links that forward queries; a URL index that is only built when
-//	   needed; case-insensitive key spaces
-//	3  SetClock; floors for new key spaces; the state records recoveries, and the
-//	   positions that may have been issued in the next length of a key space that does
-//	   not grow; ReturnKeys that skips keys; Release after the term of the lease;
-//	   RequireTokens; frequent referrers displace rare ones
-//	4  ReadmitNode; barred nodes; key spaces that require receipts; receipts with which
-//	   anybody can create links; links with keys such as 1 and a.b, see isShortOrDotted
-//	5  restore jobs: BeginRestore, AbortRestore;
-//	   BuildIndex; links have versions, on which changes can depend; a new key space
-//	   skips keys for each recovery
-//	6  domains; redirect rules; link passwords; visits by country and hour; webhooks;
-//	   no receipt returns keys that were taken before a recovery
-//	7  a backup that is ahead of the log when its job starts stays ahead; a clock that is
-//	   ahead for a moment expires no tokens and idempotency records;
-//	   leases jump, and margins cover that; automatic floors; floors for key spaces that exist;
-//	   a restore keeps the number of recoveries that the backup knows of; sealed leases
-//	8  jumps land among the lowest unused positions, so returned buffers do not move the leases up
+// effects do not apply. Package internal/cmdset lists what each version has changed.
 //
 // A new command, a new field of a command or a changed effect needs a new version, unless the newest one has
-// not been released yet. Add it to this list and to [Needs], and make a changed effect depend on
-// Machine.uses. The text of a refusal is an effect, too: it is stored for retries, so it enters the hash
-// chain.
+// not been released yet. Name it in that package, add it to [Needs], and make a changed effect depend on
+// Txn.Uses. The text of a refusal is an effect, too: it is stored for retries, so it enters the hash chain.
 const Version = 8
+
+// This line only compiles if the two are equal.
+const _ = uint(Version-cmdset.Newest) + uint(cmdset.Newest-Version)
 
 // Needs returns the lowest version of the command set that has this command with these fields.
 func Needs(cmd *pb.Command) uint32 {
@@ -48,71 +32,78 @@ func Needs(cmd *pb.Command) uint32 {
 		if used {
 			return version
 		}
-		return 1
+		return cmdset.First
 	}
 	if usesRulesOrPassword(cmd) {
-		return 6
+		return cmdset.Rules
 	}
 	switch op := cmd.Op.(type) {
 	case *pb.Command_RaiseVersion:
-		return max(op.RaiseVersion.GetVersion(), 2)
-	case *pb.Command_SetClock, *pb.Command_RequireTokens:
-		return 3
+		return max(op.RaiseVersion.GetVersion(), cmdset.Upgrades)
+	case *pb.Command_SetClock:
+		return cmdset.ClockCorrection
+	case *pb.Command_RequireTokens:
+		return cmdset.RequiredTokens
 	case *pb.Command_ReadmitNode:
-		return 4
+		return cmdset.BarredNodes
 	case *pb.Command_BuildIndex:
 		return listIndex(op.BuildIndex.GetIndex()).since()
 	case *pb.Command_AddVisits:
-		return needs(6, hasDetails(op.AddVisits))
+		return needs(cmdset.VisitDetails, hasDetails(op.AddVisits))
 	case *pb.Command_DeleteVisits:
-		return 6
+		return cmdset.VisitDetails
 	case *pb.Command_DeleteLink:
-		return needs(5, op.DeleteLink.IfVersion != nil)
+		return needs(cmdset.LinkVersions, op.DeleteLink.IfVersion != nil)
 	case *pb.Command_PutDomain, *pb.Command_DeleteDomain:
-		return 6
+		return cmdset.Domains
 	case *pb.Command_CreateToken:
-		return needs(6, op.CreateToken.GetDomain() != "")
+		return needs(cmdset.Domains, op.CreateToken.GetDomain() != "")
 	case *pb.Command_PutWebhook, *pb.Command_DeleteWebhook, *pb.Command_RecordDelivery, *pb.Command_SweepWebhook:
-		return 6
+		return cmdset.Webhooks
 	case *pb.Command_PutNode:
-		return needs(4, op.PutNode.GetNode().GetBarred())
+		return needs(cmdset.BarredNodes, op.PutNode.GetNode().GetBarred())
 	case *pb.Command_RemoveNode:
-		return needs(4, op.RemoveNode.Barred)
+		return needs(cmdset.BarredNodes, op.RemoveNode.Barred)
 	case *pb.Command_GrowKeyspace:
-		return 2
+		return cmdset.Growth
 	case *pb.Command_UpdateKeyspace:
-		return max(2, needs(4, op.UpdateKeyspace.RequireReceipt != nil), needs(7, op.UpdateKeyspace.Floor != 0))
+		return max(cmdset.Growth, needs(cmdset.RequiredReceipts, op.UpdateKeyspace.RequireReceipt != nil), needs(cmdset.RaisedFloors, op.UpdateKeyspace.Floor != 0))
 	case *pb.Command_InitCluster:
 		return keyspacesNeed(op.InitCluster.Keyspaces)
 	case *pb.Command_CreateKeyspace:
-		return max(keyspaceNeeds(op.CreateKeyspace.Keyspace), needs(3, op.CreateKeyspace.Floor != 0))
+		return max(keyspaceNeeds(op.CreateKeyspace.Keyspace), needs(cmdset.NewSpaceFloors, op.CreateKeyspace.Floor != 0))
 	case *pb.Command_ReturnKeys:
-		return needs(3, op.ReturnKeys.Partly)
+		return needs(cmdset.PartialReturns, op.ReturnKeys.Partly)
 	case *pb.Command_CreateLink:
-		return max(needs(2, op.CreateLink.GetLink().GetForwardQuery()), needs(4, len(op.CreateLink.Receipt) > 0 || isShortOrDotted(op.CreateLink.Alias)),
-			needs(5, op.CreateLink.GetLink().GetVersion() != 0), needs(6, op.CreateLink.Domain != ""))
+		return max(needs(cmdset.QueryForwarding, op.CreateLink.GetLink().GetForwardQuery()),
+			needs(cmdset.RequiredReceipts, len(op.CreateLink.Receipt) > 0),
+			needs(cmdset.ShortKeys, isShortOrDotted(op.CreateLink.Alias)),
+			needs(cmdset.LinkVersions, op.CreateLink.GetLink().GetVersion() != 0), needs(cmdset.Domains, op.CreateLink.Domain != ""))
 	case *pb.Command_UpdateLink:
-		return max(needs(2, op.UpdateLink.ForwardQuery != nil), needs(5, op.UpdateLink.IfVersion != nil))
+		return max(needs(cmdset.QueryForwarding, op.UpdateLink.ForwardQuery != nil), needs(cmdset.LinkVersions, op.UpdateLink.IfVersion != nil))
 	case *pb.Command_Lease:
-		return max(needs(2, op.Lease.LastLength), needs(7, op.Lease.Jump != 0 || op.Lease.Sealed))
+		return max(needs(cmdset.Growth, op.Lease.LastLength), needs(cmdset.Jumps, op.Lease.Jump != 0), needs(cmdset.SealedLeases, op.Lease.Sealed))
 	case *pb.Command_Release:
-		return max(needs(2, slices.ContainsFunc(op.Release.Grants, func(g *pb.Grant) bool { return g.Space != 0 })), needs(3, op.Release.Term != 0),
-			needs(7, op.Release.Unseal))
+		return max(needs(cmdset.Growth, slices.ContainsFunc(op.Release.Grants, func(g *pb.Grant) bool { return g.Space != 0 })), needs(cmdset.LateRelease, op.Release.Term != 0),
+			needs(cmdset.SealedLeases, op.Release.Unseal))
 	case *pb.Command_StageBackup:
-		return max(backupNeeds(op.StageBackup), needs(5, op.StageBackup.GetJob()))
+		return max(backupNeeds(op.StageBackup), needs(cmdset.RestoreJobs, op.StageBackup.GetJob()))
 	case *pb.Command_BeginRestore:
-		return max(5, needs(6, op.BeginRestore.GetBackup().GetDomainLinks() != 0), needs(7, op.BeginRestore.Jumps || op.BeginRestore.AutoFloor),
-			needs(7, slices.ContainsFunc(op.BeginRestore.GetBackup().GetRecoveries(), func(r *pb.Recovery) bool { return r.Losses != nil })),
+		return max(cmdset.RestoreJobs, needs(cmdset.Domains, op.BeginRestore.GetBackup().GetDomainLinks() != 0),
+			needs(cmdset.Jumps, op.BeginRestore.Jumps || op.BeginRestore.AutoFloor),
+			needs(cmdset.CountedLosses, slices.ContainsFunc(op.BeginRestore.GetBackup().GetRecoveries(), func(r *pb.Recovery) bool { return r.Losses != nil })),
 			keyspacesNeed(op.BeginRestore.GetBackup().GetKeyspaces()))
 	case *pb.Command_AbortRestore:
-		return 5
+		return cmdset.RestoreJobs
 	case *pb.Command_RestoreBackup:
-		return max(needs(2, len(op.RestoreBackup.Floors) > 0 || op.RestoreBackup.Grow), needs(7, op.RestoreBackup.Jumps || op.RestoreBackup.AutoFloor))
+		return max(needs(cmdset.NamedFloors, len(op.RestoreBackup.Floors) > 0 || op.RestoreBackup.Grow),
+			needs(cmdset.Jumps, op.RestoreBackup.Jumps || op.RestoreBackup.AutoFloor))
 	case *pb.Command_RecoverCluster:
-		return max(needs(2, len(op.RecoverCluster.Floors) > 0 || op.RecoverCluster.Grow), needs(3, op.RecoverCluster.Version != 0),
-			needs(4, op.RecoverCluster.GetNode().GetBarred()), needs(7, op.RecoverCluster.Jumps || op.RecoverCluster.AutoFloor))
+		return max(needs(cmdset.NamedFloors, len(op.RecoverCluster.Floors) > 0 || op.RecoverCluster.Grow), needs(cmdset.Recoveries, op.RecoverCluster.Version != 0),
+			needs(cmdset.BarredNodes, op.RecoverCluster.GetNode().GetBarred()),
+			needs(cmdset.Jumps, op.RecoverCluster.Jumps || op.RecoverCluster.AutoFloor))
 	}
-	return 1
+	return cmdset.First
 }
 
 // isShortOrDotted reports whether a key has fewer than three characters, or a dot. Front ends of version 3
@@ -128,14 +119,14 @@ func isShortOrDotted(key string) bool {
 func backupNeeds(part *pb.StageBackup) uint32 {
 	if part.GetPart() == 0 {
 		if header, err := InspectBackup(bytes.NewReader(part.GetData())); err == nil {
-			return max(header.Version, 1)
+			return max(header.Version, cmdset.First)
 		}
 	}
-	return 1
+	return cmdset.First
 }
 
 func keyspacesNeed(rows []*pb.Keyspace) uint32 {
-	version := uint32(1)
+	version := uint32(cmdset.First)
 	for _, row := range rows {
 		version = max(version, keyspaceNeeds(row))
 	}
@@ -144,52 +135,50 @@ func keyspacesNeed(rows []*pb.Keyspace) uint32 {
 
 func keyspaceNeeds(row *pb.Keyspace) uint32 {
 	switch {
-	case row.GetCursor()|row.GetJump()|row.GetJumpTerm()|row.GetReached()|row.GetSkipped()|row.GetFloor() != 0, row.GetSeal() != 0:
-		return 7
+	case row.GetCursor()|row.GetJump()|row.GetJumpTerm()|row.GetReached()|row.GetSkipped()|row.GetFloor() != 0:
+		return cmdset.Jumps
+	case row.GetSeal() != 0:
+		return cmdset.SealedLeases
 	case row.GetRequireReceipt():
-		return 4
+		return cmdset.RequiredReceipts
 	case row.GetNextBurned() != 0, row.GetRegained() != 0:
-		return 3
-	case row != nil && (row.Grow != nil || row.CaseInsensitive):
-		return 2
+		return cmdset.Recoveries
+	case row != nil && row.Grow != nil:
+		return cmdset.Growth
+	case row.GetCaseInsensitive():
+		return cmdset.Folding
 	}
-	return 1
+	return cmdset.First
 }
 
 // Version returns the version of the command set that the cluster uses. It is for
-// readers; commands call uses.
+// readers; commands call Txn.Uses.
 func (m *Machine) Version() uint32 { return m.version.Load() }
 
-func inUse(state *pb.ClusterState) uint32 { return max(state.Version, 1) }
-
-// uses reports whether the cluster uses this version of the command set, or a newer
-// one, for the current command.
-func (m *Machine) uses(version uint32) bool { return inUse(m.state) >= version }
-
 func (m *Machine) raiseVersion(op *pb.RaiseVersion) *pb.Result {
-	if !m.entry.alone || op.Version > m.entry.version {
-		return refuse(pb.Code_INVALID, "version %d in an entry of version %d", op.Version, m.entry.version)
+	if !m.tx.Alone || op.Version > m.tx.Version {
+		return refusal.New(pb.Code_INVALID, "version %d in an entry of version %d", op.Version, m.tx.Version)
 	}
-	m.use(op.Version)
-	m.unpublished = true
+	m.upgradeTo(op.Version)
+	m.tx.Unpublished = true
 	return &pb.Result{}
 }
 
-// use switches to a version of the command set, unless the cluster already uses a newer one.
-func (m *Machine) use(version uint32) {
-	if inUse(m.state) < 2 && version >= 2 {
-		m.state.UrlsIndexed = m.state.Links > 0 // version 1 always had the index
+// upgradeTo switches to a version of the command set, unless the cluster already uses a newer one.
+func (m *Machine) upgradeTo(version uint32) {
+	if cmdset.Of(m.tx.State) < cmdset.LazyURLIndex && version >= cmdset.LazyURLIndex {
+		m.tx.State.UrlsIndexed = m.tx.State.Links > 0 // version 1 always had the index
 	}
-	if !m.uses(3) && version >= 3 {
+	if !m.tx.Uses(cmdset.Recoveries) && version >= cmdset.Recoveries {
 		m.burnBeyondUsedUp()
 	}
-	if !m.uses(6) && version >= 6 {
+	if !m.tx.Uses(cmdset.VisitDetails) && version >= cmdset.VisitDetails {
 		m.adoptMisses()
 	}
-	if !m.uses(7) && version >= 7 {
+	if !m.tx.Uses(cmdset.ExpiryByEntryTime) && version >= cmdset.ExpiryByEntryTime {
 		m.estimateReissued()
 	}
-	m.state.Version = max(m.state.Version, version)
+	m.tx.State.Version = max(m.tx.State.Version, version)
 }
 
 // burnBeyondUsedUp burns the start of the next length of all key spaces that are used up and have not grown:
@@ -197,7 +186,7 @@ func (m *Machine) use(version uint32) {
 func (m *Machine) burnBeyondUsedUp() {
 	for _, lengths := range m.lengths {
 		if s := lengths[len(lengths)-1]; s.row.HighWaterMark == s.perm.Size() {
-			burnNext(s.row, s.row.HighWaterMark, adoptedMargin(true))
+			burn.SpillOver(s.row, s.row.HighWaterMark, burn.AdoptedMargin(true))
 			s.dirty = true
 		}
 	}

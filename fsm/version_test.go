@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -132,10 +133,10 @@ func TestRaiseVersion(t *testing.T) {
 // An older program refuses to open a state that a newer version of the command set has changed.
 func TestAnOlderProgramLeavesANewerState(t *testing.T) {
 	d := newDriver(t)
-	state := proto.CloneOf(d.m.state)
+	state := proto.CloneOf(d.m.tx.State)
 	state.Version = Version + 1
 	b := d.m.db.NewBatch()
-	b.Put(store.Meta, stateRow, must(proto.Marshal(state)))
+	b.Put(store.Meta, schema.StateKey, must(proto.Marshal(state)))
 	d.index++
 	b.EndEntry(d.index, d.term)
 	check(t, b.Commit())
@@ -168,7 +169,7 @@ func TestBackupOfANewerVersion(t *testing.T) {
 	equal(t, d.restore(file, 1).Code, pb.Code_OK)
 	equal(t, d.m.Version(), uint32(2))
 
-	source.m.state.Version = Version + 1
+	source.m.tx.State.Version = Version + 1
 	source.apply(generate(digits, 1))
 	if _, err := InspectBackup(bytes.NewReader(source.backup())); !errors.Is(err, ErrBackup) {
 		t.Errorf("a backup of version %d: %v", Version+1, err)

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -39,7 +40,7 @@ func (m *Machine) addToRow(value []byte, add *pb.Visits) (_ []byte, before uint6
 	mergeCounts(&row.counts, add)
 	addHoursAndCountries(&row.counts, add, plus)
 	m.expireHours(&row.counts)
-	value, err = marshal.MarshalAppend(make([]byte, 0, len(value)+128), &row.counts)
+	value, err = schema.Append(make([]byte, 0, len(value)+128), &row.counts)
 	for i, names := range [...]map[string]uint64{add.Referrers, add.Browsers, add.Systems} {
 		row.names[i] = row.names[i].with(names)
 		value = row.names[i].appendTo(value, referrersField+protowire.Number(i))

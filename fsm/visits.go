@@ -8,6 +8,9 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -30,13 +33,13 @@ type visited struct {
 // addVisits adds the counted visits to the rows of existing links.
 func (m *Machine) addVisits(op *pb.AddVisits) (*pb.Result, error) {
 	addToRow := m.addToOlderRow
-	if m.uses(6) {
+	if m.tx.Uses(cmdset.VisitDetails) {
 		addToRow = m.addToRow
 		if err := m.addMisses(op); err != nil {
 			return nil, err
 		}
 	}
-	m.state.Misses += op.Misses
+	m.tx.State.Misses += op.Misses
 	links, err := m.readVisited(op.Links)
 	if err != nil {
 		return nil, err
@@ -54,7 +57,7 @@ func (m *Machine) addVisits(op *pb.AddVisits) (*pb.Result, error) {
 			return nil, err
 		}
 		m.relistVisited(l.key, l.link, before, before+add.Visits.Visits)
-		m.batch.Put(store.LinkVisits, []byte(l.key), l.row)
+		m.tx.Batch.Put(store.LinkVisits, []byte(l.key), l.row)
 		if m.isSummed(l.key) {
 			m.changeSums(l.key, sumsOf(l.link), add.Visits, plus)
 		}
@@ -75,13 +78,13 @@ func (m *Machine) readVisited(adds []*pb.LinkVisits) (_ []*visited, err error) {
 	}
 	slices.SortFunc(distinct, func(a, b *visited) int { return strings.Compare(a.key, b.key) })
 	for _, l := range distinct {
-		row, ok := m.batch.Get(store.LinkVisits, []byte(l.key))
+		row, ok := m.tx.Batch.Get(store.LinkVisits, []byte(l.key))
 		l.row, l.exists = slices.Clone(row), ok && !strings.HasPrefix(l.key, missMark) // a deleted link has no row
 	}
-	needed := !m.uses(6) || slices.ContainsFunc(m.indexes, func(x startedIndex) bool { return x.order() == ByVisits || x.listIndex == visitSums })
+	needed := !m.tx.Uses(cmdset.VisitDetails) || slices.ContainsFunc(m.indexes, func(x startedIndex) bool { return x.order() == ByVisits || x.listIndex == visitSums })
 	for _, l := range distinct {
 		if needed || !l.exists {
-			if l.link, _, err = m.getLink(l.key); err != nil {
+			if l.link, _, err = m.tx.Link(l.key); err != nil {
 				return nil, err
 			}
 			l.exists = l.link != nil
@@ -96,38 +99,38 @@ func (m *Machine) addToOlderRow(value []byte, add *pb.Visits) (_ []byte, before 
 	if err := proto.Unmarshal(value, row); err != nil {
 		return nil, 0, fmt.Errorf("table %s: %w", store.LinkVisits, err)
 	}
-	if before = row.Visits; m.uses(3) {
+	if before = row.Visits; m.tx.Uses(cmdset.FrequentNames) {
 		mergeVisits(row, add, addNames)
 	} else {
 		mergeVisits(row, add, addFirstNames)
 	}
-	value, err = marshal.Marshal(row)
+	value, err = schema.Marshal(row)
 	return value, before, err
 }
 
 // deleteVisits leaves Link.Visits as it is, so a link that has reached its limit stays used up.
 func (m *Machine) deleteVisits(op *pb.DeleteVisits) (*pb.Result, error) {
 	switch {
-	case !m.uses(6):
-		return refuse(pb.Code_INVALID, "deleting visits needs version 6"), nil
+	case !m.tx.Uses(cmdset.VisitDetails):
+		return refusal.New(pb.Code_INVALID, "deleting visits needs version 6"), nil
 	case op.Missed:
 		return m.deleteMisses(op.Key)
 	}
 	key := m.linkKey(op.Key)
-	link, refused, err := m.getLink(key)
+	link, refused, err := m.tx.Link(key)
 	if link == nil {
 		return refused, err
 	}
 	if refused := mayChange(link.Owner, op.As); refused != nil {
 		return refused, nil
 	}
-	row, _ := m.batch.Get(store.LinkVisits, []byte(key))
+	row, _ := m.tx.Batch.Get(store.LinkVisits, []byte(key))
 	visits, err := totalVisits(row)
 	m.relistVisited(key, link, visits, 0)
 	if m.isSummed(key) {
 		m.moveVisits(key, link, nil)
 	}
-	m.batch.Delete(store.LinkVisits, []byte(key))
+	m.tx.Batch.Delete(store.LinkVisits, []byte(key))
 	return &pb.Result{Key: key, Count: visits}, err
 }
 
@@ -141,7 +144,7 @@ func hasDetails(op *pb.AddVisits) bool {
 
 // VisitsForVersion returns op, or a copy without the fields that a version of the command set lacks.
 func VisitsForVersion(op *pb.AddVisits, version uint32) *pb.AddVisits {
-	if version >= 6 || !hasDetails(op) {
+	if version >= cmdset.VisitDetails || !hasDetails(op) {
 		return op
 	}
 	op = proto.CloneOf(op)

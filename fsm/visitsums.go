@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -124,7 +125,7 @@ func (m *Machine) changeSums(link string, tags []string, visits *pb.Visits, sign
 	addTally(change, visits, sign)
 	key, tally := make([]byte, 0, 128), appendTally(make([]byte, 0, 128), change)
 	for _, tag := range tags {
-		key = appendSumKey(key[:0], tag, domainOf(link))
+		key = appendSumKey(key[:0], tag, schema.DomainOf(link))
 		m.sums.changes[string(key)] = append(m.sums.changes[string(key)], tally...)
 	}
 }
@@ -140,12 +141,12 @@ func (m *Machine) moveVisits(key string, old, link *pb.Link) (work int) {
 	if len(from)+len(to) == 0 {
 		return 0
 	}
-	value, ok := m.batch.Get(store.LinkVisits, []byte(key))
+	value, ok := m.tx.Batch.Get(store.LinkVisits, []byte(key))
 	if !ok {
 		return 1
 	}
 	var row visitRow
-	m.damage = cmp.Or(m.damage, row.decode(value))
+	m.tx.Fail(row.decode(value))
 	m.changeSums(key, from, &row.counts, minus)
 	m.changeSums(key, to, &row.counts, plus)
 	work = (len(from) + len(to)) * (2 + len(value)/1024)
@@ -163,7 +164,7 @@ func (m *Machine) writeSums() {
 	var row, tally []byte
 	for _, key := range slices.Sorted(maps.Keys(j.changes)) {
 		change := j.zero()
-		m.damage = cmp.Or(m.damage, addEncoded(change, j.changes[key]))
+		m.tx.Fail(addEncoded(change, j.changes[key]))
 		if tally = appendTally(tally[:0], change); len(tally) > maxJournalChange || len(row) > maxJournalRow {
 			m.addToSum(key, tally)
 			continue
@@ -177,14 +178,14 @@ func (m *Machine) writeSums() {
 		row = binary.AppendUvarint(row, uint64(protowire.SizeBytes(len(key))+len(tally)))
 		row = append(protowire.AppendString(row, key), tally...)
 	}
-	m.batch.Put(store.VisitSums, journalKey(j.oldest), row)
+	m.tx.Batch.Put(store.VisitSums, journalKey(j.oldest), row)
 	clear(j.changes)
 	j.oldest = (j.oldest + 1) % journalRows
-	m.batch.Put(store.VisitSums, journalHead, []byte{byte(j.oldest)})
+	m.tx.Batch.Put(store.VisitSums, journalHead, []byte{byte(j.oldest)})
 }
 
 func (m *Machine) settleOldest() {
-	row, _ := m.batch.Get(store.VisitSums, journalKey(m.sums.oldest))
+	row, _ := m.tx.Batch.Get(store.VisitSums, journalKey(m.sums.oldest))
 	err := eachChange(slices.Clone(row), func(first bool, key, _ []byte) {
 		if first {
 			tallies := m.sums.pending[string(key)]
@@ -192,19 +193,19 @@ func (m *Machine) settleOldest() {
 			m.addToSum(string(key), tallies)
 		}
 	})
-	m.damage = cmp.Or(m.damage, err)
+	m.tx.Fail(err)
 }
 
 // addToSum adds encoded tallies to the row of a sum. A sum without visits has no row.
 func (m *Machine) addToSum(key string, tallies []byte) {
 	sum := m.sums.zero()
-	row, _ := m.batch.Get(store.VisitSums, []byte(key))
-	m.damage = cmp.Or(m.damage, addEncoded(sum, row), addEncoded(sum, tallies))
+	row, _ := m.tx.Batch.Get(store.VisitSums, []byte(key))
+	m.tx.Fail(cmp.Or(addEncoded(sum, row), addEncoded(sum, tallies)))
 	if sum.Visits == 0 && m.sums.pending[key] == nil {
-		m.batch.Delete(store.VisitSums, []byte(key))
+		m.tx.Batch.Delete(store.VisitSums, []byte(key))
 		return
 	}
 	daysOf(sum).trim(0, maxSumDays)
 	m.expireHours(sum)
-	m.batch.Put(store.VisitSums, []byte(key), appendTally(nil, sum))
+	m.tx.Batch.Put(store.VisitSums, []byte(key), appendTally(nil, sum))
 }

@@ -11,6 +11,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -80,7 +82,7 @@ func (m *Machine) loadWebhooks() error {
 func (m *Machine) writeWebhooks() {
 	for _, h := range m.hooks.all {
 		if h.dirty {
-			m.put(store.Webhooks, webhookKey(webhookRows, h.Id), h.Webhook)
+			m.tx.Put(store.Webhooks, webhookKey(webhookRows, h.Id), h.Webhook)
 			h.dirty, h.copy, m.hooks.unpublished = false, nil, true
 		}
 	}
@@ -121,14 +123,14 @@ func (w *webhooks) get(id string) (*webhook, *pb.Result) {
 	if h, _ := w.find(id); h != nil && !h.Deleted {
 		return h, nil
 	}
-	return nil, refuse(pb.Code_WEBHOOK_NOT_FOUND, "%s", id)
+	return nil, refusal.New(pb.Code_WEBHOOK_NOT_FOUND, "%s", id)
 }
 
 // add returns a new webhook, or a refusal.
 func (w *webhooks) add(op *pb.PutWebhook, clock int64) (*webhook, *pb.Result) {
 	h, at := w.find(op.Id)
 	if h != nil || op.Id == "" || len(op.Id) > maxWebhookID || strings.Contains(op.Id, "\x00") || op.GetUrl() == "" || len(op.Secret) == 0 {
-		return nil, refuse(pb.Code_INVALID, "a webhook needs a new id, a URL and a secret")
+		return nil, refusal.New(pb.Code_INVALID, "a webhook needs a new id, a URL and a secret")
 	}
 	count := 0
 	for _, other := range w.all {
@@ -137,7 +139,7 @@ func (w *webhooks) add(op *pb.PutWebhook, clock int64) (*webhook, *pb.Result) {
 		}
 	}
 	if count >= MaxWebhooks {
-		return nil, refuse(pb.Code_TOO_MANY_WEBHOOKS, "a cluster can have %d; delete one first", MaxWebhooks)
+		return nil, refusal.New(pb.Code_TOO_MANY_WEBHOOKS, "a cluster can have %d; delete one first", MaxWebhooks)
 	}
 	h = &webhook{Webhook: &pb.Webhook{Id: op.Id, CreatedAt: clock, Interval: time.Minute.Milliseconds(), BatchSize: 1}}
 	w.all = slices.Insert(w.all, at, h)
@@ -149,19 +151,19 @@ func (m *Machine) putWebhook(op *pb.PutWebhook) *pb.Result {
 	if op.Interval != nil && (*op.Interval < MinWebhookInterval.Milliseconds() || *op.Interval > MaxWebhookInterval.Milliseconds()) ||
 		op.BatchSize != nil && (*op.BatchSize < 1 || *op.BatchSize > MaxWebhookBatch) ||
 		op.Overlap < 0 || op.Overlap > MaxWebhookOverlap.Milliseconds() || proto.Size(op) > maxWebhookSettings {
-		return refuse(pb.Code_INVALID, "a setting of the webhook is out of range")
+		return refusal.New(pb.Code_INVALID, "a setting of the webhook is out of range")
 	}
 	if refused := m.needDomain(op.GetDomain()); refused != nil {
 		return refused
 	}
 	h, refused := m.hooks.get(op.Id)
 	if op.Create {
-		h, refused = m.hooks.add(op, m.state.Clock)
+		h, refused = m.hooks.add(op, m.tx.State.Clock)
 	}
 	if refused != nil {
 		return refused
 	}
-	h.change(op, m.state.Clock)
+	h.change(op, m.tx.State.Clock)
 	if op.Discard {
 		m.discardBacklog(h)
 	}
@@ -171,13 +173,13 @@ func (m *Machine) putWebhook(op *pb.PutWebhook) *pb.Result {
 }
 
 func (h *webhook) change(op *pb.PutWebhook, clock int64) {
-	set(&h.Url, op.Url)
-	set(&h.Name, op.Name)
-	set(&h.Types, op.Types)
-	set(&h.Domain, op.Domain)
-	set(&h.Interval, op.Interval)
-	set(&h.BatchSize, op.BatchSize)
-	set(&h.Origin, op.Origin)
+	schema.Patch(&h.Url, op.Url)
+	schema.Patch(&h.Name, op.Name)
+	schema.Patch(&h.Types, op.Types)
+	schema.Patch(&h.Domain, op.Domain)
+	schema.Patch(&h.Interval, op.Interval)
+	schema.Patch(&h.BatchSize, op.BatchSize)
+	schema.Patch(&h.Origin, op.Origin)
 	if op.GetPaused() {
 		h.Pause = pb.Webhook_BY_ADMIN
 	} else if op.Paused != nil {

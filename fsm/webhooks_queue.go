@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -51,7 +52,7 @@ func (m *Machine) queueChange(kind ChangeKind, key string, row []byte) {
 	for _, h := range m.hooks.all {
 		if t := pb.WebhookEvent_Type(kind); h.wants(t, key) {
 			if event == nil {
-				event = &pb.WebhookEvent{Type: t, Key: key, Link: slices.Clone(row)} // row is m.scratch
+				event = &pb.WebhookEvent{Type: t, Key: key, Link: slices.Clone(row)} // the next write reuses row
 			}
 			m.offerEvent(h, event)
 		}
@@ -61,7 +62,7 @@ func (m *Machine) queueChange(kind ChangeKind, key string, row []byte) {
 // offerEvent queues an event, or counts it as dropped.
 func (m *Machine) offerEvent(h *webhook, event *pb.WebhookEvent) {
 	if h.Gap != nil || h.filled(100) {
-		h.drop(1, m.state.Clock, m.state.Clock)
+		h.drop(1, m.tx.State.Clock, m.tx.State.Clock)
 	} else {
 		m.queueEvent(h, event)
 	}
@@ -69,13 +70,13 @@ func (m *Machine) offerEvent(h *webhook, event *pb.WebhookEvent) {
 
 func (m *Machine) queueEvent(h *webhook, event *pb.WebhookEvent) {
 	h.Sequence++
-	event.Sequence, event.Index, event.Time = h.Sequence, m.entry.index, m.state.Clock
-	m.put(store.Webhooks, eventKey(h.Id, h.Tail), event)
+	event.Sequence, event.Index, event.Time = h.Sequence, m.tx.Index, m.tx.State.Clock
+	encoded := m.tx.Put(store.Webhooks, eventKey(h.Id, h.Tail), event)
 	if h.Head == h.Tail {
 		h.Oldest = event.Time
 	}
 	h.Tail++
-	h.Bytes += uint64(len(m.scratch))
+	h.Bytes += uint64(len(encoded))
 	h.dirty = true
 }
 
@@ -100,7 +101,7 @@ func (m *Machine) closeGap(h *webhook) {
 
 func (m *Machine) discardBacklog(h *webhook) {
 	if h.Head < h.Tail {
-		h.drop(h.Tail-h.Head, h.Oldest, m.state.Clock)
+		h.drop(h.Tail-h.Head, h.Oldest, m.tx.State.Clock)
 		h.Head, h.Bytes = h.Tail, 0
 		m.closeGap(h)
 	}
@@ -110,7 +111,7 @@ func (m *Machine) discardBacklog(h *webhook) {
 // events that have them. That part may have skipped numbers itself, so the new ones follow the time in microseconds,
 // which grows faster than any sequence and stays exact in JSON until 2255.
 func (m *Machine) skipLost(h *webhook) {
-	if now := uint64(max(m.entry.time, 0)) * 1000; now > h.Sequence {
+	if now := uint64(max(m.tx.Time, 0)) * 1000; now > h.Sequence {
 		h.Sequence = now // no higher, so that a later recovery from an older state still skips past it
 	} else {
 		h.Sequence += lostSequences
@@ -163,13 +164,13 @@ func (m *Machine) recordDelivery(op *pb.RecordDelivery) (*pb.Result, error) {
 	switch {
 	case refused != nil:
 		return refused, nil
-	case op.Head > min(h.Tail, h.Head+MaxWebhookBatch) || len(op.Error) > maxDetail:
-		return refuse(pb.Code_INVALID, "a delivery of events that were not due, or too long an error"), nil
+	case op.Head > min(h.Tail, h.Head+MaxWebhookBatch) || len(op.Error) > refusal.MaxDetail:
+		return refusal.New(pb.Code_INVALID, "a delivery of events that were not due, or too long an error"), nil
 	case op.Head > h.Head:
 		return &pb.Result{}, m.dequeue(h, op.Head)
 	case op.Head == 0 && op.Revision == h.Revision && op.Failures == h.Failures:
 		h.Failures++
-		h.Error, h.ErrorAt, h.RetryAt, h.dirty = op.Error, m.state.Clock, op.RetryAt, true
+		h.Error, h.ErrorAt, h.RetryAt, h.dirty = op.Error, m.tx.State.Clock, op.RetryAt, true
 		if op.Gone {
 			h.Pause = pb.Webhook_BY_RECEIVER
 		}
@@ -179,20 +180,20 @@ func (m *Machine) recordDelivery(op *pb.RecordDelivery) (*pb.Result, error) {
 
 // dequeue removes the delivered events before a position.
 func (m *Machine) dequeue(h *webhook, head uint64) error {
-	m.batch.Scan(store.Webhooks, eventKey(h.Id, h.Head), eventKey(h.Id, head), func(key, value []byte) bool {
+	m.tx.Batch.Scan(store.Webhooks, eventKey(h.Id, h.Head), eventKey(h.Id, head), func(key, value []byte) bool {
 		h.Bytes -= uint64(len(value))
-		m.batch.Delete(store.Webhooks, key)
+		m.tx.Batch.Delete(store.Webhooks, key)
 		return true
 	})
 	if h.Swept == h.Head {
 		h.Swept = head
 	}
 	next := &pb.WebhookEvent{}
-	if _, err := m.getRow(store.Webhooks, eventKey(h.Id, head), next); err != nil {
+	if _, err := m.tx.Get(store.Webhooks, eventKey(h.Id, head), next); err != nil {
 		return err
 	}
 	h.Delivered += head - h.Head
-	h.Head, h.Oldest, h.DeliveredAt = head, min(next.Time, m.state.Clock), m.state.Clock // SetClock does not correct events
+	h.Head, h.Oldest, h.DeliveredAt = head, min(next.Time, m.tx.State.Clock), m.tx.State.Clock // SetClock does not correct events
 	h.Failures, h.RetryAt, h.dirty = 0, 0, true
 	if !h.filled(reopenPercent) {
 		m.closeGap(h)
@@ -204,11 +205,11 @@ func (m *Machine) dequeue(h *webhook, head uint64) error {
 func (m *Machine) sweepWebhook(op *pb.SweepWebhook) (*pb.Result, error) {
 	h, at := m.hooks.find(op.Id)
 	if h == nil {
-		return refuse(pb.Code_WEBHOOK_NOT_FOUND, "%s", op.Id), nil
+		return refusal.New(pb.Code_WEBHOOK_NOT_FOUND, "%s", op.Id), nil
 	}
 	h.dirty = true
 	for end := min(h.Head, h.Swept+webhookSweep); h.Swept < end; h.Swept++ {
-		m.batch.Delete(store.Webhooks, eventKey(h.Id, h.Swept))
+		m.tx.Batch.Delete(store.Webhooks, eventKey(h.Id, h.Swept))
 	}
 	if len(h.Periods) > 0 && h.Periods[0].Number == op.Period {
 		if err := m.queueVisits(h); err != nil {
@@ -216,7 +217,7 @@ func (m *Machine) sweepWebhook(op *pb.SweepWebhook) (*pb.Result, error) {
 		}
 	}
 	if h.Deleted && h.Swept == h.Head && len(h.Periods) == 0 {
-		m.batch.Delete(store.Webhooks, webhookKey(webhookRows, h.Id))
+		m.tx.Batch.Delete(store.Webhooks, webhookKey(webhookRows, h.Id))
 		m.hooks.all, m.hooks.unpublished = slices.Delete(m.hooks.all, at, at+1), true
 	}
 	return &pb.Result{}, nil

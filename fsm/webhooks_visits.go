@@ -28,13 +28,13 @@ func (m *Machine) countForWebhooks(link string, add *pb.Visits) error {
 		if add.Visits == 0 || !h.wants(pb.WebhookEvent_VISITS, link) {
 			continue
 		}
-		key, row := periodKey(h.Id, h.period(m.state.Clock), link), &pb.WebhookVisits{}
-		if _, err := m.getRow(store.Webhooks, key, row); err != nil {
+		key, row := periodKey(h.Id, h.period(m.tx.State.Clock), link), &pb.WebhookVisits{}
+		if _, err := m.tx.Get(store.Webhooks, key, row); err != nil {
 			return err
 		}
 		row.Visits += add.Visits
 		row.Bots += add.Bots
-		m.put(store.Webhooks, key, row)
+		m.tx.Put(store.Webhooks, key, row)
 	}
 	return nil
 }
@@ -64,7 +64,7 @@ func (m *Machine) queueVisits(h *webhook) (err error) {
 	event := &pb.WebhookEvent{Type: pb.WebhookEvent_VISITS, From: p.From, To: p.To}
 	from, to := periodKey(h.Id, p.Number, p.Next), periodKey(h.Id, p.Number+1, "")
 	p.Next = ""
-	m.batch.Scan(store.Webhooks, from, to, func(key, value []byte) bool {
+	m.tx.Batch.Scan(store.Webhooks, from, to, func(key, value []byte) bool {
 		link := string(key[len(to):])
 		if len(event.Visits) == linksPerEvent {
 			p.Next = link
@@ -73,7 +73,7 @@ func (m *Machine) queueVisits(h *webhook) (err error) {
 		row := &pb.WebhookVisits{}
 		err = proto.Unmarshal(value, row)
 		row.Key, event.Visits = link, append(event.Visits, row)
-		m.batch.Delete(store.Webhooks, key)
+		m.tx.Batch.Delete(store.Webhooks, key)
 		return err == nil
 	})
 	if p.Next == "" {

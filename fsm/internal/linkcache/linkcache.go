@@ -1,4 +1,5 @@
-package fsm
+// Package linkcache keeps the rows of recently read links in memory, for redirects. It touches no table.
+package linkcache
 
 import (
 	"encoding/binary"
@@ -12,35 +13,35 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// linkCache holds the encoded rows of recently read links. A hit takes a tenth of the time of a lookup
+// Cache holds the encoded rows of recently read links. A hit takes a tenth of the time of a lookup
 // in the store. The size of the cache is limited in bytes, and its rows contain no pointers for the
 // garbage collector to follow.
 //
 // The cache never serves a row that differs from the store. The applying goroutine ensures this: before it
-// changes a row in the store it calls forget or forgetAll, and once the change is visible it calls settled.
-// In between, put accepts nothing. A reader that misses gets the cache's version before it reads the store;
-// put ignores its row if the version has changed since, because the row may have changed as well. So a hit
+// changes a row in the store it calls Forget or ForgetAll, and once the change is visible it calls Settle.
+// In between, Put accepts nothing. A reader that misses gets the cache's version before it reads the store;
+// Put ignores its row if the version has changed since, because the row may have changed as well. So a hit
 // is never older than what another reader has found in the store, and after a change has been acknowledged
 // no reader sees the old row.
 //
 // The cache only holds rows of existing links. Creating a link therefore needs no call of
-// forget: there was no row before.
-type linkCache struct {
+// Forget: there was no row before.
+type Cache struct {
 	version atomic.Uint64 // odd while links change
-	shards  [cacheShards]cacheShard
+	shards  [shardCount]shard
 }
 
 const (
-	cacheShards     = 64
-	cacheGeneration = 256 << 10 // size of the rows of one generation; each shard has two
-	maxCachedRow    = 16 << 10
-	rowHeader       = 1 + 2 // the lengths of key and row
+	shardCount     = 64
+	generationSize = 256 << 10 // size of the rows of one generation; each shard has two
+	maxRow         = 16 << 10
+	rowHeader      = 1 + 2 // the lengths of key and row
 )
 
-// cacheShard has two generations. New rows go into the young one, and a hit in the old one copies the row to
+// shard has two generations. New rows go into the young one, and a hit in the old one copies the row to
 // the young one. When the young generation is full it becomes the old one, and rows that were not read in
 // the meantime are dropped.
-type cacheShard struct {
+type shard struct {
 	mu           sync.Mutex
 	young, old   generation
 	hits, misses uint64
@@ -53,17 +54,17 @@ type generation struct {
 	rows []byte
 }
 
-var cacheSeed = maphash.MakeSeed()
+var seed = maphash.MakeSeed()
 
-func (c *linkCache) shard(key string) (*cacheShard, uint64) {
-	hash := maphash.String(cacheSeed, key)
-	return &c.shards[hash%cacheShards], hash
+func (c *Cache) shardOf(key string) (*shard, uint64) {
+	hash := maphash.String(seed, key)
+	return &c.shards[hash%shardCount], hash
 }
 
-// get decodes the cached row of a key into link and reports whether there was one. If not, the caller passes
-// version to put after reading the row from the store.
-func (c *linkCache) get(key string, link *pb.Link) (ok bool, version uint64, err error) {
-	s, hash := c.shard(key)
+// Get decodes the cached row of a key into link and reports whether there was one. If not, the caller passes
+// version to Put after reading the row from the store.
+func (c *Cache) Get(key string, link *pb.Link) (ok bool, version uint64, err error) {
+	s, hash := c.shardOf(key)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	row, ok := s.young.find(hash, key)
@@ -80,8 +81,8 @@ func (c *linkCache) get(key string, link *pb.Link) (ok bool, version uint64, err
 	return true, 0, proto.Unmarshal(row, link)
 }
 
-// lookups returns the number of hits and misses.
-func (c *linkCache) lookups() (hits, misses uint64) {
+// Lookups returns the number of hits and misses.
+func (c *Cache) Lookups() (hits, misses uint64) {
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.Lock()
@@ -91,32 +92,32 @@ func (c *linkCache) lookups() (hits, misses uint64) {
 	return hits, misses
 }
 
-// put adds a row that was read from the store after get returned version.
-func (c *linkCache) put(key string, row []byte, version uint64) {
-	if len(key) > math.MaxUint8 || len(row) > maxCachedRow {
+// Put adds a row that was read from the store after Get returned version.
+func (c *Cache) Put(key string, row []byte, version uint64) {
+	if len(key) > math.MaxUint8 || len(row) > maxRow {
 		return
 	}
-	s, hash := c.shard(key)
+	s, hash := c.shardOf(key)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	// Check under mu: forget changes the version first and then takes mu.
+	// Check under mu: Forget changes the version first and then takes mu.
 	if version%2 == 0 && c.version.Load() == version {
 		s.put(hash, key, row)
 	}
 }
 
-// forget drops a key whose row is about to change. Only the applying goroutine may call it.
-func (c *linkCache) forget(key string) {
+// Forget drops a key whose row is about to change. Only the applying goroutine may call it.
+func (c *Cache) Forget(key string) {
 	c.change()
-	s, hash := c.shard(key)
+	s, hash := c.shardOf(key)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.young.at, hash)
 	delete(s.old.at, hash)
 }
 
-// forgetAll drops all keys. Only the applying goroutine may call it.
-func (c *linkCache) forgetAll() {
+// ForgetAll drops all keys. Only the applying goroutine may call it.
+func (c *Cache) ForgetAll() {
 	c.change()
 	for i := range c.shards {
 		s := &c.shards[i]
@@ -126,21 +127,21 @@ func (c *linkCache) forgetAll() {
 	}
 }
 
-func (c *linkCache) change() {
+func (c *Cache) change() {
 	if c.version.Load()%2 == 0 {
 		c.version.Add(1)
 	}
 }
 
-// settled allows put again, because the changes are now visible in the store. Only the
+// Settle allows Put again, because the changes are now visible in the store. Only the
 // applying goroutine may call it.
-func (c *linkCache) settled() {
+func (c *Cache) Settle() {
 	if c.version.Load()%2 == 1 {
 		c.version.Add(1)
 	}
 }
 
-func (s *cacheShard) put(hash uint64, key string, row []byte) {
+func (s *shard) put(hash uint64, key string, row []byte) {
 	if !s.young.hasRoom(key, row) {
 		s.young, s.old = s.old, s.young
 		s.young.rows = s.young.rows[:0]
@@ -153,7 +154,7 @@ func (s *cacheShard) put(hash uint64, key string, row []byte) {
 }
 
 func (g *generation) hasRoom(key string, row []byte) bool {
-	return len(g.rows)+rowHeader+len(key)+len(row) <= cacheGeneration
+	return len(g.rows)+rowHeader+len(key)+len(row) <= generationSize
 }
 
 func (g *generation) put(hash uint64, key string, row []byte) {

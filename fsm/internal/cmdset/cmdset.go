@@ -1,0 +1,84 @@
+// Package cmdset names the versions of the command set by what they changed. It has no state.
+//
+// Code that depends on a version uses the name of the change that it implements, so several names have the same
+// number. The numbers are stored and never change.
+package cmdset
+
+import "github.com/kgs-cluster/kgs/fsm/pb"
+
+// First is the version of a cluster that has never raised it, and Newest the last one that this program knows.
+const (
+	First  = 1
+	Newest = 8
+)
+
+// The changes of version 2.
+const (
+	Upgrades        = 2 // RaiseVersion
+	NamedFloors     = 2 // floors for single key spaces in a restore or recovery
+	Growth          = 2 // key spaces grow
+	QueryForwarding = 2 // links that forward queries
+	LazyURLIndex    = 2 // the URL index is only built when it is needed
+	Folding         = 2 // case-insensitive key spaces
+)
+
+// The changes of version 3.
+const (
+	ClockCorrection    = 3 // SetClock; links are deleted an hour late; a restore ignores the clock of its backup
+	Recoveries         = 3 // the state records lost logs, and what they may have issued in the next length
+	NewSpaceFloors     = 3 // floors for new key spaces
+	FloorsBeyondGrowth = 3 // a named floor may lie in a length that does not exist yet
+	PartialReturns     = 3 // ReturnKeys that skips keys
+	LateRelease        = 3 // Release after the term of the lease
+	EntryBudgets       = 3 // quarantines end, and aliases are claimed, within limits for each entry
+	OneAliasPerKey     = 3 // no new alias is another spelling of an old one
+	RequiredTokens     = 3 // RequireTokens
+	FrequentNames      = 3 // frequent referrers displace rare ones
+	URLFingerprints    = 3 // rows of the URL index tell different links apart
+	RecordLimits       = 3 // idempotency records expire before they are swept, and some are reserved
+	FixedTexts         = 3 // the text of a refusal is short, and the same in every build
+	ShortHeaders       = 3 // a backup's header has no blocklists
+)
+
+// The changes of version 4.
+const (
+	BarredNodes      = 4 // barred nodes, ReadmitNode
+	RequiredReceipts = 4 // key spaces that require receipts; anybody with a receipt can create links
+	ShortKeys        = 4 // links with keys such as 1 and a.b
+)
+
+// The changes of version 5.
+const (
+	RestoreJobs       = 5 // BeginRestore, AbortRestore
+	ListIndexes       = 5 // BuildIndex
+	LinkVersions      = 5 // links have versions, on which changes can depend
+	MarginPerRecovery = 5 // a new key space skips keys for each recovery
+)
+
+// The changes of version 6.
+const (
+	Domains         = 6 // links under several host names
+	Rules           = 6 // redirect rules and link passwords
+	VisitDetails    = 6 // visits by country and hour, their sums, DeleteVisits
+	Webhooks        = 6 // webhooks and their queues
+	FinalRecoveries = 6 // no receipt returns keys that were taken before a recovery
+)
+
+// The changes of version 7.
+const (
+	Jumps             = 7 // leases jump, margins cover that, and a restore spares skipped keys
+	AutoFloors        = 7 // automatic floors
+	RaisedFloors      = 7 // floors for key spaces that exist
+	SealedLeases      = 7 // sealed leases
+	CountedLosses     = 7 // a restore keeps the number of recoveries that the backup knows of
+	RolledBackLogs    = 7 // a backup that is ahead of the log when its job starts stays ahead
+	ExpiryByEntryTime = 7 // a clock that is ahead for a moment expires no tokens and idempotency records
+)
+
+// The changes of version 8.
+const (
+	JumpsAmongUnused = 8 // jumps land among the lowest unused positions, so returned buffers do not move leases up
+)
+
+// Of returns the version that a cluster uses.
+func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }

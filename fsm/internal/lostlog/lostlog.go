@@ -1,0 +1,101 @@
+// Package lostlog keeps track of the places where a cluster's log has lost entries. It owns the field Recoveries of
+// the cluster's state.
+//
+// The end of a cluster's log can be lost: a recovery continues with one node, whose log may be shorter than
+// those of the lost nodes, and a new cluster may adopt a backup whose own cluster continued after it. Entries
+// that nobody here has may have issued keys and created links. So the state records each such break in the
+// log, and a backup contains the breaks that its cluster knew of.
+package lostlog
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// recovered records that the log continues after a lost part. It uses the entry's own time, because the
+// machine's clock stands still while it is ahead. backup are the breaks that a restored backup knows of.
+func Record(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jumps, autoFloor bool) {
+	last := tx.Last
+	r := &pb.Recovery{Index: tx.Index, Time: tx.Time, LastIndex: last.Index, LastTerm: last.Term}
+	if own, theirs := Losses(state.Recoveries), Losses(backup); tx.Uses(cmdset.CountedLosses) {
+		r.Losses = &pb.Losses{
+			Count: max(own.Count, theirs.Count) + 1,
+			Jumps: jumps || own.Jumps || theirs.Jumps, AutoFloor: autoFloor || own.AutoFloor || theirs.AutoFloor,
+		}
+	}
+	state.Recoveries = append(state.Recoveries, r)
+}
+
+// Losses sums up the breaks of a log.
+func Losses(all []*pb.Recovery) *pb.Losses {
+	if n := len(all); n > 0 && all[n-1].Losses != nil {
+		return all[n-1].Losses
+	}
+	return &pb.Losses{Count: uint64(len(all))}
+}
+
+// LastRecovery returns the index of the latest break in the log, or 0.
+func LastRecovery(state *pb.ClusterState) uint64 {
+	if n := len(state.Recoveries); n > 0 {
+		return state.Recoveries[n-1].Index
+	}
+	return 0
+}
+
+// SharedUntil returns the last index, up to that of the backup, at which the logs of this cluster and of the
+// backup's cluster can have the same entry. The survivor of a recovery may have entries at the end of its log
+// that were never committed, at indexes where a later leader wrote others. The two differ in their terms.
+func SharedUntil(state *pb.ClusterState, h *pb.BackupHeader) uint64 {
+	if h.ClusterId != state.ClusterId {
+		return 0
+	}
+	until := h.Index
+	for i := range max(len(state.Recoveries), len(h.Recoveries)) {
+		own, theirs := recoveryAt(state.Recoveries, i), recoveryAt(h.Recoveries, i)
+		if own.GetIndex() == theirs.GetIndex() && own.GetTime() == theirs.GetTime() {
+			continue
+		}
+		for _, r := range []*pb.Recovery{own, theirs} {
+			if r != nil {
+				until = min(until, r.LastIndex)
+			}
+		}
+		if own != nil && h.Term > own.LastTerm {
+			until = min(until, h.Index-1)
+		}
+		break
+	}
+	return until
+}
+
+func recoveryAt(all []*pb.Recovery, i int) *pb.Recovery {
+	if i < len(all) {
+		return all[i]
+	}
+	return nil
+}
+
+// IsAhead reports whether a backup of this cluster contains entries that this cluster's log does not have at
+// index. If so, the log also lacks the entries written after the backup.
+func IsAhead(h *pb.BackupHeader, state *pb.ClusterState, index uint64) bool {
+	return h.Index > index || h.NextLease > state.NextLease || SharedUntil(state, h) < h.Index
+}
+
+// Mark returns the identifier of the log for the IDs of changes. It differs for other clusters'
+// logs and changes whenever a part of the log is lost. It is 0 if the cluster uses a version of
+// the command set before 3.
+func Mark(state *pb.ClusterState) uint32 {
+	if cmdset.Of(state) < cmdset.Recoveries {
+		return 0
+	}
+	sum := sha256.New()
+	sum.Write([]byte(state.ClusterId))
+	for _, r := range state.Recoveries {
+		sum.Write(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, r.Index), uint64(r.Time)))
+	}
+	return max(binary.BigEndian.Uint32(sum.Sum(nil)), 1)
+}

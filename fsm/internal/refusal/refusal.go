@@ -1,0 +1,44 @@
+// Package refusal builds the results of refused commands. It has no state.
+//
+// A refusal is stored for retries, so its text enters the hash chain. Changing a text needs a new version of the
+// command set.
+package refusal
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// New returns a refusal. Its detail follows the text of the error to which package fsm maps the code.
+func New(code pb.Code, format string, args ...any) *pb.Result {
+	return &pb.Result{Code: code, Detail: fmt.Sprintf(format, args...)}
+}
+
+// MaxDetail limits the text of a refusal, in bytes. The text is stored as long as the result.
+const MaxDetail = 1000
+
+// FixedText makes the text of a refusal identical on all builds: %q escapes what is not printable, and that
+// depends on the Unicode version of the Go release. It shortens a long text in the middle.
+func FixedText(text string) string {
+	if from := strings.IndexByte(text, '"'); from >= 0 {
+		quoted := []byte(text[:from])
+		for _, r := range text[from:] {
+			if r < utf8.RuneSelf {
+				quoted = append(quoted, byte(r))
+			} else {
+				escaped := strconv.QuoteRuneToASCII(r)
+				quoted = append(quoted, escaped[1:len(escaped)-1]...)
+			}
+		}
+		text = string(quoted)
+	}
+	if len(text) <= MaxDetail {
+		return text
+	}
+	const end = (MaxDetail - len("...")) / 2
+	return strings.ToValidUTF8(text[:end], "") + "..." + strings.ToValidUTF8(text[len(text)-end:], "")
+}

@@ -1,0 +1,42 @@
+// Package schema says how rows are keyed and encoded, for all packages that share a table. It has no state.
+//
+// How the rows of each table are keyed:
+//
+//	table               key                                              value
+//	meta                "state"                                          pb.ClusterState
+//	meta                "staged"                                         pb.Staged
+//	meta                "restores"                                       pb.RestoreJobs
+//	staging             part (8 bytes)                                   a part of a backup
+//	keyspaces           id (4)                                           pb.Keyspace
+//	unused_keys         id, first position (8)                           end of the run (8)
+//	skipped_keys        id, first position                               end of the run
+//	used_keys           id, first position                               pb.Used
+//	quarantine          id, end of the quarantine (8), first position    end of the run
+//	links               key                                              pb.Link
+//	link_tags           tag, 0, key                                      -
+//	link_urls           start of the URL's SHA-256 (8), fingerprint (6), key   -
+//	link_expiry         time (8), key                                    -
+//	link_visits         key                                              pb.Visits
+//	link_visits         0, domain                                        pb.Visits to unknown keys
+//	visit_sums          0                                                oldest slot of the journal (1)
+//	visit_sums          1, slot (1)                                      changes of sums
+//	visit_sums          2, length, tag, domain                           a tally
+//	link_lists          0, index (1)                                     pb.IndexBuild
+//	link_lists          index, [length, owner or tag], [rank (8)], key   -
+//	link_lists          index, tag                                       number of links (varint)
+//	owners              name                                             pb.Owner
+//	domains             name                                             pb.Domain
+//	nodes               node id                                          pb.Node
+//	tokens              token id                                         pb.Token
+//	webhooks            0, id, 0                                         pb.Webhook
+//	webhooks            1, id, 0, position (8)                           pb.WebhookEvent
+//	webhooks            2, id, 0, period (8), key                        pb.WebhookVisits
+//	sessions            session (8)                                      pb.Session
+//	requests            session, log index (8), part (0 or 1)            pb.Answers
+//	idempotency         idempotency key                                  pb.IdempotencyRecord
+//	idempotency_expiry  time, idempotency key                            -
+//
+// The key of a link is its ID, see [LinkID]. In an index per domain, the domain and a 0 follow the index.
+// Numbers are big-endian, so that rows are ordered by number. Runs are half-open: the end is the first
+// position after the run.
+package schema

@@ -1,0 +1,41 @@
+package schema
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// CreatedLink returns the link of op in its state right after creation.
+func CreatedLink(op *pb.CreateLink, clock int64) *pb.Link {
+	link := op.Link
+	link.CreatedAt, link.UpdatedAt, link.DeletedAt = clock, 0, 0
+	link.Alias, link.Visits, link.Version = op.Alias != "", 0, 0
+	if op.Ttl != 0 {
+		link.ExpiresAt = clock + op.Ttl
+	}
+	return link
+}
+
+// Unusable returns the reason why a link does not redirect at a time in Unix milliseconds, or Code_OK.
+func Unusable(link *pb.Link, now int64) pb.Code {
+	switch {
+	case now < link.NotBefore:
+		return pb.Code_LINK_NOT_YET
+	case link.ExpiresAt != 0 && now >= link.ExpiresAt:
+		return pb.Code_LINK_EXPIRED
+	case IsUsedUp(link):
+		return pb.Code_LINK_USED_UP
+	}
+	return pb.Code_OK
+}
+
+// IsUsedUp reports whether a link has reached its visit limit.
+func IsUsedUp(link *pb.Link) bool { return link.MaxVisits != 0 && link.Visits >= link.MaxVisits }
+
+// SameRules reports whether two links have the same rules in the same order.
+func SameRules(a, b *pb.Link) bool {
+	return slices.EqualFunc(a.Rules, b.Rules, func(a, b *pb.Rule) bool { return proto.Equal(a, b) })
+}

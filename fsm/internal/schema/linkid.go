@@ -1,0 +1,81 @@
+package schema
+
+import (
+	"strings"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Wherever commands, results, rows and reads name a link by its "key", they mean its ID. In the default domain
+// the two are the same. In other domains the ID is "~domain/key". The tilde sorts after all characters of keys,
+// so the links of each domain are one range of the table links.
+
+const (
+	// DomainMark starts the IDs of links outside the default domain.
+	DomainMark = "~"
+	// BoundMark starts rows of links that only record that a key has or had a link in another domain than the
+	// default one. They are tombstones, and follow all links.
+	BoundMark = "~~"
+)
+
+// DefaultDomain names the default domain where "" means no condition: in filters and tokens.
+const DefaultDomain = "default"
+
+// LinkID returns the ID of the link with this key in a domain. The default domain is "" or DefaultDomain.
+func LinkID(domain, key string) string {
+	if domain == "" || domain == DefaultDomain {
+		return key
+	}
+	return DomainMark + domain + "/" + key
+}
+
+// SplitID returns the domain and the key of a link. The default domain is "".
+func SplitID(id string) (domain, key string) {
+	if rest, ok := strings.CutPrefix(id, DomainMark); ok {
+		if domain, key, ok = strings.Cut(rest, "/"); ok {
+			return domain, key
+		}
+	}
+	return "", id
+}
+
+// InDomain reports whether a link belongs to a domain. All links belong to "".
+func InDomain(id, domain string) bool { return domain == "" || domain == DomainOf(id) }
+
+// LinkName returns an ID as people write it: "key" or "domain/key".
+func LinkName(id string) string {
+	if domain, _ := SplitID(id); domain != "" {
+		return id[len(DomainMark):]
+	}
+	return id
+}
+
+// DomainOf returns the domain of a link. The default domain is DefaultDomain.
+func DomainOf(id string) string {
+	if domain, _ := SplitID(id); domain != "" {
+		return domain
+	}
+	return DefaultDomain
+}
+
+// MaxDomainName is the maximum length of a domain's name in bytes, as in the DNS.
+const MaxDomainName = 253
+
+const maxDomainURL = 2048 // bytes
+
+// IsDomainName reports whether a name has the stored form. Front ends convert other spellings, because that
+// depends on the Unicode version of the build.
+func IsDomainName(name string) bool {
+	for label := range strings.SplitSeq(name, ".") {
+		if label == "" || len(label) > 63 || label[0] == '-' || label[len(label)-1] == '-' ||
+			strings.Trim(label, "abcdefghijklmnopqrstuvwxyz0123456789-") != "" {
+			return false
+		}
+	}
+	return len(name) <= MaxDomainName
+}
+
+// IsValidDomain reports whether a row of domains is within the limits.
+func IsValidDomain(row *pb.Domain) bool {
+	return IsDomainName(row.Name) && max(len(row.RootUrl), len(row.UnknownKeyUrl), len(row.UnknownPathUrl)) <= maxDomainURL
+}

@@ -1,0 +1,108 @@
+// Package spacerow interprets the rows of the table keyspaces. It has no state.
+//
+// A key space has one row for each length of its keys. The rows share its name, and their ids grow with the length.
+package spacerow
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Default is the key space of requests that do not name one.
+const Default = "default"
+
+// Space returns the form of the row's keys.
+func Space(row *pb.Keyspace) keyspace.Space {
+	return keyspace.Space{Alphabet: row.Alphabet, Length: int(row.Length), Prefix: row.Prefix, Check: row.Check,
+		CaseInsensitive: row.CaseInsensitive}
+}
+
+// Permutation returns the permutation of the row's keys.
+func Permutation(row *pb.Keyspace) (*keyspace.Permutation, error) {
+	perm, err := keyspace.NewPermutation(Space(row), row.PermutationKey)
+	if err != nil {
+		return nil, fmt.Errorf("key space %q: %w", row.Name, err)
+	}
+	return perm, nil
+}
+
+// WithoutSecret returns a copy of the row without its permutation key.
+func WithoutSecret(row *pb.Keyspace) *pb.Keyspace {
+	public := proto.CloneOf(row)
+	public.PermutationKey = nil
+	return public
+}
+
+// ClaimStart returns the link key at which the search for aliases to claim starts.
+func ClaimStart(row *pb.Keyspace) string {
+	if row.Prefix != "" && !row.CaseInsensitive { // otherwise, aliases may have the prefix in another case
+		return row.Prefix
+	}
+	return "-" // the lowest character that keys consist of
+}
+
+// Place returns the number of positions in the shorter lengths of the row's key space, and whether
+// the row is the last length.
+func Place(row *pb.Keyspace, rows []*pb.Keyspace) (before uint64, last bool) {
+	for _, other := range rows {
+		if other.Name == row.Name && other.Id < row.Id {
+			before += Space(other).Size()
+		} else if other.Name == row.Name && other.Id > row.Id {
+			return before, false
+		}
+	}
+	return before, true
+}
+
+// Grows reports whether a key space may grow, given the row of its last length.
+func Grows(row *pb.Keyspace) bool {
+	if row.Grow != nil {
+		return *row.Grow
+	}
+	return row.Name == Default
+}
+
+// RefuseGrowth returns the reason why no length can follow the last one of a key space, or nil. all are the rows of
+// all key spaces.
+func RefuseGrowth(last *pb.Keyspace, all []*pb.Keyspace) *pb.Result {
+	if !Grows(last) {
+		return refusal.New(pb.Code_KEYSPACE_EXHAUSTED, "%q does not grow", last.Name)
+	}
+	next := Space(last)
+	next.Length++
+	if err := next.Validate(); err != nil {
+		return refusal.New(pb.Code_INVALID_KEYSPACE, "%q cannot grow: %v", last.Name, err)
+	}
+	for _, other := range all {
+		if Space(other).Meets(next) {
+			return refusal.New(pb.Code_KEYSPACES_MEET, "%q cannot grow to length %d: a key of it could be one of %q", last.Name, next.Length, other.Name)
+		}
+	}
+	return nil
+}
+
+// NextPermutationKey derives the permutation key of a length from that of the previous one.
+func NextPermutationKey(key []byte) []byte {
+	mac := hmac.New(sha256.New, key)
+	mac.Write([]byte("one character more"))
+	return mac.Sum(nil)[:keyspace.CipherKeySize]
+}
+
+// MaySeal reports whether a sealed lease would leave a key space known to have issued no key.
+func MaySeal(row *pb.Keyspace) bool {
+	return row.Seal == pb.Keyspace_SEALED || row.Seal == pb.Keyspace_NO_SEAL && row.Used == 0
+}
+
+// EndSeal records that keys may have been issued.
+func EndSeal(row *pb.Keyspace) {
+	if row.Seal == pb.Keyspace_SEALED {
+		row.Seal = pb.Keyspace_UNSEALED
+	}
+}

@@ -1,0 +1,112 @@
+// Package txn holds what all commands of a log entry share: its position and time, the store's batch, and the row of
+// the cluster's state with its clock and version.
+//
+// The machine has one Txn and reuses it for every entry. Each part of the machine keeps a pointer to it, and only the
+// applying goroutine may use it. The order of writes enters the hash chain, so it must be the same on every replica.
+package txn
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// Entry describes a log entry.
+type Entry struct {
+	Index, Term uint64
+	Last        store.Applied // position of the entry before it
+	Committed   uint64        // its author knew that entries up to this one were committed
+	Time        int64         // by its author's clock, in Unix milliseconds
+	Version     uint32        // of the command set in which it is written
+	Node        string        // its author
+	Alone       bool          // it has only one command
+}
+
+// Txn is the log entry that is being applied, with the batch that takes its writes.
+type Txn struct {
+	Entry
+	Batch *store.Batch
+	State *pb.ClusterState // written at the end of each entry
+	// Unpublished means that the copies for readers are older than the state. The machine publishes them after
+	// the commit.
+	Unpublished bool
+
+	damage  error
+	scratch []byte
+}
+
+// Uses reports whether the cluster uses this version of the command set, or a newer one.
+func (tx *Txn) Uses(version uint32) bool { return cmdset.Of(tx.State) >= version }
+
+// Fail stops the machine at the end of the entry, unless err is nil. It is for damaged tables.
+func (tx *Txn) Fail(err error) { tx.damage = cmp.Or(tx.damage, err) }
+
+// Damage returns the first error that was passed to Fail.
+func (tx *Txn) Damage() error { return tx.damage }
+
+// Get decodes a row, or returns false if there is none. After an error, the store is damaged and the machine must stop.
+func (tx *Txn) Get(t store.Table, key []byte, row proto.Message) (bool, error) {
+	value, ok := tx.Batch.Get(t, key)
+	if !ok {
+		return false, tx.Batch.Err()
+	}
+	if err := proto.Unmarshal(value, row); err != nil {
+		return false, fmt.Errorf("table %s: %w", t, err)
+	}
+	return true, nil
+}
+
+// Link returns a link that is not deleted, or a refusal.
+func (tx *Txn) Link(id string) (*pb.Link, *pb.Result, error) {
+	link := &pb.Link{}
+	found, err := tx.Get(store.Links, []byte(id), link)
+	if err != nil {
+		return nil, nil, err
+	}
+	if !found || link.DeletedAt != 0 {
+		return nil, refusal.New(pb.Code_LINK_NOT_FOUND, "%s", id), nil
+	}
+	return link, nil, nil
+}
+
+// Put writes a row. It returns the encoded row, which is valid until the next Put or Add.
+func (tx *Txn) Put(t store.Table, key []byte, row proto.Message) []byte {
+	return tx.write(tx.Batch.Put, t, key, row)
+}
+
+// Add is Put for a row that is new, see store.Batch.Add.
+func (tx *Txn) Add(t store.Table, key []byte, row proto.Message) []byte {
+	return tx.write(tx.Batch.Add, t, key, row)
+}
+
+func (tx *Txn) write(to func(store.Table, []byte, []byte), t store.Table, key []byte, row proto.Message) []byte {
+	encoded, err := schema.Append(tx.scratch[:0], row)
+	if err != nil { // cannot happen with a decoded command
+		tx.Fail(fmt.Errorf("table %s: %w", t, err))
+		return nil
+	}
+	tx.scratch = encoded
+	to(t, key, encoded)
+	return encoded
+}
+
+// Rows returns copies of the rows [from, to) of a table. It calls more before each row, and stops if that returns
+// false.
+func (tx *Txn) Rows(t store.Table, from, to []byte, more func() bool) (rows []schema.Row) {
+	tx.Batch.Scan(t, from, to, func(key, value []byte) bool {
+		ok := more()
+		if ok {
+			rows = append(rows, schema.Row{Key: slices.Clone(key), Value: slices.Clone(value)})
+		}
+		return ok
+	})
+	return rows
+}
