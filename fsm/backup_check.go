@@ -9,9 +9,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/tally"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -54,7 +54,7 @@ func (c *backupCheck) row(t store.Table, key, value []byte) error {
 	case store.LinkExpiry:
 		c.expire -= rowSum(key)
 	case store.LinkVisits:
-		err = checkVisits(value, c.header.Version)
+		err = tally.Check(value, c.header.Version)
 	case store.LinkTags, store.LinkURLs:
 	default:
 		err = fmt.Errorf("no table of a backup")
@@ -161,22 +161,6 @@ func (c *backupCheck) link(key, value []byte) error {
 func rowSum(key []byte) uint64 {
 	sum := sha256.Sum256(key)
 	return binary.BigEndian.Uint64(sum[:])
-}
-
-func checkVisits(value []byte, version uint32) error {
-	row := &pb.Visits{}
-	if err := proto.Unmarshal(value, row); err != nil {
-		return err
-	}
-	if len(row.Days) != len(row.Counts) || !slices.IsSorted(row.Days) {
-		return fmt.Errorf("%d days with %d counts, or in disorder", len(row.Days), len(row.Counts))
-	}
-	for _, h := range histogramsOf(row) {
-		if version >= cmdset.VisitDetails && !h.valid() {
-			return fmt.Errorf("%d hours or countries with %d counts, or in disorder", len(*h.keys), len(*h.counts))
-		}
-	}
-	return nil
 }
 
 // end compares the rows with the header.

@@ -2,8 +2,6 @@ package fsm
 
 import (
 	"encoding/binary"
-	"maps"
-	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -43,20 +41,20 @@ func (m *Machine) setClock(op *pb.SetClock) (*pb.Result, error) {
 	// request from getting keys that have been issued to another caller since.
 	const most = setClockWork / rewrittenRow
 	records := m.tx.State.IdempotencyRecords
-	m.sweepIdempotency(m.tx.SweepBy(), most)
+	m.dedup.SweepRecords(m.tx.SweepBy(), most)
 	if gone := records - m.tx.State.IdempotencyRecords; gone == most { // there may be more
 		return &pb.Result{Count: gone, Next: next}, nil
 	}
 	m.tx.State.Clock, m.tx.State.DueBy, m.tx.State.DueNext = now, min(m.tx.State.DueBy, now), min(m.tx.State.DueNext, now)
 	r := &restamping{m: m, now: now, left: setClockWork}
-	r.sessions()
-	r.tokens()
-	r.webhooks()
+	m.dedup.RestampSessions(r.spend)
+	m.tokens.Restamp(now, r.spend)
+	m.webhooks.Restamp(now, r.spend)
 	if m.staged != nil && m.staged.Time > now {
 		m.staged.Time = now
 		m.tx.Put(store.Meta, stagedRow, m.staged)
 	}
-	if err := r.records(); err != nil {
+	if err := m.dedup.RestampRecords(now, r.spend); err != nil {
 		return nil, err
 	}
 	for _, s := range m.spaces {
@@ -88,63 +86,6 @@ func (r *restamping) spend() bool {
 	r.left -= rewrittenRow
 	r.count++
 	return true
-}
-
-func (r *restamping) sessions() {
-	minute := r.m.minute()
-	for _, id := range slices.Sorted(maps.Keys(r.m.sessions)) {
-		s := r.m.sessions[id]
-		if (s.row.LastSeen > minute || s.row.IdleSince > minute) && r.spend() {
-			s.row.LastSeen, s.row.IdleSince = min(s.row.LastSeen, minute), min(s.row.IdleSince, minute)
-			r.m.changed(s)
-		}
-	}
-}
-
-func (r *restamping) tokens() {
-	for _, id := range slices.Sorted(maps.Keys(r.m.tokens)) {
-		row := r.m.tokens[id]
-		if row.CreatedAt > r.now && r.spend() {
-			row = proto.CloneOf(row)
-			if row.ExpiresAt != 0 {
-				row.ExpiresAt -= row.CreatedAt - r.now
-			}
-			row.CreatedAt = r.now
-			r.m.tx.Put(store.Tokens, []byte(id), row)
-			r.m.tokens[id] = row
-			r.m.tx.Unpublished = true
-		}
-	}
-}
-
-// webhooks leaves the queued events as they are, because a receiver may have seen them. The leader ends periods
-// that lie too far ahead.
-func (r *restamping) webhooks() {
-	overlap := r.now + MaxWebhookOverlap.Milliseconds()
-	for _, h := range r.m.hooks.all {
-		if (max(h.CreatedAt, h.Oldest, h.DeliveredAt, h.ErrorAt) > r.now || h.OldSecretUntil > overlap) && r.spend() {
-			for _, stamp := range []*int64{&h.CreatedAt, &h.Oldest, &h.DeliveredAt, &h.ErrorAt} {
-				*stamp = min(*stamp, r.now)
-			}
-			h.OldSecretUntil, h.dirty = min(h.OldSecretUntil, overlap), true
-		}
-	}
-}
-
-// records corrects the idempotency records that would be kept for longer than a new one.
-func (r *restamping) records() error {
-	latest := r.now + IdempotencyKept.Milliseconds()
-	for _, row := range r.m.tx.Rows(store.IdempotencyExpiry, schema.TimeKey(latest+1, nil), nil, r.spend) {
-		key, record := row.Key[8:], &pb.IdempotencyRecord{}
-		if _, err := r.m.tx.Get(store.Idempotency, key, record); err != nil {
-			return err
-		}
-		record.ExpiresAt = latest
-		r.m.tx.Put(store.Idempotency, key, record)
-		r.m.tx.Batch.Delete(store.IdempotencyExpiry, row.Key)
-		r.m.tx.Batch.Put(store.IdempotencyExpiry, schema.TimeKey(latest, key), nil)
-	}
-	return nil
 }
 
 // quarantine corrects the returned keys that would wait for longer than new ones.
@@ -182,7 +123,7 @@ func (r *restamping) links(from string) (next string, err error) {
 		if c.link.ExpiresAt != c.old.ExpiresAt {
 			r.m.changeIndexes(c.key, c.old, c.link)
 		}
-		r.m.relist(c.key, c.old, c.link)
+		r.m.indexes.Update(c.key, c.old, c.link)
 		r.m.putLink(LinkChanged, c.key, c.link)
 	}
 	return next, err

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/domains"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -13,11 +14,12 @@ import (
 // markBound records that a key has a link outside the default domain.
 func (m *Machine) markBound(key string) {
 	m.tx.Put(store.Links, []byte(schema.BoundMark+key), &pb.Link{DeletedAt: 1})
+	m.hasBoundMarks = true
 }
 
 // hadLink reports whether a key has or had a link in the default domain, or was passed to markBound.
 func (m *Machine) hadLink(key []byte) bool {
-	return m.tx.Batch.Has(store.Links, key) || m.domains.hadLinks && m.tx.Batch.Has(store.Links, append([]byte(schema.BoundMark), key...))
+	return m.tx.Batch.Has(store.Links, key) || m.hasBoundMarks && m.tx.Batch.Has(store.Links, append([]byte(schema.BoundMark), key...))
 }
 
 func viewHadLink(view *store.View, key string) (had bool, err error) {
@@ -37,13 +39,19 @@ func (m *Machine) isShared(s *space, used *pb.Used, alias string) bool {
 // hasLinkAnywhere reports whether a key has a link in any domain.
 func (m *Machine) hasLinkAnywhere(view *store.View, key string) (has bool, err error) {
 	has, err = viewHasLink(view, key)
-	if set := m.DomainSet(); set != nil {
-		for name := range set.rows {
-			if has || err != nil {
-				break
-			}
-			has, err = viewHasLink(view, LinkID(name, key))
+	for name := range domains.Names(m.DomainSet()) {
+		if has || err != nil {
+			break
 		}
+		has, err = viewHasLink(view, LinkID(name, key))
 	}
 	return has, err
+}
+
+func (m *Machine) loadBoundMarks() error {
+	m.hasBoundMarks = false
+	return m.db.Scan(store.Links, []byte(schema.BoundMark), nil, func(_, _ []byte) bool {
+		m.hasBoundMarks = true
+		return false
+	})
 }

@@ -53,21 +53,6 @@ var (
 // ErrLinkDeleted is an ErrLinkNotFound for a link that was deleted: its key never gets another link.
 var ErrLinkDeleted = fmt.Errorf("%w: it was deleted", ErrLinkNotFound)
 
-// ErrIndexBuilding means that a list needs an index that is not complete.
-var ErrIndexBuilding = errors.New("the index for this list is being built")
-
-// IndexError is an ErrIndexBuilding with details.
-type IndexError struct {
-	Index   uint32 // for BuildIndex
-	Started bool
-	Percent int // 0 to 99
-}
-
-func (e *IndexError) Error() string {
-	return fmt.Sprintf("%v: %d%% done; try again soon", ErrIndexBuilding, e.Percent)
-}
-func (e *IndexError) Unwrap() error { return ErrIndexBuilding }
-
 // ErrBackup means that the data is not a complete, undamaged backup of a known version. Its text is part of a
 // replicated refusal, so it must not change.
 var ErrBackup = errors.New("not a sound backup")

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"google.golang.org/protobuf/proto"
@@ -412,10 +411,3 @@ func equal(t tester, got, want any) {
 		t.Fatalf("got %v, want %v", got, want)
 	}
 }
-
-// Limits of the machine's parts, which the tests exceed or count on.
-const (
-	dueAfter      = time.Hour
-	restoreMargin = 100_000
-	marginShare   = 100
-)

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"io/fs"
@@ -130,9 +131,11 @@ func (l *large) fill() {
 		state := proto.CloneOf(l.m.tx.State)
 		state.Links, state.UrlsIndexed, state.NextLease = l.links, true, heldLease+l.links/leaseSize+1
 		check(l.t, put(store.Meta, schema.StateKey, must(schema.Marshal(state))))
+		const urlHash = 8 // the rows are those of version 2, without a fingerprint
 		urls := make([][urlHash + len(linkKey{})]byte, len(keys))
 		for i, key := range keys {
-			copy(urls[i][:], urlKey(urlOf(key), string(key[:])))
+			sum := sha256.Sum256([]byte(urlOf(key)))
+			copy(urls[i][:], append(sum[:urlHash], key[:]...))
 		}
 		slices.SortFunc(urls, func(a, b [urlHash + len(linkKey{})]byte) int { return bytes.Compare(a[:], b[:]) })
 		for _, key := range urls {
@@ -266,7 +269,7 @@ func (l *large) taggedLinks() func() string {
 // visitMuch fills the visit rows of links to their limits.
 func (l *large) visitMuch() {
 	v := &pb.Visits{Referrers: map[string]uint64{}}
-	for day := range uint32(maxVisitDays) {
+	for day := range uint32(VisitDays) {
 		v.Days, v.Counts = append(v.Days, day), append(v.Counts, 1000)
 	}
 	for i := range maxVisitNames {

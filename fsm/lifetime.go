@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/lists"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -42,11 +43,11 @@ func (m *Machine) visitLink(op *pb.VisitLink) (*pb.Result, error) {
 	}
 	if link.MaxVisits != 0 && link.PasswordHash == op.PasswordHash {
 		link.Visits++
-		if schema.IsUsedUp(link) && m.indexesURLs() && m.tx.Uses(cmdset.URLFingerprints) {
+		if schema.IsUsedUp(link) && m.tx.Uses(cmdset.URLFingerprints) {
 			before := proto.CloneOf(link)
 			before.Visits--
-			m.deleteURL(key, before)
-			m.tx.Batch.Put(store.LinkURLs, m.urlRow(key, link), nil)
+			m.urls.Delete(key, before)
+			m.urls.Put(key, link)
 		}
 		m.putLink(LinkChanged, key, link)
 	}
@@ -56,9 +57,9 @@ func (m *Machine) visitLink(op *pb.VisitLink) (*pb.Result, error) {
 // sweepLinks replaces links that expired more than ExpiredKept ago with tombstones, up to limit of them. It stops
 // early when subtracting their visits from the sums has taken as long as a step of a build.
 func (m *Machine) sweepLinks(limit int) error {
-	m.sums.work = 0
+	start := m.visits.Work()
 	for _, due := range m.tx.DueRows(store.LinkExpiry, m.tx.DueBy()-ExpiredKept.Milliseconds(), limit) {
-		if m.sums.work >= buildStep {
+		if m.visits.Work()-start >= lists.BuildStep {
 			break
 		}
 		key := string(due[8:])
@@ -76,19 +77,17 @@ func (m *Machine) sweepLinks(limit int) error {
 // bury replaces a link with its tombstone.
 func (m *Machine) bury(key string, link, tombstone *pb.Link) {
 	m.deleteIndexes(key, link)
-	m.relist(key, link, nil)
+	m.indexes.Update(key, link, nil)
 	m.tx.Batch.Delete(store.LinkVisits, []byte(key))
 	m.putLink(LinkDeleted, key, tombstone)
 	m.countLinks(link.Owner, -1)
-	m.countInDomain(key, -1)
+	m.domains.CountLinks(key, -1)
 	m.tx.State.Links--
 }
 
 // addIndexes writes the index rows of a new link.
 func (m *Machine) addIndexes(key string, link *pb.Link) {
-	if m.indexesURLs() {
-		m.tx.Batch.Add(store.LinkURLs, m.urlRow(key, link), nil)
-	}
+	m.urls.Add(key, link)
 	m.putTags(key, link.Tags)
 	m.putExpiry(key, link)
 }
@@ -102,17 +101,13 @@ func (m *Machine) putExpiry(key string, link *pb.Link) {
 // changeIndexes replaces the index rows of a changed link.
 func (m *Machine) changeIndexes(key string, old, link *pb.Link) {
 	m.deleteIndexes(key, old)
-	if m.indexesURLs() {
-		m.tx.Batch.Put(store.LinkURLs, m.urlRow(key, link), nil)
-	}
+	m.urls.Put(key, link)
 	m.putTags(key, link.Tags)
 	m.putExpiry(key, link)
 }
 
 func (m *Machine) deleteIndexes(key string, link *pb.Link) {
-	if m.indexesURLs() {
-		m.deleteURL(key, link)
-	}
+	m.urls.Delete(key, link)
 	m.deleteTags(key, link.Tags)
 	if link.ExpiresAt != 0 {
 		m.tx.Batch.Delete(store.LinkExpiry, schema.TimeKey(link.ExpiresAt, []byte(key)))

@@ -20,7 +20,7 @@ func (m *Machine) createLink(op *pb.CreateLink) (*pb.Result, error) {
 	if m.tx.Uses(cmdset.Domains) && strings.HasPrefix(op.Alias, schema.DomainMark) {
 		return refusal.New(pb.Code_INVALID, "an alias that starts with %s", schema.DomainMark), nil
 	}
-	if refused := m.needDomain(op.Domain); refused != nil {
+	if refused := m.domains.Need(op.Domain); refused != nil {
 		return refused, nil
 	}
 	if refused := checkRulesAndPassword(op.Link.Rules, op.Link.PasswordHash); refused != nil {
@@ -61,14 +61,23 @@ func (m *Machine) createLink(op *pb.CreateLink) (*pb.Result, error) {
 			m.markBound(key)
 		}
 		key = id
-		m.countInDomain(id, 1)
+		m.domains.CountLinks(id, 1)
 	}
 	m.putLink(LinkCreated, key, link)
 	m.addIndexes(key, link)
-	m.relist(key, nil, link)
+	m.indexes.Update(key, nil, link)
 	m.countLinks(link.Owner, 1)
 	m.tx.State.Links++
 	return &pb.Result{Key: key, Link: link}, nil
+}
+
+// findLink returns an existing link that is equivalent to the wanted one, or nil. If the command names an alias or a
+// taken key, only the link with that key is considered.
+func (m *Machine) findLink(op *pb.CreateLink, want *pb.Link) (*pb.Result, error) {
+	if key := op.Alias + op.TakenKey; key != "" { // at most one of the two is set
+		return m.urls.FindAmong(want, m.linkKey(LinkID(op.Domain, key)))
+	}
+	return m.urls.Find(op.Domain, want)
 }
 
 // claimAlias moves the alias to used_keys in every key space to which it belongs. It takes the alias as given
@@ -208,7 +217,7 @@ func (m *Machine) updateLink(op *pb.UpdateLink) (*pb.Result, error) {
 		link.Version++
 	}
 	m.changeIndexes(key, old, link)
-	m.relist(key, old, link)
+	m.indexes.Update(key, old, link)
 	m.putLink(LinkChanged, key, link)
 	return &pb.Result{Key: key, Link: link}, nil
 }
@@ -264,7 +273,7 @@ func (m *Machine) putLink(kind ChangeKind, key string, row *pb.Link) {
 		encoded = m.tx.Put(store.Links, []byte(key), row)
 	}
 	m.changes.Add(m.tx.Index, kind, key, encoded)
-	m.queueChange(kind, key, encoded)
+	m.webhooks.QueueChange(kind, key, encoded)
 }
 
 // leased returns the used_keys row of a position, or nil. Generated keys come from few leases, so the last

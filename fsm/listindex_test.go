@@ -186,10 +186,9 @@ func TestWorkIncludesIndexes(t *testing.T) {
 		equal(t, d.m.Work(c), Work(c))
 	}
 	for x := range tagCounts + 1 {
-		if x.exists() {
-			d.ok(buildIndex(x))
-		}
+		d.do(buildIndex(x)) // most numbers are refused
 	}
+	equal(t, d.count(store.LinkLists) > 10, true)
 	equal(t, d.m.Work(alias("plain")), 1)
 	for _, c := range commands {
 		tracker, before, err := d.m.db.Track(store.LinkLists)

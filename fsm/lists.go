@@ -1,20 +1,12 @@
 package fsm
 
 import (
-	"bytes"
-	"cmp"
-	"fmt"
-
 	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
-	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
-	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/fsm/internal/lists"
 )
 
-// KeyedLink is a link with its key.
-type KeyedLink struct {
-	Key  string
-	Link *pb.Link
-}
+// KeyedLink is a Link with its Key.
+type KeyedLink = lists.KeyedLink
 
 // LinkQuery selects a page of links, ordered by key.
 type LinkQuery struct {
@@ -26,16 +18,6 @@ type LinkQuery struct {
 	Domain string // as in LinkFilter
 }
 
-const (
-	// maxVisited limits the number of links that are searched for one page. If few links match Text, pages
-	// are short or even empty, but have a cursor.
-	maxVisited = 20_000
-	// maxLookedUp replaces maxVisited in other orders than by key, which read the links at random.
-	maxLookedUp = 5000
-	// tombstonesPerLink is the number of tombstones that cost as much as one link.
-	tombstonesPerLink = 16
-)
-
 // Links returns a page and the key after which the next page starts, or "" on the last page.
 func (m *Machine) Links(q LinkQuery) (page []KeyedLink, next string, err error) {
 	query := ListQuery{LinkFilter: LinkFilter{Texts: []string{q.Text}, Domain: q.Domain}, After: q.After, Limit: q.Limit}
@@ -46,115 +28,83 @@ func (m *Machine) Links(q LinkQuery) (page []KeyedLink, next string, err error) 
 	return list.Links, list.Next, err
 }
 
-// ListQuery selects a page of links.
-type ListQuery struct {
-	LinkFilter
-	Order Order
-	After string // List.Next of the previous page, in the same order
-	Limit int
-	// MayScan allows a search through all links if the index of each owner's keys is missing.
-	MayScan bool
+// Order is the order of a list. Links of equal rank are ordered by key.
+type Order = lists.Order
 
-	WithVisits, WithTotal bool
-}
+// The orders of lists.
+const (
+	ByKey     = lists.ByKey
+	ByNewest  = lists.ByNewest  // latest creation first
+	ByUpdated = lists.ByUpdated // latest edit or creation first
+	ByVisits  = lists.ByVisits  // most visits first, including those of bots
+)
 
-// List is a page of links. If few candidates match, it can be short or empty although more pages follow.
-type List struct {
-	Links []KeyedLink
-	Next  string // "" on the last page
-	Index uint64 // the page shows all changes up to this log index
+// LinkState says whether a link redirects, and if not, why.
+type LinkState = lists.LinkState
 
-	Visits []uint64 // of each link; only WithVisits
-	Total  uint64   // the links on all pages; only WithTotal
-	Exact  bool     // Total is not an estimate
-}
+// The states of a link. Each link has one, see Unusable.
+const (
+	Active    = lists.Active
+	Scheduled = lists.Scheduled
+	Expired   = lists.Expired
+	UsedUp    = lists.UsedUp
+)
 
-// listing is a running List.
-type listing struct {
-	ListQuery
-	listReader
-	texts   []linkSearch
-	folding spacerow.Folding
-}
+// LinkFilter selects the links that meet all its conditions: Keys, Tags, Texts, Owner, CreatedSince, CreatedBefore,
+// and State or Unexpired at the time Now. A zero field is no condition. Domain limits where they apply. Matches
+// tests one link.
+type LinkFilter = lists.LinkFilter
+
+// ListQuery selects a page of links: up to Limit that match a LinkFilter, in an Order, After the previous page.
+type ListQuery = lists.Query
+
+// List is a page of Links. Next is "" on the last page. If few candidates match, a page can be short or empty
+// although more follow.
+type List = lists.Page
+
+// ErrIndexBuilding means that a list needs an index that is not complete.
+var ErrIndexBuilding = lists.ErrBuilding
+
+// IndexError is an ErrIndexBuilding with details: the Index for BuildIndex, whether its build has Started, and
+// how many Percent are done.
+type IndexError = lists.IndexError
 
 // List returns a page of links. Its work is bounded, however many links there are. It returns an *IndexError if
 // it needs an index that is not complete.
 func (m *Machine) List(q ListQuery) (List, error) {
-	if q.Order > ByVisits {
-		return List{}, fmt.Errorf("fsm: unknown order %d", q.Order)
-	}
-	list := List{Index: m.Applied()}
+	index := m.Applied()
 	q.MayScan = q.MayScan || m.Version() < cmdset.ListIndexes
-	r, err := m.db.Reader()
-	if err != nil {
-		return List{}, err
+	list, err := lists.Read(m.db, *m.readFolding.Load(), q)
+	if err == nil {
+		list.Index = index
 	}
-	defer r.Close()
-	if q.Domain, err = (listReader{r}).narrowing(q.Domain); err != nil {
-		return List{}, err
-	}
-	l := &listing{q, listReader{r}, q.searches(), *m.readFolding.Load()}
-	if err := l.fill(&list); err != nil {
-		return List{}, err
-	}
-	return list, nil
+	return list, err
 }
 
-func (l *listing) fill(list *List) error {
-	s, err := l.chooseSource()
-	if err != nil {
-		return err
-	}
-	most := maxVisited
-	if l.Order != ByKey {
-		most = maxLookedUp
-	}
-	list.Next, err = l.search(s, l.After, most, func(key []byte, link *pb.Link) bool {
-		if len(list.Links) == l.Limit {
-			return false
-		}
-		if link != nil {
-			list.Links = append(list.Links, KeyedLink{string(key), link})
-		}
-		return true
-	})
-	if l.WithVisits {
-		list.Visits = make([]uint64, len(list.Links))
-		for i := 0; i < len(list.Links) && err == nil; i++ {
-			list.Visits[i], err = l.visits(list.Links[i].Key)
-		}
-	}
-	if l.WithTotal && err == nil {
-		list.Total, list.Exact, err = l.total(s)
-	}
-	return err
+// IncompleteIndexes returns the indexes whose build has started and needs more BuildIndex commands. Revision
+// changes when a build starts.
+func (m *Machine) IncompleteIndexes() (indexes []uint32, err error) { return lists.Incomplete(m.db) }
+
+// Tags returns up to limit tags in alphabetical order, starting with the first one greater than after. Each
+// tag takes one seek, no matter how many links have it.
+func (m *Machine) Tags(after string, limit int) (tags []string, err error) {
+	return lists.Tags(m.db, after, limit)
 }
 
-// search offers up to most links of a source to take, as nil if they do not match, until take refuses one. It
-// returns the position after which to continue, or "" at the end.
-func (l *listing) search(s source, after string, most int, take func(key []byte, link *pb.Link) bool) (next string, err error) {
-	left, last := most*tombstonesPerLink, []byte(nil)
-	var failed error
-	err = l.each(s, after, func(position, key, row []byte) bool {
-		link, deleted, err := l.match(key, row)
-		if err != nil || left <= 0 || !deleted && !take(key, link) {
-			next, failed = string(last), err
-			return false
-		}
-		if last = append(last[:0], position...); deleted {
-			left--
-		} else {
-			left -= tombstonesPerLink
-		}
-		return true
-	})
-	return next, cmp.Or(err, failed)
+// TagQuery selects a page of tags, in the order of their bytes: up to Limit that follow After and contain Text.
+// Domain limits the links that count.
+type TagQuery = lists.TagQuery
+
+// TagCounts returns tags with their numbers of links, and the tag after which the next page starts, or "" on the
+// last page. It returns an *IndexError until all links have been counted.
+func (m *Machine) TagCounts(q TagQuery) (page []NamedCount, next string, err error) {
+	return lists.TagCounts(m.db, q)
 }
 
-// successor returns the smallest key greater than key, or nil for an empty key.
-func successor(key []byte) []byte {
-	if len(key) == 0 {
-		return nil
-	}
-	return append(bytes.Clone(key), 0)
+// TagTotal is the number of Links with a tag, and of their Visits and Bots.
+type TagTotal = lists.TagTotal
+
+// TagTotals returns the totals of each tag in a domain, or an *IndexError like SumVisits.
+func (m *Machine) TagTotals(domain string, tags []string) (totals []TagTotal, err error) {
+	return lists.TagTotals(m.db, domain, tags)
 }

@@ -3,7 +3,6 @@ package fsm
 import (
 	"fmt"
 	"io"
-	"maps"
 	"sync"
 	"sync/atomic"
 
@@ -12,11 +11,19 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/changelog"
 	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/codec"
+	"github.com/kgs-cluster/kgs/fsm/internal/dedup"
+	"github.com/kgs-cluster/kgs/fsm/internal/domains"
 	"github.com/kgs-cluster/kgs/fsm/internal/linkcache"
+	"github.com/kgs-cluster/kgs/fsm/internal/lists"
 	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/members"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/tally"
+	"github.com/kgs-cluster/kgs/fsm/internal/tokens"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
+	"github.com/kgs-cluster/kgs/fsm/internal/urlindex"
+	"github.com/kgs-cluster/kgs/fsm/internal/webhooks"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -38,50 +45,45 @@ type Machine struct {
 	spaces        []*space            // ordered by id
 	lengths       map[string][]*space // by name; setSpaces sets spaces, lengths and folding together
 	folding       spacerow.Folding    // the permutations of case-insensitive key spaces
-	sessions      map[uint64]*session
-	dirtySessions []*session
-	swept         int64 // minute of the last sweep of sessions
 	chains        chainRing
-	failed        error                // sticky: after an error, the machine applies nothing
-	staged        *pb.Staged           // nil if no backup is staged
-	tokens        map[string]*pb.Token // by id; rows are replaced, not modified, because published shares them
-	owners        map[string]uint64    // number of links by owner, without zeros
-	dirtyOwners   []string             // changed by the current entry, possibly with duplicates
-	domains       domainState
-	indexes       []startedIndex   // ordered by id
-	tagChanges    map[string]int64 // what the current entry adds to rows of tagCounts
+	failed        error             // sticky: after an error, the machine applies nothing
+	staged        *pb.Staged        // nil if no backup is staged
+	owners        map[string]uint64 // number of links by owner, without zeros
+	dirtyOwners   []string          // changed by the current entry, possibly with duplicates
+	hasBoundMarks bool              // see markBound
+
+	dedup    *dedup.Filter
+	domains  *domains.Table
+	tokens   *tokens.Table
+	webhooks *webhooks.Table
+	visits   *tally.Ledger
+	indexes  *lists.Indexes
+	urls     urlindex.Index
 
 	jobs            []*pb.RestoreJob               // newest first
 	jobsUnpublished bool                           // publishedJobs is older than the state
 	restoring       func(index, term uint64) error // set while the current entry restores a backup, and ends the entry
 	switching       *preparation                   // taken from prepared by the current batch
 
-	hooks webhooks
-
 	entry     entryContext
 	lastLease leaseRow
 	lastKeys  keyRun
 	watched   []watchedRun
-	sums      sumJournal
-	visitRow  visitRow // scratch
 
 	// For readers.
-	mu             sync.RWMutex
-	published      published
-	applied        atomic.Uint64
-	version        atomic.Uint32
-	revision       atomic.Uint64
-	readFolding    atomic.Pointer[spacerow.Folding] // separate from published, because every redirect reads it
-	urlsIndexed    atomic.Bool                      // the index covers all links
-	readIndexes    atomic.Pointer[[]listIndex]
-	readDomains    atomic.Pointer[DomainSet]
-	tokensRequired atomic.Bool
-	compared       atomic.Uint64 // number of entries whose chain was compared
-	cache          linkcache.Cache
-	waiters        waiters
-	changes        *ChangeLog
-	publishedJobs  []RestoreJob // guarded by mu, like jobsChanged
-	jobsChanged    chan struct{}
+	mu            sync.RWMutex
+	published     published
+	applied       atomic.Uint64
+	version       atomic.Uint32
+	revision      atomic.Uint64
+	readFolding   atomic.Pointer[spacerow.Folding] // separate from published, because every redirect reads it
+	urlsIndexed   atomic.Bool                      // the index covers all links
+	compared      atomic.Uint64                    // number of entries whose chain was compared
+	cache         linkcache.Cache
+	waiters       waiters
+	changes       *ChangeLog
+	publishedJobs []RestoreJob // guarded by mu, like jobsChanged
+	jobsChanged   chan struct{}
 
 	prepared chan *preparation // holds the preparation while no goroutine works on it
 }
@@ -103,11 +105,8 @@ type leaseRow struct {
 
 // entryContext counts the background work of one entry.
 type entryContext struct {
-	indexed     bool  // the entry has indexed its share of older URLs
-	renewed     int   // URL index rows that the entry has written for older links
-	moved       int   // runs moved out of quarantine, minus runs returned
-	tokensSwept int64 // no token had expired at this time
-	claimed     bool  // the entry has claimed its share of existing aliases
+	moved   int  // runs moved out of quarantine, minus runs returned
+	claimed bool // the entry has claimed its share of existing aliases
 }
 
 // published is a copy of rows that readers need often.
@@ -115,7 +114,6 @@ type published struct {
 	clusterID string
 	secret    []byte
 	spaces    map[string][]publishedSpace // by name; one element for each length
-	tokens    map[string]*pb.Token
 }
 
 type publishedSpace struct {
@@ -128,6 +126,12 @@ type publishedSpace struct {
 func New(db *store.DB) (*Machine, error) {
 	m := &Machine{db: db, changes: NewChangeLog(), prepared: make(chan *preparation, 1)}
 	m.prepared <- &preparation{}
+	m.dedup = dedup.New(&m.tx, m.execute)
+	m.domains = domains.New(&m.tx)
+	m.tokens = tokens.New(&m.tx, m.domains)
+	m.webhooks = webhooks.New(&m.tx, m.domains)
+	m.visits = tally.New(&m.tx)
+	m.indexes = lists.NewIndexes(&m.tx, m.visits)
 	if err := m.load(); err != nil {
 		return nil, err
 	}
@@ -156,20 +160,13 @@ func (m *Machine) load() error {
 	if err := m.loadOwners(); err != nil {
 		return err
 	}
-	if err := m.loadDomains(); err != nil {
+	if err := m.loadBoundMarks(); err != nil {
 		return err
 	}
-	if err := m.loadSums(); err != nil {
-		return err
-	}
-	if err := m.loadIndexes(); err != nil {
-		return err
-	}
-	if err := m.loadTokens(); err != nil {
-		return err
-	}
-	if err := m.loadWebhooks(); err != nil {
-		return err
+	for _, load := range []func(*store.DB) error{m.dedup.Load, m.domains.Load, m.tokens.Load, m.webhooks.Load, m.visits.Load, m.indexes.Load} {
+		if err := load(m.db); err != nil {
+			return err
+		}
 	}
 	var spaces []*space
 	err := schema.ScanRows(m.db, store.Keyspaces, func(_ []byte, row *pb.Keyspace) error {
@@ -181,14 +178,11 @@ func (m *Machine) load() error {
 		return err
 	}
 	m.setSpaces(spaces)
-	m.swept, m.dirtySessions, m.watched = 0, nil, nil
+	m.watched = nil
 	m.lastLease, m.lastKeys = leaseRow{}, keyRun{}
 	m.chains = chainRing{}
 	applied := m.db.Applied()
 	m.chains.add(applied.Index, applied.Chain)
-	if err := m.loadSessions(); err != nil {
-		return err
-	}
 	m.publish()
 	m.publishJobs()
 	m.changes.Cut(applied.Index)
@@ -207,7 +201,7 @@ func newSpace(row *pb.Keyspace) (*space, error) {
 }
 
 func (m *Machine) publish() {
-	p := published{clusterID: m.tx.State.ClusterId, secret: m.tx.State.ReceiptSecret, tokens: maps.Clone(m.tokens),
+	p := published{clusterID: m.tx.State.ClusterId, secret: m.tx.State.ReceiptSecret,
 		spaces: make(map[string][]publishedSpace, len(m.lengths))}
 	for _, s := range m.spaces {
 		p.spaces[s.row.Name] = append(p.spaces[s.row.Name], publishedSpace{s.row.Id, s.perm, s.list})
@@ -217,11 +211,11 @@ func (m *Machine) publish() {
 	m.mu.Unlock()
 	folding := m.folding
 	m.readFolding.Store(&folding)
-	m.publishIndexes()
-	m.publishDomains()
+	m.indexes.Publish()
+	m.domains.Publish()
 	m.version.Store(cmdset.Of(m.tx.State))
-	m.tokensRequired.Store(m.tx.State.TokensRequired)
-	m.urlsIndexed.Store(isURLIndexFull(m.tx.State))
+	m.tokens.Publish()
+	m.urlsIndexed.Store(urlindex.IsComplete(m.tx.State))
 	changelog.SetMark(m.changes, lostlog.Mark(m.tx.State))
 	m.revision.Add(1)
 	m.tx.Unpublished = false
@@ -268,9 +262,7 @@ func (m *Machine) Apply(entries []LogEntry) ([][]*pb.Result, error) {
 	if m.jobsUnpublished {
 		m.publishJobs()
 	}
-	if m.hooks.unpublished {
-		m.hooks.publish()
-	}
+	m.webhooks.Publish()
 	index := m.db.Applied().Index
 	m.changes.Publish(index)
 	m.applied.Store(index)
@@ -287,7 +279,7 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 		return nil, fmt.Errorf("version %d, this program knows %d: %w", entry.Version, Version, ErrUnknownCommand)
 	}
 	if e.Index <= m.tx.Batch.Applied().Index {
-		return m.recall(&entry), nil
+		return m.dedup.Recall(&entry), nil
 	}
 	if err := m.compareChains(&entry); err != nil {
 		return nil, err
@@ -297,20 +289,22 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 		Time: entry.Time, Version: entry.Version, Node: entry.Node, Alone: len(entry.Commands) == 1,
 	}
 	m.entry = entryContext{}
+	m.urls = urlindex.ForEntry(&m.tx)
+	m.tokens.StartEntry()
 	m.tx.State.Clock = max(m.tx.State.Clock, entry.Time)
 	results := make([]*pb.Result, len(entry.Commands))
 	for i, cmd := range entry.Commands {
-		result, err := m.applyOnce(cmd)
+		result, err := m.dedup.Apply(cmd)
 		if err != nil {
 			return nil, err
 		}
 		results[i] = result
 	}
-	m.sweepSessions()
-	m.sweepIdempotency(m.tx.SweepBy(), 2*len(entry.Commands)+8)
+	sweep := 2*len(entry.Commands) + 8 // more than the entry can add
+	m.dedup.Sweep(sweep)
 	if m.restoring == nil { // a restoration needs the staged backup, and has already counted the links
 		m.sweepStaged()
-		if err := m.sweepLinks(2*len(entry.Commands) + 8); err != nil {
+		if err := m.sweepLinks(sweep); err != nil {
 			return nil, err
 		}
 	}
@@ -338,17 +332,12 @@ func (m *Machine) writeChanged() {
 			s.dirty = false
 		}
 	}
-	for _, s := range m.dirtySessions {
-		m.tx.Put(store.Sessions, requestKey(s.id, 0)[:8], s.row)
-		m.writeAnswers(s)
-		s.dirty = false
-	}
-	m.dirtySessions = m.dirtySessions[:0]
-	m.writeWebhooks()
-	m.writeSums()
+	m.dedup.Write()
+	m.webhooks.Write()
+	m.visits.WriteSums()
 	m.writeOwners()
-	m.writeDomains()
-	m.writeTagCounts()
+	m.domains.Write()
+	m.indexes.WriteTagCounts()
 	m.tx.Put(store.Meta, schema.StateKey, m.tx.State)
 }
 
@@ -368,7 +357,7 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 	case *pb.Command_DeleteLink:
 		return m.deleteLink(op.DeleteLink)
 	case *pb.Command_BuildIndex:
-		return m.buildIndex(op.BuildIndex)
+		return m.indexes.Build(op.BuildIndex)
 	case *pb.Command_Generate:
 		return m.generate(op.Generate), nil
 	case *pb.Command_Lease:
@@ -388,27 +377,27 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 	case *pb.Command_InitCluster:
 		return m.initCluster(op.InitCluster), nil
 	case *pb.Command_PutNode:
-		return m.putNode(op.PutNode)
+		return members.Put(&m.tx, op.PutNode)
 	case *pb.Command_RemoveNode:
-		return m.removeNode(op.RemoveNode)
+		return members.Remove(&m.tx, op.RemoveNode)
 	case *pb.Command_ReadmitNode:
-		return m.readmitNode(op.ReadmitNode)
+		return members.Readmit(&m.tx, op.ReadmitNode)
 	case *pb.Command_PutDomain:
-		return m.putDomain(op.PutDomain), nil
+		return m.domains.Put(op.PutDomain), nil
 	case *pb.Command_DeleteDomain:
 		return m.deleteDomain(op.DeleteDomain), nil
 	case *pb.Command_CreateToken:
-		return m.createToken(op.CreateToken), nil
+		return m.tokens.Create(op.CreateToken), nil
 	case *pb.Command_RevokeToken:
-		return m.revokeToken(op.RevokeToken), nil
+		return m.tokens.Revoke(op.RevokeToken), nil
 	case *pb.Command_PutWebhook:
-		return m.putWebhook(op.PutWebhook), nil
+		return m.webhooks.Put(op.PutWebhook), nil
 	case *pb.Command_DeleteWebhook:
-		return m.deleteWebhook(op.DeleteWebhook), nil
+		return m.webhooks.Delete(op.DeleteWebhook), nil
 	case *pb.Command_RecordDelivery:
-		return m.recordDelivery(op.RecordDelivery)
+		return m.webhooks.RecordDelivery(op.RecordDelivery)
 	case *pb.Command_SweepWebhook:
-		return m.sweepWebhook(op.SweepWebhook)
+		return m.webhooks.Sweep(op.SweepWebhook)
 	case *pb.Command_RecoverCluster:
 		return m.recoverCluster(op.RecoverCluster)
 	case *pb.Command_CreateKeyspace:
@@ -422,7 +411,7 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 	case *pb.Command_SetClock:
 		return m.setClock(op.SetClock)
 	case *pb.Command_RequireTokens:
-		return m.requireTokens(op.RequireTokens), nil
+		return m.tokens.Require(op.RequireTokens), nil
 	default:
 		return nil, ErrUnknownCommand
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/urlindex"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -287,28 +288,6 @@ func (m *Machine) KeyRows(t store.Table, id uint32, from uint64, limit int) ([]K
 	return rows, err
 }
 
-// Nodes returns the rows of all nodes that have not been removed.
-func (m *Machine) Nodes() ([]*pb.Node, error) {
-	var rows []*pb.Node
-	err := schema.ScanRows(m.db, store.Nodes, func(_ []byte, row *pb.Node) error {
-		if !row.Removed {
-			rows = append(rows, row)
-		}
-		return nil
-	})
-	return rows, err
-}
-
-// Node returns the row of a node, even if it was removed, or nil if there is none.
-func (m *Machine) Node(id string) (*pb.Node, error) {
-	value, ok, err := m.db.Get(store.Nodes, []byte(id))
-	if err != nil || !ok {
-		return nil, err
-	}
-	row := &pb.Node{}
-	return row, proto.Unmarshal(value, row)
-}
-
 // State returns the row with the cluster's counters and clock.
 func (m *Machine) State() (*pb.ClusterState, error) {
 	value, ok, err := m.db.Get(store.Meta, schema.StateKey)
@@ -356,4 +335,12 @@ func (m *Machine) Find(key string) (at string, link *pb.Link, err error) {
 		}
 	}
 	return key, link, err
+}
+
+// HasURL reports whether a link may have the URL.
+func (m *Machine) HasURL(url string) (found bool, err error) {
+	if !m.urlsIndexed.Load() {
+		return true, nil
+	}
+	return urlindex.Has(m.db, url)
 }

@@ -4,15 +4,13 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"math"
 	"slices"
-
-	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/burn"
 	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/members"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
@@ -31,7 +29,7 @@ func (m *Machine) recoverCluster(op *pb.RecoverCluster) (*pb.Result, error) {
 	if op.Node.GetId() == "" {
 		return refusal.New(pb.Code_INVALID, "a recovery needs its node"), nil
 	}
-	if err := m.removeOthers(op.Node); err != nil {
+	if err := members.RemoveOthers(&m.tx, op.Node); err != nil {
 		return nil, err
 	}
 	if op.Grow {
@@ -40,14 +38,14 @@ func (m *Machine) recoverCluster(op *pb.RecoverCluster) (*pb.Result, error) {
 	m.upgradeTo(op.Version) // the only member knows this version
 	if m.tx.Uses(cmdset.Recoveries) {
 		lostlog.Record(&m.tx, m.tx.State, nil, op.Jumps, op.AutoFloor)
-		if err := m.forgetTakes(m.tx.Committed); err != nil {
+		if err := m.dedup.ForgetTakes(m.tx.Committed); err != nil {
 			return nil, err
 		}
 	}
 	if m.job().Running() { // the lost nodes may have canceled or completed it
 		m.failRestore(pb.RestoreJob_SUPERSEDED, "the cluster was recovered")
 	}
-	m.announceRecovery()
+	m.webhooks.AnnounceRecovery()
 	m.tx.State.ReceiptSecret = nextSecret(m.tx.State.ReceiptSecret)
 	m.tx.Unpublished = true
 	m.changes.Cut(m.tx.Index) // watchers may have seen a different end of the log
@@ -63,50 +61,11 @@ func (m *Machine) recoverCluster(op *pb.RecoverCluster) (*pb.Result, error) {
 	return &pb.Result{Restored: result}, nil
 }
 
-// forgetTakes deletes the idempotency records of requests that took keys in entries that may never have been
-// committed. The lost nodes may have issued the same keys to other callers.
-func (m *Machine) forgetTakes(committed uint64) error {
-	var taken [][]byte
-	var failed error
-	m.tx.Batch.Scan(store.Idempotency, nil, nil, func(key, value []byte) bool {
-		record, result := &pb.IdempotencyRecord{}, &pb.Result{}
-		if failed = proto.Unmarshal(value, record); failed == nil {
-			failed = proto.Unmarshal(record.Result, result)
-		}
-		if failed == nil && result.Index > committed && len(result.Grants) > 0 {
-			taken = append(taken, schema.TimeKey(record.ExpiresAt, key))
-		}
-		return failed == nil
-	})
-	for _, key := range taken {
-		m.forgetRecord(key)
-	}
-	return errors.Join(failed, m.tx.Batch.Err())
-}
-
 // nextSecret returns a secret that cannot be derived from receipts.
 func nextSecret(secret []byte) []byte {
 	mac := hmac.New(sha256.New, secret)
 	mac.Write([]byte("after a recovery"))
 	return mac.Sum(nil)
-}
-
-// removeOthers marks all nodes except one as removed.
-func (m *Machine) removeOthers(left *pb.Node) error {
-	var nodes []*pb.Node
-	var failed error
-	m.tx.Batch.Scan(store.Nodes, nil, nil, func(_, value []byte) bool {
-		node := &pb.Node{}
-		failed = proto.Unmarshal(value, node)
-		nodes = append(nodes, node)
-		return failed == nil
-	})
-	for _, node := range nodes {
-		node.Removed = true
-		m.tx.Put(store.Nodes, []byte(node.Id), node)
-	}
-	m.tx.Put(store.Nodes, []byte(left.Id), left)
-	return failed
 }
 
 // burnedTo returns the position below which keys may have been issued. If that includes the whole

@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -42,7 +43,7 @@ func (r *replica) take(n, had int) {
 	for i, got := range results {
 		for j := range got {
 			want := r.h.results[from+i][j]
-			if recalled := from+i < r.next; recalled && (got[j].Code == pb.Code_OUTCOME_UNKNOWN || transient(want) || got[j].Index > r.h.entries[from+i].Index) {
+			if recalled := from+i < r.next; recalled && (got[j].Code == pb.Code_OUTCOME_UNKNOWN || slices.Contains(transientCodes, want.Code) || got[j].Index > r.h.entries[from+i].Index) {
 				continue // the result has been deleted or was never stored, or it belongs to a later copy of the request
 			}
 			if !proto.Equal(got[j], want) {
@@ -142,3 +143,7 @@ func TestReplicasAreEqual(t *testing.T) {
 		}
 	})
 }
+
+// transientCodes are the refusals that the machine does not store.
+var transientCodes = []pb.Code{pb.Code_NOT_ENOUGH_UNUSED, pb.Code_GENERATED_KEY_BOUND, pb.Code_NOT_STAGED, pb.Code_NOT_STOPPED,
+	pb.Code_URLS_NOT_INDEXED, pb.Code_ALIASES_NOT_CLAIMED}

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -67,24 +66,6 @@ func TestRequestThatCallsItselfAnsweredHasNoEffect(t *testing.T) {
 	equal(t, d.keyspace(digits).HighWaterMark, uint64(0))
 }
 
-func TestResultsBelowAnsweredAreForgotten(t *testing.T) {
-	d := newDriver(t)
-	const n = 100
-	for seq := uint64(1); seq <= n; seq++ {
-		d.ok(request(generate(digits, 1), 77, seq, 1))
-		d.ok(request(generate(digits, 1), 78, seq, seq))
-	}
-	equal(t, d.count(store.Requests), n+1)
-	d.ok(request(generate(digits, 1), 77, n+1, n-1)) // the next number
-	equal(t, d.count(store.Requests), 3+1)
-	d.ok(request(generate(digits, 1), 77, 1<<40, 1<<40)) // a large gap
-	equal(t, d.count(store.Requests), 1+1)
-	d.reopen()
-	equal(t, len(d.m.sessions[77].answers), 1)
-	d.ok(request(generate(digits, 1), 77, 1<<40+1, n)) // an older value of answered
-	equal(t, d.m.sessions[77].row.Answered, uint64(1<<40))
-}
-
 // The leader fixes the cause of a transient refusal and retries the same request.
 func TestTransientRefusalsAreRetried(t *testing.T) {
 	d := newDriver(t)
@@ -124,60 +105,6 @@ func TestAnswersOfAnEntryInSeveralRows(t *testing.T) {
 	expectResult(t, d.do(cmds[5]), first[5])
 	d.ok(request(generate(digits, 1), 77, 12, 12))
 	equal(t, d.count(store.Requests), 1)
-}
-
-func TestUnansweredResultsAreBounded(t *testing.T) {
-	d := newDriver(t)
-	d.ok(request(generate(digits, 1), 77, 1, 1))
-	s := d.m.sessions[77]
-	for seq := uint64(2); len(s.answers) < MaxSessionResults; seq++ {
-		s.answers[seq] = kept{row: &answersRow{}} // only their number matters here
-	}
-	next := uint64(MaxSessionResults + 1)
-	d.refused(pb.Code_TOO_MANY_RECORDS, request(generate(digits, 1), 77, next, 1))
-	d.ok(request(generate(digits, 1), 77, next, 3))
-}
-
-// A session is only removed if two sweeps have found it idle, and the clock has advanced by more
-// than SessionIdle in between.
-func TestSessionSweepNeedsTwoSightings(t *testing.T) {
-	d := newDriver(t)
-	c := request(generate(digits, 10), 77, 1, 1)
-	first := d.ok(c)
-	sessions := func() int { return d.count(store.Sessions) }
-
-	d.now += 24 * 60 * minute // the clock jumps
-	d.apply()
-	d.apply()
-	expectResult(t, d.do(c), first)
-	d.now += 24 * 60 * minute
-	d.apply() // the first sweep that finds the session idle
-	d.now += SessionIdle.Milliseconds()
-	d.apply()
-	equal(t, sessions(), 1)
-	expectResult(t, d.do(c), first) // the session is active again
-	d.now += SessionIdle.Milliseconds() + minute
-	d.apply()
-	d.now += SessionIdle.Milliseconds()
-	d.apply()
-	equal(t, sessions(), 1)
-	d.reopen()
-	d.now += minute
-	d.apply()
-	equal(t, sessions(), 0)
-	equal(t, d.count(store.Requests), 0)
-	equal(t, len(d.m.sessions), 0)
-}
-
-func TestSessionSweepKeepsTheActive(t *testing.T) {
-	d := newDriver(t)
-	d.ok(request(generate(digits, 1), 1, 1, 1))
-	for seq := uint64(1); seq < 40; seq++ {
-		d.now += minute
-		d.ok(request(generate(digits, 1), 2, seq, seq))
-	}
-	equal(t, d.count(store.Sessions), 1)
-	equal(t, fmt.Sprint(d.m.sessions[1] == nil, d.m.sessions[2] == nil), "true false")
 }
 
 // The clock never goes back on its own.

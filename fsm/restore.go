@@ -122,7 +122,7 @@ func (m *Machine) restoreBackup(op *pb.RestoreBackup) (*pb.Result, error) {
 	case err != nil:
 		return nil, err
 	}
-	m.announceRestore(r)
+	m.webhooks.AnnounceRestore(r.backup.header.Time, r.ahead)
 	return &pb.Result{Restored: r.result}, nil
 }
 

@@ -43,11 +43,16 @@ func (s *switchover) mergeDomains() (err error) {
 }
 
 func (r *restoration) putDomains(rows map[string]*pb.Domain) error {
-	for name, own := range r.m.domains.rows {
-		if rows[name] == nil && name != DefaultDomain {
-			rows[name] = proto.CloneOf(own)
-			rows[name].Links = 0
+	var err error
+	r.now.rows.Scan(store.Domains, nil, nil, func(name, value []byte) bool {
+		if own := (&pb.Domain{}); rows[string(name)] == nil && string(name) != DefaultDomain {
+			err = proto.Unmarshal(value, own)
+			own.Links, rows[string(name)] = 0, own
 		}
+		return err == nil
+	})
+	if err = errors.Join(err, r.now.rows.Err()); err != nil {
+		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(rows)) {
 		if err := r.putRow(store.Domains, []byte(name), rows[name]); err != nil {

@@ -319,3 +319,12 @@ func (e *draftEdit) record(key []byte) {
 		e.records++
 	}
 }
+
+// webhookRow follows a current row of webhooks.
+func (e *draftEdit) webhookRow(key []byte) {
+	if value, ok := e.now.rows.Get(store.Webhooks, key); ok {
+		e.rows.Put(store.Webhooks, key, value)
+	} else {
+		e.rows.Delete(store.Webhooks, key)
+	}
+}

@@ -1,9 +1,6 @@
 package fsm
 
 import (
-	"encoding/binary"
-	"slices"
-
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
@@ -55,17 +52,6 @@ func usesRulesOrPassword(cmd *pb.Command) bool {
 		return op.VisitLink.GetPasswordHash() != ""
 	}
 	return false
-}
-
-// appendRules adds rules to the input of a fingerprint. It avoids protobuf, whose encoding is not canonical.
-func appendRules(to []byte, rules []*pb.Rule) []byte {
-	for _, r := range rules {
-		for _, text := range slices.Concat([]string{r.Url, r.Device}, r.Languages, r.Countries, r.Query) {
-			to = append(append(to, text...), 0)
-		}
-		to = binary.AppendVarint(binary.AppendVarint(to, r.From), r.Before)
-	}
-	return to
 }
 
 // SameRules reports whether two links have the same rules in the same order.

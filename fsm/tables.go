@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 
@@ -16,19 +15,6 @@ import (
 func quarantineKey(id uint32, until int64, pos uint64) []byte {
 	return binary.BigEndian.AppendUint64(schema.PositionKey(id, uint64(until)), pos)
 }
-
-func requestKey(session, index uint64) []byte {
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, session), index)
-}
-
-// urlKey returns the key of a row in link_urls. Every link can have such a row, so the hash is short. It is
-// taken from a cryptographic hash, because many collisions would slow down findLink.
-func urlKey(url, key string) []byte {
-	sum := sha256.Sum256([]byte(url))
-	return append(append(make([]byte, 0, urlHash+len(key)), sum[:urlHash]...), key...)
-}
-
-const urlHash = 8 // bytes
 
 // unused returns the table unused_keys of one key space.
 func (m *Machine) unused(s *space) keyspace.Set {

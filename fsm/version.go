@@ -8,6 +8,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/burn"
 	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/lists"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -47,7 +48,7 @@ func Needs(cmd *pb.Command) uint32 {
 	case *pb.Command_ReadmitNode:
 		return cmdset.BarredNodes
 	case *pb.Command_BuildIndex:
-		return listIndex(op.BuildIndex.GetIndex()).since()
+		return lists.Since(op.BuildIndex.GetIndex())
 	case *pb.Command_AddVisits:
 		return needs(cmdset.VisitDetails, hasDetails(op.AddVisits))
 	case *pb.Command_DeleteVisits:
@@ -173,10 +174,10 @@ func (m *Machine) upgradeTo(version uint32) {
 		m.burnBeyondUsedUp()
 	}
 	if !m.tx.Uses(cmdset.VisitDetails) && version >= cmdset.VisitDetails {
-		m.adoptMisses()
+		m.visits.AdoptMisses()
 	}
 	if !m.tx.Uses(cmdset.ExpiryByEntryTime) && version >= cmdset.ExpiryByEntryTime {
-		m.estimateReissued()
+		m.dedup.EstimateReissued(Quarantine)
 	}
 	m.tx.State.Version = max(m.tx.State.Version, version)
 }

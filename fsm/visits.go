@@ -1,25 +1,17 @@
 package fsm
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/lists"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
-	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/tally"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
-)
-
-// These limits keep a row of visits below some ten kilobytes.
-const (
-	maxVisitDays  = 400
-	maxVisitNames = 64 // for each of referrers, browsers and systems
-	maxVisitName  = 100
 )
 
 // visited is a link of an AddVisits command.
@@ -32,14 +24,9 @@ type visited struct {
 
 // addVisits adds the counted visits to the rows of existing links.
 func (m *Machine) addVisits(op *pb.AddVisits) (*pb.Result, error) {
-	addToRow := m.addToOlderRow
-	if m.tx.Uses(cmdset.VisitDetails) {
-		addToRow = m.addToRow
-		if err := m.addMisses(op); err != nil {
-			return nil, err
-		}
+	if err := m.visits.AddMisses(op, m.domains.Has); err != nil {
+		return nil, err
 	}
-	m.tx.State.Misses += op.Misses
 	links, err := m.readVisited(op.Links)
 	if err != nil {
 		return nil, err
@@ -49,18 +36,15 @@ func (m *Machine) addVisits(op *pb.AddVisits) (*pb.Result, error) {
 		if !l.exists || add.Visits == nil {
 			continue
 		}
-		if err := m.countForWebhooks(l.key, add.Visits); err != nil {
+		if err := m.webhooks.CountVisits(l.key, add.Visits); err != nil {
 			return nil, err
 		}
 		var before uint64
-		if l.row, before, err = addToRow(l.row, add.Visits); err != nil {
+		if l.row, before, err = m.visits.AddToRow(l.row, add.Visits); err != nil {
 			return nil, err
 		}
-		m.relistVisited(l.key, l.link, before, before+add.Visits.Visits)
+		m.indexes.AddVisits(l.key, l.link, before, add.Visits)
 		m.tx.Batch.Put(store.LinkVisits, []byte(l.key), l.row)
-		if m.isSummed(l.key) {
-			m.changeSums(l.key, sumsOf(l.link), add.Visits, plus)
-		}
 	}
 	return &pb.Result{}, nil
 }
@@ -79,9 +63,9 @@ func (m *Machine) readVisited(adds []*pb.LinkVisits) (_ []*visited, err error) {
 	slices.SortFunc(distinct, func(a, b *visited) int { return strings.Compare(a.key, b.key) })
 	for _, l := range distinct {
 		row, ok := m.tx.Batch.Get(store.LinkVisits, []byte(l.key))
-		l.row, l.exists = slices.Clone(row), ok && !strings.HasPrefix(l.key, missMark) // a deleted link has no row
+		l.row, l.exists = slices.Clone(row), ok && !tally.IsMissKey(l.key) // a deleted link has no row
 	}
-	needed := !m.tx.Uses(cmdset.VisitDetails) || slices.ContainsFunc(m.indexes, func(x startedIndex) bool { return x.order() == ByVisits || x.listIndex == visitSums })
+	needed := !m.tx.Uses(cmdset.VisitDetails) || m.indexes.HasVisits()
 	for _, l := range distinct {
 		if needed || !l.exists {
 			if l.link, _, err = m.tx.Link(l.key); err != nil {
@@ -93,28 +77,13 @@ func (m *Machine) readVisited(adds []*pb.LinkVisits) (_ []*visited, err error) {
 	return links, nil
 }
 
-// addToOlderRow is addToRow before version 6.
-func (m *Machine) addToOlderRow(value []byte, add *pb.Visits) (_ []byte, before uint64, err error) {
-	row := &pb.Visits{}
-	if err := proto.Unmarshal(value, row); err != nil {
-		return nil, 0, fmt.Errorf("table %s: %w", store.LinkVisits, err)
-	}
-	if before = row.Visits; m.tx.Uses(cmdset.FrequentNames) {
-		mergeVisits(row, add, addNames)
-	} else {
-		mergeVisits(row, add, addFirstNames)
-	}
-	value, err = schema.Marshal(row)
-	return value, before, err
-}
-
 // deleteVisits leaves Link.Visits as it is, so a link that has reached its limit stays used up.
 func (m *Machine) deleteVisits(op *pb.DeleteVisits) (*pb.Result, error) {
 	switch {
 	case !m.tx.Uses(cmdset.VisitDetails):
 		return refusal.New(pb.Code_INVALID, "deleting visits needs version 6"), nil
 	case op.Missed:
-		return m.deleteMisses(op.Key)
+		return m.visits.DeleteMisses(op.Key)
 	}
 	key := m.linkKey(op.Key)
 	link, refused, err := m.tx.Link(key)
@@ -125,11 +94,8 @@ func (m *Machine) deleteVisits(op *pb.DeleteVisits) (*pb.Result, error) {
 		return refused, nil
 	}
 	row, _ := m.tx.Batch.Get(store.LinkVisits, []byte(key))
-	visits, err := totalVisits(row)
-	m.relistVisited(key, link, visits, 0)
-	if m.isSummed(key) {
-		m.moveVisits(key, link, nil)
-	}
+	visits, err := tally.Total(row)
+	m.indexes.DeleteVisits(key, link, visits)
 	m.tx.Batch.Delete(store.LinkVisits, []byte(key))
 	return &pb.Result{Key: key, Count: visits}, err
 }
@@ -157,40 +123,6 @@ func VisitsForVersion(op *pb.AddVisits, version uint32) *pb.AddVisits {
 	return op
 }
 
-// MergeVisits adds the visits in add to those in to, within the limits of a row.
-func MergeVisits(to, add *pb.Visits) {
-	mergeVisits(to, add, addNames)
-	addHoursAndCountries(to, add, plus)
-	hoursOf(to).trim(0, VisitHours)
-}
-
-func mergeVisits(to, add *pb.Visits, addNames func(to *map[string]uint64, add map[string]uint64)) {
-	mergeCounts(to, add)
-	addNames(&to.Referrers, add.Referrers)
-	addNames(&to.Browsers, add.Browsers)
-	addNames(&to.Systems, add.Systems)
-}
-
-func mergeCounts(to, add *pb.Visits) {
-	to.Visits += add.Visits
-	to.Bots += add.Bots
-	to.Last = max(to.Last, add.Last)
-	for day, count := range daysOf(add).all {
-		addDay(to, day, count)
-	}
-}
-
-func addDay(to *pb.Visits, day uint32, count uint64) {
-	at, found := slices.BinarySearch(to.Days, day)
-	if !found {
-		to.Days, to.Counts = slices.Insert(to.Days, at, day), slices.Insert(to.Counts, at, 0)
-	}
-	to.Counts[at] += count
-	if over := len(to.Days) - maxVisitDays; over > 0 { // drop the oldest days
-		to.Days, to.Counts = slices.Delete(to.Days, 0, over), slices.Delete(to.Counts, 0, over)
-	}
-}
-
 // Visits returns the visits of a link and the key of the link. It returns the same errors as Find.
 func (m *Machine) Visits(key string) (at string, row *pb.Visits, err error) {
 	if at, _, err = m.Find(key); err != nil {
@@ -204,18 +136,39 @@ func (m *Machine) Visits(key string) (at string, row *pb.Visits, err error) {
 	return at, row, proto.Unmarshal(value, row)
 }
 
-// totalVisits returns the field visits of an encoded pb.Visits. Decoding the rest would take much longer.
-func totalVisits(row []byte) (visits uint64, err error) {
-	for len(row) > 0 {
-		field, kind, n := protowire.ConsumeField(row)
-		if n < 0 {
-			return 0, protowire.ParseError(n)
-		}
-		if field == 1 && kind == protowire.VarintType {
-			_, _, tag := protowire.ConsumeTag(row)
-			visits, _ = protowire.ConsumeVarint(row[tag:])
-		}
-		row = row[n:]
-	}
-	return visits, nil
+// VisitDays and VisitHours are the numbers of periods, up to the current one, whose visits are kept.
+const (
+	VisitDays  = tally.Days
+	VisitHours = tally.Hours
+)
+
+// Country is a two-letter code of ISO 3166-1 as a number, which String converts back. 0 is an unknown country.
+type Country = tally.Country
+
+// CountryOf returns the country with a code in upper case, or 0.
+func CountryOf(code string) Country { return tally.CountryOf(code) }
+
+// AddCountry adds visits from a country, unless it is unknown.
+func AddCountry(to *pb.Visits, c Country, count uint64) { tally.AddCountry(to, c, count) }
+
+// AddName adds count to a name, within the limits of a row.
+func AddName(to *map[string]uint64, name string, count uint64) { tally.AddName(to, name, count) }
+
+// MergeVisits adds the visits in add to those in to, within the limits of a row.
+func MergeVisits(to, add *pb.Visits) { tally.Merge(to, add) }
+
+// NamedCount is a Name with its Count.
+type NamedCount = tally.NamedCount
+
+// MostFirst returns the names in order of decreasing count.
+func MostFirst(counts map[string]uint64) []NamedCount { return tally.MostFirst(counts) }
+
+// SumVisits returns the visits of the links in a domain that have a tag; "" means all domains, or all links.
+// The result has the totals, the countries, the last VisitDays days and the last VisitHours hours. Earlier periods
+// may be incomplete. It returns an *IndexError until all links have been added up.
+func (m *Machine) SumVisits(domain, tag string) (sum *pb.Visits, err error) {
+	return lists.SumVisits(m.db, domain, tag)
 }
+
+// Misses is like SumVisits for the visits to keys without a link. It needs version 6, but no index.
+func (m *Machine) Misses(domain string) (*pb.Visits, error) { return tally.Misses(m.db, domain) }

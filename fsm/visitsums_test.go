@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -65,18 +64,43 @@ func (d *driver) checkSums(keys []string, tags ...string) {
 			if link, err := d.m.Link(key); err == nil && (tag == "" || slices.Contains(link.Tags, tag)) {
 				_, row, err := d.m.Visits(key)
 				check(d.t, err)
-				addTally(want, row, plus)
+				addCounts(want, row)
 			}
 		}
 		for _, v := range []*pb.Visits{got, want} {
 			hour := uint32(d.now / (60 * minute))
-			hoursOf(v).trim(hour-VisitHours+1, VisitHours)
-			daysOf(v).trim(hour/24-VisitDays+1, VisitDays)
+			keepPeriods(&v.Hours, &v.HourCounts, hour-VisitHours+1, VisitHours)
+			keepPeriods(&v.Days, &v.Counts, hour/24-VisitDays+1, VisitDays)
 		}
 		if !proto.Equal(got, want) {
 			d.t.Fatalf("tag %q after entry %d:\n%v, want\n%v", tag, d.index, got, want)
 		}
 	}
+}
+
+// addCounts adds the part of a row that sums contain.
+func addCounts(to, add *pb.Visits) {
+	to.Visits += add.Visits
+	to.Bots += add.Bots
+	merge := func(keys *[]uint32, counts *[]uint64, addKeys []uint32, addCounts []uint64) {
+		for i, key := range addKeys {
+			at, found := slices.BinarySearch(*keys, key)
+			if !found {
+				*keys, *counts = slices.Insert(*keys, at, key), slices.Insert(*counts, at, 0)
+			}
+			(*counts)[at] += addCounts[i]
+		}
+	}
+	merge(&to.Days, &to.Counts, add.Days, add.Counts)
+	merge(&to.Hours, &to.HourCounts, add.Hours, add.HourCounts)
+	merge(&to.Countries, &to.CountryCounts, add.Countries, add.CountryCounts)
+}
+
+// keepPeriods keeps the periods from first on, and of these the latest ones up to most.
+func keepPeriods(periods *[]uint32, counts *[]uint64, first uint32, most int) {
+	at, _ := slices.BinarySearch(*periods, first)
+	at = max(at, len(*periods)-most)
+	*periods, *counts = (*periods)[at:], (*counts)[at:]
 }
 
 // The test runs for several laps of the journal, and beyond the retention. One replica keeps reloading the journal.
@@ -179,28 +203,6 @@ func TestSumsIncludeVisitsBeforeTheUpgrade(t *testing.T) {
 		equal(t, must(d.m.Misses("")).Visits, uint64(0))
 		equal(t, d.restore(file, 0).Code, pb.Code_OK)
 		equal(t, d.count(store.VisitSums), 0)
-	}
-}
-
-func TestEncodedRowsMergeLikeDecodedOnes(t *testing.T) {
-	d, random := newDriver(t), rand.New(rand.NewPCG(3, 4))
-	var row []byte
-	want := &pb.Visits{}
-	for step := range 100 {
-		add := visitsAt(d.now, 1, "DE")
-		add.Countries = append(add.Countries, lastCountry+1, 7) // malformed
-		add.CountryCounts = append(add.CountryCounts, 1)
-		add.Referrers, add.Systems = map[string]uint64{}, map[string]uint64{strings.Repeat("x", 2*step): 1}
-		for range []int{0, 1, 3, 3 * step}[step%4] {
-			add.Referrers[fmt.Sprint(random.IntN(300))] = random.Uint64N(1000)
-		}
-		again, _, _ := d.m.addToRow(row, add)
-		row, _, _ = d.m.addToRow(row, add)
-		got := &pb.Visits{}
-		check(t, proto.Unmarshal(row, got))
-		if MergeVisits(want, add); !proto.Equal(got, want) || !bytes.Equal(row, again) || len(got.Countries) != 1 {
-			t.Fatalf("step %d: %v, want %v", step, got, want)
-		}
 	}
 }
 

@@ -90,24 +90,6 @@ func TestWebhookQueues(t *testing.T) {
 	d.refused(pb.Code_TOO_MANY_WEBHOOKS, addWebhook("more", 0))
 }
 
-func TestFullWebhookQueue(t *testing.T) {
-	d := newDriver(t)
-	d.apply(addWebhook("w", allEvents), alias("a"), alias("b"), alias("c"))
-	d.m.hooks.all[0].Bytes += MaxWebhookBytes
-	d.ok(alias("lost1"))
-	d.m.hooks.all[0].Bytes -= MaxWebhookBytes / 20
-	d.now += minute
-	d.apply(cmd(&pb.RecordDelivery{Id: "w", Head: 1}), alias("lost2"))
-	d.m.hooks.all[0].Bytes -= MaxWebhookBytes / 2
-	d.apply(cmd(&pb.RecordDelivery{Id: "w", Head: 2}), alias("d"))
-	d.wantBacklog("w", "3 LINK_CREATED c, 4 GAP, 5 LINK_CREATED d")
-	if gap := d.backlog("w")[1]; gap.Dropped != 2 || gap.From != d.now-minute || gap.To != d.now {
-		t.Fatal(gap)
-	}
-	d.apply(cmd(&pb.PutWebhook{Id: "w", Discard: true}), cmd(&pb.RecordDelivery{Id: "w", Head: 3}))
-	d.wantBacklog("w", "6 GAP")
-}
-
 func TestWebhookVisits(t *testing.T) {
 	d := newDriver(t)
 	d.ok(addWebhook("w", 1<<pb.WebhookEvent_VISITS))

@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/kgs-cluster/kgs/fsm/pb"
+import (
+	"github.com/kgs-cluster/kgs/fsm/internal/lists"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
 
 // Work estimates how long a command takes to apply in a large state. The unit is the creation of a link,
 // about 40 us with ten million links. Commands with a total of 1,024 in one log entry delay the next entry by
@@ -28,7 +31,7 @@ func Work(cmd *pb.Command) int {
 			return 1 + int(count)/40
 		}
 	case *pb.Command_BuildIndex:
-		return buildStep / 8
+		return lists.BuildStep / 8
 	case *pb.Command_DeleteDomain: // looks at every token
 		return 10
 	case *pb.Command_CreateKeyspace:
@@ -40,45 +43,7 @@ func Work(cmd *pb.Command) int {
 // Work is like the function [Work], but includes the updates of the list indexes and webhooks that the cluster
 // has. Any goroutine may call it.
 func (m *Machine) Work(cmd *pb.Command) int {
-	rows := m.webhookWork(cmd)
-	for _, x := range *m.readIndexes.Load() {
-		rows += x.mostWrites(cmd)
-	}
-	return Work(cmd) + rows/8
-}
-
-// mostWrites returns how many rows of the index a command may write. It assumes that existing links have 16 tags.
-func (x listIndex) mostWrites(cmd *pb.Command) int {
-	rows := func(tags int) int {
-		if x.scope() <= ofOwner {
-			return 1
-		}
-		if x == visitSums { // its rows are large
-			return 6 * tags
-		}
-		return tags
-	}
-	switch op := cmd.Op.(type) {
-	case *pb.Command_CreateLink:
-		if x != visitSums {
-			return rows(len(op.CreateLink.GetLink().GetTags()))
-		}
-	case *pb.Command_DeleteLink:
-		return rows(16)
-	case *pb.Command_UpdateLink:
-		if op.UpdateLink.GetSetTags() {
-			return rows(16) + rows(len(op.UpdateLink.Tags))
-		} else if x.order() == ByUpdated {
-			return 2 * rows(16)
-		}
-	case *pb.Command_AddVisits:
-		if x.order() == ByVisits {
-			return 2 * rows(16) * len(op.AddVisits.GetLinks())
-		} else if x == visitSums {
-			return rows(16) * len(op.AddVisits.GetLinks())
-		}
-	}
-	return 0
+	return Work(cmd) + (m.webhooks.Work(cmd)+m.indexes.Work(cmd))/8
 }
 
 // SearchWork is the additional work of searching for a link by its URL, if a hundred other links have the URL

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -67,6 +68,17 @@ type Reader interface {
 func ReadRow(rows Reader, t store.Table, key []byte, row proto.Message) error {
 	value, _ := rows.Get(t, key)
 	return errors.Join(rows.Err(), proto.Unmarshal(value, row))
+}
+
+// Getter is a store.DB, a store.View or a store.Reader.
+type Getter interface {
+	Get(t store.Table, key []byte) (value []byte, ok bool, err error)
+}
+
+// GetRow is ReadRow for the committed state.
+func GetRow(from Getter, t store.Table, key []byte, row proto.Message) error {
+	value, _, err := from.Get(t, key)
+	return cmp.Or(err, proto.Unmarshal(value, row))
 }
 
 // ScanRows decodes all rows of a table in order and calls fn for each.

@@ -1,4 +1,4 @@
-package fsm
+package tally
 
 import (
 	"encoding/binary"
@@ -6,13 +6,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// VisitDays and VisitHours are the numbers of periods, up to the current one, whose visits are kept.
+// Days and Hours are the numbers of periods, up to the current one, whose visits are kept.
 const (
-	VisitDays  = maxVisitDays
-	VisitHours = 8 * 24
+	Days  = 400
+	Hours = 8 * 24
 )
 
 // Country is a two-letter code of ISO 3166-1 as a number. 0 is an unknown country. The values are stored.
@@ -91,10 +92,10 @@ func (h histogram) trim(first uint32, most int) {
 	*h.keys, *h.counts = (*h.keys)[at:], (*h.counts)[at:]
 }
 
-// expireHours drops the hours that are no longer kept. It goes by dueBy, so a clock that is wrong for a moment
+// expireHours drops the hours that are no longer kept. It goes by Txn.DueBy, so a clock that is wrong for a moment
 // deletes nothing. For the same reason it leaves room for hours in the future.
-func (m *Machine) expireHours(v *pb.Visits) {
-	hoursOf(v).trim(uint32(max(0, m.tx.State.DueBy/time.Hour.Milliseconds()-VisitHours)), 2*VisitHours)
+func (l *Ledger) expireHours(v *pb.Visits) {
+	hoursOf(v).trim(uint32(max(0, l.tx.State.DueBy/time.Hour.Milliseconds()-Hours)), 2*Hours)
 }
 
 // A tally is the part of a pb.Visits that can be subtracted again: totals, days, hours and countries. Its
@@ -134,7 +135,7 @@ func appendTally(b []byte, v *pb.Visits) []byte {
 	return b
 }
 
-var errTally = fmt.Errorf("%w: a sum of visits is cut off", ErrDamaged)
+var errTally = fmt.Errorf("%w: a sum of visits is cut off", schema.ErrDamaged)
 
 // addEncoded adds any number of encoded tallies.
 func addEncoded(to *pb.Visits, b []byte) (err error) {

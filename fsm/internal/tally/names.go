@@ -1,9 +1,15 @@
-package fsm
+package tally
 
 import (
 	"cmp"
 	"maps"
 	"slices"
+)
+
+// These limits keep a row of visits below some ten kilobytes.
+const (
+	maxNames = 64  // for each of referrers, browsers and systems
+	maxName  = 100 // bytes
 )
 
 func addNames(to *map[string]uint64, add map[string]uint64) {
@@ -24,18 +30,18 @@ func addName(to *map[string]uint64, name string, count uint64) {
 	if *to == nil {
 		*to = map[string]uint64{}
 	}
-	if len(name) > maxVisitName {
+	if len(name) > maxName {
 		name = ""
 	}
 	(*to)[name] += count
 }
 
-// keepFrequent keeps at most maxVisitNames names and "", which counts the visits of all others. If there are
+// keepFrequent keeps at most maxNames names and "", which counts the visits of all others. If there are
 // more, it lowers all counts by that of the most frequent name without room. So frequent names displace rare
 // ones, no matter which came first, and each name loses at most a 65th of all visits (Misra and Gries, 1982;
 // for sums of counts: Agarwal et al., Mergeable Summaries, 2012).
 func keepFrequent(counts map[string]uint64) {
-	if len(counts) <= maxVisitNames {
+	if len(counts) <= maxNames {
 		return
 	}
 	most := make([]uint64, 0, len(counts))
@@ -44,11 +50,11 @@ func keepFrequent(counts map[string]uint64) {
 			most = append(most, count)
 		}
 	}
-	if len(most) <= maxVisitNames {
+	if len(most) <= maxNames {
 		return
 	}
 	slices.Sort(most)
-	less := most[len(most)-1-maxVisitNames]
+	less := most[len(most)-1-maxNames]
 	for name, count := range counts {
 		switch {
 		case name == "":
@@ -67,7 +73,7 @@ func keepFrequent(counts map[string]uint64) {
 func addFirstNames(to *map[string]uint64, add map[string]uint64) {
 	for _, name := range slices.Sorted(maps.Keys(add)) {
 		count := add[name]
-		if _, known := (*to)[name]; !known && len(*to) >= maxVisitNames {
+		if _, known := (*to)[name]; !known && len(*to) >= maxNames {
 			name = ""
 		}
 		addName(to, name, count)

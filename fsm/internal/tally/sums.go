@@ -1,4 +1,4 @@
-package fsm
+package tally
 
 import (
 	"cmp"
@@ -14,7 +14,7 @@ import (
 )
 
 // The table visit_sums has a tally for each domain, and for each tag in each domain: the sum of the visits of
-// the links that belong to it now. It is the index visitSums, built and dropped like those of link_lists.
+// the links that belong to it now. Package lists builds it like one of its indexes.
 //
 // Rewriting these rows for each entry would cost a read and a write per tag of each visited link. Instead, an
 // entry writes all its changes as one row of a circular journal. A change of a sum with no pending changes is
@@ -28,7 +28,7 @@ const (
 	maxJournalRow, maxJournalChange = 32 << 10, 512
 	// Like a link, a sum keeps a fixed number of days, whatever their age, so that a wrong clock cannot expire them.
 	// The extra ones leave room for days in the future.
-	maxSumDays = VisitDays + 32
+	maxSumDays = Days + 32
 
 	// A row of the journal is a sequence of protobuf fields with these numbers. Each holds the key of a sum with
 	// its length, and a tally.
@@ -49,7 +49,7 @@ type sumJournal struct {
 	oldest  int               // the slot that is overwritten next
 	pending map[string][]byte // encoded tallies by the key of their sum
 	changes map[string][]byte // the same for the current entry
-	work    int               // of moveVisits, since the last sweep of links began
+	work    int               // see Ledger.Work
 	scratch *pb.Visits
 }
 
@@ -63,7 +63,7 @@ func (j *sumJournal) zero() *pb.Visits {
 }
 
 // readJournal returns the pending changes of the wanted sums.
-func (r listReader) readJournal(wanted func(key []byte) bool) (j sumJournal, err error) {
+func readJournal(r *store.Reader, wanted func(key []byte) bool) (j sumJournal, err error) {
 	j.pending = map[string][]byte{}
 	head, _, err := r.Get(store.VisitSums, journalHead)
 	if len(head) == 0 {
@@ -93,20 +93,16 @@ func eachChange(row []byte, visit func(first bool, key, tally []byte)) error {
 	})
 }
 
-func (m *Machine) loadSums() error {
-	r, err := m.db.Reader()
+// Load reads the journal.
+func (l *Ledger) Load(db *store.DB) error {
+	r, err := db.Reader()
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	m.sums, err = listReader{r}.readJournal(func([]byte) bool { return true })
-	m.sums.changes, m.sums.scratch = map[string][]byte{}, &pb.Visits{}
+	l.journal, err = readJournal(r, func([]byte) bool { return true })
+	l.journal.changes, l.journal.scratch = map[string][]byte{}, &pb.Visits{}
 	return err
-}
-
-// isSummed reports whether the sums include a link.
-func (m *Machine) isSummed(key string) bool {
-	return slices.ContainsFunc(m.indexes, func(x startedIndex) bool { return x.listIndex == visitSums && x.covers(key) })
 }
 
 // sumsOf returns "" and the distinct tags of a link. A nil link is in no sum.
@@ -119,20 +115,29 @@ func sumsOf(link *pb.Link) []string {
 	return slices.Compact(tags)
 }
 
+// AddToSums adds new visits of a link to its sums.
+func (l *Ledger) AddToSums(key string, link *pb.Link, visits *pb.Visits) {
+	l.changeSums(key, sumsOf(link), visits, plus)
+}
+
+// Work returns the total work of all calls of MoveSums that found visits to move. Only differences within one entry
+// are the same on all replicas.
+func (l *Ledger) Work() int { return l.journal.work }
+
 // changeSums adds visits to the sums of some tags in the domain of a link, or subtracts them.
-func (m *Machine) changeSums(link string, tags []string, visits *pb.Visits, sign uint64) {
-	change := m.sums.zero()
+func (l *Ledger) changeSums(link string, tags []string, visits *pb.Visits, sign uint64) {
+	change := l.journal.zero()
 	addTally(change, visits, sign)
 	key, tally := make([]byte, 0, 128), appendTally(make([]byte, 0, 128), change)
 	for _, tag := range tags {
 		key = appendSumKey(key[:0], tag, schema.DomainOf(link))
-		m.sums.changes[string(key)] = append(m.sums.changes[string(key)], tally...)
+		l.journal.changes[string(key)] = append(l.journal.changes[string(key)], tally...)
 	}
 }
 
-// moveVisits moves all visits of a link from the sums of old to those of link. It returns its work in the unit
-// of buildStep.
-func (m *Machine) moveVisits(key string, old, link *pb.Link) (work int) {
+// MoveSums moves all visits of a link from the sums of old to those of link. It returns its work, in rows
+// of an index.
+func (l *Ledger) MoveSums(key string, old, link *pb.Link) (work int) {
 	without := func(a, b *pb.Link) []string {
 		others := sumsOf(b)
 		return slices.DeleteFunc(sumsOf(a), func(tag string) bool { return slices.Contains(others, tag) })
@@ -141,32 +146,32 @@ func (m *Machine) moveVisits(key string, old, link *pb.Link) (work int) {
 	if len(from)+len(to) == 0 {
 		return 0
 	}
-	value, ok := m.tx.Batch.Get(store.LinkVisits, []byte(key))
+	value, ok := l.tx.Batch.Get(store.LinkVisits, []byte(key))
 	if !ok {
 		return 1
 	}
 	var row visitRow
-	m.tx.Fail(row.decode(value))
-	m.changeSums(key, from, &row.counts, minus)
-	m.changeSums(key, to, &row.counts, plus)
+	l.tx.Fail(row.decode(value))
+	l.changeSums(key, from, &row.counts, minus)
+	l.changeSums(key, to, &row.counts, plus)
 	work = (len(from) + len(to)) * (2 + len(value)/1024)
-	m.sums.work += work
+	l.journal.work += work
 	return work
 }
 
-// writeSums writes the changes of the current entry.
-func (m *Machine) writeSums() {
-	j := &m.sums
+// WriteSums writes the changes of the current entry.
+func (l *Ledger) WriteSums() {
+	j := &l.journal
 	if len(j.changes) == 0 {
 		return
 	}
-	m.settleOldest()
+	l.settleOldest()
 	var row, tally []byte
 	for _, key := range slices.Sorted(maps.Keys(j.changes)) {
 		change := j.zero()
-		m.tx.Fail(addEncoded(change, j.changes[key]))
+		l.tx.Fail(addEncoded(change, j.changes[key]))
 		if tally = appendTally(tally[:0], change); len(tally) > maxJournalChange || len(row) > maxJournalRow {
-			m.addToSum(key, tally)
+			l.addToSum(key, tally)
 			continue
 		}
 		kind := laterChange
@@ -178,34 +183,34 @@ func (m *Machine) writeSums() {
 		row = binary.AppendUvarint(row, uint64(protowire.SizeBytes(len(key))+len(tally)))
 		row = append(protowire.AppendString(row, key), tally...)
 	}
-	m.tx.Batch.Put(store.VisitSums, journalKey(j.oldest), row)
+	l.tx.Batch.Put(store.VisitSums, journalKey(j.oldest), row)
 	clear(j.changes)
 	j.oldest = (j.oldest + 1) % journalRows
-	m.tx.Batch.Put(store.VisitSums, journalHead, []byte{byte(j.oldest)})
+	l.tx.Batch.Put(store.VisitSums, journalHead, []byte{byte(j.oldest)})
 }
 
-func (m *Machine) settleOldest() {
-	row, _ := m.tx.Batch.Get(store.VisitSums, journalKey(m.sums.oldest))
+func (l *Ledger) settleOldest() {
+	row, _ := l.tx.Batch.Get(store.VisitSums, journalKey(l.journal.oldest))
 	err := eachChange(slices.Clone(row), func(first bool, key, _ []byte) {
 		if first {
-			tallies := m.sums.pending[string(key)]
-			delete(m.sums.pending, string(key))
-			m.addToSum(string(key), tallies)
+			tallies := l.journal.pending[string(key)]
+			delete(l.journal.pending, string(key))
+			l.addToSum(string(key), tallies)
 		}
 	})
-	m.tx.Fail(err)
+	l.tx.Fail(err)
 }
 
 // addToSum adds encoded tallies to the row of a sum. A sum without visits has no row.
-func (m *Machine) addToSum(key string, tallies []byte) {
-	sum := m.sums.zero()
-	row, _ := m.tx.Batch.Get(store.VisitSums, []byte(key))
-	m.tx.Fail(cmp.Or(addEncoded(sum, row), addEncoded(sum, tallies)))
-	if sum.Visits == 0 && m.sums.pending[key] == nil {
-		m.tx.Batch.Delete(store.VisitSums, []byte(key))
+func (l *Ledger) addToSum(key string, tallies []byte) {
+	sum := l.journal.zero()
+	row, _ := l.tx.Batch.Get(store.VisitSums, []byte(key))
+	l.tx.Fail(cmp.Or(addEncoded(sum, row), addEncoded(sum, tallies)))
+	if sum.Visits == 0 && l.journal.pending[key] == nil {
+		l.tx.Batch.Delete(store.VisitSums, []byte(key))
 		return
 	}
 	daysOf(sum).trim(0, maxSumDays)
-	m.expireHours(sum)
-	m.tx.Batch.Put(store.VisitSums, []byte(key), appendTally(nil, sum))
+	l.expireHours(sum)
+	l.tx.Batch.Put(store.VisitSums, []byte(key), appendTally(nil, sum))
 }

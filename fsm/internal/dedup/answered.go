@@ -1,4 +1,4 @@
-package fsm
+package dedup
 
 import (
 	"cmp"
@@ -14,8 +14,8 @@ import (
 
 // Answered returns, for each command, the stored answer that Apply would repeat for it at a time in Unix
 // milliseconds, or nil if there is none. It finds answers by idempotency key, or else by request id.
-func (m *Machine) Answered(commands []*pb.Command, now int64) ([]*pb.Result, error) {
-	view, err := m.db.View()
+func Answered(db *store.DB, commands []*pb.Command, now int64) ([]*pb.Result, error) {
+	view, err := db.View()
 	if err != nil {
 		return nil, err
 	}
@@ -27,7 +27,7 @@ func (m *Machine) Answered(commands []*pb.Command, now int64) ([]*pb.Result, err
 		return nil, err
 	}
 	results := make([]*pb.Result, len(commands))
-	sessions := map[uint64]map[uint64]kept{}
+	sessions := map[uint64]map[uint64]answer{}
 	for i, cmd := range commands {
 		cmd = proto.CloneOf(cmd) // the answer to a creation is built in its command
 		if key := cmd.Idempotency; key != nil {
@@ -51,12 +51,12 @@ func (m *Machine) Answered(commands []*pb.Command, now int64) ([]*pb.Result, err
 }
 
 // readAnswers returns the stored answers of a session by the numbers of their requests.
-func readAnswers(rows schema.Reader, session uint64) (answers map[uint64]kept, err error) {
-	answers = map[uint64]kept{}
+func readAnswers(rows schema.Reader, session uint64) (answers map[uint64]answer, err error) {
+	answers = map[uint64]answer{}
 	rows.Scan(store.Requests, requestKey(session, 0), requestKey(session, math.MaxUint64), func(key, value []byte) bool {
 		row := &pb.Answers{}
 		if err = proto.Unmarshal(value, row); err == nil {
-			err = eachAnswer(key, row, func(seq uint64, k kept) { answers[seq] = k })
+			err = eachAnswer(key, row, func(seq uint64, k answer) { answers[seq] = k })
 		}
 		return err == nil
 	})
@@ -64,13 +64,13 @@ func readAnswers(rows schema.Reader, session uint64) (answers map[uint64]kept, e
 }
 
 // eachAnswer visits the answers in a row of the requests table.
-func eachAnswer(key []byte, row *pb.Answers, visit func(seq uint64, k kept)) error {
+func eachAnswer(key []byte, row *pb.Answers, visit func(seq uint64, k answer)) error {
 	of := &answersRow{index: binary.BigEndian.Uint64(key[8:]), term: row.Term, time: row.Time}
 	if len(key) > 16 {
 		of.part = key[16]
 	}
 	for _, a := range row.Answers {
-		k := kept{row: of, key: a.Key}
+		k := answer{row: of, key: a.Key}
 		if a.Key == "" {
 			k.result = &pb.Result{}
 			if err := proto.Unmarshal(a.Result, k.result); err != nil {

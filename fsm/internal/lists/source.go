@@ -1,4 +1,4 @@
-package fsm
+package lists
 
 import (
 	"cmp"
@@ -10,38 +10,33 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/tally"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// listReader reads one snapshot. It bypasses the cache, so that a long list does not evict the links that
+// reader reads one snapshot. It bypasses the cache, so that a long list does not evict the links that
 // redirects need.
-type listReader struct{ *store.Reader }
+type reader struct{ *store.Reader }
 
-// row decodes a row. It leaves into empty if there is none.
-func (r listReader) row(t store.Table, key []byte, into proto.Message) error {
-	value, _, err := r.Get(t, key)
-	return cmp.Or(err, proto.Unmarshal(value, into))
-}
-
-func (r listReader) links() (uint64, error) {
+func (r reader) links() (uint64, error) {
 	state := &pb.ClusterState{}
-	err := r.row(store.Meta, schema.StateKey, state)
+	err := schema.GetRow(r, store.Meta, schema.StateKey, state)
 	return state.Links, err
 }
 
-func (r listReader) visits(key string) (uint64, error) {
+func (r reader) visits(key string) (uint64, error) {
 	row, _, err := r.Get(store.LinkVisits, []byte(key))
 	if err != nil {
 		return 0, err
 	}
-	return totalVisits(row)
+	return tally.Total(row)
 }
 
 // need returns an *IndexError unless the index is complete.
-func (r listReader) need(x listIndex) error {
+func (r reader) need(x index) error {
 	build := &pb.IndexBuild{}
-	if err := r.row(store.LinkLists, x.buildKey(), build); err != nil || build.Complete {
+	if err := schema.GetRow(r, store.LinkLists, x.buildKey(), build); err != nil || build.Complete {
 		return err
 	}
 	links, err := r.links()
@@ -53,13 +48,13 @@ func (r listReader) need(x listIndex) error {
 
 // source is the list that supplies the candidates for a query.
 type source struct {
-	index listIndex
+	index index
 	name  string // of the owner or tag
 }
 
 // chooseSource returns the list of the query's rarest tag, else that of its owner, else that of all links.
 func (l *listing) chooseSource() (source, error) {
-	s := source{index: listIndex(l.Order)}
+	s := source{index: index(l.Order)}
 	switch {
 	case len(l.Keys) > 0:
 		return source{}, nil
@@ -85,7 +80,7 @@ func (l *listing) chooseSource() (source, error) {
 		return l.inDomain(s)
 	}
 	err := l.need(s.index)
-	if l.MayScan && l.Order == ByKey && errors.Is(err, ErrIndexBuilding) {
+	if l.MayScan && l.Order == ByKey && errors.Is(err, ErrBuilding) {
 		return source{}, nil
 	}
 	return s, err
@@ -148,7 +143,7 @@ func (l *listing) eachFrom(s source, from, end string, visit candidate) error {
 	return cmp.Or(err, failed)
 }
 
-// eachKey is each for a query that names its links. It accepts the same spellings as Find.
+// eachKey is each for a query that names its links. It accepts the same spellings as Machine.Find.
 func (l *listing) eachKey(after string, visit candidate) error {
 	found := map[string]schema.Row{} // by position
 	for _, key := range l.Keys {
@@ -187,8 +182,8 @@ func idRanges(domain string) []idRange {
 	switch domain {
 	case "":
 		return []idRange{{"", schema.BoundMark}, beyond}
-	case DefaultDomain:
+	case schema.DefaultDomain:
 		return []idRange{{"", schema.DomainMark}, beyond}
 	}
-	return []idRange{{LinkID(domain, ""), LinkID(domain, "\xff")}}
+	return []idRange{{schema.LinkID(domain, ""), schema.LinkID(domain, "\xff")}}
 }

@@ -1,9 +1,10 @@
-package fsm
+package lists
 
 import (
 	"cmp"
 	"errors"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -39,14 +40,14 @@ func (l *listing) total(s source) (total uint64, exact bool, err error) {
 // counter returns an upper bound for the total, and whether it is the total.
 func (l *listing) counter(s source) (count uint64, exact bool, err error) {
 	if s.index.scope() == ofTag {
-		if err := l.need(tagCounts.in(l.Domain)); !errors.Is(err, ErrIndexBuilding) {
+		if err := l.need(tagCounts.in(l.Domain)); !errors.Is(err, ErrBuilding) {
 			count, failed := l.tagCount(l.Domain, s.name)
 			return count, l.Conditions() == 1, cmp.Or(err, failed)
 		}
 	}
 	if l.Owner != "" {
 		owner := &pb.Owner{}
-		err = l.row(store.Owners, []byte(l.Owner), owner)
+		err = schema.GetRow(l, store.Owners, []byte(l.Owner), owner)
 		return owner.Links, l.Conditions() == 1 && l.Domain == "", err
 	}
 	count, err = l.linksIn(l.Domain)

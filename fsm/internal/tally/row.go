@@ -1,4 +1,4 @@
-package fsm
+package tally
 
 import (
 	"cmp"
@@ -30,16 +30,16 @@ type countedName struct {
 	count uint64
 }
 
-// addToRow returns an encoded row with more visits, and the number of visits that it had.
-func (m *Machine) addToRow(value []byte, add *pb.Visits) (_ []byte, before uint64, err error) {
-	row := &m.visitRow
+// addToRow is AddToRow without decoding the maps of names.
+func (l *Ledger) addToRow(value []byte, add *pb.Visits) (_ []byte, before uint64, err error) {
+	row := &l.row
 	if err := row.decode(value); err != nil {
 		return nil, 0, err
 	}
 	before = row.counts.Visits
 	mergeCounts(&row.counts, add)
 	addHoursAndCountries(&row.counts, add, plus)
-	m.expireHours(&row.counts)
+	l.expireHours(&row.counts)
 	value, err = schema.Append(make([]byte, 0, len(value)+128), &row.counts)
 	for i, names := range [...]map[string]uint64{add.Referrers, add.Browsers, add.Systems} {
 		row.names[i] = row.names[i].with(names)
@@ -110,12 +110,12 @@ func eachField(message []byte, visit func(number protowire.Number, field, conten
 
 // with is addNames for a list. It sorts new names, because their order enters the hash chain.
 func (l nameList) with(add map[string]uint64) nameList {
-	if len(add) > 2*maxVisitNames { // too many for a linear search
+	if len(add) > 2*maxNames { // too many for a linear search
 		return l.frequent(add)
 	}
 	had := len(l)
 	for name, count := range add {
-		if len(name) > maxVisitName {
+		if len(name) > maxName {
 			name = ""
 		}
 		if at := l.index(name); at >= 0 {
@@ -124,7 +124,7 @@ func (l nameList) with(add map[string]uint64) nameList {
 			l = append(l, countedName{[]byte(name), count})
 		}
 	}
-	if len(l) > had && len(l) > maxVisitNames {
+	if len(l) > had && len(l) > maxNames {
 		return l.frequent(nil)
 	}
 	l[had:].sort()

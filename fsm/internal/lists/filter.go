@@ -1,4 +1,4 @@
-package fsm
+package lists
 
 import (
 	"bytes"
@@ -17,7 +17,7 @@ import (
 // LinkState says whether a link redirects, and if not, why.
 type LinkState uint8
 
-// The states of a link. Each link has one, see Unusable.
+// The states of a link. Each link has one, see schema.Unusable.
 const (
 	Active LinkState = iota + 1
 	Scheduled
@@ -34,7 +34,7 @@ type LinkFilter struct {
 	Tags  []string // all of these tags
 	Texts []string // each of these in the key, URL, title or a tag, ignoring case
 	Owner string
-	// Domain is a name or DefaultDomain. It limits where the conditions apply, and does not count as one.
+	// Domain is a name or schema.DefaultDomain. It limits where the conditions apply, and does not count as one.
 	Domain string
 
 	CreatedSince, CreatedBefore int64
@@ -46,14 +46,14 @@ type LinkFilter struct {
 
 // Matches reports whether the filter selects a link.
 func (f LinkFilter) Matches(id string, link *pb.Link) bool {
-	_, key := SplitID(id)
+	_, key := schema.SplitID(id)
 	for _, s := range f.searches() {
 		has := func(value string) bool { return s.isIn([]byte(value)) }
 		if !has(key) && !has(link.Url) && !has(link.Title) && !slices.ContainsFunc(link.Tags, has) {
 			return false
 		}
 	}
-	return (len(f.Keys) == 0 || slices.Contains(f.Keys, id)) && InDomain(id, f.Domain) && f.accepts(link)
+	return (len(f.Keys) == 0 || slices.Contains(f.Keys, id)) && schema.InDomain(id, f.Domain) && f.accepts(link)
 }
 
 // accepts checks all conditions but Keys, Texts and Domain.
@@ -88,7 +88,7 @@ func (f *LinkFilter) searches() []linkSearch {
 
 // match returns the link in a row, or nil if it is deleted or the filter does not select it.
 func (l *listing) match(key, row []byte) (link *pb.Link, deleted bool, err error) {
-	if l.Domain != "" && !InDomain(string(key), l.Domain) {
+	if l.Domain != "" && !schema.InDomain(string(key), l.Domain) {
 		return nil, false, nil
 	}
 	key = key[bytes.IndexByte(key, '/')+1:] // without the domain

@@ -1,4 +1,4 @@
-package fsm
+package webhooks
 
 import (
 	"encoding/binary"
@@ -19,22 +19,22 @@ const (
 )
 
 func periodKey(id string, period uint64, link string) []byte {
-	return append(binary.BigEndian.AppendUint64(webhookKey(webhookVisitRows, id), period), link...)
+	return append(binary.BigEndian.AppendUint64(rowKey(visitRows, id), period), link...)
 }
 
-// countForWebhooks adds visits of a link to the current period of the webhooks that want them.
-func (m *Machine) countForWebhooks(link string, add *pb.Visits) error {
-	for _, h := range m.hooks.all {
+// CountVisits adds visits of a link to the current period of the webhooks that want them.
+func (t *Table) CountVisits(link string, add *pb.Visits) error {
+	for _, h := range t.all {
 		if add.Visits == 0 || !h.wants(pb.WebhookEvent_VISITS, link) {
 			continue
 		}
-		key, row := periodKey(h.Id, h.period(m.tx.State.Clock), link), &pb.WebhookVisits{}
-		if _, err := m.tx.Get(store.Webhooks, key, row); err != nil {
+		key, row := periodKey(h.Id, h.period(t.tx.State.Clock), link), &pb.WebhookVisits{}
+		if _, err := t.tx.Get(store.Webhooks, key, row); err != nil {
 			return err
 		}
 		row.Visits += add.Visits
 		row.Bots += add.Bots
-		m.tx.Put(store.Webhooks, key, row)
+		t.tx.Put(store.Webhooks, key, row)
 	}
 	return nil
 }
@@ -59,12 +59,12 @@ func (h *webhook) period(now int64) uint64 {
 }
 
 // queueVisits turns the next rows of the oldest period into an event.
-func (m *Machine) queueVisits(h *webhook) (err error) {
+func (t *Table) queueVisits(h *webhook) (err error) {
 	p := h.Periods[0]
 	event := &pb.WebhookEvent{Type: pb.WebhookEvent_VISITS, From: p.From, To: p.To}
 	from, to := periodKey(h.Id, p.Number, p.Next), periodKey(h.Id, p.Number+1, "")
 	p.Next = ""
-	m.tx.Batch.Scan(store.Webhooks, from, to, func(key, value []byte) bool {
+	t.tx.Batch.Scan(store.Webhooks, from, to, func(key, value []byte) bool {
 		link := string(key[len(to):])
 		if len(event.Visits) == linksPerEvent {
 			p.Next = link
@@ -73,14 +73,14 @@ func (m *Machine) queueVisits(h *webhook) (err error) {
 		row := &pb.WebhookVisits{}
 		err = proto.Unmarshal(value, row)
 		row.Key, event.Visits = link, append(event.Visits, row)
-		m.tx.Batch.Delete(store.Webhooks, key)
+		t.tx.Batch.Delete(store.Webhooks, key)
 		return err == nil
 	})
 	if p.Next == "" {
 		h.Periods = h.Periods[1:]
 	}
 	if !h.Deleted {
-		m.offerEvent(h, event)
+		t.offerEvent(h, event)
 	}
 	return err
 }

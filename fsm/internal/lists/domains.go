@@ -1,9 +1,9 @@
-package fsm
+package lists
 
 import (
-	"cmp"
 	"errors"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/domains"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -12,41 +12,25 @@ import (
 // In key order, the links of a domain are a range of each list. Other orders and the counts of tags have a second
 // index, with the flag perDomain.
 
-// domain returns the row of a domain with its number of links. It is empty if there is no such domain.
-func (r listReader) domain(name string) (*pb.Domain, error) {
-	row, state := &pb.Domain{}, &pb.ClusterState{}
-	err := cmp.Or(r.row(store.Domains, []byte(name), row), r.row(store.Meta, schema.StateKey, state))
-	row.Name = name
-	return withLinks(row, state), err
-}
-
 // linksIn returns the number of links in a domain, or of all links for "".
-func (r listReader) linksIn(domain string) (uint64, error) {
+func (r reader) linksIn(domain string) (uint64, error) {
 	if domain == "" {
 		return r.links()
 	}
-	row, err := r.domain(domain)
+	row, err := domains.Read(r.Reader, domain)
 	return row.Links, err
 }
 
 // narrowing returns "" for the default domain while it has all links, so that it needs no indexes of its own.
-func (r listReader) narrowing(domain string) (string, error) {
-	if domain != DefaultDomain {
+func (r reader) narrowing(domain string) (string, error) {
+	if domain != schema.DefaultDomain {
 		return domain, nil
 	}
 	state := &pb.ClusterState{}
-	if err := r.row(store.Meta, schema.StateKey, state); err != nil || state.DomainLinks == 0 {
+	if err := schema.GetRow(r, store.Meta, schema.StateKey, state); err != nil || state.DomainLinks == 0 {
 		return "", err
 	}
 	return domain, nil
-}
-
-// in returns the variant of the index for a domain, or for all links if domain is "".
-func (x listIndex) in(domain string) listIndex {
-	if domain != "" {
-		return x | perDomain
-	}
-	return x
 }
 
 // inDomain returns the list that has only the links of the query's domain. While that is being built, the list

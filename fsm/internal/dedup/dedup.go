@@ -1,0 +1,100 @@
+// Package dedup gives a repeated command one effect and one answer. It keeps the tables sessions, requests, idempotency
+// and idempotency_expiry, and counts the idempotency records in the cluster's state.
+//
+// There are two kinds of repetition. A front end retries a command after an election, with the same request id: its
+// session keeps the answer until the front end acknowledges it, and the front end must retry within [SessionIdle]. A
+// client repeats a request with the same idempotency key: a record keeps the answer for [RecordKept].
+package dedup
+
+import (
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Filter stands between the log and the commands' effects. It belongs to the applying goroutine.
+type Filter struct {
+	tx      *txn.Txn
+	execute func(*pb.Command) (*pb.Result, error)
+
+	sessions      map[uint64]*session
+	dirtySessions []*session
+	swept         int64 // minute of the last sweep of sessions
+}
+
+// New returns a Filter that has yet to be loaded. It calls execute for each command that has not been answered before.
+func New(tx *txn.Txn, execute func(*pb.Command) (*pb.Result, error)) *Filter {
+	return &Filter{tx: tx, execute: execute}
+}
+
+// Apply applies cmd, unless it has been applied before: then it returns the answer given then.
+func (f *Filter) Apply(cmd *pb.Command) (*pb.Result, error) {
+	id := cmd.Request
+	if id == nil {
+		return f.applyIdempotent(cmd)
+	}
+	s := f.session(id)
+	f.forgetAnswered(s, id.Answered)
+	if id.Seq < s.row.Answered {
+		// A late copy: the front end has received the answer or has given up.
+		return refusal.New(pb.Code_OUTCOME_UNKNOWN, "request %x-%d was closed by its sender", id.Session, id.Seq), nil
+	}
+	if k, ok := s.answers[id.Seq]; ok {
+		return k.repeat(cmd), nil
+	}
+	if len(s.answers) >= MaxSessionResults {
+		return f.stamped(refusal.New(pb.Code_TOO_MANY_RECORDS, "session %x has %d unanswered requests", id.Session, len(s.answers))), nil
+	}
+	result, err := f.applyIdempotent(cmd)
+	if err != nil {
+		return nil, err
+	}
+	if !isTransient(result) {
+		f.keep(s, id.Seq, cmd, result)
+	}
+	return result, nil
+}
+
+// Recall returns the answers to an entry that was already applied, before a restart or as part of a restore.
+func (f *Filter) Recall(entry *pb.Entry) []*pb.Result {
+	results := make([]*pb.Result, len(entry.Commands))
+	for i, cmd := range entry.Commands {
+		results[i] = refusal.New(pb.Code_OUTCOME_UNKNOWN, "applied before, its answer is gone")
+		if s := f.sessions[cmd.Request.GetSession()]; s != nil {
+			if k, ok := s.answers[cmd.Request.GetSeq()]; ok {
+				results[i] = k.repeat(cmd)
+			}
+		}
+	}
+	return results
+}
+
+// Sweep removes idle sessions, and up to limit expired idempotency records.
+func (f *Filter) Sweep(limit int) {
+	f.sweepSessions()
+	f.SweepRecords(f.tx.SweepBy(), limit)
+}
+
+// isTransient reports whether the leader may retry the command after fixing the cause of the refusal.
+// Such results are not stored.
+func isTransient(r *pb.Result) bool {
+	switch r.Code {
+	case pb.Code_NOT_ENOUGH_UNUSED, pb.Code_GENERATED_KEY_BOUND, pb.Code_NOT_STAGED, pb.Code_NOT_STOPPED, pb.Code_URLS_NOT_INDEXED, pb.Code_ALIASES_NOT_CLAIMED:
+		return true
+	}
+	return false
+}
+
+// stamped sets the log position of a result. From here on a refusal is stored, so its text must
+// be the same on every node.
+func (f *Filter) stamped(r *pb.Result) *pb.Result {
+	if r == nil {
+		return nil
+	}
+	r.Index, r.Term = f.tx.Index, f.tx.Term
+	if r.Detail != "" && f.tx.Uses(cmdset.FixedTexts) {
+		r.Detail = refusal.FixedText(r.Detail)
+	}
+	return r
+}

@@ -1,0 +1,227 @@
+package dedup
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+const (
+	// RecordKept is the minimum time for which a client's idempotency key is kept.
+	RecordKept = 24 * time.Hour
+	// MaxRecords limits the number of stored idempotency keys. Each takes about 100 bytes on disk
+	// and adds 10 us to a restore.
+	MaxRecords = 11_000_000
+	// maxCreations is the limit above which no link can be created with another idempotency key. The
+	// difference to MaxRecords is reserved for other changes during an import.
+	maxCreations = 10_000_000
+	// oldMaxRecords is the limit in version 2 of the command set.
+	oldMaxRecords = 4_000_000
+	// sweepForRoom is the number of expired records that a command removes if the limit has been reached.
+	sweepForRoom = 100
+)
+
+// applyIdempotent applies cmd, unless its idempotency key has been used: then it returns the stored result.
+func (f *Filter) applyIdempotent(cmd *pb.Command) (*pb.Result, error) {
+	key := cmd.Idempotency
+	if key == nil {
+		result, err := f.execute(cmd)
+		return f.stamped(result), err
+	}
+	record := &pb.IdempotencyRecord{}
+	found, err := f.tx.Get(store.Idempotency, []byte(key.Key), record)
+	if err != nil {
+		return nil, err
+	}
+	if found && isExpired(record, f.tx.State, f.tx.Time) { // but not swept yet
+		f.forgetRecord(schema.TimeKey(record.ExpiresAt, []byte(key.Key)))
+		found = false
+	}
+	if found {
+		return f.replay(cmd, record)
+	}
+	remembered, refused := f.roomFor(cmd)
+	if refused != nil {
+		return f.stamped(refused), nil
+	}
+	result, err := f.execute(cmd)
+	if err != nil {
+		return nil, err
+	}
+	if f.stamped(result); isTransient(result) || !remembered {
+		return result, nil
+	}
+	record.Fingerprint = key.Fingerprint
+	stored := result
+	if isCreation(cmd, result) {
+		stored = &pb.Result{Index: result.Index, Term: result.Term, Key: result.Key, Link: &pb.Link{CreatedAt: result.Link.CreatedAt}}
+	}
+	record.Result, err = schema.Marshal(stored)
+	if err != nil {
+		return nil, err
+	}
+	record.Session, record.Seq = cmd.Request.GetSession(), cmd.Request.GetSeq()
+	record.ExpiresAt = f.tx.State.Clock + RecordKept.Milliseconds()
+	f.tx.Put(store.Idempotency, []byte(key.Key), record)
+	f.tx.Batch.Put(store.IdempotencyExpiry, schema.TimeKey(record.ExpiresAt, []byte(key.Key)), nil)
+	f.tx.State.IdempotencyRecords++
+	return result, nil
+}
+
+// isExpired reports whether a record no longer answers a request that the leader has received at a time.
+func isExpired(record *pb.IdempotencyRecord, state *pb.ClusterState, now int64) bool {
+	if version := cmdset.Of(state); version < cmdset.ExpiryByEntryTime {
+		return version >= cmdset.RecordLimits && record.ExpiresAt <= state.Clock
+	}
+	if record.ExpiresAt <= max(now, state.DueBy) {
+		return true
+	}
+	// A quarantine outlasts the records of its keys, unless a wrong clock has ended it.
+	result := &pb.Result{}
+	return proto.Unmarshal(record.Result, result) == nil && len(result.Grants) > 0 && result.Index <= state.ReissuedTo
+}
+
+// EstimateReissued sets ReissuedTo, which versions before 7 did not keep. It covers the records that are still stored
+// although a quarantine of their keys can have ended: if the clock is wrong, they become valid again.
+func (f *Filter) EstimateReissued(quarantine time.Duration) {
+	overdue := schema.TimeKey(max(0, f.tx.State.Clock-(quarantine-RecordKept).Milliseconds()+1), nil)
+	first := func(from, to []byte) (key []byte) {
+		f.tx.Batch.Scan(store.IdempotencyExpiry, from, to, func(row, _ []byte) bool {
+			key = slices.Clone(row[8:])
+			return false
+		})
+		return key
+	}
+	if first(nil, overdue) == nil {
+		return
+	}
+	next := &pb.Result{Index: f.tx.Index} // records expire in the order of their entries
+	if key := first(overdue, nil); key != nil {
+		record := &pb.IdempotencyRecord{}
+		if err := cmp.Or(schema.ReadRow(f.tx.Batch, store.Idempotency, key, record), proto.Unmarshal(record.Result, next)); err != nil {
+			f.tx.Fail(fmt.Errorf("table %s: %w", store.Idempotency, err))
+		}
+	}
+	f.tx.State.ReissuedTo = next.Index - 1
+}
+
+// roomFor reports whether the answer to cmd will be stored. It returns a refusal if the answer would have to
+// be stored but there is no room for it.
+func (f *Filter) roomFor(cmd *pb.Command) (remembered bool, refused *pb.Result) {
+	if cmd.GetBeginRestore() != nil { // the key is for the outcome of the job
+		return false, nil
+	}
+	if !f.tx.Uses(cmdset.RecordLimits) {
+		if f.tx.State.IdempotencyRecords >= oldMaxRecords {
+			refused = refusal.New(pb.Code_TOO_MANY_RECORDS, "%d keys; they are kept for %s", f.tx.State.IdempotencyRecords, RecordKept)
+		}
+		return true, refused
+	}
+	limit := uint64(MaxRecords)
+	if cmd.GetCreateLink() != nil {
+		limit = maxCreations
+	}
+	if f.tx.State.IdempotencyRecords >= limit { // some records may have expired without having been swept yet
+		f.SweepRecords(f.tx.Now(), sweepForRoom)
+	}
+	switch {
+	case f.tx.State.IdempotencyRecords < limit:
+		return true, nil
+	case cmd.GetRestoreBackup() != nil: // restores are rare, and repeating one would undo all changes made since
+		return true, nil
+	case cmd.GetDeleteLink() != nil, cmd.GetRevokeToken() != nil: // a retry finds nothing left to do, which is harmless
+		return false, nil
+	}
+	return false, refusal.New(pb.Code_TOO_MANY_RECORDS, "%d, each for %s: send the request without one, or again when the oldest are forgotten",
+		f.tx.State.IdempotencyRecords, RecordKept)
+}
+
+func (f *Filter) replay(cmd *pb.Command, record *pb.IdempotencyRecord) (*pb.Result, error) {
+	result, err := recordedAnswer(cmd, record)
+	if result.GetCode() == pb.Code_IDEMPOTENCY_MISMATCH && result.Index == 0 {
+		f.stamped(result)
+	}
+	return result, err
+}
+
+// recordedAnswer returns the answer in the record, or a refusal if it belongs to another request.
+func recordedAnswer(cmd *pb.Command, record *pb.IdempotencyRecord) (*pb.Result, error) {
+	if !bytes.Equal(record.Fingerprint, cmd.Idempotency.Fingerprint) {
+		key, _, _ := strings.Cut(cmd.Idempotency.Key, "\x01") // in the form in which the client sent it
+		return refusal.New(pb.Code_IDEMPOTENCY_MISMATCH, "%q", key), nil
+	}
+	result := &pb.Result{}
+	if err := proto.Unmarshal(record.Result, result); err != nil {
+		return nil, err
+	}
+	if isCreation(cmd, result) {
+		recreated(cmd, result, result.Link.CreatedAt)
+	}
+	// A retry by the front end itself, for example after an election, is not a replay.
+	result.Replayed = cmd.Request == nil || record.Session != cmd.Request.Session || record.Seq != cmd.Request.Seq
+	return result, nil
+}
+
+// SweepRecords removes up to limit records that had expired at a time.
+func (f *Filter) SweepRecords(by int64, limit int) {
+	for _, key := range f.tx.DueRows(store.IdempotencyExpiry, by, limit) {
+		f.forgetRecord(key)
+	}
+}
+
+// forgetRecord deletes the idempotency record that belongs to a row of idempotency_expiry.
+func (f *Filter) forgetRecord(expiry []byte) {
+	f.tx.Batch.Delete(store.IdempotencyExpiry, expiry)
+	f.tx.Batch.Delete(store.Idempotency, expiry[8:])
+	f.tx.State.IdempotencyRecords--
+}
+
+// ForgetTakes deletes the idempotency records of requests that took keys in entries that may never have been
+// committed. The lost nodes may have issued the same keys to other callers.
+func (f *Filter) ForgetTakes(committed uint64) error {
+	var taken [][]byte
+	var failed error
+	f.tx.Batch.Scan(store.Idempotency, nil, nil, func(key, value []byte) bool {
+		record, result := &pb.IdempotencyRecord{}, &pb.Result{}
+		if failed = proto.Unmarshal(value, record); failed == nil {
+			failed = proto.Unmarshal(record.Result, result)
+		}
+		if failed == nil && result.Index > committed && len(result.Grants) > 0 {
+			taken = append(taken, schema.TimeKey(record.ExpiresAt, key))
+		}
+		return failed == nil
+	})
+	for _, key := range taken {
+		f.forgetRecord(key)
+	}
+	return errors.Join(failed, f.tx.Batch.Err())
+}
+
+// RestampRecords is the part of SetClock that corrects the records that would be kept for longer than a new one. It
+// asks spend before it changes one.
+func (f *Filter) RestampRecords(now int64, spend func() bool) error {
+	latest := now + RecordKept.Milliseconds()
+	for _, row := range f.tx.Rows(store.IdempotencyExpiry, schema.TimeKey(latest+1, nil), nil, spend) {
+		key, record := row.Key[8:], &pb.IdempotencyRecord{}
+		if _, err := f.tx.Get(store.Idempotency, key, record); err != nil {
+			return err
+		}
+		record.ExpiresAt = latest
+		f.tx.Put(store.Idempotency, key, record)
+		f.tx.Batch.Delete(store.IdempotencyExpiry, row.Key)
+		f.tx.Batch.Put(store.IdempotencyExpiry, schema.TimeKey(latest, key), nil)
+	}
+	return nil
+}

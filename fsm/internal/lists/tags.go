@@ -1,0 +1,120 @@
+package lists
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/tally"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// TagQuery selects a page of tags, in the order of their bytes.
+type TagQuery struct {
+	After string // only tags after this one
+	Limit int
+	Text  string // only tags that contain this text, ignoring case
+
+	Domain string // only counts the links of this domain, as in LinkFilter
+}
+
+// TagCounts returns tags with their numbers of links, and the tag after which the next page starts, or "" on the
+// last page. It returns an *IndexError until all links have been counted.
+func TagCounts(db *store.DB, q TagQuery) (page []tally.NamedCount, next string, err error) {
+	r, err := db.Reader()
+	if err != nil {
+		return nil, "", err
+	}
+	defer r.Close()
+	if q.Domain, err = (reader{r}).narrowing(q.Domain); err != nil {
+		return nil, "", err
+	}
+	if err := (reader{r}).need(tagCounts.in(q.Domain)); err != nil {
+		return nil, "", err
+	}
+	search, left, last := linkSearch{text: []byte(strings.ToLower(q.Text))}, maxVisited, ""
+	tagAt := len(tagCountKey(q.Domain, ""))
+	err = r.Scan(store.LinkLists, successor(tagCountKey(q.Domain, q.After)), tagCountKey(q.Domain, "\xff"), func(key, value []byte) bool {
+		if left == 0 || len(page) == q.Limit {
+			next = last
+			return false
+		}
+		if left, last = left-1, string(key[tagAt:]); search.isIn(key[tagAt:]) {
+			count, _ := binary.Uvarint(value)
+			page = append(page, tally.NamedCount{last, count})
+		}
+		return true
+	})
+	return page, next, err
+}
+
+// tagCount returns the number of links with a tag, as far as they have been counted.
+func (r reader) tagCount(domain, tag string) (uint64, error) {
+	value, _, err := r.Get(store.LinkLists, tagCountKey(domain, tag))
+	count, _ := binary.Uvarint(value)
+	return count, err
+}
+
+// Tags returns up to limit tags in alphabetical order, starting with the first one greater than after. Each
+// tag takes one seek, no matter how many links have it.
+func Tags(db *store.DB, after string, limit int) (tags []string, err error) {
+	var from []byte
+	if after != "" {
+		from = append([]byte(after), 1)
+	}
+	for found := true; found && len(tags) < limit; {
+		found = false
+		err = db.Scan(store.LinkTags, from, nil, func(row, _ []byte) bool {
+			tag, _, _ := bytes.Cut(row, []byte{0})
+			tags, from, found = append(tags, string(tag)), append(bytes.Clone(tag), 1), true
+			return false
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return tags, nil
+}
+
+// SumVisits returns the visits of the links in a domain that have a tag; "" means all domains, or all links.
+// It returns an *IndexError until all links have been added up.
+func SumVisits(db *store.DB, domain, tag string) (sum *pb.Visits, err error) {
+	r, err := db.Reader()
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	if err := (reader{r}).need(visitSums); err != nil {
+		return nil, err
+	}
+	err = tally.EachSum(r, domain, []string{tag}, func(_ string, v *pb.Visits) error {
+		sum = v
+		return nil
+	})
+	return sum, err
+}
+
+// TagTotal is the number of links with a tag, and of their visits.
+type TagTotal struct{ Links, Visits, Bots uint64 }
+
+// TagTotals returns the totals of each tag in a domain, or an *IndexError like SumVisits.
+func TagTotals(db *store.DB, domain string, tags []string) (totals []TagTotal, err error) {
+	snapshot, err := db.Reader()
+	if err != nil {
+		return nil, err
+	}
+	defer snapshot.Close()
+	r := reader{snapshot}
+	domain, err = r.narrowing(domain)
+	if err := cmp.Or(err, r.need(visitSums), r.need(tagCounts.in(domain))); err != nil {
+		return nil, err
+	}
+	err = tally.EachSum(snapshot, domain, tags, func(tag string, v *pb.Visits) error {
+		links, err := r.tagCount(domain, tag)
+		totals = append(totals, TagTotal{links, v.Visits, v.Bots})
+		return err
+	})
+	return totals, err
+}

@@ -1,0 +1,95 @@
+package tally
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// Misses are visits to keys without a link. Each domain counts them in a row of link_visits, under a key that no
+// link has. Before version 6 there was only ClusterState.Misses, which no backup contains.
+
+const missMark = "\x00"
+
+func missKey(domain string) []byte { return []byte(missMark + domain) }
+
+// IsMissKey reports whether a key of link_visits is that of a domain's misses.
+func IsMissKey(key string) bool { return strings.HasPrefix(key, missMark) }
+
+// AdoptMisses gives the default domain the misses from before version 6.
+func (l *Ledger) AdoptMisses() {
+	if l.tx.State.Misses > 0 {
+		l.tx.Put(store.LinkVisits, missKey(schema.DefaultDomain), &pb.Visits{Visits: l.tx.State.Misses})
+	}
+}
+
+// AddMisses counts the misses of a command. Those of a domain that does not exist count for the default one.
+func (l *Ledger) AddMisses(op *pb.AddVisits, isDomain func(name string) bool) error {
+	l.tx.State.Misses += op.Misses
+	if op.Misses == 0 || !l.tx.Uses(cmdset.VisitDetails) {
+		return nil
+	}
+	adds, left := map[string]*pb.Visits{schema.DefaultDomain: {}}, op.Misses
+	for _, add := range op.Missed {
+		if add.Visits == nil {
+			continue
+		}
+		if adds[add.Key] == nil && isDomain(add.Key) {
+			adds[add.Key] = &pb.Visits{}
+		}
+		addTally(cmp.Or(adds[add.Key], adds[schema.DefaultDomain]), add.Visits, plus)
+		left -= min(left, add.Visits.Visits)
+	}
+	adds[schema.DefaultDomain].Visits += left // from a node that did not know of the upgrade yet
+	for _, domain := range slices.Sorted(maps.Keys(adds)) {
+		value, _ := l.tx.Batch.Get(store.LinkVisits, missKey(domain))
+		value, _, err := l.addToRow(value, adds[domain])
+		if err != nil {
+			return err
+		}
+		l.tx.Batch.Put(store.LinkVisits, missKey(domain), value)
+	}
+	return nil
+}
+
+// DeleteMisses deletes the misses of a domain, or of all domains for "".
+func (l *Ledger) DeleteMisses(domain string) (_ *pb.Result, err error) {
+	result := &pb.Result{Key: string(missKey(domain))} // a restore drops the idempotency records that have a key
+	from, to := domainRows(missKey(""), domain)
+	l.tx.Batch.Scan(store.LinkVisits, from, to, func(key, row []byte) bool {
+		var visits uint64
+		visits, err = Total(row)
+		result.Count += visits
+		l.tx.Batch.Delete(store.LinkVisits, key)
+		return err == nil
+	})
+	return result, err
+}
+
+// DropDomain deletes the misses of a deleted domain.
+func (l *Ledger) DropDomain(domain string) { l.tx.Batch.Delete(store.LinkVisits, missKey(domain)) }
+
+// Misses returns the misses of a domain, or of all domains for "".
+func Misses(db *store.DB, domain string) (*pb.Visits, error) {
+	r, err := db.Reader()
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	sum := &pb.Visits{}
+	err = eachDomain(r, store.LinkVisits, missKey(""), domain, func(value []byte) error {
+		row := &pb.Visits{}
+		err := proto.Unmarshal(value, row)
+		addTally(sum, row, plus)
+		return err
+	})
+	return sum, err
+}

@@ -1,0 +1,77 @@
+package tally
+
+import (
+	"cmp"
+	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// EachSum visits the sums of tags in a domain; "" means all links, or all domains. It reads the journal once.
+func EachSum(r *store.Reader, domain string, tags []string, visit func(tag string, sum *pb.Visits) error) error {
+	pending, err := pendingByTag(r, domain, tags)
+	if err != nil {
+		return err
+	}
+	for _, tag := range tags {
+		sum := &pb.Visits{}
+		err := eachDomain(r, store.VisitSums, appendSumKey(nil, tag, ""), domain, func(row []byte) error { return addEncoded(sum, row) })
+		if err = cmp.Or(err, addEncoded(sum, pending[tag])); err != nil {
+			return err
+		}
+		dropNegative(daysOf(sum))
+		dropNegative(hoursOf(sum))
+		if err := visit(tag, sum); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func pendingByTag(r *store.Reader, domain string, tags []string) (map[string][]byte, error) {
+	pending := make(map[string][]byte, len(tags))
+	for _, tag := range tags {
+		pending[tag] = nil
+	}
+	journal, err := readJournal(r, func(key []byte) bool {
+		tag, n := protowire.ConsumeBytes(key[1:])
+		_, wanted := pending[string(tag)]
+		return wanted && n > 0 && (domain == "" || domain == string(key[1+n:]))
+	})
+	for key, tallies := range journal.pending {
+		tag, _ := protowire.ConsumeString([]byte(key[1:]))
+		pending[tag] = append(pending[tag], tallies...)
+	}
+	return pending, err
+}
+
+// dropNegative removes periods that had expired in a sum when a link that still had them was subtracted.
+func dropNegative(h histogram) {
+	for i, count := range slices.Backward(*h.counts) {
+		if int64(count) < 0 {
+			h.add((*h.keys)[i], -count)
+		}
+	}
+}
+
+// domainRows returns the range of the keys that consist of a prefix and a domain, or any domain for "".
+func domainRows(prefix []byte, domain string) (from, to []byte) {
+	from = append(slices.Clip(prefix), domain...)
+	if domain == "" {
+		return from, append(slices.Clip(from), 0xff)
+	}
+	return from, append(slices.Clip(from), 0)
+}
+
+func eachDomain(r *store.Reader, t store.Table, prefix []byte, domain string, visit func(row []byte) error) error {
+	from, to := domainRows(prefix, domain)
+	var failed error
+	err := r.Scan(t, from, to, func(_, row []byte) bool {
+		failed = visit(row)
+		return failed == nil
+	})
+	return cmp.Or(err, failed)
+}

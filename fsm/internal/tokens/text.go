@@ -1,0 +1,49 @@
+package tokens
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+)
+
+// The text of a token is "kgs_", an id that finds its row, "_" and a secret. The row contains the secret's
+// SHA-256. A plain hash is sufficient because nobody can guess 32 random bytes.
+const (
+	prefix     = "kgs_"
+	idLength   = 8
+	secretSize = 32 // bytes
+	textLength = len(prefix) + idLength + 1 + (secretSize*8+5)/6
+)
+
+// Generate returns a new random token. The machine itself never calls it.
+func Generate() (text string) {
+	var secret [secretSize]byte
+	rand.Read(secret[:])
+	id := make([]byte, 0, idLength)
+	var b [1]byte
+	for len(id) < idLength {
+		rand.Read(b[:])
+		if n := int(b[0] & 63); n < len(keyspace.Base62) { // otherwise some characters would be more likely
+			id = append(id, keyspace.Base62[n])
+		}
+	}
+	return prefix + string(id) + "_" + base64.RawURLEncoding.EncodeToString(secret[:])
+}
+
+// Parse returns the id of a token and the hash of its secret. ok is false if text is not a token.
+func Parse(text string) (id string, hash [sha256.Size]byte, ok bool) {
+	const end = len(prefix) + idLength
+	if len(text) != textLength || text[:len(prefix)] != prefix || text[end] != '_' || !isID(text[len(prefix):end]) {
+		return "", hash, false
+	}
+	var secret [textLength - end - 1]byte // avoids a copy on the heap
+	copy(secret[:], text[end+1:])
+	return text[len(prefix):end], sha256.Sum256(secret[:]), true
+}
+
+func isID(id string) bool {
+	return len(id) == idLength && strings.Trim(id, keyspace.Base62) == ""
+}

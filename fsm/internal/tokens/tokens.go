@@ -1,0 +1,207 @@
+// Package tokens keeps the table tokens, and authenticates clients. It also sets the field TokensRequired of the
+// cluster's state.
+//
+// A token that has expired has no effect: it counts neither towards Max nor as an admin token. A later Create deletes
+// its row. Revoking a token deletes its row at once.
+package tokens
+
+import (
+	"crypto/sha256"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+const (
+	// Max limits the number of valid tokens: every node keeps them in memory.
+	Max = 10_000
+	// MaxName is the maximum length of a token's name in bytes.
+	MaxName = 256
+	// MaxTTL is the longest TTL of a token. A TTL of 0 means that it never expires.
+	MaxTTL = 100 * 365 * 24 * time.Hour
+)
+
+// Domains says which domains exist.
+type Domains interface {
+	// Need refuses a domain that does not exist.
+	Need(name string) *pb.Result
+}
+
+// Table is the table tokens in memory. It belongs to the applying goroutine, but any goroutine may call Published.
+type Table struct {
+	tx        *txn.Txn
+	domains   Domains
+	rows      map[string]*pb.Token // by id; rows are replaced, not modified, because readers share them
+	swept     int64                // the current entry has deleted the tokens that had expired at this time
+	published atomic.Pointer[Set]
+}
+
+// New returns a Table that has yet to be loaded.
+func New(tx *txn.Txn, domains Domains) *Table { return &Table{tx: tx, domains: domains} }
+
+// StartEntry must be called before the commands of each entry.
+func (t *Table) StartEntry() { t.swept = 0 }
+
+// Load reads the table.
+func (t *Table) Load(db *store.DB) error {
+	t.rows = map[string]*pb.Token{}
+	return schema.ScanRows(db, store.Tokens, func(id []byte, row *pb.Token) error {
+		t.rows[string(id)] = row
+		return nil
+	})
+}
+
+// Create adds a token. The client has generated its id and secret.
+func (t *Table) Create(op *pb.CreateToken) *pb.Result {
+	_, known := pb.Role_name[int32(op.Role)]
+	switch {
+	case !isID(op.Id) || len(op.Hash) != sha256.Size:
+		return refusal.New(pb.Code_INVALID, "a token needs an id and the hash of its secret")
+	case !known || op.Role == pb.Role_NO_ROLE:
+		return refusal.New(pb.Code_INVALID, "a token without a role")
+	case len(op.Name) > MaxName || op.Ttl < 0 || op.Ttl > MaxTTL.Milliseconds():
+		return refusal.New(pb.Code_INVALID, "a token's name has at most %d bytes, its time is 0 to %s", MaxName, MaxTTL)
+	case op.Domain != "" && op.Role == pb.Role_ADMIN:
+		return refusal.New(pb.Code_INVALID, "an admin token that is limited to a domain")
+	case t.rows[op.Id] != nil:
+		return refusal.New(pb.Code_INVALID, "there is a token %s", op.Id)
+	}
+	if refused := t.domains.Need(op.Domain); refused != nil {
+		return refused
+	}
+	if t.sweep(t.tx.SweepBy()); len(t.rows) >= Max {
+		t.sweep(t.tx.Now())
+	}
+	if len(t.rows) >= Max {
+		return refusal.New(pb.Code_TOO_MANY_TOKENS, "there are %d", Max)
+	}
+	row := &pb.Token{Hash: op.Hash, Role: op.Role, Name: op.Name, CreatedAt: t.tx.State.Clock, MaxLinks: op.MaxLinks, Domain: op.Domain}
+	if op.Ttl > 0 {
+		row.ExpiresAt = t.tx.State.Clock + op.Ttl
+	}
+	t.tx.Put(store.Tokens, []byte(op.Id), row)
+	t.rows[op.Id] = row
+	t.tx.Unpublished = true
+	public := proto.CloneOf(row)
+	public.Hash = nil
+	return &pb.Result{Token: public}
+}
+
+// sweep deletes the tokens that had expired at a time. It does not search twice during an entry.
+func (t *Table) sweep(by int64) {
+	if by <= t.swept {
+		return
+	}
+	t.swept = by
+	var ids []string
+	for id, row := range t.rows {
+		if isExpired(row, by) {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	for _, id := range ids {
+		t.delete(id)
+	}
+}
+
+func isExpired(row *pb.Token, clock int64) bool {
+	return row.ExpiresAt != 0 && row.ExpiresAt <= clock
+}
+
+func (t *Table) delete(id string) {
+	t.tx.Batch.Delete(store.Tokens, []byte(id))
+	delete(t.rows, id)
+	t.tx.Unpublished = true
+}
+
+// Revoke deletes a token, unless it is the last valid admin token.
+func (t *Table) Revoke(op *pb.RevokeToken) *pb.Result {
+	row := t.rows[op.Id]
+	if row == nil {
+		return refusal.New(pb.Code_TOKEN_NOT_FOUND, "%s", op.Id)
+	}
+	if isAdmin(row, t.tx.Now()) && !hasAdmin(t.rows, op.Id, t.tx.Now()) {
+		return refusal.New(pb.Code_LAST_ADMIN, "%s", op.Id)
+	}
+	t.delete(op.Id)
+	return &pb.Result{}
+}
+
+// Require sets whether every front end requires tokens.
+func (t *Table) Require(op *pb.RequireTokens) *pb.Result {
+	t.tx.State.TokensRequired = op.Required
+	t.tx.Unpublished = true
+	return &pb.Result{}
+}
+
+func isAdmin(row *pb.Token, clock int64) bool {
+	return row.Role == pb.Role_ADMIN && !isExpired(row, clock)
+}
+
+// hasAdmin reports whether there is a valid admin token, not counting the one with the id except.
+func hasAdmin(tokens map[string]*pb.Token, except string, clock int64) bool {
+	for id, row := range tokens {
+		if id != except && isAdmin(row, clock) {
+			return true
+		}
+	}
+	return false
+}
+
+// Restamp is the part of SetClock that moves tokens from the future to now. It asks spend before it writes a row.
+func (t *Table) Restamp(now int64, spend func() bool) {
+	for _, id := range slices.Sorted(maps.Keys(t.rows)) {
+		row := t.rows[id]
+		if row.CreatedAt > now && spend() {
+			row = proto.CloneOf(row)
+			if row.ExpiresAt != 0 {
+				row.ExpiresAt -= row.CreatedAt - now
+			}
+			row.CreatedAt = now
+			t.tx.Put(store.Tokens, []byte(id), row)
+			t.rows[id] = row
+			t.tx.Unpublished = true
+		}
+	}
+}
+
+// RefuseDomainDeletion refuses to delete a domain that has valid tokens.
+func (t *Table) RefuseDomainDeletion(domain string) *pb.Result {
+	valid := slices.DeleteFunc(t.in(domain), func(id string) bool { return isExpired(t.rows[id], t.tx.Now()) })
+	if len(valid) == 0 {
+		return nil
+	}
+	return refusal.New(pb.Code_DOMAIN_IN_USE, "%s has tokens (%d), such as %s; revoke them first", domain, len(valid), valid[0])
+}
+
+// DropDomain deletes the tokens of a deleted domain. They have expired, but perhaps only by a wrong clock, and would
+// then be valid again for the next user of the name.
+func (t *Table) DropDomain(domain string) {
+	if t.tx.Uses(cmdset.ExpiryByEntryTime) {
+		for _, id := range t.in(domain) {
+			t.delete(id)
+		}
+	}
+}
+
+// in returns the ids of a domain's tokens in order.
+func (t *Table) in(domain string) (ids []string) {
+	for id, row := range t.rows {
+		if row.Domain == domain {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}

@@ -1,0 +1,222 @@
+// Package urlindex keeps the table link_urls, with which find_if_exists finds a link by its URL. It also maintains
+// the fields UrlsIndexed and IndexUrlsFrom of the cluster's state, and reads the tables links and link_tags.
+package urlindex
+
+import (
+	"bytes"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+const (
+	// maxFound limits the number of links that a find_if_exists compares.
+	maxFound = 100
+
+	// indexStep is the number of links that one entry adds to the URL index, and the number of old index
+	// rows that one entry rewrites.
+	indexStep = 5000
+)
+
+// Index is the URL index during one log entry. It counts the work that the entry has spent on older links.
+type Index struct {
+	tx      *txn.Txn
+	indexed bool // the entry has indexed its share of older URLs
+	renewed int  // rows that the entry has rewritten
+}
+
+// ForEntry returns the Index for the entry that starts in tx.
+func ForEntry(tx *txn.Txn) Index { return Index{tx: tx} }
+
+// exists reports whether new links are added to the URL index. Its rows cost as much as the links
+// themselves, so the index only exists after the first find_if_exists.
+func (x *Index) exists() bool {
+	return cmdset.Of(x.tx.State) < cmdset.LazyURLIndex || x.tx.State.UrlsIndexed
+}
+
+// IsComplete reports whether the URL index contains all links.
+func IsComplete(state *pb.ClusterState) bool {
+	return cmdset.Of(state) < cmdset.LazyURLIndex || state.UrlsIndexed && state.IndexUrlsFrom == ""
+}
+
+// addOlderLinks adds links that are older than the URL index to it, up to indexStep per entry. It reports
+// whether the index is complete.
+func (x *Index) addOlderLinks() (done bool, err error) {
+	if IsComplete(x.tx.State) {
+		return true, nil
+	}
+	if x.indexed {
+		return false, nil
+	}
+	seen, next := 0, ""
+	var rows [][]byte
+	x.tx.Batch.Scan(store.Links, []byte(x.tx.State.IndexUrlsFrom), nil, func(key, value []byte) bool {
+		if seen == indexStep {
+			next = string(key)
+			return false
+		}
+		seen++
+		link := &pb.Link{}
+		if err = proto.Unmarshal(value, link); err != nil {
+			return false
+		}
+		if link.DeletedAt == 0 {
+			rows = append(rows, x.rowOf(string(key), link))
+		}
+		return true
+	})
+	if err != nil {
+		return false, err
+	}
+	for _, row := range rows {
+		x.tx.Batch.Put(store.LinkURLs, row, nil)
+	}
+	x.tx.State.UrlsIndexed, x.tx.State.IndexUrlsFrom = true, next
+	x.indexed, x.tx.Unpublished = true, true
+	return next == "", nil
+}
+
+// Find returns an existing link that is equivalent to the wanted one, or nil. An equivalent link
+// has the same domain, URL, owner, redirect status, query forwarding, rules and limits, has at least the wanted tags and no password,
+// and has not reached its visit limit.
+//
+// Among several links Find prefers those with exactly the wanted tags, and then the first in key order.
+// If more than maxFound links differ only in their tags, it may miss those with additional ones.
+func (x *Index) Find(domain string, want *pb.Link) (*pb.Result, error) {
+	if done, err := x.addOlderLinks(); !done || err != nil {
+		return &pb.Result{Code: pb.Code_URLS_NOT_INDEXED}, err
+	}
+	if !x.tx.Uses(cmdset.URLFingerprints) {
+		return x.FindAmong(want, x.keysOf(urlKey(want.Url, ""), urlHashSize)...)
+	}
+	known, done, err := x.renewRows(want.Url)
+	if !known || err != nil {
+		return nil, err
+	}
+	start := schema.LinkID(domain, "")
+	row := bytes.TrimSuffix(fingerprintKey(want, start), []byte(start))
+	candidates := func(prefix []byte) []string { // the fingerprints of two domains can collide
+		return slices.DeleteFunc(x.keysOf(prefix, len(row)), func(id string) bool { return schema.DomainOf(id) != schema.DomainOf(start) })
+	}
+	found, err := x.FindAmong(want, candidates(row)...)
+	if found == nil && err == nil && x.tagsExist(want.Tags) {
+		found, err = x.FindAmong(want, candidates(row[:len(row)-tagsHashSize])...)
+	}
+	if found == nil && err == nil && !done {
+		return &pb.Result{Code: pb.Code_URLS_NOT_INDEXED}, nil
+	}
+	return found, err
+}
+
+// tagsExist reports whether every tag is used by at least one link.
+func (x *Index) tagsExist(tags []string) bool {
+	return !slices.ContainsFunc(tags, func(tag string) bool {
+		_, _, ok := x.tx.Batch.Ceil(store.LinkTags, schema.TagKey(tag, ""), schema.TagKey(tag, ""))
+		return !ok
+	})
+}
+
+// FindAmong returns the first of the links with these keys that is equivalent to the wanted one, or nil.
+func (x *Index) FindAmong(want *pb.Link, keys ...string) (*pb.Result, error) {
+	for _, key := range keys {
+		link, _, err := x.tx.Link(key)
+		if err != nil {
+			return nil, err
+		}
+		if link != nil && isEquivalent(link, want) {
+			return &pb.Result{Key: key, Link: link, Found: true}, nil
+		}
+	}
+	return nil, nil
+}
+
+// keysOf returns the link keys of up to maxFound rows of the URL index with the prefix, in order. at is the
+// offset of the link's key in a row.
+func (x *Index) keysOf(prefix []byte, at int) (keys []string) {
+	x.tx.Batch.Scan(store.LinkURLs, prefix, nil, func(row, _ []byte) bool {
+		if !bytes.HasPrefix(row, prefix) || len(keys) == maxFound {
+			return false
+		}
+		keys = append(keys, string(row[min(at, len(row)):])) // a manipulated backup may contain a row that is too short
+		return true
+	})
+	slices.Sort(keys)
+	return keys
+}
+
+// renewRows rewrites the index rows of a URL that version 2 wrote, up to indexStep per entry. known reports
+// whether any link has the URL, done whether no old rows are left.
+func (x *Index) renewRows(url string) (known, done bool, err error) {
+	prefix, left := urlKey(url, ""), indexStep-x.renewed
+	var keys []string
+	x.tx.Batch.Scan(store.LinkURLs, prefix, nil, func(row, _ []byte) bool {
+		known = known || bytes.HasPrefix(row, prefix)
+		if !bytes.HasPrefix(row, prefix) || len(row) > urlHashSize && row[urlHashSize] >= fingerprintBit {
+			return false
+		}
+		keys = append(keys, string(row[urlHashSize:]))
+		return len(keys) <= left
+	})
+	done = len(keys) <= left
+	for _, key := range keys[:min(left, len(keys))] {
+		link, _, err := x.tx.Link(key)
+		if err != nil {
+			return false, false, err
+		}
+		x.tx.Batch.Delete(store.LinkURLs, urlKey(url, key))
+		if link != nil {
+			x.tx.Batch.Put(store.LinkURLs, fingerprintKey(link, key), nil)
+		}
+		x.renewed++
+	}
+	return known, done, nil
+}
+
+// rowOf returns the key of a link's row in the URL index.
+func (x *Index) rowOf(key string, link *pb.Link) []byte {
+	if x.tx.Uses(cmdset.URLFingerprints) {
+		return fingerprintKey(link, key)
+	}
+	return urlKey(link.Url, key)
+}
+
+// Delete deletes the link's row from the URL index, no matter which version wrote it.
+func (x *Index) Delete(key string, link *pb.Link) {
+	if !x.exists() {
+		return
+	}
+	x.tx.Batch.Delete(store.LinkURLs, urlKey(link.Url, key))
+	if x.tx.Uses(cmdset.URLFingerprints) {
+		x.tx.Batch.Delete(store.LinkURLs, fingerprintKey(link, key))
+	}
+}
+
+// Add writes the row of a new link.
+func (x *Index) Add(key string, link *pb.Link) {
+	if x.exists() {
+		x.tx.Batch.Add(store.LinkURLs, x.rowOf(key, link), nil)
+	}
+}
+
+// Put writes the row of a changed link, after Delete has removed the old one.
+func (x *Index) Put(key string, link *pb.Link) {
+	if x.exists() {
+		x.tx.Batch.Put(store.LinkURLs, x.rowOf(key, link), nil)
+	}
+}
+
+// Has reports whether a complete index has a row for the URL.
+func Has(db *store.DB, url string) (found bool, err error) {
+	prefix := urlKey(url, "")
+	err = db.Scan(store.LinkURLs, prefix, nil, func(key, _ []byte) bool {
+		found = bytes.HasPrefix(key, prefix)
+		return false
+	})
+	return found, err
+}

@@ -1,0 +1,264 @@
+// Package webhooks keeps the table webhooks: each webhook's settings, its queue of events, and when a failed delivery
+// is retried.
+//
+// It sends nothing. The leader reads the head of a queue with [Events], sends it, and proposes RecordDelivery. After a
+// success, the events leave the queue. After a failure they stay, and the row holds the number of failures and the time
+// of the retry, so a new leader continues where the old one stopped.
+package webhooks
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// Limits of webhooks.
+const (
+	Max         = 16   // each adds a row to every change of a link
+	MaxBatch    = 1000 // events in one request
+	MinInterval = 10 * time.Second
+	MaxInterval = 24 * time.Hour
+	MaxOverlap  = 30 * 24 * time.Hour
+
+	maxID       = 32      // bytes
+	maxSettings = 8 << 10 // bytes of a PutWebhook
+)
+
+// The first byte of a key in the table webhooks.
+const (
+	settingRows byte = iota
+	eventRows
+	visitRows
+)
+
+func rowKey(rows byte, id string) []byte {
+	return append(append(append(make([]byte, 0, 48), rows), id...), 0)
+}
+
+// Domains says which domains exist.
+type Domains interface {
+	// Need refuses a domain that does not exist.
+	Need(name string) *pb.Result
+}
+
+// Table holds the settings and the progress of the webhooks in memory. Any goroutine may call Published and Work, and
+// only the applying one the other methods.
+type Table struct {
+	tx          *txn.Txn
+	domains     Domains
+	all         []*webhook // ordered by id
+	unpublished bool
+	published   atomic.Pointer[published]
+}
+
+// New returns a Table that has yet to be loaded.
+func New(tx *txn.Txn, domains Domains) *Table { return &Table{tx: tx, domains: domains} }
+
+type webhook struct {
+	*pb.Webhook
+	dirty bool        // the current entry changed the row
+	copy  *pb.Webhook // for readers; nil if the row has changed since
+}
+
+type published struct {
+	rows     []*pb.Webhook
+	replaced chan struct{}
+}
+
+// Load reads and publishes the webhooks.
+func (t *Table) Load(db *store.DB) error {
+	t.all = nil
+	var failed error
+	err := db.Scan(store.Webhooks, nil, []byte{settingRows + 1}, func(_, value []byte) bool {
+		h := &webhook{Webhook: &pb.Webhook{}}
+		t.all, failed = append(t.all, h), proto.Unmarshal(value, h.Webhook)
+		return failed == nil
+	})
+	if err = errors.Join(err, failed); err == nil {
+		t.unpublished = true
+		t.Publish()
+	}
+	return err
+}
+
+// Write writes the rows that the current entry has changed.
+func (t *Table) Write() {
+	for _, h := range t.all {
+		if h.dirty {
+			t.tx.Put(store.Webhooks, rowKey(settingRows, h.Id), h.Webhook)
+			h.dirty, h.copy, t.unpublished = false, nil, true
+		}
+	}
+}
+
+// Publish makes changed webhooks visible to readers.
+func (t *Table) Publish() {
+	if !t.unpublished {
+		return
+	}
+	p := &published{replaced: make(chan struct{})}
+	for _, h := range t.all {
+		if h.copy == nil {
+			h.copy = proto.CloneOf(h.Webhook)
+		}
+		p.rows = append(p.rows, h.copy)
+	}
+	if old := t.published.Swap(p); old != nil {
+		close(old.replaced)
+	}
+	t.unpublished = false
+}
+
+// Published returns the webhooks in the order of their ids, and a channel that is closed when any of them changes.
+// It includes deleted ones that still need a SweepWebhook. The caller must not modify them.
+func (t *Table) Published() (rows []*pb.Webhook, changed <-chan struct{}) {
+	p := t.published.Load()
+	return p.rows, p.replaced
+}
+
+// find returns the webhook with this id or nil, and its place in t.all.
+func (t *Table) find(id string) (*webhook, int) {
+	at, found := slices.BinarySearchFunc(t.all, id, func(h *webhook, id string) int { return cmp.Compare(h.Id, id) })
+	if !found {
+		return nil, at
+	}
+	return t.all[at], at
+}
+
+// get returns a webhook that is not deleted, or a refusal.
+func (t *Table) get(id string) (*webhook, *pb.Result) {
+	if h, _ := t.find(id); h != nil && !h.Deleted {
+		return h, nil
+	}
+	return nil, refusal.New(pb.Code_WEBHOOK_NOT_FOUND, "%s", id)
+}
+
+// add returns a new webhook, or a refusal.
+func (t *Table) add(op *pb.PutWebhook, clock int64) (*webhook, *pb.Result) {
+	h, at := t.find(op.Id)
+	if h != nil || op.Id == "" || len(op.Id) > maxID || strings.Contains(op.Id, "\x00") || op.GetUrl() == "" || len(op.Secret) == 0 {
+		return nil, refusal.New(pb.Code_INVALID, "a webhook needs a new id, a URL and a secret")
+	}
+	count := 0
+	for _, other := range t.all {
+		if !other.Deleted {
+			count++
+		}
+	}
+	if count >= Max {
+		return nil, refusal.New(pb.Code_TOO_MANY_WEBHOOKS, "a cluster can have %d; delete one first", Max)
+	}
+	h = &webhook{Webhook: &pb.Webhook{Id: op.Id, CreatedAt: clock, Interval: time.Minute.Milliseconds(), BatchSize: 1}}
+	t.all = slices.Insert(t.all, at, h)
+	return h, nil
+}
+
+// Put adds or changes a webhook. The result has the secret only if the command has set it.
+func (t *Table) Put(op *pb.PutWebhook) *pb.Result {
+	if op.Interval != nil && (*op.Interval < MinInterval.Milliseconds() || *op.Interval > MaxInterval.Milliseconds()) ||
+		op.BatchSize != nil && (*op.BatchSize < 1 || *op.BatchSize > MaxBatch) ||
+		op.Overlap < 0 || op.Overlap > MaxOverlap.Milliseconds() || proto.Size(op) > maxSettings {
+		return refusal.New(pb.Code_INVALID, "a setting of the webhook is out of range")
+	}
+	if refused := t.domains.Need(op.GetDomain()); refused != nil {
+		return refused
+	}
+	h, refused := t.get(op.Id)
+	if op.Create {
+		h, refused = t.add(op, t.tx.State.Clock)
+	}
+	if refused != nil {
+		return refused
+	}
+	h.change(op, t.tx.State.Clock)
+	if op.Discard {
+		t.discardBacklog(h)
+	}
+	row := proto.CloneOf(h.Webhook)
+	row.Secret, row.OldSecret = op.Secret, nil
+	return &pb.Result{Webhook: row}
+}
+
+func (h *webhook) change(op *pb.PutWebhook, clock int64) {
+	schema.Patch(&h.Url, op.Url)
+	schema.Patch(&h.Name, op.Name)
+	schema.Patch(&h.Types, op.Types)
+	schema.Patch(&h.Domain, op.Domain)
+	schema.Patch(&h.Interval, op.Interval)
+	schema.Patch(&h.BatchSize, op.BatchSize)
+	schema.Patch(&h.Origin, op.Origin)
+	if op.GetPaused() {
+		h.Pause = pb.Webhook_BY_ADMIN
+	} else if op.Paused != nil {
+		h.Pause = pb.Webhook_RUNNING
+	}
+	if len(op.Secret) > 0 {
+		if !bytes.Equal(op.Secret, h.Secret) { // repeating a rotation must not drop the secret that the receiver has
+			h.OldSecret, h.Secret, h.OldSecretUntil = h.Secret, op.Secret, clock+op.Overlap
+		}
+		if op.Overlap == 0 || len(h.OldSecret) == 0 {
+			h.OldSecret, h.OldSecretUntil = nil, 0
+		}
+	}
+	h.Revision++
+	h.Failures, h.RetryAt, h.dirty = 0, 0, true
+}
+
+// Delete keeps only what Sweep needs to find the webhook's rows.
+func (t *Table) Delete(op *pb.DeleteWebhook) *pb.Result {
+	h, refused := t.get(op.Id)
+	if refused != nil {
+		return refused
+	}
+	h.Webhook, h.dirty = &pb.Webhook{Id: h.Id, Deleted: true, Swept: h.Swept, Head: h.Tail, Tail: h.Tail, Periods: h.Periods}, true
+	return &pb.Result{}
+}
+
+// Work returns what the cluster's webhooks add to the work of a command, in rows.
+func (t *Table) Work(cmd *pb.Command) int {
+	hooks, _ := t.Published()
+	switch op := cmd.Op.(type) {
+	case *pb.Command_CreateLink, *pb.Command_UpdateLink, *pb.Command_DeleteLink, *pb.Command_VisitLink:
+		return len(hooks)
+	case *pb.Command_AddVisits:
+		return 2 * len(hooks) * len(op.AddVisits.GetLinks())
+	}
+	return 0
+}
+
+// Restamp is the part of SetClock that moves timestamps from the future to now. It asks spend before it changes a
+// row. It leaves the queued events as they are, because a receiver may have seen them. The leader ends periods that
+// lie too far ahead.
+func (t *Table) Restamp(now int64, spend func() bool) {
+	overlap := now + MaxOverlap.Milliseconds()
+	for _, h := range t.all {
+		if (max(h.CreatedAt, h.Oldest, h.DeliveredAt, h.ErrorAt) > now || h.OldSecretUntil > overlap) && spend() {
+			for _, stamp := range []*int64{&h.CreatedAt, &h.Oldest, &h.DeliveredAt, &h.ErrorAt} {
+				*stamp = min(*stamp, now)
+			}
+			h.OldSecretUntil, h.dirty = min(h.OldSecretUntil, overlap), true
+		}
+	}
+}
+
+// RefuseDomainDeletion refuses to delete a domain that has a webhook.
+func (t *Table) RefuseDomainDeletion(domain string) *pb.Result {
+	for _, h := range t.all {
+		if h.Domain == domain {
+			return refusal.New(pb.Code_DOMAIN_IN_USE, "%s has the webhook %s; delete it first", domain, h.Id)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,35 @@
+package fsm
+
+import "time"
+
+// The tests of the whole machine exceed these limits of its parts, or count on them.
+const (
+	dueAfter = time.Hour // txn
+
+	restoreMargin = 100_000 // burn
+	marginShare   = 100
+
+	maxCreations = 10_000_000 // dedup
+
+	maxFound  = 100 // urlindex
+	indexStep = 5000
+
+	maxVisited  = 20_000 // lists
+	maxLookedUp = 5000
+
+	maxVisitNames = 64 // tally
+	maxVisitName  = 100
+	journalRows   = 128
+
+	linksPerEvent = 250 // webhooks
+	maxPeriods    = 8
+)
+
+// listIndex is the number of an index in BuildIndex. The numbers are stored, so they never change.
+type listIndex uint32
+
+const (
+	tagCounts listIndex = 0x30
+	perDomain listIndex = 0x40
+	visitSums listIndex = 0xa0
+)
