@@ -50,10 +50,7 @@ func (m *Machine) setClock(op *pb.SetClock) (*pb.Result, error) {
 	m.dedup.RestampSessions(r.spend)
 	m.tokens.Restamp(now, r.spend)
 	m.webhooks.Restamp(now, r.spend)
-	if m.staged != nil && m.staged.Time > now {
-		m.staged.Time = now
-		m.tx.Put(store.Meta, stagedRow, m.staged)
-	}
+	m.restorer.Restamp(now)
 	if err := m.dedup.RestampRecords(now, r.spend); err != nil {
 		return nil, err
 	}

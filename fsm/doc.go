@@ -65,63 +65,6 @@
 //   - A token that has expired by the machine's clock has no effect: it counts neither towards MaxTokens nor
 //     as an admin token. The next CreateToken deletes its row. Revoking a token deletes its row at once.
 //
-// # Restore
-//
-// A restore goes through the log like every other change. StageBackup commands copy the backup in parts to
-// the table staging, where it has no effect. Then a single RestoreBackup command, alone in its entry, makes
-// every replica build the new state from its own state and the staged rows. store.Batch.Replace puts the new
-// state in place atomically, together with the other effects of the entry.
-//
-// So the restore is complete once its entry is committed: every replica that applies the entry, or installs a
-// later snapshot, has the restored state. A crash at any step leaves either the old or the new state. If the
-// leader fails, the command is retried with the same request id. (raft's own Restore replaces the leader's
-// state before any other node knows about it. If that leader fails, the cluster continues without the
-// restore, and one node has a state that was never agreed on.)
-//
-// The new state consists of:
-//
-//   - Links and tags: those of the backup. A link that only this cluster has leaves a tombstone, so its key
-//     or alias is burned. The indexes for lists are dropped; the next list that needs one builds it again.
-//   - Key spaces: no key below the new high-water mark is unused. The mark lies above those of the backup
-//     and of this cluster, if necessary in the next length. All leased, returned and unused positions become
-//     blocked: their keys cannot be issued, bound to a link or returned, so old receipts are void. Aliases
-//     above the mark stay used. As the only exception, a job keeps the positions that jumps have skipped,
-//     unless another history may have issued them (restore_skipped.go).
-//   - Members, cluster id, receipt secret, tokens and clock: those of this cluster. A revoked token stays
-//     revoked. A node that the backup bars is barred, unless this cluster knows it. The ids of the next lease
-//     and key space are the larger ones.
-//   - Webhooks and their queues: those of this cluster, with a notice of the restore.
-//   - Requests and idempotency keys: those of this cluster, because the backup contains none. Records of
-//     link changes that the restore undoes are deleted: a client that repeats such a change wants it to be
-//     made again.
-//
-// No key is issued twice: every issued key was leased by a log entry. This cluster's high-water mark covers
-// all entries before the restore, and all keys leased after it lie above the new mark or were never leased
-// before. So the state at the restore's entry is sufficient, and no mark has to be stored elsewhere. The
-// margin on top covers what this argument does not: a cluster whose data directories were all reset to
-// an older state from outside.
-//
-// A backup of another cluster, or one with other key spaces, brings its own permutations. This cluster's keys
-// have other positions there, so the backup is refused if this cluster has ever issued a key or created a
-// link. It is also refused unless the operator sets a floor for each key space, because this cluster cannot
-// know how many keys the other one issued after the backup. A floor without a name applies to all key spaces
-// that have none of their own. It is refused if it would use up one of them, because lowering it for that one
-// would be a guess. The same rules apply to a backup of this cluster that is ahead of its log, see
-// recoveries.go.
-//
-// # Restore jobs
-//
-// From version 5 on, BeginRestore precedes the parts and records a job, which later holds the outcome. Each
-// replica can then build the new state in the background (Machine.PrepareRestore): it copies the backup, merges
-// a view of its own state, and keeps merging the rows that change. RestoreBackup only merges the last changes,
-// adds the small tables, and switches (store.Batch.Switch).
-//
-// The preparation is local, and the log does not depend on it. A replica that has none, after a restart for
-// example, builds the same rows when it applies RestoreBackup. For that, no large table may depend on this
-// entry: tombstones and blocked positions get the time and index of BeginRestore. The hash chain covers the sum
-// of the hashes of all rows, so a replica whose preparation went wrong stops. The entry still makes every
-// decision, including the new high-water marks.
-//
 // # Files
 //
 //	machine.go         the Machine and Apply

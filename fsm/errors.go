@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/receipts"
+	"github.com/kgs-cluster/kgs/fsm/internal/restore"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -28,7 +29,7 @@ var (
 	ErrNodeConflict        = errors.New("node identity conflict")
 	ErrNodeBarred          = errors.New("an admin removed the node, and must readmit it before it can join")
 	ErrInvalidCommand      = errors.New("malformed command")
-	ErrNotStaged           = errors.New("the backup is no longer staged: another restore started, or this one waited too long")
+	ErrNotStaged           = restore.ErrNotStaged
 	ErrNotStopped          = errors.New("the leader has not stopped issuing keys")
 	ErrRestoreRefused      = errors.New("the backup cannot be restored here")
 	ErrTooManyTokens       = errors.New("too many tokens; revoke unused ones")
@@ -52,10 +53,6 @@ var (
 
 // ErrLinkDeleted is an ErrLinkNotFound for a link that was deleted: its key never gets another link.
 var ErrLinkDeleted = fmt.Errorf("%w: it was deleted", ErrLinkNotFound)
-
-// ErrBackup means that the data is not a complete, undamaged backup of a known version. Its text is part of a
-// replicated refusal, so it must not change.
-var ErrBackup = errors.New("not a sound backup")
 
 // ErrOutcomeUnknown means that the command may or may not have been applied.
 var ErrOutcomeUnknown = errors.New("outcome unknown")

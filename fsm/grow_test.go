@@ -11,7 +11,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/burn"
-	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -218,38 +217,6 @@ func TestBurnReachesTheNextLength(t *testing.T) {
 	own.restored(own.backup(), 0)
 	own.reopen()
 	own.checkCounters(digits)
-}
-
-// A backup with lengths that do not follow each other is rejected.
-func TestBackupChecksLengths(t *testing.T) {
-	d := usedUp(t, 0)
-	d.ok(grow(digits, 6))
-	rows := must(d.m.Keyspaces())
-	for name, edit := range map[string]func(row *pb.Keyspace){
-		"":            func(*pb.Keyspace) {},
-		"length":      func(row *pb.Keyspace) { row.Length++ },
-		"alphabet":    func(row *pb.Keyspace) { row.Alphabet = "9876543210" },
-		"permutation": func(row *pb.Keyspace) { row.PermutationKey = testSecret },
-	} {
-		row := proto.CloneOf(rows[3])
-		edit(row)
-		c := newBackupCheck(&pb.BackupHeader{NextKeyspace: 9})
-		var err error
-		for _, row := range append(slices.Clone(rows[:3]), row) {
-			if err == nil {
-				err = c.keyspace(schema.SpaceKey(row.Id), must(proto.Marshal(row)))
-			}
-		}
-		if (err == nil) != (name == "") {
-			t.Errorf("with a different %s: %v", name, err)
-		}
-	}
-	rows[0].HighWaterMark--
-	c := newBackupCheck(&pb.BackupHeader{NextKeyspace: 9})
-	check(t, c.keyspace(schema.SpaceKey(1), must(proto.Marshal(rows[0]))))
-	if c.keyspace(schema.SpaceKey(4), must(proto.Marshal(rows[3]))) == nil {
-		t.Error("accepted a key space that grew before all its keys were generated")
-	}
 }
 
 // Like TestAgainstModel and TestRestoreAgainstModel, but with key spaces that are used up and grow, and with

@@ -21,6 +21,9 @@ const (
 	maxVisitName  = 100
 	journalRows   = 128
 
+	maxRestoreJobs = 16 // restore
+	stagedKept     = 10 * time.Minute
+
 	linksPerEvent = 250 // webhooks
 	maxPeriods    = 8
 )

@@ -17,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/lists"
 	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/members"
+	"github.com/kgs-cluster/kgs/fsm/internal/restore"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/tally"
@@ -47,7 +48,6 @@ type Machine struct {
 	folding       spacerow.Folding    // the permutations of case-insensitive key spaces
 	chains        chainRing
 	failed        error             // sticky: after an error, the machine applies nothing
-	staged        *pb.Staged        // nil if no backup is staged
 	owners        map[string]uint64 // number of links by owner, without zeros
 	dirtyOwners   []string          // changed by the current entry, possibly with duplicates
 	hasBoundMarks bool              // see markBound
@@ -58,12 +58,8 @@ type Machine struct {
 	webhooks *webhooks.Table
 	visits   *tally.Ledger
 	indexes  *lists.Indexes
+	restorer *restore.Restorer
 	urls     urlindex.Index
-
-	jobs            []*pb.RestoreJob               // newest first
-	jobsUnpublished bool                           // publishedJobs is older than the state
-	restoring       func(index, term uint64) error // set while the current entry restores a backup, and ends the entry
-	switching       *preparation                   // taken from prepared by the current batch
 
 	entry     entryContext
 	lastLease leaseRow
@@ -71,21 +67,17 @@ type Machine struct {
 	watched   []watchedRun
 
 	// For readers.
-	mu            sync.RWMutex
-	published     published
-	applied       atomic.Uint64
-	version       atomic.Uint32
-	revision      atomic.Uint64
-	readFolding   atomic.Pointer[spacerow.Folding] // separate from published, because every redirect reads it
-	urlsIndexed   atomic.Bool                      // the index covers all links
-	compared      atomic.Uint64                    // number of entries whose chain was compared
-	cache         linkcache.Cache
-	waiters       waiters
-	changes       *ChangeLog
-	publishedJobs []RestoreJob // guarded by mu, like jobsChanged
-	jobsChanged   chan struct{}
-
-	prepared chan *preparation // holds the preparation while no goroutine works on it
+	mu          sync.RWMutex
+	published   published
+	applied     atomic.Uint64
+	version     atomic.Uint32
+	revision    atomic.Uint64
+	readFolding atomic.Pointer[spacerow.Folding] // separate from published, because every redirect reads it
+	urlsIndexed atomic.Bool                      // the index covers all links
+	compared    atomic.Uint64                    // number of entries whose chain was compared
+	cache       linkcache.Cache
+	waiters     waiters
+	changes     *ChangeLog
 }
 
 // space is one length of a key space, with its permutation.
@@ -124,14 +116,14 @@ type publishedSpace struct {
 
 // New returns the machine over the state in db.
 func New(db *store.DB) (*Machine, error) {
-	m := &Machine{db: db, changes: NewChangeLog(), prepared: make(chan *preparation, 1)}
-	m.prepared <- &preparation{}
+	m := &Machine{db: db, changes: NewChangeLog()}
 	m.dedup = dedup.New(&m.tx, m.execute)
 	m.domains = domains.New(&m.tx)
 	m.tokens = tokens.New(&m.tx, m.domains)
 	m.webhooks = webhooks.New(&m.tx, m.domains)
 	m.visits = tally.New(&m.tx)
 	m.indexes = lists.NewIndexes(&m.tx, m.visits)
+	m.restorer = restore.New(db, &m.tx, m.webhooks)
 	if err := m.load(); err != nil {
 		return nil, err
 	}
@@ -151,19 +143,13 @@ func (m *Machine) load() error {
 	if err := checkVersion(m.tx.State); err != nil {
 		return err
 	}
-	if err := m.loadStaged(); err != nil {
-		return err
-	}
-	if err := m.loadJobs(); err != nil {
-		return err
-	}
 	if err := m.loadOwners(); err != nil {
 		return err
 	}
 	if err := m.loadBoundMarks(); err != nil {
 		return err
 	}
-	for _, load := range []func(*store.DB) error{m.dedup.Load, m.domains.Load, m.tokens.Load, m.webhooks.Load, m.visits.Load, m.indexes.Load} {
+	for _, load := range []func(*store.DB) error{m.dedup.Load, m.domains.Load, m.tokens.Load, m.webhooks.Load, m.visits.Load, m.indexes.Load, m.restorer.Load} {
 		if err := load(m.db); err != nil {
 			return err
 		}
@@ -184,7 +170,7 @@ func (m *Machine) load() error {
 	applied := m.db.Applied()
 	m.chains.add(applied.Index, applied.Chain)
 	m.publish()
-	m.publishJobs()
+	m.restorer.Publish()
 	m.changes.Cut(applied.Index)
 	m.changes.Publish(applied.Index)
 	m.applied.Store(applied.Index)
@@ -239,7 +225,7 @@ func (m *Machine) Apply(entries []LogEntry) ([][]*pb.Result, error) {
 	m.tx.Batch = m.db.NewBatch()
 	defer func() { m.tx.Batch.Close() }() // restoring a backup replaces m.tx.Batch
 	defer m.cache.Settle()
-	defer m.endSwitch()
+	defer m.restorer.EndBatch()
 	results := make([][]*pb.Result, len(entries))
 	for i, e := range entries {
 		var err error
@@ -248,7 +234,7 @@ func (m *Machine) Apply(entries []LogEntry) ([][]*pb.Result, error) {
 			return nil, m.failed
 		}
 	}
-	m.endSwitch() // before a later job of this batch is published
+	m.restorer.EndBatch() // before a later job of this batch is published
 	if m.tx.Batch.Applied() == m.db.Applied() {
 		return results, nil // nothing new
 	}
@@ -259,9 +245,7 @@ func (m *Machine) Apply(entries []LogEntry) ([][]*pb.Result, error) {
 	if m.tx.Unpublished {
 		m.publish()
 	}
-	if m.jobsUnpublished {
-		m.publishJobs()
-	}
+	m.restorer.Publish()
 	m.webhooks.Publish()
 	index := m.db.Applied().Index
 	m.changes.Publish(index)
@@ -302,15 +286,15 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 	}
 	sweep := 2*len(entry.Commands) + 8 // more than the entry can add
 	m.dedup.Sweep(sweep)
-	if m.restoring == nil { // a restoration needs the staged backup, and has already counted the links
-		m.sweepStaged()
+	if !m.restorer.Pending() { // a restore needs the staged backup, and has already counted the links
+		m.restorer.Sweep()
 		if err := m.sweepLinks(sweep); err != nil {
 			return nil, err
 		}
 	}
 	m.writeChanged()
-	if m.restoring != nil && m.tx.Damage() == nil {
-		return results, m.replaceState(e.Index, e.Term)
+	if m.restorer.Pending() && m.tx.Damage() == nil {
+		return results, m.replaceState()
 	}
 	m.tx.Batch.EndEntry(e.Index, e.Term)
 	if err := m.tx.Batch.Err(); err != nil {
@@ -322,6 +306,20 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 	m.changes.EndEntry(e.Index)
 	m.chains.add(e.Index, m.tx.Batch.Applied().Chain)
 	return results, nil
+}
+
+// replaceState ends an entry that restores a backup. When it returns, the store and the machine have the new state.
+func (m *Machine) replaceState() error {
+	m.cache.ForgetAll()
+	if err := m.restorer.Switch(); err != nil {
+		return err
+	}
+	m.tx.Batch.Close()
+	if err := m.load(); err != nil {
+		return err
+	}
+	m.tx.Batch = m.db.NewBatch()
+	return nil
 }
 
 // writeChanged writes the rows that nearly every command changes. It runs once per entry.
@@ -367,13 +365,13 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 	case *pb.Command_ReturnKeys:
 		return m.returnKeys(op.ReturnKeys), nil
 	case *pb.Command_StageBackup:
-		return m.stageBackup(op.StageBackup), nil
+		return m.restorer.Stage(op.StageBackup), nil
 	case *pb.Command_RestoreBackup:
-		return m.restoreBackup(op.RestoreBackup)
+		return m.restorer.Complete(op.RestoreBackup)
 	case *pb.Command_BeginRestore:
-		return m.beginRestore(op.BeginRestore, cmd.Idempotency), nil
+		return m.restorer.Begin(op.BeginRestore, cmd.Idempotency), nil
 	case *pb.Command_AbortRestore:
-		return m.abortRestore(op.AbortRestore), nil
+		return m.restorer.Abort(op.AbortRestore), nil
 	case *pb.Command_InitCluster:
 		return m.initCluster(op.InitCluster), nil
 	case *pb.Command_PutNode:

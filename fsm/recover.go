@@ -42,9 +42,7 @@ func (m *Machine) recoverCluster(op *pb.RecoverCluster) (*pb.Result, error) {
 			return nil, err
 		}
 	}
-	if m.job().Running() { // the lost nodes may have canceled or completed it
-		m.failRestore(pb.RestoreJob_SUPERSEDED, "the cluster was recovered")
-	}
+	m.restorer.AbortAfterRecovery()
 	m.webhooks.AnnounceRecovery()
 	m.tx.State.ReceiptSecret = nextSecret(m.tx.State.ReceiptSecret)
 	m.tx.Unpublished = true

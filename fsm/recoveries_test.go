@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
-	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -318,48 +317,6 @@ func TestWatchAcrossVersion3(t *testing.T) {
 	check(t, err)
 	equal(t, changes[0].ID, ChangeID{Index: d.index, N: Through(0).N, Log: lostlog.Mark(d.m.tx.State)})
 	equal(t, watch.After(), changes[0].ID)
-}
-
-// If a full disk interrupts the second run of a restore, it can be repeated.
-func TestARestoreThatBeginsAnew(t *testing.T) {
-	d := inhabited(t)
-	op := d.stage(d.backup())
-	d.m.tx.Batch = d.m.db.NewBatch()
-	defer d.m.tx.Batch.Close()
-	d.m.tx.Entry = txn.Entry{Index: d.index + 1, Term: d.term, Alone: true}
-	r := newRestoration(d.m.present(), op)
-	r.m = d.m
-	check(t, r.run(func(store.Table, []byte, []byte) error { return nil }))
-	full := errors.New("the disk is full")
-	var want string
-	for stop := 1; ; stop++ {
-		rows, puts := "", 0
-		err := r.run(func(table store.Table, key, value []byte) error {
-			if puts++; puts == stop {
-				return full
-			}
-			rows += fmt.Sprintf("%s %x %x\n", table, key, value)
-			return nil
-		})
-		if err == nil {
-			equal(t, rows, want)
-			break
-		}
-		if !errors.Is(err, full) {
-			t.Fatal(err)
-		}
-		rows = ""
-		check(t, r.run(func(table store.Table, key, value []byte) error {
-			rows += fmt.Sprintf("%s %x %x\n", table, key, value)
-			return nil
-		}))
-		if want == "" {
-			want = rows
-		}
-		if rows != want {
-			t.Fatalf("after a run that ended at row %d:\n%s\nwant\n%s", stop, rows, want)
-		}
-	}
 }
 
 // Every backup that can be written can be read, no matter how long the blocklists are.

@@ -50,11 +50,12 @@ type watchedDisk struct {
 	vfs.FS
 	built    atomic.Int64
 	full     atomic.Bool
-	building func() // may be nil
+	fullAt   atomic.Int64 // counts the created files down; the one that reaches 0 finds the disk full
+	building func()       // may be nil
 }
 
 func (w *watchedDisk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	if w.full.Load() {
+	if w.fullAt.Add(-1) == 0 || w.full.Load() {
 		return nil, syscall.ENOSPC
 	}
 	if strings.HasSuffix(name, "load/000001.sst") {
@@ -243,5 +244,36 @@ func TestABackupStaysAheadDuringItsJob(t *testing.T) {
 			equal(t, d.do(undone).Replayed, false)
 			equal(t, len(must(d.m.State()).Recoveries), 1)
 		})
+	}
+}
+
+// Wherever a full disk interrupts a restore, with or without a job, it begins anew and ends in the same state.
+func TestARestoreThatBeginsAnew(t *testing.T) {
+	source := inhabited(t)
+	file := source.backup()
+	source.ok(alias("lost"))
+	for name, stage := range map[string]func(d *driver) *pb.Command{
+		"without a job": func(d *driver) *pb.Command { return cmd(d.stage(file)) },
+		"with a job":    func(d *driver) *pb.Command { return d.stageJob(file, 0) },
+	} {
+		var want store.Applied
+		for fullAt := int64(0); ; fullAt++ {
+			d := newDriver(t)
+			disk := d.watchDisk()
+			check(t, d.m.Restore(bytes.NewReader(source.stream())))
+			d.index = source.index
+			complete := stage(d)
+			disk.fullAt.Store(fullAt)
+			equal(t, d.ok(complete).Restored.LinksLost, uint64(1))
+			if got := d.m.db.Applied(); fullAt == 0 {
+				want = got
+			} else if got != want {
+				t.Errorf("%s, full at file %d: at %v, want %v", name, fullAt, got, want)
+			}
+			if disk.fullAt.Swap(0) > 0 { // the restore has created fewer files
+				equal(t, fullAt > 2, true)
+				break
+			}
+		}
 	}
 }

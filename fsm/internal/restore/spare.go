@@ -1,4 +1,4 @@
-package fsm
+package restore
 
 import (
 	"encoding/binary"
@@ -20,16 +20,16 @@ import (
 const maxSpared = 8192
 
 // maySpare reports whether nothing suggests that another history has issued keys of a length.
-func (r *restoration) maySpare(own, backup *pb.Keyspace) bool {
-	floor, _ := r.floors.Of(own.Name)
-	return r.jumps && !r.ahead && floor == 0 && !r.floors.IsAuto(own.Name) && backup.GetLeasedTo() <= own.LeasedTo
+func (p *plan) maySpare(own, backed *pb.Keyspace) bool {
+	floor, _ := p.floors.Of(own.Name)
+	return p.now.job != nil && p.jumps && !p.ahead && floor == 0 && !p.floors.IsAuto(own.Name) && backed.GetLeasedTo() <= own.LeasedTo
 }
 
 // findSpared sets the runs that each length keeps.
-func (e *draftEdit) findSpared(r *restoration) {
+func (e *edit) findSpared() {
 	room := maxSpared
-	for i, s := range r.spaces {
-		older := slices.ContainsFunc(r.spaces[i+1:], func(next *restoredSpace) bool { return next.row.Name == s.row.Name })
+	for i, s := range e.spaces {
+		older := slices.ContainsFunc(e.spaces[i+1:], func(next *plannedSpace) bool { return next.row.Name == s.row.Name })
 		if s.spared = nil; s.spares && (!older || s.row.ClaimFrom == "") { // only the last length looks for aliases
 			s.spared = e.sparedOf(s.row.Id, room)
 			room -= len(s.spared)
@@ -39,7 +39,7 @@ func (e *draftEdit) findSpared(r *restoration) {
 
 // sparedOf returns the first runs of positions that are skipped and unused. It returns none if the backup has
 // used one of them, which then is of another history.
-func (e *draftEdit) sparedOf(id uint32, most int) (spared []keyspace.Run) {
+func (e *edit) sparedOf(id uint32, most int) (spared []keyspace.Run) {
 	e.now.rows.Scan(store.SkippedKeys, schema.SpaceKey(id), schema.SpaceKey(id+1), func(key, value []byte) bool {
 		rest, _, _ := schema.UnusedRow(key, value, true)
 		keep := func(to uint64) {
@@ -58,7 +58,7 @@ func (e *draftEdit) sparedOf(id uint32, most int) (spared []keyspace.Run) {
 	})
 	for _, run := range spared {
 		key, row := e.rowAt(id, run.From)
-		if _, backed := e.backup.Get(store.UsedKeys, key); backed || row.To < run.To {
+		if _, backed := e.base.Get(store.UsedKeys, key); backed || row.To < run.To {
 			return nil
 		}
 	}
@@ -66,17 +66,25 @@ func (e *draftEdit) sparedOf(id uint32, most int) (spared []keyspace.Run) {
 }
 
 // rowAt returns the draft's row of used_keys for a position below the mark.
-func (e *draftEdit) rowAt(id uint32, pos uint64) (key []byte, row *pb.Used) {
+func (e *edit) rowAt(id uint32, pos uint64) (key []byte, row *pb.Used) {
 	key, value, _ := e.rows.Floor(store.UsedKeys, schema.SpaceKey(id), schema.PositionKey(id, pos))
 	row = &pb.Used{}
 	e.note(proto.Unmarshal(value, row))
 	return key, row
 }
 
-// freeSpared moves the spared runs out of the blocked rows. Afterwards the draft cannot be updated.
-func (d *draft) freeSpared(r *restoration) error {
-	e := &draftEdit{draft: d}
-	for _, s := range r.spaces {
+// finishSpared writes the spared runs to unused_keys or skipped_keys.
+func (e *edit) finishSpared(t store.Table) {
+	for _, s := range e.spaces {
+		for _, run := range s.spared {
+			e.rows.Put(t, schema.PositionKey(s.row.Id, run.From), binary.BigEndian.AppendUint64(nil, run.To))
+		}
+	}
+}
+
+// unblockSpared cuts the spared runs out of the blocked rows of used_keys.
+func (e *edit) unblockSpared(store.Table) {
+	for _, s := range e.spaces {
 		id := s.row.Id
 		var key []byte
 		blocked := &pb.Used{} // the part of a row that follows the last run
@@ -94,11 +102,6 @@ func (d *draft) freeSpared(r *restoration) error {
 			if key = schema.PositionKey(id, run.To); run.To < blocked.To {
 				e.put(store.UsedKeys, key, blocked)
 			}
-			for _, t := range []store.Table{store.UnusedKeys, store.SkippedKeys} {
-				e.rows.Put(t, schema.PositionKey(id, run.From), binary.BigEndian.AppendUint64(nil, run.To))
-			}
 		}
 	}
-	e.note(d.rows.Err())
-	return e.err
 }

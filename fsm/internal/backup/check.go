@@ -1,14 +1,16 @@
-package fsm
+package backup
 
 import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/tally"
@@ -17,9 +19,9 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// backupCheck checks the rows of a backup in their order, so that a restore can neither stop the machine nor
+// checker checks the rows of a backup in their order, so that a restore can neither stop the machine nor
 // leave it with contradicting tables.
-type backupCheck struct {
+type checker struct {
 	header  *pb.BackupHeader
 	spaces  []*checkedSpace
 	links   uint64
@@ -35,12 +37,12 @@ type checkedSpace struct {
 	used, below uint64 // positions in rows, and those of them below the high-water mark
 }
 
-func newBackupCheck(h *pb.BackupHeader) *backupCheck {
-	return &backupCheck{header: h, owners: map[string]uint64{}}
+func newChecker(h *pb.BackupHeader) *checker {
+	return &checker{header: h, owners: map[string]uint64{}}
 }
 
-// row checks one row. It returns ErrBackup.
-func (c *backupCheck) row(t store.Table, key, value []byte) error {
+// row checks one row. It returns ErrInvalid.
+func (c *checker) row(t store.Table, key, value []byte) error {
 	var err error
 	switch t {
 	case store.Keyspaces:
@@ -55,17 +57,18 @@ func (c *backupCheck) row(t store.Table, key, value []byte) error {
 		c.expire -= rowSum(key)
 	case store.LinkVisits:
 		err = tally.Check(value, c.header.Version)
-	case store.LinkTags, store.LinkURLs:
 	default:
-		err = fmt.Errorf("no table of a backup")
+		if !schema.FateOf(t).InBackup() {
+			err = fmt.Errorf("no table of a backup")
+		}
 	}
 	if err != nil {
-		return fmt.Errorf("%w: %s, row %x: %w", ErrBackup, t, key, err)
+		return fmt.Errorf("%w: %s, row %x: %w", ErrInvalid, t, key, err)
 	}
 	return nil
 }
 
-func (c *backupCheck) keyspace(key, value []byte) error {
+func (c *checker) keyspace(key, value []byte) error {
 	row := &pb.Keyspace{}
 	if err := proto.Unmarshal(value, row); err != nil {
 		return err
@@ -89,7 +92,7 @@ func (c *backupCheck) keyspace(key, value []byte) error {
 
 // follows reports whether the row is either the first one of its name or the length that
 // the previous one grows to.
-func (c *backupCheck) follows(row *pb.Keyspace) bool {
+func (c *checker) follows(row *pb.Keyspace) bool {
 	for _, last := range slices.Backward(c.spaces) {
 		if last.row.Name == row.Name {
 			next := spacerow.Space(last.row)
@@ -101,7 +104,7 @@ func (c *backupCheck) follows(row *pb.Keyspace) bool {
 	return true
 }
 
-func (c *backupCheck) usedKeys(key, value []byte) error {
+func (c *checker) usedKeys(key, value []byte) error {
 	row := &pb.Used{}
 	if err := proto.Unmarshal(value, row); err != nil {
 		return err
@@ -129,7 +132,7 @@ func (c *backupCheck) usedKeys(key, value []byte) error {
 	return nil
 }
 
-func (c *backupCheck) space(id uint32) *checkedSpace {
+func (c *checker) space(id uint32) *checkedSpace {
 	for _, s := range c.spaces {
 		if s.row.Id == id {
 			return s
@@ -138,7 +141,7 @@ func (c *backupCheck) space(id uint32) *checkedSpace {
 	return nil
 }
 
-func (c *backupCheck) link(key, value []byte) error {
+func (c *checker) link(key, value []byte) error {
 	link := &pb.Link{}
 	if err := proto.Unmarshal(value, link); err != nil {
 		return err
@@ -164,24 +167,66 @@ func rowSum(key []byte) uint64 {
 }
 
 // end compares the rows with the header.
-func (c *backupCheck) end() error {
+func (c *checker) end() error {
 	if c.links != c.header.Links || len(c.spaces) != len(c.header.Keyspaces) {
 		return fmt.Errorf("%w: %d links in %d key spaces, its header says %d in %d",
-			ErrBackup, c.links, len(c.spaces), c.header.Links, len(c.header.Keyspaces))
+			ErrInvalid, c.links, len(c.spaces), c.header.Links, len(c.header.Keyspaces))
 	}
 	if err := c.domains.end(c.header); err != nil {
 		return err
 	}
 	if c.expire != 0 {
-		return fmt.Errorf("%w: %s is not as its links say", ErrBackup, store.LinkExpiry)
+		return fmt.Errorf("%w: %s is not as its links say", ErrInvalid, store.LinkExpiry)
 	}
 	for i, s := range c.spaces {
 		if !proto.Equal(inHeader(s.row, c.header.Version), c.header.Keyspaces[i]) {
-			return fmt.Errorf("%w: key space %q is not as its header says", ErrBackup, s.row.Name)
+			return fmt.Errorf("%w: key space %q is not as its header says", ErrInvalid, s.row.Name)
 		}
 		if s.used != s.row.Used || s.below+s.row.Unused != s.row.HighWaterMark {
-			return fmt.Errorf("%w: key space %q has %d used keys, its row says %d", ErrBackup, s.row.Name, s.used, s.row.Used)
+			return fmt.Errorf("%w: key space %q has %d used keys, its row says %d", ErrInvalid, s.row.Name, s.used, s.row.Used)
 		}
+	}
+	return nil
+}
+
+// domainCheck compares the domains of a backup with its links, which come first.
+type domainCheck struct {
+	links map[string]uint64 // by domain, until its row is found
+	total uint64
+	rows  int
+}
+
+func (c *domainCheck) link(id []byte) {
+	if id[0] != schema.DomainMark[0] {
+		return
+	}
+	if c.links == nil {
+		c.links = map[string]uint64{}
+	}
+	if domain, _ := schema.SplitID(string(id)); domain != "" {
+		c.links[domain]++
+		c.total++
+	}
+}
+
+func (c *domainCheck) row(name, value []byte) error {
+	row := &pb.Domain{}
+	if err := proto.Unmarshal(value, row); err != nil {
+		return err
+	}
+	switch c.rows++; {
+	case row.Name != string(name) || !schema.IsValidDomain(row):
+		return errors.New("an invalid domain")
+	case row.Links != c.links[row.Name] || row.Name == schema.DefaultDomain && row.Links > 0:
+		return fmt.Errorf("%d links, the row says %d", c.links[row.Name], row.Links)
+	}
+	delete(c.links, row.Name)
+	return nil
+}
+
+func (c *domainCheck) end(h *pb.BackupHeader) error {
+	if h.Version < cmdset.Domains && c.rows > 0 || h.Version >= cmdset.Domains && (len(c.links) > 0 || c.total != h.DomainLinks) {
+		return fmt.Errorf("%w: %s does not match its links or its header", ErrInvalid, store.Domains)
 	}
 	return nil
 }

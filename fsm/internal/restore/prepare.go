@@ -1,10 +1,8 @@
-package fsm
+package restore
 
 import (
 	"encoding/binary"
 	"errors"
-
-	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -13,9 +11,15 @@ import (
 
 // preparation is a draft that follows the state in the background. The zero value has none.
 type preparation struct {
+	job     Job
 	draft   *draft
 	view    *store.View // the state of the draft's last update
 	tracker *store.Tracker
+}
+
+// isFor reports whether p has a draft for a job, which may be nil.
+func (p *preparation) isFor(job *pb.RestoreJob) bool {
+	return job != nil && p.draft != nil && p.job.Index == job.Index
 }
 
 // close returns p to the zero value. The next start removes any files that it fails to remove.
@@ -30,31 +34,26 @@ func (p *preparation) close() {
 	*p = preparation{}
 }
 
-// PrepareRestore builds the state after the running restore job beside the current one, or updates it with the
-// changes since the previous call. The entry that completes the job then only has to add the changes since the
-// last call. The result of that entry is the same without any call.
-//
-// It returns roughly how many rows it has read. Now and then it calls progress with an estimate from 0 to 99,
-// and stops if that returns an error. After an error, the next call starts over. One goroutine at a time may call
-// it, and must call DiscardPreparation once the job has ended, and before the store is closed. Neither waits for
-// the entry that completes the job.
-func (m *Machine) PrepareRestore(progress func(percent int) error) (rows int, err error) {
-	p := m.takePreparation()
+// Prepare builds the draft of the running job, or updates it with the changes since the previous call. It returns
+// roughly how many rows it has read. Now and then it calls progress with an estimate from 0 to 99, and stops if that
+// returns an error. After an error, the next call starts over.
+func (r *Restorer) Prepare(progress func(percent int) error) (rows int, err error) {
+	p := r.takePreparation()
 	if p == nil {
 		return 0, ErrNotStaged
 	}
-	defer func() { m.prepared <- p }()
-	job, _ := m.RunningRestore()
+	defer func() { r.prepared <- p }()
+	job, _ := r.RunningJob()
 	if !job.Preparing() {
 		return 0, ErrNotStaged
 	}
-	if p.draft != nil && p.draft.job.Index == job.Index {
+	if p.isFor(job.RestoreJob) {
 		rows, err = p.catchUp(progress)
 	} else {
-		rows, err = p.start(m.db, job, progress)
+		rows, err = p.start(r.db, job, progress)
 	}
 	if errors.Is(err, store.ErrLostTrack) || errors.Is(err, errReplanned) {
-		rows, err = p.start(m.db, job, progress)
+		rows, err = p.start(r.db, job, progress)
 	}
 	if err == nil && p.draft != nil {
 		err = p.draft.rows.Settle()
@@ -65,18 +64,18 @@ func (m *Machine) PrepareRestore(progress func(percent int) error) (rows int, er
 	return rows, err
 }
 
-// DiscardPreparation removes what PrepareRestore has built, unless the restore has used it.
-func (m *Machine) DiscardPreparation() {
-	if p := m.takePreparation(); p != nil {
+// Discard removes what Prepare has built, unless the restore has used it.
+func (r *Restorer) Discard() {
+	if p := r.takePreparation(); p != nil {
 		p.close()
-		m.prepared <- p
+		r.prepared <- p
 	}
 }
 
 // takePreparation returns nil while the entry that ends the job has the preparation. That entry closes it.
-func (m *Machine) takePreparation() *preparation {
+func (r *Restorer) takePreparation() *preparation {
 	select {
-	case p := <-m.prepared:
+	case p := <-r.prepared:
 		return p
 	default:
 		return nil
@@ -84,18 +83,19 @@ func (m *Machine) takePreparation() *preparation {
 }
 
 // start builds a new draft. It builds none if the restore would be refused, which takes no time.
-func (p *preparation) start(db *store.DB, job RestoreJob, progress func(int) error) (_ int, err error) {
+func (p *preparation) start(db *store.DB, job Job, progress func(int) error) (_ int, err error) {
 	p.close()
-	if p.tracker, p.view, err = db.Track(trackedTables...); err != nil {
+	if p.tracker, p.view, err = db.Track(followedTables()...); err != nil {
 		return 0, err
 	}
 	rows := &pacedRows{Cursor: p.view.Cursor(), progress: progress}
 	defer rows.Close()
-	r, err := rows.plan(job, p.view.Applied().Index)
-	if err != nil || r.refused != nil {
+	next, err := rows.planFor(job, p.view.Applied().Index)
+	if err != nil || next.refused != nil {
 		return 0, err
 	}
-	p.draft, err = newDraft(db, job, r)
+	p.job = job
+	p.draft, err = newDraft(db, next)
 	return rows.steps, err
 }
 
@@ -113,14 +113,14 @@ func (p *preparation) catchUp(progress func(int) error) (int, error) {
 	before, rows := old.Cursor(), &pacedRows{Cursor: view.Cursor(), progress: func(int) error { return progress(99) }}
 	defer before.Close()
 	defer rows.Close()
-	r, err := rows.plan(p.draft.job, view.Applied().Index)
+	next, err := rows.planFor(p.job, view.Applied().Index)
 	if err != nil {
 		return 0, err
 	}
-	if r.refused != nil {
+	if next.refused != nil {
 		return 0, errReplanned
 	}
-	return changes.Len(), p.draft.update(r, before, changes)
+	return changes.Len(), p.draft.update(next, before, changes)
 }
 
 // pacedRows reads a view in the background and reports the progress.
@@ -137,24 +137,18 @@ type pacedRows struct {
 // reportSteps is the number of rows between two reports of progress.
 const reportSteps = 4096
 
-// plan plans the job as if its entry followed the view, which is at index.
-func (p *pacedRows) plan(job RestoreJob, index uint64) (*restoration, error) {
-	now, staged := present{rows: p, state: &pb.ClusterState{}, index: index + 1, job: job.RestoreJob, paced: p}, &pb.Staged{}
-	err := errors.Join(schema.ReadRow(p, store.Meta, schema.StateKey, now.state), schema.ReadRow(p, store.Meta, stagedRow, staged))
-	p.Scan(store.Keyspaces, nil, nil, func(_, value []byte) bool {
-		row := &pb.Keyspace{}
-		err = errors.Join(err, proto.Unmarshal(value, row))
-		now.spaces = append(now.spaces, row)
-		return err == nil
-	})
-	if err = errors.Join(err, p.Err()); err != nil {
+// planFor plans the job as if its entry followed the view, which is at index.
+func (p *pacedRows) planFor(job Job, index uint64) (*plan, error) {
+	now, staged := current{rows: p, state: &pb.ClusterState{}, index: index + 1, job: job.RestoreJob, paced: p}, &pb.Staged{}
+	err := errors.Join(schema.ReadRow(p, store.Meta, schema.StateKey, now.state), schema.ReadRow(p, store.Meta, stagedKey, staged))
+	if err != nil {
 		return nil, err
 	}
 	if staged.Restore != job.ID() || staged.Parts != job.Parts() {
 		return nil, ErrNotStaged
 	}
 	p.allParts, p.allRows = staged.Parts, now.state.Links+2*now.state.IdempotencyRecords
-	return planRestore(now, job.Command().GetRestoreBackup())
+	return newPlan(now, job.Command().GetRestoreBackup())
 }
 
 // step counts a row and reports whether to go on.

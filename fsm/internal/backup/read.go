@@ -1,0 +1,157 @@
+package backup
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// Reader reads a backup row by row, and checks each row.
+type Reader struct {
+	Header *pb.BackupHeader
+
+	r     io.Reader // reads whole and updates sum
+	whole io.Reader
+	sum   hash.Hash
+	rows  *store.StreamReader
+	check *checker
+}
+
+// Open reads the head of a backup. It returns ErrInvalid or an error of r.
+func Open(r io.Reader) (*Reader, error) {
+	b := &Reader{whole: r, sum: sha256.New()}
+	b.r = io.TeeReader(r, b.sum)
+	head := make([]byte, headSize)
+	if err := readFull(b.r, head, "head"); err != nil {
+		return nil, err
+	}
+	version, size := binary.BigEndian.Uint32(head[8:]), binary.BigEndian.Uint32(head[12:])
+	switch {
+	case string(head[:8]) != magic:
+		return nil, fmt.Errorf("%w: it does not start with %q", ErrInvalid, magic)
+	case version != formatVersion:
+		return nil, fmt.Errorf("%w: it has version %d, this program knows %d: use the version that wrote it, or a later one", ErrInvalid, version, formatVersion)
+	case size > maxHeader:
+		return nil, fmt.Errorf("%w: a header of %d bytes", ErrInvalid, size)
+	}
+	rest, err := io.ReadAll(io.LimitReader(b.r, int64(size)+sha256.Size)) // ReadAll allocates as it reads, in case size is wrong
+	if err != nil {
+		return nil, err
+	}
+	if len(rest) < int(size)+sha256.Size {
+		return nil, fmt.Errorf("%w: it ends within the head", ErrInvalid)
+	}
+	head = append(head, rest...)
+	body, want := head[:headSize+size], [sha256.Size]byte(head[headSize+size:])
+	if sha256.Sum256(body) != want {
+		return nil, fmt.Errorf("%w: SHA-256 of the head differs", ErrInvalid)
+	}
+	b.Header = &pb.BackupHeader{}
+	if err := proto.Unmarshal(body[headSize:], b.Header); err != nil {
+		return nil, fmt.Errorf("%w: header: %w", ErrInvalid, err)
+	}
+	if v := b.Header.Version; v > cmdset.Newest {
+		return nil, fmt.Errorf("%w: its cluster used commands of version %d, this program knows %d: use the version that wrote it, or a later one", ErrInvalid, v, cmdset.Newest)
+	}
+	b.check = newChecker(b.Header)
+	return b, nil
+}
+
+// Next returns the next row, which is valid until the following call. After the last row it checks the
+// trailer and the counts in the header, and returns io.EOF. It returns ErrInvalid or an error of the reader.
+func (b *Reader) Next() (t store.Table, key, value []byte, err error) {
+	if b.rows == nil {
+		if b.rows, err = store.NewStreamReader(b.r); err != nil {
+			return 0, nil, nil, asInvalid(err)
+		}
+		if at := b.rows.Applied(); at.Index != b.Header.Index || at.Term != b.Header.Term {
+			return 0, nil, nil, fmt.Errorf("%w: its rows are of log index %d, its header of %d", ErrInvalid, at.Index, b.Header.Index)
+		}
+	}
+	t, key, value, err = b.rows.Next()
+	if err == io.EOF {
+		return 0, nil, nil, b.end()
+	}
+	if err != nil {
+		return 0, nil, nil, asInvalid(err)
+	}
+	return t, key, value, b.check.row(t, key, value)
+}
+
+// Owners returns the number of links by owner, among the rows that have been read.
+func (b *Reader) Owners() map[string]uint64 { return b.check.owners }
+
+func (b *Reader) end() error {
+	want := b.sum.Sum(nil)
+	trailer := make([]byte, sha256.Size)
+	if err := readFull(b.whole, trailer, "trailer"); err != nil {
+		return err
+	}
+	if [sha256.Size]byte(trailer) != [sha256.Size]byte(want) {
+		return fmt.Errorf("%w: SHA-256 differs", ErrInvalid)
+	}
+	if n, err := io.ReadFull(b.whole, trailer[:1]); n > 0 {
+		return fmt.Errorf("%w: something follows its end", ErrInvalid)
+	} else if err != io.EOF {
+		return err
+	}
+	return cmp.Or(b.check.end(), io.EOF)
+}
+
+// asInvalid turns an error about damaged rows into ErrInvalid.
+func asInvalid(err error) error {
+	if errors.Is(err, store.ErrStream) || errors.Is(err, store.ErrVersion) {
+		return fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	return err
+}
+
+// readFull fills b. It returns ErrInvalid if the file ends early, and the reader's error otherwise.
+func readFull(r io.Reader, b []byte, what string) error {
+	_, err := io.ReadFull(r, b)
+	if err == io.EOF || err == io.ErrUnexpectedEOF {
+		return fmt.Errorf("%w: it ends within the %s", ErrInvalid, what)
+	}
+	return err
+}
+
+// Info describes a verified backup file.
+type Info struct {
+	Header *pb.BackupHeader
+	SHA256 [sha256.Size]byte // from the trailer
+}
+
+// Inspect reads and checks only the header.
+func Inspect(r io.Reader) (*pb.BackupHeader, error) {
+	b, err := Open(r)
+	if err != nil {
+		return nil, err
+	}
+	return b.Header, nil
+}
+
+// Verify reads the whole backup. It checks every checksum and every row, and that the rows match the
+// counts in the header. It returns ErrInvalid or an error of r.
+func Verify(r io.Reader) (Info, error) {
+	b, err := Open(r)
+	if err != nil {
+		return Info{}, err
+	}
+	for err == nil {
+		_, _, _, err = b.Next()
+	}
+	if err != io.EOF {
+		return Info{}, err
+	}
+	return Info{b.Header, [sha256.Size]byte(b.sum.Sum(nil))}, nil
+}

@@ -1,0 +1,113 @@
+package restore
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// burnedSpace describes the rows of a key space in used_keys.
+type burnedSpace struct {
+	mark uint64 // all positions below this one are used
+	gap  uint64 // end of the backup's last row below mark; one blocked row reaches from here to mark
+	used uint64 // number of positions in the rows
+}
+
+// fillUsed writes the backup's rows of used_keys, and blocks their positions unless they are aliases.
+func (f *filler) fillUsed(t store.Table) error {
+	used := &pb.Used{}
+	return f.eachBackupRow(t, func(key, value []byte) error {
+		if err := proto.Unmarshal(value, used); err != nil {
+			return err
+		}
+		if used.Purpose != pb.Purpose_ALIAS {
+			used.Purpose = pb.Purpose_BLOCKED
+		}
+		return f.putRow(t, key, used)
+	})
+}
+
+// burn raises the mark of a key space. Below it, there are only the backup's rows and blocked rows between them.
+func (e *edit) burn(planned *plannedSpace) {
+	id, mark := planned.row.Id, planned.row.HighWaterMark
+	if e.burned[id] == nil {
+		e.burned[id] = &burnedSpace{used: planned.backed}
+	}
+	s := e.burned[id]
+	if mark == s.mark {
+		return
+	}
+	blockUpTo := func(to uint64) {
+		if to > s.gap {
+			e.setUsed(schema.PositionKey(id, s.gap), e.now.blocked(to))
+		}
+	}
+	e.rows.Scan(store.UsedKeys, schema.PositionKey(id, s.mark), schema.PositionKey(id, mark), func(key, value []byte) bool {
+		if _, backed := e.base.Get(store.UsedKeys, key); backed {
+			run := e.runOf(key, value)
+			blockUpTo(run.From)
+			s.gap = run.To
+		} else {
+			e.setUsed(key, nil)
+		}
+		return e.ok() && e.now.step()
+	})
+	blockUpTo(mark)
+	s.mark = mark
+}
+
+// followUsed merges a changed row of used_keys.
+func (e *edit) followUsed(t store.Table, key []byte) {
+	value, ok := e.now.rows.Get(t, key)
+	e.mergeUsed(key, value, ok)
+}
+
+// mergeUsed merges a current row of used_keys. Above the mark, a position that only this cluster uses is blocked.
+func (e *edit) mergeUsed(key, value []byte, exists bool) {
+	if e.undone.adopted && e.now.job != nil { // the row is of another permutation: a sealed lease, or the restore will be refused
+		return
+	}
+	id := binary.BigEndian.Uint32(key)
+	s := e.burned[id]
+	if s == nil {
+		e.note(fmt.Errorf("%w: used keys of key space %d, which does not exist", schema.ErrDamaged, id))
+		return
+	}
+	if binary.BigEndian.Uint64(key[4:]) < s.mark {
+		return
+	}
+	if _, backed := e.base.Get(store.UsedKeys, key); backed {
+		return
+	}
+	var row *pb.Used
+	if exists {
+		row = &pb.Used{}
+		e.note(proto.Unmarshal(value, row))
+		row.Purpose = pb.Purpose_BLOCKED
+	}
+	e.setUsed(key, row)
+}
+
+// setUsed writes a row of used_keys, or deletes it if row is nil.
+func (e *edit) setUsed(key []byte, row *pb.Used) {
+	s := e.burned[binary.BigEndian.Uint32(key)]
+	if old, had := e.rows.Delete(store.UsedKeys, key); had {
+		s.used -= e.runOf(key, old).Len()
+	}
+	if row != nil {
+		s.used += row.To - binary.BigEndian.Uint64(key[4:])
+		e.put(store.UsedKeys, key, row)
+	}
+}
+
+func (e *edit) runOf(key, value []byte) keyspace.Run {
+	row := &pb.Used{}
+	e.note(proto.Unmarshal(value, row))
+	return keyspace.Run{From: binary.BigEndian.Uint64(key[4:]), To: row.To}
+}

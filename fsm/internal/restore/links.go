@@ -1,0 +1,107 @@
+package restore
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// followLink replaces what a changed link has contributed to the draft.
+func (e *edit) followLink(t store.Table, key []byte) {
+	if value, ok := e.before.Get(t, key); ok {
+		e.removeLink(key, value)
+	}
+	if value, ok := e.now.rows.Get(t, key); ok {
+		e.addLink(key, value)
+	}
+}
+
+// addLink merges a current row of links. A link that only this cluster has leaves a tombstone.
+func (e *edit) addLink(key, value []byte) {
+	lost, backed := e.compareLink(key, value)
+	if lost != nil {
+		e.lost++
+	}
+	switch {
+	case backed:
+	case lost != nil:
+		e.put(store.Links, key, e.now.tombstone(lost))
+	default:
+		e.rows.Put(store.Links, key, value)
+	}
+}
+
+// removeLink undoes addLink.
+func (e *edit) removeLink(key, value []byte) {
+	lost, backed := e.compareLink(key, value)
+	if lost != nil {
+		e.lost--
+	}
+	if !backed {
+		e.rows.Delete(store.Links, key)
+	}
+}
+
+// compareLink looks up a current row of links in the backup. It returns the link if the restore removes it.
+func (e *edit) compareLink(key, value []byte) (lost *pb.Link, backed bool) {
+	theirs, backed := e.base.Get(store.Links, key)
+	if backed && (bytes.Equal(theirs, value) || e.liveLink(theirs) != nil) {
+		return nil, true
+	}
+	return e.liveLink(value), backed
+}
+
+// liveLink decodes a row of links. It returns nil for a tombstone.
+func (e *edit) liveLink(value []byte) *pb.Link {
+	link := &pb.Link{}
+	if e.note(proto.Unmarshal(value, link)); link.DeletedAt != 0 {
+		return nil
+	}
+	return link
+}
+
+// fillOwners writes the number of links of each owner in the backup.
+func (f *filler) fillOwners(t store.Table) error {
+	owners := f.backup.Owners()
+	for _, owner := range slices.Sorted(maps.Keys(owners)) {
+		if owner != "" {
+			if err := f.putRow(t, []byte(owner), &pb.Owner{Links: owners[owner]}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// fillDomains writes the domains of the backup.
+func (f *filler) fillDomains(t store.Table) error {
+	return f.eachBackupRow(t, func(name, value []byte) error {
+		f.undone.domains[string(name)] = true
+		row := &pb.Domain{}
+		if err := proto.Unmarshal(value, row); err != nil {
+			return err
+		}
+		return f.putRow(t, name, row)
+	})
+}
+
+// finishDomains keeps the domains that only this cluster has, without links, even beyond domains.Max. Otherwise
+// their hosts would start to serve the links of the default domain, and their tokens and webhooks would be valid
+// for the next user of the name.
+func (e *edit) finishDomains(t store.Table) {
+	e.now.rows.Scan(t, nil, nil, func(name, value []byte) bool {
+		if !e.undone.domains[string(name)] && string(name) != schema.DefaultDomain {
+			row := &pb.Domain{}
+			e.note(proto.Unmarshal(value, row))
+			row.Links = 0
+			e.put(t, name, row)
+		}
+		return e.ok()
+	})
+}

@@ -1,0 +1,60 @@
+package schema
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// Fate says what a restore does with a table.
+type Fate int
+
+// The fates. A backup contains the tables that are Replaced or Merged.
+const (
+	Replaced  Fate = iota + 1 // it gets the rows of the backup
+	Merged                    // it gets the rows of the backup, combined with those of the cluster
+	Kept                      // it keeps the rows of the cluster
+	KeptLarge                 // the same, but they are too many to copy while writes wait
+	Derived                   // its rows follow from those of the cluster and from the rest of the backup
+	Dropped                   // it is empty afterwards
+)
+
+// fates is the only place that lists what backups and restores do with each table. Package restore has a rule for
+// each table that is Merged or Derived.
+var fates = map[store.Table]Fate{
+	store.Keyspaces:   Merged,  // each gets a mark above the high-water marks of both sides
+	store.UsedKeys:    Merged,  // all positions below the mark are blocked; aliases stay
+	store.UnusedKeys:  Derived, // only skipped keys that nobody can have had
+	store.SkippedKeys: Derived, // the same
+	store.Quarantine:  Dropped, // returned keys are burned
+
+	store.Links:      Merged, // a link that only the cluster has leaves a tombstone
+	store.LinkTags:   Replaced,
+	store.LinkURLs:   Replaced,
+	store.LinkExpiry: Replaced,
+	store.LinkVisits: Replaced,
+	store.Owners:     Derived, // counted from the links
+	store.Domains:    Merged,  // a domain that only the cluster has stays, without links
+	store.LinkLists:  Dropped, // the next list that needs an index builds it again
+	store.VisitSums:  Dropped, // the same
+
+	store.Nodes:             Derived,   // those of the cluster; unknown nodes that the backup bars are barred
+	store.Tokens:            Kept,      // so a revoked token stays revoked
+	store.Webhooks:          KeptLarge, // a staging cluster must not call the receivers of production
+	store.Sessions:          Kept,
+	store.Requests:          Kept,
+	store.Idempotency:       Derived, // those of the cluster, except for changes that the restore undoes
+	store.IdempotencyExpiry: Derived, // the same
+	store.Meta:              Derived, // identity, secret, clock and jobs of the cluster; the larger of the next ids
+	store.Staging:           Dropped,
+}
+
+// FateOf returns the fate of a table, or 0 if there is no such table.
+func FateOf(t store.Table) Fate { return fates[t] }
+
+// InBackup reports whether a backup contains the tables with this fate.
+func (f Fate) InBackup() bool { return f == Replaced || f == Merged }
+
+// Tables returns all tables in ascending order.
+func Tables() []store.Table { return slices.Sorted(maps.Keys(fates)) }
