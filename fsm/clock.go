@@ -1,13 +1,11 @@
 package fsm
 
 import (
-	"encoding/binary"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
-	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -54,9 +52,7 @@ func (m *Machine) setClock(op *pb.SetClock) (*pb.Result, error) {
 	if err := m.dedup.RestampRecords(now, r.spend); err != nil {
 		return nil, err
 	}
-	for _, s := range m.spaces {
-		r.quarantine(s)
-	}
+	m.keys.Restamp(now, r.spend)
 	if r.left > 0 {
 		var err error
 		if next, err = r.links(op.From); err != nil {
@@ -83,15 +79,6 @@ func (r *restamping) spend() bool {
 	r.left -= rewrittenRow
 	r.count++
 	return true
-}
-
-// quarantine corrects the returned keys that would wait for longer than new ones.
-func (r *restamping) quarantine(s *space) {
-	latest := r.now + Quarantine.Milliseconds()
-	for _, row := range r.m.tx.Rows(store.Quarantine, quarantineKey(s.row.Id, latest+1, 0), schema.SpaceKey(s.row.Id+1), r.spend) {
-		r.m.tx.Batch.Delete(store.Quarantine, row.Key)
-		r.m.tx.Batch.Put(store.Quarantine, quarantineKey(s.row.Id, latest, binary.BigEndian.Uint64(row.Key[12:])), row.Value)
-	}
 }
 
 // links corrects links, starting at a key. It returns the key to continue at, or "" at the end.

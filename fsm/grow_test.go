@@ -97,9 +97,9 @@ func TestGrownPermutation(t *testing.T) {
 	b.apply()
 	b.ok(grow(digits, 6))
 	equal(t, a.key(digits, 5), b.key(digits, 5))
-	same := 0
+	same, shorter := 0, permutationOf(testInit().Keyspaces[0])
 	for pos := range uint64(1000) {
-		if a.key(digits, pos)[1:] == string(a.m.lengths[digits][0].perm.AppendKey(nil, pos)) {
+		if a.key(digits, pos)[1:] == string(shorter.AppendKey(nil, pos)) {
 			same++
 		}
 	}

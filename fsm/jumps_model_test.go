@@ -26,8 +26,9 @@ func (w *jumpWorld) both(c *pb.Command) *pb.Result {
 	got := w.do(c)
 	e := &pb.Entry{Version: Version, Time: w.now, Node: w.node, Commands: []*pb.Command{proto.CloneOf(c)}}
 	expectAnswer(w.t, c, got, w.model.Apply(w.index, w.term, e)[0])
+	rows := must(w.m.Keyspaces())
 	for i, s := range w.model.Spaces {
-		if row := w.m.spaces[i].row; !proto.Equal(row, s.Row) {
+		if row := rows[i]; !proto.Equal(row, s.Row) {
 			w.t.Fatalf("after %.200v\n got %v\nwant %v", c, spacerow.WithoutSecret(row), spacerow.WithoutSecret(s.Row))
 		}
 	}

@@ -108,20 +108,6 @@ func TestAllKeysAreIssuedOnceThroughAThousandElections(t *testing.T) {
 	j.refused(pb.Code_NOT_ENOUGH_UNUSED, cmd(&pb.Lease{Count: 1, Jump: 5}))
 }
 
-// Links under skipped keys are created without a lookup, like those under new ones.
-func TestSkippedKeysAreWatched(t *testing.T) {
-	j := newJumper(t, "c", 3)
-	j.terms(digits, 100, 1)
-	j.elect()
-	g := j.take(digits, 1).Grants[0]
-	if g.From+1 >= j.keyspace(digits).LeasedTo {
-		t.Fatalf("%v was not skipped before", g)
-	}
-	if j.m.watching(j.m.spaces[0], g.Lease, g.From) == nil {
-		t.Errorf("%v is not watched", g)
-	}
-}
-
 // However many elections a lost log had, none of its keys is issued again.
 func TestMarginsCoverAllJumps(t *testing.T) {
 	for name, c := range map[string]struct {

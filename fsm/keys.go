@@ -1,14 +1,13 @@
 package fsm
 
 import (
-	"encoding/binary"
-	"slices"
-	"time"
+	"fmt"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
-	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/domains"
+	"github.com/kgs-cluster/kgs/fsm/internal/keytable"
 	"github.com/kgs-cluster/kgs/fsm/internal/receipts"
-	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -19,338 +18,252 @@ import (
 const (
 	// DefaultKeyspace is the key space of requests that do not name one.
 	DefaultKeyspace = spacerow.Default
+	// MaxKeyspaces limits the number of key spaces: every node keeps their permutations in memory.
+	MaxKeyspaces = keytable.MaxSpaces
+	// MaxKeyspaceName is the maximum length of a key space's name, in characters of A-Z a-z 0-9 _ -.
+	MaxKeyspaceName = keytable.MaxName
 	// MaxLease is the maximum number of keys that one Lease or Generate moves.
-	MaxLease = 100_000_000
-	// maxGenerateRuns limits the expected number of claimed aliases among the positions of one Generate: it
-	// adds a run to unused_keys between any two of them.
-	maxGenerateRuns = 1024
-	// maxLeaseRuns limits the rows that one Lease writes: claimed aliases fragment unused_keys.
-	maxLeaseRuns = 1024
-	// Quarantine is how long returned keys wait before they can be issued again. It is longer than
-	// idempotency keys are kept, so the replayed result of an old request never contains keys that
-	// another caller has by now.
-	Quarantine = IdempotencyKept + time.Hour
-	// maxQuarantineRows is the number of returned runs that one entry moves out of quarantine. The entry may
-	// move one more for each run that it returns, so that runs that are due cannot pile up.
-	maxQuarantineRows = 512
-	// oldQuarantineRows is the limit for one command before version 3.
-	oldQuarantineRows = 64
+	MaxLease = keytable.MaxLease
+	// MaxLate is the maximum number of positions that one Release can free after the term of their lease.
+	MaxLate = keytable.MaxLate
+	// MaxReturn is the maximum number of keys in one ReturnKeys command, see ReturnParts.
+	MaxReturn = keytable.MaxReturn
+	// Quarantine is how long returned keys wait before they can be issued again.
+	Quarantine = keytable.Quarantine
 )
 
-// lengthsOf returns the lengths of a key space; "" is the default one.
-func (m *Machine) lengthsOf(name string) ([]*space, *pb.Result) {
+// GenerateAhead returns how many positions to generate when a key space of this size has too few. For a small
+// one it is a part of it, because a restore burns them.
+func GenerateAhead(size uint64) uint64 { return keytable.GenerateAhead(size) }
+
+// MaySeal reports whether a sealed lease would leave a key space known to have issued no key.
+func MaySeal(row *pb.Keyspace) bool { return spacerow.MaySeal(row) }
+
+// Space returns the permutation and the id of the last length of a key space; "" is the default key space.
+func (m *Machine) Space(name string) (perm *keyspace.Permutation, id uint32, err error) {
+	lengths, err := m.publishedLengths(name)
+	if err != nil {
+		return nil, 0, err
+	}
+	last := lengths[len(lengths)-1]
+	return last.Perm, last.ID, nil
+}
+
+func (m *Machine) publishedLengths(name string) ([]keytable.Length, error) {
 	if name == "" {
 		name = DefaultKeyspace
 	}
-	if lengths := m.lengths[name]; lengths != nil {
+	if lengths := m.keys.Published().Lengths[name]; lengths != nil {
 		return lengths, nil
 	}
-	return nil, refusal.New(pb.Code_KEYSPACE_NOT_FOUND, "%q", name)
+	return nil, fmt.Errorf("%w: %q", ErrKeyspaceNotFound, name)
 }
 
-// spaceNamed returns the last length of a key space.
-func (m *Machine) spaceNamed(name string) (*space, *pb.Result) {
-	lengths, refused := m.lengthsOf(name)
-	if refused != nil {
-		return nil, refused
-	}
-	return lengths[len(lengths)-1], nil
-}
-
-// spaceWith returns the length of a key space to which the key can belong.
-func (m *Machine) spaceWith(name, key string) (*space, *pb.Result) {
-	lengths, refused := m.lengthsOf(name)
-	if refused != nil {
-		return nil, refused
-	}
-	return lengthOf(lengths, key), nil
-}
-
-func (m *Machine) generate(op *pb.Generate) *pb.Result {
-	s, refused := m.spaceNamed(op.Keyspace)
-	if refused != nil {
-		return refused
-	}
-	more := m.endQuarantine(s)
-	if s.row.ClaimFrom != "" {
-		if m.claimAliases(s); s.row.ClaimFrom != "" {
-			return &pb.Result{}
-		}
-	}
-	if s.row.HighWaterMark == s.perm.Size() {
-		if more && m.tx.Uses(cmdset.EntryBudgets) {
-			return &pb.Result{} // the next Generate continues with the quarantine
-		}
-		return refusal.New(pb.Code_KEYSPACE_EXHAUSTED, "all %d keys of %q are generated", s.perm.Size(), s.row.Name)
-	}
-	return &pb.Result{Count: m.generateSome(s, op.Count)}
-}
-
-// generateSome generates up to count positions, within the limits of one command.
-func (m *Machine) generateSome(s *space, count uint64) (added uint64) {
-	ungenerated := s.perm.Size() - s.row.HighWaterMark
-	spacing := min(ungenerated/(s.claimedAhead()+1)+1, MaxLease) // the permutation spreads aliases evenly
-	return m.generateUpTo(s, s.row.HighWaterMark+min(count, ungenerated, MaxLease, maxGenerateRuns*spacing))
-}
-
-// generateUpTo raises the high-water mark to at least mark, and returns the number of new unused positions.
-func (m *Machine) generateUpTo(s *space, mark uint64) (added uint64) {
-	run := keyspace.Run{From: s.row.HighWaterMark, To: max(mark, s.row.HighWaterMark)}
-	for _, gap := range m.used(s).Gaps(run) { // skip aliases that were claimed before
-		m.expect(m.unused(s).Add(gap), s, gap, "generated before")
-		added += gap.Len()
-	}
-	s.row.HighWaterMark = run.To
-	s.row.Unused += added
-	s.dirty = true
-	return added
-}
-
-// claimedAhead returns the number of aliases above the high-water mark.
-func (s *space) claimedAhead() uint64 { return s.row.Unused + s.row.Used - s.row.HighWaterMark }
-
-func (m *Machine) lease(op *pb.Lease) *pb.Result {
-	lengths, refused := m.lengthsOf(op.Keyspace)
-	if refused != nil {
-		return refused
+// GrantSpace returns the permutation and the id of one length of a key space. space is the Space field of a
+// grant: the id of the length, or 0 for the first one.
+func (m *Machine) GrantSpace(name string, space uint32) (perm *keyspace.Permutation, id uint32, err error) {
+	lengths, err := m.publishedLengths(name)
+	if err != nil {
+		return nil, 0, err
 	}
 	for _, s := range lengths {
-		m.endQuarantine(s)
-	}
-	s := lengths[len(lengths)-1]
-	count := min(op.Count, MaxLease)
-	if !op.Direct && !op.LastLength {
-		for _, older := range slices.Backward(lengths) {
-			if count <= older.row.Unused {
-				s = older
-			}
+		if s.ID == space || space == 0 {
+			return s.Perm, s.ID, nil
 		}
 	}
-	if count == 0 || count > s.row.Unused {
-		return refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "asked for %d of %d", op.Count, s.row.Unused)
-	}
-	if s.row.ClaimFrom != "" && m.tx.Uses(cmdset.Jumps) { // a restore has spared keys, and Generate has yet to look for aliases among them
-		return refusal.New(pb.Code_NOT_ENOUGH_UNUSED, "aliases are being claimed")
-	}
-	if op.Sealed && MaySeal(s.row) {
-		s.row.Seal = pb.Keyspace_SEALED
-	} else {
-		spacerow.EndSeal(s.row)
-	}
-	m.jump(s, op.Jump)
-	var id uint32 // for the grants; 0 is the first length
-	if s != lengths[0] {
-		id = s.row.Id
-	}
-	row := &pb.Used{
-		Purpose: pb.Purpose_LEASE, Lease: m.tx.State.NextLease, Direct: op.Direct,
-		Node: m.tx.Node, Term: m.tx.Term, Index: m.tx.Index, Time: m.tx.State.Clock,
-	}
-	if op.Direct {
-		row.Owner = op.Owner
-	}
-	m.tx.State.NextLease++
-	result := &pb.Result{}
-	runs, skipped := m.takeUnused(s, count)
-	for _, run := range runs {
-		m.expect(m.used(s).Insert(run, row), s, run, "unused, and used too")
-		result.Grants = append(result.Grants, &pb.Grant{Lease: row.Lease, From: run.From, Count: run.Len(), Space: id})
-		result.Count += run.Len()
-		if run.From >= s.row.LeasedTo || slices.ContainsFunc(skipped, func(r keyspace.Run) bool { return r.Contains(run.From) && run.To <= r.To }) {
-			m.watch(s, row, run)
-		}
-		s.row.LeasedTo = max(s.row.LeasedTo, run.To)
-	}
-	m.accountBuffer(lengths[0], op.HandedOut)
-	if !op.Direct {
-		lengths[0].row.Buffered += result.Count
-	}
-	s.row.Unused -= result.Count
-	s.row.Used += result.Count
-	s.dirty = true
-	return result
+	return nil, 0, fmt.Errorf("%w: %q, of another length", ErrKeyspaceNotFound, name)
 }
 
-// accountBuffer keeps track of the number of keys in the leader's buffer. The row of the first length counts
-// those of all lengths. What a previous leader left in its buffer is counted as lost.
-func (m *Machine) accountBuffer(s *space, handedOut uint64) {
-	s.dirty = true
-	if s.row.BufferTerm != m.tx.Term {
-		s.row.Lost += s.row.Buffered
-		s.row.Buffered, s.row.BufferTerm = 0, m.tx.Term
-	}
-	s.row.Buffered -= min(handedOut, s.row.Buffered)
-}
-
-func (m *Machine) release(op *pb.Release) *pb.Result {
-	lengths, refused := m.lengthsOf(op.Keyspace)
-	if refused != nil {
-		return refused
-	}
-	if op.Unseal {
-		lengths[0].row.Seal, lengths[0].dirty = pb.Keyspace_UNSEALED, true
-	}
-	if op.Term != 0 && m.tx.Uses(cmdset.LateRelease) {
-		return m.releaseLate(lengths, op)
-	}
-	result := &pb.Result{}
-	for _, g := range op.Grants {
-		s := grantSpace(lengths, g)
-		if s != nil && m.free(s, g, func(u *pb.Used) bool { return u.Term == m.tx.Term }) {
-			result.Count += g.Count
-			result.Grants = append(result.Grants, g)
-		}
-	}
-	m.accountBuffer(lengths[0], op.HandedOut)
-	buffered := &lengths[0].row.Buffered
-	*buffered -= min(result.Count, *buffered)
-	return result
-}
-
-// returnKeys moves keys into quarantine. By default it returns either all keys or none; with op.Partly it
-// skips those that cannot be returned. The result's detail says why the first of them cannot.
-func (m *Machine) returnKeys(op *pb.ReturnKeys) *pb.Result {
-	receipt, err := receipts.OpenOwn(op.As, m.tx.State.ReceiptSecret, op.Receipt)
+// Locate returns the position of a key, and the length to which it belongs. space identifies the length like
+// the Space field of a grant. ok is false if the string is not a key of the key space.
+func (m *Machine) Locate(name, key string) (perm *keyspace.Permutation, space uint32, pos uint64, ok bool, err error) {
+	lengths, err := m.publishedLengths(name)
 	if err != nil {
-		return refusal.New(pb.Code_INVALID_RECEIPT, "%v", err)
+		return nil, 0, 0, false, err
 	}
-	s := m.spaceByID(receipt.Space)
-	if s == nil {
-		return refusal.New(pb.Code_INVALID_RECEIPT, "its key space is gone")
-	}
-	positions := make([]uint64, 0, len(op.Keys))
-	var others *pb.Result
-	for _, key := range op.Keys {
-		pos, refused := m.returnable(s, receipt, key)
-		switch {
-		case refused == nil:
-			positions = append(positions, pos)
-		case !op.Partly:
-			return refused
-		case others == nil:
-			others = refused
-		}
-	}
-	slices.Sort(positions)
-	for i := 1; i < len(positions); i++ {
-		if positions[i] == positions[i-1] {
-			return refusal.New(pb.Code_NOT_RETURNABLE, "%s is named twice", s.perm.AppendKey(nil, positions[i]))
-		}
-	}
-	for _, run := range runsOf(positions) {
-		m.quarantine(s, run)
-	}
-	if m.tx.Uses(cmdset.EntryBudgets) {
-		m.endQuarantine(s)
-	}
-	return &pb.Result{Count: uint64(len(positions)), Detail: others.GetDetail()}
-}
-
-// returnable checks a key against the receipt and against the key's current state.
-func (m *Machine) returnable(s *space, receipt Receipt, key string) (uint64, *pb.Result) {
-	pos, ok := s.perm.Position(key)
-	if !ok {
-		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is not a key of %q: %s", key, s.row.Name, s.perm.Fault(key))
-	}
-	lease, ok := receipts.LeaseOf(receipt, pos)
-	if !ok {
-		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is not of this receipt", key)
-	}
-	row := m.leased(s, pos)
-	if row.GetPurpose() == pb.Purpose_BLOCKED {
-		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s was burned by a restore", key)
-	}
-	if row == nil || row.Lease != lease || row.Purpose != pb.Purpose_LEASE {
-		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s was returned before", key)
-	}
-	if m.tx.Uses(cmdset.FinalRecoveries) && row.Index <= lostlog.LastRecovery(m.tx.State) { // a repeated request gets a new receipt, but lost entries may have bound the key
-		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s was taken before the cluster was recovered", key)
-	}
-	if pos < s.row.Floor {
-		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is below the floor of the key space", key)
-	}
-	if m.isBound(s, lease, pos, m.folding.Canonical(key)) {
-		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is, or was, bound to a link", key)
-	}
-	return pos, nil
-}
-
-// runsOf joins sorted, distinct positions into runs.
-func runsOf(positions []uint64) []keyspace.Run {
-	var runs []keyspace.Run
-	for _, pos := range positions {
-		if n := len(runs); n > 0 && runs[n-1].To == pos {
-			runs[n-1].To++
-		} else {
-			runs = append(runs, keyspace.Run{From: pos, To: pos + 1})
-		}
-	}
-	return runs
-}
-
-// quarantine marks leased positions, which may span several rows, as returned.
-func (m *Machine) quarantine(s *space, run keyspace.Run) {
-	m.used(s).Cut(run, func(*pb.Used) bool { return true })
-	m.usedRows(s).Put(run, &pb.Used{ // Cut has removed all rows of the run
-		Purpose: pb.Purpose_RETURNED,
-		Node:    m.tx.Node, Term: m.tx.Term, Index: m.tx.Index, Time: m.tx.State.Clock,
-	})
-	m.tx.Batch.Put(store.Quarantine, quarantineKey(s.row.Id, m.tx.State.Clock+Quarantine.Milliseconds(), run.From),
-		binary.BigEndian.AppendUint64(nil, run.To))
-	m.entry.moved--
-	s.row.Returned += run.Len()
-	s.dirty = true
-}
-
-// endQuarantine moves returned runs whose quarantine is over to unused_keys. It reports whether
-// there may be more of them.
-func (m *Machine) endQuarantine(s *space) (more bool) {
-	if s.row.Returned == 0 {
-		return false
-	}
-	most := oldQuarantineRows
-	if m.tx.Uses(cmdset.EntryBudgets) {
-		most = maxQuarantineRows - m.entry.moved
-	}
-	type row struct {
-		key []byte
-		run keyspace.Run
-	}
-	var over []row
-	m.tx.Batch.Scan(store.Quarantine, schema.SpaceKey(s.row.Id), quarantineKey(s.row.Id, m.tx.State.Clock+1, 0), func(key, value []byte) bool {
-		if more = len(over) == most; more {
-			return false
-		}
-		over = append(over, row{slices.Clone(key), keyspace.Run{
-			From: binary.BigEndian.Uint64(key[12:]), To: binary.BigEndian.Uint64(value)}})
-		return true
-	})
-	for _, r := range over {
-		m.tx.Batch.Delete(store.Quarantine, r.key)
-		returned := m.used(s).Cut(r.run, func(u *pb.Used) bool {
-			if m.tx.Uses(cmdset.ExpiryByEntryTime) {
-				m.tx.State.ReissuedTo = max(m.tx.State.ReissuedTo, u.Index)
+	for i, s := range lengths {
+		if pos, ok = s.Perm.Position(key); ok {
+			if i > 0 {
+				space = s.ID
 			}
-			return u.Purpose == pb.Purpose_RETURNED
-		})
-		m.expect(returned && m.unused(s).Add(r.run), s, r.run, "in quarantine, but not returned")
-		s.row.Returned -= r.run.Len()
-		s.row.Used -= r.run.Len()
-		s.row.Unused += r.run.Len()
-		s.dirty = true
+			return s.Perm, space, pos, true, nil
+		}
 	}
-	m.entry.moved += len(over)
-	return more
+	return nil, 0, 0, false, nil
 }
 
-func (m *Machine) spaceByID(id uint32) *space {
-	for _, s := range m.spaces {
-		if s.row.Id == id {
-			return s
+// CountKeyspaces returns the number of key spaces.
+func (m *Machine) CountKeyspaces() int {
+	return len(m.keys.Published().Lengths)
+}
+
+// Blocklist returns the blocklist of the key space that has this permutation.
+func (m *Machine) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist {
+	for _, lengths := range m.keys.Published().Lengths {
+		for _, s := range lengths {
+			if s.Perm == perm {
+				return s.Blocklist
+			}
 		}
 	}
 	return nil
 }
 
-// MaySeal reports whether a sealed lease would leave a key space known to have issued no key.
-func MaySeal(row *pb.Keyspace) bool { return spacerow.MaySeal(row) }
+// KeyState is the state of a key. Row is nil unless the key is used.
+type KeyState struct {
+	Keyspace string
+	Key      string // in canonical form
+	Position uint64
+	Unused   bool
+	Row      *pb.Used
+	Link     bool // there is a link with this key
+}
+
+// Key returns the state of a key, or ErrNotInKeyspace if the string is not a key of the key space.
+func (m *Machine) Key(space, key string) (KeyState, error) {
+	if space == "" {
+		space = DefaultKeyspace
+	}
+	lengths, err := m.publishedLengths(space)
+	if err != nil {
+		return KeyState{}, err
+	}
+	s := lengths[len(lengths)-1]
+	for _, older := range lengths {
+		if older.Perm.Space().KeyLength() == len(key) {
+			s = older
+		}
+	}
+	pos, ok := s.Perm.Position(key)
+	canonical, _ := s.Perm.Canonical(key)
+	if !ok {
+		return KeyState{}, fmt.Errorf("%w: %s: %s", ErrNotInKeyspace, key, s.Perm.Fault(key))
+	}
+	state := KeyState{Keyspace: space, Key: canonical, Position: pos}
+	view, err := m.db.View() // a consistent view, because the key may be moving between tables
+	if err != nil {
+		return KeyState{}, err
+	}
+	defer view.Close()
+	if state.Row, state.Unused, err = keytable.Lookup(view, s.ID, pos); err != nil {
+		return KeyState{}, err
+	}
+	state.Link, err = m.hasLinkAnywhere(view, canonical)
+	return state, err
+}
+
+// hasLinkAnywhere reports whether a key has a link in any domain.
+func (m *Machine) hasLinkAnywhere(view *store.View, key string) (has bool, err error) {
+	has, err = viewHasLink(view, key)
+	for name := range domains.Names(m.DomainSet()) {
+		if has || err != nil {
+			break
+		}
+		has, err = viewHasLink(view, LinkID(name, key))
+	}
+	return has, err
+}
+
+func viewHasLink(view *store.View, key string) (bool, error) {
+	value, ok, err := view.Get(store.Links, []byte(key))
+	if err != nil || !ok {
+		return false, err
+	}
+	link := &pb.Link{}
+	err = proto.Unmarshal(value, link)
+	return err == nil && link.DeletedAt == 0, err
+}
+
+// Keyspaces returns the rows of all key spaces, including their secret permutation keys.
+func (m *Machine) Keyspaces() ([]*pb.Keyspace, error) {
+	var rows []*pb.Keyspace
+	err := schema.ScanRows(m.db, store.Keyspaces, func(_ []byte, row *pb.Keyspace) error {
+		rows = append(rows, row)
+		return nil
+	})
+	return rows, err
+}
+
+// Lengths returns the rows of one key space, one for each of its lengths; "" is the default key space.
+func (m *Machine) Lengths(name string) ([]*pb.Keyspace, error) {
+	lengths, err := m.publishedLengths(name)
+	if err != nil {
+		return nil, err
+	}
+	rows := make([]*pb.Keyspace, len(lengths))
+	for i, s := range lengths {
+		rows[i] = &pb.Keyspace{}
+		value, ok, err := m.db.Get(store.Keyspaces, schema.SpaceKey(s.ID))
+		if err == nil && !ok {
+			err = fmt.Errorf("%w: %q", ErrKeyspaceNotFound, name)
+		}
+		if err == nil {
+			err = proto.Unmarshal(value, rows[i])
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return rows, nil
+}
+
+// Keyspace returns the row of the last length of a key space; "" is the default one.
+func (m *Machine) Keyspace(name string) (*pb.Keyspace, error) {
+	rows, err := m.Lengths(name)
+	if err != nil {
+		return nil, err
+	}
+	return rows[len(rows)-1], nil
+}
+
+// Growth returns the reason why a key space cannot grow when all its keys have been generated, or nil if it
+// can. last is the row of its last length, all is the result of Keyspaces.
+func Growth(last *pb.Keyspace, all []*pb.Keyspace) error {
+	return refusalError(spacerow.RefuseGrowth(last, all))
+}
+
+// KeyRow is a row of unused_keys (Used is nil) or of used_keys.
+type KeyRow struct {
+	keyspace.Run
+	Used *pb.Used
+}
+
+// KeyRows returns up to limit rows of a key table, starting with the first run at or after position from. id
+// is the id of the key space's row.
+func (m *Machine) KeyRows(t store.Table, id uint32, from uint64, limit int) ([]KeyRow, error) {
+	var rows []KeyRow
+	err := m.db.Scan(t, schema.PositionKey(id, from), schema.SpaceKey(id+1), func(key, value []byte) bool {
+		row := KeyRow{}
+		if t == store.UsedKeys {
+			row.Run, row.Used, _ = schema.UsedRow(key, value, true)
+		} else {
+			row.Run, _, _ = schema.UnusedRow(key, value, true)
+		}
+		rows = append(rows, row)
+		return len(rows) < limit
+	})
+	return rows, err
+}
+
+// ReturnParts splits a ReturnKeys of many keys into several commands. Send each one after the previous one
+// has succeeded. A key that has become unreturnable by the time its command is applied is skipped.
+//
+// If a key cannot be returned even now, the first command contains only this key, so that the log refuses the
+// whole request. The exception is a repeated request with an idempotency key: it gets the stored answer to
+// its first part, and then the remaining parts are sent.
+func (m *Machine) ReturnParts(op *pb.ReturnKeys) ([]*pb.ReturnKeys, error) {
+	return m.keys.Published().ReturnParts(m.db, m.ReceiptSecret(), op)
+}
+
+// Receipt proves which keys a caller was given, and under which leases: the Grants in one length of a key space,
+// whose id is Space. Seal, SealOwned and SealFor append its sealed form to a slice.
+type Receipt = receipts.Receipt
+
+// Grant is a run [From, From+Count) of positions of one Lease.
+type Grant = receipts.Grant
+
+// ReceiptSize is the maximum size of the sealed form of a receipt with one grant, in bytes.
+const ReceiptSize = receipts.MaxSize
+
+// OpenReceipt verifies and decodes a receipt that Seal has sealed.
+func OpenReceipt(secret, sealed []byte) (Receipt, error) { return receipts.Open(secret, sealed) }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/keytable"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -140,8 +141,8 @@ func TestLeaseIsCappedByRuns(t *testing.T) {
 	}
 	d.apply(cmds...)
 	r := d.ok(lease(digits, 8_000))
-	equal(t, len(r.Grants), maxLeaseRuns)
-	equal(t, r.Count, uint64(maxLeaseRuns))
+	equal(t, len(r.Grants), keytable.MaxLeaseRuns)
+	equal(t, r.Count, uint64(keytable.MaxLeaseRuns))
 	for i, g := range r.Grants {
 		if g.From != uint64(2*i) || g.Count != 1 || g.Lease != r.Grants[0].Lease {
 			t.Fatalf("grant %d is %v", i, g)

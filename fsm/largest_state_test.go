@@ -126,7 +126,7 @@ func (l *large) fill() {
 		}
 		for i := range l.scattered() {
 			pos := 2*l.scattered() + 2*i
-			check(l.t, put(store.Quarantine, quarantineKey(hexID, l.now, pos), binary.BigEndian.AppendUint64(nil, pos+1)))
+			check(l.t, put(store.Quarantine, binary.BigEndian.AppendUint64(schema.PositionKey(hexID, uint64(l.now)), pos), binary.BigEndian.AppendUint64(nil, pos+1)))
 		}
 		state := proto.CloneOf(l.m.tx.State)
 		state.Links, state.UrlsIndexed, state.NextLease = l.links, true, heldLease+l.links/leaseSize+1
@@ -187,8 +187,7 @@ func (l *large) fillKeys(put putRow) {
 		runs = append(runs, run{wideID, pos, min(pos+leaseSize, l.links), &pb.Used{Purpose: pb.Purpose_LEASE, Lease: heldLease + 1 + pos/leaseSize}})
 	}
 	runs = append(runs, run{wideID, l.links, l.links + MaxLease, nil})
-	for _, s := range l.m.spaces {
-		row := proto.CloneOf(s.row)
+	for _, row := range must(l.m.Keyspaces()) {
 		for _, r := range runs {
 			if r.space != row.Id {
 				continue

@@ -195,7 +195,7 @@ func (l *large) entries() []largestEntry {
 				return cmd(&pb.Release{Keyspace: wide, Term: l.term, Grants: l.ok(lease(wide, MaxLate)).Grants})
 			})
 			l.term++
-			l.m.watched = nil
+			check(l.t, l.m.keys.Load(l.m.db))
 			return commands
 		}},
 		{"create_keyspace", func() []*pb.Command { return full(func() *pb.Command { return createKeyspace(l.newSpace()) }) }},

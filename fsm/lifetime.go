@@ -80,7 +80,7 @@ func (m *Machine) bury(key string, link, tombstone *pb.Link) {
 	m.indexes.Update(key, link, nil)
 	m.tx.Batch.Delete(store.LinkVisits, []byte(key))
 	m.putLink(LinkDeleted, key, tombstone)
-	m.countLinks(link.Owner, -1)
+	m.owners.add(link.Owner, -1)
 	m.domains.CountLinks(key, -1)
 	m.tx.State.Links--
 }

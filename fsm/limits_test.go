@@ -9,6 +9,13 @@ const (
 	restoreMargin = 100_000 // burn
 	marginShare   = 100
 
+	claimStep         = 10_000 // keytable
+	maxClaimed        = 1000
+	maxGenerateRuns   = 1024
+	maxQuarantineRows = 512
+	oldQuarantineRows = 64
+	maxWatchedRun     = 1 << 22
+
 	maxCreations = 10_000_000 // dedup
 
 	maxFound  = 100 // urlindex

@@ -74,7 +74,7 @@ type IndexError = lists.IndexError
 func (m *Machine) List(q ListQuery) (List, error) {
 	index := m.Applied()
 	q.MayScan = q.MayScan || m.Version() < cmdset.ListIndexes
-	list, err := lists.Read(m.db, *m.readFolding.Load(), q)
+	list, err := lists.Read(m.db, m.keys.Published().Folding, q)
 	if err == nil {
 		list.Index = index
 	}

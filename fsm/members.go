@@ -1,8 +1,6 @@
 package fsm
 
 import (
-	"slices"
-
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/members"
@@ -20,25 +18,10 @@ func (m *Machine) initCluster(op *pb.InitCluster) *pb.Result {
 	if op.ClusterId == "" || len(op.ReceiptSecret) == 0 {
 		return refusal.New(pb.Code_INVALID, "a cluster needs an id and a secret for receipts")
 	}
-	spaces := make([]*space, len(op.Keyspaces))
-	for i, given := range op.Keyspaces {
-		row := &pb.Keyspace{
-			Name: given.Name, Alphabet: given.Alphabet, Length: given.Length, Prefix: given.Prefix, Check: given.Check,
-			PermutationKey: given.PermutationKey, Id: m.tx.State.NextKeyspace + uint32(i), CreatedAt: m.tx.State.Clock,
-		}
-		s, err := newSpace(row)
-		if err != nil {
-			return refusal.New(pb.Code_INVALID, "%v", err)
-		}
-		if slices.ContainsFunc(spaces[:i], func(other *space) bool { return other.row.Name == row.Name }) {
-			return refusal.New(pb.Code_INVALID, "two key spaces are called %q", row.Name)
-		}
-		s.dirty = true
-		spaces[i] = s
+	if refused := m.keys.Init(op.Keyspaces); refused != nil {
+		return refused
 	}
 	m.tx.State.ClusterId, m.tx.State.ReceiptSecret = op.ClusterId, op.ReceiptSecret
-	m.tx.State.NextKeyspace += uint32(len(spaces))
-	m.setSpaces(spaces)
 	m.tx.Unpublished = true
 	return &pb.Result{}
 }

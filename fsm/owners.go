@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -19,33 +20,39 @@ func mayChange(owner, as string) *pb.Result {
 	return nil
 }
 
-func (m *Machine) loadOwners() error {
-	m.owners, m.dirtyOwners = map[string]uint64{}, nil
-	return schema.ScanRows(m.db, store.Owners, func(name []byte, row *pb.Owner) error {
-		m.owners[string(name)] = row.Links
+// owners is the table owners in memory.
+type owners struct {
+	links map[string]uint64 // by owner, without zeros
+	dirty []string          // changed by the current entry, possibly with duplicates
+}
+
+func (o *owners) load(db *store.DB) error {
+	o.links, o.dirty = map[string]uint64{}, nil
+	return schema.ScanRows(db, store.Owners, func(name []byte, row *pb.Owner) error {
+		o.links[string(name)] = row.Links
 		return nil
 	})
 }
 
-// countLinks adds links to the number of links of an owner.
-func (m *Machine) countLinks(owner string, links int) {
+// add adds links to the number of links of an owner.
+func (o *owners) add(owner string, links int) {
 	if owner != "" {
-		m.owners[owner] += uint64(links)
-		m.dirtyOwners = append(m.dirtyOwners, owner)
+		o.links[owner] += uint64(links)
+		o.dirty = append(o.dirty, owner)
 	}
 }
 
-func (m *Machine) writeOwners() {
-	for i, owner := range m.dirtyOwners {
-		if i > 0 && owner == m.dirtyOwners[i-1] {
+func (o *owners) write(tx *txn.Txn) {
+	for i, owner := range o.dirty {
+		if i > 0 && owner == o.dirty[i-1] {
 			continue // usually, one owner creates many links in a row
 		}
-		if links := m.owners[owner]; links > 0 {
-			m.tx.Put(store.Owners, []byte(owner), &pb.Owner{Links: links})
+		if links := o.links[owner]; links > 0 {
+			tx.Put(store.Owners, []byte(owner), &pb.Owner{Links: links})
 		} else {
-			m.tx.Batch.Delete(store.Owners, []byte(owner))
-			delete(m.owners, owner)
+			tx.Batch.Delete(store.Owners, []byte(owner))
+			delete(o.links, owner)
 		}
 	}
-	m.dirtyOwners = m.dirtyOwners[:0]
+	o.dirty = o.dirty[:0]
 }

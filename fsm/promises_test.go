@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/receipts"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -205,10 +206,12 @@ func (p *promises) giveBack(space string, h *holder) {
 // Of a part of the keys the answer does not say which they are.
 func (p *promises) returned(op *pb.ReturnKeys, r *pb.Result) string {
 	receipt, err := receipts.OpenOwn(op.As, p.d.m.ReceiptSecret(), op.Receipt)
-	s := p.d.m.spaceByID(receipt.Space)
-	if err != nil || s == nil {
+	lengths := p.d.lengths()
+	at := slices.IndexFunc(lengths, func(s length) bool { return s.row.Id == receipt.Space })
+	if err != nil || at < 0 {
 		return fmt.Sprint("the receipt is void: ", err)
 	}
+	s := lengths[at]
 	proven := map[string]uint64{} // leases
 	for _, g := range receipt.Grants {
 		for i := range g.Count {
@@ -347,9 +350,13 @@ func (p *promises) compare() string {
 	if p.uncounted {
 		return ""
 	}
-	for _, name := range slices.Sorted(maps.Keys(p.d.m.lengths)) {
+	byName := map[string][]length{}
+	for _, s := range p.d.lengths() {
+		byName[s.row.Name] = append(byName[s.row.Name], s)
+	}
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		want, got := p.held[name], 0
-		for _, s := range p.d.m.lengths[name] {
+		for _, s := range byName[name] {
 			want += p.claims(s)
 			got += int(s.row.Used - s.row.Returned)
 		}
@@ -360,7 +367,7 @@ func (p *promises) compare() string {
 	return ""
 }
 
-func (p *promises) claims(s *space) int {
+func (p *promises) claims(s length) int {
 	c := p.claimed[s.row.Id]
 	if c == nil {
 		c = &claims{}
@@ -377,4 +384,19 @@ func (p *promises) claims(s *space) int {
 	}
 	c.of = len(p.aliases)
 	return c.count
+}
+
+// length is one length of a key space.
+type length struct {
+	row  *pb.Keyspace
+	perm *keyspace.Permutation
+}
+
+func (d *driver) lengths() (all []length) {
+	for _, row := range must(d.m.Keyspaces()) {
+		perm, _, err := d.m.GrantSpace(row.Name, row.Id)
+		check(d.t, err)
+		all = append(all, length{row, perm})
+	}
+	return all
 }

@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/keytable"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
@@ -176,7 +177,7 @@ func TestKeysOutOfQuarantineAreNotExhausted(t *testing.T) {
 	equal(t, d.do(generate(digits, n)).Code, pb.Code_KEYSPACE_EXHAUSTED)
 	equal(t, d.keyspace(digits).Unused, uint64(n))
 	d.checkCounters(digits)
-	equal(t, d.ok(lease(digits, n)).Count, uint64(maxLeaseRuns))
+	equal(t, d.ok(lease(digits, n)).Count, uint64(keytable.MaxLeaseRuns))
 }
 
 // The logs of TestAgainstModel have too few runs to reach the limits of an entry.

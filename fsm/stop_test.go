@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"testing"
 
@@ -9,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -81,7 +81,7 @@ func (d *driver) damage(table store.Table, key []byte) {
 	b := d.m.db.NewBatch()
 	defer b.Close()
 	if table == store.UnusedKeys {
-		unusedRows{b, store.UnusedKeys, 1}.Put(keyspace.Run{From: 3, To: 4}, struct{}{})
+		b.Put(table, schema.PositionKey(1, 3), binary.BigEndian.AppendUint64(nil, 4))
 	} else {
 		b.Put(table, key, []byte{0xff})
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/burn"
 	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/lists"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
@@ -154,7 +153,7 @@ func keyspaceNeeds(row *pb.Keyspace) uint32 {
 
 // Version returns the version of the command set that the cluster uses. It is for
 // readers; commands call Txn.Uses.
-func (m *Machine) Version() uint32 { return m.version.Load() }
+func (m *Machine) Version() uint32 { return m.published.Load().version }
 
 func (m *Machine) raiseVersion(op *pb.RaiseVersion) *pb.Result {
 	if !m.tx.Alone || op.Version > m.tx.Version {
@@ -171,7 +170,7 @@ func (m *Machine) upgradeTo(version uint32) {
 		m.tx.State.UrlsIndexed = m.tx.State.Links > 0 // version 1 always had the index
 	}
 	if !m.tx.Uses(cmdset.Recoveries) && version >= cmdset.Recoveries {
-		m.burnBeyondUsedUp()
+		m.keys.BurnBeyondUsedUp()
 	}
 	if !m.tx.Uses(cmdset.VisitDetails) && version >= cmdset.VisitDetails {
 		m.visits.AdoptMisses()
@@ -180,17 +179,6 @@ func (m *Machine) upgradeTo(version uint32) {
 		m.dedup.EstimateReissued(Quarantine)
 	}
 	m.tx.State.Version = max(m.tx.State.Version, version)
-}
-
-// burnBeyondUsedUp burns the start of the next length of all key spaces that are used up and have not grown:
-// keys may have been issued there, which recoveries did not record before version 3.
-func (m *Machine) burnBeyondUsedUp() {
-	for _, lengths := range m.lengths {
-		if s := lengths[len(lengths)-1]; s.row.HighWaterMark == s.perm.Size() {
-			burn.SpillOver(s.row, s.row.HighWaterMark, burn.AdoptedMargin(true))
-			s.dirty = true
-		}
-	}
 }
 
 // checkVersion returns an error if the state was written with a newer version of the command set: this

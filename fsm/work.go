@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/kgs-cluster/kgs/fsm/internal/keytable"
 	"github.com/kgs-cluster/kgs/fsm/internal/lists"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -21,7 +22,7 @@ func Work(cmd *pb.Command) int {
 	case *pb.Command_ReturnKeys: // assumes that no two keys are adjacent
 		return 1 + len(op.ReturnKeys.GetKeys())/3
 	case *pb.Command_Lease: // assumes keys that were returned one by one
-		return 1 + int(min(op.Lease.GetCount(), maxLeaseRuns))/2
+		return 1 + int(min(op.Lease.GetCount(), keytable.MaxLeaseRuns))/2
 	case *pb.Command_Release:
 		if op.Release.GetTerm() != 0 { // each position needs a lookup of its link
 			var count uint64

@@ -77,7 +77,7 @@ type published struct {
 	replaced chan struct{}
 }
 
-// Load reads and publishes the webhooks.
+// Load reads the webhooks.
 func (t *Table) Load(db *store.DB) error {
 	t.all = nil
 	var failed error
@@ -86,11 +86,8 @@ func (t *Table) Load(db *store.DB) error {
 		t.all, failed = append(t.all, h), proto.Unmarshal(value, h.Webhook)
 		return failed == nil
 	})
-	if err = errors.Join(err, failed); err == nil {
-		t.unpublished = true
-		t.Publish()
-	}
-	return err
+	t.unpublished = true
+	return errors.Join(err, failed)
 }
 
 // Write writes the rows that the current entry has changed.

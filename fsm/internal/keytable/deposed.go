@@ -1,4 +1,4 @@
-package fsm
+package keytable
 
 import (
 	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
@@ -20,11 +20,11 @@ import (
 // position may need a lookup of its link.
 const MaxLate = 8192
 
-func (m *Machine) releaseLate(lengths []*space, op *pb.Release) *pb.Result {
-	if op.Term >= m.tx.Term {
-		return refusal.New(pb.Code_INVALID, "term %d is not over in term %d", op.Term, m.tx.Term)
+func (t *Tables) releaseLate(lengths []*space, op *pb.Release) *pb.Result {
+	if op.Term >= t.tx.Term {
+		return refusal.New(pb.Code_INVALID, "term %d is not over in term %d", op.Term, t.tx.Term)
 	}
-	recovered := lostlog.LastRecovery(m.tx.State)
+	recovered := lostlog.LastRecovery(t.tx.State)
 	result := &pb.Result{}
 	limit := uint64(MaxLate)
 	for _, g := range op.Grants {
@@ -33,13 +33,13 @@ func (m *Machine) releaseLate(lengths []*space, op *pb.Release) *pb.Result {
 			continue
 		}
 		limit -= g.Count
-		if !m.areBound(s, g) && m.free(s, g, func(u *pb.Used) bool { return u.Term == op.Term && u.Index > recovered }) {
+		if !t.areBound(s, g) && t.free(s, g, func(u *pb.Used) bool { return u.Term == op.Term && u.Index > recovered }) {
 			result.Count += g.Count
 			result.Grants = append(result.Grants, g)
 		}
 	}
 	first := lengths[0]
-	m.accountBuffer(first, 0)
+	t.accountBuffer(first, 0)
 	found := result.Count
 	if found > 0 { // a retry frees nothing, and its HandedOut has already been counted
 		found += min(op.HandedOut, first.row.Lost)
@@ -52,14 +52,14 @@ func (m *Machine) releaseLate(lengths []*space, op *pb.Release) *pb.Result {
 
 // free moves positions that were leased into a leader's buffer to unused_keys: either
 // all of the grant or nothing.
-func (m *Machine) free(s *space, g *pb.Grant, may func(*pb.Used) bool) bool {
+func (t *Tables) free(s *space, g *pb.Grant, may func(*pb.Used) bool) bool {
 	run := keyspace.Run{From: g.From, To: g.From + g.Count}
-	ok := g.From >= s.row.Floor && m.used(s).Cut(run, func(u *pb.Used) bool {
+	ok := g.From >= s.row.Floor && t.used(s).Cut(run, func(u *pb.Used) bool {
 		return u.Lease == g.Lease && u.Purpose == pb.Purpose_LEASE && !u.Direct && may(u)
 	})
 	if ok {
-		m.expect(m.unused(s).Add(run), s, run, "leased, and unused too")
-		m.rewind(s, run)
+		t.expect(t.unused(s).Add(run), s, run, "leased, and unused too")
+		t.rewind(s, run)
 		s.row.Used -= g.Count
 		s.row.Unused += g.Count
 		s.dirty = true

@@ -1,4 +1,4 @@
-package fsm
+package keytable
 
 import (
 	"cmp"
@@ -21,23 +21,23 @@ import (
 func GenerateAhead(size uint64) uint64 { return min(10_000_000, size/100) }
 
 // jump moves the cursor, unless it has already been moved for this random number.
-func (m *Machine) jump(s *space, random uint64) {
+func (t *Tables) jump(s *space, random uint64) {
 	row := s.row
 	if random == 0 {
 		return
 	}
-	if row.JumpTerm = m.tx.Term; random == row.Jump {
+	if row.JumpTerm = t.tx.Term; random == row.Jump {
 		return
 	}
 	if row.Jump == 0 {
 		row.Reached = row.LeasedTo
 	}
 	size := s.perm.Size()
-	to := m.ring(s).Land(row.Reached, jump.Distance(random, size, size-row.HighWaterMark, s.claimedAhead()))
+	to := t.ring(s).Land(row.Reached, jump.Distance(random, size, size-row.HighWaterMark, s.claimedAhead()))
 	if to > row.LeasedTo {
-		m.generateUpTo(s, to)
+		t.generateUpTo(s, to)
 		run := keyspace.Run{From: row.LeasedTo, To: to}
-		m.expect(m.skipped(s).Add(run), s, run, "skipped before")
+		t.expect(t.skipped(s).Add(run), s, run, "skipped before")
 		row.Skipped += run.Len()
 		row.LeasedTo = to
 	}
@@ -46,17 +46,17 @@ func (m *Machine) jump(s *space, random uint64) {
 
 // ring returns the positions at which a jump can land. Version 7 leaves out those that were leased before, so each
 // returned buffer moves its ring up.
-func (m *Machine) ring(s *space) jump.Ring {
-	if !m.tx.Uses(cmdset.JumpsAmongUnused) {
-		return jump.Ring{Size: s.perm.Size(), Frontier: s.row.LeasedTo, Free: s.row.Skipped, Runs: m.skipped(s).From}
+func (t *Tables) ring(s *space) jump.Ring {
+	if !t.tx.Uses(cmdset.JumpsAmongUnused) {
+		return jump.Ring{Size: s.perm.Size(), Frontier: s.row.LeasedTo, Free: s.row.Skipped, Runs: t.skipped(s).From}
 	}
-	return jump.Ring{Size: s.perm.Size(), Frontier: s.row.HighWaterMark, Free: s.row.Unused, Runs: m.unused(s).From}
+	return jump.Ring{Size: s.perm.Size(), Frontier: s.row.HighWaterMark, Free: s.row.Unused, Runs: t.unused(s).From}
 }
 
 // rewind makes the next jump start at a buffer that its leader has returned, and not behind it. Otherwise a few
 // restarts would take the jumps round the ring of a small key space, and back to the keys of a lost history.
-func (m *Machine) rewind(s *space, returned keyspace.Run) {
-	if m.tx.Uses(cmdset.JumpsAmongUnused) && returned.From >= s.row.Cursor {
+func (t *Tables) rewind(s *space, returned keyspace.Run) {
+	if t.tx.Uses(cmdset.JumpsAmongUnused) && returned.From >= s.row.Cursor {
 		s.row.Reached = min(s.row.Reached, returned.From)
 	}
 }
@@ -64,24 +64,24 @@ func (m *Machine) rewind(s *space, returned keyspace.Run) {
 // takeUnused removes up to count positions from unused_keys, which must have that many, and returns them in
 // ascending order. Leaders only generate keys if too few are unused, so it does that itself to avoid the skipped
 // ones. At the end of the length it continues at the start. It also returns positions that were skipped.
-func (m *Machine) takeUnused(s *space, count uint64) (runs, skipped []keyspace.Run) {
+func (t *Tables) takeUnused(s *space, count uint64) (runs, skipped []keyspace.Run) {
 	row := s.row
 	take := func() (short bool) {
-		taken := m.unused(s).TakeIn(keyspace.Run{From: row.Cursor, To: math.MaxUint64}, count, maxLeaseRuns-len(runs))
+		taken := t.unused(s).TakeIn(keyspace.Run{From: row.Cursor, To: math.MaxUint64}, count, MaxLeaseRuns-len(runs))
 		if len(taken) > 0 {
 			span := keyspace.Run{From: taken[0].From, To: taken[len(taken)-1].To}
-			skipped = append(skipped, m.unskip(s, span)...)
+			skipped = append(skipped, t.unskip(s, span)...)
 			if row.Jump != 0 {
 				row.Reached = max(row.Reached, span.To)
 			}
 		}
 		runs, count = append(runs, taken...), count-schema.CountPositions(taken)
-		return count > 0 && len(runs) < maxLeaseRuns && row.Cursor > 0
+		return count > 0 && len(runs) < MaxLeaseRuns && row.Cursor > 0
 	}
 	if !take() {
 		return runs, skipped
 	}
-	m.generateSome(s, max(count, GenerateAhead(s.perm.Size())))
+	t.generateSome(s, max(count, GenerateAhead(s.perm.Size())))
 	if take() && (row.HighWaterMark == s.perm.Size() || len(runs) == 0) {
 		row.Cursor, row.Reached = 0, 0
 		take()
@@ -90,11 +90,11 @@ func (m *Machine) takeUnused(s *space, count uint64) (runs, skipped []keyspace.R
 }
 
 // unskip removes the positions of a run from skipped_keys, and returns those that were there.
-func (m *Machine) unskip(s *space, run keyspace.Run) []keyspace.Run {
+func (t *Tables) unskip(s *space, run keyspace.Run) []keyspace.Run {
 	if s.row.Skipped == 0 || run.From >= s.row.LeasedTo {
 		return nil
 	}
-	removed := m.skipped(s).TakeIn(run, math.MaxUint64, math.MaxInt)
+	removed := t.skipped(s).TakeIn(run, math.MaxUint64, math.MaxInt)
 	s.row.Skipped -= schema.CountPositions(removed)
 	return removed
 }

@@ -1,4 +1,4 @@
-package fsm
+package keytable
 
 import (
 	"fmt"
@@ -15,15 +15,15 @@ import (
 // raiseFloor burns the keys below a floor in a key space that exists. Keys that callers have can still be bound to
 // links, but never become unused again. The leader empties its buffers first. grow says whether the key space may
 // grow after the command.
-func (m *Machine) raiseFloor(lengths []*space, floor uint64, grow bool) *pb.Result {
+func (t *Tables) raiseFloor(lengths []*space, floor uint64, grow bool) *pb.Result {
 	last := lengths[len(lengths)-1]
-	floor, refused := m.effectiveFloor(lengths[0].row, last.row, floor, grow)
+	floor, refused := t.effectiveFloor(lengths[0].row, last.row, floor, grow)
 	if refused != nil {
 		return refused
 	}
 	for _, s := range lengths {
 		below := min(floor, s.perm.Size())
-		m.burnBelow(s, below)
+		t.burnBelow(s, below)
 		floor -= below
 	}
 	last.row.NextBurned = max(last.row.NextBurned, floor)
@@ -32,13 +32,13 @@ func (m *Machine) raiseFloor(lengths []*space, floor uint64, grow bool) *pb.Resu
 }
 
 // refuseFloor refuses a floor that would leave a key space without keys. last is the row of its last length.
-func (m *Machine) refuseFloor(last *pb.Keyspace, floor uint64, grow bool) *pb.Result {
-	before, _ := spacerow.Place(last, rowsOf(m.spaces))
+func (t *Tables) refuseFloor(last *pb.Keyspace, floor uint64, grow bool) *pb.Result {
+	before, _ := spacerow.Place(last, rowsOf(t.spaces))
 	if size := before + spacerow.Space(last).Size(); floor >= size && !grow {
 		return refusal.New(pb.Code_INVALID_KEYSPACE, "the floor %d leaves nothing of %d positions, and the key space is not to grow", floor, size)
 	}
 	named := burn.Floors{Named: []*pb.Floor{{Keyspace: last.Name, Position: floor}}}
-	refused := named.RefuseUnreachable(last, rowsOf(m.spaces))
+	refused := named.RefuseUnreachable(last, rowsOf(t.spaces))
 	if refused != nil {
 		refused.Code = pb.Code_INVALID_KEYSPACE
 	}
@@ -47,29 +47,29 @@ func (m *Machine) refuseFloor(last *pb.Keyspace, floor uint64, grow bool) *pb.Re
 
 // effectiveFloor returns the position up to which a floor burns, or a refusal. It is above the floor if a part of
 // the log was lost in which leases may have jumped. first and last are the rows of these lengths.
-func (m *Machine) effectiveFloor(first, last *pb.Keyspace, floor uint64, grow bool) (uint64, *pb.Result) {
-	refused := m.refuseFloor(last, floor, grow)
-	if refused != nil || floor == 0 || !lostlog.Losses(m.tx.State.Recoveries).Jumps {
+func (t *Tables) effectiveFloor(first, last *pb.Keyspace, floor uint64, grow bool) (uint64, *pb.Result) {
+	refused := t.refuseFloor(last, floor, grow)
+	if refused != nil || floor == 0 || !lostlog.Losses(t.tx.State.Recoveries).Jumps {
 		return floor, refused
 	}
 	raised := burn.AboveJumps(floor, first)
-	if refused = m.refuseFloor(last, raised, grow); refused != nil {
+	if refused = t.refuseFloor(last, raised, grow); refused != nil {
 		refused.Detail += fmt.Sprintf("; it includes %d positions that lost leaders may have skipped", raised-floor)
 	}
 	return raised, refused
 }
 
 // burnBelow blocks the positions below floor that are not used, and all that are in quarantine.
-func (m *Machine) burnBelow(s *space, floor uint64) {
+func (t *Tables) burnBelow(s *space, floor uint64) {
 	if floor <= s.row.Floor {
 		return
 	}
-	blocked, below := m.blocked(), keyspace.Run{To: floor}
-	m.dropQuarantine(s, blocked)
-	m.generateUpTo(s, floor)
-	m.unskip(s, below)
-	for _, run := range m.unused(s).TakeIn(below, math.MaxUint64, math.MaxInt) {
-		m.expect(m.used(s).Insert(run, blocked), s, run, "unused, and used too")
+	blocked, below := t.blocked(), keyspace.Run{To: floor}
+	t.dropQuarantine(s, blocked)
+	t.generateUpTo(s, floor)
+	t.unskip(s, below)
+	for _, run := range t.unused(s).TakeIn(below, math.MaxUint64, math.MaxInt) {
+		t.expect(t.used(s).Insert(run, blocked), s, run, "unused, and used too")
 		s.row.Unused -= run.Len()
 		s.row.Used += run.Len()
 	}

@@ -1,12 +1,14 @@
-package fsm
+package keytable
 
 import (
 	"cmp"
 	"slices"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/receipts"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
 )
 
 // MaxReturn is the maximum number of keys in one ReturnKeys command, because other writes wait for
@@ -14,19 +16,14 @@ import (
 // same parts, see ReturnParts.
 const MaxReturn = 1000
 
-// ReturnParts splits a ReturnKeys of many keys into several commands. Send each one after the previous one
-// has succeeded. A key that has become unreturnable by the time its command is applied is skipped.
-//
-// If a key cannot be returned even now, the first command contains only this key, so that the log refuses the
-// whole request. The exception is a repeated request with an idempotency key: it gets the stored answer to
-// its first part, and then the remaining parts are sent.
-func (m *Machine) ReturnParts(op *pb.ReturnKeys) ([]*pb.ReturnKeys, error) {
+// ReturnParts splits a ReturnKeys of many keys into several commands. If a key cannot be returned even now, the
+// first command contains only this key, so that the log refuses the whole request.
+func (s *Spaces) ReturnParts(db *store.DB, secret []byte, op *pb.ReturnKeys) ([]*pb.ReturnKeys, error) {
 	first := func(keys ...string) *pb.ReturnKeys {
 		return &pb.ReturnKeys{As: op.As, Receipt: op.Receipt, Keys: keys}
 	}
-	secret := m.ReceiptSecret()
 	receipt, err := receipts.OpenOwn(op.As, secret, op.Receipt)
-	perm := m.permutation(receipt.Space)
+	perm := s.permutation(receipt.Space)
 	if err != nil || perm == nil {
 		return []*pb.ReturnKeys{first(op.Keys[0])}, nil
 	}
@@ -36,7 +33,7 @@ func (m *Machine) ReturnParts(op *pb.ReturnKeys) ([]*pb.ReturnKeys, error) {
 	}
 	var parts []*pb.ReturnKeys
 	for some := range slices.Chunk(keys, MaxReturn) {
-		part, proof := &pb.ReturnKeys{As: op.As, Partly: len(parts) > 0}, Receipt{Space: receipt.Space}
+		part, proof := &pb.ReturnKeys{As: op.As, Partly: len(parts) > 0}, receipts.Receipt{Space: receipt.Space}
 		for _, k := range some {
 			part.Keys = append(part.Keys, k.key)
 			if last := len(proof.Grants) - 1; last < 0 || proof.Grants[last] != k.grant {
@@ -46,7 +43,7 @@ func (m *Machine) ReturnParts(op *pb.ReturnKeys) ([]*pb.ReturnKeys, error) {
 		part.Receipt = proof.SealFor(op.As, nil, secret) // the receipt of all keys may be long
 		parts = append(parts, part)
 	}
-	wrong, err := m.unreturnable(receipt.Space, keys)
+	wrong, err := s.unreturnable(db, receipt.Space, keys)
 	if len(wrong) > 0 {
 		parts[0] = first(wrong...)
 	}
@@ -57,12 +54,12 @@ func (m *Machine) ReturnParts(op *pb.ReturnKeys) ([]*pb.ReturnKeys, error) {
 type grantedKey struct {
 	key   string
 	pos   uint64
-	grant Grant
+	grant receipts.Grant
 }
 
 // findInReceipt returns the keys ordered by position, so that adjacent keys are returned together. If a key does not
 // belong to the receipt, it returns that key as other.
-func findInReceipt(r Receipt, perm *keyspace.Permutation, keys []string) (found []grantedKey, other string) {
+func findInReceipt(r receipts.Receipt, perm *keyspace.Permutation, keys []string) (found []grantedKey, other string) {
 	for _, key := range keys {
 		pos, ok := perm.Position(key)
 		if !ok {
@@ -71,7 +68,7 @@ func findInReceipt(r Receipt, perm *keyspace.Permutation, keys []string) (found 
 		found = append(found, grantedKey{key: key, pos: pos})
 	}
 	slices.SortFunc(found, func(a, b grantedKey) int { return cmp.Compare(a.pos, b.pos) })
-	grants := slices.SortedFunc(slices.Values(r.Grants), func(a, b Grant) int { return cmp.Compare(a.From, b.From) })
+	grants := slices.SortedFunc(slices.Values(r.Grants), func(a, b receipts.Grant) int { return cmp.Compare(a.From, b.From) })
 	for i := range found {
 		k := &found[i]
 		for len(grants) > 0 && grants[0].From+grants[0].Count <= k.pos {
@@ -87,13 +84,12 @@ func findInReceipt(r Receipt, perm *keyspace.Permutation, keys []string) (found 
 
 // unreturnable returns a key that can never be returned. If a key occurs twice, it returns this key two
 // times, so that the log refuses it for the same reason. It returns nil if all keys can be returned.
-func (m *Machine) unreturnable(space uint32, keys []grantedKey) ([]string, error) {
-	view, err := m.db.View()
+func (s *Spaces) unreturnable(db *store.DB, space uint32, keys []grantedKey) ([]string, error) {
+	view, err := db.View()
 	if err != nil {
 		return nil, err
 	}
 	defer view.Close()
-	folding := *m.readFolding.Load()
 	var row *pb.Used // row of the previous key; it often covers the next one, too
 	for i, k := range keys {
 		if i > 0 && keys[i-1].pos == k.pos {
@@ -104,7 +100,7 @@ func (m *Machine) unreturnable(space uint32, keys []grantedKey) ([]string, error
 				return nil, err
 			}
 		}
-		linked, err := viewHadLink(view, folding.Canonical(k.key))
+		linked, err := viewHadLink(view, s.Folding.Canonical(k.key))
 		if err != nil {
 			return nil, err
 		}
@@ -115,16 +111,9 @@ func (m *Machine) unreturnable(space uint32, keys []grantedKey) ([]string, error
 	return nil, nil
 }
 
-// permutation returns the permutation of the key space row with this id, or nil.
-func (m *Machine) permutation(id uint32) *keyspace.Permutation {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	for _, lengths := range m.published.spaces {
-		for _, s := range lengths {
-			if s.id == id {
-				return s.perm
-			}
-		}
+func viewHadLink(view *store.View, key string) (had bool, err error) {
+	if _, had, err = view.Get(store.Links, []byte(key)); !had && err == nil {
+		_, had, err = view.Get(store.Links, []byte(schema.BoundMark+key))
 	}
-	return nil
+	return had, err
 }

@@ -1,4 +1,4 @@
-package fsm
+package keytable
 
 import (
 	"slices"
@@ -25,40 +25,40 @@ type watchedRun struct {
 
 // watch starts recording the links of a run that has just been leased for the first time. Replicas may watch
 // different runs: this affects only their speed.
-func (m *Machine) watch(s *space, lease *pb.Used, run keyspace.Run) {
+func (t *Tables) watch(s *space, lease *pb.Used, run keyspace.Run) {
 	if run.Len() > maxWatchedRun {
 		return
 	}
 	// A stream of small leases, such as those for idempotent requests, must not displace the runs of
 	// the leader's buffer. So leases of one kind get at most half of the places.
 	alike, oldest := 0, 0
-	for i, w := range slices.Backward(m.watched) {
+	for i, w := range slices.Backward(t.watched) {
 		if w.direct == lease.Direct && (w.direct || w.space == s) {
 			alike, oldest = alike+1, i
 		}
 	}
 	if alike == maxWatched/2 {
-		m.watched = slices.Delete(m.watched, oldest, oldest+1)
-	} else if len(m.watched) == maxWatched {
-		m.watched = slices.Delete(m.watched, 0, 1)
+		t.watched = slices.Delete(t.watched, oldest, oldest+1)
+	} else if len(t.watched) == maxWatched {
+		t.watched = slices.Delete(t.watched, 0, 1)
 	}
-	m.watched = append(m.watched, watchedRun{space: s, lease: lease.Lease, direct: lease.Direct, run: run})
+	t.watched = append(t.watched, watchedRun{space: s, lease: lease.Lease, direct: lease.Direct, run: run})
 }
 
 // bind records that the key at position pos of a space has a link. The key may belong to other spaces, too.
-func (m *Machine) bind(in *space, pos uint64, key string) {
-	for _, s := range m.spaces {
+func (t *Tables) bind(in *space, pos uint64, key string) {
+	for _, s := range t.spaces {
 		if s == in {
-			m.bindPosition(s, pos)
+			t.bindPosition(s, pos)
 		} else if other, ok := s.perm.Position(key); ok {
-			m.bindPosition(s, other)
+			t.bindPosition(s, other)
 		}
 	}
 }
 
-func (m *Machine) bindPosition(s *space, pos uint64) {
-	for i := range m.watched {
-		if w := &m.watched[i]; w.space == s && w.run.Contains(pos) {
+func (t *Tables) bindPosition(s *space, pos uint64) {
+	for i := range t.watched {
+		if w := &t.watched[i]; w.space == s && w.run.Contains(pos) {
 			if w.bound == nil {
 				w.bound = make([]uint64, (w.run.Len()+63)/64)
 			}
@@ -68,19 +68,19 @@ func (m *Machine) bindPosition(s *space, pos uint64) {
 }
 
 // isBound reports whether the key at a position of a lease has, or had, a link.
-func (m *Machine) isBound(s *space, lease, pos uint64, key string) bool {
-	if w := m.watching(s, lease, pos); w != nil {
+func (t *Tables) isBound(s *space, lease, pos uint64, key string) bool {
+	if w := t.watching(s, lease, pos); w != nil {
 		return w.has(pos)
 	}
-	return m.hadLink([]byte(key))
+	return t.hadLink([]byte(key))
 }
 
 // areBound reports whether any key of a grant has, or had, a link.
-func (m *Machine) areBound(s *space, g *pb.Grant) bool {
+func (t *Tables) areBound(s *space, g *pb.Grant) bool {
 	var keys []byte
 	length := s.perm.Space().KeyLength()
 	for i := range g.Count {
-		if w := m.watching(s, g.Lease, g.From+i); w != nil {
+		if w := t.watching(s, g.Lease, g.From+i); w != nil {
 			if w.has(g.From + i) {
 				return true
 			}
@@ -89,7 +89,7 @@ func (m *Machine) areBound(s *space, g *pb.Grant) bool {
 		if keys == nil {
 			keys = s.perm.AppendKeys(nil, g.From, g.Count)
 		}
-		if m.hadLink(keys[int(i)*length:][:length]) {
+		if t.hadLink(keys[int(i)*length:][:length]) {
 			return true
 		}
 	}
@@ -97,9 +97,9 @@ func (m *Machine) areBound(s *space, g *pb.Grant) bool {
 }
 
 // watching returns the watched run that contains a position of a lease, or nil.
-func (m *Machine) watching(s *space, lease, pos uint64) *watchedRun {
-	for i := len(m.watched) - 1; i >= 0; i-- {
-		if w := &m.watched[i]; w.space == s && w.lease == lease && w.run.Contains(pos) {
+func (t *Tables) watching(s *space, lease, pos uint64) *watchedRun {
+	for i := len(t.watched) - 1; i >= 0; i-- {
+		if w := &t.watched[i]; w.space == s && w.lease == lease && w.run.Contains(pos) {
 			return w
 		}
 	}

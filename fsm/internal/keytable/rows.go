@@ -1,4 +1,4 @@
-package fsm
+package keytable
 
 import (
 	"encoding/binary"
@@ -12,35 +12,31 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-func quarantineKey(id uint32, until int64, pos uint64) []byte {
-	return binary.BigEndian.AppendUint64(schema.PositionKey(id, uint64(until)), pos)
-}
-
 // unused returns the table unused_keys of one key space.
-func (m *Machine) unused(s *space) keyspace.Set {
-	return keyspace.NewSet(unusedRows{m.tx.Batch, store.UnusedKeys, s.row.Id})
+func (t *Tables) unused(s *space) keyspace.Set {
+	return keyspace.NewSet(unusedRows{t.tx.Batch, store.UnusedKeys, s.row.Id})
 }
 
 // skipped returns the table skipped_keys of one key space: the positions that jumps have passed and that were never
 // leased. Aliases may have been claimed among them.
-func (m *Machine) skipped(s *space) keyspace.Set {
-	return keyspace.NewSet(unusedRows{m.tx.Batch, store.SkippedKeys, s.row.Id})
+func (t *Tables) skipped(s *space) keyspace.Set {
+	return keyspace.NewSet(unusedRows{t.tx.Batch, store.SkippedKeys, s.row.Id})
 }
 
 // used returns the table used_keys of one key space.
-func (m *Machine) used(s *space) keyspace.Table[*pb.Used] {
-	return keyspace.NewTable(m.usedRows(s))
+func (t *Tables) used(s *space) keyspace.Table[*pb.Used] {
+	return keyspace.NewTable(t.usedRows(s))
 }
 
-func (m *Machine) usedRows(s *space) keyspace.Rows[*pb.Used] {
-	return usedRows{m, s.row.Id}
+func (t *Tables) usedRows(s *space) keyspace.Rows[*pb.Used] {
+	return usedRows{t, s.row.Id}
 }
 
 // expect stops the machine if ok is false: the key tables contradict each other, and
 // continuing could issue a key twice.
-func (m *Machine) expect(ok bool, s *space, run keyspace.Run, found string) {
+func (t *Tables) expect(ok bool, s *space, run keyspace.Run, found string) {
 	if !ok {
-		m.tx.Fail(fmt.Errorf("%w: positions %d to %d of %q are %s", ErrDamaged, run.From, run.To-1, s.row.Name, found))
+		t.tx.Fail(fmt.Errorf("%w: positions %d to %d of %q are %s", schema.ErrDamaged, run.From, run.To-1, s.row.Name, found))
 	}
 }
 
@@ -69,34 +65,34 @@ func (r unusedRows) Delete(from uint64) {
 
 // usedRows implements the rows of a keyspace.Table in the store.
 type usedRows struct {
-	m     *Machine
+	t     *Tables
 	space uint32
 }
 
 func (r usedRows) Floor(pos uint64) (keyspace.Run, *pb.Used, bool) {
-	return schema.UsedRow(r.m.tx.Batch.Floor(store.UsedKeys, schema.SpaceKey(r.space), schema.PositionKey(r.space, pos)))
+	return schema.UsedRow(r.t.tx.Batch.Floor(store.UsedKeys, schema.SpaceKey(r.space), schema.PositionKey(r.space, pos)))
 }
 
 func (r usedRows) Ceil(pos uint64) (keyspace.Run, *pb.Used, bool) {
-	return schema.UsedRow(r.m.tx.Batch.Ceil(store.UsedKeys, schema.SpaceKey(r.space), schema.PositionKey(r.space, pos)))
+	return schema.UsedRow(r.t.tx.Batch.Ceil(store.UsedKeys, schema.SpaceKey(r.space), schema.PositionKey(r.space, pos)))
 }
 
 func (r usedRows) Put(run keyspace.Run, used *pb.Used) {
 	r.changed(run.From)
 	row := proto.CloneOf(used) // both parts of a split row share their value
 	row.To = run.To
-	r.m.tx.Put(store.UsedKeys, schema.PositionKey(r.space, run.From), row)
+	r.t.tx.Put(store.UsedKeys, schema.PositionKey(r.space, run.From), row)
 }
 
 func (r usedRows) Delete(from uint64) {
 	r.changed(from)
-	r.m.tx.Batch.Delete(store.UsedKeys, schema.PositionKey(r.space, from))
+	r.t.tx.Batch.Delete(store.UsedKeys, schema.PositionKey(r.space, from))
 }
 
 // changed drops the cached lease row if it starts at from: every change of a row writes or deletes
 // it at its first position.
 func (r usedRows) changed(from uint64) {
-	if last := &r.m.lastLease; last.space != nil && last.space.row.Id == r.space && last.run.From == from {
+	if last := &r.t.lastLease; last.space != nil && last.space.row.Id == r.space && last.run.From == from {
 		*last = leaseRow{}
 	}
 }

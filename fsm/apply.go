@@ -1,0 +1,211 @@
+package fsm
+
+import (
+	"fmt"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
+	"github.com/kgs-cluster/kgs/fsm/internal/codec"
+	"github.com/kgs-cluster/kgs/fsm/internal/members"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
+	"github.com/kgs-cluster/kgs/fsm/internal/urlindex"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// LogEntry is one committed raft log entry.
+type LogEntry struct {
+	Index, Term uint64
+	Data        []byte // an encoded pb.Entry
+}
+
+// Apply applies entries in order, as one atomic store batch, and returns the results of each entry's
+// commands. Entries at or below the store's applied index have been applied before: raft replays them after a
+// restart. Apply answers them from the stored results and changes nothing.
+//
+// An error is permanent: the machine applies nothing from then on, and the node must stop. None of the
+// entries has been applied, unless one of them restored a backup: then the entries up to that one may have
+// been.
+func (m *Machine) Apply(entries []LogEntry) ([][]*pb.Result, error) {
+	if m.failed != nil {
+		return nil, m.failed
+	}
+	m.tx.Batch = m.db.NewBatch()
+	defer func() { m.tx.Batch.Close() }() // restoring a backup replaces m.tx.Batch
+	defer m.cache.Settle()
+	defer m.restorer.EndBatch()
+	results := make([][]*pb.Result, len(entries))
+	for i, e := range entries {
+		var err error
+		if results[i], err = m.applyEntry(e); err != nil {
+			m.failed = fmt.Errorf("log entry %d: %w", e.Index, err)
+			return nil, m.failed
+		}
+	}
+	m.restorer.EndBatch() // before a later job of this batch is published
+	if m.tx.Batch.Applied() == m.db.Applied() {
+		return results, nil // nothing new
+	}
+	if err := m.tx.Batch.Commit(); err != nil {
+		m.failed = fmt.Errorf("store: %w", err)
+		return nil, m.failed
+	}
+	m.publish()
+	return results, nil
+}
+
+func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
+	var entry pb.Entry
+	if err := codec.DecodeEntry(e.Data, &entry); err != nil {
+		return nil, fmt.Errorf("decode: %w", err)
+	}
+	if entry.Version < cmdset.First || entry.Version > Version {
+		return nil, fmt.Errorf("version %d, this program knows %d: %w", entry.Version, Version, ErrUnknownCommand)
+	}
+	if e.Index <= m.tx.Batch.Applied().Index {
+		return m.dedup.Recall(&entry), nil
+	}
+	if err := m.compareChains(&entry); err != nil {
+		return nil, err
+	}
+	m.tx.Entry = txn.Entry{
+		Index: e.Index, Term: e.Term, Last: m.tx.Batch.Applied(), Committed: entry.CheckIndex,
+		Time: entry.Time, Version: entry.Version, Node: entry.Node, Alone: len(entry.Commands) == 1,
+	}
+	m.keys.StartEntry()
+	m.urls = urlindex.ForEntry(&m.tx)
+	m.tokens.StartEntry()
+	m.tx.State.Clock = max(m.tx.State.Clock, entry.Time)
+	results := make([]*pb.Result, len(entry.Commands))
+	for i, cmd := range entry.Commands {
+		result, err := m.dedup.Apply(cmd)
+		if err != nil {
+			return nil, err
+		}
+		results[i] = result
+	}
+	sweep := 2*len(entry.Commands) + 8 // more than the entry can add
+	m.dedup.Sweep(sweep)
+	if !m.restorer.Pending() { // a restore needs the staged backup, and has already counted the links
+		m.restorer.Sweep()
+		if err := m.sweepLinks(sweep); err != nil {
+			return nil, err
+		}
+	}
+	m.writeChanged()
+	if m.restorer.Pending() && m.tx.Damage() == nil {
+		return results, m.replaceState()
+	}
+	m.tx.Batch.EndEntry(e.Index, e.Term)
+	if err := m.tx.Batch.Err(); err != nil {
+		return nil, err
+	}
+	if m.tx.Damage() != nil {
+		return nil, m.tx.Damage()
+	}
+	m.changes.EndEntry(e.Index)
+	m.chains.add(e.Index, m.tx.Batch.Applied().Chain)
+	return results, nil
+}
+
+// replaceState ends an entry that restores a backup. When it returns, the store and the machine have the new state.
+func (m *Machine) replaceState() error {
+	m.cache.ForgetAll()
+	if err := m.restorer.Switch(); err != nil {
+		return err
+	}
+	m.tx.Batch.Close()
+	if err := m.load(); err != nil {
+		return err
+	}
+	m.tx.Batch = m.db.NewBatch()
+	return nil
+}
+
+// writeChanged writes the rows that nearly every command changes. It runs once per entry.
+func (m *Machine) writeChanged() {
+	m.keys.Write()
+	m.dedup.Write()
+	m.webhooks.Write()
+	m.visits.WriteSums()
+	m.owners.write(&m.tx)
+	m.domains.Write()
+	m.indexes.WriteTagCounts()
+	m.tx.Put(store.Meta, schema.StateKey, m.tx.State)
+}
+
+// execute applies a command that has not been answered before.
+func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
+	switch op := cmd.Op.(type) {
+	case *pb.Command_CreateLink:
+		return m.createLink(op.CreateLink)
+	case *pb.Command_UpdateLink:
+		return m.updateLink(op.UpdateLink)
+	case *pb.Command_VisitLink:
+		return m.visitLink(op.VisitLink)
+	case *pb.Command_AddVisits:
+		return m.addVisits(op.AddVisits)
+	case *pb.Command_DeleteVisits:
+		return m.deleteVisits(op.DeleteVisits)
+	case *pb.Command_DeleteLink:
+		return m.deleteLink(op.DeleteLink)
+	case *pb.Command_BuildIndex:
+		return m.indexes.Build(op.BuildIndex)
+	case *pb.Command_Generate:
+		return m.keys.Generate(op.Generate), nil
+	case *pb.Command_Lease:
+		return m.keys.Lease(op.Lease), nil
+	case *pb.Command_Release:
+		return m.keys.Release(op.Release), nil
+	case *pb.Command_ReturnKeys:
+		return m.keys.Return(op.ReturnKeys), nil
+	case *pb.Command_StageBackup:
+		return m.restorer.Stage(op.StageBackup), nil
+	case *pb.Command_RestoreBackup:
+		return m.restorer.Complete(op.RestoreBackup)
+	case *pb.Command_BeginRestore:
+		return m.restorer.Begin(op.BeginRestore, cmd.Idempotency), nil
+	case *pb.Command_AbortRestore:
+		return m.restorer.Abort(op.AbortRestore), nil
+	case *pb.Command_InitCluster:
+		return m.initCluster(op.InitCluster), nil
+	case *pb.Command_PutNode:
+		return members.Put(&m.tx, op.PutNode)
+	case *pb.Command_RemoveNode:
+		return members.Remove(&m.tx, op.RemoveNode)
+	case *pb.Command_ReadmitNode:
+		return members.Readmit(&m.tx, op.ReadmitNode)
+	case *pb.Command_PutDomain:
+		return m.domains.Put(op.PutDomain), nil
+	case *pb.Command_DeleteDomain:
+		return m.deleteDomain(op.DeleteDomain), nil
+	case *pb.Command_CreateToken:
+		return m.tokens.Create(op.CreateToken), nil
+	case *pb.Command_RevokeToken:
+		return m.tokens.Revoke(op.RevokeToken), nil
+	case *pb.Command_PutWebhook:
+		return m.webhooks.Put(op.PutWebhook), nil
+	case *pb.Command_DeleteWebhook:
+		return m.webhooks.Delete(op.DeleteWebhook), nil
+	case *pb.Command_RecordDelivery:
+		return m.webhooks.RecordDelivery(op.RecordDelivery)
+	case *pb.Command_SweepWebhook:
+		return m.webhooks.Sweep(op.SweepWebhook)
+	case *pb.Command_RecoverCluster:
+		return m.recoverCluster(op.RecoverCluster)
+	case *pb.Command_CreateKeyspace:
+		return m.keys.Create(op.CreateKeyspace), nil
+	case *pb.Command_RaiseVersion:
+		return m.raiseVersion(op.RaiseVersion), nil
+	case *pb.Command_GrowKeyspace:
+		return m.keys.Grow(op.GrowKeyspace), nil
+	case *pb.Command_UpdateKeyspace:
+		return m.keys.Update(op.UpdateKeyspace), nil
+	case *pb.Command_SetClock:
+		return m.setClock(op.SetClock)
+	case *pb.Command_RequireTokens:
+		return m.tokens.Require(op.RequireTokens), nil
+	default:
+		return nil, ErrUnknownCommand
+	}
+}

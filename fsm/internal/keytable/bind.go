@@ -1,0 +1,147 @@
+package keytable
+
+import (
+	"github.com/kgs-cluster/kgs/fsm/internal/receipts"
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// Assign returns the key of a new link, or a refusal. It claims an alias, or checks that the caller or the leader has
+// the key and that it never had a link. The caller must then create the link.
+func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
+	switch {
+	case op.Alias != "":
+		key = t.folding.Canonical(op.Alias)
+		refused = t.claimAlias(op.Domain, op.Alias, key)
+	case op.TakenKey != "":
+		key = t.folding.Canonical(op.TakenKey)
+		refused = t.bindTaken(op, key)
+	case op.FindIfExists && op.Generated == nil: // the leader expected to find a link, so it sent no key
+		refused = refusal.New(pb.Code_GENERATED_KEY_BOUND, "none was given")
+	default:
+		key = op.Generated.GetKey()
+		refused = t.bindGenerated(op.Keyspace, op.Generated)
+	}
+	if refused == nil && schema.LinkID(op.Domain, key) != key && (op.Alias == "" || t.folding.Has(key)) {
+		t.markBound(key)
+	}
+	return key, refused
+}
+
+// bindTaken binds a key that the caller took before. It refuses one that cannot have been issued to the caller.
+func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
+	s, refused := t.spaceWith(op.Keyspace, key)
+	if refused != nil {
+		return refused
+	}
+	pos, ok := s.perm.Position(key)
+	if !ok {
+		return refusal.New(pb.Code_NOT_IN_KEYSPACE, "%s is not a key of %q: %s", key, s.row.Name, s.perm.Fault(key))
+	}
+	_, row, ok := t.used(s).Find(pos)
+	// The key may have been leased by this leader, but not have been in its buffer yet when it checked.
+	notIssued := ok && !row.Direct && row.Term == t.tx.Term && row.Index > op.BufferedTo
+	if !ok || row.Purpose != pb.Purpose_LEASE || notIssued {
+		return refusal.New(pb.Code_KEY_NOT_TAKEN, "%s", key)
+	}
+	if refused := t.checkReceipt(op, s, pos, row.Lease); refused != nil {
+		return refused
+	}
+	if t.isBound(s, row.Lease, pos, key) {
+		return refusal.New(pb.Code_KEY_BOUND, "%s", key)
+	}
+	t.bind(s, pos, key)
+	return nil
+}
+
+// checkReceipt refuses a link under a taken key if its receipt is wrong, or missing although the key space
+// requires it.
+func (t *Tables) checkReceipt(op *pb.CreateLink, s *space, pos, lease uint64) *pb.Result {
+	if len(op.Receipt) == 0 {
+		if lengths := t.lengths[s.row.Name]; !lengths[len(lengths)-1].row.RequireReceipt {
+			return nil
+		}
+		return refusal.New(pb.Code_RECEIPT_REQUIRED, "%s", op.TakenKey)
+	}
+	receipt, err := receipts.OpenAny(op.Link.Owner, t.tx.State.ReceiptSecret, op.Receipt)
+	if granted, ok := receipts.LeaseOf(receipt, pos); err != nil || !ok || granted != lease || receipt.Space != s.row.Id {
+		return refusal.New(pb.Code_INVALID_RECEIPT, "it did not come with %s", op.TakenKey)
+	}
+	return nil
+}
+
+// bindGenerated binds a key from the leader's buffer. It refuses one that is not, or no longer, part of the lease
+// that the leader named.
+func (t *Tables) bindGenerated(space string, key *pb.GeneratedKey) *pb.Result {
+	s, refused := t.spaceWith(space, key.GetKey())
+	if refused != nil {
+		return refused
+	}
+	if !t.lastKeys.has(s, key.GetPosition(), key.GetKey()) || t.folding.Canonical(key.GetKey()) != key.GetKey() {
+		return refusal.New(pb.Code_INVALID, "%q is not the key at position %d of %q", key.GetKey(), key.GetPosition(), s.row.Name)
+	}
+	row := t.leased(s, key.GetPosition())
+	if row == nil || row.Lease != key.GetLease() || row.Purpose != pb.Purpose_LEASE ||
+		t.isBound(s, row.Lease, key.GetPosition(), key.GetKey()) {
+		return refusal.New(pb.Code_GENERATED_KEY_BOUND, "%s", key.GetKey())
+	}
+	t.bind(s, key.GetPosition(), key.GetKey())
+	return nil
+}
+
+// All domains share the key tables. A leased key gets one link, in one domain. An alias takes its position out
+// of circulation for all of them, but other domains can still have the same alias.
+
+// markBound records that a key has a link outside the default domain.
+func (t *Tables) markBound(key string) {
+	t.tx.Put(store.Links, []byte(schema.BoundMark+key), &pb.Link{DeletedAt: 1})
+	t.hasBoundMarks = true
+}
+
+// hadLink reports whether a key has or had a link in the default domain, or was passed to markBound.
+func (t *Tables) hadLink(key []byte) bool {
+	return t.tx.Batch.Has(store.Links, key) || t.hasBoundMarks && t.tx.Batch.Has(store.Links, append([]byte(schema.BoundMark), key...))
+}
+
+// leased returns the used_keys row of a position, or nil. Generated keys come from few leases, so the last
+// row found usually fits. It is cached until it changes.
+func (t *Tables) leased(s *space, pos uint64) *pb.Used {
+	if t.lastLease.space != s || !t.lastLease.run.Contains(pos) {
+		run, row, ok := t.used(s).Find(pos)
+		if !ok {
+			return nil
+		}
+		t.lastLease = leaseRow{s, run, row}
+	}
+	return t.lastLease.row
+}
+
+// keyRun caches the keys of consecutive positions. A leader hands out keys in this order, and encrypting many
+// positions at once takes a third of the time per key.
+type keyRun struct {
+	space    *space
+	from, to uint64
+	keys     []byte // concatenated
+}
+
+const keysInARow = 16
+
+// has reports whether key is the key at a position.
+func (r *keyRun) has(s *space, pos uint64, key string) bool {
+	if pos >= s.perm.Size() {
+		return false
+	}
+	if r.space != s || pos < r.from || pos >= r.to {
+		count := uint64(1)
+		if r.space == s && pos == r.to {
+			count = min(keysInARow, s.perm.Size()-pos)
+		}
+		r.space, r.from, r.to = s, pos, pos+count
+		r.keys = s.perm.AppendKeys(r.keys[:0], pos, count)
+	}
+	length := len(r.keys) / int(r.to-r.from)
+	at := int(pos-r.from) * length
+	return string(r.keys[at:at+length]) == key
+}
