@@ -33,7 +33,7 @@ import (
 type specification struct {
 	specified, strict *openapi3.T
 
-	valid sync.Map // the validResponses so far, because the validator compiles a schema anew for each one
+	valid sync.Map // of validResponse, because the validator compiles the schema anew each time
 }
 
 type validResponse struct {

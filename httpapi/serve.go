@@ -42,9 +42,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // Serve serves the listener until ctx is canceled, then shuts down gracefully and returns nil. During the
 // shutdown it reports not ready, calls HandOver, accepts the connections that wait and then no more, asks each
-// client to close its connection , and waits for running requests for up to the drain timeout.
-// Clients that try another node when a connection is refused or reset see no errors. Stop the node only after
-// Serve has returned, because running requests need it.
+// client to close its connection, and waits for running requests for up to the drain timeout. Clients that try
+// another node when a connection is refused or reset see no errors. Stop the node only after Serve has returned,
+// because running requests need it.
 func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	var open conns.Tracker
 	server := &http.Server{
@@ -74,25 +74,25 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	case <-ctx.Done():
 	}
 	s.drain.Begin()
-	drain, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.config.DrainTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.config.DrainTimeout)
 	defer cancel()
-	fit := s.config.HandOver == nil || s.config.HandOver(drain) == nil
+	canServe := s.config.HandOver == nil || s.config.HandOver(ctx) == nil
 	s.closing.Store(true)
-	if fit {
-		conns.AwaitBacklog(drain, listener, s.drain.Linger)
+	if canServe {
+		conns.AwaitBacklog(ctx, listener, s.drain.Linger)
 	}
 	limited.Close()
 	<-ended
-	if fit {
-		open.Linger(drain, s.drain.Linger)
+	if canServe {
+		open.Linger(ctx, s.drain.Linger)
 	}
-	if err := server.Shutdown(drain); err != nil {
+	if err := server.Shutdown(ctx); err != nil {
 		s.config.Logger.Warn("requests were cut off at shutdown", "error", err)
 		server.Close()
 	}
 	stop()
 	tasks.Wait()
-	s.visits.Finish(drain)
+	s.visits.Finish(ctx)
 	return nil
 }
 

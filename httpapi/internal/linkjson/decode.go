@@ -14,25 +14,31 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
 )
 
-// Fields are the fields of a link that clients can write; nil if absent.
+// Fields are the fields of a link that clients can write; nil if absent. Other packages decode their own formats into
+// the exported ones.
 type Fields struct {
-	URL, Title                *string
-	redirect                  *int
-	Tags                      *[]string
-	ForwardQuery              *bool
-	ExpiresAt, TTL, notBefore *string
-	MaxVisits                 *int
-	password, hash            *string
-	rawRules                  *[]json.RawMessage
-	// Only for new links.
-	Alias, key, keyspace, receipt, Domain *string
-	FindIfExists                          *bool
+	URL, Title     *string
+	Tags           *[]string
+	ForwardQuery   *bool
+	ExpiresAt, TTL *string
+	MaxVisits      *int
 
+	redirect       *int
+	notBefore      *string
+	password, hash *string
+	rawRules       *[]json.RawMessage
+
+	// Only for new links.
+	Alias, Domain          *string
+	FindIfExists           *bool
+	key, keyspace, receipt *string
+
+	// Set by Check.
 	parsedLimits
-	rules []*pb.Rule // parsed
+	rules []*pb.Rule
 }
 
-// parsedLimits are the parsed limits; nil if absent.
+// parsedLimits are the limits of a link; nil if absent, 0 for none. Times and the lifetime are in milliseconds.
 type parsedLimits struct {
 	Expires, Lifetime, Starts *int64
 	Visits                    *uint64

@@ -86,7 +86,9 @@ func (h *Handler) readBatch(c echo.Context) (*batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	b, by, began := &batch{}, access.Bearer(c), time.Now()
+	b := &batch{}
+	by := access.Bearer(c)
+	began := time.Now()
 	err = readLines(request.PacedBody(c, body), func(l line) {
 		req, own := cluster.CreateRequest{}, ""
 		if l.err == nil {

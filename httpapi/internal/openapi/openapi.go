@@ -249,7 +249,7 @@ func refusal(group []*problem.Kind) map[string]any {
 			},
 			"example": map[string]any{
 				"type": "urn:kgs:problem:" + first.Code, "title": first.Title,
-				"status": first.Status, "detail": problem.ExampleDetail(first), "code": first.Code,
+				"status": first.Status, "detail": problem.TypicalDetail(first), "code": first.Code,
 			},
 		}},
 	}

@@ -125,8 +125,8 @@ func From(err error) *Error {
 	return &Error{Kind: Internal, Detail: "see the node's log"}
 }
 
-// ExampleDetail returns a typical detail for the kind's code.
-func ExampleDetail(k *Kind) string {
+// TypicalDetail returns a detail that problems with the kind's code can have, for documentation.
+func TypicalDetail(k *Kind) string {
 	for _, row := range errorTable {
 		if row.kind.Code == k.Code {
 			return row.err.Error()

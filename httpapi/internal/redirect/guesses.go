@@ -12,7 +12,8 @@ import (
 )
 
 // guesses are the budgets for wrong passwords on this node. A link is identified by its hash, so a new password starts
-// with full budgets. That of an address is much smaller than that of the link, so one address cannot lock others out.
+// with full budgets. The budget of an address is much smaller than the link's, so one address cannot lock
+// others out.
 type guesses struct{ ofAddress, ofLink *limits.Rate }
 
 func newGuesses() guesses {

@@ -100,7 +100,8 @@ func (d *Context) restart() {
 	if d.cancel != nil {
 		d.cancel()
 	}
-	d.timed, d.cancel, d.deadline = nil, nil, atMost(d.Context, time.Now().Add(d.timeout))
+	d.timed, d.cancel = nil, nil
+	d.deadline = atMost(d.Context, time.Now().Add(d.timeout))
 	d.restarted = true
 }
 

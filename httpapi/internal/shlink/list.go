@@ -175,7 +175,9 @@ func (f *listFilter) filters() bool { return len(f.tags)+len(f.text)+len(f.keep)
 // find returns the links of a page. total counts the matching links read; whole reports whether that is all
 // of them. Without filters, find stops after the page, because the caller knows the number of all links.
 func (f *listFilter) find(h *Handler, w *walk, p pageNumber) (page []countedLink, total int, whole bool, err error) {
-	wanted, step, order, tags := p.page*p.size, request.MaxPage, f.order, f.tags
+	wanted := p.page * p.size // links up to the end of the page
+	step := request.MaxPage
+	order, tags := f.order, f.tags
 	switch {
 	case len(tags) == 0:
 		tags = []string{""}
@@ -222,8 +224,8 @@ func (f *listFilter) find(h *Handler, w *walk, p pageNumber) (page []countedLink
 	return pageOf(p, first), total, whole, nil
 }
 
-// findIndexed is find through the index of the order, if there is one. Filtered lists of a cluster that find can
-// read completely do without it, because their total is then exact.
+// findIndexed is like find, but uses the index of the order if there is one. It does not for a filtered list in a
+// cluster with at most maxWalk links, because find then returns an exact total.
 func (f *listFilter) findIndexed(h *Handler, w *walk, p pageNumber) (page []countedLink, total int, whole bool, err error) {
 	if f.indexed.Order == fsm.ByKey || len(f.tags) > 1 {
 		return f.find(h, w, p)
@@ -233,25 +235,27 @@ func (f *listFilter) findIndexed(h *Handler, w *walk, p pageNumber) (page []coun
 			return f.find(h, w, p)
 		}
 	}
-	sorted, unused := *f, *w
+	sorted := *f
+	fresh := *w // the walk before it has read anything
 	sorted.order = nil
 	w.links = func(ctx context.Context, level cluster.Level, from fsm.LinkQuery) (cluster.LinkPage, error) {
 		q := f.indexed
-		q.Tags, q.Texts, q.After, q.Limit = f.tags, []string{f.text}, from.After, from.Limit
+		q.Tags, q.Texts = f.tags, []string{f.text}
+		q.After, q.Limit = from.After, from.Limit
 		list, err := h.node.List(ctx, level, q)
 		return cluster.LinkPage{Links: list.Links, Next: list.Next}, err
 	}
 	page, total, whole, indexErr := sorted.find(h, w, p)
 	if indexErr == nil {
 		if !whole && len(f.tags)+len(f.text) > 0 { // few enough may match to count them all, which is faster by key
-			unused.level, unused.counting = cluster.Local, true
-			_, counted, all, _ := sorted.find(h, &unused, pageNumber{page: 1}) // an error only ends the count
+			fresh.level, fresh.counting = cluster.Local, true
+			_, counted, all, _ := sorted.find(h, &fresh, pageNumber{page: 1}) // an error only ends the count
 			total, whole = max(total, counted), all
 		}
 		return page, total, whole, nil
 	}
 	w.end()
-	*w = unused
+	*w = fresh
 	if page, total, whole, err = f.find(h, w, p); errors.Is(err, errLongWalk) && errors.Is(indexErr, fsm.ErrIndexBuilding) {
 		err = indexErr
 	}

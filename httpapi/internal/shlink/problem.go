@@ -71,7 +71,8 @@ func Problem(c echo.Context, p *problem.Error, err error) problem.Body {
 		theirs = Kind(p.Kind)
 	}
 	answer := p.Body()
-	answer.Type, answer.Title, answer.Status, answer.InvalidElements = theirs.URI, theirs.Title, theirs.Status, invalidElements[p.Kind]
+	answer.Type, answer.Title, answer.Status = theirs.URI, theirs.Title, theirs.Status
+	answer.InvalidElements = invalidElements[p.Kind]
 	if p.Kind == problem.InvalidTimes { // the only detail that contains field names of /v1
 		answer.Detail = timeNames.Replace(p.Detail)
 	}

@@ -91,7 +91,8 @@ func inOneStep(r *http.Request, query url.Values) *http.Request {
 	}
 	body, _ := json.Marshal(fields)
 	r.Header.Set("Content-Type", "application/json")
-	r.Method, r.URL.Path, r.URL.RawPath, r.URL.RawQuery = http.MethodPost, paths.ShlinkRoot+"/short-urls", "", ""
+	r.Method = http.MethodPost
+	r.URL.Path, r.URL.RawPath, r.URL.RawQuery = paths.ShlinkRoot+"/short-urls", "", ""
 	r.Body, r.ContentLength = io.NopCloser(strings.NewReader(string(body))), int64(len(body))
 	return r
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // isSecure reports whether the client used HTTPS: with this node, or with the proxy in front of it. Without
-// Config.TrustedProxies, any client may state its scheme. Like Host, the scheme only changes the short URLs in
+// trusted proxies, any client may state its scheme. Like Host, the scheme only changes the short URLs in
 // the response to that client.
 func (s *Site) isSecure(r *http.Request) bool {
 	if len(s.trusted) == 0 || s.trusts(peerAddress(r)) {
