@@ -5,9 +5,9 @@ var conditions = []bug{
 	{name: "if-version-ignored", words: "a change that was meant for another version of a link is made",
 		edits: []edit{{"fsm/links.go", "want != nil && *want != link.Version {", "false {"}}, profile: "kills"},
 	{name: "if-version-dropped", words: "the front end does not pass if_version on",
-		edits: []edit{{"httpapi/linkjson.go", "	update.IfVersion = version\n", ""}}, profile: "kills"},
+		edits: []edit{{"httpapi/internal/linkjson/decode.go", "	update.IfVersion = version\n", ""}}, profile: "kills"},
 	{name: "deletion-without-version", words: "the front end deletes a link whatever its version",
-		edits: []edit{{"httpapi/links.go", `	if !c.QueryParams().Has("if_version") {`, "	if true {"}}, profile: "kills"},
+		edits: []edit{{"httpapi/internal/links/links.go", `	if !c.QueryParams().Has("if_version") {`, "	if true {"}}, profile: "kills"},
 	{name: "not-before-kept", words: "an edit does not change when a link begins to work",
 		edits: []edit{{"fsm/lifetime.go", "	set(&link.NotBefore, op.NotBefore)\n", ""}}, profile: "kills"},
 	{name: "password-dropped", words: "the front end creates a link without its password",
@@ -15,11 +15,11 @@ var conditions = []bug{
 	{name: "found-link-created", words: "the front end does not pass find_if_exists on",
 		edits: []edit{{"httpapi/linkjson.go", "FindIfExists: value(f.find), ", ""}}, profile: "kills"},
 	{name: "receipt-not-required", words: "a key space that requires receipts does without",
-		edits: []edit{{"fsm/links.go", "!lengths[len(lengths)-1].row.RequireReceipt {", "lengths != nil {"}}, profile: "kills"},
+		edits: []edit{{"fsm/internal/keytable/bind.go", "!lengths[len(lengths)-1].row.RequireReceipt {", "lengths != nil {"}}, profile: "kills"},
 	{name: "blocklist-ignored", words: "the leader issues keys with blocked words",
 		edits: []edit{{"cluster/keyspaces.go", " Blocklist: r.Blocklist,", ""}}, profile: "kills"},
 	{name: "used-domain-deleted", words: "a domain that has links is deleted",
-		edits: []edit{{"fsm/domains.go", "	case row.Links > 0:\n", "	case false:\n"}}, profile: "kills"},
+		edits: []edit{{"fsm/internal/domains/domains.go", "	case row.Links > 0:\n", "	case false:\n"}}, profile: "kills"},
 }
 
 // syncs are missing, and only a power loss at one instant would show it.
