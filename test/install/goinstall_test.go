@@ -11,6 +11,7 @@ import (
 // TestGoInstall installs the program from a git repository, as 'go install github.com/kgs-cluster/kgs/cmd/kgs@main'
 // does, with the last commit of this tree in the place of GitHub. The other modules come from this machine's cache.
 func TestGoInstall(t *testing.T) {
+	t.Parallel()
 	if exec.Command("git", "-C", "../..", "rev-parse", "--git-dir").Run() != nil {
 		t.Skip("this tree is no git repository")
 	}

@@ -56,6 +56,7 @@ func only(t *testing.T, pattern string) string {
 // TestPackages unpacks the .deb, starts the node as its unit and its settings say, takes a key, creates a link
 // and follows it.
 func TestPackages(t *testing.T) {
+	t.Parallel()
 	if _, err := exec.LookPath("dpkg-deb"); err != nil {
 		t.Skip("dpkg-deb is not installed")
 	}

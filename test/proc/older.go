@@ -15,7 +15,7 @@ func BinaryOf(tb testing.TB, commit string) string {
 	Git(tb, "clone", "--quiet", "--no-checkout", "--shared", root, dir)
 	Git(tb, "-C", dir, "checkout", "--quiet", hash)
 	binary := filepath.Join(dir, "kgs-old")
-	build := exec.Command("go", "build", "-o", binary, "./cmd/kgs")
+	build := exec.Command("go", "build", stripped, "-o", binary, "./cmd/kgs")
 	build.Dir = dir
 	if out, err := build.CombinedOutput(); err != nil {
 		tb.Fatalf("build %s: %v\n%s", commit, err, out)

@@ -29,7 +29,7 @@ func Binary(tb testing.TB) string {
 			return
 		}
 		binary.path = filepath.Join(dir, "kgs")
-		out, err := exec.Command("go", "build", "-o", binary.path, "github.com/kgs-cluster/kgs/cmd/kgs").CombinedOutput()
+		out, err := exec.Command("go", "build", stripped, "-o", binary.path, "github.com/kgs-cluster/kgs/cmd/kgs").CombinedOutput()
 		if err != nil {
 			binary.err = fmt.Errorf("%w\n%s", err, out)
 		}
@@ -39,6 +39,9 @@ func Binary(tb testing.TB) string {
 	}
 	return binary.path
 }
+
+// stripped leaves out the debug information, as make build does. Writing it takes most of the time of a link.
+const stripped = "-ldflags=-s -w"
 
 var binary struct {
 	once sync.Once

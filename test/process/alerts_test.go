@@ -175,6 +175,7 @@ func TestAlerts(t *testing.T) {
 
 // A node that is cut off reports an old state of the webhooks.
 func TestWebhookAlertsIgnoreCutOffNode(t *testing.T) {
+	t.Parallel()
 	needPromtool(t)
 	nodes := func(age, cutOffAge, dropped float64) samples {
 		s := samples{}

@@ -49,6 +49,7 @@ func kgs(t *testing.T, args ...string) string {
 }
 
 func TestDevAnnouncesDeletion(t *testing.T) {
+	t.Parallel()
 	free := ports.Free(t, 2)
 	out, stop := runDev(t, "--nodes", "1", "--http-port", strconv.Itoa(free[0]), "--cluster-port", strconv.Itoa(free[1]))
 	awaitText(t, out, "DELETES its data")
@@ -58,6 +59,7 @@ func TestDevAnnouncesDeletion(t *testing.T) {
 
 // A removed node is not restarted, and does not prevent the next start of the cluster.
 func TestDevLeavesRemovedNodeStopped(t *testing.T) {
+	t.Parallel()
 	http, cluster := ports.Free(t, 3)[0], ports.Free(t, 3)[0]
 	args := []string{"--data-dir", t.TempDir(), "--http-port", strconv.Itoa(http), "--cluster-port", strconv.Itoa(cluster)}
 	for run := range 2 {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -234,6 +235,7 @@ func TestDiskFullRecoversByItself(t *testing.T) {
 
 // TestDiskFullAtTheStart checks that a node that finds its disk full waits for free space and reports this.
 func TestDiskFullAtTheStart(t *testing.T) {
+	t.Parallel()
 	c := startOnSmallDisks(t)
 	n := c.Nodes[0]
 	api := connect(t, c.Nodes[1].URL, c.Nodes[2].URL)
@@ -283,10 +285,16 @@ func TestDiskFullSyncStartsAgain(t *testing.T) {
 		<-ended
 	})
 	t.Cleanup(detach)
-	load := startClients(t, c, 1900)
-	check.Until(t, 5*time.Minute, func() (bool, string) { // by then its memory is full, however slow the disk is
+	load := startClients(t, c, 10)
+	// The node flushes when its memory is full. Single requests would take a minute to fill it.
+	api := connect(t, c.Nodes[1].URL, c.Nodes[2].URL)
+	batch := slices.Repeat([]client.NewLink{{URL: "https://example.org/" + strings.Repeat("x", 1900)}}, 500)
+	check.Until(t, 5*time.Minute, func() (bool, string) { // however slow the disk is
 		if len(ended) > 0 {
 			t.Skip("strace may not trace another process here")
+		}
+		if made, err := api.CreateLinks(t.Context(), batch); err == nil && made[0].Err == nil {
+			load.links.Store(made[0].Link.Key, batch[0].URL)
 		}
 		return strings.Contains(n.Output.String(), "waiting for free disk space"), n.Output.String()
 	})

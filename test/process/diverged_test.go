@@ -18,6 +18,7 @@ import (
 // TestP8_DivergedProcessEnds checks that a node whose state differs from the others ends with exit code 1,
 // and reports what it found and what to do. The other nodes continue with equal states.
 func TestP8_DivergedProcessEnds(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, 3)
 	leader := c.Leader()
 	liar, other := c.Nodes[0], c.Nodes[1]

@@ -14,6 +14,7 @@ import (
 // TestP3_RestartAll kills all nodes at the same time. After the restart all acknowledged links exist,
 // and no key is issued twice.
 func TestP3_RestartAll(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, 3)
 	keys := newKeySet()
 	var links sync.Map

@@ -17,6 +17,7 @@ import (
 // and the settings are reloaded after the start. The node reads them from a pipe, so the test
 // knows how far it has come.
 func TestHangupDuringTheStart(t *testing.T) {
+	t.Parallel()
 	settings := filepath.Join(t.TempDir(), "kgs.yaml")
 	if err := syscall.Mkfifo(settings, 0o600); err != nil {
 		t.Fatal(err)

@@ -26,6 +26,7 @@ import (
 // times and restarted. Afterwards, every acknowledged link redirects from each node to exactly its URL, and
 // all keys are different. KGS_IMPORT_FILE names a file to use instead of the committed sample.
 func TestImportThroughLeaderKills(t *testing.T) {
+	t.Parallel()
 	file := os.Getenv("KGS_IMPORT_FILE")
 	if file == "" {
 		file = "testdata/homepages-2000.txt"
@@ -69,6 +70,7 @@ func TestImportThroughLeaderKills(t *testing.T) {
 // TestImportAgain interrupts an import and kills the leader. It repeats the import, and then repeats it with
 // an additional row. Each row has exactly one link.
 func TestImportAgain(t *testing.T) {
+	t.Parallel()
 	urls := readLines(t, "testdata/homepages-2000.txt")
 	dev := startDev(t)
 	interrupted := dev.importing(t)

@@ -1,4 +1,6 @@
 // Package process tests kgs with real processes: kill -9, restarts and real files.
+//
+// Tests that mostly wait run in parallel. Those that load the machine, need a calm one or set the environment do not.
 package process
 
 import (

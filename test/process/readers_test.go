@@ -15,6 +15,7 @@ import (
 // TestOutputWithoutReader: the process that reads a node's log has died, for example journald. Writing
 // further lines ends neither the node nor a cluster of kgs dev.
 func TestOutputWithoutReader(t *testing.T) {
+	t.Parallel()
 	binary := proc.Binary(t)
 	serve, free := []string{"serve"}, ports.Free(t, 2)
 	args := serveArgs(t, t.TempDir())

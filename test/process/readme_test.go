@@ -19,6 +19,7 @@ import (
 // TestReadme runs the commands in the README that lead from a clone to a cluster with TLS and tokens. Only
 // the ports are replaced. There must be at most ten commands, and they must work.
 func TestReadme(t *testing.T) {
+	t.Parallel()
 	text, err := os.ReadFile("../../README.md")
 	if err != nil {
 		t.Fatal(err)

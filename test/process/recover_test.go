@@ -16,6 +16,7 @@ import (
 // TestRecoverALostMajority kills all nodes, loses two and recovers the cluster with the third, as documented.
 // Then a lost node returns, first with its data and then without.
 func TestRecoverALostMajority(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, 3)
 	keys := newKeySet()
 	var links sync.Map
@@ -73,6 +74,7 @@ func TestRecoverALostMajority(t *testing.T) {
 
 // A recovery with sudo leaves no files that the node's user cannot open.
 func TestRecoverAsRoot(t *testing.T) {
+	t.Parallel()
 	if os.Geteuid() != 0 {
 		t.Skip("files of another user are needed: run as root")
 	}
@@ -98,6 +100,7 @@ func TestRecoverAsRoot(t *testing.T) {
 
 // The command says what the repair costs before it changes anything.
 func TestRepairASingleNode(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, 1)
 	n := c.Nodes[0]
 	n.Kill()

@@ -19,6 +19,7 @@ import (
 // TestWipeAndRejoin damages first the raft log of a node, then its state, and brings the node back as
 // documented. An undamaged node is refused.
 func TestWipeAndRejoin(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, 3)
 	keys := newKeySet()
 	var links sync.Map

@@ -18,6 +18,7 @@ import (
 // TestStartupFaults checks that mistakes in the configuration end the node with exit code 1 and one line that
 // names the mistake and the remedy. No data are damaged.
 func TestStartupFaults(t *testing.T) {
+	t.Parallel()
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -55,6 +56,7 @@ func TestStartupFaults(t *testing.T) {
 // TestForeignData checks that a data directory is refused and not changed if it belongs to another node,
 // is in use, or is damaged.
 func TestForeignData(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, 1)
 	node := c.Nodes[0]
 	args := map[string]string{"--node-id": "n1", "--data-dir": node.Dir,

@@ -19,6 +19,7 @@ import (
 // TestTLS: a cluster with TLS serves clients on each node, survives the death of its leader, and loads new
 // certificates while it is running.
 func TestTLS(t *testing.T) {
+	t.Parallel()
 	c := proc.Layout{Nodes: 3, TLS: true}.Start(t)
 	keys := newKeySet()
 	for _, n := range c.Nodes {
@@ -77,6 +78,7 @@ func TestTLS(t *testing.T) {
 
 // TestTLSStrangers checks that a node without a certificate of the cluster cannot join, and logs the reason.
 func TestTLSStrangers(t *testing.T) {
+	t.Parallel()
 	c := proc.Layout{Nodes: 1, TLS: true}.Start(t)
 	other := filepath.Join(t.TempDir(), "tls")
 	for _, dir := range []string{other, c.CertDir()} {

@@ -18,6 +18,7 @@ import (
 // A cluster requires tokens. The token that it creates at the start is valid on every node and after the
 // leader's death. A revoked token is not valid anywhere.
 func TestTokens(t *testing.T) {
+	t.Parallel()
 	c := proc.Start(t, 3, "--auth", "on")
 	printed := regexp.MustCompile(`admin token stored in (\S+)`)
 	var token string

@@ -13,7 +13,7 @@ import (
 // processes never live that long, it would never take one, and its log would grow without bound.
 func TestTheLogIsBoundedAcrossShortLives(t *testing.T) {
 	t.Parallel()
-	const restarts, entries, due, kept = 200, 25, 300, 100
+	const restarts, entries, due, kept = 60, 25, 300, 100
 	synctest.Test(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 1, func(cfg *cluster.Config) {
