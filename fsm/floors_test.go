@@ -28,18 +28,18 @@ func TestFloorsOfKeyspaces(t *testing.T) {
 	for name, c := range map[string]struct {
 		floor uint64
 		named []*pb.Floor
-		want  string // part of the refusal; "" if the backup is restored
-		marks [3]uint64
+		want  string    // part of the refusal; "" if the backup is restored
+		marks [3]uint64 // they include 1, 1 and 3 aliases
 	}{
 		"a floor for all":           {20_000_000 - 4_000_000, nil, `"default"`, [3]uint64{}},
 		"one has none":              {0, floors(digits, 30_000, hex, 500_000), `"wide" has none`, [3]uint64{}},
 		"one is not there":          {30_000, floors("widr", 5), `"widr", which there is not`, [3]uint64{}},
 		"one is a mistake":          {30_000, floors(digits, 1<<62), `above all 1111111111111000000 positions`, [3]uint64{}},
-		"one is beyond":             {30_000, floors(digits, 1_000_001), "", [3]uint64{1_000_000, 167_772, 10_001_000}},
-		"each its own":              {0, floors(digits, 30_000, hex, 500_000, wide, 20_000_000), "", [3]uint64{30_000, 500_000, 20_000_000}},
-		"one its own":               {20_000_000, floors(digits, 30_000, hex, 500_000), "", [3]uint64{30_000, 500_000, 20_000_000}},
-		"one has nothing left":      {30_000, floors(digits, 1_000_000), "", [3]uint64{1_000_000, 167_772, 10_001_000}},
-		"the same name, a 2nd time": {30_000, floors(digits, 40_000, digits, 50_000), "", [3]uint64{40_000, 167_772, 10_001_000}},
+		"one is beyond":             {30_000, floors(digits, 1_000_001), "", [3]uint64{1_000_000, 167_773, 10_001_003}},
+		"each its own":              {0, floors(digits, 30_000, hex, 500_000, wide, 20_000_000), "", [3]uint64{30_001, 500_001, 20_000_003}},
+		"one its own":               {20_000_000, floors(digits, 30_000, hex, 500_000), "", [3]uint64{30_001, 500_001, 20_000_003}},
+		"one has nothing left":      {30_000, floors(digits, 1_000_000), "", [3]uint64{1_000_000, 167_773, 10_001_003}},
+		"the same name, a 2nd time": {30_000, floors(digits, 40_000, digits, 50_000), "", [3]uint64{40_001, 167_773, 10_001_003}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := elsewhere(t)

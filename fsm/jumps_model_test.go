@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -103,6 +104,37 @@ func TestJumpsAgainstModel(t *testing.T) {
 			}
 			w.checkCounters(digits)
 			check(t, refmodel.Diff(must(refmodel.Load(w.m.db)), w.model))
+		})
+	}
+}
+
+// A client returns more single keys than a jump may pass.
+func TestJumpOverManyRunsAgainstModel(t *testing.T) {
+	for name, generated := range map[string]uint64{"room in the ring": 30_000, "full ring": 900_000} {
+		t.Run(name, func(t *testing.T) {
+			w := &jumpWorld{jumper: &jumper{driver: emptyDriver(t), random: rand.New(rand.NewPCG(1, 1))}, model: refmodel.New()}
+			t.Cleanup(w.close)
+			w.both(cmd(testInit()))
+			w.both(raise(Version))
+			w.elect()
+			w.both(generate(hex, generated))
+			taken := w.both(cmd(&pb.Lease{Keyspace: hex, Count: 8400, Direct: true, Jump: w.jump}))
+			var returned []string
+			for pair := range slices.Chunk(w.keysOf(hex, taken), 2) {
+				returned = append(returned, pair[0])
+			}
+			w.both(returnKeys(w.receiptOf(hex, taken), returned...))
+			w.now += Quarantine.Milliseconds()
+			for w.keyspace(hex).Returned > 0 {
+				w.both(generate(hex, 0))
+			}
+			w.both(cmd(&pb.Release{Keyspace: hex, Grants: w.both(cmd(&pb.Lease{Keyspace: hex, Count: 1, Jump: w.jump})).Grants}))
+			w.elect()
+			// A walk would end at most a thousandth of the key space further on.
+			first := w.both(cmd(&pb.Lease{Keyspace: hex, Count: 1, Jump: w.jump})).Grants[0].From
+			if walked := taken.Grants[0].From + 4200 + w.perm(hex).Size()/1000; first <= walked {
+				t.Errorf("the jump went to %d, want more than %d", first, walked)
+			}
 		})
 	}
 }

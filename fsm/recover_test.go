@@ -95,7 +95,7 @@ func TestRecover(t *testing.T) {
 	survivor := &pb.Node{Id: "n3", DiskId: "disk of n3"} // its row is missing
 	told := d.ok(cmd(&pb.RecoverCluster{Node: survivor})).Restored
 	d.refused(pb.Code_INVALID_RECEIPT, give)
-	margin := uint64(1_000_000 / marginShare)
+	margin := uint64(1_000_000/marginShare + 1) // and one for the alias
 	for _, s := range told.Keyspaces {
 		if s.Name == digits && (s.Margin != margin || s.HighWaterMark != 1000+margin || s.Burned != 980+margin-1) {
 			t.Errorf("the recovery reported %v", s)

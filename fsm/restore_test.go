@@ -162,7 +162,7 @@ func TestRestoreOfANewerBackup(t *testing.T) {
 	}
 	told := d.restored(file, issued.From+issued.Count)
 	equal(t, d.urlOf("ahead"), "https://example.com/ahead")
-	equal(t, told.Keyspaces[0].HighWaterMark, issued.From+issued.Count)
+	equal(t, told.Keyspaces[0].HighWaterMark, issued.From+issued.Count+1) // and one for an alias
 	state := must(d.m.State())
 	equal(t, state.NextLease, must(InspectBackup(bytes.NewReader(file))).NextLease)
 	equal(t, state.Clock, d.now)
@@ -278,8 +278,8 @@ func TestRestoreAdoptsKeySpaces(t *testing.T) {
 	if !told.Adopted || told.Links != 5 || told.LinksLost != 0 {
 		t.Errorf("%v", told)
 	}
-	for i, mark := range []uint64{30_000, 1000*0 + 16*16*16*16*16*16/marginShare, 1000 + burn.AdoptedKeys} {
-		equal(t, told.Keyspaces[i].HighWaterMark, max(mark, 30_000))
+	for i, mark := range []uint64{30_000 + 1, 16*16*16*16*16*16/marginShare + 1, 1000 + burn.AdoptedKeys + 3} { // with their aliases
+		equal(t, told.Keyspaces[i].HighWaterMark, mark)
 	}
 	equal(t, d.m.ClusterID(), "present")
 	equal(t, string(d.m.ReceiptSecret()), strings.Repeat("\x08", 32))
@@ -288,7 +288,7 @@ func TestRestoreAdoptsKeySpaces(t *testing.T) {
 	}
 	equal(t, d.urlOf(other.key(digits, 0)), other.urlOf(other.key(digits, 0)))
 	d.ok(generate(digits, 10))
-	equal(t, d.ok(lease(digits, 1)).Grants[0].From, uint64(30_000))
+	equal(t, d.ok(lease(digits, 1)).Grants[0].From, uint64(30_001))
 	if r := d.restore(file, 40_000); r.Code != pb.Code_RESTORE_REFUSED {
 		t.Errorf("a second restore: %v", r)
 	}

@@ -135,6 +135,8 @@ func keyspacesNeed(rows []*pb.Keyspace) uint32 {
 
 func keyspaceNeeds(row *pb.Keyspace) uint32 {
 	switch {
+	case row.GetFloorAliases() != 0:
+		return cmdset.CoveredAliases
 	case row.GetCursor()|row.GetJump()|row.GetJumpTerm()|row.GetReached()|row.GetSkipped()|row.GetFloor() != 0:
 		return cmdset.Jumps
 	case row.GetSeal() != 0:

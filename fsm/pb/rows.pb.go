@@ -242,8 +242,10 @@ type Keyspace struct {
 	// Number of positions in skipped_keys.
 	Skipped uint64 `protobuf:"varint,28,opt,name=skipped,proto3" json:"skipped,omitempty"`
 	// No position below this one becomes unused again, see UpdateKeyspace.floor.
-	Floor         uint64        `protobuf:"varint,29,opt,name=floor,proto3" json:"floor,omitempty"`
-	Seal          Keyspace_Seal `protobuf:"varint,30,opt,name=seal,proto3,enum=kgs.fsm.v1.Keyspace_Seal" json:"seal,omitempty"`
+	Floor uint64        `protobuf:"varint,29,opt,name=floor,proto3" json:"floor,omitempty"`
+	Seal  Keyspace_Seal `protobuf:"varint,30,opt,name=seal,proto3,enum=kgs.fsm.v1.Keyspace_Seal" json:"seal,omitempty"`
+	// Number of aliases that floors add: the most that lay above the high-water mark when keys were burned.
+	FloorAliases  uint64 `protobuf:"varint,31,opt,name=floor_aliases,json=floorAliases,proto3" json:"floor_aliases,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -486,6 +488,13 @@ func (x *Keyspace) GetSeal() Keyspace_Seal {
 		return x.Seal
 	}
 	return Keyspace_NO_SEAL
+}
+
+func (x *Keyspace) GetFloorAliases() uint64 {
+	if x != nil {
+		return x.FloorAliases
+	}
+	return 0
 }
 
 // Used is a row of used_keys. The row's key contains the first position of the run.
@@ -2248,7 +2257,7 @@ var File_fsm_pb_rows_proto protoreflect.FileDescriptor
 const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\n" +
 	"\x11fsm/pb/rows.proto\x12\n" +
-	"kgs.fsm.v1\"\x97\a\n" +
+	"kgs.fsm.v1\"\xbc\a\n" +
 	"\bKeyspace\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\balphabet\x18\x02 \x01(\tR\balphabet\x12\x16\n" +
@@ -2284,7 +2293,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\areached\x18\x1b \x01(\x04R\areached\x12\x18\n" +
 	"\askipped\x18\x1c \x01(\x04R\askipped\x12\x14\n" +
 	"\x05floor\x18\x1d \x01(\x04R\x05floor\x12-\n" +
-	"\x04seal\x18\x1e \x01(\x0e2\x19.kgs.fsm.v1.Keyspace.SealR\x04seal\"-\n" +
+	"\x04seal\x18\x1e \x01(\x0e2\x19.kgs.fsm.v1.Keyspace.SealR\x04seal\x12#\n" +
+	"\rfloor_aliases\x18\x1f \x01(\x04R\ffloorAliases\"-\n" +
 	"\x04Seal\x12\v\n" +
 	"\aNO_SEAL\x10\x00\x12\n" +
 	"\n" +

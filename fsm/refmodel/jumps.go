@@ -3,6 +3,7 @@ package refmodel
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -13,6 +14,7 @@ const (
 	maxJump        = 1_000_000_000
 	jumpsPerRound  = 50
 	maxJumpAliases = 2048
+	maxJumpRuns    = 4096
 	autoMargin     = 1_000_000_000
 )
 
@@ -38,7 +40,21 @@ func (s *Space) jump(random, term uint64, version uint32) {
 	}
 	if ring := s.ring(version); len(ring) > 0 {
 		at, _ := slices.BinarySearch(ring, row.Reached)
-		row.Reached = ring[(uint64(at)+most/2+random%(most-most/2+1))%uint64(len(ring))]
+		length := uint64(len(ring))
+		distance := (most/2 + random%(most-most/2+1)) % length
+		start, passed := row.Reached, distance
+		if uint64(at)+distance >= length {
+			start, passed = 0, (uint64(at)+distance)%length
+		}
+		fits := row.Unused+distance < length
+		switch {
+		case version < 8 || s.fewRuns(start, passed+1) && (fits || s.fewRuns(row.Reached, row.Unused+distance+1-length)):
+			row.Reached = ring[(uint64(at)+distance)%length]
+		case fits:
+			row.Reached = row.HighWaterMark + distance
+		default:
+			row.Reached = ring[0] + 2*jumpsPerRound*distance%length
+		}
 	}
 	row.Cursor = row.Reached
 	s.generateUpTo(row.Cursor)
@@ -47,6 +63,19 @@ func (s *Space) jump(random, term uint64, version uint32) {
 		s.skipped = append(s.skipped, row.LeasedTo)
 	}
 	row.Skipped = uint64(len(s.skipped))
+}
+
+// fewRuns reports whether a jump may read the next count unused positions.
+func (s *Space) fewRuns(from, count uint64) bool {
+	runs := 0
+	for pos := from; count > 0 && pos < s.Row.HighWaterMark; pos++ {
+		if s.Unused(pos) {
+			if count--; pos == from || !s.Unused(pos-1) {
+				runs++
+			}
+		}
+	}
+	return runs <= maxJumpRuns
 }
 
 // ring returns the positions at which a jump can land: the lowest ones that are unused or not generated yet. In
@@ -129,6 +158,38 @@ func (s *Space) aboveJumps(floor uint64) uint64 {
 	return floor + jumpRange(form.Size())
 }
 
+// aliasesAhead returns the number of aliases that a margin or a floor has to cover.
+func (m *Model) aliasesAhead(row *pb.Keyspace) uint64 {
+	if !m.since(8) || row.Unused+row.Used < row.HighWaterMark {
+		return 0
+	}
+	return row.Unused + row.Used - row.HighWaterMark
+}
+
+// floorAliases returns the number of aliases that floors add for these lengths.
+func floorAliases(all []*Space) (n uint64) {
+	for _, s := range all {
+		n += s.Row.FloorAliases
+	}
+	return n
+}
+
+// burnOneMore blocks the first free position above the mark, which may be in the next length.
+func (m *Model) burnOneMore(s *Space) {
+	for row := s.Row; row.HighWaterMark < s.Perm.Size(); {
+		pos := row.HighWaterMark
+		s.generateUpTo(pos + 1)
+		row.LeasedTo = pos + 1
+		s.burnNext(pos+1, margin{adoptMargin, widened(true), true})
+		if s.Used(pos) == nil {
+			m.newRow(s, pb.Purpose_BLOCKED)
+			s.set(pos)
+			return
+		}
+	}
+	s.Row.NextBurned++
+}
+
 // raiseFloor burns the keys below a floor. It returns false if that would leave none.
 func (m *Model) raiseFloor(all []*Space, floor uint64, grows bool) bool {
 	var size uint64
@@ -136,6 +197,9 @@ func (m *Model) raiseFloor(all []*Space, floor uint64, grows bool) bool {
 		size += s.Perm.Size()
 	}
 	tooHigh := func() bool { return floor >= size && (!grows || beyondAll(floor, all, m.Spaces)) }
+	last := all[len(all)-1].Row
+	aliases := max(last.FloorAliases, m.aliasesAhead(last))
+	floor += min(floorAliases(all[:len(all)-1])+aliases, math.MaxUint64-floor)
 	if !tooHigh() && losses(m.State.Recoveries).Jumps {
 		floor = all[0].aboveJumps(floor)
 	}
@@ -150,8 +214,7 @@ func (m *Model) raiseFloor(all []*Space, floor uint64, grows bool) bool {
 			s.Row.Floor, s.Row.LeasedTo = below, max(s.Row.LeasedTo, below)
 		}
 	}
-	last := all[len(all)-1].Row
-	last.NextBurned = max(last.NextBurned, floor)
+	last.NextBurned, last.FloorAliases = max(last.NextBurned, floor), aliases
 	return true
 }
 

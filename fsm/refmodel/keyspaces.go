@@ -245,17 +245,26 @@ func (m *Model) claim(s *Space) {
 	}
 	s.Row.ClaimFrom = ""
 	m.newRow(s, pb.Purpose_ALIAS)
-	for i, found := 0, 0; i < len(keys); i++ {
+	var found, burned uint64
+	for i := range keys {
 		if i == claimStep || found == maxClaimed && m.State.Version >= 3 {
 			s.Row.ClaimFrom = keys[i]
 			break
 		}
 		_, key := splitID(keys[i])
 		if pos, ok := s.Perm.Position(key); ok {
-			found++
+			if found++; pos < s.Row.HighWaterMark {
+				burned++
+			}
 			if s.Used(pos) == nil {
 				s.set(pos)
 			}
+		}
+	}
+	if m.since(8) && s.Row.Jump == 0 && s.Row.HighWaterMark > 0 {
+		s.Row.FloorAliases += found
+		for range burned {
+			m.burnOneMore(s)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package refmodel
 import (
 	"crypto/hmac"
 	"crypto/sha256"
+	"math"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -49,7 +50,8 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 			if op.AutoFloor && !named(s, op.Floors) {
 				g = margin{autoMargin, widened(true), op.Jumps}
 			}
-			mark = max(known+g.of(size), s.floor(m.Lengths(s.Row.Name), floorOf(s, op.Floor, op.Floors), op.Jumps))
+			s.Row.FloorAliases = max(s.Row.FloorAliases, m.aliasesAhead(s.Row))
+			mark = max(known+m.aliasesAhead(s.Row)+g.of(size), s.mark(m.Lengths(s.Row.Name), floorOf(s, op.Floor, op.Floors), op.Jumps))
 			if next, _ := nextOf(s, m.Spaces); mark >= size && op.Grow && next != nil {
 				next.Row.Id, next.Row.CreatedAt = m.State.NextKeyspace, m.State.Clock
 				m.begin(next, s.Row.NextBurned)
@@ -75,13 +77,21 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 
 // floor returns the position in the last length of a key space for a floor that counts through all lengths. If that
 // is beyond its end, the next length is burned, too.
-func (s *Space) floor(all []*Space, floor uint64, jumps bool) uint64 {
+func (s *Space) floor(all []*Space, floor uint64) uint64 {
 	for _, older := range all {
 		if older != s {
 			floor -= min(floor, older.Perm.Size())
 		}
 	}
-	if jumps && floor > 0 {
+	return floor
+}
+
+// mark is like floor, but adds aliases and jumps.
+func (s *Space) mark(all []*Space, floor uint64, jumps bool) uint64 {
+	if floor > 0 {
+		floor += min(floorAliases(all), math.MaxUint64-floor)
+	}
+	if floor = s.floor(all, floor); jumps && floor > 0 {
 		return s.aboveJumps(floor)
 	}
 	return floor

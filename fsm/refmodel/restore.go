@@ -167,6 +167,7 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 			s.Row.NextBurned = max(s.Row.NextBurned, theirs.Row.NextBurned)
 			spaces[i] = s
 		}
+		s.Row.FloorAliases = max(s.Row.FloorAliases, theirs.Row.FloorAliases, m.aliasesAhead(theirs.Row))
 		size, known := s.Perm.Size(), max(s.Row.HighWaterMark, theirs.Row.HighWaterMark)
 		mark, g, auto := known, above, op.AutoFloor && !named(s, op.Floors)
 		if auto {
@@ -174,14 +175,17 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 		}
 		lengths := (&Model{Spaces: spaces}).Lengths(s.Row.Name)
 		if lengths[len(lengths)-1] == s {
-			mark = max(known+g.of(size), s.floor(lengths, floorOf(s, op.Floor, op.Floors), op.Jumps))
+			if adopts || ahead || auto {
+				mark = max(s.Row.HighWaterMark+m.aliasesAhead(s.Row), theirs.Row.HighWaterMark+m.aliasesAhead(theirs.Row))
+			}
+			mark = max(mark+g.of(size), s.mark(lengths, floorOf(s, op.Floor, op.Floors), op.Jumps))
 			grown, _ := nextOf(s, spaces)
 			grows := mark >= size && op.Grow && grown != nil
 			if m.since(3) && named(s, op.Floors) {
 				if beyondAll(floorOf(s, op.Floor, op.Floors), lengths, spaces) {
 					return code(pb.Code_RESTORE_REFUSED)
 				}
-			} else if over := s.floor(lengths, floorOf(s, op.Floor, op.Floors), false); (over > size && !(grows && named(s, op.Floors))) || over == size && !named(s, op.Floors) {
+			} else if over := s.floor(lengths, floorOf(s, op.Floor, op.Floors)); (over > size && !(grows && named(s, op.Floors))) || over == size && !named(s, op.Floors) {
 				return code(pb.Code_RESTORE_REFUSED)
 			}
 			if grows {

@@ -89,6 +89,9 @@ func (f Floors) RefuseUnreachable(last *pb.Keyspace, all []*pb.Keyspace) *pb.Res
 
 // RefuseUnfit refuses a floor that leaves no keys in a key space. version is that of the command set in use.
 func (f Floors) RefuseUnfit(rows []*pb.Keyspace, version uint32) *pb.Result {
+	if version >= cmdset.CoveredAliases {
+		rows = WithFloorAliases(rows...)
+	}
 	for _, row := range rows {
 		before, last := spacerow.Place(row, rows)
 		_, named := f.Of(row.Name)
@@ -111,7 +114,9 @@ func (f Floors) RefuseUnfit(rows []*pb.Keyspace, version uint32) *pb.Result {
 			}
 			return refused
 		}
-		if floor, _ := f.Of(row.Name); version >= cmdset.Jumps && floor > before && before+AboveJumps(floor-before, row) >= size && spacerow.RefuseGrowth(row, rows) != nil {
+		floor, _ := f.Of(row.Name)
+		raised := AboveAliases(floor, row.Name, rows)
+		if version >= cmdset.Jumps && raised > before && before+AboveJumps(raised-before, row) >= size && spacerow.RefuseGrowth(row, rows) != nil {
 			return refusal.New(pb.Code_RESTORE_REFUSED,
 				"the floor %d, plus the positions that leaders may have skipped, leaves nothing of key space %q; if it has come so far, say so: --floor %s=%d",
 				floor, row.Name, row.Name, floor)
@@ -157,13 +162,19 @@ func RefuseUnknown(name string) *pb.Result {
 }
 
 // Mark returns the position up to which the last length of a key space is burned, which may lie beyond its end,
-// and the margin that applies. The shorter lengths have before positions. jumps says whether leases jump.
-func (f Floors) Mark(row *pb.Keyspace, before uint64, m Margin, jumps bool) (uint64, Margin) {
+// and the margin that applies. rows are those of all key spaces, and have recorded their [FloorAliases] if version
+// covers aliases. jumps says whether leases jump.
+func (f Floors) Mark(row *pb.Keyspace, rows []*pb.Keyspace, m Margin, jumps bool, version uint32) (uint64, Margin) {
 	if f.IsAuto(row.Name) {
 		m = m.Widened(true).WithJumps(jumps)
 	}
 	mark := row.HighWaterMark + m.Of(spacerow.Space(row).Size())
-	if floor, _ := f.Of(row.Name); floor > before && jumps {
+	if version >= cmdset.CoveredAliases && m != OwnMargin() {
+		mark += spacerow.ClaimedAhead(row)
+	}
+	before, _ := spacerow.Place(row, rows)
+	floor, _ := f.Of(row.Name)
+	if floor = AboveAliases(floor, row.Name, rows); floor > before && jumps {
 		mark = max(mark, AboveJumps(floor-before, row))
 	} else if floor > before {
 		mark = max(mark, floor-before)
@@ -180,10 +191,11 @@ type Cost struct {
 // Costs estimates what a recovery, or the restore of another cluster's backup, burns with these floors. rows are
 // the key spaces of the survivor or of the backup.
 func (f Floors) Costs(rows []*pb.Keyspace) (costs []Cost) {
+	rows = WithFloorAliases(rows...)
 	for _, row := range rows {
-		if before, last := spacerow.Place(row, rows); last {
+		if _, last := spacerow.Place(row, rows); last {
 			size := spacerow.Space(row).Size()
-			mark, _ := f.Mark(row, before, AdoptedMargin(true).WithJumps(true), true)
+			mark, _ := f.Mark(row, rows, AdoptedMargin(true).WithJumps(true), true, cmdset.Newest)
 			mark = min(mark, size)
 			costs = append(costs, Cost{row.Name, mark - row.HighWaterMark + row.Unused, size - mark})
 		}

@@ -6,10 +6,18 @@
 // the floor that the operator has named ([Floors]) if that is higher. Floors and margins count positions through all
 // lengths of a key space, so a mark can lie in a length that does not exist yet.
 //
+// Leases and jumps pass aliases without counting them. So the margin for a lost log, and each floor, adds the aliases
+// above the high-water mark. It adds all of them, because they need not be spread evenly: a link that is imported with
+// its old key lies where that key was issued. This never uses up a length that has more free keys than the margin.
+//
 // Package restore applies the marks to the restored state, and package keytable to the current one.
 package burn
 
 import (
+	"math"
+
+	"google.golang.org/protobuf/proto"
+
 	"github.com/kgs-cluster/kgs/fsm/internal/jump"
 	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -73,6 +81,32 @@ func (m Margin) Widened(auto bool) Margin {
 // count keys. The floor counts from the first position of the row's length.
 func AboveJumps(floor uint64, row *pb.Keyspace) uint64 {
 	return jump.Above(floor, spacerow.Space(row).Size(), uint64(len(row.Alphabet)))
+}
+
+// FloorAliases returns what floors add for the aliases of a length: those that lie above its high-water mark, or those
+// that did when it was burned before. A floor that is raised later has to cover these, too.
+func FloorAliases(row *pb.Keyspace) uint64 {
+	return max(row.GetFloorAliases(), spacerow.ClaimedAhead(row))
+}
+
+// AboveAliases adds to a floor the aliases that the rows of a key space have recorded. No floor stays none.
+func AboveAliases(floor uint64, space string, rows []*pb.Keyspace) uint64 {
+	for _, row := range rows {
+		if row.Name == space && floor > 0 {
+			floor += min(row.FloorAliases, math.MaxUint64-floor)
+		}
+	}
+	return floor
+}
+
+// WithFloorAliases returns copies of the rows that have recorded their [FloorAliases].
+func WithFloorAliases(rows ...*pb.Keyspace) []*pb.Keyspace {
+	copies := make([]*pb.Keyspace, len(rows))
+	for i, row := range rows {
+		copies[i] = proto.CloneOf(row)
+		copies[i].FloorAliases = FloorAliases(row)
+	}
+	return copies
 }
 
 // NextLength returns the row that follows the last length of a key space, without id and creation time, or

@@ -78,6 +78,7 @@ const (
 // The changes of version 8.
 const (
 	JumpsAmongUnused = 8 // jumps land among the lowest unused positions, so returned buffers do not move leases up
+	CoveredAliases   = 8 // margins and floors add the aliases above the high-water mark
 )
 
 // Of returns the version that a cluster uses.

@@ -3,6 +3,7 @@ package jump
 import (
 	"iter"
 	"math"
+	"slices"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -73,6 +74,39 @@ func TestLand(t *testing.T) {
 	} {
 		if got := c.ring.Land(c.from, c.distance); got != c.want {
 			t.Errorf("%s: %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestLandWithTooManyRuns(t *testing.T) {
+	var singles []keyspace.Run
+	for pos := uint64(100); pos < 300; pos += 2 {
+		singles = append(singles, keyspace.Run{From: pos, To: pos + 1})
+	}
+	for name, c := range map[string]struct {
+		ring        Ring
+		least, most uint64 // of the landings
+	}{
+		"room above the frontier": {ring(9000, singles...), 9500, 10_000},
+		"full ring":               {ring(50_200, append(singles, keyspace.Run{From: 300, To: 50_200})...), 100, 50_000}, // ends at 50,200
+	} {
+		read, runs := 0, c.ring.Runs
+		c.ring.MaxRuns = 10
+		c.ring.Runs = func(from uint64) iter.Seq[keyspace.Run] {
+			return func(yield func(keyspace.Run) bool) {
+				runs(from)(func(run keyspace.Run) bool { read++; return yield(run) })
+			}
+		}
+		var landings []uint64
+		for distance := uint64(500); distance <= 1000; distance++ {
+			read = 0
+			if landings = append(landings, c.ring.Land(100, distance)); read > 2*(c.ring.MaxRuns+1) {
+				t.Fatalf("%s: a jump of %d reads %d runs", name, distance, read)
+			}
+		}
+		slices.Sort(landings)
+		if landings = slices.Compact(landings); len(landings) < 500 || landings[0] != c.least || landings[len(landings)-1] != c.most {
+			t.Errorf("%s: %d landings from %d to %d", name, len(landings), landings[0], landings[len(landings)-1])
 		}
 	}
 }

@@ -13,10 +13,13 @@ type Ring struct {
 	Free     uint64 // number of free positions below Frontier
 	// Runs returns the free positions below Frontier from a position on, in ascending order.
 	Runs func(from uint64) iter.Seq[keyspace.Run]
+	// MaxRuns limits each of the two walks through Runs that a jump makes. 0 is no limit.
+	MaxRuns int
 }
 
 // Land returns the position that is distance positions of the ring after from, which must not be above Frontier.
 // If from is above the ring, the distance counts from the ring's start. An empty ring returns from.
+// If a walk would exceed MaxRuns, Land returns another position of the ring, which also depends on distance.
 func (r Ring) Land(from, distance uint64) uint64 {
 	free := r.Free + (r.Size - r.Frontier)
 	length := min(Range(r.Size), free)
@@ -25,25 +28,51 @@ func (r Ring) Land(from, distance uint64) uint64 {
 	}
 	distance %= length
 	beyond := free - length // free positions above the ring
-	if ahead := max(r.count(from, distance+beyond+1), beyond) - beyond; ahead <= distance {
-		from, distance = 0, distance-ahead
+	counted, ok := r.count(from, distance+beyond+1)
+	if !ok {
+		return r.anywhere(distance, length)
+	}
+	rest, read := distance, 0
+	if ahead := max(counted, beyond) - beyond; ahead <= distance {
+		from, rest = 0, distance-ahead
 	}
 	for run := range r.Runs(from) {
-		if distance < run.Len() {
-			return run.From + distance
+		if read++; r.exceeds(read) {
+			return r.anywhere(distance, length)
 		}
-		distance -= run.Len()
+		if rest < run.Len() {
+			return run.From + rest
+		}
+		rest -= run.Len()
+	}
+	return r.Frontier + rest
+}
+
+// anywhere returns a position that is known to be within a ring of this length without a walk. It prefers one above
+// Frontier, where all are free. Otherwise it spreads the distances over the length positions from the lowest free one
+// on. Those need not be free, but no more than length are.
+func (r Ring) anywhere(distance, length uint64) uint64 {
+	if r.Free+distance >= length {
+		for lowest := range r.Runs(0) {
+			return lowest.From + 2*perRound*distance%length // distances differ by up to half the longest
+		}
 	}
 	return r.Frontier + distance
 }
 
-// count returns the number of free positions from a position on. It stops counting when it has enough.
-func (r Ring) count(from, enough uint64) uint64 {
-	n := r.Size - r.Frontier
+func (r Ring) exceeds(runs int) bool { return r.MaxRuns > 0 && runs > r.MaxRuns }
+
+// count returns the number of free positions from a position on. It stops counting when it has enough, and
+// fails if that exceeds MaxRuns.
+func (r Ring) count(from, enough uint64) (n uint64, ok bool) {
+	n, read := r.Size-r.Frontier, 0
 	for run := range r.Runs(from) {
+		if read++; r.exceeds(read) {
+			return 0, false
+		}
 		if n += run.Len(); n >= enough {
 			break
 		}
 	}
-	return n
+	return n, true
 }

@@ -118,6 +118,10 @@ func (t *Tables) claimAliases(s *space) {
 			t.claim(s, pos)
 		}
 	}
+	// A length that has jumped has issued keys. Its links are not all aliases, and its first search has covered those.
+	if s.row.HighWaterMark > 0 && s.row.Jump == 0 && t.tx.Uses(cmdset.CoveredAliases) {
+		t.coverAliases(s, found)
+	}
 	s.row.ClaimFrom = next
 	s.dirty = true
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/burn"
+	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
@@ -21,6 +22,7 @@ func (t *Tables) raiseFloor(lengths []*space, floor uint64, grow bool) *pb.Resul
 	if refused != nil {
 		return refused
 	}
+	t.recordAliases(last)
 	for _, s := range lengths {
 		below := min(floor, s.perm.Size())
 		t.burnBelow(s, below)
@@ -45,18 +47,55 @@ func (t *Tables) refuseFloor(last *pb.Keyspace, floor uint64, grow bool) *pb.Res
 	return refused
 }
 
-// effectiveFloor returns the position up to which a floor burns, or a refusal. It is above the floor if a part of
-// the log was lost in which leases may have jumped. first and last are the rows of these lengths.
+// effectiveFloor returns the position up to which a floor burns, or a refusal. It adds aliases to the floor, and
+// jumps if a part of the log was lost in which leases may have jumped. first and last are the rows of these lengths.
 func (t *Tables) effectiveFloor(first, last *pb.Keyspace, floor uint64, grow bool) (uint64, *pb.Result) {
 	refused := t.refuseFloor(last, floor, grow)
-	if refused != nil || floor == 0 || !lostlog.Losses(t.tx.State.Recoveries).Jumps {
+	if refused != nil || floor == 0 {
 		return floor, refused
 	}
-	raised := burn.AboveJumps(floor, first)
+	raised := floor
+	if t.tx.Uses(cmdset.CoveredAliases) {
+		raised = burn.AboveAliases(floor, last.Name, burn.WithFloorAliases(rowsOf(t.lengths[last.Name])...))
+	}
+	if lostlog.Losses(t.tx.State.Recoveries).Jumps {
+		raised = burn.AboveJumps(raised, first)
+	}
 	if refused = t.refuseFloor(last, raised, grow); refused != nil {
 		refused.Detail += fmt.Sprintf("; it includes %d positions that lost leaders may have skipped", raised-floor)
 	}
 	return raised, refused
+}
+
+// recordAliases is called before a floor or a margin raises the high-water mark, which hides the aliases below it.
+func (t *Tables) recordAliases(s *space) {
+	if t.tx.Uses(cmdset.CoveredAliases) {
+		s.row.FloorAliases = burn.FloorAliases(s.row)
+	}
+}
+
+// coverAliases completes the margin or floor of a length that was burned before its aliases were known. For each one
+// that was found among the burned positions, it burns one more. The length must have no unused positions.
+func (t *Tables) coverAliases(s *space, found []uint64) {
+	row, size := s.row, s.perm.Size()
+	row.FloorAliases += uint64(len(found))
+	var more uint64
+	for _, pos := range found {
+		if pos < row.HighWaterMark {
+			more++
+		}
+	}
+	for more > 0 && row.HighWaterMark < size {
+		run := keyspace.Run{From: row.HighWaterMark, To: min(row.HighWaterMark+more, size)}
+		for _, gap := range t.used(s).Gaps(run) {
+			t.used(s).Insert(gap, t.blocked())
+			row.Used += gap.Len()
+			more -= gap.Len()
+		}
+		row.HighWaterMark, row.LeasedTo = run.To, run.To
+		burn.SpillOver(row, run.To, burn.AdoptedMargin(true).WithJumps(true))
+	}
+	row.NextBurned += more
 }
 
 // burnBelow blocks the positions below floor that are not used, and all that are in quarantine.

@@ -8,6 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/jump"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
@@ -15,6 +16,9 @@ import (
 // for its term. When a length sees a new number, it moves its cursor by a distance that follows from it
 // (package jump). The positions in between stay in unused_keys. The table skipped_keys lists those that were never
 // leased: a restore spares only these. Without jumps the cursor stays at 0.
+
+// maxJumpRuns limits the runs that a jump passes, because writes wait meanwhile. Clients make runs by returning keys.
+const maxJumpRuns = 4096
 
 // GenerateAhead returns how many positions to generate when a key space of this size has too few. For a small
 // one it is a part of it, because a restore burns them.
@@ -33,7 +37,7 @@ func (t *Tables) jump(s *space, random uint64) {
 		row.Reached = row.LeasedTo
 	}
 	size := s.perm.Size()
-	to := t.ring(s).Land(row.Reached, jump.Distance(random, size, size-row.HighWaterMark, s.claimedAhead()))
+	to := t.ring(s).Land(row.Reached, jump.Distance(random, size, size-row.HighWaterMark, spacerow.ClaimedAhead(row)))
 	if to > row.LeasedTo {
 		t.generateUpTo(s, to)
 		run := keyspace.Run{From: row.LeasedTo, To: to}
@@ -50,7 +54,7 @@ func (t *Tables) ring(s *space) jump.Ring {
 	if !t.tx.Uses(cmdset.JumpsAmongUnused) {
 		return jump.Ring{Size: s.perm.Size(), Frontier: s.row.LeasedTo, Free: s.row.Skipped, Runs: t.skipped(s).From}
 	}
-	return jump.Ring{Size: s.perm.Size(), Frontier: s.row.HighWaterMark, Free: s.row.Unused, Runs: t.unused(s).From}
+	return jump.Ring{Size: s.perm.Size(), Frontier: s.row.HighWaterMark, Free: s.row.Unused, Runs: t.unused(s).From, MaxRuns: maxJumpRuns}
 }
 
 // rewind makes the next jump start at a buffer that its leader has returned, and not behind it. Otherwise a few

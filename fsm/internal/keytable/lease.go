@@ -44,7 +44,7 @@ func (t *Tables) Generate(op *pb.Generate) *pb.Result {
 // generateSome generates up to count positions, within the limits of one command.
 func (t *Tables) generateSome(s *space, count uint64) (added uint64) {
 	ungenerated := s.perm.Size() - s.row.HighWaterMark
-	spacing := min(ungenerated/(s.claimedAhead()+1)+1, MaxLease) // the permutation spreads aliases evenly
+	spacing := min(ungenerated/(spacerow.ClaimedAhead(s.row)+1)+1, MaxLease) // the permutation spreads aliases evenly
 	return t.generateUpTo(s, s.row.HighWaterMark+min(count, ungenerated, MaxLease, maxGenerateRuns*spacing))
 }
 
@@ -60,9 +60,6 @@ func (t *Tables) generateUpTo(s *space, mark uint64) (added uint64) {
 	s.dirty = true
 	return added
 }
-
-// claimedAhead returns the number of aliases above the high-water mark.
-func (s *space) claimedAhead() uint64 { return s.row.Unused + s.row.Used - s.row.HighWaterMark }
 
 // Lease moves positions from unused_keys to used_keys, and returns them as grants. Only then may a leader hand out
 // their keys.

@@ -28,12 +28,12 @@ func (t *Tables) Recover(op *pb.RecoverCluster) (reports []*pb.RestoredKeyspace)
 // the next length must start.
 func (t *Tables) burnedTo(s *space, op *pb.RecoverCluster) uint64 {
 	size, mark := s.perm.Size(), s.row.HighWaterMark
-	before, last := spacerow.Place(s.row, rowsOf(t.spaces))
-	if !last {
+	if _, last := spacerow.Place(s.row, rowsOf(t.spaces)); !last {
 		return mark
 	}
+	t.recordAliases(s)
 	floors := burn.Floors{Others: op.Floor, Named: op.Floors, Auto: op.AutoFloor}
-	mark, margin := floors.Mark(s.row, before, burn.AdoptedMargin(op.Grow).WithJumps(op.Jumps), op.Jumps)
+	mark, margin := floors.Mark(s.row, rowsOf(t.spaces), burn.AdoptedMargin(op.Grow).WithJumps(op.Jumps), op.Jumps, cmdset.Of(t.tx.State))
 	grown := false
 	if mark >= size && op.Grow {
 		_, refused := t.grow(s)

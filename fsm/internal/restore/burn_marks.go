@@ -23,9 +23,14 @@ type plannedSpace struct {
 
 // continued returns the new row of a key space of this cluster, with the higher of the two high-water marks.
 // Keys that remain in a leader's buffer are lost.
-func continued(own, backed *pb.Keyspace) *pb.Keyspace {
+func (p *plan) continued(own, backed *pb.Keyspace) *pb.Keyspace {
 	row := proto.CloneOf(own)
 	row.HighWaterMark = max(own.HighWaterMark, backed.GetHighWaterMark())
+	if p.now.uses(cmdset.CoveredAliases) {
+		// Neither number falls while the cluster goes on. A mark that fell would discard the draft.
+		row.Unused, row.Used = 0, max(own.Unused+own.Used, backed.GetUnused()+backed.GetUsed())
+		row.FloorAliases = max(own.FloorAliases, burn.FloorAliases(backed))
+	}
 	row.NextBurned = max(own.NextBurned, backed.GetNextBurned())
 	row.Lost += row.Buffered
 	row.Buffered = 0
@@ -36,8 +41,11 @@ func continued(own, backed *pb.Keyspace) *pb.Keyspace {
 }
 
 // adopted returns the new row of a key space of another cluster.
-func adopted(backed *pb.Keyspace) *pb.Keyspace {
+func (p *plan) adopted(backed *pb.Keyspace) *pb.Keyspace {
 	row := proto.CloneOf(backed)
+	if p.now.uses(cmdset.CoveredAliases) {
+		row.FloorAliases = burn.FloorAliases(backed)
+	}
 	row.Lost += row.Buffered
 	row.Buffered, row.BufferTerm = 0, 0
 	return row
@@ -52,7 +60,7 @@ func (p *plan) setMarks(rows []*pb.Keyspace, above burn.Margin) {
 		size, known, mark := spacerow.Space(row).Size(), row.HighWaterMark, row.HighWaterMark
 		if before, last := spacerow.Place(row, rows); last {
 			var m burn.Margin
-			mark, m = p.floors.Mark(row, before, above, p.jumps)
+			mark, m = p.floors.Mark(row, rows, above, p.jumps, cmdset.Of(p.now.state))
 			_, named := p.floors.Of(row.Name)
 			if named && p.now.uses(cmdset.FloorsBeyondGrowth) {
 				p.refused = p.floors.RefuseUnreachable(row, rows)

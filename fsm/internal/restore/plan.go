@@ -105,7 +105,7 @@ func (p *plan) decide(backed []*pb.Keyspace) {
 	case !p.result.Adopted:
 		rows := slices.Clone(p.now.spaces)
 		for i, own := range rows {
-			rows[i] = continued(own, find(backed, own.Id))
+			rows[i] = p.continued(own, find(backed, own.Id))
 		}
 		p.setMarks(rows, above)
 		for i, s := range p.spaces[:min(len(p.spaces), len(p.now.spaces))] {
@@ -121,7 +121,7 @@ func (p *plan) decide(backed []*pb.Keyspace) {
 	default:
 		rows := make([]*pb.Keyspace, len(backed))
 		for i, row := range backed {
-			rows[i] = adopted(row)
+			rows[i] = p.adopted(row)
 		}
 		p.setMarks(rows, burn.AdoptedMargin(p.grow).WithJumps(p.jumps))
 	}

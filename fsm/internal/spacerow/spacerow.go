@@ -48,6 +48,12 @@ func ClaimStart(row *pb.Keyspace) string {
 	return "-" // the lowest character that keys consist of
 }
 
+// ClaimedAhead returns the number of used positions above the high-water mark. They are aliases, which a restore may
+// have blocked.
+func ClaimedAhead(row *pb.Keyspace) uint64 {
+	return max(row.GetUnused()+row.GetUsed(), row.GetHighWaterMark()) - row.GetHighWaterMark()
+}
+
 // Place returns the number of positions in the shorter lengths of the row's key space, and whether
 // the row is the last length.
 func Place(row *pb.Keyspace, rows []*pb.Keyspace) (before uint64, last bool) {

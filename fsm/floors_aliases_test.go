@@ -1,0 +1,129 @@
+package fsm
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Leases pass aliases, so each alias among the positions that a lost log may have reached moves the mark up by one.
+func TestMarginsAndFloorsCoverAliases(t *testing.T) {
+	const aliases = 40
+	// claim creates aliases at every second position from one on.
+	claim := func(j *jumper, space string, from uint64) {
+		var all []*pb.Command
+		for i := range uint64(aliases) {
+			all = append(all, alias(j.key(space, from+2*i)))
+		}
+		j.apply(all...)
+	}
+	elsewhere := func(j *jumper, op *pb.BeginRestore) *jumper {
+		other := &jumper{driver: formed(j.t.(*testing.T), j.m.Version(), onlyDigits("other"))}
+		equal(j.t, other.restoreJob(j.backup(), op).Code, pb.Code_OK)
+		return other
+	}
+	floor := func(position uint64) *pb.Command { return cmd(&pb.UpdateKeyspace{Keyspace: digits, Floor: position}) }
+	recovery := func(j *jumper, floor uint64) *pb.Command {
+		c := recoverJumps()
+		c.GetRecoverCluster().Version, c.GetRecoverCluster().Floor = j.m.Version(), floor
+		return c
+	}
+	mark := func(j *jumper) uint64 { return j.keyspace(digits).HighWaterMark }
+
+	for name, c := range map[string]struct {
+		burn func(j *jumper) uint64 // returns the new mark; 10,000 positions are generated, and aliases follow
+		want uint64                 // without aliases
+	}{
+		"automatic floor":  {func(j *jumper) uint64 { return mark(elsewhere(j, &pb.BeginRestore{AutoFloor: true})) }, 160_000},
+		"floor of restore": {func(j *jumper) uint64 { return mark(elsewhere(j, &pb.BeginRestore{Floor: 300_000})) }, 350_000},
+		"own backup": {func(j *jumper) uint64 {
+			j.restoreJob(j.backup(), &pb.BeginRestore{AutoFloor: true})
+			return mark(j)
+		}, 160_000},
+		"own backup with floor": {func(j *jumper) uint64 {
+			j.restoreJob(j.backup(), &pb.BeginRestore{Floor: 300_000})
+			return mark(j)
+		}, 350_000},
+		"recovery":          {func(j *jumper) uint64 { j.ok(recovery(j, 0)); return mark(j) }, 160_000},
+		"floor of recovery": {func(j *jumper) uint64 { j.ok(recovery(j, 300_000)); return mark(j) }, 350_000},
+		"floor in the next length": {func(j *jumper) uint64 {
+			j.ok(recovery(j, 4_000_000))
+			return mark(j)
+		}, 3_500_000},
+		"floor after recovery": {func(j *jumper) uint64 {
+			j.ok(recovery(j, 0))
+			j.ok(floor(300_000))
+			return mark(j)
+		}, 350_000},
+		"floor after restore": {func(j *jumper) uint64 {
+			j = elsewhere(j, &pb.BeginRestore{Floor: 1})
+			j.ok(floor(300_000))
+			return mark(j)
+		}, 350_000},
+		"floor raised in steps": {func(j *jumper) uint64 {
+			for _, position := range []uint64{20_000, 30_000, 30_000} {
+				j.ok(floor(position))
+			}
+			return mark(j)
+		}, 30_000},
+		"aliases that a restore has blocked": {func(j *jumper) uint64 {
+			before := j.backup()
+			claim(j, digits, 30_000)
+			j.restoreJob(before, &pb.BeginRestore{})
+			equal(j.t, mark(j), uint64(20_000)) // the log is complete, so this margin needs no aliases
+			j.ok(recovery(j, 0))
+			return mark(j)
+		}, 170_000},
+		"new key space": {func(j *jumper) uint64 {
+			twin := &jumper{driver: formed(j.t.(*testing.T), j.m.Version(), onlyDigits("twin"))}
+			twin.ok(createKeyspace(vouchers))
+			for _, from := range []uint64{100, 900_000} { // only the first ones are burned
+				for i := range uint64(aliases) {
+					j.ok(alias(twin.key(vouchers.Name, from+i)))
+				}
+			}
+			j.ok(cmd(&pb.CreateKeyspace{Keyspace: vouchers, Floor: 5000}))
+			j.checkCounters(vouchers.Name)
+			return j.keyspace(vouchers.Name).HighWaterMark
+		}, 5000},
+		"next length": {func(j *jumper) uint64 {
+			twin := &jumper{driver: formed(j.t.(*testing.T), j.m.Version(), onlyDigits("twin"))}
+			twin.ok(generate(digits, 1_000_000))
+			twin.ok(grow(digits, 6))
+			claim := make([]*pb.Command, aliases)
+			for i := range claim {
+				claim[i] = alias(twin.key(digits, uint64(i)))
+			}
+			j.apply(claim...)
+			j.ok(generate(digits, 1_000_000))
+			j.ok(recovery(j, 0))
+			j.ok(generate(digits, 0))
+			return mark(j)
+		}, 1_500_000},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for version, more := range map[uint32]uint64{7: 0, 8: aliases} {
+				j := &jumper{driver: formed(t, version, onlyDigits("c")), random: rand.New(rand.NewPCG(1, 0))}
+				j.ok(generate(digits, 10_000))
+				claim(j, digits, 10_000)
+				if got := c.burn(j); got != c.want+more {
+					t.Errorf("version %d burns up to %d, want %d", version, got, c.want+more)
+				}
+			}
+		})
+	}
+}
+
+func TestCostsCoverAliases(t *testing.T) {
+	row := testInit().Keyspaces[0]
+	row.HighWaterMark, row.Unused, row.Used = 10_000, 10_000, 200_000
+	rows := []*pb.Keyspace{row}
+	equal(t, Floors{Auto: true}.Costs(rows)[0].Left, uint64(640_000))
+	equal(t, Floors{Others: 300_000}.Costs(rows)[0].Left, uint64(450_000))
+	row.Grow = new(bool)
+	check(t, Floors{Others: 749_999}.Fit(rows))
+	if (Floors{Others: 750_000}).Fit(rows) == nil {
+		t.Error("a floor that leaves no key fits")
+	}
+}
