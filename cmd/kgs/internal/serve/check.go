@@ -120,7 +120,7 @@ func (f *nodeFlags) checkURLs() error {
 	for _, of := range []struct {
 		flag string
 		api  httpapi.Config
-	}{{"--base-url", httpapi.Config{BaseURL: f.baseURL}}, {"--http-advertise", httpapi.Config{BaseURL: f.httpAdvertise}}} {
+	}{{"--base-url", httpapi.Config{BaseURL: f.baseURL}}, {"--http-advertise", httpapi.Config{BaseURL: f.advertisedURL()}}} {
 		of.api.Service = (*cluster.Node)(nil) // only has to be set
 		if err := of.api.Validate(); err != nil {
 			faults = append(faults, fmt.Errorf("%s: %w", of.flag, err))

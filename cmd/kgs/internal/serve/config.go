@@ -79,6 +79,9 @@ func effectiveSettings(f *nodeFlags, flags *pflag.FlagSet, from settings.Sources
 	}
 	flags.VisitAll(func(flag *pflag.Flag) {
 		row := setting{flag.Name, settings.Text(flag), from.Of(flag.Name)}
+		if flag.Name == "http-advertise" {
+			row.Value = f.advertisedURL()
+		}
 		if value, ok := derived[flag.Name]; ok && from.IsDefault(flag.Name) {
 			row.Value = value
 		}

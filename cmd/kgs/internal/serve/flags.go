@@ -85,12 +85,9 @@ func (f *nodeFlags) register(flags *pflag.FlagSet) {
 
 // clusterConfig returns the configuration of the node. It reports all mistakes at once.
 func (f *nodeFlags) clusterConfig() (cluster.Config, error) {
-	if f.httpAdvertise != "" && !strings.Contains(f.httpAdvertise, "://") {
-		f.httpAdvertise = f.scheme() + f.httpAdvertise // accept HOST:PORT, like --http-addr
-	}
 	c := cluster.Config{
 		NodeID: f.nodeID, DataDir: f.dataDir,
-		ClusterAddr: f.clusterAddr, ClusterAdvertise: f.clusterAdvertise, HTTPAdvertise: f.httpAdvertise,
+		ClusterAddr: f.clusterAddr, ClusterAdvertise: f.clusterAdvertise, HTTPAdvertise: f.advertisedURL(),
 		Join: f.join, NonVoter: f.nonVoter,
 		Keyspace:  keyspace.Space{Alphabet: keyspace.Base62, Length: 6},
 		BufferMin: f.bufferMin, BufferMax: f.bufferMax, CacheBytes: int64(f.cacheMiB) << 20,
@@ -112,6 +109,14 @@ func (f *nodeFlags) clusterConfig() (cluster.Config, error) {
 	}
 	return c, errors.Join(err, f.checkAddrs(), checkCache(f.cacheMiB), f.checkHTTP(), f.checkURLs(), f.tls.check(), f.checkExposure(),
 		settings.CheckAuth(f.auth), f.checkCORS(), f.checkLog(), f.backups.Check(), f.limits.check(), f.traces.Check(), f.checkDebug())
+}
+
+// advertisedURL returns --http-advertise as a URL. Like --http-addr, the flag may be HOST:PORT.
+func (f *nodeFlags) advertisedURL() string {
+	if f.httpAdvertise == "" || strings.Contains(f.httpAdvertise, "://") {
+		return f.httpAdvertise
+	}
+	return f.scheme() + f.httpAdvertise
 }
 
 // scheme returns the URL scheme of the HTTP port.

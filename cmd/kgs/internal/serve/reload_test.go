@@ -76,3 +76,11 @@ func TestHangup(t *testing.T) {
 		t.Fatal("SIGHUP was not noticed")
 	}
 }
+
+// A start adds the scheme to http-advertise, which must not count as a change.
+func TestReloadOfAdvertisedHost(t *testing.T) {
+	r, file, log := startedWith(t, "http-advertise: n1.example:8080")
+	r.reload()
+	clitest.CheckOneLine(t, log.String(), "none has changed")
+	clitest.CheckContains(t, kgs.Run(t, "", "config", "print", "--config", file).Stdout, " http://n1.example:8080 ")
+}
