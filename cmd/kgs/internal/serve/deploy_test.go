@@ -68,13 +68,7 @@ func asServe(t *testing.T, args []string, env map[string]string) map[string]stri
 		}
 		t.Setenv(name, value)
 	}
-	if err := flags.Parse(args[1:]); err != nil {
-		t.Fatal(err)
-	}
-	from, err := settings.Apply(flags)
-	if err != nil {
-		t.Fatal(err)
-	}
+	from := parse(t, flags, args[1:]...)
 	rows, refused := effectiveSettings(f, flags, from)
 	if refused != nil {
 		t.Errorf("%q: %v", args, refused)

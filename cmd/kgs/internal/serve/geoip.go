@@ -49,7 +49,7 @@ func (f *geoFlag) keepLoaded(ctx context.Context, hangups <-chan os.Signal, log 
 	}
 	logLoaded()
 	var previous error // of the last check; the same error is logged only once
-	watchFiles(ctx, filePoll, hangups, func(asked bool) {
+	reloadOn(ctx, hangups, time.Tick(filePoll), func(asked bool) {
 		loaded, err := f.file.Reload(asked)
 		if loaded {
 			logLoaded()

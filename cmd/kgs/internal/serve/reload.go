@@ -23,28 +23,14 @@ func catchHangups() <-chan os.Signal {
 	return hangups
 }
 
-// onHangup calls act for each signal until ctx ends.
-func onHangup(ctx context.Context, hangups <-chan os.Signal, act func()) {
-	for {
-		select {
-		case <-hangups:
-			act()
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
 // filePoll is the interval between checks of the TLS and GeoIP files.
 const filePoll = 10 * time.Second
 
-// watchFiles calls reload at each interval and for each signal, until ctx ends. asked is true for a signal.
-func watchFiles(ctx context.Context, interval time.Duration, hangups <-chan os.Signal, reload func(asked bool)) {
-	tick := time.NewTicker(interval)
-	defer tick.Stop()
+// reloadOn calls reload for each signal and each tick, until ctx ends. asked is true for a signal.
+func reloadOn(ctx context.Context, hangups <-chan os.Signal, ticks <-chan time.Time, reload func(asked bool)) {
 	for {
 		select {
-		case <-tick.C:
+		case <-ticks:
 			reload(false)
 		case <-hangups:
 			reload(true)

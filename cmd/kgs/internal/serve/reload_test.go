@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/settings"
 )
 
 // startedWith returns the reloader of a node that was started with these settings.
@@ -19,15 +18,9 @@ func startedWith(t *testing.T, content string, args ...string) (r *reloader, fil
 	file = clitest.WriteFile(t, content)
 	f, flags := newNodeFlags()
 	args = append(args, "--config", file, "--node-id", "n1", "--data-dir", "d", "--initial-cluster", "n1=127.0.0.1:9080")
-	if err := flags.Parse(args); err != nil {
-		t.Fatal(err)
-	}
-	from, err := settings.Apply(flags)
-	if err != nil {
-		t.Fatal(err)
-	}
+	from := parse(t, flags, args...)
 	log = &clitest.Buffer{}
-	return newReloader(flags, from, newLogger(f, log)), file, log
+	return newReloader(flags, from, f.newLogger("", f.logLevel, log)), file, log
 }
 
 func TestReload(t *testing.T) {
@@ -66,7 +59,7 @@ func TestReload(t *testing.T) {
 // TestHangup: SIGHUP does not end a node.
 func TestHangup(t *testing.T) {
 	acted := make(chan struct{}, 1)
-	go onHangup(t.Context(), catchHangups(), func() { acted <- struct{}{} })
+	go reloadOn(t.Context(), catchHangups(), nil, func(bool) { acted <- struct{}{} })
 	if err := syscall.Kill(os.Getpid(), syscall.SIGHUP); err != nil {
 		t.Fatal(err)
 	}

@@ -2,7 +2,6 @@ package serve
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -61,30 +60,27 @@ func restartArgs(args []string) []string {
 }
 
 // openNode opens the node. While the disk is too full, it tells clients so and retries; in that case it
-// returns a new listener. It returns neither a node nor an error if ctx ends.
-func openNode(ctx context.Context, config cluster.Config, listener net.Listener, tlsConfig *tls.Config, manager *serviceManager) (*cluster.Node, net.Listener, error) {
-	node, err := cluster.Open(config)
-	if err == nil {
-		return node, listener, nil
-	}
+// returns a new listener. It returns neither a node nor an error if the process stops meanwhile.
+func (p *process) openNode(listener net.Listener) (*cluster.Node, net.Listener, error) {
+	node, err := cluster.Open(p.config)
 	if !errors.Is(err, cluster.ErrDiskFull) {
-		return nil, nil, errors.Join(err, listener.Close())
+		return node, listener, err
 	}
-	config.Logger.Error("waiting for free disk space before starting", "reason", err)
-	server := &http.Server{Handler: httpapi.Waiting(err), ReadHeaderTimeout: diskFullRetry, TLSConfig: tlsConfig}
-	if tlsConfig != nil {
+	p.log.Error("waiting for free disk space before starting", "reason", err)
+	server := &http.Server{Handler: httpapi.Waiting(err), ReadHeaderTimeout: diskFullRetry, TLSConfig: p.certificates.serverConfig()}
+	if server.TLSConfig != nil {
 		go server.ServeTLS(listener, "", "")
 	} else {
 		go server.Serve(listener)
 	}
-	manager.serving() // the service manager must not wait for disk space
+	p.manager.serving() // the service manager must not wait for disk space
 	tick := time.NewTicker(diskFullRetry)
 	defer tick.Stop()
 	for errors.Is(err, cluster.ErrDiskFull) {
 		select {
 		case <-tick.C:
-			node, err = cluster.Open(config)
-		case <-ctx.Done():
+			node, err = cluster.Open(p.config)
+		case <-p.running.Done():
 			return nil, nil, server.Close()
 		}
 	}

@@ -6,12 +6,13 @@
 package serve
 
 import (
+	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"syscall"
 
 	"github.com/hashicorp/go-hclog"
@@ -58,85 +59,108 @@ process immediately. The pid is in DIR/kgs.pid.`,
 			if err != nil {
 				return err
 			}
-			log := newLogger(f, cmd.ErrOrStderr())
+			log := f.newLogger("", f.logLevel, cmd.ErrOrStderr())
+			audit := f.newLogger("http.audit", "info", cmd.ErrOrStderr()) // whatever --log-level says
 			manager, reloader := newServiceManager(log), newReloader(cmd.Flags(), from, log)
-			go onHangup(cmd.Context(), hangups, func() { manager.reloading(reloader.reload) })
+			go reloadOn(cmd.Context(), hangups, nil, func(bool) { manager.reloading(reloader.reload) })
 			if source, ok := from.Ignored("initial-cluster"); ok {
 				log.Info("this node joins a running cluster, so the initial cluster is ignored", "from", source)
 			}
 			for _, warning := range settings.MisspelledVariables(cmd.Flags()) {
 				log.Warn(warning)
 			}
-			return from.Explain(run(cmd.Context(), f, version, cmd.OutOrStdout(), cmd.ErrOrStderr(), log, manager))
+			p := &process{flags: f, version: version, stdout: cmd.OutOrStdout(), log: log, audit: audit, manager: manager}
+			return from.Explain(p.run(cmd.Context()))
 		},
 	}
 	f.register(cmd.Flags())
 	return cmd
 }
 
+// process is one run of 'kgs serve'.
+type process struct {
+	flags      *nodeFlags
+	version    string
+	stdout     io.Writer
+	log, audit hclog.Logger
+	manager    *serviceManager
+
+	// Set by run.
+	config       cluster.Config
+	certificates nodeTLS
+	registry     *prometheus.Registry
+	running      context.Context // ends at a signal, or when the node fails or leaves; its cause says which
+	stop         context.CancelCauseFunc
+}
+
 // run runs a node until ctx ends or the node fails. It checks the settings before it opens anything, and
 // listens on the HTTP port before it opens any files.
-func run(ctx context.Context, f *nodeFlags, version string, stdout, stderr io.Writer, log hclog.Logger, manager *serviceManager) error {
-	config, certificates, err := f.check()
+func (p *process) run(ctx context.Context) (err error) {
+	if p.config, p.certificates, err = p.flags.check(); err != nil {
+		return err
+	}
+	if err := nodedir.MakePrivate(p.flags.dataDir); err != nil {
+		return err
+	}
+	listener, err := listenHTTP(p.flags.httpAddr)
 	if err != nil {
 		return err
 	}
-	if err := nodedir.MakePrivate(f.dataDir); err != nil {
+	defer listener.Close() // does nothing if a server has closed it
+	p.running, p.stop = context.WithCancelCause(ctx)
+	defer p.stop(nil)
+	if err := p.configure(listener.Addr()); err != nil {
 		return err
 	}
-	listener, err := listenHTTP(f.httpAddr)
+	tuneMemory(p.running, memoryFor(p.flags.cacheMiB))
+	p.certificates.watch(p.running, p.log.Named("tls"))
+	endDebug, err := p.flags.startDebug()
 	if err != nil {
 		return err
-	}
-	if config.HTTPAdvertise == "" {
-		config.HTTPAdvertise = f.scheme() + listener.Addr().String()
-	}
-
-	registry := prometheus.NewRegistry()
-	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	if err := cluster.BridgeRaftMetrics(registry); err != nil {
-		return errors.Join(err, listener.Close())
-	}
-	running, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	tuneMemory(running, memoryFor(f.cacheMiB))
-	config.Logger, config.AuditLogger = log, newAuditLogger(f, stderr)
-	config.Registry = registry
-	config.Reserved = httpapi.Reserved
-	config.Version = version
-	if f.auth == "on" {
-		config.AdminToken = showAdminToken(stdout)
-	}
-	if certificates.cluster != nil {
-		config.TLS = certificates.cluster
-	}
-	certificates.registerMetrics(registry)
-	certificates.watch(running, log.Named("tls"))
-	config.Fatal = func(err error) { stop(fatalError{err}) }
-	config.Leave = func() { stop(errLeaving) }
-	endDebug, err := f.startDebug()
-	if err != nil {
-		return errors.Join(err, listener.Close())
 	}
 	defer endDebug()
-	tracer, endTraces, err := f.traces.Start(ctx, config.NodeID, version, log.Named("traces"))
+	tracer, endTraces, err := p.flags.traces.Start(ctx, p.config.NodeID, p.version, p.log.Named("traces"))
 	if err != nil {
-		return errors.Join(err, listener.Close())
+		return err
 	}
 	defer endTraces()
-	config.Tracer = tracer
-
-	if f.wipeAndRejoin {
-		if config, err = cluster.Rejoin(running, config); err != nil {
-			return errors.Join(err, listener.Close())
+	p.config.Tracer = tracer
+	if p.flags.wipeAndRejoin {
+		if p.config, err = cluster.Rejoin(p.running, p.config); err != nil {
+			return err
 		}
 	}
-	defer context.AfterFunc(ctx, manager.stopping)()
-	node, listener, err := openNode(running, config, listener, certificates.serverConfig(), manager)
+	return p.runNode(ctx, listener)
+}
+
+// configure connects the configuration of the node to this process: its logs, metrics, certificates and end.
+func (p *process) configure(httpAddr net.Addr) error {
+	p.registry = prometheus.NewRegistry()
+	p.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	p.certificates.registerMetrics(p.registry)
+	c := &p.config
+	c.HTTPAdvertise = cmp.Or(c.HTTPAdvertise, p.flags.scheme()+httpAddr.String())
+	c.Logger, c.AuditLogger, c.Registry = p.log, p.audit, p.registry
+	c.Reserved, c.Version = httpapi.Reserved, p.version
+	c.Fatal = func(err error) { p.stop(fatalError{err}) }
+	c.Leave = func() { p.stop(errLeaving) }
+	if p.flags.auth == "on" {
+		c.AdminToken = showAdminToken(p.stdout)
+	}
+	if p.certificates.cluster != nil {
+		c.TLS = p.certificates.cluster
+	}
+	return cluster.BridgeRaftMetrics(p.registry)
+}
+
+// runNode opens the node, serves its requests, and shuts it down.
+func (p *process) runNode(ctx context.Context, listener net.Listener) error {
+	defer context.AfterFunc(ctx, p.manager.stopping)()
+	node, listener, err := p.openNode(listener)
 	if err != nil || node == nil {
 		return err
 	}
-	defer listener.Close() // does nothing if Serve has closed it
+	defer listener.Close() // it may be a new one
 	dataDir, err := node.OpenDataDir()
 	if err == nil {
 		defer dataDir.Close()
@@ -148,28 +172,31 @@ func run(ctx context.Context, f *nodeFlags, version string, stdout, stderr io.Wr
 	if err != nil {
 		return errors.Join(err, node.Close())
 	}
-
-	endBackups := f.backups.Start(running, node, log, registry)
-	go warnWithoutLeader(running, node.Ready, log)
-	manager.serving()
-	err = serveHTTP(running, f, config, node, listener, certificates.serverConfig())
-	if context.Cause(running) == errLeaving && err == nil {
+	endBackups := p.flags.backups.Start(p.running, node, p.log, p.registry)
+	go warnWithoutLeader(p.running, node.Ready, p.log)
+	p.manager.serving()
+	err = p.serveHTTP(node, listener)
+	if context.Cause(p.running) == errLeaving && err == nil {
 		if err = node.Left(ctx); err == nil && ctx.Err() == nil {
 			err = errNotRemoved
 		}
 	}
-
-	stop(nil)
-	defer reportSlowStop(running, log, "the disk, the other nodes or a backup")()
+	p.stop(nil)
+	defer reportSlowStop(p.running, p.log, "the disk, the other nodes or a backup")()
 	endBackups()
-	if cause := context.Cause(running); errors.As(cause, new(fatalError)) {
-		log.Error("this node must stop", "error", cause)
+	return p.shutDown(ctx, node, dataDir, err)
+}
+
+// shutDown closes a node whose server has ended with err. It returns a restartError if the node should start again.
+func (p *process) shutDown(ctx context.Context, node *cluster.Node, dataDir *os.Root, err error) error {
+	if cause := p.fatal(); cause != nil {
+		p.log.Error("this node must stop", "error", cause)
 		err = cause
 	}
-	log.Info("stopping")
+	p.log.Info("stopping")
 	restart := errors.Is(err, cluster.ErrDiskFull) || errors.Is(err, errNotRemoved)
 	if !restart {
-		manager.stopping()
+		p.manager.stopping()
 	}
 	closeErr := closeNode(node)
 	if ctx.Err() == nil && restart {
@@ -178,7 +205,7 @@ func run(ctx context.Context, f *nodeFlags, version string, stdout, stderr io.Wr
 	if closeErr != nil {
 		return errors.Join(err, closeErr)
 	}
-	log.Info("stopped")
+	p.log.Info("stopped")
 	return errors.Join(err, nodedir.RemovePID(dataDir))
 }
 
@@ -190,27 +217,35 @@ var (
 )
 
 // fatalError is an error after which a node cannot continue.
-type fatalError struct{ err error }
+type fatalError struct{ error }
 
-func (e fatalError) Error() string { return e.err.Error() }
-func (e fatalError) Unwrap() error { return e.err }
+func (e fatalError) Unwrap() error { return e.error }
 
-// serveHTTP serves requests until ctx ends.
-func serveHTTP(ctx context.Context, f *nodeFlags, config cluster.Config, node *cluster.Node, listener net.Listener, tlsConfig *tls.Config) error {
+// fatal returns the fatalError that has stopped the node, or nil.
+func (p *process) fatal() error {
+	if cause := context.Cause(p.running); errors.As(cause, new(fatalError)) {
+		return cause
+	}
+	return nil
+}
+
+// serveHTTP serves requests until the node stops running.
+func (p *process) serveHTTP(node *cluster.Node, listener net.Listener) error {
+	f, config := p.flags, p.config
 	api := httpapi.Config{
 		Service:     node,
 		Auth:        f.auth == "on",
 		BaseURL:     f.baseURL,
 		CORSOrigins: f.corsOrigins,
 		OwnHosts:    ownHosts(config.HTTPAdvertise),
-		Version:     config.Version,
-		TLS:         tlsConfig,
+		Version:     p.version,
+		TLS:         p.certificates.serverConfig(),
 		Tracer:      config.Tracer,
-		Logger:      config.Logger.Named("http"),
-		AuditLogger: config.AuditLogger,
-		Registry:    config.Registry.(*prometheus.Registry),
+		Logger:      p.log.Named("http"),
+		AuditLogger: p.audit,
+		Registry:    p.registry,
 		HandOver: func(drain context.Context) error {
-			if cause := context.Cause(ctx); errors.As(cause, new(fatalError)) {
+			if cause := p.fatal(); cause != nil {
 				return cause
 			}
 			node.HandOver(drain)
@@ -220,17 +255,16 @@ func serveHTTP(ctx context.Context, f *nodeFlags, config cluster.Config, node *c
 	if err := f.limits.applyTo(&api); err != nil {
 		return err
 	}
-	api.Country = f.geo.watch(ctx, config.Logger.Named("geoip"))
-	api.MaxConns = fitConnections(api.MaxConns, config.Logger)
+	api.Country = f.geo.watch(p.running, p.log.Named("geoip"))
+	api.MaxConns = fitConnections(api.MaxConns, p.log)
 	server, err := httpapi.New(api)
 	if err != nil {
 		return err
 	}
-	config.Logger.Info("node is up", "node", config.NodeID, "http", config.HTTPAdvertise,
-		"cluster", config.ClusterAdvertise, "version", config.Version)
-	f.explainTokens(node, config.Logger)
-	defer reportSlowStop(ctx, config.Logger, "the leadership transfer and the requests in flight")()
-	return server.Serve(ctx, listener)
+	p.log.Info("node is up", "node", config.NodeID, "http", config.HTTPAdvertise, "cluster", config.ClusterAdvertise, "version", p.version)
+	f.explainTokens(node, p.log)
+	defer reportSlowStop(p.running, p.log, "the leadership transfer and the requests in flight")()
+	return server.Serve(p.running, listener)
 }
 
 // listenHTTP listens on addr. Its errors say what to do.
@@ -247,15 +281,6 @@ func listenHTTP(addr string) (net.Listener, error) {
 	return nil, fmt.Errorf("HTTP address %s: %w; choose an address of this machine with --http-addr", addr, err)
 }
 
-// newAuditLogger returns a logger whose level does not depend on --log-level.
-func newAuditLogger(f *nodeFlags, w io.Writer) hclog.Logger {
-	return hclog.New(&hclog.LoggerOptions{Name: "http.audit", Level: hclog.Info, JSONFormat: f.logFormat == "json", Output: w})
-}
-
-func newLogger(f *nodeFlags, w io.Writer) hclog.Logger {
-	return hclog.New(&hclog.LoggerOptions{
-		Level:      hclog.LevelFromString(f.logLevel),
-		JSONFormat: f.logFormat == "json",
-		Output:     w,
-	})
+func (f *nodeFlags) newLogger(name, level string, w io.Writer) hclog.Logger {
+	return hclog.New(&hclog.LoggerOptions{Name: name, Level: hclog.LevelFromString(level), JSONFormat: f.logFormat == "json", Output: w})
 }

@@ -7,11 +7,26 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/pflag"
+
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/nodedir"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/settings"
 )
+
+// parse fills flags as a start with these arguments does.
+func parse(t *testing.T, flags *pflag.FlagSet, args ...string) settings.Sources {
+	t.Helper()
+	if err := flags.Parse(args); err != nil {
+		t.Fatal(err)
+	}
+	from, err := settings.Apply(flags)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return from
+}
 
 // TestSpellings: a value means the same however people and programs write it, in a file, in the environment and
 // on the command line.
@@ -148,13 +163,7 @@ election: 2s
 	t.Setenv("KGS_HEARTBEAT", "1s")
 	t.Setenv("KGS_BASE_URL", "") // the same as unset
 	f, flags := newNodeFlags()
-	if err := flags.Parse([]string{"--node-id", "flag"}); err != nil {
-		t.Fatal(err)
-	}
-	from, err := settings.Apply(flags)
-	if err != nil {
-		t.Fatal(err)
-	}
+	from := parse(t, flags, "--node-id", "flag")
 	for name, want := range map[string]string{
 		"node-id": "flag", "log-level": "env KGS_LOG_LEVEL", "buffer-min": "file " + file + ":3", "http-addr": "default",
 	} {
@@ -221,6 +230,31 @@ func TestEmptySettingsFile(t *testing.T) {
 	for _, content := range []string{"", "# node-id: n1\n", "{}", "---\n# node-id: n1\n", "{}\n---\n"} {
 		if got := kgs.Run(t, "", "config", "print", "--config", clitest.WriteFile(t, content)); !strings.Contains(got.Stdout, "node-id ") {
 			t.Errorf("%q: %+v", content, got)
+		}
+	}
+}
+
+// TestSettingNames: files may use the names of the environment and of other programs.
+func TestSettingNames(t *testing.T) {
+	for content, want := range map[string]string{
+		"node_id: n1":                 "n1",
+		"Node-ID: n1":                 "n1",
+		"node-id:\u00a0n1":            "n1",
+		"nodeId: n1":                  `! unknown key "nodeId": did you mean node-id?`,
+		"KGS_NODE_ID: n1":             `! unknown key "KGS_NODE_ID": did you mean node-id?`,
+		"node_id: n1\nnode-id: n1":    "! line 2: node-id is already set in line 1",
+		"node-id: '\"n1\"'":           `! node-id: the quotes of "n1" are part of the value`,
+		"node-id: “n1”":               "! node-id: the quotes of “n1”",
+		"node-id: ~":                  "! node-id: ~ means that there is no value",
+		"node-id: n1 # Gr\xfc\xdfe\n": "! line 1 is not UTF-8",
+	} {
+		f, flags := newNodeFlags()
+		err := flags.Set(settings.ConfigFlag, clitest.WriteFile(t, content))
+		if err == nil {
+			_, err = settings.Apply(flags)
+		}
+		if fault, fails := strings.CutPrefix(want, "! "); fails && (err == nil || !strings.Contains(err.Error(), fault)) || !fails && (err != nil || f.nodeID != want) {
+			t.Errorf("%q: %q, %v; want %q", content, f.nodeID, err, want)
 		}
 	}
 }

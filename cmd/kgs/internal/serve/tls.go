@@ -118,7 +118,7 @@ func watchCerts(ctx context.Context, interval time.Duration, watches []*certWatc
 		}
 	}
 	reload(false)
-	watchFiles(ctx, interval, hangups, reload)
+	reloadOn(ctx, hangups, time.Tick(interval), reload)
 }
 
 // certWatch keeps a certificate up to date.
