@@ -112,10 +112,7 @@ request fails. The old leader first returns the keys in its memory.`,
 			if err != nil {
 				return err
 			}
-			answer := struct {
-				Leader string `json:"leader"`
-			}{leader}
-			return s.Out.Print(answer, func(t *display.Table) { t.Row("leader", leader) })
+			return s.Out.Print(map[string]any{"leader": leader}, func(t *display.Table) { t.Row("leader", leader) })
 		}),
 	}
 }

@@ -31,25 +31,17 @@ domain. Point its DNS record at the cluster, and add it to your TLS certificate.
 		Example: `  kgs domains add go.example.com --root-url https://example.com/
   kgs links create https://example.com/jobs --domain go.example.com --alias jobs`,
 		Args: cli.Args("DOMAIN"),
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
-			d, err := s.AddDomain(ctx, args[0], targets)
-			if err != nil {
-				return err
-			}
-			return printDomain(s, d)
-		}),
+		RunE: f.Run(remote.Show(domainRow, func(ctx context.Context, s *remote.Session, args []string) (client.Domain, error) {
+			return s.AddDomain(ctx, args[0], targets)
+		})),
 	})
 }
 
 func newDomainsUpdate(f *remote.Flags) *cobra.Command {
 	var targets client.DomainTargets
-	update := f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
-		d, err := s.UpdateDomain(ctx, args[0], targets)
-		if err != nil {
-			return err
-		}
-		return printDomain(s, d)
-	})
+	update := f.Run(remote.Show(domainRow, func(ctx context.Context, s *remote.Session, args []string) (client.Domain, error) {
+		return s.UpdateDomain(ctx, args[0], targets)
+	}))
 	return targetFlags(&targets, &cobra.Command{
 		Use:               "update DOMAIN",
 		Short:             "Change where a domain sends visitors who reach no link",
@@ -115,9 +107,7 @@ default domain, so remove its DNS record first.`,
 	}
 }
 
-func printDomain(s *remote.Session, d client.Domain) error {
-	return s.Out.Print(d, func(t *display.Table) { domainTable(t, d) })
-}
+func domainRow(t *display.Table, d client.Domain) { domainTable(t, d) }
 
 func domainTable(t *display.Table, domains ...client.Domain) {
 	t.Head("DOMAIN", "LINKS", "ROOT", "UNKNOWN KEY", "UNKNOWN PATH")

@@ -34,10 +34,7 @@ restarts the node or takes it out of a load balancer.`,
 					return fmt.Errorf("%s is not ready: %w", addr, remote.ExplainNotReady(err))
 				}
 			}
-			answer := struct {
-				Ready []string `json:"ready"`
-			}{f.Addrs}
-			return s.Out.Print(answer, func(t *display.Table) {
+			return s.Out.Print(map[string]any{"ready": f.Addrs}, func(t *display.Table) {
 				for _, addr := range f.Addrs {
 					t.Row(addr, "ready")
 				}

@@ -136,10 +136,7 @@ arguments, all of its keys are returned.`,
 		if err != nil {
 			return err
 		}
-		answer := struct {
-			Returned int `json:"returned"`
-		}{returned}
-		return s.Out.Print(answer, func(t *display.Table) { t.Row("returned", returned) })
+		return s.Out.Print(map[string]any{"returned": returned}, func(t *display.Table) { t.Row("returned", returned) })
 	})
 	cmd.RunE = func(cmd *cobra.Command, keys []string) error {
 		switch {

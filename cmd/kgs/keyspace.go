@@ -53,18 +53,10 @@ func keyspaceRows(t *display.Table, k client.Keyspace) {
 	t.Row("name", k.Name)
 	t.Row("alphabet", k.Alphabet)
 	t.Row("length", k.Length)
-	if k.Prefix != "" {
-		t.Row("prefix", k.Prefix)
-	}
-	if k.Check {
-		t.Row("check", "a character at the end")
-	}
-	if k.AnyCase {
-		t.Row("case", "either: abc is ABC")
-	}
-	if k.Blocked > 0 {
-		t.Row("blocked", fmt.Sprintf("%d words", k.Blocked))
-	}
+	t.RowIf(k.Prefix != "", "prefix", k.Prefix)
+	t.RowIf(k.Check, "check", "a character at the end")
+	t.RowIf(k.AnyCase, "case", "either: abc is ABC")
+	t.RowIf(k.Blocked > 0, "blocked", fmt.Sprintf("%d words", k.Blocked))
 	t.Row("size", k.Size)
 	if len(k.Lengths) > 1 {
 		for _, l := range k.Lengths {
@@ -77,9 +69,7 @@ func keyspaceRows(t *display.Table, k client.Keyspace) {
 	case k.GrowthBlocked != "":
 		t.Row("grows", "no: "+k.GrowthBlocked)
 	}
-	if k.RequireReceipt {
-		t.Row("receipt", "required for links under taken keys")
-	}
+	t.RowIf(k.RequireReceipt, "receipt", "required for links under taken keys")
 }
 
 func newKeyspaceUpdate(f *remote.Flags) *cobra.Command {
@@ -103,13 +93,9 @@ was too low. This cannot be undone.`,
 	receipt := cmd.Flags().Bool("require-receipt", false, "whether links under taken keys need the receipt")
 	floor := cmd.Flags().Uint64("floor", 0, "`POSITION` below which no keys are issued from now on")
 	var changes client.KeyspaceChanges
-	update := f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
-		k, err := s.UpdateKeyspace(ctx, args[0], changes)
-		if err != nil {
-			return err
-		}
-		return s.Out.Print(k, func(t *display.Table) { keyspaceRows(t, k) })
-	})
+	update := f.Run(remote.Show(keyspaceRows, func(ctx context.Context, s *remote.Session, args []string) (client.Keyspace, error) {
+		return s.UpdateKeyspace(ctx, args[0], changes)
+	}))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		changes.Grow = ifGiven(cmd.Flags(), "grow", grow)
 		changes.RequireReceipt = ifGiven(cmd.Flags(), "require-receipt", receipt)
@@ -149,14 +135,10 @@ Alphabets: ` + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") 
 	cmd.Flags().Uint64Var(&k.Floor, "floor", 0, "to recreate a key space that a recovery or a restore has lost: a `POSITION` above all keys that it may have issued")
 	cmd.Flags().BoolVar(&k.RequireReceipt, "require-receipt", false, "require a taken key's receipt to create a link under it")
 	grow := cmd.Flags().Bool("grow", false, "make keys one character longer when all are used")
-	create := f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
+	create := f.Run(remote.Show(keyspaceRows, func(ctx context.Context, s *remote.Session, args []string) (client.Keyspace, error) {
 		k.Name, k.Grow = args[0], ifGiven(cmd.Flags(), "grow", grow)
-		made, err := s.CreateKeyspace(ctx, k)
-		if err != nil {
-			return err
-		}
-		return s.Out.Print(made, func(t *display.Table) { keyspaceRows(t, made) })
-	})
+		return s.CreateKeyspace(ctx, k)
+	}))
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if k.Alphabet == "" || k.Length == 0 {
 			return cli.UsageError(cmd, "set --alphabet and --length, for example --alphabet crockford32 --length 10")

@@ -44,14 +44,10 @@ the nodes has the link on disk.` + rulesHelp,
 			}
 			return err
 		},
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
+		RunE: f.Run(remote.Show(linkRows, func(ctx context.Context, s *remote.Session, args []string) (client.Link, error) {
 			link.URL = args[0]
-			created, err := s.CreateLink(ctx, link)
-			if err != nil {
-				return err
-			}
-			return printLink(s, created)
-		}),
+			return s.CreateLink(ctx, link)
+		})),
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&link.Alias, "alias", "", "the key to use instead of a generated one")
@@ -99,13 +95,9 @@ func newLinksGet(f *remote.Flags) *cobra.Command {
 		Short:   "Show a link",
 		Example: `  kgs links get golang`,
 		Args:    cli.Args("KEY"),
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
-			link, err := s.GetLink(ctx, args[0])
-			if err != nil {
-				return err
-			}
-			return printLink(s, link)
-		}),
+		RunE: f.Run(remote.Show(linkRows, func(ctx context.Context, s *remote.Session, args []string) (client.Link, error) {
+			return s.GetLink(ctx, args[0])
+		})),
 	}
 }
 
@@ -126,9 +118,7 @@ has hours, other ranges and CSV.`,
 			return s.Out.Print(stats, func(t *display.Table) {
 				t.Row("visits", stats.Visits)
 				t.Row("bots", stats.Bots)
-				if !stats.LastVisit.IsZero() {
-					t.Row("last", display.Time(stats.LastVisit))
-				}
+				t.RowIf(!stats.LastVisit.IsZero(), "last", display.Time(stats.LastVisit))
 				for _, day := range stats.Days[max(0, len(stats.Days)-shownDays):] {
 					t.Row(day.Date, day.Visits)
 				}
@@ -180,17 +170,11 @@ removes a visit limit.` + rulesHelp,
 	secret.register(cmd)
 	flags.BoolVar(&secret.remove, "no-password", false, "remove the password")
 	flags.Uint64Var(&version, "if-version", 0, "fail unless the link has this `VERSION`; a new link has 0")
-	update := func(change client.LinkChange) remote.Action {
-		return func(ctx context.Context, s *remote.Session, args []string) error {
-			link, err := s.UpdateLink(ctx, args[0], change)
-			if err != nil {
-				return err
-			}
-			return printLink(s, link)
-		}
-	}
+	var change client.LinkChange
+	update := f.Run(remote.Show(linkRows, func(ctx context.Context, s *remote.Session, args []string) (client.Link, error) {
+		return s.UpdateLink(ctx, args[0], change)
+	}))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		var change client.LinkChange
 		if len(tags) == 1 && tags[0] == "" {
 			tags = nil
 		}
@@ -212,52 +196,30 @@ removes a visit limit.` + rulesHelp,
 			return cli.UsageError(cmd, "nothing to change: give at least one of --url, --title, --tag, --redirect, --ttl, --expires-at, --not-before, --max-visits, --forward-query, --rule and the flags for the password")
 		}
 		change.IfVersion = ifGiven(flags, "if-version", &version)
-		return f.Run(update(change))(cmd, args)
+		return update(cmd, args)
 	}
 	return cmd
 }
 
-func printLink(s *remote.Session, link client.Link) error {
-	return s.Out.Print(link, func(t *display.Table) {
-		t.Row("key", link.Key)
-		if link.Domain != "" {
-			t.Row("domain", link.Domain)
-		}
-		t.Row("short url", link.ShortURL)
-		t.Row("url", link.URL)
-		t.Row("redirect", link.Redirect)
-		t.Row("created", display.Time(link.CreatedAt))
-		if !link.UpdatedAt.IsZero() {
-			t.Row("updated", display.Time(link.UpdatedAt))
-		}
-		if link.Title != "" {
-			t.Row("title", link.Title)
-		}
-		if len(link.Tags) > 0 {
-			t.Row("tags", strings.Join(link.Tags, ", "))
-		}
-		if !link.NotBefore.IsZero() {
-			t.Row("not before", display.Time(link.NotBefore))
-		}
-		if !link.ExpiresAt.IsZero() {
-			t.Row("expires", display.Time(link.ExpiresAt))
-		}
-		if link.MaxVisits != 0 {
-			t.Row("visits", fmt.Sprintf("%d of %d", link.Visits, link.MaxVisits))
-		}
-		if link.ForwardQuery {
-			t.Row("query", "forwarded")
-		}
-		for i, rule := range link.Rules {
-			t.Row(fmt.Sprint("rule ", i+1), formatRule(rule))
-		}
-		if link.HasPassword {
-			t.Row("password", "required")
-		}
-		if link.Version != 0 {
-			t.Row("version", link.Version)
-		}
-	})
+func linkRows(t *display.Table, link client.Link) {
+	t.Row("key", link.Key)
+	t.RowIf(link.Domain != "", "domain", link.Domain)
+	t.Row("short url", link.ShortURL)
+	t.Row("url", link.URL)
+	t.Row("redirect", link.Redirect)
+	t.Row("created", display.Time(link.CreatedAt))
+	t.RowIf(!link.UpdatedAt.IsZero(), "updated", display.Time(link.UpdatedAt))
+	t.RowIf(link.Title != "", "title", link.Title)
+	t.RowIf(len(link.Tags) > 0, "tags", strings.Join(link.Tags, ", "))
+	t.RowIf(!link.NotBefore.IsZero(), "not before", display.Time(link.NotBefore))
+	t.RowIf(!link.ExpiresAt.IsZero(), "expires", display.Time(link.ExpiresAt))
+	t.RowIf(link.MaxVisits != 0, "visits", fmt.Sprintf("%d of %d", link.Visits, link.MaxVisits))
+	t.RowIf(link.ForwardQuery, "query", "forwarded")
+	for i, rule := range link.Rules {
+		t.Row(fmt.Sprint("rule ", i+1), formatRule(rule))
+	}
+	t.RowIf(link.HasPassword, "password", "required")
+	t.RowIf(link.Version != 0, "version", link.Version)
 }
 
 // ifGiven returns the value of a flag if it is on the command line, otherwise nil.

@@ -122,7 +122,6 @@ func (b *bulkCommand) check(cmd *cobra.Command, keys []string) error {
 }
 
 func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) error {
-	notes := s.Stderr
 	if !b.DryRun && !b.yes && !s.Interactive() {
 		return cli.Local(fmt.Errorf("nothing was %s: add --yes to %s the links, or --dry-run to count them", b.done, b.verb))
 	}
@@ -131,11 +130,11 @@ func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) er
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(notes, "would %s %s\n", b.verb, bulkCounts(found))
+		fmt.Fprintf(s.Stderr, "would %s %s\n", b.verb, bulkCounts(found))
 		if b.DryRun || found.Count == 0 {
 			return b.print(s, found)
 		}
-		fmt.Fprint(notes, b.question+" [y/N] ")
+		fmt.Fprint(s.Stderr, b.question+" [y/N] ")
 		if b.yes = cli.ReadYes(ctx, s.Cmd.InOrStdin()); !b.yes {
 			return cli.Local(errors.New("nothing was " + b.done))
 		}
@@ -146,12 +145,12 @@ func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) er
 	result, err := b.send(ctx, s, false)
 	switch {
 	case err == nil && !result.Undercounted:
-		fmt.Fprintf(notes, "%s %s\n", b.done, bulkCounts(result))
+		fmt.Fprintf(s.Stderr, "%s %s\n", b.done, bulkCounts(result))
 	case err != nil && result.NextCursor != b.Cursor:
-		fmt.Fprintf(notes, "%s at least %s; to continue, add --cursor %s\n", b.done, bulkCounts(result), result.NextCursor)
+		fmt.Fprintf(s.Stderr, "%s at least %s; to continue, add --cursor %s\n", b.done, bulkCounts(result), result.NextCursor)
 		s.Printed = true
 	case result.Undercounted:
-		fmt.Fprintf(notes, "%s at least %s; the count lacks links whose answer was lost\n", b.done, bulkCounts(result))
+		fmt.Fprintf(s.Stderr, "%s at least %s; the count lacks links whose answer was lost\n", b.done, bulkCounts(result))
 	}
 	if err != nil {
 		return err

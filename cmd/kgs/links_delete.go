@@ -42,16 +42,15 @@ interrupted, run it again.`,
 func deleteKeys() remote.Action {
 	done, failed := 0, 0 // a retry continues where the last attempt stopped
 	return func(ctx context.Context, s *remote.Session, keys []string) error {
-		notes := s.Stderr
 		for _, key := range keys[done:] {
 			err := s.DeleteLink(ctx, key)
 			switch skip := client.HasCode(err, client.CodeLinkNotFound) || client.HasCode(err, client.CodeNotOwner); {
 			case err == nil:
-				fmt.Fprintf(notes, "deleted %s\n", key)
+				fmt.Fprintf(s.Stderr, "deleted %s\n", key)
 			case len(keys) == 1:
 				return err
 			case skip:
-				fmt.Fprintf(notes, "%s was not deleted: %s\n", key, display.OneLine(err))
+				fmt.Fprintf(s.Stderr, "%s was not deleted: %s\n", key, display.OneLine(err))
 				failed++
 			default:
 				return fmt.Errorf("%s, after %s of %d: %w", key, display.Plural(done, "link"), len(keys), err)

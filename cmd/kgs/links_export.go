@@ -61,8 +61,7 @@ func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys boo
 	if to == "csv" {
 		write, flush = csvExport(out, textKeys, withDomains)
 	}
-	notes := s.Stderr
-	bar, began := display.NewProgress(notes, -1), time.Now()
+	bar, began := display.NewProgress(s.Stderr, -1), time.Now()
 	count, withoutHash := 0, 0
 	for page, err := range pagesWithHashes(ctx, s, client.LinkQuery{Limit: maxPage}) {
 		if err != nil {
@@ -87,9 +86,9 @@ func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys boo
 		bar.Set(int64(count), display.LinkRate(count, began))
 	}
 	bar.Clear()
-	fmt.Fprintf(notes, "exported %d links\n", count)
+	fmt.Fprintf(s.Stderr, "exported %d links\n", count)
 	if withoutHash > 0 {
-		fmt.Fprintf(notes, "an import will refuse %s with a password: only the owner's write token or an admin token can export its hash\n", display.Plural(withoutHash, "link"))
+		fmt.Fprintf(s.Stderr, "an import will refuse %s with a password: only the owner's write token or an admin token can export its hash\n", display.Plural(withoutHash, "link"))
 	}
 	return nil
 }

@@ -124,16 +124,15 @@ func printLinks(s *remote.Session, page client.LinkPage, withVisits bool) error 
 	if err != nil || s.Out.JSON {
 		return err
 	}
-	notes := s.Stderr
 	if page.Total != nil {
 		about := "about "
 		if page.TotalExact {
 			about = ""
 		}
-		fmt.Fprintf(notes, "%d of %s%s\n", len(page.Links), about, display.Plural(*page.Total, "link"))
+		fmt.Fprintf(s.Stderr, "%d of %s%s\n", len(page.Links), about, display.Plural(*page.Total, "link"))
 	}
 	if page.NextCursor != "" {
-		fmt.Fprintf(notes, "there may be more: --cursor %s\n", page.NextCursor)
+		fmt.Fprintf(s.Stderr, "there may be more: --cursor %s\n", page.NextCursor)
 	}
 	return nil
 }

@@ -53,9 +53,7 @@ func newTokenCreate(f *remote.Flags) *cobra.Command {
 			t.Row("role", made.Role)
 			t.Row("name", made.Name)
 			t.Row("expires", expiry(made))
-			if made.Domain != "" {
-				t.Row("domain", made.Domain)
-			}
+			t.RowIf(made.Domain != "", "domain", made.Domain)
 		})
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -90,8 +90,8 @@ it gets visit counts every minute. Private addresses need 'kgs serve --webhook-a
 		Example: `  kgs webhooks create https://crm.example/kgs --name crm
   kgs webhooks create https://stats.example/kgs --events visits.counted --visits-interval 1h`,
 		Args: cli.Args("URL"),
-		RunE: f.Run(showWebhook(func(ctx context.Context, s *remote.Session, url string) (client.Webhook, error) {
-			w.URL = url
+		RunE: f.Run(remote.Show(webhookRows, func(ctx context.Context, s *remote.Session, args []string) (client.Webhook, error) {
+			w.URL = args[0]
 			return s.CreateWebhook(ctx, w)
 		})),
 	}
@@ -129,8 +129,8 @@ func newWebhookGet(f *remote.Flags) *cobra.Command {
 		Use:     "get ID",
 		Short:   "Show a webhook's settings, backlog and last error",
 		Example: `  kgs webhooks get ID`,
-	}, showWebhook(func(ctx context.Context, s *remote.Session, id string) (client.Webhook, error) {
-		return s.Webhook(ctx, id)
+	}, remote.Show(webhookRows, func(ctx context.Context, s *remote.Session, args []string) (client.Webhook, error) {
+		return s.Webhook(ctx, args[0])
 	}))
 }
 
@@ -143,8 +143,8 @@ func newWebhookUpdate(f *remote.Flags) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&w.URL, "url", "", "`URL` of the receiver")
 	webhookFlags(cmd, &w)
-	forWebhook(f, cmd, showWebhook(func(ctx context.Context, s *remote.Session, id string) (client.Webhook, error) {
-		return s.UpdateWebhook(ctx, id, client.WebhookChanges{
+	forWebhook(f, cmd, remote.Show(webhookRows, func(ctx context.Context, s *remote.Session, args []string) (client.Webhook, error) {
+		return s.UpdateWebhook(ctx, args[0], client.WebhookChanges{
 			URL: ifGiven(cmd.Flags(), "url", &w.URL), Name: ifGiven(cmd.Flags(), "name", &w.Name), Domain: ifGiven(cmd.Flags(), "domain", &w.Domain),
 			Events: w.Events, VisitsInterval: w.VisitsInterval, BatchSize: w.BatchSize,
 		})
@@ -179,9 +179,7 @@ that is less.`,
 		}
 		err = s.Out.Print(test, func(t *display.Table) {
 			t.Row("sent by", test.Node)
-			if test.Status != 0 {
-				t.Row("status", test.Status)
-			}
+			t.RowIf(test.Status != 0, "status", test.Status)
 			t.Row("took", (time.Duration(test.DurationMS) * time.Millisecond).String())
 		})
 		if err == nil && !test.Delivered {
@@ -196,8 +194,8 @@ func newWebhookPause(f *remote.Flags) *cobra.Command {
 		Use:     "pause ID",
 		Short:   "Stop deliveries; events wait in the backlog",
 		Example: `  kgs webhooks pause ID`,
-	}, showWebhook(func(ctx context.Context, s *remote.Session, id string) (client.Webhook, error) {
-		return s.UpdateWebhook(ctx, id, client.WebhookChanges{Paused: new(true)})
+	}, remote.Show(webhookRows, func(ctx context.Context, s *remote.Session, args []string) (client.Webhook, error) {
+		return s.UpdateWebhook(ctx, args[0], client.WebhookChanges{Paused: new(true)})
 	}))
 }
 
@@ -206,8 +204,8 @@ func newWebhookResume(f *remote.Flags) *cobra.Command {
 		Use:     "resume ID",
 		Short:   "Resume a paused webhook, or retry a failing one now",
 		Example: `  kgs webhooks resume ID`,
-	}, showWebhook(func(ctx context.Context, s *remote.Session, id string) (client.Webhook, error) {
-		return s.UpdateWebhook(ctx, id, client.WebhookChanges{Paused: new(false)})
+	}, remote.Show(webhookRows, func(ctx context.Context, s *remote.Session, args []string) (client.Webhook, error) {
+		return s.UpdateWebhook(ctx, args[0], client.WebhookChanges{Paused: new(false)})
 	}))
 }
 
@@ -219,8 +217,8 @@ func newWebhookRotate(f *remote.Flags) *cobra.Command {
 		Example: `  kgs webhooks rotate ID --overlap 1h`,
 	}
 	overlap := cmd.Flags().Duration("overlap", 24*time.Hour, "how long requests are also signed with the previous secret, up to 720h")
-	forWebhook(f, cmd, showWebhook(func(ctx context.Context, s *remote.Session, id string) (client.Webhook, error) {
-		return s.RotateWebhookSecret(ctx, id, secret, *overlap)
+	forWebhook(f, cmd, remote.Show(webhookRows, func(ctx context.Context, s *remote.Session, args []string) (client.Webhook, error) {
+		return s.RotateWebhookSecret(ctx, args[0], secret, *overlap)
 	}))
 	return secretFlag(cmd, &secret)
 }
@@ -230,8 +228,8 @@ func newWebhookDiscard(f *remote.Flags) *cobra.Command {
 		Use:     "discard-backlog ID",
 		Short:   "Drop the waiting events; the receiver is told of the gap",
 		Example: `  kgs webhooks discard-backlog ID`,
-	}, showWebhook(func(ctx context.Context, s *remote.Session, id string) (client.Webhook, error) {
-		return s.DiscardWebhookBacklog(ctx, id)
+	}, remote.Show(webhookRows, func(ctx context.Context, s *remote.Session, args []string) (client.Webhook, error) {
+		return s.DiscardWebhookBacklog(ctx, args[0])
 	}))
 }
 
@@ -249,41 +247,23 @@ func newWebhookDelete(f *remote.Flags) *cobra.Command {
 	})
 }
 
-// showWebhook returns an action that makes a call with the command's argument, and prints the resulting webhook.
-func showWebhook(call func(ctx context.Context, s *remote.Session, arg string) (client.Webhook, error)) remote.Action {
-	return func(ctx context.Context, s *remote.Session, args []string) error {
-		w, err := call(ctx, s, args[0])
-		if err != nil {
-			return err
-		}
-		return printWebhook(s, w)
-	}
-}
-
-func printWebhook(s *remote.Session, w client.Webhook) error {
-	return s.Out.Print(w, func(t *display.Table) {
-		rowIf := func(applies bool, name string, value any) {
-			if applies {
-				t.Row(name, value)
-			}
-		}
-		t.Row("id", w.ID)
-		rowIf(w.Secret != "", "secret", w.Secret)
-		rowIf(w.OldSecretUntil.After(time.Now()), "old secret until", display.Time(w.OldSecretUntil))
-		rowIf(w.Name != "", "name", w.Name)
-		t.Row("url", w.URL)
-		t.Row("events", strings.Replace(strings.Join(w.Events, ", "), "visits.counted", "visits.counted every "+w.VisitsInterval, 1))
-		rowIf(w.Domain != "", "domain", w.Domain)
-		t.Row("batch size", w.BatchSize)
-		t.Row("state", webhookState(w))
-		t.Row("backlog", w.Backlog)
-		rowIf(w.Backlog > 0, "backlog since", display.Time(w.BacklogSince))
-		t.Row("delivered", w.Delivered)
-		rowIf(w.Delivered > 0, "last delivery", display.Time(w.LastDeliveryAt))
-		rowIf(w.Dropped > 0, "dropped", w.Dropped)
-		rowIf(w.LastError != "", "last error", display.Time(w.LastErrorAt)+": "+w.LastError)
-		rowIf(!w.RetryAt.IsZero(), "next attempt", display.Time(w.RetryAt))
-	})
+func webhookRows(t *display.Table, w client.Webhook) {
+	t.Row("id", w.ID)
+	t.RowIf(w.Secret != "", "secret", w.Secret)
+	t.RowIf(w.OldSecretUntil.After(time.Now()), "old secret until", display.Time(w.OldSecretUntil))
+	t.RowIf(w.Name != "", "name", w.Name)
+	t.Row("url", w.URL)
+	t.Row("events", strings.Replace(strings.Join(w.Events, ", "), "visits.counted", "visits.counted every "+w.VisitsInterval, 1))
+	t.RowIf(w.Domain != "", "domain", w.Domain)
+	t.Row("batch size", w.BatchSize)
+	t.Row("state", webhookState(w))
+	t.Row("backlog", w.Backlog)
+	t.RowIf(w.Backlog > 0, "backlog since", display.Time(w.BacklogSince))
+	t.Row("delivered", w.Delivered)
+	t.RowIf(w.Delivered > 0, "last delivery", display.Time(w.LastDeliveryAt))
+	t.RowIf(w.Dropped > 0, "dropped", w.Dropped)
+	t.RowIf(w.LastError != "", "last error", display.Time(w.LastErrorAt)+": "+w.LastError)
+	t.RowIf(!w.RetryAt.IsZero(), "next attempt", display.Time(w.RetryAt))
 }
 
 func webhookState(w client.Webhook) string {

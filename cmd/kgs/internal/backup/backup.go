@@ -26,12 +26,21 @@ type commandFlags struct {
 	s3 s3Flags
 }
 
+// runWithin is Run for an action that --timeout limits as a whole.
+func (f *commandFlags) runWithin(do remote.Action) func(*cobra.Command, []string) error {
+	return f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
+		ctx, cancel := context.WithTimeout(ctx, f.Timeout)
+		defer cancel()
+		return do(ctx, s, args)
+	})
+}
+
 // NewCommand returns 'kgs snapshot'.
 func NewCommand() *cobra.Command {
 	f := &commandFlags{}
 	group := f.Register(cli.NewGroup("snapshot", "Back up and restore the cluster",
 		newSave(f), newRestore(f), newStatus(f), newCancel(f),
-		newList(f), newInspect(f), newVerify(f)))
+		newList(f), newInspect(f), f.newReadCommand("verify", "Check every byte of a backup file; needs no cluster", verify)))
 	f.s3.register(group.PersistentFlags())
 	f.SetDefaultTimeout(group, defaultTimeout, "")
 	f.NoRetry = true
@@ -55,10 +64,6 @@ func newInspect(f *commandFlags) *cobra.Command {
 	return cmd
 }
 
-func newVerify(f *commandFlags) *cobra.Command {
-	return f.newReadCommand("verify", "Check every byte of a backup file; needs no cluster", verify)
-}
-
 // newReadCommand returns a command that reads a backup file and prints its description.
 func (f *commandFlags) newReadCommand(name, short string, read func(path string, file io.Reader, size int64) (fileInfo, error)) *cobra.Command {
 	return &cobra.Command{
@@ -67,9 +72,7 @@ func (f *commandFlags) newReadCommand(name, short string, read func(path string,
 		Example:           "  kgs snapshot " + name + " links.backup",
 		Args:              cli.Args("FILE"),
 		ValidArgsFunction: cli.CompleteFile,
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
-			ctx, cancel := context.WithTimeout(ctx, f.Timeout)
-			defer cancel()
+		RunE: f.runWithin(func(ctx context.Context, s *remote.Session, args []string) error {
 			file, size, err := f.s3.read(ctx, args[0])
 			if err != nil {
 				return cli.Local(err)

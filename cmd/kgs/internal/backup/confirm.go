@@ -25,15 +25,14 @@ func confirmRestore(ctx context.Context, s *remote.Session, f *remote.Flags, inf
 	if err != nil {
 		return err
 	}
-	w := s.Stderr
-	fmt.Fprintf(w, "The backup is of cluster %s at %s, and has %s.\n", info.ClusterID, display.Time(info.Time), display.Plural(int(info.Links), "link"))
+	fmt.Fprintf(s.Stderr, "The backup is of cluster %s at %s, and has %s.\n", info.ClusterID, display.Time(info.Time), display.Plural(int(info.Links), "link"))
 	for _, addr := range f.Addrs {
 		if links, ok := countLinks(asking, f, addr); ok {
-			fmt.Fprintf(w, "Cluster %s has %s now.\n", status.ClusterID, display.Plural(links, "link"))
+			fmt.Fprintf(s.Stderr, "Cluster %s has %s now.\n", status.ClusterID, display.Plural(links, "link"))
 			break
 		}
 	}
-	fmt.Fprintf(w, `A restore discards all links, changes and visits that are not in the backup, and brings back
+	fmt.Fprintf(s.Stderr, `A restore discards all links, changes and visits that are not in the backup, and brings back
 links that were deleted since. Keys that were taken but not used become invalid.
 To keep the current links, run 'kgs snapshot save' first.
 Restore cluster %s? [y/N] `, status.ClusterID)

@@ -51,9 +51,7 @@ func newFileInfo(path string, size int64, h *cluster.BackupHeader) fileInfo {
 func printInfo(s *remote.Session, info fileInfo) error {
 	return s.Out.Print(info, func(t *display.Table) {
 		t.Row("file", fmt.Sprintf("%s, %d bytes", info.File, info.Bytes))
-		if info.SHA256 != "" {
-			t.Row("sha256", info.SHA256)
-		}
+		t.RowIf(info.SHA256 != "", "sha256", info.SHA256)
 		t.Row("cluster", info.ClusterID)
 		t.Row("log index", fmt.Sprintf("%d, term %d", info.Index, info.Term))
 		t.Row("time", display.Time(info.Time))

@@ -29,9 +29,7 @@ code is then 0 only if the backup was restored.`,
 		Args:    cli.Args("[ID]"),
 	}
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the restore has ended")
-	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
-		ctx, cancel := context.WithTimeout(ctx, f.Timeout)
-		defer cancel()
+	cmd.RunE = f.runWithin(func(ctx context.Context, s *remote.Session, args []string) error {
 		if len(args) > 0 {
 			return showRestore(ctx, s, args[0], wait)
 		}
@@ -91,9 +89,7 @@ func printRestoreJob(s *remote.Session, job client.RestoreJob) error {
 			t.Row("restore", job.ID)
 			t.Row("started", display.Time(job.StartedAt))
 		}
-		if !job.EndedAt.IsZero() {
-			t.Row("ended", display.Time(job.EndedAt))
-		}
+		t.RowIf(!job.EndedAt.IsZero(), "ended", display.Time(job.EndedAt))
 		t.Row("state", restoreState(job))
 		if job.Result != nil {
 			restoredRows(t, *job.Result)

@@ -28,13 +28,11 @@ func newList(f *commandFlags) *cobra.Command {
 		Example:           `  kgs snapshot list .`,
 		Args:              cli.Args("DIR"),
 		ValidArgsFunction: cli.CompleteFile,
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
+		RunE: f.runWithin(func(ctx context.Context, s *remote.Session, args []string) error {
 			store, err := f.s3.openStore(args[0])
 			if err != nil {
 				return cli.Local(err)
 			}
-			ctx, cancel := context.WithTimeout(ctx, f.Timeout)
-			defer cancel()
 			files, err := store.List(ctx)
 			if err != nil {
 				return cli.Local(err)

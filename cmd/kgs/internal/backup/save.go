@@ -27,16 +27,13 @@ The file contains all links and the secrets of the key spaces: protect it like a
 		Example:           `  kgs snapshot save links.backup`,
 		Args:              cli.Args("FILE"),
 		ValidArgsFunction: cli.CompleteFile,
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
-			ctx, cancel := context.WithTimeout(ctx, f.Timeout)
-			defer cancel()
-			return save(ctx, s, &f.s3, args[0])
-		}),
+		RunE:              f.runWithin(f.save),
 	}
 }
 
-// save writes a backup of the cluster to path.
-func save(ctx context.Context, s *remote.Session, s3 *s3Flags, path string) error {
+// save writes a backup of the cluster to the path in args.
+func (f *commandFlags) save(ctx context.Context, s *remote.Session, args []string) error {
+	path := args[0]
 	stream, err := openStream(s, path)
 	if err != nil {
 		return cli.Local(err)
@@ -49,7 +46,7 @@ func save(ctx context.Context, s *remote.Session, s3 *s3Flags, path string) erro
 	var info fileInfo
 	switch {
 	case isS3(path):
-		dir, name, invalid := s3.openFile(path)
+		dir, name, invalid := f.s3.openFile(path)
 		if invalid != nil {
 			return cli.Local(invalid)
 		}

@@ -128,7 +128,7 @@ func (s *supervisor) await(ctx context.Context, i int) error {
 	return cli.MultilineError(text + "\n  (complete log: " + s.nodes[i].logPath() + ")")
 }
 
-// supervise restarts a node whenever it ends, until ctx ends. It reports to begun, once, that the node is ready or
+// supervise restarts a node whenever it ends, until ctx ends. It reports to started, once, that the node is ready or
 // has failed for good. A node that exits by itself before it was ever ready, or takes too long, is
 // misconfigured; one that was killed is not.
 func (s *supervisor) supervise(ctx context.Context, i int, started chan<- error) {

@@ -60,6 +60,13 @@ func (t *Table) Row(cells ...any) {
 	t.rows = append(t.rows, row)
 }
 
+// RowIf adds a row if it applies.
+func (t *Table) RowIf(applies bool, cells ...any) {
+	if applies {
+		t.Row(cells...)
+	}
+}
+
 // Line writes a line outside the table.
 func (t *Table) Line(format string, args ...any) { t.StyledLine(plain, format, args...) }
 

@@ -42,14 +42,14 @@ type reporter struct {
 }
 
 func newReporter(s *remote.Session, size int64, o options) *reporter {
-	notes, rerunAdvice := s.Stderr, "run it again; no link is created twice"
+	rerunAdvice := "run it again; no link is created twice"
 	if o.salt != "" {
 		rerunAdvice = fmt.Sprintf("run it again with --idempotency-key %s instead of --anew; no link is created twice", o.salt)
 	}
 	return &reporter{
 		rerunAdvice: rerunAdvice, reservedWords: o.reserved,
 		links: bufio.NewWriter(s.Out.W), json: s.Out.JSON,
-		notes: notes, bar: display.NewProgress(notes, size), began: time.Now(),
+		notes: s.Stderr, bar: display.NewProgress(s.Stderr, size), began: time.Now(),
 	}
 }
 

@@ -52,6 +52,17 @@ func (f *Flags) Run(do Action) func(*cobra.Command, []string) error {
 	}
 }
 
+// Show returns an action that prints the result of call: as JSON, or as the table that rows fills.
+func Show[T any](rows func(*display.Table, T), call func(ctx context.Context, s *Session, args []string) (T, error)) Action {
+	return func(ctx context.Context, s *Session, args []string) error {
+		result, err := call(ctx, s, args)
+		if err != nil {
+			return err
+		}
+		return s.Out.Print(result, func(t *display.Table) { rows(t, result) })
+	}
+}
+
 // Interactive reports whether a person runs the command. Any redirection, or JSON output, indicates a script.
 func (s *Session) Interactive() bool {
 	stdin, ok := s.Cmd.InOrStdin().(*os.File)

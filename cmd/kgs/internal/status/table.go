@@ -70,7 +70,7 @@ func statusTable(t *display.Table, status client.ClusterStatus) {
 	}
 	t.Line("")
 	verdict := display.Cell{Text: tolerance(nodes), Style: display.Good}
-	switch spare := spareVoters(nodes); {
+	switch _, _, spare := splitVoters(nodes); {
 	case spare < 0:
 		verdict.Style = display.Bad
 		if status.Leader == "" { // otherwise a majority runs, and the remarks say what it lacks
@@ -119,38 +119,26 @@ func newestApplied(status client.ClusterStatus) uint64 {
 	return newest
 }
 
-// spareVoters returns how many more voters can fail before the majority is lost.
-func spareVoters(nodes []client.Node) int {
-	voters, healthy := 0, 0
+// splitVoters returns the ids of the healthy and the unhealthy voters, and how many more can fail before the
+// majority is lost.
+func splitVoters(nodes []client.Node) (well, sick []string, spare int) {
 	for _, n := range nodes {
-		if n.Role == "nonvoter" {
-			continue
-		}
-		voters++
-		if n.Healthy {
-			healthy++
+		switch {
+		case n.Role == "nonvoter":
+		case n.Healthy:
+			well = append(well, n.ID)
+		default:
+			sick = append(sick, n.ID)
 		}
 	}
-	return healthy - (voters/2 + 1)
+	return well, sick, len(well) - ((len(well)+len(sick))/2 + 1)
 }
 
 // tolerance describes how many nodes can fail before the majority that writes need is lost. Only voters
 // count.
 func tolerance(nodes []client.Node) string {
-	voters := 0
-	var well, sick []string
-	for _, n := range nodes {
-		if n.Role == "nonvoter" {
-			continue
-		}
-		voters++
-		if n.Healthy {
-			well = append(well, n.ID)
-		} else {
-			sick = append(sick, n.ID)
-		}
-	}
-	healthy, spare := len(well), spareVoters(nodes)
+	well, sick, spare := splitVoters(nodes)
+	healthy, voters := len(well), len(well)+len(sick)
 	unhealthy := strings.Join(sick, " and ") + " is unhealthy"
 	if len(sick) > 1 {
 		unhealthy = strings.Join(sick, " and ") + " are unhealthy"
