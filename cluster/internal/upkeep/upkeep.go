@@ -10,7 +10,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
-	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -21,10 +20,15 @@ type Leader interface {
 	Paused() bool
 }
 
+// Proposer writes to the log; see propose.Proposer.
+type Proposer interface {
+	Apply(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error)
+}
+
 // Tasks are the leader's background tasks. Each runs until its context ends.
 type Tasks struct {
 	Leader   Leader
-	Proposer *propose.Proposer
+	Proposer Proposer
 	Machine  *fsm.Machine
 	Now      func() time.Time
 }

@@ -1,0 +1,34 @@
+package leadership
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+)
+
+func TestEachLossHasItsOwnReason(t *testing.T) {
+	var logged strings.Builder
+	l := New(t.Context(), nil, hclog.New(&hclog.LoggerOptions{Output: &logged}), nil)
+	c := &raft.Config{Logger: hclog.NewNullLogger()}
+	l.Observe(c)
+	noQuorum := func() { c.Logger.Warn("failed to contact quorum of nodes, stepping down") }
+	for i, loss := range []struct {
+		before func()
+		want   *reason
+	}{
+		{func() { l.ExpectTransfer() }, byTransfer},
+		{func() {}, byHigherTerm},
+		{func() { l.ExpectTransfer()() }, byHigherTerm}, // the transfer has failed
+		{noQuorum, byNoQuorum},
+		{func() { noQuorum(); l.ExpectTransfer()() }, byNoQuorum},
+		{func() { c.Logger.Error("failed to commit logs") }, byLogWrite},
+	} {
+		logged.Reset()
+		loss.before()
+		if l.losses.record(); !strings.Contains(logged.String(), "reason="+loss.want.label) {
+			t.Errorf("loss %d: %s, want %s", i, &logged, loss.want.label)
+		}
+	}
+}

@@ -1,0 +1,127 @@
+// Package parttest has what the tests of a node's parts use instead of a whole node: a log that applies commands at
+// once, a raft, peers and a disk. All of them are in memory and work in a synctest bubble. Only tests import it.
+package parttest
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// Log stands in for propose.Proposer. It applies each call as one entry to a real state machine.
+type Log struct {
+	Machine *fsm.Machine
+
+	t         *testing.T
+	mu        sync.Mutex
+	term      uint64
+	intercept Interceptor
+}
+
+// An Interceptor answers a call whose first command is cmd. It may apply the call, and may block.
+type Interceptor func(cmd *pb.Command, apply func() []propose.Answer) []propose.Answer
+
+// NewLog returns the log of a new cluster in term 1, which uses the newest commands. All such logs begin alike.
+func NewLog(t *testing.T) *Log {
+	t.Helper()
+	db, err := store.Open(store.Options{Dir: "state", FS: vfs.NewMem()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { db.Close() })
+	l := &Log{t: t, term: 1}
+	if l.Machine, err = fsm.New(db); err != nil {
+		t.Fatal(err)
+	}
+	secret := make([]byte, keyspace.CipherKeySize)
+	l.Must(&pb.Command{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{
+		ClusterId: "c", ReceiptSecret: secret,
+		Keyspaces: []*pb.Keyspace{{Name: fsm.DefaultKeyspace, PermutationKey: secret, Alphabet: keyspace.Base62, Length: 6}},
+	}}})
+	l.Must(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: fsm.Version}}})
+	return l
+}
+
+// SetTerm sets the term of later entries.
+func (l *Log) SetTerm(term uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.term = term
+}
+
+// Intercept passes later calls of Submit and Apply to f. nil ends that.
+func (l *Log) Intercept(f Interceptor) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.intercept = f
+}
+
+// Submit is propose.Proposer.Submit.
+func (l *Log) Submit(_ context.Context, commands []*pb.Command, _ int) []propose.Answer {
+	if len(commands) == 0 {
+		return nil
+	}
+	l.mu.Lock()
+	intercept := l.intercept
+	l.mu.Unlock()
+	if intercept == nil {
+		return l.append(commands)
+	}
+	return intercept(commands[0], func() []propose.Answer { return l.append(commands) })
+}
+
+// Apply is propose.Proposer.Apply.
+func (l *Log) Apply(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error) {
+	return l.Submit(ctx, append([]*pb.Command{cmd}, others...), 0)[0].Get()
+}
+
+// Must applies the commands as one entry, which is not intercepted. It ends the test if one is refused.
+func (l *Log) Must(commands ...*pb.Command) (last *pb.Result) {
+	l.t.Helper()
+	for _, a := range l.append(commands) {
+		var err error
+		if last, err = a.Get(); err != nil {
+			l.t.Fatal(err)
+		}
+	}
+	return last
+}
+
+// Keyspace returns the row of a key space.
+func (l *Log) Keyspace(name string) *pb.Keyspace {
+	l.t.Helper()
+	row, err := l.Machine.Keyspace(name)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	return row
+}
+
+func (l *Log) append(commands []*pb.Command) []propose.Answer {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	m := l.Machine
+	data, err := proto.Marshal(&pb.Entry{Version: max(m.Version(), fsm.Needs(commands[0])), Time: time.Now().UnixMilli(), Commands: commands})
+	if err != nil {
+		return propose.FailAll(len(commands), err)
+	}
+	results, err := m.Apply([]fsm.LogEntry{{Index: m.Applied() + 1, Term: l.term, Data: data}})
+	if err != nil {
+		return propose.FailAll(len(commands), err)
+	}
+	answers := make([]propose.Answer, len(commands))
+	for i, result := range results[0] {
+		answers[i].Result = result
+	}
+	return answers
+}

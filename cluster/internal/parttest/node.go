@@ -1,0 +1,82 @@
+package parttest
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/go-hclog"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/disk"
+	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
+)
+
+// NewDisk returns the guard of a disk that has space until the caller calls spend.
+func NewDisk(t *testing.T) (g *disk.Guard, spend func()) {
+	t.Helper()
+	fs := &spendable{FS: vfs.NewMem()}
+	g, err := disk.NewGuard(t.Context(), fs, "", Self, hclog.NewNullLogger())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return g, func() {
+		fs.spent.Store(true)
+		Go(t, g.Run)
+		time.Sleep(time.Second)
+	}
+}
+
+type spendable struct {
+	vfs.FS
+	spent atomic.Bool
+}
+
+func (s *spendable) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	if s.spent.Load() {
+		return vfs.DiskUsage{AvailBytes: 2 << 20, TotalBytes: 64 << 20}, nil
+	}
+	return vfs.DiskUsage{AvailBytes: 32 << 20, TotalBytes: 64 << 20}, nil
+}
+
+// NewClient returns a client whose calls with these methods go to answer, whatever their target.
+func NewClient(t *testing.T, answer func(rpc.Method) (proto.Message, error), methods ...rpc.Method) *rpc.Client {
+	handlers := map[rpc.Method]rpc.Handler{}
+	for _, m := range methods {
+		handlers[m] = func(context.Context, mux.Identity, []byte) ([]byte, error) {
+			response, err := answer(m)
+			if err != nil {
+				return nil, err
+			}
+			return proto.Marshal(response)
+		}
+	}
+	conns := make(chan net.Conn)
+	server := rpc.NewServer(func() (net.Conn, mux.Identity, error) {
+		select {
+		case conn := <-conns:
+			return conn, mux.Identity{}, nil
+		case <-t.Context().Done():
+			return nil, mux.Identity{}, net.ErrClosed
+		}
+	}, handlers, failure.Encode, hclog.NewNullLogger())
+	client := rpc.NewClient(func(context.Context, string) (net.Conn, error) {
+		near, far := net.Pipe()
+		select {
+		case conns <- far:
+			return near, nil
+		case <-t.Context().Done():
+			return nil, net.ErrClosed
+		}
+	}, failure.Decode)
+	t.Cleanup(func() {
+		client.Close()
+		server.Close()
+	})
+	return client
+}
