@@ -60,7 +60,8 @@ func mayBeAnswered(ctx context.Context, cmd *pb.Command, a propose.Answer) bool 
 const recallPatience = 200 * time.Millisecond
 
 // recallOrRefuse answers commands on a node that cannot write: repeats with their stored answers, and all others
-// with the refusal. A stored answer is final, so an old state is good enough to find one.
+// with the refusal. An old state is good enough to find an answer, but not to accept a token, which may have been
+// revoked since.
 func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, refusal error) []propose.Answer {
 	answers := propose.FailAll(len(commands), refusal)
 	if !slices.ContainsFunc(commands, func(cmd *pb.Command) bool { return cmd.Idempotency != nil }) {
@@ -68,9 +69,9 @@ func (w *Writer) recallOrRefuse(ctx context.Context, commands []*pb.Command, ref
 	}
 	ctx, cancel := context.WithTimeout(ctx, recallPatience)
 	defer cancel()
-	_ = w.cfg.CatchUp(ctx) // the first attempt may have gone through another node
+	current := w.cfg.CatchUp(ctx) == nil // the first attempt may have gone through another node
 	now := w.cfg.Now().UnixMilli()
-	if id := Token(ctx); id != "" && !w.cfg.Machine.HasToken(id, now) {
+	if id := Token(ctx); id != "" && !(current && w.cfg.Machine.HasToken(id, now)) {
 		return answers
 	}
 	stored, _ := w.cfg.Machine.Answered(commands, now) // after an error, the refusal stands
