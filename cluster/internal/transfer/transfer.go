@@ -84,6 +84,10 @@ func (m *Mover) To(ctx context.Context, to string) error {
 	if !m.cfg.Term.Pause() {
 		return ErrInProgress
 	}
+	if !m.cfg.Term.ServesIn(term) { // a later term may have begun, and nobody would end its pause
+		m.cfg.Term.Unpause()
+		return failure.ErrNotLeader
+	}
 	var begun await.Claim // taken when raft's transfer begins, or by a caller who gives up before that
 	done := make(chan error, 1)
 	m.cfg.Spawn(func(ctx context.Context) { done <- m.transfer(ctx, term, successor, &begun) })
