@@ -31,7 +31,7 @@ func (m *Machine) Apply(entries []LogEntry) ([][]*pb.Result, error) {
 		return nil, m.failed
 	}
 	m.tx.Batch = m.db.NewBatch()
-	defer func() { m.tx.Batch.Close() }() // restoring a backup replaces m.tx.Batch
+	defer func() { m.tx.Batch.Close() }() // restoring a backup replaces the batch
 	defer m.cache.Settle()
 	defer m.restorer.EndBatch()
 	results := make([][]*pb.Result, len(entries))
@@ -84,7 +84,7 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 		}
 		results[i] = result
 	}
-	sweep := 2*len(entry.Commands) + 8 // more than the entry can add
+	sweep := 2*len(entry.Commands) + 8 // more rows than the entry can add, so that due ones cannot pile up
 	m.dedup.Sweep(sweep)
 	if !m.restorer.Pending() { // a restore needs the staged backup, and has already counted the links
 		m.restorer.Sweep()

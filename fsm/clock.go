@@ -35,15 +35,17 @@ func (m *Machine) setClock(op *pb.SetClock) (*pb.Result, error) {
 			time.UnixMilli(now).UTC().Format(time.RFC3339), time.UnixMilli(op.Time).UTC().Format(time.RFC3339)), nil
 	}
 	next := max(op.From, "\x00") // lower than the key of any link
-	// A record that was due for deletion stays expired. Before version 7, nothing else kept a repeated
-	// request from getting keys that have been issued to another caller since.
+	// Delete the records that are due before the clock goes back, or they would be valid again. Before version 7, a
+	// repeated request could then get keys that another caller has by now.
 	const most = setClockWork / rewrittenRow
 	records := m.tx.State.IdempotencyRecords
 	m.dedup.SweepRecords(m.tx.SweepBy(), most)
 	if gone := records - m.tx.State.IdempotencyRecords; gone == most { // there may be more
 		return &pb.Result{Count: gone, Next: next}, nil
 	}
-	m.tx.State.Clock, m.tx.State.DueBy, m.tx.State.DueNext = now, min(m.tx.State.DueBy, now), min(m.tx.State.DueNext, now)
+	state := m.tx.State
+	state.Clock = now
+	state.DueBy, state.DueNext = min(state.DueBy, now), min(state.DueNext, now)
 	r := &restamping{m: m, now: now, left: setClockWork}
 	m.dedup.RestampSessions(r.spend)
 	m.tokens.Restamp(now, r.spend)

@@ -6,8 +6,7 @@ import "time"
 const (
 	dueAfter = time.Hour // txn
 
-	restoreMargin = 100_000 // burn
-	marginShare   = 100
+	marginShare = 100 // burn
 
 	claimStep         = 10_000 // keytable
 	maxClaimed        = 1000

@@ -67,7 +67,8 @@ func Needs(cmd *pb.Command) uint32 {
 	case *pb.Command_GrowKeyspace:
 		return cmdset.Growth
 	case *pb.Command_UpdateKeyspace:
-		return max(cmdset.Growth, needs(cmdset.RequiredReceipts, op.UpdateKeyspace.RequireReceipt != nil), needs(cmdset.RaisedFloors, op.UpdateKeyspace.Floor != 0))
+		return max(cmdset.Growth, needs(cmdset.RequiredReceipts, op.UpdateKeyspace.RequireReceipt != nil),
+			needs(cmdset.RaisedFloors, op.UpdateKeyspace.Floor != 0))
 	case *pb.Command_InitCluster:
 		return keyspacesNeed(op.InitCluster.Keyspaces)
 	case *pb.Command_CreateKeyspace:
@@ -84,8 +85,8 @@ func Needs(cmd *pb.Command) uint32 {
 	case *pb.Command_Lease:
 		return max(needs(cmdset.Growth, op.Lease.LastLength), needs(cmdset.Jumps, op.Lease.Jump != 0), needs(cmdset.SealedLeases, op.Lease.Sealed))
 	case *pb.Command_Release:
-		return max(needs(cmdset.Growth, slices.ContainsFunc(op.Release.Grants, func(g *pb.Grant) bool { return g.Space != 0 })), needs(cmdset.LateRelease, op.Release.Term != 0),
-			needs(cmdset.SealedLeases, op.Release.Unseal))
+		return max(needs(cmdset.Growth, slices.ContainsFunc(op.Release.Grants, func(g *pb.Grant) bool { return g.Space != 0 })),
+			needs(cmdset.LateRelease, op.Release.Term != 0), needs(cmdset.SealedLeases, op.Release.Unseal))
 	case *pb.Command_StageBackup:
 		return max(backupNeeds(op.StageBackup), needs(cmdset.RestoreJobs, op.StageBackup.GetJob()))
 	case *pb.Command_BeginRestore:
@@ -99,7 +100,8 @@ func Needs(cmd *pb.Command) uint32 {
 		return max(needs(cmdset.NamedFloors, len(op.RestoreBackup.Floors) > 0 || op.RestoreBackup.Grow),
 			needs(cmdset.Jumps, op.RestoreBackup.Jumps || op.RestoreBackup.AutoFloor))
 	case *pb.Command_RecoverCluster:
-		return max(needs(cmdset.NamedFloors, len(op.RecoverCluster.Floors) > 0 || op.RecoverCluster.Grow), needs(cmdset.Recoveries, op.RecoverCluster.Version != 0),
+		return max(needs(cmdset.NamedFloors, len(op.RecoverCluster.Floors) > 0 || op.RecoverCluster.Grow),
+			needs(cmdset.Recoveries, op.RecoverCluster.Version != 0),
 			needs(cmdset.BarredNodes, op.RecoverCluster.GetNode().GetBarred()),
 			needs(cmdset.Jumps, op.RecoverCluster.Jumps || op.RecoverCluster.AutoFloor))
 	}
@@ -153,8 +155,7 @@ func keyspaceNeeds(row *pb.Keyspace) uint32 {
 	return cmdset.First
 }
 
-// Version returns the version of the command set that the cluster uses. It is for
-// readers; commands call Txn.Uses.
+// Version returns the version of the command set that the cluster uses.
 func (m *Machine) Version() uint32 { return m.published.Load().version }
 
 func (m *Machine) raiseVersion(op *pb.RaiseVersion) *pb.Result {
@@ -168,7 +169,7 @@ func (m *Machine) raiseVersion(op *pb.RaiseVersion) *pb.Result {
 
 // upgradeTo switches to a version of the command set, unless the cluster already uses a newer one.
 func (m *Machine) upgradeTo(version uint32) {
-	if cmdset.Of(m.tx.State) < cmdset.LazyURLIndex && version >= cmdset.LazyURLIndex {
+	if !m.tx.Uses(cmdset.LazyURLIndex) && version >= cmdset.LazyURLIndex {
 		m.tx.State.UrlsIndexed = m.tx.State.Links > 0 // version 1 always had the index
 	}
 	if !m.tx.Uses(cmdset.Recoveries) && version >= cmdset.Recoveries {

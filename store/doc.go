@@ -3,12 +3,13 @@
 // One goroutine, that of the state machine, writes to it in batches of log entries. Any goroutine can read.
 // The package knows nothing about raft, HTTP or the meaning of its rows.
 //
-// # Reading order
+// # Reading and writing
 //
-// db.go (DB, Open), batch.go (writes), read.go and view.go (reads), stream.go and restore.go (snapshots),
-// replace.go (a log entry that replaces all rows), failure.go and fuse.go (disk failures), state.go (one
-// generation of the state and its references), reader.go (scans of indexes), gaps.go (skipping deleted rows),
-// draft.go, tracker.go and cursor.go (a new state that is prepared in the background).
+//   - A [Batch] takes the writes of log entries, and reads them on top of the committed state.
+//   - A [DB] reads the latest commit. A [View] is a snapshot for any goroutine, and can be written as a stream, which
+//     [DB.Restore] reads. A [Reader] is a faster snapshot for one goroutine.
+//   - A [Draft] is a new state that is built beside the current one, while a [Tracker] records which rows change.
+//     [Batch.Switch] and [Batch.Replace] are log entries that replace all rows.
 //
 // # On disk
 //
@@ -84,6 +85,9 @@
 // checking that a key is absent and putting it takes 2.6 us; IndexedBatch.Get and Set take 7.8 us. An
 // indexed batch costs 0.11 us per Put. A plain batch with a map beside it costs the same, so the indexed
 // batch stays.
+//
+// Pebble steps over deleted rows until it compacts them. A Batch and a Reader remember where they have met
+// many, in any table, and later ones seek past them. So callers can use a table as a queue, and need no cursor.
 //
 // Restore writes sorted tables and ingests them: a million rows take 0.35 s, without memtables or
 // compactions.

@@ -227,6 +227,7 @@ func (m *Model) block(s *Space, mark uint64) {
 		}
 	}
 	s.returned, s.Row.Returned = nil, 0
+	s.grow(mark)
 	for pos := range mark {
 		if s.Used(pos) == nil {
 			s.set(pos)

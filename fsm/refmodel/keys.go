@@ -134,6 +134,15 @@ func (s *Space) place(pos uint64, row uint32) {
 
 // grow extends near to n positions, and moves the adjacent ones from far to near.
 func (s *Space) grow(n uint64) {
+	if had := uint64(len(s.near)); n > had+uint64(len(s.far)) { // much faster than one lookup for each position
+		s.near = append(s.near, make([]uint32, n-had)...)
+		for pos, row := range s.far {
+			if pos < n {
+				s.near[pos] = row
+				delete(s.far, pos)
+			}
+		}
+	}
 	for {
 		next := uint64(len(s.near))
 		row, ok := s.far[next]
@@ -141,9 +150,6 @@ func (s *Space) grow(n uint64) {
 			return
 		}
 		delete(s.far, next)
-		if len(s.near) == cap(s.near) { // append would copy millions of positions dozens of times
-			s.near = slices.Grow(s.near, max(len(s.near), int(n)-len(s.near)))
-		}
 		s.near = append(s.near, row)
 	}
 }

@@ -28,7 +28,7 @@ type State interface {
 	Applied() store.Applied
 }
 
-// Load reads the state from rows in the format that fsm/tables.go describes. It returns an error if they
+// Load reads the state from rows in the format that package schema describes. It returns an error if they
 // contradict each other: a position is in both key tables or in neither, a counter is wrong, or an index
 // does not match its table.
 func Load(rows State) (*Model, error) {

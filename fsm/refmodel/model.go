@@ -3,24 +3,6 @@
 // runs and there is no store. The model shares only the permutation with the machine and defines its own
 // constants, so a mistake in one of the two becomes a difference. Tests use it to check the machine, and to
 // replay the log of a whole cluster.
-//
-//	model.go       Model, Apply, membership
-//	requests.go    request ids, idempotency keys
-//	keys.go        the keys of a key space
-//	jumps.go       which of them a lease takes; floors
-//	keyspaces.go   creating and growing key spaces
-//	links.go       links
-//	domains.go     domains
-//	webhooks.go    answers to the creation of webhooks
-//	tokens.go      tokens
-//	restore.go     staging and restoring backups
-//	jobs.go        restore jobs
-//	recover.go     recovering a cluster with one node
-//	recoveries.go  lost parts of the log
-//	clock.go       setting the clock back
-//	load.go        reads a model from the rows of a store
-//	diff.go        compares two models
-//	texts.go       checks the texts of refusals
 package refmodel
 
 import (

@@ -54,7 +54,7 @@ type backup struct {
 	*Model // only Spaces, Links, Visits and Domains are set
 }
 
-// readBackup reads a file in the format that fsm/backup.go describes, or returns nil if it is damaged. It
+// readBackup reads a file in the format that package backup describes, or returns nil if it is damaged. It
 // assumes that the rows of an undamaged file are consistent.
 func readBackup(file []byte) *backup {
 	if len(file) < 16+2*sha256.Size {
@@ -307,6 +307,7 @@ func (m *Model) burn(s, theirs *Space, mark uint64) *Space {
 	if job, row := m.Job(), burnt.rows[blocked]; job != nil {
 		row.Node, row.Term, row.Index, row.Time = job.Leader, job.Term, job.Index, job.Time
 	}
+	burnt.grow(mark)
 	for pos := range mark {
 		row := blocked
 		if theirs.Used(pos) != nil {

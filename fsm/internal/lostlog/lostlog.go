@@ -16,7 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// recovered records that the log continues after a lost part. It uses the entry's own time, because the
+// Record adds a break to state: the log continues after a lost part. It uses the entry's own time, because the
 // machine's clock stands still while it is ahead. backup are the breaks that a restored backup knows of.
 func Record(tx *txn.Txn, state *pb.ClusterState, backup []*pb.Recovery, jumps, autoFloor bool) {
 	last := tx.Last

@@ -70,7 +70,9 @@ func (e *edit) followUsed(t store.Table, key []byte) {
 
 // mergeUsed merges a current row of used_keys. Above the mark, a position that only this cluster uses is blocked.
 func (e *edit) mergeUsed(key, value []byte, exists bool) {
-	if e.undone.adopted && e.now.job != nil { // the row is of another permutation: a sealed lease, or the restore will be refused
+	// If the key spaces are adopted, the row is of another permutation: a sealed lease, or the restore will be refused.
+	// A restore without a job has always merged it anyway, and must keep its hash.
+	if e.undone.adopted && e.now.job != nil {
 		return
 	}
 	id := binary.BigEndian.Uint32(key)

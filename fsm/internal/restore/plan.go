@@ -87,7 +87,7 @@ func (p *plan) eachBackupRow(t store.Table, visit func(key, value []byte) error)
 	return nil
 }
 
-// decide decides whether a backup with these key spaces may be restored, and up to which position each key
+// decide determines whether a backup with these key spaces may be restored, and up to which position each key
 // space is burned. If the backup may not be restored, it sets p.refused.
 func (p *plan) decide(backed []*pb.Keyspace) {
 	own, header := p.now.state.ClusterId, p.backup.Header
