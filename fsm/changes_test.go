@@ -207,7 +207,7 @@ func TestNoChangeOfLinks(t *testing.T) {
 	d.apply(cmd(&pb.VisitLink{Key: "limited"}), cmd(&pb.VisitLink{Key: "limited"})) // the second is refused
 	changes, _, err = watch.Next()
 	check(t, err)
-	equalChanges(t, changes, []Change{{Through(d.index), LinkChanged, "limited", d.link("limited")}})
+	equalChanges(t, changes, []Change{{ID: Through(d.index), Kind: LinkChanged, Key: "limited", Link: d.link("limited")}})
 }
 
 // The first entry after an expired link is due deletes it.
@@ -228,8 +228,8 @@ func TestTheBurialOfALinkIsAChange(t *testing.T) {
 	changes, _, err := watch.Next()
 	check(t, err)
 	equalChanges(t, changes, []Change{
-		{ChangeID{Index: d.index}, LinkCreated, "another", d.link("another")},
-		{Through(d.index), LinkDeleted, "short", nil}})
+		{ID: ChangeID{Index: d.index}, Kind: LinkCreated, Key: "another", Link: d.link("another")},
+		{ID: Through(d.index), Kind: LinkDeleted, Key: "short", Link: nil}})
 }
 
 // A watcher that does not read falls behind and gets an error, while others continue.
@@ -316,7 +316,7 @@ func TestASnapshotEndsWatches(t *testing.T) {
 	d.ok(alias("three"))
 	changes, _, err := watch.Next()
 	check(t, err)
-	equalChanges(t, changes, []Change{{Through(d.index), LinkCreated, "three", d.link("three")}})
+	equalChanges(t, changes, []Change{{ID: Through(d.index), Kind: LinkCreated, Key: "three", Link: d.link("three")}})
 }
 
 // resizeChangeLog gives the machine a new change log, as a restart does.

@@ -387,7 +387,7 @@ func (d *driver) receiptOf(space string, r *pb.Result) []byte {
 	check(d.t, err)
 	receipt := Receipt{Space: id}
 	for _, g := range r.Grants {
-		receipt.Grants = append(receipt.Grants, Grant{g.Lease, g.From, g.Count})
+		receipt.Grants = append(receipt.Grants, Grant{Lease: g.Lease, From: g.From, Count: g.Count})
 	}
 	return receipt.Seal(nil, d.m.ReceiptSecret())
 }

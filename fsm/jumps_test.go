@@ -123,7 +123,7 @@ func TestMarginsCoverAllJumps(t *testing.T) {
 			j := newJumper(t, "new", 5)
 			equal(t, j.restoreJob(file, &pb.BeginRestore{AutoFloor: true}).Code, pb.Code_OK)
 			cost := Floors{Auto: true}.Costs([]*pb.Keyspace{testInit().Keyspaces[0]})[0]
-			equal(t, cost, FloorCost{digits, j.keyspace(digits).Used, 850_000})
+			equal(t, cost, FloorCost{Keyspace: digits, Burned: j.keyspace(digits).Used, Left: 850_000})
 			return j
 		}},
 		"a floor that counts keys": {600, func(t *testing.T, file []byte) *jumper {

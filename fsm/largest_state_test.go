@@ -283,7 +283,7 @@ func (l *large) visitMuch() {
 
 // returnScattered returns a command that returns every other key of the client.
 func (l *large) returnScattered() *pb.Command {
-	receipt := Receipt{Space: hexID, Grants: []Grant{{heldLease, l.held, takenKeys}}}
+	receipt := Receipt{Space: hexID, Grants: []Grant{{Lease: heldLease, From: l.held, Count: takenKeys}}}
 	var keys []string
 	for pos := l.held; pos < l.held+takenKeys; pos += 2 {
 		keys = append(keys, l.key(hex, pos))

@@ -56,7 +56,7 @@ func TestAReceiptIsItsOwners(t *testing.T) {
 	g := d.ok(cmd(&pb.Lease{Keyspace: digits, Count: 3, Direct: true, Owner: "ann"})).Grants[0]
 	row := d.rows(store.UsedKeys, digits)[0].Used
 	equal(t, row.Owner, "ann")
-	receipt := Receipt{Space: 1, Grants: []Grant{{g.Lease, g.From, g.Count}}}
+	receipt := Receipt{Space: 1, Grants: []Grant{{Lease: g.Lease, From: g.From, Count: g.Count}}}
 	back := func(pos uint64, as, of string) *pb.Command {
 		return cmd(&pb.ReturnKeys{Receipt: receipt.SealFor(of, nil, testSecret), Keys: []string{d.key(digits, g.From+pos)}, As: as})
 	}

@@ -25,7 +25,7 @@ func (w *world) receipt(g worldGrant) []byte {
 	if s == nil {
 		s = w.model.Spaces[0]
 	}
-	receipt := Receipt{Space: s.Row.Id, Grants: []Grant{{g.Lease, g.From, g.Count}}}
+	receipt := Receipt{Space: s.Row.Id, Grants: []Grant{{Lease: g.Lease, From: g.From, Count: g.Count}}}
 	sealed := receipt.SealOwned(w.owner(), nil, testSecret)
 	if w.chance(3, "an old receipt") {
 		sealed = receipt.SealFor(w.owner(), nil, testSecret)

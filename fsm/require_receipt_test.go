@@ -20,7 +20,7 @@ func TestLinksUnderTakenKeysNeedTheReceipt(t *testing.T) {
 		c.GetCreateLink().Receipt, c.GetCreateLink().Link.Owner = receipt, owner
 		return c
 	}
-	proof := Receipt{Space: 1, Grants: []Grant{{leased.Grants[0].Lease, leased.Grants[0].From, 10}}}
+	proof := Receipt{Space: 1, Grants: []Grant{{Lease: leased.Grants[0].Lease, From: leased.Grants[0].From, Count: 10}}}
 	ofAnn, earlier := proof.SealOwned("ann", nil, testSecret), proof.SealFor("ann", nil, testSecret)
 
 	d.ok(link(keys[0], nil, ""))

@@ -25,9 +25,9 @@ func TestReturnNeedsTheKeysOwnReceipt(t *testing.T) {
 	d.ok(d.generated(digits, mine.Grants[0].Lease, mine.Grants[0].From+2))
 	d.ok(returnKeys(receipt, keys[3]))
 
-	forged := Receipt{Space: 1, Grants: []Grant{{mine.Grants[0].Lease, mine.Grants[0].From, 10}}}.Seal(nil, []byte("guess"))
-	otherSpace := Receipt{Space: 2, Grants: []Grant{{mine.Grants[0].Lease, mine.Grants[0].From, 10}}}.Seal(nil, testSecret)
-	noSpace := Receipt{Space: 9, Grants: []Grant{{mine.Grants[0].Lease, mine.Grants[0].From, 10}}}.Seal(nil, testSecret)
+	forged := Receipt{Space: 1, Grants: []Grant{{Lease: mine.Grants[0].Lease, From: mine.Grants[0].From, Count: 10}}}.Seal(nil, []byte("guess"))
+	otherSpace := Receipt{Space: 2, Grants: []Grant{{Lease: mine.Grants[0].Lease, From: mine.Grants[0].From, Count: 10}}}.Seal(nil, testSecret)
+	noSpace := Receipt{Space: 9, Grants: []Grant{{Lease: mine.Grants[0].Lease, From: mine.Grants[0].From, Count: 10}}}.Seal(nil, testSecret)
 	for name, c := range map[string]struct {
 		code    pb.Code
 		receipt []byte
@@ -257,7 +257,7 @@ func BenchmarkApplyReturn(b *testing.B) {
 	d, id := benchDriver(b)
 	next := uint64(0)
 	applyAll(b, d, 1, func(int) *pb.Command {
-		receipt := Receipt{Space: 3, Grants: []Grant{{id, next, 2 * keys}}}.Seal(nil, testSecret)
+		receipt := Receipt{Space: 3, Grants: []Grant{{Lease: id, From: next, Count: 2 * keys}}}.Seal(nil, testSecret)
 		returned := make([]string, keys)
 		for i := range returned {
 			returned[i] = d.key(wide, next+2*uint64(i))

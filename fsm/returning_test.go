@@ -51,7 +51,7 @@ func TestReturnInParts(t *testing.T) {
 // Measures the time to check the largest request.
 func BenchmarkReturnParts(b *testing.B) {
 	d, id := benchDriver(b)
-	op := &pb.ReturnKeys{Receipt: Receipt{Space: 3, Grants: []Grant{{id, 0, 200_000}}}.Seal(nil, testSecret)}
+	op := &pb.ReturnKeys{Receipt: Receipt{Space: 3, Grants: []Grant{{Lease: id, From: 0, Count: 200_000}}}.Seal(nil, testSecret)}
 	for pos := range uint64(100_000) {
 		op.Keys = append(op.Keys, d.key(wide, 2*pos))
 	}

@@ -43,7 +43,7 @@ func TagCounts(db *store.DB, q TagQuery) (page []tally.NamedCount, next string, 
 		}
 		if left, last = left-1, string(key[tagAt:]); search.isIn(key[tagAt:]) {
 			count, _ := binary.Uvarint(value)
-			page = append(page, tally.NamedCount{last, count})
+			page = append(page, tally.NamedCount{Name: last, Count: count})
 		}
 		return true
 	})
