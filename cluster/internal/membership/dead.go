@@ -17,7 +17,7 @@ const (
 	deadTimeout = 15 * time.Second // of one removal
 )
 
-// RemoveDead removes members that have not answered for the duration, one at a time. It counts
+// RemoveDead removes members that have not answered for the given time, one at a time. It counts
 // failed probes instead of elapsed time, so that a new or paused leader does not remove a healthy member.
 func (m *Manager) RemoveDead(ctx context.Context, after time.Duration) {
 	missed := map[raft.ServerID]time.Duration{}

@@ -36,7 +36,7 @@ type Departure struct {
 }
 
 // NewDeparture returns the Departure of a node. leave makes the process drain its requests and call AwaitRemoval;
-// nil means that it has none.
+// it is nil if the process has no requests to drain.
 func NewDeparture(self string, router *forward.Router, leave func(), log hclog.Logger) *Departure {
 	return &Departure{self: self, router: router, leave: leave, log: log, drained: make(chan struct{})}
 }

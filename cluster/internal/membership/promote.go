@@ -28,13 +28,21 @@ type applicant struct {
 	good int    // number of successful checks in a row
 }
 
-// Promote makes non-voters voters once they have caught up and are stable.
+// Promote gives non-voters a vote once they have caught up and are stable. It judges each answer as it arrives:
+// a busy leader would soon be more than promoteLag ahead of one that had to wait for slower members.
 func (m *Manager) Promote(ctx context.Context) {
 	var known map[raft.ServerID]applicant
-	for members := range m.cfg.Peers.Watch(ctx, promoteTick, m.wantsToVote) {
+	tick := time.NewTicker(promoteTick)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+		servers, _ := m.cfg.Peers.Servers(m.wantsToVote) // none if the node is stopping
 		now := map[raft.ServerID]applicant{}
-		for _, member := range members {
-			s := member.Server
+		for _, s := range servers {
 			row, err := m.cfg.Machine.Node(string(s.ID))
 			if err != nil || row == nil {
 				continue
@@ -43,7 +51,7 @@ func (m *Manager) Promote(ctx context.Context) {
 			if !ok || a.disk != row.DiskId {
 				a = applicant{disk: row.DiskId, from: m.cfg.Machine.Applied()}
 			}
-			if a.good++; m.checkFitToVote(member, a) != nil {
+			if a.good++; m.checkFitToVote(m.cfg.Peers.Ask(ctx, s), a) != nil {
 				a.good = 0
 			}
 			if a.good < promoteChecks {

@@ -25,7 +25,7 @@ type removal struct {
 	admin bool   // an admin asks for it
 	force bool   // even if no healthy majority is left
 	disk  string // if set, do nothing unless the node has this data directory
-	dead  bool   // only if the node does not answer, and deadVoters are left
+	dead  bool   // only if the node does not answer, and at least deadVoters voters remain
 }
 
 // Remove removes a node for an admin. With force, it does so even if no healthy majority remains.
