@@ -35,10 +35,10 @@ const DialTimeout = time.Second
 // AskTimeout limits one question to another node.
 const AskTimeout = 2 * time.Second
 
-// ErrUnencodable means that no message was sent.
+// ErrUnencodable means that a request could not be encoded, and so was not sent.
 var ErrUnencodable = errors.New("a message that protobuf cannot encode")
 
-// NewClient returns a client that dials through the port. decode turns a handler's answer into its error.
+// NewClient returns a client that dials through the cluster port. decode turns a handler's answer into its error.
 func NewClient(port *mux.Mux, decode func([]byte) error) *rpc.Client {
 	return rpc.NewClient(func(_ context.Context, target string) (net.Conn, error) {
 		conn, _, err := port.Dial(mux.RPC, target, DialTimeout)
@@ -62,7 +62,7 @@ func Call(ctx context.Context, client *rpc.Client, target string, m rpc.Method, 
 // Target returns the target that reaches this member, and no other node at its address.
 func Target(s raft.Server) string { return mux.At(string(s.ID), string(s.Address)) }
 
-// RefusedError is cluster.RefusedError. All its methods are public.
+// RefusedError is a refused handshake. Package cluster has an alias for it, so every exported method is public API.
 type RefusedError mux.RefusedError
 
 func (e *RefusedError) Error() string { return (*mux.RefusedError)(e).Error() }

@@ -26,7 +26,8 @@ type Config struct {
 // Poller asks members for their status, and keeps the latest answer of each in a table.
 //
 // A task that decides something, such as a removal or a transfer, calls Ask or Poll and gets new answers.
-// A task that only keeps watch calls Watch, and shares the answers in the table with the other tasks.
+// A task that waits for a change calls Watch, and shares the answers in the table with the other tasks. These may be
+// out of date, so it asks again before it acts.
 type Poller struct {
 	cfg Config
 
@@ -79,13 +80,14 @@ func (p *Poller) Ask(ctx context.Context, s raft.Server) Member {
 	return m
 }
 
-// Poll asks the selected members concurrently, and returns them in raft's order.
+// Poll asks the selected members concurrently, and returns them in raft's order. It waits for the slowest, so the
+// other answers may be up to DialTimeout old.
 func (p *Poller) Poll(ctx context.Context, selected Filter) ([]Member, error) {
 	return p.poll(ctx, selected, 0)
 }
 
 // Watch polls the selected members after each interval, until ctx ends. It takes an answer from the table if it
-// is younger than half an interval, so no two rounds see the same answer.
+// is younger than half an interval and than the previous round, so no two rounds see the same answer.
 func (p *Poller) Watch(ctx context.Context, interval time.Duration, selected Filter) iter.Seq[[]Member] {
 	return func(yield func([]Member) bool) {
 		tick := time.NewTicker(interval)

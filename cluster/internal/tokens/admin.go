@@ -46,7 +46,7 @@ const (
 	adminTokenTick   = 250 * time.Millisecond
 )
 
-// Admin is what Run needs of a node.
+// Admin is the task that creates admin tokens. It runs on every node.
 type Admin struct {
 	Dir        *datadir.Dir
 	Log, Audit hclog.Logger

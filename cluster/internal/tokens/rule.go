@@ -22,7 +22,7 @@ import (
 // from what the cluster remembers.
 const ruleTick = 2 * time.Second
 
-// Rule is what Run needs of a leader.
+// Rule is the leader's task that maintains the flag.
 type Rule struct {
 	Required   bool // this node's setting
 	Machine    *fsm.Machine
@@ -48,7 +48,7 @@ func (r Rule) Run(ctx context.Context) {
 			warned = true
 		}
 		// Only the leader changes the flag, and its own setting is fixed. So nothing is left to do once they agree.
-		return r.Required == required || len(on)+len(off) == len(members) && !mixed && r.set(ctx, r.Required) == nil
+		return r.Required == required || agree(members) && r.set(ctx)
 	}
 	if members, err := r.Peers.Poll(ctx, peers.All); err != nil || ctx.Err() != nil || settle(members) {
 		return
@@ -60,16 +60,27 @@ func (r Rule) Run(ctx context.Context) {
 	}
 }
 
-func (r Rule) set(ctx context.Context, required bool) error {
-	result, err := r.Apply(ctx, &pb.Command{Op: &pb.Command_RequireTokens{RequireTokens: &pb.RequireTokens{Required: required}}})
+// set changes the flag to this node's setting, and reports whether it has. It asks the members again, because one
+// may have restarted with another setting since a shared answer.
+func (r Rule) set(ctx context.Context) bool {
+	if members, err := r.Peers.Poll(ctx, peers.All); err != nil || !agree(members) {
+		return false
+	}
+	result, err := r.Apply(ctx, &pb.Command{Op: &pb.Command_RequireTokens{RequireTokens: &pb.RequireTokens{Required: r.Required}}})
 	switch {
 	case err != nil:
-	case required:
+	case r.Required:
 		r.Audit.Info("the cluster now requires tokens, because all nodes are set to --auth on", "index", result.Index)
 	default:
 		r.Audit.Warn("the cluster no longer requires tokens, because no node is set to --auth on", "index", result.Index)
 	}
-	return err
+	return err == nil
+}
+
+// agree reports whether all members have answered, and have the same setting.
+func agree(members []peers.Member) bool {
+	on, off := settings(members)
+	return len(on) == len(members) || len(off) == len(members)
 }
 
 // settings returns the members that are set to require tokens, and those that are not. It omits those that

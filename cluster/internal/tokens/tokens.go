@@ -1,5 +1,5 @@
-// Package tokens is a node's work on access tokens, which the state machine stores. Checker checks those of requests.
-// Admin creates an admin token when there is none. Rule records in the replicated state whether the cluster
+// Package tokens is a node's work on access tokens, which the state machine stores. Checker checks the token of a
+// request. Admin creates an admin token when there is none. Rule records in the replicated state whether the cluster
 // requires tokens.
 package tokens
 

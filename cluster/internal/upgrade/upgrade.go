@@ -22,7 +22,7 @@ type Config struct {
 	Peers     *peers.Poller
 	Log       hclog.Logger
 	Apply     propose.ApplyFunc
-	Heartbeat func(ctx context.Context) // sends one to each member
+	Heartbeat func(ctx context.Context) // sends a heartbeat to each member
 }
 
 // Upgrader raises the version of the command set.
@@ -42,7 +42,10 @@ func (u *Upgrader) Run(ctx context.Context) {
 		return
 	}
 	for members := range u.cfg.Peers.Watch(ctx, pollInterval, peers.All) {
-		if u.raise(ctx, members); u.isDone() {
+		if u.common(members) > u.cfg.Machine.Version() {
+			u.Try(ctx) // asks again: a member may have been downgraded since a shared answer
+		}
+		if u.isDone() {
 			return
 		}
 	}
@@ -55,25 +58,26 @@ func (u *Upgrader) Try(ctx context.Context) {
 	if u.isDone() {
 		return
 	}
-	if members, err := u.cfg.Peers.Poll(ctx, peers.All); err == nil {
-		u.raise(ctx, members)
-	}
-}
-
-func (u *Upgrader) raise(ctx context.Context, members []peers.Member) {
-	common := u.cfg.Commands
-	for _, m := range members {
-		if m.Err != nil {
-			return
-		}
-		common = min(common, peers.Commands(m.Status))
-	}
-	if common <= u.cfg.Machine.Version() {
+	members, err := u.cfg.Peers.Poll(ctx, peers.All)
+	common := u.common(members)
+	if err != nil || common <= u.cfg.Machine.Version() {
 		return
 	}
 	if _, err := u.cfg.Apply(ctx, &pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: common}}}); err == nil {
 		u.cfg.Log.Info("all nodes are upgraded: commands of a new version are used", "version", common)
 	}
+}
+
+// common returns the newest version that all members support, or 0 if one has not answered.
+func (u *Upgrader) common(members []peers.Member) uint32 {
+	common := u.cfg.Commands
+	for _, m := range members {
+		if m.Err != nil {
+			return 0
+		}
+		common = min(common, peers.Commands(m.Status))
+	}
+	return common
 }
 
 // olderBeat is how often nodes of version 2, whose timeout is 300 ms, hear from a leader.
