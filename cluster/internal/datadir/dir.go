@@ -1,7 +1,7 @@
 // Package datadir owns a node's data directory: its identity, its state, raft's log and its snapshots. It opens
 // them in order, refuses a directory whose parts contradict each other, and records why a node cannot continue.
 //
-// A running node has a Dir, and so have the tools for a stopped one (package recovery).
+// A running node has a Dir, and so do the tools for a stopped one (package recovery).
 package datadir
 
 import (
@@ -32,7 +32,7 @@ type Config struct {
 	Node       string // id of the node; "" if the directory does not say
 	CacheBytes int64  // for blocks of the state's files
 	Files      vfs.FS
-	// OpenLog is nil on the operating system's disk, which alone is pinned, converted and repaired.
+	// OpenLog is nil on the operating system's disk. Only there is a directory pinned, converted and repaired.
 	OpenLog func(dir string) (raftlog.Log, error)
 	Log     hclog.Logger
 	Fatal   func(error) // called once, when the node cannot continue

@@ -176,7 +176,7 @@ func (d *Dir) hasLog() (bool, error) {
 // HasState reports whether this node has been part of a cluster. For raft, a stored term is
 // enough to refuse a bootstrap (HasExistingState in its api.go). But if a bootstrap ends between
 // its two writes, the term is all that it leaves, and the cluster would never be formed. The node
-// has promised nothing in such a term, so hasState resets it.
+// has promised nothing in such a term, so HasState resets it.
 func (d *Dir) HasState() (bool, error) {
 	if known, err := d.hasLog(); known || err != nil {
 		return known, err

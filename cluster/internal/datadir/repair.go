@@ -82,7 +82,7 @@ func (d *Dir) Repair(plan *repair.Plan) (aside string, err error) {
 	return d.Path(aside), nil
 }
 
-// RestoreName writes an identity that was lost, and sets a wrong one aside.
+// RestoreName writes a lost identity again. If the directory has a wrong one, it sets that aside.
 func (d *Dir) RestoreName(name *identity.Name) error {
 	if _, err := repair.SetAside(d.cfg.Files, d.cfg.Path, identity.NameFile, identity.NameFile+".damaged"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

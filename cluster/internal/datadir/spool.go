@@ -68,7 +68,7 @@ func (s *Spool) Part(number uint64, size int64) ([]byte, error) {
 // Remove removes the file. If that fails, the next start removes it.
 func (s *Spool) Remove() { _ = s.fs.Remove(s.path) }
 
-// removeSpools removes what a crash left.
+// removeSpools removes the spools that a crash has left.
 func (d *Dir) removeSpools() error {
 	names, err := d.cfg.Files.List(d.cfg.Path)
 	for _, name := range names {

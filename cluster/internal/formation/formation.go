@@ -21,7 +21,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Founder is what Form needs of a leader.
+// Founder is the leader's task that sets up a new cluster.
 type Founder struct {
 	ID        *identity.File
 	Keyspace  keyspace.Space // the first one
@@ -30,7 +30,7 @@ type Founder struct {
 	Log       hclog.Logger
 	Apply     propose.ApplyFunc
 	IsElected func(term uint64) bool
-	Transfer  func(ctx context.Context) error // moves leadership to any other voter, though this node does not serve
+	Transfer  func(ctx context.Context) error // moves leadership to any other voter, before this node serves
 	Formed    func(ctx context.Context)       // called once the first state is applied
 }
 

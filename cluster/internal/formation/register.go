@@ -15,7 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Registrar is what Register needs of a node.
+// Registrar is the task that records a node in the table of nodes.
 type Registrar struct {
 	ID            *identity.File
 	HTTP, Address string // as advertised
@@ -27,11 +27,11 @@ type Registrar struct {
 	Fail          func(error) // ends the node
 }
 
-// registerRetry is the wait between two attempts to Register.
+// registerRetry is the pause after a failed attempt to register.
 const registerRetry = 200 * time.Millisecond
 
-// Register updates this node's row in the table of nodes, its data directory and addresses,
-// once the initial state of the cluster is known here.
+// Register records this node's data directory and addresses in the table of nodes. It first waits until this node
+// has the initial state of the cluster.
 func (r Registrar) Register(ctx context.Context) {
 	for ctx.Err() == nil && r.AwaitFormed(ctx) != nil {
 		await.Sleep(ctx, registerRetry)

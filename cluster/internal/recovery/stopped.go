@@ -22,7 +22,8 @@ import (
 )
 
 // Stopped is the data directory of a node that is not running. With it, one node can continue
-// alone after a majority of the nodes was lost for good, or after its own log was. Its exported methods are public.
+// alone after a majority of the nodes was lost for good, or after its own log was. Package cluster has an alias
+// for it, so every exported method is public API.
 type Stopped struct {
 	dir     *datadir.Dir
 	node    string // its id
