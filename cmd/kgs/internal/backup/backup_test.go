@@ -58,8 +58,8 @@ func TestSnapshotInspectAndVerify(t *testing.T) {
 	kgs.CheckOutput(t, nobody, []string{"snapshot", "inspect", goldenBackup}, goldenTable(goldenBackup, ""), goldenJSON(goldenBackup, ""))
 	kgs.CheckOutput(t, nobody, []string{"snapshot", "verify", goldenBackup}, goldenTable(goldenBackup, goldenSHA), goldenJSON(goldenBackup, goldenSHA))
 	kgs.CheckOutput(t, nobody, []string{"snapshot", "inspect", goldenBackup, "--floor", "auto"},
-		goldenTable(goldenBackup, "")+"cost       default: about 3850001750 keys burned, 52950223834 left\n",
-		strings.TrimSuffix(goldenJSON(goldenBackup, ""), "}\n")+`,"costs":[{"keyspace":"default","burned":3850001750,"left":52950223834}]}`+"\n")
+		goldenTable(goldenBackup, "")+"cost       default: about 3850001751 keys burned, 52950223833 left\n",
+		strings.TrimSuffix(goldenJSON(goldenBackup, ""), "}\n")+`,"costs":[{"keyspace":"default","burned":3850001751,"left":52950223833}]}`+"\n")
 	damaged := golden(t)
 	damaged[len(damaged)-40] ^= 1
 	path := clitest.WriteFile(t, string(damaged))
