@@ -52,8 +52,9 @@ test-real: ## the tests on real processes: kill -9, full disks, upgrades, a brow
 	@$(TEST) -timeout 30m -count=1 $(REAL)
 	@cd test/browser && $(TEST) -timeout 30m -count=1 .
 
-lint: ## gofmt, go vet and staticcheck; of test/bench too if its modules are on this machine
+lint: ## gofmt, the imports of packages, go vet and staticcheck; of test/bench too if its modules are on this machine
 	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt -w these: $$unformatted"; exit 1; }
+	go run ./test/layers
 	go vet ./...
 	go run $(STATICCHECK) ./...
 	cd test/browser && go vet . && go run $(STATICCHECK) .

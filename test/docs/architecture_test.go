@@ -20,7 +20,7 @@ func TestArchitectureShowsThePathOfARequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	called := map[string]bool{}                                             // in the file of the function above
-	listed, entered := 0, []string{"createLink", "StoreLogs", "ApplyBatch"} // called by echo and raft
+	listed, entered := 0, []string{"Create", "StoreLogs", "ApplyBatch"} // called by echo and raft
 	for _, row := range regexp.MustCompile("(?m)^\\| `(\\S+\\.go)` \\| (.+?) \\|").FindAllStringSubmatch(string(page), -1) {
 		declares, calls := functions(t, "../../"+row[1])
 		for _, name := range strings.Split(row[2], ", ") {
