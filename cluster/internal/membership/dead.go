@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
-	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 )
 
 const (
@@ -21,7 +21,8 @@ const (
 // failed probes instead of elapsed time, so that a new or paused leader does not remove a healthy member.
 func (m *Manager) RemoveDead(ctx context.Context, after time.Duration) {
 	missed := map[raft.ServerID]time.Duration{}
-	for members := range m.cfg.Peers.Watch(ctx, deadTick, peers.All) {
+	await.Sleep(ctx, deadTick) // each probe stands for the time before it
+	for members := range m.cfg.Peers.Watch(ctx, deadTick) {
 		voters := 0
 		for _, member := range members {
 			if member.Suffrage == raft.Voter {

@@ -1,5 +1,5 @@
-// Package peers is a node's view of the other members: it calls them, and keeps the table of their latest status.
-// It also defines when a member is healthy (Member.Problem).
+// Package peers calls the other members, and asks them for their status. It defines when a member is healthy
+// (Member.Problem), and has no state.
 package peers
 
 import (

@@ -15,7 +15,7 @@ import (
 // Member is a member of the cluster, and its answer to a request for its status.
 type Member struct {
 	raft.Server
-	Status *clusterpb.StatusResponse // nil unless it has answered; shared, so it must not be changed
+	Status *clusterpb.StatusResponse // nil unless it has answered
 	Err    error                     // why it has not answered
 	// Unreplicated is why this node's raft cannot send entries to a member that has answered, or nil. Only the
 	// leader can tell.

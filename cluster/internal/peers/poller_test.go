@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -67,28 +66,6 @@ func TestWhoIsHealthy(t *testing.T) {
 		}
 		if voters, _ := p.Poll(t.Context(), IsVoter); len(voters) != 2 || voters[1].Status.Applied != 2 {
 			t.Errorf("want both voters with new answers, got %v", voters)
-		}
-	})
-}
-
-func TestWatchersShareAnswersButNeverSeeOneTwice(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := newPoller(t)
-		go func() { // another task asks just before the first round
-			time.Sleep(900 * time.Millisecond)
-			p.Ask(t.Context(), servers[1])
-		}()
-		var seen []uint64
-		for voters := range p.Watch(t.Context(), time.Second, IsVoter) {
-			if seen = append(seen, voters[1].Status.Applied); len(seen) == 4 {
-				break
-			} else if len(seen) == 2 {
-				time.Sleep(900 * time.Millisecond) // and once more before the third
-				p.Ask(t.Context(), servers[1])
-			}
-		}
-		if want := []uint64{1, 2, 3, 4}; !slices.Equal(seen, want) {
-			t.Errorf("saw the answers %v, want %v", seen, want)
 		}
 	})
 }

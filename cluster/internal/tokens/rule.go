@@ -40,7 +40,7 @@ func (r Rule) Run(ctx context.Context) {
 		return
 	}
 	warned := false
-	settle := func(members []peers.Member) (done bool) {
+	for members := range r.Peers.Watch(ctx, ruleTick) {
 		on, off := settings(members)
 		mixed, required := len(on) > 0 && len(off) > 0, r.Machine.TokensRequired()
 		if mixed && !required && !warned {
@@ -48,24 +48,14 @@ func (r Rule) Run(ctx context.Context) {
 			warned = true
 		}
 		// Only the leader changes the flag, and its own setting is fixed. So nothing is left to do once they agree.
-		return r.Required == required || agree(members) && r.set(ctx)
-	}
-	if members, err := r.Peers.Poll(ctx, peers.All); err != nil || ctx.Err() != nil || settle(members) {
-		return
-	}
-	for members := range r.Peers.Watch(ctx, ruleTick, peers.All) {
-		if settle(members) {
+		if r.Required == required || len(on)+len(off) == len(members) && !mixed && r.set(ctx) {
 			return
 		}
 	}
 }
 
-// set changes the flag to this node's setting, and reports whether it has. It asks the members again, because one
-// may have restarted with another setting since a shared answer.
+// set changes the flag to this node's setting, and reports whether it has.
 func (r Rule) set(ctx context.Context) bool {
-	if members, err := r.Peers.Poll(ctx, peers.All); err != nil || !agree(members) {
-		return false
-	}
 	result, err := r.Apply(ctx, &pb.Command{Op: &pb.Command_RequireTokens{RequireTokens: &pb.RequireTokens{Required: r.Required}}})
 	switch {
 	case err != nil:
@@ -75,12 +65,6 @@ func (r Rule) set(ctx context.Context) bool {
 		r.Audit.Warn("the cluster no longer requires tokens, because no node is set to --auth on", "index", result.Index)
 	}
 	return err == nil
-}
-
-// agree reports whether all members have answered, and have the same setting.
-func agree(members []peers.Member) bool {
-	on, off := settings(members)
-	return len(on) == len(members) || len(off) == len(members)
 }
 
 // settings returns the members that are set to require tokens, and those that are not. It omits those that

@@ -38,14 +38,11 @@ const pollInterval = time.Second
 // Run enables newer commands once all members support them, that is, at the end of a rolling
 // upgrade. It waits for unreachable members, which may return with their old version.
 func (u *Upgrader) Run(ctx context.Context) {
-	if u.Try(ctx); u.isDone() {
+	if u.isDone() {
 		return
 	}
-	for members := range u.cfg.Peers.Watch(ctx, pollInterval, peers.All) {
-		if u.common(members) > u.cfg.Machine.Version() {
-			u.Try(ctx) // asks again: a member may have been downgraded since a shared answer
-		}
-		if u.isDone() {
+	for members := range u.cfg.Peers.Watch(ctx, pollInterval) {
+		if u.raise(ctx, members); u.isDone() {
 			return
 		}
 	}
@@ -55,29 +52,25 @@ func (u *Upgrader) isDone() bool { return u.cfg.Machine.Version() >= u.cfg.Comma
 
 // Try enables the commands that all members support now.
 func (u *Upgrader) Try(ctx context.Context) {
-	if u.isDone() {
-		return
+	if members, err := u.cfg.Peers.Poll(ctx, peers.All); err == nil {
+		u.raise(ctx, members)
 	}
-	members, err := u.cfg.Peers.Poll(ctx, peers.All)
-	common := u.common(members)
-	if err != nil || common <= u.cfg.Machine.Version() {
+}
+
+func (u *Upgrader) raise(ctx context.Context, members []peers.Member) {
+	common := u.cfg.Commands
+	for _, m := range members {
+		if m.Err != nil {
+			return
+		}
+		common = min(common, peers.Commands(m.Status))
+	}
+	if common <= u.cfg.Machine.Version() {
 		return
 	}
 	if _, err := u.cfg.Apply(ctx, &pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: common}}}); err == nil {
 		u.cfg.Log.Info("all nodes are upgraded: commands of a new version are used", "version", common)
 	}
-}
-
-// common returns the newest version that all members support, or 0 if one has not answered.
-func (u *Upgrader) common(members []peers.Member) uint32 {
-	common := u.cfg.Commands
-	for _, m := range members {
-		if m.Err != nil {
-			return 0
-		}
-		common = min(common, peers.Commands(m.Status))
-	}
-	return common
 }
 
 // olderBeat is how often nodes of version 2, whose timeout is 300 ms, hear from a leader.
