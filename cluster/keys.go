@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -63,7 +64,7 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 		keys.Bytes = append(keys.Bytes, g.Keys...)
 	}
 	seal := receipt.SealOwned
-	if n.machine.Version() < 4 {
+	if n.machine.Version() < cmdset.OwnedReceipts {
 		seal = receipt.SealFor
 	}
 	keys.Receipt = seal(r.Owner, make([]byte, 0, fsm.ReceiptSize), n.machine.ReceiptSecret())
@@ -127,7 +128,7 @@ func (n *Node) ReturnKeys(ctx context.Context, as string, receipt []byte, keys [
 
 func (n *Node) returnAll(ctx context.Context, op *pb.ReturnKeys, idem *Idempotency) Outcome {
 	keys := op.Keys
-	if len(keys) <= fsm.MaxReturn || n.machine.Version() < 3 { // another node may not know the parts
+	if len(keys) <= fsm.MaxReturn || n.machine.Version() < cmdset.PartialReturns { // another node may not know the parts
 		return outcomeOf(n.returnPart(ctx, op, idem))
 	}
 	if err := n.reads.CatchUp(ctx); err != nil {

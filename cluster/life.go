@@ -14,10 +14,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
-
-// cardVersion is the version of the command set since which all nodes show a whole identity.Card.
-const cardVersion = 7
 
 // living is a node as package life sees it.
 type living struct{ n *Node }
@@ -40,7 +38,7 @@ func (l living) Facts() life.Facts {
 	n := l.n
 	f := life.Facts{
 		Members: map[string]string{}, Stored: n.raft.LastIndex(), HasLeader: n.leader.Current().ID != "", CaughtUp: n.progress.EverCaughtUp(),
-		Current: n.progress.CaughtUp() && n.reads.InTouch(), Leads: n.lead.Serves(), Upgraded: n.machine.Version() >= cardVersion,
+		Current: n.progress.CaughtUp() && n.reads.InTouch(), Leads: n.lead.Serves(), Upgraded: n.machine.Version() >= cmdset.IdentityCards,
 	}
 	f.Committed = min(n.raft.CommitIndex(), f.Stored)
 	var voters []raft.ServerID

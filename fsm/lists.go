@@ -1,8 +1,8 @@
 package fsm
 
 import (
-	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/lists"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // KeyedLink is a Link with its Key.

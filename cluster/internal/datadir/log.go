@@ -8,6 +8,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 func (d *Dir) logDir() string { return d.Pinned.Path(d.Path("raft")) }
@@ -117,9 +118,9 @@ func (d *Dir) checkLog() error {
 // logFormat returns the newest format of the log that all builds with this command set can read.
 func logFormat(commands uint32) int {
 	switch {
-	case commands >= 7:
+	case commands >= cmdset.VotesInBolt:
 		return 3
-	case commands >= 4:
+	case commands >= cmdset.WriteAheadLog:
 		return 2
 	}
 	return 1

@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // Leader says whether the node may issue keys. Package leadership documents the methods.
@@ -96,7 +97,7 @@ func (is *Issuer) Prefill() {
 	}
 	is.mu.Lock()
 	defer is.mu.Unlock()
-	waits := is.isSealed("") && is.cfg.Machine.Version() < min(7, is.cfg.Commands)
+	waits := is.isSealed("") && is.cfg.Machine.Version() < min(cmdset.SealedLeases, is.cfg.Commands)
 	if open := is.open; !waits && open != nil && open.buffers[fsm.DefaultKeyspace] == nil {
 		is.openBuffer(fsm.DefaultKeyspace) // if this fails, the first request tries again
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // Every lease carries the leader's random number, and a key space that sees a new one jumps ahead (see package fsm).
@@ -30,7 +31,7 @@ func (is *Issuer) nextJump(term uint64, handedOver bool) uint64 {
 }
 
 // Jumps reports whether leases jump.
-func (is *Issuer) Jumps() bool { return !is.cfg.NoJumps && is.cfg.Machine.Version() >= 7 }
+func (is *Issuer) Jumps() bool { return !is.cfg.NoJumps && is.cfg.Machine.Version() >= cmdset.Jumps }
 
 // Jump returns the value for Lease.Jump; 0 if leases do not jump.
 func (is *Issuer) Jump() uint64 {

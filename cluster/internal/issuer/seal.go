@@ -6,6 +6,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // Only a cluster that has never issued a key can adopt another one's backup. After a crash, nobody knows which
@@ -30,7 +31,7 @@ func (is *Issuer) startSeal() {
 
 // sealsLease returns the value for Lease.Sealed. It reads the version first, see breakSeal.
 func (is *Issuer) sealsLease(space string) bool {
-	return is.cfg.Machine.Version() >= 7 && is.isSealed(space) && is.seal.Load() == sealIntact
+	return is.cfg.Machine.Version() >= cmdset.SealedLeases && is.isSealed(space) && is.seal.Load() == sealIntact
 }
 
 // isSealed reports whether breakSeal must be called before keys of the space are handed out.
@@ -41,7 +42,7 @@ func (is *Issuer) isSealed(space string) bool {
 // breakSeal takes one log entry, once in the life of a cluster. Even a shared RPC can wait for that.
 func (is *Issuer) breakSeal(ctx context.Context) error {
 	is.seal.CompareAndSwap(sealIntact, sealBreaking)
-	if is.cfg.Machine.Version() >= 7 { // otherwise no lease was sealed, and none will be
+	if is.cfg.Machine.Version() >= cmdset.SealedLeases { // otherwise no lease was sealed, and none will be
 		_, err := is.cfg.Proposer.Apply(ctx, &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Unseal: true}}})
 		if errors.Is(err, fsm.ErrOutcomeUnknown) {
 			return noKeys(ctx)

@@ -8,6 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // A node that an admin removes may have been stolen, with its certificate. So where tokens are required, its id is
@@ -44,5 +45,5 @@ func (m *Manager) isBarredAt(id, addr string) bool {
 
 // barsRemoved reports whether a node that an admin removes is barred.
 func (m *Manager) barsRemoved() bool {
-	return m.cfg.Machine.TokensRequired() && m.cfg.Machine.Version() >= 4
+	return m.cfg.Machine.TokensRequired() && m.cfg.Machine.Version() >= cmdset.BarredNodes
 }

@@ -13,10 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/writes"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
-
-// jobVersion is the version of the command set that introduced restore jobs.
-const jobVersion = 5
 
 // Job is a restore that is running or has ended.
 type Job struct {
@@ -48,7 +46,7 @@ func (r *Runner) Stage(ctx context.Context) {
 
 // begin starts a job for the upload, or finds the running one with its idempotency key.
 func (r *Runner) begin(ctx context.Context, u *upload, attended bool) (Started, error) {
-	if r.cfg.Machine.Version() < jobVersion {
+	if r.cfg.Machine.Version() < cmdset.RestoreJobs {
 		done, err := r.restoreAtOnce(ctx, u)
 		if err != nil {
 			return Started{}, err

@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // upload is a verified backup on the disk of this node. There is one at a time.
@@ -81,7 +82,7 @@ func (r *Runner) idempotencyKey(backup fsm.Backup, request Request) *pb.Idempote
 	}
 	sum := sha256.Sum256(fingerprint)
 	key := &pb.IdempotencyKey{Key: request.IdempotencyKey, Fingerprint: sum[:16]}
-	if request.Owner != "" && r.cfg.Machine.Version() >= 3 { // older nodes do not add the owner to a retry
+	if request.Owner != "" && r.cfg.Machine.Version() >= cmdset.OwnedRestores { // older nodes do not add the owner to a retry
 		key.Key += "\x01" + request.Owner
 	}
 	return key

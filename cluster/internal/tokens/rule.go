@@ -11,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // Each node has a setting for whether it requires tokens. The replicated state has such a flag too, which
@@ -33,7 +34,7 @@ type Rule struct {
 
 // Run changes the flag when the members' settings agree. It returns once the flag is this node's setting.
 func (r Rule) Run(ctx context.Context) {
-	for r.Machine.Version() < 3 && ctx.Err() == nil { // the members may not know the command
+	for r.Machine.Version() < cmdset.RequiredTokens && ctx.Err() == nil { // the members may not know the command
 		_ = r.Machine.WaitApplied(ctx, r.Machine.Applied()+1)
 	}
 	if r.Required && r.Machine.TokensRequired() {

@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // Config is what an Upgrader needs of its node.
@@ -79,7 +80,7 @@ const olderBeat = 50 * time.Millisecond
 // HeartbeatOlderNodes sends extra heartbeats while the cluster may have nodes of version 2, so that their
 // shorter timeout causes no election during an upgrade.
 func (u *Upgrader) HeartbeatOlderNodes(ctx context.Context) {
-	for u.cfg.Machine.Version() < 3 && ctx.Err() == nil {
+	for u.cfg.Machine.Version() < cmdset.LongHeartbeats && ctx.Err() == nil {
 		u.cfg.Heartbeat(ctx)
 		await.Sleep(ctx, olderBeat)
 	}

@@ -8,11 +8,12 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // burnsKeys reports whether cmd may burn keys that are in the leader's buffers.
 func (l *Leader) burnsKeys(cmd *pb.Command) bool {
-	if !propose.HasFloor(cmd) || l.Machine.Version() < 7 {
+	if !propose.HasFloor(cmd) || l.Machine.Version() < cmdset.RaisedFloors {
 		return propose.IsRestore(cmd)
 	}
 	if op := cmd.GetCreateKeyspace(); op != nil {
@@ -47,7 +48,7 @@ func (l *Leader) ProposePaused(ctx context.Context, cmd *pb.Command) propose.Ans
 	cmd = proto.CloneOf(cmd) // the given one may still be on its way from an earlier try
 	cmd.Token = ""
 	if op := cmd.GetRestoreBackup(); op != nil {
-		op.Term, op.Grow = term, l.Machine.Version() >= 2
+		op.Term, op.Grow = term, l.Machine.Version() >= cmdset.Growth
 	}
 	a := l.Proposer.Submit(ctx, []*pb.Command{cmd}, proto.Size(cmd))[0]
 	if a.Err == nil && a.Result.Code == pb.Code_NOT_STOPPED {

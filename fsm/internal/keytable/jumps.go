@@ -5,11 +5,11 @@ import (
 	"math"
 	"slices"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/jump"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // Leases take the lowest unused positions from a cursor on. Each carries a random number that the leader drew

@@ -11,9 +11,9 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // Record adds a break to state: the log continues after a lost part. It uses the entry's own time, because the

@@ -9,10 +9,10 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/backup"
 	"github.com/kgs-cluster/kgs/fsm/internal/burn"
-	"github.com/kgs-cluster/kgs/fsm/internal/cmdset"
 	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 

@@ -38,6 +38,8 @@ const (
 	RecordLimits       = 3 // idempotency records expire before they are swept, and some are reserved
 	FixedTexts         = 3 // the text of a refusal is short, and the same in every build
 	ShortHeaders       = 3 // a backup's header has no blocklists
+	OwnedRestores      = 3 // the idempotency key of a restore belongs to its owner
+	LongHeartbeats     = 3 // nodes wait 900 ms for a heartbeat, not 300
 )
 
 // The changes of version 4.
@@ -45,6 +47,8 @@ const (
 	BarredNodes      = 4 // barred nodes, ReadmitNode
 	RequiredReceipts = 4 // key spaces that require receipts; anybody with a receipt can create links
 	ShortKeys        = 4 // links with keys such as 1 and a.b
+	OwnedReceipts    = 4 // a receipt has a separate seal for its owner
+	WriteAheadLog    = 4 // nodes read format 2 of the raft log
 )
 
 // The changes of version 5.
@@ -73,6 +77,8 @@ const (
 	CountedLosses     = 7 // a restore keeps the number of recoveries that the backup knows of
 	RolledBackLogs    = 7 // a backup that is ahead of the log when its job starts stays ahead
 	ExpiryByEntryTime = 7 // a clock that is ahead for a moment expires no tokens and idempotency records
+	VotesInBolt       = 7 // nodes read format 3 of the raft log
+	IdentityCards     = 7 // nodes show their lineage and incarnation in each handshake
 )
 
 // The changes of version 8.
