@@ -97,6 +97,26 @@ func TestManageDomains(t *testing.T) {
 	})
 }
 
+func TestBatchIsReplayedAfterItsDomainIsDeleted(t *testing.T) {
+	withDomains(t, func(t *testing.T, n *listedNode) {
+		const target, line, keyed = "/v1/links/batch?domain=go.example", `{"url":"https://a.example/"}`, `{"url":"https://a.example/","idempotency_key":"own"}`
+		post := func(body string, headers ...string) exchange { return send(t, n.s, "POST", target, body, headers...) }
+		post("{}\n"+line, "Idempotency-Key: k").wantStatus(200) // the first line never reaches the node
+		post(keyed).wantStatus(200)
+		n.send("POST", "/v1/links/bulk/delete?domain=go.example", `{"all":true}`).wantStatus(200)
+		n.send("DELETE", "/v1/domains/go.example", "").wantStatus(204)
+
+		post("{}\n"+line, "Idempotency-Key: k").wantStatus(200).wantHeader("Idempotent-Replay", "true")
+		lines := strings.Split(post(keyed+"\n"+line).wantStatus(200).Body.String(), "\n")
+		if !strings.Contains(lines[0], `"replay":"deleted"`) || !strings.Contains(lines[1], "domain_not_found") {
+			t.Errorf("a repeated line and a new one: %q", lines)
+		}
+		post(line, "Idempotency-Key: other").wantProblem(404, "domain_not_found")
+		post(line).wantProblem(404, "domain_not_found")
+		post(line, "Idempotency-Key: ").wantProblem(404, "domain_not_found")
+	})
+}
+
 func TestHostSelectsDomain(t *testing.T) {
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		n.send("PATCH", "/v1/domains/go.example", `{"root_url":"https://root.example/","unknown_key_url":"https://key.example/","unknown_path_url":"https://path.example/"}`).wantStatus(200)

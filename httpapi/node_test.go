@@ -32,6 +32,15 @@ func TestALegacyService(t *testing.T) {
 	}
 }
 
+func TestALegacyServiceHasVisitsByDay(t *testing.T) {
+	withDomains(t, func(t *testing.T, n *listedNode) {
+		n.s = serverWith(t, Config{Service: wrapper{n.Node}})
+		n.send("GET", "/v1/links/abc/visits", "").wantStatus(200)
+		n.send("GET", "/v1/links/abc/visits?interval=hour", "").wantProblem(409, "upgrade_pending")
+		n.send("POST", "/v1/links/batch?domain=go.example", `{"url":"https://a.example/"}`).wantProblem(404, "domain_not_found")
+	})
+}
+
 // privateWrapper forwards to a node that no exported field leads to.
 type privateWrapper struct {
 	privateService

@@ -26,6 +26,7 @@ const (
 	closed     = access.Closed
 	neutral    = access.Neutral
 	oneDomain  = access.OneDomain
+	batch      = access.Batch
 	anyDomains = access.AnyDomains
 	spanning   = access.Spanning
 )
@@ -81,7 +82,7 @@ func (s *Server) routes() []router.Route {
 
 		route("POST /v1/links", write, oneDomain, s.links.Create),
 		route("GET /v1/links", read, anyDomains, s.links.List, listParams...),
-		route("POST /v1/links/batch", write, oneDomain, s.links.CreateBatch),
+		route("POST /v1/links/batch", write, batch, s.links.CreateBatch),
 		route("POST /v1/links/bulk/delete", write, anyDomains, s.links.BulkDelete),
 		route("POST /v1/links/bulk/update", write, anyDomains, s.links.BulkUpdate),
 		route("GET /v1/links/:key", read, oneDomain, s.links.Get),

@@ -28,11 +28,12 @@ const (
 	Closed     Reach = iota // refuses tokens that are limited to a domain
 	Neutral                 // has no parameter domain
 	OneDomain               // acts on one domain
+	Batch                   // like OneDomain, but the handler must check MissingDomain
 	AnyDomains              // also accepts allDomains
 	Spanning                // like AnyDomains, but acts on all by default, as Shlink does
 )
 
-const domainKey = "domain"
+const domainKey, missingKey = "domain", "missing domain"
 
 // Domain returns the domain of an API request as a filter: a name, fsm.DefaultDomain, or "" for all.
 func Domain(c echo.Context) string {
@@ -62,10 +63,22 @@ func (a *Checker) EnterDomain(ctx context.Context, c echo.Context, reach Reach) 
 	if err != nil || !query.Has("domain") || query.Get("domain") == "" && paths.IsShlink(c.Path()) {
 		return err
 	}
-	if query.Get("domain") == allDomains && reach == OneDomain && limit == "" {
+	if query.Get("domain") == allDomains && reach < AnyDomains && limit == "" {
 		return problem.Invalidf("domain: this request needs one domain, not %s", allDomains).About("domain")
 	}
-	return a.ChooseDomain(ctx, c, query.Get("domain"))
+	err = a.ChooseDomain(ctx, c, query.Get("domain"))
+	if err != nil && reach == Batch && a.hasDomains && problem.From(err).Kind == problem.DomainNotFound {
+		c.Set(missingKey, err)
+		return nil
+	}
+	return err
+}
+
+// MissingDomain returns the refusal for a batch whose domain does not exist, or nil. It does not apply if the batch is
+// a repeat, and only its lines can tell, because each has its own idempotency key.
+func MissingDomain(c echo.Context) error {
+	err, _ := c.Get(missingKey).(error)
+	return err
 }
 
 // ChooseDomain sets Domain to what the client has named.

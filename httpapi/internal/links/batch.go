@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -44,6 +45,10 @@ func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
 	}
 	defer release()
 	b, err := h.readBatch(c)
+	isRepeat := func(r cluster.CreateRequest) bool { return h.access.IsRepeat(r.Idempotency) }
+	if missing := access.MissingDomain(c); missing != nil && (err != nil || !slices.ContainsFunc(b.requests, isRepeat)) {
+		return missing
+	}
 	if err != nil {
 		return err
 	}

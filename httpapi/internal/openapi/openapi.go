@@ -99,7 +99,7 @@ func pathOf(path string) string {
 	return strings.Join(segments, "/")
 }
 
-var domainParameters = map[access.Reach]string{access.OneDomain: "Domain", access.AnyDomains: "Domains", access.Spanning: "ShlinkDomains"}
+var domainParameters = map[access.Reach]string{access.OneDomain: "Domain", access.Batch: "Domain", access.AnyDomains: "Domains", access.Spanning: "ShlinkDomains"}
 
 // describe adds what the tables define to an operation.
 func describe(op *yaml.Node, r router.Route, refusals *yaml.Node) {
