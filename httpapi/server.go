@@ -115,19 +115,21 @@ func (s *Server) assemble(n node) error {
 	checker := access.New(n, own, s.metrics, access.Config{Auth: c.Auth, RateLimit: c.RateLimit, HasDomains: hasDomains(c.Service)})
 	streams := stream.NewHub(checker, s.metrics, s.drain)
 
-	s.health = health.New(n, s.drain)
-	s.keys = keys.New(n, checker, room.returns)
-	s.links = links.New(n, own, checker, streams,
-		links.Limits{Batches: room.batches, Unread: room.unread, Bulks: room.bulks, Hashing: room.hashing}, c.Logger)
+	s.health = &health.Handler{Node: n, Drain: s.drain}
+	s.keys = &keys.Handler{Node: n, Access: checker, Returns: room.returns}
+	s.links = &links.Handler{
+		Node: n, Site: own, Access: checker, Stream: streams, Log: c.Logger,
+		Batches: room.batches, Unread: room.unread, Bulks: room.bulks, Hashing: room.hashing,
+	}
 	s.redirect = redirect.New(n, redirect.Config{
 		Site: own, Access: checker, Health: s.health, Visits: s.visits, Hashing: room.hashing,
 		Metrics: s.metrics, Drain: s.drain, MissLimit: c.MissLimit,
 	})
-	s.stats = stats.New(n)
-	s.domains = domains.New(n, own, checker)
-	s.tokens = tokens.New(n, checker)
+	s.stats = &stats.Handler{Node: n}
+	s.domains = &domains.Handler{Node: n, Site: own, Access: checker}
+	s.tokens = &tokens.Handler{Node: n, Access: checker}
 	s.members = members.New(n, streams)
-	s.backups = backups.New(n, checker, room.snapshots, c.Logger)
+	s.backups = &backups.Handler{Node: n, Access: checker, Snapshots: room.snapshots, Log: c.Logger}
 	s.shlink = shlink.New(n, own, checker, s.links, s.domains, s.health, s.drain, room.walks)
 	s.openAPI = openapi.NewHandler(s.routes, c.Version, own.Prefix())
 	s.webhooks, err = webhooks.New(n, own, checker, webhooks.Config{

@@ -159,7 +159,7 @@ func PathLinkID(c echo.Context) (string, error) {
 
 // VisibleDomains returns the domains that the request's token may use.
 func (a *Checker) VisibleDomains(ctx context.Context, c echo.Context) ([]*pb.Domain, error) {
-	level, err := request.Level(c.Request())
+	level, err := request.ParseLevel(c.Request())
 	if err != nil {
 		return nil, err
 	}

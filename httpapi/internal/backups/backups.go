@@ -32,17 +32,12 @@ type Node interface {
 	RestoreBackup(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.RestoreResult, error)
 }
 
-// Handler serves /v1/cluster/snapshot and /v1/cluster/restores. It is safe for concurrent use.
+// Handler serves /v1/cluster/snapshot and /v1/cluster/restores. All fields must be set. It is safe for concurrent use.
 type Handler struct {
-	node      Node
-	access    *access.Checker
-	snapshots *limits.Slots
-	log       hclog.Logger
-}
-
-// New returns a Handler. Each transfer takes one of the snapshots.
-func New(node Node, access *access.Checker, snapshots *limits.Slots, log hclog.Logger) *Handler {
-	return &Handler{node: node, access: access, snapshots: snapshots, log: log}
+	Node      Node
+	Access    *access.Checker
+	Snapshots *limits.Slots // transfers
+	Log       hclog.Logger
 }
 
 // maxStall is how long a transfer may make no progress. The total time is unlimited, because the size of a
@@ -51,7 +46,7 @@ const maxStall = time.Minute
 
 // Save is GET /v1/cluster/snapshot: a backup. The request's deadline only applies to its first byte.
 func (h *Handler) Save(ctx context.Context, c echo.Context) error {
-	release, err := h.snapshots.Take(ctx, h.access.Client(c))
+	release, err := h.Snapshots.Take(ctx, h.Access.Client(c))
 	if err != nil {
 		return err
 	}
@@ -61,10 +56,10 @@ func (h *Handler) Save(ctx context.Context, c echo.Context) error {
 		w.begin()
 		return nil
 	}
-	err = h.node.Backup(ctx, w)
+	err = h.Node.Backup(ctx, w)
 	w.deadline.Within(maxStall) // for what net/http has buffered
 	if err != nil && c.Response().Committed {
-		h.log.Warn("a backup was aborted", "error", err)
+		h.Log.Warn("a backup was aborted", "error", err)
 		panic(http.ErrAbortHandler) // a partial backup must not look complete
 	}
 	return err
@@ -122,7 +117,7 @@ func (h *Handler) Restore(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	release, err := h.snapshots.Take(ctx, h.access.Client(c))
+	release, err := h.Snapshots.Take(ctx, h.Access.Client(c))
 	if err != nil {
 		return err
 	}
@@ -133,10 +128,10 @@ func (h *Handler) Restore(ctx context.Context, c echo.Context) error {
 	unbounded := access.WithToken(c.Request().Context(), c)
 	var started cluster.StartedRestore
 	if prefersAsync(c.Request().Header) {
-		started, err = h.node.StartRestore(unbounded, body, req)
+		started, err = h.Node.StartRestore(unbounded, body, req)
 	} else {
 		started.Result = new(cluster.RestoreResult)
-		*started.Result, err = h.node.RestoreBackup(unbounded, body, req)
+		*started.Result, err = h.Node.RestoreBackup(unbounded, body, req)
 	}
 	answer.Within(maxStall)
 	if body.err != nil && body.err != io.EOF {

@@ -64,17 +64,9 @@ func newRestoreJobJSON(job cluster.RestoreJob) restoreJobJSON {
 	return answer
 }
 
-func (h *Handler) readRestores(ctx context.Context, c echo.Context) ([]cluster.RestoreJob, error) {
-	level, err := request.Level(c.Request())
-	if err != nil {
-		return nil, err
-	}
-	return h.node.Restores(ctx, level)
-}
-
 // ListJobs is GET /v1/cluster/restores.
 func (h *Handler) ListJobs(ctx context.Context, c echo.Context) error {
-	jobs, err := h.readRestores(ctx, c)
+	jobs, err := h.Node.Restores(ctx, request.Level(c))
 	if err != nil {
 		return err
 	}
@@ -89,7 +81,7 @@ func (h *Handler) ListJobs(ctx context.Context, c echo.Context) error {
 
 // GetJob is GET /v1/cluster/restores/{id}.
 func (h *Handler) GetJob(ctx context.Context, c echo.Context) error {
-	jobs, err := h.readRestores(ctx, c)
+	jobs, err := h.Node.Restores(ctx, request.Level(c))
 	if err != nil {
 		return err
 	}
@@ -106,7 +98,7 @@ func (h *Handler) CancelJob(ctx context.Context, c echo.Context) error {
 	if _, err := request.IdempotencyKey(c.Request().Header); err != nil {
 		return err
 	}
-	found, err := h.node.CancelRestore(ctx, request.PathParam(c, "id"))
+	found, err := h.Node.CancelRestore(ctx, request.PathParam(c, "id"))
 	if err != nil {
 		return err
 	}

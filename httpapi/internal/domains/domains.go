@@ -27,16 +27,11 @@ type Node interface {
 	DeleteDomain(ctx context.Context, name string, idem *cluster.Idempotency) cluster.Outcome
 }
 
-// Handler serves /v1/domains. It is safe for concurrent use.
+// Handler serves /v1/domains. All fields must be set. It is safe for concurrent use.
 type Handler struct {
-	node   Node
-	site   *site.Site
-	access *access.Checker
-}
-
-// New returns a Handler.
-func New(node Node, site *site.Site, access *access.Checker) *Handler {
-	return &Handler{node: node, site: site, access: access}
+	Node   Node
+	Site   *site.Site
+	Access *access.Checker
 }
 
 // domainJSON is a domain in a response.
@@ -51,17 +46,13 @@ type domainJSON struct {
 }
 
 func (h *Handler) newDomainJSON(r *http.Request, row *pb.Domain) domainJSON {
-	j := domainJSON{Name: row.Name, BaseURL: h.site.ShortURL(r, fsm.LinkID(row.Name, "")), Links: row.Links,
-		Root: row.RootUrl, UnknownKey: row.UnknownKeyUrl, UnknownPath: row.UnknownPathUrl}
-	if row.CreatedAt != 0 {
-		j.CreatedAt = strictjson.FormatTime(row.CreatedAt)
-	}
-	return j
+	return domainJSON{Name: row.Name, BaseURL: h.Site.ShortURL(r, fsm.LinkID(row.Name, "")), Links: row.Links,
+		Root: row.RootUrl, UnknownKey: row.UnknownKeyUrl, UnknownPath: row.UnknownPathUrl, CreatedAt: strictjson.OptionalTime(row.CreatedAt)}
 }
 
 // List is GET /v1/domains.
 func (h *Handler) List(ctx context.Context, c echo.Context) error {
-	rows, err := h.access.VisibleDomains(ctx, c)
+	rows, err := h.Access.VisibleDomains(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -76,12 +67,11 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 
 // Get is GET /v1/domains/{name}.
 func (h *Handler) Get(ctx context.Context, c echo.Context) error {
-	level, _ := request.Level(c.Request()) // has been checked
-	name, err := h.access.AllowedDomain(c, request.PathParam(c, "name"))
+	name, err := h.Access.AllowedDomain(c, request.PathParam(c, "name"))
 	if err != nil {
 		return err
 	}
-	row, err := h.access.FindDomain(ctx, level, name)
+	row, err := h.Access.FindDomain(ctx, request.Level(c), name)
 	if err != nil {
 		return err
 	}
@@ -129,14 +119,14 @@ const WantTarget = `a URL, or "" for none`
 // Put checks and proposes a decoded command. targets are the fields that its URLs were decoded from.
 func (h *Handler) Put(ctx context.Context, c echo.Context, put *pb.PutDomain, targets []strictjson.Field, idem *cluster.Idempotency) (*pb.Domain, error) {
 	r := c.Request()
-	name, err := h.site.DomainName(r, put.Name)
+	name, err := h.Site.DomainName(r, put.Name)
 	if err != nil {
 		return nil, err
 	}
-	if put.Create && h.site.ServesDefault(r, name) {
+	if put.Create && h.Site.ServesDefault(r, name) {
 		return nil, problem.DomainExists.Errorf("%.253s serves the default domain, whose short links would stop working; if it should not, set --base-url", put.Name)
 	}
-	if h.access.IsRepeat(idem) {
+	if h.Access.IsRepeat(idem) {
 		r = site.AsRepeat(r)
 	}
 	for _, f := range targets {
@@ -144,7 +134,7 @@ func (h *Handler) Put(ctx context.Context, c echo.Context, put *pb.PutDomain, ta
 		if target == "" {
 			continue
 		}
-		if err := h.site.CheckTarget(target, r); err != nil {
+		if err := h.Site.CheckTarget(target, r); err != nil {
 			return nil, problem.InvalidURL.Errorf("%s: %s", f.Name, problem.From(err).Detail).About(f.Name)
 		}
 		if at, _ := weburl.ParseTarget(target); at.Host == name {
@@ -152,14 +142,14 @@ func (h *Handler) Put(ctx context.Context, c echo.Context, put *pb.PutDomain, ta
 		}
 	}
 	put.Name = name
-	row, outcome := h.node.PutDomain(ctx, put, idem)
+	row, outcome := h.Node.PutDomain(ctx, put, idem)
 	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
 	return row, outcome.Err
 }
 
 // Delete is DELETE /v1/domains/{name}.
 func (h *Handler) Delete(ctx context.Context, c echo.Context) error {
-	name, err := h.site.DomainName(c.Request(), request.PathParam(c, "name"))
+	name, err := h.Site.DomainName(c.Request(), request.PathParam(c, "name"))
 	if err != nil {
 		return err
 	}
@@ -167,5 +157,5 @@ func (h *Handler) Delete(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	return respond.Deleted(c, h.node.DeleteDomain(ctx, name, idem))
+	return respond.Deleted(c, h.Node.DeleteDomain(ctx, name, idem))
 }

@@ -20,15 +20,10 @@ type Node interface {
 	Ready() []cluster.Check
 }
 
-// Handler serves the health checks. It is safe for concurrent use.
+// Handler serves the health checks. All fields must be set. It is safe for concurrent use.
 type Handler struct {
-	node  Node
-	drain *conns.Drain
-}
-
-// New returns a Handler.
-func New(node Node, drain *conns.Drain) *Handler {
-	return &Handler{node: node, drain: drain}
+	Node  Node
+	Drain *conns.Drain
 }
 
 // Live is GET /livez. It only shows that the process responds.
@@ -60,8 +55,8 @@ func (h *Handler) Ready(_ context.Context, c echo.Context) error {
 
 // Checks returns what this node needs in order to serve, and whether it has it.
 func (h *Handler) Checks() []cluster.Check {
-	checks := h.node.Ready()
-	if h.drain.Begun() {
+	checks := h.Node.Ready()
+	if h.Drain.Begun() {
 		checks = append(checks, cluster.Check{Name: "http", Detail: "shutting down"})
 	}
 	return checks
@@ -73,9 +68,9 @@ func (h *Handler) Checks() []cluster.Check {
 // on to the next node.
 func (h *Handler) RedirectsReady(_ context.Context, c echo.Context) error {
 	switch {
-	case h.drain.Begun():
+	case h.Drain.Begun():
 		return respond.Bytes(c, http.StatusServiceUnavailable, respond.TypeText, []byte("stopping"))
-	case slices.ContainsFunc(h.node.Ready(), func(check cluster.Check) bool { return check.Starting }):
+	case slices.ContainsFunc(h.Node.Ready(), func(check cluster.Check) bool { return check.Starting }):
 		return respond.Bytes(c, http.StatusServiceUnavailable, respond.TypeText, []byte("starting"))
 	}
 	return respond.Bytes(c, http.StatusOK, respond.TypeText, []byte("ok"))

@@ -3,6 +3,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -36,16 +37,11 @@ type Node interface {
 	KeyRows(ctx context.Context, l cluster.Level, used bool, space string, from cluster.KeyPlace, limit int) ([]cluster.KeyRow, error)
 }
 
-// Handler serves /v1/keys and /v1/keyspaces. It is safe for concurrent use.
+// Handler serves /v1/keys and /v1/keyspaces. All fields must be set. It is safe for concurrent use.
 type Handler struct {
-	node    Node
-	access  *access.Checker
-	returns *limits.Slots
-}
-
-// New returns a Handler. A return with a large body takes one of the returns while it is in memory.
-func New(node Node, access *access.Checker, returns *limits.Slots) *Handler {
-	return &Handler{node: node, access: access, returns: returns}
+	Node    Node
+	Access  *access.Checker
+	Returns *limits.Slots // returns with a large body, while it is in memory
 }
 
 const (
@@ -66,7 +62,7 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	if access.Guarded(c) && request.BodyWasLate(c) { // the leader checks the tokens of all other changes
-		if err := h.access.Check(ctx, c, pb.Role_KEYS); err != nil {
+		if err := h.Access.Check(ctx, c, pb.Role_KEYS); err != nil {
 			return err
 		}
 	}
@@ -85,7 +81,7 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 			return err
 		}
 	}
-	keys, err := h.node.TakeKeys(ctx, take)
+	keys, err := h.Node.TakeKeys(ctx, take)
 	header := c.Response().Header()
 	respond.MarkMutation(header, keys.Index, keys.Replayed)
 	if err != nil {
@@ -110,7 +106,7 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 
 // checkTextReceipt refuses to take more than maxText keys as text from a key space with blocked words.
 func (h *Handler) checkTextReceipt(ctx context.Context, name string) error {
-	space, err := h.node.Keyspace(ctx, cluster.Linearizable, spaceOrDefault(name))
+	space, err := h.Node.Keyspace(ctx, cluster.Linearizable, cmp.Or(name, fsm.DefaultKeyspace))
 	if err == nil && space.Blocked > 0 {
 		err = problem.NotAcceptable.Errorf("the key space has blocked words, so the receipt for more than %d keys is too long for a header: take fewer keys, or accept application/json", maxText)
 	}
@@ -183,7 +179,7 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	if size := c.Request().ContentLength; size < 0 || size > request.MaxBody {
-		release, err := h.returns.Take(ctx, h.access.Client(c))
+		release, err := h.Returns.Take(ctx, h.Access.Client(c))
 		if err != nil {
 			return err
 		}
@@ -211,7 +207,7 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	outcome := h.node.ReturnKeys(ctx, access.Bearer(c).Owner, receipt, keys, idem)
+	outcome := h.Node.ReturnKeys(ctx, access.Bearer(c).Owner, receipt, keys, idem)
 	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
 	if outcome.Err != nil {
 		return outcome.Err
@@ -249,23 +245,16 @@ func purpose(row *pb.Used) string { return strings.ToLower(row.Purpose.String())
 
 // Inspect is GET /v1/keys/{key}.
 func (h *Handler) Inspect(ctx context.Context, c echo.Context) error {
-	level, err := request.Level(c.Request())
-	if err != nil {
-		return err
-	}
 	key := request.PathParam(c, "key")
 	if !paths.IsKey(key) {
 		return problem.NotInKeyspace.Errorf("%.80q", key)
 	}
 	space := c.QueryParam("keyspace")
-	state, err := h.node.Key(ctx, level, space, key)
+	state, err := h.Node.Key(ctx, request.Level(c), space, key)
 	if err != nil {
 		return err
 	}
-	answer := keyJSON{Key: state.Key, Keyspace: state.Keyspace, State: "ungenerated", Link: state.Link}
-	if answer.Keyspace == "" {
-		answer.Keyspace = spaceOrDefault(space)
-	}
+	answer := keyJSON{Key: state.Key, Keyspace: cmp.Or(state.Keyspace, space, fsm.DefaultKeyspace), State: "ungenerated", Link: state.Link}
 	switch {
 	case state.Row != nil:
 		answer.State, answer.Purpose, answer.Lease = "used", purpose(state.Row), newLeaseJSON(state.Row)
@@ -273,13 +262,6 @@ func (h *Handler) Inspect(ctx context.Context, c echo.Context) error {
 		answer.State = "unused"
 	}
 	return respond.JSON(c, http.StatusOK, answer)
-}
-
-func spaceOrDefault(space string) string {
-	if space == "" {
-		return fsm.DefaultKeyspace
-	}
-	return space
 }
 
 // DecodeReceipt returns the bytes of a receipt that a client has sent back.

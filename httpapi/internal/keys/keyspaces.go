@@ -40,11 +40,7 @@ func newKeyspaceJSON(k cluster.KeyspaceStats) client.Keyspace {
 
 // ListSpaces is GET /v1/keyspaces.
 func (h *Handler) ListSpaces(ctx context.Context, c echo.Context) error {
-	level, err := request.Level(c.Request())
-	if err != nil {
-		return err
-	}
-	spaces, err := h.node.Keyspaces(ctx, level)
+	spaces, err := h.Node.Keyspaces(ctx, request.Level(c))
 	if err != nil {
 		return err
 	}
@@ -67,11 +63,7 @@ func NewSpacesJSON(spaces []cluster.KeyspaceStats) SpacesJSON {
 
 // GetSpace is GET /v1/keyspaces/{name}.
 func (h *Handler) GetSpace(ctx context.Context, c echo.Context) error {
-	level, err := request.Level(c.Request())
-	if err != nil {
-		return err
-	}
-	stats, err := h.node.Keyspace(ctx, level, request.PathParam(c, "name"))
+	stats, err := h.Node.Keyspace(ctx, request.Level(c), request.PathParam(c, "name"))
 	if err != nil {
 		return err
 	}
@@ -93,7 +85,7 @@ func (h *Handler) CreateSpace(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	made, err := h.node.CreateKeyspace(ctx, request, idem)
+	made, err := h.Node.CreateKeyspace(ctx, request, idem)
 	return respondKeyspace(c, made, err)
 }
 
@@ -128,7 +120,7 @@ func (h *Handler) UpdateSpace(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	changed, err := h.node.ChangeKeyspace(ctx, change, idem)
+	changed, err := h.Node.ChangeKeyspace(ctx, change, idem)
 	return respondKeyspace(c, changed, err)
 }
 
@@ -186,10 +178,6 @@ func (h *Handler) UsedRows(ctx context.Context, c echo.Context) error {
 }
 
 func (h *Handler) keyRows(ctx context.Context, c echo.Context, used bool) error {
-	level, err := request.Level(c.Request())
-	if err != nil {
-		return err
-	}
 	query := c.Request().URL.Query()
 	limit, err := request.PageLimit(query)
 	if err != nil {
@@ -214,7 +202,7 @@ func (h *Handler) keyRows(ctx context.Context, c echo.Context, used bool) error 
 		}
 	}
 	name := request.PathParam(c, "name")
-	rows, err := h.node.KeyRows(ctx, level, used, name, from, limit+1) // one more shows whether there is a next page
+	rows, err := h.Node.KeyRows(ctx, request.Level(c), used, name, from, limit+1) // one more shows whether there is a next page
 	if err != nil {
 		return err
 	}

@@ -88,7 +88,7 @@ func (l *Rate) Take(client Client, now time.Time) (ok bool, wait int) {
 	return false, l.wait(limiter.TokensAt(now))
 }
 
-// Peek is take without spending a token.
+// Peek is Take without spending a token.
 func (l *Rate) Peek(client Client, now time.Time) (ok bool, wait int) {
 	limiter := l.find(client, false)
 	if limiter == nil {

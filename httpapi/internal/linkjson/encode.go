@@ -49,15 +49,9 @@ func New(own *site.Site, r *http.Request, key string, link *pb.Link) Link {
 		Title: link.GetTitle(), Tags: link.GetTags(), Version: link.GetVersion(),
 	}
 	j.Domain, j.Key = fsm.SplitID(key)
-	if link.GetUpdatedAt() != 0 {
-		j.UpdatedAt = strictjson.FormatTime(link.GetUpdatedAt())
-	}
-	if link.GetExpiresAt() != 0 {
-		j.ExpiresAt = strictjson.FormatTime(link.GetExpiresAt())
-	}
-	if link.GetNotBefore() != 0 {
-		j.NotBefore = strictjson.FormatTime(link.GetNotBefore())
-	}
+	j.UpdatedAt = strictjson.OptionalTime(link.GetUpdatedAt())
+	j.ExpiresAt = strictjson.OptionalTime(link.GetExpiresAt())
+	j.NotBefore = strictjson.OptionalTime(link.GetNotBefore())
 	j.Owner, j.Forward = link.GetOwner(), link.GetForwardQuery()
 	j.Rules, j.HasPassword = newRulesJSON(link.GetRules()), link.GetPasswordHash() != ""
 	if j.MaxVisits = link.GetMaxVisits(); j.MaxVisits != 0 {

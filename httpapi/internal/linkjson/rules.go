@@ -28,14 +28,8 @@ type ruleJSON struct {
 
 func newRulesJSON(list []*pb.Rule) (all []ruleJSON) {
 	for _, r := range list {
-		j := ruleJSON{URL: r.Url, Device: r.Device, Languages: r.Languages, Countries: r.Countries, Query: r.Query}
-		if r.From != 0 {
-			j.From = strictjson.FormatTime(r.From)
-		}
-		if r.Before != 0 {
-			j.Before = strictjson.FormatTime(r.Before)
-		}
-		all = append(all, j)
+		all = append(all, ruleJSON{URL: r.Url, Device: r.Device, Languages: r.Languages, Countries: r.Countries, Query: r.Query,
+			From: strictjson.OptionalTime(r.From), Before: strictjson.OptionalTime(r.Before)})
 	}
 	return all
 }

@@ -3,6 +3,7 @@ package links
 import (
 	"bytes"
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strconv"
@@ -11,6 +12,8 @@ import (
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
@@ -39,13 +42,13 @@ func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
 	default:
 		return problem.UnsupportedMediaType.Errorf("want application/x-ndjson")
 	}
-	release, err := h.limits.Batches.Take(ctx, h.access.Client(c))
+	release, err := h.Batches.Take(ctx, h.Access.Client(c))
 	if err != nil {
 		return err
 	}
 	defer release()
 	b, err := h.readBatch(c)
-	isRepeat := func(r cluster.CreateRequest) bool { return h.access.IsRepeat(r.Idempotency) }
+	isRepeat := func(r cluster.CreateRequest) bool { return h.Access.IsRepeat(r.Idempotency) }
 	if missing := access.MissingDomain(c); missing != nil && (err != nil || !slices.ContainsFunc(b.requests, isRepeat)) {
 		return missing
 	}
@@ -57,7 +60,7 @@ func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
 	}
 	var outcomes []cluster.Outcome
 	if len(b.requests) > 0 {
-		outcomes = h.node.CreateLinks(ctx, b.requests)
+		outcomes = h.Node.CreateLinks(ctx, b.requests)
 	}
 	if len(outcomes) != len(b.requests) {
 		return errOutcomes
@@ -72,8 +75,8 @@ func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	size := int64(buf.Len())
-	defer h.limits.Unread.Add(-size)
-	if h.limits.Unread.Add(size) { // below the budget, a slow reader keeps no slot
+	defer h.Unread.Add(-size)
+	if h.Unread.Add(size) { // below the budget, a slow reader keeps no slot
 		release()
 	}
 	respond.DeadlineOf(c).Within(answerGrace + time.Duration(size)*time.Second/request.BodyRate)
@@ -97,18 +100,18 @@ func (h *Handler) readBatch(c echo.Context) (*batch, error) {
 	err = readLines(request.PacedBody(c, body), func(l line) {
 		req, own := cluster.CreateRequest{}, ""
 		if l.err == nil {
-			req.Create, l.err = linkjson.DecodeCreate(h.site, l.data, r, strictjson.String("idempotency_key", &own))
+			req.Create, l.err = linkjson.DecodeCreate(h.Site, l.data, r, strictjson.String("idempotency_key", &own))
 			lineKey := own
 			if own == "" && key != "" {
 				lineKey = key + "#" + strconv.Itoa(len(b.faults)+1)
 			}
 			req.Idempotency = access.LineIdempotency(r, by.Owner, lineKey, access.WithDomain(c, l.data))
 		}
-		if l.err != nil && h.access.IsRepeat(req.Idempotency) {
-			req.Create, l.err = linkjson.DecodeCreate(h.site, l.data, site.AsRepeat(r), strictjson.String("idempotency_key", &own))
+		if l.err != nil && h.Access.IsRepeat(req.Idempotency) {
+			req.Create, l.err = linkjson.DecodeCreate(h.Site, l.data, site.AsRepeat(r), strictjson.String("idempotency_key", &own))
 		}
 		if l.err == nil {
-			req.Create.Domain, l.err = h.access.DomainOfNew(c, req.Create.Domain)
+			req.Create.Domain, l.err = h.Access.DomainOfNew(c, req.Create.Domain)
 		}
 		if l.err == nil && own != "" {
 			l.err = request.CheckIdempotencyKey(own)
@@ -177,12 +180,12 @@ func (h *Handler) writeBatch(buf *bytes.Buffer, r *http.Request, b *batch, outco
 		}
 		p := request.Problem(r, fault)
 		if p.Kind == problem.Internal {
-			h.log.Error("a line of a batch failed", "line", i+1, "error", fault)
+			h.Log.Error("a line of a batch failed", "line", i+1, "error", fault)
 		}
 		answer := p.Body()
 		answer.Line = i + 1
 		if before.link != nil {
-			answer.Link = linkjson.New(h.site, r, before.key, before.link)
+			answer.Link = linkjson.New(h.Site, r, before.key, before.link)
 		}
 		if err := strictjson.Encode(buf, answer); err != nil {
 			return err
@@ -191,12 +194,81 @@ func (h *Handler) writeBatch(buf *bytes.Buffer, r *http.Request, b *batch, outco
 	return nil
 }
 
+// replayJSON is added to a link that is shown as it was created.
+type replayJSON struct {
+	Replay string `json:"replay"`
+}
+
 func (h *Handler) appendCreated(buf *bytes.Buffer, r *http.Request, outcome cluster.Outcome, replay string) error {
 	if replay == "" {
-		return linkjson.Append(h.site, buf, r, outcome.Key, outcome.Link)
+		return linkjson.Append(h.Site, buf, r, outcome.Key, outcome.Link)
 	}
 	return strictjson.Encode(buf, struct {
 		linkjson.Link
 		replayJSON
-	}{linkjson.New(h.site, r, outcome.Key, outcome.Link), replayJSON{replay}})
+	}{linkjson.New(h.Site, r, outcome.Key, outcome.Link), replayJSON{replay}})
+}
+
+// existingLink describes a link that already existed when a line of a batch asked for it. The response includes it, so
+// that a client that repeats a batch need not look up each link.
+type existingLink struct {
+	replay string // what has happened to a replayed link since its creation; "": the link is new
+	// The link with the line's alias, if it is exactly the requested one.
+	key  string
+	link *pb.Link
+}
+
+// findTimeout is how long a response waits for findExisting.
+const findTimeout = time.Second
+
+// findExisting returns the existing link for each outcome.
+func (h *Handler) findExisting(ctx context.Context, requests []cluster.CreateRequest, outcomes []cluster.Outcome) []existingLink {
+	existing := make([]existingLink, len(outcomes))
+	var keys []string
+	var of []int // the index of each key's outcome
+	for i, o := range outcomes {
+		switch {
+		case o.Err == nil && o.Replayed:
+			existing[i].replay = "unknown"
+			keys, of = append(keys, o.Key), append(of, i)
+		case errors.Is(o.Err, fsm.ErrAliasTaken):
+			keys, of = append(keys, fsm.LinkID(requests[i].Create.Domain, requests[i].Create.Alias)), append(of, i)
+		}
+	}
+	if len(keys) == 0 {
+		return existing
+	}
+	ctx, cancel := context.WithTimeout(ctx, findTimeout)
+	defer cancel()
+	err := h.Node.FindLinks(ctx, keys, func(n int, key string, link *pb.Link) {
+		if i := of[n]; outcomes[i].Err == nil {
+			existing[i].replay = fate(outcomes[i].Link, link)
+		} else if link != nil && isRequested(link, requests[i].Create) {
+			existing[i].key, existing[i].link = key, link
+		}
+	})
+	if err != nil {
+		h.Log.Debug("a batch does not say what became of earlier links", "error", err)
+	}
+	return existing
+}
+
+// fate returns what has happened to a link since its creation. now is its current row, or nil if there is none.
+func fate(created, now *pb.Link) string {
+	switch {
+	case now == nil, now.CreatedAt != created.GetCreatedAt(): // after a restore, the key may belong to another link
+		return "deleted"
+	case now.UpdatedAt != created.GetUpdatedAt():
+		return "changed"
+	}
+	return "unchanged"
+}
+
+// isRequested reports whether link is exactly what create would produce.
+func isRequested(link *pb.Link, create *pb.CreateLink) bool {
+	want := create.Link
+	return link.Url == want.Url && link.Title == want.Title && slices.Equal(link.Tags, want.Tags) &&
+		linkjson.RedirectStatus(link) == linkjson.RedirectStatus(want) && link.ForwardQuery == want.ForwardQuery &&
+		fsm.SameRules(link, want) && link.PasswordHash == want.PasswordHash &&
+		create.Ttl == 0 && link.ExpiresAt == want.ExpiresAt && link.NotBefore == want.NotBefore && link.MaxVisits == want.MaxVisits
 }

@@ -72,7 +72,7 @@ func (h *Handler) runBulk(ctx context.Context, c echo.Context, req bulkRequest, 
 
 // stepBulk runs one step.
 func (h *Handler) stepBulk(ctx context.Context, c echo.Context, request bulkRequest, action bulkAction) (*bulkStep, error) {
-	release, err := h.limits.Bulks.Take(ctx, h.access.Client(c))
+	release, err := h.Bulks.Take(ctx, h.Access.Client(c))
 	if err != nil {
 		return nil, err
 	}
@@ -135,8 +135,8 @@ func (b *bulkStep) run(ctx context.Context) error {
 }
 
 func (b *bulkStep) read(ctx context.Context, filter fsm.LinkFilter, limit int) (fsm.List, error) {
-	filter.Now = b.handler.node.Now().UnixMilli()
-	return b.handler.node.List(ctx, cluster.Linearizable, fsm.ListQuery{LinkFilter: filter, After: b.after, Limit: limit, MayScan: true})
+	filter.Now = b.handler.Node.Now().UnixMilli()
+	return b.handler.Node.List(ctx, cluster.Linearizable, fsm.ListQuery{LinkFilter: filter, After: b.after, Limit: limit, MayScan: true})
 }
 
 // choose returns the changes for one log entry, or all of the page in a dry run. next is the cursor after them.
@@ -193,14 +193,14 @@ func (b *bulkStep) propose(ctx context.Context, changes []cluster.LinkChange, ma
 
 // send deletes unconditionally while links have no versions, because bulk deletions must work during an upgrade.
 func (b *bulkStep) send(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
-	outcomes := b.handler.node.ChangeLinks(ctx, changes)
+	outcomes := b.handler.Node.ChangeLinks(ctx, changes)
 	if changes[0].Delete == nil || slices.ContainsFunc(outcomes, func(o cluster.Outcome) bool { return !errors.Is(o.Err, cluster.ErrUpgrade) }) {
 		return outcomes
 	}
 	for i, c := range changes {
 		changes[i].Delete = &pb.DeleteLink{Key: c.Delete.Key, As: b.as}
 	}
-	return b.handler.node.ChangeLinks(ctx, changes)
+	return b.handler.Node.ChangeLinks(ctx, changes)
 }
 
 // throttle pauses for as long as the work since began took. This leaves about half of the time to other

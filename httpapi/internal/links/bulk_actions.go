@@ -115,7 +115,7 @@ func (h *Handler) selectKeys(c echo.Context, r *bulkRequest, keys []string) (err
 		return problem.Invalidf("give either keys or a search for short URLs, not both")
 	}
 	for i := 0; i < len(keys) && err == nil; i++ {
-		keys[i], err = h.access.LinkID(c, keys[i])
+		keys[i], err = h.Access.LinkID(c, keys[i])
 	}
 	r.filter.Keys = keys
 	return err

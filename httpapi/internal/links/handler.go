@@ -39,25 +39,15 @@ type Node interface {
 	Age() (age time.Duration, leading bool)
 }
 
-// Limits bound the memory and the time that requests for links take.
-type Limits struct {
+// Handler serves /v1/links, /v1/tags and /v1/watch. All fields must be set. It is safe for concurrent use.
+type Handler struct {
+	Node    Node
+	Site    *site.Site
+	Access  *access.Checker
+	Stream  *stream.Hub
 	Batches *limits.Slots   // batches in memory
 	Unread  *limits.Budget  // bytes of the responses to batches that are still being sent
 	Bulks   *limits.Slots   // steps of bulk actions
 	Hashing *limits.Hashing // passwords
-}
-
-// Handler serves /v1/links, /v1/tags and /v1/watch. It is safe for concurrent use.
-type Handler struct {
-	node   Node
-	site   *site.Site
-	access *access.Checker
-	stream *stream.Hub
-	limits Limits
-	log    hclog.Logger
-}
-
-// New returns a Handler.
-func New(node Node, site *site.Site, access *access.Checker, stream *stream.Hub, limits Limits, log hclog.Logger) *Handler {
-	return &Handler{node: node, site: site, access: access, stream: stream, limits: limits, log: log}
+	Log     hclog.Logger
 }

@@ -25,12 +25,12 @@ var errOutcomes = errors.New("the node did not return one outcome per link")
 // Create is POST /v1/links.
 func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	outcome, err := h.CreateWith(ctx, c, func(body []byte, r *http.Request) (*pb.CreateLink, error) {
-		return linkjson.DecodeCreate(h.site, body, r)
+		return linkjson.DecodeCreate(h.Site, body, r)
 	})
 	if err != nil {
 		return err
 	}
-	link := linkjson.New(h.site, c.Request(), outcome.Key, outcome.Link)
+	link := linkjson.New(h.Site, c.Request(), outcome.Key, outcome.Link)
 	c.Response().Header()["Location"] = []string{weburl.Location(link.ShortURL)}
 	status := http.StatusCreated
 	if outcome.Found {
@@ -41,34 +41,37 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 
 // CreateWith creates the link that decode returns for the body.
 func (h *Handler) CreateWith(ctx context.Context, c echo.Context, decode func([]byte, *http.Request) (*pb.CreateLink, error)) (cluster.Outcome, error) {
-	body, err := request.RequireJSON(c)
+	create, body, idem, err := readChange(h, c, decode)
 	if err != nil {
 		return cluster.Outcome{}, err
 	}
-	idem, err := access.Idempotency(c, body)
-	if err != nil {
-		return cluster.Outcome{}, err
-	}
-	create, err := decode(body, c.Request())
-	if err != nil && h.access.IsRepeat(idem) {
-		create, err = decode(body, site.AsRepeat(c.Request()))
-	}
-	if err != nil {
-		return cluster.Outcome{}, err
-	}
-	if create.Domain, err = h.access.DomainOfNew(c, create.Domain); err != nil {
+	if create.Domain, err = h.Access.DomainOfNew(c, create.Domain); err != nil {
 		return cluster.Outcome{}, err
 	}
 	setOwner(create, access.Bearer(c))
 	if err := h.hashPassword(ctx, c, body, &create.Link.PasswordHash, idem); err != nil {
 		return cluster.Outcome{}, err
 	}
-	outcomes := h.node.CreateLinks(ctx, []cluster.CreateRequest{{Create: create, Idempotency: idem}})
+	outcomes := h.Node.CreateLinks(ctx, []cluster.CreateRequest{{Create: create, Idempotency: idem}})
 	if len(outcomes) != 1 {
 		return cluster.Outcome{}, errOutcomes
 	}
 	respond.MarkMutation(c.Response().Header(), outcomes[0].Index, outcomes[0].Replayed)
 	return outcomes[0], outcomes[0].Err
+}
+
+// readChange reads and decodes the body of a request that creates or changes a link.
+func readChange[T any](h *Handler, c echo.Context, decode func([]byte, *http.Request) (*T, error)) (op *T, body []byte, idem *cluster.Idempotency, err error) {
+	if body, err = request.RequireJSON(c); err != nil {
+		return nil, nil, nil, err
+	}
+	if idem, err = access.Idempotency(c, body); err != nil {
+		return nil, nil, nil, err
+	}
+	if op, err = decode(body, c.Request()); err != nil && h.Access.IsRepeat(idem) {
+		op, err = decode(body, site.AsRepeat(c.Request()))
+	}
+	return op, body, idem, err
 }
 
 // setOwner sets the owner of the new link.
@@ -82,30 +85,30 @@ func (h *Handler) Get(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	return respond.JSON(c, http.StatusOK, linkjson.New(h.site, c.Request(), key, link))
+	return respond.JSON(c, http.StatusOK, linkjson.New(h.Site, c.Request(), key, link))
 }
 
 // Find returns the link whose key is in the path.
 func (h *Handler) Find(ctx context.Context, c echo.Context) (key string, link *pb.Link, err error) {
-	level, err := request.Level(c.Request())
+	level, err := request.ParseLevel(c.Request())
 	if err != nil {
 		return "", nil, err
 	}
 	if key, err = access.PathLinkID(c); err != nil {
 		return "", nil, err
 	}
-	return h.node.Link(ctx, level, key)
+	return h.Node.Link(ctx, level, key)
 }
 
 // Update is PATCH /v1/links/{key}.
 func (h *Handler) Update(ctx context.Context, c echo.Context) error {
 	key, link, err := h.UpdateWith(ctx, c, func(body []byte, r *http.Request) (*pb.UpdateLink, error) {
-		return linkjson.DecodeUpdate(h.site, body, r)
+		return linkjson.DecodeUpdate(h.Site, body, r)
 	})
 	if err != nil {
 		return err
 	}
-	return respond.JSON(c, http.StatusOK, linkjson.New(h.site, c.Request(), key, link))
+	return respond.JSON(c, http.StatusOK, linkjson.New(h.Site, c.Request(), key, link))
 }
 
 // UpdateWith applies the changes that decode returns for the body. If decode returns nil, it only looks up the
@@ -114,29 +117,18 @@ func (h *Handler) UpdateWith(ctx context.Context, c echo.Context, decode func([]
 	if key, err = access.PathLinkID(c); err != nil {
 		return "", nil, err
 	}
-	body, err := request.RequireJSON(c)
-	if err != nil {
-		return "", nil, err
-	}
-	idem, err := access.Idempotency(c, body)
-	if err != nil {
-		return "", nil, err
-	}
-	update, err := decode(body, c.Request())
-	if err != nil && h.access.IsRepeat(idem) {
-		update, err = decode(body, site.AsRepeat(c.Request()))
-	}
+	update, body, idem, err := readChange(h, c, decode)
 	if err != nil {
 		return "", nil, err
 	}
 	if update == nil {
-		return h.node.Link(ctx, cluster.Linearizable, key)
+		return h.Node.Link(ctx, cluster.Linearizable, key)
 	}
 	if err := h.hashPassword(ctx, c, body, update.PasswordHash, idem); err != nil {
 		return "", nil, err
 	}
 	update.Key, update.As = key, access.Actor(c)
-	outcome := h.node.UpdateLink(ctx, update, idem)
+	outcome := h.Node.UpdateLink(ctx, update, idem)
 	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
 	return outcome.Key, outcome.Link, outcome.Err
 }
@@ -154,11 +146,11 @@ func (h *Handler) Delete(ctx context.Context, c echo.Context) error {
 	}
 	var outcome cluster.Outcome
 	if !c.QueryParams().Has("if_version") {
-		outcome = h.node.DeleteLink(ctx, access.Actor(c), key, idem)
+		outcome = h.Node.DeleteLink(ctx, access.Actor(c), key, idem)
 	} else if version, err := strconv.ParseUint(condition, 10, 64); err != nil {
 		return problem.Invalidf("if_version %.40q: want %s", condition, linkjson.WantVersion)
 	} else {
-		outcome = h.node.ChangeLinks(ctx, []cluster.LinkChange{{Delete: &pb.DeleteLink{Key: key, As: access.Actor(c), IfVersion: &version}, Idempotency: idem}})[0]
+		outcome = h.Node.ChangeLinks(ctx, []cluster.LinkChange{{Delete: &pb.DeleteLink{Key: key, As: access.Actor(c), IfVersion: &version}, Idempotency: idem}})[0]
 	}
 	return respond.Deleted(c, outcome)
 }

@@ -40,7 +40,7 @@ func (h *Handler) hashPassword(ctx context.Context, c echo.Context, body []byte,
 		sum := sha256.Sum256(append(access.Fingerprint(r, rest), idem.Key...))
 		copy(salt[:], sum[:])
 	}
-	if err := h.limits.Hashing.Run(ctx, h.access.Client(c), func() { *hash = password.Hash(text, salt) }); err != nil {
+	if err := h.Hashing.Run(ctx, h.Access.Client(c), func() { *hash = password.Hash(text, salt) }); err != nil {
 		return err
 	}
 	if idem != nil {

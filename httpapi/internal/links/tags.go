@@ -30,10 +30,6 @@ type tagPageJSON struct {
 
 // ListTags is GET /v1/tags.
 func (h *Handler) ListTags(ctx context.Context, c echo.Context) error {
-	level, err := request.Level(c.Request())
-	if err != nil {
-		return err
-	}
 	query := c.Request().URL.Query()
 	limit, err := request.PageLimit(query)
 	if err = cmp.Or(err, checkCondition("q", filterParams(query).text)); err != nil {
@@ -43,7 +39,7 @@ func (h *Handler) ListTags(ctx context.Context, c echo.Context) error {
 	if err != nil || len(after) > linkjson.MaxTag*utf8.UTFMax {
 		return request.ErrCursor
 	}
-	counts, next, err := h.node.TagCounts(ctx, level, fsm.TagQuery{Domain: access.Domain(c), After: string(after), Limit: limit, Text: query.Get("q")})
+	counts, next, err := h.Node.TagCounts(ctx, request.Level(c), fsm.TagQuery{Domain: access.Domain(c), After: string(after), Limit: limit, Text: query.Get("q")})
 	if err != nil {
 		return err
 	}

@@ -28,16 +28,16 @@ func (h *Handler) Watch(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	leave, err := h.stream.Enter(c)
+	leave, err := h.Stream.Enter(c)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	watch, err := h.node.WatchLinks(ctx, after)
+	watch, err := h.Node.WatchLinks(ctx, after)
 	if err != nil {
 		return err
 	}
-	stream := h.stream.Begin(c)
+	stream := h.Stream.Begin(c)
 	if stream == nil {
 		return nil
 	}
@@ -57,7 +57,7 @@ func (h *Handler) Watch(ctx context.Context, c echo.Context) error {
 		case err != nil:
 			p := problem.From(err)
 			if p.Kind == problem.Internal {
-				h.log.Error("watch failed", "after", watch.After(), "error", err)
+				h.Log.Error("watch failed", "after", watch.After(), "error", err)
 			}
 			out.WriteString("event: gone\ndata: ")
 			_ = strictjson.Encode(out, p.Body())
@@ -113,7 +113,7 @@ func (h *Handler) appendChange(out *bytes.Buffer, r *http.Request, change fsm.Ch
 	beginEvent(out, change.ID, eventNames[change.Kind])
 	var err error
 	if change.Link != nil {
-		err = linkjson.Append(h.site, out, r, change.Key, change.Link)
+		err = linkjson.Append(h.Site, out, r, change.Key, change.Link)
 	} else {
 		domain, key := fsm.SplitID(change.Key)
 		err = strictjson.Encode(out, struct {
@@ -128,7 +128,7 @@ func (h *Handler) appendChange(out *bytes.Buffer, r *http.Request, change fsm.Ch
 
 func (h *Handler) appendIndex(out *bytes.Buffer, at fsm.ChangeID) {
 	beginEvent(out, at, "index")
-	age, _ := h.node.Age()
+	age, _ := h.Node.Age()
 	_ = strictjson.Encode(out, struct {
 		Index uint64 `json:"index"`
 		Age   int64  `json:"age_ms"`

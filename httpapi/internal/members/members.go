@@ -133,24 +133,26 @@ func isNodeID(id string) bool {
 	return id != "" && len(id) <= 64 && strings.Trim(id, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz._-") == ""
 }
 
+// changedNode returns the id in the path of an idempotent change. It checks an Idempotency-Key but does not use it.
+func changedNode(c echo.Context) (id string, err error) {
+	_, err = request.IdempotencyKey(c.Request().Header)
+	if id = request.PathParam(c, "id"); err == nil && !isNodeID(id) {
+		err = problem.NodeNotFound.Errorf("%.80q", id)
+	}
+	return id, err
+}
+
 // Remove is DELETE /v1/cluster/nodes/{id}[?force=true].
 func (h *Handler) Remove(ctx context.Context, c echo.Context) error {
-	if _, err := request.IdempotencyKey(c.Request().Header); err != nil {
+	id, err := changedNode(c)
+	if err != nil {
 		return err
 	}
-	id := request.PathParam(c, "id")
-	if !isNodeID(id) {
-		return problem.NodeNotFound.Errorf("%.80q", id)
+	force := c.QueryParam("force")
+	if force != "" && force != "true" && force != "false" {
+		return problem.Invalidf("force %.40q: want true or false", force)
 	}
-	force := false
-	switch given := c.QueryParam("force"); given {
-	case "", "false":
-	case "true":
-		force = true
-	default:
-		return problem.Invalidf("force %.40q: want true or false", given)
-	}
-	if err := h.node.Remove(ctx, id, force); err != nil {
+	if err := h.node.Remove(ctx, id, force == "true"); err != nil {
 		return err
 	}
 	return c.NoContent(http.StatusNoContent)
@@ -158,12 +160,9 @@ func (h *Handler) Remove(ctx context.Context, c echo.Context) error {
 
 // Readmit is POST /v1/cluster/nodes/{id}/readmit.
 func (h *Handler) Readmit(ctx context.Context, c echo.Context) error {
-	if _, err := request.IdempotencyKey(c.Request().Header); err != nil {
+	id, err := changedNode(c)
+	if err != nil {
 		return err
-	}
-	id := request.PathParam(c, "id")
-	if !isNodeID(id) {
-		return problem.NodeNotFound.Errorf("%.80q", id)
 	}
 	if err := h.node.Readmit(ctx, id); err != nil {
 		return err

@@ -76,7 +76,7 @@ func New(registry *prometheus.Registry, version string) (*Set, error) {
 	return m, nil
 }
 
-// Route are the metrics of one route. Each status class is created on first use; afterwards, observe
+// Route are the metrics of one route. Each status class is created on first use; afterwards, Observe
 // does not allocate.
 type Route struct {
 	all           *Set

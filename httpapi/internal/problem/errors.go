@@ -101,20 +101,16 @@ func (r errorRow) detail(err error) string {
 
 // From returns the problem for err, of Internal if the error is unknown.
 func From(err error) *Error {
-	var p *Error
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*Error](err); ok {
 		return p
 	}
-	var unknown *cluster.UnknownOutcomeError
-	if errors.As(err, &unknown) {
+	if unknown, ok := errors.AsType[*cluster.UnknownOutcomeError](err); ok {
 		return &Error{Kind: OutcomeUnknown, Detail: err.Error(), request: unknown.Request}
 	}
-	var index *fsm.IndexError
-	if errors.As(err, &index) {
+	if index, ok := errors.AsType[*fsm.IndexError](err); ok {
 		return &Error{Kind: IndexBuilding, Detail: errorRow{fsm.ErrIndexBuilding, IndexBuilding}.detail(err), percent: &index.Percent}
 	}
-	var tooLarge *http.MaxBytesError
-	if errors.As(err, &tooLarge) {
+	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return BodyTooLarge.Errorf("at most %d bytes", tooLarge.Limit)
 	}
 	for _, row := range errorTable {

@@ -18,7 +18,6 @@ type Error struct {
 	request string // id of a request with an unknown outcome
 	Wait    int    // seconds until the client may retry; 0: unknown
 	percent *int   // of an index that is being built
-
 }
 
 func (p *Error) Error() string { return p.Kind.Code + ": " + p.Detail }
@@ -31,13 +30,8 @@ func (p *Error) About(member string) *Error {
 
 // Body returns the body of the response.
 func (p *Error) Body() Body {
-	return Body{
-		Type:   p.Kind.URI,
-		Title:  p.Kind.Title,
-		Status: p.Kind.Status,
-		Detail: p.Detail,
-		Code:   p.Kind.Code, Request: p.request, Percent: p.percent,
-	}
+	return Body{Type: p.Kind.URI, Title: p.Kind.Title, Status: p.Kind.Status, Code: p.Kind.Code,
+		Detail: p.Detail, Request: p.request, Percent: p.percent}
 }
 
 // Invalidf returns a problem of the most common kind, InvalidRequest.

@@ -30,20 +30,20 @@ func isResolving(r *http.Request) bool {
 func (h *Handler) visitedDomain(ctx context.Context, c echo.Context, set *fsm.DomainSet) (string, error) {
 	r := c.Request()
 	if r.URL.RawQuery != "" && strings.HasPrefix(c.Path(), "/:key/qr") && c.QueryParam("domain") != "" {
-		return h.site.DomainName(r, c.QueryParam("domain"))
+		return h.Site.DomainName(r, c.QueryParam("domain"))
 	}
 	if !isResolving(r) {
-		return h.site.HostDomain(c, set), nil
+		return h.Site.HostDomain(c, set), nil
 	}
 	if set != nil {
 		respond.KeepPrivate(c)
 	}
 	if named := r.Header.Get("X-Kgs-Domain"); named != "" {
 		c.Response().Header().Set("X-Kgs-Domain", named) // older nodes ignore the header
-		return h.site.DomainName(r, named)
+		return h.Site.DomainName(r, named)
 	}
 	if token := access.Token(r.Header); token != "" && set != nil {
-		err := h.access.Check(ctx, c, pb.Role_READ) // a revoked token must not fall back to the default domain
+		err := h.Access.Check(ctx, c, pb.Role_READ) // a revoked token must not fall back to the default domain
 		return access.Bearer(c).Domain, err
 	}
 	return "", nil
@@ -74,7 +74,7 @@ func (h *Handler) SendElsewhere(c echo.Context, why *problem.Kind) bool {
 	if set == nil || request.IsMutation(r) || paths.IsAPI(r.URL.Path) || isResolving(r) {
 		return false
 	}
-	row := set.Get(cmp.Or(h.site.HostDomain(c, set), fsm.DefaultDomain))
+	row := set.Get(cmp.Or(h.Site.HostDomain(c, set), fsm.DefaultDomain))
 	switch {
 	case why == problem.NotFound:
 		return sendTo(c, row.GetUnknownPathUrl())
@@ -88,7 +88,7 @@ func (h *Handler) SendElsewhere(c echo.Context, why *problem.Kind) bool {
 // redirects browsers. Other domains do not lead visitors to the web page.
 func (h *Handler) serveDomainRoot(c echo.Context) (handled bool, err error) {
 	set, byBrowser := h.node.DomainSet(), request.PrefersPage(c.Request().Header)
-	domain := h.site.HostDomain(c, set)
+	domain := h.Site.HostDomain(c, set)
 	switch {
 	case domain == "":
 		return byBrowser && sendTo(c, set.Get(fsm.DefaultDomain).GetRootUrl()), nil
@@ -119,10 +119,10 @@ func (h *Handler) Root(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	if !request.PrefersPage(c.Request().Header) {
-		return h.health.RedirectsReady(ctx, c)
+		return h.Health.RedirectsReady(ctx, c)
 	}
 	to := "ui/"
-	if path, _, _ := strings.Cut(c.Request().RequestURI, "?"); h.site.Prefix() != "" && !strings.HasSuffix(path, "/") { // "/go"
+	if path, _, _ := strings.Cut(c.Request().RequestURI, "?"); h.Site.Prefix() != "" && !strings.HasSuffix(path, "/") { // "/go"
 		to = path[strings.LastIndexByte(path, '/')+1:] + "/ui/"
 	}
 	header["Location"] = []string{to}

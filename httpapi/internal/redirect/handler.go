@@ -49,22 +49,13 @@ type Config struct {
 
 // Handler serves the public routes below a link's key, and /. It is safe for concurrent use.
 type Handler struct {
+	Config
 	node       Node
-	site       *site.Site
-	access     *access.Checker
-	health     *health.Handler
-	visits     *visits.Counter
-	hashing    *limits.Hashing
-	metrics    *metrics.Set
-	drain      *conns.Drain
 	missLimits *limits.Rate // nil: none
 	guesses    guesses
 }
 
 // New returns a Handler.
 func New(node Node, c Config) *Handler {
-	return &Handler{
-		node: node, site: c.Site, access: c.Access, health: c.Health, visits: c.Visits, hashing: c.Hashing,
-		metrics: c.Metrics, drain: c.Drain, missLimits: limits.NewRate(c.MissLimit, missBurst), guesses: newGuesses(),
-	}
+	return &Handler{Config: c, node: node, missLimits: limits.NewRate(c.MissLimit, missBurst), guesses: newGuesses()}
 }

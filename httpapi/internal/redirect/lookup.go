@@ -42,7 +42,7 @@ func (h *Handler) lookUp(ctx context.Context, c echo.Context, key string, isVisi
 	}
 	if err != nil && errors.Is(err, fsm.ErrLinkNotFound) {
 		if h.missLimits != nil {
-			h.missLimits.Charge(limits.ClientAt(h.site.ClientAddress(c.Request())), time.Now())
+			h.missLimits.Charge(limits.ClientAt(h.Site.ClientAddress(c.Request())), time.Now())
 		}
 		h.countMiss(c.Request(), at)
 	}
@@ -63,7 +63,7 @@ func (h *Handler) checkLimits(ctx context.Context, key string, link *pb.Link, is
 	if err := fsm.Unusable(link, h.node.Now().UnixMilli()); err != nil {
 		return nil, fmt.Errorf("%w: %s", err, fsm.LinkName(key))
 	}
-	if link.MaxVisits == 0 || !isVisit || link.PasswordHash != "" || h.visits.IsUninvited(r) {
+	if link.MaxVisits == 0 || !isVisit || link.PasswordHash != "" || h.Visits.IsUninvited(r) {
 		return link, nil
 	}
 	outcome := h.node.VisitLink(ctx, key)
@@ -94,16 +94,16 @@ const missBurst = 10 * time.Second
 //
 // Paths that cannot be a key, such as /wp-login.php, reveal nothing. They are neither charged nor refused.
 func (h *Handler) limitMisses(r *http.Request) error {
-	ok, wait := h.missLimits.Peek(limits.ClientAt(h.site.ClientAddress(r)), time.Now())
+	ok, wait := h.missLimits.Peek(limits.ClientAt(h.Site.ClientAddress(r)), time.Now())
 	if ok {
 		return nil
 	}
-	h.metrics.LimitedMisses.Inc()
+	h.Metrics.LimitedMisses.Inc()
 	return problem.RateLimited(wait, "this address has requested too many keys without a link; it may request %v per second", h.missLimits.PerSecond())
 }
 
 // countMiss counts a request for a link ID that has no link.
 func (h *Handler) countMiss(r *http.Request, id string) {
 	domain, _ := fsm.SplitID(id)
-	h.visits.CountMiss(domain, r.Header, h.site.Country(r), h.node.Now())
+	h.Visits.CountMiss(domain, r.Header, h.Site.Country(r), h.node.Now())
 }

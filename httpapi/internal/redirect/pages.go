@@ -86,7 +86,7 @@ func (h *Handler) preview(ctx context.Context, c echo.Context, key string) error
 func (h *Handler) showPreview(c echo.Context, id string, link *pb.Link) error {
 	r := c.Request()
 	_, key := fsm.SplitID(id)
-	page := newPreviewPage(h.site.ShortURL(r, id), key, h.destination(r, link), link)
+	page := newPreviewPage(h.Site.ShortURL(r, id), key, h.destination(r, link), link)
 	if path, _, _ := strings.Cut(r.RequestURI, "?"); strings.HasSuffix(path, "/") {
 		page.Key = "../" + key
 	}

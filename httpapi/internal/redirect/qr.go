@@ -61,7 +61,7 @@ func (h *Handler) drawQR(ctx context.Context, c echo.Context, query url.Values) 
 	if key, _, err = h.lookUp(ctx, c, key, false); err != nil {
 		return err
 	}
-	short := h.site.ShortURL(r, key)
+	short := h.Site.ShortURL(r, key)
 	etag := respond.ETag(fmt.Appendf(nil, "%d %s %d %s", qrDrawings, contentType[0], size, short))
 	header := c.Response().Header()
 	header["X-Content-Type-Options"] = respond.NoSniff
@@ -85,16 +85,13 @@ func (h *Handler) drawQR(ctx context.Context, c echo.Context, query url.Values) 
 type qrDraw func(buf *bytes.Buffer, code *qr.Code, size int) error
 
 func qrQuery(query url.Values) (draw qrDraw, contentType []string, size int, err error) {
-	switch query.Get("format") {
-	case "png":
+	switch format := query.Get("format"); {
+	case format == "png" || !query.Has("format"):
 		draw, contentType = drawPNG, []string{"image/png"}
-	case "svg":
+	case format == "svg":
 		draw, contentType = drawSVG, []string{"image/svg+xml"}
 	default:
-		if query.Has("format") {
-			return nil, nil, 0, problem.Invalidf("format: want png or svg")
-		}
-		draw, contentType = drawPNG, []string{"image/png"}
+		return nil, nil, 0, problem.Invalidf("format: want png or svg")
 	}
 	size = defaultQR
 	if query.Has("size") {

@@ -49,7 +49,7 @@ func (h *Handler) Follow(ctx context.Context, c echo.Context) error {
 	isVisit := r.Method != http.MethodHead
 	key, link, err := h.lookUp(ctx, c, key, isVisit)
 	if err != nil {
-		if r.URL.Path == h.site.Prefix() && errors.Is(err, fsm.ErrLinkNotFound) {
+		if r.URL.Path == h.Site.Prefix() && errors.Is(err, fsm.ErrLinkNotFound) {
 			return h.Root(ctx, c)
 		}
 		return err
@@ -58,14 +58,14 @@ func (h *Handler) Follow(ctx context.Context, c echo.Context) error {
 		return askPassword(r, key)
 	}
 	if isVisit {
-		h.visits.Count(key, r.Header, h.site.Country(r), h.node.Now())
+		h.Visits.Count(key, r.Header, h.Site.Country(r), h.node.Now())
 	}
-	if isVisit && link.MaxVisits != 0 && h.visits.IsUninvited(r) {
+	if isVisit && link.MaxVisits != 0 && h.Visits.IsUninvited(r) {
 		return h.deferVisit(c, key, link)
 	}
 	status := linkjson.RedirectStatus(link)
 	header := c.Response().Header()
-	if isVisit || link.MaxVisits == 0 || h.access.MayRead(ctx, c, key) {
+	if isVisit || link.MaxVisits == 0 || h.Access.MayRead(ctx, c, key) {
 		target := h.destination(r, link)
 		header["Location"] = []string{weburl.Location(passQuery(r, link, target))}
 		if !isVisit && !weburl.IsURI(target) { // for client.Resolve
@@ -75,7 +75,7 @@ func (h *Handler) Follow(ctx context.Context, c echo.Context) error {
 	setCaching(header, link, status)
 	c.Response().WriteHeader(status)
 	if request.IsMutation(r) {
-		request.DiscardBody(c, h.drain)
+		request.DiscardBody(c, h.Drain)
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func passQuery(r *http.Request, link *pb.Link, target string) string {
 // destination returns the URL of the first rule that applies to the request, or else that of the link.
 func (h *Handler) destination(r *http.Request, link *pb.Link) string {
 	if len(link.Rules) > 0 {
-		if rule := rules.First(link.Rules, r, h.node.Now().UnixMilli(), h.site.Country); rule != nil {
+		if rule := rules.First(link.Rules, r, h.node.Now().UnixMilli(), h.Site.Country); rule != nil {
 			return rule.Url
 		}
 	}

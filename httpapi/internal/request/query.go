@@ -21,8 +21,14 @@ const (
 	MaxFilter   = 256  // bytes of a search
 )
 
-// Level parses the consistency parameter of a GET.
-func Level(r *http.Request) (cluster.Level, error) {
+// Level returns the consistency parameter of a request under /v1, where the router has checked it.
+func Level(c echo.Context) cluster.Level {
+	level, _ := ParseLevel(c.Request())
+	return level
+}
+
+// ParseLevel parses the consistency parameter of a GET.
+func ParseLevel(r *http.Request) (cluster.Level, error) {
 	if r.URL.RawQuery == "" {
 		return cluster.Linearizable, nil
 	}

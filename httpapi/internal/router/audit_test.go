@@ -23,7 +23,7 @@ func TestAnAnswerThatBreaksOffIsLogged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rt := &Router{node: noMachine{}, site: own, auditLog: hclog.New(&hclog.LoggerOptions{Output: &log})}
+	rt := &Router{node: noMachine{}, Config: Config{Site: own, AuditLog: hclog.New(&hclog.LoggerOptions{Output: &log})}}
 	for _, handler := range []Handler{
 		func(context.Context, echo.Context) error { panic(http.ErrAbortHandler) },
 		func(_ context.Context, c echo.Context) error {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -47,8 +46,8 @@ func (r Route) isAudited() bool {
 	return r.Role == pb.Role_ADMIN && (r.Method != http.MethodGet || r.Path == "/v1/cluster/snapshot")
 }
 
-// checkQuery refuses parameters that a route under /v1 would otherwise ignore. Bodies are decoded just as
-// strictly.
+// checkQuery refuses parameters that a route under /v1 would otherwise ignore, because that would change the meaning
+// of the request. Bodies are decoded just as strictly.
 func (r Route) checkQuery(req *http.Request) error {
 	if req.URL.RawQuery == "" || !strings.HasPrefix(r.Path, "/v1/") {
 		return nil
@@ -57,37 +56,27 @@ func (r Route) checkQuery(req *http.Request) error {
 	if r.Reach >= access.OneDomain {
 		names = append(names, "domain")
 	}
-	query, err := readParams(req, names...)
+	if !request.IsMutation(req) {
+		names = append(names, "consistency")
+	}
+	query, err := request.Query(req)
 	if err != nil {
 		return err
 	}
-	for _, name := range slices.Sorted(maps.Keys(query)) {
+	given, known := slices.Sorted(maps.Keys(query)), "this route has none"
+	if len(names) > 0 {
+		known = "want " + strings.Join(names, ", ")
+	}
+	for _, name := range given {
+		if !slices.Contains(names, name) {
+			return problem.Invalidf("unknown parameter %.80q: %s", name, known).About(strings.TrimSuffix(name, "[]"))
+		}
+	}
+	for _, name := range given {
 		if len(query[name]) > 1 && name != "floor" && name != "tag" {
 			return problem.Invalidf("parameter %s is given twice", name)
 		}
 	}
-	_, err = request.Level(req) // also for routes that always return this node's view
+	_, err = request.ParseLevel(req) // also for routes that always return this node's view
 	return err
-}
-
-// readParams parses the query. It refuses unknown parameters and invalid escapes, because ignoring them would
-// change the meaning of the request.
-func readParams(r *http.Request, names ...string) (url.Values, error) {
-	if !request.IsMutation(r) {
-		names = append(names, "consistency")
-	}
-	query, err := request.Query(r)
-	if err != nil {
-		return nil, err
-	}
-	known := "this route has none"
-	if len(names) > 0 {
-		known = "want " + strings.Join(names, ", ")
-	}
-	for _, name := range slices.Sorted(maps.Keys(query)) {
-		if !slices.Contains(names, name) {
-			return nil, problem.Invalidf("unknown parameter %.80q: %s", name, known).About(strings.TrimSuffix(name, "[]"))
-		}
-	}
-	return query, nil
 }

@@ -49,16 +49,10 @@ type Config struct {
 
 // Router is the http.Handler for a table of routes. It is safe for concurrent use.
 type Router struct {
-	node          Node
-	site          *site.Site
-	access        *access.Checker
-	redirect      *redirect.Handler
-	metrics       *metrics.Set
-	drain         *conns.Drain
-	tracer        trace.Tracer
-	log, auditLog hclog.Logger
-	prefix        string   // the path of the base URL, such as "/go"
-	belowPrefix   []string // see routesBelow
+	Config
+	node        Node
+	prefix      string   // the path of the base URL, such as "/go"
+	belowPrefix []string // see routesBelow
 
 	// The API and the keys have a router each. A common one would treat GET /v1/keys, which is an invalid method, as a
 	// redirect for the key "v1/keys".
@@ -67,10 +61,7 @@ type Router struct {
 
 // New returns a Router.
 func New(node Node, routes []Route, c Config) *Router {
-	rt := &Router{
-		node: node, site: c.Site, access: c.Access, redirect: c.Redirect, metrics: c.Metrics, drain: c.Drain,
-		tracer: c.Tracer, log: c.Log, auditLog: c.AuditLog, prefix: c.Site.Prefix(),
-	}
+	rt := &Router{Config: c, node: node, prefix: c.Site.Prefix()}
 	var api, keys []Route
 	for _, r := range routes {
 		if paths.IsAPI(r.Path) {
@@ -80,7 +71,7 @@ func New(node Node, routes []Route, c Config) *Router {
 		}
 	}
 	rt.belowPrefix = routesBelow(rt.prefix, api)
-	unrouted := rt.metrics.ForRoute("", "none")
+	unrouted := rt.Metrics.ForRoute("", "none")
 	rt.api, rt.keys = rt.newEcho(api, unrouted), rt.newEcho(keys, unrouted)
 	if len(c.CORSOrigins) > 0 {
 		rt.api.Pre(middleware.CORSWithConfig(cors(c.CORSOrigins)))

@@ -63,15 +63,15 @@ func sameDepth(c echo.Context) bool {
 
 // wrap adds what all routes have in common to a handler.
 func (rt *Router) wrap(method string, r Route) echo.HandlerFunc {
-	metrics := rt.metrics.ForRoute(method, r.Path)
-	tracer := rt.tracer
+	metrics := rt.Metrics.ForRoute(method, r.Path)
+	tracer := rt.Tracer
 	if !r.isTraced() {
 		tracer = nil
 	}
 	return func(c echo.Context) error {
 		start := time.Now()
-		rt.metrics.Running.Inc()
-		defer rt.metrics.Running.Dec()
+		rt.Metrics.Running.Inc()
+		defer rt.Metrics.Running.Dec()
 		span := identify(c, tracer, method, r.Path)
 		if span != nil {
 			defer func() { endSpan(span, c.Response().Status) }()
@@ -103,13 +103,13 @@ func (rt *Router) call(c echo.Context, start time.Time, to Route) (err error) {
 				panic(fault)
 			}
 			if c.Response().Committed { // a partial response must not look complete
-				rt.log.Error("panic", "path", loggedPath(r), "error", fault, "stack", string(debug.Stack()))
+				rt.Log.Error("panic", "path", loggedPath(r), "error", fault, "stack", string(debug.Stack()))
 				panic(http.ErrAbortHandler)
 			}
 			err = fmt.Errorf("panic: %v\n%s", fault, debug.Stack())
 		}
 	}()
-	if err := rt.access.Admit(ctx, c, to.Role, to.IsLimited()); err != nil {
+	if err := rt.Access.Admit(ctx, c, to.Role, to.IsLimited()); err != nil {
 		return err
 	}
 	if err := to.checkQuery(r); err != nil {
@@ -117,7 +117,7 @@ func (rt *Router) call(c echo.Context, start time.Time, to Route) (err error) {
 	}
 	if !to.IsPublic() { // protected responses must not be cached
 		c.Response().Header()["Cache-Control"] = respond.NoStore
-		if err := rt.access.EnterDomain(ctx, c, to.Reach); err != nil {
+		if err := rt.Access.EnterDomain(ctx, c, to.Reach); err != nil {
 			return err
 		}
 	}
@@ -130,10 +130,10 @@ func (rt *Router) call(c echo.Context, start time.Time, to Route) (err error) {
 func (rt *Router) finish(m *metrics.Route, c echo.Context, start time.Time) {
 	elapsed := time.Since(start)
 	m.Observe(c.Response().Status, elapsed)
-	if rt.log.IsDebug() {
+	if rt.Log.IsDebug() {
 		r := c.Request()
-		rt.log.Debug("request", "method", r.Method, "path", loggedPath(r), "status", c.Response().Status,
-			"bytes", c.Response().Size, "took", elapsed, "from", rt.site.ClientName(r), "request", requestID(c))
+		rt.Log.Debug("request", "method", r.Method, "path", loggedPath(r), "status", c.Response().Status,
+			"bytes", c.Response().Size, "took", elapsed, "from", rt.Site.ClientName(r), "request", requestID(c))
 	}
 }
 
@@ -142,15 +142,15 @@ func (rt *Router) finish(m *metrics.Route, c echo.Context, start time.Time) {
 func (rt *Router) writeProblem(c echo.Context, err error) {
 	r := c.Request()
 	if c.Response().Committed {
-		rt.log.Debug("answer not sent", "method", r.Method, "path", loggedPath(r), "request", requestID(c), "error", err)
+		rt.Log.Debug("answer not sent", "method", r.Method, "path", loggedPath(r), "request", requestID(c), "error", err)
 		return
 	}
 	p := request.Problem(r, err)
 	if p.Kind == problem.Internal {
-		rt.log.Error("request failed", "method", r.Method, "path", loggedPath(r), "request", requestID(c), "error", err)
+		rt.Log.Error("request failed", "method", r.Method, "path", loggedPath(r), "request", requestID(c), "error", err)
 	}
-	rt.metrics.Problems.WithLabelValues(p.Kind.Code).Inc()
-	if rt.redirect.SendElsewhere(c, p.Kind) {
+	rt.Metrics.Problems.WithLabelValues(p.Kind.Code).Inc()
+	if rt.Redirect.SendElsewhere(c, p.Kind) {
 		return
 	}
 	header := c.Response().Header()
@@ -167,10 +167,10 @@ func (rt *Router) writeProblem(c echo.Context, err error) {
 		err = strictjson.Encode(&buf, p.Body())
 	}
 	if err != nil {
-		rt.log.Error("problem not encoded", "error", err)
+		rt.Log.Error("problem not encoded", "error", err)
 	}
 	if err := respond.Bytes(c, status, contentType, buf.Bytes()); err != nil {
-		rt.log.Debug("problem not sent", "error", err)
+		rt.Log.Debug("problem not sent", "error", err)
 	}
-	request.DiscardBody(c, rt.drain)
+	request.DiscardBody(c, rt.Drain)
 }

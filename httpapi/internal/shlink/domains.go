@@ -84,15 +84,7 @@ func (h *Handler) SetRedirects(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, http.StatusOK, newRedirectsJSON(row))
 }
 
-// linksIn is Service.Links for one domain, or for all if domain is "".
-func (h *Handler) linksIn(domain string) func(context.Context, cluster.Level, fsm.LinkQuery) (cluster.LinkPage, error) {
-	return func(ctx context.Context, level cluster.Level, q fsm.LinkQuery) (cluster.LinkPage, error) {
-		q.Domain = domain
-		return h.node.Links(ctx, level, q)
-	}
-}
-
-// countsIn is Service.Counts, like linksIn. It has no misses for one domain.
+// countsIn is Node.Counts for one domain, or for all if domain is "". It has no misses for one domain.
 func (h *Handler) countsIn(ctx context.Context, level cluster.Level, domain string) (cluster.Counts, error) {
 	if domain == "" {
 		return h.node.Counts(ctx, level)
@@ -101,7 +93,7 @@ func (h *Handler) countsIn(ctx context.Context, level cluster.Level, domain stri
 	return cluster.Counts{Links: row.GetLinks()}, err
 }
 
-// tagsIn returns a page of Service.Tags, like linksIn.
+// tagsIn returns a page of Node.Tags, like countsIn.
 func (h *Handler) tagsIn(ctx context.Context, level cluster.Level, domain, after string) (tags []string, err error) {
 	if domain == "" {
 		return h.node.Tags(ctx, level, after, request.MaxPage)

@@ -54,10 +54,12 @@ type walk struct {
 }
 
 func (h *Handler) newWalk(ctx context.Context, c echo.Context, level cluster.Level) *walk {
-	take := func() (func(), error) {
-		return h.walks.Take(ctx, h.access.Client(c))
+	take := func() (func(), error) { return h.walks.Take(ctx, h.access.Client(c)) }
+	links := func(ctx context.Context, level cluster.Level, q fsm.LinkQuery) (cluster.LinkPage, error) {
+		q.Domain = access.Domain(c)
+		return h.node.Links(ctx, level, q)
 	}
-	return &walk{links: h.linksIn(access.Domain(c)), ctx: ctx, level: level, take: take, left: maxWalk + 1} // one more shows whether there are more
+	return &walk{links: links, ctx: ctx, level: level, take: take, left: maxWalk + 1} // one more shows whether there are more
 }
 
 // end releases the slot.
@@ -281,7 +283,7 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	if query.Get("apiKeyName") != "" {
 		return problem.Invalidf("apiKeyName: kgs cannot filter by API key; leave this parameter out").About("apiKeyName")
 	}
-	level, err := request.Level(r)
+	level, err := request.ParseLevel(r)
 	if err != nil {
 		return err
 	}

@@ -65,7 +65,7 @@ func (f *shortURLFields) check(h *Handler, r *http.Request) (err error) {
 		*f.Title = titleOf(*f.Title)
 	}
 	visits := f.MaxVisits
-	f.MaxVisits = nil // linkjson.Fields.check would report it under its name in /v1
+	f.MaxVisits = nil // linkjson.Fields.Check would report it under its name in /v1
 	if err := f.Fields.Check(h.site, r); err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func (h *Handler) decodeNewShortURL(body []byte, r *http.Request) (*pb.CreateLin
 	return f.NewLink()
 }
 
-// chooseSlug sets the alias to what Shlink makes of customSlug and site.Prefix. Empty ones are absent.
+// chooseSlug sets the alias to what Shlink makes of customSlug and pathPrefix. Empty ones are absent.
 func (f *shortURLFields) chooseSlug() error {
 	slug, prefix := slugOf(strictjson.Value(f.Alias)), slugOf(strictjson.Value(f.prefix))
 	if f.Alias = nil; slug != "" {

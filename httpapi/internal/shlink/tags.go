@@ -59,7 +59,7 @@ func readTagQuery(c echo.Context) (q tagQuery, err error) {
 	}
 	order, direction, _ := strings.Cut(query.Get("orderBy"), "-")
 	q.text, q.order, q.descending = strings.ToLower(query.Get("searchTerm")), tagOrders[order], direction == "DESC"
-	if q.level, err = request.Level(r); err != nil {
+	if q.level, err = request.ParseLevel(r); err != nil {
 		return q, err
 	}
 	q.pageNumber, err = newPageNumber(max(page, 1), size)
@@ -224,7 +224,7 @@ type visitsOverviewJSON struct {
 
 // Visits is GET /rest/v3/visits.
 func (h *Handler) Visits(ctx context.Context, c echo.Context) error {
-	level, err := request.Level(c.Request())
+	level, err := request.ParseLevel(c.Request())
 	if err != nil {
 		return err
 	}

@@ -56,7 +56,7 @@ func readVisitQuery(r *http.Request, now time.Time) (q visitQuery, err error) {
 	if q.first, q.last, err = q.interval.readRange(query, now); err != nil {
 		return q, err
 	}
-	q.level, err = request.Level(r)
+	q.level, err = request.ParseLevel(r)
 	return q, err
 }
 

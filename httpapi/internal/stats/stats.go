@@ -3,6 +3,7 @@
 package stats
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"time"
@@ -14,6 +15,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
+	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
@@ -29,14 +33,9 @@ type Node interface {
 	Visits(ctx context.Context, l cluster.Level, key string) (at string, v *pb.Visits, err error)
 }
 
-// Handler serves the routes for visits. It is safe for concurrent use.
+// Handler serves the routes for visits. All fields must be set. It is safe for concurrent use.
 type Handler struct {
-	node Node
-}
-
-// New returns a Handler.
-func New(node Node) *Handler {
-	return &Handler{node: node}
+	Node Node
 }
 
 // statsJSON are the visits of a link.
@@ -55,15 +54,11 @@ type statsJSON struct {
 
 // LinkSummary is GET /v1/links/{key}/stats.
 func (h *Handler) LinkSummary(ctx context.Context, c echo.Context) error {
-	level, err := request.Level(c.Request())
-	if err != nil {
-		return err
-	}
 	key, err := access.PathLinkID(c)
 	if err != nil {
 		return err
 	}
-	key, v, err := h.node.Visits(ctx, level, key)
+	key, v, err := h.Node.Visits(ctx, request.Level(c), key)
 	if err != nil {
 		return err
 	}
@@ -73,9 +68,7 @@ func (h *Handler) LinkSummary(ctx context.Context, c echo.Context) error {
 		Countries: countriesJSON(v),
 	}
 	stats.Domain, stats.Key = fsm.SplitID(key)
-	if v.GetLast() != 0 {
-		stats.LastVisit = strictjson.FormatTime(v.GetLast())
-	}
+	stats.LastVisit = strictjson.OptionalTime(v.GetLast())
 	for i, day := range v.GetDays() {
 		stats.Days[i] = client.DayVisits{Date: time.Unix(int64(day)*24*60*60, 0).UTC().Format(time.DateOnly), Visits: int(v.Counts[i])}
 	}
@@ -91,4 +84,92 @@ func namesJSON(counts map[string]uint64) []client.NamedVisits {
 		list = append(list, client.NamedVisits{Name: n.Name, Visits: int(n.Count)})
 	}
 	return list
+}
+
+// AllVisits is GET /v1/visits.
+func (h *Handler) AllVisits(ctx context.Context, c echo.Context) error {
+	tags := c.QueryParams()["tag"]
+	if len(tags) > 1 {
+		return problem.Invalidf("parameter tag is given twice: visits are added up for one tag at a time")
+	}
+	if _, err := linkjson.CleanTags(tags); err != nil {
+		return err
+	}
+	return h.reportVisits(c, func(q visitQuery) (*pb.Visits, error) {
+		return h.Node.SumVisits(ctx, q.level, access.Domain(c), c.QueryParam("tag"))
+	})
+}
+
+// UnknownVisits is GET /v1/visits/unknown.
+func (h *Handler) UnknownVisits(ctx context.Context, c echo.Context) error {
+	return h.reportVisits(c, func(q visitQuery) (*pb.Visits, error) {
+		v, err := h.Node.UnknownVisits(ctx, q.level, access.Domain(c))
+		return v, cmp.Or(err, h.Node.CountsHours())
+	})
+}
+
+// LinkVisits is GET /v1/links/{key}/visits.
+func (h *Handler) LinkVisits(ctx context.Context, c echo.Context) error {
+	key, err := access.PathLinkID(c)
+	if err != nil {
+		return err
+	}
+	return h.reportVisits(c, func(q visitQuery) (*pb.Visits, error) {
+		_, v, err := h.Node.Visits(ctx, q.level, key)
+		if err == nil && q.interval == hourly {
+			err = h.Node.CountsHours()
+		}
+		return v, err
+	})
+}
+
+// reportVisits responds with the visits that read returns.
+func (h *Handler) reportVisits(c echo.Context, read func(visitQuery) (*pb.Visits, error)) error {
+	q, err := readVisitQuery(c.Request(), h.Node.Now())
+	if err != nil {
+		return err
+	}
+	v, err := read(q)
+	if err != nil {
+		return err
+	}
+	report := q.report(v)
+	if q.table == "" {
+		return respond.JSON(c, http.StatusOK, report)
+	}
+	name, table := q.interval.name, report.PeriodsCSV
+	if q.table == "countries" {
+		name, table = "country", report.CountriesCSV
+	}
+	c.Response().Header().Set(echo.HeaderContentDisposition, `attachment; filename="visits-by-`+name+`.csv"`)
+	return c.Blob(http.StatusOK, "text/csv; charset=utf-8", table())
+}
+
+// DeleteLinkVisits is DELETE /v1/links/{key}/visits, and the same in Shlink's API.
+func (h *Handler) DeleteLinkVisits(ctx context.Context, c echo.Context) error {
+	key, err := access.PathLinkID(c)
+	if err != nil {
+		return err
+	}
+	return h.deleteVisits(ctx, c, &pb.DeleteVisits{Key: key, As: access.Actor(c)})
+}
+
+// DeleteUnknownVisits is DELETE /v1/visits/unknown and /rest/v3/visits/orphan.
+func (h *Handler) DeleteUnknownVisits(ctx context.Context, c echo.Context) error {
+	return h.deleteVisits(ctx, c, &pb.DeleteVisits{Key: access.Domain(c), Missed: true})
+}
+
+func (h *Handler) deleteVisits(ctx context.Context, c echo.Context, op *pb.DeleteVisits) error {
+	idem, err := access.Idempotency(c, nil)
+	if err != nil {
+		return err
+	}
+	count, outcome := h.Node.DeleteVisits(ctx, op, idem)
+	if respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed); outcome.Err != nil {
+		return outcome.Err
+	}
+	if paths.IsShlink(c.Path()) {
+		return respond.JSON(c, http.StatusOK, map[string]uint64{"deletedVisits": count})
+	}
+	return respond.JSON(c, http.StatusOK, map[string]uint64{"deleted": count})
 }

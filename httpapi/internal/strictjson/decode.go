@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"slices"
 	"strconv"
 	"unicode/utf8"
 
@@ -60,12 +61,7 @@ func decodeMember(d *json.Decoder, null Nulls, fields []Field, seen []bool) erro
 		return SyntaxError(err)
 	}
 	name, _ := token.(string)
-	at := -1
-	for i := range fields {
-		if fields[i].Name == name {
-			at = i
-		}
-	}
+	at := slices.IndexFunc(fields, func(f Field) bool { return f.Name == name })
 	if at < 0 {
 		name = problem.Truncate(name)
 		return problem.Invalidf("unknown field %q", name).About(name)
@@ -87,15 +83,7 @@ func hasNullElement(raw json.RawMessage) bool {
 		return false
 	}
 	var elements []json.RawMessage
-	if json.Unmarshal(raw, &elements) != nil {
-		return true
-	}
-	for _, e := range elements {
-		if string(e) == "null" {
-			return true
-		}
-	}
-	return false
+	return json.Unmarshal(raw, &elements) != nil || slices.ContainsFunc(elements, func(e json.RawMessage) bool { return string(e) == "null" })
 }
 
 // SyntaxError converts an error of encoding/json.

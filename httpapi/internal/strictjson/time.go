@@ -47,3 +47,11 @@ func FormatTime(ms int64) string {
 	text := time.UnixMilli(ms).UTC().AppendFormat(make([]byte, 0, 24), time.RFC3339) // package time has a fast path for it
 	return string(append(text[:len(text)-1], '.', '0'+byte(ms/100%10), '0'+byte(ms/10%10), '0'+byte(ms%10), 'Z'))
 }
+
+// OptionalTime is FormatTime, but returns "" for 0.
+func OptionalTime(ms int64) string {
+	if ms == 0 {
+		return ""
+	}
+	return FormatTime(ms)
+}

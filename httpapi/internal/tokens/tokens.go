@@ -29,15 +29,10 @@ type Node interface {
 	Tokens(ctx context.Context, l cluster.Level) ([]fsm.IdentifiedToken, error)
 }
 
-// Handler serves /v1/tokens. It is safe for concurrent use.
+// Handler serves /v1/tokens. All fields must be set. It is safe for concurrent use.
 type Handler struct {
-	node   Node
-	access *access.Checker
-}
-
-// New returns a Handler.
-func New(node Node, access *access.Checker) *Handler {
-	return &Handler{node: node, access: access}
+	Node   Node
+	Access *access.Checker
 }
 
 const (
@@ -58,11 +53,8 @@ type tokenJSON struct {
 }
 
 func newTokenJSON(id string, row *pb.Token) tokenJSON {
-	t := tokenJSON{ID: id, Role: access.RoleName(row.Role), Name: row.Name, CreatedAt: strictjson.FormatTime(row.CreatedAt), MaxLinks: row.MaxLinks, Domain: row.Domain}
-	if row.ExpiresAt != 0 {
-		t.ExpiresAt = strictjson.FormatTime(row.ExpiresAt)
-	}
-	return t
+	return tokenJSON{ID: id, Role: access.RoleName(row.Role), Name: row.Name, MaxLinks: row.MaxLinks, Domain: row.Domain,
+		CreatedAt: strictjson.FormatTime(row.CreatedAt), ExpiresAt: strictjson.OptionalTime(row.ExpiresAt)}
 }
 
 // Create is POST /v1/tokens. Only its response contains the token's secret.
@@ -79,11 +71,11 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	if request.Domain != "" {
-		if request.Domain, err = h.access.AllowedDomain(c, request.Domain); err != nil {
+		if request.Domain, err = h.Access.AllowedDomain(c, request.Domain); err != nil {
 			return err
 		}
 	}
-	made, err := h.node.CreateToken(ctx, request)
+	made, err := h.Node.CreateToken(ctx, request)
 	if err != nil {
 		return err
 	}
@@ -133,11 +125,7 @@ func decodeToken(body []byte) (r cluster.TokenRequest, err error) {
 
 // List is GET /v1/tokens.
 func (h *Handler) List(ctx context.Context, c echo.Context) error {
-	level, err := request.Level(c.Request())
-	if err != nil {
-		return err
-	}
-	tokens, err := h.node.Tokens(ctx, level)
+	tokens, err := h.Node.Tokens(ctx, request.Level(c))
 	if err != nil {
 		return err
 	}
@@ -176,5 +164,5 @@ func (h *Handler) Revoke(ctx context.Context, c echo.Context) error {
 	if of, _, ok := fsm.ParseToken(id); ok {                        // the whole token
 		id = of
 	}
-	return respond.Deleted(c, h.node.RevokeToken(ctx, id, idem))
+	return respond.Deleted(c, h.Node.RevokeToken(ctx, id, idem))
 }

@@ -29,7 +29,7 @@ const (
 	batchBytes    = 256 << 10   // a batch ends once its stored events have this size
 )
 
-// Node is what a Sender needs of a cluster.Node.
+// Node is what a sender needs of a *cluster.Node.
 type Node interface {
 	Machine() *fsm.Machine
 	AwaitLeading(ctx context.Context) (context.Context, error)
