@@ -47,7 +47,6 @@
 //
 //	txn         the entry that is being applied, with its batch and the cluster's state
 //	schema      how rows are keyed and encoded, and what a restore does with each table
-//	cmdset      the versions of the command set, by name
 //	refusal     the results of refused commands
 //	backup      the backup file
 //	burn        how many keys a restore or a recovery burns: margins and floors
@@ -56,6 +55,8 @@
 //	receipts    the sealed proof of which keys a caller was given
 //	jump        where the leases of a new term begin
 //	codec       decodes entries and encodes links faster than package proto
+//
+// The module's internal/cmdset names the versions of the command set.
 //
 // Package keyspace has the arithmetic of keys, and package refmodel a second, plain implementation of all commands
 // against which the tests compare this one. [Raft] is the only type that knows package raft.

@@ -47,7 +47,7 @@ const (
 	BarredNodes      = 4 // barred nodes, ReadmitNode
 	RequiredReceipts = 4 // key spaces that require receipts; anybody with a receipt can create links
 	ShortKeys        = 4 // links with keys such as 1 and a.b
-	OwnedReceipts    = 4 // a receipt has a separate seal for its owner
+	OwnedReceipts    = 4 // only the owner returns keys with a receipt, but anybody can create links with it
 	WriteAheadLog    = 4 // nodes read format 2 of the raft log
 )
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/kgs-cluster/kgs/test/report"
@@ -22,7 +23,9 @@ func newControls() (*controls, error) {
 	return &controls{dir: dir, outcomes: map[trial]outcome{}}, err
 }
 
-func (c *controls) binary(pkg string) string { return filepath.Join(c.dir, filepath.Base(pkg)) }
+func (c *controls) binary(pkg string) string {
+	return filepath.Join(c.dir, strings.ReplaceAll(pkg, "/", "_"))
+}
 
 // share builds one simulation for the controls and for all bugs that can have a switch.
 func (c *controls) share(bugs []bug) error {
