@@ -38,18 +38,19 @@ package: ## a .deb, an .rpm and a tarball in bin/packages; for other machines: G
 	@VERSION='$(VERSION)' PACKAGES='$(PACKAGES)' NFPM=$(NFPM) deploy/package.sh
 
 # Prints each package when it is done, and failed or skipped tests at the end.
-TEST := go run $(GOTESTSUM) --format pkgname --format-hide-empty-pkg --
+# go vet is part of make lint, which would have to repeat the work.
+TEST := go run $(GOTESTSUM) --format pkgname --format-hide-empty-pkg -- -vet=off
 
 # Clusters in virtual time allocate much and keep little.
-test sim mutants mutants-sim: export GOGC ?= 300
+test sim race lint mutants mutants-sim: export GOGC ?= 300
 
 test: ## the tests that need nothing but Go, in three minutes
 	@$(TEST) -timeout 30m $(filter-out $(REAL),$(shell go list ./...))
 	@echo "make test-real runs the others: browser $(notdir $(REAL))"
 
-# -count=1: these tests build the binary, which the cache of results does not know.
+# -count=1: these tests build the binary, which the cache of results does not know. -p: they mostly wait.
 test-real: ## the tests on real processes: kill -9, full disks, upgrades, a browser; reports what it skips
-	@$(TEST) -timeout 30m -count=1 $(REAL)
+	@$(TEST) -timeout 30m -count=1 -p 4 $(REAL)
 	@cd test/browser && $(TEST) -timeout 30m -count=1 .
 
 lint: ## gofmt, the imports of packages, go vet and staticcheck; of test/bench too if its modules are on this machine
@@ -74,8 +75,9 @@ ONE_GOROUTINE := AgainstModel|TestReplicasAreEqual|TestChangesAreTheTable|TestRe
 ONE_GOROUTINE := $(ONE_GOROUTINE)|TestOneLinkAWord|TestURLs.*Indexed|TestBackupOfLongBlocklists|FuzzEntry|ThatWasLost|TestQuarantineKeepsPace
 
 race: export CGO_ENABLED = 1
+race: export GORACE = atexit_sleep_ms=0
 race: ## the tests of the packages with goroutines, under the race detector; needs a C compiler
-	go test -timeout 30m -race -short -skip '$(ONE_GOROUTINE)' ./cluster/... ./fsm/... ./store/... ./httpapi/... ./cmd/...
+	go test -vet=off -timeout 30m -race -short -skip '$(ONE_GOROUTINE)' ./cluster/... ./fsm/... ./store/... ./httpapi/... ./cmd/...
 
 microbench: ## the benchmarks of the packages
 	go test -run '^$$' -bench . ./cluster/... ./fsm/... ./store/... ./httpapi/...
@@ -100,7 +102,7 @@ bench-against: ## this tree against the build of COMMIT (HEAD), in turns; fails 
 	export KGS_BENCH_AGAINST='$(or $(COMMIT),HEAD)'; $(BENCH) -run TestAgainst
 
 sim: ## the death of leaders in virtual time: SEEDS (16) runs of 90 virtual seconds
-	KGS_REPORT_DIR=$(REPORT) KGS_SIM_SEEDS=$(SEEDS) go test ./test/sim -run TestSim -count=1 -v -timeout 0
+	KGS_REPORT_DIR=$(REPORT) KGS_SIM_SEEDS=$(SEEDS) go test -vet=off ./test/sim -run TestSim -count=1 -v -timeout 0
 
 mutants: ## bugs planted one at a time, each to be seen by a test; ARGS="NAME..." for some
 	KGS_REPORT_DIR=$(REPORT) go run ./test/mutants $(ARGS)
@@ -109,7 +111,7 @@ mutants-sim: ## the same bugs, and former ones, each to be caught by the simulat
 	KGS_REPORT_DIR=$(REPORT) go run ./test/mutants -sim $(ARGS)
 
 chaos: ## faults at random on real processes, for DURATION (60s)
-	KGS_REPORT_DIR=$(REPORT) KGS_CHAOS_DURATION=$(DURATION) go test ./test/chaos -run TestChaos -count=1 -v -timeout 0
+	KGS_REPORT_DIR=$(REPORT) KGS_CHAOS_DURATION=$(DURATION) go test -vet=off ./test/chaos -run TestChaos -count=1 -v -timeout 0
 
 # Minimizing is kept short: with goroutines in the background the same input
 # covers other code each time, and there is no end to it.
