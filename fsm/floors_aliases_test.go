@@ -127,3 +127,58 @@ func TestCostsCoverAliases(t *testing.T) {
 		t.Error("a floor that leaves no key fits")
 	}
 }
+
+// numbers has a million keys, and grows.
+var numbers = &pb.Keyspace{Name: "numbers", Alphabet: "0123456789", Length: 6, Prefix: "n-", PermutationKey: vouchers.PermutationKey, Grow: new(true)}
+
+// A backup that lacks a key space makes it search all links again, also those whose keys it has generated.
+func TestRepeatedSearchForAliases(t *testing.T) {
+	for name, c := range map[string]struct{ jump, mark uint64 }{
+		"without jumps": {0, 12_001}, // the alias may be new to it
+		"with jumps":    {1, 12_000},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newJumpWorld(t)
+			before := w.backup()
+			w.both(createKeyspace(numbers))
+			w.both(alias(w.key(numbers.Name, 5000)))
+			w.both(generate(numbers.Name, 2000))
+			for _, key := range w.keysOf(numbers.Name, w.both(cmd(&pb.Lease{Keyspace: numbers.Name, Count: 20, Direct: true, Jump: c.jump}))) {
+				equal(t, w.both(taken(numbers.Name, key)).Code, pb.Code_OK)
+			}
+			w.restoreOwn(before)
+			w.both(generate(numbers.Name, 0))
+			equal(t, w.keyspace(numbers.Name).HighWaterMark, c.mark)
+			w.checkCounters(numbers.Name)
+		})
+	}
+}
+
+// The keys that a new key space burns for its aliases pass further aliases, and may reach into the next length.
+func TestNewKeyspaceCoversAliases(t *testing.T) {
+	for name, c := range map[string]struct{ floor, mark, next, aliases uint64 }{
+		"no floor":                {0, 0, 0, 0},
+		"no more than used keys":  {1, 1, 0, 5},
+		"aliases above the floor": {100, 104, 0, 7},
+		"end of the length":       {999_998, 1_000_000, 1_500_000 + 5, 7},
+		"beyond the length":       {3_000_000, 1_000_000, 2_000_000 + 7, 7},
+	} {
+		t.Run(name, func(t *testing.T) {
+			twin, w := newJumpWorld(t), newJumpWorld(t)
+			twin.ok(createKeyspace(numbers))
+			for _, pos := range []uint64{10, 11, 100, 102} {
+				w.both(alias(twin.key(numbers.Name, pos)))
+			}
+			for _, domain := range []string{"a.example", "b.example", "c.example"} { // the search finds each of them
+				w.both(addDomain(domain))
+				same := alias(twin.key(numbers.Name, 102))
+				same.GetCreateLink().Domain = domain
+				equal(t, w.both(same).Code, pb.Code_OK)
+			}
+			w.both(cmd(&pb.CreateKeyspace{Keyspace: numbers, Floor: c.floor}))
+			row := w.keyspace(numbers.Name)
+			equal(t, [4]uint64{row.HighWaterMark, row.LeasedTo, row.NextBurned, row.FloorAliases}, [4]uint64{c.mark, c.mark, c.next, c.aliases})
+			w.checkCounters(numbers.Name)
+		})
+	}
+}

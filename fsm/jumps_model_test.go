@@ -22,6 +22,15 @@ type jumpWorld struct {
 	last    *pb.Result // a lease of digits
 }
 
+// newJumpWorld returns a cluster that uses the newest command set.
+func newJumpWorld(t *testing.T) *jumpWorld {
+	w := &jumpWorld{jumper: &jumper{driver: emptyDriver(t), random: rand.New(rand.NewPCG(1, 1))}, model: refmodel.New()}
+	t.Cleanup(w.close)
+	w.both(cmd(testInit()))
+	w.both(raise(Version))
+	return w
+}
+
 func (w *jumpWorld) both(c *pb.Command) *pb.Result {
 	w.t.Helper()
 	got := w.do(c)
@@ -74,6 +83,16 @@ func (w *jumpWorld) step() {
 	}
 }
 
+// restoreOwn restores a backup without a floor.
+func (w *jumpWorld) restoreOwn(file []byte) {
+	id := fmt.Sprint(w.index)
+	w.both(cmd(&pb.BeginRestore{Restore: id, Size: uint64(len(file)), PartSize: uint32(len(file)), Jumps: true}))
+	w.both(cmd(&pb.StageBackup{Restore: id, Data: file, Job: true}))
+	c := w.lastJob().Command()
+	c.GetRestoreBackup().Term = w.term
+	equal(w.t, w.both(c).Code, pb.Code_OK)
+}
+
 func (w *jumpWorld) restoreAny() {
 	file, id := w.backups[w.random.IntN(len(w.backups))], fmt.Sprint(w.index)
 	w.both(cmd(&pb.BeginRestore{Restore: id, Size: uint64(len(file)), PartSize: uint32(len(file)), Jumps: true,
@@ -112,10 +131,7 @@ func TestJumpsAgainstModel(t *testing.T) {
 func TestJumpOverManyRunsAgainstModel(t *testing.T) {
 	for name, generated := range map[string]uint64{"room in the ring": 30_000, "full ring": 900_000} {
 		t.Run(name, func(t *testing.T) {
-			w := &jumpWorld{jumper: &jumper{driver: emptyDriver(t), random: rand.New(rand.NewPCG(1, 1))}, model: refmodel.New()}
-			t.Cleanup(w.close)
-			w.both(cmd(testInit()))
-			w.both(raise(Version))
+			w := newJumpWorld(t)
 			w.elect()
 			w.both(generate(hex, generated))
 			taken := w.both(cmd(&pb.Lease{Keyspace: hex, Count: 8400, Direct: true, Jump: w.jump}))

@@ -245,7 +245,7 @@ func (m *Model) claim(s *Space) {
 	}
 	s.Row.ClaimFrom = ""
 	m.newRow(s, pb.Purpose_ALIAS)
-	var found, burned uint64
+	var found, aliases, burned uint64
 	for i := range keys {
 		if i == claimStep || found == maxClaimed && m.State.Version >= 3 {
 			s.Row.ClaimFrom = keys[i]
@@ -253,8 +253,10 @@ func (m *Model) claim(s *Space) {
 		}
 		_, key := splitID(keys[i])
 		if pos, ok := s.Perm.Position(key); ok {
-			if found++; pos < s.Row.HighWaterMark {
-				burned++
+			if found++; m.Links[keys[i]].Alias {
+				if aliases++; pos < s.Row.HighWaterMark {
+					burned++
+				}
 			}
 			if s.Used(pos) == nil {
 				s.set(pos)
@@ -262,7 +264,7 @@ func (m *Model) claim(s *Space) {
 		}
 	}
 	if m.since(8) && s.Row.Jump == 0 && s.Row.HighWaterMark > 0 {
-		s.Row.FloorAliases += found
+		s.Row.FloorAliases = min(s.Row.FloorAliases+aliases, s.Row.Used)
 		for range burned {
 			m.burnOneMore(s)
 		}

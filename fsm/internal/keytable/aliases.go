@@ -1,6 +1,10 @@
 package keytable
 
 import (
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -93,9 +97,11 @@ func (t *Tables) claimAliases(s *space) {
 		prefix[len(prefix)-1]++ // the next character
 		end = prefix
 	}
-	var found []uint64
+	// A length that has jumped has issued keys, so its first search has covered its aliases.
+	covers := s.row.HighWaterMark > 0 && s.row.Jump == 0 && t.tx.Uses(cmdset.CoveredAliases)
+	var found, aliases []uint64
 	seen, next := 0, ""
-	visit := func(id, _ []byte) bool {
+	visit := func(id, value []byte) bool {
 		if seen == claimStep || len(found) == maxClaimed && t.tx.Uses(cmdset.EntryBudgets) {
 			next = string(id)
 			return false
@@ -104,6 +110,9 @@ func (t *Tables) claimAliases(s *space) {
 		_, key := schema.SplitID(string(id))
 		if pos, ok := s.perm.Position(key); ok {
 			found = append(found, pos)
+			if covers && t.isAlias(value) {
+				aliases = append(aliases, pos)
+			}
 		}
 		return true
 	}
@@ -118,10 +127,18 @@ func (t *Tables) claimAliases(s *space) {
 			t.claim(s, pos)
 		}
 	}
-	// A length that has jumped has issued keys. Its links are not all aliases, and its first search has covered those.
-	if s.row.HighWaterMark > 0 && s.row.Jump == 0 && t.tx.Uses(cmdset.CoveredAliases) {
-		t.coverAliases(s, found)
+	if covers {
+		t.coverAliases(s, aliases)
 	}
 	s.row.ClaimFrom = next
 	s.dirty = true
+}
+
+// isAlias reports whether a row of the table links has an alias as its key.
+func (t *Tables) isAlias(value []byte) bool {
+	link := &pb.Link{}
+	if err := proto.Unmarshal(value, link); err != nil {
+		t.tx.Fail(fmt.Errorf("%w: a link: %v", schema.ErrDamaged, err))
+	}
+	return link.Alias
 }

@@ -78,7 +78,8 @@ func (t *Tables) recordAliases(s *space) {
 // that was found among the burned positions, it burns one more. The length must have no unused positions.
 func (t *Tables) coverAliases(s *space, found []uint64) {
 	row, size := s.row, s.perm.Size()
-	row.FloorAliases += uint64(len(found))
+	// A search finds an alias once in each domain, and a restore may repeat the search.
+	row.FloorAliases = min(row.FloorAliases+uint64(len(found)), row.Used)
 	var more uint64
 	for _, pos := range found {
 		if pos < row.HighWaterMark {
