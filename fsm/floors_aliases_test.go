@@ -1,9 +1,11 @@
 package fsm
 
 import (
+	"math"
 	"math/rand/v2"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/burn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -22,6 +24,10 @@ func TestMarginsAndFloorsCoverAliases(t *testing.T) {
 		other := &jumper{driver: formed(j.t.(*testing.T), j.m.Version(), onlyDigits("other"))}
 		equal(j.t, other.restoreJob(j.backup(), op).Code, pb.Code_OK)
 		return other
+	}
+	// earlier returns the cluster as it was before it had aliases.
+	earlier := func(j *jumper) *jumper {
+		return &jumper{driver: formed(j.t.(*testing.T), j.m.Version(), onlyDigits("c"))}
 	}
 	floor := func(position uint64) *pb.Command { return cmd(&pb.UpdateKeyspace{Keyspace: digits, Floor: position}) }
 	recovery := func(j *jumper, floor uint64) *pb.Command {
@@ -45,6 +51,22 @@ func TestMarginsAndFloorsCoverAliases(t *testing.T) {
 			j.restoreJob(j.backup(), &pb.BeginRestore{Floor: 300_000})
 			return mark(j)
 		}, 350_000},
+		"backup without the aliases": {func(j *jumper) uint64 {
+			j.restoreJob(earlier(j).backup(), &pb.BeginRestore{AutoFloor: true})
+			return mark(j)
+		}, 160_000},
+		"only the backup has the aliases": {func(j *jumper) uint64 {
+			setBack := earlier(j)
+			setBack.restoreJob(j.backup(), &pb.BeginRestore{AutoFloor: true})
+			return mark(setBack)
+		}, 160_000},
+		"raised floor": {func(j *jumper) uint64 { j.ok(floor(20_000)); return mark(j) }, 20_000},
+		"floor raised again after a restore": {func(j *jumper) uint64 {
+			j.ok(floor(20_000))
+			j.restoreJob(earlier(j).backup(), &pb.BeginRestore{})
+			j.ok(floor(100_000))
+			return mark(j)
+		}, 100_000},
 		"recovery":          {func(j *jumper) uint64 { j.ok(recovery(j, 0)); return mark(j) }, 160_000},
 		"floor of recovery": {func(j *jumper) uint64 { j.ok(recovery(j, 300_000)); return mark(j) }, 350_000},
 		"floor in the next length": {func(j *jumper) uint64 {
@@ -126,6 +148,10 @@ func TestCostsCoverAliases(t *testing.T) {
 	if (Floors{Others: 750_000}).Fit(rows) == nil {
 		t.Error("a floor that leaves no key fits")
 	}
+	if refused := (burn.Floors{Others: 750_000}).RefuseUnfit(rows, 7); refused != nil {
+		t.Errorf("version 7 counts aliases: %v", refused)
+	}
+	equal(t, Floors{Others: math.MaxUint64}.Costs(rows)[0].Left, uint64(0))
 }
 
 // numbers has a million keys, and grows.

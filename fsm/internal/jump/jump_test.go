@@ -88,6 +88,7 @@ func TestLandWithTooManyRuns(t *testing.T) {
 		least, most uint64 // of the landings
 	}{
 		"room above the frontier": {ring(9000, singles...), 9500, 10_000},
+		"no room for a jump":      {ring(49_800, append(singles, keyspace.Run{From: 300, To: 49_800})...), 100, 50_000},
 		"full ring":               {ring(50_200, append(singles, keyspace.Run{From: 300, To: 50_200})...), 100, 50_000}, // ends at 50,200
 	} {
 		read, runs := 0, c.ring.Runs
