@@ -96,7 +96,7 @@ var assorted = []bug{
 	{name: "delete-lost", words: "a deletion is acknowledged and not stored",
 		edits: []edit{{"fsm/links.go", "	m.bury(key, link, m.tombstone(link))\n", ""}}},
 	{name: "deleted-key-comes-back", words: "a deletion leaves no tombstone",
-		edits: []edit{{"fsm/lifetime.go", "	m.putLink(LinkDeleted, key, tombstone)\n", "	m.batch.Delete(store.Links, []byte(key))\n"}}},
+		edits: []edit{{"fsm/lifetime.go", "	m.putLink(LinkDeleted, key, tombstone)\n", "	m.tx.Batch.Delete(store.Links, []byte(key))\n"}}},
 	{name: "visits-not-counted", words: "a link redirects more often than it may",
 		edits: []edit{{"fsm/lifetime.go", "		link.Visits++\n", ""}},
 		pkg:   "./fsm", run: "TestALinkHasExactlyItsVisits|TestAgainstModel", profile: "long lives"},
