@@ -69,7 +69,7 @@ func (n *Node) startRaft() error {
 		Node: n.cfg.NodeID, Raft: n.raft, Lease: n.lease(), Local: localLeader{n}, Client: n.client, Tracer: n.cfg.Tracer,
 	})
 	n.reads = reads.New(n.ctx, n.readsConfig(), n.ageAtStart())
-	n.transport.Attach(n.raft, n.dir.Logs, n.dir.Snapshots, n.log, raftnet.Hooks{StandsBack: n.avoidsLeadership, KnowsCommitted: n.lead.ServesIn, Appended: n.reads.ObserveAppend, Follower: n.life.Follower})
+	n.transport.Attach(n.raft, n.dir.Logs, n.dir.Snapshots, n.log, raftnet.Hooks{AvoidsLeadership: n.avoidsLeadership, KnowsCommitted: n.lead.ServesIn, Appended: n.reads.ObserveAppend, Follower: n.life.Follower})
 	return nil
 }
 

@@ -27,13 +27,4 @@
 // address responds, it is ErrUnreachable together with the error of each address. If a mutation may or may not
 // have taken effect, the error includes ErrOutcomeUnknown. If a call runs out of time, it includes the error of
 // the context.
-//
-//	config.go  Config, New              keys.go      take, inspect, return
-//	retry.go   which node, and when     links.go     links; also batch.go, bulk.go
-//	request.go the request              cluster.go   members, readiness
-//	try.go     one HTTP exchange        keyspaces.go
-//	node.go    the connections          tokens.go
-//	errors.go  Error                    snapshot.go  backup, restore
-//	pool.go    keys fetched in advance  watch.go     link changes
-//	codes.go   the codes of errors      pages.go     iterators
 package client

@@ -1,5 +1,5 @@
-// Package failover starts an election as soon as the leader's process has died. It owns the evidence for that, and
-// only reads the log.
+// Package failover starts an election as soon as the leader's process has died. It remembers closed connections
+// and the result of its last probe, and only reads the log.
 //
 // A process that dies closes its connections and its port. A stalled machine or a lossy network closes
 // neither. So followers can use a long timeout for a silent leader, and still replace a dead one

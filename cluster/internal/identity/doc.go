@@ -23,5 +23,5 @@
 // reach the member. A clone can call anybody and claim anything, but nobody calls it while its original answers.
 // So it cannot make the original look old.
 //
-// No node can detect an old copy if all that knew of something later are down, or were set back as well.
+// An old copy goes unnoticed if every node that has seen newer data is down, or was set back as well.
 package identity

@@ -36,7 +36,7 @@ func (b *Buffer) Want(now time.Time) (count int, handedOut uint64) {
 	enough := false
 	if !b.exhausted.at.IsZero() {
 		count, enough = 0, b.available > 0
-	} else if most := b.mostOfALength(); most < b.short { // even if the target has decreased in the meantime
+	} else if most := b.largestRequest(); most < b.short { // even if the target has decreased in the meantime
 		short := 2*b.short - most
 		if b.onLoan > 0 { // a crash must not lose more than max keys; the rest is leased after the loans have ended
 			short = min(short, b.max-b.available-b.onLoan)
@@ -55,9 +55,9 @@ func (b *Buffer) Want(now time.Time) (count int, handedOut uint64) {
 	return count, handedOut
 }
 
-// mostOfALength returns the size of the largest request that the buffer can answer. It returns 0
+// largestRequest returns the size of the largest request that the buffer can answer. It returns 0
 // if no request is waiting.
-func (b *Buffer) mostOfALength() (most int) {
+func (b *Buffer) largestRequest() (most int) {
 	if b.short == 0 {
 		return 0
 	}

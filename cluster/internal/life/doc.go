@@ -12,8 +12,8 @@
 //	          left it behind
 //	any       its settings or its peers keep it out                 Refused
 //
-// A node starts as a Member if it has a log, and otherwise as New. Removed and Refused end the process. Only the
-// last row is judged anew at the next start; the two before it are verdicts (identity.Concede), which are stored.
+// A node starts as a Member if it has a log, and otherwise as New. Removed and Refused end the process. A removal,
+// a copy and a recovery are permanent verdicts (identity.Concede). The next start checks other refusals again.
 //
 // The loop learns everything by greeting: it dials a node, makes the handshake, and hangs up. A member greets all
 // others before it votes, and again whenever the log has grown, a leader is missing, or a caller brings news.

@@ -1,5 +1,5 @@
-// Package membership decides who is a member of the cluster and who may vote. It runs on the leader, and is the only
-// code that changes raft's configuration while a node runs.
+// Package membership decides who is a member of the cluster and who may vote. On the leader, it changes raft's
+// configuration, and the table of nodes through the log.
 //
 // A node joins as a non-voter, and becomes a voter once it has caught up and is healthy. A member is removed only
 // if a healthy majority remains.

@@ -34,7 +34,7 @@ func openBolt(dir string) (*boltLog, error) {
 // It first checks the whole tree (checkBoltTree): page headers and keys, but not the entries.
 // bbolt walks the tree at each open too, to find free pages.
 func openBoltFile(path string) (*boltLog, error) {
-	if err := viewBolt(path, func(*bbolt.Tx) error { return syncHeads(path) }); err != nil {
+	if err := viewBolt(path, func(*bbolt.Tx) error { return syncMetaPages(path) }); err != nil {
 		return nil, err
 	}
 	db, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltOptions()})
@@ -96,11 +96,11 @@ func viewBolt(path string, view func(*bbolt.Tx) error) error {
 
 // checkBoltSize refuses a file that is too short for bbolt to read its meta pages.
 func checkBoltSize(path string, size int64) error {
-	heads, err := readHeads(path)
+	metaPages, err := readMetaPages(path)
 	switch {
 	case errors.Is(err, errBadPage):
 		return fmt.Errorf("%s: %w: %w", path, ErrCorrupt, err)
-	case size < 2*int64(len(heads)): // a new file has four pages
+	case size < 2*int64(len(metaPages)): // a new file has four pages
 		return fmt.Errorf("%s: %w: it has only %d bytes", path, ErrCorrupt, size)
 	}
 	return err

@@ -21,7 +21,7 @@ import (
 // If the second sync fails, bbolt continues from a meta page that may not be on the disk
 // (rollback in its tx.go), and soon overwrites pages that the other meta page refers to. A
 // power loss would then destroy the whole log. So nothing more is written, and the node ends.
-// The next process writes the meta pages again before it uses the file (syncHeads).
+// The next process writes the meta pages again before it uses the file (syncMetaPages).
 //
 // A sync that fails for lack of disk space does not end the node: boltLog writes the meta pages
 // again.
@@ -29,9 +29,9 @@ type boltLog struct {
 	Log
 	path string
 
-	mu     sync.Mutex
-	failed error  // if set, nothing more is written
-	heads  []byte // meta pages to write before anything else; nil: none
+	mu        sync.Mutex
+	failed    error  // if set, nothing more is written
+	metaPages []byte // to write before anything else; nil: none
 }
 
 func (l *boltLog) write(do func() error) error {
@@ -40,21 +40,21 @@ func (l *boltLog) write(do func() error) error {
 	if l.failed != nil {
 		return l.failed
 	}
-	if l.heads != nil {
-		if err := l.note(writeHeads(l.path, l.heads)); err != nil {
+	if l.metaPages != nil {
+		if err := l.note(writeMetaPages(l.path, l.metaPages)); err != nil {
 			return err
 		}
-		l.heads = nil
+		l.metaPages = nil
 	}
 	err := do()
 	if !isSync(err) {
 		return err
 	}
-	heads, unread := readHeads(l.path) // immediately, while they are still in the page cache
+	metaPages, unread := readMetaPages(l.path) // immediately, while they are still in the page cache
 	if unread != nil {
 		return l.note(unread)
 	}
-	l.heads = heads
+	l.metaPages = metaPages
 	return l.note(err)
 }
 
@@ -77,17 +77,17 @@ func isSync(err error) bool {
 	return errors.As(err, &of) && of.Op == "sync" // on platforms without fdatasync
 }
 
-// syncHeads makes sure that the meta pages are on the disk as read. The pages that they refer
+// syncMetaPages makes sure that the meta pages are on the disk as read. The pages that they refer
 // to are: they were synced before.
-func syncHeads(path string) error {
-	heads, err := readHeads(path)
+func syncMetaPages(path string) error {
+	metaPages, err := readMetaPages(path)
 	if err != nil {
 		return err
 	}
-	return writeHeads(path, heads)
+	return writeMetaPages(path, metaPages)
 }
 
-func readHeads(path string) ([]byte, error) {
+func readMetaPages(path string) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -97,17 +97,17 @@ func readHeads(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	heads := make([]byte, 2*size)
-	_, err = io.ReadFull(file, heads)
-	return heads, err
+	metaPages := make([]byte, 2*size)
+	_, err = io.ReadFull(file, metaPages)
+	return metaPages, err
 }
 
-func writeHeads(path string, heads []byte) error {
+func writeMetaPages(path string, metaPages []byte) error {
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
-	_, err = file.WriteAt(heads, 0)
+	_, err = file.WriteAt(metaPages, 0)
 	return errors.Join(err, file.Sync(), file.Close())
 }
 

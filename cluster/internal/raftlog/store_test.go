@@ -338,8 +338,8 @@ func TestTermAndVoteFromAMachineWithOtherPages(t *testing.T) {
 		} {
 			t.Run(fmt.Sprint(size, " ", name), func(t *testing.T) {
 				dir := moved.with(ballotName, ballots).dir(t)
-				if heads, err := readHeads(filepath.Join(dir, ballotName)); err != nil || len(heads) != 2*size {
-					t.Errorf("the meta pages have %d bytes, %v", len(heads), err)
+				if metaPages, err := readMetaPages(filepath.Join(dir, ballotName)); err != nil || len(metaPages) != 2*size {
+					t.Errorf("the meta pages have %d bytes, %v", len(metaPages), err)
 				}
 				log := mustOpen(t, dir)
 				if got := logtest.Contents(t, log) + state(t, log); got != want {

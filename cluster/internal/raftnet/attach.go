@@ -14,8 +14,8 @@ import (
 
 // Hooks is what the transport needs from the node.
 type Hooks struct {
-	// StandsBack reports whether another node should be elected if possible.
-	StandsBack func() bool
+	// AvoidsLeadership reports whether another node should be elected if possible.
+	AvoidsLeadership func() bool
 	// KnowsCommitted reports whether this node leads in the term and knows all committed entries.
 	KnowsCommitted func(term uint64) bool
 	// Appended is called with each append of a leader, except heartbeats, before raft receives it.
@@ -35,10 +35,10 @@ func (t *Transport) Attach(r *raft.Raft, log raft.LogStore, snaps *snapshots.Sto
 	t.told.Store(&h.Appended)
 	t.follower.Store(&h.Follower)
 	t.parallel.commit.Store(new(n.commitOfTerm))
-	t.away.wanted.Store(new(n.replicatesTo))
+	t.unreachable.wanted.Store(new(n.replicatesTo))
 	t.votersID.Store(new(n.votersID))
 	t.receiver.Store(&receiver{snaps: snaps, applied: r.AppliedIndex, log: logger, installing: make(chan struct{}, 1)})
-	t.standsBack.Store(&h.StandsBack)
+	t.avoidsLeadership.Store(&h.AvoidsLeadership)
 }
 
 // node answers questions about raft's state.
@@ -103,7 +103,7 @@ func (t *Transport) SendCommit(to raft.ServerID) { t.parallel.tell(to) }
 func (t *Transport) SendsSnapshot(to raft.ServerID) bool { return t.retention.busy(to) }
 
 // IsAway reports whether the last call to the peer in the term got no answer.
-func (t *Transport) IsAway(id raft.ServerID, term uint64) bool { return t.away.has(id, term) }
+func (t *Transport) IsAway(id raft.ServerID, term uint64) bool { return t.unreachable.has(id, term) }
 
 // Log returns the log for raft to use. refused is called when entries could not be stored.
 func (t *Transport) Log(log raft.LogStore, refused func()) raft.LogStore {

@@ -8,12 +8,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// away makes raft send entries to an unreachable peer as soon as the peer is back. After each
+// unreachablePeers makes raft send entries to an unreachable peer as soon as the peer is back. After each
 // failed append, raft doubles its backoff, up to 10 s (replicateTo in replication.go). Meanwhile
 // the peer gets heartbeats but no entries. It serves old links, and if another node stops, no
 // write can be committed. So an append to an unreachable peer waits instead of failing: until one
 // of the heartbeats, which raft always sends, has arrived.
-type away struct {
+type unreachablePeers struct {
 	// wanted reports whether this node still leads in the term and the peer is a member. nil: no
 	// append waits.
 	wanted atomic.Pointer[func(id raft.ServerID, term uint64) bool]
@@ -35,10 +35,12 @@ const awayTick = 50 * time.Millisecond
 // awaySnapshot limits how long a snapshot waits, because it retains deleted rows on the disk.
 const awaySnapshot = 30 * time.Second
 
-func newAway() *away { return &away{peers: map[raft.ServerID]absence{}} }
+func newUnreachablePeers() *unreachablePeers {
+	return &unreachablePeers{peers: map[raft.ServerID]absence{}}
+}
 
 // note records the result of a call to the peer in the term.
-func (a *away) note(id raft.ServerID, term uint64, err error) {
+func (a *unreachablePeers) note(id raft.ServerID, term uint64, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	last, gone := a.peers[id]
@@ -53,7 +55,7 @@ func (a *away) note(id raft.ServerID, term uint64, err error) {
 
 // await returns when the peer seems reachable, when the call is no longer wanted, or after limit. 0
 // means no limit.
-func (a *away) await(id raft.ServerID, term uint64, limit time.Duration) {
+func (a *unreachablePeers) await(id raft.ServerID, term uint64, limit time.Duration) {
 	a.mu.Lock()
 	last := a.peers[id]
 	a.mu.Unlock()
@@ -73,7 +75,7 @@ func (a *away) await(id raft.ServerID, term uint64, limit time.Duration) {
 }
 
 // has reports whether the last call to the peer in the term got no answer.
-func (a *away) has(id raft.ServerID, term uint64) bool {
+func (a *unreachablePeers) has(id raft.ServerID, term uint64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	last, gone := a.peers[id]

@@ -30,7 +30,7 @@ func (t *Transport) tellCommitted(id raft.ServerID, args *raft.AppendEntriesRequ
 		return false
 	}
 	_, overlaps := t.unmarked.LoadOrStore(id, nil)
-	unsure := overlaps || t.away.has(id, args.Term) || !t.followedSinceUnmarked(id, args)
+	unsure := overlaps || t.unreachable.has(id, args.Term) || !t.followedSinceUnmarked(id, args)
 	committed := (*commit)(args.Term) // last, because it checks that this node still leads
 	args.LeaderCommitIndex = max(args.LeaderCommitIndex, committed)
 	if unsure || committed == 0 || committed > args.PrevLogEntry+uint64(len(args.Entries)) || !(*complete)(args.Term) {

@@ -147,7 +147,7 @@ func (t *Transport) waitWhileIdle(id raft.ServerID, args *raft.AppendEntriesRequ
 		return false
 	}
 	defer t.idle.wake(id, p)
-	if wanted := t.away.wanted.Load(); wanted == nil || !(*wanted)(id, args.Term) {
+	if wanted := t.unreachable.wanted.Load(); wanted == nil || !(*wanted)(id, args.Term) {
 		return false
 	}
 	select {

@@ -30,12 +30,12 @@ func withTunedIdleRig(t *testing.T, tune func(*raft.Config), test func(t *testin
 		}})
 		defer r.stop()
 		for _, n := range r.nodes {
-			n.transport.away.wanted.Store(new(node{raft: n.raft}.replicatesTo))
+			n.transport.unreachable.wanted.Store(new(node{raft: n.raft}.replicatesTo))
 			n.transport.idle.timeout.Store(int64(n.raft.ReloadableConfig().HeartbeatTimeout))
 		}
-		r.nodes[2].transport.standsBack.Store(new(func() bool { return true }))
+		r.nodes[2].transport.avoidsLeadership.Store(new(func() bool { return true }))
 		leader := r.leader(time.Minute)
-		r.nodes[2].transport.standsBack.Store(nil)
+		r.nodes[2].transport.avoidsLeadership.Store(nil)
 		<-time.After(parkLimit / 4)
 		test(t, r, leader)
 	})
@@ -131,7 +131,7 @@ func (r *rig) longestSilence(leader *rigNode, period time.Duration) (longest tim
 // Raft sends heartbeats until the parked call returns. They would keep the followers from electing a leader.
 func TestALeaderThatStepsDownFallsSilent(t *testing.T) {
 	withIdleRig(t, func(t *testing.T, r *rig, leader *rigNode) {
-		leader.transport.standsBack.Store(new(func() bool { return true }))
+		leader.transport.avoidsLeadership.Store(new(func() bool { return true }))
 		// Like the end of the lease, this request changes neither the term nor the log.
 		leader.transport.requests <- raft.RPC{
 			Command:  &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: leader.raft.CurrentTerm()},

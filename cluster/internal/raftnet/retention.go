@@ -154,7 +154,7 @@ func (l retainingLog) DeleteRange(first, last uint64) error {
 
 // InstallSnapshot sends a snapshot to a lagging node.
 func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
-	t.away.await(id, args.Term, awaySnapshot)
+	t.unreachable.await(id, args.Term, awaySnapshot)
 	defer t.retention.begin(id, args.LastLogIndex, args.Size)()
 	return t.NetworkTransport.InstallSnapshot(id, only(id, target), args, resp, paced{data, t.retention.pace})
 }

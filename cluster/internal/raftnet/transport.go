@@ -1,6 +1,5 @@
-// Package raftnet is raft's network transport. It corrects what raft would commit, compare or
-// wait for wrongly, writes entries to followers in parallel with the leader, and sends snapshots
-// without slowing down clients.
+// Package raftnet is raft's network transport. It works around faults in hashicorp/raft (docs/hazards.md), writes
+// entries to followers in parallel with the leader, and sends snapshots without slowing down clients.
 //
 // Raft's fast path for heartbeats is off. While nobody writes, a follower gets one message per heartbeat. Large
 // appends are split, entries for an unreachable peer wait until it is back, and the log that the receiver of a
@@ -57,23 +56,23 @@ type Transport struct {
 	*raft.NetworkTransport
 	handedOver atomic.Bool // see HandedOver
 
-	quorum     *readQuorum
-	parallel   *parallelAppend
-	retention  *retention
-	away       *away
-	idle       idlePeers
-	followed   followed
-	unmarked   sync.Map                    // peers to which an unmarked append may be in flight; see commit.go
-	unmarkedAt sync.Map                    // by peer, the time at which the last unmarked append ended
-	standsBack atomic.Pointer[func() bool] // this node should not start an election
-	leads      atomic.Pointer[func(term uint64) bool]
-	complete   atomic.Pointer[func(term uint64) bool]
-	servers    atomic.Pointer[func() []raft.Server]
-	told       atomic.Pointer[func(*raft.AppendEntriesRequest)]
-	follower   atomic.Pointer[func(id string) func(index uint64)]
-	snapshot   atomic.Pointer[raftlog.Position] // end of the newest snapshot; see truncate.go
-	receiver   atomic.Pointer[receiver]         // nil: raft reads snapshots itself
-	votersID   atomic.Pointer[func(candidate []byte, last raftlog.Position) []byte]
+	quorum           *readQuorum
+	parallel         *parallelAppend
+	retention        *retention
+	unreachable      *unreachablePeers
+	idle             idlePeers
+	followed         followed
+	unmarked         sync.Map                    // peers to which an unmarked append may be in flight; see commit.go
+	unmarkedAt       sync.Map                    // by peer, the time at which the last unmarked append ended
+	avoidsLeadership atomic.Pointer[func() bool] // this node should not start an election
+	leads            atomic.Pointer[func(term uint64) bool]
+	complete         atomic.Pointer[func(term uint64) bool]
+	servers          atomic.Pointer[func() []raft.Server]
+	told             atomic.Pointer[func(*raft.AppendEntriesRequest)]
+	follower         atomic.Pointer[func(id string) func(index uint64)]
+	snapshot         atomic.Pointer[raftlog.Position] // end of the newest snapshot; see truncate.go
+	receiver         atomic.Pointer[receiver]         // nil: raft reads snapshots itself
+	votersID         atomic.Pointer[func(candidate []byte, last raftlog.Position) []byte]
 
 	requests chan raft.RPC
 	installs sync.WaitGroup
@@ -90,7 +89,7 @@ func New(layer raft.StreamLayer, logger hclog.Logger) *Transport {
 // answer. Snapshots get more time, depending on their size.
 func newTransport(layer raft.StreamLayer, logger hclog.Logger, timeout time.Duration, maxRPCsInFlight int) *Transport {
 	t := &Transport{
-		quorum: newReadQuorum(), parallel: newParallelAppend(), retention: newRetention(), away: newAway(), requests: make(chan raft.RPC), closed: make(chan struct{}),
+		quorum: newReadQuorum(), parallel: newParallelAppend(), retention: newRetention(), unreachable: newUnreachablePeers(), requests: make(chan raft.RPC), closed: make(chan struct{}),
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream:          patientLayer{layer},
 			Logger:          logger,
@@ -216,7 +215,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if isHeartbeat(args) {
 		return t.heartbeat(id, target, args, resp)
 	}
-	t.away.await(id, args.Term, 0)
+	t.unreachable.await(id, args.Term, 0)
 	if len(args.Entries) == 0 {
 		return t.appendEmpty(id, target, args, resp)
 	}
@@ -280,7 +279,7 @@ func (t *Transport) append(id raft.ServerID, target raft.ServerAddress, args *ra
 	if err == nil && resp.Success && holds != nil {
 		holds(args.LeaderCommitIndex)
 	}
-	t.away.note(id, args.Term, err)
+	t.unreachable.note(id, args.Term, err)
 	if err == nil && resp.Term == args.Term {
 		t.quorum.add(id, confirmation{args.Term, round})
 		if leads := t.leads.Load(); leads != nil && (*leads)(args.Term) { // this node counts for the majority too
@@ -297,7 +296,7 @@ func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 // other way to prevent it. This is safe: a node may always decline to be a candidate, and a
 // pre-vote changes no state.
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) error {
-	if back := t.standsBack.Load(); back != nil && (*back)() {
+	if back := t.avoidsLeadership.Load(); back != nil && (*back)() {
 		response.Term = request.Term
 		return nil // not granted
 	}

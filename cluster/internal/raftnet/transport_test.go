@@ -59,7 +59,7 @@ func TestTransportSeeksNoElection(t *testing.T) {
 	tr := newTransport(w.RaftLayer(), hclog.NewNullLogger(), 5*time.Second, maxRPCsInFlight)
 	defer tr.Close()
 	defer w.Close()
-	tr.standsBack.Store(new(func() bool { return true }))
+	tr.avoidsLeadership.Store(new(func() bool { return true }))
 	go func() {
 		select {
 		case rpc := <-tr.Consumer():

@@ -4,8 +4,8 @@
 // A linearizable read first gets a read index from the leader, and waits until this node has applied it (CatchUp).
 // All waiting reads share one round, in which a majority confirms the leader (ReadIndex). No clock is involved.
 //
-// A local read does not wait for the leader. Age bounds how old its answer may be. Progress says what a node may
-// conclude from its state after a start.
+// A local read does not wait for the leader. Age bounds how old its answer may be. Progress tracks whether a
+// node has caught up since its start.
 package reads
 
 import (

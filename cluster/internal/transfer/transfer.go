@@ -1,5 +1,5 @@
-// Package transfer moves leadership to another voter without losing a key. It only remembers which transfers have
-// failed.
+// Package transfer moves leadership to another voter without losing a key. Its only state is when a transfer to
+// each voter last failed.
 //
 // The leader chooses a successor, pauses, returns its buffered keys through the log, and then has raft transfer.
 // If it still leads afterwards, it serves again.

@@ -6,9 +6,10 @@
 // the floor that the operator has named ([Floors]) if that is higher. Floors and margins count positions through all
 // lengths of a key space, so a mark can lie in a length that does not exist yet.
 //
-// Leases and jumps pass aliases without counting them. So the margin for a lost log, and each floor, adds the aliases
-// above the high-water mark. It adds all of them, because they need not be spread evenly: a link that is imported with
-// its old key lies where that key was issued. This never uses up a length that has more free keys than the margin.
+// Leases and jumps skip the positions of aliases, and so reach further. Therefore the margin for a lost log, and each
+// floor, adds the aliases above the high-water mark. It adds all of them, because they need not be spread evenly: a
+// link that is imported with its old key lies where that key was issued. This never uses up a length that has more
+// free keys than the margin.
 //
 // Package restore applies the marks to the restored state, and package keytable to the current one.
 package burn

@@ -48,7 +48,7 @@
 // have other positions there, so the backup is refused if this cluster has ever issued a key or created a
 // link. It is also refused unless the operator sets a floor for each key space, because this cluster cannot
 // know how many keys the other one issued after the backup. A floor without a name applies to all key spaces
-// that have none of their own. It is refused if it would use up one of them, because lowering it for that one
-// would be a guess. The same rules apply to a backup of this cluster that is ahead of its log, see
-// package lostlog.
+// that have none of their own. The restore is refused if that floor would exhaust one of them,
+// because lowering it for that one would be a guess. The same rules apply to a backup of this cluster that is
+// ahead of its log, see package lostlog.
 package restore

@@ -9,13 +9,6 @@
 // Workers define the operations. This package contains those for kgs; another protocol only needs a Connect
 // function.
 //
-//	run.go     Config, Start, the loops
-//	record.go  histograms, Summary
-//	conn.go    one kept-alive HTTP connection
-//	target.go  the operations of kgs
-//	urls.go    what links point to
-//	keys.go    which links are read
-//
 // # The HTTP client
 //
 // The generator often shares a machine with the servers, so its CPU time reduces their throughput. A Conn

@@ -3,7 +3,8 @@
 //
 // Only the leader sends, with one goroutine and one request at a time for each webhook. It records the outcome of a
 // request in the log before it starts the next one. So a new leader repeats at most one request, and every node
-// knows the state of every webhook.
+// knows the state of every webhook. The sender retries a failed delivery at the time that the state machine has
+// recorded (fsm/internal/webhooks).
 package webhooks
 
 import (

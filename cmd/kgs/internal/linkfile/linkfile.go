@@ -3,19 +3,11 @@
 //
 // Open determines the format from the start of the file, up to 1,000 lines. It either knows how to read the
 // whole file, or returns an error that says what the file looks like. In doubt it refuses the file, so that a
-// table row is never imported as a URL. These files contain the steps:
+// table row is never imported as a URL.
 //
-//	decode.go     converts a file to UTF-8 text; recognises files that contain no links
-//	layout.go     recognises a list of URLs, or a table and its columns
-//	commas.go     distinguishes commas between cells from commas in URLs
-//	columns.go    maps the names of columns and JSON members to fields, for each product
-//	table.go, list.go, document.go, jsonlines.go   return the rows, one at a time
-//	cells.go      converts the cells of a row to a link
-//	domains.go    finds its domain
-//	rules.go      reads its redirect rules and password
-//	foreign.go    recognises columns that only have the same name as those of kgs
-//	formulas.go   keeps spreadsheets from evaluating the cells of an export
-//	mangled.go    repairs short codes that a spreadsheet has converted
+// It converts the file to UTF-8, recognises its layout, maps the names of columns to fields for each product, and
+// converts the rows to links one at a time. It also repairs short codes that a spreadsheet has converted, and keeps
+// spreadsheets from evaluating the cells of an export.
 //
 // Memory use does not grow with the number of rows. The package prints nothing and does not use the network.
 package linkfile
