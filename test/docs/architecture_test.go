@@ -19,7 +19,7 @@ func TestArchitectureShowsThePathOfARequest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	called := map[string]bool{}                                             // in the file of the function above
+	called := map[string]bool{}                                         // in the file of the function above
 	listed, entered := 0, []string{"Create", "StoreLogs", "ApplyBatch"} // called by echo and raft
 	for _, row := range regexp.MustCompile("(?m)^\\| `(\\S+\\.go)` \\| (.+?) \\|").FindAllStringSubmatch(string(page), -1) {
 		declares, calls := functions(t, "../../"+row[1])
