@@ -24,7 +24,7 @@ type DB struct {
 	writing  atomic.Bool           // a batch is open or a Restore is running
 	retiring sync.WaitGroup        // states replaced by a Restore but not removed yet
 
-	lastState  atomic.Uint64 // highest number of a state directory in use
+	lastState  atomic.Uint64 // highest number of a state directory so far
 	committing diskLock      // held during a commit; guards tracker
 	tracker    *Tracker
 }

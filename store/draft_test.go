@@ -80,3 +80,20 @@ func TestTracker(t *testing.T) {
 		t.Errorf("after a Restore: %v", err)
 	}
 }
+
+// A failed Pebble instance in which a writer is stuck cannot be closed, and so keeps the lock of its directory.
+func TestADraftFollowsOneThatWasAbandoned(t *testing.T) {
+	db := openFS(t, vfs.NewMem())
+	defer func() { check(t, db.Close()) }()
+	first := draftOf(db, "a")
+	abandoned := first.s
+	abandoned.failure.set(errors.New("disk full"))
+	abandoned.inPebble.Add(1)
+	check(t, first.Close())
+	defer abandoned.pdb.Close()
+	second, err := db.NewDraft(func(putFunc) error { return nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	check(t, second.Close())
+}

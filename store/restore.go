@@ -85,9 +85,10 @@ func (db *DB) install(old, fresh *state) error {
 // memtable, and a new Pebble instance ingests them in one atomic step. It writes the files through the
 // plain file system, because a full disk here must not stop the old state.
 func (db *DB) buildState(from source) (_ *state, err error) {
-	fsys, n := db.opts.FS, db.lastState.Add(1) // a Restore and a Draft may each be building one
+	// No number is used twice, because an abandoned state keeps the lock of its directory (see state.close).
+	fsys, n := db.opts.FS, db.lastState.Add(1)
 	dir := fsys.PathJoin(db.opts.Dir, stateName(n))
-	if err := fsys.RemoveAll(dir); err != nil { // left by a failure that could not clean up
+	if err := fsys.RemoveAll(dir); err != nil { // left by an earlier process
 		return nil, err
 	}
 	var fresh *state
@@ -99,7 +100,6 @@ func (db *DB) buildState(from source) (_ *state, err error) {
 			err = errors.Join(err, fresh.close())
 		}
 		err = errors.Join(err, fsys.RemoveAll(dir))
-		db.lastState.CompareAndSwap(n, n-1)
 	}()
 
 	load := fsys.PathJoin(dir, "load")
@@ -144,7 +144,5 @@ func (s *state) ingest(files []string) error {
 
 // discard closes and removes a state that was never in use.
 func (db *DB) discard(s *state) error {
-	n, _ := parseStateName(db.opts.FS.PathBase(s.dir))
-	defer db.lastState.CompareAndSwap(n, n-1)
 	return errors.Join(s.close(), db.opts.FS.RemoveAll(s.dir))
 }

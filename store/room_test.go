@@ -81,6 +81,9 @@ func TestWritesWaitForRoom(t *testing.T) {
 		t.Errorf("%x at %v, want %x at %v", got, at, want, wantAt)
 	}
 	check(t, errors.Join(db.Close(), ref.Close()))
+	if states := must(listStates(disk, o.Dir)); len(states) != 1 {
+		t.Errorf("the failed attempts have left states: %v", states)
+	}
 }
 
 // If AwaitRoom returns false, as it does during a shutdown, the write fails.
@@ -126,24 +129,25 @@ func TestReplaceWaitsForRoom(t *testing.T) {
 	db, err := Open(o)
 	check(t, err)
 	ref := openFS(t, vfs.NewMem())
-	var names []string
-	for _, db := range []*DB{db, ref} {
+	for i, db := range []*DB{db, ref} {
 		fill(t, db, 1, 200)
 		check(t, db.Flush())
-		if names == nil {
+		if i == 0 {
 			disk.grow(-disk.room)
 		}
 		b := half(t, db)
 		check(t, b.Replace(300, 1, keepLinks(b)))
 		b.Close()
-		names = append(names, db.current.Load().dir)
 	}
 	at, got := digestOf(t, db)
-	if wantAt, want := digestOf(t, ref); at != wantAt || got != want || names[0] != names[1] {
-		t.Errorf("%x at %v in %s, want %x at %v in %s", got, at, names[0], want, wantAt, names[1])
+	if wantAt, want := digestOf(t, ref); at != wantAt || got != want {
+		t.Errorf("%x at %v, want %x at %v", got, at, want, wantAt)
 	}
 	if waits == 0 {
 		t.Error("the disk was never full")
 	}
 	check(t, errors.Join(db.Close(), ref.Close()))
+	if states := must(listStates(disk, o.Dir)); len(states) != 1 {
+		t.Errorf("the failed attempts have left states: %v", states)
+	}
 }
