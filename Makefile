@@ -48,9 +48,9 @@ test: ## the tests that need nothing but Go, in three minutes
 	@$(TEST) -timeout 30m $(filter-out $(REAL),$(shell go list ./...))
 	@echo "make test-real runs the others: browser $(notdir $(REAL))"
 
-# -count=1: these tests build the binary, which the cache of results does not know. -p: they mostly wait.
+# -count=1: these tests build the binary, which the cache of results does not know.
 test-real: ## the tests on real processes: kill -9, full disks, upgrades, a browser; reports what it skips
-	@$(TEST) -timeout 30m -count=1 -p 4 $(REAL)
+	@$(TEST) -timeout 30m -count=1 $(REAL)
 	@cd test/browser && $(TEST) -timeout 30m -count=1 .
 
 lint: ## gofmt, the imports of packages, go vet and staticcheck; of test/bench too if its modules are on this machine
@@ -73,6 +73,9 @@ api-check: ## fails if an exported Go name of a release is lost, or a new one is
 # Long tests that have nothing to race with.
 ONE_GOROUTINE := AgainstModel|TestReplicasAreEqual|TestChangesAreTheTable|TestRecoveryIssuesNoLostKey|TestOpenAPIIsWhatTheServerDoes
 ONE_GOROUTINE := $(ONE_GOROUTINE)|TestOneLinkAWord|TestURLs.*Indexed|TestBackupOfLongBlocklists|FuzzEntry|ThatWasLost|TestQuarantineKeepsPace
+ONE_GOROUTINE := $(ONE_GOROUTINE)|TestBijectionOnWholeSpace|TestPrecomputedKeysAreTheSame|TestLogCorrupt|TestFrontierFollowsSpentKeys
+ONE_GOROUTINE := $(ONE_GOROUTINE)|^TestGrow$$|TestDecodeEntry|TestCacheKeepsWhatIsAskedFor|TestSetClockInParts|TestLinksVisitBoundedRows
+ONE_GOROUTINE := $(ONE_GOROUTINE)|TestGenerateIsBounded|TestAliasesBeforeTheirKeyspace|TestEntriesOfEarlierVersions
 
 race: export CGO_ENABLED = 1
 race: export GORACE = atexit_sleep_ms=0

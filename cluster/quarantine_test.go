@@ -47,6 +47,9 @@ func TestScatteredKeysAreHandedOutAgain(t *testing.T) {
 			return made, err
 		},
 	} {
+		if testing.Short() && name != "from the buffer" { // each case takes a million keys
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var ahead atomic.Int64
