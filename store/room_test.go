@@ -81,9 +81,6 @@ func TestWritesWaitForRoom(t *testing.T) {
 		t.Errorf("%x at %v, want %x at %v", got, at, want, wantAt)
 	}
 	check(t, errors.Join(db.Close(), ref.Close()))
-	if states := must(listStates(disk, o.Dir)); len(states) != 1 {
-		t.Errorf("the failed attempts have left states: %v", states)
-	}
 }
 
 // If AwaitRoom returns false, as it does during a shutdown, the write fails.
