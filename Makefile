@@ -44,7 +44,7 @@ TEST := go run $(GOTESTSUM) --format pkgname --format-hide-empty-pkg -- -vet=off
 # Clusters in virtual time allocate much and keep little.
 test sim race lint mutants mutants-sim: export GOGC ?= 300
 
-test: ## the tests that need nothing but Go, in three minutes
+test: ## the tests that need nothing but Go, in five minutes
 	@$(TEST) -timeout 30m $(filter-out $(REAL),$(shell go list ./...))
 	@echo "make test-real runs the others: browser $(notdir $(REAL))"
 
