@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"encoding/binary"
+	"math/rand/v2"
 	"os"
 	"strings"
 	"testing"
@@ -88,6 +89,16 @@ var golden = map[string]struct {
 	"testdata/v7.jumps.entries": {nil, func(t *testing.T, d *driver) {
 		equal(t, d.m.Version(), uint32(7))
 		equal(t, d.keyspace(digits).LeasedTo, uint64(614_334))
+	}},
+	// Random commands of version 8, most of them about few links, with restores and a recovery.
+	"testdata/v8.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+		equal(t, d.m.Version(), uint32(8))
+		equal(t, d.m.Applied(), uint64(531))
+	}},
+	// Leaders of version 8 jump and return their buffers, between aliases, restores and raised floors.
+	"testdata/v8.jumps.entries": {nil, func(t *testing.T, d *driver) {
+		equal(t, d.m.Version(), uint32(8))
+		equal(t, d.keyspace(digits).LeasedTo, uint64(2_701_960))
 	}},
 }
 
@@ -189,6 +200,25 @@ func (g *goldenLog) apply(commands ...*pb.Command) []*pb.Result {
 		}
 	}
 	return results[0]
+}
+
+// writeDrawn writes a random log of the newest version.
+func writeDrawn(g *goldenLog) {
+	random, term := rand.New(rand.NewPCG(8, 8)), uint64(1)
+	var w *world
+	w = newWorld(func(n int, label string) int {
+		w.index, term = w.index+w.term-term, w.term // the file has gaps only at elections
+		if label == "index" {
+			return 0
+		}
+		return random.IntN(n)
+	})
+	w.linking, w.backups, w.recovery = true, &backups{}, 250
+	before := uint64(1)
+	for _, e := range playOn(newPromises(g.driver), w, times(450)).entries {
+		g.file = append(binary.BigEndian.AppendUint32(g.file, uint32(e.Term-before)<<24|uint32(len(e.Data))), e.Data...)
+		before = e.Term
+	}
 }
 
 // writeFirst writes every kind of command that changed rows in the first release.
