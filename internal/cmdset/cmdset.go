@@ -9,7 +9,7 @@ import "github.com/kgs-cluster/kgs/fsm/pb"
 // First is the version of a cluster that has never raised it, and Newest the last one that this program knows.
 const (
 	First  = 1
-	Newest = 8
+	Newest = 9
 )
 
 // The changes of version 2.
@@ -86,6 +86,9 @@ const (
 	JumpsAmongUnused = 8 // jumps land among the lowest unused positions, so returned buffers do not move leases up
 	CoveredAliases   = 8 // margins and floors add the aliases above the high-water mark
 )
+
+// The changes of version 9.
+const ()
 
 // Of returns the version that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }
