@@ -44,7 +44,12 @@ TEST := go run $(GOTESTSUM) --format pkgname --format-hide-empty-pkg -- -vet=off
 # Clusters in virtual time allocate much and keep little.
 test sim race lint mutants mutants-sim: export GOGC ?= 300
 
-test: ## the tests that need nothing but Go, in five minutes
+# They also create and sync thousands of small files, which takes a third of the time in memory. go test runs its
+# programs there, too. make test-real uses the disk.
+MEMORY := $(shell grep -s ' /dev/shm tmpfs ' /proc/mounts | grep -qv noexec && df -Pk /dev/shm | awk '$$4 > 4000000 { print $$6 }')
+test race mutants: export TMPDIR ?= $(or $(MEMORY),/tmp)
+
+test: ## the tests that need nothing but Go
 	@$(TEST) -timeout 30m $(filter-out $(REAL),$(shell go list ./...))
 	@echo "make test-real runs the others: browser $(notdir $(REAL))"
 
@@ -75,12 +80,15 @@ ONE_GOROUTINE := AgainstModel|TestReplicasAreEqual|TestChangesAreTheTable|TestRe
 ONE_GOROUTINE := $(ONE_GOROUTINE)|TestOneLinkAWord|TestURLs.*Indexed|TestBackupOfLongBlocklists|FuzzEntry|ThatWasLost|TestQuarantineKeepsPace
 ONE_GOROUTINE := $(ONE_GOROUTINE)|TestBijectionOnWholeSpace|TestPrecomputedKeysAreTheSame|TestLogCorrupt|TestFrontierFollowsSpentKeys
 ONE_GOROUTINE := $(ONE_GOROUTINE)|^TestGrow$$|TestDecodeEntry|TestCacheKeepsWhatIsAskedFor|TestSetClockInParts|TestLinksVisitBoundedRows
-ONE_GOROUTINE := $(ONE_GOROUTINE)|TestGenerateIsBounded|TestAliasesBeforeTheirKeyspace|TestEntriesOfEarlierVersions
+ONE_GOROUTINE := $(ONE_GOROUTINE)|TestGenerateIsBounded|TestAliasesBeforeTheirKeyspace|TestEntriesOfEarlierVersions|TestOpenAPIIsValid
+
+# Long tests whose point is their size. Smaller ones run the same goroutines.
+LARGE := TestScatteredKeysAreHandedOutAgain|^TestReturnManyKeys$$|TestATransferDuringALongLease|TestTheLastKeysMakeLinks
 
 race: export CGO_ENABLED = 1
 race: export GORACE = atexit_sleep_ms=0
 race: ## the tests of the packages with goroutines, under the race detector; needs a C compiler
-	go test -vet=off -timeout 30m -race -short -skip '$(ONE_GOROUTINE)' ./cluster/... ./fsm/... ./store/... ./httpapi/... ./cmd/...
+	go test -vet=off -timeout 30m -race -short -skip '$(ONE_GOROUTINE)|$(LARGE)' ./cluster/... ./fsm/... ./store/... ./httpapi/... ./cmd/...
 
 microbench: ## the benchmarks of the packages
 	go test -run '^$$' -bench . ./cluster/... ./fsm/... ./store/... ./httpapi/...

@@ -29,7 +29,11 @@ import (
 const divergeRounds = 20
 
 func TestRaftPausedLeaderDoesNotDiverge(t *testing.T) {
-	for seed := range uint64(divergeRounds) {
+	rounds := uint64(divergeRounds)
+	if testing.Short() {
+		rounds = 3
+	}
+	for seed := range rounds {
 		if err := pausedLeader(t, seed, false); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}

@@ -167,6 +167,10 @@ func (r *rig) follower() *rigNode {
 
 // load proposes entries at the current leader until stop is closed.
 func (r *rig) load(callers int, stop <-chan struct{}) *sync.WaitGroup {
+	pause := 5 * time.Millisecond
+	if testing.Short() {
+		pause *= 10
+	}
 	var wg sync.WaitGroup
 	for i := range callers {
 		wg.Go(func() {
@@ -174,7 +178,7 @@ func (r *rig) load(callers int, stop <-chan struct{}) *sync.WaitGroup {
 				select {
 				case <-stop:
 					return
-				case <-time.After(5 * time.Millisecond):
+				case <-time.After(pause):
 				}
 				for _, n := range r.nodes {
 					if n.raft.State() == raft.Leader {
