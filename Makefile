@@ -46,7 +46,7 @@ test sim race lint mutants mutants-sim: export GOGC ?= 300
 
 # They also create and sync thousands of small files, which takes a third of the time in memory. go test runs its
 # programs there, too. make test-real uses the disk.
-MEMORY := $(shell grep -s ' /dev/shm tmpfs ' /proc/mounts | grep -qv noexec && df -Pk /dev/shm | awk '$$4 > 4000000 { print $$6 }')
+MEMORY := $(shell grep -s ' /dev/shm tmpfs ' /proc/mounts | grep -qv noexec && df -Pk /dev/shm | awk 'NR == 2 && $$4 > 4000000 { print $$6 }')
 test race mutants: export TMPDIR ?= $(or $(MEMORY),/tmp)
 
 test: ## the tests that need nothing but Go
