@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 )
 
 // inMemory runs a test in virtual time. The client has one address for each handler.
@@ -103,10 +104,10 @@ func TestSlowBackup(t *testing.T) {
 	config := client.Config{HTTPClient: &http.Client{Timeout: time.Second}}
 	inMemory(t, config, func(t *testing.T, _ *network, c *client.Client) {
 		var file strings.Builder
-		if err := c.Backup(t.Context(), &file); err != nil || file.Len() != 100 {
+		if err := c.Backup(t.Context(), &file); err != nil || file.String() != longBackup {
 			t.Errorf("%d bytes, %v", file.Len(), err)
 		}
-	}, alive(slowly(strings.Repeat(",", 100))))
+	}, alive(slowly(longBackup)))
 }
 
 // A node that hangs in the middle of a backup must not block it forever.
@@ -132,7 +133,7 @@ func TestBackupDoesNotBegin(t *testing.T) {
 		if err := c.Backup(ctx, io.Discard); err != nil {
 			t.Error(err)
 		}
-	}, alive(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }), slowly("backup"))
+	}, alive(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }), slowly(fakenode.Backup("rows")))
 }
 
 // alive answers /livez and passes other requests to h.
@@ -178,7 +179,7 @@ func TestTransfersAtAStoppingNode(t *testing.T) {
 		}
 		begun.Store(false)
 		var file strings.Builder
-		if err := c.Backup(t.Context(), &file); err != nil || file.Len() != 100 {
+		if err := c.Backup(t.Context(), &file); err != nil || file.String() != longBackup {
 			t.Errorf("%d bytes, %v", file.Len(), err)
 		}
 	}, func(w http.ResponseWriter, r *http.Request) {
@@ -189,7 +190,7 @@ func TestTransfersAtAStoppingNode(t *testing.T) {
 			time.Sleep(25 * time.Second)
 			io.WriteString(w, `{"index":3}`)
 		case r.Method == http.MethodGet && r.URL.Path != "/livez" && !begun.Swap(true):
-			slowly(strings.Repeat(",", 100))(w, r)
+			slowly(longBackup)(w, r)
 		}
 	})
 }

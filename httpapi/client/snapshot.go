@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,7 +13,7 @@ import (
 // Backups and restores can take any time, so they are limited by their context and not by Config.Timeout.
 
 // Backup writes a backup of the cluster to w. It tries the next node if one fails before the first byte.
-// After an error, the data written to w is unusable.
+// It returns nil only if the backup ends with its checksum. After an error, the data written to w is unusable.
 func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -21,10 +22,14 @@ func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	defer got.response.Body.Close()
-	if _, err := io.Copy(w, got.response.Body); err != nil {
+	end := newBackupEnd()
+	switch _, err := io.Copy(io.MultiWriter(end, w), got.response.Body); {
+	case errors.Is(err, errNoBackup):
+		return err
+	case err != nil:
 		return fmt.Errorf("the backup is incomplete: %w", err)
 	}
-	return nil
+	return end.check()
 }
 
 const snapshotPath = "/v1/cluster/snapshot"

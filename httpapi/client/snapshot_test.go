@@ -3,10 +3,13 @@ package client_test
 import (
 	"bytes"
 	"errors"
+	"io"
 	"net/http"
+	"os"
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -14,8 +17,40 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 )
 
+// longBackup takes slowly at least 100 seconds.
+var longBackup = fakenode.Backup(strings.Repeat(",", 100))
+
+// A proxy may end a backup that broke off like a complete response. That can happen after any byte, also right
+// after the checksum of the header.
+func TestBackupThatEndsEarly(t *testing.T) {
+	whole := string(must(os.ReadFile("../../fsm/testdata/v1.backup"))(t))
+	var sent atomic.Pointer[string]
+	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
+		backup := func(response string) (string, error) {
+			var got strings.Builder
+			sent.Store(&response)
+			err := c.Backup(t.Context(), &got)
+			return got.String(), err
+		}
+		for size := range len(whole) {
+			if _, err := backup(whole[:size]); err == nil || !strings.Contains(err.Error(), "incomplete") {
+				t.Errorf("%d of %d bytes: %v", size, len(whole), err)
+			}
+		}
+		if _, err := backup(whole[:300] + "x" + whole[301:]); err == nil {
+			t.Error("a damaged backup is accepted")
+		}
+		if got, err := backup("<html>Sign in</html>"); err == nil || got != "" || !strings.Contains(err.Error(), "not a backup") {
+			t.Errorf("a page of a proxy: %q, %v", got, err)
+		}
+		if got, err := backup(whole); err != nil || got != whole {
+			t.Errorf("%d bytes, %v", len(got), err)
+		}
+	}, alive(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, *sent.Load()) }))
+}
+
 func TestBackupAndRestore(t *testing.T) {
-	file := strings.Repeat("backup", 100_000)
+	file := fakenode.Backup(strings.Repeat("backup", 100_000))
 	node := &fakenode.Node{File: []byte(file)}
 	c, ctx := newPair(t, node), t.Context()
 	var got bytes.Buffer
@@ -65,12 +100,12 @@ func TestRestoreIsSentAgain(t *testing.T) {
 
 func TestBackupFromTheNextNode(t *testing.T) {
 	var got bytes.Buffer
-	a, b := newScript(t, noLeader), newScript(t, body(200, "backup"))
-	if err := newClient(t, a.URL, b.URL).Backup(t.Context(), &got); err != nil || got.String() != "backup" {
+	a, b := newScript(t, noLeader), newScript(t, body(200, longBackup))
+	if err := newClient(t, a.URL, b.URL).Backup(t.Context(), &got); err != nil || got.String() != longBackup {
 		t.Errorf("%q, %v", got.String(), err)
 	}
 	half := newScript(t, func(w http.ResponseWriter, r *http.Request) {
-		w.Write(make([]byte, 100_000))
+		io.WriteString(w, fakenode.Backup(strings.Repeat("x", 200_000))[:100_000])
 		hangUp(w, r)
 	})
 	if err := newClient(t, half.URL, b.URL).Backup(t.Context(), &got); err == nil || b.requests() != 1 {

@@ -30,6 +30,8 @@ var ErrInvalid = errors.New("not a sound backup")
 //	rows     the tables for which schema.Fate.InBackup is true, as a stream of the store with its own checksums
 //	trailer  SHA-256 of everything before it; nothing follows
 //
+// Later versions must keep the first 16 bytes and the trailer: package client checks downloads by them.
+//
 // A backup holds what a restore needs, not the whole state: no members, no requests, no receipt secret. It
 // does contain the secrets of the key spaces.
 const (

@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/conns"
 	"github.com/kgs-cluster/kgs/httpapi/internal/limits"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
@@ -51,24 +52,28 @@ func (h *Handler) Save(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	defer release()
-	w := &backupWriter{c, respond.DeadlineOf(c)}
+	w := &backupWriter{c: c, deadline: respond.DeadlineOf(c)}
 	if c.Request().Method == http.MethodHead {
 		w.begin()
 		return nil
 	}
 	err = h.Node.Backup(ctx, w)
 	w.deadline.Within(maxStall) // for what net/http has buffered
-	if err != nil && c.Response().Committed {
+	if !c.Response().Committed {
+		return err
+	}
+	if w.finish(err); err != nil {
 		h.Log.Warn("a backup was aborted", "error", err)
 		panic(http.ErrAbortHandler) // a partial backup must not look complete
 	}
-	return err
+	return nil
 }
 
 // backupWriter starts the response with the first byte and sets a new deadline for each write.
 type backupWriter struct {
 	c        echo.Context
 	deadline respond.Deadline
+	finish   func(error) // set with the first byte
 }
 
 func (w *backupWriter) begin() {
@@ -81,6 +86,7 @@ func (w *backupWriter) begin() {
 
 func (w *backupWriter) Write(p []byte) (int, error) {
 	if !w.c.Response().Committed {
+		w.finish = conns.ResetUnlessFinished(w.c.Response(), w.c.Request())
 		w.begin()
 	}
 	w.deadline.Within(maxStall)

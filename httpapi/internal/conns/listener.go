@@ -42,6 +42,7 @@ const (
 // So on a crowded listener, responses ask clients that pause between requests to close their connection.
 type limitedListener struct {
 	net.Listener
+	tcp     *tcpListener // below Listener
 	limit   int
 	full    atomic.Bool // a connection waits
 	crowded atomic.Bool // connections may be displaced
@@ -60,9 +61,9 @@ type limitedListener struct {
 
 // Limit returns a listener with at most limit open connections, which it counts in metric.
 func Limit(l net.Listener, limit int, metric prometheus.Gauge, log hclog.Logger) net.Listener {
-	closed := make(chan struct{})
+	closed, tcp := make(chan struct{}), &tcpListener{Listener: l}
 	return &limitedListener{
-		Listener: netutil.LimitListener(l, limit+1), limit: limit, metric: metric, log: log,
+		Listener: netutil.LimitListener(tcp, limit+1), tcp: tcp, limit: limit, metric: metric, log: log,
 		warning: rate.Sometimes{Interval: time.Minute},
 		start:   time.Now(), closed: closed, close: sync.OnceFunc(func() { close(closed) }),
 		left: make(chan struct{}, 1), open: map[*countedConn]bool{},
@@ -74,7 +75,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn := &countedConn{Conn: accepted, of: l}
+	conn := &countedConn{Conn: accepted, tcp: l.tcp.last, of: l}
 	defer l.full.Store(false)
 	if l.crowded.Load() && time.Since(l.reached) > crowdedFor {
 		l.crowded.Store(false)
@@ -163,7 +164,8 @@ func (l *limitedListener) displaceIdle() (found bool) {
 
 type countedConn struct {
 	net.Conn
-	of *limitedListener
+	tcp *net.TCPConn // below Conn; nil on other networks
+	of  *limitedListener
 	// idle is the time (see of.now) at which the connection became idle, or 0 during a request. For a displaced
 	// connection, it is the negated time of the displacement.
 	idle atomic.Int64
@@ -226,7 +228,7 @@ func trackIdle(conn net.Conn, state http.ConnState) {
 
 type connKey struct{}
 
-// WithConn is a ConnContext hook. It makes the connection known to ShouldClose.
+// WithConn is a ConnContext hook. It makes the connection known to ShouldClose and ResetUnlessFinished.
 func WithConn(ctx context.Context, conn net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, countedOf(conn))
 }

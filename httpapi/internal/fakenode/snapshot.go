@@ -2,6 +2,7 @@ package fakenode
 
 import (
 	"context"
+	"crypto/sha256"
 	"io"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -13,8 +14,19 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) error {
 	if err := n.enter(ctx, "Backup"); err != nil {
 		return err
 	}
-	_, err := w.Write(n.File)
+	file := n.File
+	if file == nil {
+		file = []byte(Backup("rows"))
+	}
+	_, err := w.Write(file)
 	return err
+}
+
+// Backup returns a file that starts and ends like a backup. It has an empty header.
+func Backup(rows string) string {
+	file := "kgsbackp\x00\x00\x00\x01\x00\x00\x00\x00" + rows
+	sum := sha256.Sum256([]byte(file))
+	return file + string(sum[:])
 }
 
 // RestoreBackup accepts anything as a backup from another cluster.

@@ -695,7 +695,7 @@ paths:
       summary: Take a backup
       description: |
         The file contains the secrets of the key spaces: protect it like a private key. If a backup fails midway, the node breaks the
-        connection, so that an incomplete file is not mistaken for a complete one. `kgs snapshot verify` checks every byte.
+        connection. A proxy may hide that, so check each download with `kgs snapshot verify`.
       responses:
         '200':
           description: The backup.
