@@ -40,6 +40,7 @@ highest term, then the highest index.
   - Changes that only the lost nodes had are lost. New links are gone and their aliases
     are free again; deleted links and revoked tokens are back.
   - Webhooks are paused until 'kgs webhooks resume', in case this node is a copy.
+  - Scheduled backups get new names, and the earlier ones are never deleted.
   - No key is issued twice. All keys that the lost nodes may have issued are burned: all
     unused keys, a twentieth of the key space that new leaders may have skipped, and 10
     million more, or a tenth of a smaller key space. If the survivor was away for so long

@@ -6,7 +6,6 @@ package backup
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"time"
 
@@ -49,12 +48,12 @@ func NewCommand() *cobra.Command {
 
 func newInspect(f *commandFlags) *cobra.Command {
 	var floors FloorsFlag
-	cmd := f.newReadCommand("inspect", "Show the contents of a backup file; needs no cluster", func(path string, file io.Reader, size int64) (fileInfo, error) {
+	cmd := f.newReadCommand("inspect", "Show the contents of a backup file; needs no cluster", func(file io.Reader) (fileInfo, error) {
 		header, err := cluster.InspectBackup(file)
 		if err != nil {
-			return fileInfo{}, fmt.Errorf("%s: %w", path, err)
+			return fileInfo{}, err
 		}
-		info := newFileInfo(path, size, header)
+		info := newFileInfo(header)
 		if floors.String() != "" {
 			info.Costs = FloorCosts(floors.Costs(header.Keyspaces))
 		}
@@ -65,27 +64,25 @@ func newInspect(f *commandFlags) *cobra.Command {
 }
 
 // newReadCommand returns a command that reads a backup file and prints its description.
-func (f *commandFlags) newReadCommand(name, short string, read func(path string, file io.Reader, size int64) (fileInfo, error)) *cobra.Command {
+func (f *commandFlags) newReadCommand(name, short string, read func(io.Reader) (fileInfo, error)) *cobra.Command {
 	return &cobra.Command{
 		Use:               name + " FILE",
 		Short:             short,
+		Long:              short + ".\n\nFILE can also be s3://BUCKET/NAME, or - for standard input.",
 		Example:           "  kgs snapshot " + name + " links.backup",
 		Args:              cli.Args("FILE"),
 		ValidArgsFunction: cli.CompleteFile,
 		RunE: f.runWithin(func(ctx context.Context, s *remote.Session, args []string) error {
-			file, size, err := f.s3.read(ctx, args[0])
+			from, err := f.s3.openSource(ctx, s, args[0])
 			if err != nil {
 				return cli.Local(err)
 			}
-			defer file.Close()
-			source := &sourceReader{Reader: file}
-			info, err := read(args[0], source, size)
-			if err != nil && source.err != nil {
-				err = fmt.Errorf("cannot read %s: %w", args[0], source.err)
-			}
+			defer from.Close()
+			info, err := from.describe(read)
 			if err != nil {
 				return cli.Local(err)
 			}
+			info.File = args[0]
 			return printInfo(s, info)
 		}),
 	}

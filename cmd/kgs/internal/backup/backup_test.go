@@ -216,3 +216,64 @@ func TestSnapshotSaveIntoPipe(t *testing.T) {
 		t.Errorf("into a directory, after %d requests: %+v", asked, got)
 	}
 }
+
+// A dash is standard output or input, and never the name of a file.
+func TestSnapshotDash(t *testing.T) {
+	file := string(golden(t))
+	t.Chdir(t.TempDir())
+	t.Setenv("TMPDIR", ".")
+	var restored string
+	url := clitest.API(t, map[string]http.HandlerFunc{
+		"GET /v1/cluster/snapshot": clitest.Answer(200, file),
+		"PUT /v1/cluster/snapshot": func(w http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body)
+			restored = string(body)
+			clitest.Answer(200, `{"index":15}`)(w, r)
+		},
+	})
+	for format, report := range map[string]string{"table": goldenTable("-", goldenSHA), "json": goldenJSON("-", goldenSHA)} {
+		if got := kgs.Run(t, "", "snapshot", "save", "-", "-o", format, "--addr", url); got.Code != cli.ExitOK || got.Stdout != file || got.Stderr != report {
+			t.Errorf("save: %+v", got)
+		}
+	}
+	for command, report := range map[string]string{"verify": goldenTable("-", goldenSHA), "inspect": goldenTable("-", ""), "restore": "at log index 15"} {
+		if got := kgs.Run(t, file[:20], "snapshot", command, "-", "--addr", url); got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "standard input: not a sound backup") {
+			t.Errorf("%s of a part: %+v", command, got)
+		}
+		if got := kgs.Run(t, file, "snapshot", command, "-", "--addr", url); got.Code != cli.ExitOK || !strings.Contains(got.Stdout, report) {
+			t.Errorf("%s: %+v", command, got)
+		}
+	}
+	if left := files(t, "."); restored != file || len(left) > 0 {
+		t.Errorf("%d bytes restored; left behind: %v", len(restored), left)
+	}
+
+	both, err := os.Create("both")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer both.Close()
+	if code := kgs.RunIO(t.Context(), []string{"snapshot", "save", "-", "--addr", url}, nil, both, both); code != cli.ExitLocal {
+		t.Errorf("backup and report in one file: exit code %d", code)
+	}
+}
+
+// A mistyped bucket is not taken for a local path.
+func TestMistypedBucket(t *testing.T) {
+	url := clitest.API(t, nil)
+	for _, location := range []string{"s3:/backups/kgs", "s3:backups", "S3://backups", "s3//backups", `s3:\\backups`, "s3a://backups", " s3://backups", "gs://backups", "host:/backups"} {
+		if err := (&Schedule{dir: location, interval: time.Hour, keep: 1}).Check(); err == nil {
+			t.Errorf("--backup-dir %s is accepted", location)
+		}
+		for _, command := range []string{"save", "restore", "verify", "inspect", "list"} {
+			if got := kgs.Run(t, "", "snapshot", command, location, "--addr", url); got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "want s3://BUCKET/PATH") {
+				t.Errorf("%s %s: %+v", command, location, got)
+			}
+		}
+	}
+	for _, path := range []string{"s3", "s3/backups", "./s3:/backups", "at-12:30.backup", `C:\backups`} {
+		if err := checkLocation(path); err != nil {
+			t.Error(err)
+		}
+	}
+}

@@ -34,3 +34,15 @@ func TestRestoreAsks(t *testing.T) {
 		}
 	}
 }
+
+// A terminal is neither sent a backup nor asked for one.
+func TestDashOnATerminal(t *testing.T) {
+	url := clitest.API(t, nil)
+	for _, command := range []string{"save", "verify", "restore"} {
+		s := clitest.NewTerminal(t, 200)
+		code := kgs.RunIO(t.Context(), []string{"snapshot", command, "-", "--addr", url}, s.TTY, s.TTY, s.TTY)
+		if text := s.Close(); code != cli.ExitLocal || !strings.Contains(text, "a terminal") {
+			t.Errorf("%s: exit code %d\n%s", command, code, text)
+		}
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -37,9 +38,10 @@ type keyspaceInfo struct {
 	Used          uint64 `json:"used"`
 }
 
-func newFileInfo(path string, size int64, h *cluster.BackupHeader) fileInfo {
+// newFileInfo leaves File and Bytes to the caller.
+func newFileInfo(h *cluster.BackupHeader) fileInfo {
 	info := fileInfo{
-		File: path, Bytes: size, ClusterID: h.ClusterId, Index: h.Index, Term: h.Term,
+		ClusterID: h.ClusterId, Index: h.Index, Term: h.Term,
 		Time: time.UnixMilli(h.Time).UTC(), Links: h.Links, Keyspaces: []keyspaceInfo{},
 	}
 	for _, k := range h.Keyspaces {
@@ -63,42 +65,13 @@ func printInfo(s *remote.Session, info fileInfo) error {
 	})
 }
 
-func openRegular(path string) (*os.File, int64, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, 0, err
-	}
-	stat, err := file.Stat()
-	if err == nil && !stat.Mode().IsRegular() {
-		err = fmt.Errorf("%s is not a regular file", path)
-	}
-	if err != nil {
-		return nil, 0, errors.Join(err, file.Close())
-	}
-	return file, stat.Size(), nil
-}
-
-// sourceReader remembers its own error, so that a broken download is not reported as a damaged backup.
-type sourceReader struct {
-	io.Reader
-	err error
-}
-
-func (r *sourceReader) Read(p []byte) (int, error) {
-	n, err := r.Reader.Read(p)
-	if err != nil && err != io.EOF {
-		r.err = err
-	}
-	return n, err
-}
-
-// verify reads the whole file. path is only used as its name.
-func verify(path string, file io.Reader, size int64) (fileInfo, error) {
+// verify reads the whole file.
+func verify(file io.Reader) (fileInfo, error) {
 	checked, err := cluster.VerifyBackup(bufio.NewReaderSize(file, 1<<20))
 	if err != nil {
-		return fileInfo{}, fmt.Errorf("%s: %w", path, err)
+		return fileInfo{}, err
 	}
-	info := newFileInfo(path, size, checked.Header)
+	info := newFileInfo(checked.Header)
 	info.SHA256 = hex.EncodeToString(checked.SHA256[:])
 	return info, nil
 }
@@ -125,11 +98,12 @@ func writeToFile(path string, write func(io.Writer) error) (fileInfo, error) {
 	if _, err := temp.Seek(0, io.SeekStart); err != nil {
 		return fileInfo{}, cli.Local(err)
 	}
-	info, err := verify(path, temp, saved.size)
+	info, err := verify(temp)
 	if err != nil {
 		return fileInfo{}, fmt.Errorf("the received backup is damaged: %w", err)
 	}
-	if err := temp.Sync(); err != nil {
+	info.File, info.Bytes = path, saved.size
+	if err := errors.Join(temp.Sync(), temp.Close()); err != nil { // Windows cannot rename an open file
 		return fileInfo{}, cli.Local(err)
 	}
 	if err := os.Rename(temp.Name(), path); err != nil {
@@ -152,6 +126,9 @@ func (f *countingWriter) Write(p []byte) (n int, err error) {
 }
 
 func syncDir(path string) error {
+	if runtime.GOOS == "windows" { // it refuses to sync a directory
+		return nil
+	}
 	dir, err := os.Open(path)
 	if err != nil {
 		return err
@@ -172,7 +149,7 @@ func writeToStream(path string, to io.WriteCloser, write func(io.Writer) error) 
 		copied.CloseWithError(err)
 		written <- err
 	}()
-	info, damage := verify(path, sent, 0)
+	info, damage := verify(sent)
 	sent.CloseWithError(errVerified)
 	err := <-written
 	switch {
@@ -183,6 +160,6 @@ func writeToStream(path string, to io.WriteCloser, write func(io.Writer) error) 
 	case damage != nil:
 		return fileInfo{}, fmt.Errorf("the received backup is damaged: %w", damage)
 	}
-	info.Bytes = saved.size
+	info.File, info.Bytes = path, saved.size
 	return info, cli.Local(to.Close())
 }

@@ -24,7 +24,8 @@ func newRestore(f *commandFlags) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Restore the running cluster from a backup file",
-		Long: `Restore the running cluster from a backup file, or from s3://BUCKET/NAME.
+		Long: `Restore the running cluster from a backup file, from s3://BUCKET/NAME, or with - from
+standard input. Anything but a file is first copied to TMPDIR.
 
   - The backup replaces all links. Links created since are gone.
   - Keys are not restored. All keys issued so far are burned and never issued again,
@@ -56,12 +57,15 @@ space. 'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
 	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 		download, stop := context.WithTimeout(ctx, f.Timeout)
 		defer stop()
-		file, size, err := f.s3.fetch(download, args[0], cmd.ErrOrStderr())
+		from, err := f.s3.openSource(download, s, args[0])
 		if err != nil {
 			return cli.Local(err)
 		}
-		defer file.Close()
-		info, err := verify(args[0], file, size)
+		defer from.Close()
+		if err := from.spool(s.Stderr); err != nil {
+			return cli.Local(err)
+		}
+		info, err := from.describe(verify)
 		if err != nil {
 			return cli.Local(err)
 		}
@@ -73,7 +77,7 @@ space. 'kgs snapshot inspect FILE --floor auto' shows what it costs.`,
 		ctx, cancel := context.WithTimeout(ctx, f.Timeout)
 		defer cancel()
 		idempotencyKey = cmp.Or(idempotencyKey, rand.Text())
-		err = restore(ctx, s, file, size, floors.Floors, idempotencyKey, detach)
+		err = restore(ctx, s, from.file, from.size, floors.Floors, idempotencyKey, detach)
 		if errors.Is(err, client.ErrOutcomeUnknown) {
 			return fmt.Errorf("%w; it is safe to run it again with --idempotency-key %s: the restore takes effect only once", err, idempotencyKey)
 		}

@@ -7,14 +7,12 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"os"
 	"path"
 	"strings"
 
 	"github.com/spf13/pflag"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/bucket"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/settings"
 )
 
@@ -72,44 +70,6 @@ func (f *s3Flags) openFile(location string) (*bucket.Dir, string, error) {
 	}
 	dir, err := f.openDir(parent)
 	return dir, name, err
-}
-
-// read opens a backup in a bucket or in a local file.
-func (f *s3Flags) read(ctx context.Context, location string) (io.ReadCloser, int64, error) {
-	if !isS3(location) {
-		return openRegular(location)
-	}
-	dir, name, err := f.openFile(location)
-	if err != nil {
-		return nil, 0, err
-	}
-	return dir.Get(ctx, name)
-}
-
-// fetch is read for callers that read the backup several times. It downloads an object to a temporary file,
-// which disappears when it is closed.
-func (f *s3Flags) fetch(ctx context.Context, location string, stderr io.Writer) (*os.File, int64, error) {
-	if !isS3(location) {
-		return openRegular(location)
-	}
-	body, size, err := f.read(ctx, location)
-	if err != nil {
-		return nil, 0, err
-	}
-	defer body.Close()
-	file, err := os.CreateTemp("", "kgs-restore-")
-	if err != nil {
-		return nil, 0, fmt.Errorf("%w; set TMPDIR to a directory with room for the backup", err)
-	}
-	bar := display.NewProgress(stderr, size)
-	defer bar.Clear()
-	if err = os.Remove(file.Name()); err == nil {
-		size, err = io.Copy(&progressWriter{Writer: io.NewOffsetWriter(file, 0), bar: bar}, body) // the file position stays at 0
-	}
-	if err != nil {
-		return nil, 0, errors.Join(fmt.Errorf("downloading %s to TMPDIR: %w", location, err), file.Close())
-	}
-	return file, size, nil
 }
 
 // writeToBucket is writeToFile for a bucket. It completes the upload only after it has verified the backup.

@@ -20,8 +20,10 @@ func newSave(f *commandFlags) *cobra.Command {
 		Use:   "save FILE",
 		Short: "Back up the running cluster to a file",
 		Long: `Back up the running cluster to a file. The backup is written under a temporary name,
-verified, and then renamed to FILE. If FILE is a device or a pipe, the backup is written
-directly, and is complete only if the exit code is 0. FILE can also be s3://BUCKET/NAME.
+verified, and then renamed to FILE. FILE can also be s3://BUCKET/NAME.
+
+With -, the backup goes to standard output, and its description to standard error. There,
+and in a device or a pipe, it is complete only if the exit code is 0.
 
 The file contains all links and the secrets of the key spaces: protect it like a private key.`,
 		Example:           `  kgs snapshot save links.backup`,
@@ -34,6 +36,9 @@ The file contains all links and the secrets of the key spaces: protect it like a
 // save writes a backup of the cluster to the path in args.
 func (f *commandFlags) save(ctx context.Context, s *remote.Session, args []string) error {
 	path := args[0]
+	if err := checkLocation(path); err != nil {
+		return cli.Local(err)
+	}
 	stream, err := openStream(s, path)
 	if err != nil {
 		return cli.Local(err)
@@ -79,24 +84,73 @@ func (w *progressWriter) Write(p []byte) (int, error) {
 
 // openStream opens path if it is a device, a pipe or this command's stdout, which a rename would replace. It
 // returns nil if path is a regular file or does not exist.
-func openStream(s *remote.Session, path string) (*os.File, error) {
+func openStream(s *remote.Session, path string) (io.WriteCloser, error) {
 	there, err := os.Stat(path)
 	switch {
+	case path == stdio, err == nil && writesTo(s.Out.W, there): // such as /dev/stdout
+		return takeStdout(s)
 	case isS3(path), errors.Is(err, fs.ErrNotExist):
 		return nil, nil
 	case err != nil:
 		return nil, err
 	case there.IsDir():
 		return nil, fmt.Errorf("%s is a directory", path)
-	}
-	if stdout, ok := s.Out.W.(*os.File); ok && there.Mode()&fs.ModeCharDevice == 0 {
-		if own, err := stdout.Stat(); err == nil && os.SameFile(own, there) { // such as /dev/stdout
-			s.Out.W = s.Stderr
-			return stdout, nil
-		}
-	}
-	if there.Mode().IsRegular() {
+	case there.Mode().IsRegular():
 		return nil, nil
 	}
-	return os.OpenFile(path, os.O_WRONLY, 0)
+	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return nil, err
+	}
+	if display.IsTerminal(file) {
+		return nil, errors.Join(errTerminal, file.Close())
+	}
+	return file, nil
+}
+
+var errTerminal = errors.New("a backup is binary and contains secrets, so it is not written to a terminal: redirect the output, or name a file")
+
+// takeStdout reserves standard output for the backup. The report goes to standard error instead.
+func takeStdout(s *remote.Session) (io.WriteCloser, error) {
+	out := stdout{Writer: s.Out.W}
+	if display.IsTerminal(out.Writer) {
+		return nil, errTerminal
+	}
+	if file, ok := out.Writer.(*os.File); ok {
+		info, err := file.Stat()
+		switch {
+		case err != nil:
+			return nil, err
+		case writesTo(s.Stderr, info):
+			return nil, errors.New("standard error leads to the same place as standard output, so the report would damage the backup: leave out 2>&1")
+		case info.Mode().IsRegular():
+			out.file = file
+		}
+	}
+	s.Out.W = s.Stderr
+	return out, nil
+}
+
+// writesTo reports whether w is this file or pipe. Several streams may share a device, such as /dev/null.
+func writesTo(w io.Writer, info fs.FileInfo) bool {
+	file, ok := w.(*os.File)
+	if !ok || info.Mode()&fs.ModeCharDevice != 0 {
+		return false
+	}
+	own, err := file.Stat()
+	return err == nil && os.SameFile(own, info)
+}
+
+// stdout is standard output, which stays open.
+type stdout struct {
+	io.Writer
+	file *os.File // if it is a regular file
+}
+
+// Close makes a file durable. Some file systems report a lack of space only then.
+func (o stdout) Close() error {
+	if o.file == nil {
+		return nil
+	}
+	return o.file.Sync()
 }

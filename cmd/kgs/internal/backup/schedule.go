@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -15,7 +13,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/bucket"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // Schedule holds a node's settings for scheduled backups.
@@ -58,7 +57,11 @@ func (f *Schedule) Start(ctx context.Context, node *cluster.Node, log hclog.Logg
 		return func() {}
 	}
 	b, ended := f.newScheduler(log, registry), make(chan struct{})
-	b.cluster, b.write = node.Machine().ClusterID, node.Backup
+	b.state, b.write = node.Machine().State, node.Backup
+	b.catchUp = func(ctx context.Context) error {
+		_, err := node.Counts(ctx, cluster.Linearizable) // the cheapest read
+		return err
+	}
 	go func() {
 		defer close(ended)
 		b.run(ctx)
@@ -80,7 +83,8 @@ type scheduler struct {
 	keep  int
 	log   hclog.Logger
 
-	cluster func() string // cluster id; "" until the cluster is formed
+	state   func() (*pb.ClusterState, error) // of this node, which may lag
+	catchUp func(context.Context) error
 	write   func(context.Context, io.Writer) error
 
 	last          prometheus.Gauge
@@ -94,7 +98,6 @@ const (
 	catchUpTimeout = time.Minute      // how long to wait until the node is up to date
 	stopTimeout    = 5 * time.Second  // how long a shutdown waits for a running backup, whose disk may hang
 	abandonedAfter = 24 * time.Hour   // age at which an incomplete backup is removed
-	nameTime       = "20060102T150405Z"
 )
 
 func (f *Schedule) newScheduler(log hclog.Logger, registry prometheus.Registerer) *scheduler {
@@ -105,7 +108,7 @@ func (f *Schedule) newScheduler(log hclog.Logger, registry prometheus.Registerer
 		lastTimestamp: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "kgs_backup_last_success_timestamp_seconds", Help: "The same as kgs_backup_last_success_seconds, under the conventional name."}),
 		failed: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "kgs_backup_failures_total", Help: "Scheduled backups that failed since the process started."}),
+			Name: "kgs_backup_failures_total", Help: "Failures to write a scheduled backup, or to delete old ones, since the process started."}),
 	}
 	registry.MustRegister(b.last, b.lastTimestamp, b.failed)
 	return b
@@ -121,49 +124,102 @@ func (b *scheduler) run(ctx context.Context) {
 		case <-time.After(wait):
 		}
 		wait = min(b.every, checkInterval)
-		if b.cluster() == "" {
-			continue
-		}
 		if err := b.runDue(ctx); err != nil && ctx.Err() == nil {
 			b.failed.Inc()
-			b.log.Error("scheduled backup failed", "error", err, "again in", min(b.every, retryInterval))
 			wait = min(b.every, retryInterval)
+			message := "scheduled backup failed"
+			if _, only := err.(deleteError); only {
+				message = "backups work, but old files remain"
+			}
+			b.log.Error(message, "error", err, "again in", wait)
 		}
 	}
 }
 
-// runDue writes a backup if one is due, and removes surplus backups.
+// runDue writes a backup if one is due, and deletes surplus files. It returns a deleteError if nothing else failed.
 func (b *scheduler) runDue(ctx context.Context) error {
-	names, newest, busy, err := b.list(ctx)
-	if !newest.IsZero() { // also if the next backup fails, or another node is writing it
-		b.setLast(newest)
-	}
-	if err != nil || busy {
+	own, err := b.series()
+	if err != nil || own == "" {
 		return err
 	}
-	if now := time.Now().UTC(); now.Sub(newest) >= b.every {
-		name := b.prefix() + now.Format(nameTime) + fileSuffix
-		info, err := b.store.Write(ctx, name, func(w io.Writer) error {
-			fresh, cancel := context.WithTimeout(ctx, catchUpTimeout)
-			defer cancel()
-			return b.write(fresh, contextWriter{ctx, w})
-		})
-		if err != nil {
-			return err
-		}
-		b.log.Info("written", "file", info.File, "bytes", info.Bytes, "index", info.Index, "links", info.Links)
-		names = append(names, name)
-		b.setLast(now)
+	found, err := b.list(ctx, own)
+	if err != nil || !b.isDue(found) && len(found.surplus(b.keep)) == 0 {
+		return err
 	}
-	for ; len(names) > b.keep; names = names[1:] {
-		err = errors.Join(err, b.store.Remove(ctx, names[0]))
+	// After a start, the state may still be that from before a recovery, whose files this node must not touch.
+	fresh, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	if err := b.catchUp(fresh); err != nil {
+		return err
+	}
+	if own, err = b.series(); err != nil {
+		return err
+	}
+	if found, err = b.list(ctx, own); err != nil { // also because another node may have begun meanwhile
+		return err
+	}
+	undeleted := b.deleteSurplus(ctx, found) // first, because the backup may need the room
+	if !b.isDue(found) {
+		return undeleted
+	}
+	if err := b.writeBackup(ctx, own.name(time.Now())); err != nil {
+		return errors.Join(err, undeleted)
+	}
+	if found, err = b.list(ctx, own); err != nil {
+		return deleteError{err}
+	}
+	return b.deleteSurplus(ctx, found)
+}
+
+func (b *scheduler) series() (series, error) {
+	state, err := b.state()
+	return seriesOf(state), err
+}
+
+func (b *scheduler) isDue(found stock) bool {
+	return !found.busy && time.Since(found.newest) >= b.every
+}
+
+// list returns what the store has of a series, and updates the metrics.
+func (b *scheduler) list(ctx context.Context, own series) (stock, error) {
+	files, err := b.store.List(ctx)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the first backup creates the directory
+		return stock{}, err
+	}
+	found := own.stockOf(files)
+	newest := float64(max(found.newest.Unix(), 0))
+	b.last.Set(newest)
+	b.lastTimestamp.Set(newest)
+	return found, nil
+}
+
+func (b *scheduler) writeBackup(ctx context.Context, name string) error {
+	info, err := b.store.Write(ctx, name, func(w io.Writer) error {
+		fresh, cancel := context.WithTimeout(ctx, catchUpTimeout)
+		defer cancel()
+		return b.write(fresh, contextWriter{ctx, w})
+	})
+	if err == nil {
+		b.log.Info("written", "file", info.File, "bytes", info.Bytes, "index", info.Index, "links", info.Links)
 	}
 	return err
 }
 
-func (b *scheduler) setLast(t time.Time) {
-	b.last.Set(float64(t.Unix()))
-	b.lastTimestamp.Set(float64(t.Unix()))
+// deleteError means that surplus files remain.
+type deleteError struct{ error }
+
+// deleteSurplus tries every file, because one that is locked must not keep the others.
+func (b *scheduler) deleteSurplus(ctx context.Context, found stock) error {
+	var failed []error
+	for _, name := range found.surplus(b.keep) {
+		if err := b.store.Remove(ctx, name); err != nil {
+			failed = append(failed, err)
+		}
+	}
+	if len(failed) == 0 {
+		return nil
+	}
+	return deleteError{fmt.Errorf("cannot delete %s: %w", display.Plural(len(failed), "file"), failed[0])}
 }
 
 // contextWriter fails after ctx has ended, so that a backup does not delay a shutdown.
@@ -177,49 +233,4 @@ func (w contextWriter) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	return w.Writer.Write(p)
-}
-
-const fileSuffix = ".backup"
-
-// prefix is the prefix of this cluster's files. Other files are ignored.
-func (b *scheduler) prefix() string { return "kgs-" + b.cluster() + "-" }
-
-// list returns this cluster's backups, oldest first, the time of the newest one, and whether another node is
-// writing one. It ignores files with a time in the future, which come from a wrong clock.
-func (b *scheduler) list(ctx context.Context) (names []string, newest time.Time, busy bool, err error) {
-	entries, err := b.store.List(ctx)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // the first backup creates the directory
-		return nil, newest, false, err
-	}
-	for _, entry := range entries {
-		busy = b.checkPart(ctx, entry) || busy
-		stamp, ok := strings.CutPrefix(entry.Name, b.prefix())
-		if !ok {
-			continue
-		}
-		if stamp, ok = strings.CutSuffix(stamp, fileSuffix); !ok {
-			continue
-		}
-		if made, err := time.Parse(nameTime, stamp); err == nil && !made.After(time.Now().Add(checkInterval)) {
-			names = append(names, entry.Name)
-			if made.After(newest) {
-				newest = made
-			}
-		}
-	}
-	slices.Sort(names)
-	return names, newest, busy, nil
-}
-
-// checkPart reports whether entry is a backup that is being written. It also removes incomplete ones that a crash
-// left behind, after abandonedAfter.
-func (b *scheduler) checkPart(ctx context.Context, entry bucket.File) bool {
-	if !strings.HasPrefix(entry.Name, "."+b.prefix()) || !strings.HasSuffix(entry.Name, partSuffix) {
-		return false
-	}
-	age := time.Since(entry.Modified)
-	if age > abandonedAfter {
-		_ = b.store.Remove(ctx, entry.Name) // retried at the next check
-	}
-	return age.Abs() < retryInterval // a time in the future must not prevent backups
 }

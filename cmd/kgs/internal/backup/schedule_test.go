@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -15,6 +16,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // newTestBackups writes backups with the given content to a temporary directory. fail makes them fail with an
@@ -24,7 +27,8 @@ func newTestBackups(t *testing.T, content []byte) (b *scheduler, fail func(error
 	b = (&Schedule{store: dirStore(filepath.Join(t.TempDir(), "made")), interval: time.Hour, keep: 3}).
 		newScheduler(hclog.NewNullLogger(), prometheus.NewRegistry())
 	var failure atomic.Pointer[error]
-	b.cluster = func() string { return "c1" }
+	b.state = func() (*pb.ClusterState, error) { return &pb.ClusterState{ClusterId: "c1"}, nil }
+	b.catchUp = func(context.Context) error { return nil }
 	b.write = func(_ context.Context, w io.Writer) error {
 		if failed := failure.Load(); failed != nil && *failed != nil {
 			w.Write(content[:len(content)/2])
@@ -215,8 +219,8 @@ func TestBackupsThatAnotherNodeRemoves(t *testing.T) {
 		b, _ := newTestBackups(t, content)
 		write := b.write
 		b.write = func(ctx context.Context, w io.Writer) error {
-			if names, _, _, err := b.list(ctx); err != nil || len(names) == b.keep {
-				err = errors.Join(err, os.Remove(filepath.Join(b.dir(), names[0])))
+			if found, err := b.list(ctx, "kgs-c1-"); err != nil || len(found.backups) == b.keep {
+				err = errors.Join(err, os.Remove(filepath.Join(b.dir(), found.backups[0])))
 				if err != nil {
 					t.Error(err)
 				}
@@ -248,4 +252,103 @@ func TestBackupFailsAfterRestart(t *testing.T) {
 	if err := b.runDue(t.Context()); err == nil || value(t, b.last) != 1e9 {
 		t.Errorf("%v; the metric is %v", err, value(t, b.last))
 	}
+}
+
+// putFiles creates empty files in the directory of the backups.
+func putFiles(t *testing.T, dir string, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, name), nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// oldBackups returns the names of n backups of 1990, oldest first.
+func oldBackups(n int) (names []string) {
+	for day := range n {
+		names = append(names, series("kgs-c1-").name(time.Date(1990, 1, 1+day, 0, 0, 0, 0, time.UTC)))
+	}
+	return names
+}
+
+// Two drills use the directory of their original. Each starts with the state from before its recovery.
+func TestRecoveredClusterLeavesOtherBackups(t *testing.T) {
+	content := golden(t)
+	synctest.Test(t, func(t *testing.T) {
+		b, _ := newTestBackups(t, content)
+		original := oldBackups(b.keep + 2)
+		putFiles(t, b.dir(), original...)
+		for drill := range int64(2) {
+			before := files(t, b.dir())
+			state := &pb.ClusterState{ClusterId: "c1"}
+			b.state = func() (*pb.ClusterState, error) { return state, nil }
+			b.catchUp = func(context.Context) error { return errors.New("no leader") }
+			if err := b.runDue(t.Context()); err == nil {
+				t.Error("a node without a leader reports no failure")
+			}
+			b.catchUp = func(context.Context) error {
+				state = &pb.ClusterState{ClusterId: "c1", Recoveries: []*pb.Recovery{{Index: 12, Time: drill}}}
+				return nil
+			}
+			for range b.keep + 1 {
+				if err := b.runDue(t.Context()); err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(b.every)
+			}
+			after := files(t, b.dir())
+			if len(after) != len(before)+b.keep || slices.ContainsFunc(before, func(name string) bool { return !slices.Contains(after, name) }) {
+				t.Errorf("before the drill: %v\nafter it: %v", before, after)
+			}
+		}
+		listed, err := b.store.List(t.Context())
+		if found := series("kgs-c1-").stockOf(listed); err != nil || !slices.Equal(found.backups, original) {
+			t.Errorf("the original counts %v as its own: %v", found.backups, err)
+		}
+	})
+}
+
+// A lower --backup-keep frees room although no backup can be written. The newest ones stay.
+func TestSurplusIsDeletedFirst(t *testing.T) {
+	b, fail := newTestBackups(t, golden(t))
+	fail(errors.New("no space left on device"))
+	names := oldBackups(7)
+	putFiles(t, b.dir(), names...)
+	if err := b.runDue(t.Context()); err == nil || !slices.Equal(files(t, b.dir()), names[7-b.keep:]) {
+		t.Errorf("%v; there are %v", err, files(t, b.dir()))
+	}
+}
+
+// appendOnly is like a bucket whose keys may not delete, so that the markers of uploads stay.
+type appendOnly struct {
+	dirStore
+	t *testing.T
+}
+
+func (appendOnly) Remove(context.Context, string) error { return errors.New("access denied") }
+
+func (a appendOnly) Write(ctx context.Context, name string, write func(io.Writer) error) (fileInfo, error) {
+	putFiles(a.t, string(a.dirStore), markerOf(name))
+	if err := os.Chtimes(filepath.Join(string(a.dirStore), markerOf(name)), time.Now(), time.Now()); err != nil {
+		return fileInfo{}, err
+	}
+	return a.dirStore.Write(ctx, name, write)
+}
+
+// A marker that cannot be deleted is reported, and delays no backup.
+func TestMarkerThatStays(t *testing.T) {
+	content := golden(t)
+	synctest.Test(t, func(t *testing.T) {
+		b, _ := newTestBackups(t, content)
+		dir := b.dir()
+		b.store, b.every = appendOnly{dirStore(dir), t}, time.Minute
+		for written := 1; written <= 3; written++ {
+			err := b.runDue(t.Context())
+			if _, only := err.(deleteError); !only || !strings.Contains(err.Error(), "access denied") || len(files(t, dir)) != 2*written {
+				t.Errorf("%v; there are %v", err, files(t, dir))
+			}
+			time.Sleep(b.every)
+		}
+	})
 }

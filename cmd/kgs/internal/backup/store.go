@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
@@ -30,10 +29,10 @@ func (f *s3Flags) openStore(location string) (store, error) {
 	case isS3(location):
 		dir, err := f.openDir(location)
 		return bucketStore{dir}, err
-	case strings.Contains(location, "://"):
-		return nil, errors.New("want a directory or s3://BUCKET/PATH")
+	case location == stdio:
+		return nil, errors.New("want a directory or s3://BUCKET/PATH, not -")
 	}
-	return dirStore(location), nil
+	return dirStore(location), checkLocation(location)
 }
 
 // dirStore is a local directory.
@@ -66,13 +65,16 @@ func (d dirStore) Remove(_ context.Context, name string) error {
 // bucketStore is a directory in S3-compatible storage.
 type bucketStore struct{ *bucket.Dir }
 
-// Write maintains an empty .part file, because a listing does not show uploads in progress.
+// markerOf returns the name of the empty file that stands for a backup during its upload.
+func markerOf(name string) string { return "." + name + partSuffix }
+
+// Write maintains a marker, because a listing does not show uploads in progress.
 func (b bucketStore) Write(ctx context.Context, name string, write func(io.Writer) error) (fileInfo, error) {
-	marker := "." + name + partSuffix
+	marker := markerOf(name)
 	defer func() {
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 		defer cancel()
-		_ = b.Remove(last, marker) // if it stays, it expires after retryInterval
+		_ = b.Remove(last, marker) // the scheduler removes it again, and reports a failure
 	}()
 	if err := b.Touch(ctx, marker); err != nil {
 		return fileInfo{}, err

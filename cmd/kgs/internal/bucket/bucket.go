@@ -72,6 +72,8 @@ func Open(location string, c Config) (*Dir, error) {
 	if err != nil {
 		return nil, err
 	}
+	// By default, the client replaces Amazon's hosts by their dual-stack names, which a firewall may not know.
+	client.SetS3EnableDualstack(strings.Contains(c.Endpoint.Host, ".dualstack."))
 	return &Dir{client, name, prefix}, nil
 }
 
@@ -123,7 +125,9 @@ func (d *Dir) Get(ctx context.Context, name string) (io.ReadCloser, int64, error
 
 // Touch creates an empty file, or updates its time.
 func (d *Dir) Touch(ctx context.Context, name string) error {
-	_, err := d.client.PutObject(ctx, d.bucket, d.prefix+name, strings.NewReader(""), 0, minio.PutObjectOptions{SendContentMd5: true})
+	// Without TLS, the client signs a body in chunks, and then sends an empty one without Content-Length.
+	options := minio.PutObjectOptions{SendContentMd5: true, DisableContentSha256: true}
+	_, err := d.client.PutObject(ctx, d.bucket, d.prefix+name, strings.NewReader(""), 0, options)
 	return d.explain(name, err)
 }
 

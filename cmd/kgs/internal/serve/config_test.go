@@ -141,7 +141,7 @@ func TestS3Settings(t *testing.T) {
 		{"s3://backups", "127.0.0.1:1", "s", "want https://HOST"},
 		{"s3://backups", "http://127.0.0.1:1/backups", "s", "without a bucket"},
 		{"s3://localhost:1/backups", "http://127.0.0.1:1", "s", "invalid bucket name"},
-		{"gs://backups", "", "s", "want a directory or s3://"},
+		{"gs://backups", "", "s", "want s3://BUCKET/PATH"},
 	} {
 		t.Setenv("AWS_SECRET_ACCESS_KEY", tt.secret)
 		clitest.CheckOneLine(t, kgs.Run(t, "", "config", "print", "--backup-dir", tt.dir, "--s3-endpoint", tt.endpoint).Stderr, tt.want)
