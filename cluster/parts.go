@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/divergence"
 	"github.com/kgs-cluster/kgs/cluster/internal/failover"
 	"github.com/kgs-cluster/kgs/cluster/internal/formation"
 	"github.com/kgs-cluster/kgs/cluster/internal/fulldisk"
@@ -63,6 +64,10 @@ func (n *Node) assemble() {
 	}
 	n.changes = &membership.Client{Local: n.members, Router: n.leader, CatchUp: n.reads.CatchUp, Write: n.writes.WriteOne, CheckToken: n.tokens.Recheck}
 	n.departure = membership.NewDeparture(n.cfg.NodeID, n.leader, n.cfg.Leave, n.log)
+	n.divergence = divergence.New(divergence.Config{
+		Self: raft.ServerID(n.cfg.NodeID), Client: n.client, Servers: n.servers, Log: n.log,
+		Disk: func(id string) string { row, _ := n.machine.Node(id); return row.GetDiskId() },
+	})
 	n.upgrades = upgrade.New(upgrade.Config{
 		Commands: n.cfg.commands, Machine: n.machine, Peers: n.peers, Log: n.log, Apply: n.proposer.Apply,
 		Heartbeat: func(ctx context.Context) { _ = n.futures.AwaitUntil(ctx, n.raft.VerifyLeader) },

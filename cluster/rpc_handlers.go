@@ -36,8 +36,9 @@ func (n *Node) handlers() map[rpc.Method]rpc.Handler {
 		peers.MethodTransfer: handle(func(ctx context.Context, _ mux.Identity, r *clusterpb.TransferRequest) (*clusterpb.TransferResponse, error) {
 			return &clusterpb.TransferResponse{}, n.transfers.To(ctx, r.To)
 		}),
-		peers.MethodLeave: handle(n.departure.Drain),
-		peers.MethodGone:  handle(n.failover.Answer),
+		peers.MethodLeave:    handle(n.departure.Drain),
+		peers.MethodGone:     handle(n.failover.Answer),
+		peers.MethodDiverged: handle(n.divergence.Receive),
 	}
 }
 

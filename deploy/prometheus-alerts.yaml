@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. They expect the job "kgs" with one instance per node, as in
-# prometheus.yaml. metrics.md describes the metrics.
+# prometheus.yaml, and a scrape interval of at most a minute. metrics.md describes the metrics.
 groups:
   - name: kgs
     rules:
@@ -44,22 +44,28 @@ groups:
           description: GET /readyz?verbose on it says what it lacks.
 
       - alert: KgsDiverged
-        expr: max_over_time(kgs_diverged{job="kgs"}[10m]) == 1
+        # The node ends before its next scrape, so the other members report it.
+        expr: >-
+          max by (job, peer_id) (
+            kgs_peer_diverged{job="kgs"}
+            or label_replace(max_over_time(kgs_diverged{job="kgs"}[10m]), "peer_id", "$1", "instance", "(.*)")
+          ) == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} found that its state differs from the leader's and stopped"
+          summary: "{{ $labels.peer_id }} found that its state differs from the leader's and stopped"
           description: >-
-            Keep its data directory and log, they are needed to find the cause. Run 'kgs cluster remove ID',
-            start it with an empty data directory and --join, then 'kgs cluster readmit ID'.
+            Its log says whether it or the leader is damaged. Copy that node's data directory and log, which are needed to
+            find the cause. Run 'kgs cluster remove ID', start it with an empty data directory, then 'kgs cluster readmit ID'.
 
       - alert: KgsLagging
+        # Nodes are scraped at different times. So each is compared with what the others had a whole interval earlier.
         expr: >-
           kgs_commit_lag{job="kgs"} > 10000
-          or (max by (job) (kgs_applied_index{job="kgs"}) - on (job) group_right () kgs_applied_index{job="kgs"}) > 10000
+          or (max by (job) (kgs_applied_index{job="kgs"} offset 1m) - on (job) group_right () kgs_applied_index{job="kgs"}) > 10000
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is {{ $value }} log entries behind"
+          summary: "{{ $labels.instance }} is at least {{ $value }} log entries behind"
           description: >-
             It catches up by itself after a start or an outage. If the lag does not shrink, compare its disk
             (raft_boltdb_store_logs_seconds) and processor (raft_thread_fsm_saturation_ratio) with the other nodes'.
@@ -147,7 +153,7 @@ groups:
           kgs_keys_buffered{job="kgs"} == 0
           and (kgs_buffer_target_keys{job="kgs"} > 0 or kgs_keys_free_ratio{job="kgs"} == 0)
           and on (job, instance) kgs_leading{job="kgs"} == 1
-          unless rate(kgs_keys_handed_out_total{job="kgs"}[2m]) > 0
+          unless rate(kgs_keys_handed_out_total{job="kgs"}[3m]) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -172,6 +178,13 @@ groups:
           description: >-
             For clusters that run with --backup-dir; adapt it to your --backup-interval. The log line
             'scheduled backup failed' says why (kgs_backup_failures_total counts them).
+
+      - alert: KgsBackupsFail
+        expr: increase(kgs_backup_failures_total{job="kgs"}[1h]) > 2.5 # three attempts, ten minutes apart
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its backups, or delete old ones"
+          description: Its log says why, under the name backup. A full disk and missing rights in a bucket are the usual reasons.
 
       - alert: KgsCertificateEnds
         expr: kgs_tls_certificate_expiry_seconds{job="kgs"} - time() < 14 * 86400

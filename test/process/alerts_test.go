@@ -223,3 +223,11 @@ func TestAlertsWithFullDisks(t *testing.T) {
 	}
 	wantAlerts(t, "full disks", full, after, want...)
 }
+
+func TestAlertsAndTheTimesOfScrapes(t *testing.T) {
+	t.Parallel()
+	needPromtool(t)
+	if out, err := exec.Command("promtool", "test", "rules", "testdata/alerts.yaml").CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}

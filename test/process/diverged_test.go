@@ -3,6 +3,7 @@ package process
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,7 +17,7 @@ import (
 )
 
 // TestP8_DivergedProcessEnds checks that a node whose state differs from the others ends with exit code 1,
-// and reports what it found and what to do. The other nodes continue with equal states.
+// and reports what it found and what to do. The other nodes continue with equal states, and raise the alert.
 func TestP8_DivergedProcessEnds(t *testing.T) {
 	t.Parallel()
 	c := proc.Start(t, 3)
@@ -67,6 +68,14 @@ func TestP8_DivergedProcessEnds(t *testing.T) {
 			return false, err.Error()
 		}
 		return a.Digest == b.Digest && a.Digest.Index > 0, a.Digest.Chain + " and " + b.Digest.Chain
+	})
+	after := scrapeWhen(t, c, serving)
+	if all, right := after.sum("kgs_peer_diverged", ""), after.sum("kgs_peer_diverged", fmt.Sprintf("peer_id=%q", liar.ID)); all != 2 || right != 2 {
+		t.Errorf("%v reports, %v of them about %s", all, right, liar.ID)
+	}
+	t.Run("alerts", func(t *testing.T) {
+		needPromtool(t)
+		wantAlerts(t, "a node has diverged", after, after, "KgsDiverged", "KgsNodeDown")
 	})
 }
 

@@ -37,6 +37,8 @@ type Sources struct {
 	Clock    *clocks.Clock
 	Delays   *delays.Monitor
 
+	Divergence prometheus.Collector
+
 	Ready             func() bool
 	ClusterClockAhead func() time.Duration
 	Keyspaces         func() []Keyspace
@@ -46,7 +48,7 @@ type Sources struct {
 // registry.
 func Register(registry prometheus.Registerer, s Sources) (unregister func()) {
 	all := slices.Concat(s.gauges(), s.counters(), s.Proposer.Collectors())
-	all = append(all, s.Term.Collector(), s.Delays.Counts,
+	all = append(all, s.Term.Collector(), s.Delays.Counts, s.Divergence,
 		keyspaceCollector{s.Keyspaces, s.Term.Serves}, storeCollector{s.Dir.DB}, peerCollector{s.Client})
 	registry.MustRegister(all...)
 	return func() {

@@ -27,6 +27,7 @@ const (
 	MethodTransfer
 	MethodLeave
 	MethodGone
+	MethodDiverged
 )
 
 // DialTimeout limits a connection to another node with its handshake, and a request for its status.
