@@ -15,6 +15,8 @@ COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 COPY --from=build /out/kgs /kgs
 # A new volume inherits this directory's owner.
 COPY --from=build --chown=65532:65532 /out/data /var/lib/kgs
+# Restores and imports need temporary files, and only the volume is writable.
+ENV TMPDIR=/var/lib/kgs
 USER 65532:65532
 EXPOSE 8080 9080
 # A node without a leader still redirects, so it must not be restarted or bypassed.

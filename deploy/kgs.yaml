@@ -8,7 +8,8 @@ initial-cluster: n1=127.0.0.1:9080
 # For three machines, write these lines instead, before the first start. Adapt node-id,
 # the two addresses, tls-cert and tls-key to each machine.
 # /etc/kgs/tls has the files of
-# 'kgs tls init'; the node sees them in /run/credentials/kgs.service.
+# 'kgs tls init'; the node sees them in /run/credentials/kgs.service. Before systemd 251,
+# run 'systemctl daemon-reload' once they are there.
 #node-id: n1
 #http-addr: 10.0.0.1:8080
 #cluster-addr: 10.0.0.1:9080

@@ -11,9 +11,11 @@
 # prometheus-kubernetes.yaml scrapes the pods. Do not raise replicas: further pods need --join
 # instead of --initial-cluster.
 #
-# If kgs-1 has lost its data, let the cluster replace it, and give it an empty volume:
-#   kgs cluster remove kgs-1 && kgs cluster readmit kgs-1
-#   kubectl delete -n NAMESPACE --wait=false pvc/data-kgs-1 pod/kgs-1
+# If kgs-1 has lost its data, or refuses to start with it, replace it. Keep this order, and let
+# kubectl wait until the volume is gone: once the node is readmitted, it joins with the one it has.
+#   kgs cluster remove kgs-1 &&
+#   kubectl delete -n NAMESPACE --ignore-not-found pvc/data-kgs-1 pod/kgs-1 &&
+#   kgs cluster readmit kgs-1
 apiVersion: v1
 kind: Service
 metadata:

@@ -15,15 +15,17 @@ fi
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 root=$work/kgs-$version # as under /usr or /usr/local
-mkdir -p "$PACKAGES" "$root"/{bin,lib/systemd/system,share/doc/kgs}
+mkdir -p "$PACKAGES" "$root"/{bin,lib/systemd/system{,-generators},share/doc/kgs}
 packages=$(cd "$PACKAGES" && pwd)
 
 GOOS=linux go build -trimpath -ldflags "-s -w -X main.version=$VERSION" -o "$root/bin/kgs" ./cmd/kgs
 GOOS='' GOARCH='' KGS_SHARE=$root/share go test -count=1 -run '^TestManual$' ./cmd/kgs >/dev/null
 gzip -9n "$root"/share/man/man1/*
 cp deploy/kgs.service "$root/lib/systemd/system"
+cp deploy/kgs-credentials "$root/lib/systemd/system-generators"
 cp LICENSE deploy/kgs.yaml "$root/share/doc/kgs"
 chmod -R u=rwX,go=rX "$root"
+chmod +x "$root"/lib/systemd/system-generators/*
 
 tar -C "$work" --owner=0 --group=0 --sort=name -czf "$packages/kgs_${version}_linux_$arch.tar.gz" "kgs-$version"
 

@@ -15,6 +15,7 @@ license: Apache-2.0
 contents:
   - {src: bin/kgs, dst: /usr/bin/kgs}
   - {src: lib/systemd/system/kgs.service, dst: /usr/lib/systemd/system/kgs.service}
+  - {src: lib/systemd/system-generators/kgs-credentials, dst: /usr/lib/systemd/system-generators/kgs-credentials, file_info: {mode: 0755}}
   - {src: share/man/man1/*, dst: /usr/share/man/man1/}
   - {src: share/bash-completion/completions/kgs, dst: /usr/share/bash-completion/completions/kgs}
   - {src: share/zsh/site-functions/_kgs, dst: /usr/share/zsh/site-functions/_kgs, packager: rpm}

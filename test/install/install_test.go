@@ -20,7 +20,10 @@ import (
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
-const version = "v1.2.3-4-gabcdef0"
+const (
+	version   = "v1.2.3-4-gabcdef0"
+	generator = "/usr/lib/systemd/system-generators/kgs-credentials"
+)
 
 // unreachable matches Go's errors when nfpm cannot be fetched.
 var unreachable = regexp.MustCompile(`no such host|connection refused|i/o timeout|network is unreachable|module lookup disabled`)
@@ -111,6 +114,7 @@ func TestPackages(t *testing.T) {
 		t.Errorf("the man page is\n%s", page)
 	}
 	only(t, root+"/usr/share/zsh/vendor-completions/_kgs") // Debian's zsh does not search site-functions in /usr/share
+	run(t, nil, "test", "-x", root+generator)
 	checkOthers(t, packages, kgs)
 }
 
@@ -137,6 +141,7 @@ func checkOthers(t *testing.T, packages, kgs string) {
 	dir := t.TempDir()
 	run(t, nil, "tar", "-C", dir, "--strip-components=1", "-xzf", only(t, packages+"/kgs_1.2.3+4.gabcdef0_linux_*.tar.gz"))
 	run(t, nil, "cmp", kgs, dir+"/bin/kgs")
+	run(t, nil, "test", "-x", dir+strings.TrimPrefix(generator, "/usr"))
 	rpm := only(t, packages+"/kgs-1.2.3+4.gabcdef0-1.*.rpm")
 	if _, err := exec.LookPath("rpm"); err != nil {
 		t.Log("rpm is not installed: the .rpm was only built")

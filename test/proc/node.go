@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -136,6 +137,17 @@ func (n *Node) WaitExit(d time.Duration) int {
 		n.cluster.tb.Fatalf("%s did not end within %s; it wrote:\n%s", n.ID, d, n.Output)
 		return -1
 	}
+}
+
+// Ready reports whether the node says that it is ready.
+func (n *Node) Ready() bool {
+	response, err := n.cluster.web.Get(n.URL + "/readyz")
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	io.Copy(io.Discard, response.Body)
+	return response.StatusCode == http.StatusOK
 }
 
 // WaitReady waits until the node reports that it is ready.

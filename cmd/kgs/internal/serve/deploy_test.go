@@ -229,6 +229,19 @@ func TestKubernetes(t *testing.T) {
 	checkCluster(t, nodes)
 }
 
+// The image has no /tmp, and both deployments make it read-only. So temporary files go to the volume.
+func TestImageHasATemporaryDirectory(t *testing.T) {
+	dir := regexp.MustCompile(`(?m)^ENV TMPDIR=(.+)$`).FindSubmatch(deployed(t, "Dockerfile"))
+	if dir == nil {
+		t.Fatal("the image sets no TMPDIR")
+	}
+	for file, writable := range map[string]string{"Dockerfile": "--chown=65532:65532 /out/data %s\n", "compose.yaml": `"n1:%s"`, "kubernetes.yaml": "mountPath: %s}"} {
+		if !bytes.Contains(deployed(t, file), fmt.Appendf(nil, writable, dir[1])) {
+			t.Errorf("%s does not make %s writable", file, dir[1])
+		}
+	}
+}
+
 func TestSystemdUnit(t *testing.T) {
 	unit := string(deployed(t, "kgs.service"))
 	start := regexp.MustCompile(`(?m)^ExecStart=kgs (.*)$`).FindStringSubmatch(unit)
