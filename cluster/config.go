@@ -51,6 +51,9 @@ type Config struct {
 	// CacheBytes is the size of the cache for blocks of the state's files; default 64 MiB. Lookups are much slower
 	// if the files' indexes and filters do not fit: allow 3 bytes per link.
 	CacheBytes int64
+	// LinkCacheBytes is the size of the cache from which redirects are fastest; default 32 MiB. A link takes about
+	// 50 bytes and its URL. Both caches take memory only as they fill.
+	LinkCacheBytes int64
 
 	// Reserved words are never handed out as keys, in any key space: the front
 	// end's own routes.

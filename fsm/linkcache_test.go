@@ -112,3 +112,21 @@ func BenchmarkLink(b *testing.B) {
 		})
 	}
 }
+
+// Reading ahead loads the links that nobody has followed yet, but no tombstones.
+func TestLinkCacheReadsAhead(t *testing.T) {
+	d := newDriver(t)
+	const links = 40
+	for i := range links {
+		d.ok(alias(fmt.Sprint("link-", i)))
+	}
+	d.ok(cmd(&pb.DeleteLink{Key: fmt.Sprint("link-", links-1)}))
+	for i := range links {
+		if _, err := d.m.Link(fmt.Sprint("link-", i)); errors.Is(err, ErrLinkDeleted) != (i == links-1) {
+			t.Errorf("link %d: %v", i, err)
+		}
+	}
+	if hits, _ := d.m.LinkCacheLookups(); hits < links/2 || d.m.LinkCacheBytes() == 0 {
+		t.Errorf("%d hits in %d bytes", hits, d.m.LinkCacheBytes())
+	}
+}

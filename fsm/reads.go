@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/codec"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/urlindex"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -44,7 +45,7 @@ func (m *Machine) loadLink(key string, link *pb.Link, version uint64) error {
 	found, err := m.db.Use(store.Links, []byte(key), func(row []byte) error {
 		err := proto.Unmarshal(row, link)
 		if err == nil && link.DeletedAt == 0 {
-			m.cache.Put(key, row, version)
+			m.cache.Put([]byte(key), row, version)
 		}
 		return err
 	})
@@ -58,7 +59,19 @@ func (m *Machine) loadLink(key string, link *pb.Link, version uint64) error {
 	case link.DeletedAt != 0:
 		return fmt.Errorf("%w: %s", ErrLinkDeleted, LinkName(key))
 	}
+	// The caller has its link. If the store finds damage in other rows, it reports that itself.
+	_ = m.cache.ReadAhead(m.scanLinks)
 	return nil
+}
+
+// scanLinks is a linkcache.Scan.
+func (m *Machine) scanLinks(from []byte, visit func(key, row []byte) bool) error {
+	return m.db.Scan(store.Links, from, nil, func(key, row []byte) bool {
+		if !codec.IsLiveLink(row) {
+			row = nil
+		}
+		return visit(key, row)
+	})
 }
 
 // State returns the row with the cluster's counters and clock.
@@ -94,7 +107,16 @@ func (m *Machine) Digest() (index uint64, digest [32]byte, err error) {
 }
 
 // LinkCacheLookups returns the number of hits and misses of the link cache.
-func (m *Machine) LinkCacheLookups() (hits, misses uint64) { return m.cache.Lookups() }
+func (m *Machine) LinkCacheLookups() (hits, misses uint64) {
+	stats := m.cache.Stats()
+	return stats.Hits, stats.Misses
+}
+
+// LinkCacheBytes returns the current size of the link cache.
+func (m *Machine) LinkCacheBytes() int64 { return m.cache.Stats().Bytes }
+
+// LimitLinkCache sets the size in bytes up to which the link cache grows; 0 means the default, 32 MiB.
+func (m *Machine) LimitLinkCache(bytes int64) { m.cache.SetLimit(max(bytes, 0)) }
 
 // Find is like Link. But if there has never been a link with this spelling of the key, it looks for the
 // canonical form. at is the key of the link found.

@@ -28,10 +28,11 @@ import (
 
 // Config says where a directory is.
 type Config struct {
-	Path       string
-	Node       string // id of the node; "" if the directory does not say
-	CacheBytes int64  // for blocks of the state's files
-	Files      vfs.FS
+	Path           string
+	Node           string // id of the node; "" if the directory does not say
+	CacheBytes     int64  // for blocks of the state's files
+	LinkCacheBytes int64  // for the rows of links
+	Files          vfs.FS
 	// OpenLog is nil on the operating system's disk. Only there is a directory pinned, converted and repaired.
 	OpenLog func(dir string) (raftlog.Log, error)
 	Log     hclog.Logger
@@ -147,6 +148,7 @@ func (d *Dir) openMachine() (err error) {
 	if d.Machine, err = fsm.New(d.DB); err != nil {
 		return fmt.Errorf("state: %w", err)
 	}
+	d.Machine.LimitLinkCache(d.cfg.LinkCacheBytes)
 	return nil
 }
 

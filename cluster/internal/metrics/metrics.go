@@ -99,6 +99,7 @@ func (s Sources) gauges() []prometheus.Collector {
 	gauge("cluster_clock_ahead_seconds", "How far the replicated clock is ahead of the nodes', if that is more than a minute: links expire by it.", func() float64 {
 		return s.ClusterClockAhead().Seconds()
 	})
+	gauge("link_cache_bytes", "Memory of the link cache.", func() float64 { return float64(s.Dir.Machine.LinkCacheBytes()) })
 	gauge("links", "Links that are not deleted.", func() float64 {
 		state, err := s.Dir.Machine.State()
 		if err != nil {

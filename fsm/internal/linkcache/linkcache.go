@@ -1,11 +1,10 @@
-// Package linkcache keeps the rows of recently read links in memory, for redirects. It touches no table.
+// Package linkcache keeps the rows of links in memory, for redirects. It touches no table.
 package linkcache
 
 import (
-	"encoding/binary"
+	"cmp"
 	"hash/maphash"
 	"math"
-	"sync"
 	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
@@ -13,9 +12,9 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// Cache holds the encoded rows of recently read links. A hit takes a tenth of the time of a lookup
-// in the store. The size of the cache is limited in bytes, and its rows contain no pointers for the
-// garbage collector to follow.
+// Cache holds the encoded rows of links. A hit takes a tenth of the time of a lookup in the store. The cache
+// takes memory as rows arrive, up to its limit. Its rows contain no pointers, so they cost the garbage collector no
+// time. The zero value is ready to use.
 //
 // The cache never serves a row that differs from the store. The applying goroutine ensures this: before it
 // changes a row in the store it calls Forget or ForgetAll, and once the change is visible it calls Settle.
@@ -28,92 +27,92 @@ import (
 // Forget: there was no row before.
 type Cache struct {
 	version atomic.Uint64 // odd while links change
+	limit   atomic.Int64  // bytes; 0: defaultLimit
+	ahead   readAhead
 	shards  [shardCount]shard
 }
 
 const (
-	shardCount     = 64
-	generationSize = 256 << 10 // size of the rows of one generation; each shard has two
-	maxRow         = 16 << 10
-	rowHeader      = 1 + 2 // the lengths of key and row
+	defaultLimit = 32 << 20
+	shardCount   = 64
+	maxRow       = 16 << 10
 )
-
-// shard has two generations. New rows go into the young one, and a hit in the old one copies the row to
-// the young one. When the young generation is full it becomes the old one, and rows that were not read in
-// the meantime are dropped.
-type shard struct {
-	mu           sync.Mutex
-	young, old   generation
-	hits, misses uint64
-}
-
-// generation stores rows in one block of memory, each as key and value with their lengths, and finds them by
-// the hash of the key. If two keys have the same hash, it finds the later one.
-type generation struct {
-	at   map[uint64]uint32
-	rows []byte
-}
 
 var seed = maphash.MakeSeed()
 
-func (c *Cache) shardOf(key string) (*shard, uint64) {
-	hash := maphash.String(seed, key)
-	return &c.shards[hash%shardCount], hash
+// shardOf returns the shard of a key's hash, and the part of the hash that identifies the key there.
+func (c *Cache) shardOf(hash uint64) (*shard, uint32) {
+	return &c.shards[hash%shardCount], idOf(hash)
+}
+
+func idOf(hash uint64) uint32 { return uint32(hash >> 32) }
+
+// SetLimit sets the size in bytes up to which the cache grows; 0 means 32 MiB. It frees no memory.
+func (c *Cache) SetLimit(bytes int64) { c.limit.Store(bytes) }
+
+func (c *Cache) shardLimit() int64 {
+	return min(cmp.Or(c.limit.Load(), defaultLimit)/shardCount, maxShard)
 }
 
 // Get decodes the cached row of a key into link and reports whether there was one. If not, the caller passes
 // version to Put after reading the row from the store.
 func (c *Cache) Get(key string, link *pb.Link) (ok bool, version uint64, err error) {
-	s, hash := c.shardOf(key)
+	s, id := c.shardOf(maphash.String(seed, key))
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	row, ok := s.young.find(hash, key)
-	if !ok {
-		if row, ok = s.old.find(hash, key); !ok {
-			s.misses++
-			return false, c.version.Load(), nil
-		}
-		if s.young.hasRoom(key, row) { // otherwise put would overwrite the old generation, which contains row
-			s.young.put(hash, key, row)
-		}
+	e := s.find(id)
+	if e == nil || string(e.key()) != key {
+		s.misses++
+		return false, c.version.Load(), nil
 	}
 	s.hits++
-	return true, 0, proto.Unmarshal(row, link)
+	e.setRead(true)
+	return true, 0, proto.Unmarshal(e.row(), link)
 }
 
-// Lookups returns the number of hits and misses.
-func (c *Cache) Lookups() (hits, misses uint64) {
+// Stats describes a Cache.
+type Stats struct {
+	Hits, Misses uint64
+	Bytes        int64
+}
+
+// Stats returns the lookups so far, and the current size.
+func (c *Cache) Stats() (stats Stats) {
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.Lock()
-		hits, misses = hits+s.hits, misses+s.misses
+		stats = Stats{stats.Hits + s.hits, stats.Misses + s.misses, stats.Bytes + s.size()}
 		s.mu.Unlock()
 	}
-	return hits, misses
+	return stats
 }
 
-// Put adds a row that was read from the store after Get returned version.
-func (c *Cache) Put(key string, row []byte, version uint64) {
+// Put offers a row that was read from the store after Get returned version. It reports whether the row was added.
+func (c *Cache) Put(key, row []byte, version uint64) bool {
 	if len(key) > math.MaxUint8 || len(row) > maxRow {
-		return
+		return false
 	}
-	s, hash := c.shardOf(key)
+	s, id := c.shardOf(maphash.Bytes(seed, key))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	// Check under mu: Forget changes the version first and then takes mu.
-	if version%2 == 0 && c.version.Load() == version {
-		s.put(hash, key, row)
+	if version%2 == 1 || c.version.Load() != version {
+		return false
 	}
+	limit := c.shardLimit()
+	if s.isFull(limit) {
+		c.ahead.stop()
+	}
+	return s.put(id, key, row, limit)
 }
 
 // Forget drops a key whose row is about to change. Only the applying goroutine may call it.
 func (c *Cache) Forget(key string) {
 	c.change()
-	s, hash := c.shardOf(key)
+	s, id := c.shardOf(maphash.String(seed, key))
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.young.at, hash)
-	delete(s.old.at, hash)
+	s.drop(id)
 }
 
 // ForgetAll drops all keys. Only the applying goroutine may call it.
@@ -122,9 +121,10 @@ func (c *Cache) ForgetAll() {
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.Lock()
-		s.young, s.old = generation{}, generation{}
+		s.rows = rows{}
 		s.mu.Unlock()
 	}
+	c.ahead.resume()
 }
 
 func (c *Cache) change() {
@@ -139,40 +139,4 @@ func (c *Cache) Settle() {
 	if c.version.Load()%2 == 1 {
 		c.version.Add(1)
 	}
-}
-
-func (s *shard) put(hash uint64, key string, row []byte) {
-	if !s.young.hasRoom(key, row) {
-		s.young, s.old = s.old, s.young
-		s.young.rows = s.young.rows[:0]
-		clear(s.young.at)
-	}
-	if s.young.at == nil {
-		s.young.at = map[uint64]uint32{}
-	}
-	s.young.put(hash, key, row)
-}
-
-func (g *generation) hasRoom(key string, row []byte) bool {
-	return len(g.rows)+rowHeader+len(key)+len(row) <= generationSize
-}
-
-func (g *generation) put(hash uint64, key string, row []byte) {
-	g.at[hash] = uint32(len(g.rows))
-	g.rows = append(g.rows, byte(len(key)))
-	g.rows = binary.LittleEndian.AppendUint16(g.rows, uint16(len(row)))
-	g.rows = append(append(g.rows, key...), row...)
-}
-
-func (g *generation) find(hash uint64, key string) (row []byte, ok bool) {
-	at, ok := g.at[hash]
-	if !ok {
-		return nil, false
-	}
-	p := g.rows[at:]
-	keyLen, rowLen := int(p[0]), int(binary.LittleEndian.Uint16(p[1:]))
-	if p = p[rowHeader:]; string(p[:keyLen]) != key {
-		return nil, false
-	}
-	return p[keyLen : keyLen+rowLen], true
 }

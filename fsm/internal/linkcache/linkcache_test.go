@@ -2,6 +2,7 @@ package linkcache
 
 import (
 	"fmt"
+	"hash/maphash"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -16,7 +17,7 @@ import (
 func sameShard(c *Cache, n int) (keys []string) {
 	for i := 0; len(keys) < n; i++ {
 		key := fmt.Sprint("k", i)
-		if s, _ := c.shardOf(key); s == &c.shards[0] {
+		if s, _ := c.shardOf(maphash.String(seed, key)); s == &c.shards[0] {
 			keys = append(keys, key)
 		}
 	}
@@ -82,7 +83,7 @@ func TestCacheHoldsWhatTheStoreHolds(t *testing.T) {
 					t.Skip("no reader has loaded a row")
 				}
 				r := take(&loaded)
-				c.Put(r.key, r.row, r.version)
+				c.Put([]byte(r.key), r.row, r.version)
 			},
 			"create": func(t *rapid.T) {
 				if key := drawKey.Draw(t, "key"); stored[key] == nil {
@@ -132,100 +133,112 @@ func TestCacheHoldsWhatTheStoreHolds(t *testing.T) {
 	})
 }
 
-// Many rows compete for space. A hit always returns the latest row.
+// rowOf returns the row of a link with a URL of this length.
+func rowOf(t *testing.T, length int, createdAt int64) []byte {
+	row, err := proto.Marshal(&pb.Link{Url: strings.Repeat("u", length), CreatedAt: createdAt})
+	check(t, err)
+	return row
+}
+
+func has(c *Cache, key string) bool {
+	ok, _, err := c.Get(key, &pb.Link{})
+	return ok && err == nil
+}
+
+// Many rows compete for space. A hit always returns the latest row, and the cache stays within its limit.
 func TestCacheUnderPressure(t *testing.T) {
+	const limit = 8 * chunkSize
 	c := &Cache{}
-	keys := sameShard(c, 100)
-	rows := map[string]*pb.Link{}
+	c.SetLimit(limit * shardCount)
+	keys := sameShard(c, 300)
+	stored := map[string]int64{}
 	random := rand.New(rand.NewPCG(1, 2))
-	hits := 0
-	for i := range 50_000 {
-		key := keys[random.IntN(len(keys))]
-		switch random.IntN(10) {
-		case 0:
+	for i := range int64(20_000) {
+		key, got := keys[random.IntN(len(keys))], &pb.Link{}
+		if random.IntN(10) == 0 {
 			c.Forget(key)
 			c.Settle()
-			delete(rows, key)
-		case 1:
-			link := &pb.Link{Url: strings.Repeat("u", random.IntN(maxRow)), CreatedAt: int64(i)}
-			row, err := proto.Marshal(link)
-			check(t, err)
-			c.Put(key, row, c.version.Load())
-			rows[key] = link
-			if len(row) > maxRow { // put ignores such a row, and the previous one is outdated
-				c.Forget(key)
-				c.Settle()
-			}
-		default:
-			got := &pb.Link{}
-			ok, _, err := c.Get(key, got)
-			if err != nil || ok && !proto.Equal(got, rows[key]) {
-				t.Fatalf("step %d: %s has the row from %d, want that from %d: %v", i, key, got.CreatedAt, rows[key].GetCreatedAt(), err)
-			}
-			if ok {
-				hits++
-			}
+			stored[key] = i
+		}
+		ok, version, err := c.Get(key, got)
+		if err != nil || ok && got.CreatedAt != stored[key] {
+			t.Fatalf("step %d: %s has the row from %d, want that from %d: %v", i, key, got.CreatedAt, stored[key], err)
+		}
+		if !ok {
+			c.Put([]byte(key), rowOf(t, random.IntN(maxRow+100)>>random.IntN(8), stored[key]), version)
 		}
 	}
-	if hits == 0 {
-		t.Error("there was no hit")
+	s, used := &c.shards[0], 0
+	for id := range s.at {
+		used += s.find(id).size()
+	}
+	if stats := c.Stats(); stats.Hits < 2000 || stats.Bytes > limit || s.used != int64(used) {
+		t.Errorf("%+v; %d bytes are counted as used, want %d", stats, s.used, used)
 	}
 }
 
-// A row that is read regularly stays in the cache, no matter how many others are
-// added. The memory is limited.
+// A row that is read regularly stays in the cache, no matter how many others are added.
 func TestCacheKeepsWhatIsAskedFor(t *testing.T) {
 	c := &Cache{}
-	keys := sameShard(c, 2)
-	row, err := proto.Marshal(&pb.Link{Url: strings.Repeat("u", 1000)})
-	check(t, err)
-	c.Put(keys[0], row, 0)
-	c.Put(keys[1], row, 0)
-	for i := range 200_000 {
-		c.Put(fmt.Sprint(i), row, 0)
-		if ok, _, err := c.Get(keys[0], &pb.Link{}); !ok || err != nil {
-			t.Fatalf("dropped after %d others: %v", i, err)
+	c.SetLimit(4 * chunkSize * shardCount)
+	keys, row := sameShard(c, 1000), rowOf(t, 1000, 1)
+	for i, key := range keys {
+		c.Put([]byte(key), row, 0)
+		if !has(c, keys[0]) || i == 1 && !has(c, keys[1]) {
+			t.Fatalf("dropped after %d others", i)
 		}
 	}
-	if ok, _, _ := c.Get(keys[1], &pb.Link{}); ok {
-		t.Error("a row that was not read again is still in the cache")
+	if has(c, keys[1]) || !has(c, keys[len(keys)-1]) {
+		t.Error("a row that was read only once has not made room for the newest one")
 	}
-	for i := range c.shards {
-		for _, g := range []*generation{&c.shards[i].young, &c.shards[i].old} {
-			if cap(g.rows) > 2*generationSize || len(g.at) > generationSize/1000 {
-				t.Fatalf("shard %d: %d bytes, %d rows", i, cap(g.rows), len(g.at))
-			}
+}
+
+// A link with a visit limit changes at every visit. That neither fills the cache nor evicts other links.
+func TestChangesTakeNoMemory(t *testing.T) {
+	c := &Cache{}
+	c.SetLimit(1 << 30)
+	keys, row := sameShard(c, 100), rowOf(t, 1000, 1)
+	for _, key := range keys {
+		c.Put([]byte(key), row, 0)
+	}
+	before := c.Stats().Bytes
+	for range 10_000 {
+		c.Forget(keys[0])
+		c.Settle()
+		c.Put([]byte(keys[0]), row, c.version.Load())
+	}
+	if after := c.Stats().Bytes; after > 2*before+chunkSize {
+		t.Errorf("the cache has grown from %d to %d bytes", before, after)
+	}
+	for _, key := range keys[1:] {
+		if !has(c, key) {
+			t.Fatalf("%s was evicted", key)
 		}
 	}
 }
 
 // Two keys with the same hash are not confused.
 func TestCacheTellsKeysApart(t *testing.T) {
-	g := generation{at: map[uint64]uint32{}}
-	g.put(1, "abc", []byte("row of abc"))
-	g.put(1, "abd", []byte("row of abd"))
-	g.put(2, "ab", []byte("cd"))
-	for _, c := range []struct {
-		hash     uint64
-		key, row string
-	}{{1, "abc", ""}, {1, "abd", "row of abd"}, {1, "ab", ""}, {2, "ab", "cd"}, {2, "abcd", ""}, {3, "abc", ""}} {
-		if row, ok := g.find(c.hash, c.key); string(row) != c.row || ok != (c.row != "") {
-			t.Errorf("%d %s: %q, %v", c.hash, c.key, row, ok)
-		}
+	c := &Cache{}
+	s, id := c.shardOf(maphash.String(seed, "ab"))
+	s.put(id, []byte("abc"), nil, defaultLimit)
+	if has(c, "ab") {
+		t.Error("ab has the row of abc")
+	}
+	if !c.Put([]byte("ab"), nil, 0) || !has(c, "ab") || s.used != entryHeader+2 {
+		t.Errorf("ab has not replaced abc: %d bytes are used", s.used)
 	}
 }
 
 func TestCacheCountsLookups(t *testing.T) {
 	c := &Cache{}
 	for range 3 {
-		ok, version, err := c.Get("k", &pb.Link{})
-		check(t, err)
-		if !ok {
-			c.Put("k", nil, version)
+		if !has(c, "k") {
+			c.Put([]byte("k"), nil, 0)
 		}
 	}
-	if hits, misses := c.Lookups(); hits != 2 || misses != 1 {
-		t.Errorf("%d hits, %d misses", hits, misses)
+	if stats := c.Stats(); stats.Hits != 2 || stats.Misses != 1 {
+		t.Errorf("%+v", stats)
 	}
 }
 
