@@ -21,6 +21,7 @@ x-node: &node
   pull_policy: never # n1 builds it
   restart: unless-stopped
   stop_grace_period: 60s # a leader returns its keys and hands over
+  mem_limit: 1g # a node sizes its caches by this
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

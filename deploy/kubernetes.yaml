@@ -150,7 +150,8 @@ spec:
             preStop:
               sleep: {seconds: 5} # until no more requests come; SIGTERM then hands leadership and keys over
           resources:
-            requests: {cpu: 500m, memory: 512Mi}
+            # A node uses up to 3/4 of the limit, which keeps two million links in its cache.
+            requests: {cpu: 500m, memory: 1Gi}
             limits: {memory: 1Gi}
           securityContext:
             allowPrivilegeEscalation: false

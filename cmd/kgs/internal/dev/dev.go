@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/memory"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/nodedir"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/settings"
 )
@@ -30,6 +31,7 @@ type config struct {
 	restartAfter          time.Duration
 	auth                  string // on or off
 	tls                   bool
+	memoryMiB             int    // of all nodes together
 	binary                string // path of kgs
 	out                   cli.Output
 	stderr                io.Writer
@@ -68,6 +70,9 @@ the same for all nodes, such as KGS_CORS_ORIGINS, are read from the environment.
 				}
 				cmd.Flags().Set("auth", auth) // validate checks it
 			}
+			if err := c.chooseMemory(cmd.Flags()); err != nil {
+				return err
+			}
 			if ignored := ignoredSettings(serveFlags); len(ignored) > 0 {
 				fmt.Fprintf(c.stderr, "kgs dev ignores %s: it chooses these settings itself\n", strings.Join(ignored, ", "))
 			}
@@ -82,9 +87,26 @@ the same for all nodes, such as KGS_CORS_ORIGINS, are read from the environment.
 	flags.StringVar(&c.dataDir, "data-dir", "", "`DIR` for all data (default: a temporary directory, deleted at exit)")
 	flags.BoolVar(&c.tls, "tls", false, "use TLS between the nodes, and HTTPS, with a new CA in DIR/tls")
 	flags.DurationVar(&c.restartAfter, "restart-after", 3*time.Second, "how long to wait before restarting a dead node; 0: never restart")
+	flags.IntVar(&c.memoryMiB, "memory-mib", 0, "memory of all nodes together in MiB (default: as for one node of 'kgs serve')")
 	settings.AuthFlag(flags, &c.auth)
 	as.Register(flags)
 	return cmd
+}
+
+// chooseMemory takes the budget from the flag, the environment or the machine.
+func (c *config) chooseMemory(flags *pflag.FlagSet) error {
+	if err := (settings.Sources{}).SetFromEnv(flags, "memory-mib"); err != nil {
+		return err
+	}
+	if c.memoryMiB != 0 {
+		return memory.CheckBudget("--memory-mib", c.memoryMiB)
+	}
+	budget, err := memory.Detect()
+	if err != nil {
+		fmt.Fprintf(c.stderr, "kgs dev cannot read the cgroup's memory limit (%v): if there is one, set --memory-mib\n", err)
+	}
+	c.memoryMiB = budget.MiB
+	return nil
 }
 
 // run runs the cluster until ctx ends. changed reports whether a flag was given.
@@ -139,7 +161,7 @@ func (c config) deleteData(err error) error {
 // ignoredSettings returns the settings in the environment that dev does not pass on to the nodes.
 func ignoredSettings(serveFlags *pflag.FlagSet) (names []string) {
 	serveFlags.VisitAll(func(flag *pflag.Flag) {
-		if name := settings.EnvName(flag.Name); flag.Name != "auth" && os.Getenv(name) != "" && !slices.Contains(sharedSettings, name) {
+		if name := settings.EnvName(flag.Name); flag.Name != "auth" && flag.Name != "memory-mib" && os.Getenv(name) != "" && !slices.Contains(sharedSettings, name) {
 			names = append(names, name)
 		}
 	})

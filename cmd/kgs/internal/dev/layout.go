@@ -8,9 +8,11 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"github.com/kgs-cluster/kgs/cluster/certs"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/memory"
 )
 
 // node holds the settings of one node.
@@ -20,6 +22,7 @@ type node struct {
 	httpAddr, clusterAddr string
 	initialCluster        string
 	auth                  string
+	memoryMiB             int
 	certDir               string // "": no TLS
 }
 
@@ -36,6 +39,7 @@ func (n node) args() []string {
 	args := []string{
 		"serve", "--node-id", n.id, "--data-dir", n.dir,
 		"--http-addr", n.httpAddr, "--cluster-addr", n.clusterAddr, "--initial-cluster", n.initialCluster, "--auth", n.auth,
+		"--memory-mib", strconv.Itoa(n.memoryMiB),
 	}
 	if n.certDir != "" {
 		args = append(args, "--tls-cert", certs.CertFile(n.certDir, n.id), "--tls-key", certs.KeyFile(n.certDir, n.id),
@@ -57,6 +61,7 @@ func (c config) layout() []node {
 			httpAddr:    fmt.Sprintf("127.0.0.1:%d", c.httpPort+i),
 			clusterAddr: fmt.Sprintf("127.0.0.1:%d", c.clusterPort+i),
 			certDir:     c.certDir(),
+			memoryMiB:   max(c.memoryMiB/c.nodes, memory.MinBudget),
 		}
 		members = append(members, id+"="+nodes[i].clusterAddr)
 	}

@@ -25,7 +25,7 @@ type nodeFlags struct {
 	join                          []string
 	nonVoter, wipeAndRejoin       bool
 	bufferMin, bufferMax          int
-	cacheMiB                      int
+	memory                        memoryFlags
 	heartbeat, election           time.Duration
 	removeDeadAfter               time.Duration
 	baseURL                       string
@@ -63,7 +63,7 @@ func (f *nodeFlags) register(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.wipeAndRejoin, "wipe-and-rejoin", false, "if the data directory is damaged, old or removed: have the cluster replace this node, and move the data to DIR/damaged-TIME; refused if it is sound")
 	flags.IntVar(&f.bufferMin, "buffer-min", 10_000, "minimum number of keys that a leader buffers")
 	flags.IntVar(&f.bufferMax, "buffer-max", 0, "maximum number of keys that a leader buffers (default 1000000)")
-	flags.IntVar(&f.cacheMiB, "cache-mib", defaultCacheMiB, "size of the block cache in MiB; with more than 20 million links, allow 3 per million")
+	f.memory.register(flags)
 	flags.DurationVar(&f.heartbeat, "heartbeat", cluster.DefaultHeartbeat, "heartbeat timeout, 20ms to 1m: a follower that hears nothing from the leader for one to two of these starts an election; increase it on machines that stall for longer")
 	flags.DurationVar(&f.election, "election", cluster.DefaultHeartbeat, "how long a candidate waits for votes; from --heartbeat to 1m")
 	flags.DurationVar(&f.removeDeadAfter, "remove-dead-after", 0, "how long a node may be unreachable before the leader removes it, if 3 voters and a healthy majority remain; at least 1m, and the same on all nodes; 0: never remove")
@@ -90,7 +90,7 @@ func (f *nodeFlags) clusterConfig() (cluster.Config, error) {
 		ClusterAddr: f.clusterAddr, ClusterAdvertise: f.clusterAdvertise, HTTPAdvertise: f.advertisedURL(),
 		Join: f.join, NonVoter: f.nonVoter,
 		Keyspace:  keyspace.Space{Alphabet: keyspace.Base62, Length: 6},
-		BufferMin: f.bufferMin, BufferMax: f.bufferMax, CacheBytes: int64(f.cacheMiB) << 20,
+		BufferMin: f.bufferMin, BufferMax: f.bufferMax,
 		Heartbeat: unlessDefault(f.heartbeat), Election: unlessDefault(f.election), RemoveDeadAfter: f.removeDeadAfter,
 	}
 	if f.bufferMax == 0 {
@@ -107,7 +107,7 @@ func (f *nodeFlags) clusterConfig() (cluster.Config, error) {
 	if err == nil {
 		err = f.checkNode(c)
 	}
-	return c, errors.Join(err, f.checkAddrs(), checkCache(f.cacheMiB), f.checkHTTP(), f.checkURLs(), f.tls.check(), f.checkExposure(),
+	return c, errors.Join(err, f.checkAddrs(), f.memory.check(), f.checkHTTP(), f.checkURLs(), f.tls.check(), f.checkExposure(),
 		settings.CheckAuth(f.auth), f.checkCORS(), f.checkLog(), f.backups.Check(), f.limits.check(), f.traces.Check(), f.checkDebug())
 }
 

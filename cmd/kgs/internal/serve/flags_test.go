@@ -86,7 +86,7 @@ func TestServeConfig(t *testing.T) {
 	members := "n1=10.0.0.1:9080,n2=10.0.0.2:9080"
 	base := nodeFlags{
 		nodeID: "n1", dataDir: "d", httpAddr: "127.0.0.1:8080", clusterAddr: "10.0.0.1:9080", initialCluster: members,
-		auth: "off", bufferMin: 10, cacheMiB: defaultCacheMiB, heartbeat: time.Second, election: time.Second, logLevel: "info", logFormat: "text", insecure: true,
+		auth: "off", bufferMin: 10, heartbeat: time.Second, election: time.Second, logLevel: "info", logFormat: "text", insecure: true,
 	}
 	t.Run("advertises where it listens", func(t *testing.T) {
 		f := base

@@ -1,69 +1,40 @@
 package serve
 
 import (
-	"context"
-	"fmt"
-	"os"
-	"runtime/debug"
-	"runtime/metrics"
-	"time"
+	"errors"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/spf13/pflag"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/memory"
 )
 
-// Frequent garbage collection slows down requests: with GOGC=200, a leader creates a quarter fewer links in
-// batches. While a node has few links, its heap is small and may grow to nine times the live data. The
-// store's cache and memtables are also on the heap. When they are full, the collector limits the process to
-// memoryTarget instead.
-const (
-	gcPercent    = 800
-	memoryTarget = 256 << 20 // memory of the Go runtime in bytes: heap, stacks, free memory
-	memoryTick   = time.Second
+// memoryFlags are sizes in MiB. 0 means that the node chooses.
+type memoryFlags struct{ budget, blocks int }
 
-	defaultCacheMiB = 64
-	maxCacheMiB     = 1 << 20
-)
-
-func checkCache(mib int) error {
-	if mib < defaultCacheMiB || mib > maxCacheMiB {
-		return fmt.Errorf("--cache-mib %d: want %d to %d", mib, defaultCacheMiB, maxCacheMiB)
-	}
-	return nil
+func (f *memoryFlags) register(flags *pflag.FlagSet) {
+	flags.IntVar(&f.budget, "memory-mib", 0, "memory of the node in MiB, which its caches fill as links are visited (default: 3/4 of the cgroup's limit, or 1/4 of the machine's memory)")
+	flags.IntVar(&f.blocks, "cache-mib", 0, "size of the block cache in MiB; with more than 20 million links, allow 3 per million (default: from --memory-mib)")
 }
 
-// memoryFor returns the memory target with a block cache of this size. A larger cache counts twice, because the
-// collector needs room for the blocks that it drops.
-func memoryFor(cacheMiB int) int64 { return memoryTarget + 2*int64(cacheMiB-defaultCacheMiB)<<20 }
+func (f memoryFlags) check() error {
+	return errors.Join(memory.CheckBudget("--memory-mib", f.budget), memory.CheckBlocks("--cache-mib", f.blocks))
+}
 
-// tuneMemory configures the garbage collector until ctx ends, unless GOGC or GOMEMLIMIT is set.
-func tuneMemory(ctx context.Context, target int64) {
-	if os.Getenv("GOGC") != "" || os.Getenv("GOMEMLIMIT") != "" {
-		return
-	}
-	debug.SetGCPercent(gcPercent)
-	debug.SetMemoryLimit(target)
-	go func() {
-		live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-		set := target
-		tick := time.NewTicker(memoryTick)
-		defer tick.Stop()
-		for {
-			select {
-			case <-tick.C:
-			case <-ctx.Done():
-				return
-			}
-			metrics.Read(live)
-			if limit := max(target, memoryLimit(int64(live[0].Value.Uint64()))); limit != set {
-				set = limit
-				debug.SetMemoryLimit(limit)
-			}
+// plan divides the node's memory, and logs the result.
+func (f memoryFlags) plan(log hclog.Logger) memory.Plan {
+	budget := memory.Budget{MiB: f.budget, Source: "--memory-mib"}
+	if f.budget == 0 {
+		var err error
+		if budget, err = memory.Detect(); err != nil {
+			log.Warn("cannot read the cgroup's memory limit: if there is one, set --memory-mib", "error", err)
 		}
-	}()
-}
-
-// memoryLimit returns a limit above memoryTarget if so much memory is live that the collector would run all
-// the time, for example because of large batches or many connections. It changes in steps, because setting it
-// stops the process for a moment.
-func memoryLimit(live int64) int64 {
-	const step = memoryTarget / 4
-	return max(memoryTarget, (live*5/4/step+1)*step)
+	}
+	plan := memory.Divide(budget.MiB, f.blocks)
+	if plan.Total > budget.MiB {
+		log.Warn("the block cache does not fit into the memory budget: lower --cache-mib, or raise --memory-mib",
+			"needed_mib", plan.Total, "budget_mib", budget.MiB)
+	}
+	log.Info("memory budget", "mib", budget.MiB, "from", budget.Source, "block_cache_mib", plan.Blocks, "link_cache_mib", plan.Links)
+	return plan
 }

@@ -112,7 +112,9 @@ func (p *process) run(ctx context.Context) (err error) {
 	if err := p.configure(listener.Addr()); err != nil {
 		return err
 	}
-	tuneMemory(p.running, memoryFor(p.flags.cacheMiB))
+	plan := p.flags.memory.plan(p.log)
+	p.config.CacheBytes, p.config.LinkCacheBytes = int64(plan.Blocks)<<20, int64(plan.Links)<<20
+	plan.Enforce(p.running)
 	p.certificates.watch(p.running, p.log.Named("tls"))
 	endDebug, err := p.flags.startDebug()
 	if err != nil {
