@@ -106,8 +106,7 @@ bench-growth: ## curves over links, nodes, clients, used keys, aliases; up to LI
 bench-tasks: ## exports, deletions, restores and the like with LINKS (1000000) links, beside a steady client; some: ONLY=REGEXP
 	export KGS_BENCH_TASKS=1; $(BENCH) -run TestTasks
 
-bench-check: ## fails if a ratio of make bench is a fifth worse than in test/bench/baseline.json; UPDATE=1 writes that file
-	export KGS_BENCH_CHECK=1 KGS_BENCH_UPDATE='$(UPDATE)'; $(BENCH) -run TestCheck
+bench-check: bench-against ## the same as bench-against
 
 bench-against: ## this tree against the build of COMMIT (HEAD), in turns; fails if it is a fifth slower; some rows: ONLY=REGEXP
 	export KGS_BENCH_AGAINST='$(or $(COMMIT),HEAD)'; $(BENCH) -run TestAgainst

@@ -12,13 +12,18 @@ import (
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
+// tolerance is the largest loss that counts as noise: a fifth.
+const tolerance = 0.20
+
 // againstRows compare a cell of this tree with the same cell of another commit.
 var againstRows = []row{
 	{id: "keys-leader", what: "one key per request, at the leader", kgs: "kgs/keys/64", by: rate, unit: "requests/s"},
 	{id: "keys-follower", what: "one key per request, through a follower", kgs: "kgs/keys/follower/64", by: rate, unit: "requests/s"},
 	{id: "keys-1000", what: "keys in batches of 1,000", kgs: "kgs/keys/1000", by: items, unit: "keys/s"},
+	{id: "keys-pool", what: "keys through the Go client's Pool", kgs: "kgs/keys/pool", by: items, unit: "keys/s"},
 	{id: "keys-idempotent", what: "keys with an Idempotency-Key", kgs: "kgs/keys/idempotent", by: rate, unit: "requests/s"},
 	{id: "redirect", what: "redirects, Zipf", kgs: "kgs/redirect/64", by: rate, unit: "requests/s"},
+	{id: "redirect-uniform", what: "redirects, uniform", kgs: "kgs/redirect/uniform", by: rate, unit: "requests/s"},
 	{id: "redirect-limited", what: "redirects with a visit limit", kgs: "kgs/redirect/limited", by: rate, unit: "requests/s"},
 	{id: "create-1", what: "link creation, one client", kgs: "kgs/create/1", by: rate, unit: "links/s"},
 	{id: "create-64", what: "link creation, 64 clients", kgs: "kgs/create/64", by: rate, unit: "links/s"},
@@ -26,7 +31,7 @@ var againstRows = []row{
 	{id: "batch", what: "links in batches of 1,000", kgs: "kgs/batch", by: items, unit: "links/s"},
 }
 
-// TestAgainst implements make bench-against. A ratio to a rival also changes with the machine. This test
+// TestAgainst implements make bench-against and make bench-check. A ratio to a rival also changes with the machine. This test
 // shows what the code has changed, because both builds run on the same machine within seconds.
 func TestAgainst(t *testing.T) {
 	setting(t, "KGS_BENCH_AGAINST")
@@ -37,17 +42,18 @@ func TestAgainst(t *testing.T) {
 		t.Fatalf("ONLY=%s: no such row", o.only)
 	}
 	commit, ctx := os.Getenv("KGS_BENCH_AGAINST"), interruptible(t)
-	if out, err := exec.Command("git", "rev-parse", "--verify", commit+"^{commit}").CombinedOutput(); err != nil {
-		t.Fatalf("COMMIT=%s: %v: %s", commit, err, out) // BinaryOf would only skip the test
+	older, err := buildOf(t, commit)
+	if err != nil {
+		t.Fatalf("COMMIT=%s: %v", commit, err)
 	}
-	binaries := map[string]string{thisTree: proc.Binary(t), commit: proc.BinaryOf(t, commit)}
+	binaries := map[string]string{thisTree: "", commit: older}
 	result := newResult(o)
 	for _, r := range chosen {
 		c := cells[slices.IndexFunc(cells, func(c cell) bool { return c.name == r.kgs })]
 		m, builds := newTaken(nil), []string{thisTree, commit}
 		for range o.rounds {
 			for _, build := range builds {
-				s := o.onNewCluster(t, ctx, binaries[build], c)
+				s := o.onNewCluster(t, ctx, binaries[build], c.start)
 				fmt.Printf("%-22s %-10s %s\n", c.name, build, s)
 				m.samples[build] = append(m.samples[build], s)
 			}
@@ -61,18 +67,26 @@ func TestAgainst(t *testing.T) {
 		}
 	}
 	result.print(os.Stdout)
-	result.save(t, "against")
+	fmt.Printf("\nsaved as %s.md, .json and .html\n", result.save(t, "against"))
 }
 
 const thisTree = "this tree"
 
+// buildOf builds kgs of a commit. It returns an error for an unknown one, for which BinaryOf would skip the test.
+func buildOf(t *testing.T, commit string) (string, error) {
+	if out, err := exec.Command("git", "rev-parse", "--verify", commit+"^{commit}").CombinedOutput(); err != nil {
+		return "", fmt.Errorf("git does not know %s: %w: %s", commit, err, out)
+	}
+	return proc.BinaryOf(t, commit), nil
+}
+
 // onNewCluster measures a cell on a cluster that runs only meanwhile. So both builds start from the same
-// state, and neither takes CPU time from the other.
-func (o options) onNewCluster(t *testing.T, ctx context.Context, binary string, c cell) (s sample) {
+// state, and neither takes CPU time from the other. binary is "" for this tree.
+func (o options) onNewCluster(t *testing.T, ctx context.Context, binary string, start starter) (s sample) {
 	t.Run("cluster", func(t *testing.T) {
 		b := newBench(t, ctx, seconds(o.seconds), o.links)
-		b.kgs = b.cluster("kgs", proc.Layout{Nodes: 3, Binary: binary})
-		measure, err := c.start(b)
+		b.kgs, b.older = b.cluster("kgs", proc.Layout{Nodes: 3, Binary: binary}), binary != ""
+		measure, err := start(b)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -131,7 +131,9 @@ func takeKeys(count int, text bool) func(*bench) func() load.Operation {
 
 func createLinks(b *bench) func() load.Operation { return load.CreateLinks(b.urls) }
 
-func createBatches(b *bench) func() load.Operation { return load.CreateBatches(b.urls, 1000) }
+const batchSize = 1000
+
+func createBatches(b *bench) func() load.Operation { return load.CreateBatches(b.urls, batchSize) }
 
 // onEcho returns a cell that measures the bare HTTP server.
 func onEcho(clients int, op func() load.Operation) starter {
@@ -160,9 +162,13 @@ func syncDisk(b *bench) (measure, error) {
 }
 
 // popBuffer runs the benchmark of the leader's buffer in package cluster.
-func popBuffer(*bench) (measure, error) {
+func popBuffer(b *bench) (measure, error) {
+	tests := filepath.Join(b.t.TempDir(), "keybuf.test")
+	if out, err := exec.Command("go", "test", "-vet=off", "-c", "-o", tests, "./cluster/internal/keybuf").CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("%w: %s", err, out)
+	}
 	return func() (sample, error) {
-		out, err := exec.Command("go", "test", "-run", "^$", "-bench", "^BenchmarkBufferPop$", "-benchmem", "-cpu", "1", "./cluster/internal/keybuf").CombinedOutput()
+		out, err := exec.Command(tests, "-test.run=^$", "-test.bench=^BenchmarkBufferPop$", "-test.benchtime=300ms", "-test.benchmem", "-test.cpu=1").CombinedOutput()
 		if err != nil {
 			return nil, fmt.Errorf("%w: %s", err, out)
 		}

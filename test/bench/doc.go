@@ -3,13 +3,15 @@
 //	make bench          the table; ROUNDS, SECONDS and LINKS change its duration
 //	make bench-growth   curves over links, nodes, clients, aliases and used keys
 //	make bench-tasks    what admins do with a large cluster, and what other clients notice of it
-//	make bench-check    checks that no ratio is worse than in the committed baseline.json
-//	make bench-against  compares this tree with the build of another commit
+//	make bench-against  compares this tree with the build of another commit; make bench-check is the same
 //
 // The package is a separate module, so that kgs does not depend on its rivals. All servers are processes on
 // loopback with their data on a real disk: kgs as built by make build; etcd, NATS, the echo server and the bare raft
 // group as further processes of this test binary (child_test.go); PostgreSQL and Redis as installed. The test
 // process generates the load.
+//
+// Every cluster of kgs maintains the lists of the web page, and every measurement of redirects checks that all
+// visits were counted.
 //
 // Except in the mixed cell, clients are closed loops, so a latency is that of a server with this many
 // requests in flight, not that at a given rate. For that, use kgs bench --rate.

@@ -36,9 +36,6 @@ func (b *bench) failover(signal syscall.Signal) (sample, error) {
 	leader.Start()
 	start = time.Now()
 	leader.WaitReady(time.Minute)
-	if err == nil {
-		b.termBefore, err = b.term()
-	}
 	return sample{value: 1000 * took.Seconds(), restart: time.Since(start).Seconds()}, err
 }
 
@@ -76,16 +73,11 @@ func (b *bench) term() (uint64, error) {
 	return status.Term, err
 }
 
-// countElections counts the terms that have begun in all rounds so far, without those caused by
-// killing a leader on purpose.
+// countElections counts the terms that have begun since the start of the run.
 func countElections(b *bench) (measure, error) {
-	var err error
-	b.termBefore, err = b.term()
-	total := 0.0
+	first, err := b.term()
 	return func() (sample, error) {
 		now, err := b.term()
-		total += float64(now - b.termBefore)
-		b.termBefore = now
-		return sample{value: total}, err
+		return sample{value: float64(now - first)}, err
 	}, err
 }

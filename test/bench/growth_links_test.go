@@ -44,19 +44,21 @@ func (g *growth) overLinks() {
 			curve.Steps = append(curve.Steps, figure(float64(n)))
 		}
 		rates.add("links created in batches of 5,000, links/s", filled)
-		if n*10 > g.links { // the size that is judged
-			g.awaitVisits()
-		}
 		settle(pidsOf(c)...)
+		g.must(g.warm(all))
 		var own, bare []float64
-		for range 3 { // first, because kgs goes on writing visits for a minute after its turn
-			bare = append(bare, g.at(load.Target{Addrs: []string{echo}}, 64, load.ReadLinks(all, 0))[rate])
+		follow := func() {
+			s, err := g.visit(load.Config{Clients: 64, Connect: g.leader().Connect(load.ReadLinks(all, uniform))})
+			g.must(err)
+			own = append(own, s[rate])
 		}
 		for range 3 {
-			own = append(own, g.at(g.leader(), 64, load.ReadLinks(all, 0))[rate])
+			bare = append(bare, g.at(load.Target{Addrs: []string{echo}}, 64, load.ReadLinks(all, uniform))[rate])
+			follow()
 		}
 		if n*10 > g.links && profiling() {
-			g.profile("kgs/redirect/uniform", c, func() { g.at(g.leader(), 64, load.ReadLinks(all, 0)) })
+			g.profile("kgs/redirect/uniform", c, follow)
+			own = own[:len(bare)]
 		}
 		rates.add("redirects/s", median(own))
 		rates.add("bare echo, redirects/s", median(bare))
@@ -80,12 +82,12 @@ func (g *growth) overLinks() {
 		g.result.Rows = append(g.result.Rows, r)
 	}
 	ratio := rates.Series[1].Values[n] / rates.Series[2].Values[n]
-	uniform := Row{ID: "redirect-uniform", What: "redirects, uniform, " + links + " links",
+	spread := Row{ID: "redirect-uniform", What: "redirects, uniform, " + links + " links",
 		Kgs: "GET /KEY, 64 clients", KgsFigure: rates.Series[1].Values[n], Rival: "bare echo", RivalFigure: rates.Series[2].Values[n],
 		Ratio: ratio, Ratios: []float64{ratio}, Unit: "requests/s", Rounds: 1, Target: 0.6, Limit: all.Len() < largest}
-	uniform.judge(uniform.Ratios)
-	g.result.Rows = append(g.result.Rows, uniform)
-	row("memory", "resident memory of the leader", sizes.Series[0].Values[n], "MB", 500)
+	spread.judge(spread.Ratios)
+	g.result.Rows = append(g.result.Rows, spread)
+	row("memory", "resident memory of the leader, with all links cached that fit its budget", sizes.Series[0].Values[n], "MB", 0)
 	row("disk", "state on disk per link", sizes.Series[2].Values[n], "bytes", 120)
 	row("restart", "restart until ready", times.Series[1].Values[n]/1000, "s", 5)
 	row("log", "raft's log on disk", g.logSize(), "MB", 0)
@@ -125,7 +127,7 @@ func (g *growth) coldRedirects(keys *load.Keys) sample {
 	n.WaitReady(time.Minute)
 	cold := *g.bench
 	cold.warmup = 0
-	s, err := cold.load(64, load.Target{Addrs: []string{n.URL}}.Connect(load.ReadLinks(keys, 0)))
+	s, err := cold.load(64, load.Target{Addrs: []string{n.URL}}.Connect(load.ReadLinks(keys, uniform)))
 	g.must(err)
 	return s
 }

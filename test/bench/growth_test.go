@@ -43,6 +43,7 @@ func TestGrowth(t *testing.T) {
 	}
 	result.print(os.Stdout)
 	result.printCurves(os.Stdout)
+	fmt.Printf("\nsaved as %s.md, .json and .html\n", result.save(t, "growth"))
 }
 
 // growth is the state of one part of the test.
@@ -92,6 +93,7 @@ func (g *growth) overNodes() {
 	for _, n := range []int{1, 3, 5} {
 		g.t.Run(strconv.Itoa(n), func(t *testing.T) {
 			c := proc.Start(t, n)
+			g.openPage(c)
 			target := load.Target{Addrs: []string{c.Leader().URL}}
 			rates.Steps, times.Steps = append(rates.Steps, strconv.Itoa(n)), append(times.Steps, strconv.Itoa(n))
 			rates.add("keys, one per request, requests/s", g.at(target, 64, load.TakeKeys(1, false))[rate])

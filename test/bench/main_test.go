@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
@@ -35,6 +36,9 @@ func prepare() error {
 		return err
 	}
 	if err := os.Setenv("CGO_ENABLED", "0"); err != nil {
+		return err
+	}
+	if err := errors.Join(os.Unsetenv("GOGC"), os.Unsetenv("GOMEMLIMIT")); err != nil { // they would override the settings of kgs
 		return err
 	}
 	if os.Getenv("TMPDIR") != "" || !onTmpfs(os.TempDir()) {

@@ -35,9 +35,9 @@ func postgresBin() (string, error) {
 // pgKeys is the initial number of rows in unused_keys.
 const pgKeys = 500_000
 
-// startPostgres starts a server and creates two tables of keys, a sequence and a table of links. It returns
-// the connection string.
-func startPostgres(t *testing.T) (string, error) {
+// startPostgres starts a server and creates two tables for so many keys, a sequence and a table of links. It
+// returns the connection string.
+func startPostgres(t *testing.T, keys int) (string, error) {
 	at, err := runPostgres(t, "initdb", "-U", "bench", "-A", "trust", "-E", "UTF8", "--no-locale")
 	if err != nil {
 		return "", err
@@ -45,9 +45,14 @@ func startPostgres(t *testing.T) (string, error) {
 	return at, pgExec(t.Context(), at,
 		`CREATE TABLE unused_keys (key text PRIMARY KEY)`,
 		`CREATE TABLE used_keys (key text PRIMARY KEY, taken_at timestamptz NOT NULL DEFAULT now())`,
-		`CREATE TABLE links (key text PRIMARY KEY, url text NOT NULL)`,
+		`CREATE TABLE links (key text PRIMARY KEY, url text NOT NULL,
+			created_at timestamptz NOT NULL DEFAULT now(), updated_at timestamptz, visits bigint NOT NULL DEFAULT 0)`,
+		// The orders of the web page. Like kgs, they leave out the links that nobody has edited or visited.
+		`CREATE INDEX ON links (created_at, key)`,
+		`CREATE INDEX ON links (updated_at, key) WHERE updated_at IS NOT NULL`,
+		`CREATE INDEX ON links (visits, key) WHERE visits > 0`,
 		`CREATE SEQUENCE positions`,
-		fmt.Sprintf(`INSERT INTO unused_keys SELECT DISTINCT substr(md5(i::text || 'k'), 1, 10) FROM generate_series(1, %d) i`, pgKeys),
+		fmt.Sprintf(`INSERT INTO unused_keys SELECT DISTINCT substr(md5(i::text || 'k'), 1, 10) FROM generate_series(1, %d) i`, keys),
 		`VACUUM ANALYZE unused_keys`,
 		`CHECKPOINT`)
 }

@@ -5,38 +5,46 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
 )
 
-// awaitVisits waits until kgs has written the visits that it has counted. It does so slowly, which settle
-// would not notice.
-func (b *bench) awaitVisits() {
-	var before uint64
-	for deadline := time.Now().Add(3 * time.Minute); time.Now().Before(deadline); time.Sleep(1200 * time.Millisecond) {
-		status, err := b.status()
-		if err != nil || status.Digest.Index == before {
-			return
-		}
-		before = status.Digest.Index
+// uniform is the skew with which all links are equally popular.
+const uniform = 0
+
+// fill creates the links among which redirects choose, and follows enough of them to fill the leader's cache.
+func (b *bench) fill() (*load.Keys, error) {
+	keys, err := b.leader().MakeLinks(b.ctx, b.urls, b.links, func(int) {})
+	if err != nil {
+		return nil, err
 	}
+	return keys, b.warm(keys)
 }
 
-// readKgs follows links with a Zipf distribution. use decides how the clients use their connections.
-func readKgs(use func(connect) connect) starter {
+// warm follows a 25th of the links. A node that has room has loaded the others by then.
+func (b *bench) warm(keys *load.Keys) error {
+	run, err := load.Start(b.ctx, load.Config{Clients: 64, Count: int64(keys.Len()/25 + 1), Connect: b.leader().Connect(load.ReadLinks(keys, uniform))})
+	if err != nil {
+		return err
+	}
+	run.Wait()
+	b.awaitVisits()
+	return nil
+}
+
+// readKgs follows links. skew is that of load.ReadLinks, and use decides how the clients use their connections.
+func readKgs(skew float64, use func(connect) connect) starter {
 	return func(b *bench) (measure, error) {
 		keys, err := b.read()
 		return func() (sample, error) {
-			defer b.awaitVisits()
-			return b.load(64, use(b.leader().Connect(load.ReadLinks(keys, load.DefaultSkew))))
+			return b.visit(load.Config{Clients: 64, Connect: use(b.leader().Connect(load.ReadLinks(keys, skew)))})
 		}, err
 	}
 }
 
 // readEcho requests the same keys from the echo server.
-func readEcho(use func(connect) connect) starter {
+func readEcho(skew float64, use func(connect) connect) starter {
 	return func(b *bench) (measure, error) {
 		keys, err := b.read()
 		if err != nil {
@@ -44,7 +52,7 @@ func readEcho(use func(connect) connect) starter {
 		}
 		url, err := b.echo()
 		return func() (sample, error) {
-			return b.load(64, use(load.Target{Addrs: []string{url}}.Connect(load.ReadLinks(keys, load.DefaultSkew))))
+			return b.load(64, use(load.Target{Addrs: []string{url}}.Connect(load.ReadLinks(keys, skew))))
 		}, err
 	}
 }
@@ -74,10 +82,10 @@ func readLimited(b *bench) (measure, error) {
 	}
 	return func() (sample, error) {
 		addrs := b.leader().Addrs
-		return b.load(64, func(ctx context.Context, _ int) (load.Worker, error) {
+		return b.visit(load.Config{Clients: 64, Connect: func(ctx context.Context, _ int) (load.Worker, error) {
 			conn, err := load.Dial(ctx, addrs, "", nil, 0)
 			return visitor{conn, paths}, err
-		})
+		}})
 	}, nil
 }
 
@@ -99,8 +107,7 @@ func (v visitor) Do(ctx context.Context) (load.Done, error) {
 func mixed(b *bench) (measure, error) {
 	keys, err := b.read()
 	return func() (sample, error) {
-		defer b.awaitVisits()
-		return b.run(load.Config{Clients: 64, Rate: 5000, Kinds: []string{"redirect", "create", "key"},
+		return b.visit(load.Config{Clients: 64, Rate: 5000, Kinds: []string{"redirect", "create", "key"},
 			Connect: load.Target{Addrs: b.kgs().URLs()}.ConnectMix([]load.Share{
 				{Weight: 90, Make: load.ReadLinks(keys, load.DefaultSkew)}, {Weight: 5, Make: load.CreateLinks(b.urls)}, {Weight: 5, Make: takeKeysOp},
 			})})

@@ -112,15 +112,19 @@ func popRedis(clients, count int, most float64) starter {
 	}
 }
 
-// fillRedis replaces the list with one of count keys. It repeats them, which makes no difference to a list.
+// fillRedis adds keys to the list until it has at least count. It repeats them, which makes no difference to a list.
 func fillRedis(ctx context.Context, addr string, count int) error {
 	c, err := dialRedis(ctx, addr)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	if err := c.do(command("DEL", "unused"), 1); err != nil {
+	var have int
+	if _, err := c.Write(command("LLEN", "unused")); err != nil {
 		return err
+	}
+	if _, err := fmt.Fscanf(c.in, ":%d\n", &have); err != nil {
+		return fmt.Errorf("redis: LLEN: %w", err)
 	}
 	const each = 100_000
 	words := []string{"RPUSH", "unused"}
@@ -128,7 +132,7 @@ func fillRedis(ctx context.Context, addr string, count int) error {
 		words = append(words, randomKey())
 	}
 	push := command(words...)
-	for range count/each + 1 {
+	for ; have < count; have += each {
 		if err := c.do(push, 1); err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -12,7 +13,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"text/tabwriter"
 	"time"
 )
 
@@ -88,38 +88,46 @@ func cpu() string {
 	return strings.TrimLeft(name, " \t:")
 }
 
-// print writes the table as text.
+// print writes the table as Markdown, in the form that docs/benchmarks.md has.
 func (r *Result) print(w io.Writer) {
-	fmt.Fprintf(w, "\n%s, kgs %s, %d cores (%s), %s: medians of %d rounds of %g s, %s links\n\n",
-		r.Time.Format("2006-01-02 15:04"), r.Version, r.Machine.Cores, r.Machine.CPU, r.Machine.Go, r.Rounds, r.Seconds, figure(float64(r.Links)))
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "ROW\tWHAT\tKGS\tAGAINST\tFIGURE\tUNIT\tRATIO\tRANGE\tCPU µs\tERRORS\tTARGET\t")
+	fmt.Fprintf(w, "\nkgs %s, %s, %s, %d cores (%s): %d rounds of %g s, %s links.\n\n",
+		r.Version, r.Time.Format(time.DateOnly), r.Machine.Go, r.Machine.Cores, r.Machine.CPU, r.Rounds, r.Seconds, figure(float64(r.Links)))
+	fmt.Fprintln(w, "| row | what | kgs | compared with | ratio (range) | CPU, µs | target |\n|---|---|---|---|---|---|---|")
 	for _, row := range r.Rows {
-		against, verdict := row.Rival, row.Verdict()
-		if row.Skipped != "" {
-			against = ""
+		fmt.Fprintf(w, "| `%s` | %s | %s |\n", row.ID, row.What, strings.Join(row.columns(), " | "))
+	}
+}
+
+// columns returns the figure of kgs, that of its rival, their ratio, the CPU times and the verdict.
+func (r Row) columns() []string {
+	if r.Skipped != "" {
+		return []string{"", "", "", "", r.Verdict()}
+	}
+	own, rival, ratio, cpu, spread := figure(r.KgsFigure)+" "+r.Unit, "", "", "", ""
+	if r.Least != r.Most {
+		spread = fmt.Sprintf(" (%s to %s)", figure(r.Least), figure(r.Most))
+	}
+	if r.Rival == "" {
+		own += spread
+	} else {
+		rival, ratio = r.Rival+": "+figure(r.RivalFigure), r.RatioText()+spread
+	}
+	if r.KgsCPU != 0 {
+		if cpu = figure(r.KgsCPU); r.RivalCPU != 0 {
+			cpu += " / " + figure(r.RivalCPU)
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s to %s\t%s / %s\t%d\t%s\t%s\n", row.ID, row.What, row.figure(row.KgsFigure), or(against, "-"),
-			row.figure(row.RivalFigure), row.Unit, or(row.RatioText(), "-"), row.figure(row.Least), row.figure(row.Most),
-			row.figure(row.KgsCPU), row.figure(row.RivalCPU), row.Errors, or(row.TargetText(), "-"), verdict)
 	}
-	t.Flush()
+	var remarks []string
+	if !r.Limit {
+		remarks = append(remarks, r.TargetText(), strings.Replace(r.Verdict(), missed, "**missed**", 1))
+	}
+	if r.Errors > 0 {
+		remarks = append(remarks, figure(float64(r.Errors))+" errors")
+	}
+	return []string{own, rival, ratio, cpu, strings.Join(remarks, ", ")}
 }
 
-func or(text, other string) string {
-	if text == "" {
-		return other
-	}
-	return text
-}
-
-// figure formats a figure of the row, or returns "-" if there is none.
-func (r Row) figure(n float64) string {
-	if r.Skipped != "" || n == 0 && r.Unit != "elections" {
-		return "-"
-	}
-	return figure(n)
-}
+const missed = "NOT REACHED"
 
 // RatioText formats the ratio.
 func (r Row) RatioText() string {
@@ -156,7 +164,7 @@ func (r Row) Verdict() string {
 	case r.Reached:
 		return "reached"
 	}
-	return "NOT REACHED"
+	return missed
 }
 
 // figure formats a number with at least three significant digits.
@@ -177,25 +185,26 @@ func figure(n float64) string {
 	return digits
 }
 
-// save writes the result to bin/bench as JSON and as a page.
-func (r *Result) save(t *testing.T, name string) {
+// save writes the result to bin/bench as Markdown, as JSON and as a page. It returns their path without an extension.
+func (r *Result) save(t *testing.T, name string) string {
 	dir := resultDir(t)
 	data, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
-		t.Fatal(err)
-	}
-	path := filepath.Join(dir, name)
-	if err := os.WriteFile(path+".json", append(data, '\n'), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	html, err := r.html()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(path+".html", html, 0o644); err != nil {
-		t.Fatal(err)
+	var table bytes.Buffer
+	r.print(&table)
+	path := filepath.Join(dir, name)
+	for extension, content := range map[string][]byte{".md": table.Bytes(), ".json": append(data, '\n'), ".html": html} {
+		if err := os.WriteFile(path+extension, content, 0o644); err != nil {
+			t.Fatal(err)
+		}
 	}
-	fmt.Printf("\nsaved as %s.json and %s.html\n", path, path)
+	return path
 }
 
 // resultDir creates the directory for results.

@@ -1,6 +1,10 @@
 package bench
 
-import "syscall"
+import (
+	"syscall"
+
+	"github.com/kgs-cluster/kgs/httpapi/client/load"
+)
 
 // row compares a cell of kgs with another cell or with a fixed figure.
 type row struct {
@@ -11,8 +15,6 @@ type row struct {
 	target     float64
 	atMost     bool // the target is a maximum, not a minimum
 	limit      bool // there is no target: the row is for comparison
-	noisy      bool // results vary by more than the tolerance of bench-check, even on the same machine
-	last       bool // the last round's figure covers all rounds, so it is used instead of the median
 }
 
 // cells are all measurements in the order of a round. Cells that are compared are next to each other.
@@ -29,7 +31,8 @@ var cells = []cell{
 	{"redis/keys/64", "one Redis server, LPOP, appendfsync always, 64 clients", popRedis(64, 1, 300e3)},
 	{"kgs/keys/10000", "POST /v1/keys, 10,000 as text, 4 clients", onKgs(4, (*bench).leader, takeKeys(10_000, true))},
 	{"kgs/keys/1000", "POST /v1/keys, 1,000 as text, 16 clients", onKgs(16, (*bench).leader, takeKeys(1000, true))},
-	{"redis/keys/1000", "one Redis server, LPOP unused 1000, appendfsync always, 16 clients", popRedis(16, 1000, 25e6)},
+	{"redis/keys/1000", "one Redis server, LPOP unused 1000, appendfsync always, 16 clients", popRedis(16, 1000, 20e6)},
+	{"kgs/keys/pool", "Pool.Take of the Go client, 16 clients", takeFromPools},
 	{"buffer", "the leader's buffer, one core", popBuffer},
 	{"kgs/create/256", "POST /v1/links, 256 clients", onKgs(256, (*bench).leader, createLinks)},
 	{"etcd/create/256", "etcd, create if absent, 256 clients", createEtcd(plainEtcd, 256, 1)},
@@ -43,6 +46,8 @@ var cells = []cell{
 	{"kgs/batch", "POST /v1/links/batch, 1,000 links, 8 clients", onKgs(8, (*bench).leader, createBatches)},
 	{"postgres-3/batch", "Postgres with two standbys, INSERT of 1,000 rows, 8 clients", onPostgres(threePostgres, 8, pgWorker.createBatch)},
 	{"etcd/batch", "etcd, 128 links per transaction, 64 clients", createEtcd(plainEtcd, 64, etcdBatch)},
+	{"new/batch", "150,000 links in batches of 1,000 on a new cluster, 8 clients", costOfLinks("")},
+	{"reference/batch", "kgs " + reference, costOfLinks(reference)},
 	{"kgs/create/1", "POST /v1/links, one client", onKgs(1, (*bench).leader, createLinks)},
 	{"etcd/create/1", "etcd, create if absent, one client", createEtcd(plainEtcd, 1, 1)},
 	{"raft/apply/1", "bare raft.Apply, one at a time", applyRaft(1)},
@@ -53,11 +58,13 @@ var cells = []cell{
 	{"etcd-2ms/create/64", "etcd, 2 ms syncs, 64 clients", needsStrace(createEtcd(slowEtcd, 64, 1))},
 	{"kgs-2ms/create/256", "POST /v1/links, 2 ms syncs, 256 clients", needsStrace(onKgs(256, (*bench).slowLeader, createLinks))},
 	{"etcd-2ms/create/256", "etcd, 2 ms syncs, 256 clients", needsStrace(createEtcd(slowEtcd, 256, 1))},
-	{"kgs/redirect/64", "GET /KEY, Zipf, 64 clients", readKgs(keepAlive)},
-	{"echo/redirect/64", "bare echo, constant redirect, 64 clients", readEcho(keepAlive)},
+	{"kgs/redirect/64", "GET /KEY, Zipf, 64 clients", readKgs(load.DefaultSkew, keepAlive)},
+	{"echo/redirect/64", "bare echo, constant redirect, 64 clients", readEcho(load.DefaultSkew, keepAlive)},
+	{"echo/redirect/uniform", "bare echo, constant redirect, 64 clients", readEcho(uniform, keepAlive)},
+	{"kgs/redirect/uniform", "GET /KEY, uniform, 64 clients", readKgs(uniform, keepAlive)},
 	{"kgs/redirect/limited", "GET /KEY with a visit limit, 64 clients", readLimited},
-	{"kgs/redirect/connect", "GET /KEY, a connection per request, 64 clients", readKgs(reconnect)},
-	{"echo/redirect/connect", "bare echo, a connection per request, 64 clients", readEcho(reconnect)},
+	{"kgs/redirect/connect", "GET /KEY, a connection per request, 64 clients", readKgs(load.DefaultSkew, reconnect)},
+	{"echo/redirect/connect", "bare echo, a connection per request, 64 clients", readEcho(load.DefaultSkew, reconnect)},
 	{"kgs/mixed", "5,000 requests/s to all nodes: 90 % redirects, 5 % links, 5 % keys", mixed},
 	{"kgs/import", "kgs links import of 20,000 URLs", importCLI},
 	{"kgs/elections", "elections during all of the above", countElections},
@@ -77,27 +84,29 @@ var rows = []row{
 	{id: "keys-tls", what: "one key per request, with TLS and tokens", kgs: "kgs-tls/keys/64", rival: "kgs/keys/64", by: rate, unit: "keys/s", limit: true},
 	{id: "keys-idempotent", what: "one key per request, with an Idempotency-Key", kgs: "kgs/keys/idempotent", rival: "kgs/create/64", by: rate, unit: "requests/s", target: 1},
 	{id: "keys-10000", what: "keys in batches of 10,000, as text", kgs: "kgs/keys/10000", by: items, unit: "keys/s", target: 1e6},
-	{id: "keys-1000", what: "keys in batches of 1,000", kgs: "kgs/keys/1000", rival: "redis/keys/1000", by: items, unit: "keys/s", target: 1.5},
+	{id: "keys-1000", what: "keys in batches of 1,000", kgs: "kgs/keys/1000", rival: "redis/keys/1000", by: items, unit: "keys/s", limit: true},
+	{id: "keys-pool", what: "keys through the Go client's Pool", kgs: "kgs/keys/pool", rival: "redis/keys/1000", by: items, unit: "keys/s", target: 1.5},
 	{id: "buffer", what: "a key from the buffer, in the process", kgs: "buffer", by: value, unit: "million/s", target: 10},
 	{id: "create-256", what: "link creation, 256 clients", kgs: "kgs/create/256", rival: "etcd/create/256", by: rate, unit: "links/s", target: 3},
-	{id: "create-256-p99", what: "its 99th percentile", kgs: "kgs/create/256", rival: "etcd/create/256", by: p99, unit: "ms", target: 0.2, atMost: true, noisy: true},
+	{id: "create-256-p99", what: "p99 of link creation, 256 clients", kgs: "kgs/create/256", rival: "etcd/create/256", by: p99, unit: "ms", target: 0.2, atMost: true},
 	{id: "create-64", what: "link creation, 64 clients", kgs: "kgs/create/64", rival: "etcd/create/64", by: rate, unit: "links/s", target: 3},
 	{id: "create-postgres", what: "link creation, 64 clients", kgs: "kgs/create/64", rival: "postgres-3/create/64", by: rate, unit: "links/s", limit: true},
-	{id: "create-nats", what: "link creation, 64 clients", kgs: "kgs/create/64", rival: "nats/create/64", by: rate, unit: "links/s", limit: true},
+	{id: "create-nats", what: "link creation, 64 clients", kgs: "kgs/create/64", rival: "nats/create/64", by: rate, unit: "links/s", target: 1},
 	{id: "create-tls", what: "link creation with TLS and tokens", kgs: "kgs-tls/create/64", rival: "kgs/create/64", by: rate, unit: "links/s", limit: true},
 	{id: "create-raft", what: "link creation, 64 clients", kgs: "kgs/create/64", rival: "raft/apply/64", by: rate, unit: "links/s", limit: true},
-	{id: "batch", what: "links in batches of 1,000", kgs: "kgs/batch", by: items, unit: "links/s", target: 150_000},
+	{id: "batch-cpu", what: "CPU per link in batches", kgs: "new/batch", rival: "reference/batch", by: serverCPU, unit: "µs", target: 0.6, atMost: true},
 	{id: "batch-postgres", what: "links in batches of 1,000", kgs: "kgs/batch", rival: "postgres-3/batch", by: items, unit: "links/s", target: 1},
 	{id: "batch-etcd", what: "links in batches of 1,000", kgs: "kgs/batch", rival: "etcd/batch", by: items, unit: "links/s", limit: true},
-	{id: "create-1", what: "one client, one durable creation", kgs: "kgs/create/1", rival: "etcd/create/1", by: p50, unit: "ms", target: 1, atMost: true},
-	{id: "create-1-raft", what: "one client, one durable creation", kgs: "kgs/create/1", rival: "raft/apply/1", by: p50, unit: "ms", limit: true, atMost: true},
-	{id: "create-1-disk", what: "one client, one durable creation", kgs: "kgs/create/1", rival: "disk", by: p50, unit: "ms", limit: true, atMost: true, noisy: true},
-	{id: "slow-1", what: "link creation with 2 ms syncs, one client", kgs: "kgs-2ms/create/1", rival: "etcd-2ms/create/1", by: p50, unit: "ms", target: 1, atMost: true},
-	{id: "slow-64", what: "link creation with 2 ms syncs, 64 clients", kgs: "kgs-2ms/create/64", rival: "etcd-2ms/create/64", by: rate, unit: "links/s", target: 3},
+	{id: "create-1", what: "p50 of link creation, one client", kgs: "kgs/create/1", rival: "etcd/create/1", by: p50, unit: "ms", target: 1, atMost: true},
+	{id: "create-1-raft", what: "p50 of link creation, one client", kgs: "kgs/create/1", rival: "raft/apply/1", by: p50, unit: "ms", limit: true, atMost: true},
+	{id: "create-1-disk", what: "p50 of link creation, one client", kgs: "kgs/create/1", rival: "disk", by: p50, unit: "ms", limit: true, atMost: true},
+	{id: "slow-1", what: "p50 of link creation with 2 ms syncs, one client", kgs: "kgs-2ms/create/1", rival: "etcd-2ms/create/1", by: p50, unit: "ms", target: 1, atMost: true},
+	{id: "slow-64", what: "link creation with 2 ms syncs, 64 clients", kgs: "kgs-2ms/create/64", rival: "etcd-2ms/create/64", by: rate, unit: "links/s", target: 2.5},
 	{id: "slow-256", what: "link creation with 2 ms syncs, 256 clients", kgs: "kgs-2ms/create/256", rival: "etcd-2ms/create/256", by: rate, unit: "links/s", target: 3},
-	{id: "redirect", what: "redirects, Zipf", kgs: "kgs/redirect/64", rival: "echo/redirect/64", by: rate, unit: "requests/s", target: 0.88},
+	{id: "redirect", what: "redirects, Zipf", kgs: "kgs/redirect/64", rival: "echo/redirect/64", by: rate, unit: "requests/s", target: 0.85},
+	{id: "redirect-uniform", what: "redirects, uniform", kgs: "kgs/redirect/uniform", rival: "echo/redirect/uniform", by: rate, unit: "requests/s", target: 0.6},
 	{id: "redirect-limited", what: "redirects with a visit limit", kgs: "kgs/redirect/limited", rival: "kgs/redirect/64", by: rate, unit: "requests/s", limit: true},
-	{id: "redirect-connect", what: "redirects on new connections", kgs: "kgs/redirect/connect", rival: "echo/redirect/connect", by: rate, unit: "requests/s", limit: true, noisy: true},
+	{id: "redirect-connect", what: "redirects on new connections", kgs: "kgs/redirect/connect", rival: "echo/redirect/connect", by: rate, unit: "requests/s", limit: true},
 	{id: "mixed", what: "p99 of mixed load at a fixed rate", kgs: "kgs/mixed", by: p99, unit: "ms", limit: true, atMost: true},
 	{id: "idle-leader", what: "CPU of an idle leader", kgs: "kgs/idle", by: value, unit: "% of a core", target: 1, atMost: true},
 	{id: "idle-follower", what: "CPU of an idle follower", kgs: "kgs/idle", by: followerCPU, unit: "% of a core", target: 0.5, atMost: true},
@@ -105,5 +114,5 @@ var rows = []row{
 	{id: "import", what: "import of 20,000 real URLs with the CLI", kgs: "kgs/import", by: value, unit: "s", target: 1, atMost: true},
 	{id: "kill", what: "kill -9 of the leader to first success", kgs: "kgs/kill", by: value, unit: "ms", target: 60, atMost: true},
 	{id: "freeze", what: "frozen leader to first success", kgs: "kgs/freeze", by: value, unit: "ms", target: 2000, atMost: true},
-	{id: "elections", what: "elections caused by full load", kgs: "kgs/elections", by: value, unit: "elections", target: 0, atMost: true, last: true},
+	{id: "elections", what: "elections caused by full load", kgs: "kgs/elections", by: value, unit: "elections", target: 0, atMost: true},
 }

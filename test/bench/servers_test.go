@@ -25,7 +25,7 @@ type bench struct {
 	duration, warmup time.Duration // of one measurement
 	links            int           // number of links among which redirects choose
 	urls             *load.URLs    // shared by all cells
-	termBefore       uint64        // elections up to this term have been counted
+	older            bool          // kgs is the build of another commit
 
 	kgs, slowKgs, secureKgs func() *proc.Cluster
 	read                    func() (*load.Keys, error)
@@ -44,26 +44,36 @@ func newBench(t *testing.T, ctx context.Context, duration time.Duration, links i
 	b.kgs = b.cluster("kgs", proc.Layout{Nodes: 3})
 	b.slowKgs = b.cluster("kgs-2ms", proc.Layout{Nodes: 3, Prefix: slowSyncs})
 	b.secureKgs = b.cluster("kgs-tls", proc.Layout{Nodes: 3, TLS: true, Args: []string{"--auth", "on"}})
-	b.read = sync.OnceValues(func() (*load.Keys, error) {
-		return b.leader().MakeLinks(ctx, b.urls, links, func(int) {})
-	})
+	b.read = sync.OnceValues(b.fill)
 	b.echo = rival(b, "echo", startEcho)
 	b.etcd = rival(b, "etcd", func(t *testing.T) (string, error) { return startEtcd(t) })
 	b.slowEtcd = rival(b, "etcd-2ms", func(t *testing.T) (string, error) { return startEtcd(t, slowSyncs...) })
 	b.nats = rival(b, "nats", startNATS)
-	b.postgres = rival(b, "postgres", startPostgres)
+	b.postgres = rival(b, "postgres", func(t *testing.T) (string, error) { return startPostgres(t, pgKeys) })
 	b.postgresTrio = rival(b, "postgres-3", startPostgresTrio)
 	b.redis = rival(b, "redis", startRedis)
 	b.raft = rival(b, "raft", startRaft)
 	return b
 }
 
-// cluster returns a function that starts a cluster of kgs at its first call.
+// fault reports a wrong result of kgs. For an older build it is only a remark.
+func (b *bench) fault(format string, args ...any) {
+	b.t.Helper()
+	if b.t.Logf(format, args...); !b.older {
+		b.t.Fail()
+	}
+}
+
+// cluster returns a function that starts a cluster of kgs at its first call. Its web page has been opened.
 func (b *bench) cluster(name string, layout proc.Layout) func() *proc.Cluster {
 	return sync.OnceValue(func() *proc.Cluster {
 		layout.Debug = profiling()
 		c := layout.Start(b.t)
 		b.processes[name] = func() []int { return pidsOf(c) }
+		if layout.TLS {
+			b.readToken(c)
+		}
+		b.openPage(c)
 		return c
 	})
 }
@@ -111,6 +121,11 @@ func (b *bench) slowLeader() load.Target {
 
 func (b *bench) secureLeader() load.Target {
 	c := b.secureKgs()
+	return load.Target{Addrs: []string{c.Leader().URL}, Token: c.Token, TLS: c.Trust()}
+}
+
+// readToken waits for the cluster's admin token.
+func (b *bench) readToken(c *proc.Cluster) {
 	check.Until(b.t, time.Minute, func() (bool, string) {
 		for _, n := range c.Nodes {
 			if token, err := os.ReadFile(filepath.Join(n.Dir, "admin.token")); err == nil {
@@ -119,7 +134,6 @@ func (b *bench) secureLeader() load.Target {
 		}
 		return c.Token != "", "no admin token"
 	})
-	return load.Target{Addrs: []string{c.Leader().URL}, Token: c.Token, TLS: c.Trust()}
 }
 
 func (b *bench) otherThan(leader *proc.Node) *proc.Node {

@@ -11,7 +11,7 @@ import (
 // startPostgresTrio starts a primary and two standbys. A commit waits until one standby has synced it, so it
 // is on two of three disks, like a link in kgs.
 func startPostgresTrio(t *testing.T) (string, error) {
-	at, err := startPostgres(t)
+	at, err := startPostgres(t, 0)
 	if err != nil {
 		return "", err
 	}

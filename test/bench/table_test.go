@@ -18,12 +18,12 @@ import (
 // TestTable implements make bench.
 func TestTable(t *testing.T) {
 	setting(t, "KGS_BENCH")
-	o := options{rounds: 5, seconds: 4, links: 1_000_000}
+	o := options{rounds: 5, seconds: 4, links: 1_800_000}
 	o.read(t)
 	b := newBench(t, interruptible(t), seconds(o.seconds), o.links)
 	result := o.run(b)
 	result.print(os.Stdout)
-	result.save(t, "bench")
+	fmt.Printf("\nsaved as %s.md, .json and .html\n", result.save(t, "bench"))
 }
 
 // setting skips a test unless its environment variable is set.
@@ -63,7 +63,7 @@ func (o *options) read(t *testing.T) {
 	o.only = only
 }
 
-// run measures the cells of the selected rows in rounds.
+// run measures the cells of the selected rows in rounds. It saves the results so far after each round.
 func (o options) run(b *bench) *Result {
 	result := newResult(o)
 	var chosen []row
@@ -86,16 +86,25 @@ func (o options) run(b *bench) *Result {
 	for _, pids := range b.processes {
 		settle(withChildren(pids())...)
 	}
-	for round := range o.rounds {
-		fmt.Printf("round %d of %d\n", round+1, o.rounds)
-		taken.round(round)
+	tabulate := func() {
+		result.Rows = nil
+		for _, r := range chosen {
+			result.Rows = append(result.Rows, taken.row(r))
+		}
 	}
-	for _, r := range chosen {
-		result.Rows = append(result.Rows, taken.row(r))
+	began := time.Now()
+	for round := range o.rounds {
+		fmt.Printf("round %d of %d, after %.0f s\n", round+1, o.rounds, time.Since(began).Seconds())
+		taken.round(round)
+		tabulate()
+		result.Rounds = round + 1
+		result.save(b.t, "bench")
 	}
 	if profiling() {
 		taken.profileMisses(chosen)
 	}
+	taken.finish(o.rounds)
+	tabulate()
 	return result
 }
 
@@ -105,7 +114,7 @@ func (m *taken) profileMisses(chosen []row) {
 	for _, c := range m.cells {
 		server, _, _ := strings.Cut(c.name, "/")
 		missed := func(r row) bool { return r.kgs == c.name && !r.limit && m.row(r).Verdict() != "reached" }
-		if clusters[server] == nil || m.skipped[c.name] != "" || last(c) >= 0 || !slices.ContainsFunc(chosen, missed) {
+		if clusters[server] == nil || m.skipped[c.name] != "" || isLast(c) || !slices.ContainsFunc(chosen, missed) {
 			continue
 		}
 		settle(pidsOf(clusters[server]())...)
@@ -152,44 +161,60 @@ func (m *taken) skip(c cell, err error) {
 	fmt.Printf("%-22s skipped: %s\n", c.name, m.skipped[c.name])
 }
 
-// round measures each cell once. The order is reversed in every second round, so that effects of a cell on
-// the next one cancel out. Cells that end leaders are always last.
+// round measures each cell once, except for the last ones. The order is reversed in every second round, so that
+// effects of a cell on the next one cancel out.
 func (m *taken) round(n int) {
-	order := slices.Clone(m.cells)
+	order := slices.DeleteFunc(slices.Clone(m.cells), isLast)
 	if n%2 == 1 {
 		slices.Reverse(order)
-		slices.SortStableFunc(order, func(a, b cell) int { return last(a) - last(b) })
 	}
 	for _, c := range order {
-		if m.skipped[c.name] != "" {
-			continue
-		}
-		syscall.Sync() // so that writes of other servers do not disturb this measurement
-		m.b.measured = nil
-		if server, _, _ := strings.Cut(c.name, "/"); m.b.processes[server] != nil {
-			m.b.measured = m.b.processes[server]()
-		}
-		s, err := m.measure[c.name]()
-		settle(withChildren(m.b.measured)...)
-		if err != nil {
-			m.skip(c, err)
-			continue
-		}
-		m.samples[c.name] = append(m.samples[c.name], s)
-		fmt.Printf("%-22s %s\n", c.name, s)
+		m.take(c)
 	}
 }
 
-// lastCells are the cells that would disturb others, in their order.
-var lastCells = []string{"kgs/elections", "kgs/kill", "kgs/freeze"}
+// finish counts the elections of all rounds, and then measures the cells that end leaders. A new leader starts with
+// an empty cache, so they would disturb the others.
+func (m *taken) finish(rounds int) {
+	for round := range rounds {
+		for _, c := range m.cells {
+			if isLast(c) && (round == 0 || c.name != "kgs/elections") {
+				m.take(c)
+			}
+		}
+	}
+}
 
-func last(c cell) int { return slices.Index(lastCells, c.name) }
+func isLast(c cell) bool {
+	return slices.Contains([]string{"kgs/elections", "kgs/kill", "kgs/freeze"}, c.name)
+}
+
+// take measures a cell once.
+func (m *taken) take(c cell) {
+	if m.skipped[c.name] != "" {
+		return
+	}
+	began := time.Now()
+	syscall.Sync() // so that writes of other servers do not disturb this measurement
+	m.b.measured = nil
+	if server, _, _ := strings.Cut(c.name, "/"); m.b.processes[server] != nil {
+		m.b.measured = m.b.processes[server]()
+	}
+	s, err := m.measure[c.name]()
+	settle(withChildren(m.b.measured)...)
+	if err != nil {
+		m.skip(c, err)
+		return
+	}
+	m.samples[c.name] = append(m.samples[c.name], s)
+	fmt.Printf("%-22s %s  (%.1f s)\n", c.name, s, time.Since(began).Seconds())
+}
 
 func (s sample) String() string {
 	if v, ok := s[value]; ok {
 		return figure(v)
 	}
-	return fmt.Sprintf("%9s/s  p50 %s ms  p99 %s ms", figure(s[items]), figure(s[p50]), figure(s[p99]))
+	return fmt.Sprintf("%9s/s  p50 %s ms  p99 %s ms  CPU %s µs", figure(s[items]), figure(s[p50]), figure(s[p99]), figure(s[serverCPU]))
 }
 
 // median returns the median of numbers, or NaN if there are none.
@@ -223,8 +248,9 @@ func (m *taken) row(r row) Row {
 		}
 	}
 	own, other := m.values(r.kgs, r.by), m.values(r.rival, r.by)
-	if r.last {
-		own = own[len(own)-1:]
+	if len(own) == 0 {
+		result.Skipped = "not measured yet"
+		return result
 	}
 	result.KgsFigure, result.KgsCPU = median(own), median(m.values(r.kgs, serverCPU))
 	for _, n := range slices.Concat(m.values(r.kgs, failed), m.values(r.rival, failed)) {

@@ -28,6 +28,8 @@ func TestTasks(t *testing.T) {
 	o := options{links: 1_000_000}
 	o.read(t)
 	k := &tasks{growth: &growth{bench: newBench(t, interruptible(t), 0, o.links)}, cgroups: newCgroups(t), backup: filepath.Join(t.TempDir(), "backup")}
+	// A node reads its limit at the start, before it is moved into its cgroup.
+	k.kgs = k.cluster("kgs", proc.Layout{Nodes: 3, Args: []string{"--memory-mib", fmt.Sprint(nodeMemory * 3 / 4 >> 20)}})
 	k.limit(k.kgs().Nodes...)
 	k.api = k.client(k.kgs().URLs())
 	k.fill()
@@ -46,9 +48,7 @@ func TestTasks(t *testing.T) {
 		{"search", "search all links without a match", false, func() { k.pages(client.LinkQuery{Search: "no-such-word"}, k.links) }},
 		{"export", "`kgs links export`", false, func() { k.command("links", "export") }},
 		{"backup restore", "`kgs snapshot save`", false, func() { k.command("snapshot", "save", k.backup) }},
-		{"newest", "build the index for the newest links", false, func() { k.indexed(k.listNewest) }},
 		{"newest", "list 100 pages of the newest links", true, func() { k.pages(client.LinkQuery{Order: client.OrderNewest}, 100) }},
-		{"tags", "build the index that counts tags", false, func() { k.indexed(k.listTags) }},
 		{"tags", "list " + figure(float64(k.links/10/linksPerTag)) + " tags", true, func() { k.must(k.listTags()) }},
 		{"delete", "delete " + tenth + " links by tag", false, k.deleteTagged},
 		{"restore", "`kgs snapshot restore`", false, func() { k.command("snapshot", "restore", k.backup, "--yes") }},
@@ -114,7 +114,7 @@ func (k *tasks) measure(what string, repeat bool, task func()) {
 	}
 	steady, err := load.Start(k.ctx, load.Config{Clients: 32, Rate: steadyRate, Duration: time.Hour, Kinds: []string{"redirect", "create"},
 		Connect: load.Target{Addrs: k.kgs().URLs()}.ConnectMix([]load.Share{
-			{Weight: 1, Make: load.ReadLinks(k.plain, 0)}, {Weight: 1, Make: load.CreateLinks(k.urls)},
+			{Weight: 1, Make: load.ReadLinks(k.plain, uniform)}, {Weight: 1, Make: load.CreateLinks(k.urls)},
 		})})
 	k.must(err)
 	start, runs := time.Now(), 0
@@ -142,20 +142,6 @@ func (k *tasks) pages(q client.LinkQuery, count int) {
 			return
 		}
 	}
-}
-
-// indexed repeats a request until its index is built.
-func (k *tasks) indexed(request func() error) {
-	err := request()
-	for client.HasCode(err, client.CodeIndexBuilding) {
-		err = request()
-	}
-	k.must(err)
-}
-
-func (k *tasks) listNewest() error {
-	_, err := k.api.ListLinks(k.ctx, client.LinkQuery{Order: client.OrderNewest})
-	return err
 }
 
 func (k *tasks) listTags() error {
