@@ -112,12 +112,12 @@ func (n *Node) takeOnce(ctx context.Context, r TakeRequest, keys *Keys) ([]keybu
 	return grants, nil
 }
 
-// ReturnKeys takes back all of the keys, or none. The receipt proves that they were issued to the owner
-// as. If as is empty, the keys must have been taken without a token.
+// ReturnKeys takes back keys. If one of them cannot be returned, none is. The receipt proves that they were issued
+// to the owner as. If as is empty, the keys must have been taken without a token.
 //
 // Many keys take several log entries, so that others can write in between. If one of them
 // is bound or returned by somebody else meanwhile, all others are returned, and the error
-// says so.
+// says so. Count is then set despite the error; if the outcome is unknown, it is a lower bound.
 func (n *Node) ReturnKeys(ctx context.Context, as string, receipt []byte, keys []string, idem *Idempotency) Outcome {
 	o := n.returnAll(ctx, &pb.ReturnKeys{As: as, Receipt: receipt, Keys: keys}, idem)
 	if as != "" && errors.Is(o.Err, fsm.ErrInvalidReceipt) { // added here, because the state machine's texts are replicated
@@ -153,7 +153,7 @@ func (n *Node) returnAll(ctx context.Context, op *pb.ReturnKeys, idem *Idempoten
 	case all := <-done:
 		return all
 	case <-ctx.Done():
-		return Outcome{Err: fmt.Errorf("%w: %d keys are being returned", fsm.ErrOutcomeUnknown, len(keys))}
+		return Outcome{Count: first.Count, Err: fmt.Errorf("%w: %d keys are being returned", fsm.ErrOutcomeUnknown, len(keys))}
 	}
 }
 
@@ -164,7 +164,7 @@ func (n *Node) returnOthers(ctx context.Context, all Outcome, keys int, parts []
 		a := n.returnPart(ctx, part, idem.part(i+1))
 		o := outcomeOf(a)
 		if o.Err != nil {
-			return Outcome{Err: fmt.Errorf("%w: %d of %d keys were returned: %v", fsm.ErrOutcomeUnknown, all.Count, keys, o.Err)}
+			return Outcome{Count: all.Count, Err: fmt.Errorf("%w: at least %d of %d keys were returned: %v", fsm.ErrOutcomeUnknown, all.Count, keys, o.Err)}
 		}
 		leftOut = cmp.Or(leftOut, a.Result.Detail)
 		o.Count += all.Count

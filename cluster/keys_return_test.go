@@ -145,7 +145,7 @@ func TestReturnManyKeysWhileOneIsBound(t *testing.T) {
 		switch linked := <-bound; {
 		case errors.Is(linked, fsm.ErrKeyNotTaken) && o.Err == nil:
 			t.Log("it was returned first")
-		case linked != nil || !errors.Is(o.Err, fsm.ErrNotReturnable) || !strings.Contains(o.Err.Error(), last) || !strings.Contains(o.Err.Error(), "the other 19999 keys were returned"):
+		case linked != nil || o.Count != len(keys)-1 || !errors.Is(o.Err, fsm.ErrNotReturnable) || !strings.Contains(o.Err.Error(), last) || !strings.Contains(o.Err.Error(), "the other 19999 keys were returned"):
 			t.Errorf("the link: %v; the keys: %v", linked, o.Err)
 		}
 	})

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"context"
 	"encoding/base64"
 	"errors"
 	"net/http/httptest"
@@ -107,6 +108,25 @@ func TestReturnKeys(t *testing.T) {
 	wantUnasked(t, node)
 	node.Err = fsm.ErrNotReturnable
 	send(t, s, "POST", "/v1/keys/return", `{"receipt":"AQ","keys":["a"]}`).wantProblem(409, "not_returnable").wantHeader("X-Kgs-Index", "9")
+}
+
+// partlyReturning takes back one key, and then fails.
+type partlyReturning struct {
+	fakenode.Node
+	err error
+}
+
+func (n *partlyReturning) ReturnKeys(context.Context, string, []byte, []string, *cluster.Idempotency) cluster.Outcome {
+	return cluster.Outcome{Count: 1, Index: 9, Err: n.err}
+}
+
+func TestPartialReturnHasItsCount(t *testing.T) {
+	for status, err := range map[int]error{409: fsm.ErrNotReturnable, 504: fsm.ErrOutcomeUnknown} {
+		e := send(t, serverWith(t, Config{Service: &partlyReturning{Node: fakenode.Node{Name: "n1"}, err: err}}), "POST", "/v1/keys/return", `{"receipt":"AQ","keys":["a","b"]}`).wantStatus(status)
+		if !strings.Contains(e.Body.String(), `"returned":1`) {
+			t.Error(e.Body)
+		}
+	}
 }
 
 // All keys of one request can be returned in one request, whatever their length and number of leases. Only a

@@ -209,6 +209,9 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 	}
 	outcome := h.Node.ReturnKeys(ctx, access.Bearer(c).Owner, receipt, keys, idem)
 	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
+	if outcome.Err != nil && outcome.Count > 0 {
+		return request.Problem(c.Request(), outcome.Err).WithReturned(outcome.Count)
+	}
 	if outcome.Err != nil {
 		return outcome.Err
 	}

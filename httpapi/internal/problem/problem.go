@@ -18,6 +18,8 @@ type Error struct {
 	request string // id of a request with an unknown outcome
 	Wait    int    // seconds until the client may retry; 0: unknown
 	percent *int   // of an index that is being built
+
+	returned int // keys that a failed return has taken back
 }
 
 func (p *Error) Error() string { return p.Kind.Code + ": " + p.Detail }
@@ -28,10 +30,16 @@ func (p *Error) About(member string) *Error {
 	return p
 }
 
+// WithReturned returns the problem for a return that has taken back some of its keys.
+func (p Error) WithReturned(keys int) *Error {
+	p.returned = keys
+	return &p
+}
+
 // Body returns the body of the response.
 func (p *Error) Body() Body {
 	return Body{Type: p.Kind.URI, Title: p.Kind.Title, Status: p.Kind.Status, Code: p.Kind.Code,
-		Detail: p.Detail, Request: p.request, Percent: p.percent}
+		Detail: p.Detail, Request: p.request, Percent: p.percent, Returned: p.returned}
 }
 
 // Invalidf returns a problem of the most common kind, InvalidRequest.
@@ -62,6 +70,8 @@ type Body struct {
 	Request string `json:"request,omitempty"`
 	Line    int    `json:"line,omitempty"`
 	Percent *int   `json:"progress,omitempty"`
+
+	Returned int `json:"returned,omitempty"`
 
 	Link            any      `json:"link,omitempty"`            // in a batch, the existing link with this alias
 	InvalidElements []string `json:"invalidElements,omitempty"` // this and the following only in Shlink's API
