@@ -46,3 +46,24 @@ func TestStoredTimesCanBeRead(t *testing.T) {
 	}
 	send(t, s, "GET", "/abc", "").wantStatus(302)
 }
+
+// Every route accepts days in a duration, and a date for a time.
+func TestDaysAndDates(t *testing.T) {
+	for _, tt := range []struct{ method, path, body, want string }{
+		{"POST", "/v1/links", `{"url":"https://a.example/","ttl":"90d"}`, ""},
+		{"POST", "/v1/links", `{"url":"https://a.example/","not_before":"2027-01-31"}`, `"not_before":"2027-01-31T00:00:00.000Z"`},
+		{"POST", "/v1/links", `{"url":"https://a.example/","rules":[{"url":"https://b.example/","from":"2027-01-31"}]}`, ""},
+		{"PATCH", "/v1/links/abc", `{"expires_at":"2027-01-31"}`, ""},
+		{"GET", "/v1/links?created_since=2026-01-31&created_before=2027-01-31", "", ""},
+		{"POST", "/v1/links/bulk/update", `{"created_before":"2027-01-31","ttl":"2w","dry_run":true}`, ""},
+		{"GET", "/v1/visits?since=2026-03-01", "", ""},
+		{"POST", "/v1/tokens", `{"role":"read","ttl":"90d"}`, ""},
+		{"POST", "/v1/webhooks", `{"url":"https://a.example/","visits_interval":"1d"}`, ""},
+		{"POST", "/v1/webhooks/" + fakenode.WebhookID + "/rotate", `{"overlap":"7d"}`, ""},
+	} {
+		node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}}}
+		if e := send(t, newServer(t, node), tt.method, tt.path, tt.body); e.Code/100 != 2 || !strings.Contains(e.Body.String(), tt.want) {
+			t.Errorf("%s %s %s: %s", tt.method, tt.path, tt.body, e.Body)
+		}
+	}
+}

@@ -195,7 +195,7 @@ func checkCondition(name string, text *string) error {
 func readCreated(name string, text *string, into *int64) error {
 	at, err := strictjson.ParseTime(name, text)
 	if *into = strictjson.Value(at); err != nil || text != nil && *text == "" {
-		return problem.Invalidf(`%s: want a time like "2027-01-31T12:00:00Z"`, name)
+		return problem.Invalidf(`%s: want a time like "2027-01-31T12:00:00Z" or a date like "2027-01-31"`, name)
 	}
 	return nil
 }

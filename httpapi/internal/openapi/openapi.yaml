@@ -84,11 +84,11 @@ paths:
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Return keys
       description: |
-        The receipt proves that the keys were taken. Each key can be returned once; a request returns all of its keys or none. After
+        The receipt proves that the keys were taken. Each key can be returned once. If one cannot be returned, none is, except as below. After
         25 hours the keys are unused again. A key that is bound to a link, was returned before, or has been leased again since is
         `not_returnable`. The body can have 16 MiB, enough to return the keys of any one request. More than 1,000 keys are returned in
-        parts: if another request binds or returns one of them meanwhile, `not_returnable` names that key and says that the others were
-        returned.
+        parts: if another request binds or returns one of them meanwhile, `not_returnable` names that key, and the others are returned.
+        An error after which some keys are returned has their number in `returned`.
       parameters: [Idempotency-Key]
       x-codes: [invalid_receipt, not_returnable, idempotency_mismatch, too_many_records]
       requestBody:
@@ -1540,8 +1540,8 @@ components:
     Order: {name: order, in: query, description: 'By key, or the latest creation, the latest edit or the most visits first. A cursor belongs to one order.', schema: {type: string, enum: [key, newest, updated, visits], default: key}}
     Search: {name: search, in: query, description: &search 'Words in any order, each in the key, URL, title or a tag, ignoring case. A short URL finds its link.', schema: {type: string, maxLength: 256}}
     Owner: {name: owner, in: query, description: Only links of this owner., schema: {type: string, minLength: 1, maxLength: 256}}
-    CreatedSince: {name: created_since, in: query, description: Only links created at or after this time., schema: {type: string, format: date-time}}
-    CreatedBefore: {name: created_before, in: query, description: Only links created before this time., schema: {type: string, format: date-time}}
+    CreatedSince: {name: created_since, in: query, description: Only links created at or after this time., schema: Moment}
+    CreatedBefore: {name: created_before, in: query, description: Only links created before this time., schema: Moment}
     State: {name: state, in: query, description: &state 'Only links that redirect, are before their `not_before`, have expired, or have reached their `max_visits`.', schema: {type: string, enum: &states [active, scheduled, expired, used_up]}}
     Include: {name: include, in: query, description: '`total` adds the number of matching links, `visits` the `total_visits` of each link, `password_hashes` its `password_hash`.', schema: {type: string, pattern: '^(total|visits|password_hashes)(,(total|visits|password_hashes))*$'}}
     IfVersion: {name: if_version, in: query, description: &ifVersion Refuse with `link_changed` if the link has another `version`., schema: {type: integer, minimum: 0}}
@@ -1636,11 +1636,12 @@ components:
     Key: {type: string, pattern: '^[0-9A-Za-z_-]([0-9A-Za-z_.-]{0,62}[0-9A-Za-z_-])?$'}
     NodeName: {type: string, pattern: '^[0-9A-Za-z._-]{1,64}$'}
     Time: {type: string, format: date-time, description: 'UTC, with milliseconds.'}
+    Moment: {type: string, description: 'A time as in RFC 3339, or a date, which means the start of that day in UTC.', examples: ["2027-01-31T12:00:00Z", "2027-01-31"]}
     OptionalTime:
       type: string
-      description: A time as in RFC 3339. `""` removes the limit.
+      description: A time as in RFC 3339, or a date, which means the start of that day in UTC. `""` removes the limit.
       examples: ["2027-01-31T12:00:00Z"]
-    Duration: {type: string, description: 'A duration such as `24h`, `90s` or `1h30m`.', examples: [24h]}
+    Duration: {type: string, description: 'A duration such as `24h`, `90s`, `1h30m`, `90d` or `2w`.', examples: [24h]}
     Role: {type: string, enum: [read, keys, write, admin]}
     Cursor: {type: [string, 'null'], description: The `cursor` for the next page. Null on the last page.}
     Problem:
@@ -1656,6 +1657,7 @@ components:
         request: {type: string, description: 'The request id, if the outcome of a change is unknown.'}
         line: {type: integer, minimum: 1, description: 'In a batch, the number of the line.'}
         progress: {type: integer, minimum: 0, maximum: 99, description: 'With `index_building`, how much is done, in percent.'}
+        returned: {type: integer, minimum: 1, description: 'How many keys a return has taken back despite the error. With `outcome_unknown`, at least so many.'}
         link: {$ref: '#/components/schemas/Link', description: 'In a batch, with `alias_taken`: the link that has the alias, if it is exactly what the line asks for, for example because an earlier request created it.'}
         invalidElements: {type: array, items: {type: string}, description: 'In the Shlink API, the invalid fields.'}
         shortCode: {type: string, description: 'In the Shlink API, the short code that was not found.'}
@@ -1739,8 +1741,8 @@ components:
         languages: {type: array, items: {type: string, maxLength: 35}, description: 'The first choice in `Accept-Language` is one of these. `de` includes `de-AT`.'}
         countries: {type: array, items: {type: string, minLength: 2, maxLength: 2}, description: 'The visitor is in one of these, such as `DE`. Never true on nodes without `--geoip`.'}
         query: {type: array, items: {type: string}, description: 'The request has all these parameters: `name=value`, or `name` for any value. They are not escaped.'}
-        from: {type: string, format: date-time, description: The rule applies from this time on.}
-        before: {type: string, format: date-time, description: The rule applies before this time.}
+        from: {type: string, format: date-time, description: 'The rule applies from this time on. Requests may also give a date.'}
+        before: {type: string, format: date-time, description: 'The rule applies before this time. Requests may also give a date.'}
     LineExtras:
       type: object
       description: Additional fields for a line of a batch.
@@ -1793,10 +1795,10 @@ components:
         keys: &bulk_keys {type: array, minItems: 1, maxItems: 1000, items: {type: string}, description: 'Only links with one of these keys. With `domain=*`, write `DOMAIN/KEY` for links outside the default domain.'}
         search: &bulk_search {type: string, minLength: 1, maxLength: 256, description: *search}
         state: &bulk_state {type: string, enum: *states, description: *state}
-        created_since: &bulk_created_since {type: string, format: date-time, description: Only links created at or after this time.}
+        created_since: &bulk_created_since {$ref: '#/components/schemas/Moment', description: Only links created at or after this time.}
         q: &bulk_q {type: string, minLength: 1, maxLength: 256, description: 'Only links whose key, URL, title or tags contain this text, ignoring case.'}
         owner: &bulk_owner {type: string, minLength: 1, maxLength: 256, description: Only links of this owner.}
-        created_before: &bulk_created_before {type: string, format: date-time, description: Only links created before this time.}
+        created_before: &bulk_created_before {$ref: '#/components/schemas/Moment', description: Only links created before this time.}
         expired: &bulk_expired {type: boolean, description: 'If true, only links whose `expires_at` has passed. If false, only the others.'}
         all: &bulk_all {type: boolean, default: false, description: 'Selects all links. Required without a condition, and refused with one.'}
         dry_run: &bulk_dry_run {type: boolean, default: false, description: Count the links without changing them.}

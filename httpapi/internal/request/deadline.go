@@ -10,6 +10,7 @@ import (
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
 const (
@@ -26,7 +27,7 @@ func Timeout(header http.Header) (time.Duration, error) {
 	if len(values) == 0 {
 		return defaultTimeout, nil
 	}
-	timeout, err := time.ParseDuration(values[0])
+	timeout, err := timetext.ParseDuration(values[0])
 	if err != nil {
 		var seconds float64
 		if seconds, err = strconv.ParseFloat(values[0], 64); err == nil && seconds > 0 && seconds <= MaxTimeout.Seconds() {

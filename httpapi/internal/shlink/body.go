@@ -214,9 +214,9 @@ func titleOf(text string) string {
 	return strings.TrimSpace(text)
 }
 
-// timeLayouts are the notations of a time, besides RFC 3339, that Shlink's clients use. Without a time zone,
+// timeLayouts are the notations of a time, besides those of the native API, that Shlink's clients use. Without a time zone,
 // it is UTC.
-var timeLayouts = []string{"2006-01-02", "2006-01-02T15:04:05-0700", "2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02 15:04"}
+var timeLayouts = []string{"2006-01-02T15:04:05-0700", "2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02 15:04"}
 
 // parseTime parses a time: nil if absent, 0 if "".
 func parseTime(name string, text *string) (*int64, error) {

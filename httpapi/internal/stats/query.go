@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
 // visitInterval is a length of periods. Periods are numbered from 1970 on.
@@ -98,12 +99,11 @@ func (i visitInterval) readLast(query url.Values) (int64, error) {
 }
 
 func readMoment(query url.Values, name string) (time.Time, error) {
-	for _, layout := range []string{time.DateOnly, time.RFC3339} {
-		if at, err := time.Parse(layout, query.Get(name)); err == nil || !query.Has(name) {
-			return at, nil
-		}
+	at, err := timetext.ParseTime(query.Get(name))
+	if err != nil && query.Has(name) {
+		return at, problem.Invalidf("%s %.40q: %v", name, query.Get(name), err)
 	}
-	return time.Time{}, problem.Invalidf("%s %.40q: want a date like 2027-01-31, or a time like 2027-01-31T12:00:00Z", name, query.Get(name))
+	return at, nil
 }
 
 // report returns the part of v that the query selects.

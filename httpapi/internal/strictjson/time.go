@@ -4,11 +4,12 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
 const (
-	wantTime     = `a time like "2027-01-31T12:00:00Z", or "" for none`
-	wantDuration = `a duration like "24h" or "90s"`
+	wantTime     = `a time like "2027-01-31T12:00:00Z", a date like "2027-01-31", or "" for none`
+	wantDuration = `a duration like "24h", "90s" or "30d"`
 )
 
 // LastTime is the last time that RFC 3339 can express in UTC, in Unix milliseconds.
@@ -23,7 +24,7 @@ func ParseTime(name string, text *string) (*int64, error) {
 	case *text == "":
 		return &ms, nil
 	}
-	at, err := time.Parse(time.RFC3339, *text)
+	at, err := timetext.ParseTime(*text)
 	if err != nil || at.Year() < 1970 || at.Year() > 9999 {
 		return nil, problem.Invalidf("field %q: want %s", name, wantTime).About(name)
 	}
@@ -33,7 +34,7 @@ func ParseTime(name string, text *string) (*int64, error) {
 
 // ParseDuration parses the duration in the member with this name.
 func ParseDuration(name, text string) (time.Duration, error) {
-	d, err := time.ParseDuration(text)
+	d, err := timetext.ParseDuration(text)
 	if err != nil {
 		return 0, problem.Invalidf("field %q: want %s", name, wantDuration)
 	}

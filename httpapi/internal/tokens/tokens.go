@@ -20,6 +20,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
 // Node is what this package needs of a *cluster.Node.
@@ -117,8 +118,8 @@ func decodeToken(body []byte) (r cluster.TokenRequest, err error) {
 	if ttl == "" {
 		return r, nil
 	}
-	if r.TTL, err = time.ParseDuration(ttl); err != nil || r.TTL < minTokenTTL || r.TTL > fsm.MaxTokenTTL {
-		return r, problem.Invalidf("ttl %.40q: want %s to %s, such as 720h", ttl, minTokenTTL, fsm.MaxTokenTTL)
+	if r.TTL, err = timetext.ParseDuration(ttl); err != nil || r.TTL < minTokenTTL || r.TTL > fsm.MaxTokenTTL {
+		return r, problem.Invalidf("ttl %.40q: want %s to %s, such as 30d", ttl, minTokenTTL, fsm.MaxTokenTTL)
 	}
 	return r, nil
 }

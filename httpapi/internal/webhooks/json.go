@@ -20,6 +20,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
 	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
+	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
 const (
@@ -175,7 +176,7 @@ func (h *Handler) checkReceiver(raw string) error {
 
 // secondsBetween parses a duration of whole seconds, and returns it in milliseconds.
 func secondsBetween(name, text string, least, most time.Duration) (int64, error) {
-	d, err := time.ParseDuration(text)
+	d, err := timetext.ParseDuration(text)
 	if err != nil || d < least || d > most || d%time.Second != 0 {
 		return 0, problem.Invalidf("%s %.40q: want %s to %s, in whole seconds", name, text, briefDuration(least), briefDuration(most))
 	}
