@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 )
@@ -37,6 +38,10 @@ const (
 // CreateLinks stores up to MaxBatch links in one request. The results are in the order of the links. A link
 // that is refused does not affect the others. A request that repeats an idempotency key must have the same
 // links in the same order.
+//
+// CreateLinks repeats the request while a retry can change the result of some link. If it has to give up and some
+// outcome is unknown, the error includes ErrOutcomeUnknown, and so does the Err of each such link. The results
+// are then nil only if no node has responded with any. Send the same links with the error's [IdempotencyKey].
 func (c *Client) CreateLinks(ctx context.Context, links []NewLink, opts ...Option) ([]BatchResult, error) {
 	if len(links) == 0 {
 		return nil, nil
@@ -58,11 +63,57 @@ func (c *Client) CreateLinks(ctx context.Context, links []NewLink, opts ...Optio
 		hold:           batchTimeout,
 	}
 	post.setBody(body.Bytes(), "application/x-ndjson")
-	got, err := c.do(ctx, post)
-	if err != nil {
-		return nil, err
+	var results batchResults
+	post.accept = func(got *answer) error { return results.add(got, len(links)) }
+	_, err := c.do(ctx, post)
+	switch {
+	case errors.Is(err, ErrOutcomeUnknown):
+		results.markUnknown()
+	case results != nil: // each link without a success has its own error
+		err = nil
 	}
-	return decodeBatch(got, len(links))
+	return results, err
+}
+
+// settled reports whether a retry would have the same result.
+func (r BatchResult) settled() bool { return r.Err == nil || r.Err.lasting() }
+
+// batchResults combines the responses to all attempts of a batch.
+type batchResults []BatchResult
+
+// add keeps the results that are settled, and replaces the others. It returns the error of a link that needs
+// another attempt, preferably one that may have been created.
+func (all *batchResults) add(got *answer, want int) (open error) {
+	results, err := decodeBatch(got, want)
+	if err != nil {
+		return err
+	}
+	for i, before := range *all {
+		if before.settled() {
+			results[i] = before
+		}
+	}
+	*all = results
+	for _, r := range results {
+		switch {
+		case r.settled():
+		case r.Err.unclear():
+			return r.Err
+		case open == nil:
+			open = r.Err
+		}
+	}
+	return open
+}
+
+// markUnknown corrects the links that the last attempt did not create: an earlier one may have.
+func (all batchResults) markUnknown() {
+	for i, r := range all {
+		if !r.settled() && !r.Err.unclear() {
+			all[i].Err = &Error{Status: http.StatusGatewayTimeout, Code: CodeOutcomeUnknown, Line: i + 1, Node: r.Err.Node,
+				Title: "An earlier attempt may have created the link", Detail: r.Err.Error()}
+		}
+	}
 }
 
 func decodeBatch(got *answer, want int) ([]BatchResult, error) {
@@ -82,12 +133,12 @@ func decodeBatch(got *answer, want int) ([]BatchResult, error) {
 			err = json.Unmarshal(data, result.Err)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("client: invalid line %d of the response: %w", len(results)+1, err)
+			return nil, fmt.Errorf("invalid line %d of the response: %w", len(results)+1, err)
 		}
 		results = append(results, result)
 	}
 	if len(results) != want {
-		return nil, fmt.Errorf("client: %w: %d results for %d links", ErrOutcomeUnknown, len(results), want)
+		return nil, fmt.Errorf("the response has %d results for %d links", len(results), want)
 	}
 	return results, nil
 }

@@ -47,7 +47,7 @@ func (c Config) Validate() error {
 	for _, addr := range c.Addrs {
 		u, err := url.Parse(c.withScheme(addr))
 		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
-			faults = append(faults, fmt.Errorf("address %q: want host:port, http://host:port or https://host:port", addr))
+			faults = append(faults, fmt.Errorf("address %q: want host:port, http://host:port or https://host:port", withoutPassword(addr)))
 		}
 	}
 	if strings.ContainsFunc(c.Token, unicode.IsControl) {

@@ -32,6 +32,8 @@ type Error struct {
 	Node    string `json:"-"`       // the node that responded
 	// Progress is how much of the index is built, in percent, with CodeIndexBuilding.
 	Progress int `json:"progress,omitempty"`
+	// Returned is how many keys a return took back despite the error; with CodeOutcomeUnknown, at least.
+	Returned int `json:"returned,omitempty"`
 	// RetryAfter is how long the node asks the client to wait; 0 if it does not say.
 	RetryAfter time.Duration `json:"-"`
 
@@ -72,20 +74,54 @@ func (e *Error) burdened() bool {
 	return e.limited() || e.Code == CodeBusy || e.Code == CodeIndexBuilding
 }
 
-// unclear reports whether the response leaves open whether the request took effect. It may come from a proxy.
+// unclear reports whether the response leaves open whether the request took effect; see the package comment.
 func (e *Error) unclear() bool {
 	switch e.Status {
-	case http.StatusGatewayTimeout:
-		return true
-	case http.StatusBadGateway, http.StatusServiceUnavailable:
-		return e.Code == "" // from a proxy
+	case http.StatusNotImplemented, http.StatusServiceUnavailable, http.StatusInsufficientStorage:
+		return e.Code == ""
 	}
-	return false
+	return e.Status >= 500
 }
 
-// Is makes errors with CodeOutcomeUnknown match ErrOutcomeUnknown.
+// fromNode reports whether a node responded, and not a proxy in front of it. A response to HEAD has no code.
+func (e *Error) fromNode() bool { return e.Code != "" || e.Node != "" }
+
+// lasting reports whether the same address would refuse the request again.
+func (e *Error) lasting() bool { return !e.Retryable() && !e.unclear() }
+
+// isFinal reports whether err is a refusal that every node would repeat.
+func isFinal(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.fromNode() && e.lasting()
+}
+
+// Is makes an error match ErrOutcomeUnknown if it has CodeOutcomeUnknown, or if it is a line of a batch that may
+// have taken effect.
 func (e *Error) Is(target error) bool {
-	return target == ErrOutcomeUnknown && e.Code == CodeOutcomeUnknown
+	return target == ErrOutcomeUnknown && (e.Code == CodeOutcomeUnknown || e.Line > 0 && e.unclear())
+}
+
+// IdempotencyKey returns the idempotency key of the call that ended with ErrOutcomeUnknown, or "" if it had none.
+// If the call takes options, repeat it with [WithIdempotencyKey] to learn its outcome without a second effect.
+func IdempotencyKey(err error) string {
+	keyed, _ := errors.AsType[keyedError](err)
+	return keyed.key
+}
+
+// keyedError is an unknown outcome with the idempotency key of its call.
+type keyedError struct {
+	error
+	key string
+}
+
+func (e keyedError) Unwrap() error { return e.error }
+
+// withKey adds the idempotency key to err if its outcome is unknown.
+func withKey(key string, err error) error {
+	if key == "" || !errors.Is(err, ErrOutcomeUnknown) {
+		return err
+	}
+	return keyedError{err, key}
 }
 
 // HasCode reports whether err is, or wraps, an *Error with this code.
@@ -130,11 +166,21 @@ func (c *call) mayHaveHappened(err error) bool {
 	return !errors.As(err, new(notSentError))
 }
 
-// leadsNowhere reports whether err suggests a wrong address: nothing listens, the name is unknown, or TLS fails.
+// wsaeconnrefused is ECONNREFUSED on Windows. No other system uses the number.
+const wsaeconnrefused = syscall.Errno(10061)
+
+// leadsNowhere reports whether err suggests a wrong address: nothing listens, the name is unknown, TLS fails, or
+// a proxy refuses the request.
 func leadsNowhere(err error) bool {
 	var lookup *net.DNSError
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, &lookup) && lookup.IsNotFound ||
-		errors.As(err, new(*tls.CertificateVerificationError)) || errors.Is(err, http.ErrSchemeMismatch)
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, wsaeconnrefused) || errors.As(err, &lookup) && lookup.IsNotFound ||
+		errors.As(err, new(*tls.CertificateVerificationError)) || errors.Is(err, http.ErrSchemeMismatch) || refusedByProxy(err)
+}
+
+// refusedByProxy reports whether err is a lasting refusal that does not come from a node.
+func refusedByProxy(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && !e.fromNode() && e.lasting()
 }
 
 // notSentError means that the node did not receive the call.

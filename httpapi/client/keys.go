@@ -3,9 +3,11 @@ package client
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 )
 
@@ -134,28 +136,43 @@ func (c *Client) Inspect(ctx context.Context, keyspace, key string, opts ...Opti
 	return state, err
 }
 
-// maxReturn is the largest body of a return that all versions of kgs accept, in bytes. Newer versions accept
-// more, because a receipt alone may be this long.
-const maxReturn = 1 << 20
-
-// Return returns keys from one receipt: all of them, or none if there is an error. A request of more than 1 MiB
-// is split. If a later part fails, returned counts the keys of the earlier parts.
+// Return returns keys from one receipt. returned counts the keys that went back, also if there is an error; with
+// ErrOutcomeUnknown, more may have.
+//
+// If a key cannot be returned, none is, with two exceptions. A node takes back more than 1,000 keys in steps, and
+// skips those that are bound or returned meanwhile. And if an older node or a proxy refuses the size of the
+// request, Return sends the keys in parts, in their order, up to the first part that fails.
 func (c *Client) Return(ctx context.Context, receipt string, keys []string, opts ...Option) (returned int, err error) {
+	idempotencyKey := keyOr(apply(opts).idempotencyKey)
+	returned, err = c.returnSome(ctx, receipt, keys, idempotencyKey)
+	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusRequestEntityTooLarge && len(keys) > 1 && !errors.Is(err, ErrOutcomeUnknown) {
+		return c.returnInParts(ctx, receipt, keys, idempotencyKey)
+	}
+	return returned, err
+}
+
+// smallReturn is the largest body of a return that all versions of kgs accept, in bytes. It is also nginx's default
+// limit.
+const smallReturn = 1 << 20
+
+func (c *Client) returnInParts(ctx context.Context, receipt string, keys []string, idempotencyKey string) (returned int, err error) {
 	longest := 0
 	for _, key := range keys {
 		longest = max(longest, len(key))
 	}
-	most := max(1, max(maxReturn-len(receipt)-64, maxReturn/2)/(longest+len(`"",`)))
-	idempotencyKey := keyOr(apply(opts).idempotencyKey)
-	for {
-		some := min(most, len(keys))
-		n, err := c.returnSome(ctx, receipt, keys[:some], idempotencyKey)
-		returned, keys = returned+n, keys[some:]
-		if err != nil || len(keys) == 0 {
-			return returned, err
+	most := max(1, max(smallReturn-len(receipt)-64, smallReturn/2)/(longest+len(`"",`)))
+	partKey := idempotencyKey
+	for part := range slices.Chunk(keys, most) {
+		n, err := c.returnSome(ctx, receipt, part, partKey)
+		if err != nil && returned > 0 {
+			err = fmt.Errorf("after the first %d keys: %w", returned, err)
 		}
-		idempotencyKey = fmt.Sprintf("%x", sha256.Sum256([]byte(idempotencyKey))) // deterministic, so that a repeated call uses the same keys
+		if returned += n; err != nil {
+			return returned, withKey(idempotencyKey, err)
+		}
+		partKey = fmt.Sprintf("%x", sha256.Sum256([]byte(partKey))) // deterministic, so that a repeated call uses the same keys
 	}
+	return returned, nil
 }
 
 func (c *Client) returnSome(ctx context.Context, receipt string, keys []string, idempotencyKey string) (returned int, err error) {
@@ -167,5 +184,8 @@ func (c *Client) returnSome(ctx context.Context, receipt string, keys []string, 
 		Returned int `json:"returned"`
 	}
 	_, err = c.mutate(ctx, http.MethodPost, "/v1/keys/return", request, []Option{WithIdempotencyKey(idempotencyKey)}, &response)
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Returned, err
+	}
 	return response.Returned, err
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"crypto/tls"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -10,6 +11,7 @@ import (
 // node is an address of a Client. It may lead to several nodes.
 type node struct {
 	addr string
+	name string // addr without its password, for errors
 	http atomic.Pointer[http.Client]
 }
 
@@ -19,9 +21,23 @@ func newNode(addr string, caller http.Client, config *tls.Config) *node {
 		caller.Transport = newTransport(config)
 	}
 	caller.Transport = &connections{RoundTripper: caller.Transport}
-	n := &node{addr: addr}
+	n := &node{addr: addr, name: withoutPassword(addr)}
 	n.http.Store(&caller)
 	return n
+}
+
+// withoutPassword hides the password in an address, which may be invalid.
+func withoutPassword(addr string) string {
+	end := strings.LastIndex(addr, "@")
+	if end < 0 {
+		return addr
+	}
+	scheme, user, ok := strings.Cut(addr[:end], "://")
+	if !ok {
+		return "xxxxx" + addr[end:]
+	}
+	user, _, _ = strings.Cut(user, ":")
+	return scheme + "://" + user + ":xxxxx" + addr[end:]
 }
 
 // connections wraps the transport of a node. reconnect replaces it.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,8 +12,9 @@ import (
 // PoolConfig configures the size of a Pool.
 type PoolConfig struct {
 	Keyspace string // "": the default one
-	// Min and Max limit the number of keys per request. Defaults: 100 and 10,000. The pool holds up to two
-	// requests' keys, so a crash of the program loses up to 2*Max keys.
+	// Min and Max limit the number of keys per request. The pool holds up to two requests' keys, so a crash of
+	// the program loses up to 2*Max keys. Defaults: 100 or Max if that is less, and 10,000 or Min if that is
+	// more. The pool asks for less than Min if the key space has no more.
 	Min, Max int
 }
 
@@ -46,7 +48,7 @@ type Pool struct {
 // NewPool returns a pool that must be closed. It fetches no keys before the first Take.
 func (c *Client) NewPool(config PoolConfig) (*Pool, error) {
 	if config.Min == 0 {
-		config.Min = 100
+		config.Min = min(100, cmp.Or(config.Max, 100))
 	}
 	if config.Max == 0 {
 		config.Max = max(10_000, config.Min)
@@ -59,18 +61,25 @@ func (c *Client) NewPool(config PoolConfig) (*Pool, error) {
 
 // Take returns a key that no one else has received or will receive. It only waits if the pool is empty.
 func (p *Pool) Take(ctx context.Context) (string, error) {
+	key, _, err := p.TakeWithReceipt(ctx)
+	return key, err
+}
+
+// TakeWithReceipt is Take, and also returns the key's receipt, which some key spaces require for a link. The
+// receipt covers all keys that the pool has fetched together.
+func (p *Pool) TakeWithReceipt(ctx context.Context) (key, receipt string, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for {
 		switch {
 		case p.closed:
-			return "", ErrPoolClosed
+			return "", "", ErrPoolClosed
 		case len(p.left) > 0:
 			key := p.left[len(p.left)-1]
 			if p.left = p.left[:len(p.left)-1]; len(p.left) <= p.size/2 && p.next == nil {
 				p.fetch()
 			}
-			return key, nil
+			return key, p.receipt, nil
 		case p.next != nil:
 			p.use(*p.next, time.Now())
 			continue
@@ -84,10 +93,10 @@ func (p *Pool) Take(ctx context.Context) (string, error) {
 		}
 		p.mu.Lock()
 		if err := ctx.Err(); err != nil {
-			return "", err
+			return "", "", err
 		}
 		if p.next == nil && len(p.left) == 0 && p.failed != nil {
-			return "", p.failed
+			return "", "", p.failed
 		}
 	}
 }
@@ -111,14 +120,28 @@ func (p *Pool) fetch() {
 	p.fetching = done
 	go func() {
 		defer close(done)
-		keys, err := p.client.Take(context.Background(), p.config.Keyspace, size) // limited by the client's timeout
+		keys, asked, err := p.takeUpTo(size)
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.fetching, p.failed = nil, err
+		if asked < size {
+			p.size = asked
+		}
 		if err == nil && len(keys.Keys) > 0 {
 			p.next = &keys
 		}
 	}()
+}
+
+// takeUpTo takes count keys. A key space refuses a request for more keys than it has left, so takeUpTo then asks
+// for half as many, down to one.
+func (p *Pool) takeUpTo(count int) (keys Keys, asked int, err error) {
+	for ; ; count /= 2 {
+		keys, err = p.client.Take(context.Background(), p.config.Keyspace, count) // limited by the client's timeout
+		if count == 1 || !HasCode(err, CodeKeyspaceExhausted) {
+			return keys, count, err
+		}
+	}
 }
 
 // Close returns the remaining keys to the cluster and reports their number. Keys that cannot be returned are

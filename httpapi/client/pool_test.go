@@ -3,11 +3,14 @@ package client_test
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -113,6 +116,38 @@ func TestPoolWithoutACluster(t *testing.T) {
 		if _, err := c.NewPool(bad); err == nil {
 			t.Errorf("%+v was taken", bad)
 		}
+	}
+}
+
+// A pool gets the last keys of a key space, each with the receipt of its request.
+func TestPoolDrainsAKeyspace(t *testing.T) {
+	for _, config := range []client.PoolConfig{{}, {Max: 50}} {
+		const size = 1234
+		var issued atomic.Int64 // a pool sends one request at a time
+		inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
+			pool := must(c.NewPool(config))(t)
+			for taken := range size {
+				if key, receipt, err := pool.TakeWithReceipt(t.Context()); err != nil || key != receipt {
+					t.Fatalf("%+v, after %d keys: key %q, receipt %q, %v", config, taken, key, receipt, err)
+				}
+			}
+			if _, err := pool.Take(t.Context()); !client.HasCode(err, client.CodeKeyspaceExhausted) {
+				t.Error(err)
+			}
+			must(pool.Close(t.Context()))(t)
+		}, func(w http.ResponseWriter, r *http.Request) {
+			request := struct{ Count int }{1}
+			json.NewDecoder(r.Body).Decode(&request)
+			if config.Max > 0 && request.Count > config.Max {
+				t.Errorf("%d keys at once", request.Count)
+			}
+			if int(issued.Load())+request.Count > size {
+				problem(507, client.CodeKeyspaceExhausted)(w, r)
+				return
+			}
+			name := fmt.Sprint(issued.Add(int64(request.Count)))
+			json.NewEncoder(w).Encode(client.Keys{Keys: slices.Repeat([]string{name}, request.Count), Receipt: name})
+		})
 	}
 }
 

@@ -51,6 +51,8 @@ type call struct {
 	async bool
 	// success reports whether a response is a success; nil: status 2xx.
 	success func(*http.Response) bool
+	// accept inspects a complete, successful response. An error fails the attempt.
+	accept func(*answer) error
 }
 
 // reads reports whether the call changes nothing.
@@ -128,12 +130,15 @@ type answer struct {
 	status int
 	header http.Header
 	body   []byte
+
+	changed bool   // the request was a mutation
+	key     string // its idempotency key
 }
 
 // decode decodes a JSON response into v.
 func (a *answer) decode(v any) error {
 	if err := json.Unmarshal(a.body, v); err != nil {
-		return fmt.Errorf("client: invalid response: %w", err)
+		return withKey(a.key, unknown(a.changed, fmt.Errorf("client: invalid response: %w", err)))
 	}
 	return nil
 }

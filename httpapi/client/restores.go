@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -94,8 +93,7 @@ func (c *Client) StartRestore(ctx context.Context, file io.ReaderAt, size int64,
 		return job, err
 	}
 	if got.status == http.StatusAccepted {
-		job, err = decodeRestoreJob(got)
-		return job, unknown(err != nil, err)
+		return decodeRestoreJob(got)
 	}
 	done := &Restored{Meta: got.meta()}
 	err = got.decode(done)
@@ -132,14 +130,13 @@ func (c *Client) RestoreJobs(ctx context.Context, opts ...Option) ([]RestoreJob,
 func (c *Client) WaitRestore(ctx context.Context, id string, opts ...Option) (RestoreJob, error) {
 	for wait, heard := minRestorePoll, time.Now(); ; wait = min(2*wait, maxRestorePoll) {
 		job, err := c.RestoreJob(ctx, id)
-		var refusal *Error
 		switch {
 		case err == nil:
 			heard = time.Now()
 			if apply(opts).report(job); job.Ended() {
 				return job, nil
 			}
-		case errors.As(err, &refusal) && !refusal.Retryable() && !refusal.unclear(), time.Since(heard) > restoreOutage:
+		case isFinal(err), time.Since(heard) > restoreOutage:
 			return RestoreJob{}, err
 		}
 		select {

@@ -33,6 +33,7 @@ type asking struct {
 	call    *call
 	silence time.Duration // of a node in the first round; doubled after each round
 	first   int           // index of the node that started the round
+	current uint32        // Client.current as this call has last seen or set it
 	tries   int           // number of attempts so far
 	open    []*try        // attempts without a result
 	done    chan *try
@@ -68,18 +69,21 @@ func (c *Client) do(ctx context.Context, call *call) (*answer, error) {
 	return c.ask(ctx, call).whole()
 }
 
-// whole returns the complete response. If a node fails while sending it, another node is tried.
+// whole returns the complete response. If a node fails while sending it, or if the call does not accept it,
+// another node is tried.
 func (a *asking) whole() (*answer, error) {
 	for {
 		t, err := a.answer()
 		if err != nil {
 			return nil, err
 		}
-		body, err := readBody(t.response)
-		if err == nil {
-			return &answer{t.response.StatusCode, t.response.Header, body}, nil
+		got := &answer{status: t.response.StatusCode, header: t.response.Header, changed: !t.reads(), key: t.idempotencyKey}
+		if got.body, t.err = readBody(t.response); t.err == nil && t.accept != nil {
+			t.err = t.accept(got)
 		}
-		t.err = err
+		if t.err == nil {
+			return got, nil
+		}
 		if err := a.failed(t); err != nil {
 			return nil, err
 		}
@@ -105,7 +109,7 @@ func (a *asking) answer() (*try, error) {
 				for _, other := range a.open {
 					other.cancel(errLate)
 				}
-				a.client.current.Store(uint32(t.at))
+				a.stay(t)
 				a.client.failFast.Store(false)
 				return t, nil
 			}
@@ -131,10 +135,11 @@ func (a *asking) start() time.Duration {
 		return never
 	}
 	for _, silent := range a.open {
-		silent.leave(a.client, nil)
+		a.leave(silent, nil)
 	}
 	if i == 0 {
-		a.first = int(a.client.current.Load())
+		a.current = a.client.current.Load()
+		a.first = int(a.current)
 	}
 	if a.call.keyLater && a.call.idempotencyKey == "" && (a.mayHave || len(a.open) > 0) {
 		keyed := *a.call
@@ -155,36 +160,67 @@ func (a *asking) start() time.Duration {
 	return a.silence << round
 }
 
+// stay makes the node that has responded the client's current one. A read does not undo the move of another
+// call, because even a node that is cut off answers some reads.
+func (a *asking) stay(t *try) {
+	if t.reads() {
+		a.client.current.CompareAndSwap(a.current, uint32(t.at))
+	} else {
+		a.client.current.Store(uint32(t.at))
+	}
+}
+
+// leave directs later requests elsewhere: to another node behind the same address, and to the next address
+// first. err is the reason, or nil if there has been no response yet.
+func (a *asking) leave(t *try, err error) {
+	t.dropConnections(err)
+	if next, moved := a.client.moveOn(t.at); moved {
+		a.current = next
+	}
+}
+
+// moveOn makes the next address the current one, unless the client has already left the address at.
+func (c *Client) moveOn(at int) (next uint32, moved bool) {
+	next = uint32((at + 1) % len(c.nodes))
+	return next, c.current.CompareAndSwap(uint32(at), next)
+}
+
 // failed records the result of a failed attempt. If it returns an error, the call has ended.
 func (a *asking) failed(t *try) error {
 	t.cancel(t.err)
 	if a.errs[t.at] == nil || a.ctx.Err() == nil { // a timeout says less than an earlier error
-		a.errs[t.at] = fmt.Errorf("%s: %w", t.node.addr, t.err)
+		a.errs[t.at] = fmt.Errorf("%s: %w", t.node.name, t.err)
 	}
 	unclear := t.mayHaveHappened(t.err)
 	a.mayHave = a.mayHave || unclear
 	var refusal *Error
-	if errors.As(t.err, &refusal) {
+	if errors.As(t.err, &refusal) && refusal.fromNode() {
 		a.client.failFast.Store(false)
 	}
 	switch {
-	case refusal != nil && !refusal.Retryable() && !refusal.unclear():
+	case isFinal(t.err):
 		others := a.mayHave || len(a.open) > 0 && !a.call.reads()
-		return unknown(others && !refusal.logged, t.err)
+		return withKey(a.call.idempotencyKey, unknown(others && !refusal.logged, t.err))
 	case unclear && !a.call.repeatable():
+		a.leave(t, t.err)
 		return unknown(true, t.err)
-	case len(a.open) == 0 && a.client.failFast.Load() && !slices.ContainsFunc(a.errs, func(err error) bool { return !leadsNowhere(err) }):
+	case len(a.open) == 0 && (a.all(refusedByProxy) || a.client.failFast.Load() && a.all(leadsNowhere)):
 		return a.gaveUp()
 	case len(a.open) == 0 && errors.Is(a.ctx.Err(), context.DeadlineExceeded):
-		t.leave(a.client, t.err)
+		a.leave(t, t.err)
 		return a.gaveUp()
 	case len(a.open) == 0 && (a.ctx.Err() != nil || a.tries == maxRounds*len(a.errs) || a.limited() > left(a.ctx)):
 		return a.gaveUp()
 	}
 	if refusal == nil || !refusal.burdened() {
-		t.leave(a.client, t.err)
+		a.leave(t, t.err)
 	}
 	return nil
+}
+
+// all reports whether the last error of every address is of this kind.
+func (a *asking) all(is func(error) bool) bool {
+	return !slices.ContainsFunc(a.errs, func(err error) bool { return !is(err) })
 }
 
 // pause returns how long to wait before the next attempt.
@@ -214,12 +250,21 @@ func (a *asking) gaveUp() error {
 	if ended := a.ctx.Err(); ended != nil && !errors.Is(err, ended) {
 		err = fmt.Errorf("%w: %w", ended, err)
 	}
-	return unknown(a.mayHave, err)
+	return withKey(a.call.idempotencyKey, unknown(a.mayHave, err))
 }
 
-// joinNodeErrors joins the errors of all nodes.
+// joinNodeErrors joins the errors of all addresses. Those of proxies come last, so that errors.As prefers what a
+// node has said.
 func joinNodeErrors(errs []error) error {
-	err := errors.Join(errs...)
+	var first, last []error
+	for _, err := range errs {
+		if e, ok := errors.AsType[*Error](err); ok && !e.fromNode() {
+			last = append(last, err)
+		} else {
+			first = append(first, err)
+		}
+	}
+	err := errors.Join(append(first, last...)...)
 	if err == nil { // the deadline passed before the first attempt
 		return ErrUnreachable
 	}

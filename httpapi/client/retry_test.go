@@ -157,7 +157,7 @@ func TestLostAnswers(t *testing.T) {
 }
 
 func TestDefiniteRefusals(t *testing.T) {
-	for _, status := range []int{400, 404, 409, 422, 500, 501, 507} {
+	for _, status := range []int{400, 404, 409, 422, 501, 507} {
 		one, two := newScript(t, problem(status, "c")), newScript(t, linked)
 		err := create(newClient(t, one.URL, two.URL))
 		if !client.HasCode(err, "c") || errors.Is(err, client.ErrOutcomeUnknown) || one.requests() != 1 || two.requests() != 0 {
@@ -247,14 +247,6 @@ func TestHeadersForAnotherTransport(t *testing.T) {
 	c := must(client.New(client.Config{Addrs: []string{"http://n1"}, HTTPClient: &http.Client{Transport: inProcess{handler}}}))(t)
 	if err := create(c); err != nil {
 		t.Error(err)
-	}
-}
-
-func TestBatchAnswerOfTheWrongLength(t *testing.T) {
-	links := []client.NewLink{{URL: "https://a.example/"}, {URL: "https://b.example/"}}
-	_, err := newClient(t, newScript(t, body(200, `{"key":"aaaaaa"}`)).URL).CreateLinks(t.Context(), links)
-	if !errors.Is(err, client.ErrOutcomeUnknown) {
-		t.Errorf("half an answer: %v", err)
 	}
 }
 

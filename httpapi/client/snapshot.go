@@ -84,7 +84,8 @@ func WithAutoFloor() Option {
 // fails, the job may continue, and the error is [ErrOutcomeUnknown].
 func (c *Client) Restore(ctx context.Context, file io.ReaderAt, size int64, floor uint64, opts ...Option) (Restored, error) {
 	o := apply(opts)
-	opts = append(slices.Clip(opts), WithIdempotencyKey(keyOr(o.idempotencyKey)))
+	key := keyOr(o.idempotencyKey)
+	opts = append(slices.Clip(opts), WithIdempotencyKey(key))
 	for jobs := 1; ; jobs++ {
 		job, err := c.StartRestore(ctx, file, size, floor, opts...)
 		if err != nil {
@@ -93,7 +94,7 @@ func (c *Client) Restore(ctx context.Context, file io.ReaderAt, size int64, floo
 		if o.report(job); !job.Ended() {
 			id := job.ID
 			if job, err = c.WaitRestore(ctx, id, opts...); err != nil {
-				return Restored{}, c.abandonRestore(ctx, id, err)
+				return Restored{}, withKey(key, c.abandonRestore(ctx, id, err))
 			}
 		}
 		if job.Result != nil {

@@ -132,13 +132,17 @@ func (t *try) attend() {
 	t.cancel(errSilent)
 }
 
-// leave directs later requests elsewhere: to another node behind the same address, and to the next address
-// first. err is the reason, or nil if there has been no response yet.
-func (t *try) leave(c *Client, err error) {
-	if HasCode(err, CodeNoLeader) || HasCode(err, CodeStopped) || t.connected.Load() && t.http.Transport.(*connections).silent() {
+// dropConnections makes later requests to the address use new connections, if the old ones may be dead or lead to
+// a node that cannot serve. err is the reason, or nil if there has been no response yet.
+func (t *try) dropConnections(err error) {
+	if cannotServe(err) || t.connected.Load() && t.http.Transport.(*connections).silent() {
 		t.node.reconnect(t.http)
 	}
-	c.current.CompareAndSwap(uint32(t.at), uint32((t.at+1)%len(c.nodes)))
+}
+
+// cannotServe reports whether err shows that the node is cut off from the leader, or stopping.
+func cannotServe(err error) bool {
+	return HasCode(err, CodeNoLeader) || HasCode(err, CodeStopped) || errors.Is(err, errStale)
 }
 
 // why returns the reason why the attempt was canceled, or err if it was not.

@@ -92,20 +92,18 @@ func (c *Client) Watch(ctx context.Context, after string, handle func(Event) err
 			return ctx.Err()
 		}
 		if got {
-			c.current.Store(uint32(at))
 			fails, reached = 0, true
 			clear(gone)
 			if time.Since(began) >= watchSteady {
 				short = 0
 			}
 		}
-		var e *Error
 		if HasCode(err, CodeWatchGone) {
 			gone[at] = err
-		} else if errors.As(err, &e) && !e.Retryable() && !e.unclear() {
+		} else if isFinal(err) {
 			return err
 		}
-		errs[at] = fmt.Errorf("%s: %w", c.nodes[at].addr, err)
+		errs[at] = fmt.Errorf("%s: %w", c.nodes[at].name, err)
 		fails++
 		late := fails >= maxRounds*len(c.nodes)
 		switch {
@@ -145,8 +143,8 @@ func (c *Client) watchAt(ctx context.Context, at int, w *watching) (got bool, er
 	}
 	t := c.newTry(ctx, get, at)
 	defer func() {
-		if err != nil {
-			t.leave(c, err)
+		if t.dropConnections(err); cannotServe(err) { // otherwise the other calls stay, and keep seeing their own changes
+			c.moveOn(at)
 		}
 	}()
 	silent := time.AfterFunc(silence, func() { t.cancel(errSilent) })

@@ -92,8 +92,8 @@ func (w *worker) createBatch(ctx context.Context) {
 	w.judgeAnswer("batch", began, err)
 	for i, link := range links {
 		op, lineErr := oracle.Op{Kind: oracle.Create, Node: w.process(), URL: link.URL}, err
-		if err == nil {
-			if results[i].Err != nil {
+		if results != nil {
+			if lineErr = nil; results[i].Err != nil {
 				lineErr = results[i].Err
 			} else {
 				op.GotKey = results[i].Link.Key

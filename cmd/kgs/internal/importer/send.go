@@ -225,7 +225,7 @@ func (im *importer) submit(ctx context.Context, links []client.NewLink) (answers
 	}
 	err = im.retry(ctx, func(ctx context.Context) error {
 		got, err := im.api.CreateLinks(ctx, links)
-		if err != nil {
+		if got == nil {
 			return err
 		}
 		answers = got
