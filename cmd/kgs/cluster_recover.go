@@ -104,6 +104,9 @@ type memberView struct {
 }
 
 func (r *recovery) run(ctx context.Context, s *remote.Session) (err error) {
+	if err := nodedir.CheckSystem(); err != nil {
+		return err
+	}
 	if r.dataDir == "" {
 		return cli.UsageError(s.Cmd, "set the survivor's data directory with --data-dir")
 	}
@@ -122,6 +125,9 @@ func (r *recovery) run(ctx context.Context, s *remote.Session) (err error) {
 	defer stopped.Close()
 	within := max(remote.ProbeTimeout, r.TimeoutOr(s.Cmd, remote.ProbeTimeout)) // a shorter timeout could mistake a slow member for a lost one
 	view := newSurvivorView(ctx, r.HTTPClient(), stopped.Survivor(), within)
+	if ctx.Err() != nil { // the members were not really asked
+		return errors.New("interrupted; nothing was changed")
+	}
 	view.Costs = append([]backup.FloorCost{}, backup.FloorCosts(stopped.FloorCosts(r.floors.Floors))...)
 	if !r.yes {
 		return s.Out.Print(view, view.table)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"io"
 	"log"
 	"net"
@@ -58,6 +59,17 @@ func TestRecoveryIsRefusedWhileAMemberAnswers(t *testing.T) {
 				t.Errorf("refusal %v, want %q; members %+v", err, c.want, view.Members)
 			}
 		})
+	}
+}
+
+// Ctrl-C ends the check of the members, which must not count as their silence.
+func TestInterruptedRecoveryChangesNothing(t *testing.T) {
+	dir := t.TempDir()
+	kgs.Serve(t, clitest.ServeArgs(t, dir)).Stop()
+	ctx, interrupt := context.WithCancel(t.Context())
+	interrupt()
+	if got := kgs.RunContext(ctx, "", "cluster", "recover", "--data-dir", dir, "--yes", "--force"); got.Stdout != "" || !strings.Contains(got.Stderr, "nothing was changed") {
+		t.Errorf("%+v", got)
 	}
 }
 

@@ -124,15 +124,23 @@ func completeDomains(ctx context.Context, s *remote.Session) (names []cobra.Comp
 	return names, err
 }
 
-// domainFlag adds --domain. An empty value usually comes from an unset variable, and would select other links.
+// domainValue is the value of --domain. pflag would silently keep the last of several.
+type domainValue string
+
+func (*domainValue) Type() string     { return "DOMAIN" }
+func (d *domainValue) String() string { return string(*d) }
+
+func (d *domainValue) Set(text string) error {
+	if text == "" || *d != "" && string(*d) != text {
+		return errors.New("want one domain, such as go.example.com or default")
+	}
+	*d = domainValue(text)
+	return nil
+}
+
+// domainFlag adds --domain.
 func domainFlag(f *remote.Flags, cmd *cobra.Command, into *string, usage string) {
-	cmd.PersistentFlags().Func("domain", usage, func(text string) error {
-		if text == "" || *into != "" && *into != text {
-			return errors.New("want one domain, such as go.example.com or default")
-		}
-		*into = text
-		return nil
-	})
+	cmd.PersistentFlags().Var((*domainValue)(into), "domain", usage)
 	cli.CompleteFlag(cmd, "domain", f.Complete(completeDomains))
 }
 

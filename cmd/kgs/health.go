@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/settings"
 )
 
 func newHealth() *cobra.Command {
@@ -29,13 +30,15 @@ restarts the node or takes it out of a load balancer.`,
 			if redirects {
 				page = "/readyz/redirects"
 			}
-			for _, addr := range f.Addrs {
+			shown := make([]string, len(f.Addrs))
+			for i, addr := range f.Addrs {
+				shown[i] = settings.WithoutPassword(addr)
 				if err := remote.Probe(ctx, f.HTTPClient(), addr, page, f.Timeout); err != nil {
-					return fmt.Errorf("%s is not ready: %w", addr, remote.ExplainNotReady(err))
+					return fmt.Errorf("%s is not ready: %w", shown[i], remote.ExplainNotReady(err))
 				}
 			}
-			return s.Out.Print(map[string]any{"ready": f.Addrs}, func(t *display.Table) {
-				for _, addr := range f.Addrs {
+			return s.Out.Print(map[string]any{"ready": shown}, func(t *display.Table) {
+				for _, addr := range shown {
 					t.Row(addr, "ready")
 				}
 			})

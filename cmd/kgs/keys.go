@@ -6,8 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -78,12 +76,20 @@ func printKeys(ctx context.Context, s *remote.Session, keys client.Keys) error {
 		seen = 1 + bytes.Count(text.Bytes()[:n], []byte("\n"))
 	}
 	if left := keys.Keys[min(seen, len(keys.Keys)):]; len(left) > 0 {
-		if _, failed := s.Return(ctx, keys.Receipt, left); failed != nil {
-			return cli.Local(fmt.Errorf("%w; %s lost: %w", err, display.Plural(len(left), "key"), failed))
+		if returned, failed := s.Return(ctx, keys.Receipt, left); failed != nil {
+			return cli.Local(fmt.Errorf("%w; of the keys that were not printed, %w", err, partlyReturned(returned, len(left), failed)))
 		}
 		err = fmt.Errorf("%w; %s returned", err, display.Plural(len(left), "key"))
 	}
 	return cli.Local(err)
+}
+
+// partlyReturned adds to the error of a return how many of the keys went back.
+func partlyReturned(returned, of int, err error) error {
+	if errors.Is(err, client.ErrOutcomeUnknown) {
+		return fmt.Errorf("between %d and %s were returned: %w", returned, display.Plural(of, "key"), err)
+	}
+	return fmt.Errorf("%d of %s were returned: %w", returned, display.Plural(of, "key"), err)
 }
 
 func newKeysInspect(f *remote.Flags) *cobra.Command {
@@ -119,10 +125,12 @@ its purpose and lease. KEY can be any key of the key space.`,
 
 func newKeysReturn(f *remote.Flags) *cobra.Command {
 	var receipt, from string
+	var once idempotency
 	cmd := &cobra.Command{
 		Use:   "return (--receipt RECEIPT KEY... | --from FILE [KEY...])",
 		Short: "Return keys that were taken and not used",
-		Long: `Return keys that were taken and not used. If one cannot be returned, none is.
+		Long: `Return keys that were taken and not used. If one cannot be returned, none is. Only
+a return of more than 1,000 keys can fail midway; the error then says how many went back.
 
 FILE ("-" for stdin) is the output of 'kgs keys take --format json'. Without KEY
 arguments, all of its keys are returned.`,
@@ -131,12 +139,18 @@ arguments, all of its keys are returned.`,
 	}
 	cmd.Flags().StringVar(&receipt, "receipt", "", "the `RECEIPT` that came with the keys")
 	cmd.Flags().StringVar(&from, "from", "", "`FILE` with the receipt and the keys")
+	once.register(cmd)
 	give := f.Run(func(ctx context.Context, s *remote.Session, keys []string) error {
-		returned, err := s.Return(ctx, receipt, keys)
-		if err != nil {
-			return err
+		returned, err := s.Return(ctx, receipt, keys, once.option())
+		if err != nil && returned == 0 {
+			return once.explain(err)
 		}
-		return s.Out.Print(map[string]any{"returned": returned}, func(t *display.Table) { t.Row("returned", returned) })
+		s.Printed = true
+		printErr := s.Out.Print(map[string]any{"returned": returned}, func(t *display.Table) { t.Row("returned", returned) })
+		if err != nil {
+			return once.explain(partlyReturned(returned, len(keys), err))
+		}
+		return printErr
 	})
 	cmd.RunE = func(cmd *cobra.Command, keys []string) error {
 		switch {
@@ -145,7 +159,7 @@ arguments, all of its keys are returned.`,
 		case receipt != "" && len(keys) == 0:
 			return cli.UsageError(cmd, "name the keys to return")
 		case from != "":
-			taken, err := readTaken(from, cmd.InOrStdin())
+			taken, err := readTaken(cmd, from)
 			if err != nil {
 				return err
 			}
@@ -159,9 +173,9 @@ arguments, all of its keys are returned.`,
 }
 
 // readTaken reads the output of 'kgs keys take --format json'.
-func readTaken(path string, stdin io.Reader) (client.Keys, error) {
+func readTaken(cmd *cobra.Command, path string) (client.Keys, error) {
 	var taken client.Keys
-	data, err := readAll(path, stdin)
+	data, err := cli.ReadFile(cmd, path)
 	if err != nil {
 		return taken, err
 	}
@@ -173,11 +187,4 @@ func readTaken(path string, stdin io.Reader) (client.Keys, error) {
 		return taken, fmt.Errorf("%s is not the output of 'kgs keys take --format json': %w", path, err)
 	}
 	return taken, nil
-}
-
-func readAll(path string, stdin io.Reader) ([]byte, error) {
-	if path == "-" {
-		return io.ReadAll(stdin)
-	}
-	return os.ReadFile(path)
 }

@@ -85,3 +85,15 @@ func TestKeysCommands(t *testing.T) {
 		t.Errorf("--from: %+v, sent %s", got, body)
 	}
 }
+
+// A return that fails midway says how many keys went back, and is not run again.
+func TestPartialReturn(t *testing.T) {
+	url := clitest.API(t, map[string]http.HandlerFunc{
+		"POST /v1/keys/return": clitest.Answer(409, `{"status":409,"code":"not_returnable","detail":"c is bound","returned":2}`),
+	})
+	got := kgs.Run(t, "", "keys", "return", "--receipt", "R", "a", "b", "c", "--json", "--addr", url)
+	if got.Code != cli.ExitServer || got.Stdout != `{"returned":2}`+"\n" {
+		t.Errorf("%+v", got)
+	}
+	clitest.CheckOneLine(t, got.Stderr, "2 of 3 keys were returned", "c is bound")
+}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -144,7 +143,7 @@ Alphabets: ` + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") 
 			return cli.UsageError(cmd, "set --alphabet and --length, for example --alphabet crockford32 --length 10")
 		}
 		if blocklist != "" {
-			if k.Blocklist, err = readWords(blocklist); err != nil {
+			if k.Blocklist, err = readWords(cmd, blocklist); err != nil {
 				return cli.Local(err)
 			}
 			if len(k.Blocklist) == 0 {
@@ -157,8 +156,8 @@ Alphabets: ` + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") 
 }
 
 // readWords reads a file with one word per line.
-func readWords(path string) (words []string, err error) {
-	file, err := os.Open(path)
+func readWords(cmd *cobra.Command, path string) (words []string, err error) {
+	file, _, err := cli.Open(cmd, path)
 	if err != nil {
 		return nil, err
 	}

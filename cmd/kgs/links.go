@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
 func newLinks() *cobra.Command {
@@ -27,6 +28,7 @@ func newLinks() *cobra.Command {
 func newLinksCreate(f *remote.Flags) *cobra.Command {
 	var link client.NewLink
 	var secret passwordFlags
+	var once idempotency
 	cmd := &cobra.Command{
 		Use:   "create URL",
 		Short: "Create a short link",
@@ -46,7 +48,8 @@ the nodes has the link on disk.` + rulesHelp,
 		},
 		RunE: f.Run(remote.Show(linkRows, func(ctx context.Context, s *remote.Session, args []string) (client.Link, error) {
 			link.URL = args[0]
-			return s.CreateLink(ctx, link)
+			made, err := s.CreateLink(ctx, link, once.option())
+			return made, once.explain(err)
 		})),
 	}
 	flags := cmd.Flags()
@@ -57,14 +60,15 @@ the nodes has the link on disk.` + rulesHelp,
 	flags.StringVar(&link.Title, "title", "", "title of the link")
 	flags.StringArrayVar(&link.Tags, "tag", nil, "a tag; can be repeated")
 	flags.IntVar(&link.Redirect, "redirect", 0, "redirect status: 301, 302, 307 or 308 (default 302)")
-	flags.StringVar(&link.TTL, "ttl", "", "how long the link is valid, such as 24h")
-	flags.Var((*timeFlag)(&link.ExpiresAt), "expires-at", "`TIME` at which the link expires, such as 2027-01-31T12:00:00Z")
+	flags.StringVar(&link.TTL, "ttl", "", "how long the link is valid, such as 24h or 90d")
+	flags.Var((*timeFlag)(&link.ExpiresAt), "expires-at", "`TIME` at which the link expires, such as 2027-01-31 (0:00 UTC) or 2027-01-31T12:00:00Z")
 	flags.Var((*timeFlag)(&link.NotBefore), "not-before", "`TIME` before which the link does not redirect")
 	flags.IntVar(&link.MaxVisits, "max-visits", 0, "number of redirects after which the link stops working")
 	flags.BoolVar(&link.ForwardQuery, "forward-query", false, "append the query of the request to the target URL")
 	flags.Var((*ruleList)(&link.Rules), "rule", "conditions and the URL for visitors who meet them; can be repeated")
 	secret.register(cmd)
 	flags.BoolVar(&link.FindIfExists, "find-if-exists", false, "return an existing link with the same URL and options, if there is one")
+	once.register(cmd)
 	return cmd
 }
 
@@ -81,12 +85,9 @@ func (t *timeFlag) String() string {
 }
 
 func (t *timeFlag) Set(text string) error {
-	at, err := time.Parse(time.RFC3339, text)
-	if err != nil {
-		return fmt.Errorf("want date, time and time zone, such as %s", time.Now().AddDate(0, 1, 0).UTC().Format(time.RFC3339))
-	}
+	at, err := timetext.ParseTime(text)
 	*t = timeFlag(at)
-	return nil
+	return err
 }
 
 func newLinksGet(f *remote.Flags) *cobra.Command {
@@ -161,8 +162,8 @@ removes a visit limit.` + rulesHelp,
 	flags.StringVar(&title, "title", "", "new title")
 	flags.StringArrayVar(&tags, "tag", nil, "new tag, replacing all existing ones; can be repeated")
 	flags.IntVar(&redirect, "redirect", 0, "redirect status: 301, 302, 307 or 308")
-	flags.StringVar(&ttl, "ttl", "", "how long the link is valid from now on, such as 24h")
-	flags.StringVar(&expiresAt, "expires-at", "", "`TIME` at which the link expires, such as 2027-01-31T12:00:00Z")
+	flags.StringVar(&ttl, "ttl", "", "how long the link is valid from now on, such as 24h or 90d")
+	flags.StringVar(&expiresAt, "expires-at", "", "`TIME` at which the link expires, such as 2027-01-31 (0:00 UTC) or 2027-01-31T12:00:00Z")
 	flags.StringVar(&notBefore, "not-before", "", "`TIME` before which the link does not redirect")
 	flags.IntVar(&maxVisits, "max-visits", 0, "number of redirects, counted from the link's creation, after which it stops working")
 	flags.BoolVar(&forward, "forward-query", false, "append the query of the request to the target URL, or not with --forward-query=false")

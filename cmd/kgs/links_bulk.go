@@ -34,7 +34,7 @@ needs --yes. Concurrent edits are kept. If it is interrupted, run it again.`,
 	flags := cmd.Flags()
 	flags.StringArrayVar(&change.AddTags, "add-tag", nil, "a `TAG` to add; can be repeated")
 	flags.StringArrayVar(&change.RemoveTags, "remove-tag", nil, "a `TAG` to remove; can be repeated")
-	flags.StringVar(&ttl, "ttl", "", "how long the links are valid from now on, such as 24h")
+	flags.StringVar(&ttl, "ttl", "", "how long the links are valid from now on, such as 24h or 90d")
 	flags.StringVar(&expiresAt, "expires-at", "", "`TIME` at which the links expire; \"\" for never")
 	cmd.Args = b.check
 	cmd.RunE = func(cmd *cobra.Command, keys []string) error {

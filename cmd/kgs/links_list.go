@@ -80,7 +80,7 @@ func filterFlags(f *remote.Flags, cmd *cobra.Command, into *client.LinkFilter) {
 	flags.StringVar(&into.Owner, "owner", "", "only links of this owner")
 	flags.StringVar(&into.State, "state", "", "only links in this `STATE`: active, scheduled, expired or used_up")
 	flags.Var((*timeFlag)(&into.CreatedSince), "created-since", "only links created at or after this `TIME`")
-	flags.Var((*timeFlag)(&into.CreatedBefore), "created-before", "only links created before this `TIME`, such as 2027-01-31T12:00:00Z")
+	flags.Var((*timeFlag)(&into.CreatedBefore), "created-before", "only links created before this `TIME`, such as 2027-01-31 (0:00 UTC) or 2027-01-31T12:00:00Z")
 	cli.CompleteFlag(cmd, "state", cobra.FixedCompletions(linkStates, cobra.ShellCompDirectiveNoFileComp))
 	cli.CompleteFlag(cmd, "tag", f.Complete(completeTags))
 }

@@ -40,7 +40,7 @@ func (p *passwordFlags) read(cmd *cobra.Command) (*string, error) {
 	case p.ask:
 		text, err = askNewPassword(cmd)
 	case fromFile:
-		text, err = readPasswordFile(p.file, cmd.InOrStdin())
+		text, err = readPasswordFile(cmd, p.file)
 	default:
 		return nil, nil
 	}
@@ -53,8 +53,8 @@ func (p *passwordFlags) read(cmd *cobra.Command) (*string, error) {
 	return &text, cli.Local(err)
 }
 
-func readPasswordFile(path string, stdin io.Reader) (string, error) {
-	in, _, err := cli.OpenInput(path, stdin)
+func readPasswordFile(cmd *cobra.Command, path string) (string, error) {
+	in, _, err := cli.Open(cmd, path)
 	if err != nil {
 		return "", fmt.Errorf("--password-file: %w", err)
 	}

@@ -18,7 +18,7 @@ applies wins. Write the conditions and then the URL, separated by spaces:
   language=de,pt-BR   the visitor's first language is one of these
   country=DE,AT       the visitor is in one of these; the nodes need a GeoIP file
   query=NAME[=VALUE]  the short link has this parameter; write a space as %20
-  from=TIME           from this time on, such as 2027-01-31T12:00:00Z
+  from=TIME           from this time on, such as 2027-01-31 (0:00 UTC) or 2027-01-31T12:00:00Z
   before=TIME         before this time`
 
 // ruleList is a repeatable flag with redirect rules.

@@ -67,7 +67,7 @@ func TestBadRuleAndPasswordFlags(t *testing.T) {
 		"--rule=https://b.example/":                         "want conditions",
 		"--rule=os=ios https://b.example/":                  "want device, language",
 		"--rule=device=ios device=linux https://b.example/": "given twice",
-		"--rule=from=soon https://b.example/":               "want date",
+		"--rule=from=soon https://b.example/":               "want a date",
 		"--password-file=-":                                 "the password is empty",
 		"--password-file=":                                  "--password-file",
 		"--password-file=" + clitest.WriteFile(t, "a\nb"):   "want one line",

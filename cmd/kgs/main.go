@@ -18,14 +18,11 @@
 //	display   tables, progress bars, the terminal
 //
 // The others have one task each: linkfile parses files of links, bucket accesses S3, geoip finds countries, traces
-// exports spans, nodedir protects a data directory, and hangup ignores an early SIGHUP. Tests run commands with clitest.
+// exports spans, nodedir protects a data directory, and interrupt handles signals. Tests run commands with clitest.
 package main
 
 import (
-	"context"
 	"os"
-	"os/signal"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -33,19 +30,20 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/bench"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/dev"
-	_ "github.com/kgs-cluster/kgs/cmd/kgs/internal/hangup" // must be initialized early
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/interrupt"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/serve"
 )
 
 func main() {
-	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
-	if !signal.Ignored(syscall.SIGHUP) { // for example by nohup, or by a node that restarts
-		signals = append(signals, syscall.SIGHUP)
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), signals...)
-	context.AfterFunc(ctx, stop) // a second signal ends the process immediately
-	err := cli.Run(ctx, newRoot(), os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
+	root := newRoot()
+	cmd, _, _ := root.Find(os.Args[1:]) // cli.Run reports errors
+	isNode, isCluster := cmd.CommandPath() == "kgs serve", cmd.CommandPath() == "kgs dev"
+	ctx := interrupt.Catch(!isNode) // a node reloads its settings at SIGHUP
+	err := cli.Run(ctx, root, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
 	serve.RestartIfNeeded(ctx, err)
+	if !isNode && !isCluster { // for these, a signal is the regular end
+		interrupt.Reraise(ctx)
+	}
 	os.Exit(cli.ExitCode(err))
 }
 

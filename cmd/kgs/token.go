@@ -40,7 +40,7 @@ func newTokenCreate(f *remote.Flags) *cobra.Command {
 	cmd.Flags().StringVar(&token.Role, "role", "", "`ROLE`: read, keys, write or admin")
 	cmd.Flags().StringVar(&token.Name, "name", "", "owner: tokens with the same name own the same links and keys (default: the token's id)")
 	cmd.Flags().Uint64Var(&token.MaxLinks, "max-links", 0, "maximum number of links that the owner may have (default no limit)")
-	cmd.Flags().DurationVar(&token.TTL, "ttl", 0, "how long the token is valid, such as 720h (default: no expiry)")
+	cmd.Flags().DurationVar(&token.TTL, "ttl", 0, "how long the token is valid, such as 12h or 30d (default: no expiry)")
 	domainFlag(f, cmd, &token.Domain, "the only `DOMAIN` whose links the token can read and change (default: all)")
 	create := f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 		made, err := s.CreateToken(ctx, token)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -55,24 +54,12 @@ their visits, which takes a while with millions of links.`,
 	flags.BoolVar(&v.unknown, "unknown", false, "keys without a link")
 	flags.StringVar(&v.by, "by", client.ByDay, "`UNIT` of the rows: day, hour or country")
 	flags.IntVar(&v.query.Last, "last", 0, "number of days or hours (default: 30 days or 24 hours)")
-	flags.Func("since", "start at this `TIME` instead, such as 2027-01-31 (UTC) or 2027-01-31T12:00:00Z", setUTC(&v.query.Since))
-	flags.Func("before", "end before this `TIME` (default: now)", setUTC(&v.query.Before))
+	flags.Var((*timeFlag)(&v.query.Since), "since", "start at this `TIME` instead, such as 2027-01-31 (UTC) or 2027-01-31T12:00:00Z")
+	flags.Var((*timeFlag)(&v.query.Before), "before", "end before this `TIME` (default: now)")
 	flags.BoolVar(&v.csv, "csv", false, "print CSV")
 	cli.CompleteFlag(cmd, "by", cobra.FixedCompletions(visitViews, cobra.ShellCompDirectiveNoFileComp))
 	cli.CompleteFlag(cmd, "tag", f.CompleteFirst(completeTags))
 	return cmd
-}
-
-// setUTC parses a date or a time. A date is in UTC, like the days of visits.
-func setUTC(at *time.Time) func(string) error {
-	return func(text string) (err error) {
-		for _, layout := range []string{time.DateOnly, time.RFC3339} {
-			if *at, err = time.Parse(layout, text); err == nil {
-				return nil
-			}
-		}
-		return errors.New("want a date like 2027-01-31, or a time like 2027-01-31T12:00:00Z")
-	}
 }
 
 func (v *visitsShow) check(cmd *cobra.Command, keys []string, format cli.Format) error {

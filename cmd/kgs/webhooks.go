@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -49,7 +48,7 @@ func secretFlag(cmd *cobra.Command, secret *string) *cobra.Command {
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("secret-file") {
-			text, err := os.ReadFile(*path)
+			text, err := cli.ReadFile(cmd, *path)
 			if err != nil {
 				return fmt.Errorf("--secret-file: %w", err)
 			}

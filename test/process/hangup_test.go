@@ -22,7 +22,7 @@ func TestHangupDuringTheStart(t *testing.T) {
 	if err := syscall.Mkfifo(settings, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	line := []string{"serve", "--config", settings}
+	line := []string{"--config", settings, "serve"} // a flag may precede the command
 	for flag, value := range serveArgs(t, t.TempDir()) {
 		line = append(line, flag, value)
 	}

@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
-	"syscall"
 )
 
 // The layout of a bbolt file (go.etcd.io/bbolt/internal/common, version 2):
@@ -62,11 +61,11 @@ func checkBoltTree(path string) (err error) {
 	if err != nil {
 		return err
 	}
-	data, err := syscall.Mmap(int(file.Fd()), 0, int(info.Size()), syscall.PROT_READ, syscall.MAP_SHARED)
+	data, err := mmap(file, int(info.Size()))
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, syscall.Munmap(data)) }()
+	defer func() { err = errors.Join(err, munmap(data)) }()
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true)) // for this goroutine: an unreadable disk block is a SIGBUS
 	defer func() {
 		if r := recover(); r != nil {

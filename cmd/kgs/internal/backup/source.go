@@ -60,7 +60,7 @@ func (f *s3Flags) openSource(ctx context.Context, s *remote.Session, location st
 			return nil, errors.New("standard input is a terminal: redirect a backup to it, or name a file")
 		}
 	}
-	from.ReadCloser, from.size, err = cli.OpenInput(location, s.Cmd.InOrStdin())
+	from.ReadCloser, from.size, err = cli.Open(s.Cmd, location)
 	if from.size >= 0 {
 		from.file, _ = from.ReadCloser.(*os.File)
 	}

@@ -134,7 +134,7 @@ func newCreate(f *runFlags) *cobra.Command {
 		Example: `  kgs bench create --count 10000`}
 	urlsFlag(cmd, &from)
 	cmd.RunE = f.runPlan("links", func(_ context.Context, _ *remote.Session, target load.Target) (load.Config, error) {
-		urls, err := readURLs(from)
+		urls, err := readURLs(cmd, from)
 		return load.Config{Connect: target.Connect(load.CreateLinks(urls))}, err
 	})
 	return cmd
@@ -148,7 +148,7 @@ func newBatch(f *runFlags) *cobra.Command {
 	urlsFlag(cmd, &from)
 	cmd.Flags().IntVar(&batch, "batch", 1000, "links per request")
 	measure := f.runPlan("links", func(_ context.Context, _ *remote.Session, target load.Target) (load.Config, error) {
-		urls, err := readURLs(from)
+		urls, err := readURLs(cmd, from)
 		return load.Config{Connect: target.Connect(load.CreateBatches(urls, batch))}, err
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -3,7 +3,6 @@ package bench
 import (
 	"context"
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,11 +21,11 @@ func urlsFlag(cmd *cobra.Command, from *string) {
 	cmd.Flags().StringVar(from, "urls", "", "`FILE` with target URLs, one per line, reused as needed (default: generated URLs)")
 }
 
-func readURLs(from string) (*load.URLs, error) {
+func readURLs(cmd *cobra.Command, from string) (*load.URLs, error) {
 	if from == "" {
 		return load.SomeURLs(), nil
 	}
-	file, err := os.Open(from)
+	file, _, err := cli.Open(cmd, from)
 	if err != nil {
 		return nil, cli.Local(err)
 	}
@@ -66,7 +65,7 @@ func (l *linkFlags) run(f *runFlags, do plan) func(*cobra.Command, []string) err
 
 // create creates the links. It returns an operation that follows them, and the URLs that it has not used.
 func (l *linkFlags) create(ctx context.Context, s *remote.Session, target load.Target) (read func() load.Operation, urls *load.URLs, err error) {
-	urls, err = readURLs(l.from)
+	urls, err = readURLs(s.Cmd, l.from)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -37,6 +38,21 @@ func Args(names ...string) cobra.PositionalArgs {
 	}
 }
 
+// RefuseEmpty returns a usage error if an argument is empty, or if one of the named flags is given with an empty
+// value. That usually comes from an unset variable in a script, which must not act on a default instead.
+func RefuseEmpty(cmd *cobra.Command, flags ...string) error {
+	for _, name := range flags {
+		flag := cmd.Flags().Lookup(name)
+		if flag != nil && flag.Changed && strings.TrimSpace(settings.Text(flag)) == "" {
+			return UsageError(cmd, "--%s is empty: give it a value, or leave it out", name)
+		}
+	}
+	if at := slices.Index(cmd.Flags().Args(), ""); at >= 0 {
+		return UsageError(cmd, "argument %d is empty", at+1)
+	}
+	return nil
+}
+
 // flagError returns a usage error for an invalid flag.
 func flagError(cmd *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
@@ -51,7 +67,7 @@ func flagError(cmd *cobra.Command, err error) error {
 			return UsageError(cmd, "-%s: write --%[1]s, with two dashes", name)
 		}
 	case errors.As(err, &invalid):
-		return UsageError(cmd, "--%s %s: %v", invalid.GetFlag().Name, invalid.GetValue(), invalid.Unwrap())
+		return UsageError(cmd, "--%s %s: %v", invalid.GetFlag().Name, settings.WithoutPassword(invalid.GetValue()), invalid.Unwrap())
 	}
 	return UsageError(cmd, "%v", err)
 }

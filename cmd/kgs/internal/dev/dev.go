@@ -3,6 +3,7 @@
 package dev
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -58,6 +59,9 @@ the same for all nodes, such as KGS_CORS_ORIGINS, are read from the environment.
   kgs dev --nodes 5 --data-dir dev --auth on --tls`,
 		Args: cli.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if err := cmp.Or(nodedir.CheckSystem(), cli.RefuseEmpty(cmd, "data-dir")); err != nil { // the default is deleted at exit
+				return err
+			}
 			cli.OutliveReaders()
 			if c.binary, err = os.Executable(); err != nil {
 				return err

@@ -1,15 +1,8 @@
-//go:build !linux
+//go:build !unix
 
 package dev
 
-import (
-	"os/exec"
-	"syscall"
-)
+import "os/exec"
 
-// lockToParent protects a child from the terminal's Ctrl-C, which the parent handles. Only Linux can end a
-// child when its parent is killed. Elsewhere the nodes keep running; their pids are in DIR/nI/kgs.pid.
-func lockToParent(cmd *exec.Cmd) (release func()) {
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	return func() {}
-}
+// lockToParent does nothing, because no node runs here.
+func lockToParent(*exec.Cmd) (release func()) { return func() {} }

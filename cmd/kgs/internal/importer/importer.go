@@ -101,7 +101,7 @@ that in 24 hours are refused.`,
 	flags.StringVar(&o.salt, "idempotency-key", "", "continue the interrupted import with --anew that printed this `KEY`")
 	flags.DurationVar(&o.timeout, "timeout", defaultTimeout, "for each batch of 1,000 rows, including retries")
 	run := f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
-		in, size, err := cli.OpenInput(args[0], s.Cmd.InOrStdin())
+		in, size, err := cli.Open(s.Cmd, args[0])
 		if err != nil {
 			return cli.Local(err)
 		}

@@ -103,12 +103,12 @@ func (r *reporter) outcome(ctx context.Context, run *pipeline) error {
 		refused = "1 row was refused"
 	}
 	switch {
+	case ctx.Err() != nil && (run.readErr != nil || !run.complete):
+		return r.interruptedError()
 	case errors.Is(run.readErr, linkfile.ErrNoLinks), run.readErr != nil && r.last == 0:
 		return cli.Local(run.readErr)
 	case run.readErr != nil:
 		return cli.Local(fmt.Errorf("after line %d: %w; once that is fixed, %s", r.last, run.readErr, r.rerunAdvice))
-	case !run.complete && ctx.Err() != nil:
-		return r.interruptedError()
 	case !run.complete:
 		return fmt.Errorf("%s, rows after line %d were not tried, %s; %s%s", failed, r.last, refused, r.advicePrefix, r.rerunAdvice)
 	case r.failed > 0:

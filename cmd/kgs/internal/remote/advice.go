@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/settings"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
@@ -71,7 +72,7 @@ func explainUnreachable(err error) error {
 func (f *Flags) explainNoLeader(cmd *cobra.Command, err error) error {
 	for _, addr := range f.Addrs {
 		if report := CheckReady(cmd.Context(), f.HTTPClient(), addr, ProbeTimeout); report != nil && nextStep(report.Error()) == AdviceNotJoined {
-			return fmt.Errorf("%w; %s: %s", err, addr, AdviceNotJoined)
+			return fmt.Errorf("%w; %s: %s", err, settings.WithoutPassword(addr), AdviceNotJoined)
 		}
 	}
 	if cmd.Name() != "status" {

@@ -14,7 +14,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/kgs-cluster/kgs/cluster/certs"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
@@ -69,7 +68,7 @@ func (f *Flags) open(cmd *cobra.Command) (*Session, error) {
 	f.acceptDomainInKeys(cmd)
 	f.timeoutGiven = cmd.Flags().Changed("timeout")
 	from, scheme := settings.Sources{}, "http://"
-	err := errors.Join(f.findToken(cmd.Flags(), from), from.SetFromEnv(cmd.Flags(), "ca"), from.SetFromEnv(cmd.Flags(), "addr"))
+	err := errors.Join(f.findToken(cmd, from), from.SetFromEnv(cmd.Flags(), "ca"), from.SetFromEnv(cmd.Flags(), "addr"))
 	if err != nil {
 		return nil, cli.UsageError(cmd, "%v", from.Explain(err))
 	}
@@ -79,6 +78,9 @@ func (f *Flags) open(cmd *cobra.Command) (*Session, error) {
 			return nil, cli.UsageError(cmd, "%v", from.Explain(fmt.Errorf("--ca: %w", err)))
 		}
 		f.TLS, scheme = config, "https://"
+	}
+	if len(f.Addrs) == 0 && !from.IsDefault("addr") {
+		return nil, cli.UsageError(cmd, "%s names no address", from.Name("addr"))
 	}
 	if len(f.Addrs) == 0 {
 		f.Addrs = []string{defaultHost}
@@ -96,8 +98,8 @@ func (f *Flags) open(cmd *cobra.Command) (*Session, error) {
 }
 
 // findToken sets the token from the first of --token, --token-file, KGS_TOKEN and KGS_TOKEN_FILE.
-func (f *Flags) findToken(flags *pflag.FlagSet, from settings.Sources) error {
-	source := "token"
+func (f *Flags) findToken(cmd *cobra.Command, from settings.Sources) error {
+	flags, source := cmd.Flags(), "token"
 	if !flags.Changed("token") {
 		if !flags.Changed("token-file") {
 			if err := from.SetFromEnv(flags, "token"); err != nil {
@@ -109,7 +111,7 @@ func (f *Flags) findToken(flags *pflag.FlagSet, from settings.Sources) error {
 			if err := from.SetFromEnv(flags, "token-file"); err != nil || f.tokenFile == "" {
 				return err
 			}
-			text, err := os.ReadFile(f.tokenFile)
+			text, err := cli.ReadFile(cmd, f.tokenFile)
 			if err == nil && len(bytes.TrimSpace(text)) == 0 {
 				err = fmt.Errorf("%s is empty", f.tokenFile)
 			}

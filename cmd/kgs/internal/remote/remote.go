@@ -30,9 +30,16 @@ type Session struct {
 // Action is the function of a client command. Its errors come from the server unless they are marked by cli.Local.
 type Action func(ctx context.Context, s *Session, args []string) error
 
+// targetFlags select what a command acts on. Without them it acts on something else: the node of this machine,
+// without TLS, the default key space or domain, a new key, or Amazon's S3.
+var targetFlags = []string{"addr", "ca", "keyspace", "domain", "key", "s3-endpoint"}
+
 // Run returns an action as the RunE of a command.
 func (f *Flags) Run(do Action) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
+		if err := cli.RefuseEmpty(cmd, targetFlags...); err != nil {
+			return err
+		}
 		s, err := f.open(cmd)
 		if err != nil {
 			return err

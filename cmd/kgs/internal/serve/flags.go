@@ -130,11 +130,8 @@ func (f *nodeFlags) scheme() string {
 // parseMembers parses n1=HOST:PORT,n2=HOST:PORT.
 func parseMembers(list string) (map[string]string, error) {
 	members := map[string]string{}
-	if list == "" {
-		return members, nil
-	}
-	for item := range strings.SplitSeq(strings.TrimSuffix(strings.TrimSpace(list), ","), ",") {
-		id, addr, ok := strings.Cut(strings.TrimSpace(item), "=")
+	for _, item := range settings.SplitList(list) {
+		id, addr, ok := strings.Cut(item, "=")
 		if _, twice := members[id]; twice {
 			return nil, fmt.Errorf("--initial-cluster contains %s twice", id)
 		}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
-	"syscall"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/pflag"
@@ -78,13 +77,13 @@ const ownFiles = 1536
 // fitConnections lowers the connection limit to what the process may open, because a node stops if it cannot
 // open its own files.
 func fitConnections(most int, log hclog.Logger) int {
-	var files syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil || uint64(most)+ownFiles <= files.Cur {
+	files, err := maxOpenFiles()
+	if err != nil || uint64(most)+ownFiles <= files {
 		return most
 	}
-	fit := max(int(files.Cur)-ownFiles, int(files.Cur)/2)
+	fit := max(int(files)-ownFiles, int(files)/2)
 	if fit < most {
-		log.Warn("the limit of open files (ulimit -n) allows fewer client connections than --max-connections", "connections", fit, "files", files.Cur)
+		log.Warn("the limit of open files (ulimit -n) allows fewer client connections than --max-connections", "connections", fit, "files", files)
 		most = fit
 	}
 	return most

@@ -53,6 +53,9 @@ process immediately. The pid is in DIR/kgs.pid.`,
 		Example: `  kgs serve --node-id n1 --data-dir /var/lib/kgs --initial-cluster n1=127.0.0.1:9080`,
 		Args:    cli.Args(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := nodedir.CheckSystem(); err != nil {
+				return err
+			}
 			cli.OutliveReaders()
 			hangups := catchHangups() // before reading the settings, so that no change is missed
 			from, err := settings.Apply(cmd.Flags())

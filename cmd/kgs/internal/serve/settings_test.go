@@ -44,6 +44,10 @@ func TestSpellings(t *testing.T) {
 		{"buffer-min", "0", "0"},
 		{"buffer-min", "+020000", "20000"},
 		{"join", "a:1, b:2,", "a:1,b:2"},
+		{"join", "a:1\nb:2,\nc:3\n", "a:1,b:2,c:3"},
+		{"trusted-proxies", "10.0.0.0/8\r\n\r\n  192.168.0.0/16\r\n", "10.0.0.0/8,192.168.0.0/16"},
+		{"webhook-allow", "10.0.0.0/8\n::1", "10.0.0.0/8,::1"},
+		{"cors-origins", "https://a.example\nhttps://b.example", "https://a.example,https://b.example"},
 		{"data-dir", "/srv/kgs\n", "/srv/kgs"},
 		{"insecure", "yes", "true"},
 		{"insecure", "Off", "false"},
@@ -79,6 +83,12 @@ func TestSpellings(t *testing.T) {
 		if want, fails := strings.CutPrefix(tt.want, "! "); fails && !strings.Contains(got, want) || !fails && got != want {
 			t.Errorf("%s %q: got %q, want %q", tt.flag, tt.text, got, tt.want)
 		}
+	}
+}
+
+func TestInitialClusterOnSeveralLines(t *testing.T) {
+	if members, err := parseMembers("n1=a:1\nn2=b:2\n"); err != nil || len(members) != 2 || members["n2"] != "b:2" {
+		t.Error(members, err)
 	}
 }
 

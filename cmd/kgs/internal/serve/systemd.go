@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
-	"golang.org/x/sys/unix"
 )
 
 // serviceManager notifies the service manager of the node's state if NOTIFY_SOCKET is set. systemd sets it
@@ -56,11 +55,11 @@ func (m *serviceManager) whileReady(say func()) {
 
 // sendReloading includes the time, because systemd uses it to match the notification to its signal.
 func (m *serviceManager) sendReloading() {
-	var now unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_MONOTONIC, &now); err != nil {
+	now, err := monotonicClock()
+	if err != nil {
 		m.log.Warn("no monotonic clock", "error", err)
 	}
-	m.send(fmt.Sprintf("RELOADING=1\nMONOTONIC_USEC=%d", now.Nano()/int64(time.Microsecond)))
+	m.send(fmt.Sprintf("RELOADING=1\nMONOTONIC_USEC=%d", now.Microseconds()))
 }
 
 func (m *serviceManager) send(state string) {

@@ -70,12 +70,14 @@ func (s Sources) SetFromEnv(flags *pflag.FlagSet, name string) error {
 		return err
 	case text == "" && name == "auth" && isSet(variable): // an unset shell variable must not turn tokens off
 		return fmt.Errorf("%s is empty: set it to on or off, or unset it", variable)
+	case text == "" && name == "addr" && isSet(variable): // nor select the node of this machine
+		return fmt.Errorf("%s is empty: set it to the address of a node, or unset it", variable)
 	case text == "" || name == "help":
 		return nil
 	}
 	s[name] = fromEnv + variable
 	if err := flag.Value.Set(text); err != nil {
-		return fmt.Errorf("%s=%s: %w", variable, text, err)
+		return fmt.Errorf("%s=%s: %w", variable, WithoutPassword(text), err)
 	}
 	return nil
 }

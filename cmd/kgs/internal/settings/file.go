@@ -157,7 +157,7 @@ func applyFile(flags *pflag.FlagSet, path string, from Sources) error {
 		default:
 			from[e.name] = fromFile + place
 			if err := flags.Set(e.name, e.value); err != nil {
-				faults = append(faults, fmt.Errorf("configuration file %s: %s %s: %w", place, e.name, e.value, valueError(err)))
+				faults = append(faults, fmt.Errorf("configuration file %s: %s %s: %w", place, e.name, WithoutPassword(e.value), valueError(err)))
 			}
 		}
 	}

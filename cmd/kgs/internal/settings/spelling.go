@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"os"
 	"regexp"
-	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
 // spelled is the value of a flag that can be written in more ways than pflag accepts. The same text then means
@@ -42,14 +44,12 @@ func (v spelled) Set(text string) error {
 
 // spellings maps pflag's type names to their spellings.
 var spellings = map[string]spelling{
-	"int":      {readInt, "want a whole number, in digits only"},
-	"uint64":   {readInt, "want a whole number, in digits only"},
-	"float64":  {nil, "want a number, such as 0.5"},
-	"bool":     {readBool, "want true or false"},
-	"duration": {readDuration, "want a duration, such as 30s or 1h30m"},
-	"stringSlice": {func(text string) (string, error) {
-		return strings.TrimSuffix(spacedComma.ReplaceAllString(strings.TrimSpace(text), ","), ","), nil
-	}, ""},
+	"int":         {readInt, "want a whole number, in digits only"},
+	"uint64":      {readInt, "want a whole number, in digits only"},
+	"float64":     {nil, "want a number, such as 0.5"},
+	"bool":        {readBool, "want true or false"},
+	"duration":    {readDuration, timetext.ErrDuration.Error()},
+	"stringSlice": {readList, ""},
 }
 
 // Spell makes all flags accept the additional spellings of their types, such as 7d for a duration.
@@ -60,6 +60,8 @@ func Spell(flags *pflag.FlagSet) {
 		case known:
 		case name == "FILE" || name == "DIR":
 			how = spelling{read: readPath}
+		case name == "TIME" && flag.Value.Type() == "string":
+			how = spelling{read: readTime}
 		case flag.Name == "auth":
 			how = spelling{read: readSwitch}
 		case flag.Name == "ttl":
@@ -85,7 +87,18 @@ func SpellAll(cmd *cobra.Command) {
 	}
 }
 
-var spacedComma = regexp.MustCompile(`\s*,\s*`)
+// SplitList returns the items of a list, which commas or line breaks separate. It leaves out empty ones.
+func SplitList(text string) (items []string) {
+	for item := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == '\n' || r == '\r' }) {
+		if item = strings.TrimSpace(item); item != "" {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+// readList puts a list on one line, because pflag ignores all further lines.
+func readList(text string) (string, error) { return strings.Join(SplitList(text), ","), nil }
 
 // readInt removes leading zeros, which would make the number octal, and the .0 that some programs write.
 func readInt(text string) (string, error) {
@@ -118,26 +131,20 @@ func readSwitch(text string) (string, error) {
 	return text, nil
 }
 
-var (
-	days       = regexp.MustCompile(`([0-9.]+)([dw])`)
-	twoNumbers = regexp.MustCompile(`[0-9] +[0-9]`)
-)
-
-// readDuration adds days and weeks to the units of Go.
+// readDuration and readTime write a value in the form that pflag and older nodes understand. They leave an
+// invalid one to be refused there.
 func readDuration(text string) (string, error) {
-	if twoNumbers.MatchString(text) {
-		return text, nil // "1 2h" is invalid, not 12h
+	if d, err := timetext.ParseDuration(text); err == nil {
+		return d.String(), nil
 	}
-	return days.ReplaceAllStringFunc(strings.ReplaceAll(text, " ", ""), func(part string) string {
-		n, err := strconv.ParseFloat(part[:len(part)-1], 64)
-		if err != nil {
-			return part
-		}
-		if n *= 24; part[len(part)-1] == 'w' {
-			n *= 7
-		}
-		return strconv.FormatFloat(n, 'f', -1, 64) + "h"
-	}), nil
+	return text, nil
+}
+
+func readTime(text string) (string, error) {
+	if at, err := timetext.ParseTime(text); err == nil {
+		return at.Format(time.RFC3339Nano), nil
+	}
+	return text, nil
 }
 
 var variable = regexp.MustCompile(`(^|/)\$`)

@@ -35,7 +35,9 @@ restoring a backup from that time.`,
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 			if set {
 				changed, err := s.SetClock(ctx)
-				if err != nil {
+				if err != nil && changed > 0 {
+					return fmt.Errorf("the cluster's clock is set, but only %s corrected so far; run this again: %w", display.Plural(int(changed), "row"), err)
+				} else if err != nil {
 					return err
 				}
 				fmt.Fprintf(s.Stderr, "the cluster's clock is set; %s corrected\n", display.Plural(int(changed), "row"))

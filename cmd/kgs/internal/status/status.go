@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
+	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
 // NewCommand returns 'kgs cluster status'.
@@ -27,7 +28,7 @@ Ctrl-C. A file or a pipe gets one block for each change, or one line with --form
   kgs cluster status --watch
   kgs cluster status --watch=10s --format json >>changes.jsonl`,
 		Args: func(cmd *cobra.Command, args []string) error {
-			if _, err := time.ParseDuration(strings.Join(args, "")); err == nil && every != 0 {
+			if _, err := timetext.ParseDuration(strings.Join(args, "")); err == nil && every != 0 {
 				return cli.UsageError(cmd, "write --watch=%s with an equals sign", args[0])
 			}
 			if cmd.Flags().Changed("watch") && every < minWatch {

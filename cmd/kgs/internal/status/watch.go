@@ -141,19 +141,21 @@ func printChanges(s *remote.Session) func(view) error {
 // numbers in a problem, such as ports and byte counts, change all the time.
 var numbers = regexp.MustCompile(`[0-9]+`)
 
-// fingerprint is equal for views that look the same to users: it ignores the progress of the log and the time
-// since the last contact.
+// fingerprint is equal for views that look the same to users: it ignores the progress of the log and of the
+// clocks, and the time since the last contact.
 func (v view) fingerprint() string {
 	if v.err != nil {
 		return "unreached"
 	}
 	s := v.status
 	newest := newestApplied(s)
-	s.Digest, s.Nodes = client.Digest{}, byID(s.Nodes)
+	clockAhead := s.Clock.Cluster.Sub(s.Clock.Nodes) > maxClockOffset
+	s.Digest, s.Clock, s.Nodes = client.Digest{}, client.Clock{}, byID(s.Nodes)
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		lags, deaf := n.Healthy && newest-min(newest, n.AppliedIndex) > maxLag, n.Healthy && n.LastContactMS > maxSilence.Milliseconds() && n.ID != s.Leader
-		n.AppliedIndex, n.LastContactMS = 0, 0
+		wrongClock := (time.Duration(n.ClockAheadMS) * time.Millisecond).Abs() > maxClockOffset
+		n.AppliedIndex, n.LastContactMS, n.ClockAheadMS = 0, 0, 0
 		n.Problem = numbers.ReplaceAllString(n.Problem, "")
 		if lags {
 			n.AppliedIndex = 1
@@ -161,8 +163,11 @@ func (v view) fingerprint() string {
 		if deaf {
 			n.LastContactMS = 1
 		}
+		if wrongClock {
+			n.ClockAheadMS = 1
+		}
 	}
-	text, _ := json.Marshal(s) // cannot fail for these types
+	text, _ := json.Marshal([]any{s, clockAhead}) // cannot fail for these types
 	return string(text)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/ports"
 )
 
@@ -32,6 +33,22 @@ func TestWatchPiped(t *testing.T) {
 			t.Errorf("%s: %+v\nwant %s", format, got, want)
 		}
 		stop()
+	}
+}
+
+// Clocks advance and jitter. Only one that becomes wrong is a change.
+func TestWatchAndClocks(t *testing.T) {
+	at := func(now time.Time, cluster, node time.Duration) string {
+		return view{status: client.ClusterStatus{
+			Clock: client.Clock{Cluster: now.Add(cluster), Nodes: now}, Nodes: []client.Node{{ClockAheadMS: node.Milliseconds()}},
+		}}.fingerprint()
+	}
+	now := time.Now()
+	if at(now, 0, 0) != at(now.Add(time.Hour), -time.Hour, time.Second) {
+		t.Error("the passing of time is a change")
+	}
+	if at(now, 0, 0) == at(now, time.Hour, 0) || at(now, 0, 0) == at(now, 0, -time.Hour) {
+		t.Error("a wrong clock is no change")
 	}
 }
 

@@ -1,0 +1,94 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+)
+
+// An unset variable in a script must not select a default.
+func TestEmptyTargetIsRefused(t *testing.T) {
+	url := clitest.API(t, map[string]http.HandlerFunc{"/": func(_ http.ResponseWriter, r *http.Request) { t.Errorf("asked for %s", r.URL) }})
+	t.Setenv("KGS_ADDR", url)
+	for _, line := range []string{
+		"snapshot restore f --addr", "health --ca", "keys take --keyspace", "links get a --domain", "webhooks update w --domain",
+		"links create https://a.example/ --key", "links create https://a.example/ --keyspace", "snapshot list s3://b --s3-endpoint",
+		"cluster transfer-leader", "links delete a", "dev --nodes 0 --data-dir",
+	} {
+		got := kgs.Run(t, "", append(strings.Fields(line), "")...)
+		if got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "is empty") && !strings.Contains(got.Stderr, "want one domain") {
+			t.Errorf("%s: %+v", line, got)
+		}
+	}
+	for _, empty := range []string{"", " ,"} {
+		t.Setenv("KGS_ADDR", empty)
+		if got := kgs.Run(t, "", "health", "--timeout", "1ns"); got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "KGS_ADDR") {
+			t.Errorf("KGS_ADDR=%s: %+v", empty, got)
+		}
+	}
+}
+
+func TestPasswordInAnAddressIsHidden(t *testing.T) {
+	url := clitest.API(t, map[string]http.HandlerFunc{
+		"GET /readyz": clitest.Answer(200, "ok"), "GET /readyz/redirects": clitest.Answer(503, "no"),
+		"/": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) },
+	})
+	url = strings.Replace(url, "://", "://u:secret@", 1)
+	for _, line := range []string{"health", "health --json", "health --redirects", "links get a", "status --addr ftp://u:secret@h", `status --addr http://u:secret"@h`} {
+		got := kgs.Run(t, "", append(strings.Fields(line), "--addr", url)...)
+		if text := got.Stdout + got.Stderr; !strings.Contains(text, "u:xxxxx@") || strings.Contains(text, "secret") {
+			t.Errorf("%s: %+v", line, got)
+		}
+	}
+}
+
+// Commands send durations and dates in the forms that nodes of every version accept.
+func TestDaysAndDates(t *testing.T) {
+	const day = "2027-01-31T00%3A00%3A00Z"
+	sent := make(chan string, 1)
+	url := clitest.API(t, map[string]http.HandlerFunc{"/": func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		if r.URL.Path != "/livez" {
+			sent <- r.URL.RawQuery + strings.ReplaceAll(string(body), ":", "%3A")
+		}
+		io.WriteString(w, "{}")
+	}})
+	for line, want := range map[string]string{
+		"links create https://a.example/ --ttl 90d":               "2160h",
+		"links create https://a.example/ --expires-at 2027-01-31": day,
+		"links update a --not-before 2027-01-31":                  day,
+		"links bulk-update a --expires-at 2027-01-31":             day,
+		"links delete --dry-run --created-before 2027-01-31":      day,
+		"links list --json --created-since 2027-01-31":            day,
+		"visits show --since 2027-01-31":                          day,
+		"token create --role read --ttl 2w":                       "336h",
+		"webhooks rotate w --overlap 7d":                          "168h",
+	} {
+		if got := kgs.Run(t, "", append(strings.Fields(line), "--addr", url)...); got.Code != cli.ExitOK {
+			t.Errorf("%s: %+v", line, got)
+		} else if request := <-sent; !strings.Contains(request, want) {
+			t.Errorf("%s sends %s", line, request)
+		}
+	}
+}
+
+// After an unknown outcome, a command that is not idempotent says how to repeat it.
+func TestUnknownOutcomeCanBeRepeated(t *testing.T) {
+	keys := make(chan string, 2)
+	url := clitest.API(t, map[string]http.HandlerFunc{"/": func(w http.ResponseWriter, r *http.Request) {
+		keys <- r.Header.Get("Idempotency-Key")
+		io.WriteString(w, "<html>")
+	}})
+	for _, line := range []string{"links create https://a.example/", "keys return --receipt R a"} {
+		args := append(strings.Fields(line), "--addr", url)
+		got, key := kgs.Run(t, "", args...), <-keys
+		clitest.CheckOneLine(t, got.Stderr, "is unknown", "--idempotency-key "+key)
+		if kgs.Run(t, "", append(args, "--idempotency-key", key)...); <-keys != key {
+			t.Errorf("%s: the repeat has another key", line)
+		}
+	}
+}
