@@ -27,6 +27,7 @@ func (n *Node) leaderWork() leadership.Work {
 			n.upkeep.ClaimAliases,
 			n.upkeep.BuildIndexes,
 			n.upkeep.SweepWebhooks,
+			n.upkeep.FoldVisits,
 			n.members.Promote,
 		},
 		StepDown: n.reads.StepDown,

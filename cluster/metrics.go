@@ -23,7 +23,7 @@ func BridgeRaftMetrics(registry prometheus.Registerer) error { return raftmetric
 func (n *Node) metricSources() metrics.Sources {
 	return metrics.Sources{
 		Dir: n.dir, Raft: n.raft, Client: n.client, Peers: n.peers, Router: n.leader, Term: n.lead, Proposer: n.proposer,
-		Reads: n.reads, Members: n.members, Clock: n.clock, Delays: n.delays, Divergence: n.divergence,
+		Reads: n.reads, Members: n.members, Clock: n.clock, Delays: n.delays, Divergence: n.divergence, Now: n.cfg.Now,
 		Ready:             func() bool { return !slices.ContainsFunc(n.Ready(), func(c Check) bool { return !c.OK }) },
 		ClusterClockAhead: func() time.Duration { return n.clusterClock().Ahead() },
 		Keyspaces:         n.keyspaceMetrics,

@@ -101,6 +101,7 @@ func (n *Node) startTasks() {
 		Dir: n.dir, Log: n.log, Audit: n.cfg.AuditLogger, Now: n.cfg.Now, Required: n.tokens.KnownRequired, Show: n.cfg.AdminToken,
 		Leading: n.lead.Leading, Apply: n.proposer.Apply, Write: n.writes.WriteOne,
 	}.Run)
+	n.spawn(func(ctx context.Context) { n.keptVisits().Replay(ctx, n.RecordVisits) })
 	n.spawn(n.restores.Stage)
 	n.spawn(n.restores.Prepare)
 	n.spawn(n.restores.Lead)

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/keptvisits"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -25,6 +26,29 @@ func (n *Node) VisitUnlocked(ctx context.Context, key, passwordHash string) Outc
 func (n *Node) AddVisits(ctx context.Context, v *pb.AddVisits) error {
 	v = fsm.VisitsForVersion(v, n.machine.Version())
 	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_AddVisits{AddVisits: v}}).Err
+}
+
+// RecordVisits counts a batch of visits. A batch may be repeated after any error, and counts once. The error is
+// ErrUpgrade if the cluster only knows AddVisits, and fsm.ErrTooManyRecords while the journal is full.
+func (n *Node) RecordVisits(ctx context.Context, batch *pb.RecordVisits) error {
+	cmd := &pb.Command{Op: &pb.Command_RecordVisits{RecordVisits: batch}}
+	if err := propose.CheckSupported(n.machine, cmd); err != nil { // mutate would ask the leader first
+		return err
+	}
+	return n.mutate(ctx, nil, cmd).Err
+}
+
+// KeepVisits saves batches in the data directory, and records them after the next start. It is for a front end that
+// stops while RecordVisits fails. Their source must send no further batches.
+func (n *Node) KeepVisits(batches []*pb.RecordVisits) error {
+	if n.ctx.Err() != nil {
+		return ErrStopped
+	}
+	return n.keptVisits().Save(batches)
+}
+
+func (n *Node) keptVisits() keptvisits.Files {
+	return keptvisits.Files{FS: n.dir.Files(), Dir: n.dir.Path(), Fullness: n.dir.Disk.Fullness, Log: n.log}
 }
 
 // DeleteVisits deletes counted visits and returns their number.

@@ -145,6 +145,10 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 		return m.visitLink(op.VisitLink)
 	case *pb.Command_AddVisits:
 		return m.addVisits(op.AddVisits)
+	case *pb.Command_RecordVisits:
+		return m.recordVisits(op.RecordVisits)
+	case *pb.Command_FoldVisits:
+		return m.foldVisits(op.FoldVisits)
 	case *pb.Command_DeleteVisits:
 		return m.deleteVisits(op.DeleteVisits)
 	case *pb.Command_DeleteLink:

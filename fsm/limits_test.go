@@ -25,7 +25,7 @@ const (
 
 	maxVisitNames = 64 // tally
 	maxVisitName  = 100
-	journalRows   = 128
+	ringRows      = 128
 
 	maxRestoreJobs = 16 // restore
 	stagedKept     = 10 * time.Minute

@@ -45,6 +45,7 @@ type Machine struct {
 	tokens   *tokens.Table
 	webhooks *webhooks.Table
 	visits   *tally.Ledger
+	journal  *tally.Journal
 	indexes  *lists.Indexes
 	restorer *restore.Restorer
 	changes  *changelog.Log
@@ -75,6 +76,7 @@ func New(db *store.DB) (*Machine, error) {
 	m.tokens = tokens.New(&m.tx, m.domains)
 	m.webhooks = webhooks.New(&m.tx, m.domains)
 	m.visits = tally.New(&m.tx)
+	m.journal = tally.NewJournal(&m.tx)
 	m.indexes = lists.NewIndexes(&m.tx, m.visits)
 	m.restorer = restore.New(db, &m.tx, m.webhooks)
 	if err := m.load(); err != nil {
@@ -97,7 +99,7 @@ func (m *Machine) load() error {
 		return err
 	}
 	for _, load := range []func(*store.DB) error{
-		m.dedup.Load, m.keys.Load, m.owners.load, m.domains.Load, m.tokens.Load, m.webhooks.Load, m.visits.Load, m.indexes.Load, m.restorer.Load,
+		m.dedup.Load, m.keys.Load, m.owners.load, m.domains.Load, m.tokens.Load, m.webhooks.Load, m.visits.Load, m.journal.Load, m.indexes.Load, m.restorer.Load,
 	} {
 		if err := load(m.db); err != nil {
 			return err

@@ -50,6 +50,8 @@ func Needs(cmd *pb.Command) uint32 {
 		return lists.Since(op.BuildIndex.GetIndex())
 	case *pb.Command_AddVisits:
 		return needs(cmdset.VisitDetails, hasDetails(op.AddVisits))
+	case *pb.Command_RecordVisits, *pb.Command_FoldVisits:
+		return cmdset.VisitJournal
 	case *pb.Command_DeleteVisits:
 		return cmdset.VisitDetails
 	case *pb.Command_DeleteLink:
@@ -180,6 +182,9 @@ func (m *Machine) upgradeTo(version uint32) {
 	}
 	if !m.tx.Uses(cmdset.ExpiryByEntryTime) && version >= cmdset.ExpiryByEntryTime {
 		m.dedup.EstimateReissued(Quarantine)
+	}
+	if !m.tx.Uses(cmdset.VisitJournal) && version >= cmdset.VisitJournal {
+		m.visits.RemoveRing()
 	}
 	m.tx.State.Version = max(m.tx.State.Version, version)
 }

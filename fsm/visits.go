@@ -27,26 +27,33 @@ func (m *Machine) addVisits(op *pb.AddVisits) (*pb.Result, error) {
 	if err := m.visits.AddMisses(op, m.domains.Has); err != nil {
 		return nil, err
 	}
-	links, err := m.readVisited(op.Links)
+	return &pb.Result{}, m.addToLinks(op.Links, true)
+}
+
+// addToLinks adds visits to the rows and indexes of the links that exist. If notify is true, webhooks count them too.
+func (m *Machine) addToLinks(adds []*pb.LinkVisits, notify bool) error {
+	links, err := m.readVisited(adds)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	for i, add := range op.Links {
+	for i, add := range adds {
 		l := links[i]
 		if !l.exists || add.Visits == nil {
 			continue
 		}
-		if err := m.webhooks.CountVisits(l.key, add.Visits); err != nil {
-			return nil, err
+		if notify {
+			if err := m.webhooks.CountVisits(l.key, add.Visits); err != nil {
+				return err
+			}
 		}
 		var before uint64
 		if l.row, before, err = m.visits.AddToRow(l.row, add.Visits); err != nil {
-			return nil, err
+			return err
 		}
 		m.indexes.AddVisits(l.key, l.link, before, add.Visits)
 		m.tx.Batch.Put(store.LinkVisits, []byte(l.key), l.row)
 	}
-	return &pb.Result{}, nil
+	return nil
 }
 
 // readVisited returns the rows for each element of adds. It reads one table after the other, in key order and
@@ -97,7 +104,7 @@ func (m *Machine) deleteVisits(op *pb.DeleteVisits) (*pb.Result, error) {
 	visits, err := tally.Total(row)
 	m.indexes.DeleteVisits(key, link, visits)
 	m.tx.Batch.Delete(store.LinkVisits, []byte(key))
-	return &pb.Result{Key: key, Count: visits}, err
+	return &pb.Result{Key: key, Count: visits + m.journal.Drop(key)}, err
 }
 
 // hasDetails reports whether a command has fields of version 6.
@@ -123,17 +130,14 @@ func VisitsForVersion(op *pb.AddVisits, version uint32) *pb.AddVisits {
 	return op
 }
 
-// Visits returns the visits of a link and the key of the link. It returns the same errors as Find.
+// Visits returns the visits of a link, including those in the journal, and the key of the link. It returns the same
+// errors as Find.
 func (m *Machine) Visits(key string) (at string, row *pb.Visits, err error) {
 	if at, _, err = m.Find(key); err != nil {
 		return at, nil, err
 	}
-	row = &pb.Visits{}
-	value, ok, err := m.db.Get(store.LinkVisits, []byte(at))
-	if err != nil || !ok {
-		return at, row, err
-	}
-	return at, row, proto.Unmarshal(value, row)
+	row, err = tally.OfLink(m.db, at)
+	return at, row, err
 }
 
 // VisitDays and VisitHours are the numbers of periods, up to the current one, whose visits are kept.
@@ -165,7 +169,8 @@ func MostFirst(counts map[string]uint64) []NamedCount { return tally.MostFirst(c
 
 // SumVisits returns the visits of the links in a domain that have a tag; "" means all domains, or all links.
 // The result has the totals, the countries, the last VisitDays days and the last VisitHours hours. Earlier periods
-// may be incomplete. It returns an *IndexError until all links have been added up.
+// may be incomplete. The sum of a tag lacks the visits that are still in the journal. It returns an *IndexError until
+// all links have been added up.
 func (m *Machine) SumVisits(domain, tag string) (sum *pb.Visits, err error) {
 	return lists.SumVisits(m.db, domain, tag)
 }

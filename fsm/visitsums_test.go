@@ -103,13 +103,18 @@ func keepPeriods(periods *[]uint32, counts *[]uint64, first uint32, most int) {
 	*periods, *counts = (*periods)[at:], (*counts)[at:]
 }
 
-// The test runs for several laps of the journal, and beyond the retention. One replica keeps reloading the journal.
+// The test runs for several laps of the ring of version 8, and beyond the retention. One replica keeps reloading its state.
 func TestSumsFollowTheirLinks(t *testing.T) {
-	d, replica, random := newDriver(t), newDriver(t), rand.New(rand.NewPCG(1, 2))
+	t.Run("with the ring", func(t *testing.T) { testSumsFollowTheirLinks(t, 8, 1+ringRows+1) })
+	t.Run("without", func(t *testing.T) { testSumsFollowTheirLinks(t, Version, 1) })
+}
+
+func testSumsFollowTheirLinks(t *testing.T, version uint32, rowsLeft int) {
+	d, replica, random := driverOf(t, version), driverOf(t, version), rand.New(rand.NewPCG(1, 2))
 	tags, keys := []string{"", "a", "ab", "b", "c"}, []string{"link"}
 	key := func() string { return keys[max(0, len(keys)-1-random.IntN(8))] }
 	tag := func() string { return tags[random.IntN(len(tags))] }
-	for step := range 8 * journalRows {
+	for step := range 8 * ringRows {
 		d.now += random.Int64N(24 * 60 * minute)
 		entry := []*pb.Command{visitsOfLinks(visitsAt(d.now, random.Uint64N(100), []string{"", "DE", "JP"}[step%3]), key(), key(), "link")}
 		switch n := random.IntN(30); {
@@ -142,10 +147,10 @@ func TestSumsFollowTheirLinks(t *testing.T) {
 	for _, key := range keys {
 		d.apply(retagged(key))
 	}
-	for range journalRows {
+	for range ringRows {
 		d.ok(visitsOfLinks(visitsAt(d.now, 1, ""), "link"))
 	}
-	equal(t, d.count(store.VisitSums), 1+journalRows+1) // nothing is left of the tags
+	equal(t, d.count(store.VisitSums), rowsLeft) // nothing is left of the tags
 }
 
 // Links keep their days while the clock is wrong, so their sums must keep them too.
@@ -154,8 +159,8 @@ func TestSumsKeepTheirDaysWhileTheClockIsAhead(t *testing.T) {
 	now := d.now
 	d.apply(alias("link"), buildSums(), visitsOfLinks(visitsAt(now, 1, ""), "link"))
 	d.now += 2 * VisitDays * 24 * 60 * minute
-	for range journalRows { // the last one settles the sum
-		d.now += minute
+	for range 3 {
+		d.now += 60 * minute
 		d.ok(visitsOfLinks(visitsAt(d.now, 1, ""), "link"))
 	}
 	d.now = now
@@ -171,7 +176,7 @@ func TestSumsIncludeVisitsBeforeTheUpgrade(t *testing.T) {
 	for i := range 150 {
 		keys = append(keys, fmt.Sprint("link-", i))
 		c := alias(keys[i])
-		for j := range 15 { // more sums than a row of the journal holds
+		for j := range 15 { // more sums than a row of the ring holds
 			c.GetCreateLink().Link.Tags = append(c.GetCreateLink().Link.Tags, fmt.Sprint("tag-", i, "-", j))
 		}
 		create = append(create, c)

@@ -11,6 +11,8 @@ import (
 // about 50 ms at most, see BenchmarkLargestEntries.
 func Work(cmd *pb.Command) int {
 	switch op := cmd.Op.(type) {
+	case *pb.Command_RecordVisits, *pb.Command_FoldVisits:
+		return elementsOf(cmd.GetRecordVisits().GetLinks())/100 + Work(likeAddVisits(cmd))
 	case *pb.Command_CreateLink:
 		return 1 + len(op.CreateLink.GetLink().GetTags())/8
 	case *pb.Command_UpdateLink, *pb.Command_DeleteLink: // assumes 16 tags
@@ -44,7 +46,8 @@ func Work(cmd *pb.Command) int {
 // Work is like the function [Work], but includes the updates of the list indexes and webhooks that the cluster
 // has. Any goroutine may call it.
 func (m *Machine) Work(cmd *pb.Command) int {
-	return Work(cmd) + (m.webhooks.Work(cmd)+m.indexes.Work(cmd))/8
+	like := likeAddVisits(cmd)
+	return Work(cmd) + (m.webhooks.Work(like)+m.indexes.Work(like))/8
 }
 
 // SearchWork is the additional work of searching for a link by its URL, if a hundred other links have the URL

@@ -318,6 +318,9 @@ func (w *world) operation() *pb.Command {
 	if w.model.State.Version >= 5 && w.chance(12, "index") {
 		return cmd(&pb.BuildIndex{Index: uint32(16*w.draw(4, "scope") + w.draw(4, "order"))})
 	}
+	if w.model.State.Version >= 9 && w.chance(10, "journal of visits") {
+		return w.journalCommand()
+	}
 	if w.model.State.Version >= 6 && w.chance(12, "visits in detail") {
 		return w.visitCommand()
 	}

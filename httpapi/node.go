@@ -25,6 +25,7 @@ type node interface {
 	linkChanger
 	unlocker
 	visitSums
+	visitRecorder
 	restoreJobs
 	webhookStore
 	webhookLeader
@@ -79,6 +80,10 @@ type (
 		DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *cluster.Idempotency) (uint64, cluster.Outcome)
 		CountsHours() error
 	}
+	visitRecorder interface {
+		RecordVisits(ctx context.Context, batch *pb.RecordVisits) error
+		KeepVisits(batches []*pb.RecordVisits) error
+	}
 	restoreJobs interface {
 		StartRestore(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.StartedRestore, error)
 		Restores(ctx context.Context, l cluster.Level) ([]cluster.RestoreJob, error)
@@ -114,13 +119,14 @@ func adapt(s Service) node {
 		linkChanger
 		unlocker
 		visitSums
+		visitRecorder
 		restoreJobs
 		webhookStore
 		webhookLeader
 	}{
 		s, part[basics](s, old), tokenRulesIn(s), part[changeAuthenticator](s, old), part[replayMemory](s, old),
 		part[stateReader](s, old), part[domainStore](s, old), part[linkLister](s, old), part[tagCounter](s, old),
-		part[linkChanger](s, old), part[unlocker](s, old), part[visitSums](s, old), part[restoreJobs](s, old),
+		part[linkChanger](s, old), part[unlocker](s, old), part[visitSums](s, old), part[visitRecorder](s, old), part[restoreJobs](s, old),
 		part[webhookStore](s, old), part[webhookLeader](s, old),
 	}
 }

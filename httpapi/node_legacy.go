@@ -22,6 +22,7 @@ var (
 	errNoDomains   = fmt.Errorf("%w: this node has only the default domain", cluster.ErrUpgrade)
 	errNoIndexes   = fmt.Errorf("%w: this node has neither indexes for lists nor versions of links", cluster.ErrUpgrade)
 	errNoVisitSums = fmt.Errorf("%w: this node has only the visits of single links by day", cluster.ErrUpgrade)
+	errNoJournal   = fmt.Errorf("%w: this node has no journal of visits", cluster.ErrUpgrade)
 	errNoWebhooks  = fmt.Errorf("%w: this node has no webhooks", cluster.ErrUpgrade)
 )
 
@@ -135,6 +136,10 @@ func (legacyService) DeleteVisits(context.Context, *pb.DeleteVisits, *cluster.Id
 }
 
 func (legacyService) CountsHours() error { return errNoVisitSums }
+
+func (legacyService) RecordVisits(context.Context, *pb.RecordVisits) error { return errNoJournal }
+
+func (legacyService) KeepVisits([]*pb.RecordVisits) error { return errNoJournal }
 
 // StartRestore completes the restore within its request, so there are never any jobs.
 func (s legacyService) StartRestore(ctx context.Context, r io.Reader, request cluster.RestoreRequest) (cluster.StartedRestore, error) {

@@ -42,8 +42,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // Serve serves the listener until ctx is canceled, then shuts down gracefully and returns nil. During the
 // shutdown it reports not ready, calls HandOver, accepts the connections that wait and then no more, asks each
-// client to close its connection, and waits for running requests for up to the drain timeout. Clients that try
-// another node when a connection is refused or reset see no errors. Stop the node only after Serve has returned,
+// client to close its connection, and waits for running requests for up to the drain timeout. Then it writes the
+// last visits. Clients that try another node when a connection is refused or reset see no errors. Stop the node only after Serve has returned,
 // because running requests need it.
 func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	var open conns.Tracker
@@ -63,6 +63,7 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	tasks.Go(func() { s.visits.Run(background) })
 	tasks.Go(func() { s.webhooks.Run(background) })
+	defer s.visits.Finish(ctx)
 	defer tasks.Wait()
 	defer stop()
 	limited := conns.Limit(listener, s.config.MaxConns, s.metrics.Connections, s.config.Logger)
@@ -90,9 +91,6 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 		s.config.Logger.Warn("requests were cut off at shutdown", "error", err)
 		server.Close()
 	}
-	stop()
-	tasks.Wait()
-	s.visits.Finish(ctx)
 	return nil
 }
 

@@ -111,7 +111,9 @@ func (s *Server) assemble(n node) error {
 		return err
 	}
 	s.metrics.MaxConnections.Set(float64(c.MaxConns))
-	s.visits = visits.NewCounter(n, s.metrics.VisitsLost)
+	s.visits = visits.NewCounter(n, visits.Config{
+		Lost: s.metrics.VisitsLost, Held: s.metrics.VisitsHeld, Unwritten: s.metrics.VisitsUnwritten, Logger: c.Logger,
+	})
 	checker := access.New(n, own, s.metrics, access.Config{Auth: c.Auth, RateLimit: c.RateLimit, HasDomains: hasDomains(c.Service)})
 	streams := stream.NewHub(checker, s.metrics, s.drain)
 

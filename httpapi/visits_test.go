@@ -11,7 +11,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
@@ -75,29 +74,13 @@ func TestVisitsAreText(t *testing.T) {
 	}
 }
 
-// Visits that were certainly not counted are proposed again. Visits that may have been counted are not.
-func TestVisitsWithoutALeader(t *testing.T) {
+// Another implementation of Service has no place for visits that it does not accept at the end.
+func TestVisitsThatCannotBeKept(t *testing.T) {
 	node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}}}
 	s := newServer(t, node)
-	visit := func() { send(t, s, "GET", "/abc", "", firefox).wantStatus(302) }
-	propose := func(err error) {
-		node.Err = err
-		s.visits.Finish(t.Context())
-		node.Err = nil
-	}
-	visit()
-	propose(cluster.ErrNoLeader)
-	visit()
-	propose(nil)
-	if got := node.Visited["abc"].GetVisits(); got != 2 {
-		t.Errorf("%d visits, want 2", got)
-	}
-	visit()
-	propose(fsm.ErrOutcomeUnknown)
-	propose(nil)
-	if got := node.Visited["abc"].GetVisits(); got != 2 {
-		t.Errorf("%d visits, want 2", got)
-	}
+	send(t, s, "GET", "/abc", "", firefox).wantStatus(302)
+	node.Err = cluster.ErrNoLeader
+	s.visits.Finish(t.Context())
 	if got := counterValue(t, s.metrics.VisitsLost); got != 1 {
 		t.Errorf("%v lost, want 1", got)
 	}

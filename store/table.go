@@ -30,9 +30,10 @@ const (
 	VisitSums
 	Webhooks
 	SkippedKeys
+	VisitJournal
 
 	internal  Table = 0 // the applied row, which belongs to the store
-	lastTable       = SkippedKeys
+	lastTable       = VisitJournal
 )
 
 var tableNames = [...]string{
@@ -60,6 +61,7 @@ var tableNames = [...]string{
 	VisitSums:         "visit_sums",
 	Webhooks:          "webhooks",
 	SkippedKeys:       "skipped_keys",
+	VisitJournal:      "visit_journal",
 }
 
 func (t Table) String() string {

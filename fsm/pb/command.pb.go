@@ -413,6 +413,8 @@ type Command struct {
 	//	*Command_VisitLink
 	//	*Command_AddVisits
 	//	*Command_DeleteVisits
+	//	*Command_RecordVisits
+	//	*Command_FoldVisits
 	//	*Command_RaiseVersion
 	//	*Command_SetClock
 	//	*Command_RequireTokens
@@ -694,6 +696,24 @@ func (x *Command) GetDeleteVisits() *DeleteVisits {
 	return nil
 }
 
+func (x *Command) GetRecordVisits() *RecordVisits {
+	if x != nil {
+		if x, ok := x.Op.(*Command_RecordVisits); ok {
+			return x.RecordVisits
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetFoldVisits() *FoldVisits {
+	if x != nil {
+		if x, ok := x.Op.(*Command_FoldVisits); ok {
+			return x.FoldVisits
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetRaiseVersion() *RaiseVersion {
 	if x != nil {
 		if x, ok := x.Op.(*Command_RaiseVersion); ok {
@@ -889,6 +909,14 @@ type Command_DeleteVisits struct {
 	DeleteVisits *DeleteVisits `protobuf:"bytes,100,opt,name=delete_visits,json=deleteVisits,proto3,oneof"`
 }
 
+type Command_RecordVisits struct {
+	RecordVisits *RecordVisits `protobuf:"bytes,101,opt,name=record_visits,json=recordVisits,proto3,oneof"`
+}
+
+type Command_FoldVisits struct {
+	FoldVisits *FoldVisits `protobuf:"bytes,102,opt,name=fold_visits,json=foldVisits,proto3,oneof"`
+}
+
 type Command_RaiseVersion struct {
 	RaiseVersion *RaiseVersion `protobuf:"bytes,50,opt,name=raise_version,json=raiseVersion,proto3,oneof"`
 }
@@ -978,6 +1006,10 @@ func (*Command_VisitLink) isCommand_Op() {}
 func (*Command_AddVisits) isCommand_Op() {}
 
 func (*Command_DeleteVisits) isCommand_Op() {}
+
+func (*Command_RecordVisits) isCommand_Op() {}
+
+func (*Command_FoldVisits) isCommand_Op() {}
 
 func (*Command_RaiseVersion) isCommand_Op() {}
 
@@ -2067,8 +2099,8 @@ func (x *VisitLink) GetPasswordHash() string {
 	return ""
 }
 
-// AddVisits adds the visits that a front end has counted since its last report. Visits of links that no
-// longer exist are ignored.
+// AddVisits adds visits directly to the rows of their links. Visits of links that no longer exist are ignored. From
+// version 9 on, front ends send RecordVisits instead.
 type AddVisits struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Links []*LinkVisits          `protobuf:"bytes,1,rep,name=links,proto3" json:"links,omitempty"`
@@ -4083,7 +4115,7 @@ var File_fsm_pb_command_proto protoreflect.FileDescriptor
 const file_fsm_pb_command_proto_rawDesc = "" +
 	"\n" +
 	"\x14fsm/pb/command.proto\x12\n" +
-	"kgs.fsm.v1\x1a\x11fsm/pb/rows.proto\x1a\x15fsm/pb/webhooks.proto\"\xbc\x01\n" +
+	"kgs.fsm.v1\x1a\x11fsm/pb/rows.proto\x1a\x13fsm/pb/visits.proto\x1a\x15fsm/pb/webhooks.proto\"\xbc\x01\n" +
 	"\x05Entry\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x12\n" +
@@ -4092,7 +4124,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vcheck_index\x18\x05 \x01(\x06R\n" +
 	"checkIndex\x12\x1f\n" +
 	"\vcheck_chain\x18\x06 \x01(\x06R\n" +
-	"checkChain\"\xb5\x11\n" +
+	"checkChain\"\xb1\x12\n" +
 	"\aCommand\x12/\n" +
 	"\arequest\x18\x01 \x01(\v2\x15.kgs.fsm.v1.RequestIDR\arequest\x12<\n" +
 	"\vidempotency\x18\x02 \x01(\v2\x1a.kgs.fsm.v1.IdempotencyKeyR\vidempotency\x12\x14\n" +
@@ -4128,6 +4160,9 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\n" +
 	"add_visits\x18\x1f \x01(\v2\x15.kgs.fsm.v1.AddVisitsH\x00R\taddVisits\x12?\n" +
 	"\rdelete_visits\x18d \x01(\v2\x18.kgs.fsm.v1.DeleteVisitsH\x00R\fdeleteVisits\x12?\n" +
+	"\rrecord_visits\x18e \x01(\v2\x18.kgs.fsm.v1.RecordVisitsH\x00R\frecordVisits\x129\n" +
+	"\vfold_visits\x18f \x01(\v2\x16.kgs.fsm.v1.FoldVisitsH\x00R\n" +
+	"foldVisits\x12?\n" +
 	"\rraise_version\x182 \x01(\v2\x18.kgs.fsm.v1.RaiseVersionH\x00R\fraiseVersion\x123\n" +
 	"\tset_clock\x183 \x01(\v2\x14.kgs.fsm.v1.SetClockH\x00R\bsetClock\x12B\n" +
 	"\x0erequire_tokens\x184 \x01(\v2\x19.kgs.fsm.v1.RequireTokensH\x00R\rrequireTokens\x12<\n" +
@@ -4530,20 +4565,22 @@ var file_fsm_pb_command_proto_goTypes = []any{
 	(*Result)(nil),           // 42: kgs.fsm.v1.Result
 	(*Restored)(nil),         // 43: kgs.fsm.v1.Restored
 	(*RestoredKeyspace)(nil), // 44: kgs.fsm.v1.RestoredKeyspace
-	(*PutWebhook)(nil),       // 45: kgs.fsm.v1.PutWebhook
-	(*DeleteWebhook)(nil),    // 46: kgs.fsm.v1.DeleteWebhook
-	(*RecordDelivery)(nil),   // 47: kgs.fsm.v1.RecordDelivery
-	(*SweepWebhook)(nil),     // 48: kgs.fsm.v1.SweepWebhook
-	(*Keyspace)(nil),         // 49: kgs.fsm.v1.Keyspace
-	(*Node)(nil),             // 50: kgs.fsm.v1.Node
-	(*Link)(nil),             // 51: kgs.fsm.v1.Link
-	(*Rule)(nil),             // 52: kgs.fsm.v1.Rule
-	(*Visits)(nil),           // 53: kgs.fsm.v1.Visits
-	(*BackupHeader)(nil),     // 54: kgs.fsm.v1.BackupHeader
-	(Role)(0),                // 55: kgs.fsm.v1.Role
-	(*Token)(nil),            // 56: kgs.fsm.v1.Token
-	(*Domain)(nil),           // 57: kgs.fsm.v1.Domain
-	(*Webhook)(nil),          // 58: kgs.fsm.v1.Webhook
+	(*RecordVisits)(nil),     // 45: kgs.fsm.v1.RecordVisits
+	(*FoldVisits)(nil),       // 46: kgs.fsm.v1.FoldVisits
+	(*PutWebhook)(nil),       // 47: kgs.fsm.v1.PutWebhook
+	(*DeleteWebhook)(nil),    // 48: kgs.fsm.v1.DeleteWebhook
+	(*RecordDelivery)(nil),   // 49: kgs.fsm.v1.RecordDelivery
+	(*SweepWebhook)(nil),     // 50: kgs.fsm.v1.SweepWebhook
+	(*Keyspace)(nil),         // 51: kgs.fsm.v1.Keyspace
+	(*Node)(nil),             // 52: kgs.fsm.v1.Node
+	(*Link)(nil),             // 53: kgs.fsm.v1.Link
+	(*Rule)(nil),             // 54: kgs.fsm.v1.Rule
+	(*Visits)(nil),           // 55: kgs.fsm.v1.Visits
+	(*BackupHeader)(nil),     // 56: kgs.fsm.v1.BackupHeader
+	(Role)(0),                // 57: kgs.fsm.v1.Role
+	(*Token)(nil),            // 58: kgs.fsm.v1.Token
+	(*Domain)(nil),           // 59: kgs.fsm.v1.Domain
+	(*Webhook)(nil),          // 60: kgs.fsm.v1.Webhook
 }
 var file_fsm_pb_command_proto_depIdxs = []int32{
 	3,  // 0: kgs.fsm.v1.Entry.commands:type_name -> kgs.fsm.v1.Command
@@ -4572,53 +4609,55 @@ var file_fsm_pb_command_proto_depIdxs = []int32{
 	17, // 23: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
 	18, // 24: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
 	19, // 25: kgs.fsm.v1.Command.delete_visits:type_name -> kgs.fsm.v1.DeleteVisits
-	36, // 26: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
-	38, // 27: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
-	37, // 28: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
-	9,  // 29: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
-	23, // 30: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
-	24, // 31: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
-	22, // 32: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
-	45, // 33: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
-	46, // 34: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
-	47, // 35: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
-	48, // 36: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
-	49, // 37: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	50, // 38: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
-	41, // 39: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
-	15, // 40: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
-	51, // 41: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
-	52, // 42: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
-	20, // 43: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
-	20, // 44: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
-	53, // 45: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
-	54, // 46: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
-	31, // 47: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
-	1,  // 48: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	29, // 49: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
-	26, // 50: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
-	5,  // 51: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
-	43, // 52: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
-	1,  // 53: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	31, // 54: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
-	55, // 55: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
-	50, // 56: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
-	31, // 57: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
-	49, // 58: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	0,  // 59: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
-	51, // 60: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
-	41, // 61: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
-	43, // 62: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
-	56, // 63: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
-	57, // 64: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
-	49, // 65: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	58, // 66: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
-	44, // 67: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
-	68, // [68:68] is the sub-list for method output_type
-	68, // [68:68] is the sub-list for method input_type
-	68, // [68:68] is the sub-list for extension type_name
-	68, // [68:68] is the sub-list for extension extendee
-	0,  // [0:68] is the sub-list for field type_name
+	45, // 26: kgs.fsm.v1.Command.record_visits:type_name -> kgs.fsm.v1.RecordVisits
+	46, // 27: kgs.fsm.v1.Command.fold_visits:type_name -> kgs.fsm.v1.FoldVisits
+	36, // 28: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
+	38, // 29: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
+	37, // 30: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
+	9,  // 31: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
+	23, // 32: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
+	24, // 33: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
+	22, // 34: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
+	47, // 35: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
+	48, // 36: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
+	49, // 37: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
+	50, // 38: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
+	51, // 39: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	52, // 40: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
+	41, // 41: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
+	15, // 42: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
+	53, // 43: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
+	54, // 44: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
+	20, // 45: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
+	20, // 46: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
+	55, // 47: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
+	56, // 48: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
+	31, // 49: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
+	1,  // 50: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	29, // 51: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
+	26, // 52: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
+	5,  // 53: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
+	43, // 54: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
+	1,  // 55: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	31, // 56: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
+	57, // 57: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
+	52, // 58: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
+	31, // 59: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
+	51, // 60: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	0,  // 61: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
+	53, // 62: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
+	41, // 63: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
+	43, // 64: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
+	58, // 65: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
+	59, // 66: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
+	51, // 67: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	60, // 68: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
+	44, // 69: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
+	70, // [70:70] is the sub-list for method output_type
+	70, // [70:70] is the sub-list for method input_type
+	70, // [70:70] is the sub-list for extension type_name
+	70, // [70:70] is the sub-list for extension extendee
+	0,  // [0:70] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_command_proto_init() }
@@ -4627,6 +4666,7 @@ func file_fsm_pb_command_proto_init() {
 		return
 	}
 	file_fsm_pb_rows_proto_init()
+	file_fsm_pb_visits_proto_init()
 	file_fsm_pb_webhooks_proto_init()
 	file_fsm_pb_command_proto_msgTypes[1].OneofWrappers = []any{
 		(*Command_InitCluster)(nil),
@@ -4652,6 +4692,8 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_VisitLink)(nil),
 		(*Command_AddVisits)(nil),
 		(*Command_DeleteVisits)(nil),
+		(*Command_RecordVisits)(nil),
+		(*Command_FoldVisits)(nil),
 		(*Command_RaiseVersion)(nil),
 		(*Command_SetClock)(nil),
 		(*Command_RequireTokens)(nil),

@@ -30,6 +30,9 @@ func Diff(got, want *Model) error {
 	if err := diffRows("visits of link", got.Visits, want.Visits); err != nil {
 		return err
 	}
+	if err := diffJournal(got, want); err != nil {
+		return err
+	}
 	if err := diffRows("domain", got.Domains, want.Domains); err != nil {
 		return err
 	}

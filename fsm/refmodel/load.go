@@ -34,7 +34,7 @@ type State interface {
 func Load(rows State) (*Model, error) {
 	l := loader{Model: New(), rows: rows}
 	l.Model.index, l.Model.term = rows.Applied().Index, rows.Applied().Term
-	for _, part := range []func() error{l.state, l.spaces, l.used, l.unused, l.skipped, l.quarantine, l.links, l.domains, l.tags, l.urls, l.expiries, l.visits, l.lists, l.owners, l.nodes, l.tokens, l.sessions, l.records, l.staged} {
+	for _, part := range []func() error{l.state, l.spaces, l.used, l.unused, l.skipped, l.quarantine, l.links, l.domains, l.tags, l.urls, l.expiries, l.visits, l.visitJournal, l.lists, l.owners, l.nodes, l.tokens, l.sessions, l.records, l.staged} {
 		if err := part(); err != nil {
 			return nil, err
 		}
@@ -75,6 +75,8 @@ func (l *loader) state() error {
 			return proto.Unmarshal(value, l.State)
 		case "restores":
 			return l.jobs(value)
+		case "visit sources":
+			return l.visitSources(value)
 		case "staged":
 			l.Staged = &Staged{Row: &pb.Staged{}}
 			return proto.Unmarshal(value, l.Staged.Row)

@@ -33,6 +33,9 @@ type Model struct {
 	Staged   *Staged          // nil if nothing is staged
 	Jobs     []*pb.RestoreJob // newest first
 
+	journal []journalRow // of visits, oldest first
+	batches []batchID    // latest first
+
 	expiring []expiry // of Records, ordered by time
 	swept    int64    // the minute of the last sweep of sessions
 
@@ -145,6 +148,10 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 		r = m.visitLink(op.VisitLink.Key, op.VisitLink.PasswordHash)
 	case *pb.Command_DeleteVisits:
 		r = m.deleteVisits(op.DeleteVisits)
+	case *pb.Command_RecordVisits:
+		r = m.recordVisits(op.RecordVisits)
+	case *pb.Command_FoldVisits:
+		r = m.foldVisits(op.FoldVisits)
 	case *pb.Command_AddVisits:
 		r = m.addVisits(op.AddVisits)
 	case *pb.Command_DeleteLink:

@@ -51,7 +51,7 @@ func (m *Model) sweepStaged() {
 // backup is the contents of a backup file.
 type backup struct {
 	header *pb.BackupHeader
-	*Model // only Spaces, Links, Visits and Domains are set
+	*Model // only Spaces, Links, Visits, Domains and the journal are set
 }
 
 // readBackup reads a file in the format that package backup describes, or returns nil if it is damaged. It
@@ -86,7 +86,7 @@ func readBackup(file []byte) *backup {
 	}
 	b.State.Links = b.header.Links
 	l := loader{b.Model, tables}
-	if l.spaces() != nil || l.used() != nil || l.links() != nil || l.visits() != nil || l.domains() != nil {
+	if l.spaces() != nil || l.used() != nil || l.links() != nil || l.visits() != nil || l.visitJournal() != nil || l.domains() != nil {
 		return nil
 	}
 	return b
@@ -212,6 +212,7 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 	told.Links, told.LinksLost = b.header.Links, lost
 	m.restored = func() {
 		m.Spaces, m.Links, m.Visits, m.State.Links = next, links, b.Visits, b.header.Links
+		m.restoreJournal(b)
 		m.Domains, m.State.DomainLinks = m.mergeDomains(b), b.header.DomainLinks
 		if m.State.Version < 3 {
 			m.State.Clock = max(m.State.Clock, b.header.Clock)

@@ -83,7 +83,7 @@ func (m *Model) deleteVisits(op *pb.DeleteVisits) *pb.Result {
 	case op.As != "" && link.Owner != "" && link.Owner != op.As:
 		return code(pb.Code_NOT_OWNER)
 	}
-	visits := m.Visits[key].GetVisits()
+	visits := m.Visits[key].GetVisits() + m.dropUnfolded(key)
 	delete(m.Visits, key)
 	return &pb.Result{Key: key, Count: visits}
 }

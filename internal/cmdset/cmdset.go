@@ -88,7 +88,9 @@ const (
 )
 
 // The changes of version 9.
-const ()
+const (
+	VisitJournal = 9 // RecordVisits, FoldVisits; sums of visits have no ring
+)
 
 // Of returns the version that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }

@@ -72,6 +72,7 @@ func (n *nemesis) stop(name string, p *process) bool {
 		n.w.note("%s: %s said: %v", name, p.member.id, err)
 	}
 	ended := n.w.end(p, keepUnsynced)
+	p.stopped.Store(ended)
 	n.struck = n.struck || ended
 	time.Sleep(n.between(10*time.Millisecond, time.Second))
 	n.w.start(p.member)

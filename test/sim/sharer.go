@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
@@ -31,11 +32,12 @@ type sharedLinks struct {
 // sharedLink is one of them, as it was acknowledged. Guarded by sharedLinks.mu.
 type sharedLink struct {
 	key, url  string
-	maxVisits int       // 0: any number
-	expires   time.Time // zero: never
-	version   int       // goes on with each change, before it and after it
-	visits    int       // that were redirected
-	asked     int       // the same and those of unknown outcome, or under way
+	maxVisits int              // 0: any number
+	expires   time.Time        // zero: never
+	version   int              // goes on with each change, before it and after it
+	visits    int              // that were redirected
+	asked     int              // the same and those of unknown outcome, or under way
+	served    map[*process]int // the visits of each process, since the cluster has a journal of visits
 }
 
 // clockSlack is how far the cluster's clock may be from the time of day.
@@ -65,8 +67,10 @@ func (s *sharer) run(stop <-chan struct{}) {
 			s.list(p)
 		case n < 13:
 			s.look(p, link)
+		case n == 13 && link.maxVisits == 0 && s.random.IntN(2) == 0:
+			s.spread(p, link)
 		default:
-			s.visit(p, link)
+			s.visit(p, link, nil)
 		}
 	}
 }
@@ -95,7 +99,7 @@ type shared struct {
 
 func (s *sharer) share(p *process) {
 	s.number++
-	link := &sharedLink{url: fmt.Sprintf("https://shared.example/%d/%d", s.id, s.number)}
+	link := &sharedLink{url: fmt.Sprintf("https://shared.example/%d/%d", s.id, s.number), served: map[*process]int{}}
 	limits := wire.Object("tags", []string{tag})
 	if s.random.IntN(3) > 0 {
 		link.maxVisits = 1 + s.random.IntN(12)
@@ -158,14 +162,26 @@ func (l *sharedLink) isBuried(now time.Time) bool {
 	return !l.expires.IsZero() && now.Sub(l.expires) > 30*24*time.Hour-clockSlack
 }
 
+// spread follows a link from so many sites that the visits go through the journal.
+func (s *sharer) spread(p *process, link *sharedLink) {
+	for site := range 100 {
+		if !s.visit(p, link, map[string]string{"Referer": fmt.Sprintf("https://%d.example/", site), "User-Agent": browser}) {
+			return
+		}
+	}
+}
+
+const browser = "Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0"
+
 // visit follows a link. The log counts visits that are limited, each once.
-func (s *sharer) visit(p *process, link *sharedLink) {
+func (s *sharer) visit(p *process, link *sharedLink, header map[string]string) (redirected bool) {
+	journal := p.node.Machine().Version() >= cmdset.VisitJournal
 	s.links.mu.Lock()
 	before, version := s.w.today(), link.version
 	settled := s.w.now()-time.Duration(s.w.aged.Load()) > 2*ageEach // the nodes have compared their clocks
 	link.asked++
 	s.links.mu.Unlock()
-	a := s.w.send(p, wire.Request{Method: http.MethodGet, Path: "/" + link.key, Timeout: patience})
+	a := s.w.send(p, wire.Request{Method: http.MethodGet, Path: "/" + link.key, Header: header, Timeout: patience})
 	s.w.counts.checked("limits", 1)
 	s.links.mu.Lock()
 	defer s.links.mu.Unlock()
@@ -173,7 +189,7 @@ func (s *sharer) visit(p *process, link *sharedLink) {
 	known := version%2 == 0 && link.version == version && !link.expires.IsZero()
 	switch {
 	case !a.Heard && !a.Refused || code == "outcome_unknown":
-		return
+		return false
 	case a.Status == http.StatusFound:
 		if to := a.Header.Get("Location"); to != link.url {
 			s.w.violate("limits", "%s redirects to %s, not to %s", link.key, to, link.url)
@@ -184,7 +200,10 @@ func (s *sharer) visit(p *process, link *sharedLink) {
 		if known && settled && before.Sub(link.expires) > clockSlack {
 			s.w.violate("limits", "%s redirects from %s at %s, and expired at %s", p.name, link.key, before, link.expires)
 		}
-		return
+		if journal {
+			link.served[p]++
+		}
+		return true
 	}
 	link.asked--
 	now := s.w.today()
@@ -197,6 +216,7 @@ func (s *sharer) visit(p *process, link *sharedLink) {
 	case code == "link_not_found" && version%2 == 0 && link.version == version && !link.isBuried(now):
 		s.w.violate("limits", "%s is not found by %s at %s, and expires at %s", link.key, p.name, now, link.expires)
 	}
+	return false
 }
 
 // list sees that all shared links that were acknowledged are in the list, as they are.
@@ -253,14 +273,33 @@ func (s *sharer) look(p *process, link *sharedLink) {
 	s.w.send(p, wire.Request{Method: http.MethodGet, Path: path, Timeout: patience})
 }
 
-// judge sees that no visit was counted twice, and how many links there are in the end.
+// owed returns the visits that must be counted: those of processes that still run, or that stopped gracefully and
+// whose disk is still in use.
+func (l *sharedLink) owed(alive []*process) (visits int) {
+	for by, served := range l.served {
+		if slices.ContainsFunc(alive, func(p *process) bool { return p == by || by.stopped.Load() && p.name == by.name }) {
+			visits += served
+		}
+	}
+	return visits
+}
+
+// judge sees that no visit was counted twice, and that only crashes have lost any (P12).
 func (l *sharedLinks) judge(w *world) {
-	for _, p := range w.alive() {
+	alive := w.alive()
+	for _, p := range alive {
 		for _, link := range l.all {
 			var stats struct{ Visits int }
-			a := w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/links/" + link.key + "/stats", Timeout: patience})
-			if a.Status == http.StatusOK && a.Decode(&stats) == nil && stats.Visits > link.asked {
-				w.violate("visits", "%s counts %d visits of %s, and there were at most %d", p.name, stats.Visits, link.key, link.asked)
+			var read bool
+			owed := link.owed(alive)
+			await(levelWithin, func() bool {
+				a := w.send(p, wire.Request{Method: http.MethodGet, Path: "/v1/links/" + link.key + "/stats", Timeout: patience})
+				read = a.Status == http.StatusOK && a.Decode(&stats) == nil
+				return !read || stats.Visits >= owed
+			})
+			if read && (stats.Visits < owed || stats.Visits > link.asked) {
+				w.violate("visits", "%s counts %d visits of %s, and there were %d to %d", p.name, stats.Visits, link.key, owed, link.asked)
+				return
 			}
 			w.counts.checked("visits", stats.Visits)
 		}

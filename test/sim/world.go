@@ -113,6 +113,7 @@ type process struct {
 
 	started  time.Time
 	draining atomic.Bool  // it is being stopped: clients go elsewhere
+	stopped  atomic.Bool  // it has ended gracefully
 	running  atomic.Int64 // requests under way
 	reading  gate         // raft, from its log
 	applying gate

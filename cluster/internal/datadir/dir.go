@@ -74,6 +74,9 @@ func (d *Dir) Path(name ...string) string {
 	return filepath.Join(d.cfg.Path, filepath.Join(name...))
 }
 
+// Files returns the file system in which the results of Path are valid.
+func (d *Dir) Files() vfs.FS { return d.cfg.Files }
+
 func (d *Dir) onOSDisk() bool { return d.cfg.OpenLog == nil }
 
 // Attach tells the log's guard that raft runs. voteName is what raft stores as a vote for this node.

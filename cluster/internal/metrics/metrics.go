@@ -21,6 +21,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/reads"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // Sources are the parts of a node that the metrics read.
@@ -39,6 +40,7 @@ type Sources struct {
 
 	Divergence prometheus.Collector
 
+	Now               func() time.Time
 	Ready             func() bool
 	ClusterClockAhead func() time.Duration
 	Keyspaces         func() []Keyspace
@@ -107,6 +109,21 @@ func (s Sources) gauges() []prometheus.Collector {
 		}
 		return float64(state.Links)
 	})
+	journal := func(value func(*pb.VisitJournal) float64) func() float64 {
+		return func() float64 {
+			head, err := s.Dir.Machine.VisitJournal()
+			if err != nil {
+				return -1
+			}
+			return value(head)
+		}
+	}
+	gauge("visit_journal_visits", "Visits in the journal. Lists, tags and webhooks do not have them yet.",
+		journal(func(j *pb.VisitJournal) float64 { return float64(j.Visits) }))
+	gauge("visit_journal_bytes", "Size of the journal of visits. At 128 MiB, redirects wait for it.",
+		journal(func(j *pb.VisitJournal) float64 { return float64(j.Bytes) }))
+	gauge("visit_journal_lag_seconds", "Age of the oldest visits in the journal.",
+		journal(func(j *pb.VisitJournal) float64 { return fsm.VisitLag(j, s.Now()).Seconds() }))
 	return all
 }
 

@@ -1,7 +1,7 @@
 // Package upkeep runs the leader's background work that is too large for one log entry. It has no state: the state
 // machine records how far each job has come, so the next leader continues it.
 //
-// Each task proposes one small command at a time, and leaves half of the time to other writes.
+// Each task proposes one small command at a time, and normally leaves half of the time or more to other writes.
 package upkeep
 
 import (

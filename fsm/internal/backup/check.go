@@ -26,6 +26,7 @@ type checker struct {
 	spaces  []*checkedSpace
 	links   uint64
 	domains domainCheck
+	journal tally.JournalCheck
 	owners  map[string]uint64 // number of links by owner
 	expire  uint64            // sum of the link_expiry keys that the links need, minus the keys found
 }
@@ -57,6 +58,10 @@ func (c *checker) row(t store.Table, key, value []byte) error {
 		c.expire -= rowSum(key)
 	case store.LinkVisits:
 		err = tally.Check(value, c.header.Version)
+	case store.VisitJournal:
+		if err = c.journal.Row(key, value); c.header.Version < cmdset.VisitJournal {
+			err = fmt.Errorf("no table of version %d", c.header.Version)
+		}
 	default:
 		if !schema.FateOf(t).InBackup() {
 			err = fmt.Errorf("no table of a backup")
@@ -174,6 +179,9 @@ func (c *checker) end() error {
 	}
 	if err := c.domains.end(c.header); err != nil {
 		return err
+	}
+	if err := c.journal.End(); err != nil {
+		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	if c.expire != 0 {
 		return fmt.Errorf("%w: %s is not as its links say", ErrInvalid, store.LinkExpiry)

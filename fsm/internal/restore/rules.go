@@ -7,6 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/tally"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
@@ -42,6 +43,7 @@ var ownRules = map[store.Table]rule{
 	store.UnusedKeys:        {finish: (*edit).finishSpared},
 	store.SkippedKeys:       {finish: (*edit).finishSpared},
 	store.Links:             {fill: (*filler).copyBackup, follow: (*edit).followLink},
+	store.VisitJournal:      {fill: (*filler).copyBackup, finish: (*edit).finishJournal},
 	store.Owners:            {fill: (*filler).fillOwners},
 	store.Domains:           {fill: (*filler).fillDomains, finish: (*edit).finishDomains},
 	store.Nodes:             {finish: (*edit).finishNodes},
@@ -88,9 +90,13 @@ func (e *edit) finishNodes(t store.Table) {
 	e.copyCurrent(t)
 }
 
-// finishMeta writes the jobs and the state of the cluster. The row of the staged backup is dropped.
+// finishJournal keeps the backup's visits away from webhooks.
+func (e *edit) finishJournal(store.Table) { e.note(tally.MarkRestored(e.rows)) }
+
+// finishMeta writes the jobs, the sources of visits and the state of the cluster. The row of the staged backup is dropped.
 func (e *edit) finishMeta(t store.Table) {
 	e.followRow(t, jobsKey)
+	e.followRow(t, tally.SourcesKey)
 	state, h := proto.CloneOf(e.now.state), e.backup.Header
 	if !e.now.uses(cmdset.ClockCorrection) {
 		state.Clock = max(state.Clock, h.Clock)

@@ -6,6 +6,7 @@
 //	meta                "state"                                          pb.ClusterState
 //	meta                "staged"                                         pb.Staged
 //	meta                "restores"                                       pb.RestoreJobs
+//	meta                "visit sources"                                  pb.VisitSources
 //	staging             part (8 bytes)                                   a part of a backup
 //	keyspaces           id (4)                                           pb.Keyspace
 //	unused_keys         id, first position (8)                           end of the run (8)
@@ -18,9 +19,12 @@
 //	link_expiry         time (8), key                                    -
 //	link_visits         key                                              pb.Visits
 //	link_visits         0, domain                                        pb.Visits to unknown keys
-//	visit_sums          0                                                oldest slot of the journal (1)
-//	visit_sums          1, slot (1)                                      changes of sums
+//	visit_sums          0                                                oldest slot of the ring (1), before version 9
+//	visit_sums          1, slot (1)                                      changes of sums, before version 9
 //	visit_sums          2, length, tag, domain                           a tally
+//	visit_journal       0                                                pb.VisitJournal
+//	visit_journal       1, domain                                        a tally
+//	visit_journal       2, shard (1), number (8)                         pb.JournalRow
 //	link_lists          0, index (1)                                     pb.IndexBuild
 //	link_lists          index, [length, owner or tag], [rank (8)], key   -
 //	link_lists          index, tag                                       number of links (varint)

@@ -29,15 +29,16 @@ var fates = map[store.Table]Fate{
 	store.SkippedKeys: Derived, // the same
 	store.Quarantine:  Dropped, // returned keys are burned
 
-	store.Links:      Merged, // a link that only the cluster has leaves a tombstone
-	store.LinkTags:   Replaced,
-	store.LinkURLs:   Replaced,
-	store.LinkExpiry: Replaced,
-	store.LinkVisits: Replaced,
-	store.Owners:     Derived, // counted from the links
-	store.Domains:    Merged,  // a domain that only the cluster has stays, without links
-	store.LinkLists:  Dropped, // the next list that needs an index builds it again
-	store.VisitSums:  Dropped, // the same
+	store.Links:        Merged, // a link that only the cluster has leaves a tombstone
+	store.LinkTags:     Replaced,
+	store.LinkURLs:     Replaced,
+	store.LinkExpiry:   Replaced,
+	store.LinkVisits:   Replaced,
+	store.VisitJournal: Merged,  // its rows are marked as restored
+	store.Owners:       Derived, // counted from the links
+	store.Domains:      Merged,  // a domain that only the cluster has stays, without links
+	store.LinkLists:    Dropped, // the next list that needs an index builds it again
+	store.VisitSums:    Dropped, // the same
 
 	store.Nodes:             Derived,   // those of the cluster; unknown nodes that the backup bars are barred
 	store.Tokens:            Kept,      // so a revoked token stays revoked
@@ -46,7 +47,7 @@ var fates = map[store.Table]Fate{
 	store.Requests:          Kept,
 	store.Idempotency:       Derived, // those of the cluster, except for changes that the restore undoes
 	store.IdempotencyExpiry: Derived, // the same
-	store.Meta:              Derived, // identity, secret, clock and jobs of the cluster; the larger of the next ids
+	store.Meta:              Derived, // identity, secret, clock, jobs and sources of visits of the cluster; the larger of the next ids
 	store.Staging:           Dropped,
 }
 

@@ -1,7 +1,7 @@
 // Package tally counts visits. It keeps the table link_visits, with a row for each link and for the unknown keys of each
-// domain, and the table visit_sums, with their sums by tag and domain.
+// domain, and the table visit_sums, with their sums by tag and domain. Visits reach both through the [Journal].
 //
-// All rows are bounded: they keep the latest days and hours, and the most frequent referrers, browsers and systems.
+// These rows are bounded: they keep the latest days and hours, and the most frequent referrers, browsers and systems.
 package tally
 
 import (
@@ -21,8 +21,11 @@ import (
 // Ledger writes the tables link_visits and visit_sums. It belongs to the applying goroutine.
 type Ledger struct {
 	tx      *txn.Txn
-	journal sumJournal
+	changes map[string][]byte // of the current entry: encoded tallies by the key of their sum
+	work    int               // see Work
+	ring    ring
 	row     visitRow // scratch
+	scratch *pb.Visits
 }
 
 // New returns a Ledger that has yet to be loaded.

@@ -10,7 +10,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// EachSum visits the sums of tags in a domain; "" means all links, or all domains. It reads the journal once.
+// EachSum visits the sums of tags in a domain; "" means all links, or all domains. Only the sum of all links
+// includes the visits in the journal, which does not know tags.
 func EachSum(r *store.Reader, domain string, tags []string, visit func(tag string, sum *pb.Visits) error) error {
 	pending, err := pendingByTag(r, domain, tags)
 	if err != nil {
@@ -19,6 +20,9 @@ func EachSum(r *store.Reader, domain string, tags []string, visit func(tag strin
 	for _, tag := range tags {
 		sum := &pb.Visits{}
 		err := eachDomain(r, store.VisitSums, appendSumKey(nil, tag, ""), domain, func(row []byte) error { return addEncoded(sum, row) })
+		if tag == "" {
+			err = cmp.Or(err, addUnfolded(sum, r, domain))
+		}
 		if err = cmp.Or(err, addEncoded(sum, pending[tag])); err != nil {
 			return err
 		}
@@ -31,17 +35,18 @@ func EachSum(r *store.Reader, domain string, tags []string, visit func(tag strin
 	return nil
 }
 
+// pendingByTag returns the changes in the ring.
 func pendingByTag(r *store.Reader, domain string, tags []string) (map[string][]byte, error) {
 	pending := make(map[string][]byte, len(tags))
 	for _, tag := range tags {
 		pending[tag] = nil
 	}
-	journal, err := readJournal(r, func(key []byte) bool {
+	ring, err := readRing(r, func(key []byte) bool {
 		tag, n := protowire.ConsumeBytes(key[1:])
 		_, wanted := pending[string(tag)]
 		return wanted && n > 0 && (domain == "" || domain == string(key[1+n:]))
 	})
-	for key, tallies := range journal.pending {
+	for key, tallies := range ring.pending {
 		tag, _ := protowire.ConsumeString([]byte(key[1:]))
 		pending[tag] = append(pending[tag], tallies...)
 	}

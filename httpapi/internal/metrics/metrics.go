@@ -25,7 +25,10 @@ type Set struct {
 
 	Problems *prometheus.CounterVec // by a kind's code
 
-	LimitedRequests, LimitedMisses, LimitedStreams, LimitedGuesses, VisitsLost prometheus.Counter
+	LimitedRequests, LimitedMisses, LimitedStreams, LimitedGuesses prometheus.Counter
+
+	VisitsLost, VisitsHeld prometheus.Counter
+	VisitsUnwritten        prometheus.Gauge
 }
 
 // New registers the metrics.
@@ -62,13 +65,19 @@ func New(registry *prometheus.Registry, version string) (*Set, error) {
 	m.LimitedRequests, m.LimitedMisses, m.LimitedStreams = limited.WithLabelValues("requests"), limited.WithLabelValues("misses"), limited.WithLabelValues("streams")
 	m.LimitedGuesses = limited.WithLabelValues("guesses")
 	m.VisitsLost = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "kgs_visits_lost_total", Help: "Visits that were not counted, because too many links were visited at once or the leader did not answer.",
+		Name: "kgs_visits_lost_total", Help: "Visits that were not counted, because the log took no writes and this node had no room to keep them.",
+	})
+	m.VisitsHeld = prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "kgs_visits_held_total", Help: "Redirects that waited, for up to a second, because the journal of visits was full.",
+	})
+	m.VisitsUnwritten = prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "kgs_visits_unwritten", Help: "Visits that were only in this node's memory after its last attempt to write them. A crash loses them.",
 	})
 	build := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "kgs_build_info", Help: "Always 1.", ConstLabels: prometheus.Labels{"version": version},
 	})
 	build.Set(1)
-	for _, collector := range []prometheus.Collector{m.requests, m.latency, m.Running, m.Watchers, m.Connections, m.MaxConnections, m.Problems, limited, m.VisitsLost, build} {
+	for _, collector := range []prometheus.Collector{m.requests, m.latency, m.Running, m.Watchers, m.Connections, m.MaxConnections, m.Problems, limited, m.VisitsLost, m.VisitsHeld, m.VisitsUnwritten, build} {
 		if err := registry.Register(collector); err != nil {
 			return nil, fmt.Errorf("metrics: %w", err)
 		}

@@ -121,6 +121,6 @@ func isClick(header http.Header) bool {
 
 // IsUninvited reports whether a request comes from a prefetching browser, or from a bot that follows links on
 // its own. Such a request must not use up a visit.
-func (v *Counter) IsUninvited(r *http.Request) bool {
-	return r.Method == http.MethodGet && (IsPrefetch(r.Header) || !isClick(r.Header) && v.agents.of(r.UserAgent(), true).uninvited)
+func (c *Counter) IsUninvited(r *http.Request) bool {
+	return r.Method == http.MethodGet && (IsPrefetch(r.Header) || !isClick(r.Header) && c.agents.of(r.UserAgent(), true).uninvited)
 }

@@ -1,85 +1,112 @@
 package visits
 
 import (
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// visitor is what is counted about a person.
+// visitor is what the visits of a group have in common.
 type visitor struct {
-	referrer, browser, system string
+	quarter                   uint32
 	country                   fsm.Country
+	bot                       bool
+	referrer, browser, system string
 }
 
-// linkVisits are the pending visits of a link. There may be many, so the common cases take few bytes, and have
-// no maps for the garbage collector to scan.
-type linkVisits struct {
-	hour         uint32 // hours since 1970
-	visits, bots uint32 // in that hour
-	alike        uint32 // visits by people who are equal to first
-	last         int64  // Unix milliseconds
-	first        *visitor
-	more         *pb.Visits
+func (v visitor) newGroup() *pb.VisitGroup {
+	return &pb.VisitGroup{Quarter: v.quarter, Bot: v.bot, Country: uint32(v.country), Referrer: v.referrer, Browser: v.browser, System: v.system}
 }
 
-func (l *linkVisits) add(bot bool, who visitor, now time.Time) {
-	hour := uint32(now.Unix() / (60 * 60))
-	if l.hour != hour && l.visits > 0 {
-		*l = linkVisits{more: l.sum()}
-	}
-	l.hour, l.last = hour, now.UnixMilli()
-	l.visits++
-	switch {
-	case bot:
-		l.bots++
-	case l.first == nil:
-		l.first, l.alike = new(who), 1
-	case *l.first == who:
-		l.alike++
-	default:
-		who.addTo(l.others(), 1)
-	}
+func visitorOf(g *pb.VisitGroup) visitor {
+	return visitor{g.Quarter, fsm.Country(g.Country), g.Bot, g.Referrer, g.Browser, g.System}
 }
 
-// others returns the visits of other hours, and the other visitors.
-func (l *linkVisits) others() *pb.Visits {
-	if l.more == nil {
-		l.more = &pb.Visits{}
-	}
-	return l.more
+func (v visitor) textSize() int { return len(v.referrer) + len(v.browser) + len(v.system) }
+
+// The memory of a group and of one of its elements, in bytes, without their strings.
+const groupMemory, elementMemory = 320, 90
+
+// shard holds the visits since the last write, in the form in which the log takes them.
+type shard struct {
+	mu       sync.Mutex
+	groups   map[visitor]*pb.VisitGroup
+	elements map[element]int32 // the index in its group
+	memory   int64
+	visits   uint64
 }
 
-// sum returns all visits. l must not be used afterwards.
-func (l *linkVisits) sum() *pb.Visits {
-	if l.visits == 0 {
-		return l.others()
-	}
-	sum := &pb.Visits{
-		Visits: uint64(l.visits), Bots: uint64(l.bots), Last: l.last,
-		Days: []uint32{l.hour / 24}, Counts: []uint64{uint64(l.visits)},
-		Hours: []uint32{l.hour}, HourCounts: []uint64{uint64(l.visits)},
-	}
-	if l.more != nil {
-		fsm.MergeVisits(l.more, sum)
-		sum = l.more
-	}
-	if l.first != nil {
-		l.first.addTo(sum, uint64(l.alike))
-	}
-	return sum
+type element struct {
+	group *pb.VisitGroup
+	key   string
 }
 
-func (v visitor) addTo(sum *pb.Visits, visits uint64) {
-	countName(&sum.Referrers, v.referrer, visits)
-	countName(&sum.Browsers, v.browser, visits)
-	countName(&sum.Systems, v.system, visits)
-	fsm.AddCountry(sum, v.country, visits)
+// add counts a visit, and returns how much memory that took. Unless mayGrow is true, it refuses a visit that needs any.
+// It copies the key and the referrer: they are parts of a request, which would stay in memory.
+func (s *shard) add(key string, who visitor, now time.Time, mayGrow bool) (grown int64, ok bool) {
+	const quarter = int64(fsm.VisitQuarter / time.Millisecond)
+	millis := max(0, now.UnixMilli())
+	who.quarter = uint32(millis / quarter)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	g := s.groups[who]
+	at, found := s.elements[element{g, key}]
+	if !found {
+		if !mayGrow {
+			return 0, false
+		}
+		if s.groups == nil {
+			s.groups, s.elements = map[visitor]*pb.VisitGroup{}, map[element]int32{}
+		}
+		if g == nil {
+			who.referrer = strings.Clone(who.referrer)
+			g, grown = who.newGroup(), int64(groupMemory+who.textSize())
+			s.groups[who] = g
+		}
+		at, key = int32(len(g.Keys)), strings.Clone(key)
+		g.Keys, g.Counts, g.Latest = append(g.Keys, key), append(g.Counts, 0), append(g.Latest, 0)
+		s.elements[element{g, key}] = at
+		grown += int64(elementMemory + len(key))
+		s.memory += grown
+	}
+	g.Counts[at]++
+	g.Latest[at] = max(g.Latest[at], uint32(millis%quarter))
+	s.visits++
+	return grown, true
 }
 
-func countName(names *map[string]uint64, name string, visits uint64) {
-	if name != "" {
-		fsm.AddName(names, name, visits)
+// take empties the shard, and returns its groups and the memory that they had.
+func (s *shard) take() (groups map[visitor]*pb.VisitGroup, memory int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	groups, memory = s.groups, s.memory
+	s.groups, s.memory, s.visits = make(map[visitor]*pb.VisitGroup, len(groups)), 0, 0
+	s.elements = make(map[element]int32, len(s.elements)) // the next second is probably like this one
+	return groups, memory
+}
+
+func (s *shard) count() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.visits
+}
+
+// takeGroups empties shards, and returns one group for each visitor.
+func (c *Counter) takeGroups(shards ...*shard) (all []*pb.VisitGroup) {
+	merged := map[visitor]*pb.VisitGroup{}
+	for _, s := range shards {
+		groups, memory := s.take()
+		c.room.Add(memory)
+		for who, g := range groups {
+			if to := merged[who]; to != nil {
+				to.Keys, to.Counts, to.Latest = append(to.Keys, g.Keys...), append(to.Counts, g.Counts...), append(to.Latest, g.Latest...)
+			} else {
+				merged[who], all = g, append(all, g)
+			}
+		}
 	}
+	return all
 }

@@ -1,0 +1,165 @@
+package cluster_test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi"
+	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/harness"
+)
+
+// mailedLinks is enough for the visits to go through the journal, and for several folds.
+const mailedLinks = 1200
+
+// mailing is a cluster with one link for each reader.
+type mailing struct {
+	*harness.Cluster
+	t *testing.T
+}
+
+func withMailing(t *testing.T, tune func(*cluster.Config), test func(m mailing)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := mailing{harness.Start(t, 3, tune), t}
+		requests := make([]cluster.CreateRequest, mailedLinks)
+		for i := range requests {
+			requests[i].Create = &pb.CreateLink{Alias: fmt.Sprint("reader-", i), Link: &pb.Link{Url: "https://a.example/", Tags: []string{"mailing"}}}
+		}
+		for _, o := range m.Node(m.WaitLeader()).CreateLinks(harness.Patient(t), requests) {
+			if o.Err != nil {
+				t.Fatal(o.Err)
+			}
+		}
+		m.WaitEqual(t)
+		test(m)
+	})
+}
+
+// visitAll follows each link once at a node. stop shuts the front end down gracefully.
+func (m mailing) visitAll(id string) (stop func()) {
+	server, err := httpapi.New(httpapi.Config{Service: m.Node(id)})
+	if err != nil {
+		m.t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = server.Serve(ctx, &unreachable{closed: make(chan struct{})}) })
+	for i := range mailedLinks {
+		w := httptest.NewRecorder()
+		if server.ServeHTTP(w, httptest.NewRequest("GET", fmt.Sprint("/reader-", i), nil)); w.Code != http.StatusFound {
+			m.t.Fatal(w.Code, w.Body)
+		}
+	}
+	stop = func() { cancel(); serving.Wait() }
+	m.t.Cleanup(stop)
+	return stop
+}
+
+// unreachable is a listener that nobody connects to.
+type unreachable struct {
+	once   sync.Once
+	closed chan struct{}
+}
+
+func (u *unreachable) Accept() (net.Conn, error) { <-u.closed; return nil, net.ErrClosed }
+func (u *unreachable) Close() error              { u.once.Do(func() { close(u.closed) }); return nil }
+func (u *unreachable) Addr() net.Addr            { return &net.TCPAddr{} }
+
+// wantEach waits until each link has a number of visits in its tag's sum, and checks that no more follow.
+func (m mailing) wantEach(visits uint64) {
+	m.t.Helper()
+	n := m.Node(m.WaitLeader())
+	sum := func(tag string) uint64 {
+		v, _ := n.SumVisits(harness.Patient(m.t), cluster.Linearizable, "", tag)
+		return v.GetVisits()
+	}
+	check.AwaitTrue(m.t, "the tag has all visits", func() bool { return sum("mailing") >= visits*mailedLinks })
+	time.Sleep(3 * time.Second)
+	_, link, err := n.Visits(harness.Patient(m.t), cluster.Linearizable, "reader-7")
+	if all, tagged := sum(""), sum("mailing"); all != visits*mailedLinks || tagged != all || link.GetVisits() != visits {
+		m.t.Errorf("%d visits, %d of the tag, and %d of a link, want %d each; %v", all, tagged, link.GetVisits(), visits, err)
+	}
+}
+
+// All nodes stop, so the last one has no leader to write to.
+func TestP12_AGracefulStopLosesNoVisit(t *testing.T) {
+	withMailing(t, nil, func(m mailing) {
+		m.WaitNewestCommands(m.t)
+		for _, id := range []string{"n1", "n2", "n3"} {
+			m.visitAll(id)()
+			m.Stop(id)
+		}
+		pattern := filepath.Join(m.Dir("n3"), "visits-*")
+		kept, _ := filepath.Glob(pattern)
+		if len(kept) != 1 {
+			m.t.Fatalf("the last node has kept %v", kept)
+		}
+		data, err := os.ReadFile(kept[0])
+		for name, content := range map[string][]byte{"-copy": data, "-damaged": data[:len(data)/2]} {
+			if err != nil || os.WriteFile(kept[0]+name, content, 0o600) != nil {
+				m.t.Fatal("cannot copy the file", err)
+			}
+		}
+		for _, id := range []string{"n1", "n2", "n3"} {
+			m.Run(id)
+		}
+		m.wantEach(3)
+		if kept, _ = filepath.Glob(pattern); len(kept) > 0 {
+			m.t.Errorf("%v are left", kept)
+		}
+	})
+}
+
+// The leader dies two seconds after its own visits. A follower is cut off before it learns that its visits were written.
+func TestP12_ACrashLosesNoOlderVisitAndNoneCountsTwice(t *testing.T) {
+	withMailing(t, func(cfg *cluster.Config) { cfg.SlowApplies(func() { time.Sleep(100 * time.Millisecond) }) }, func(m mailing) {
+		m.WaitNewestCommands(m.t)
+		leader := m.WaitLeader()
+		m.visitAll(leader)
+		time.Sleep(2 * time.Second)
+		m.Kill(leader)
+		m.Restart(leader)
+		m.wantEach(1)
+
+		follower := m.Followers(m.WaitLeader())[0]
+		m.visitAll(follower)
+		time.Sleep(time.Second + 50*time.Millisecond)
+		m.Isolate(follower)
+		m.wantEach(2)
+		time.Sleep(10 * time.Second)
+		m.Heal()
+		m.WaitEqual(m.t)
+		m.wantEach(2)
+	})
+}
+
+func TestP12_VisitsAreCountedDuringAnUpgrade(t *testing.T) {
+	older := "n3"
+	withMailing(t, func(cfg *cluster.Config) {
+		if cfg.NodeID == older {
+			cfg.KnowCommands(8)
+		}
+	}, func(m mailing) {
+		m.visitAll("n1")()
+		m.wantEach(1)
+		m.visitAll("n2")
+		m.Stop(older)
+		older = ""
+		m.Run("n3")
+		m.WaitNewestCommands(m.t)
+		m.visitAll("n3")
+		m.wantEach(3)
+	})
+}

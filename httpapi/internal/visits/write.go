@@ -1,0 +1,168 @@
+package visits
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+const (
+	writePeriod   = time.Second
+	fullRetry     = 200 * time.Millisecond // replaces writePeriod while the journal is full
+	writeTimeout  = 5 * time.Second
+	finishTimeout = 2 * time.Second
+	warnPeriod    = time.Minute
+)
+
+// Run writes the visits every second until ctx is done.
+func (c *Counter) Run(ctx context.Context) {
+	defer c.hold(false)
+	tick, warn := time.NewTicker(writePeriod), rate.Sometimes{Interval: warnPeriod}
+	defer tick.Stop()
+	for {
+		var retry <-chan time.Time
+		if c.held.Load() != nil {
+			retry = time.After(fullRetry)
+		}
+		select {
+		case <-tick.C:
+		case <-retry:
+		case <-c.halfFull:
+		case <-ctx.Done():
+			return
+		}
+		c.writing.Lock()
+		err := c.write(ctx)
+		c.cfg.Unwritten.Set(float64(c.unwritten()))
+		c.writing.Unlock()
+		c.hold(errors.Is(err, fsm.ErrTooManyRecords))
+		if c.dropped.Load() > 0 {
+			warn.Do(func() { c.warnOfDropped(err) })
+		}
+	}
+}
+
+// Finish writes the remaining visits before the node stops. It takes its own time, even if ctx is done. If the log
+// does not accept them, the node keeps them for its next start.
+func (c *Counter) Finish(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finishTimeout)
+	defer cancel()
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	err := c.write(ctx)
+	if c.warnOfDropped(err); err == nil {
+		return
+	}
+	c.take()
+	batches := c.outbox.batches
+	c.outbox = newOutbox() // a later batch of the same source would make these look like repeats
+	if failed := c.log.KeepVisits(batches); failed != nil {
+		c.lose(visitsOf(batches...), "the node could neither write nor save them before it stopped", errors.Join(err, failed))
+		return
+	}
+	c.cfg.Logger.Info("saved visits in the data directory; they are counted after the next start", "visits", visitsOf(batches...), "reason", err)
+}
+
+// hold makes redirects wait, or releases them. Only Run may call it.
+func (c *Counter) hold(wanted bool) {
+	switch held := c.held.Load(); {
+	case wanted && held == nil:
+		c.held.Store(new(make(chan struct{})))
+	case !wanted && held != nil:
+		c.held.Store(nil)
+		close(*held)
+	}
+}
+
+// write writes all visits that were counted before the call. After an error, the outbox is not empty. The shards are
+// only taken when it is, so memory stays bounded and their visits keep merging.
+func (c *Counter) write(ctx context.Context) error {
+	if err := c.writeOutbox(ctx); err != nil {
+		return err
+	}
+	c.take()
+	return c.writeOutbox(ctx)
+}
+
+// take moves all visits to the outbox.
+func (c *Counter) take() {
+	var shards [shardCount]*shard
+	for i := range shards {
+		shards[i] = &c.shards[i]
+	}
+	c.outbox.add(c.takeGroups(shards[:]...), c.takeGroups(&c.misses))
+}
+
+func (c *Counter) writeOutbox(ctx context.Context) error {
+	for len(c.outbox.batches) > 0 {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := c.writeFirst(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeFirst writes the first batch of the outbox, or a part of it.
+func (c *Counter) writeFirst(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
+	batch := c.outbox.batches[0]
+	switch err := c.log.RecordVisits(ctx, batch); {
+	case errors.Is(err, cluster.ErrUpgrade):
+		return c.writeOlder(ctx, batch)
+	case errors.Is(err, fsm.ErrInvalidCommand): // it would block all later batches
+		c.lose(visitsOf(batch), "the log refused them", err)
+	case err != nil:
+		return err
+	}
+	c.outbox.replaceFirst(nil, nil)
+	return nil
+}
+
+// writeOlder writes a few visits of the first batch to a cluster that has no journal yet. That cluster would count a
+// repeated command twice, so a stop does not cancel the write.
+func (c *Counter) writeOlder(ctx context.Context, batch *pb.RecordVisits) error {
+	deadline, _ := ctx.Deadline()
+	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
+	defer cancel()
+	var some, rest pb.RecordVisits
+	some.Links, rest.Links = cut(batch.Links, directElements)
+	some.Missed, rest.Missed = cut(batch.Missed, directElements)
+	switch err := c.log.AddVisits(ctx, fsm.AddUpVisits(&some)); {
+	case errors.Is(err, fsm.ErrOutcomeUnknown), errors.Is(err, fsm.ErrInvalidCommand):
+		c.lose(visitsOf(&some), "their write may have failed, and cannot be repeated before all nodes are upgraded", err)
+	case err != nil:
+		return err
+	}
+	c.outbox.replaceFirst(rest.Links, rest.Missed)
+	return nil
+}
+
+func (c *Counter) unwritten() uint64 {
+	n := visitsOf(c.outbox.batches...) + c.misses.count()
+	for i := range c.shards {
+		n += c.shards[i].count()
+	}
+	return n
+}
+
+func (c *Counter) lose(visits uint64, because string, err error) {
+	c.cfg.Lost.Add(float64(visits))
+	c.cfg.Logger.Warn("visits are lost: "+because, "visits", visits, "error", err)
+}
+
+// warnOfDropped logs the visits that have found no room since its last call. err is the result of the latest write.
+func (c *Counter) warnOfDropped(err error) {
+	if visits := c.dropped.Swap(0); visits > 0 {
+		c.cfg.Logger.Warn("visits are lost: too many waited in memory while the log took no writes", "visits", visits, "error", err)
+	}
+}
