@@ -23,7 +23,7 @@ export GOFLAGS    += -trimpath
 REAL := $(addprefix github.com/kgs-cluster/kgs/test/,chaos install process shlink)
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package test test-real lint vulncheck api-check race microbench bench bench-growth bench-tasks bench-check bench-against sim chaos mutants fuzz report proto mutants-sim clean
+.PHONY: help run build package test test-real lint vulncheck api-check race microbench bench bench-growth bench-tasks bench-mailing bench-check bench-against sim chaos mutants fuzz report proto mutants-sim clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -105,6 +105,9 @@ bench-growth: ## curves over links, nodes, clients, used keys, aliases; up to LI
 
 bench-tasks: ## exports, deletions, restores and the like with LINKS (1000000) links, beside a steady client; some: ONLY=REGEXP
 	export KGS_BENCH_TASKS=1; $(BENCH) -run TestTasks
+
+bench-mailing: ## redirects to a quarter of LINKS (1800000) links, then a stop or a crash; fails if visits are lost
+	export KGS_BENCH_MAILING=1; $(BENCH) -run TestMailing
 
 bench-check: bench-against ## the same as bench-against
 

@@ -1,0 +1,120 @@
+package bench
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"regexp"
+	"strconv"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/client/load"
+	"github.com/kgs-cluster/kgs/test/check"
+	"github.com/kgs-cluster/kgs/test/proc"
+)
+
+// TestMailing implements make bench-mailing. Each reader of a mailing has a link, and a quarter of them follow it as
+// fast as one node can redirect. Then all nodes stop at once. In a second mailing, the node is killed.
+func TestMailing(t *testing.T) {
+	setting(t, "KGS_BENCH_MAILING")
+	o := options{links: 1_800_000}
+	o.read(t)
+	m := &mailing{growth: &growth{bench: newBench(t, interruptible(t), 0, o.links)}}
+	m.api = m.client(m.kgs().URLs())
+	m.counted() // from now on the cluster keeps the sums and the list that the web page shows
+	_, err := m.api.ListLinks(m.ctx, client.LinkQuery{Order: client.OrderVisits})
+	m.must(err)
+	m.keys, err = m.read()
+	m.must(err)
+
+	fmt.Printf("\n%s links\n\n", figure(float64(o.links)))
+	fmt.Println("| end | redirects | per second | lost | ending, s | in the journal | lag, s | folded after, s | CPU per folded visit and node, µs |")
+	fmt.Println("|---|---|---|---|---|---|---|---|---|")
+	m.measure("SIGTERM to all nodes", 0, func() []*proc.Node {
+		for _, n := range m.kgs().Nodes {
+			n.Signal(syscall.SIGTERM)
+		}
+		for _, n := range m.kgs().Nodes {
+			n.WaitExit(20 * time.Second)
+		}
+		return m.kgs().Nodes
+	})
+	m.measure("kill -9", 2*time.Second, func() []*proc.Node {
+		m.serving.Kill()
+		return []*proc.Node{m.serving}
+	})
+}
+
+type mailing struct {
+	*growth
+	api     *client.Client
+	keys    *load.Keys
+	serving *proc.Node
+}
+
+// measure sends the redirects, calls end and restarts the nodes that it returns. It fails if more visits are lost than
+// the node has served within mayLose.
+func (m *mailing) measure(what string, mayLose time.Duration, end func() []*proc.Node) {
+	settle(pidsOf(m.kgs())...)
+	m.serving = m.kgs().Leader()
+	before := m.counted()
+	connect := load.Target{Addrs: []string{m.serving.URL}}.Connect(load.ReadLinks(m.keys, 0))
+	run, err := load.Start(m.ctx, load.Config{Clients: 64, Count: int64(m.links / 4), Connect: connect})
+	m.must(err)
+	sum := run.Wait()
+	waiting, lag := m.gauge("kgs_visit_journal_visits"), m.gauge("kgs_visit_journal_lag_seconds")
+
+	start := time.Now()
+	ended := end()
+	ending := time.Since(start)
+	for _, n := range ended {
+		n.Start()
+	}
+	for _, n := range ended {
+		n.WaitReady(time.Minute)
+	}
+	start, meter, left := time.Now(), startCPUMeter(pidsOf(m.kgs())...), m.gauge("kgs_visit_journal_visits")
+	check.Until(m.t, 10*time.Minute, func() (bool, string) {
+		time.Sleep(200 * time.Millisecond)
+		return m.gauge("kgs_visit_journal_bytes") == 0, "the journal is not empty"
+	})
+	folding, cpu := time.Since(start), float64(meter.used().Microseconds())/max(left, 1)/float64(len(m.kgs().Nodes))
+	time.Sleep(2 * time.Second) // for the visits that a node has kept on its disk
+
+	lost := int(sum.Operations) - (m.counted() - before)
+	fmt.Printf("| %s | %d | %s | %d | %s | %s | %s | %s | %s |\n", what, sum.Operations, figure(sum.Rate), lost, figure(ending.Seconds()),
+		figure(waiting), figure(lag), figure(folding.Seconds()), figure(cpu))
+	if sum.Failed > 0 || lost < 0 || float64(lost) > sum.Rate*mayLose.Seconds() {
+		m.t.Errorf("%s: %d visits are lost, and %d redirects failed", what, lost, sum.Failed)
+	}
+}
+
+// counted returns the visits of all links.
+func (m *mailing) counted() int {
+	for {
+		report, err := m.api.Visits(m.ctx, "", client.VisitQuery{})
+		if !client.HasCode(err, client.CodeIndexBuilding) {
+			m.must(err)
+			return report.AllTime.Visits
+		}
+	}
+}
+
+// gauge returns a metric of the serving node.
+func (m *mailing) gauge(name string) float64 {
+	response, err := http.Get(m.serving.URL + "/metrics")
+	m.must(err)
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	m.must(err)
+	found := regexp.MustCompile(`(?m)^` + name + ` (.*)$`).FindSubmatch(text)
+	if found == nil {
+		m.t.Fatalf("there is no metric %s", name)
+	}
+	value, err := strconv.ParseFloat(string(found[1]), 64)
+	m.must(err)
+	return value
+}
