@@ -43,6 +43,8 @@ func (c *lateConn) Write(p []byte) (written int, err error) {
 	}
 }
 
+func (c *lateConn) CloseWrite() error { return closeWrite(c.Conn) }
+
 func (c *lateConn) SetReadDeadline(t time.Time) error  { return c.read.change(t) }
 func (c *lateConn) SetWriteDeadline(t time.Time) error { return c.write.change(t) }
 

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -17,7 +18,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
-	"golang.org/x/net/netutil"
 	"golang.org/x/time/rate"
 )
 
@@ -42,7 +42,6 @@ const (
 // So on a crowded listener, responses ask clients that pause between requests to close their connection.
 type limitedListener struct {
 	net.Listener
-	tcp     *tcpListener // below Listener
 	limit   int
 	full    atomic.Bool // a connection waits
 	crowded atomic.Bool // connections may be displaced
@@ -61,9 +60,9 @@ type limitedListener struct {
 
 // Limit returns a listener with at most limit open connections, which it counts in metric.
 func Limit(l net.Listener, limit int, metric prometheus.Gauge, log hclog.Logger) net.Listener {
-	closed, tcp := make(chan struct{}), &tcpListener{Listener: l}
+	closed := make(chan struct{})
 	return &limitedListener{
-		Listener: netutil.LimitListener(tcp, limit+1), tcp: tcp, limit: limit, metric: metric, log: log,
+		Listener: l, limit: limit, metric: metric, log: log,
 		warning: rate.Sometimes{Interval: time.Minute},
 		start:   time.Now(), closed: closed, close: sync.OnceFunc(func() { close(closed) }),
 		left: make(chan struct{}, 1), open: map[*countedConn]bool{},
@@ -75,7 +74,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn := &countedConn{Conn: accepted, tcp: l.tcp.last, of: l}
+	conn := &countedConn{Conn: accepted, of: l}
 	defer l.full.Store(false)
 	if l.crowded.Load() && time.Since(l.reached) > crowdedFor {
 		l.crowded.Store(false)
@@ -164,8 +163,7 @@ func (l *limitedListener) displaceIdle() (found bool) {
 
 type countedConn struct {
 	net.Conn
-	tcp *net.TCPConn // below Conn; nil on other networks
-	of  *limitedListener
+	of *limitedListener
 	// idle is the time (see of.now) at which the connection became idle, or 0 during a request. For a displaced
 	// connection, it is the negated time of the displacement.
 	idle atomic.Int64
@@ -198,6 +196,21 @@ func (c *countedConn) Read(p []byte) (n int, err error) {
 func (c *countedConn) Close() error {
 	c.of.remove(c)
 	return c.Conn.Close()
+}
+
+// CloseWrite ends the response to a request that net/http will not read to its end, such as one with a header that is
+// too long. net/http closes the connection half a second later. If input were unread then, the client would get a
+// reset, which can destroy the response.
+func (c *countedConn) CloseWrite() error {
+	go io.Copy(io.Discard, c.Conn) // until Close
+	return closeWrite(c.Conn)
+}
+
+func closeWrite(conn net.Conn) error {
+	if half, ok := conn.(interface{ CloseWrite() error }); ok {
+		return half.CloseWrite()
+	}
+	return errors.ErrUnsupported
 }
 
 func countedOf(conn net.Conn) *countedConn {

@@ -10,28 +10,19 @@ import (
 // finish is called, the kernel resets the connection instead if the process dies. finish sends what is buffered, or
 // resets the connection if err is not nil.
 func ResetUnlessFinished(w http.ResponseWriter, r *http.Request) (finish func(err error)) {
-	conn, _ := r.Context().Value(connKey{}).(*countedConn)
-	if r.ProtoAtLeast(1, 1) || conn == nil || conn.tcp == nil {
+	var tcp *net.TCPConn
+	if conn, _ := r.Context().Value(connKey{}).(*countedConn); conn != nil {
+		tcp, _ = conn.Conn.(*net.TCPConn)
+	}
+	if r.ProtoAtLeast(1, 1) || tcp == nil {
 		return func(error) {}
 	}
-	_ = conn.tcp.SetLinger(0) // fails only if the connection is closed
+	_ = tcp.SetLinger(0) // fails only if the connection is closed
 	return func(err error) {
 		if err != nil || http.NewResponseController(w).Flush() != nil {
-			conn.tcp.Close() // below TLS, which would announce an orderly end
+			tcp.Close() // below TLS, which would announce an orderly end
 			return
 		}
-		_ = conn.tcp.SetLinger(-1)
+		_ = tcp.SetLinger(-1)
 	}
-}
-
-// tcpListener remembers the connection that it has accepted last, because netutil.LimitListener hides its type.
-type tcpListener struct {
-	net.Listener
-	last *net.TCPConn // nil on other networks
-}
-
-func (l *tcpListener) Accept() (net.Conn, error) {
-	conn, err := l.Listener.Accept()
-	l.last, _ = conn.(*net.TCPConn)
-	return conn, err
 }
