@@ -24,6 +24,7 @@ func (n *Node) leaderWork() leadership.Work {
 			tokens.Rule{
 				Required: n.cfg.AdminToken != nil, Machine: n.machine, Peers: n.peers, Apply: n.proposer.Apply, Log: n.log, Audit: n.cfg.AuditLogger,
 			}.Run,
+			n.keys.CountLost,
 			n.upkeep.ClaimAliases,
 			n.upkeep.BuildIndexes,
 			n.upkeep.SweepWebhooks,

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
@@ -127,6 +128,30 @@ func TestP7_AStopOfTheLeaderLosesNoKey(t *testing.T) {
 		awaitBalance(t, c, keys, func(missing uint64, s cluster.KeyspaceStats) error {
 			if missing != 0 || s.Lost != 0 {
 				return fmt.Errorf("%d keys are missing, %d counted as lost", missing, s.Lost)
+			}
+			return nil
+		})
+	})
+}
+
+// The lost keys are counted even if nobody uses their key space again.
+func TestP7_AnIdleKeySpaceCountsItsLostKeys(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		leader := c.WaitLeader()
+		space := cluster.KeyspaceRequest{Name: "idle", Space: keyspace.Space{Alphabet: "0123456789", Length: 8, Prefix: "i-"}}
+		if _, err := c.Node(leader).CreateKeyspace(t.Context(), space, nil); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.Node(leader).TakeKeys(t.Context(), cluster.TakeRequest{Keyspace: space.Name, Count: 1}); err != nil {
+			t.Fatal(err)
+		}
+		c.Kill(leader)
+		survivor := c.Node(c.WaitLeader())
+		check.Await(t, "the lost keys to be counted", func() error {
+			if s, err := survivor.Keyspace(t.Context(), cluster.Linearizable, space.Name); err != nil || s.Used < 2 || s.Lost < s.Used-1 {
+				return fmt.Errorf("%d keys are used, 1 issued and %d lost: %v", s.Used, s.Lost, err)
 			}
 			return nil
 		})
