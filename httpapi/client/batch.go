@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 )
 
 // MaxBatch is the maximum number of links for CreateLinks.
@@ -22,6 +23,9 @@ type BatchResult struct {
 	// Replay tells what happened to a link that an earlier request created; Link shows it as it was then. ""
 	// means that the link is new, or that the node is too old to tell.
 	Replay string
+	// Replacements is how many links have been created under the ReplacementKey of this one, if Replay is
+	// ReplayDeleted. The node may know of fewer, and an old one reports none.
+	Replacements int
 	// Own is set if Err is CodeAliasTaken and the link with this alias is exactly the requested one, for example
 	// because an earlier request created it. It is nil otherwise, and if the node is too old to tell.
 	Own *Link
@@ -34,6 +38,16 @@ const (
 	ReplayDeleted   = "deleted"
 	ReplayUnknown   = "unknown" // the node could not find out
 )
+
+// ReplacementKey returns the idempotency key under which to create a link for the nth time after its deletion, from 1
+// on. key is the idempotency key of the first link, and deleted is its Key. Use n+1 only if link n was deleted too. A
+// later run can then continue with BatchResult.Replacements, and finds the newest link without trying the others.
+func ReplacementKey(key, deleted string, n int) string {
+	if key += "@" + deleted; n > 1 {
+		key += "@" + strconv.Itoa(n)
+	}
+	return key
+}
 
 // CreateLinks stores up to MaxBatch links in one request. The results are in the order of the links. A link
 // that is refused does not affect the others. A request that repeats an idempotency key must have the same
@@ -121,13 +135,14 @@ func decodeBatch(got *answer, want int) ([]BatchResult, error) {
 	for data := range bytes.Lines(got.body) {
 		var line struct {
 			Link
-			Code   string `json:"code"` // only in errors
-			Replay string `json:"replay"`
-			Own    *Link  `json:"link"`
+			Code         string `json:"code"` // only in errors
+			Replay       string `json:"replay"`
+			Replacements int    `json:"replacements"`
+			Own          *Link  `json:"link"`
 		}
 		line.Meta = meta
 		err := json.Unmarshal(data, &line)
-		result := BatchResult{Link: &line.Link, Replay: line.Replay}
+		result := BatchResult{Link: &line.Link, Replay: line.Replay, Replacements: line.Replacements}
 		if line.Code != "" {
 			result = BatchResult{Err: &Error{Node: meta.Node}, Own: line.Own}
 			err = json.Unmarshal(data, result.Err)

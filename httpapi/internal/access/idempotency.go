@@ -3,10 +3,13 @@ package access
 import (
 	"crypto/sha256"
 	"net/http"
+	"sort"
+	"strings"
 
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 )
 
@@ -36,13 +39,31 @@ func (a *Checker) IsRepeat(idem *cluster.Idempotency) bool {
 	return idem != nil && a.node.Remembers(idem.Key)
 }
 
+// Replacements returns how many of the keys that client.ReplacementKey derives from idem and from the key of its deleted
+// link are in use. Clients use them in order, so it takes a logarithmic number of lookups.
+func (a *Checker) Replacements(idem *cluster.Idempotency, deleted string) int {
+	key, owner, _ := strings.Cut(idem.Key, ownerSeparator)
+	isUsed := func(n int) bool { return a.node.Remembers(ownedKey(owner, client.ReplacementKey(key, deleted, n))) }
+	free := 1
+	for free < maxReplacements && isUsed(free) {
+		free *= 2
+	}
+	used := free / 2
+	return used + sort.Search(free-used-1, func(i int) bool { return !isUsed(used + i + 1) })
+}
+
+// maxReplacements bounds the search. The cluster remembers fewer keys.
+const maxReplacements = 1 << 24
+
+const ownerSeparator = "\x01"
+
 // ownedKey makes an idempotency key unique to its owner. Otherwise another owner with the same key would receive
 // the first owner's keys or links. The separator cannot occur in a key.
 func ownedKey(owner, key string) string {
 	if owner == "" {
 		return key
 	}
-	return key + "\x01" + owner
+	return key + ownerSeparator + owner
 }
 
 // Fingerprint tells requests with the same idempotency key apart.

@@ -172,7 +172,7 @@ func (h *Handler) writeBatch(buf *bytes.Buffer, r *http.Request, b *batch, outco
 			before = existing[at]
 			at++
 			if fault = outcome.Err; fault == nil {
-				if err := h.appendCreated(buf, r, outcome, before.replay); err != nil {
+				if err := h.appendCreated(buf, r, outcome, before.replayJSON); err != nil {
 					return err
 				}
 				continue
@@ -196,23 +196,24 @@ func (h *Handler) writeBatch(buf *bytes.Buffer, r *http.Request, b *batch, outco
 
 // replayJSON is added to a link that is shown as it was created.
 type replayJSON struct {
-	Replay string `json:"replay"`
+	Replay       string `json:"replay"` // what has happened to it since; "": the link is new
+	Replacements int    `json:"replacements,omitempty"`
 }
 
-func (h *Handler) appendCreated(buf *bytes.Buffer, r *http.Request, outcome cluster.Outcome, replay string) error {
-	if replay == "" {
+func (h *Handler) appendCreated(buf *bytes.Buffer, r *http.Request, outcome cluster.Outcome, replay replayJSON) error {
+	if replay.Replay == "" {
 		return linkjson.Append(h.Site, buf, r, outcome.Key, outcome.Link)
 	}
 	return strictjson.Encode(buf, struct {
 		linkjson.Link
 		replayJSON
-	}{linkjson.New(h.Site, r, outcome.Key, outcome.Link), replayJSON{replay}})
+	}{linkjson.New(h.Site, r, outcome.Key, outcome.Link), replay})
 }
 
 // existingLink describes a link that already existed when a line of a batch asked for it. The response includes it, so
 // that a client that repeats a batch need not look up each link.
 type existingLink struct {
-	replay string // what has happened to a replayed link since its creation; "": the link is new
+	replayJSON
 	// The link with the line's alias, if it is exactly the requested one.
 	key  string
 	link *pb.Link
@@ -229,7 +230,7 @@ func (h *Handler) findExisting(ctx context.Context, requests []cluster.CreateReq
 	for i, o := range outcomes {
 		switch {
 		case o.Err == nil && o.Replayed:
-			existing[i].replay = "unknown"
+			existing[i].Replay = "unknown"
 			keys, of = append(keys, o.Key), append(of, i)
 		case errors.Is(o.Err, fsm.ErrAliasTaken):
 			keys, of = append(keys, fsm.LinkID(requests[i].Create.Domain, requests[i].Create.Alias)), append(of, i)
@@ -242,13 +243,19 @@ func (h *Handler) findExisting(ctx context.Context, requests []cluster.CreateReq
 	defer cancel()
 	err := h.Node.FindLinks(ctx, keys, func(n int, key string, link *pb.Link) {
 		if i := of[n]; outcomes[i].Err == nil {
-			existing[i].replay = fate(outcomes[i].Link, link)
+			existing[i].Replay = fate(outcomes[i].Link, link)
 		} else if link != nil && isRequested(link, requests[i].Create) {
 			existing[i].key, existing[i].link = key, link
 		}
 	})
 	if err != nil {
 		h.Log.Debug("a batch does not say what became of earlier links", "error", err)
+	}
+	for _, i := range of {
+		if idem := requests[i].Idempotency; existing[i].Replay == "deleted" && idem != nil && ctx.Err() == nil {
+			_, key := fsm.SplitID(outcomes[i].Key)
+			existing[i].Replacements = h.Access.Replacements(idem, key)
+		}
 	}
 	return existing
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -263,5 +264,65 @@ func TestRowKeys(t *testing.T) {
 	}
 	if keys.more == nil || len(keys.seen) != rowsInMem {
 		t.Errorf("%d rows in memory", len(keys.seen))
+	}
+}
+
+// deletingAPI is a cluster in which the test deletes all links between imports.
+type deletingAPI struct {
+	linkStore
+	counts   bool              // it reports replacements
+	keys     map[string]string // of links, by idempotency key
+	deleted  int               // links with a smaller number are deleted
+	requests int
+}
+
+func (a *deletingAPI) CreateLinks(_ context.Context, links []client.NewLink, _ ...client.Option) (results []client.BatchResult, _ error) {
+	a.requests++
+	for _, link := range links {
+		key, replayed := a.keys[link.IdempotencyKey]
+		if !replayed {
+			key = strconv.Itoa(len(a.keys))
+			a.keys[link.IdempotencyKey] = key
+		}
+		r := client.BatchResult{Link: &client.Link{Key: key, CreatedAt: time.Now()}}
+		if number, _ := strconv.Atoi(key); number < a.deleted {
+			r.Replay = client.ReplayDeleted
+		} else if replayed {
+			r.Replay = client.ReplayUnchanged
+		}
+		for a.counts && a.keys[client.ReplacementKey(link.IdempotencyKey, key, r.Replacements+1)] != "" {
+			r.Replacements++
+		}
+		results = append(results, r)
+	}
+	return results, nil
+}
+
+// An import takes three requests, however often its links were deleted before. Nodes that do not count the
+// replacements lead to the same links.
+func TestImportAfterManyDeletions(t *testing.T) {
+	a := &deletingAPI{keys: map[string]string{}}
+	im := &importer{api: a, timeout: defaultTimeout}
+	for run := range 20 {
+		a.deleted = run
+		for _, a.counts = range []bool{run%2 == 0, run%2 == 1} { // the second time, the link exists
+			a.requests = 0
+			results, err := im.create(t.Context(), []client.NewLink{{URL: "http://a/", IdempotencyKey: "row"}})
+			if err != nil || results[0].err != nil || results[0].link.Key != strconv.Itoa(run) || a.counts && a.requests > 3 {
+				t.Fatalf("run %d: %+v after %d requests, %v", run, results, a.requests, err)
+			}
+		}
+	}
+}
+
+// A batch keeps its rows with their ignored cells, so these count towards its size.
+func TestBatchOfLongRows(t *testing.T) {
+	const cell = 50_000
+	file, err := linkfile.Open(strings.NewReader("url,notes\n"+strings.Repeat("http://a/,"+strings.Repeat("n", cell)+"\n", 50)), linkfile.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if b, err := (&importer{keys: newRowKeys("")}).readBatch(file); err != nil || len(b.entries) != batchBytes/cell+1 {
+		t.Errorf("%d rows, %v", len(b.entries), err)
 	}
 }

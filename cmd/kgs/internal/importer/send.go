@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,7 +18,7 @@ import (
 // The limits of an import. A batch of the API has at most 10,000 lines and 16 MiB.
 const (
 	batchLines  = 1000
-	batchBytes  = 2 << 20 // of text, to which JSON adds escapes
+	batchBytes  = 2 << 20 // of rows in the file, to which JSON adds escapes
 	maxInFlight = 4
 	retryPause  = 200 * time.Millisecond
 	rowOverhead = 96 // approximate bytes of a row besides its text
@@ -137,12 +136,9 @@ func (im *importer) readBatch(entries *linkfile.File) (*batch, error) {
 			}
 		}
 		b.entries = append(b.entries, e)
-		size += len(e.Link.URL) + len(e.Link.Title) + len(linkfile.RulesCell(e.Link.Rules)) + rowOverhead
+		size += len(e.Source) + rowOverhead // it contains the link's text, and the batch keeps it for a rejection
 		if e.Link.Password != "" {
 			passwords++
-		}
-		for _, tag := range e.Link.Tags {
-			size += len(tag)
 		}
 	}
 	return b, nil
@@ -186,34 +182,49 @@ func (im *importer) create(ctx context.Context, links []client.NewLink) (results
 		return nil, err
 	}
 	results = im.checkAll(ctx, links, answers)
-	var again []client.NewLink
-	var rows []int
+	var open []replacement
 	for i, r := range results {
-		if r.err != errDeleted {
-			continue
-		}
-		link := links[i]
-		if link.IdempotencyKey = replacementKey(link.IdempotencyKey, r.link.Key); link.IdempotencyKey != links[i].IdempotencyKey {
-			again, rows = append(again, link), append(rows, i)
+		if r.err == errDeleted {
+			open = append(open, replacement{row: i, first: r.link.Key, n: max(answers[i].Replacements, 1)})
 		}
 	}
-	if len(again) == 0 {
-		return results, nil
-	}
-	others, err := im.create(ctx, again)
-	for at, i := range rows {
-		if results[i] = (rowResult{err: err, unknown: true}); others != nil {
-			results[i] = others[at]
-		}
+	for len(open) > 0 {
+		open = im.replace(ctx, links, results, open)
 	}
 	return results, nil
 }
 
-// replacementKey returns the next idempotency key for a row whose link was deleted. It is deterministic, so a later run
-// finds the replacement.
-func replacementKey(key, deleted string) string {
-	row, _, _ := strings.Cut(key, "@")
-	return row + "@" + deleted
+// replacement is the next link to try for a row whose link was deleted. Its idempotency key is deterministic, so a later
+// run finds it.
+type replacement struct {
+	row   int
+	first string // the key of the row's first link
+	n     int    // see client.ReplacementKey
+}
+
+// replace creates or finds the replacements, and updates the results of their rows. It returns the successors of those
+// that were deleted too.
+func (im *importer) replace(ctx context.Context, links []client.NewLink, results []rowResult, open []replacement) (next []replacement) {
+	again := make([]client.NewLink, len(open))
+	for i, r := range open {
+		again[i] = links[r.row]
+		again[i].IdempotencyKey = client.ReplacementKey(again[i].IdempotencyKey, r.first, r.n)
+	}
+	answers, err := im.submit(ctx, again)
+	if answers == nil {
+		for _, r := range open {
+			results[r.row] = rowResult{err: err, unknown: true}
+		}
+		return nil
+	}
+	for i, result := range im.checkAll(ctx, again, answers) {
+		r := open[i]
+		if result.err == errDeleted && result.link.Key != results[r.row].link.Key { // the same link again would never end
+			next = append(next, replacement{r.row, r.first, r.n + 1})
+		}
+		results[r.row] = result
+	}
+	return next
 }
 
 // submit sends a batch, and retries all of it until every answer is final. The cluster replays the answers for links

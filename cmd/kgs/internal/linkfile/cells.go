@@ -31,7 +31,7 @@ var (
 
 var redirectStatus = regexp.MustCompile(`^30[1-8]$`)
 
-// link converts the cells of a row, one for each column, to a link.
+// link converts the cells of a row to a link. The row may end before the last column.
 func (c *columns) link(cells []string, keep keeping) (link client.NewLink, err error) {
 	var custom, code, short string
 	var visits int
@@ -43,6 +43,9 @@ func (c *columns) link(cells []string, keep keeping) (link client.NewLink, err e
 			return link, errNotUTF8
 		}
 		field := c.fields[i]
+		if field == "" {
+			continue
+		}
 		if cell = c.tidy(field, cell); cell == "" {
 			continue
 		}
@@ -50,7 +53,7 @@ func (c *columns) link(cells []string, keep keeping) (link client.NewLink, err e
 			field = "redirect"
 		}
 		switch field {
-		case "", fieldDomain:
+		case fieldDomain:
 		case fieldKey, "alias":
 			if _, err := flagOf(cell); err != nil || field == fieldKey || c.product != nil || !c.has(fieldShort) {
 				link.Alias = cell
@@ -245,6 +248,8 @@ func timeOf(cell string) (time.Time, error) {
 // not match 1.000, which can mean 1 or 1,000.
 var number = regexp.MustCompile(`^(\d+|\d{1,3}(?:[, '’\x{a0}\x{202f}]\d{3})+)(?:[.,]0{1,2})?$`)
 
+var noDigit = regexp.MustCompile(`\D`)
+
 // exponent matches scientific notation. countOf accepts it only if it shows all digits: a spreadsheet also
 // shows 100,400 as 1.00E+05.
 var exponent = regexp.MustCompile(`^(\d)[.,](\d+)[eE]\+?0*(\d+)$`)
@@ -255,7 +260,7 @@ func countOf(cell string) (int, error) {
 		return *sums.Total, nil
 	}
 	if parts := number.FindStringSubmatch(cell); parts != nil {
-		cell = regexp.MustCompile(`\D`).ReplaceAllString(parts[1], "")
+		cell = noDigit.ReplaceAllString(parts[1], "")
 	} else if parts := exponent.FindStringSubmatch(cell); parts != nil {
 		if tens, _ := strconv.Atoi(parts[3]); tens == len(parts[2]) {
 			cell = parts[1] + parts[2]

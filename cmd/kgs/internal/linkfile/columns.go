@@ -122,13 +122,14 @@ var products = []*product{
 var ruleNames = []string{"source", "sourceurl", "from", "regex"}
 
 // ownNames are columns of a kgs export that an import ignores without a note.
-var ownNames = []string{"shorturl", "createdat", "updatedat", "visits", "owner", ReasonColumn}
+var ownNames = []string{"shorturl", "createdat", "updatedat", "visits", "visitsleft", "owner", ReasonColumn}
 
 // columns describes the columns of a table, or the members of a JSON object.
 type columns struct {
 	product  *product // nil: kgs or unknown
 	names    []string
 	fields   []string // by column; "": the column is ignored
+	used     []int    // the columns that have or had a field, in order; a sheet can have thousands of others
 	exact    bool     // kgs wrote the file, so every character counts
 	export   bool     // exact, and isExport holds; its domains are kept without --keep-domains
 	ruleCode bool     // the column code may contain HTTP statuses instead of short codes
@@ -151,15 +152,15 @@ func columnsOf(names []string, format string) (c columns, ok bool) {
 	if c.product != nil {
 		for name, field := range c.product.fields {
 			if at := has[name]; at > 0 {
-				c.fields[at-1] = field
+				c.use(at-1, field)
 			}
 		}
 	}
 	for _, f := range fieldNames {
-		if !slices.Contains(c.fields, f.field) {
+		if !c.has(f.field) {
 			for _, name := range f.names {
 				if at := has[name]; at > 0 && c.fields[at-1] == "" {
-					c.fields[at-1] = f.field
+					c.use(at-1, f.field)
 					break
 				}
 			}
@@ -173,7 +174,7 @@ func columnsOf(names []string, format string) (c columns, ok bool) {
 		c.export = isExport(has)
 		c.drop("alias") // it says whether the key is an alias
 	}
-	if at := slices.Index(c.fields, "url"); at >= 0 && c.has(fieldCustom) && normal(names[at]) == "link" {
+	if at := c.column("url"); at >= 0 && c.has(fieldCustom) && normal(names[at]) == "link" {
 		c.fields[at] = fieldShort // an export of Bitly from which the destinations were removed
 	}
 	return c, c.has("url")
@@ -202,10 +203,36 @@ func isExport(has map[string]int) bool {
 	return has["url"] > 0 && has["key"] > 0 && (has["alias"] > 0 || has["has_password"] > 0 && has["password_hash"] > 0)
 }
 
-func (c *columns) has(field string) bool { return slices.Contains(c.fields, field) }
+// use gives a column a field.
+func (c *columns) use(column int, field string) {
+	c.fields[column] = field
+	if at, found := slices.BinarySearch(c.used, column); !found {
+		c.used = slices.Insert(c.used, at, column)
+	}
+}
+
+// column returns the first column with a field, or -1.
+func (c *columns) column(field string) int {
+	for _, at := range c.used {
+		if c.fields[at] == field {
+			return at
+		}
+	}
+	return -1
+}
+
+func (c *columns) has(field string) bool { return c.column(field) >= 0 }
+
+// cell returns the tidy cell of a field. It is "" if no column has the field, or if the row ends before that column.
+func (c *columns) cell(cells []string, field string) string {
+	if at := c.column(field); at >= 0 && at < len(cells) {
+		return c.tidy(field, cells[at])
+	}
+	return ""
+}
 
 func (c *columns) drop(field string) {
-	if at := slices.Index(c.fields, field); at >= 0 {
+	if at := c.column(field); at >= 0 {
 		c.fields[at] = ""
 	}
 }

@@ -17,6 +17,7 @@ const (
 	bufferSize  = MaxLine + 2
 	sampleLines = 1000 // inspected to detect the format, if they fit into the buffer
 	headSize    = 4096 // bytes inspected to detect the file type; those of an archive contain file names
+	maxGzip     = 3    // layers of compression; a download can add one
 )
 
 // Decode returns the text of a file in UTF-8, without a byte-order mark. It decompresses gzip.
@@ -25,12 +26,16 @@ func Decode(r io.Reader) (io.Reader, error) { return decode(r) }
 func decode(r io.Reader) (*bufio.Reader, error) {
 	raw := bufio.NewReaderSize(r, bufferSize)
 	start, _ := raw.Peek(headSize)
-	if bytes.HasPrefix(start, []byte("\x1f\x8b")) {
+	for layers := 0; bytes.HasPrefix(start, []byte("\x1f\x8b")); layers++ {
+		if layers == maxGzip {
+			return nil, fmt.Errorf("the file is compressed more than %d times: decompress it with gunzip", maxGzip)
+		}
 		unpacked, err := gzip.NewReader(raw)
 		if err != nil {
 			return nil, err
 		}
-		return decode(unpacked)
+		raw = bufio.NewReaderSize(unpacked, bufferSize)
+		start, _ = raw.Peek(headSize)
 	}
 	if name := binaryFormat(start); name != "" {
 		return nil, fmt.Errorf("the file is %s: save it as CSV or as text", name)

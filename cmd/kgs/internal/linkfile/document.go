@@ -23,11 +23,27 @@ type document struct {
 	columns         // those of the last row
 	file    *File
 	nested  *document // see enterRules
+
+	outer int // levels around a nested document
+	held  int // bytes that the members of open objects take, also of those around a nested document
 }
+
+// The bounds of a document. Exports have a few levels, and rows of a few kilobytes.
+const (
+	maxDepth       = 32
+	maxHeld        = 16 << 20 // bytes
+	memberOverhead = 128      // bytes that a member takes besides its text
+)
+
+var (
+	errDeep  = fmt.Errorf("the JSON is nested more than %d levels deep: want a list of objects, one for each link", maxDepth)
+	errLarge = fmt.Errorf("a JSON object or string has more than %d MiB: want a list of objects, one for each link", maxHeld>>20)
+)
 
 // level is a list, or an object with the members read so far.
 type level struct {
 	members map[string]json.RawMessage // nil for a list
+	size    int                        // the share of members in document.held
 	line    int
 	listed  bool // an object in a list, so most likely a row
 	part    bool // not a row, whatever members it has
@@ -66,7 +82,7 @@ func newDocument(lines *lineCounter, format string, keep keeping, f *File) *docu
 
 // ownMembers are the members of importedLink, except for those that isOwnMember checks.
 var ownMembers = []string{"url", "alias", "title", "tags", "redirect", "expires_at", "not_before", "max_visits", "forward_query",
-	"key", "short_url", "created_at", "updated_at", "visits", "owner", ReasonColumn}
+	"key", "short_url", "created_at", "updated_at", "visits", "visits_left", "owner", ReasonColumn}
 
 // isOwn reports whether the members are those of a kgs link. An object with ttl or keyspace counts as one, so
 // that parseLink refuses these members; otherwise they would be ignored.
@@ -83,6 +99,9 @@ func (d *document) next() (Row, error) {
 			}
 			d.nested = nil
 		}
+		if err := d.checkBounds(); err != nil {
+			return Row{}, d.fault(err)
+		}
 		token, err := d.d.Token()
 		if err == io.EOF && len(d.open) == 0 {
 			return Row{}, err
@@ -93,6 +112,7 @@ func (d *document) next() (Row, error) {
 		if token == json.Delim(']') || token == json.Delim('}') {
 			ended := d.open[len(d.open)-1]
 			d.open = d.open[:len(d.open)-1]
+			d.held -= ended.size
 			if row, ok := d.row(ended); ok {
 				for i := range d.open {
 					d.open[i].part = true // an object that contains rows is not a row
@@ -122,12 +142,27 @@ func (d *document) next() (Row, error) {
 	}
 }
 
+// checkBounds refuses a document that is too deep or holds too much, and limits how far the decoder may read ahead.
+func (d *document) checkBounds() error {
+	offset := d.d.InputOffset()
+	d.lines.at(offset) // forgets the lines before
+	d.lines.limit = offset + int64(maxHeld-d.held)
+	switch {
+	case d.outer+len(d.open) > maxDepth:
+		return errDeep
+	case d.held > maxHeld:
+		return errLarge
+	}
+	return nil
+}
+
 // enterRules makes next look for rows in the member rules of an object that is not a row. That member may be a list
 // of redirects or the rules of one link, and which one is known only at the end of the object.
 func (d *document) enterRules(l level) {
 	if l.rules > 0 {
 		text := slices.Concat([]byte(`{"":`), l.members["rules"], []byte("}"))
 		d.nested = newDocument(&lineCounter{r: bytes.NewReader(text), line: l.rules}, d.format, d.keep, d.file)
+		d.nested.outer, d.nested.held = d.outer+len(d.open)+1, d.held+len(text)
 	}
 }
 
@@ -136,7 +171,10 @@ func (d *document) fault(err error) error {
 	if err == io.EOF {
 		err = io.ErrUnexpectedEOF
 	}
-	return fmt.Errorf("line %d: invalid JSON: %w", d.lines.at(d.d.InputOffset()), err)
+	if err != errDeep && err != errLarge {
+		err = fmt.Errorf("invalid JSON: %w", err)
+	}
+	return fmt.Errorf("line %d: %w", d.lines.at(d.d.InputOffset()), err)
 }
 
 func (d *document) top() *level { return &d.open[len(d.open)-1] }
@@ -162,17 +200,25 @@ func (d *document) member(name string) (first json.Token, part bool, err error) 
 	if in.listed || isRow || name == "rules" || slices.Contains(values, normal(name)) {
 		var value json.RawMessage
 		err = d.d.Decode(&value)
-		in.members[name] = value
+		d.hold(name, value)
 		return nil, false, err
 	}
 	if first, err = d.d.Token(); err != nil {
 		return nil, false, err
 	}
 	if _, isDelim := first.(json.Delim); !isDelim {
-		in.members[name] = bytes.TrimSpace(jsonLine(first))
+		d.hold(name, bytes.TrimSpace(jsonLine(first)))
 		return nil, false, nil
 	}
 	return first, first == json.Delim('{'), nil
+}
+
+// hold keeps a member until its object ends.
+func (d *document) hold(name string, value json.RawMessage) {
+	in, size := d.top(), len(name)+len(value)+memberOverhead
+	in.members[name] = value
+	in.size += size
+	d.held += size
 }
 
 // values are members of a row whose values can be lists or objects.
@@ -254,11 +300,15 @@ type lineCounter struct {
 	r      io.Reader
 	line   int     // of the last offset passed to at
 	offset int64   // number of bytes read
+	limit  int64   // the offset at which Read fails with errLarge
 	ends   []int64 // offsets of the newlines after that line
 }
 
 func (l *lineCounter) Read(p []byte) (int, error) {
-	n, err := l.r.Read(p)
+	if l.offset >= l.limit {
+		return 0, errLarge
+	}
+	n, err := l.r.Read(p[:min(int64(len(p)), l.limit-l.offset)])
 	for i, b := range p[:n] {
 		if b == '\n' {
 			l.ends = append(l.ends, l.offset+int64(i))

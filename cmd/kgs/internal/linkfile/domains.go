@@ -2,7 +2,6 @@ package linkfile
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 )
 
@@ -16,12 +15,7 @@ const noteOneDomain = "all links go to one domain; use --keep-domains to keep th
 // domain returns the domain of a row: its own cell, or else the host of its short URL. An empty cell is the
 // default domain.
 func (c *columns) domain(cells []string, keep keeping) string {
-	cell := func(field string) string {
-		if at := slices.Index(c.fields, field); at >= 0 && at < len(cells) {
-			return c.tidy(field, cells[at])
-		}
-		return ""
-	}
+	cell := func(field string) string { return c.cell(cells, field) }
 	switch {
 	case !c.export && !keep.domains:
 		return ""

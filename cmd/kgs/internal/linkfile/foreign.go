@@ -22,7 +22,7 @@ func isForeign(field, cell string) bool {
 
 // dropForeign clears the cells that mean something else than in kgs, and returns the names of their columns.
 func (c *columns) dropForeign(cells []string) (names []string) {
-	for i, field := range c.fields {
+	for i, field := range c.fields[:len(cells)] {
 		if field != "rules" && field != "password_hash" && field != "password" {
 			continue
 		}
@@ -48,8 +48,7 @@ func (c *columns) dropForeign(cells []string) (names []string) {
 // isOpen reports whether a row says that its link has no password. Exports of kgs do not count, because people add
 // passwords to them.
 func (c *columns) isOpen(cells []string) bool {
-	at := slices.Index(c.fields, fieldLocked)
-	return at >= 0 && !c.has("password_hash") && !isSet(c.tidy(fieldLocked, cells[at]))
+	return c.has(fieldLocked) && !c.has("password_hash") && !isSet(c.cell(cells, fieldLocked))
 }
 
 // isSet reports whether a cell is neither empty nor a word for no.

@@ -66,15 +66,16 @@ type importedLink struct {
 	PasswordHash string          `json:"password_hash"`
 	HasPassword  bool            `json:"has_password"`
 
-	Key       string          `json:"key"`
-	ShortURL  json.RawMessage `json:"short_url"`
-	CreatedAt json.RawMessage `json:"created_at"`
-	UpdatedAt json.RawMessage `json:"updated_at"`
-	Visits    jsonCount       `json:"visits"`
-	Owner     json.RawMessage `json:"owner"`
-	Version   json.RawMessage `json:"version"`
-	AllVisits json.RawMessage `json:"total_visits"`
-	Reason    json.RawMessage `json:"reason"` // why an earlier import refused the link
+	Key        string          `json:"key"`
+	ShortURL   json.RawMessage `json:"short_url"`
+	CreatedAt  json.RawMessage `json:"created_at"`
+	UpdatedAt  json.RawMessage `json:"updated_at"`
+	Visits     jsonCount       `json:"visits"`
+	Owner      json.RawMessage `json:"owner"`
+	Version    json.RawMessage `json:"version"`
+	AllVisits  json.RawMessage `json:"total_visits"`
+	VisitsLeft json.RawMessage `json:"visits_left"`
+	Reason     json.RawMessage `json:"reason"` // why an earlier import refused the link
 }
 
 // jsonTime and jsonCount accept the same forms as the cells of a table.

@@ -371,7 +371,8 @@ func namedByContent(p preview, first int, comma byte) (*layout, int, error) {
 	case at < 0: // no row with a URL can be parsed
 		return nil, 0, errNoHeader
 	}
-	t.fields[at], t.guessed = "url", names[at]
+	t.use(at, "url")
+	t.guessed = names[at]
 	names[at] = "url" // a file of rejected rows may not contain URLs that identify the column
 	t.headerRow = bytes.TrimSuffix(csvLine(comma, names...), []byte("\n"))
 	return &t, p.at[first-1] + 1, nil

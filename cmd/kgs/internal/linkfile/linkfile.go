@@ -9,11 +9,12 @@
 // converts the rows to links one at a time. It also repairs short codes that a spreadsheet has converted, and keeps
 // spreadsheets from evaluating the cells of an export.
 //
-// Memory use does not grow with the number of rows. The package prints nothing and does not use the network.
+// Memory use does not grow with the number of rows, and the size of a row is limited. The package prints nothing and does not use the network.
 package linkfile
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -102,8 +103,15 @@ func (f *File) Next() (Row, error) {
 			f.titles.first = row.Line
 		}
 	}
+	if len(row.Source) > MaxLine { // a JSON object; with ignored members, its link may still fit
+		if line, _ := json.Marshal(row.Link); len(line) > MaxLine {
+			row.Link, row.Fault = client.NewLink{}, errLongLink
+		}
+	}
 	return row, nil
 }
+
+var errLongLink = fmt.Errorf("the link has more than %d bytes", MaxLine)
 
 // Notes returns messages for the user: what Open has found out about the file, and what Next has changed. It
 // returns each message once.

@@ -94,18 +94,27 @@ func isBare(text string) bool {
 // bullet matches what people and programs write before the items of a list.
 var bullet = regexp.MustCompile(`^([-*•·>]|\d{1,4}[.)])\s+`)
 
+// maxWrapped is twice the length of the longest URL. unwrap counts the brackets again for each one that it removes.
+const maxWrapped = 4096
+
 // unwrap removes the bullet, quotes, brackets, commas and semicolons around a URL.
 func unwrap(text string) string {
 	text = strings.Trim(bullet.ReplaceAllString(strings.Trim(text, spaces), ""), spaces)
 	for {
 		before := text
 		text = strings.TrimRight(text, ",;"+spaces)
+		if len(text) > maxWrapped {
+			return text
+		}
 		for _, pair := range []string{`""`, "''", "<>", "()", "[]", "{}", "“”", "‘’", "„“", "«»", "``"} {
 			runes := []rune(pair)
 			open, close := string(runes[0]), string(runes[1])
 			inner, found := strings.CutSuffix(text, close)
+			if !found {
+				continue
+			}
 			isOdd := strings.Count(text, close) > strings.Count(text, open) || open == close && strings.Count(text, open)%2 == 1
-			if found && (isOdd || strings.HasPrefix(inner, open)) {
+			if isOdd || strings.HasPrefix(inner, open) {
 				text = strings.TrimPrefix(inner, open)
 			}
 		}

@@ -142,9 +142,9 @@ func (t *tableRows) whole() (record []byte, lines int) {
 			return nil, 0
 		}
 		if i == 0 {
-			record = line.text
+			record = slices.Clip(line.text) // so that append leaves the line unchanged
 		} else {
-			record = append(record[:len(record):len(record)], line.text...)
+			record = append(record, line.text...)
 		}
 		if t.plain || !quotes.feed(t.unescape(line.text)) {
 			return record, i + 1
@@ -157,7 +157,7 @@ func isRule(record []byte) bool {
 	return len(bytes.TrimLeft(record, "-+|:"+blanks)) == 0 && bytes.Contains(record, []byte("--"))
 }
 
-// cells returns the cells of a record, one for each column. Spreadsheets omit empty cells at the end of a
+// cells returns the cells of a record, at most one for each column. Spreadsheets omit empty cells at the end of a
 // row, or write additional ones.
 func (t *tableRows) cells(record []byte) ([]string, error) {
 	if text := bytes.TrimRight(record, "\r\n"); !t.plain && bytes.IndexByte(text, '\r') >= 0 && bytes.IndexByte(text, '"') < 0 {
@@ -188,13 +188,11 @@ func (t *tableRows) cells(record []byte) ([]string, error) {
 	if len(cells) < len(t.fields) && (!bytes.HasSuffix(record, []byte("\n")) || strings.Contains(reason, errCutOff.Error())) {
 		return nil, errCutOff
 	}
-	for len(cells) < len(t.fields) {
-		cells = append(cells, "")
-	}
-	if at := slices.Index(t.fields, "url"); t.comma == ',' && at+1 < len(t.fields) && isCut(cells[at], cells[at+1]) {
+	cells = cells[:min(len(cells), len(t.fields))]
+	if at := t.column("url"); t.comma == ',' && at+1 < len(cells) && isCut(cells[at], cells[at+1]) {
 		return nil, errCutURL
 	}
-	return cells[:len(t.fields)], nil
+	return cells, nil
 }
 
 // hasOtherComma reports whether a row has another separator than the header.

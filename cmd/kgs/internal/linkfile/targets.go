@@ -25,7 +25,7 @@ func (c *columns) checkTargets(rows [][]string) error {
 	if c.product != nil || c.exact {
 		return nil
 	}
-	at, other, has := slices.Index(c.fields, "url"), "", false
+	at, other, has := c.column("url"), "", false
 	for _, cells := range rows {
 		for i, cell := range cells[:min(len(cells), len(c.names))] {
 			name := normal(c.names[i])
