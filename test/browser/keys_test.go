@@ -33,3 +33,19 @@ func TestKeys(t *testing.T) {
 	p.lists("#taken pre", first)
 	p.quiet()
 }
+
+// The header warns of a pace that lasts, not of one large request.
+func TestKeysRunOut(t *testing.T) {
+	p := open(t, 1280, single(t).URL+"/ui/#keys")
+	take := func() {
+		p.run(`fetch("../v1/keys", { method: "POST", body: new Blob(['{"keyspace":"codes","count":5000}']) })`)
+	}
+	evaluate[int](p, `fetch("../v1/keyspaces", { method: "POST", body: new Blob(['{"name":"codes","alphabet":"digits","length":8,"prefix":"c-"}']) }).then((r) => r.status)`)
+	take()
+	take()
+	p.until(`/exhausted in .* (hour|minute)s? at this rate/.test($("[data-key=codes] .forecast").textContent)`)
+	p.lists("#health-text", "Healthy")
+	p.run(`const now = performance.now.bind(performance); performance.now = () => now() + 120_000`)
+	take()
+	p.lists("#health-text", "Keys run out")
+}

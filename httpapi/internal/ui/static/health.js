@@ -33,6 +33,7 @@ export function updateHealth(news) {
 
 // assess returns the most urgent finding. "bad" means that someone needs to act.
 function assess({ connection, cluster, keyspaces }) {
+  const scarce = keyspaces.filter(runsOut);
   if (connection === "lost") return ["bad", "Reconnecting"];
   if (connection === "wait") return ["unknown", "Needs a token"];
   if (!cluster) return ["unknown", "Connecting"];
@@ -40,7 +41,7 @@ function assess({ connection, cluster, keyspaces }) {
   if (noMajority()) return ["bad", "No majority"];
   if (sick.length > 1) return ["bad", `${sick.length} nodes unhealthy`];
   if (sick.length) return ["bad", `${sick[0].id} is ${sick[0].applied_index ? "unhealthy" : "down"}`];
-  if (keyspaces.some(runsOut)) return ["bad", "Keys run out", "#keys"];
+  if (scarce.length) return ["bad", "Keys run out", "#keys"];
   if (!cluster.leader) return ["tight", "Election"];
   if (cluster.nodes.some((n) => n.commands > cluster.commands)) return ["tight", "Upgrading"];
   return ["good", "Healthy"];

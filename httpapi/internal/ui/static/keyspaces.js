@@ -14,7 +14,19 @@ const figures = {
 
 const soon = 30 * 86400; // seconds
 
-export const runsOut = (k) => !k.grows && (k.used >= k.size || (k.exhausted_in_seconds ?? Infinity) < soon);
+// The forecast uses the rate of the last seconds, which one large request raises for up to a minute and a half.
+const lasting = 120_000; // ms
+const hurried = new Map(); // by name: since when a key space has been forecast to run out soon
+
+// runsOut must see each update of a key space.
+export function runsOut(k) {
+  if (!k.grows && (k.exhausted_in_seconds ?? Infinity) < soon) {
+    if (!hurried.has(k.name)) hurried.set(k.name, performance.now());
+    return k.used > 0.9 * k.size || performance.now() - hurried.get(k.name) >= lasting;
+  }
+  hurried.delete(k.name);
+  return !k.grows && k.used >= k.size;
+}
 
 export const updateKeyspaces = (keyspaces) => render($("spaces"), keyspaces.map(card));
 
