@@ -5,6 +5,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -151,6 +153,35 @@ func TestPagesUnderStrangeNames(t *testing.T) {
 		}
 		if r.Header.Del("Origin"); sendRequest(t, s, r).Code == 403 {
 			t.Errorf("%s under %s: refused though no browser sends it", row.method, row.origin)
+		}
+	}
+}
+
+// Pages may send each header that the API documents, and read each one that it returns.
+func TestCORSCoversTheDocument(t *testing.T) {
+	const origin = "Origin: https://app.example.org"
+	s := serverWith(t, Config{Service: &fakenode.Node{Name: "n1"}, Auth: true, CORSOrigins: []string{"https://app.example.org"}})
+	header := func(method, name string) []string {
+		e := sendRequest(t, s, httptest.NewRequest(method, "/v1/cluster", nil), origin, "Access-Control-Request-Method: PUT")
+		return strings.Split(strings.ToLower(e.Header().Get(name)), ",")
+	}
+	allowed := header("OPTIONS", "Access-Control-Allow-Headers")
+	exposed := append(header("GET", "Access-Control-Expose-Headers"), "cache-control", "content-type") // browsers always show these
+	for _, o := range operations(t) {
+		if !strings.HasPrefix(o.path, "/v1/") {
+			continue
+		}
+		for _, p := range o.Parameters {
+			if p.Value.In == "header" && !slices.Contains(allowed, strings.ToLower(p.Value.Name)) {
+				t.Errorf("%s: %s is not allowed", o.OperationID, p.Value.Name)
+			}
+		}
+		for _, response := range o.Responses.Map() {
+			for name := range response.Value.Headers {
+				if !slices.Contains(exposed, strings.ToLower(name)) {
+					t.Errorf("%s: %s is not exposed", o.OperationID, name)
+				}
+			}
 		}
 	}
 }

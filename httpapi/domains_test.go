@@ -236,3 +236,43 @@ func TestTokenStaysInItsDomain(t *testing.T) {
 		}
 	})
 }
+
+func TestBatchCountsReplacements(t *testing.T) {
+	withDomains(t, func(t *testing.T, n *listedNode) {
+		post := func(key string) (line struct {
+			Key          string
+			Replacements int
+		}) {
+			body := `{"url":"https://a.example/","domain":"go.example","idempotency_key":"` + key + `"}`
+			if err := json.Unmarshal(n.send("POST", "/v1/links/batch", body).wantStatus(200).Body.Bytes(), &line); err != nil {
+				t.Fatal(err)
+			}
+			return line
+		}
+		first := post("row").Key
+		n.send("DELETE", "/v1/links/"+first+"?domain=go.example", "").wantStatus(204)
+		for want := range 4 {
+			if got := post("row").Replacements; got != want {
+				t.Errorf("%d replacements, want %d", got, want)
+			}
+			post(client.ReplacementKey("row", first, want+1))
+		}
+	})
+}
+
+// A limit counts only the visits that are made while the link has one.
+func TestVisitsLeft(t *testing.T) {
+	withDomains(t, func(t *testing.T, n *listedNode) {
+		for _, step := range []struct{ limit, want string }{
+			{"0", `"version":1`}, {"3", `"visits":0,"visits_left":3`}, {"0", `"version":3`}, {"9", `"visits":2,"visits_left":7`}, {"1", `"visits":4,"visits_left":0`},
+		} {
+			got := n.send("PATCH", "/v1/links/abc", `{"max_visits":`+step.limit+`}`).wantStatus(200).Body.String()
+			if !strings.Contains(got, step.want) || step.limit == "0" && strings.Contains(got, "visits") {
+				t.Errorf("limit %s: want %s in %s", step.limit, step.want, got)
+			}
+			for range 2 {
+				n.visit("GET", "kgs.example", "/abc", firefox)
+			}
+		}
+	})
+}

@@ -96,8 +96,8 @@ func wantNoVisit(t *testing.T, s *Server, node *fakenode.Node) {
 	node.Asked() // forgets the proposal of misses
 }
 
-// Links that do not redirect have no preview and no QR code. Browsers get a page with the reason and the same
-// status.
+// Links that do not redirect have no preview, and a QR code only if they are scheduled. Browsers get a page with the
+// reason and the same status.
 func TestLinksThatDoNotRedirect(t *testing.T) {
 	const past, future = 1_000, 1 << 45
 	for name, row := range map[string]struct {
@@ -117,6 +117,10 @@ func TestLinksThatDoNotRedirect(t *testing.T) {
 			}
 			s := newServer(t, node)
 			for _, path := range []string{"/abc", "/abc+", "/abc/qr"} {
+				if name == "not yet" && path == "/abc/qr" {
+					send(t, s, "GET", path, "").wantStatus(200).wantHeader("Content-Type", "image/png")
+					continue
+				}
 				for _, accept := range []string{"Accept: */*", "Accept: text/plain, */*", "X-None: x"} {
 					send(t, s, "GET", path, "", accept).wantProblem(row.status, row.code)
 				}

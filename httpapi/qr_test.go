@@ -105,8 +105,8 @@ func TestQRIsRefused(t *testing.T) {
 	}
 	wantUnasked(t, node)
 
-	s = serverWith(t, Config{Service: node}) // the short URL then contains the Host header, which can have any length
-	for host, status := range map[int]int{100: 200, 1000: 400, 20_000: 400} {
+	s = serverWith(t, Config{Service: node}) // the short URL then contains the Host header
+	for host, status := range map[int]int{100: 200, 260: 400} {
 		r := httptest.NewRequest("GET", "/abc/qr?size=64", nil)
 		r.Host = strings.Repeat("h", host)
 		e := sendRequest(t, s, r).wantStatus(status)

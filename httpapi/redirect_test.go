@@ -113,7 +113,7 @@ func TestPathsThatCannotBeKeys(t *testing.T) {
 		"/Robots.txt": "link_not_found", "/docs/": "not_found",
 		"/.a": "link_not_found", "/" + strings.Repeat("a", 65): "link_not_found",
 		"/.ab+": "link_not_found", "/abc++": "link_not_found", "/+": "link_not_found", "/a%20b": "link_not_found", "/%00abc": "link_not_found", "/%FFabc": "link_not_found", "/%C3%BCabc": "link_not_found",
-		"/.ab/qr": "link_not_found", "/abc+/qr": "link_not_found", "/abc/QR": "not_found", "/abc/qr/x": "not_found", "/robots.txt/x": "not_found", "//abc": "not_found", "/abc%2Fdef": "link_not_found", "/../etc/passwd": "not_found",
+		"/.ab/qr": "link_not_found", "/abc+/qr": "link_not_found", "/abc/QR": "not_found", "/abc/qr/x": "not_found", "/robots.txt/x": "not_found", "/abc%2Fdef": "link_not_found", "/../etc/passwd": "not_found",
 		"/v1/": "not_found", "/v1/nope": "not_found", "/v1/links/abc/stats/x": "not_found", "/v1/keys/abc/x": "not_found", "/v1": "not_found", "/livez/": "not_found", "/v2/links": "not_found", "/ui/nope": "not_found", "/ui/a/b": "not_found",
 	} {
 		t.Run(path, func(t *testing.T) { send(t, s, "GET", path, "").wantProblem(404, code) })

@@ -165,7 +165,7 @@ removes a visit limit.` + rulesHelp,
 	flags.StringVar(&ttl, "ttl", "", "how long the link is valid from now on, such as 24h or 90d")
 	flags.StringVar(&expiresAt, "expires-at", "", "`TIME` at which the link expires, such as 2027-01-31 (0:00 UTC) or 2027-01-31T12:00:00Z")
 	flags.StringVar(&notBefore, "not-before", "", "`TIME` before which the link does not redirect")
-	flags.IntVar(&maxVisits, "max-visits", 0, "number of redirects, counted from the link's creation, after which it stops working")
+	flags.IntVar(&maxVisits, "max-visits", 0, "number of redirects after which the link stops working; those made while it had no limit do not count")
 	flags.BoolVar(&forward, "forward-query", false, "append the query of the request to the target URL, or not with --forward-query=false")
 	flags.Var((*ruleList)(&rules), "rule", "new redirect rule, replacing all existing ones; can be repeated")
 	secret.register(cmd)
@@ -215,6 +215,7 @@ func linkRows(t *display.Table, link client.Link) {
 	t.RowIf(!link.NotBefore.IsZero(), "not before", display.Time(link.NotBefore))
 	t.RowIf(!link.ExpiresAt.IsZero(), "expires", display.Time(link.ExpiresAt))
 	t.RowIf(link.MaxVisits != 0, "visits", fmt.Sprintf("%d of %d", link.Visits, link.MaxVisits))
+	t.RowIf(link.MaxVisits != 0, "visits left", max(link.MaxVisits-link.Visits, 0)) // older nodes do not send VisitsLeft
 	t.RowIf(link.ForwardQuery, "query", "forwarded")
 	for i, rule := range link.Rules {
 		t.Row(fmt.Sprint("rule ", i+1), formatRule(rule))

@@ -54,7 +54,7 @@ type LinkChange struct {
 	ExpiresAt *string `json:"expires_at,omitempty"` // RFC 3339; "" removes the limit
 	TTL       *string `json:"ttl,omitempty"`        // instead of ExpiresAt, from now on
 	NotBefore *string `json:"not_before,omitempty"` // like ExpiresAt
-	MaxVisits *int    `json:"max_visits,omitempty"` // 0 removes the limit
+	MaxVisits *int    `json:"max_visits,omitempty"` // 0 removes the limit; visits without a limit do not count
 
 	ForwardQuery *bool `json:"forward_query,omitempty"`
 
@@ -83,7 +83,8 @@ type Link struct {
 	MaxVisits    int       `json:"max_visits,omitempty"`
 	ForwardQuery bool      `json:"forward_query,omitempty"`
 	Owner        string    `json:"owner,omitempty"`        // name or id of the token that created the link
-	Visits       int       `json:"visits,omitempty"`       // only counted here if MaxVisits is set
+	Visits       int       `json:"visits,omitempty"`       // towards MaxVisits: those made while the link had a limit
+	VisitsLeft   *int      `json:"visits_left,omitempty"`  // nil without MaxVisits, and from older nodes
 	Version      uint64    `json:"version,omitempty"`      // each edit adds 1
 	TotalVisits  *int      `json:"total_visits,omitempty"` // only with LinkQuery.WithVisits
 	Meta         Meta      `json:"-"`                      // of the mutation that returned the link

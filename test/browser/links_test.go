@@ -48,8 +48,9 @@ func TestLink(t *testing.T) {
 	p.choose("#link-actions", "Edit")
 	p.fill("dialog [name=not_before]", "2098-01-31T12:00")
 	p.enter("dialog [name=max_visits]", "5")
-	p.shows("#link-facts", "Active from 31 Jan 2098, 12:00 Expires Never Visit limit 0 of 5 used Redirect Temporary (302)")
+	p.shows("#link-facts", "Active from 31 Jan 2098, 12:00 Expires Never Visit limit 5 of 5 left Redirect Temporary (302)")
 	p.shows("#link-short", "Scheduled")
+	p.until(`$(".qr img").naturalWidth > 0`)
 	p.quiet("status of 503")
 
 	hash := evaluate[string](p, "location.hash")

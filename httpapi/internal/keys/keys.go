@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -192,12 +193,15 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 	}
 	var sealed *string
 	var keys []string
-	err = strictjson.Decode(body, strictjson.NullIsAbsent, strictjson.String("receipt", &sealed), strictjson.Strings("keys", &keys))
+	err = strictjson.Decode(body, strictjson.NullIsAbsent, strictjson.String("receipt", &sealed), strictjson.Strings("keys", &keys).AtMost(maxTake))
 	if err != nil {
 		return err
 	}
-	if sealed == nil || len(keys) == 0 || len(keys) > maxTake {
+	if sealed == nil || len(keys) == 0 {
 		return problem.Invalidf("want a receipt and 1 to %d keys", maxTake)
+	}
+	if at := slices.IndexFunc(keys, func(key string) bool { return len(key) > paths.MaxKey }); at >= 0 { // it would enter the log
+		return problem.NotInKeyspace.Errorf("%.80q", keys[at])
 	}
 	receipt, err := DecodeReceipt(*sealed)
 	if err != nil {

@@ -132,7 +132,7 @@ func decodeKeyspace(body []byte) (r cluster.KeyspaceRequest, err error) {
 		strictjson.String("prefix", &r.Space.Prefix),
 		strictjson.Bool("check", &r.Space.Check),
 		strictjson.Bool("case_insensitive", &r.Space.CaseInsensitive),
-		strictjson.Strings("blocklist", &r.Blocklist),
+		strictjson.Strings("blocklist", &r.Blocklist).AtMost(10*keyspace.MaxBlocklist), // duplicates do not count
 		strictjson.Bool("grow", &r.Grow),
 		strictjson.Bool("require_receipt", &r.RequireReceipt),
 		strictjson.Number("floor", &r.Floor))

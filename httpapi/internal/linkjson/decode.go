@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"net/http"
 
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/keys"
 	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
@@ -50,12 +51,12 @@ func (f *Fields) appendCommon(to []strictjson.Field) []strictjson.Field {
 		strictjson.String("url", &f.URL),
 		strictjson.String("title", &f.Title),
 		strictjson.Custom("redirect", &f.redirect, "301, 302, 307 or 308"),
-		strictjson.Strings("tags", &f.Tags),
+		strictjson.Strings("tags", &f.Tags).AtMost(MaxTags),
 		strictjson.Time("expires_at", &f.ExpiresAt),
 		strictjson.Duration("ttl", &f.TTL),
 		strictjson.Time("not_before", &f.notBefore),
 		strictjson.Number("max_visits", &f.MaxVisits),
-		strictjson.Custom("rules", &f.rawRules, wantRules),
+		strictjson.Custom("rules", &f.rawRules, wantRules).AtMost(fsm.MaxRules),
 		strictjson.String("password", &f.password),
 		strictjson.String("password_hash", &f.hash),
 		strictjson.Bool("forward_query", &f.ForwardQuery))

@@ -15,23 +15,24 @@ import (
 // Link is a link in a response. It contains nothing that depends on the time or the node, so that a
 // replay returns the same response.
 type Link struct {
-	Key       string   `json:"key"`
-	Domain    string   `json:"domain,omitempty"` // "": the default domain
-	ShortURL  string   `json:"short_url"`
-	URL       string   `json:"url"`
-	CreatedAt string   `json:"created_at"`
-	Redirect  int      `json:"redirect"`
-	Alias     bool     `json:"alias"`
-	Title     string   `json:"title,omitempty"`
-	Tags      []string `json:"tags,omitempty"`
-	UpdatedAt string   `json:"updated_at,omitempty"`
-	ExpiresAt string   `json:"expires_at,omitempty"`
-	NotBefore string   `json:"not_before,omitempty"`
-	MaxVisits uint64   `json:"max_visits,omitempty"`
-	Forward   bool     `json:"forward_query,omitempty"`
-	Owner     string   `json:"owner,omitempty"`
-	Visits    *uint64  `json:"visits,omitempty"` // only with max_visits
-	Version   uint64   `json:"version,omitempty"`
+	Key        string   `json:"key"`
+	Domain     string   `json:"domain,omitempty"` // "": the default domain
+	ShortURL   string   `json:"short_url"`
+	URL        string   `json:"url"`
+	CreatedAt  string   `json:"created_at"`
+	Redirect   int      `json:"redirect"`
+	Alias      bool     `json:"alias"`
+	Title      string   `json:"title,omitempty"`
+	Tags       []string `json:"tags,omitempty"`
+	UpdatedAt  string   `json:"updated_at,omitempty"`
+	ExpiresAt  string   `json:"expires_at,omitempty"`
+	NotBefore  string   `json:"not_before,omitempty"`
+	MaxVisits  uint64   `json:"max_visits,omitempty"`
+	Forward    bool     `json:"forward_query,omitempty"`
+	Owner      string   `json:"owner,omitempty"`
+	Visits     *uint64  `json:"visits,omitempty"`      // only with max_visits
+	VisitsLeft *uint64  `json:"visits_left,omitempty"` // likewise
+	Version    uint64   `json:"version,omitempty"`
 
 	Rules        []ruleJSON `json:"rules,omitempty"`
 	HasPassword  bool       `json:"has_password,omitempty"`
@@ -55,7 +56,7 @@ func New(own *site.Site, r *http.Request, key string, link *pb.Link) Link {
 	j.Owner, j.Forward = link.GetOwner(), link.GetForwardQuery()
 	j.Rules, j.HasPassword = newRulesJSON(link.GetRules()), link.GetPasswordHash() != ""
 	if j.MaxVisits = link.GetMaxVisits(); j.MaxVisits != 0 {
-		j.Visits = &link.Visits
+		j.Visits, j.VisitsLeft = &link.Visits, new(VisitsLeft(link))
 	}
 	return j
 }
@@ -96,6 +97,10 @@ func RedirectStatus(link *pb.Link) int {
 	}
 	return int(link.GetRedirect())
 }
+
+// VisitsLeft returns how often a link with a visit limit can still be followed. A limit can be lowered below the visits
+// so far.
+func VisitsLeft(link *pb.Link) uint64 { return link.MaxVisits - min(link.Visits, link.MaxVisits) }
 
 // IsLimited reports whether the link has limits that may prevent a redirect.
 func IsLimited(link *pb.Link) bool {

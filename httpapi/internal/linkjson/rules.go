@@ -40,9 +40,9 @@ func decodeRule(raw json.RawMessage) (*pb.Rule, error) {
 	err := strictjson.Decode(raw, strictjson.NullIsAbsent,
 		strictjson.String("url", &rule.Url),
 		strictjson.String("device", &rule.Device),
-		strictjson.Strings("languages", &rule.Languages),
-		strictjson.Strings("countries", &rule.Countries),
-		strictjson.Strings("query", &rule.Query),
+		strictjson.Strings("languages", &rule.Languages).AtMost(fsm.MaxRuleValues),
+		strictjson.Strings("countries", &rule.Countries).AtMost(fsm.MaxRuleValues),
+		strictjson.Strings("query", &rule.Query).AtMost(fsm.MaxRuleValues),
 		strictjson.Time("from", &from),
 		strictjson.Time("before", &before))
 	if err != nil {

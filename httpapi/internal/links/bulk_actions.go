@@ -33,8 +33,8 @@ func (h *Handler) BulkUpdate(ctx context.Context, c echo.Context) error {
 	var edit bulkEdit
 	var f linkjson.Fields
 	request, err := h.decodeBulk(c,
-		strictjson.Strings("add_tags", &edit.add),
-		strictjson.Strings("remove_tags", &edit.remove),
+		strictjson.Strings("add_tags", &edit.add).AtMost(linkjson.MaxTags),
+		strictjson.Strings("remove_tags", &edit.remove).AtMost(linkjson.MaxTags),
 		strictjson.Time("expires_at", &f.ExpiresAt),
 		strictjson.Duration("ttl", &f.TTL))
 	if err = cmp.Or(err, f.CheckLimits()); err != nil {
@@ -55,9 +55,9 @@ func (h *Handler) decodeBulk(c echo.Context, more ...strictjson.Field) (r bulkRe
 	var expired *bool
 	var all bool
 	err = r.decode(c, append(more,
-		strictjson.Strings("keys", &keys),
+		strictjson.Strings("keys", &keys).AtMost(request.MaxPage),
 		strictjson.String("tag", &tag),
-		strictjson.Strings("tags", &f.tags),
+		strictjson.Strings("tags", &f.tags).AtMost(linkjson.MaxTags),
 		strictjson.String("q", &f.text),
 		strictjson.String("search", &f.search),
 		strictjson.String("owner", &f.owner),
@@ -109,7 +109,7 @@ func (h *Handler) selectKeys(c echo.Context, r *bulkRequest, keys []string) (err
 	switch {
 	case keys == nil:
 		return nil
-	case len(keys) == 0 || len(keys) > request.MaxPage:
+	case len(keys) == 0:
 		return problem.Invalidf("keys: want 1 to %d, or leave the field out", request.MaxPage)
 	case r.filter.Keys != nil:
 		return problem.Invalidf("give either keys or a search for short URLs, not both")

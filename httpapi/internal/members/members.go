@@ -118,6 +118,9 @@ func checkJoin(join cluster.JoinRequest) error {
 	if !isNodeID(join.ID) {
 		return problem.Invalidf("id %.80q: want 1 to 64 characters of A-Z a-z 0-9 . _ -", join.ID)
 	}
+	if max(len(join.DiskID), len(join.Cluster), len(join.HTTP)) > request.MaxValue {
+		return problem.Invalidf("disk_id, cluster and http: at most %d bytes each", request.MaxValue)
+	}
 	if host, port, err := net.SplitHostPort(join.Cluster); err != nil || host == "" || port == "" {
 		return problem.Invalidf("cluster %.80q: want host:port", join.Cluster)
 	}

@@ -1376,10 +1376,10 @@ paths:
       tags: [redirects]
       operationId: qr
       summary: Get a short link as a QR code
-      description: Available as long as the link redirects. It does not count as a visit.
+      description: Available until the link expires or is used up, also before its `not_before`. It does not count as a visit.
       parameters: [Key, QRDomain, Format, Size, If-None-Match]
       x-headers: [X-Kgs-Age]
-      x-codes: &qrCodes [internal, link_not_found, link_not_yet, link_expired, link_used_up, too_many_requests, no_leader, busy, stopped, timeout, canceled]
+      x-codes: &qrCodes [internal, link_not_found, link_expired, link_used_up, too_many_requests, no_leader, busy, stopped, timeout, canceled]
       responses: &qrImage
         '200':
           description: The image.
@@ -1724,7 +1724,7 @@ components:
         expires_at: &expires {$ref: '#/components/schemas/OptionalTime', description: 'From this time on, the link returns 410 `link_expired`.'}
         ttl: &ttl {$ref: '#/components/schemas/Duration', description: 'How long the link is valid from now on, up to 100 years. Not with `expires_at`.'}
         not_before: &starts {$ref: '#/components/schemas/OptionalTime', description: 'Until this time, the link returns 404 `link_not_yet`.'}
-        max_visits: &maxVisits {type: integer, minimum: 0, maximum: 1000000000, description: 'After exactly this number of redirects, the link returns 410 `link_used_up`. 0 means no limit.'}
+        max_visits: &maxVisits {type: integer, minimum: 0, maximum: 1000000000, description: 'After exactly this number of redirects, the link returns 410 `link_used_up`. Redirects while the link had no limit do not count. 0 means no limit.'}
         forward_query: &forwardQuery {type: boolean, default: false, description: 'Redirects append the query of the request to that of the URL. Parameters present in both appear twice.'}
         rules: &rules {type: array, maxItems: 32, items: Rule, description: 'The first rule that applies to a visitor replaces `url`. Together at most 6,144 bytes, and 256 languages, countries and query parameters. In a change, the list replaces all rules.'}
         password: &password {type: string, format: password, maxLength: 128, description: 'Visitors must enter it. An empty one means none. At most 16 links of a batch can have one.'}
@@ -1754,6 +1754,12 @@ components:
       required: [replay]
       properties:
         replay: {type: string, enum: [unchanged, changed, deleted, unknown], description: What has happened to the link since.}
+        replacements:
+          type: integer
+          description: |
+            Only for a deleted link. To create it again and still be safe to repeat, send the line with the idempotency key `K@KEY`, where `K` is its
+            former one and `KEY` the link's key. If that link is deleted too, use `K@KEY@2`, and so on. This is the number of those keys
+            that the node knows to be in use, so a later run can begin with the last one.
     LinkChanges:
       type: object
       additionalProperties: false
@@ -1781,7 +1787,8 @@ components:
         rules: {type: array, items: Rule}
         has_password: {type: boolean}
         password_hash: {type: string, description: 'Only in lists with `include=password_hashes`, for links that the token may change.'}
-        visits: {type: integer, description: The number of visits. Only for links with `max_visits`.}
+        visits: {type: integer, description: 'The visits that count towards `max_visits`: those made while the link had a limit. Only for links with `max_visits`.'}
+        visits_left: {type: integer, description: How often the link can still be followed. Only for links with `max_visits`.}
         total_visits: {type: integer, description: 'All visits, including those of bots. Only in a list with `include=visits`.'}
         version: {type: integer, description: Each edit adds 1. Absent if it is 0.}
         owner: {type: string, description: 'The name of the token that created the link, or its id if it has no name. Only tokens of this owner, and admins, can change the link.'}
@@ -2041,7 +2048,7 @@ components:
       required: [name]
       properties:
         name: {type: string, description: 'A host name. It is stored in lower-case ASCII (Punycode), without a port or a final dot.'}
-        root_url: &rootURL {type: string, maxLength: 2048, description: 'The target for `/`. Empty for none.'}
+        root_url: &rootURL {type: string, maxLength: 2048, description: 'The target for `/`. Empty for none. In all three targets, `{DOMAIN}` and `{ORIGINAL_PATH}` stand for the host and the path of the request.'}
         unknown_key_url: &unknownKeyURL {type: string, maxLength: 2048, description: The target for keys without a link. Empty for none.}
         unknown_path_url: &unknownPathURL {type: string, maxLength: 2048, description: The target for all other paths. Empty for none.}
     DomainChanges:

@@ -1,6 +1,7 @@
 package paths
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"strings"
@@ -56,6 +57,21 @@ func WithoutSlash(r *http.Request) *http.Request {
 		return r
 	}
 	return With(r, path)
+}
+
+// WithOneSlash removes all but one of the slashes at the start of the path. Clients send two if their base URL ends
+// with one. An escaped slash stays.
+func WithOneSlash(r *http.Request) *http.Request {
+	sent := cmp.Or(r.URL.RawPath, r.URL.Path)
+	if !strings.HasPrefix(sent, "//") {
+		return r
+	}
+	extra := len(sent) - len(strings.TrimLeft(sent, "/")) - 1
+	moved := With(r, r.URL.Path[extra:])
+	if r.URL.RawPath != "" {
+		moved.URL.RawPath = sent[extra:]
+	}
+	return moved
 }
 
 // With returns the request with another path.

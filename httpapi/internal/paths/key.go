@@ -50,7 +50,7 @@ var reserved = map[string]bool{
 }
 
 // IsReserved reports whether a word is reserved, in any case.
-func IsReserved(word string) bool { return reserved[strings.ToLower(word)] }
+func IsReserved(word string) bool { return len(word) <= MaxKey && reserved[strings.ToLower(word)] }
 
 // Reserved returns the reserved words in lower case and sorted.
 func Reserved() []string { return slices.Sorted(maps.Keys(reserved)) }

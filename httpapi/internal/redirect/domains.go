@@ -76,10 +76,10 @@ func (h *Handler) SendElsewhere(c echo.Context, why *problem.Kind) bool {
 	}
 	row := set.Get(cmp.Or(h.Site.HostDomain(c, set), fsm.DefaultDomain))
 	switch {
-	case why == problem.NotFound:
-		return sendTo(c, row.GetUnknownPathUrl())
+	case why == problem.NotFound && r.URL.Path != "/":
+		return h.sendTo(c, row.GetUnknownPathUrl())
 	case why == problem.LinkNotFound && c.Path() == "/:key" && !strings.HasSuffix(r.URL.Path, "+"):
-		return sendTo(c, row.GetUnknownKeyUrl())
+		return h.sendTo(c, row.GetUnknownKeyUrl())
 	}
 	return false
 }
@@ -91,8 +91,8 @@ func (h *Handler) serveDomainRoot(c echo.Context) (handled bool, err error) {
 	domain := h.Site.HostDomain(c, set)
 	switch {
 	case domain == "":
-		return byBrowser && sendTo(c, set.Get(fsm.DefaultDomain).GetRootUrl()), nil
-	case sendTo(c, set.Get(domain).GetRootUrl()):
+		return byBrowser && h.sendTo(c, set.Get(fsm.DefaultDomain).GetRootUrl()), nil
+	case h.sendTo(c, set.Get(domain).GetRootUrl()):
 		return true, nil
 	case byBrowser:
 		return true, request.NotFound(c)
@@ -100,8 +100,14 @@ func (h *Handler) serveDomainRoot(c echo.Context) (handled bool, err error) {
 	return false, nil
 }
 
-// sendTo redirects unless target is "". The response is not cached, because the key may get a link.
-func sendTo(c echo.Context, target string) bool {
+// sendTo redirects to a target of the visitor's domain, and reports whether there is one. The response is not cached,
+// because the key may get a link.
+func (h *Handler) sendTo(c echo.Context, target string) bool {
+	if hasPlaceholders(target) {
+		r := c.Request()
+		host, _ := weburl.CutPort(h.Site.DefaultAuthority(r))
+		target = fillIn(target, cmp.Or(h.Site.HostDomain(c, h.node.DomainSet()), host), originalPath(r))
+	}
 	if target != "" {
 		header := c.Response().Header()
 		header["Location"], header["Cache-Control"] = []string{weburl.Location(target)}, respond.NoStore

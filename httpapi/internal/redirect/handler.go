@@ -3,9 +3,10 @@
 //
 // Its routes need no token, and answer from this node's own state, on followers as well. Short keys can be guessed, and
 // each answer reveals whether a key has a link. So all routes share one lookup, which charges misses to the visitor's
-// address. Previews and QR codes are refused whenever the redirect would be, but do not count as visits.
+// address. Previews and QR codes are refused whenever the redirect would be, except for the QR code of a scheduled link.
+// They do not count as visits.
 //
-// A link is 404 before its not_before, so that its existence stays hidden, and 410 once it has expired or reached its
+// A link is 404 before its not_before, so that its target stays hidden, and 410 once it has expired or reached its
 // visit limit. The log enforces that limit. HEAD counts no visit, and bots use up none.
 package redirect
 

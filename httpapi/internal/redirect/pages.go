@@ -20,6 +20,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
@@ -105,7 +106,7 @@ func (h *Handler) showPreview(c echo.Context, id string, link *pb.Link) error {
 }
 
 func newPreviewPage(short, key, to string, link *pb.Link) previewPage {
-	p := previewPage{Key: key, Short: short, Created: time.UnixMilli(link.CreatedAt).UTC()}
+	p := previewPage{Key: key, Short: short, Visits: linkjson.VisitsLeft(link), Created: time.UnixMilli(link.CreatedAt).UTC()}
 	if link.MaxVisits == 0 {
 		p.Target, p.Title, p.Varies = legible(to), escapeBidi(link.Title), len(link.Rules) > 0
 		// Shown as a browser reads it, so a look-alike of a well-known name appears as xn--.
@@ -116,9 +117,6 @@ func newPreviewPage(short, key, to string, link *pb.Link) previewPage {
 	if link.ExpiresAt != 0 {
 		expires := time.UnixMilli(link.ExpiresAt).UTC()
 		p.Expires = &expires
-	}
-	if link.MaxVisits > link.Visits {
-		p.Visits = link.MaxVisits - link.Visits
 	}
 	return p
 }

@@ -3,6 +3,7 @@ package redirect
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"image"
 	"image/color"
@@ -15,6 +16,7 @@ import (
 	"github.com/labstack/echo/v4"
 	"rsc.io/qr"
 
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
@@ -30,7 +32,7 @@ const (
 const qrDrawings = 1
 
 // QRCode is GET /{key}/qr: the short URL as a QR code. The image never changes while the link exists, so it
-// may be cached as long as a permanent redirect.
+// may be cached as long as a permanent redirect. A scheduled link has one too, because flyers are printed in advance.
 func (h *Handler) QRCode(ctx context.Context, c echo.Context) error {
 	return h.drawQR(ctx, c, c.Request().URL.Query())
 }
@@ -58,14 +60,16 @@ func (h *Handler) drawQR(ctx context.Context, c echo.Context, query url.Values) 
 	if err != nil {
 		return err
 	}
-	if key, _, err = h.lookUp(ctx, c, key, false); err != nil {
+	if key, _, err = h.lookUp(ctx, c, key, false); err != nil && !errors.Is(err, fsm.ErrLinkNotYet) {
 		return err
 	}
 	short := h.Site.ShortURL(r, key)
 	etag := respond.ETag(fmt.Appendf(nil, "%d %s %d %s", qrDrawings, contentType[0], size, short))
 	header := c.Response().Header()
 	header["X-Content-Type-Options"] = respond.NoSniff
-	header["Cache-Control"] = cachedHour
+	if header["Cache-Control"] = privateHour; h.Site.FixesShortURLs() {
+		header["Cache-Control"] = cachedHour
+	}
 	if respond.NotModified(c, etag) {
 		return nil
 	}

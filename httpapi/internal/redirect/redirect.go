@@ -128,7 +128,7 @@ func (h *Handler) destination(r *http.Request, link *pb.Link) string {
 	return link.Url
 }
 
-// privateHour keeps a redirect out of shared caches, because many of them ignore Vary or the query.
+// privateHour keeps a response out of shared caches, because many of them ignore Vary or the query.
 var privateHour = []string{"private, max-age=3600"}
 
 // setCaching says who may store the redirect of a link, and for which requests.

@@ -76,6 +76,9 @@ func (r Route) checkQuery(req *http.Request) error {
 		if len(query[name]) > 1 && name != "floor" && name != "tag" {
 			return problem.Invalidf("parameter %s is given twice", name)
 		}
+		if slices.ContainsFunc(query[name], func(value string) bool { return len(value) > request.MaxValue }) {
+			return problem.Invalidf("parameter %s is too long", name).About(name)
+		}
 	}
 	_, err = request.ParseLevel(req) // also for routes that always return this node's view
 	return err

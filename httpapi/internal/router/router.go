@@ -2,10 +2,10 @@
 //
 // Each request passes these steps in order:
 //
-//  1. The path loses the prefix of the base URL and any attached text, and selects a [Route].
-//  2. The request gets its id, its span and its deadline.
+//  1. The path loses the prefix of the base URL, repeated slashes at its start and any attached text, and selects a [Route].
+//  2. The request gets its id, its span and its deadline. Long paths and headers are refused.
 //  3. Package access checks its token, its role and the rate limit.
-//  4. Unknown parameters are refused, and package access determines the domain.
+//  4. Unknown and long parameters are refused, and package access determines the domain.
 //  5. The handler runs. Actions of admins go to the audit log.
 //  6. An error or a panic becomes a problem: JSON, Shlink's JSON, or a page for browsers.
 //  7. Metrics and the debug log record the response.
@@ -81,7 +81,7 @@ func New(node Node, routes []Route, c Config) *Router {
 
 // ServeHTTP implements http.Handler.
 func (rt *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	r = shlink.Rewrite(rt.withoutPrefix(r))
+	r = shlink.Rewrite(paths.WithOneSlash(rt.withoutPrefix(r)))
 	if paths.IsAPI(r.URL.Path) {
 		respond.Harden(w.Header())
 		rt.api.ServeHTTP(w, r)
@@ -93,10 +93,16 @@ func (rt *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // cors allows pages of these origins to use the API, without cookies: the API has none.
 func cors(origins []string) middleware.CORSConfig {
 	return middleware.CORSConfig{
-		AllowOrigins:  origins,
-		AllowMethods:  []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete},
-		AllowHeaders:  []string{"Accept", "Authorization", "Content-Type", "Idempotency-Key", "Last-Event-ID", "X-Api-Key", "X-Kgs-Timeout", "X-Request-Id"},
-		ExposeHeaders: []string{"Idempotent-Replay", "Retry-After", "X-Kgs-Age", "X-Kgs-Index", "X-Kgs-Node", "X-Kgs-Receipt", "X-Request-Id"},
-		MaxAge:        3600,
+		AllowOrigins: origins,
+		AllowMethods: []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete},
+		AllowHeaders: []string{
+			"Accept", "Authorization", "Content-Type", "Idempotency-Key", "If-None-Match", "Last-Event-ID", "Prefer",
+			"Traceparent", "Tracestate", "X-Api-Key", "X-Kgs-Timeout", "X-Request-Id",
+		},
+		ExposeHeaders: []string{
+			"Allow", "Content-Disposition", "ETag", "Idempotent-Replay", "Location", "Retry-After", "WWW-Authenticate",
+			"X-Kgs-Age", "X-Kgs-Index", "X-Kgs-Node", "X-Kgs-Receipt", "X-Request-Id",
+		},
+		MaxAge: 3600,
 	}
 }

@@ -88,8 +88,11 @@ func (rt *Router) wrap(method string, r Route) echo.HandlerFunc {
 // turns a panic into an error.
 func (rt *Router) call(c echo.Context, start time.Time, to Route) (err error) {
 	r := c.Request()
-	if !sameDepth(c) {
+	if !sameDepth(c) || len(r.URL.Path) > request.MaxValue && paths.IsAPI(r.URL.Path) {
 		return request.NotFound(c)
+	}
+	if err := request.CheckHeaders(r); err != nil {
+		return err
 	}
 	timeout, err := request.Timeout(r.Header)
 	if err != nil {

@@ -21,7 +21,16 @@ import (
 )
 
 // nullable are the fields that null removes. In other fields, null means absent.
-var nullable = map[string]bool{"title": true, "validSince": true, "validUntil": true, "maxVisits": true}
+var nullable = map[string]bool{
+	"title": true, "validSince": true, "validUntil": true, "maxVisits": true,
+	"baseUrlRedirect": true, "invalidShortUrlRedirect": true, "regular404Redirect": true,
+}
+
+// Bodies may have unknown members and empty elements, so these bounds are far above those of any field.
+const (
+	maxParameters = 200  // of a form
+	maxValues     = 2000 // of JSON, at all depths; the longest valid rules have about 1,500
+)
 
 // decodeBody decodes a JSON object or a form as Shlink does. It ignores unknown members: they differ between
 // versions of Shlink, and clients send the same ones to every version. Strings may contain numbers and booleans.
@@ -60,6 +69,9 @@ func bodyMembers(body []byte, r *http.Request, fields []strictjson.Field) (membe
 	case isJSON && body[0] == '[':
 		return nil, problem.Invalidf("want a JSON object")
 	}
+	if _, n := strictjson.Count(body); n > maxValues {
+		return nil, problem.Invalidf("the JSON has %d values: at most %d", n, maxValues)
+	}
 	if err := json.Unmarshal(body, &members); err != nil {
 		return nil, strictjson.SyntaxError(err)
 	}
@@ -69,6 +81,9 @@ func bodyMembers(body []byte, r *http.Request, fields []strictjson.Field) (membe
 // parseForm parses a form or a query with a longUrl and the known parameters. It refuses one that would yield
 // another URL than the client meant. If the URL is not escaped, an unknown parameter after it is probably its own.
 func parseForm(form string, known ...string) (url.Values, error) {
+	if n := strings.Count(form, "&") + 1; n > maxParameters {
+		return nil, problem.Invalidf("there are %d parameters: at most %d", n, maxParameters)
+	}
 	values, err := url.ParseQuery(form)
 	if err != nil {
 		return nil, problem.Invalidf("%v: escape each parameter (encodeURIComponent)", err)
@@ -101,21 +116,18 @@ func formMembers(form string, fields []strictjson.Field) (map[string]json.RawMes
 		return nil, err
 	}
 	members := map[string]json.RawMessage{}
-	for key := range values {
-		name, _, isList := strings.Cut(key, "[")
-		var value any = values.Get(key)
-		if isList {
-			value = listOf(values, name)
-		}
-		if members[name], err = json.Marshal(value); err != nil {
-			return nil, err
+	for _, f := range fields {
+		if list := listOf(values, f.Name); list != nil {
+			members[f.Name], _ = json.Marshal(list) // never fails for strings
+		} else if values.Has(f.Name) {
+			members[f.Name] = jsonText(values.Get(f.Name))
 		}
 	}
 	return members, nil
 }
 
 // listOf returns the elements of a list in a form or query, in the notation tags[]=a&tags[]=b or, as PHP has
-// it, tags[0]=a&tags[1]=b. It leaves out empty elements.
+// it, tags[0]=a&tags[1]=b. It leaves out empty elements, and returns nil only if there is no such list.
 func listOf(values url.Values, name string) (list []string) {
 	keys := slices.DeleteFunc(slices.Collect(maps.Keys(values)), func(key string) bool {
 		return !strings.HasPrefix(key, name+"[") || !strings.HasSuffix(key, "]")
@@ -202,6 +214,7 @@ func slugOf(text string) string { return strings.NewReplacer(" ", "-", "/", "-")
 // titleOf shortens a title to the maximum length, and turns line breaks into spaces. Clients copy titles from web
 // pages without checking them.
 func titleOf(text string) string {
+	text = text[:min(len(text), utf8.UTFMax*linkjson.MaxTitle)] // a character that is cut here is beyond the maximum
 	text = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) {
 			return ' '

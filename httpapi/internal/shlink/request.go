@@ -15,19 +15,15 @@ import (
 type legacyAPIKey struct{}
 
 // Rewrite returns a request to Shlink's API as the routes expect it. Since Shlink 4, versions 1 and 2 of
-// that API are the same as version 3. If a client's server URL ends with a slash, the path begins with two. Other
-// requests are returned unchanged.
+// that API are the same as version 3. Other requests are returned unchanged.
 func Rewrite(r *http.Request) *http.Request {
-	if !strings.HasPrefix(r.URL.Path, "/rest/") && !strings.HasPrefix(r.URL.Path, "//") {
+	if !paths.IsShlink(r.URL.Path) {
 		return r
 	}
 	at := *r.URL
 	at.Path, at.RawPath = currentPath(at.Path), currentPath(at.RawPath)
-	if !paths.IsShlink(at.Path) {
-		return r
-	}
 	ctx := r.Context()
-	if !strings.HasSuffix(r.URL.Path, at.Path) {
+	if at.Path != r.URL.Path {
 		ctx = context.WithValue(ctx, legacyAPIKey{}, true)
 	}
 	routed := r.WithContext(ctx)
@@ -41,16 +37,12 @@ func Rewrite(r *http.Request) *http.Request {
 }
 
 func currentPath(path string) string {
-	trimmed := "/" + strings.TrimLeft(path, "/")
-	if !paths.IsShlink(trimmed) {
-		return path
-	}
 	for _, version := range []string{"/rest/v1/", "/rest/v2/"} {
-		if rest, ok := strings.CutPrefix(trimmed, version); ok {
+		if rest, ok := strings.CutPrefix(path, version); ok {
 			return paths.ShlinkRoot + "/" + rest
 		}
 	}
-	return trimmed
+	return path
 }
 
 // oneStep describes a request to GET /rest/v3/short-urls/shorten, which creates a short URL. Bookmarklets and

@@ -8,6 +8,7 @@ import (
 
 	"github.com/labstack/echo/v4"
 
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
@@ -123,6 +124,9 @@ func (c conditionJSON) addTo(rule *pb.Rule) (err error) {
 	name, text := strictjson.Value(c.Key), strictjson.Value(c.Value)
 	if strings.Contains(name, "=") {
 		return problem.Invalidf("matchKey %.80q: want a name without =", name)
+	}
+	if len(name)+len(text) > fsm.MaxRuleBytes {
+		return problem.Invalidf("condition %.40q: matchKey and matchValue have more than %d bytes", c.Type, fsm.MaxRuleBytes)
 	}
 	var at *int64
 	switch c.Type {

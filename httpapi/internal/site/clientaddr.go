@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
 )
 
 // ClientAddress returns the address that a request comes from. That is the peer of the connection, unless the
@@ -94,7 +96,7 @@ func (s *Site) Country(r *http.Request) string {
 
 // isSecure reports whether the client used HTTPS: with this node, or with the proxy in front of it. Without
 // trusted proxies, any client may state its scheme. Like Host, the scheme only changes the short URLs in
-// the response to that client.
+// the response to that client; see FixesShortURLs.
 func (s *Site) isSecure(r *http.Request) bool {
 	if len(s.trusted) == 0 || s.trusts(peerAddress(r)) {
 		schemes := r.Header["X-Forwarded-Proto"]
@@ -129,7 +131,8 @@ func forwarded(header http.Header, name string) (values []string) {
 }
 
 // forwardedHost returns the host that a trusted proxy reports, or "". Unlike the scheme, it selects a link, so
-// the proxy must be configured. Only the last value is from that proxy.
+// the proxy must be configured. Only the last value is from that proxy. A proxy may also pass on what a visitor
+// has sent, so a value that is no host is ignored.
 func (s *Site) forwardedHost(r *http.Request) string {
 	if len(s.trusted) == 0 {
 		return ""
@@ -142,5 +145,9 @@ func (s *Site) forwardedHost(r *http.Request) string {
 		return ""
 	}
 	last := hosts[len(hosts)-1]
-	return strings.TrimSpace(last[strings.LastIndexByte(last, ',')+1:])
+	last = strings.TrimSpace(last[strings.LastIndexByte(last, ',')+1:])
+	if !weburl.IsAuthority(last) {
+		return ""
+	}
+	return last
 }

@@ -3,6 +3,7 @@
 package site
 
 import (
+	"cmp"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -29,6 +30,7 @@ type Config struct {
 type Site struct {
 	node      Node
 	baseURL   string
+	ownHost   string                   // the first of Config.OwnHosts, or localhost
 	prefix    string                   // the path of baseURL, such as "/go"
 	ownPaths  map[weburl.Origin]string // the origins of the default domain, each with the path that leads to this service
 	trusted   []netip.Prefix
@@ -42,6 +44,7 @@ func New(node Node, c Config) (*Site, error) {
 		node: node, baseURL: c.BaseURL, trusted: c.TrustedProxies, countryOf: c.Country,
 		ownPaths: map[weburl.Origin]string{}, pages: http.NewCrossOriginProtection(),
 	}
+	s.ownHost = cmp.Or(cmp.Or(c.OwnHosts...), "localhost")
 	for _, host := range c.OwnHosts {
 		at, err := weburl.ParseAuthority(host)
 		if err != nil {

@@ -28,14 +28,21 @@ func (s *Site) CheckTarget(raw string, r *http.Request) error {
 		return problem.InvalidURL.Errorf("%v", err)
 	}
 	prefix, isOwn := s.ownPaths[target]
-	if !isOwn {
-		here, err := weburl.ParseAuthority(r.Host)
-		isOwn = err == nil && target == here || (target.Port == "" || target.Port == here.Port) && domainAt(s.node.DomainSet(), target.Host) != ""
-	}
-	if isOwn && isBelow(raw, prefix) && r.Context().Value(repeatKey{}) == nil {
+	if (isOwn || s.isReachedAt(target, r)) && isBelow(raw, prefix) && r.Context().Value(repeatKey{}) == nil {
 		return problem.InvalidURL.Errorf("the URL points to this service itself")
 	}
 	return nil
+}
+
+// isReachedAt reports whether an origin is that of the request, or of an added domain.
+func (s *Site) isReachedAt(target weburl.Origin, r *http.Request) bool {
+	isDomain := domainAt(s.node.DomainSet(), target.Host) != ""
+	isAt := func(authority string) bool {
+		at, err := weburl.ParseAuthority(authority)
+		return err == nil && target.Port == at.Port && (isDomain || target.Host == at.Host)
+	}
+	forwarded := s.forwardedHost(r)
+	return isAt(r.Host) || forwarded != "" && isAt(forwarded) || isDomain && (target.Port == "" || isAt(target.Host+s.domainPort(r)))
 }
 
 // isBelow reports whether the path of a valid URL is prefix or below it, as browsers and proxies interpret it.

@@ -3,7 +3,6 @@ package site
 import (
 	"cmp"
 	"crypto/tls"
-	"fmt"
 	"net"
 	"net/http"
 	"net/url"
@@ -33,17 +32,32 @@ func (s *Site) ShortURL(r *http.Request, id string) string {
 	return scheme + s.defaultHost(r) + "/" + key
 }
 
+// FixesShortURLs reports whether short URLs are the same for all clients. If not, they depend on headers that a shared
+// cache does not compare.
+func (s *Site) FixesShortURLs() bool { return s.baseURL != "" }
+
 // domainURL returns the short URL of a link in another domain than the default one. Scheme and port are those of
 // the default domain.
 func (s *Site) domainURL(r *http.Request, domain, key string) string {
-	scheme, rest, _ := strings.Cut(s.ShortURL(r, ""), "://")
-	authority, _, _ := strings.Cut(rest, "/")
-	if s.baseURL == "" {
-		authority = cmp.Or(s.forwardedHost(r), r.Host)
+	scheme, _, _ := strings.Cut(s.ShortURL(r, ""), "://")
+	return scheme + "://" + domain + s.domainPort(r) + "/" + key
+}
+
+// domainPort returns the port in the short URLs of added domains, with its colon, or "".
+func (s *Site) domainPort(r *http.Request) string {
+	authority := s.usedHost(r)
+	if s.baseURL != "" {
+		authority = s.DefaultAuthority(r)
 	}
 	_, port := weburl.CutPort(authority)
-	return scheme + "://" + domain + port + "/" + key
+	if _, err := weburl.CanonicalPort(strings.TrimPrefix(port, ":")); err != nil {
+		return ""
+	}
+	return port
 }
+
+// usedHost returns the host and port that the client has connected to.
+func (s *Site) usedHost(r *http.Request) string { return cmp.Or(s.forwardedHost(r), r.Host) }
 
 // defaultHost returns a host of the default domain, for nodes without a base URL.
 func (s *Site) defaultHost(r *http.Request) string {
@@ -53,7 +67,7 @@ func (s *Site) defaultHost(r *http.Request) string {
 	if local, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr); ok {
 		return local.String()
 	}
-	return "localhost"
+	return s.ownHost
 }
 
 // DefaultAuthority returns the host and port of the default domain.
@@ -63,16 +77,16 @@ func (s *Site) DefaultAuthority(r *http.Request) string {
 	return domain
 }
 
-// Origin returns the scheme and host of the short URLs that a request sees.
+// Origin returns the scheme and host through which a request has reached this service.
 func (s *Site) Origin(r *http.Request) string {
 	scheme := "http"
 	if s.isSecure(r) {
 		scheme = "https"
 	}
-	return fmt.Sprintf("%s://%.260s", scheme, strings.ToValidUTF8(s.defaultHost(r), "")) // room for any host name and port
+	return scheme + "://" + strings.ToValidUTF8(s.usedHost(r), "")
 }
 
-// RequestAt is the inverse of Origin: it returns a request that sees short URLs with this scheme and host.
+// RequestAt is the inverse of Origin: it returns a request through this scheme and host.
 func RequestAt(origin string) *http.Request {
 	scheme, host, _ := strings.Cut(origin, "://")
 	r := &http.Request{Host: host, URL: &url.URL{}}

@@ -11,10 +11,25 @@ type Field struct {
 	Name string
 	Into any    // for json.Unmarshal
 	want string // the expected type, for error messages
+	most int    // elements of a list
+}
+
+// maxElements bounds the lists that have no bound of their own.
+const maxElements = 1000
+
+// AtMost returns the field with a bound for the elements of its list. Set counts them before it decodes any.
+func (f Field) AtMost(elements int) Field {
+	f.most = elements
+	return f
 }
 
 // Set stores the value of the member, or says what it should be.
 func (f Field) Set(raw json.RawMessage, null Nulls) error {
+	if raw[0] == '[' && len(raw) > 2*f.most {
+		if n, _ := Count(raw); n > f.most {
+			return problem.Invalidf("%s: at most %d elements, not %d", f.Name, f.most, n).About(f.Name)
+		}
+	}
 	isNull := string(raw) == "null"
 	switch {
 	case isNull && null == NullIsAbsent:
@@ -41,25 +56,25 @@ func (f Field) clear() bool {
 }
 
 // String describes a member that is a string. into is a *string, or a **string to tell whether it is absent.
-func String(name string, into any) Field { return Field{name, into, "a string"} }
+func String(name string, into any) Field { return Custom(name, into, "a string") }
 
 // Strings describes a member that is a list of strings.
-func Strings(name string, into any) Field { return Field{name, into, "a list of strings"} }
+func Strings(name string, into any) Field { return Custom(name, into, "a list of strings") }
 
 // Bool describes a member that is true or false.
-func Bool(name string, into any) Field { return Field{name, into, "true or false"} }
+func Bool(name string, into any) Field { return Custom(name, into, "true or false") }
 
 // Number describes a member that is a whole number.
-func Number(name string, into any) Field { return Field{name, into, "a whole number"} }
+func Number(name string, into any) Field { return Custom(name, into, "a whole number") }
 
 // Time describes a string that the caller passes to ParseTime.
-func Time(name string, into any) Field { return Field{name, into, wantTime} }
+func Time(name string, into any) Field { return Custom(name, into, wantTime) }
 
 // Duration describes a string that the caller passes to ParseDuration.
-func Duration(name string, into any) Field { return Field{name, into, wantDuration} }
+func Duration(name string, into any) Field { return Custom(name, into, wantDuration) }
 
 // Custom describes a member of any type. want completes the error message "want ...".
-func Custom(name string, into any, want string) Field { return Field{name, into, want} }
+func Custom(name string, into any, want string) Field { return Field{name, into, want, maxElements} }
 
 // Nulls says how null is treated.
 type Nulls int

@@ -35,7 +35,7 @@ func asciiAuthority(authority string) string {
 	if err != nil {
 		return authority
 	}
-	if host, err = hostProfile.ToASCII(unescaped); err != nil {
+	if host, err = toASCII(unescaped); err != nil {
 		return authority
 	}
 	return host + port

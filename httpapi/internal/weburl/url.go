@@ -22,7 +22,14 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 )
 
-const maxURL = 2048 // bytes
+const (
+	// MaxURL is the maximum length of a URL in bytes.
+	MaxURL = 2048
+	// MaxAuthority is the maximum length of a host in ASCII, with a final dot and a port.
+	MaxAuthority = fsm.MaxDomainName + len(".:65535")
+
+	maxLabel = 63 // bytes between two dots of a name in the DNS
+)
 
 // Origin is a host and port as browsers interpret them.
 type Origin struct {
@@ -32,8 +39,8 @@ type Origin struct {
 
 // ParseTarget checks the URL that a link or a webhook points to, and returns its origin.
 func ParseTarget(raw string) (Origin, error) {
-	if raw == "" || len(raw) > maxURL {
-		return Origin{}, errors.New("want 1 to " + strconv.Itoa(maxURL) + " bytes")
+	if raw == "" || len(raw) > MaxURL {
+		return Origin{}, errors.New("want 1 to " + strconv.Itoa(MaxURL) + " bytes")
 	}
 	if !isVisibleASCII(raw) {
 		if !utf8.ValidString(raw) {
@@ -72,6 +79,9 @@ func isVisibleASCII(text string) bool {
 
 // ParseAuthority parses host[:port].
 func ParseAuthority(authority string) (Origin, error) {
+	if len(authority) > MaxURL {
+		return Origin{}, errHost
+	}
 	host, port := authority, ""
 	if end := strings.LastIndexByte(authority, ']'); strings.HasPrefix(authority, "[") && end > 0 {
 		host, port = authority[:end+1], authority[end+1:]
@@ -113,7 +123,31 @@ func CanonicalPort(port string) (string, error) {
 // hostProfile maps host names as browsers do (UTS 46) and allows underscores.
 var hostProfile = idna.New(idna.MapForLookup(), idna.StrictDomainName(false), idna.CheckHyphens(false), idna.Transitional(false))
 
-var errHost = errors.New("the host is not valid")
+var (
+	errHost  = errors.New("the host is not valid")
+	errLabel = errors.New("the host has more than " + strconv.Itoa(maxLabel) + " characters between two dots")
+)
+
+// toASCII maps a host and converts it to Punycode. That takes quadratic time in the length of a label, so it first
+// refuses labels that cannot fit into the DNS.
+func toASCII(host string) (string, error) {
+	mapped, err := hostProfile.ToUnicode(host)
+	if err != nil {
+		return "", errHost
+	}
+	if isVisibleASCII(mapped) {
+		return mapped, nil
+	}
+	for label := range strings.SplitSeq(mapped, ".") {
+		if utf8.RuneCountInString(label) > maxLabel {
+			return "", errLabel
+		}
+	}
+	if host, err = hostProfile.ToASCII(host); err != nil {
+		return "", errHost
+	}
+	return host, nil
+}
 
 // canonicalHost returns the canonical spelling of a host; see "host parsing" in the WHATWG URL standard.
 func canonicalHost(host string) (string, error) {
@@ -130,8 +164,8 @@ func canonicalHost(host string) (string, error) {
 		if err != nil || !utf8.ValidString(unescaped) {
 			return "", errHost
 		}
-		if host, err = hostProfile.ToASCII(unescaped); err != nil {
-			return "", errHost
+		if host, err = toASCII(unescaped); err != nil {
+			return "", err
 		}
 		if !isVisibleASCII(host) || strings.ContainsAny(host, `"#%/:<>?@[\]^{|}`+"`") {
 			return "", errHost
@@ -181,6 +215,19 @@ func endsInNumber(host string) bool {
 	return last != "" && strings.Trim(last, "0123456789") == ""
 }
 
+// IsAuthority reports whether text has the form of host[:port] in a header: only the characters of ASCII names and IP
+// addresses, and a valid port. It takes less time than ParseAuthority.
+func IsAuthority(text string) bool {
+	const ofAddress, ofName = "0123456789abcdefABCDEF.", "ghijklmnopqrstuvwxyzGHIJKLMNOPQRSTUVWXYZ-_"
+	host, port := CutPort(text)
+	allowed := ofAddress + ofName
+	if strings.HasPrefix(host, "[") && strings.HasSuffix(host, "]") {
+		host, allowed = host[1:len(host)-1], ofAddress+":"
+	}
+	_, err := CanonicalPort(strings.TrimPrefix(port, ":"))
+	return err == nil && host != "" && len(text) <= MaxAuthority && strings.Trim(host, allowed) == ""
+}
+
 // CutPort splits host[:port]. port includes the colon.
 func CutPort(authority string) (host, port string) {
 	if at := strings.LastIndexByte(authority, ':'); at > strings.LastIndexByte(authority, ']') {
@@ -193,8 +240,8 @@ func CutPort(authority string) (host, port string) {
 func DomainName(text string) (string, error) {
 	name, port := CutPort(text)
 	_, err := CanonicalPort(strings.TrimPrefix(port, ":"))
-	if err == nil && !isPlainHost(name) && len(name) <= 4*fsm.MaxDomainName {
-		name, err = hostProfile.ToASCII(name)
+	if err == nil && len(name) <= utf8.UTFMax*fsm.MaxDomainName && !isPlainHost(name) {
+		name, err = toASCII(name)
 	}
 	if name = strings.TrimSuffix(name, "."); err != nil || !fsm.IsDomainName(name) || endsInNumber(name) || name == "localhost" {
 		return "", problem.Invalidf("domain %.80q: want a host name such as go.example.com, without a scheme or path, of at most %d characters", text, fsm.MaxDomainName).About("domain")

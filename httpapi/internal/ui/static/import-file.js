@@ -115,7 +115,7 @@ function columnsOf(names) {
     else if (field === "url") throw new Error(`No column is called “url” or “Long URL”. ${useCommand}`);
   }
   return {
-    ignored: names.filter((name, i) => name && !fields.has(i) && !exportColumns.includes(name) && name !== "version"),
+    ignored: names.filter((name, i) => name && !fields.has(i) && !exportColumns.includes(name) && !["version", "visits_left"].includes(name)),
     pick: (values) => Object.fromEntries(Array.from(fields, ([at, field]) => [field, values[at]])),
   };
 }

@@ -79,7 +79,7 @@ const facts = (link) => [
   fact(labels.tags, link.tags ? h("div", { className: "tags" }, link.tags.map((tag) => tagLink(tag))) : "None"),
   fact(labels.not_before, when(link.not_before ?? link.created_at)),
   fact(labels.expires_at, link.expires_at ? when(link.expires_at) : "Never"),
-  fact(labels.max_visits, link.max_visits ? `${count(link.visits)} of ${count(link.max_visits)} used` : "None"),
+  fact(labels.max_visits, link.max_visits ? `${count(link.visits_left)} of ${count(link.max_visits)} left` : "None"),
   fact(labels.redirect, redirects.get(link.redirect)),
   fact(labels.forward_query, link.forward_query ? "Yes" : "No"),
   fact(labels.password, link.has_password ? "Required" : "None"),
@@ -89,7 +89,7 @@ const facts = (link) => [
 ];
 
 function qrCode(link) {
-  if (obstacle(link)) return h("p", { className: "dim" }, "The QR code is available while the link is active.");
+  if (["Expired", "Used up"].includes(obstacle(link))) return h("p", { className: "dim" }, "The link has ended, so it has no QR code.");
   const image = (format) => address(withParams(`${link.key}/qr`, { format, size: 1024, domain: link.domain ?? "default" })).href;
   return [
     h("img", { "data-key": idOf(link), alt: `QR code of ${link.short_url}`, width: 200, height: 200, src: image("svg") }),

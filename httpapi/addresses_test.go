@@ -1,0 +1,116 @@
+package httpapi
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/site"
+)
+
+// Without a base URL, a visitor's headers can change the short URL. Shared caches must not store such a QR code.
+func TestVisitorsHeadersStayWithThem(t *testing.T) {
+	withDomains(t, func(t *testing.T, n *listedNode) {
+		caching := func(headers ...string) string {
+			return n.visit("GET", "go.example", "/abc/qr?format=svg", headers...).Header().Get("Cache-Control")
+		}
+		if got := caching("X-Forwarded-Proto: http"); got != "public, max-age=3600" {
+			t.Errorf("with a base URL: %s", got)
+		}
+		c := Config{Service: n.Node}
+		trustProxies(&c)
+		n.s = serverWith(t, c)
+		for header, want := range map[string]string{
+			"X-Forwarded-Host: go.example:8443": "http://go.example:8443/abc", "X-Forwarded-Proto: https": "https://go.example/abc",
+			"X-Forwarded-Host: go.example:1@evil.example": "http://go.example/abc", `Forwarded: host="go.example:1/x"`: "http://go.example/abc",
+		} {
+			if page := n.visit("GET", "go.example", "/abc+", header).Body.String(); !strings.Contains(page, want) || caching(header) != "private, max-age=3600" {
+				t.Errorf("%s: the QR code is %q; want %s in %s", header, caching(header), want, page)
+			}
+		}
+	})
+}
+
+// Events have the port through which their webhook was created, not the one on which the node listens.
+func TestShortURLsInEvents(t *testing.T) {
+	withDomains(t, func(t *testing.T, n *listedNode) {
+		c := Config{Service: n.Node, OwnHosts: []string{"node1:8080"}}
+		trustProxies(&c)
+		n.s = serverWith(t, c)
+		ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 8080})
+		for _, c := range []struct{ host, forwarded, inDomain, inDefault string }{
+			{"go.example", "", "https://go.example/abc", "https://node1:8080/abc"},
+			{"node1:8080", "kgs.example:8443", "https://go.example:8443/abc", "https://kgs.example:8443/abc"},
+		} {
+			r := httptest.NewRequestWithContext(ctx, "POST", "https://"+c.host+"/v1/webhooks", strings.NewReader(`{"url":"https://crm.example/","paused":true}`))
+			sendRequest(t, n.s, r, "X-Forwarded-Host: "+c.forwarded).wantStatus(201)
+			hooks, err := n.Machine().Webhooks()
+			if err != nil || len(hooks) != 1 {
+				t.Fatal(hooks, err)
+			}
+			own, _ := site.New(n.Node, site.Config{OwnHosts: n.s.config.OwnHosts})
+			at := site.RequestAt(hooks[0].Origin)
+			if a, b := own.ShortURL(at, fsm.LinkID("go.example", "abc")), own.ShortURL(at, "abc"); a != c.inDomain || b != c.inDefault {
+				t.Errorf("%+v: %s and %s", c, a, b)
+			}
+			n.send("DELETE", "/v1/webhooks/"+hooks[0].Id, "").wantStatus(204)
+		}
+	})
+}
+
+func TestLinkCannotPointToItsShortURL(t *testing.T) {
+	withDomains(t, func(t *testing.T, n *listedNode) {
+		create := func(target string, headers ...string) exchange {
+			return send(t, n.s, "POST", "/v1/links", `{"url":"`+target+`"}`, headers...)
+		}
+		n.s = serverWith(t, Config{Service: n.Node, BaseURL: "https://kgs.example:8443/go"})
+		create("https://go.example:8443/x").wantProblem(400, "invalid_url")
+		create("https://go.example:9443/x").wantStatus(201)
+		create("https://kgs.example:8443/x").wantStatus(201)
+		c := Config{Service: n.Node}
+		trustProxies(&c)
+		n.s = serverWith(t, c)
+		for _, target := range []string{"https://go.example:8443/x", "https://kgs.example:8443/x"} {
+			create(target, "X-Forwarded-Host: kgs.example:8443").wantProblem(400, "invalid_url")
+		}
+	})
+}
+
+func TestTargetsOfADomain(t *testing.T) {
+	withDomains(t, func(t *testing.T, n *listedNode) {
+		set := func(members string) exchange {
+			return n.send("PATCH", "/rest/v3/domains/redirects", `{"domain":"go.example",`+members+`}`)
+		}
+		want := func(locations map[string]string) {
+			t.Helper()
+			for path, location := range locations {
+				if got := n.visit("GET", "GO.example:8080", path, browser).Header().Get("Location"); got != location {
+					t.Errorf("%s leads to %q, want %q", path, got, location)
+				}
+			}
+		}
+		set(`"baseUrlRedirect":"https://a.example/{DOMAIN}","invalidShortUrlRedirect":"https://a.example/?q={ORIGINAL_PATH}",
+			"regular404Redirect":"https://a.example/{ORIGINAL_PATH}"`).wantStatus(200)
+		want(map[string]string{"/": "https://a.example/go.example", "/nope": "https://a.example/?q=%2Fnope", "/a/b%20c/?x": "https://a.example/a/b%20c/"})
+		set(`"baseUrlRedirect":null`).wantStatus(200)
+		want(map[string]string{"/": "", "/a/b": "https://a.example/a/b"})
+		set(`"invalidShortUrlRedirect":null,"regular404Redirect":null`).wantStatus(200)
+		want(map[string]string{"/nope": "", "/a/b": ""})
+		set(`"regular404Redirect":"https://a.example{ORIGINAL_PATH}"`).wantStatus(400) // a visitor could choose the host
+	})
+}
+
+// A client whose base URL ends with a slash sends two.
+func TestTwoSlashes(t *testing.T) {
+	node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}}}
+	s := serverWith(t, Config{Service: node, BaseURL: base + "/go"})
+	for path, status := range map[string]int{"//v1/links": 200, "/go//v1/links/abc": 200, "//abc": 302, "/%2Fv1/links": 404} {
+		sendRequest(t, s, httptest.NewRequest("GET", path, nil)).wantStatus(status)
+	}
+}
