@@ -166,7 +166,9 @@ func TestCORSCoversTheDocument(t *testing.T) {
 		return strings.Split(strings.ToLower(e.Header().Get(name)), ",")
 	}
 	allowed := header("OPTIONS", "Access-Control-Allow-Headers")
-	exposed := append(header("GET", "Access-Control-Expose-Headers"), "cache-control", "content-type") // browsers always show these
+	exposed := append(header("GET", "Access-Control-Expose-Headers"),
+		"cache-control", "content-type", // browsers always show these
+		"referrer-policy", "x-accel-buffering", "x-content-type-options") // and these are not for pages
 	for _, o := range operations(t) {
 		if !strings.HasPrefix(o.path, "/v1/") {
 			continue

@@ -381,11 +381,16 @@ func (s *specification) faults(r *http.Request, body string, w *httptest.Respons
 				name = "Problem"
 			}
 			if value["replay"] != nil {
-				replay := map[string]any{"replay": value["replay"]}
+				replay := map[string]any{}
+				for member := range s.strict.Components.Schemas["Replay"].Value.Properties {
+					if value[member] != nil {
+						replay[member] = value[member]
+						delete(value, member)
+					}
+				}
 				if err := s.strict.Components.Schemas["Replay"].Value.VisitJSON(replay, openapi3.EnableJSONSchema2020()); err != nil {
 					return fmt.Errorf("a line: %w", err)
 				}
-				delete(value, "replay")
 			}
 			if err := s.strict.Components.Schemas[name].Value.VisitJSON(value, openapi3.EnableJSONSchema2020()); err != nil {
 				return fmt.Errorf("a line: %w", err)

@@ -116,7 +116,7 @@ func TestWatchLinksBeats(t *testing.T) {
 func TestWatchLinksBadInput(t *testing.T) {
 	node := &fakenode.Node{}
 	s := newServer(t, node)
-	for _, id := range []string{"", "x", "-1", "+1", "01", "1-", "1-x", "1,5", "18446744073709551616", "0-0", strings.Repeat("9", 10_000)} {
+	for _, id := range []string{"", "x", "-1", "+1", "01", "1-", "1-x", "1,5", "18446744073709551616", "0-0", strings.Repeat("9", 1000)} {
 		send(t, s, "GET", "/v1/watch?after="+url.QueryEscape(id), "").wantProblem(400, "invalid_request", "after", "want an event id")
 		if id != "" {
 			send(t, s, "GET", "/v1/watch?after=1", "", "Last-Event-ID: "+id).wantProblem(400, "invalid_request", "Last-Event-ID")

@@ -10,6 +10,7 @@ import (
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
@@ -138,6 +139,9 @@ func decodeKeyspace(body []byte) (r cluster.KeyspaceRequest, err error) {
 		strictjson.Number("floor", &r.Floor))
 	if err != nil {
 		return r, err
+	}
+	if len(r.Name) > fsm.MaxKeyspaceName {
+		return r, problem.InvalidKeyspace.Errorf("name %.80q: at most %d characters", r.Name, fsm.MaxKeyspaceName)
 	}
 	if named := keyspace.Alphabets[r.Space.Alphabet]; named != "" {
 		r.Space.Alphabet = named

@@ -102,7 +102,9 @@ func (f *Fields) checkPlace() error {
 		return problem.Invalidf("give either alias or key, not both")
 	}
 	if f.Alias != nil {
-		return checkAlias(*f.Alias)
+		if err := checkAlias(*f.Alias); err != nil {
+			return err
+		}
 	}
 	if f.key != nil && !paths.IsKey(*f.key) {
 		return problem.NotInKeyspace.Errorf("%.80q", *f.key)
