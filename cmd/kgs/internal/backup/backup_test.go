@@ -248,6 +248,13 @@ func TestSnapshotDash(t *testing.T) {
 		t.Errorf("%d bytes restored; left behind: %v", len(restored), left)
 	}
 
+	silent, writer := io.Pipe()
+	defer writer.Close()
+	var said strings.Builder
+	if kgs.RunIO(t.Context(), []string{"snapshot", "restore", "-", "--timeout", "10ms", "--addr", url}, silent, io.Discard, &said); !strings.Contains(said.String(), "deadline") {
+		t.Errorf("input that never ends: %s", &said)
+	}
+
 	both, err := os.Create("both")
 	if err != nil {
 		t.Fatal(err)

@@ -33,9 +33,10 @@ func checkLocation(location string) error {
 // source is a backup that is being read.
 type source struct {
 	io.ReadCloser
-	name string   // for messages
-	file *os.File // the same backup, if it is a regular file
-	size int64    // -1 if it is unknown
+	ctx  context.Context // ends the reading
+	name string          // for messages
+	file *os.File        // the same backup, if it is a regular file
+	size int64           // -1 if it is unknown
 	read int64
 	err  error // of the reader, so that a broken download is not reported as a damaged backup
 }
@@ -45,7 +46,7 @@ func (f *s3Flags) openSource(ctx context.Context, s *remote.Session, location st
 	if err := checkLocation(location); err != nil {
 		return nil, err
 	}
-	from := &source{name: location}
+	from := &source{ctx: ctx, name: location}
 	if isS3(location) {
 		dir, name, err := f.openFile(location)
 		if err != nil {
@@ -61,17 +62,21 @@ func (f *s3Flags) openSource(ctx context.Context, s *remote.Session, location st
 		}
 	}
 	from.ReadCloser, from.size, err = cli.Open(s.Cmd, location)
-	if from.size >= 0 {
-		from.file, _ = from.ReadCloser.(*os.File)
+	if err != nil {
+		return nil, err
 	}
-	return from, err
+	if from.file, _ = from.ReadCloser.(*os.File); from.file == nil {
+		pipe := from.ReadCloser
+		context.AfterFunc(ctx, func() { pipe.Close() }) // its writer may never end
+	}
+	return from, nil
 }
 
 func (s *source) Read(p []byte) (int, error) {
 	n, err := s.ReadCloser.Read(p)
 	s.read += int64(n)
 	if err != nil && err != io.EOF {
-		s.err = fmt.Errorf("cannot read %s: %w", s.name, err)
+		s.err = fmt.Errorf("cannot read %s: %w", s.name, cmp.Or(s.ctx.Err(), err))
 	}
 	return n, err
 }
