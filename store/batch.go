@@ -1,10 +1,8 @@
 package store
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/cockroachdb/pebble/v2"
@@ -30,9 +28,10 @@ type Batch struct {
 	gaps    gapSet // of the state with the writes of this batch
 	rowsPut int    // tells a scan whether its callback has put rows
 
-	added   *pebble.Batch // not indexed, see Add; committed before pb
-	addedIn [lastTable + 1]bool
-	indexed bool // the added rows have been moved to pb
+	added     *pebble.Batch // not indexed, see Add; committed before pb
+	addedIn   [lastTable + 1]bool
+	addedKeys keyHashes
+	indexed   bool // the added rows have been moved to pb
 
 	applied    Applied
 	adds, puts xxhash.Digest // hashes of the open entry's operations: Adds, and all others
@@ -64,7 +63,7 @@ func (b *Batch) Put(t Table, key, value []byte) { b.set(b.pb, &b.puts, t, key, v
 
 // Add is Put for a row that is not in the state and has not been written in this batch. For any other row,
 // the order of the writes would be lost. Use it for rows that are rarely read in the same batch: they are
-// only indexed when something reads them, which makes the write much cheaper.
+// only indexed when a lookup asks for one of them or a scan for their table, which makes the write much cheaper.
 func (b *Batch) Add(t Table, key, value []byte) {
 	if b.indexed {
 		b.set(b.pb, &b.adds, t, key, value)
@@ -178,15 +177,11 @@ func (b *Batch) Commit() error {
 		b.fail(err)
 		return b.err
 	}
-	if err := b.sortAdded(); err != nil {
+	if err := b.merge(); err != nil {
 		b.fail(err)
 		return b.err
 	}
 	all := b.added
-	if err := all.Apply(b.pb, nil); err != nil {
-		b.fail(err)
-		return b.err
-	}
 	if err := b.s.gaps.beforeCommit(all); err != nil {
 		b.fail(err)
 		return b.err
@@ -202,47 +197,6 @@ func (b *Batch) Commit() error {
 	b.err = fmt.Errorf("%w: the batch is committed", ErrMisuse)
 	return nil
 }
-
-// sortAdded sorts a large number of added rows roughly by key. The memtable then finds each insert position
-// starting from the previous one, which takes half as long as a search from the top.
-func (b *Batch) sortAdded() error {
-	count := int(b.added.Count())
-	if count < sortFrom || count > 1<<sortIndexBits {
-		return nil
-	}
-	rows, order := make([]addedRow, 0, count), make([]uint64, 0, count)
-	for r := b.added.Reader(); ; {
-		_, key, value, ok, err := r.Next()
-		if err != nil {
-			return err
-		}
-		if !ok {
-			break
-		}
-		var start [8]byte
-		copy(start[:], key)
-		order = append(order, binary.BigEndian.Uint64(start[:])>>sortIndexBits<<sortIndexBits|uint64(len(rows)))
-		rows = append(rows, addedRow{key, value})
-	}
-	slices.Sort(order)
-	sorted := b.s.pdb.NewBatchWithSize(b.added.Len() + 64)
-	for _, at := range order {
-		row := rows[at&(1<<sortIndexBits-1)]
-		if err := sorted.Set(row.key, row.value, nil); err != nil {
-			return err
-		}
-	}
-	_ = b.added.Close()
-	b.added = sorted
-	return nil
-}
-
-type addedRow struct{ key, value []byte }
-
-const (
-	sortFrom      = 64 // minimum number of rows that are worth sorting
-	sortIndexBits = 20 // low bits of the sorted word; the high bits are the start of the key
-)
 
 // Close releases the batch and drops uncommitted writes. It may be called more than once.
 func (b *Batch) Close() {

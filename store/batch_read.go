@@ -27,12 +27,14 @@ func (b *Batch) Has(t Table, key []byte) bool { return b.seek(t, key) }
 
 // seek positions the lookup iterator on the row.
 func (b *Batch) seek(t Table, key []byte) bool {
-	b.index(t)
+	b.key = rowKey(b.key[:0], t, key)
+	if b.err == nil && t.known() && b.addedIn[t] && b.addedKeys.mayHave(b.added, b.key) {
+		b.index(t)
+	}
 	it := b.keep(&b.point, pointRead)
 	if it == nil {
 		return false
 	}
-	b.key = rowKey(b.key[:0], t, key)
 	found := it.SeekPrefixGE(b.key)
 	if err := it.Error(); err != nil {
 		b.fail(err)
