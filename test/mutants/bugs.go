@@ -110,7 +110,7 @@ var assorted = []bug{
 		edits: []edit{{"fsm/links.go", "		m.cache.Forget(key)\n", ""}},
 		pkg:   "./fsm", run: "TestLinkNeverGoesBack|TestAgainstModel"},
 	{name: "taken-key-bound-twice", words: "a second link overwrites the one under a taken key",
-		edits: []edit{{"fsm/internal/keytable/bind.go", "	if t.isBound(s, row.Lease, pos, key) {\n", "	if false {\n"}}},
+		edits: []edit{{"fsm/internal/keytable/bind.go", "	if t.isBound(s, pos, key) {\n", "	if false {\n"}}},
 	{name: "stale-tail-kept", words: "a node that a snapshot has overtaken keeps the old end of its log",
 		edits: []edit{{"cluster/internal/raftlog/truncate.go", "err != nil || last == 0 || first > end.Index {", "err != nil || last|1 != 0 || first > end.Index {"}},
 		pkg:   "./cluster/internal/raftlog", run: "TestTruncate|TestGuardForgetsWhatASnapshotReplaced", profile: "lulls"},

@@ -49,7 +49,7 @@ func (t *Tables) bindTaken(op *pb.CreateLink, key string) *pb.Result {
 	if refused := t.checkReceipt(op, s, pos, row.Lease); refused != nil {
 		return refused
 	}
-	if t.isBound(s, row.Lease, pos, key) {
+	if t.isBound(s, pos, key) {
 		return refusal.New(pb.Code_KEY_BOUND, "%s", key)
 	}
 	t.bind(s, pos, key)
@@ -84,7 +84,7 @@ func (t *Tables) bindGenerated(space string, key *pb.GeneratedKey) *pb.Result {
 	}
 	row := t.leased(s, key.GetPosition())
 	if row == nil || row.Lease != key.GetLease() || row.Purpose != pb.Purpose_LEASE ||
-		t.isBound(s, row.Lease, key.GetPosition(), key.GetKey()) {
+		t.isBound(s, key.GetPosition(), key.GetKey()) {
 		return refusal.New(pb.Code_GENERATED_KEY_BOUND, "%s", key.GetKey())
 	}
 	t.bind(s, key.GetPosition(), key.GetKey())

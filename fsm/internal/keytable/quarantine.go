@@ -90,7 +90,7 @@ func (t *Tables) returnable(s *space, receipt receipts.Receipt, key string) (uin
 	if pos < s.row.Floor {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is below the floor of the key space", key)
 	}
-	if t.isBound(s, lease, pos, t.folding.Canonical(key)) {
+	if t.isBound(s, pos, t.folding.Canonical(key)) {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is, or was, bound to a link", key)
 	}
 	return pos, nil

@@ -55,8 +55,8 @@ func TestDirectLeasesDoNotDisplaceTheBuffer(t *testing.T) {
 	for range 2 * maxWatched {
 		d.lease(&pb.Lease{Count: 1, Direct: true})
 	}
-	if len(d.watched) != 1+maxWatched/2 || d.watched[0].lease != buffered.Lease {
-		t.Errorf("the buffer is lease %d; watched: %v", buffered.Lease, d.watched)
+	if len(d.watched) != 1+maxWatched/2 || d.watched[0].run.From != buffered.From {
+		t.Errorf("the buffer is %v; watched: %v", buffered, d.watched)
 	}
 }
 
@@ -70,7 +70,7 @@ func TestSkippedKeysAreWatched(t *testing.T) {
 	if g.From+1 >= d.spaces[0].row.LeasedTo {
 		t.Fatalf("%v was not skipped before", g)
 	}
-	if d.watching(d.spaces[0], g.Lease, g.From) == nil {
+	if d.watching(d.spaces[0], g.From) == nil {
 		t.Errorf("%v is not watched", g)
 	}
 }
@@ -93,5 +93,19 @@ func TestGeneratedKeysAreThoseOfTheirPositions(t *testing.T) {
 				t.Errorf("position %d of %d has a key", beyond, s.perm.Size())
 			}
 		}
+	}
+}
+
+// The keys that a leader returns need no lookup under the next one, and one with a link stays bound.
+func TestReturnedKeysStayWatched(t *testing.T) {
+	d := newDriver(t)
+	s, first := d.spaces[0], d.lease(&pb.Lease{Count: 100})
+	d.log.Apply(func() {
+		d.bind(s, first.From+1, "")
+		d.Release(&pb.Release{Grants: []*pb.Grant{first}})
+	})
+	again := d.lease(&pb.Lease{Count: 100})
+	if w := d.watching(s, again.From); again.From != first.From || w == nil || w.has(again.From) || !w.has(again.From+1) {
+		t.Errorf("%v after %v: watched as %v", again, first, w)
 	}
 }

@@ -14,10 +14,9 @@ const (
 
 // watchedRun records in memory which keys of a leased run have, or had, a link. It needs no lookup in
 // the store: the run was leased for the first time, so no key had a link then, and the machine records
-// every link created since.
+// every link created since. This also holds for later leases of its keys, such as those that a leader returns.
 type watchedRun struct {
 	space  *space
-	lease  uint64
 	direct bool // as in pb.Used
 	run    keyspace.Run
 	bound  []uint64 // one bit for each position; nil if none has a link
@@ -42,7 +41,7 @@ func (t *Tables) watch(s *space, lease *pb.Used, run keyspace.Run) {
 	} else if len(t.watched) == maxWatched {
 		t.watched = slices.Delete(t.watched, 0, 1)
 	}
-	t.watched = append(t.watched, watchedRun{space: s, lease: lease.Lease, direct: lease.Direct, run: run})
+	t.watched = append(t.watched, watchedRun{space: s, direct: lease.Direct, run: run})
 }
 
 // bind records that the key at position pos of a space has a link. The key may belong to other spaces, too.
@@ -67,9 +66,9 @@ func (t *Tables) bindPosition(s *space, pos uint64) {
 	}
 }
 
-// isBound reports whether the key at a position of a lease has, or had, a link.
-func (t *Tables) isBound(s *space, lease, pos uint64, key string) bool {
-	if w := t.watching(s, lease, pos); w != nil {
+// isBound reports whether the key at a leased position has, or had, a link.
+func (t *Tables) isBound(s *space, pos uint64, key string) bool {
+	if w := t.watching(s, pos); w != nil {
 		return w.has(pos)
 	}
 	return t.hadLink([]byte(key))
@@ -80,7 +79,7 @@ func (t *Tables) areBound(s *space, g *pb.Grant) bool {
 	var keys []byte
 	length := s.perm.Space().KeyLength()
 	for i := range g.Count {
-		if w := t.watching(s, g.Lease, g.From+i); w != nil {
+		if w := t.watching(s, g.From+i); w != nil {
 			if w.has(g.From + i) {
 				return true
 			}
@@ -96,10 +95,10 @@ func (t *Tables) areBound(s *space, g *pb.Grant) bool {
 	return false
 }
 
-// watching returns the watched run that contains a position of a lease, or nil.
-func (t *Tables) watching(s *space, lease, pos uint64) *watchedRun {
+// watching returns the watched run that contains a position, or nil.
+func (t *Tables) watching(s *space, pos uint64) *watchedRun {
 	for i := len(t.watched) - 1; i >= 0; i-- {
-		if w := &t.watched[i]; w.space == s && w.lease == lease && w.run.Contains(pos) {
+		if w := &t.watched[i]; w.space == s && w.run.Contains(pos) {
 			return w
 		}
 	}
