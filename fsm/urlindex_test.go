@@ -210,3 +210,22 @@ func TestURLsOfVersion1StayIndexed(t *testing.T) {
 		t.Error(header)
 	}
 }
+
+// A search does not step over the deleted rows of other URLs, not even the first one after a restart.
+func TestFindAfterManyDeletions(t *testing.T) {
+	d := manyLinks(t, 1000)
+	d.options.MemTableBytes = 0 // no compaction removes them
+	d.reopen()
+	d.findURL("page 0")
+	var deletions []*pb.Command
+	for i := range 1000 {
+		deletions = append(deletions, deleteLink(fmt.Sprintf("l-%06d", i)))
+	}
+	d.apply(deletions...)
+	d.m.tx.Batch = d.m.db.NewBatch()
+	defer d.m.tx.Batch.Close()
+	for i := range 20 {
+		must(d.m.urls.Find("", &pb.Link{Url: fmt.Sprint("new page ", i)}))
+		equal(t, d.m.tx.Batch.Passed(), 0)
+	}
+}

@@ -139,12 +139,9 @@ func (x *Index) FindAmong(want *pb.Link, keys ...string) (*pb.Result, error) {
 // keysOf returns the link keys of up to maxFound rows of the URL index with the prefix, in order. at is the
 // offset of the link's key in a row.
 func (x *Index) keysOf(prefix []byte, at int) (keys []string) {
-	x.tx.Batch.Scan(store.LinkURLs, prefix, nil, func(row, _ []byte) bool {
-		if !bytes.HasPrefix(row, prefix) || len(keys) == maxFound {
-			return false
-		}
+	x.tx.Batch.Scan(store.LinkURLs, prefix, after(prefix), func(row, _ []byte) bool {
 		keys = append(keys, string(row[min(at, len(row)):])) // a manipulated backup may contain a row that is too short
-		return true
+		return len(keys) < maxFound
 	})
 	slices.Sort(keys)
 	return keys
@@ -155,9 +152,8 @@ func (x *Index) keysOf(prefix []byte, at int) (keys []string) {
 func (x *Index) renewRows(url string) (known, done bool, err error) {
 	prefix, left := urlKey(url, ""), indexStep-x.renewed
 	var keys []string
-	x.tx.Batch.Scan(store.LinkURLs, prefix, nil, func(row, _ []byte) bool {
-		known = known || bytes.HasPrefix(row, prefix)
-		if !bytes.HasPrefix(row, prefix) || len(row) > urlHashSize && row[urlHashSize] >= fingerprintBit {
+	x.tx.Batch.Scan(store.LinkURLs, prefix, after(prefix), func(row, _ []byte) bool {
+		if known = true; len(row) > urlHashSize && row[urlHashSize] >= fingerprintBit {
 			return false
 		}
 		keys = append(keys, string(row[urlHashSize:]))
@@ -213,10 +209,26 @@ func (x *Index) Put(key string, link *pb.Link) {
 
 // Has reports whether a complete index has a row for the URL.
 func Has(db *store.DB, url string) (found bool, err error) {
+	r, err := db.Reader() // it skips the rows of deleted links with this URL
+	if err != nil {
+		return false, err
+	}
+	defer r.Close()
 	prefix := urlKey(url, "")
-	err = db.Scan(store.LinkURLs, prefix, nil, func(key, _ []byte) bool {
-		found = bytes.HasPrefix(key, prefix)
+	err = r.Scan(store.LinkURLs, prefix, after(prefix), func(_, _ []byte) bool {
+		found = true
 		return false
 	})
 	return found, err
+}
+
+// after returns the first key after all that have a prefix, or nil. A scan without this bound would step over the
+// deleted rows of other URLs.
+func after(prefix []byte) []byte {
+	for i, b := range slices.Backward(prefix) {
+		if b != 0xff {
+			return append(prefix[:i:i], b+1)
+		}
+	}
+	return nil
 }
