@@ -51,7 +51,10 @@ func createTagged(t *testing.T, n *cluster.Node, links int, tags ...string) {
 func TestIndexBuildSurvivesTheLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var delay atomic.Int64
-		c := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.SlowApplies(func() { time.Sleep(time.Duration(delay.Load())) }) })
+		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+			cfg.KnowCommands(8) // later versions count tags from the start
+			cfg.SlowApplies(func() { time.Sleep(time.Duration(delay.Load())) })
+		})
 		leader := c.WaitLeader()
 		node := c.Node(c.Followers(leader)[0])
 		createTagged(t, node, 1200, strings.Split("abcdefghijklmnop", "")...) // six steps
@@ -140,6 +143,10 @@ func TestListsDuringAnUpgrade(t *testing.T) {
 		older = ""
 		c.Run("n3")
 		check.AwaitTrue(t, "the upgrade is complete", func() bool { return node.Machine().Version() == fsm.Version })
+		check.AwaitTrue(t, "the leader has built the indexes without a request", func() bool {
+			_, err := node.Machine().List(fsm.ListQuery{Order: fsm.ByVisits, Limit: 1})
+			return err == nil
+		})
 		for _, request := range waiting {
 			want := "200 {"
 			if strings.HasPrefix(request, "DELETE") {

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -88,8 +89,12 @@ func (m *Machine) bury(key string, link, tombstone *pb.Link) {
 // addIndexes writes the index rows of a new link.
 func (m *Machine) addIndexes(key string, link *pb.Link) {
 	m.urls.Add(key, link)
-	m.putTags(key, link.Tags)
-	m.putExpiry(key, link)
+	for _, tag := range link.Tags {
+		m.tx.AddIndexRow(store.LinkTags, schema.TagKey(tag, key))
+	}
+	if link.ExpiresAt != 0 {
+		m.tx.AddIndexRow(store.LinkExpiry, schema.TimeKey(link.ExpiresAt, []byte(key)))
+	}
 }
 
 func (m *Machine) putExpiry(key string, link *pb.Link) {
@@ -98,20 +103,39 @@ func (m *Machine) putExpiry(key string, link *pb.Link) {
 	}
 }
 
-// changeIndexes replaces the index rows of a changed link.
+func (m *Machine) deleteExpiry(key string, link *pb.Link) {
+	if link.ExpiresAt != 0 {
+		m.tx.Batch.Delete(store.LinkExpiry, schema.TimeKey(link.ExpiresAt, []byte(key)))
+	}
+}
+
+// changeIndexes replaces the index rows of a changed link. Before version 9, it also rewrites those that stay.
 func (m *Machine) changeIndexes(key string, old, link *pb.Link) {
-	m.deleteIndexes(key, old)
+	if !m.tx.Uses(cmdset.KeptIndexes) {
+		m.deleteIndexes(key, old)
+		m.urls.Put(key, link)
+		m.putTags(key, link.Tags)
+		m.putExpiry(key, link)
+		return
+	}
+	m.urls.Delete(key, old) // version 2 may have written the row in another form
 	m.urls.Put(key, link)
-	m.putTags(key, link.Tags)
-	m.putExpiry(key, link)
+	m.deleteTags(key, without(old.Tags, link.Tags))
+	m.putTags(key, without(link.Tags, old.Tags))
+	if link.ExpiresAt != old.ExpiresAt {
+		m.deleteExpiry(key, old)
+		m.putExpiry(key, link)
+	}
+}
+
+func without(tags, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(tags), func(tag string) bool { return slices.Contains(others, tag) })
 }
 
 func (m *Machine) deleteIndexes(key string, link *pb.Link) {
 	m.urls.Delete(key, link)
 	m.deleteTags(key, link.Tags)
-	if link.ExpiresAt != 0 {
-		m.tx.Batch.Delete(store.LinkExpiry, schema.TimeKey(link.ExpiresAt, []byte(key)))
-	}
+	m.deleteExpiry(key, link)
 }
 
 // updated returns a copy of the link with the command's changes.

@@ -40,5 +40,6 @@ type listIndex uint32
 const (
 	tagCounts listIndex = 0x30
 	perDomain listIndex = 0x40
+	revised   listIndex = 0x08
 	visitSums listIndex = 0xa0
 )

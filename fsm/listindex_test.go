@@ -55,23 +55,36 @@ func (d *driver) churn(random *rand.Rand, n int) {
 }
 
 func TestListsInEveryOrder(t *testing.T) {
-	d, random := newDriver(t), rand.New(rand.NewPCG(1, 2))
-	start := d.now
-	d.createListed(0, 200)
-	d.churn(random, 200)
-	equal(t, d.count(store.LinkLists), 0) // nobody has asked yet
-	d.ok(buildIndex(tagCounts))
-	for range 2 { // with new indexes, then with maintained ones
-		model := must(refmodel.Load(d.m.db))
-		for _, f := range []LinkFilter{{}, {Owner: "ann"}, {Tags: []string{"t1"}}, {Tags: []string{"all", "t2"}, Owner: "anna"},
-			{CreatedSince: start + 3, CreatedBefore: start + 6}, {Texts: []string{"P2", "k1"}}, {State: Expired, Now: d.now},
-			{Keys: []string{"k7", "k150", "k7", "none", "k99", "k3", "k44", "k45"}}} {
-			for order := range ByVisits + 1 {
-				d.compareList(model, ListQuery{LinkFilter: f, Order: order, Limit: 5, WithVisits: true, WithTotal: true})
-			}
+	for _, version := range []uint32{8, Version} {
+		d, random := driverOf(t, version), rand.New(rand.NewPCG(1, 2))
+		start := d.now
+		d.ok(addDomain(oneDomain))
+		d.createListed(0, 200)
+		d.churn(random, 200)
+		if version == 8 {
+			equal(t, d.count(store.LinkLists), 0) // nobody has asked yet
+			d.ok(buildIndex(tagCounts))
 		}
-		d.createListed(200, 240)
-		d.churn(random, 240)
+		for round := range 2 { // with new indexes, then with maintained ones
+			d.compareLists(start, "")
+			d.createListed(200, 240)
+			d.ok(inDomain(oneDomain, cmd(&pb.CreateLink{Alias: fmt.Sprint("k1", round), Link: &pb.Link{Url: "u", Owner: "ann", Tags: []string{"t1"}}})))
+			d.churn(random, 240)
+			d.compareLists(start, DefaultDomain)
+		}
+	}
+}
+
+// compareLists calls compareList with all orders and many filters. The first link was created after start.
+func (d *driver) compareLists(start int64, domain string) {
+	model := must(refmodel.Load(d.m.db))
+	for _, f := range []LinkFilter{{}, {Owner: "ann"}, {Tags: []string{"t1"}}, {Tags: []string{"all", "t2"}, Owner: "anna"},
+		{CreatedSince: start + 3, CreatedBefore: start + 6}, {Texts: []string{"P2", "k1"}}, {State: Expired, Now: d.now},
+		{Keys: []string{"k7", "k150", "k7", "none", "k99", "k3", "k44", "k45"}}} {
+		for order := range ByVisits + 1 {
+			f.Domain = domain
+			d.compareList(model, ListQuery{LinkFilter: f, Order: order, Limit: 7, WithVisits: true, WithTotal: true})
+		}
 	}
 }
 
@@ -104,7 +117,7 @@ func (d *driver) compareList(model *refmodel.Model, q ListQuery) {
 
 // Links change on both sides of a build, and the node restarts. Afterwards, pages and totals do bounded work.
 func TestIndexesAreBuiltInSteps(t *testing.T) {
-	d, random := newDriver(t), rand.New(rand.NewPCG(3, 4))
+	d, random := driverOf(t, 8), rand.New(rand.NewPCG(3, 4))
 	start := d.now
 	d.createListed(0, 6000)
 	steps := 0
@@ -174,7 +187,7 @@ func TestSetClockMovesLinksInLists(t *testing.T) {
 
 // A unit of work stands for about as many rows with all indexes as without any.
 func TestWorkIncludesIndexes(t *testing.T) {
-	d := newDriver(t)
+	d := driverOf(t, 8)
 	commands := []*pb.Command{
 		cmd(&pb.CreateLink{Alias: "abc", Link: &pb.Link{Url: "https://a.example/", Owner: "ann", Tags: manyTags("old")}}),
 		cmd(&pb.UpdateLink{Key: "abc", SetTags: true, Tags: manyTags("new")}),

@@ -81,9 +81,11 @@ func (m *Machine) List(q ListQuery) (List, error) {
 	return list, err
 }
 
-// IncompleteIndexes returns the indexes whose build has started and needs more BuildIndex commands. Revision
-// changes when a build starts.
-func (m *Machine) IncompleteIndexes() (indexes []uint32, err error) { return lists.Incomplete(m.db) }
+// IncompleteIndexes returns the indexes that need more BuildIndex commands, the most urgent first. Revision
+// changes when one is added.
+func (m *Machine) IncompleteIndexes() (indexes []uint32, err error) {
+	return lists.Incomplete(m.db, m.Version())
+}
 
 // Tags returns up to limit tags in alphabetical order, starting with the first one greater than after. Each
 // tag takes one seek, no matter how many links have it.
@@ -99,6 +101,12 @@ type TagQuery = lists.TagQuery
 // last page. It returns an *IndexError until all links have been counted.
 func (m *Machine) TagCounts(q TagQuery) (page []NamedCount, next string, err error) {
 	return lists.TagCounts(m.db, q)
+}
+
+// CountTags returns the number of tags in a domain, as in TagQuery. known is false until a cluster of version 9 has
+// counted them.
+func (m *Machine) CountTags(domain string) (count uint64, known bool, err error) {
+	return lists.CountTags(m.db, domain)
 }
 
 // TagTotal is the number of Links with a tag, and of their Visits and Bots.

@@ -186,6 +186,9 @@ func (m *Machine) upgradeTo(version uint32) {
 	if !m.tx.Uses(cmdset.VisitJournal) && version >= cmdset.VisitJournal {
 		m.visits.RemoveRing()
 	}
+	if !m.tx.Uses(cmdset.KeptIndexes) && version >= cmdset.KeptIndexes {
+		m.indexes.Keep()
+	}
 	m.tx.State.Version = max(m.tx.State.Version, version)
 }
 

@@ -242,7 +242,7 @@ func TestSweepingSummedLinksIsSpreadOverEntries(t *testing.T) {
 }
 
 func TestWorkIncludesSums(t *testing.T) {
-	d := newDriver(t)
+	d := driverOf(t, 8)
 	d.ok(buildSums())
 	add, create := visitsOfLinks(visitsAt(d.now, 1, ""), "a", "b"), alias("a")
 	create.GetCreateLink().Link.Tags = manyTags("tag")

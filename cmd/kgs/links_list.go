@@ -27,7 +27,7 @@ func newLinksList(f *remote.Flags) *cobra.Command {
 		Use:   "list",
 		Short: "List and search links",
 		Long: `List the links that match all filters. Without --order, the table shows the newest first,
-and JSON is ordered by key. The first use of an order builds an index, which takes a while
+and JSON is ordered by key. After a restore or an upgrade, the other orders take a while
 with millions of links. Without --domain, the table shows all domains, and JSON only one.`,
 		Example: `  kgs links list --tag go
   kgs links list --order visits --state active --limit 10

@@ -13,7 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-const perDomain = 0x40 // a flag of an index
+// Flags of an index.
+const perDomain, revised = 0x40, 0x08
 
 // buildIndex changes nothing: the model has no indexes, and no result depends on them.
 func (m *Model) buildIndex(op *pb.BuildIndex) *pb.Result {
@@ -24,6 +25,9 @@ func (m *Model) buildIndex(op *pb.BuildIndex) *pb.Result {
 	if m.since(6) && index != perDomain+0x10 { // in the order of keys, the links of a domain are adjacent anyway
 		index &^= perDomain
 	}
+	if m.since(9) && slices.Contains([]uint32{0x0a, 0x0b, 0x1a, 0x1b, 0x2a, 0x2b, 0x38}, index) {
+		return code(pb.Code_OK)
+	}
 	if !m.since(5) || !slices.Contains([]uint32{1, 2, 3, 0x10, 0x11, 0x12, 0x13, 0x21, 0x22, 0x23, 0x30}, index) {
 		return code(pb.Code_INVALID)
 	}
@@ -33,13 +37,19 @@ func (m *Model) buildIndex(op *pb.BuildIndex) *pb.Result {
 // lists checks that each index has exactly the rows of the links that its build has passed.
 func (l *loader) lists() error {
 	got, want := map[string]uint64{}, map[string]uint64{}
+	var dropped []byte // replaced indexes may have any rows left once they cover no link
 	err := each(l.rows, store.LinkLists, nil, func(row, value []byte) error {
 		if row[0] != 0 {
-			got[string(row)], _ = binary.Uvarint(value)
+			if !slices.Contains(dropped, row[0]) {
+				got[string(row)], _ = binary.Uvarint(value)
+			}
 			return nil
 		}
 		build := &pb.IndexBuild{}
 		err := proto.Unmarshal(value, build)
+		if row[1]&revised == 0 && (row[1]&2 != 0 || row[1]&0x30 == 0x30) && proto.Size(build) == 0 {
+			dropped = append(dropped, row[1])
+		}
 		for key, link := range l.Links {
 			if row[1] != visitSums && link.DeletedAt == 0 && (build.Complete || key < build.From) {
 				l.addListRows(want, row[1], key)
@@ -54,8 +64,14 @@ func (l *loader) lists() error {
 }
 
 func (l *loader) addListRows(rows map[string]uint64, index byte, key string) {
-	link, scope, order := l.Links[key], index&^perDomain/16, index%16
+	link, scope, order := l.Links[key], index&^perDomain/16, index%8
 	tags, edited := slices.Compact(slices.Sorted(slices.Values(link.Tags))), link.UpdatedAt
+	if index&revised != 0 && (order == 2 && edited == 0 || order == 3 && l.Visits[key].GetVisits() == 0) {
+		return
+	}
+	if index == 0x30|revised && len(tags) > 0 {
+		rows[string([]byte{index, 0xff, 0xff, byte(min(len(tags), 16))})]++
+	}
 	if edited == 0 {
 		edited = link.CreatedAt
 	}
@@ -66,7 +82,9 @@ func (l *loader) addListRows(rows map[string]uint64, index byte, key string) {
 		}
 		switch {
 		case scope == 3:
-			rows[string(row)+name]++
+			if rows[string(row)+name]++; rows[string(row)+name] == 1 && index&revised != 0 {
+				rows[string(row)+"\xff"]++
+			}
 			continue
 		case scope == 1 && name == "":
 			continue

@@ -177,7 +177,7 @@ func (c *Client) LinkStats(ctx context.Context, key string, opts ...Option) (Lin
 	return stats, err
 }
 
-// The orders of a list. The first calls for an order in a large cluster may fail with CodeIndexBuilding.
+// The orders of a list. After a restore or an upgrade, a large cluster may fail with CodeIndexBuilding.
 const (
 	OrderKey     = "key"
 	OrderNewest  = "newest"

@@ -24,7 +24,7 @@ type TagPage struct {
 	NextCursor string     `json:"next_cursor"` // "" on the last page
 }
 
-// ListTags returns a page of tags. The first calls in a large cluster may fail with CodeIndexBuilding.
+// ListTags returns a page of tags. After a restore or an upgrade, a large cluster may fail with CodeIndexBuilding.
 func (c *Client) ListTags(ctx context.Context, q TagQuery, opts ...Option) (TagPage, error) {
 	query := pageQuery(q.Limit, q.Cursor)
 	if q.Text != "" {

@@ -72,8 +72,8 @@ func (r VisitReport) CountriesCSV() []byte {
 
 const unknownVisitsPath = "/v1/visits/unknown"
 
-// Visits returns the visits of the links that have a tag now, or of all links for "", in the client's domain. The
-// first calls in a large cluster may fail with CodeIndexBuilding.
+// Visits returns the visits of the links that have a tag now, or of all links for "", in the client's domain. After
+// a restore or an upgrade, a large cluster may fail with CodeIndexBuilding.
 func (c *Client) Visits(ctx context.Context, tag string, q VisitQuery, opts ...Option) (r VisitReport, err error) {
 	query := q.values()
 	if tag != "" {

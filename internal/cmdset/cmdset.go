@@ -90,6 +90,7 @@ const (
 // The changes of version 9.
 const (
 	VisitJournal = 9 // RecordVisits, FoldVisits; sums of visits have no ring
+	KeptIndexes  = 9 // every cluster keeps the indexes of its lists, with fewer rows and writes
 )
 
 // Of returns the version that a cluster uses.

@@ -91,7 +91,8 @@ func IndexCommand(index uint32) *pb.Command {
 	return &pb.Command{Op: &pb.Command_BuildIndex{BuildIndex: &pb.BuildIndex{Index: index}}}
 }
 
-// BuildIndexes completes the builds that reads have started, under this leader or an earlier one.
+// BuildIndexes builds the indexes that an upgrade or a restore has left missing and those that reads have started,
+// under this leader or an earlier one. Then it drops those that an upgrade has replaced.
 func (t *Tasks) BuildIndexes(ctx context.Context) {
 	t.afterChanges(ctx, indexTick, t.buildAll)
 }

@@ -99,14 +99,10 @@ func TestAStartedIndexIsCompleted(t *testing.T) {
 			links = append(links, createLink(fmt.Sprint("link-", i), strings.Split("abcdefghijklmnop", "")...))
 		}
 		l.Must(links...)
-		var missing *fsm.IndexError
-		if _, _, err := l.Machine.TagCounts(fsm.TagQuery{Limit: 1}); !errors.As(err, &missing) {
-			t.Fatal(err)
-		}
-		l.Must(IndexCommand(missing.Index))
+		l.Must(IndexCommand(0x61)) // the newest links of each tag in each domain
 		l.wantFinished(t, l.tasks.BuildIndexes, func() bool {
-			_, _, err := l.Machine.TagCounts(fsm.TagQuery{Limit: 1})
-			return err == nil
+			left, err := l.Machine.IncompleteIndexes()
+			return err == nil && len(left) == 0
 		})
 	})
 }

@@ -10,9 +10,10 @@ import (
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
-// An index of link_lists exists only once BuildIndex has named it, so a cluster pays only for the lists that it
-// uses. The build goes through the links in key order. Changes update the index if the build has passed their
-// link. The table also holds the progress of the builds: a restore drops both together.
+// A build goes through the links in key order. Changes update an index if its build has passed their link. The
+// table also holds the progress of the builds: a restore drops both together.
+//
+// From version 9 on, every cluster has the indexes in kept. Any other index exists only once BuildIndex has named it.
 
 // Order is the order of a list. Links of equal rank are ordered by key. The values are stored.
 type Order uint8
@@ -27,20 +28,22 @@ const (
 
 const rankSize = 8 // bytes
 
-// position returns the place of a link in the order. Positions compare as strings.
-func (o Order) position(key string, link *pb.Link, visits uint64) string {
+// appendPosition appends the place of a link in the order. Positions compare as bytes.
+func (o Order) appendPosition(b []byte, key string, link *pb.Link, visits uint64) []byte {
 	switch o {
 	case ByNewest:
-		return rank(uint64(link.CreatedAt)) + key
+		b = appendRank(b, uint64(link.CreatedAt))
 	case ByUpdated:
-		return rank(uint64(cmp.Or(link.UpdatedAt, link.CreatedAt))) + key
+		b = appendRank(b, uint64(cmp.Or(link.UpdatedAt, link.CreatedAt)))
 	case ByVisits:
-		return rank(visits) + key
+		b = appendRank(b, visits)
 	}
-	return key
+	return append(b, key...)
 }
 
-func rank(n uint64) string { return string(binary.BigEndian.AppendUint64(nil, ^n)) }
+func appendRank(b []byte, n uint64) []byte { return binary.BigEndian.AppendUint64(b, ^n) }
+
+func rank(n uint64) string { return string(appendRank(nil, n)) }
 
 // index identifies an index: a scope plus an Order, tagCounts or visitSums. The values are stored.
 type index uint32
@@ -53,19 +56,54 @@ const (
 	visitSums index = 0xa0 // the table visit_sums
 
 	perDomain index = 0x40 // flag: each domain has its own lists or counts
+	// revised is the flag of the indexes that replace those without it in version 9. A revised list has only the
+	// links that have been edited, or visited. The others are in the same order as in another list, see rest.
+	// Revised tagCounts also count the tags, and the links by their number of tags.
+	revised index = 0x08
+
+	newest  = index(ByNewest)
+	edited  = index(ByUpdated) | revised
+	visited = index(ByVisits) | revised
 )
 
+// kept are the indexes that every cluster has. They serve all lists. The remaining ones only speed up the lists of
+// a domain, and those of an owner by key, and would double the rows of a link.
+var kept = []index{
+	ofAll | newest, ofAll | edited, ofAll | visited,
+	ofOwner | newest, ofOwner | edited, ofOwner | visited,
+	ofTag | newest, ofTag | edited, ofTag | visited,
+	tagCounts | revised, tagCounts | revised | perDomain, visitSums,
+}
+
 func (x index) scope() index { return x &^ (perDomain | 0xf) }
-func (x index) order() Order { return Order(x & 0xf) }
+func (x index) order() Order { return Order(x & 0x7) }
 
 // exists is false for all links and for tags by key: the tables links and link_tags are these lists.
 func (x index) exists() bool {
-	return x&^perDomain == tagCounts || x == visitSums || x == ofOwner || x.scope() < tagCounts && x.order() > ByKey && x.order() <= ByVisits
+	if x&revised != 0 {
+		return (x &^ revised).isReplaced()
+	}
+	return x.isReplaced() || x == visitSums || x == ofOwner || x.scope() < tagCounts && x&0xf == newest
+}
+
+// isReplaced reports whether version 9 has a revised index in the place of x.
+func (x index) isReplaced() bool {
+	return x&^perDomain == tagCounts || x.scope() < tagCounts && (x&0xf == index(ByUpdated) || x&0xf == index(ByVisits))
+}
+
+// rest returns the list that has the links which a revised list lacks, in the same order.
+func (x index) rest() index {
+	if x.order() == ByUpdated {
+		return x&^0xf | newest
+	}
+	return x.scope() // by key
 }
 
 // since returns the first version of the command set that has the index.
 func (x index) since() uint32 {
 	switch {
+	case x&revised != 0:
+		return cmdset.KeptIndexes
 	case x&perDomain != 0:
 		return cmdset.Domains
 	case x == visitSums:
@@ -76,40 +114,75 @@ func (x index) since() uint32 {
 
 func (x index) buildKey() []byte { return []byte{0, byte(x)} }
 
-// prefix returns the start of the rows in the list of an owner or a tag.
-func (x index) prefix(domain, name string) string {
-	start := append(make([]byte, 0, 64), byte(x))
+// appendPrefix appends the start of the rows in the list of an owner or a tag, or the key of a tag's count.
+func (x index) appendPrefix(b []byte, domain, name string) []byte {
+	b = append(b, byte(x))
 	if x&perDomain != 0 {
-		start = append(append(start, domain...), 0)
+		b = append(append(b, domain...), 0)
 	}
 	switch x.scope() {
 	case ofAll:
-		return string(start)
+		return b
 	case tagCounts:
-		return string(start) + name
+		return append(b, name...)
 	}
-	return string(binary.AppendUvarint(start, uint64(len(name)))) + name
+	return append(binary.AppendUvarint(b, uint64(len(name))), name...)
 }
 
-// tagCountKey returns the key of a tag's count in a domain, or in all domains for "".
-func tagCountKey(domain, tag string) []byte { return []byte(tagCounts.in(domain).prefix(domain, tag)) }
+// Tags are UTF-8, so these names of counts follow all tags.
+const (
+	allTags = "\xff" // the number of tags
+	// linksByTags is followed by a number of tags, in one byte. It counts the links that have so many.
+	linksByTags = "\xff\xff"
+)
 
-// rows returns the keys of a link's rows. A nil link has none.
-func (x index) rows(key string, link *pb.Link, visits uint64) (rows []string) {
+// maxTags is the most tags that the front ends allow on a link.
+const maxTags = 16
+
+// listed is a link with what the indexes need of it.
+type listed struct {
+	key    string
+	link   *pb.Link // nil if there is none, or no longer
+	tags   []string // distinct, in order
+	visits uint64
+}
+
+func newListed(key string, link *pb.Link, visits uint64) listed {
+	tags := link.GetTags()
+	if len(tags) > 1 {
+		tags = slices.Compact(slices.Sorted(slices.Values(tags)))
+	}
+	return listed{key, link, tags, visits}
+}
+
+// rows returns the number of a link's rows in the index.
+func (x index) rows(l *listed) int {
 	switch {
-	case link == nil || x == visitSums || x.scope() == ofOwner && link.Owner == "":
-		return nil
+	case l.link == nil, x == visitSums, x.scope() == ofOwner && l.link.Owner == "",
+		x&0xf == edited && l.link.UpdatedAt == 0, x&0xf == visited && l.visits == 0:
+		return 0
 	case x.scope() <= ofOwner:
-		return []string{x.prefix(schema.DomainOf(key), link.Owner) + x.order().position(key, link, visits)}
+		return 1
+	case x == tagCounts|revised && len(l.tags) > 0:
+		return len(l.tags) + 1
 	}
-	for _, tag := range slices.Compact(slices.Sorted(slices.Values(link.Tags))) {
-		if x.scope() == tagCounts {
-			rows = append(rows, x.prefix(schema.DomainOf(key), tag))
-		} else {
-			rows = append(rows, x.prefix(schema.DomainOf(key), tag)+x.order().position(key, link, visits))
-		}
+	return len(l.tags)
+}
+
+// appendRow appends the key of a link's row with the number i.
+func (x index) appendRow(b []byte, l *listed, i int) []byte {
+	name := l.link.Owner
+	switch {
+	case x.scope() <= ofOwner:
+	case i < len(l.tags):
+		name = l.tags[i]
+	default:
+		name = linksByTags + string([]byte{byte(min(i, maxTags))})
 	}
-	return rows
+	if b = x.appendPrefix(b, schema.DomainOf(l.key), name); x.scope() == tagCounts {
+		return b
+	}
+	return x.order().appendPosition(b, l.key, l.link, l.visits)
 }
 
 // in returns the variant of the index for a domain, or for all links if domain is "".
@@ -120,8 +193,9 @@ func (x index) in(domain string) index {
 	return x
 }
 
-// mostWrites returns how many rows of the index a command may write. It assumes that existing links have 16 tags.
-func (x index) mostWrites(cmd *pb.Command) int {
+// mostWrites returns how many rows of the index a command may write. No existing link has more tags than
+// mostTags.
+func (x index) mostWrites(cmd *pb.Command, mostTags int) int {
 	rows := func(tags int) int {
 		if x.scope() <= ofOwner {
 			return 1
@@ -133,22 +207,22 @@ func (x index) mostWrites(cmd *pb.Command) int {
 	}
 	switch op := cmd.Op.(type) {
 	case *pb.Command_CreateLink:
-		if x != visitSums {
+		if x != visitSums && x&0xf != edited && x&0xf != visited {
 			return rows(len(op.CreateLink.GetLink().GetTags()))
 		}
 	case *pb.Command_DeleteLink:
-		return rows(16)
+		return rows(mostTags)
 	case *pb.Command_UpdateLink:
 		if op.UpdateLink.GetSetTags() {
-			return rows(16) + rows(len(op.UpdateLink.Tags))
+			return rows(mostTags) + rows(len(op.UpdateLink.Tags))
 		} else if x.order() == ByUpdated {
-			return 2 * rows(16)
+			return 2 * rows(mostTags)
 		}
 	case *pb.Command_AddVisits:
 		if x.order() == ByVisits {
-			return 2 * rows(16) * len(op.AddVisits.GetLinks())
+			return 2 * rows(mostTags) * len(op.AddVisits.GetLinks())
 		} else if x == visitSums {
-			return rows(16) * len(op.AddVisits.GetLinks())
+			return rows(mostTags) * len(op.AddVisits.GetLinks())
 		}
 	}
 	return 0

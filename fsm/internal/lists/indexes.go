@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/tally"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -25,11 +25,19 @@ type Sums interface {
 
 // Indexes writes the table link_lists. Any goroutine may call Work, and only the applying one the other methods.
 type Indexes struct {
-	tx         *txn.Txn
-	sums       Sums
-	started    []startedIndex   // ordered by id
-	tagChanges map[string]int64 // what the current entry adds to rows of tagCounts
-	published  atomic.Pointer[[]index]
+	tx          *txn.Txn
+	sums        Sums
+	started     []startedIndex      // ordered by id
+	tagChanges  map[string]int64    // what the current entry adds to rows of tagCounts
+	linksByTags [maxTags + 1]uint64 // a copy of these counts
+	row         []byte              // scratch
+	published   atomic.Pointer[published]
+}
+
+// published is what Work needs.
+type published struct {
+	started  []index
+	mostTags int // of any link
 }
 
 // NewIndexes returns Indexes that have yet to be loaded.
@@ -56,79 +64,34 @@ func readStarted(db *store.DB) (started []startedIndex, err error) {
 // Load reads which indexes exist, and how far they are built.
 func (ix *Indexes) Load(db *store.DB) (err error) {
 	ix.tagChanges = map[string]int64{}
+	for tags := range ix.linksByTags {
+		value, _, err := db.Get(store.LinkLists, append([]byte(linksByTagsPrefix), byte(tags)))
+		if err != nil {
+			return err
+		}
+		ix.linksByTags[tags], _ = binary.Uvarint(value)
+	}
 	ix.started, err = readStarted(db)
 	return err
 }
 
+var linksByTagsPrefix = string((tagCounts | revised).appendPrefix(nil, "", linksByTags))
+
 // Publish makes the started indexes visible to Work.
 func (ix *Indexes) Publish() {
-	ids := make([]index, len(ix.started))
-	for i, x := range ix.started {
-		ids[i] = x.index
+	p := &published{mostTags: maxTags}
+	for _, x := range ix.started {
+		p.started = append(p.started, x.index)
 	}
-	ix.published.Store(&ids)
+	for isComplete(ix.started, tagCounts|revised) && p.mostTags > 0 && ix.linksByTags[p.mostTags] == 0 {
+		p.mostTags--
+	}
+	ix.published.Store(p)
 }
 
-// Incomplete returns the indexes whose build has started and needs more BuildIndex commands.
-func Incomplete(db *store.DB) (indexes []uint32, err error) {
-	started, err := readStarted(db)
-	for _, x := range started {
-		if !x.build.Complete {
-			indexes = append(indexes, uint32(x.index))
-		}
-	}
-	return indexes, err
-}
-
-// BuildStep limits the rows that one BuildIndex reads and writes.
-const BuildStep = 4000
-
-// Build starts an index if necessary, and adds the next links to it.
-func (ix *Indexes) Build(op *pb.BuildIndex) (_ *pb.Result, err error) {
-	if x := index(op.Index); !x.exists() || !ix.tx.Uses(x.since()) {
-		return refusal.New(pb.Code_INVALID, "no index %d", op.Index), nil
-	}
-	x := ix.startIndex(index(op.Index))
-	if x.build.Complete {
-		return &pb.Result{}, nil
-	}
-	left, next := BuildStep, ""
-	ix.tx.Batch.Scan(store.Links, []byte(x.build.From), nil, func(key, value []byte) bool {
-		if left <= 0 {
-			next = string(key)
-			return false
-		}
-		left--
-		link := &pb.Link{}
-		if err = proto.Unmarshal(value, link); err == nil && link.DeletedAt == 0 {
-			rows := x.rows(string(key), link, ix.visitsFor(x, string(key)))
-			ix.replaceRows(x, nil, rows)
-			left -= len(rows)
-			if x.index == visitSums {
-				left -= ix.sums.MoveSums(string(key), nil, link)
-			}
-			x.build.Links++
-		}
-		return err == nil
-	})
-	x.build.From, x.build.Complete = next, next == ""
-	ix.tx.Put(store.LinkLists, x.buildKey(), x.build)
-	return &pb.Result{}, err
-}
-
-// startIndex keeps the indexes in the order in which a restart loads them, because the order of writes enters
-// the hash chain.
-func (ix *Indexes) startIndex(id index) startedIndex {
-	at, found := slices.BinarySearchFunc(ix.started, id, func(x startedIndex, id index) int { return cmp.Compare(x.index, id) })
-	if !found {
-		ix.started, ix.tx.Unpublished = slices.Insert(ix.started, at, startedIndex{id, &pb.IndexBuild{}}), true
-	}
-	return ix.started[at]
-}
-
-// visitsFor returns the visits of a link if the index needs them.
-func (ix *Indexes) visitsFor(x startedIndex, key string) uint64 {
-	if x.order() != ByVisits {
+// visits returns the visits of a link if an index needs them.
+func (ix *Indexes) visits(key string, indexes []startedIndex) uint64 {
+	if !slices.ContainsFunc(indexes, func(x startedIndex) bool { return x.order() == ByVisits }) {
 		return 0
 	}
 	row, _ := ix.tx.Batch.Get(store.LinkVisits, []byte(key))
@@ -141,30 +104,61 @@ func (ix *Indexes) visitsFor(x startedIndex, key string) uint64 {
 
 // Update updates the indexes for a changed link. old is nil for a new link, and link for a deleted one.
 func (ix *Indexes) Update(key string, old, link *pb.Link) {
-	if old != nil && ix.isSummed(key) {
-		ix.sums.MoveSums(key, old, link)
+	before, after := newListed(key, old, 0), newListed(key, link, 0)
+	if old != nil {
+		if ix.isSummed(key) {
+			ix.sums.MoveSums(key, old, link)
+		}
+		before.visits = ix.visits(key, ix.started)
+		after.visits = before.visits
 	}
 	for _, x := range ix.started {
-		if x.covers(key) {
-			var visits uint64
-			if old != nil {
-				visits = ix.visitsFor(x, key)
-			}
-			ix.replaceRows(x, x.rows(key, old, visits), x.rows(key, link, visits))
+		switch {
+		case !x.covers(key):
+		case old == nil:
+			ix.addRows(x.index, &after)
+		default:
+			ix.replaceRows(x.index, &before, &after)
 		}
 	}
 }
 
 // relistVisited updates the indexes for a link whose visits have changed.
-func (ix *Indexes) relistVisited(key string, link *pb.Link, before, after uint64) {
+func (ix *Indexes) relistVisited(key string, link *pb.Link, from, to uint64) {
+	before := newListed(key, link, from)
+	after := before
+	after.visits = to
 	for _, x := range ix.started {
 		if x.order() == ByVisits && x.covers(key) {
-			ix.replaceRows(x, x.rows(key, link, before), x.rows(key, link, after))
+			ix.replaceRows(x.index, &before, &after)
 		}
 	}
 }
 
-func (ix *Indexes) replaceRows(x startedIndex, old, rows []string) {
+// addRows writes the rows of a link that has never been in the index, and returns their number.
+func (ix *Indexes) addRows(x index, l *listed) int {
+	rows := x.rows(l)
+	for i := range rows {
+		if ix.row = x.appendRow(ix.row[:0], l, i); x.scope() == tagCounts {
+			ix.tagChanges[string(ix.row)]++
+		} else {
+			ix.tx.AddIndexRow(store.LinkLists, ix.row)
+		}
+	}
+	return rows
+}
+
+// replaceRows writes the rows that differ between two states of a link.
+func (ix *Indexes) replaceRows(x index, before, after *listed) {
+	rowsOf := func(l *listed) []string {
+		rows := make([]string, x.rows(l))
+		for i := range rows {
+			ix.row = x.appendRow(ix.row[:0], l, i)
+			rows[i] = string(ix.row)
+		}
+		return rows
+	}
+	old, rows := rowsOf(before), rowsOf(after)
 	for _, row := range old {
 		if x.scope() == tagCounts {
 			ix.tagChanges[row]--
@@ -183,22 +177,40 @@ func (ix *Indexes) replaceRows(x startedIndex, old, rows []string) {
 
 // WriteTagCounts writes the counts that the current entry has changed.
 func (ix *Indexes) WriteTagCounts() {
-	if len(ix.tagChanges) == 0 {
-		return
-	}
-	for _, row := range slices.Sorted(maps.Keys(ix.tagChanges)) {
-		if ix.tagChanges[row] == 0 {
-			continue
-		}
-		value, _ := ix.tx.Batch.Get(store.LinkLists, []byte(row))
-		count, _ := binary.Uvarint(value)
-		if count += uint64(ix.tagChanges[row]); count == 0 {
-			ix.tx.Batch.Delete(store.LinkLists, []byte(row))
-		} else {
-			ix.tx.Batch.Put(store.LinkLists, []byte(row), binary.AppendUvarint(nil, count))
+	for len(ix.tagChanges) > 0 { // new and vanished tags change the numbers of tags in a second round
+		changes := ix.tagChanges
+		ix.tagChanges = map[string]int64{}
+		for _, row := range slices.Sorted(maps.Keys(changes)) {
+			if changes[row] != 0 {
+				ix.changeCount(row, changes[row])
+			}
 		}
 	}
-	ix.tagChanges = map[string]int64{}
+}
+
+func (ix *Indexes) changeCount(row string, change int64) {
+	value, _ := ix.tx.Batch.Get(store.LinkLists, []byte(row))
+	before, _ := binary.Uvarint(value)
+	count := before + uint64(change)
+	if count == 0 {
+		ix.tx.Batch.Delete(store.LinkLists, []byte(row))
+	} else {
+		ix.tx.Batch.Put(store.LinkLists, []byte(row), binary.AppendUvarint(nil, count))
+	}
+	x, nameAt := index(row[0]), 1
+	if x&perDomain != 0 {
+		nameAt = strings.IndexByte(row, 0) + 1
+	}
+	switch {
+	case strings.HasPrefix(row, linksByTagsPrefix):
+		ix.linksByTags[row[len(linksByTagsPrefix)]] = count
+		ix.tx.Unpublished = ix.tx.Unpublished || before == 0 || count == 0
+	case x&revised == 0 || row[nameAt:] == allTags:
+	case before == 0:
+		ix.tagChanges[row[:nameAt]+allTags]++
+	case count == 0:
+		ix.tagChanges[row[:nameAt]+allTags]--
+	}
 }
 
 // isSummed reports whether the sums include a link.
@@ -229,8 +241,9 @@ func (ix *Indexes) DeleteVisits(key string, link *pb.Link, before uint64) {
 
 // Work returns how many rows of the started indexes a command may write.
 func (ix *Indexes) Work(cmd *pb.Command) (rows int) {
-	for _, x := range *ix.published.Load() {
-		rows += x.mostWrites(cmd)
+	p := ix.published.Load()
+	for _, x := range p.started {
+		rows += x.mostWrites(cmd, p.mostTags)
 	}
 	return rows
 }

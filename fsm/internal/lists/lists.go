@@ -69,15 +69,13 @@ func Read(db *store.DB, folding spacerow.Folding, q Query) (Page, error) {
 	if q.Order > ByVisits {
 		return Page{}, fmt.Errorf("fsm: unknown order %d", q.Order)
 	}
-	r, err := db.Reader()
+	r, err := newReader(db)
 	if err != nil {
 		return Page{}, err
 	}
 	defer r.Close()
-	if q.Domain, err = (reader{r}).narrowing(q.Domain); err != nil {
-		return Page{}, err
-	}
-	l := &listing{q, reader{r}, q.searches(), folding}
+	q.Domain = r.narrowing(q.Domain)
+	l := &listing{q, r, q.searches(), folding}
 	var list Page
 	if err := l.fill(&list); err != nil {
 		return Page{}, err
@@ -122,6 +120,12 @@ func (l *listing) search(s source, after string, most int, take func(key []byte,
 	var failed error
 	err = l.each(s, after, func(position, key, row []byte) bool {
 		link, deleted, err := l.match(key, row)
+		if link != nil && s.rest != nil {
+			var placed bool
+			if placed, err = l.isAt(position, key, link); !placed {
+				link = nil
+			}
+		}
 		if err != nil || left <= 0 || !deleted && !take(key, link) {
 			next, failed = string(last), err
 			return false

@@ -1,6 +1,7 @@
 package lists
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"maps"
@@ -12,17 +13,28 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/tally"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 
 // reader reads one snapshot. It bypasses the cache, so that a long list does not evict the links that
 // redirects need.
-type reader struct{ *store.Reader }
+type reader struct {
+	*store.Reader
+	state *pb.ClusterState
+}
 
-func (r reader) links() (uint64, error) {
-	state := &pb.ClusterState{}
-	err := schema.GetRow(r, store.Meta, schema.StateKey, state)
-	return state.Links, err
+// newReader returns a reader that the caller must close.
+func newReader(db *store.DB) (reader, error) {
+	snapshot, err := db.Reader()
+	if err != nil {
+		return reader{}, err
+	}
+	r := reader{snapshot, &pb.ClusterState{}}
+	if err := schema.GetRow(r, store.Meta, schema.StateKey, r.state); err != nil {
+		return reader{}, errors.Join(err, r.Close())
+	}
+	return r, nil
 }
 
 func (r reader) visits(key string) (uint64, error) {
@@ -39,17 +51,24 @@ func (r reader) need(x index) error {
 	if err := schema.GetRow(r, store.LinkLists, x.buildKey(), build); err != nil || build.Complete {
 		return err
 	}
-	links, err := r.links()
-	if err != nil {
-		return err
-	}
-	return &IndexError{Index: uint32(x), Started: build.From != "", Percent: int(min(99, 100*build.Links/max(links, 1)))}
+	return &IndexError{Index: uint32(x), Started: build.From != "", Percent: int(min(99, 100*build.Links/max(r.state.Links, 1)))}
 }
 
-// source is the list that supplies the candidates for a query.
+// current returns the index to read for x, and an *IndexError unless it is complete. A replaced index serves until
+// the leader drops it.
+func (r reader) current(x index) (index, error) {
+	err := r.need(x)
+	if errors.Is(err, ErrBuilding) && x.isReplaced() && cmdset.Of(r.state) >= cmdset.KeptIndexes {
+		return x | revised, r.need(x | revised)
+	}
+	return x, err
+}
+
+// source is the list that supplies the candidates for a query. The zero value is all links by key.
 type source struct {
 	index index
-	name  string // of the owner or tag
+	name  string  // of the owner or tag
+	rest  *source // of a revised list
 }
 
 // chooseSource returns the list of the query's rarest tag, else that of its owner, else that of all links.
@@ -60,9 +79,10 @@ func (l *listing) chooseSource() (source, error) {
 		return source{}, nil
 	case len(l.Tags) > 0:
 		s.index |= ofTag
+		counts, _ := l.current(tagCounts.in(l.Domain)) // without the counts, the first tag wins
 		fewest := uint64(math.MaxUint64)
 		for _, tag := range l.Tags {
-			count, err := l.tagCount(l.Domain, tag) // without the counts, the first tag wins
+			count, err := l.tagCount(counts, l.Domain, tag)
 			if err != nil {
 				return s, err
 			}
@@ -73,16 +93,37 @@ func (l *listing) chooseSource() (source, error) {
 	case l.Owner != "":
 		s.index, s.name = s.index|ofOwner, l.Owner
 	}
-	if !s.index.exists() {
-		return s, nil
+	if l.Order != ByKey {
+		s.index = s.index.in(l.Domain)
 	}
-	if l.Domain != "" && l.Order != ByKey {
-		return l.inDomain(s)
-	}
-	err := l.need(s.index)
+	s, err := l.open(s.index, s.name)
 	if l.MayScan && l.Order == ByKey && errors.Is(err, ErrBuilding) {
 		return source{}, nil
 	}
+	return s, err
+}
+
+// open returns a list. While that of a domain, or of an owner by key, is being built, a wider one serves.
+func (l *listing) open(x index, name string) (s source, err error) {
+	if s = (source{index: x, name: name}); !x.exists() {
+		return s, nil
+	}
+	s.index, err = l.current(x)
+	if missing, ok := errors.AsType[*IndexError](err); ok && missing.Started {
+		if x == ofOwner {
+			return source{}, nil
+		}
+		if x&perDomain != 0 {
+			if wider, err := l.open(x&^perDomain, name); err == nil {
+				return wider, nil
+			}
+		}
+	}
+	if err != nil || s.index&revised == 0 {
+		return s, err
+	}
+	rest, err := l.open(s.index.rest(), name)
+	s.rest = &rest
 	return s, err
 }
 
@@ -95,7 +136,58 @@ func (l *listing) each(s source, after string, visit candidate) error {
 	switch {
 	case len(l.Keys) > 0:
 		return l.eachKey(after, visit)
-	case l.Order != ByKey && s.index != ofAll:
+	case s.rest != nil:
+		return l.eachMerged(s, from, visit)
+	}
+	return l.eachInDomain(s, from, visit)
+}
+
+// eachMerged is each for a revised list and its rest. The rest also has the links of the revised list, at a later
+// position, where isAt sorts them out. So all pages together read each link at most twice.
+func (l *listing) eachMerged(s source, from string, visit candidate) error {
+	more := true
+	relay := func(position, key, row []byte) bool {
+		more = visit(position, key, row)
+		return more
+	}
+	if s.index.order() == ByVisits {
+		if err := l.eachFrom(s, from, "", relay); err != nil || !more {
+			return err
+		}
+		unvisited, buffer := rank(0), []byte(rank(0))
+		return l.eachInDomain(*s.rest, max(from, unvisited)[rankSize:], func(_, key, row []byte) bool {
+			buffer = append(buffer[:rankSize], key...)
+			return visit(buffer, key, row)
+		})
+	}
+	var failed error
+	err := l.eachFrom(s, from, "", func(position, key, row []byte) bool {
+		row = slices.Clone(row)
+		failed = l.eachFrom(*s.rest, from, string(position), relay)
+		from = string(successor(position))
+		return failed == nil && more && relay(position, key, row)
+	})
+	if err = cmp.Or(err, failed); err != nil || !more {
+		return err
+	}
+	return l.eachFrom(*s.rest, from, "", visit)
+}
+
+// isAt reports whether a candidate of a revised list or its rest is in its place.
+func (l *listing) isAt(position, key []byte, link *pb.Link) (_ bool, err error) {
+	var visits uint64
+	if l.Order == ByVisits {
+		if string(position[:rankSize]) != rank(0) {
+			return true, nil
+		}
+		visits, err = l.visits(string(key))
+	}
+	return bytes.Equal(position[:rankSize], l.Order.appendPosition(nil, "", link, visits)), err
+}
+
+// eachInDomain is eachFrom, but in key order it visits only the links of the query's domain.
+func (l *listing) eachInDomain(s source, from string, visit candidate) error {
+	if s.index.order() != ByKey {
 		return l.eachFrom(s, from, "", visit)
 	}
 	more := true
@@ -114,17 +206,17 @@ func (l *listing) each(s source, after string, visit candidate) error {
 	return nil
 }
 
-// eachFrom visits the candidates from a position on. A source in key order stops before the ID end.
+// eachFrom visits the candidates from a position on. It stops before the position end, unless that is "".
 func (l *listing) eachFrom(s source, from, end string, visit candidate) error {
 	if s.index == ofAll {
 		return l.Scan(store.Links, []byte(from), []byte(end), func(key, row []byte) bool { return visit(key, key, row) })
 	}
-	table, prefix, keyAt := store.LinkLists, s.index.prefix(l.Domain, s.name), rankSize
+	table, prefix, keyAt := store.LinkLists, string(s.index.appendPrefix(nil, l.Domain, s.name)), rankSize
 	if s.index == ofTag {
 		table, prefix = store.LinkTags, string(schema.TagKey(s.name, ""))
 	}
 	to := rank(0) + "\xff" // keys are UTF-8, which has no such byte
-	switch l.Order {
+	switch s.index.order() {
 	case ByKey:
 		keyAt, to = 0, end
 	case ByNewest:
@@ -132,6 +224,9 @@ func (l *listing) eachFrom(s source, from, end string, visit candidate) error {
 		if l.CreatedBefore > 0 {
 			from = max(from, rank(uint64(l.CreatedBefore-1)))
 		}
+	}
+	if end != "" {
+		to = min(to, end)
 	}
 	var failed error
 	err := l.Scan(table, []byte(prefix+from), []byte(prefix+to), func(indexed, _ []byte) bool {
@@ -161,7 +256,7 @@ func (l *listing) eachKey(after string, visit candidate) error {
 		if err != nil {
 			return err
 		}
-		if position := l.Order.position(key, link, visits); ok && position > after {
+		if position := string(l.Order.appendPosition(nil, key, link, visits)); ok && position > after {
 			found[position] = schema.Row{Key: []byte(key), Value: row}
 		}
 	}

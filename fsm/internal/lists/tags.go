@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"errors"
 	"strings"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/tally"
@@ -23,20 +24,20 @@ type TagQuery struct {
 // TagCounts returns tags with their numbers of links, and the tag after which the next page starts, or "" on the
 // last page. It returns an *IndexError until all links have been counted.
 func TagCounts(db *store.DB, q TagQuery) (page []tally.NamedCount, next string, err error) {
-	r, err := db.Reader()
+	r, err := newReader(db)
 	if err != nil {
 		return nil, "", err
 	}
 	defer r.Close()
-	if q.Domain, err = (reader{r}).narrowing(q.Domain); err != nil {
+	q.Domain = r.narrowing(q.Domain)
+	counts, err := r.current(tagCounts.in(q.Domain))
+	if err != nil {
 		return nil, "", err
 	}
-	if err := (reader{r}).need(tagCounts.in(q.Domain)); err != nil {
-		return nil, "", err
-	}
+	keyOf := func(tag string) []byte { return counts.appendPrefix(nil, q.Domain, tag) }
 	search, left, last := linkSearch{text: []byte(strings.ToLower(q.Text))}, maxVisited, ""
-	tagAt := len(tagCountKey(q.Domain, ""))
-	err = r.Scan(store.LinkLists, successor(tagCountKey(q.Domain, q.After)), tagCountKey(q.Domain, "\xff"), func(key, value []byte) bool {
+	tagAt := len(keyOf(""))
+	err = r.Scan(store.LinkLists, successor(keyOf(q.After)), keyOf(allTags), func(key, value []byte) bool {
 		if left == 0 || len(page) == q.Limit {
 			next = last
 			return false
@@ -51,22 +52,46 @@ func TagCounts(db *store.DB, q TagQuery) (page []tally.NamedCount, next string, 
 }
 
 // tagCount returns the number of links with a tag, as far as they have been counted.
-func (r reader) tagCount(domain, tag string) (uint64, error) {
-	value, _, err := r.Get(store.LinkLists, tagCountKey(domain, tag))
+func (r reader) tagCount(counts index, domain, tag string) (uint64, error) {
+	value, _, err := r.Get(store.LinkLists, counts.appendPrefix(nil, domain, tag))
 	count, _ := binary.Uvarint(value)
 	return count, err
+}
+
+// CountTags returns the number of tags in a domain, as in TagQuery. known is false until a cluster of version 9 has
+// counted them.
+func CountTags(db *store.DB, domain string) (count uint64, known bool, err error) {
+	r, err := newReader(db)
+	if err != nil {
+		return 0, false, err
+	}
+	defer r.Close()
+	domain = r.narrowing(domain)
+	counts := tagCounts.in(domain) | revised
+	if err := r.need(counts); errors.Is(err, ErrBuilding) {
+		return 0, false, nil
+	} else if err != nil {
+		return 0, false, err
+	}
+	count, err = r.tagCount(counts, domain, allTags)
+	return count, err == nil, err
 }
 
 // Tags returns up to limit tags in alphabetical order, starting with the first one greater than after. Each
 // tag takes one seek, no matter how many links have it.
 func Tags(db *store.DB, after string, limit int) (tags []string, err error) {
+	r, err := db.Reader() // it skips the rows of deleted links
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
 	var from []byte
 	if after != "" {
 		from = append([]byte(after), 1)
 	}
 	for found := true; found && len(tags) < limit; {
 		found = false
-		err = db.Scan(store.LinkTags, from, nil, func(row, _ []byte) bool {
+		err = r.Scan(store.LinkTags, from, nil, func(row, _ []byte) bool {
 			tag, _, _ := bytes.Cut(row, []byte{0})
 			tags, from, found = append(tags, string(tag)), append(bytes.Clone(tag), 1), true
 			return false
@@ -81,15 +106,15 @@ func Tags(db *store.DB, after string, limit int) (tags []string, err error) {
 // SumVisits returns the visits of the links in a domain that have a tag; "" means all domains, or all links.
 // It returns an *IndexError until all links have been added up.
 func SumVisits(db *store.DB, domain, tag string) (sum *pb.Visits, err error) {
-	r, err := db.Reader()
+	r, err := newReader(db)
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
-	if err := (reader{r}).need(visitSums); err != nil {
+	if err := r.need(visitSums); err != nil {
 		return nil, err
 	}
-	err = tally.EachSum(r, domain, []string{tag}, func(_ string, v *pb.Visits) error {
+	err = tally.EachSum(r.Reader, domain, []string{tag}, func(_ string, v *pb.Visits) error {
 		sum = v
 		return nil
 	})
@@ -101,18 +126,18 @@ type TagTotal struct{ Links, Visits, Bots uint64 }
 
 // TagTotals returns the totals of each tag in a domain, or an *IndexError like SumVisits.
 func TagTotals(db *store.DB, domain string, tags []string) (totals []TagTotal, err error) {
-	snapshot, err := db.Reader()
+	r, err := newReader(db)
 	if err != nil {
 		return nil, err
 	}
-	defer snapshot.Close()
-	r := reader{snapshot}
-	domain, err = r.narrowing(domain)
-	if err := cmp.Or(err, r.need(visitSums), r.need(tagCounts.in(domain))); err != nil {
+	defer r.Close()
+	domain = r.narrowing(domain)
+	counts, err := r.current(tagCounts.in(domain))
+	if err := cmp.Or(r.need(visitSums), err); err != nil {
 		return nil, err
 	}
-	err = tally.EachSum(snapshot, domain, tags, func(tag string, v *pb.Visits) error {
-		links, err := r.tagCount(domain, tag)
+	err = tally.EachSum(r.Reader, domain, tags, func(tag string, v *pb.Visits) error {
+		links, err := r.tagCount(counts, domain, tag)
 		totals = append(totals, TagTotal{links, v.Visits, v.Bots})
 		return err
 	})

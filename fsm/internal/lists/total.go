@@ -19,7 +19,13 @@ func (l *listing) total(s source) (total uint64, exact bool, err error) {
 	if exact || err != nil {
 		return most, exact, err
 	}
-	if l.Order != ByKey && s.index.scope() == ofAll && l.CreatedSince == 0 && l.CreatedBefore == 0 {
+	if s.rest != nil { // has the same links, each once
+		scope := s.index.scope()
+		if s = *s.rest; s.index.scope() != scope {
+			s = source{index: scope | newest, name: l.Owner}
+		}
+	}
+	if s.index.scope() == ofAll && l.CreatedSince == 0 && l.CreatedBefore == 0 {
 		s = source{} // has the same links, and needs no lookups
 	}
 	found, seen, whole, err := l.count(s)
@@ -40,8 +46,8 @@ func (l *listing) total(s source) (total uint64, exact bool, err error) {
 // counter returns an upper bound for the total, and whether it is the total.
 func (l *listing) counter(s source) (count uint64, exact bool, err error) {
 	if s.index.scope() == ofTag {
-		if err := l.need(tagCounts.in(l.Domain)); !errors.Is(err, ErrBuilding) {
-			count, failed := l.tagCount(l.Domain, s.name)
+		if counts, err := l.current(tagCounts.in(l.Domain)); !errors.Is(err, ErrBuilding) {
+			count, failed := l.tagCount(counts, l.Domain, s.name)
 			return count, l.Conditions() == 1, cmp.Or(err, failed)
 		}
 	}

@@ -28,6 +28,8 @@
 //	link_lists          0, index (1)                                     pb.IndexBuild
 //	link_lists          index, [length, owner or tag], [rank (8)], key   -
 //	link_lists          index, tag                                       number of links (varint)
+//	link_lists          index, 0xff                                      number of tags
+//	link_lists          index, 0xff, 0xff, number of tags (1)            number of links
 //	owners              name                                             pb.Owner
 //	domains             name                                             pb.Domain
 //	nodes               node id                                          pb.Node

@@ -37,7 +37,7 @@ var fates = map[store.Table]Fate{
 	store.VisitJournal: Merged,  // its rows are marked as restored
 	store.Owners:       Derived, // counted from the links
 	store.Domains:      Merged,  // a domain that only the cluster has stays, without links
-	store.LinkLists:    Dropped, // the next list that needs an index builds it again
+	store.LinkLists:    Dropped, // the leader builds the indexes again
 	store.VisitSums:    Dropped, // the same
 
 	store.Nodes:             Derived,   // those of the cluster; unknown nodes that the backup bars are barred

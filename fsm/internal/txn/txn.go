@@ -87,6 +87,15 @@ func (tx *Txn) Add(t store.Table, key []byte, row proto.Message) []byte {
 	return tx.write(tx.Batch.Add, t, key, row)
 }
 
+// AddIndexRow writes a new row without a value. The hash chain tells Add from Put, so older versions keep using Put.
+func (tx *Txn) AddIndexRow(t store.Table, key []byte) {
+	if tx.Uses(cmdset.KeptIndexes) {
+		tx.Batch.Add(t, key, nil)
+	} else {
+		tx.Batch.Put(t, key, nil)
+	}
+}
+
 func (tx *Txn) write(to func(store.Table, []byte, []byte), t store.Table, key []byte, row proto.Message) []byte {
 	encoded, err := schema.Append(tx.scratch[:0], row)
 	if err != nil { // cannot happen with a decoded command

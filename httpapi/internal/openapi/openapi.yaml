@@ -154,7 +154,7 @@ paths:
       operationId: listLinks
       summary: List links
       description: |
-        A link must meet all filters. The first request for an order builds an index, and gets `index_building` if that takes more than a second.
+        A link must meet all filters. While the cluster builds its indexes after a restore or an upgrade, orders other than `key` get `index_building`.
 
         A page includes all changes up to the log index in `X-Kgs-Index`, and possibly some later ones. To
         follow all links, keep the index of the first page, read all pages in the order `key`, then watch from that index (`GET /v1/watch?after=`). A page
@@ -232,7 +232,7 @@ paths:
       tags: [links]
       operationId: listTags
       summary: List tags with their numbers of links
-      description: Tags are ordered by their bytes. The first request builds an index. With `q`, a page can be short or empty although more pages follow.
+      description: Tags are ordered by their bytes. With `q`, a page can be short or empty although more pages follow.
       parameters: [Limit, Cursor, TagText, Consistency]
       x-codes: [index_building, upgrade_pending, disk_full, wrong_clock]
       responses:
@@ -396,7 +396,7 @@ paths:
       tags: [visits]
       operationId: visits
       summary: Get the visits of a tag, a domain or all links
-      description: The sum over the links that exist and have the tag now. The first request builds an index.
+      description: The sum over the links that exist and have the tag now.
       parameters: [VisitTag, VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitFormat, VisitTable, Consistency]
       x-codes: [index_building, upgrade_pending, disk_full, wrong_clock]
       responses: &visitReport
@@ -1137,7 +1137,7 @@ paths:
       summary: Count all visits
       description: |
         `nonOrphanVisits` counts the visits of all existing short URLs. `orphanVisits` counts requests for
-        short codes without a link. The first request builds an index.
+        short codes without a link.
       parameters: [Consistency]
       x-codes: [not_supported, index_building]
       responses:

@@ -1,0 +1,142 @@
+package lists
+
+import (
+	"cmp"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// BuildStep limits the rows that one BuildIndex reads and writes.
+const BuildStep = 4000
+
+// Incomplete returns the indexes that need more BuildIndex commands, the most urgent first. A cluster of this version
+// builds the kept ones, then those that reads have started, and then deletes the replaced ones.
+func Incomplete(db *store.DB, version uint32) (indexes []uint32, err error) {
+	started, err := readStarted(db)
+	keeps := version >= cmdset.KeptIndexes
+	for _, x := range kept {
+		if keeps && !isComplete(started, x) {
+			indexes = append(indexes, uint32(x))
+		}
+	}
+	var replaced []uint32
+	for _, x := range started {
+		if keeps && x.isReplaced() {
+			replaced = append(replaced, uint32(x.index))
+		} else if !x.build.Complete && !slices.Contains(indexes, uint32(x.index)) {
+			indexes = append(indexes, uint32(x.index))
+		}
+	}
+	return append(indexes, replaced...), err
+}
+
+func find(started []startedIndex, id index) (at int, found bool) {
+	return slices.BinarySearchFunc(started, id, func(x startedIndex, id index) int { return cmp.Compare(x.index, id) })
+}
+
+func isComplete(started []startedIndex, id index) bool {
+	at, found := find(started, id)
+	return found && started[at].build.Complete
+}
+
+// Keep starts the indexes that every cluster has, if they are missing. Without links they are complete at once.
+func (ix *Indexes) Keep() {
+	for _, id := range kept {
+		if _, found := find(ix.started, id); !found {
+			x := ix.start(id)
+			x.build.Complete = ix.tx.State.Links == 0
+			ix.tx.Put(store.LinkLists, x.buildKey(), x.build)
+		}
+	}
+}
+
+// start keeps the indexes in the order in which a restart loads them, because the order of writes enters the hash
+// chain.
+func (ix *Indexes) start(id index) startedIndex {
+	at, found := find(ix.started, id)
+	if !found {
+		ix.started, ix.tx.Unpublished = slices.Insert(ix.started, at, startedIndex{id, &pb.IndexBuild{}}), true
+	}
+	return ix.started[at]
+}
+
+// Build starts an index if necessary, and adds the next links to it. From version 9 on, it adds them to all indexes
+// that have come equally far, so that an upgrade or a restore reads the links once.
+func (ix *Indexes) Build(op *pb.BuildIndex) (*pb.Result, error) {
+	id := index(op.Index)
+	if !id.exists() || !ix.tx.Uses(id.since()) {
+		return refusal.New(pb.Code_INVALID, "no index %d", op.Index), nil
+	}
+	keeps := ix.tx.Uses(cmdset.KeptIndexes)
+	if keeps {
+		ix.Keep() // a restore has dropped them
+		if id.isReplaced() {
+			ix.drop(id)
+			return &pb.Result{}, nil
+		}
+	}
+	x := ix.start(id)
+	if x.build.Complete {
+		return &pb.Result{}, nil
+	}
+	return &pb.Result{}, ix.advance(slices.DeleteFunc(slices.Clone(ix.started), func(other startedIndex) bool {
+		return other != x && (!keeps || other.isReplaced() || other.build.Complete || other.build.From != x.build.From)
+	}))
+}
+
+// advance adds the next links to indexes that have come equally far.
+func (ix *Indexes) advance(indexes []startedIndex) (err error) {
+	left, next, links := BuildStep, "", uint64(0)
+	ix.tx.Batch.Scan(store.Links, []byte(indexes[0].build.From), nil, func(key, value []byte) bool {
+		if left <= 0 {
+			next = string(key)
+			return false
+		}
+		left--
+		link := &pb.Link{}
+		if err = proto.Unmarshal(value, link); err != nil || link.DeletedAt != 0 {
+			return err == nil
+		}
+		l := newListed(string(key), link, ix.visits(string(key), indexes))
+		for _, x := range indexes {
+			if left -= ix.addRows(x.index, &l); x.index == visitSums {
+				left -= ix.sums.MoveSums(l.key, nil, link)
+			}
+		}
+		links++
+		return true
+	})
+	for _, x := range indexes {
+		x.build.From, x.build.Complete, x.build.Links = next, next == "", x.build.Links+links
+		ix.tx.Put(store.LinkLists, x.buildKey(), x.build)
+	}
+	ix.tx.Unpublished = ix.tx.Unpublished || next == ""
+	return err
+}
+
+// drop deletes the next rows of a replaced index. It does nothing while lists may still need the index.
+func (ix *Indexes) drop(id index) {
+	at, found := find(ix.started, id)
+	if !found || slices.ContainsFunc(kept, func(x index) bool { return !isComplete(ix.started, x) }) {
+		return
+	}
+	ix.WriteTagCounts() // or they would bring rows back
+	x, left := ix.started[at], BuildStep
+	ix.tx.Batch.Scan(store.LinkLists, []byte{byte(id)}, []byte{byte(id) + 1}, func(row, _ []byte) bool {
+		ix.tx.Batch.Delete(store.LinkLists, row)
+		left--
+		return left > 0
+	})
+	if x.build.Reset(); left == 0 { // it covers no link from now on
+		ix.tx.Put(store.LinkLists, x.buildKey(), x.build)
+		return
+	}
+	ix.tx.Batch.Delete(store.LinkLists, x.buildKey())
+	ix.started, ix.tx.Unpublished = slices.Delete(ix.started, at, at+1), true
+}
