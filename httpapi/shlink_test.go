@@ -336,6 +336,9 @@ func TestListShortURLs(t *testing.T) {
 		{many, "tags[]=Even&tags[]=three&tags[]=rare&tagsMode=any&searchTerm=example&itemsPerPage=2", "0,2 1/4001 8001"},
 		{many, "startDate=2100-01-01T00:00:00Z", " 1/1 0"},
 		{most, "page=1000", "9990,9991,9992,9993,9994,9995,9996,9997,9998,9999 1000/10200 102000"},
+		{many, "searchTerm=example&orderBy=dateCreated-DESC&itemsPerPage=2", "0,1 1/6000 12000"},
+		{many, "searchTerm=example&orderBy=visits-DESC&itemsPerPage=2", "9,19 1/6000 12000"},
+		{many, "searchTerm=example&orderBy=title-ASC&itemsPerPage=2", "0,1 1/6000 12000"},
 		{many, "tags[]=rare", "5 1/1 1"},
 		{many, "tags[]=Even&itemsPerPage=2&page=2", "4,6 2/3000 6000"},
 		{many, "searchTerm=1199&itemsPerPage=3", "1713,1714,3428 1/4 12"},
@@ -362,7 +365,7 @@ func TestListShortURLs(t *testing.T) {
 		send(t, few, "GET", "/rest/v3/"+target, "").wantShlink(400, "invalid-data") // ignoring it would return a list of all links
 	}
 	for _, query := range []string{"page=1001", "itemsPerPage=10001", "page=4611686018427387905", "orderBy=dateCreated-DESC", "orderBy=visits", "startDate=2100-01-01T00:00:00Z",
-		"searchTerm=example&orderBy=title", "tags[]=Even&tags[]=three&tags[]=rare&tagsMode=any&searchTerm=example"} {
+		"searchTerm=example&orderBy=title"} {
 		t.Run(query, func(t *testing.T) {
 			send(t, most, "GET", "/rest/v3/short-urls?"+query, "").wantShlink(501, "urn:kgs:problem:not_supported")
 		})

@@ -92,15 +92,3 @@ func (h *Handler) countsIn(ctx context.Context, level cluster.Level, domain stri
 	row, err := h.access.FindDomain(ctx, level, domain)
 	return cluster.Counts{Links: row.GetLinks()}, err
 }
-
-// tagsIn returns a page of Node.Tags, like countsIn.
-func (h *Handler) tagsIn(ctx context.Context, level cluster.Level, domain, after string) (tags []string, err error) {
-	if domain == "" {
-		return h.node.Tags(ctx, level, after, request.MaxPage)
-	}
-	counts, _, err := h.node.TagCounts(ctx, level, fsm.TagQuery{Domain: domain, After: after, Limit: request.MaxPage})
-	for _, tag := range counts {
-		tags = append(tags, tag.Name)
-	}
-	return tags, err
-}

@@ -84,16 +84,23 @@ type listFilter struct {
 	tags     []string // links with any of them
 	text     string
 	keep     []func(*pb.Link) bool
-	order    func(a, b countedLink) int // nil: by key
+	order    func(a, b countedLink) int // nil: byShortCode
 	byVisits bool
 	indexed  fsm.ListQuery // the order, if it has an index, and the dates
 }
 
+// byKey orders links by domain and short code. The indexes order ties in this way.
 func byKey(a, b countedLink) int { return strings.Compare(a.Key, b.Key) }
+
+func byShortCode(a, b countedLink) int {
+	_, x := fsm.SplitID(a.Key)
+	_, y := fsm.SplitID(b.Key)
+	return cmp.Or(strings.Compare(x, y), byKey(a, b))
+}
 
 // orders are the possible orders of a list.
 var orders = map[string]func(a, b countedLink) int{
-	"shortCode":   byKey,
+	"shortCode":   byShortCode,
 	"longUrl":     func(a, b countedLink) int { return strings.Compare(a.Link.Url, b.Link.Url) },
 	"title":       func(a, b countedLink) int { return strings.Compare(a.Link.Title, b.Link.Title) },
 	"dateCreated": func(a, b countedLink) int { return cmp.Compare(a.Link.CreatedAt, b.Link.CreatedAt) },

@@ -37,6 +37,8 @@ type Node interface {
 	Link(ctx context.Context, l cluster.Level, key string) (at string, link *pb.Link, err error)
 	Links(ctx context.Context, l cluster.Level, q fsm.LinkQuery) (cluster.LinkPage, error)
 	Tags(ctx context.Context, l cluster.Level, after string, limit int) ([]string, error)
+	Domains(ctx context.Context, l cluster.Level) ([]*pb.Domain, error)
+	Machine() *fsm.Machine // nil for another Service
 	Counts(ctx context.Context, l cluster.Level) (cluster.Counts, error)
 }
 

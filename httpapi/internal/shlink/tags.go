@@ -20,7 +20,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
 )
 
-// maxTagWalk is how many tags one request may read. Each takes a seek.
+// maxTagWalk is how many tags one request may read.
 const maxTagWalk = 50_000
 
 var errManyTags = problem.NotSupported.Errorf("there are more than %d tags: ask for fewer in the order tag-ASC, with itemsPerPage", maxTagWalk)
@@ -69,7 +69,16 @@ func readTagQuery(c echo.Context) (q tagQuery, err error) {
 // tagPage returns a page of the matching tags, ordered by tag, and their total number, or the number found
 // among the first maxTagWalk tags.
 func (h *Handler) tagPage(ctx context.Context, q tagQuery) (tags []string, total int, err error) {
-	tags, whole, err := h.findTags(ctx, q.level, q.domain, q.text)
+	_, counted := h.countAllTags(q.domain)
+	if wanted := q.page * q.size; counted && q.text == "" && !q.descending && wanted <= maxItems {
+		if tags, err = h.tagsIn(ctx, q.level, fsm.TagQuery{Domain: q.domain, Limit: wanted}, true); err != nil {
+			return nil, 0, err
+		}
+		total, _ = h.countAllTags(q.domain) // again, now that this node has caught up
+		total = max(total, len(tags))
+		return pageOf(q.pageNumber, tags), total, q.check(total)
+	}
+	tags, whole, err := h.findTags(ctx, q, counted)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -82,17 +91,38 @@ func (h *Handler) tagPage(ctx context.Context, q tagQuery) (tags []string, total
 	return pageOf(q.pageNumber, tags), len(tags), q.check(len(tags))
 }
 
-// findTags returns the tags that contain text, which is in lower case. whole is false if there may be more than
-// maxTagWalk tags; it has then read only the first ones.
-func (h *Handler) findTags(ctx context.Context, level cluster.Level, domain, text string) (found []string, whole bool, err error) {
-	after := ""
+// countAllTags returns the number of tags, if the cluster keeps it. If that fails, the caller reads all tags.
+func (h *Handler) countAllTags(domain string) (count int, known bool) {
+	if m := h.node.Machine(); m != nil {
+		n, known, _ := m.CountTags(domain)
+		return int(n), known
+	}
+	return 0, false
+}
+
+// tagsIn returns a page of tags. Their counts are faster to read than Node.Tags, but may have to be built first.
+func (h *Handler) tagsIn(ctx context.Context, level cluster.Level, q fsm.TagQuery, counted bool) (tags []string, err error) {
+	if q.Domain == "" && !counted {
+		return h.node.Tags(ctx, level, q.After, q.Limit)
+	}
+	counts, _, err := h.node.TagCounts(ctx, level, q)
+	for _, tag := range counts {
+		tags = append(tags, tag.Name)
+	}
+	return tags, err
+}
+
+// findTags returns the tags that contain the query's text. whole is false if there may be more than maxTagWalk
+// tags; it has then read only the first ones.
+func (h *Handler) findTags(ctx context.Context, q tagQuery, counted bool) (found []string, whole bool, err error) {
+	level, after := q.level, ""
 	for range maxTagWalk / request.MaxPage {
-		tags, err := h.tagsIn(ctx, level, domain, after)
+		tags, err := h.tagsIn(ctx, level, fsm.TagQuery{Domain: q.domain, After: after, Limit: request.MaxPage}, counted)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return nil, false, err
 		}
 		for _, tag := range tags {
-			if strings.Contains(strings.ToLower(tag), text) {
+			if strings.Contains(strings.ToLower(tag), q.text) {
 				found = append(found, tag)
 			}
 		}
@@ -203,7 +233,7 @@ func (h *Handler) walkTags(ctx context.Context, c echo.Context, tags []string) (
 // number of these links.
 func (h *Handler) sumVisits(w *walk, tag string, sum *visitsSummaryJSON) (links int, err error) {
 	var failed error
-	err = w.each(fsm.LinkQuery{Tag: tag, Limit: request.MaxPage}, func(l fsm.KeyedLink) bool {
+	err = w.each(&stream{query: fsm.LinkQuery{Domain: w.domain, Tag: tag, Limit: request.MaxPage}}, func(_ *stream, l countedLink) bool {
 		visits, err := h.visitsHere(w.ctx, l.Key)
 		links++
 		sum.add(visits)
