@@ -23,7 +23,7 @@ export GOFLAGS    += -trimpath
 REAL := $(addprefix github.com/kgs-cluster/kgs/test/,chaos install process shlink)
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package test test-real lint vulncheck api-check race microbench bench bench-growth bench-tasks bench-mailing bench-check bench-against sim chaos mutants fuzz report proto mutants-sim clean
+.PHONY: help run build package test test-real lint vulncheck api-check race microbench bench bench-growth bench-tasks bench-lists bench-mailing bench-check bench-against sim chaos mutants fuzz report proto mutants-sim clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -105,6 +105,9 @@ bench-growth: ## curves over links, nodes, clients, used keys, aliases; up to LI
 
 bench-tasks: ## exports, deletions, restores and the like with LINKS (1000000) links, beside a steady client; some: ONLY=REGEXP
 	export KGS_BENCH_TASKS=1; $(BENCH) -run TestTasks
+
+bench-lists: ## the web page's first lists after an import of LINKS (500000) links and after a restore; batches beside the page
+	export KGS_BENCH_LISTS=1; $(BENCH) -run TestFirstLists
 
 bench-mailing: ## redirects to a quarter of LINKS (1800000) links, then a stop or a crash; fails if visits are lost
 	export KGS_BENCH_MAILING=1; $(BENCH) -run TestMailing

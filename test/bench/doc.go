@@ -3,6 +3,7 @@
 //	make bench          the table; ROUNDS, SECONDS and LINKS change its duration
 //	make bench-growth   curves over links, nodes, clients, aliases and used keys
 //	make bench-tasks    what admins do with a large cluster, and what other clients notice of it
+//	make bench-lists    how long the web page waits for its lists, and what batches cost beside it
 //	make bench-against  compares this tree with the build of another commit; make bench-check is the same
 //
 // The package is a separate module, so that kgs does not depend on its rivals. All servers are processes on
