@@ -22,8 +22,8 @@ type Options struct {
 	// CacheBytes is the size of the block cache; 0: 64 MiB. In a static binary (CGO_ENABLED=0) the cache is
 	// part of the Go heap, so the garbage collector's headroom comes on top (see doc.go for measurements).
 	CacheBytes int64
-	// MemTableBytes is the size at which a memtable is flushed; 0: 16 MiB. There are at most memTablesMax
-	// memtables. Each starts at 256 KiB and doubles as needed.
+	// MemTableBytes is the size at which a memtable is flushed; 0: an eighth of the cache, from 16 to 64 MiB.
+	// There are at most memTablesMax memtables. Each starts at 256 KiB and doubles as needed.
 	MemTableBytes uint64
 
 	// OnFatal is called once, on its own goroutine, when the store stops accepting writes (ErrFailed): the
@@ -38,7 +38,8 @@ type Options struct {
 const (
 	defaultCacheBytes    = 64 << 20
 	defaultMemTableBytes = 16 << 20
-	memTablesMax         = 3 // one being filled, two being flushed; Commit waits for a fourth
+	largeMemTableBytes   = 64 << 20 // saves a sixth of the CPU time of writing links, through fewer compactions
+	memTablesMax         = 3        // one being filled, two being flushed; Commit waits for a fourth
 	bloomBitsPerKey      = 10
 
 	// Random keys overlap the whole next level, so every compaction rewrites it. Fewer, larger compactions
@@ -62,7 +63,7 @@ func (o Options) withDefaults() Options {
 		o.CacheBytes = defaultCacheBytes
 	}
 	if o.MemTableBytes == 0 {
-		o.MemTableBytes = defaultMemTableBytes
+		o.MemTableBytes = uint64(min(max(o.CacheBytes/8, defaultMemTableBytes), largeMemTableBytes))
 	}
 	if o.AwaitRoom == nil {
 		o.AwaitRoom = func(error) bool { return false }
@@ -76,10 +77,10 @@ func (quiet) Infof(string, ...any)  {}
 func (quiet) Errorf(string, ...any) {}
 
 // newCache returns the block cache that all generations of the state share. Memtables reserve their memory
-// from it (Pebble's Cache.Reserve), so it is larger by the one memtable that always exists. Memtables that
-// wait for their flush take space from cached blocks.
+// from it (Pebble's Cache.Reserve), so it is larger by the one memtable that always exists. Larger memtables
+// than the smallest default, and those that wait for their flush, take space from cached blocks.
 func (o Options) newCache() *pebble.Cache {
-	return pebble.NewCache(o.CacheBytes + int64(o.MemTableBytes))
+	return pebble.NewCache(o.CacheBytes + int64(min(o.MemTableBytes, defaultMemTableBytes)))
 }
 
 // pebbleOptions returns the tuned Pebble options; doc.go has the measurements.
