@@ -55,7 +55,7 @@ func TestAWaitBeforeTheBodyCounts(t *testing.T) {
 func TestBadTimeouts(t *testing.T) {
 	node := &fakenode.Node{}
 	s := newServer(t, node)
-	for _, header := range []string{"", "x", "0", "0s", "-1s", "-1", "31s", "30.1", "1e9", "NaN", "Inf", "5 s"} {
+	for _, header := range []string{"", "x", "0", "0s", "-1s", "-1", "31s", "30.1", "1e9", "NaN", "Inf", "1d"} {
 		send(t, s, "POST", "/v1/keys", "", "X-Kgs-Timeout: "+header).wantProblem(400, "invalid_request", "X-Kgs-Timeout")
 	}
 	wantUnasked(t, node)

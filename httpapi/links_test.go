@@ -120,7 +120,7 @@ func TestCreateLinkLimits(t *testing.T) {
 		{with(`"expires_at":"tomorrow"`), "invalid_request", "expires_at"},
 		{with(`"expires_at":1893456000`), "invalid_request", "expires_at"},
 		{with(`"expires_at":"1969-12-31T00:00:00Z"`), "invalid_request", "expires_at"},
-		{with(`"not_before":"2030-01-01"`), "invalid_request", "not_before"},
+		{with(`"not_before":"2030-01-01T12:00:00"`), "invalid_request", "not_before"},
 		{with(`"ttl":"24h"`), "", ""},
 		{with(`"ttl":"1 day"`), "invalid_request", "ttl"},
 		{with(`"ttl":"0s"`), "invalid_request", "ttl"},

@@ -247,5 +247,8 @@ func (d openAPIDocument) sample(schema map[string]any) any {
 	if schema["format"] == "date-time" {
 		return "2026-01-02T03:04:05Z"
 	}
+	if examples, ok := schema["examples"].([]any); ok {
+		return examples[0]
+	}
 	return "text"
 }

@@ -1741,8 +1741,8 @@ components:
         languages: {type: array, items: {type: string, maxLength: 35}, description: 'The first choice in `Accept-Language` is one of these. `de` includes `de-AT`.'}
         countries: {type: array, items: {type: string, minLength: 2, maxLength: 2}, description: 'The visitor is in one of these, such as `DE`. Never true on nodes without `--geoip`.'}
         query: {type: array, items: {type: string}, description: 'The request has all these parameters: `name=value`, or `name` for any value. They are not escaped.'}
-        from: {type: string, format: date-time, description: 'The rule applies from this time on. Requests may also give a date.'}
-        before: {type: string, format: date-time, description: 'The rule applies before this time. Requests may also give a date.'}
+        from: {$ref: '#/components/schemas/Moment', description: The rule applies from this time on.}
+        before: {$ref: '#/components/schemas/Moment', description: The rule applies before this time.}
     LineExtras:
       type: object
       description: Additional fields for a line of a batch.
