@@ -49,6 +49,9 @@ func (f *Flags) Run(do Action) func(*cobra.Command, []string) error {
 		if err == nil || cli.IsLocal(err) {
 			return err
 		}
+		if cmd.Context().Err() != nil { // advice would blame the cluster for the interruption
+			return cli.Server(err)
+		}
 		if f.tokenFrom != "" && client.HasCode(err, "unauthorized") {
 			return cli.Server(fmt.Errorf("%w; set another one with %s", err, f.tokenFrom))
 		}
