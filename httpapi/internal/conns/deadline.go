@@ -27,7 +27,11 @@ func newLateConn(conn net.Conn) *lateConn {
 }
 
 func (c *lateConn) Read(p []byte) (n int, err error) {
-	for c.read.begin(); ; {
+	if !c.read.begin() {
+		return 0, os.ErrDeadlineExceeded
+	}
+	defer c.read.end()
+	for {
 		if n, err = c.Conn.Read(p); n > 0 || !c.read.early(err) {
 			return n, err
 		}
@@ -35,7 +39,11 @@ func (c *lateConn) Read(p []byte) (n int, err error) {
 }
 
 func (c *lateConn) Write(p []byte) (written int, err error) {
-	for c.write.begin(); ; {
+	if !c.write.begin() {
+		return 0, os.ErrDeadlineExceeded
+	}
+	defer c.write.end()
+	for {
 		n, err := c.Conn.Write(p[written:])
 		if written += n; !c.write.early(err) {
 			return written, err
@@ -52,13 +60,14 @@ func (c *lateConn) SetDeadline(t time.Time) error {
 	return errors.Join(c.read.change(t), c.write.change(t))
 }
 
-// lateDeadline is the deadline for one direction. Its timer never expires later than the deadline.
+// lateDeadline is the deadline for one direction. While a call runs, its timer never expires later than the deadline.
 type lateDeadline struct {
 	set   func(time.Time) error // sets the timer
 	epoch time.Time
 
 	mu              sync.Mutex
 	deadline, timer time.Duration // since epoch
+	running         int           // calls between begin and end
 }
 
 const never = math.MaxInt64
@@ -69,7 +78,7 @@ func (d *lateDeadline) change(t time.Time) error {
 	if d.deadline = never; !t.IsZero() {
 		d.deadline = t.Sub(d.epoch)
 	}
-	if d.timer <= d.deadline {
+	if d.timer <= d.deadline || d.deadline < 0 && d.running == 0 {
 		return nil
 	}
 	return d.move()
@@ -84,14 +93,24 @@ func (d *lateDeadline) move() error {
 	return d.set(t)
 }
 
-// begin moves a timer that has expired. net/http sets a deadline in the distant past to interrupt a Read;
-// without begin, the next Read would fail at once and have to be repeated.
-func (d *lateDeadline) begin() {
+// begin reports whether a call may start. After each request, net/http sets a deadline in the distant past to
+// interrupt a Read. After a quick handler that Read has not started yet, so begin refuses it, and the timer can stay.
+func (d *lateDeadline) begin() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.timer < 0 {
+	if d.deadline < 0 {
+		return false
+	}
+	if d.running++; d.timer < 0 { // the call would fail at once and have to be repeated
 		_ = d.move() // fails only if the connection is closed, and then so will the caller
 	}
+	return true
+}
+
+func (d *lateDeadline) end() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.running--
 }
 
 // early reports whether err comes from a timer that expired before the deadline. If so, it sets the timer to

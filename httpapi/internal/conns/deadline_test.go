@@ -175,3 +175,21 @@ func TestLateConnLeavesTheTimerAlone(t *testing.T) {
 		}
 	})
 }
+
+// After a quick handler, the read that net/http interrupts has not started. That needs no timer at all.
+func TestLateConnRefusesAnInterruptedRead(t *testing.T) {
+	withLateConn(t, func(c *lateCase) {
+		const requests = 100
+		for range requests {
+			_ = c.conn.SetReadDeadline(time.Now().Add(time.Minute))
+			c.sends(time.Millisecond)
+			c.reads(false, 0)
+			_ = c.conn.SetReadDeadline(time.Unix(1, 0))
+			c.reads(true, 0)
+			_ = c.conn.SetReadDeadline(time.Time{})
+		}
+		if c.inner.set != 1 || c.inner.reads != requests {
+			t.Errorf("for %d requests the timer was set %d times, and %d reads were begun", requests, c.inner.set, c.inner.reads)
+		}
+	})
+}
