@@ -22,9 +22,9 @@ func (b *bench) fill() (*load.Keys, error) {
 	return keys, b.warm(keys)
 }
 
-// warm follows a 25th of the links. A node that has room has loaded the others by then.
+// warm follows a 16th of the links. A node that has room has loaded nearly all others by then.
 func (b *bench) warm(keys *load.Keys) error {
-	run, err := load.Start(b.ctx, load.Config{Clients: 64, Count: int64(keys.Len()/25 + 1), Connect: b.leader().Connect(load.ReadLinks(keys, uniform))})
+	run, err := load.Start(b.ctx, load.Config{Clients: 64, Count: int64(keys.Len()/16 + 1), Connect: b.leader().Connect(load.ReadLinks(keys, uniform))})
 	if err != nil {
 		return err
 	}

@@ -166,12 +166,18 @@ func decodeLink(data []byte, link *pb.Link) bool {
 		switch r.tag {
 		case 1<<3 | delimited:
 			link.Url = r.text()
+		case 2<<3 | varint:
+			link.CreatedAt = int64(r.number)
+		case 3<<3 | varint:
+			link.UpdatedAt = int64(r.number)
 		case 5<<3 | varint:
 			link.Redirect = uint32(r.number)
 		case 6<<3 | delimited:
 			link.Tags = append(link.Tags, r.text())
 		case 7<<3 | delimited:
 			link.Title = r.text()
+		case 8<<3 | varint:
+			link.Alias = r.number != 0
 		case 9<<3 | varint:
 			link.ExpiresAt = int64(r.number)
 		case 13<<3 | delimited:

@@ -61,8 +61,10 @@ func (c *Cache) ReadAhead(scan Scan) error {
 		}
 		return true
 	})
-	if a.misses.Store(0); added < usefulRows {
+	if added < usefulRows {
 		a.misses.Store(stepMisses - idleMisses)
+	} else { // the misses during this step count towards the next one
+		a.misses.Store(min(a.misses.Load()-stepMisses, stepMisses))
 	}
 	return err
 }

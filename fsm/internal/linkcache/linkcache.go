@@ -7,8 +7,7 @@ import (
 	"math"
 	"sync/atomic"
 
-	"google.golang.org/protobuf/proto"
-
+	"github.com/kgs-cluster/kgs/fsm/internal/codec"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -54,7 +53,7 @@ func (c *Cache) shardLimit() int64 {
 	return min(cmp.Or(c.limit.Load(), defaultLimit)/shardCount, maxShard)
 }
 
-// Get decodes the cached row of a key into link and reports whether there was one. If not, the caller passes
+// Get decodes the cached row of a key into the empty link and reports whether there was one. If not, the caller passes
 // version to Put after reading the row from the store.
 func (c *Cache) Get(key string, link *pb.Link) (ok bool, version uint64, err error) {
 	s, id := c.shardOf(maphash.String(seed, key))
@@ -67,7 +66,7 @@ func (c *Cache) Get(key string, link *pb.Link) (ok bool, version uint64, err err
 	}
 	s.hits++
 	e.setRead(true)
-	return true, 0, proto.Unmarshal(e.row(), link)
+	return true, 0, codec.DecodeLink(e.row(), link)
 }
 
 // Stats describes a Cache.
