@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -67,7 +68,10 @@ type setting struct {
 // refused is the error of 'kgs serve' for them.
 func effectiveSettings(f *nodeFlags, flags *pflag.FlagSet, from settings.Sources) (rows []setting, refused error) {
 	c, refused := f.clusterConfig()
+	plan := f.memory.plan(hclog.NewNullLogger())
 	derived := map[string]string{
+		"memory-mib":        strconv.Itoa(plan.Total),
+		"cache-mib":         strconv.Itoa(plan.Blocks),
 		"buffer-max":        strconv.Itoa(c.BufferMax),
 		"cluster-advertise": c.ClusterAdvertise,
 		"http-advertise":    f.scheme() + f.httpAddr,
