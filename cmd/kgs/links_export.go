@@ -73,7 +73,7 @@ func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys boo
 			if lacksHash(link) {
 				withoutHash++
 			}
-			link.Version = 0 // means nothing elsewhere, and earlier builds could not import it
+			link.Version, link.VisitsLeft = 0, nil // they mean nothing elsewhere, and earlier builds could not import them
 			if err := write(link); err != nil {
 				return cli.Local(err)
 			}

@@ -139,7 +139,7 @@ func TestEndedRowsHoldNothing(t *testing.T) {
 	}
 }
 
-func TestVisitsLeftIsPartOfAnExport(t *testing.T) {
+func TestLinkFromTheAPIWithVisitsLeft(t *testing.T) {
 	rows, _, err := drain(`{"key":"abc","url":"https://shop.test/a","alias":true,"max_visits":5,"visits":2,"visits_left":3}`)
 	if err != nil || len(rows) != 1 || rows[0].Fault != nil || rows[0].Link.Alias != "abc" {
 		t.Errorf("%+v, %v", rows, err)
