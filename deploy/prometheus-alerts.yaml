@@ -223,6 +223,13 @@ groups:
           summary: "{{ $value | humanizePercentage }} of all requests fail"
           description: kgs_http_problems_total says with which code; 'internal' is logged with its cause.
 
+      - alert: KgsVisitsLost
+        expr: increase(kgs_visits_lost_total{job="kgs"}[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has not counted some visits"
+          description: The cluster took no writes for longer than the node could keep them in memory. The node's log has the cause.
+
       - alert: KgsWebhookBehind
         # Only ready nodes count: one that is cut off misses new events, and never sees old ones delivered.
         expr: max by (job, webhook) (kgs_webhook_backlog_age_seconds{job="kgs"} and on (job, instance) kgs_ready{job="kgs"} == 1) > 3600

@@ -24,9 +24,7 @@ func TestMailing(t *testing.T) {
 	o.read(t)
 	m := &mailing{growth: &growth{bench: newBench(t, interruptible(t), 0, o.links)}}
 	m.api = m.client(m.kgs().URLs())
-	m.counted() // from now on the cluster keeps the sums and the list that the web page shows
-	_, err := m.api.ListLinks(m.ctx, client.LinkQuery{Order: client.OrderVisits})
-	m.must(err)
+	var err error
 	m.keys, err = m.read()
 	m.must(err)
 
@@ -94,13 +92,9 @@ func (m *mailing) measure(what string, mayLose time.Duration, end func() []*proc
 
 // counted returns the visits of all links.
 func (m *mailing) counted() int {
-	for {
-		report, err := m.api.Visits(m.ctx, "", client.VisitQuery{})
-		if !client.HasCode(err, client.CodeIndexBuilding) {
-			m.must(err)
-			return report.AllTime.Visits
-		}
-	}
+	report, err := m.api.Visits(m.ctx, "", client.VisitQuery{})
+	m.must(err)
+	return report.AllTime.Visits
 }
 
 // gauge returns a metric of the serving node.
