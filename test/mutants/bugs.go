@@ -102,7 +102,7 @@ var assorted = []bug{
 		pkg:   "./fsm", run: "TestALinkHasExactlyItsVisits|TestAgainstModel", profile: "long lives"},
 	{name: "visits-counted-twice", words: "a batch of visits counts again when it is repeated",
 		edits: []edit{{"fsm/internal/tally/sources.go", "number <= j.sources.Numbers[at]", "number < j.sources.Numbers[at]"}},
-		pkg:   "./cluster", run: "TestP12_ACrashLosesNoOlderVisitAndNoneCountsTwice", profile: "long lives"},
+		pkg:   "./fsm/internal/tally", run: "TestOnlyTheLongestSilentSourceIsForgotten", profile: "long lives"},
 	{name: "anybodys-link", words: "everybody with a token may change every link",
 		edits: []edit{{"fsm/owners.go", "owner != as {", "false {"}},
 		pkg:   "./fsm", run: "TestALinkIsItsOwners|TestAgainstModel", profile: "long lives"},
