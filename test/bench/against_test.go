@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"syscall"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/test/proc"
@@ -91,7 +90,7 @@ func (o options) onNewCluster(t *testing.T, ctx context.Context, binary string, 
 			t.Fatal(err)
 		}
 		b.measured = pidsOf(b.kgs())
-		syscall.Sync()
+		flushDisks()
 		if s, err = measure(); err != nil {
 			t.Fatal(err)
 		}

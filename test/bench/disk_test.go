@@ -2,10 +2,12 @@ package bench
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
 )
@@ -16,6 +18,21 @@ const (
 	pageSize  = 4 << 10
 	filePages = 4 << 10
 )
+
+// flushDisks writes what other servers have left in the page cache, so that it does not disturb the next measurement.
+// It waits for three seconds at most, because other programs may keep the disks busy.
+func flushDisks() {
+	done := make(chan struct{})
+	go func() {
+		syscall.Sync()
+		close(done)
+	}()
+	select {
+	case <-done:
+	case <-time.After(3 * time.Second):
+		fmt.Println("the disks are still busy: the next figure may be too low")
+	}
+}
 
 // diskSync measures the limit of the disk: a single writer that calls fdatasync after each page.
 func diskSync(t *testing.T) connect {

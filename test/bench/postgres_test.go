@@ -32,8 +32,8 @@ func postgresBin() (string, error) {
 	return filepath.Dir(found[len(found)-1]), nil
 }
 
-// pgKeys is the initial number of rows in unused_keys.
-const pgKeys = 500_000
+// pgRate is more than the number of keys that Postgres takes from its table per second.
+const pgRate = 30_000
 
 // startPostgres starts a server and creates two tables for so many keys, a sequence and a table of links. It
 // returns the connection string.
@@ -68,7 +68,7 @@ func runPostgres(t *testing.T, program string, args ...string) (string, error) {
 	if err := giveTo(dir, "postgres"); err != nil {
 		return "", err
 	}
-	create := exec.Command(filepath.Join(bin, program), append(args, "-D", dir)...)
+	create := exec.Command(filepath.Join(bin, program), append(args, "--no-sync", "-D", dir)...)
 	create.Dir = dir
 	if err := runAs(create, "postgres"); err != nil {
 		return "", err

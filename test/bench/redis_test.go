@@ -98,16 +98,22 @@ func (c *redisConn) do(commands []byte, count int) error {
 	return nil
 }
 
-// popRedis returns a cell that takes count keys at a time from a list. most is more than the number of keys
-// that Redis returns per second, so that the list never becomes empty.
+// popRedis returns a cell that takes count keys at a time from a list. Filling the list is slow, so it only
+// gets enough for most keys per second. If Redis empties it, the measurement is repeated with twice as many.
 func popRedis(clients, count int, most float64) starter {
 	return func(b *bench) (measure, error) {
 		addr, err := b.redis()
 		return func() (sample, error) {
-			if err := fillRedis(b.ctx, addr, int((b.duration+b.warmup).Seconds()*most)); err != nil {
-				return nil, err
+			for tries := 1; ; tries++ {
+				if err := fillRedis(b.ctx, addr, int((b.duration+b.warmup).Seconds()*most)); err != nil {
+					return nil, err
+				}
+				s, err := b.load(clients, redisPop(addr, count))
+				if err != nil || s[failed] == 0 || tries == 4 {
+					return s, err
+				}
+				most *= 2
 			}
-			return b.load(clients, redisPop(addr, count))
 		}, err
 	}
 }

@@ -31,7 +31,7 @@ var cells = []cell{
 	{"redis/keys/64", "one Redis server, LPOP, appendfsync always, 64 clients", popRedis(64, 1, 300e3)},
 	{"kgs/keys/10000", "POST /v1/keys, 10,000 as text, 4 clients", onKgs(4, (*bench).leader, takeKeys(10_000, true))},
 	{"kgs/keys/1000", "POST /v1/keys, 1,000 as text, 16 clients", onKgs(16, (*bench).leader, takeKeys(1000, true))},
-	{"redis/keys/1000", "one Redis server, LPOP unused 1000, appendfsync always, 16 clients", popRedis(16, 1000, 20e6)},
+	{"redis/keys/1000", "one Redis server, LPOP unused 1000, appendfsync always, 16 clients", popRedis(16, 1000, 6e6)},
 	{"kgs/keys/pool", "Pool.Take of the Go client, 16 clients", takeFromPools},
 	{"buffer", "the leader's buffer, one core", popBuffer},
 	{"kgs/create/256", "POST /v1/links, 256 clients", onKgs(256, (*bench).leader, createLinks)},

@@ -49,7 +49,9 @@ func newBench(t *testing.T, ctx context.Context, duration time.Duration, links i
 	b.etcd = rival(b, "etcd", func(t *testing.T) (string, error) { return startEtcd(t) })
 	b.slowEtcd = rival(b, "etcd-2ms", func(t *testing.T) (string, error) { return startEtcd(t, slowSyncs...) })
 	b.nats = rival(b, "nats", startNATS)
-	b.postgres = rival(b, "postgres", func(t *testing.T) (string, error) { return startPostgres(t, pgKeys) })
+	b.postgres = rival(b, "postgres", func(t *testing.T) (string, error) {
+		return startPostgres(t, int(pgRate*(b.duration+b.warmup).Seconds()))
+	})
 	b.postgresTrio = rival(b, "postgres-3", startPostgresTrio)
 	b.redis = rival(b, "redis", startRedis)
 	b.raft = rival(b, "raft", startRaft)

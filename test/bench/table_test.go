@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -195,7 +194,7 @@ func (m *taken) take(c cell) {
 		return
 	}
 	began := time.Now()
-	syscall.Sync() // so that writes of other servers do not disturb this measurement
+	flushDisks()
 	m.b.measured = nil
 	if server, _, _ := strings.Cut(c.name, "/"); m.b.processes[server] != nil {
 		m.b.measured = m.b.processes[server]()
