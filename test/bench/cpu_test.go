@@ -67,4 +67,5 @@ func settle(pids ...int) {
 			return
 		}
 	}
+	fmt.Printf("the processes %v are still busy after a minute: the next figures may be too low\n", pids)
 }

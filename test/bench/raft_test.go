@@ -29,8 +29,8 @@ type raftNode struct {
 // raftEntry is the approximate size of the log entry for one link, in bytes.
 const raftEntry = 200
 
-// serveRaft measures the limit of the consensus library. Its state machine does nothing; the log and
-// transport libraries and the timing are those of kgs. The process generates its own load on request:
+// serveRaft measures the limit of the consensus library. Its state machine does nothing; the log is
+// bbolt, and the transport raft's own. The process generates its own load on request:
 // /apply?clients=&seconds=&warmup=.
 func serveRaft(args []byte) error {
 	var node raftNode
@@ -48,8 +48,9 @@ func serveRaft(args []byte) error {
 	}
 	config := raft.DefaultConfig()
 	config.LocalID, config.Logger = raft.ServerID(node.ID), hclog.NewNullLogger()
-	config.CommitTimeout = 5 * time.Millisecond
-	config.HeartbeatTimeout, config.ElectionTimeout, config.LeaderLeaseTimeout = 300*time.Millisecond, 300*time.Millisecond, 240*time.Millisecond
+	// An idle leader sends an empty append after each CommitTimeout. Short timeouts would take CPU time from
+	// all other cells, and Apply does not wait for them.
+	config.CommitTimeout = 500 * time.Millisecond
 	r, err := raft.NewRaft(config, nothing{}, log, log, raft.NewDiscardSnapshotStore(), transport)
 	if err != nil {
 		return err
