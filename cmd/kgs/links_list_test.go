@@ -35,13 +35,14 @@ func TestListsTagsAndBulkUpdates(t *testing.T) {
 		{"links bulk-update --tag z --ttl 1h --yes", `changed 1 link.*1 link cannot be changed.*bbb`, true},
 		{"links update aaa --title t --if-version 0", `has version 3, not 0`, true},
 		{"links update aaa --title t --if-version 3", `version +4`, false},
+		{"links update aaa --max-visits 5", `visits left +5`, false},
 	} {
 		got := kgs.Run(t, "", strings.Fields(c.args)...)
 		if (got.Code != cli.ExitOK) != c.fails || !regexp.MustCompile("(?s)"+c.want).MatchString(got.Stdout+got.Stderr) {
 			t.Errorf("%s: %+v", c.args, got)
 		}
 	}
-	if got := kgs.Run(t, "", "links", "export"); !strings.Contains(got.Stdout, "aaa") || strings.Contains(got.Stdout, "version") {
+	if got := kgs.Run(t, "", "links", "export"); !strings.Contains(got.Stdout, "aaa") || strings.Contains(got.Stdout, "version") || strings.Contains(got.Stdout, "visits_left") {
 		t.Errorf("earlier builds cannot import %+v", got)
 	}
 }
