@@ -49,7 +49,7 @@ type Buffer struct {
 	settled   settledLease
 	coming    []keyspace.Run // positions of a lease that are about to be added
 	comingOf  uint32         // their key length, as in pb.Grant.Space
-	chunks    []Grant
+	chunks    chunks
 	drained   drained
 	left      *pb.Release        // content at the end of the term; see Leftover
 	lent      map[*Loan]struct{} // loans that may return keys
@@ -151,7 +151,7 @@ func (b *Buffer) Leftover() *pb.Release {
 // drained is what Drain removed and Undrain can restore.
 type drained struct {
 	term   uint64
-	chunks []Grant
+	chunks chunks
 }
 
 // Drain closes the buffer. It returns the keys that were in it, to be released through the log

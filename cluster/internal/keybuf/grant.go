@@ -15,6 +15,11 @@ func (g *Grant) Split(n uint64) Grant {
 	return first
 }
 
+// precedes reports whether next continues the grant without a gap.
+func (g *Grant) precedes(next *Grant) bool {
+	return g.Space == next.Space && g.Lease == next.Lease && g.From+g.Count == next.From
+}
+
 // First returns the grants without the keys after the first n. It may modify them.
 func First(grants []Grant, n uint64) []Grant {
 	for i := range grants {

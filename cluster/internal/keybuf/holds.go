@@ -44,9 +44,7 @@ func (b *Buffer) Holds(space uint32, pos uint64) (held bool, settledTo uint64, e
 	if b.settled.term == b.term {
 		settledTo = b.settled.index
 	}
-	for _, c := range b.chunks {
-		held = held || c.Space == space && pos >= c.From && pos-c.From < c.Count
-	}
+	held = b.chunks.holds(space, pos)
 	for _, run := range b.coming {
 		held = held || b.comingOf == space && run.Contains(pos)
 	}

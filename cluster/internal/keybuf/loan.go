@@ -23,7 +23,7 @@ type Loan struct {
 // Made reports whether keys were taken for the loan.
 func (l *Loan) Made() bool { return l.buffer != nil }
 
-// Repay ends the loan and returns the keys in back to the buffer, which issues them next.
+// Repay ends the loan and returns the keys in back to the buffer.
 func (l *Loan) Repay(back []Grant) { l.buffer.repay(l, back) }
 
 // ToPeer stands for keys that another node requested. They do not come back. If this leader is
@@ -53,7 +53,7 @@ func (b *Buffer) repay(l *Loan, back []Grant) {
 	}
 	left := 0
 	for _, g := range back {
-		if b.restore(g) {
+		if b.chunks.restore(g) {
 			left += int(g.Count)
 		}
 	}
@@ -62,34 +62,6 @@ func (b *Buffer) repay(l *Loan, back []Grant) {
 	if b.available += left; left > 0 {
 		b.wake()
 	}
-}
-
-const (
-	maxPieces    = 1000 // chunks in the buffer; with more, returned keys stay used
-	maxPieceKeys = 1000 // keys in a chunk that was joined from returned ones
-)
-
-// restore adds a grant at the front, or joins it to an adjacent one.
-func (b *Buffer) restore(g Grant) bool {
-	for i := range b.chunks {
-		c := &b.chunks[i]
-		if c.Space != g.Space || c.Lease != g.Lease || c.Count+g.Count > maxPieceKeys {
-			continue
-		}
-		if c.From+c.Count == g.From {
-			c.Keys, c.Count = slices.Concat(c.Keys, g.Keys), c.Count+g.Count
-			return true
-		}
-		if g.From+g.Count == c.From {
-			c.Keys, c.From, c.Count = slices.Concat(g.Keys, c.Keys), g.From, c.Count+g.Count
-			return true
-		}
-	}
-	if len(b.chunks) >= maxPieces {
-		return false
-	}
-	b.chunks = slices.Insert(b.chunks, 0, g)
-	return true
 }
 
 // isLent reports whether a position belongs to a loan. The caller holds the lock.

@@ -36,7 +36,7 @@ func (b *Buffer) Want(now time.Time) (count int, handedOut uint64) {
 	enough := false
 	if !b.exhausted.at.IsZero() {
 		count, enough = 0, b.available > 0
-	} else if most := b.largestRequest(); most < b.short { // even if the target has decreased in the meantime
+	} else if _, most := b.chunks.lengthWith(b.short); most < b.short { // even if the target has decreased in the meantime
 		short := 2*b.short - most
 		if b.onLoan > 0 { // a crash must not lose more than max keys; the rest is leased after the loans have ended
 			short = min(short, b.max-b.available-b.onLoan)
@@ -53,18 +53,6 @@ func (b *Buffer) Want(now time.Time) (count int, handedOut uint64) {
 	}
 	handedOut, b.handedOut, b.unsure = b.handedOut, 0, 0
 	return count, handedOut
-}
-
-// largestRequest returns the size of the largest request that the buffer can answer. It returns 0
-// if no request is waiting.
-func (b *Buffer) largestRequest() (most int) {
-	if b.short == 0 {
-		return 0
-	}
-	for _, c := range b.chunks {
-		most = max(most, b.availableOf(c.Space))
-	}
-	return most
 }
 
 // Unreport undoes the report of Want, which did not reach the log. Otherwise these keys would
@@ -138,7 +126,7 @@ func (b *Buffer) push(term uint64, g Grant) bool {
 		return false
 	}
 	b.arrived(g.From, g.From+g.Count)
-	b.chunks = append(b.chunks, g)
+	b.chunks.add(g)
 	b.available += int(g.Count)
 	b.short, b.dry, b.exhausted = 0, nil, exhausted{} // callers that still lack keys set short again
 	b.wake()

@@ -1,9 +1,6 @@
 package keybuf
 
-import (
-	"context"
-	"slices"
-)
+import "context"
 
 // MaxTake returns how many keys a caller may take from the buffer. Lease more than that directly.
 func (b *Buffer) MaxTake() int { return b.max / 2 }
@@ -35,8 +32,11 @@ func (b *Buffer) Pop(dst []Grant, n int, l *Loan) (grants []Grant, more <-chan s
 	if b.available-n < b.target/2 {
 		b.poke()
 	}
-	space, ok := b.lengthWith(n)
-	if !ok {
+	start := -1
+	if b.available >= n {
+		start, _ = b.chunks.lengthWith(n)
+	}
+	if start < 0 {
 		if b.dry != nil {
 			return dst, nil, b.dry
 		}
@@ -47,7 +47,7 @@ func (b *Buffer) Pop(dst []Grant, n int, l *Loan) (grants []Grant, more <-chan s
 		b.short = max(b.short, n)
 		return dst, b.more, nil
 	}
-	return b.cut(dst, space, n, l), nil, nil
+	return b.cut(dst, start, n, l), nil, nil
 }
 
 // PopLast takes up to n keys of the same length.
@@ -57,33 +57,19 @@ func (b *Buffer) PopLast(n int, l *Loan) []Grant {
 	if b.available == 0 {
 		return nil
 	}
-	space := b.chunks[0].Space
-	return b.cut(nil, space, min(n, b.availableOf(space)), l)
+	_, n = b.chunks.ofLength(b.chunks[0].Space).lengthWith(n)
+	return b.cut(nil, 0, n, l)
 }
 
 // The caller of the following methods holds the lock.
 
-// cut takes n keys of one length, of which the buffer has at least n.
-func (b *Buffer) cut(dst []Grant, space uint32, n int, l *Loan) []Grant {
-	start, good := 0, l == nil || l == ToPeer
+// cut takes n keys of the length whose chunks begin at start, and have at least n.
+func (b *Buffer) cut(dst []Grant, start, n int, l *Loan) []Grant {
+	good := l == nil || l == ToPeer
 	if good {
-		start = b.inARow(space, n)
+		start = b.chunks.inARow(start, n)
 	}
-	for at, left := start, n; left > 0; {
-		c := &b.chunks[at]
-		if c.Space != space {
-			at++
-			continue
-		}
-		k := min(left, int(c.Count))
-		dst = append(dst, c.Split(uint64(k)))
-		if c.Count == 0 && at == 0 {
-			b.chunks = b.chunks[1:]
-		} else if c.Count == 0 {
-			b.chunks = slices.Delete(b.chunks, at, at+1)
-		}
-		left -= k
-	}
+	dst = b.chunks.cut(dst, start, n)
 	b.available -= n
 	if !good {
 		b.lend(l, dst)
@@ -93,49 +79,6 @@ func (b *Buffer) cut(dst []Grant, space uint32, n int, l *Loan) []Grant {
 		b.unsure += uint64(n)
 	}
 	return dst
-}
-
-// inARow returns the index of the first chunk that starts n consecutive keys, or 0 if there is
-// none. Consecutive keys make a short receipt, because it lists each run.
-func (b *Buffer) inARow(space uint32, n int) (start int) {
-	count := 0
-	for i, c := range b.chunks {
-		if last := b.chunks[max(i-1, 0)]; c.Space != last.Space || c.Lease != last.Lease || c.From != last.From+last.Count {
-			start, count = i, 0
-		}
-		if count += int(c.Count); c.Space == space && count >= n {
-			return start
-		}
-	}
-	return 0
-}
-
-// lengthWith returns the first key length of which the buffer has n keys. All keys of a request
-// have the same length.
-func (b *Buffer) lengthWith(n int) (space uint32, ok bool) {
-	if b.available < n {
-		return 0, false
-	}
-	if first := b.chunks[0]; int(first.Count) >= n {
-		return first.Space, true
-	}
-	for i, c := range b.chunks {
-		if i == 0 || c.Space != b.chunks[i-1].Space {
-			if b.availableOf(c.Space) >= n {
-				return c.Space, true
-			}
-		}
-	}
-	return 0, false
-}
-
-func (b *Buffer) availableOf(space uint32) (n int) {
-	for _, c := range b.chunks {
-		if c.Space == space {
-			n += int(c.Count)
-		}
-	}
-	return n
 }
 
 // countHandedOut counts keys that have left the buffer for good.
