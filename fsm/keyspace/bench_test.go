@@ -49,3 +49,19 @@ func BenchmarkPosition(b *testing.B) {
 	}
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "keys/s")
 }
+
+func BenchmarkPrecomputed(b *testing.B) {
+	p := newTestPermutation(b, Space{Alphabet: Base62, Length: 6})
+	b.Run("tables", func(b *testing.B) {
+		for b.Loop() {
+			p.Precomputed()
+		}
+	})
+	b.Run("keys", func(b *testing.B) {
+		fast, dst := p.Precomputed(), make([]byte, 0, 6*PrecomputedBatch)
+		for from := uint64(0); b.Loop(); from += PrecomputedBatch {
+			fast.AppendKeys(dst, from, PrecomputedBatch)
+		}
+		b.ReportMetric(float64(b.Elapsed())/float64(b.N)/PrecomputedBatch, "ns/key")
+	})
+}

@@ -12,10 +12,10 @@ func (p *Permutation) checkDigit(body string) uint64 {
 		digit := uint64(p.value[body[i]])
 		if double {
 			digit *= 2
-			digit = digit/p.radix + digit%p.radix
+			digit = digit/p.radix.n + digit%p.radix.n
 		}
 		sum += digit
 		double = !double
 	}
-	return (p.radix - sum%p.radix) % p.radix
+	return (p.radix.n - sum%p.radix.n) % p.radix.n
 }

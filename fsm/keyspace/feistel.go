@@ -27,8 +27,9 @@ type feistel struct {
 	high uint64
 	low  [rounds]uint64
 
-	left, right uint64 // radix^u and radix^v
-	wide        bool   // y uses the first d = 12 bytes of the PRF block; otherwise d = 8
+	left, right uint64     // radix^u and radix^v
+	moduli      [2]divisor // the same, for even and odd rounds: radix^m (step 6v)
+	wide        bool       // y uses the first d = 12 bytes of the PRF block; otherwise d = 8
 }
 
 func newFeistel(block cipher.Block, radix uint64, length int) feistel {
@@ -39,6 +40,7 @@ func newFeistel(block cipher.Block, radix uint64, length int) feistel {
 		left:  power(radix, u),
 		right: power(radix, v),
 	}
+	f.moduli = [2]divisor{newDivisor(f.left), newDivisor(f.right)}
 	// Step 3: b = ceil(ceil(v * log2(radix)) / 8). The inner ceil is the number of bits of the largest
 	// half, radix^v - 1.
 	b := (bits.Len64(f.right-1) + 7) / 8
@@ -82,8 +84,8 @@ var scratchPool = sync.Pool{New: func() any { return new(scratch) }}
 // encrypt replaces the first count pairs (A, B) in the lanes by their ciphertexts (algorithm 7, step 6).
 func (f *feistel) encrypt(s *scratch, count int) {
 	a, b, block := s.a[:count], s.b[:count], s.block[:count]
-	modulus, next := f.left, f.right // radix^m (step 6v): m = u in even rounds, v in odd ones
 	for i := range rounds {
+		modulus := f.moduli[i%2]
 		// There are three passes, so that the processor can overlap the AES blocks of all lanes.
 		for k := range block {
 			f.load(&block[k], f.low[i]^b[k])
@@ -93,30 +95,25 @@ func (f *feistel) encrypt(s *scratch, count int) {
 		}
 		for k := range block {
 			c := a[k] + f.output(&block[k], modulus) // step 6vi
-			if c >= modulus {
-				c -= modulus
-			}
-			a[k], b[k] = b[k], c // steps 6viii and 6ix
+			a[k], b[k] = b[k], min(c, c-modulus.n)   // c mod radix^m; steps 6viii and 6ix
 		}
-		modulus, next = next, modulus
 	}
 }
 
 // decrypt returns the plaintext of one pair (A, B) (algorithm 8, step 6): the same rounds in reverse order,
 // with subtraction.
 func (f *feistel) decrypt(s *scratch, a, b uint64) (uint64, uint64) {
-	modulus, next := f.right, f.left // round 9 is odd
 	block := &s.block[0]
 	for i := rounds - 1; i >= 0; i-- {
+		modulus := f.moduli[i%2]
 		f.load(block, f.low[i]^a)
 		f.aes.Encrypt(block[:], block[:])
 		y := f.output(block, modulus)
 		c := b - y // step 6vi
 		if b < y {
-			c += modulus
+			c += modulus.n
 		}
 		a, b = c, a // steps 6viii and 6ix
-		modulus, next = next, modulus
 	}
 	return a, b
 }
@@ -129,11 +126,12 @@ func (f *feistel) load(block *[aes.BlockSize]byte, low uint64) {
 
 // output returns y mod modulus, where y is the number in the first d bytes of the PRF block (steps 6iii and
 // 6iv).
-func (f *feistel) output(block *[aes.BlockSize]byte, modulus uint64) uint64 {
+func (f *feistel) output(block *[aes.BlockSize]byte, modulus divisor) uint64 {
 	y := binary.BigEndian.Uint64(block[:8])
 	if !f.wide {
-		return y % modulus
+		_, y = modulus.divide(y)
+		return y
 	}
 	tail := uint64(binary.BigEndian.Uint32(block[8:12]))
-	return bits.Rem64(y>>32, y<<32|tail, modulus)
+	return bits.Rem64(y>>32, y<<32|tail, modulus.n)
 }

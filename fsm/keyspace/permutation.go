@@ -24,8 +24,8 @@ type Permutation struct {
 	space   Space
 	size    uint64
 	feistel feistel
-	tables  *roundTables // nil unless precomputed
-	radix   uint64
+	tables  *tables // nil unless precomputed
+	radix   divisor
 	length  int       // of a whole key
 	value   [256]byte // character as written -> numeral, or notInAlphabet
 	fold    [256]byte // character as written -> character of the key
@@ -51,7 +51,7 @@ func NewPermutation(s Space, key []byte) (*Permutation, error) {
 		space:   s,
 		size:    s.Size(),
 		feistel: newFeistel(block, uint64(len(s.Alphabet)), s.Length),
-		radix:   uint64(len(s.Alphabet)),
+		radix:   newDivisor(uint64(len(s.Alphabet))),
 		length:  s.KeyLength(),
 	}
 	for c := range p.value {
@@ -226,7 +226,8 @@ func (p *Permutation) spell(key []byte, a, b uint64) {
 }
 
 func (p *Permutation) lastCharacter(number uint64) (c byte, rest uint64) {
-	return p.space.Alphabet[number%p.radix], number / p.radix
+	rest, numeral := p.radix.divide(number)
+	return p.space.Alphabet[numeral], rest
 }
 
 // number returns the value of a numeral string (NUM_radix, algorithm 1).
@@ -236,7 +237,7 @@ func (p *Permutation) number(numerals string) (number uint64, ok bool) {
 		if digit == notInAlphabet {
 			return 0, false
 		}
-		number = number*p.radix + uint64(digit)
+		number = number*p.radix.n + uint64(digit)
 	}
 	return number, true
 }

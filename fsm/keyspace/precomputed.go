@@ -2,10 +2,11 @@ package keyspace
 
 import (
 	"crypto/aes"
+	"encoding/binary"
 	"sync"
 )
 
-// maxTableRows limits the tables of one permutation to 10 MiB. Six characters of base 62 fit.
+// maxTableRows limits the tables of one permutation to 11 MiB. Six characters of base 62 fit.
 const maxTableRows = 1 << 18
 
 // PrecomputedBatch is the number of keys per call at which a precomputed permutation is fastest. They go
@@ -16,11 +17,16 @@ type tableScratch [2][PrecomputedBatch]uint32
 
 var tableScratchPool = sync.Pool{New: func() any { return new(tableScratch) }}
 
-// roundTables holds, for each round and each value of B, the number that the round adds to A.
-type roundTables [rounds][]uint32
+// tables holds the results of the steps of FF1 that depend on one half only.
+type tables struct {
+	rounds [rounds][]uint32 // for each value of B, the number that the round adds to A
+	// spelled has the characters of each value of the longer half, the first one in the lowest byte. It is nil unless
+	// that half has at most four, and keys have neither prefix nor check character.
+	spelled []uint32
+}
 
 // Precomputed returns an equal permutation whose AppendKeys looks up the results of AES, which is several
-// times as fast. That takes up to 10 MiB, and as long as encoding half a million keys. If the space is too
+// times as fast. That takes up to 11 MiB, and as long as encoding a quarter of a million keys. If the space is too
 // large for it, Precomputed returns p.
 func (p *Permutation) Precomputed() *Permutation {
 	f := &p.feistel
@@ -28,19 +34,42 @@ func (p *Permutation) Precomputed() *Permutation {
 		return p
 	}
 	fast := *p
-	fast.tables = new(roundTables)
-	block := new([aes.BlockSize]byte)
-	modulus, next := f.left, f.right
+	fast.tables = &tables{spelled: p.spellHalves()}
+	blocks := new([lanes][aes.BlockSize]byte)
 	for i := range rounds {
-		fast.tables[i] = make([]uint32, next)
-		for b := range next {
-			f.load(block, f.low[i]^b)
-			f.aes.Encrypt(block[:], block[:])
-			fast.tables[i][b] = uint32(f.output(block, modulus))
+		table := make([]uint32, f.moduli[1-i%2].n)
+		for from := 0; from < len(table); from += lanes { // in three passes, like feistel.encrypt
+			some := blocks[:min(lanes, len(table)-from)]
+			for k := range some {
+				f.load(&some[k], f.low[i]^uint64(from+k))
+			}
+			for k := range some {
+				f.aes.Encrypt(some[k][:], some[k][:])
+			}
+			for k := range some {
+				table[from+k] = uint32(f.output(&some[k], f.moduli[i%2]))
+			}
 		}
-		modulus, next = next, modulus
+		fast.tables.rounds[i] = table
 	}
 	return &fast
+}
+
+// spellHalves returns tables.spelled.
+func (p *Permutation) spellHalves() []uint32 {
+	if p.length != p.space.Length || p.length > 8 {
+		return nil
+	}
+	spelled := make([]uint32, p.feistel.right)
+	for half := range spelled {
+		rest := uint64(half)
+		for range p.length - p.length/2 {
+			var c byte
+			c, rest = p.lastCharacter(rest)
+			spelled[half] = spelled[half]<<8 | uint32(c)
+		}
+	}
+	return spelled
 }
 
 // lookUp fills out with the keys that start at position from. It is feistel.encrypt with tables.
@@ -59,16 +88,36 @@ func (p *Permutation) lookUp(out []byte, from uint64) {
 			}
 		}
 		modulus, next := left, right
-		for _, table := range p.tables {
-			for k := range a {
-				sum := a[k] + table[b[k]]
-				a[k] = min(sum, sum-modulus) // sum % modulus, without a division or a branch
-			}
+		for _, table := range &p.tables.rounds {
+			addRound(a, b, table, modulus)
 			a, b, modulus, next = b, a, next, modulus
 		}
-		for k := range a {
-			p.spell(out[:p.length], uint64(a[k]), uint64(b[k]))
-			out = out[p.length:]
-		}
+		out = p.spellAll(out, a, b)
 	}
+}
+
+// addRound applies one round to all keys. It waits for memory, and a short loop lets more lookups overlap. Inlined, the
+// loop would keep its counter on the stack.
+//
+//go:noinline
+func addRound(a, b, table []uint32, modulus uint32) {
+	for k, half := range b[:len(a)] {
+		sum := a[k] + table[half]
+		a[k] = min(sum, sum-modulus) // sum % modulus, without a division or a branch
+	}
+}
+
+// spellAll writes the keys with these halves to the start of out, and returns the rest of it.
+func (p *Permutation) spellAll(out []byte, a, b []uint32) []byte {
+	spelled, length := p.tables.spelled, p.length
+	extra, half := 8*uint(length%2), 8*uint(length/2) // in bits; A is shorter than B by extra
+	for k := range a {
+		if spelled != nil && len(out) >= 8 { // the next key overwrites the surplus
+			binary.LittleEndian.PutUint64(out, uint64(spelled[a[k]]>>extra)|uint64(spelled[b[k]])<<half)
+		} else {
+			p.spell(out[:length], uint64(a[k]), uint64(b[k]))
+		}
+		out = out[length:]
+	}
+	return out
 }

@@ -8,6 +8,7 @@ import (
 func TestPrecomputedKeysAreTheSame(t *testing.T) {
 	for _, s := range []Space{
 		{Alphabet: Base62, Length: 6}, {Alphabet: Base62, Length: 5}, {Alphabet: "01", Length: 21},
+		{Alphabet: Base62, Length: 4}, {Alphabet: "0123456789", Length: 7}, {Alphabet: "0123456789", Length: 8},
 		{Alphabet: "0123456789", Length: 7, Prefix: "a-", Check: true},
 	} {
 		p := newTestPermutation(t, s)

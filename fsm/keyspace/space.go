@@ -81,6 +81,11 @@ func (s Space) Meets(t Space) bool {
 	if s.KeyLength() != t.KeyLength() {
 		return false
 	}
+	for i := range min(len(s.Prefix), len(t.Prefix)) { // most pairs differ here, and this allocates nothing
+		if lower(s.Prefix[i]) != lower(t.Prefix[i]) {
+			return false
+		}
+	}
 	for i := range s.KeyLength() {
 		if !strings.ContainsAny(s.writtenAt(i), t.writtenAt(i)) {
 			return false
