@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/issuer"
@@ -46,15 +45,18 @@ func (n *Node) changeKeyspace(ctx context.Context, cmd *pb.Command) (CreatedKeys
 	if err != nil {
 		return CreatedKeyspace{}, err
 	}
-	rows, err := n.machine.Keyspaces()
+	rows, err := n.machine.Lengths(r.Keyspace.Name)
+	if errors.Is(err, fsm.ErrKeyspaceNotFound) { // a restore has removed it since
+		err = nil
+	}
 	var lengths []*pb.Keyspace
 	for _, row := range rows {
-		if row.Name == r.Keyspace.Name && row.Length < r.Keyspace.Length {
+		if row.Length < r.Keyspace.Length {
 			lengths = append(lengths, row)
 		}
 	}
 	return CreatedKeyspace{
-		Stats: n.keyspaceStats(append(lengths, r.Keyspace), rows, keybuf.Stats{}), New: r.Count > 0,
+		Stats: n.keyspaceStats(append(lengths, r.Keyspace), keybuf.Stats{}), New: r.Count > 0,
 		Index: r.Index, Replayed: r.Replayed,
 	}, err
 }
@@ -80,7 +82,7 @@ func (n *Node) allStats(rows []*pb.Keyspace, buffers map[string]keybuf.Stats) []
 	stats := make([]KeyspaceStats, 0, len(lengths))
 	for _, row := range rows {
 		if all := lengths[row.Name]; all[0] == row {
-			stats = append(stats, n.keyspaceStats(all, rows, buffers[row.Name]))
+			stats = append(stats, n.keyspaceStats(all, buffers[row.Name]))
 		}
 	}
 	return stats
@@ -88,24 +90,18 @@ func (n *Node) allStats(rows []*pb.Keyspace, buffers map[string]keybuf.Stats) []
 
 // Keyspace returns the statistics of a key space. "" is the default one.
 func (n *Node) Keyspace(ctx context.Context, l Level, name string) (KeyspaceStats, error) {
-	all, err := n.Keyspaces(ctx, l)
+	if err := n.catchUp(ctx, l); err != nil {
+		return KeyspaceStats{}, err
+	}
+	lengths, err := n.machine.Lengths(name)
 	if err != nil {
 		return KeyspaceStats{}, err
 	}
-	if name == "" {
-		name = fsm.DefaultKeyspace
-	}
-	for _, stats := range all {
-		if stats.Name == name {
-			return stats, nil
-		}
-	}
-	return KeyspaceStats{}, fmt.Errorf("%w: %q", fsm.ErrKeyspaceNotFound, name)
+	return n.keyspaceStats(lengths, n.leaderBuffers(ctx)[lengths[0].Name]), nil
 }
 
-// keyspaceStats returns the statistics of the key space with these lengths. all contains the rows of all
-// key spaces.
-func (n *Node) keyspaceStats(lengths, all []*pb.Keyspace, b keybuf.Stats) KeyspaceStats {
+// keyspaceStats returns the statistics of the key space with these lengths.
+func (n *Node) keyspaceStats(lengths []*pb.Keyspace, b keybuf.Stats) KeyspaceStats {
 	row := lengths[len(lengths)-1]
 	s := KeyspaceStats{
 		Name: row.Name, Alphabet: row.Alphabet, Length: int(row.Length), Prefix: row.Prefix, Check: row.Check, CaseInsensitive: row.CaseInsensitive, RequireReceipt: row.RequireReceipt, Blocked: len(row.Blocklist),
@@ -125,7 +121,7 @@ func (n *Node) keyspaceStats(lengths, all []*pb.Keyspace, b keybuf.Stats) Keyspa
 		s.Regained += row.Regained
 	}
 	s.Generated = s.Unused + s.Used
-	if err := cmp.Or(fsm.Growth(row, all), propose.CheckSupported(n.machine, issuer.GrowCommand(row))); err == nil {
+	if err := cmp.Or(n.machine.Growth(row), propose.CheckSupported(n.machine, issuer.GrowCommand(row))); err == nil {
 		s.Grows = true
 	} else if !errors.Is(err, fsm.ErrKeyspaceExhausted) {
 		s.GrowthBlocked = err.Error()

@@ -99,14 +99,7 @@ func (m *Machine) CountKeyspaces() int {
 
 // Blocklist returns the blocklist of the key space that has this permutation.
 func (m *Machine) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist {
-	for _, lengths := range m.keys.Published().Lengths {
-		for _, s := range lengths {
-			if s.Perm == perm {
-				return s.Blocklist
-			}
-		}
-	}
-	return nil
+	return m.keys.Published().Blocklist(perm)
 }
 
 // KeyState is the state of a key. Row is nil unless the key is used.
@@ -148,30 +141,10 @@ func (m *Machine) Key(space, key string) (KeyState, error) {
 	if state.Row, state.Unused, err = keytable.Lookup(view, s.ID, pos); err != nil {
 		return KeyState{}, err
 	}
-	state.Link, err = m.hasLinkAnywhere(view, canonical)
+	rows := view.Cursor()
+	defer rows.Close()
+	state.Link, err = keytable.HasLink(rows, s.ID, canonical, state.Row, domains.Names(m.DomainSet()))
 	return state, err
-}
-
-// hasLinkAnywhere reports whether a key has a link in any domain.
-func (m *Machine) hasLinkAnywhere(view *store.View, key string) (has bool, err error) {
-	has, err = viewHasLink(view, key)
-	for name := range domains.Names(m.DomainSet()) {
-		if has || err != nil {
-			break
-		}
-		has, err = viewHasLink(view, LinkID(name, key))
-	}
-	return has, err
-}
-
-func viewHasLink(view *store.View, key string) (bool, error) {
-	value, ok, err := view.Get(store.Links, []byte(key))
-	if err != nil || !ok {
-		return false, err
-	}
-	link := &pb.Link{}
-	err = proto.Unmarshal(value, link)
-	return err == nil && link.DeletedAt == 0, err
 }
 
 // Keyspaces returns the rows of all key spaces, including their secret permutation keys.
@@ -222,6 +195,14 @@ func Growth(last *pb.Keyspace, all []*pb.Keyspace) error {
 	return refusalError(spacerow.RefuseGrowth(last, all))
 }
 
+// Growth is the function Growth for the current key spaces. It does not read their rows.
+func (m *Machine) Growth(last *pb.Keyspace) error {
+	if !spacerow.Grows(last) {
+		return Growth(last, nil)
+	}
+	return Growth(last, m.keys.Published().Obstacles(last))
+}
+
 // KeyRow is a row of unused_keys (Used is nil) or of used_keys.
 type KeyRow struct {
 	keyspace.Run
@@ -253,6 +234,14 @@ func (m *Machine) KeyRows(t store.Table, id uint32, from uint64, limit int) ([]K
 // its first part, and then the remaining parts are sent.
 func (m *Machine) ReturnParts(op *pb.ReturnKeys) ([]*pb.ReturnKeys, error) {
 	return m.keys.Published().ReturnParts(m.db, m.ReceiptSecret(), op)
+}
+
+// Proof is an opened receipt. Its method For returns a short receipt for one of the keys, or nil for any other key.
+type Proof = keytable.Proof
+
+// OpenProof opens a receipt with which an owner creates links. It returns nil if the receipt is invalid.
+func (m *Machine) OpenProof(owner string, sealed []byte) *Proof {
+	return m.keys.Published().OpenProof(owner, m.ReceiptSecret(), sealed)
 }
 
 // Receipt proves which keys a caller was given, and under which leases: the Grants in one length of a key space,

@@ -148,7 +148,7 @@ func (m *Machine) putLink(kind ChangeKind, key string, row *pb.Link) {
 
 // linkKey returns the key under which a link is stored, given the key in a command.
 func (m *Machine) linkKey(key string) string {
-	if len(m.keys.Folding()) == 0 || m.tx.Batch.Has(store.Links, []byte(key)) {
+	if m.keys.Folding().IsEmpty() || m.tx.Batch.Has(store.Links, []byte(key)) {
 		return key
 	}
 	return m.keys.Folding().Canonical(key)

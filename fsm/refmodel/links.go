@@ -61,6 +61,9 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 	id := linkID(op.Domain, key)
 	if id != key && binds {
 		m.Links[bound+key] = &pb.Link{DeletedAt: 1}
+		if m.State.Version >= 9 {
+			m.Links[bound+key].Title = op.Domain
+		}
 	}
 	m.Links[id] = link
 	m.countLink(id, 1)

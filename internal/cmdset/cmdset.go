@@ -89,8 +89,10 @@ const (
 
 // The changes of version 9.
 const (
-	VisitJournal = 9 // RecordVisits, FoldVisits; sums of visits have no ring
-	KeptIndexes  = 9 // every cluster keeps the indexes of its lists, with fewer rows and writes
+	VisitJournal  = 9 // RecordVisits, FoldVisits; sums of visits have no ring
+	KeptIndexes   = 9 // every cluster keeps the indexes of its lists, with fewer rows and writes
+	SharedFront   = 9 // the direct leases of an entry write their row of unused_keys once
+	MarkedDomains = 9 // the mark of a key with a link in another domain names that domain
 )
 
 // Of returns the version that a cluster uses.

@@ -31,7 +31,8 @@ func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
 		pos   uint64
 	}
 	var claims []claim
-	for _, s := range t.spaces {
+	for _, i := range t.index.Candidates(alias) {
+		s := t.spaces[i]
 		pos, ok := s.perm.Position(alias)
 		if !ok {
 			continue

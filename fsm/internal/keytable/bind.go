@@ -5,6 +5,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -25,7 +26,7 @@ func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
 		refused = t.bindGenerated(op.Keyspace, op.Generated)
 	}
 	if refused == nil && schema.LinkID(op.Domain, key) != key && (op.Alias == "" || t.folding.Has(key)) {
-		t.markBound(key)
+		t.markBound(op.Domain, key)
 	}
 	return key, refused
 }
@@ -94,9 +95,13 @@ func (t *Tables) bindGenerated(space string, key *pb.GeneratedKey) *pb.Result {
 // All domains share the key tables. A leased key gets one link, in one domain. An alias takes its position out
 // of circulation for all of them, but other domains can still have the same alias.
 
-// markBound records that a key has a link outside the default domain.
-func (t *Tables) markBound(key string) {
-	t.tx.Put(store.Links, []byte(schema.BoundMark+key), &pb.Link{DeletedAt: 1})
+// markBound records that a key has a link outside the default domain. The title of the mark names that domain.
+func (t *Tables) markBound(domain, key string) {
+	mark := &pb.Link{DeletedAt: 1}
+	if t.tx.Uses(cmdset.MarkedDomains) {
+		mark.Title = domain
+	}
+	t.tx.Put(store.Links, []byte(schema.BoundMark+key), mark)
 	t.hasBoundMarks = true
 }
 

@@ -73,11 +73,7 @@ func (t *Tables) takeUnused(s *space, count uint64) (runs, skipped []keyspace.Ru
 	take := func() (short bool) {
 		taken := t.unused(s).TakeIn(keyspace.Run{From: row.Cursor, To: math.MaxUint64}, count, MaxLeaseRuns-len(runs))
 		if len(taken) > 0 {
-			span := keyspace.Run{From: taken[0].From, To: taken[len(taken)-1].To}
-			skipped = append(skipped, t.unskip(s, span)...)
-			if row.Jump != 0 {
-				row.Reached = max(row.Reached, span.To)
-			}
+			skipped = append(skipped, t.pass(s, keyspace.Run{From: taken[0].From, To: taken[len(taken)-1].To})...)
 		}
 		runs, count = append(runs, taken...), count-schema.CountPositions(taken)
 		return count > 0 && len(runs) < MaxLeaseRuns && row.Cursor > 0
@@ -91,6 +87,14 @@ func (t *Tables) takeUnused(s *space, count uint64) (runs, skipped []keyspace.Ru
 		take()
 	}
 	return joinRuns(runs), skipped
+}
+
+// pass records that a lease has taken all unused positions in a run. It returns those that were skipped.
+func (t *Tables) pass(s *space, run keyspace.Run) (skipped []keyspace.Run) {
+	if s.row.Jump != 0 {
+		s.row.Reached = max(s.row.Reached, run.To)
+	}
+	return t.unskip(s, run)
 }
 
 // unskip removes the positions of a run from skipped_keys, and returns those that were there.

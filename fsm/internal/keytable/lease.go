@@ -105,14 +105,14 @@ func (t *Tables) Lease(op *pb.Lease) *pb.Result {
 	}
 	t.tx.State.NextLease++
 	result := &pb.Result{}
-	runs, skipped := t.takeUnused(s, count)
+	runs, skipped := t.moveToUsed(s, op, count, row)
+	for _, run := range skipped {
+		t.watch(s, op.Direct, run)
+	}
 	for _, run := range runs {
-		t.expect(t.used(s).Insert(run, row), s, run, "unused, and used too")
 		result.Grants = append(result.Grants, &pb.Grant{Lease: row.Lease, From: run.From, Count: run.Len(), Space: id})
 		result.Count += run.Len()
-		if run.From >= s.row.LeasedTo || slices.ContainsFunc(skipped, func(r keyspace.Run) bool { return r.Contains(run.From) && run.To <= r.To }) {
-			t.watch(s, row, run)
-		}
+		t.watch(s, op.Direct, keyspace.Run{From: max(run.From, s.row.LeasedTo), To: run.To})
 		s.row.LeasedTo = max(s.row.LeasedTo, run.To)
 	}
 	t.accountBuffer(lengths[0], op.HandedOut)
@@ -123,6 +123,20 @@ func (t *Tables) Lease(op *pb.Lease) *pb.Result {
 	s.row.Used += result.Count
 	s.dirty = true
 	return result
+}
+
+// moveToUsed moves up to count positions to used_keys, with this row. Its results are those of takeUnused.
+func (t *Tables) moveToUsed(s *space, op *pb.Lease, count uint64, row *pb.Used) (runs, skipped []keyspace.Run) {
+	if run, ok := t.takeFront(s, op, count); ok {
+		skipped = t.pass(s, run)
+		t.usedRows(s).Put(run, row)
+		return []keyspace.Run{run}, skipped
+	}
+	runs, skipped = t.takeUnused(s, count)
+	for _, run := range runs {
+		t.expect(t.used(s).Insert(run, row), s, run, "unused, and used too")
+	}
+	return runs, skipped
 }
 
 // accountBuffer keeps track of the number of keys in the leader's buffer. The row of the first length counts

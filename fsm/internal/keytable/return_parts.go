@@ -6,7 +6,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/receipts"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -23,24 +22,26 @@ func (s *Spaces) ReturnParts(db *store.DB, secret []byte, op *pb.ReturnKeys) ([]
 		return &pb.ReturnKeys{As: op.As, Receipt: op.Receipt, Keys: keys}
 	}
 	receipt, err := receipts.OpenOwn(op.As, secret, op.Receipt)
-	perm := s.permutation(receipt.Space)
-	if err != nil || perm == nil {
+	proof := s.newProof(receipt, op.As, secret)
+	if err != nil || proof == nil {
 		return []*pb.ReturnKeys{first(op.Keys[0])}, nil
 	}
-	keys, other := findInReceipt(receipt, perm, op.Keys)
-	if other != "" {
-		return []*pb.ReturnKeys{first(other)}, nil
+	keys := make([]grantedKey, len(op.Keys))
+	for i, key := range op.Keys {
+		var ok bool
+		if keys[i], ok = proof.find(key); !ok {
+			return []*pb.ReturnKeys{first(key)}, nil
+		}
 	}
+	slices.SortFunc(keys, func(a, b grantedKey) int { return cmp.Compare(a.pos, b.pos) }) // adjacent keys are returned together
 	var parts []*pb.ReturnKeys
 	for some := range slices.Chunk(keys, MaxReturn) {
-		part, proof := &pb.ReturnKeys{As: op.As, Partly: len(parts) > 0}, receipts.Receipt{Space: receipt.Space}
+		part := &pb.ReturnKeys{As: op.As, Partly: len(parts) > 0}
+		var grants []receipts.Grant
 		for _, k := range some {
-			part.Keys = append(part.Keys, k.key)
-			if last := len(proof.Grants) - 1; last < 0 || proof.Grants[last] != k.grant {
-				proof.Grants = append(proof.Grants, k.grant)
-			}
+			part.Keys, grants = append(part.Keys, k.key), append(grants, k.grant)
 		}
-		part.Receipt = proof.SealFor(op.As, nil, secret) // the receipt of all keys may be long
+		part.Receipt = proof.seal(slices.Compact(grants))
 		parts = append(parts, part)
 	}
 	wrong, err := s.unreturnable(db, receipt.Space, keys)
@@ -48,38 +49,6 @@ func (s *Spaces) ReturnParts(db *store.DB, secret []byte, op *pb.ReturnKeys) ([]
 		parts[0] = first(wrong...)
 	}
 	return parts, err
-}
-
-// grantedKey is a key with its grant in a receipt.
-type grantedKey struct {
-	key   string
-	pos   uint64
-	grant receipts.Grant
-}
-
-// findInReceipt returns the keys ordered by position, so that adjacent keys are returned together. If a key does not
-// belong to the receipt, it returns that key as other.
-func findInReceipt(r receipts.Receipt, perm *keyspace.Permutation, keys []string) (found []grantedKey, other string) {
-	for _, key := range keys {
-		pos, ok := perm.Position(key)
-		if !ok {
-			return nil, key
-		}
-		found = append(found, grantedKey{key: key, pos: pos})
-	}
-	slices.SortFunc(found, func(a, b grantedKey) int { return cmp.Compare(a.pos, b.pos) })
-	grants := slices.SortedFunc(slices.Values(r.Grants), func(a, b receipts.Grant) int { return cmp.Compare(a.From, b.From) })
-	for i := range found {
-		k := &found[i]
-		for len(grants) > 0 && grants[0].From+grants[0].Count <= k.pos {
-			grants = grants[1:]
-		}
-		if len(grants) == 0 || k.pos < grants[0].From {
-			return nil, k.key
-		}
-		k.grant = grants[0]
-	}
-	return found, ""
 }
 
 // unreturnable returns a key that can never be returned. If a key occurs twice, it returns this key two

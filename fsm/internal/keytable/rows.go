@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -14,6 +12,7 @@ import (
 
 // unused returns the table unused_keys of one key space.
 func (t *Tables) unused(s *space) keyspace.Set {
+	t.closeFront()
 	return keyspace.NewSet(unusedRows{t.tx.Batch, store.UnusedKeys, s.row.Id})
 }
 
@@ -79,9 +78,10 @@ func (r usedRows) Ceil(pos uint64) (keyspace.Run, *pb.Used, bool) {
 
 func (r usedRows) Put(run keyspace.Run, used *pb.Used) {
 	r.changed(run.From)
-	row := proto.CloneOf(used) // both parts of a split row share their value
-	row.To = run.To
-	r.t.tx.Put(store.UsedKeys, schema.PositionKey(r.space, run.From), row)
+	to := used.To // both parts of a split row share their value
+	used.To = run.To
+	r.t.tx.Put(store.UsedKeys, schema.PositionKey(r.space, run.From), used)
+	used.To = to
 }
 
 func (r usedRows) Delete(from uint64) {

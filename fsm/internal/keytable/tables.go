@@ -20,11 +20,15 @@ type Tables struct {
 	// setSpaces sets these together.
 	spaces  []*space            // ordered by id
 	lengths map[string][]*space // by name
+	index   spacerow.Index      // of spaces
 	folding spacerow.Folding
+	readers *Spaces // nil until Publish
 
 	// The background work that the current entry has done.
 	moved   int  // runs moved out of quarantine, minus runs returned
 	claimed bool // it has claimed its share of existing aliases
+
+	front front
 
 	// These only save lookups, and may differ between replicas.
 	lastLease     leaseRow
@@ -65,7 +69,7 @@ func (t *Tables) Load(db *store.DB) error {
 		return err
 	}
 	t.setSpaces(spaces)
-	t.lastLease, t.lastKeys = leaseRow{}, keyRun{}
+	t.front, t.lastLease, t.lastKeys = front{}, leaseRow{}, keyRun{}
 	t.watched, t.hasBoundMarks = nil, false
 	return db.Scan(store.Links, []byte(schema.BoundMark), nil, func(_, _ []byte) bool {
 		t.hasBoundMarks = true
@@ -78,6 +82,7 @@ func (t *Tables) StartEntry() { t.moved, t.claimed = 0, false }
 
 // Write writes the rows of the key spaces that the current entry has changed.
 func (t *Tables) Write() {
+	t.closeFront()
 	for _, s := range t.spaces {
 		if s.dirty {
 			t.tx.Put(store.Keyspaces, schema.SpaceKey(s.row.Id), s.row)
@@ -152,13 +157,13 @@ func (t *Tables) addSpace(s *space) {
 }
 
 func (t *Tables) setSpaces(spaces []*space) {
-	t.spaces, t.lengths, t.folding = spaces, map[string][]*space{}, nil
-	for _, s := range spaces {
-		if s.row.CaseInsensitive {
-			t.folding = append(t.folding, s.perm)
-		}
+	t.spaces, t.lengths, t.readers = spaces, map[string][]*space{}, nil
+	perms := make([]*keyspace.Permutation, len(spaces))
+	for i, s := range spaces {
+		perms[i] = s.perm
 		t.lengths[s.row.Name] = append(t.lengths[s.row.Name], s)
 	}
+	t.index, t.folding = spacerow.NewIndex(perms), spacerow.NewFolding(perms)
 }
 
 // lengthOf returns the length to which the key can belong: each has keys of a different size. If there is

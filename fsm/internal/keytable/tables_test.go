@@ -2,13 +2,20 @@ package keytable
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn/txntest"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/store"
 )
 
 // driver applies commands to the key tables. They have two key spaces, and the default one has 10^6 keys.
@@ -72,6 +79,142 @@ func TestSkippedKeysAreWatched(t *testing.T) {
 	}
 	if d.watching(d.spaces[0], g.From) == nil {
 		t.Errorf("%v is not watched", g)
+	}
+}
+
+// The next leader's first lease has the keys that its predecessor returned, and new ones.
+func TestReleasedKeysStayWatched(t *testing.T) {
+	d := newDriver(t)
+	g := d.lease(&pb.Lease{Count: 100})
+	d.log.Apply(func() { d.Release(&pb.Release{Grants: []*pb.Grant{{Lease: g.Lease, From: 40, Count: 60}}}) })
+	g = d.lease(&pb.Lease{Count: 100})
+	for _, pos := range []uint64{40, 99, 100, 139} {
+		if g.From != 40 || d.watching(d.spaces[0], pos) == nil {
+			t.Errorf("position %d of %v is not watched", pos, g)
+		}
+	}
+}
+
+// The front changes the order of writes, but no result and no row.
+func TestTheFrontLeasesTheSameKeys(t *testing.T) {
+	run := func(version uint32) (history []string, fronts int) {
+		d, random := newDriver(t), rand.New(rand.NewPCG(9, 0))
+		d.log.Tx.State.Version = version
+		s, jump, buffered := d.spaces[0], uint64(0), &pb.Grant{}
+		command := func() *pb.Result {
+			switch random.IntN(40) {
+			case 0:
+				jump = random.Uint64()
+			case 1:
+				return d.Generate(&pb.Generate{Count: random.Uint64N(300)})
+			case 2, 3:
+				r := d.Lease(&pb.Lease{Count: 5, Jump: jump})
+				if len(r.Grants) > 0 {
+					buffered = r.Grants[0]
+				}
+				return r
+			case 4:
+				return d.Release(&pb.Release{Grants: []*pb.Grant{buffered}})
+			case 5, 6, 7: // just before or behind the next key
+				pos := min(max(s.row.Reached, s.row.Used, 3)-3+random.Uint64N(8), s.perm.Size()-1)
+				_, refused := d.Assign(&pb.CreateLink{Alias: string(s.perm.AppendKey(nil, pos))})
+				return refused
+			case 8:
+				d.Generate(&pb.Generate{Keyspace: "hex", Count: 1})
+				return d.Lease(&pb.Lease{Keyspace: "hex", Count: 1, Direct: true})
+			}
+			return d.Lease(&pb.Lease{Count: 1 + random.Uint64N(3), Direct: true, Jump: jump})
+		}
+		for range 60 {
+			d.log.Apply(func() {
+				d.StartEntry()
+				for range 1 + random.IntN(30) {
+					if history = append(history, command().String()); d.front.left.From > d.front.from {
+						fronts++
+					}
+				}
+				d.Write()
+			})
+			for _, table := range []store.Table{store.UnusedKeys, store.UsedKeys, store.SkippedKeys, store.Keyspaces} {
+				d.log.Check(d.log.DB.Scan(table, nil, nil, func(key, value []byte) bool {
+					history = append(history, string(key), string(value))
+					return true
+				}))
+			}
+		}
+		return history, fronts
+	}
+	want, before := run(cmdset.SharedFront - 1)
+	got, fronts := run(cmdset.SharedFront)
+	if before != 0 || fronts < 300 {
+		t.Errorf("the front was used by %d commands, and by %d of the older version", fronts, before)
+	}
+	for i := range want {
+		if i == len(got) || got[i] != want[i] {
+			t.Fatalf("%q, want %q", got[i:min(i+1, len(got))], want[i])
+		}
+	}
+}
+
+// Tables that contradict each other must stop the machine before it issues a used key.
+func TestTheFrontNoticesUsedKeys(t *testing.T) {
+	d := newDriver(t)
+	d.lease(&pb.Lease{Count: 1})
+	tx := &d.log.Tx
+	tx.Batch = d.log.DB.NewBatch()
+	defer tx.Batch.Close()
+	d.usedRows(d.spaces[0]).Put(keyspace.Run{From: 1, To: 2}, d.blocked())
+	if d.Lease(&pb.Lease{Count: 1, Direct: true}); !errors.Is(tx.Damage(), schema.ErrDamaged) {
+		t.Errorf("damage: %v", tx.Damage())
+	}
+}
+
+// countingReader counts lookups.
+type countingReader struct {
+	schema.Reader
+	gets int
+}
+
+func (r *countingReader) Get(t store.Table, key []byte) ([]byte, bool) {
+	r.gets++
+	return r.Reader.Get(t, key)
+}
+
+func TestOnlyAliasesAndOldMarksAreSoughtInAllDomains(t *testing.T) {
+	var domains []string
+	for i := range 100 {
+		domains = append(domains, fmt.Sprintf("d%d.example", i))
+	}
+	for name, c := range map[string]struct {
+		version        uint32
+		purpose        pb.Purpose
+		domain         string // of the link; "" for none
+		deleted, seeks bool
+	}{
+		"no link":       {version: 9, purpose: pb.Purpose_LEASE},
+		"a link":        {version: 9, purpose: pb.Purpose_LEASE, domain: domains[99]},
+		"a deleted one": {version: 9, purpose: pb.Purpose_LEASE, domain: domains[99], deleted: true},
+		"an old mark":   {version: 8, purpose: pb.Purpose_LEASE, domain: domains[99], seeks: true},
+		"an alias":      {version: 9, purpose: pb.Purpose_ALIAS, domain: domains[99], seeks: true},
+	} {
+		d := newDriver(t)
+		d.log.Tx.State.Version = c.version
+		d.log.Apply(func() {
+			if link := (&pb.Link{Url: "https://a.example/"}); c.domain != "" {
+				if c.deleted {
+					link.DeletedAt = 1
+				}
+				d.tx.Put(store.Links, []byte(schema.LinkID(c.domain, "123456")), link)
+			}
+			if c.domain != "" && c.purpose == pb.Purpose_LEASE {
+				d.markBound(c.domain, "123456")
+			}
+			rows := &countingReader{Reader: d.tx.Batch}
+			has, err := HasLink(rows, 1, "123456", &pb.Used{Purpose: c.purpose}, slices.Values(domains))
+			if err != nil || has != (c.domain != "" && !c.deleted) || rows.gets > 4 != c.seeks {
+				t.Errorf("%s: %t, %v after %d lookups", name, has, err, rows.gets)
+			}
+		})
 	}
 }
 

@@ -24,15 +24,15 @@ type watchedRun struct {
 
 // watch starts recording the links of a run that has just been leased for the first time. Replicas may watch
 // different runs: this affects only their speed.
-func (t *Tables) watch(s *space, lease *pb.Used, run keyspace.Run) {
-	if run.Len() > maxWatchedRun {
+func (t *Tables) watch(s *space, direct bool, run keyspace.Run) {
+	if run.From >= run.To || run.Len() > maxWatchedRun {
 		return
 	}
 	// A stream of small leases, such as those for idempotent requests, must not displace the runs of
 	// the leader's buffer. So leases of one kind get at most half of the places.
 	alike, oldest := 0, 0
 	for i, w := range slices.Backward(t.watched) {
-		if w.direct == lease.Direct && (w.direct || w.space == s) {
+		if w.direct == direct && (w.direct || w.space == s) {
 			alike, oldest = alike+1, i
 		}
 	}
@@ -41,13 +41,13 @@ func (t *Tables) watch(s *space, lease *pb.Used, run keyspace.Run) {
 	} else if len(t.watched) == maxWatched {
 		t.watched = slices.Delete(t.watched, 0, 1)
 	}
-	t.watched = append(t.watched, watchedRun{space: s, direct: lease.Direct, run: run})
+	t.watched = append(t.watched, watchedRun{space: s, direct: direct, run: run})
 }
 
 // bind records that the key at position pos of a space has a link. The key may belong to other spaces, too.
 func (t *Tables) bind(in *space, pos uint64, key string) {
-	for _, s := range t.spaces {
-		if s == in {
+	for _, i := range t.index.Candidates(key) {
+		if s := t.spaces[i]; s == in {
 			t.bindPosition(s, pos)
 		} else if other, ok := s.perm.Position(key); ok {
 			t.bindPosition(s, other)

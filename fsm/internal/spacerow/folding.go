@@ -11,25 +11,42 @@ import (
 // tables its canonical form, so the key of a new link is made canonical first. A lookup tries the spelling as
 // given first, then the canonical form. This way it still finds links that are older than the key space.
 
-// Folding holds the permutations of the case-insensitive key spaces. It is immutable.
-type Folding []*keyspace.Permutation
+// Folding holds the permutations of the case-insensitive key spaces. It is immutable. The zero value has none.
+type Folding struct {
+	perms []*keyspace.Permutation
+	index Index
+}
+
+// NewFolding returns the Folding of those permutations that are case-insensitive.
+func NewFolding(all []*keyspace.Permutation) Folding {
+	perms := slices.DeleteFunc(slices.Clone(all), func(p *keyspace.Permutation) bool { return !p.Space().CaseInsensitive })
+	return Folding{perms, NewIndex(perms)}
+}
+
+// IsEmpty reports whether no key space is case-insensitive.
+func (f Folding) IsEmpty() bool { return len(f.perms) == 0 }
 
 // Canonical returns the canonical form of an ID, or the ID itself if its key belongs to no case-insensitive key space.
-// It belongs to one at most, because key spaces do not overlap.
 func (f Folding) Canonical(id string) string {
 	domain, key := schema.SplitID(id)
-	for _, perm := range f {
-		if canonical, ok := perm.Canonical(key); ok {
-			return schema.LinkID(domain, canonical)
-		}
+	if canonical, ok := f.fold(key); ok {
+		return schema.LinkID(domain, canonical)
 	}
 	return id
 }
 
 // Has reports whether a key belongs to a case-insensitive key space.
 func (f Folding) Has(key string) bool {
-	return slices.ContainsFunc(f, func(perm *keyspace.Permutation) bool {
-		_, ok := perm.Canonical(key)
-		return ok
-	})
+	_, ok := f.fold(key)
+	return ok
+}
+
+// fold returns the canonical form of a key. It belongs to one key space at most, because they do not overlap.
+func (f Folding) fold(key string) (canonical string, ok bool) {
+	for _, i := range f.index.Candidates(key) {
+		if canonical, ok := f.perms[i].Canonical(key); ok {
+			return canonical, true
+		}
+	}
+	return "", false
 }

@@ -1,0 +1,59 @@
+package keytable
+
+import (
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+)
+
+// Each request with an idempotency key has a lease of its own, so one entry may have hundreds. They take consecutive
+// positions from one row of unused_keys. So the entry looks that row up and checks it against used_keys once, and
+// writes it once. Nobody sees the outdated row: Tables.unused and Tables.Write close the front first.
+
+// front is the start of the unused positions, from which the direct leases of the current entry take their keys. Unlike
+// the caches, it must be the same on all replicas, because it decides the order of writes.
+type front struct {
+	space  *space // nil if there is no front
+	cursor uint64 // of the space, when the front was opened
+	from   uint64 // the positions from here to left.From are leased, but still in unused_keys
+	left   keyspace.Run
+}
+
+// maxFront limits the positions of a front, and so the search in used_keys.
+const maxFront = 4096
+
+// takeFront takes the count positions that takeUnused would take, if they are consecutive. It has checked that they are
+// not in used_keys.
+func (t *Tables) takeFront(s *space, op *pb.Lease, count uint64) (_ keyspace.Run, ok bool) {
+	if !op.Direct || count > maxFront || !t.tx.Uses(cmdset.SharedFront) {
+		return keyspace.Run{}, false
+	}
+	f := &t.front
+	if f.space != s || f.cursor != s.row.Cursor {
+		t.openFront(s)
+	}
+	if f.left.Len() < count {
+		return keyspace.Run{}, false
+	}
+	f.left.From += count
+	return keyspace.Run{From: f.left.From - count, To: f.left.From}, true
+}
+
+func (t *Tables) openFront(s *space) {
+	for run := range t.unused(s).From(s.row.Cursor) {
+		run.To = run.From + min(run.Len(), maxFront)
+		last, _, _ := t.usedRows(s).Floor(run.To - 1)
+		t.expect(last.To <= run.From, s, run, "unused, and used too")
+		t.front = front{s, s.row.Cursor, run.From, run}
+		return
+	}
+}
+
+// closeFront removes the positions that were taken from unused_keys.
+func (t *Tables) closeFront() {
+	f := t.front
+	t.front = front{}
+	if taken := (keyspace.Run{From: f.from, To: f.left.From}); taken.Len() > 0 {
+		t.expect(t.unused(f.space).Remove(taken), f.space, taken, "leased, but were not unused")
+	}
+}
