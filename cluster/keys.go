@@ -126,9 +126,13 @@ func (n *Node) ReturnKeys(ctx context.Context, as string, receipt []byte, keys [
 	return o
 }
 
+// maxWholeReceipt is the size in bytes above which a return only logs the grants of its keys.
+const maxWholeReceipt = 8 << 10
+
 func (n *Node) returnAll(ctx context.Context, op *pb.ReturnKeys, idem *Idempotency) Outcome {
 	keys := op.Keys
-	if len(keys) <= fsm.MaxReturn || n.machine.Version() < cmdset.PartialReturns { // another node may not know the parts
+	whole := len(keys) <= fsm.MaxReturn && len(op.Receipt) <= maxWholeReceipt
+	if whole || len(keys) == 0 || n.machine.Version() < cmdset.PartialReturns { // another node may not know the parts
 		return outcomeOf(n.returnPart(ctx, op, idem))
 	}
 	if err := n.reads.CatchUp(ctx); err != nil {

@@ -69,6 +69,40 @@ func TestBatch(t *testing.T) {
 	}
 }
 
+func TestBatchSharesReceipts(t *testing.T) {
+	node := &fakenode.Node{}
+	long := strings.Repeat("AAAA", maxLine)
+	line := func(key, more string) string { return `{"url":"https://a.example/","key":"` + key + `",` + more + `}` }
+	body := strings.Join([]string{
+		line("aaaaaa", `"receipt":"`+long+`"`),
+		line("bbbbbb", `"receipt":"AQID","nonsense":1`),
+		line("cccccc", `"receipt_line":1`),
+		line("dddddd", `"receipt_line":2`),
+		line("eeeeee", `"title":"none"`),
+		line("ffffff", `"receipt_line":5`),
+		line("gggggg", `"receipt_line":7`),
+		line("hhhhhh", `"receipt_line":1,"receipt":"AQID"`),
+		`{"url":"https://a.example/","receipt_line":1}`,
+		line("iiiiii", `"receipt":"!"`),
+		line("jjjjjj", `"receipt_line":10`),
+		line("kkkkkk", `"receipt":"AQID","title":"`+long+`"`),
+		line("llllll", `"receipt":"`+strings.Repeat(long, 9)+`"`),
+	}, "\n")
+	var got []string
+	for _, o := range outcomes(t, send(t, newServer(t, node), "POST", "/v1/links/batch", body, ndjson)) {
+		got = append(got, o.Key+o.Code)
+	}
+	var sizes []int
+	for _, r := range node.Asked()[0].(fakenode.Call).Args[0].([]cluster.CreateRequest) {
+		sizes = append(sizes, len(r.Create.Receipt))
+	}
+	want := "aaaaaa invalid_request cccccc dddddd eeeeee invalid_request invalid_request invalid_request invalid_request " +
+		"invalid_receipt invalid_receipt body_too_large body_too_large"
+	if strings.Join(got, " ") != want || fmt.Sprint(sizes) != fmt.Sprint([]int{3 * maxLine, 3 * maxLine, 3, 0}) {
+		t.Errorf("%v, with receipts of %v bytes", got, sizes)
+	}
+}
+
 func TestBatchLimits(t *testing.T) {
 	node := &fakenode.Node{}
 	s := newServer(t, node)

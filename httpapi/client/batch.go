@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 )
 
 // MaxBatch is the maximum number of links for CreateLinks.
@@ -51,7 +53,7 @@ func ReplacementKey(key, deleted string, n int) string {
 
 // CreateLinks stores up to MaxBatch links in one request. The results are in the order of the links. A link
 // that is refused does not affect the others. A request that repeats an idempotency key must have the same
-// links in the same order.
+// links in the same order. Links that have the same long Receipt send it once, unless they have an IdempotencyKey.
 //
 // CreateLinks repeats the request while a retry can change the result of some link. If it has to give up and some
 // outcome is unknown, the error includes ErrOutcomeUnknown, and so does the Err of each such link. The results
@@ -63,19 +65,71 @@ func (c *Client) CreateLinks(ctx context.Context, links []NewLink, opts ...Optio
 	if len(links) > MaxBatch {
 		return nil, fmt.Errorf("client: %d links: at most %d in a batch", len(links), MaxBatch)
 	}
+	idempotencyKey, from := keyOr(apply(opts).idempotencyKey), receiptLines(links)
+	results, err := c.postBatch(ctx, links, from, idempotencyKey)
+	if err != nil || !slices.ContainsFunc(results, BatchResult.lacksReceiptLines) {
+		return results, err
+	}
+	again, err := c.postBatch(ctx, links, nil, idempotencyKey) // the other lines are repeats
+	switch {
+	case again != nil:
+		for i := range from {
+			results[i] = again[i]
+		}
+	case errors.Is(err, ErrOutcomeUnknown):
+		return nil, err
+	default: // the refusals stand
+		err = nil
+	}
+	return results, err
+}
+
+// longReceipt is the length above which a receipt is sent once per batch.
+const longReceipt = 256
+
+// receiptLines returns, by the index of a link, the number of an earlier line that has its receipt. It leaves out links
+// with an idempotency key, whose line must be the same in every batch.
+func receiptLines(links []NewLink) map[int]int {
+	from, first := map[int]int{}, map[string]int{}
+	last, line := "", 0 // spares hashing the same receipt again
+	for i, link := range links {
+		if len(link.Receipt) <= longReceipt || link.Key == "" {
+			continue
+		}
+		if link.Receipt != last {
+			if last, line = link.Receipt, first[link.Receipt]; line == 0 {
+				line, first[last] = i+1, i+1
+			}
+		}
+		if line <= i && link.IdempotencyKey == "" {
+			from[i] = line
+		}
+	}
+	return from
+}
+
+// lacksReceiptLines reports whether the link was refused by a node that is too old to share receipts.
+func (r BatchResult) lacksReceiptLines() bool {
+	return r.Err != nil && strings.Contains(r.Err.Detail, `unknown field "receipt_line"`)
+}
+
+func (c *Client) postBatch(ctx context.Context, links []NewLink, receiptLines map[int]int, idempotencyKey string) ([]BatchResult, error) {
 	var body bytes.Buffer
 	encoder := json.NewEncoder(&body)
 	encoder.SetEscapeHTML(false) // shorter: the size of the body is limited
-	for _, link := range links {
-		if err := encoder.Encode(link); err != nil {
+	for i, link := range links {
+		line := struct {
+			NewLink
+			ReceiptLine int `json:"receipt_line,omitempty"`
+		}{link, receiptLines[i]}
+		if line.ReceiptLine > 0 {
+			line.Receipt = ""
+		}
+		if err := encoder.Encode(line); err != nil {
 			return nil, fmt.Errorf("client: %w", err)
 		}
 	}
-	post := &call{
-		method: http.MethodPost, path: "/v1/links/batch",
-		idempotencyKey: keyOr(apply(opts).idempotencyKey),
-		hold:           batchTimeout,
-	}
+	post := &call{method: http.MethodPost, path: "/v1/links/batch", idempotencyKey: idempotencyKey, hold: batchTimeout}
 	post.setBody(body.Bytes(), "application/x-ndjson")
 	var results batchResults
 	post.accept = func(got *answer) error { return results.add(got, len(links)) }

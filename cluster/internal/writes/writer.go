@@ -71,6 +71,9 @@ func (w *Writer) Write(ctx context.Context, commands []*pb.Command) []propose.An
 	if err := w.checkSupported(ctx, commands); err != nil {
 		return w.writeSupported(ctx, commands, err)
 	}
+	if err := w.shortenReceipts(ctx, commands); err != nil {
+		return propose.FailAll(len(commands), err)
+	}
 	if id := Token(ctx); id != "" {
 		for _, cmd := range commands {
 			cmd.Token = id

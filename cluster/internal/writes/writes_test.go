@@ -227,3 +227,49 @@ func TestKeysAreBurnedOnlyWhileNoneIsBuffered(t *testing.T) {
 		}
 	})
 }
+
+// The log gets a receipt for each link's own key, and refuses the same links as with the whole receipt.
+func TestLongReceiptsStayOutOfTheLog(t *testing.T) {
+	withNode(t, func(t *testing.T, n *node) {
+		m := n.log.Machine
+		g := n.log.Must(&pb.Command{Op: &pb.Command_Lease{Lease: &pb.Lease{Count: 400, Direct: true}}}).Grants[0]
+		perm, id, _ := m.Space("")
+		receipt := fsm.Receipt{Space: id}
+		for i := range uint64(200) { // every other key, from the last to the first
+			receipt.Grants = append(receipt.Grants, fsm.Grant{Lease: g.Lease, From: g.From + 398 - 2*i, Count: 1})
+		}
+		sealed, private := receipt.SealOwned("taker", nil, m.ReceiptSecret()), receipt.SealFor("taker", nil, m.ReceiptSecret())
+		n.log.Intercept(func(cmd *pb.Command, apply func() []propose.Answer) []propose.Answer {
+			if size := len(cmd.GetCreateLink().GetReceipt()); size > fsm.ReceiptSize {
+				t.Errorf("the log gets a receipt of %d bytes", size)
+			}
+			return apply()
+		})
+		for _, c := range []struct {
+			offset  uint64
+			owner   string
+			receipt []byte
+			want    error
+		}{
+			{0, "", sealed, nil},
+			{398, "other", sealed, nil},
+			{2, "taker", private, nil},
+			{4, "other", private, fsm.ErrInvalidReceipt},
+			{5, "taker", sealed, fsm.ErrInvalidReceipt},
+			{6, "taker", sealed[:len(sealed)-3], fsm.ErrInvalidReceipt},
+			{0, "", sealed, fsm.ErrKeyBound},
+		} {
+			cmd := create("")
+			op := cmd.GetCreateLink()
+			op.TakenKey, op.Receipt, op.Link.Owner = string(perm.AppendKey(nil, g.From+c.offset)), c.receipt, c.owner
+			if _, err := n.WriteOne(t.Context(), cmd); !errors.Is(err, c.want) || len(op.Receipt) != len(c.receipt) {
+				t.Errorf("key %d for %q: %v, want %v; the caller's receipt has %d bytes", c.offset, c.owner, err, c.want, len(op.Receipt))
+			}
+		}
+		cmd := create("")
+		cmd.GetCreateLink().TakenKey, cmd.GetCreateLink().Receipt, n.catchUpErr = "abcdef", sealed[1:], failure.ErrNoLeader
+		if _, err := n.WriteOne(t.Context(), cmd); !errors.Is(err, failure.ErrNoLeader) {
+			t.Errorf("a node that may lag refuses a receipt: %v", err)
+		}
+	})
+}

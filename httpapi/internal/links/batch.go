@@ -94,13 +94,17 @@ func (h *Handler) readBatch(c echo.Context) (*batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &batch{}
+	b, receipts := &batch{}, receiptLines{}
 	by := access.Bearer(c)
 	began := time.Now()
+	var own string
+	var receiptLine *int
+	extras := []strictjson.Field{strictjson.String("idempotency_key", &own), strictjson.Number("receipt_line", &receiptLine)}
 	err = readLines(request.PacedBody(c, body), func(l line) {
-		req, own := cluster.CreateRequest{}, ""
+		req := cluster.CreateRequest{}
+		own, receiptLine = "", nil
 		if l.err == nil {
-			req.Create, l.err = linkjson.DecodeCreate(h.Site, l.data, r, strictjson.String("idempotency_key", &own))
+			req.Create, l.err = linkjson.DecodeCreate(h.Site, l.data, r, extras...)
 			lineKey := own
 			if own == "" && key != "" {
 				lineKey = key + "#" + strconv.Itoa(len(b.faults)+1)
@@ -108,7 +112,12 @@ func (h *Handler) readBatch(c echo.Context) (*batch, error) {
 			req.Idempotency = access.LineIdempotency(r, by.Owner, lineKey, access.WithDomain(c, l.data))
 		}
 		if l.err != nil && h.Access.IsRepeat(req.Idempotency) {
-			req.Create, l.err = linkjson.DecodeCreate(h.Site, l.data, site.AsRepeat(r), strictjson.String("idempotency_key", &own))
+			req.Create, l.err = linkjson.DecodeCreate(h.Site, l.data, site.AsRepeat(r), extras...)
+		}
+		if l.err == nil {
+			l.err = receipts.share(len(b.faults)+1, req.Create, receiptLine)
+		} else {
+			receipts.salvage(len(b.faults)+1, l.data)
 		}
 		if l.err == nil {
 			req.Create.Domain, l.err = h.Access.DomainOfNew(c, req.Create.Domain)

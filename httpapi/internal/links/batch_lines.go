@@ -10,7 +10,7 @@ import (
 
 const (
 	maxLines = 10_000
-	maxLine  = 64 << 10 // bytes; fits the longest link with all but ASCII escaped
+	maxLine  = 64 << 10 // bytes, without a receipt; fits the longest link with all but ASCII escaped
 )
 
 // line is one line of a batch. data is valid only until the next line is read.
@@ -32,11 +32,7 @@ func readLines(input io.Reader, visit func(line)) error {
 	reader := bufio.NewReaderSize(input, maxLine+2) // fits maxLine bytes and \r\n
 	count, blanks := 0, 0
 	for {
-		data, err := reader.ReadSlice('\n')
-		long := err == bufio.ErrBufferFull
-		for err == bufio.ErrBufferFull {
-			_, err = reader.ReadSlice('\n')
-		}
+		data, long, err := readLine(reader)
 		if err != nil && err != io.EOF {
 			return err
 		}
@@ -59,10 +55,26 @@ func readLines(input io.Reader, visit func(line)) error {
 	}
 }
 
+// readLine returns the next line. If it is too long even with a receipt, readLine skips it.
+func readLine(reader *bufio.Reader) (data []byte, long bool, err error) {
+	if data, err = reader.ReadSlice('\n'); err != bufio.ErrBufferFull {
+		return data, false, err
+	}
+	data = bytes.Clone(data)
+	for err == bufio.ErrBufferFull {
+		var more []byte
+		more, err = reader.ReadSlice('\n')
+		if long = long || len(data)+len(more) > maxLine+maxReceipt; !long {
+			data = append(data, more...)
+		}
+	}
+	return data, long, err
+}
+
 func checkLine(data []byte, long bool) line {
 	data = bytes.TrimSuffix(bytes.TrimSuffix(data, []byte("\n")), []byte("\r"))
 	switch {
-	case long || len(data) > maxLine:
+	case long || len(data) > maxLine && len(data)-len(receiptIn(data)) > maxLine:
 		return line{err: errLongLine}
 	case len(bytes.TrimSpace(data)) == 0:
 		return line{err: errBlankLine}

@@ -1748,6 +1748,7 @@ components:
       description: Additional fields for a line of a batch.
       properties:
         idempotency_key: {type: string, maxLength: 128, description: 'An `Idempotency-Key` for this link alone. Printable ASCII.'}
+        receipt_line: {type: integer, minimum: 1, description: 'Instead of `receipt`: the number of an earlier line whose receipt also came with this `key`. The first line is 1.'}
     Replay:
       type: object
       description: An additional member of a Link in a batch, if an earlier request created the link. The other members show the link as it was created.

@@ -1,0 +1,61 @@
+package links
+
+import (
+	"bytes"
+	"encoding/json"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/keys"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+)
+
+// maxReceipt is how many bytes a receipt may add to a line. It fits that of 100,000 keys of which no two are adjacent.
+const maxReceipt = 2 << 20
+
+// receiptLines has the receipts of a batch by line. A receipt may be long, so a line can name an earlier one in
+// receipt_line instead of repeating its receipt.
+type receiptLines map[int]lineReceipt
+
+type lineReceipt struct {
+	sealed []byte
+	err    error // why it cannot be decoded
+}
+
+// share gives the link of a line the receipt of the line from, unless that is nil, and keeps it for later lines.
+func (rs receiptLines) share(line int, create *pb.CreateLink, from *int) error {
+	if from != nil {
+		r, ok := rs[*from]
+		switch {
+		case create.TakenKey == "" || create.Receipt != nil:
+			return problem.Invalidf("receipt_line needs the field key, and replaces the field receipt")
+		case !ok:
+			return problem.Invalidf("receipt_line %d: want the number of an earlier line with a receipt", *from)
+		case r.err != nil:
+			return r.err
+		}
+		create.Receipt = r.sealed
+	}
+	if create.Receipt != nil {
+		rs[line] = lineReceipt{sealed: create.Receipt}
+	}
+	return nil
+}
+
+// salvage keeps the receipt of a line that is refused, so that the lines that name it do not fail too.
+func (rs receiptLines) salvage(line int, data []byte) {
+	if text := receiptIn(data); text != "" {
+		sealed, err := keys.DecodeReceipt(text)
+		rs[line] = lineReceipt{sealed, err}
+	}
+}
+
+// receiptIn returns the receipt of a line that has not been checked, or "".
+func receiptIn(data []byte) string {
+	var line struct {
+		Receipt string `json:"receipt"`
+	}
+	if !bytes.Contains(data, []byte(`"receipt"`)) || json.Unmarshal(data, &line) != nil {
+		return ""
+	}
+	return line.Receipt
+}
