@@ -6,8 +6,7 @@ import { updateCluster } from "./cluster.js";
 import { $ } from "./dom.js";
 import { showDomains } from "./domains.js";
 import { updateHealth } from "./health.js";
-import { offerKeyspaces } from "./keys.js";
-import { updateKeyspaces } from "./keyspaces.js";
+import { showKeyspaces, updateKeyspaces } from "./keyspaces.js";
 import { showLink } from "./link-details.js";
 import { showLinks } from "./links.js";
 import { start } from "./router.js";
@@ -21,7 +20,7 @@ import "./keyspace-create.js";
 import "./link-create.js";
 import "./theme-button.js";
 
-start({ links: showLinks, link: showLink, visits: showVisits, tags: showTags, domains: showDomains, tokens: showTokens, webhooks: showWebhooks, "sign-in": () => $("secret").focus() });
+start({ links: showLinks, link: showLink, visits: showVisits, tags: showTags, keys: showKeyspaces, domains: showDomains, tokens: showTokens, webhooks: showWebhooks, "sign-in": () => $("secret").focus() });
 learnSelf();
 
 watch({
@@ -31,7 +30,6 @@ watch({
       updateHealth({ cluster: data, node });
     } else if (name === "keyspaces") {
       updateKeyspaces(data.keyspaces);
-      offerKeyspaces(data.keyspaces.map((k) => k.name));
       updateHealth({ keyspaces: data.keyspaces });
     }
   },

@@ -1,6 +1,7 @@
 // How full the key spaces are.
-import { $, h, render } from "./dom.js";
+import { $, arrange, h, render } from "./dom.js";
 import { about, count, percent, span } from "./format.js";
+import { offerKeyspaces } from "./keys.js";
 
 const figures = {
   size: "keys in this key space",
@@ -28,7 +29,30 @@ export function runsOut(k) {
   return !k.grows && k.used >= k.size;
 }
 
-export const updateKeyspaces = (keyspaces) => render($("spaces"), keyspaces.map(card));
+let latest = [];
+let drawn = new Map(); // by name: {text, el}
+
+// updateKeyspaces takes the cluster's latest event. There may be a thousand cards, so it draws none while they are hidden.
+export function updateKeyspaces(keyspaces) {
+  latest = keyspaces;
+  if (!$("keys").hidden) showKeyspaces();
+}
+
+// showKeyspaces draws the cards that have changed.
+export function showKeyspaces() {
+  const names = latest.map((k) => k.name);
+  const before = drawn;
+  drawn = new Map(latest.map((k) => {
+    const text = JSON.stringify(k);
+    const old = before.get(k.name);
+    if (old && old.text !== text) render(old.el, [...card(k).childNodes]);
+    return [k.name, { text, el: old?.el ?? card(k) }];
+  }));
+  for (const [name, { el }] of before) if (!drawn.has(name)) el.remove();
+  if (names.join() === [...before.keys()].join()) return;
+  arrange($("spaces"), names.map((name) => drawn.get(name).el));
+  offerKeyspaces(names);
+}
 
 function card(k) {
   const share = (name) => k[name] > 0 && h("i", { className: name, style: `width: ${(100 * k[name]) / k.size}%` });
