@@ -2,7 +2,6 @@ package await
 
 import (
 	"context"
-	"sync/atomic"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 )
@@ -11,14 +10,12 @@ import (
 // idle, it sends an item immediately, and under load the batches grow by themselves.
 type Batcher[T any] struct {
 	queue   chan T
-	slots   chan struct{} // one per batch in flight
+	slots   chan struct{} // one per batch in flight, and one for the next
 	limits  Limits
 	size    func(T) (count, bytes int)
 	flush   func(batch []T, done func())
 	stopped chan struct{}
-
-	inFlight atomic.Int64  // total count of the batches in flight
-	ended    chan struct{} // cap 1; signaled when a batch ends
+	ended   chan struct{} // cap 1; signaled when a batch ends
 }
 
 // Limits bound the queue and the batches of a Batcher.
@@ -27,10 +24,9 @@ type Limits struct {
 	InFlight int // batches in flight
 	Count    int // commands, or requests for keys, in one batch
 	Bytes    int // in one batch
-	// Even keeps batches equally large: while others are in flight, a batch is only sent once its
-	// count reaches their total. Otherwise many small batches take the place of a few large ones,
-	// although the cost of a batch hardly depends on its size.
-	Even bool
+	// OnlyFull sends a batch while others are in flight only if it is full. Otherwise many small batches take the
+	// place of a few large ones, although the cost of a batch hardly depends on its size.
+	OnlyFull bool
 }
 
 // NewBatcher starts a batcher that ends with ctx. Items that are still queued then are not answered, so their
@@ -103,7 +99,7 @@ func (b *Batcher[T]) run(ctx context.Context) {
 				continue
 			default:
 			}
-			if !b.limits.Even || count >= min(int(b.inFlight.Load()), b.limits.Count) {
+			if !b.limits.OnlyFull || len(b.slots) == 1 || count >= b.limits.Count || bytes >= b.limits.Bytes {
 				break
 			}
 			select {
@@ -114,14 +110,12 @@ func (b *Batcher[T]) run(ctx context.Context) {
 				more = false
 			}
 		}
-		b.inFlight.Add(int64(count))
-		b.flush(batch, func() { b.end(count) })
+		b.flush(batch, b.end)
 	}
 }
 
 // end makes room for another batch.
-func (b *Batcher[T]) end(count int) {
-	b.inFlight.Add(int64(-count))
+func (b *Batcher[T]) end() {
 	<-b.slots
 	select {
 	case b.ended <- struct{}{}:

@@ -112,71 +112,25 @@ func TestBatcherKeepsItsBoundsAndTheOrder(t *testing.T) {
 	}
 }
 
-// While others are in flight, a batch is sent when it is as large as all of them: because it has
-// grown, because others have ended, or because it is full.
-func TestBatcherKeepsGroupsEven(t *testing.T) {
-	for name, c := range map[string]struct {
-		underWay, more []string
-		groups         [][]string // of more, while what is under way stays so
-		left           []string   // goes when all has ended
-	}{
-		"one and one":    {[]string{"a"}, []string{"b"}, [][]string{{"b"}}, nil},
-		"one and three":  {[]string{"a"}, []string{"b", "c", "d"}, [][]string{{"b"}, {"c", "d"}}, nil},
-		"one and two":    {[]string{"a"}, []string{"b", "c"}, [][]string{{"b"}}, []string{"c"}},
-		"full":           {[]string{"a"}, []string{"b", "c", "d", "e", "f", "g"}, [][]string{{"b"}, {"c", "d"}, {"e", "f", "g"}}, nil},
-		"too many bytes": {[]string{"a"}, []string{"b", "c", "123456789"}, [][]string{{"b"}, {"c"}}, []string{"123456789"}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				config := Limits{Queued: 100, InFlight: 10, Count: 3, Bytes: 9, Even: true}
-				g, groups, _ := startBatcher(t, config)
-				addAll(t, g, c.underWay...)
-				ends := []func(){next(t, groups, c.underWay...)}
-				wanted := c.groups
-				for _, item := range c.more {
-					addAll(t, g, item)
-					if synctest.Wait(); len(groups) > 0 && len(wanted) > 0 {
-						ends = append(ends, next(t, groups, wanted[0]...))
-						wanted = wanted[1:]
-					}
-				}
-				if len(wanted) > 0 {
-					t.Fatalf("%q did not leave", wanted)
-				}
-				none(t, groups)
-				for _, end := range ends {
-					end()
-				}
-				if c.left != nil {
-					next(t, groups, c.left...)()
-				}
-				none(t, groups)
-			})
-		})
-	}
-}
-
-// A waiting batch is sent as soon as the batches in flight are no larger together.
-func TestBatcherLeavesAsOthersEnd(t *testing.T) {
+func TestBatcherSendsOnlyFullGroupsBehindOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := roomy
-		c.InFlight, c.Even = 10, true
-		g, groups, stop := startBatcher(t, c)
+		g, groups, stop := startBatcher(t, Limits{Queued: 100, InFlight: 10, Count: 3, Bytes: 9, OnlyFull: true})
 		addAll(t, g, "a")
-		first := next(t, groups, "a")
-		addAll(t, g, "b")
-		second := next(t, groups, "b")
-		addAll(t, g, "c")
+		ends := []func(){next(t, groups, "a")}
+		addAll(t, g, "b", "c")
 		none(t, groups)
-		first()
-		third := next(t, groups, "c")
-		addAll(t, g, "d")
-		none(t, groups)
-		stop() // nobody is left behind
-		fourth := next(t, groups, "d")
-		for _, end := range []func(){second, third, fourth} {
+		addAll(t, g, "d", "e", "123456789", "f")
+		ends = append(ends, next(t, groups, "b", "c", "d"), next(t, groups, "e"), next(t, groups, "123456789"))
+		for _, end := range ends {
+			none(t, groups)
 			end()
 		}
+		last := next(t, groups, "f")
+		addAll(t, g, "g")
+		none(t, groups)
+		stop() // nobody is left behind
+		next(t, groups, "g")()
+		last()
 	})
 }
 

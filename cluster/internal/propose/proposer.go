@@ -71,7 +71,9 @@ func New(ctx context.Context, cfg Config) *Proposer {
 		Namespace: "kgs", Name: "entry_duration_seconds", Buckets: raftmetrics.SecondsBuckets,
 		Help: "From the proposal of a log entry by this node to its application.",
 	})
-	limits := await.Limits{Queued: MaxQueuedCalls, InFlight: maxEntriesAhead, Even: true, Count: MaxEntryCommands, Bytes: MaxEntryBytes}
+	// Raft's main loop does nothing else while it writes an entry. If the next one were waiting, the loop would write it
+	// too before it noticed that the first is committed, and that one's callers would wait for another sync.
+	limits := await.Limits{Queued: MaxQueuedCalls, InFlight: maxEntriesAhead, OnlyFull: true, Count: MaxEntryCommands, Bytes: MaxEntryBytes}
 	p.group = await.NewBatcher(ctx, limits, (*Call).Size, func(calls []*Call, done func()) { p.appendEntry(InTime(calls), done) })
 	return p
 }
