@@ -101,7 +101,9 @@ func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...O
 		return Keys{}, err
 	}
 	keys := Keys{Meta: got.meta()}
-	err = got.decode(&keys)
+	if !keys.decodePlain(got.body) {
+		err = got.decode(&keys)
+	}
 	return keys, err
 }
 

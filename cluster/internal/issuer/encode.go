@@ -6,9 +6,15 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// encoder returns the encoder for a key space's keys of one length, given by its permutation.
+// encoder returns the encoder for a key space's keys of one length, given by its permutation. It keeps the last
+// one, because each request with an idempotency key needs it, and a new one decrypts all reserved words.
 func (is *Issuer) encoder(space uint32, perm *keyspace.Permutation) keybuf.Encoder {
-	return keybuf.NewEncoder(space, perm, is.cfg.Reserved, is.cfg.Machine.Blocklist(perm))
+	e := is.recent.Load()
+	if e == nil || e.Perm != perm || e.Space != space {
+		e = new(keybuf.NewEncoder(space, perm, is.cfg.Reserved, is.cfg.Machine.Blocklist(perm)))
+		is.recent.Store(e)
+	}
+	return *e
 }
 
 // lastEncoder returns the encoder for a key space's newest length.

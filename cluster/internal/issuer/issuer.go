@@ -55,9 +55,10 @@ type Config struct {
 type Issuer struct {
 	cfg Config
 
-	jump    atomic.Uint64 // see DrawJump
-	seal    atomic.Uint32 // see breakSeal
-	serving atomic.Int64  // see Enter
+	jump    atomic.Uint64                  // see DrawJump
+	seal    atomic.Uint32                  // see breakSeal
+	serving atomic.Int64                   // see Enter
+	recent  atomic.Pointer[keybuf.Encoder] // see encoder
 
 	mu      sync.Mutex
 	buffers map[string]*keybuf.Buffer // by key space; kept for later terms, but closed

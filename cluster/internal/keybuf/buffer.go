@@ -63,6 +63,7 @@ type Buffer struct {
 	rate      float64       // keys taken per second, smoothed
 	hot       hotPermutation
 	taken     uint64    // keys taken since rate was updated
+	burst     uint64    // keys taken before that, since the demand was last below hotRate
 	looked    time.Time // when rate was updated
 	leases    uint64    // leases added by this process
 	total     uint64    // keys handed out by this process
@@ -199,7 +200,7 @@ func (b *Buffer) reset() {
 	}
 	b.lent, b.onLoan = nil, 0
 	b.term, b.coming, b.chunks, b.available, b.short, b.dry = 0, nil, nil, 0, 0, nil
-	b.hot = hotPermutation{}
+	b.hot, b.burst = hotPermutation{}, 0
 	b.drained, b.exhausted, b.paused = drained{}, exhausted{}, false
 	b.wake()
 }

@@ -379,7 +379,13 @@ func TestOnlyABusyBufferKeepsPrecomputedTables(t *testing.T) {
 	if b.fastest(bufferSpace()) != bufferSpace() {
 		t.Error("a quiet buffer has tables")
 	}
-	b.rate = hotRate
+	for i, taken := range []uint64{hotKeys - 1, 1, hotKeys - 1, hotKeys - 1} {
+		if b.fastest(bufferSpace()) != bufferSpace() {
+			t.Errorf("tables after %d looks: single large requests do not pay for them", i)
+		}
+		b.taken, now = taken, now.Add(200*time.Millisecond)
+		b.Want(now)
+	}
 	b.Add(1, b.Encoder, 1, run(7, 8))
 	if fast := b.hot.fast; fast == nil || fast != b.fastest(bufferSpace()) {
 		t.Error("a busy buffer does not keep its tables")

@@ -13,6 +13,8 @@ const (
 	ChunkKeys = 8192
 	// hotRate is the number of keys per second from which a precomputed permutation is worth its memory.
 	hotRate = 500_000
+	// hotKeys is how many keys must be taken at that rate before it is made. Encoding them takes as long as making it.
+	hotKeys = 250_000
 )
 
 // Want returns how many keys the next lease should bring, or 0 if there are enough, and how many
@@ -27,8 +29,11 @@ func (b *Buffer) Want(now time.Time) (count int, handedOut uint64) {
 	if elapsed := now.Sub(b.looked).Seconds(); elapsed > 0.1 {
 		b.rate += (float64(b.taken)/elapsed - b.rate) * min(1, elapsed/targetSeconds*2)
 		b.target = min(max(int(b.rate*targetSeconds), b.target*3/4, b.min), b.max)
+		if b.burst += b.taken; float64(b.taken) < hotRate*elapsed {
+			b.burst = 0
+		}
 		b.taken, b.looked = 0, now
-		if b.rate < hotRate/10 {
+		if b.burst == 0 && b.rate < hotRate/10 {
 			b.hot = hotPermutation{}
 		}
 	}
@@ -101,12 +106,12 @@ type hotPermutation struct{ plain, fast *keyspace.Permutation }
 // fastest returns perm, or its precomputed copy while keys are in high demand.
 func (b *Buffer) fastest(perm *keyspace.Permutation) *keyspace.Permutation {
 	b.mu.Lock()
-	hot, rate, term := b.hot, b.rate, b.term
+	hot, burst, term := b.hot, b.burst, b.term
 	b.mu.Unlock()
 	if hot.plain == perm {
 		return hot.fast
 	}
-	if rate < hotRate || term == 0 {
+	if burst < hotKeys || term == 0 {
 		return perm
 	}
 	fast := perm.Precomputed()

@@ -88,7 +88,7 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	if keys.Length <= 0 || len(keys.Bytes)%keys.Length != 0 {
+	if keys.Length <= 0 || len(keys.Bytes) == 0 || len(keys.Bytes)%keys.Length != 0 {
 		return errors.New("the node returned an incomplete key")
 	}
 	buf := respond.GetBuffer()
@@ -98,7 +98,7 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 		if base64.RawURLEncoding.EncodedLen(len(keys.Receipt)) <= maxReceipt {
 			header["X-Kgs-Receipt"] = []string{base64.RawURLEncoding.EncodeToString(keys.Receipt)}
 		}
-		buf.Write(appendKeysText(buf.AvailableBuffer(), keys))
+		buf.Write(appendEach(buf.AvailableBuffer(), keys, "\n"))
 		return respond.Bytes(c, http.StatusCreated, respond.TypeText, buf.Bytes())
 	}
 	buf.Write(appendKeysJSON(buf.AvailableBuffer(), keys))
@@ -132,24 +132,29 @@ func decodeTake(body []byte, take *cluster.TakeRequest) error {
 func appendKeysJSON(dst []byte, keys cluster.Keys) []byte {
 	dst = append(dst, `{"keyspace":"`...)
 	dst = append(dst, keys.Keyspace...)
-	dst = append(dst, `","keys":[`...)
-	for at := 0; at < len(keys.Bytes); at += keys.Length {
-		if at > 0 {
-			dst = append(dst, ',')
-		}
-		dst = append(dst, '"')
-		dst = append(dst, keys.Bytes[at:at+keys.Length]...)
-		dst = append(dst, '"')
-	}
-	dst = append(dst, `],"receipt":"`...)
+	dst = append(dst, `","keys":["`...)
+	dst = appendEach(dst, keys, `","`)
+	dst = append(dst[:len(dst)-len(`,"`)], `],"receipt":"`...)
 	dst = base64.RawURLEncoding.AppendEncode(dst, keys.Receipt)
 	return append(dst, "\"}\n"...)
 }
 
-func appendKeysText(dst []byte, keys cluster.Keys) []byte {
-	for at := 0; at < len(keys.Bytes); at += keys.Length {
-		dst = append(dst, keys.Bytes[at:at+keys.Length]...)
-		dst = append(dst, '\n')
+// appendEach appends each key and a separator of up to four bytes.
+func appendEach(dst []byte, keys cluster.Keys, separator string) []byte {
+	rest, length, step := keys.Bytes, keys.Length, keys.Length+len(separator)
+	if length <= 8 { // two fixed moves take a third of the time of two appends
+		var sep [4]byte
+		copy(sep[:], separator)
+		at := len(dst)
+		dst = slices.Grow(dst, keys.Count()*step+8)
+		for all := dst[:cap(dst)]; len(rest) >= 8; rest, at = rest[length:], at+step {
+			*(*[8]byte)(all[at:]) = [8]byte(rest)
+			*(*[4]byte)(all[at+length:]) = sep
+		}
+		dst = dst[:at]
+	}
+	for ; len(rest) > 0; rest = rest[length:] {
+		dst = append(append(dst, rest[:length]...), separator...)
 	}
 	return dst
 }
