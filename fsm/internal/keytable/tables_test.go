@@ -83,7 +83,7 @@ func TestSkippedKeysAreWatched(t *testing.T) {
 }
 
 // The next leader's first lease has the keys that its predecessor returned, and new ones.
-func TestReleasedKeysStayWatched(t *testing.T) {
+func TestALeaseOfOldAndNewKeysIsWatched(t *testing.T) {
 	d := newDriver(t)
 	g := d.lease(&pb.Lease{Count: 100})
 	d.log.Apply(func() { d.Release(&pb.Release{Grants: []*pb.Grant{{Lease: g.Lease, From: 40, Count: 60}}}) })

@@ -46,11 +46,12 @@ func (t *Tables) watch(s *space, direct bool, run keyspace.Run) {
 
 // bind records that the key at position pos of a space has a link. The key may belong to other spaces, too.
 func (t *Tables) bind(in *space, pos uint64, key string) {
+	t.bindPosition(in, pos)
 	for _, i := range t.index.Candidates(key) {
-		if s := t.spaces[i]; s == in {
-			t.bindPosition(s, pos)
-		} else if other, ok := s.perm.Position(key); ok {
-			t.bindPosition(s, other)
+		if s := t.spaces[i]; s != in {
+			if other, ok := s.perm.Position(key); ok {
+				t.bindPosition(s, other)
+			}
 		}
 	}
 }
