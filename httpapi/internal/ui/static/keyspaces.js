@@ -35,6 +35,7 @@ let drawn = new Map(); // by name: {text, el}
 // updateKeyspaces takes the cluster's latest event. There may be a thousand cards, so it draws none while they are hidden.
 export function updateKeyspaces(keyspaces) {
   latest = keyspaces;
+  keyspaces.forEach(runsOut);
   if (!$("keys").hidden) showKeyspaces();
 }
 
@@ -43,7 +44,7 @@ export function showKeyspaces() {
   const names = latest.map((k) => k.name);
   const before = drawn;
   drawn = new Map(latest.map((k) => {
-    const text = JSON.stringify(k);
+    const text = JSON.stringify([k, runsOut(k)]);
     const old = before.get(k.name);
     if (old && old.text !== text) render(old.el, [...card(k).childNodes]);
     return [k.name, { text, el: old?.el ?? card(k) }];
