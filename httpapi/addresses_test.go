@@ -79,6 +79,9 @@ func TestLinkCannotPointToItsShortURL(t *testing.T) {
 		for _, target := range []string{"https://go.example:8443/x", "https://kgs.example:8443/x"} {
 			create(target, "X-Forwarded-Host: kgs.example:8443").wantProblem(400, "invalid_url")
 		}
+		c.BaseURL = "https://kgs.example"
+		n.s = serverWith(t, c)
+		create("https://shop.example/x", "X-Forwarded-Host: shop.example").wantStatus(201) // a site that passes API calls on
 	})
 }
 
@@ -103,6 +106,14 @@ func TestTargetsOfADomain(t *testing.T) {
 		set(`"invalidShortUrlRedirect":null,"regular404Redirect":null`).wantStatus(200)
 		want(map[string]string{"/nope": "", "/a/b": ""})
 		set(`"regular404Redirect":"https://a.example{ORIGINAL_PATH}"`).wantStatus(400) // a visitor could choose the host
+
+		n.s = serverWith(t, Config{Service: n.Node, BaseURL: "https://kgs.example/go"})
+		n.send("PATCH", "/v1/domains/default", `{"unknown_key_url":"https://kgs.example/{ORIGINAL_PATH}"}`).wantStatus(200)
+		for path, location := range map[string]string{"/nope": "https://kgs.example/nope", "/go/nope": ""} { // the second would loop
+			if got := n.visit("GET", "kgs.example", path, browser).Header().Get("Location"); got != location {
+				t.Errorf("%s leads to %q, want %q", path, got, location)
+			}
+		}
 	})
 }
 

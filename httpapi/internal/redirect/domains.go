@@ -107,6 +107,9 @@ func (h *Handler) sendTo(c echo.Context, target string) bool {
 		r := c.Request()
 		host, _ := weburl.CutPort(h.Site.DefaultAuthority(r))
 		target = fillIn(target, cmp.Or(h.Site.HostDomain(c, h.node.DomainSet()), host), originalPath(r))
+		if h.Site.CheckTarget(target, r) != nil { // the path may lead back below the base URL, and so into a loop
+			return false
+		}
 	}
 	if target != "" {
 		header := c.Response().Header()
