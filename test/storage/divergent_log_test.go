@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/test/harness"
@@ -19,16 +20,16 @@ import (
 // the old entries, finds that log and snapshot differ, and sends the snapshot again and again (raft#697).
 func TestADeposedLeaderNeedsOneSnapshot(t *testing.T) {
 	t.Parallel()
-	for _, own := range []int{3, 4} { // a leader never has more in flight
+	for _, beyond := range []uint64{0, 2} {
 		for _, restart := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%d entries, restart %v", own, restart), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { deposedLeader(t, own, restart) })
+			t.Run(fmt.Sprintf("%d entries beyond the snapshot, restart %v", beyond, restart), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { deposedLeader(t, beyond, restart) })
 			})
 		}
 	}
 }
 
-func deposedLeader(t *testing.T, own int, restart bool) {
+func deposedLeader(t *testing.T, beyond uint64, restart bool) {
 	disks := harness.MemDisks{}
 	streams := map[string]*streamCounter{}
 	c := harness.Start(t, 3, func(cfg *cluster.Config) {
@@ -39,15 +40,13 @@ func deposedLeader(t *testing.T, own int, restart bool) {
 	})
 	<-time.After(time.Second) // the leader's first lease is committed
 	old := c.WaitLeader()
-	c.Isolate(old)
-	for i := range own {
-		go harness.Create(harness.Within(t, time.Second), c.Node(old), harness.AliasTo(fmt.Sprintf("never-%d", i), "http://example.com/"), nil)
-		<-time.After(time.Millisecond)
-	}
-	c.WaitLeaderOther(old) // the new leader writes three entries: raft's own two and a lease
+	c.Kill(old)
+	next := c.WaitLeaderOther(old)
 	<-time.After(5 * time.Second)
+	end, _ := disks[next].Log.LastIndex()
+	extendLog(t, disks[old].Log, end+beyond)
 	before := streams[old].received.Load()
-	c.Heal()
+	c.Restart(old)
 	<-time.After(5 * time.Second)
 	if restart {
 		c.Kill(old)
@@ -58,6 +57,20 @@ func deposedLeader(t *testing.T, own int, restart bool) {
 		t.Errorf("%d snapshots were sent to %s", n, old)
 	}
 	c.CheckWrites(t)
+}
+
+// extendLog adds entries of the log's last term up to an index, as a leader without followers would. A real one
+// writes too few of them.
+func extendLog(t *testing.T, log *raft.InmemStore, to uint64) {
+	var last raft.Log
+	index, _ := log.LastIndex()
+	err := log.GetLog(index, &last)
+	for ; err == nil && index < to; index++ {
+		err = log.StoreLog(&raft.Log{Index: index + 1, Term: last.Term, Type: raft.LogNoop})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // As above, but only the deposed leader has taken a snapshot, and its successor only has to send the entries
