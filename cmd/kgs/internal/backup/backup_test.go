@@ -263,12 +263,27 @@ func TestSnapshotDash(t *testing.T) {
 	if code := kgs.RunIO(t.Context(), []string{"snapshot", "save", "-", "--addr", url}, nil, both, both); code != cli.ExitLocal {
 		t.Errorf("backup and report in one file: exit code %d", code)
 	}
+
+	nightly, err := os.OpenFile("nightly", os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer nightly.Close()
+	for _, want := range []int{cli.ExitOK, cli.ExitLocal} {
+		code := kgs.RunIO(t.Context(), []string{"snapshot", "save", "-", "--addr", url}, nil, nightly, io.Discard)
+		if saved, _ := os.ReadFile("nightly"); code != want || string(saved) != file {
+			t.Errorf("with >>: exit code %d, want %d; the file has %d bytes, want %d", code, want, len(saved), len(file))
+		}
+	}
 }
 
 // A mistyped bucket is not taken for a local path.
 func TestMistypedBucket(t *testing.T) {
 	url := clitest.API(t, nil)
-	for _, location := range []string{"s3:/backups/kgs", "s3:backups", "S3://backups", "s3//backups", `s3:\\backups`, "s3a://backups", " s3://backups", "gs://backups", "host:/backups"} {
+	for _, location := range []string{
+		"s3:/backups/kgs", "s3:backups", "S3://backups", "s3//backups", `s3:\\backups`, "s3a://backups", " s3://backups", "gs://backups",
+		"host:/backups", "ops@host:/backups", "10.0.0.5:/backups",
+	} {
 		if err := (&Schedule{dir: location, interval: time.Hour, keep: 1}).Check(); err == nil {
 			t.Errorf("--backup-dir %s is accepted", location)
 		}

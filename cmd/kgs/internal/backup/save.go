@@ -123,6 +123,8 @@ func takeStdout(s *remote.Session) (io.WriteCloser, error) {
 			return nil, err
 		case writesTo(s.Stderr, info):
 			return nil, errors.New("standard error leads to the same place as standard output, so the report would damage the backup: leave out 2>&1")
+		case info.Mode().IsRegular() && info.Size() > 0:
+			return nil, errors.New("standard output is a file that is not empty, and a backup is only valid alone in its file: redirect with >, not >>")
 		case info.Mode().IsRegular():
 			out.file = file
 		}

@@ -18,8 +18,9 @@ import (
 // stdio stands for standard input or output in place of a file.
 const stdio = "-"
 
-// remoteLike matches URLs, and the usual ways to mistype one of a bucket. A drive of Windows has only one letter.
-var remoteLike = regexp.MustCompile(`(?i)^\s*([a-z][a-z0-9+.-]+:[/\\]|s3[an]?(:|;?//))`)
+// remoteLike matches URLs, HOST:/PATH as for scp or NFS, and the usual ways to mistype a bucket. A drive of Windows
+// has only one letter.
+var remoteLike = regexp.MustCompile(`(?i)^\s*([a-z0-9][a-z0-9+.@_-]+:[/\\]|s3[an]?(:|;?//))`)
 
 // checkLocation refuses what looks like a bucket but is none. As a local path, it would keep the backups on the very
 // machine that they are meant to outlive.
