@@ -17,7 +17,7 @@ func TestEmptyTargetIsRefused(t *testing.T) {
 	for _, line := range []string{
 		"snapshot restore f --addr", "health --ca", "keys take --keyspace", "links get a --domain", "webhooks update w --domain",
 		"links create https://a.example/ --key", "links create https://a.example/ --keyspace", "snapshot list s3://b --s3-endpoint",
-		"cluster transfer-leader", "links delete a", "dev --nodes 0 --data-dir",
+		"cluster transfer-leader", "links delete a", "dev --nodes 0 --data-dir", "keyspace create v --alphabet base62 --length 8 --blocklist",
 	} {
 		got := kgs.Run(t, "", append(strings.Fields(line), "")...)
 		if got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "is empty") && !strings.Contains(got.Stderr, "want one domain") {

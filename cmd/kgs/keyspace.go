@@ -142,6 +142,9 @@ Alphabets: ` + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") 
 		if k.Alphabet == "" || k.Length == 0 {
 			return cli.UsageError(cmd, "set --alphabet and --length, for example --alphabet crockford32 --length 10")
 		}
+		if err := cli.RefuseEmpty(cmd, "blocklist"); err != nil { // a key space cannot get one later
+			return err
+		}
 		if blocklist != "" {
 			if k.Blocklist, err = readWords(cmd, blocklist); err != nil {
 				return cli.Local(err)
