@@ -87,6 +87,9 @@ func TestBatchSharesReceipts(t *testing.T) {
 		line("jjjjjj", `"receipt_line":10`),
 		line("kkkkkk", `"receipt":"AQID","title":"`+long+`"`),
 		line("llllll", `"receipt":"`+strings.Repeat(long, 9)+`"`),
+		line("mmmmmm", `"receipt_line":12`),
+		line("nnnnnn", `"receipt_line":3,"nonsense":1`),
+		line("oooooo", `"receipt_line":15`),
 	}, "\n")
 	var got []string
 	for _, o := range outcomes(t, send(t, newServer(t, node), "POST", "/v1/links/batch", body, ndjson)) {
@@ -97,8 +100,8 @@ func TestBatchSharesReceipts(t *testing.T) {
 		sizes = append(sizes, len(r.Create.Receipt))
 	}
 	want := "aaaaaa invalid_request cccccc dddddd eeeeee invalid_request invalid_request invalid_request invalid_request " +
-		"invalid_receipt invalid_receipt body_too_large body_too_large"
-	if strings.Join(got, " ") != want || fmt.Sprint(sizes) != fmt.Sprint([]int{3 * maxLine, 3 * maxLine, 3, 0}) {
+		"invalid_receipt invalid_receipt body_too_large body_too_large mmmmmm invalid_request oooooo"
+	if strings.Join(got, " ") != want || fmt.Sprint(sizes) != fmt.Sprint([]int{3 * maxLine, 3 * maxLine, 3, 0, 3, 3 * maxLine}) {
 		t.Errorf("%v, with receipts of %v bytes", got, sizes)
 	}
 }

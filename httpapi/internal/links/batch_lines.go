@@ -74,8 +74,10 @@ func readLine(reader *bufio.Reader) (data []byte, long bool, err error) {
 func checkLine(data []byte, long bool) line {
 	data = bytes.TrimSuffix(bytes.TrimSuffix(data, []byte("\n")), []byte("\r"))
 	switch {
-	case long || len(data) > maxLine && len(data)-len(receiptIn(data)) > maxLine:
+	case long:
 		return line{err: errLongLine}
+	case len(data) > maxLine && len(data)-len(receiptIn(data).Text) > maxLine:
+		return line{data, errLongLine} // other lines may need its receipt
 	case len(bytes.TrimSpace(data)) == 0:
 		return line{err: errBlankLine}
 	}

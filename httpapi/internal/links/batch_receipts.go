@@ -43,19 +43,24 @@ func (rs receiptLines) share(line int, create *pb.CreateLink, from *int) error {
 
 // salvage keeps the receipt of a line that is refused, so that the lines that name it do not fail too.
 func (rs receiptLines) salvage(line int, data []byte) {
-	if text := receiptIn(data); text != "" {
-		sealed, err := keys.DecodeReceipt(text)
+	if in := receiptIn(data); in.Text != "" {
+		sealed, err := keys.DecodeReceipt(in.Text)
 		rs[line] = lineReceipt{sealed, err}
+	} else if r, ok := rs[in.Line]; ok {
+		rs[line] = r
 	}
 }
 
-// receiptIn returns the receipt of a line that has not been checked, or "".
-func receiptIn(data []byte) string {
-	var line struct {
-		Receipt string `json:"receipt"`
+// receiptFields are the two ways in which a line gives its receipt.
+type receiptFields struct {
+	Text string `json:"receipt"`
+	Line int    `json:"receipt_line"`
+}
+
+// receiptIn returns these fields of a line that has not been checked. Those that it cannot read are zero.
+func receiptIn(data []byte) (fields receiptFields) {
+	if bytes.Contains(data, []byte(`"receipt`)) {
+		_ = json.Unmarshal(data, &fields) // the line's own decoding reports the error
 	}
-	if !bytes.Contains(data, []byte(`"receipt"`)) || json.Unmarshal(data, &line) != nil {
-		return ""
-	}
-	return line.Receipt
+	return fields
 }
