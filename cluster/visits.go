@@ -29,13 +29,14 @@ func (n *Node) AddVisits(ctx context.Context, v *pb.AddVisits) error {
 }
 
 // RecordVisits counts a batch of visits. A batch may be repeated after any error, and counts once. The error is
-// ErrUpgrade if the cluster only knows AddVisits, and fsm.ErrTooManyRecords while the journal is full.
+// ErrUpgrade if the cluster only knows AddVisits, and fsm.ErrTooManyRecords while the journal is full. It returns
+// once the leader has the batch, because a node that lags or has a full disk still serves visits.
 func (n *Node) RecordVisits(ctx context.Context, batch *pb.RecordVisits) error {
 	cmd := &pb.Command{Op: &pb.Command_RecordVisits{RecordVisits: batch}}
-	if err := propose.CheckSupported(n.machine, cmd); err != nil { // mutate would ask the leader first
+	if err := propose.CheckSupported(n.machine, cmd); err != nil {
 		return err
 	}
-	return n.mutate(ctx, nil, cmd).Err
+	return n.writes.Send(ctx, cmd)
 }
 
 // KeepVisits saves batches in the data directory, and records them after the next start. It is for a front end that

@@ -9,9 +9,12 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -161,5 +164,34 @@ func TestP12_VisitsAreCountedDuringAnUpgrade(t *testing.T) {
 		m.WaitNewestCommands(m.t)
 		m.visitAll("n3")
 		m.wantEach(3)
+	})
+}
+
+// The cluster takes writes, but a follower cannot apply them. It still redirects.
+func TestP12_AFollowerThatLagsWritesItsVisits(t *testing.T) {
+	var stuck atomic.Value
+	disks := map[string]*spendableDisk{"n1": {FS: vfs.Default}, "n2": {FS: vfs.Default}, "n3": {FS: vfs.Default}}
+	withMailing(t, func(cfg *cluster.Config) {
+		id := cfg.NodeID
+		cfg.Disk = disks[id]
+		cfg.SlowApplies(func() {
+			for stuck.Load() == id {
+				time.Sleep(100 * time.Millisecond)
+			}
+		})
+	}, func(m mailing) {
+		m.WaitNewestCommands(m.t)
+		follower := m.Followers(m.WaitLeader())[0]
+		stuck.Store(follower)
+		m.visitAll(follower)()
+		stuck.Store("")
+		if kept, _ := filepath.Glob(filepath.Join(m.Dir(follower), "visits-*")); len(kept) > 0 {
+			m.t.Errorf("the node has not learned that its visits were written, and has kept %v", kept)
+		}
+		m.wantEach(1)
+
+		disks[follower].spend()
+		m.visitAll(follower)()
+		m.wantEach(2)
 	})
 }

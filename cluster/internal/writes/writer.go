@@ -100,6 +100,17 @@ func (w *Writer) WriteOne(ctx context.Context, cmd *pb.Command) (*pb.Result, err
 	return w.Write(ctx, []*pb.Command{cmd})[0].Get()
 }
 
+// Send is WriteOne for a supported command whose effect no client expects to read on this node. It does not wait for
+// this node to apply the command, so it also works while the node lags or its disk is spent.
+func (w *Writer) Send(ctx context.Context, cmd *pb.Command) error {
+	commands, answers := []*pb.Command{cmd}, make([]propose.Answer, 1)
+	w.requests.Number(commands)
+	defer w.requests.Finish(commands)
+	w.cfg.Router.Propose(ctx, commands, answers)
+	_, err := answers[0].Get()
+	return err
+}
+
 // awaitOwn waits until this node has applied what it is about to acknowledge, so that a client that
 // stays on this node sees its own writes.
 func (w *Writer) awaitOwn(ctx context.Context, commands []*pb.Command, answers []propose.Answer) {
