@@ -21,6 +21,8 @@ type Draft struct {
 	s    *state // nil after Close or a switch
 	base *pebble.Snapshot
 
+	shrinkCache func() // see draftRoom
+
 	pending   *pebble.Batch
 	cursor    Cursor // of pending; holds the first error
 	unflushed int    // bytes
@@ -45,6 +47,7 @@ func (db *DB) NewDraft(rows func(put func(t Table, key, value []byte) error) err
 	}
 	d.base, d.pending = d.s.pdb.NewSnapshot(), d.s.pdb.NewIndexedBatch()
 	d.cursor.from = d.pending
+	d.shrinkCache = db.cache.Reserve(-db.opts.draftRoom())
 	return d, nil
 }
 
@@ -147,6 +150,7 @@ func (d *Draft) Close() error {
 // detach ends the Draft and returns its state.
 func (d *Draft) detach() (s *state) {
 	_, _ = d.cursor.Close(), d.base.Close()
+	d.shrinkCache()
 	s, d.s, d.cursor.err = d.s, nil, ErrClosed
 	return s
 }

@@ -22,7 +22,8 @@ type Options struct {
 	// CacheBytes is the size of the block cache; 0: 64 MiB. In a static binary (CGO_ENABLED=0) the cache is
 	// part of the Go heap, so the garbage collector's headroom comes on top (see doc.go for measurements).
 	CacheBytes int64
-	// MemTableBytes is the size at which a memtable is flushed; 0: an eighth of the cache, from 16 to 64 MiB.
+	// MemTableBytes is the size at which a memtable is flushed; 0: an eighth of the cache, from 16 to 64 MiB,
+	// or a quarter of a cache below 64 MiB.
 	// There are at most memTablesMax memtables. Each starts at 256 KiB and doubles as needed.
 	MemTableBytes uint64
 
@@ -37,6 +38,7 @@ type Options struct {
 
 const (
 	defaultCacheBytes    = 64 << 20
+	smallMemTableBytes   = 2 << 20
 	defaultMemTableBytes = 16 << 20
 	largeMemTableBytes   = 64 << 20 // saves a sixth of the CPU time of writing links, through fewer compactions
 	memTablesMax         = 3        // one being filled, two being flushed; Commit waits for a fourth
@@ -63,7 +65,8 @@ func (o Options) withDefaults() Options {
 		o.CacheBytes = defaultCacheBytes
 	}
 	if o.MemTableBytes == 0 {
-		o.MemTableBytes = uint64(min(max(o.CacheBytes/8, defaultMemTableBytes), largeMemTableBytes))
+		least := min(max(o.CacheBytes/4, smallMemTableBytes), defaultMemTableBytes) // must leave room for blocks
+		o.MemTableBytes = uint64(min(max(o.CacheBytes/8, least), largeMemTableBytes))
 	}
 	if o.AwaitRoom == nil {
 		o.AwaitRoom = func(error) bool { return false }
@@ -81,6 +84,13 @@ func (quiet) Errorf(string, ...any) {}
 // than the smallest default, and those that wait for their flush, take space from cached blocks.
 func (o Options) newCache() *pebble.Cache {
 	return pebble.NewCache(o.CacheBytes + int64(min(o.MemTableBytes, defaultMemTableBytes)))
+}
+
+// draftRoom returns the bytes by which the cache grows while there is a Draft. Its memtables, and those that the
+// scans of a restore pin, would otherwise take all of a small cache, and every lookup would read a whole filter.
+func (o Options) draftRoom() int {
+	mib := max(8*int64(o.MemTableBytes)-o.CacheBytes, 0) >> 20 // Pebble mistakes a few bytes for a released reservation
+	return int(mib << 20)
 }
 
 // pebbleOptions returns the tuned Pebble options; doc.go has the measurements.
