@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -67,19 +66,36 @@ func (c *Client) CreateLinks(ctx context.Context, links []NewLink, opts ...Optio
 	}
 	idempotencyKey, from := keyOr(apply(opts).idempotencyKey), receiptLines(links)
 	results, err := c.postBatch(ctx, links, from, idempotencyKey)
-	if err != nil || !slices.ContainsFunc(results, BatchResult.lacksReceiptLines) {
+	// A line mismatches if an earlier call with this idempotency key has sent its whole receipt.
+	needsReceipt := func(i int) bool {
+		return from[i] > 0 && (results[i].lacksReceiptLines() || results[i].mismatches())
+	}
+	resend := false
+	for i := range results {
+		resend = resend || needsReceipt(i)
+	}
+	if !resend {
 		return results, err
 	}
-	again, err := c.postBatch(ctx, links, nil, idempotencyKey) // the other lines are repeats
-	switch {
-	case again != nil:
-		for i := range from {
+	var again []BatchResult
+	if err == nil {
+		again, err = c.postBatch(ctx, links, nil, idempotencyKey) // the other lines are repeats
+	}
+	for i, r := range results {
+		switch {
+		case r.Err == nil:
+		case again == nil:
+			if errors.Is(err, ErrOutcomeUnknown) && (needsReceipt(i) || r.Err.Retryable()) {
+				results[i].Err = unknownLine(i, r.Err)
+			}
+		case r.lacksReceiptLines() && again[i].mismatches(): // a newer node has accepted the shared receipt
+			results[i].Err = unknownLine(i, again[i].Err)
+			if err == nil {
+				err = withKey(idempotencyKey, results[i].Err)
+			}
+		default:
 			results[i] = again[i]
 		}
-	case errors.Is(err, ErrOutcomeUnknown):
-		return nil, err
-	default: // the refusals stand
-		err = nil
 	}
 	return results, err
 }
@@ -112,6 +128,9 @@ func receiptLines(links []NewLink) map[int]int {
 func (r BatchResult) lacksReceiptLines() bool {
 	return r.Err != nil && strings.Contains(r.Err.Detail, `unknown field "receipt_line"`)
 }
+
+// mismatches reports whether the line's idempotency key was used with another text.
+func (r BatchResult) mismatches() bool { return r.Err != nil && r.Err.Code == CodeIdempotencyMismatch }
 
 func (c *Client) postBatch(ctx context.Context, links []NewLink, receiptLines map[int]int, idempotencyKey string) ([]BatchResult, error) {
 	var body bytes.Buffer
@@ -149,15 +168,15 @@ func (r BatchResult) settled() bool { return r.Err == nil || r.Err.lasting() }
 // batchResults combines the responses to all attempts of a batch.
 type batchResults []BatchResult
 
-// add keeps the results that are settled, and replaces the others. It returns the error of a link that needs
-// another attempt, preferably one that may have been created.
+// add replaces the results that are not settled, and the refusals of links that this attempt may have created. It
+// returns the error of a link that needs another attempt, preferably one that may have been created.
 func (all *batchResults) add(got *answer, want int) (open error) {
 	results, err := decodeBatch(got, want)
 	if err != nil {
 		return err
 	}
 	for i, before := range *all {
-		if before.settled() {
+		if now := results[i].Err; before.Err == nil || before.settled() && now != nil && !now.unclear() {
 			results[i] = before
 		}
 	}
@@ -178,10 +197,15 @@ func (all *batchResults) add(got *answer, want int) (open error) {
 func (all batchResults) markUnknown() {
 	for i, r := range all {
 		if !r.settled() && !r.Err.unclear() {
-			all[i].Err = &Error{Status: http.StatusGatewayTimeout, Code: CodeOutcomeUnknown, Line: i + 1, Node: r.Err.Node,
-				Title: "An earlier attempt may have created the link", Detail: r.Err.Error()}
+			all[i].Err = unknownLine(i, r.Err)
 		}
 	}
+}
+
+// unknownLine replaces the refusal of the link with index i.
+func unknownLine(i int, refusal *Error) *Error {
+	return &Error{Status: http.StatusGatewayTimeout, Code: CodeOutcomeUnknown, Line: i + 1, Node: refusal.Node,
+		Title: "Another attempt may have created the link", Detail: refusal.Error()}
 }
 
 func decodeBatch(got *answer, want int) ([]BatchResult, error) {

@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"time"
 )
@@ -108,7 +109,7 @@ func (c *Client) bulkStep(ctx context.Context, path string, b bulkBody, total *B
 	if err == nil {
 		err = got.decode(&step)
 	}
-	total.Undercounted = total.Undercounted || step.Undercounted || asked.mayHave
+	total.Undercounted = total.Undercounted || step.Undercounted || asked.mayHave || errors.Is(err, ErrOutcomeUnknown)
 	if err != nil {
 		return err
 	}

@@ -177,10 +177,10 @@ func leadsNowhere(err error) bool {
 		errors.As(err, new(*tls.CertificateVerificationError)) || errors.Is(err, http.ErrSchemeMismatch) || refusedByProxy(err)
 }
 
-// refusedByProxy reports whether err is a lasting refusal that does not come from a node.
+// refusedByProxy reports whether err is a lasting refusal, or a web page, that does not come from a node.
 func refusedByProxy(err error) bool {
 	e, ok := errors.AsType[*Error](err)
-	return ok && !e.fromNode() && e.lasting()
+	return ok && !e.fromNode() && e.lasting() || errors.Is(err, errProxyPage)
 }
 
 // notSentError means that the node did not receive the call.

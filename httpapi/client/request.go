@@ -5,11 +5,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -133,6 +135,13 @@ type answer struct {
 
 	changed bool   // the request was a mutation
 	key     string // its idempotency key
+}
+
+var errProxyPage = errors.New("the response is a web page: check that the address leads to a kgs node")
+
+// isProxyPage reports whether the response is a web page that no node has sent, such as a proxy's form for signing in.
+func (a *answer) isProxyPage() bool {
+	return a.header.Get("X-Kgs-Node") == "" && strings.HasPrefix(a.header.Get("Content-Type"), "text/html")
 }
 
 // decode decodes a JSON response into v.

@@ -78,7 +78,9 @@ func (a *asking) whole() (*answer, error) {
 			return nil, err
 		}
 		got := &answer{status: t.response.StatusCode, header: t.response.Header, changed: !t.reads(), key: t.idempotencyKey}
-		if got.body, t.err = readBody(t.response); t.err == nil && t.accept != nil {
+		if got.body, t.err = readBody(t.response); got.isProxyPage() {
+			t.err = errProxyPage
+		} else if t.err == nil && t.accept != nil {
 			t.err = t.accept(got)
 		}
 		if t.err == nil {

@@ -54,7 +54,7 @@ func TestUnreadableSuccessIsUnknown(t *testing.T) {
 		if _, err := c.GetLink(t.Context(), "x"); err == nil || errors.Is(err, client.ErrOutcomeUnknown) {
 			t.Error(err)
 		}
-	}, body(200, "<html>"))
+	}, body(200, `{"key":`))
 }
 
 // Every method gets past a proxy without a node, and later calls do not ask it again.
@@ -97,13 +97,15 @@ func TestRefusalsOfProxies(t *testing.T) {
 	}, forbids, noLeader)
 }
 
-// lines is the response to a batch. A number stands for a problem with this status, a word for a link.
+// lines is the response to a batch. A number stands for a problem with this status, a word for a link. 400 is
+// an older node's refusal of a shared receipt.
 func lines(results ...any) http.HandlerFunc {
-	codes := map[int]string{409: "alias_taken", 500: "internal", 503: "no_leader", 504: "outcome_unknown"}
+	codes := map[int]string{400: "invalid_request", 409: "alias_taken", 422: "idempotency_mismatch", 500: "internal", 503: "no_leader", 504: "outcome_unknown"}
 	var text strings.Builder
 	for i, r := range results {
 		if status, ok := r.(int); ok {
-			fmt.Fprintf(&text, `{"status":%d,"code":%q,"line":%d}`+"\n", status, codes[status], i+1)
+			detail := map[int]string{400: `unknown field "receipt_line"`}[status]
+			fmt.Fprintf(&text, `{"status":%d,"code":%q,"detail":%q,"line":%d}`+"\n", status, codes[status], detail, i+1)
 		} else {
 			fmt.Fprintf(&text, `{"key":%q}`+"\n", r)
 		}
@@ -126,11 +128,21 @@ func TestBatchIsRepeatedUntilItIsSettled(t *testing.T) {
 		"lost, then no leader":    {answers{hangUp, lines(409, 503)}, "alias_taken unknown, unknown"},
 		"never tried":             {answers{lines("a", 503)}, "a no_leader"},
 		"half a response":         {answers{lines("a")}, ", unknown"},
+		"refused, then created":   {answers{lines(409, 503), lines("a", "b")}, "a b"},
+		"refused, then unknown":   {answers{lines(409, 503), lines(504, "b")}, "unknown b, unknown"},
+
+		"older node, then newer":      {answers{lines(503, 400), lines("a", "b"), lines("a", 422)}, "a b"},
+		"lost at a newer node":        {answers{hangUp, lines("a", 400), lines("a", 422)}, "a unknown, unknown"},
+		"repeat of whole receipts":    {answers{lines("a", 422), lines("a", "b")}, "a b"},
+		"key of another batch":        {answers{lines(422, 422)}, "idempotency_mismatch idempotency_mismatch"},
+		"whole receipts are lost":     {answers{lines("a", 400), hangUp}, "a unknown, unknown"},
+		"whole receipts are too long": {answers{lines("a", 400), problem(413, "c")}, "a invalid_request, c: T: D"},
+		"created with whole receipts": {append(slices.Repeat(answers{lines(503, 400)}, 16), lines("a", "b")), "a b"},
 	} {
 		keys, next := make(chan string, 100), inTurn(tt.answers...)
 		node := func(w http.ResponseWriter, r *http.Request) { keys <- r.Header.Get("Idempotency-Key"); next(w, r) }
 		inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
-			results, err := c.CreateLinks(t.Context(), make([]client.NewLink, 2))
+			results, err := c.CreateLinks(t.Context(), slices.Repeat([]client.NewLink{{Key: "k", Receipt: strings.Repeat("r", 300)}}, 2))
 			var words []string
 			for _, r := range results {
 				switch {
@@ -268,4 +280,26 @@ func TestErrorsHidePasswords(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A proxy's page for signing in or for maintenance may have the status 200.
+func TestWebPageIsNoSuccess(t *testing.T) {
+	page := alive(body(200, "<html>Sign in</html>"))
+	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
+		if err := c.RevokeToken(t.Context(), "x"); !errors.Is(err, client.ErrOutcomeUnknown) {
+			t.Errorf("RevokeToken: %v", err)
+		}
+		if ready, _, err := c.Ready(t.Context()); ready || !errors.Is(err, client.ErrUnreachable) {
+			t.Errorf("ready: %t, %v", ready, err)
+		}
+	}, page)
+	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) { wantNode(t, c, "b") }, page, named("b", nil))
+}
+
+func TestUnreadableBulkStepIsUndercounted(t *testing.T) {
+	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
+		if result, err := c.DeleteLinks(t.Context(), client.Bulk{}); !result.Undercounted {
+			t.Errorf("%+v, %v", result, err)
+		}
+	}, alive(body(200, `{"count":`)))
 }
