@@ -62,16 +62,10 @@ func TestLongCommandsFillAnEntry(t *testing.T) {
 				t.Errorf("512 %s take %d entries, want %d", c.what, got, c.least)
 			}
 		}
-		tags, tagged := []string{"a", "b", "c", "d", "e", "f"}, create("http://c.example/", false)
-		tagged.GetCreateLink().Link.Tags = tags
-		before := entries(tagged)
-		for order := range fsm.ByVisits + 1 {
-			if _, err := n.List(t.Context(), Linearizable, fsm.ListQuery{Order: order, LinkFilter: fsm.LinkFilter{Tags: tags}}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if after := entries(tagged); before != 1 || after != 2 {
-			t.Errorf("512 links with tags take %d entries, and %d with indexes", before, after)
+		tagged := create("http://c.example/", false)
+		tagged.GetCreateLink().Link.Tags = []string{"a", "b", "c", "d", "e", "f"}
+		if got := entries(tagged); got != 2 || fsm.Work(tagged) != 1 {
+			t.Errorf("512 links with tags take %d entries, want 2 because of their rows in the indexes", got)
 		}
 	})
 }

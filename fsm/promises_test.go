@@ -297,11 +297,11 @@ func (p *promises) restored(op *pb.RestoreBackup, told *pb.Restored) string {
 	}
 	least, most := 0, 0
 	for key := range p.links {
-		if links[key] == nil {
+		switch kept := links[key]; {
+		case kept == nil && p.mustBe(key):
+			least, most = least+1, most+1
+		case kept == nil, kept.ExpiresAt != 0 && kept.ExpiresAt <= p.latest: // it may have been swept before the backup
 			most++
-			if p.mustBe(key) {
-				least++
-			}
 		}
 	}
 	if told.Adopted || int(told.LinksLost) < least || int(told.LinksLost) > most {

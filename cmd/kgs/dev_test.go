@@ -36,6 +36,7 @@ func TestDevPassesSettings(t *testing.T) {
 		own[i] = settings.EnvName(name)
 	}
 	serve.NewCommand("").Flags().VisitAll(func(f *pflag.Flag) { t.Setenv(settings.EnvName(f.Name), "x") })
+	t.Setenv("KGS_MEMORY_MIB", "900") // dev reads it, to divide it among the nodes
 	got := kgs.Run(t, "", "dev", "--data-dir", t.TempDir())
 	clitest.CheckContains(t, got.Stderr, "kgs dev ignores "+strings.Join(own, ", ")+": ", `--auth "x"`)
 }
