@@ -151,15 +151,47 @@ func (c *Client) postBatch(ctx context.Context, links []NewLink, receiptLines ma
 	post := &call{method: http.MethodPost, path: "/v1/links/batch", idempotencyKey: idempotencyKey, hold: batchTimeout}
 	post.setBody(body.Bytes(), "application/x-ndjson")
 	var results batchResults
-	post.accept = func(got *answer) error { return results.add(got, len(links)) }
-	_, err := c.do(ctx, post)
+	unclear := make([]bool, len(links)) // some response has left the outcome of the line open
+	post.accept = func(got *answer) error {
+		open := results.add(got, len(links))
+		for i, r := range results {
+			unclear[i] = unclear[i] || r.Err != nil && r.Err.unclear()
+		}
+		return open
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+	asked := c.ask(ctx, post)
+	_, err := asked.whole()
 	switch {
 	case errors.Is(err, ErrOutcomeUnknown):
 		results.markUnknown()
 	case results != nil: // each link without a success has its own error
 		err = nil
 	}
+	for i, r := range results {
+		// CreateLinks sends a line again if the node cannot share receipts.
+		if (unclear[i] || asked.lostAnswer()) && r.refusedOutsideLog() && !r.lacksReceiptLines() {
+			results[i].Err = unknownLine(i, r.Err)
+			if err == nil {
+				err = withKey(idempotencyKey, results[i].Err)
+			}
+		}
+	}
 	return results, err
+}
+
+// refusedOutsideLog reports whether the link has a lasting refusal that says nothing about other attempts. A line
+// has no log index, so only its code can show that the log has answered.
+func (r BatchResult) refusedOutsideLog() bool {
+	if r.Err == nil {
+		return false
+	}
+	switch r.Err.Code {
+	case CodeAliasTaken, CodeKeyNotTaken, CodeKeyBound, CodeIdempotencyMismatch:
+		return false
+	}
+	return r.Err.lasting()
 }
 
 // settled reports whether a retry would have the same result.

@@ -12,7 +12,7 @@
 //
 // An attempt has certainly failed in three cases:
 //
-//   - It got no connection.
+//   - It got no connection. If a transport of the caller ignores httptrace, its error must show that.
 //   - The status is 3xx or 4xx.
 //   - The status is 501, 503 or 507, and the body is a problem of kgs, with a code.
 //

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -124,10 +125,18 @@ func withKey(key string, err error) error {
 	return keyedError{err, key}
 }
 
-// HasCode reports whether err is, or wraps, an *Error with this code.
+// HasCode reports whether err is, or wraps, an *Error with this code. If err has the errors of several nodes, one
+// of them is enough.
 func HasCode(err error, code string) bool {
-	var e *Error
-	return errors.As(err, &e) && e.Code == code
+	switch e := err.(type) {
+	case *Error:
+		return e.Code == code
+	case interface{ Unwrap() error }:
+		return HasCode(e.Unwrap(), code)
+	case interface{ Unwrap() []error }:
+		return slices.ContainsFunc(e.Unwrap(), func(err error) bool { return HasCode(err, code) })
+	}
+	return false
 }
 
 // readError converts an unsuccessful response to an *Error.
@@ -177,10 +186,16 @@ func leadsNowhere(err error) bool {
 		errors.As(err, new(*tls.CertificateVerificationError)) || errors.Is(err, http.ErrSchemeMismatch) || refusedByProxy(err)
 }
 
+// neverConnected reports whether the error of a transport proves that it got no connection.
+func neverConnected(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && (op.Op == "dial" || op.Op == "proxyconnect") || errors.As(err, new(*net.DNSError)) || leadsNowhere(err)
+}
+
 // refusedByProxy reports whether err is a lasting refusal, or a web page, that does not come from a node.
 func refusedByProxy(err error) bool {
 	e, ok := errors.AsType[*Error](err)
-	return ok && !e.fromNode() && e.lasting() || errors.Is(err, errProxyPage)
+	return ok && !e.fromNode() && e.lasting() || errors.Is(err, errProxyPage) || errors.Is(err, errNoBackup)
 }
 
 // notSentError means that the node did not receive the call.

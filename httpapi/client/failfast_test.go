@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -75,5 +76,31 @@ func TestFailFast(t *testing.T) {
 func TestTokenOfSeveralLines(t *testing.T) {
 	if _, err := client.New(client.Config{Addrs: []string{"http://a"}, Token: "a\r\n"}); err == nil || !strings.Contains(err.Error(), "line break") {
 		t.Error(err)
+	}
+}
+
+// If a transport ignores httptrace, only its error can show that a request was not sent.
+func TestTransportWithoutTrace(t *testing.T) {
+	for _, tt := range []struct {
+		fault           error
+		traces, unknown bool
+	}{
+		{io.ErrUnexpectedEOF, false, true},
+		{&net.OpError{Op: "read", Err: syscall.ECONNRESET}, false, true},
+		{&net.OpError{Op: "dial", Err: syscall.ETIMEDOUT}, false, false},
+		{io.ErrUnexpectedEOF, true, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			transport := roundTripper(func(r *http.Request) (*http.Response, error) {
+				if trace := httptrace.ContextClientTrace(r.Context()); tt.traces && trace.GetConn != nil {
+					trace.GetConn(r.Host)
+				}
+				return nil, tt.fault
+			})
+			c := must(client.New(client.Config{Addrs: []string{"http://a"}, HTTPClient: &http.Client{Transport: transport}}))(t)
+			if err := create(c); err == nil || errors.Is(err, client.ErrOutcomeUnknown) != tt.unknown {
+				t.Errorf("%+v: %v", tt, err)
+			}
+		})
 	}
 }

@@ -39,7 +39,11 @@ type asking struct {
 	done    chan *try
 	errs    []error // per node: the error of its last attempt
 	mayHave bool    // an attempt has an unknown outcome
+	lost    bool    // the same, for more than single lines of a batch
 }
+
+// lostAnswer reports whether an attempt may have taken effect without a response that says so.
+func (a *asking) lostAnswer() bool { return a.lost || len(a.open) > 0 }
 
 // ask starts a call. The response can be read until ctx ends, so the caller must cancel ctx.
 func (c *Client) ask(ctx context.Context, call *call) *asking {
@@ -199,6 +203,7 @@ func (a *asking) failed(t *try) error {
 	if errors.As(t.err, &refusal) && refusal.fromNode() {
 		a.client.failFast.Store(false)
 	}
+	a.lost = a.lost || unclear && (refusal == nil || refusal.Line == 0)
 	switch {
 	case isFinal(t.err):
 		others := a.mayHave || len(a.open) > 0 && !a.call.reads()

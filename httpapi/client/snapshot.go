@@ -17,19 +17,27 @@ import (
 func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	got, err := c.ask(ctx, &call{method: http.MethodGet, path: snapshotPath, alone: true, stream: true, hold: batchTimeout}).answer()
-	if err != nil {
-		return err
+	asked := c.ask(ctx, &call{method: http.MethodGet, path: snapshotPath, alone: true, stream: true, hold: batchTimeout})
+	for {
+		got, err := asked.answer()
+		if err != nil {
+			return err
+		}
+		end := newBackupEnd()
+		_, got.err = io.Copy(io.MultiWriter(end, w), got.response.Body)
+		got.response.Body.Close()
+		switch {
+		case got.err == nil:
+			return end.check()
+		case !errors.Is(got.err, errNoBackup):
+			return fmt.Errorf("the backup is incomplete: %w", got.err)
+		case end.size > 0: // w is no longer empty
+			return got.err
+		}
+		if err := asked.failed(got); err != nil {
+			return err
+		}
 	}
-	defer got.response.Body.Close()
-	end := newBackupEnd()
-	switch _, err := io.Copy(io.MultiWriter(end, w), got.response.Body); {
-	case errors.Is(err, errNoBackup):
-		return err
-	case err != nil:
-		return fmt.Errorf("the backup is incomplete: %w", err)
-	}
-	return end.check()
 }
 
 const snapshotPath = "/v1/cluster/snapshot"

@@ -104,6 +104,11 @@ func TestBackupFromTheNextNode(t *testing.T) {
 	if err := newClient(t, a.URL, b.URL).Backup(t.Context(), &got); err != nil || got.String() != longBackup {
 		t.Errorf("%q, %v", got.String(), err)
 	}
+	got.Reset()
+	page, node := newScript(t, body(200, "<html>Sign in</html>")), newScript(t, body(200, longBackup))
+	if err := newClient(t, page.URL, node.URL).Backup(t.Context(), &got); err != nil || got.String() != longBackup {
+		t.Errorf("after a proxy's page: %q, %v", got.String(), err)
+	}
 	half := newScript(t, func(w http.ResponseWriter, r *http.Request) {
 		io.WriteString(w, fakenode.Backup(strings.Repeat("x", 200_000))[:100_000])
 		hangUp(w, r)

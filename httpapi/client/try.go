@@ -74,15 +74,17 @@ func (t *try) send(silence time.Duration) {
 	} else if !t.hedged() {
 		go t.attend()
 	}
-	var sent atomic.Bool
-	request, err := t.request(onConnection(t.ctx, &sent), t.node.addr, t.token, held)
+	var traced, sent atomic.Bool // a transport of the caller may ignore httptrace
+	traced.Store(t.http.Transport.(*connections).transport() != nil)
+	ctx := httptrace.WithClientTrace(t.ctx, &httptrace.ClientTrace{GetConn: func(string) { traced.Store(true) }})
+	request, err := t.request(onConnection(ctx, &sent), t.node.addr, t.token, held)
 	if err != nil {
 		t.err = notSentError{err}
 		return
 	}
 	response, err := t.http.Do(request)
 	if err != nil {
-		if t.err = t.why(err); !sent.Load() {
+		if t.err = t.why(err); !sent.Load() && (traced.Load() || neverConnected(err)) {
 			t.err = notSentError{t.err}
 		}
 		return

@@ -100,7 +100,7 @@ func TestRefusalsOfProxies(t *testing.T) {
 // lines is the response to a batch. A number stands for a problem with this status, a word for a link. 400 is
 // an older node's refusal of a shared receipt.
 func lines(results ...any) http.HandlerFunc {
-	codes := map[int]string{400: "invalid_request", 409: "alias_taken", 422: "idempotency_mismatch", 500: "internal", 503: "no_leader", 504: "outcome_unknown"}
+	codes := map[int]string{400: "invalid_request", 401: "unauthorized", 409: "alias_taken", 422: "idempotency_mismatch", 500: "internal", 503: "no_leader", 504: "outcome_unknown"}
 	var text strings.Builder
 	for i, r := range results {
 		if status, ok := r.(int); ok {
@@ -115,6 +115,7 @@ func lines(results ...any) http.HandlerFunc {
 
 func TestBatchIsRepeatedUntilItIsSettled(t *testing.T) {
 	type answers = []http.HandlerFunc
+	unanswered := func(_ http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body); <-r.Context().Done() }
 	for name, tt := range map[string]struct {
 		answers answers
 		want    string
@@ -130,6 +131,12 @@ func TestBatchIsRepeatedUntilItIsSettled(t *testing.T) {
 		"half a response":         {answers{lines("a")}, ", unknown"},
 		"refused, then created":   {answers{lines(409, 503), lines("a", "b")}, "a b"},
 		"refused, then unknown":   {answers{lines(409, 503), lines(504, "b")}, "unknown b, unknown"},
+
+		"lost, then a node refuses":    {answers{hangUp, lines(409, 401)}, "alias_taken unknown, unknown"},
+		"silent, then a node refuses":  {answers{unanswered, lines("a", 401)}, "a unknown, unknown"},
+		"unknown, then a node refuses": {answers{lines(401, 504), lines(401, 503), lines(401, 401)}, "unauthorized unknown, unknown"},
+		"a node refuses twice":         {answers{lines(401, 504), lines(401, "b")}, "unauthorized b"},
+		"lost at an older node":        {answers{hangUp, lines("a", 400), lines("a", "b")}, "a b"},
 
 		"older node, then newer":      {answers{lines(503, 400), lines("a", "b"), lines("a", 422)}, "a b"},
 		"lost at a newer node":        {answers{hangUp, lines("a", 400), lines("a", 422)}, "a unknown, unknown"},
@@ -302,4 +309,13 @@ func TestUnreadableBulkStepIsUndercounted(t *testing.T) {
 			t.Errorf("%+v, %v", result, err)
 		}
 	}, alive(body(200, `{"count":`)))
+}
+
+func TestHasCodeOfAnyNode(t *testing.T) {
+	inMemory(t, client.Config{}, func(t *testing.T, _ *network, c *client.Client) {
+		err := create(c)
+		if !client.HasCode(err, client.CodeBusy) || !client.HasCode(err, client.CodeNoLeader) || client.HasCode(err, client.CodeStopped) {
+			t.Error(err)
+		}
+	}, problem(503, "busy"), noLeader)
 }
