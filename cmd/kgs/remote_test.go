@@ -217,3 +217,27 @@ func TestRetry(t *testing.T) {
 		})
 	}
 }
+
+func TestCommaInAPasswordIsHidden(t *testing.T) {
+	url := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(200, `{"keyspaces":[]}`)})
+	host := strings.TrimPrefix(url, "http://")
+	for _, password := range []string{"secret,secret", "secret,secret,x:secret"} {
+		got := kgs.Run(t, "", "keyspace", "list", "--addr", "http://u:"+password+"@"+host)
+		if got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "%2C") || strings.Contains(got.Stderr, "secret") {
+			t.Errorf("%s: %+v", password, got)
+		}
+	}
+	if got := kgs.Run(t, "", "keyspace", "list", "--addr", "u:a%2Cb@"+host+",u:c@"+host); got.Code != cli.ExitOK {
+		t.Errorf("two addresses with passwords: %+v", got)
+	}
+}
+
+func TestAddressWithoutAHost(t *testing.T) {
+	url := clitest.API(t, map[string]http.HandlerFunc{"/": clitest.Answer(200, `{"keyspaces":[]}`)})
+	for addr, notes := range map[string]int{url: 0, url[strings.LastIndex(url, ":"):]: 1} {
+		got := kgs.Run(t, "", "keyspace", "list", "--addr", addr)
+		if got.Code != cli.ExitOK || strings.Count(got.Stderr, "means this machine\n") != notes {
+			t.Errorf("%s: %+v", addr, got)
+		}
+	}
+}

@@ -217,6 +217,24 @@ func TestSnapshotSaveIntoPipe(t *testing.T) {
 	}
 }
 
+func TestSnapshotSaveIntoPipeWithoutReader(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "pipe")
+	if err := syscall.Mkfifo(path, 0o600); err != nil {
+		t.Skip(err)
+	}
+	release := func() {
+		if reader, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0); err == nil {
+			reader.Close()
+		}
+	}
+	defer release()
+	defer time.AfterFunc(10*time.Second, release).Stop()
+	got := kgs.Run(t, "", "snapshot", "save", path, "--timeout", "10ms", "--addr", clitest.API(t, nil))
+	if got.Code != cli.ExitLocal || !strings.Contains(got.Stderr, "for reading") {
+		t.Errorf("%+v", got)
+	}
+}
+
 // A dash is standard output or input, and never the name of a file.
 func TestSnapshotDash(t *testing.T) {
 	file := string(golden(t))

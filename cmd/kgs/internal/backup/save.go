@@ -39,7 +39,7 @@ func (f *commandFlags) save(ctx context.Context, s *remote.Session, args []strin
 	if err := checkLocation(path); err != nil {
 		return cli.Local(err)
 	}
-	stream, err := openStream(s, path)
+	stream, err := openStream(ctx, s, path)
 	if err != nil {
 		return cli.Local(err)
 	}
@@ -84,7 +84,7 @@ func (w *progressWriter) Write(p []byte) (int, error) {
 
 // openStream opens path if it is a device, a pipe or this command's stdout, which a rename would replace. It
 // returns nil if path is a regular file or does not exist.
-func openStream(s *remote.Session, path string) (io.WriteCloser, error) {
+func openStream(ctx context.Context, s *remote.Session, path string) (io.WriteCloser, error) {
 	there, err := os.Stat(path)
 	switch {
 	case path == stdio, err == nil && writesTo(s.Out.W, there): // such as /dev/stdout
@@ -98,7 +98,7 @@ func openStream(s *remote.Session, path string) (io.WriteCloser, error) {
 	case there.Mode().IsRegular():
 		return nil, nil
 	}
-	file, err := os.OpenFile(path, os.O_WRONLY, 0)
+	file, err := awaitReader(ctx, path)
 	if err != nil {
 		return nil, err
 	}
@@ -106,6 +106,31 @@ func openStream(s *remote.Session, path string) (io.WriteCloser, error) {
 		return nil, errors.Join(errTerminal, file.Close())
 	}
 	return file, nil
+}
+
+// awaitReader opens path for writing, unless ctx ends first: a named pipe blocks until it has a reader.
+func awaitReader(ctx context.Context, path string) (*os.File, error) {
+	type result struct {
+		file *os.File
+		err  error
+	}
+	opened := make(chan result)
+	go func() {
+		file, err := os.OpenFile(path, os.O_WRONLY, 0)
+		select {
+		case opened <- result{file, err}:
+		case <-ctx.Done():
+			if err == nil {
+				file.Close()
+			}
+		}
+	}()
+	select {
+	case r := <-opened:
+		return r.file, r.err
+	case <-ctx.Done():
+		return nil, fmt.Errorf("no program has opened %s for reading: %w", path, context.Cause(ctx))
+	}
 }
 
 var errTerminal = errors.New("a backup is binary and contains secrets, so it is not written to a terminal: redirect the output, or name a file")

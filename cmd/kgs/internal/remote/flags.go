@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"os"
 	"slices"
 	"strings"
@@ -85,16 +86,42 @@ func (f *Flags) open(cmd *cobra.Command) (*Session, error) {
 	if len(f.Addrs) == 0 {
 		f.Addrs = []string{defaultHost}
 	}
+	mayBeSplit, isSplit := splitPassword(f.Addrs)
 	for i, addr := range f.Addrs {
 		if !strings.Contains(addr, "://") {
 			f.Addrs[i] = scheme + addr
 		}
 	}
 	c, err := f.NewClient(f.Timeout, f.Addrs...)
+	if isSplit || mayBeSplit && err != nil { // other errors would show parts of the password as addresses
+		return nil, cli.UsageError(cmd, "%s: a comma separates addresses: in a password, write it as %%2C; otherwise start each address with %s",
+			from.Name("addr"), scheme)
+	}
 	if err != nil {
 		return nil, cli.UsageError(cmd, "%v", from.Explain(fmt.Errorf("--addr: %w", err)))
 	}
 	return &Session{Client: c, Cmd: cmd, Out: f.Format.Output(cmd), Stderr: cmd.ErrOrStderr()}, nil
+}
+
+// splitPassword reports whether an address may be the rest of the one before, cut at a comma in its password. That
+// is as good as certain if it has no password of its own.
+func splitPassword(addrs []string) (possible, certain bool) {
+	for _, addr := range addrs[1:] {
+		if user, _, ok := strings.Cut(addr, "@"); ok && !strings.Contains(user, "://") {
+			possible, certain = true, certain || !strings.Contains(user, ":")
+		}
+	}
+	return possible, certain
+}
+
+// noteMissingHost says what an address such as :8080 means, because it may come from "$HOST:8080" with HOST unset.
+func (f *Flags) noteMissingHost(s *Session) {
+	for _, addr := range f.Addrs {
+		if u, err := url.Parse(addr); err == nil && u.Hostname() == "" {
+			fmt.Fprintf(s.Stderr, "%s: the address %s has no host, so it means this machine\n", s.Cmd.CommandPath(), u.Host)
+			return
+		}
+	}
 }
 
 // findToken sets the token from the first of --token, --token-file, KGS_TOKEN and KGS_TOKEN_FILE.

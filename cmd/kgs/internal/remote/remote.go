@@ -45,6 +45,7 @@ func (f *Flags) Run(do Action) func(*cobra.Command, []string) error {
 			return err
 		}
 		defer func() { s.Close() }() // retry may have replaced the client
+		f.noteMissingHost(s)
 		err = f.retry(cmd.Context(), s, do, args)
 		if err == nil || cli.IsLocal(err) {
 			return err
