@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -147,6 +148,17 @@ func TestCheckOfTheUnit(t *testing.T) {
 			t.Fatal(err)
 		}
 		runIn(t, root, installUnder(root, command+" "+more))
+	}
+}
+
+// The last line of kgs.env may lack its newline.
+func TestWipeAndRejoinKeepsOtherSettings(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	commands := regexp.MustCompile(`systemctl [a-z-]+ kgs`).ReplaceAllString(procedure(t, "kgs.service", "once with --wipe-and-rejoin"), "true")
+	runIn(t, root, installUnder(root, "mkdir -p /etc/kgs && printf A=b >/etc/kgs/kgs.env\n"+commands))
+	if got, err := os.ReadFile(root + "/etc/kgs/kgs.env"); string(got) != "A=b\n" {
+		t.Errorf("%q, %v", got, err)
 	}
 }
 
