@@ -77,6 +77,11 @@ func (f Files) Replay(ctx context.Context, record func(context.Context, *pb.Reco
 		f.Log.Warn("cannot look for visits from before the last stop; the next start tries again", "error", err)
 	}
 	for _, path := range paths {
+		if strings.HasSuffix(path, ".tmp") { // see disk.ReplaceFile
+			f.Log.Warn("visits from before the last stop are lost, because their file was not completed", "file", path)
+			f.remove(path)
+			continue
+		}
 		data, err := disk.ReadFile(f.FS, path)
 		if err != nil {
 			f.Log.Warn("cannot read visits from before the last stop; the next start tries again", "file", path, "error", err)
@@ -90,9 +95,13 @@ func (f Files) Replay(ctx context.Context, record func(context.Context, *pb.Reco
 		default:
 			f.Log.Info("counted the visits from before the last stop", "file", path)
 		}
-		if err := f.FS.Remove(path); err != nil {
-			f.Log.Warn("cannot remove a file of visits", "file", path, "error", err)
-		}
+		f.remove(path)
+	}
+}
+
+func (f Files) remove(path string) {
+	if err := f.FS.Remove(path); err != nil {
+		f.Log.Warn("cannot remove a file of visits", "file", path, "error", err)
 	}
 }
 
@@ -101,6 +110,9 @@ func replay(ctx context.Context, file *bytes.Reader, record func(context.Context
 		batch := &pb.RecordVisits{}
 		if err := protodelim.UnmarshalFrom(file, batch); err != nil {
 			return err
+		}
+		if len(batch.Links)+len(batch.Missed) == 0 { // each zero byte decodes as such a batch
+			return errors.New("a batch has no visits")
 		}
 		for {
 			attempt, cancel := context.WithTimeout(ctx, writeTimeout)

@@ -268,6 +268,9 @@ func TestFinish(t *testing.T) {
 	if kept := f.log.kept[0]; kept.Number <= f.log.last[kept.Source] {
 		t.Error("the kept batch looks like a repeated one")
 	}
+	if log := f.messages.String(); !strings.Contains(log, "unless this node is removed") {
+		t.Errorf("the log promises that the kept visits count: %s", log)
+	}
 }
 
 func TestBatchesOfLongNamesAreSmall(t *testing.T) {

@@ -66,7 +66,8 @@ func (c *Counter) Finish(ctx context.Context) {
 		c.lose(visitsOf(batches...), "the node could neither write nor save them before it stopped", errors.Join(err, failed))
 		return
 	}
-	c.cfg.Logger.Info("saved visits in the data directory; they are counted after the next start", "visits", visitsOf(batches...), "reason", err)
+	c.cfg.Logger.Info("saved visits in the data directory; they are counted after the next start, unless this node is removed from the cluster",
+		"visits", visitsOf(batches...), "reason", err)
 }
 
 // hold makes redirects wait, or releases them. Only Run may call it.
