@@ -49,7 +49,7 @@ func TestFirstLists(t *testing.T) {
 	defer closePage()
 	page.Go(func() { k.showPage(ctx) })
 	k.batches("with the page open")
-	k.command("cluster", "transfer", k.otherThan(k.kgs().Leader()).ID)
+	k.command("cluster", "transfer-leader", k.otherThan(k.kgs().Leader()).ID)
 	k.batches("right after a change of leader")
 }
 
