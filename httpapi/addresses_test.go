@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,6 +52,7 @@ func TestShortURLsInEvents(t *testing.T) {
 			r := httptest.NewRequestWithContext(ctx, "POST", "https://"+c.host+"/v1/webhooks", strings.NewReader(`{"url":"https://crm.example/","paused":true}`))
 			sendRequest(t, n.s, r, "X-Forwarded-Host: "+c.forwarded).wantStatus(201)
 			hooks, _ := n.Machine().Webhooks()
+			hooks = slices.DeleteFunc(slices.Clone(hooks), (*pb.Webhook).GetDeleted) // their rows stay until they are swept
 			if len(hooks) != 1 {
 				t.Fatal(hooks)
 			}
