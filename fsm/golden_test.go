@@ -91,7 +91,7 @@ var golden = map[string]struct {
 		equal(t, d.keyspace(digits).LeasedTo, uint64(614_334))
 	}},
 	// Random commands of version 8, most of them about few links, with restores and a recovery.
-	"testdata/v8.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+	"testdata/v8.drawn.entries": {nil, func(t *testing.T, d *driver) {
 		equal(t, d.m.Version(), uint32(8))
 		equal(t, d.m.Applied(), uint64(531))
 	}},
@@ -99,6 +99,11 @@ var golden = map[string]struct {
 	"testdata/v8.jumps.entries": {nil, func(t *testing.T, d *driver) {
 		equal(t, d.m.Version(), uint32(8))
 		equal(t, d.keyspace(digits).LeasedTo, uint64(2_701_960))
+	}},
+	// Random commands of version 9, with visits that pass through the journal.
+	"testdata/v9.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+		equal(t, d.m.Version(), uint32(9))
+		equal(t, d.m.Applied(), uint64(530))
 	}},
 }
 
