@@ -13,10 +13,10 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/linkfile"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/linkfile"
 )
 
 func newKeyspace() *cobra.Command {

@@ -14,8 +14,8 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/linkfile"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/linkfile"
 )
 
 // An import tells links of an earlier run from new ones, and replaces those that were deleted. It fetches

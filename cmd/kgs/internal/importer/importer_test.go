@@ -19,9 +19,9 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/linkfile"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/linkfile"
 	"github.com/kgs-cluster/kgs/test/ports"
 )
 

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/linkfile"
+	"github.com/kgs-cluster/kgs/internal/linkfile"
 )
 
 // rejects writes refused rows to the file of --rejects.

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/linkfile"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/linkfile"
 )
 
 // The limits of an import. A batch of the API has at most 10,000 lines and 16 MiB.
