@@ -9,7 +9,7 @@ import "github.com/kgs-cluster/kgs/fsm/pb"
 // First is the version of a cluster that has never raised it, and Newest the last one that this program knows.
 const (
 	First  = 1
-	Newest = 9
+	Newest = 10
 )
 
 // The changes of version 2.
@@ -94,6 +94,9 @@ const (
 	SharedFront   = 9 // the direct leases of an entry write their row of unused_keys once
 	MarkedDomains = 9 // the mark of a key with a link in another domain names that domain
 )
+
+// The changes of version 10.
+const ()
 
 // Of returns the version that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }
