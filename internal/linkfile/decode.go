@@ -9,8 +9,7 @@ import (
 	"regexp"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/unicode"
+	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
 const (
@@ -40,41 +39,13 @@ func decode(r io.Reader) (*bufio.Reader, error) {
 	if name := binaryFormat(start); name != "" {
 		return nil, fmt.Errorf("the file is %s: save it as CSV or as text", name)
 	}
-	text := raw
-	if bytes.HasPrefix(start, []byte("\xef\xbb\xbf")) {
-		raw.Discard(3)
-	} else if utf16 := utf16Of(start); utf16 != nil {
-		text = bufio.NewReaderSize(utf16.NewDecoder().Reader(raw), bufferSize)
-	}
+	text := bufio.NewReaderSize(textfile.UTF8(raw), bufferSize)
 	start = sample(text)
 	if bytes.IndexByte(start, '\n') < 0 && bytes.IndexByte(start, '\r') >= 0 {
 		text = bufio.NewReaderSize(&crReader{text}, bufferSize)
 		start = sample(text)
 	}
 	return text, checkUTF8(start)
-}
-
-// utf16Of returns the UTF-16 encoding of a file, or nil if it has another one. It looks for a byte-order
-// mark, or for the zero bytes of ASCII characters.
-func utf16Of(start []byte) encoding.Encoding {
-	has := func(at ...byte) bool { // 0 stands for a zero byte, 1 for any other
-		if len(start) < len(at) {
-			return false
-		}
-		for i, want := range at {
-			if (start[i] != 0) != (want != 0) {
-				return false
-			}
-		}
-		return true
-	}
-	switch {
-	case bytes.HasPrefix(start, []byte("\xff\xfe")), has(1, 0, 1, 0):
-		return unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
-	case bytes.HasPrefix(start, []byte("\xfe\xff")), has(0, 1, 0, 1):
-		return unicode.UTF16(unicode.BigEndian, unicode.UseBOM)
-	}
-	return nil
 }
 
 // sample returns the start of r, up to sampleLines lines, without consuming it. The result does not depend on
