@@ -45,6 +45,16 @@ type Options struct {
 
 	KeepDomains bool   // use the domains of other products
 	Domain      string // of rows that have none
+
+	// Map gives columns the name of one of Fields, and Ignore lets rows pass without the values of columns. Both take
+	// a Column.Name, in any case. A name that the file lacks is an error: of Open for a table, and of the last Next for JSON.
+	Map    map[string]string
+	Ignore []string
+
+	// KeepHistory keeps creation dates, owners and visit totals, which only an admin may set. Without it, a note
+	// says what is lost.
+	KeepHistory bool
+	Owner       string // of all links, instead of the owners in the file
 }
 
 // Row is one row of a file. If it cannot become a link, Fault is the reason.
@@ -122,6 +132,32 @@ func (f *File) Notes() []string {
 	}
 	f.notes, f.titles.shortened = nil, 0
 	return notes
+}
+
+// Format returns the product that wrote the file, or else csv, jsonl or urls. For JSON it is known after the first row.
+func (f *File) Format() string {
+	switch s := f.source.(type) {
+	case *tableRows:
+		return s.format()
+	case urlList:
+		return "urls"
+	}
+	return "jsonl"
+}
+
+// Columns returns the columns in the order of the file, and what the rows so far have done with them. Any row of
+// JSON can add members. A list of URLs has no columns.
+func (f *File) Columns() (list []Column) {
+	t, ok := f.source.(*tableRows)
+	if !ok {
+		return nil
+	}
+	for i, name := range t.names {
+		if list = append(list, Column{Name: name, Field: t.fields[i], Use: Imported}); t.fields[i] == "" {
+			list[i].Use = Ignored
+		}
+	}
+	return list
 }
 
 // spaceForControl replaces control characters with spaces, so that a title stays on one line.

@@ -13,7 +13,7 @@ import (
 
 // rejects writes refused rows to the file of --rejects.
 type rejects struct {
-	entries *linkfile.File
+	rows    *linkfile.Rejects
 	path    string
 	file    *os.File
 	w       *bufio.Writer
@@ -25,7 +25,7 @@ type rejects struct {
 // createRejects opens the file early, to check that it is writable. An existing file may contain corrected rows, so
 // it stays unchanged until a row is refused.
 func createRejects(path string, entries *linkfile.File) (*rejects, error) {
-	r := &rejects{entries: entries, path: path, created: true}
+	r := &rejects{path: path, created: true}
 	var err error
 	r.file, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
 	if errors.Is(err, fs.ErrExist) {
@@ -33,6 +33,7 @@ func createRejects(path string, entries *linkfile.File) (*rejects, error) {
 		r.file, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o666) // it may be a dangling symbolic link
 	}
 	r.w = bufio.NewWriter(r.file)
+	r.rows = entries.Rejects(r.w)
 	return r, err
 }
 
@@ -42,23 +43,19 @@ func (r *rejects) add(row linkfile.Row, reason string) error {
 			return err
 		}
 	}
-	_, err := r.w.Write(r.entries.Reject(row, reason))
-	return err
+	return r.rows.Add(row, reason)
 }
 
-// begin saves the previous content and writes the header.
+// begin saves the previous content.
 func (r *rejects) begin() error {
 	there, err := r.file.Stat()
 	if err != nil {
 		return err
 	}
 	if there.Mode().IsRegular() && there.Size() > 0 {
-		if err := r.keepOld(there.Mode().Perm()); err != nil {
-			return err
-		}
+		return r.keepOld(there.Mode().Perm())
 	}
-	_, err = r.w.Write(r.entries.Header())
-	return err
+	return nil
 }
 
 // keepOld copies the file to the first free name PATH.N, and truncates it.

@@ -197,7 +197,7 @@ func (r *reporter) reportRefusal(e linkfile.Row, fault error) error {
 	if r.rejects == nil {
 		return nil
 	}
-	err := r.rejects.add(e, fmt.Sprintf("line %d: %s", e.Line, display.OneLine(fault)))
+	err := r.rejects.add(e, display.OneLine(fault))
 	if r.rejects.count == 1 && r.rejects.kept != "" {
 		fmt.Fprintf(r.notes, "the previous content of %s is now in %s\n", r.rejects.path, r.rejects.kept)
 	}
