@@ -39,6 +39,8 @@ type NewLink struct {
 	// FindIfExists returns an existing link instead of a new one, if there is one with the same URL,
 	// redirect, forwarding, rules and limits, at least these tags, and no password.
 	FindIfExists bool `json:"find_if_exists,omitempty"`
+	// History keeps the dates, the owner and the visits that the link had elsewhere.
+	History LinkHistory `json:"history,omitzero"`
 	// IdempotencyKey is only for CreateLinks: the link is created once, even if it is sent again in a
 	// different batch.
 	IdempotencyKey string `json:"idempotency_key,omitempty"`
@@ -96,7 +98,11 @@ type Link struct {
 
 // CreateLink stores a link.
 func (c *Client) CreateLink(ctx context.Context, link NewLink, opts ...Option) (Link, error) {
-	return c.mutateLink(ctx, http.MethodPost, "/v1/links", link, opts)
+	created, err := c.mutateLink(ctx, http.MethodPost, "/v1/links", link, opts)
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		refusal.explainHistory()
+	}
+	return created, err
 }
 
 // UpdateLink changes a link and returns the result.

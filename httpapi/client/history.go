@@ -1,0 +1,37 @@
+package client
+
+import (
+	"net/http"
+	"strings"
+	"time"
+)
+
+// LinkHistory is the past of a link that moves in from another cluster or product. Only admins can set it; others get
+// CodeForbidden. Until all nodes are upgraded, the error has CodeUpgradePending. In both cases no link is created.
+//
+// The new link shows these values, so its CreatedAt does not tell when the cluster got it. BatchResult.Own does not
+// compare them.
+type LinkHistory struct {
+	// CreatedAt must not be in the future. A link that has it cannot have a TTL, but may have expired up to 30 days ago.
+	CreatedAt time.Time `json:"created_at,omitzero"`
+	// UpdatedAt is the time of the last edit, from CreatedAt until now. It needs CreatedAt.
+	UpdatedAt time.Time `json:"updated_at,omitzero"`
+	// Owner is the name of a token, which need not exist, or "" for nobody. Default: the owner of the client's token.
+	// It is the only field that can be combined with NewLink.FindIfExists.
+	Owner *string `json:"owner,omitempty"`
+	// Visits is the used part of NewLink.MaxVisits, and needs it. The link may be used up.
+	Visits int `json:"visits,omitempty"`
+	// TotalVisits are all visits so far. They count in totals, but for no day or country.
+	TotalVisits int `json:"total_visits,omitempty"`
+	// Generated says that NewLink.Alias was a generated key, so that Link.Alias is false. It needs NewLink.Alias.
+	Generated bool `json:"generated,omitempty"`
+}
+
+// explainHistory turns the refusal of a node that is too old to know histories into the one that the upgraded nodes
+// of its cluster give.
+func (e *Error) explainHistory() {
+	if e.Status == http.StatusBadRequest && strings.Contains(e.Detail, `unknown field "history"`) {
+		e.Status, e.Code = http.StatusConflict, CodeUpgradePending
+		e.Title, e.Detail = "This node cannot keep the history of a link", "upgrade all nodes first"
+	}
+}
