@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/linkfile"
+	"github.com/kgs-cluster/kgs/internal/rowkey"
 )
 
 // An import tells links of an earlier run from new ones, and replaces those that were deleted. It fetches
@@ -116,7 +117,7 @@ func TestImportOwnAliases(t *testing.T) {
 			alias := fmt.Sprintf("promo-%d", i)
 			b.entries = append(b.entries, linkfile.Row{Line: i + 1, Link: client.NewLink{URL: "https://example.org/" + alias, Alias: alias}})
 		}
-		im := &importer{api: a, timeout: defaultTimeout, keys: newRowKeys(""), waiting: func(error) {}, checks: make(chan struct{}, 1)}
+		im := &importer{api: a, timeout: defaultTimeout, keys: rowkey.New(""), waiting: func(error) {}, checks: make(chan struct{}, 1)}
 		im.send(t.Context(), b)
 		return b
 	}
@@ -243,30 +244,6 @@ func TestMatchesRow(t *testing.T) {
 	}
 }
 
-// Identical rows get different keys, also beyond the rows that are counted in memory.
-func TestRowKeys(t *testing.T) {
-	keys := newRowKeys("")
-	defer keys.close()
-	for i := range uint64(rowsInMem) {
-		keys.repeats(i)
-	}
-	a, b := uint64(rowsInMem), uint64(rowsInMem+countSlots) // which want the same slot
-	for want := range 3 {
-		for _, row := range []uint64{a, b, 7} {
-			n, err := keys.repeats(row)
-			if row == 7 {
-				n--
-			}
-			if n != want || err != nil {
-				t.Errorf("row %d: %d, %v; want %d", row, n, err, want)
-			}
-		}
-	}
-	if keys.more == nil || len(keys.seen) != rowsInMem {
-		t.Errorf("%d rows in memory", len(keys.seen))
-	}
-}
-
 // deletingAPI is a cluster in which the test deletes all links between imports.
 type deletingAPI struct {
 	linkStore
@@ -322,7 +299,7 @@ func TestBatchOfLongRows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if b, err := (&importer{keys: newRowKeys("")}).readBatch(file); err != nil || len(b.entries) != batchBytes/cell+1 {
+	if b, err := (&importer{keys: rowkey.New("")}).readBatch(file); err != nil || len(b.entries) != batchBytes/cell+1 {
 		t.Errorf("%d rows, %v", len(b.entries), err)
 	}
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/linkfile"
+	"github.com/kgs-cluster/kgs/internal/rowkey"
 )
 
 const (
@@ -176,10 +177,10 @@ func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64
 		return errors.Join(err, cli.Local(report.rejects.close()))
 	}
 	im := &importer{
-		api: s.Client, timeout: o.timeout, keys: newRowKeys(o.salt), began: began,
+		api: s.Client, timeout: o.timeout, keys: rowkey.New(o.salt), began: began,
 		waiting: func(err error) { report.reportRetry(err, o.timeout) },
 	}
-	defer im.keys.close()
+	defer im.keys.Close()
 	run := im.start(ctx, entries, counted.count.Load)
 	if err = report.reportAll(ctx, run); run.isRead() {
 		notes()

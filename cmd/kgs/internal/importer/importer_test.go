@@ -22,6 +22,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/linkfile"
+	"github.com/kgs-cluster/kgs/internal/rowkey"
 	"github.com/kgs-cluster/kgs/test/ports"
 )
 
@@ -309,7 +310,7 @@ func TestImportIsBounded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		im := &importer{api: s, timeout: time.Hour, keys: newRowKeys("")}
+		im := &importer{api: s, timeout: time.Hour, keys: rowkey.New("")}
 		run := im.start(t.Context(), entries, input.count.Load)
 		synctest.Wait()
 		if n := s.inFlight.Load(); n != maxInFlight {
@@ -386,7 +387,7 @@ func TestImportOfPasswords(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b, err := (&importer{keys: newRowKeys("")}).readBatch(file)
+		b, err := (&importer{keys: rowkey.New("")}).readBatch(file)
 		if err != nil && err != io.EOF {
 			t.Fatal(err)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/linkfile"
+	"github.com/kgs-cluster/kgs/internal/rowkey"
 )
 
 // The limits of an import. A batch of the API has at most 10,000 lines and 16 MiB.
@@ -59,7 +60,7 @@ func (b *batch) isUnresolved() bool {
 // importer sends rows in concurrent batches.
 type importer struct {
 	api     linkStore
-	keys    *rowKeys
+	keys    *rowkey.Keys
 	began   time.Time     // by the cluster's clock; older links are from earlier runs
 	timeout time.Duration // for a batch, including retries
 	waiting func(error)   // called before each retry, from any goroutine
@@ -131,7 +132,7 @@ func (im *importer) readBatch(entries *linkfile.File) (*batch, error) {
 			return b, err
 		}
 		if e.Fault == nil {
-			if e.Link.IdempotencyKey, err = im.keys.of(e.Link); err != nil {
+			if e.Link.IdempotencyKey, err = im.keys.Of(e.Link); err != nil {
 				return b, err
 			}
 		}

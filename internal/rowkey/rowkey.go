@@ -1,36 +1,38 @@
-package importer
+// Package rowkey derives the idempotency keys of imported rows. The command line and the web page share it, so each
+// recognizes the rows that the other has imported.
+package rowkey
 
 import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"io"
 	"os"
 	"strconv"
 
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
-const (
-	rowKeyBytes = 12      // bytes of the hash; the chance of a collision among 4 million rows is 1 in 10^16
-	rowsInMem   = 1 << 18 // distinct rows that are counted in memory; further ones go to a file
-)
+// InMemory is how many distinct rows are counted in memory. Further ones go to a temporary file.
+const InMemory = 1 << 18
 
-// rowKeys derives a row's idempotency key from its content and the number of identical rows before it. So the key is
+const rowKeyBytes = 12 // bytes of the hash; the chance of a collision among 4 million rows is 1 in 10^16
+
+// Keys derives a row's idempotency key from its content and the number of identical rows before it. So the key is
 // the same in every run, even if rows are reordered. A row with an alias needs none.
-type rowKeys struct {
+type Keys struct {
 	salt string
 	seen map[uint64]int // by the start of the hash; a collision is harmless
-	more *countFile     // rows beyond rowsInMem, or nil
+	more *countFile     // rows beyond InMemory, or nil
 }
 
-// newRowKeys returns the keys for one run. Runs with the same salt get the same keys.
-func newRowKeys(salt string) *rowKeys { return &rowKeys{salt: salt, seen: map[uint64]int{}} }
+// New returns the keys for one run. Runs with the same salt get the same keys.
+func New(salt string) *Keys { return &Keys{salt: salt, seen: map[uint64]int{}} }
 
-// of returns the key of the next row.
-func (k *rowKeys) of(link client.NewLink) (string, error) {
+// Of returns the key of the next row.
+func (k *Keys) Of(link client.NewLink) (string, error) {
 	if link.Alias != "" {
 		return "", nil
 	}
@@ -38,7 +40,11 @@ func (k *rowKeys) of(link client.NewLink) (string, error) {
 		link.Password = "yes" // the cluster stores the key, which must not be a fast hash of the password
 	}
 	hash := sha256.New()
-	cli.WriteJSON(hash, link) // writing to a hash cannot fail
+	encoder := json.NewEncoder(hash)
+	encoder.SetEscapeHTML(false)
+	if err := encoder.Encode(link); err != nil {
+		return "", err
+	}
 	io.WriteString(hash, k.salt)
 	sum := hash.Sum(nil)
 	key := base64.RawURLEncoding.EncodeToString(sum[:rowKeyBytes])
@@ -50,9 +56,9 @@ func (k *rowKeys) of(link client.NewLink) (string, error) {
 }
 
 // repeats counts a row, and returns how often it has occurred before.
-func (k *rowKeys) repeats(row uint64) (n int, err error) {
+func (k *Keys) repeats(row uint64) (n int, err error) {
 	n, known := k.seen[row]
-	if known || len(k.seen) < rowsInMem {
+	if known || len(k.seen) < InMemory {
 		k.seen[row]++
 		return n, nil
 	}
@@ -64,7 +70,8 @@ func (k *rowKeys) repeats(row uint64) (n int, err error) {
 	return k.more.add(row)
 }
 
-func (k *rowKeys) close() {
+// Close removes the temporary file, if there is one.
+func (k *Keys) Close() {
 	if k.more != nil {
 		k.more.close()
 	}

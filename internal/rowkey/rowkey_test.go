@@ -1,0 +1,27 @@
+package rowkey
+
+import "testing"
+
+// Identical rows get different keys, also beyond the rows that are counted in memory.
+func TestRowKeys(t *testing.T) {
+	keys := New("")
+	defer keys.Close()
+	for i := range uint64(InMemory) {
+		keys.repeats(i)
+	}
+	a, b := uint64(InMemory), uint64(InMemory+countSlots) // which want the same slot
+	for want := range 3 {
+		for _, row := range []uint64{a, b, 7} {
+			n, err := keys.repeats(row)
+			if row == 7 {
+				n--
+			}
+			if n != want || err != nil {
+				t.Errorf("row %d: %d, %v; want %d", row, n, err, want)
+			}
+		}
+	}
+	if keys.more == nil || len(keys.seen) != InMemory {
+		t.Errorf("%d rows in memory", len(keys.seen))
+	}
+}
