@@ -26,6 +26,7 @@ func TestP10_AnIsolatedLeaderSaysThatItDoesNotKnow(t *testing.T) {
 			leader := c.WaitLeader()
 			n := c.Node(leader)
 			alias := fmt.Sprintf("uncertain-%d", round)
+			synctest.Wait() // behind an entry that cannot commit, the request would never be proposed
 			c.Isolate(leader)
 			o := harness.Create(harness.Within(t, 600*time.Millisecond), n, harness.AliasTo(alias, "http://example.com/"), harness.Idem(alias))
 			var unknown *cluster.UnknownOutcomeError
