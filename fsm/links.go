@@ -26,7 +26,7 @@ func (m *Machine) createLink(op *pb.CreateLink) (*pb.Result, error) {
 		return refused, nil
 	}
 	link := schema.CreatedLink(op, m.tx.State.Clock)
-	if refused := m.checkTimes(link); refused != nil {
+	if refused := m.checkNew(link, op.History); refused != nil {
 		return refused, nil
 	}
 	if op.FindIfExists {
@@ -50,7 +50,7 @@ func (m *Machine) createLink(op *pb.CreateLink) (*pb.Result, error) {
 	m.indexes.Update(key, nil, link)
 	m.owners.add(link.Owner, 1)
 	m.tx.State.Links++
-	return &pb.Result{Key: key, Link: link}, nil
+	return &pb.Result{Key: key, Link: link}, m.addEarlierVisits(key, op.History)
 }
 
 // findLink returns an existing link that is equivalent to the wanted one, or nil. If the command names an alias or a

@@ -34,6 +34,9 @@ func Needs(cmd *pb.Command) uint32 {
 		}
 		return cmdset.First
 	}
+	if usesHistory(cmd) {
+		return cmdset.LinkHistories
+	}
 	if usesRulesOrPassword(cmd) {
 		return cmdset.Rules
 	}

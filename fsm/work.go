@@ -14,7 +14,7 @@ func Work(cmd *pb.Command) int {
 	case *pb.Command_RecordVisits, *pb.Command_FoldVisits:
 		return elementsOf(cmd.GetRecordVisits().GetLinks())/100 + Work(likeAddVisits(cmd))
 	case *pb.Command_CreateLink:
-		return 1 + len(op.CreateLink.GetLink().GetTags())/8
+		return 1 + len(op.CreateLink.GetLink().GetTags())/8 + int(min(op.CreateLink.GetHistory().GetTotalVisits(), 1))
 	case *pb.Command_UpdateLink, *pb.Command_DeleteLink: // assumes 16 tags
 		return 3
 	case *pb.Command_AddVisits: // assumes links with much traffic

@@ -173,6 +173,7 @@ func (w *world) command() *pb.Command {
 		draw = w.amongDomains
 	}
 	c := draw()
+	w.addHistory(c.GetCreateLink())
 	if w.chance(5, "idempotent") {
 		c = idempotent(c, fmt.Sprint("k", w.draw(12, "key")))
 	}

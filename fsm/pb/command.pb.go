@@ -283,7 +283,7 @@ func (x RestoreJob_Failure) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use RestoreJob_Failure.Descriptor instead.
 func (RestoreJob_Failure) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27, 0}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28, 0}
 }
 
 // Entry is the data of one raft log entry. It contains all commands that arrived while the previous entry was
@@ -1698,7 +1698,9 @@ type CreateLink struct {
 	// space requires it.
 	Receipt []byte `protobuf:"bytes,10,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	// Domain of the link; "" is the default domain.
-	Domain        string `protobuf:"bytes,80,opt,name=domain,proto3" json:"domain,omitempty"`
+	Domain string `protobuf:"bytes,80,opt,name=domain,proto3" json:"domain,omitempty"`
+	// Unset unless the link has existed elsewhere.
+	History       *LinkHistory `protobuf:"bytes,100,opt,name=history,proto3" json:"history,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1810,6 +1812,94 @@ func (x *CreateLink) GetDomain() string {
 	return ""
 }
 
+func (x *CreateLink) GetHistory() *LinkHistory {
+	if x != nil {
+		return x.History
+	}
+	return nil
+}
+
+// LinkHistory is the past of an imported link. Its owner is in CreateLink.link.
+type LinkHistory struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// As in Link; 0 means now. A link with this time may have expired, as long as it would still be kept.
+	CreatedAt int64 `protobuf:"varint,1,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
+	// As in Link.
+	UpdatedAt int64  `protobuf:"varint,2,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
+	Visits    uint64 `protobuf:"varint,3,opt,name=visits,proto3" json:"visits,omitempty"`
+	// Visits.visits. They belong to no day or country, and webhooks do not get them.
+	TotalVisits uint64 `protobuf:"varint,4,opt,name=total_visits,json=totalVisits,proto3" json:"total_visits,omitempty"`
+	// Link.was_generated, if the link is created under an alias.
+	Generated     bool `protobuf:"varint,5,opt,name=generated,proto3" json:"generated,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LinkHistory) Reset() {
+	*x = LinkHistory{}
+	mi := &file_fsm_pb_command_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LinkHistory) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LinkHistory) ProtoMessage() {}
+
+func (x *LinkHistory) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_command_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LinkHistory.ProtoReflect.Descriptor instead.
+func (*LinkHistory) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *LinkHistory) GetCreatedAt() int64 {
+	if x != nil {
+		return x.CreatedAt
+	}
+	return 0
+}
+
+func (x *LinkHistory) GetUpdatedAt() int64 {
+	if x != nil {
+		return x.UpdatedAt
+	}
+	return 0
+}
+
+func (x *LinkHistory) GetVisits() uint64 {
+	if x != nil {
+		return x.Visits
+	}
+	return 0
+}
+
+func (x *LinkHistory) GetTotalVisits() uint64 {
+	if x != nil {
+		return x.TotalVisits
+	}
+	return 0
+}
+
+func (x *LinkHistory) GetGenerated() bool {
+	if x != nil {
+		return x.Generated
+	}
+	return false
+}
+
 // GeneratedKey is a key from the leader's buffer, with its position and its lease.
 type GeneratedKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1822,7 +1912,7 @@ type GeneratedKey struct {
 
 func (x *GeneratedKey) Reset() {
 	*x = GeneratedKey{}
-	mi := &file_fsm_pb_command_proto_msgTypes[13]
+	mi := &file_fsm_pb_command_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1834,7 +1924,7 @@ func (x *GeneratedKey) String() string {
 func (*GeneratedKey) ProtoMessage() {}
 
 func (x *GeneratedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[13]
+	mi := &file_fsm_pb_command_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1847,7 +1937,7 @@ func (x *GeneratedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GeneratedKey.ProtoReflect.Descriptor instead.
 func (*GeneratedKey) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{13}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *GeneratedKey) GetKey() string {
@@ -1904,7 +1994,7 @@ type UpdateLink struct {
 
 func (x *UpdateLink) Reset() {
 	*x = UpdateLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[14]
+	mi := &file_fsm_pb_command_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1916,7 +2006,7 @@ func (x *UpdateLink) String() string {
 func (*UpdateLink) ProtoMessage() {}
 
 func (x *UpdateLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[14]
+	mi := &file_fsm_pb_command_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1929,7 +2019,7 @@ func (x *UpdateLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateLink.ProtoReflect.Descriptor instead.
 func (*UpdateLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{14}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *UpdateLink) GetKey() string {
@@ -2057,7 +2147,7 @@ type VisitLink struct {
 
 func (x *VisitLink) Reset() {
 	*x = VisitLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[15]
+	mi := &file_fsm_pb_command_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2069,7 +2159,7 @@ func (x *VisitLink) String() string {
 func (*VisitLink) ProtoMessage() {}
 
 func (x *VisitLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[15]
+	mi := &file_fsm_pb_command_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2082,7 +2172,7 @@ func (x *VisitLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VisitLink.ProtoReflect.Descriptor instead.
 func (*VisitLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{15}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *VisitLink) GetKey() string {
@@ -2114,7 +2204,7 @@ type AddVisits struct {
 
 func (x *AddVisits) Reset() {
 	*x = AddVisits{}
-	mi := &file_fsm_pb_command_proto_msgTypes[16]
+	mi := &file_fsm_pb_command_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2126,7 +2216,7 @@ func (x *AddVisits) String() string {
 func (*AddVisits) ProtoMessage() {}
 
 func (x *AddVisits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[16]
+	mi := &file_fsm_pb_command_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2139,7 +2229,7 @@ func (x *AddVisits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddVisits.ProtoReflect.Descriptor instead.
 func (*AddVisits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{16}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *AddVisits) GetLinks() []*LinkVisits {
@@ -2177,7 +2267,7 @@ type DeleteVisits struct {
 
 func (x *DeleteVisits) Reset() {
 	*x = DeleteVisits{}
-	mi := &file_fsm_pb_command_proto_msgTypes[17]
+	mi := &file_fsm_pb_command_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2189,7 +2279,7 @@ func (x *DeleteVisits) String() string {
 func (*DeleteVisits) ProtoMessage() {}
 
 func (x *DeleteVisits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[17]
+	mi := &file_fsm_pb_command_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2202,7 +2292,7 @@ func (x *DeleteVisits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteVisits.ProtoReflect.Descriptor instead.
 func (*DeleteVisits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{17}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DeleteVisits) GetKey() string {
@@ -2236,7 +2326,7 @@ type LinkVisits struct {
 
 func (x *LinkVisits) Reset() {
 	*x = LinkVisits{}
-	mi := &file_fsm_pb_command_proto_msgTypes[18]
+	mi := &file_fsm_pb_command_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2248,7 +2338,7 @@ func (x *LinkVisits) String() string {
 func (*LinkVisits) ProtoMessage() {}
 
 func (x *LinkVisits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[18]
+	mi := &file_fsm_pb_command_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2261,7 +2351,7 @@ func (x *LinkVisits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkVisits.ProtoReflect.Descriptor instead.
 func (*LinkVisits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{18}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *LinkVisits) GetKey() string {
@@ -2290,7 +2380,7 @@ type DeleteLink struct {
 
 func (x *DeleteLink) Reset() {
 	*x = DeleteLink{}
-	mi := &file_fsm_pb_command_proto_msgTypes[19]
+	mi := &file_fsm_pb_command_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2302,7 +2392,7 @@ func (x *DeleteLink) String() string {
 func (*DeleteLink) ProtoMessage() {}
 
 func (x *DeleteLink) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[19]
+	mi := &file_fsm_pb_command_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2315,7 +2405,7 @@ func (x *DeleteLink) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteLink.ProtoReflect.Descriptor instead.
 func (*DeleteLink) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{19}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DeleteLink) GetKey() string {
@@ -2350,7 +2440,7 @@ type BuildIndex struct {
 
 func (x *BuildIndex) Reset() {
 	*x = BuildIndex{}
-	mi := &file_fsm_pb_command_proto_msgTypes[20]
+	mi := &file_fsm_pb_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2362,7 +2452,7 @@ func (x *BuildIndex) String() string {
 func (*BuildIndex) ProtoMessage() {}
 
 func (x *BuildIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[20]
+	mi := &file_fsm_pb_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2375,7 +2465,7 @@ func (x *BuildIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuildIndex.ProtoReflect.Descriptor instead.
 func (*BuildIndex) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{20}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *BuildIndex) GetIndex() uint32 {
@@ -2401,7 +2491,7 @@ type PutDomain struct {
 
 func (x *PutDomain) Reset() {
 	*x = PutDomain{}
-	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	mi := &file_fsm_pb_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2413,7 +2503,7 @@ func (x *PutDomain) String() string {
 func (*PutDomain) ProtoMessage() {}
 
 func (x *PutDomain) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[21]
+	mi := &file_fsm_pb_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2426,7 +2516,7 @@ func (x *PutDomain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutDomain.ProtoReflect.Descriptor instead.
 func (*PutDomain) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{21}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PutDomain) GetName() string {
@@ -2474,7 +2564,7 @@ type DeleteDomain struct {
 
 func (x *DeleteDomain) Reset() {
 	*x = DeleteDomain{}
-	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	mi := &file_fsm_pb_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2486,7 +2576,7 @@ func (x *DeleteDomain) String() string {
 func (*DeleteDomain) ProtoMessage() {}
 
 func (x *DeleteDomain) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[22]
+	mi := &file_fsm_pb_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2499,7 +2589,7 @@ func (x *DeleteDomain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteDomain.ProtoReflect.Descriptor instead.
 func (*DeleteDomain) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{22}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DeleteDomain) GetName() string {
@@ -2525,7 +2615,7 @@ type StageBackup struct {
 
 func (x *StageBackup) Reset() {
 	*x = StageBackup{}
-	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	mi := &file_fsm_pb_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2537,7 +2627,7 @@ func (x *StageBackup) String() string {
 func (*StageBackup) ProtoMessage() {}
 
 func (x *StageBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[23]
+	mi := &file_fsm_pb_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2550,7 +2640,7 @@ func (x *StageBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StageBackup.ProtoReflect.Descriptor instead.
 func (*StageBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{23}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *StageBackup) GetRestore() string {
@@ -2611,7 +2701,7 @@ type BeginRestore struct {
 
 func (x *BeginRestore) Reset() {
 	*x = BeginRestore{}
-	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	mi := &file_fsm_pb_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2623,7 +2713,7 @@ func (x *BeginRestore) String() string {
 func (*BeginRestore) ProtoMessage() {}
 
 func (x *BeginRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[24]
+	mi := &file_fsm_pb_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2636,7 +2726,7 @@ func (x *BeginRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BeginRestore.ProtoReflect.Descriptor instead.
 func (*BeginRestore) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{24}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *BeginRestore) GetRestore() string {
@@ -2728,7 +2818,7 @@ type AbortRestore struct {
 
 func (x *AbortRestore) Reset() {
 	*x = AbortRestore{}
-	mi := &file_fsm_pb_command_proto_msgTypes[25]
+	mi := &file_fsm_pb_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2740,7 +2830,7 @@ func (x *AbortRestore) String() string {
 func (*AbortRestore) ProtoMessage() {}
 
 func (x *AbortRestore) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[25]
+	mi := &file_fsm_pb_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2753,7 +2843,7 @@ func (x *AbortRestore) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AbortRestore.ProtoReflect.Descriptor instead.
 func (*AbortRestore) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{25}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *AbortRestore) GetRestore() string {
@@ -2787,7 +2877,7 @@ type RestoreJobs struct {
 
 func (x *RestoreJobs) Reset() {
 	*x = RestoreJobs{}
-	mi := &file_fsm_pb_command_proto_msgTypes[26]
+	mi := &file_fsm_pb_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2799,7 +2889,7 @@ func (x *RestoreJobs) String() string {
 func (*RestoreJobs) ProtoMessage() {}
 
 func (x *RestoreJobs) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[26]
+	mi := &file_fsm_pb_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2812,7 +2902,7 @@ func (x *RestoreJobs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreJobs.ProtoReflect.Descriptor instead.
 func (*RestoreJobs) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{26}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RestoreJobs) GetJobs() []*RestoreJob {
@@ -2847,7 +2937,7 @@ type RestoreJob struct {
 
 func (x *RestoreJob) Reset() {
 	*x = RestoreJob{}
-	mi := &file_fsm_pb_command_proto_msgTypes[27]
+	mi := &file_fsm_pb_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2859,7 +2949,7 @@ func (x *RestoreJob) String() string {
 func (*RestoreJob) ProtoMessage() {}
 
 func (x *RestoreJob) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[27]
+	mi := &file_fsm_pb_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2872,7 +2962,7 @@ func (x *RestoreJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreJob.ProtoReflect.Descriptor instead.
 func (*RestoreJob) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{27}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RestoreJob) GetRequest() *BeginRestore {
@@ -2985,7 +3075,7 @@ type RestoreBackup struct {
 
 func (x *RestoreBackup) Reset() {
 	*x = RestoreBackup{}
-	mi := &file_fsm_pb_command_proto_msgTypes[28]
+	mi := &file_fsm_pb_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2997,7 +3087,7 @@ func (x *RestoreBackup) String() string {
 func (*RestoreBackup) ProtoMessage() {}
 
 func (x *RestoreBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[28]
+	mi := &file_fsm_pb_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3010,7 +3100,7 @@ func (x *RestoreBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreBackup.ProtoReflect.Descriptor instead.
 func (*RestoreBackup) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{28}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RestoreBackup) GetRestore() string {
@@ -3081,7 +3171,7 @@ type Floor struct {
 
 func (x *Floor) Reset() {
 	*x = Floor{}
-	mi := &file_fsm_pb_command_proto_msgTypes[29]
+	mi := &file_fsm_pb_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3093,7 +3183,7 @@ func (x *Floor) String() string {
 func (*Floor) ProtoMessage() {}
 
 func (x *Floor) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[29]
+	mi := &file_fsm_pb_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3106,7 +3196,7 @@ func (x *Floor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Floor.ProtoReflect.Descriptor instead.
 func (*Floor) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{29}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Floor) GetKeyspace() string {
@@ -3143,7 +3233,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_fsm_pb_command_proto_msgTypes[30]
+	mi := &file_fsm_pb_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3155,7 +3245,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[30]
+	mi := &file_fsm_pb_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3168,7 +3258,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{30}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *CreateToken) GetId() string {
@@ -3229,7 +3319,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_fsm_pb_command_proto_msgTypes[31]
+	mi := &file_fsm_pb_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3241,7 +3331,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[31]
+	mi := &file_fsm_pb_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3254,7 +3344,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{31}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RevokeToken) GetId() string {
@@ -3285,7 +3375,7 @@ type RecoverCluster struct {
 
 func (x *RecoverCluster) Reset() {
 	*x = RecoverCluster{}
-	mi := &file_fsm_pb_command_proto_msgTypes[32]
+	mi := &file_fsm_pb_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3297,7 +3387,7 @@ func (x *RecoverCluster) String() string {
 func (*RecoverCluster) ProtoMessage() {}
 
 func (x *RecoverCluster) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[32]
+	mi := &file_fsm_pb_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3310,7 +3400,7 @@ func (x *RecoverCluster) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverCluster.ProtoReflect.Descriptor instead.
 func (*RecoverCluster) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{32}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RecoverCluster) GetNode() *Node {
@@ -3376,7 +3466,7 @@ type CreateKeyspace struct {
 
 func (x *CreateKeyspace) Reset() {
 	*x = CreateKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[33]
+	mi := &file_fsm_pb_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3388,7 +3478,7 @@ func (x *CreateKeyspace) String() string {
 func (*CreateKeyspace) ProtoMessage() {}
 
 func (x *CreateKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[33]
+	mi := &file_fsm_pb_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3401,7 +3491,7 @@ func (x *CreateKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateKeyspace.ProtoReflect.Descriptor instead.
 func (*CreateKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{33}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CreateKeyspace) GetKeyspace() *Keyspace {
@@ -3429,7 +3519,7 @@ type RaiseVersion struct {
 
 func (x *RaiseVersion) Reset() {
 	*x = RaiseVersion{}
-	mi := &file_fsm_pb_command_proto_msgTypes[34]
+	mi := &file_fsm_pb_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3441,7 +3531,7 @@ func (x *RaiseVersion) String() string {
 func (*RaiseVersion) ProtoMessage() {}
 
 func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[34]
+	mi := &file_fsm_pb_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3454,7 +3544,7 @@ func (x *RaiseVersion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseVersion.ProtoReflect.Descriptor instead.
 func (*RaiseVersion) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{34}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RaiseVersion) GetVersion() uint32 {
@@ -3474,7 +3564,7 @@ type RequireTokens struct {
 
 func (x *RequireTokens) Reset() {
 	*x = RequireTokens{}
-	mi := &file_fsm_pb_command_proto_msgTypes[35]
+	mi := &file_fsm_pb_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3486,7 +3576,7 @@ func (x *RequireTokens) String() string {
 func (*RequireTokens) ProtoMessage() {}
 
 func (x *RequireTokens) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[35]
+	mi := &file_fsm_pb_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3499,7 +3589,7 @@ func (x *RequireTokens) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RequireTokens.ProtoReflect.Descriptor instead.
 func (*RequireTokens) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{35}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RequireTokens) GetRequired() bool {
@@ -3525,7 +3615,7 @@ type SetClock struct {
 
 func (x *SetClock) Reset() {
 	*x = SetClock{}
-	mi := &file_fsm_pb_command_proto_msgTypes[36]
+	mi := &file_fsm_pb_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3537,7 +3627,7 @@ func (x *SetClock) String() string {
 func (*SetClock) ProtoMessage() {}
 
 func (x *SetClock) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[36]
+	mi := &file_fsm_pb_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3550,7 +3640,7 @@ func (x *SetClock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetClock.ProtoReflect.Descriptor instead.
 func (*SetClock) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{36}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SetClock) GetTime() int64 {
@@ -3579,7 +3669,7 @@ type GrowKeyspace struct {
 
 func (x *GrowKeyspace) Reset() {
 	*x = GrowKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[37]
+	mi := &file_fsm_pb_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3591,7 +3681,7 @@ func (x *GrowKeyspace) String() string {
 func (*GrowKeyspace) ProtoMessage() {}
 
 func (x *GrowKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[37]
+	mi := &file_fsm_pb_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3604,7 +3694,7 @@ func (x *GrowKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrowKeyspace.ProtoReflect.Descriptor instead.
 func (*GrowKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{37}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *GrowKeyspace) GetKeyspace() string {
@@ -3635,7 +3725,7 @@ type UpdateKeyspace struct {
 
 func (x *UpdateKeyspace) Reset() {
 	*x = UpdateKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[38]
+	mi := &file_fsm_pb_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3647,7 +3737,7 @@ func (x *UpdateKeyspace) String() string {
 func (*UpdateKeyspace) ProtoMessage() {}
 
 func (x *UpdateKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[38]
+	mi := &file_fsm_pb_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3660,7 +3750,7 @@ func (x *UpdateKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateKeyspace.ProtoReflect.Descriptor instead.
 func (*UpdateKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{38}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *UpdateKeyspace) GetKeyspace() string {
@@ -3705,7 +3795,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_fsm_pb_command_proto_msgTypes[39]
+	mi := &file_fsm_pb_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3717,7 +3807,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[39]
+	mi := &file_fsm_pb_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3730,7 +3820,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{39}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Grant) GetLease() uint64 {
@@ -3802,7 +3892,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_fsm_pb_command_proto_msgTypes[40]
+	mi := &file_fsm_pb_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3814,7 +3904,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[40]
+	mi := &file_fsm_pb_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3827,7 +3917,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{40}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Result) GetCode() Code {
@@ -3964,7 +4054,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_fsm_pb_command_proto_msgTypes[41]
+	mi := &file_fsm_pb_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3976,7 +4066,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[41]
+	mi := &file_fsm_pb_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3989,7 +4079,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{41}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Restored) GetAdopted() bool {
@@ -4040,7 +4130,7 @@ type RestoredKeyspace struct {
 
 func (x *RestoredKeyspace) Reset() {
 	*x = RestoredKeyspace{}
-	mi := &file_fsm_pb_command_proto_msgTypes[42]
+	mi := &file_fsm_pb_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4052,7 +4142,7 @@ func (x *RestoredKeyspace) String() string {
 func (*RestoredKeyspace) ProtoMessage() {}
 
 func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_command_proto_msgTypes[42]
+	mi := &file_fsm_pb_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4065,7 +4155,7 @@ func (x *RestoredKeyspace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredKeyspace.ProtoReflect.Descriptor instead.
 func (*RestoredKeyspace) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_command_proto_rawDescGZIP(), []int{42}
+	return file_fsm_pb_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RestoredKeyspace) GetName() string {
@@ -4224,7 +4314,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\areceipt\x18\x01 \x01(\fR\areceipt\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\tR\x04keys\x12\x0e\n" +
 	"\x02as\x18\x03 \x01(\tR\x02as\x12\x16\n" +
-	"\x06partly\x18\x04 \x01(\bR\x06partly\"\xe1\x02\n" +
+	"\x06partly\x18\x04 \x01(\bR\x06partly\"\x94\x03\n" +
 	"\n" +
 	"CreateLink\x12\x14\n" +
 	"\x05alias\x18\x01 \x01(\tR\x05alias\x12\x1b\n" +
@@ -4239,7 +4329,16 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\tmax_links\x18\t \x01(\x04R\bmaxLinks\x12\x18\n" +
 	"\areceipt\x18\n" +
 	" \x01(\fR\areceipt\x12\x16\n" +
-	"\x06domain\x18P \x01(\tR\x06domain\"R\n" +
+	"\x06domain\x18P \x01(\tR\x06domain\x121\n" +
+	"\ahistory\x18d \x01(\v2\x17.kgs.fsm.v1.LinkHistoryR\ahistory\"\xa4\x01\n" +
+	"\vLinkHistory\x12\x1d\n" +
+	"\n" +
+	"created_at\x18\x01 \x01(\x03R\tcreatedAt\x12\x1d\n" +
+	"\n" +
+	"updated_at\x18\x02 \x01(\x03R\tupdatedAt\x12\x16\n" +
+	"\x06visits\x18\x03 \x01(\x04R\x06visits\x12!\n" +
+	"\ftotal_visits\x18\x04 \x01(\x04R\vtotalVisits\x12\x1c\n" +
+	"\tgenerated\x18\x05 \x01(\bR\tgenerated\"R\n" +
 	"\fGeneratedKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\x12\x14\n" +
@@ -4518,7 +4617,7 @@ func file_fsm_pb_command_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_command_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
 var file_fsm_pb_command_proto_goTypes = []any{
 	(Code)(0),                // 0: kgs.fsm.v1.Code
 	(RestoreJob_Failure)(0),  // 1: kgs.fsm.v1.RestoreJob.Failure
@@ -4535,52 +4634,53 @@ var file_fsm_pb_command_proto_goTypes = []any{
 	(*Release)(nil),          // 12: kgs.fsm.v1.Release
 	(*ReturnKeys)(nil),       // 13: kgs.fsm.v1.ReturnKeys
 	(*CreateLink)(nil),       // 14: kgs.fsm.v1.CreateLink
-	(*GeneratedKey)(nil),     // 15: kgs.fsm.v1.GeneratedKey
-	(*UpdateLink)(nil),       // 16: kgs.fsm.v1.UpdateLink
-	(*VisitLink)(nil),        // 17: kgs.fsm.v1.VisitLink
-	(*AddVisits)(nil),        // 18: kgs.fsm.v1.AddVisits
-	(*DeleteVisits)(nil),     // 19: kgs.fsm.v1.DeleteVisits
-	(*LinkVisits)(nil),       // 20: kgs.fsm.v1.LinkVisits
-	(*DeleteLink)(nil),       // 21: kgs.fsm.v1.DeleteLink
-	(*BuildIndex)(nil),       // 22: kgs.fsm.v1.BuildIndex
-	(*PutDomain)(nil),        // 23: kgs.fsm.v1.PutDomain
-	(*DeleteDomain)(nil),     // 24: kgs.fsm.v1.DeleteDomain
-	(*StageBackup)(nil),      // 25: kgs.fsm.v1.StageBackup
-	(*BeginRestore)(nil),     // 26: kgs.fsm.v1.BeginRestore
-	(*AbortRestore)(nil),     // 27: kgs.fsm.v1.AbortRestore
-	(*RestoreJobs)(nil),      // 28: kgs.fsm.v1.RestoreJobs
-	(*RestoreJob)(nil),       // 29: kgs.fsm.v1.RestoreJob
-	(*RestoreBackup)(nil),    // 30: kgs.fsm.v1.RestoreBackup
-	(*Floor)(nil),            // 31: kgs.fsm.v1.Floor
-	(*CreateToken)(nil),      // 32: kgs.fsm.v1.CreateToken
-	(*RevokeToken)(nil),      // 33: kgs.fsm.v1.RevokeToken
-	(*RecoverCluster)(nil),   // 34: kgs.fsm.v1.RecoverCluster
-	(*CreateKeyspace)(nil),   // 35: kgs.fsm.v1.CreateKeyspace
-	(*RaiseVersion)(nil),     // 36: kgs.fsm.v1.RaiseVersion
-	(*RequireTokens)(nil),    // 37: kgs.fsm.v1.RequireTokens
-	(*SetClock)(nil),         // 38: kgs.fsm.v1.SetClock
-	(*GrowKeyspace)(nil),     // 39: kgs.fsm.v1.GrowKeyspace
-	(*UpdateKeyspace)(nil),   // 40: kgs.fsm.v1.UpdateKeyspace
-	(*Grant)(nil),            // 41: kgs.fsm.v1.Grant
-	(*Result)(nil),           // 42: kgs.fsm.v1.Result
-	(*Restored)(nil),         // 43: kgs.fsm.v1.Restored
-	(*RestoredKeyspace)(nil), // 44: kgs.fsm.v1.RestoredKeyspace
-	(*RecordVisits)(nil),     // 45: kgs.fsm.v1.RecordVisits
-	(*FoldVisits)(nil),       // 46: kgs.fsm.v1.FoldVisits
-	(*PutWebhook)(nil),       // 47: kgs.fsm.v1.PutWebhook
-	(*DeleteWebhook)(nil),    // 48: kgs.fsm.v1.DeleteWebhook
-	(*RecordDelivery)(nil),   // 49: kgs.fsm.v1.RecordDelivery
-	(*SweepWebhook)(nil),     // 50: kgs.fsm.v1.SweepWebhook
-	(*Keyspace)(nil),         // 51: kgs.fsm.v1.Keyspace
-	(*Node)(nil),             // 52: kgs.fsm.v1.Node
-	(*Link)(nil),             // 53: kgs.fsm.v1.Link
-	(*Rule)(nil),             // 54: kgs.fsm.v1.Rule
-	(*Visits)(nil),           // 55: kgs.fsm.v1.Visits
-	(*BackupHeader)(nil),     // 56: kgs.fsm.v1.BackupHeader
-	(Role)(0),                // 57: kgs.fsm.v1.Role
-	(*Token)(nil),            // 58: kgs.fsm.v1.Token
-	(*Domain)(nil),           // 59: kgs.fsm.v1.Domain
-	(*Webhook)(nil),          // 60: kgs.fsm.v1.Webhook
+	(*LinkHistory)(nil),      // 15: kgs.fsm.v1.LinkHistory
+	(*GeneratedKey)(nil),     // 16: kgs.fsm.v1.GeneratedKey
+	(*UpdateLink)(nil),       // 17: kgs.fsm.v1.UpdateLink
+	(*VisitLink)(nil),        // 18: kgs.fsm.v1.VisitLink
+	(*AddVisits)(nil),        // 19: kgs.fsm.v1.AddVisits
+	(*DeleteVisits)(nil),     // 20: kgs.fsm.v1.DeleteVisits
+	(*LinkVisits)(nil),       // 21: kgs.fsm.v1.LinkVisits
+	(*DeleteLink)(nil),       // 22: kgs.fsm.v1.DeleteLink
+	(*BuildIndex)(nil),       // 23: kgs.fsm.v1.BuildIndex
+	(*PutDomain)(nil),        // 24: kgs.fsm.v1.PutDomain
+	(*DeleteDomain)(nil),     // 25: kgs.fsm.v1.DeleteDomain
+	(*StageBackup)(nil),      // 26: kgs.fsm.v1.StageBackup
+	(*BeginRestore)(nil),     // 27: kgs.fsm.v1.BeginRestore
+	(*AbortRestore)(nil),     // 28: kgs.fsm.v1.AbortRestore
+	(*RestoreJobs)(nil),      // 29: kgs.fsm.v1.RestoreJobs
+	(*RestoreJob)(nil),       // 30: kgs.fsm.v1.RestoreJob
+	(*RestoreBackup)(nil),    // 31: kgs.fsm.v1.RestoreBackup
+	(*Floor)(nil),            // 32: kgs.fsm.v1.Floor
+	(*CreateToken)(nil),      // 33: kgs.fsm.v1.CreateToken
+	(*RevokeToken)(nil),      // 34: kgs.fsm.v1.RevokeToken
+	(*RecoverCluster)(nil),   // 35: kgs.fsm.v1.RecoverCluster
+	(*CreateKeyspace)(nil),   // 36: kgs.fsm.v1.CreateKeyspace
+	(*RaiseVersion)(nil),     // 37: kgs.fsm.v1.RaiseVersion
+	(*RequireTokens)(nil),    // 38: kgs.fsm.v1.RequireTokens
+	(*SetClock)(nil),         // 39: kgs.fsm.v1.SetClock
+	(*GrowKeyspace)(nil),     // 40: kgs.fsm.v1.GrowKeyspace
+	(*UpdateKeyspace)(nil),   // 41: kgs.fsm.v1.UpdateKeyspace
+	(*Grant)(nil),            // 42: kgs.fsm.v1.Grant
+	(*Result)(nil),           // 43: kgs.fsm.v1.Result
+	(*Restored)(nil),         // 44: kgs.fsm.v1.Restored
+	(*RestoredKeyspace)(nil), // 45: kgs.fsm.v1.RestoredKeyspace
+	(*RecordVisits)(nil),     // 46: kgs.fsm.v1.RecordVisits
+	(*FoldVisits)(nil),       // 47: kgs.fsm.v1.FoldVisits
+	(*PutWebhook)(nil),       // 48: kgs.fsm.v1.PutWebhook
+	(*DeleteWebhook)(nil),    // 49: kgs.fsm.v1.DeleteWebhook
+	(*RecordDelivery)(nil),   // 50: kgs.fsm.v1.RecordDelivery
+	(*SweepWebhook)(nil),     // 51: kgs.fsm.v1.SweepWebhook
+	(*Keyspace)(nil),         // 52: kgs.fsm.v1.Keyspace
+	(*Node)(nil),             // 53: kgs.fsm.v1.Node
+	(*Link)(nil),             // 54: kgs.fsm.v1.Link
+	(*Rule)(nil),             // 55: kgs.fsm.v1.Rule
+	(*Visits)(nil),           // 56: kgs.fsm.v1.Visits
+	(*BackupHeader)(nil),     // 57: kgs.fsm.v1.BackupHeader
+	(Role)(0),                // 58: kgs.fsm.v1.Role
+	(*Token)(nil),            // 59: kgs.fsm.v1.Token
+	(*Domain)(nil),           // 60: kgs.fsm.v1.Domain
+	(*Webhook)(nil),          // 61: kgs.fsm.v1.Webhook
 }
 var file_fsm_pb_command_proto_depIdxs = []int32{
 	3,  // 0: kgs.fsm.v1.Entry.commands:type_name -> kgs.fsm.v1.Command
@@ -4594,70 +4694,71 @@ var file_fsm_pb_command_proto_depIdxs = []int32{
 	12, // 8: kgs.fsm.v1.Command.release:type_name -> kgs.fsm.v1.Release
 	13, // 9: kgs.fsm.v1.Command.return_keys:type_name -> kgs.fsm.v1.ReturnKeys
 	14, // 10: kgs.fsm.v1.Command.create_link:type_name -> kgs.fsm.v1.CreateLink
-	16, // 11: kgs.fsm.v1.Command.update_link:type_name -> kgs.fsm.v1.UpdateLink
-	21, // 12: kgs.fsm.v1.Command.delete_link:type_name -> kgs.fsm.v1.DeleteLink
-	25, // 13: kgs.fsm.v1.Command.stage_backup:type_name -> kgs.fsm.v1.StageBackup
-	30, // 14: kgs.fsm.v1.Command.restore_backup:type_name -> kgs.fsm.v1.RestoreBackup
-	26, // 15: kgs.fsm.v1.Command.begin_restore:type_name -> kgs.fsm.v1.BeginRestore
-	27, // 16: kgs.fsm.v1.Command.abort_restore:type_name -> kgs.fsm.v1.AbortRestore
-	32, // 17: kgs.fsm.v1.Command.create_token:type_name -> kgs.fsm.v1.CreateToken
-	33, // 18: kgs.fsm.v1.Command.revoke_token:type_name -> kgs.fsm.v1.RevokeToken
-	34, // 19: kgs.fsm.v1.Command.recover_cluster:type_name -> kgs.fsm.v1.RecoverCluster
-	35, // 20: kgs.fsm.v1.Command.create_keyspace:type_name -> kgs.fsm.v1.CreateKeyspace
-	39, // 21: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
-	40, // 22: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
-	17, // 23: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
-	18, // 24: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
-	19, // 25: kgs.fsm.v1.Command.delete_visits:type_name -> kgs.fsm.v1.DeleteVisits
-	45, // 26: kgs.fsm.v1.Command.record_visits:type_name -> kgs.fsm.v1.RecordVisits
-	46, // 27: kgs.fsm.v1.Command.fold_visits:type_name -> kgs.fsm.v1.FoldVisits
-	36, // 28: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
-	38, // 29: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
-	37, // 30: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
+	17, // 11: kgs.fsm.v1.Command.update_link:type_name -> kgs.fsm.v1.UpdateLink
+	22, // 12: kgs.fsm.v1.Command.delete_link:type_name -> kgs.fsm.v1.DeleteLink
+	26, // 13: kgs.fsm.v1.Command.stage_backup:type_name -> kgs.fsm.v1.StageBackup
+	31, // 14: kgs.fsm.v1.Command.restore_backup:type_name -> kgs.fsm.v1.RestoreBackup
+	27, // 15: kgs.fsm.v1.Command.begin_restore:type_name -> kgs.fsm.v1.BeginRestore
+	28, // 16: kgs.fsm.v1.Command.abort_restore:type_name -> kgs.fsm.v1.AbortRestore
+	33, // 17: kgs.fsm.v1.Command.create_token:type_name -> kgs.fsm.v1.CreateToken
+	34, // 18: kgs.fsm.v1.Command.revoke_token:type_name -> kgs.fsm.v1.RevokeToken
+	35, // 19: kgs.fsm.v1.Command.recover_cluster:type_name -> kgs.fsm.v1.RecoverCluster
+	36, // 20: kgs.fsm.v1.Command.create_keyspace:type_name -> kgs.fsm.v1.CreateKeyspace
+	40, // 21: kgs.fsm.v1.Command.grow_keyspace:type_name -> kgs.fsm.v1.GrowKeyspace
+	41, // 22: kgs.fsm.v1.Command.update_keyspace:type_name -> kgs.fsm.v1.UpdateKeyspace
+	18, // 23: kgs.fsm.v1.Command.visit_link:type_name -> kgs.fsm.v1.VisitLink
+	19, // 24: kgs.fsm.v1.Command.add_visits:type_name -> kgs.fsm.v1.AddVisits
+	20, // 25: kgs.fsm.v1.Command.delete_visits:type_name -> kgs.fsm.v1.DeleteVisits
+	46, // 26: kgs.fsm.v1.Command.record_visits:type_name -> kgs.fsm.v1.RecordVisits
+	47, // 27: kgs.fsm.v1.Command.fold_visits:type_name -> kgs.fsm.v1.FoldVisits
+	37, // 28: kgs.fsm.v1.Command.raise_version:type_name -> kgs.fsm.v1.RaiseVersion
+	39, // 29: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
+	38, // 30: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
 	9,  // 31: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
-	23, // 32: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
-	24, // 33: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
-	22, // 34: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
-	47, // 35: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
-	48, // 36: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
-	49, // 37: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
-	50, // 38: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
-	51, // 39: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	52, // 40: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
-	41, // 41: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
-	15, // 42: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
-	53, // 43: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
-	54, // 44: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
-	20, // 45: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
-	20, // 46: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
-	55, // 47: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
-	56, // 48: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
-	31, // 49: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
-	1,  // 50: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	29, // 51: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
-	26, // 52: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
-	5,  // 53: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
-	43, // 54: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
-	1,  // 55: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	31, // 56: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
-	57, // 57: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
-	52, // 58: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
-	31, // 59: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
-	51, // 60: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	0,  // 61: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
-	53, // 62: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
-	41, // 63: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
-	43, // 64: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
-	58, // 65: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
-	59, // 66: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
-	51, // 67: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	60, // 68: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
-	44, // 69: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
-	70, // [70:70] is the sub-list for method output_type
-	70, // [70:70] is the sub-list for method input_type
-	70, // [70:70] is the sub-list for extension type_name
-	70, // [70:70] is the sub-list for extension extendee
-	0,  // [0:70] is the sub-list for field type_name
+	24, // 32: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
+	25, // 33: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
+	23, // 34: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
+	48, // 35: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
+	49, // 36: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
+	50, // 37: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
+	51, // 38: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
+	52, // 39: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	53, // 40: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
+	42, // 41: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
+	16, // 42: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
+	54, // 43: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
+	15, // 44: kgs.fsm.v1.CreateLink.history:type_name -> kgs.fsm.v1.LinkHistory
+	55, // 45: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
+	21, // 46: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
+	21, // 47: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
+	56, // 48: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
+	57, // 49: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
+	32, // 50: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
+	1,  // 51: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	30, // 52: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
+	27, // 53: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
+	5,  // 54: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
+	44, // 55: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
+	1,  // 56: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	32, // 57: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
+	58, // 58: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
+	53, // 59: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
+	32, // 60: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
+	52, // 61: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	0,  // 62: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
+	54, // 63: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
+	42, // 64: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
+	44, // 65: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
+	59, // 66: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
+	60, // 67: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
+	52, // 68: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	61, // 69: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
+	45, // 70: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
+	71, // [71:71] is the sub-list for method output_type
+	71, // [71:71] is the sub-list for method input_type
+	71, // [71:71] is the sub-list for extension type_name
+	71, // [71:71] is the sub-list for extension extendee
+	0,  // [0:71] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_command_proto_init() }
@@ -4706,17 +4807,17 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_RecordDelivery)(nil),
 		(*Command_SweepWebhook)(nil),
 	}
-	file_fsm_pb_command_proto_msgTypes[14].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[19].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[21].OneofWrappers = []any{}
-	file_fsm_pb_command_proto_msgTypes[38].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[15].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[20].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[22].OneofWrappers = []any{}
+	file_fsm_pb_command_proto_msgTypes[39].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_command_proto_rawDesc), len(file_fsm_pb_command_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   43,
+			NumMessages:   44,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

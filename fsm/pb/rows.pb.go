@@ -640,7 +640,10 @@ type Link struct {
 	// The first rule that applies to a visitor replaces url.
 	Rules []*Rule `protobuf:"bytes,90,rep,name=rules,proto3" json:"rules,omitempty"`
 	// A slow, salted hash of the password that visitors must enter; "" if there is none.
-	PasswordHash  string `protobuf:"bytes,91,opt,name=password_hash,json=passwordHash,proto3" json:"password_hash,omitempty"`
+	PasswordHash string `protobuf:"bytes,91,opt,name=password_hash,json=passwordHash,proto3" json:"password_hash,omitempty"`
+	// The alias was a generated key before the link was imported, and clients see it as one. For the key tables it is
+	// an alias like any other.
+	WasGenerated  bool `protobuf:"varint,100,opt,name=was_generated,json=wasGenerated,proto3" json:"was_generated,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -792,6 +795,13 @@ func (x *Link) GetPasswordHash() string {
 		return x.PasswordHash
 	}
 	return ""
+}
+
+func (x *Link) GetWasGenerated() bool {
+	if x != nil {
+		return x.WasGenerated
+	}
+	return false
 }
 
 // Rule is a redirect rule. It applies to visitors who meet all conditions that are set.
@@ -2310,7 +2320,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x05index\x18\x06 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04time\x18\a \x01(\x03R\x04time\x12\x16\n" +
 	"\x06direct\x18\b \x01(\bR\x06direct\x12\x14\n" +
-	"\x05owner\x18\t \x01(\tR\x05owner\"\xe8\x03\n" +
+	"\x05owner\x18\t \x01(\tR\x05owner\"\x8d\x04\n" +
 	"\x04Link\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x1d\n" +
 	"\n" +
@@ -2335,7 +2345,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\rforward_query\x18\x0e \x01(\bR\fforwardQuery\x12\x18\n" +
 	"\aversion\x18F \x01(\x04R\aversion\x12&\n" +
 	"\x05rules\x18Z \x03(\v2\x10.kgs.fsm.v1.RuleR\x05rules\x12#\n" +
-	"\rpassword_hash\x18[ \x01(\tR\fpasswordHash\"\xae\x01\n" +
+	"\rpassword_hash\x18[ \x01(\tR\fpasswordHash\x12#\n" +
+	"\rwas_generated\x18d \x01(\bR\fwasGenerated\"\xae\x01\n" +
 	"\x04Rule\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\tR\x06device\x12\x1c\n" +

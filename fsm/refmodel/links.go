@@ -19,7 +19,11 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 		return code(pb.Code_DOMAIN_NOT_FOUND)
 	}
 	link := madeFrom(op, m.State.Clock)
-	if m.neverRedirects(link) {
+	if op.History != nil && !m.since(10) {
+		return code(pb.Code_INVALID)
+	}
+	isKept := link.ExpiresAt > link.NotBefore && m.State.Clock < link.ExpiresAt+30*24*hour
+	if m.neverRedirects(link) && (op.History.GetCreatedAt() == 0 || !isKept) {
 		return code(pb.Code_LINK_TIMES)
 	}
 	if op.FindIfExists {
@@ -67,6 +71,9 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 	}
 	m.Links[id] = link
 	m.countLink(id, 1)
+	if total := op.History.GetTotalVisits(); total > 0 {
+		m.Visits[id] = &pb.Visits{Visits: total}
+	}
 	return &pb.Result{Key: id, Link: link}
 }
 
@@ -86,9 +93,15 @@ func strange(owner, as string) bool { return owner != "" && as != "" && owner !=
 func madeFrom(op *pb.CreateLink, at int64) *pb.Link {
 	link := proto.CloneOf(op.Link)
 	link.CreatedAt, link.UpdatedAt, link.DeletedAt, link.Alias = at, 0, 0, op.Alias != ""
-	link.Visits, link.Version = 0, 0
+	link.Visits, link.Version, link.WasGenerated = 0, 0, false
+	if h := op.History; h != nil {
+		link.UpdatedAt, link.Visits, link.WasGenerated = h.UpdatedAt, h.Visits, h.Generated && op.Alias != ""
+		if h.CreatedAt != 0 {
+			link.CreatedAt = h.CreatedAt
+		}
+	}
 	if op.Ttl != 0 {
-		link.ExpiresAt = at + op.Ttl
+		link.ExpiresAt = link.CreatedAt + op.Ttl
 	}
 	return link
 }

@@ -76,6 +76,7 @@ func (m *Model) request(c *pb.Command) *pb.Result {
 	case r == nil || again(r):
 	case createsLink(c, r) && r.Index == m.index && !r.Replayed:
 		s.Created[id.Seq] = timeOnly(r)
+		s.Created[id.Seq].Link.CreatedAt = m.State.Clock // even if the link has an earlier time
 	default:
 		s.Results[id.Seq] = r
 	}

@@ -96,7 +96,9 @@ const (
 )
 
 // The changes of version 10.
-const ()
+const (
+	LinkHistories = 10 // a new link can have earlier dates and visits
+)
 
 // Of returns the version that a cluster uses.
 func Of(state *pb.ClusterState) uint32 { return max(state.Version, First) }

@@ -184,6 +184,8 @@ func decodeLink(data []byte, link *pb.Link) bool {
 			link.Owner = r.text()
 		case 14<<3 | varint:
 			link.ForwardQuery = r.number != 0
+		case 100<<3 | varint:
+			link.WasGenerated = r.number != 0
 		default:
 			return false
 		}

@@ -30,7 +30,8 @@ func AppendLink(b []byte, link *pb.Link) ([]byte, error) {
 	b = appendText(b, 13, link.Owner)
 	b = appendNumber(b, 14, protowire.EncodeBool(link.ForwardQuery))
 	b = appendNumber(b, 70, link.Version)
-	return appendText(b, 91, link.PasswordHash), nil
+	b = appendText(b, 91, link.PasswordHash)
+	return appendNumber(b, 100, protowire.EncodeBool(link.WasGenerated)), nil
 }
 
 func appendNumber(b []byte, field, n uint64) []byte {

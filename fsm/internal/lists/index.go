@@ -207,7 +207,10 @@ func (x index) mostWrites(cmd *pb.Command, mostTags int) int {
 	}
 	switch op := cmd.Op.(type) {
 	case *pb.Command_CreateLink:
-		if x != visitSums && x&0xf != edited && x&0xf != visited {
+		switch history := op.CreateLink.GetHistory(); {
+		case x&0xf == edited && history.GetUpdatedAt() == 0:
+		case (x == visitSums || x&0xf == visited) && history.GetTotalVisits() == 0:
+		default:
 			return rows(len(op.CreateLink.GetLink().GetTags()))
 		}
 	case *pb.Command_DeleteLink:

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -8,13 +9,15 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// CreatedLink returns the link of op in its state right after creation.
+// CreatedLink returns the link of op in its state right after creation. The result is the same if clock is its
+// CreatedAt, so a retry needs only that.
 func CreatedLink(op *pb.CreateLink, clock int64) *pb.Link {
-	link := op.Link
-	link.CreatedAt, link.UpdatedAt, link.DeletedAt = clock, 0, 0
-	link.Alias, link.Visits, link.Version = op.Alias != "", 0, 0
+	link, history := op.Link, op.History
+	link.CreatedAt, link.UpdatedAt, link.DeletedAt = cmp.Or(history.GetCreatedAt(), clock), history.GetUpdatedAt(), 0
+	link.Alias, link.Visits, link.Version = op.Alias != "", history.GetVisits(), 0
+	link.WasGenerated = link.Alias && history.GetGenerated()
 	if op.Ttl != 0 {
-		link.ExpiresAt = clock + op.Ttl
+		link.ExpiresAt = link.CreatedAt + op.Ttl
 	}
 	return link
 }
