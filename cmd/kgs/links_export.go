@@ -27,9 +27,11 @@ func newLinksExport(f *remote.Flags) *cobra.Command {
 		Use:   "export",
 		Short: "Export all links as JSON lines or CSV, ordered by key",
 		Long: `Export all links with all their properties as JSON lines or CSV, ordered by key. 'kgs links
-import' creates the same links from either, with the same keys. In CSV, a text that a
-spreadsheet would treat as a formula starts with a ', which the import removes. --format has
-no effect on the export. Without --domain, it has the links of all domains.`,
+import' creates the same links from either, with the same keys; an admin's import also keeps
+their dates, owners and visits. total_visits counts all visits of a link, and visits those that
+have used up a part of max_visits. In CSV, a text that a spreadsheet would treat as a formula
+starts with a ', which the import removes. --format has no effect on the export. Without
+--domain, it has the links of all domains.`,
 		Example: `  kgs links export > links.jsonl
   kgs links export --to csv > links.csv`,
 		Args: cli.Args(),
@@ -62,8 +64,8 @@ func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys boo
 		write, flush = csvExport(out, textKeys, withDomains)
 	}
 	bar, began := display.NewProgress(s.Stderr, -1), time.Now()
-	count, withoutHash := 0, 0
-	for page, err := range pagesWithHashes(ctx, s, client.LinkQuery{Limit: maxPage}) {
+	count, withoutHash, withoutTotal := 0, 0, 0
+	for page, err := range exportPages(ctx, s) {
 		if err != nil {
 			bar.Clear()
 			return fmt.Errorf("after %d links: %w", count, err)
@@ -72,6 +74,9 @@ func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys boo
 		for _, link := range page.Links {
 			if lacksHash(link) {
 				withoutHash++
+			}
+			if link.TotalVisits == nil {
+				withoutTotal++
 			}
 			link.Version, link.VisitsLeft = 0, nil // they mean nothing elsewhere, and earlier builds could not import them
 			if err := write(link); err != nil {
@@ -90,28 +95,36 @@ func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys boo
 	if withoutHash > 0 {
 		fmt.Fprintf(s.Stderr, "an import will refuse %s with a password: only the owner's write token or an admin token can export its hash\n", display.Plural(withoutHash, "link"))
 	}
+	if withoutTotal > 0 {
+		fmt.Fprintf(s.Stderr, "total_visits is missing for %s: upgrade all nodes to export it\n", display.Plural(withoutTotal, "link"))
+	}
 	return nil
 }
 
-// exportColumns are the columns of an exported CSV file. The import reads them too.
+// exportColumns are the first columns of an exported CSV file. domain and total_visits follow, in the order in which
+// they were added. The import reads them too.
 var exportColumns = []string{"key", "url", "short_url", "alias", "title", "tags", "redirect",
 	"created_at", "updated_at", "expires_at", "not_before", "max_visits", "visits", "owner", "forward_query", "rules", "has_password", "password_hash"}
 
 // csvExport writes the header and returns functions that write links.
 func csvExport(out *bufio.Writer, textKeys, withDomains bool) (write func(client.Link) error, flush func() error) {
 	w := csv.NewWriter(out)
-	row := func(domain string, cells []string) error {
+	row := func(domain, total string, cells []string) error {
 		if withDomains { // earlier builds take a file with this column for one of Dub
 			cells = append(cells, domain)
 		}
-		return w.Write(cells)
+		return w.Write(append(cells, total))
 	}
-	_ = row("domain", exportColumns) // flush returns the error
+	_ = row("domain", "total_visits", exportColumns) // flush returns the error
 	write = func(l client.Link) error {
 		if textKeys {
 			l.Key = "'" + l.Key
 		}
-		return row(l.Domain, []string{l.Key, linkfile.InertURL(l.URL), l.ShortURL, strconv.FormatBool(l.Alias), linkfile.Inert(l.Title), linkfile.Inert(linkfile.JoinTags(l.Tags)), strconv.Itoa(l.Redirect),
+		total := ""
+		if l.TotalVisits != nil {
+			total = strconv.Itoa(*l.TotalVisits)
+		}
+		return row(l.Domain, total, []string{l.Key, linkfile.InertURL(l.URL), l.ShortURL, strconv.FormatBool(l.Alias), linkfile.Inert(l.Title), linkfile.Inert(linkfile.JoinTags(l.Tags)), strconv.Itoa(l.Redirect),
 			cellTime(l.CreatedAt), cellTime(l.UpdatedAt), cellTime(l.ExpiresAt), cellTime(l.NotBefore), cellCount(l.MaxVisits), cellCount(l.Visits), linkfile.Inert(l.Owner), cellFlag(l.ForwardQuery),
 			linkfile.RulesCell(l.Rules), cellFlag(l.HasPassword), l.PasswordHash})
 	}
@@ -143,20 +156,27 @@ func cellCount(n int) string {
 	return strconv.Itoa(n)
 }
 
-// pagesWithHashes returns all links with the hashes of their passwords. It asks for hashes only from the first page
-// that needs them, because nodes of earlier versions refuse that.
-func pagesWithHashes(ctx context.Context, s *remote.Session, q client.LinkQuery) iter.Seq2[client.LinkPage, error] {
+// exportPages returns all links with their total visits and the hashes of their passwords. Nodes of earlier versions
+// refuse to list either. So it asks for hashes only from the first page that needs them, and for visits until a node refuses.
+func exportPages(ctx context.Context, s *remote.Session) iter.Seq2[client.LinkPage, error] {
 	return func(yield func(client.LinkPage, error) bool) {
-		for page, err := range s.LinkPages(ctx, q, client.WithReadAhead()) {
-			if q.WithPasswordHashes = slices.ContainsFunc(page.Links, lacksHash); q.WithPasswordHashes {
-				break
+		q := client.LinkQuery{Limit: maxPage, WithVisits: true}
+	again:
+		for {
+			for page, err := range s.LinkPages(ctx, q, client.WithReadAhead()) {
+				switch {
+				case q.WithVisits && (client.HasCode(err, client.CodeInvalidRequest) || client.HasCode(err, client.CodeUpgradePending)):
+					q.WithVisits = false
+					continue again
+				case !q.WithPasswordHashes && slices.ContainsFunc(page.Links, lacksHash):
+					q.WithPasswordHashes = true
+					continue again
+				case !yield(page, err):
+					return
+				}
+				q.Cursor = page.NextCursor
 			}
-			if q.Cursor = page.NextCursor; !yield(page, err) {
-				return
-			}
-		}
-		if q.WithPasswordHashes {
-			s.LinkPages(ctx, q, client.WithReadAhead())(yield)
+			return
 		}
 	}
 }

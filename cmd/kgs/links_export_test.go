@@ -3,7 +3,9 @@ package main
 import (
 	"cmp"
 	"encoding/csv"
+	"fmt"
 	"net/http"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -72,6 +74,39 @@ func TestExportImport(t *testing.T) {
 			}
 		}
 	}
+}
+
+// The columns are the members of a link, apart from those that mean nothing in another cluster.
+func TestExportHasAllOfALink(t *testing.T) {
+	have := append([]string{"domain", "total_visits", "version", "visits_left", "-"}, exportColumns...)
+	for field := range reflect.TypeFor[client.Link]().Fields() {
+		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); !slices.Contains(have, name) {
+			t.Errorf("an export lacks %s", name)
+		}
+	}
+}
+
+func TestExportTotalVisits(t *testing.T) {
+	const link = `{"key":"%s","short_url":"s","url":"u","created_at":"2020-01-01T00:00:00Z","redirect":302,"alias":true%s}`
+	addr := clitest.API(t, map[string]http.HandlerFunc{
+		"GET /v1/domains": clitest.Answer(200, `{"domains":[{"name":"default"},{"name":"go.example"}]}`),
+		"GET /v1/links": func(w http.ResponseWriter, r *http.Request) {
+			switch q := r.URL.Query(); {
+			case !q.Has("cursor") && q.Get("include") == "visits":
+				fmt.Fprintf(w, `{"links":[`+link+","+link+`],"next_cursor":"b"}`, "a", `,"total_visits":7`, "b", `,"total_visits":0`)
+			case q.Has("include"): // the next page comes from a node of the first release
+				clitest.Answer(400, `{"status":400,"code":"invalid_request","detail":"unknown parameter"}`)(w, r)
+			default:
+				fmt.Fprintf(w, `{"links":[`+link+`]}`, "c", "")
+			}
+		},
+	})
+	got := kgs.Run(t, "", "links", "export", "--to", "csv", "--addr", addr)
+	if want := `(?s)^key,.*,password_hash,domain,total_visits\na,[^\n]*,7\nb,[^\n]*,0\nc,[^\n]*,\n$`; !regexp.MustCompile(want).MatchString(got.Stdout) {
+		t.Errorf("%+v", got)
+	}
+	clitest.CheckContains(t, got.Stderr, "exported 3 links", "total_visits is missing for 1 link")
+	clitest.CheckContains(t, kgs.Run(t, "", "links", "export", "--addr", addr).Stdout, `"total_visits":7}`, `"total_visits":0}`)
 }
 
 // Codes that are taken or invalid are refused one by one.

@@ -39,7 +39,7 @@ func useDomains(t *testing.T, width int64) {
 	p.until(`$("#link-qr img").naturalWidth > 0`)
 	p.click("#to-links", "#files")
 	p.choose("#menu", "Export")
-	if file := p.download(p.confirm); !strings.Contains(file, ",go.example.com\n") || !strings.Contains(file, "go.dev") {
+	if file := p.download(p.confirm); !strings.Contains(file, ",go.example.com,") || !strings.Contains(file, "go.dev") {
 		t.Errorf("exported %s", file)
 	}
 	p.click(row+" input", "#bulk-delete")

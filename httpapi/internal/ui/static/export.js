@@ -36,14 +36,14 @@ export function exportLinks(filter) {
 
 async function write(filter, format, { signal, report, finish }) {
   await learnDomains({ signal }); // one may be new
-  const { header, line } = formats(hasOtherDomains() ? [...exportColumns, "domain"] : exportColumns)[format];
+  const { header, line } = formats([...exportColumns, ...(hasOtherDomains() ? ["domain"] : []), "total_visits"])[format];
   const parts = [header];
   let cursor = null;
   let read = 0;
   let withoutHash = 0;
   do {
     if (read >= mostLinks) throw new Error(`The page exports up to ${count(mostLinks)} links. Filter the list, or run “kgs links export”.`);
-    const page = await getIndexed(listPath(filter, { limit: 1000, cursor, include: "password_hashes" }), { signal, building: (percent) => report(`Preparing: ${percent} %`) });
+    const page = await getIndexed(listPath(filter, { limit: 1000, cursor, include: "visits,password_hashes" }), { signal, building: (percent) => report(`Preparing: ${percent} %`) });
     parts.push(new Blob([page.links.map(line).join("")]));
     read += page.links.length;
     withoutHash += page.links.filter((link) => link.has_password && !link.password_hash).length;
