@@ -252,7 +252,7 @@ func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
 	for schema, functions := range map[string]string{
 		"TakeKeys": "keys.decodeTake", "ReturnKeys": "keys.Return", "NewKeyspace": "keys.decodeKeyspace", "KeyspaceChanges": "keys.UpdateSpace",
 		"NewLink": "linkjson.DecodeCreate linkjson.appendCommon", "LinkChanges": "linkjson.DecodeUpdate linkjson.appendCommon",
-		"Rule": "linkjson.decodeRule", "LineExtras": "links.readBatch",
+		"Rule": "linkjson.decodeRule", "LinkHistory": "linkjson.addHistory", "LineExtras": "links.readBatch",
 		"BulkDelete": "links.decodeBulk links.decode", "BulkUpdate": "links.BulkUpdate links.decodeBulk links.decode",
 		"TagRename": "links.RenameTag links.decode", "TagDelete": "links.DeleteTag links.decode",
 		"NewWebhook": "webhooks.Create webhooks.decodeWebhook", "WebhookChanges": "webhooks.decodeWebhook", "WebhookRotation": "webhooks.decodeRotation",

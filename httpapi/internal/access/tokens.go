@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/labstack/echo/v4"
 
@@ -30,6 +32,19 @@ func ParseRole(name string) (pb.Role, error) {
 		return role, problem.Invalidf("role %.40q: want %s", name, strings.Join(roleNames[1:], ", "))
 	}
 	return role, nil
+}
+
+const maxOwner = 64 // characters
+
+// CheckOwner checks a field that names an owner, such as the name of a token.
+func CheckOwner(field, owner string) error {
+	if utf8.RuneCountInString(owner) > maxOwner || strings.ContainsFunc(owner, unicode.IsControl) {
+		return problem.Invalidf("%s: want at most %d characters and no control characters", field, maxOwner)
+	}
+	if strings.TrimSpace(owner) != owner { // "alice " looks like "alice" but would be another owner
+		return problem.Invalidf("%s %.40q starts or ends with a space", field, owner)
+	}
+	return nil
 }
 
 // Bearer returns the owner of the request's token, or a zero Bearer if authentication is off.

@@ -33,6 +33,7 @@ type Fields struct {
 	Alias, Domain          *string
 	FindIfExists           *bool
 	key, keyspace, receipt *string
+	history                json.RawMessage
 
 	// Set by Check.
 	parsedLimits
@@ -113,15 +114,16 @@ func (f *Fields) checkPlace() error {
 }
 
 // DecodeCreate decodes and checks a new link. more are additional fields.
-func DecodeCreate(own *site.Site, body []byte, r *http.Request, more ...strictjson.Field) (*pb.CreateLink, error) {
+func DecodeCreate(own *site.Site, by Creator, body []byte, r *http.Request, more ...strictjson.Field) (*pb.CreateLink, error) {
 	var f Fields
-	var room [20]strictjson.Field
+	var room [21]strictjson.Field
 	fields := append(append(f.appendCommon(room[:0]),
 		strictjson.String("alias", &f.Alias),
 		strictjson.String("key", &f.key),
 		strictjson.String("domain", &f.Domain),
 		strictjson.String("keyspace", &f.keyspace),
 		strictjson.String("receipt", &f.receipt),
+		strictjson.Custom("history", &f.history, "an object"),
 		strictjson.Bool("find_if_exists", &f.FindIfExists)), more...)
 	if err := strictjson.Decode(body, strictjson.NullIsAbsent, fields...); err != nil {
 		return nil, err
@@ -129,11 +131,15 @@ func DecodeCreate(own *site.Site, body []byte, r *http.Request, more ...strictjs
 	if err := f.Check(own, r); err != nil {
 		return nil, err
 	}
-	return f.NewLink()
+	create, err := f.NewLink(by)
+	if err == nil && f.history != nil {
+		err = by.addHistory(create, f.history)
+	}
+	return create, err
 }
 
 // NewLink returns the new link. Everything but alias, key and key space must have been checked.
-func (f *Fields) NewLink() (*pb.CreateLink, error) {
+func (f *Fields) NewLink(by Creator) (*pb.CreateLink, error) {
 	if f.URL == nil {
 		return nil, problem.InvalidURL.Errorf("url is missing")
 	}
@@ -154,13 +160,13 @@ func (f *Fields) NewLink() (*pb.CreateLink, error) {
 		}
 	}
 	return &pb.CreateLink{
-		Receipt: receipt, Domain: strictjson.Value(f.Domain),
+		Receipt: receipt, Domain: strictjson.Value(f.Domain), MaxLinks: by.MaxLinks,
 		Alias: strictjson.Value(f.Alias), TakenKey: strictjson.Value(f.key), Keyspace: strictjson.Value(f.keyspace),
 		FindIfExists: strictjson.Value(f.FindIfExists), Ttl: strictjson.Value(f.Lifetime),
 		Link: &pb.Link{
 			Url: *f.URL, Title: strictjson.Value(f.Title), Tags: strictjson.Value(f.Tags), Redirect: uint32(strictjson.Value(f.redirect)),
 			ExpiresAt: strictjson.Value(f.Expires), NotBefore: strictjson.Value(f.Starts), MaxVisits: strictjson.Value(f.Visits),
-			ForwardQuery: strictjson.Value(f.ForwardQuery), Rules: f.rules, PasswordHash: strictjson.Value(f.hash),
+			ForwardQuery: strictjson.Value(f.ForwardQuery), Rules: f.rules, PasswordHash: strictjson.Value(f.hash), Owner: by.Owner,
 		},
 	}, nil
 }

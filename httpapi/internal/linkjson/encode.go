@@ -46,7 +46,7 @@ func New(own *site.Site, r *http.Request, key string, link *pb.Link) Link {
 	j := Link{
 		ShortURL: own.ShortURL(r, key), URL: link.GetUrl(),
 		CreatedAt: strictjson.FormatTime(link.GetCreatedAt()),
-		Redirect:  RedirectStatus(link), Alias: link.GetAlias(),
+		Redirect:  RedirectStatus(link), Alias: isAlias(link),
 		Title: link.GetTitle(), Tags: link.GetTags(), Version: link.GetVersion(),
 	}
 	j.Domain, j.Key = fsm.SplitID(key)
@@ -75,10 +75,13 @@ func Append(own *site.Site, buf *bytes.Buffer, r *http.Request, key string, link
 	dst = append(append(dst, `","url":"`...), link.GetUrl()...)
 	dst = append(append(dst, `","created_at":"`...), strictjson.FormatTime(link.GetCreatedAt())...)
 	dst = strconv.AppendInt(append(dst, `","redirect":`...), int64(RedirectStatus(link)), 10)
-	dst = strconv.AppendBool(append(dst, `,"alias":`...), link.GetAlias())
+	dst = strconv.AppendBool(append(dst, `,"alias":`...), isAlias(link))
 	_, err := buf.Write(append(dst, "}\n"...))
 	return err
 }
+
+// isAlias reports whether somebody has chosen the key of the link, here or before an import.
+func isAlias(link *pb.Link) bool { return link.GetAlias() && !link.GetWasGenerated() }
 
 // isPlain reports whether text needs no escaping in JSON.
 func isPlain(text string) bool {

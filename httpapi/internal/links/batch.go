@@ -95,7 +95,7 @@ func (h *Handler) readBatch(c echo.Context) (*batch, error) {
 		return nil, err
 	}
 	b, receipts := &batch{}, receiptLines{}
-	by := access.Bearer(c)
+	by := h.Creator(c)
 	began := time.Now()
 	var own string
 	var receiptLine *int
@@ -104,7 +104,7 @@ func (h *Handler) readBatch(c echo.Context) (*batch, error) {
 		req := cluster.CreateRequest{}
 		own, receiptLine = "", nil
 		if l.err == nil {
-			req.Create, l.err = linkjson.DecodeCreate(h.Site, l.data, r, extras...)
+			req.Create, l.err = linkjson.DecodeCreate(h.Site, by, l.data, r, extras...)
 			lineKey := own
 			if own == "" && key != "" {
 				lineKey = key + "#" + strconv.Itoa(len(b.faults)+1)
@@ -112,7 +112,7 @@ func (h *Handler) readBatch(c echo.Context) (*batch, error) {
 			req.Idempotency = access.LineIdempotency(r, by.Owner, lineKey, access.WithDomain(c, l.data))
 		}
 		if l.err != nil && h.Access.IsRepeat(req.Idempotency) {
-			req.Create, l.err = linkjson.DecodeCreate(h.Site, l.data, site.AsRepeat(r), extras...)
+			req.Create, l.err = linkjson.DecodeCreate(h.Site, by, l.data, site.AsRepeat(r), extras...)
 		}
 		if l.err == nil {
 			l.err = receipts.share(len(b.faults)+1, req.Create, receiptLine)
@@ -130,7 +130,6 @@ func (h *Handler) readBatch(c echo.Context) (*batch, error) {
 		}
 		b.faults = append(b.faults, l.err)
 		if l.err == nil {
-			setOwner(req.Create, by)
 			b.requests = append(b.requests, req)
 		}
 	})
@@ -280,7 +279,7 @@ func fate(created, now *pb.Link) string {
 	return "unchanged"
 }
 
-// isRequested reports whether link is exactly what create would produce.
+// isRequested reports whether link is exactly what create would produce, apart from its owner and its history.
 func isRequested(link *pb.Link, create *pb.CreateLink) bool {
 	want := create.Link
 	return link.Url == want.Url && link.Title == want.Title && slices.Equal(link.Tags, want.Tags) &&

@@ -9,7 +9,6 @@ import (
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
@@ -25,7 +24,7 @@ var errOutcomes = errors.New("the node did not return one outcome per link")
 // Create is POST /v1/links.
 func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	outcome, err := h.CreateWith(ctx, c, func(body []byte, r *http.Request) (*pb.CreateLink, error) {
-		return linkjson.DecodeCreate(h.Site, body, r)
+		return linkjson.DecodeCreate(h.Site, h.Creator(c), body, r)
 	})
 	if err != nil {
 		return err
@@ -39,7 +38,7 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, status, link)
 }
 
-// CreateWith creates the link that decode returns for the body.
+// CreateWith creates the link that decode returns for the body and the Creator.
 func (h *Handler) CreateWith(ctx context.Context, c echo.Context, decode func([]byte, *http.Request) (*pb.CreateLink, error)) (cluster.Outcome, error) {
 	create, body, idem, err := readChange(h, c, decode)
 	if err != nil {
@@ -48,7 +47,6 @@ func (h *Handler) CreateWith(ctx context.Context, c echo.Context, decode func([]
 	if create.Domain, err = h.Access.DomainOfNew(c, create.Domain); err != nil {
 		return cluster.Outcome{}, err
 	}
-	setOwner(create, access.Bearer(c))
 	if err := h.hashPassword(ctx, c, body, &create.Link.PasswordHash, idem); err != nil {
 		return cluster.Outcome{}, err
 	}
@@ -74,9 +72,10 @@ func readChange[T any](h *Handler, c echo.Context, decode func([]byte, *http.Req
 	return op, body, idem, err
 }
 
-// setOwner sets the owner of the new link.
-func setOwner(create *pb.CreateLink, b fsm.Bearer) {
-	create.Link.Owner, create.MaxLinks = b.Owner, b.MaxLinks
+// Creator returns who creates the links of a request.
+func (h *Handler) Creator(c echo.Context) linkjson.Creator {
+	b := access.Bearer(c)
+	return linkjson.Creator{Owner: b.Owner, MaxLinks: b.MaxLinks, IsAdmin: !access.Guarded(c) || b.Role == pb.Role_ADMIN, Clock: h.Node}
 }
 
 // Get is GET /v1/links/{key}.

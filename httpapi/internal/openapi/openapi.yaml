@@ -1730,6 +1730,18 @@ components:
         password: &password {type: string, format: password, maxLength: 128, description: 'Visitors must enter it. An empty one means none. At most 16 links of a batch can have one.'}
         password_hash: &passwordHash {type: string, description: 'Instead of `password`: a hash from an export, or a bcrypt hash with a cost of at most 12.'}
         find_if_exists: {type: boolean, default: false, description: 'Return an existing link with the same URL, `redirect`, `forward_query`, `rules` and limits, at least these tags and no password, if there is one. Among more than 100 links that differ only in their tags, a link with additional tags can be missed. Not with `ttl` or a password.'}
+        history: {$ref: '#/components/schemas/LinkHistory'}
+    LinkHistory:
+      type: object
+      description: 'The past of a link that moves in from elsewhere. It needs the role `admin`. All members but `owner` give 409 `upgrade_pending` until all nodes are upgraded, and cannot be combined with `find_if_exists`.'
+      additionalProperties: false
+      properties:
+        created_at: {$ref: '#/components/schemas/OptionalTime', description: 'Not in the future, and not with `ttl`. With it, `expires_at` can be up to 30 days ago.'}
+        updated_at: {$ref: '#/components/schemas/OptionalTime', description: 'The last edit, from `created_at` until now. It needs `created_at`.'}
+        owner: {type: string, maxLength: 64, description: 'The name of a token, which need not exist. An empty one means nobody. By default, the owner of the token of the request.'}
+        visits: {type: integer, minimum: 0, maximum: 1000000000, description: 'The used part of `max_visits`, which it needs. The link can be used up.'}
+        total_visits: {type: integer, minimum: 0, maximum: 1000000000000, description: 'All visits so far. They count in totals, but for no day or country.'}
+        generated: {type: boolean, default: false, description: 'The `alias` was a generated key, so responses have `"alias": false`.'}
     Rule:
       type: object
       description: A redirect rule. It needs at least one condition, and applies to visitors who meet all.

@@ -79,7 +79,7 @@ func (f *shortURLFields) check(h *Handler, r *http.Request) (err error) {
 	return err
 }
 
-func (h *Handler) decodeNewShortURL(body []byte, r *http.Request) (*pb.CreateLink, error) {
+func (h *Handler) decodeNewShortURL(by linkjson.Creator, body []byte, r *http.Request) (*pb.CreateLink, error) {
 	var f shortURLFields
 	fields := append(f.editable(),
 		strictjson.String("customSlug", &f.Alias),
@@ -102,7 +102,7 @@ func (h *Handler) decodeNewShortURL(body []byte, r *http.Request) (*pb.CreateLin
 	if f.ForwardQuery == nil {
 		f.ForwardQuery = new(true) // the default in Shlink
 	}
-	return f.NewLink()
+	return f.NewLink(by)
 }
 
 // chooseSlug sets the alias to what Shlink makes of customSlug and pathPrefix. Empty ones are absent.
@@ -135,7 +135,7 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 		return step.fault
 	}
 	outcome, err := h.links.CreateWith(ctx, c, func(body []byte, r *http.Request) (*pb.CreateLink, error) {
-		create, err := h.decodeNewShortURL(body, r)
+		create, err := h.decodeNewShortURL(h.links.Creator(c), body, r)
 		slug = create.GetAlias()
 		return create, err
 	})

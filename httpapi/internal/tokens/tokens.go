@@ -7,8 +7,6 @@ import (
 	"net/http"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/labstack/echo/v4"
 
@@ -36,10 +34,7 @@ type Handler struct {
 	Access *access.Checker
 }
 
-const (
-	maxTokenName = 64 // characters
-	minTokenTTL  = time.Second
-)
+const minTokenTTL = time.Second
 
 // tokenJSON is a token in a response.
 type tokenJSON struct {
@@ -109,11 +104,8 @@ func decodeToken(body []byte) (r cluster.TokenRequest, err error) {
 	if domain != nil && r.Role == pb.Role_ADMIN {
 		return r, problem.Invalidf("an admin token cannot be limited to a domain: use the role write")
 	}
-	if utf8.RuneCountInString(r.Name) > maxTokenName || strings.ContainsFunc(r.Name, unicode.IsControl) {
-		return r, problem.Invalidf("name: want at most %d characters and no control characters", maxTokenName)
-	}
-	if strings.TrimSpace(r.Name) != r.Name { // "alice " looks like "alice" but would be another owner
-		return r, problem.Invalidf("name %.40q starts or ends with a space", r.Name)
+	if err := access.CheckOwner("name", r.Name); err != nil {
+		return r, err
 	}
 	if ttl == "" {
 		return r, nil
