@@ -145,7 +145,11 @@ func isRejects(start []byte) bool {
 // CheckEncoding reads a whole file. It returns an error if the file has a wrong encoding that Open cannot
 // detect from its start.
 func CheckEncoding(r io.Reader) error {
-	text, err := decode(r)
+	raw := bufio.NewReaderSize(r, bufferSize)
+	if isWorkbook(raw) {
+		return nil
+	}
+	text, err := decode(raw)
 	if err != nil || isRejects(sample(text)) {
 		return err
 	}

@@ -13,6 +13,7 @@
 package linkfile
 
 import (
+	"bufio"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -75,6 +76,7 @@ type File struct {
 	notes   []string
 	ignored []string // the columns with dropped cells that already have a note
 	titles  struct{ shortened, first int }
+	sheet   *sheetText // nil unless the file is a workbook
 }
 
 // ErrNoLinks means that the file has no rows.
@@ -93,6 +95,7 @@ type source interface {
 // If the file has no rows, the error is ErrNoLinks.
 func (f *File) Next() (Row, error) {
 	row, err := f.next()
+	f.sheet.check(&row)
 	if err == io.EOF && f.rows == 0 {
 		return row, ErrNoLinks
 	}
@@ -173,7 +176,11 @@ func Open(r io.Reader, o Options) (*File, error) {
 	if o.Format != "" && !slices.Contains(Formats, o.Format) {
 		return nil, fmt.Errorf("%s: want %s", o.Format, strings.Join(Formats, ", "))
 	}
-	text, err := decode(r)
+	raw := bufio.NewReaderSize(r, bufferSize)
+	if isWorkbook(raw) {
+		return openWorkbook(raw, o)
+	}
+	text, err := decode(raw)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,62 @@
+package xlsx
+
+import (
+	"regexp"
+	"strings"
+)
+
+// A cell with the formula HYPERLINK(target, text) stores only the text. So this package computes the target, if it is
+// made of texts and cells of the same row, joined by &.
+
+// term is a text, or else the cell in a column.
+type term struct {
+	text   string
+	column int
+}
+
+// maxTerms bounds the work for a formula that many rows share.
+const maxTerms = 32
+
+var firstTerm = regexp.MustCompile(`^\s*(?:"((?:[^"]|"")*)"|\$?([A-Z]+\d+))\s*([&,)])`)
+
+// parseHyperlink returns the terms of the target of a formula in a row. It returns nil for any other formula.
+func parseHyperlink(formula string, row int) (terms []term) {
+	name, rest, _ := strings.Cut(formula, "(")
+	if !strings.EqualFold(strings.Trim(name, "= "), "HYPERLINK") {
+		return nil
+	}
+	for len(terms) < maxTerms {
+		match := firstTerm.FindStringSubmatch(rest)
+		if match == nil {
+			return nil
+		}
+		t := term{text: strings.ReplaceAll(match[1], `""`, `"`), column: -1}
+		if match[2] != "" {
+			at, ok := parsePlace(match[2])
+			if t.column = at.column; !ok || at.row != row {
+				return nil
+			}
+		}
+		if terms, rest = append(terms, t), rest[len(match[0]):]; match[3] != "&" {
+			return terms
+		}
+	}
+	return nil
+}
+
+// target joins the terms. It returns "" if one of them is unknown.
+func target(terms []term, cells []Cell) string {
+	var joined strings.Builder
+	for _, t := range terms {
+		if t.column >= 0 && t.column < len(cells) {
+			if cells[t.column].Uncomputed || cells[t.column].Converted {
+				return ""
+			}
+			t.text = cells[t.column].Text
+		}
+		if joined.WriteString(t.text); joined.Len() > maxText {
+			return ""
+		}
+	}
+	return joined.String()
+}

@@ -1,0 +1,223 @@
+package xlsx
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strconv"
+)
+
+// Row is a row with at least one value.
+type Row struct {
+	Number int // from 1
+	Hidden bool
+	Cells  []Cell // from column A to the last value; valid until the next row is read
+}
+
+// Cell is the value of a cell. Cells that are merged across rows have it in each row.
+type Cell struct {
+	Text string
+	Link string // the target of its hyperlink, or ""
+	// Converted is set for a date or a number that may have been typed as something else, such as DEC1 or 1e5.
+	Converted bool
+	// Uncomputed is set for a formula whose result the file lacks. Text is the formula.
+	Uncomputed bool
+}
+
+// Rows reads the rows of a sheet.
+type Rows struct {
+	book  *Workbook
+	x     *scanner
+	other func(*scanner) error // gets the tokens outside of rows, unless it is nil
+
+	row           Row
+	rowText, text int // bytes of the row, and of all rows
+	links, merged cover
+	hasMerged     bool
+	above         [maxColumns]mergedCell // the last one of each column
+	formulas      [maxColumns]hyperlink  // likewise
+	buf           []byte
+}
+
+// mergedCell is the first cell of a span.
+type mergedCell struct {
+	area *span
+	Cell
+}
+
+// hyperlink is a formula that is a call of HYPERLINK.
+type hyperlink struct {
+	row    int
+	shared string // the number by which cells below refer to it
+	terms  []term
+}
+
+// Rows starts to read the sheet from its first row.
+func (s *Sheet) Rows() *Rows {
+	return &Rows{book: s.book, x: newScanner(s.book.parts[s.part]),
+		links: cover{ahead: s.links}, merged: cover{ahead: s.merged}, hasMerged: len(s.merged) > 0}
+}
+
+// Next returns the next row, or io.EOF after the last one.
+func (r *Rows) Next() (Row, error) {
+	for x := r.x; x.next(); {
+		switch {
+		case x.start == "row" && x.depth == 3:
+			if err := r.readRow(); err != nil {
+				x.err = err
+			} else if len(r.row.Cells) > 0 {
+				return r.row, nil
+			}
+		case r.other != nil:
+			x.err = r.other(x)
+		}
+	}
+	return Row{}, cmp.Or(r.x.err, io.EOF)
+}
+
+func (r *Rows) readRow() error {
+	x, number := r.x, r.row.Number+1
+	if given, err := strconv.Atoi(x.attr("r")); err == nil {
+		if given < number {
+			return damaged(fmt.Sprintf("row %d follows row %d", given, number-1))
+		}
+		number = given
+	}
+	if number > maxRows {
+		return tooLarge("%d rows", maxRows)
+	}
+	r.row, r.rowText = Row{Number: number, Hidden: x.flag("hidden"), Cells: r.row.Cells[:0]}, 0
+	for depth, column := x.depth, -1; x.next() && x.depth >= depth; {
+		if x.start != "c" {
+			continue
+		}
+		column++
+		if at, ok := parsePlace(x.attr("r")); ok {
+			column = at.column
+		}
+		cell, err := r.readCell(column)
+		if err = cmp.Or(x.err, err, r.put(column, cell)); err != nil {
+			return err
+		}
+	}
+	if x.err != nil || len(r.row.Cells) == 0 {
+		return x.err
+	}
+	return cmp.Or(r.addMerged(), r.addLinks())
+}
+
+// readCell reads the element that has started.
+func (r *Rows) readCell(column int) (cell Cell, err error) {
+	x := r.x
+	kind, style, stored, formula, isFormula := x.attr("t"), x.attr("s"), "", "", false
+	for depth := x.depth; x.next() && x.depth >= depth; {
+		switch x.start {
+		case "v", "is":
+			r.buf = x.content(r.buf[:0])
+			stored = string(r.buf)
+		case "f":
+			shared := x.attr("si")
+			r.buf = x.content(r.buf[:0])
+			formula, isFormula = string(r.buf), true
+			if err := r.noteFormula(column, formula, shared); err != nil {
+				return cell, err
+			}
+		}
+	}
+	switch {
+	case isFormula && (stored == "" && kind != "str" || stored == "0" && r.book.recalculate):
+		return Cell{Text: "=" + formula, Uncomputed: true}, nil
+	case stored == "":
+	case kind == "s":
+		var ok bool
+		if cell.Text, ok = r.book.strings.get(stored); !ok {
+			err = damaged(fmt.Sprintf("it lacks the text of cell %s%d", ColumnName(column), r.row.Number))
+		}
+	case kind == "b" && stored == "0":
+		cell.Text = "FALSE"
+	case kind == "b" && stored == "1":
+		cell.Text = "TRUE"
+	case kind == "" || kind == "n":
+		cell = r.book.number(stored, style)
+	default: // a text, an error such as #N/A, or a date in ISO 8601
+		cell = Cell{Text: unescape(stored), Converted: kind == "d"}
+	}
+	return cell, err
+}
+
+// maxFormula is the length of the longest formula in Excel, in bytes.
+const maxFormula = 4 * 8192
+
+func (r *Rows) noteFormula(column int, formula, shared string) error {
+	switch {
+	case len(formula)+len(shared) > maxFormula:
+		return tooLarge("%d bytes in a formula", maxFormula)
+	case column >= maxColumns:
+	case formula != "":
+		r.formulas[column] = hyperlink{r.row.Number, shared, parseHyperlink(formula, r.row.Number)}
+	case shared == r.formulas[column].shared:
+		r.formulas[column].row = r.row.Number
+	}
+	return nil
+}
+
+// put adds a cell to the row, unless it is empty.
+func (r *Rows) put(column int, cell Cell) error {
+	if cell.Text == "" {
+		return nil
+	}
+	if column >= maxColumns {
+		return tooLarge("%d columns", maxColumns)
+	}
+	for len(r.row.Cells) <= column {
+		r.row.Cells = append(r.row.Cells, Cell{})
+	}
+	r.row.Cells[column] = cell
+	return r.count(cell.Text)
+}
+
+// count limits the text that a sheet yields. Many cells can share a long one, so the size of the file does not.
+func (r *Rows) count(text string) error {
+	if r.rowText += len(text); r.rowText > maxText {
+		return errLongText
+	}
+	if r.text += len(text); r.text > maxUnpacked {
+		return tooLarge("%d MiB of text in a sheet", maxUnpacked>>20)
+	}
+	return nil
+}
+
+// addMerged copies the value of merged cells from their first row.
+func (r *Rows) addMerged() error {
+	for column := 0; r.hasMerged && column < maxColumns; column++ {
+		area := r.merged.at(place{r.row.Number, column})
+		switch {
+		case area == nil:
+		case area.first.row == r.row.Number && column < len(r.row.Cells):
+			r.above[column] = mergedCell{area, r.row.Cells[column]}
+		case r.above[column].area == area:
+			if err := r.put(column, r.above[column].Cell); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (r *Rows) addLinks() error {
+	for column := range r.row.Cells {
+		cell, at := &r.row.Cells[column], place{r.row.Number, column}
+		if f := r.formulas[column]; f.row == at.row && f.terms != nil {
+			cell.Link = target(f.terms, r.row.Cells)
+		} else if area := r.links.at(at); area != nil && cell.Text != "" {
+			cell.Link = area.link
+		}
+		if above := &r.above[column]; above.area != nil && above.area.first == at {
+			above.Link = cell.Link
+		}
+		if err := r.count(cell.Link); err != nil {
+			return err
+		}
+	}
+	return nil
+}

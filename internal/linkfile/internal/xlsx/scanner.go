@@ -1,0 +1,106 @@
+package xlsx
+
+import (
+	"archive/zip"
+	"bufio"
+	"encoding/xml"
+	"fmt"
+	"io"
+)
+
+// scanner reads the tokens of a part. It ignores name spaces, which differ between the variants of the format. Its
+// memory does not depend on the size or the depth of the XML.
+type scanner struct {
+	start, end string // the name of the element that the token starts or ends, or ""
+	text       []byte // valid until the next token
+	err        error
+
+	attrs   []xml.Attr
+	depth   int
+	input   tokenReader
+	decoder *xml.Decoder
+}
+
+func newScanner(part *zip.File) *scanner {
+	r, err := part.Open() // it holds nothing but memory, so it need not be closed
+	if err != nil {
+		return &scanner{err: damaged(err)}
+	}
+	x := &scanner{input: tokenReader{Reader: bufio.NewReader(r)}}
+	x.decoder = xml.NewDecoder(&x.input)
+	return x
+}
+
+// next reads a token. It returns false at the end, and after an error.
+func (x *scanner) next() bool {
+	if x.err != nil {
+		return false
+	}
+	x.start, x.end, x.text, x.input.read = "", "", nil, 0
+	token, err := x.decoder.RawToken()
+	switch t := token.(type) {
+	case xml.StartElement:
+		x.start, x.attrs = t.Name.Local, t.Attr
+		x.depth++
+	case xml.EndElement:
+		x.end = t.Name.Local
+		x.depth--
+	case xml.CharData:
+		x.text = t
+	}
+	switch {
+	case x.input.read > maxText:
+		x.err = errLongText
+	case err == io.EOF && x.depth != 0:
+		x.err = damaged(io.ErrUnexpectedEOF)
+	case err != nil && err != io.EOF:
+		x.err = damaged(fmt.Sprintf("%.200s", err))
+	}
+	return err == nil && x.err == nil
+}
+
+// attr returns an attribute of the element that has started, or "".
+func (x *scanner) attr(name string) string {
+	for _, a := range x.attrs {
+		if a.Name.Local == name {
+			return a.Value
+		}
+	}
+	return ""
+}
+
+func (x *scanner) flag(name string) bool { return x.attr(name) == "1" || x.attr(name) == "true" }
+
+// content returns the text of the element that has started, and skips to its end. Of the elements in it, only t has
+// text. Those in rPh are left out: they say how Japanese is pronounced.
+func (x *scanner) content(buf []byte) []byte {
+	inText, phonetic := x.start != "si" && x.start != "is", false
+	for depth := x.depth; x.next() && x.depth >= depth; {
+		switch {
+		case x.start == "t", x.end == "t":
+			inText = x.start != ""
+		case x.start == "rPh", x.end == "rPh":
+			phonetic = x.start != ""
+		case inText && !phonetic:
+			if buf = append(buf, x.text...); len(buf) > maxText {
+				x.err = errLongText
+			}
+		}
+	}
+	return buf
+}
+
+var errLongText = tooLarge("%d MiB in one row", maxText>>20)
+
+// tokenReader fails once a token is too long, because package xml keeps each in memory.
+type tokenReader struct {
+	*bufio.Reader
+	read int // bytes of the current token
+}
+
+func (r *tokenReader) ReadByte() (byte, error) {
+	if r.read++; r.read > maxText {
+		return 0, errLongText
+	}
+	return r.Reader.ReadByte()
+}
