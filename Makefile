@@ -41,8 +41,8 @@ package: ## a .deb, an .rpm and a tarball in bin/packages; for other machines: G
 # go vet is part of make lint, which would have to repeat the work.
 TEST := go run $(GOTESTSUM) --format pkgname --format-hide-empty-pkg -- -vet=off
 
-# Clusters in virtual time allocate much and keep little.
-test sim race lint mutants mutants-sim: export GOGC ?= 300
+# The compiler and clusters in virtual time allocate much and keep little.
+test sim race lint mutants mutants-sim build: export GOGC ?= 300
 
 # They also create and sync thousands of small files, which takes a third of the time in memory. go test runs its
 # programs there, too. make test-real uses the disk.
@@ -75,20 +75,27 @@ vulncheck: ## fails if kgs calls code with a known vulnerability; skipped withou
 api-check: ## fails if an exported Go name of a release is lost, or a new one is not listed in test/api
 	@.ci/api-check
 
+# The race detector makes tests ten times slower, so it only runs where something can race: in the packages that start
+# goroutines, nodes or servers. The state machine starts none, so there it runs the test files that do.
+STARTS         := ^\s*go [a-z]|\.Go\(|synctest|parttest|clitest|httptest\.New\w*Server
+CONCURRENT      = $(sort $(dir $(shell grep -rlE '$(STARTS)' --include='*.go' ./cluster ./fsm ./store ./httpapi ./cmd ./internal)))
+CONCURRENT_FSM  = $(shell grep -lE '$(STARTS)' fsm/*_test.go | xargs grep -ho '^func Test\w*' | cut -c6- | paste -sd'|' -)
+
 # Long tests that have nothing to race with.
-ONE_GOROUTINE := AgainstModel|TestReplicasAreEqual|TestChangesAreTheTable|TestRecoveryIssuesNoLostKey|TestOpenAPIIsWhatTheServerDoes
-ONE_GOROUTINE := $(ONE_GOROUTINE)|TestOneLinkAWord|TestURLs.*Indexed|TestBackupOfLongBlocklists|FuzzEntry|ThatWasLost|TestQuarantineKeepsPace
-ONE_GOROUTINE := $(ONE_GOROUTINE)|TestBijectionOnWholeSpace|TestPrecomputedKeysAreTheSame|TestLogCorrupt|TestFrontierFollowsSpentKeys
-ONE_GOROUTINE := $(ONE_GOROUTINE)|^TestGrow$$|TestDecodeEntry|TestCacheKeepsWhatIsAskedFor|TestSetClockInParts|TestLinksVisitBoundedRows
-ONE_GOROUTINE := $(ONE_GOROUTINE)|TestGenerateIsBounded|TestAliasesBeforeTheirKeyspace|TestEntriesOfEarlierVersions|TestOpenAPIIsValid
+ONE_GOROUTINE := AgainstModel|TestChangesAreTheTable|TestLinksVisitBoundedRows|TestOpenAPIIsWhatTheServerDoes|TestOpenAPIIsValid
+ONE_GOROUTINE := $(ONE_GOROUTINE)|TestBijectionOnWholeSpace|TestPrecomputedKeysAreTheSame|TestLogCorrupt
 
 # Long tests whose point is their size. Smaller ones run the same goroutines.
 LARGE := TestScatteredKeysAreHandedOutAgain|^TestReturnManyKeys$$|TestATransferDuringALongLease|TestTheLastKeysMakeLinks
+LARGE := $(LARGE)|TestAUsedUpKeySpaceRests|TestReturnManyLongKeys
+
+RACE = go test -vet=off -timeout 30m -race -short -skip '$(ONE_GOROUTINE)|$(LARGE)'
 
 race: export CGO_ENABLED = 1
 race: export GORACE = atexit_sleep_ms=0
 race: ## the tests of the packages with goroutines, under the race detector; needs a C compiler
-	go test -vet=off -timeout 30m -race -short -skip '$(ONE_GOROUTINE)|$(LARGE)' ./cluster/... ./fsm/... ./store/... ./httpapi/... ./cmd/...
+	@$(RACE) $(filter-out ./fsm/,$(CONCURRENT))
+	@$(RACE) -run '^($(CONCURRENT_FSM))$$' ./fsm
 
 microbench: ## the benchmarks of the packages
 	go test -run '^$$' -bench . ./cluster/... ./fsm/... ./store/... ./httpapi/...

@@ -217,9 +217,9 @@ func TestTheAgeOfAFormerLeader(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := start(t, func() {})
 			lead(t, c)
-			<-time.After(time.Minute)
+			<-time.After(4 * delay)
 			c.Stop("n2") // the majority counts, not the slowest peer
-			<-time.After(time.Minute)
+			<-time.After(4 * delay)
 			if err := c.Node("n3").Transfer(t.Context(), "n1"); err != nil {
 				t.Fatal(err)
 			}

@@ -70,11 +70,15 @@ func TestLinkNeverGoesBack(t *testing.T) {
 			}
 		})
 	}
-	for n := range int64(3000) {
+	updates := int64(3000)
+	if testing.Short() {
+		updates = 600
+	}
+	for n := range updates {
 		title := fmt.Sprint(n)
 		d.ok(cmd(&pb.UpdateLink{Key: "link", Title: &title}))
 		raise(n)
-		if n == 1000 || n == 2000 {
+		if n == updates/3 || n == 2*updates/3 {
 			check(t, d.m.Restore(strings.NewReader(string(d.stream()))))
 		}
 	}

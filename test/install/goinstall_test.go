@@ -8,6 +8,9 @@ import (
 	"testing"
 )
 
+// The version is part of every path, so no package of kgs is in the build cache. Without optimizations, they compile in half the time.
+const quickly = "-gcflags=github.com/kgs-cluster/kgs/...=-N -l -dwarf=false"
+
 // TestGoInstall installs the program from a git repository, as 'go install github.com/kgs-cluster/kgs/cmd/kgs@main'
 // does, with the last commit of this tree in the place of GitHub. The other modules come from this machine's cache.
 func TestGoInstall(t *testing.T) {
@@ -29,7 +32,7 @@ func TestGoInstall(t *testing.T) {
 		"GIT_CONFIG_GLOBAL=" + config, "GIT_ALLOW_PROTOCOL=file",
 		"GOPRIVATE=github.com/kgs-cluster/kgs", "GOPROXY=file://" + run(t, nil, "go", "env", "GOMODCACHE") + "/cache/download", "GOSUMDB=off",
 		"GOMODCACHE=" + dir + "/modules", "GOFLAGS=-trimpath -modcacherw", "GOBIN=" + dir, "CGO_ENABLED=0",
-	}, "go", "install", "github.com/kgs-cluster/kgs/cmd/kgs@main")
+	}, "go", "install", quickly, "-ldflags=-s", "github.com/kgs-cluster/kgs/cmd/kgs@main")
 	if got := run(t, nil, dir+"/kgs", "version"); !strings.HasPrefix(got, "kgs v0.0.0-") || !strings.Contains(got, commit[:12]) {
 		t.Errorf("the version of commit %s is %q", commit, got)
 	}
