@@ -164,8 +164,9 @@ func (f *Fields) NewLink(by Creator) (*pb.CreateLink, error) {
 		Alias: strictjson.Value(f.Alias), TakenKey: strictjson.Value(f.key), Keyspace: strictjson.Value(f.keyspace),
 		FindIfExists: strictjson.Value(f.FindIfExists), Ttl: strictjson.Value(f.Lifetime),
 		Link: &pb.Link{
-			Url: *f.URL, Owner: by.Owner, Title: strictjson.Value(f.Title), Tags: strictjson.Value(f.Tags), Redirect: uint32(strictjson.Value(f.redirect)),
+			Url: *f.URL, Title: strictjson.Value(f.Title), Tags: strictjson.Value(f.Tags), Redirect: uint32(strictjson.Value(f.redirect)),
 			ExpiresAt: strictjson.Value(f.Expires), NotBefore: strictjson.Value(f.Starts), MaxVisits: strictjson.Value(f.Visits),
+			Owner:        by.Owner,
 			ForwardQuery: strictjson.Value(f.ForwardQuery), Rules: f.rules, PasswordHash: strictjson.Value(f.hash),
 		},
 	}, nil
