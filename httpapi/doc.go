@@ -24,6 +24,7 @@
 //	tokens      tokens
 //	members     the cluster's members, leader and clock
 //	backups     backups and restores
+//	imports     reads the files that the web page imports
 //	webhooks    webhooks, and the delivery of their events
 //	shlink      Shlink's REST API, on top of links and domains
 //	health      checks for load balancers and monitors

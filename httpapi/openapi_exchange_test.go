@@ -51,6 +51,10 @@ func operations(t *testing.T) (all []operation) {
 					if o.contentType == request.FormType {
 						o.body = "password=sesame"
 					}
+					if parts, ok := example.(map[string]any); ok && o.contentType == "multipart/form-data" {
+						options, _ := json.Marshal(parts["options"])
+						o.body, o.contentType = form("options", string(options), "file", parts["file"].(string)), formType
+					}
 				}
 			}
 			all = append(all, o)
@@ -139,6 +143,8 @@ var badInput = []struct{ operation, code, target, body, header string }{
 	{"createLink", "invalid_alias", "", `{"url":"https://a.example/","alias":"docs"}`, ""},
 	{"createLink", "not_in_keyspace", "", `{"url":"https://a.example/","key":".ab"}`, ""},
 	{"createLinks", "body_too_large", "", strings.Repeat("\n", maxLines) + "{}", ""},
+	{"readImport", "body_too_large", "", form("options", strings.Repeat(" ", 16<<20+1)), ""},
+	{"readRejects", "body_too_large", "", form("options", strings.Repeat(" ", 16<<20+1)), ""},
 	{"listLinks", "invalid_request", "/v1/links?limit=0", "", ""},
 	{"getLink", "link_not_found", "/v1/links/nope", "", ""},
 	{"updateLink", "invalid_request", "", `{}`, ""},

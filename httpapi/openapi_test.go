@@ -197,6 +197,7 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 	for name, goType := range map[string]string{
 		"Problem": "problem.Body", "Link": "linkjson.Link", "Rule": "linkjson.ruleJSON",
 		"Replay": "links.replayJSON", "LinkPage": "links.linkPage", "BulkStep": "links.BulkResult",
+		"ImportColumn": "imports.columnJSON", "ImportField": "imports.fieldJSON", "ImportRow": "imports.rowJSON",
 		"KeyState": "keys.keyJSON", "Lease": "keys.leaseJSON", "Row": "keys.rowJSON", "RowPage": "keys.rowPage",
 		"Keyspace": "client.Keyspace", "Keyspaces": "keys.SpacesJSON",
 		"VisitReport": "client.VisitReport", "PeriodVisits": "client.PeriodVisits", "VisitTotals": "client.VisitTotals",
@@ -252,7 +253,7 @@ func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
 	for schema, functions := range map[string]string{
 		"TakeKeys": "keys.decodeTake", "ReturnKeys": "keys.Return", "NewKeyspace": "keys.decodeKeyspace", "KeyspaceChanges": "keys.UpdateSpace",
 		"NewLink": "linkjson.DecodeCreate linkjson.appendCommon", "LinkChanges": "linkjson.DecodeUpdate linkjson.appendCommon",
-		"Rule": "linkjson.decodeRule", "LinkHistory": "linkjson.addHistory", "LineExtras": "links.readBatch",
+		"Rule": "linkjson.decodeRule", "LinkHistory": "linkjson.addHistory", "LineExtras": "links.readBatch", "ImportOptions": "imports.decodeOptions",
 		"BulkDelete": "links.decodeBulk links.decode", "BulkUpdate": "links.BulkUpdate links.decodeBulk links.decode",
 		"TagRename": "links.RenameTag links.decode", "TagDelete": "links.DeleteTag links.decode",
 		"NewWebhook": "webhooks.Create webhooks.decodeWebhook", "WebhookChanges": "webhooks.decodeWebhook", "WebhookRotation": "webhooks.decodeRotation",

@@ -90,6 +90,9 @@ func (s *Server) routes() []router.Route {
 		route("PATCH /v1/links/:key", write, oneDomain, s.links.Update),
 		route("DELETE /v1/links/:key", write, oneDomain, s.links.Delete, "if_version"),
 
+		route("POST /v1/imports/rows", write, neutral, s.imports.Rows),
+		route("POST /v1/imports/rejects", write, neutral, s.imports.Rejects),
+
 		route("GET /v1/visits", read, anyDomains, s.stats.AllVisits, append([]string{"tag"}, visitParams...)...),
 		route("GET /v1/visits/unknown", read, anyDomains, s.stats.UnknownVisits, visitParams...),
 		route("DELETE /v1/visits/unknown", write, anyDomains, s.stats.DeleteUnknownVisits),

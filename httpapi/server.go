@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/conns"
 	"github.com/kgs-cluster/kgs/httpapi/internal/domains"
 	"github.com/kgs-cluster/kgs/httpapi/internal/health"
+	"github.com/kgs-cluster/kgs/httpapi/internal/imports"
 	"github.com/kgs-cluster/kgs/httpapi/internal/keys"
 	"github.com/kgs-cluster/kgs/httpapi/internal/limits"
 	"github.com/kgs-cluster/kgs/httpapi/internal/links"
@@ -41,6 +42,7 @@ type Server struct {
 	// The handlers of the route table.
 	keys     *keys.Handler
 	links    *links.Handler
+	imports  *imports.Handler
 	redirect *redirect.Handler
 	stats    *stats.Handler
 	domains  *domains.Handler
@@ -57,6 +59,7 @@ type Server struct {
 const (
 	maxReturns      = 4 // returns of many keys, each up to 16 MiB
 	maxBulks        = 2 // steps of bulk actions
+	maxFiles        = 2 // files of imports, each up to 32 MiB
 	maxWalks        = 2 // Shlink's lists of many links, each up to 150 MB
 	maxSnapshots    = 4 // backups and restores
 	maxWebhookTests = 8 // test deliveries
@@ -68,7 +71,7 @@ const maxUnread = 128 << 20
 
 // capacity is what the expensive requests of a server compete for.
 type capacity struct {
-	batches, returns, bulks, walks, snapshots, webhookTests *limits.Slots
+	batches, returns, bulks, files, walks, snapshots, webhookTests *limits.Slots
 
 	unread  *limits.Budget
 	hashing *limits.Hashing
@@ -79,6 +82,7 @@ func newCapacity(maxBatches int) capacity {
 		batches:      limits.NewSlots(maxBatches, "batches"),
 		returns:      limits.NewSlots(maxReturns, "returns of many keys"),
 		bulks:        limits.NewSlots(maxBulks, "bulk actions"),
+		files:        limits.NewSlots(maxFiles, "files to import"),
 		walks:        limits.NewSlots(maxWalks, "requests that read many links; try another node"),
 		snapshots:    limits.NewSlots(maxSnapshots, "backups or restores"),
 		webhookTests: limits.NewSlots(maxWebhookTests, "test deliveries"),
@@ -123,6 +127,7 @@ func (s *Server) assemble(n node) error {
 		Node: n, Site: own, Access: checker, Stream: streams, Log: c.Logger,
 		Batches: room.batches, Unread: room.unread, Bulks: room.bulks, Hashing: room.hashing,
 	}
+	s.imports = &imports.Handler{Node: n, Site: own, Access: checker, Files: room.files, Creator: s.links.Creator}
 	s.redirect = redirect.New(n, redirect.Config{
 		Site: own, Access: checker, Health: s.health, Visits: s.visits, Hashing: room.hashing,
 		Metrics: s.metrics, Drain: s.drain, MissLimit: c.MissLimit,

@@ -54,10 +54,10 @@ func useDomains(t *testing.T, width int64) {
 	p.quiet("status of 400")
 }
 
-// An import never moves links to the default domain unasked, because their aliases would stay used there.
+// An import never moves the links of an export to the default domain, because their aliases would stay used there.
 func TestImportIntoDomains(t *testing.T) {
 	node := single(t)
-	const file = "key,url,domain\njobs,https://go.dev/,go.example.com\nblog,https://go.dev/blog,\n"
+	const file = "key,url,alias,domain\njobs,https://go.dev/,true,go.example.com\nblog,https://go.dev/blog,true,\n"
 	p := open(t, 1280, node.URL+"/ui/")
 	p.importFile(file, "go.example.com does not exist")
 	p.lists("#link-list .short b", "/blog")
@@ -71,7 +71,7 @@ func TestImportIntoDomains(t *testing.T) {
 	p.choose("#menu", "Import")
 	p.upload(tempFile(t, file))
 	p.fill("dialog [name=domain]", "shop.example")
-	p.accessible("import")
+	p.shows(".import-links", "shop.example/blog")
 	p.click("dialog .primary")
 	p.shows("dialog", "Imported 2 links")
 	p.choose("dialog", "Close")

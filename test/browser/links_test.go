@@ -16,9 +16,9 @@ func TestLink(t *testing.T) {
 	p.shows("#no-links", "No links yet. Paste a URL above.")
 	p.press(kb.Tab + kb.Enter) // the first tab stop skips the navigation
 	p.focused("main")
-	p.enter("#create [name=url]", "example.com/page?q=<b>&é")
+	p.enter("#create [name=url]", " example.com/my page?q=<b>&é\u00a0x ")
 	p.click("#link-list .name")
-	p.lists("#link-facts a", "https://example.com/page?q=<b>&é")
+	p.lists("#link-facts a", "https://example.com/my%20page?q=<b>&é%C2%A0x")
 	p.until(`$(".qr img").naturalWidth > 0`)
 	if kinds := evaluate[string](p, `Promise.all($$(".qr a[download]").map(async (a) => (await fetch(a.href)).headers.get("Content-Type"))).then(String)`); kinds != "image/png,image/svg+xml" {
 		t.Errorf("the QR code is offered as %s", kinds)
@@ -72,6 +72,7 @@ func TestMistakes(t *testing.T) {
 	for _, tt := range []struct{ field, value, want string }{
 		{"url", "mailto:me@example.com", "Long URL: enter a web address"},
 		{"url", "https://go.dev/" + strings.Repeat("x", 3000), "Long URL: use 1 to 2048 bytes"},
+		{"url", "go.dev/a https://go.dev/b", "Long URL: the URL contains a space"},
 		{"alias", "taken", "Alias: it is or was in use"},
 		{"title", strings.Repeat("x", 513), "Title: at most 512"},
 		{"tags", strings.Repeat("x", 65), "use 1 to 64 characters"},

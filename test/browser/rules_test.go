@@ -31,7 +31,7 @@ func TestRulesAndPassword(t *testing.T) {
 	p.fill("[name=kind-2]", "query")
 	p.choose(".rule + .rule", "Add condition")
 	p.fill("[name=query-2-0]", "from=<b>;")
-	p.fill("[name=url-2]", target.URL+"/mail")
+	p.fill("[name=url-2]", target.URL+"/e mail")
 	p.click(".rule + .rule [title='Move up']")
 	p.focused(".rule:first-child [title='Move down']")
 	p.accessible("rule-editor")
@@ -67,6 +67,6 @@ func TestRulesAndPassword(t *testing.T) {
 	p.shows("#problem", "Wrong password")
 	p.accessible("password")
 	p.enter("#password", " sésame ")
-	p.shows("p", "GET /mail with 0 bytes")
+	p.shows("p", "GET /e mail with 0 bytes")
 	p.quiet("status of 400", "status of 403", "status of 409", "status of 503")
 }

@@ -227,6 +227,57 @@ paths:
         content:
           application/json: {schema: BulkUpdate, example: {tag: spring-sale, add_tags: [archive], ttl: 720h, dry_run: true}}
       responses: *bulkStep
+  /v1/imports/rows:
+    post:
+      tags: [links]
+      operationId: readImport
+      summary: Read a file of links
+      description: |
+        Reads a file as `kgs links import` does, and creates nothing. To import the file, send the `link` of each row as a line of
+        `POST /v1/links/batch`. It has the idempotency key that the command would give it, so a repeat creates no second link.
+
+        A file has at most 32 MiB, also after gunzip, and 250,000 rows. A workbook unpacks to at most 64 MiB. Reading may take 20 seconds.
+        Other files are `body_too_large`, and damaged ones `invalid_request`. A node reads two files at a time, and one for each client.
+      requestBody:
+        required: true
+        content:
+          multipart/form-data:
+            schema: ImportForm
+            encoding: &importParts {options: {contentType: application/json}}
+            example: {file: "Long URL,Slug\nhttps://go.dev/,go\n", options: {keep_codes: true}}
+      responses:
+        '200':
+          description: What the file holds.
+          content:
+            application/json:
+              schema: ImportFile
+              example:
+                format: csv
+                columns: [{name: Long URL, field: url, use: imported, example: 'https://go.dev/'}, {name: Slug, field: code, use: imported, example: go}]
+                fields: [{name: url, meaning: where the link leads}]
+                notes: []
+                rows: [{line: 2, link: {url: 'https://go.dev/', alias: go}}]
+  /v1/imports/rejects:
+    post:
+      tags: [links]
+      operationId: readRejects
+      summary: Get the refused rows of a file
+      description: |
+        Takes the same file and options as `POST /v1/imports/rows`, with the same limits, and the rows that a batch has refused. It returns
+        these rows and those that cannot become links, as `kgs links import --rejects` writes them.
+      requestBody:
+        required: true
+        content:
+          multipart/form-data:
+            schema: ImportForm
+            encoding: *importParts
+            example: {file: "Long URL,Slug\nhttps://go.dev/,go\n", options: {keep_codes: true, refused: {'0': the alias is in use}}}
+      responses:
+        '200':
+          description: CSV or JSON lines with a reason in each row. The file can be corrected and imported.
+          headers: [Content-Disposition]
+          content:
+            text/plain: {schema: {type: string}, example: "reason,Long URL,Slug\nline 2: the alias is in use,https://go.dev/,go\n"}
   /v1/tags:
     get:
       tags: [links]
@@ -1761,6 +1812,61 @@ components:
       properties:
         idempotency_key: {type: string, maxLength: 128, description: 'An `Idempotency-Key` for this link alone. Printable ASCII.'}
         receipt_line: {type: integer, minimum: 1, description: 'Instead of `receipt`: the number of an earlier line whose receipt also came with this `key`. The first line is 1.'}
+    ImportForm:
+      type: object
+      additionalProperties: false
+      required: [file]
+      properties:
+        file: {type: string, format: binary}
+        options: {$ref: '#/components/schemas/ImportOptions'}
+    ImportOptions:
+      type: object
+      description: The flags of `kgs links import`. At most 16 MiB.
+      additionalProperties: false
+      properties:
+        format: {type: string, description: 'As in `--from`. By default it is detected.'}
+        keep_codes: {type: boolean, default: false, description: Use the short codes of another service as aliases.}
+        keep_domains: {type: boolean, default: false, description: Use the domains of another service.}
+        domain: {type: string, description: The domain of rows that have none.}
+        keep_history: {type: boolean, default: true, description: 'Keep dates, owners and visit totals. It takes effect only for an admin, once all nodes are upgraded.'}
+        owner: {type: string, description: 'The owner of all links. Only for an admin.'}
+        idempotency_key: {type: string, description: 'With another value, rows without an alias get new links although they were imported before.'}
+        map: {type: object, maxProperties: 1000, additionalProperties: {type: string}, description: 'By the name of a column, the name of its field.'}
+        ignore: {type: array, maxItems: 1000, items: {type: string}, description: Columns whose values are dropped.}
+        refused: {type: object, additionalProperties: {type: string}, description: 'Only for `/v1/imports/rejects`: reasons by the index in `rows`, from 0.'}
+    ImportFile:
+      type: object
+      required: [format, columns, fields, notes, rows]
+      properties:
+        format: {type: string, description: 'The product that wrote the file, or `csv`, `jsonl` or `urls`.'}
+        columns: {type: array, items: ImportColumn}
+        fields: {type: array, items: ImportField, description: What `map` can make of a column.}
+        notes: {type: array, items: {type: string}, description: What is not imported or was changed. For people.}
+        rows: {type: array, items: ImportRow}
+    ImportColumn:
+      type: object
+      description: A column of a table, or a member of JSON objects.
+      required: [name, use]
+      properties:
+        name: {type: string}
+        field: {type: string, description: Only if it is imported.}
+        use: {type: string, enum: [imported, ignored, stops], description: '`stops`: rows with a value in it are refused until `map` or `ignore` names it.'}
+        example: {type: string, description: The start of its first value.}
+    ImportField:
+      type: object
+      required: [name, meaning]
+      properties:
+        name: {type: string}
+        meaning: {type: string}
+    ImportRow:
+      type: object
+      description: A row has either `link` or `reason`.
+      required: [line]
+      properties:
+        line: {type: integer, description: 'The line of the file on which it begins. Rows of JSON can share a line.'}
+        link: {type: object, description: 'A line for a batch: a NewLink, with an `idempotency_key` unless it has an alias.'}
+        problem: {$ref: '#/components/schemas/Problem', description: 'With which a batch is expected to refuse `link`. Only the batch finds aliases that are in use.'}
+        reason: {type: string, description: Why the row cannot become a link.}
     Replay:
       type: object
       description: An additional member of a Link in a batch, if an earlier request created the link. The other members show the link as it was created.

@@ -17,7 +17,7 @@ type Field struct {
 // maxElements bounds the lists that have no bound of their own.
 const maxElements = 1000
 
-// AtMost returns the field with a bound for the elements of its list. Set counts them before it decodes any.
+// AtMost returns the field with a bound for the elements of its list or object. Set counts them before it decodes any.
 func (f Field) AtMost(elements int) Field {
 	f.most = elements
 	return f
@@ -25,7 +25,7 @@ func (f Field) AtMost(elements int) Field {
 
 // Set stores the value of the member, or says what it should be.
 func (f Field) Set(raw json.RawMessage, null Nulls) error {
-	if raw[0] == '[' && len(raw) > 2*f.most {
+	if (raw[0] == '[' || raw[0] == '{') && len(raw) > 2*f.most {
 		if n, _ := Count(raw); n > f.most {
 			return problem.Invalidf("%s: at most %d elements, not %d", f.Name, f.most, n).About(f.Name)
 		}

@@ -11,31 +11,37 @@ export const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 
 export const silence = 25_000; // ms; a node answers, or sends an event, at least every 10 s
 
-const retries = [300, 700, 1500, 3000]; // ms; together about as long as an election
+export const retries = [300, 700, 1500, 3000]; // ms; together about as long as an election
 
-const json = { type: "application/json", write: JSON.stringify, read: JSON.parse };
+// A format writes the body of a request, and reads the response. patience is how many more ms that may take.
+export const json = { type: "application/json", write: JSON.stringify, read: (response) => response.json() };
+
+// Go escapes two more characters. A line with an idempotency key must have the same bytes from every client.
+const jsonLine = (value) => `${JSON.stringify(value).replace(/[\u2028\u2029]/g, (c) => `\\u${c.charCodeAt(0).toString(16)}`)}\n`;
 
 export const jsonLines = {
   type: "application/x-ndjson",
-  write: (values) => values.map((value) => `${JSON.stringify(value)}\n`).join(""),
-  read: (text) => text.trimEnd().split("\n").map((line) => JSON.parse(line)),
+  write: (values) => values.map(jsonLine).join(""),
+  read: async (response) => (await response.text()).trimEnd().split("\n").map((line) => JSON.parse(line)),
 };
 
 // call sends a request, and retries temporary failures if a repeat is safe. The options are:
 //
 //   signal      abandons the request
 //   once        false if the route has no Idempotency-Key, so that a repeat is not safe
+//   harmless    true if a POST changes nothing
 //   background  true if the user is not waiting for the answer
 //   format      of both bodies
 //   secret      a token to try instead of the stored one
-export async function call(method, path, body, { signal, once = true, background = false, format = json, secret } = {}) {
+export async function call(method, path, body, { signal, once = true, harmless = false, background = false, format = json, secret } = {}) {
   const request = { method, headers: authorization(secret), cache: "no-store", body: body && format.write(body) };
   const identity = `${method} ${path} ${request.body}`;
-  if (body) request.headers["Content-Type"] = format.type;
-  if (method !== "GET" && once) request.headers["Idempotency-Key"] = idempotencyKey(identity);
+  if (body && format.type) request.headers["Content-Type"] = format.type;
+  const changes = method !== "GET" && !harmless;
+  if (changes && once) request.headers["Idempotency-Key"] = idempotencyKey(identity);
   if (!background) wait(+1);
   try {
-    const answer = await retry(() => send(path, request, format, signal), once ? retries : []);
+    const answer = await retry(() => send(path, request, { format, signal, changes }), once ? retries : []);
     unanswered.delete(identity);
     return answer;
   } catch (error) {
@@ -75,24 +81,24 @@ async function retry(attempt, pauses) {
   return attempt();
 }
 
-async function send(path, request, format, signal) {
+async function send(path, request, { format, signal, changes }) {
   const late = new AbortController();
-  const timer = setTimeout(() => late.abort(), silence + (request.body ?? "").length / 10); // allow for uploads at 10 KB/s
+  const timer = setTimeout(() => late.abort(), silence + (format.patience ?? (request.body ?? "").length / 10)); // allow for uploads at 10 KB/s
   try {
     const response = await fetch(address(path), { ...request, signal: AbortSignal.any([late.signal, signal ?? late.signal]) });
     if (!response.ok) throw await problemOf(response);
-    return response.status === 204 ? null : format.read(await response.text());
+    return response.status === 204 ? null : await format.read(response);
   } catch (error) {
     signal?.throwIfAborted();
-    throw error.status ? error : noAnswer(request);
+    throw error.status ? error : noAnswer(request, changes);
   } finally {
     clearTimeout(timer);
   }
 }
 
-function noAnswer({ method, headers }) {
+function noAnswer({ headers }, changes) {
   const next = headers["Idempotency-Key"] ? "You can safely try again: it takes effect once" : "Check before you try again";
-  const outcome = method === "GET" ? "" : ` The change may or may not have taken effect. ${next}.`;
+  const outcome = changes ? ` The change may or may not have taken effect. ${next}.` : "";
   return problem({ status: 0, title: `This node does not answer.${outcome}` });
 }
 
@@ -101,12 +107,12 @@ function noAnswer({ method, headers }) {
 const unanswered = new Map();
 
 function idempotencyKey(identity) {
-  if (!unanswered.has(identity)) {
-    const bytes = crypto.getRandomValues(new Uint8Array(16)); // randomUUID needs https
-    unanswered.set(identity, Array.from(bytes, (b) => b.toString(16).padStart(2, "0")).join(""));
-  }
+  if (!unanswered.has(identity)) unanswered.set(identity, randomKey());
   return unanswered.get(identity);
 }
+
+// randomKey does without crypto.randomUUID, which needs https.
+export const randomKey = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), (b) => b.toString(16).padStart(2, "0")).join("");
 
 let waiting = 0; // requests that the user waits for
 

@@ -6,7 +6,7 @@ import { hostOf, learnDomains } from "./domain-names.js";
 import { bare, plural } from "./format.js";
 import { fault } from "./forms.js";
 import { readLevel } from "./health.js";
-import { withScheme } from "./link-fields.js";
+import { webAddress } from "./link-fields.js";
 import { toast } from "./notify.js";
 import { openMenu } from "./popup.js";
 import { labels, mistake } from "./problem.js";
@@ -53,7 +53,7 @@ const targetFields = (domain) => Object.entries(targets).map(([name, help]) => f
 
 // changes returns only the edited fields, so that a concurrent edit of another one survives.
 const changes = (fields) => Object.fromEntries(fields.map(({ control }) => control)
-  .filter((input) => input.value !== input.defaultValue).map((input) => [input.name, withScheme(input.value.trim())]));
+  .filter((input) => input.value !== input.defaultValue).map((input) => [input.name, webAddress(input.value.trim())]));
 
 function add() {
   const host = field("domain", "", "go.example.com", "Point its DNS record at the cluster. It will serve only its own links.");

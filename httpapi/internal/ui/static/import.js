@@ -1,101 +1,173 @@
-// The dialog that imports links from a file.
-import { call, jsonLines } from "./api.js";
-import { csvLine, markText } from "./csv.js";
+// The dialog that imports links from a file. Each change of a choice has the node read the file again, and Import sends
+// exactly the rows of the preview.
 import { ask } from "./dialog.js";
-import { button, h, icon, put, render } from "./dom.js";
+import { h, put, render } from "./dom.js";
 import { offerDomains } from "./domain-names.js";
 import { count, plural } from "./format.js";
-import { readFile } from "./import-file.js";
-import { problem } from "./problem.js";
+import { fault } from "./forms.js";
+import { load, readRejects, readRows } from "./import-file.js";
+import * as show from "./import-preview.js";
+import { reasonOf, Run, salt } from "./import-run.js";
+import { choiceLabels, formats, inPageWords, origin } from "./import-words.js";
 import { download } from "./save.js";
-
-const batchSize = 500;
-const mostShown = 5; // rejected rows
+import { may } from "./session.js";
 
 // importLinks calls done whenever it may have created links.
 export function importLinks(done) {
-  const file = h("input", { type: "file", name: "file" });
-  const keep = h("input", { type: "checkbox", name: "keep", checked: true });
-  const keepDomains = h("input", { type: "checkbox", name: "keep-domains", checked: true });
-  const domainsOption = h("label", { className: "check", hidden: true }, keepDomains, "Keep the domains in the file");
-  const domain = h("select", { name: "domain" });
-  const domainField = h("label", { className: "field" }, "Domain", domain, h("small", {}, "Links go here unless they keep a domain from the file."));
-  offerDomains(domainField);
-  const preview = h("p", { role: "status" });
-  const body = h("div", { className: "stack" },
-    h("label", { className: "field" }, "File", file,
-      h("small", {}, "One URL per line, an export of kgs, or CSV with a header such as url, alias, title, tags.")),
-    domainField, h("label", { className: "check" }, keep, "Keep the keys and aliases in the file"), domainsOption, preview);
-  let reading = null; // a promise of the file's rows
-  file.onchange = file.oncancel = async () => { // choosing a corrected file of the same name counts as cancel
-    const chosen = (reading = file.files[0] && readFile(file.files[0]));
-    const text = await chosen?.then(describe, (error) => error.message);
-    const { rows = [] } = await chosen?.catch(() => {}) ?? {};
-    if (chosen !== reading) return;
-    put(preview, text ?? "");
-    domainsOption.hidden = !rows.some((row) => row.link?.domain);
-  };
-  ask({
-    title: "Import links",
-    body,
-    action: "Import",
-    async work(dialog) {
-      if (!reading) throw new Error("Choose a file.");
-      put(preview, "");
-      const { rows } = await reading;
-      const { created, existing, rejected } = await send(rows.map(inDomain(domain.value, keepDomains.checked)), keep.checked, dialog).finally(done);
-      render(body, rejected.length > 0 && rejections(rejected.sort((a, b) => a.line - b.line)));
-      return dialog.finish([
-        `Imported ${plural(created, "link")}.`, existing && `${count(existing)} existed before.`, rejected.length && `Rejected ${plural(rejected.length, "row")}.`,
-      ].filter(Boolean).join(" "));
-    },
-  });
+  const view = new ImportView();
+  ask({ title: "Import links", body: view.el, action: "Import", work: (dialog) => view.start(dialog, done) });
+  view.el.closest("dialog").addEventListener("close", () => view.abandon());
 }
 
-// The default domain stays unnamed, so that a row has the same idempotency key after a domain was added.
-const inDomain = (chosen, keep) => (row) =>
-  ({ ...row, link: row.link && { ...row.link, domain: (keep && row.link.domain) || (chosen !== "default" && chosen) || undefined } });
+const check = (name, checked) => h("label", { className: "check" }, h("input", { type: "checkbox", name, checked }), choiceLabels[name]);
 
-const describe = ({ rows, ignored }) => `The file has ${plural(rows.length, "row")}.${ignored.length ? ` Ignored columns: ${ignored.join(", ")}.` : ""}`;
+const field = (control) => h("label", { className: "field" }, choiceLabels[control.name], control);
 
-async function send(rows, keepAliases, { signal, report }) {
-  const result = { created: 0, existing: 0, rejected: rows.filter((row) => !row.link) };
-  const valid = rows.filter((row) => row.link);
-  const keyOf = rowKeys();
-  for (let at = 0; at < valid.length && !signal.aborted; at += batchSize) {
-    report(`${count(at)} of ${plural(valid.length, "row")} done. If the import stops, run it again: no row is imported twice.`);
-    const batch = valid.slice(at, at + batchSize);
-    const lines = batch.map(({ link: { alias, ...link } }) => (alias && keepAliases ? { ...link, alias } : { ...link, idempotency_key: keyOf(link) }));
-    const answers = await call("POST", "v1/links/batch", lines, { format: jsonLines });
-    batch.forEach((row, i) => tally(result, row, answers[i]));
+function choices() {
+  const domain = field(h("select", { name: "domain", title: "For rows that have none" }));
+  offerDomains(domain);
+  return h("div", { className: "import-choices", hidden: true },
+    h("div", { className: "row" },
+      field(h("select", { name: "format" }, Object.entries(formats).map(([value, text]) => h("option", { value }, text)))), domain,
+      may("admin") && field(h("input", { name: "owner", placeholder: "Unchanged", autocomplete: "off", autocapitalize: "off" }))),
+    h("div", { className: "row" }, check("keep_codes", true), check("keep_domains", false), may("admin") && check("keep_history", true), check("anew", false)));
+}
+
+class ImportView {
+  #input = h("input", { type: "file", name: "file" });
+  #choices = choices();
+  #status = h("p", { className: "import-status", role: "status" });
+  #columns = h("div", { className: "stack" });
+  #controls = h("fieldset", { className: "stack" },
+    h("label", { className: "field" }, "File", this.#input,
+      h("small", {}, "CSV, Excel, JSON or one URL per line, such as an export of kgs or of another shortener.")),
+    this.#choices, this.#status, this.#columns);
+  #rows = h("div", { className: "stack" });
+  el = h("div", { className: "import stack" }, this.#controls, this.#rows);
+
+  #file = null; // a promise of its content
+  #corrections = new Map(); // by column: a field, or "" to ignore it
+  #read = null; // the last answer that arrived, with the file and the options that it is for
+  #current = false; // #read is for the choices as they are now
+  #stop = new AbortController(); // of the request for #read
+  #run = null;
+
+  constructor() {
+    this.#input.oncancel = () => this.#choose(); // choosing a corrected file of the same name counts as cancel
+    this.#controls.onchange = ({ target }) => {
+      if (target === this.#input) return this.#choose();
+      if (target.name === "format") this.#corrections.clear(); // the columns may be others
+      if ("column" in target.dataset) this.#corrections.set(target.dataset.column, target.value);
+      this.#refresh();
+    };
   }
-  return result;
-}
 
-function tally(result, row, answer) {
-  if (answer.status >= 500 || answer.status === 429) throw problem(answer); // not the fault of the row
-  if (answer.replay === "deleted") result.rejected.push({ ...row, reason: "The row was imported in the last 24 hours, and its link was deleted since" });
-  else if (answer.replay || answer.link) result.existing++;
-  else if (answer.code) result.rejected.push({ ...row, reason: problem(answer).message });
-  else result.created++;
-}
+  abandon() { this.#stop.abort(); }
 
-// rowKeys returns a function that derives an idempotency key from a row and the number of equal rows before it.
-// The hash is FNV-1a, because crypto.subtle needs https.
-function rowKeys() {
-  const seen = new Map();
-  return (link) => {
-    let hash = 0xcbf29ce484222325n;
-    for (const byte of new TextEncoder().encode(JSON.stringify(link))) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
-    seen.set(hash, (seen.get(hash) ?? 0) + 1);
-    return `page-${hash.toString(36)}-${seen.get(hash)}`;
-  };
-}
+  #choose() {
+    const [file] = this.#input.files;
+    this.#file = file && load(file);
+    this.#read = null;
+    this.#corrections.clear();
+    this.#choices.hidden = !file;
+    render(this.#columns);
+    render(this.#rows);
+    this.#refresh();
+  }
 
-function rejections(rows) {
-  const lines = () => rows.map(({ line, link, reason }) => csvLine([line, link?.url ?? "", reason].map(String).map(markText)));
-  return [
-    h("ul", { className: "rejected" }, rows.slice(0, mostShown).map(({ line, reason }) => h("li", {}, h("strong", {}, `Line ${line}. `), reason))),
-    button({ className: "small", onclick: () => download("rejected.csv", ["line,url,reason\n", ...lines()]) }, icon("download"), "Download all reasons"),
-  ];
+  #options() {
+    const controls = Array.from(this.#choices.querySelectorAll("[name]"));
+    const { anew, ...chosen } = Object.fromEntries(controls.map((el) => [el.name, el.type === "checkbox" ? el.checked : el.value.trim()]));
+    const corrections = Array.from(this.#corrections);
+    return {
+      ...chosen,
+      idempotency_key: anew ? salt.get() : "",
+      domain: chosen.domain === "default" ? "" : chosen.domain, // so that a row has the same idempotency key after a domain was added
+      map: Object.fromEntries(corrections.filter(([, to]) => to)),
+      ignore: corrections.filter(([, to]) => !to).map(([column]) => column),
+    };
+  }
+
+  async #refresh() {
+    this.#stop.abort();
+    const { signal } = (this.#stop = new AbortController());
+    const options = this.#options();
+    this.#current = false;
+    this.#fault(null);
+    put(this.#status, this.#file ? "Reading the file…" : "");
+    this.el.ariaBusy = String(Boolean(this.#file));
+    if (!this.#file) return;
+    const read = await this.#file.then(async (file) => ({ file, options, ...await readRows(file, options, signal) })).catch((error) => ({ error }));
+    if (signal.aborted) return;
+    this.el.ariaBusy = "false";
+    if (!read.error) [this.#read, this.#current] = [read, !read.fault];
+    this.#preview(read.error ?? (read.fault && new Error(read.fault)));
+  }
+
+  #fault(error) { fault(this.el.closest("form"), error && new Error(inPageWords(error.message))); }
+
+  // #preview keeps the columns after an error, because a correction may have caused it.
+  #preview(error) {
+    const read = this.#read;
+    const reset = this.#corrections.size > 0 && (() => {
+      this.#corrections.clear();
+      this.#input.focus(); // the button goes away
+      this.#refresh();
+    });
+    render(this.#columns, read && [!error && show.notes(read.notes), show.columns(read, reset)]);
+    for (const select of this.#columns.querySelectorAll("select")) select.value = this.#corrections.get(select.dataset.column) ?? select.dataset.value;
+    if (error) {
+      put(this.#status, "");
+      render(this.#rows);
+      return this.#fault(error);
+    }
+    const expected = new Map(read.rows.flatMap(({ link, problem }, i) => (problem ? [[i, reasonOf(problem, link)]] : [])));
+    const ready = read.rows.filter((row) => row.link && !row.problem);
+    const rejected = read.rows.length - ready.length;
+    put(this.#status, `The file${origin(read.format)} has ${plural(read.rows.length, "row")}${rejected ? `, of which ${count(rejected)} will be rejected` : ""}.`);
+    render(this.#rows, show.firstLinks(ready), this.#rejections("Will be rejected", expected));
+  }
+
+  // #rejections shows the rows that the parser refuses, and those in reasons.
+  #rejections(title, reasons) {
+    const { file, options, rows } = this.#read;
+    const rejected = rows.flatMap(({ line, reason }, i) => (reason || reasons.has(i) ? [{ line, reason: reason ?? reasons.get(i) }] : []));
+    return show.rejections(title, rejected, async () => {
+      this.#fault(null);
+      await readRejects(file, options, reasons).then(({ name, content }) => download(name, [content]), (error) => this.#fault(error));
+    });
+  }
+
+  // start imports the rows, or continues after an error. From then on the choices are locked: a changed row would
+  // be another one, and get a second link.
+  async start(dialog, done) {
+    if (!this.#file) throw new Error("Choose a file.");
+    if (!this.#run) {
+      if (!this.#current) return this.#refresh().then(() => false); // an alias stays used, so the preview comes first
+      if (this.#read.rows.every((row) => !row.link)) throw new Error("No row can be imported.");
+      this.#run = new Run(this.#read.rows);
+      this.#controls.hidden = true;
+    }
+    const run = this.#run;
+    const progress = () => {
+      render(this.#rows, h("progress", { max: run.total, value: run.done, ariaLabel: "Imported rows" }),
+        h("p", { className: "dim" }, "If the import stops, run it again with the same choices: for 24 hours, no row is imported twice."));
+      dialog.report(`${count(run.done)} of ${plural(run.total, "row")} done.`);
+    };
+    try {
+      await run.resume({ signal: dialog.signal, progress });
+    } catch (error) {
+      progress();
+      throw new Error(`${error.message.replace(/\.?$/, ".")} Import continues where it stopped.`);
+    } finally {
+      done();
+    }
+    if (run.done === run.total && this.#read.options.idempotency_key) salt.forget();
+    render(this.#rows, this.#rejections("Rejected", run.refused));
+    const rejected = this.#read.rows.length - run.total + run.refused.size;
+    return dialog.finish([
+      run.done < run.total && "Stopped.", `Imported ${plural(run.created, "link")}.`,
+      run.existing && `${count(run.existing)} existed before.`, rejected && `Rejected ${plural(rejected, "row")}.`,
+    ].filter(Boolean).join(" "));
+  }
 }

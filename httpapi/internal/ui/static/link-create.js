@@ -3,7 +3,7 @@ import { call } from "./api.js";
 import { $ } from "./dom.js";
 import { bare } from "./format.js";
 import { disclosure, onSubmit } from "./forms.js";
-import { Fields, withScheme } from "./link-fields.js";
+import { Fields, webAddress } from "./link-fields.js";
 import { showNew } from "./links.js";
 import { toast } from "./notify.js";
 import { mistake } from "./problem.js";
@@ -14,7 +14,7 @@ $("options").append(options.el);
 $("options").addEventListener("invalid", () => reveal(true), true);
 
 onSubmit($("create"), async (form) => {
-  const url = withScheme(form.get("url").trim());
+  const url = webAddress(form.get("url").trim());
   if (!url) throw mistake("url", "paste the address that you want to shorten");
   const link = await call("POST", "v1/links", { url, domain: form.get("domain") ?? undefined, ...options.changes() });
   const input = $("create").elements.url;

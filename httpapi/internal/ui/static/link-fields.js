@@ -7,12 +7,16 @@ export const redirects = new Map([
   [302, "Temporary (302)"], [301, "Permanent (301)"], [307, "Temporary, same method (307)"], [308, "Permanent, same method (308)"],
 ]);
 
-// withScheme completes an address such as example.com/page.
-export const withScheme = (url) => (/^[^\s/:@?#]+\.[^\s/:@?#]+(:\d+)?([/?#]|$)/.test(url) ? `https://${url}` : url);
+// webAddress completes an address such as example.com/page, and encodes the spaces behind its host, as a browser does.
+// It leaves a text with a second address as it is, so that the node refuses it.
+export function webAddress(text) {
+  const url = /^[^\s/:@?#]+\.[^\s/:@?#]+(:\d+)?([/?#]|$)/.test(text) ? `https://${text}` : text;
+  return /\s(https?:\/\/|www\.)/i.test(url) ? url : url.replace(/^(https?:\/\/[^\s/?#]+)([/?#].*)/is, (_, origin, rest) => origin + rest.replace(/\p{Zs}/gu, encodeURIComponent));
+}
 
 // Each kind of field returns its element, and functions that set and get its value as the API has it.
 const kinds = {
-  url: (name) => input(name, { inputMode: "url", autocapitalize: "off" }, { read: withScheme }),
+  url: (name) => input(name, { inputMode: "url", autocapitalize: "off" }, { read: webAddress }),
   alias: (name) => input(name, { placeholder: "A random key", autocapitalize: "off" }, { help: "Letters, digits, - _ and dots" }),
   title: (name) => input(name),
   not_before: (name) => time(name, "Your time zone. Empty: now"),

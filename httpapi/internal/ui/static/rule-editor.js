@@ -3,7 +3,7 @@ import { call, get } from "./api.js";
 import { ask } from "./dialog.js";
 import { arrange, button, h, icon, put } from "./dom.js";
 import { idOf, linkPath } from "./domain-names.js";
-import { same, withScheme } from "./link-fields.js";
+import { same, webAddress } from "./link-fields.js";
 import { toast } from "./notify.js";
 import { conditions, conditionsOf } from "./rule-conditions.js";
 
@@ -144,7 +144,7 @@ class Rule {
 
   read() {
     const wrong = (control, text) => Object.assign(new Error(`${this.el.ariaLabel}: ${text}`), { field: control.name });
-    const rule = { url: withScheme(this.#url.value.trim()) };
+    const rule = { url: webAddress(this.#url.value.trim()) };
     if (!this.#rows.length) throw wrong(this.#kind, "add a condition, or remove the rule");
     for (const { name, control, read } of this.#rows) {
       const value = read();

@@ -4,7 +4,7 @@ import { ask } from "./dialog.js";
 import { button, h, icon } from "./dom.js";
 import { domainHosts } from "./domain-names.js";
 import { bare } from "./format.js";
-import { withScheme } from "./link-fields.js";
+import { webAddress } from "./link-fields.js";
 import { toast } from "./notify.js";
 import { labels, mistake } from "./problem.js";
 import { refresh } from "./router.js";
@@ -44,7 +44,7 @@ function settings(w) {
   function read() {
     const events = boxes.filter((box) => box.checked).map((box) => box.value);
     if (!events.length) throw mistake("events", "choose at least one");
-    return { url: withScheme(url.value.trim()), name: name.value.trim(), events, domain: domain.value, visits_interval: interval.value, batch_size: Number(batch.value) };
+    return { url: webAddress(url.value.trim()), name: name.value.trim(), events, domain: domain.value, visits_interval: interval.value, batch_size: Number(batch.value) };
   }
   return { body, read };
 }

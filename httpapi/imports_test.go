@@ -1,0 +1,143 @@
+package httpapi
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+)
+
+const formType = "multipart/form-data; boundary=part"
+
+// form returns a body of formType. parts are names, each followed by its content.
+func form(parts ...string) string {
+	var body strings.Builder
+	for i := 0; i < len(parts); i += 2 {
+		kind := "application/octet-stream"
+		if parts[i] == "options" {
+			kind = "application/json"
+		}
+		fmt.Fprintf(&body, "--part\r\nContent-Disposition: form-data; name=%q\r\nContent-Type: %s\r\n\r\n%s\r\n", parts[i], kind, parts[i+1])
+	}
+	return body.String() + "--part--\r\n"
+}
+
+func sendFile(t *testing.T, s *Server, route, file, options string) exchange {
+	t.Helper()
+	return send(t, s, "POST", "/v1/imports/"+route, form("file", file, "options", options), "Content-Type: "+formType)
+}
+
+// importedRows returns each row as its line, and its link or why it is refused.
+func importedRows(t *testing.T, s *Server, file, options string) string {
+	t.Helper()
+	var read struct {
+		Rows []struct {
+			Line    int
+			Link    *client.NewLink
+			Problem *problem.Body
+			Reason  string
+		}
+	}
+	if err := json.Unmarshal(sendFile(t, s, "rows", file, options).wantStatus(200).Body.Bytes(), &read); err != nil {
+		t.Fatal(err)
+	}
+	var rows []string
+	for _, row := range read.Rows {
+		text := "refused"
+		switch {
+		case row.Problem != nil:
+			text = row.Problem.Code
+		case row.Link != nil:
+			if (row.Link.Alias == "") == (row.Link.IdempotencyKey == "") {
+				t.Errorf("line %d needs either an alias or an idempotency key: %+v", row.Line, row.Link)
+			}
+			row.Link.IdempotencyKey = ""
+			link, _ := json.Marshal(row.Link)
+			text = string(link)
+		}
+		rows = append(rows, fmt.Sprint(row.Line, " ", text))
+	}
+	return strings.Join(rows, "\n")
+}
+
+func TestReadImport(t *testing.T) {
+	s := newServer(t, &fakenode.Node{})
+	const table = "Long URL,Slug,Domain,Remark\nhttps://a.example/,old,go.example,Hi\n"
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	w.Write([]byte("\xff\xfeu\x00r\x00l\x00\n\x00h\x00t\x00t\x00p\x00:\x00/\x00/\x00a\x00.\x00b\x00"))
+	w.Close()
+	for _, test := range []struct{ file, options, want string }{
+		{table, `{}`, `2 {"url":"https://a.example/"}`},
+		{table, `{"keep_codes":true}`, `2 {"url":"https://a.example/","alias":"old"}`},
+		{table, `{"keep_domains":true}`, `2 domain_not_found`},
+		{table, `{"domain":"shop.example"}`, `2 domain_not_found`},
+		{"https://a.example/a,Start\n", `{"format":"urls"}`, `1 {"url":"https://a.example/a,Start"}`},
+		{packed.String(), `{}`, `2 {"url":"http://a.b"}`},
+		{`[{"url":"https://a.example/"},{"url":"` + base + `/a"}]`, `{}`, `1 {"url":"https://a.example/"}` + "\n1 invalid_url"},
+		{"url,alias,max_visits\nhttps://a.example/,v1,\nhttps://a.example/,,many\n", `{}`, "2 invalid_alias\n3 refused"},
+	} {
+		if got := importedRows(t, s, test.file, test.options); got != test.want {
+			t.Errorf("%q with %s:\n%s\nwant\n%s", test.file, test.options, got, test.want)
+		}
+	}
+}
+
+func TestReadImportRefuses(t *testing.T) {
+	s := newServer(t, &fakenode.Node{})
+	const url = "https://a.example/\n"
+	for want, body := range map[string]string{
+		"the part file is missing":     form("options", "{}"),
+		"the part file is given twice": form("file", url, "file", url),
+		`unknown part "keep_codes"`:    form("keep_codes", "true"),
+		`unknown field "keepCodes"`:    form("file", url, "options", `{"keepCodes":true}`),
+		"at most 300 bytes":            form("file", url, "options", `{"owner":"`+strings.Repeat("a", 301)+`"}`),
+		"map: at most 1000":            form("file", url, "options", `{"map":{`+strings.Repeat(`"a":"url",`, 1000)+`"b":"url"}}`),
+		"only for /v1/imports/rejects": form("file", url, "options", `{"refused":{"0":"no"}}`),
+		"could not be read":            strings.TrimSuffix(form("file", url), "\r\n--part--\r\n"),
+		"the file is empty":            form("file", ""),
+		"a PDF document":               form("file", "%PDF-1.7"),
+		"cannot be decompressed":       form("file", "\x1f\x8b\x08"),
+		"line 1501 is not valid UTF-8": form("file", strings.Repeat(url, 1500)+"https://a.example/caf\xe9\n"),
+	} {
+		send(t, s, "POST", "/v1/imports/rows", body, "Content-Type: "+formType).wantProblem(400, "invalid_request", want)
+	}
+	if free := freeSlots(s.capacity.files); free != maxFiles {
+		t.Errorf("%d slots are free", free)
+	}
+	takeAll(s.capacity.files)
+	send(t, s, "POST", "/v1/imports/rows", form("file", url), "Content-Type: "+formType, "X-Kgs-Timeout: 1ms").wantProblem(503, "busy", "2 files")
+}
+
+func TestOnlyAdminsImportForOthers(t *testing.T) {
+	node := &fakenode.Node{Name: "n1", Roles: map[string]pb.Role{"w": pb.Role_WRITE, "a": pb.Role_ADMIN}}
+	s := serverWith(t, Config{Service: node, Auth: true})
+	body := form("file", "https://a.example/", "options", `{"owner":"ann"}`)
+	send(t, s, "POST", "/v1/imports/rows", body, "Content-Type: "+formType, "X-Api-Key: w").wantProblem(403, "forbidden", "owner")
+	send(t, s, "POST", "/v1/imports/rows", body, "Content-Type: "+formType, "X-Api-Key: a").wantStatus(200)
+}
+
+func TestRejectsCanBeImported(t *testing.T) {
+	s := newServer(t, &fakenode.Node{})
+	for name, file := range map[string]string{
+		"rejects.csv":   "url;max_visits\nhttps://a.example/0;\nhttps://a.example/1;\nhttps://a.example/2;many\n",
+		"rejects.jsonl": `[{"url":"https://a.example/0"},{"url":"https://a.example/1"},{"url":"https://a.example/2","max_visits":"many"}]`,
+	} {
+		rejects := sendFile(t, s, "rejects", file, `{"refused":{"1":"in\r\n\"use\""}}`).wantStatus(200).
+			wantHeader("Content-Disposition", `attachment; filename="`+name+`"`).Body.String()
+		corrected := strings.NewReplacer(`:"many"`, ":5", ";many", ";5").Replace(rejects)
+		first := strings.Count(rejects, "\n") - 1
+		want := fmt.Sprintf("%d %s\n%d %s", first, `{"url":"https://a.example/1"}`, first+1, `{"url":"https://a.example/2","max_visits":5}`)
+		if got := importedRows(t, s, corrected, "{}"); got != want || !strings.Contains(rejects, ": in ") {
+			t.Errorf("%s is read as\n%s", corrected, got)
+		}
+		sendFile(t, s, "rejects", file, `{"refused":{"3":"no"}}`).wantProblem(400, "invalid_request", "want 0 to 2")
+	}
+}

@@ -1,0 +1,43 @@
+// The names of an import's choices and fields. The parser's messages speak of the command's flags instead.
+import { labels } from "./problem.js";
+
+export const choiceLabels = {
+  format: "Format", domain: "Domain", owner: "Owner",
+  keep_codes: "Keep short codes", keep_domains: "Keep domains", keep_history: "Keep dates, owners and visits", anew: "Import earlier rows again",
+};
+
+export const formats = { "": "Detect", urls: "One URL per line", csv: "CSV", jsonl: "JSON", shlink: "Shlink", yourls: "YOURLS", bitly: "Bitly" };
+
+const capital = (text) => text.replace(/^./, (c) => c.toUpperCase());
+
+// origin names the product that wrote a file, if there is one.
+export const origin = (format) => (["urls", "csv", "jsonl"].includes(format) ? "" : ` from ${formats[format] ?? capital(format)}`);
+
+const fieldLabels = {
+  ...labels, code: "Old short code", custom_codes: "Further short codes", short_url: "Old short URL", visits: "Visits towards the limit",
+  drop_query: "Drop query parameters", has_password: "Has a password", ios_url: "URL for iOS", android_url: "URL for Android",
+  mobile_url: "URL for other phones", desktop_url: "URL for computers", country_urls: "URLs by country", created_at: "Created", updated_at: "Last changed",
+};
+
+export const fieldLabel = (name) => fieldLabels[name] ?? capital(name.replaceAll("_", " "));
+
+// A flag's argument is quoted for a shell if it needs that.
+const word = String.raw`('(?:[^']|'\\'')*'|[^\s,;]*[^\s,;:])`;
+const unquoted = (text) => text.replace(/^'(.*)'$/s, "$1").replaceAll(String.raw`'\''`, "'");
+
+function mapped(pair) {
+  const [, column, field] = /^(.*)=(.*)$/s.exec(unquoted(pair)) ?? ["", pair, "FIELD"];
+  return `${column === "COLUMN" ? "its column" : `“${column}”`} as ${field === "FIELD" ? "the right field" : fieldLabel(field)}`;
+}
+
+function choice(flag, name) {
+  const label = choiceLabels[name.replace("-", "_")];
+  return label ? `“${label}”` : flag;
+}
+
+export const inPageWords = (text) => capital(text
+  .replace(new RegExp(`use --map ${word} or --ignore ${word}`, "g"), (all, pair) => `import ${mapped(pair)}, or ignore it`)
+  .replace(new RegExp(`(use |as in |say so with |with )?--map ${word}`, "g"), (all, verb, pair) => `${verb === "as in " ? "such as " : verb ? "import " : ""}${mapped(pair)}`)
+  .replace(new RegExp(`(?:use )?--ignore ${word}`, "g"), (all, column) => `ignore “${unquoted(column)}”`)
+  .replace(/(?:the format )?--from (\w+)/g, (flag, name) => `the format “${formats[name] ?? name}”`)
+  .replace(/(?<=^|\s)--([a-z-]+)/g, choice));
