@@ -102,6 +102,16 @@ func (m *Machine) Blocklist(perm *keyspace.Permutation) *keyspace.Blocklist {
 	return m.keys.Published().Blocklist(perm)
 }
 
+// Respell returns the key that a typed text means in a key space with Crockford's alphabet: O is 0, I and L are 1, and
+// hyphens do not count. Any other text stays as it is. Commands need the result, because the log does not read keys so.
+// A nil Machine has no key spaces.
+func (m *Machine) Respell(text string) string {
+	if m == nil {
+		return text
+	}
+	return m.keys.Published().Speller.Respell(text)
+}
+
 // KeyState is the state of a key. Row is nil unless the key is used.
 type KeyState struct {
 	Keyspace string
@@ -112,7 +122,8 @@ type KeyState struct {
 	Link     bool // there is a link with this key
 }
 
-// Key returns the state of a key, or ErrNotInKeyspace if the string is not a key of the key space.
+// Key returns the state of a key, or ErrNotInKeyspace if the string is not a key of the key space. It reads
+// Crockford's alphabet as Respell does.
 func (m *Machine) Key(space, key string) (KeyState, error) {
 	if space == "" {
 		space = DefaultKeyspace
@@ -121,16 +132,19 @@ func (m *Machine) Key(space, key string) (KeyState, error) {
 	if err != nil {
 		return KeyState{}, err
 	}
-	s := lengths[len(lengths)-1]
-	for _, older := range lengths {
-		if older.Perm.Space().KeyLength() == len(key) {
-			s = older
+	s, meant := lengths[len(lengths)-1], key
+	for _, length := range lengths {
+		if read, ok := spacerow.Respell(length.Perm.Space(), key); ok {
+			s, meant = length, read
+			break
+		} else if length.Perm.Space().KeyLength() == len(key) {
+			s = length
 		}
 	}
-	pos, ok := s.Perm.Position(key)
-	canonical, _ := s.Perm.Canonical(key)
+	pos, ok := s.Perm.Position(meant)
+	canonical, _ := s.Perm.Canonical(meant)
 	if !ok {
-		return KeyState{}, fmt.Errorf("%w: %s: %s", ErrNotInKeyspace, key, s.Perm.Fault(key))
+		return KeyState{}, fmt.Errorf("%w: %s: %s", ErrNotInKeyspace, key, s.Perm.Fault(meant))
 	}
 	state := KeyState{Keyspace: space, Key: canonical, Position: pos}
 	view, err := m.db.View() // a consistent view, because the key may be moving between tables

@@ -13,7 +13,7 @@ type LinkQuery struct {
 	After string // only keys after this one; "" starts at the first
 	Limit int
 	Tag   string // only links with this tag
-	Text  string // only links whose key, URL, title or a tag contains this text, ignoring case
+	Text  string // only links whose key, URL, title or a tag contains this text, ignoring case, accents and escapes
 
 	Domain string // as in LinkFilter
 }

@@ -18,6 +18,7 @@ import (
 type Spaces struct {
 	Lengths map[string][]Length // by name, from the shortest keys to the longest
 	Folding spacerow.Folding
+	Speller spacerow.Speller
 
 	byID       map[uint32]Length
 	blocklists map[*keyspace.Permutation]*keyspace.Blocklist
@@ -40,7 +41,9 @@ func (t *Tables) Publish() {
 		Lengths: make(map[string][]Length, len(t.lengths)), Folding: t.folding,
 		byID: map[uint32]Length{}, blocklists: map[*keyspace.Permutation]*keyspace.Blocklist{},
 	}
+	var perms []*keyspace.Permutation
 	for _, s := range t.spaces {
+		perms = append(perms, s.perm)
 		row, length := s.row, Length{s.row.Id, s.perm}
 		p.Lengths[row.Name] = append(p.Lengths[row.Name], length)
 		p.byID[row.Id], p.blocklists[s.perm] = length, s.list
@@ -48,6 +51,7 @@ func (t *Tables) Publish() {
 			Name: row.Name, Alphabet: row.Alphabet, Length: row.Length, Prefix: row.Prefix, Check: row.Check, CaseInsensitive: row.CaseInsensitive,
 		})
 	}
+	p.Speller = spacerow.NewSpeller(perms, t.index)
 	t.readers = p
 	t.published.Store(p)
 }

@@ -4,14 +4,14 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"strings"
-	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/tagname"
+	"github.com/kgs-cluster/kgs/internal/textsearch"
 )
 
 // LinkState says whether a link redirects, and if not, why.
@@ -31,8 +31,8 @@ var stateCodes = map[LinkState]pb.Code{Active: pb.Code_OK, Scheduled: pb.Code_LI
 // milliseconds.
 type LinkFilter struct {
 	Keys  []string // one of these keys
-	Tags  []string // all of these tags
-	Texts []string // each of these in the key, URL, title or a tag, ignoring case
+	Tags  []string // all of these tags, each as it is or in the spelling of new tags
+	Texts []string // each of these in the key, URL, title or a tag, ignoring case, accents and escapes
 	Owner string
 	// Domain is a name or schema.DefaultDomain. It limits where the conditions apply, and does not count as one.
 	Domain string
@@ -48,7 +48,7 @@ type LinkFilter struct {
 func (f LinkFilter) Matches(id string, link *pb.Link) bool {
 	_, key := schema.SplitID(id)
 	for _, s := range f.searches() {
-		has := func(value string) bool { return s.isIn([]byte(value)) }
+		has := func(value string) bool { return s.In([]byte(value)) }
 		if !has(key) && !has(link.Url) && !has(link.Title) && !slices.ContainsFunc(link.Tags, has) {
 			return false
 		}
@@ -63,7 +63,7 @@ func (f *LinkFilter) accepts(link *pb.Link) bool {
 		(f.CreatedBefore == 0 || link.CreatedAt < f.CreatedBefore) &&
 		(f.State == 0 || schema.Unusable(link, f.Now) == stateCodes[f.State]) &&
 		(!f.Unexpired || schema.Unusable(link, f.Now) != pb.Code_LINK_EXPIRED) &&
-		!slices.ContainsFunc(f.Tags, func(tag string) bool { return !slices.Contains(link.Tags, tag) })
+		!slices.ContainsFunc(f.Tags, func(tag string) bool { return !tagname.IsIn(tag, link.Tags) })
 }
 
 // Conditions returns the number of conditions.
@@ -79,9 +79,12 @@ func (f LinkFilter) Conditions() int {
 
 // searches returns at least one search, because they also recognize tombstones.
 func (f *LinkFilter) searches() []linkSearch {
-	searches := make([]linkSearch, max(len(f.Texts), 1))
+	if len(f.Texts) == 0 {
+		return []linkSearch{newLinkSearch("")}
+	}
+	searches := make([]linkSearch, len(f.Texts))
 	for i, text := range f.Texts {
-		searches[i].text = []byte(strings.ToLower(text))
+		searches[i] = newLinkSearch(text)
 	}
 	return searches
 }
@@ -107,16 +110,18 @@ func (l *listing) match(key, row []byte) (link *pb.Link, deleted bool, err error
 // linkSearch looks for a text in encoded links. Most links do not match, and decoding them would take most of
 // the time of a search.
 type linkSearch struct {
-	text  []byte // in lower case; empty matches all links
-	lower []byte // scratch space
+	*textsearch.Search
+	all bool // the text is empty
 }
+
+func newLinkSearch(text string) linkSearch { return linkSearch{textsearch.New(text), text == ""} }
 
 // Field numbers of pb.Link.
 const linkURLField, linkDeletedField, linkTagsField, linkTitleField = 1, 4, 6, 7
 
 // check reports whether a row is a tombstone, and whether its key, URL, title or a tag contains the text.
 func (s *linkSearch) check(key, row []byte) (deleted, match bool, err error) {
-	match = len(s.text) == 0 || s.isIn(key)
+	match = s.all || s.In(key)
 	for len(row) > 0 {
 		field, kind, n := protowire.ConsumeTag(row)
 		if n >= 0 {
@@ -131,23 +136,9 @@ func (s *linkSearch) check(key, row []byte) (deleted, match bool, err error) {
 			return true, false, nil
 		case linkURLField, linkTitleField, linkTagsField:
 			value, _ := protowire.ConsumeBytes(row)
-			match = match || s.isIn(value)
+			match = match || s.In(value)
 		}
 		row = row[n:]
 	}
 	return false, match, nil
-}
-
-// isIn reports whether value contains the text, ignoring case. It does not allocate for ASCII.
-func (s *linkSearch) isIn(value []byte) bool {
-	s.lower = append(s.lower[:0], value...)
-	for i, c := range value {
-		if c >= utf8.RuneSelf {
-			return bytes.Contains(bytes.ToLower(value), s.text)
-		}
-		if 'A' <= c && c <= 'Z' {
-			s.lower[i] = c + ('a' - 'A')
-		}
-	}
-	return bytes.Contains(s.lower, s.text)
 }

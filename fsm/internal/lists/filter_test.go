@@ -19,10 +19,11 @@ func TestSearchInEncodedLinks(t *testing.T) {
 		link := &pb.Link{Url: texts.Draw(t, "url"), Title: texts.Draw(t, "title"), Tags: rapid.SliceOfN(texts, 0, 3).Draw(t, "tags"),
 			Owner: text, CreatedAt: 'a', DeletedAt: rapid.Int64Range(0, 1).Draw(t, "deleted")}
 		want := link.DeletedAt == 0 && slices.ContainsFunc(append([]string{key, link.Url, link.Title}, link.Tags...), func(field string) bool {
-			return strings.Contains(strings.ToLower(field), text)
+			plain := strings.NewReplacer("ä", "a").Replace
+			return strings.Contains(plain(strings.ToLower(field)), plain(text))
 		})
 		row, _ := proto.Marshal(link)
-		search := linkSearch{text: []byte(text)}
+		search := newLinkSearch(text)
 		if deleted, match, err := search.check([]byte(key), row); err != nil || match != want || deleted != (link.DeletedAt != 0) {
 			t.Fatal(deleted, match, err)
 		}

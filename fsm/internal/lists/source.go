@@ -74,14 +74,15 @@ type source struct {
 // chooseSource returns the list of the query's rarest tag, else that of its owner, else that of all links.
 func (l *listing) chooseSource() (source, error) {
 	s := source{index: index(l.Order)}
+	tags, err := l.listedTags()
 	switch {
-	case len(l.Keys) > 0:
-		return source{}, nil
-	case len(l.Tags) > 0:
+	case err != nil || len(l.Keys) > 0:
+		return source{}, err
+	case len(tags) > 0:
 		s.index |= ofTag
 		counts, _ := l.current(tagCounts.in(l.Domain)) // without the counts, the first tag wins
 		fewest := uint64(math.MaxUint64)
-		for _, tag := range l.Tags {
+		for _, tag := range tags {
 			count, err := l.tagCount(counts, l.Domain, tag)
 			if err != nil {
 				return s, err
@@ -96,11 +97,26 @@ func (l *listing) chooseSource() (source, error) {
 	if l.Order != ByKey {
 		s.index = s.index.in(l.Domain)
 	}
-	s, err := l.open(s.index, s.name)
+	s, err = l.open(s.index, s.name)
 	if l.MayScan && l.Order == ByKey && errors.Is(err, ErrBuilding) {
 		return source{}, nil
 	}
 	return s, err
+}
+
+// listedTags returns the tags whose lists have all links of the query. A tag that is in use in two spellings has no
+// such list.
+func (l *listing) listedTags() (tags []string, err error) {
+	for _, typed := range l.Tags {
+		used, err := l.spellings(typed)
+		if err != nil {
+			return nil, err
+		}
+		if len(used) == 1 {
+			tags = append(tags, used[0])
+		}
+	}
+	return tags, nil
 }
 
 // open returns a list. While that of a domain, or of an owner by key, is being built, a wider one serves.

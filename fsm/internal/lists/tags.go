@@ -5,10 +5,12 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
-	"strings"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/tally"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/tagname"
+	"github.com/kgs-cluster/kgs/internal/textsearch"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -16,7 +18,7 @@ import (
 type TagQuery struct {
 	After string // only tags after this one
 	Limit int
-	Text  string // only tags that contain this text, ignoring case
+	Text  string // only tags that contain this text, as in LinkFilter
 
 	Domain string // only counts the links of this domain, as in LinkFilter
 }
@@ -35,14 +37,14 @@ func TagCounts(db *store.DB, q TagQuery) (page []tally.NamedCount, next string, 
 		return nil, "", err
 	}
 	keyOf := func(tag string) []byte { return counts.appendPrefix(nil, q.Domain, tag) }
-	search, left, last := linkSearch{text: []byte(strings.ToLower(q.Text))}, maxVisited, ""
+	search, left, last := textsearch.New(q.Text), maxVisited, ""
 	tagAt := len(keyOf(""))
 	err = r.Scan(store.LinkLists, successor(keyOf(q.After)), keyOf(allTags), func(key, value []byte) bool {
 		if left == 0 || len(page) == q.Limit {
 			next = last
 			return false
 		}
-		if left, last = left-1, string(key[tagAt:]); search.isIn(key[tagAt:]) {
+		if left, last = left-1, string(key[tagAt:]); search.In(key[tagAt:]) {
 			count, _ := binary.Uvarint(value)
 			page = append(page, tally.NamedCount{Name: last, Count: count})
 		}
@@ -56,6 +58,25 @@ func (r reader) tagCount(counts index, domain, tag string) (uint64, error) {
 	value, _, err := r.Get(store.LinkLists, counts.appendPrefix(nil, domain, tag))
 	count, _ := binary.Uvarint(value)
 	return count, err
+}
+
+// spellings returns those tagname.Spellings of a typed tag that links have, or a single one if none is in use.
+func (r reader) spellings(typed string) (used []string, err error) {
+	all := tagname.Spellings(typed)
+	if len(all) == 1 {
+		return all, nil
+	}
+	for _, tag := range all {
+		failed := r.Scan(store.LinkTags, schema.TagKey(tag, ""), schema.TagKey(tag, "\xff"), func(_, _ []byte) bool {
+			used = append(used, tag)
+			return false
+		})
+		err = cmp.Or(err, failed)
+	}
+	if len(used) == 0 {
+		used = all[1:]
+	}
+	return used, err
 }
 
 // CountTags returns the number of tags in a domain, as in TagQuery. known is false until a cluster of version 9 has
@@ -114,7 +135,12 @@ func SumVisits(db *store.DB, domain, tag string) (sum *pb.Visits, err error) {
 	if err := r.need(visitSums); err != nil {
 		return nil, err
 	}
-	err = tally.EachSum(r.Reader, domain, []string{tag}, func(_ string, v *pb.Visits) error {
+	tags, err := r.spellings(tag)
+	if err != nil {
+		return nil, err
+	}
+	// A link may have both spellings, so their sums cannot be added.
+	err = tally.EachSum(r.Reader, domain, tags[:1], func(_ string, v *pb.Visits) error {
 		sum = v
 		return nil
 	})

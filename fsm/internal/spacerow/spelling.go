@@ -1,0 +1,91 @@
+package spacerow
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+)
+
+// Crockford's alphabet defines how to read what people type: O is 0, I and L are 1, and hyphens only group the
+// characters. Only readers do this. Commands have the key as it was issued, and an alias keeps its own spelling.
+
+// Speller finds the key that a typed text means. It is immutable. The zero value changes no text.
+type Speller struct {
+	all       []*keyspace.Permutation
+	index     Index
+	crockford []*keyspace.Permutation
+}
+
+// NewSpeller returns the Speller of all key spaces. index is their Index.
+func NewSpeller(all []*keyspace.Permutation, index Index) Speller {
+	return Speller{all, index, slices.DeleteFunc(slices.Clone(all), func(p *keyspace.Permutation) bool { return !isCrockford(p.Space()) })}
+}
+
+// Respell returns the key that a text means. It returns the text itself if that is a key of some key space, or if it
+// could mean no key or several.
+func (s Speller) Respell(text string) string {
+	if len(s.crockford) == 0 || slices.ContainsFunc(s.index.Candidates(text), func(i int) bool { return s.all[i].Space().Contains(text) }) {
+		return text
+	}
+	meant := text
+	for _, p := range s.crockford {
+		key, ok := p.Canonical(readCrockford(p.Space(), text))
+		if ok && meant != text {
+			return text
+		}
+		if ok {
+			meant = key
+		}
+	}
+	return meant
+}
+
+// Respell returns what a text means in one length of a key space with Crockford's alphabet. ok is false for another
+// alphabet, prefix or length. The key may still have a wrong character.
+func Respell(s keyspace.Space, text string) (key string, ok bool) {
+	if isCrockford(s) {
+		key = readCrockford(s, text)
+	}
+	return key, key != ""
+}
+
+func isCrockford(s keyspace.Space) bool {
+	return strings.EqualFold(s.Alphabet, keyspace.Alphabets["crockford32"])
+}
+
+// readCrockford returns "" if the text has another prefix or length than the keys. It leaves the case of letters to the
+// key space.
+func readCrockford(s keyspace.Space, text string) string {
+	for _, want := range []byte(s.Prefix) {
+		if want == '-' {
+			continue
+		}
+		text = strings.TrimLeft(text, "-")
+		if text == "" || digitFor(text[0]) != digitFor(want) && !(s.CaseInsensitive && strings.EqualFold(text[:1], string(want))) {
+			return ""
+		}
+		text = text[1:]
+	}
+	if len(s.Prefix)+len(text)-strings.Count(text, "-") != s.KeyLength() {
+		return ""
+	}
+	key := append(make([]byte, 0, s.KeyLength()), s.Prefix...)
+	for _, c := range []byte(text) {
+		if c != '-' {
+			key = append(key, digitFor(c))
+		}
+	}
+	return string(key)
+}
+
+// digitFor returns the digit that a letter looks like, or else the character itself.
+func digitFor(c byte) byte {
+	switch c {
+	case 'O', 'o':
+		return '0'
+	case 'I', 'i', 'L', 'l':
+		return '1'
+	}
+	return c
+}
