@@ -224,7 +224,7 @@ func TestUpdateKeyspace(t *testing.T) {
 func TestCreateKeyspace(t *testing.T) {
 	node := &fakenode.Node{}
 	s := newServer(t, node)
-	body := `{"name":"vouchers","alphabet":"crockford32","length":10,"prefix":"V-","check":true,"blocklist":["Foo"],"grow":true}`
+	body := `{"name":"vouchers","alphabet":"crockford32","length":10,"prefix":"V-","check":true,"blocklist":["Fab"],"grow":true}`
 	e := send(t, s, "POST", "/v1/keyspaces", body, "Idempotency-Key: k").wantStatus(201)
 	e.wantBody(`{"name":"vouchers","alphabet":"0123456789ABCDEFGHJKMNPQRSTVWXYZ","length":10,"prefix":"V-","check":true,"blocked_words":1,` +
 		`"size":1125899906842624,"generated":0,"unused":0,"used":0,"returned":0,"buffered":0,"lost":0,"rate":0,"exhausted_in_seconds":null}` + "\n")
@@ -233,7 +233,7 @@ func TestCreateKeyspace(t *testing.T) {
 	}
 	args := node.Asked()[0].(fakenode.Call).Args
 	grow := true
-	want := cluster.KeyspaceRequest{Name: "vouchers", Blocklist: []string{"foo"}, Grow: &grow,
+	want := cluster.KeyspaceRequest{Name: "vouchers", Blocklist: []string{"fab"}, Grow: &grow,
 		Space: keyspace.Space{Alphabet: keyspace.Alphabets["crockford32"], Length: 10, Prefix: "V-", Check: true}}
 	if !reflect.DeepEqual(args[0], want) || args[1].(*cluster.Idempotency).Key != "k" {
 		t.Errorf("asked for %v", args)
@@ -252,7 +252,7 @@ func TestCreateKeyspace(t *testing.T) {
 		`{"name":"a","alphabet":"no!","length":9}`, `{"name":"a","alphabet":"digits","length":7,"prefix":"a/"}`,
 		`{"name":"a","alphabet":"base62","length":7,"case_insensitive":true}`, `{"name":"a","alphabet":"base58","length":7,"case_insensitive":true}`,
 		`{"name":"a","alphabet":"crockford32","length":7,"prefix":"v-","case_insensitive":true}`,
-		`{"name":"a","alphabet":"abcde","length":9,"check":true}`, `{"name":"a","alphabet":"digits","length":7,"blocklist":["a"]}`,
+		`{"name":"a","alphabet":"abcde","length":9,"check":true}`, `{"name":"a","alphabet":"digits","length":7,"blocklist":["111"],"prefix":"111"}`,
 	} {
 		send(t, s, "POST", "/v1/keyspaces", body).wantProblem(400, "invalid_keyspace")
 	}

@@ -81,7 +81,7 @@ func TestPHPSDK(t *testing.T) {
 	const json, root = "Content-Type: application/json", "/rest/v3/short-urls"
 	made := ask(t, s, "POST", root, `{"longUrl":"https:\/\/a.example\/?x","customSlug":"slug","tags":["a","b c"],"validSince":"2026-01-01T00:00:00+01:00",`+
 		`"validUntil":"2100-01-01T00:00:00+00:00","maxVisits":3,"title":"T","crawlable":true,"findIfExists":true,"forwardQuery":false}`, json).php()
-	if made.ShortCode != "slug" || made.LongURL != "https://a.example/?x" || made.DateCreated.Unix() != fakenode.Now.Unix() || !slices.Equal(made.Tags, []string{"a", "b c"}) ||
+	if made.ShortCode != "slug" || made.LongURL != "https://a.example/?x" || made.DateCreated.Unix() != fakenode.Now.Unix() || !slices.Equal(made.Tags, []string{"a", "b-c"}) ||
 		!made.Meta.ValidSince.Equal(time.Date(2025, 12, 31, 23, 0, 0, 0, time.UTC)) || made.Meta.ValidUntil.Year() != 2100 || *made.Meta.MaxVisits != 3 {
 		t.Errorf("%+v", made)
 	}

@@ -120,12 +120,13 @@ keys of another key space is refused: choose another length or prefix. Creating 
 space again with the same definition has no effect.
 
 Alphabets: ` + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") + `, or
-2 to 64 characters of A-Z a-z 0-9 _ -`,
+2 to 64 characters of A-Z a-z 0-9 _ -, also as ranges such as A-Z2-7. To use characters
+that look like a name or a range, write chars: before them.`,
 		Example: `  kgs keyspace create vouchers --alphabet crockford32 --length 10 --prefix V- --check
   kgs keys take -n 5 --keyspace vouchers`,
 		Args: cli.Args("NAME"),
 	}
-	cmd.Flags().StringVar(&k.Alphabet, "alphabet", "", "name of an alphabet, or its characters")
+	cmd.Flags().StringVar(&k.Alphabet, "alphabet", "", "name of an alphabet, or its characters and ranges")
 	cmd.Flags().IntVar(&k.Length, "length", 0, "length of the keys without prefix and check character")
 	cmd.Flags().StringVar(&k.Prefix, "prefix", "", "prefix of all keys")
 	cmd.Flags().BoolVar(&k.Check, "check", false, "add a check character at the end")
@@ -136,7 +137,11 @@ Alphabets: ` + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") 
 	grow := cmd.Flags().Bool("grow", false, "make keys one character longer when all are used")
 	create := f.Run(remote.Show(keyspaceRows, func(ctx context.Context, s *remote.Session, args []string) (client.Keyspace, error) {
 		k.Name, k.Grow = args[0], ifGiven(cmd.Flags(), "grow", grow)
-		return s.CreateKeyspace(ctx, k)
+		made, err := s.CreateKeyspace(ctx, k)
+		if made.Note != "" {
+			fmt.Fprintf(s.Stderr, "note: %s\n", made.Note)
+		}
+		return made, err
 	}))
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if k.Alphabet == "" || k.Length == 0 {
@@ -158,7 +163,7 @@ Alphabets: ` + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") 
 	return cmd
 }
 
-// readWords reads a file with one word per line.
+// readWords reads a file with one word per line. Public lists also come as JSON arrays, or with commas between the words.
 func readWords(cmd *cobra.Command, path string) (words []string, err error) {
 	file, _, err := cli.Open(cmd, path)
 	if err != nil {
@@ -175,8 +180,10 @@ func readWords(cmd *cobra.Command, path string) (words []string, err error) {
 	}
 	for line := range strings.Lines(string(data)) {
 		line, _, _ = strings.Cut(line, "#")
-		if word := strings.Trim(strings.TrimSpace(line), `",;`); word != "" {
-			words = append(words, word)
+		for word := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(",;\t\r", r) }) {
+			if word = strings.Trim(strings.TrimSpace(word), `"'[] `); word != "" {
+				words = append(words, word)
+			}
 		}
 	}
 	return words, nil

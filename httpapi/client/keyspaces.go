@@ -29,6 +29,8 @@ type Keyspace struct {
 	GrowthBlocked      string   `json:"growth_blocked,omitempty"`  // why it cannot grow although Grows is set
 	Lengths            []Length `json:"lengths,omitempty"`         // if it has grown
 	RequireReceipt     bool     `json:"require_receipt,omitempty"` // as in NewKeyspace
+	// Note says which words of the blocklist were skipped. Only CreateKeyspace sets it.
+	Note string `json:"note,omitempty"`
 }
 
 // Length is the state of the keys of one length.
@@ -55,7 +57,8 @@ func (c *Client) Keyspace(ctx context.Context, name string, opts ...Option) (Key
 	return space, err
 }
 
-// NewKeyspace describes a key space to create. Alphabet is either a name, such as base62, or the characters.
+// NewKeyspace describes a key space to create. Alphabet is a name such as base62, or characters and ranges such as
+// A-Z2-7. Characters that look like a name or a range need the prefix "chars:".
 type NewKeyspace struct {
 	Name      string   `json:"name"`
 	Alphabet  string   `json:"alphabet"`

@@ -28,6 +28,7 @@ import (
 
 // Node is what this package needs of a *cluster.Node.
 type Node interface {
+	Machine() *fsm.Machine // may be nil
 	ChangeKeyspace(ctx context.Context, c cluster.KeyspaceChange, idem *cluster.Idempotency) (cluster.CreatedKeyspace, error)
 	TakeKeys(ctx context.Context, r cluster.TakeRequest) (cluster.Keys, error)
 	ReturnKeys(ctx context.Context, as string, receipt []byte, keys []string, idem *cluster.Idempotency) cluster.Outcome
@@ -215,6 +216,9 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 	idem, err := access.Idempotency(c, body)
 	if err != nil {
 		return err
+	}
+	for i, typed := range keys {
+		keys[i] = h.Node.Machine().Respell(typed)
 	}
 	outcome := h.Node.ReturnKeys(ctx, access.Bearer(c).Owner, receipt, keys, idem)
 	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)

@@ -10,11 +10,8 @@ import (
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/cluster"
-	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
-	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
@@ -71,26 +68,7 @@ func (h *Handler) GetSpace(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, http.StatusOK, newKeyspaceJSON(stats))
 }
 
-// CreateSpace is POST /v1/keyspaces. It responds with 201, or with 200 if the same key space exists
-// already.
-func (h *Handler) CreateSpace(ctx context.Context, c echo.Context) error {
-	body, err := request.RequireJSON(c)
-	if err != nil {
-		return err
-	}
-	request, err := decodeKeyspace(body)
-	if err != nil {
-		return err
-	}
-	idem, err := access.Idempotency(c, body)
-	if err != nil {
-		return err
-	}
-	made, err := h.Node.CreateKeyspace(ctx, request, idem)
-	return respondKeyspace(c, made, err)
-}
-
-func respondKeyspace(c echo.Context, made cluster.CreatedKeyspace, err error) error {
+func respondKeyspace(c echo.Context, made cluster.CreatedKeyspace, note string, err error) error {
 	respond.MarkMutation(c.Response().Header(), made.Index, made.Replayed)
 	if err != nil {
 		return err
@@ -99,7 +77,9 @@ func respondKeyspace(c echo.Context, made cluster.CreatedKeyspace, err error) er
 	if made.New {
 		status = http.StatusCreated
 	}
-	return respond.JSON(c, status, newKeyspaceJSON(made.Stats))
+	answer := newKeyspaceJSON(made.Stats)
+	answer.Note = note
+	return respond.JSON(c, status, answer)
 }
 
 // UpdateSpace is PATCH /v1/keyspaces/{name}.
@@ -122,37 +102,7 @@ func (h *Handler) UpdateSpace(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	changed, err := h.Node.ChangeKeyspace(ctx, change, idem)
-	return respondKeyspace(c, changed, err)
-}
-
-func decodeKeyspace(body []byte) (r cluster.KeyspaceRequest, err error) {
-	err = strictjson.Decode(body, strictjson.NullIsAbsent,
-		strictjson.String("name", &r.Name),
-		strictjson.String("alphabet", &r.Space.Alphabet),
-		strictjson.Number("length", &r.Space.Length),
-		strictjson.String("prefix", &r.Space.Prefix),
-		strictjson.Bool("check", &r.Space.Check),
-		strictjson.Bool("case_insensitive", &r.Space.CaseInsensitive),
-		strictjson.Strings("blocklist", &r.Blocklist).AtMost(10*keyspace.MaxBlocklist), // duplicates do not count
-		strictjson.Bool("grow", &r.Grow),
-		strictjson.Bool("require_receipt", &r.RequireReceipt),
-		strictjson.Number("floor", &r.Floor))
-	if err != nil {
-		return r, err
-	}
-	if len(r.Name) > fsm.MaxKeyspaceName {
-		return r, problem.InvalidKeyspace.Errorf("name %.80q: at most %d characters", r.Name, fsm.MaxKeyspaceName)
-	}
-	if named := keyspace.Alphabets[r.Space.Alphabet]; named != "" {
-		r.Space.Alphabet = named
-	}
-	if err := r.Space.Validate(); err != nil {
-		return r, problem.InvalidKeyspace.Errorf("%v", err)
-	}
-	if r.Blocklist, err = keyspace.CleanBlocklist(r.Space, r.Blocklist); err != nil {
-		return r, problem.InvalidKeyspace.Errorf("%v", err)
-	}
-	return r, nil
+	return respondKeyspace(c, changed, "", err)
 }
 
 // rowJSON is a row of unused_keys or used_keys: a range of positions, not the keys at these positions.

@@ -1,7 +1,6 @@
 package linkjson
 
 import (
-	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -46,36 +45,6 @@ func checkTitle(title string) error {
 		return problem.Invalidf("title: no control characters").About("title")
 	}
 	return nil
-}
-
-// CheckTag refuses a tag that is empty, too long or not printable.
-func CheckTag(tag string) error {
-	if n := utf8.RuneCountInString(tag); n < 1 || n > MaxTag {
-		return problem.Invalidf("tag %.80q: want 1 to %d characters", tag, MaxTag).About("tags")
-	}
-	if !utf8.ValidString(tag) || strings.ContainsFunc(tag, func(r rune) bool { return !unicode.IsPrint(r) && r != zeroWidthJoiner }) {
-		return problem.Invalidf("tag %q: only printable characters", tag).About("tags")
-	}
-	return nil
-}
-
-const zeroWidthJoiner = '\u200d' // joins emoji
-
-// CleanTags removes duplicates and keeps the order. The limit applies before that.
-func CleanTags(tags []string) ([]string, error) {
-	if len(tags) > MaxTags {
-		return nil, problem.Invalidf("tags: at most %d", MaxTags).About("tags")
-	}
-	var clean []string
-	for _, tag := range tags {
-		if err := CheckTag(tag); err != nil {
-			return nil, err
-		}
-		if !slices.Contains(clean, tag) {
-			clean = append(clean, tag)
-		}
-	}
-	return clean, nil
 }
 
 const maxPassword = 128 // characters

@@ -60,7 +60,7 @@ func (h *Handler) CreateBatch(ctx context.Context, c echo.Context) error {
 	}
 	var outcomes []cluster.Outcome
 	if len(b.requests) > 0 {
-		outcomes = h.Node.CreateLinks(ctx, b.requests)
+		outcomes = h.createLinks(ctx, b.requests)
 	}
 	if len(outcomes) != len(b.requests) {
 		return errOutcomes

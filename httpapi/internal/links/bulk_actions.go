@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+	"github.com/kgs-cluster/kgs/internal/tagname"
 )
 
 // BulkDelete is POST /v1/links/bulk/delete.
@@ -131,8 +132,8 @@ func (e *bulkEdit) check(now int64) (err error) {
 	if e.add, err = linkjson.CleanTags(e.add); err != nil {
 		return err
 	}
-	e.remove, err = linkjson.CleanTags(e.remove)
-	switch both := slices.IndexFunc(e.add, e.removes); {
+	e.remove, err = linkjson.FilterTags(e.remove)
+	switch both := slices.IndexFunc(e.add, func(tag string) bool { return slices.Contains(e.remove, tag) }); {
 	case err != nil:
 		return err
 	case both >= 0:
@@ -145,7 +146,11 @@ func (e *bulkEdit) check(now int64) (err error) {
 	return nil
 }
 
-func (e *bulkEdit) removes(tag string) bool { return slices.Contains(e.remove, tag) }
+// removes reports whether the edit removes a tag of a link. It keeps the clean form if it renames a tag to that.
+func (e *bulkEdit) removes(tag string) bool {
+	named := func(typed string) bool { return tagname.IsIn(typed, []string{tag}) }
+	return slices.ContainsFunc(e.remove, named) && !slices.Contains(e.add, tag)
+}
 
 // action is a bulkAction. New tags take the place of the first removed one, so a renamed tag stays where it was.
 func (e *bulkEdit) action(as string, l fsm.KeyedLink) (*cluster.LinkChange, error) {

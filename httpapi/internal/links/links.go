@@ -9,6 +9,7 @@ import (
 	"github.com/labstack/echo/v4"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
@@ -50,7 +51,7 @@ func (h *Handler) CreateWith(ctx context.Context, c echo.Context, decode func([]
 	if err := h.hashPassword(ctx, c, body, &create.Link.PasswordHash, idem); err != nil {
 		return cluster.Outcome{}, err
 	}
-	outcomes := h.Node.CreateLinks(ctx, []cluster.CreateRequest{{Create: create, Idempotency: idem}})
+	outcomes := h.createLinks(ctx, []cluster.CreateRequest{{Create: create, Idempotency: idem}})
 	if len(outcomes) != 1 {
 		return cluster.Outcome{}, errOutcomes
 	}
@@ -87,7 +88,7 @@ func (h *Handler) Get(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, http.StatusOK, linkjson.New(h.Site, c.Request(), key, link))
 }
 
-// Find returns the link whose key is in the path.
+// Find returns the link whose key is in the path. Unlike a change, it also reads the key as a redirect does.
 func (h *Handler) Find(ctx context.Context, c echo.Context) (key string, link *pb.Link, err error) {
 	level, err := request.ParseLevel(c.Request())
 	if err != nil {
@@ -96,7 +97,14 @@ func (h *Handler) Find(ctx context.Context, c echo.Context) (key string, link *p
 	if key, err = access.PathLinkID(c); err != nil {
 		return "", nil, err
 	}
-	return h.Node.Link(ctx, level, key)
+	at, link, err := h.Node.Link(ctx, level, key)
+	if errors.Is(err, fsm.ErrLinkNotFound) && !errors.Is(err, fsm.ErrLinkDeleted) {
+		domain, typed := fsm.SplitID(key)
+		if meant := h.Node.Machine().Respell(typed); meant != typed {
+			return h.Node.Link(ctx, level, fsm.LinkID(domain, meant))
+		}
+	}
+	return at, link, err
 }
 
 // Update is PATCH /v1/links/{key}.

@@ -181,7 +181,7 @@ func (h *Handler) linkFilter(in filterFields, r *http.Request) (f fsm.LinkFilter
 		}
 	}
 	f.Owner, f.Now = strictjson.Value(in.owner), h.Node.Now().UnixMilli()
-	f.Tags, err = linkjson.CleanTags(in.tags)
+	f.Tags, err = linkjson.FilterTags(in.tags)
 	return f, err
 }
 

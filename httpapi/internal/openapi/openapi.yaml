@@ -1589,7 +1589,7 @@ components:
     Cursor: {name: cursor, in: query, description: The unchanged `next_cursor` of the previous page., schema: {type: string}}
     Tag: {name: tag, in: query, description: Only links with this tag. Repeat it for links that have several., schema: {type: array, maxItems: 16, items: {type: string, maxLength: 64}}}
     Order: {name: order, in: query, description: 'By key, or the latest creation, the latest edit or the most visits first. A cursor belongs to one order.', schema: {type: string, enum: [key, newest, updated, visits], default: key}}
-    Search: {name: search, in: query, description: &search 'Words in any order, each in the key, URL, title or a tag, ignoring case. A short URL finds its link.', schema: {type: string, maxLength: 256}}
+    Search: {name: search, in: query, description: &search 'Words in any order, each in the key, URL, title or a tag, ignoring case, accents and escapes. A short URL finds its link.', schema: {type: string, maxLength: 256}}
     Owner: {name: owner, in: query, description: Only links of this owner., schema: {type: string, minLength: 1, maxLength: 256}}
     CreatedSince: {name: created_since, in: query, description: Only links created at or after this time., schema: Moment}
     CreatedBefore: {name: created_before, in: query, description: Only links created before this time., schema: Moment}
@@ -1603,8 +1603,8 @@ components:
     VisitsBefore: {name: before, in: query, description: 'The range ends before this date or time. Default: now.', schema: {type: string}}
     VisitFormat: {name: format, in: query, description: The format of the response., schema: {type: string, enum: [json, csv], default: json}}
     VisitTable: {name: table, in: query, description: 'With `format=csv`: the rows of the file. Default: `periods`.', schema: {type: string, enum: [periods, countries]}}
-    TagText: {name: q, in: query, description: 'Only tags that contain this text, ignoring case.', schema: {type: string, maxLength: 256}}
-    Text: {name: q, in: query, description: 'Only links whose key, URL, title or tags contain this text, ignoring case. At most 256 bytes.', schema: {type: string, maxLength: 256}}
+    TagText: {name: q, in: query, description: 'Only tags that contain this text, ignoring case, accents and escapes.', schema: {type: string, maxLength: 256}}
+    Text: {name: q, in: query, description: 'Only links whose key, URL, title or tags contain this text, ignoring case, accents and escapes. At most 256 bytes.', schema: {type: string, maxLength: 256}}
     After: {name: after, in: query, description: 'The `id` of an event, or a log index. The stream starts with the next change.', schema: {type: string, pattern: '^[0-9]+(-[0-9]+)?(\.[0-9a-z]+)?$'}}
     Last-Event-ID: {name: Last-Event-ID, in: header, description: Like `after`. Browsers send it automatically., schema: {type: string}}
     Force: {name: force, in: query, description: 'Remove the node even if the remaining nodes have no healthy majority.', schema: {type: string, enum: ['true', 'false'], default: 'false'}}
@@ -1624,7 +1624,7 @@ components:
     Page: {name: page, in: query, schema: {type: integer, minimum: 1, default: 1}}
     ItemsPerPage: {name: itemsPerPage, in: query, description: '-1 means 10,000. A larger number is refused if the list has more than 10,000 items.', schema: {type: integer, minimum: -1, default: 10}}
     ItemsPerTagPage: {name: itemsPerPage, in: query, description: '-1 means 10,000. A larger number is refused if the list has more than 10,000 items.', schema: {type: integer, minimum: -1, default: -1}}
-    SearchTerm: {name: searchTerm, in: query, description: 'Only items whose short code, long URL, title or tags contain this text, ignoring case. At most 256 bytes.', schema: {type: string, maxLength: 256}}
+    SearchTerm: {name: searchTerm, in: query, description: 'Only items whose short code, long URL, title or tags contain this text, ignoring case, accents and escapes. At most 256 bytes.', schema: {type: string, maxLength: 256}}
     Tags: {name: 'tags[]', in: query, schema: {type: array, items: {type: string}}}
     TagsMode: {name: tagsMode, in: query, schema: {type: string, enum: [any, all], default: any}}
     ExcludeTags: {name: 'excludeTags[]', in: query, schema: {type: array, items: {type: string}}}
@@ -1771,7 +1771,7 @@ components:
         receipt: {type: string, description: 'The receipt that came with `key`. It is required if the key space has `require_receipt`, and a wrong one is always refused.'}
         redirect: &redirectStatus {type: integer, enum: [301, 302, 307, 308], default: 302}
         title: &title {type: string, maxLength: 512}
-        tags: &tags {type: array, maxItems: 16, items: {type: string, minLength: 1, maxLength: 64}}
+        tags: &tags {type: array, maxItems: 16, items: {type: string, minLength: 1, maxLength: 64}, description: 'Stored composed (NFC) and trimmed, with one plain space between words.'}
         expires_at: &expires {$ref: '#/components/schemas/OptionalTime', description: 'From this time on, the link returns 410 `link_expired`.'}
         ttl: &ttl {$ref: '#/components/schemas/Duration', description: 'How long the link is valid from now on, up to 100 years. Not with `expires_at`.'}
         not_before: &starts {$ref: '#/components/schemas/OptionalTime', description: 'Until this time, the link returns 404 `link_not_yet`.'}
@@ -1922,7 +1922,7 @@ components:
         search: &bulk_search {type: string, minLength: 1, maxLength: 256, description: *search}
         state: &bulk_state {type: string, enum: *states, description: *state}
         created_since: &bulk_created_since {$ref: '#/components/schemas/Moment', description: Only links created at or after this time.}
-        q: &bulk_q {type: string, minLength: 1, maxLength: 256, description: 'Only links whose key, URL, title or tags contain this text, ignoring case.'}
+        q: &bulk_q {type: string, minLength: 1, maxLength: 256, description: 'Only links whose key, URL, title or tags contain this text, ignoring case, accents and escapes.'}
         owner: &bulk_owner {type: string, minLength: 1, maxLength: 256, description: Only links of this owner.}
         created_before: &bulk_created_before {$ref: '#/components/schemas/Moment', description: Only links created before this time.}
         expired: &bulk_expired {type: boolean, description: 'If true, only links whose `expires_at` has passed. If false, only the others.'}
@@ -2194,12 +2194,12 @@ components:
       required: [name, alphabet, length]
       properties:
         name: {type: string}
-        alphabet: {type: string, description: 'base62, base58, base36, crockford32, hex, digits, lowercase, uppercase, or your own characters.'}
+        alphabet: {type: string, description: 'base62, base58, base36, crockford32, hex, digits, lowercase, uppercase, or characters and ranges such as `A-Z2-7`. Characters that look like a name or a range need the prefix `chars:`.'}
         length: {type: integer, description: The length without prefix and check character. Complete keys have 3 to 64 characters.}
         prefix: {type: string}
         check: {type: boolean, default: false, description: 'Whether keys end with a check character that detects typing errors (Luhn mod N).'}
         case_insensitive: {type: boolean, default: false, description: 'Whether keys work in upper and lower case. The letters of alphabet and prefix must then have one case, as in crockford32.'}
-        blocklist: {type: array, items: {type: string, minLength: 3}, maxItems: 1000, description: Words that keys must not contain.}
+        blocklist: {type: array, items: {type: string}, maxItems: 10000, description: 'Words that keys must not contain. Words that no key can contain, and those of fewer than 3 characters, are skipped. At most 1,000 may remain.'}
         grow: {type: boolean, description: 'Whether keys get one character longer when all are used. The default is true for the key space `default` and false for others.'}
         require_receipt: &requireReceipt {type: boolean, description: 'Whether each request that creates a link with a taken `key` needs the `receipt` that came with the key.'}
         floor: {type: integer, minimum: 0, description: 'Keys below this position are never issued. To recreate a key space that was lost in a recovery or a restore, set it above all keys issued so far.'}
@@ -2222,6 +2222,7 @@ components:
         check: {type: boolean}
         case_insensitive: {type: boolean}
         blocked_words: {type: integer}
+        note: {type: string, description: Which words of the blocklist were skipped. Only in the response to a creation.}
         size: {type: integer}
         generated: {type: integer}
         unused: {type: integer}

@@ -6,6 +6,7 @@
 package problem
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -19,7 +20,8 @@ type Error struct {
 	Wait    int    // seconds until the client may retry; 0: unknown
 	percent *int   // of an index that is being built
 
-	returned int // keys that a failed return has taken back
+	title    string // replaces that of the kind
+	returned int    // keys that a failed return has taken back
 }
 
 func (p *Error) Error() string { return p.Kind.Code + ": " + p.Detail }
@@ -27,6 +29,12 @@ func (p *Error) Error() string { return p.Kind.Code + ": " + p.Detail }
 // About sets the member that is invalid.
 func (p *Error) About(member string) *Error {
 	p.Member = member
+	return p
+}
+
+// Titled sets the title, for a case in which that of the kind would mislead.
+func (p *Error) Titled(title string) *Error {
+	p.title = title
 	return p
 }
 
@@ -38,7 +46,7 @@ func (p Error) WithReturned(keys int) *Error {
 
 // Body returns the body of the response.
 func (p *Error) Body() Body {
-	return Body{Type: p.Kind.URI, Title: p.Kind.Title, Status: p.Kind.Status, Code: p.Kind.Code,
+	return Body{Type: p.Kind.URI, Title: cmp.Or(p.title, p.Kind.Title), Status: p.Kind.Status, Code: p.Kind.Code,
 		Detail: p.Detail, Request: p.request, Percent: p.percent, Returned: p.returned}
 }
 

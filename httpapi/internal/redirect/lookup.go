@@ -31,9 +31,15 @@ func (h *Handler) lookUp(ctx context.Context, c echo.Context, key string, isVisi
 		}
 	}
 	at, link, err = h.visitedLink(ctx, c, key)
-	if err != nil && errors.Is(err, fsm.ErrLinkNotFound) && !errors.Is(err, fsm.ErrLinkDeleted) {
+	if neverExisted(err) {
 		if bare := paths.BareKey(strings.TrimRight(key, "_-")); bare != key && paths.IsKey(bare) {
-			at, link, err = h.visitedLink(ctx, c, bare)
+			key = bare
+			at, link, err = h.visitedLink(ctx, c, key)
+		}
+	}
+	if neverExisted(err) { // the leader has confirmed that no alias has this spelling
+		if meant := h.node.Machine().Respell(key); meant != key {
+			at, link, err = h.visitedLink(ctx, c, meant)
 		}
 	}
 	h.markAge(c.Response().Header())
@@ -47,6 +53,10 @@ func (h *Handler) lookUp(ctx context.Context, c echo.Context, key string, isVisi
 		h.countMiss(c.Request(), at)
 	}
 	return at, link, err
+}
+
+func neverExisted(err error) bool {
+	return err != nil && errors.Is(err, fsm.ErrLinkNotFound) && !errors.Is(err, fsm.ErrLinkDeleted)
 }
 
 // checkLimits returns the link if it currently redirects. If its visits are limited and isVisit is true, the log

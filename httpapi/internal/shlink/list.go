@@ -96,6 +96,9 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	f.indexed.Domain = access.Domain(c)
+	if f.tags, err = h.dropUnused(ctx, level, f.indexed.Domain, f.tags); err != nil {
+		return err
+	}
 	w := h.newWalk(ctx, c, level)
 	defer w.end()
 	found, err := (&search{&f, h, w, p.page * p.size}).find()

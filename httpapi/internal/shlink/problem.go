@@ -71,13 +71,14 @@ func Problem(c echo.Context, p *problem.Error, err error) problem.Body {
 		theirs = Kind(p.Kind)
 	}
 	answer := p.Body()
+	ours := answer.Title
 	answer.Type, answer.Title, answer.Status = theirs.URI, theirs.Title, theirs.Status
 	answer.InvalidElements = invalidElements[p.Kind]
 	if p.Kind == problem.InvalidTimes { // the only detail that contains field names of /v1
 		answer.Detail = timeNames.Replace(p.Detail)
 	}
-	if !explained[p.Kind] && !strings.EqualFold(p.Detail, p.Kind.Title) { // Shlink's clients show only the detail
-		answer.Detail = p.Kind.Title + ": " + answer.Detail
+	if !explained[p.Kind] && !strings.EqualFold(p.Detail, ours) { // Shlink's clients show only the detail
+		answer.Detail = ours + ": " + answer.Detail
 	}
 	if p.Member != "" {
 		answer.InvalidElements = []string{p.Member}

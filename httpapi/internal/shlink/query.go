@@ -10,7 +10,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 )
@@ -144,27 +143,6 @@ func (f *listFilter) readOrder(text string) error {
 	return nil
 }
 
-// readTags parses a list of tags, and whether a link needs all of them or any.
-func readTags(query url.Values, name, mode string) (tags []string, all bool, err error) {
-	if query.Get(name) != "" {
-		return nil, false, problem.Invalidf("%s: want a list, as in %s[]=a&%s[]=b", name, name, name).About(name)
-	}
-	if tags, err = linkjson.CleanTags(listOf(query, name)); err != nil {
-		err.(*problem.Error).About(name)
-		return nil, false, err
-	}
-	word, err := readWord(query, mode, "any", "all")
-	return tags, word == "all", err
-}
-
-func hasTags(link *pb.Link, tags []string, all bool) bool {
-	has := func(tag string) bool { return slices.Contains(link.Tags, tag) }
-	if all {
-		return !slices.ContainsFunc(tags, func(tag string) bool { return !has(tag) })
-	}
-	return slices.ContainsFunc(tags, has)
-}
-
 func readListFilter(query url.Values, now time.Time) (f listFilter, err error) {
 	if f.text = query.Get("searchTerm"); len(f.text) > request.MaxFilter {
 		return f, problem.Invalidf("searchTerm: at most %d bytes", request.MaxFilter).About("searchTerm")
@@ -173,16 +151,18 @@ func readListFilter(query url.Values, now time.Time) (f listFilter, err error) {
 	if err != nil {
 		return f, err
 	}
-	if f.tags = tags; all && len(tags) > 1 {
-		f.tags = tags[:1]
-		f.keep = append(f.keep, func(l *pb.Link) bool { return hasTags(l, tags, true) })
+	if f.tags = spellingsOf(tags); all && len(tags) > 1 {
+		f.tags = spellingsOf(tags[:1])
+		wanted := newTagFilter(tags, true)
+		f.keep = append(f.keep, func(l *pb.Link) bool { return wanted.match(l) })
 	}
 	without, all, err := readTags(query, "excludeTags", "excludeTagsMode")
 	if err != nil {
 		return f, err
 	}
 	if len(without) > 0 {
-		f.keep = append(f.keep, func(l *pb.Link) bool { return !hasTags(l, without, all) })
+		unwanted := newTagFilter(without, all)
+		f.keep = append(f.keep, func(l *pb.Link) bool { return !unwanted.match(l) })
 	}
 	if order := orderOf(query); order != "" {
 		if err := f.readOrder(order); err != nil {

@@ -36,23 +36,25 @@ func (h *Handler) RenameTag(ctx context.Context, c echo.Context) error {
 	if err := decodeBody(body, c.Request(), strictjson.NullIsAbsent, strictjson.String("oldName", &oldName), strictjson.String("newName", &newName)); err != nil {
 		return err
 	}
-	from, to := strictjson.Value(oldName), strictjson.Value(newName)
-	if err := linkjson.CheckTag(from); err != nil {
+	remove, err := linkjson.FilterTags([]string{strictjson.Value(oldName)})
+	if err != nil {
 		return problem.From(err).About("oldName")
 	}
-	if err := linkjson.CheckTag(to); err != nil {
+	add, err := linkjson.CleanTags([]string{strictjson.Value(newName)})
+	if err != nil {
 		return problem.From(err).About("newName")
 	}
+	from, to := remove[0], add[0]
 	if exists, err := h.tagExists(ctx, access.Domain(c), from); err != nil || !exists {
 		return cmp.Or[error](err, errNoTag)
 	}
-	if from == to { // the web client does this when only the colour changes
+	if from == to || *oldName == *newName { // the web client does this when only the colour changes
 		return c.NoContent(http.StatusNoContent)
 	}
 	if exists, err := h.tagExists(ctx, access.Domain(c), to); err != nil || exists {
 		return cmp.Or[error](err, errTagExists)
 	}
-	return h.retag(ctx, c, []string{from}, []string{to})
+	return h.retag(ctx, c, remove, add)
 }
 
 func (h *Handler) tagExists(ctx context.Context, domain, tag string) (bool, error) {

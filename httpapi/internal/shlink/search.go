@@ -41,7 +41,7 @@ func (f *listFilter) filters() bool { return len(f.tags)+len(f.text)+len(f.keep)
 
 // has reports whether a link of a stream passes the filters, and is not in an earlier stream.
 func (f *listFilter) has(s *stream, l *pb.Link) bool {
-	return !hasTags(l, s.before, false) && !slices.ContainsFunc(f.keep, func(keep func(*pb.Link) bool) bool { return !keep(l) })
+	return !hasAny(l, s.before) && !slices.ContainsFunc(f.keep, func(keep func(*pb.Link) bool) bool { return !keep(l) })
 }
 
 // find reads the links in their order if it can, which is fast if many match. It sorts all matches if there is no

@@ -64,6 +64,9 @@ func (f *shortURLFields) check(h *Handler, r *http.Request) (err error) {
 	if f.Title != nil {
 		*f.Title = titleOf(*f.Title)
 	}
+	if f.Tags != nil {
+		*f.Tags = tagsOf(*f.Tags)
+	}
 	visits := f.MaxVisits
 	f.MaxVisits = nil // linkjson.Fields.Check would report it under its name in /v1
 	if err := f.Fields.Check(h.site, r); err != nil {

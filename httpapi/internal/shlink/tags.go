@@ -18,6 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
+	"github.com/kgs-cluster/kgs/internal/textsearch"
 )
 
 // maxTagWalk is how many tags one request may read.
@@ -28,7 +29,7 @@ var errManyTags = problem.NotSupported.Errorf("there are more than %d tags: ask 
 // tagQuery is the query of the lists of tags.
 type tagQuery struct {
 	pageNumber
-	text       string                    // in lower case
+	text       string
 	order      func(tagStatsJSON) uint64 // nil: by tag
 	descending bool
 	domain     string
@@ -58,7 +59,7 @@ func readTagQuery(c echo.Context) (q tagQuery, err error) {
 		size = maxItems
 	}
 	order, direction, _ := strings.Cut(query.Get("orderBy"), "-")
-	q.text, q.order, q.descending = strings.ToLower(query.Get("searchTerm")), tagOrders[order], direction == "DESC"
+	q.text, q.order, q.descending = query.Get("searchTerm"), tagOrders[order], direction == "DESC"
 	if q.level, err = request.ParseLevel(r); err != nil {
 		return q, err
 	}
@@ -115,14 +116,14 @@ func (h *Handler) tagsIn(ctx context.Context, level cluster.Level, q fsm.TagQuer
 // findTags returns the tags that contain the query's text. whole is false if there may be more than maxTagWalk
 // tags; it has then read only the first ones.
 func (h *Handler) findTags(ctx context.Context, q tagQuery, counted bool) (found []string, whole bool, err error) {
-	level, after := q.level, ""
+	level, after, search := q.level, "", textsearch.New(q.text)
 	for range maxTagWalk / request.MaxPage {
 		tags, err := h.tagsIn(ctx, level, fsm.TagQuery{Domain: q.domain, After: after, Limit: request.MaxPage}, counted)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return nil, false, err
 		}
 		for _, tag := range tags {
-			if strings.Contains(strings.ToLower(tag), q.text) {
+			if search.In([]byte(tag)) {
 				found = append(found, tag)
 			}
 		}

@@ -92,11 +92,12 @@ func (h *Handler) AllVisits(ctx context.Context, c echo.Context) error {
 	if len(tags) > 1 {
 		return problem.Invalidf("parameter tag is given twice: visits are added up for one tag at a time")
 	}
-	if _, err := linkjson.CleanTags(tags); err != nil {
+	tags, err := linkjson.FilterTags(tags)
+	if err != nil {
 		return err
 	}
 	return h.reportVisits(c, func(q visitQuery) (*pb.Visits, error) {
-		return h.Node.SumVisits(ctx, q.level, access.Domain(c), c.QueryParam("tag"))
+		return h.Node.SumVisits(ctx, q.level, access.Domain(c), cmp.Or(tags...))
 	})
 }
 

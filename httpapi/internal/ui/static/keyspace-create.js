@@ -16,11 +16,17 @@ $("new-space").addEventListener("input", drawNew);
 $("new-space").addEventListener("reset", () => setTimeout(drawNew)); // after the fields have been reset
 drawNew();
 
+// countCharacters returns the size of an alphabet that may have ranges such as a-z.
+function countCharacters(text) {
+  if (text.startsWith("chars:")) return text.length - "chars:".length;
+  return text.replace(/\d-\d|[a-z]-[a-z]|[A-Z]-[A-Z]/g, (range) => range[0] < range[2] ? ".".repeat(range.charCodeAt(2) - range.charCodeAt(0) + 1) : range).length;
+}
+
 function drawNew() {
   const own = fresh.alphabet.value === "own";
   $("own-alphabet").hidden = !own;
   fresh.characters.required = own;
-  const radix = own ? fresh.characters.value.length : alphabets.find(([name]) => name === fresh.alphabet.value)[1];
+  const radix = own ? countCharacters(fresh.characters.value) : alphabets.find(([name]) => name === fresh.alphabet.value)[1];
   const size = radix ** fresh.length.valueAsNumber;
   const fits = size >= 1e6 && size <= 2 ** 63;
   $("space-size").classList.toggle("warn", !fits);
