@@ -119,23 +119,12 @@ func TestLongJSONRows(t *testing.T) {
 	}
 	for name, file := range map[string]string{
 		"a string": "[" + link + ",\n" + `{"url":"` + strings.Repeat("a", maxHeld) + `"}]`,
-		"members":  "[" + link + ",\n" + `{` + strings.Repeat(`"a":1,`, maxHeld/memberOverhead) + `"a":1}]`,
+		"members":  "[" + link + ",\n" + `{` + strings.Repeat(`"a":1,`, maxMembers) + `"a":1}]`,
 	} {
 		rows, _, err := drain(file)
-		if len(rows) != 1 || err == nil || !strings.HasPrefix(err.Error(), "line 2: a JSON object or string has more than 16 MiB") {
+		if len(rows) != 1 || err == nil || !strings.HasPrefix(err.Error(), "line 2: a JSON object ") {
 			t.Errorf("%s: %d rows, %v", name, len(rows), err)
 		}
-	}
-}
-
-// A row that has ended no longer counts towards the bound.
-func TestEndedRowsHoldNothing(t *testing.T) {
-	f, err := Open(strings.NewReader(`{"total":2,"items":[{"url":"https://shop.test/a"},{"url":"https://shop.test/b"}]}`), Options{})
-	for err == nil {
-		_, err = f.Next()
-	}
-	if held := f.source.(*document).held; err != io.EOF || held != 0 {
-		t.Errorf("%d bytes, %v", held, err)
 	}
 }
 

@@ -1,19 +1,14 @@
 package linkfile
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"net/url"
+	"net/http"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
-
-	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 const (
@@ -23,132 +18,29 @@ const (
 )
 
 var (
-	errNoURL    = errors.New("the row has no URL")
-	errNoCode   = errors.New("the row has no short code to keep")
-	errDisabled = errors.New("the link was disabled in the other service")
-	errLocked   = errors.New("the link has a password that is not in the file; add it as password")
+	errTime    = errors.New("want a time like 2027-01-31T12:00:00Z or 2027-01-31")
+	errNotPast = errors.New("want a time in the past")
+	errCount   = errors.New("want a number like 1000")
+	errStatus  = errors.New("want 301, 302, 307 or 308")
 )
 
 var redirectStatus = regexp.MustCompile(`^30[1-8]$`)
 
-// link converts the cells of a row to a link. The row may end before the last column.
-func (c *columns) link(cells []string, keep keeping) (link client.NewLink, err error) {
-	var custom, code, short string
-	var visits int
-	var locked bool
-	var badVisits error // only reported if the link has a visit limit
-	link.ForwardQuery = c.product != nil && c.product.forwards
-	for i, cell := range cells {
-		if !utf8.ValidString(cell) {
-			return link, errNotUTF8
-		}
-		field := c.fields[i]
-		if field == "" {
-			continue
-		}
-		if cell = c.tidy(field, cell); cell == "" {
-			continue
-		}
-		if field == fieldCode && c.ruleCode && redirectStatus.MatchString(cell) {
-			field = "redirect"
-		}
-		switch field {
-		case fieldDomain:
-		case fieldKey, "alias":
-			if _, err := flagOf(cell); err != nil || field == fieldKey || c.product != nil || !c.has(fieldShort) {
-				link.Alias = cell
-			} // otherwise the key column of a kgs export was removed, and alias only says whether the key was one
-		case fieldCode:
-			code = strings.Trim(cell, "/")
-		case fieldShort:
-			short = codeOf(cell)
-		case fieldCustom:
-			if urls := splitTags(cell, ","); len(urls) > 0 {
-				custom = codeOf(urls[0])
-			}
-		case fieldVisits:
-			visits, badVisits = countOf(cell)
-			if badVisits != nil {
-				badVisits = fmt.Errorf("visits %q: want a number like 1000", cell)
-			}
-		case fieldLocked:
-			set, err := flagOf(cell)
-			locked = locked || set || err != nil
-		case "password":
-			locked = c.setPassword(&link, cells[i]) || locked
-		case fieldDisabled:
-			if set, err := flagOf(cell); err != nil || set {
-				return link, errDisabled
-			}
-		case "tags":
-			link.Tags = c.tags(cell)
-		default:
-			if err = setField(&link, field, cell); err != nil {
-				return link, err
-			}
-		}
-	}
-	if link.URL == "" {
-		return link, errNoURL
-	}
-	if !c.exact {
-		if err = checkScheme(link.URL); err != nil {
-			return link, err
-		}
-	}
-	if c.exact && link.Alias != "" {
-		link.Alias = unmangled(link.Alias, short)
-	}
-	if code != "" {
-		code = unmangled(code, short)
-	}
-	link.Domain = c.domain(cells, keep)
-	if keep.codes && link.Alias == "" {
-		if link.Alias = cmp.Or(custom, code, short); link.Alias == "" && c.product != nil {
-			return link, errNoCode
-		}
-	}
-	if link.MaxVisits > 0 && badVisits != nil {
-		return link, badVisits
-	}
-	return link, cmp.Or(checkLocked(link, locked), checkVisits(link, visits))
-}
+const defaultStatus = http.StatusFound
 
-// tidy trims a cell. It also undoes Inert, or turns NULL into an empty cell, depending on who wrote the file.
-func (c *columns) tidy(field, cell string) string {
-	switch {
-	case !c.exact:
-		cell = strings.Trim(cell, spaces)
-	case field != "title":
-		cell = strings.Trim(cell, blanks)
+// statusOf reads the status of a redirect.
+func statusOf(cell string) (int, error) {
+	switch strings.ToLower(cell) {
+	case "permanent":
+		return http.StatusMovedPermanently, nil
+	case "temporary", "direct":
+		return http.StatusFound, nil
 	}
-	inert := !c.typed && (c.product == nil || c.product.name == "dub")
-	if (cell == "NULL" || cell == `\N`) && !(inert && (c.exact || field == "title" || field == "tags")) { // written by a database
-		return ""
+	status, err := countOf(cell)
+	if err != nil && !isBlank(cell) {
+		return 0, errStatus
 	}
-	if inert && field == "url" {
-		return fromInertURL(cell)
-	}
-	if inert && (c.exact || c.product == nil && c.has(fieldShort)) { // an export of kgs, perhaps without its keys
-		if strings.Contains(cell, ";'") {
-			cell = inertAfterSemicolon.ReplaceAllString(cell, ";$1")
-		}
-		if field == fieldKey {
-			return strings.TrimPrefix(cell, "'")
-		}
-	}
-	if inert {
-		return FromInert(cell)
-	}
-	return cell
-}
-
-// checkVisits refuses a link that has reached its visit limit, because an import would reactivate it.
-func checkVisits(link client.NewLink, visits int) error {
-	if link.MaxVisits > 0 && visits >= link.MaxVisits {
-		return fmt.Errorf("the link is used up: it had %d of %d visits", visits, link.MaxVisits)
-	}
-	return nil
+	return status, nil
 }
 
 // doubled matches a URL that was pasted after the start of another one, as in https://http://.
@@ -164,58 +56,11 @@ func checkScheme(target string) error {
 	return nil
 }
 
-// codeOf returns the short code of a short URL, which may lack its scheme or host.
-func codeOf(short string) string {
-	_, rest, found := strings.Cut(short, "://")
-	if !found {
-		rest = short
-	}
-	_, path, hasPath := strings.Cut(rest, "/")
-	if !hasPath && !found && !strings.Contains(rest, ".") {
-		path = rest
-	}
-	path = strings.Trim(path, "/")
-	if code, err := url.PathUnescape(path); err == nil {
-		return code
-	}
-	return path
-}
-
-func setField(link *client.NewLink, field, cell string) (err error) {
-	switch field {
-	case "url":
-		link.URL = cell
-	case "title":
-		link.Title = cell
-	case "rules":
-		link.Rules, err = rulesOf(cell)
-	case "password_hash":
-		link.PasswordHash = cell
-	case "redirect":
-		if link.Redirect, err = countOf(cell); err != nil {
-			return fmt.Errorf("redirect %q: want 301, 302, 307 or 308", cell)
-		}
-	case "expires_at":
-		link.ExpiresAt, err = timeOf(cell)
-	case "not_before":
-		link.NotBefore, err = timeOf(cell)
-	case "forward_query":
-		if link.ForwardQuery, err = flagOf(cell); err != nil {
-			return fmt.Errorf("forward_query %q: want true or false", cell)
-		}
-	case "max_visits":
-		if link.MaxVisits, err = countOf(cell); err != nil {
-			return fmt.Errorf("max_visits %q: want a number like 1000", cell)
-		}
-	}
-	return err
-}
-
 // timeLayouts are the accepted time formats. None of them is ambiguous: among dates in digits, only those
 // with dots may begin with the day. A time without a zone is in UTC.
 var timeLayouts = []string{
 	time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05", "2006-01-02T15:04",
-	"2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05Z07",
+	"2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05Z07", "2006-01-02 15:04:05 Z0700", "2006-01-02 15:04:05 UTC",
 }
 
 func init() {
@@ -225,9 +70,6 @@ func init() {
 }
 
 func timeOf(cell string) (time.Time, error) {
-	if strings.HasPrefix(cell, "0000-00-00") { // MySQL's way to say that there is no time
-		return time.Time{}, nil
-	}
 	if n, err := strconv.ParseInt(cell, 10, 64); err == nil { // Unix time, in seconds or milliseconds
 		switch len(cell) {
 		case 10:
@@ -241,7 +83,15 @@ func timeOf(cell string) (time.Time, error) {
 			return at, nil
 		}
 	}
-	return time.Time{}, fmt.Errorf("%q: want a time like 2027-01-31T12:00:00Z or 2027-01-31", cell)
+	return time.Time{}, errTime
+}
+
+// limitTimeOf is timeOf for a cell that may say that there is no such time.
+func limitTimeOf(cell string) (time.Time, error) {
+	if isUnset(cell) {
+		return time.Time{}, nil
+	}
+	return timeOf(cell)
 }
 
 // number matches a whole number. It may have thousands separators, or one or two zeros as decimals. It does
@@ -255,6 +105,9 @@ var noDigit = regexp.MustCompile(`\D`)
 var exponent = regexp.MustCompile(`^(\d)[.,](\d+)[eE]\+?0*(\d+)$`)
 
 func countOf(cell string) (int, error) {
+	if n, err := strconv.Atoi(cell); err == nil {
+		return n, nil
+	}
 	var sums struct{ Total *int } // Shlink's visitsSummary
 	if strings.HasPrefix(cell, "{") && json.Unmarshal([]byte(cell), &sums) == nil && sums.Total != nil {
 		return *sums.Total, nil
@@ -266,7 +119,11 @@ func countOf(cell string) (int, error) {
 			cell = parts[1] + parts[2]
 		}
 	}
-	return strconv.Atoi(cell)
+	n, err := strconv.Atoi(cell)
+	if err != nil {
+		return 0, errCount
+	}
+	return n, nil
 }
 
 // flags contains the words for yes and no in the languages of spreadsheets.
@@ -289,16 +146,45 @@ func flagOf(cell string) (bool, error) {
 	return strconv.ParseBool(cell)
 }
 
-// tags returns the tags in a cell. Each product has its own separators. For kgs it is the semicolon, but
-// tables written by hand may use others in cells without a semicolon.
-func (c *columns) tags(cell string) []string {
-	switch {
-	case c.product != nil:
-		return splitTags(cell, c.product.separators)
-	case c.exact || strings.Contains(cell, ";"):
-		return splitTags(cell, TagSeparator)
+func isFlag(cell string) bool {
+	_, err := flagOf(cell)
+	return err == nil
+}
+
+func wordSet(list string) map[string]bool {
+	set := map[string]bool{}
+	for _, word := range strings.Fields(list) {
+		set[word] = true
 	}
-	return splitTags(cell, anySeparator)
+	return set
+}
+
+var (
+	blankWords = wordSet(`- – — n/a #n/a null nil nan undefined \n [] {}`)
+	unsetWords = wordSet("-1 none never unlimited infinite infinity ∞ default all any * public everyone anyone global worldwide nie keine")
+	liveWords  = wordSet("active activated enabled live published public online ok 200 approved valid working running aktiv actif activo ativo attivo")
+	zero       = regexp.MustCompile(`^0+([.,]0+)?$`)
+	// noTime matches how MySQL, Go and Unix say that there is no time.
+	noTime = regexp.MustCompile(`^(0000-00-00|0001-01-01|1970-01-01[T ]00:00:00)`)
+)
+
+// isBlank reports whether a cell is empty, or stands for an empty one.
+func isBlank(cell string) bool {
+	return cell == "" || len(cell) < 10 && blankWords[strings.ToLower(cell)]
+}
+
+func isZero(cell string) bool { return strings.HasPrefix(cell, "0") && zero.MatchString(cell) }
+
+// isUnset reports whether a cell says that a feature is off, or that there is no limit.
+func isUnset(cell string) bool {
+	set, err := flagOf(cell)
+	return err == nil && !set || isBlank(cell) || isZero(cell) || unsetWords[strings.ToLower(cell)] || noTime.MatchString(cell)
+}
+
+// isLive reports whether a cell says that a link works.
+func isLive(cell string) bool {
+	set, _ := flagOf(cell)
+	return set || liveWords[strings.ToLower(cell)]
 }
 
 // TagSeparator separates the tags in a cell of an export.

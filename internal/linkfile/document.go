@@ -2,56 +2,70 @@ package linkfile
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 )
 
-// document reads rows from JSON documents, one after the other: every object with a URL, at any depth, and
-// the URLs of a plain list. It streams lists of rows, except for a member called rules.
+// document reads rows from JSON documents, one after the other: the objects with a URL, at any depth, and the URLs
+// of a plain list. It looks at each object as a whole. A row is converted with all that it contains; any other
+// object is entered, and its lists are streamed.
 type document struct {
-	format  string
-	keep    keeping
-	lines   *lineCounter
+	objects *objects
+	in      *window
 	d       *json.Decoder
-	open    []level // the lists and objects around the current token
-	columns         // those of the last row
-	file    *File
-	nested  *document // see enterRules
+	open    []level // the file, and the lists and objects around the current token
+	ready   []Row   // to return first
 
-	outer int // levels around a nested document
-	held  int // bytes that the members of open objects take, also of those around a nested document
+	rows   int
+	advice error // for a file without rows
+	pages  pages
 }
 
 // The bounds of a document. Exports have a few levels, and rows of a few kilobytes.
 const (
-	maxDepth       = 32
-	maxHeld        = 16 << 20 // bytes
-	memberOverhead = 128      // bytes that a member takes besides its text
+	maxDepth   = 32
+	maxHeld    = 16 << 20 // bytes
+	maxWaiting = 100      // objects without a URL before the first row of a list
 )
 
 var (
-	errDeep  = fmt.Errorf("the JSON is nested more than %d levels deep: want a list of objects, one for each link", maxDepth)
-	errLarge = fmt.Errorf("a JSON object or string has more than %d MiB: want a list of objects, one for each link", maxHeld>>20)
+	errDeep    = fmt.Errorf("the JSON is nested more than %d levels deep: want a list of objects, one for each link", maxDepth)
+	errLarge   = fmt.Errorf("a JSON object or string has more than %d MiB: want a list of objects, one for each link", maxHeld>>20)
+	errWaiting = fmt.Errorf("more than %d objects before this one have no URL: remove them, or name their member with --map NAME=url", maxWaiting)
 )
 
-// level is a list, or an object with the members read so far.
+// level is a list or an object that is not a row, or the file.
 type level struct {
-	members map[string]json.RawMessage // nil for a list
-	size    int                        // the share of members in document.held
-	line    int
-	listed  bool // an object in a list, so most likely a row
-	part    bool // not a row, whatever members it has
-	rules   int  // the line of the member rules, if that may contain rows
+	isObject bool
+	path     string // of member names
+	member   string // the name whose value follows, or ""
+	listed   bool   // an object in a list
+	paging   bool   // its members may describe a page of results
+
+	// An object that could have been a row turns out to be one without a URL, unless it contains rows.
+	unread     *Row
+	rowsBefore int
+	outside    []string // its members that belong to no row, also nested ones
+
+	// Such an object is refused if its list has rows. Otherwise the list is about something else.
+	hasRows bool
+	waiting []Row
 }
 
 // inside are members that contain rows, whatever other members their object has.
 var inside = []string{"data", "links", "shorturls", "result", "results", "response", "items", "children", "edges", "node"}
+
+var numberedLink = regexp.MustCompile(`^link_\d+$`) // as in the API of YOURLS
+
+func isInside(name string) bool {
+	return slices.Contains(inside, normal(name)) || numberedLink.MatchString(name)
+}
 
 var jsonStart = regexp.MustCompile(`^\s*(\{\s*["}]|\[\s*[\[{"\]])`)
 
@@ -59,111 +73,262 @@ func isJSON(start []byte) bool { return jsonStart.Match(start) }
 
 // openJSON reads JSON lines in the format of kgs one by one, so that a malformed line does not affect the
 // others. It reads everything else as documents.
-func openJSON(l *lineReader, start []byte, o Options) (*File, error) {
+func (m *mapping) openJSON(l *lineReader, start []byte) source {
+	s := &objects{m: m}
 	line, _, _ := bytes.Cut(bytes.TrimLeft(start, blanks), []byte("\n"))
-	var members map[string]json.RawMessage
-	if json.Unmarshal(line, &members) == nil {
-		delete(members, ReasonColumn)
-		c, _ := columnsOf(slices.Collect(maps.Keys(members)), "")
-		if (o.Format == "" || o.Format == "jsonl") && (c.isOwn(members) || len(members) == 0) {
-			return &File{source: jsonLines{l, o.keeping()}}, nil
+	if isRejects(line) {
+		m.excuseNames()
+	}
+	if line[0] == '{' && json.Valid(line) && (m.Format == "" || m.Format == "jsonl") {
+		if o, err := s.read(line); err == nil && (o.verbatim && o.hasURL() || len(o.names) == 0) {
+			return jsonLines{l, s}
 		}
 	}
-	f := &File{}
-	f.source = newDocument(&lineCounter{r: l.r, line: l.line + 1}, o.Format, o.keeping(), f)
-	return f, nil
-}
-
-func newDocument(lines *lineCounter, format string, keep keeping, f *File) *document {
-	d := &document{format: format, keep: keep, lines: lines, d: json.NewDecoder(lines), file: f}
+	d := &document{objects: s, in: &window{r: l.r, line: l.line + 1}, open: []level{{paging: true}}}
+	d.d = json.NewDecoder(d.in)
 	d.d.UseNumber()
 	return d
 }
 
-// ownMembers are the members of importedLink, except for those that isOwnMember checks.
-var ownMembers = []string{"url", "alias", "title", "tags", "redirect", "expires_at", "not_before", "max_visits", "forward_query",
-	"key", "short_url", "created_at", "updated_at", "visits", "visits_left", "owner", ReasonColumn}
-
-// isOwn reports whether the members are those of a kgs link. An object with ttl or keyspace counts as one, so
-// that parseLink refuses these members; otherwise they would be ignored.
-func (c *columns) isOwn(members map[string]json.RawMessage) bool {
-	areKnown := !slices.ContainsFunc(c.names, func(name string) bool { return !isOwnMember(members, name) })
-	return c.product == nil && members["url"] != nil && (areKnown || members["ttl"] != nil || members["keyspace"] != nil)
-}
-
-func (d *document) next() (Row, error) {
-	for {
-		if d.nested != nil {
-			if row, err := d.nested.next(); err != io.EOF {
-				return row, err
-			}
-			d.nested = nil
-		}
-		if err := d.checkBounds(); err != nil {
-			return Row{}, d.fault(err)
-		}
-		token, err := d.d.Token()
-		if err == io.EOF && len(d.open) == 0 {
-			return Row{}, err
-		}
-		if err != nil {
-			return Row{}, d.fault(err)
-		}
-		if token == json.Delim(']') || token == json.Delim('}') {
-			ended := d.open[len(d.open)-1]
-			d.open = d.open[:len(d.open)-1]
-			d.held -= ended.size
-			if row, ok := d.row(ended); ok {
-				for i := range d.open {
-					d.open[i].part = true // an object that contains rows is not a row
-				}
-				return row, nil
-			}
-			d.enterRules(ended)
-			continue
-		}
-		part := false
-		if text, ok := token.(string); ok && len(d.open) > 0 {
-			if d.top().members != nil {
-				if token, part, err = d.member(text); err != nil {
-					return Row{}, d.fault(err)
-				}
-			} else if len(d.open) == 1 {
-				return d.url(text), nil
-			}
-		}
-		switch token {
-		case json.Delim('['):
-			d.open = append(d.open, level{})
-		case json.Delim('{'):
-			listed := len(d.open) > 0 && d.top().members == nil
-			d.open = append(d.open, level{members: map[string]json.RawMessage{}, line: d.lines.at(d.d.InputOffset()), listed: listed, part: part})
+func (d *document) next() (row Row, err error) {
+	for len(d.ready) == 0 {
+		if err := d.step(); err == io.EOF && len(d.open) == 1 {
+			return row, d.end()
+		} else if err != nil {
+			return row, d.fault(err)
 		}
 	}
+	row, d.ready = d.ready[0], d.ready[1:]
+	return row, nil
 }
 
-// checkBounds refuses a document that is too deep or holds too much, and limits how far the decoder may read ahead.
-func (d *document) checkBounds() error {
-	offset := d.d.InputOffset()
-	d.lines.at(offset) // forgets the lines before
-	d.lines.limit = offset + int64(maxHeld-d.held)
-	switch {
-	case d.outer+len(d.open) > maxDepth:
+func (d *document) top() *level { return &d.open[len(d.open)-1] }
+
+// step reads a row or a token.
+func (d *document) step() error {
+	d.in.advance(d.d.InputOffset())
+	top := d.top()
+	if top.isObject && top.member == "" {
+		return d.token(nil)
+	}
+	if top.isObject && !isInside(top.member) {
+		if !top.listed {
+			return d.token(nil)
+		}
+		d.addOutside(join(top.path, top.member))
+		return d.skip()
+	}
+	text, line, depth := d.in.nextObject()
+	if len(d.open)-1+depth > maxDepth {
 		return errDeep
-	case d.held > maxHeld:
-		return errLarge
+	}
+	if line == 0 {
+		return d.token(nil)
+	}
+	row := Row{Line: line, Fault: errLarge}
+	var source bytes.Buffer
+	if text != nil && json.Compact(&source, text) == nil {
+		o, err := d.objects.read(source.Bytes())
+		row.Source, row.Fault = source.Bytes(), err
+		switch {
+		case err != nil:
+		case isPager(o), o.rejected && len(o.names) == 0: // or the reason for the next line
+			return d.skip()
+		case d.isRow(o, row.Source):
+			return d.add(o, row)
+		case hasList(o):
+			return d.token(nil)
+		default:
+			row.Fault = o.noURL()
+		}
+	}
+	return d.token(&row)
+}
+
+// skip consumes a whole value.
+func (d *document) skip() error {
+	d.top().member = ""
+	return d.d.Decode(new(json.RawMessage))
+}
+
+// hasList reports whether an object has a list for rows, which may be empty.
+func hasList(o object) bool {
+	for i, name := range o.names {
+		if strings.HasPrefix(o.cells[i], "[") && isInside(name[strings.LastIndexByte(name, '.')+1:]) {
+			return true
+		}
+	}
+	return false
+}
+
+// isPager reports whether an object is a link to another page of the results, as Laravel writes it.
+func isPager(o object) bool {
+	return len(o.names) <= 4 && slices.Contains([]string{"active label url", "active label page url"}, strings.Join(slices.Sorted(slices.Values(o.names)), " "))
+}
+
+// isRow reports whether an object is a row. Unless it is in a list, it may be a page that has a URL of its own.
+func (d *document) isRow(o object, text []byte) bool {
+	if !o.hasURL() {
+		return false
+	}
+	at := o.column(fieldURL)
+	if len(d.open) > 1 && !d.top().isObject || o.rejected {
+		return true
+	}
+	return (o.about[at].chosen || !strings.Contains(o.names[at], ".")) && !d.holdsRows(text)
+}
+
+// holdsRows reports whether an object has a list with a row in one of the members inside.
+func (d *document) holdsRows(text []byte) bool {
+	for name, value := range parts(text) {
+		switch {
+		case value[0] != '{' && value[0] != '[':
+		case text[0] == '{':
+			if isInside(name) && d.holdsRows(value) {
+				return true
+			}
+		case value[0] == '{':
+			if o, err := d.objects.read(value); err == nil && o.hasURL() || d.holdsRows(value) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// add consumes an object that is a row.
+func (d *document) add(o object, row Row) error {
+	if err := d.skip(); err != nil {
+		return err
+	}
+	top := d.top()
+	if len(top.waiting) > maxWaiting {
+		return errWaiting
+	}
+	d.rows += len(top.waiting) + 1
+	d.objects.convert(o, &row)
+	d.ready = append(append(d.ready, top.waiting...), row)
+	top.hasRows, top.waiting = true, nil
+	return nil
+}
+
+// token reads the next token. unread is for the start of an object that could have been a row.
+func (d *document) token(unread *Row) error {
+	top := d.top()
+	isName := top.isObject && top.member == ""
+	token, err := d.d.Token()
+	if err != nil {
+		return err
+	}
+	switch text, isText := token.(string); {
+	case token == json.Delim(']') || token == json.Delim('}'):
+		return d.leave()
+	case isName:
+		top.member = cmp.Or(clip(text), `""`)
+		return nil
+	case token == json.Delim('[') || token == json.Delim('{'):
+		return d.enter(token == json.Delim('{'), unread)
+	case isText && len(d.open) == 2 && !top.isObject:
+		row := Row{Line: d.in.advance(d.d.InputOffset()), Source: bytes.TrimSpace(jsonLine(map[string]string{fieldURL: text}))}
+		row.Link.URL, row.Fault = text, checkScheme(text)
+		d.ready, d.rows = append(d.ready, row), d.rows+1
+	case token != nil:
+		path := join(top.path, top.member)
+		if d.addOutside(path); top.paging {
+			d.pages.add(path, fmt.Sprint(token))
+		}
+	}
+	top.member = ""
+	return nil
+}
+
+func join(path, name string) string {
+	if path == "" || name == "" {
+		return path + name
+	}
+	return path + "." + name
+}
+
+func (d *document) enter(isObject bool, unread *Row) error {
+	if len(d.open) > maxDepth {
+		return errDeep
+	}
+	top := d.top()
+	l := level{isObject: isObject, path: join(top.path, top.member), unread: unread, rowsBefore: d.rows}
+	l.listed = isObject && !top.isObject && len(d.open) > 1
+	isPage := isObject && l.path == "" // the file may have several, also in a list
+	if l.paging = isPage || top.paging && !l.listed; isPage {
+		d.pages.begin()
+	}
+	top.member = ""
+	d.open = append(d.open, l)
+	return nil
+}
+
+// leave ends the current list or object.
+func (d *document) leave() error {
+	l := *d.top()
+	d.open = d.open[:len(d.open)-1]
+	top := d.top()
+	if l.unread == nil || d.rows > l.rowsBefore || top.isObject {
+		d.addOutside(l.outsideNames()...)
+		return nil
+	}
+	switch fault := l.unread.Fault; {
+	case fault == errLarge || fault == errMembers:
+		return fault
+	case d.advice == nil && errors.Is(fault, errNoColumn):
+		d.advice = fmt.Errorf("line %d: %w", l.unread.Line, fault)
+	}
+	switch {
+	case top.hasRows:
+		d.ready, d.rows = append(d.ready, *l.unread), d.rows+1
+	case len(top.waiting) <= maxWaiting:
+		if len(l.unread.Source) > MaxLine {
+			l.unread.Source = []byte("{}")
+		}
+		top.waiting = append(top.waiting, *l.unread)
 	}
 	return nil
 }
 
-// enterRules makes next look for rows in the member rules of an object that is not a row. That member may be a list
-// of redirects or the rules of one link, and which one is known only at the end of the object.
-func (d *document) enterRules(l level) {
-	if l.rules > 0 {
-		text := slices.Concat([]byte(`{"":`), l.members["rules"], []byte("}"))
-		d.nested = newDocument(&lineCounter{r: bytes.NewReader(text), line: l.rules}, d.format, d.keep, d.file)
-		d.nested.outer, d.nested.held = d.outer+len(d.open)+1, d.held+len(text)
+// outsideNames returns what a level has had besides rows.
+func (l *level) outsideNames() []string {
+	if len(l.waiting) > 0 {
+		return append(l.outside, cmp.Or(l.path, "objects without a URL"))
 	}
+	return l.outside
+}
+
+func (d *document) addOutside(names ...string) {
+	top := d.top()
+	for _, name := range names {
+		if name = cmp.Or(name, "values that are no objects"); len(top.outside) <= maxListed && !slices.Contains(top.outside, name) {
+			top.outside = append(top.outside, name)
+		}
+	}
+}
+
+// end adds the notes about the whole file, and returns io.EOF, or advice if the file has no rows.
+func (d *document) end() error {
+	m := d.objects.m
+	if d.rows == 0 {
+		return cmp.Or(d.advice, io.EOF)
+	}
+	if names := d.top().outsideNames(); len(names) > 0 {
+		for _, name := range names {
+			if m.isIgnored(name) {
+				m.found(name)
+			}
+		}
+		m.note("ignored outside the links: " + joinNames(names))
+	}
+	if m.last != nil {
+		if text := d.pages.note(d.rows, m.last.product); text != "" {
+			m.note(text)
+		}
+	}
+	return io.EOF
 }
 
 // fault returns err with the current line.
@@ -171,159 +336,12 @@ func (d *document) fault(err error) error {
 	if err == io.EOF {
 		err = io.ErrUnexpectedEOF
 	}
-	if err != errDeep && err != errLarge {
+	if !slices.Contains([]error{errDeep, errLarge, errMembers, errWaiting}, err) {
 		err = fmt.Errorf("invalid JSON: %w", err)
 	}
-	return fmt.Errorf("line %d: %w", d.lines.at(d.d.InputOffset()), err)
-}
-
-func (d *document) top() *level { return &d.open[len(d.open)-1] }
-
-func (d *document) url(text string) Row {
-	row := Row{Line: d.lines.at(d.d.InputOffset()), Source: bytes.TrimSpace(jsonLine(map[string]string{"url": text}))}
-	row.Link.URL, row.Fault = text, checkScheme(text)
-	return row
-}
-
-// member reads the value of a member. If the value may contain rows, member reads and returns only its first
-// token. part reports that the value is an object that is not a row itself.
-func (d *document) member(name string) (first json.Token, part bool, err error) {
-	in := d.top()
-	isRow := in.members["url"] != nil || in.members["long_url"] != nil || in.members["longUrl"] != nil
-	if !(isRow && in.listed) && (slices.Contains(inside, normal(name)) || strings.HasPrefix(name, "link_")) { // YOURLS' API returns link_1, link_2 and so on
-		first, err = d.d.Token()
-		return first, isRow && first == json.Delim('{'), err
-	}
-	if name == "rules" && !in.listed && !isRow {
-		in.rules = d.lines.at(d.d.InputOffset())
-	}
-	if in.listed || isRow || name == "rules" || slices.Contains(values, normal(name)) {
-		var value json.RawMessage
-		err = d.d.Decode(&value)
-		d.hold(name, value)
-		return nil, false, err
-	}
-	if first, err = d.d.Token(); err != nil {
-		return nil, false, err
-	}
-	if _, isDelim := first.(json.Delim); !isDelim {
-		d.hold(name, bytes.TrimSpace(jsonLine(first)))
-		return nil, false, nil
-	}
-	return first, first == json.Delim('{'), nil
-}
-
-// hold keeps a member until its object ends.
-func (d *document) hold(name string, value json.RawMessage) {
-	in, size := d.top(), len(name)+len(value)+memberOverhead
-	in.members[name] = value
-	in.size += size
-	d.held += size
-}
-
-// values are members of a row whose values can be lists or objects.
-var values = []string{"tags", "meta", "domain", "custombitlinks", "visitssummary"}
-
-// row converts an object to a row. It returns false if the object is not a row.
-func (d *document) row(l level) (Row, bool) {
-	if l.members == nil || l.part {
-		return Row{}, false
-	}
-	meta := map[string]json.RawMessage{}
-	if json.Unmarshal(l.members["meta"], &meta) == nil { // Shlink puts the limits of a link there
-		maps.Copy(l.members, meta)
-	}
-	delete(l.members, ReasonColumn)
-	names := slices.Sorted(maps.Keys(l.members))
-	if rest, isPage := strings.CutPrefix(strings.Join(names, " "), "active label "); isPage && (rest == "url" || rest == "page url") {
-		return Row{}, false // a link to another page of the results, as Laravel writes it
-	}
-	if !slices.Equal(names, d.names) {
-		var hasURL bool
-		if d.columns, hasURL = columnsOf(names, d.format); !hasURL {
-			d.columns = columns{}
-		}
-	}
-	if len(d.fields) == 0 {
-		return Row{}, false
-	}
-	d.note()
-	row := Row{Line: l.line, Source: bytes.TrimSpace(jsonLine(l.members))}
-	if d.isOwn(l.members) {
-		row.Link, row.Fault = parseLink(row.Source, d.keep)
-		return row, true
-	}
-	d.typed = true
-	cells := make([]string, len(names))
-	for i, name := range names {
-		if cells[i] = cellOf(l.members[name]); !utf8.Valid(l.members[name]) {
-			row.Fault = errNotUTF8
-			return row, true
-		}
-	}
-	row.ignored = d.dropForeign(cells)
-	if row.Link, row.Fault = d.link(cells, d.keep); row.Fault == nil && d.format == "" {
-		row.Fault = d.checkTargets([][]string{cells})
-	}
-	return row, true
-}
-
-// note adds the notes about ignored columns and short codes, once the first row is known.
-func (d *document) note() {
-	if d.file.rows > 0 {
-		return
-	}
-	if d.product == nil {
-		d.file.notes = append(d.file.notes, d.notes(d.keep)...)
-	} else if !d.keep.codes {
-		d.file.notes = append(d.file.notes, noteNewKeys)
-	} else if d.has(fieldDomain) && !d.keep.domains {
-		d.file.notes = append(d.file.notes, noteOneDomain)
-	}
-}
-
-// cellOf returns a JSON value in the form of a table cell.
-func cellOf(value json.RawMessage) string {
-	var text string
-	if json.Unmarshal(value, &text) == nil { // also for null
-		return text
-	}
-	return string(value)
+	return fmt.Errorf("line %d: %w", d.in.advance(d.d.InputOffset()), err)
 }
 
 func (*document) Header() []byte { return nil }
 
 func (*document) Reject(row Row, reason string) []byte { return jsonLines{}.Reject(row, reason) }
-
-// lineCounter converts offsets to line numbers. Each offset must be at least as large as the one before.
-type lineCounter struct {
-	r      io.Reader
-	line   int     // of the last offset passed to at
-	offset int64   // number of bytes read
-	limit  int64   // the offset at which Read fails with errLarge
-	ends   []int64 // offsets of the newlines after that line
-}
-
-func (l *lineCounter) Read(p []byte) (int, error) {
-	if l.offset >= l.limit {
-		return 0, errLarge
-	}
-	n, err := l.r.Read(p[:min(int64(len(p)), l.limit-l.offset)])
-	for i, b := range p[:n] {
-		if b == '\n' {
-			l.ends = append(l.ends, l.offset+int64(i))
-		}
-	}
-	l.offset += int64(n)
-	return n, err
-}
-
-func (l *lineCounter) at(offset int64) int {
-	passed := 0
-	for passed < len(l.ends) && l.ends[passed] < offset {
-		passed++
-	}
-	l.ends = l.ends[passed:]
-	l.line += passed
-	return l.line
-}

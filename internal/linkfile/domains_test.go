@@ -1,6 +1,7 @@
 package linkfile
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -35,7 +36,7 @@ func TestDomainInLaterLine(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.Next()
-		if row, err := f.Next(); err != nil || (row.Fault == nil) != keep || (row.Link.Domain == "go.test") != keep {
+		if row, err := f.Next(); err != nil || row.Fault != nil || (row.Link.Domain == "go.test") != keep || slices.Contains(f.Notes(), noteOneDomain) == keep {
 			t.Errorf("keeping %t: %+v, %v, %v", keep, row.Link, row.Fault, err)
 		}
 	}

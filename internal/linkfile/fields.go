@@ -1,46 +1,136 @@
 package linkfile
 
+import (
+	"slices"
+	"strings"
+)
+
+// The fields that a column can contain.
+const (
+	fieldURL      = "url"
+	fieldKey      = "key"
+	fieldAlias    = "alias"
+	fieldCode     = "code"
+	fieldCustom   = "custom_codes"
+	fieldShort    = "short_url"
+	fieldDomain   = "domain"
+	fieldTitle    = "title"
+	fieldTags     = "tags"
+	fieldRedirect = "redirect"
+	fieldExpires  = "expires_at"
+	fieldStarts   = "not_before"
+	fieldLimit    = "max_visits"
+	fieldVisits   = "visits"
+	fieldForward  = "forward_query"
+	fieldDrop     = "drop_query"
+	fieldDisabled = "disabled"
+	fieldEnabled  = "enabled"
+	fieldLocked   = "has_password"
+	fieldPassword = "password"
+	fieldHash     = "password_hash"
+	fieldRules    = "rules"
+	fieldIOS      = "ios_url"
+	fieldAndroid  = "android_url"
+	fieldMobile   = "mobile_url"
+	fieldDesktop  = "desktop_url"
+	fieldCountry  = "country_urls"
+	fieldCreated  = "created_at"
+	fieldUpdated  = "updated_at"
+	fieldOwner    = "owner"
+	fieldTotal    = "total_visits"
+)
+
 // Field is something that a column can contain.
 type Field struct {
 	Name    string // as in Options.Map
 	Meaning string
+
+	// The names of columns that have this field in any product, in normal form. If a file has several, the first one
+	// wins. names must not change, see Row.Basis: new ones go to added.
+	names, added string
 }
 
 // Fields are the values of Options.Map.
 var Fields = []Field{
-	{"url", "where the link leads"},
-	{"alias", "the key that the link gets"},
-	{"code", "the old short code, which is kept on request"},
-	{"short_url", "the old short URL, which has a code and a domain"},
-	{"domain", "the host of the short URL"},
-	{"title", "the title"},
-	{"tags", "the tags"},
-	{"redirect", "301, 302, 307 or 308"},
-	{"expires_at", "when the link ends"},
-	{"not_before", "when the link starts"},
-	{"max_visits", "the visit limit"},
-	{"visits", "the visits that count towards the limit"},
-	{"forward_query", "whether the query of a request is added to the URL"},
-	{"rules", "redirect rules, as JSON"},
-	{"password", "the password in plain text"},
-	{"password_hash", "a bcrypt or Argon2 hash of the password"},
-	{"has_password", "whether the link has a password"},
-	{"disabled", "whether the link is disabled"},
+	{fieldURL, "where the link leads",
+		"longurl originalurl destinationurl destination targeturl target redirecturl longlink url urls link links",
+		"long originallink fullurl originurl destinationlink targetlink redirectto"},
+	{fieldKey, "the key that the link gets", "key", ""},
+	{fieldAlias, "the same, if the file has no key", "alias", ""},
+	{fieldCode, "the old short code, which is kept on request",
+		"shortcode keyword slashtag slug backhalf shortid path address customalias customslug code", "urlcode customcode shortkey shortpath"},
+	{fieldCustom, "further short codes or short URLs; each gets a link", "customlink custombitlink custombitlinks", ""},
+	{fieldShort, "the old short URL, which has a code and a domain",
+		"shorturl shortlink bitlink tinyurl shortenedurl shortenedlink short link url", ""},
+	{fieldDomain, "the host of the short URL", "domain", "domain.fullname domain.hostname domain.name domainname customdomain shortdomain"},
+	{fieldTitle, "the title", "title linktitle name", ""},
+	{fieldTags, "the tags", "tags tag labels", "tagnames"},
+	{fieldRedirect, "301, 302, 307 or 308", "redirect", "redirecttype redirectcode redirectstatus"},
+	{fieldExpires, "when the link ends", "expiresat validuntil expirein expirationdate expires",
+		"expiration expirationat expirationtime expiry expirydate expirytime expireat expiredate expiredat expireson validto activeuntil notafter"},
+	{fieldStarts, "when the link starts", "notbefore validsince", "validfrom activefrom startsat activatesat"},
+	{fieldLimit, "the visit limit", "maxvisits clickslimit", "visitlimit visitslimit clicklimit maxclicks maxhits maxuses maxviews"},
+	{fieldVisits, "the visits that count towards the limit", "visits visitssummary visitssummary.total visitscount", ""},
+	{fieldForward, "whether the query of a request is added to the URL", "forwardquery forwardparameters", "redirectwithquery"},
+	{fieldDrop, "the opposite", "", ""},
+	{fieldDisabled, "whether, or since when, the link is disabled", "isdisabled banned paused", "disabled disabledat"},
+	{fieldEnabled, "the opposite, or a status such as active", "", "enabled isenabled active isactive"},
+	{fieldLocked, "whether the link has a password", "haspassword secretkey", ""},
+	{fieldPassword, "the password in plain text", "password", ""},
+	{fieldHash, "a bcrypt or Argon2 hash of the password", "passwordhash", ""},
+	{fieldRules, "redirect rules, as JSON", "rules", ""},
+	{fieldIOS, "where visitors with iOS go", "", "ios iosurl iphoneurl devicelongurls.ios"},
+	{fieldAndroid, "where visitors with Android go", "", "android androidurl devicelongurls.android"},
+	{fieldMobile, "where visitors with other phones go", "", "mobileurl"},
+	{fieldDesktop, "where visitors with a computer go", "", "desktopurl devicelongurls.desktop"},
+	{fieldCountry, `where visitors from some countries go, as {"DE": URL}`, "", "geo"},
+	{fieldCreated, "when the link was created", "", "createdat datecreated created createdon creationdate createddate timestamp dateadded"},
+	{fieldUpdated, "when the link was last changed", "", "updatedat"},
+	{fieldOwner, "the name of the token that may change the link", "", "owner creator createdby"},
+	{fieldTotal, "all visits so far", "", "totalvisits totalclicks clicks clickcount clickscount visitcount hits engagements views"},
 }
 
-// Use is what an import does with the values of a column.
-type Use string
-
-const (
-	Imported Use = "imported"
-	Ignored  Use = "ignored" // they are harmless, or Options.Ignore names the column
-	Stops    Use = "stops"   // a value could change where its link leads or who may follow it, so its row is refused
-)
-
-// Column is a column of a table, or a member of JSON objects.
-type Column struct {
-	Name    string // as Options.Map and Options.Ignore take it; a nested member is parent.member
-	Field   string // the name of one of Fields, if Use is Imported
-	Use     Use
-	Example string // the start of its first value; none for passwords
+// knownName is a name of Fields.
+type knownName struct {
+	name, field string
+	added       bool
 }
+
+// knownNames are all names of Fields in the order of precedence.
+var knownNames = func() (list []knownName) {
+	for _, f := range Fields {
+		for _, name := range strings.Fields(f.names) {
+			list = append(list, knownName{name, f.Name, false})
+		}
+		for _, name := range strings.Fields(f.added) {
+			list = append(list, knownName{name, f.Name, true})
+		}
+	}
+	return list
+}()
+
+// repeatable are the fields that Options.Map can give to several columns.
+var repeatable = []string{fieldTags, fieldCustom, fieldDisabled, fieldEnabled, fieldLocked}
+
+// FieldNames returns the names of Fields.
+func FieldNames() (names []string) {
+	for _, f := range Fields {
+		names = append(names, f.Name)
+	}
+	return names
+}
+
+// fieldNamed returns the field with a name in any spelling, or "".
+func fieldNamed(name string) string {
+	if at := slices.IndexFunc(Fields, func(f Field) bool { return normal(f.Name) == normal(name) }); at >= 0 {
+		return Fields[at].Name
+	}
+	return ""
+}
+
+// normal returns a name in normal form: Long URL, long_url and longUrl all become longurl.
+func normal(name string) string {
+	return noSeparators.Replace(strings.ToLower(strings.Trim(name, spaces)))
+}
+
+var noSeparators = strings.NewReplacer(" ", "", "_", "", "-", "", "\u00a0", "")

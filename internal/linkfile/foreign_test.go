@@ -13,18 +13,15 @@ func TestForeignColumns(t *testing.T) {
 		rules  = `"rules":[{"url":"https://b.example/","device":"ios"}]`
 	)
 	for _, c := range []struct{ text, want, note string }{
-		{"url,rules\nhttps://a.example/,no ads\n", plain, `"rules" is ignored where`},
-		{"url,Rules\nhttps://a.example/,[draft] no ads\n", plain, `"Rules" is ignored where`},
-		{"key,url,short_url,alias,rules\nabc,https://a.example/,,true,1\n", target + `,"alias":"abc"}`, "first in line 2"},
+		{"url,rules\nhttps://a.example/,no ads\n", plain, `"rules" is ignored, because`},
+		{"url,Rules\nhttps://a.example/,[draft] no ads\n", plain, `"Rules" is ignored, because`},
+		{"key,url,short_url,alias,rules\nabc,https://a.example/,,true,1\n", target + `,"alias":"abc"}`, "in line 2"},
 		{"url,rules,rules,domain,domain,password_hash,password_hash\nhttps://a.example/,,,,,,\n", plain, ""},
-		{"url,password_hash\nhttps://a.example/,none\n", plain, `"password_hash" is ignored where`},
-		{"url,has password,password\nhttps://a.example/,no,-\n", plain, `"password" is ignored where`},
-		{"url,password,secret key\nhttps://a.example/,,x\n", plain, "ignored columns: secret key"},
+		{"url,password_hash\nhttps://a.example/,none\n", plain, ""},
+		{"url,has password,password\nhttps://a.example/,no,-\n", plain, `"password" is ignored, because`},
 		{"key,url,domain,short_url,rules,password_hash\nabc,https://a.example/,a.example,,,\n", plain, "--keep-codes"},
-		{`{"longUrl":"https://a.example/","shortCode":"a","forwardQuery":false,"rules":[{"if":"ios","url":"x"}]}`, plain, `"rules" is ignored where`},
 		{target + `,"domain":"a.example"}`, plain, "--keep-domains"},
-		{target + `,"rules":"no ads"}`, plain, `"rules" is ignored where`},
-		{target + `,"rules":[{"geo":"DE"}]}`, plain, `"rules" is ignored where`},
+		{target + `,"rules":"no ads"}`, plain, `"rules" is ignored, because`},
 		{target + `,"password":"false"}`, plain, ""},
 		{target + `,"password":0,"has_password":"no","password_hash":false}`, plain, ""},
 		{target + `,"version":2,"total_visits":1,"tags":"a,b"}`, target + `,"tags":["a","b"]}`, ""},
@@ -40,7 +37,7 @@ func TestForeignColumns(t *testing.T) {
 
 		// An export with another column has the signs of tiny.cc or YOURLS.
 		{"key,url,short_url,alias,title,note\nabc,https://a.example/,,false,One,x\n", target + `,"alias":"abc","title":"One"}`, "ignored columns: note"},
-		{"key,url,short_url,alias,clicks\nabc,https://a.example/,,true,3\n", target + `,"alias":"abc"}`, "ignored columns: clicks"},
+		{"key,url,short_url,alias,clicks\nabc,https://a.example/,,true,3\n", target + `,"alias":"abc"}`, noteNoHistory},
 		{"url,short_url,alias,title,forward_query,note\nhttps://a.example/,,false,One,,x\n", target + `,"title":"One"}`, "ignored columns: note"},
 		{target + `,"key":"abc","short_url":"","alias":false,"title":"One","note":"x"}`, target + `,"alias":"abc","title":"One"}`, "ignored columns: note"},
 	} {

@@ -2,7 +2,6 @@ package linkfile
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -55,38 +54,40 @@ func (p preview) records(from int, comma byte) (records [][]byte) {
 }
 
 // openText reads a text as a table if it is one, and otherwise as a list of URLs.
-func openText(l *lineReader, start []byte, o Options) (*File, error) {
+func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
 	p, try := newPreview(start), commas
-	if o.Format == "urls" && !bytes.Equal(p.lines[0], bytes.TrimSpace(urlList{}.Header())) {
-		return &File{source: urlList{lines: l, exact: true}}, nil
+	if m.Format == "urls" && !bytes.Equal(p.lines[0], bytes.TrimSpace(urlList{}.Header())) {
+		return urlList{lines: l, exact: true}, m.checkNames()
 	}
 	if sep, found := bytes.CutPrefix(p.lines[0], []byte("sep=")); found && len(sep) == 1 && len(p.lines) > 1 { // written by Excel
 		p, try = p.from(1), string(sep)
 	}
-	t, skip, err := findTable(p, try, o)
+	t, skip, err := m.findTable(p, try)
 	if err != nil {
 		return nil, fmt.Errorf("line %d: %w", l.line+p.at[0]+1, err)
 	}
 	if t == nil {
-		return openList(l, p)
+		return m.openList(l, p)
 	}
 	for range skip {
 		l.nextLine()
 	}
 	t.findDialect(p)
 	t.r = nil // it reads from t, not from the copy below
-	t.pasted = t.product == nil && !t.exact && !t.has(fieldShort) && o.Format != "urls"
-	f := &File{source: &tableRows{layout: *t, keep: o.keeping(), lines: l}, notes: t.notes(o.keeping())}
-	if t.guessed != "" {
-		f.notes = append(f.notes, fmt.Sprintf("the URLs are those of the column %q", t.guessed))
+	t.pasted = t.product == generic && !t.exact && !t.has(fieldShort) && m.Format != "urls"
+	if m.bind(t.columns); t.reasons {
+		m.excuseNames()
 	}
-	return f, nil
+	if t.guessed != "" {
+		m.note(fmt.Sprintf("the URLs are those of the column %q", t.guessed))
+	}
+	return &tableRows{layout: *t, m: m, lines: l}, m.checkColumns()
 }
 
 // findTable returns the layout of a table and the number of lines before its first row. It returns a nil
 // layout for a list of URLs, and an error if the text is a table that cannot be read.
-func findTable(p preview, try string, o Options) (t *layout, skip int, err error) {
-	t, at := findHeader(p, try, o.Format)
+func (m *mapping) findTable(p preview, try string) (t *layout, skip int, err error) {
+	t, at := m.findHeader(p, try)
 	isNarrow := t != nil && t.isNarrow(p.records(at+1, t.comma))
 	if t != nil && !isNarrow {
 		if name := t.duplicate(); name != "" {
@@ -97,23 +98,23 @@ func findTable(p preview, try string, o Options) (t *layout, skip int, err error
 		if len(rows) > 0 && !slices.ContainsFunc(rows, func(row []byte) bool { return !isOther(row) }) {
 			return nil, 0, t.otherComma()
 		}
-		if o.Format == "" {
-			err = t.checkURLs(rows)
+		if m.Format == "" {
+			err = m.checkURLs(t, rows)
 		}
 		return t, p.at[at] + 1, err
 	}
 	if first := slices.IndexFunc(p.lines, hasURL); first == 0 || first > 0 && bytes.Count(p.lines[first-1], []byte(`"`))%2 == 0 {
-		if t := headless(p.lines[first], try, o.Format); t != nil {
+		if t := m.headless(p.lines[first], try); t != nil {
 			return t, p.at[first], nil
 		}
 	}
-	switch o.Format {
+	switch m.Format {
 	case "":
-		t, skip, err = guessTable(p, try)
+		t, skip, err = m.guessTable(p, try)
 	case "jsonl":
 		err = errors.New("this is not JSON: leave out --from jsonl")
 	default:
-		err = fmt.Errorf("the header row is missing: want %s; or is the file not in the format --from %s?", wanted(o.Format), o.Format)
+		err = fmt.Errorf("the header row is missing: want %s; or is the file not in the format --from %s?", wanted(m.Format), m.Format)
 	}
 	if isNarrow && err != nil {
 		err = errNarrowHeader
@@ -123,15 +124,15 @@ func findTable(p preview, try string, o Options) (t *layout, skip int, err error
 
 // findHeader returns the line above the first URL that has the most known columns, or nil if none has any. A
 // line with fewer known columns can be a title, such as Links.
-func findHeader(p preview, try, format string) (best *layout, at int) {
+func (m *mapping) findHeader(p preview, try string) (best *layout, at int) {
 	known := 0
 	for i, line := range p.lines[:min(len(p.lines), titleLines)] {
 		if hasURL(line) {
 			break
 		}
 		row := unquoted(line)
-		if t := headerOf(row, try, format); t != nil && t.known() > known {
-			best, at, known = t, i, t.known()
+		if t := m.headerOf(row, try); t != nil && len(t.used) > known {
+			best, at, known = t, i, len(t.used)
 			t.wrapped = len(row) < len(line) && len(t.names) > 1
 		}
 	}
@@ -164,7 +165,7 @@ func wanted(format string) string {
 
 // headerOf reads a line as a header row, with the separator that gives the most known columns. It returns nil
 // if no column is known.
-func headerOf(line []byte, try, format string) (best *layout) {
+func (m *mapping) headerOf(line []byte, try string) (best *layout) {
 	known := 0
 	for _, comma := range []byte(try) {
 		t := layout{dialect: dialect{comma: comma}, headerRow: bytes.Clone(line)}
@@ -178,27 +179,20 @@ func headerOf(line []byte, try, format string) (best *layout) {
 			t.headerRow = t.headerRow[fieldEnd(line, comma):]
 		}
 		var ok bool
-		if t.columns, ok = columnsOf(names, format); ok && t.known() > known {
-			best, known = &t, t.known()
+		if t.columns, ok = m.columnsOf(names, m.Format, false); ok && len(t.used) > known {
+			best, known = &t, len(t.used)
 		}
 	}
 	return best
 }
 
-// known returns the number of columns that are used.
-func (c *columns) known() (n int) {
-	for _, field := range c.fields {
-		if field != "" {
-			n++
-		}
-	}
-	return n
-}
+// commonFields may occur twice in a table that is not an export of kgs.
+var commonFields = []string{fieldRules, fieldDomain, fieldHash}
 
 // duplicate returns the name of a column that occurs twice, or "".
 func (t *layout) duplicate() string {
 	for i, name := range t.names {
-		isUsed := t.fields[i] != "" && (t.export || !slices.Contains(commonFields, t.fields[i]))
+		isUsed := t.fields[i] != "" && !t.about[i].added && (t.export || !slices.Contains(commonFields, t.fields[i]))
 		if isUsed && slices.ContainsFunc(t.names[i+1:], func(other string) bool { return normal(other) == normal(name) }) {
 			return name
 		}
@@ -213,9 +207,9 @@ var (
 
 // headless reads a line as the first row of a table that a database wrote without a header row. It returns
 // nil if the line cannot be one.
-func headless(line []byte, try, format string) *layout {
+func (m *mapping) headless(line []byte, try string) *layout {
 	for _, p := range products {
-		if p.headless == nil || format != "" && format != p.name {
+		if p.headless == nil || m.Format != "" && m.Format != p.name {
 			continue
 		}
 		for _, comma := range []byte(try) {
@@ -224,9 +218,11 @@ func headless(line []byte, try, format string) *layout {
 			if err != nil || len(cells) != len(p.headless) || !hasURL([]byte(cells[1])) {
 				continue
 			}
-			if format != "" || timestamp.MatchString(cells[3]) && digits.MatchString(cells[5]) {
-				t.columns, _ = columnsOf(p.headless, p.name)
-				return &t
+			if m.Format != "" || timestamp.MatchString(cells[3]) && digits.MatchString(cells[5]) {
+				var ok bool
+				if t.columns, ok = m.columnsOf(p.headless, p.name, false); ok {
+					return &t
+				}
 			}
 		}
 	}
@@ -239,11 +235,11 @@ func (t *layout) findDialect(p preview) {
 		t.escaped = slices.ContainsFunc(p.lines, escapedQuote.Match)
 		return
 	}
-	if t.headerRow == nil && t.product != nil { // a YOURLS keyword never begins with a quote
+	if t.headerRow == nil && t.product != generic { // a YOURLS keyword never begins with a quote
 		t.plain = !slices.ContainsFunc(p.lines, func(line []byte) bool { return line[0] == '"' })
 		return
 	}
-	if t.product == nil || bytes.IndexByte(t.headerRow, '"') >= 0 || !databaseHeader.Match(t.headerRow) {
+	if t.product == generic || bytes.IndexByte(t.headerRow, '"') >= 0 || !databaseHeader.Match(t.headerRow) {
 		return
 	}
 	matches := func(cell *regexp.Regexp) bool {
@@ -272,7 +268,7 @@ var (
 )
 
 // guessTable distinguishes a table without known columns from a list of URLs, for which it returns nil.
-func guessTable(p preview, try string) (*layout, int, error) {
+func (m *mapping) guessTable(p preview, try string) (*layout, int, error) {
 	first := slices.IndexFunc(p.lines, hasURL)
 	if first < 0 {
 		if slices.ContainsFunc(p.lines, hostName.Match) {
@@ -301,9 +297,9 @@ func guessTable(p preview, try string) (*layout, int, error) {
 	case comma == 0:
 		return nil, 0, nil
 	case first > 0:
-		return namedByContent(p, first, comma)
+		return m.namedByContent(p, first, comma)
 	}
-	if t := withTitles(p.lines, comma); t != nil {
+	if t := m.withTitles(p.lines, comma); t != nil {
 		return t, p.at[0], nil
 	}
 	return nil, 0, errNoHeader
@@ -311,9 +307,12 @@ func guessTable(p preview, try string) (*layout, int, error) {
 
 // withTitles returns the layout of a table that contains only URLs and titles. It returns nil if the titles
 // could be short codes.
-func withTitles(lines [][]byte, comma byte) *layout {
+func (m *mapping) withTitles(lines [][]byte, comma byte) *layout {
 	t := layout{dialect: dialect{comma: comma}}
-	t.columns, _ = columnsOf([]string{"url", "title"}, "csv")
+	var ok bool
+	if t.columns, ok = m.columnsOf([]string{fieldURL, fieldTitle}, "csv", false); !ok {
+		return nil
+	}
 	areTitles := false
 	for _, line := range lines {
 		cells, err := t.split(line)
@@ -326,54 +325,4 @@ func withTitles(lines [][]byte, comma byte) *layout {
 		return nil
 	}
 	return &t
-}
-
-var errNoColumn = errors.New("no known column contains the URLs: rename that column to url")
-
-// noTargets matches the names of columns whose URLs are not targets, but referrers or pictures.
-var noTargets = regexp.MustCompile(`referr?er|visited|image|picture|photo|logo|icon|qrcode`)
-
-// namedByContent reads a table whose header has no known name for the URLs. They must all be in one column.
-func namedByContent(p preview, first int, comma byte) (*layout, int, error) {
-	t := layout{dialect: dialect{comma: comma}, headerRow: bytes.Clone(p.lines[first-1])}
-	names, err := t.split(p.lines[first-1])
-	if err != nil || len(names) < 2 {
-		return nil, 0, errNoHeader
-	}
-	names = slices.Clone(names)
-	t.columns, _ = columnsOf(names, "")
-	at, short := -1, ""
-	for _, row := range p.records(first, comma) {
-		cells, err := t.split(row)
-		if err != nil {
-			continue
-		}
-		for i, cell := range cells {
-			isURL := hasURL([]byte(cell))
-			switch {
-			case i < len(names) && names[i] == "" && strings.Trim(cell, spaces) != "" && (i > 0 || isURL):
-				return nil, 0, errNoHeader // the line above is a title, not a header row
-			case !isURL || i == at:
-			case i < len(names) && (t.fields[i] == fieldShort || t.fields[i] == fieldCustom):
-				short = cmp.Or(short, names[i])
-			case at >= 0 || i >= len(names):
-				return nil, 0, errNoColumn
-			default:
-				at = i
-			}
-		}
-	}
-	switch {
-	case at < 0 && short != "":
-		return nil, 0, fmt.Errorf("the file has short URLs (%s), but not their targets", short)
-	case at >= 0 && noTargets.MatchString(normal(names[at])):
-		return nil, 0, errNoColumn
-	case at < 0: // no row with a URL can be parsed
-		return nil, 0, errNoHeader
-	}
-	t.use(at, "url")
-	t.guessed = names[at]
-	names[at] = "url" // a file of rejected rows may not contain URLs that identify the column
-	t.headerRow = bytes.TrimSuffix(csvLine(comma, names...), []byte("\n"))
-	return &t, p.at[first-1] + 1, nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"unicode/utf8"
 )
 
 var (
@@ -37,6 +38,21 @@ func (l *lineReader) skipBlank() ([]byte, error) {
 			return bytes.Clone(sample(l.r)), nil
 		}
 	}
+}
+
+// nextRow returns the next line that is not blank as a row without a link.
+func (l *lineReader) nextRow() (Row, error) {
+	text, err := l.nextText()
+	row := Row{Line: l.line, Source: bytes.Clone(text)}
+	switch {
+	case err == errLongLine:
+		row.Fault = err
+	case err != nil:
+		return row, err
+	case !utf8.Valid(text): // a JSON request cannot contain it unchanged
+		row.Fault = errNotUTF8
+	}
+	return row, nil
 }
 
 // nextText returns the next line that is not blank, without surrounding white space. The result is valid

@@ -5,9 +5,12 @@
 // whole file, or returns an error that says what the file looks like. In doubt it refuses the file, so that a
 // table row is never imported as a URL.
 //
-// It converts the file to UTF-8, recognises its layout, maps the names of columns to fields for each product, and
-// converts the rows to links one at a time. It also repairs short codes that a spreadsheet has converted, and keeps
-// spreadsheets from evaluating the cells of an export.
+// Every value in a file is imported, or is harmless and its column listed once, or stops its row. Tables and JSON
+// objects take the same way: Fields and products map the names of columns to fields, a draft reads the cells of these
+// columns, and judge looks at all others, by their names (risks) and by their values.
+//
+// The package also repairs short codes that a spreadsheet has converted, and keeps spreadsheets from evaluating the
+// cells of an export.
 //
 // Memory use does not grow with the number of rows, and the size of a row is limited. The package prints nothing and does not use the network.
 package linkfile
@@ -19,10 +22,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
-	"unicode"
-	"unicode/utf8"
+	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
@@ -53,30 +53,38 @@ type Options struct {
 	Ignore []string
 
 	// KeepHistory keeps creation dates, owners and visit totals, which only an admin may set. Without it, a note
-	// says what is lost.
+	// says what is lost, and a visit limit shrinks by its used part.
 	KeepHistory bool
-	Owner       string // of all links, instead of the owners in the file
+	Owner       string // of all links, instead of the owners in the file; only an admin may set it
+
+	Now time.Time // to tell the past from the future; default: the time of this machine
 }
 
-// Row is one row of a file. If it cannot become a link, Fault is the reason.
+// Row is one row of a file. If it cannot become a link, Fault is the reason. A row with several short codes occurs
+// once for each.
 type Row struct {
 	Line   int // the line on which it begins, from 1
 	Link   client.NewLink
 	Fault  error
 	Source []byte // the row as in the file, in UTF-8, without its line ending
 
-	ignored []string // the columns whose cells were dropped, see dropForeign
+	basis *client.NewLink // nil: the same as Link
+}
+
+// Basis returns the link from which to derive the row's idempotency key. It leaves out the history, and the columns
+// that earlier releases did not read. So the cluster recognizes a row that one of them has imported.
+func (r Row) Basis() client.NewLink {
+	link := *cmp.Or(r.basis, &r.Link)
+	link.Alias, link.History, link.IdempotencyKey = r.Link.Alias, client.LinkHistory{}, ""
+	return link
 }
 
 // File is a file of links.
 type File struct {
 	source
-	rows    int
-	domain  string
-	notes   []string
-	ignored []string // the columns with dropped cells that already have a note
-	titles  struct{ shortened, first int }
-	sheet   *sheetText // nil unless the file is a workbook
+	m     *mapping
+	rows  int
+	sheet *sheetText // nil unless the file is a workbook
 }
 
 // ErrNoLinks means that the file has no rows.
@@ -93,28 +101,28 @@ type source interface {
 
 // Next returns the next row, or io.EOF after the last one. After any other error, nothing more can be read.
 // If the file has no rows, the error is ErrNoLinks.
-func (f *File) Next() (Row, error) {
-	row, err := f.next()
-	f.sheet.check(&row)
-	if err == io.EOF && f.rows == 0 {
+func (f *File) Next() (row Row, err error) {
+	m := f.m
+	if len(m.more) > 0 {
+		row, m.more = m.more[0], m.more[1:]
+	} else if row, err = f.next(); err == io.EOF && f.rows == 0 {
 		return row, ErrNoLinks
+	} else if err == io.EOF {
+		return row, cmp.Or(m.checkNames(), err)
 	}
+	f.sheet.check(&row)
 	if f.rows++; err != nil || row.Fault != nil {
+		m.more = nil
 		return row, err
 	}
-	for _, name := range row.ignored {
-		if !slices.Contains(f.ignored, name) {
-			f.ignored = append(f.ignored, name)
-			f.notes = append(f.notes, fmt.Sprintf("the column %q is ignored where it does not mean the same as in kgs, first in line %d", name, row.Line))
-		}
+	if m.tidyLink(&row.Link) {
+		m.count(row.Line, fmt.Sprintf("the title is shortened to %d characters", maxTitle))
 	}
-	row.Link.Domain = cmp.Or(row.Link.Domain, f.domain)
-	row.Link.Title = strings.Map(spaceForControl, row.Link.Title)
-	if utf8.RuneCountInString(row.Link.Title) > maxTitle {
-		row.Link.Title = string([]rune(row.Link.Title)[:maxTitle-1]) + "…"
-		if f.titles.shortened++; f.titles.shortened == 1 {
-			f.titles.first = row.Line
-		}
+	if row.basis != nil {
+		m.tidyLink(row.basis)
+	}
+	if m.Owner != "" {
+		row.Link.History.Owner = &m.Owner
 	}
 	if len(row.Source) > MaxLine { // a JSON object; with ignored members, its link may still fit
 		if line, _ := json.Marshal(row.Link); len(line) > MaxLine {
@@ -126,55 +134,38 @@ func (f *File) Next() (Row, error) {
 
 var errLongLink = fmt.Errorf("the link has more than %d bytes", MaxLine)
 
-// Notes returns messages for the user: what Open has found out about the file, and what Next has changed. It
-// returns each message once.
-func (f *File) Notes() []string {
-	notes := f.notes
-	if t := f.titles; t.shortened > 0 {
-		notes = append(notes, fmt.Sprintf("%d titles were shortened to %d characters, the first in line %d", t.shortened, maxTitle, t.first))
-	}
-	f.notes, f.titles.shortened = nil, 0
-	return notes
-}
+// Notes returns messages for the user: what Open has found out about the file, and what Next has changed or left
+// out. It returns each message once.
+func (f *File) Notes() []string { return f.m.takeNotes(f.rows > 0) }
+
+// HasNames reports whether the file has shown all columns that Options.Map and Options.Ignore name.
+func (f *File) HasNames() bool { return len(f.m.missing) == 0 }
 
 // Format returns the product that wrote the file, or else csv, jsonl or urls. For JSON it is known after the first row.
 func (f *File) Format() string {
-	switch s := f.source.(type) {
-	case *tableRows:
-		return s.format()
-	case urlList:
+	if _, isList := f.source.(urlList); isList {
 		return "urls"
 	}
-	return "jsonl"
+	if f.m.last == nil {
+		return "jsonl"
+	}
+	return f.m.last.format()
 }
 
 // Columns returns the columns in the order of the file, and what the rows so far have done with them. Any row of
 // JSON can add members. A list of URLs has no columns.
 func (f *File) Columns() (list []Column) {
-	t, ok := f.source.(*tableRows)
-	if !ok {
-		return nil
-	}
-	for i, name := range t.names {
-		if list = append(list, Column{Name: name, Field: t.fields[i], Use: Imported}); t.fields[i] == "" {
-			list[i].Use = Ignored
-		}
+	for _, t := range f.m.tallies {
+		list = append(list, t.Column)
 	}
 	return list
 }
 
-// spaceForControl replaces control characters with spaces, so that a title stays on one line.
-func spaceForControl(r rune) rune {
-	if unicode.IsControl(r) {
-		return ' '
-	}
-	return r
-}
-
 // Open detects the format of a file. The result reads its links.
 func Open(r io.Reader, o Options) (*File, error) {
-	if o.Format != "" && !slices.Contains(Formats, o.Format) {
-		return nil, fmt.Errorf("%s: want %s", o.Format, strings.Join(Formats, ", "))
+	m, err := newMapping(o)
+	if err != nil {
+		return nil, err
 	}
 	raw := bufio.NewReaderSize(r, bufferSize)
 	if isWorkbook(raw) {
@@ -196,13 +187,11 @@ func Open(r io.Reader, o Options) (*File, error) {
 			return nil, fmt.Errorf("the file is %s: want a list of URLs, CSV or JSON", name)
 		}
 	}
-	open := openText
+	f := &File{m: m}
 	if isJSON(start) {
-		open = openJSON
+		f.source = m.openJSON(l, start)
+	} else if f.source, err = m.openText(l, start); err != nil {
+		return nil, err
 	}
-	f, err := open(l, start, o)
-	if err == nil {
-		f.domain = o.Domain
-	}
-	return f, err
+	return f, nil
 }

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
-
-	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 // urlList reads a list of URLs, one per line. It writes rejected rows as CSV.
@@ -15,7 +13,7 @@ type urlList struct {
 	exact bool // use each line unchanged
 }
 
-func openList(l *lineReader, p preview) (*File, error) {
+func (m *mapping) openList(l *lineReader, p preview) (source, error) {
 	urls := 0
 	for i, line := range p.lines {
 		if i < titleLines && isJSON(line) {
@@ -28,24 +26,24 @@ func openList(l *lineReader, p preview) (*File, error) {
 	if urls*4 < len(p.lines) {
 		return nil, errors.New("the file is a text with a few links: want one URL per line")
 	}
-	f := &File{source: urlList{lines: l}}
 	if len(p.lines) > 1 && !hasURL(p.lines[0]) && !hostName.Match(p.lines[0]) && hasURL(p.lines[1]) {
 		for range p.at[0] + 1 {
 			l.nextLine()
 		}
-		f.notes = append(f.notes, "the first line is a heading: "+strings.TrimSpace(string(p.lines[0])))
+		m.note("the first line is a heading: " + strings.TrimSpace(string(p.lines[0])))
 	}
-	return f, nil
+	return urlList{lines: l}, m.checkNames()
 }
 
 func (u urlList) next() (Row, error) {
-	return u.lines.nextRow(func(text []byte) (client.NewLink, error) {
-		if u.exact {
-			return client.NewLink{URL: string(text)}, nil
-		}
-		target, err := pastedURL(string(text))
-		return client.NewLink{URL: target}, err
-	})
+	row, err := u.lines.nextRow()
+	if err != nil || row.Fault != nil {
+		return row, err
+	}
+	if row.Link.URL = string(row.Source); !u.exact {
+		row.Link.URL, row.Fault = pastedURL(row.Link.URL)
+	}
+	return row, nil
 }
 
 var (

@@ -39,13 +39,13 @@ func TestEntries(t *testing.T) {
 			[]string{"1 http://a/", "3 http://b/ bee|B|x,y|301"},
 		},
 		"JSON faults": {
-			`{"url":"http://a/","ttl":"1h"}` + "\n{\n" + `{"url":"http://a/"}{}` + "\n" + `{"url":1}` + "\n" + `{"url":"http://b/","alias":3}` + "\nhttp://c/",
-			[]string{`1 ! not a JSON link: json: unknown field "ttl"`, "2 ! not a JSON link", "3 ! not a JSON link: there is more", "4 ! not a JSON link", "5 ! alias", "6 ! not a JSON link"},
+			`{"url":"http://a/","ttl":"1h"}` + "\n{\n" + `{"url":"http://a/"}{}` + "\n" + `{"url":[1]}` + "\n" + `{"url":"http://b/","alias":3}` + "\nhttp://c/",
+			[]string{`1 ! "ttl" may be when the link ends`, "2 ! not a JSON link", "3 ! not a JSON link", "4 ! the row has no URL", "5 http://b/ 3|", "6 ! not a JSON link"},
 		},
 		"JSON of an export": {
 			`{"key":"aB3xZ9","short_url":"http://s/aB3xZ9","url":"http://a/","created_at":"2026-01-01T00:00:00Z","redirect":302,"alias":false}` + "\n" +
 				`{"key":"bee","url":"http://b/","alias":true,"updated_at":null}` + "\n" + `{"key":"bee","url":"http://b/","alias":"other"}`,
-			[]string{"1 http://a/ aB3xZ9||", "2 http://b/ bee||", "3 ! give either key or alias"},
+			[]string{"1 http://a/ aB3xZ9||", "2 http://b/ bee||", `3 ! "alias" may be a short code`},
 		},
 		"CSV": {
 			"Title, URL ,tags,redirect,alias\n\"A, \"\"x\"\"\nand y\",http://a/,s; t;;,308,\n\n,http://b/,,,bee\n",

@@ -58,7 +58,7 @@ func TestFormats(t *testing.T) {
 		},
 		"bitly API": {
 			`{"links":[{"created_at":"2024-05-01T12:00:00+0000","id":"bit.ly/3abC","link":"https://bit.ly/3abC","custom_bitlinks":["https://bit.ly/sale"],"long_url":"https://a.example/",
-				"title":"One","archived":false,"tags":["news","mail"],"deeplinks":[{"app_id":"x"}],"references":{"group":"https://api-ssl.bitly.com/v4/groups/B"}}],"pagination":{"next":"","size":50}}
+				"title":"One","archived":false,"tags":["news","mail"],"deeplinks":[],"references":{"group":"https://api-ssl.bitly.com/v4/groups/B"}}],"pagination":{"next":"","size":50}}
 			{"links":[{"link":"https://bit.ly/4x","custom_bitlinks":[],"long_url":"https://b.example/","tags":[]}]}`,
 			[]string{"1 https://a.example/ sale|One|news,mail|0", "3 https://b.example/ 4x|||0"},
 		},
@@ -67,7 +67,7 @@ func TestFormats(t *testing.T) {
 		},
 		"bitly CSV": {
 			"Bitlink,Long URL,Title,Tags,Created\nbit.ly/3abC,https://a.example/,One,\"news, mail\",2024-05-01\nhttps://bit.ly/,https://b.example/,,,\n",
-			[]string{"2 https://a.example/ 3abC|One|news,mail|0", "3 ! the row has no short code to keep"},
+			[]string{"2 https://a.example/ 3abC|One|news,mail|0", "3 ! " + errRoot.Error()},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -198,7 +198,7 @@ func TestProducts(t *testing.T) {
 		}
 	}
 	for file, want := range map[string]string{
-		"short_url,long_url,is_disabled,is_custom\nx,https://a.test/,1,0\n":                                                                      "! the link was disabled in the other service\n",
+		"short_url,long_url,is_disabled,is_custom\nx,https://a.test/,1,0\n":                                                                      `! is_disabled "1": ` + errDisabled.Error() + ", or use --ignore is_disabled\n",
 		`{"links":[{"originalURL":"https://a.test/","path":"k","shortURL":"https://go.test/k","hasPassword":true}]}`:                             "! the link has a password that is not in the file; add it as password\n",
 		`{"links":[{"originalURL":"https://a.test/","path":"k","shortURL":"https://go.test/k","hasPassword":false,"clicksLimit":5,"clicks":5}]}`: "! the link is used up: it had 5 of 5 visits\n",
 		`{"links":[{"originalURL":"https://a.test/","path":"k","shortURL":"https://go.test/k","clicksLimit":null,"redirectType":"301"}]}`:        "https://a.test/ k|||301\n",

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,51 +28,87 @@ type importedRule struct {
 	Before jsonTime `json:"before"`
 }
 
-func plainRules(list []importedRule) (rules []client.Rule) {
+// jsonTime accepts the same forms as the cell of a table.
+type jsonTime time.Time
+
+func (t *jsonTime) UnmarshalJSON(data []byte) (err error) {
+	*(*time.Time)(t), err = limitTimeOf(cellOf(data))
+	return err
+}
+
+func rulesOf(cell string) (rules []client.Rule, err error) {
+	var list []importedRule
+	decoder := json.NewDecoder(strings.NewReader(cell))
+	decoder.DisallowUnknownFields() // a rule without one of its conditions would apply too often
+	if err = decoder.Decode(&list); err == nil && decoder.More() {
+		err = errors.New("there is more text after it")
+	}
+	if err != nil {
+		return nil, fmt.Errorf(`want a JSON list like [{"device":"ios","url":"https://example.com/"}]: %w`, err)
+	}
 	for _, r := range list {
 		r.Rule.From, r.Rule.Before = time.Time(r.From), time.Time(r.Before)
 		rules = append(rules, r.Rule)
 	}
-	return rules
+	return rules, nil
 }
 
-func rulesOf(cell string) (_ []client.Rule, err error) {
-	var rules []importedRule
-	decoder := json.NewDecoder(strings.NewReader(cell))
-	decoder.DisallowUnknownFields() // a rule without one of its conditions would apply too often
-	if err = decoder.Decode(&rules); err == nil && decoder.More() {
-		err = errors.New("there is more text after it")
-	}
-	if err != nil {
-		return nil, fmt.Errorf(`rules: want a JSON list like [{"device":"ios","url":"https://example.com/"}]: %w`, err)
-	}
-	return plainRules(rules), nil
-}
+// rulesStart also matches malformed rules, which must be refused.
+var rulesStart = regexp.MustCompile(`(?s)^\[?\s*\{`)
 
-var hashStart = regexp.MustCompile(`^\$(2[aby]|argon2\w+)\$`)
+var errCountries = errors.New(`want a JSON object like {"DE":"https://example.com/"}`)
 
-// setPassword reads a column that has the password, its hash (Kutt's table), or only whether there is one (Kutt's API).
-// It reports whether the link has a password.
-func (c *columns) setPassword(link *client.NewLink, cell string) bool {
-	trimmed := strings.Trim(cell, spaces)
-	if set, err := flagOf(trimmed); err == nil {
-		return set
-	}
+// setTarget reads a cell with redirect rules, or with the target for some devices or countries. Any table can have a
+// column called rules, ios or geo, so a cell that is something else is left to judge.
+func (d *draft) setTarget(at int, field, cell string) (err error) {
+	var rules []client.Rule
 	switch {
-	case hashStart.MatchString(trimmed):
-		link.PasswordHash = trimmed
-	case c.typed:
-		link.Password = cell
-	default: // tables are padded, and nobody sees a space at the end of a cell
-		link.Password = trimmed
+	case isUnset(cell):
+	case field == fieldRules && rulesStart.MatchString(cell):
+		d.link.Rules, err = rulesOf(cell)
+	case field == fieldCountry && rulesStart.MatchString(cell):
+		rules, err = countryRules(cell)
+	case field != fieldRules && field != fieldCountry && hasURL([]byte(cell)):
+		rules = []client.Rule{{URL: cell, Device: strings.TrimSuffix(field, "_url")}}
+	default:
+		d.foreign = append(d.foreign, at)
 	}
-	return true
+	if rules != nil {
+		if d.targets == nil {
+			d.targets = map[string][]client.Rule{}
+		}
+		d.targets[field] = rules
+	}
+	return err
 }
 
-// checkLocked refuses a link that would lose its password.
-func checkLocked(link client.NewLink, locked bool) error {
-	if locked && link.Password == "" && link.PasswordHash == "" {
-		return errLocked
+// countryRules returns one rule for each URL in an object that has countries as members.
+func countryRules(cell string) (rules []client.Rule, err error) {
+	if cell[0] != '{' || len(cell) > MaxLine || !json.Valid([]byte(cell)) {
+		return nil, errCountries
 	}
-	return nil
+	for country, raw := range parts([]byte(cell)) {
+		target := cellOf(raw)
+		at := slices.IndexFunc(rules, func(r client.Rule) bool { return r.URL == target })
+		switch {
+		case target == "":
+		case len(country) != len("DE") || raw[0] != '"' || !hasURL([]byte(target)):
+			return nil, errCountries
+		case at >= 0:
+			rules[at].Countries = append(rules[at].Countries, country)
+		default:
+			rules = append(rules, client.Rule{URL: target, Countries: []string{country}})
+		}
+	}
+	return rules, nil
+}
+
+// addTargets adds the rules for devices and countries. The first rule that matches wins, so the specific ones come first.
+func (d *draft) addTargets() {
+	if d.targets == nil {
+		return
+	}
+	for _, field := range []string{fieldIOS, fieldAndroid, fieldMobile, fieldDesktop, fieldCountry} {
+		d.link.Rules = append(slices.Clip(d.link.Rules), d.targets[field]...)
+	}
 }

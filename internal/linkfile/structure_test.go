@@ -205,7 +205,7 @@ func TestCells(t *testing.T) {
 		}
 	}
 	file, rows, err := readRows(strings.NewReader("url,title\nhttps://a.test/,"+strings.Repeat("ü", maxTitle+1)+"\n"), Options{})
-	if notes := file.Notes(); err != nil || len([]rune(rows[0].Link.Title)) != maxTitle || len(notes) != 1 || !strings.Contains(notes[0], "1 titles were shortened") {
+	if notes := file.Notes(); err != nil || len([]rune(rows[0].Link.Title)) != maxTitle || len(notes) != 1 || !strings.Contains(notes[0], "in line 2, the title is shortened") {
 		t.Errorf("%v, %v, %q", err, rows, notes)
 	}
 }
@@ -250,18 +250,18 @@ func TestWhichURL(t *testing.T) {
 		"url,short_url,alias\nhttps://a.test/,https://s.test/q1w,YANLIŞ\n":              "https://a.test/ q1w|||0\n",
 		"Title,Link,Custom Link,Tags\nA,https://bit.ly/3ab,https://go.test/sale,x\n":    "refused: line 1: the file has short URLs (Link), but not their targets\n",
 		`[{"link":"https://bit.ly/3ab","custom_bitlinks":["https://go.test/sale"]}]`:    "",
-		"Link,URL,Title\nhttps://a.test/x,https://s.test/x,A\n":                         "refused: line 1: both \"URL\" and \"Link\" contain URLs: rename the column with the targets to Destination URL\n",
+		"Link,URL,Title\nhttps://a.test/x,https://s.test/x,A\n":                         "refused: line 1: both \"URL\" and \"Link\" contain URLs: name the one with the targets, as in --map Link=url, or use --ignore Link\n",
 		"Link,URL,Title\n,https://a.test/,A\n":                                          "https://a.test/ |A||0\n",
 		"Short link,Ziel\nhttps://s.test/x,https://a.test/\n":                           "https://a.test/ x|||0\n",
 		"title,url,notes\n\"One\ntwo, three\",https://a.test/,n\n":                      "https://a.test/ |One two, three||0\n",
 		"Text,Ziel,Notiz\nx,https://a.test/,n\n\"One\ntwo, three\",https://a.test/,n\n": "https://a.test/\nhttps://a.test/\n",
-		"Size in \",URL\nhttps://b.test/,https://a.test/\n":                             "refused: line 1: both \"URL\" and \"Size in \\\"\" contain URLs: rename the column with the targets to Destination URL",
+		"Size in \",URL\nhttps://b.test/,https://a.test/\n":                             "refused: line 1: both \"URL\" and \"Size in \\\"\" contain URLs: name the one with the targets, as in --map 'Size in \"=url', or use --ignore 'Size in \"'",
 		"URL,Shortened URL\nhttps://a.test/,https://s.test/x\n":                         "https://a.test/ x|||0\n",
 		"Website,Code\nhttps://a.test/,x\n":                                             "https://a.test/ x|||0\n",
 		"Long,Short\nhttps://a.test/,https://s.test/x\n":                                "https://a.test/ x|||0\n",
 		"url,custom alias\nhttps://a.test/,x\n":                                         "https://a.test/ x|||0\n",
-		"Destination,URL\nParis,https://a.test/\n":                                      "refused: line 1: \"Destination\" contains no URLs, but \"URL\" does: rename that column to Destination URL",
-		"Target,URL\na.test,https://s.test/\n":                                          "a.test\n",
+		"Destination,URL\nParis,https://a.test/\n":                                      "refused: line 1: \"Destination\" contains no URLs, but \"URL\" does: use --map URL=url",
+		"Target,URL\na.test,https://s.test/x\n":                                         "a.test x|||0\n",
 	} {
 		if got := readAll(t, file, Options{KeepCodes: true}); strings.TrimSuffix(got, "\n") != strings.TrimSuffix(want, "\n") {
 			t.Errorf("%s\n%s", file, got)
@@ -304,14 +304,14 @@ func TestLookalikes(t *testing.T) {
 	for file, want := range map[string]string{
 		"source,target,code\n/old,https://a.test/,301\n":            "https://a.test/ old|||301\n",
 		"url,code,source\nhttps://a.test/,30a,mail\n":               "https://a.test/ 30a|||0\n",
-		`{"url":"https://a.test/","max_visits":{"$numberInt":"1"}}`: "! not a JSON link",
+		`{"url":"https://a.test/","max_visits":{"$numberInt":"1"}}`: "! may be a visit limit",
 		"url,code\nhttps://a.test/,301\n":                           "https://a.test/ 301|||0\n",
 		"destination,slug,expires\nhttps://a.test/,NULL,NULL\n":     "https://a.test/\n",
 		"key,url\nNULL,https://a.test/\n":                           "https://a.test/ NULL|||0\n",
 		"| url | title |\n|:--|---|\n| https://a.test/ | A |\n":     "https://a.test/ |A||0\n",
 		"https://a.test/web/2020/https://b.test/\n":                 "https://a.test/web/2020/https://b.test/\n",
 		`[{"link":"https://a.test/","photo":"https://b.test/"}]`:    "https://a.test/\n",
-		`[{"link":"https://s.test/a","goes_to":"https://b.test/"}]`: `! both "link" and "goes_to"`,
+		`[{"link":"https://s.test/a","goes_to":"https://b.test/"}]`: `! "goes_to" may be another target`,
 		"https://a.test/xhttps://a.test/y\n":                        "! several URLs",
 		"https://a.test/long-pa…\n":                                 "! cut off",
 	} {
@@ -324,8 +324,8 @@ func TestLookalikes(t *testing.T) {
 
 // TestJSONOfScripts: times and numbers in JSON may be written like cells.
 func TestJSONOfScripts(t *testing.T) {
-	link, err := parseLink([]byte(`{"url":"https://a.test/","expires_at":"2027-06-30 12:00:00","not_before":null,"max_visits":5.0,"redirect":"301"}`), keeping{})
-	if err != nil || link.ExpiresAt.Unix() != 1814356800 || !link.NotBefore.IsZero() || link.MaxVisits != 5 || link.Redirect != 301 {
+	_, rows, err := readRows(strings.NewReader(`{"url":"https://a.test/","expires_at":"2027-06-30 12:00:00","not_before":null,"max_visits":5.0,"redirect":"301"}`), Options{})
+	if link := rows[0].Link; err != nil || link.ExpiresAt.Unix() != 1814356800 || !link.NotBefore.IsZero() || link.MaxVisits != 5 || link.Redirect != 301 {
 		t.Errorf("%+v, %v", link, err)
 	}
 }

@@ -24,11 +24,10 @@ type dialect struct {
 // layout is what Open determines about a table from its start.
 type layout struct {
 	dialect
-	columns
+	*columns
 	headerRow []byte // nil if there is none
 	reasons   bool   // the file contains rejected rows; columns does not include the reason
 	wrapped   bool   // each row is quoted as a single cell
-	pasted    bool   // the URLs may have been copied with characters around them, see pastedURL
 	guessed   string // name of the column of URLs, if it was found by its content
 }
 
@@ -36,7 +35,7 @@ type layout struct {
 // never closed affects only its own line and not the rest of the file. encoding/csv then splits the record.
 type tableRows struct {
 	layout
-	keep  keeping
+	m     *mapping
 	lines *lineReader
 	ahead []fileLine // lines that were read but do not belong to a returned record yet
 }
@@ -78,14 +77,10 @@ func (t *tableRows) nextRecord() (Row, error) {
 		if row.Fault = err; lines == 0 {
 			row.Fault = errOpenQuote
 		} else if err == nil || err == errEmptyRow || lines == 1 {
-			if t.ahead = t.ahead[lines:]; err == nil {
-				row.ignored = t.dropForeign(cells)
-				row.Link, row.Fault = t.link(cells, t.keep)
-				if row.Fault == nil && t.pasted {
-					row.Link.URL, row.Fault = pastedURL(row.Link.URL)
-				}
-			}
 			row.Source = t.withoutReason(record)
+			if t.ahead = t.ahead[lines:]; err == nil {
+				t.m.convert(t.columns, cells, &row)
+			}
 			return row, nil
 		}
 		// A stray quote may have joined several records. Reject only the first line, and parse the others
@@ -189,7 +184,7 @@ func (t *tableRows) cells(record []byte) ([]string, error) {
 		return nil, errCutOff
 	}
 	cells = cells[:min(len(cells), len(t.fields))]
-	if at := t.column("url"); t.comma == ',' && at+1 < len(cells) && isCut(cells[at], cells[at+1]) {
+	if at := t.column(fieldURL); t.comma == ',' && at+1 < len(cells) && isCut(cells[at], cells[at+1]) {
 		return nil, errCutURL
 	}
 	return cells, nil

@@ -1,54 +1,131 @@
 package linkfile
 
 import (
+	"bytes"
+	"cmp"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // checkURLs refuses a table if the column of targets is uncertain. This is the case if another column has
 // URLs too, and the name of the known one could also stand for short URLs, or if only the other one has URLs.
-func (t *layout) checkURLs(rows [][]byte) error {
-	if t.reasons { // a file of rejected rows: Open has accepted the original file
+func (m *mapping) checkURLs(t *layout, rows [][]byte) error {
+	at, other, has := t.column(fieldURL), "", false
+	if t.reasons || t.product != generic || t.exact || t.about[at].chosen { // Open has accepted the original of rejected rows
 		return nil
 	}
-	table := make([][]string, len(rows))
-	for i, row := range rows {
+	for _, row := range rows {
 		cells, _ := t.split(row)
-		table[i] = slices.Clone(cells)
-	}
-	return t.checkTargets(table)
-}
-
-// checkTargets is checkURLs for rows that are split into cells.
-func (c *columns) checkTargets(rows [][]string) error {
-	if c.product != nil || c.exact {
-		return nil
-	}
-	at, other, has := c.column("url"), "", false
-	for _, cells := range rows {
-		for i, cell := range cells[:min(len(cells), len(c.names))] {
-			name := normal(c.names[i])
-			isOther := c.fields[i] == "" || c.fields[i] == fieldShort && (name == "link" || name == "url")
+		for i, cell := range cells[:min(len(cells), len(t.names))] {
 			switch {
 			case i == at:
 				has = has || hasURL([]byte(cell)) || hostName.MatchString(cell)
-			case other == "" && isOther && startsURL.MatchString(cell) && !slices.Contains(ownNames, name) && (!c.typed || targetName.MatchString(name)):
-				other = c.names[i]
+			case other == "" && startsURL.MatchString(cell) && m.mayHaveTargets(t.columns, i):
+				other = t.label(i)
 			}
 		}
 	}
-	switch {
+	switch name := t.label(at); {
 	case other == "":
 		return nil
 	case !has:
-		return fmt.Errorf("%q contains no URLs, but %q does: rename that column to Destination URL", c.names[at], other)
-	case slices.Contains([]string{"url", "urls", "link", "links"}, normal(c.names[at])):
-		return fmt.Errorf("both %q and %q contain URLs: rename the column with the targets to Destination URL", c.names[at], other)
+		return fmt.Errorf("%q contains no URLs, but %q does: use %s", name, other, mapFlag(other, fieldURL))
+	case isVague(name):
+		return fmt.Errorf("both %q and %q contain URLs: name the one with the targets, as in %s, or use %s", name, other, mapFlag(other, fieldURL), ignoreFlag(other))
 	}
 	return nil
 }
 
-// targetName matches the names of JSON members that may contain the target. APIs return many other URLs, such
-// as those of pictures.
-var targetName = regexp.MustCompile(`target|dest|redirect|forward|long|original|full|(^|s)to$`)
+// isVague reports whether a name can stand for targets as well as for short URLs.
+func isVague(name string) bool {
+	return slices.Contains([]string{"url", "urls", "link", "links"}, normal(name))
+}
+
+// mayHaveTargets reports whether nothing says what the URLs in a column are.
+func (m *mapping) mayHaveTargets(c *columns, column int) bool {
+	if about := c.about[column]; about.chosen || about.ignored {
+		return false
+	}
+	r := m.riskOf(c.label(column))
+	return c.fields[column] == "" && (r == nil || r == everyday) || c.fields[column] == fieldShort && isVague(c.label(column))
+}
+
+var errNoColumn = errors.New("no known column contains the URLs")
+
+// askForColumn returns errNoColumn with the advice to map a column.
+func askForColumn(name string) error {
+	return fmt.Errorf("%w: name it, as in %s", errNoColumn, mapFlag(name, fieldURL))
+}
+
+// noTargets matches the names of columns whose URLs are not targets, but referrers or pictures.
+var noTargets = regexp.MustCompile(`referr?er|visited|image|picture|photo|logo|icon|qrcode`)
+
+// namedByContent reads a table whose header has no known name for the URLs. They must all be in one column.
+func (m *mapping) namedByContent(p preview, first int, comma byte) (*layout, int, error) {
+	t := layout{dialect: dialect{comma: comma}, headerRow: bytes.Clone(p.lines[first-1])}
+	names, err := t.split(p.lines[first-1])
+	if err != nil || len(names) < 2 {
+		return nil, 0, errNoHeader
+	}
+	names = slices.Clone(names)
+	t.columns, _ = m.columnsOf(names, "", false)
+	var withURLs []int
+	for _, row := range p.records(first, comma) {
+		cells, _ := t.split(row)
+		for i, cell := range cells {
+			isURL := hasURL([]byte(cell))
+			switch {
+			case i < len(names) && names[i] == "" && strings.Trim(cell, spaces) != "" && (i > 0 || isURL):
+				return nil, 0, errNoHeader // the line above is a title, not a header row
+			case isURL && i >= len(names):
+				return nil, 0, askForColumn("COLUMN")
+			case isURL && !slices.Contains(withURLs, i):
+				withURLs = append(withURLs, i)
+			}
+		}
+	}
+	at, err := m.targetsAmong(t.columns, withURLs)
+	if err != nil {
+		return nil, 0, err
+	}
+	t.use(at, fieldURL)
+	t.about[at].added, t.guessed = false, names[at]
+	names = slices.Clone(names)
+	names[at] = fieldURL // a file of rejected rows may not contain URLs that identify the column
+	t.headerRow = bytes.TrimSuffix(csvLine(comma, names...), []byte("\n"))
+	return &t, p.at[first-1] + 1, nil
+}
+
+// targetsAmong returns the column with the targets, given those that contain URLs.
+func (m *mapping) targetsAmong(c *columns, withURLs []int) (int, error) {
+	var likely, others []int
+	short := ""
+	for _, i := range withURLs {
+		switch {
+		case c.about[i].ignored || c.about[i].chosen:
+		case c.fields[i] == fieldShort || c.fields[i] == fieldCustom:
+			short = cmp.Or(short, c.names[i])
+		case m.mayHaveTargets(c, i):
+			likely = append(likely, i)
+		default:
+			others = append(others, i)
+		}
+	}
+	if likely == nil {
+		likely = others
+	}
+	switch {
+	case withURLs == nil: // no row with a URL can be parsed
+		return 0, errNoHeader
+	case likely == nil && short != "":
+		return 0, fmt.Errorf("the file has short URLs (%s), but not their targets", short)
+	case likely == nil || noTargets.MatchString(normal(c.names[likely[0]])):
+		return 0, askForColumn("COLUMN")
+	case len(likely) > 1:
+		return 0, askForColumn(c.label(likely[0]))
+	}
+	return likely[0], nil
+}

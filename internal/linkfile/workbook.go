@@ -44,7 +44,7 @@ func openWorkbook(r *bufio.Reader, o Options) (*File, error) {
 		}
 		f, err := t.open(o)
 		if err == nil {
-			f.notes = slices.Concat([]string{fmt.Sprintf("the links are those of the sheet %q%s", sheet.Name, otherSheets(sheets, sheet))}, t.notes(), f.notes)
+			f.m.notes = slices.Concat([]string{fmt.Sprintf("the links are those of the sheet %q%s", sheet.Name, otherSheets(sheets, sheet))}, t.notes(), f.m.notes)
 			return f, nil
 		}
 		err = fmt.Errorf("sheet %q: %w%s", sheet.Name, err, otherSheets(sheets, sheet))
@@ -152,8 +152,8 @@ func (t *sheetTable) open(o Options) (*File, error) {
 		}
 	}
 	text := t.text(anyColumn)
-	if text.columns = probe.Columns(); len(text.columns) > 0 {
-		text.urlColumn = slices.IndexFunc(text.columns, func(c Column) bool { return c.Field == "url" })
+	if table, ok := probe.source.(*tableRows); ok {
+		text.urlColumn, text.harmless = table.positions()
 	}
 	if row, err := probe.Next(); err == nil { // a title or a header may have a hyperlink too
 		text.firstLine = row.Line
@@ -169,4 +169,16 @@ func (t *sheetTable) text(urlColumn int) *sheetText {
 	text := &sheetText{rows: t.sheet.Rows(), left: t.left, right: t.right, urlColumn: urlColumn}
 	text.pending.WriteString("\ufeff") // so that no first cell is taken for the signature of a binary file
 	return text
+}
+
+// positions returns where the rows of a table have their URL, and for each cell whether the link is the same without it.
+func (t *tableRows) positions() (url int, harmless []bool) {
+	if url = t.column(fieldURL); t.reasons {
+		url, harmless = url+1, []bool{true}
+	}
+	for i, field := range t.fields {
+		r := t.m.riskOf(t.names[i])
+		harmless = append(harmless, t.about[i].ignored || field == "" && (r == nil || r.what == "" || r == riskCount) || field == fieldTotal && !t.has(fieldLimit))
+	}
+	return url, harmless
 }

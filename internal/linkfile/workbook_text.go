@@ -12,10 +12,10 @@ import (
 // sheetText reads a sheet as CSV. Each row is in the line with its number.
 type sheetText struct {
 	rows        *xlsx.Rows
-	left, right int      // as in sheetTable
-	urlColumn   int      // from left on
-	columns     []Column // likewise; none for a list of URLs
-	firstLine   int      // of the links
+	left, right int    // as in sheetTable
+	urlColumn   int    // from left on
+	harmless    []bool // likewise; none for a list of URLs
+	firstLine   int    // of the links
 
 	pending bytes.Buffer
 	line    int     // the last one that was written
@@ -87,7 +87,7 @@ func (s *sheetText) check(row *Row) {
 		}
 		name := fmt.Sprint(xlsx.ColumnName(s.left+d.column), d.line)
 		switch {
-		case d.Uncomputed && (d.column >= len(s.columns) || s.columns[d.column].Field != ""):
+		case d.Uncomputed && (d.column >= len(s.harmless) || !s.harmless[d.column]):
 			row.Fault = fmt.Errorf("the workbook lacks the result of the formula in cell %s: open it in a spreadsheet, and save it", name)
 		case row.Fault != nil:
 		case d.Link != "":

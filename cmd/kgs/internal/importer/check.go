@@ -17,9 +17,6 @@ import (
 // errDeleted means that an earlier import created the row's link, which was deleted since.
 var errDeleted = errors.New("its link was deleted")
 
-// errOtherPassword explains a mismatch of a row's idempotency key, which covers everything but the password.
-var errOtherPassword = errors.New("an earlier import created this link with another password; --anew creates another link")
-
 // checkAll turns answers into results, and fetches the links of ambiguous answers. If the cluster stops responding,
 // the remaining results are unknown.
 func (im *importer) checkAll(ctx context.Context, links []client.NewLink, answers []client.BatchResult) []rowResult {
@@ -53,7 +50,7 @@ func (im *importer) keyToFetch(want client.NewLink, a client.BatchResult) string
 		return ""
 	case a.Err != nil && a.Err.Code == "alias_taken":
 		return client.Link{Domain: want.Domain, Key: want.Alias}.Name()
-	case a.Err != nil, a.Replay == client.ReplayUnchanged, a.Replay == client.ReplayDeleted, a.Replay == "" && !im.predatesRun(a.Link):
+	case a.Err != nil, a.Replay == client.ReplayUnchanged, a.Replay == client.ReplayDeleted, im.isNew(want, a):
 		return ""
 	}
 	return a.Link.Name()
@@ -66,12 +63,19 @@ func (im *importer) resultOf(want client.NewLink, a client.BatchResult) rowResul
 		return rowResult{link: a.Own, existed: im.predatesRun(a.Own)}
 	case a.Err != nil && a.Err.Code == client.CodeIdempotencyMismatch && want.Password != "":
 		return rowResult{err: errOtherPassword}
+	case a.Err != nil && a.Err.Code == client.CodeIdempotencyMismatch:
+		return rowResult{err: errOtherValues}
 	case a.Err != nil:
 		return rowResult{err: a.Err, unknown: isRetryable(a.Err)}
 	case a.Replay == client.ReplayDeleted:
 		return rowResult{link: a.Link, err: errDeleted}
 	}
-	return rowResult{link: a.Link, existed: im.predatesRun(a.Link)}
+	return rowResult{link: a.Link, existed: !im.isNew(want, a) && im.predatesRun(a.Link)}
+}
+
+// isNew reports whether the request has created the link of an answer. A node that accepts a creation date marks all replays.
+func (im *importer) isNew(want client.NewLink, a client.BatchResult) bool {
+	return a.Replay == "" && (!want.History.CreatedAt.IsZero() || !im.predatesRun(a.Link))
 }
 
 func (im *importer) predatesRun(link *client.Link) bool { return !link.CreatedAt.After(im.began) }
@@ -106,8 +110,9 @@ func matchesRow(link client.Link, want client.NewLink) bool {
 			tags = append(tags, tag)
 		}
 	}
+	sameLimit := link.MaxVisits == want.MaxVisits || want.MaxVisits > 0 && link.MaxVisits-link.Visits == want.MaxVisits // see linkfile.Options.KeepHistory
 	return link.URL == want.URL && link.Title == want.Title && slices.Equal(link.Tags, tags) &&
-		link.Redirect == cmp.Or(want.Redirect, http.StatusFound) && link.MaxVisits == want.MaxVisits &&
+		link.Redirect == cmp.Or(want.Redirect, http.StatusFound) && sameLimit &&
 		link.ExpiresAt.Equal(want.ExpiresAt.Truncate(time.Millisecond)) && link.NotBefore.Equal(want.NotBefore.Truncate(time.Millisecond)) &&
 		link.ForwardQuery == want.ForwardQuery && slices.EqualFunc(link.Rules, want.Rules, matchesRule) &&
 		link.HasPassword == (want.Password != "") && want.PasswordHash == "" // only the node can compare hashes

@@ -35,15 +35,13 @@ const (
 
 // options are the flags of an import.
 type options struct {
-	from        string // the format; "" detects it
-	keepCodes   bool
-	keepDomains bool
-	domain      string // of rows that have none
-	rejects     string // path; "": none
-	anew        bool
-	salt        string // mixed into the rows' idempotency keys, so that they differ from those of other imports
-	timeout     time.Duration
-	reserved    []string // words that cannot be aliases
+	linkfile.Options
+	dryRun   bool
+	rejects  string // path; "": none
+	anew     bool
+	salt     string // mixed into the rows' idempotency keys, so that they differ from those of other imports
+	timeout  time.Duration
+	reserved []string // words that cannot be aliases
 }
 
 // NewCommand returns 'kgs links import'. reserved are the words that nodes refuse as aliases.
@@ -64,9 +62,17 @@ start of the file. If that is ambiguous, nothing is imported: set --from.
 
 Exports of Dub, Kutt, Polr, Rebrandly, Short.io, tiny.cc and TinyURL are detected, too.
 
+Every value is imported, or is harmless and its column is listed, or stops its row: a value
+that could change where a link leads or who may follow it is never dropped. Say what such a
+column is with --map THEIRS=OURS, or do without it with --ignore. A nested member of JSON is
+called parent.member. Try --dry-run first: an alias that was imported by mistake stays used.
+OURS is one of:
+
+` + fieldList() + `
 Links from 'kgs links export' keep their keys. Links of other services keep their short
-codes with --keep-codes; for Bitly, the custom code is preferred. Rows whose code is already
-in use, or cannot be a key, are refused. Creation dates, visits and owners are not imported.
+codes with --keep-codes; a row with several codes gets a link for each. Rows whose code is
+already in use, or cannot be a key, are refused, and so are disabled links. An admin's import
+keeps creation dates, owners and visits; for others, a visit limit shrinks by its used part.
 Links from Shlink forward query parameters, unless the file says otherwise.
 Links of an export keep their domains, those of other files with --keep-domains. The
 domains must exist. Rows without one go to --domain.
@@ -84,6 +90,7 @@ again. --anew creates new links for all rows. If that is interrupted, it prints 
 --idempotency-key with which to continue. The cluster remembers 10 million rows; more than
 that in 24 hours are refused.`,
 		Example: `  kgs links import urls.txt > keys.tsv
+  kgs links import --dry-run --map Ziel=url --map Kurz=alias --ignore Status links.csv
   kgs links import --from shlink --keep-codes --rejects rejects.csv short_urls.csv
   kgs links import rejects.csv --from shlink --keep-codes       # once corrected
   mysql --batch -e 'select * from yourls_url' yourls | kgs links import --keep-codes -
@@ -93,10 +100,15 @@ that in 24 hours are refused.`,
 	}
 	o := options{reserved: reserved}
 	flags := cmd.Flags()
-	flags.StringVar(&o.from, "from", "", "format of FILE: "+strings.Join(linkfile.Formats, ", ")+" (default: detected)")
+	flags.StringVar(&o.Format, "from", "", "format of FILE: "+strings.Join(linkfile.Formats, ", ")+" (default: detected)")
 	cli.CompleteFlag(cmd, "from", cobra.FixedCompletions(linkfile.Formats, cobra.ShellCompDirectiveNoFileComp))
-	flags.BoolVar(&o.keepCodes, "keep-codes", false, "use the short codes of another service as keys")
-	flags.BoolVar(&o.keepDomains, "keep-domains", false, "use the domains of another service's short links; add them first")
+	flags.BoolVar(&o.KeepCodes, "keep-codes", false, "use the short codes of another service as keys")
+	flags.BoolVar(&o.KeepDomains, "keep-domains", false, "use the domains of another service's short links; add them first")
+	var pairs []string
+	flags.StringArrayVar(&pairs, "map", nil, "`THEIRS=OURS`: import the column THEIRS as the field OURS; can be repeated")
+	flags.StringArrayVar(&o.Ignore, "ignore", nil, "import the rows without this `COLUMN`; can be repeated")
+	flags.StringVar(&o.Owner, "owner", "", "`NAME` of the token that owns the links; needs an admin token (default: the owners in FILE, or you)")
+	flags.BoolVar(&o.dryRun, "dry-run", false, "show the columns, the first links and all notes, and create nothing")
 	flags.StringVar(&o.rejects, "rejects", "", "`FILE` to write refused rows to, with the reasons")
 	flags.BoolVar(&o.anew, "anew", false, "also create links for rows that were imported in the last 24 hours")
 	flags.StringVar(&o.salt, "idempotency-key", "", "continue the interrupted import with --anew that printed this `KEY`")
@@ -109,9 +121,15 @@ that in 24 hours are refused.`,
 		defer in.Close()
 		return importFile(ctx, s, in, size, o)
 	})
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if o.from != "" && !slices.Contains(linkfile.Formats, o.from) {
-			return cli.UsageError(cmd, "--from: %s: want %s", o.from, strings.Join(linkfile.Formats, ", "))
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		if o.Map, err = parseMap(pairs); err != nil {
+			return cli.UsageError(cmd, "%v", err)
+		}
+		if err := cli.RefuseEmpty(cmd, "owner"); err != nil {
+			return err
+		}
+		if o.Format != "" && !slices.Contains(linkfile.Formats, o.Format) {
+			return cli.UsageError(cmd, "--from: %s: want %s", o.Format, strings.Join(linkfile.Formats, ", "))
 		}
 		if sameFile(args[0], cmd.InOrStdin(), o.rejects) {
 			return cli.UsageError(cmd, "--rejects %s: this is the file to import", o.rejects)
@@ -121,12 +139,21 @@ that in 24 hours are refused.`,
 		}
 		f.Timeout = o.timeout
 		if f.Domain != client.AllDomains {
-			o.domain = f.Domain
+			o.Domain = f.Domain
 		}
 		f.Domain = client.AllDomains // each row names its own
 		return run(cmd, args)
 	}
 	return cmd
+}
+
+// fieldList returns the names of the fields as an indented paragraph.
+func fieldList() string {
+	var text strings.Builder
+	for names := range slices.Chunk(linkfile.FieldNames(), 7) {
+		fmt.Fprintf(&text, "  %s\n", strings.Join(names, " "))
+	}
+	return text.String()
 }
 
 // sameFile reports whether the input, which may be stdin, is the file at the other path.
@@ -149,58 +176,58 @@ func sameFile(path string, stdin io.Reader, other string) bool {
 
 // importFile imports the rows of in. size is -1 if it is unknown.
 func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64, o options) error {
+	if size < 0 && hasNames(o.Options) {
+		file, length, remove, err := spool(in)
+		defer remove()
+		if err != nil {
+			return cli.Local(err)
+		}
+		in, size = file, length
+	}
 	if file, isFile := in.(io.ReadSeeker); isFile && size >= 0 {
-		err := linkfile.CheckEncoding(file)
-		if _, seekErr := file.Seek(0, io.SeekStart); err != nil || seekErr != nil {
-			return cli.Local(errors.Join(err, seekErr))
+		if err := precheck(file, o.Options); err != nil {
+			return cli.Local(err)
 		}
 	}
+	unreachable := askCluster(ctx, s, &o.Options)
 	counted := &countingReader{r: in}
-	entries, err := linkfile.Open(counted, linkfile.Options{Format: o.from, KeepCodes: o.keepCodes, KeepDomains: o.keepDomains, Domain: o.domain})
-	if err != nil {
+	entries, err := linkfile.Open(counted, o.Options)
+	switch {
+	case err != nil:
 		return cli.Local(err)
+	case unreachable != nil && !o.dryRun:
+		return unreachable
+	case unreachable != nil:
+		fmt.Fprintln(s.Stderr, "no node answers, so this shows the import of an admin")
+	case o.Owner != "" && !o.KeepHistory:
+		return errors.New("--owner needs an admin token, and nodes that are all upgraded")
 	}
-	notes := func() {
-		for _, note := range entries.Notes() {
-			fmt.Fprintln(s.Stderr, display.Printable(note))
-		}
-	}
-	notes()
 	report := newReporter(s, size, o)
 	if o.rejects != "" {
 		if report.rejects, err = createRejects(o.rejects, entries); err != nil {
 			return cli.Local(err)
 		}
 	}
-	began, err := clusterTime(ctx, s)
-	if err != nil {
-		return errors.Join(err, cli.Local(report.rejects.close()))
+	if o.dryRun {
+		return errors.Join(dryRun(ctx, s, entries, report), cli.Local(report.rejects.close()))
 	}
+	printNotes(s, entries.Notes())
 	im := &importer{
-		api: s.Client, timeout: o.timeout, keys: rowkey.New(o.salt), began: began,
+		api: s.Client, timeout: o.timeout, keys: rowkey.New(o.salt), began: o.Now,
 		waiting: func(err error) { report.reportRetry(err, o.timeout) },
 	}
 	defer im.keys.Close()
 	run := im.start(ctx, entries, counted.count.Load)
 	if err = report.reportAll(ctx, run); run.isRead() {
-		notes()
+		printNotes(s, entries.Notes())
 	}
 	return errors.Join(err, cli.Local(report.rejects.close()))
 }
 
-// clusterTime returns the cluster's time, which new links get, and falls back to this machine's. It fails only if no
-// address leads to a node.
-func clusterTime(ctx context.Context, s *remote.Session) (time.Time, error) {
-	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
-	defer cancel()
-	status, err := s.ClusterStatus(ctx)
-	switch {
-	case errors.Is(err, client.ErrUnreachable) && ctx.Err() == nil && !s.Cmd.Flags().Changed("timeout"):
-		return time.Time{}, err
-	case err != nil || status.Clock.Cluster.IsZero():
-		return time.Now(), nil
+func printNotes(s *remote.Session, notes []string) {
+	for _, note := range notes {
+		fmt.Fprintln(s.Stderr, display.Printable(note))
 	}
-	return status.Clock.Cluster, nil
 }
 
 // countingReader counts the bytes read. Any goroutine may read the count.

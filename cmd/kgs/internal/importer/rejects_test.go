@@ -74,15 +74,15 @@ func TestImportRejects(t *testing.T) {
 			"line 2: invalid_url: Bad URL,ftp://b/\nline 3: the line is not valid UTF-8,\xff\n", "ftp://b/", "http://b/"},
 		"JSON lines": {`{"url":"http://a/"}` + "\n" + `{"url":"ftp://b/","title":"B"}` + "\n{\"url\n{}\n", "",
 			`{"reason":"line 2: invalid_url: Bad URL","url":"ftp://b/","title":"B"}` + "\n" +
-				`{"reason":"line 3: not a JSON link: unexpected EOF"}` + "\n{\"url\n" +
-				`{"reason":"line 4: invalid_url: Bad URL"}` + "\n{}\n", "ftp://b/", "http://b/"},
+				`{"reason":"line 3: not a JSON link: unexpected end of JSON input"}` + "\n{\"url\n" +
+				`{"reason":"line 4: the row has no URL"}` + "\n{}\n", "ftp://b/", "http://b/"},
 		"CSV": {"url,title\nhttp://a/,A\nftp://b/,\"B, \"\"b\"\"\n2\"\nhttp://c/\nhttp://d/,\"open\n", "", "reason,url,title\n" +
 			"line 3: invalid_url: Bad URL,ftp://b/,\"B, \"\"b\"\"\n2\"\n" +
 			"\"line 6: " + openQuote + "\",http://d/,\"open\n", "ftp://b/", "http://b/"},
 		"yourls": {"k;http://a/;;;;\nl;ftp://b/;;;;\n", "yourls", "reason;keyword;url;title;timestamp;ip;clicks\n" +
 			"line 2: invalid_url: Bad URL;l;ftp://b/;;;;\n", "ftp://b/", "http://b/"},
 		"bitly JSON": {`{"links":[{"long_url":"ftp://b/","link":"https://bit.ly/b"}]}`, "",
-			`{"reason":"line 1: invalid_url: Bad URL","link":"https://bit.ly/b","long_url":"ftp://b/"}` + "\n", "ftp://b/", "http://b/"},
+			`{"reason":"line 1: invalid_url: Bad URL","long_url":"ftp://b/","link":"https://bit.ly/b"}` + "\n", "ftp://b/", "http://b/"},
 		"long line": {"url\n" + long + "\n", "", "reason,url\nline 2: the line has more than 65536 bytes," + long + "\n", long, "http://b/"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -48,6 +48,7 @@ type batch struct {
 type rowResult struct {
 	link    *client.Link
 	existed bool // the link was there before this run
+	bare    bool // and an import has created it from the basis of the row
 	err     error
 	unknown bool // the outcome is unknown: the link may exist despite err
 }
@@ -132,7 +133,7 @@ func (im *importer) readBatch(entries *linkfile.File) (*batch, error) {
 			return b, err
 		}
 		if e.Fault == nil {
-			if e.Link.IdempotencyKey, err = im.keys.Of(e.Link); err != nil {
+			if e.Link.IdempotencyKey, err = im.keys.Of(e.Basis()); err != nil {
 				return b, err
 			}
 		}
@@ -166,7 +167,8 @@ func (im *importer) send(ctx context.Context, b *batch) {
 		links[at] = b.entries[i].Link
 	}
 	var results []rowResult
-	if results, b.err = im.create(ctx, links); results == nil {
+	basis := func(at int) client.NewLink { return b.entries[order[at]].Basis() }
+	if results, b.err = im.create(ctx, links, basis); results == nil {
 		return
 	}
 	b.results = make([]rowResult, len(b.entries))
@@ -177,12 +179,19 @@ func (im *importer) send(ctx context.Context, b *batch) {
 
 // create creates the links, or finds those that an earlier attempt or run created. A row whose link was deleted since
 // gets a new one. It returns either results or an error.
-func (im *importer) create(ctx context.Context, links []client.NewLink) (results []rowResult, err error) {
+func (im *importer) create(ctx context.Context, links []client.NewLink, basis func(int) client.NewLink) (results []rowResult, err error) {
 	answers, err := im.submit(ctx, links)
 	if answers == nil {
 		return nil, err
 	}
+	earlier, err := im.findEarlier(ctx, links, basis, answers)
+	if err != nil {
+		return nil, err
+	}
 	results = im.checkAll(ctx, links, answers)
+	for _, i := range earlier {
+		results[i] = checkEarlier(results[i], links[i], basis(i))
+	}
 	var open []replacement
 	for i, r := range results {
 		if r.err == errDeleted {

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/internal/rowkey"
+	"github.com/kgs-cluster/kgs/test/check"
+)
+
+// linksAt returns a function that runs a command of 'kgs links', and checks its exit code and a part of its stderr.
+func linksAt(t *testing.T, addr string, flags ...string) func(stdin, args string, code int, stderr string) string {
+	return func(stdin, args string, code int, stderr string) string {
+		t.Helper()
+		got := kgs.Run(t, stdin, append(strings.Fields("links "+args+" --addr "+addr), flags...)...)
+		if got.Code != code || !strings.Contains(got.Stderr, stderr) {
+			t.Errorf("%s: want exit code %d and %q, got %+v", args, code, stderr, got)
+		}
+		return got.Stdout
+	}
+}
+
+// An admin's import of an export gives the same export, and a visit limit keeps its used part.
+func TestExportComesBackTheSame(t *testing.T) {
+	from := oneNode(t)
+	source := linksAt(t, from)
+	source("url,alias,created_at,updated_at,owner,max_visits,visits,total_visits,expires_at\n"+
+		"https://a.example/,once,2020-01-02T03:04:05.678Z,2021-01-01,=ann,10,9,40,\n"+
+		"https://a.example/,used,2020-01-02,,bob,2,2,2,\n"+
+		"https://a.example/,late,2020-01-02,,,5,,7,\n"+
+		"https://a.example/,over,2020-01-02,,,,,,"+time.Now().Add(-time.Hour).Format(time.RFC3339)+"\n"+
+		"https://b.example/,,,,,,,,\n", "import -", cli.ExitOK, "imported 5, refused 0")
+	for _, format := range []string{"jsonl", "csv"} {
+		to := oneNode(t)
+		target := linksAt(t, to)
+		file := source("", "export --to "+format, cli.ExitOK, "")
+		target(file, "import -", cli.ExitOK, "imported 5, refused 0")
+		if again := target("", "export --to "+format, cli.ExitOK, ""); again != strings.ReplaceAll(file, from, to) || !strings.Contains(again, "=ann") {
+			t.Errorf("was\n%sis\n%s", file, again)
+		}
+		target(file, "import -", cli.ExitOK, "5 of them existed before")
+		for _, want := range []int{http.StatusFound, http.StatusGone} {
+			request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, to+"/once", nil)
+			response, err := http.DefaultTransport.RoundTrip(request)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if response.Body.Close(); response.StatusCode != want {
+				t.Errorf("%s: status %d, want %d", format, response.StatusCode, want)
+			}
+		}
+	}
+}
+
+func TestImportByRole(t *testing.T) {
+	t.Setenv("KGS_TOKEN", "")
+	dir := filepath.Join(t.TempDir(), "n1")
+	node := kgs.Serve(t, append(clitest.ServeArgs(t, dir), "--auth", "on"))
+	token := awaitAdminToken(t, dir)
+	c, err := client.New(client.Config{Addrs: []string{node.URL}, Token: token})
+	if err != nil {
+		t.Fatal(err)
+	}
+	check.AwaitTrue(t, "the cluster accepts histories", func() bool {
+		status, err := c.ClusterStatus(t.Context())
+		return err == nil && status.Commands >= cmdset.LinkHistories
+	})
+	writer, err := c.CreateToken(t.Context(), client.NewToken{Role: "write", Name: "team"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	admin, team := linksAt(t, node.URL, "--token", token, "--json"), linksAt(t, node.URL, "--token", writer.Text, "--json")
+	const file = "url,created,owner,max_visits,visits\nhttps://a.example/,2020-01-02,ann,10,9\n"
+	team(file, "import - --owner bob", cli.ExitServer, "--owner needs an admin token")
+	if got := team(file, "import -", cli.ExitOK, "are not kept: that needs an admin token"); !strings.Contains(got, `"max_visits":1,"owner":"team"`) {
+		t.Error(got)
+	}
+	if got := admin(file, "import - --anew --owner bob", cli.ExitOK, ""); !strings.Contains(got, `"owner":"bob","visits":9`) || !strings.Contains(got, "2020-01-02") {
+		t.Error(got)
+	}
+}
+
+// Earlier releases read fewer columns. The rows that they have imported get no second link.
+func TestImportAfterAnEarlierRelease(t *testing.T) {
+	addr := oneNode(t)
+	links, keys := linksAt(t, addr), rowkey.New("")
+	earlier := []client.NewLink{{URL: "https://a.example/"}, {URL: "https://b.example/"}}
+	for i := range earlier {
+		earlier[i].IdempotencyKey, _ = keys.Of(earlier[i])
+	}
+	made, err := clitest.NewClient(t, addr).CreateLinks(t.Context(), earlier)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const file = "url,Created,Visit Limit\nhttps://a.example/,2020-01-02,\nhttps://b.example/,2020-01-02,5\n"
+	got := links(file, "import -", cli.ExitServer, "line 3: an earlier import created "+made[1].Link.Key+" from this row, but without its limits")
+	if got != made[0].Link.Key+"\thttps://a.example/\n" {
+		t.Error(got)
+	}
+	links("", "delete "+made[1].Link.Key, cli.ExitOK, "")
+	for _, existed := range []string{"1 of them existed", "2 of them existed"} {
+		links(file, "import -", cli.ExitOK, existed)
+	}
+	if got := links("", "export", cli.ExitOK, "exported 2 links"); !strings.Contains(got, `"max_visits":5`) {
+		t.Error(got)
+	}
+}

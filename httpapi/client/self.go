@@ -1,0 +1,17 @@
+package client
+
+import "context"
+
+// Identity is what a node knows about the client's token.
+type Identity struct {
+	Auth   bool   `json:"auth"`             // false: the cluster needs no tokens, and Role is admin
+	Role   string `json:"role"`             // read, keys, write or admin
+	Owner  string `json:"owner,omitempty"`  // of the links that the token creates
+	Domain string `json:"domain,omitempty"` // the only domain that the token can use; "": all
+}
+
+// Self returns what the client's token may do.
+func (c *Client) Self(ctx context.Context, opts ...Option) (self Identity, err error) {
+	err = c.read(ctx, "/v1/tokens/self", nil, opts, &self)
+	return self, err
+}

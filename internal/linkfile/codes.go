@@ -1,0 +1,211 @@
+package linkfile
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// codes are the cells of a row that tell its short URLs.
+type codes struct {
+	key, alias, code, short, domain string
+	custom                          []string
+	generated                       bool // an export says that the key is no alias
+
+	further []place // the result: the short URLs besides that of the link
+}
+
+// place is a short URL.
+type place struct{ domain, alias string }
+
+// maxCodes limits the links of one row.
+const maxCodes = 100
+
+var (
+	errNoCode    = errors.New("the row has no short code to keep")
+	errRoot      = errors.New("the row is the root of its domain, not a link: set that with 'kgs domains update --root-url', and leave the row out")
+	errManyCodes = fmt.Errorf("the row has more than %d short codes: split it", maxCodes)
+)
+
+// rootCode is what Dub calls the root of a domain.
+const rootCode = "_root"
+
+func (s *codes) set(c *columns, field, cell string) {
+	switch field {
+	case fieldKey:
+		s.key = cell
+	case fieldAlias:
+		if set, err := flagOf(cell); err == nil && c.isFlagAlias(cell) {
+			s.generated = !set
+		} else {
+			s.alias = cell
+		}
+	case fieldCode:
+		s.code = cell
+	case fieldShort:
+		s.short = cell
+	case fieldCustom:
+		s.custom = append(s.custom, splitTags(cell, anySeparator+" \n")...)
+	case fieldDomain:
+		if !strings.HasPrefix(cell, "{") { // Rebrandly has an object
+			s.domain = cell
+		}
+	}
+}
+
+// isFlagAlias reports whether a word for yes or no in the column alias says whether the key is an alias, as in an
+// export of kgs. Such a file may have lost some of its columns.
+func (c *columns) isFlagAlias(word string) bool {
+	switch {
+	case c.typed:
+		return c.flagAlias
+	case c.product != generic:
+		return false
+	}
+	return c.has(fieldKey) || c.has(fieldShort) || len(word) >= len("true") && (c.has(fieldRedirect) || c.has(fieldForward) || c.has(fieldCreated))
+}
+
+// setCodes gives the link its alias and its domain, and finds the further short URLs of the row.
+func (d *draft) setCodes() error {
+	s, c := &d.codes, d.c
+	host, short := s.split(s.short)
+	code := strings.Trim(s.code, "/")
+	if code != "" {
+		code = unmangled(code, short)
+	}
+	d.setDomain(host)
+	if d.link.Alias = cmp.Or(s.key, s.alias); c.exact && s.key != "" {
+		d.link.Alias = unmangled(s.key, short)
+	}
+	if s.key != "" && s.alias != "" && s.alias != s.key {
+		d.stop(c.column(fieldAlias), riskCode)
+	}
+	if d.link.Alias == rootCode && !c.export || d.m.KeepCodes && d.link.Alias == "" && s.isRoot(code, short) {
+		return errRoot
+	}
+	if !d.m.KeepCodes {
+		return nil
+	}
+	if len(s.custom) > 0 {
+		return d.setCustom(host, cmp.Or(code, short))
+	}
+	if d.link.Alias != "" && code != "" && code != d.link.Alias {
+		d.stop(c.column(fieldCode), riskCode)
+	}
+	switch d.link.Alias = cmp.Or(d.link.Alias, code, short); {
+	case d.link.Alias == "" && c.product != generic:
+		return errNoCode
+	case d.link.Alias == "" && d.m.sawCodes:
+		d.later("the link gets a new key, because the row has no short code")
+	case d.link.Alias == "":
+		d.m.note(noteNoCodes)
+	case short != "" && short != d.link.Alias && !strings.HasSuffix(short, "/"+d.link.Alias): // somebody has changed the code
+		d.later(fmt.Sprintf("%q has another short code than the link gets; to keep both, use %s", clip(c.label(c.column(fieldShort))), mapFlag(c.label(c.column(fieldShort)), fieldCustom)))
+	}
+	return nil
+}
+
+// isRoot reports whether a row is about the address of a domain without any path.
+func (s *codes) isRoot(code, short string) bool {
+	return code == rootCode || code == "" && len(s.custom) == 0 && (short == rootCode || short == "" && (s.short != "" || s.code != ""))
+}
+
+// setDomain takes the domain of a row from its own cell, or else from the host of its short URL. An empty cell is the
+// default domain.
+func (d *draft) setDomain(host string) {
+	s, c := &d.codes, d.c
+	if len(s.custom) > 0 {
+		custom, _ := s.split(s.custom[0])
+		host = cmp.Or(custom, host)
+	}
+	if !d.m.keepsDomains(c) {
+		if d.m.firstHost = cmp.Or(d.m.firstHost, host); host != "" && host != d.m.firstHost && !c.exact {
+			d.m.note(noteOneDomain)
+		}
+		return
+	}
+	if c.exact || c.export {
+		host = ""
+	}
+	at := c.column(fieldDomain)
+	switch {
+	case at >= 0 && c.about[at].added:
+		d.link.Domain = cmp.Or(s.domain, host)
+	case at >= 0 && !strings.HasPrefix(c.cell(d.cells, fieldDomain), "{"):
+		d.link.Domain, host = s.domain, s.domain
+	default:
+		d.link.Domain = host
+	}
+	if d.basis != nil {
+		d.basis.Domain = host
+	}
+}
+
+// setCustom gives each short URL of a row a link. own is the code that the product has generated, on host.
+func (d *draft) setCustom(host, own string) error {
+	s := &d.codes
+	if len(s.custom) > maxCodes {
+		return errManyCodes
+	}
+	var all []place
+	add := func(host, alias string) {
+		p := place{d.link.Domain, alias}
+		if host != "" && d.m.KeepDomains {
+			p.domain = host
+		}
+		if alias != "" && !slices.Contains(all, p) {
+			all = append(all, p)
+		}
+	}
+	add("", d.link.Alias)
+	for _, short := range s.custom {
+		add(s.split(short))
+	}
+	if len(all) > 0 && own != "" && host != "" && host == d.c.product.host {
+		d.later(fmt.Sprintf("only the custom short code is kept: the generated one belongs to %s", host))
+	} else {
+		add(host, own)
+	}
+	switch {
+	case len(all) == 0:
+		return errNoCode
+	case len(all) > 1 && d.link.MaxVisits > 0:
+		return fmt.Errorf("the row has several short codes, whose links could not share its visit limit: keep one, or use %s", ignoreFlag(d.c.label(d.c.column(fieldCustom))))
+	case len(all) > 1:
+		d.later("each of several short codes gets a link of its own")
+	}
+	d.link.Domain, d.link.Alias, s.further = all[0].domain, all[0].alias, all[1:]
+	return nil
+}
+
+// isOwnCode reports whether a value repeats a short URL or a short code that the row has in a known column.
+func (d *draft) isOwnCode(value string) bool {
+	s := &d.codes
+	host, code := s.split(value)
+	ownHost, short := s.split(s.short)
+	if code == "" || host != "" && host != cmp.Or(ownHost, s.domain, host) {
+		return false
+	}
+	return code == d.link.Alias || code == short || code == s.code || slices.ContainsFunc(s.further, func(p place) bool { return p.alias == code })
+}
+
+// split returns the host and the code of a short URL, which may lack its scheme or host. A single word is a code,
+// even with dots, unless it is the domain of the row.
+func (s *codes) split(short string) (host, code string) {
+	_, rest, hasScheme := strings.Cut(short, "://")
+	if !hasScheme {
+		rest = short
+	}
+	host, path, hasPath := strings.Cut(rest, "/")
+	if !hasPath && !hasScheme && !strings.EqualFold(rest, s.domain) {
+		host, path = "", rest
+	}
+	path = strings.Trim(path, "/")
+	if code, err := url.PathUnescape(path); err == nil {
+		return host, code
+	}
+	return host, path
+}

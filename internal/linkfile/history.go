@@ -1,0 +1,120 @@
+package linkfile
+
+import (
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+// past is what a row says about the history of its link. A value that cannot be read gets a note and stops no row,
+// because the link works without it. The exception are the visits of a link with a limit.
+type past struct {
+	created, updated time.Time
+	owner            string
+	visits, total    int
+	badCount         error
+	matters          bool // the row has a date, an owner or visits
+}
+
+const (
+	maxOwner  = 64 // bytes; the API's limit for the name of a token
+	clockSkew = time.Minute
+
+	noteNoHistory = "creation dates, owners and visit totals are not kept: that needs an admin token, and nodes that are all upgraded"
+)
+
+func (p *past) set(d *draft, at int, field, cell string) {
+	var err error
+	switch {
+	case field == fieldOwner && d.c.export:
+		p.owner = cell
+	case isBlank(cell):
+		return
+	case field == fieldOwner:
+		if len(cell) > maxOwner || strings.ContainsFunc(cell, unicode.IsControl) || cell[0] == '[' || cell[0] == '{' {
+			err = fmt.Errorf("want a name of at most %d bytes", maxOwner)
+		} else {
+			p.owner = cell
+		}
+	case field == fieldCreated:
+		p.created, err = pastTimeOf(cell, d.m.Now)
+	case field == fieldUpdated:
+		p.updated, err = pastTimeOf(cell, d.m.Now)
+	default:
+		var n int
+		if n, err = countOf(cell); err != nil || n < 0 {
+			n, err = 0, errCount
+			p.badCount = fmt.Errorf("%s %q: %w", clip(d.c.label(at)), clip(cell), err)
+		}
+		if field == fieldVisits {
+			p.visits = n
+		} else {
+			p.total = n
+		}
+	}
+	p.matters = p.matters || cell != "0"
+	if err != nil && d.m.KeepHistory {
+		d.later(fmt.Sprintf("%q is not kept: %v", clip(d.c.label(at)), err))
+	}
+}
+
+func pastTimeOf(cell string, now time.Time) (time.Time, error) {
+	at, err := limitTimeOf(cell)
+	if err == nil && !at.IsZero() && (at.Unix() <= 0 || at.After(now.Add(clockSkew))) {
+		return time.Time{}, errNotPast
+	}
+	return at, err
+}
+
+// setHistory gives the link its history. If that cannot be kept, a visit limit shrinks by its used part, so that the
+// import gives nobody further visits.
+func (d *draft) setHistory() error {
+	p, link := &d.past, &d.link
+	used := p.visits
+	if !d.c.export && !d.c.has(fieldVisits) { // only kgs tells the two apart
+		used = p.total
+	}
+	switch {
+	case link.MaxVisits <= 0:
+		used = 0
+	case p.badCount != nil:
+		return p.badCount
+	}
+	if !d.m.KeepHistory {
+		if p.matters {
+			d.m.note(noteNoHistory)
+		}
+		return d.shrinkLimit(used)
+	}
+	link.History = client.LinkHistory{CreatedAt: p.created, Visits: used, TotalVisits: p.total, Generated: d.codes.generated && d.codes.key != ""}
+	if !d.c.has(fieldTotal) {
+		link.History.TotalVisits = p.visits
+	}
+	if !d.c.export {
+		link.History.Visits = min(used, link.MaxVisits)
+	}
+	if !p.created.IsZero() && (p.updated.After(p.created) || d.c.export && p.updated.Equal(p.created)) {
+		link.History.UpdatedAt = p.updated
+	}
+	// JSON omits an empty owner.
+	if p.owner != "" || d.c.export && !p.created.IsZero() && (d.c.has(fieldOwner) || d.c.typed && !d.m.isIgnored(fieldOwner)) {
+		link.History.Owner = new(p.owner)
+	}
+	return nil
+}
+
+func (d *draft) shrinkLimit(used int) error {
+	switch {
+	case used == 0:
+		return nil
+	case used >= d.link.MaxVisits:
+		return fmt.Errorf("the link is used up: it had %d of %d visits", used, d.link.MaxVisits)
+	}
+	d.keepBasis()
+	d.link.MaxVisits -= used
+	d.later("the visit limit is reduced to the visits that are left")
+	return nil
+}

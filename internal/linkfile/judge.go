@@ -1,0 +1,221 @@
+package linkfile
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// stop is a column whose value refuses a row.
+type stop struct {
+	name string
+	*risk
+}
+
+// maxStops limits the columns that the reason for a row names.
+const maxStops = 10
+
+// judge looks at the values of a row that are not imported. Each is harmless, or stops the row.
+func (d *draft) judge() {
+	for i, cell := range d.cells {
+		if d.c.fields[i] != "" && !slices.Contains(d.foreign, i) || d.c.about[i].ignored || d.c.about[i].derived {
+			continue
+		}
+		if cell = strings.Trim(cell, spaces); cell == "" {
+			continue
+		}
+		t := d.m.tallyOf(d.c, i)
+		if t.Example == "" && !t.secret {
+			t.Example = clip(cell)
+		}
+		if isWithin(t.Name, func(name string) bool { return slices.Contains(d.c.product.harmless, name) }) {
+			continue
+		}
+		if r := d.riskIn(t.Name, cell, 0); r != nil {
+			d.stop(i, r)
+		} else if t.Field != "" && !isUnset(cell) {
+			d.later(fmt.Sprintf("the column %q is ignored, because it does not mean the same as in kgs", clip(t.Name)))
+		}
+	}
+}
+
+func (d *draft) stop(column int, r *risk) {
+	t := d.m.tallyOf(d.c, column)
+	if t.Field == "" {
+		t.Use = Stops
+	}
+	if len(d.stops) < maxStops {
+		d.stops = append(d.stops, stop{t.Name, r})
+	}
+}
+
+// stopped returns the reason for the stops of a row, or nil.
+func (d *draft) stopped() error {
+	var reasons []string
+	for _, s := range d.stops {
+		field := s.field
+		if field == fieldCode && d.link.Alias != "" {
+			field = fieldCustom
+		}
+		reasons = append(reasons, fmt.Sprintf("%q may be %s: use %s or %s", clip(s.name), s.what, mapFlag(s.name, cmp.Or(field, "FIELD")), ignoreFlag(s.name)))
+	}
+	if reasons == nil {
+		return nil
+	}
+	return errors.New(strings.Join(reasons, "; "))
+}
+
+var riskDeep = &risk{what: "anything, because it is nested too deep"}
+
+// riskIn returns the risk of a value, or nil. It looks into JSON, whose members continue the name.
+func (d *draft) riskIn(name, value string, depth int) (found *risk) {
+	if isBlank(value) {
+		return nil
+	}
+	if value[0] != '{' && value[0] != '[' || depth == 0 && !json.Valid([]byte(value)) {
+		return d.riskOfText(name, value)
+	}
+	if depth == maxDepth || len(name) > maxPath {
+		return riskDeep
+	}
+	for member, raw := range parts([]byte(value)) {
+		inner := name
+		if value[0] == '{' {
+			inner += "." + member
+			d.m.found(inner)
+		}
+		if d.m.isIgnored(inner) {
+			continue
+		}
+		if raw[0] == '"' { // a text, even if it starts like JSON
+			found = cmp.Or(found, d.riskOfText(inner, strings.Trim(cellOf(raw), spaces)))
+		} else {
+			found = cmp.Or(found, d.riskIn(inner, cellOf(raw), depth+1))
+		}
+	}
+	return found
+}
+
+// riskOfText judges a value by its name, or by itself if the name suggests nothing.
+func (d *draft) riskOfText(name, value string) *risk {
+	if isBlank(value) {
+		return nil
+	}
+	r := d.m.riskOf(name)
+	switch {
+	case r == nil || r == everyday:
+		return d.riskOfValue(value, r == nil && !d.m.sawCodes)
+	case r.passes(d, value), r.field != "" && r != riskPassword && d.c.cell(d.cells, r.field) == value: // or a copy of what is imported
+		return nil
+	case r.field != "" && r.field != fieldCode && r != riskDomain && r != riskPassword && hasURL([]byte(value)): // such as expiredUrl
+		return riskTarget
+	}
+	return r
+}
+
+var (
+	linkStart = regexp.MustCompile(`^(www\.|[\w-]+(\.[\w-]+)*\.[a-zA-Z]{2,}/)\S+$`)
+	codeText  = regexp.MustCompile(`^/?[\w.-]{1,64}/?$`)
+	yearIn    = regexp.MustCompile(`^\d{1,2}[-/. ]+(?:\d{1,2}|\pL{3,9})[-/. ]+(2\d{3})\b|^\pL{3,9} \d{1,2},? (2\d{3})\b`)
+	deadWords = wordSet("disabled deactivated inactive expired paused suspended blocked banned deleted removed revoked archived trashed unpublished draft private protected " +
+		"deaktiviert inaktiv abgelaufen gesperrt pausiert gelöscht désactivé inactif expiré desactivado inactivo caducado")
+)
+
+// maxLinkWords tells a few URLs with their conditions from a sentence that mentions one.
+const maxLinkWords = 3
+
+// riskOfValue judges a value whose column has a name that suggests nothing. mayBeCodes says that the short codes
+// of the file are still to be found.
+func (d *draft) riskOfValue(value string, mayBeCodes bool) *risk {
+	urls := strings.Count(value, "://")
+	switch {
+	case value == d.link.URL || d.isOwnCode(value):
+		return nil
+	case urls > 0 && strings.Count(value, " ") < maxLinkWords*urls, strings.Contains(value, ".") && linkStart.MatchString(value):
+		return riskTarget
+	case deadWords[strings.ToLower(value)]:
+		return riskStatus
+	case value[0] == '$' && cryptStart.MatchString(value):
+		return riskPassword
+	case d.isFuture(value):
+		return riskDate
+	case d.m.KeepCodes && (value[0] == '/' || mayBeCodes) && codeText.MatchString(value) && !isFlag(value) && !number.MatchString(value) && !isDate(value):
+		return riskCode
+	}
+	return nil
+}
+
+// isDate reports whether a value is a date in a form that timeOf reads. A number is none: it may be an id.
+func isDate(value string) bool {
+	_, ok := dateOf(value)
+	return ok
+}
+
+func dateOf(value string) (time.Time, bool) {
+	if len(value) > len(time.RFC3339Nano)+5 || !strings.Contains(value, "20") && !strings.Contains(value, "19") || digits.MatchString(value) || !dateStart.MatchString(value) {
+		return time.Time{}, false
+	}
+	at, err := timeOf(value)
+	return at, err == nil
+}
+
+var dateStart = regexp.MustCompile(`^(\d{1,4}[-/. ]|\pL{3} \d)`)
+
+// isFuture reports whether a value is a date after tomorrow, and so cannot record what has happened.
+func (d *draft) isFuture(value string) bool {
+	if at, ok := dateOf(value); ok {
+		return at.After(d.m.Now.Add(24 * time.Hour))
+	}
+	year := yearIn.FindStringSubmatch(value) // such as 6/7/2031
+	return year != nil && year[1]+year[2] > strconv.Itoa(d.m.Now.Year())
+}
+
+// passesStart passes a start that lies in the past.
+func (d *draft) passesStart(value string) bool {
+	if at, err := timeOf(value); err == nil {
+		return at.Before(d.m.Now)
+	}
+	year := yearIn.FindStringSubmatch(value)
+	return isUnset(value) || year != nil && year[1]+year[2] < strconv.Itoa(d.m.Now.Year())
+}
+
+// passesCount passes a number of visits, unless the link has a limit and no other column says how much of it is used.
+func (d *draft) passesCount(value string) bool {
+	n, err := countOf(value)
+	if err != nil {
+		return !startsURL.MatchString(value)
+	}
+	return n <= 0 || d.link.MaxVisits == 0 || d.c.has(fieldVisits) || d.c.has(fieldTotal)
+}
+
+// passesDomain passes a domain if the links go to one domain anyway, or if another column tells that of the row.
+func (d *draft) passesDomain(value string) bool {
+	if !isUnset(value) && !d.m.keepsDomains(d.c) {
+		d.m.note(noteOneDomain)
+	}
+	return isUnset(value) || !d.m.keepsDomains(d.c) || d.link.Domain != ""
+}
+
+// passesCode passes a short code that the link keeps, and any if the links get new keys anyway.
+func (d *draft) passesCode(value string) bool {
+	if isFlag(value) || d.isOwnCode(value) {
+		return true
+	}
+	if !d.m.KeepCodes && d.link.Alias == "" {
+		d.m.note(noteNewKeys)
+		return true
+	}
+	return false
+}
+
+// passesRedirect passes what a link of kgs does by default.
+func (d *draft) passesRedirect(value string) bool {
+	status, _ := statusOf(value)
+	return isUnset(value) || value == d.link.URL || status == cmp.Or(d.link.Redirect, defaultStatus)
+}

@@ -1,0 +1,216 @@
+package linkfile
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// withValue returns files of two rows, of which the second has a value: as a table, as JSON lines, as a list, and nested.
+func withValue(name, value string) []string {
+	raw := value
+	if !json.Valid([]byte(raw)) {
+		raw = fmt.Sprintf("%q", value)
+	}
+	const first, second = `{"url":"https://a.test/","alias":"a"}`, `{"url":"https://b.test/","alias":"b",`
+	member := fmt.Sprintf("%q:%s", name, raw)
+	return []string{
+		string(slices.Concat(csvLine(',', "long url", "alias", name), csvLine(',', "https://a.test/", "a", ""), csvLine(',', "https://b.test/", "b", value))),
+		first + "\n" + second + member + "}",
+		`{"links":[` + first + "," + second + member + "}]}",
+		`{"destination":"https://a.test/"}{"x":[{"y":{` + member + `}}],"destination":"https://b.test/","alias":"b"}`,
+	}
+}
+
+func TestValuesThatStopARow(t *testing.T) {
+	for _, pair := range [][2]string{
+		{"End date", "2027-01-01"}, {"ttl", "3600"}, {"deleteAfter", "30d"}, {"Gültig bis", "1.1.2027"}, {"expired", "true"}, {"expiredUrl", "https://c.test/"},
+		{"scheduled_for", "2027-01-01"}, {"publishAt", "2027-01-01T00:00:00Z"}, {"Start", "6/7/2031"},
+		{"status", "paused"}, {"Status", "0"}, {"state", "Disabled"}, {"is_published", "false"}, {"deleted_at", "2026-01-01"}, {"archived", "true"}, {"link_status", "3"},
+		{"usage_limit", "5"}, {"clicks_left", "0"}, {"oneTime", "true"}, {"MAXSCANS", "1"},
+		{"passcode", "1234"}, {"PIN", "1234"}, {"protected", "yes"}, {"visibility", "team"}, {"allowed_ips", `["192.0.2.1"]`}, {"x", "$pbkdf2$10000$c2FsdA$aGFzaA"},
+		{"iOSLink", "myapp://open"}, {"device", "tablet"}, {"Country", "DE"}, {"lang_targets", `{"de":"https://c.test/"}`},
+		{"fallback", "c.test"}, {"hasRedirectRules", "true"}, {"redirect_mode", "frame"}, {"backup", "https://c.test/"}, {"b", "c.test/x"}, {"extra", `[{"to":"https://c.test/"}]`},
+		{"aliases", `["c"]`}, {"old_slug", "c"}, {"Short Code 2", "c"}, {"vorher", "/c"},
+		{"Frist", "2027-03-01"}, {"Frist", "3/1/2028"}, {"data", `{"disabled":true}`},
+	} {
+		for _, file := range withValue(pair[0], pair[1]) {
+			o := Options{KeepCodes: true, Now: today}
+			_, rows, err := readRows(strings.NewReader(file), o)
+			if err != nil && strings.Contains(err.Error(), "--ignore") {
+				continue
+			}
+			if err != nil || len(rows) != 2 || rows[0].Fault != nil || rows[1].Fault == nil || !strings.Contains(rows[1].Fault.Error(), "--ignore") {
+				t.Errorf("%s\n%v\n%s", file, err, showAll(rows))
+				continue
+			}
+			_, name, _ := strings.Cut(rows[1].Fault.Error(), "--ignore ")
+			o.Ignore = []string{strings.Trim(name, "'")}
+			if got := describe(file, o); strings.Contains(got, "refused") || strings.Contains(got, "error") || !strings.Contains(got, "ignored columns: "+o.Ignore[0]) {
+				t.Errorf("%s\nwithout %s:\n%s", file, name, got)
+			}
+		}
+	}
+}
+
+func TestHarmlessValues(t *testing.T) {
+	for _, pair := range [][2]string{
+		{"id", "7"}, {"user_id", "u7"}, {"Notes", "expired, see https://c.test/"}, {"Anmerkung", "the same page as in https://c.test/"}, {"unique_clicks", "7"}, {"mobile_clicks", "7"},
+		{"Last visit", "2026-11-01"}, {"last_accessed_at", "2026-11-01"}, {"access_count", "4"}, {"Campaign", "spring"}, {"utm_source", "mail"}, {"image", "https://c.test/a.png"}, {"qr_code", "https://c.test/qr"},
+		{"Promo code", "SAVE"}, {"Keywords", "shoes"}, {"State", "Texas"}, {"Target audience", "students"}, {"Platform", "Facebook"}, {"Date", "2026-11-01"}, {"phone", "4915112345678"},
+		{"status", "Active"}, {"published", "true"}, {"published_at", "2026-01-01"}, {"tracking_enabled", "false"}, {"password_enabled", "false"}, {"is_custom", "1"},
+		{"ttl", "0"}, {"End date", "never"}, {"deleted_at", "0000-00-00 00:00:00"}, {"limit", "-1"}, {"Country", "all"}, {"device", "NULL"}, {"targeting", `[{"ios":null}]`}, {"variants", "[]"},
+		{"old_slug", "b"}, {"final", "https://b.test/"}, {"domain_id", "2"}, {"redirect_mode", "302"},
+	} {
+		for _, file := range withValue(pair[0], pair[1]) {
+			got := describe(file, Options{KeepCodes: true})
+			if strings.Contains(got, "refused") || strings.Contains(got, "error") || strings.Count(got, "ignored columns: ") != 1 {
+				t.Errorf("%s\n%s", file, got)
+			}
+		}
+	}
+}
+
+func TestOutcomes(t *testing.T) {
+	const a = `{"url":"https://a.test/"`
+	codes, admin := Options{KeepCodes: true}, Options{KeepHistory: true}
+	mapping := func(pairs ...string) Options {
+		o := Options{Map: map[string]string{}}
+		for pair := range slices.Chunk(pairs, 2) {
+			o.Map[pair[0]] = pair[1]
+		}
+		return o
+	}
+	ignoring := func(names ...string) Options { return Options{Ignore: names} }
+	for _, c := range []struct {
+		file string
+		o    Options
+		want string
+	}{
+		// Short codes
+		{"key,url,alias\nk,https://a.test/,other\n", Options{}, `refused: "alias" may be a short code`},
+		{"key,url,alias\nk,https://a.test/,k\n", Options{}, a + `,"alias":"k"}`},
+		{"key,url,alias\nk,https://a.test/,other\n", Options{KeepCodes: true, Map: map[string]string{"alias": "custom_codes"}}, a + `,"alias":"other"}`},
+		{a + `,"short_url":"https://s.test/k","alias":false,"clicks":1}`, Options{}, "1 " + a + "}\nnote: " + noteNewKeys},
+		{a + `,"short_url":"https://s.test/k","alias":false}`, codes, a + `,"alias":"k"}`},
+		{a + `,"alias":true,"note":""}`, Options{}, "1 " + a + "}"},
+		{"url,alias,redirect\nhttps://a.test/,FALSE,302\n", Options{}, a + `,"redirect":302}`},
+		{"url,alias,redirect\nhttps://a.test/,no,302\n", Options{}, `"alias":"no"`},
+		{"short_url,long_url\nreport.pdf,https://a.test/\n", codes, `"alias":"report.pdf"`},
+		{"short_url,domain,long_url\ngo.test,go.test,https://a.test/\n", codes, errRoot.Error()},
+		{"slug,url\n/,https://a.test/\n", codes, errRoot.Error()},
+		{"key,url\n_root,https://a.test/\n", Options{}, errRoot.Error()},
+		{"slug,url\n,https://a.test/\n", codes, "in line 2, the link gets a new key"},
+		{"id,url\n7,https://a.test/\n", codes, noteNoCodes},
+		{"id,url\nx7Kq,https://a.test/\n", codes, `"id" may be a short code: use --map id=code`},
+		{"slug,url,short_url\nnew,https://a.test/,https://s.test/old\n", codes, "has another short code"},
+		{"bitlink,custom bitlink,long url,max_visits\ns.test/a,s.test/b,https://a.test/,5\n", codes, "could not share its visit limit"},
+
+		// Passwords
+		{"url,password\nhttps://a.test/,5f4dcc3b5aa765d61d8327deb882cf99\n", Options{}, "refused: password: it looks like a hash"},
+		{"url,password\nhttps://a.test/,pbkdf2_sha256$600000$salt$bm90LWEtcmVhbC1oYXNoLWF0LWFsbA==\n", Options{}, "looks like a hash"},
+		{"url,password\nhttps://a.test/,$P$Bsaltsalthashhash\n", Options{}, "looks like a hash"},
+		{"url,password\nhttps://a.test/,********\n", Options{}, "looks like a hash or a mask"},
+		{"url,password\nhttps://a.test/,5f4dcc3b5aa765d61d8327deb882cf99\n", mapping("password", "password"), `"password":"5f4d`},
+		{"url,password\nhttps://a.test/,Tr0ub4dor&3:$x\n", Options{}, `"password":"Tr0`},
+		{"url,password_hash\nhttps://a.test/,sha1:abc\n", Options{}, "refused: password_hash: kgs can only verify"},
+		{a + `,"password":"no"}`, Options{}, `"password":"no"`},
+		{"url,password,secret key\nhttps://a.test/,,x\n", Options{}, `"secret key" may be a password`},
+
+		// Limits and histories
+		{a + `,"max_visits":10,"visits":9}`, Options{}, a + `,"max_visits":1}`},
+		{a + `,"max_visits":10,"visits":9}`, admin, `"max_visits":10,"history":{"visits":9,"total_visits":9}}`},
+		{"url,Visit Limit,Clicks\nhttps://a.test/,10,12\n", Options{}, "used up: it had 12 of 10"},
+		{"url,Visit Limit,Times used\nhttps://a.test/,10,3\n", Options{}, `"Times used" may be the visits`},
+		{"url,Active From,Visit Limit\nhttps://a.test/,2031-01-01,5\n", Options{}, `"not_before":"2031-01-01T00:00:00Z","max_visits":5}`},
+		{"url,created,owner\nhttps://a.test/,2026-01-01,ann\n", Options{}, "2 " + a + "}\nnote: " + noteNoHistory},
+		{"url,created,clicks\nhttps://a.test/,1/2/2026,many\n", admin, "2 " + a + "}\nnote: in line 2, \"created\" is not kept"},
+		{"url,created\nhttps://a.test/,2027-01-01\n", admin, "want a time in the past"},
+		{"url,owner\nhttps://a.test/,ann\n", Options{KeepHistory: true, Owner: "bob"}, `"history":{"owner":"bob"}`},
+		{"https://a.test/\n", Options{KeepHistory: true, Owner: "bob"}, `"history":{"owner":"bob"}`},
+		{a + `,"rules":[{"if":"ios","url":"x"}]}`, Options{}, "or use --ignore rules"},
+
+		// Options
+		{`{"Kurz":"k","Ziel":"https://a.test/"}`, Options{}, "error: line 1: no known column contains the URLs: name it, as in --map Ziel=url"},
+		{`{"Kurz":"k","to":{"Ziel":"https://a.test/"}}`, mapping("kurz", "alias", "to.ziel", "URL"), a + `,"alias":"k"}`},
+		{"Link,URL\nhttps://a.test/,https://s.test/k\n", mapping("Link", "url"), "2 " + a + "}"},
+		{"url,,title\nhttps://a.test/,expired,\n", Options{}, "--ignore 'column 2'"},
+		{"url,,title\nhttps://a.test/,expired,\n", ignoring("Column 2"), "2 " + a + "}"},
+		{a + `,"meta":{"maxVisits":1,"ttl":1}}`, ignoring("meta"), "1 " + a + "}"},
+		{a + `,"x":[{"ttl":1,"id":2}]}`, ignoring("x.ttl"), "1 " + a + "}\nnote"},
+		{"url,x\nhttps://a.test/,\"{\"\"ttl\"\":1}\"\n", ignoring("x.ttl"), "2 " + a + "}\nnote"},
+		{"url,title\nhttps://a.test/,\n", ignoring("titel"), "error: --ignore titel: the file has no such column, only url, title"},
+		{a + "}", mapping("slug", "alias"), "error: --map slug=alias: the file has no such column"},
+		{"https://a.test/\n", ignoring("x"), "error: --ignore x: the file has no named columns"},
+		{`{"reason":"x","url":"https://a.test/"}`, ignoring("ttl"), "1 " + a + "}\n"},
+		{a + "}", mapping("url", "link"), "error: --map url=link: after the =, want one of url, key"},
+		{a + "}", mapping("a", "url", "b", "url"), "error: --map b=url: only one column can be url"},
+
+		// Documents
+		{`[{"id":1,"slug":"k"},` + a + `},{"id":3}]`, Options{}, "1 refused: the row has no URL\n1 " + a + "}\n1 refused: the row has no URL"},
+		{`{"variants":[{"url":"https://b.test/"}],"destination":"https://a.test/"}`, Options{}, `1 refused: "variants"`},
+		{`[{"deleted":true,"data":` + a + `}}]`, Options{}, `1 refused: "deleted"`},
+		{`{"data":[{"id":1,"attributes":` + a + `,"title":"A"}}]}`, Options{}, a + `,"title":"A"}`},
+		{`{"domain":"go.test","links":[` + a + `}],"users":[{"id":1}]}`, Options{}, "ignored outside the links: domain, users"},
+		{`{"links":[` + a + `}],"pagination":{"currentPage":1,"pagesCount":3}}`, Options{}, "it ends with page 1 of 3"},
+		{`{"has_more":true,"links":[` + a + `}]}`, Options{}, `"has_more" says that more follow`},
+		{"[" + strings.Repeat(`{"slashtag":"k","destination":"https://a.test/"},`, 25)[:25*49-1] + "]", Options{}, "may be only the first page"},
+	} {
+		if got := describe(c.file, c.o); !strings.Contains(got, c.want) || strings.Contains(got, "error: ") != strings.Contains(c.want, "error: ") {
+			t.Errorf("%s\ngot  %swant %s", c.file, got, c.want)
+		}
+	}
+}
+
+func TestLastPage(t *testing.T) {
+	const links = `"links":[{"url":"https://a.test/"}]`
+	for _, file := range []string{
+		`{` + links + `,"next_cursor":"x","total":2}{` + links + `,"total":2}`,
+		`[{` + links + `,"next":"x"},{` + links + `,"next":null}]`,
+		`{` + links + `,"cursor":"x","list_complete":true,"clicks":{"total":50}}`,
+	} {
+		if got := describe(file, Options{}); strings.Contains(got, "first page") || strings.Contains(got, "refused") {
+			t.Errorf("%s\n%s", file, got)
+		}
+	}
+}
+
+// The wanted links are those that earlier releases made of the files.
+func TestBasisNeverChanges(t *testing.T) {
+	const a = `{"url":"https://a.test/"`
+	for file, want := range map[string]string{
+		"url,Title,Visit Limit,Expiry,Created,iOS\nhttps://a.test/),A,5,2031-01-01,2026-01-01,https://b.test/\n": a + `,"title":"A"}`,
+		a + `,"title":" A ","max_visits":10,"visits":9,"owner":"ann"}`:                                           a + `,"title":" A ","max_visits":10}`,
+		`{"originalURL":"https://a.test/","shortURL":"https://go.test/k","skipQS":false,"redirectType":301}`:     a + `,"domain":"go.test","redirect":301}`,
+		"url,Custom domain\nhttps://a.test/,go.test\n":                                                           a + "}",
+	} {
+		for _, isAdmin := range []bool{false, true} {
+			_, rows, err := readRows(strings.NewReader(file), Options{KeepDomains: true, KeepHistory: isAdmin})
+			if err != nil || rows[0].Fault != nil || string(jsonLine(rows[0].Basis())) != want+"\n" {
+				t.Errorf("%s: %v, %v, %s", file, err, rows[0].Fault, jsonLine(rows[0].Basis()))
+			}
+		}
+	}
+}
+
+func TestColumnsOfAFile(t *testing.T) {
+	f, _, _ := readRows(strings.NewReader("url,password,pin,Notes,slug\nhttps://a.test/,sesame,1234,Hi,k\n"), Options{})
+	const want = "[{url url imported https://a.test/} {password password imported } {pin  stops } {Notes  ignored Hi} {slug code ignored k}]"
+	if got := fmt.Sprint(f.Columns()); got != want {
+		t.Error(got)
+	}
+}
+
+func TestRowWithSeveralCodesIsRejectedOnce(t *testing.T) {
+	f, rows, _ := readRows(strings.NewReader("bitlink,custom bitlink,long url\ns.test/a,s.test/b,https://a.test/\n"), Options{KeepCodes: true})
+	var out strings.Builder
+	rejects := f.Rejects(&out)
+	for _, row := range rows {
+		rejects.Add(row, "taken")
+	}
+	if want := "reason,bitlink,custom bitlink,long url\nline 2: taken,s.test/a,s.test/b,https://a.test/\n"; len(rows) != 2 || out.String() != want {
+		t.Errorf("%d rows:\n%s", len(rows), &out)
+	}
+}

@@ -1,0 +1,162 @@
+package linkfile
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// mapping turns the rows of one file into links, whatever their format, and reports what happens to each column.
+type mapping struct {
+	Options
+	report
+	mapped  map[string]string // Options.Map by normal name
+	ignored map[string]bool   // Options.Ignore by normal name
+	missing map[string]string // the names of both that the file has not shown yet, and how the user gave them
+
+	last      *columns         // those of the last row
+	risks     map[string]*risk // a cache of riskOf
+	sawCodes  bool             // some row had a column with keys or short codes
+	firstHost string           // of the short URLs
+	more      []Row            // further links of the last row
+}
+
+func newMapping(o Options) (*mapping, error) {
+	m := &mapping{Options: o, mapped: map[string]string{}, ignored: map[string]bool{}, missing: map[string]string{}, risks: map[string]*risk{}}
+	if m.Now.IsZero() {
+		m.Now = time.Now()
+	}
+	if o.Format != "" && !slices.Contains(Formats, o.Format) {
+		return nil, fmt.Errorf("%s: want %s", o.Format, strings.Join(Formats, ", "))
+	}
+	takenBy := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(o.Map)) {
+		field, flag := fieldNamed(o.Map[name]), "--map "+shellWord(name+"="+o.Map[name])
+		switch {
+		case field == "":
+			return nil, fmt.Errorf("%s: after the =, want one of %s", flag, strings.Join(FieldNames(), ", "))
+		case m.mapped[normal(name)] != "":
+			return nil, fmt.Errorf("%s: that column is mapped twice", flag)
+		case takenBy[field] != "" && !slices.Contains(repeatable, field):
+			return nil, fmt.Errorf("%s: only one column can be %s, and %q is already", flag, field, takenBy[field])
+		}
+		m.mapped[normal(name)], m.missing[normal(name)], takenBy[field] = field, flag, name
+	}
+	for _, name := range o.Ignore {
+		flag := "--ignore " + shellWord(name)
+		if m.mapped[normal(name)] != "" {
+			return nil, fmt.Errorf("%s: that column is mapped too", flag)
+		}
+		m.ignored[normal(name)], m.missing[normal(name)] = true, flag
+	}
+	return m, nil
+}
+
+// fieldOf returns the field that Options.Map gives to a column, or "".
+func (m *mapping) fieldOf(name string) string { return m.mapped[normal(name)] }
+
+// isIgnored reports whether Options.Ignore names a column, or a member that contains it.
+func (m *mapping) isIgnored(name string) bool {
+	return len(m.ignored) > 0 && isWithin(name, func(name string) bool { return m.ignored[name] })
+}
+
+// isWithin reports whether is holds for the normal form of a name, or for that of one of its parents.
+func isWithin(name string, is func(string) bool) bool {
+	for name = normal(name); !is(name); {
+		dot := strings.LastIndexByte(name, '.')
+		if dot < 0 {
+			return false
+		}
+		name = name[:dot]
+	}
+	return true
+}
+
+// found records that the file has a column, and so its parents.
+func (m *mapping) found(name string) {
+	if len(m.missing) > 0 {
+		isWithin(name, func(name string) bool {
+			if m.ignored[name] {
+				delete(m.missing, name)
+			}
+			return false
+		})
+		delete(m.missing, normal(name))
+	}
+}
+
+// checkNames refuses names in the options that the file lacks.
+func (m *mapping) checkNames() error {
+	if len(m.missing) == 0 {
+		return nil
+	}
+	flags := strings.Join(slices.Sorted(maps.Values(m.missing)), ", ")
+	if len(m.tallies) == 0 {
+		return fmt.Errorf("%s: the file has no named columns", flags)
+	}
+	var names []string
+	for _, t := range m.tallies {
+		names = append(names, t.Name)
+	}
+	return fmt.Errorf("%s: the file has no such column, only %s", flags, joinNames(names))
+}
+
+// checkColumns is checkNames for the header of a table. It does not know yet which members the cells have.
+func (m *mapping) checkColumns() error {
+	for name := range m.missing {
+		parent, _, isNested := strings.Cut(name, ".")
+		if !isNested || !m.ignored[name] || !slices.ContainsFunc(m.tallies, func(t *tally) bool { return normal(t.Name) == parent }) {
+			return m.checkNames()
+		}
+	}
+	return nil
+}
+
+// excuseNames is for a file of rejected rows, which is imported with the options of the original file, but may have
+// fewer members.
+func (m *mapping) excuseNames() { clear(m.missing) }
+
+const (
+	noteNewKeys   = "the links get new keys; use --keep-codes to keep their short codes"
+	noteNoCodes   = "the links get new keys: no column is known to have short codes; if one has them, use --map COLUMN=code"
+	noteOneDomain = "all links go to one domain; use --keep-domains to keep theirs"
+)
+
+// bind adds columns to the report, with the notes that follow from their names.
+func (m *mapping) bind(c *columns) {
+	if m.last = c; c.bound {
+		return
+	}
+	c.bound = true
+	for i, name := range c.names {
+		if m.found(c.label(i)); strings.Trim(name, spaces) != "" || c.about[i].chosen {
+			m.tallyOf(c, i)
+		}
+	}
+	m.sawCodes = m.sawCodes || c.hasCodes() || c.has(fieldKey) || c.has(fieldAlias) && !c.flagAlias
+	if !m.KeepCodes && !c.exact && c.hasCodes() {
+		m.note(noteNewKeys)
+	}
+	if c.has(fieldDomain) && !m.keepsDomains(c) {
+		m.note(noteOneDomain)
+	}
+}
+
+func (m *mapping) keepsDomains(c *columns) bool { return c.export || m.KeepDomains }
+
+var plainWord = regexp.MustCompile(`^[\pL\d_.=/:-]+$`)
+
+// shellWord quotes text for a shell, if it needs that.
+func shellWord(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(clip(text), "'", `'\''`) + "'"
+}
+
+// mapFlag and ignoreFlag return advice.
+func mapFlag(column, field string) string { return "--map " + shellWord(column+"="+field) }
+func ignoreFlag(column string) string     { return "--ignore " + shellWord(column) }

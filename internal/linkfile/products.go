@@ -1,0 +1,113 @@
+package linkfile
+
+import "slices"
+
+// product is what we know of the files of a link shortener, beyond the names in Fields and risks. All names are in
+// normal form.
+type product struct {
+	name string
+	// Each of signs is a set of columns that identifies the product. A name that is not in normal form must
+	// occur in exactly this spelling.
+	signs [][]string
+	// fields and added are names with another meaning than in Fields. New ones go to added, see Row.Basis.
+	fields, added map[string]string
+	// harmless are columns that look as if they could change a link, but do not. A name includes its nested members.
+	harmless []string
+	// separators are the characters that can separate the tags in a cell. Default: anySeparator.
+	separators string
+	forwards   bool     // links forward queries unless a row says otherwise
+	inert      bool     // its tables guard against formulas, as Inert does
+	headless   []string // the columns of a table without a header row
+	host       string   // the domain that all its customers share, and that none can take along
+	pageSize   int      // of an API whose answers do not say whether more follow
+}
+
+const anySeparator = ",;|"
+
+// generic stands for kgs, and for spreadsheets, scripts and products that have none of the signs.
+var generic = &product{inert: true}
+
+// products is ordered: the most specific signs come first.
+var products = []*product{
+	{ // the table links: github.com/cydrobolt/polr
+		name:  "polr",
+		signs: [][]string{{"longurl", "shorturl", "secretkey"}, {"longurl", "shorturl", "iscustom"}},
+	},
+	{ // https://tiny.cc/tiny/csv_examples
+		name: "tiny.cc", host: "tiny.cc",
+		signs:  [][]string{{"longurl", "shorturl", "note"}, {"url", "shortid"}, {"url", "shorturl", "note"}},
+		fields: map[string]string{"note": fieldTitle},
+	},
+	{
+		// The web client's export, the importer's CSV (github.com/shlinkio/shlink-importer) and the table
+		// short_urls. Older exports of the web client separate tags with commas, and contain the short code
+		// only as part of the short URL.
+		name: "shlink", separators: "|,", forwards: true,
+		signs: [][]string{{"longurl", "shortcode"}, {"originalurl", "shortcode"}, {"longurl", "shorturl", "visits"}, {"longUrl", "shortUrl"}},
+	},
+	{
+		// The table yourls_url. The columns source and target are those of the plugin,
+		// github.com/GautamGupta/YOURLS-Import-Export.
+		name:     "yourls",
+		signs:    [][]string{{"keyword", "url"}, {"source", "target"}, {"shorturl", "url", "timestamp"}, {"shorturl", "url", "clicks"}},
+		fields:   map[string]string{"source": fieldShort},
+		headless: []string{"keyword", "url", "title", "timestamp", "ip", "clicks"},
+	},
+	{ // all links, selected links, and the API: support.bitly.com, dev.bitly.com
+		name: "bitly", separators: ",", host: "bit.ly",
+		signs:    [][]string{{"destinationurl", "customlink"}, {"longurl", "bitlink"}, {"longurl", "link"}, {"longurl", "custombitlinks"}, {"longurl", "custombitlink"}},
+		harmless: []string{"archived", "references"}, // an archived link is hidden from lists, but redirects
+	},
+	{ // CSV and API: github.com/dubinc/dub
+		name: "dub", inert: true, host: "dub.sh", pageSize: 100,
+		signs:    [][]string{{"destinationurl", "shortlink"}, {"url", "key", "domain"}},
+		fields:   map[string]string{"key": fieldCode},
+		harmless: []string{"archived"},
+	},
+	{ // the table links and the API: github.com/thedevs-network/kutt
+		name: "kutt", host: "kutt.it",
+		signs:  [][]string{{"target", "address"}},
+		fields: map[string]string{"description": fieldTitle},
+	},
+	{ // developers.rebrandly.com/docs/link-entity
+		name: "rebrandly", host: "rebrand.ly", pageSize: 25,
+		signs:    [][]string{{"destination", "slashtag"}, {"destination", "shorturl"}},
+		harmless: []string{"domain", "ispublic"}, // the settings of the domain; whether the statistics are public
+	},
+	{ // developers.short.io
+		name:     "short.io",
+		signs:    [][]string{{"originalurl", "path"}, {"originalurl", "shorturl"}},
+		fields:   map[string]string{"clicks": fieldVisits, "redirecttype": fieldRedirect},
+		added:    map[string]string{"skipqs": fieldDrop},
+		harmless: []string{"archived", "passwordcontact", "splitpercent"}, // the last two only refine password and splitURL
+	},
+	{
+		name: "tinyurl", host: "tinyurl.com",
+		signs:  [][]string{{"longurl", "tinyurl"}, {"url", "tinyurl"}},
+		fields: map[string]string{"alias": fieldCode},
+	},
+}
+
+// productOf returns the product of a format, or if format is "", the first one whose signs match.
+func productOf(has map[string]int, format string) *product {
+	isIt := func(sign []string) bool {
+		return !slices.ContainsFunc(sign, func(name string) bool { return has[name] == 0 })
+	}
+	for _, p := range products {
+		if p.name == format || format == "" && slices.ContainsFunc(p.signs, isIt) {
+			return p
+		}
+	}
+	return generic
+}
+
+// ruleNames are columns of a list of redirect rules, such as source,target,code.
+var ruleNames = []string{"source", "sourceurl", "from", "regex"}
+
+// derivedNames are members of a kgs link that follow from the others, or mean nothing in another cluster.
+var derivedNames = []string{"version", "visitsleft"}
+
+// ownMembers are the members of a kgs link in JSON.
+var ownMembers = []string{"url", "alias", "title", "tags", "redirect", "expires_at", "not_before", "max_visits", "forward_query",
+	"rules", "password", "password_hash", "has_password", "key", "domain", "short_url", "created_at", "updated_at", "visits",
+	"visits_left", "total_visits", "owner", "version", "ttl", "keyspace"}

@@ -1,0 +1,169 @@
+package linkfile
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// Use is what an import does with the values of a column.
+type Use string
+
+const (
+	Imported Use = "imported"
+	Ignored  Use = "ignored" // they are harmless, or Options.Ignore names the column
+	Stops    Use = "stops"   // a value could change where its link leads or who may follow it, so its row is refused
+)
+
+// Column is a column of a table, or a member of JSON objects.
+type Column struct {
+	Name    string // as Options.Map and Options.Ignore take it; a nested member is parent.member
+	Field   string // the name of one of Fields, if the column has one
+	Use     Use
+	Example string // the start of its first value; none for passwords
+}
+
+// tally is a Column, and what has happened to it.
+type tally struct {
+	Column
+	listed bool // a note has named it as ignored, or none should
+	secret bool
+}
+
+const (
+	maxTallies = 1000 // JSON can have new members in every row
+	maxCounts  = 100
+	maxListed  = 60  // names in a message
+	maxClip    = 100 // bytes of a name or a value in a message
+)
+
+// report collects what the user should know about a file.
+type report struct {
+	tallies []*tally
+	byName  map[string]*tally
+	notes   []string
+	noted   map[string]bool
+	counts  []count
+}
+
+// count is a note about some of the rows.
+type count struct {
+	text        string
+	rows, first int
+}
+
+// tallyOf returns the tally of a column.
+func (m *mapping) tallyOf(c *columns, column int) *tally {
+	about := &c.about[column]
+	if about.tally != nil {
+		return about.tally
+	}
+	name, field := c.label(column), c.fields[column]
+	t := m.byName[name+"="+field]
+	if t == nil {
+		t = &tally{Column: Column{Name: name, Field: field, Use: Imported}, listed: about.derived}
+		t.secret = field == fieldPassword || field == fieldHash || field == fieldLocked || m.riskOf(name) == riskPassword
+		if field == "" {
+			t.Use = Ignored
+		} else if t.listed = true; !m.takes(c, field) {
+			t.Use = Ignored // another note says why
+		}
+		if m.byName == nil {
+			m.byName = map[string]*tally{}
+		}
+		if len(m.tallies) < maxTallies && len(name) <= maxPath {
+			m.tallies, m.byName[name+"="+field] = append(m.tallies, t), t
+		} else {
+			m.note("the file has more columns than can be listed, or their names are too long")
+		}
+	}
+	about.tally = t
+	return t
+}
+
+// takes reports whether the options let a field become part of the links.
+func (m *mapping) takes(c *columns, field string) bool {
+	switch field {
+	case fieldCode, fieldCustom:
+		return m.KeepCodes
+	case fieldShort:
+		return m.KeepCodes || m.KeepDomains
+	case fieldDomain:
+		return m.keepsDomains(c)
+	case fieldCreated, fieldUpdated, fieldTotal:
+		return m.KeepHistory
+	case fieldVisits:
+		return m.KeepHistory || c.has(fieldLimit)
+	case fieldOwner:
+		return m.KeepHistory && m.Owner == ""
+	}
+	return true
+}
+
+// note adds a note, unless it was added before.
+func (r *report) note(text string) {
+	if r.noted == nil {
+		r.noted = map[string]bool{}
+	}
+	if !r.noted[text] {
+		r.notes, r.noted[text] = append(r.notes, text), true
+	}
+}
+
+// count adds a row to those about which a note says text.
+func (r *report) count(line int, text string) {
+	if at := slices.IndexFunc(r.counts, func(c count) bool { return c.text == text }); at >= 0 {
+		r.counts[at].rows++
+	} else if len(r.counts) < maxCounts {
+		r.counts = append(r.counts, count{text, 1, line})
+	}
+}
+
+// takeNotes returns the notes since its last call. It lists ignored columns only once there are rows, whose values
+// decide that.
+func (m *mapping) takeNotes(hasRows bool) []string {
+	var ignored []string
+	for _, t := range m.tallies {
+		if hasRows && t.Use == Ignored && !t.listed {
+			ignored, t.listed = append(ignored, t.Name), true
+		}
+	}
+	notes := m.notes
+	if len(ignored) > 0 {
+		notes = append(notes, fmt.Sprintf("format %s; ignored columns: %s", m.last.format(), joinNames(ignored)))
+	}
+	for _, c := range m.counts {
+		if c.rows == 1 {
+			notes = append(notes, fmt.Sprintf("in line %d, %s", c.first, c.text))
+		} else {
+			notes = append(notes, fmt.Sprintf("in %d rows from line %d on, %s", c.rows, c.first, c.text))
+		}
+	}
+	m.notes, m.counts = nil, nil
+	return notes
+}
+
+// joinNames returns a list of names for a message.
+func joinNames(names []string) string {
+	var shown []string
+	for _, name := range names[:min(len(names), maxListed)] {
+		shown = append(shown, clip(name))
+	}
+	if len(names) > maxListed {
+		shown = append(shown, fmt.Sprintf("and %d more", len(names)-maxListed))
+	}
+	return strings.Join(shown, ", ")
+}
+
+// clip returns the start of a text, and keeps no reference to the rest.
+func clip(text string) string {
+	if len(text) <= maxClip {
+		return strings.Clone(text)
+	}
+	end := maxClip
+	for end > 0 && !utf8.RuneStart(text[end]) {
+		end--
+	}
+	return text[:end] + "…"
+}
