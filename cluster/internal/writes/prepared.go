@@ -50,7 +50,7 @@ func (p *prepared) addKey(i int, l *keyedLink) {
 	from := p.given[i]
 	op := from.GetCreateLink()
 	l.create.Keyspace, l.create.Link, l.create.Ttl, l.create.FindIfExists = op.Keyspace, op.Link, op.Ttl, op.FindIfExists
-	l.create.Domain = op.Domain
+	l.create.Domain, l.create.History = op.Domain, op.History
 	l.create.MaxLinks, l.create.Receipt = op.MaxLinks, op.Receipt
 	l.op.CreateLink = &l.create
 	l.command.Request, l.command.Idempotency, l.command.Op = from.Request, from.Idempotency, &l.op
