@@ -64,7 +64,7 @@ func (h *Handler) writeRows(c echo.Context, u *upload, w io.Writer) error {
 			if err := h.check(c, row.Link); err != nil {
 				out.Problem = new(problem.From(err).Body())
 			}
-			if row.Link.IdempotencyKey, err = keys.Of(row.Link); err != nil {
+			if row.Link.IdempotencyKey, err = keys.Of(row.Basis()); err != nil {
 				return err
 			}
 			out.Link = &row.Link
