@@ -63,7 +63,11 @@ func Needs(cmd *pb.Command) uint32 {
 		return cmdset.Domains
 	case *pb.Command_CreateToken:
 		return needs(cmdset.Domains, op.CreateToken.GetDomain() != "")
-	case *pb.Command_PutWebhook, *pb.Command_DeleteWebhook, *pb.Command_RecordDelivery, *pb.Command_SweepWebhook:
+	case *pb.Command_PutWebhook:
+		return max(cmdset.Webhooks, needs(cmdset.WebhookHeaders, op.PutWebhook.GetHeaders() != nil))
+	case *pb.Command_RecordDelivery:
+		return max(cmdset.Webhooks, needs(cmdset.OversizedEvents, op.RecordDelivery.GetDropped()))
+	case *pb.Command_DeleteWebhook, *pb.Command_SweepWebhook:
 		return cmdset.Webhooks
 	case *pb.Command_PutNode:
 		return needs(cmdset.BarredNodes, op.PutNode.GetNode().GetBarred())

@@ -215,6 +215,29 @@ func TestWebhookSecrets(t *testing.T) {
 	equal(t, d.hook("w").OldSecretUntil, int64(0))
 }
 
+func setHeader(id, value string) *pb.Command {
+	return cmd(&pb.PutWebhook{Id: id, Headers: &pb.WebhookHeaders{List: []*pb.WebhookHeader{{Name: "Authorization", Value: value}}}})
+}
+
+func TestWebhookHeaders(t *testing.T) {
+	d := newDriver(t)
+	d.apply(addWebhook("w", 0), setHeader("w", "first"), setHeader("w", "second"))
+	shown := d.ok(cmd(&pb.PutWebhook{Id: "w"})).Webhook.Headers
+	equal(t, fmt.Sprint(len(shown), shown[0].Name, shown[0].Value), "1Authorization")
+	d.reopen()
+	equal(t, d.hook("w").Headers[0].Value, "second")
+	d.ok(cmd(&pb.PutWebhook{Id: "w", Headers: &pb.WebhookHeaders{}}))
+	equal(t, len(d.hook("w").Headers), 0)
+}
+
+func TestOversizedEventCountsOnce(t *testing.T) {
+	d := newDriver(t)
+	dropped := cmd(&pb.RecordDelivery{Id: "w", Head: 1, Dropped: true})
+	d.apply(addWebhook("w", allEvents), alias("a"), alias("b"), dropped, dropped)
+	equal(t, d.hook("w").Dropped, uint64(1))
+	d.wantBacklog("w", "2 LINK_CREATED b")
+}
+
 // randomWebhookCommand returns a command that may affect the webhooks 0 to 2.
 func (d *driver) randomWebhookCommand(random *rand.Rand) *pb.Command {
 	id, key := fmt.Sprint(random.IntN(3)), fmt.Sprint("k", d.index/4+random.Uint64N(4))
@@ -227,7 +250,7 @@ func (d *driver) randomWebhookCommand(random *rand.Rand) *pb.Command {
 	}
 	if random.IntN(8) == 0 {
 		choices = []*pb.Command{cmd(&pb.DeleteWebhook{Id: id}), cmd(&pb.DeleteLink{Key: key}), cmd(&pb.PutWebhook{Id: id, Discard: true}),
-			cmd(&pb.PutWebhook{Id: id, Interval: new(random.Int64N(3) * minute)})}
+			cmd(&pb.PutWebhook{Id: id, Interval: new(random.Int64N(3) * minute)}), setHeader(id, key)}
 	}
 	return choices[random.IntN(len(choices))]
 }

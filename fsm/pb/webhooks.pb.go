@@ -140,7 +140,7 @@ func (x WebhookEvent_Type) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WebhookEvent_Type.Descriptor instead.
 func (WebhookEvent_Type) EnumDescriptor() ([]byte, []int) {
-	return file_fsm_pb_webhooks_proto_rawDescGZIP(), []int{3, 0}
+	return file_fsm_pb_webhooks_proto_rawDescGZIP(), []int{5, 0}
 }
 
 // Webhook is a row of webhooks: a receiver, and the state of its queue.
@@ -192,8 +192,10 @@ type Webhook struct {
 	Failures uint32 `protobuf:"varint,28,opt,name=failures,proto3" json:"failures,omitempty"`
 	RetryAt  int64  `protobuf:"varint,29,opt,name=retry_at,json=retryAt,proto3" json:"retry_at,omitempty"`
 	// The latest failure, even if a delivery has followed.
-	Error         string `protobuf:"bytes,30,opt,name=error,proto3" json:"error,omitempty"`
-	ErrorAt       int64  `protobuf:"varint,31,opt,name=error_at,json=errorAt,proto3" json:"error_at,omitempty"`
+	Error   string `protobuf:"bytes,30,opt,name=error,proto3" json:"error,omitempty"`
+	ErrorAt int64  `protobuf:"varint,31,opt,name=error_at,json=errorAt,proto3" json:"error_at,omitempty"`
+	// Sent with every request. The values are secrets.
+	Headers       []*WebhookHeader `protobuf:"bytes,32,rep,name=headers,proto3" json:"headers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -445,6 +447,109 @@ func (x *Webhook) GetErrorAt() int64 {
 	return 0
 }
 
+func (x *Webhook) GetHeaders() []*WebhookHeader {
+	if x != nil {
+		return x.Headers
+	}
+	return nil
+}
+
+type WebhookHeader struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Value         string                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WebhookHeader) Reset() {
+	*x = WebhookHeader{}
+	mi := &file_fsm_pb_webhooks_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WebhookHeader) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WebhookHeader) ProtoMessage() {}
+
+func (x *WebhookHeader) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_webhooks_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WebhookHeader.ProtoReflect.Descriptor instead.
+func (*WebhookHeader) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_webhooks_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *WebhookHeader) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *WebhookHeader) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+type WebhookHeaders struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	List          []*WebhookHeader       `protobuf:"bytes,1,rep,name=list,proto3" json:"list,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WebhookHeaders) Reset() {
+	*x = WebhookHeaders{}
+	mi := &file_fsm_pb_webhooks_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WebhookHeaders) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WebhookHeaders) ProtoMessage() {}
+
+func (x *WebhookHeaders) ProtoReflect() protoreflect.Message {
+	mi := &file_fsm_pb_webhooks_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WebhookHeaders.ProtoReflect.Descriptor instead.
+func (*WebhookHeaders) Descriptor() ([]byte, []int) {
+	return file_fsm_pb_webhooks_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *WebhookHeaders) GetList() []*WebhookHeader {
+	if x != nil {
+		return x.List
+	}
+	return nil
+}
+
 // WebhookPeriod is an interval in which links were visited. Each of these links has a row of WebhookVisits.
 type WebhookPeriod struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -459,7 +564,7 @@ type WebhookPeriod struct {
 
 func (x *WebhookPeriod) Reset() {
 	*x = WebhookPeriod{}
-	mi := &file_fsm_pb_webhooks_proto_msgTypes[1]
+	mi := &file_fsm_pb_webhooks_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -471,7 +576,7 @@ func (x *WebhookPeriod) String() string {
 func (*WebhookPeriod) ProtoMessage() {}
 
 func (x *WebhookPeriod) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_webhooks_proto_msgTypes[1]
+	mi := &file_fsm_pb_webhooks_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -484,7 +589,7 @@ func (x *WebhookPeriod) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookPeriod.ProtoReflect.Descriptor instead.
 func (*WebhookPeriod) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_webhooks_proto_rawDescGZIP(), []int{1}
+	return file_fsm_pb_webhooks_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *WebhookPeriod) GetNumber() uint64 {
@@ -528,7 +633,7 @@ type WebhookVisits struct {
 
 func (x *WebhookVisits) Reset() {
 	*x = WebhookVisits{}
-	mi := &file_fsm_pb_webhooks_proto_msgTypes[2]
+	mi := &file_fsm_pb_webhooks_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -540,7 +645,7 @@ func (x *WebhookVisits) String() string {
 func (*WebhookVisits) ProtoMessage() {}
 
 func (x *WebhookVisits) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_webhooks_proto_msgTypes[2]
+	mi := &file_fsm_pb_webhooks_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -553,7 +658,7 @@ func (x *WebhookVisits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookVisits.ProtoReflect.Descriptor instead.
 func (*WebhookVisits) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_webhooks_proto_rawDescGZIP(), []int{2}
+	return file_fsm_pb_webhooks_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *WebhookVisits) GetKey() string {
@@ -600,7 +705,7 @@ type WebhookEvent struct {
 
 func (x *WebhookEvent) Reset() {
 	*x = WebhookEvent{}
-	mi := &file_fsm_pb_webhooks_proto_msgTypes[3]
+	mi := &file_fsm_pb_webhooks_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -612,7 +717,7 @@ func (x *WebhookEvent) String() string {
 func (*WebhookEvent) ProtoMessage() {}
 
 func (x *WebhookEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_webhooks_proto_msgTypes[3]
+	mi := &file_fsm_pb_webhooks_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -625,7 +730,7 @@ func (x *WebhookEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WebhookEvent.ProtoReflect.Descriptor instead.
 func (*WebhookEvent) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_webhooks_proto_rawDescGZIP(), []int{3}
+	return file_fsm_pb_webhooks_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *WebhookEvent) GetType() WebhookEvent_Type {
@@ -717,14 +822,16 @@ type PutWebhook struct {
 	Secret  []byte `protobuf:"bytes,11,opt,name=secret,proto3" json:"secret,omitempty"`
 	Overlap int64  `protobuf:"varint,12,opt,name=overlap,proto3" json:"overlap,omitempty"`
 	// Replaces the queued events with a notice.
-	Discard       bool `protobuf:"varint,13,opt,name=discard,proto3" json:"discard,omitempty"`
+	Discard bool `protobuf:"varint,13,opt,name=discard,proto3" json:"discard,omitempty"`
+	// Replaces all headers.
+	Headers       *WebhookHeaders `protobuf:"bytes,14,opt,name=headers,proto3" json:"headers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutWebhook) Reset() {
 	*x = PutWebhook{}
-	mi := &file_fsm_pb_webhooks_proto_msgTypes[4]
+	mi := &file_fsm_pb_webhooks_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -736,7 +843,7 @@ func (x *PutWebhook) String() string {
 func (*PutWebhook) ProtoMessage() {}
 
 func (x *PutWebhook) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_webhooks_proto_msgTypes[4]
+	mi := &file_fsm_pb_webhooks_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -749,7 +856,7 @@ func (x *PutWebhook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutWebhook.ProtoReflect.Descriptor instead.
 func (*PutWebhook) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_webhooks_proto_rawDescGZIP(), []int{4}
+	return file_fsm_pb_webhooks_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PutWebhook) GetId() string {
@@ -843,6 +950,13 @@ func (x *PutWebhook) GetDiscard() bool {
 	return false
 }
 
+func (x *PutWebhook) GetHeaders() *WebhookHeaders {
+	if x != nil {
+		return x.Headers
+	}
+	return nil
+}
+
 type DeleteWebhook struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -852,7 +966,7 @@ type DeleteWebhook struct {
 
 func (x *DeleteWebhook) Reset() {
 	*x = DeleteWebhook{}
-	mi := &file_fsm_pb_webhooks_proto_msgTypes[5]
+	mi := &file_fsm_pb_webhooks_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -864,7 +978,7 @@ func (x *DeleteWebhook) String() string {
 func (*DeleteWebhook) ProtoMessage() {}
 
 func (x *DeleteWebhook) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_webhooks_proto_msgTypes[5]
+	mi := &file_fsm_pb_webhooks_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -877,7 +991,7 @@ func (x *DeleteWebhook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteWebhook.ProtoReflect.Descriptor instead.
 func (*DeleteWebhook) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_webhooks_proto_rawDescGZIP(), []int{5}
+	return file_fsm_pb_webhooks_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *DeleteWebhook) GetId() string {
@@ -899,14 +1013,16 @@ type RecordDelivery struct {
 	Error    string `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
 	RetryAt  int64  `protobuf:"varint,6,opt,name=retry_at,json=retryAt,proto3" json:"retry_at,omitempty"`
 	// The receiver wants no more requests.
-	Gone          bool `protobuf:"varint,7,opt,name=gone,proto3" json:"gone,omitempty"`
+	Gone bool `protobuf:"varint,7,opt,name=gone,proto3" json:"gone,omitempty"`
+	// The event was too large for the receiver, which has accepted a notice in its place.
+	Dropped       bool `protobuf:"varint,8,opt,name=dropped,proto3" json:"dropped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RecordDelivery) Reset() {
 	*x = RecordDelivery{}
-	mi := &file_fsm_pb_webhooks_proto_msgTypes[6]
+	mi := &file_fsm_pb_webhooks_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -918,7 +1034,7 @@ func (x *RecordDelivery) String() string {
 func (*RecordDelivery) ProtoMessage() {}
 
 func (x *RecordDelivery) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_webhooks_proto_msgTypes[6]
+	mi := &file_fsm_pb_webhooks_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -931,7 +1047,7 @@ func (x *RecordDelivery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordDelivery.ProtoReflect.Descriptor instead.
 func (*RecordDelivery) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_webhooks_proto_rawDescGZIP(), []int{6}
+	return file_fsm_pb_webhooks_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RecordDelivery) GetId() string {
@@ -983,6 +1099,13 @@ func (x *RecordDelivery) GetGone() bool {
 	return false
 }
 
+func (x *RecordDelivery) GetDropped() bool {
+	if x != nil {
+		return x.Dropped
+	}
+	return false
+}
+
 // SweepWebhook deletes a limited number of rows that a webhook no longer needs.
 type SweepWebhook struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -995,7 +1118,7 @@ type SweepWebhook struct {
 
 func (x *SweepWebhook) Reset() {
 	*x = SweepWebhook{}
-	mi := &file_fsm_pb_webhooks_proto_msgTypes[7]
+	mi := &file_fsm_pb_webhooks_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1007,7 +1130,7 @@ func (x *SweepWebhook) String() string {
 func (*SweepWebhook) ProtoMessage() {}
 
 func (x *SweepWebhook) ProtoReflect() protoreflect.Message {
-	mi := &file_fsm_pb_webhooks_proto_msgTypes[7]
+	mi := &file_fsm_pb_webhooks_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1020,7 +1143,7 @@ func (x *SweepWebhook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SweepWebhook.ProtoReflect.Descriptor instead.
 func (*SweepWebhook) Descriptor() ([]byte, []int) {
-	return file_fsm_pb_webhooks_proto_rawDescGZIP(), []int{7}
+	return file_fsm_pb_webhooks_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SweepWebhook) GetId() string {
@@ -1042,7 +1165,7 @@ var File_fsm_pb_webhooks_proto protoreflect.FileDescriptor
 const file_fsm_pb_webhooks_proto_rawDesc = "" +
 	"\n" +
 	"\x15fsm/pb/webhooks.proto\x12\n" +
-	"kgs.fsm.v1\"\xbc\a\n" +
+	"kgs.fsm.v1\"\xf1\a\n" +
 	"\aWebhook\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12\x12\n" +
@@ -1078,12 +1201,18 @@ const file_fsm_pb_webhooks_proto_rawDesc = "" +
 	"\bfailures\x18\x1c \x01(\rR\bfailures\x12\x19\n" +
 	"\bretry_at\x18\x1d \x01(\x03R\aretryAt\x12\x14\n" +
 	"\x05error\x18\x1e \x01(\tR\x05error\x12\x19\n" +
-	"\berror_at\x18\x1f \x01(\x03R\aerrorAt\"D\n" +
+	"\berror_at\x18\x1f \x01(\x03R\aerrorAt\x123\n" +
+	"\aheaders\x18  \x03(\v2\x19.kgs.fsm.v1.WebhookHeaderR\aheaders\"D\n" +
 	"\x05Pause\x12\v\n" +
 	"\aRUNNING\x10\x00\x12\f\n" +
 	"\bBY_ADMIN\x10\x01\x12\x0f\n" +
 	"\vBY_RECEIVER\x10\x02\x12\x0f\n" +
-	"\vBY_RECOVERY\x10\x03\"_\n" +
+	"\vBY_RECOVERY\x10\x03\"9\n" +
+	"\rWebhookHeader\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"?\n" +
+	"\x0eWebhookHeaders\x12-\n" +
+	"\x04list\x18\x01 \x03(\v2\x19.kgs.fsm.v1.WebhookHeaderR\x04list\"_\n" +
 	"\rWebhookPeriod\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x03R\x04from\x12\x0e\n" +
@@ -1114,7 +1243,7 @@ const file_fsm_pb_webhooks_proto_rawDesc = "" +
 	"\x06VISITS\x10\x04\x12\a\n" +
 	"\x03GAP\x10\x05\x12\f\n" +
 	"\bRESTORED\x10\x06\x12\r\n" +
-	"\tRECOVERED\x10\a\"\xbf\x03\n" +
+	"\tRECOVERED\x10\a\"\xf5\x03\n" +
 	"\n" +
 	"PutWebhook\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
@@ -1131,7 +1260,8 @@ const file_fsm_pb_webhooks_proto_rawDesc = "" +
 	" \x01(\bH\aR\x06paused\x88\x01\x01\x12\x16\n" +
 	"\x06secret\x18\v \x01(\fR\x06secret\x12\x18\n" +
 	"\aoverlap\x18\f \x01(\x03R\aoverlap\x12\x18\n" +
-	"\adiscard\x18\r \x01(\bR\adiscardB\x06\n" +
+	"\adiscard\x18\r \x01(\bR\adiscard\x124\n" +
+	"\aheaders\x18\x0e \x01(\v2\x1a.kgs.fsm.v1.WebhookHeadersR\aheadersB\x06\n" +
 	"\x04_urlB\a\n" +
 	"\x05_nameB\b\n" +
 	"\x06_typesB\t\n" +
@@ -1141,7 +1271,7 @@ const file_fsm_pb_webhooks_proto_rawDesc = "" +
 	"\a_originB\t\n" +
 	"\a_paused\"\x1f\n" +
 	"\rDeleteWebhook\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\xb1\x01\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\xcb\x01\n" +
 	"\x0eRecordDelivery\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04head\x18\x02 \x01(\x04R\x04head\x12\x1a\n" +
@@ -1149,7 +1279,8 @@ const file_fsm_pb_webhooks_proto_rawDesc = "" +
 	"\bfailures\x18\x04 \x01(\rR\bfailures\x12\x14\n" +
 	"\x05error\x18\x05 \x01(\tR\x05error\x12\x19\n" +
 	"\bretry_at\x18\x06 \x01(\x03R\aretryAt\x12\x12\n" +
-	"\x04gone\x18\a \x01(\bR\x04gone\"6\n" +
+	"\x04gone\x18\a \x01(\bR\x04gone\x12\x18\n" +
+	"\adropped\x18\b \x01(\bR\adropped\"6\n" +
 	"\fSweepWebhook\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06period\x18\x02 \x01(\x04R\x06periodB#Z!github.com/kgs-cluster/kgs/fsm/pbb\x06proto3"
@@ -1167,30 +1298,35 @@ func file_fsm_pb_webhooks_proto_rawDescGZIP() []byte {
 }
 
 var file_fsm_pb_webhooks_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_fsm_pb_webhooks_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_fsm_pb_webhooks_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_fsm_pb_webhooks_proto_goTypes = []any{
 	(Webhook_Pause)(0),     // 0: kgs.fsm.v1.Webhook.Pause
 	(WebhookEvent_Type)(0), // 1: kgs.fsm.v1.WebhookEvent.Type
 	(*Webhook)(nil),        // 2: kgs.fsm.v1.Webhook
-	(*WebhookPeriod)(nil),  // 3: kgs.fsm.v1.WebhookPeriod
-	(*WebhookVisits)(nil),  // 4: kgs.fsm.v1.WebhookVisits
-	(*WebhookEvent)(nil),   // 5: kgs.fsm.v1.WebhookEvent
-	(*PutWebhook)(nil),     // 6: kgs.fsm.v1.PutWebhook
-	(*DeleteWebhook)(nil),  // 7: kgs.fsm.v1.DeleteWebhook
-	(*RecordDelivery)(nil), // 8: kgs.fsm.v1.RecordDelivery
-	(*SweepWebhook)(nil),   // 9: kgs.fsm.v1.SweepWebhook
+	(*WebhookHeader)(nil),  // 3: kgs.fsm.v1.WebhookHeader
+	(*WebhookHeaders)(nil), // 4: kgs.fsm.v1.WebhookHeaders
+	(*WebhookPeriod)(nil),  // 5: kgs.fsm.v1.WebhookPeriod
+	(*WebhookVisits)(nil),  // 6: kgs.fsm.v1.WebhookVisits
+	(*WebhookEvent)(nil),   // 7: kgs.fsm.v1.WebhookEvent
+	(*PutWebhook)(nil),     // 8: kgs.fsm.v1.PutWebhook
+	(*DeleteWebhook)(nil),  // 9: kgs.fsm.v1.DeleteWebhook
+	(*RecordDelivery)(nil), // 10: kgs.fsm.v1.RecordDelivery
+	(*SweepWebhook)(nil),   // 11: kgs.fsm.v1.SweepWebhook
 }
 var file_fsm_pb_webhooks_proto_depIdxs = []int32{
 	0, // 0: kgs.fsm.v1.Webhook.pause:type_name -> kgs.fsm.v1.Webhook.Pause
-	5, // 1: kgs.fsm.v1.Webhook.gap:type_name -> kgs.fsm.v1.WebhookEvent
-	3, // 2: kgs.fsm.v1.Webhook.periods:type_name -> kgs.fsm.v1.WebhookPeriod
-	1, // 3: kgs.fsm.v1.WebhookEvent.type:type_name -> kgs.fsm.v1.WebhookEvent.Type
-	4, // 4: kgs.fsm.v1.WebhookEvent.visits:type_name -> kgs.fsm.v1.WebhookVisits
-	5, // [5:5] is the sub-list for method output_type
-	5, // [5:5] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	7, // 1: kgs.fsm.v1.Webhook.gap:type_name -> kgs.fsm.v1.WebhookEvent
+	5, // 2: kgs.fsm.v1.Webhook.periods:type_name -> kgs.fsm.v1.WebhookPeriod
+	3, // 3: kgs.fsm.v1.Webhook.headers:type_name -> kgs.fsm.v1.WebhookHeader
+	3, // 4: kgs.fsm.v1.WebhookHeaders.list:type_name -> kgs.fsm.v1.WebhookHeader
+	1, // 5: kgs.fsm.v1.WebhookEvent.type:type_name -> kgs.fsm.v1.WebhookEvent.Type
+	6, // 6: kgs.fsm.v1.WebhookEvent.visits:type_name -> kgs.fsm.v1.WebhookVisits
+	4, // 7: kgs.fsm.v1.PutWebhook.headers:type_name -> kgs.fsm.v1.WebhookHeaders
+	8, // [8:8] is the sub-list for method output_type
+	8, // [8:8] is the sub-list for method input_type
+	8, // [8:8] is the sub-list for extension type_name
+	8, // [8:8] is the sub-list for extension extendee
+	0, // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_webhooks_proto_init() }
@@ -1198,14 +1334,14 @@ func file_fsm_pb_webhooks_proto_init() {
 	if File_fsm_pb_webhooks_proto != nil {
 		return
 	}
-	file_fsm_pb_webhooks_proto_msgTypes[4].OneofWrappers = []any{}
+	file_fsm_pb_webhooks_proto_msgTypes[6].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_fsm_pb_webhooks_proto_rawDesc), len(file_fsm_pb_webhooks_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   8,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

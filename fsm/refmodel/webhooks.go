@@ -12,8 +12,13 @@ func (m *Model) putWebhook(op *pb.PutWebhook) *pb.Result {
 	if !m.hasDomain(op.GetDomain()) {
 		return code(pb.Code_DOMAIN_NOT_FOUND)
 	}
+	var names []*pb.WebhookHeader
+	for _, header := range op.GetHeaders().GetList() {
+		names = append(names, &pb.WebhookHeader{Name: header.Name})
+	}
 	return &pb.Result{Webhook: &pb.Webhook{
 		Id: op.Id, Url: op.GetUrl(), Name: op.GetName(), Types: op.GetTypes(), Domain: op.GetDomain(), Origin: op.GetOrigin(), Secret: op.Secret,
 		Interval: cmp.Or(op.GetInterval(), minute), BatchSize: cmp.Or(op.GetBatchSize(), 1), CreatedAt: m.State.Clock, Revision: 1,
+		Headers: names,
 	}}
 }

@@ -97,7 +97,9 @@ const (
 
 // The changes of version 10.
 const (
-	LinkHistories = 10 // a new link can have earlier dates and visits
+	LinkHistories   = 10 // a new link can have earlier dates and visits
+	WebhookHeaders  = 10 // webhooks send headers for authentication
+	OversizedEvents = 10 // an event that is too large for its receiver counts as dropped
 )
 
 // Of returns the version that a cluster uses.

@@ -37,6 +37,9 @@ func (t *Table) RecordDelivery(op *pb.RecordDelivery) (*pb.Result, error) {
 	case op.Head > min(h.Tail, h.Head+MaxBatch) || len(op.Error) > refusal.MaxDetail:
 		return refusal.New(pb.Code_INVALID, "a delivery of events that were not due, or too long an error"), nil
 	case op.Head > h.Head:
+		if op.Dropped {
+			h.Dropped++
+		}
 		return &pb.Result{}, t.dequeue(h, op.Head)
 	case op.Head == 0 && op.Revision == h.Revision && op.Failures == h.Failures:
 		h.Failures++

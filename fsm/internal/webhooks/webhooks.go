@@ -162,7 +162,8 @@ func (t *Table) add(op *pb.PutWebhook, clock int64) (*webhook, *pb.Result) {
 	return h, nil
 }
 
-// Put adds or changes a webhook. The result has the secret only if the command has set it.
+// Put adds or changes a webhook. The result has the secret only if the command has set it, and the headers without
+// their values.
 func (t *Table) Put(op *pb.PutWebhook) *pb.Result {
 	if op.Interval != nil && (*op.Interval < MinInterval.Milliseconds() || *op.Interval > MaxInterval.Milliseconds()) ||
 		op.BatchSize != nil && (*op.BatchSize < 1 || *op.BatchSize > MaxBatch) ||
@@ -185,6 +186,9 @@ func (t *Table) Put(op *pb.PutWebhook) *pb.Result {
 	}
 	row := proto.CloneOf(h.Webhook)
 	row.Secret, row.OldSecret = op.Secret, nil
+	for _, header := range row.Headers {
+		header.Value = ""
+	}
 	return &pb.Result{Webhook: row}
 }
 
@@ -196,6 +200,9 @@ func (h *webhook) change(op *pb.PutWebhook, clock int64) {
 	schema.Patch(&h.Interval, op.Interval)
 	schema.Patch(&h.BatchSize, op.BatchSize)
 	schema.Patch(&h.Origin, op.Origin)
+	if op.Headers != nil {
+		h.Headers = op.Headers.List
+	}
 	if op.GetPaused() {
 		h.Pause = pb.Webhook_BY_ADMIN
 	} else if op.Paused != nil {
