@@ -5,7 +5,6 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -18,6 +17,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
 // Names of the authority's files in its directory. Its key belongs on no node.
@@ -48,7 +49,7 @@ type Authority struct {
 // OpenAuthority reads the authority in dir, or makes one if there is none.
 func OpenAuthority(dir string) (a *Authority, made bool, err error) {
 	certPath, keyPath := filepath.Join(dir, CAFile), filepath.Join(dir, caKeyFile)
-	pair, err := tls.LoadX509KeyPair(certPath, keyPath)
+	pair, err := textfile.KeyPair(certPath, keyPath)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && !exists(certPath) && !exists(keyPath):
 		a, err = newAuthority(dir)

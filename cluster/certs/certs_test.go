@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/text/encoding/unicode"
 )
 
 func authority(t *testing.T, nodes ...string) (*Authority, string) {
@@ -246,5 +248,26 @@ func TestTheCACanBeReplaced(t *testing.T) {
 	}
 	if own, _ := s.Current(); NodeID(own.Leaf) != "n1" {
 		t.Error(own.Leaf)
+	}
+}
+
+func TestFilesFromWindows(t *testing.T) {
+	_, dir := authority(t, "n1")
+	paths, _ := filepath.Glob(filepath.Join(dir, "*"))
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		if err == nil {
+			text, _ = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().Bytes(text)
+			err = os.WriteFile(path, text, 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, made, err := OpenAuthority(dir); made || err != nil {
+		t.Error(made, err)
+	}
+	if _, err := (&Source{files: filesOf(dir, "n1"), node: "n1"}).Reload(); err != nil {
+		t.Error(err)
 	}
 }

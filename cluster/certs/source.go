@@ -5,10 +5,11 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
 // Files are PEM files. The certificate's may hold intermediate ones after it,
@@ -90,7 +91,7 @@ func (s *Source) read() (*content, error) {
 		if f.path == "" {
 			continue
 		}
-		data, err := os.ReadFile(f.path)
+		data, err := textfile.Read(f.path)
 		if err != nil {
 			return nil, fmt.Errorf("TLS %s: %w; name a PEM file that this user can read", f.what, err)
 		}

@@ -5,6 +5,7 @@ package textfile
 import (
 	"bufio"
 	"bytes"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"os"
@@ -75,6 +76,19 @@ func Decode(data []byte) []byte {
 func Read(path string) ([]byte, error) {
 	data, err := os.ReadFile(path)
 	return Decode(data), err
+}
+
+// KeyPair is tls.LoadX509KeyPair with decoded files.
+func KeyPair(certPath, keyPath string) (tls.Certificate, error) {
+	cert, err := Read(certPath)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := Read(keyPath)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
 }
 
 // Check refuses a decoded text that is binary or in a legacy code page, because the bytes do not tell which one it is.

@@ -21,6 +21,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/writes"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
 // If tokens are required and there is no valid admin token, at first or because all have
@@ -154,7 +155,7 @@ func (a Admin) createRequested(ctx context.Context, text string) error {
 		return err
 	}
 	path := a.Dir.Path(tokenRequestFile)
-	content, err := os.ReadFile(a.path(tokenRequestFile))
+	content, err := textfile.Read(a.path(tokenRequestFile))
 	if err != nil {
 		return err
 	}

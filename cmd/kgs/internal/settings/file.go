@@ -8,10 +8,11 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
 // fileEntry is a setting in a configuration file. fault is set if its value is invalid.
@@ -26,14 +27,11 @@ type fileEntry struct {
 // the values. Names may have underscores and capitals, as in node_id. Duplicate names are an error, because it
 // would be unclear which value counts.
 func parseFile(data []byte) ([]fileEntry, error) {
-	if utf16 := bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")); !utf16 {
-		for i, line := range bytes.Split(data, []byte("\n")) {
-			if !utf8.Valid(line) {
-				return nil, fmt.Errorf("line %d is not UTF-8: save the file in this encoding", i+1)
-			}
-		}
-		data = bytes.ReplaceAll(data, []byte("\u00a0"), []byte(" ")) // from a web page
+	data = textfile.Decode(data)
+	if err := textfile.Check(data); err != nil {
+		return nil, err
 	}
+	data = bytes.ReplaceAll(data, []byte("\u00a0"), []byte(" ")) // from a web page
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	var file yaml.Node
 	if err := decoder.Decode(&file); errors.Is(err, io.EOF) {

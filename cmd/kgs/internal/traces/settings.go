@@ -16,6 +16,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/certs"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/settings"
+	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
 // The variables are those of OpenTelemetry's specification of the OTLP exporter. As it requires, an empty variable
@@ -148,7 +149,7 @@ func (c *collector) loadTLS() error {
 	}
 	c.tls = &tls.Config{}
 	if ca.value != "" {
-		pem, err := os.ReadFile(ca.value)
+		pem, err := textfile.Read(ca.value)
 		if err == nil {
 			c.tls.RootCAs, err = certs.Roots(pem)
 		}
@@ -159,7 +160,7 @@ func (c *collector) loadTLS() error {
 	if cert.value == "" && key.value == "" {
 		return nil
 	}
-	pair, err := tls.LoadX509KeyPair(cert.value, key.value)
+	pair, err := textfile.KeyPair(cert.value, key.value)
 	if cert.value == "" || key.value == "" {
 		err = errors.New("set both or none")
 	}
