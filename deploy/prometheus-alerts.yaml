@@ -247,4 +247,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Webhook {{ $labels.webhook }} has lost events"
-          description: Its backlog is full, or an admin discarded it. Repair the receiver, which is told of the gap, or delete the webhook.
+          description: Its backlog is full, an admin discarded it, or the receiver answers 413. Repair the receiver, which is told of the gap, or delete the webhook.

@@ -32,6 +32,8 @@ type hookedCluster struct {
 	mu       sync.Mutex
 	status   map[string]int // by path; without one, the receiver never answers
 	received map[string][]string
+	most     int    // bytes of a body; 0: any
+	token    string // the Authorization that all receivers want
 }
 
 func withHookedCluster(t *testing.T, nodes int, test func(t *testing.T, c *hookedCluster)) {
@@ -66,7 +68,14 @@ func (c *hookedCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	c.mu.Lock()
 	status := c.status[r.URL.Path]
-	c.received[r.URL.Path] = append(c.received[r.URL.Path], r.Header.Get("Webhook-Id")+" "+string(body))
+	switch {
+	case c.most > 0 && len(body) > c.most:
+		status = http.StatusRequestEntityTooLarge
+	case r.Header.Get("Authorization") != c.token:
+		status = http.StatusUnauthorized
+	default:
+		c.received[r.URL.Path] = append(c.received[r.URL.Path], r.Header.Get("Webhook-Id")+" "+string(body))
+	}
 	c.mu.Unlock()
 	if status == 0 {
 		<-r.Context().Done()
@@ -203,6 +212,64 @@ func TestLifeOfAWebhook(t *testing.T) {
 	})
 }
 
+func TestWebhookWithASmallReceiver(t *testing.T) {
+	withHookedCluster(t, 1, func(t *testing.T, c *hookedCluster) {
+		id := c.call("POST", "", `{"url":"http://receiver/","batch_size":100,"paused":true}`).ID
+		limit := func(bytes int) {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.most = bytes
+		}
+		c.answer("/", 200)
+		c.link("one", "two", "three", "four")
+		send(t, c.s, "POST", "/v1/links", `{"alias":"large","url":"https://a.example/`+strings.Repeat("x", 1000)+`"}`).wantStatus(201)
+		c.link("six")
+		limit(1) // refuses even the notices
+		c.call("PATCH", "/"+id, `{"paused":false}`)
+		time.Sleep(20 * time.Second)
+		c.wantState(id, "failing", 6)
+		limit(1000)
+		if w := c.wantState(id, "active", 0); w.Dropped != 1 || !strings.Contains(w.LastError, "413 Request Entity Too Large to event 5 alone") {
+			t.Errorf("%+v", w)
+		}
+		c.wantRequests("/", "/one", "/two", "/three", "/four", `"dropped":1,"from"`, "/six")
+		c.wantRequests("/", "_1 ", "_2 ", "_3 ", "_4 ", `"link":{"key":"large"`, "_6 ")
+
+		id = c.call("POST", "", `{"url":"http://receiver/halves","batch_size":100,"paused":true}`).ID
+		c.answer("/halves", 200)
+		c.link("aaa", "bbb", "ccc", "ddd", "eee")
+		c.call("PATCH", "/"+id, `{"paused":false}`)
+		c.wantRequests("/halves", "_1_2 ", "_3_4 ", "_5 ")
+		if w := c.wantState(id, "active", 0); w.Dropped != 0 || w.LastError != "" {
+			t.Errorf("%+v", w)
+		}
+	})
+}
+
+func TestWebhookHeaders(t *testing.T) {
+	withHookedCluster(t, 1, func(t *testing.T, c *hookedCluster) {
+		c.token = "Bearer hidden"
+		c.answer("/", 200)
+		path := "/" + c.call("POST", "", `{"url":"http://receiver/old","headers":{"authorization":"Bearer wrong"}}`).ID
+		c.link("one")
+		c.wantState(path[1:], "failing", 1)
+		send(t, c.s, "PATCH", "/v1/webhooks"+path, `{"url":"http://other/"}`).wantProblem(400, "invalid_request", "give authorization again")
+		c.call("PATCH", path, `{"url":"http://receiver/"}`)
+		for _, e := range []string{
+			send(t, c.s, "PATCH", "/v1/webhooks"+path, `{"headers":{"Authorization":" Bearer hidden"}}`).Body.String(),
+			send(t, c.s, "GET", "/v1/webhooks", "").Body.String(),
+		} {
+			if !strings.Contains(e, `"header_names":["Authorization"]`) || strings.Contains(e, "hidden") {
+				t.Error(e)
+			}
+		}
+		c.wantRequests("/", "/one")
+		if w := c.call("PATCH", path, `{"url":"http://other/","headers":{}}`); w.HeaderNames != nil {
+			t.Errorf("%+v", w)
+		}
+	})
+}
+
 func TestInvalidWebhooks(t *testing.T) {
 	node := &fakenode.Node{}
 	s := newServer(t, node)
@@ -215,6 +282,8 @@ func TestInvalidWebhooks(t *testing.T) {
 	for member, detail := range map[string]string{
 		`"events":[]`: "at least one", `"events":["webhook.gap"]`: "link.created", `"batch_size":1001`: "1 to 1000", `"batch_size":-1`: "above 0",
 		`"visits_interval":"9s"`: "10s to 24h", `"secret":"whsec_AAAA"`: "24 to 64", `"secret":""`: "whsec_", `"name":"\n"`: "control",
+		`"headers":{"A: b":"c"}`: "without spaces", `"headers":{"A":"b\nC: d"}`: "one line", `"headers":{"A":""}`: "a value for A", `"headers":["A"]`: "names and values",
+		`"headers":{"webhook-id":"a"}`: "reserved", `"headers":{"a":"b","A":"c"}`: "twice", `"headers":{"A":"` + strings.Repeat("x", 4096) + `"}`: "4096 bytes",
 	} {
 		send(t, s, "POST", "/v1/webhooks", `{"url":"https://a.example/",`+member+`}`).wantProblem(400, "invalid_request", detail)
 	}

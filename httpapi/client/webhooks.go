@@ -16,6 +16,7 @@ type Webhook struct {
 	Domain         string    `json:"domain,omitempty"` // "": all
 	VisitsInterval string    `json:"visits_interval"`  // for time.ParseDuration
 	BatchSize      int       `json:"batch_size"`
+	HeaderNames    []string  `json:"header_names,omitempty"` // the values are never returned
 	CreatedAt      time.Time `json:"created_at"`
 	Secret         string    `json:"secret,omitempty"` // only returned by CreateWebhook and RotateWebhookSecret
 	OldSecretUntil time.Time `json:"old_secret_until,omitzero"`
@@ -45,6 +46,8 @@ type NewWebhook struct {
 	BatchSize      int           `json:"batch_size,omitempty"` // events per request, up to 1,000; 0: one
 	Paused         bool          `json:"paused,omitempty"`
 	Secret         string        `json:"secret,omitempty"` // "whsec_" and base64; "": a random one
+	// Headers are sent with every request, for a receiver that needs Authorization or an API key. At most four.
+	Headers map[string]string `json:"headers,omitempty"`
 }
 
 // WebhookChanges are changes to the fields of NewWebhook; fields with the zero value remain unchanged.
@@ -56,6 +59,9 @@ type WebhookChanges struct {
 	VisitsInterval time.Duration `json:"-"`
 	BatchSize      int           `json:"batch_size,omitempty"`
 	Paused         *bool         `json:"paused,omitempty"`
+	// Headers replace all headers; an empty map removes them. A webhook with headers needs this field if URL
+	// has another scheme, host or port.
+	Headers map[string]string `json:"headers,omitzero"`
 }
 
 // textDuration is a duration as the API expects it.

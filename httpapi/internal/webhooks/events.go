@@ -85,7 +85,11 @@ func (h *Handler) eventData(r *http.Request, e *pb.WebhookEvent) (any, error) {
 		}
 		return map[string]any{"from": strictjson.FormatTime(e.From), "to": strictjson.FormatTime(e.To), "links": links}, nil
 	case pb.WebhookEvent_GAP:
-		return map[string]any{"from": strictjson.FormatTime(e.From), "to": strictjson.FormatTime(e.To), "dropped": e.Dropped}, nil
+		gap := map[string]any{"from": strictjson.FormatTime(e.From), "to": strictjson.FormatTime(e.To), "dropped": e.Dropped}
+		if e.Key != "" { // in place of one event that was too large
+			gap["link"] = name(e.Key)
+		}
+		return gap, nil
 	case pb.WebhookEvent_RESTORED:
 		return map[string]any{"backup_time": strictjson.FormatTime(e.From)}, nil
 	default:

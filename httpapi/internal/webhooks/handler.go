@@ -127,6 +127,9 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	if op.Secret, err = webhookSecret(secret); err != nil {
 		return err
 	}
+	if len(op.Headers.GetList()) == 0 { // so that it works during an upgrade
+		op.Headers = nil
+	}
 	if op.Types == nil {
 		op.Types = new(linkEvents)
 	}
@@ -144,8 +147,17 @@ func (h *Handler) Update(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	if op.Url == nil && op.Name == nil && op.Types == nil && op.Domain == nil && op.Interval == nil && op.BatchSize == nil && op.Paused == nil {
-		return problem.Invalidf("nothing to change: give at least one of url, name, events, domain, visits_interval, batch_size and paused")
+	if op.Url == nil && op.Name == nil && op.Types == nil && op.Domain == nil && op.Interval == nil && op.BatchSize == nil && op.Headers == nil && op.Paused == nil {
+		return problem.Invalidf("nothing to change: give at least one of url, name, events, domain, visits_interval, batch_size, headers and paused")
+	}
+	if op.Url != nil && op.Headers == nil {
+		hooks, err := h.node.Webhooks(ctx, request.Level(c))
+		if hook := find(hooks, webhookID(c)); hook != nil {
+			err = checkMove(hook, *op.Url)
+		}
+		if err != nil {
+			return err
+		}
 	}
 	op.Id = webhookID(c)
 	return h.putWebhook(ctx, c, body, op)

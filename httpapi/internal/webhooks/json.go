@@ -42,6 +42,7 @@ type webhookJSON struct {
 	Domain         string   `json:"domain,omitempty"`
 	VisitsInterval string   `json:"visits_interval"`
 	BatchSize      uint32   `json:"batch_size"`
+	HeaderNames    []string `json:"header_names,omitempty"`
 	CreatedAt      string   `json:"created_at"`
 	Secret         string   `json:"secret,omitempty"`
 	OldSecretUntil string   `json:"old_secret_until,omitempty"`
@@ -62,7 +63,7 @@ type webhookJSON struct {
 
 var pauseNames = map[pb.Webhook_Pause]string{pb.Webhook_BY_ADMIN: "admin", pb.Webhook_BY_RECEIVER: "receiver", pb.Webhook_BY_RECOVERY: "recovery"}
 
-// newWebhookJSON leaves out the secret.
+// newWebhookJSON leaves out the secret and the values of the headers.
 func newWebhookJSON(h *pb.Webhook) webhookJSON {
 	at := func(ms int64) string {
 		if ms == 0 {
@@ -71,7 +72,7 @@ func newWebhookJSON(h *pb.Webhook) webhookJSON {
 		return strictjson.FormatTime(ms)
 	}
 	j := webhookJSON{
-		ID: h.Id, URL: h.Url, Name: h.Name, Events: subscribed(h.Types), Domain: h.Domain, BatchSize: h.BatchSize,
+		ID: h.Id, URL: h.Url, Name: h.Name, Events: subscribed(h.Types), Domain: h.Domain, BatchSize: h.BatchSize, HeaderNames: headerNames(h),
 		VisitsInterval: briefDuration(time.Duration(h.Interval) * time.Millisecond),
 		CreatedAt:      strictjson.FormatTime(h.CreatedAt), OldSecretUntil: at(h.OldSecretUntil),
 		State: "active", Backlog: h.Tail - h.Head, BacklogSince: at(h.Oldest), BacklogFull: h.Gap != nil,
@@ -122,6 +123,7 @@ func (h *Handler) decodeWebhook(ctx context.Context, c echo.Context, body []byte
 	op := &pb.PutWebhook{}
 	var events *[]string
 	var interval *string
+	var headers map[string]string
 	err := strictjson.Decode(body, null, append(more,
 		strictjson.String("url", &op.Url),
 		strictjson.String("name", &op.Name),
@@ -129,6 +131,7 @@ func (h *Handler) decodeWebhook(ctx context.Context, c echo.Context, body []byte
 		strictjson.String("domain", &op.Domain),
 		strictjson.Duration("visits_interval", &interval),
 		strictjson.Custom("batch_size", &op.BatchSize, "a whole number above 0"),
+		strictjson.Custom("headers", &headers, `names and values, such as {"Authorization": "Bearer ..."}`),
 		strictjson.Bool("paused", &op.Paused))...)
 	if err != nil {
 		return nil, err
@@ -146,6 +149,11 @@ func (h *Handler) decodeWebhook(ctx context.Context, c echo.Context, body []byte
 	}
 	if events != nil {
 		if op.Types, err = parseSubscribed(*events); err != nil {
+			return nil, err
+		}
+	}
+	if headers != nil {
+		if op.Headers, err = parseHeaders(headers); err != nil {
 			return nil, err
 		}
 	}

@@ -22,7 +22,7 @@ var (
 	failures      = describe("kgs_webhook_failures", "Failed requests since the last delivery or change of the webhook.")
 	paused        = describe("kgs_webhook_paused", "1 if the webhook is paused.")
 	delivered     = describe("kgs_webhook_delivered_events_total", "Events that the receiver has accepted; the same on all nodes.")
-	dropped       = describe("kgs_webhook_dropped_events_total", "Events that did not fit into the backlog, or that an admin discarded; the same on all nodes.")
+	dropped       = describe("kgs_webhook_dropped_events_total", "Events that did not fit into the backlog, were too large for the receiver, or were discarded by an admin; the same on all nodes.")
 )
 
 // Describe implements prometheus.Collector.

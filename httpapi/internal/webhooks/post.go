@@ -61,6 +61,9 @@ func (s *sender) post(ctx context.Context, h *pb.Webhook, id string, events ...*
 		return outcome{failure: "the URL is invalid"}
 	}
 	start := time.Now()
+	for _, header := range h.Headers {
+		r.Header.Set(header.Name, header.Value)
+	}
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("User-Agent", s.userAgent)
 	r.Header["Idempotency-Key"] = nil // not sent; lets net/http retry if the receiver has just closed an idle connection
@@ -70,13 +73,21 @@ func (s *sender) post(ctx context.Context, h *pb.Webhook, id string, events ...*
 		err = fmt.Errorf("no answer within %s", time.Since(start).Round(100*time.Millisecond))
 	}
 	if err != nil {
-		return failure(err)
+		return failure(withoutQuotes(err, h))
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusSwitchingProtocols { // its body is the connection itself, which ignores ctx
 		_, _ = io.CopyN(io.Discard, response.Body, maxResponse) // so that the connection can be reused
 	}
 	return outcomeOf(response)
+}
+
+// withoutQuotes cuts an error where it starts to quote a malformed response, which may repeat the headers of the webhook.
+func withoutQuotes(err error, h *pb.Webhook) error {
+	if before, _, ok := strings.Cut(err.Error(), `"`); ok && len(h.Headers) > 0 {
+		return errors.New(strings.TrimRight(before, ": "))
+	}
+	return err
 }
 
 // failure limits the text of an error, which may quote the receiver.

@@ -107,8 +107,10 @@ func await(ctx context.Context, changed <-chan struct{}, timer <-chan time.Time)
 // worker delivers the events of one webhook.
 type worker struct {
 	*sender
-	node Node
-	sent int // number of events in the last request
+	node      Node
+	sent      int // number of events in the last request
+	limit     batchLimit
+	oversized uint64 // sequence number of the last event that was too large alone
 }
 
 func (w *worker) run(ctx context.Context, id string) {
@@ -132,7 +134,7 @@ func (w *worker) deliver(ctx context.Context, h *pb.Webhook) bool {
 	if h.Failures > 0 && w.sent > 0 { // a retry has the same events, and so the same id
 		limit = w.sent
 	}
-	events, err := w.node.Machine().WebhookEvents(h, limit, batchBytes)
+	events, err := w.node.Machine().WebhookEvents(h, w.limit.of(limit), batchBytes)
 	if err != nil && ctx.Err() == nil {
 		w.log.Error("cannot read the events of a webhook", "webhook", h.Id, "error", err)
 	}
@@ -141,8 +143,14 @@ func (w *worker) deliver(ctx context.Context, h *pb.Webhook) bool {
 	}
 	w.sent = len(events)
 	outcome := w.post(ctx, h, messageID(h, events), events...)
-	if ctx.Err() == nil { // otherwise the receiver is not to blame
-		w.record(ctx, w.report(h, outcome))
+	switch {
+	case outcome.tooLarge() && len(events) > 1: // no failure: the smaller batch follows at once
+		w.limit.halve(len(events))
+		w.log.Debug("a batch is too large for the receiver of a webhook; halving it", "webhook", h.Id, "events", len(events))
+	case outcome.tooLarge():
+		w.replace(ctx, h, events[0], outcome)
+	default:
+		w.report(ctx, h, outcome)
 	}
 	return true
 }
@@ -155,13 +163,18 @@ func messageID(h *pb.Webhook, events []*pb.WebhookEvent) string {
 	return id
 }
 
-// report returns the command for an outcome, and logs changes of the webhook's state.
-func (w *worker) report(h *pb.Webhook, o outcome) *pb.RecordDelivery {
+// report records an outcome, and logs changes of the webhook's state.
+func (w *worker) report(ctx context.Context, h *pb.Webhook, o outcome) {
+	if ctx.Err() != nil { // the receiver is not to blame
+		return
+	}
 	if o.failure == "" {
 		if h.Failures > 0 {
 			w.log.Info("a webhook works again", "webhook", h.Id, "backlog", h.Tail-h.Head)
 		}
-		return &pb.RecordDelivery{Id: h.Id, Head: h.Head + uint64(w.sent)}
+		w.limit.accept(w.sent)
+		w.record(ctx, &pb.RecordDelivery{Id: h.Id, Head: h.Head + uint64(w.sent)})
+		return
 	}
 	gone := o.status == http.StatusGone
 	if gone {
@@ -170,7 +183,7 @@ func (w *worker) report(h *pb.Webhook, o outcome) *pb.RecordDelivery {
 		w.log.Warn("a webhook fails; retrying", "webhook", h.Id, "error", o.failure)
 	}
 	retry := time.Now().Add(backoff(h.Failures, o.retryAfter))
-	return &pb.RecordDelivery{Id: h.Id, Revision: h.Revision, Failures: h.Failures, Error: o.failure, RetryAt: retry.UnixMilli(), Gone: gone}
+	w.record(ctx, &pb.RecordDelivery{Id: h.Id, Revision: h.Revision, Failures: h.Failures, Error: o.failure, RetryAt: retry.UnixMilli(), Gone: gone})
 }
 
 // record retries the command instead of the request, so that a full disk does not flood the receiver with duplicates.

@@ -109,3 +109,34 @@ func TestErrorsFitIntoTheLog(t *testing.T) {
 		t.Errorf("%q", got)
 	}
 }
+
+func TestErrorsDoNotRepeatHeaders(t *testing.T) {
+	for _, response := range []string{"hidden\r\n", "HTTP/1.1 200 OK\r\nhidden\r\n\r\n", "HTTP/1.1 200 OK\r\nContent-Length: hidden\r\n\r\n"} {
+		conn, receiver := net.Pipe()
+		go func() {
+			defer receiver.Close()
+			_, _ = http.ReadRequest(bufio.NewReader(receiver))
+			_, _ = io.WriteString(receiver, response)
+		}()
+		s := sender{transport: newTransport(nil), encode: noBody}
+		s.transport.DialContext = func(context.Context, string, string) (net.Conn, error) { return conn, nil }
+		o := s.post(t.Context(), &pb.Webhook{Url: "http://receiver/", Headers: []*pb.WebhookHeader{{Name: "Authorization", Value: "Bearer hidden"}}}, "id")
+		if o.failure == "" || strings.Contains(o.failure, "hidden") {
+			t.Errorf("%+v", o)
+		}
+	}
+}
+
+func TestBatchesGrowAgain(t *testing.T) {
+	var l batchLimit
+	l.halve(l.of(100))
+	for range growAfter {
+		if l.accept(1); l.of(100) != 50 {
+			t.Fatalf("%+v", l)
+		}
+		l.accept(50)
+	}
+	if l.of(100) != 100 {
+		t.Errorf("%+v", l)
+	}
+}

@@ -26,6 +26,20 @@ const field = (label, control, help) => h("label", { className: "field" }, label
 const select = (name, options, current) => h("select", { name },
   Object.entries({ ...options, [current]: options[current] ?? current }).map(([value, text]) => h("option", { value, selected: value === current }, text)));
 
+// headerFields returns the fields for a header that the receiver needs. read returns undefined to keep the current ones.
+function headerFields(w) {
+  const current = w.header_names?.join(", ") ?? "";
+  const name = h("input", { name: "headers", value: current, placeholder: "Optional, such as Authorization", autocomplete: "off", autocapitalize: "off" });
+  const value = h("input", { name: "header_value", type: "password", placeholder: current && "Unchanged", autocomplete: "new-password" });
+  function read() {
+    if (value.value) return { [name.value.trim()]: value.value };
+    if (name.value.trim() === current) return undefined;
+    if (name.value.trim()) throw mistake("headers", "enter its value too");
+    return {};
+  }
+  return { fields: [field(labels.headers, name, "For a receiver that needs authentication."), field("Header value", value, "It is never shown again.")], read };
+}
+
 // settings returns the fields for a webhook, and a function that reads them.
 function settings(w) {
   const url = h("input", { name: "url", value: w.url, placeholder: "https://example.com/hooks/kgs", inputMode: "url", autocomplete: "off", autocapitalize: "off" });
@@ -34,8 +48,9 @@ function settings(w) {
   const interval = select("visits_interval", intervals, w.visits_interval);
   const batch = h("input", { name: "batch_size", type: "number", min: 1, max: 1000, value: w.batch_size, inputMode: "numeric" });
   const domain = select("domain", { "*": "All domains", ...domainHosts() }, w.domain ?? "*");
+  const header = headerFields(w);
   const body = h("div", { className: "grid webhook-fields" },
-    field(labels.receiver, url), field(labels.name, name),
+    field(labels.receiver, url), field(labels.name, name), header.fields,
     (domain.length > 2 || w.domain) && field(labels.domain, domain),
     h("fieldset", {}, h("legend", {}, labels.events), boxes.map((box) => h("label", { className: "check" }, box, eventNames[box.value]))),
     field(labels.batch_size, batch, "Above 1, every request has a list of events."), field(labels.visits_interval, interval));
@@ -44,7 +59,7 @@ function settings(w) {
   function read() {
     const events = boxes.filter((box) => box.checked).map((box) => box.value);
     if (!events.length) throw mistake("events", "choose at least one");
-    return { url: webAddress(url.value.trim()), name: name.value.trim(), events, domain: domain.value, visits_interval: interval.value, batch_size: Number(batch.value) };
+    return { url: webAddress(url.value.trim()), name: name.value.trim(), events, domain: domain.value, visits_interval: interval.value, batch_size: Number(batch.value), headers: header.read() };
   }
   return { body, read };
 }

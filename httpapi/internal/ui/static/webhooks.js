@@ -45,7 +45,7 @@ function item(w) {
       h("div", { className: "bar-line" }, h("h2", { dir: "auto" }, nameOf(w)), h("span", { className }, state)),
       h("p", { className: "dim receiver", title: w.url }, w.url)),
     button({ className: "plain", ariaLabel: `Actions for ${nameOf(w)}`, ariaHasPopup: "menu", onclick: (event) => openMenu(event.currentTarget, actions(w)) }, icon("more")),
-    h("p", { className: "tags" }, [...events, w.domain && `Only ${hostNamed(w.domain)}`, w.batch_size > 1 && `Batches of ${count(w.batch_size)}`]
+    h("p", { className: "tags" }, [...events, w.domain && `Only ${hostNamed(w.domain)}`, w.batch_size > 1 && `Batches of ${count(w.batch_size)}`, w.header_names && `Sends ${w.header_names.join(", ")}`]
       .map((text) => text && h("span", { className: "role" }, text))),
     h("dl", {},
       fact("Backlog", count(w.backlog), w.backlog_since && h("small", {}, "Oldest: ", age(w.backlog_since))),
