@@ -8,7 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 )
 
@@ -85,6 +87,19 @@ func TestBadRules(t *testing.T) {
 			wantProblem(400, "invalid_request", "rule 1")
 	}
 	wantUnasked(t, node)
+}
+
+func TestStoredLanguagesSurviveEdits(t *testing.T) {
+	withHookedCluster(t, 1, func(t *testing.T, c *hookedCluster) {
+		old := &pb.Link{Url: "https://a.example/", Rules: []*pb.Rule{{Url: "https://b.example/", Languages: []string{"mul"}}}}
+		if o := c.Node("n1").CreateLinks(t.Context(), []cluster.CreateRequest{{Create: &pb.CreateLink{Alias: "old", Link: old}}})[0]; o.Err != nil {
+			t.Fatal(o.Err)
+		}
+		const body = `{"url":"https://c.example/","rules":[{"url":"https://d.example/","languages":["de","%s"]}]}`
+		send(t, c.s, "PATCH", "/v1/links/old", fmt.Sprintf(body, "mul")).wantStatus(200)
+		send(t, c.s, "PATCH", "/v1/links/old", fmt.Sprintf(body, "zxx")).wantProblem(400, "invalid_request", "never match")
+		send(t, c.s, "POST", "/v1/links", fmt.Sprintf(body, "mul")).wantProblem(400, "invalid_request", "never match")
+	})
 }
 
 func TestRulesOfALink(t *testing.T) {

@@ -135,7 +135,7 @@ func (s *Server) assemble(n node) error {
 	s.stats = &stats.Handler{Node: n}
 	s.domains = &domains.Handler{Node: n, Site: own, Access: checker}
 	s.tokens = &tokens.Handler{Node: n, Access: checker}
-	s.members = members.New(n, streams)
+	s.members = members.New(n, streams, c.Country != nil)
 	s.backups = &backups.Handler{Node: n, Access: checker, Snapshots: room.snapshots, Log: c.Logger}
 	s.shlink = shlink.New(n, own, checker, s.links, s.domains, s.health, s.drain, room.walks)
 	s.openAPI = openapi.NewHandler(s.routes, c.Version, own.Prefix())

@@ -16,6 +16,8 @@ type ClusterStatus struct {
 	Nodes     []Node `json:"nodes"`
 	Digest    Digest `json:"digest,omitzero"`
 	Clock     Clock  `json:"clock,omitzero"`
+	// NoGeoIP is set if the node does not know the countries of visitors, so that rules with countries never apply.
+	NoGeoIP bool `json:"no_geoip,omitempty"`
 }
 
 // Clock is the time according to the log, which decides when links and tokens expire, and according to the

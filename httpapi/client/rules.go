@@ -8,7 +8,7 @@ type Rule struct {
 	URL string `json:"url"`
 	// Device is android, ios, mobile, windows, macos, linux, chromeos or desktop.
 	Device string `json:"device,omitempty"`
-	// Languages must include the visitor's first choice. "de" includes "de-AT".
+	// Languages must include the visitor's first choice. "de" includes "de-AT", and "zh-Hant" includes "zh-TW".
 	Languages []string `json:"languages,omitempty"`
 	// Countries must include the visitor's, such as "DE". Only nodes with --geoip know it.
 	Countries []string `json:"countries,omitempty"`

@@ -11,6 +11,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/keys"
 	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/rules"
 	"github.com/kgs-cluster/kgs/httpapi/internal/site"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
 )
@@ -144,6 +145,9 @@ func (f *Fields) NewLink(by Creator) (*pb.CreateLink, error) {
 		return nil, problem.InvalidURL.Errorf("url is missing")
 	}
 	if err := f.checkPlace(); err != nil {
+		return nil, err
+	}
+	if err := rules.CheckLanguages(f.rules, nil); err != nil {
 		return nil, err
 	}
 	if strictjson.Value(f.FindIfExists) && f.Lifetime != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/rules"
 	"github.com/kgs-cluster/kgs/httpapi/internal/site"
 	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
 )
@@ -130,6 +131,13 @@ func (h *Handler) UpdateWith(ctx context.Context, c echo.Context, decode func([]
 	}
 	if update == nil {
 		return h.Node.Link(ctx, cluster.Linearizable, key)
+	}
+	err = rules.CheckLanguages(update.Rules, func() ([]*pb.Rule, error) {
+		_, old, err := h.Node.Link(ctx, cluster.Linearizable, key)
+		return old.GetRules(), err
+	})
+	if err != nil {
+		return "", nil, err
 	}
 	if err := h.hashPassword(ctx, c, body, update.PasswordHash, idem); err != nil {
 		return "", nil, err

@@ -39,11 +39,12 @@ type Handler struct {
 	node   Node
 	stream *stream.Hub
 	watch  *watch
+	geoIP  bool
 }
 
-// New returns a Handler.
-func New(node Node, stream *stream.Hub) *Handler {
-	return &Handler{node: node, stream: stream, watch: &watch{node: node}}
+// New returns a Handler. geoIP says whether this node knows the countries of visitors.
+func New(node Node, stream *stream.Hub, geoIP bool) *Handler {
+	return &Handler{node: node, stream: stream, geoIP: geoIP, watch: &watch{node: node, geoIP: geoIP}}
 }
 
 type statusJSON struct {
@@ -54,6 +55,7 @@ type statusJSON struct {
 	Nodes     []client.Node `json:"nodes"`
 	Digest    client.Digest `json:"digest"`
 	Clock     *clockJSON    `json:"clock,omitempty"`
+	NoGeoIP   bool          `json:"no_geoip,omitempty"`
 }
 
 // clockJSON is cluster.Clock.
@@ -68,12 +70,12 @@ func (h *Handler) Status(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	return respond.JSON(c, http.StatusOK, newStatusJSON(status))
+	return respond.JSON(c, http.StatusOK, newStatusJSON(status, h.geoIP))
 }
 
-func newStatusJSON(status cluster.Status) statusJSON {
+func newStatusJSON(status cluster.Status, geoIP bool) statusJSON {
 	answer := statusJSON{ClusterID: status.ClusterID, Leader: status.Leader, Term: status.Term, Commands: status.Commands, Nodes: []client.Node{},
-		Digest: client.Digest{Index: status.Applied, Chain: fmt.Sprintf("%016x", status.Chain)}}
+		Digest: client.Digest{Index: status.Applied, Chain: fmt.Sprintf("%016x", status.Chain)}, NoGeoIP: !geoIP}
 	for _, n := range status.Nodes {
 		answer.Nodes = append(answer.Nodes, client.Node{
 			ID: n.ID, Role: string(n.Role), HTTP: n.HTTP, Cluster: n.Cluster, Healthy: n.Healthy, Problem: n.Problem,

@@ -64,7 +64,8 @@ func appendEvent(dst []byte, name string, old, data []byte) []byte {
 // watch reads the cluster's state in one goroutine for all streams, because each read contacts every node.
 // Without streams there is no goroutine.
 type watch struct {
-	node Node
+	node  Node
+	geoIP bool
 
 	mu       sync.Mutex
 	watchers int
@@ -136,7 +137,7 @@ func (w *watch) read(ctx context.Context) view {
 	var asked sync.WaitGroup
 	asked.Go(func() {
 		if status, err := w.node.Status(ctx); err == nil {
-			now.cluster = jsonLine(newStatusJSON(status))
+			now.cluster = jsonLine(newStatusJSON(status, w.geoIP))
 		}
 	})
 	asked.Go(func() {

@@ -1801,7 +1801,7 @@ components:
       properties:
         url: *url
         device: {type: string, description: '`android`, `ios` or `mobile`; `windows`, `macos`, `linux`, `chromeos` or `desktop`.'}
-        languages: {type: array, items: {type: string, maxLength: 35}, description: 'The first choice in `Accept-Language` is one of these. `de` includes `de-AT`.'}
+        languages: {type: array, items: {type: string, maxLength: 35}, description: 'The first choice in `Accept-Language` is one of these. `de` includes `de-AT`, and `zh-Hant` includes `zh-TW`.'}
         countries: {type: array, items: {type: string, minLength: 2, maxLength: 2}, description: 'The visitor is in one of these, such as `DE`. Never true on nodes without `--geoip`.'}
         query: {type: array, items: {type: string}, description: 'The request has all these parameters: `name=value`, or `name` for any value. They are not escaped.'}
         from: {$ref: '#/components/schemas/Moment', description: The rule applies from this time on.}
@@ -2271,6 +2271,7 @@ components:
         nodes: {type: array, items: Node}
         digest: {$ref: '#/components/schemas/Digest'}
         clock: {$ref: '#/components/schemas/Clock'}
+        no_geoip: {type: boolean, description: 'This node runs without `--geoip`, so rules with `countries` never apply.'}
     Clock:
       type: object
       description: |
@@ -2380,6 +2381,8 @@ components:
         visits_interval: &webhookInterval {$ref: '#/components/schemas/Duration', description: 'How often visit counts are sent, `10s` to `24h`. The default for a new webhook is `1m`.'}
         batch_size: &webhookBatch {type: integer, minimum: 1, maximum: 1000,
           description: 'The most events in one request. Above 1, the default for a new webhook, every request is a `webhook.batch`.'}
+        headers: &webhookHeaders {type: object, maxProperties: 4, additionalProperties: {type: string},
+          description: 'Sent with every request, such as `Authorization`. The values are never shown. A change replaces all headers, and must have this field if the webhook has headers and `url` gets another scheme, host or port.'}
         paused: &webhookPaused {type: boolean, description: The events of a paused webhook wait in its backlog.}
         secret: &webhookSecret {type: string, description: '`whsec_` and 24 to 64 bytes in base64. By default, a random secret.'}
     WebhookChanges:
@@ -2393,6 +2396,7 @@ components:
         domain: *webhookDomain
         visits_interval: *webhookInterval
         batch_size: *webhookBatch
+        headers: *webhookHeaders
         paused: *webhookPaused
     WebhookRotation:
       type: object
@@ -2411,6 +2415,7 @@ components:
         domain: {type: string, description: Absent if the webhook is for all domains.}
         visits_interval: {$ref: '#/components/schemas/Duration'}
         batch_size: {type: integer}
+        header_names: {type: array, items: {type: string}}
         created_at: {$ref: '#/components/schemas/Time'}
         secret: {type: string, description: Only in the response to a request that sets it.}
         old_secret_until: {$ref: '#/components/schemas/Time', description: The end of the overlap of the last rotation.}
@@ -2421,7 +2426,7 @@ components:
         backlog_full: {type: boolean, description: 'The backlog has reached 1,000,000 events or 256 MiB, and new events are dropped.'}
         delivered: {type: integer, description: Events that the receiver has accepted.}
         last_delivery_at: {$ref: '#/components/schemas/Time'}
-        dropped: {type: integer, description: 'Events that did not fit into the backlog, or were discarded.'}
+        dropped: {type: integer, description: 'Events that did not fit into the backlog, were too large for the receiver, or were discarded.'}
         failures: {type: integer, description: Failed requests since the last delivery or change.}
         retry_at: {$ref: '#/components/schemas/Time'}
         last_error: {type: string, description: It stays after later deliveries.}
@@ -2453,7 +2458,7 @@ components:
             - `link.created`, `link.changed`: the `Link` after the change
             - `link.deleted`: `key`, `short_url`, and `domain` outside the default domain
             - `visits.counted`: `from`, `to`, and up to 250 `links` with the same fields, `visits` and `bots`
-            - `webhook.gap`: the number of events that were `dropped` between `from` and `to`
+            - `webhook.gap`: the number of events that were `dropped` between `from` and `to`; in place of a link event that was too large, also its `link`
             - `cluster.restored`: `backup_time`
             - `cluster.recovered`, `webhook.test`: nothing
             - `webhook.batch`: `events`, a list of the other types

@@ -44,17 +44,6 @@ func Normalize(r *pb.Rule) (err error) {
 	return nil
 }
 
-const maxLanguage = 35 // bytes
-
-func languageTag(text string) (string, error) {
-	if len(text) <= maxLanguage {
-		if tag, err := language.Raw.Parse(text); err == nil && !tag.IsRoot() {
-			return tag.String(), nil
-		}
-	}
-	return "", fmt.Errorf("language %.40q: want a code such as de or pt-BR", text)
-}
-
 func countryCode(text string) (string, error) {
 	region, err := language.ParseRegion(text)
 	if region = region.Canonicalize(); err != nil || len(text) != 2 || !region.IsCountry() { // UK becomes GB

@@ -5,16 +5,11 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/mileusna/useragent"
-
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/device"
 )
-
-// maxHeader is how many bytes of User-Agent and Accept-Language are parsed.
-const maxHeader = 512
 
 // Needs says what rules depend on.
 type Needs struct{ Device, Language, Query, Country, Time bool }
@@ -49,10 +44,10 @@ func (n Needs) Vary() string {
 func First(rules []*pb.Rule, r *http.Request, now int64, country func(*http.Request) string) *pb.Rule {
 	v, needs := visitor{now: now}, NeedsOf(rules)
 	if needs.Device {
-		v.device = systems[useragent.Parse(beginning(r.UserAgent())).OS]
+		v.device = device.Of(r.UserAgent())
 	}
 	if needs.Language {
-		v.language = firstChoice(beginning(strings.Join(r.Header["Accept-Language"], ",")))
+		v.language = firstChoice(r.Header["Accept-Language"])
 	}
 	if needs.Query {
 		v.query = r.URL.Query()
@@ -66,56 +61,25 @@ func First(rules []*pb.Rule, r *http.Request, now int64, country func(*http.Requ
 	return nil
 }
 
-func beginning(header string) string { return header[:min(len(header), maxHeader)] }
-
-type device struct{ system, class string }
-
-var systems = map[string]device{
-	useragent.Android: {"android", "mobile"}, useragent.IOS: {"ios", "mobile"},
-	useragent.Windows: {"windows", "desktop"}, useragent.MacOS: {"macos", "desktop"},
-	useragent.Linux: {"linux", "desktop"}, useragent.ChromeOS: {"chromeos", "desktop"},
-}
+var classes = map[device.Class]string{device.Mobile: "mobile", device.Desktop: "desktop"}
 
 type visitor struct {
-	device
-	language, country string
-	query             url.Values
-	now               int64
+	device   device.Device
+	language preference
+	country  string
+	query    url.Values
+	now      int64
 }
 
 func (v *visitor) meets(r *pb.Rule) bool {
-	return (r.Device == "" || r.Device == v.system || r.Device == v.class) &&
-		(len(r.Languages) == 0 || slices.ContainsFunc(r.Languages, v.prefers)) &&
+	return (r.Device == "" || strings.EqualFold(r.Device, v.device.System) || r.Device == classes[v.device.Class]) &&
+		(len(r.Languages) == 0 || slices.ContainsFunc(r.Languages, v.language.prefers)) &&
 		(len(r.Countries) == 0 || slices.Contains(r.Countries, v.country)) &&
 		v.now >= r.From && (r.Before == 0 || v.now < r.Before) &&
 		!slices.ContainsFunc(r.Query, v.lacks)
 }
 
-// prefers reports whether the visitor's language is tag or a variant of it: "de" includes "de-AT".
-func (v *visitor) prefers(tag string) bool {
-	n := len(tag)
-	return (len(v.language) == n || len(v.language) > n && v.language[n] == '-') && strings.EqualFold(v.language[:n], tag)
-}
-
 func (v *visitor) lacks(parameter string) bool {
 	name, value, exact := strings.Cut(parameter, "=")
 	return !v.query.Has(name) || exact && !slices.Contains(v.query[name], value)
-}
-
-// firstChoice returns the first language with the highest weight in an Accept-Language header. The others do not
-// count, because many browsers add English to every list.
-func firstChoice(header string) (language string) {
-	best := 0.0
-	for item := range strings.SplitSeq(header, ",") {
-		tag, parameter, weighted := strings.Cut(item, ";")
-		weight := 1.0
-		if weighted {
-			_, number, _ := strings.Cut(parameter, "=")
-			weight, _ = strconv.ParseFloat(strings.TrimSpace(number), 64) // 0 if invalid
-		}
-		if tag = strings.TrimSpace(tag); weight > best && weight <= 1 && tag != "" && tag != "*" {
-			language, best = tag, weight
-		}
-	}
-	return strings.ReplaceAll(language, "_", "-")
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/mileusna/useragent"
 	"github.com/x-way/crawlerdetect"
 	"golang.org/x/time/rate"
+
+	"github.com/kgs-cluster/kgs/httpapi/internal/device"
 )
 
 // agent is a parsed User-Agent.
@@ -62,12 +64,13 @@ func (a *agents) of(header string, exact bool) agent {
 
 func parseAgent(header string, isCrawler func(string) bool) agent {
 	parsed := useragent.Parse(header)
-	text := func(s string) string { return strings.ToValidUTF8(s, "") } // the log accepts only valid UTF-8
-	found := agent{browser: text(parsed.Name), system: text(parsed.OS)}
+	used := device.Of(header)
+	found := agent{browser: strings.ToValidUTF8(parsed.Name, ""), system: used.System} // the log accepts only valid UTF-8
 	onDevice := parsed.Desktop || parsed.Mobile || parsed.Tablet
 	// Many bots name a browser first. Those that the list lacks usually call themselves "compatible".
 	crawler := parsed.Bot || !onDevice && strings.Contains(header, "(compatible;") || isCrawler(header)
-	found.bot = crawler || !onDevice
+	// Programs on computers name their system too, but only browsers start with Mozilla.
+	found.bot = crawler || !(onDevice || used.Class == device.Mobile || used.System != "" && strings.HasPrefix(header, "Mozilla/"))
 	if crawler && strings.Contains(header, headless) {
 		crawler = parseAgent(strings.ReplaceAll(header, headless, "Chrome"), isCrawler).uninvited
 	}

@@ -42,6 +42,23 @@ func TestAgents(t *testing.T) {
 	}
 }
 
+func TestSystemsOfPeople(t *testing.T) {
+	const blink = " AppleWebKit/537.36 (KHTML, like Gecko) SamsungBrowser/29.0 Chrome/136.0.0.0 Safari/537.36"
+	for header, want := range map[string]string{
+		"Mozilla/5.0 (iPod touch; CPU iPhone OS 15_7 like Mac OS X) AppleWebKit/605.1.15 (KHTML, like Gecko) Mobile/15E148": "iOS",
+		"Shop/4.1 (com.example.shop; build:7; iOS 18.1.0)":                                                                  "iOS",
+		"Mozilla/5.0 (Windows NT 10.0; Win64; x64)" + blink:                                                                 "Windows",
+		"Mozilla/5.0 (X11; CrOS armv8l 14541.0.0)" + blink:                                                                  "ChromeOS",
+	} {
+		if got := new(agents).of(header, true); got.bot || got.system != want {
+			t.Errorf("%s: %+v", header, got)
+		}
+	}
+	if got := new(agents).of("deploy/1.0 linux-amd64", true); !got.bot {
+		t.Errorf("%+v", got)
+	}
+}
+
 // A flood of new User-Agents skips the slow list of crawlers, except where a visit could be used up.
 func TestSearchesAreLimited(t *testing.T) {
 	a := agents{searches: rate.NewLimiter(0, 1)}

@@ -19,6 +19,7 @@ export function updateHealth(news) {
   const [state, text, href = "#cluster"] = assess(known);
   Object.assign($("health"), { href, title: known.error?.message ?? "" });
   $("health").dataset.state = state;
+  document.body.classList.toggle("no-geoip", Boolean(known.cluster?.no_geoip));
   put($("health-text"), text);
 
   const lost = known.connection === "lost";

@@ -39,11 +39,14 @@ export const conditions = {
     describe: (value) => devices[value],
   },
   languages: { label: "Language", ...codes("language", "de, pt-BR"), help: "The first choice in the visitor’s browser" },
-  countries: { label: "Country", ...codes("region", "DE, AT, CH"), help: "Works if the nodes run with --geoip" },
+  countries: { label: "Country", ...codes("region", "DE, AT, CH") },
   query: { label: "Query parameter", control: (value) => text(value, "utm_source=mail"), read: String, describe: String, help: "A name alone matches any value" },
   from: { label: "From", ...time },
   before: { label: "Before", ...time },
 };
+
+// geoIPWarning is visible only if the node does not know the countries of visitors.
+export const geoIPWarning = () => h("p", { className: "notice needs-geoip" }, "Rules with a country never apply, because this node runs without --geoip.");
 
 // conditionsOf returns [name, value] for each condition of a rule. Each query parameter is one.
 export const conditionsOf = (rule) => Object.keys(conditions).filter((name) => rule[name])

@@ -5,7 +5,7 @@ import { arrange, button, h, icon, put } from "./dom.js";
 import { idOf, linkPath } from "./domain-names.js";
 import { same, webAddress } from "./link-fields.js";
 import { toast } from "./notify.js";
-import { conditions, conditionsOf } from "./rule-conditions.js";
+import { conditions, conditionsOf, geoIPWarning } from "./rule-conditions.js";
 
 const mostRules = 32;
 
@@ -118,15 +118,16 @@ class Rule {
     const control = conditions[name].control(value);
     const shown = control.value; // may be less precise than value
     const row = { name, control, read: () => (value && control.value === shown ? value : read(control.value.trim())) };
+    const warning = name === "countries" ? [geoIPWarning()] : [];
     const el = h("div", { className: "rule-condition" }, h("label", { className: "rule-line" }, label, control, help && h("small", {}, help)),
       tool("close", `Remove condition: ${label}`, () => {
         this.#rows = this.#rows.filter((other) => other !== row);
-        el.remove();
+        for (const part of [el, ...warning]) part.remove();
         this.#list.update();
         this.#kind.focus();
       }));
     this.#rows.push(row);
-    this.#more.before(el);
+    this.#more.before(el, ...warning);
     return control;
   }
 

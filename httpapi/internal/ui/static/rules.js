@@ -1,7 +1,7 @@
 // The redirect rules on the page of a link.
 import { button, h, icon } from "./dom.js";
 import { refresh } from "./router.js";
-import { conditions, conditionsOf } from "./rule-conditions.js";
+import { conditions, conditionsOf, geoIPWarning } from "./rule-conditions.js";
 import { editRules } from "./rule-editor.js";
 import { mayChange } from "./session.js";
 
@@ -11,6 +11,7 @@ export const rulesPanel = (link) => [
   link.rules
     ? h("ol", { role: "list" }, link.rules.map((rule, i) => item(i + 1, conditionsOf(rule).map(chip), rule.url)), item("", "Everyone else", link.url))
     : h("p", { className: "dim" }, "Everyone goes to the same URL. Rules can send visitors elsewhere by device, language, country, query parameter or date."),
+  link.rules?.some((rule) => rule.countries) && geoIPWarning(),
 ];
 
 const chip = ([name, value]) => h("span", { className: "condition" }, h("small", {}, conditions[name].label), " ", h("bdi", {}, conditions[name].describe(value)));
