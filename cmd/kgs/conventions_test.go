@@ -52,7 +52,7 @@ func TestDaysAndDates(t *testing.T) {
 	sent := make(chan string, 1)
 	url := clitest.API(t, map[string]http.HandlerFunc{"/": func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
-		if r.URL.Path != "/livez" {
+		if r.URL.Path != "/livez" && r.URL.Path != "/v1/domains" {
 			sent <- r.URL.RawQuery + strings.ReplaceAll(string(body), ":", "%3A")
 		}
 		io.WriteString(w, "{}")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -146,7 +145,7 @@ func domainFlag(f *remote.Flags, cmd *cobra.Command, into *string, usage string)
 
 // registerInDomain is Register for commands that act on links.
 func registerInDomain(f *remote.Flags, group *cobra.Command) *cobra.Command {
-	domainFlag(f, group, &f.Domain, "`DOMAIN` of the links, or '*' for all; a KEY can also be written as DOMAIN/KEY")
+	domainFlag(f, group, &f.Domain, "`DOMAIN` of the links, or '*' for all; a KEY can also be DOMAIN/KEY or a short URL")
 	return f.Register(group)
 }
 
@@ -156,12 +155,9 @@ func spanDomains(ctx context.Context, s *remote.Session) (others bool, err error
 	if s.Cmd.Flags().Changed("domain") {
 		return true, nil
 	}
-	domains, err := s.Domains(ctx)
+	domains, err := s.KnownDomains(ctx)
 	if others = slices.ContainsFunc(domains, func(d client.Domain) bool { return d.Name != client.DefaultDomain }); others {
 		s.Client = s.InDomain(client.AllDomains)
-	}
-	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Status == http.StatusNotFound {
-		err = nil
 	}
 	return others, err
 }

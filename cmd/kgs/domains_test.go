@@ -27,6 +27,29 @@ func TestDomains(t *testing.T) {
 	do("", "links get go.example/abc --domain Go.Example", "second.example")
 	do("", "links get default/abc --domain go.example", "link_not_found")
 	do("", "links delete abc --domain=", "want one domain")
+	byURL := "http://go.example/abc/?utm=x"
+	for _, command := range []string{"links get", "links update --title t"} {
+		do("", command+" "+byURL, "second.example")
+		do("", command+" "+addr+"/abc+", "first.example")
+	}
+	do("", "links stats "+byURL, "visits")
+	do("", "visits show "+byURL, "total")
+	do("", "visits delete "+byURL, "deleted")
+	do("", "keys inspect go.example/abcdef/ --json", `"key":"abcdef"`)
+	do("", "links get "+byURL+" --domain default", "leave out --domain")
+	do("", "links get https://proxy.example/abc", "does not know the host")
+	do("", "links delete abc https://proxy.example/abc", "give only the key abc")
+	do("", "links bulk-update --add-tag t "+byURL+" "+addr+"/abc", "changed 2 links")
+	const more = "not included: 1 more link in other domains (go.example); add --domain '*'"
+	for _, command := range []string{"links list --tag t --json", "links delete --tag t --dry-run", "links bulk-update --all --add-tag u --yes", "tags rename t v --dry-run", "tags delete t --yes"} {
+		do("", command, more)
+	}
+	do("", "tags list", "1 more tag in other domains")
+	for _, command := range []string{"links list --tag u --json", "links delete --tag u --dry-run", "links delete --all --dry-run --domain default"} {
+		if got := kgs.Run(t, "", append(strings.Fields(command), "--addr", addr)...); strings.Contains(got.Stderr, "other domains") {
+			t.Errorf("%s: %+v", command, got)
+		}
+	}
 	for _, to := range []string{"csv", "jsonl"} {
 		file := do("", "links export --to "+to, "exported 2 links")
 		do(file, "links import -", "go.example/abc\thttps://second.example/")

@@ -172,14 +172,17 @@ arguments, all of its keys are returned.`,
 	return cmd
 }
 
+// maxTakenFile has room for remote.MaxTake long keys, indented and in UTF-16.
+const maxTakenFile = 64 << 20
+
 // readTaken reads the output of 'kgs keys take --format json'.
 func readTaken(cmd *cobra.Command, path string) (client.Keys, error) {
 	var taken client.Keys
-	data, err := cli.ReadFile(cmd, path)
+	text, err := cli.ReadText(cmd, path, maxTakenFile)
 	if err != nil {
 		return taken, err
 	}
-	err = json.Unmarshal(data, &taken)
+	err = json.Unmarshal([]byte(text), &taken)
 	if err == nil && (taken.Receipt == "" || len(taken.Keys) == 0) {
 		err = errors.New("it has no receipt or no keys")
 	}

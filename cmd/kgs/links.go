@@ -49,6 +49,7 @@ the nodes has the link on disk.` + rulesHelp,
 		RunE: f.Run(remote.Show(linkRows, func(ctx context.Context, s *remote.Session, args []string) (client.Link, error) {
 			link.URL = args[0]
 			made, err := s.CreateLink(ctx, link, once.option())
+			warnWithoutGeoIP(ctx, s, made)
 			return made, once.explain(err)
 		})),
 	}
@@ -97,7 +98,9 @@ func newLinksGet(f *remote.Flags) *cobra.Command {
 		Example: `  kgs links get golang`,
 		Args:    cli.Args("KEY"),
 		RunE: f.Run(remote.Show(linkRows, func(ctx context.Context, s *remote.Session, args []string) (client.Link, error) {
-			return s.GetLink(ctx, args[0])
+			link, err := s.GetLink(ctx, args[0])
+			warnWithoutGeoIP(ctx, s, link)
+			return link, err
 		})),
 	}
 }
@@ -173,7 +176,9 @@ removes a visit limit.` + rulesHelp,
 	flags.Uint64Var(&version, "if-version", 0, "fail unless the link has this `VERSION`; a new link has 0")
 	var change client.LinkChange
 	update := f.Run(remote.Show(linkRows, func(ctx context.Context, s *remote.Session, args []string) (client.Link, error) {
-		return s.UpdateLink(ctx, args[0], change)
+		link, err := s.UpdateLink(ctx, args[0], change)
+		warnWithoutGeoIP(ctx, s, link)
+		return link, err
 	}))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(tags) == 1 && tags[0] == "" {

@@ -43,10 +43,12 @@ needs --yes. Concurrent edits are kept. If it is interrupted, run it again.`,
 		if len(change.AddTags)+len(change.RemoveTags) == 0 && change.TTL == nil && change.ExpiresAt == nil {
 			return cli.UsageError(cmd, "nothing to change: give at least one of --add-tag, --remove-tag, --ttl and --expires-at")
 		}
-		if len(keys) > 0 {
-			b.Keys, b.yes = &keys, true
-		}
-		return f.Run(b.run)(cmd, nil)
+		return f.Run(func(ctx context.Context, s *remote.Session, keys []string) error {
+			if len(keys) > 0 {
+				b.Keys, b.yes = &keys, true
+			}
+			return b.run(ctx, s, nil)
+		})(cmd, keys)
 	}
 	return cmd
 }
@@ -125,12 +127,14 @@ func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) er
 	if !b.DryRun && !b.yes && !s.Interactive() {
 		return cli.Local(fmt.Errorf("nothing was %s: add --yes to %s the links, or --dry-run to count them", b.done, b.verb))
 	}
-	if b.DryRun || !b.yes {
+	counted := b.DryRun || !b.yes
+	if counted {
 		found, err := b.send(ctx, s, true)
 		if err != nil {
 			return err
 		}
 		fmt.Fprintf(s.Stderr, "would %s %s\n", b.verb, bulkCounts(found))
+		b.noteOtherDomains(ctx, s)
 		if b.DryRun || found.Count == 0 {
 			return b.print(s, found)
 		}
@@ -155,7 +159,17 @@ func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) er
 	if err != nil {
 		return err
 	}
+	if !counted && b.Keys == nil {
+		b.noteOtherDomains(ctx, s)
+	}
 	return b.print(s, result)
+}
+
+func (b *bulkCommand) noteOtherDomains(ctx context.Context, s *remote.Session) {
+	omission{unit: "link", count: func(ctx context.Context, c *client.Client, _ client.Domain) (int, error) {
+		found, err := b.call(c, ctx, client.Bulk{LinkFilter: b.LinkFilter, DryRun: true})
+		return found.Count, err
+	}}.note(ctx, s)
 }
 
 // print prints the result for scripts that ask for JSON. It returns an error if some links failed.

@@ -45,7 +45,10 @@ with millions of links. Without --domain, the table shows all domains, and JSON 
 		if err != nil {
 			return err
 		}
-		return printLinks(s, page, query.WithVisits)
+		if err = printLinks(s, page, query.WithVisits); err == nil && s.Out.JSON && query.Cursor == "" {
+			listedElsewhere(query).note(ctx, s)
+		}
+		return err
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if query.Limit < 1 {
@@ -70,6 +73,22 @@ with millions of links. Without --domain, the table shows all domains, and JSON 
 	filterFlags(f, cmd, &filter)
 	cli.CompleteFlag(cmd, "order", cobra.FixedCompletions(linkOrders, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
+}
+
+// listedElsewhere counts by key, because another order would build an index for each domain.
+func listedElsewhere(query client.LinkQuery) omission {
+	query.Order, query.Limit, query.WithVisits, query.WithTotal = "", maxPage, false, true
+	return omission{unit: "link", count: func(ctx context.Context, c *client.Client, _ client.Domain) (n int, err error) {
+		for next := query; ; next.WithTotal = false {
+			page, err := c.ListLinks(ctx, next)
+			if page.Total != nil && page.TotalExact {
+				return *page.Total, err
+			}
+			if n, next.Cursor = n+len(page.Links), page.NextCursor; err != nil || next.Cursor == "" {
+				return n, err
+			}
+		}
+	}}
 }
 
 // filterFlags adds the filters that lists and bulk actions share. The command must have --tag.

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 	"unicode/utf8"
@@ -54,17 +53,17 @@ func (p *passwordFlags) read(cmd *cobra.Command) (*string, error) {
 }
 
 func readPasswordFile(cmd *cobra.Command, path string) (string, error) {
-	in, _, err := cli.Open(cmd, path)
+	text, err := cli.ReadText(cmd, path, maxPasswordFile)
 	if err != nil {
 		return "", fmt.Errorf("--password-file: %w", err)
 	}
-	defer in.Close()
-	data, err := io.ReadAll(io.LimitReader(in, maxPasswordFile+1))
-	text := strings.TrimRight(strings.TrimPrefix(string(data), "\ufeff"), "\r\n")
-	if len(data) > maxPasswordFile || strings.Contains(text, "\n") {
+	if text = strings.TrimRight(text, "\n"); strings.Contains(text, "\n") {
 		return "", errors.New("--password-file: want one line of at most 128 characters")
 	}
-	return text, err
+	if strings.ContainsRune(text, utf8.RuneError) { // the file ends within a character, or mixes encodings
+		return "", errors.New("--password-file: a character is damaged: save the file as UTF-8")
+	}
+	return text, nil
 }
 
 func askNewPassword(cmd *cobra.Command) (string, error) {

@@ -1,11 +1,14 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
@@ -101,4 +104,15 @@ func formatRule(rule client.Rule) string {
 	add("from", cellTime(rule.From))
 	add("before", cellTime(rule.Before))
 	return text.String() + rule.URL
+}
+
+// warnWithoutGeoIP says so if a rule of the link depends on countries that the node cannot know.
+func warnWithoutGeoIP(ctx context.Context, s *remote.Session, link client.Link) {
+	at := slices.IndexFunc(link.Rules, func(r client.Rule) bool { return len(r.Countries) > 0 })
+	if at < 0 {
+		return
+	}
+	if status, err := s.ClusterStatus(ctx); err == nil && status.NoGeoIP {
+		fmt.Fprintf(s.Stderr, "warning: rule %d names a country, so it never applies until the nodes run with 'kgs serve --geoip FILE'\n", at+1)
+	}
 }

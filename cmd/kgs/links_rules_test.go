@@ -39,6 +39,9 @@ func TestRulesAndPasswordSurviveAnExport(t *testing.T) {
 			t.Errorf("%s: %+v", format, response)
 		}
 	}
+	for _, args := range [][]string{{"create", "https://a.example/", "--rule", rule}, {"update", "original", "--rule", rule}, {"get", "original"}} {
+		clitest.CheckOneLine(t, kgs.Run(t, "", append([]string{"links", "--addr", addr}, args...)...).Stderr, "rule 1", "--geoip")
+	}
 	if _, err := c.Resolve(t.Context(), "csv"); !client.HasCode(err, client.CodePasswordRequired) {
 		t.Errorf("Resolve: %v", err)
 	}

@@ -24,6 +24,8 @@ type changeLine struct {
 	Link   *client.Link `json:"link,omitempty"`
 }
 
+var linksElsewhere = omission{unit: "link", count: func(_ context.Context, _ *client.Client, d client.Domain) (int, error) { return d.Links, nil }}
+
 func newLinksWatch(f *remote.Flags) *cobra.Command {
 	var after string
 	cmd := &cobra.Command{
@@ -41,6 +43,7 @@ At the end, it prints the --after with which to continue.`,
 				if !began {
 					began = true
 					fmt.Fprintf(s.Stderr, "watching changes after %s\n", e.ID)
+					linksElsewhere.note(ctx, s)
 				}
 				if e.Kind != client.LogIndex {
 					if err := appendLine(s.Out.W, changeLine{e.ID, e.Kind, e.Key, e.Domain, e.Link}); err != nil {

@@ -31,6 +31,7 @@ func newTagsList(f *remote.Flags) *cobra.Command {
 				}
 				all.Tags = append(all.Tags, page.Tags...)
 			}
+			defer tagsElsewhere(query).note(ctx, s)
 			return s.Out.Print(all, func(t *display.Table) {
 				t.Head("TAG", "LINKS")
 				for _, tag := range all.Tags {
@@ -41,6 +42,18 @@ func newTagsList(f *remote.Flags) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&query.Text, "query", "", "only tags that contain this text")
 	return cmd
+}
+
+// tagsElsewhere counts a tag once for each domain that has it.
+func tagsElsewhere(query client.TagQuery) omission {
+	return omission{unit: "tag", count: func(ctx context.Context, c *client.Client, _ client.Domain) (n int, err error) {
+		for page, err := range c.TagPages(ctx, query) {
+			if n += len(page.Tags); err != nil {
+				return n, err
+			}
+		}
+		return n, nil
+	}}
 }
 
 const retagHelp = `

@@ -81,9 +81,12 @@ func (v *visitsShow) check(cmd *cobra.Command, keys []string, format cli.Format)
 }
 
 func (v *visitsShow) run(ctx context.Context, s *remote.Session, keys []string) error {
-	report, err := v.read(ctx, s, keys)
+	report, err := v.read(ctx, s.Client, keys)
 	if err != nil {
 		return err
+	}
+	if len(keys) == 0 {
+		defer v.elsewhere().note(ctx, s)
 	}
 	if v.by == byCountry && len(report.AllTime.Countries) == 0 {
 		fmt.Fprintln(s.Stderr, "No country is known. Nodes need --geoip for that, and bots are left out.")
@@ -99,17 +102,27 @@ func (v *visitsShow) run(ctx context.Context, s *remote.Session, keys []string) 
 	return cli.Local(err)
 }
 
-func (v *visitsShow) read(ctx context.Context, s *remote.Session, keys []string) (client.VisitReport, error) {
+func (v *visitsShow) elsewhere() omission {
+	return omission{unit: "visit", withoutLinks: v.unknown, count: func(ctx context.Context, c *client.Client, _ client.Domain) (int, error) {
+		report, err := v.read(ctx, c, nil)
+		if v.by == byCountry {
+			return report.AllTime.Visits - report.AllTime.Bots, err
+		}
+		return report.Visits, err
+	}}
+}
+
+func (v *visitsShow) read(ctx context.Context, c *client.Client, keys []string) (client.VisitReport, error) {
 	if v.by != byCountry {
 		v.query.Interval = v.by
 	}
 	switch {
 	case len(keys) > 0:
-		return s.LinkVisits(ctx, keys[0], v.query)
+		return c.LinkVisits(ctx, keys[0], v.query)
 	case v.unknown:
-		return s.UnknownVisits(ctx, v.query)
+		return c.UnknownVisits(ctx, v.query)
 	}
-	return s.Visits(ctx, v.tag, v.query)
+	return c.Visits(ctx, v.tag, v.query)
 }
 
 func (v *visitsShow) draw(t *display.Table, report client.VisitReport) {
@@ -129,6 +142,11 @@ func (v *visitsShow) draw(t *display.Table, report client.VisitReport) {
 	}
 	t.Row("total", report.Visits)
 }
+
+var unknownElsewhere = omission{unit: "visit", withoutLinks: true, count: func(ctx context.Context, c *client.Client, _ client.Domain) (int, error) {
+	report, err := c.UnknownVisits(ctx, client.VisitQuery{Last: 1})
+	return report.AllTime.Visits, err
+}}
 
 func newVisitsDelete(f *remote.Flags) *cobra.Command {
 	var unknown bool
@@ -152,6 +170,9 @@ func newVisitsDelete(f *remote.Flags) *cobra.Command {
 			}
 			if err != nil {
 				return err
+			}
+			if unknown {
+				defer unknownElsewhere.note(ctx, s)
 			}
 			return s.Out.Print(map[string]int{"deleted": deleted}, func(t *display.Table) { t.Row("deleted", display.Plural(deleted, "visit")) })
 		}),

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,15 +31,41 @@ func webhookFlags(cmd *cobra.Command, w *client.NewWebhook) {
 	flags.StringVar(&w.Domain, "domain", "", "only the links of this `DOMAIN`; '*' for all")
 	flags.DurationVar(&w.VisitsInterval, "visits-interval", 0, "how often visit counts are sent, 10s to 24h")
 	flags.IntVar(&w.BatchSize, "batch-size", 0, "maximum number of events in a request, 1 to 1000; above 1, every request is a batch")
-	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { // the client would leave out a zero
-		if flags.Changed("visits-interval") && w.VisitsInterval == 0 {
+	headerFile := flags.String("header-file", "", "`FILE` with secret headers for the receiver, or - for stdin; one 'Name: value' per line")
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
+		if flags.Changed("visits-interval") && w.VisitsInterval == 0 { // the client would leave out a zero
 			return cli.UsageError(cmd, "--visits-interval 0: want 10s to 24h")
 		}
 		if flags.Changed("batch-size") && w.BatchSize == 0 {
 			return cli.UsageError(cmd, "--batch-size 0: want 1 to 1000")
 		}
+		if flags.Changed("header-file") {
+			if w.Headers, err = readHeaders(cmd, *headerFile); err != nil {
+				return cli.Local(fmt.Errorf("--header-file: %w", err))
+			}
+		}
 		return nil
 	}
+}
+
+// readHeaders reads the headers of a webhook. Its errors do not quote the file, which is secret.
+func readHeaders(cmd *cobra.Command, path string) (map[string]string, error) {
+	text, err := cli.ReadSecret(cmd, path)
+	if err != nil {
+		return nil, err
+	}
+	headers := map[string]string{}
+	for line := range strings.Lines(text) {
+		name, value, ok := strings.Cut(strings.TrimSpace(line), ":")
+		if name == "" && !ok {
+			continue
+		}
+		if _, twice := headers[name]; !ok || twice {
+			return nil, errors.New("want one line for each header, such as 'Authorization: Bearer TOKEN'")
+		}
+		headers[name] = value
+	}
+	return headers, nil
 }
 
 // secretFlag adds --secret-file to a command that has its RunE. Other users can see arguments, so no flag takes the
@@ -48,12 +75,9 @@ func secretFlag(cmd *cobra.Command, secret *string) *cobra.Command {
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("secret-file") {
-			text, err := cli.ReadFile(cmd, *path)
-			if err != nil {
+			var err error
+			if *secret, err = cli.ReadSecret(cmd, *path); err != nil {
 				return fmt.Errorf("--secret-file: %w", err)
-			}
-			if *secret = strings.TrimSpace(string(text)); *secret == "" {
-				return fmt.Errorf("--secret-file: %s is empty", *path)
 			}
 		}
 		return run(cmd, args)
@@ -85,7 +109,8 @@ func newWebhookCreate(f *remote.Flags) *cobra.Command {
 and signed as Standard Webhooks specifies. The secret is shown only once.
 
 By default, the webhook gets the changes of all links, one per request. With visits.counted,
-it gets visit counts every minute. Private addresses need 'kgs serve --webhook-allow'.`,
+it gets visit counts every minute. Private addresses need 'kgs serve --webhook-allow'.
+If the receiver needs a header such as Authorization, put it into a file for --header-file.`,
 		Example: `  kgs webhooks create https://crm.example/kgs --name crm
   kgs webhooks create https://stats.example/kgs --events visits.counted --visits-interval 1h`,
 		Args: cli.Args("URL"),
@@ -142,15 +167,22 @@ func newWebhookUpdate(f *remote.Flags) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&w.URL, "url", "", "`URL` of the receiver")
 	webhookFlags(cmd, &w)
+	noHeaders := cmd.Flags().Bool("no-headers", false, "remove the headers")
 	forWebhook(f, cmd, remote.Show(webhookRows, func(ctx context.Context, s *remote.Session, args []string) (client.Webhook, error) {
+		if *noHeaders {
+			w.Headers = map[string]string{}
+		}
 		return s.UpdateWebhook(ctx, args[0], client.WebhookChanges{
 			URL: ifGiven(cmd.Flags(), "url", &w.URL), Name: ifGiven(cmd.Flags(), "name", &w.Name), Domain: ifGiven(cmd.Flags(), "domain", &w.Domain),
-			Events: w.Events, VisitsInterval: w.VisitsInterval, BatchSize: w.BatchSize,
+			Events: w.Events, VisitsInterval: w.VisitsInterval, BatchSize: w.BatchSize, Headers: w.Headers,
 		})
 	}))
 	cmd.Args = cobra.MatchAll(cmd.Args, func(cmd *cobra.Command, _ []string) error {
-		if flags := []string{"url", "name", "events", "domain", "visits-interval", "batch-size"}; !slices.ContainsFunc(flags, cmd.Flags().Changed) {
+		if flags := []string{"url", "name", "events", "domain", "visits-interval", "batch-size", "header-file", "no-headers"}; !slices.ContainsFunc(flags, cmd.Flags().Changed) {
 			return cli.UsageError(cmd, "nothing to change: set one of --%s", strings.Join(flags, ", --"))
+		}
+		if *noHeaders && cmd.Flags().Changed("header-file") {
+			return cli.UsageError(cmd, "want either --header-file or --no-headers")
 		}
 		return nil
 	})
@@ -254,6 +286,7 @@ func webhookRows(t *display.Table, w client.Webhook) {
 	t.Row("url", w.URL)
 	t.Row("events", strings.Replace(strings.Join(w.Events, ", "), "visits.counted", "visits.counted every "+w.VisitsInterval, 1))
 	t.RowIf(w.Domain != "", "domain", w.Domain)
+	t.RowIf(len(w.HeaderNames) > 0, "headers", strings.Join(w.HeaderNames, ", "))
 	t.Row("batch size", w.BatchSize)
 	t.Row("state", webhookState(w))
 	t.Row("backlog", w.Backlog)

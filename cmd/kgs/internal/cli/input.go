@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
 // errInterrupted ends a wait for input.
@@ -55,14 +57,34 @@ func openRegular(path string) (in io.ReadCloser, size int64, err error) {
 	return file, info.Size(), nil
 }
 
-// ReadFile returns the content of what Open opens.
-func ReadFile(cmd *cobra.Command, path string) ([]byte, error) {
+// ReadText returns the decoded text of what Open opens. It refuses a file of more than most bytes.
+func ReadText(cmd *cobra.Command, path string, most int64) (string, error) {
 	in, _, err := Open(cmd, path)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	defer in.Close()
-	return io.ReadAll(in)
+	data, err := io.ReadAll(io.LimitReader(in, most+1))
+	if err != nil {
+		return "", err
+	}
+	if int64(len(data)) > most {
+		return "", fmt.Errorf("%s has more than %d bytes, so it is not the right file", path, most)
+	}
+	text := textfile.Decode(data)
+	if err := textfile.Check(text); err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	return string(text), nil
+}
+
+// ReadSecret returns the text of a small file without the space around it. It refuses an empty file.
+func ReadSecret(cmd *cobra.Command, path string) (string, error) {
+	text, err := ReadText(cmd, path, 64<<10)
+	if text = strings.TrimSpace(text); err == nil && text == "" {
+		err = fmt.Errorf("%s is empty", path)
+	}
+	return text, err
 }
 
 // ReadYes reads a line and reports whether it is y or yes. Ctrl-C ends ctx, but not a read from a terminal.

@@ -1,15 +1,12 @@
 package remote
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
-	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -20,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/settings"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
 const defaultHost = "127.0.0.1:8080"
@@ -138,14 +136,10 @@ func (f *Flags) findToken(cmd *cobra.Command, from settings.Sources) error {
 			if err := from.SetFromEnv(flags, "token-file"); err != nil || f.tokenFile == "" {
 				return err
 			}
-			text, err := cli.ReadFile(cmd, f.tokenFile)
-			if err == nil && len(bytes.TrimSpace(text)) == 0 {
-				err = fmt.Errorf("%s is empty", f.tokenFile)
-			}
-			if err != nil {
+			var err error
+			if f.Token, err = cli.ReadSecret(cmd, f.tokenFile); err != nil {
 				return fmt.Errorf("--token-file: %w", err)
 			}
-			f.Token = strings.TrimPrefix(string(text), "\ufeff") // Windows editors add a byte order mark
 		}
 	}
 	f.Token, f.tokenFrom = strings.TrimSpace(f.Token), from.Name(source)
@@ -196,7 +190,7 @@ func (f *Flags) TimeoutOr(cmd *cobra.Command, usual time.Duration) time.Duration
 
 // TrustCA returns a TLS configuration that trusts the CAs in a file.
 func TrustCA(file string) (*tls.Config, error) {
-	data, err := os.ReadFile(file)
+	data, err := textfile.Read(file)
 	if err != nil {
 		return nil, err
 	}
@@ -205,12 +199,4 @@ func TrustCA(file string) (*tls.Config, error) {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	return &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}, nil
-}
-
-// acceptDomainInKeys lets the arguments of a command for links be DOMAIN/KEY.
-func (f *Flags) acceptDomainInKeys(cmd *cobra.Command) {
-	hasDomain := func(key string) bool { return strings.Contains(key, "/") }
-	if f.Domain == "" && strings.Contains(cmd.Use, "KEY") && slices.ContainsFunc(cmd.Flags().Args(), hasDomain) {
-		f.Domain = client.AllDomains
-	}
 }

@@ -46,7 +46,7 @@ func (f *Flags) Run(do Action) func(*cobra.Command, []string) error {
 		}
 		defer func() { s.Close() }() // retry may have replaced the client
 		f.noteMissingHost(s)
-		err = f.retry(cmd.Context(), s, do, args)
+		err = f.retry(cmd.Context(), s, f.acceptShortURLs(do), args)
 		if err == nil || cli.IsLocal(err) {
 			return err
 		}
