@@ -160,7 +160,7 @@ func wordSet(list string) map[string]bool {
 }
 
 var (
-	blankWords = wordSet(`- – — n/a #n/a null nil nan undefined \n [] {}`)
+	blankWords = wordSet(`- – — n/a null nil nan undefined \n [] {}`)
 	unsetWords = wordSet("-1 none never unlimited infinite infinity ∞ default all any * public everyone anyone global worldwide nie keine")
 	liveWords  = wordSet("active activated enabled live published public online ok 200 approved valid working running aktiv actif activo ativo attivo")
 	zero       = regexp.MustCompile(`^0+([.,]0+)?$`)

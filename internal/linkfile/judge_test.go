@@ -26,7 +26,7 @@ func withValue(name, value string) []string {
 
 func TestValuesThatStopARow(t *testing.T) {
 	for _, pair := range [][2]string{
-		{"End date", "2027-01-01"}, {"ttl", "3600"}, {"deleteAfter", "30d"}, {"Gültig bis", "1.1.2027"}, {"expired", "true"}, {"expiredUrl", "https://c.test/"},
+		{"End date", "2027-01-01"}, {"cutoff", "2026-01-01"}, {"lifetime", "30"}, {"End date", "#N/A"}, {"ttl", "3600"}, {"deleteAfter", "30d"}, {"Gültig bis", "1.1.2027"}, {"expired", "true"}, {"expiredUrl", "https://c.test/"},
 		{"scheduled_for", "2027-01-01"}, {"publishAt", "2027-01-01T00:00:00Z"}, {"Start", "6/7/2031"},
 		{"status", "paused"}, {"Status", "0"}, {"state", "Disabled"}, {"is_published", "false"}, {"deleted_at", "2026-01-01"}, {"archived", "true"}, {"link_status", "3"},
 		{"usage_limit", "5"}, {"clicks_left", "0"}, {"oneTime", "true"}, {"MAXSCANS", "1"},
@@ -57,7 +57,7 @@ func TestValuesThatStopARow(t *testing.T) {
 
 func TestHarmlessValues(t *testing.T) {
 	for _, pair := range [][2]string{
-		{"id", "7"}, {"user_id", "u7"}, {"Notes", "expired, see https://c.test/"}, {"Anmerkung", "the same page as in https://c.test/"}, {"unique_clicks", "7"}, {"mobile_clicks", "7"},
+		{"id", "7"}, {"lifetime_clicks", "7"}, {"Internal notes", "x"}, {"user_id", "u7"}, {"Notes", "expired, see https://c.test/"}, {"Anmerkung", "the same page as in https://c.test/"}, {"unique_clicks", "7"}, {"mobile_clicks", "7"},
 		{"Last visit", "2026-11-01"}, {"last_accessed_at", "2026-11-01"}, {"access_count", "4"}, {"Campaign", "spring"}, {"utm_source", "mail"}, {"image", "https://c.test/a.png"}, {"qr_code", "https://c.test/qr"},
 		{"Promo code", "SAVE"}, {"Keywords", "shoes"}, {"State", "Texas"}, {"Target audience", "students"}, {"Platform", "Facebook"}, {"Date", "2026-11-01"}, {"phone", "4915112345678"},
 		{"status", "Active"}, {"published", "true"}, {"published_at", "2026-01-01"}, {"tracking_enabled", "false"}, {"password_enabled", "false"}, {"is_custom", "1"},

@@ -42,7 +42,7 @@ const codeFillers = `old|other|additional|extra|further|more|alt|alternate|alter
 // about countries and not a status. Those with passesAll are harmless. A name that matches none is judged by its values.
 var risks = []*risk{
 	riskPassword,
-	{"when the link ends", fieldExpires, words(`expir|\b(ttl|exp|ends?|ending|until|till|deadline|sunset)\b|end ?(date|time|at)|validity|not ?after|time to live|` +
+	{"when the link ends", fieldExpires, words(`expir|\b(ttl|exp|ends?|ending|until|till|deadline|sunset|closes)\b|cut ?off|life ?(time|span)( days| hours| seconds)?$|end ?(date|time|at)|validity|not ?after|time to live|` +
 		`(valid|active|available|live|good) ?(to|thr|for|until|till)|(delete|destroy|purge|remove|burn|disable|deactivate) ?(at|on|after|date)|self ?destruct|ablauf|läuft ab|gültig bis|verfall|caduc|vencim|validade|scadenz|过期|有効期限`), passesUnset},
 	{"the visits that are left", fieldLimit, words(`remaining|\bleft\b`), func(_ *draft, value string) bool { return isUnset(value) && !isZero(value) }},
 	{"a visit limit", fieldLimit, words(`limit|l[ií]mite|quota|threshold|\bmax|\b(cap|once|burn)\b|one ?time|single ?use|allowed ?(click|visit|use)|(click|visit|use)s? ?allowed`), passesUnset},
