@@ -53,34 +53,39 @@ func substitute(r rune) string {
 
 // fold replaces s.value with the form that all its spellings share.
 func (s *Search) fold() {
-	to, ascii := s.spare[:0], true
+	to := s.spare[:0]
 	for rest := s.value; len(rest) > 0; {
-		if c := rest[0]; c < utf8.RuneSelf {
-			to, rest = append(to, c), rest[1:]
+		r, size := rune(rest[0]), 1
+		if r < utf8.RuneSelf {
+			to, rest = append(to, rest[0]), rest[1:]
 			continue
 		}
-		r, size := utf8.DecodeRune(rest)
-		char := rest[:size]
-		if size == 1 { // not UTF-8; older sites escape Latin-1
-			char = utf8.AppendRune(s.char[:0], rune(rest[0]))
-			r = rune(rest[0])
+		if decoded, n := utf8.DecodeRune(rest); n > 1 { // otherwise it stays Latin-1, which older sites escape
+			r, size = decoded, n
 		}
-		from := len(to)
-		if parts := norm.NFKD.Properties(char).Decomposition(); parts == nil {
-			to = appendFolded(to, r)
-		} else {
-			for _, r := range string(parts) {
-				to = appendFolded(to, r)
-			}
-		}
-		ascii = ascii && (len(to) == from || to[from] < utf8.RuneSelf && to[len(to)-1] < utf8.RuneSelf)
-		rest = rest[size:]
+		to, rest = s.appendParts(to, r), rest[size:]
 	}
-	if !ascii && norm.NFC.QuickSpan(to) < len(to) { // so that a syllable does not match a part of another one
+	if norm.NFC.QuickSpan(to) < len(to) { // compose, so that a syllable does not match a part of another one
 		s.value, s.spare = norm.NFC.Append(s.value[:0], to...), to
 	} else {
 		s.value, s.spare = to, s.value
 	}
+}
+
+// appendParts appends a character as its folded parts.
+func (s *Search) appendParts(to []byte, r rune) []byte {
+	char := utf8.AppendRune(s.char[:0], r)
+	if isKana := 'ぁ' <= r && r <= 'ゖ' || 'ァ' <= r && r <= 'ヾ'; isKana || '一' <= r && r <= '\u9fff' { // nothing to fold
+		return append(to, char...)
+	}
+	parts := norm.NFKD.Properties(char).Decomposition()
+	if parts == nil {
+		return appendFolded(to, r)
+	}
+	for _, part := range string(parts) {
+		to = appendFolded(to, part)
+	}
+	return to
 }
 
 func appendFolded(to []byte, r rune) []byte {

@@ -6,6 +6,7 @@ package textsearch
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/hex"
 	"unicode/utf8"
 
@@ -28,9 +29,7 @@ func New(text string) *Search {
 	s := &Search{}
 	s.load([]byte(text))
 	s.typed = bytes.Clone(s.value)
-	s.unescape(utf8.RuneSelf) // who searches for %2F does not mean every slash
-	s.decodeHosts()
-	s.fold()
+	s.read(utf8.RuneSelf) // %2F must not find every slash
 	s.folded = bytes.Clone(s.value)
 	s.differs = len(s.folded) > 0 && !bytes.Equal(s.folded, s.typed)
 	return s
@@ -46,61 +45,64 @@ func (s *Search) In(value []byte) bool {
 	case plain:
 		return s.differs && bytes.Contains(s.value, s.folded)
 	}
-	s.unescape(0)
-	s.decodeHosts()
-	s.fold()
+	s.read(0)
 	return len(s.folded) > 0 && bytes.Contains(s.value, s.folded)
+}
+
+// read decodes and folds s.value. It keeps the escapes of bytes below lowest.
+func (s *Search) read(lowest byte) {
+	s.unescape(lowest)
+	ascii := lowerASCII(s.value)
+	if bytes.Contains(s.value, punycodePrefix) {
+		s.decodeHosts()
+		ascii = false
+	}
+	if !ascii {
+		s.fold()
+	}
 }
 
 var punycodePrefix = []byte("xn--")
 
-// Classes of bytes.
-const (
-	upper   = 'a' - 'A' // the bit that makes a letter lower case
-	encoded = 1         // a percent sign, or part of a character beyond ASCII
-	hyphen  = 2
-)
-
-var classes = func() (classes [256]byte) {
-	for c := range classes {
-		switch {
-		case 'A' <= c && c <= 'Z':
-			classes[c] = upper
-		case c == '%' || c >= utf8.RuneSelf:
-			classes[c] = encoded
-		case c == '-':
-			classes[c] = hyphen
-		}
-	}
-	return classes
-}()
-
 // load copies a value to s.value, with A-Z in lower case. It reports whether there is nothing to decode or fold.
 func (s *Search) load(value []byte) (plain bool) {
-	lower := append(s.value[:0], value...)
-	var seen byte
-	for i, c := range lower {
-		seen |= classes[c]
-		lower[i] = c | classes[c]&upper
+	s.value = append(s.value[:0], value...)
+	return lowerASCII(s.value) && bytes.IndexByte(s.value, '%') < 0 && !bytes.Contains(s.value, punycodePrefix)
+}
+
+// lowerASCII puts A-Z in lower case, and reports whether the text is ASCII. It takes eight bytes at a time, because a
+// search passes every link through it.
+func lowerASCII(text []byte) (ascii bool) {
+	const ones, tops = 0x0101010101010101, 0x8080808080808080
+	var seen uint64
+	for ; len(text) >= 8; text = text[8:] {
+		word := binary.LittleEndian.Uint64(text)
+		low := word &^ tops // so the sums do not carry into the next byte
+		fromA, afterZ := low+(0x80-'A')*ones, low+(0x80-'Z'-1)*ones
+		binary.LittleEndian.PutUint64(text, word|(fromA&^afterZ&^word&tops)>>2)
+		seen |= word
 	}
-	s.value = lower
-	return seen&encoded == 0 && (seen&hyphen == 0 || !bytes.Contains(lower, punycodePrefix))
+	for i, c := range text {
+		if seen |= uint64(c); 'A' <= c && c <= 'Z' {
+			text[i] = c + 'a' - 'A'
+		}
+	}
+	return seen&tops == 0
 }
 
 // unescape decodes the percent escapes of the bytes from lowest on.
 func (s *Search) unescape(lowest byte) {
-	from, to := s.value, s.value[:0]
-	for i := 0; i < len(from); i++ {
-		c := from[i]
-		if c == '%' && i+2 < len(from) && isHex(from[i+1]) && isHex(from[i+2]) {
-			var b [1]byte
-			if _, _ = hex.Decode(b[:], from[i+1:i+3]); b[0] >= lowest { // the digits are valid
-				c, i = b[0]|classes[b[0]]&upper, i+2
+	rest, to := s.value, s.value[:0]
+	for at := bytes.IndexByte(rest, '%'); at >= 0; at = bytes.IndexByte(rest, '%') {
+		to, rest = append(to, rest[:at+1]...), rest[at+1:]
+		var b [1]byte
+		if len(rest) >= 2 && isHex(rest[0]) && isHex(rest[1]) {
+			if _, _ = hex.Decode(b[:], rest[:2]); b[0] >= lowest { // the digits are valid
+				to[len(to)-1], rest = b[0], rest[2:]
 			}
 		}
-		to = append(to, c)
 	}
-	s.value = to
+	s.value = append(to, rest...)
 }
 
 func isHex(c byte) bool { return '0' <= c && c <= '9' || 'a' <= c && c <= 'f' }

@@ -52,6 +52,20 @@ func TestIn(t *testing.T) {
 	}
 }
 
+func TestLowerASCII(t *testing.T) {
+	for c := range 256 {
+		for at := range 10 {
+			text, want := []byte("@AZ[`az{Zz"), []byte("@az[`az{zz")
+			if text[at], want[at] = byte(c), byte(c); 'A' <= c && c <= 'Z' {
+				want[at] += 'a' - 'A'
+			}
+			if ascii := lowerASCII(text); string(text) != string(want) || ascii != (c < 0x80) {
+				t.Fatalf("got %q, %t; want %q", text, ascii, want)
+			}
+		}
+	}
+}
+
 var values = map[string]string{
 	"plain":   "https://shop.example/Spring-Sale/items/12345?utm_source=newsletter",
 	"escaped": "https://shop.example/Spring%20Sale/items/12345?next=%2Fcart%3Fa%3D1",
