@@ -25,7 +25,7 @@ func TestExportImport(t *testing.T) {
 	links := []client.NewLink{
 		{URL: "https://a.example/?q=\"x\",y;z&\\t='#,"},
 		{URL: "https://a.example/\u00fc\u4e2d\U0001f600", Title: "  \"quoted\", 'single'; \\back\\ \u00fc\u4e2d\U0001f600\u202e=1+1  ", Alias: "ali-as_1"},
-		{URL: "http://b.example/", Tags: []string{"a,b", "c;d", `e"f`, " g ", `\h`, "\u4e2d", "[i]"}, Redirect: 308},
+		{URL: "http://b.example/", Tags: []string{"a,b", "c;d", `e"f`, "g g", `\h`, "\u4e2d", "[i]"}, Redirect: 308},
 		{URL: "http://b.example/", Tags: []string{`["j"]`}, Title: `{"k":1}`},
 		{URL: "http://b.example/", Tags: []string{"plain", "tags"}, Title: "reason,url"},
 		{URL: "http://b.example/", Tags: []string{"'-2", "x"}, Title: "=HYPERLINK(A1)"},

@@ -48,6 +48,18 @@ func IsIn(typed string, tags []string) bool {
 	return slices.Contains(tags, typed) || len(tags) > 0 && slices.Contains(tags, Clean(typed))
 }
 
+// Equal reports whether two lists give a new link the same tags.
+func Equal(a, b []string) bool { return slices.Equal(a, b) || slices.Equal(cleanAll(a), cleanAll(b)) }
+
+func cleanAll(tags []string) (clean []string) {
+	for _, tag := range tags {
+		if tag = Clean(tag); !slices.Contains(clean, tag) {
+			clean = append(clean, tag)
+		}
+	}
+	return clean
+}
+
 // IsPrintable reports whether a tag has only visible characters, plain spaces, and the invisible characters that
 // scripts and emoji need.
 func IsPrintable(tag string) bool {

@@ -21,6 +21,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/site"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+	"github.com/kgs-cluster/kgs/internal/tagname"
 )
 
 // answerGrace is how long a client may wait before it reads the response to a batch. It must then
@@ -282,7 +283,7 @@ func fate(created, now *pb.Link) string {
 // isRequested reports whether link is exactly what create would produce, apart from its owner and its history.
 func isRequested(link *pb.Link, create *pb.CreateLink) bool {
 	want := create.Link
-	return link.Url == want.Url && link.Title == want.Title && slices.Equal(link.Tags, want.Tags) &&
+	return link.Url == want.Url && link.Title == want.Title && tagname.Equal(link.Tags, want.Tags) &&
 		linkjson.RedirectStatus(link) == linkjson.RedirectStatus(want) && link.ForwardQuery == want.ForwardQuery &&
 		fsm.SameRules(link, want) && link.PasswordHash == want.PasswordHash &&
 		create.Ttl == 0 && link.ExpiresAt == want.ExpiresAt && link.NotBefore == want.NotBefore && link.MaxVisits == want.MaxVisits

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/tagname"
 )
 
 // errDeleted means that an earlier import created the row's link, which was deleted since.
@@ -102,16 +103,10 @@ func (im *importer) check(ctx context.Context, want client.NewLink, a client.Bat
 	return rowResult{link: &link, existed: im.predatesRun(&link)}
 }
 
-// matchesRow reports whether link equals want in its stored form, with times in milliseconds and without duplicate tags.
+// matchesRow reports whether link equals want in its stored form, with times in milliseconds and clean tags.
 func matchesRow(link client.Link, want client.NewLink) bool {
-	var tags []string
-	for _, tag := range want.Tags {
-		if !slices.Contains(tags, tag) {
-			tags = append(tags, tag)
-		}
-	}
 	sameLimit := link.MaxVisits == want.MaxVisits || want.MaxVisits > 0 && link.MaxVisits-link.Visits == want.MaxVisits // see linkfile.Options.KeepHistory
-	return link.URL == want.URL && link.Title == want.Title && slices.Equal(link.Tags, tags) &&
+	return link.URL == want.URL && link.Title == want.Title && tagname.Equal(link.Tags, want.Tags) &&
 		link.Redirect == cmp.Or(want.Redirect, http.StatusFound) && sameLimit &&
 		link.ExpiresAt.Equal(want.ExpiresAt.Truncate(time.Millisecond)) && link.NotBefore.Equal(want.NotBefore.Truncate(time.Millisecond)) &&
 		link.ForwardQuery == want.ForwardQuery && slices.EqualFunc(link.Rules, want.Rules, matchesRule) &&
