@@ -22,6 +22,7 @@ type columns struct {
 	typed     bool // JSON members, to which Inert was not applied
 	verbatim  bool // JSON with only members of kgs, whose texts are not trimmed
 	pasted    bool // the URLs may have been copied with characters around them, see pastedURL
+	rejected  bool // the rows are rejected ones, to which inertRow was applied
 	bound     bool // the report has them
 }
 
@@ -181,7 +182,7 @@ func (c *columns) tidy(field, cell string) string {
 			return strings.TrimPrefix(cell, "'")
 		}
 	}
-	if inert {
+	if inert || c.rejected {
 		return FromInert(cell)
 	}
 	return cell

@@ -73,6 +73,7 @@ func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
 		l.nextLine()
 	}
 	t.findDialect(p)
+	t.rejected = t.reasons
 	t.r = nil // it reads from t, not from the copy below
 	t.pasted = t.product == generic && !t.exact && !t.has(fieldShort) && m.Format != "urls"
 	if m.bind(t.columns); t.reasons {
@@ -99,7 +100,7 @@ func (m *mapping) findTable(p preview, try string) (t *layout, skip int, err err
 			return nil, 0, t.otherComma()
 		}
 		if m.Format == "" {
-			err = m.checkURLs(t, rows)
+			err = t.undecided(m.checkURLs(t, rows))
 		}
 		return t, p.at[at] + 1, err
 	}

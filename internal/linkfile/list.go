@@ -125,5 +125,5 @@ func unwrap(text string) string {
 func (urlList) Header() []byte { return csvLine(',', ReasonColumn, "url") }
 
 func (urlList) Reject(row Row, reason string) []byte {
-	return csvLine(',', reason, string(row.Source))
+	return inertRow(csvLine(',', Inert(reason), string(row.Source)), ',', true)
 }

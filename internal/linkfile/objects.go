@@ -115,7 +115,7 @@ func (s *objects) convert(o object, row *Row) {
 func (o object) noURL() error {
 	for i, cell := range o.cells {
 		if o.fields[i] == "" && !o.about[i].ignored && startsURL.MatchString(cell) && !noTargets.MatchString(normal(o.names[i])) {
-			return askForColumn(o.label(i))
+			return o.undecided(askForColumn(o.label(i)))
 		}
 	}
 	return errNoURL

@@ -42,3 +42,22 @@ func (r *Rejects) Extension() string {
 	}
 	return ".csv"
 }
+
+// inertRow keeps a spreadsheet from evaluating the cells of a rejected row, as Inert does. People correct that file in
+// a spreadsheet, although the original may have been a list or a workbook, in which the same cell was text. If marked
+// is true, a cell that starts with ' already has its mark.
+func inertRow(record []byte, comma byte, marked bool) []byte {
+	var row []byte
+	for len(record) > 0 {
+		cell := record[:fieldEnd(record, comma)]
+		record = record[len(cell):]
+		if cell[0] == '"' {
+			row, cell = append(row, '"'), cell[1:]
+		}
+		if formula.Match(cell) && !(marked && cell[0] == '\'') {
+			row = append(row, '\'')
+		}
+		row = append(row, cell...)
+	}
+	return row
+}

@@ -281,7 +281,9 @@ func (t *tableRows) Header() []byte {
 }
 
 // Reject puts the reason into the first column, which exists in rows of any length.
-func (t *tableRows) Reject(row Row, reason string) []byte { return t.prefixed(reason, row.Source) }
+func (t *tableRows) Reject(row Row, reason string) []byte {
+	return t.prefixed(Inert(reason), inertRow(row.Source, t.comma, t.product.inert || t.reasons))
+}
 
 func (t *tableRows) prefixed(cell string, rest []byte) []byte {
 	line := csvLine(t.comma, cell, "")

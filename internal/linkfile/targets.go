@@ -81,7 +81,7 @@ func (m *mapping) namedByContent(p preview, first int, comma byte) (*layout, int
 			case i < len(names) && names[i] == "" && strings.Trim(cell, spaces) != "" && (i > 0 || isURL):
 				return nil, 0, errNoHeader // the line above is a title, not a header row
 			case isURL && i >= len(names):
-				return nil, 0, askForColumn("COLUMN")
+				return nil, 0, t.undecided(askForColumn("COLUMN"))
 			case isURL && !slices.Contains(withURLs, i):
 				withURLs = append(withURLs, i)
 			}
@@ -89,7 +89,7 @@ func (m *mapping) namedByContent(p preview, first int, comma byte) (*layout, int
 	}
 	at, err := m.targetsAmong(t.columns, withURLs)
 	if err != nil {
-		return nil, 0, err
+		return nil, 0, t.undecided(err)
 	}
 	t.use(at, fieldURL)
 	t.about[at].added, t.guessed = false, names[at]
