@@ -5,13 +5,16 @@ import (
 	"compress/gzip"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 const formType = "multipart/form-data; boundary=part"
@@ -79,6 +82,9 @@ func TestReadImport(t *testing.T) {
 		{table, `{"keep_codes":true}`, `2 {"url":"https://a.example/","alias":"old"}`},
 		{table, `{"keep_domains":true}`, `2 domain_not_found`},
 		{table, `{"domain":"shop.example"}`, `2 domain_not_found`},
+		{table, `{"map":{"Remark":"title"}}`, `2 {"url":"https://a.example/","title":"Hi"}`},
+		{"url,Geo Block\nhttps://a.example/,DE\n", `{}`, "2 refused"},
+		{"url,Geo Block\nhttps://a.example/,DE\n", `{"ignore":["Geo Block"]}`, `2 {"url":"https://a.example/"}`},
 		{"https://a.example/a,Start\n", `{"format":"urls"}`, `1 {"url":"https://a.example/a,Start"}`},
 		{packed.String(), `{}`, `2 {"url":"http://a.b"}`},
 		{`[{"url":"https://a.example/"},{"url":"` + base + `/a"}]`, `{}`, `1 {"url":"https://a.example/"}` + "\n1 invalid_url"},
@@ -114,6 +120,59 @@ func TestReadImportRefuses(t *testing.T) {
 	}
 	takeAll(s.capacity.files)
 	send(t, s, "POST", "/v1/imports/rows", form("file", url), "Content-Type: "+formType, "X-Kgs-Timeout: 1ms").wantProblem(503, "busy", "2 files")
+}
+
+// People can map a column only if they see it.
+func TestUnknownColumnOfURLs(t *testing.T) {
+	s := newServer(t, &fakenode.Node{})
+	for _, file := range []string{
+		"Alt,Neu\nhttps://a.example/old,https://a.example/\n",
+		"url,Neu\nold,https://a.example/\n",
+		`[{"Alt":"old","Neu":"https://a.example/"}]`,
+		`{"Alt":"old","Neu":"https://a.example/"}`,
+	} {
+		got := sendFile(t, s, "rows", file, "{}").wantStatus(200).Body.String()
+		if !strings.Contains(got, `{"name":"Neu",`) || !strings.Contains(got, `"fault":`) || strings.Contains(got, `"line":`) {
+			t.Errorf("%q: %s", file, got)
+		}
+	}
+}
+
+// An import keeps the history exactly if the command would.
+func TestImportOfHistory(t *testing.T) {
+	const file = "url,owner\nhttps://a.example/,ann\n"
+	for _, test := range []struct {
+		commands uint32
+		options  string
+		want     bool
+	}{{cmdset.LinkHistories, `{}`, true}, {cmdset.LinkHistories, `{"keep_history":false}`, false}, {cmdset.LinkHistories - 1, `{}`, false}} {
+		s := newServer(t, &fakenode.Node{Stat: cluster.Status{Commands: test.commands}})
+		if got := importedRows(t, s, file, test.options); strings.Contains(got, `"owner":"ann"`) != test.want {
+			t.Errorf("version %d, %s: %s", test.commands, test.options, got)
+		}
+	}
+}
+
+func TestRejectsHaveNoFormulas(t *testing.T) {
+	s := newServer(t, &fakenode.Node{})
+	for _, file := range []string{
+		"url,title,tags\nhttps://a.example/,=1+1,\"@a,b\"\n",
+		"longUrl;shortCode;title;tags\nhttps://a.example/;-a;'=1;+b\n", // Shlink adds no marks
+		"=1+1\nhttps://a.example/\n",
+	} {
+		const options = `{"keep_codes":true,"refused":{"0":"no;=2"}}`
+		rejects := sendFile(t, s, "rejects", file, options).wantStatus(200).Body.String()
+		if regexp.MustCompile(`[,;]"?[-=+@]`).MatchString(rejects) {
+			t.Errorf("a spreadsheet would evaluate a cell of\n%s", rejects)
+		}
+		if again := sendFile(t, s, "rejects", rejects, options).Body.String(); strings.Count(again, "'") != strings.Count(rejects, "'") {
+			t.Errorf("the marks of\n%sbecome\n%s", rejects, again)
+		}
+		got, want := importedRows(t, s, rejects, `{"keep_codes":true}`), importedRows(t, s, file, `{"keep_codes":true}`)
+		if file[0] != '=' && got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
 }
 
 func TestOnlyAdminsImportForOthers(t *testing.T) {

@@ -107,7 +107,7 @@ func TestLateAnswers(t *testing.T) {
 	meanwhile("batch", func() {
 		p.click("#files")
 		p.choose("#menu", "Import")
-		p.upload(tempFile(t, "go.dev"))
+		p.upload(tempFile(t, "https://go.dev/"))
 		p.click("dialog .primary")
 	}, `$("dialog").close()`)
 	if !evaluate[bool](p, `said.includes("Imported 1 link")`) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestExport(t *testing.T) {
+func TestImportAndExport(t *testing.T) {
 	node := single(t)
 	command(t, node, "", "links", "create", "https://go.dev/a,b;=1", "--alias", "007", "--title", `=1+1;@x, "é"`,
 		"--tag", "a;b", "--tag", "-c", "--ttl", "24h", "--max-visits", "5")
@@ -24,5 +24,6 @@ func TestExport(t *testing.T) {
 		theirs := strings.Replace(command(t, node, "", "links", "export", "--to", format), "exported 1 links\n", "", 1)
 		p.importFile(theirs, "Imported 0 links. 1 existed before.")
 	}
+	importLikeTheCommand(p, node)
 	p.quiet("status of 503")
 }

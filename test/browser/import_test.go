@@ -10,6 +10,8 @@ import (
 	"unicode/utf16"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/kgs-cluster/kgs/test/proc"
 )
 
 // upload chooses a file in the dialog and waits until the node has read it.
@@ -50,10 +52,9 @@ func asExcelSaves(table string) string {
 }
 
 // A row exists before only if it equals its link in every field. So the page and the command agree on every row.
-func TestImportLikeTheCommand(t *testing.T) {
-	node := single(t)
-	p := open(t, 1280, node.URL+"/ui/")
-	table := "Long URL,Custom Alias,Title,Labels,Valid Since,Expires,Max Visits,Redirect,Forward Query,Password\n" +
+func importLikeTheCommand(p *page, node *proc.Node) {
+	t := p.t
+	table := "Long URL,Custom Alias,Title,Labels,Active From,Expires,Visit Limit,Redirect,Forward Query,Password\n" +
 		"https://go.dev/?a=<b>&é,,Line\u2028two,a;b,2098-01-01,2099-01-31 12:00,5,307,WAHR,\n" +
 		"https://go.dev/,spring,=1+1,,,2099-01-31,,,,sesame\n" +
 		strings.Repeat("https://go.dev/twice,,,,,,,,,\n", 2)
@@ -72,7 +73,20 @@ func TestImportLikeTheCommand(t *testing.T) {
 	command(t, node, "", "links", "delete", "--tag", "a", "--yes")
 	p.importFile(table, "Imported 1 link. 3 existed before.")
 	byCommand("4 of them existed before")
-	p.quiet("status of 503")
+
+	// The user names the column with the URLs, decides about one that stops its row, and wants a second link.
+	const foreign = "Alt,Neu,Geo Block\nhttps://go.dev/old,https://go.dev/new,DE\n"
+	command(t, node, "", "links", "import", "--map", "Neu=url", "--ignore", "Alt", "--ignore", "Geo Block", tempFile(t, foreign))
+	p.preview(foreign)
+	p.shows("dialog .fault", "such as “Alt” as Long URL")
+	p.fill("[data-column=Neu]", "url")
+	p.shows(".rejected", "or ignore it")
+	p.fill("[data-column=Alt]", "")
+	p.fill("[data-column='Geo Block']", "")
+	p.click("[name=anew]")
+	p.until(`$(".import").ariaBusy === "false"`)
+	p.click("dialog .primary")
+	p.shows("dialog .report", "Imported 1 link.")
 }
 
 func TestImportDialog(t *testing.T) {
@@ -92,13 +106,14 @@ func TestImportDialog(t *testing.T) {
 	p.intercept(`if (url.includes("imports") && !window.met) return (window.met = refuse(404, { code: "not_found" }))`)
 	p.upload(path)
 	p.shows(".import-status", "4 rows, of which 2 will be rejected")
-	p.shows(".import-links", "/go go.dev/")
+	p.fill("[data-column=Remark]", "title")
+	p.shows(".import-links", "/go <img src=x> go.dev/")
 	p.accessible("import")
 
 	// The answer to the first batch is lost after it has taken effect.
 	p.intercept(`if (url.includes("batch") && !window.lost && (await node(url, options)).ok) return (window.lost = refuse(500, { title: "Lost" }))`)
 	p.click("dialog .primary")
-	p.shows("dialog .fault", "Lost. Import continues where it stopped.")
+	p.shows("dialog .fault", "Lost. Press Import to continue.")
 	p.click("dialog .primary")
 	p.shows("dialog .report", "1 existed before. Rejected 3 rows.")
 	p.shows(".rejected", "Line 4. The short code go is or was in use")
@@ -106,12 +121,12 @@ func TestImportDialog(t *testing.T) {
 	p.click("dialog [value=cancel]")
 	p.importFile(strings.NewReplacer("ftp:", "https:", "/2,go", "/2,two", ",many", ",3").Replace(rejects), "Imported 3 links.")
 	p.lists("#link-count", "4 links")
+	importInBatches(p)
 	p.quiet("status of 400", "status of 503")
 }
 
 // Batches keep their limits, and only the lines that the cluster could not take are sent again.
-func TestImportInBatches(t *testing.T) {
-	p := open(t, 1280, single(t).URL+"/ui/")
+func importInBatches(p *page) {
 	p.run(`window.sizes = []`)
 	p.intercept(`if (!url.includes("batch")) return;
 		const lines = options.body.trimEnd().split("\n");
@@ -121,6 +136,6 @@ func TestImportInBatches(t *testing.T) {
 	file := "url,password\n" + strings.Repeat("https://go.dev/,sesame\n", 17) + strings.Repeat("https://go.dev/,\n", 500)
 	p.importFile(file, "Line 3. This works once all nodes are upgraded.")
 	if sizes := fmt.Sprint(evaluate[[]int](p, "sizes")); sizes != "[16 500 2]" {
-		t.Errorf("the batches have %s lines", sizes)
+		p.t.Errorf("the batches have %s lines", sizes)
 	}
 }

@@ -32,6 +32,7 @@ import (
 // Node is what the handlers need of the node.
 type Node interface {
 	DomainSet() *fsm.DomainSet
+	Now() time.Time
 	Status(ctx context.Context) (cluster.Status, error)
 }
 
@@ -81,7 +82,7 @@ func (h *Handler) complete(c echo.Context, o *linkfile.Options) error {
 	if o.Owner != "" && !isAdmin {
 		return problem.Forbidden.Errorf("owner: only an admin can create links for others")
 	}
-	if o.KeepHistory = o.KeepHistory && isAdmin; o.KeepHistory {
+	if o.Now, o.KeepHistory = h.Node.Now(), o.KeepHistory && isAdmin; o.KeepHistory {
 		ctx, cancel := context.WithTimeout(c.Request().Context(), statusTimeout)
 		defer cancel()
 		status, err := h.Node.Status(ctx)

@@ -6,6 +6,7 @@ import (
 	"compress/gzip"
 	"context"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"time"
 
@@ -59,7 +60,7 @@ func unpack(ctx context.Context, file []byte) ([]byte, error) {
 			file, err = readAtMost(unpacked, int64(size), maxFile, errUnpacked)
 		}
 		if err != nil {
-			return nil, refusal(ctx, "the file cannot be decompressed: ", err)
+			return nil, refusal(ctx, fmt.Errorf("the file cannot be decompressed: %w", err))
 		}
 	}
 	return file, checkArchive(file)

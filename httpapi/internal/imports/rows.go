@@ -37,8 +37,10 @@ func (h *Handler) Rows(ctx context.Context, c echo.Context) error {
 		}
 		return stream(c, respond.TypeJSON, func(w io.Writer) error {
 			w.Write(append(head[:len(head)-1], `,"rows":[`+"\n"...)) // w keeps its first error
-			if err := h.writeRows(c, u, w); err != nil {
-				return err
+			if s.Fault == "" {
+				if err := h.writeRows(c, u, w); err != nil {
+					return err
+				}
 			}
 			_, err := io.WriteString(w, "]}\n")
 			return err

@@ -138,12 +138,12 @@ func eachRow(ctx context.Context, f *linkfile.File, visit func(int, linkfile.Row
 }
 
 // refusal returns the problem for an error of reading the file. The parser may hide the end of ctx behind another error.
-func refusal(ctx context.Context, prefix string, err error) error {
+func refusal(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	if p, ok := errors.AsType[*problem.Error](err); ok {
 		return p
 	}
-	return problem.Invalidf("%s%v", prefix, err)
+	return problem.Invalidf("%v", err)
 }

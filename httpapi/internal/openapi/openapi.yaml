@@ -1836,12 +1836,13 @@ components:
         refused: {type: object, additionalProperties: {type: string}, description: 'Only for `/v1/imports/rejects`: reasons by the index in `rows`, from 0.'}
     ImportFile:
       type: object
-      required: [format, columns, fields, notes, rows]
+      required: [columns, fields, notes, rows]
       properties:
         format: {type: string, description: 'The product that wrote the file, or `csv`, `jsonl` or `urls`.'}
         columns: {type: array, items: ImportColumn}
         fields: {type: array, items: ImportField, description: What `map` can make of a column.}
         notes: {type: array, items: {type: string}, description: What is not imported or was changed. For people.}
+        fault: {type: string, description: 'Set if the column with the URLs is not known. There are no rows until `map` names it.'}
         rows: {type: array, items: ImportRow}
     ImportColumn:
       type: object
@@ -1849,7 +1850,7 @@ components:
       required: [name, use]
       properties:
         name: {type: string}
-        field: {type: string, description: Only if it is imported.}
+        field: {type: string, description: 'What it holds, if that is known. The options may still ignore it.'}
         use: {type: string, enum: [imported, ignored, stops], description: '`stops`: rows with a value in it are refused until `map` or `ignore` names it.'}
         example: {type: string, description: The start of its first value.}
     ImportField:

@@ -7,8 +7,9 @@ import { fieldLabel, inPageWords } from "./import-words.js";
 const mostShown = 5; // links, and rejected rows
 
 // notes leaves out the one that lists the ignored columns, because the dialog shows these.
-export function notes(list) {
-  const shown = list.filter((note) => !/^format \S+; ignored columns:/.test(note));
+export function notes({ notes: list, options }) {
+  const shown = list.filter((note) => !/^format \S+; ignored columns:/.test(note))
+    .map((note) => (options.keep_history === false ? note.replace(/: that needs an admin token.*/, "") : note));
   return shown.length > 0 && h("ul", { className: "notice import-notes" }, shown.map((note) => h("li", {}, inPageWords(note))));
 }
 
@@ -59,5 +60,5 @@ export function rejections(title, rows, save) {
     h("ul", { className: "rejected" },
       groups.slice(0, mostShown).map(([{ line, reason }, ...more]) =>
         h("li", {}, h("strong", {}, `Line ${line}${more.length ? ` and ${count(more.length)} more` : ""}. `), inPageWords(reason)))),
-    h("small", {}, hidden > 0 && `${plural(hidden, "more row")}. `, "The download has each row with its reason. Correct it, and import it."));
+    h("small", {}, hidden > 0 && `${plural(hidden, "more row")}. `, "The download has each row with its reason. Correct it, and import it with the same choices."));
 }

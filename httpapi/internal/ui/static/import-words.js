@@ -35,7 +35,11 @@ function choice(flag, name) {
   return label ? `“${label}”` : flag;
 }
 
-export const inPageWords = (text) => capital(text
+// sentence leaves the name of a column at the start as it is. A quoted value follows it.
+const sentence = (text) => (/^[^:,"]+ "|^\w+_/.test(text) && !/^(the|in) /.test(text) ? text : capital(text));
+
+export const inPageWords = (text) => sentence(text
+  .replace(/(?<=^|; )"([^"]*)"(?= may be )/g, "“$1”")
   .replace(new RegExp(`use --map ${word} or --ignore ${word}`, "g"), (all, pair) => `import ${mapped(pair)}, or ignore it`)
   .replace(new RegExp(`(use |as in |say so with |with )?--map ${word}`, "g"), (all, verb, pair) => `${verb === "as in " ? "such as " : verb ? "import " : ""}${mapped(pair)}`)
   .replace(new RegExp(`(?:use )?--ignore ${word}`, "g"), (all, column) => `ignore “${unquoted(column)}”`)

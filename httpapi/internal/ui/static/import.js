@@ -114,7 +114,7 @@ class ImportView {
       this.#input.focus(); // the button goes away
       this.#refresh();
     });
-    render(this.#columns, read && [!error && show.notes(read.notes), show.columns(read, reset)]);
+    render(this.#columns, read && [!error && show.notes(read), show.columns(read, reset)]);
     for (const select of this.#columns.querySelectorAll("select")) select.value = this.#corrections.get(select.dataset.column) ?? select.dataset.value;
     if (error) {
       put(this.#status, "");
@@ -158,7 +158,7 @@ class ImportView {
       await run.resume({ signal: dialog.signal, progress });
     } catch (error) {
       progress();
-      throw new Error(`${error.message.replace(/\.?$/, ".")} Import continues where it stopped.`);
+      throw new Error(`${error.message.replace(/\.?$/, ".")} Press Import to continue.`);
     } finally {
       done();
     }
