@@ -34,7 +34,11 @@ func TestRulesAndPassword(t *testing.T) {
 	p.fill("[name=url-2]", target.URL+"/e mail")
 	p.click(".rule + .rule [title='Move up']")
 	p.focused(".rule:first-child [title='Move down']")
+	p.fill("[name=kind-1]", "countries")
+	p.choose(".rule:first-child", "Add condition")
+	p.shows("dialog .notice", "without --geoip")
 	p.accessible("rule-editor")
+	p.click("[title='Remove condition: Country']")
 
 	// Neither a change of another field nor the own one, whose answer was lost, is a conflict.
 	command(t, node, "", "links", "update", "original", "--title", "Theirs")

@@ -12,7 +12,13 @@ import (
 func TestWebhooks(t *testing.T) {
 	findBrowser(t)
 	var status atomic.Int32
-	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(int(status.Load())) }))
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("X-Api-Key") != "sesame" {
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		w.WriteHeader(int(status.Load()))
+	}))
 	defer receiver.Close()
 	node := proc.Start(t, 1, "--webhook-allow", "127.0.0.1").Nodes[0]
 	status.Store(http.StatusServiceUnavailable)
@@ -22,6 +28,8 @@ func TestWebhooks(t *testing.T) {
 	p.enter("dialog [name=url]", receiver.URL+"/%zz")
 	p.shows("dialog .fault", "Receiver URL: ")
 	p.click(`dialog [value="visits.counted"]`)
+	p.fill("dialog [name=headers]", "X-Api-Key")
+	p.fill("dialog [name=header_value]", "sesame")
 	p.accessible("webhook-form")
 	p.enter("dialog [name=url]", receiver.URL)
 	p.shows("dialog code", "whsec_")
@@ -29,6 +37,7 @@ func TestWebhooks(t *testing.T) {
 
 	command(t, node, "", "links", "create", "https://go.dev/")
 	p.shows("#webhook-list .fault", "answered 503")
+	p.shows("#webhook-list .tags", "Sends X-Api-Key")
 	p.accessible("webhooks")
 	p.act("<b>crm", "Pause")
 	p.shows("#webhook-list .badge", "Paused")
