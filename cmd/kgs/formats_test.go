@@ -167,7 +167,8 @@ func serveOnce(t *testing.T, route string, status int, answer any) string {
 		io.Copy(io.Discard, r.Body)
 		want := strings.Split(path, "/")
 		have := strings.Split(r.URL.Path, "/")
-		if r.URL.Path != "/livez" && (r.Method != method || len(have) != len(want)) {
+		forNote := r.Method == http.MethodGet && (r.URL.Path == "/v1/cluster" || r.URL.Path == "/v1/domains")
+		if r.URL.Path != "/livez" && !forNote && (r.Method != method || len(have) != len(want)) {
 			t.Errorf("asked for %s %s, not %s", r.Method, r.URL.Path, route)
 		}
 		w.Header().Set("Content-Type", "application/json")

@@ -32,7 +32,7 @@ func TestTokenFaults(t *testing.T) {
 		{"KGS_TOKEN", "a\rb", "KGS_TOKEN: the token contains a carriage return"},
 		{"KGS_TOKEN", `"a"`, "KGS_TOKEN is in quotes"},
 		{"KGS_TOKEN", `a"`, "KGS_TOKEN: the token contains quotes"},
-		{"KGS_TOKEN_FILE", lines, "KGS_TOKEN_FILE: the token contains a carriage return"},
+		{"KGS_TOKEN_FILE", lines, "KGS_TOKEN_FILE: the token contains a line break"},
 		{"KGS_TOKEN_FILE", "/does/not/exist", "KGS_TOKEN_FILE: open /does/not/exist"},
 		{"KGS_CA", lines, "KGS_CA: " + lines},
 		{"KGS_ADDR", "ftp://a", "KGS_ADDR: client: address"},

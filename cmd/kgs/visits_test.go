@@ -13,7 +13,9 @@ import (
 func TestVisitsCommands(t *testing.T) {
 	var seen clitest.Buffer
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		fmt.Fprint(&seen, r.Method, " ", r.URL)
+		if r.URL.Path != "/v1/domains" {
+			fmt.Fprint(&seen, r.Method, " ", r.URL)
+		}
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("X-Kgs-Node", "n1")
 		fmt.Fprint(w, `{"deleted":2,"interval":"day","visits":2,"periods":[{"start":"2027-01-31T00:00:00Z","visits":2}],"all_time":{"countries":[{"name":"DE","visits":1}]}}`)

@@ -42,7 +42,7 @@ func benchAPI(t *testing.T, more map[string]http.HandlerFunc) string {
 
 func TestBench(t *testing.T) {
 	url := benchAPI(t, nil)
-	urls := clitest.WriteFile(t, "https://a.example/\nhttps://b.example/\n")
+	urls := clitest.WriteFile(t, "\ufeffhttps://a.example/\r\nhttps://b.example/\r\n")
 	for args, items := range map[string]int64{
 		"keys":                              20,
 		"keys --idempotency":                20,

@@ -21,16 +21,17 @@ func urlsFlag(cmd *cobra.Command, from *string) {
 	cmd.Flags().StringVar(from, "urls", "", "`FILE` with target URLs, one per line, reused as needed (default: generated URLs)")
 }
 
+const maxURLFile = 4 << 30 // bytes; the URLs stay in memory
+
 func readURLs(cmd *cobra.Command, from string) (*load.URLs, error) {
 	if from == "" {
 		return load.SomeURLs(), nil
 	}
-	file, _, err := cli.Open(cmd, from)
+	text, err := cli.ReadText(cmd, from, maxURLFile)
 	if err != nil {
 		return nil, cli.Local(err)
 	}
-	defer file.Close()
-	urls, err := load.ReadURLs(file)
+	urls, err := load.ReadURLs(strings.NewReader(text))
 	if err != nil {
 		return nil, cli.Local(fmt.Errorf("%s: %w", from, err))
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,6 +22,16 @@ func takesKeys(cmd *cobra.Command) bool { return strings.Contains(cmd.Use, "KEY"
 
 func hasSlash(arg string) bool { return strings.Contains(arg, "/") }
 
+// namesLinks reports whether the keys of a command are those of links. Other keys have no domain.
+func namesLinks(cmd *cobra.Command) bool { return cmd.Flags().Lookup("domain") != nil }
+
+// isURL tells a short URL from a key, and from DOMAIN/KEY, which the node understands.
+func (s *Session) isURL(arg string) bool {
+	return hasSlash(arg) && !(namesLinks(s.Cmd) && domainAndKey.MatchString(arg))
+}
+
+var domainAndKey = regexp.MustCompile(`^[\pL\pN][^/:]*/[\w.-]*[\w-]$`)
+
 // readers are the commands with keys that change nothing.
 var readers = []string{"get", "inspect", "show", "stats"}
 
@@ -35,7 +46,7 @@ func (f *Flags) acceptDomainInKeys(cmd *cobra.Command) {
 // them is wrong, nothing happens.
 func (f *Flags) acceptShortURLs(do Action) Action {
 	return func(ctx context.Context, s *Session, args []string) error {
-		if !takesKeys(s.Cmd) || !slices.ContainsFunc(args, hasSlash) {
+		if !takesKeys(s.Cmd) || !slices.ContainsFunc(args, s.isURL) {
 			return do(ctx, s, args)
 		}
 		site, err := f.site(ctx, s, args)
@@ -44,7 +55,7 @@ func (f *Flags) acceptShortURLs(do Action) Action {
 		}
 		keys := slices.Clone(args)
 		for i, arg := range args {
-			if !hasSlash(arg) {
+			if !s.isURL(arg) {
 				continue
 			}
 			if keys[i], err = f.keyOf(s, site, arg); err != nil {
@@ -62,7 +73,7 @@ func (f *Flags) site(ctx context.Context, s *Session, args []string) (shorturl.S
 	site := shorturl.Site{Domains: domains, Nodes: slices.Clone(f.Addrs)}
 	isUnknown := func(arg string) bool {
 		link, err := site.Parse(arg)
-		return hasSlash(arg) && (err != nil || link.Guessed)
+		return s.isURL(arg) && (err != nil || link.Guessed)
 	}
 	if err != nil || !slices.ContainsFunc(args, isUnknown) {
 		return site, err
@@ -77,13 +88,7 @@ func (f *Flags) site(ctx context.Context, s *Session, args []string) (shorturl.S
 // keyOf returns the argument by which the command knows the link of a short URL.
 func (f *Flags) keyOf(s *Session, site shorturl.Site, arg string) (string, error) {
 	link, err := site.Parse(arg)
-	host, key, _ := strings.Cut(arg, "/")
-	forLinks := s.Cmd.Flags().Lookup("domain") != nil // the others take keys, which have no domain
-	switch plain := !strings.ContainsAny(key, "/?#"); {
-	case plain && forLinks && (err != nil || link.Guessed || f.Domain != client.AllDomains && link.Domain != site.Domain(f.Domain)):
-		return arg, nil // DOMAIN/KEY, for the node to judge
-	case plain && host == client.DefaultDomain:
-		return key, nil
+	switch {
 	case err != nil:
 		return "", err
 	case link.Guessed && !slices.Contains(readers, s.Cmd.Name()):
@@ -92,9 +97,10 @@ func (f *Flags) keyOf(s *Session, site shorturl.Site, arg string) (string, error
 		fmt.Fprintf(s.Stderr, "the cluster does not know the host of %s, so this is %s of the default domain\n", arg, link.Key)
 	}
 	switch {
-	case f.Domain != client.AllDomains && forLinks && link.Domain != site.Domain(f.Domain):
+	case !namesLinks(s.Cmd):
+	case f.Domain != client.AllDomains && link.Domain != site.Domain(f.Domain):
 		return "", fmt.Errorf("%s is in the domain %s: leave out --domain %s", arg, link.Domain, f.Domain)
-	case f.Domain == client.AllDomains && forLinks && link.Domain != client.DefaultDomain:
+	case f.Domain == client.AllDomains && link.Domain != client.DefaultDomain:
 		return link.Domain + "/" + link.Key, nil
 	}
 	return link.Key, nil
