@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net/url"
+	"regexp"
 	"strings"
 
 	"github.com/kgs-cluster/kgs/internal/linkfile/internal/xlsx"
@@ -69,7 +70,7 @@ func (s *sheetText) textOf(cell xlsx.Cell, column int) string {
 		cell.Link = ""
 	case isWebURL(shown) && plainURL(shown) == plainURL(cell.Link): // spreadsheets rewrite the URLs that they link
 		cell.Link = ""
-	case !isWebURL(shown) || strings.HasSuffix(shown, "…") || strings.HasSuffix(shown, "..."):
+	case isLabelOf(shown, cell.Link):
 		return cell.Link
 	}
 	if cell.Link != "" || cell.Converted || cell.Uncomputed {
@@ -89,13 +90,24 @@ func (s *sheetText) check(row *Row) {
 		switch {
 		case d.Uncomputed && (d.column >= len(s.harmless) || !s.harmless[d.column]):
 			row.Fault = fmt.Errorf("the workbook lacks the result of the formula in cell %s: open it in a spreadsheet, and save it", name)
-		case row.Fault != nil:
 		case d.Link != "":
 			row.Fault = fmt.Errorf("cell %s shows one URL, but its hyperlink leads to %.200q: remove the hyperlink, or correct the text", name, d.Link)
-		case d.Converted && d.Text == row.Link.Alias:
+		case d.Converted && row.Fault == nil && d.Text == row.Link.Alias:
 			row.Fault = fmt.Errorf("the spreadsheet has turned the short code in cell %s into a date or a rounded number: format the cell as text, and type it again", name)
 		}
 	}
+}
+
+// bareURL matches a URL without its scheme, but not a mere name such as Node.js.
+var bareURL = regexp.MustCompile(`^(www\.\S+|[\w-]+(\.[\w-]+)*\.[a-zA-Z]{2,}/\S*)$`)
+
+// isLabelOf reports whether a text stands for its hyperlink. Otherwise it is another URL: a cell keeps its hyperlink
+// when somebody edits its text.
+func isLabelOf(text, link string) bool {
+	if bareURL.MatchString(text) && strings.Contains(plainURL(link), strings.Trim(plainURL("://"+text), ":/")) {
+		return true
+	}
+	return !isWebURL(text) && !bareURL.MatchString(text) || strings.HasSuffix(text, "…") || strings.HasSuffix(text, "...")
 }
 
 func isWebURL(text string) bool {
