@@ -29,6 +29,9 @@ func TestCreateWithAHistory(t *testing.T) {
 		n.wantVisits("DELETE /v1/links/one/visits", `{"deleted":70}`)
 		n.wantVisits("GET /v1/visits", `"all_time":{"visits":70,`)
 
+		n.send("POST", "/v1/links", `{"url":"https://a.example/","history":{"owner":"di","total_visits":5}}`).wantStatus(201) // with a generated key
+		n.wantVisits("GET /v1/links?owner=di&include=visits", `"total_visits":5`)
+
 		// A plain link in a batch has a faster encoder.
 		got := n.send("POST", "/v1/links/batch", `{"url":"https://a.example/","alias":"plain","history":{"generated":true}}`).Body.String()
 		if !strings.Contains(got, `"alias":false}`) {
