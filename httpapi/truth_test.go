@@ -114,6 +114,9 @@ func (c change) try(t *testing.T, method, header string) {
 		if call == "Visits" || call == "Link" || call == "Links" || call == "FindLinks" || call == "Status" || call == "Counts" {
 			return
 		}
+		if call == "Webhooks" && method == http.MethodPatch { // a new URL is compared with the old one
+			return
+		}
 		asked++
 		if deadline, bounded := ctx.Deadline(); bounded && time.Until(deadline) < defaultTimeout {
 			t.Errorf("%s has %s left", call, time.Until(deadline))
