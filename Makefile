@@ -20,7 +20,7 @@ export CGO_ENABLED = 0
 export GOFLAGS    += -trimpath
 
 # What needs more than Go, or real time: processes, a browser, npm, root, an older commit.
-REAL := $(addprefix github.com/kgs-cluster/kgs/test/,chaos install process shlink)
+REAL := $(addprefix github.com/kgs-cluster/kgs/test/,chaos clients install process shlink)
 
 .DEFAULT_GOAL := help
 .PHONY: help run build package test test-real lint vulncheck api-check race microbench bench bench-growth bench-tasks bench-lists bench-mailing bench-check bench-against sim chaos mutants fuzz report proto mutants-sim clean

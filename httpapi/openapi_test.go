@@ -111,6 +111,29 @@ func TestOpenAPIIsValid(t *testing.T) {
 	}
 }
 
+// Generators make a field with a default required, or send that value, and they allow no members in an object that
+// names none.
+func TestOpenAPISuitsGenerators(t *testing.T) {
+	var inspect func(name string, s *openapi3.Schema)
+	inspect = func(name string, s *openapi3.Schema) {
+		if s.Default != nil {
+			t.Errorf("%s has a default: state it in the description", name)
+		}
+		if s.Type.Is("object") && len(s.Properties) == 0 && s.AdditionalProperties.Has == nil && s.AdditionalProperties.Schema == nil {
+			t.Errorf("%s needs properties or additionalProperties", name)
+		}
+		for field, inner := range s.Properties {
+			inspect(name+"."+field, inner.Value)
+		}
+		if s.Items != nil {
+			inspect(name+"[]", s.Items.Value)
+		}
+	}
+	for name, schema := range specificationFor(t).specified.Components.Schemas {
+		inspect(name, schema.Value)
+	}
+}
+
 // openAPIPath converts the path of a route to OpenAPI syntax, such as /v1/keys/{key}.
 func openAPIPath(path string) string {
 	return regexp.MustCompile(`:(\w+)`).ReplaceAllString(path, "{$1}")

@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -94,4 +95,21 @@ func TestRoot(t *testing.T) {
 	sendRequest(t, s, httptest.NewRequest("OPTIONS", "/", nil)).wantStatus(204).wantHeader("Allow", "OPTIONS, GET, HEAD")
 	s.drain.Begin()
 	send(t, s, "HEAD", "/", "").wantStatus(503)
+}
+
+// The menu of /docs has the sections of the web page, except the one that exists only with --auth on.
+func TestDocsHasTheMenuOfTheWebPage(t *testing.T) {
+	s := newServer(t, &fakenode.Node{})
+	sections := func(path string) (names []string) {
+		menu := regexp.MustCompile(`(?s)<nav aria-label="Sections">.*?</nav>`).FindString(send(t, s, "GET", path, "").Body.String())
+		for _, link := range regexp.MustCompile(`<a href="(?:ui/)?#(\w+)"([^>]*)>`).FindAllStringSubmatch(menu, -1) {
+			if !strings.Contains(link[2], "data-auth") {
+				names = append(names, link[1])
+			}
+		}
+		return names
+	}
+	if got, want := sections("/docs"), sections("/ui/"); len(want) == 0 || !slices.Equal(got, want) {
+		t.Errorf("the menu of /docs has %v, want %v", got, want)
+	}
 }

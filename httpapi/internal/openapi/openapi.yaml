@@ -6,6 +6,8 @@
 #   parameters: [Limit]     is  parameters: [{$ref: "#/components/parameters/Limit"}]
 # x-codes lists an operation's codes beyond those that openapi.go derives, x-headers
 # the headers that any of its responses can have. Tests report what is missing here.
+# A field states its default in its description: code generators make a field with a
+# `default` required, or send that value, which overwrites the stored one in a PATCH.
 openapi: 3.1.0
 info:
   title: kgs
@@ -14,7 +16,8 @@ info:
   license: {name: Apache 2.0, identifier: Apache-2.0}
   description: |
     Every route works on every node, and every `GET` route also accepts `HEAD`. Bodies are JSON in UTF-8. Unknown and repeated
-    fields are refused, and so are such parameters under `/v1`. Except in a `PATCH` or a bulk action, `null` means absent.
+    fields are refused, and so are such parameters under `/v1`. Except in a `PATCH` or a bulk action, `null` means absent. An
+    absent field leaves the value as it is in a `PATCH`. Elsewhere, an absent boolean is false unless its description says otherwise.
 
     Errors (status 400 and above) are `application/problem+json` (RFC 9457). Programs should use the `code`, whose meaning never
     changes; titles and details are for people. An unknown path returns 404 `not_found`, an unsupported method 405
@@ -1463,7 +1466,7 @@ paths:
           description: This OpenAPI document.
           headers: &pageHeaders [ETag, Cache-Control, Content-Security-Policy, Cross-Origin-Opener-Policy]
           content:
-            application/json: {schema: {type: object}}
+            application/json: {schema: {type: object, additionalProperties: true}}
         '304': &fresh
           description: Not modified.
           headers: *pageHeaders
@@ -1720,8 +1723,8 @@ components:
       type: object
       additionalProperties: false
       properties:
-        count: {type: integer, minimum: 1, maximum: 100000, default: 1}
-        keyspace: {type: string, default: default}
+        count: {type: integer, minimum: 1, maximum: 100000, description: 'By default, 1.'}
+        keyspace: {type: string, description: 'By default, the key space `default`.'}
     Keys:
       type: object
       required: [keyspace, keys, receipt]
@@ -1767,20 +1770,20 @@ components:
         alias: {type: string, pattern: '^[0-9A-Za-z_-]([0-9A-Za-z_.-]{0,62}[0-9A-Za-z_-])?$', description: 'A key of your choice. Some names are reserved.'}
         domain: {type: string, description: 'The domain of the link. It takes precedence over the parameter `domain`.'}
         key: {type: string, description: 'A key that was taken before. Not with `alias`.'}
-        keyspace: {type: string, default: default}
+        keyspace: {type: string, description: 'By default, the key space `default`.'}
         receipt: {type: string, description: 'The receipt that came with `key`. It is required if the key space has `require_receipt`, and a wrong one is always refused.'}
-        redirect: &redirectStatus {type: integer, enum: [301, 302, 307, 308], default: 302}
+        redirect: &redirectStatus {type: integer, enum: [301, 302, 307, 308], description: 'The status of the redirect. A new link has 302 by default.'}
         title: &title {type: string, maxLength: 512}
         tags: &tags {type: array, maxItems: 16, items: {type: string, minLength: 1, maxLength: 64}, description: 'Stored composed (NFC) and trimmed, with one plain space between words.'}
         expires_at: &expires {$ref: '#/components/schemas/OptionalTime', description: 'From this time on, the link returns 410 `link_expired`.'}
         ttl: &ttl {$ref: '#/components/schemas/Duration', description: 'How long the link is valid from now on, up to 100 years. Not with `expires_at`.'}
         not_before: &starts {$ref: '#/components/schemas/OptionalTime', description: 'Until this time, the link returns 404 `link_not_yet`.'}
         max_visits: &maxVisits {type: integer, minimum: 0, maximum: 1000000000, description: 'After exactly this number of redirects, the link returns 410 `link_used_up`. Redirects while the link had no limit do not count. 0 means no limit.'}
-        forward_query: &forwardQuery {type: boolean, default: false, description: 'Redirects append the query of the request to that of the URL. Parameters present in both appear twice.'}
+        forward_query: &forwardQuery {type: boolean, description: 'Redirects append the query of the request to that of the URL. Parameters present in both appear twice.'}
         rules: &rules {type: array, maxItems: 32, items: Rule, description: 'The first rule that applies to a visitor replaces `url`. Together at most 6,144 bytes, and 256 languages, countries and query parameters. In a change, the list replaces all rules.'}
         password: &password {type: string, format: password, maxLength: 128, description: 'Visitors must enter it. An empty one means none. At most 16 links of a batch can have one.'}
         password_hash: &passwordHash {type: string, description: 'Instead of `password`: a hash from an export, or a bcrypt hash with a cost of at most 12.'}
-        find_if_exists: {type: boolean, default: false, description: 'Return an existing link with the same URL, `redirect`, `forward_query`, `rules` and limits, at least these tags and no password, if there is one. Among more than 100 links that differ only in their tags, a link with additional tags can be missed. Not with `ttl` or a password.'}
+        find_if_exists: {type: boolean, description: 'Return an existing link with the same URL, `redirect`, `forward_query`, `rules` and limits, at least these tags and no password, if there is one. Among more than 100 links that differ only in their tags, a link with additional tags can be missed. Not with `ttl` or a password.'}
         history: {$ref: '#/components/schemas/LinkHistory'}
     LinkHistory:
       type: object
@@ -1792,7 +1795,7 @@ components:
         owner: {type: string, maxLength: 64, description: 'The name of a token, which need not exist. An empty one means nobody. By default, the owner of the token of the request.'}
         visits: {type: integer, minimum: 0, maximum: 1000000000, description: 'The used part of `max_visits`, which it needs. The link can be used up.'}
         total_visits: {type: integer, minimum: 0, maximum: 1000000000000, description: 'All visits so far. They count in totals, but for no day or country.'}
-        generated: {type: boolean, default: false, description: 'The `alias` was a generated key, so responses have `"alias": false`.'}
+        generated: {type: boolean, description: 'The `alias` was a generated key, so responses have `"alias": false`.'}
     Rule:
       type: object
       description: A redirect rule. It needs at least one condition, and applies to visitors who meet all.
@@ -1825,10 +1828,10 @@ components:
       additionalProperties: false
       properties:
         format: {type: string, description: 'As in `--from`. By default it is detected.'}
-        keep_codes: {type: boolean, default: false, description: Use the short codes of another service as aliases.}
-        keep_domains: {type: boolean, default: false, description: Use the domains of another service.}
+        keep_codes: {type: boolean, description: Use the short codes of another service as aliases.}
+        keep_domains: {type: boolean, description: Use the domains of another service.}
         domain: {type: string, description: The domain of rows that have none.}
-        keep_history: {type: boolean, default: true, description: 'Keep dates, owners and visit totals. It takes effect only for an admin, once all nodes are upgraded.'}
+        keep_history: {type: boolean, description: 'Keep dates, owners and visit totals. True by default. It takes effect only for an admin, once all nodes are upgraded.'}
         owner: {type: string, description: 'The owner of all links. Only for an admin.'}
         idempotency_key: {type: string, description: 'With another value, rows without an alias get new links although they were imported before.'}
         map: {type: object, maxProperties: 1000, additionalProperties: {type: string}, description: 'By the name of a column, the name of its field.'}
@@ -1865,7 +1868,7 @@ components:
       required: [line]
       properties:
         line: {type: integer, description: 'The line of the file on which it begins. Rows of JSON can share a line.'}
-        link: {type: object, description: 'A line for a batch: a NewLink, with an `idempotency_key` unless it has an alias.'}
+        link: {type: object, additionalProperties: true, description: 'A line for a batch: a NewLink, with an `idempotency_key` unless it has an alias.'}
         problem: {$ref: '#/components/schemas/Problem', description: 'With which a batch is expected to refuse `link`. Only the batch finds aliases that are in use.'}
         reason: {type: string, description: Why the row cannot become a link.}
     Replay:
@@ -1927,8 +1930,8 @@ components:
         owner: &bulk_owner {type: string, minLength: 1, maxLength: 256, description: Only links of this owner.}
         created_before: &bulk_created_before {$ref: '#/components/schemas/Moment', description: Only links created before this time.}
         expired: &bulk_expired {type: boolean, description: 'If true, only links whose `expires_at` has passed. If false, only the others.'}
-        all: &bulk_all {type: boolean, default: false, description: 'Selects all links. Required without a condition, and refused with one.'}
-        dry_run: &bulk_dry_run {type: boolean, default: false, description: Count the links without changing them.}
+        all: &bulk_all {type: boolean, description: 'Selects all links. Required without a condition, and refused with one.'}
+        dry_run: &bulk_dry_run {type: boolean, description: Count the links without changing them.}
         cursor: &bulk_cursor {type: string, description: The `next_cursor` of the previous step.}
     BulkUpdate:
       type: object
@@ -2033,10 +2036,10 @@ components:
         validUntil: {$ref: '#/components/schemas/OptionalTime', description: 'From this time on, the short URL returns 410.'}
         maxVisits: *maxVisits
         crawlable: {type: boolean, description: Ignored. kgs lets robots follow all links.}
-        forwardQuery: {type: boolean, default: true, description: 'Note the default, which differs from `POST /v1/links`.'}
+        forwardQuery: {type: boolean, description: 'True by default, unlike in `POST /v1/links`.'}
         customSlug: {type: string, pattern: '^[0-9A-Za-z_ /.-]{0,64}$', description: 'A short code of your choice. Spaces and slashes become hyphens. Some names are reserved.'}
         pathPrefix: {type: string, description: 'A prefix for `customSlug`. It cannot be used alone.'}
-        findIfExists: {type: boolean, default: false}
+        findIfExists: {type: boolean}
         domain: {type: string, description: 'A domain that an admin has added.'}
         shortCodeLength: {type: integer, description: Ignored. The key space determines the length.}
     ShortUrlChanges:
@@ -2198,8 +2201,8 @@ components:
         alphabet: {type: string, description: 'base62, base58, base36, crockford32, hex, digits, lowercase, uppercase, or characters and ranges such as `A-Z2-7`. Characters that look like a name or a range need the prefix `chars:`.'}
         length: {type: integer, description: The length without prefix and check character. Complete keys have 3 to 64 characters.}
         prefix: {type: string}
-        check: {type: boolean, default: false, description: 'Whether keys end with a check character that detects typing errors (Luhn mod N).'}
-        case_insensitive: {type: boolean, default: false, description: 'Whether keys work in upper and lower case. The letters of alphabet and prefix must then have one case, as in crockford32.'}
+        check: {type: boolean, description: 'Whether keys end with a check character that detects typing errors (Luhn mod N).'}
+        case_insensitive: {type: boolean, description: 'Whether keys work in upper and lower case. The letters of alphabet and prefix must then have one case, as in crockford32.'}
         blocklist: {type: array, items: {type: string}, maxItems: 10000, description: 'Words that keys must not contain. Words that no key can contain, and those of fewer than 3 characters, are skipped. At most 1,000 may remain.'}
         grow: {type: boolean, description: 'Whether keys get one character longer when all are used. The default is true for the key space `default` and false for others.'}
         require_receipt: &requireReceipt {type: boolean, description: 'Whether each request that creates a link with a taken `key` needs the `receipt` that came with the key.'}
@@ -2322,7 +2325,7 @@ components:
         disk_id: {type: string, description: 'The id of the node''s data directory. The cluster uses it to detect a node that has lost its data.'}
         http: {type: string, description: The URL of the node's API.}
         cluster: {type: string, description: 'The host:port for other nodes.'}
-        non_voter: {type: boolean, default: false, description: Keep the node as a read replica without a vote.}
+        non_voter: {type: boolean, description: Keep the node as a read replica without a vote.}
     NodeID: {type: object, required: [id], properties: {id: {type: string}}}
     Transfer: {type: object, additionalProperties: false, properties: {to: {type: string, description: 'The id of a voter. By default, the most up-to-date one is chosen.'}}}
     Transferred: {type: object, properties: {leader: {type: string, description: Absent if no new leader was known at the deadline.}}}
@@ -2472,7 +2475,7 @@ components:
         name: {type: string, maxLength: 64}
         ttl: {$ref: '#/components/schemas/Duration', description: 'How long the token is valid, at least one second. By default, it does not expire.'}
         domain: &tokenDomain {type: string, description: 'The only domain that the token can use, possibly `default`. Not with the role `admin`.'}
-        max_links: {type: integer, minimum: 0, default: 0, description: 'The token creates no link if its owner already has this many. 0 means no limit.'}
+        max_links: {type: integer, minimum: 0, description: 'The token creates no link if its owner already has this many. 0, the default, means no limit.'}
     Token:
       type: object
       required: [id, role, created_at]
