@@ -144,6 +144,14 @@ func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) er
 		}
 		if b.hasFilters { // the answer does not cover links that were created after the count
 			b.All, b.CreatedBefore = false, found.Newest.Add(time.Millisecond)
+			again, err := b.send(ctx, s, true) // an import can give new links earlier dates
+			if err != nil {
+				return err
+			}
+			if again.Count > found.Count {
+				return cli.Local(fmt.Errorf("nothing was %s: %s match now, perhaps because an import is running; run the command again",
+					b.done, display.Plural(again.Count, "link")))
+			}
 		}
 	}
 	result, err := b.send(ctx, s, false)

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
@@ -11,19 +13,22 @@ import (
 
 // A yes covers the links that were counted, not those that are created later.
 func TestLinksDeleteAsks(t *testing.T) {
+	var imported atomic.Int32 // links with an earlier date that arrive after the count
 	url := clitest.API(t, map[string]http.HandlerFunc{"POST /v1/links/bulk/delete": func(w http.ResponseWriter, r *http.Request) {
 		switch body, _ := io.ReadAll(r.Body); string(body) {
 		case `{"all":true,"dry_run":true}`:
 			clitest.Answer(200, `{"count":2,"newest":"2026-01-02T03:04:05.006Z","next_cursor":"YQ"}`)(w, r)
 		case `{"all":true,"dry_run":true,"cursor":"YQ"}`:
 			clitest.Answer(200, `{"count":1,"newest":"2025-01-01T00:00:00.000Z"}`)(w, r)
+		case `{"created_before":"2026-01-02T03:04:05.007Z","dry_run":true}`:
+			clitest.Answer(200, fmt.Sprintf(`{"count":%d}`, 3+imported.Load()))(w, r)
 		case `{"created_before":"2026-01-02T03:04:05.007Z"}`:
 			clitest.Answer(200, `{"count":3}`)(w, r)
 		default:
 			t.Errorf("sent %s", body)
 		}
 	}})
-	for typed, want := range map[string]string{"y\n": "deleted 3 links", "\n": "nothing was deleted", "\x04": "nothing was deleted"} {
+	ask := func(typed, want string) {
 		s := clitest.NewTerminal(t, 100)
 		s.Type(typed)
 		kgs.RunIO(t.Context(), []string{"links", "delete", "--all", "--addr", url}, s.TTY, s.TTY, s.TTY)
@@ -31,4 +36,9 @@ func TestLinksDeleteAsks(t *testing.T) {
 			t.Errorf("%q: %q", typed, text)
 		}
 	}
+	ask("y\n", "deleted 3 links")
+	ask("\n", "nothing was deleted")
+	ask("\x04", "nothing was deleted")
+	imported.Store(2)
+	ask("y\n", "nothing was deleted: 5 links match now")
 }
