@@ -33,6 +33,7 @@ type hookedCluster struct {
 	status   map[string]int // by path; without one, the receiver never answers
 	received map[string][]string
 	most     int    // bytes of a body; 0: any
+	wait     string // the Retry-After for a larger body
 	token    string // the Authorization that all receivers want
 }
 
@@ -71,6 +72,7 @@ func (c *hookedCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case c.most > 0 && len(body) > c.most:
 		status = http.StatusRequestEntityTooLarge
+		w.Header().Set("Retry-After", c.wait)
 	case r.Header.Get("Authorization") != c.token:
 		status = http.StatusUnauthorized
 	default:
@@ -246,6 +248,26 @@ func TestWebhookWithASmallReceiver(t *testing.T) {
 	})
 }
 
+// With Retry-After, a 413 is temporary.
+func TestWebhookWithAReceiverThatIsSmallForAWhile(t *testing.T) {
+	withHookedCluster(t, 1, func(t *testing.T, c *hookedCluster) {
+		c.most, c.wait = 1000, "10"
+		c.answer("/", 200)
+		id := c.call("POST", "", `{"url":"http://receiver/","batch_size":100,"paused":true}`).ID
+		c.link("one")
+		send(t, c.s, "POST", "/v1/links", `{"alias":"large","url":"https://a.example/`+strings.Repeat("x", 1000)+`"}`).wantStatus(201)
+		c.call("PATCH", "/"+id, `{"paused":false}`)
+		c.wantState(id, "failing", 2) // the smaller batch waits too
+		time.Sleep(25 * time.Second)
+		c.wantState(id, "failing", 1)
+		c.mu.Lock()
+		c.most = 0
+		c.mu.Unlock()
+		c.wantState(id, "active", 0)
+		c.wantRequests("/", "/one", "xxx")
+	})
+}
+
 func TestWebhookHeaders(t *testing.T) {
 	withHookedCluster(t, 1, func(t *testing.T, c *hookedCluster) {
 		c.token = "Bearer hidden"
@@ -253,7 +275,9 @@ func TestWebhookHeaders(t *testing.T) {
 		path := "/" + c.call("POST", "", `{"url":"http://receiver/old","headers":{"authorization":"Bearer wrong"}}`).ID
 		c.link("one")
 		c.wantState(path[1:], "failing", 1)
-		send(t, c.s, "PATCH", "/v1/webhooks"+path, `{"url":"http://other/"}`).wantProblem(400, "invalid_request", "give authorization again")
+		for _, url := range []string{"http://other/", "https://receiver/old", "http://receiver:81/old"} {
+			send(t, c.s, "PATCH", "/v1/webhooks"+path, `{"url":"`+url+`"}`).wantProblem(400, "invalid_request", "give authorization again")
+		}
 		c.call("PATCH", path, `{"url":"http://receiver/"}`)
 		for _, e := range []string{
 			send(t, c.s, "PATCH", "/v1/webhooks"+path, `{"headers":{"Authorization":" Bearer hidden"}}`).Body.String(),

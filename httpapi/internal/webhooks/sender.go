@@ -144,6 +144,9 @@ func (w *worker) deliver(ctx context.Context, h *pb.Webhook) bool {
 	w.sent = len(events)
 	outcome := w.post(ctx, h, messageID(h, events), events...)
 	switch {
+	case outcome.tooLarge() && outcome.retryAfter > 0: // temporary (RFC 9110, section 15.5.14), so no event is dropped
+		w.limit.halve(max(len(events), 2))
+		w.report(ctx, h, outcome)
 	case outcome.tooLarge() && len(events) > 1: // no failure: the smaller batch follows at once
 		w.limit.halve(len(events))
 		w.log.Debug("a batch is too large for the receiver of a webhook; halving it", "webhook", h.Id, "events", len(events))
