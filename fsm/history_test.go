@@ -78,6 +78,14 @@ func TestHistoryOfALinkWithLimits(t *testing.T) {
 	driverOf(t, 9).refused(pb.Code_INVALID, imported("early", &pb.Link{}, past()))
 }
 
+func TestWebhooksDoNotGetEarlierVisits(t *testing.T) {
+	d := newDriver(t)
+	d.apply(addWebhook("w", allEvents), imported("old", &pb.Link{}, &pb.LinkHistory{TotalVisits: 70}))
+	equal(t, len(d.hook("w").Periods), 0)
+	d.ok(visitedOnce("old"))
+	equal(t, len(d.hook("w").Periods), 1)
+}
+
 // A key that another cluster has generated must not be issued here, even by a key space that is created later.
 func TestAGeneratedKeyOfAnotherClusterIsAnAlias(t *testing.T) {
 	d := newDriver(t)
