@@ -48,7 +48,7 @@ func (s *codes) set(c *columns, field, cell string) {
 	case fieldShort:
 		s.short = cell
 	case fieldCustom:
-		s.custom = append(s.custom, splitTags(cell, anySeparator+" \n")...)
+		s.custom = append(s.custom, splitTags(cell, anySeparator+" \r\n")...)
 	case fieldDomain:
 		if !strings.HasPrefix(cell, "{") { // Rebrandly has an object
 			s.domain = cell

@@ -133,4 +133,4 @@ func normal(name string) string {
 	return noSeparators.Replace(strings.ToLower(strings.Trim(name, spaces)))
 }
 
-var noSeparators = strings.NewReplacer(" ", "", "_", "", "-", "", "\u00a0", "")
+var noSeparators = strings.NewReplacer(" ", "", "_", "", "-", "", "\u00a0", "", "\r", "", "\n", "")

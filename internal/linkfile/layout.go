@@ -105,7 +105,7 @@ func (m *mapping) findTable(p preview, try string) (t *layout, skip int, err err
 		return t, p.at[at] + 1, err
 	}
 	if first := slices.IndexFunc(p.lines, hasURL); first == 0 || first > 0 && bytes.Count(p.lines[first-1], []byte(`"`))%2 == 0 {
-		if t := m.headless(p.lines[first], try); t != nil {
+		if t := m.headless(p.lines[first], try, first > 0); t != nil {
 			return t, p.at[first], nil
 		}
 	}
@@ -207,8 +207,8 @@ var (
 )
 
 // headless reads a line as the first row of a table that a database wrote without a header row. It returns
-// nil if the line cannot be one.
-func (m *mapping) headless(line []byte, try string) *layout {
+// nil if the line cannot be one. Below a text, which may be a header with unknown names, it needs a timestamp.
+func (m *mapping) headless(line []byte, try string, belowText bool) *layout {
 	for _, p := range products {
 		if p.headless == nil || m.Format != "" && m.Format != p.name {
 			continue
@@ -219,7 +219,7 @@ func (m *mapping) headless(line []byte, try string) *layout {
 			if err != nil || len(cells) != len(p.headless) || !hasURL([]byte(cells[1])) {
 				continue
 			}
-			if m.Format != "" || timestamp.MatchString(cells[3]) && digits.MatchString(cells[5]) {
+			if m.Format != "" || timestamp.MatchString(cells[3]) && (cells[3] != "" || !belowText) && digits.MatchString(cells[5]) {
 				var ok bool
 				if t.columns, ok = m.columnsOf(p.headless, p.name, false); ok {
 					return &t

@@ -58,6 +58,10 @@ type Options struct {
 	Owner       string // of all links, instead of the owners in the file; only an admin may set it
 
 	Now time.Time // to tell the past from the future; default: the time of this machine
+
+	// Stop, unless it is nil, ends the work on a workbook by returning an error. A failing reader cannot do that,
+	// because Open reads all of a workbook first.
+	Stop func() error
 }
 
 // Row is one row of a file. If it cannot become a link, Fault is the reason. A row with several short codes occurs

@@ -27,7 +27,7 @@ func isWorkbook(r *bufio.Reader) bool {
 
 // openWorkbook opens the sheet that is selected if it has links, and otherwise the first one that has.
 func openWorkbook(r *bufio.Reader, o Options) (*File, error) {
-	book, err := readWorkbook(r)
+	book, err := readWorkbook(r, o.Stop)
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +56,7 @@ func openWorkbook(r *bufio.Reader, o Options) (*File, error) {
 	return nil, cmp.Or(first, fmt.Errorf("the workbook has no visible sheet with data%s", otherSheets(sheets, nil)))
 }
 
-func readWorkbook(r *bufio.Reader) (*xlsx.Workbook, error) {
+func readWorkbook(r *bufio.Reader, stop func() error) (*xlsx.Workbook, error) {
 	start, _ := r.Peek(headSize)
 	name := binaryFormat(start)
 	switch {
@@ -67,7 +67,7 @@ func readWorkbook(r *bufio.Reader) (*xlsx.Workbook, error) {
 	case strings.Contains(name, ".xlsx"): // so it seems from its start
 		name = "a ZIP archive"
 	}
-	book, err := xlsx.Open(r)
+	book, err := xlsx.Open(r, stop)
 	if errors.Is(err, xlsx.ErrNotWorkbook) {
 		err = fmt.Errorf("the file is %s: want .xlsx, CSV, JSON or a list of URLs", name)
 	}

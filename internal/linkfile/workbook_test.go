@@ -63,6 +63,12 @@ func TestWorkbookCells(t *testing.T) {
 			[]string{"2: http://www.a.test/|||\n3: https://a.test/sale?utm_id=1|||\n4: cell A4 shows one URL"}},
 		"a list": {xlsxtest.Sheet{Rows: xlsxtest.Rows("|Shop", "|https://a.test/1,2", "|Blog"), Links: map[string]string{"B1": "https://shop.test/", "B3": "https://blog.test/"}},
 			[]string{"1: https://shop.test/|||\n2: https://a.test/1,2|||\n3: https://blog.test/|||\n"}},
+		"targets that are computed": {xlsxtest.Sheet{Rows: xlsxtest.Rows("url|title",
+			`<c t="str"><f>HYPERLINK(CONCAT(B2,"?a=)"),B2)</f><v>https://a.test/</v></c>`,
+			`<c t="str"><f>HYPERLINK(CONCAT(B3,",b"))</f><v>https://a.test/,b</v></c>|<c t="str"><f>HYPERLINK(Z9,"A")</f><v>A</v></c>`)},
+			[]string{"2: the workbook lacks the target of the HYPERLINK formula in cell A2", "3: https://a.test/,b||A|\n"}},
+		"six unknown columns": {xlsxtest.Sheet{Rows: xlsxtest.Rows("Was|Ziel|Notiz|Wann|Wer|Zahl", "Sale|https://a.test/|x||me")},
+			[]string{`the column "Ziel"`, "2: https://a.test/|||\n"}},
 		"doubtful cells": {xlsxtest.Sheet{Rows: xlsxtest.Rows("url|alias|title|notes", "https://a.test/|"+date, "https://a.test/||<c><f>A3</f></c>", "https://a.test/|||<c><f>A4</f></c>")},
 			[]string{"2: the spreadsheet has turned the short code in cell B2 into a date", "3: the workbook lacks the result of the formula in cell C3", "4: https://a.test/|||\n"}},
 	} {
@@ -98,5 +104,18 @@ func TestWorkbookSheets(t *testing.T) {
 	}
 	if _, err := Open(strings.NewReader(oleMagic), Options{}); err == nil || !strings.Contains(err.Error(), "without a password") {
 		t.Errorf("an encrypted workbook: %v", err)
+	}
+}
+
+func TestWorkbookLineBreaks(t *testing.T) {
+	sheet := xlsxtest.Sheet{Rows: xlsxtest.Rows("Link|Custom\nLink|Destination\nURL", "bit.ly/a|bit.ly/b\nbit.ly/c|https://a.test/")}
+	f, err := Open(bytes.NewReader(xlsxtest.Book{Sheets: []xlsxtest.Sheet{sheet}}.File()), Options{KeepCodes: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"b", "c"} {
+		if row, err := f.Next(); err != nil || row.Link.Alias != want {
+			t.Errorf("%+v, %v; want the alias %s", row, err, want)
+		}
 	}
 }

@@ -66,14 +66,17 @@ func (s *sheetText) write(row xlsx.Row) {
 // textOf returns the text for a cell of the current line, and notes any doubt about it.
 func (s *sheetText) textOf(cell xlsx.Cell, column int) string {
 	switch shown := strings.Trim(cell.Text, spaces); {
-	case !isWebURL(cell.Link) || s.line < s.firstLine || s.urlColumn != column && s.urlColumn != anyColumn:
+	case s.line < s.firstLine || s.urlColumn != column && s.urlColumn != anyColumn:
+		cell.Link, cell.LinkUnknown = "", false
+	case !isWebURL(cell.Link):
 		cell.Link = ""
 	case isWebURL(shown) && plainURL(shown) == plainURL(cell.Link): // spreadsheets rewrite the URLs that they link
 		cell.Link = ""
 	case isLabelOf(shown, cell.Link):
 		return cell.Link
 	}
-	if cell.Link != "" || cell.Converted || cell.Uncomputed {
+	if cell.Link != "" || cell.LinkUnknown || cell.Converted || cell.Uncomputed {
+		cell.Link = fmt.Sprintf("%.200s", cell.Link) // the buffer bounds only the texts
 		s.doubts = append(s.doubts, doubt{s.line, column, cell})
 	}
 	return cell.Text
@@ -90,8 +93,10 @@ func (s *sheetText) check(row *Row) {
 		switch {
 		case d.Uncomputed && (d.column >= len(s.harmless) || !s.harmless[d.column]):
 			row.Fault = fmt.Errorf("the workbook lacks the result of the formula in cell %s: open it in a spreadsheet, and save it", name)
+		case d.LinkUnknown:
+			row.Fault = fmt.Errorf("the workbook lacks the target of the HYPERLINK formula in cell %s: remove the second argument, so that the cell shows the URL", name)
 		case d.Link != "":
-			row.Fault = fmt.Errorf("cell %s shows one URL, but its hyperlink leads to %.200q: remove the hyperlink, or correct the text", name, d.Link)
+			row.Fault = fmt.Errorf("cell %s shows one URL, but its hyperlink leads to %q: remove the hyperlink, or correct the text", name, d.Link)
 		case d.Converted && row.Fault == nil && d.Text == row.Link.Alias:
 			row.Fault = fmt.Errorf("the spreadsheet has turned the short code in cell %s into a date or a rounded number: format the cell as text, and type it again", name)
 		}

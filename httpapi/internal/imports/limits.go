@@ -19,6 +19,7 @@ const (
 	maxText    = 64 << 20         // bytes of a workbook's parts, and of all rows: a workbook stores a repeated text once
 	maxRows    = 250_000          // below rowkey.InMemory, so that the node writes no temporary file
 	maxTime    = 20 * time.Second // to unpack and survey a file
+	maxParts   = 10_000           // of an archive, as in the parser
 	maxGzip    = 3                // layers of compression
 )
 
@@ -67,9 +68,9 @@ func unpack(ctx context.Context, file []byte) ([]byte, error) {
 }
 
 // checkArchive adds up the sizes that a ZIP archive declares. Package zip fails if a part is longer. The parser
-// explains other faults.
+// explains other faults, such as too many parts, for each of which package zip would allocate an entry.
 func checkArchive(file []byte) error {
-	if !bytes.HasPrefix(file, []byte("PK")) {
+	if !bytes.HasPrefix(file, []byte("PK")) || bytes.Count(file, []byte("PK\x01\x02")) > maxParts {
 		return nil
 	}
 	archive, _ := zip.NewReader(bytes.NewReader(file), int64(len(file)))

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"errors"
 	"strings"
 	"testing"
 
@@ -63,5 +64,53 @@ func TestReadingEndsWithItsContext(t *testing.T) {
 	}
 	if _, err := unpack(ctx, gzipped(u.file)); err != errSlow {
 		t.Errorf("unpack: %v", err)
+	}
+}
+
+func TestManyPartsAreNotListed(t *testing.T) {
+	var archive bytes.Buffer
+	w := zip.NewWriter(&archive)
+	for range maxParts + 1 {
+		w.CreateRaw(&zip.FileHeader{Name: "a"})
+	}
+	w.Close()
+	if n := testing.AllocsPerRun(1, func() { checkArchive(archive.Bytes()) }); n > 100 {
+		t.Errorf("%v allocations", n)
+	}
+	if _, err := (&upload{file: archive.Bytes()}).survey(t.Context()); err == nil || !strings.Contains(err.Error(), "10000 parts") {
+		t.Errorf("got %v", err)
+	}
+}
+
+// laterContext ends when it has been asked a number of times.
+type laterContext struct {
+	context.Context
+	left *int
+}
+
+func (c laterContext) Err() error {
+	if *c.left--; *c.left < 0 {
+		return context.Canceled
+	}
+	return nil
+}
+
+// The parser has read all of a workbook before it scans the sheet.
+func TestScanOfWorkbookEndsWithItsContext(t *testing.T) {
+	var workbook bytes.Buffer
+	w := zip.NewWriter(&workbook)
+	for name, content := range map[string]string{
+		"_rels/.rels":             `<Relationship Type="officeDocument" Target="workbook.xml"/>`,
+		"_rels/workbook.xml.rels": `<Relationship Id="a" Type="worksheet" Target="a.xml"/>`,
+		"workbook.xml":            `<sheet id="a"/>`,
+		"a.xml":                   `<worksheet><sheetData><row><c t="str"><v>http://a.b</v></c></row>` + strings.Repeat(" ", 900<<10) + `</sheetData><cut>`,
+	} {
+		part, _ := w.Create(name)
+		part.Write([]byte(content))
+	}
+	w.Close()
+	u := &upload{file: workbook.Bytes()}
+	if _, err := u.open(laterContext{context.Background(), new(50)}); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
 	}
 }

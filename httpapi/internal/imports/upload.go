@@ -115,7 +115,9 @@ const maxRepeated = 300
 
 // open starts to read the file.
 func (u *upload) open(ctx context.Context) (*linkfile.File, error) {
-	return linkfile.Open(readerOf(ctx, u.file), u.options)
+	o := u.options
+	o.Stop = func() error { return context.Cause(ctx) }
+	return linkfile.Open(readerOf(ctx, u.file), o)
 }
 
 // eachRow calls visit with each row and its index, until that fails or ctx ends.

@@ -19,10 +19,35 @@ const maxTerms = 32
 
 var firstTerm = regexp.MustCompile(`^\s*(?:"((?:[^"]|"")*)"|\$?([A-Z]+\d+))\s*([&,)])`)
 
+// cutHyperlink returns what follows the opening parenthesis, if a formula starts with a call of HYPERLINK.
+func cutHyperlink(formula string) (rest string, ok bool) {
+	name, rest, _ := strings.Cut(formula, "(")
+	return rest, strings.EqualFold(strings.Trim(name, "= "), "HYPERLINK")
+}
+
+// hidesTarget reports whether a formula is a call of HYPERLINK with a text. Without one, the cell stores the target.
+func hidesTarget(formula string) bool {
+	rest, ok := cutHyperlink(formula)
+	for i, depth, quoted := 0, 0, false; ok && i < len(rest) && depth >= 0; i++ {
+		switch c := rest[i]; {
+		case c == '"':
+			quoted = !quoted
+		case quoted:
+		case c == '(':
+			depth++
+		case c == ')':
+			depth--
+		case c == ',' && depth == 0:
+			return true
+		}
+	}
+	return false
+}
+
 // parseHyperlink returns the terms of the target of a formula in a row. It returns nil for any other formula.
 func parseHyperlink(formula string, row int) (terms []term) {
-	name, rest, _ := strings.Cut(formula, "(")
-	if !strings.EqualFold(strings.Trim(name, "= "), "HYPERLINK") {
+	rest, ok := cutHyperlink(formula)
+	if !ok {
 		return nil
 	}
 	for len(terms) < maxTerms {

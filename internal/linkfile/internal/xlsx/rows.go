@@ -18,6 +18,8 @@ type Row struct {
 type Cell struct {
 	Text string
 	Link string // the target of its hyperlink, or ""
+	// LinkUnknown is set for a HYPERLINK formula whose target this package cannot compute, unless Text is the target.
+	LinkUnknown bool
 	// Converted is set for a date or a number that may have been typed as something else, such as DEC1 or 1e5.
 	Converted bool
 	// Uncomputed is set for a formula whose result the file lacks. Text is the formula.
@@ -50,11 +52,12 @@ type hyperlink struct {
 	row    int
 	shared string // the number by which cells below refer to it
 	terms  []term
+	hidden bool // see hidesTarget
 }
 
 // Rows starts to read the sheet from its first row.
 func (s *Sheet) Rows() *Rows {
-	return &Rows{book: s.book, x: newScanner(s.book.parts[s.part]),
+	return &Rows{book: s.book, x: s.book.scan(s.part),
 		links: cover{ahead: s.links}, merged: cover{ahead: s.merged}, hasMerged: len(s.merged) > 0}
 }
 
@@ -110,11 +113,12 @@ func (r *Rows) readRow() error {
 func (r *Rows) readCell(column int) (cell Cell, err error) {
 	x := r.x
 	kind, style, stored, formula, isFormula := x.attr("t"), x.attr("s"), "", "", false
+	hasResult := false
 	for depth := x.depth; x.next() && x.depth >= depth; {
 		switch x.start {
 		case "v", "is":
 			r.buf = x.content(r.buf[:0])
-			stored = string(r.buf)
+			stored, hasResult = string(r.buf), kind == "str" || len(r.buf) > 0
 		case "f":
 			shared := x.attr("si")
 			r.buf = x.content(r.buf[:0])
@@ -125,7 +129,7 @@ func (r *Rows) readCell(column int) (cell Cell, err error) {
 		}
 	}
 	switch {
-	case isFormula && (stored == "" && kind != "str" || stored == "0" && r.book.recalculate):
+	case isFormula && (!hasResult || stored == "0" && r.book.recalculate):
 		return Cell{Text: "=" + formula, Uncomputed: true}, nil
 	case stored == "":
 	case kind == "s":
@@ -154,8 +158,8 @@ func (r *Rows) noteFormula(column int, formula, shared string) error {
 		return tooLarge("%d bytes in a formula", maxFormula)
 	case column >= maxColumns:
 	case formula != "":
-		r.formulas[column] = hyperlink{r.row.Number, shared, parseHyperlink(formula, r.row.Number)}
-	case shared == r.formulas[column].shared:
+		r.formulas[column] = hyperlink{r.row.Number, shared, parseHyperlink(formula, r.row.Number), hidesTarget(formula)}
+	case shared != "" && shared == r.formulas[column].shared:
 		r.formulas[column].row = r.row.Number
 	}
 	return nil
@@ -212,8 +216,11 @@ func (r *Rows) addLinks() error {
 		} else if area := r.links.at(at); area != nil && cell.Text != "" {
 			cell.Link = area.link
 		}
+		if f := r.formulas[column]; f.row == at.row && f.hidden && cell.Link == "" && cell.Text != "" {
+			cell.LinkUnknown = true
+		}
 		if above := &r.above[column]; above.area != nil && above.area.first == at {
-			above.Link = cell.Link
+			above.Cell = *cell
 		}
 		if err := r.count(cell.Link); err != nil {
 			return err

@@ -1,7 +1,6 @@
 package xlsx
 
 import (
-	"archive/zip"
 	"bufio"
 	"encoding/xml"
 	"fmt"
@@ -17,16 +16,18 @@ type scanner struct {
 
 	attrs   []xml.Attr
 	depth   int
+	part    partReader
 	input   tokenReader
 	decoder *xml.Decoder
 }
 
-func newScanner(part *zip.File) *scanner {
-	r, err := part.Open() // it holds nothing but memory, so it need not be closed
+func (w *Workbook) scan(part string) *scanner {
+	r, err := w.parts[part].Open() // it holds nothing but memory, so it need not be closed
 	if err != nil {
 		return &scanner{err: damaged(err)}
 	}
-	x := &scanner{input: tokenReader{Reader: bufio.NewReader(r)}}
+	x := &scanner{part: partReader{Reader: r, stop: w.stop}}
+	x.input.Reader = bufio.NewReader(&x.part)
 	x.decoder = xml.NewDecoder(&x.input)
 	return x
 }
@@ -49,6 +50,8 @@ func (x *scanner) next() bool {
 		x.text = t
 	}
 	switch {
+	case x.part.stopped != nil:
+		x.err = x.part.stopped
 	case x.input.read > maxText:
 		x.err = errLongText
 	case err == io.EOF && x.depth != 0:
@@ -91,6 +94,22 @@ func (x *scanner) content(buf []byte) []byte {
 }
 
 var errLongText = tooLarge("%d MiB in one row", maxText>>20)
+
+// partReader unpacks a part until stop returns an error.
+type partReader struct {
+	io.Reader
+	stop    func() error
+	stopped error
+}
+
+func (r *partReader) Read(p []byte) (int, error) {
+	if r.stop != nil {
+		if r.stopped = r.stop(); r.stopped != nil {
+			return 0, r.stopped
+		}
+	}
+	return r.Reader.Read(p)
+}
 
 // tokenReader fails once a token is too long, because package xml keeps each in memory.
 type tokenReader struct {

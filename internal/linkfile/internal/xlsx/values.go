@@ -17,15 +17,21 @@ type sharedStrings struct {
 
 func (w *Workbook) readStrings(part string) error {
 	var all strings.Builder
+	if p := w.parts[part]; p != nil {
+		all.Grow(int(min(p.UncompressedSize64, maxKept))) // growing in steps takes five times the memory
+	}
 	var buf []byte
 	err := w.read(part, func(x *scanner) error {
 		if x.start != "si" {
 			return nil
 		}
 		buf = x.content(buf[:0])
+		if err := w.keep(len(buf) + 12); err != nil { // 4 for its end, and the rest for growing that list
+			return err
+		}
 		all.WriteString(unescape(string(buf)))
 		w.strings.ends = append(w.strings.ends, uint32(all.Len()))
-		return w.keep(len(buf) + 4)
+		return nil
 	})
 	w.strings.text = all.String()
 	return err
@@ -83,7 +89,7 @@ func (w *Workbook) readFormats(part string) error {
 				f = builtinFormat(id)
 			}
 			w.formats = append(w.formats, f)
-			return w.keep(4)
+			return w.keep(entrySize)
 		}
 		return nil
 	})

@@ -49,14 +49,16 @@ type Workbook struct {
 
 	parts          map[string]*zip.File // by their names in lower case
 	unpacked, kept int                  // bytes so far
+	stop           func() error
 	strings        sharedStrings
 	formats        []format // by the style of a cell
 	from1904       bool     // dates count from 1904
 	recalculate    bool     // the program that wrote the formulas has left their results to the next one
 }
 
-// Open reads r to its end, because the directory of an archive is there.
-func Open(r io.Reader) (*Workbook, error) {
+// Open reads r to its end, because the directory of an archive is there. Unless stop is nil, the workbook calls it
+// for every few KiB that it unpacks, and fails once it returns an error.
+func Open(r io.Reader, stop func() error) (*Workbook, error) {
 	data, err := io.ReadAll(io.LimitReader(r, maxFile+1))
 	switch {
 	case err != nil:
@@ -70,7 +72,7 @@ func Open(r io.Reader) (*Workbook, error) {
 	if err != nil {
 		return nil, damaged(err)
 	}
-	w := &Workbook{parts: map[string]*zip.File{}}
+	w := &Workbook{parts: map[string]*zip.File{}, stop: stop}
 	for _, part := range archive.File {
 		w.parts[partName("", part.Name)] = part
 	}
@@ -108,8 +110,8 @@ func (w *Workbook) load(name string) error {
 	tabs, active := 0, 0
 	err = w.read(name, func(x *scanner) error {
 		switch x.start {
-		case "workbookPr":
-			w.from1904 = x.flag("date1904")
+		case "workbookPr": // Excel adds a second one, from another name space
+			w.from1904 = w.from1904 || x.flag("date1904")
 		case "calcPr":
 			w.recalculate = x.flag("fullCalcOnLoad")
 		case "workbookView":
@@ -164,7 +166,7 @@ func (w *Workbook) read(name string, visit func(*scanner) error) error {
 	if err := w.admit(name); err != nil {
 		return err
 	}
-	x := newScanner(w.parts[name])
+	x := w.scan(name)
 	for x.next() {
 		if err := visit(x); err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -12,7 +13,7 @@ import (
 
 // read returns the rows of the first sheet, one in each line.
 func read(file []byte) (string, error) {
-	book, err := Open(bytes.NewReader(file))
+	book, err := Open(bytes.NewReader(file), nil)
 	if err != nil || len(book.Sheets) == 0 {
 		return "", err
 	}
@@ -76,6 +77,7 @@ func TestValues(t *testing.T) {
 		`<c t="d"><v>2027-01-31T12:00:00</v></c>`:         "2027-01-31T12:00:00 (converted)",
 		`<c t="str"><f>A9</f><v>x</v></c>`:                "x",
 		`<c t="str"><f>A9</f><v/></c><c><v>1</v></c>`:     "|1",
+		`<c t="str"><f>A9</f></c>`:                        "=A9 (uncomputed)",
 		`<c><f>A9*2</f><v>0</v></c>`:                      "0",
 		`<c><f>A9*2</f><v/></c>`:                          "=A9*2 (uncomputed)",
 		`<c t="str"><f>HYPERLINK(B2)</f><v>x</v></c>`:     "x",
@@ -89,7 +91,8 @@ func TestValues(t *testing.T) {
 
 func TestSettings(t *testing.T) {
 	book := withRows(xlsxtest.Rows(`<c s="1"><v>44956</v></c><c><f>A9</f><v>0</v></c>`))
-	book.Settings = `<workbookPr date1904="true"/><calcPr fullCalcOnLoad="1"/>`
+	book.Settings = `<workbookPr date1904="true"/><calcPr fullCalcOnLoad="1"/>` +
+		`<extLst><ext><x15:workbookPr chartTrackingRefBase="1"/></ext></extLst>` // as Excel adds
 	if got, err := read(book.File()); got != "1: 2027-01-31 (converted)|=A9 (uncomputed)" {
 		t.Error(got, err)
 	}
@@ -156,11 +159,19 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
+// A formula without a text is a shared one only if it has a number.
+func TestEmptyFormula(t *testing.T) {
+	book := withRows(xlsxtest.Rows(`<c><f>HYPERLINK("https://a/",1)</f><v>1</v></c>`, `<c><f ca="1"/><v>2</v></c>`))
+	if got, err := read(book.File()); got != "1: 1>https://a/\n2: 2" {
+		t.Error(got, err)
+	}
+}
+
 // Shared strings and hyperlinks have one budget.
 func TestKeptMemoryIsLimited(t *testing.T) {
 	book := withRows(xlsxtest.Rows("a"))
 	book.Sheets[0].Links = map[string]string{"A1": "https://a/" + strings.Repeat("x", 1000)}
-	w, err := Open(bytes.NewReader(book.File()))
+	w, err := Open(bytes.NewReader(book.File()), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -169,6 +180,22 @@ func TestKeptMemoryIsLimited(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "64 MiB of texts") {
 			t.Error(err)
 		}
+	}
+}
+
+func TestStringsAreAllocatedOnce(t *testing.T) {
+	book := withRows(xlsxtest.Rows("a"))
+	book.Strings = strings.Repeat("<si><t>"+strings.Repeat("x", 4000)+"</t></si>", 250)
+	w, err := Open(bytes.NewReader(book.File()), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	err = w.readStrings("xl/sharedstrings.xml")
+	runtime.ReadMemStats(&after)
+	if got := after.TotalAlloc - before.TotalAlloc; err != nil || got > 3*uint64(len(book.Strings)) {
+		t.Errorf("%d bytes for %d, %v", got, len(book.Strings), err)
 	}
 }
 
