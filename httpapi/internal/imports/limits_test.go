@@ -53,6 +53,10 @@ func TestRowsAreBounded(t *testing.T) {
 	if _, err := u.survey(t.Context()); err != errRows {
 		t.Errorf("got %v", err)
 	}
+	u.file = bytes.Repeat([]byte("http://a.b/"+strings.Repeat("x", 1<<12)+"\n"), maxText>>12) // as a workbook can yield
+	if _, err := u.survey(t.Context()); !errors.Is(err, errText) {
+		t.Errorf("long rows: %v", err)
+	}
 }
 
 func TestReadingEndsWithItsContext(t *testing.T) {
