@@ -1,6 +1,8 @@
 package browser
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -95,6 +97,14 @@ func TestBulkActions(t *testing.T) {
 	p.click("#select-page", "#select-matching", "#bulk-delete")
 	p.shows("dialog .report", "55 links will be deleted")
 	command(t, node, "", "links", "create", "https://go.dev/", "--alias", "spared", "--tag", "odd")
+	backdated := filepath.Join(t.TempDir(), "links.csv")
+	if err := os.WriteFile(backdated, []byte("url,tags,created_at\nhttps://go.dev/old,odd,2020-01-01\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	command(t, node, "", "links", "import", backdated)
+	p.click("dialog .primary")
+	p.shows("dialog .fault", "More links match now")
+	p.shows("dialog .report", "56 links will be deleted")
 	p.confirm()
 	p.lists("#link-list .short b", "/spared")
 	p.focused("#links-title")

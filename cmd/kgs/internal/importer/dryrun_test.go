@@ -13,7 +13,7 @@ func TestDryRun(t *testing.T) {
 	file := "Ziel;Kurz;password;Status;Notes\n" + strings.Repeat("http://a/;k;sesame;active;Hi\n", previewRows+1) + "http://b/;l;;paused;\n"
 	for format, wants := range map[string][]string{
 		"table": {"Kurz alias imported k", "Status - stops active", `line 11: {"url":"http://a/","alias":"k","password":"(hidden)"}`},
-		"json": {`{"name":"Status","use":"stops","example":"active"}`, `"links":11,"refused":1,"notes":["format csv; ignored columns: Notes"]`},
+		"json":  {`{"name":"Status","use":"stops","example":"active"}`, `"links":11,"refused":1,"notes":["format csv; ignored columns: Notes"]`},
 	} {
 		got := kgs.Run(t, file, "links", "import", "-", "--dry-run", "--map", "Ziel=url", "--map", "Kurz=alias", "--format", format, "--addr", s.url)
 		all := strings.Join(strings.Fields(got.Stdout+got.Stderr), " ")

@@ -30,17 +30,43 @@ export function changeExpiry({ filter, amount }, done) {
 
 export function deleteLinks({ filter, amount }, done) {
   const path = "v1/links/bulk/delete";
+  const remove = inSteps({ path, request: () => filter, verb: "Deleted", done });
+  let announced; // the number of links that the user is about to confirm
 
-  // The user confirms an exact number, and links that are created after the count are spared.
-  async function countFirst(dialog) {
+  async function count(dialog) {
     const sum = { count: 0 };
     const progress = () => dialog.report(`Counting: ${plural(sum.count, "link")}…`);
     progress();
     await runSteps(path, { ...orAll(filter), dry_run: true }, sum, { signal: dialog.signal, progress });
+    return sum;
+  }
+
+  function announce(dialog, sum) {
+    announced = sum.count;
+    dialog.report(`${plural(sum.count, "link")} will be deleted. ${leftOut(sum)}`);
+  }
+
+  // The user confirms an exact number, and links that are created after the count are spared.
+  async function countFirst(dialog) {
+    const sum = await count(dialog);
     if (dialog.signal.aborted) return;
     if (!sum.count) return dialog.finish(`There is nothing to delete. ${leftOut(sum)}`);
     filter = { ...filter, created_before: new Date(sum.newest + 1).toISOString() };
-    dialog.report(`${plural(sum.count, "link")} will be deleted. ${leftOut(sum)}`);
+    announce(dialog, sum);
+  }
+
+  // An import can give new links earlier dates, so only another count shows them.
+  async function work(dialog) {
+    if (announced) {
+      const sum = await count(dialog);
+      if (dialog.signal.aborted) return false;
+      if (sum.count > announced) {
+        announce(dialog, sum);
+        throw new Error("More links match now, perhaps because an import is running. Nothing was deleted yet.");
+      }
+      announced = 0; // another try resumes the deletion
+    }
+    return remove(dialog);
   }
 
   ask({
@@ -49,6 +75,6 @@ export function deleteLinks({ filter, amount }, done) {
     action: "Delete",
     danger: true,
     prepare: filter.keys ? null : countFirst,
-    work: inSteps({ path, request: () => filter, verb: "Deleted", done }),
+    work,
   });
 }
