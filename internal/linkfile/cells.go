@@ -61,10 +61,11 @@ func checkScheme(target string) error {
 var timeLayouts = []string{
 	time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05", "2006-01-02T15:04",
 	"2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05Z07", "2006-01-02 15:04:05 Z0700", "2006-01-02 15:04:05 UTC",
+	"2006-01-02 15:04:05 -0700 UTC", http.TimeFormat,
 }
 
 func init() {
-	for _, day := range []string{"2006-1-2", "2006/1/2", "2006.1.2", "2006. 1. 2.", "2.1.2006", "2. 1. 2006", "2 Jan 2006", "Jan 2, 2006"} {
+	for _, day := range []string{"2006-1-2", "2006/1/2", "2006.1.2", "2006. 1. 2.", "2.1.2006", "2. 1. 2006", "2 Jan 2006", "Jan 2, 2006", "2 January 2006", "January 2, 2006"} {
 		timeLayouts = append(timeLayouts, day+" 15:04:05", day+" 15:04", day)
 	}
 }
@@ -130,10 +131,10 @@ func countOf(cell string) (int, error) {
 var flags = map[string]bool{}
 
 func init() {
-	for _, word := range strings.Fields("yes y on ja oui sí si sim tak wahr vrai verdadero verdadeiro vero waar prawda sant sand sann tosi pravda igaz doğru истина істина adevărat") {
+	for _, word := range strings.Fields("yes y on ja oui sí si sim tak wahr vrai verdadero verdadeiro vero waar prawda sant sand sann tosi pravda igaz doğru истина істина adevărat да 是 ✓ ✔ ✔️ ✅ ☑") {
 		flags[word] = true
 	}
-	for _, word := range strings.Fields("no n off nein non não nee nie falsch faux falso onwaar fałsz falskt falsk usann epätosi nepravda hamis yanlış yanliş ложь хибність fals") {
+	for _, word := range strings.Fields("no n off nein non não nee nie falsch faux falso onwaar fałsz falskt falsk usann epätosi nepravda hamis yanlış yanliş ложь хибність fals нет 否") {
 		flags[word] = false
 	}
 }
@@ -162,10 +163,10 @@ func wordSet(list string) map[string]bool {
 var (
 	blankWords = wordSet(`- – — n/a null nil nan undefined \n [] {}`)
 	unsetWords = wordSet("-1 none never unlimited infinite infinity ∞ default all any * public everyone anyone global worldwide nie keine")
-	liveWords  = wordSet("active activated enabled live published public online ok 200 approved valid working running aktiv actif activo ativo attivo")
+	liveWords  = wordSet("active activated enabled live published public online ok 200 approved valid working running posted sent launched aktiv actif activo ativo attivo")
 	zero       = regexp.MustCompile(`^0+([.,]0+)?$`)
-	// noTime matches how MySQL, Go and Unix say that there is no time.
-	noTime = regexp.MustCompile(`^(0000-00-00|0001-01-01|1970-01-01[T ]00:00:00)`)
+	// noTime matches how MySQL, Go, Unix and people say that there is no time.
+	noTime = regexp.MustCompile(`^(0000-00-00|0001-01-01|1970-01-01[T ]00:00:00|(?i:no (expiry|expiration|end date|limit)|never expires)$)`)
 )
 
 // isBlank reports whether a cell is empty, or stands for an empty one.

@@ -83,7 +83,7 @@ func (d *draft) setCodes() error {
 	if s.key != "" && s.alias != "" && s.alias != s.key {
 		d.stop(c.column(fieldAlias), riskCode)
 	}
-	if d.link.Alias == rootCode && !c.export || d.m.KeepCodes && d.link.Alias == "" && s.isRoot(code, short) {
+	if d.link.Alias == rootCode && !c.export || d.m.KeepCodes && d.link.Alias == "" && s.isRoot(code, short, d.m.firstHost) {
 		return errRoot
 	}
 	if !d.m.KeepCodes {
@@ -108,9 +108,9 @@ func (d *draft) setCodes() error {
 	return nil
 }
 
-// isRoot reports whether a row is about the address of a domain without any path.
-func (s *codes) isRoot(code, short string) bool {
-	return code == rootCode || code == "" && len(s.custom) == 0 && (short == rootCode || short == "" && (s.short != "" || s.code != ""))
+// isRoot reports whether a row is about the address of a domain without any path. host is that of an earlier row.
+func (s *codes) isRoot(code, short, host string) bool {
+	return code == rootCode || code == "" && len(s.custom) == 0 && (short == rootCode || s.short == host && strings.Contains(host, ".") || short == "" && (s.short != "" || s.code != ""))
 }
 
 // setDomain takes the domain of a row from its own cell, or else from the host of its short URL. An empty cell is the
@@ -121,8 +121,8 @@ func (d *draft) setDomain(host string) {
 		custom, _ := s.split(s.custom[0])
 		host = cmp.Or(custom, host)
 	}
-	if !d.m.keepsDomains(c) {
-		if d.m.firstHost = cmp.Or(d.m.firstHost, host); host != "" && host != d.m.firstHost && !c.exact {
+	if d.m.firstHost = cmp.Or(d.m.firstHost, host); !d.m.keepsDomains(c) {
+		if host != "" && host != d.m.firstHost && !c.exact {
 			d.m.note(noteOneDomain)
 		}
 		return

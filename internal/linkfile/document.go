@@ -47,6 +47,7 @@ type level struct {
 	member   string // the name whose value follows, or ""
 	listed   bool   // an object in a list
 	paging   bool   // its members may describe a page of results
+	around   around
 
 	// An object that could have been a row turns out to be one without a URL, unless it contains rows.
 	unread     *Row
@@ -126,6 +127,7 @@ func (d *document) step() error {
 		return d.token(nil)
 	}
 	row := Row{Line: line, Fault: errLarge}
+	unread, said := &row, around{}
 	var source bytes.Buffer
 	if text != nil && json.Compact(&source, text) == nil {
 		o, err := d.objects.read(source.Bytes())
@@ -137,12 +139,19 @@ func (d *document) step() error {
 		case d.isRow(o, row.Source):
 			return d.add(o, row)
 		case hasList(o):
-			return d.token(nil)
+			unread = nil
 		default:
 			row.Fault = o.noURL()
 		}
+		if err == nil {
+			said = d.objects.m.aroundOf(o)
+		}
 	}
-	return d.token(&row)
+	if err := d.token(unread); err != nil {
+		return err
+	}
+	d.top().around.add(said)
+	return nil
 }
 
 // skip consumes a whole value.
@@ -206,7 +215,9 @@ func (d *document) add(o object, row Row) error {
 		return errWaiting
 	}
 	d.rows += len(top.waiting) + 1
-	d.objects.convert(o, &row)
+	if d.objects.convert(o, &row); row.Fault == nil {
+		top.around.check(d.objects.m, &row)
+	}
 	d.ready = append(append(d.ready, top.waiting...), row)
 	top.hasRows, top.waiting = true, nil
 	return nil
@@ -255,6 +266,8 @@ func (d *document) enter(isObject bool, unread *Row) error {
 	}
 	top := d.top()
 	l := level{isObject: isObject, path: join(top.path, top.member), unread: unread, rowsBefore: d.rows}
+	l.around = top.around
+	l.around.add(aroundName(top.member))
 	l.listed = isObject && !top.isObject && len(d.open) > 1
 	isPage := isObject && l.path == "" // the file may have several, also in a list
 	if l.paging = isPage || top.paging && !l.listed; isPage {

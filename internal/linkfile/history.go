@@ -82,6 +82,8 @@ func (d *draft) setHistory() error {
 		used = 0
 	case p.badCount != nil:
 		return p.badCount
+	case d.c.product != generic && !d.c.has(fieldVisits) && !d.c.has(fieldTotal):
+		d.later("the visit limit starts again, because the file does not say how much of it is used")
 	}
 	if !d.m.KeepHistory {
 		if p.matters {

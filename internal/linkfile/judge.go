@@ -34,7 +34,7 @@ func (d *draft) judge() {
 		if t.Example == "" && !t.secret {
 			t.Example = clip(cell)
 		}
-		if isWithin(t.Name, func(name string) bool { return slices.Contains(d.c.product.harmless, name) }) {
+		if d.c.product.harmless != nil && isWithin(t.Name, func(name string) bool { return slices.Contains(d.c.product.harmless, name) }) {
 			continue
 		}
 		if r := d.riskIn(t.Name, cell, 0); r != nil {
@@ -109,6 +109,10 @@ func (d *draft) riskOfText(name, value string) *risk {
 	}
 	r := d.m.riskOf(name)
 	switch {
+	case r == nil && d.isFutureUnix(value) && !numberWords.MatchString(wordsOf(name)):
+		return riskDate
+	case r == nil && d.m.KeepDomains && d.link.Domain == "" && !d.c.has(fieldDomain) && bareHost.MatchString(value) && !d.isOwnCode(value):
+		return riskDomain
 	case r == nil || r == everyday:
 		return d.riskOfValue(value, r == nil && !d.m.sawCodes)
 	case r.passes(d, value), r.field != "" && r != riskPassword && d.c.cell(d.cells, r.field) == value: // or a copy of what is imported
@@ -123,8 +127,14 @@ var (
 	linkStart = regexp.MustCompile(`^(www\.|[\w-]+(\.[\w-]+)*\.[a-zA-Z]{2,}/)\S+$`)
 	codeText  = regexp.MustCompile(`^/?[\w.-]{1,64}/?$`)
 	yearIn    = regexp.MustCompile(`^\d{1,2}[-/. ]+(?:\d{1,2}|\pL{3,9})[-/. ]+(2\d{3})\b|^\pL{3,9} \d{1,2},? (2\d{3})\b`)
-	deadWords = wordSet("disabled deactivated inactive expired paused suspended blocked banned deleted removed revoked archived trashed unpublished draft private protected " +
-		"deaktiviert inaktiv abgelaufen gesperrt pausiert gelöscht désactivé inactif expiré desactivado inactivo caducado")
+	dayIn     = regexp.MustCompile(`^(\d{1,2})[-/](\d{1,2})[-/](2\d{3})\b|^(2\d{3}-\d\d-\d\d)`)
+	bareHost  = regexp.MustCompile(`^([\w-]+\.)+[a-zA-Z]{2,}$`)
+	// settingIn matches settings in another notation than JSON, such as a query or an object of Python or PHP.
+	settingIn = regexp.MustCompile(`(?i)(\b|_)(disabled|enabled|active|expir\w*|password|max_?(clicks|visits))(=|['"] ?[:;=])`)
+	// numberWords matches the names of numbers that may look like Unix times.
+	numberWords = words(`\b(id|no|nr|sku|ean|gtin|isbn|crc|size|bytes)\b|hash|checksum|number|nummer|phone|\btel|whats ?app`)
+	deadWords   = wordSet("disabled deactivated inactive expired paused stopped suspended blocked banned deleted removed revoked archived trash trashed unpublished draft private protected " +
+		"deaktiviert inaktiv abgelaufen gesperrt pausiert gelöscht désactivé inactif expiré desactivado inactivo caducado desativado inativo expirado disattivato scaduto inactief verlopen")
 )
 
 // maxLinkWords tells a few URLs with their conditions from a sentence that mentions one.
@@ -143,6 +153,8 @@ func (d *draft) riskOfValue(value string, mayBeCodes bool) *risk {
 		return riskStatus
 	case value[0] == '$' && cryptStart.MatchString(value):
 		return riskPassword
+	case strings.ContainsAny(value, `='"`) && settingIn.MatchString(value):
+		return riskSetting
 	case d.isFuture(value):
 		return riskDate
 	case d.m.KeepCodes && (value[0] == '/' || mayBeCodes) && codeText.MatchString(value) && !isFlag(value) && !number.MatchString(value) && !isDate(value):
@@ -169,6 +181,12 @@ var dateStart = regexp.MustCompile(`^(\d{1,4}[-/. ]|\pL{3} \d)`)
 
 // isFuture reports whether a value is a date after tomorrow, and so cannot record what has happened.
 func (d *draft) isFuture(value string) bool {
+	if !strings.Contains(value, "2") {
+		return false
+	}
+	if first, _ := daysOf(value); !first.IsZero() {
+		return first.After(d.m.Now.Add(24 * time.Hour))
+	}
 	if at, ok := dateOf(value); ok {
 		return at.After(d.m.Now.Add(24 * time.Hour))
 	}
@@ -176,10 +194,46 @@ func (d *draft) isFuture(value string) bool {
 	return year != nil && year[1]+year[2] > strconv.Itoa(d.m.Now.Year())
 }
 
+// daysOf returns the first and the last day that the start of a value can mean, or zero times. 6/7/2031 has two readings.
+func daysOf(value string) (first, last time.Time) {
+	day := dayIn.FindStringSubmatch(value)
+	if day == nil {
+		return first, last
+	}
+	if day[4] != "" {
+		first, _ = time.Parse(time.DateOnly, day[4])
+		return first, first
+	}
+	one, _ := time.Parse("1 2 2006", day[1]+" "+day[2]+" "+day[3])
+	other, _ := time.Parse("2 1 2006", day[1]+" "+day[2]+" "+day[3])
+	if first, last = cmp.Or(one, other), cmp.Or(other, one); last.Before(first) {
+		return last, first
+	}
+	return first, last
+}
+
+// isFutureUnix reports whether a value is a Unix time in the next ten years. Most other numbers are outside that range.
+func (d *draft) isFutureUnix(value string) bool {
+	if len(value) != 10 && len(value) != 13 || strings.Trim(value, "0123456789") != "" {
+		return false
+	}
+	at, err := timeOf(value)
+	return err == nil && at.After(d.m.Now.Add(24*time.Hour)) && at.Before(d.m.Now.AddDate(10, 0, 0))
+}
+
+// passesState is for a name that may also be about something else, as in State: Texas. It does not pass what stands for
+// off, or a number whose meaning is unknown.
+func (d *draft) passesState(value string) bool {
+	return isLive(value) || redirectStatus.MatchString(value) || !isFlag(value) && !digits.MatchString(value) && d.riskOfValue(value, false) == nil
+}
+
 // passesStart passes a start that lies in the past.
 func (d *draft) passesStart(value string) bool {
 	if at, err := timeOf(value); err == nil {
 		return at.Before(d.m.Now)
+	}
+	if _, last := daysOf(value); !last.IsZero() {
+		return last.AddDate(0, 0, 1).Before(d.m.Now)
 	}
 	year := yearIn.FindStringSubmatch(value)
 	return isUnset(value) || year != nil && year[1]+year[2] < strconv.Itoa(d.m.Now.Year())

@@ -35,6 +35,10 @@ func TestValuesThatStopARow(t *testing.T) {
 		{"fallback", "c.test"}, {"hasRedirectRules", "true"}, {"redirect_mode", "frame"}, {"backup", "https://c.test/"}, {"b", "c.test/x"}, {"extra", `[{"to":"https://c.test/"}]`},
 		{"aliases", `["c"]`}, {"old_slug", "c"}, {"Short Code 2", "c"}, {"vorher", "/c"},
 		{"Frist", "2027-03-01"}, {"Frist", "3/1/2028"}, {"data", `{"disabled":true}`},
+		{"state", "0"}, {"current_status", "off"}, {"status_code", "410"}, {"visible", "no"}, {"Still active?", "no"}, {"Actief", "nee"}, {"Активна", "нет"}, {"状态", "禁用"}, {"discarded_at", "2026-01-01"}, {"closed", "yes"},
+		{"Enddatum", "1.2.2025"}, {"Date de fin", "2025-02-01"}, {"Geldig tot", "2025-02-01"}, {"stop_at", "1700000000"}, {"valid_days", "30"}, {"views_allowed", "3"},
+		{"Frist", "1900000000"}, {"Frist", "1900000000000"}, {"Frist", "12/31/2026"}, {"Frist", "2026-12-31 10:00 AM"}, {"Start", "12/5/2026"},
+		{"Zugangscode", "1234"}, {"pin", "0000"}, {"ip_range", "192.0.2.0/24"}, {"os", "ios"}, {"Länder", "DE"}, {"synonyms", "c"}, {"old_keyword", "c"}, {"options", "{'disabled': True}"},
 	} {
 		for _, file := range withValue(pair[0], pair[1]) {
 			o := Options{KeepCodes: true, Now: today}
@@ -63,6 +67,8 @@ func TestHarmlessValues(t *testing.T) {
 		{"status", "Active"}, {"published", "true"}, {"published_at", "2026-01-01"}, {"tracking_enabled", "false"}, {"password_enabled", "false"}, {"is_custom", "1"},
 		{"ttl", "0"}, {"End date", "never"}, {"deleted_at", "0000-00-00 00:00:00"}, {"limit", "-1"}, {"Country", "all"}, {"device", "NULL"}, {"targeting", `[{"ios":null}]`}, {"variants", "[]"},
 		{"old_slug", "b"}, {"final", "https://b.test/"}, {"domain_id", "2"}, {"redirect_mode", "302"},
+		{"Status", "Posted"}, {"Status", "✅"}, {"status_code", "301"}, {"Marital status", "single"}, {"Start date", "1/5/2026"}, {"Launch date", "5 January 2026"}, {"End date", "No expiry"},
+		{"long_url_hash", "1900000000"}, {"Phone", "2015550123"}, {"seen", "1700000000"}, {"Secretary", "Bo"}, {"Closed deals", "3"}, {"Palabra clave", "zapatos"}, {"cover", "https://c.test/a.png"}, {"site", "go.test"},
 	} {
 		for _, file := range withValue(pair[0], pair[1]) {
 			got := describe(file, Options{KeepCodes: true})
@@ -107,8 +113,14 @@ func TestOutcomes(t *testing.T) {
 		{"id,url\nx7Kq,https://a.test/\n", codes, `"id" may be a short code: use --map id=code`},
 		{"slug,url,short_url\nnew,https://a.test/,https://s.test/old\n", codes, "has another short code"},
 		{"bitlink,custom bitlink,long url,max_visits\ns.test/a,s.test/b,https://a.test/,5\n", codes, "could not share its visit limit"},
+		{"short_url,long_url\ngo.test/a,https://a.test/\ngo.test,https://a.test/\n", codes, "3 refused: " + errRoot.Error()},
+		{"url,site\nhttps://a.test/,go.test\n", Options{KeepDomains: true}, "--map site=domain"},
 
 		// Passwords
+		{"url,password\nhttps://a.test/,N/A\n", Options{}, "2 " + a + "}\nnote: in line 2, the link gets no password"},
+		{"url,password\nhttps://a.test/,none\n", mapping("password", "password"), `"password":"none"`},
+		{"url,password,has_password\nhttps://a.test/,-,yes\n", Options{}, errLocked.Error()},
+		{"url,password\nhttps://a.test/,xxxxxx\n", Options{}, "looks like a hash or a mask"},
 		{"url,password\nhttps://a.test/,5f4dcc3b5aa765d61d8327deb882cf99\n", Options{}, "refused: password: it looks like a hash"},
 		{"url,password\nhttps://a.test/,pbkdf2_sha256$600000$salt$bm90LWEtcmVhbC1oYXNoLWF0LWFsbA==\n", Options{}, "looks like a hash"},
 		{"url,password\nhttps://a.test/,$P$Bsaltsalthashhash\n", Options{}, "looks like a hash"},
@@ -120,6 +132,11 @@ func TestOutcomes(t *testing.T) {
 		{"url,password,secret key\nhttps://a.test/,,x\n", Options{}, `"secret key" may be a password`},
 
 		// Limits and histories
+		{a + `,"maxClicks":10,"stats":{"clicks":9}}`, Options{}, `"stats.clicks" may be the visits`},
+		{a + `,"maxClicks":10,"scans":9}`, Options{}, `"scans" may be the visits`},
+		{`{"originalURL":"https://a.test/","path":"k","clicksLimit":10}`, Options{}, "the visit limit starts again"},
+		{"url,disabled\nhttps://a.test/,✓\n", Options{}, errDisabled.Error()},
+		{"url,created\nhttps://a.test/,2026-01-05 09:00:00 +0000 UTC\n", admin, `"created_at":"2026-01-05T09:00:00Z"`},
 		{a + `,"max_visits":10,"visits":9}`, Options{}, a + `,"max_visits":1}`},
 		{a + `,"max_visits":10,"visits":9}`, admin, `"max_visits":10,"history":{"visits":9,"total_visits":9}}`},
 		{"url,Visit Limit,Clicks\nhttps://a.test/,10,12\n", Options{}, "used up: it had 12 of 10"},
@@ -149,6 +166,11 @@ func TestOutcomes(t *testing.T) {
 		{a + "}", mapping("a", "url", "b", "url"), "error: --map b=url: only one column can be url"},
 
 		// Documents
+		{`{"deletedLinks":[` + a + `}],"links":[` + a + `}]}`, Options{}, `1 refused: the link may be disabled, because of "deletedLinks" around it: leave it out, or move it to another list` + "\n1 " + a + "}"},
+		{`[{"links":[` + a + `}],"active":false},{"active":true,"links":[` + a + `}]}]`, Options{}, `because of "active" around it: leave it out, or move it to another list` + "\n1 " + a + "}"},
+		{`{"disabled":1,"links":[` + a + `}]}`, Options{}, "1 " + a + "}"},
+		{`{"domains":[{"host":"go.test","links":[` + a + `}]}]}`, Options{KeepDomains: true}, `1 refused: "host" around the link may be its domain`},
+		{`{"domain":"go.test","links":[` + a + `}]}`, Options{KeepDomains: true, Domain: "go.test"}, a + `,"domain":"go.test"}`},
 		{`[{"id":1,"slug":"k"},` + a + `},{"id":3}]`, Options{}, "1 refused: the row has no URL\n1 " + a + "}\n1 refused: the row has no URL"},
 		{`{"variants":[{"url":"https://b.test/"}],"destination":"https://a.test/"}`, Options{}, `1 refused: "variants"`},
 		{`[{"deleted":true,"data":` + a + `}}]`, Options{}, `1 refused: "deleted"`},

@@ -13,7 +13,7 @@ var (
 	cryptStart = regexp.MustCompile(`^\$[\w-]{1,20}\$\S{8,}`)
 	// notPlain matches what nobody types as a password: a digest in hexadecimal or Base64, alone or with the name of its
 	// algorithm and a salt, and a mask.
-	notPlain = regexp.MustCompile(`^(\S*[:$}.|]\S*[[:xdigit:]]{16,}\S*|\S*[:$}][\w+/.=-]{20,}\S*|[\w+/-]{20,}\S*[:$]\S*|\*?[[:xdigit:]]{32,}|[\w+/-]{21,}={1,2}|[\w+/-]{43,}|[*•●]{3,}|(?i:[<\[(]?(redacted|hidden|filtered|encrypted|protected)[>\])]?))$`)
+	notPlain = regexp.MustCompile(`^(\S*[:$}.|]\S*[[:xdigit:]]{16,}\S*|\S*[:$}][\w+/.=-]{20,}\S*|[\w+/-]{20,}\S*[:$]\S*|\*?[[:xdigit:]]{32,}|[\w+/-]{21,}={1,2}|[\w+/-]{43,}|[*•●]{3,}|[xX]{4,}|(?i:[<\[(]?(redacted|hidden|filtered|encrypted|protected)[>\])]?))$`)
 
 	errLocked      = errors.New("the link has a password that is not in the file; add it as password")
 	errForeignHash = errors.New("kgs can only verify bcrypt and Argon2 hashes: put the password into a column password instead")
@@ -33,6 +33,8 @@ func (d *draft) setPassword(at int, field, cell string) error {
 	case field == fieldPassword && c.has(fieldLocked) && !c.has(fieldHash) && !c.verbatim && isUnset(c.cell(d.cells, fieldLocked)):
 		// Exports of kgs do not count, because people add passwords to them.
 		d.later(fmt.Sprintf("the column %q is ignored, because the row says that its link has no password", clip(c.label(at))))
+	case !c.verbatim && !c.about[at].chosen && (isBlank(trimmed) || strings.EqualFold(trimmed, "none")):
+		d.later(fmt.Sprintf("the link gets no password, because %q has only a placeholder; if that is the password, use %s", clip(c.label(at)), mapFlag(c.label(at), fieldPassword)))
 	case hashStart.MatchString(trimmed):
 		d.link.PasswordHash = trimmed
 	case field == fieldHash:
