@@ -113,6 +113,8 @@ func TestOutcomes(t *testing.T) {
 		{"id,url\nx7Kq,https://a.test/\n", codes, `"id" may be a short code: use --map id=code`},
 		{"slug,url,short_url\nnew,https://a.test/,https://s.test/old\n", codes, "has another short code"},
 		{"bitlink,custom bitlink,long url,max_visits\ns.test/a,s.test/b,https://a.test/,5\n", codes, "could not share its visit limit"},
+		{"alias,slug,url\nnew,old,https://a.test/\n", codes, `"slug" may be a short code`},
+		{"bitlink,custom bitlink,long url\ns.test/a,go.test/b,https://a.test/\n", Options{KeepCodes: true, KeepDomains: true}, `"domain":"s.test","alias":"a"`},
 		{"short_url,long_url\ngo.test/a,https://a.test/\ngo.test,https://a.test/\n", codes, "3 refused: " + errRoot.Error()},
 		{"url,site\nhttps://a.test/,go.test\n", Options{KeepDomains: true}, "--map site=domain"},
 
@@ -140,6 +142,7 @@ func TestOutcomes(t *testing.T) {
 		{a + `,"max_visits":10,"visits":9}`, Options{}, a + `,"max_visits":1}`},
 		{a + `,"max_visits":10,"visits":9}`, admin, `"max_visits":10,"history":{"visits":9,"total_visits":9}}`},
 		{"url,Visit Limit,Clicks\nhttps://a.test/,10,12\n", Options{}, "used up: it had 12 of 10"},
+		{"url,Visit Limit,Clicks\nhttps://a.test/,10,12\n", admin, `"history":{"visits":10,"total_visits":12}`},
 		{"url,Visit Limit,Times used\nhttps://a.test/,10,3\n", Options{}, `"Times used" may be the visits`},
 		{"url,Active From,Visit Limit\nhttps://a.test/,2031-01-01,5\n", Options{}, `"not_before":"2031-01-01T00:00:00Z","max_visits":5}`},
 		{"url,created,owner\nhttps://a.test/,2026-01-01,ann\n", Options{}, "2 " + a + "}\nnote: " + noteNoHistory},
