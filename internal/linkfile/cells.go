@@ -134,7 +134,7 @@ func init() {
 	for _, word := range strings.Fields("yes y on ja oui sí si sim tak wahr vrai verdadero verdadeiro vero waar prawda sant sand sann tosi pravda igaz doğru истина істина adevărat да 是 ✓ ✔ ✔️ ✅ ☑") {
 		flags[word] = true
 	}
-	for _, word := range strings.Fields("no n off nein non não nee nie falsch faux falso onwaar fałsz falskt falsk usann epätosi nepravda hamis yanlış yanliş ложь хибність fals нет 否") {
+	for _, word := range strings.Fields("no n off nein aus non não nee nie falsch faux falso onwaar fałsz falskt falsk usann epätosi nepravda hamis yanlış yanliş ложь хибність fals нет 否") {
 		flags[word] = false
 	}
 }

@@ -84,9 +84,13 @@ func (d *draft) riskIn(name, value string, depth int) (found *risk) {
 	if depth == maxDepth || len(name) > maxPath {
 		return riskDeep
 	}
+	setting := settingName(value)
 	for member, raw := range parts([]byte(value)) {
 		inner := name
 		if value[0] == '{' {
+			if member == "value" {
+				member = cmp.Or(setting, member)
+			}
 			inner += "." + member
 			d.m.found(inner)
 		}
@@ -100,6 +104,19 @@ func (d *draft) riskIn(name, value string, depth int) (found *risk) {
 		}
 	}
 	return found
+}
+
+// settingName returns the name in an object such as {"name": "expires", "value": 30}, or "".
+func settingName(object string) string {
+	if object[0] != '{' || !strings.Contains(object, `"value"`) {
+		return ""
+	}
+	for member, raw := range parts([]byte(object)) {
+		if raw[0] == '"' && slices.Contains([]string{"name", "key", "type", "field"}, member) {
+			return cellOf(raw)
+		}
+	}
+	return ""
 }
 
 // riskOfText judges a value by its name, or by itself if the name suggests nothing.

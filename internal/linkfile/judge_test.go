@@ -39,6 +39,7 @@ func TestValuesThatStopARow(t *testing.T) {
 		{"Enddatum", "1.2.2025"}, {"Date de fin", "2025-02-01"}, {"Geldig tot", "2025-02-01"}, {"stop_at", "1700000000"}, {"valid_days", "30"}, {"views_allowed", "3"},
 		{"Frist", "1900000000"}, {"Frist", "1900000000000"}, {"Frist", "12/31/2026"}, {"Frist", "2026-12-31 10:00 AM"}, {"Start", "12/5/2026"},
 		{"Zugangscode", "1234"}, {"pin", "0000"}, {"ip_range", "192.0.2.0/24"}, {"os", "ios"}, {"Länder", "DE"}, {"synonyms", "c"}, {"old_keyword", "c"}, {"options", "{'disabled': True}"},
+		{"timeout", "30"}, {"duration_days", "7"}, {"Zustand", "aus"}, {"bot_redirect_url", "https://c.test/"}, {"meta", `[{"name":"maxClicks","value":5}]`},
 	} {
 		for _, file := range withValue(pair[0], pair[1]) {
 			o := Options{KeepCodes: true, Now: today}
@@ -59,9 +60,18 @@ func TestValuesThatStopARow(t *testing.T) {
 	}
 }
 
+func TestNamesWithLineBreaks(t *testing.T) {
+	const rows = "https://a.test/,a,2031-01-01\r\nhttps://b.test/,b,\r\n"
+	o := Options{KeepCodes: true, Now: today}
+	_, got, err := readRows(strings.NewReader("\"Long\nURL\",alias,\"Expires\nat\"\r\n"+rows), o)
+	if err != nil || len(got) != 2 || got[0].Fault != nil || got[0].Line != 4 || got[0].Link.ExpiresAt.Year() != 2031 || got[1].Link.Alias != "b" {
+		t.Errorf("%v\n%s", err, showAll(got))
+	}
+}
+
 func TestHarmlessValues(t *testing.T) {
 	for _, pair := range [][2]string{
-		{"id", "7"}, {"lifetime_clicks", "7"}, {"Internal notes", "x"}, {"user_id", "u7"}, {"Notes", "expired, see https://c.test/"}, {"Anmerkung", "the same page as in https://c.test/"}, {"unique_clicks", "7"}, {"mobile_clicks", "7"},
+		{"meta", `[{"name":"color","value":"red"}]`}, {"avg_visit_duration", "7"}, {"bot_clicks", "7"}, {"id", "7"}, {"lifetime_clicks", "7"}, {"Internal notes", "x"}, {"user_id", "u7"}, {"Notes", "expired, see https://c.test/"}, {"Anmerkung", "the same page as in https://c.test/"}, {"unique_clicks", "7"}, {"mobile_clicks", "7"},
 		{"Last visit", "2026-11-01"}, {"last_accessed_at", "2026-11-01"}, {"access_count", "4"}, {"Campaign", "spring"}, {"utm_source", "mail"}, {"image", "https://c.test/a.png"}, {"qr_code", "https://c.test/qr"},
 		{"Promo code", "SAVE"}, {"Keywords", "shoes"}, {"State", "Texas"}, {"Target audience", "students"}, {"Platform", "Facebook"}, {"Date", "2026-11-01"}, {"phone", "4915112345678"},
 		{"status", "Active"}, {"published", "true"}, {"published_at", "2026-01-01"}, {"tracking_enabled", "false"}, {"password_enabled", "false"}, {"is_custom", "1"},

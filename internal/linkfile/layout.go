@@ -131,13 +131,26 @@ func (m *mapping) findHeader(p preview, try string) (best *layout, at int) {
 		if hasURL(line) {
 			break
 		}
+		line, last := p.joined(i)
 		row := unquoted(line)
 		if t := m.headerOf(row, try); t != nil && len(t.used) > known {
-			best, at, known = t, i, len(t.used)
+			best, at, known = t, last, len(t.used)
 			t.wrapped = len(row) < len(line) && len(t.names) > 1
 		}
 	}
 	return best, at
+}
+
+// joined returns a possible header row as one line, and the number of its last line. Spreadsheets keep the line breaks
+// in names, within quotes.
+func (p preview) joined(first int) (line []byte, last int) {
+	quotes := 0
+	for last = first; last < min(len(p.lines), first+titleLines) && !hasURL(p.lines[last]); last++ {
+		if quotes += bytes.Count(p.lines[last], []byte(`"`)); quotes%2 == 0 {
+			return bytes.Join(p.lines[first:last+1], []byte(" ")), last
+		}
+	}
+	return p.lines[first], first
 }
 
 // isNarrow reports whether only one column has a name although the rows have more cells after it. Then the

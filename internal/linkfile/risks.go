@@ -47,12 +47,13 @@ var risks = []*risk{
 	riskPassword,
 	{"when the link ends", fieldExpires, words(`expir|\b(ttl|exp|eol|ends?|ended|ending|until|till|deadline|sunset|closes)\b|cut ?off|life ?(time|span)( days| hours| seconds)?$|end ?(date|time|at)|validity|not ?after|time to live|` +
 		`(valid|active|available|live|good) ?(to|thr|for|until|till|days|hours)|(delete|destroy|purge|remove|burn|disable|deactivate|stop|kill) ?(at|on|after|date|time)|self ?destruct|` +
+		`(^|\. )(link )?(time ?out|duration|laufzeit)( days| hours| minutes| seconds)?$|` +
 		`ablauf|läuft ab|\b(ende|bis)$|enddatum|verfall|caduc|vencim|validade|scadenz|(date|fecha|data) (de )?(fin|fim|fine)\b|(v[aá]lid[oa]|valable) (hasta|até|fino|jusqu)|` +
 		`geldig tot|verval|einddatum|ważn\S* do|wygas|срок|истека|过期|到期|有效期|有効期限|만료`), passesUnset},
 	{"the visits that are left", fieldLimit, words(`remaining|\bleft\b`), func(_ *draft, value string) bool { return isUnset(value) && !isZero(value) }},
 	{"a visit limit", fieldLimit, words(`limit|l[ií]mite|quota|threshold|\bmax|\b(cap|once|burn)\b|one ?time|single ?use|allowed ?(click|visit|use|view)|(click|visit|use|view)s? ?(allowed|budget)|höchst|máx|лимит|上限`), passesUnset},
 	{riskCount.what, fieldVisits, words(`\b(stats?|statistics?|analytics?) (\. )?(total ?)?(total|count|clicks|visits|hits|views)$`), riskCount.passes},
-	{words: words(`(uniq|bot|human|top|last|first|recent|today|daily|week|month|mobile|desktop).*(click|visit|hit|view|access|used)|\b(stats?|statistics?|utm|og|qr|seo|top|bots?)\b|analytic|track|conversion|` +
+	{words: words(`(uniq|bot|human|top|last|first|recent|today|daily|week|month|mobile|desktop).*(click|visit|hit|view|access|used)|\b(stats?|statistics?|utm|og|qr|seo|top)\b|\bbots?$|analytic|track|conversion|` +
 		`\bcover\b|image|picture|photo|logo|icon|avatar|thumb|video|screenshot|preview|qrcode|index|crawl|pixel|webhook|(^|\. )referr?er( url)?$|` +
 		`note|comment|descri|remark|memo|notiz|bemerkung|kommentar|beschreibung`), passes: passesAll},
 	{"whether the link is disabled", fieldDisabled, words(`disabl|deactivat|inactiv|delet|\bban(ned)?\b|block|paus|suspend|revok|trash|remov|archiv|unsafe|flagged|malicious|phish|spam|abuse|quarantin|` +
