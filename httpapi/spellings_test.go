@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -114,6 +115,37 @@ func TestTypedTags(t *testing.T) {
 		n.send("POST", "/v1/tags/delete", `{"tag":" "}`).wantText(`"count":1`)
 		n.send("POST", "/v1/tags/rename", `{"tag":"y ","to":" z"}`).wantText(`"count":2`)
 		n.wantTags("a[x z]b[x]c[z]d[x cre\u0300me]")
+	})
+}
+
+// The list of tags has a row for each stored spelling, and people delete or rename the row that they see.
+func TestRetaggingSparesLookalikes(t *testing.T) {
+	withListedNode(t, func(t *testing.T, n *listedNode) {
+		store := func() { // as an earlier version did
+			if err := n.UpdateLink(t.Context(), &pb.UpdateLink{Key: "d", SetTags: true, Tags: []string{"x "}}, nil).Err; err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, c := range [][4]string{
+			{"POST", "/v1/tags/delete", `{"tag":"x "}`, "d[]"},
+			{"POST", "/v1/tags/rename", `{"tag":"x ","to":"z"}`, "d[z]"},
+			{"DELETE", "/rest/v3/tags?tags[]=x+", "", "d[]"},
+		} {
+			store()
+			n.send(c[0], c[1], c[2])
+			n.wantTags("a[x y]b[x]c[y]" + c[3])
+		}
+		n.send("POST", "/v1/tags/delete", `{"tag":"x ","cursor":"YQ"}`).wantText(`"count":0`) // an earlier step has removed the last one
+
+		n.send("POST", "/v1/links/batch", strings.Repeat(`{"url":"https://a.example/","tags":["w "]}`+"\n", 65)).wantStatus(200)
+		n.beforeChange = func() { time.Sleep(2 * time.Second) } // ends the step
+		var first client.BulkResult
+		if err := json.Unmarshal(n.send("POST", "/v1/tags/delete", `{"tag":"w "}`).wantText(`"count":64`).Body.Bytes(), &first); err != nil {
+			t.Fatal(err)
+		}
+		n.send("POST", "/v1/tags/delete", fmt.Sprintf(`{"tag":"w ","cursor":%q}`, first.NextCursor)).wantText(`"count":1`)
+		n.send("DELETE", "/rest/v3/tags?tags[]=y+", "").wantStatus(204)
+		n.wantKeys("tag=y", "")
 	})
 }
 

@@ -51,7 +51,12 @@ type bulkRequest struct {
 	filter fsm.LinkFilter
 	dryRun bool
 	after  string // the key after which the step starts
+	// cleaned is set if the action means the clean form of its tag. The cursor says so, because the steps of an action
+	// change which spellings are in use.
+	cleaned bool
 }
+
+const cleanedMark = "." // starts a cursor; base64 does not have it
 
 // bulkAction returns the change for this version of a link, on behalf of an owner, or of an admin if as is "". It
 // returns nil if the link needs no change, and an error if it cannot be changed.
@@ -66,6 +71,9 @@ func (h *Handler) runBulk(ctx context.Context, c echo.Context, req bulkRequest, 
 	respond.MarkMutation(c.Response().Header(), step.index, false)
 	if step.Next = request.NewCursor(step.after); step.dryRun && step.Count > 0 {
 		step.Newest = strictjson.FormatTime(step.latest)
+	}
+	if step.cleaned && step.after != "" {
+		step.Next = new(cleanedMark + *step.Next)
 	}
 	return respond.JSON(c, http.StatusOK, step.BulkResult)
 }

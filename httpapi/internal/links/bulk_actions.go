@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/labstack/echo/v4"
 
@@ -102,6 +103,7 @@ func (r *bulkRequest) decode(c echo.Context, more ...strictjson.Field) error {
 	if err := strictjson.Decode(body, strictjson.NullIsWrong, append(more, strictjson.Bool("dry_run", &r.dryRun), strictjson.String("cursor", &cursor))...); err != nil {
 		return err
 	}
+	cursor, r.cleaned = strings.CutPrefix(cursor, cleanedMark)
 	r.after, err = decodeListCursor(fsm.ByKey, cursor)
 	return err
 }
@@ -125,6 +127,7 @@ func (h *Handler) selectKeys(c echo.Context, r *bulkRequest, keys []string) (err
 // bulkEdit changes the tags and the expiry of links.
 type bulkEdit struct {
 	add, remove    []string
+	exact          bool // it changes only links that have a tag of remove in that very spelling
 	expires, lives *int64
 }
 
@@ -148,7 +151,7 @@ func (e *bulkEdit) check(now int64) (err error) {
 
 // removes reports whether the edit removes a tag of a link. It keeps the clean form if it renames a tag to that.
 func (e *bulkEdit) removes(tag string) bool {
-	named := func(typed string) bool { return tagname.IsIn(typed, []string{tag}) }
+	named := func(typed string) bool { return typed == tag || !e.exact && tagname.IsIn(typed, []string{tag}) }
 	return slices.ContainsFunc(e.remove, named) && !slices.Contains(e.add, tag)
 }
 
@@ -156,6 +159,9 @@ func (e *bulkEdit) removes(tag string) bool {
 func (e *bulkEdit) action(as string, l fsm.KeyedLink) (*cluster.LinkChange, error) {
 	old := l.Link.Tags
 	at := slices.IndexFunc(old, e.removes)
+	if at < 0 && e.exact { // the filter has matched another spelling
+		return nil, nil
+	}
 	if at < 0 {
 		at = len(old)
 	}

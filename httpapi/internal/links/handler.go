@@ -30,6 +30,7 @@ type Node interface {
 	FindLinks(ctx context.Context, keys []string, found func(i int, at string, link *pb.Link)) error
 	Now() time.Time // the time by which links expire; this machine's clock may be wrong
 	List(ctx context.Context, l cluster.Level, q fsm.ListQuery) (fsm.List, error)
+	Tags(ctx context.Context, l cluster.Level, after string, limit int) ([]string, error)
 	TagCounts(ctx context.Context, l cluster.Level, q fsm.TagQuery) (page []fsm.NamedCount, next string, err error)
 	ChangeLinks(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome
 	CreateLinks(ctx context.Context, rs []cluster.CreateRequest) []cluster.Outcome

@@ -5,10 +5,12 @@ import (
 	"context"
 	"encoding/base64"
 	"net/http"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/labstack/echo/v4"
 
+	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
@@ -16,6 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+	"github.com/kgs-cluster/kgs/internal/tagname"
 )
 
 type tagJSON struct {
@@ -74,18 +77,44 @@ func (h *Handler) DeleteTag(ctx context.Context, c echo.Context) error {
 }
 
 func (h *Handler) replaceTag(ctx context.Context, c echo.Context, request bulkRequest, tag string, with ...string) error {
-	edit := bulkEdit{remove: []string{tag}, add: with}
+	edit := bulkEdit{remove: []string{tag}, add: with, exact: true}
 	if err := edit.check(0); err != nil {
 		return err
+	}
+	if request.after == "" {
+		stored, err := h.StoredTag(ctx, edit.remove[0])
+		if err != nil {
+			return err
+		}
+		request.cleaned = stored != edit.remove[0]
+	}
+	if request.cleaned {
+		edit.remove[0] = cmp.Or(tagname.Clean(tag), tag)
 	}
 	request.filter.Tags = edit.remove
 	return h.runBulk(ctx, c, request, edit.action)
 }
 
-// RetagStep is one step of a bulk action that removes and adds tags. It covers the links with this tag whose keys
-// are greater than after. next is "" if it has reached the last one.
+// StoredTag returns the one tag that is meant when a tag is renamed or deleted: the typed one if a link has it, else
+// its clean form. A filter matches both, but the list of tags shows them as two.
+func (h *Handler) StoredTag(ctx context.Context, typed string) (string, error) {
+	spellings := tagname.Spellings(typed)
+	if len(spellings) == 1 {
+		return typed, nil
+	}
+	justBefore := append([]byte(typed), 0xff) // which no tag contains
+	justBefore[len(typed)-1]--
+	next, err := h.Node.Tags(ctx, cluster.Linearizable, string(justBefore), 1)
+	if err != nil || slices.Contains(next, typed) {
+		return typed, err
+	}
+	return spellings[1], nil
+}
+
+// RetagStep is one step of a bulk action that removes stored tags and adds others. It covers the links with this tag
+// whose keys are greater than after. next is "" if it has reached the last one.
 func (h *Handler) RetagStep(ctx context.Context, c echo.Context, tag, after string, remove, add []string) (result BulkResult, next string, err error) {
-	edit := bulkEdit{remove: remove, add: add}
+	edit := bulkEdit{remove: remove, add: add, exact: true}
 	step, err := h.stepBulk(ctx, c, bulkRequest{filter: fsm.LinkFilter{Tags: []string{tag}}, after: after}, edit.action)
 	if err != nil {
 		return BulkResult{}, "", err

@@ -80,6 +80,12 @@ func (h *Handler) DeleteTags(ctx context.Context, c echo.Context) error {
 func (h *Handler) retag(ctx context.Context, c echo.Context, remove, add []string) error {
 	timeout, _ := request.Timeout(c.Request().Header) // has been checked
 	end := time.Now().Add(retagTime)
+	for i, typed := range remove {
+		var err error
+		if remove[i], err = h.links.StoredTag(ctx, typed); err != nil {
+			return err
+		}
+	}
 	var changed, skipped, failed int
 	for _, tag := range remove {
 		for after, more := "", true; more; more = after != "" {
