@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -163,6 +164,9 @@ that look like a name or a range, write chars: before them.`,
 	return cmd
 }
 
+// wordsComment matches a comment. A # within a word, as in sh#t, ends only that word, because a whole list may be one line.
+var wordsComment = regexp.MustCompile(`(^|\s)#.*`)
+
 // readWords reads a file with one word per line. Public lists also come as JSON arrays, or with commas between the words.
 func readWords(cmd *cobra.Command, path string) (words []string, err error) {
 	file, _, err := cli.Open(cmd, path)
@@ -179,8 +183,9 @@ func readWords(cmd *cobra.Command, path string) (words []string, err error) {
 		return nil, err
 	}
 	for line := range strings.Lines(string(data)) {
-		line, _, _ = strings.Cut(line, "#")
+		line = wordsComment.ReplaceAllString(line, "")
 		for word := range strings.FieldsFuncSeq(line, func(r rune) bool { return strings.ContainsRune(",;\t\r", r) }) {
+			word, _, _ = strings.Cut(word, "#")
 			if word = strings.Trim(strings.TrimSpace(word), `"'[] `); word != "" {
 				words = append(words, word)
 			}

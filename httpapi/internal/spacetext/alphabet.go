@@ -56,7 +56,7 @@ func expand(text string) (chars, fault string) {
 			for i += 2; from <= text[i]; from++ {
 				all = append(all, from)
 			}
-		case joins(text, i) && len(text) <= longestName: // a shuffled alphabet may have its hyphen anywhere
+		case joins(text, i) && (len(text) <= longestName || strings.Count(text, "-") > 1): // a shuffled alphabet may have its one hyphen anywhere
 			return "", "has " + text[i-1:i+2] + ", which is not a range"
 		default:
 			all = append(all, from)

@@ -23,7 +23,7 @@ func TestAlphabet(t *testing.T) {
 		}
 	}
 	for text := range strings.FieldsSeq(`base32 Base62 HEX Oct numeric alphanumeric lowercase-alphanumeric base64url url-safe
-		base-32 nums binary bin INT b58 62 az09 9-0 A-z 0-f a-z-9 a-za-f [a-z] \d a..z äöü`) {
+		base-32 nums binary bin INT b58 62 az09 9-0 A-z 0-f a-z-9 a-za-f a-km-zA-HJ-NP-Z9-1 0-9Z-Aa-km-np-z_ [a-z] \d a..z äöü`) {
 		if got, err := Alphabet(text); err == nil || !strings.Contains(err.Error(), "crockford32") {
 			t.Errorf("%s: got %q, %v; want a refusal with the known names", text, got, err)
 		}
