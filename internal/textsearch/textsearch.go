@@ -18,6 +18,7 @@ type Search struct {
 	typed   []byte // with A-Z in lower case
 	folded  []byte // empty if the text has only characters that fold drops
 	differs bool   // folded is not typed
+	spaced  bool   // folded has a space
 
 	// Scratch space.
 	value, spare []byte
@@ -32,6 +33,7 @@ func New(text string) *Search {
 	s.read(utf8.RuneSelf) // %2F must not find every slash
 	s.folded = bytes.Clone(s.value)
 	s.differs = len(s.folded) > 0 && !bytes.Equal(s.folded, s.typed)
+	s.spaced = bytes.IndexByte(s.folded, ' ') >= 0
 	return s
 }
 
@@ -42,6 +44,7 @@ func (s *Search) In(value []byte) bool {
 	switch {
 	case bytes.Contains(s.value, s.typed):
 		return true
+	case s.spaced && s.decodePluses(): // read the rest too
 	case plain:
 		return s.differs && bytes.Contains(s.value, s.folded)
 	}
@@ -60,6 +63,19 @@ func (s *Search) read(lowest byte) {
 	if !ascii {
 		s.fold()
 	}
+}
+
+// decodePluses turns the pluses in the query of a URL into spaces, and reports whether there are any. A value with a
+// space is no URL.
+func (s *Search) decodePluses() (found bool) {
+	_, query, _ := bytes.Cut(s.value, []byte("?"))
+	if len(query) == 0 || bytes.IndexByte(s.value, ' ') >= 0 {
+		return false
+	}
+	for at := bytes.IndexByte(query, '+'); at >= 0; at = bytes.IndexByte(query, '+') {
+		query[at], query, found = ' ', query[at+1:], true
+	}
+	return found
 }
 
 var punycodePrefix = []byte("xn--")

@@ -43,10 +43,12 @@ var clues = func() map[string]clue {
 	all := map[string]clue{}
 	for rank, devices := range []map[Device]string{
 		// These also name the system that they imitate or are built on.
-		{harmony: "openharmony", {"KaiOS", Mobile}: "kaios", {"Windows Phone", Mobile}: "iemobile", {"BlackBerry", Mobile}: "blackberry",
-			{"Tizen", Other}: "tizen", {"webOS", Other}: "webos web0s", {"tvOS", Other}: "appletv tvos", {"Xbox", Other}: "xbox",
-			{"PlayStation", Other}: "playstation", {"Nintendo", Other}: "nintendo"},
-		{android: "android", iOS: "iphone ipad ipod ipodtouch iphoneos ipados", windows: "windows", chromeOS: "cros"},
+		{harmony: "openharmony", {"KaiOS", Mobile}: "kaios", {"Windows Phone", Mobile}: "iemobile"},
+		{android: "android", iOS: "iphone ipad ipod ipodtouch iphoneos ipados"},
+		// Phones and their apps have these names too. The devices themselves may name Windows or Linux.
+		{{"BlackBerry", Mobile}: "blackberry", {"Tizen", Other}: "tizen", {"webOS", Other}: "webos web0s", {"tvOS", Other}: "appletv tvos",
+			{"Xbox", Other}: "xbox", {"PlayStation", Other}: "playstation", {"Nintendo", Other}: "nintendo"},
+		{windows: "windows", chromeOS: "cros"},
 		// Browsers for iOS that ask for desktop pages call the device a Macintosh.
 		{iOS: "crios edgios fxios opios fbios"},
 		{macOS: "macintosh macos osx"},
@@ -83,6 +85,10 @@ func Of(userAgent string) Device {
 		return macOS
 	case best == harmony && has("(PC;"):
 		return Device{harmony.System, Desktop}
+	case word == "" && has("Android/"): // the end of an app's name
+		return android
+	case word == "" && has("iOS/"):
+		return iOS
 	}
 	return best
 }

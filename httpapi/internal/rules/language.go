@@ -44,6 +44,9 @@ func parseLocale(text string) (l locale) {
 		hasScript: script != language.Script{}, hasRegion: region != language.Region{}, hasExtensions: len(tag.Extensions()) > 0}
 	l.script, _ = tag.Script()
 	l.region, _ = tag.Region()
+	if l.base == "zh" && !l.hasScript && l.region.String() == "MY" { // the library's data is older than this correction
+		l.script = language.MustParseScript("Hans")
+	}
 	return l
 }
 

@@ -18,7 +18,7 @@ func accepting(lines ...string) *http.Request {
 
 func TestLanguagesMatchByMeaning(t *testing.T) {
 	for _, c := range [][3]string{ // a tag, visitors who meet it, and others
-		{"zh-Hant", "zh-TW zh-HK zh-mo zh-Hant-CN zh_TW", "zh zh-CN zh-Hans-TW ja"},
+		{"zh-Hant", "zh-TW zh-HK zh-mo zh-Hant-CN zh-Hant-MY zh_TW", "zh zh-CN zh-MY zh-Hans-TW ja"},
 		{"zh-Hans", "zh zh-CN zh-SG zh-Hans-HK cmn", "zh-TW zh-Hant"},
 		{"zh-TW", "zh-Hant-TW zh-Hant", "zh zh-HK zh-Hant-HK zh-Hans-TW"},
 		{"zh-CN", "zh-Hans-CN zh-Hans", "zh zh-SG"},
