@@ -23,7 +23,7 @@ export GOFLAGS    += -trimpath
 REAL := $(addprefix github.com/kgs-cluster/kgs/test/,chaos clients install process shlink)
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package test test-real lint vulncheck api-check race microbench bench bench-growth bench-tasks bench-lists bench-mailing bench-check bench-against sim chaos mutants fuzz report proto mutants-sim clean
+.PHONY: help run build package test test-real lint lint-clients vulncheck api-check race microbench bench bench-growth bench-tasks bench-lists bench-mailing bench-check bench-against sim chaos mutants fuzz report proto mutants-sim clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -67,6 +67,13 @@ lint: ## gofmt, the imports of packages, go vet and staticcheck; of test/bench t
 	@cd test/bench && if GOPROXY=off go list -deps -test ./... >/dev/null 2>&1; then \
 		go vet ./... && go run $(STATICCHECK) ./...; \
 	else echo "test/bench is skipped: its modules are not downloaded"; fi
+
+lint-clients: httpapi/typescript/node_modules ## tsc and oxlint, ruff and mypy on the clients; needs npm, ruff and mypy
+	cd httpapi/typescript && npm run --silent lint
+	cd httpapi/python && ruff check --no-cache && ruff format --no-cache --check && mypy --cache-dir /dev/null
+
+httpapi/typescript/node_modules: httpapi/typescript/package-lock.json
+	cd $(@D) && npm ci --ignore-scripts --no-audit --no-fund --prefer-offline
 
 vulncheck: ## fails if kgs calls code with a known vulnerability; skipped without access to the database
 	@if curl -fsS --max-time 10 -o /dev/null https://vuln.go.dev/index/db.json; then go run $(GOVULNCHECK) ./cmd/kgs; \

@@ -1,0 +1,205 @@
+import math
+import queue
+import random
+import re
+import secrets
+import threading
+from collections.abc import Callable
+from dataclasses import dataclass
+from time import monotonic
+from typing import Generic, TypeVar
+
+from ._errors import KgsError, Problem, WebPage, verdict
+from ._node import Attempt, Node
+
+T = TypeVar("T")
+
+# All times are in seconds.
+MAX_ROUNDS = 8
+FIRST_PAUSE = 0.1  # after the first round; doubled after each round
+MAX_PAUSE = 2.0
+# How long a node may be silent in the first round before the next one is tried as well. An election takes less.
+MIN_SILENCE = 0.2
+MAX_SILENCE = 3.0
+# Larger bodies go to one node at a time, because their copies would compete for a slow connection.
+MAX_HEDGED = 64 << 10
+
+
+def new_key() -> str:
+    return secrets.token_hex(16)  # forked workers may seed the module random alike
+
+
+def in_background(work: Callable[[], None]) -> None:
+    try:
+        threading.Thread(target=work, name="kgs", daemon=True).start()
+    except RuntimeError:  # for example in a function of atexit
+        work()
+
+
+@dataclass
+class Cluster:
+    """What the calls of a client share."""
+
+    nodes: list[Node]
+    token: str | None
+    timeout: float
+    current: int = 0  # the node to try first: the last one that responded
+
+
+@dataclass
+class Request(Generic[T]):
+    """A request that is safe to repeat.
+
+    A change without an idempotency key must be one whose lost response is harmless, such as a take. It gets a key
+    once a response may have been lost.
+    """
+
+    method: str
+    target: str
+    decode: Callable[[bytes], T]  # if it raises, the attempt has failed
+    body: bytes | None = None
+    idempotency_key: str | None = None
+    content_type: str = "application/json"
+    hold: float = 5.0  # how long a node may work on it
+
+
+class Call(Generic[T]):
+    """A running request. It decides which node is tried next, and when, and whether the outcome is unknown."""
+
+    def __init__(self, cluster: Cluster, request: Request[T]) -> None:
+        if request.idempotency_key and not re.fullmatch("[ -~]+", request.idempotency_key):
+            raise ValueError("an idempotency key must be printable ASCII")
+        self.lost_answer = False  # an attempt may have taken effect without a response that says so
+        self._may_have = False  # the same, or a line of a batch has an unknown outcome
+        self._cluster = cluster
+        self._request = request
+        self._reads = request.method == "GET"
+        self._key = request.idempotency_key or None
+        self._end = monotonic() + cluster.timeout
+        self._next = -math.inf  # the time of the next attempt
+        self._tries = 0
+        self._first = 0  # the node that started the round
+        self._seen = 0  # cluster.current as this call last saw or set it
+        self._latest: Attempt | None = None
+        self._open: set[Attempt] = set()
+        # SimpleQueue.get of Python 3.10 can block forever if its timeout is close to 0.
+        self._done: queue.Queue[tuple[Attempt, bytes | Exception]] = queue.Queue()
+        self._errors: list[Exception | None] = [None] * len(cluster.nodes)  # the last one of each node
+
+    def run(self) -> T:
+        try:
+            while True:
+                try:
+                    attempt, result = self._done.get(timeout=max(0, min(self._next, self._end) - monotonic()))
+                except queue.Empty:
+                    self._tick()
+                    continue
+                self._open.remove(attempt)
+                try:
+                    if isinstance(result, Exception):
+                        raise result
+                    value = self._request.decode(result)
+                except Exception as error:
+                    self._failed(attempt, error)
+                    continue
+                # A read does not undo the move of another call: even a node that is cut off answers some reads.
+                if not self._reads or self._cluster.current == self._seen:
+                    self._cluster.current = attempt.at
+                return value
+        finally:
+            self._cancel()
+
+    def _tick(self) -> None:
+        for silent in self._open:
+            silent.node.close_idle()  # they may be dead too
+            self._leave(silent)
+        if monotonic() >= self._end:
+            raise self._gave_up("the call timed out")
+        self._next = math.inf
+        if self._tries < MAX_ROUNDS * len(self._errors):
+            self._start()
+
+    def _start(self) -> None:
+        cluster, request, count = self._cluster, self._request, len(self._errors)
+        rounds, turn = divmod(self._tries, count)
+        if turn == 0:
+            self._first = self._seen = cluster.current
+        if not self._reads and (self._may_have or self._open):
+            self._key = self._key or new_key()
+
+        hedged = len(request.body or b"") <= MAX_HEDGED
+        silence = max(MIN_SILENCE, min(MAX_SILENCE, cluster.timeout / (count + 1)))
+        left = max(self._end - monotonic(), 0.01)
+        held = min(request.hold, left * (0.9 if hedged else 0.5))  # leaves time for the response, or another node
+        headers = {"X-Kgs-Timeout": f"{int(held * 1000)}ms"}
+        if request.body is not None:
+            headers["Content-Type"] = request.content_type
+        if self._key:
+            headers["Idempotency-Key"] = self._key
+        if cluster.token:
+            headers["Authorization"] = f"Bearer {cluster.token}"
+
+        at = (self._first + turn) % count
+        attempt = self._latest = Attempt(at, cluster.nodes[at])
+        self._tries += 1
+        self._open.add(attempt)
+        if hedged:
+            self._next = monotonic() + silence * 2**rounds
+
+        def send() -> None:
+            try:
+                if not hedged:
+                    attempt.ping(silence)
+                self._done.put((attempt, attempt.send(request.method, request.target, request.body, headers, left)))
+            except Exception as error:
+                self._done.put((attempt, error))
+
+        in_background(send)
+
+    def _failed(self, attempt: Attempt, error: Exception) -> None:
+        """Record a failed attempt, and raise if that ends the call."""
+        problem = error if isinstance(error, Problem) else None
+        self._errors[attempt.at] = error
+        if not self._reads and (problem.unclear if problem else attempt.sent):
+            self._may_have = True
+            self.lost_answer = self.lost_answer or not (problem and problem.line)
+        if problem and problem.from_node and problem.lasting:
+            self._cancel()
+            raise verdict(self._may_have and not problem.logged, str(problem), problem, self._key)
+
+        rounds, turn = divmod(self._tries, len(self._errors))
+        limited = min(e.retry_after if isinstance(e, Problem) and e.limited else 0 for e in self._errors)
+        no_node = all(_refused_by_proxy(e) for e in self._errors)
+        if not self._open and (no_node or rounds == MAX_ROUNDS or limited > max(0, self._end - monotonic())):
+            raise self._gave_up("no node has served the call")
+        if not problem or problem.code in ("no_leader", "stopped"):
+            attempt.node.close_idle()  # they may be dead, and there may be other nodes behind the address
+        if not (problem and (problem.limited or problem.code in ("busy", "index_building"))):
+            self._leave(attempt)
+        if attempt is self._latest:
+            longest = min(FIRST_PAUSE * 2 ** (rounds - 1), MAX_PAUSE)
+            self._next = monotonic() + (0 if turn else max(random.uniform(longest / 2, longest), limited))
+
+    def _leave(self, attempt: Attempt) -> None:
+        """Make later calls start with the next node, unless the client has already left this one."""
+        if self._cluster.current == attempt.at:
+            self._cluster.current = self._seen = (attempt.at + 1) % len(self._errors)
+
+    def _cancel(self) -> None:
+        while self._open:
+            attempt = self._open.pop()
+            attempt.cancel()
+            self._errors[attempt.at] = self._errors[attempt.at] or TimeoutError("it does not respond")
+            if attempt.sent and not self._reads:
+                self._may_have = self.lost_answer = True
+
+    def _gave_up(self, why: str) -> KgsError:
+        self._cancel()
+        each = [f"{node.name}: {e}" for node, e in zip(self._cluster.nodes, self._errors, strict=True) if e]
+        problems = [e for e in self._errors if isinstance(e, Problem)]
+        causes = [*(e for e in problems if e.from_node), *problems, *filter(None, self._errors), None]
+        return verdict(self._may_have, "; ".join([why, *each]), causes[0], self._key)
+
+
+def _refused_by_proxy(error: Exception | None) -> bool:
+    return isinstance(error, WebPage) or (isinstance(error, Problem) and not error.from_node and error.lasting)

@@ -1,0 +1,70 @@
+from collections.abc import Mapping
+from typing import Any
+
+from ._types import Link
+
+
+class KgsError(Exception):
+    """The base of FailedError and UnknownOutcomeError."""
+
+    code: str = ""
+    """The code of a node's refusal, such as "alias_taken". Empty if no node has sent one."""
+    status: int = 0
+    """The HTTP status, or 0 without a response."""
+    retry_after: int = 0
+    """How many seconds the node asks the client to wait, or 0."""
+    returned: int = 0
+    """How many keys have been returned despite the error. If the outcome is unknown, at least so many."""
+
+
+class FailedError(KgsError):
+    """The call has had no effect, except for the keys counted in `returned`."""
+
+
+class UnknownOutcomeError(KgsError):
+    """The change may or may not have taken effect. Repeat the call with `idempotency_key` to find out."""
+
+    idempotency_key: str | None = None
+    """None if a take had only one attempt: take other keys."""
+    results: list[Link | KgsError] | None = None
+    """From create_links, if a node has answered: the result for each link."""
+
+
+class Problem(Exception):
+    """An unsuccessful response to one attempt, or such a line of a batch. The headers have names in lower case."""
+
+    def __init__(self, status: int, body: Mapping[str, Any], headers: Mapping[str, str]) -> None:
+        self.status = status
+        self.code: str = body.get("code", "")
+        self.line: int = body.get("line", 0)
+        self.returned: int = body.get("returned", 0)
+        wait = headers.get("retry-after", "")
+        self.retry_after = int(wait) if wait.isdecimal() else 0
+        # A node has answered, not a proxy in front of it.
+        self.from_node = bool(self.code) or "x-kgs-node" in headers
+        # The log has refused the change, so no other attempt took effect.
+        self.logged = "x-kgs-index" in headers
+        # The client has sent too many requests to this node. too_many_records lasts for hours, on all nodes.
+        self.limited = status == 429 and self.code != "too_many_records"
+        # The request may have taken effect.
+        self.unclear = status >= 500 and not (self.code and status in (501, 503, 507))
+        # The same address would refuse the request again.
+        self.lasting = not self.unclear and not self.limited and status != 503
+        parts = (self.code or f"HTTP status {status}", body.get("title"), body.get("detail"))
+        super().__init__(": ".join(str(part) for part in parts if part))
+
+
+class WebPage(Exception):
+    """The response is a page that no node has sent, such as a proxy's form for signing in."""
+
+
+def verdict(unknown: bool, message: str, cause: BaseException | None, idempotency_key: str | None) -> KgsError:
+    """Return the error that the caller sees."""
+    error = UnknownOutcomeError(f"the outcome is unknown: {message}") if unknown else FailedError(message)
+    if isinstance(error, UnknownOutcomeError):
+        error.idempotency_key = idempotency_key
+    if isinstance(cause, Problem):
+        error.code, error.status = cause.code, cause.status
+        error.retry_after, error.returned = cause.retry_after, cause.returned
+    error.__cause__ = cause
+    return error

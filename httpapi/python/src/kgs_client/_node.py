@@ -1,0 +1,135 @@
+import json
+import re
+import selectors
+import socket
+import ssl
+import threading
+from collections import deque
+from contextlib import suppress
+from http.client import HTTPConnection, HTTPResponse, HTTPSConnection
+from urllib.parse import urlsplit
+
+from ._errors import Problem, WebPage
+from ._fork import PerProcess
+
+MAX_IDLE = 64
+CONNECT_TIMEOUT = 2.0  # seconds for each address of a name
+
+_Selector = getattr(selectors, "PollSelector", selectors.SelectSelector)  # select cannot take high descriptors
+
+
+class Node:
+    """An address with its idle connections."""
+
+    def __init__(self, address: str, tls: ssl.SSLContext | None) -> None:
+        plain = re.fullmatch(r"[^/]+:\d+/*", address)
+        url = urlsplit(f"{'https' if tls else 'http'}://{address}" if plain else address)
+        if url.scheme not in ("http", "https") or not url.hostname or "@" in url.netloc or url.query or url.fragment:
+            shown = re.sub(r"[^/]*@", "", address)
+            raise ValueError(f"address {shown!r}: want host:port, http://host:port or https://host:port, and no user")
+        self.prefix = url.path.rstrip("/")
+        self.name = f"{url.scheme}://{url.netloc}{self.prefix}"
+        self._tls = (tls or ssl.create_default_context()) if url.scheme == "https" else None
+        self._host, self._port = url.hostname, url.port or (443 if self._tls else 80)
+        self._idle: PerProcess[deque[HTTPConnection]] = PerProcess(deque)
+
+    def connect(self) -> HTTPConnection:
+        """Return a connection for one request."""
+        while connection := self._pop():
+            # If the node has closed it, a request would fail with a needlessly unknown outcome.
+            with _Selector() as selector:
+                selector.register(connection.sock, selectors.EVENT_READ)
+                if not selector.select(0):
+                    return connection
+            connection.close()
+        if self._tls:
+            connection = HTTPSConnection(self._host, self._port, timeout=CONNECT_TIMEOUT, context=self._tls)
+        else:
+            connection = HTTPConnection(self._host, self._port, timeout=CONNECT_TIMEOUT)
+        connection.connect()
+        return connection
+
+    def release(self, connection: HTTPConnection) -> None:
+        idle = self._idle.get()
+        if connection.sock and len(idle) < MAX_IDLE:
+            idle.append(connection)
+        else:
+            connection.close()
+
+    def close_idle(self) -> None:
+        while connection := self._pop():
+            connection.close()
+
+    def _pop(self) -> HTTPConnection | None:
+        try:
+            return self._idle.get().pop()
+        except IndexError:
+            return None
+
+
+class Attempt:
+    """One attempt to send a request to a node. One thread sends it; another one may cancel it."""
+
+    def __init__(self, at: int, node: Node) -> None:
+        self.at = at
+        self.node = node
+        self.sent = False  # the node may have received the request; final after cancel
+        self._lock = threading.Lock()
+        self._canceled = False
+        self._socket: socket.socket | None = None
+
+    def ping(self, timeout: float) -> None:
+        """Raise an error unless the node responds in some way."""
+        self._exchange("GET", "/livez", None, {}, timeout, counts=False)
+
+    def send(self, method: str, target: str, body: bytes | None, headers: dict[str, str], timeout: float) -> bytes:
+        """Return the body of a successful response."""
+        response, data = self._exchange(method, target, body, headers, timeout, counts=True)
+        got = {name.lower(): value for name, value in response.getheaders()}
+        kind = got.get("content-type", "")
+        if response.status // 100 == 2:
+            if kind.startswith("text/html") and "x-kgs-node" not in got:
+                raise WebPage("the response is a web page: check that the address leads to a kgs node")
+            return data
+        problem = {"title": response.reason}
+        if kind.startswith("application/problem+json"):
+            with suppress(ValueError, TypeError):  # without a code, it counts as the response of a proxy
+                problem.update(json.loads(data))
+        elif "location" in got:
+            problem["detail"] = f"it redirects to {got['location']}, which may be the address to use"
+        elif b"HTTP request to an HTTPS server" in data:
+            problem["detail"] = "this node serves HTTPS: use https:// in its address"
+        raise Problem(response.status, problem, got)
+
+    def cancel(self) -> None:
+        with self._lock:
+            self._canceled = True
+            if self._socket:
+                with suppress(OSError):  # that of SSLSocket would end the encryption under the other thread
+                    socket.socket.shutdown(self._socket, socket.SHUT_RDWR)
+
+    def _exchange(
+        self, method: str, target: str, body: bytes | None, headers: dict[str, str], timeout: float, counts: bool
+    ) -> tuple[HTTPResponse, bytes]:
+        connection = self.node.connect()
+        reusable = False
+        try:
+            with self._lock:
+                if self._canceled:
+                    raise TimeoutError("the call has ended")
+                self._socket, self.sent = connection.sock, counts
+            connection.sock.settimeout(timeout)
+            with suppress(ConnectionError):  # a proxy may answer 413 and close before it has read the body
+                connection.request(method, self.node.prefix + target, body, headers)
+            with connection.getresponse() as response:
+                data = response.read()
+            reusable = True
+            return response, data
+        finally:
+            with self._lock:
+                self._socket = None
+                reusable = reusable and not self._canceled
+            if reusable:
+                self.node.release(connection)
+            else:
+                connection.close()

@@ -1,0 +1,119 @@
+"""The fields have the names of the HTTP API. The page /docs of a node explains each."""
+
+from dataclasses import dataclass, field, fields
+from datetime import datetime
+from typing import Any, Literal, TypedDict
+
+
+@dataclass(frozen=True)
+class Keys:
+    """Keys that were issued to this caller only. The receipt is needed to return them."""
+
+    keyspace: str
+    keys: list[str]
+    receipt: str
+
+
+# A rule redirects the visitors who meet all its conditions. "from" cannot be a field of a class.
+Rule = TypedDict(
+    "Rule",
+    {
+        "url": str,
+        "device": str,
+        "languages": list[str],
+        "countries": list[str],
+        "query": list[str],
+        "from": datetime | str,
+        "before": datetime | str,
+    },
+    total=False,
+)
+
+
+class LinkSettings(TypedDict, total=False):
+    title: str
+    tags: list[str]
+    redirect: Literal[301, 302, 307, 308]
+    expires_at: datetime | str
+    ttl: str  # instead of expires_at: a duration such as "24h"
+    not_before: datetime | str
+    max_visits: int
+    forward_query: bool
+    rules: list[Rule]
+    password: str
+    password_hash: str
+
+
+class LinkOptions(LinkSettings, total=False):
+    alias: str
+    key: str  # a key that was taken before
+    receipt: str  # that of the key; some key spaces require it
+    keyspace: str
+    domain: str
+    find_if_exists: bool
+
+
+class _Target(TypedDict):
+    url: str
+
+
+class BatchLink(_Target, LinkOptions, total=False):
+    """A link for Client.create_links."""
+
+    idempotency_key: str  # creates the link once, even if it is sent again in another batch
+    receipt_line: int  # instead of a long receipt: the number of an earlier link that has it, from 1
+
+
+class LinkChanges(LinkSettings, total=False):
+    url: str
+    if_version: int  # fails with link_changed if the link has another version
+
+
+class LinkQuery(TypedDict, total=False):
+    tag: str | list[str]
+    search: str
+    q: str
+    owner: str
+    state: Literal["active", "scheduled", "expired", "used_up"]
+    created_since: datetime | str
+    created_before: datetime | str
+    order: Literal["key", "newest", "updated", "visits"]
+    limit: int  # the size of a page, up to 1,000; it does not limit the total
+
+
+@dataclass(frozen=True)
+class Link:
+    """A stored link."""
+
+    key: str
+    short_url: str
+    url: str
+    created_at: datetime
+    redirect: int
+    alias: bool
+    domain: str = ""
+    title: str = ""
+    tags: list[str] = field(default_factory=list)
+    owner: str = ""
+    version: int = 0
+    updated_at: datetime | None = None
+    expires_at: datetime | None = None
+    not_before: datetime | None = None
+    max_visits: int = 0
+    visits: int = 0
+    visits_left: int | None = None
+    forward_query: bool = False
+    rules: list[Rule] = field(default_factory=list)
+    has_password: bool = False
+    # In a batch, if an earlier request created the link: what has happened to it since.
+    replay: Literal["unchanged", "changed", "deleted", "unknown"] | None = None
+
+
+_LINK_FIELDS = frozenset(f.name for f in fields(Link))
+
+
+def decode_link(data: dict[str, Any]) -> Link:
+    known = {name: value for name, value in data.items() if name in _LINK_FIELDS}  # newer nodes may send more
+    for name in known.keys() & {"created_at", "updated_at", "expires_at", "not_before"}:
+        known[name] = datetime.fromisoformat(known[name].replace("Z", "+00:00"))
+    return Link(**known)

@@ -1,0 +1,68 @@
+import { Problem, type ProblemBody } from "./errors.js";
+
+/** The response is a page that no node has sent, such as a proxy's form for signing in. */
+export class WebPage extends Error {}
+
+/** One attempt to send a request to a node. */
+export class Attempt {
+  /** The node may have received the request. */
+  sent = false;
+  /** The body of a successful response, or the reason why there is none. */
+  result?: string | Error;
+  readonly #abort = new AbortController();
+
+  constructor(readonly at: number) {}
+
+  /** Sets `result`. With `pingMs`, it sends the request only if the node first responds within that time. */
+  async send(base: string, target: string, request: RequestInit, pingMs?: number): Promise<void> {
+    const common = { redirect: "manual", signal: this.#abort.signal } as const;
+    try {
+      if (pingMs !== undefined) {
+        const timer = setTimeout(() => this.cancel(), pingMs);
+        await fetch(`${base}/livez`, common).then((pong) => pong.text()).finally(() => clearTimeout(timer));
+      }
+      this.sent = true;
+      this.result = await read(await fetch(base + target, { ...request, ...common }));
+    } catch (error) {
+      const cause = error instanceof TypeError && error.cause ? error.cause : error; // fetch wraps the reason
+      this.sent &&= !neverConnected(cause);
+      this.result = cause instanceof Error ? cause : new Error(String(cause));
+    }
+  }
+
+  cancel(): void {
+    this.#abort.abort(new Error("it does not respond"));
+  }
+}
+
+async function read(response: Response): Promise<string | Error> {
+  const { status, headers } = response;
+  const text = await response.text();
+  const type = headers.get("Content-Type") ?? "";
+  if (response.ok) {
+    const page = type.startsWith("text/html") && !headers.has("X-Kgs-Node");
+    return page ? new WebPage("the response is a web page: check that the address leads to a kgs node") : text;
+  }
+  let body: Partial<ProblemBody> = { title: response.statusText };
+  if (type.startsWith("application/problem+json")) {
+    try {
+      body = { ...body, ...JSON.parse(text) };
+    } catch {
+      // Without a code, it counts as the response of a proxy.
+    }
+  } else if (headers.has("Location")) {
+    body.detail = `it redirects to ${headers.get("Location")}, which may be the address to use`;
+  } else if (text.includes("HTTP request to an HTTPS server")) {
+    body.detail = "this node serves HTTPS: use https:// in its address";
+  }
+  return new Problem({ ...body, status }, headers);
+}
+
+const handshakeFailed = /^UND_ERR_CONNECT_TIMEOUT$|^CERT_|_CERT(_|$)|^UNABLE_TO_VERIFY_LEAF_SIGNATURE$/;
+
+/** Reports whether the error proves that there was no connection. fetch does not tell in any other way. */
+function neverConnected(error: unknown): boolean {
+  if (error instanceof AggregateError) return error.errors.every(neverConnected); // one for each address of a name
+  const { syscall, code = "" } = error as NodeJS.ErrnoException;
+  return syscall === "connect" || syscall === "getaddrinfo" || handshakeFailed.test(code);
+}

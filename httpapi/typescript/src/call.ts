@@ -1,0 +1,184 @@
+import { randomUUID } from "node:crypto";
+import { Attempt, WebPage } from "./attempt.js";
+import { FailedError, Problem, UnknownOutcomeError, type KgsError } from "./errors.js";
+
+// All times are in milliseconds.
+const maxRounds = 8;
+const firstPause = 100; // after the first round; doubled after each round
+const maxPause = 2000;
+// How long a node may be silent in the first round before the next one is tried as well. An election takes less.
+const minSilence = 200;
+const maxSilence = 3000;
+// Larger bodies go to one node at a time, because their copies would compete for a slow connection.
+const maxHedged = 64 << 10;
+
+/** What the calls of a client share. */
+export interface Cluster {
+  readonly addresses: readonly string[];
+  readonly token: string | undefined;
+  readonly timeout: number;
+  /** The index of the address to try first: the last one that responded. */
+  current: number;
+}
+
+/**
+ * A request that is safe to repeat. A change without an idempotency key must be one whose lost response is harmless,
+ * such as a take. It gets a key once a response may have been lost.
+ */
+export interface Request<T> {
+  method: string;
+  target: string;
+  body?: string;
+  contentType?: string;
+  idempotencyKey?: string;
+  signal?: AbortSignal;
+  /** How long a node may work on it. */
+  hold?: number;
+  /** Decodes a successful response. If it throws, the attempt has failed. */
+  decode(text: string): T;
+}
+
+/** A running request. It decides which node is tried next, and when, and whether the outcome is unknown. */
+export class Call<T> {
+  /** An attempt may have taken effect without a response that says so. */
+  lostAnswer = false;
+  #mayHave = false; // the same, or a line of a batch has an unknown outcome
+  #key: string | undefined;
+  #tries = 0;
+  #first = 0; // the address that started the round
+  #seen = 0; // cluster.current as this call last saw or set it
+  #next = 0; // the time of the next attempt
+  #latest?: Attempt;
+  #wake = (): void => {};
+  readonly #open = new Set<Attempt>();
+  readonly #errors: (Error | undefined)[]; // the last one of each address
+  readonly #end: number;
+  readonly #reads: boolean;
+
+  constructor(readonly cluster: Cluster, readonly request: Request<T>) {
+    this.#key = request.idempotencyKey || undefined;
+    if (this.#key && !/^[ -~]+$/.test(this.#key)) throw new TypeError("an idempotency key must be printable ASCII");
+    this.#errors = cluster.addresses.map(() => undefined);
+    this.#end = performance.now() + cluster.timeout;
+    this.#reads = request.method === "GET";
+  }
+
+  async run(): Promise<T> {
+    const { signal } = this.request;
+    const wake = (): void => this.#wake();
+    signal?.addEventListener("abort", wake);
+    try {
+      for (;;) {
+        const done = [...this.#open].find((attempt) => attempt.result !== undefined);
+        if (done) {
+          this.#open.delete(done);
+          try {
+            if (typeof done.result !== "string") throw done.result;
+            const value = this.request.decode(done.result);
+            // A read does not undo the move of another call: even a node that is cut off answers some reads.
+            if (!this.#reads || this.cluster.current === this.#seen) this.cluster.current = done.at;
+            return value;
+          } catch (error) {
+            this.#failed(done, error as Error);
+          }
+        } else if (signal?.aborted) {
+          throw this.#error("the call was aborted", signal.reason);
+        } else if (this.#left() <= 0) {
+          for (const silent of this.#open) this.#leave(silent);
+          throw this.#gaveUp("the call timed out");
+        } else if (performance.now() >= this.#next) {
+          this.#start();
+        } else {
+          await this.#sleep(Math.min(this.#next, this.#end) - performance.now());
+        }
+      }
+    } finally {
+      signal?.removeEventListener("abort", wake);
+      this.#cancel();
+    }
+  }
+
+  #left(): number {
+    return this.#end - performance.now();
+  }
+
+  async #sleep(ms: number): Promise<void> {
+    const timer = setTimeout(() => this.#wake(), Math.ceil(ms));
+    await new Promise<void>((resolve) => (this.#wake = resolve));
+    clearTimeout(timer);
+  }
+
+  #start(): void {
+    const { addresses, token, timeout } = this.cluster;
+    const { method, target, body, contentType = "application/json", hold = 5000 } = this.request;
+    const round = Math.floor(this.#tries / addresses.length);
+    this.#next = Infinity;
+    if (round === maxRounds) return;
+    for (const silent of this.#open) this.#leave(silent);
+    if (this.#tries % addresses.length === 0) this.#first = this.#seen = this.cluster.current;
+    if (!this.#reads && (this.#mayHave || this.#open.size > 0)) this.#key ??= randomUUID();
+
+    const hedged = Buffer.byteLength(body ?? "") <= maxHedged;
+    const silence = Math.max(minSilence, Math.min(maxSilence, timeout / (addresses.length + 1)));
+    const held = Math.min(hold, this.#left() * (hedged ? 0.9 : 0.5)); // leaves time for the response, or another node
+    const headers: Record<string, string> = { "X-Kgs-Timeout": `${Math.max(1, Math.floor(held))}ms` };
+    if (body !== undefined) headers["Content-Type"] = contentType;
+    if (this.#key) headers["Idempotency-Key"] = this.#key;
+    if (token) headers["Authorization"] = `Bearer ${token}`;
+
+    const attempt = new Attempt((this.#first + this.#tries++) % addresses.length);
+    this.#open.add((this.#latest = attempt));
+    if (hedged) this.#next = performance.now() + silence * 2 ** round;
+    void attempt.send(addresses[attempt.at]!, target, { method, headers, body }, hedged ? undefined : silence).then(() => this.#wake());
+  }
+
+  /** Records a failed attempt, and throws if that ends the call. */
+  #failed(attempt: Attempt, error: Error): void {
+    const problem = error instanceof Problem ? error : undefined;
+    this.#errors[attempt.at] = error;
+    if (!this.#reads && (problem ? problem.unclear : attempt.sent)) {
+      this.#mayHave = true;
+      this.lostAnswer ||= !problem?.line;
+    }
+    if (problem?.fromNode && problem.lasting) {
+      throw problem.logged ? new FailedError(problem.message, problem) : this.#error(problem.message, problem);
+    }
+    const count = this.#errors.length;
+    const limited = Math.min(...this.#errors.map((e) => (e instanceof Problem && e.limited ? e.retryAfter * 1000 : 0)));
+    const noNode = this.#errors.every((e) => e instanceof WebPage || (e instanceof Problem && !e.fromNode && e.lasting));
+    if (this.#open.size === 0 && (noNode || this.#tries === maxRounds * count || limited > this.#left())) {
+      throw this.#gaveUp("no node has served the call");
+    }
+    const burdened = problem && (problem.limited || problem.code === "busy" || problem.code === "index_building");
+    if (!burdened) this.#leave(attempt);
+    if (attempt !== this.#latest) return;
+    const longest = Math.min(firstPause * 2 ** (this.#tries / count - 1), maxPause);
+    this.#next = this.#tries % count > 0 ? 0 : performance.now() + Math.max((longest * (1 + Math.random())) / 2, limited);
+  }
+
+  /** Makes later calls start with the next address, unless the client has already left this one. */
+  #leave({ at }: Attempt): void {
+    if (this.cluster.current === at) this.cluster.current = this.#seen = (at + 1) % this.#errors.length;
+  }
+
+  #cancel(): void {
+    for (const attempt of this.#open) {
+      attempt.cancel();
+      this.#errors[attempt.at] ??= new Error("it does not respond");
+      if (attempt.sent && !this.#reads) this.#mayHave = this.lostAnswer = true;
+    }
+    this.#open.clear();
+  }
+
+  #gaveUp(why: string): KgsError {
+    this.#cancel();
+    const each = this.#errors.flatMap((e, at) => (e ? [`${this.cluster.addresses[at]}: ${e.message || (e as NodeJS.ErrnoException).code}`] : []));
+    const problems = this.#errors.filter((e) => e instanceof Problem);
+    return this.#error([why, ...each].join("; "), problems.find((e) => e.fromNode) ?? problems[0] ?? this.#errors.find(Boolean));
+  }
+
+  #error(message: string, cause: unknown): KgsError {
+    this.#cancel();
+    return this.#mayHave ? new UnknownOutcomeError(message, cause, this.#key) : new FailedError(message, cause);
+  }
+}

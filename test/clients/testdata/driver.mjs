@@ -1,0 +1,45 @@
+// Runs the orders of driver_test.go with the TypeScript client: one JSON object per line, all concurrently.
+import { createInterface } from "node:readline";
+import { Client, FailedError, Pool, UnknownOutcomeError } from "kgs-client";
+
+function verdict(error) {
+  const { code, message, idempotencyKey: idempotency_key } = error;
+  if (error instanceof FailedError) return { outcome: "failed", code, message };
+  if (error instanceof UnknownOutcomeError) return { outcome: "unknown", code, message, idempotency_key, lines: error.results?.map(line) };
+  return { outcome: "crashed", message: error.stack };
+}
+
+const line = (result) => (result instanceof Error ? verdict(result) : { outcome: "ok", key: result.key, url: result.url, title: result.title });
+
+const operations = {
+  take: (kgs, order, options) => kgs.take(order.count, options),
+  return: async (kgs, order, options) => ({ returned: await kgs.returnKeys(order, options) }),
+  async pool(kgs, { count }) {
+    const pool = new Pool(kgs, { min: 8, max: 32 });
+    const takes = await Promise.allSettled(Array.from({ length: count }, () => pool.take()));
+    const keys = takes.flatMap((take) => take.value ?? []);
+    const failure = takes.find((take) => take.reason);
+    if (failure) return { ...verdict(failure.reason), keys };
+    return pool.close().then((returned) => ({ keys, returned }), (error) => ({ ...verdict(error), keys }));
+  },
+  create: async (kgs, order, options) => ({ lines: [line(await kgs.createLink(order.links[0], options))] }),
+  batch: async (kgs, order, options) => ({ lines: (await kgs.createLinks(order.links, options)).map(line) }),
+  get: async (kgs, order) => ({ lines: [line(await kgs.getLink(order.key))] }),
+  update: async (kgs, { key, title, version }, options) => ({ lines: [line(await kgs.updateLink(key, { title, if_version: version }, options))] }),
+  delete: (kgs, order, options) => kgs.deleteLink(order.key, { ...options, ifVersion: order.version }),
+  async list(kgs, { tag }) {
+    const lines = [];
+    for await (const link of kgs.links({ tag, limit: 2 })) lines.push(line(link));
+    return { lines };
+  },
+};
+
+const clients = new Map();
+
+createInterface({ input: process.stdin }).on("line", async (text) => {
+  const order = JSON.parse(text);
+  const name = `${order.addrs} ${order.timeout_ms}`;
+  if (!clients.has(name)) clients.set(name, new Client(order.addrs, { token: order.token, timeout: order.timeout_ms }));
+  const result = await operations[order.op](clients.get(name), order, { idempotencyKey: order.idempotency_key }).catch(verdict);
+  console.log(JSON.stringify({ id: order.id, outcome: "ok", ...result }));
+});

@@ -1,0 +1,83 @@
+"""Runs the orders of driver_test.go with the Python client: one JSON object per line, all concurrently."""
+
+import functools
+import json
+import sys
+import threading
+import traceback
+from concurrent.futures import ThreadPoolExecutor
+
+from kgs_client import Client, FailedError, KgsError, Pool, UnknownOutcomeError
+
+
+def verdict(error):
+    if isinstance(error, FailedError):
+        return {"outcome": "failed", "code": error.code, "message": str(error)}
+    if isinstance(error, UnknownOutcomeError):
+        known = {"idempotency_key": error.idempotency_key, **lines(error.results or [])}
+        return {"outcome": "unknown", "code": error.code, "message": str(error), **known}
+    return {"outcome": "crashed", "message": "".join(traceback.format_exception(error))}
+
+
+def lines(results):
+    def line(r):
+        return verdict(r) if isinstance(r, KgsError) else {"outcome": "ok", "key": r.key, "url": r.url, "title": r.title}
+
+    return {"lines": [line(r) for r in results]}
+
+
+def use_pool(kgs, order):
+    pool = Pool(kgs, min_size=8, max_size=32)
+    with ThreadPoolExecutor(4) as threads:
+        takes = [threads.submit(pool.take) for _ in range(order["count"])]
+    keys = [take.result() for take in takes if not take.exception()]
+    try:
+        for take in takes:
+            take.result()
+        return {"keys": keys, "returned": pool.close()}
+    except KgsError as error:
+        return {**verdict(error), "keys": keys}
+
+
+def run(kgs, order):
+    once = {"idempotency_key": order.get("idempotency_key")}
+    match order["op"]:
+        case "take":
+            return vars(kgs.take(order["count"], **once))
+        case "return":
+            return {"returned": kgs.return_keys(order["receipt"], order["keys"], **once)}
+        case "pool":
+            return use_pool(kgs, order)
+        case "create":
+            return lines([kgs.create_link(**order["links"][0], **once)])
+        case "batch":
+            return lines(kgs.create_links(order["links"], **once))
+        case "get":
+            return lines([kgs.get_link(order["key"])])
+        case "update":
+            return lines([kgs.update_link(order["key"], title=order["title"], if_version=order["version"], **once)])
+        case "delete":
+            kgs.delete_link(order["key"], if_version=order["version"], **once)
+            return {}
+        case "list":
+            return lines(kgs.links(tag=order["tag"], limit=2))
+
+
+@functools.cache
+def connect(addrs, token, timeout_ms):
+    return Client(addrs, token=token, timeout=timeout_ms / 1000)
+
+
+def serve(kgs, order):
+    try:
+        result = run(kgs, order)
+    except Exception as error:
+        result = verdict(error)
+    with output:
+        print(json.dumps({"id": order["id"], "outcome": "ok", **result}), flush=True)
+
+
+output = threading.Lock()
+for order in map(json.loads, sys.stdin):
+    kgs = connect(tuple(order["addrs"]), order["token"], order["timeout_ms"])
+    threading.Thread(target=serve, args=(kgs, order)).start()
