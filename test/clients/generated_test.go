@@ -12,8 +12,8 @@ import (
 func TestGeneratedClient(t *testing.T) {
 	t.Parallel()
 	needNode(t)
-	dir := copyOf(t, "generated", "package.json", "package-lock.json", "calls.ts")
-	npmCI(t, dir)
+	dir := copyOf(t, "testdata", "generated.ts")
+	addNodeTools(t, dir)
 	url := proc.Start(t, 1).Nodes[0].URL
 	response, err := (&http.Client{Timeout: patience}).Get(url + "/openapi.json")
 	if err != nil {
@@ -26,6 +26,6 @@ func TestGeneratedClient(t *testing.T) {
 	}
 	write(t, dir, "openapi.json", string(document))
 	run(t, dir, "node_modules/.bin/openapi-typescript", "openapi.json", "-o", "api.d.ts")
-	run(t, dir, "node_modules/.bin/tsc", "--strict", "--target", "es2022", "--lib", "es2022,dom", "--module", "nodenext", "--skipLibCheck", "calls.ts")
-	run(t, dir, "node", "calls.js", url)
+	run(t, dir, "node_modules/.bin/tsc", "--strict", "--target", "es2022", "--lib", "es2022", "--module", "nodenext", "--skipLibCheck", "generated.ts")
+	run(t, dir, "node", "generated.js", url)
 }

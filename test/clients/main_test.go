@@ -64,10 +64,22 @@ func run(t *testing.T, dir string, line ...string) string {
 // unreachable matches npm's errors when the registry cannot be reached, but not those for a missing package.
 var unreachable = regexp.MustCompile(`ENOTFOUND|EAI_AGAIN|ECONNRE|ETIMEDOUT|UNREACH|ENOTCACHED|TIMEOUT|code E(429|5\d\d)`)
 
-// npmCI installs the packages of the lock file in dir.
-func npmCI(t *testing.T, dir string, flags ...string) {
+const typescript = "../../httpapi/typescript"
+
+// addNodeTools gives dir the package.json of the TypeScript client and its development tools. It uses those that
+// make lint-clients has installed, unless they are outdated.
+func addNodeTools(t *testing.T, dir string) {
 	t.Helper()
-	line := append([]string{"npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline", "--fetch-retries=0", "--fetch-timeout=20000"}, flags...)
+	run(t, typescript, "cp", "package.json", "package-lock.json", dir)
+	modules, err := filepath.Abs(typescript + "/node_modules")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := attempt(t, modules, "test", ".package-lock.json", "-nt", "../package-lock.json"); err == nil {
+		run(t, dir, "ln", "-s", modules)
+		return
+	}
+	line := []string{"npm", "ci", "--omit=optional", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline", "--fetch-retries=0", "--fetch-timeout=20000"}
 	if out, err := attempt(t, dir, line...); err != nil {
 		if err == context.DeadlineExceeded || unreachable.MatchString(out) {
 			t.Skipf("npm cannot fetch packages: %v\n%s", err, out)

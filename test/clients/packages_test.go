@@ -27,8 +27,8 @@ func (in installation) command(program string, args ...string) []string {
 // installTypeScript installs what npm pack makes.
 func installTypeScript(t *testing.T) installation {
 	needNode(t)
-	source := copyOf(t, "../../httpapi/typescript", "package.json", "package-lock.json", "tsconfig.json", "README.md", "src")
-	npmCI(t, source, "--omit=optional") // without the linter's binary
+	source := copyOf(t, typescript, "tsconfig.json", "README.md", "src")
+	addNodeTools(t, source)
 	dir := copyOf(t, "testdata", "driver.mjs")
 	run(t, source, "npm", "pack", "--pack-destination", dir)
 	write(t, dir, "package.json", "{}")

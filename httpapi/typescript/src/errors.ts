@@ -69,7 +69,7 @@ export class Problem extends Error {
   /** The same address would refuse the request again. */
   readonly lasting: boolean;
 
-  constructor({ status, code = "", title, detail, line = 0, returned = 0 }: ProblemBody, headers = new Headers()) {
+  constructor({ status, code = "", title, detail, line = 0, returned = 0 }: ProblemBody, headers: Headers = new Headers()) {
     super(`${code || `HTTP status ${status}`}: ${[title, detail].filter(Boolean).join(": ")}`);
     this.status = status;
     this.code = code;
