@@ -75,13 +75,16 @@ func refusal(status int, code string) fault {
 	}
 }
 
-// firstLine replaces the first result of a batch with a problem.
+// firstLine replaces the first result of a batch with a problem. If a busy node refuses the whole batch, it cuts the
+// connection. Otherwise the next fault could deny a link that the client has no reason to doubt.
 func firstLine(status int, code string) fault {
 	return func(w http.ResponseWriter, _ *http.Request, forward func() response) {
 		r := forward()
-		if _, rest, _ := bytes.Cut(r.body, []byte("\n")); r.status == http.StatusOK {
-			r.body = fmt.Appendf(nil, "{\"status\":%d,\"code\":%q,\"line\":1}\n%s", status, code, rest)
+		if r.status != http.StatusOK {
+			panic(http.ErrAbortHandler)
 		}
+		_, rest, _ := bytes.Cut(r.body, []byte("\n"))
+		r.body = fmt.Appendf(nil, "{\"status\":%d,\"code\":%q,\"line\":1}\n%s", status, code, rest)
 		r.write(w)
 	}
 }
