@@ -38,6 +38,8 @@ func TestConformance(t *testing.T) {
 					cases.run("readme", func(t *testing.T) { in.runReadme(t, s.cluster) })
 					if name == "python" {
 						cases.run("fork", func(t *testing.T) { s.fork(t, in) })
+					} else {
+						cases.run("values", func(t *testing.T) { s.runProgram(t, in, "values") })
 					}
 				}
 				s.calls(&cases, front)
@@ -79,9 +81,15 @@ func startCluster(t *testing.T) subject {
 	return subject{cluster: c, admin: admin, issued: new(sync.Map)}
 }
 
+// runProgram runs a program with the token and the addresses as arguments, and returns its output.
+func (s subject) runProgram(t *testing.T, in installation, name string) string {
+	t.Helper()
+	return run(t, in.dir, in.command(name, append([]string{s.cluster.Token}, s.cluster.URLs()...)...)...)
+}
+
 // fork checks that the workers of a pre-forking server get different keys.
 func (s subject) fork(t *testing.T, in installation) {
-	keys := strings.Fields(run(t, in.dir, in.command("prefork", append([]string{s.cluster.Token}, s.cluster.URLs()...)...)...))
+	keys := strings.Fields(s.runProgram(t, in, "prefork"))
 	if len(keys) != 600 {
 		t.Fatalf("got %d keys, want 600: %v", len(keys), keys)
 	}

@@ -29,7 +29,7 @@ func installTypeScript(t *testing.T) installation {
 	needNode(t)
 	source := copyOf(t, typescript, "tsconfig.json", "README.md", "src")
 	addNodeTools(t, source)
-	dir := copyOf(t, "testdata", "driver.mjs")
+	dir := copyOf(t, "testdata", "driver.mjs", "values.mjs")
 	run(t, source, "npm", "pack", "--pack-destination", dir)
 	write(t, dir, "package.json", "{}")
 	run(t, dir, "npm", "install", "--offline", "--no-audit", "--no-fund", only(t, dir, "*.tgz"))

@@ -1,4 +1,5 @@
 import { FailedError, Problem, UnknownOutcomeError, type BatchResult, type ProblemBody } from "./errors.js";
+import { withVersion } from "./json.js";
 import type { Link } from "./types.js";
 
 // A line has no log index, so only its code can show that the log has refused it.
@@ -22,7 +23,7 @@ export class Batch {
     for (const [i, line] of lines.entries()) {
       const before = this.#lines[i];
       if (before && !(before instanceof Problem)) continue;
-      const now = "code" in line ? new Problem(line) : line;
+      const now = "code" in line ? new Problem(line) : withVersion(line);
       if (now instanceof Problem && now.unclear) this.#unclear.add(i);
       else if (now instanceof Problem && before?.lasting) continue;
       this.#lines[i] = now;

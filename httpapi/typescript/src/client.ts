@@ -2,6 +2,7 @@ import { createHash, randomUUID } from "node:crypto";
 import { Batch } from "./batch.js";
 import { Call, type Cluster } from "./call.js";
 import { FailedError, KgsError, UnknownOutcomeError } from "./errors.js";
+import { encode, withVersion } from "./json.js";
 import type { BatchLink, Keys, Link, LinkChanges, LinkQuery, NewLink } from "./types.js";
 
 export interface ClientOptions {
@@ -37,13 +38,13 @@ export class Client {
     if (token && !/^[ -~]+$/.test(token)) throw new TypeError("the token contains a line break or another invalid character");
     if (!(timeout > 0 && timeout < 2 ** 31)) throw new RangeError(`timeout ${timeout}: want a positive number of milliseconds`);
     this.#cluster = { addresses: list, token, timeout, current: 0 };
-    this.#domain = domain;
+    this.#domain = domain || undefined;
   }
 
   /** Takes 1 to 100,000 keys. If a response is lost, so are its keys, unless the call has an idempotency key. */
   async take(count = 1, { keyspace, signal, idempotencyKey }: ChangeOptions & { keyspace?: string } = {}): Promise<Keys> {
     // No key by default: with one, the request goes through the log instead of the leader's memory.
-    const body = JSON.stringify({ count, keyspace });
+    const body = encode({ count, keyspace });
     return new Call<Keys>(this.#cluster, { method: "POST", target: "/v1/keys", body, signal, idempotencyKey, decode: JSON.parse }).run();
   }
 
@@ -74,7 +75,7 @@ export class Client {
   }
 
   async createLink(link: NewLink, options: ChangeOptions = {}): Promise<Link> {
-    return this.#change("POST", this.#target("/v1/links"), link, options);
+    return withVersion(await this.#change("POST", this.#target("/v1/links"), link, options));
   }
 
   /**
@@ -89,7 +90,7 @@ export class Client {
     const call = new Call(this.#cluster, {
       method: "POST",
       target: this.#target("/v1/links/batch"),
-      body: links.map((link) => `${JSON.stringify(link)}\n`).join(""),
+      body: links.map((link) => `${encode(link)}\n`).join(""),
       contentType: "application/x-ndjson",
       hold: 30_000,
       idempotencyKey,
@@ -109,11 +110,11 @@ export class Client {
 
   /** Fails with `link_not_found` if there is no such link. */
   async getLink(key: string, options: ReadOptions = {}): Promise<Link> {
-    return this.#read(this.#target(linkPath(key)), options);
+    return withVersion(await this.#read(this.#target(linkPath(key)), options));
   }
 
   async updateLink(key: string, changes: LinkChanges, options: ChangeOptions = {}): Promise<Link> {
-    return this.#change("PATCH", this.#target(linkPath(key)), changes, options);
+    return withVersion(await this.#change("PATCH", this.#target(linkPath(key)), changes, options));
   }
 
   /** Deletes a link. Its key is never issued again. */
@@ -126,7 +127,7 @@ export class Client {
     let cursor: string | null = null;
     do {
       const page: { links: Link[]; next_cursor: string | null } = await this.#read(this.#target("/v1/links", { ...query, cursor }), options);
-      yield* page.links;
+      yield* page.links.map(withVersion);
       cursor = page.next_cursor;
     } while (cursor);
   }
@@ -137,7 +138,7 @@ export class Client {
 
   #change<T>(method: string, target: string, body: object | undefined, { signal, idempotencyKey }: ChangeOptions): Promise<T> {
     const decode = (text: string): T => JSON.parse(method === "DELETE" ? "null" : text);
-    return new Call(this.#cluster, { method, target, body: body && JSON.stringify(body), signal, idempotencyKey: idempotencyKey || randomUUID(), decode }).run();
+    return new Call(this.#cluster, { method, target, body: body && encode(body), signal, idempotencyKey: idempotencyKey || randomUUID(), decode }).run();
   }
 
   #target(path: string, parameters: object = {}): string {

@@ -72,8 +72,8 @@ export interface Link {
   title?: string;
   tags?: string[];
   owner?: string;
-  /** Each edit adds 1. Absent while it is 0. */
-  version?: number;
+  /** Starts at 0. Each edit adds 1. */
+  version: number;
   updated_at?: string;
   expires_at?: string;
   not_before?: string;

@@ -65,7 +65,7 @@ def run(kgs, order):
 
 @functools.cache
 def connect(addrs, token, timeout_ms):
-    return Client(addrs, token=token, timeout=timeout_ms / 1000)
+    return Client(addrs, token=token, timeout=timeout_ms / 1000, domain="")  # as in Link.domain
 
 
 def serve(kgs, order):

@@ -50,7 +50,7 @@ class Client:
         if not 0 < timeout < math.inf:
             raise ValueError(f"timeout {timeout}: want a positive number of seconds")
         self._cluster = Cluster(nodes, token, timeout)
-        self._domain = domain
+        self._domain = domain or None
 
     def __enter__(self) -> Client:
         return self
