@@ -80,7 +80,7 @@ func TestPages(t *testing.T) {
 		keys, next, _ := strings.Cut(pages[query.Get("cursor")], ">")
 		page := client.LinkPage{NextCursor: strings.TrimSpace(next), Links: []client.Link{}}
 		for key := range strings.FieldsSeq(keys) {
-			page.Links = append(page.Links, client.Link{Key: key, URL: "http://" + key})
+			page.Links = append(page.Links, client.Link{Key: key, URL: "http://" + key, TotalVisits: new(0)})
 		}
 		json.NewEncoder(w).Encode(page)
 	}})

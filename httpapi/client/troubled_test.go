@@ -60,6 +60,7 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"Transfer": func(ctx context.Context, c *client.Client) error { return second(c.Transfer(ctx, "")) },
 	"SetClock": func(ctx context.Context, c *client.Client) error { return second(c.SetClock(ctx)) },
 	"Tokens":   func(ctx context.Context, c *client.Client) error { return second(c.Tokens(ctx)) },
+	"Self":     func(ctx context.Context, c *client.Client) error { return second(c.Self(ctx)) },
 	"CreateToken": func(ctx context.Context, c *client.Client) error {
 		return second(c.CreateToken(ctx, client.NewToken{Role: "read"}))
 	},
