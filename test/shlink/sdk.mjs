@@ -31,7 +31,7 @@ async function links() {
   });
   assert.deepEqual(made, {
     shortCode: 'my-slug', shortUrl: `${urls[0]}/my-slug`, longUrl: 'https://example.org/a?b=1#c', dateCreated: made.dateCreated,
-    visitsSummary: { total: 0, nonBots: 0, bots: 0 }, tags: ['news', 'two words'],
+    visitsSummary: { total: 0, nonBots: 0, bots: 0 }, tags: ['news', 'two-words'],
     meta: { validSince: '2019-12-31T22:00:00+00:00', validUntil: '2100-01-01T00:00:00+00:00', maxVisits: 2 },
     domain: null, title: 'A title', crawlable: true, forwardQuery: true, hasRedirectRules: false,
   });

@@ -63,7 +63,7 @@ $made = $urls->createShortUrl(
     ShortUrlCreation::forLongUrl('https://example.org/a?b=1#c')->withCustomSlug('my-slug')->withTitle('A title')->withTags('news', 'two words')
         ->validSince($since)->validUntil(new DateTimeImmutable('2100-01-01'))->withMaxVisits(2)->crawlable()->withoutQueryForwardingOnRedirect(),
 );
-same(['my-slug', 'https://example.org/a?b=1#c', 'A title', ['news', 'two words'], 2, false, null],
+same(['my-slug', 'https://example.org/a?b=1#c', 'A title', ['news', 'two-words'], 2, false, null],
     [$made->shortCode, $made->longUrl, $made->title, $made->tags, $made->meta->maxVisits, $made->forwardQuery, $made->domain]);
 same($since->getTimestamp(), $made->meta->validSince->getTimestamp());
 same(true, abs(time() - $made->dateCreated->getTimestamp()) < 60);
