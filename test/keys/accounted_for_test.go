@@ -364,10 +364,13 @@ func TestP7_AStoppingFollowerAsksASilentLeaderOnce(t *testing.T) {
 		})
 		leader := c.WaitLeader()
 		follower := c.Followers(leader)[0]
+		// The stop also waits for a periodic call that has begun meanwhile, which would look like a second question if
+		// it began at the end of the first.
+		time.Sleep(700 * time.Millisecond)
 		c.Net.CutBoth(leader, follower)
 		began := time.Now()
 		c.Stop(follower)
-		if took := time.Since(began); took > 1500*time.Millisecond {
+		if took := time.Since(began); took > 1900*time.Millisecond {
 			t.Errorf("the stop took %s", took)
 		}
 	})

@@ -198,7 +198,8 @@ func TestPowerLoss(t *testing.T) {
 		}
 		found := slices.IndexFunc(possible, func(m model) bool { return m.matches(t, l) })
 		if found < 0 {
-			t.Fatalf("round %d: after a power loss the log is %s, want one of %+v", round, contents(t, l), possible)
+			vote, _ := l.GetUint64([]byte("vote"))
+			t.Fatalf("round %d: after a power loss the log is %s with vote %d, want one of %+v", round, contents(t, l), vote, possible)
 		}
 		now = possible[found]
 		if err := l.Close(); err != nil {
