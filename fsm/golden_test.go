@@ -101,9 +101,14 @@ var golden = map[string]struct {
 		equal(t, d.keyspace(digits).LeasedTo, uint64(2_701_960))
 	}},
 	// Random commands of version 9, with visits that pass through the journal.
-	"testdata/v9.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+	"testdata/v9.drawn.entries": {nil, func(t *testing.T, d *driver) {
 		equal(t, d.m.Version(), uint32(9))
 		equal(t, d.m.Applied(), uint64(530))
+	}},
+	// Random commands of version 10, with links that have a history.
+	"testdata/v10.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+		equal(t, d.m.Version(), uint32(10))
+		equal(t, d.m.Applied(), uint64(543))
 	}},
 }
 
