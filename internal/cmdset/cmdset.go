@@ -9,7 +9,7 @@ import "github.com/kgs-cluster/kgs/fsm/pb"
 // First is the version of a cluster that has never raised it, and Newest the last one that this program knows.
 const (
 	First  = 1
-	Newest = 10
+	Newest = 11
 )
 
 // The changes of version 2.
@@ -100,6 +100,17 @@ const (
 	LinkHistories   = 10 // a new link can have earlier dates and visits
 	WebhookHeaders  = 10 // webhooks send headers for authentication
 	OversizedEvents = 10 // an event that is too large for its receiver counts as dropped
+)
+
+// The changes of version 11.
+const (
+	RedeemableCodes = 11 // redeemable key spaces, and tokens that are limited to a key space
+	Certificates    = 11 // certificates and their locks are stored in the state
+	Sessions        = 11 // tokens for people who have signed in
+	Editors         = 11 // the role editor; links change their owner, and name who created and changed them
+	VisitRanges     = 11 // visits by time zone, without bots, and with their details by month
+	PausedLinks     = 11 // paused links, and a domain's targets for paused and expired ones
+	KeptLinks       = 11 // the cluster says how long it keeps expired links
 )
 
 // Of returns the version that a cluster uses.
