@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/cespare/xxhash/v2"
-	"github.com/cockroachdb/pebble/v2"
 )
 
 // MaxRow is the maximum size of a row, key and value together, in bytes.
@@ -20,15 +19,15 @@ const MaxRow = 16 << 20
 type Batch struct {
 	db    *DB
 	s     *state
-	pb    *pebble.Batch    // indexed, so reads see it
-	point *pebble.Iterator // reused by lookups, see batch_read.go
-	near  *pebble.Iterator // reused by Floor and Ceil
+	pb    pebbleBatch    // indexed, so reads see it
+	point pebbleIterator // reused by lookups, see batch_read.go
+	near  pebbleIterator // reused by Floor and Ceil
 
 	passed  int    // see Passed
 	gaps    gapSet // of the state with the writes of this batch
 	rowsPut int    // tells a scan whether its callback has put rows
 
-	added     *pebble.Batch // not indexed, see Add; committed before pb
+	added     pebbleBatch // not indexed, see Add; committed before pb
 	addedIn   [lastTable + 1]bool
 	addedKeys keyHashes
 	indexed   bool // the added rows have been moved to pb
@@ -52,7 +51,7 @@ func (db *DB) NewBatch() *Batch {
 		db.writing.Store(false)
 		return &Batch{err: err}
 	}
-	b := &Batch{db: db, s: s, pb: s.pdb.NewIndexedBatch(), added: s.pdb.NewBatch(), applied: *s.applied.Load(), gaps: s.gaps.forBatch()}
+	b := &Batch{db: db, s: s, pb: asDB(s.pdb).NewIndexedBatch(), added: asDB(s.pdb).NewBatch(), applied: *s.applied.Load(), gaps: s.gaps.forBatch()}
 	b.adds.Reset()
 	b.puts.Reset()
 	return b
@@ -75,7 +74,7 @@ func (b *Batch) Add(t Table, key, value []byte) {
 // set writes a row to a batch and adds the operation to sum. Adds and other operations have separate sums,
 // each in call order. So the chain does not depend on when the added rows were indexed, which can differ
 // between replicas: one of them may skip the read that triggers it.
-func (b *Batch) set(to *pebble.Batch, sum *xxhash.Digest, t Table, key, value []byte) bool {
+func (b *Batch) set(to pebbleBatch, sum *xxhash.Digest, t Table, key, value []byte) bool {
 	if !b.writable(t) {
 		return false
 	}
@@ -85,7 +84,7 @@ func (b *Batch) set(to *pebble.Batch, sum *xxhash.Digest, t Table, key, value []
 	}
 	b.key = rowKey(b.key[:0], t, key)
 	from := to.Len()
-	if err := to.Set(b.key, value, nil); err != nil {
+	if err := asBatch(to).Set(b.key, value, nil); err != nil {
 		b.fail(err)
 		return false
 	}
@@ -96,7 +95,7 @@ func (b *Batch) set(to *pebble.Batch, sum *xxhash.Digest, t Table, key, value []
 }
 
 // count adds the operation at offset from of the batch to the sum.
-func (b *Batch) count(in *pebble.Batch, from int, sum *xxhash.Digest) {
+func (b *Batch) count(in pebbleBatch, from int, sum *xxhash.Digest) {
 	_, _ = sum.Write(in.Repr()[from:])
 	b.ops++
 }
@@ -107,8 +106,8 @@ func (b *Batch) index(t Table) {
 	if b.err != nil || !t.known() || !b.addedIn[t] {
 		return
 	}
-	all := b.s.pdb.NewIndexedBatch()
-	err := errors.Join(b.closeIterators(), all.Apply(b.added, nil), all.Apply(b.pb, nil))
+	all := asDB(b.s.pdb).NewIndexedBatch()
+	err := errors.Join(b.closeIterators(), all.Apply(asBatch(b.added), nil), all.Apply(asBatch(b.pb), nil))
 	b.pb = all // a scan may still use the old batch, so leave it to the garbage collector
 	b.added.Reset()
 	b.addedIn, b.indexed = [lastTable + 1]bool{}, true
@@ -124,7 +123,7 @@ func (b *Batch) Delete(t Table, key []byte) {
 	}
 	b.key = rowKey(b.key[:0], t, key)
 	from := b.pb.Len()
-	if err := b.pb.Delete(b.key, nil); err != nil {
+	if err := asBatch(b.pb).Delete(b.key, nil); err != nil {
 		b.fail(err)
 		return
 	}
@@ -173,7 +172,7 @@ func (b *Batch) Commit() error {
 		b.fail(err)
 		return b.err
 	}
-	if err := b.pb.Set(appliedKey, b.applied.encode(), nil); err != nil {
+	if err := asBatch(b.pb).Set(appliedKey, b.applied.encode(), nil); err != nil {
 		b.fail(err)
 		return b.err
 	}

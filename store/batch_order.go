@@ -17,7 +17,7 @@ type keyHashes struct {
 }
 
 // mayHave reports false if the batch has not written the key. The batch must only grow between calls.
-func (h *keyHashes) mayHave(b *pebble.Batch, key []byte) bool {
+func (h *keyHashes) mayHave(b pebbleBatch, key []byte) bool {
 	if h.seen == nil {
 		h.seen = make(map[uint64]struct{}, b.Count())
 	}
@@ -54,7 +54,7 @@ type rowWrite struct {
 func (b *Batch) merge() error {
 	count := int(b.added.Count() + b.pb.Count())
 	if count < sortFrom || count > sortIndexMask {
-		return b.added.Apply(b.pb, nil)
+		return asBatch(b.added).Apply(asBatch(b.pb), nil)
 	}
 	writes, order := make([]rowWrite, 0, count), make([]uint64, count)
 	for _, r := range [...]batchrepr.Reader{b.added.Reader(), b.pb.Reader()} {
@@ -68,7 +68,7 @@ func (b *Batch) merge() error {
 		}
 	}
 	sortWrites(writes, order, 0)
-	sorted := b.s.pdb.NewBatchWithSize(b.added.Len() + b.pb.Len())
+	sorted := asDB(b.s.pdb).NewBatchWithSize(b.added.Len() + b.pb.Len())
 	for _, word := range order {
 		var err error
 		if w := writes[word&sortIndexMask]; w.deletes {

@@ -47,15 +47,15 @@ func (b *Batch) seek(t Table, key []byte) bool {
 // writes. Looking up an absent key takes 1 to 2.6 us this way. Pebble's IndexedBatch.Get takes 5 to 8 us,
 // because it creates an iterator per call and does not use the L6 bloom filters. keep returns nil after an
 // error.
-func (b *Batch) keep(kept **pebble.Iterator, o *pebble.IterOptions) *pebble.Iterator {
+func (b *Batch) keep(kept *pebbleIterator, o *pebble.IterOptions) pebbleIterator {
 	if b.err != nil {
 		return nil
 	}
 	if *kept != nil {
-		(*kept).SetOptions(o)
+		asIterator(*kept).SetOptions(o)
 		return *kept
 	}
-	it, err := b.pb.NewIter(o)
+	it, err := newIterator(b.pb, o)
 	if err != nil {
 		b.fail(err)
 		return nil
@@ -65,7 +65,7 @@ func (b *Batch) keep(kept **pebble.Iterator, o *pebble.IterOptions) *pebble.Iter
 }
 
 func (b *Batch) closeIterators() (err error) {
-	for _, kept := range []**pebble.Iterator{&b.point, &b.near} {
+	for _, kept := range []*pebbleIterator{&b.point, &b.near} {
 		if *kept != nil {
 			err = errors.Join(err, (*kept).Close())
 			*kept = nil
@@ -76,7 +76,7 @@ func (b *Batch) closeIterators() (err error) {
 
 // Floor returns copies of the row with the greatest key <= key among the keys with the given prefix.
 func (b *Batch) Floor(t Table, prefix, key []byte) (k, v []byte, ok bool) {
-	return b.nearest(t, prefix, func(rows *skipper, from, to []byte) bool {
+	return nearest(b, t, prefix, func(rows *skipper, from, to []byte) bool {
 		if next := append(rowKey(nil, t, key), 0); bytes.Compare(next, to) < 0 {
 			to = next
 		}
@@ -86,7 +86,7 @@ func (b *Batch) Floor(t Table, prefix, key []byte) (k, v []byte, ok bool) {
 
 // Ceil returns copies of the row with the smallest key >= key among the keys with the given prefix.
 func (b *Batch) Ceil(t Table, prefix, key []byte) (k, v []byte, ok bool) {
-	return b.nearest(t, prefix, func(rows *skipper, from, to []byte) bool {
+	return nearest(b, t, prefix, func(rows *skipper, from, to []byte) bool {
 		if bytes.Compare(key, prefix) > 0 {
 			from = rowKey(nil, t, key)
 		}
@@ -95,7 +95,7 @@ func (b *Batch) Ceil(t Table, prefix, key []byte) (k, v []byte, ok bool) {
 }
 
 // nearest returns the row that seek finds. from and to are the bounds of the keys with the prefix.
-func (b *Batch) nearest(t Table, prefix []byte, seek func(rows *skipper, from, to []byte) bool) (k, v []byte, ok bool) {
+func nearest(b *Batch, t Table, prefix []byte, seek func(rows *skipper, from, to []byte) bool) (k, v []byte, ok bool) {
 	b.index(t)
 	from := rowKey(nil, t, prefix)
 	to := after(from)
@@ -103,7 +103,7 @@ func (b *Batch) nearest(t Table, prefix []byte, seek func(rows *skipper, from, t
 	if it == nil {
 		return nil, nil, false
 	}
-	rows := skipper{it: it, known: b.gaps.of(t), found: b.gaps.add}
+	rows := skipper{it: asIterator(it), known: b.gaps.of(t), found: b.gaps.add}
 	var err error
 	if ok = seek(&rows, from, to); ok {
 		v, err = it.ValueAndErr()
@@ -142,7 +142,7 @@ func (b *Batch) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) 
 	if b.index(t); b.err != nil {
 		return
 	}
-	it, err := b.pb.NewIter(o)
+	it, err := newIterator(b.pb, o)
 	if err != nil {
 		b.fail(err)
 		return

@@ -109,7 +109,7 @@ func putRow(b *testing.B, db *DB, key, value []byte) {
 func BenchmarkGet(b *testing.B) {
 	db, _ := benchDB(b, benchRows)
 	check(b, db.Flush())
-	check(b, db.current.Load().pdb.Compact(b.Context(), []byte{0}, []byte{0xff}, true))
+	check(b, asDB(db.current.Load().pdb).Compact(b.Context(), []byte{0}, []byte{0xff}, true))
 	for _, hit := range []bool{true, false} {
 		b.Run(fmt.Sprintf("hit=%v", hit), func(b *testing.B) {
 			b.ReportAllocs()

@@ -1,16 +1,12 @@
 package store
 
-import (
-	"errors"
-
-	"github.com/cockroachdb/pebble/v2"
-)
+import "errors"
 
 // Cursor reads many rows of a View or Draft on one goroutine. Like a Batch, it reuses an iterator for its
 // lookups, and its errors are sticky. It must be closed before its source.
 type Cursor struct {
-	from  pebble.Reader
-	point *pebble.Iterator
+	from  pebbleReader
+	point pebbleIterator
 	key   []byte
 	err   error
 }
@@ -21,7 +17,10 @@ func (v *View) Cursor() *Cursor { return &Cursor{from: v.snap} }
 // Get returns the value of a row. The slice is valid until the next Get.
 func (c *Cursor) Get(t Table, key []byte) (value []byte, ok bool) {
 	if c.err == nil && c.point == nil {
-		c.point, c.err = c.from.NewIter(pointRead)
+		it, err := newIterator(c.from, pointRead)
+		if c.err = err; err == nil {
+			c.point = it
+		}
 	}
 	if c.err != nil {
 		return nil, false

@@ -7,8 +7,6 @@ import (
 	"io/fs"
 	"sync"
 	"sync/atomic"
-
-	"github.com/cockroachdb/pebble/v2"
 )
 
 // DB is the replicated state of one node on disk.
@@ -17,7 +15,7 @@ import (
 // be called from any goroutine at any time, including during writes.
 type DB struct {
 	opts  Options
-	cache *pebble.Cache
+	cache pebbleCache
 	lock  io.Closer
 
 	current  atomic.Pointer[state] // nil once closed

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/cespare/xxhash/v2"
-	"github.com/cockroachdb/pebble/v2"
 )
 
 // draftBatch is the size in bytes at which a Draft commits its writes, and from which Settle flushes them.
@@ -19,11 +18,11 @@ const draftBatch = 1 << 20
 type Draft struct {
 	db   *DB
 	s    *state // nil after Close or a switch
-	base *pebble.Snapshot
+	base pebbleReader
 
 	shrinkCache func() // see draftRoom
 
-	pending   *pebble.Batch
+	pending   pebbleBatch
 	cursor    Cursor // of pending; holds the first error
 	unflushed int    // bytes
 
@@ -45,7 +44,7 @@ func (db *DB) NewDraft(rows func(put func(t Table, key, value []byte) error) err
 	if err != nil {
 		return nil, err
 	}
-	d.base, d.pending = d.s.pdb.NewSnapshot(), d.s.pdb.NewIndexedBatch()
+	d.base, d.pending = asDB(d.s.pdb).NewSnapshot(), asDB(d.s.pdb).NewIndexedBatch()
 	d.cursor.from = d.pending
 	d.shrinkCache = db.cache.Reserve(-db.opts.draftRoom())
 	return d, nil
@@ -63,7 +62,7 @@ func (d *Draft) Base() *Cursor { return &Cursor{from: d.base} }
 func (d *Draft) Put(t Table, key, value []byte) (old []byte, had bool) {
 	if old, had = d.subtract(t, key); d.cursor.err == nil {
 		d.sum += d.hash(d.key, value)
-		d.wrote(d.pending.Set(d.key, value, nil))
+		d.wrote(asBatch(d.pending).Set(d.key, value, nil))
 	}
 	return old, had
 }
@@ -71,7 +70,7 @@ func (d *Draft) Put(t Table, key, value []byte) (old []byte, had bool) {
 // Delete removes a row. It returns a copy of its value, if it existed.
 func (d *Draft) Delete(t Table, key []byte) (old []byte, had bool) {
 	if old, had = d.subtract(t, key); had {
-		d.wrote(d.pending.Delete(d.key, nil))
+		d.wrote(asBatch(d.pending).Delete(d.key, nil))
 	}
 	return old, had
 }
@@ -82,7 +81,7 @@ func (d *Draft) subtract(t Table, key []byte) (old []byte, had bool) {
 		d.cursor.err = fmt.Errorf("%w: no such table: %s", ErrMisuse, t)
 	}
 	if d.cursor.point != nil {
-		d.cursor.point.SetOptions(pointRead) // makes it see the latest writes
+		asIterator(d.cursor.point).SetOptions(pointRead) // makes it see the latest writes
 	}
 	d.key = rowKey(d.key[:0], t, key)
 	if old, had = d.cursor.Get(t, key); had {
@@ -104,7 +103,7 @@ func (d *Draft) commit() {
 	d.unflushed += d.pending.Len()
 	if d.cursor.err = d.s.apply(d.pending); d.cursor.err == nil { // otherwise Pebble may still be reading it
 		_ = d.pending.Close()
-		d.pending = d.s.pdb.NewIndexedBatch()
+		d.pending = asDB(d.s.pdb).NewIndexedBatch()
 		d.cursor.from = d.pending
 	}
 }
@@ -171,7 +170,7 @@ func (b *Batch) Switch(index, term uint64, d *Draft) error {
 	}
 	applied := b.applied.next(index, term, b.adds.Sum64(), b.puts.Sum64())
 	applied.Chain = chainRows(applied.Chain, d.sum)
-	d.wrote(d.pending.Set(appliedKey, applied.encode(), nil))
+	d.wrote(asBatch(d.pending).Set(appliedKey, applied.encode(), nil))
 	if d.commit(); d.Err() != nil {
 		return d.Err()
 	}

@@ -91,12 +91,12 @@ func (f *failure) untilRoom(write func() error) error {
 	}
 }
 
-// watch connects Pebble's error reports to f. On its own, Pebble v2.1.7 would
+// watchFailures connects Pebble's error reports to f. On its own, Pebble v2.1.7 would
 //   - retry a failed flush immediately and forever, while Flush and, with full memtables, Commit hang;
 //   - call Fatalf, by default os.Exit, when it cannot write the manifest or finds damage.
 //
 // Here, any of these sets f, which ends the waits and stops all further writes (see fuse.go).
-func (f *failure) watch(p *pebble.Options, log Logger) {
+func watchFailures(f *failure, p *pebble.Options, log Logger) {
 	p.Logger = fatalLogger{f: f, log: log}
 	p.EventListener = &pebble.EventListener{
 		BackgroundError: func(err error) {

@@ -31,7 +31,7 @@ func (s *sharedGaps) forBatch() gapSet {
 }
 
 // beforeCommit splits the gaps at the rows that b puts.
-func (s *sharedGaps) beforeCommit(b *pebble.Batch) error {
+func (s *sharedGaps) beforeCommit(b pebbleBatch) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var puts putKeys
@@ -80,7 +80,7 @@ func (s *sharedGaps) open(r *Reader) {
 	if !s.committing {
 		s.missed[r] = nil
 	}
-	r.snap, r.known = r.s.pdb.NewSnapshot(), s.known.clone()
+	r.snap, r.known = asDB(r.s.pdb).NewSnapshot(), s.known.clone()
 }
 
 // close remembers the gaps that r has found, as far as they still exist.

@@ -98,7 +98,7 @@ func TestGapsDuringACommit(t *testing.T) {
 		l.write(0, 500)
 		s := l.db.current.Load()
 		begin := func() {
-			b := s.pdb.NewBatch()
+			b := asDB(s.pdb).NewBatch()
 			l.check(errors.Join(b.Set(key, nil, nil), s.gaps.beforeCommit(b), b.Close()))
 		}
 		switch found {

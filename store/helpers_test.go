@@ -110,7 +110,7 @@ func fill(t fataler, db *DB, from, to uint64) {
 func compact(t testing.TB, db *DB) {
 	t.Helper()
 	check(t, db.Flush())
-	check(t, db.current.Load().pdb.Compact(t.Context(), []byte{0}, []byte{0xff}, false))
+	check(t, asDB(db.current.Load().pdb).Compact(t.Context(), []byte{0}, []byte{0xff}, false))
 }
 
 func key64(i uint64) []byte { return binary.BigEndian.AppendUint64(nil, i) }

@@ -112,8 +112,8 @@ func TestOpenUnknownLayout(t *testing.T) {
 	b := db.NewBatch()
 	row := Applied{Index: 1}.encode()
 	row[0] = layoutVersion + 1
-	check(t, b.pb.Set(appliedKey, row, nil))
-	check(t, db.current.Load().pdb.Apply(b.pb, pebble.NoSync))
+	check(t, asBatch(b.pb).Set(appliedKey, row, nil))
+	check(t, asDB(db.current.Load().pdb).Apply(asBatch(b.pb), pebble.NoSync))
 	b.Close()
 	check(t, db.Close())
 	refused(t, fs, ErrVersion)

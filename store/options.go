@@ -82,7 +82,7 @@ func (quiet) Errorf(string, ...any) {}
 // newCache returns the block cache that all generations of the state share. Memtables reserve their memory
 // from it (Pebble's Cache.Reserve), so it is larger by the one memtable that always exists. Larger memtables
 // than the smallest default, and those that wait for their flush, take space from cached blocks.
-func (o Options) newCache() *pebble.Cache {
+func (o Options) newCache() pebbleCache {
 	return pebble.NewCache(o.CacheBytes + int64(min(o.MemTableBytes, defaultMemTableBytes)))
 }
 
@@ -94,9 +94,9 @@ func (o Options) draftRoom() int {
 }
 
 // pebbleOptions returns the tuned Pebble options; doc.go has the measurements.
-func (o Options) pebbleOptions(cache *pebble.Cache) *pebble.Options {
+func pebbleOptions(o Options, cache pebbleCache) *pebble.Options {
 	p := &pebble.Options{
-		Cache:                       cache,
+		Cache:                       asCache(cache),
 		DisableWAL:                  true,                         // the raft log is the WAL
 		FormatMajorVersion:          pebble.FormatValueSeparation, // fixed, so that a library upgrade does not change the file format
 		MemTableSize:                o.MemTableBytes,

@@ -19,12 +19,12 @@ func TestMemtablesLeaveRoomForBlocks(t *testing.T) {
 		check(t, db.Flush())
 	}
 	wantHits := func(when string) {
-		before := db.cache.Metrics().Hits
+		before := asCache(db.cache).Metrics().Hits
 		for range 100 {
 			_, _, err := db.Get(Meta, []byte("small"))
 			check(t, err)
 		}
-		if hits := db.cache.Metrics().Hits - before; hits < 99 {
+		if hits := asCache(db.cache).Metrics().Hits - before; hits < 99 {
 			t.Errorf("%s: %d hits in 100 lookups of one row", when, hits)
 		}
 	}

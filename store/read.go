@@ -12,8 +12,8 @@ import (
 var pointRead = &pebble.IterOptions{UseL6Filters: true}
 
 // useRow calls fn with the value of a row, if the row exists.
-func useRow(r pebble.Reader, t Table, key []byte, fn func(value []byte) error) (ok bool, err error) {
-	it, err := r.NewIter(pointRead)
+func useRow(r pebbleReader, t Table, key []byte, fn func(value []byte) error) (ok bool, err error) {
+	it, err := newIterator(r, pointRead)
 	if err != nil {
 		return false, err
 	}
@@ -33,7 +33,7 @@ func useRow(r pebble.Reader, t Table, key []byte, fn func(value []byte) error) (
 }
 
 // getRow returns a copy of the value of a row.
-func getRow(r pebble.Reader, t Table, key []byte) (value []byte, ok bool, err error) {
+func getRow(r pebbleReader, t Table, key []byte) (value []byte, ok bool, err error) {
 	ok, err = useRow(r, t, key, func(v []byte) error {
 		value = append(make([]byte, 0, len(v)), v...)
 		return nil
@@ -55,12 +55,12 @@ func scanBounds(t Table, from, to []byte) (o *pebble.IterOptions, ok bool) {
 }
 
 // scanRows calls fn with the rows [from, to) of a table in ascending order until fn returns false.
-func scanRows(r pebble.Reader, t Table, from, to []byte, fn func(key, value []byte) bool) (err error) {
+func scanRows(r pebbleReader, t Table, from, to []byte, fn func(key, value []byte) bool) (err error) {
 	o, ok := scanBounds(t, from, to)
 	if !ok {
 		return nil
 	}
-	it, err := r.NewIter(o)
+	it, err := newIterator(r, o)
 	if err != nil {
 		return err
 	}

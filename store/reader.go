@@ -3,17 +3,15 @@ package store
 import (
 	"cmp"
 	"errors"
-
-	"github.com/cockroachdb/pebble/v2"
 )
 
 // Reader is a snapshot for one goroutine that scans an index and looks up many rows. It does both faster than a
 // View. It must be closed, once.
 type Reader struct {
 	s     *state
-	snap  *pebble.Snapshot
-	point *pebble.Iterator // reused by lookups
-	key   []byte           // scratch
+	snap  pebbleReader
+	point pebbleIterator // reused by lookups
+	key   []byte         // scratch
 	known gapSet
 	found *gapSet // nil if there are none
 	steps int     // over rows, dead or alive
@@ -43,9 +41,11 @@ func (r *Reader) Close() (err error) {
 // Get returns the value of a row. The slice is valid until the next Get.
 func (r *Reader) Get(t Table, key []byte) (value []byte, ok bool, err error) {
 	if r.point == nil {
-		if r.point, err = r.snap.NewIter(pointRead); err != nil {
+		it, err := newIterator(r.snap, pointRead)
+		if err != nil {
 			return nil, false, readError(r.s.dir, err)
 		}
+		r.point = it
 	}
 	r.key = rowKey(r.key[:0], t, key)
 	if !r.point.SeekPrefixGE(r.key) {
@@ -61,7 +61,7 @@ func (r *Reader) Scan(t Table, from, to []byte, fn func(key, value []byte) bool)
 	if !ok {
 		return nil
 	}
-	it, err := r.snap.NewIter(o)
+	it, err := newIterator(r.snap, o)
 	if err != nil {
 		return readError(r.s.dir, err)
 	}

@@ -128,13 +128,13 @@ func (db *DB) buildState(from source) (_ *state, err error) {
 // ingest adds sorted tables to the state and reads the applied row from them. The tables are durable on
 // return.
 func (s *state) ingest(files []string) error {
-	if err := s.pdb.Ingest(context.Background(), files); err != nil {
+	if err := asDB(s.pdb).Ingest(context.Background(), files); err != nil {
 		return err
 	}
 	if err := s.failure.Err(); err != nil {
 		return err
 	}
-	a, err := readApplied(s.pdb)
+	a, err := readApplied(asDB(s.pdb))
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ const bottomLevel = 6
 // The applied row gets a table of its own at the end, because it is only known then. The error is nil only
 // if the whole source was valid.
 func (db *DB) writeTables(dir string, from source) (files []string, applied Applied, err error) {
-	w := &tableWriter{fs: db.opts.FS, dir: dir, opts: db.tableOptions()}
+	w := &tableWriter{fs: db.opts.FS, dir: dir, opts: tableOptions(db)}
 	defer func() {
 		if err != nil {
 			w.abort()
@@ -39,8 +39,8 @@ func (db *DB) writeTables(dir string, from source) (files []string, applied Appl
 	return w.files, applied, w.finish()
 }
 
-func (db *DB) tableOptions() sstable.WriterOptions {
-	p := db.opts.pebbleOptions(db.cache)
+func tableOptions(db *DB) sstable.WriterOptions {
+	p := pebbleOptions(db.opts, db.cache)
 	p.FS = db.opts.FS
 	p.EnsureDefaults()
 	return p.MakeWriterOptions(bottomLevel, p.FormatMajorVersion.MaxTableFormat())

@@ -12,7 +12,7 @@ import (
 // reference.
 type state struct {
 	dir     string
-	pdb     *pebble.DB
+	pdb     pebbleReader
 	failure *failure
 	applied atomic.Pointer[Applied] // of the last commit
 	gaps    sharedGaps
@@ -27,10 +27,10 @@ type state struct {
 func (db *DB) openState(dir string, create bool) (*state, error) {
 	f := newFailure(dir, db.opts.AwaitRoom)
 	s := &state{dir: dir, failure: f, idle: make(chan struct{})}
-	p := db.opts.pebbleOptions(db.cache)
+	p := pebbleOptions(db.opts, db.cache)
 	p.FS = &fuse{FS: db.opts.FS, failure: f}
 	p.ErrorIfNotExists = !create
-	f.watch(p, db.opts.Logger)
+	watchFailures(f, p, db.opts.Logger)
 
 	pdb, err := pebble.Open(dir, p)
 	if err != nil {
@@ -95,8 +95,8 @@ func (s *state) guarded(write func() error) error {
 }
 
 // apply commits b without waiting for the disk.
-func (s *state) apply(b *pebble.Batch) error {
-	return s.guarded(func() error { return s.pdb.Apply(b, pebble.NoSync) })
+func (s *state) apply(b pebbleBatch) error {
+	return s.guarded(func() error { return asDB(s.pdb).Apply(asBatch(b), pebble.NoSync) })
 }
 
 // flush makes everything committed so far durable. Concurrent commits only wait while Pebble switches to a
@@ -104,7 +104,7 @@ func (s *state) apply(b *pebble.Batch) error {
 func (s *state) flush() error {
 	var flushed <-chan struct{}
 	err := s.guarded(func() (err error) {
-		flushed, err = s.pdb.AsyncFlush()
+		flushed, err = asDB(s.pdb).AsyncFlush()
 		return err
 	})
 	if err != nil {

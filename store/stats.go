@@ -16,7 +16,7 @@ func (db *DB) Stats() (Stats, error) {
 		return Stats{}, err
 	}
 	defer s.unref()
-	m := s.pdb.Metrics()
+	m := asDB(s.pdb).Metrics()
 	return Stats{
 		DiskBytes: m.DiskSpaceUsage(), MemtableBytes: m.MemTable.Size,
 		CompactionDebt: m.Compact.EstimatedDebt, ReadAmplification: m.ReadAmp(),

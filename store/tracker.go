@@ -4,8 +4,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-
-	"github.com/cockroachdb/pebble/v2"
 )
 
 // ErrLostTrack means that a Tracker does not know which rows have changed.
@@ -37,7 +35,7 @@ func (c Changes) Len() (n int) {
 }
 
 // add adds the rows that b writes to the tables of c.
-func (c Changes) add(b *pebble.Batch) error {
+func (c Changes) add(b pebbleBatch) error {
 	for r := b.Reader(); ; {
 		_, key, _, ok, err := r.Next()
 		if !ok {
@@ -119,7 +117,7 @@ func (t *Tracker) Close() {
 }
 
 // commit applies b to the state. For a Tracker, this is atomic with recording the rows.
-func (db *DB) commit(s *state, b *pebble.Batch) error {
+func (db *DB) commit(s *state, b pebbleBatch) error {
 	db.committing.lock()
 	defer db.committing.unlock()
 	if t := db.tracker; t != nil && (t.changes.add(b) != nil || t.changes.Len() > maxTracked) {

@@ -17,7 +17,7 @@ type View struct {
 	applied Applied
 
 	mu   sync.RWMutex // read-locked by every read, so that Close waits for them
-	snap *pebble.Snapshot
+	snap pebbleReader
 }
 
 // View takes a snapshot of the committed state.
@@ -26,7 +26,7 @@ func (db *DB) View() (*View, error) {
 	if err != nil {
 		return nil, err
 	}
-	snap := s.pdb.NewSnapshot()
+	snap := asDB(s.pdb).NewSnapshot()
 	applied, err := readApplied(snap)
 	if err != nil {
 		_ = snap.Close()
@@ -53,7 +53,7 @@ func (v *View) Close() error {
 }
 
 // read runs fn with the snapshot, unless the View is closed.
-func (v *View) read(fn func(*pebble.Snapshot) error) error {
+func (v *View) read(fn func(pebbleReader) error) error {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	if v.snap == nil {
@@ -64,7 +64,7 @@ func (v *View) read(fn func(*pebble.Snapshot) error) error {
 
 // Get returns a copy of a row's value.
 func (v *View) Get(t Table, key []byte) (value []byte, ok bool, err error) {
-	err = v.read(func(snap *pebble.Snapshot) (err error) {
+	err = v.read(func(snap pebbleReader) (err error) {
 		value, ok, err = getRow(snap, t, key)
 		return readError(v.s.dir, err)
 	})
@@ -73,23 +73,23 @@ func (v *View) Get(t Table, key []byte) (value []byte, ok bool, err error) {
 
 // Scan is DB.Scan on the View. fn must not close the View.
 func (v *View) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) error {
-	return v.read(func(snap *pebble.Snapshot) error {
+	return v.read(func(snap pebbleReader) error {
 		return readError(v.s.dir, scanRows(snap, t, from, to, fn))
 	})
 }
 
 // Floor returns copies of the row with the greatest key <= key among the keys with the given prefix.
 func (v *View) Floor(t Table, prefix, key []byte) (k, value []byte, ok bool, err error) {
-	err = v.read(func(snap *pebble.Snapshot) (err error) {
+	err = v.read(func(snap pebbleReader) (err error) {
 		k, value, ok, err = floorRow(snap, t, prefix, key)
 		return readError(v.s.dir, err)
 	})
 	return k, value, ok, err
 }
 
-func floorRow(from pebble.Reader, t Table, prefix, key []byte) (k, value []byte, ok bool, err error) {
+func floorRow(from pebbleReader, t Table, prefix, key []byte) (k, value []byte, ok bool, err error) {
 	lower := rowKey(nil, t, prefix)
-	it, err := from.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: after(lower)})
+	it, err := newIterator(from, &pebble.IterOptions{LowerBound: lower, UpperBound: after(lower)})
 	if err != nil {
 		return nil, nil, false, err
 	}
@@ -107,8 +107,8 @@ var everyRow = pebble.IterOptions{LowerBound: []byte{byte(internal) + 1}}
 // rows calls fn with every row of a range in order, with the table byte in the key. The value is only
 // loaded if fn asks for it. rows returns an error of fn unchanged.
 func (v *View) rows(r pebble.IterOptions, fn func(key []byte, value pebble.LazyValue) error) error {
-	return v.read(func(snap *pebble.Snapshot) error {
-		it, err := snap.NewIter(&r)
+	return v.read(func(snap pebbleReader) error {
+		it, err := newIterator(snap, &r)
 		if err != nil {
 			return readError(v.s.dir, err)
 		}
