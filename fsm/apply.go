@@ -5,6 +5,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/codec"
 	"github.com/kgs-cluster/kgs/fsm/internal/members"
+	"github.com/kgs-cluster/kgs/fsm/internal/retention"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/internal/urlindex"
@@ -205,6 +206,8 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 		return m.keys.Grow(op.GrowKeyspace), nil
 	case *pb.Command_UpdateKeyspace:
 		return m.keys.Update(op.UpdateKeyspace), nil
+	case *pb.Command_SetRetention:
+		return retention.Set(&m.tx, op.SetRetention), nil
 	case *pb.Command_SetClock:
 		return m.setClock(op.SetClock)
 	case *pb.Command_RequireTokens:

@@ -41,6 +41,8 @@ var (
 	ErrLastAdmin           = errors.New("the last admin token cannot be revoked; create another one first")
 	ErrLinkExpired         = errors.New("the link has expired")
 	ErrLinkNotYet          = errors.New("the link is not active yet")
+	ErrLinkPaused          = errors.New("the link is paused")
+	ErrLinksDue            = errors.New("expired links would be deleted with their statistics")
 	ErrLinkUsedUp          = errors.New("the link has reached its visit limit")
 	ErrNotOwner            = errors.New("the link belongs to another owner")
 	ErrTooManyLinks        = errors.New("the owner has reached the token's link limit")
@@ -102,6 +104,8 @@ var codeErrors = map[pb.Code]error{
 	pb.Code_TOO_MANY_KEYSPACES:   ErrTooManyKeyspaces,
 	pb.Code_LINK_EXPIRED:         ErrLinkExpired,
 	pb.Code_LINK_NOT_YET:         ErrLinkNotYet,
+	pb.Code_LINK_PAUSED:          ErrLinkPaused,
+	pb.Code_LINKS_DUE:            ErrLinksDue,
 	pb.Code_LINK_USED_UP:         ErrLinkUsedUp,
 	pb.Code_LINK_CHANGED:         ErrLinkChanged,
 	pb.Code_LINK_TIMES:           ErrLinkTimes,

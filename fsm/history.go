@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/retention"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
@@ -21,7 +22,7 @@ func (m *Machine) checkNew(link *pb.Link, history *pb.LinkHistory) *pb.Result {
 	switch {
 	case history != nil && !m.tx.Uses(cmdset.LinkHistories):
 		return refusal.New(pb.Code_INVALID, "the history of a link needs version %d", cmdset.LinkHistories)
-	case history.GetCreatedAt() != 0 && link.ExpiresAt > max(link.NotBefore, m.tx.State.Clock-ExpiredKept.Milliseconds()):
+	case history.GetCreatedAt() != 0 && link.ExpiresAt > max(link.NotBefore, retention.Of(m.tx.State).Cutoff(m.tx.State.Clock)):
 		return nil
 	}
 	return m.checkTimes(link)

@@ -8,19 +8,19 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/lists"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/retention"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// ExpiredKept is how long an expired link is kept, by the machine's clock. Until then its expiry can still be
-// extended. Afterwards a tombstone replaces it.
-const ExpiredKept = 30 * 24 * time.Hour
+// ExpiredKept is how long an expired link is kept, unless the cluster has another Retention.
+const ExpiredKept = time.Duration(DefaultRetention) * time.Millisecond
 
-// Unusable returns the reason why a link does not redirect at a time in Unix milliseconds: ErrLinkNotYet,
-// ErrLinkExpired or ErrLinkUsedUp. It returns nil if the link redirects. Only VisitLink, which goes through
-// the log, checks the visit limit exactly.
+// Unusable returns the reason why a link does not redirect at a time in Unix milliseconds: ErrLinkPaused,
+// ErrLinkNotYet, ErrLinkExpired or ErrLinkUsedUp. It returns nil if the link redirects. Only VisitLink, which goes
+// through the log, checks the visit limit exactly.
 func Unusable(link *pb.Link, now int64) error { return codeErrors[schema.Unusable(link, now)] }
 
 // checkTimes refuses a link that would never redirect.
@@ -55,11 +55,11 @@ func (m *Machine) visitLink(op *pb.VisitLink) (*pb.Result, error) {
 	return &pb.Result{Key: key, Link: link}, nil
 }
 
-// sweepLinks replaces links that expired more than ExpiredKept ago with tombstones, up to limit of them. It stops
+// sweepLinks replaces links that are no longer kept with tombstones, up to limit of them. It stops
 // early when subtracting their visits from the sums has taken as long as a step of a build.
 func (m *Machine) sweepLinks(limit int) error {
 	start := m.visits.Work()
-	for _, due := range m.tx.DueRows(store.LinkExpiry, m.tx.DueBy()-ExpiredKept.Milliseconds(), limit) {
+	for _, due := range m.tx.DueRows(store.LinkExpiry, retention.Of(m.tx.State).Cutoff(m.tx.DueBy()), limit) {
 		if m.visits.Work()-start >= lists.BuildStep {
 			break
 		}
@@ -148,6 +148,7 @@ func updated(link *pb.Link, op *pb.UpdateLink, clock int64) *pb.Link {
 	schema.Patch(&link.NotBefore, op.NotBefore)
 	schema.Patch(&link.MaxVisits, op.MaxVisits)
 	schema.Patch(&link.ForwardQuery, op.ForwardQuery)
+	schema.Patch(&link.Paused, op.Paused)
 	schema.Patch(&link.PasswordHash, op.PasswordHash)
 	if op.SetRules {
 		link.Rules = op.Rules

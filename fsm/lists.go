@@ -48,6 +48,7 @@ const (
 	Scheduled = lists.Scheduled
 	Expired   = lists.Expired
 	UsedUp    = lists.UsedUp
+	Paused    = lists.Paused
 )
 
 // LinkFilter selects the links that meet all its conditions: Keys, Tags, Texts, Owner, CreatedSince, CreatedBefore,

@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/lists"
 	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/restore"
+	"github.com/kgs-cluster/kgs/fsm/internal/retention"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/tally"
 	"github.com/kgs-cluster/kgs/fsm/internal/tokens"
@@ -65,6 +66,7 @@ type published struct {
 	secret      []byte
 	version     uint32
 	urlsIndexed bool // the index covers all links
+	retention   retention.Period
 }
 
 // New returns the machine over the state in db.
@@ -121,7 +123,7 @@ func (m *Machine) publish() {
 		m.domains.Publish()
 		m.tokens.Publish()
 		m.indexes.Publish()
-		m.published.Store(&published{state.ClusterId, state.ReceiptSecret, cmdset.Of(state), urlindex.IsComplete(state)})
+		m.published.Store(&published{state.ClusterId, state.ReceiptSecret, cmdset.Of(state), urlindex.IsComplete(state), retention.Of(state)})
 		changelog.SetMark(m.changes, lostlog.Mark(state))
 		m.revision.Add(1)
 		m.tx.Unpublished = false

@@ -34,6 +34,9 @@ func Needs(cmd *pb.Command) uint32 {
 		}
 		return cmdset.First
 	}
+	if usesPause(cmd) {
+		return cmdset.PausedLinks
+	}
 	if usesHistory(cmd) {
 		return cmdset.LinkHistories
 	}
@@ -43,6 +46,8 @@ func Needs(cmd *pb.Command) uint32 {
 	switch op := cmd.Op.(type) {
 	case *pb.Command_RaiseVersion:
 		return max(op.RaiseVersion.GetVersion(), cmdset.Upgrades)
+	case *pb.Command_SetRetention:
+		return cmdset.KeptLinks
 	case *pb.Command_SetClock:
 		return cmdset.ClockCorrection
 	case *pb.Command_RequireTokens:
@@ -100,6 +105,7 @@ func Needs(cmd *pb.Command) uint32 {
 		return max(backupNeeds(op.StageBackup), needs(cmdset.RestoreJobs, op.StageBackup.GetJob()))
 	case *pb.Command_BeginRestore:
 		return max(cmdset.RestoreJobs, needs(cmdset.Domains, op.BeginRestore.GetBackup().GetDomainLinks() != 0),
+			needs(cmdset.KeptLinks, op.BeginRestore.GetBackup().GetExpiredKept() != 0),
 			needs(cmdset.Jumps, op.BeginRestore.Jumps || op.BeginRestore.AutoFloor),
 			needs(cmdset.CountedLosses, slices.ContainsFunc(op.BeginRestore.GetBackup().GetRecoveries(), func(r *pb.Recovery) bool { return r.Losses != nil })),
 			keyspacesNeed(op.BeginRestore.GetBackup().GetKeyspaces()))

@@ -172,7 +172,7 @@ func (w *world) command() *pb.Command {
 	if w.model.State.Version >= 6 {
 		draw = w.amongDomains
 	}
-	c := draw()
+	c := w.withCampaigns(draw())
 	w.addHistory(c.GetCreateLink())
 	if w.chance(5, "idempotent") {
 		c = idempotent(c, fmt.Sprint("k", w.draw(12, "key")))

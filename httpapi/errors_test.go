@@ -86,6 +86,8 @@ var nodeErrors = []struct {
 	{"fsm.ErrInvalidCommand", fsm.ErrInvalidCommand, 500, "internal"},
 	{"fsm.ErrLinkExpired", fsm.ErrLinkExpired, 410, "link_expired"},
 	{"fsm.ErrLinkUsedUp", fsm.ErrLinkUsedUp, 410, "link_used_up"},
+	{"fsm.ErrLinkPaused", fsm.ErrLinkPaused, 404, "link_paused"},
+	{"fsm.ErrLinksDue", fsm.ErrLinksDue, 409, "links_due"},
 	{"fsm.ErrLinkNotYet", fsm.ErrLinkNotYet, 404, "link_not_yet"},
 	{"fsm.ErrLinkTimes", fsm.ErrLinkTimes, 400, "invalid_times"},
 	{"fsm.ErrNotOwner", fsm.ErrNotOwner, 403, "not_owner"},

@@ -69,6 +69,9 @@ const (
 	Code_LINK_EXPIRED       Code = 30
 	Code_LINK_NOT_YET       Code = 31
 	Code_LINK_USED_UP       Code = 32
+	Code_LINK_PAUSED        Code = 160
+	// A shorter retention would delete expired links at once.
+	Code_LINKS_DUE Code = 161
 	// The link would never redirect.
 	Code_LINK_TIMES     Code = 33
 	Code_NOT_OWNER      Code = 34
@@ -128,6 +131,8 @@ var (
 		30:  "LINK_EXPIRED",
 		31:  "LINK_NOT_YET",
 		32:  "LINK_USED_UP",
+		160: "LINK_PAUSED",
+		161: "LINKS_DUE",
 		33:  "LINK_TIMES",
 		34:  "NOT_OWNER",
 		35:  "TOO_MANY_LINKS",
@@ -177,6 +182,8 @@ var (
 		"LINK_EXPIRED":         30,
 		"LINK_NOT_YET":         31,
 		"LINK_USED_UP":         32,
+		"LINK_PAUSED":          160,
+		"LINKS_DUE":            161,
 		"LINK_TIMES":           33,
 		"NOT_OWNER":            34,
 		"TOO_MANY_LINKS":       35,
@@ -419,6 +426,7 @@ type Command struct {
 	//	*Command_SetClock
 	//	*Command_RequireTokens
 	//	*Command_ReadmitNode
+	//	*Command_SetRetention
 	//	*Command_PutDomain
 	//	*Command_DeleteDomain
 	//	*Command_BuildIndex
@@ -750,6 +758,15 @@ func (x *Command) GetReadmitNode() *ReadmitNode {
 	return nil
 }
 
+func (x *Command) GetSetRetention() *SetRetention {
+	if x != nil {
+		if x, ok := x.Op.(*Command_SetRetention); ok {
+			return x.SetRetention
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetPutDomain() *PutDomain {
 	if x != nil {
 		if x, ok := x.Op.(*Command_PutDomain); ok {
@@ -933,6 +950,10 @@ type Command_ReadmitNode struct {
 	ReadmitNode *ReadmitNode `protobuf:"bytes,53,opt,name=readmit_node,json=readmitNode,proto3,oneof"`
 }
 
+type Command_SetRetention struct {
+	SetRetention *SetRetention `protobuf:"bytes,160,opt,name=set_retention,json=setRetention,proto3,oneof"`
+}
+
 type Command_PutDomain struct {
 	PutDomain *PutDomain `protobuf:"bytes,80,opt,name=put_domain,json=putDomain,proto3,oneof"`
 }
@@ -1018,6 +1039,8 @@ func (*Command_SetClock) isCommand_Op() {}
 func (*Command_RequireTokens) isCommand_Op() {}
 
 func (*Command_ReadmitNode) isCommand_Op() {}
+
+func (*Command_SetRetention) isCommand_Op() {}
 
 func (*Command_PutDomain) isCommand_Op() {}
 
@@ -1981,6 +2004,7 @@ type UpdateLink struct {
 	// owner; "" may change any link.
 	As           string `protobuf:"bytes,11,opt,name=as,proto3" json:"as,omitempty"`
 	ForwardQuery *bool  `protobuf:"varint,12,opt,name=forward_query,json=forwardQuery,proto3,oneof" json:"forward_query,omitempty"`
+	Paused       *bool  `protobuf:"varint,160,opt,name=paused,proto3,oneof" json:"paused,omitempty"`
 	// If set, rules replaces all redirect rules.
 	SetRules bool    `protobuf:"varint,90,opt,name=set_rules,json=setRules,proto3" json:"set_rules,omitempty"`
 	Rules    []*Rule `protobuf:"bytes,91,rep,name=rules,proto3" json:"rules,omitempty"`
@@ -2102,6 +2126,13 @@ func (x *UpdateLink) GetAs() string {
 func (x *UpdateLink) GetForwardQuery() bool {
 	if x != nil && x.ForwardQuery != nil {
 		return *x.ForwardQuery
+	}
+	return false
+}
+
+func (x *UpdateLink) GetPaused() bool {
+	if x != nil && x.Paused != nil {
+		return *x.Paused
 	}
 	return false
 }
@@ -2485,6 +2516,8 @@ type PutDomain struct {
 	RootUrl        *string `protobuf:"bytes,3,opt,name=root_url,json=rootUrl,proto3,oneof" json:"root_url,omitempty"`
 	UnknownKeyUrl  *string `protobuf:"bytes,4,opt,name=unknown_key_url,json=unknownKeyUrl,proto3,oneof" json:"unknown_key_url,omitempty"`
 	UnknownPathUrl *string `protobuf:"bytes,5,opt,name=unknown_path_url,json=unknownPathUrl,proto3,oneof" json:"unknown_path_url,omitempty"`
+	ExpiredUrl     *string `protobuf:"bytes,160,opt,name=expired_url,json=expiredUrl,proto3,oneof" json:"expired_url,omitempty"`
+	PausedUrl      *string `protobuf:"bytes,161,opt,name=paused_url,json=pausedUrl,proto3,oneof" json:"paused_url,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -2550,6 +2583,20 @@ func (x *PutDomain) GetUnknownKeyUrl() string {
 func (x *PutDomain) GetUnknownPathUrl() string {
 	if x != nil && x.UnknownPathUrl != nil {
 		return *x.UnknownPathUrl
+	}
+	return ""
+}
+
+func (x *PutDomain) GetExpiredUrl() string {
+	if x != nil && x.ExpiredUrl != nil {
+		return *x.ExpiredUrl
+	}
+	return ""
+}
+
+func (x *PutDomain) GetPausedUrl() string {
+	if x != nil && x.PausedUrl != nil {
+		return *x.PausedUrl
 	}
 	return ""
 }
@@ -4205,7 +4252,7 @@ var File_fsm_pb_command_proto protoreflect.FileDescriptor
 const file_fsm_pb_command_proto_rawDesc = "" +
 	"\n" +
 	"\x14fsm/pb/command.proto\x12\n" +
-	"kgs.fsm.v1\x1a\x11fsm/pb/rows.proto\x1a\x13fsm/pb/visits.proto\x1a\x15fsm/pb/webhooks.proto\"\xbc\x01\n" +
+	"kgs.fsm.v1\x1a\x16fsm/pb/retention.proto\x1a\x11fsm/pb/rows.proto\x1a\x13fsm/pb/visits.proto\x1a\x15fsm/pb/webhooks.proto\"\xbc\x01\n" +
 	"\x05Entry\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x12\n" +
@@ -4214,7 +4261,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vcheck_index\x18\x05 \x01(\x06R\n" +
 	"checkIndex\x12\x1f\n" +
 	"\vcheck_chain\x18\x06 \x01(\x06R\n" +
-	"checkChain\"\xb1\x12\n" +
+	"checkChain\"\xf3\x12\n" +
 	"\aCommand\x12/\n" +
 	"\arequest\x18\x01 \x01(\v2\x15.kgs.fsm.v1.RequestIDR\arequest\x12<\n" +
 	"\vidempotency\x18\x02 \x01(\v2\x1a.kgs.fsm.v1.IdempotencyKeyR\vidempotency\x12\x14\n" +
@@ -4256,7 +4303,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\rraise_version\x182 \x01(\v2\x18.kgs.fsm.v1.RaiseVersionH\x00R\fraiseVersion\x123\n" +
 	"\tset_clock\x183 \x01(\v2\x14.kgs.fsm.v1.SetClockH\x00R\bsetClock\x12B\n" +
 	"\x0erequire_tokens\x184 \x01(\v2\x19.kgs.fsm.v1.RequireTokensH\x00R\rrequireTokens\x12<\n" +
-	"\freadmit_node\x185 \x01(\v2\x17.kgs.fsm.v1.ReadmitNodeH\x00R\vreadmitNode\x126\n" +
+	"\freadmit_node\x185 \x01(\v2\x17.kgs.fsm.v1.ReadmitNodeH\x00R\vreadmitNode\x12@\n" +
+	"\rset_retention\x18\xa0\x01 \x01(\v2\x18.kgs.fsm.v1.SetRetentionH\x00R\fsetRetention\x126\n" +
 	"\n" +
 	"put_domain\x18P \x01(\v2\x15.kgs.fsm.v1.PutDomainH\x00R\tputDomain\x12?\n" +
 	"\rdelete_domain\x18Q \x01(\v2\x18.kgs.fsm.v1.DeleteDomainH\x00R\fdeleteDomain\x129\n" +
@@ -4342,7 +4390,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\fGeneratedKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\x12\x14\n" +
-	"\x05lease\x18\x03 \x01(\x04R\x05lease\"\xf7\x04\n" +
+	"\x05lease\x18\x03 \x01(\x04R\x05lease\"\xa0\x05\n" +
 	"\n" +
 	"UpdateLink\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x15\n" +
@@ -4360,12 +4408,14 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"max_visits\x18\n" +
 	" \x01(\x04H\x06R\tmaxVisits\x88\x01\x01\x12\x0e\n" +
 	"\x02as\x18\v \x01(\tR\x02as\x12(\n" +
-	"\rforward_query\x18\f \x01(\bH\aR\fforwardQuery\x88\x01\x01\x12\x1b\n" +
+	"\rforward_query\x18\f \x01(\bH\aR\fforwardQuery\x88\x01\x01\x12\x1c\n" +
+	"\x06paused\x18\xa0\x01 \x01(\bH\bR\x06paused\x88\x01\x01\x12\x1b\n" +
 	"\tset_rules\x18Z \x01(\bR\bsetRules\x12&\n" +
 	"\x05rules\x18[ \x03(\v2\x10.kgs.fsm.v1.RuleR\x05rules\x12(\n" +
-	"\rpassword_hash\x18\\ \x01(\tH\bR\fpasswordHash\x88\x01\x01\x12\"\n" +
+	"\rpassword_hash\x18\\ \x01(\tH\tR\fpasswordHash\x88\x01\x01\x12\"\n" +
 	"\n" +
-	"if_version\x18F \x01(\x04H\tR\tifVersion\x88\x01\x01B\x06\n" +
+	"if_version\x18F \x01(\x04H\n" +
+	"R\tifVersion\x88\x01\x01B\x06\n" +
 	"\x04_urlB\b\n" +
 	"\x06_titleB\v\n" +
 	"\t_redirectB\r\n" +
@@ -4373,7 +4423,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x04_ttlB\r\n" +
 	"\v_not_beforeB\r\n" +
 	"\v_max_visitsB\x10\n" +
-	"\x0e_forward_queryB\x10\n" +
+	"\x0e_forward_queryB\t\n" +
+	"\a_pausedB\x10\n" +
 	"\x0e_password_hashB\r\n" +
 	"\v_if_version\"B\n" +
 	"\tVisitLink\x12\x10\n" +
@@ -4400,16 +4451,22 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\v_if_version\"\"\n" +
 	"\n" +
 	"BuildIndex\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\rR\x05index\"\xe9\x01\n" +
+	"\x05index\x18\x01 \x01(\rR\x05index\"\xd4\x02\n" +
 	"\tPutDomain\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06create\x18\x02 \x01(\bR\x06create\x12\x1e\n" +
 	"\broot_url\x18\x03 \x01(\tH\x00R\arootUrl\x88\x01\x01\x12+\n" +
 	"\x0funknown_key_url\x18\x04 \x01(\tH\x01R\runknownKeyUrl\x88\x01\x01\x12-\n" +
-	"\x10unknown_path_url\x18\x05 \x01(\tH\x02R\x0eunknownPathUrl\x88\x01\x01B\v\n" +
+	"\x10unknown_path_url\x18\x05 \x01(\tH\x02R\x0eunknownPathUrl\x88\x01\x01\x12%\n" +
+	"\vexpired_url\x18\xa0\x01 \x01(\tH\x03R\n" +
+	"expiredUrl\x88\x01\x01\x12#\n" +
+	"\n" +
+	"paused_url\x18\xa1\x01 \x01(\tH\x04R\tpausedUrl\x88\x01\x01B\v\n" +
 	"\t_root_urlB\x12\n" +
 	"\x10_unknown_key_urlB\x13\n" +
-	"\x11_unknown_path_url\"\"\n" +
+	"\x11_unknown_path_urlB\x0e\n" +
+	"\f_expired_urlB\r\n" +
+	"\v_paused_url\"\"\n" +
 	"\fDeleteDomain\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"a\n" +
 	"\vStageBackup\x12\x18\n" +
@@ -4550,7 +4607,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x0fhigh_water_mark\x18\x03 \x01(\x04R\rhighWaterMark\x12\x16\n" +
 	"\x06margin\x18\x04 \x01(\x04R\x06margin\x12\x12\n" +
 	"\x04left\x18\x05 \x01(\x04R\x04left\x12\x16\n" +
-	"\x06length\x18\x06 \x01(\rR\x06length*\xac\a\n" +
+	"\x06length\x18\x06 \x01(\rR\x06length*\xce\a\n" +
 	"\x04Code\x12\x06\n" +
 	"\x02OK\x10\x00\x12\x13\n" +
 	"\x0fUNKNOWN_COMMAND\x10\x01\x12\x16\n" +
@@ -4587,7 +4644,9 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x12TOO_MANY_KEYSPACES\x10+\x12\x10\n" +
 	"\fLINK_EXPIRED\x10\x1e\x12\x10\n" +
 	"\fLINK_NOT_YET\x10\x1f\x12\x10\n" +
-	"\fLINK_USED_UP\x10 \x12\x0e\n" +
+	"\fLINK_USED_UP\x10 \x12\x10\n" +
+	"\vLINK_PAUSED\x10\xa0\x01\x12\x0e\n" +
+	"\tLINKS_DUE\x10\xa1\x01\x12\x0e\n" +
 	"\n" +
 	"LINK_TIMES\x10!\x12\r\n" +
 	"\tNOT_OWNER\x10\"\x12\x12\n" +
@@ -4667,20 +4726,21 @@ var file_fsm_pb_command_proto_goTypes = []any{
 	(*RestoredKeyspace)(nil), // 45: kgs.fsm.v1.RestoredKeyspace
 	(*RecordVisits)(nil),     // 46: kgs.fsm.v1.RecordVisits
 	(*FoldVisits)(nil),       // 47: kgs.fsm.v1.FoldVisits
-	(*PutWebhook)(nil),       // 48: kgs.fsm.v1.PutWebhook
-	(*DeleteWebhook)(nil),    // 49: kgs.fsm.v1.DeleteWebhook
-	(*RecordDelivery)(nil),   // 50: kgs.fsm.v1.RecordDelivery
-	(*SweepWebhook)(nil),     // 51: kgs.fsm.v1.SweepWebhook
-	(*Keyspace)(nil),         // 52: kgs.fsm.v1.Keyspace
-	(*Node)(nil),             // 53: kgs.fsm.v1.Node
-	(*Link)(nil),             // 54: kgs.fsm.v1.Link
-	(*Rule)(nil),             // 55: kgs.fsm.v1.Rule
-	(*Visits)(nil),           // 56: kgs.fsm.v1.Visits
-	(*BackupHeader)(nil),     // 57: kgs.fsm.v1.BackupHeader
-	(Role)(0),                // 58: kgs.fsm.v1.Role
-	(*Token)(nil),            // 59: kgs.fsm.v1.Token
-	(*Domain)(nil),           // 60: kgs.fsm.v1.Domain
-	(*Webhook)(nil),          // 61: kgs.fsm.v1.Webhook
+	(*SetRetention)(nil),     // 48: kgs.fsm.v1.SetRetention
+	(*PutWebhook)(nil),       // 49: kgs.fsm.v1.PutWebhook
+	(*DeleteWebhook)(nil),    // 50: kgs.fsm.v1.DeleteWebhook
+	(*RecordDelivery)(nil),   // 51: kgs.fsm.v1.RecordDelivery
+	(*SweepWebhook)(nil),     // 52: kgs.fsm.v1.SweepWebhook
+	(*Keyspace)(nil),         // 53: kgs.fsm.v1.Keyspace
+	(*Node)(nil),             // 54: kgs.fsm.v1.Node
+	(*Link)(nil),             // 55: kgs.fsm.v1.Link
+	(*Rule)(nil),             // 56: kgs.fsm.v1.Rule
+	(*Visits)(nil),           // 57: kgs.fsm.v1.Visits
+	(*BackupHeader)(nil),     // 58: kgs.fsm.v1.BackupHeader
+	(Role)(0),                // 59: kgs.fsm.v1.Role
+	(*Token)(nil),            // 60: kgs.fsm.v1.Token
+	(*Domain)(nil),           // 61: kgs.fsm.v1.Domain
+	(*Webhook)(nil),          // 62: kgs.fsm.v1.Webhook
 }
 var file_fsm_pb_command_proto_depIdxs = []int32{
 	3,  // 0: kgs.fsm.v1.Entry.commands:type_name -> kgs.fsm.v1.Command
@@ -4715,50 +4775,51 @@ var file_fsm_pb_command_proto_depIdxs = []int32{
 	39, // 29: kgs.fsm.v1.Command.set_clock:type_name -> kgs.fsm.v1.SetClock
 	38, // 30: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
 	9,  // 31: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
-	24, // 32: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
-	25, // 33: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
-	23, // 34: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
-	48, // 35: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
-	49, // 36: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
-	50, // 37: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
-	51, // 38: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
-	52, // 39: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	53, // 40: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
-	42, // 41: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
-	16, // 42: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
-	54, // 43: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
-	15, // 44: kgs.fsm.v1.CreateLink.history:type_name -> kgs.fsm.v1.LinkHistory
-	55, // 45: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
-	21, // 46: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
-	21, // 47: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
-	56, // 48: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
-	57, // 49: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
-	32, // 50: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
-	1,  // 51: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	30, // 52: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
-	27, // 53: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
-	5,  // 54: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
-	44, // 55: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
-	1,  // 56: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	32, // 57: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
-	58, // 58: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
-	53, // 59: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
-	32, // 60: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
-	52, // 61: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	0,  // 62: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
-	54, // 63: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
-	42, // 64: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
-	44, // 65: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
-	59, // 66: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
-	60, // 67: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
-	52, // 68: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	61, // 69: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
-	45, // 70: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
-	71, // [71:71] is the sub-list for method output_type
-	71, // [71:71] is the sub-list for method input_type
-	71, // [71:71] is the sub-list for extension type_name
-	71, // [71:71] is the sub-list for extension extendee
-	0,  // [0:71] is the sub-list for field type_name
+	48, // 32: kgs.fsm.v1.Command.set_retention:type_name -> kgs.fsm.v1.SetRetention
+	24, // 33: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
+	25, // 34: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
+	23, // 35: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
+	49, // 36: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
+	50, // 37: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
+	51, // 38: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
+	52, // 39: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
+	53, // 40: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	54, // 41: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
+	42, // 42: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
+	16, // 43: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
+	55, // 44: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
+	15, // 45: kgs.fsm.v1.CreateLink.history:type_name -> kgs.fsm.v1.LinkHistory
+	56, // 46: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
+	21, // 47: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
+	21, // 48: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
+	57, // 49: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
+	58, // 50: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
+	32, // 51: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
+	1,  // 52: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	30, // 53: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
+	27, // 54: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
+	5,  // 55: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
+	44, // 56: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
+	1,  // 57: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	32, // 58: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
+	59, // 59: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
+	54, // 60: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
+	32, // 61: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
+	53, // 62: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	0,  // 63: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
+	55, // 64: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
+	42, // 65: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
+	44, // 66: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
+	60, // 67: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
+	61, // 68: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
+	53, // 69: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	62, // 70: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
+	45, // 71: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
+	72, // [72:72] is the sub-list for method output_type
+	72, // [72:72] is the sub-list for method input_type
+	72, // [72:72] is the sub-list for extension type_name
+	72, // [72:72] is the sub-list for extension extendee
+	0,  // [0:72] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_command_proto_init() }
@@ -4766,6 +4827,7 @@ func file_fsm_pb_command_proto_init() {
 	if File_fsm_pb_command_proto != nil {
 		return
 	}
+	file_fsm_pb_retention_proto_init()
 	file_fsm_pb_rows_proto_init()
 	file_fsm_pb_visits_proto_init()
 	file_fsm_pb_webhooks_proto_init()
@@ -4799,6 +4861,7 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_SetClock)(nil),
 		(*Command_RequireTokens)(nil),
 		(*Command_ReadmitNode)(nil),
+		(*Command_SetRetention)(nil),
 		(*Command_PutDomain)(nil),
 		(*Command_DeleteDomain)(nil),
 		(*Command_BuildIndex)(nil),

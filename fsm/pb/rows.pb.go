@@ -635,6 +635,8 @@ type Link struct {
 	Owner string `protobuf:"bytes,13,opt,name=owner,proto3" json:"owner,omitempty"`
 	// The redirect keeps the query of the request.
 	ForwardQuery bool `protobuf:"varint,14,opt,name=forward_query,json=forwardQuery,proto3" json:"forward_query,omitempty"`
+	// The link does not redirect until it is resumed.
+	Paused bool `protobuf:"varint,160,opt,name=paused,proto3" json:"paused,omitempty"`
 	// The number of edits since the cluster uses version 5 of the command set.
 	Version uint64 `protobuf:"varint,70,opt,name=version,proto3" json:"version,omitempty"`
 	// The first rule that applies to a visitor replaces url.
@@ -776,6 +778,13 @@ func (x *Link) GetForwardQuery() bool {
 	return false
 }
 
+func (x *Link) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
+}
+
 func (x *Link) GetVersion() uint64 {
 	if x != nil {
 		return x.Version
@@ -912,6 +921,9 @@ type Domain struct {
 	RootUrl        string `protobuf:"bytes,3,opt,name=root_url,json=rootUrl,proto3" json:"root_url,omitempty"`
 	UnknownKeyUrl  string `protobuf:"bytes,4,opt,name=unknown_key_url,json=unknownKeyUrl,proto3" json:"unknown_key_url,omitempty"`
 	UnknownPathUrl string `protobuf:"bytes,5,opt,name=unknown_path_url,json=unknownPathUrl,proto3" json:"unknown_path_url,omitempty"`
+	// The same for links that have expired or are used up, and for paused links.
+	ExpiredUrl string `protobuf:"bytes,160,opt,name=expired_url,json=expiredUrl,proto3" json:"expired_url,omitempty"`
+	PausedUrl  string `protobuf:"bytes,161,opt,name=paused_url,json=pausedUrl,proto3" json:"paused_url,omitempty"`
 	// Number of links. It is not stored for the default domain.
 	Links         uint64 `protobuf:"varint,6,opt,name=links,proto3" json:"links,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -979,6 +991,20 @@ func (x *Domain) GetUnknownKeyUrl() string {
 func (x *Domain) GetUnknownPathUrl() string {
 	if x != nil {
 		return x.UnknownPathUrl
+	}
+	return ""
+}
+
+func (x *Domain) GetExpiredUrl() string {
+	if x != nil {
+		return x.ExpiredUrl
+	}
+	return ""
+}
+
+func (x *Domain) GetPausedUrl() string {
+	if x != nil {
+		return x.PausedUrl
 	}
 	return ""
 }
@@ -1465,6 +1491,8 @@ type ClusterState struct {
 	DueNext int64 `protobuf:"varint,14,opt,name=due_next,json=dueNext,proto3" json:"due_next,omitempty"`
 	// Whether every front end requires tokens, see RequireTokens.
 	TokensRequired bool `protobuf:"varint,15,opt,name=tokens_required,json=tokensRequired,proto3" json:"tokens_required,omitempty"`
+	// As in SetRetention; 0 means 30 days.
+	ExpiredKept int64 `protobuf:"varint,160,opt,name=expired_kept,json=expiredKept,proto3" json:"expired_kept,omitempty"`
 	// Keys that were taken up to this log index may have been returned and issued again, so no repeated request
 	// gets them. From version 7 on.
 	ReissuedTo    uint64 `protobuf:"varint,20,opt,name=reissued_to,json=reissuedTo,proto3" json:"reissued_to,omitempty"`
@@ -1612,6 +1640,13 @@ func (x *ClusterState) GetTokensRequired() bool {
 		return x.TokensRequired
 	}
 	return false
+}
+
+func (x *ClusterState) GetExpiredKept() int64 {
+	if x != nil {
+		return x.ExpiredKept
+	}
+	return 0
 }
 
 func (x *ClusterState) GetReissuedTo() uint64 {
@@ -2118,6 +2153,7 @@ type BackupHeader struct {
 	// As in ClusterState.
 	Version       uint32      `protobuf:"varint,10,opt,name=version,proto3" json:"version,omitempty"`
 	DomainLinks   uint64      `protobuf:"varint,80,opt,name=domain_links,json=domainLinks,proto3" json:"domain_links,omitempty"`
+	ExpiredKept   int64       `protobuf:"varint,160,opt,name=expired_kept,json=expiredKept,proto3" json:"expired_kept,omitempty"`
 	UrlsIndexed   bool        `protobuf:"varint,11,opt,name=urls_indexed,json=urlsIndexed,proto3" json:"urls_indexed,omitempty"`
 	IndexUrlsFrom string      `protobuf:"bytes,12,opt,name=index_urls_from,json=indexUrlsFrom,proto3" json:"index_urls_from,omitempty"`
 	Recoveries    []*Recovery `protobuf:"bytes,13,rep,name=recoveries,proto3" json:"recoveries,omitempty"`
@@ -2234,6 +2270,13 @@ func (x *BackupHeader) GetDomainLinks() uint64 {
 	return 0
 }
 
+func (x *BackupHeader) GetExpiredKept() int64 {
+	if x != nil {
+		return x.ExpiredKept
+	}
+	return 0
+}
+
 func (x *BackupHeader) GetUrlsIndexed() bool {
 	if x != nil {
 		return x.UrlsIndexed
@@ -2320,7 +2363,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x05index\x18\x06 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04time\x18\a \x01(\x03R\x04time\x12\x16\n" +
 	"\x06direct\x18\b \x01(\bR\x06direct\x12\x14\n" +
-	"\x05owner\x18\t \x01(\tR\x05owner\"\x8d\x04\n" +
+	"\x05owner\x18\t \x01(\tR\x05owner\"\xa6\x04\n" +
 	"\x04Link\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x1d\n" +
 	"\n" +
@@ -2342,7 +2385,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"max_visits\x18\v \x01(\x04R\tmaxVisits\x12\x16\n" +
 	"\x06visits\x18\f \x01(\x04R\x06visits\x12\x14\n" +
 	"\x05owner\x18\r \x01(\tR\x05owner\x12#\n" +
-	"\rforward_query\x18\x0e \x01(\bR\fforwardQuery\x12\x18\n" +
+	"\rforward_query\x18\x0e \x01(\bR\fforwardQuery\x12\x17\n" +
+	"\x06paused\x18\xa0\x01 \x01(\bR\x06paused\x12\x18\n" +
 	"\aversion\x18F \x01(\x04R\aversion\x12&\n" +
 	"\x05rules\x18Z \x03(\v2\x10.kgs.fsm.v1.RuleR\x05rules\x12#\n" +
 	"\rpassword_hash\x18[ \x01(\tR\fpasswordHash\x12#\n" +
@@ -2354,14 +2398,18 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\tcountries\x18\x04 \x03(\tR\tcountries\x12\x14\n" +
 	"\x05query\x18\x05 \x03(\tR\x05query\x12\x12\n" +
 	"\x04from\x18\x06 \x01(\x03R\x04from\x12\x16\n" +
-	"\x06before\x18\a \x01(\x03R\x06before\"\xbe\x01\n" +
+	"\x06before\x18\a \x01(\x03R\x06before\"\x80\x02\n" +
 	"\x06Domain\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
 	"created_at\x18\x02 \x01(\x03R\tcreatedAt\x12\x19\n" +
 	"\broot_url\x18\x03 \x01(\tR\arootUrl\x12&\n" +
 	"\x0funknown_key_url\x18\x04 \x01(\tR\runknownKeyUrl\x12(\n" +
-	"\x10unknown_path_url\x18\x05 \x01(\tR\x0eunknownPathUrl\x12\x14\n" +
+	"\x10unknown_path_url\x18\x05 \x01(\tR\x0eunknownPathUrl\x12 \n" +
+	"\vexpired_url\x18\xa0\x01 \x01(\tR\n" +
+	"expiredUrl\x12\x1e\n" +
+	"\n" +
+	"paused_url\x18\xa1\x01 \x01(\tR\tpausedUrl\x12\x14\n" +
 	"\x05links\x18\x06 \x01(\x04R\x05links\"R\n" +
 	"\n" +
 	"IndexBuild\x12\x1a\n" +
@@ -2410,7 +2458,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\n" +
 	"expires_at\x18\x05 \x01(\x03R\texpiresAt\x12\x1b\n" +
 	"\tmax_links\x18\x06 \x01(\x04R\bmaxLinks\x12\x16\n" +
-	"\x06domain\x18P \x01(\tR\x06domain\"\xc7\x04\n" +
+	"\x06domain\x18P \x01(\tR\x06domain\"\xeb\x04\n" +
 	"\fClusterState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12%\n" +
@@ -2432,7 +2480,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"recoveries\x12\x15\n" +
 	"\x06due_by\x18\r \x01(\x03R\x05dueBy\x12\x19\n" +
 	"\bdue_next\x18\x0e \x01(\x03R\adueNext\x12'\n" +
-	"\x0ftokens_required\x18\x0f \x01(\bR\x0etokensRequired\x12\x1f\n" +
+	"\x0ftokens_required\x18\x0f \x01(\bR\x0etokensRequired\x12\"\n" +
+	"\fexpired_kept\x18\xa0\x01 \x01(\x03R\vexpiredKept\x12\x1f\n" +
 	"\vreissued_to\x18\x14 \x01(\x04R\n" +
 	"reissuedTo\"\x9c\x01\n" +
 	"\bRecovery\x12\x14\n" +
@@ -2470,7 +2519,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x06Staged\x12\x18\n" +
 	"\arestore\x18\x01 \x01(\tR\arestore\x12\x14\n" +
 	"\x05parts\x18\x02 \x01(\x04R\x05parts\x12\x12\n" +
-	"\x04time\x18\x03 \x01(\x03R\x04time\"\xe5\x03\n" +
+	"\x04time\x18\x03 \x01(\x03R\x04time\"\x89\x04\n" +
 	"\fBackupHeader\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x14\n" +
@@ -2485,7 +2534,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\tkeyspaces\x18\t \x03(\v2\x14.kgs.fsm.v1.KeyspaceR\tkeyspaces\x12\x18\n" +
 	"\aversion\x18\n" +
 	" \x01(\rR\aversion\x12!\n" +
-	"\fdomain_links\x18P \x01(\x04R\vdomainLinks\x12!\n" +
+	"\fdomain_links\x18P \x01(\x04R\vdomainLinks\x12\"\n" +
+	"\fexpired_kept\x18\xa0\x01 \x01(\x03R\vexpiredKept\x12!\n" +
 	"\furls_indexed\x18\v \x01(\bR\vurlsIndexed\x12&\n" +
 	"\x0findex_urls_from\x18\f \x01(\tR\rindexUrlsFrom\x124\n" +
 	"\n" +

@@ -53,9 +53,11 @@ func (m *Model) putDomain(op *pb.PutDomain) *pb.Result {
 	row.RootUrl = *cmp.Or(op.RootUrl, &row.RootUrl)
 	row.UnknownKeyUrl = *cmp.Or(op.UnknownKeyUrl, &row.UnknownKeyUrl)
 	row.UnknownPathUrl = *cmp.Or(op.UnknownPathUrl, &row.UnknownPathUrl)
+	row.ExpiredUrl = *cmp.Or(op.ExpiredUrl, &row.ExpiredUrl)
+	row.PausedUrl = *cmp.Or(op.PausedUrl, &row.PausedUrl)
 	switch {
 	case !m.since(6), !domainName.MatchString(op.Name + "."), len(op.Name) > maxDomainName,
-		max(len(row.RootUrl), len(row.UnknownKeyUrl), len(row.UnknownPathUrl)) > maxDomainURL:
+		max(len(row.RootUrl), len(row.UnknownKeyUrl), len(row.UnknownPathUrl), len(row.ExpiredUrl), len(row.PausedUrl)) > maxDomainURL:
 		return code(pb.Code_INVALID)
 	case !op.Create && !m.hasDomain(op.Name):
 		return code(pb.Code_DOMAIN_NOT_FOUND)

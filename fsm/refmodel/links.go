@@ -22,7 +22,7 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 	if op.History != nil && !m.since(10) {
 		return code(pb.Code_INVALID)
 	}
-	isKept := link.ExpiresAt > link.NotBefore && m.State.Clock < link.ExpiresAt+30*24*hour
+	isKept := link.ExpiresAt > link.NotBefore && m.State.Clock-link.ExpiresAt < m.kept()
 	if m.neverRedirects(link) && (op.History.GetCreatedAt() == 0 || !isKept) {
 		return code(pb.Code_LINK_TIMES)
 	}
@@ -150,7 +150,7 @@ func (m *Model) findWith(op *pb.CreateLink, want *pb.Link, noOthers bool) string
 		}
 		does := has.DeletedAt == 0 && has.Url == want.Url && has.Owner == want.Owner && cmp.Or(has.Redirect, 302) == cmp.Or(want.Redirect, 302) &&
 			has.ExpiresAt == want.ExpiresAt && has.NotBefore == want.NotBefore && has.MaxVisits == want.MaxVisits && has.ForwardQuery == want.ForwardQuery
-		does = does && has.PasswordHash+want.PasswordHash == "" && proto.Equal(&pb.Link{Rules: has.Rules}, &pb.Link{Rules: want.Rules})
+		does = does && has.Paused == want.Paused && has.PasswordHash+want.PasswordHash == "" && proto.Equal(&pb.Link{Rules: has.Rules}, &pb.Link{Rules: want.Rules})
 		for _, tag := range want.Tags {
 			does = does && slices.Contains(has.Tags, tag)
 		}
@@ -170,6 +170,8 @@ func (m *Model) visitLink(key, passwordHash string) *pb.Result {
 	switch {
 	case old == nil || old.DeletedAt != 0:
 		return code(pb.Code_LINK_NOT_FOUND)
+	case old.Paused && (old.ExpiresAt == 0 || old.ExpiresAt > now):
+		return code(pb.Code_LINK_PAUSED)
 	case old.NotBefore > now:
 		return code(pb.Code_LINK_NOT_YET)
 	case old.ExpiresAt != 0 && old.ExpiresAt <= now:
@@ -187,9 +189,9 @@ func (m *Model) visitLink(key, passwordHash string) *pb.Result {
 	return &pb.Result{Key: key, Link: link}
 }
 
-// sweepLinks deletes links that expired more than thirty days ago, in the order of their expiry.
+// sweepLinks deletes links that are no longer kept, in the order of their expiry.
 func (m *Model) sweepLinks(limit int) {
-	before := m.dueBy() - 30*24*hour
+	before := m.dueBy() - m.kept()
 	type due struct {
 		at  int64
 		key string
@@ -320,6 +322,9 @@ func (m *Model) updateLink(op *pb.UpdateLink) *pb.Result {
 	}
 	if op.PasswordHash != nil {
 		link.PasswordHash = *op.PasswordHash
+	}
+	if op.Paused != nil {
+		link.Paused = *op.Paused
 	}
 	if op.ForwardQuery != nil {
 		link.ForwardQuery = *op.ForwardQuery

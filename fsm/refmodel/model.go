@@ -121,6 +121,8 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 		r = m.growKeyspace(op.GrowKeyspace)
 	case *pb.Command_UpdateKeyspace:
 		r = m.updateKeyspace(op.UpdateKeyspace)
+	case *pb.Command_SetRetention:
+		r = m.setRetention(op.SetRetention)
 	case *pb.Command_SetClock:
 		r = m.setClock(op.SetClock)
 	case *pb.Command_RequireTokens:

@@ -214,6 +214,7 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 		m.Spaces, m.Links, m.Visits, m.State.Links = next, links, b.Visits, b.header.Links
 		m.restoreJournal(b)
 		m.Domains, m.State.DomainLinks = m.mergeDomains(b), b.header.DomainLinks
+		m.State.ExpiredKept = max(m.State.ExpiredKept, b.header.ExpiredKept)
 		if m.State.Version < 3 {
 			m.State.Clock = max(m.State.Clock, b.header.Clock)
 		}

@@ -36,6 +36,7 @@ const (
 	// Something does not exist, or no longer does.
 	CodeNotFound         = "not_found"
 	CodeLinkNotYet       = "link_not_yet"
+	CodeLinkPaused       = "link_paused"
 	CodeLinkNotFound     = "link_not_found"
 	CodeKeyspaceNotFound = "keyspace_not_found"
 	CodeDomainNotFound   = "domain_not_found"
@@ -58,6 +59,7 @@ const (
 	CodeNotRestored       = "not_restored"
 	CodeNodeConflict      = "node_conflict"
 	CodeLastAdmin         = "last_admin"
+	CodeLinksDue          = "links_due"
 	CodeLinkChanged       = "link_changed"
 	CodeTooManyLinks      = "too_many_links"
 	CodeTooManyTokens     = "too_many_tokens"

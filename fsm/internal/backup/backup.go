@@ -87,6 +87,7 @@ func headerOf(view *store.View, now int64) (*pb.BackupHeader, error) {
 		ClusterId: state.ClusterId, Index: view.Applied().Index, Term: view.Applied().Term, Time: now,
 		Clock: state.Clock, NextLease: state.NextLease, NextKeyspace: state.NextKeyspace, Links: state.Links, Version: state.Version,
 		UrlsIndexed: state.UrlsIndexed, IndexUrlsFrom: state.IndexUrlsFrom, Recoveries: state.Recoveries, DomainLinks: state.DomainLinks,
+		ExpiredKept: state.ExpiredKept,
 	}
 	var failed error
 	err := view.Scan(store.Keyspaces, nil, nil, func(_, value []byte) bool {

@@ -65,6 +65,8 @@ func (t *Table) Put(op *pb.PutDomain) *pb.Result {
 	schema.Patch(&row.RootUrl, op.RootUrl)
 	schema.Patch(&row.UnknownKeyUrl, op.UnknownKeyUrl)
 	schema.Patch(&row.UnknownPathUrl, op.UnknownPathUrl)
+	schema.Patch(&row.ExpiredUrl, op.ExpiredUrl)
+	schema.Patch(&row.PausedUrl, op.PausedUrl)
 	switch missing := t.Need(op.Name); {
 	case !schema.IsValidDomain(row) || !t.tx.Uses(cmdset.Domains):
 		return refusal.New(pb.Code_INVALID, "domain %.80q", op.Name)

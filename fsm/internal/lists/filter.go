@@ -23,9 +23,10 @@ const (
 	Scheduled
 	Expired
 	UsedUp
+	Paused
 )
 
-var stateCodes = map[LinkState]pb.Code{Active: pb.Code_OK, Scheduled: pb.Code_LINK_NOT_YET, Expired: pb.Code_LINK_EXPIRED, UsedUp: pb.Code_LINK_USED_UP}
+var stateCodes = map[LinkState]pb.Code{Active: pb.Code_OK, Scheduled: pb.Code_LINK_NOT_YET, Expired: pb.Code_LINK_EXPIRED, UsedUp: pb.Code_LINK_USED_UP, Paused: pb.Code_LINK_PAUSED}
 
 // LinkFilter selects the links that meet all its conditions. A zero field is no condition. Times are in Unix
 // milliseconds.

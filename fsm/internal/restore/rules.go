@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
+	"github.com/kgs-cluster/kgs/fsm/internal/retention"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/tally"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -104,6 +105,7 @@ func (e *edit) finishMeta(t store.Table) {
 	state.NextLease = max(state.NextLease, h.NextLease)
 	state.NextKeyspace = e.nextKeyspace
 	state.Links, state.DomainLinks = h.Links, h.DomainLinks
+	state.ExpiredKept = retention.Restored(state, h)
 	state.IdempotencyRecords = e.records
 	if (e.result.Adopted || e.ahead) && e.now.uses(cmdset.Recoveries) {
 		lostlog.Record(e.now.tx, state, h.Recoveries, e.jumps, e.floors.Auto)

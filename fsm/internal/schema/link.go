@@ -22,12 +22,16 @@ func CreatedLink(op *pb.CreateLink, clock int64) *pb.Link {
 	return link
 }
 
-// Unusable returns the reason why a link does not redirect at a time in Unix milliseconds, or Code_OK.
+// Unusable returns the reason why a link does not redirect at a time in Unix milliseconds, or Code_OK. A paused
+// link that has expired counts as expired, because it will be deleted like any other.
 func Unusable(link *pb.Link, now int64) pb.Code {
+	expired := link.ExpiresAt != 0 && now >= link.ExpiresAt
 	switch {
+	case link.Paused && !expired:
+		return pb.Code_LINK_PAUSED
 	case now < link.NotBefore:
 		return pb.Code_LINK_NOT_YET
-	case link.ExpiresAt != 0 && now >= link.ExpiresAt:
+	case expired:
 		return pb.Code_LINK_EXPIRED
 	case IsUsedUp(link):
 		return pb.Code_LINK_USED_UP

@@ -77,5 +77,5 @@ func IsDomainName(name string) bool {
 
 // IsValidDomain reports whether a row of domains is within the limits.
 func IsValidDomain(row *pb.Domain) bool {
-	return IsDomainName(row.Name) && max(len(row.RootUrl), len(row.UnknownKeyUrl), len(row.UnknownPathUrl)) <= maxDomainURL
+	return IsDomainName(row.Name) && max(len(row.RootUrl), len(row.UnknownKeyUrl), len(row.UnknownPathUrl), len(row.ExpiredUrl), len(row.PausedUrl)) <= maxDomainURL
 }

@@ -43,6 +43,9 @@ func fingerprintKey(link *pb.Link, key string) []byte {
 	if link.PasswordHash != "" {
 		equal = append(equal, 1)
 	}
+	if link.Paused {
+		equal = append(equal, 2)
+	}
 	equal = appendRules(equal, link.Rules)
 	var tags uint64
 	if len(link.Tags) > 0 {
@@ -74,7 +77,7 @@ func appendRules(to []byte, rules []*pb.Rule) []byte {
 
 func isEquivalent(link, want *pb.Link) bool {
 	return link.Url == want.Url && link.Owner == want.Owner && status(link) == status(want) &&
-		link.ExpiresAt == want.ExpiresAt && link.NotBefore == want.NotBefore &&
+		link.ExpiresAt == want.ExpiresAt && link.NotBefore == want.NotBefore && link.Paused == want.Paused &&
 		link.ForwardQuery == want.ForwardQuery && link.MaxVisits == want.MaxVisits && !schema.IsUsedUp(link) &&
 		link.PasswordHash == "" && want.PasswordHash == "" && schema.SameRules(link, want) &&
 		!slices.ContainsFunc(want.Tags, func(tag string) bool { return !slices.Contains(link.Tags, tag) })

@@ -84,7 +84,7 @@ func (x *Index) addOlderLinks() (done bool, err error) {
 
 // Find returns an existing link that is equivalent to the wanted one, or nil. An equivalent link has the same
 // domain, URL, owner, redirect status, query forwarding, rules and limits. It has at least the wanted tags and no
-// password, and has not reached its visit limit.
+// password, and has not reached its visit limit. It is paused only if the wanted one is.
 //
 // Among several links Find prefers those with exactly the wanted tags, and then the first in key order.
 // If more than maxFound links differ only in their tags, it may miss those with additional ones.

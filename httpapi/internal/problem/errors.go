@@ -18,6 +18,8 @@ var errorTable = []errorRow{
 	{fsm.ErrLinkNotFound, LinkNotFound},
 	{fsm.ErrLinkExpired, LinkExpired},
 	{fsm.ErrLinkUsedUp, LinkUsedUp},
+	{fsm.ErrLinkPaused, LinkPaused},
+	{fsm.ErrLinksDue, LinksDue},
 	{fsm.ErrLinkNotYet, LinkNotYet},
 	{fsm.ErrLinkTimes, InvalidTimes},
 	{fsm.ErrLinkChanged, LinkChanged},

@@ -42,6 +42,7 @@ var (
 
 	NotFound         = newKind(http.StatusNotFound, "not_found", "Not found")
 	LinkNotYet       = newKind(http.StatusNotFound, "link_not_yet", "The link is not active yet")
+	LinkPaused       = newKind(http.StatusNotFound, "link_paused", "The link is paused")
 	LinkNotFound     = newKind(http.StatusNotFound, "link_not_found", "No such link")
 	KeyspaceNotFound = newKind(http.StatusNotFound, "keyspace_not_found", "No such key space")
 	DomainNotFound   = newKind(http.StatusNotFound, "domain_not_found", "No such domain")
@@ -59,6 +60,7 @@ var (
 	WatchGone   = newKind(http.StatusGone, "watch_gone", "These changes are no longer available")
 
 	AliasTaken       = newKind(http.StatusConflict, "alias_taken", "The alias is already in use")
+	LinksDue         = newKind(http.StatusConflict, "links_due", "Expired links would be deleted")
 	LinkChanged      = newKind(http.StatusConflict, "link_changed", "The link was changed in the meantime")
 	KeyNotTaken      = newKind(http.StatusConflict, "key_not_taken", "The key was not taken, or was retired")
 	KeyBound         = newKind(http.StatusConflict, "key_bound", "The key is or was bound to a link")

@@ -1,0 +1,78 @@
+// Package retention decides how long expired links are kept. It maintains the field ExpiredKept of the cluster's
+// state, and reads the table link_expiry.
+//
+// The table is ordered by expiry, not by the time of deletion. So a new period applies to all links at once, and
+// changes no row of theirs.
+package retention
+
+import (
+	"cmp"
+	"math"
+	"time"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// Period is how long a link is kept after it has expired, in milliseconds.
+type Period int64
+
+const day = Period(24 * time.Hour / time.Millisecond)
+
+// A Period is Forever, or lies between Default and Longest.
+const (
+	Default        = 30 * day
+	Longest        = 100 * 365 * day
+	Forever Period = math.MaxInt64
+)
+
+// maxCounted limits the links that a refusal counts.
+const maxCounted = 1000
+
+// Of returns the period that a cluster uses.
+func Of(state *pb.ClusterState) Period { return cmp.Or(Period(state.ExpiredKept), Default) }
+
+// IsValid reports whether a cluster can use the period.
+func (p Period) IsValid() bool { return p == Forever || Default <= p && p <= Longest }
+
+// Cutoff returns the latest expiry of the links that are no longer kept at a time. Both are in Unix milliseconds.
+// The result is negative for Forever.
+func (p Period) Cutoff(now int64) int64 { return max(now, 0) - int64(p) }
+
+// DeletesAt returns when a link is no longer kept, in Unix milliseconds, or 0 if never.
+func (p Period) DeletesAt(link *pb.Link) int64 {
+	if p == Forever || link.ExpiresAt == 0 {
+		return 0
+	}
+	return link.ExpiresAt + int64(p)
+}
+
+// Set applies SetRetention.
+func Set(tx *txn.Txn, op *pb.SetRetention) *pb.Result {
+	period := Period(op.ExpiredKept)
+	if !period.IsValid() || !tx.Uses(cmdset.KeptLinks) {
+		return refusal.New(pb.Code_INVALID, "a retention of %d ms", period)
+	}
+	if period < Of(tx.State) && !op.Force {
+		switch due := len(tx.DueRows(store.LinkExpiry, period.Cutoff(tx.State.Clock), maxCounted)); {
+		case due == maxCounted:
+			return refusal.New(pb.Code_LINKS_DUE, "%d or more", due)
+		case due > 0:
+			return refusal.New(pb.Code_LINKS_DUE, "%d", due)
+		}
+	}
+	tx.State.ExpiredKept, tx.Unpublished = op.ExpiredKept, true
+	return &pb.Result{}
+}
+
+// Restored returns the field ExpiredKept after a restore. The longer period wins, so that the restore is not followed
+// by the deletion of links that either side has kept.
+func Restored(state *pb.ClusterState, backup *pb.BackupHeader) int64 {
+	if !Period(backup.ExpiredKept).IsValid() {
+		return state.ExpiredKept
+	}
+	return max(state.ExpiredKept, backup.ExpiredKept)
+}

@@ -1,0 +1,30 @@
+package refmodel
+
+import (
+	"cmp"
+	"math"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+const (
+	shortestKept = 30 * 24 * hour
+	longestKept  = 100 * 365 * 24 * hour
+)
+
+// kept returns how long expired links are kept.
+func (m *Model) kept() int64 { return cmp.Or(m.State.ExpiredKept, shortestKept) }
+
+func (m *Model) setRetention(op *pb.SetRetention) *pb.Result {
+	if !m.since(11) || op.ExpiredKept < shortestKept || op.ExpiredKept > longestKept && op.ExpiredKept != math.MaxInt64 {
+		return code(pb.Code_INVALID)
+	}
+	for _, link := range m.Links {
+		isDue := link.DeletedAt == 0 && link.ExpiresAt != 0 && m.State.Clock-link.ExpiresAt >= op.ExpiredKept
+		if isDue && op.ExpiredKept < m.kept() && !op.Force {
+			return code(pb.Code_LINKS_DUE)
+		}
+	}
+	m.State.ExpiredKept = op.ExpiredKept
+	return code(pb.Code_OK)
+}

@@ -1,0 +1,118 @@
+package fsm
+
+import (
+	"errors"
+	"testing"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// withCampaigns lets some commands pause links or name targets for them, and replaces a few with SetRetention.
+func (w *world) withCampaigns(c *pb.Command) *pb.Command {
+	if w.model.State.Version < 11 {
+		return c
+	}
+	switch {
+	case c.GetCreateLink().GetLink() != nil:
+		c.GetCreateLink().Link.Paused = w.chance(6, "paused")
+	case c.GetUpdateLink() != nil:
+		c.GetUpdateLink().Paused = pick(w, []*bool{nil, nil, new(true), new(false)}, "pauses")
+	case c.GetPutDomain() != nil:
+		targets := []*string{nil, new(""), new("https://a.example/")}
+		c.GetPutDomain().ExpiredUrl, c.GetPutDomain().PausedUrl = pick(w, targets, "expired target"), pick(w, targets, "paused target")
+	case w.chance(40, "retention"):
+		kept := pick(w, []Retention{0, DefaultRetention, DefaultRetention, 2 * DefaultRetention, LongestRetention + 1, KeptForever}, "kept")
+		return keep(kept, w.chance(2, "force"))
+	}
+	return c
+}
+
+func keep(kept Retention, force bool) *pb.Command {
+	return cmd(&pb.SetRetention{ExpiredKept: int64(kept), Force: force})
+}
+
+// pass advances the clock, and applies the entries after which due links are gone.
+func (d *driver) pass(days int64) {
+	d.now += days * oneDay
+	for range 3 {
+		d.apply()
+		d.now += 61 * minute
+	}
+}
+
+func (d *driver) isSwept(key string) bool {
+	_, err := d.m.Link(key)
+	return errors.Is(err, ErrLinkExpired)
+}
+
+func TestExpiredLinksAreKeptAsLongAsTheClusterSays(t *testing.T) {
+	d := newDriver(t)
+	d.refused(pb.Code_INVALID, keep(DefaultRetention-1, true))
+	d.ok(limited("early", &pb.Link{ExpiresAt: d.now + minute}))
+	d.ok(limited("late", &pb.Link{ExpiresAt: d.now + 50*oneDay}))
+	d.ok(keep(2*DefaultRetention, false))
+	d.pass(59)
+	equal(t, d.isSwept("early"), false)
+	d.pass(1)
+	equal(t, d.isSwept("early"), true)
+
+	d.ok(keep(KeptForever, false))
+	d.reopen()
+	equal(t, d.m.Retention(), KeptForever)
+	d.pass(1000)
+	equal(t, d.isSwept("late"), false)
+	d.ok(keep(LongestRetention, false)) // shorter, but it deletes nothing
+	d.refused(pb.Code_LINKS_DUE, keep(DefaultRetention, false))
+	equal(t, d.m.Retention(), LongestRetention)
+	d.ok(keep(DefaultRetention, true))
+	equal(t, d.isSwept("late"), true)
+}
+
+func TestAnImportedLinkMayHaveExpiredWithinTheRetention(t *testing.T) {
+	d := newDriver(t)
+	d.pass(1000)
+	old := func() *pb.Command {
+		return imported("old", &pb.Link{ExpiresAt: d.now - 400*oneDay}, &pb.LinkHistory{CreatedAt: d.now - 500*oneDay})
+	}
+	d.refused(pb.Code_LINK_TIMES, old())
+	d.ok(keep(KeptForever, false))
+	d.ok(old())
+}
+
+func TestARestoreTakesTheLongerRetention(t *testing.T) {
+	d := newDriver(t)
+	short := d.backup()
+	d.ok(keep(KeptForever, false))
+	d.ok(limited("kept", &pb.Link{ExpiresAt: d.now + minute}))
+	d.pass(100)
+	long := d.backup()
+
+	d.ok(keep(DefaultRetention, true))
+	d.restored(long, 0)
+	d.pass(1)
+	equal(t, d.m.Retention(), KeptForever)
+	equal(t, d.isSwept("kept"), false)
+	d.restored(short, 0)
+	equal(t, d.m.Retention(), KeptForever)
+}
+
+func TestAPausedLinkIsNeitherVisitedNorFound(t *testing.T) {
+	d := newDriver(t)
+	pause := func(paused bool) { d.ok(cmd(&pb.UpdateLink{Key: "a", Paused: proto.Bool(paused)})) }
+	find := func() *pb.Result {
+		return d.do(cmd(&pb.CreateLink{FindIfExists: true, Link: &pb.Link{Url: "https://a.example/", MaxVisits: 5}}))
+	}
+	d.ok(limited("a", &pb.Link{MaxVisits: 5}))
+	equal(t, find().Found, true)
+	d.link("a") // adds the link to the cache
+	pause(true)
+	equal(t, Unusable(d.link("a"), d.now), ErrLinkPaused)
+	d.refused(pb.Code_LINK_PAUSED, visit("a"))
+	d.refused(pb.Code_ALIAS_TAKEN, alias("a"))
+	equal(t, find().Found, false)
+	pause(false)
+	equal(t, find().Found, true)
+	equal(t, d.ok(visit("a")).Link.Visits, uint64(1))
+}
