@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/upkeep"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // CreateLinks creates links, and returns an outcome for each, in the same order.
@@ -30,7 +33,16 @@ func (n *Node) CreateLinks(ctx context.Context, rs []CreateRequest) []Outcome {
 
 // UpdateLink changes those fields of a link that are set.
 func (n *Node) UpdateLink(ctx context.Context, u *pb.UpdateLink, idem *Idempotency) Outcome {
-	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_UpdateLink{UpdateLink: u}})
+	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_UpdateLink{UpdateLink: n.supported(u)}})
+}
+
+// supported drops the author of a change while the cluster cannot record it, so that edits work during an upgrade.
+func (n *Node) supported(u *pb.UpdateLink) *pb.UpdateLink {
+	if u.GetBy() != "" && u.Owner == nil && n.machine.Version() < cmdset.Editors {
+		u = proto.CloneOf(u)
+		u.By = ""
+	}
+	return u
 }
 
 // DeleteLink deletes a link. Its key is never issued again. If as is not empty, the link must belong to that
@@ -64,7 +76,7 @@ func (n *Node) ChangeLinks(ctx context.Context, changes []LinkChange) []Outcome 
 	for i, c := range changes {
 		commands[i] = &pb.Command{Idempotency: c.Idempotency.command()}
 		if c.Update != nil {
-			commands[i].Op = &pb.Command_UpdateLink{UpdateLink: c.Update}
+			commands[i].Op = &pb.Command_UpdateLink{UpdateLink: n.supported(c.Update)}
 		} else if c.Delete != nil {
 			commands[i].Op = &pb.Command_DeleteLink{DeleteLink: c.Delete}
 		}

@@ -37,6 +37,7 @@ func WithToken(ctx context.Context, token string) context.Context {
 func (n *Node) CreateToken(ctx context.Context, r TokenRequest) (CreatedToken, error) {
 	text := fsm.NewToken()
 	op := &pb.CreateToken{Role: r.Role, Name: r.Name, Ttl: r.TTL.Milliseconds(), MaxLinks: r.MaxLinks, Domain: r.Domain}
+	op.Person = r.Person
 	created, err := n.writes.WriteOne(ctx, tokens.Create(text, op))
 	if err != nil {
 		return CreatedToken{}, err

@@ -84,6 +84,8 @@ type TokenRequest struct {
 	Role pb.Role
 	Name string        // the owner
 	TTL  time.Duration // to the millisecond; 0: valid for ever
+	// Person makes the token a session, which needs Name and TTL. It is the display name of who has signed in.
+	Person string
 	// MaxLinks stops the token from creating links once its owner has this many; 0: no limit.
 	MaxLinks uint64
 	// Domain is the only domain that the token may use, possibly fsm.DefaultDomain; "": all.

@@ -86,6 +86,7 @@ func (m *Machine) updateLink(op *pb.UpdateLink) (*pb.Result, error) {
 	if m.tx.Uses(cmdset.LinkVersions) {
 		link.Version++
 	}
+	m.attribute(link, op)
 	m.changeIndexes(key, old, link)
 	m.indexes.Update(key, old, link)
 	m.putLink(LinkChanged, key, link)

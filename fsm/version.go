@@ -37,6 +37,9 @@ func Needs(cmd *pb.Command) uint32 {
 	if usesPause(cmd) {
 		return cmdset.PausedLinks
 	}
+	if usesPeople(cmd) {
+		return max(cmdset.Sessions, cmdset.Editors)
+	}
 	if usesHistory(cmd) {
 		return cmdset.LinkHistories
 	}

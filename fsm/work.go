@@ -37,6 +37,10 @@ func Work(cmd *pb.Command) int {
 		return lists.BuildStep / 8
 	case *pb.Command_DeleteDomain: // looks at every token
 		return 10
+	case *pb.Command_CreateToken:
+		if op.CreateToken.GetPerson() != "" { // looks at every token
+			return 10
+		}
 	case *pb.Command_CreateKeyspace:
 		return 100
 	}

@@ -174,6 +174,7 @@ func (w *world) command() *pb.Command {
 	}
 	c := w.withCampaigns(draw())
 	w.addHistory(c.GetCreateLink())
+	w.addPeople(c)
 	if w.chance(5, "idempotent") {
 		c = idempotent(c, fmt.Sprint("k", w.draw(12, "key")))
 	}

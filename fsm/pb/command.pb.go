@@ -2002,7 +2002,11 @@ type UpdateLink struct {
 	MaxVisits *uint64 `protobuf:"varint,10,opt,name=max_visits,json=maxVisits,proto3,oneof" json:"max_visits,omitempty"`
 	// Owner who changes the link. The command is refused if the link belongs to another
 	// owner; "" may change any link.
-	As           string `protobuf:"bytes,11,opt,name=as,proto3" json:"as,omitempty"`
+	As string `protobuf:"bytes,11,opt,name=as,proto3" json:"as,omitempty"`
+	// The new owner; "" is everybody. Front ends decide who may set it.
+	Owner *string `protobuf:"bytes,140,opt,name=owner,proto3,oneof" json:"owner,omitempty"`
+	// Becomes Link.updated_by.
+	By           string `protobuf:"bytes,141,opt,name=by,proto3" json:"by,omitempty"`
 	ForwardQuery *bool  `protobuf:"varint,12,opt,name=forward_query,json=forwardQuery,proto3,oneof" json:"forward_query,omitempty"`
 	Paused       *bool  `protobuf:"varint,160,opt,name=paused,proto3,oneof" json:"paused,omitempty"`
 	// If set, rules replaces all redirect rules.
@@ -2119,6 +2123,20 @@ func (x *UpdateLink) GetMaxVisits() uint64 {
 func (x *UpdateLink) GetAs() string {
 	if x != nil {
 		return x.As
+	}
+	return ""
+}
+
+func (x *UpdateLink) GetOwner() string {
+	if x != nil && x.Owner != nil {
+		return *x.Owner
+	}
+	return ""
+}
+
+func (x *UpdateLink) GetBy() string {
+	if x != nil {
+		return x.By
 	}
 	return ""
 }
@@ -3269,6 +3287,8 @@ type CreateToken struct {
 	Hash []byte `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`
 	Role Role   `protobuf:"varint,3,opt,name=role,proto3,enum=kgs.fsm.v1.Role" json:"role,omitempty"`
 	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	// As in Token. A session needs a name and a TTL.
+	Person string `protobuf:"bytes,140,opt,name=person,proto3" json:"person,omitempty"`
 	// TTL in milliseconds; 0 means that the token never expires.
 	Ttl int64 `protobuf:"varint,5,opt,name=ttl,proto3" json:"ttl,omitempty"`
 	// As in Token.
@@ -3332,6 +3352,13 @@ func (x *CreateToken) GetRole() Role {
 func (x *CreateToken) GetName() string {
 	if x != nil {
 		return x.Name
+	}
+	return ""
+}
+
+func (x *CreateToken) GetPerson() string {
+	if x != nil {
+		return x.Person
 	}
 	return ""
 }
@@ -4390,7 +4417,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\fGeneratedKey\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\x04R\bposition\x12\x14\n" +
-	"\x05lease\x18\x03 \x01(\x04R\x05lease\"\xa0\x05\n" +
+	"\x05lease\x18\x03 \x01(\x04R\x05lease\"\xd7\x05\n" +
 	"\n" +
 	"UpdateLink\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x15\n" +
@@ -4407,22 +4434,25 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\n" +
 	"max_visits\x18\n" +
 	" \x01(\x04H\x06R\tmaxVisits\x88\x01\x01\x12\x0e\n" +
-	"\x02as\x18\v \x01(\tR\x02as\x12(\n" +
-	"\rforward_query\x18\f \x01(\bH\aR\fforwardQuery\x88\x01\x01\x12\x1c\n" +
-	"\x06paused\x18\xa0\x01 \x01(\bH\bR\x06paused\x88\x01\x01\x12\x1b\n" +
+	"\x02as\x18\v \x01(\tR\x02as\x12\x1a\n" +
+	"\x05owner\x18\x8c\x01 \x01(\tH\aR\x05owner\x88\x01\x01\x12\x0f\n" +
+	"\x02by\x18\x8d\x01 \x01(\tR\x02by\x12(\n" +
+	"\rforward_query\x18\f \x01(\bH\bR\fforwardQuery\x88\x01\x01\x12\x1c\n" +
+	"\x06paused\x18\xa0\x01 \x01(\bH\tR\x06paused\x88\x01\x01\x12\x1b\n" +
 	"\tset_rules\x18Z \x01(\bR\bsetRules\x12&\n" +
 	"\x05rules\x18[ \x03(\v2\x10.kgs.fsm.v1.RuleR\x05rules\x12(\n" +
-	"\rpassword_hash\x18\\ \x01(\tH\tR\fpasswordHash\x88\x01\x01\x12\"\n" +
+	"\rpassword_hash\x18\\ \x01(\tH\n" +
+	"R\fpasswordHash\x88\x01\x01\x12\"\n" +
 	"\n" +
-	"if_version\x18F \x01(\x04H\n" +
-	"R\tifVersion\x88\x01\x01B\x06\n" +
+	"if_version\x18F \x01(\x04H\vR\tifVersion\x88\x01\x01B\x06\n" +
 	"\x04_urlB\b\n" +
 	"\x06_titleB\v\n" +
 	"\t_redirectB\r\n" +
 	"\v_expires_atB\x06\n" +
 	"\x04_ttlB\r\n" +
 	"\v_not_beforeB\r\n" +
-	"\v_max_visitsB\x10\n" +
+	"\v_max_visitsB\b\n" +
+	"\x06_ownerB\x10\n" +
 	"\x0e_forward_queryB\t\n" +
 	"\a_pausedB\x10\n" +
 	"\x0e_password_hashB\r\n" +
@@ -4530,12 +4560,13 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"auto_floor\x18\x15 \x01(\bR\tautoFloor\"?\n" +
 	"\x05Floor\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x1a\n" +
-	"\bposition\x18\x02 \x01(\x04R\bposition\"\xb2\x01\n" +
+	"\bposition\x18\x02 \x01(\x04R\bposition\"\xcb\x01\n" +
 	"\vCreateToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12$\n" +
 	"\x04role\x18\x03 \x01(\x0e2\x10.kgs.fsm.v1.RoleR\x04role\x12\x12\n" +
-	"\x04name\x18\x04 \x01(\tR\x04name\x12\x10\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\x12\x17\n" +
+	"\x06person\x18\x8c\x01 \x01(\tR\x06person\x12\x10\n" +
 	"\x03ttl\x18\x05 \x01(\x03R\x03ttl\x12\x1b\n" +
 	"\tmax_links\x18\x06 \x01(\x04R\bmaxLinks\x12\x16\n" +
 	"\x06domain\x18P \x01(\tR\x06domain\"\x1d\n" +

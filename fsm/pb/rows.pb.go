@@ -75,7 +75,8 @@ func (Purpose) EnumDescriptor() ([]byte, []int) {
 	return file_fsm_pb_rows_proto_rawDescGZIP(), []int{0}
 }
 
-// Role defines what the bearer of a token may do. Each role includes the ones before it.
+// Role defines what the bearer of a token may do. Each role includes the ones above it. The numbers are stored and
+// have another order, so compare roles with Role.Includes.
 type Role int32
 
 const (
@@ -83,6 +84,7 @@ const (
 	Role_READ    Role = 1
 	Role_KEYS    Role = 2
 	Role_WRITE   Role = 3
+	Role_EDITOR  Role = 5
 	Role_ADMIN   Role = 4
 )
 
@@ -93,6 +95,7 @@ var (
 		1: "READ",
 		2: "KEYS",
 		3: "WRITE",
+		5: "EDITOR",
 		4: "ADMIN",
 	}
 	Role_value = map[string]int32{
@@ -100,6 +103,7 @@ var (
 		"READ":    1,
 		"KEYS":    2,
 		"WRITE":   3,
+		"EDITOR":  5,
 		"ADMIN":   4,
 	}
 )
@@ -631,8 +635,12 @@ type Link struct {
 	// counted if there is a limit.
 	MaxVisits uint64 `protobuf:"varint,11,opt,name=max_visits,json=maxVisits,proto3" json:"max_visits,omitempty"`
 	Visits    uint64 `protobuf:"varint,12,opt,name=visits,proto3" json:"visits,omitempty"`
-	// Owner of the token that created the link, see Token.name; "" if no token was required.
+	// At first the owner of the token that created the link, see Token.name; "" if no token was required.
 	Owner string `protobuf:"bytes,13,opt,name=owner,proto3" json:"owner,omitempty"`
+	// Who created the link. Unset if that is its owner.
+	Creator *string `protobuf:"bytes,140,opt,name=creator,proto3,oneof" json:"creator,omitempty"`
+	// Who changed the link last; "" if that is unknown.
+	UpdatedBy string `protobuf:"bytes,141,opt,name=updated_by,json=updatedBy,proto3" json:"updated_by,omitempty"`
 	// The redirect keeps the query of the request.
 	ForwardQuery bool `protobuf:"varint,14,opt,name=forward_query,json=forwardQuery,proto3" json:"forward_query,omitempty"`
 	// The link does not redirect until it is resumed.
@@ -767,6 +775,20 @@ func (x *Link) GetVisits() uint64 {
 func (x *Link) GetOwner() string {
 	if x != nil {
 		return x.Owner
+	}
+	return ""
+}
+
+func (x *Link) GetCreator() string {
+	if x != nil && x.Creator != nil {
+		return *x.Creator
+	}
+	return ""
+}
+
+func (x *Link) GetUpdatedBy() string {
+	if x != nil {
+		return x.UpdatedBy
 	}
 	return ""
 }
@@ -1370,6 +1392,8 @@ type Token struct {
 	// The owner of what is created with the token. Tokens with the same name share their links and keys. The
 	// owner of a token without a name is its id.
 	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// Set if the token is a session: the display name of the person who has signed in. It grants nothing.
+	Person string `protobuf:"bytes,140,opt,name=person,proto3" json:"person,omitempty"`
 	// The machine's clock in Unix milliseconds.
 	CreatedAt int64 `protobuf:"varint,4,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	// In the same unit; 0 means never.
@@ -1429,6 +1453,13 @@ func (x *Token) GetRole() Role {
 func (x *Token) GetName() string {
 	if x != nil {
 		return x.Name
+	}
+	return ""
+}
+
+func (x *Token) GetPerson() string {
+	if x != nil {
+		return x.Person
 	}
 	return ""
 }
@@ -2363,7 +2394,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x05index\x18\x06 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04time\x18\a \x01(\x03R\x04time\x12\x16\n" +
 	"\x06direct\x18\b \x01(\bR\x06direct\x12\x14\n" +
-	"\x05owner\x18\t \x01(\tR\x05owner\"\xa6\x04\n" +
+	"\x05owner\x18\t \x01(\tR\x05owner\"\xf2\x04\n" +
 	"\x04Link\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x1d\n" +
 	"\n" +
@@ -2384,13 +2415,18 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\n" +
 	"max_visits\x18\v \x01(\x04R\tmaxVisits\x12\x16\n" +
 	"\x06visits\x18\f \x01(\x04R\x06visits\x12\x14\n" +
-	"\x05owner\x18\r \x01(\tR\x05owner\x12#\n" +
+	"\x05owner\x18\r \x01(\tR\x05owner\x12\x1e\n" +
+	"\acreator\x18\x8c\x01 \x01(\tH\x00R\acreator\x88\x01\x01\x12\x1e\n" +
+	"\n" +
+	"updated_by\x18\x8d\x01 \x01(\tR\tupdatedBy\x12#\n" +
 	"\rforward_query\x18\x0e \x01(\bR\fforwardQuery\x12\x17\n" +
 	"\x06paused\x18\xa0\x01 \x01(\bR\x06paused\x12\x18\n" +
 	"\aversion\x18F \x01(\x04R\aversion\x12&\n" +
 	"\x05rules\x18Z \x03(\v2\x10.kgs.fsm.v1.RuleR\x05rules\x12#\n" +
 	"\rpassword_hash\x18[ \x01(\tR\fpasswordHash\x12#\n" +
-	"\rwas_generated\x18d \x01(\bR\fwasGenerated\"\xae\x01\n" +
+	"\rwas_generated\x18d \x01(\bR\fwasGeneratedB\n" +
+	"\n" +
+	"\b_creator\"\xae\x01\n" +
 	"\x04Rule\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x16\n" +
 	"\x06device\x18\x02 \x01(\tR\x06device\x12\x1c\n" +
@@ -2448,11 +2484,12 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\acluster\x18\x04 \x01(\tR\acluster\x12\x1b\n" +
 	"\tnon_voter\x18\x05 \x01(\bR\bnonVoter\x12\x18\n" +
 	"\aremoved\x18\x06 \x01(\bR\aremoved\x12\x16\n" +
-	"\x06barred\x18\a \x01(\bR\x06barred\"\xc8\x01\n" +
+	"\x06barred\x18\a \x01(\bR\x06barred\"\xe1\x01\n" +
 	"\x05Token\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12$\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x10.kgs.fsm.v1.RoleR\x04role\x12\x12\n" +
-	"\x04name\x18\x03 \x01(\tR\x04name\x12\x1d\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x17\n" +
+	"\x06person\x18\x8c\x01 \x01(\tR\x06person\x12\x1d\n" +
 	"\n" +
 	"created_at\x18\x04 \x01(\x03R\tcreatedAt\x12\x1d\n" +
 	"\n" +
@@ -2546,12 +2583,14 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x05LEASE\x10\x00\x12\t\n" +
 	"\x05ALIAS\x10\x01\x12\v\n" +
 	"\aBLOCKED\x10\x02\x12\f\n" +
-	"\bRETURNED\x10\x03*=\n" +
+	"\bRETURNED\x10\x03*I\n" +
 	"\x04Role\x12\v\n" +
 	"\aNO_ROLE\x10\x00\x12\b\n" +
 	"\x04READ\x10\x01\x12\b\n" +
 	"\x04KEYS\x10\x02\x12\t\n" +
-	"\x05WRITE\x10\x03\x12\t\n" +
+	"\x05WRITE\x10\x03\x12\n" +
+	"\n" +
+	"\x06EDITOR\x10\x05\x12\t\n" +
 	"\x05ADMIN\x10\x04B#Z!github.com/kgs-cluster/kgs/fsm/pbb\x06proto3"
 
 var (
@@ -2621,6 +2660,7 @@ func file_fsm_pb_rows_proto_init() {
 		return
 	}
 	file_fsm_pb_rows_proto_msgTypes[0].OneofWrappers = []any{}
+	file_fsm_pb_rows_proto_msgTypes[2].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

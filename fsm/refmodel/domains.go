@@ -79,7 +79,7 @@ func (m *Model) deleteDomain(name string) *pb.Result {
 	row := m.Domains[name]
 	inUse := name == defaultDomain || row.GetLinks() > 0
 	for _, t := range m.Tokens {
-		inUse = inUse || row != nil && t.Domain == name && m.valid(t)
+		inUse = inUse || row != nil && t.Domain == name && t.Person == "" && m.valid(t)
 	}
 	switch {
 	case inUse:

@@ -333,6 +333,7 @@ func (m *Model) updateLink(op *pb.UpdateLink) *pb.Result {
 		return code(pb.Code_LINK_TIMES)
 	}
 	link.UpdatedAt = m.State.Clock
+	m.attribute(link, op)
 	if m.since(5) {
 		link.Version++
 	}

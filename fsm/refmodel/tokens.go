@@ -18,8 +18,11 @@ const (
 var tokenID = regexp.MustCompile("^[0-9A-Za-z]{8}$")
 
 func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
-	if !tokenID.MatchString(op.Id) || len(op.Hash) != 32 || op.Role < pb.Role_READ || op.Role > pb.Role_ADMIN ||
+	if !tokenID.MatchString(op.Id) || len(op.Hash) != 32 || op.Role < pb.Role_READ || op.Role > m.lastRole() ||
 		len(op.Name) > maxTokenName || op.Ttl < 0 || op.Ttl > maxTokenTTL || m.Tokens[op.Id] != nil || op.Domain != "" && op.Role == pb.Role_ADMIN {
+		return code(pb.Code_INVALID)
+	}
+	if op.Person != "" && (op.Name == "" || op.Ttl == 0 || len(op.Person) > maxTokenName) {
 		return code(pb.Code_INVALID)
 	}
 	if !m.hasDomain(op.Domain) {
@@ -27,13 +30,17 @@ func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
 	}
 	left := maps.Clone(m.Tokens)
 	maps.DeleteFunc(left, func(_ string, t *pb.Token) bool { return t.ExpiresAt != 0 && t.ExpiresAt <= m.sweepBy() })
-	if len(left) >= maxTokens {
+	if op.Person != "" {
+		endSessions(left, op.Name)
+	}
+	if countLike(left, op) >= maxTokens {
 		maps.DeleteFunc(left, func(_ string, t *pb.Token) bool { return !m.valid(t) })
 	}
-	if len(left) >= maxTokens {
+	if countLike(left, op) >= maxTokens {
 		return code(pb.Code_TOO_MANY_TOKENS)
 	}
 	t := &pb.Token{Hash: op.Hash, Role: op.Role, Name: op.Name, CreatedAt: m.State.Clock, MaxLinks: op.MaxLinks, Domain: op.Domain}
+	t.Person = op.Person
 	if op.Ttl != 0 {
 		t.ExpiresAt = m.State.Clock + op.Ttl
 	}
@@ -55,11 +62,11 @@ func (m *Model) revokeToken(id string) *pb.Result {
 	}
 	admins := 0
 	for _, other := range m.Tokens {
-		if other.Role == pb.Role_ADMIN && m.valid(other) {
+		if other.Role == pb.Role_ADMIN && other.Person == "" && m.valid(other) {
 			admins++
 		}
 	}
-	if t.Role == pb.Role_ADMIN && m.valid(t) && admins == 1 {
+	if t.Role == pb.Role_ADMIN && t.Person == "" && m.valid(t) && admins == 1 {
 		return code(pb.Code_LAST_ADMIN)
 	}
 	delete(m.Tokens, id)

@@ -182,6 +182,10 @@ func decodeLink(data []byte, link *pb.Link) bool {
 			link.ExpiresAt = int64(r.number)
 		case 13<<3 | delimited:
 			link.Owner = r.text()
+		case 140<<3 | delimited:
+			link.Creator = new(r.text())
+		case 141<<3 | delimited:
+			link.UpdatedBy = r.text()
 		case 14<<3 | varint:
 			link.ForwardQuery = r.number != 0
 		case 100<<3 | varint:

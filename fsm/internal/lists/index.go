@@ -218,7 +218,7 @@ func (x index) mostWrites(cmd *pb.Command, mostTags int) int {
 	case *pb.Command_UpdateLink:
 		if op.UpdateLink.GetSetTags() {
 			return rows(mostTags) + rows(len(op.UpdateLink.Tags))
-		} else if x.order() == ByUpdated {
+		} else if x.order() == ByUpdated || x.scope() == ofOwner && op.UpdateLink.Owner != nil {
 			return 2 * rows(mostTags)
 		}
 	case *pb.Command_AddVisits:

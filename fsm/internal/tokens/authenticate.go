@@ -28,6 +28,7 @@ func (s *Set) Required() bool { return s.required }
 type Bearer struct {
 	Role     pb.Role // NO_ROLE if the token is not valid
 	Owner    string  // the owner of the links that the client creates
+	Person   string  // the display name if the token is a session, else ""
 	MaxLinks uint64  // 0 means no limit
 	Domain   string  // the only domain that the client may use; "" means all
 }
@@ -47,7 +48,7 @@ func (s *Set) Authenticate(text string, now int64) (b Bearer, known bool) {
 	if subtle.ConstantTimeCompare(row.Hash, hash[:]) == 0 || isExpired(row, now) {
 		return Bearer{}, true
 	}
-	return Bearer{row.Role, cmp.Or(row.Name, id), row.MaxLinks, row.Domain}, true
+	return Bearer{row.Role, cmp.Or(row.Name, id), row.Person, row.MaxLinks, row.Domain}, true
 }
 
 // Has reports whether the token with this id is valid at a time in Unix milliseconds.

@@ -3,6 +3,8 @@
 //
 // A token that has expired has no effect: it counts neither towards Max nor as an admin token. A later Create deletes
 // its row. Revoking a token deletes its row at once.
+//
+// A session is the token of a person who has signed in. Sessions have their own limits, and are never admin tokens.
 package tokens
 
 import (
@@ -42,6 +44,7 @@ type Table struct {
 	tx        *txn.Txn
 	domains   Domains
 	rows      map[string]*pb.Token // by id; rows are replaced, not modified, because readers share them
+	sessions  int                  // how many of the rows are sessions
 	swept     int64                // the current entry has deleted the tokens that had expired at this time
 	published atomic.Pointer[Set]
 }
@@ -54,9 +57,11 @@ func (t *Table) StartEntry() { t.swept = 0 }
 
 // Load reads the table.
 func (t *Table) Load(db *store.DB) error {
-	t.rows = map[string]*pb.Token{}
+	t.rows, t.sessions = map[string]*pb.Token{}, 0
 	return schema.ScanRows(db, store.Tokens, func(id []byte, row *pb.Token) error {
-		t.rows[string(id)] = row
+		if t.rows[string(id)] = row; isSession(row) {
+			t.sessions++
+		}
 		return nil
 	})
 }
@@ -67,25 +72,27 @@ func (t *Table) Create(op *pb.CreateToken) *pb.Result {
 	switch {
 	case !isID(op.Id) || len(op.Hash) != sha256.Size:
 		return refusal.New(pb.Code_INVALID, "a token needs an id and the hash of its secret")
-	case !known || op.Role == pb.Role_NO_ROLE:
+	case !known || op.Role == pb.Role_NO_ROLE || op.Role == pb.Role_EDITOR && !t.tx.Uses(cmdset.Editors):
 		return refusal.New(pb.Code_INVALID, "a token without a role")
 	case len(op.Name) > MaxName || op.Ttl < 0 || op.Ttl > MaxTTL.Milliseconds():
 		return refusal.New(pb.Code_INVALID, "a token's name has at most %d bytes, its time is 0 to %s", MaxName, MaxTTL)
 	case op.Domain != "" && op.Role == pb.Role_ADMIN:
 		return refusal.New(pb.Code_INVALID, "an admin token that is limited to a domain")
+	case op.Person != "" && (op.Name == "" || op.Ttl == 0 || len(op.Person) > MaxName):
+		return refusal.New(pb.Code_INVALID, "a session needs a name and a TTL, and its person has at most %d bytes", MaxName)
 	case t.rows[op.Id] != nil:
 		return refusal.New(pb.Code_INVALID, "there is a token %s", op.Id)
 	}
 	if refused := t.domains.Need(op.Domain); refused != nil {
 		return refused
 	}
-	if t.sweep(t.tx.SweepBy()); len(t.rows) >= Max {
-		t.sweep(t.tx.Now())
-	}
-	if len(t.rows) >= Max {
-		return refusal.New(pb.Code_TOO_MANY_TOKENS, "there are %d", Max)
+	if refused := t.makeRoom(op); refused != nil {
+		return refused
 	}
 	row := &pb.Token{Hash: op.Hash, Role: op.Role, Name: op.Name, CreatedAt: t.tx.State.Clock, MaxLinks: op.MaxLinks, Domain: op.Domain}
+	if row.Person = op.Person; isSession(row) {
+		t.sessions++
+	}
 	if op.Ttl > 0 {
 		row.ExpiresAt = t.tx.State.Clock + op.Ttl
 	}
@@ -120,6 +127,9 @@ func isExpired(row *pb.Token, clock int64) bool {
 }
 
 func (t *Table) delete(id string) {
+	if isSession(t.rows[id]) {
+		t.sessions--
+	}
 	t.tx.Batch.Delete(store.Tokens, []byte(id))
 	delete(t.rows, id)
 	t.tx.Unpublished = true
@@ -145,8 +155,9 @@ func (t *Table) Require(op *pb.RequireTokens) *pb.Result {
 	return &pb.Result{}
 }
 
+// isAdmin does not count sessions: they end soon, and nobody gets a new one while the identity provider is down.
 func isAdmin(row *pb.Token, clock int64) bool {
-	return row.Role == pb.Role_ADMIN && !isExpired(row, clock)
+	return row.Role == pb.Role_ADMIN && !isSession(row) && !isExpired(row, clock)
 }
 
 // hasAdmin reports whether there is a valid admin token, not counting the one with the id except.
@@ -176,17 +187,17 @@ func (t *Table) Restamp(now int64, spend func() bool) {
 	}
 }
 
-// RefuseDomainDeletion refuses to delete a domain that has valid tokens.
+// RefuseDomainDeletion refuses to delete a domain that has valid tokens other than sessions.
 func (t *Table) RefuseDomainDeletion(domain string) *pb.Result {
-	valid := slices.DeleteFunc(t.in(domain), func(id string) bool { return isExpired(t.rows[id], t.tx.Now()) })
+	valid := slices.DeleteFunc(t.in(domain), func(id string) bool { return isSession(t.rows[id]) || isExpired(t.rows[id], t.tx.Now()) })
 	if len(valid) == 0 {
 		return nil
 	}
 	return refusal.New(pb.Code_DOMAIN_IN_USE, "%s has tokens (%d), such as %s; revoke them first", domain, len(valid), valid[0])
 }
 
-// DropDomain deletes the tokens of a deleted domain. They have expired, but perhaps only by a wrong clock, and would
-// then be valid again for the next user of the name.
+// DropDomain deletes the sessions and tokens of a deleted domain. The tokens have expired, but perhaps only by a wrong
+// clock, and would then be valid again for the next user of the name.
 func (t *Table) DropDomain(domain string) {
 	if t.tx.Uses(cmdset.ExpiryByEntryTime) {
 		for _, id := range t.in(domain) {

@@ -1,0 +1,31 @@
+package pb
+
+// Includes reports whether the role may do everything that another may.
+func (x Role) Includes(other Role) bool { return x.rank() >= other.rank() }
+
+func (x Role) rank() int {
+	switch x {
+	case Role_READ, Role_KEYS, Role_WRITE:
+		return int(x)
+	case Role_EDITOR:
+		return 4
+	case Role_ADMIN:
+		return 5
+	}
+	return 0
+}
+
+// CreatedBy returns who created the link, or "" if no token was required.
+func (x *Link) CreatedBy() string {
+	if x != nil && x.Creator != nil {
+		return *x.Creator
+	}
+	return x.GetOwner()
+}
+
+// Attribute sets the owner and the creator of the link. It stores the creator only if the two differ.
+func (x *Link) Attribute(owner, creator string) {
+	if x.Owner, x.Creator = owner, nil; creator != owner {
+		x.Creator = &creator
+	}
+}
