@@ -180,6 +180,8 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 		return members.Remove(&m.tx, op.RemoveNode)
 	case *pb.Command_ReadmitNode:
 		return members.Readmit(&m.tx, op.ReadmitNode)
+	case *pb.Command_ChangeCertificates:
+		return m.certificates.Change(op.ChangeCertificates), nil
 	case *pb.Command_PutDomain:
 		return m.domains.Put(op.PutDomain), nil
 	case *pb.Command_DeleteDomain:

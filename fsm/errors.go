@@ -95,6 +95,7 @@ var codeErrors = map[pb.Code]error{
 	pb.Code_DOMAIN_EXISTS:        ErrDomainExists,
 	pb.Code_DOMAIN_IN_USE:        ErrDomainInUse,
 	pb.Code_TOO_MANY_DOMAINS:     ErrTooManyDomains,
+	pb.Code_CERTIFICATES_LOCKED:  ErrCertificatesLocked,
 	pb.Code_LAST_ADMIN:           ErrLastAdmin,
 	pb.Code_WEBHOOK_NOT_FOUND:    ErrWebhookNotFound,
 	pb.Code_TOO_MANY_WEBHOOKS:    ErrTooManyWebhooks,

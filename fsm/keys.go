@@ -5,7 +5,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/domains"
 	"github.com/kgs-cluster/kgs/fsm/internal/keytable"
 	"github.com/kgs-cluster/kgs/fsm/internal/receipts"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
@@ -157,7 +156,7 @@ func (m *Machine) Key(space, key string) (KeyState, error) {
 	}
 	rows := view.Cursor()
 	defer rows.Close()
-	state.Link, err = keytable.HasLink(rows, s.ID, canonical, state.Row, domains.Names(m.DomainSet()))
+	state.Link, err = keytable.HasLink(rows, s.ID, canonical, state.Row, m.DomainSet().Names())
 	return state, err
 }
 

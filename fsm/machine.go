@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/certificates"
 	"github.com/kgs-cluster/kgs/fsm/internal/changelog"
 	"github.com/kgs-cluster/kgs/fsm/internal/dedup"
 	"github.com/kgs-cluster/kgs/fsm/internal/domains"
@@ -52,6 +53,8 @@ type Machine struct {
 	changes  *changelog.Log
 	cache    linkcache.Cache
 
+	certificates *certificates.Table
+
 	// For readers.
 	published atomic.Pointer[published]
 	applied   atomic.Uint64
@@ -75,6 +78,7 @@ func New(db *store.DB) (*Machine, error) {
 	m.dedup = dedup.New(&m.tx, m.execute)
 	m.keys = keytable.New(&m.tx)
 	m.domains = domains.New(&m.tx)
+	m.certificates = certificates.New(&m.tx)
 	m.tokens = tokens.New(&m.tx, m.domains)
 	m.webhooks = webhooks.New(&m.tx, m.domains)
 	m.visits = tally.New(&m.tx)
@@ -102,6 +106,7 @@ func (m *Machine) load() error {
 	}
 	for _, load := range []func(*store.DB) error{
 		m.dedup.Load, m.keys.Load, m.owners.load, m.domains.Load, m.tokens.Load, m.webhooks.Load, m.visits.Load, m.journal.Load, m.indexes.Load, m.restorer.Load,
+		m.certificates.Load,
 	} {
 		if err := load(m.db); err != nil {
 			return err
@@ -130,6 +135,7 @@ func (m *Machine) publish() {
 	}
 	m.restorer.Publish()
 	m.webhooks.Publish()
+	m.certificates.Publish()
 	index := m.db.Applied().Index
 	m.changes.Publish(index)
 	m.applied.Store(index)

@@ -38,6 +38,7 @@ func (d *driver) touchEveryTable(round uint64) {
 		cmd(&pb.PutDomain{Name: name + ".example", Create: true}),
 		createToken(fmt.Sprint("AAAAAAA", round), pb.Role_READ, 0),
 		addWebhook(name, allEvents),
+		putCertificateClient(name, "ca"),
 		buildSums(),
 		cmd(&pb.CreateLink{Alias: name, Ttl: 60 * minute, Link: &pb.Link{Url: name, Tags: []string{name}, Owner: name}}),
 		visitsOfLinks(visitsAt(d.now, 1, ""), name),

@@ -67,6 +67,8 @@ func Needs(cmd *pb.Command) uint32 {
 		return cmdset.VisitDetails
 	case *pb.Command_DeleteLink:
 		return needs(cmdset.LinkVersions, op.DeleteLink.IfVersion != nil)
+	case *pb.Command_ChangeCertificates:
+		return cmdset.Certificates
 	case *pb.Command_PutDomain, *pb.Command_DeleteDomain:
 		return cmdset.Domains
 	case *pb.Command_CreateToken:

@@ -35,6 +35,8 @@ func Work(cmd *pb.Command) int {
 		}
 	case *pb.Command_BuildIndex:
 		return lists.BuildStep / 8
+	case *pb.Command_ChangeCertificates: // copies a map of all certificates
+		return 10
 	case *pb.Command_DeleteDomain: // looks at every token
 		return 10
 	case *pb.Command_CreateToken:

@@ -172,6 +172,9 @@ func (w *world) command() *pb.Command {
 	if w.model.State.Version >= 6 {
 		draw = w.amongDomains
 	}
+	if w.model.State.Version >= 11 && w.chance(12, "of certificates") {
+		draw = w.certificateCommand
+	}
 	c := w.withCampaigns(draw())
 	w.addHistory(c.GetCreateLink())
 	w.addPeople(c)

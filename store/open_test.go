@@ -235,7 +235,7 @@ func TestTableNames(t *testing.T) {
 		Domains != 20 || VisitSums != 21 || Webhooks != 22 || SkippedKeys != 23 || VisitJournal != 24 {
 		t.Error("table numbers have changed")
 	}
-	if got := (lastTable + 1).String(); got != "table(25)" {
+	if got := (lastTable + 1).String(); got != "table(26)" {
 		t.Error(got)
 	}
 }

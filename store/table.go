@@ -31,9 +31,10 @@ const (
 	Webhooks
 	SkippedKeys
 	VisitJournal
+	Certificates
 
 	internal  Table = 0 // the applied row, which belongs to the store
-	lastTable       = VisitJournal
+	lastTable       = Certificates
 )
 
 var tableNames = [...]string{
@@ -62,6 +63,7 @@ var tableNames = [...]string{
 	Webhooks:          "webhooks",
 	SkippedKeys:       "skipped_keys",
 	VisitJournal:      "visit_journal",
+	Certificates:      "certificates",
 }
 
 func (t Table) String() string {

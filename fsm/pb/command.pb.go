@@ -89,6 +89,8 @@ const (
 	Code_DOMAIN_EXISTS    Code = 81
 	Code_DOMAIN_IN_USE    Code = 82
 	Code_TOO_MANY_DOMAINS Code = 83
+	// The sender does not hold the lock of the certificates.
+	Code_CERTIFICATES_LOCKED Code = 130
 	// The link does not have the version that the command expects.
 	Code_LINK_CHANGED      Code = 70
 	Code_WEBHOOK_NOT_FOUND Code = 110
@@ -144,6 +146,7 @@ var (
 		81:  "DOMAIN_EXISTS",
 		82:  "DOMAIN_IN_USE",
 		83:  "TOO_MANY_DOMAINS",
+		130: "CERTIFICATES_LOCKED",
 		70:  "LINK_CHANGED",
 		110: "WEBHOOK_NOT_FOUND",
 		111: "TOO_MANY_WEBHOOKS",
@@ -195,6 +198,7 @@ var (
 		"DOMAIN_EXISTS":        81,
 		"DOMAIN_IN_USE":        82,
 		"TOO_MANY_DOMAINS":     83,
+		"CERTIFICATES_LOCKED":  130,
 		"LINK_CHANGED":         70,
 		"WEBHOOK_NOT_FOUND":    110,
 		"TOO_MANY_WEBHOOKS":    111,
@@ -429,6 +433,7 @@ type Command struct {
 	//	*Command_SetRetention
 	//	*Command_PutDomain
 	//	*Command_DeleteDomain
+	//	*Command_ChangeCertificates
 	//	*Command_BuildIndex
 	//	*Command_PutWebhook
 	//	*Command_DeleteWebhook
@@ -785,6 +790,15 @@ func (x *Command) GetDeleteDomain() *DeleteDomain {
 	return nil
 }
 
+func (x *Command) GetChangeCertificates() *ChangeCertificates {
+	if x != nil {
+		if x, ok := x.Op.(*Command_ChangeCertificates); ok {
+			return x.ChangeCertificates
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetBuildIndex() *BuildIndex {
 	if x != nil {
 		if x, ok := x.Op.(*Command_BuildIndex); ok {
@@ -962,6 +976,10 @@ type Command_DeleteDomain struct {
 	DeleteDomain *DeleteDomain `protobuf:"bytes,81,opt,name=delete_domain,json=deleteDomain,proto3,oneof"`
 }
 
+type Command_ChangeCertificates struct {
+	ChangeCertificates *ChangeCertificates `protobuf:"bytes,130,opt,name=change_certificates,json=changeCertificates,proto3,oneof"`
+}
+
 type Command_BuildIndex struct {
 	BuildIndex *BuildIndex `protobuf:"bytes,70,opt,name=build_index,json=buildIndex,proto3,oneof"`
 }
@@ -1045,6 +1063,8 @@ func (*Command_SetRetention) isCommand_Op() {}
 func (*Command_PutDomain) isCommand_Op() {}
 
 func (*Command_DeleteDomain) isCommand_Op() {}
+
+func (*Command_ChangeCertificates) isCommand_Op() {}
 
 func (*Command_BuildIndex) isCommand_Op() {}
 
@@ -4279,7 +4299,7 @@ var File_fsm_pb_command_proto protoreflect.FileDescriptor
 const file_fsm_pb_command_proto_rawDesc = "" +
 	"\n" +
 	"\x14fsm/pb/command.proto\x12\n" +
-	"kgs.fsm.v1\x1a\x16fsm/pb/retention.proto\x1a\x11fsm/pb/rows.proto\x1a\x13fsm/pb/visits.proto\x1a\x15fsm/pb/webhooks.proto\"\xbc\x01\n" +
+	"kgs.fsm.v1\x1a\x16fsm/pb/retention.proto\x1a\x19fsm/pb/certificates.proto\x1a\x11fsm/pb/rows.proto\x1a\x13fsm/pb/visits.proto\x1a\x15fsm/pb/webhooks.proto\"\xbc\x01\n" +
 	"\x05Entry\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x12\n" +
@@ -4288,7 +4308,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vcheck_index\x18\x05 \x01(\x06R\n" +
 	"checkIndex\x12\x1f\n" +
 	"\vcheck_chain\x18\x06 \x01(\x06R\n" +
-	"checkChain\"\xf3\x12\n" +
+	"checkChain\"\xc7\x13\n" +
 	"\aCommand\x12/\n" +
 	"\arequest\x18\x01 \x01(\v2\x15.kgs.fsm.v1.RequestIDR\arequest\x12<\n" +
 	"\vidempotency\x18\x02 \x01(\v2\x1a.kgs.fsm.v1.IdempotencyKeyR\vidempotency\x12\x14\n" +
@@ -4334,7 +4354,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\rset_retention\x18\xa0\x01 \x01(\v2\x18.kgs.fsm.v1.SetRetentionH\x00R\fsetRetention\x126\n" +
 	"\n" +
 	"put_domain\x18P \x01(\v2\x15.kgs.fsm.v1.PutDomainH\x00R\tputDomain\x12?\n" +
-	"\rdelete_domain\x18Q \x01(\v2\x18.kgs.fsm.v1.DeleteDomainH\x00R\fdeleteDomain\x129\n" +
+	"\rdelete_domain\x18Q \x01(\v2\x18.kgs.fsm.v1.DeleteDomainH\x00R\fdeleteDomain\x12R\n" +
+	"\x13change_certificates\x18\x82\x01 \x01(\v2\x1e.kgs.fsm.v1.ChangeCertificatesH\x00R\x12changeCertificates\x129\n" +
 	"\vbuild_index\x18F \x01(\v2\x16.kgs.fsm.v1.BuildIndexH\x00R\n" +
 	"buildIndex\x129\n" +
 	"\vput_webhook\x18n \x01(\v2\x16.kgs.fsm.v1.PutWebhookH\x00R\n" +
@@ -4638,7 +4659,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x0fhigh_water_mark\x18\x03 \x01(\x04R\rhighWaterMark\x12\x16\n" +
 	"\x06margin\x18\x04 \x01(\x04R\x06margin\x12\x12\n" +
 	"\x04left\x18\x05 \x01(\x04R\x04left\x12\x16\n" +
-	"\x06length\x18\x06 \x01(\rR\x06length*\xce\a\n" +
+	"\x06length\x18\x06 \x01(\rR\x06length*\xe8\a\n" +
 	"\x04Code\x12\x06\n" +
 	"\x02OK\x10\x00\x12\x13\n" +
 	"\x0fUNKNOWN_COMMAND\x10\x01\x12\x16\n" +
@@ -4689,7 +4710,8 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x10DOMAIN_NOT_FOUND\x10P\x12\x11\n" +
 	"\rDOMAIN_EXISTS\x10Q\x12\x11\n" +
 	"\rDOMAIN_IN_USE\x10R\x12\x14\n" +
-	"\x10TOO_MANY_DOMAINS\x10S\x12\x10\n" +
+	"\x10TOO_MANY_DOMAINS\x10S\x12\x18\n" +
+	"\x13CERTIFICATES_LOCKED\x10\x82\x01\x12\x10\n" +
 	"\fLINK_CHANGED\x10F\x12\x15\n" +
 	"\x11WEBHOOK_NOT_FOUND\x10n\x12\x15\n" +
 	"\x11TOO_MANY_WEBHOOKS\x10oB#Z!github.com/kgs-cluster/kgs/fsm/pbb\x06proto3"
@@ -4709,69 +4731,70 @@ func file_fsm_pb_command_proto_rawDescGZIP() []byte {
 var file_fsm_pb_command_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
 var file_fsm_pb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
 var file_fsm_pb_command_proto_goTypes = []any{
-	(Code)(0),                // 0: kgs.fsm.v1.Code
-	(RestoreJob_Failure)(0),  // 1: kgs.fsm.v1.RestoreJob.Failure
-	(*Entry)(nil),            // 2: kgs.fsm.v1.Entry
-	(*Command)(nil),          // 3: kgs.fsm.v1.Command
-	(*RequestID)(nil),        // 4: kgs.fsm.v1.RequestID
-	(*IdempotencyKey)(nil),   // 5: kgs.fsm.v1.IdempotencyKey
-	(*InitCluster)(nil),      // 6: kgs.fsm.v1.InitCluster
-	(*PutNode)(nil),          // 7: kgs.fsm.v1.PutNode
-	(*RemoveNode)(nil),       // 8: kgs.fsm.v1.RemoveNode
-	(*ReadmitNode)(nil),      // 9: kgs.fsm.v1.ReadmitNode
-	(*Generate)(nil),         // 10: kgs.fsm.v1.Generate
-	(*Lease)(nil),            // 11: kgs.fsm.v1.Lease
-	(*Release)(nil),          // 12: kgs.fsm.v1.Release
-	(*ReturnKeys)(nil),       // 13: kgs.fsm.v1.ReturnKeys
-	(*CreateLink)(nil),       // 14: kgs.fsm.v1.CreateLink
-	(*LinkHistory)(nil),      // 15: kgs.fsm.v1.LinkHistory
-	(*GeneratedKey)(nil),     // 16: kgs.fsm.v1.GeneratedKey
-	(*UpdateLink)(nil),       // 17: kgs.fsm.v1.UpdateLink
-	(*VisitLink)(nil),        // 18: kgs.fsm.v1.VisitLink
-	(*AddVisits)(nil),        // 19: kgs.fsm.v1.AddVisits
-	(*DeleteVisits)(nil),     // 20: kgs.fsm.v1.DeleteVisits
-	(*LinkVisits)(nil),       // 21: kgs.fsm.v1.LinkVisits
-	(*DeleteLink)(nil),       // 22: kgs.fsm.v1.DeleteLink
-	(*BuildIndex)(nil),       // 23: kgs.fsm.v1.BuildIndex
-	(*PutDomain)(nil),        // 24: kgs.fsm.v1.PutDomain
-	(*DeleteDomain)(nil),     // 25: kgs.fsm.v1.DeleteDomain
-	(*StageBackup)(nil),      // 26: kgs.fsm.v1.StageBackup
-	(*BeginRestore)(nil),     // 27: kgs.fsm.v1.BeginRestore
-	(*AbortRestore)(nil),     // 28: kgs.fsm.v1.AbortRestore
-	(*RestoreJobs)(nil),      // 29: kgs.fsm.v1.RestoreJobs
-	(*RestoreJob)(nil),       // 30: kgs.fsm.v1.RestoreJob
-	(*RestoreBackup)(nil),    // 31: kgs.fsm.v1.RestoreBackup
-	(*Floor)(nil),            // 32: kgs.fsm.v1.Floor
-	(*CreateToken)(nil),      // 33: kgs.fsm.v1.CreateToken
-	(*RevokeToken)(nil),      // 34: kgs.fsm.v1.RevokeToken
-	(*RecoverCluster)(nil),   // 35: kgs.fsm.v1.RecoverCluster
-	(*CreateKeyspace)(nil),   // 36: kgs.fsm.v1.CreateKeyspace
-	(*RaiseVersion)(nil),     // 37: kgs.fsm.v1.RaiseVersion
-	(*RequireTokens)(nil),    // 38: kgs.fsm.v1.RequireTokens
-	(*SetClock)(nil),         // 39: kgs.fsm.v1.SetClock
-	(*GrowKeyspace)(nil),     // 40: kgs.fsm.v1.GrowKeyspace
-	(*UpdateKeyspace)(nil),   // 41: kgs.fsm.v1.UpdateKeyspace
-	(*Grant)(nil),            // 42: kgs.fsm.v1.Grant
-	(*Result)(nil),           // 43: kgs.fsm.v1.Result
-	(*Restored)(nil),         // 44: kgs.fsm.v1.Restored
-	(*RestoredKeyspace)(nil), // 45: kgs.fsm.v1.RestoredKeyspace
-	(*RecordVisits)(nil),     // 46: kgs.fsm.v1.RecordVisits
-	(*FoldVisits)(nil),       // 47: kgs.fsm.v1.FoldVisits
-	(*SetRetention)(nil),     // 48: kgs.fsm.v1.SetRetention
-	(*PutWebhook)(nil),       // 49: kgs.fsm.v1.PutWebhook
-	(*DeleteWebhook)(nil),    // 50: kgs.fsm.v1.DeleteWebhook
-	(*RecordDelivery)(nil),   // 51: kgs.fsm.v1.RecordDelivery
-	(*SweepWebhook)(nil),     // 52: kgs.fsm.v1.SweepWebhook
-	(*Keyspace)(nil),         // 53: kgs.fsm.v1.Keyspace
-	(*Node)(nil),             // 54: kgs.fsm.v1.Node
-	(*Link)(nil),             // 55: kgs.fsm.v1.Link
-	(*Rule)(nil),             // 56: kgs.fsm.v1.Rule
-	(*Visits)(nil),           // 57: kgs.fsm.v1.Visits
-	(*BackupHeader)(nil),     // 58: kgs.fsm.v1.BackupHeader
-	(Role)(0),                // 59: kgs.fsm.v1.Role
-	(*Token)(nil),            // 60: kgs.fsm.v1.Token
-	(*Domain)(nil),           // 61: kgs.fsm.v1.Domain
-	(*Webhook)(nil),          // 62: kgs.fsm.v1.Webhook
+	(Code)(0),                  // 0: kgs.fsm.v1.Code
+	(RestoreJob_Failure)(0),    // 1: kgs.fsm.v1.RestoreJob.Failure
+	(*Entry)(nil),              // 2: kgs.fsm.v1.Entry
+	(*Command)(nil),            // 3: kgs.fsm.v1.Command
+	(*RequestID)(nil),          // 4: kgs.fsm.v1.RequestID
+	(*IdempotencyKey)(nil),     // 5: kgs.fsm.v1.IdempotencyKey
+	(*InitCluster)(nil),        // 6: kgs.fsm.v1.InitCluster
+	(*PutNode)(nil),            // 7: kgs.fsm.v1.PutNode
+	(*RemoveNode)(nil),         // 8: kgs.fsm.v1.RemoveNode
+	(*ReadmitNode)(nil),        // 9: kgs.fsm.v1.ReadmitNode
+	(*Generate)(nil),           // 10: kgs.fsm.v1.Generate
+	(*Lease)(nil),              // 11: kgs.fsm.v1.Lease
+	(*Release)(nil),            // 12: kgs.fsm.v1.Release
+	(*ReturnKeys)(nil),         // 13: kgs.fsm.v1.ReturnKeys
+	(*CreateLink)(nil),         // 14: kgs.fsm.v1.CreateLink
+	(*LinkHistory)(nil),        // 15: kgs.fsm.v1.LinkHistory
+	(*GeneratedKey)(nil),       // 16: kgs.fsm.v1.GeneratedKey
+	(*UpdateLink)(nil),         // 17: kgs.fsm.v1.UpdateLink
+	(*VisitLink)(nil),          // 18: kgs.fsm.v1.VisitLink
+	(*AddVisits)(nil),          // 19: kgs.fsm.v1.AddVisits
+	(*DeleteVisits)(nil),       // 20: kgs.fsm.v1.DeleteVisits
+	(*LinkVisits)(nil),         // 21: kgs.fsm.v1.LinkVisits
+	(*DeleteLink)(nil),         // 22: kgs.fsm.v1.DeleteLink
+	(*BuildIndex)(nil),         // 23: kgs.fsm.v1.BuildIndex
+	(*PutDomain)(nil),          // 24: kgs.fsm.v1.PutDomain
+	(*DeleteDomain)(nil),       // 25: kgs.fsm.v1.DeleteDomain
+	(*StageBackup)(nil),        // 26: kgs.fsm.v1.StageBackup
+	(*BeginRestore)(nil),       // 27: kgs.fsm.v1.BeginRestore
+	(*AbortRestore)(nil),       // 28: kgs.fsm.v1.AbortRestore
+	(*RestoreJobs)(nil),        // 29: kgs.fsm.v1.RestoreJobs
+	(*RestoreJob)(nil),         // 30: kgs.fsm.v1.RestoreJob
+	(*RestoreBackup)(nil),      // 31: kgs.fsm.v1.RestoreBackup
+	(*Floor)(nil),              // 32: kgs.fsm.v1.Floor
+	(*CreateToken)(nil),        // 33: kgs.fsm.v1.CreateToken
+	(*RevokeToken)(nil),        // 34: kgs.fsm.v1.RevokeToken
+	(*RecoverCluster)(nil),     // 35: kgs.fsm.v1.RecoverCluster
+	(*CreateKeyspace)(nil),     // 36: kgs.fsm.v1.CreateKeyspace
+	(*RaiseVersion)(nil),       // 37: kgs.fsm.v1.RaiseVersion
+	(*RequireTokens)(nil),      // 38: kgs.fsm.v1.RequireTokens
+	(*SetClock)(nil),           // 39: kgs.fsm.v1.SetClock
+	(*GrowKeyspace)(nil),       // 40: kgs.fsm.v1.GrowKeyspace
+	(*UpdateKeyspace)(nil),     // 41: kgs.fsm.v1.UpdateKeyspace
+	(*Grant)(nil),              // 42: kgs.fsm.v1.Grant
+	(*Result)(nil),             // 43: kgs.fsm.v1.Result
+	(*Restored)(nil),           // 44: kgs.fsm.v1.Restored
+	(*RestoredKeyspace)(nil),   // 45: kgs.fsm.v1.RestoredKeyspace
+	(*RecordVisits)(nil),       // 46: kgs.fsm.v1.RecordVisits
+	(*FoldVisits)(nil),         // 47: kgs.fsm.v1.FoldVisits
+	(*SetRetention)(nil),       // 48: kgs.fsm.v1.SetRetention
+	(*ChangeCertificates)(nil), // 49: kgs.fsm.v1.ChangeCertificates
+	(*PutWebhook)(nil),         // 50: kgs.fsm.v1.PutWebhook
+	(*DeleteWebhook)(nil),      // 51: kgs.fsm.v1.DeleteWebhook
+	(*RecordDelivery)(nil),     // 52: kgs.fsm.v1.RecordDelivery
+	(*SweepWebhook)(nil),       // 53: kgs.fsm.v1.SweepWebhook
+	(*Keyspace)(nil),           // 54: kgs.fsm.v1.Keyspace
+	(*Node)(nil),               // 55: kgs.fsm.v1.Node
+	(*Link)(nil),               // 56: kgs.fsm.v1.Link
+	(*Rule)(nil),               // 57: kgs.fsm.v1.Rule
+	(*Visits)(nil),             // 58: kgs.fsm.v1.Visits
+	(*BackupHeader)(nil),       // 59: kgs.fsm.v1.BackupHeader
+	(Role)(0),                  // 60: kgs.fsm.v1.Role
+	(*Token)(nil),              // 61: kgs.fsm.v1.Token
+	(*Domain)(nil),             // 62: kgs.fsm.v1.Domain
+	(*Webhook)(nil),            // 63: kgs.fsm.v1.Webhook
 }
 var file_fsm_pb_command_proto_depIdxs = []int32{
 	3,  // 0: kgs.fsm.v1.Entry.commands:type_name -> kgs.fsm.v1.Command
@@ -4809,48 +4832,49 @@ var file_fsm_pb_command_proto_depIdxs = []int32{
 	48, // 32: kgs.fsm.v1.Command.set_retention:type_name -> kgs.fsm.v1.SetRetention
 	24, // 33: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
 	25, // 34: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
-	23, // 35: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
-	49, // 36: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
-	50, // 37: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
-	51, // 38: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
-	52, // 39: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
-	53, // 40: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	54, // 41: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
-	42, // 42: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
-	16, // 43: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
-	55, // 44: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
-	15, // 45: kgs.fsm.v1.CreateLink.history:type_name -> kgs.fsm.v1.LinkHistory
-	56, // 46: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
-	21, // 47: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
-	21, // 48: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
-	57, // 49: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
-	58, // 50: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
-	32, // 51: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
-	1,  // 52: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	30, // 53: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
-	27, // 54: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
-	5,  // 55: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
-	44, // 56: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
-	1,  // 57: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	32, // 58: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
-	59, // 59: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
-	54, // 60: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
-	32, // 61: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
-	53, // 62: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	0,  // 63: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
-	55, // 64: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
-	42, // 65: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
-	44, // 66: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
-	60, // 67: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
-	61, // 68: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
-	53, // 69: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	62, // 70: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
-	45, // 71: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
-	72, // [72:72] is the sub-list for method output_type
-	72, // [72:72] is the sub-list for method input_type
-	72, // [72:72] is the sub-list for extension type_name
-	72, // [72:72] is the sub-list for extension extendee
-	0,  // [0:72] is the sub-list for field type_name
+	49, // 35: kgs.fsm.v1.Command.change_certificates:type_name -> kgs.fsm.v1.ChangeCertificates
+	23, // 36: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
+	50, // 37: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
+	51, // 38: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
+	52, // 39: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
+	53, // 40: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
+	54, // 41: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	55, // 42: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
+	42, // 43: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
+	16, // 44: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
+	56, // 45: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
+	15, // 46: kgs.fsm.v1.CreateLink.history:type_name -> kgs.fsm.v1.LinkHistory
+	57, // 47: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
+	21, // 48: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
+	21, // 49: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
+	58, // 50: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
+	59, // 51: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
+	32, // 52: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
+	1,  // 53: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	30, // 54: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
+	27, // 55: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
+	5,  // 56: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
+	44, // 57: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
+	1,  // 58: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	32, // 59: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
+	60, // 60: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
+	55, // 61: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
+	32, // 62: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
+	54, // 63: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	0,  // 64: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
+	56, // 65: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
+	42, // 66: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
+	44, // 67: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
+	61, // 68: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
+	62, // 69: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
+	54, // 70: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	63, // 71: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
+	45, // 72: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
+	73, // [73:73] is the sub-list for method output_type
+	73, // [73:73] is the sub-list for method input_type
+	73, // [73:73] is the sub-list for extension type_name
+	73, // [73:73] is the sub-list for extension extendee
+	0,  // [0:73] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_command_proto_init() }
@@ -4859,6 +4883,7 @@ func file_fsm_pb_command_proto_init() {
 		return
 	}
 	file_fsm_pb_retention_proto_init()
+	file_fsm_pb_certificates_proto_init()
 	file_fsm_pb_rows_proto_init()
 	file_fsm_pb_visits_proto_init()
 	file_fsm_pb_webhooks_proto_init()
@@ -4895,6 +4920,7 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_SetRetention)(nil),
 		(*Command_PutDomain)(nil),
 		(*Command_DeleteDomain)(nil),
+		(*Command_ChangeCertificates)(nil),
 		(*Command_BuildIndex)(nil),
 		(*Command_PutWebhook)(nil),
 		(*Command_DeleteWebhook)(nil),

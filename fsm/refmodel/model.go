@@ -33,6 +33,8 @@ type Model struct {
 	Staged   *Staged          // nil if nothing is staged
 	Jobs     []*pb.RestoreJob // newest first
 
+	Certificates map[string]proto.Message // all rows of that table
+
 	journal []journalRow // of visits, oldest first
 	batches []batchID    // latest first
 
@@ -59,6 +61,7 @@ func New() *Model {
 		State: &pb.ClusterState{NextLease: 1, NextKeyspace: 1},
 		Links: map[string]*pb.Link{}, Visits: map[string]*pb.Visits{}, Nodes: map[string]*pb.Node{}, Tokens: map[string]*pb.Token{},
 		Sessions: map[uint64]*Session{}, Records: map[string]*Record{}, Domains: map[string]*pb.Domain{},
+		Certificates: map[string]proto.Message{},
 	}
 }
 
@@ -107,6 +110,8 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 		r = m.createToken(op.CreateToken)
 	case *pb.Command_RevokeToken:
 		r = m.revokeToken(op.RevokeToken.Id)
+	case *pb.Command_ChangeCertificates:
+		r = m.changeCertificates(op.ChangeCertificates)
 	case *pb.Command_PutDomain:
 		r = m.putDomain(op.PutDomain)
 	case *pb.Command_DeleteDomain:

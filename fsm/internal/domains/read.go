@@ -24,7 +24,7 @@ func (s *Set) Get(name string) *pb.Domain {
 }
 
 // Names returns the names in a set, in any order.
-func Names(s *Set) iter.Seq[string] { return maps.Keys(cmp.Or(s, &Set{}).rows) }
+func (s *Set) Names() iter.Seq[string] { return maps.Keys(cmp.Or(s, &Set{}).rows) }
 
 // Publish makes the current domains visible to readers.
 func (t *Table) Publish() {

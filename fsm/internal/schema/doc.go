@@ -32,6 +32,10 @@
 //	link_lists          index, 0xff, 0xff, number of tags (1)            number of links
 //	owners              name                                             pb.Owner
 //	domains             name                                             pb.Domain
+//	certificates        0                                                pb.CertificateLock
+//	certificates        1, host name                                     pb.Certificate
+//	certificates        2, path                                          pb.CertificateFile
+//	certificates        3, node id                                       pb.CertificateClient
 //	nodes               node id                                          pb.Node
 //	tokens              token id                                         pb.Token
 //	webhooks            0, id, 0                                         pb.Webhook
