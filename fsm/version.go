@@ -40,6 +40,9 @@ func Needs(cmd *pb.Command) uint32 {
 	if usesPeople(cmd) {
 		return max(cmdset.Sessions, cmdset.Editors)
 	}
+	if usesCodes(cmd) {
+		return cmdset.RedeemableCodes
+	}
 	if usesHistory(cmd) {
 		return cmdset.LinkHistories
 	}
@@ -157,6 +160,8 @@ func keyspacesNeed(rows []*pb.Keyspace) uint32 {
 
 func keyspaceNeeds(row *pb.Keyspace) uint32 {
 	switch {
+	case row.GetRedeemable():
+		return cmdset.RedeemableCodes
 	case row.GetFloorAliases() != 0:
 		return cmdset.CoveredAliases
 	case row.GetCursor()|row.GetJump()|row.GetJumpTerm()|row.GetReached()|row.GetSkipped()|row.GetFloor() != 0:

@@ -80,11 +80,8 @@ func (d *Draft) subtract(t Table, key []byte) (old []byte, had bool) {
 	if !t.known() {
 		d.cursor.err = fmt.Errorf("%w: no such table: %s", ErrMisuse, t)
 	}
-	if d.cursor.point != nil {
-		asIterator(d.cursor.point).SetOptions(pointRead) // makes it see the latest writes
-	}
 	d.key = rowKey(d.key[:0], t, key)
-	if old, had = d.cursor.Get(t, key); had {
+	if old, had = d.Get(t, key); had {
 		d.sum -= d.hash(d.key, old)
 	}
 	return bytes.Clone(old), had
@@ -116,6 +113,14 @@ func (d *Draft) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) 
 	if err := scanRows(d.s.pdb, t, from, to, fn); err != nil {
 		d.cursor.err = err
 	}
+}
+
+// Get is like Batch.Get.
+func (d *Draft) Get(t Table, key []byte) ([]byte, bool) {
+	if d.cursor.point != nil {
+		asIterator(d.cursor.point).SetOptions(pointRead) // makes it see the latest writes
+	}
+	return d.cursor.Get(t, key)
 }
 
 // Floor is like Batch.Floor.

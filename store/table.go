@@ -32,9 +32,10 @@ const (
 	SkippedKeys
 	VisitJournal
 	Certificates
+	Codes
 
 	internal  Table = 0 // the applied row, which belongs to the store
-	lastTable       = Certificates
+	lastTable       = Codes
 )
 
 var tableNames = [...]string{
@@ -64,6 +65,7 @@ var tableNames = [...]string{
 	SkippedKeys:       "skipped_keys",
 	VisitJournal:      "visit_journal",
 	Certificates:      "certificates",
+	Codes:             "codes",
 }
 
 func (t Table) String() string {

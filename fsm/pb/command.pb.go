@@ -84,11 +84,22 @@ const (
 	// The key space requires the receipt of a taken key.
 	Code_RECEIPT_REQUIRED Code = 38
 	// The clocks of the leader and the caller differ.
-	Code_CLOCKS_DIFFER    Code = 50
-	Code_DOMAIN_NOT_FOUND Code = 80
-	Code_DOMAIN_EXISTS    Code = 81
-	Code_DOMAIN_IN_USE    Code = 82
-	Code_TOO_MANY_DOMAINS Code = 83
+	Code_CLOCKS_DIFFER Code = 50
+	// The command is only for redeemable key spaces, or only for the others.
+	Code_NOT_REDEEMABLE    Code = 120
+	Code_REDEEMABLE        Code = 121
+	Code_CODE_MISTYPED     Code = 122
+	Code_CODE_NOT_ISSUED   Code = 123
+	Code_CODE_REDEEMED     Code = 124
+	Code_CODE_EXPIRED      Code = 125
+	Code_CODE_REVOKED      Code = 126
+	Code_REDEMPTION_UNDONE Code = 127
+	Code_REDEMPTIONS_LOST  Code = 128
+	Code_TAKE_NOT_FOUND    Code = 129
+	Code_DOMAIN_NOT_FOUND  Code = 80
+	Code_DOMAIN_EXISTS     Code = 81
+	Code_DOMAIN_IN_USE     Code = 82
+	Code_TOO_MANY_DOMAINS  Code = 83
 	// The sender does not hold the lock of the certificates.
 	Code_CERTIFICATES_LOCKED Code = 130
 	// The link does not have the version that the command expects.
@@ -142,6 +153,16 @@ var (
 		37:  "ALIASES_NOT_CLAIMED",
 		38:  "RECEIPT_REQUIRED",
 		50:  "CLOCKS_DIFFER",
+		120: "NOT_REDEEMABLE",
+		121: "REDEEMABLE",
+		122: "CODE_MISTYPED",
+		123: "CODE_NOT_ISSUED",
+		124: "CODE_REDEEMED",
+		125: "CODE_EXPIRED",
+		126: "CODE_REVOKED",
+		127: "REDEMPTION_UNDONE",
+		128: "REDEMPTIONS_LOST",
+		129: "TAKE_NOT_FOUND",
 		80:  "DOMAIN_NOT_FOUND",
 		81:  "DOMAIN_EXISTS",
 		82:  "DOMAIN_IN_USE",
@@ -194,6 +215,16 @@ var (
 		"ALIASES_NOT_CLAIMED":  37,
 		"RECEIPT_REQUIRED":     38,
 		"CLOCKS_DIFFER":        50,
+		"NOT_REDEEMABLE":       120,
+		"REDEEMABLE":           121,
+		"CODE_MISTYPED":        122,
+		"CODE_NOT_ISSUED":      123,
+		"CODE_REDEEMED":        124,
+		"CODE_EXPIRED":         125,
+		"CODE_REVOKED":         126,
+		"REDEMPTION_UNDONE":    127,
+		"REDEMPTIONS_LOST":     128,
+		"TAKE_NOT_FOUND":       129,
 		"DOMAIN_NOT_FOUND":     80,
 		"DOMAIN_EXISTS":        81,
 		"DOMAIN_IN_USE":        82,
@@ -431,6 +462,9 @@ type Command struct {
 	//	*Command_RequireTokens
 	//	*Command_ReadmitNode
 	//	*Command_SetRetention
+	//	*Command_TakeCodes
+	//	*Command_ChangeCode
+	//	*Command_RevokeTake
 	//	*Command_PutDomain
 	//	*Command_DeleteDomain
 	//	*Command_ChangeCertificates
@@ -772,6 +806,33 @@ func (x *Command) GetSetRetention() *SetRetention {
 	return nil
 }
 
+func (x *Command) GetTakeCodes() *TakeCodes {
+	if x != nil {
+		if x, ok := x.Op.(*Command_TakeCodes); ok {
+			return x.TakeCodes
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetChangeCode() *ChangeCode {
+	if x != nil {
+		if x, ok := x.Op.(*Command_ChangeCode); ok {
+			return x.ChangeCode
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRevokeTake() *RevokeTake {
+	if x != nil {
+		if x, ok := x.Op.(*Command_RevokeTake); ok {
+			return x.RevokeTake
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetPutDomain() *PutDomain {
 	if x != nil {
 		if x, ok := x.Op.(*Command_PutDomain); ok {
@@ -968,6 +1029,18 @@ type Command_SetRetention struct {
 	SetRetention *SetRetention `protobuf:"bytes,160,opt,name=set_retention,json=setRetention,proto3,oneof"`
 }
 
+type Command_TakeCodes struct {
+	TakeCodes *TakeCodes `protobuf:"bytes,120,opt,name=take_codes,json=takeCodes,proto3,oneof"`
+}
+
+type Command_ChangeCode struct {
+	ChangeCode *ChangeCode `protobuf:"bytes,121,opt,name=change_code,json=changeCode,proto3,oneof"`
+}
+
+type Command_RevokeTake struct {
+	RevokeTake *RevokeTake `protobuf:"bytes,122,opt,name=revoke_take,json=revokeTake,proto3,oneof"`
+}
+
 type Command_PutDomain struct {
 	PutDomain *PutDomain `protobuf:"bytes,80,opt,name=put_domain,json=putDomain,proto3,oneof"`
 }
@@ -1059,6 +1132,12 @@ func (*Command_RequireTokens) isCommand_Op() {}
 func (*Command_ReadmitNode) isCommand_Op() {}
 
 func (*Command_SetRetention) isCommand_Op() {}
+
+func (*Command_TakeCodes) isCommand_Op() {}
+
+func (*Command_ChangeCode) isCommand_Op() {}
+
+func (*Command_RevokeTake) isCommand_Op() {}
 
 func (*Command_PutDomain) isCommand_Op() {}
 
@@ -3303,6 +3382,8 @@ type CreateToken struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Random id, part of the token's text.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// As in Token.
+	Keyspace string `protobuf:"bytes,120,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
 	// SHA-256 of the secret.
 	Hash []byte `protobuf:"bytes,2,opt,name=hash,proto3" json:"hash,omitempty"`
 	Role Role   `protobuf:"varint,3,opt,name=role,proto3,enum=kgs.fsm.v1.Role" json:"role,omitempty"`
@@ -3351,6 +3432,13 @@ func (*CreateToken) Descriptor() ([]byte, []int) {
 func (x *CreateToken) GetId() string {
 	if x != nil {
 		return x.Id
+	}
+	return ""
+}
+
+func (x *CreateToken) GetKeyspace() string {
+	if x != nil {
+		return x.Keyspace
 	}
 	return ""
 }
@@ -3812,9 +3900,11 @@ type UpdateKeyspace struct {
 	Grow           *bool                  `protobuf:"varint,2,opt,name=grow,proto3,oneof" json:"grow,omitempty"`
 	RequireReceipt *bool                  `protobuf:"varint,3,opt,name=require_receipt,json=requireReceipt,proto3,oneof" json:"require_receipt,omitempty"`
 	// No position below this one is issued from now on; 0 if unset.
-	Floor         uint64 `protobuf:"varint,4,opt,name=floor,proto3" json:"floor,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Floor uint64 `protobuf:"varint,4,opt,name=floor,proto3" json:"floor,omitempty"`
+	// Clears CodeSpace.redemptions_lost.
+	AcceptLostRedemptions bool `protobuf:"varint,120,opt,name=accept_lost_redemptions,json=acceptLostRedemptions,proto3" json:"accept_lost_redemptions,omitempty"`
+	unknownFields         protoimpl.UnknownFields
+	sizeCache             protoimpl.SizeCache
 }
 
 func (x *UpdateKeyspace) Reset() {
@@ -3873,6 +3963,13 @@ func (x *UpdateKeyspace) GetFloor() uint64 {
 		return x.Floor
 	}
 	return 0
+}
+
+func (x *UpdateKeyspace) GetAcceptLostRedemptions() bool {
+	if x != nil {
+		return x.AcceptLostRedemptions
+	}
+	return false
 }
 
 // Grant is a run [from, from+count) of positions of one lease.
@@ -3974,6 +4071,9 @@ type Result struct {
 	Domain *Domain `protobuf:"bytes,80,opt,name=domain,proto3" json:"domain,omitempty"`
 	// CreateKeyspace, GrowKeyspace, UpdateKeyspace: the row without its permutation key.
 	Keyspace *Keyspace `protobuf:"bytes,40,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
+	// TakeCodes: the id of the take.
+	Take       uint64      `protobuf:"varint,120,opt,name=take,proto3" json:"take,omitempty"`
+	CodeChange *CodeChange `protobuf:"bytes,121,opt,name=code_change,json=codeChange,proto3" json:"code_change,omitempty"`
 	// CreateLink: the link already existed.
 	Found bool `protobuf:"varint,30,opt,name=found,proto3" json:"found,omitempty"`
 	// SetClock: the value of from for the next command, or "" if the work is done.
@@ -4108,6 +4208,20 @@ func (x *Result) GetDomain() *Domain {
 func (x *Result) GetKeyspace() *Keyspace {
 	if x != nil {
 		return x.Keyspace
+	}
+	return nil
+}
+
+func (x *Result) GetTake() uint64 {
+	if x != nil {
+		return x.Take
+	}
+	return 0
+}
+
+func (x *Result) GetCodeChange() *CodeChange {
+	if x != nil {
+		return x.CodeChange
 	}
 	return nil
 }
@@ -4299,7 +4413,7 @@ var File_fsm_pb_command_proto protoreflect.FileDescriptor
 const file_fsm_pb_command_proto_rawDesc = "" +
 	"\n" +
 	"\x14fsm/pb/command.proto\x12\n" +
-	"kgs.fsm.v1\x1a\x16fsm/pb/retention.proto\x1a\x19fsm/pb/certificates.proto\x1a\x11fsm/pb/rows.proto\x1a\x13fsm/pb/visits.proto\x1a\x15fsm/pb/webhooks.proto\"\xbc\x01\n" +
+	"kgs.fsm.v1\x1a\x16fsm/pb/retention.proto\x1a\x19fsm/pb/certificates.proto\x1a\x12fsm/pb/codes.proto\x1a\x11fsm/pb/rows.proto\x1a\x13fsm/pb/visits.proto\x1a\x15fsm/pb/webhooks.proto\"\xbc\x01\n" +
 	"\x05Entry\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x12\n" +
@@ -4308,7 +4422,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\vcheck_index\x18\x05 \x01(\x06R\n" +
 	"checkIndex\x12\x1f\n" +
 	"\vcheck_chain\x18\x06 \x01(\x06R\n" +
-	"checkChain\"\xc7\x13\n" +
+	"checkChain\"\xf5\x14\n" +
 	"\aCommand\x12/\n" +
 	"\arequest\x18\x01 \x01(\v2\x15.kgs.fsm.v1.RequestIDR\arequest\x12<\n" +
 	"\vidempotency\x18\x02 \x01(\v2\x1a.kgs.fsm.v1.IdempotencyKeyR\vidempotency\x12\x14\n" +
@@ -4352,6 +4466,12 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x0erequire_tokens\x184 \x01(\v2\x19.kgs.fsm.v1.RequireTokensH\x00R\rrequireTokens\x12<\n" +
 	"\freadmit_node\x185 \x01(\v2\x17.kgs.fsm.v1.ReadmitNodeH\x00R\vreadmitNode\x12@\n" +
 	"\rset_retention\x18\xa0\x01 \x01(\v2\x18.kgs.fsm.v1.SetRetentionH\x00R\fsetRetention\x126\n" +
+	"\n" +
+	"take_codes\x18x \x01(\v2\x15.kgs.fsm.v1.TakeCodesH\x00R\ttakeCodes\x129\n" +
+	"\vchange_code\x18y \x01(\v2\x16.kgs.fsm.v1.ChangeCodeH\x00R\n" +
+	"changeCode\x129\n" +
+	"\vrevoke_take\x18z \x01(\v2\x16.kgs.fsm.v1.RevokeTakeH\x00R\n" +
+	"revokeTake\x126\n" +
 	"\n" +
 	"put_domain\x18P \x01(\v2\x15.kgs.fsm.v1.PutDomainH\x00R\tputDomain\x12?\n" +
 	"\rdelete_domain\x18Q \x01(\v2\x18.kgs.fsm.v1.DeleteDomainH\x00R\fdeleteDomain\x12R\n" +
@@ -4581,9 +4701,10 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"auto_floor\x18\x15 \x01(\bR\tautoFloor\"?\n" +
 	"\x05Floor\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x1a\n" +
-	"\bposition\x18\x02 \x01(\x04R\bposition\"\xcb\x01\n" +
+	"\bposition\x18\x02 \x01(\x04R\bposition\"\xe7\x01\n" +
 	"\vCreateToken\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
+	"\bkeyspace\x18x \x01(\tR\bkeyspace\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12$\n" +
 	"\x04role\x18\x03 \x01(\x0e2\x10.kgs.fsm.v1.RoleR\x04role\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x17\n" +
@@ -4615,19 +4736,20 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\fGrowKeyspace\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x1f\n" +
 	"\vfrom_length\x18\x02 \x01(\rR\n" +
-	"fromLength\"\xa6\x01\n" +
+	"fromLength\"\xde\x01\n" +
 	"\x0eUpdateKeyspace\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x17\n" +
 	"\x04grow\x18\x02 \x01(\bH\x00R\x04grow\x88\x01\x01\x12,\n" +
 	"\x0frequire_receipt\x18\x03 \x01(\bH\x01R\x0erequireReceipt\x88\x01\x01\x12\x14\n" +
-	"\x05floor\x18\x04 \x01(\x04R\x05floorB\a\n" +
+	"\x05floor\x18\x04 \x01(\x04R\x05floor\x126\n" +
+	"\x17accept_lost_redemptions\x18x \x01(\bR\x15acceptLostRedemptionsB\a\n" +
 	"\x05_growB\x12\n" +
 	"\x10_require_receipt\"]\n" +
 	"\x05Grant\x12\x14\n" +
 	"\x05lease\x18\x01 \x01(\x04R\x05lease\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x14\n" +
 	"\x05count\x18\x03 \x01(\x04R\x05count\x12\x14\n" +
-	"\x05space\x18\x04 \x01(\rR\x05space\"\xb1\x04\n" +
+	"\x05space\x18\x04 \x01(\rR\x05space\"\xfe\x04\n" +
 	"\x06Result\x12$\n" +
 	"\x04code\x18\x01 \x01(\x0e2\x10.kgs.fsm.v1.CodeR\x04code\x12\x16\n" +
 	"\x06detail\x18\x02 \x01(\tR\x06detail\x12\x14\n" +
@@ -4643,7 +4765,10 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\arestore\x18< \x01(\tR\arestore\x12'\n" +
 	"\x05token\x18\v \x01(\v2\x11.kgs.fsm.v1.TokenR\x05token\x12*\n" +
 	"\x06domain\x18P \x01(\v2\x12.kgs.fsm.v1.DomainR\x06domain\x120\n" +
-	"\bkeyspace\x18( \x01(\v2\x14.kgs.fsm.v1.KeyspaceR\bkeyspace\x12\x14\n" +
+	"\bkeyspace\x18( \x01(\v2\x14.kgs.fsm.v1.KeyspaceR\bkeyspace\x12\x12\n" +
+	"\x04take\x18x \x01(\x04R\x04take\x127\n" +
+	"\vcode_change\x18y \x01(\v2\x16.kgs.fsm.v1.CodeChangeR\n" +
+	"codeChange\x12\x14\n" +
 	"\x05found\x18\x1e \x01(\bR\x05found\x12\x12\n" +
 	"\x04next\x182 \x01(\tR\x04next\x12-\n" +
 	"\awebhook\x18n \x01(\v2\x13.kgs.fsm.v1.WebhookR\awebhook\"\x95\x01\n" +
@@ -4659,7 +4784,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x0fhigh_water_mark\x18\x03 \x01(\x04R\rhighWaterMark\x12\x16\n" +
 	"\x06margin\x18\x04 \x01(\x04R\x06margin\x12\x12\n" +
 	"\x04left\x18\x05 \x01(\x04R\x04left\x12\x16\n" +
-	"\x06length\x18\x06 \x01(\rR\x06length*\xe8\a\n" +
+	"\x06length\x18\x06 \x01(\rR\x06length*\xae\t\n" +
 	"\x04Code\x12\x06\n" +
 	"\x02OK\x10\x00\x12\x13\n" +
 	"\x0fUNKNOWN_COMMAND\x10\x01\x12\x16\n" +
@@ -4706,7 +4831,18 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\x10URLS_NOT_INDEXED\x10$\x12\x17\n" +
 	"\x13ALIASES_NOT_CLAIMED\x10%\x12\x14\n" +
 	"\x10RECEIPT_REQUIRED\x10&\x12\x11\n" +
-	"\rCLOCKS_DIFFER\x102\x12\x14\n" +
+	"\rCLOCKS_DIFFER\x102\x12\x12\n" +
+	"\x0eNOT_REDEEMABLE\x10x\x12\x0e\n" +
+	"\n" +
+	"REDEEMABLE\x10y\x12\x11\n" +
+	"\rCODE_MISTYPED\x10z\x12\x13\n" +
+	"\x0fCODE_NOT_ISSUED\x10{\x12\x11\n" +
+	"\rCODE_REDEEMED\x10|\x12\x10\n" +
+	"\fCODE_EXPIRED\x10}\x12\x10\n" +
+	"\fCODE_REVOKED\x10~\x12\x15\n" +
+	"\x11REDEMPTION_UNDONE\x10\x7f\x12\x15\n" +
+	"\x10REDEMPTIONS_LOST\x10\x80\x01\x12\x13\n" +
+	"\x0eTAKE_NOT_FOUND\x10\x81\x01\x12\x14\n" +
 	"\x10DOMAIN_NOT_FOUND\x10P\x12\x11\n" +
 	"\rDOMAIN_EXISTS\x10Q\x12\x11\n" +
 	"\rDOMAIN_IN_USE\x10R\x12\x14\n" +
@@ -4780,21 +4916,25 @@ var file_fsm_pb_command_proto_goTypes = []any{
 	(*RecordVisits)(nil),       // 46: kgs.fsm.v1.RecordVisits
 	(*FoldVisits)(nil),         // 47: kgs.fsm.v1.FoldVisits
 	(*SetRetention)(nil),       // 48: kgs.fsm.v1.SetRetention
-	(*ChangeCertificates)(nil), // 49: kgs.fsm.v1.ChangeCertificates
-	(*PutWebhook)(nil),         // 50: kgs.fsm.v1.PutWebhook
-	(*DeleteWebhook)(nil),      // 51: kgs.fsm.v1.DeleteWebhook
-	(*RecordDelivery)(nil),     // 52: kgs.fsm.v1.RecordDelivery
-	(*SweepWebhook)(nil),       // 53: kgs.fsm.v1.SweepWebhook
-	(*Keyspace)(nil),           // 54: kgs.fsm.v1.Keyspace
-	(*Node)(nil),               // 55: kgs.fsm.v1.Node
-	(*Link)(nil),               // 56: kgs.fsm.v1.Link
-	(*Rule)(nil),               // 57: kgs.fsm.v1.Rule
-	(*Visits)(nil),             // 58: kgs.fsm.v1.Visits
-	(*BackupHeader)(nil),       // 59: kgs.fsm.v1.BackupHeader
-	(Role)(0),                  // 60: kgs.fsm.v1.Role
-	(*Token)(nil),              // 61: kgs.fsm.v1.Token
-	(*Domain)(nil),             // 62: kgs.fsm.v1.Domain
-	(*Webhook)(nil),            // 63: kgs.fsm.v1.Webhook
+	(*TakeCodes)(nil),          // 49: kgs.fsm.v1.TakeCodes
+	(*ChangeCode)(nil),         // 50: kgs.fsm.v1.ChangeCode
+	(*RevokeTake)(nil),         // 51: kgs.fsm.v1.RevokeTake
+	(*ChangeCertificates)(nil), // 52: kgs.fsm.v1.ChangeCertificates
+	(*PutWebhook)(nil),         // 53: kgs.fsm.v1.PutWebhook
+	(*DeleteWebhook)(nil),      // 54: kgs.fsm.v1.DeleteWebhook
+	(*RecordDelivery)(nil),     // 55: kgs.fsm.v1.RecordDelivery
+	(*SweepWebhook)(nil),       // 56: kgs.fsm.v1.SweepWebhook
+	(*Keyspace)(nil),           // 57: kgs.fsm.v1.Keyspace
+	(*Node)(nil),               // 58: kgs.fsm.v1.Node
+	(*Link)(nil),               // 59: kgs.fsm.v1.Link
+	(*Rule)(nil),               // 60: kgs.fsm.v1.Rule
+	(*Visits)(nil),             // 61: kgs.fsm.v1.Visits
+	(*BackupHeader)(nil),       // 62: kgs.fsm.v1.BackupHeader
+	(Role)(0),                  // 63: kgs.fsm.v1.Role
+	(*Token)(nil),              // 64: kgs.fsm.v1.Token
+	(*Domain)(nil),             // 65: kgs.fsm.v1.Domain
+	(*CodeChange)(nil),         // 66: kgs.fsm.v1.CodeChange
+	(*Webhook)(nil),            // 67: kgs.fsm.v1.Webhook
 }
 var file_fsm_pb_command_proto_depIdxs = []int32{
 	3,  // 0: kgs.fsm.v1.Entry.commands:type_name -> kgs.fsm.v1.Command
@@ -4830,51 +4970,55 @@ var file_fsm_pb_command_proto_depIdxs = []int32{
 	38, // 30: kgs.fsm.v1.Command.require_tokens:type_name -> kgs.fsm.v1.RequireTokens
 	9,  // 31: kgs.fsm.v1.Command.readmit_node:type_name -> kgs.fsm.v1.ReadmitNode
 	48, // 32: kgs.fsm.v1.Command.set_retention:type_name -> kgs.fsm.v1.SetRetention
-	24, // 33: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
-	25, // 34: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
-	49, // 35: kgs.fsm.v1.Command.change_certificates:type_name -> kgs.fsm.v1.ChangeCertificates
-	23, // 36: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
-	50, // 37: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
-	51, // 38: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
-	52, // 39: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
-	53, // 40: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
-	54, // 41: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
-	55, // 42: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
-	42, // 43: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
-	16, // 44: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
-	56, // 45: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
-	15, // 46: kgs.fsm.v1.CreateLink.history:type_name -> kgs.fsm.v1.LinkHistory
-	57, // 47: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
-	21, // 48: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
-	21, // 49: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
-	58, // 50: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
-	59, // 51: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
-	32, // 52: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
-	1,  // 53: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	30, // 54: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
-	27, // 55: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
-	5,  // 56: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
-	44, // 57: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
-	1,  // 58: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
-	32, // 59: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
-	60, // 60: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
-	55, // 61: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
-	32, // 62: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
-	54, // 63: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	0,  // 64: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
-	56, // 65: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
-	42, // 66: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
-	44, // 67: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
-	61, // 68: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
-	62, // 69: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
-	54, // 70: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
-	63, // 71: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
-	45, // 72: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
-	73, // [73:73] is the sub-list for method output_type
-	73, // [73:73] is the sub-list for method input_type
-	73, // [73:73] is the sub-list for extension type_name
-	73, // [73:73] is the sub-list for extension extendee
-	0,  // [0:73] is the sub-list for field type_name
+	49, // 33: kgs.fsm.v1.Command.take_codes:type_name -> kgs.fsm.v1.TakeCodes
+	50, // 34: kgs.fsm.v1.Command.change_code:type_name -> kgs.fsm.v1.ChangeCode
+	51, // 35: kgs.fsm.v1.Command.revoke_take:type_name -> kgs.fsm.v1.RevokeTake
+	24, // 36: kgs.fsm.v1.Command.put_domain:type_name -> kgs.fsm.v1.PutDomain
+	25, // 37: kgs.fsm.v1.Command.delete_domain:type_name -> kgs.fsm.v1.DeleteDomain
+	52, // 38: kgs.fsm.v1.Command.change_certificates:type_name -> kgs.fsm.v1.ChangeCertificates
+	23, // 39: kgs.fsm.v1.Command.build_index:type_name -> kgs.fsm.v1.BuildIndex
+	53, // 40: kgs.fsm.v1.Command.put_webhook:type_name -> kgs.fsm.v1.PutWebhook
+	54, // 41: kgs.fsm.v1.Command.delete_webhook:type_name -> kgs.fsm.v1.DeleteWebhook
+	55, // 42: kgs.fsm.v1.Command.record_delivery:type_name -> kgs.fsm.v1.RecordDelivery
+	56, // 43: kgs.fsm.v1.Command.sweep_webhook:type_name -> kgs.fsm.v1.SweepWebhook
+	57, // 44: kgs.fsm.v1.InitCluster.keyspaces:type_name -> kgs.fsm.v1.Keyspace
+	58, // 45: kgs.fsm.v1.PutNode.node:type_name -> kgs.fsm.v1.Node
+	42, // 46: kgs.fsm.v1.Release.grants:type_name -> kgs.fsm.v1.Grant
+	16, // 47: kgs.fsm.v1.CreateLink.generated:type_name -> kgs.fsm.v1.GeneratedKey
+	59, // 48: kgs.fsm.v1.CreateLink.link:type_name -> kgs.fsm.v1.Link
+	15, // 49: kgs.fsm.v1.CreateLink.history:type_name -> kgs.fsm.v1.LinkHistory
+	60, // 50: kgs.fsm.v1.UpdateLink.rules:type_name -> kgs.fsm.v1.Rule
+	21, // 51: kgs.fsm.v1.AddVisits.links:type_name -> kgs.fsm.v1.LinkVisits
+	21, // 52: kgs.fsm.v1.AddVisits.missed:type_name -> kgs.fsm.v1.LinkVisits
+	61, // 53: kgs.fsm.v1.LinkVisits.visits:type_name -> kgs.fsm.v1.Visits
+	62, // 54: kgs.fsm.v1.BeginRestore.backup:type_name -> kgs.fsm.v1.BackupHeader
+	32, // 55: kgs.fsm.v1.BeginRestore.floors:type_name -> kgs.fsm.v1.Floor
+	1,  // 56: kgs.fsm.v1.AbortRestore.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	30, // 57: kgs.fsm.v1.RestoreJobs.jobs:type_name -> kgs.fsm.v1.RestoreJob
+	27, // 58: kgs.fsm.v1.RestoreJob.request:type_name -> kgs.fsm.v1.BeginRestore
+	5,  // 59: kgs.fsm.v1.RestoreJob.idempotency:type_name -> kgs.fsm.v1.IdempotencyKey
+	44, // 60: kgs.fsm.v1.RestoreJob.restored:type_name -> kgs.fsm.v1.Restored
+	1,  // 61: kgs.fsm.v1.RestoreJob.failure:type_name -> kgs.fsm.v1.RestoreJob.Failure
+	32, // 62: kgs.fsm.v1.RestoreBackup.floors:type_name -> kgs.fsm.v1.Floor
+	63, // 63: kgs.fsm.v1.CreateToken.role:type_name -> kgs.fsm.v1.Role
+	58, // 64: kgs.fsm.v1.RecoverCluster.node:type_name -> kgs.fsm.v1.Node
+	32, // 65: kgs.fsm.v1.RecoverCluster.floors:type_name -> kgs.fsm.v1.Floor
+	57, // 66: kgs.fsm.v1.CreateKeyspace.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	0,  // 67: kgs.fsm.v1.Result.code:type_name -> kgs.fsm.v1.Code
+	59, // 68: kgs.fsm.v1.Result.link:type_name -> kgs.fsm.v1.Link
+	42, // 69: kgs.fsm.v1.Result.grants:type_name -> kgs.fsm.v1.Grant
+	44, // 70: kgs.fsm.v1.Result.restored:type_name -> kgs.fsm.v1.Restored
+	64, // 71: kgs.fsm.v1.Result.token:type_name -> kgs.fsm.v1.Token
+	65, // 72: kgs.fsm.v1.Result.domain:type_name -> kgs.fsm.v1.Domain
+	57, // 73: kgs.fsm.v1.Result.keyspace:type_name -> kgs.fsm.v1.Keyspace
+	66, // 74: kgs.fsm.v1.Result.code_change:type_name -> kgs.fsm.v1.CodeChange
+	67, // 75: kgs.fsm.v1.Result.webhook:type_name -> kgs.fsm.v1.Webhook
+	45, // 76: kgs.fsm.v1.Restored.keyspaces:type_name -> kgs.fsm.v1.RestoredKeyspace
+	77, // [77:77] is the sub-list for method output_type
+	77, // [77:77] is the sub-list for method input_type
+	77, // [77:77] is the sub-list for extension type_name
+	77, // [77:77] is the sub-list for extension extendee
+	0,  // [0:77] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_command_proto_init() }
@@ -4884,6 +5028,7 @@ func file_fsm_pb_command_proto_init() {
 	}
 	file_fsm_pb_retention_proto_init()
 	file_fsm_pb_certificates_proto_init()
+	file_fsm_pb_codes_proto_init()
 	file_fsm_pb_rows_proto_init()
 	file_fsm_pb_visits_proto_init()
 	file_fsm_pb_webhooks_proto_init()
@@ -4918,6 +5063,9 @@ func file_fsm_pb_command_proto_init() {
 		(*Command_RequireTokens)(nil),
 		(*Command_ReadmitNode)(nil),
 		(*Command_SetRetention)(nil),
+		(*Command_TakeCodes)(nil),
+		(*Command_ChangeCode)(nil),
+		(*Command_RevokeTake)(nil),
 		(*Command_PutDomain)(nil),
 		(*Command_DeleteDomain)(nil),
 		(*Command_ChangeCertificates)(nil),

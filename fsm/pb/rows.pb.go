@@ -249,7 +249,9 @@ type Keyspace struct {
 	Floor uint64        `protobuf:"varint,29,opt,name=floor,proto3" json:"floor,omitempty"`
 	Seal  Keyspace_Seal `protobuf:"varint,30,opt,name=seal,proto3,enum=kgs.fsm.v1.Keyspace_Seal" json:"seal,omitempty"`
 	// Number of aliases that floors add: the most that lay above the high-water mark when keys were burned.
-	FloorAliases  uint64 `protobuf:"varint,31,opt,name=floor_aliases,json=floorAliases,proto3" json:"floor_aliases,omitempty"`
+	FloorAliases uint64 `protobuf:"varint,31,opt,name=floor_aliases,json=floorAliases,proto3" json:"floor_aliases,omitempty"`
+	// The keys are codes: only TakeCodes issues them, and they have nothing to do with links and aliases.
+	Redeemable    bool `protobuf:"varint,120,opt,name=redeemable,proto3" json:"redeemable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -499,6 +501,13 @@ func (x *Keyspace) GetFloorAliases() uint64 {
 		return x.FloorAliases
 	}
 	return 0
+}
+
+func (x *Keyspace) GetRedeemable() bool {
+	if x != nil {
+		return x.Redeemable
+	}
+	return false
 }
 
 // Used is a row of used_keys. The row's key contains the first position of the run.
@@ -1400,6 +1409,8 @@ type Token struct {
 	ExpiresAt int64 `protobuf:"varint,5,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
 	// With this token, no link is created if the owner already has this many; 0 means no limit.
 	MaxLinks uint64 `protobuf:"varint,6,opt,name=max_links,json=maxLinks,proto3" json:"max_links,omitempty"`
+	// The only key space that the token can use; "" means all. A token with one cannot use links.
+	Keyspace string `protobuf:"bytes,120,opt,name=keyspace,proto3" json:"keyspace,omitempty"`
 	// The only domain whose links the token can read and change; "" means all.
 	Domain        string `protobuf:"bytes,80,opt,name=domain,proto3" json:"domain,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1483,6 +1494,13 @@ func (x *Token) GetMaxLinks() uint64 {
 		return x.MaxLinks
 	}
 	return 0
+}
+
+func (x *Token) GetKeyspace() string {
+	if x != nil {
+		return x.Keyspace
+	}
+	return ""
 }
 
 func (x *Token) GetDomain() string {
@@ -2341,7 +2359,7 @@ var File_fsm_pb_rows_proto protoreflect.FileDescriptor
 const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\n" +
 	"\x11fsm/pb/rows.proto\x12\n" +
-	"kgs.fsm.v1\"\xbc\a\n" +
+	"kgs.fsm.v1\"\xdc\a\n" +
 	"\bKeyspace\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\balphabet\x18\x02 \x01(\tR\balphabet\x12\x16\n" +
@@ -2378,7 +2396,10 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\askipped\x18\x1c \x01(\x04R\askipped\x12\x14\n" +
 	"\x05floor\x18\x1d \x01(\x04R\x05floor\x12-\n" +
 	"\x04seal\x18\x1e \x01(\x0e2\x19.kgs.fsm.v1.Keyspace.SealR\x04seal\x12#\n" +
-	"\rfloor_aliases\x18\x1f \x01(\x04R\ffloorAliases\"-\n" +
+	"\rfloor_aliases\x18\x1f \x01(\x04R\ffloorAliases\x12\x1e\n" +
+	"\n" +
+	"redeemable\x18x \x01(\bR\n" +
+	"redeemable\"-\n" +
 	"\x04Seal\x12\v\n" +
 	"\aNO_SEAL\x10\x00\x12\n" +
 	"\n" +
@@ -2484,7 +2505,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\acluster\x18\x04 \x01(\tR\acluster\x12\x1b\n" +
 	"\tnon_voter\x18\x05 \x01(\bR\bnonVoter\x12\x18\n" +
 	"\aremoved\x18\x06 \x01(\bR\aremoved\x12\x16\n" +
-	"\x06barred\x18\a \x01(\bR\x06barred\"\xe1\x01\n" +
+	"\x06barred\x18\a \x01(\bR\x06barred\"\xfd\x01\n" +
 	"\x05Token\x12\x12\n" +
 	"\x04hash\x18\x01 \x01(\fR\x04hash\x12$\n" +
 	"\x04role\x18\x02 \x01(\x0e2\x10.kgs.fsm.v1.RoleR\x04role\x12\x12\n" +
@@ -2494,7 +2515,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"created_at\x18\x04 \x01(\x03R\tcreatedAt\x12\x1d\n" +
 	"\n" +
 	"expires_at\x18\x05 \x01(\x03R\texpiresAt\x12\x1b\n" +
-	"\tmax_links\x18\x06 \x01(\x04R\bmaxLinks\x12\x16\n" +
+	"\tmax_links\x18\x06 \x01(\x04R\bmaxLinks\x12\x1a\n" +
+	"\bkeyspace\x18x \x01(\tR\bkeyspace\x12\x16\n" +
 	"\x06domain\x18P \x01(\tR\x06domain\"\xeb\x04\n" +
 	"\fClusterState\x12\x1d\n" +
 	"\n" +

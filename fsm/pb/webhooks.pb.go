@@ -87,9 +87,11 @@ const (
 	WebhookEvent_LINK_DELETED WebhookEvent_Type = 3
 	WebhookEvent_VISITS       WebhookEvent_Type = 4
 	// The notices.
-	WebhookEvent_GAP       WebhookEvent_Type = 5
-	WebhookEvent_RESTORED  WebhookEvent_Type = 6
-	WebhookEvent_RECOVERED WebhookEvent_Type = 7
+	WebhookEvent_GAP           WebhookEvent_Type = 5
+	WebhookEvent_RESTORED      WebhookEvent_Type = 6
+	WebhookEvent_RECOVERED     WebhookEvent_Type = 7
+	WebhookEvent_CODE_REDEEMED WebhookEvent_Type = 8
+	WebhookEvent_CODE_UNDONE   WebhookEvent_Type = 9
 )
 
 // Enum value maps for WebhookEvent_Type.
@@ -103,16 +105,20 @@ var (
 		5: "GAP",
 		6: "RESTORED",
 		7: "RECOVERED",
+		8: "CODE_REDEEMED",
+		9: "CODE_UNDONE",
 	}
 	WebhookEvent_Type_value = map[string]int32{
-		"TEST":         0,
-		"LINK_CREATED": 1,
-		"LINK_CHANGED": 2,
-		"LINK_DELETED": 3,
-		"VISITS":       4,
-		"GAP":          5,
-		"RESTORED":     6,
-		"RECOVERED":    7,
+		"TEST":          0,
+		"LINK_CREATED":  1,
+		"LINK_CHANGED":  2,
+		"LINK_DELETED":  3,
+		"VISITS":        4,
+		"GAP":           5,
+		"RESTORED":      6,
+		"RECOVERED":     7,
+		"CODE_REDEEMED": 8,
+		"CODE_UNDONE":   9,
 	}
 )
 
@@ -698,7 +704,8 @@ type WebhookEvent struct {
 	To     int64            `protobuf:"varint,8,opt,name=to,proto3" json:"to,omitempty"`
 	Visits []*WebhookVisits `protobuf:"bytes,9,rep,name=visits,proto3" json:"visits,omitempty"`
 	// GAP: the number of missing events.
-	Dropped       uint64 `protobuf:"varint,10,opt,name=dropped,proto3" json:"dropped,omitempty"`
+	Dropped       uint64      `protobuf:"varint,10,opt,name=dropped,proto3" json:"dropped,omitempty"`
+	Code          *CodeChange `protobuf:"bytes,120,opt,name=code,proto3" json:"code,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -801,6 +808,13 @@ func (x *WebhookEvent) GetDropped() uint64 {
 		return x.Dropped
 	}
 	return 0
+}
+
+func (x *WebhookEvent) GetCode() *CodeChange {
+	if x != nil {
+		return x.Code
+	}
+	return nil
 }
 
 // PutWebhook adds a webhook, or changes the fields that are set. It ends the wait for a retry.
@@ -1165,7 +1179,7 @@ var File_fsm_pb_webhooks_proto protoreflect.FileDescriptor
 const file_fsm_pb_webhooks_proto_rawDesc = "" +
 	"\n" +
 	"\x15fsm/pb/webhooks.proto\x12\n" +
-	"kgs.fsm.v1\"\xf1\a\n" +
+	"kgs.fsm.v1\x1a\x12fsm/pb/codes.proto\"\xf1\a\n" +
 	"\aWebhook\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
 	"\x03url\x18\x02 \x01(\tR\x03url\x12\x12\n" +
@@ -1221,7 +1235,7 @@ const file_fsm_pb_webhooks_proto_rawDesc = "" +
 	"\rWebhookVisits\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +
 	"\x06visits\x18\x02 \x01(\x04R\x06visits\x12\x12\n" +
-	"\x04bots\x18\x03 \x01(\x04R\x04bots\"\x98\x03\n" +
+	"\x04bots\x18\x03 \x01(\x04R\x04bots\"\xe9\x03\n" +
 	"\fWebhookEvent\x121\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x1d.kgs.fsm.v1.WebhookEvent.TypeR\x04type\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x12\x14\n" +
@@ -1233,7 +1247,8 @@ const file_fsm_pb_webhooks_proto_rawDesc = "" +
 	"\x02to\x18\b \x01(\x03R\x02to\x121\n" +
 	"\x06visits\x18\t \x03(\v2\x19.kgs.fsm.v1.WebhookVisitsR\x06visits\x12\x18\n" +
 	"\adropped\x18\n" +
-	" \x01(\x04R\adropped\"x\n" +
+	" \x01(\x04R\adropped\x12*\n" +
+	"\x04code\x18x \x01(\v2\x16.kgs.fsm.v1.CodeChangeR\x04code\"\x9c\x01\n" +
 	"\x04Type\x12\b\n" +
 	"\x04TEST\x10\x00\x12\x10\n" +
 	"\fLINK_CREATED\x10\x01\x12\x10\n" +
@@ -1243,7 +1258,9 @@ const file_fsm_pb_webhooks_proto_rawDesc = "" +
 	"\x06VISITS\x10\x04\x12\a\n" +
 	"\x03GAP\x10\x05\x12\f\n" +
 	"\bRESTORED\x10\x06\x12\r\n" +
-	"\tRECOVERED\x10\a\"\xf5\x03\n" +
+	"\tRECOVERED\x10\a\x12\x11\n" +
+	"\rCODE_REDEEMED\x10\b\x12\x0f\n" +
+	"\vCODE_UNDONE\x10\t\"\xf5\x03\n" +
 	"\n" +
 	"PutWebhook\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
@@ -1312,21 +1329,23 @@ var file_fsm_pb_webhooks_proto_goTypes = []any{
 	(*DeleteWebhook)(nil),  // 9: kgs.fsm.v1.DeleteWebhook
 	(*RecordDelivery)(nil), // 10: kgs.fsm.v1.RecordDelivery
 	(*SweepWebhook)(nil),   // 11: kgs.fsm.v1.SweepWebhook
+	(*CodeChange)(nil),     // 12: kgs.fsm.v1.CodeChange
 }
 var file_fsm_pb_webhooks_proto_depIdxs = []int32{
-	0, // 0: kgs.fsm.v1.Webhook.pause:type_name -> kgs.fsm.v1.Webhook.Pause
-	7, // 1: kgs.fsm.v1.Webhook.gap:type_name -> kgs.fsm.v1.WebhookEvent
-	5, // 2: kgs.fsm.v1.Webhook.periods:type_name -> kgs.fsm.v1.WebhookPeriod
-	3, // 3: kgs.fsm.v1.Webhook.headers:type_name -> kgs.fsm.v1.WebhookHeader
-	3, // 4: kgs.fsm.v1.WebhookHeaders.list:type_name -> kgs.fsm.v1.WebhookHeader
-	1, // 5: kgs.fsm.v1.WebhookEvent.type:type_name -> kgs.fsm.v1.WebhookEvent.Type
-	6, // 6: kgs.fsm.v1.WebhookEvent.visits:type_name -> kgs.fsm.v1.WebhookVisits
-	4, // 7: kgs.fsm.v1.PutWebhook.headers:type_name -> kgs.fsm.v1.WebhookHeaders
-	8, // [8:8] is the sub-list for method output_type
-	8, // [8:8] is the sub-list for method input_type
-	8, // [8:8] is the sub-list for extension type_name
-	8, // [8:8] is the sub-list for extension extendee
-	0, // [0:8] is the sub-list for field type_name
+	0,  // 0: kgs.fsm.v1.Webhook.pause:type_name -> kgs.fsm.v1.Webhook.Pause
+	7,  // 1: kgs.fsm.v1.Webhook.gap:type_name -> kgs.fsm.v1.WebhookEvent
+	5,  // 2: kgs.fsm.v1.Webhook.periods:type_name -> kgs.fsm.v1.WebhookPeriod
+	3,  // 3: kgs.fsm.v1.Webhook.headers:type_name -> kgs.fsm.v1.WebhookHeader
+	3,  // 4: kgs.fsm.v1.WebhookHeaders.list:type_name -> kgs.fsm.v1.WebhookHeader
+	1,  // 5: kgs.fsm.v1.WebhookEvent.type:type_name -> kgs.fsm.v1.WebhookEvent.Type
+	6,  // 6: kgs.fsm.v1.WebhookEvent.visits:type_name -> kgs.fsm.v1.WebhookVisits
+	12, // 7: kgs.fsm.v1.WebhookEvent.code:type_name -> kgs.fsm.v1.CodeChange
+	4,  // 8: kgs.fsm.v1.PutWebhook.headers:type_name -> kgs.fsm.v1.WebhookHeaders
+	9,  // [9:9] is the sub-list for method output_type
+	9,  // [9:9] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_fsm_pb_webhooks_proto_init() }
@@ -1334,6 +1353,7 @@ func file_fsm_pb_webhooks_proto_init() {
 	if File_fsm_pb_webhooks_proto != nil {
 		return
 	}
+	file_fsm_pb_codes_proto_init()
 	file_fsm_pb_webhooks_proto_msgTypes[6].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

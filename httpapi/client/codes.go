@@ -27,6 +27,7 @@ const (
 	CodeNotOwner        = "not_owner"
 	CodeForbidden       = "forbidden"
 	CodeWrongDomain     = "wrong_domain"
+	CodeWrongKeyspace   = "wrong_keyspace"
 	CodeCrossOrigin     = "cross_origin"
 	CodePrefetchRefused = "prefetch_refused"
 
@@ -73,8 +74,21 @@ const (
 	CodeWrongCluster      = "wrong_cluster"
 	CodeKeyspaceExhausted = "keyspace_exhausted"
 
+	// A redeemable code is refused.
+	CodeCodeMistyped       = "code_mistyped"
+	CodeCodeNotIssued      = "code_not_issued"
+	CodeCodeRedeemed       = "code_redeemed"
+	CodeCodeExpired        = "code_expired"
+	CodeCodeRevoked        = "code_revoked"
+	CodeRedemptionUndone   = "redemption_undone"
+	CodeRedemptionsLost    = "redemptions_lost"
+	CodeTakeNotFound       = "take_not_found"
+	CodeNotRedeemable      = "not_redeemable"
+	CodeKeyspaceRedeemable = "keyspace_redeemable"
+
 	// Nothing happened, and the request may succeed later.
 	CodeTooManyRequests = "too_many_requests"
+	CodeTooManyGuesses  = "too_many_guesses"
 	CodeTooManyRecords  = "too_many_records"
 	CodeNoLeader        = "no_leader"
 	CodeIndexBuilding   = "index_building"

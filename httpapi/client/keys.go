@@ -19,6 +19,7 @@ type options struct {
 	local          bool
 	readAhead      bool
 	floors         []string
+	terms          CodeTerms
 
 	restoreProgress func(RestoreJob)
 }
@@ -78,22 +79,25 @@ func (c *Client) mutate(ctx context.Context, method, path string, body any, opts
 type Keys struct {
 	Keyspace string   `json:"keyspace"`
 	Keys     []string `json:"keys"`
-	Receipt  string   `json:"receipt"` // for Return
+	Receipt  string   `json:"receipt"`        // for Return
+	Take     string   `json:"take,omitempty"` // the id of the take, in a redeemable key space
 	Meta     Meta     `json:"-"`
 }
 
 // Take takes count keys, from 1 to 100,000, of a key space; "" is the default key space. If a response is
 // lost, so are its keys, except with WithIdempotencyKey. See the package comment.
 func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...Option) (Keys, error) {
+	o := apply(opts)
 	call, err := jsonCall(http.MethodPost, "/v1/keys", struct {
 		Count    int    `json:"count"`
 		Keyspace string `json:"keyspace,omitempty"`
-	}{count, keyspace})
+		termsJSON
+	}{count, keyspace, o.terms.json()})
 	if err != nil {
 		return Keys{}, err
 	}
-	call.idempotencyKey, call.keyLater = apply(opts).idempotencyKey, true
-	if call.idempotencyKey == "" && count == 1 && keyspace == "" {
+	call.idempotencyKey, call.keyLater = o.idempotencyKey, true
+	if call.idempotencyKey == "" && count == 1 && keyspace == "" && o.terms == (CodeTerms{}) {
 		call.body, call.size, call.contentType = nil, 0, "" // an empty body is the fastest
 	}
 	got, err := c.do(ctx, call)

@@ -24,11 +24,15 @@ type Keyspace struct {
 	Lost      uint64  `json:"lost"`
 	Rate      float64 `json:"rate"` // keys per second
 	// ExhaustedInSeconds is when the key space runs out at this rate; nil: not foreseeable.
-	ExhaustedInSeconds *float64 `json:"exhausted_in_seconds"`
-	Grows              bool     `json:"grows,omitempty"`           // continues with longer keys instead of running out
-	GrowthBlocked      string   `json:"growth_blocked,omitempty"`  // why it cannot grow although Grows is set
-	Lengths            []Length `json:"lengths,omitempty"`         // if it has grown
-	RequireReceipt     bool     `json:"require_receipt,omitempty"` // as in NewKeyspace
+	ExhaustedInSeconds *float64    `json:"exhausted_in_seconds"`
+	Grows              bool        `json:"grows,omitempty"`           // continues with longer keys instead of running out
+	GrowthBlocked      string      `json:"growth_blocked,omitempty"`  // why it cannot grow although Grows is set
+	Lengths            []Length    `json:"lengths,omitempty"`         // if it has grown
+	RequireReceipt     bool        `json:"require_receipt,omitempty"` // as in NewKeyspace
+	Redeemable         bool        `json:"redeemable,omitempty"`      // as in NewKeyspace
+	Codes              *CodeCounts `json:"codes,omitempty"`           // if Redeemable
+	// RedemptionsLost means that the key space refuses to redeem; see KeyspaceChanges.AcceptLostRedemptions.
+	RedemptionsLost bool `json:"redemptions_lost,omitempty"`
 	// Note says which words of the blocklist were skipped. Only CreateKeyspace sets it.
 	Note string `json:"note,omitempty"`
 }
@@ -74,6 +78,8 @@ type NewKeyspace struct {
 	Floor uint64 `json:"floor,omitempty"`
 	// RequireReceipt makes NewLink.Receipt mandatory for links with a taken key.
 	RequireReceipt bool `json:"require_receipt,omitempty"`
+	// Redeemable makes the keys codes for Verify and Redeem. They cannot be returned, and get no links.
+	Redeemable bool `json:"redeemable,omitempty"`
 }
 
 // CreateKeyspace creates a key space, or returns the existing one if it is the same. The error has the code
@@ -88,6 +94,9 @@ type KeyspaceChanges struct {
 	RequireReceipt *bool `json:"require_receipt,omitempty"` // as in NewKeyspace
 	// Floor is a position below which no key is issued from now on; 0 changes nothing.
 	Floor uint64 `json:"floor,omitempty"`
+	// AcceptLostRedemptions lets a key space redeem again after a recovery, or after a restore of a backup from another
+	// log. Codes whose redemptions were lost can then be redeemed a second time.
+	AcceptLostRedemptions bool `json:"accept_lost_redemptions,omitempty"`
 }
 
 // UpdateKeyspace changes a key space.

@@ -18,6 +18,7 @@ type Token struct {
 	ExpiresAt time.Time `json:"expires_at,omitzero"` // zero: never
 	MaxLinks  uint64    `json:"max_links,omitempty"`
 	Domain    string    `json:"domain,omitempty"`
+	Keyspace  string    `json:"keyspace,omitempty"`
 }
 
 // NewToken describes a token to create.
@@ -27,6 +28,7 @@ type NewToken struct {
 	TTL      time.Duration // 0: valid forever
 	MaxLinks uint64        // how many links the owner may have when the token creates one; 0: no limit
 	Domain   string        // the only domain that the token can use; "": all
+	Keyspace string        // the only key space that the token can use, with the role read or keys; "": all
 }
 
 // CreateToken creates a token. It is not retried once a node may have received the request. A token whose
@@ -42,7 +44,8 @@ func (c *Client) CreateToken(ctx context.Context, t NewToken) (Token, error) {
 		TTL      string `json:"ttl,omitempty"`
 		MaxLinks uint64 `json:"max_links,omitempty"`
 		Domain   string `json:"domain,omitempty"`
-	}{t.Role, t.Name, ttl, t.MaxLinks, t.Domain})
+		Keyspace string `json:"keyspace,omitempty"`
+	}{t.Role, t.Name, ttl, t.MaxLinks, t.Domain, t.Keyspace})
 	if err != nil {
 		return Token{}, err
 	}

@@ -40,6 +40,8 @@ var fates = map[store.Table]Fate{
 	store.LinkLists:    Dropped, // the leader builds the indexes again
 	store.VisitSums:    Dropped, // the same
 
+	store.Codes: KeptLarge,
+
 	store.Nodes:             Derived,   // those of the cluster; unknown nodes that the backup bars are barred
 	store.Tokens:            Kept,      // so a revoked token stays revoked
 	store.Webhooks:          KeptLarge, // a staging cluster must not call the receivers of production

@@ -1,0 +1,145 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"time"
+)
+
+// CodeTerms are what the codes of one take from a redeemable key space have in common.
+type CodeTerms struct {
+	Label     string        // groups takes for counts and lists
+	Uses      uint64        // how often each code can be redeemed; 0: once
+	ExpiresAt time.Time     // zero: never
+	TTL       time.Duration // instead of ExpiresAt
+}
+
+// WithTerms sets the terms of the codes that Take returns.
+func WithTerms(t CodeTerms) Option {
+	return func(o *options) { o.terms = t }
+}
+
+type termsJSON struct {
+	Label     string    `json:"label,omitempty"`
+	Uses      uint64    `json:"uses,omitempty"`
+	ExpiresAt time.Time `json:"expires_at,omitzero"`
+	TTL       string    `json:"ttl,omitempty"`
+}
+
+func (t CodeTerms) json() termsJSON {
+	j := termsJSON{Label: t.Label, Uses: t.Uses, ExpiresAt: t.ExpiresAt}
+	if t.TTL != 0 {
+		j.TTL = t.TTL.String()
+	}
+	return j
+}
+
+// The values of [CodeState.State]. If several apply, the first one does.
+const (
+	StateMistyped  = "mistyped" // the length, a character or the check character is wrong
+	StateNotIssued = "not_issued"
+	StateRevoked   = "revoked"
+	StateRedeemed  = "redeemed" // no use is left
+	StateExpired   = "expired"
+	StateValid     = "valid"
+)
+
+// CodeState is the state of a code. Of a code that is mistyped or not issued, it has only Code and State.
+type CodeState struct {
+	Code      string    `json:"code"` // as it was issued
+	State     string    `json:"state"`
+	Take      string    `json:"take,omitempty"`
+	Label     string    `json:"label,omitempty"`
+	ExpiresAt time.Time `json:"expires_at,omitzero"`
+	Uses      uint64    `json:"uses"`
+	UsesLeft  uint64    `json:"uses_left"`
+	// Redemptions has up to 100 that were not undone, each with only Reference and Time.
+	Redemptions     []Redemption `json:"redemptions"`
+	RedemptionsLost bool         `json:"redemptions_lost,omitempty"` // as in Keyspace
+}
+
+// Redemption is one use of a code.
+type Redemption struct {
+	Code      string    `json:"code"` // as it was issued
+	Reference string    `json:"reference"`
+	Time      time.Time `json:"time"`
+	Take      string    `json:"take"`
+	Label     string    `json:"label,omitempty"`
+	UsesLeft  uint64    `json:"uses_left"`          // right after this redemption
+	UndoneAt  time.Time `json:"undone_at,omitzero"` // only in lists
+	Meta      Meta      `json:"-"`
+}
+
+// Undone is the result of Undo.
+type Undone struct {
+	Code      string `json:"code"`
+	Reference string `json:"reference"`
+	Undone    bool   `json:"undone"` // false if the reference never redeemed the code
+	UsesLeft  uint64 `json:"uses_left"`
+	Meta      Meta   `json:"-"`
+}
+
+// Revoked is the result of RevokeCode and RevokeTake.
+type Revoked struct {
+	Code    string `json:"code,omitempty"` // only from RevokeCode
+	Take    string `json:"take"`
+	Revoked uint64 `json:"revoked"` // codes, including those that were revoked before
+	Meta    Meta   `json:"-"`
+}
+
+type codeRequest struct {
+	Keyspace  string `json:"keyspace,omitempty"`
+	Code      string `json:"code"`
+	Reference string `json:"reference,omitempty"`
+}
+
+// Verify returns the state of a code. It reserves nothing: only Redeem decides who gets a valid code.
+func (c *Client) Verify(ctx context.Context, keyspace, code string) (CodeState, error) {
+	call, err := jsonCall(http.MethodPost, "/v1/codes/verify", codeRequest{Keyspace: keyspace, Code: code})
+	if err != nil {
+		return CodeState{}, err
+	}
+	call.dryRun = true
+	got, err := c.do(ctx, call)
+	if err != nil {
+		return CodeState{}, err
+	}
+	var state CodeState
+	err = got.decode(&state)
+	return state, err
+}
+
+// Redeem uses a code once. reference, such as an order id, names the redemption: a repeat with it gets the same
+// success at any later time. After ErrOutcomeUnknown, repeat the call or call Undo.
+func (c *Client) Redeem(ctx context.Context, keyspace, code, reference string, opts ...Option) (r Redemption, err error) {
+	meta, err := c.mutate(ctx, http.MethodPost, "/v1/codes/redeem", codeRequest{keyspace, code, reference}, opts, &r)
+	r.Meta = meta
+	return r, err
+}
+
+// Undo gives a code back the use that a reference has taken. From then on that reference cannot redeem the code, even
+// if its Redeem is still on its way. The call may be repeated.
+func (c *Client) Undo(ctx context.Context, keyspace, code, reference string, opts ...Option) (u Undone, err error) {
+	meta, err := c.mutate(ctx, http.MethodPost, "/v1/codes/undo", codeRequest{keyspace, code, reference}, opts, &u)
+	u.Meta = meta
+	return u, err
+}
+
+// RevokeCode makes a code invalid for good. Its redemptions stay. The call may be repeated.
+func (c *Client) RevokeCode(ctx context.Context, keyspace, code string, opts ...Option) (Revoked, error) {
+	return c.revoke(ctx, codeRequest{Keyspace: keyspace, Code: code}, opts)
+}
+
+// RevokeTake revokes all codes of a take. Only the owner of the take and admins may do that.
+func (c *Client) RevokeTake(ctx context.Context, keyspace, take string, opts ...Option) (Revoked, error) {
+	return c.revoke(ctx, struct {
+		Keyspace string `json:"keyspace,omitempty"`
+		Take     string `json:"take"`
+	}{keyspace, take}, opts)
+}
+
+func (c *Client) revoke(ctx context.Context, body any, opts []Option) (r Revoked, err error) {
+	meta, err := c.mutate(ctx, http.MethodPost, "/v1/codes/revoke", body, opts, &r)
+	r.Meta = meta
+	return r, err
+}
