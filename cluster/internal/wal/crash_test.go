@@ -301,3 +301,43 @@ func TestNoRemovalAfterAFailedSync(t *testing.T) {
 		t.Errorf("after a power loss the log is %q", got)
 	}
 }
+
+// The next write can supply what a torn batch lacks: the id and number at its start, or zeros at its end.
+func TestATornWriteDoesNotComeBack(t *testing.T) {
+	const block = 4096
+	for inFirstBlock, tear := range map[int]func(file []byte) []byte{
+		16: func(file []byte) []byte { clear(file[block-16 : block]); return file },
+		45: func(file []byte) []byte { return file[:block] },
+	} {
+		files := vfs.NewCrashableMem()
+		l := newLog(t, files)
+		filler := entry(1, 1, block-inFirstBlock-int(l.end)-batchHead-entryHead)
+		if err := errors.Join(syncRoot(files), l.StoreLog(filler), l.SetUint64([]byte("vote"), 7)); err != nil {
+			t.Fatal(err)
+		}
+		data := make([]byte, l.end)
+		_, readErr := l.segments[0].file.ReadAt(data, 0)
+		torn, err := files.Create(l.segments[0].path, vfs.WriteCategoryUnspecified)
+		if err = errors.Join(readErr, err); err == nil {
+			_, err = torn.Write(tear(data))
+		}
+		if err = errors.Join(err, torn.Sync(), l.syncDir()); err != nil {
+			t.Fatal(err)
+		}
+		for seed := range uint64(100) {
+			fs := &crashingFS{MemFS: files.CrashClone(vfs.CrashCloneCfg{}), random: rand.New(rand.NewPCG(seed, 1)), left: -1}
+			l := newLog(t, fs)
+			fs.left = 1 + int(seed%4)
+			if err := l.StoreLog(entry(2, 1, 10)); err != nil {
+				t.Fatal(err)
+			}
+			if fs.after == nil {
+				continue
+			}
+			if vote, err := newLog(t, fs.after).GetUint64([]byte("vote")); err == nil {
+				t.Errorf("%d bytes in the first block: the second power loss has brought back vote %d", inFirstBlock, vote)
+				break
+			}
+		}
+	}
+}

@@ -144,10 +144,10 @@ func (l *Log) append(b *batch) error {
 		data = append(data, make([]byte, zeros)...)
 		filled += zeros
 	}
-	if left := l.remains - l.end - int64(len(data)); left > 0 {
-		data = append(data, make([]byte, left)...)
-	}
 	tail := l.segments[len(l.segments)-1]
+	if err := l.eraseRemains(tail); err != nil {
+		return err
+	}
 	_, err := tail.file.WriteAt(data, l.end)
 	if disk.IsFull(err) && len(data) > len(b.data) { // the batch may fit without the zeros
 		filled = end
@@ -163,6 +163,18 @@ func (l *Log) append(b *batch) error {
 	l.apply(b, tail, l.end)
 	l.end, l.filled = end, filled
 	return nil
+}
+
+// eraseRemains erases a torn write before the next one begins. If that one were torn too, the two could add up to
+// the first, which the log has already reported as absent.
+func (l *Log) eraseRemains(tail *segment) error {
+	if l.remains <= l.end {
+		return nil
+	}
+	if _, err := tail.file.WriteAt(make([]byte, l.remains-l.end), l.end); err != nil {
+		return err
+	}
+	return l.synced(tail.file.SyncData())
 }
 
 // synced handles the result of a sync. For lack of space, it may fail again and again, and the data are written
