@@ -324,7 +324,7 @@ func TestATornWriteDoesNotComeBack(t *testing.T) {
 		if err = errors.Join(err, torn.Sync(), l.syncDir()); err != nil {
 			t.Fatal(err)
 		}
-		for seed := range uint64(100) {
+		for seed := range uint64(400) {
 			fs := &crashingFS{MemFS: files.CrashClone(vfs.CrashCloneCfg{}), random: rand.New(rand.NewPCG(seed, 1)), left: -1}
 			l := newLog(t, fs)
 			fs.left = 1 + int(seed%4)
