@@ -313,6 +313,9 @@ func likeness(id string, link *pb.Link) string {
 	if link.PasswordHash != "" {
 		numbers = append(numbers, 1)
 	}
+	if link.Paused {
+		numbers = append(numbers, 2)
+	}
 	for _, r := range link.Rules {
 		numbers = append(numbers, strings.Join(slices.Concat([]string{r.Url, r.Device}, r.Languages, r.Countries, r.Query), "\x00")+"\x00"...)
 		numbers = binary.AppendVarint(binary.AppendVarint(numbers, r.From), r.Before)
