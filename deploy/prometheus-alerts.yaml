@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. They expect the job "kgs" with one instance per node, as in
-# prometheus.yaml, and a scrape interval of at most a minute. metrics.md describes the metrics.
+# prometheus.yaml, and a scrape interval of at most a minute. docs/reference/metrics.md describes the metrics.
 groups:
   - name: kgs
     rules:

@@ -10,10 +10,10 @@ import (
 	"testing/synctest"
 )
 
-// Every test that docs/hazards.md names must exist.
+// Every test that docs/testing/hazards.md names must exist.
 func TestHazardsHaveTheirTests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		page, err := os.ReadFile("../../docs/hazards.md")
+		page, err := os.ReadFile("../../docs/testing/hazards.md")
 		if err != nil {
 			t.Fatal(err)
 		}

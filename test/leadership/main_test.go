@@ -1,5 +1,5 @@
 // Package leadership tests how a cluster changes its leader, by transfer or after a failure, and that clients are
-// served meanwhile (P9 in docs/testing.md).
+// served meanwhile (P9 in docs/testing/README.md).
 package leadership
 
 import (

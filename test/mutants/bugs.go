@@ -185,7 +185,7 @@ var assorted = []bug{
 	{name: "log-never-synced", words: "raft's log is never synced",
 		edits: []edit{{"cluster/internal/wal/write.go", "		err = l.synced(tail.file.SyncData())\n", "		err = nil\n"}},
 		pkg:   "./test/process", run: "TestP3_PowerLoss", profile: "kills"},
-	// These are in docs/hazards.md.
+	// These are in docs/testing/hazards.md.
 	{name: "commit-beyond-sent", words: "a follower commits entries of its own that it has not compared",
 		edits: []edit{{"cluster/internal/raftnet/transport.go", "	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))\n", ""}},
 		pkg:   "./cluster/internal/raftnet", run: "TestRaftFollowerCommitsOnlyWhatItWasSent", profile: "lulls"},

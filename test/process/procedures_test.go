@@ -49,7 +49,7 @@ func TestReplaceUnderSupervisor(t *testing.T) {
 	}
 }
 
-// The tasks of docs/operations.md and the repairs of docs/backup.md in which a process ends.
+// The tasks of docs/operations.md and the repairs of docs/recovery.md in which a process ends.
 func TestTasksUnderSupervisor(t *testing.T) {
 	t.Parallel()
 	s := supervise(t, 3)

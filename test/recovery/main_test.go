@@ -1,5 +1,5 @@
 // Package recovery tests what admins do after data is lost: restore a backup, recover from a lost majority, repair a
-// node or let it rejoin. None of these may issue a key twice (P1 in docs/testing.md).
+// node or let it rejoin. None of these may issue a key twice (P1 in docs/testing/README.md).
 package recovery
 
 import (

@@ -1,5 +1,5 @@
 // Package storage tests that all nodes keep the same state despite full disks, power losses and snapshots
-// (P8 in docs/testing.md).
+// (P8 in docs/testing/README.md).
 package storage
 
 import (

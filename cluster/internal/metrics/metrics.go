@@ -1,4 +1,4 @@
-// Package metrics defines the metrics of a node, which deploy/metrics.md lists. It only reads: most values are
+// Package metrics defines the metrics of a node, which docs/reference/metrics.md lists. It only reads: most values are
 // computed during a scrape.
 package metrics
 

@@ -1,4 +1,4 @@
-// Package raftnet is raft's network transport. It works around faults in hashicorp/raft (docs/hazards.md), writes
+// Package raftnet is raft's network transport. It works around faults in hashicorp/raft (docs/testing/hazards.md), writes
 // entries to followers in parallel with the leader, and sends snapshots without slowing down clients.
 //
 // Raft's fast path for heartbeats is off. While nobody writes, a follower gets one message per heartbeat. Large

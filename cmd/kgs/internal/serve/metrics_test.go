@@ -24,7 +24,7 @@ import (
 )
 
 // metricsPage documents all metrics. With KGS_UPDATE=1, the test rewrites it.
-const metricsPage = "../../../../deploy/metrics.md"
+const metricsPage = "../../../../docs/reference/metrics.md"
 
 const metricsIntro = `# Metrics
 
