@@ -38,9 +38,12 @@ func (n *Node) TakeKeys(ctx context.Context, r TakeRequest) (Keys, error) {
 		keys.Keyspace = fsm.DefaultKeyspace
 	}
 	var grants []keybuf.Grant
-	if r.Idempotency != nil {
+	switch {
+	case r.Terms != CodeTerms{} || n.machine.IsRedeemable(r.Keyspace):
+		grants, err = n.takeCodes(ctx, r, &keys)
+	case r.Idempotency != nil:
 		grants, err = n.takeOnce(ctx, r, &keys)
-	} else {
+	default:
 		grants, err = n.takeKeys(ctx, r.Keyspace, r.Count)
 	}
 	if errors.Is(err, fsm.ErrNotEnoughUnused) {
@@ -188,6 +191,9 @@ func (n *Node) returnPart(ctx context.Context, op *pb.ReturnKeys, idem *Idempote
 func (n *Node) Key(ctx context.Context, l Level, space, key string) (fsm.KeyState, error) {
 	if err := n.catchUp(ctx, l); err != nil {
 		return fsm.KeyState{}, err
+	}
+	if n.machine.IsRedeemable(space) { // the answer would tell a guesser whether a code is issued
+		return fsm.KeyState{}, fmt.Errorf("%w: %q", fsm.ErrRedeemable, space)
 	}
 	return n.machine.Key(space, key)
 }

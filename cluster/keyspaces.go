@@ -23,7 +23,7 @@ func (n *Node) CreateKeyspace(ctx context.Context, r KeyspaceRequest, idem *Idem
 		CreateKeyspace: &pb.CreateKeyspace{Floor: r.Floor, Keyspace: &pb.Keyspace{
 			Name: r.Name, Alphabet: r.Space.Alphabet, Length: uint32(r.Space.Length), Prefix: r.Space.Prefix,
 			Check: r.Space.Check, CaseInsensitive: r.Space.CaseInsensitive, Blocklist: r.Blocklist, Grow: r.Grow, PermutationKey: secret,
-			RequireReceipt: r.RequireReceipt,
+			RequireReceipt: r.RequireReceipt, Redeemable: r.Redeemable,
 		}}}})
 }
 
@@ -35,7 +35,8 @@ func (n *Node) UpdateKeyspace(ctx context.Context, name string, grow *bool, idem
 // ChangeKeyspace changes the settings of a key space that can change.
 func (n *Node) ChangeKeyspace(ctx context.Context, c KeyspaceChange, idem *Idempotency) (CreatedKeyspace, error) {
 	return n.changeKeyspace(ctx, &pb.Command{Idempotency: idem.command(), Op: &pb.Command_UpdateKeyspace{
-		UpdateKeyspace: &pb.UpdateKeyspace{Keyspace: c.Name, Grow: c.Grow, RequireReceipt: c.RequireReceipt, Floor: c.Floor}}})
+		UpdateKeyspace: &pb.UpdateKeyspace{Keyspace: c.Name, Grow: c.Grow, RequireReceipt: c.RequireReceipt, Floor: c.Floor,
+			AcceptLostRedemptions: c.AcceptLostRedemptions}}})
 }
 
 // changeKeyspace applies cmd and returns the key space. The statistics of its newest length are from the
@@ -121,6 +122,9 @@ func (n *Node) keyspaceStats(lengths []*pb.Keyspace, b keybuf.Stats) KeyspaceSta
 		s.Regained += row.Regained
 	}
 	s.Generated = s.Unused + s.Used
+	if codes, err := n.machine.Codes(row.Name); err == nil {
+		s.Codes, _ = codes.Space() // an error of the store shows up elsewhere soon enough
+	}
 	if err := cmp.Or(n.machine.Growth(row), propose.CheckSupported(n.machine, issuer.GrowCommand(row))); err == nil {
 		s.Grows = true
 	} else if !errors.Is(err, fsm.ErrKeyspaceExhausted) {

@@ -42,7 +42,7 @@ func (n *Node) keyspaceMetrics() (spaces []metrics.Keyspace) {
 	for _, s := range n.allStats(rows, buffers) {
 		spaces = append(spaces, metrics.Keyspace{
 			Name: s.Name, Length: s.Length, Grows: s.Grows, Size: s.Size, Unused: s.Unused, Used: s.Used,
-			Lost: s.Lost, Regained: s.Regained, Exhausted: s.Exhausted, Buffer: buffers[s.Name],
+			Lost: s.Lost, Regained: s.Regained, Exhausted: s.Exhausted, Buffer: buffers[s.Name], Codes: s.Codes,
 		})
 	}
 	return spaces

@@ -57,6 +57,7 @@ type TakeRequest struct {
 	Count       int
 	Owner       string // the only owner that can return them; "": any caller with the receipt
 	Idempotency *Idempotency
+	Terms       CodeTerms
 }
 
 // Keys are keys handed out to one caller.
@@ -67,6 +68,7 @@ type Keys struct {
 	Receipt  []byte // sealed; see fsm.Receipt
 	Index    uint64 // as in Outcome
 	Replayed bool
+	Take     uint64 // the id of the take, in a redeemable key space
 }
 
 // Count is the number of keys.
@@ -90,6 +92,8 @@ type TokenRequest struct {
 	MaxLinks uint64
 	// Domain is the only domain that the token may use, possibly fsm.DefaultDomain; "": all.
 	Domain string
+	// Keyspace is the only key space that the token may use; "": all.
+	Keyspace string
 }
 
 // CreatedToken is a token that was made just now.
@@ -112,6 +116,8 @@ type KeyspaceRequest struct {
 	Floor uint64
 	// RequireReceipt: a key that was taken only gets a link with the receipt that came with it.
 	RequireReceipt bool
+	// Redeemable: the keys are codes, see Node.ChangeCode.
+	Redeemable bool
 }
 
 // KeyspaceChange changes the settings of a key space that are not nil.
@@ -119,6 +125,8 @@ type KeyspaceChange struct {
 	Name                 string // "" is the default one
 	Grow, RequireReceipt *bool  // as in KeyspaceRequest
 	Floor                uint64 // no key below this position is issued from now on; 0 changes nothing
+	// AcceptLostRedemptions lets a redeemable key space redeem again after a recovery or a restore.
+	AcceptLostRedemptions bool
 }
 
 // CreatedKeyspace is the result of creating or changing a key space.
@@ -155,6 +163,8 @@ type KeyspaceStats struct {
 	Grows   bool // it will go on with longer keys
 	// GrowthBlocked is the reason why a key space that is set to grow cannot, or "".
 	GrowthBlocked string
+	// Codes is nil unless the key space is redeemable.
+	Codes *pb.CodeSpace
 }
 
 // LengthStats is the usage of one key length of a key space.

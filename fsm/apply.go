@@ -74,6 +74,7 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 		Time: entry.Time, Version: entry.Version, Node: entry.Node, Alone: len(entry.Commands) == 1,
 	}
 	m.keys.StartEntry()
+	m.codes.StartEntry()
 	m.urls = urlindex.ForEntry(&m.tx)
 	m.tokens.StartEntry()
 	m.tx.State.Clock = max(m.tx.State.Clock, entry.Time)
@@ -126,6 +127,7 @@ func (m *Machine) replaceState() error {
 // writeChanged writes the rows that nearly every command changes. It runs once per entry.
 func (m *Machine) writeChanged() {
 	m.keys.Write()
+	m.codes.Write()
 	m.dedup.Write()
 	m.webhooks.Write()
 	m.visits.WriteSums()
@@ -164,6 +166,12 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 		return m.keys.Release(op.Release), nil
 	case *pb.Command_ReturnKeys:
 		return m.keys.Return(op.ReturnKeys), nil
+	case *pb.Command_TakeCodes:
+		return m.codes.Take(op.TakeCodes), nil
+	case *pb.Command_ChangeCode:
+		return m.codes.Change(op.ChangeCode), nil
+	case *pb.Command_RevokeTake:
+		return m.codes.RevokeTake(op.RevokeTake), nil
 	case *pb.Command_StageBackup:
 		return m.restorer.Stage(op.StageBackup), nil
 	case *pb.Command_RestoreBackup:
@@ -187,6 +195,9 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 	case *pb.Command_DeleteDomain:
 		return m.deleteDomain(op.DeleteDomain), nil
 	case *pb.Command_CreateToken:
+		if refused := m.keys.Need(op.CreateToken.Keyspace); refused != nil {
+			return refused, nil
+		}
 		return m.tokens.Create(op.CreateToken), nil
 	case *pb.Command_RevokeToken:
 		return m.tokens.Revoke(op.RevokeToken), nil
@@ -207,7 +218,11 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 	case *pb.Command_GrowKeyspace:
 		return m.keys.Grow(op.GrowKeyspace), nil
 	case *pb.Command_UpdateKeyspace:
-		return m.keys.Update(op.UpdateKeyspace), nil
+		result := m.keys.Update(op.UpdateKeyspace)
+		if result.Code == pb.Code_OK && op.UpdateKeyspace.AcceptLostRedemptions {
+			m.codes.Resume(op.UpdateKeyspace.Keyspace)
+		}
+		return result, nil
 	case *pb.Command_SetRetention:
 		return retention.Set(&m.tx, op.SetRetention), nil
 	case *pb.Command_SetClock:

@@ -1,6 +1,64 @@
 package fsm
 
-import "github.com/kgs-cluster/kgs/fsm/pb"
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/codes"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// Limits of redeemable codes.
+const (
+	MaxTake      = codes.MaxTake      // codes of one TakeCodes
+	MaxUses      = codes.MaxUses      // of one code
+	MaxLabel     = codes.MaxLabel     // bytes
+	MaxReference = codes.MaxReference // bytes
+)
+
+// The refusals of commands for codes.
+var (
+	ErrNotRedeemable    = errors.New("the key space was not created as redeemable")
+	ErrRedeemable       = errors.New("the keys of a redeemable key space are codes, which get no links and are verified, not inspected")
+	ErrCodeMistyped     = errors.New("the code is mistyped")
+	ErrCodeNotIssued    = errors.New("the code was not issued")
+	ErrCodeRedeemed     = errors.New("the code has no use left")
+	ErrCodeExpired      = errors.New("the code has expired")
+	ErrCodeRevoked      = errors.New("the code was revoked")
+	ErrRedemptionUndone = errors.New("this reference was undone; redeem the code with another one")
+	ErrRedemptionsLost  = errors.New("a recovery or a restore may have lost redemptions; the key space redeems again once an admin sets accept_lost_redemptions")
+	ErrTakeNotFound     = errors.New("no such take")
+)
+
+type (
+	// CodeReader reads one redeemable key space. Its methods are Verify, Space, Takes, Labels and Redemptions.
+	CodeReader = codes.Reader
+	// CodeState is the state of a Code: the Refusal that redeeming it would get, its Take, its UsesLeft and some of its
+	// Redemptions, and whether the key space is Suspended.
+	CodeState = codes.State
+	// CodeQuery selects up to Limit items with a Label, From the end of the previous page on.
+	CodeQuery = codes.Query
+	// Redemption is the row of a redemption with its Code, Reference, Take and Label.
+	Redemption = codes.Redemption
+	// CodeLabel is the Name of a label with the Counts of its codes.
+	CodeLabel = codes.Label
+)
+
+// Codes returns the reader of a redeemable key space. Do not keep it: it does not know lengths that are added later.
+func (m *Machine) Codes(space string) (CodeReader, error) {
+	lengths, err := m.publishedLengths(space)
+	if err == nil && !lengths[0].Redeemable {
+		err = fmt.Errorf("%w: %q", ErrNotRedeemable, cmp.Or(space, DefaultKeyspace))
+	}
+	return codes.NewReader(m.db, lengths), err
+}
+
+// IsRedeemable reports whether a key space exists and is redeemable.
+func (m *Machine) IsRedeemable(space string) bool {
+	lengths := m.keys.Published().Lengths[space]
+	return lengths != nil && lengths[0].Redeemable
+}
 
 // usesCodes reports whether a command needs cmdset.RedeemableCodes for something other than the row of a key space.
 func usesCodes(cmd *pb.Command) bool {

@@ -31,6 +31,7 @@
 // These parts have state:
 //
 //	keytable    generates, leases, returns and binds keys; creates and grows key spaces
+//	codes       issues, redeems and revokes the codes of redeemable key spaces
 //	restore     replaces the state with that of a backup, and burns the keys that somebody may have
 //	dedup       gives a repeated command one effect and one answer
 //	lists       returns pages of links and tags, and keeps their indexes

@@ -66,13 +66,13 @@ func TestDomainsShareAliasesButNotKeys(t *testing.T) {
 
 func TestNewKeyspacesClaimAliasesOfAllDomains(t *testing.T) {
 	d := driverWithDomains(t)
-	for _, space := range []*pb.Keyspace{sevenDigits, vouchers, codes} {
+	for _, space := range []*pb.Keyspace{sevenDigits, vouchers, anyCase} {
 		key := string(permutationOf(space).AppendKey(nil, 1))
 		d.ok(inDomain(oneDomain, alias(key)))
 		d.ok(createKeyspace(space))
 		equal(t, d.state(space.Name, key), "ALIAS")
 	}
-	key := d.key(codes.Name, 7)
+	key := d.key(anyCase.Name, 7)
 	for _, domain := range []string{oneDomain, ""} {
 		d.ok(inDomain(domain, alias(swapped(key))))
 		d.refused(pb.Code_ALIAS_TAKEN, inDomain(domain, alias(key)))

@@ -79,7 +79,7 @@ func (w *world) linkCommand() *pb.Command {
 	s := w.model.Space(space)
 	switch {
 	case s == nil:
-		return createKeyspace(codes)
+		return createKeyspace(anyCase)
 	case s.Row.Unused < 3:
 		return generate(space, 20)
 	case len(w.grants) == 0 || w.chance(8, "lease"):
@@ -99,7 +99,7 @@ func (w *world) linkCommand() *pb.Command {
 	case 3:
 		op.Alias = key
 	case 4, 5: // a key that is not leased, perhaps of a key space that does not exist yet
-		op.Alias = w.written(pick(w, []*pb.Keyspace{s.Row, codes, vouchers}, "alias of"), 500+uint64(w.draw(2, "alias")))
+		op.Alias = w.written(pick(w, []*pb.Keyspace{s.Row, anyCase, vouchers}, "alias of"), 500+uint64(w.draw(2, "alias")))
 	case 6:
 		return cmd(&pb.ReturnKeys{Receipt: w.receipt(g), Keys: []string{key}, Partly: w.chance(2, "partly")})
 	default:

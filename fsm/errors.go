@@ -114,6 +114,16 @@ var codeErrors = map[pb.Code]error{
 	pb.Code_TOO_MANY_LINKS:       ErrTooManyLinks,
 	pb.Code_URLS_NOT_INDEXED:     ErrURLsNotIndexed,
 	pb.Code_ALIASES_NOT_CLAIMED:  ErrAliasesNotClaimed,
+	pb.Code_NOT_REDEEMABLE:       ErrNotRedeemable,
+	pb.Code_REDEEMABLE:           ErrRedeemable,
+	pb.Code_CODE_MISTYPED:        ErrCodeMistyped,
+	pb.Code_CODE_NOT_ISSUED:      ErrCodeNotIssued,
+	pb.Code_CODE_REDEEMED:        ErrCodeRedeemed,
+	pb.Code_CODE_EXPIRED:         ErrCodeExpired,
+	pb.Code_CODE_REVOKED:         ErrCodeRevoked,
+	pb.Code_REDEMPTION_UNDONE:    ErrRedemptionUndone,
+	pb.Code_REDEMPTIONS_LOST:     ErrRedemptionsLost,
+	pb.Code_TAKE_NOT_FOUND:       ErrTakeNotFound,
 	pb.Code_CLOCKS_DIFFER:        ErrClocksDiffer,
 }
 

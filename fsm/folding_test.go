@@ -17,7 +17,7 @@ import (
 // change, visit and delete it.
 func TestLinksInEitherCase(t *testing.T) {
 	d := newDriver(t)
-	d.ok(createKeyspace(codes))
+	d.ok(createKeyspace(anyCase))
 	d.ok(generate("codes", 100))
 	r := d.ok(lease("codes", 10))
 	keys := d.keysOf("codes", r)
@@ -90,9 +90,9 @@ func TestLinksInEitherCase(t *testing.T) {
 // Aliases that are older than a case-insensitive key space keep their spelling. Their keys in that
 // key space are never issued.
 func TestAliasesOfBeforeACaseInsensitiveKeyspace(t *testing.T) {
-	loudCodes := proto.CloneOf(codes)
-	loudCodes.Alphabet, loudCodes.Prefix = strings.ToUpper(codes.Alphabet), strings.ToUpper(codes.Prefix)
-	for _, row := range []*pb.Keyspace{codes, loudCodes} {
+	loudCodes := proto.CloneOf(anyCase)
+	loudCodes.Alphabet, loudCodes.Prefix = strings.ToUpper(anyCase.Alphabet), strings.ToUpper(anyCase.Prefix)
+	for _, row := range []*pb.Keyspace{anyCase, loudCodes} {
 		d := newDriver(t)
 		key, two := string(permutationOf(row).AppendKey(nil, 7)), string(permutationOf(row).AppendKey(nil, 8))
 		mixed, other := strings.ToUpper(key[:4])+strings.ToLower(key[4:]), swapped(key)
@@ -211,7 +211,7 @@ func swapped(key string) string {
 
 // A key space stays case-insensitive when it grows, and after a restore and a recovery.
 func TestCaseInsensitivityStays(t *testing.T) {
-	small := proto.CloneOf(codes)
+	small := proto.CloneOf(anyCase)
 	small.Grow = proto.Bool(true)
 	d := newDriver(t)
 	d.ok(createKeyspace(small))
@@ -247,11 +247,11 @@ func TestCaseInsensitivityStays(t *testing.T) {
 // All spellings count when checking whether key spaces overlap.
 func TestCaseInsensitiveKeyspacesMeetMore(t *testing.T) {
 	d := newDriver(t)
-	d.ok(createKeyspace(codes))
-	loud := proto.CloneOf(codes)
-	loud.Name, loud.Alphabet, loud.Prefix, loud.CaseInsensitive = "loud", strings.ToUpper(codes.Alphabet), "C-", false
+	d.ok(createKeyspace(anyCase))
+	loud := proto.CloneOf(anyCase)
+	loud.Name, loud.Alphabet, loud.Prefix, loud.CaseInsensitive = "loud", strings.ToUpper(anyCase.Alphabet), "C-", false
 	d.refused(pb.Code_KEYSPACES_MEET, createKeyspace(loud))
-	both := proto.CloneOf(codes)
+	both := proto.CloneOf(anyCase)
 	both.Name, both.Prefix = "both", "C-"
 	d.refused(pb.Code_INVALID_KEYSPACE, createKeyspace(both))
 	loud.Prefix = "K-"

@@ -265,10 +265,10 @@ func writeForward(g *goldenLog) {
 
 // writeFolding writes a log with a case-insensitive key space.
 func writeFolding(g *goldenLog) {
-	loud := func(pos uint64) string { return strings.ToUpper(string(permutationOf(codes).AppendKey(nil, pos))) }
+	loud := func(pos uint64) string { return strings.ToUpper(string(permutationOf(anyCase).AppendKey(nil, pos))) }
 	g.apply(cmd(testInit()))
 	g.apply(alias(loud(50)))
-	g.apply(createKeyspace(codes), generate("codes", 100))
+	g.apply(createKeyspace(anyCase), generate("codes", 100))
 	g.apply(alias(loud(60)))
 	g.apply(cmd(&pb.UpdateLink{Key: loud(60), MaxVisits: proto.Uint64(2)}), cmd(&pb.VisitLink{Key: loud(60)}), deleteLink(loud(50)))
 	g.apply(addVisits(loud(60), &pb.Visits{Visits: 3}))

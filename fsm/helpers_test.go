@@ -28,7 +28,7 @@ var (
 	vouchers    = &pb.Keyspace{Name: "vouchers", Alphabet: keyspace.Alphabets["crockford32"], Length: 4, Prefix: "V-", Check: true,
 		PermutationKey: bytes.Repeat([]byte{6}, 32), Blocklist: []string{"foo", "bar"}}
 	// of either case // case-insensitive
-	codes = &pb.Keyspace{Name: "codes", Alphabet: keyspace.Alphabets["lowercase"], Length: 5, Prefix: "c-", Check: true,
+	anyCase = &pb.Keyspace{Name: "codes", Alphabet: keyspace.Alphabets["lowercase"], Length: 5, Prefix: "c-", Check: true,
 		CaseInsensitive: true, PermutationKey: bytes.Repeat([]byte{9}, 32)}
 )
 

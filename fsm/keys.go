@@ -48,7 +48,7 @@ func (m *Machine) Space(name string) (perm *keyspace.Permutation, id uint32, err
 	return last.Perm, last.ID, nil
 }
 
-func (m *Machine) publishedLengths(name string) ([]keytable.Length, error) {
+func (m *Machine) publishedLengths(name string) ([]spacerow.Length, error) {
 	if name == "" {
 		name = DefaultKeyspace
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/certificates"
 	"github.com/kgs-cluster/kgs/fsm/internal/changelog"
+	"github.com/kgs-cluster/kgs/fsm/internal/codes"
 	"github.com/kgs-cluster/kgs/fsm/internal/dedup"
 	"github.com/kgs-cluster/kgs/fsm/internal/domains"
 	"github.com/kgs-cluster/kgs/fsm/internal/keytable"
@@ -43,6 +44,7 @@ type Machine struct {
 	// The parts. Each says which of its methods readers may call.
 	dedup    *dedup.Filter
 	keys     *keytable.Tables
+	codes    *codes.Table
 	domains  *domains.Table
 	tokens   *tokens.Table
 	webhooks *webhooks.Table
@@ -81,6 +83,7 @@ func New(db *store.DB) (*Machine, error) {
 	m.certificates = certificates.New(&m.tx)
 	m.tokens = tokens.New(&m.tx, m.domains)
 	m.webhooks = webhooks.New(&m.tx, m.domains)
+	m.codes = codes.New(&m.tx, m.keys, m.webhooks)
 	m.visits = tally.New(&m.tx)
 	m.journal = tally.NewJournal(&m.tx)
 	m.indexes = lists.NewIndexes(&m.tx, m.visits)
@@ -105,7 +108,7 @@ func (m *Machine) load() error {
 		return err
 	}
 	for _, load := range []func(*store.DB) error{
-		m.dedup.Load, m.keys.Load, m.owners.load, m.domains.Load, m.tokens.Load, m.webhooks.Load, m.visits.Load, m.journal.Load, m.indexes.Load, m.restorer.Load,
+		m.dedup.Load, m.keys.Load, m.codes.Load, m.owners.load, m.domains.Load, m.tokens.Load, m.webhooks.Load, m.visits.Load, m.journal.Load, m.indexes.Load, m.restorer.Load,
 		m.certificates.Load,
 	} {
 		if err := load(m.db); err != nil {

@@ -36,6 +36,7 @@ func (m *Machine) recoverCluster(op *pb.RecoverCluster) (*pb.Result, error) {
 	}
 	m.restorer.AbortAfterRecovery()
 	m.webhooks.AnnounceRecovery()
+	m.codes.SuspendAll()
 	m.tx.State.ReceiptSecret = nextSecret(m.tx.State.ReceiptSecret)
 	m.tx.Unpublished = true
 	m.changes.Cut(m.tx.Index) // watchers may have seen a different end of the log

@@ -25,6 +25,8 @@ func Work(cmd *pb.Command) int {
 		return 1 + len(op.ReturnKeys.GetKeys())/3
 	case *pb.Command_Lease: // assumes keys that were returned one by one
 		return 1 + int(min(op.Lease.GetCount(), keytable.MaxLeaseRuns))/2
+	case *pb.Command_TakeCodes: // assumes a blocklist
+		return 2 + int(min(op.TakeCodes.GetCount(), MaxTake))/100
 	case *pb.Command_Release:
 		if op.Release.GetTerm() != 0 { // each position needs a lookup of its link
 			var count uint64

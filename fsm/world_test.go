@@ -92,7 +92,7 @@ func (w *world) next() (e *pb.Entry, want []*pb.Result) {
 		w.started = true
 		e.Commands = append(e.Commands, cmd(testInit()))
 		if w.chance(2, "either case") {
-			e.Commands = append(e.Commands, createKeyspace(codes))
+			e.Commands = append(e.Commands, createKeyspace(anyCase))
 		}
 	} else if w.index < 5 && (w.linking || w.chance(2, "newest")) {
 		e.Version = Version
@@ -459,7 +459,7 @@ func (w *world) generateOrGrow() *pb.Command {
 
 // laterSpaces are created while the world runs, or refused.
 var laterSpaces = []*pb.Keyspace{
-	sevenDigits, vouchers, codes,
+	sevenDigits, vouchers, anyCase,
 	{Name: "d7", Alphabet: "0123456789", Length: 7, PermutationKey: bytes.Repeat([]byte{4}, 32), Blocklist: []string{"1234567"}},
 	{Name: "octal", Alphabet: "01234567", Length: 7, PermutationKey: bytes.Repeat([]byte{5}, 32)},
 	{Name: "codes", Alphabet: keyspace.Alphabets["lowercase"], Length: 5, Prefix: "c-", Check: true, PermutationKey: bytes.Repeat([]byte{9}, 32)},

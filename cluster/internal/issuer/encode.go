@@ -8,10 +8,14 @@ import (
 
 // encoder returns the encoder for a key space's keys of one length, given by its permutation. It keeps the last
 // one, because each request with an idempotency key needs it, and a new one decrypts all reserved words.
-func (is *Issuer) encoder(space uint32, perm *keyspace.Permutation) keybuf.Encoder {
+func (is *Issuer) encoder(name string, space uint32, perm *keyspace.Permutation) keybuf.Encoder {
 	e := is.recent.Load()
 	if e == nil || e.Perm != perm || e.Space != space {
-		e = new(keybuf.NewEncoder(space, perm, is.cfg.Reserved, is.cfg.Machine.Blocklist(perm)))
+		reserved := is.cfg.Reserved
+		if is.cfg.Machine.IsRedeemable(name) { // codes get no links, and the log has counted them all as issued
+			reserved = nil
+		}
+		e = new(keybuf.NewEncoder(space, perm, reserved, is.cfg.Machine.Blocklist(perm)))
 		is.recent.Store(e)
 	}
 	return *e
@@ -26,7 +30,7 @@ func (is *Issuer) lastEncoder(space string) (keybuf.Encoder, error) {
 	if !is.hasGrown(space) {
 		id = 0 // as in pb.Grant
 	}
-	return is.encoder(id, perm), nil
+	return is.encoder(space, id, perm), nil
 }
 
 // grantEncoder returns the encoder for the grants of one lease, which this node has applied. Call
@@ -40,7 +44,7 @@ func (is *Issuer) grantEncoder(space string, grants []*pb.Grant) (keybuf.Encoder
 	if err != nil {
 		return keybuf.Encoder{}, err
 	}
-	return is.encoder(of, perm), nil
+	return is.encoder(space, of, perm), nil
 }
 
 // Encode returns the keys of a lease, without those that must not be issued.

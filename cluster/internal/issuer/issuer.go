@@ -3,6 +3,7 @@ package issuer
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"sync"
 	"sync/atomic"
@@ -129,6 +130,9 @@ func (is *Issuer) openBuffer(space string) (*keybuf.Buffer, error) {
 	open := is.open
 	if open == nil || open.ctx.Err() != nil || is.cfg.Leader.Paused() {
 		return nil, failure.ErrNotLeader
+	}
+	if is.cfg.Machine.IsRedeemable(space) { // the log would refuse its leases
+		return nil, fmt.Errorf("%w: %q is redeemable, so it has no buffer", failure.ErrRefused, space)
 	}
 	keys, err := is.lastEncoder(space)
 	if err != nil {

@@ -111,7 +111,7 @@ func (is *Issuer) Holds(space, key string) (held, blocked bool, settledTo uint64
 		return false, false, 0, nil // the state machine will refuse it
 	}
 	held, settledTo, err = b.Holds(length, pos)
-	return held, is.encoder(length, perm).Blocks(pos), settledTo, err
+	return held, is.encoder(space, length, perm).Blocks(pos), settledTo, err
 }
 
 // noKeys returns the error for a caller who got no keys because the outcome of a log entry is unknown.

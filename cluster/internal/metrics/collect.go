@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -39,7 +40,8 @@ type Keyspace struct {
 	Grows                              bool
 	Size, Unused, Used, Lost, Regained uint64
 	Exhausted                          time.Duration
-	Buffer                             keybuf.Stats // of this node
+	Buffer                             keybuf.Stats  // of this node
+	Codes                              *pb.CodeSpace // nil unless it is redeemable
 }
 
 // keyspaceCollector exports the counts of each key space.
@@ -61,11 +63,18 @@ var (
 	exhaustion   = describe("keys_exhaustion_seconds", prometheus.GaugeValue, "On the leader, time until the keys of the current length run out at the recent rate; +Inf if more than 100 years.", "keyspace")
 	keyLength    = describe("keyspace_length", prometheus.GaugeValue, "Length of new keys, without prefix and check character.", "keyspace")
 	keysGrow     = describe("keyspace_grows", prometheus.GaugeValue, "1 if the key space continues with longer keys when it runs out.", "keyspace")
+
+	codesIssued     = describe("codes_issued", prometheus.GaugeValue, "Codes that a redeemable key space has issued.", "keyspace")
+	codesRedeemed   = describe("codes_redeemed", prometheus.GaugeValue, "Codes without a use left.", "keyspace")
+	codesRevoked    = describe("codes_revoked", prometheus.GaugeValue, "Codes that were revoked.", "keyspace")
+	redemptions     = describe("redemptions", prometheus.GaugeValue, "Redemptions that were not undone.", "keyspace")
+	redemptionsLost = describe("redemptions_lost", prometheus.GaugeValue, "1 while the key space refuses to redeem, because a recovery or a restore may have lost redemptions.", "keyspace")
 )
 
 // Describe implements prometheus.Collector.
 func (keyspaceCollector) Describe(ch chan<- *prometheus.Desc) {
 	sendDescs(ch, keysUnused, keysUsed, keysFree, keysLost, keysRegained, keysBuffered, bufferTarget, bufferLeases, handedOut, exhaustion, keyLength, keysGrow)
+	sendDescs(ch, codesIssued, codesRedeemed, codesRevoked, redemptions, redemptionsLost)
 }
 
 // Collect implements prometheus.Collector.
@@ -80,6 +89,13 @@ func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 		keysRegained.send(ch, float64(stats.Regained), stats.Name)
 		keyLength.send(ch, float64(stats.Length), stats.Name)
 		keysGrow.send(ch, oneIf(stats.Grows), stats.Name)
+		if counts := stats.Codes.GetCounts(); stats.Codes != nil {
+			codesIssued.send(ch, float64(counts.GetIssued()), stats.Name)
+			codesRedeemed.send(ch, float64(counts.GetRedeemed()), stats.Name)
+			codesRevoked.send(ch, float64(counts.GetRevoked()), stats.Name)
+			redemptions.send(ch, float64(counts.GetRedemptions()), stats.Name)
+			redemptionsLost.send(ch, oneIf(stats.Codes.RedemptionsLost), stats.Name)
+		}
 		// Followers export these too: a counter that fell to 0 would look like a restart.
 		bufferLeases.send(ch, float64(b.Leases), stats.Name)
 		handedOut.send(ch, float64(b.Total), stats.Name)

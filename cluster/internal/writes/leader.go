@@ -116,6 +116,9 @@ func (l *Leader) shouldRetry(ctx context.Context, cmd *pb.Command, r *pb.Result,
 		return done.searches < maxSearches && ctx.Err() == nil, nil
 	case pb.Code_NOT_ENOUGH_UNUSED:
 		op := cmd.GetLease()
+		if take := cmd.GetTakeCodes(); take != nil {
+			op = &pb.Lease{Keyspace: take.Keyspace, Count: take.Count}
+		}
 		if op == nil {
 			return false, nil
 		}

@@ -46,7 +46,9 @@ func (l *Leader) prepare(ctx context.Context, commands []*pb.Command, again bool
 			p.refuse(i, propose.Answer{Err: fmt.Errorf("%w: a command of %d bytes", failure.ErrRefused, size)})
 		case cmd.GetLease() != nil && l.Keys.Jump() != 0:
 			p.addJump(i, l.Keys.Jump())
-		case op == nil || op.Alias != "":
+		case cmd.GetTakeCodes() != nil:
+			p.addCodeJump(i, l.Keys.Jump())
+		case op == nil || op.Alias != "" || op.Keyspace != "" && l.Machine.IsRedeemable(op.Keyspace): // the log refuses the last
 			p.dropToken(i)
 		case op.TakenKey != "":
 			held, blocked, settledTo, err := l.Keys.Holds(op.Keyspace, op.TakenKey)

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/kgs-cluster/kgs/cluster/internal/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
@@ -108,6 +110,13 @@ func (p *prepared) addJump(i int, jump uint64) {
 	from, given := p.given[i], p.given[i].GetLease()
 	op := &pb.Lease{Keyspace: given.Keyspace, Count: given.Count, Direct: given.Direct, Owner: given.Owner, Jump: jump}
 	p.replace(i, &pb.Command{Request: from.Request, Idempotency: from.Idempotency, Op: &pb.Command_Lease{Lease: op}})
+}
+
+// addCodeJump is addJump for a take of codes.
+func (p *prepared) addCodeJump(i int, jump uint64) {
+	cmd := proto.CloneOf(p.given[i])
+	cmd.Token, cmd.GetTakeCodes().Jump = "", jump
+	p.replace(i, cmd)
 }
 
 // putBack returns the keys that were not used, according to the answers.

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/codes"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/tally"
@@ -54,6 +55,10 @@ func (c *checker) row(t store.Table, key, value []byte) error {
 		err = c.link(key, value)
 	case store.Domains:
 		err = c.domains.row(key, value)
+	case store.Codes:
+		if err = codes.Check(key, value); c.header.Version < cmdset.RedeemableCodes {
+			err = fmt.Errorf("no table of version %d", c.header.Version)
+		}
 	case store.LinkExpiry:
 		c.expire -= rowSum(key)
 	case store.LinkVisits:
@@ -102,7 +107,7 @@ func (c *checker) follows(row *pb.Keyspace) bool {
 		if last.row.Name == row.Name {
 			next := spacerow.Space(last.row)
 			next.Length++
-			return last.row.HighWaterMark == last.size && spacerow.Space(row) == next &&
+			return last.row.HighWaterMark == last.size && spacerow.Space(row) == next && row.Redeemable == last.row.Redeemable &&
 				bytes.Equal(row.PermutationKey, spacerow.NextPermutationKey(last.row.PermutationKey))
 		}
 	}

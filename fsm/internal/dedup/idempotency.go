@@ -63,6 +63,10 @@ func (f *Filter) applyIdempotent(cmd *pb.Command) (*pb.Result, error) {
 	if f.stamped(result); isTransient(result) || !remembered {
 		return result, nil
 	}
+	// The table of codes answers the repeat of a success. A refusal is stored, or a delayed copy could still succeed.
+	if result.CodeChange != nil {
+		return result, nil
+	}
 	record.Fingerprint = key.Fingerprint
 	stored := result
 	if isCreation(cmd, result) {
@@ -141,7 +145,7 @@ func (f *Filter) roomFor(cmd *pb.Command) (remembered bool, refused *pb.Result) 
 		return true, nil
 	case cmd.GetRestoreBackup() != nil: // restores are rare, and repeating one would undo all changes made since
 		return true, nil
-	case cmd.GetDeleteLink() != nil, cmd.GetRevokeToken() != nil: // a retry finds nothing left to do, which is harmless
+	case cmd.GetDeleteLink() != nil, cmd.GetRevokeToken() != nil, cmd.GetChangeCode() != nil, cmd.GetRevokeTake() != nil: // a retry finds nothing left to do, which is harmless
 		return false, nil
 	}
 	return false, refusal.New(pb.Code_TOO_MANY_RECORDS, "%d, each for %s: send the request without one, or again when the oldest are forgotten",

@@ -34,7 +34,7 @@ func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
 	for _, i := range t.index.Candidates(alias) {
 		s := t.spaces[i]
 		pos, ok := s.perm.Position(alias)
-		if !ok {
+		if !ok || s.row.Redeemable {
 			continue
 		}
 		_, used, taken := t.used(s).Find(pos)
@@ -93,6 +93,10 @@ func (t *Tables) claimMore(s *space) (done bool) {
 // other key space has such keys. After a restore the search also meets links with generated keys of this key
 // space, which are already in used_keys. It continues where the last call stopped.
 func (t *Tables) claimAliases(s *space) {
+	if s.row.Redeemable {
+		s.row.ClaimFrom, s.dirty = "", true
+		return
+	}
 	var end []byte
 	if prefix := []byte(s.row.Prefix); len(prefix) > 0 && !s.row.CaseInsensitive {
 		prefix[len(prefix)-1]++ // the next character

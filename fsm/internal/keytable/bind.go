@@ -12,6 +12,11 @@ import (
 // Assign returns the key of a new link, or a refusal. It claims an alias, or checks that the caller or the leader has
 // the key and that it never had a link. The caller must then create the link.
 func (t *Tables) Assign(op *pb.CreateLink) (key string, refused *pb.Result) {
+	if op.Alias == "" {
+		if refused := t.refuseRedeemable(op.Keyspace); refused != nil {
+			return "", refused
+		}
+	}
 	switch {
 	case op.Alias != "":
 		key = t.folding.Canonical(op.Alias)

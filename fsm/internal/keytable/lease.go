@@ -1,6 +1,7 @@
 package keytable
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
@@ -65,9 +66,13 @@ func (t *Tables) generateUpTo(s *space, mark uint64) (added uint64) {
 // their keys.
 func (t *Tables) Lease(op *pb.Lease) *pb.Result {
 	lengths, refused := t.lengthsOf(op.Keyspace)
-	if refused != nil {
+	if refused = cmp.Or(refused, t.refuseRedeemable(op.Keyspace)); refused != nil {
 		return refused
 	}
+	return t.lease(lengths, op)
+}
+
+func (t *Tables) lease(lengths []*space, op *pb.Lease) *pb.Result {
 	for _, s := range lengths {
 		t.endQuarantine(s)
 	}

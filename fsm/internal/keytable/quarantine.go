@@ -39,6 +39,9 @@ func (t *Tables) Return(op *pb.ReturnKeys) *pb.Result {
 	if s == nil {
 		return refusal.New(pb.Code_INVALID_RECEIPT, "its key space is gone")
 	}
+	if s.row.Redeemable {
+		return refusal.New(pb.Code_NOT_RETURNABLE, "%q is redeemable: revoke its codes instead", s.row.Name)
+	}
 	positions := make([]uint64, 0, len(op.Keys))
 	var others *pb.Result
 	for _, key := range op.Keys {

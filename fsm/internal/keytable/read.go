@@ -16,20 +16,14 @@ import (
 
 // Spaces is an immutable copy of the key spaces, without their counters.
 type Spaces struct {
-	Lengths map[string][]Length // by name, from the shortest keys to the longest
+	Lengths map[string][]spacerow.Length // by name, from the shortest keys to the longest
 	Folding spacerow.Folding
 	Speller spacerow.Speller
 
-	byID       map[uint32]Length
+	byID       map[uint32]spacerow.Length
 	blocklists map[*keyspace.Permutation]*keyspace.Blocklist
 	forms      []*pb.Keyspace // the rows, with only their names and the form of their keys
 	obstacles  sync.Map       // the results of Obstacles, by keyspace.Space
-}
-
-// Length is one length of a key space.
-type Length struct {
-	ID   uint32
-	Perm *keyspace.Permutation
 }
 
 // Publish makes the current key spaces visible to readers.
@@ -38,13 +32,13 @@ func (t *Tables) Publish() {
 		return
 	}
 	p := &Spaces{
-		Lengths: make(map[string][]Length, len(t.lengths)), Folding: t.folding,
-		byID: map[uint32]Length{}, blocklists: map[*keyspace.Permutation]*keyspace.Blocklist{},
+		Lengths: make(map[string][]spacerow.Length, len(t.lengths)), Folding: t.folding,
+		byID: map[uint32]spacerow.Length{}, blocklists: map[*keyspace.Permutation]*keyspace.Blocklist{},
 	}
 	var perms []*keyspace.Permutation
 	for _, s := range t.spaces {
 		perms = append(perms, s.perm)
-		row, length := s.row, Length{s.row.Id, s.perm}
+		row, length := s.row, s.length()
 		p.Lengths[row.Name] = append(p.Lengths[row.Name], length)
 		p.byID[row.Id], p.blocklists[s.perm] = length, s.list
 		p.forms = append(p.forms, &pb.Keyspace{

@@ -47,6 +47,10 @@ type space struct {
 	dirty bool // the current entry changed row
 }
 
+func (s *space) length() spacerow.Length {
+	return spacerow.Length{ID: s.row.Id, Perm: s.perm, Blocklist: s.list, Redeemable: s.row.Redeemable}
+}
+
 // leaseRow is a row of used_keys in memory.
 type leaseRow struct {
 	space *space
@@ -159,11 +163,14 @@ func (t *Tables) addSpace(s *space) {
 func (t *Tables) setSpaces(spaces []*space) {
 	t.spaces, t.lengths, t.readers = spaces, map[string][]*space{}, nil
 	perms := make([]*keyspace.Permutation, len(spaces))
+	var ofLinks []*keyspace.Permutation
 	for i, s := range spaces {
-		perms[i] = s.perm
+		if perms[i] = s.perm; !s.row.Redeemable {
+			ofLinks = append(ofLinks, s.perm)
+		}
 		t.lengths[s.row.Name] = append(t.lengths[s.row.Name], s)
 	}
-	t.index, t.folding = spacerow.NewIndex(perms), spacerow.NewFolding(perms)
+	t.index, t.folding = spacerow.NewIndex(perms), spacerow.NewFolding(ofLinks)
 }
 
 // lengthOf returns the length to which the key can belong: each has keys of a different size. If there is

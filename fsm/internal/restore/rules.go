@@ -47,6 +47,7 @@ var ownRules = map[store.Table]rule{
 	store.VisitJournal:      {fill: (*filler).copyBackup, finish: (*edit).finishJournal},
 	store.Owners:            {fill: (*filler).fillOwners},
 	store.Domains:           {fill: (*filler).fillDomains, finish: (*edit).finishDomains},
+	store.Codes:             {fill: (*filler).fillCodes, follow: (*edit).followCode, finish: (*edit).finishCodes},
 	store.Nodes:             {finish: (*edit).finishNodes},
 	store.Idempotency:       {fill: (*filler).fillRecords, follow: (*edit).followRecord},
 	store.IdempotencyExpiry: {fill: (*filler).fillExpiry}, // followRecord updates it too

@@ -13,6 +13,7 @@
 //	skipped_keys        id, first position                               end of the run
 //	used_keys           id, first position                               pb.Used
 //	quarantine          id, end of the quarantine (8), first position    end of the run
+//	codes               see package codes
 //	links               key                                              pb.Link
 //	link_tags           tag, 0, key                                      -
 //	link_urls           start of the URL's SHA-256 (8), fingerprint (6), key   -

@@ -40,7 +40,7 @@ var fates = map[store.Table]Fate{
 	store.LinkLists:    Dropped, // the leader builds the indexes again
 	store.VisitSums:    Dropped, // the same
 
-	store.Codes: KeptLarge,
+	store.Codes: Merged, // what either side has issued, redeemed, undone or revoked
 
 	store.Nodes:             Derived,   // those of the cluster; unknown nodes that the backup bars are barred
 	store.Tokens:            Kept,      // so a revoked token stays revoked

@@ -112,3 +112,22 @@ func EndSeal(row *pb.Keyspace) {
 		row.Seal = pb.Keyspace_UNSEALED
 	}
 }
+
+// Length is one length of a key space, without its counters. It is immutable.
+type Length struct {
+	ID         uint32
+	Perm       *keyspace.Permutation
+	Blocklist  *keyspace.Blocklist
+	Redeemable bool
+}
+
+// Redeemable returns the ids of the first lengths of the redeemable key spaces.
+func Redeemable(rows []*pb.Keyspace) (ids []uint32) {
+	seen := map[string]bool{}
+	for _, row := range rows {
+		if row.Redeemable && !seen[row.Name] {
+			ids, seen[row.Name] = append(ids, row.Id), true
+		}
+	}
+	return ids
+}

@@ -80,6 +80,8 @@ func (t *Table) Create(op *pb.CreateToken) *pb.Result {
 		return refusal.New(pb.Code_INVALID, "an admin token that is limited to a domain")
 	case op.Person != "" && (op.Name == "" || op.Ttl == 0 || len(op.Person) > MaxName):
 		return refusal.New(pb.Code_INVALID, "a session needs a name and a TTL, and its person has at most %d bytes", MaxName)
+	case op.Keyspace != "" && op.Role != pb.Role_READ && op.Role != pb.Role_KEYS:
+		return refusal.New(pb.Code_INVALID, "a token that is limited to a key space needs the role read or keys")
 	case t.rows[op.Id] != nil:
 		return refusal.New(pb.Code_INVALID, "there is a token %s", op.Id)
 	}
@@ -89,7 +91,7 @@ func (t *Table) Create(op *pb.CreateToken) *pb.Result {
 	if refused := t.makeRoom(op); refused != nil {
 		return refused
 	}
-	row := &pb.Token{Hash: op.Hash, Role: op.Role, Name: op.Name, CreatedAt: t.tx.State.Clock, MaxLinks: op.MaxLinks, Domain: op.Domain}
+	row := &pb.Token{Hash: op.Hash, Role: op.Role, Name: op.Name, CreatedAt: t.tx.State.Clock, MaxLinks: op.MaxLinks, Domain: op.Domain, Keyspace: op.Keyspace}
 	if row.Person = op.Person; isSession(row) {
 		t.sessions++
 	}

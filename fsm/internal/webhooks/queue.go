@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/kgs-cluster/kgs/fsm/internal/changelog"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
@@ -54,6 +56,17 @@ func (t *Table) QueueChange(kind changelog.Kind, key string, row []byte) {
 				event = &pb.WebhookEvent{Type: pb.WebhookEvent_Type(kind), Key: key, Link: slices.Clone(row)} // the next write reuses row
 			}
 			t.offerEvent(h, event)
+		}
+	}
+}
+
+// QueueCode queues a redemption or its undo for the webhooks that want it. Codes belong to no domain.
+func (t *Table) QueueCode(kind pb.WebhookEvent_Type, op *pb.ChangeCode, change *pb.CodeChange) {
+	for _, h := range t.all {
+		if h.Types&(1<<kind) != 0 {
+			code := proto.CloneOf(change)
+			code.Keyspace, code.Reference = op.Keyspace, op.Reference
+			t.offerEvent(h, &pb.WebhookEvent{Type: kind, Code: code})
 		}
 	}
 }

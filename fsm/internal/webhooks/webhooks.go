@@ -234,7 +234,7 @@ func (t *Table) Delete(op *pb.DeleteWebhook) *pb.Result {
 func (t *Table) Work(cmd *pb.Command) int {
 	hooks, _ := t.Published()
 	switch op := cmd.Op.(type) {
-	case *pb.Command_CreateLink, *pb.Command_UpdateLink, *pb.Command_DeleteLink, *pb.Command_VisitLink:
+	case *pb.Command_CreateLink, *pb.Command_UpdateLink, *pb.Command_DeleteLink, *pb.Command_VisitLink, *pb.Command_ChangeCode:
 		return len(hooks)
 	case *pb.Command_AddVisits:
 		return 2 * len(hooks) * len(op.AddVisits.GetLinks())
