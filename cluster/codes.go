@@ -36,7 +36,7 @@ func (n *Node) takeCodes(ctx context.Context, r TakeRequest, keys *Keys) ([]keyb
 // Codes returns the reader of a redeemable key space.
 func (n *Node) Codes(ctx context.Context, l Level, space string) (fsm.CodeReader, error) {
 	if err := n.catchUp(ctx, l); err != nil {
-		return fsm.CodeReader{}, err
+		return nil, err
 	}
 	return n.machine.Codes(space)
 }

@@ -32,8 +32,6 @@ var (
 )
 
 type (
-	// CodeReader reads one redeemable key space. Its methods are Verify, Space, Takes, Labels and Redemptions.
-	CodeReader = codes.Reader
 	// CodeState is the state of a Code: the Refusal that redeeming it would get, its Take, its UsesLeft and some of its
 	// Redemptions, and whether the key space is Suspended.
 	CodeState = codes.State
@@ -45,13 +43,28 @@ type (
 	CodeLabel = codes.Label
 )
 
+// CodeReader reads the codes of one redeemable key space. Each call sees one committed state.
+type CodeReader interface {
+	// Space returns the counts of the key space, and whether it is suspended.
+	Space() (*pb.CodeSpace, error)
+	// Verify returns the state of the code that a text means. Expiry is judged by the machine's clock.
+	Verify(text string) (CodeState, error)
+	// The lists return a page, and CodeQuery.From for the next one or "". With a label, a page may end before it is full.
+	Takes(q CodeQuery) (takes []*pb.Take, next string, err error)
+	Labels(q CodeQuery) (labels []CodeLabel, next string, err error)
+	Redemptions(q CodeQuery) (list []Redemption, next string, err error)
+}
+
 // Codes returns the reader of a redeemable key space. Do not keep it: it does not know lengths that are added later.
 func (m *Machine) Codes(space string) (CodeReader, error) {
 	lengths, err := m.publishedLengths(space)
-	if err == nil && !lengths[0].Redeemable {
-		err = fmt.Errorf("%w: %q", ErrNotRedeemable, cmp.Or(space, DefaultKeyspace))
+	if err != nil {
+		return nil, err
 	}
-	return codes.NewReader(m.db, lengths), err
+	if !lengths[0].Redeemable {
+		return nil, fmt.Errorf("%w: %q", ErrNotRedeemable, cmp.Or(space, DefaultKeyspace))
+	}
+	return codes.NewReader(m.db, lengths), nil
 }
 
 // IsRedeemable reports whether a key space exists and is redeemable.

@@ -43,6 +43,9 @@ type Config struct {
 	// ten times that number. An address without budget gets no redirects at all. The limit does not apply to /v1,
 	// so it protects keys only if Auth is on. 0: no limit.
 	MissLimit float64
+	// GuessLimit is the number of codes per second that a client may try although they were not issued, with bursts of
+	// ten times that number. A client without budget can neither verify nor redeem. 0: DefaultGuessLimit.
+	GuessLimit float64
 	// TrustedProxies are the networks of proxies whose X-Forwarded-For and X-Forwarded-Proto, or Forwarded, are
 	// used. If nil, forwarded addresses are ignored, and any client may state its scheme.
 	TrustedProxies []netip.Prefix
@@ -140,6 +143,9 @@ func (c Config) Validate() error {
 			faults = append(faults, fmt.Errorf("%s %v: want %v to %d per second, or 0 for no limit", rate.name, rate.value, MinRate, MaxRate))
 		}
 	}
+	if c.GuessLimit != 0 && !(c.GuessLimit >= MinRate && c.GuessLimit <= MaxRate) {
+		faults = append(faults, fmt.Errorf("guess limit %v: want %v to %d per second", c.GuessLimit, MinRate, MaxRate))
+	}
 	for _, network := range c.WebhookAllow {
 		if !network.IsValid() || network.Addr().Is4In6() {
 			faults = append(faults, fmt.Errorf("network for webhooks %v: want an IPv4 or IPv6 network, such as 10.0.0.0/8", network))
@@ -179,7 +185,10 @@ func checkBaseURL(base string) error {
 	return nil
 }
 
-// MinRate and MaxRate bound Config.RateLimit and Config.MissLimit, unless they are 0.
+// DefaultGuessLimit is the default of Config.GuessLimit.
+const DefaultGuessLimit = 10
+
+// MinRate and MaxRate bound Config.RateLimit, Config.MissLimit and Config.GuessLimit, unless they are 0.
 const (
 	MinRate = 0.001
 	MaxRate = 1_000_000

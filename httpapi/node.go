@@ -8,6 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/codes"
 )
 
 // node is everything that the handlers ask of a *cluster.Node: Service, and the methods that came after the first
@@ -19,6 +20,7 @@ type node interface {
 	changeAuthenticator
 	replayMemory
 	stateReader
+	codeStore
 	domainStore
 	linkLister
 	tagCounter
@@ -55,6 +57,7 @@ type (
 	stateReader interface {
 		Machine() *fsm.Machine
 	}
+	codeStore   interface{ codes.Node }
 	domainStore interface {
 		DomainSet() *fsm.DomainSet
 		Domains(ctx context.Context, l cluster.Level) ([]*pb.Domain, error)
@@ -113,6 +116,7 @@ func adapt(s Service) node {
 		changeAuthenticator
 		replayMemory
 		stateReader
+		codeStore
 		domainStore
 		linkLister
 		tagCounter
@@ -125,7 +129,7 @@ func adapt(s Service) node {
 		webhookLeader
 	}{
 		s, part[basics](s, old), tokenRulesIn(s), part[changeAuthenticator](s, old), part[replayMemory](s, old),
-		part[stateReader](s, old), part[domainStore](s, old), part[linkLister](s, old), part[tagCounter](s, old),
+		part[stateReader](s, old), part[codeStore](s, old), part[domainStore](s, old), part[linkLister](s, old), part[tagCounter](s, old),
 		part[linkChanger](s, old), part[unlocker](s, old), part[visitSums](s, old), part[visitRecorder](s, old), part[restoreJobs](s, old),
 		part[webhookStore](s, old), part[webhookLeader](s, old),
 	}

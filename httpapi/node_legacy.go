@@ -23,6 +23,7 @@ var (
 	errNoIndexes   = fmt.Errorf("%w: this node has neither indexes for lists nor versions of links", cluster.ErrUpgrade)
 	errNoVisitSums = fmt.Errorf("%w: this node has only the visits of single links by day", cluster.ErrUpgrade)
 	errNoJournal   = fmt.Errorf("%w: this node has no journal of visits", cluster.ErrUpgrade)
+	errNoCodes     = fmt.Errorf("%w: this node has no redeemable key spaces", cluster.ErrUpgrade)
 	errNoWebhooks  = fmt.Errorf("%w: this node has no webhooks", cluster.ErrUpgrade)
 )
 
@@ -51,10 +52,29 @@ func (s legacyService) ChangeKeyspace(ctx context.Context, c cluster.KeyspaceCha
 	if c.RequireReceipt != nil {
 		return cluster.CreatedKeyspace{}, problem.NotFound.Errorf("this node has no key spaces that require receipts")
 	}
+	if c.AcceptLostRedemptions {
+		return cluster.CreatedKeyspace{}, errNoCodes
+	}
 	if c.Floor != 0 {
 		return cluster.CreatedKeyspace{}, problem.NotFound.Errorf("this node cannot raise floors")
 	}
 	return s.UpdateKeyspace(ctx, c.Name, c.Grow, idem)
+}
+
+func (legacyService) Codes(context.Context, cluster.Level, string) (fsm.CodeReader, error) {
+	return nil, errNoCodes
+}
+
+func (legacyService) VerifyCode(context.Context, string, string) (fsm.CodeState, error) {
+	return fsm.CodeState{}, errNoCodes
+}
+
+func (legacyService) ChangeCode(context.Context, *pb.ChangeCode, *cluster.Idempotency) (*pb.CodeChange, cluster.Outcome) {
+	return nil, cluster.Outcome{Err: errNoCodes}
+}
+
+func (legacyService) RevokeTake(context.Context, *pb.RevokeTake, *cluster.Idempotency) cluster.Outcome {
+	return cluster.Outcome{Err: errNoCodes}
 }
 
 func (s legacyService) AuthenticateChange(ctx context.Context, token string) (fsm.Bearer, error) {

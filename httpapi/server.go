@@ -1,11 +1,13 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"sync/atomic"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/backups"
+	"github.com/kgs-cluster/kgs/httpapi/internal/codes"
 	"github.com/kgs-cluster/kgs/httpapi/internal/conns"
 	"github.com/kgs-cluster/kgs/httpapi/internal/domains"
 	"github.com/kgs-cluster/kgs/httpapi/internal/health"
@@ -41,6 +43,7 @@ type Server struct {
 
 	// The handlers of the route table.
 	keys     *keys.Handler
+	codes    *codes.Handler
 	links    *links.Handler
 	imports  *imports.Handler
 	redirect *redirect.Handler
@@ -123,6 +126,7 @@ func (s *Server) assemble(n node) error {
 
 	s.health = &health.Handler{Node: n, Drain: s.drain}
 	s.keys = &keys.Handler{Node: n, Access: checker, Returns: room.returns}
+	s.codes = codes.New(n, checker, cmp.Or(c.GuessLimit, DefaultGuessLimit), s.metrics.LimitedCodes)
 	s.links = &links.Handler{
 		Node: n, Site: own, Access: checker, Stream: streams, Log: c.Logger,
 		Batches: room.batches, Unread: room.unread, Bulks: room.bulks, Hashing: room.hashing,

@@ -97,7 +97,10 @@ func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...O
 		return Keys{}, err
 	}
 	call.idempotencyKey, call.keyLater = o.idempotencyKey, true
-	if call.idempotencyKey == "" && count == 1 && keyspace == "" && o.terms == (CodeTerms{}) {
+	if o.terms != (CodeTerms{}) { // a lost take would count as issued
+		call.idempotencyKey = keyOr(o.idempotencyKey)
+	}
+	if call.idempotencyKey == "" && count == 1 && keyspace == "" {
 		call.body, call.size, call.contentType = nil, 0, "" // an empty body is the fastest
 	}
 	got, err := c.do(ctx, call)

@@ -22,6 +22,9 @@ func Idempotency(c echo.Context, body []byte) (*cluster.Idempotency, error) {
 	if key == "" || err != nil {
 		return nil, err
 	}
+	if limit := Bearer(c).Keyspace; limit != "" { // the body need not name it, and the owner may have other tokens
+		body = append([]byte(limit+"\x01"), body...)
+	}
 	return &cluster.Idempotency{Key: ownedKey(Bearer(c).Owner, key), Fingerprint: Fingerprint(r, WithDomain(c, body))}, nil
 }
 

@@ -55,6 +55,7 @@ func decodeKeyspace(body []byte) (r cluster.KeyspaceRequest, err error) {
 		strictjson.Strings("blocklist", &r.Blocklist).AtMost(maxWords),
 		strictjson.Bool("grow", &r.Grow),
 		strictjson.Bool("require_receipt", &r.RequireReceipt),
+		strictjson.Bool("redeemable", &r.Redeemable),
 		strictjson.Number("floor", &r.Floor))
 	if err == nil && len(r.Name) > fsm.MaxKeyspaceName {
 		err = problem.InvalidKeyspace.Errorf("name %.80q: at most %d characters", r.Name, fsm.MaxKeyspaceName)

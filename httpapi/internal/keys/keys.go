@@ -9,6 +9,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -74,6 +75,9 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 			return err
 		}
 	}
+	if take.Keyspace, err = access.Keyspace(c, take.Keyspace); err != nil {
+		return err
+	}
 	if take.Idempotency, err = access.Idempotency(c, body); err != nil {
 		return err
 	}
@@ -86,8 +90,13 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 	keys, err := h.Node.TakeKeys(ctx, take)
 	header := c.Response().Header()
 	respond.MarkMutation(header, keys.Index, keys.Replayed)
-	if err != nil {
+	switch {
+	case errors.Is(err, fsm.ErrLinkTimes):
+		return problem.InvalidTimes.Errorf("the codes would have expired already by the cluster's clock")
+	case err != nil:
 		return err
+	case keys.Take == 0 && take.Terms != cluster.CodeTerms{}: // another Service has ignored them
+		return fsm.ErrNotRedeemable
 	}
 	if keys.Length <= 0 || len(keys.Bytes) == 0 || len(keys.Bytes)%keys.Length != 0 {
 		return errors.New("the node returned an incomplete key")
@@ -96,6 +105,9 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 	defer respond.PutBuffer(buf)
 	buf.Grow(len(keys.Bytes) + 3*keys.Count() + 2*len(keys.Receipt) + len(keys.Keyspace) + 64)
 	if text {
+		if keys.Take != 0 {
+			header["X-Kgs-Take"] = []string{strconv.FormatUint(keys.Take, 10)}
+		}
 		if base64.RawURLEncoding.EncodedLen(len(keys.Receipt)) <= maxReceipt {
 			header["X-Kgs-Receipt"] = []string{base64.RawURLEncoding.EncodeToString(keys.Receipt)}
 		}
@@ -109,16 +121,24 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 // checkTextReceipt refuses to take more than maxText keys as text from a key space with blocked words.
 func (h *Handler) checkTextReceipt(ctx context.Context, name string) error {
 	space, err := h.Node.Keyspace(ctx, cluster.Linearizable, cmp.Or(name, fsm.DefaultKeyspace))
-	if err == nil && space.Blocked > 0 {
+	if err == nil && space.Blocked > 0 && space.Codes == nil { // codes need no receipt
 		err = problem.NotAcceptable.Errorf("the key space has blocked words, so the receipt for more than %d keys is too long for a header: take fewer keys, or accept application/json", maxText)
 	}
 	return err
 }
 
 func decodeTake(body []byte, take *cluster.TakeRequest) error {
+	var terms termFields
 	err := strictjson.Decode(body, strictjson.NullIsAbsent,
 		strictjson.Custom("count", &take.Count, "a whole number from 1 to 100000"),
-		strictjson.String("keyspace", &take.Keyspace))
+		strictjson.String("keyspace", &take.Keyspace),
+		strictjson.String("label", &terms.label),
+		strictjson.Number("uses", &terms.uses),
+		strictjson.Time("expires_at", &terms.expiresAt),
+		strictjson.Duration("ttl", &terms.ttl))
+	if err == nil {
+		take.Terms, err = terms.parse()
+	}
 	if err == nil && (take.Count < 1 || take.Count > maxTake) {
 		err = problem.Invalidf("count %d: want 1 to %d", take.Count, maxTake)
 	}
@@ -137,6 +157,9 @@ func appendKeysJSON(dst []byte, keys cluster.Keys) []byte {
 	dst = appendEach(dst, keys, `","`)
 	dst = append(dst[:len(dst)-len(`,"`)], `],"receipt":"`...)
 	dst = base64.RawURLEncoding.AppendEncode(dst, keys.Receipt)
+	if keys.Take != 0 {
+		dst = strconv.AppendUint(append(dst, `","take":"`...), keys.Take, 10)
+	}
 	return append(dst, "\"}\n"...)
 }
 
@@ -213,6 +236,13 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+	if limit := access.Bearer(c).Keyspace; limit != "" { // a receipt has keys of one key space
+		if _, err := h.Node.Key(ctx, cluster.Linearizable, limit, keys[0]); errors.Is(err, fsm.ErrRedeemable) {
+			return problem.NotReturnable.Errorf("%s is redeemable: revoke its codes instead", limit)
+		} else if err != nil {
+			return err
+		}
+	}
 	idem, err := access.Idempotency(c, body)
 	if err != nil {
 		return err
@@ -265,7 +295,10 @@ func (h *Handler) Inspect(ctx context.Context, c echo.Context) error {
 	if !paths.IsKey(key) {
 		return problem.NotInKeyspace.Errorf("%.80q", key)
 	}
-	space := c.QueryParam("keyspace")
+	space, err := access.Keyspace(c, c.QueryParam("keyspace"))
+	if err != nil {
+		return err
+	}
 	state, err := h.Node.Key(ctx, request.Level(c), space, key)
 	if err != nil {
 		return err

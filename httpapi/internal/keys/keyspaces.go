@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -24,6 +25,9 @@ func newKeyspaceJSON(k cluster.KeyspaceStats) client.Keyspace {
 		Returned: k.Returned, Buffered: k.Buffered, Lost: k.Lost, Rate: k.Rate,
 		Grows: k.Grows, GrowthBlocked: k.GrowthBlocked, RequireReceipt: k.RequireReceipt,
 	}
+	if k.Codes != nil {
+		j.Redeemable, j.Codes, j.RedemptionsLost = true, new(CountsJSON(k.Codes.Counts)), k.Codes.RedemptionsLost
+	}
 	if len(k.Lengths) > 1 {
 		for _, l := range k.Lengths {
 			j.Lengths = append(j.Lengths, client.Length(l))
@@ -41,6 +45,9 @@ func (h *Handler) ListSpaces(ctx context.Context, c echo.Context) error {
 	spaces, err := h.Node.Keyspaces(ctx, request.Level(c))
 	if err != nil {
 		return err
+	}
+	if limit := access.Bearer(c).Keyspace; limit != "" {
+		spaces = slices.DeleteFunc(spaces, func(k cluster.KeyspaceStats) bool { return k.Name != limit })
 	}
 	return respond.JSON(c, http.StatusOK, NewSpacesJSON(spaces))
 }
@@ -90,7 +97,7 @@ func (h *Handler) UpdateSpace(ctx context.Context, c echo.Context) error {
 	}
 	change := cluster.KeyspaceChange{Name: request.PathParam(c, "name")}
 	err = strictjson.Decode(body, strictjson.NullIsWrong, strictjson.Bool("grow", &change.Grow), strictjson.Bool("require_receipt", &change.RequireReceipt),
-		strictjson.Number("floor", &change.Floor))
+		strictjson.Number("floor", &change.Floor), strictjson.Bool("accept_lost_redemptions", &change.AcceptLostRedemptions))
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ type Set struct {
 
 	Problems *prometheus.CounterVec // by a kind's code
 
-	LimitedRequests, LimitedMisses, LimitedStreams, LimitedGuesses prometheus.Counter
+	LimitedRequests, LimitedMisses, LimitedStreams, LimitedGuesses, LimitedCodes prometheus.Counter
 
 	VisitsLost, VisitsHeld prometheus.Counter
 	VisitsUnwritten        prometheus.Gauge
@@ -60,10 +60,10 @@ func New(registry *prometheus.Registry, version string) (*Set, error) {
 		}, []string{"code"}),
 	}
 	limited := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "kgs_http_rate_limited_total", Help: "Requests refused by a limit: --rate-limit (requests), --miss-limit (misses), wrong passwords of a link (guesses), or open streams per client (streams).",
+		Name: "kgs_http_rate_limited_total", Help: "Requests refused by a limit: --rate-limit (requests), --miss-limit (misses), --guess-limit (codes), wrong passwords of a link (guesses), or open streams per client (streams).",
 	}, []string{"limit"})
 	m.LimitedRequests, m.LimitedMisses, m.LimitedStreams = limited.WithLabelValues("requests"), limited.WithLabelValues("misses"), limited.WithLabelValues("streams")
-	m.LimitedGuesses = limited.WithLabelValues("guesses")
+	m.LimitedGuesses, m.LimitedCodes = limited.WithLabelValues("guesses"), limited.WithLabelValues("codes")
 	m.VisitsLost = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "kgs_visits_lost_total", Help: "Visits that were not counted, because the log took no writes and this node had no room to keep them.",
 	})

@@ -20,7 +20,7 @@ func newKind(status int, code, title string) *Kind {
 
 var (
 	InvalidRequest         = newKind(http.StatusBadRequest, "invalid_request", "Invalid request")
-	InvalidTimes           = newKind(http.StatusBadRequest, "invalid_times", "The link would never be active")
+	InvalidTimes           = newKind(http.StatusBadRequest, "invalid_times", "The link or code would never be active")
 	InvalidURL             = newKind(http.StatusBadRequest, "invalid_url", "Invalid target URL")
 	InvalidAlias           = newKind(http.StatusBadRequest, "invalid_alias", "Invalid alias")
 	InvalidReceipt         = newKind(http.StatusBadRequest, "invalid_receipt", "Invalid receipt")
@@ -34,6 +34,7 @@ var (
 	NotOwner        = newKind(http.StatusForbidden, "not_owner", "The link belongs to another owner")
 	Forbidden       = newKind(http.StatusForbidden, "forbidden", "The token's role does not allow this request")
 	WrongDomain     = newKind(http.StatusForbidden, "wrong_domain", "The token is limited to one domain")
+	WrongKeyspace   = newKind(http.StatusForbidden, "wrong_keyspace", "The token is limited to one key space")
 	CrossOrigin     = newKind(http.StatusForbidden, "cross_origin", "Cross-origin request refused")
 	PrefetchRefused = newKind(http.StatusForbidden, "prefetch_refused", "Links with limited visits cannot be prefetched")
 
@@ -81,6 +82,18 @@ var (
 	WrongCluster     = newKind(http.StatusConflict, "wrong_cluster", "The node belongs to another cluster")
 
 	TooManyWebhooks = newKind(http.StatusConflict, "too_many_webhooks", "Too many webhooks")
+
+	CodeMistyped       = newKind(http.StatusBadRequest, "code_mistyped", "The code is mistyped")
+	CodeNotIssued      = newKind(http.StatusNotFound, "code_not_issued", "The code was not issued")
+	TakeNotFound       = newKind(http.StatusNotFound, "take_not_found", "No such take")
+	CodeExpired        = newKind(http.StatusGone, "code_expired", "The code has expired")
+	CodeRevoked        = newKind(http.StatusGone, "code_revoked", "The code was revoked")
+	CodeRedeemed       = newKind(http.StatusConflict, "code_redeemed", "The code has no use left")
+	RedemptionUndone   = newKind(http.StatusConflict, "redemption_undone", "This reference was undone")
+	RedemptionsLost    = newKind(http.StatusConflict, "redemptions_lost", "Redemptions may have been lost")
+	NotRedeemable      = newKind(http.StatusConflict, "not_redeemable", "The key space was not created as redeemable")
+	KeyspaceRedeemable = newKind(http.StatusConflict, "keyspace_redeemable", "The key space is redeemable")
+	TooManyGuesses     = newKind(http.StatusTooManyRequests, "too_many_guesses", "Too many codes that were not issued")
 
 	BodyTooSlow          = newKind(http.StatusRequestTimeout, "body_too_slow", "The request body arrived too slowly")
 	BodyTooLarge         = newKind(http.StatusRequestEntityTooLarge, "body_too_large", "The request body is too large")

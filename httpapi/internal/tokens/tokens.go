@@ -46,10 +46,11 @@ type tokenJSON struct {
 	ExpiresAt string `json:"expires_at,omitempty"` // "": never
 	MaxLinks  uint64 `json:"max_links,omitempty"`  // 0: no limit
 	Domain    string `json:"domain,omitempty"`     // "": all
+	Keyspace  string `json:"keyspace,omitempty"`   // "": all
 }
 
 func newTokenJSON(id string, row *pb.Token) tokenJSON {
-	return tokenJSON{ID: id, Role: access.RoleName(row.Role), Name: row.Name, MaxLinks: row.MaxLinks, Domain: row.Domain,
+	return tokenJSON{ID: id, Role: access.RoleName(row.Role), Name: row.Name, MaxLinks: row.MaxLinks, Domain: row.Domain, Keyspace: row.Keyspace,
 		CreatedAt: strictjson.FormatTime(row.CreatedAt), ExpiresAt: strictjson.OptionalTime(row.ExpiresAt)}
 }
 
@@ -75,6 +76,9 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+	if made.Row.Keyspace != request.Keyspace { // another Service has ignored it; nobody learns the secret
+		return problem.NotSupported.Errorf("this node cannot limit a token to a key space")
+	}
 	header := c.Response().Header()
 	header["Cache-Control"] = respond.NoStore
 	respond.MarkMutation(header, made.Index, false)
@@ -85,11 +89,12 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 
 func decodeToken(body []byte) (r cluster.TokenRequest, err error) {
 	var role, ttl string
-	var domain *string
+	var domain, keyspace *string
 	err = strictjson.Decode(body, strictjson.NullIsAbsent,
 		strictjson.String("role", &role),
 		strictjson.String("name", &r.Name),
 		strictjson.String("domain", &domain),
+		strictjson.String("keyspace", &keyspace),
 		strictjson.String("ttl", &ttl),
 		strictjson.Custom("max_links", &r.MaxLinks, "a whole number, or 0 for no limit"))
 	if err != nil {
@@ -103,6 +108,12 @@ func decodeToken(body []byte) (r cluster.TokenRequest, err error) {
 	}
 	if domain != nil && r.Role == pb.Role_ADMIN {
 		return r, problem.Invalidf("an admin token cannot be limited to a domain: use the role write")
+	}
+	if r.Keyspace = strictjson.Value(keyspace); keyspace != nil && (r.Keyspace == "" || len(r.Keyspace) > fsm.MaxKeyspaceName) {
+		return r, problem.Invalidf("keyspace: want a key space, or leave the field out for a token that can use all").About("keyspace")
+	}
+	if keyspace != nil && r.Role != pb.Role_READ && r.Role != pb.Role_KEYS {
+		return r, problem.Invalidf("a token that is limited to a key space cannot use links: use the role read or keys").About("role")
 	}
 	if err := access.CheckOwner("name", r.Name); err != nil {
 		return r, err
@@ -135,11 +146,12 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 // everyone is an admin.
 func (h *Handler) Self(_ context.Context, c echo.Context) error {
 	answer := struct {
-		Auth   bool   `json:"auth"`
-		Role   string `json:"role"`
-		Owner  string `json:"owner,omitempty"` // of links and keys created with the token
-		Domain string `json:"domain,omitempty"`
-	}{access.Guarded(c), access.RoleName(pb.Role_ADMIN), "", access.Bearer(c).Domain}
+		Auth     bool   `json:"auth"`
+		Role     string `json:"role"`
+		Owner    string `json:"owner,omitempty"` // of links and keys created with the token
+		Domain   string `json:"domain,omitempty"`
+		Keyspace string `json:"keyspace,omitempty"`
+	}{access.Guarded(c), access.RoleName(pb.Role_ADMIN), "", access.Bearer(c).Domain, access.Bearer(c).Keyspace}
 	if b := access.Bearer(c); access.Guarded(c) {
 		answer.Role, answer.Owner = access.RoleName(b.Role), b.Owner
 	}

@@ -14,14 +14,16 @@ import (
 )
 
 var eventTypes = []string{
-	pb.WebhookEvent_TEST:         "webhook.test",
-	pb.WebhookEvent_LINK_CREATED: "link.created",
-	pb.WebhookEvent_LINK_CHANGED: "link.changed",
-	pb.WebhookEvent_LINK_DELETED: "link.deleted",
-	pb.WebhookEvent_VISITS:       "visits.counted",
-	pb.WebhookEvent_GAP:          "webhook.gap",
-	pb.WebhookEvent_RESTORED:     "cluster.restored",
-	pb.WebhookEvent_RECOVERED:    "cluster.recovered",
+	pb.WebhookEvent_TEST:          "webhook.test",
+	pb.WebhookEvent_LINK_CREATED:  "link.created",
+	pb.WebhookEvent_LINK_CHANGED:  "link.changed",
+	pb.WebhookEvent_LINK_DELETED:  "link.deleted",
+	pb.WebhookEvent_VISITS:        "visits.counted",
+	pb.WebhookEvent_GAP:           "webhook.gap",
+	pb.WebhookEvent_RESTORED:      "cluster.restored",
+	pb.WebhookEvent_RECOVERED:     "cluster.recovered",
+	pb.WebhookEvent_CODE_REDEEMED: "code.redeemed",
+	pb.WebhookEvent_CODE_UNDONE:   "code.undone",
 }
 
 // webhookEventJSON is the body of a request to a receiver, or an element of a batch.
@@ -39,6 +41,17 @@ type linkNameJSON struct {
 	Key      string `json:"key"`
 	Domain   string `json:"domain,omitempty"`
 	ShortURL string `json:"short_url"`
+}
+
+// codeJSON is a redemption in an event.
+type codeJSON struct {
+	Keyspace  string `json:"keyspace"`
+	Code      string `json:"code"`
+	Reference string `json:"reference"`
+	Time      string `json:"time"` // of the redemption, also if the event is its undo
+	Take      uint64 `json:"take,string"`
+	Label     string `json:"label,omitempty"`
+	UsesLeft  uint64 `json:"uses_left"`
 }
 
 // encodeEvents returns the body of a request. Its form depends on the webhook, not on the number of events, so that a
@@ -84,6 +97,9 @@ func (h *Handler) eventData(r *http.Request, e *pb.WebhookEvent) (any, error) {
 			links[i] = visited{name(v.Key), v.Visits, v.Bots}
 		}
 		return map[string]any{"from": strictjson.FormatTime(e.From), "to": strictjson.FormatTime(e.To), "links": links}, nil
+	case pb.WebhookEvent_CODE_REDEEMED, pb.WebhookEvent_CODE_UNDONE:
+		return codeJSON{e.Code.GetKeyspace(), e.Code.GetCode(), e.Code.GetReference(), strictjson.FormatTime(e.Code.GetTime()),
+			e.Code.GetTake(), e.Code.GetLabel(), e.Code.GetUsesLeft()}, nil
 	case pb.WebhookEvent_GAP:
 		gap := map[string]any{"from": strictjson.FormatTime(e.From), "to": strictjson.FormatTime(e.To), "dropped": e.Dropped}
 		if e.Key != "" { // in place of one event that was too large

@@ -104,7 +104,7 @@ func subscribed(types uint32) []string {
 }
 
 func parseSubscribed(names []string) (*uint32, error) {
-	offered := subscribed(linkEvents | 1<<pb.WebhookEvent_VISITS)
+	offered := subscribed(linkEvents | 1<<pb.WebhookEvent_VISITS | 1<<pb.WebhookEvent_CODE_REDEEMED | 1<<pb.WebhookEvent_CODE_UNDONE)
 	var types uint32
 	for _, name := range names {
 		if !slices.Contains(offered, name) {

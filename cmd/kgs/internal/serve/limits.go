@@ -15,6 +15,7 @@ import (
 // limitFlags limit what clients can request from a node, and define how clients are told apart.
 type limitFlags struct {
 	rate, misses   float64
+	guesses        float64
 	trustedProxies []string
 	webhookAllow   []string
 	connections    int
@@ -23,6 +24,7 @@ type limitFlags struct {
 func (f *limitFlags) register(flags *pflag.FlagSet) {
 	flags.Float64Var(&f.rate, "rate-limit", 0, "requests per second under /v1 and /rest/v3 that this node accepts from one client (a token, or an address without one); 0: no limit")
 	flags.Float64Var(&f.misses, "miss-limit", 0, "unknown keys per second that one address may request before this node refuses its redirects; 0: no limit")
+	flags.Float64Var(&f.guesses, "guess-limit", httpapi.DefaultGuessLimit, "codes per second that one client (a token, or an address without one) may try at this node although they were not issued")
 	flags.IntVar(&f.connections, "max-connections", 16_384, "maximum number of open client connections; further ones displace idle ones, or wait")
 	flags.StringSliceVar(&f.trustedProxies, "trusted-proxies", nil, "`CIDR,...` of proxies whose X-Forwarded-For, X-Forwarded-Proto and Forwarded are trusted (default none)")
 	flags.StringSliceVar(&f.webhookAllow, "webhook-allow", nil, "`CIDR,...` of private networks to which webhooks may send; the same on every node (default: only public addresses)")
@@ -32,6 +34,9 @@ func (f *limitFlags) register(flags *pflag.FlagSet) {
 func (f *limitFlags) applyTo(c *httpapi.Config) error {
 	faults := []error{checkRate("--rate-limit", f.rate), checkRate("--miss-limit", f.misses)}
 	c.RateLimit, c.MissLimit, c.MaxConns = f.rate, f.misses, f.connections
+	if c.GuessLimit = f.guesses; !(f.guesses >= httpapi.MinRate && f.guesses <= httpapi.MaxRate) {
+		faults = append(faults, fmt.Errorf("--guess-limit %v: want %v to %d per second", f.guesses, httpapi.MinRate, httpapi.MaxRate))
+	}
 	if f.connections < 0 {
 		faults = append(faults, fmt.Errorf("--max-connections %d: want a number above 0", f.connections))
 	}

@@ -1,0 +1,276 @@
+// Package codes serves the routes that verify, redeem, revoke and list the codes of redeemable key spaces. Package keys
+// issues them. Its only state is each client's budget of wrong guesses.
+//
+// Codes are bearer secrets, so they travel only in bodies, and no error repeats one.
+package codes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/labstack/echo/v4"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/keys"
+	"github.com/kgs-cluster/kgs/httpapi/internal/limits"
+	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+)
+
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	Codes(ctx context.Context, l cluster.Level, space string) (fsm.CodeReader, error)
+	VerifyCode(ctx context.Context, space, code string) (fsm.CodeState, error)
+	ChangeCode(ctx context.Context, op *pb.ChangeCode, idem *cluster.Idempotency) (*pb.CodeChange, cluster.Outcome)
+	RevokeTake(ctx context.Context, op *pb.RevokeTake, idem *cluster.Idempotency) cluster.Outcome
+}
+
+// Handler serves /v1/codes and the lists of a key space. It is safe for concurrent use.
+type Handler struct {
+	node    Node
+	access  *access.Checker
+	guesses *limits.Rate
+	limited prometheus.Counter
+}
+
+// guessBurst is how long a client takes to earn a full budget of guesses.
+const guessBurst = 10 * time.Second
+
+// New returns a Handler. Each client may try guessLimit codes per second that were not issued.
+func New(node Node, checker *access.Checker, guessLimit float64, limited prometheus.Counter) *Handler {
+	return &Handler{node, checker, limits.NewRate(guessLimit, guessBurst), limited}
+}
+
+// admit refuses a client that has guessed too often, whatever its code: if valid ones passed, it could go on guessing.
+// Concurrent requests can overdraw the budget, and the client then waits that much longer.
+func (h *Handler) admit(who limits.Client) error {
+	ok, wait := h.guesses.Peek(who, time.Now())
+	if ok {
+		return nil
+	}
+	h.limited.Inc()
+	p := problem.TooManyGuesses.Errorf("this client may try %v codes per second that were not issued", h.guesses.PerSecond())
+	p.Wait = wait
+	return p
+}
+
+// charge counts a wrong guess. A mistyped code is none, because anybody can tell that without asking.
+func (h *Handler) charge(who limits.Client) { h.guesses.Charge(who, time.Now()) }
+
+// maxTyped is the length from which a text is no code, even with a hyphen after each character.
+const maxTyped = 256
+
+// codeRequest is the body of a request about a code.
+type codeRequest struct {
+	body            []byte
+	keyspace        string
+	code, reference *string
+	take            *string
+}
+
+// decode reads the key space, the code, and one other field: "reference", "take", or "" for none.
+func decode(c echo.Context, other string) (r codeRequest, err error) {
+	if r.body, err = request.RequireJSON(c); err != nil {
+		return r, err
+	}
+	fields := []strictjson.Field{strictjson.String("keyspace", &r.keyspace), strictjson.String("code", &r.code)}
+	switch other {
+	case "reference":
+		fields = append(fields, strictjson.String(other, &r.reference))
+	case "take":
+		fields = append(fields, strictjson.String(other, &r.take))
+	}
+	if err := strictjson.Decode(r.body, strictjson.NullIsAbsent, fields...); err != nil {
+		return r, err
+	}
+	if r.keyspace, err = access.Keyspace(c, r.keyspace); err != nil {
+		return r, err
+	}
+	switch {
+	case r.keyspace == "":
+		return r, problem.Invalidf("keyspace: want the name of a redeemable key space").About("keyspace")
+	case other == "take" && (r.code == nil) == (r.take == nil):
+		return r, problem.Invalidf("want either code or take")
+	case other != "take" && r.code == nil:
+		return r, problem.Invalidf("code: want the code as it was typed").About("code")
+	case other == "reference" && strictjson.Value(r.reference) == "":
+		return r, problem.Invalidf("reference: want a name for the redemption, such as the id of an order").About("reference")
+	}
+	if r.code != nil { // no code has spaces, but people type and paste them
+		*r.code = strings.Join(strings.Fields(*r.code), "")
+		*r.code = strings.ToValidUTF8((*r.code)[:min(len(*r.code), maxTyped)], "?")
+	}
+	if err := keys.CheckText("reference", strictjson.Value(r.reference), fsm.MaxReference); err != nil {
+		return r, err
+	}
+	return r, keys.CheckSpaceName(r.keyspace)
+}
+
+var states = map[pb.Code]string{
+	pb.Code_OK:              client.StateValid,
+	pb.Code_CODE_MISTYPED:   client.StateMistyped,
+	pb.Code_CODE_NOT_ISSUED: client.StateNotIssued,
+	pb.Code_CODE_REDEEMED:   client.StateRedeemed,
+	pb.Code_CODE_EXPIRED:    client.StateExpired,
+	pb.Code_CODE_REVOKED:    client.StateRevoked,
+}
+
+type stateJSON struct {
+	Code            string    `json:"code"`
+	State           string    `json:"state"`
+	Take            uint64    `json:"take,string,omitempty"`
+	Label           string    `json:"label,omitempty"`
+	ExpiresAt       string    `json:"expires_at,omitempty"`
+	Uses            uint64    `json:"uses"`
+	UsesLeft        uint64    `json:"uses_left"`
+	Redemptions     []useJSON `json:"redemptions"`
+	RedemptionsLost bool      `json:"redemptions_lost,omitempty"`
+}
+
+type useJSON struct {
+	Reference string `json:"reference"`
+	Time      string `json:"time"`
+}
+
+// Verify is POST /v1/codes/verify.
+func (h *Handler) Verify(ctx context.Context, c echo.Context) error {
+	r, err := decode(c, "")
+	if err != nil {
+		return err
+	}
+	who := h.access.Client(c)
+	if err := h.admit(who); err != nil {
+		return err
+	}
+	s, err := h.node.VerifyCode(ctx, r.keyspace, *r.code)
+	if err != nil {
+		return err
+	}
+	if s.Refusal == pb.Code_CODE_NOT_ISSUED {
+		h.charge(who)
+	}
+	answer := stateJSON{
+		cmp.Or(s.Code, *r.code), states[s.Refusal], s.Take.GetId(), s.Take.GetLabel(), strictjson.OptionalTime(s.Take.GetExpiresAt()),
+		s.Take.GetUses(), s.UsesLeft, make([]useJSON, len(s.Redemptions)), s.Suspended,
+	}
+	for i, use := range s.Redemptions {
+		answer.Redemptions[i] = useJSON{use.Reference, strictjson.FormatTime(use.Time)}
+	}
+	return respond.JSON(c, http.StatusOK, answer)
+}
+
+// change applies an action to the request's code.
+func (h *Handler) change(ctx context.Context, c echo.Context, r codeRequest, action pb.ChangeCode_Action) (*pb.CodeChange, error) {
+	idem, err := access.Idempotency(c, r.body)
+	if err != nil {
+		return nil, err
+	}
+	who := h.access.Client(c)
+	if err := h.admit(who); err != nil {
+		return nil, err
+	}
+	op := &pb.ChangeCode{Action: action, Keyspace: r.keyspace, Code: *r.code, Reference: strictjson.Value(r.reference)}
+	change, outcome := h.node.ChangeCode(ctx, op, idem)
+	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
+	if errors.Is(outcome.Err, fsm.ErrCodeNotIssued) || errors.Is(outcome.Err, fsm.ErrOutcomeUnknown) && h.seemsNotIssued(ctx, r) {
+		h.charge(who)
+	}
+	return change, outcome.Err
+}
+
+// seemsNotIssued asks this node's own state. Otherwise a client could guess for free: it would hang up before each
+// answer, and look for its hits in the list of redemptions.
+func (h *Handler) seemsNotIssued(ctx context.Context, r codeRequest) bool {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	codes, err := h.node.Codes(ctx, cluster.Local, r.keyspace)
+	if err != nil {
+		return false
+	}
+	state, _ := codes.Verify(*r.code)
+	return state.Refusal == pb.Code_CODE_NOT_ISSUED
+}
+
+type redemptionJSON struct {
+	Code      string `json:"code"`
+	Reference string `json:"reference"`
+	Time      string `json:"time"`
+	Take      uint64 `json:"take,string"`
+	Label     string `json:"label,omitempty"`
+	UsesLeft  uint64 `json:"uses_left"`
+	UndoneAt  string `json:"undone_at,omitempty"`
+}
+
+// Redeem is POST /v1/codes/redeem.
+func (h *Handler) Redeem(ctx context.Context, c echo.Context) error {
+	r, err := decode(c, "reference")
+	if err != nil {
+		return err
+	}
+	done, err := h.change(ctx, c, r, pb.ChangeCode_REDEEM)
+	if err != nil {
+		return err
+	}
+	return respond.JSON(c, http.StatusOK, redemptionJSON{done.Code, *r.reference, strictjson.FormatTime(done.Time), done.Take, done.Label, done.UsesLeft, ""})
+}
+
+// Undo is POST /v1/codes/undo.
+func (h *Handler) Undo(ctx context.Context, c echo.Context) error {
+	r, err := decode(c, "reference")
+	if err != nil {
+		return err
+	}
+	done, err := h.change(ctx, c, r, pb.ChangeCode_UNDO)
+	if err != nil {
+		return err
+	}
+	return respond.JSON(c, http.StatusOK, client.Undone{Code: done.Code, Reference: *r.reference, Undone: done.Time != 0, UsesLeft: done.UsesLeft})
+}
+
+// Revoke is POST /v1/codes/revoke.
+func (h *Handler) Revoke(ctx context.Context, c echo.Context) error {
+	r, err := decode(c, "take")
+	if err != nil {
+		return err
+	}
+	if r.take != nil {
+		return h.revokeTake(ctx, c, r)
+	}
+	done, err := h.change(ctx, c, r, pb.ChangeCode_REVOKE)
+	if err != nil {
+		return err
+	}
+	return respond.JSON(c, http.StatusOK, client.Revoked{Code: done.Code, Take: strconv.FormatUint(done.Take, 10), Revoked: 1})
+}
+
+func (h *Handler) revokeTake(ctx context.Context, c echo.Context, r codeRequest) error {
+	id, err := strconv.ParseUint(*r.take, 10, 64)
+	if err != nil {
+		return problem.TakeNotFound.Errorf("the id of a take is a number")
+	}
+	idem, err := access.Idempotency(c, r.body)
+	if err != nil {
+		return err
+	}
+	outcome := h.node.RevokeTake(ctx, &pb.RevokeTake{Keyspace: r.keyspace, Take: id, As: access.Actor(c)}, idem)
+	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
+	if errors.Is(outcome.Err, fsm.ErrNotOwner) {
+		return problem.Forbidden.Errorf("only the owner of a take and admins can revoke it")
+	}
+	if outcome.Err != nil {
+		return outcome.Err
+	}
+	return respond.JSON(c, http.StatusOK, client.Revoked{Take: strconv.FormatUint(id, 10), Revoked: uint64(outcome.Count)})
+}
