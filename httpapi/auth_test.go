@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +18,9 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/store"
 )
+
+// rolesInOrder are the roles from the lowest to the highest.
+var rolesInOrder = []pb.Role{pb.Role_NO_ROLE, pb.Role_READ, pb.Role_KEYS, pb.Role_WRITE, pb.Role_EDITOR, pb.Role_ADMIN}
 
 // leastRoles is the role that each route requires.
 var leastRoles = map[string]pb.Role{
@@ -73,6 +77,11 @@ var leastRoles = map[string]pb.Role{
 	"GET /v1/tokens":        pb.Role_ADMIN,
 	"GET /v1/tokens/self":   pb.Role_READ,
 	"DELETE /v1/tokens/:id": pb.Role_ADMIN,
+
+	"GET /v1/sign-in":          pb.Role_NO_ROLE,
+	"POST /v1/sign-in":         pb.Role_NO_ROLE,
+	"POST /v1/sessions":        pb.Role_NO_ROLE,
+	"DELETE /v1/sessions/self": pb.Role_READ,
 
 	"POST /v1/webhooks":               pb.Role_ADMIN,
 	"GET /v1/webhooks":                pb.Role_ADMIN,
@@ -208,8 +217,9 @@ type credential struct {
 }
 
 func (n *guardedNode) credentials(t *testing.T) []credential {
+	n.apply(t, 1, &pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: fsm.Version}}})
 	all := []credential{{"no token", "", 0}, {"no such form", "no-such-form", 0}, {"unknown", fsm.NewToken(), 0}}
-	for role := pb.Role_READ; role <= pb.Role_ADMIN; role++ {
+	for _, role := range rolesInOrder[1:] {
 		text, _ := n.addToken(t, role, 0)
 		all = append(all, credential{access.RoleName(role), text, role})
 	}
@@ -229,6 +239,9 @@ func TestEveryRouteNeedsItsRole(t *testing.T) {
 	s.drain.Begin() // streams end at once
 	credentials := node.credentials(t)
 	routes := s.routes()
+	if len(rolesInOrder) != len(pb.Role_name) {
+		t.Errorf("%d roles, %d in the contract", len(pb.Role_name), len(rolesInOrder))
+	}
 	if len(routes) != len(leastRoles) {
 		t.Errorf("%d routes, %d in the contract", len(routes), len(leastRoles))
 	}
@@ -252,7 +265,7 @@ func TestEveryRouteNeedsItsRole(t *testing.T) {
 					node.Asked()
 					e := send(t, s, method, pathParams.Replace(r.Path), "", headers...)
 					switch {
-					case b.role >= least:
+					case slices.Index(rolesInOrder, b.role) >= slices.Index(rolesInOrder, least):
 						if e.Code == 401 || e.Code == 403 {
 							t.Errorf("refused: %s", e.Body)
 						}

@@ -16,6 +16,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
+	"github.com/kgs-cluster/kgs/httpapi/internal/signin"
 	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
 )
 
@@ -25,6 +26,8 @@ type Config struct {
 	// Auth requires a token for each request, with the role that the route table asks for. If false, tokens
 	// are ignored unless the cluster requires them (cluster.Node.TokensRequired).
 	Auth bool
+	// SignIn lets people sign in to the web page through OpenID Connect. It requires Auth. nil: they need tokens.
+	SignIn *SignIn
 	// BaseURL is the prefix of short URLs: http or https, a host and optionally a path. Requests work with and
 	// without that path. If empty, the scheme and Host header of each request are used.
 	BaseURL string
@@ -84,6 +87,13 @@ type Config struct {
 	DrainTimeout time.Duration
 }
 
+// SignIn describes an OpenID Connect provider (Issuer, ClientID, ClientSecret), the address of the web page (PageURL),
+// and who gets which role (Roles).
+type SignIn = signin.Config
+
+// DefaultSessionTTL is the default of SignIn.SessionTTL.
+const DefaultSessionTTL = signin.DefaultTTL
+
 func (c Config) withDefaults() Config {
 	if c.Logger == nil {
 		c.Logger = hclog.NewNullLogger()
@@ -118,6 +128,12 @@ func (c Config) Validate() error {
 	}
 	if err := checkBaseURL(c.BaseURL); err != nil {
 		faults = append(faults, err)
+	}
+	if c.SignIn != nil {
+		faults = append(faults, c.SignIn.Validate())
+		if !c.Auth {
+			faults = append(faults, errors.New("sign-in needs authentication: without tokens, everybody is an admin"))
+		}
 	}
 	if len(c.CORSOrigins) > 0 && !c.Auth {
 		faults = append(faults, errors.New("CORS origins need authentication: without tokens, every page of these origins could change everything"))

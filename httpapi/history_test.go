@@ -14,7 +14,7 @@ func TestCreateWithAHistory(t *testing.T) {
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		const history = `"history":{"created_at":"1998-01-02T03:04:05.678Z","updated_at":"1999-01-01","owner":"cy","visits":2,"total_visits":70,"generated":true}`
 		const want = `"created_at":"1998-01-02T03:04:05.678Z","redirect":302,"alias":false,"updated_at":"1999-01-01T00:00:00.000Z",` +
-			`"expires_at":"1999-12-31T00:00:00.000Z","max_visits":2,"owner":"cy","visits":2,"visits_left":0`
+			`"expires_at":"1999-12-31T00:00:00.000Z","max_visits":2,"owner":"cy","visits":2,"visits_left":0,"created_by":"cy"`
 		for key, path := range map[string]string{"one": "/v1/links", "many": "/v1/links/batch"} {
 			body := `{"url":"https://a.example/","alias":"` + key + `","max_visits":2,"expires_at":"1999-12-31",` + history + "}"
 			for range 2 {
@@ -63,7 +63,7 @@ func TestInvalidHistories(t *testing.T) {
 	}
 }
 
-func TestOnlyAdminsSetAHistory(t *testing.T) {
+func TestWritersSetNoHistory(t *testing.T) {
 	node := &fakenode.Node{Name: "n1", MaxLinks: 7, Roles: map[string]pb.Role{"ann": pb.Role_WRITE, "root": pb.Role_ADMIN}}
 	s := guardedServer(t, node)
 	link := func(history string) string { return `{"url":"https://a.example/","history":` + history + "}" }

@@ -216,6 +216,10 @@ var badInput = []struct{ operation, code, target, body, header string }{
 func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 	x := exchanger{t, map[string]map[string]bool{}}
 	all, tooLarge := operations(t), strings.Repeat(" ", maxReturnBody+1)
+	// These need a provider or a session, see signin_test.go.
+	all = slices.DeleteFunc(all, func(o operation) bool {
+		return o.OperationID == "startSignIn" || strings.HasPrefix(o.path, "/v1/sessions")
+	})
 	for _, o := range all {
 		e := x.send(o, stockedNode(noFault), "Accept: text/html,*/*")
 		if works := o.Responses.Status(200) != nil || !o.codes()["not_supported"]; works == (e.Code >= 400) {

@@ -281,7 +281,8 @@ func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
 		"TagRename": "links.RenameTag links.decode", "TagDelete": "links.DeleteTag links.decode",
 		"NewWebhook": "webhooks.Create webhooks.decodeWebhook", "WebhookChanges": "webhooks.decodeWebhook", "WebhookRotation": "webhooks.decodeRotation",
 		"NewNode": "members.Join", "Transfer": "members.Transfer", "SetClock": "members.SetClock", "NewToken": "tokens.decodeToken",
-		"NewDomain": "domains.Create domains.serveDomain", "DomainChanges": "domains.serveDomain",
+		"NewSession": "signin.decodeCode",
+		"NewDomain":  "domains.Create domains.serveDomain", "DomainChanges": "domains.serveDomain",
 		"NewShortUrl": "shlink.decodeNewShortURL shlink.editable", "ShortUrlChanges": "shlink.editable",
 		"NewRedirectRules": "shlink.decodeRedirectRules", "DomainRedirects": "shlink.SetRedirects", "TagNames": "shlink.RenameTag",
 	} {

@@ -88,7 +88,7 @@ func TestTokenWithALimitOfLinks(t *testing.T) {
 	send(t, s, "POST", "/v1/tokens", `{"role":"write","max_links":"5"}`, with).wantProblem(400, "invalid_request", "max_links")
 	node.Asked()
 	send(t, s, "POST", "/v1/tokens", `{"role":"write","max_links":5}`, with).wantStatus(201)
-	if asked := fmt.Sprint(node.Asked()); asked != "[{CreateToken [{WRITE  0s 5 }]}]" {
+	if asked := fmt.Sprint(node.Asked()); asked != "[{CreateToken [{WRITE  0s  5  }]}]" {
 		t.Error(asked)
 	}
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/ui"
 )
 
-// The roles of the route table. Each role includes the ones above it.
+// The roles of the route table. Each role includes the ones above it. An editor has the routes of write, for the
+// links of all owners.
 const (
 	public  = pb.Role_NO_ROLE
 	read    = pb.Role_READ
@@ -143,6 +144,11 @@ func (s *Server) routes() []router.Route {
 		route("GET /v1/tokens", admin, closed, s.tokens.List),
 		route("GET /v1/tokens/self", read, neutral, s.tokens.Self),
 		route("DELETE /v1/tokens/:id", admin, closed, s.tokens.Revoke),
+
+		route("GET /v1/sign-in", public, closed, s.signIn.Offer),
+		route("POST /v1/sign-in", public, closed, s.signIn.Start),
+		route("POST /v1/sessions", public, closed, s.signIn.Finish),
+		route("DELETE /v1/sessions/self", read, neutral, s.signIn.SignOut),
 
 		route("POST /v1/webhooks", admin, closed, s.webhooks.Create),
 		route("GET /v1/webhooks", admin, closed, s.webhooks.List),

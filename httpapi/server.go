@@ -21,6 +21,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/redirect"
 	"github.com/kgs-cluster/kgs/httpapi/internal/router"
 	"github.com/kgs-cluster/kgs/httpapi/internal/shlink"
+	"github.com/kgs-cluster/kgs/httpapi/internal/signin"
 	"github.com/kgs-cluster/kgs/httpapi/internal/site"
 	"github.com/kgs-cluster/kgs/httpapi/internal/stats"
 	"github.com/kgs-cluster/kgs/httpapi/internal/stream"
@@ -50,6 +51,7 @@ type Server struct {
 	stats    *stats.Handler
 	domains  *domains.Handler
 	tokens   *tokens.Handler
+	signIn   *signin.Handler
 	members  *members.Handler
 	backups  *backups.Handler
 	webhooks *webhooks.Handler
@@ -139,6 +141,7 @@ func (s *Server) assemble(n node) error {
 	s.stats = &stats.Handler{Node: n}
 	s.domains = &domains.Handler{Node: n, Site: own, Access: checker}
 	s.tokens = &tokens.Handler{Node: n, Access: checker}
+	s.signIn = signin.New(n, own, checker, c.SignIn, c.Logger, c.AuditLogger)
 	s.members = members.New(n, streams, c.Country != nil)
 	s.backups = &backups.Handler{Node: n, Access: checker, Snapshots: room.snapshots, Log: c.Logger}
 	s.shlink = shlink.New(n, own, checker, s.links, s.domains, s.health, s.drain, room.walks)

@@ -89,6 +89,9 @@ func TestTheAnswerIsWhatHappened(t *testing.T) {
 		if r.Method == http.MethodGet || r.IsPublic() || strings.HasPrefix(r.Path, "/v1/imports/") { // these only read their body
 			continue
 		}
+		if r.Path == "/v1/sessions/self" { // needs a session
+			continue
+		}
 		route := r.Method + " " + r.Path
 		change, ok := table[route]
 		if !ok {

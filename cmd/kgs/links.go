@@ -143,7 +143,7 @@ has hours, other ranges and CSV.`,
 const shownDays, shownNames = 14, 5
 
 func newLinksUpdate(f *remote.Flags) *cobra.Command {
-	var url, title string
+	var url, title, owner string
 	var tags []string
 	var redirect, maxVisits int
 	var ttl, expiresAt, notBefore string
@@ -153,7 +153,7 @@ func newLinksUpdate(f *remote.Flags) *cobra.Command {
 	var version uint64
 	cmd := &cobra.Command{
 		Use:   "update KEY",
-		Short: "Change a link's target, title, tags, redirect, limits, rules or password",
+		Short: "Change a link's target, title, tags, owner, redirect, limits, rules or password",
 		Long: `Change the given properties of a link. "" removes a title, tags, rules or a time, and 0
 removes a visit limit.` + rulesHelp,
 		Example: `  kgs links update golang --url https://go.dev/doc/ --tag go --tag doc
@@ -163,6 +163,7 @@ removes a visit limit.` + rulesHelp,
 	flags := cmd.Flags()
 	flags.StringVar(&url, "url", "", "new target URL")
 	flags.StringVar(&title, "title", "", "new title")
+	flags.StringVar(&owner, "owner", "", "`NAME` of the new owner, or \"\" for none; needs the role editor")
 	flags.StringArrayVar(&tags, "tag", nil, "new tag, replacing all existing ones; can be repeated")
 	flags.IntVar(&redirect, "redirect", 0, "redirect status: 301, 302, 307 or 308")
 	flags.StringVar(&ttl, "ttl", "", "how long the link is valid from now on, such as 24h or 90d")
@@ -186,6 +187,7 @@ removes a visit limit.` + rulesHelp,
 		}
 		change.URL = ifGiven(flags, "url", &url)
 		change.Title = ifGiven(flags, "title", &title)
+		change.Owner = ifGiven(flags, "owner", &owner)
 		change.Tags = ifGiven(flags, "tag", &tags)
 		change.Redirect = ifGiven(flags, "redirect", &redirect)
 		change.TTL = ifGiven(flags, "ttl", &ttl)
@@ -199,7 +201,7 @@ removes a visit limit.` + rulesHelp,
 			return err
 		}
 		if change == (client.LinkChange{}) {
-			return cli.UsageError(cmd, "nothing to change: give at least one of --url, --title, --tag, --redirect, --ttl, --expires-at, --not-before, --max-visits, --forward-query, --rule and the flags for the password")
+			return cli.UsageError(cmd, "nothing to change: give at least one of --url, --title, --tag, --owner, --redirect, --ttl, --expires-at, --not-before, --max-visits, --forward-query, --rule and the flags for the password")
 		}
 		change.IfVersion = ifGiven(flags, "if-version", &version)
 		return update(cmd, args)
@@ -215,6 +217,9 @@ func linkRows(t *display.Table, link client.Link) {
 	t.Row("redirect", link.Redirect)
 	t.Row("created", display.Time(link.CreatedAt))
 	t.RowIf(!link.UpdatedAt.IsZero(), "updated", display.Time(link.UpdatedAt))
+	t.RowIf(link.Owner != "", "owner", link.Owner)
+	t.RowIf(link.CreatedBy != "", "created by", link.CreatedBy)
+	t.RowIf(link.UpdatedBy != "", "updated by", link.UpdatedBy)
 	t.RowIf(link.Title != "", "title", link.Title)
 	t.RowIf(len(link.Tags) > 0, "tags", strings.Join(link.Tags, ", "))
 	t.RowIf(!link.NotBefore.IsZero(), "not before", display.Time(link.NotBefore))

@@ -17,10 +17,10 @@ import (
 
 func newLinksBulkUpdate(f *remote.Flags) *cobra.Command {
 	var change client.BulkChange
-	var ttl, expiresAt string
+	var ttl, expiresAt, owner string
 	cmd := &cobra.Command{
 		Use:   "bulk-update [KEY...]",
-		Short: "Change the tags or the expiry of many links",
+		Short: "Change the tags, the owner or the expiry of many links",
 		Long: `Change up to 1,000 given links, or the links that match all filters, except those of other
 owners. With filters, the command counts the links and asks first; outside a terminal it
 needs --yes. Concurrent edits are kept. If it is interrupted, run it again.`,
@@ -34,14 +34,16 @@ needs --yes. Concurrent edits are kept. If it is interrupted, run it again.`,
 	flags := cmd.Flags()
 	flags.StringArrayVar(&change.AddTags, "add-tag", nil, "a `TAG` to add; can be repeated")
 	flags.StringArrayVar(&change.RemoveTags, "remove-tag", nil, "a `TAG` to remove; can be repeated")
+	flags.StringVar(&owner, "set-owner", "", "`NAME` of the new owner, or \"\" for none; needs the role editor")
 	flags.StringVar(&ttl, "ttl", "", "how long the links are valid from now on, such as 24h or 90d")
 	flags.StringVar(&expiresAt, "expires-at", "", "`TIME` at which the links expire; \"\" for never")
 	cmd.Args = b.check
 	cmd.RunE = func(cmd *cobra.Command, keys []string) error {
+		change.SetOwner = ifGiven(flags, "set-owner", &owner)
 		change.TTL = ifGiven(flags, "ttl", &ttl)
 		change.ExpiresAt = ifGiven(flags, "expires-at", &expiresAt)
-		if len(change.AddTags)+len(change.RemoveTags) == 0 && change.TTL == nil && change.ExpiresAt == nil {
-			return cli.UsageError(cmd, "nothing to change: give at least one of --add-tag, --remove-tag, --ttl and --expires-at")
+		if len(change.AddTags)+len(change.RemoveTags) == 0 && change.SetOwner == nil && change.TTL == nil && change.ExpiresAt == nil {
+			return cli.UsageError(cmd, "nothing to change: give at least one of --add-tag, --remove-tag, --set-owner, --ttl and --expires-at")
 		}
 		return f.Run(func(ctx context.Context, s *remote.Session, keys []string) error {
 			if len(keys) > 0 {

@@ -93,7 +93,7 @@ func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys boo
 	bar.Clear()
 	fmt.Fprintf(s.Stderr, "exported %d links\n", count)
 	if withoutHash > 0 {
-		fmt.Fprintf(s.Stderr, "an import will refuse %s with a password: only the owner's write token or an admin token can export its hash\n", display.Plural(withoutHash, "link"))
+		fmt.Fprintf(s.Stderr, "an import will refuse %s with a password: only the owner's write token, an editor or an admin can export its hash\n", display.Plural(withoutHash, "link"))
 	}
 	if withoutTotal > 0 {
 		fmt.Fprintf(s.Stderr, "total_visits is missing for %s: upgrade all nodes to export it\n", display.Plural(withoutTotal, "link"))
@@ -101,21 +101,21 @@ func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys boo
 	return nil
 }
 
-// exportColumns are the first columns of an exported CSV file. domain and total_visits follow, in the order in which
-// they were added. The import reads them too.
+// exportColumns are the first columns of an exported CSV file. domain, total_visits and the authors follow, in the order
+// in which they were added. The import reads them too.
 var exportColumns = []string{"key", "url", "short_url", "alias", "title", "tags", "redirect",
 	"created_at", "updated_at", "expires_at", "not_before", "max_visits", "visits", "owner", "forward_query", "rules", "has_password", "password_hash"}
 
 // csvExport writes the header and returns functions that write links.
 func csvExport(out *bufio.Writer, textKeys, withDomains bool) (write func(client.Link) error, flush func() error) {
 	w := csv.NewWriter(out)
-	row := func(domain, total string, cells []string) error {
+	row := func(domain, total string, cells []string, authors ...string) error {
 		if withDomains { // earlier builds take a file with this column for one of Dub
 			cells = append(cells, domain)
 		}
-		return w.Write(append(cells, total))
+		return w.Write(append(append(cells, total), authors...))
 	}
-	_ = row("domain", "total_visits", exportColumns) // flush returns the error
+	_ = row("domain", "total_visits", exportColumns, "created_by", "updated_by") // flush returns the error
 	write = func(l client.Link) error {
 		if textKeys {
 			l.Key = "'" + l.Key
@@ -126,7 +126,7 @@ func csvExport(out *bufio.Writer, textKeys, withDomains bool) (write func(client
 		}
 		return row(l.Domain, total, []string{l.Key, linkfile.InertURL(l.URL), l.ShortURL, strconv.FormatBool(l.Alias), linkfile.Inert(l.Title), linkfile.Inert(linkfile.JoinTags(l.Tags)), strconv.Itoa(l.Redirect),
 			cellTime(l.CreatedAt), cellTime(l.UpdatedAt), cellTime(l.ExpiresAt), cellTime(l.NotBefore), cellCount(l.MaxVisits), cellCount(l.Visits), linkfile.Inert(l.Owner), cellFlag(l.ForwardQuery),
-			linkfile.RulesCell(l.Rules), cellFlag(l.HasPassword), l.PasswordHash})
+			linkfile.RulesCell(l.Rules), cellFlag(l.HasPassword), l.PasswordHash}, linkfile.Inert(l.CreatedBy), linkfile.Inert(l.UpdatedBy))
 	}
 	flush = func() error {
 		w.Flush()

@@ -78,7 +78,7 @@ func TestExportImport(t *testing.T) {
 
 // The columns are the members of a link, apart from those that mean nothing in another cluster.
 func TestExportHasAllOfALink(t *testing.T) {
-	have := append([]string{"domain", "total_visits", "version", "visits_left", "-"}, exportColumns...)
+	have := append([]string{"domain", "total_visits", "version", "visits_left", "created_by", "updated_by", "-"}, exportColumns...)
 	for field := range reflect.TypeFor[client.Link]().Fields() {
 		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); !slices.Contains(have, name) {
 			t.Errorf("an export lacks %s", name)
@@ -102,7 +102,7 @@ func TestExportTotalVisits(t *testing.T) {
 		},
 	})
 	got := kgs.Run(t, "", "links", "export", "--to", "csv", "--addr", addr)
-	if want := `(?s)^key,.*,password_hash,domain,total_visits\na,[^\n]*,7\nb,[^\n]*,0\nc,[^\n]*,\n$`; !regexp.MustCompile(want).MatchString(got.Stdout) {
+	if want := `(?s)^key,.*,password_hash,domain,total_visits,created_by,updated_by\na,[^\n]*,7,,\nb,[^\n]*,0,,\nc,[^\n]*,,,\n$`; !regexp.MustCompile(want).MatchString(got.Stdout) {
 		t.Errorf("%+v", got)
 	}
 	clitest.CheckContains(t, got.Stderr, "exported 3 links", "total_visits is missing for 1 link")

@@ -29,15 +29,16 @@ func newTokenCreate(f *remote.Flags) *cobra.Command {
 		Short: "Create a token, which is shown only once",
 		Long: `Create a token. It is shown only once. Each role includes the ones above it:
 
-  read   read keys, links, key spaces, the cluster state and metrics
-  keys   take and return keys
-  write  create, change and delete links
-  admin  everything else, such as members, key spaces, backups and tokens`,
+  read    read keys, links, key spaces, the cluster state and metrics
+  keys    take and return keys
+  write   create links, and change and delete its own
+  editor  change and delete everybody's links, and change their owners
+  admin   everything else, such as members, key spaces, backups and tokens`,
 		Example: `  kgs token create --role write --name shop
   kgs token create --role keys --name worker --ttl 720h --format json`,
 		Args: cli.Args(),
 	}
-	cmd.Flags().StringVar(&token.Role, "role", "", "`ROLE`: read, keys, write or admin")
+	cmd.Flags().StringVar(&token.Role, "role", "", "`ROLE`: read, keys, write, editor or admin")
 	cmd.Flags().StringVar(&token.Name, "name", "", "owner: tokens with the same name own the same links and keys (default: the token's id)")
 	cmd.Flags().Uint64Var(&token.MaxLinks, "max-links", 0, "maximum number of links that the owner may have (default no limit)")
 	cmd.Flags().DurationVar(&token.TTL, "ttl", 0, "how long the token is valid, such as 12h or 30d (default: no expiry)")
@@ -58,7 +59,7 @@ func newTokenCreate(f *remote.Flags) *cobra.Command {
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if token.Role == "" {
-			return cli.UsageError(cmd, "set --role: read, keys, write or admin")
+			return cli.UsageError(cmd, "set --role: read, keys, write, editor or admin")
 		}
 		if cmd.Flags().Changed("ttl") && token.TTL <= 0 {
 			return cli.UsageError(cmd, "--ttl %s: want more than 0", token.TTL)
@@ -71,7 +72,7 @@ func newTokenCreate(f *remote.Flags) *cobra.Command {
 func newTokenList(f *remote.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:     "list",
-		Short:   "List tokens, without their secrets",
+		Short:   "List tokens and the sessions of people, without their secrets",
 		Example: `  kgs token list`,
 		Args:    cli.Args(),
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
@@ -86,7 +87,7 @@ func newTokenList(f *remote.Flags) *cobra.Command {
 				}
 				t.Head(head...)
 				for _, token := range tokens {
-					cells := []any{token.ID, token.Role, display.Free(token.Name), display.Time(token.CreatedAt), expiry(token), token.Domain}
+					cells := []any{token.ID, token.Role, display.Free(holder(token)), display.Time(token.CreatedAt), expiry(token), token.Domain}
 					t.Row(cells[:len(head)]...)
 				}
 			})
@@ -97,7 +98,7 @@ func newTokenList(f *remote.Flags) *cobra.Command {
 func newTokenRevoke(f *remote.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "revoke ID",
-		Short: "Revoke a token",
+		Short: "Revoke a token or a session",
 		Long: `Revoke a token permanently, given its id or the whole token. Its links and keys stay with
 the owner, whose other tokens remain valid. The last valid admin token cannot be revoked.`,
 		Example: `  kgs token list         # shows the ids
@@ -116,6 +117,14 @@ the owner, whose other tokens remain valid. The last valid admin token cannot be
 			return nil
 		}),
 	}
+}
+
+// holder returns the name of a token, and says if it is a session.
+func holder(t client.Token) string {
+	if t.Person == "" {
+		return t.Name
+	}
+	return fmt.Sprintf("%s (session of %s)", t.Name, t.Person)
 }
 
 func expiry(t client.Token) string {

@@ -55,6 +55,7 @@ type BulkResult struct {
 type BulkChange struct {
 	AddTags    []string `json:"add_tags,omitempty"`
 	RemoveTags []string `json:"remove_tags,omitempty"`
+	SetOwner   *string  `json:"set_owner,omitempty"`  // as LinkChange.Owner
 	ExpiresAt  *string  `json:"expires_at,omitempty"` // RFC 3339; "" removes the limit
 	TTL        *string  `json:"ttl,omitempty"`        // instead of ExpiresAt, from the change of each link on
 }

@@ -59,6 +59,8 @@ const (
 	CodeUpgradePending    = "upgrade_pending"
 	CodeNotRestored       = "not_restored"
 	CodeNodeConflict      = "node_conflict"
+	CodeSignInRefused     = "sign_in_refused"
+	CodeProviderFailed    = "provider_failed"
 	CodeLastAdmin         = "last_admin"
 	CodeLinksDue          = "links_due"
 	CodeLinkChanged       = "link_changed"

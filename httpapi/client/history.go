@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// LinkHistory is the past of a link that moves in from another cluster or product. Only admins can set it; others get
-// CodeForbidden. Until all nodes are upgraded, the error has CodeUpgradePending. In both cases no link is created.
+// LinkHistory is the past of a link that moves in from another cluster or product. Only editors and admins can set it;
+// others get CodeForbidden. Until all nodes are upgraded, the error has CodeUpgradePending. In both cases no link is created.
 //
 // The new link shows these values, so its CreatedAt does not tell when the cluster got it. BatchResult.Own does not
 // compare them.
@@ -19,6 +19,10 @@ type LinkHistory struct {
 	// Owner is the name of a token, which need not exist, or "" for nobody. Default: the owner of the client's token.
 	// It is the only field that can be combined with NewLink.FindIfExists.
 	Owner *string `json:"owner,omitempty"`
+	// CreatedBy and UpdatedBy are as in Link. Only admins can set them, and UpdatedBy needs UpdatedAt. By default the
+	// creator is the editor who sends the link, or for an admin its owner.
+	CreatedBy *string `json:"created_by,omitempty"`
+	UpdatedBy string  `json:"updated_by,omitempty"`
 	// Visits is the used part of NewLink.MaxVisits, and needs it. The link may be used up.
 	Visits int `json:"visits,omitempty"`
 	// TotalVisits are all visits so far. They count in totals, but for no day or country.

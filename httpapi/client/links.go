@@ -52,6 +52,7 @@ type LinkChange struct {
 	Title    *string   `json:"title,omitempty"` // "" clears it
 	Tags     *[]string `json:"tags,omitempty"`  // replaces all tags; an empty list removes them
 	Redirect *int      `json:"redirect,omitempty"`
+	Owner    *string   `json:"owner,omitempty"` // only for editors and admins; "" lets every writer change the link
 
 	ExpiresAt *string `json:"expires_at,omitempty"` // RFC 3339; "" removes the limit
 	TTL       *string `json:"ttl,omitempty"`        // instead of ExpiresAt, from now on
@@ -84,7 +85,9 @@ type Link struct {
 	NotBefore    time.Time `json:"not_before,omitzero"`
 	MaxVisits    int       `json:"max_visits,omitempty"`
 	ForwardQuery bool      `json:"forward_query,omitempty"`
-	Owner        string    `json:"owner,omitempty"`        // name or id of the token that created the link
+	Owner        string    `json:"owner,omitempty"`        // at first the name or id of the token that created the link
+	CreatedBy    string    `json:"created_by,omitempty"`   // the owner of that token
+	UpdatedBy    string    `json:"updated_by,omitempty"`   // the owner of the token that changed it last, if that is known
 	Visits       int       `json:"visits,omitempty"`       // towards MaxVisits: those made while the link had a limit
 	VisitsLeft   *int      `json:"visits_left,omitempty"`  // nil without MaxVisits, and from older nodes
 	Version      uint64    `json:"version,omitempty"`      // each edit adds 1

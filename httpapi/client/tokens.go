@@ -12,8 +12,9 @@ import (
 type Token struct {
 	ID        string    `json:"id"`
 	Text      string    `json:"token,omitempty"` // the secret; only returned by CreateToken
-	Role      string    `json:"role"`            // read, keys, write or admin
+	Role      string    `json:"role"`            // read, keys, write, editor or admin
 	Name      string    `json:"name,omitempty"`
+	Person    string    `json:"person,omitempty"` // set for a session: the name of the person who has signed in
 	CreatedAt time.Time `json:"created_at"`
 	ExpiresAt time.Time `json:"expires_at,omitzero"` // zero: never
 	MaxLinks  uint64    `json:"max_links,omitempty"`
@@ -58,7 +59,7 @@ func (c *Client) CreateToken(ctx context.Context, t NewToken) (Token, error) {
 	return made, err
 }
 
-// Tokens returns all tokens, oldest first.
+// Tokens returns all tokens and sessions, oldest first.
 func (c *Client) Tokens(ctx context.Context, opts ...Option) ([]Token, error) {
 	var page struct {
 		Tokens []Token `json:"tokens"`

@@ -72,6 +72,10 @@ func (m *mapping) columnsIn(wrapper string, names []string, format string, flagA
 	if has["password"] > 0 {
 		delete(has, "secretkey") // beside a password, a secret key does not mean that the link is locked
 	}
+	if c.export { // in other files, the creator is the owner
+		c.offer(has[fieldCreator]-1, fieldCreator, true)
+		c.offer(has[fieldUpdater]-1, fieldUpdater, true)
+	}
 	for name, field := range c.product.fields {
 		c.offer(has[name]-1, field, false)
 	}

@@ -166,7 +166,7 @@ func (d *draft) set(at int, field, cell string) (err error) {
 		err = d.setPassword(at, field, cell)
 	case fieldRules, fieldIOS, fieldAndroid, fieldMobile, fieldDesktop, fieldCountry:
 		err = d.setTarget(at, field, cell)
-	case fieldVisits, fieldTotal, fieldCreated, fieldUpdated, fieldOwner:
+	case fieldVisits, fieldTotal, fieldCreated, fieldUpdated, fieldOwner, fieldCreator, fieldUpdater:
 		d.past.set(d, at, field, cell)
 	default:
 		d.codes.set(d.c, field, cell)

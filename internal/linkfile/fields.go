@@ -37,6 +37,8 @@ const (
 	fieldCreated  = "created_at"
 	fieldUpdated  = "updated_at"
 	fieldOwner    = "owner"
+	fieldCreator  = "created_by"
+	fieldUpdater  = "updated_by"
 	fieldTotal    = "total_visits"
 )
 
@@ -87,6 +89,8 @@ var Fields = []Field{
 	{fieldCreated, "when the link was created", "", "createdat datecreated created createdon creationdate createddate timestamp dateadded"},
 	{fieldUpdated, "when the link was last changed", "", "updatedat"},
 	{fieldOwner, "the name of the token that may change the link", "", "owner creator createdby"},
+	{fieldCreator, "who created the link", "", ""},
+	{fieldUpdater, "who changed the link last", "", ""},
 	{fieldTotal, "all visits so far", "", "totalvisits totalclicks clicks clickcount clickscount visitcount hits engagements views"},
 }
 

@@ -1,6 +1,7 @@
 package linkfile
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -14,6 +15,7 @@ import (
 type past struct {
 	created, updated time.Time
 	owner            string
+	creator, updater string
 	visits, total    int
 	badCount         error
 	matters          bool // the row has a date, an owner or visits
@@ -23,7 +25,8 @@ const (
 	maxOwner  = 64 // bytes; the API's limit for the name of a token
 	clockSkew = time.Minute
 
-	noteNoHistory = "creation dates, owners and visit totals are not kept: that needs an admin token, and nodes that are all upgraded"
+	noteNoHistory = "creation dates, owners and visit totals are not kept: that needs an editor or admin token, and nodes that are all upgraded"
+	noteNoAuthors = "who created and changed the links is not kept: that needs an admin token, and nodes that are all upgraded"
 )
 
 func (p *past) set(d *draft, at int, field, cell string) {
@@ -33,6 +36,10 @@ func (p *past) set(d *draft, at int, field, cell string) {
 		p.owner = cell
 	case isBlank(cell):
 		return
+	case field == fieldCreator:
+		p.creator = cell
+	case field == fieldUpdater:
+		p.updater = cell
 	case field == fieldOwner:
 		if len(cell) > maxOwner || strings.ContainsFunc(cell, unicode.IsControl) || cell[0] == '[' || cell[0] == '{' {
 			err = fmt.Errorf("want a name of at most %d bytes", maxOwner)
@@ -105,7 +112,26 @@ func (d *draft) setHistory() error {
 	if p.owner != "" || d.c.export && !p.created.IsZero() && (d.c.has(fieldOwner) || d.c.typed && !d.m.isIgnored(fieldOwner)) {
 		link.History.Owner = new(p.owner)
 	}
+	d.setAuthors()
 	return nil
+}
+
+// setAuthors keeps who created and changed the link. It names the creator only if that is not the owner.
+func (d *draft) setAuthors() {
+	p, history := &d.past, &d.link.History
+	if !d.m.KeepAuthors {
+		if p.creator+p.updater != "" {
+			d.m.note(noteNoAuthors)
+		}
+		return
+	}
+	// Exports of earlier releases name neither, so an empty creator means nobody only beside an updater.
+	if p.creator+p.updater != "" && p.creator != cmp.Or(d.m.Owner, p.owner) {
+		history.CreatedBy = new(p.creator)
+	}
+	if !history.UpdatedAt.IsZero() {
+		history.UpdatedBy = p.updater
+	}
 }
 
 func (d *draft) shrinkLimit(used int) error {

@@ -52,10 +52,11 @@ type Options struct {
 	Map    map[string]string
 	Ignore []string
 
-	// KeepHistory keeps creation dates, owners and visit totals, which only an admin may set. Without it, a note
+	// KeepHistory keeps creation dates, owners and visit totals, which needs the role editor. Without it, a note
 	// says what is lost, and a visit limit shrinks by its used part.
 	KeepHistory bool
-	Owner       string // of all links, instead of the owners in the file; only an admin may set it
+	Owner       string // of all links, instead of the owners in the file; needs the role editor
+	KeepAuthors bool   // with KeepHistory: keeps who created and changed the links, which only an admin may set
 
 	Now time.Time // to tell the past from the future; default: the time of this machine
 

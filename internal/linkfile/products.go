@@ -110,4 +110,4 @@ var derivedNames = []string{"version", "visitsleft"}
 // ownMembers are the members of a kgs link in JSON.
 var ownMembers = []string{"url", "alias", "title", "tags", "redirect", "expires_at", "not_before", "max_visits", "forward_query",
 	"rules", "password", "password_hash", "has_password", "key", "domain", "short_url", "created_at", "updated_at", "visits",
-	"visits_left", "total_visits", "owner", "version", "ttl", "keyspace"}
+	"visits_left", "total_visits", "owner", "created_by", "updated_by", "version", "ttl", "keyspace"}

@@ -95,6 +95,8 @@ func (m *mapping) takes(c *columns, field string) bool {
 		return m.KeepHistory
 	case fieldVisits:
 		return m.KeepHistory || c.has(fieldLimit)
+	case fieldCreator, fieldUpdater:
+		return m.KeepHistory && m.KeepAuthors
 	case fieldOwner:
 		return m.KeepHistory && m.Owner == ""
 	}

@@ -131,7 +131,7 @@ var assorted = []bug{
 		edits: []edit{{"fsm/internal/tokens/tokens.go", "	delete(t.rows, id)\n", ""}},
 		pkg:   "./fsm", run: "TestTokens"},
 	{name: "any-token-does", words: "every token is an admin's",
-		edits: []edit{{"httpapi/internal/access/tokens.go", "	case bearer.Role < least:\n", "	case bearer.Role < pb.Role_READ:\n"}},
+		edits: []edit{{"httpapi/internal/access/tokens.go", "	case !bearer.Role.Includes(least):\n", "	case !bearer.Role.Includes(pb.Role_READ):\n"}},
 		pkg:   "./httpapi", run: "TestEveryRouteNeedsItsRole", profile: "long lives"},
 	// What a node holds after a crash, and who may change the members.
 	{name: "members-by-flushed-state", words: "peers are judged by the state of the last flush, as a crash leaves it",

@@ -20,7 +20,7 @@ import (
 )
 
 // roleNames are the roles as clients write them, indexed by role.
-var roleNames = []string{pb.Role_READ: "read", pb.Role_KEYS: "keys", pb.Role_WRITE: "write", pb.Role_ADMIN: "admin"}
+var roleNames = []string{pb.Role_READ: "read", pb.Role_KEYS: "keys", pb.Role_WRITE: "write", pb.Role_EDITOR: "editor", pb.Role_ADMIN: "admin"}
 
 // RoleName returns a role as clients write it.
 func RoleName(role pb.Role) string { return roleNames[role] }
@@ -29,7 +29,7 @@ func RoleName(role pb.Role) string { return roleNames[role] }
 func ParseRole(name string) (pb.Role, error) {
 	role := pb.Role(slices.Index(roleNames, name))
 	if role <= pb.Role_NO_ROLE {
-		return role, problem.Invalidf("role %.40q: want %s", name, strings.Join(roleNames[1:], ", "))
+		return role, problem.Invalidf("role %.40q: want read, keys, write, editor, admin", name)
 	}
 	return role, nil
 }
@@ -55,10 +55,24 @@ func Bearer(c echo.Context) fsm.Bearer {
 
 // Actor returns the owner whose links and keys the request may change, or "" for all owners.
 func Actor(c echo.Context) string {
-	if b := Bearer(c); b.Role != pb.Role_ADMIN {
-		return b.Owner
+	if Has(c, pb.Role_EDITOR) {
+		return ""
 	}
-	return ""
+	return Bearer(c).Owner
+}
+
+// Has reports whether an admitted request has a role, or a higher one. Without authentication, it has all.
+func Has(c echo.Context, role pb.Role) bool { return !Guarded(c) || Bearer(c).Role.Includes(role) }
+
+// CheckNewOwner checks a field that gives links to an owner. owner is nil if the field is absent.
+func CheckNewOwner(c echo.Context, field string, owner *string) error {
+	if owner == nil {
+		return nil
+	}
+	if !Has(c, pb.Role_EDITOR) {
+		return problem.Forbidden.Errorf("%s: only an editor or an admin can change the owner of a link", field).About(field)
+	}
+	return CheckOwner(field, *owner)
 }
 
 const bearerKey = "bearer"
@@ -81,7 +95,7 @@ func (a *Checker) authorize(ctx context.Context, c echo.Context, least pb.Role) 
 		return false, err
 	case bearer.Role == pb.Role_NO_ROLE:
 		return false, errBadToken
-	case bearer.Role < least:
+	case !bearer.Role.Includes(least):
 		return true, problem.Forbidden.Errorf("the request needs the role %s; the role of this token is %s", roleNames[least], roleNames[bearer.Role])
 	}
 	c.Set(bearerKey, bearer)

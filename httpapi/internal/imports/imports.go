@@ -78,15 +78,16 @@ const statusTimeout = 2 * time.Second
 // complete sets the options that depend on the token and the cluster, as the command does. In doubt it keeps the
 // history: a refused row can be imported again, but a link without its history keeps its alias.
 func (h *Handler) complete(c echo.Context, o *linkfile.Options) error {
-	isAdmin := h.Creator(c).IsAdmin
-	if o.Owner != "" && !isAdmin {
-		return problem.Forbidden.Errorf("owner: only an admin can create links for others")
+	by := h.Creator(c)
+	if o.Owner != "" && !by.IsEditor {
+		return problem.Forbidden.Errorf("owner: only an editor or an admin can create links for others")
 	}
-	if o.Now, o.KeepHistory = h.Node.Now(), o.KeepHistory && isAdmin; o.KeepHistory {
+	if o.Now, o.KeepHistory = h.Node.Now(), o.KeepHistory && by.IsEditor; o.KeepHistory {
 		ctx, cancel := context.WithTimeout(c.Request().Context(), statusTimeout)
 		defer cancel()
 		status, err := h.Node.Status(ctx)
 		o.KeepHistory = err != nil || status.Commands >= cmdset.LinkHistories
+		o.KeepAuthors = by.IsAdmin && (err != nil || status.Commands >= cmdset.Editors)
 	}
 	return nil
 }

@@ -30,6 +30,8 @@ type Fields struct {
 	password, hash *string
 	rawRules       *[]json.RawMessage
 
+	owner *string // only for changes
+
 	// Only for new links.
 	Alias, Domain          *string
 	FindIfExists           *bool
@@ -183,7 +185,7 @@ const WantVersion = "the version of the link, or 0 if it has none"
 func DecodeUpdate(own *site.Site, body []byte, r *http.Request) (*pb.UpdateLink, error) {
 	var f Fields
 	var version *uint64
-	if err := strictjson.Decode(body, strictjson.NullIsWrong, append(f.appendCommon(nil), strictjson.Custom("if_version", &version, WantVersion))...); err != nil {
+	if err := strictjson.Decode(body, strictjson.NullIsWrong, append(f.appendCommon(nil), strictjson.String("owner", &f.owner), strictjson.Custom("if_version", &version, WantVersion))...); err != nil {
 		return nil, err
 	}
 	if err := f.Check(own, r); err != nil {
@@ -191,7 +193,7 @@ func DecodeUpdate(own *site.Site, body []byte, r *http.Request) (*pb.UpdateLink,
 	}
 	update := f.Changes()
 	if update == nil {
-		return nil, problem.Invalidf("nothing to change: give at least one of url, title, tags, redirect, expires_at, ttl, not_before, max_visits, forward_query, rules and password")
+		return nil, problem.Invalidf("nothing to change: give at least one of url, title, tags, owner, redirect, expires_at, ttl, not_before, max_visits, forward_query, rules and password")
 	}
 	update.IfVersion = version
 	return update, nil
@@ -199,10 +201,10 @@ func DecodeUpdate(own *site.Site, body []byte, r *http.Request) (*pb.UpdateLink,
 
 // Changes returns the checked changes, or nil if there are none.
 func (f *Fields) Changes() *pb.UpdateLink {
-	if f.URL == nil && f.Title == nil && f.redirect == nil && f.Tags == nil && f.ForwardQuery == nil && f.rawRules == nil && f.hash == nil && f.parsedLimits == (parsedLimits{}) {
+	if f.URL == nil && f.Title == nil && f.owner == nil && f.redirect == nil && f.Tags == nil && f.ForwardQuery == nil && f.rawRules == nil && f.hash == nil && f.parsedLimits == (parsedLimits{}) {
 		return nil
 	}
-	update := &pb.UpdateLink{Url: f.URL, Title: f.Title, SetRules: f.rawRules != nil, Rules: f.rules, PasswordHash: f.hash,
+	update := &pb.UpdateLink{Url: f.URL, Title: f.Title, Owner: f.owner, SetRules: f.rawRules != nil, Rules: f.rules, PasswordHash: f.hash,
 		ExpiresAt: f.Expires, Ttl: f.Lifetime, NotBefore: f.Starts, MaxVisits: f.Visits, ForwardQuery: f.ForwardQuery}
 	if f.redirect != nil {
 		redirect := uint32(*f.redirect)

@@ -33,6 +33,8 @@ type Link struct {
 	Visits     *uint64  `json:"visits,omitempty"`      // only with max_visits
 	VisitsLeft *uint64  `json:"visits_left,omitempty"` // likewise
 	Version    uint64   `json:"version,omitempty"`
+	CreatedBy  string   `json:"created_by,omitempty"`
+	UpdatedBy  string   `json:"updated_by,omitempty"`
 
 	Rules        []ruleJSON `json:"rules,omitempty"`
 	HasPassword  bool       `json:"has_password,omitempty"`
@@ -54,6 +56,7 @@ func New(own *site.Site, r *http.Request, key string, link *pb.Link) Link {
 	j.ExpiresAt = strictjson.OptionalTime(link.GetExpiresAt())
 	j.NotBefore = strictjson.OptionalTime(link.GetNotBefore())
 	j.Owner, j.Forward = link.GetOwner(), link.GetForwardQuery()
+	j.CreatedBy, j.UpdatedBy = link.CreatedBy(), link.GetUpdatedBy()
 	j.Rules, j.HasPassword = newRulesJSON(link.GetRules()), link.GetPasswordHash() != ""
 	if j.MaxVisits = link.GetMaxVisits(); j.MaxVisits != 0 {
 		j.Visits, j.VisitsLeft = &link.Visits, new(VisitsLeft(link))
@@ -65,7 +68,7 @@ func New(own *site.Site, r *http.Request, key string, link *pb.Link) Link {
 // batch returns thousands.
 func Append(own *site.Site, buf *bytes.Buffer, r *http.Request, key string, link *pb.Link) error {
 	short := own.ShortURL(r, key)
-	if !isPlain(short) || !fsm.InDomain(key, fsm.DefaultDomain) || link.GetTitle() != "" || len(link.GetTags()) > 0 || link.GetUpdatedAt() != 0 || IsLimited(link) || link.GetOwner() != "" || link.GetForwardQuery() || !isPlain(link.GetUrl()) ||
+	if !isPlain(short) || !fsm.InDomain(key, fsm.DefaultDomain) || link.GetTitle() != "" || len(link.GetTags()) > 0 || link.GetUpdatedAt() != 0 || IsLimited(link) || link.GetOwner() != "" || link.CreatedBy() != "" || link.GetForwardQuery() || !isPlain(link.GetUrl()) ||
 		len(link.GetRules()) > 0 || link.GetPasswordHash() != "" {
 		return strictjson.Encode(buf, New(own, r, key, link))
 	}

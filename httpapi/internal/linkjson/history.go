@@ -22,28 +22,35 @@ const (
 type Creator struct {
 	Owner    string
 	MaxLinks uint64 // of Owner; 0: no limit
-	IsAdmin  bool   // may give the link a history
+	IsEditor bool   // may give the link a history
+	IsAdmin  bool   // may also say who has created and changed it
 	Clock    interface{ Now() time.Time }
 }
 
 // addHistory decodes and checks the member history of a new link. If it has nothing but an owner, the command gets no
 // history, so that every version of the command set accepts it.
 func (by Creator) addHistory(create *pb.CreateLink, raw json.RawMessage) error {
-	if !by.IsAdmin {
-		return problem.Forbidden.Errorf("history: only an admin can set the dates, the owner and the visits of a link").About("history")
+	if !by.IsEditor {
+		return problem.Forbidden.Errorf("history: only an editor or an admin can set the dates, the owner and the visits of a link").About("history")
 	}
-	var created, updated, owner *string
+	var created, updated, owner, creator, updater *string
 	h := &pb.LinkHistory{}
 	err := strictjson.Decode(raw, strictjson.NullIsAbsent,
 		strictjson.Time("created_at", &created),
 		strictjson.Time("updated_at", &updated),
 		strictjson.String("owner", &owner),
+		strictjson.String("created_by", &creator),
+		strictjson.String("updated_by", &updater),
 		strictjson.Custom("visits", &h.Visits, wantCount),
 		strictjson.Custom("total_visits", &h.TotalVisits, wantCount),
 		strictjson.Bool("generated", &h.Generated))
 	if err == nil {
 		err = cmp.Or(by.parsePast("created_at", created, &h.CreatedAt), by.parsePast("updated_at", updated, &h.UpdatedAt),
-			access.CheckOwner("owner", strictjson.Value(owner)))
+			access.CheckOwner("owner", strictjson.Value(owner)), access.CheckOwner("created_by", strictjson.Value(creator)),
+			access.CheckOwner("updated_by", strictjson.Value(updater)))
+	}
+	if err == nil && strictjson.Value(updater) != "" && h.UpdatedAt == 0 {
+		err = problem.Invalidf("updated_by needs updated_at")
 	}
 	if err == nil && (h.CreatedAt|h.UpdatedAt != 0 || h.Visits|h.TotalVisits != 0 || h.Generated) {
 		create.History = h
@@ -52,9 +59,23 @@ func (by Creator) addHistory(create *pb.CreateLink, raw json.RawMessage) error {
 	if err != nil {
 		return problem.Invalidf("history: %s", problem.From(err).Detail).About("history")
 	}
-	if owner != nil && *owner != by.Owner { // the admin's limit is not that of the other owner
+	if owner != nil && *owner != by.Owner { // the token's limit is not that of the other owner
 		create.Link.Owner, create.MaxLinks = *owner, 0
 	}
+	return by.attribute(create.Link, creator, updater)
+}
+
+// attribute sets who has created and changed a link with a history. An editor cannot put a link in another's name.
+func (by Creator) attribute(link *pb.Link, creator, updater *string) error {
+	switch {
+	case !by.IsAdmin && (creator != nil || updater != nil):
+		return problem.Forbidden.Errorf("history: only an admin can set created_by and updated_by").About("history")
+	case !by.IsAdmin:
+		link.Attribute(link.Owner, by.Owner)
+	case creator != nil:
+		link.Attribute(link.Owner, *creator)
+	}
+	link.UpdatedBy = strictjson.Value(updater)
 	return nil
 }
 

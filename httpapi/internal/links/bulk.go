@@ -58,7 +58,7 @@ type bulkRequest struct {
 
 const cleanedMark = "." // starts a cursor; base64 does not have it
 
-// bulkAction returns the change for this version of a link, on behalf of an owner, or of an admin if as is "". It
+// bulkAction returns the change for this version of a link, on behalf of an owner, or of an editor if as is "". It
 // returns nil if the link needs no change, and an error if it cannot be changed.
 type bulkAction func(as string, l fsm.KeyedLink) (*cluster.LinkChange, error)
 
@@ -87,7 +87,7 @@ func (h *Handler) stepBulk(ctx context.Context, c echo.Context, request bulkRequ
 	defer release()
 	request.filter.Domain = access.Domain(c)
 	deadline, _ := ctx.Deadline()
-	step := &bulkStep{bulkRequest: request, handler: h, action: action, as: access.Actor(c),
+	step := &bulkStep{bulkRequest: request, handler: h, action: action, as: access.Actor(c), by: access.Bearer(c).Owner,
 		end: time.Now().Add(min(bulkTime, time.Until(deadline)/2))}
 	// An error would tell the client that nothing happened. So a step that has changed links reports its progress
 	// instead. If the cause persists, the next step reports it.
@@ -109,7 +109,7 @@ type bulkStep struct {
 	BulkResult
 	handler *Handler
 	action  bulkAction
-	as      string
+	as, by  string
 	end     time.Time
 
 	index  uint64 // of the last change
@@ -158,6 +158,9 @@ func (b *bulkStep) choose(page fsm.List) (changes []cluster.LinkChange, next str
 		} else if change, err := b.action(b.as, l); err != nil {
 			b.fail(l.Key, err)
 		} else if change != nil {
+			if change.Update != nil {
+				change.Update.By = b.by
+			}
 			changes, b.latest = append(changes, *change), max(b.latest, l.Link.CreatedAt)
 		}
 	}

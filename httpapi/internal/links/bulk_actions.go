@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/internal/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
@@ -37,9 +38,10 @@ func (h *Handler) BulkUpdate(ctx context.Context, c echo.Context) error {
 	request, err := h.decodeBulk(c,
 		strictjson.Strings("add_tags", &edit.add).AtMost(linkjson.MaxTags),
 		strictjson.Strings("remove_tags", &edit.remove).AtMost(linkjson.MaxTags),
+		strictjson.String("set_owner", &edit.owner),
 		strictjson.Time("expires_at", &f.ExpiresAt),
 		strictjson.Duration("ttl", &f.TTL))
-	if err = cmp.Or(err, f.CheckLimits()); err != nil {
+	if err = cmp.Or(err, access.CheckNewOwner(c, "set_owner", edit.owner), f.CheckLimits()); err != nil {
 		return err
 	}
 	edit.expires, edit.lives = f.Expires, f.Lifetime
@@ -129,6 +131,7 @@ type bulkEdit struct {
 	add, remove    []string
 	exact          bool // it changes only links that have a tag of remove in that very spelling
 	expires, lives *int64
+	owner          *string
 }
 
 func (e *bulkEdit) check(now int64) (err error) {
@@ -141,8 +144,8 @@ func (e *bulkEdit) check(now int64) (err error) {
 		return err
 	case both >= 0:
 		return problem.Invalidf("tag %q is both added and removed", e.add[both])
-	case len(e.add)+len(e.remove) == 0 && e.expires == nil && e.lives == nil:
-		return problem.Invalidf("nothing to change: give at least one of add_tags, remove_tags, expires_at and ttl")
+	case len(e.add)+len(e.remove) == 0 && e.owner == nil && e.expires == nil && e.lives == nil:
+		return problem.Invalidf("nothing to change: give at least one of add_tags, remove_tags, set_owner, expires_at and ttl")
 	case strictjson.Value(e.expires) != 0 && *e.expires <= now:
 		return fsm.ErrLinkTimes
 	}
@@ -170,9 +173,9 @@ func (e *bulkEdit) action(as string, l fsm.KeyedLink) (*cluster.LinkChange, erro
 	switch {
 	case len(tags) > linkjson.MaxTags:
 		return nil, fmt.Errorf("it would have more than %d tags", linkjson.MaxTags)
-	case slices.Equal(tags, old) && e.lives == nil && (e.expires == nil || *e.expires == l.Link.ExpiresAt):
+	case slices.Equal(tags, old) && (e.owner == nil || *e.owner == l.Link.Owner) && e.lives == nil && (e.expires == nil || *e.expires == l.Link.ExpiresAt):
 		return nil, nil
 	}
 	return &cluster.LinkChange{Update: &pb.UpdateLink{Key: l.Key, As: as, IfVersion: &l.Link.Version,
-		SetTags: true, Tags: tags, ExpiresAt: e.expires, Ttl: e.lives}}, nil
+		SetTags: true, Tags: tags, Owner: e.owner, ExpiresAt: e.expires, Ttl: e.lives}}, nil
 }

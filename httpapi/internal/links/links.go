@@ -77,7 +77,7 @@ func readChange[T any](h *Handler, c echo.Context, decode func([]byte, *http.Req
 // Creator returns who creates the links of a request.
 func (h *Handler) Creator(c echo.Context) linkjson.Creator {
 	b := access.Bearer(c)
-	return linkjson.Creator{Owner: b.Owner, MaxLinks: b.MaxLinks, IsAdmin: !access.Guarded(c) || b.Role == pb.Role_ADMIN, Clock: h.Node}
+	return linkjson.Creator{Owner: b.Owner, MaxLinks: b.MaxLinks, IsEditor: access.Has(c, pb.Role_EDITOR), IsAdmin: access.Has(c, pb.Role_ADMIN), Clock: h.Node}
 }
 
 // Get is GET /v1/links/{key}.
@@ -132,6 +132,9 @@ func (h *Handler) UpdateWith(ctx context.Context, c echo.Context, decode func([]
 	if update == nil {
 		return h.Node.Link(ctx, cluster.Linearizable, key)
 	}
+	if err := access.CheckNewOwner(c, "owner", update.Owner); err != nil {
+		return "", nil, err
+	}
 	err = rules.CheckLanguages(update.Rules, func() ([]*pb.Rule, error) {
 		_, old, err := h.Node.Link(ctx, cluster.Linearizable, key)
 		return old.GetRules(), err
@@ -142,7 +145,7 @@ func (h *Handler) UpdateWith(ctx context.Context, c echo.Context, decode func([]
 	if err := h.hashPassword(ctx, c, body, update.PasswordHash, idem); err != nil {
 		return "", nil, err
 	}
-	update.Key, update.As = key, access.Actor(c)
+	update.Key, update.As, update.By = key, access.Actor(c), access.Bearer(c).Owner
 	outcome := h.Node.UpdateLink(ctx, update, idem)
 	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
 	return outcome.Key, outcome.Link, outcome.Err

@@ -184,7 +184,7 @@ func codesOf(op *yaml.Node, r router.Route) []string {
 			codes = append(codes, "disk_full", "wrong_clock", "upgrade_pending", "cross_origin")
 		}
 	}
-	if r.Role > pb.Role_READ {
+	if !pb.Role_READ.Includes(r.Role) {
 		codes = append(codes, "forbidden")
 	}
 	if r.Reach >= access.OneDomain {

@@ -27,7 +27,7 @@ info:
     Send an `Idempotency-Key` with a change to repeat it safely: it takes effect once, and the repeat gets the same response.
     504 `outcome_unknown` means that the change may or may not have taken effect: repeat it with the same key.
 
-    With `--auth on`, an operation requires a token with the role shown, or a higher one: `read` < `keys` < `write` < `admin`.
+    With `--auth on`, an operation requires a token with the role shown, or a higher one: `read` < `keys` < `write` < `editor` < `admin`.
     With the default, `--auth off`, tokens are ignored.
 servers:
   - url: /
@@ -202,7 +202,7 @@ paths:
       summary: Delete the links that match a filter
       description: |
         Each request is one step: it works for about a second and deletes at most 10,000 links, in the order of their keys. Repeat it with
-        `next_cursor` as `cursor`, at any node, until that is null. Links of other owners are skipped, unless the token is an admin's.
+        `next_cursor` as `cursor`, at any node, until that is null. Links of other owners are skipped, unless the token is an editor's or an admin's.
 
         The deletion is not atomic: a link that is edited during its step is matched again. After an error, repeat the request. A repeat
         deletes the links that match then, so an `Idempotency-Key` is validated but not used. Set `created_before` to spare new links.
@@ -987,7 +987,7 @@ paths:
       parameters: [Consistency]
       responses:
         '200':
-          description: All tokens, without their secrets.
+          description: All tokens and valid sessions, without their secrets.
           content:
             application/json: {schema: Tokens, example: {tokens: [{id: Id345678, role: keys, created_at: "2026-03-04T05:06:07.089Z"}]}}
   /v1/tokens/self:
@@ -1012,6 +1012,58 @@ paths:
       x-codes: [token_not_found, last_admin, idempotency_mismatch, too_many_records]
       responses:
         '204': {description: The token is revoked.}
+  /v1/sign-in:
+    get:
+      tags: [tokens]
+      operationId: signInOffer
+      summary: Learn whether people can sign in
+      responses:
+        '200':
+          description: Whether this node has an OpenID Connect provider.
+          headers: [Cache-Control]
+          content:
+            application/json: {schema: SignInOffer, example: {enabled: true, page_url: "https://s.example/ui/"}}
+    post:
+      tags: [tokens]
+      operationId: startSignIn
+      summary: Start a sign-in
+      description: For the web page. The node remembers nothing, so any node can finish the sign-in.
+      x-codes: [not_found, provider_failed, busy]
+      responses:
+        '200':
+          description: Where to go, and what to keep until the person returns.
+          headers: [Cache-Control]
+          content:
+            application/json: {schema: SignInStart, example: {url: "https://id.example/authorize?state=4ZK7", state: 4ZK7, verifier: an-example-of-a-verifier-with-43-characters}}
+  /v1/sessions:
+    post:
+      tags: [tokens]
+      operationId: createSession
+      x-headers: [X-Kgs-Index]
+      summary: Finish a sign-in
+      description: A session is a token that expires soon. A code works once, so start again after an error.
+      x-codes: [not_found, sign_in_refused, provider_failed, domain_not_found, too_many_tokens, upgrade_pending, body_too_slow, body_too_large,
+        unsupported_media_type, no_leader, busy, stopped, disk_full, wrong_clock, outcome_unknown, internal]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: NewSession, example: {code: c0de, verifier: an-example-of-a-verifier-with-43-characters}}
+      responses:
+        '201':
+          description: The new session.
+          headers: [Cache-Control]
+          content:
+            application/json: {schema: Session, example: {token: kgs_Id345678_secret, expires_at: "2026-03-04T17:06:07.089Z"}}
+  /v1/sessions/self:
+    delete:
+      tags: [tokens]
+      operationId: signOut
+      x-headers: [X-Kgs-Index]
+      summary: Sign out
+      description: Revokes the token of the request, if it is a session.
+      x-codes: [not_found, token_not_found]
+      responses:
+        '204': {description: The session is revoked.}
 
   /rest/v3/short-urls:
     get:
@@ -1696,7 +1748,7 @@ components:
       description: A time as in RFC 3339, or a date, which means the start of that day in UTC. `""` removes the limit.
       examples: ["2027-01-31T12:00:00Z"]
     Duration: {type: string, description: 'A duration such as `24h`, `90s`, `1h30m`, `90d` or `2w`.', examples: [24h]}
-    Role: {type: string, enum: [read, keys, write, admin]}
+    Role: {type: string, enum: [read, keys, write, editor, admin]}
     Cursor: {type: [string, 'null'], description: The `cursor` for the next page. Null on the last page.}
     Problem:
       type: object
@@ -1787,12 +1839,14 @@ components:
         history: {$ref: '#/components/schemas/LinkHistory'}
     LinkHistory:
       type: object
-      description: 'The past of a link that moves in from elsewhere. It needs the role `admin`. All members but `owner` give 409 `upgrade_pending` until all nodes are upgraded, and cannot be combined with `find_if_exists`.'
+      description: 'The past of a link that moves in from elsewhere. It needs the role `editor`. All members but `owner` give 409 `upgrade_pending` until all nodes are upgraded, and cannot be combined with `find_if_exists`.'
       additionalProperties: false
       properties:
         created_at: {$ref: '#/components/schemas/OptionalTime', description: 'Not in the future, and not with `ttl`. With it, `expires_at` can be up to 30 days ago.'}
         updated_at: {$ref: '#/components/schemas/OptionalTime', description: 'The last edit, from `created_at` until now. It needs `created_at`.'}
         owner: {type: string, maxLength: 64, description: 'The name of a token, which need not exist. An empty one means nobody. By default, the owner of the token of the request.'}
+        created_by: {type: string, maxLength: 64, description: 'Only for an admin. By default, the editor who sends the link, or for an admin its owner.'}
+        updated_by: {type: string, maxLength: 64, description: 'Only for an admin. It needs `updated_at`.'}
         visits: {type: integer, minimum: 0, maximum: 1000000000, description: 'The used part of `max_visits`, which it needs. The link can be used up.'}
         total_visits: {type: integer, minimum: 0, maximum: 1000000000000, description: 'All visits so far. They count in totals, but for no day or country.'}
         generated: {type: boolean, description: 'The `alias` was a generated key, so responses have `"alias": false`.'}
@@ -1831,8 +1885,8 @@ components:
         keep_codes: {type: boolean, description: Use the short codes of another service as aliases.}
         keep_domains: {type: boolean, description: Use the domains of another service.}
         domain: {type: string, description: The domain of rows that have none.}
-        keep_history: {type: boolean, description: 'Keep dates, owners and visit totals. True by default. It takes effect only for an admin, once all nodes are upgraded.'}
-        owner: {type: string, description: 'The owner of all links. Only for an admin.'}
+        keep_history: {type: boolean, description: 'Keep dates, owners and visit totals. True by default. It takes effect only for an editor or an admin, once all nodes are upgraded.'}
+        owner: {type: string, description: 'The owner of all links. Only for an editor or an admin.'}
         idempotency_key: {type: string, description: 'With another value, rows without an alias get new links although they were imported before.'}
         map: {type: object, maxProperties: 1000, additionalProperties: {type: string}, description: 'By the name of a column, the name of its field.'}
         ignore: {type: array, maxItems: 1000, items: {type: string}, description: Columns whose values are dropped.}
@@ -1888,6 +1942,7 @@ components:
       additionalProperties: false
       minProperties: 1
       properties: {url: *url, title: *title, redirect: *redirectStatus, tags: *tags, expires_at: *expires, ttl: *ttl, not_before: *starts, max_visits: *maxVisits, forward_query: *forwardQuery, rules: *rules, password: *password, password_hash: *passwordHash,
+        owner: &new_owner {type: string, maxLength: 64, description: 'The new owner: the name of a token, or the e-mail address of a person. An empty one means nobody. It needs the role `editor`.'},
         if_version: {type: integer, minimum: 0, description: *ifVersion}}
     Link:
       type: object
@@ -1914,7 +1969,9 @@ components:
         visits_left: {type: integer, description: How often the link can still be followed. Only for links with `max_visits`.}
         total_visits: {type: integer, description: 'All visits, including those of bots. Only in a list with `include=visits`.'}
         version: {type: integer, description: Each edit adds 1. Absent if it is 0.}
-        owner: {type: string, description: 'The name of the token that created the link, or its id if it has no name. Only tokens of this owner, and admins, can change the link.'}
+        owner: {type: string, description: 'At first the creator. Only tokens of this owner, editors and admins can change the link.'}
+        created_by: {type: string, description: 'The name of the token that created the link, or its id if it has no name.'}
+        updated_by: {type: string, description: 'The same for the last change, if that is known.'}
     BulkDelete:
       type: object
       description: A link must meet all given conditions. Empty and null ones are refused.
@@ -1940,6 +1997,7 @@ components:
       properties:
         add_tags: {type: array, maxItems: 16, items: {type: string}}
         remove_tags: {type: array, maxItems: 16, items: {type: string}}
+        set_owner: *new_owner
         expires_at: *expires
         ttl: *ttl
         tag: *bulk_tag
@@ -2484,6 +2542,7 @@ components:
         token: {type: string, description: The token itself. Only in the response that creates it.}
         role: {$ref: '#/components/schemas/Role'}
         name: {type: string}
+        person: &person {type: string, description: 'Only for a session: the display name of the person who has signed in.'}
         created_at: {$ref: '#/components/schemas/Time'}
         expires_at: {$ref: '#/components/schemas/Time'}
         max_links: {type: integer}
@@ -2493,7 +2552,34 @@ components:
       required: [auth, role]
       properties:
         auth: {type: boolean, description: Whether this node requires tokens.}
+        person: *person
         role: {$ref: '#/components/schemas/Role'}
         owner: {type: string, description: 'The name of the token, or its id if it has no name.'}
         domain: *tokenDomain
+    SignInOffer:
+      type: object
+      required: [enabled]
+      properties:
+        enabled: {type: boolean}
+        page_url: {type: string, description: The page to which the identity provider sends people back.}
+    SignInStart:
+      type: object
+      required: [url, state, verifier]
+      properties:
+        url: {type: string, description: Where the person signs in.}
+        state: {type: string, description: 'Accept a code only if it comes with this `state`.'}
+        verifier: {type: string, description: 'The secret for `POST /v1/sessions`.'}
+    NewSession:
+      type: object
+      additionalProperties: false
+      required: [code, verifier]
+      properties:
+        code: {type: string, description: From the identity provider.}
+        verifier: {type: string, description: 'From `POST /v1/sign-in`.'}
+    Session:
+      type: object
+      required: [token, expires_at]
+      properties:
+        token: {type: string}
+        expires_at: {$ref: '#/components/schemas/Time'}
     Tokens: {type: object, required: [tokens], properties: {tokens: {type: array, items: Token}}}

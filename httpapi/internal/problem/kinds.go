@@ -41,6 +41,9 @@ var (
 	PasswordRequired = newKind(http.StatusForbidden, "password_required", "The link needs a password")
 	WrongPassword    = newKind(http.StatusForbidden, "wrong_password", "Wrong password")
 
+	SignInRefused  = newKind(http.StatusForbidden, "sign_in_refused", "You are not signed in")
+	ProviderFailed = newKind(http.StatusBadGateway, "provider_failed", "The identity provider does not work")
+
 	NotFound         = newKind(http.StatusNotFound, "not_found", "Not found")
 	LinkNotYet       = newKind(http.StatusNotFound, "link_not_yet", "The link is not active yet")
 	LinkPaused       = newKind(http.StatusNotFound, "link_paused", "The link is paused")

@@ -22,7 +22,7 @@ type Handler func(ctx context.Context, c echo.Context) error
 // Route is a line of the route table. Each GET route also serves HEAD.
 type Route struct {
 	Method, Path string
-	Role         pb.Role // the lowest role that may call it; pb.Role_NO_ROLE for a public route, which changes nothing
+	Role         pb.Role // the lowest role that may call it; pb.Role_NO_ROLE for a public route
 	Reach        access.Reach
 	Handler      Handler
 	Params       []string // under /v1, the parameters of the query besides consistency and domain

@@ -108,7 +108,7 @@ func (h *Handler) retag(ctx context.Context, c echo.Context, remove, add []strin
 	case failed > 0:
 		return errRetagged
 	case changed == 0 && skipped > 0:
-		return problem.Forbidden.Errorf("all short URLs with the tag belong to other owners; use an admin token")
+		return problem.Forbidden.Errorf("all short URLs with the tag belong to other owners; use the token of an editor or an admin")
 	}
 	return c.NoContent(http.StatusNoContent)
 }

@@ -23,6 +23,7 @@ import (
 
 // Node is what this package needs of a *cluster.Node.
 type Node interface {
+	Now() time.Time
 	CreateToken(ctx context.Context, r cluster.TokenRequest) (cluster.CreatedToken, error)
 	RevokeToken(ctx context.Context, id string, idem *cluster.Idempotency) cluster.Outcome
 	Tokens(ctx context.Context, l cluster.Level) ([]fsm.IdentifiedToken, error)
@@ -42,6 +43,7 @@ type tokenJSON struct {
 	Token     string `json:"token,omitempty"` // the secret; only in the response to its creation
 	Role      string `json:"role"`
 	Name      string `json:"name,omitempty"`
+	Person    string `json:"person,omitempty"` // only of a session
 	CreatedAt string `json:"created_at"`
 	ExpiresAt string `json:"expires_at,omitempty"` // "": never
 	MaxLinks  uint64 `json:"max_links,omitempty"`  // 0: no limit
@@ -50,7 +52,7 @@ type tokenJSON struct {
 }
 
 func newTokenJSON(id string, row *pb.Token) tokenJSON {
-	return tokenJSON{ID: id, Role: access.RoleName(row.Role), Name: row.Name, MaxLinks: row.MaxLinks, Domain: row.Domain, Keyspace: row.Keyspace,
+	return tokenJSON{ID: id, Role: access.RoleName(row.Role), Name: row.Name, Person: row.Person, MaxLinks: row.MaxLinks, Domain: row.Domain, Keyspace: row.Keyspace,
 		CreatedAt: strictjson.FormatTime(row.CreatedAt), ExpiresAt: strictjson.OptionalTime(row.ExpiresAt)}
 }
 
@@ -107,7 +109,7 @@ func decodeToken(body []byte) (r cluster.TokenRequest, err error) {
 		return r, problem.Invalidf("domain: want a domain, or leave the field out for a token that can use all")
 	}
 	if domain != nil && r.Role == pb.Role_ADMIN {
-		return r, problem.Invalidf("an admin token cannot be limited to a domain: use the role write")
+		return r, problem.Invalidf("an admin token cannot be limited to a domain: use the role editor")
 	}
 	if r.Keyspace = strictjson.Value(keyspace); keyspace != nil && (r.Keyspace == "" || len(r.Keyspace) > fsm.MaxKeyspaceName) {
 		return r, problem.Invalidf("keyspace: want a key space, or leave the field out for a token that can use all").About("keyspace")
@@ -135,9 +137,12 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	}
 	answer := struct {
 		Tokens []tokenJSON `json:"tokens"`
-	}{make([]tokenJSON, len(tokens))}
-	for i, t := range tokens {
-		answer.Tokens[i] = newTokenJSON(t.ID, t.Token)
+	}{make([]tokenJSON, 0, len(tokens))}
+	now := h.Node.Now().UnixMilli()
+	for _, t := range tokens {
+		if t.Person == "" || t.ExpiresAt > now { // sessions expire all the time
+			answer.Tokens = append(answer.Tokens, newTokenJSON(t.ID, t.Token))
+		}
 	}
 	return respond.JSON(c, http.StatusOK, answer)
 }
@@ -147,11 +152,12 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 func (h *Handler) Self(_ context.Context, c echo.Context) error {
 	answer := struct {
 		Auth     bool   `json:"auth"`
+		Person   string `json:"person,omitempty"`
 		Role     string `json:"role"`
 		Owner    string `json:"owner,omitempty"` // of links and keys created with the token
 		Domain   string `json:"domain,omitempty"`
 		Keyspace string `json:"keyspace,omitempty"`
-	}{access.Guarded(c), access.RoleName(pb.Role_ADMIN), "", access.Bearer(c).Domain, access.Bearer(c).Keyspace}
+	}{access.Guarded(c), access.Bearer(c).Person, access.RoleName(pb.Role_ADMIN), "", access.Bearer(c).Domain, access.Bearer(c).Keyspace}
 	if b := access.Bearer(c); access.Guarded(c) {
 		answer.Role, answer.Owner = access.RoleName(b.Role), b.Owner
 	}

@@ -56,6 +56,8 @@ export interface BatchLink extends NewLink {
 /** Absent fields stay as they are. `""`, `[]` and 0 clear a field. */
 export interface LinkChanges extends LinkSettings {
   url?: string;
+  /** Only for editors and admins. */
+  owner?: string;
   /** Fails with `link_changed` if the link has another version. */
   if_version?: number;
 }
@@ -72,6 +74,8 @@ export interface Link {
   title?: string;
   tags?: string[];
   owner?: string;
+  created_by?: string;
+  updated_by?: string;
   /** Starts at 0. Each edit adds 1. */
   version: number;
   updated_at?: string;

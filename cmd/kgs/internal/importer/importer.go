@@ -71,7 +71,7 @@ OURS is one of:
 ` + fieldList() + `
 Links from 'kgs links export' keep their keys. Links of other services keep their short
 codes with --keep-codes; a row with several codes gets a link for each. Rows whose code is
-already in use, or cannot be a key, are refused, and so are disabled links. An admin's import
+already in use, or cannot be a key, are refused, and so are disabled links. An editor's import
 keeps creation dates, owners and visits; for others, a visit limit shrinks by its used part.
 Links from Shlink forward query parameters, unless the file says otherwise.
 Links of an export keep their domains, those of other files with --keep-domains. The
@@ -107,7 +107,7 @@ that in 24 hours are refused.`,
 	var pairs []string
 	flags.StringArrayVar(&pairs, "map", nil, "`THEIRS=OURS`: import the column THEIRS as the field OURS; can be repeated")
 	flags.StringArrayVar(&o.Ignore, "ignore", nil, "import the rows without this `COLUMN`; can be repeated")
-	flags.StringVar(&o.Owner, "owner", "", "`NAME` of the token that owns the links; needs an admin token (default: the owners in FILE, or you)")
+	flags.StringVar(&o.Owner, "owner", "", "`NAME` of the token that owns the links; needs the role editor (default: the owners in FILE, or you)")
 	flags.BoolVar(&o.dryRun, "dry-run", false, "show the columns, the first links and all notes, and create nothing")
 	flags.StringVar(&o.rejects, "rejects", "", "`FILE` to write refused rows to, with the reasons")
 	flags.BoolVar(&o.anew, "anew", false, "also create links for rows that were imported in the last 24 hours")
@@ -200,7 +200,7 @@ func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64
 	case unreachable != nil:
 		fmt.Fprintln(s.Stderr, "no node answers, so this shows the import of an admin")
 	case o.Owner != "" && !o.KeepHistory:
-		return errors.New("--owner needs an admin token, and nodes that are all upgraded")
+		return errors.New("--owner needs an editor or admin token, and nodes that are all upgraded")
 	}
 	report := newReporter(s, size, o)
 	if o.rejects != "" {

@@ -45,7 +45,7 @@ func parseMap(values []string) (map[string]string, error) {
 func askCluster(ctx context.Context, s *remote.Session, o *linkfile.Options) error {
 	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
 	defer cancel()
-	o.Now, o.KeepHistory = time.Now(), true
+	o.Now, o.KeepHistory, o.KeepAuthors = time.Now(), true, true
 	status, err := s.ClusterStatus(ctx)
 	if errors.Is(err, client.ErrUnreachable) && ctx.Err() == nil && !s.Cmd.Flags().Changed("timeout") {
 		return err
@@ -59,7 +59,8 @@ func askCluster(ctx context.Context, s *remote.Session, o *linkfile.Options) err
 	}
 	if o.KeepHistory = status.Commands >= cmdset.LinkHistories; o.KeepHistory {
 		self, err := s.Self(ctx)
-		o.KeepHistory = self.Role == "admin" || err != nil && isRetryable(err)
+		o.KeepHistory = self.Role == "admin" || self.Role == "editor" || err != nil && isRetryable(err)
+		o.KeepAuthors = o.KeepHistory && self.Role != "editor" && status.Commands >= cmdset.Editors
 	}
 	return nil
 }

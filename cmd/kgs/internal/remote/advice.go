@@ -31,7 +31,7 @@ func Reason(err error) string { return requestPrefix.ReplaceAllString(display.On
 var advice = map[string]string{
 	"unauthorized":       "set a valid token with --token or KGS_TOKEN",
 	"forbidden":          "set a token with this role with --token or KGS_TOKEN",
-	"not_owner":          "set a token of its owner or of an admin with --token or KGS_TOKEN",
+	"not_owner":          "set a token of its owner, an editor or an admin with --token or KGS_TOKEN",
 	"not_found":          "check --addr, or upgrade the node if it is older than this command",
 	"keyspace_not_found": "'kgs keyspace list' shows all key spaces",
 	"link_not_found":     "'kgs links list --query TEXT' finds links",

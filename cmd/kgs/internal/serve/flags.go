@@ -37,6 +37,7 @@ type nodeFlags struct {
 	debugAddr                     string
 	backups                       backup.Schedule
 	traces                        traces.Flags
+	signIn                        signInFlags
 	geo                           geoFlag
 	tls                           tlsFlags
 	limits                        limitFlags
@@ -69,6 +70,7 @@ func (f *nodeFlags) register(flags *pflag.FlagSet) {
 	flags.DurationVar(&f.removeDeadAfter, "remove-dead-after", 0, "how long a node may be unreachable before the leader removes it, if 3 voters and a healthy majority remain; at least 1m, and the same on all nodes; 0: never remove")
 	flags.StringVar(&f.baseURL, "base-url", "", "`URL` with which short links start, such as https://s.example/go (default: scheme and host of each request)")
 	settings.AuthFlag(flags, &f.auth)
+	f.signIn.register(flags)
 	flags.StringSliceVar(&f.corsOrigins, "cors-origins", nil, "`ORIGIN,...` of web pages that may use the API, such as https://app.example.org, or *; needs --auth on (default none)")
 	f.tls.register(flags)
 	flags.StringVar(&f.logLevel, "log-level", "info", "debug, info, warn or error")

@@ -260,6 +260,11 @@ func (p *process) serveHTTP(node *cluster.Node, listener net.Listener) error {
 	if err := f.limits.applyTo(&api); err != nil {
 		return err
 	}
+	signIn, err := f.signInConfig()
+	if err != nil {
+		return err
+	}
+	api.SignIn = signIn
 	api.Country = f.geo.watch(p.running, p.log.Named("geoip"))
 	api.MaxConns = fitConnections(api.MaxConns, p.log)
 	server, err := httpapi.New(api)

@@ -11,6 +11,7 @@ import { showLink } from "./link-details.js";
 import { showLinks } from "./links.js";
 import { start } from "./router.js";
 import { learnSelf } from "./session.js";
+import { resumeSignIn } from "./sign-in.js";
 import { watch } from "./stream.js";
 import { showTags } from "./tags.js";
 import { showTokens } from "./tokens.js";
@@ -20,7 +21,8 @@ import "./keyspace-create.js";
 import "./link-create.js";
 import "./theme-button.js";
 
-start({ links: showLinks, link: showLink, visits: showVisits, tags: showTags, keys: showKeyspaces, domains: showDomains, tokens: showTokens, webhooks: showWebhooks, "sign-in": () => $("secret").focus() });
+await resumeSignIn();
+start({ links: showLinks, link: showLink, visits: showVisits, tags: showTags, keys: showKeyspaces, domains: showDomains, tokens: showTokens, webhooks: showWebhooks, "sign-in": () => ($("provider").hidden ? $("secret") : $("provider").querySelector("button")).focus() });
 learnSelf();
 
 watch({

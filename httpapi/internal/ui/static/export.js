@@ -15,7 +15,7 @@ export const exportColumns = ["key", "url", "short_url", "alias", "title", "tags
   "created_at", "updated_at", "expires_at", "not_before", "max_visits", "visits", "owner", "forward_query", "rules", "has_password", "password_hash"];
 
 const cells = {
-  url: markURL, title: markText, owner: markText, tags: (tags) => markText(joinTags(tags)), visits: (n) => String(n || ""),
+  url: markURL, title: markText, owner: markText, created_by: markText, updated_by: markText, tags: (tags) => markText(joinTags(tags)), visits: (n) => String(n || ""),
   rules: (rules) => JSON.stringify(rules).replaceAll(";", "\\u003b"),
 };
 
@@ -36,7 +36,7 @@ export function exportLinks(filter) {
 
 async function write(filter, format, { signal, report, finish }) {
   await learnDomains({ signal }); // one may be new
-  const { header, line } = formats([...exportColumns, ...(hasOtherDomains() ? ["domain"] : []), "total_visits"])[format];
+  const { header, line } = formats([...exportColumns, ...(hasOtherDomains() ? ["domain"] : []), "total_visits", "created_by", "updated_by"])[format];
   const parts = [header];
   let cursor = null;
   let read = 0;
@@ -51,6 +51,6 @@ async function write(filter, format, { signal, report, finish }) {
     report(`Read ${plural(read, "link")}…`);
   } while (cursor);
   download(`links.${format}`, parts);
-  if (withoutHash) return finish(`Exported ${plural(read, "link")}. An import will refuse the ${count(withoutHash)} whose password only the owner or an admin can export.`);
+  if (withoutHash) return finish(`Exported ${plural(read, "link")}. An import will refuse the ${count(withoutHash)} whose password only the owner, an editor or an admin can export.`);
   toast(`Exported ${plural(read, "link")}`);
 }

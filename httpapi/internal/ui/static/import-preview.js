@@ -9,7 +9,7 @@ const mostShown = 5; // links, and rejected rows
 // notes leaves out the one that lists the ignored columns, because the dialog shows these.
 export function notes({ notes: list, options }) {
   const shown = list.filter((note) => !/^format \S+; ignored columns:/.test(note))
-    .map((note) => (options.keep_history === false ? note.replace(/: that needs an admin token.*/, "") : note));
+    .map((note) => (options.keep_history === false ? note.replace(/: that needs an (editor or )?admin token.*/, "") : note));
   return shown.length > 0 && h("ul", { className: "notice import-notes" }, shown.map((note) => h("li", {}, inPageWords(note))));
 }
 

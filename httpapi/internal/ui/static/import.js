@@ -29,8 +29,8 @@ function choices() {
   return h("div", { className: "import-choices", hidden: true },
     h("div", { className: "row" },
       field(h("select", { name: "format" }, Object.entries(formats).map(([value, text]) => h("option", { value }, text)))), domain,
-      may("admin") && field(h("input", { name: "owner", placeholder: "Unchanged", autocomplete: "off", autocapitalize: "off" }))),
-    h("div", { className: "row" }, check("keep_codes", true), check("keep_domains", false), may("admin") && check("keep_history", true), check("anew", false)));
+      may("editor") && field(h("input", { name: "owner", placeholder: "Unchanged", autocomplete: "off", autocapitalize: "off" }))),
+    h("div", { className: "row" }, check("keep_codes", true), check("keep_domains", false), may("editor") && check("keep_history", true), check("anew", false)));
 }
 
 class ImportView {

@@ -9,7 +9,7 @@ import { TagInput } from "./tag-input.js";
 
 const orAll = (filter) => (Object.keys(filter).some((name) => name !== "domain") ? filter : { ...filter, all: true });
 
-const update = (filter, changes, done) =>
+export const update = (filter, changes, done) =>
   inSteps({ path: "v1/links/bulk/update", request: () => ({ ...orAll(filter), ...changes() }), verb: "Changed", done });
 
 export function changeTags({ filter, amount }, done) {

@@ -7,11 +7,12 @@ import { fault } from "./forms.js";
 import { readLevel } from "./health.js";
 import { deleteLink, editLink } from "./link-edit.js";
 import { redirects } from "./link-fields.js";
+import { changeOwner } from "./link-owner.js";
 import { copyLink, emblem, nameOf, obstacle, shortLink, stateBadge, tagLink } from "./link-parts.js";
 import { labels } from "./problem.js";
 import { hashOf, lastHash, refresh, replace } from "./router.js";
 import { rulesPanel } from "./rules.js";
-import { mayChange } from "./session.js";
+import { mayChange, mayChangeOwners } from "./session.js";
 import { allHours, drawVisits, isHourly } from "./visits.js";
 
 const period = 3000; // ms; nodes write their counts to the log every second
@@ -83,10 +84,14 @@ const facts = (link) => [
   fact(labels.redirect, redirects.get(link.redirect)),
   fact(labels.forward_query, link.forward_query ? "Yes" : "No"),
   fact(labels.password, link.has_password ? "Required" : "None"),
-  link.owner && fact(labels.owner, h("a", { href: hashOf("links", { owner: link.owner }) }, h("bdi", {}, link.owner))),
-  fact("Created", when(link.created_at)),
-  link.updated_at && fact("Changed", when(link.updated_at)),
+  (link.owner || mayChangeOwners()) && fact(labels.owner,
+    link.owner ? h("a", { href: hashOf("links", { owner: link.owner }) }, h("bdi", {}, link.owner)) : "None", " ",
+    mayChangeOwners() && button({ className: "plain tiny", ariaLabel: "Change the owner", title: "Change the owner", onclick: () => changeOwner(link, refresh) }, icon("edit"))),
+  fact("Created", h("span", {}, when(link.created_at), by(link.created_by))),
+  link.updated_at && fact("Changed", h("span", {}, when(link.updated_at), by(link.updated_by))),
 ];
+
+const by = (name) => name && [" by ", h("bdi", {}, name)];
 
 function qrCode(link) {
   if (["Expired", "Used up"].includes(obstacle(link))) return h("p", { className: "dim" }, "The link has ended, so it has no QR code.");

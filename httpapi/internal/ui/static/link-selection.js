@@ -3,6 +3,7 @@ import { $, put } from "./dom.js";
 import { idOf } from "./domain-names.js";
 import { count, plural } from "./format.js";
 import { changeExpiry, changeTags, deleteLinks } from "./link-bulk.js";
+import { changeOwners } from "./link-owner.js";
 import { toast } from "./notify.js";
 import { mayChange } from "./session.js";
 
@@ -32,7 +33,7 @@ export class Selection {
       $("links-title").focus({ preventScroll: true });
     };
     $("select-none").onclick = end;
-    for (const [id, action] of Object.entries({ "bulk-tags": changeTags, "bulk-expiry": changeExpiry, "bulk-delete": deleteLinks })) {
+    for (const [id, action] of Object.entries({ "bulk-tags": changeTags, "bulk-expiry": changeExpiry, "bulk-owner": changeOwners, "bulk-delete": deleteLinks })) {
       $(id).onclick = () => action(this.#target(), (complete) => {
         if (complete) end();
         reload();

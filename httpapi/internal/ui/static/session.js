@@ -1,12 +1,14 @@
 // Signing in and out, and what the token allows. The page hides the rest; the node enforces it.
-import { get } from "./api.js";
+import { call, get } from "./api.js";
 import { $, put } from "./dom.js";
 import { learnDomains } from "./domain-names.js";
 import { fault, onSubmit } from "./forms.js";
+import { toast } from "./notify.js";
 import { openMenu } from "./popup.js";
+import { offerProvider } from "./sign-in.js";
 import { token } from "./token.js";
 
-const roles = ["", "read", "keys", "write", "admin"];
+const roles = ["", "read", "keys", "write", "editor", "admin"];
 let self = null; // the answer of /v1/tokens/self
 let shownTo; // the owner whose data the page holds
 
@@ -14,7 +16,9 @@ export const locked = () => Boolean(self?.auth && !self.role);
 
 export const may = (role = "") => roles.indexOf(self?.role ?? "") >= roles.indexOf(role);
 
-export const mayChange = (link) => may("write") && (may("admin") || !link.owner || link.owner === self.owner);
+export const mayChangeOwners = () => Boolean(self?.auth) && may("editor");
+
+export const mayChange = (link) => may("write") && (may("editor") || !link.owner || link.owner === self.owner);
 
 // learnSelf asks the node about the stored token.
 export async function learnSelf() {
@@ -24,7 +28,10 @@ export async function learnSelf() {
   } catch (error) {
     if (secret !== token.get()) return;
     if (error.status !== 401) return become(self ?? {});
-    if (secret && !locked()) fault($("sign-in"), error);
+    if (token.isSession()) {
+      token.forget();
+      fault($("sign-in"), new Error("Your session has ended. Sign in again."));
+    } else if (secret && !locked()) fault($("sign-in"), error);
     become({ auth: true });
   }
 }
@@ -44,7 +51,10 @@ function become(next) {
   for (const el of document.querySelectorAll("[data-auth], [data-needs]")) {
     el.hidden = ("auth" in el.dataset && !self.auth) || !may(el.dataset.needs);
   }
-  put($("role"), self.role ?? "");
+  put($("role"), self.person ?? self.role ?? "");
+  put($("account-kind"), self.person ? "Signed in as " : "Token: ");
+  $("account").title = self.person ? `${self.owner} · ${self.role}` : "";
+  if (locked()) offerProvider();
   document.dispatchEvent(new Event("kgs-self"));
 }
 
@@ -62,11 +72,22 @@ onSubmit(form, async (data) => {
 });
 
 // Reloading removes everything that the token gave access to, from the screen and from memory.
-function signOut() {
+function forget() {
   token.forget();
   location.reload();
 }
 
-$("account").addEventListener("click", () => openMenu($("account"), [{ text: "Forget the token", symbol: "leave", run: signOut }]));
+async function signOut() {
+  try {
+    await call("DELETE", "v1/sessions/self", undefined, { once: false, secret: token.get() });
+  } catch (error) {
+    if (error.status !== 401 && error.code !== "token_not_found") return toast(`You are still signed in. ${error.message}`);
+  }
+  forget();
+}
+
+$("account").addEventListener("click", () => openMenu($("account"), self.person
+  ? [{ text: "My links", symbol: "link", run: () => { location.hash = `#links?${new URLSearchParams({ owner: self.owner })}`; } }, { text: "Sign out", symbol: "leave", run: signOut }]
+  : [{ text: "Forget the token", symbol: "leave", run: forget }]));
 token.onChange(() => location.reload());
 document.addEventListener("kgs-unauthorized", learnSelf);

@@ -13,7 +13,7 @@ export async function showTokens({ signal }) {
   try {
     const { tokens } = await get("v1/tokens", { signal });
     fault($("tokens-fault"), null);
-    render($("token-list"), tokens.map(item));
+    render($("token-list"), tokens.toSorted((a, b) => Boolean(a.person) - Boolean(b.person)).map(item));
   } catch (error) {
     if (!signal.aborted) fault($("tokens-fault"), error);
   }
@@ -25,8 +25,9 @@ function item(t) {
   return h("li", { className: "item", "data-key": t.id },
     h("div", { className: "what" },
       h("p", { className: "bar-line" }, h("strong", { dir: "auto" }, name), h("span", { className: "role" }, t.role),
+        t.person && h("span", { className: "badge" }, "session"),
         token.get().startsWith(`kgs_${t.id}_`) && h("span", { className: "badge good" }, "in use here")),
-      h("p", { className: "dim" }, h("code", {}, t.id), " · created ", when(t.created_at), " · ", validity,
+      h("p", { className: "dim" }, h("code", {}, t.id), t.person && [" · ", h("bdi", {}, t.person)], " · created ", when(t.created_at), " · ", validity,
         t.domain && ` · only ${t.domain === "default" ? "the default domain" : t.domain}`,
         t.max_links > 0 && ` · up to ${plural(t.max_links, "link")}`)),
     button({ className: "small danger", ariaLabel: `Revoke ${name}`, onclick: () => revoke(t.id, name) }, "Revoke"));

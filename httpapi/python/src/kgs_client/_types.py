@@ -66,6 +66,7 @@ class BatchLink(_Target, LinkOptions, total=False):
 
 class LinkChanges(LinkSettings, total=False):
     url: str
+    owner: str  # only for editors and admins
     if_version: int  # fails with link_changed if the link has another version
 
 
@@ -107,6 +108,8 @@ class Link:
     has_password: bool = False
     # In a batch, if an earlier request created the link: what has happened to it since.
     replay: Literal["unchanged", "changed", "deleted", "unknown"] | None = None
+    created_by: str = ""
+    updated_by: str = ""
 
 
 _LINK_FIELDS = frozenset(f.name for f in fields(Link))

@@ -1,0 +1,35 @@
+package serve
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestSignInSettings(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "secret")
+	if err := os.WriteFile(file, []byte("\ufeffsesame\r\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const valid = "--auth on --base-url https://s.example/go/ --oidc-issuer https://id.example --oidc-client-id kgs --oidc-roles group:a=read,group:b=admin "
+	for args, want := range map[string]string{
+		valid:                        "",
+		valid + "--auth off":         "needs --auth on",
+		valid + "--base-url=":        "--oidc-page-url: want",
+		valid + "--oidc-roles staff": `--oidc-roles "staff": want`,
+		valid + "--oidc-client-secret-file sesame": "--oidc-client-secret-file: no such file",
+		"--auth on --oidc-client-id kgs":           "--oidc-issuer: want",
+	} {
+		f, flags := newNodeFlags()
+		if err := flags.Parse(append([]string{"--oidc-client-secret-file", file}, strings.Fields(args)...)); err != nil {
+			t.Fatal(err)
+		}
+		switch c, err := f.signInConfig(); {
+		case want == "" && (err != nil || c.ClientSecret != "sesame" || c.PageURL != "https://s.example/go/ui/"):
+			t.Errorf("%s: %+v, %v", args, c, err)
+		case want != "" && (err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "sesame")):
+			t.Errorf("%s: got %v, want %s", args, err, want)
+		}
+	}
+}
