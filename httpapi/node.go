@@ -24,6 +24,7 @@ type node interface {
 	domainStore
 	linkLister
 	tagCounter
+	retainer
 	linkChanger
 	unlocker
 	visitSums
@@ -69,6 +70,10 @@ type (
 	}
 	tagCounter interface {
 		TagCounts(ctx context.Context, l cluster.Level, q fsm.TagQuery) (page []fsm.NamedCount, next string, err error)
+	}
+	retainer interface {
+		Retention(ctx context.Context, l cluster.Level) (fsm.Retention, error)
+		SetRetention(ctx context.Context, op *pb.SetRetention, idem *cluster.Idempotency) cluster.Outcome
 	}
 	linkChanger interface {
 		ChangeLinks(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome
@@ -120,6 +125,7 @@ func adapt(s Service) node {
 		domainStore
 		linkLister
 		tagCounter
+		retainer
 		linkChanger
 		unlocker
 		visitSums
@@ -129,7 +135,7 @@ func adapt(s Service) node {
 		webhookLeader
 	}{
 		s, part[basics](s, old), tokenRulesIn(s), part[changeAuthenticator](s, old), part[replayMemory](s, old),
-		part[stateReader](s, old), part[codeStore](s, old), part[domainStore](s, old), part[linkLister](s, old), part[tagCounter](s, old),
+		part[stateReader](s, old), part[codeStore](s, old), part[domainStore](s, old), part[linkLister](s, old), part[tagCounter](s, old), part[retainer](s, old),
 		part[linkChanger](s, old), part[unlocker](s, old), part[visitSums](s, old), part[visitRecorder](s, old), part[restoreJobs](s, old),
 		part[webhookStore](s, old), part[webhookLeader](s, old),
 	}

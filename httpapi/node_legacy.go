@@ -120,6 +120,14 @@ func (legacyService) TagCounts(context.Context, cluster.Level, fsm.TagQuery) ([]
 	return nil, "", errNoIndexes
 }
 
+func (legacyService) Retention(context.Context, cluster.Level) (fsm.Retention, error) {
+	return fsm.DefaultRetention, nil
+}
+
+func (legacyService) SetRetention(context.Context, *pb.SetRetention, *cluster.Idempotency) cluster.Outcome {
+	return cluster.Outcome{Err: problem.UpgradePending.Errorf("this node cannot keep expired links longer")}
+}
+
 func (s legacyService) ChangeLinks(ctx context.Context, changes []cluster.LinkChange) []cluster.Outcome {
 	outcomes := make([]cluster.Outcome, len(changes))
 	for i, c := range changes {

@@ -146,6 +146,7 @@ var badInput = []struct{ operation, code, target, body, header string }{
 	{"readImport", "body_too_large", "", form("options", strings.Repeat(" ", 16<<20+1)), ""},
 	{"readRejects", "body_too_large", "", form("options", strings.Repeat(" ", 16<<20+1)), ""},
 	{"listLinks", "invalid_request", "/v1/links?limit=0", "", ""},
+	{"retargetLinks", "invalid_url", "", `{"from":"/","to":"/"}`, ""},
 	{"getLink", "link_not_found", "/v1/links/nope", "", ""},
 	{"updateLink", "invalid_request", "", `{}`, ""},
 	{"updateLink", "invalid_url", "", `{"url":"/"}`, ""},

@@ -278,6 +278,7 @@ func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
 		"NewLink": "linkjson.DecodeCreate linkjson.appendCommon", "LinkChanges": "linkjson.DecodeUpdate linkjson.appendCommon",
 		"Rule": "linkjson.decodeRule", "LinkHistory": "linkjson.addHistory", "LineExtras": "links.readBatch", "ImportOptions": "imports.decodeOptions",
 		"BulkDelete": "links.decodeBulk links.decode", "BulkUpdate": "links.BulkUpdate links.decodeBulk links.decode",
+		"BulkRetarget": "links.Retarget links.decodeBulk links.decode", "SetRetention": "retention.Set",
 		"TagRename": "links.RenameTag links.decode", "TagDelete": "links.DeleteTag links.decode",
 		"NewWebhook": "webhooks.Create webhooks.decodeWebhook", "WebhookChanges": "webhooks.decodeWebhook", "WebhookRotation": "webhooks.decodeRotation",
 		"NewNode": "members.Join", "Transfer": "members.Transfer", "SetClock": "members.SetClock", "NewToken": "tokens.decodeToken",

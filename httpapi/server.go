@@ -19,6 +19,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/metrics"
 	"github.com/kgs-cluster/kgs/httpapi/internal/openapi"
 	"github.com/kgs-cluster/kgs/httpapi/internal/redirect"
+	"github.com/kgs-cluster/kgs/httpapi/internal/retention"
 	"github.com/kgs-cluster/kgs/httpapi/internal/router"
 	"github.com/kgs-cluster/kgs/httpapi/internal/shlink"
 	"github.com/kgs-cluster/kgs/httpapi/internal/signin"
@@ -50,6 +51,7 @@ type Server struct {
 	redirect *redirect.Handler
 	stats    *stats.Handler
 	domains  *domains.Handler
+	kept     retention.Handler
 	tokens   *tokens.Handler
 	signIn   *signin.Handler
 	members  *members.Handler
@@ -139,6 +141,7 @@ func (s *Server) assemble(n node) error {
 		Metrics: s.metrics, Drain: s.drain, MissLimit: c.MissLimit,
 	})
 	s.stats = &stats.Handler{Node: n}
+	s.kept = retention.Handler{Node: n}
 	s.domains = &domains.Handler{Node: n, Site: own, Access: checker}
 	s.tokens = &tokens.Handler{Node: n, Access: checker}
 	s.signIn = signin.New(n, own, checker, c.SignIn, c.Logger, c.AuditLogger)

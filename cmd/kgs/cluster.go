@@ -16,7 +16,8 @@ import (
 func newCluster() *cobra.Command {
 	f := &remote.Flags{}
 	return f.Register(cli.NewGroup("cluster", "Show the state of the cluster, and manage its members",
-		status.NewCommand(f), newClusterJoin(f), newClusterRemove(f), newClusterReadmit(f), newClusterTransfer(f), status.NewClockCommand(f), newClusterRecover(f)))
+		status.NewCommand(f), newClusterJoin(f), newClusterRemove(f), newClusterReadmit(f), newClusterTransfer(f), status.NewClockCommand(f),
+		newClusterRetention(f), newClusterRecover(f)))
 }
 
 // newStatus is 'kgs cluster status' under the name that other programs use.

@@ -50,7 +50,7 @@ func newDomainsUpdate(f *remote.Flags) *cobra.Command {
 		ValidArgsFunction: f.CompleteFirst(completeDomains),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if targets == (client.DomainTargets{}) {
-				return cli.UsageError(cmd, "nothing to change: give at least one of --root-url, --unknown-key-url and --unknown-path-url")
+				return cli.UsageError(cmd, "nothing to change: give at least one of --root-url, --unknown-key-url, --unknown-path-url, --expired-url and --paused-url")
 			}
 			return update(cmd, args)
 		},
@@ -67,6 +67,8 @@ func targetFlags(targets *client.DomainTargets, cmd *cobra.Command) *cobra.Comma
 	add(&targets.RootURL, "root-url", "/")
 	add(&targets.UnknownKeyURL, "unknown-key-url", "a key without a link")
 	add(&targets.UnknownPathURL, "unknown-path-url", "any other path")
+	add(&targets.ExpiredURL, "expired-url", "a link that has expired or is used up")
+	add(&targets.PausedURL, "paused-url", "a paused link")
 	return cmd
 }
 
@@ -109,9 +111,9 @@ default domain, so remove its DNS record first.`,
 func domainRow(t *display.Table, d client.Domain) { domainTable(t, d) }
 
 func domainTable(t *display.Table, domains ...client.Domain) {
-	t.Head("DOMAIN", "LINKS", "ROOT", "UNKNOWN KEY", "UNKNOWN PATH")
+	t.Head("DOMAIN", "LINKS", "ROOT", "UNKNOWN KEY", "UNKNOWN PATH", "EXPIRED", "PAUSED")
 	for _, d := range domains {
-		t.Row(d.Name, d.Links, display.Free(d.RootURL), display.Free(d.UnknownKeyURL), display.Free(d.UnknownPathURL))
+		t.Row(d.Name, d.Links, display.Free(d.RootURL), display.Free(d.UnknownKeyURL), display.Free(d.UnknownPathURL), display.Free(d.ExpiredURL), display.Free(d.PausedURL))
 	}
 }
 

@@ -21,7 +21,8 @@ import (
 func newLinks() *cobra.Command {
 	f := &remote.Flags{}
 	return registerInDomain(f, cli.NewGroup("links", "Create, show, change, delete, import and export short links",
-		newLinksCreate(f), newLinksGet(f), newLinksStats(f), newLinksUpdate(f), newLinksBulkUpdate(f), newLinksList(f), newLinksDelete(f),
+		newLinksCreate(f), newLinksGet(f), newLinksStats(f), newLinksUpdate(f), newLinksBulkUpdate(f), newLinksPause(f), newLinksResume(f),
+		newLinksRetarget(f), newLinksList(f), newLinksDelete(f),
 		importer.NewCommand(f, httpapi.Reserved), newLinksExport(f), newLinksWatch(f)))
 }
 
@@ -33,7 +34,7 @@ func newLinksCreate(f *remote.Flags) *cobra.Command {
 		Use:   "create URL",
 		Short: "Create a short link",
 		Long: `Create a short link with a new key or an alias. When the command succeeds, a majority of
-the nodes has the link on disk.` + rulesHelp,
+the nodes has the link on disk.` + expiryHelp + rulesHelp,
 		Example: `  kgs links create https://go.dev/
   kgs links create https://go.dev/ --alias golang --title "The Go language" --tag go
   kgs links create https://go.dev/blog/ --ttl 24h --max-visits 100
@@ -50,6 +51,7 @@ the nodes has the link on disk.` + rulesHelp,
 			link.URL = args[0]
 			made, err := s.CreateLink(ctx, link, once.option())
 			warnWithoutGeoIP(ctx, s, made)
+			noteDeletion(ctx, s, made)
 			return made, once.explain(err)
 		})),
 	}
@@ -65,6 +67,7 @@ the nodes has the link on disk.` + rulesHelp,
 	flags.Var((*timeFlag)(&link.ExpiresAt), "expires-at", "`TIME` at which the link expires, such as 2027-01-31 (0:00 UTC) or 2027-01-31T12:00:00Z")
 	flags.Var((*timeFlag)(&link.NotBefore), "not-before", "`TIME` before which the link does not redirect")
 	flags.IntVar(&link.MaxVisits, "max-visits", 0, "number of redirects after which the link stops working")
+	flags.BoolVar(&link.Paused, "paused", false, "do not redirect until 'kgs links resume'")
 	flags.BoolVar(&link.ForwardQuery, "forward-query", false, "append the query of the request to the target URL")
 	flags.Var((*ruleList)(&link.Rules), "rule", "conditions and the URL for visitors who meet them; can be repeated")
 	secret.register(cmd)
@@ -155,7 +158,7 @@ func newLinksUpdate(f *remote.Flags) *cobra.Command {
 		Use:   "update KEY",
 		Short: "Change a link's target, title, tags, owner, redirect, limits, rules or password",
 		Long: `Change the given properties of a link. "" removes a title, tags, rules or a time, and 0
-removes a visit limit.` + rulesHelp,
+removes a visit limit.` + expiryHelp + rulesHelp,
 		Example: `  kgs links update golang --url https://go.dev/doc/ --tag go --tag doc
   kgs links update golang --title ""`,
 		Args: cli.Args("KEY"),
@@ -179,6 +182,9 @@ removes a visit limit.` + rulesHelp,
 	update := f.Run(remote.Show(linkRows, func(ctx context.Context, s *remote.Session, args []string) (client.Link, error) {
 		link, err := s.UpdateLink(ctx, args[0], change)
 		warnWithoutGeoIP(ctx, s, link)
+		if change.TTL != nil || change.ExpiresAt != nil {
+			noteDeletion(ctx, s, link)
+		}
 		return link, err
 	}))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -224,6 +230,8 @@ func linkRows(t *display.Table, link client.Link) {
 	t.RowIf(len(link.Tags) > 0, "tags", strings.Join(link.Tags, ", "))
 	t.RowIf(!link.NotBefore.IsZero(), "not before", display.Time(link.NotBefore))
 	t.RowIf(!link.ExpiresAt.IsZero(), "expires", display.Time(link.ExpiresAt))
+	t.RowIf(!link.DeletesAt.IsZero(), "will be deleted", display.Time(link.DeletesAt))
+	t.RowIf(link.Paused, "paused", "yes")
 	t.RowIf(link.MaxVisits != 0, "visits", fmt.Sprintf("%d of %d", link.Visits, link.MaxVisits))
 	t.RowIf(link.MaxVisits != 0, "visits left", max(link.MaxVisits-link.Visits, 0)) // older nodes do not send VisitsLeft
 	t.RowIf(link.ForwardQuery, "query", "forwarded")

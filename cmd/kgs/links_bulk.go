@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -23,7 +24,7 @@ func newLinksBulkUpdate(f *remote.Flags) *cobra.Command {
 		Short: "Change the tags, the owner or the expiry of many links",
 		Long: `Change up to 1,000 given links, or the links that match all filters, except those of other
 owners. With filters, the command counts the links and asks first; outside a terminal it
-needs --yes. Concurrent edits are kept. If it is interrupted, run it again.`,
+needs --yes. Concurrent edits are kept. If it is interrupted, run it again.` + expiryHelp,
 		Example: `  kgs links bulk-update golang go-doc --add-tag featured
   kgs links bulk-update --tag spring-sale --add-tag archive --ttl 720h --yes`,
 	}
@@ -63,6 +64,8 @@ type bulkCommand struct {
 	client.Bulk
 	call                 bulkCall
 	verb, done, question string
+	// details, if set, tells people more about the last call, and returns its result for scripts.
+	details func(io.Writer) any
 
 	hasFilters, expired, yes bool
 }
@@ -136,9 +139,10 @@ func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) er
 			return err
 		}
 		fmt.Fprintf(s.Stderr, "would %s %s\n", b.verb, bulkCounts(found))
+		full := b.explain(s, found)
 		b.noteOtherDomains(ctx, s)
 		if b.DryRun || found.Count == 0 {
-			return b.print(s, found)
+			return b.print(s, found, full)
 		}
 		fmt.Fprint(s.Stderr, b.question+" [y/N] ")
 		if b.yes = cli.ReadYes(ctx, s.Cmd.InOrStdin()); !b.yes {
@@ -169,10 +173,19 @@ func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) er
 	if err != nil {
 		return err
 	}
+	full := b.explain(s, result)
 	if !counted && b.Keys == nil {
 		b.noteOtherDomains(ctx, s)
 	}
-	return b.print(s, result)
+	return b.print(s, result, full)
+}
+
+// explain prints the details of a result, and returns its full form.
+func (b *bulkCommand) explain(s *remote.Session, r client.BulkResult) any {
+	if b.details == nil {
+		return r
+	}
+	return b.details(s.Stderr)
 }
 
 func (b *bulkCommand) noteOtherDomains(ctx context.Context, s *remote.Session) {
@@ -182,15 +195,15 @@ func (b *bulkCommand) noteOtherDomains(ctx context.Context, s *remote.Session) {
 	}}.note(ctx, s)
 }
 
-// print prints the result for scripts that ask for JSON. It returns an error if some links failed.
-func (b *bulkCommand) print(s *remote.Session, r client.BulkResult) error {
+// print prints the full result for scripts that ask for JSON. It returns an error if some links failed.
+func (b *bulkCommand) print(s *remote.Session, r client.BulkResult, full any) error {
 	if b.Keys != nil && !r.Undercounted {
 		if rest := len(*b.Keys) - r.Count - r.Skipped - r.Failed; rest > 0 {
 			fmt.Fprintf(s.Stderr, "%s had no link, or nothing to change\n", display.Plural(rest, "key"))
 		}
 	}
 	if s.Out.JSON {
-		if err := cli.WriteJSON(s.Out.W, r); err != nil {
+		if err := cli.WriteJSON(s.Out.W, full); err != nil {
 			return cli.Local(err)
 		}
 	}

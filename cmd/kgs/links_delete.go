@@ -21,36 +21,47 @@ belongs to another owner, the others are still deleted, and the exit code is 2.
 With filters instead of keys, delete the links that match all filters, except those of
 other owners. On a terminal, the command counts them and asks first; elsewhere it needs
 --yes. It deletes in small steps, so that other clients hardly notice. If it is
-interrupted, run it again.`,
+interrupted, run it again.
+
+'kgs links pause' stops links too, but keeps their keys and statistics, and can be undone.`,
 		Example: `  kgs links delete golang
   kgs links delete --tag spring-sale --dry-run
   kgs links delete --tag spring-sale --expired --yes`,
 	}
 	d := &bulkCommand{call: (*client.Client).DeleteLinks, verb: "delete", done: "deleted",
 		question: "Their keys and aliases can never be used again. Delete them?"}
-	d.registerFilters(cmd, f)
-	cmd.Args = d.check
+	return d.withKeysOrFilters(cmd, f, func(ctx context.Context, s *remote.Session, key string) error { return s.DeleteLink(ctx, key) })
+}
+
+// keyCall changes or deletes one link.
+type keyCall func(ctx context.Context, s *remote.Session, key string) error
+
+// withKeysOrFilters makes cmd run the bulk action for filters, and one call for each key.
+func (b *bulkCommand) withKeysOrFilters(cmd *cobra.Command, f *remote.Flags, one keyCall) *cobra.Command {
+	b.registerFilters(cmd, f)
+	cmd.Args = b.check
 	cmd.RunE = func(cmd *cobra.Command, keys []string) error {
 		if len(keys) > 0 {
-			return f.Run(deleteKeys())(cmd, keys)
+			return f.Run(eachKey(one, b.done))(cmd, keys)
 		}
-		return f.Run(d.run)(cmd, nil)
+		return f.Run(b.run)(cmd, nil)
 	}
 	return cmd
 }
 
-func deleteKeys() remote.Action {
+// eachKey goes on after a key that has no link, or whose link belongs to another owner. verb is a past participle.
+func eachKey(one keyCall, verb string) remote.Action {
 	done, failed := 0, 0 // a retry continues where the last attempt stopped
 	return func(ctx context.Context, s *remote.Session, keys []string) error {
 		for _, key := range keys[done:] {
-			err := s.DeleteLink(ctx, key)
+			err := one(ctx, s, key)
 			switch skip := client.HasCode(err, client.CodeLinkNotFound) || client.HasCode(err, client.CodeNotOwner); {
 			case err == nil:
-				fmt.Fprintf(s.Stderr, "deleted %s\n", key)
+				fmt.Fprintf(s.Stderr, "%s %s\n", verb, key)
 			case len(keys) == 1:
 				return err
 			case skip:
-				fmt.Fprintf(s.Stderr, "%s was not deleted: %s\n", key, display.OneLine(err))
+				fmt.Fprintf(s.Stderr, "%s was not %s: %s\n", key, verb, display.OneLine(err))
 				failed++
 			default:
 				return fmt.Errorf("%s, after %s of %d: %w", key, display.Plural(done, "link"), len(keys), err)
@@ -58,7 +69,7 @@ func deleteKeys() remote.Action {
 			done++
 		}
 		if failed > 0 {
-			return fmt.Errorf("%s of %d were not deleted", display.Plural(failed, "link"), len(keys))
+			return fmt.Errorf("%s of %d were not %s", display.Plural(failed, "link"), len(keys), verb)
 		}
 		return nil
 	}

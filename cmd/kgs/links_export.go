@@ -78,7 +78,7 @@ func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys boo
 			if link.TotalVisits == nil {
 				withoutTotal++
 			}
-			link.Version, link.VisitsLeft = 0, nil // they mean nothing elsewhere, and earlier builds could not import them
+			link.Version, link.VisitsLeft, link.DeletesAt = 0, nil, time.Time{} // they mean nothing elsewhere, and earlier builds could not import them
 			if err := write(link); err != nil {
 				return cli.Local(err)
 			}
@@ -101,7 +101,7 @@ func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys boo
 	return nil
 }
 
-// exportColumns are the first columns of an exported CSV file. domain, total_visits and the authors follow, in the order
+// exportColumns are the first columns of an exported CSV file. domain, total_visits, the authors and paused follow, in the order
 // in which they were added. The import reads them too.
 var exportColumns = []string{"key", "url", "short_url", "alias", "title", "tags", "redirect",
 	"created_at", "updated_at", "expires_at", "not_before", "max_visits", "visits", "owner", "forward_query", "rules", "has_password", "password_hash"}
@@ -109,13 +109,13 @@ var exportColumns = []string{"key", "url", "short_url", "alias", "title", "tags"
 // csvExport writes the header and returns functions that write links.
 func csvExport(out *bufio.Writer, textKeys, withDomains bool) (write func(client.Link) error, flush func() error) {
 	w := csv.NewWriter(out)
-	row := func(domain, total string, cells []string, authors ...string) error {
+	row := func(domain, total string, cells []string, later ...string) error {
 		if withDomains { // earlier builds take a file with this column for one of Dub
 			cells = append(cells, domain)
 		}
-		return w.Write(append(append(cells, total), authors...))
+		return w.Write(append(append(cells, total), later...))
 	}
-	_ = row("domain", "total_visits", exportColumns, "created_by", "updated_by") // flush returns the error
+	_ = row("domain", "total_visits", exportColumns, "created_by", "updated_by", "paused") // flush returns the error
 	write = func(l client.Link) error {
 		if textKeys {
 			l.Key = "'" + l.Key
@@ -126,7 +126,7 @@ func csvExport(out *bufio.Writer, textKeys, withDomains bool) (write func(client
 		}
 		return row(l.Domain, total, []string{l.Key, linkfile.InertURL(l.URL), l.ShortURL, strconv.FormatBool(l.Alias), linkfile.Inert(l.Title), linkfile.Inert(linkfile.JoinTags(l.Tags)), strconv.Itoa(l.Redirect),
 			cellTime(l.CreatedAt), cellTime(l.UpdatedAt), cellTime(l.ExpiresAt), cellTime(l.NotBefore), cellCount(l.MaxVisits), cellCount(l.Visits), linkfile.Inert(l.Owner), cellFlag(l.ForwardQuery),
-			linkfile.RulesCell(l.Rules), cellFlag(l.HasPassword), l.PasswordHash}, linkfile.Inert(l.CreatedBy), linkfile.Inert(l.UpdatedBy))
+			linkfile.RulesCell(l.Rules), cellFlag(l.HasPassword), l.PasswordHash}, linkfile.Inert(l.CreatedBy), linkfile.Inert(l.UpdatedBy), cellFlag(l.Paused))
 	}
 	flush = func() error {
 		w.Flush()

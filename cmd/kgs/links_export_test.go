@@ -30,7 +30,7 @@ func TestExportImport(t *testing.T) {
 		{URL: "http://b.example/", Tags: []string{"plain", "tags"}, Title: "reason,url"},
 		{URL: "http://b.example/", Tags: []string{"'-2", "x"}, Title: "=HYPERLINK(A1)"},
 		{URL: "http://b.example/", Tags: []string{"@x"}, Title: "'tis"},
-		{URL: "http://c.example/", ExpiresAt: at, NotBefore: at.Add(-time.Hour), MaxVisits: 3, Redirect: 301, ForwardQuery: true},
+		{URL: "http://c.example/", ExpiresAt: at, NotBefore: at.Add(-time.Hour), MaxVisits: 3, Redirect: 301, ForwardQuery: true, Paused: true},
 	}
 	made, err := c.CreateLinks(t.Context(), links)
 	if err != nil {
@@ -78,7 +78,7 @@ func TestExportImport(t *testing.T) {
 
 // The columns are the members of a link, apart from those that mean nothing in another cluster.
 func TestExportHasAllOfALink(t *testing.T) {
-	have := append([]string{"domain", "total_visits", "version", "visits_left", "created_by", "updated_by", "-"}, exportColumns...)
+	have := append([]string{"domain", "total_visits", "version", "visits_left", "created_by", "updated_by", "paused", "deletes_at", "-"}, exportColumns...)
 	for field := range reflect.TypeFor[client.Link]().Fields() {
 		if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); !slices.Contains(have, name) {
 			t.Errorf("an export lacks %s", name)
@@ -102,7 +102,7 @@ func TestExportTotalVisits(t *testing.T) {
 		},
 	})
 	got := kgs.Run(t, "", "links", "export", "--to", "csv", "--addr", addr)
-	if want := `(?s)^key,.*,password_hash,domain,total_visits,created_by,updated_by\na,[^\n]*,7,,\nb,[^\n]*,0,,\nc,[^\n]*,,,\n$`; !regexp.MustCompile(want).MatchString(got.Stdout) {
+	if want := `(?s)^key,.*,password_hash,domain,total_visits,created_by,updated_by,paused\na,[^\n]*,7,,,\nb,[^\n]*,0,,,\nc,[^\n]*,,,,\n$`; !regexp.MustCompile(want).MatchString(got.Stdout) {
 		t.Errorf("%+v", got)
 	}
 	clitest.CheckContains(t, got.Stderr, "exported 3 links", "total_visits is missing for 1 link")
@@ -165,5 +165,5 @@ func isMadeFrom(link client.Link, want client.NewLink) bool {
 	return link.URL == want.URL && link.Title == want.Title && slices.Equal(link.Tags, want.Tags) &&
 		link.Redirect == cmp.Or(want.Redirect, http.StatusFound) && link.MaxVisits == want.MaxVisits &&
 		link.ExpiresAt.Equal(want.ExpiresAt) && link.NotBefore.Equal(want.NotBefore) &&
-		link.ForwardQuery == want.ForwardQuery && len(link.Rules) == 0 && !link.HasPassword
+		link.ForwardQuery == want.ForwardQuery && link.Paused == want.Paused && len(link.Rules) == 0 && !link.HasPassword
 }

@@ -16,7 +16,7 @@ import (
 
 var (
 	linkOrders = []string{client.OrderNewest, client.OrderUpdated, client.OrderVisits, client.OrderKey}
-	linkStates = []string{client.LinkActive, client.LinkScheduled, client.LinkExpired, client.LinkUsedUp}
+	linkStates = []string{client.LinkActive, client.LinkScheduled, client.LinkPaused, client.LinkExpired, client.LinkUsedUp}
 )
 
 func newLinksList(f *remote.Flags) *cobra.Command {
@@ -97,7 +97,7 @@ func filterFlags(f *remote.Flags, cmd *cobra.Command, into *client.LinkFilter) {
 	flags.StringVar(&into.Text, "query", "", "only links whose key, URL, title or tags contain this text")
 	flags.StringVar(&into.Search, "search", "", "like --query, but `WORDS` in any order, or a short URL")
 	flags.StringVar(&into.Owner, "owner", "", "only links of this owner")
-	flags.StringVar(&into.State, "state", "", "only links in this `STATE`: active, scheduled, expired or used_up")
+	flags.StringVar(&into.State, "state", "", "only links in this `STATE`: active, scheduled, paused, expired or used_up")
 	flags.Var((*timeFlag)(&into.CreatedSince), "created-since", "only links created at or after this `TIME`")
 	flags.Var((*timeFlag)(&into.CreatedBefore), "created-before", "only links created before this `TIME`, such as 2027-01-31 (0:00 UTC) or 2027-01-31T12:00:00Z")
 	cli.CompleteFlag(cmd, "state", cobra.FixedCompletions(linkStates, cobra.ShellCompDirectiveNoFileComp))
@@ -142,6 +142,15 @@ func printLinks(s *remote.Session, page client.LinkPage, withVisits bool) error 
 	})
 	if err != nil || s.Out.JSON {
 		return err
+	}
+	var paused []string
+	for _, link := range page.Links {
+		if link.Paused {
+			paused = append(paused, link.Name())
+		}
+	}
+	if len(paused) > 0 {
+		fmt.Fprintf(s.Stderr, "paused: %s\n", strings.Join(paused, ", "))
 	}
 	if page.Total != nil {
 		about := "about "

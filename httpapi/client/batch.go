@@ -256,7 +256,7 @@ func decodeBatch(got *answer, want int) ([]BatchResult, error) {
 		if line.Code != "" {
 			result = BatchResult{Err: &Error{Node: meta.Node}, Own: line.Own}
 			err = json.Unmarshal(data, result.Err)
-			result.Err.explainHistory()
+			result.Err.explainOldNode()
 		}
 		if err != nil {
 			return nil, fmt.Errorf("invalid line %d of the response: %w", len(results)+1, err)

@@ -57,6 +57,7 @@ type BulkChange struct {
 	RemoveTags []string `json:"remove_tags,omitempty"`
 	SetOwner   *string  `json:"set_owner,omitempty"`  // as LinkChange.Owner
 	ExpiresAt  *string  `json:"expires_at,omitempty"` // RFC 3339; "" removes the limit
+	Paused     *bool    `json:"paused,omitempty"`     // true pauses the links, false resumes them
 	TTL        *string  `json:"ttl,omitempty"`        // instead of ExpiresAt, from the change of each link on
 }
 
@@ -64,7 +65,10 @@ type BulkChange struct {
 type bulkBody struct {
 	Bulk
 	BulkChange
-	To string `json:"to,omitempty"`
+	From string `json:"from,omitempty"`
+	To   string `json:"to,omitempty"`
+
+	decode func(*answer) error // reads further members of each step; may be nil
 }
 
 // DeleteLinks deletes all links that match a filter, in steps of about a second. Config.Timeout applies to each
@@ -109,6 +113,9 @@ func (c *Client) bulkStep(ctx context.Context, path string, b bulkBody, total *B
 	got, err := asked.whole()
 	if err == nil {
 		err = got.decode(&step)
+	}
+	if err == nil && b.decode != nil {
+		err = b.decode(got)
 	}
 	total.Undercounted = total.Undercounted || step.Undercounted || asked.mayHave || errors.Is(err, ErrOutcomeUnknown)
 	if err != nil {

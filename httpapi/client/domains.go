@@ -85,6 +85,8 @@ type Domain struct {
 	RootURL        string `json:"root_url,omitempty"`
 	UnknownKeyURL  string `json:"unknown_key_url,omitempty"`
 	UnknownPathURL string `json:"unknown_path_url,omitempty"`
+	ExpiredURL     string `json:"expired_url,omitempty"`
+	PausedURL      string `json:"paused_url,omitempty"`
 }
 
 // DomainTargets say where a domain sends visitors who reach no link. nil fields remain unchanged, and "" brings
@@ -93,6 +95,8 @@ type DomainTargets struct {
 	RootURL        *string `json:"root_url,omitempty"`         // for "/"
 	UnknownKeyURL  *string `json:"unknown_key_url,omitempty"`  // for a key without a link
 	UnknownPathURL *string `json:"unknown_path_url,omitempty"` // for any other path
+	ExpiredURL     *string `json:"expired_url,omitempty"`      // for a link that has expired or is used up
+	PausedURL      *string `json:"paused_url,omitempty"`       // for a paused link
 }
 
 // Domains returns the domains that the token may use: the default domain, then the others by name.

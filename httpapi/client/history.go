@@ -12,7 +12,8 @@ import (
 // The new link shows these values, so its CreatedAt does not tell when the cluster got it. BatchResult.Own does not
 // compare them.
 type LinkHistory struct {
-	// CreatedAt must not be in the future. A link that has it cannot have a TTL, but may have expired up to 30 days ago.
+	// CreatedAt must not be in the future. A link that has it cannot have a TTL, but may have expired within the
+	// cluster's [Client.Retention].
 	CreatedAt time.Time `json:"created_at,omitzero"`
 	// UpdatedAt is the time of the last edit, from CreatedAt until now. It needs CreatedAt.
 	UpdatedAt time.Time `json:"updated_at,omitzero"`
@@ -31,11 +32,16 @@ type LinkHistory struct {
 	Generated bool `json:"generated,omitempty"`
 }
 
-// explainHistory turns the refusal of a node that is too old to know histories into the one that the upgraded nodes
+// laterFields are the fields of links that older nodes lack, with what that means.
+var laterFields = map[string]string{"history": "This node cannot keep the history of a link", "paused": "This node cannot pause links"}
+
+// explainOldNode turns the refusal of a node that is too old to know a field into the one that the upgraded nodes
 // of its cluster give.
-func (e *Error) explainHistory() {
-	if e.Status == http.StatusBadRequest && strings.Contains(e.Detail, `unknown field "history"`) {
-		e.Status, e.Code = http.StatusConflict, CodeUpgradePending
-		e.Title, e.Detail = "This node cannot keep the history of a link", "upgrade all nodes first"
+func (e *Error) explainOldNode() {
+	for field, title := range laterFields {
+		if e.Status == http.StatusBadRequest && strings.Contains(e.Detail, `unknown field "`+field+`"`) {
+			e.Status, e.Code = http.StatusConflict, CodeUpgradePending
+			e.Title, e.Detail = title, "upgrade all nodes first"
+		}
 	}
 }

@@ -25,10 +25,13 @@ type NewLink struct {
 	Tags     []string `json:"tags,omitempty"`
 	Title    string   `json:"title,omitempty"`
 
+	// An expired link is deleted with its statistics after a while, see [Client.Retention].
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
 	TTL       string    `json:"ttl,omitempty"` // instead of ExpiresAt, such as "24h"
 	NotBefore time.Time `json:"not_before,omitzero"`
 	MaxVisits int       `json:"max_visits,omitempty"`
+	// Paused creates a link that does not redirect until it is resumed.
+	Paused bool `json:"paused,omitempty"`
 	// ForwardQuery adds the query of each request to the target.
 	ForwardQuery bool `json:"forward_query,omitempty"`
 	// Rules send some visitors to other URLs.
@@ -60,6 +63,7 @@ type LinkChange struct {
 	MaxVisits *int    `json:"max_visits,omitempty"` // 0 removes the limit; visits without a limit do not count
 
 	ForwardQuery *bool `json:"forward_query,omitempty"`
+	Paused       *bool `json:"paused,omitempty"` // true pauses the link, false resumes it
 
 	Rules        *[]Rule `json:"rules,omitempty"`         // replaces all rules; an empty list removes them
 	Password     *string `json:"password,omitempty"`      // "" removes it
@@ -94,6 +98,10 @@ type Link struct {
 	TotalVisits  *int      `json:"total_visits,omitempty"` // only with LinkQuery.WithVisits
 	Meta         Meta      `json:"-"`                      // of the mutation that returned the link
 
+	Paused bool `json:"paused,omitempty"`
+	// DeletesAt is when an expired link will be deleted with its statistics, see [Client.Retention]. Only reads set it.
+	DeletesAt time.Time `json:"deletes_at,omitzero"`
+
 	Rules        []Rule `json:"rules,omitempty"`
 	HasPassword  bool   `json:"has_password,omitempty"`
 	PasswordHash string `json:"password_hash,omitempty"` // only with LinkQuery.WithPasswordHashes
@@ -101,11 +109,7 @@ type Link struct {
 
 // CreateLink stores a link.
 func (c *Client) CreateLink(ctx context.Context, link NewLink, opts ...Option) (Link, error) {
-	created, err := c.mutateLink(ctx, http.MethodPost, "/v1/links", link, opts)
-	if refusal, ok := errors.AsType[*Error](err); ok {
-		refusal.explainHistory()
-	}
-	return created, err
+	return c.mutateLink(ctx, http.MethodPost, "/v1/links", link, opts)
 }
 
 // UpdateLink changes a link and returns the result.
@@ -122,6 +126,9 @@ func (c *Client) UpdateLink(ctx context.Context, key string, change LinkChange, 
 func (c *Client) mutateLink(ctx context.Context, method, path string, body any, opts []Option) (Link, error) {
 	var link Link
 	meta, err := c.mutate(ctx, method, path, body, opts, &link)
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		refusal.explainOldNode()
+	}
 	link.Meta = meta
 	return link, err
 }
@@ -145,7 +152,7 @@ func (c *Client) deleteLink(ctx context.Context, key string, query url.Values, o
 }
 
 // GetLink returns a link. The error has CodeLinkNotFound if there is none, or CodeLinkExpired if it
-// expired more than 30 days ago.
+// has expired and is no longer kept, see [Client.Retention].
 func (c *Client) GetLink(ctx context.Context, key string, opts ...Option) (Link, error) {
 	var link Link
 	err := c.read(ctx, linkPath(key), nil, opts, &link)
@@ -198,6 +205,7 @@ const (
 const (
 	LinkActive    = "active"
 	LinkScheduled = "scheduled" // before NotBefore
+	LinkPaused    = "paused"    // and not expired
 	LinkExpired   = "expired"
 	LinkUsedUp    = "used_up" // has reached MaxVisits
 )

@@ -62,6 +62,9 @@ func (d *draft) fill() error {
 	if err := d.checkURL(); err != nil {
 		return err
 	}
+	if d.link.Paused && !d.c.export {
+		d.later(notePaused)
+	}
 	d.addTargets()
 	fault := cmp.Or(d.setCodes(), d.checkLocked(), d.setHistory())
 	d.judge()
@@ -121,10 +124,9 @@ func (d *draft) keepBasis() {
 // later adds a note about the row.
 func (d *draft) later(text string) { d.notes = append(d.notes, text) }
 
-var (
-	errFlag     = errors.New("want true or false")
-	errDisabled = errors.New("the link was disabled in the other service, and kgs cannot pause links: leave the row out")
-)
+var errFlag = errors.New("want true or false")
+
+const notePaused = "the link is disabled in the file, so it is created paused"
 
 // set reads a cell that is not empty.
 func (d *draft) set(at int, field, cell string) (err error) {
@@ -155,13 +157,9 @@ func (d *draft) set(at int, field, cell string) (err error) {
 			err = errFlag
 		}
 	case fieldDisabled:
-		if !isUnset(cell) && (isFlag(cell) || !isLive(cell)) {
-			err = errDisabled
-		}
+		link.Paused = link.Paused || !isUnset(cell) && (isFlag(cell) || !isLive(cell))
 	case fieldEnabled:
-		if !isBlank(cell) && !isLive(cell) {
-			err = errDisabled
-		}
+		link.Paused = link.Paused || !isBlank(cell) && !isLive(cell)
 	case fieldLocked, fieldPassword, fieldHash:
 		err = d.setPassword(at, field, cell)
 	case fieldRules, fieldIOS, fieldAndroid, fieldMobile, fieldDesktop, fieldCountry:

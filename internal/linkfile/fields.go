@@ -75,7 +75,7 @@ var Fields = []Field{
 	{fieldVisits, "the visits that count towards the limit", "visits visitssummary visitssummary.total visitscount", ""},
 	{fieldForward, "whether the query of a request is added to the URL", "forwardquery forwardparameters", "redirectwithquery"},
 	{fieldDrop, "the opposite", "", ""},
-	{fieldDisabled, "whether, or since when, the link is disabled", "isdisabled banned paused", "disabled disabledat"},
+	{fieldDisabled, "whether, or since when, the link is disabled; it is created paused", "isdisabled banned paused", "disabled disabledat"},
 	{fieldEnabled, "the opposite, or a status such as active", "", "enabled isenabled active isactive"},
 	{fieldLocked, "whether the link has a password", "haspassword secretkey", ""},
 	{fieldPassword, "the password in plain text", "password", ""},

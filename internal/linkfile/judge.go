@@ -37,9 +37,11 @@ func (d *draft) judge() {
 		if d.c.product.harmless != nil && isWithin(t.Name, func(name string) bool { return slices.Contains(d.c.product.harmless, name) }) {
 			continue
 		}
-		if r := d.riskIn(t.Name, cell, 0); r != nil {
+		switch r := d.riskIn(t.Name, cell, 0); {
+		case r != nil && r.field == fieldDisabled && d.link.Paused: // such as who has disabled the link
+		case r != nil:
 			d.stop(i, r)
-		} else if t.Field != "" && !isUnset(cell) {
+		case t.Field != "" && !isUnset(cell):
 			d.later(fmt.Sprintf("the column %q is ignored, because it does not mean the same as in kgs", clip(t.Name)))
 		}
 	}

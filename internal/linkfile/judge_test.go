@@ -147,7 +147,7 @@ func TestOutcomes(t *testing.T) {
 		{a + `,"maxClicks":10,"stats":{"clicks":9}}`, Options{}, `"stats.clicks" may be the visits`},
 		{a + `,"maxClicks":10,"scans":9}`, Options{}, `"scans" may be the visits`},
 		{`{"originalURL":"https://a.test/","path":"k","clicksLimit":10}`, Options{}, "the visit limit starts again"},
-		{"url,disabled\nhttps://a.test/,✓\n", Options{}, errDisabled.Error()},
+		{"url,disabled\nhttps://a.test/,✓\n", Options{}, `"paused":true}`},
 		{"url,created\nhttps://a.test/,2026-01-05 09:00:00 +0000 UTC\n", admin, `"created_at":"2026-01-05T09:00:00Z"`},
 		{a + `,"max_visits":10,"visits":9}`, Options{}, a + `,"max_visits":1}`},
 		{a + `,"max_visits":10,"visits":9}`, admin, `"max_visits":10,"history":{"visits":9,"total_visits":9}}`},
@@ -180,7 +180,7 @@ func TestOutcomes(t *testing.T) {
 
 		// Documents
 		{`{"deletedLinks":[` + a + `}],"links":[` + a + `}]}`, Options{}, `1 refused: the link may be disabled, because of "deletedLinks" around it: leave it out, or move it to another list` + "\n1 " + a + "}"},
-		{`[{"links":[` + a + `}],"active":false},{"active":true,"links":[` + a + `}]}]`, Options{}, `because of "active" around it: leave it out, or move it to another list` + "\n1 " + a + "}"},
+		{`[{"links":[` + a + `}],"active":false},{"active":true,"links":[` + a + `}]}]`, Options{}, "1 " + a + `,"paused":true}` + "\n1 " + a + "}"},
 		{`{"disabled":1,"links":[` + a + `}]}`, Options{}, "1 " + a + "}"},
 		{`{"domains":[{"host":"go.test","links":[` + a + `}]}]}`, Options{KeepDomains: true}, `1 refused: "host" around the link may be its domain`},
 		{`{"domain":"go.test","links":[` + a + `}]}`, Options{KeepDomains: true, Domain: "go.test"}, a + `,"domain":"go.test"}`},

@@ -105,9 +105,9 @@ func productOf(has map[string]int, format string) *product {
 var ruleNames = []string{"source", "sourceurl", "from", "regex"}
 
 // derivedNames are members of a kgs link that follow from the others, or mean nothing in another cluster.
-var derivedNames = []string{"version", "visitsleft"}
+var derivedNames = []string{"version", "visitsleft", "deletesat"}
 
 // ownMembers are the members of a kgs link in JSON.
 var ownMembers = []string{"url", "alias", "title", "tags", "redirect", "expires_at", "not_before", "max_visits", "forward_query",
 	"rules", "password", "password_hash", "has_password", "key", "domain", "short_url", "created_at", "updated_at", "visits",
-	"visits_left", "total_visits", "owner", "created_by", "updated_by", "version", "ttl", "keyspace"}
+	"visits_left", "total_visits", "owner", "created_by", "updated_by", "version", "paused", "deletes_at", "ttl", "keyspace"}

@@ -198,7 +198,6 @@ func TestProducts(t *testing.T) {
 		}
 	}
 	for file, want := range map[string]string{
-		"short_url,long_url,is_disabled,is_custom\nx,https://a.test/,1,0\n":                                                                      `! is_disabled "1": ` + errDisabled.Error() + ", or use --ignore is_disabled\n",
 		`{"links":[{"originalURL":"https://a.test/","path":"k","shortURL":"https://go.test/k","hasPassword":true}]}`:                             "! the link has a password that is not in the file; add it as password\n",
 		`{"links":[{"originalURL":"https://a.test/","path":"k","shortURL":"https://go.test/k","hasPassword":false,"clicksLimit":5,"clicks":5}]}`: "! the link is used up: it had 5 of 5 visits\n",
 		`{"links":[{"originalURL":"https://a.test/","path":"k","shortURL":"https://go.test/k","clicksLimit":null,"redirectType":"301"}]}`:        "https://a.test/ k|||301\n",

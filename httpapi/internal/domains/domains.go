@@ -43,10 +43,13 @@ type domainJSON struct {
 	Root        string `json:"root_url,omitempty"`
 	UnknownKey  string `json:"unknown_key_url,omitempty"`
 	UnknownPath string `json:"unknown_path_url,omitempty"`
+	Expired     string `json:"expired_url,omitempty"`
+	Paused      string `json:"paused_url,omitempty"`
 }
 
 func (h *Handler) newDomainJSON(r *http.Request, row *pb.Domain) domainJSON {
 	return domainJSON{Name: row.Name, BaseURL: h.Site.ShortURL(r, fsm.LinkID(row.Name, "")), Links: row.Links,
+		Expired: row.ExpiredUrl, Paused: row.PausedUrl,
 		Root: row.RootUrl, UnknownKey: row.UnknownKeyUrl, UnknownPath: row.UnknownPathUrl, CreatedAt: strictjson.OptionalTime(row.CreatedAt)}
 }
 
@@ -99,12 +102,14 @@ func (h *Handler) serveDomain(ctx context.Context, c echo.Context, put *pb.PutDo
 		strictjson.Custom("root_url", &put.RootUrl, WantTarget),
 		strictjson.Custom("unknown_key_url", &put.UnknownKeyUrl, WantTarget),
 		strictjson.Custom("unknown_path_url", &put.UnknownPathUrl, WantTarget),
+		strictjson.Custom("expired_url", &put.ExpiredUrl, WantTarget),
+		strictjson.Custom("paused_url", &put.PausedUrl, WantTarget),
 	}
 	if err = cmp.Or(err, strictjson.Decode(body, strictjson.NullIsWrong, append(more, targets...)...)); err != nil {
 		return err
 	}
-	if !put.Create && cmp.Or(put.RootUrl, put.UnknownKeyUrl, put.UnknownPathUrl) == nil {
-		return problem.Invalidf("nothing to change: give at least one of root_url, unknown_key_url and unknown_path_url")
+	if !put.Create && cmp.Or(put.RootUrl, put.UnknownKeyUrl, put.UnknownPathUrl, put.ExpiredUrl, put.PausedUrl) == nil {
+		return problem.Invalidf("nothing to change: give at least one of root_url, unknown_key_url, unknown_path_url, expired_url and paused_url")
 	}
 	row, err := h.Put(ctx, c, put, targets, idem)
 	if err != nil {

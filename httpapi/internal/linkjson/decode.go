@@ -22,6 +22,7 @@ type Fields struct {
 	URL, Title     *string
 	Tags           *[]string
 	ForwardQuery   *bool
+	paused         *bool
 	ExpiresAt, TTL *string
 	MaxVisits      *int
 
@@ -63,6 +64,7 @@ func (f *Fields) appendCommon(to []strictjson.Field) []strictjson.Field {
 		strictjson.Custom("rules", &f.rawRules, wantRules).AtMost(fsm.MaxRules),
 		strictjson.String("password", &f.password),
 		strictjson.String("password_hash", &f.hash),
+		strictjson.Bool("paused", &f.paused),
 		strictjson.Bool("forward_query", &f.ForwardQuery))
 }
 
@@ -119,7 +121,7 @@ func (f *Fields) checkPlace() error {
 // DecodeCreate decodes and checks a new link. more are additional fields.
 func DecodeCreate(own *site.Site, by Creator, body []byte, r *http.Request, more ...strictjson.Field) (*pb.CreateLink, error) {
 	var f Fields
-	var room [21]strictjson.Field
+	var room [22]strictjson.Field
 	fields := append(append(f.appendCommon(room[:0]),
 		strictjson.String("alias", &f.Alias),
 		strictjson.String("key", &f.key),
@@ -173,6 +175,7 @@ func (f *Fields) NewLink(by Creator) (*pb.CreateLink, error) {
 			Url: *f.URL, Title: strictjson.Value(f.Title), Tags: strictjson.Value(f.Tags), Redirect: uint32(strictjson.Value(f.redirect)),
 			ExpiresAt: strictjson.Value(f.Expires), NotBefore: strictjson.Value(f.Starts), MaxVisits: strictjson.Value(f.Visits),
 			Owner:        by.Owner,
+			Paused:       strictjson.Value(f.paused),
 			ForwardQuery: strictjson.Value(f.ForwardQuery), Rules: f.rules, PasswordHash: strictjson.Value(f.hash),
 		},
 	}, nil
@@ -193,7 +196,7 @@ func DecodeUpdate(own *site.Site, body []byte, r *http.Request) (*pb.UpdateLink,
 	}
 	update := f.Changes()
 	if update == nil {
-		return nil, problem.Invalidf("nothing to change: give at least one of url, title, tags, owner, redirect, expires_at, ttl, not_before, max_visits, forward_query, rules and password")
+		return nil, problem.Invalidf("nothing to change: give at least one of url, title, tags, owner, redirect, expires_at, ttl, not_before, max_visits, paused, forward_query, rules and password")
 	}
 	update.IfVersion = version
 	return update, nil
@@ -201,11 +204,11 @@ func DecodeUpdate(own *site.Site, body []byte, r *http.Request) (*pb.UpdateLink,
 
 // Changes returns the checked changes, or nil if there are none.
 func (f *Fields) Changes() *pb.UpdateLink {
-	if f.URL == nil && f.Title == nil && f.owner == nil && f.redirect == nil && f.Tags == nil && f.ForwardQuery == nil && f.rawRules == nil && f.hash == nil && f.parsedLimits == (parsedLimits{}) {
+	if f.URL == nil && f.Title == nil && f.owner == nil && f.redirect == nil && f.Tags == nil && f.ForwardQuery == nil && f.paused == nil && f.rawRules == nil && f.hash == nil && f.parsedLimits == (parsedLimits{}) {
 		return nil
 	}
 	update := &pb.UpdateLink{Url: f.URL, Title: f.Title, Owner: f.owner, SetRules: f.rawRules != nil, Rules: f.rules, PasswordHash: f.hash,
-		ExpiresAt: f.Expires, Ttl: f.Lifetime, NotBefore: f.Starts, MaxVisits: f.Visits, ForwardQuery: f.ForwardQuery}
+		ExpiresAt: f.Expires, Ttl: f.Lifetime, NotBefore: f.Starts, MaxVisits: f.Visits, ForwardQuery: f.ForwardQuery, Paused: f.paused}
 	if f.redirect != nil {
 		redirect := uint32(*f.redirect)
 		update.Redirect = &redirect

@@ -28,6 +28,7 @@ type Link struct {
 	ExpiresAt  string   `json:"expires_at,omitempty"`
 	NotBefore  string   `json:"not_before,omitempty"`
 	MaxVisits  uint64   `json:"max_visits,omitempty"`
+	Paused     bool     `json:"paused,omitempty"`
 	Forward    bool     `json:"forward_query,omitempty"`
 	Owner      string   `json:"owner,omitempty"`
 	Visits     *uint64  `json:"visits,omitempty"`      // only with max_visits
@@ -41,6 +42,7 @@ type Link struct {
 	PasswordHash string     `json:"password_hash,omitempty"` // only in lists, on request
 
 	TotalVisits *uint64 `json:"total_visits,omitempty"` // only in lists, on request
+	DeletesAt   string  `json:"deletes_at,omitempty"`   // only in reads of expired links
 }
 
 // New returns the link with this ID as the client of r sees it.
@@ -57,6 +59,7 @@ func New(own *site.Site, r *http.Request, key string, link *pb.Link) Link {
 	j.NotBefore = strictjson.OptionalTime(link.GetNotBefore())
 	j.Owner, j.Forward = link.GetOwner(), link.GetForwardQuery()
 	j.CreatedBy, j.UpdatedBy = link.CreatedBy(), link.GetUpdatedBy()
+	j.Paused = link.GetPaused()
 	j.Rules, j.HasPassword = newRulesJSON(link.GetRules()), link.GetPasswordHash() != ""
 	if j.MaxVisits = link.GetMaxVisits(); j.MaxVisits != 0 {
 		j.Visits, j.VisitsLeft = &link.Visits, new(VisitsLeft(link))
@@ -108,7 +111,7 @@ func RedirectStatus(link *pb.Link) int {
 // so far.
 func VisitsLeft(link *pb.Link) uint64 { return link.MaxVisits - min(link.Visits, link.MaxVisits) }
 
-// IsLimited reports whether the link has limits that may prevent a redirect.
+// IsLimited reports whether the link is paused, or has limits that may prevent a redirect.
 func IsLimited(link *pb.Link) bool {
-	return link.GetExpiresAt() != 0 || link.GetNotBefore() != 0 || link.GetMaxVisits() != 0
+	return link.GetExpiresAt() != 0 || link.GetNotBefore() != 0 || link.GetMaxVisits() != 0 || link.GetPaused()
 }

@@ -284,7 +284,7 @@ func fate(created, now *pb.Link) string {
 func isRequested(link *pb.Link, create *pb.CreateLink) bool {
 	want := create.Link
 	return link.Url == want.Url && link.Title == want.Title && tagname.Equal(link.Tags, want.Tags) &&
-		linkjson.RedirectStatus(link) == linkjson.RedirectStatus(want) && link.ForwardQuery == want.ForwardQuery &&
+		linkjson.RedirectStatus(link) == linkjson.RedirectStatus(want) && link.ForwardQuery == want.ForwardQuery && link.Paused == want.Paused &&
 		fsm.SameRules(link, want) && link.PasswordHash == want.PasswordHash &&
 		create.Ttl == 0 && link.ExpiresAt == want.ExpiresAt && link.NotBefore == want.NotBefore && link.MaxVisits == want.MaxVisits
 }

@@ -48,9 +48,10 @@ func (j *BulkResult) fail(key string, why error) {
 
 // bulkRequest is one step of a bulk action.
 type bulkRequest struct {
-	filter fsm.LinkFilter
-	dryRun bool
-	after  string // the key after which the step starts
+	filter   fsm.LinkFilter
+	concerns func(fsm.KeyedLink) bool // a further condition, or nil
+	dryRun   bool
+	after    string // the key after which the step starts
 	// cleaned is set if the action means the clean form of its tag. The cursor says so, because the steps of an action
 	// change which spellings are in use.
 	cleaned bool
@@ -64,9 +65,18 @@ type bulkAction func(as string, l fsm.KeyedLink) (*cluster.LinkChange, error)
 
 // runBulk runs one step and responds with its result.
 func (h *Handler) runBulk(ctx context.Context, c echo.Context, req bulkRequest, action bulkAction) error {
-	step, err := h.stepBulk(ctx, c, req, action)
+	result, err := h.bulkResult(ctx, c, req, action)
 	if err != nil {
 		return err
+	}
+	return respond.JSON(c, http.StatusOK, result)
+}
+
+// bulkResult runs one step and returns its result.
+func (h *Handler) bulkResult(ctx context.Context, c echo.Context, req bulkRequest, action bulkAction) (BulkResult, error) {
+	step, err := h.stepBulk(ctx, c, req, action)
+	if err != nil {
+		return BulkResult{}, err
 	}
 	respond.MarkMutation(c.Response().Header(), step.index, false)
 	if step.Next = request.NewCursor(step.after); step.dryRun && step.Count > 0 {
@@ -75,7 +85,7 @@ func (h *Handler) runBulk(ctx context.Context, c echo.Context, req bulkRequest, 
 	if step.cleaned && step.after != "" {
 		step.Next = new(cleanedMark + *step.Next)
 	}
-	return respond.JSON(c, http.StatusOK, step.BulkResult)
+	return step.BulkResult, nil
 }
 
 // stepBulk runs one step.
@@ -152,6 +162,9 @@ func (b *bulkStep) choose(page fsm.List) (changes []cluster.LinkChange, next str
 	for i, l := range page.Links {
 		if len(changes) == bulkEntry && !b.dryRun {
 			return changes, page.Links[i-1].Key
+		}
+		if b.concerns != nil && !b.concerns(l) {
+			continue
 		}
 		if b.as != "" && l.Link.Owner != "" && l.Link.Owner != b.as { // the log checks this again
 			b.Skipped++

@@ -22,7 +22,7 @@ import (
 
 // BulkDelete is POST /v1/links/bulk/delete.
 func (h *Handler) BulkDelete(ctx context.Context, c echo.Context) error {
-	request, err := h.decodeBulk(c)
+	request, err := h.decodeBulk(c, bulkRequest{})
 	if err != nil {
 		return err
 	}
@@ -35,10 +35,11 @@ func (h *Handler) BulkDelete(ctx context.Context, c echo.Context) error {
 func (h *Handler) BulkUpdate(ctx context.Context, c echo.Context) error {
 	var edit bulkEdit
 	var f linkjson.Fields
-	request, err := h.decodeBulk(c,
+	request, err := h.decodeBulk(c, bulkRequest{},
 		strictjson.Strings("add_tags", &edit.add).AtMost(linkjson.MaxTags),
 		strictjson.Strings("remove_tags", &edit.remove).AtMost(linkjson.MaxTags),
 		strictjson.String("set_owner", &edit.owner),
+		strictjson.Bool("paused", &edit.paused),
 		strictjson.Time("expires_at", &f.ExpiresAt),
 		strictjson.Duration("ttl", &f.TTL))
 	if err = cmp.Or(err, access.CheckNewOwner(c, "set_owner", edit.owner), f.CheckLimits()); err != nil {
@@ -51,8 +52,9 @@ func (h *Handler) BulkUpdate(ctx context.Context, c echo.Context) error {
 	return h.runBulk(ctx, c, request, edit.action)
 }
 
-// decodeBulk decodes the selection of a bulk action. more are the fields of the action.
-func (h *Handler) decodeBulk(c echo.Context, more ...strictjson.Field) (r bulkRequest, err error) {
+// decodeBulk decodes the selection of a bulk action into r. more are the fields of the action.
+// If r has a condition of its own, the client need not give one.
+func (h *Handler) decodeBulk(c echo.Context, r bulkRequest, more ...strictjson.Field) (_ bulkRequest, err error) {
 	var f filterFields
 	var keys []string
 	var tag *string
@@ -89,7 +91,7 @@ func (h *Handler) decodeBulk(c echo.Context, more ...strictjson.Field) (r bulkRe
 	if err := h.selectKeys(c, &r, keys); err != nil {
 		return r, err
 	}
-	if all != (r.filter.Conditions() == 0) {
+	if all != (r.filter.Conditions() == 0) && (all || r.concerns == nil) {
 		return r, problem.Invalidf(`give either a filter (keys, tag, tags, q, search, owner, created_since, created_before, state, expired) or "all": true`)
 	}
 	return r, nil
@@ -126,12 +128,13 @@ func (h *Handler) selectKeys(c echo.Context, r *bulkRequest, keys []string) (err
 	return err
 }
 
-// bulkEdit changes the tags and the expiry of links.
+// bulkEdit changes the tags and the expiry of links, and pauses or resumes them.
 type bulkEdit struct {
 	add, remove    []string
 	exact          bool // it changes only links that have a tag of remove in that very spelling
 	expires, lives *int64
 	owner          *string
+	paused         *bool
 }
 
 func (e *bulkEdit) check(now int64) (err error) {
@@ -144,8 +147,8 @@ func (e *bulkEdit) check(now int64) (err error) {
 		return err
 	case both >= 0:
 		return problem.Invalidf("tag %q is both added and removed", e.add[both])
-	case len(e.add)+len(e.remove) == 0 && e.owner == nil && e.expires == nil && e.lives == nil:
-		return problem.Invalidf("nothing to change: give at least one of add_tags, remove_tags, set_owner, expires_at and ttl")
+	case len(e.add)+len(e.remove) == 0 && e.owner == nil && e.paused == nil && e.expires == nil && e.lives == nil:
+		return problem.Invalidf("nothing to change: give at least one of add_tags, remove_tags, set_owner, paused, expires_at and ttl")
 	case strictjson.Value(e.expires) != 0 && *e.expires <= now:
 		return fsm.ErrLinkTimes
 	}
@@ -173,9 +176,10 @@ func (e *bulkEdit) action(as string, l fsm.KeyedLink) (*cluster.LinkChange, erro
 	switch {
 	case len(tags) > linkjson.MaxTags:
 		return nil, fmt.Errorf("it would have more than %d tags", linkjson.MaxTags)
-	case slices.Equal(tags, old) && (e.owner == nil || *e.owner == l.Link.Owner) && e.lives == nil && (e.expires == nil || *e.expires == l.Link.ExpiresAt):
+	case slices.Equal(tags, old) && (e.owner == nil || *e.owner == l.Link.Owner) && (e.paused == nil || *e.paused == l.Link.Paused) &&
+		e.lives == nil && (e.expires == nil || *e.expires == l.Link.ExpiresAt):
 		return nil, nil
 	}
 	return &cluster.LinkChange{Update: &pb.UpdateLink{Key: l.Key, As: as, IfVersion: &l.Link.Version,
-		SetTags: true, Tags: tags, Owner: e.owner, ExpiresAt: e.expires, Ttl: e.lives}}, nil
+		SetTags: true, Tags: tags, Owner: e.owner, Paused: e.paused, ExpiresAt: e.expires, Ttl: e.lives}}, nil
 }

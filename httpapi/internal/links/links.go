@@ -18,6 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/rules"
 	"github.com/kgs-cluster/kgs/httpapi/internal/site"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
 	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
 )
 
@@ -86,7 +87,16 @@ func (h *Handler) Get(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	return respond.JSON(c, http.StatusOK, linkjson.New(h.Site, c.Request(), key, link))
+	return respond.JSON(c, http.StatusOK, h.asRead(c.Request(), key, link))
+}
+
+// asRead returns a link as a read shows it. Unlike the response to a change, that may depend on the time.
+func (h *Handler) asRead(r *http.Request, key string, link *pb.Link) linkjson.Link {
+	j := linkjson.New(h.Site, r, key, link)
+	if expires := link.GetExpiresAt(); expires != 0 && expires <= h.Node.Now().UnixMilli() {
+		j.DeletesAt = strictjson.OptionalTime(h.Node.Machine().Retention().DeletesAt(link))
+	}
+	return j
 }
 
 // Find returns the link whose key is in the path. Unlike a change, it also reads the key as a redirect does.

@@ -46,7 +46,7 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	page := linkPage{Links: make([]linkjson.Link, len(list.Links)), Next: newListCursor(q.Order, list.Next)}
 	withHashes := strings.Contains(c.QueryParam("include"), "password_hashes")
 	for i, l := range list.Links {
-		if page.Links[i] = linkjson.New(h.Site, r, l.Key, l.Link); q.WithVisits {
+		if page.Links[i] = h.asRead(r, l.Key, l.Link); q.WithVisits {
 			page.Links[i].TotalVisits = &list.Visits[i]
 		}
 		if withHashes {
@@ -130,7 +130,7 @@ func (h *Handler) findLinks(ctx context.Context, level cluster.Level, q fsm.List
 	return list, err
 }
 
-var linkStates = map[string]fsm.LinkState{"active": fsm.Active, "scheduled": fsm.Scheduled, "expired": fsm.Expired, "used_up": fsm.UsedUp}
+var linkStates = map[string]fsm.LinkState{"active": fsm.Active, "scheduled": fsm.Scheduled, "paused": fsm.Paused, "expired": fsm.Expired, "used_up": fsm.UsedUp}
 
 // filterFields are the conditions of a list or a bulk action; nil if absent.
 type filterFields struct {
@@ -164,7 +164,7 @@ func (h *Handler) linkFilter(in filterFields, r *http.Request) (f fsm.LinkFilter
 		return f, err
 	}
 	if f.State = linkStates[strictjson.Value(in.state)]; f.State == 0 && in.state != nil {
-		return f, problem.Invalidf("state %.40q: want active, scheduled, expired or used_up", *in.state)
+		return f, problem.Invalidf("state %.40q: want active, scheduled, paused, expired or used_up", *in.state)
 	}
 	if in.text != nil {
 		f.Texts = []string{*in.text}

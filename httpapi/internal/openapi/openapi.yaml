@@ -221,7 +221,7 @@ paths:
       tags: [links]
       operationId: updateLinks
       x-headers: [X-Kgs-Index]
-      summary: Change the tags or the expiry of many links
+      summary: Pause or resume many links, or change their tags or expiry
       description: Works in steps, like `POST /v1/links/bulk/delete`. Concurrent edits are kept.
       parameters: [Idempotency-Key]
       x-codes: [invalid_times]
@@ -230,6 +230,30 @@ paths:
         content:
           application/json: {schema: BulkUpdate, example: {tag: spring-sale, add_tags: [archive], ttl: 720h, dry_run: true}}
       responses: *bulkStep
+  /v1/links/bulk/retarget:
+    post:
+      tags: [links]
+      operationId: retargetLinks
+      x-headers: [X-Kgs-Index]
+      summary: Replace the beginning of the target in many links
+      description: |
+        Replaces `from` with `to` in the URLs of links and of their rules. It works in steps, like `POST /v1/links/bulk/delete`, but needs no filter.
+        `from` matches only a whole host and whole path segments: `https://old.example` does not match `https://old.example.org`.
+
+        Each new URL is checked like that of a new link. Concurrent edits are kept, and a repeat changes no link twice.
+      parameters: [Idempotency-Key]
+      x-codes: [invalid_url]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: BulkRetarget, example: {from: 'https://old.example', to: 'https://new.example', dry_run: true}}
+      responses:
+        '200':
+          description: The result of this step.
+          content:
+            application/json:
+              schema: RetargetStep
+              example: {count: 1, skipped: 0, next_cursor: null, examples: [{link: jobs, from: 'https://old.example/jobs', to: 'https://new.example/jobs'}]}
   /v1/imports/rows:
     post:
       tags: [links]
@@ -329,7 +353,7 @@ paths:
       x-codes: [link_not_found, link_expired]
       responses:
         '200':
-          description: The link, even if it has expired. 30 days after it expired, the response is 410 `link_expired`.
+          description: The link, even if it has expired. After its `deletes_at`, the response is 410 `link_expired`.
           content:
             application/json: {schema: Link, example: *link}
     patch:
@@ -643,7 +667,7 @@ paths:
         | event | data |
         |---|---|
         | `created`, `changed` | the link right after the change, as in `GET /v1/links/{key}`. A visit changes a link only if it has `max_visits` |
-        | `deleted` | `key` and `index`. An expired link is deleted after 30 days |
+        | `deleted` | `key` and `index`. An expired link is deleted at its `deletes_at` |
         | `index` | `index`, the log index that the node has applied, and `age_ms`, how old its state can be. Sent at the start, then every 10 s |
         | `gone` | a Problem with the code `watch_gone`: the next changes are no longer available. The stream ends |
 
@@ -742,6 +766,31 @@ paths:
           description: The clock is set. If there is a `next_cursor`, repeat the request with it as `cursor` to correct the remaining rows.
           content:
             application/json: {schema: ClockSet, example: {changed: 3, next_cursor: null}}
+  /v1/cluster/retention:
+    get:
+      tags: [cluster]
+      operationId: getRetention
+      summary: Get how long expired links are kept
+      description: After this time, an expired link is deleted with its statistics, and its key can never be used again.
+      parameters: [Consistency]
+      responses: &retention
+        '200':
+          description: How long expired links are kept.
+          content:
+            application/json: {schema: Retention, example: {keep_expired: 365d}}
+    put:
+      tags: [cluster]
+      operationId: setRetention
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Set how long expired links are kept
+      description: The time also applies to the links that have already expired. If a shorter one would delete some at once, it needs `force`.
+      parameters: [Idempotency-Key]
+      x-codes: [links_due, idempotency_mismatch, too_many_records]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: SetRetention, example: {keep_expired: 365d}}
+      responses: *retention
   /v1/cluster/snapshot:
     get:
       tags: [cluster]
@@ -1379,6 +1428,7 @@ paths:
         The node answers from its own state, even without a leader. It asks the leader before it returns 404. If no key matches exactly,
         characters that other programs attach to a link, such as a full stop, are ignored.
         The host of the request selects the domain. If that has an `unknown_key_url`, a 302 to it replaces `link_not_found`.
+        Likewise, `expired_url` replaces `link_expired` and `link_used_up`, and `paused_url` replaces `link_paused`.
 
         Each visit of a link with `max_visits` is a log entry. Link previews, crawlers and other bots that follow links on their own use
         up none: they get the preview. A browser that prefetches gets `prefetch_refused`.
@@ -1386,7 +1436,7 @@ paths:
         The first of the link's `rules` that applies decides the target. A link with a password returns `password_required`, as a form for browsers.
       parameters: [Key]
       x-headers: [X-Kgs-Age]
-      x-codes: [internal, link_not_found, link_not_yet, link_expired, link_used_up, prefetch_refused, password_required, too_many_requests, no_leader, busy, disk_full,
+      x-codes: [internal, link_not_found, link_not_yet, link_paused, link_expired, link_used_up, prefetch_refused, password_required, too_many_requests, no_leader, busy, disk_full,
         stopped, timeout, canceled, outcome_unknown]
       responses:
         '200':
@@ -1409,7 +1459,7 @@ paths:
         without one, the response has no `Location`. Nodes with `--auth off` ignore tokens and always show the target.
       parameters: [Key]
       x-headers: [X-Kgs-Age, X-Kgs-Target]
-      x-codes: [internal, password_required, link_not_found, link_not_yet, link_expired, link_used_up, too_many_requests, no_leader, busy, disk_full, stopped,
+      x-codes: [internal, password_required, link_not_found, link_not_yet, link_paused, link_expired, link_used_up, too_many_requests, no_leader, busy, disk_full, stopped,
         timeout, canceled, outcome_unknown]
       responses: {'301': *redirect, '302': *redirect, '307': *redirect, '308': *redirect}
     post:
@@ -1421,7 +1471,7 @@ paths:
         `method_not_allowed`.
       parameters: [Key]
       x-headers: [X-Kgs-Age]
-      x-codes: &keptCodes [internal, password_required, link_not_found, link_not_yet, link_expired, link_used_up, method_not_allowed, too_many_requests, no_leader, busy,
+      x-codes: &keptCodes [internal, password_required, link_not_found, link_not_yet, link_paused, link_expired, link_used_up, method_not_allowed, too_many_requests, no_leader, busy,
         disk_full, stopped, timeout, canceled, outcome_unknown]
       requestBody: &anyBody {description: A body of any type. The client sends it to the link's target., content: {application/octet-stream: {schema: {type: string, format: binary}}}}
       responses: &keeps {'307': *redirect, '308': *redirect}
@@ -1436,7 +1486,7 @@ paths:
       description: Returns a page that shows the link's target and title, unless the link has `max_visits`. It does not count as a visit.
       parameters: [Key]
       x-headers: [X-Kgs-Age]
-      x-codes: [internal, not_acceptable, link_not_found, password_required, link_not_yet, link_expired, link_used_up, too_many_requests, no_leader, busy, stopped,
+      x-codes: [internal, not_acceptable, link_not_found, password_required, link_not_yet, link_paused, link_expired, link_used_up, too_many_requests, no_leader, busy, stopped,
         timeout, canceled]
       responses:
         '200':
@@ -1454,7 +1504,7 @@ paths:
         link and address, then one a minute; and 100 per link, then 30 a minute.
       parameters: [Key]
       x-headers: [X-Kgs-Age]
-      x-codes: [internal, password_required, wrong_password, link_not_found, link_not_yet, link_expired, link_used_up, too_many_requests, no_leader,
+      x-codes: [internal, password_required, wrong_password, link_not_found, link_not_yet, link_paused, link_expired, link_used_up, too_many_requests, no_leader,
         busy, disk_full, stopped, timeout, canceled, outcome_unknown, body_too_slow, body_too_large, unsupported_media_type]
       requestBody:
         required: true
@@ -1482,7 +1532,7 @@ paths:
       tags: [redirects]
       operationId: qr
       summary: Get a short link as a QR code
-      description: Available until the link expires or is used up, also before its `not_before`. It does not count as a visit.
+      description: Available until the link expires or is used up, also before its `not_before` and while it is paused. It does not count as a visit.
       parameters: [Key, QRDomain, Format, Size, If-None-Match]
       x-headers: [X-Kgs-Age]
       x-codes: &qrCodes [internal, link_not_found, link_expired, link_used_up, too_many_requests, no_leader, busy, stopped, timeout, canceled]
@@ -1648,7 +1698,7 @@ components:
     Owner: {name: owner, in: query, description: Only links of this owner., schema: {type: string, minLength: 1, maxLength: 256}}
     CreatedSince: {name: created_since, in: query, description: Only links created at or after this time., schema: Moment}
     CreatedBefore: {name: created_before, in: query, description: Only links created before this time., schema: Moment}
-    State: {name: state, in: query, description: &state 'Only links that redirect, are before their `not_before`, have expired, or have reached their `max_visits`.', schema: {type: string, enum: &states [active, scheduled, expired, used_up]}}
+    State: {name: state, in: query, description: &state 'Only links that redirect, are before their `not_before`, are paused, have expired, or have reached their `max_visits`. A paused link that has expired counts as expired.', schema: {type: string, enum: &states [active, scheduled, paused, expired, used_up]}}
     Include: {name: include, in: query, description: '`total` adds the number of matching links, `visits` the `total_visits` of each link, `password_hashes` its `password_hash`.', schema: {type: string, pattern: '^(total|visits|password_hashes)(,(total|visits|password_hashes))*$'}}
     IfVersion: {name: if_version, in: query, description: &ifVersion Refuse with `link_changed` if the link has another `version`., schema: {type: integer, minimum: 0}}
     VisitTag: {name: tag, in: query, description: Only the links with this tag., schema: {type: string, minLength: 1, maxLength: 64}}
@@ -1827,10 +1877,11 @@ components:
         redirect: &redirectStatus {type: integer, enum: [301, 302, 307, 308], description: 'The status of the redirect. A new link has 302 by default.'}
         title: &title {type: string, maxLength: 512}
         tags: &tags {type: array, maxItems: 16, items: {type: string, minLength: 1, maxLength: 64}, description: 'Stored composed (NFC) and trimmed, with one plain space between words.'}
-        expires_at: &expires {$ref: '#/components/schemas/OptionalTime', description: 'From this time on, the link returns 410 `link_expired`.'}
-        ttl: &ttl {$ref: '#/components/schemas/Duration', description: 'How long the link is valid from now on, up to 100 years. Not with `expires_at`.'}
+        expires_at: &expires {$ref: '#/components/schemas/OptionalTime', description: 'From this time on, the link returns 410 `link_expired`. 30 days later it is deleted with its statistics, unless `/v1/cluster/retention` says otherwise.'}
+        ttl: &ttl {$ref: '#/components/schemas/Duration', description: 'How long the link is valid from now on, up to 100 years. It sets `expires_at`, so the link is deleted some time later. Not with `expires_at`.'}
         not_before: &starts {$ref: '#/components/schemas/OptionalTime', description: 'Until this time, the link returns 404 `link_not_yet`.'}
         max_visits: &maxVisits {type: integer, minimum: 0, maximum: 1000000000, description: 'After exactly this number of redirects, the link returns 410 `link_used_up`. Redirects while the link had no limit do not count. 0 means no limit.'}
+        paused: &paused {type: boolean, description: 'A paused link returns 404 `link_paused`, but keeps its key and its statistics. false resumes it.'}
         forward_query: &forwardQuery {type: boolean, description: 'Redirects append the query of the request to that of the URL. Parameters present in both appear twice.'}
         rules: &rules {type: array, maxItems: 32, items: Rule, description: 'The first rule that applies to a visitor replaces `url`. Together at most 6,144 bytes, and 256 languages, countries and query parameters. In a change, the list replaces all rules.'}
         password: &password {type: string, format: password, maxLength: 128, description: 'Visitors must enter it. An empty one means none. At most 16 links of a batch can have one.'}
@@ -1842,7 +1893,7 @@ components:
       description: 'The past of a link that moves in from elsewhere. It needs the role `editor`. All members but `owner` give 409 `upgrade_pending` until all nodes are upgraded, and cannot be combined with `find_if_exists`.'
       additionalProperties: false
       properties:
-        created_at: {$ref: '#/components/schemas/OptionalTime', description: 'Not in the future, and not with `ttl`. With it, `expires_at` can be up to 30 days ago.'}
+        created_at: {$ref: '#/components/schemas/OptionalTime', description: 'Not in the future, and not with `ttl`. With it, `expires_at` can be in the past, as far as the cluster keeps expired links.'}
         updated_at: {$ref: '#/components/schemas/OptionalTime', description: 'The last edit, from `created_at` until now. It needs `created_at`.'}
         owner: {type: string, maxLength: 64, description: 'The name of a token, which need not exist. An empty one means nobody. By default, the owner of the token of the request.'}
         created_by: {type: string, maxLength: 64, description: 'Only for an admin. By default, the editor who sends the link, or for an admin its owner.'}
@@ -1941,7 +1992,7 @@ components:
       type: object
       additionalProperties: false
       minProperties: 1
-      properties: {url: *url, title: *title, redirect: *redirectStatus, tags: *tags, expires_at: *expires, ttl: *ttl, not_before: *starts, max_visits: *maxVisits, forward_query: *forwardQuery, rules: *rules, password: *password, password_hash: *passwordHash,
+      properties: {url: *url, title: *title, redirect: *redirectStatus, tags: *tags, expires_at: *expires, ttl: *ttl, not_before: *starts, max_visits: *maxVisits, paused: *paused, forward_query: *forwardQuery, rules: *rules, password: *password, password_hash: *passwordHash,
         owner: &new_owner {type: string, maxLength: 64, description: 'The new owner: the name of a token, or the e-mail address of a person. An empty one means nobody. It needs the role `editor`.'},
         if_version: {type: integer, minimum: 0, description: *ifVersion}}
     Link:
@@ -1961,6 +2012,8 @@ components:
         expires_at: {$ref: '#/components/schemas/Time'}
         not_before: {$ref: '#/components/schemas/Time'}
         max_visits: {type: integer}
+        paused: {type: boolean}
+        deletes_at: {$ref: '#/components/schemas/Time', description: 'From this time on, the link can be deleted with its statistics. Only when an expired link is read or listed, and absent if the cluster keeps it for ever.'}
         forward_query: {type: boolean}
         rules: {type: array, items: Rule}
         has_password: {type: boolean}
@@ -2000,6 +2053,7 @@ components:
         set_owner: *new_owner
         expires_at: *expires
         ttl: *ttl
+        paused: *paused
         tag: *bulk_tag
         tags: *bulk_tags
         keys: *bulk_keys
@@ -2013,6 +2067,59 @@ components:
         all: *bulk_all
         dry_run: *bulk_dry_run
         cursor: *bulk_cursor
+    BulkRetarget:
+      type: object
+      description: The conditions of a bulk deletion are optional.
+      required: [from, to]
+      additionalProperties: false
+      properties:
+        from: {type: string, maxLength: 2048, description: 'The old beginning, with its scheme.'}
+        to: {type: string, maxLength: 2048, description: The new beginning.}
+        tag: *bulk_tag
+        tags: *bulk_tags
+        keys: *bulk_keys
+        search: *bulk_search
+        state: *bulk_state
+        created_since: *bulk_created_since
+        q: *bulk_q
+        owner: *bulk_owner
+        created_before: *bulk_created_before
+        expired: *bulk_expired
+        all: {type: boolean, description: Refused with a condition.}
+        dry_run: *bulk_dry_run
+        cursor: *bulk_cursor
+    RetargetStep:
+      type: object
+      required: [count, skipped, next_cursor]
+      properties:
+        count: {type: integer, description: 'The links that this step changed, or would.'}
+        skipped: {type: integer, description: The links of other owners that have the old beginning.}
+        already_moved: {type: integer, description: 'The links that stay as they are because they have the new beginning, which starts with the old one.'}
+        failed: {type: integer, description: The links that could not be changed.}
+        failure: {type: string, description: Why the first of them could not be changed.}
+        failures:
+          type: array
+          description: Up to 100 links whose new URL is refused.
+          items: {type: object, required: [link, reason], properties: {link: &linkName {type: string, description: '`KEY`, or `DOMAIN/KEY` outside the default domain.'}, reason: {type: string}}}
+        examples:
+          type: array
+          description: Up to 5 changes. Only in a dry run.
+          items: {type: object, required: [link, from, to], properties: {link: *linkName, from: {type: string}, to: {type: string}}}
+        undercounted: {type: boolean, description: 'True if some changes have an unknown outcome, so `count` may be too low.'}
+        newest: {type: string, format: date-time, description: The latest `created_at` among the links that this step counted. Only in a dry run.}
+        next_cursor: {$ref: '#/components/schemas/Cursor'}
+    Retention:
+      type: object
+      required: [keep_expired]
+      properties:
+        keep_expired: &keepExpired {type: string, description: 'Whole days from `30d`, the default, to `36500d`; or `forever`.'}
+    SetRetention:
+      type: object
+      required: [keep_expired]
+      additionalProperties: false
+      properties:
+        keep_expired: *keepExpired
+        force: {type: boolean, description: Accept that links which expired longer ago are deleted.}
     TagRename:
       type: object
       required: [tag, to]
@@ -2229,14 +2336,16 @@ components:
       required: [name]
       properties:
         name: {type: string, description: 'A host name. It is stored in lower-case ASCII (Punycode), without a port or a final dot.'}
-        root_url: &rootURL {type: string, maxLength: 2048, description: 'The target for `/`. Empty for none. In all three targets, `{DOMAIN}` and `{ORIGINAL_PATH}` stand for the host and the path of the request.'}
+        root_url: &rootURL {type: string, maxLength: 2048, description: 'The target for `/`. Empty for none. In all targets, `{DOMAIN}` and `{ORIGINAL_PATH}` stand for the host and the path of the request.'}
         unknown_key_url: &unknownKeyURL {type: string, maxLength: 2048, description: The target for keys without a link. Empty for none.}
         unknown_path_url: &unknownPathURL {type: string, maxLength: 2048, description: The target for all other paths. Empty for none.}
+        expired_url: &expiredURL {type: string, maxLength: 2048, description: The target for links that have expired or are used up. Empty for none.}
+        paused_url: &pausedURL {type: string, maxLength: 2048, description: The target for paused links. Empty for none.}
     DomainChanges:
       type: object
       additionalProperties: false
       minProperties: 1
-      properties: {root_url: *rootURL, unknown_key_url: *unknownKeyURL, unknown_path_url: *unknownPathURL}
+      properties: {root_url: *rootURL, unknown_key_url: *unknownKeyURL, unknown_path_url: *unknownPathURL, expired_url: *expiredURL, paused_url: *pausedURL}
     LinkDomain:
       type: object
       required: [name, base_url, links]
@@ -2248,6 +2357,8 @@ components:
         root_url: *rootURL
         unknown_key_url: *unknownKeyURL
         unknown_path_url: *unknownPathURL
+        expired_url: *expiredURL
+        paused_url: *pausedURL
     LinkDomains: {type: object, required: [domains], properties: {domains: {type: array, items: LinkDomain}}}
 
     NewKeyspace:

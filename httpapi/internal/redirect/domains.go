@@ -67,7 +67,7 @@ func (h *Handler) visitedLink(ctx context.Context, c echo.Context, key string) (
 	}
 }
 
-// SendElsewhere redirects a visitor who has found nothing to their domain's target for that case, and reports
+// SendElsewhere redirects a visitor who has found no working link to their domain's target for that case, and reports
 // whether there is one.
 func (h *Handler) SendElsewhere(c echo.Context, why *problem.Kind) bool {
 	r, set := c.Request(), h.node.DomainSet()
@@ -78,8 +78,13 @@ func (h *Handler) SendElsewhere(c echo.Context, why *problem.Kind) bool {
 	switch {
 	case why == problem.NotFound && r.URL.Path != "/":
 		return h.sendTo(c, row.GetUnknownPathUrl())
-	case why == problem.LinkNotFound && c.Path() == "/:key" && !strings.HasSuffix(r.URL.Path, "+"):
+	case c.Path() != "/:key" || strings.HasSuffix(r.URL.Path, "+"):
+	case why == problem.LinkNotFound:
 		return h.sendTo(c, row.GetUnknownKeyUrl())
+	case why == problem.LinkExpired, why == problem.LinkUsedUp:
+		return h.sendTo(c, row.GetExpiredUrl())
+	case why == problem.LinkPaused:
+		return h.sendTo(c, row.GetPausedUrl())
 	}
 	return false
 }
@@ -101,7 +106,7 @@ func (h *Handler) serveDomainRoot(c echo.Context) (handled bool, err error) {
 }
 
 // sendTo redirects to a target of the visitor's domain, and reports whether there is one. The response is not cached,
-// because the key may get a link.
+// because the key may get a link, or its link may work again.
 func (h *Handler) sendTo(c echo.Context, target string) bool {
 	if hasPlaceholders(target) {
 		r := c.Request()

@@ -148,6 +148,7 @@ var pageTexts = map[*problem.Kind]string{
 	problem.NotFound:     "There is no page at this address.",
 	problem.LinkNotFound: "It may have been deleted or mistyped. Upper and lower case matter.",
 	problem.LinkNotYet:   "Try again later.",
+	problem.LinkPaused:   "Its owner has switched it off for now. Try again later.",
 	problem.LinkExpired:  "Ask the person who sent you the link for a new one.",
 	problem.LinkUsedUp:   "It could only be used a limited number of times. Ask the person who sent you the link for a new one.",
 }

@@ -32,7 +32,8 @@ const (
 const qrDrawings = 1
 
 // QRCode is GET /{key}/qr: the short URL as a QR code. The image never changes while the link exists, so it
-// may be cached as long as a permanent redirect. A scheduled link has one too, because flyers are printed in advance.
+// may be cached as long as a permanent redirect. A scheduled or paused link has one too, because flyers are printed in
+// advance.
 func (h *Handler) QRCode(ctx context.Context, c echo.Context) error {
 	return h.drawQR(ctx, c, c.Request().URL.Query())
 }
@@ -60,7 +61,7 @@ func (h *Handler) drawQR(ctx context.Context, c echo.Context, query url.Values) 
 	if err != nil {
 		return err
 	}
-	if key, _, err = h.lookUp(ctx, c, key, false); err != nil && !errors.Is(err, fsm.ErrLinkNotYet) {
+	if key, _, err = h.lookUp(ctx, c, key, false); err != nil && !errors.Is(err, fsm.ErrLinkNotYet) && !errors.Is(err, fsm.ErrLinkPaused) {
 		return err
 	}
 	short := h.Site.ShortURL(r, key)

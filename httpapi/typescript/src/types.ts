@@ -23,11 +23,14 @@ export interface LinkSettings {
   title?: string;
   tags?: string[];
   redirect?: 301 | 302 | 307 | 308;
+  /** 30 days later, unless the cluster keeps it longer, the link is deleted with its statistics. */
   expires_at?: Date | string;
   /** Instead of `expires_at`: a duration such as `"24h"`. */
   ttl?: string;
   not_before?: Date | string;
   max_visits?: number;
+  /** A paused link does not redirect, but keeps its key and its statistics. */
+  paused?: boolean;
   forward_query?: boolean;
   rules?: Rule[];
   password?: string;
@@ -84,6 +87,9 @@ export interface Link {
   max_visits?: number;
   visits?: number;
   visits_left?: number;
+  paused?: boolean;
+  /** When an expired link will be deleted. Only in reads, and absent if the cluster keeps it for ever. */
+  deletes_at?: string;
   forward_query?: boolean;
   rules?: Rule[];
   has_password?: boolean;
@@ -97,7 +103,7 @@ export interface LinkQuery {
   search?: string;
   q?: string;
   owner?: string;
-  state?: "active" | "scheduled" | "expired" | "used_up";
+  state?: "active" | "scheduled" | "paused" | "expired" | "used_up";
   created_since?: Date | string;
   created_before?: Date | string;
   order?: "key" | "newest" | "updated" | "visits";

@@ -34,7 +34,7 @@ func NewEditor(c Cluster, seed uint64) *Editor {
 
 // Run works until stop is closed.
 func (e *Editor) Run(stop <-chan struct{}) {
-	rounds := []func(){e.editLink, e.findLink, e.editLink, e.useReceipts, e.editLink, e.changeDomain, e.changeInBulk}
+	rounds := []func(){e.editLink, e.findLink, e.editLink, e.useReceipts, e.editLink, e.changeDomain, e.changeInBulk, e.changeRetention}
 	for ready := false; ; e.round++ {
 		select {
 		case <-stop:
@@ -166,7 +166,7 @@ func (e *Editor) changeDomain() {
 	name := e.name("domain") + ".example"
 	path, link := "/v1/domains/"+name, "/v1/links/page?domain="+name
 	domain := fields{"name": name, "root_url": "https://root.example.org/", "unknown_key_url": "https://key.example.org/"}
-	change := fields{"unknown_path_url": "https://path.example.org/", "root_url": ""}
+	change := fields{"unknown_path_url": "https://path.example.org/", "root_url": "", "expired_url": "https://expired.example.org/", "paused_url": "https://paused.example.org/"}
 	_ = e.expect(http.MethodPatch, path, change, refusal("domain_not_found")) != nil &&
 		e.expect(http.MethodPost, "/v1/domains", domain, domain) != nil &&
 		e.expect(http.MethodPost, "/v1/domains", fields{"name": name}, refusal("domain_exists")) != nil &&
@@ -176,4 +176,11 @@ func (e *Editor) changeDomain() {
 		e.expect(http.MethodDelete, link, nil, nil) != nil &&
 		e.expect(http.MethodDelete, path, nil, nil) != nil &&
 		e.expect(http.MethodGet, path, nil, refusal("domain_not_found")) != nil
+}
+
+// changeRetention sets how long expired links are kept, and reads that through any node.
+func (e *Editor) changeRetention() {
+	const path = "/v1/cluster/retention"
+	kept := fields{"keep_expired": []string{"30d", "90d", "forever"}[e.random.IntN(3)]}
+	_ = e.expect(http.MethodPut, path, kept.with(fields{"force": true}), kept) != nil && e.expect(http.MethodGet, path, nil, kept) != nil
 }

@@ -25,6 +25,7 @@ var linkValues = map[string][]any{
 	"tags":          {[]string{}, []string{"a"}, []string{"a", "b"}},
 	"redirect":      {301, 302, 307, 308},
 	"forward_query": {false, true},
+	"paused":        {false, false, true},
 	"max_visits":    {100, 200},
 	"expires_at":    {"2090-01-01T00:00:00.000Z", "2091-01-01T00:00:00.000Z"},
 	"not_before":    {"1999-01-01T00:00:00.000Z", "1999-02-01T00:00:00.000Z", farAhead},
@@ -91,7 +92,9 @@ func (e *Editor) visit(key string, values fields) bool {
 	if values["forward_query"] == true {
 		want["target"] = fmt.Sprint(values["url"], "?from=mail")
 	}
-	if values["not_before"] == farAhead {
+	if values["paused"] == true {
+		want = refusal("link_paused")
+	} else if values["not_before"] == farAhead {
 		want = refusal("link_not_yet")
 	} else if values["password_hash"] == passwordHash {
 		want = refusal("password_required")
@@ -154,8 +157,9 @@ func (e *Editor) changeInBulk() {
 	}
 	_ = create(tagged) && create(spared) &&
 		bulk("delete", fields{"dry_run": true}) &&
-		bulk("update", fields{"add_tags": []string{"z"}}) &&
-		e.expect(http.MethodGet, linkPath(tagged), nil, fields{"tags": []string{tagged, "z"}}) != nil &&
+		bulk("update", fields{"add_tags": []string{"z"}, "paused": true}) &&
+		bulk("retarget", fields{"from": editorSite, "to": editorSite + "moved/"}) &&
+		e.expect(http.MethodGet, linkPath(tagged), nil, fields{"tags": []string{tagged, "z"}, "paused": true, "url": editorSite + "moved/"}) != nil &&
 		bulk("delete", nil) &&
 		e.expect(http.MethodGet, linkPath(tagged), nil, refusal("link_not_found")) != nil &&
 		e.expect(http.MethodGet, linkPath(spared), nil, fields{"tags": []string{spared}}) != nil

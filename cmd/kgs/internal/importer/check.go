@@ -109,7 +109,7 @@ func matchesRow(link client.Link, want client.NewLink) bool {
 	return link.URL == want.URL && link.Title == want.Title && tagname.Equal(link.Tags, want.Tags) &&
 		link.Redirect == cmp.Or(want.Redirect, http.StatusFound) && sameLimit &&
 		link.ExpiresAt.Equal(want.ExpiresAt.Truncate(time.Millisecond)) && link.NotBefore.Equal(want.NotBefore.Truncate(time.Millisecond)) &&
-		link.ForwardQuery == want.ForwardQuery && slices.EqualFunc(link.Rules, want.Rules, matchesRule) &&
+		link.ForwardQuery == want.ForwardQuery && link.Paused == want.Paused && slices.EqualFunc(link.Rules, want.Rules, matchesRule) &&
 		link.HasPassword == (want.Password != "") && want.PasswordHash == "" // only the node can compare hashes
 }
 

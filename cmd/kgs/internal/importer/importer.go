@@ -54,7 +54,7 @@ start of the file. If that is ambiguous, nothing is imported: set --from.
 
   jsonl    {"url": "https://...", "alias"?, "title"?, "tags"?: [...], "redirect"?,
            "expires_at"?, "not_before"?, "max_visits"?, "forward_query"?, "rules"?,
-           "password"?}, or the output of 'kgs links export'; also as an array
+           "password"?, "paused"?}, or the output of 'kgs links export'; also as an array
   csv      the same fields as columns in any order, with a header row; tags as a;b
   urls     one URL per line
   shlink, yourls, bitly
@@ -71,7 +71,7 @@ OURS is one of:
 ` + fieldList() + `
 Links from 'kgs links export' keep their keys. Links of other services keep their short
 codes with --keep-codes; a row with several codes gets a link for each. Rows whose code is
-already in use, or cannot be a key, are refused, and so are disabled links. An editor's import
+already in use, or cannot be a key, are refused. Disabled links are paused. An editor's import
 keeps creation dates, owners and visits; for others, a visit limit shrinks by its used part.
 Links from Shlink forward query parameters, unless the file says otherwise.
 Links of an export keep their domains, those of other files with --keep-domains. The

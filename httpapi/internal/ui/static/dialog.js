@@ -6,15 +6,17 @@ import { toast } from "./notify.js";
 // ask opens a dialog with a form. On submit it runs work(dialog), and shows its error or closes. work may return
 // the element to focus then, or false to keep the dialog open. The form cannot be submitted until prepare(dialog) is done.
 //
-// dialog.signal aborts when the dialog closes, and dialog.report(text) shows progress.
-export function ask({ title, body, action, danger = false, prepare, work }) {
+// dialog.signal aborts when the dialog closes, and dialog.report(text) shows progress. instead is {text, run}: a button
+// for a safer action, which closes the dialog.
+export function ask({ title, body, action, danger = false, instead, prepare, work }) {
   const closed = new AbortController();
   const status = h("p", { className: "report", role: "status" });
   const cancel = button({ value: "cancel", autofocus: danger, onclick: () => el.close() }, "Cancel"); // so that Enter alone destroys nothing
+  const other = instead && button({ onclick: () => { el.close(); instead.run(); } }, instead.text);
   const submit = h("button", { className: danger ? "primary danger" : "primary" }, action);
   const form = h("form", { noValidate: true },
     h("h2", { id: "dialog-title" }, title), body,
-    h("footer", {}, status, h("p", { className: "fault", role: "alert", hidden: true }), h("p", { className: "acts" }, cancel, submit)));
+    h("footer", {}, status, h("p", { className: "fault", role: "alert", hidden: true }), h("p", { className: "acts" }, cancel, other, submit)));
   const el = h("dialog", { "aria-labelledby": "dialog-title" }, form);
   const dialog = {
     signal: closed.signal,
@@ -25,6 +27,7 @@ export function ask({ title, body, action, danger = false, prepare, work }) {
       put(status, text);
       put(cancel, "Close");
       cancel.focus();
+      if (other) other.remove();
       submit.hidden = submit.disabled = true;
       return false;
     },

@@ -16,6 +16,8 @@ const targets = {
   root_url: "Where visitors go who enter only the domain.",
   unknown_key_url: "Where mistyped and deleted short links lead.",
   unknown_path_url: "Where any other address leads, such as /a/b.",
+  expired_url: "Where links lead that have expired or are used up.",
+  paused_url: "Where paused links lead.",
 };
 
 export async function showDomains({ signal }) {

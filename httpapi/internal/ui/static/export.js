@@ -36,7 +36,7 @@ export function exportLinks(filter) {
 
 async function write(filter, format, { signal, report, finish }) {
   await learnDomains({ signal }); // one may be new
-  const { header, line } = formats([...exportColumns, ...(hasOtherDomains() ? ["domain"] : []), "total_visits", "created_by", "updated_by"])[format];
+  const { header, line } = formats([...exportColumns, ...(hasOtherDomains() ? ["domain"] : []), "total_visits", "created_by", "updated_by", "paused"])[format];
   const parts = [header];
   let cursor = null;
   let read = 0;

@@ -40,6 +40,7 @@ export function firstLinks(rows) {
 }
 
 const traits = ({ history = {}, ...link }) => [
+  link.paused && "Paused",
   link.not_before && `From ${when(link.not_before).textContent}`,
   link.expires_at && `Until ${when(link.expires_at).textContent}`,
   link.max_visits && `At most ${plural(link.max_visits, "visit")}${history.visits ? `, ${count(history.visits)} used` : ""}`,

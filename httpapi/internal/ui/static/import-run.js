@@ -111,7 +111,7 @@ function replace(row, { key, replacements }) {
   return true;
 }
 
-const compared = ["url", "title", "tags", "redirect", "max_visits", "forward_query", "rules", "expires_at", "not_before"];
+const compared = ["url", "title", "tags", "redirect", "max_visits", "paused", "forward_query", "rules", "expires_at", "not_before"];
 
 const valuesOf = (link) => compared.map((name) => (/^(expires_at|not_before)$/.test(name) ? Date.parse(link[name]) : { redirect: 302, ...link }[name]));
 

@@ -2,6 +2,7 @@
 import { ask } from "./dialog.js";
 import { h } from "./dom.js";
 import { plural } from "./format.js";
+import { pauseHint } from "./link-edit.js";
 import { Fields } from "./link-fields.js";
 import { labels } from "./problem.js";
 import { inSteps, leftOut, runSteps } from "./steps.js";
@@ -9,8 +10,8 @@ import { TagInput } from "./tag-input.js";
 
 const orAll = (filter) => (Object.keys(filter).some((name) => name !== "domain") ? filter : { ...filter, all: true });
 
-export const update = (filter, changes, done) =>
-  inSteps({ path: "v1/links/bulk/update", request: () => ({ ...orAll(filter), ...changes() }), verb: "Changed", done });
+export const update = (filter, changes, done, verb = "Changed") =>
+  inSteps({ path: "v1/links/bulk/update", request: () => ({ ...orAll(filter), ...changes() }), verb, done });
 
 export function changeTags({ filter, amount }, done) {
   const inputs = ["add_tags", "remove_tags"].map((name) => [name, new TagInput(name, labels[name])]);
@@ -26,6 +27,16 @@ export function changeExpiry({ filter, amount }, done) {
   const fields = new Fields(["expires_at"]);
   const changes = () => ({ expires_at: "", ...fields.changes() });
   ask({ title: `Change the expiry of ${amount}`, body: fields.el, action: "Change expiry", work: update(filter, changes, done) });
+}
+
+export function pauseLinks({ filter, amount }, done) {
+  const body = h("p", {}, "Paused links do not redirect until you resume them. They keep their keys and their statistics.");
+  ask({ title: `Pause ${amount}?`, body, action: "Pause", work: update(filter, () => ({ paused: true }), done, "Paused") });
+}
+
+export function resumeLinks({ filter, amount }, done) {
+  const body = h("p", {}, "The paused ones among them will redirect again.");
+  ask({ title: `Resume ${amount}?`, body, action: "Resume", work: update(filter, () => ({ paused: false }), done, "Resumed") });
 }
 
 export function deleteLinks({ filter, amount }, done) {
@@ -71,7 +82,8 @@ export function deleteLinks({ filter, amount }, done) {
 
   ask({
     title: `Delete ${amount}?`,
-    body: h("p", {}, "Deleted links stop working, and their keys can never be used again."),
+    body: [h("p", {}, "Deleted links stop working, and their keys can never be used again."), pauseHint()],
+    instead: { text: "Pause instead", run: () => pauseLinks({ filter, amount }, done) },
     action: "Delete",
     danger: true,
     prepare: filter.keys ? null : countFirst,

@@ -5,10 +5,10 @@ import { fromID, idOf, linkPath, withParams } from "./domain-names.js";
 import { bare, count, when } from "./format.js";
 import { fault } from "./forms.js";
 import { readLevel } from "./health.js";
-import { deleteLink, editLink } from "./link-edit.js";
+import { deleteLink, editLink, togglePause } from "./link-edit.js";
 import { redirects } from "./link-fields.js";
 import { changeOwner } from "./link-owner.js";
-import { copyLink, emblem, nameOf, obstacle, shortLink, stateBadge, tagLink } from "./link-parts.js";
+import { copyLink, emblem, fate, nameOf, obstacle, shortLink, stateBadge, tagLink } from "./link-parts.js";
 import { labels } from "./problem.js";
 import { hashOf, lastHash, refresh, replace } from "./router.js";
 import { rulesPanel } from "./rules.js";
@@ -38,7 +38,7 @@ export async function showLink({ key, params, signal }) {
 function clear(key) {
   shown = key;
   put($("link-title"), key);
-  for (const id of ["link-emblem", "link-short", "link-actions"]) render($(id));
+  for (const id of ["link-emblem", "link-short", "link-actions", "link-notice"]) render($(id));
   $("link-body").hidden = true;
   fault($("link-fault"), null);
 }
@@ -53,6 +53,7 @@ async function load(key, params, options) {
   render($("link-emblem"), emblem(link));
   render($("link-short"), shortLink(link), stateBadge(link) || h("span", { className: "badge good" }, "Active"),
     h("span", { className: "target wide-only", title: link.url }, bare(link.url)));
+  put($("link-notice"), link.deletes_at ? `This link has expired. ${fate(link)} To keep it, change its expiry.` : "");
   render($("link-actions"), actions(link));
   render($("link-facts"), facts(link));
   render($("link-rules"), rulesPanel(link));
@@ -65,7 +66,8 @@ const actions = (link) => [
   button({ className: "primary", onclick: () => copyLink(link) }, icon("copy"), "Copy"),
   mayChange(link) && [
     button({ onclick: () => editLink(link, refresh) }, icon("edit"), "Edit"),
-    button({ className: "danger", onclick: () => deleteLink(link, deleted) }, icon("trash"), "Delete"),
+    button({ onclick: () => togglePause(link, refresh) }, icon(link.paused ? "play" : "pause"), link.paused ? "Resume" : "Pause"),
+    button({ className: "danger", onclick: () => deleteLink(link, deleted, refresh) }, icon("trash"), "Delete"),
   ],
 ];
 

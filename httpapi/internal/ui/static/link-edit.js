@@ -50,6 +50,7 @@ async function save(link, changes) {
 function conflict(before, now) {
   const theirs = editable.filter((name) => !same(before[name], now[name])).map((name) => `${labels[name]} is now ${describe(name, now[name])}. `);
   if (before.has_password !== now.has_password) theirs.push(`It now has ${now.has_password ? "a" : "no"} password. `);
+  if (before.paused !== now.paused) theirs.push(`It was ${now.paused ? "paused" : "resumed"}. `);
   if (!same(before.rules, now.rules)) theirs.push("It has other redirect rules, which stay. ");
   return new Error(`Not saved: someone else has changed this link. ${theirs.join("")}Save again to apply your changes over theirs.`);
 }
@@ -60,11 +61,27 @@ function describe(name, value) {
   return name === "not_before" || name === "expires_at" ? when(value).textContent : `“${[value].flat().join(", ")}”`;
 }
 
-// deleteLink calls done after the deletion, and focuses the element that it returns.
-export function deleteLink(link, done) {
+// togglePause pauses or resumes a link, and then calls done.
+export async function togglePause(link, done) {
+  try {
+    await call("PATCH", linkPath(link), { paused: !link.paused });
+    const cached = !link.paused && [301, 308].includes(link.redirect) ? ". Browsers may remember its target for an hour" : "";
+    toast(`${link.paused ? "Resumed" : "Paused"} ${idOf(link)}${cached}`);
+  } catch (error) {
+    toast(error.message);
+  }
+  done();
+}
+
+export const pauseHint = () => h("p", {}, "A pause stops a link too, but keeps its key and its statistics, and you can undo it.");
+
+// deleteLink calls done after the deletion, and focuses the element that it returns. It calls paused if the user
+// pauses the link instead.
+export function deleteLink(link, done, paused) {
   ask({
     title: `Delete ${idOf(link)}?`,
-    body: h("p", {}, `${bare(link.short_url)} will stop working, and ${idOf(link)} can never be used again.`),
+    body: [h("p", {}, `${bare(link.short_url)} will stop working, and ${idOf(link)} can never be used again.`), !link.paused && pauseHint()],
+    instead: !link.paused && { text: "Pause instead", run: () => togglePause(link, paused) },
     action: "Delete",
     danger: true,
     async work() {

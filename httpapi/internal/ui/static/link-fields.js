@@ -1,6 +1,7 @@
 // The fields of a link, for the forms that create and change one.
 import { h } from "./dom.js";
 import { labels, mistake } from "./problem.js";
+import { retentionNote } from "./retention.js";
 import { TagInput } from "./tag-input.js";
 
 export const redirects = new Map([
@@ -20,7 +21,7 @@ const kinds = {
   alias: (name) => input(name, { placeholder: "A random key", autocapitalize: "off" }, { help: "Letters, digits, - _ and dots" }),
   title: (name) => input(name),
   not_before: (name) => time(name, "Your time zone. Empty: now"),
-  expires_at: (name) => time(name, "Your time zone. Empty: never"),
+  expires_at: (name) => time(name, ["Your time zone. Empty: never. ", retentionNote()]),
   max_visits: (name) => input(name, { type: "number", min: 1, max: 1e9, placeholder: "No limit" },
     { help: "Only visits made with a limit count", read: Number, invalid: "enter a whole number from 1 to a billion, or leave it empty for no limit" }),
   tags(name) {

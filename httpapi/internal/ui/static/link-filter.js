@@ -32,7 +32,8 @@ export function showFilter(wanted) {
 
 export const hashWithTag = (tag) => hashOf("links", params.has("tag", tag) ? params : [...params, ["tag", tag]]);
 
-export const hashWithoutFilter = () => hashOf("links", [...params].filter(([name]) => name === "order"));
+// hashWithoutFilter keeps the order, and the domain if it is the given one.
+export const hashWithoutFilter = (domain) => hashOf("links", [...params].filter(([name, value]) => name === "order" || (name === "domain" && value === domain)));
 
 // midnight returns the start of a day, or of a later one, in the user's time zone.
 function midnight(date, daysLater) {

@@ -1,6 +1,6 @@
 // The parts of a link that both the list and the details show.
 import { h } from "./dom.js";
-import { bare, tint } from "./format.js";
+import { bare, tint, when } from "./format.js";
 import { hashOf } from "./router.js";
 import { copy } from "./save.js";
 
@@ -11,12 +11,16 @@ export const copyLink = (link) => copy(link.short_url, bare(link.short_url));
 // obstacle returns why a link does not redirect now, or "".
 export function obstacle(link) {
   if (Date.parse(link.expires_at) <= Date.now()) return "Expired";
+  if (link.paused) return "Paused";
   if (link.visits >= link.max_visits) return "Used up";
   if (Date.parse(link.not_before) > Date.now()) return "Scheduled";
   return "";
 }
 
-export const stateBadge = (link) => obstacle(link) && h("span", { className: "badge" }, obstacle(link));
+// fate says what becomes of an expired link.
+export const fate = (link) => link.deletes_at && `It will be deleted with its statistics on ${when(link.deletes_at).textContent}.`;
+
+export const stateBadge = (link) => obstacle(link) && h("span", { className: "badge", title: fate(link) }, obstacle(link));
 
 // emblem stands in for the icon of the target site. Loading that would tell the site who looks at its links.
 export function emblem(link) {

@@ -2,8 +2,9 @@
 import { $, put } from "./dom.js";
 import { idOf } from "./domain-names.js";
 import { count, plural } from "./format.js";
-import { changeExpiry, changeTags, deleteLinks } from "./link-bulk.js";
+import { changeExpiry, changeTags, deleteLinks, pauseLinks, resumeLinks } from "./link-bulk.js";
 import { changeOwners } from "./link-owner.js";
+import { retarget } from "./link-retarget.js";
 import { toast } from "./notify.js";
 import { mayChange } from "./session.js";
 
@@ -33,8 +34,9 @@ export class Selection {
       $("links-title").focus({ preventScroll: true });
     };
     $("select-none").onclick = end;
-    for (const [id, action] of Object.entries({ "bulk-tags": changeTags, "bulk-expiry": changeExpiry, "bulk-owner": changeOwners, "bulk-delete": deleteLinks })) {
-      $(id).onclick = () => action(this.#target(), (complete) => {
+    const actions = { tags: changeTags, expiry: changeExpiry, owner: changeOwners, retarget, pause: pauseLinks, resume: resumeLinks, delete: deleteLinks };
+    for (const [name, action] of Object.entries(actions)) {
+      $(`bulk-${name}`).onclick = () => action(this.#target(), (complete) => {
         if (complete) end();
         reload();
       });

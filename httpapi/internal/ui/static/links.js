@@ -26,6 +26,7 @@ const selection = new Selection(draw, restart);
 
 export async function showLinks({ params, signal }) {
   const wanted = showFilter(params);
+  if (wanted.filter.domain !== query?.filter.domain && !created) createIn(wanted.filter.domain);
   if (!same(wanted, query)) {
     [query, cursors, status] = [wanted, [], "loading"];
     selection.clear();
@@ -39,13 +40,19 @@ export async function showLinks({ params, signal }) {
   } while (!signal.aborted && page.obstacle?.code === "index_building" && !cursors.length);
 }
 
-// showNew puts a link at the top of the unfiltered list.
+// createIn selects the domain of new links. Without a name, that is the first one.
+function createIn(domain) {
+  const select = $("create").elements.domain;
+  select.selectedIndex = Math.max(0, [...select.options].findIndex((option) => option.value === domain));
+}
+
+// showNew puts a link at the top of the list. Only a filter for its domain stays.
 export function showNew(link) {
   if ($("links").hidden) return;
   created = { ...link, total_visits: 0 };
   cursors = [];
   selection.clear();
-  replace(hashWithoutFilter());
+  replace(hashWithoutFilter(link.domain ?? "default"));
 }
 
 async function load(signal) {

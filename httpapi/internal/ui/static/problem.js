@@ -5,6 +5,7 @@ export const labels = {
   expires_at: "Expires", max_visits: "Visit limit", forward_query: "Pass on query parameters", password: "Password", rules: "Redirect rules",
   add_tags: "Add tags", remove_tags: "Remove tags", to: "New name", search: "Search", owner: "Owner", set_owner: "Owner", ttl: "Valid for", name: "Name", count: "Count",
   receiver: "Receiver URL", events: "Events", batch_size: "Events per request", visits_interval: "Send visit counts every", headers: "Header",
+  paused: "Paused", keep_expired: "Days", from_url: "Old beginning", to_url: "New beginning", expired_url: "Expired links", paused_url: "Paused links",
   domain: "Domain", root_url: "Home page", unknown_key_url: "Unknown links", unknown_path_url: "Other addresses",
 };
 
@@ -19,7 +20,7 @@ const byCode = {
   invalid_url(detail) {
     const [, rule, reason] = /^rule (\d+): URL: (.*)/s.exec(detail) ?? [];
     if (rule) return new Error(`Rule ${rule}: Redirect to: ${urlAdvice(reason)}`);
-    const [, field = "url", text] = /^(?:(\w+_url): )?(.*)/s.exec(detail);
+    const [, field = "url", text] = /^(?:(\w+_url): )?(.*)/s.exec(detail.replace(/^(from|to):/, "$1_url:"));
     return mistake(field, urlAdvice(text));
   },
   domain_not_found: (detail) => mistake("domain", `${detail.split(";")[0]} does not exist; an admin can add it under Domains`),
@@ -27,6 +28,7 @@ const byCode = {
   invalid_alias: (detail) => mistake("alias", advice(detail)),
   alias_taken: (detail) => mistake("alias", `${detail.endsWith("stays reserved") ? "its link was deleted, and it stays reserved" : "it is or was in use"}; choose another one`),
   invalid_times: () => mistake("expires_at", `choose a time in the future, and after “${labels.not_before}”`),
+  links_due: (detail) => new Error(`This deletes ${/\d+( or more)?/.exec(detail)[0]} of the expired links at once, with their statistics.`),
   link_not_found: () => new Error("This link does not exist. It may have been deleted."),
   upgrade_pending: () => new Error("This works once all nodes are upgraded."),
   outcome_unknown: () => new Error("The cluster did not confirm the change in time. It may or may not have taken effect."),

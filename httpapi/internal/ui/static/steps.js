@@ -10,8 +10,8 @@ export async function runSteps(path, { domain, ...body }, sum, { signal, progres
   path = withParams(path, scope(domain));
   do {
     const step = await call("POST", path, { ...body, cursor: sum.cursor });
-    for (const name of ["count", "skipped", "failed"]) sum[name] = (sum[name] ?? 0) + (step[name] ?? 0);
-    sum.failure ??= step.failure;
+    for (const name of ["count", "skipped", "failed", "already_moved"]) sum[name] = (sum[name] ?? 0) + (step[name] ?? 0);
+    for (const name of ["failure", "failures", "examples"]) sum[name] ??= step[name];
     sum.undercounted ||= step.undercounted;
     if (step.newest) sum.newest = Math.max(sum.newest ?? 0, Date.parse(step.newest));
     sum.cursor = step.next_cursor ?? undefined;

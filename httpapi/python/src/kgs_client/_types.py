@@ -34,10 +34,11 @@ class LinkSettings(TypedDict, total=False):
     title: str
     tags: list[str]
     redirect: Literal[301, 302, 307, 308]
-    expires_at: datetime | str
+    expires_at: datetime | str  # 30 days later, unless the cluster keeps it longer, the link is deleted
     ttl: str  # instead of expires_at: a duration such as "24h"
     not_before: datetime | str
     max_visits: int
+    paused: bool  # a paused link does not redirect, but keeps its key and its statistics
     forward_query: bool
     rules: list[Rule]
     password: str
@@ -75,7 +76,7 @@ class LinkQuery(TypedDict, total=False):
     search: str
     q: str
     owner: str
-    state: Literal["active", "scheduled", "expired", "used_up"]
+    state: Literal["active", "scheduled", "paused", "expired", "used_up"]
     created_since: datetime | str
     created_before: datetime | str
     order: Literal["key", "newest", "updated", "visits"]
@@ -110,6 +111,9 @@ class Link:
     replay: Literal["unchanged", "changed", "deleted", "unknown"] | None = None
     created_by: str = ""
     updated_by: str = ""
+    paused: bool = False
+    # When an expired link will be deleted. Only in reads, and None if the cluster keeps it for ever.
+    deletes_at: datetime | None = None
 
 
 _LINK_FIELDS = frozenset(f.name for f in fields(Link))
@@ -117,6 +121,6 @@ _LINK_FIELDS = frozenset(f.name for f in fields(Link))
 
 def decode_link(data: dict[str, Any]) -> Link:
     known = {name: value for name, value in data.items() if name in _LINK_FIELDS}  # newer nodes may send more
-    for name in known.keys() & {"created_at", "updated_at", "expires_at", "not_before"}:
+    for name in known.keys() & {"created_at", "updated_at", "expires_at", "not_before", "deletes_at"}:
         known[name] = datetime.fromisoformat(known[name].replace("Z", "+00:00"))
     return Link(**known)

@@ -1,0 +1,69 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/timetext"
+)
+
+const expiryHelp = `
+
+30 days after a link expires, it is deleted with its statistics, and its key stays used.
+'kgs cluster retention' can keep expired links longer.`
+
+func newClusterRetention(f *remote.Flags) *cobra.Command {
+	var set client.Retention
+	var force bool
+	run := f.Run(remote.Show(func(t *display.Table, r client.Retention) { t.Row("keep expired links", r.KeepExpired) },
+		func(ctx context.Context, s *remote.Session, _ []string) (client.Retention, error) {
+			if s.Cmd.Flags().Changed("set") {
+				return s.SetRetention(ctx, set, force)
+			}
+			return s.Retention(ctx)
+		}))
+	cmd := &cobra.Command{
+		Use:   "retention",
+		Short: "Show or set how long expired links are kept",
+		Long: `Show or set how long the cluster keeps a link after it has expired. Then it deletes the link
+with its statistics. The default is 30 days. A new time also applies to the links that
+have already expired. If a shorter one would delete some at once, it needs --force.`,
+		Example: `  kgs cluster retention
+  kgs cluster retention --set 365d
+  kgs cluster retention --set forever`,
+		Args: cli.Args(),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if force && !cmd.Flags().Changed("set") {
+				return cli.UsageError(cmd, "--force needs --set")
+			}
+			return run(cmd, args)
+		},
+	}
+	cmd.Flags().StringVar(&set.KeepExpired, "set", "", "keep expired links for `DAYS`, such as 365d, or forever; at least 30d")
+	cmd.Flags().BoolVar(&force, "force", false, "delete the links that expired longer ago")
+	return cmd
+}
+
+// noteWait limits how long a note can delay the output of a change that has succeeded.
+const noteWait = 2 * time.Second
+
+// noteDeletion tells a person who has set an expiry when the link will be deleted.
+func noteDeletion(ctx context.Context, s *remote.Session, link client.Link) {
+	if link.ExpiresAt.IsZero() || s.Out.JSON {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, noteWait)
+	defer cancel()
+	r, _ := s.Retention(ctx) // without an answer, there is no note
+	if kept, err := timetext.ParseDuration(r.KeepExpired); err == nil {
+		fmt.Fprintf(s.Stderr, "note: %s after it expires, at %s, the link is deleted with its statistics; see 'kgs cluster retention'\n",
+			display.Plural(int(kept/(24*time.Hour)), "day"), display.Time(link.ExpiresAt.Add(kept)))
+	}
+}

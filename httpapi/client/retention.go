@@ -1,0 +1,32 @@
+package client
+
+import (
+	"context"
+	"net/http"
+)
+
+// KeepForever is the KeepExpired of a cluster that never deletes expired links.
+const KeepForever = "forever"
+
+// Retention says how long a cluster keeps a link after it has expired. Then it deletes the link with its statistics.
+type Retention struct {
+	KeepExpired string `json:"keep_expired"` // whole days from "30d", the default; or KeepForever
+}
+
+const retentionPath = "/v1/cluster/retention"
+
+// Retention returns how long the cluster keeps expired links.
+func (c *Client) Retention(ctx context.Context, opts ...Option) (r Retention, err error) {
+	err = c.read(ctx, retentionPath, nil, opts, &r)
+	return r, err
+}
+
+// SetRetention sets how long the cluster keeps expired links, including those that have already expired. If a shorter
+// time would delete links at once, the error has CodeLinksDue, unless force is true.
+func (c *Client) SetRetention(ctx context.Context, r Retention, force bool, opts ...Option) (set Retention, err error) {
+	_, err = c.mutate(ctx, http.MethodPut, retentionPath, struct {
+		Retention
+		Force bool `json:"force,omitempty"`
+	}{r, force}, opts, &set)
+	return set, err
+}

@@ -1,0 +1,53 @@
+// How long the cluster keeps expired links. Each element with data-retention says so.
+import { call, get } from "./api.js";
+import { ask } from "./dialog.js";
+import { $, h, put } from "./dom.js";
+import { plural } from "./format.js";
+import { toast } from "./notify.js";
+import { mistake } from "./problem.js";
+import { may } from "./session.js";
+
+const path = "v1/cluster/retention";
+let days = 30; // Infinity: for ever
+
+const sentence = () => (days === Infinity ? "Expired links are kept for ever." : `A link is deleted with its statistics ${plural(days, "day")} after it expires.`);
+
+function show({ keep_expired: kept }) {
+  days = parseInt(kept, 10) || Infinity;
+  for (const el of document.querySelectorAll("[data-retention]")) put(el, sentence());
+}
+
+// learnRetention keeps the last answer if the node gives none. Older nodes have only the default.
+export function learnRetention() {
+  if (may("read")) get(`${path}?consistency=local`, { background: true }).then(show, () => {});
+}
+
+// retentionNote returns the sentence for a field that sets an expiry.
+export function retentionNote() {
+  learnRetention();
+  return h("span", { "data-retention": true }, sentence());
+}
+
+function change() {
+  const input = h("input", { name: "keep_expired", type: "number", min: 30, max: 36500, defaultValue: days === Infinity ? "" : days, placeholder: "For ever" });
+  const force = h("input", { type: "checkbox" });
+  const consent = h("label", { className: "check", hidden: true }, force, "Delete these links");
+  input.oninput = () => { [consent.hidden, force.checked] = [true, false]; };
+  ask({
+    title: "Keep expired links",
+    body: [h("label", { className: "field" }, "Days", input, h("small", {}, "At least 30. Empty: for ever. It also applies to links that have already expired.")), consent],
+    action: "Save",
+    async work() {
+      if (!input.validity.valid) throw mistake("keep_expired", "enter a whole number from 30 to 36,500, or leave it empty");
+      show(await call("PUT", path, { keep_expired: input.value ? `${input.valueAsNumber}d` : "forever", force: force.checked }).catch((error) => {
+        if (error.code === "links_due") consent.hidden = false;
+        throw error;
+      }));
+      toast(sentence());
+    },
+  });
+}
+
+$("change-retention").addEventListener("click", change);
+document.addEventListener("kgs-self", learnRetention);
+addEventListener("hashchange", () => { if (location.hash === "#cluster") learnRetention(); });
