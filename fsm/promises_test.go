@@ -115,6 +115,8 @@ func (p *promises) judge(index uint64, c *pb.Command, r *pb.Result) string {
 	switch op := c.Op.(type) {
 	case *pb.Command_Lease:
 		return p.leased(op.Lease, r)
+	case *pb.Command_TakeCodes:
+		return p.leased(&pb.Lease{Keyspace: op.TakeCodes.Keyspace, Direct: true}, r)
 	case *pb.Command_Release:
 		return p.released(op.Release, r)
 	case *pb.Command_ReturnKeys:
@@ -167,7 +169,7 @@ func (p *promises) leased(op *pb.Lease, r *pb.Result) string {
 			if was := p.keys[at]; was != nil && (was.burned || !was.gone) {
 				return fmt.Sprintf("%s was issued before: %+v", key, *was)
 			}
-			if of, linked := p.linked[key]; linked && (of == "" || of == space) && !p.lied[key] {
+			if of, linked := p.linked[key]; linked && (of == "" || of == space) && !p.lied[key] && !p.d.m.IsRedeemable(space) {
 				return fmt.Sprintf("%s names a link, or did", key)
 			}
 			p.keys[at] = &holder{lease: g.Lease, term: r.Term, direct: op.Direct}
@@ -259,7 +261,7 @@ func (p *promises) created(op *pb.CreateLink, r *pb.Result) string {
 	}
 	if op.Alias != "" {
 		for at, h := range p.keys {
-			if at.key == key && !h.gone {
+			if at.key == key && !h.gone && !p.d.m.IsRedeemable(at.space) {
 				return fmt.Sprintf("the alias is a key that somebody has: %v %+v", at, *h)
 			}
 		}
@@ -377,7 +379,7 @@ func (p *promises) claims(s length) int {
 		c.seen = map[uint64]bool{}
 	}
 	for _, key := range p.aliases[c.of:] {
-		if pos, ok := s.perm.Position(key); ok && pos >= c.above && !c.seen[pos] {
+		if pos, ok := s.perm.Position(key); ok && pos >= c.above && !c.seen[pos] && !s.row.Redeemable {
 			c.seen[pos] = true
 			c.count++
 		}

@@ -40,6 +40,8 @@ func (d *driver) touchEveryTable(round uint64) {
 		addWebhook(name, allEvents),
 		putCertificateClient(name, "ca"),
 		buildSums(),
+		createKeyspace(gifts),
+		takeCodes(gifts.Name, 1, 1),
 		cmd(&pb.CreateLink{Alias: name, Ttl: 60 * minute, Link: &pb.Link{Url: name, Tags: []string{name}, Owner: name}}),
 		visitsOfLinks(visitsAt(d.now, 1, ""), name),
 		record(round, groupAt(d.now, 1, name)),

@@ -175,6 +175,9 @@ func (w *world) command() *pb.Command {
 	if w.model.State.Version >= 11 && w.chance(12, "of certificates") {
 		draw = w.certificateCommand
 	}
+	if w.model.State.Version >= 11 && w.chance(10, "of codes") {
+		draw = w.codeCommand
+	}
 	c := w.withCampaigns(draw())
 	w.addHistory(c.GetCreateLink())
 	w.addPeople(c)

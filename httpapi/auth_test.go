@@ -28,6 +28,14 @@ var leastRoles = map[string]pb.Role{
 	"POST /v1/keys/return": pb.Role_KEYS,
 	"GET /v1/keys/:key":    pb.Role_READ,
 
+	"POST /v1/codes/verify":               pb.Role_KEYS,
+	"POST /v1/codes/redeem":               pb.Role_KEYS,
+	"POST /v1/codes/undo":                 pb.Role_KEYS,
+	"POST /v1/codes/revoke":               pb.Role_KEYS,
+	"GET /v1/keyspaces/:name/takes":       pb.Role_READ,
+	"GET /v1/keyspaces/:name/labels":      pb.Role_READ,
+	"GET /v1/keyspaces/:name/redemptions": pb.Role_KEYS,
+
 	"POST /v1/links":               pb.Role_WRITE,
 	"GET /v1/links":                pb.Role_READ,
 	"POST /v1/links/bulk/delete":   pb.Role_WRITE,

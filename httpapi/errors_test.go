@@ -29,6 +29,16 @@ var nodeErrors = []struct {
 	status int
 	code   string
 }{
+	{"fsm.ErrCodeMistyped", fsm.ErrCodeMistyped, 400, "code_mistyped"},
+	{"fsm.ErrCodeNotIssued", fsm.ErrCodeNotIssued, 404, "code_not_issued"},
+	{"fsm.ErrCodeRedeemed", fsm.ErrCodeRedeemed, 409, "code_redeemed"},
+	{"fsm.ErrCodeExpired", fsm.ErrCodeExpired, 410, "code_expired"},
+	{"fsm.ErrCodeRevoked", fsm.ErrCodeRevoked, 410, "code_revoked"},
+	{"fsm.ErrRedemptionUndone", fsm.ErrRedemptionUndone, 409, "redemption_undone"},
+	{"fsm.ErrRedemptionsLost", fsm.ErrRedemptionsLost, 409, "redemptions_lost"},
+	{"fsm.ErrTakeNotFound", fsm.ErrTakeNotFound, 404, "take_not_found"},
+	{"fsm.ErrNotRedeemable", fsm.ErrNotRedeemable, 409, "not_redeemable"},
+	{"fsm.ErrRedeemable", fsm.ErrRedeemable, 409, "keyspace_redeemable"},
 	{"cluster.ErrNoLeader", cluster.ErrNoLeader, 503, "no_leader"},
 	{"cluster.ErrNotLeader", cluster.ErrNotLeader, 503, "no_leader"},
 	{"cluster.ErrBusy", cluster.ErrBusy, 503, "busy"},

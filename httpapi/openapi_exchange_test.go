@@ -93,7 +93,7 @@ func (x exchanger) server(o operation, node *fakenode.Node, rate float64) *Serve
 	}
 	node.Replace(5) // earlier changes can no longer be watched
 	node.Name, node.Roles = "n1", map[string]pb.Role{"r": pb.Role_READ, "a": pb.Role_ADMIN}
-	s, err := New(Config{Service: fakenode.WithDomains{Node: node}, Auth: true, RateLimit: rate, MissLimit: rate})
+	s, err := New(Config{Service: fakenode.WithDomains{Node: node}, Auth: true, RateLimit: rate, MissLimit: rate, GuessLimit: MinRate})
 	if err != nil {
 		x.t.Fatal(err)
 	}
@@ -259,6 +259,21 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 				other.target += "?domain=default"
 			}
 			x.send(other, node).wantStatus(403)
+		}
+		if o.codes()["wrong_keyspace"] {
+			other, node := o, stockedNode(noFault)
+			if node.TokenSpace = "own"; o.path == "/v1/keys" {
+				other.body = `{"keyspace":"default"}`
+			} else if o.path == "/v1/keys/{key}" {
+				other.target += "?keyspace=default"
+			}
+			x.send(other, node).wantProblem(403, "wrong_keyspace")
+		}
+		if o.codes()["too_many_guesses"] {
+			guess, s := o, x.server(o, stockedNode(noFault), 0)
+			guess.body = strings.Replace(o.body, "V-7QK2M9XD4TC", fakenode.NotIssued, 1)
+			x.sendTo(s, guess)
+			x.sendTo(s, o).wantProblem(429, "too_many_guesses")
 		}
 		if o.codes()["cross_origin"] {
 			x.sendTo(serverWith(t, Config{Service: &fakenode.Node{Name: "n1"}}), o, "Sec-Fetch-Site: cross-site").wantStatus(403)

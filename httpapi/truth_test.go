@@ -46,6 +46,11 @@ func changes() map[string]change {
 		"DELETE /v1/domains/:name":         {path: "/v1/domains/go.example.com", status: 204, replayed: true},
 		"PATCH /rest/v3/domains/redirects": {path: "/rest/v3/domains/redirects", body: `{"domain":"go.example.com","baseUrlRedirect":null}`, status: 200},
 
+		"POST /v1/codes/verify": {path: "/v1/codes/verify", body: `{"keyspace":"v","code":"c"}`, status: 200},
+		"POST /v1/codes/redeem": {path: "/v1/codes/redeem", body: `{"keyspace":"v","code":"c","reference":"r"}`, status: 200, replayed: true},
+		"POST /v1/codes/undo":   {path: "/v1/codes/undo", body: `{"keyspace":"v","code":"c","reference":"r"}`, status: 200, replayed: true},
+		"POST /v1/codes/revoke": {path: "/v1/codes/revoke", body: `{"keyspace":"v","take":"1"}`, status: 200, replayed: true},
+
 		"POST /v1/keys":                      {path: "/v1/keys", body: `{"count":2}`, status: 201, replayed: true},
 		"POST /v1/keys/return":               {path: "/v1/keys/return", body: `{"receipt":"` + receipt + `","keys":["k00000"]}`, status: 200, replayed: true},
 		"POST /v1/links":                     {path: "/v1/links", body: link, status: 201, replayed: true},

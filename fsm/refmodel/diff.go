@@ -33,6 +33,9 @@ func Diff(got, want *Model) error {
 	if err := diffJournal(got, want); err != nil {
 		return err
 	}
+	if err := diffCodes(got, want); err != nil {
+		return err
+	}
 	if err := diffRows("domain", got.Domains, want.Domains); err != nil {
 		return err
 	}

@@ -351,6 +351,9 @@ func (m *Model) returnKeys(op *pb.ReturnKeys) *pb.Result {
 	if !ok || s == nil {
 		return code(pb.Code_INVALID_RECEIPT)
 	}
+	if s.Row.Redeemable {
+		return code(pb.Code_NOT_RETURNABLE)
+	}
 	positions := map[uint64]bool{}
 	for _, key := range op.Keys {
 		pos, ok := s.Perm.Position(key)

@@ -43,6 +43,8 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 	case op.Alias != "":
 		key = m.folded(op.Alias)
 		refusal = m.checkAlias(op.Domain, op.Alias, key)
+	case m.isRedeemable(op.Keyspace):
+		refusal = pb.Code_REDEEMABLE
 	case op.TakenKey != "":
 		key, refusal = m.folded(op.TakenKey), m.checkTaken(op)
 	case op.FindIfExists && op.Generated == nil:
@@ -56,6 +58,7 @@ func (m *Model) createLink(op *pb.CreateLink) *pb.Result {
 	binds := op.Alias == ""
 	for _, s := range m.Spaces {
 		pos, ok := s.Perm.Position(key)
+		ok = ok && !s.Row.Redeemable
 		if ok && op.Alias != "" && s.Used(pos) == nil {
 			m.newRow(s, pb.Purpose_ALIAS)
 			s.set(pos)
@@ -215,6 +218,7 @@ func (m *Model) checkAlias(domain, written, key string) pb.Code {
 	}
 	for _, s := range m.Spaces {
 		pos, ok := s.Perm.Position(key)
+		ok = ok && !s.Row.Redeemable
 		if ok && s.Used(pos) == nil && s.Row.CaseInsensitive && m.State.Version >= 3 && s.Row.ClaimFrom != "" {
 			if m.claimed != m.index {
 				m.claimed = m.index

@@ -26,6 +26,7 @@ type Model struct {
 	Links    map[string]*pb.Link
 	Visits   map[string]*pb.Visits
 	Domains  map[string]*pb.Domain
+	Codes    map[string]*Codes // by key space; one that is missing has none
 	Nodes    map[string]*pb.Node
 	Tokens   map[string]*pb.Token
 	Sessions map[uint64]*Session
@@ -142,7 +143,15 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 	case *pb.Command_Generate:
 		r = m.generate(op.Generate)
 	case *pb.Command_Lease:
-		r = m.lease(op.Lease)
+		if r = code(pb.Code_REDEEMABLE); !m.isRedeemable(op.Lease.Keyspace) {
+			r = m.lease(op.Lease)
+		}
+	case *pb.Command_TakeCodes:
+		r = m.takeCodes(op.TakeCodes)
+	case *pb.Command_ChangeCode:
+		r = m.changeCode(op.ChangeCode)
+	case *pb.Command_RevokeTake:
+		r = m.revokeTake(op.RevokeTake)
 	case *pb.Command_Release:
 		r = m.release(op.Release)
 	case *pb.Command_ReturnKeys:

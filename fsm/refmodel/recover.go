@@ -29,6 +29,7 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	}
 	m.use(op.Version)
 	m.noteRecovery(nil, op.Jumps, op.AutoFloor)
+	m.suspendCodes()
 	m.endJob(nil, pb.RestoreJob_SUPERSEDED)
 	if m.since(3) { // others may have been given the keys
 		m.expiring = slices.DeleteFunc(m.expiring, func(e expiry) bool {

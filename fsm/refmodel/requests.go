@@ -150,11 +150,11 @@ func (m *Model) idempotent(c *pb.Command) *pb.Result {
 		return m.execute(c)
 	}
 	full := m.full(c)
-	if full && (m.State.Version < 3 || c.GetDeleteLink() == nil && c.GetRevokeToken() == nil) {
+	if full && (m.State.Version < 3 || c.GetDeleteLink() == nil && c.GetRevokeToken() == nil && c.GetChangeCode() == nil && c.GetRevokeTake() == nil) {
 		return m.tooMany()
 	}
 	r := m.execute(c)
-	if r != nil && !again(r) && !full {
+	if r != nil && !again(r) && !full && r.CodeChange == nil {
 		kept := r
 		if createsLink(c, r) {
 			kept = timeOnly(r)

@@ -51,7 +51,7 @@ func (m *Model) sweepStaged() {
 // backup is the contents of a backup file.
 type backup struct {
 	header *pb.BackupHeader
-	*Model // only Spaces, Links, Visits, Domains and the journal are set
+	*Model // only Spaces, Links, Visits, Domains, Codes and the journal are set
 }
 
 // readBackup reads a file in the format that package backup describes, or returns nil if it is damaged. It
@@ -86,7 +86,7 @@ func readBackup(file []byte) *backup {
 	}
 	b.State.Links = b.header.Links
 	l := loader{b.Model, tables}
-	if l.spaces() != nil || l.used() != nil || l.links() != nil || l.visits() != nil || l.visitJournal() != nil || l.domains() != nil {
+	if l.spaces() != nil || l.used() != nil || l.codes() != nil || l.links() != nil || l.visits() != nil || l.visitJournal() != nil || l.domains() != nil {
 		return nil
 	}
 	return b
@@ -213,6 +213,7 @@ func (m *Model) restoreStaged(op *pb.RestoreBackup) *pb.Result {
 	m.restored = func() {
 		m.Spaces, m.Links, m.Visits, m.State.Links = next, links, b.Visits, b.header.Links
 		m.restoreJournal(b)
+		m.restoreCodes(b, adopts, ahead)
 		m.Domains, m.State.DomainLinks = m.mergeDomains(b), b.header.DomainLinks
 		m.State.ExpiredKept = max(m.State.ExpiredKept, b.header.ExpiredKept)
 		if m.State.Version < 3 {
@@ -266,7 +267,7 @@ func (m *Model) hasSpaces(b *backup) bool {
 	}
 	for _, theirs := range b.Spaces {
 		ours := m.spaceOf(uint64(theirs.Row.Id))
-		if ours == nil || ours.Row.Name != theirs.Row.Name || described(ours.Row) != described(theirs.Row) ||
+		if ours == nil || ours.Row.Name != theirs.Row.Name || ours.Row.Redeemable != theirs.Row.Redeemable || described(ours.Row) != described(theirs.Row) ||
 			string(ours.Row.PermutationKey) != string(theirs.Row.PermutationKey) {
 			return false
 		}

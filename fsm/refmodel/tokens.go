@@ -18,6 +18,12 @@ const (
 var tokenID = regexp.MustCompile("^[0-9A-Za-z]{8}$")
 
 func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
+	if op.Keyspace != "" && m.Space(op.Keyspace) == nil {
+		return code(pb.Code_KEYSPACE_NOT_FOUND)
+	}
+	if op.Keyspace != "" && op.Role != pb.Role_READ && op.Role != pb.Role_KEYS {
+		return code(pb.Code_INVALID)
+	}
 	if !tokenID.MatchString(op.Id) || len(op.Hash) != 32 || op.Role < pb.Role_READ || op.Role > m.lastRole() ||
 		len(op.Name) > maxTokenName || op.Ttl < 0 || op.Ttl > maxTokenTTL || m.Tokens[op.Id] != nil || op.Domain != "" && op.Role == pb.Role_ADMIN {
 		return code(pb.Code_INVALID)
@@ -39,7 +45,7 @@ func (m *Model) createToken(op *pb.CreateToken) *pb.Result {
 	if countLike(left, op) >= maxTokens {
 		return code(pb.Code_TOO_MANY_TOKENS)
 	}
-	t := &pb.Token{Hash: op.Hash, Role: op.Role, Name: op.Name, CreatedAt: m.State.Clock, MaxLinks: op.MaxLinks, Domain: op.Domain}
+	t := &pb.Token{Hash: op.Hash, Role: op.Role, Name: op.Name, CreatedAt: m.State.Clock, MaxLinks: op.MaxLinks, Domain: op.Domain, Keyspace: op.Keyspace}
 	t.Person = op.Person
 	if op.Ttl != 0 {
 		t.ExpiresAt = m.State.Clock + op.Ttl

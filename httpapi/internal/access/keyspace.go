@@ -19,12 +19,16 @@ func EnterKeyspace(c echo.Context) (err error) {
 	switch path := c.Path(); {
 	case strings.HasPrefix(path, "/v1/keyspaces/:name"):
 		_, err = Keyspace(c, request.PathParam(c, "name"))
-	case strings.HasPrefix(path, "/v1/codes/"), path == "/v1/keys", path == "/v1/keys/return", path == "/v1/keys/:key":
-	case path == "/v1/keyspaces", path == "/v1/tokens/self", path == "/v1/cluster":
+	case strings.HasPrefix(path, "/v1/codes/"), path == "/v1/keys", path == "/v1/keys/:key", SuitsAnyKeyspace(path):
 	default:
 		err = problem.WrongKeyspace.Errorf("it can use only the keys of %s", limit)
 	}
 	return err
+}
+
+// SuitsAnyKeyspace reports whether the route with this path never refuses a token because of its key space.
+func SuitsAnyKeyspace(path string) bool {
+	return path == "/v1/keyspaces" || path == "/v1/keys/return" || path == "/v1/tokens/self" || path == "/v1/cluster"
 }
 
 // Keyspace returns the key space that a request means by a name, if its token may use it. "" means that of the token,

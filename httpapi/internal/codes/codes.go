@@ -74,48 +74,48 @@ const maxTyped = 256
 
 // codeRequest is the body of a request about a code.
 type codeRequest struct {
-	body            []byte
-	keyspace        string
-	code, reference *string
-	take            *string
+	body                []byte
+	keyspace, reference string
+	code                *string // nil if absent
 }
 
-// decode reads the key space, the code, and one other field: "reference", "take", or "" for none.
-func decode(c echo.Context, other string) (r codeRequest, err error) {
+// decode reads the key space, the code, and more fields.
+func decode(c echo.Context, more ...strictjson.Field) (r codeRequest, err error) {
 	if r.body, err = request.RequireJSON(c); err != nil {
 		return r, err
 	}
-	fields := []strictjson.Field{strictjson.String("keyspace", &r.keyspace), strictjson.String("code", &r.code)}
-	switch other {
-	case "reference":
-		fields = append(fields, strictjson.String(other, &r.reference))
-	case "take":
-		fields = append(fields, strictjson.String(other, &r.take))
-	}
+	fields := append(more, strictjson.String("keyspace", &r.keyspace), strictjson.String("code", &r.code))
 	if err := strictjson.Decode(r.body, strictjson.NullIsAbsent, fields...); err != nil {
 		return r, err
 	}
 	if r.keyspace, err = access.Keyspace(c, r.keyspace); err != nil {
 		return r, err
 	}
-	switch {
-	case r.keyspace == "":
+	if r.keyspace == "" {
 		return r, problem.Invalidf("keyspace: want the name of a redeemable key space").About("keyspace")
-	case other == "take" && (r.code == nil) == (r.take == nil):
-		return r, problem.Invalidf("want either code or take")
-	case other != "take" && r.code == nil:
-		return r, problem.Invalidf("code: want the code as it was typed").About("code")
-	case other == "reference" && strictjson.Value(r.reference) == "":
-		return r, problem.Invalidf("reference: want a name for the redemption, such as the id of an order").About("reference")
 	}
 	if r.code != nil { // no code has spaces, but people type and paste them
-		*r.code = strings.Join(strings.Fields(*r.code), "")
-		*r.code = strings.ToValidUTF8((*r.code)[:min(len(*r.code), maxTyped)], "?")
-	}
-	if err := keys.CheckText("reference", strictjson.Value(r.reference), fsm.MaxReference); err != nil {
-		return r, err
+		typed := strings.Join(strings.Fields(*r.code), "")
+		*r.code = strings.ToValidUTF8(typed[:min(len(typed), maxTyped)], "?")
 	}
 	return r, keys.CheckSpaceName(r.keyspace)
+}
+
+var errNoCode = problem.Invalidf("code: want the code as it was typed").About("code")
+
+// decodeUse reads a request with a code and a reference.
+func decodeUse(c echo.Context) (codeRequest, error) {
+	var reference string
+	r, err := decode(c, strictjson.String("reference", &reference))
+	switch r.reference = reference; {
+	case err != nil:
+		return r, err
+	case r.code == nil:
+		return r, errNoCode
+	case reference == "":
+		return r, problem.Invalidf("reference: want a name for the redemption, such as the id of an order").About("reference")
+	}
+	return r, keys.CheckText("reference", reference, fsm.MaxReference)
 }
 
 var states = map[pb.Code]string{
@@ -146,9 +146,12 @@ type useJSON struct {
 
 // Verify is POST /v1/codes/verify.
 func (h *Handler) Verify(ctx context.Context, c echo.Context) error {
-	r, err := decode(c, "")
+	r, err := decode(c)
 	if err != nil {
 		return err
+	}
+	if r.code == nil {
+		return errNoCode
 	}
 	who := h.access.Client(c)
 	if err := h.admit(who); err != nil {
@@ -181,7 +184,7 @@ func (h *Handler) change(ctx context.Context, c echo.Context, r codeRequest, act
 	if err := h.admit(who); err != nil {
 		return nil, err
 	}
-	op := &pb.ChangeCode{Action: action, Keyspace: r.keyspace, Code: *r.code, Reference: strictjson.Value(r.reference)}
+	op := &pb.ChangeCode{Action: action, Keyspace: r.keyspace, Code: *r.code, Reference: r.reference}
 	change, outcome := h.node.ChangeCode(ctx, op, idem)
 	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
 	if errors.Is(outcome.Err, fsm.ErrCodeNotIssued) || errors.Is(outcome.Err, fsm.ErrOutcomeUnknown) && h.seemsNotIssued(ctx, r) {
@@ -215,7 +218,7 @@ type redemptionJSON struct {
 
 // Redeem is POST /v1/codes/redeem.
 func (h *Handler) Redeem(ctx context.Context, c echo.Context) error {
-	r, err := decode(c, "reference")
+	r, err := decodeUse(c)
 	if err != nil {
 		return err
 	}
@@ -223,12 +226,12 @@ func (h *Handler) Redeem(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	return respond.JSON(c, http.StatusOK, redemptionJSON{done.Code, *r.reference, strictjson.FormatTime(done.Time), done.Take, done.Label, done.UsesLeft, ""})
+	return respond.JSON(c, http.StatusOK, redemptionJSON{done.Code, r.reference, strictjson.FormatTime(done.Time), done.Take, done.Label, done.UsesLeft, ""})
 }
 
 // Undo is POST /v1/codes/undo.
 func (h *Handler) Undo(ctx context.Context, c echo.Context) error {
-	r, err := decode(c, "reference")
+	r, err := decodeUse(c)
 	if err != nil {
 		return err
 	}
@@ -236,17 +239,20 @@ func (h *Handler) Undo(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	return respond.JSON(c, http.StatusOK, client.Undone{Code: done.Code, Reference: *r.reference, Undone: done.Time != 0, UsesLeft: done.UsesLeft})
+	return respond.JSON(c, http.StatusOK, client.Undone{Code: done.Code, Reference: r.reference, Undone: done.Time != 0, UsesLeft: done.UsesLeft})
 }
 
 // Revoke is POST /v1/codes/revoke.
 func (h *Handler) Revoke(ctx context.Context, c echo.Context) error {
-	r, err := decode(c, "take")
-	if err != nil {
+	var take *string
+	r, err := decode(c, strictjson.String("take", &take))
+	switch {
+	case err != nil:
 		return err
-	}
-	if r.take != nil {
-		return h.revokeTake(ctx, c, r)
+	case (r.code == nil) == (take == nil):
+		return problem.Invalidf("want either code or take")
+	case take != nil:
+		return h.revokeTake(ctx, c, r, *take)
 	}
 	done, err := h.change(ctx, c, r, pb.ChangeCode_REVOKE)
 	if err != nil {
@@ -255,8 +261,8 @@ func (h *Handler) Revoke(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, http.StatusOK, client.Revoked{Code: done.Code, Take: strconv.FormatUint(done.Take, 10), Revoked: 1})
 }
 
-func (h *Handler) revokeTake(ctx context.Context, c echo.Context, r codeRequest) error {
-	id, err := strconv.ParseUint(*r.take, 10, 64)
+func (h *Handler) revokeTake(ctx context.Context, c echo.Context, r codeRequest, take string) error {
+	id, err := strconv.ParseUint(take, 10, 64)
 	if err != nil {
 		return problem.TakeNotFound.Errorf("the id of a take is a number")
 	}

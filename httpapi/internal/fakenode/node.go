@@ -15,26 +15,27 @@ import (
 
 // Node implements httpapi.Service. Set the fields before using it.
 type Node struct {
-	Name     string
-	Err      error // if set, returned by every method that can fail
-	Stored   map[string]*pb.Link
-	Visited  map[string]*pb.Visits
-	Misses   uint64
-	Receipt  string // receipt of taken keys; default: Receipt
-	AnyCase  bool   // keys are stored in lower case and match in any case
-	Endless  bool   // lists never end
-	State    fsm.KeyState
-	Rows     []cluster.KeyRow
-	Spaces   []cluster.KeyspaceStats
-	Stat     cluster.Status
-	Checks   []cluster.Check
-	Leading  bool
-	Roles    map[string]pb.Role // roles of the valid tokens by their text, which is also their owner
-	MaxLinks uint64             // of all tokens
-	Domain   string             // of all tokens
-	AuthErr  error              // returned by Authenticate
-	FindErr  error              // returned by FindLinks
-	File     []byte             // content of backups; Asked contains restored ones
+	Name       string
+	Err        error // if set, returned by every method that can fail
+	Stored     map[string]*pb.Link
+	Visited    map[string]*pb.Visits
+	Misses     uint64
+	Receipt    string // receipt of taken keys; default: Receipt
+	AnyCase    bool   // keys are stored in lower case and match in any case
+	Endless    bool   // lists never end
+	State      fsm.KeyState
+	Rows       []cluster.KeyRow
+	Spaces     []cluster.KeyspaceStats
+	Stat       cluster.Status
+	Checks     []cluster.Check
+	Leading    bool
+	Roles      map[string]pb.Role // roles of the valid tokens by their text, which is also their owner
+	MaxLinks   uint64             // of all tokens
+	Domain     string             // of all tokens
+	TokenSpace string             // the key space of all tokens
+	AuthErr    error              // returned by Authenticate
+	FindErr    error              // returned by FindLinks
+	File       []byte             // content of backups; Asked contains restored ones
 	// Idempotent makes the node remember results by idempotency key.
 	Idempotent bool
 	// Hook runs at the start of every method.

@@ -12,14 +12,14 @@ import (
 const TokenID = "Id345678"
 
 func (n *Node) Authenticate(_ context.Context, token string) (fsm.Bearer, error) {
-	return fsm.Bearer{Role: n.Roles[token], Owner: token, MaxLinks: n.MaxLinks, Domain: n.Domain}, n.AuthErr
+	return fsm.Bearer{Role: n.Roles[token], Owner: token, MaxLinks: n.MaxLinks, Domain: n.Domain, Keyspace: n.TokenSpace}, n.AuthErr
 }
 
 func (n *Node) CreateToken(ctx context.Context, r cluster.TokenRequest) (cluster.CreatedToken, error) {
 	if err := n.enter(ctx, "CreateToken", r); err != nil {
 		return cluster.CreatedToken{}, err
 	}
-	row := &pb.Token{Role: r.Role, Name: r.Name, CreatedAt: Now.UnixMilli()}
+	row := &pb.Token{Role: r.Role, Name: r.Name, Keyspace: r.Keyspace, CreatedAt: Now.UnixMilli()}
 	if r.TTL > 0 {
 		row.ExpiresAt = Now.Add(r.TTL).UnixMilli()
 	}

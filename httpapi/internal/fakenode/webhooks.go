@@ -20,14 +20,14 @@ func (n *Node) Webhooks(ctx context.Context, l cluster.Level) ([]*pb.Webhook, er
 }
 
 func (n *Node) PutWebhook(ctx context.Context, op *pb.PutWebhook, idem *cluster.Idempotency) (*pb.Webhook, cluster.Outcome) {
-	return webhook(), n.changeWebhook(ctx, "PutWebhook", op, idem)
+	return webhook(), n.change(ctx, "PutWebhook", op, idem)
 }
 
 func (n *Node) DeleteWebhook(ctx context.Context, id string, idem *cluster.Idempotency) cluster.Outcome {
-	return n.changeWebhook(ctx, "DeleteWebhook", id, idem)
+	return n.change(ctx, "DeleteWebhook", id, idem)
 }
 
-func (n *Node) changeWebhook(ctx context.Context, method string, arg any, idem *cluster.Idempotency) cluster.Outcome {
+func (n *Node) change(ctx context.Context, method string, arg any, idem *cluster.Idempotency) cluster.Outcome {
 	if err := n.enter(ctx, method, arg); err != nil {
 		return refused(err, 7)
 	}

@@ -193,6 +193,9 @@ func codesOf(op *yaml.Node, r router.Route) []string {
 	if !r.IsPublic() && r.Role != pb.Role_ADMIN && r.Reach != access.Neutral {
 		codes = append(codes, "wrong_domain")
 	}
+	if (r.Role == pb.Role_READ || r.Role == pb.Role_KEYS) && !access.SuitsAnyKeyspace(r.Path) {
+		codes = append(codes, "wrong_keyspace")
+	}
 	if r.IsLimited() {
 		codes = append(codes, "too_many_requests")
 	}

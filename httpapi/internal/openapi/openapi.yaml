@@ -33,6 +33,7 @@ servers:
   - url: /
 tags:
   - {name: keys, description: Unique keys. Each one is issued once.}
+  - {name: codes, description: 'Vouchers and invitations: keys that are redeemed exactly once.'}
   - {name: links, description: Short links.}
   - {name: visits, description: 'How often links are followed, by hour, day and country.'}
   - {name: redirects, description: What visitors see when they follow a link.}
@@ -66,15 +67,17 @@ paths:
         response has one key per line, and the receipt is in `X-Kgs-Receipt`. Each gap between the keys makes the receipt longer, and
         many clients refuse long headers. A receipt of more than 12,000 characters is therefore left out, and the keys cannot be
         returned. If the key space has blocked words, a text request for more than 10,000 keys is `not_acceptable`. Take many keys as JSON.
+
+        The keys of a redeemable key space are codes. Send an `Idempotency-Key` for them: if the response is lost, they are issued anyway.
       parameters: [Idempotency-Key]
-      x-codes: [not_acceptable, keyspace_not_found, keyspace_exhausted, idempotency_mismatch, too_many_records]
+      x-codes: [not_acceptable, not_redeemable, invalid_times, keyspace_not_found, keyspace_exhausted, idempotency_mismatch, too_many_records]
       requestBody:
         content:
           application/json: {schema: TakeKeys, example: {count: 2}}
       responses:
         '201':
           description: The keys and their receipt.
-          headers: [X-Kgs-Receipt]
+          headers: [X-Kgs-Receipt, X-Kgs-Take]
           content:
             application/json:
               schema: Keys
@@ -108,8 +111,9 @@ paths:
       tags: [keys]
       operationId: inspectKey
       summary: Get the state of a key
+      description: '`used` is no proof that anybody has received the key: it may wait in a buffer. To tell that, use a redeemable key space.'
       parameters: [TakenKey, Keyspace, Consistency]
-      x-codes: [not_in_keyspace, keyspace_not_found]
+      x-codes: [not_in_keyspace, keyspace_not_found, keyspace_redeemable]
       responses:
         '200':
           description: The state of the key and, if it is used, its lease.
@@ -124,6 +128,127 @@ paths:
                 lease: {id: '1', node: n1, term: 2, index: 7, time: "2026-11-24T21:14:17.000Z"}
                 link: false
 
+  /v1/codes/verify:
+    post:
+      tags: [codes]
+      operationId: verifyCode
+      summary: Get the state of a code
+      description: |
+        The answer is linearizable, but reserves nothing. Each code that was not issued counts towards the limit of guesses.
+      x-codes: [keyspace_not_found, not_redeemable, too_many_guesses]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: VerifyCode, example: {keyspace: vouchers, code: V-7QK2M9XD4TC}}
+      responses:
+        '200':
+          description: The state of the code.
+          content:
+            application/json: {schema: CodeState, example: {code: V-7QK2M9XD4TC, state: redeemed, take: '1795554857000000', label: spring, uses: 1, uses_left: 0,
+              redemptions: [{reference: order-17, time: "2026-11-24T21:14:17.000Z"}]}}
+  /v1/codes/redeem:
+    post:
+      tags: [codes]
+      operationId: redeemCode
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Redeem a code
+      description: |
+        Of any number of concurrent requests, as many succeed as the code has uses. A repeat with the same `reference` gets the same
+        success at any later time, unless it was undone. After `outcome_unknown`, repeat the request or undo it. Only refusals are stored
+        under an `Idempotency-Key`: it keeps a delayed copy of a refused request from succeeding.
+      parameters: [Idempotency-Key]
+      x-codes: [keyspace_not_found, not_redeemable, too_many_guesses, code_mistyped, code_not_issued, idempotency_mismatch, too_many_records,
+        code_redeemed, code_expired, code_revoked, redemption_undone, redemptions_lost]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: UseCode, example: {keyspace: vouchers, code: V-7QK2M9XD4TC, reference: order-17}}
+      responses:
+        '200':
+          description: The redemption.
+          content:
+            application/json: {schema: Redemption, example: &redemption {code: V-7QK2M9XD4TC, reference: order-17, time: "2026-11-24T21:14:17.000Z", take: '1795554857000000', label: spring, uses_left: 0}}
+  /v1/codes/undo:
+    post:
+      tags: [codes]
+      operationId: undoRedemption
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Undo a redemption
+      description: |
+        The code gets its use back. The `reference` can never redeem it again, even if its redemption is still on its way. The request may be repeated.
+      parameters: [Idempotency-Key]
+      x-codes: [keyspace_not_found, not_redeemable, too_many_guesses, code_mistyped, code_not_issued, idempotency_mismatch, too_many_records]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: UseCode, example: {keyspace: vouchers, code: V-7QK2M9XD4TC, reference: order-17}}
+      responses:
+        '200':
+          description: Whether the reference had redeemed the code.
+          content:
+            application/json: {schema: Undone, example: {code: V-7QK2M9XD4TC, reference: order-17, undone: true, uses_left: 1}}
+  /v1/codes/revoke:
+    post:
+      tags: [codes]
+      operationId: revokeCodes
+      x-headers: [X-Kgs-Index, Idempotent-Replay]
+      summary: Revoke a code or a take
+      description: |
+        This is final. Earlier redemptions stay. Only its owner and admins can revoke a take. The request may be repeated.
+      parameters: [Idempotency-Key]
+      x-codes: [keyspace_not_found, not_redeemable, too_many_guesses, code_mistyped, code_not_issued, idempotency_mismatch, too_many_records, take_not_found]
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: RevokeCodes, example: {keyspace: vouchers, code: V-7QK2M9XD4TC}}
+      responses:
+        '200':
+          description: What is revoked now.
+          content:
+            application/json: {schema: Revoked, example: {code: V-7QK2M9XD4TC, take: '1795554857000000', revoked: 1}}
+  /v1/keyspaces/{name}/takes:
+    get:
+      tags: [codes]
+      operationId: listTakes
+      summary: List the takes of a redeemable key space
+      description: The oldest comes first.
+      parameters: [Name, Limit, Cursor, Label, Consistency]
+      x-codes: [keyspace_not_found, not_redeemable]
+      responses:
+        '200':
+          description: A page.
+          content:
+            application/json: {schema: TakePage, example: {takes: [{id: '1795554857000000', label: spring, uses: 1, created_at: "2026-11-24T21:14:17.000Z",
+              codes: &codeCounts {issued: 1000, redeemed: 1, redemptions: 1, revoked: 0}}], next_cursor: null}}
+  /v1/keyspaces/{name}/labels:
+    get:
+      tags: [codes]
+      operationId: listLabels
+      summary: Count codes by label
+      description: Takes without a label count under the empty one.
+      parameters: [Name, Limit, Cursor, Consistency]
+      x-codes: [keyspace_not_found, not_redeemable]
+      responses:
+        '200':
+          description: A page.
+          content:
+            application/json: {schema: LabelPage, example: {labels: [{label: spring, codes: *codeCounts}], next_cursor: null}}
+  /v1/keyspaces/{name}/redemptions:
+    get:
+      tags: [codes]
+      operationId: listRedemptions
+      summary: List redemptions
+      description: 'The oldest comes first, and undone ones are included. A CSV file has all pages, and takes no `limit`.'
+      parameters: [Name, Limit, Cursor, Label, VisitFormat, Consistency]
+      x-codes: [keyspace_not_found, not_redeemable]
+      responses:
+        '200':
+          description: A page.
+          headers: [Content-Disposition]
+          content:
+            application/json: {schema: RedemptionPage, example: {redemptions: [*redemption], next_cursor: null}}
+            text/csv: {schema: {type: string}, example: "time,code,reference,label,take,uses_left,undone_at\n"}
+
   /v1/links:
     post:
       tags: [links]
@@ -134,7 +259,7 @@ paths:
         The link gets a new key, the given `alias`, or the given `key`, which must have been taken before. When the response arrives,
         a majority of the nodes has stored the link.
       parameters: [Idempotency-Key]
-      x-codes: [invalid_url, invalid_alias, invalid_times, alias_taken, key_not_taken, key_bound, invalid_receipt, receipt_required, too_many_links, not_in_keyspace,
+      x-codes: [invalid_url, invalid_alias, invalid_times, alias_taken, keyspace_redeemable, key_not_taken, key_bound, invalid_receipt, receipt_required, too_many_links, not_in_keyspace,
         keyspace_not_found, keyspace_exhausted, idempotency_mismatch, too_many_records]
       requestBody:
         required: true
@@ -578,7 +703,7 @@ paths:
       tags: [key spaces]
       operationId: updateKeyspace
       x-headers: [X-Kgs-Index, Idempotent-Replay]
-      summary: Change whether a key space grows or requires receipts, or raise its floor
+      summary: Change the settings of a key space
       parameters: [Name, Idempotency-Key]
       x-codes: [keyspace_not_found, invalid_keyspace, idempotency_mismatch, too_many_records]
       requestBody:
@@ -1017,7 +1142,7 @@ paths:
       description: |
         Only this response contains the token itself; the cluster stores a hash. `Idempotency-Key` is therefore not accepted: a repeat
         could not return the token again. If the response is lost, revoke the token.
-      x-codes: [idempotency_unsupported, domain_not_found, too_many_tokens]
+      x-codes: [idempotency_unsupported, domain_not_found, keyspace_not_found, too_many_tokens]
       requestBody:
         required: true
         content:
@@ -1690,6 +1815,7 @@ components:
         `linearizable` reads see every change that was acknowledged before. `local` reads return the state of this node, which can lag,
         and work without a leader.
       schema: {type: string, enum: [linearizable, local], default: linearizable}
+    Label: {name: label, in: query, description: 'Only those with this label. A page can then be short or empty, and still have a `next_cursor`.', schema: {type: string}}
     Limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
     Cursor: {name: cursor, in: query, description: The unchanged `next_cursor` of the previous page., schema: {type: string}}
     Tag: {name: tag, in: query, description: Only links with this tag. Repeat it for links that have several., schema: {type: array, maxItems: 16, items: {type: string, maxLength: 64}}}
@@ -1772,6 +1898,7 @@ components:
     X-Kgs-Index: {description: 'The log index of the change or of its refusal. For a list, the log index up to which it is complete.', schema: {type: integer}, example: 12}
     X-Kgs-Age: {description: 'Sent by nodes that are not the leader: how old their state can be, in milliseconds.', schema: {type: integer}, example: 42}
     X-Kgs-Target: {description: 'The stored URL, percent-encoded as a whole. Sent only if it has characters that redirects encode.', schema: {type: string}}
+    X-Kgs-Take: {description: The id of a take of codes in a plain text response., schema: {type: string}}
     X-Kgs-Receipt: {description: 'The receipt of a plain text response, up to 12,000 characters.', schema: {type: string}}
     Idempotent-Replay: {description: 'An earlier request with this Idempotency-Key made the change.', schema: {type: string, const: 'true'}}
     Allow: {description: The supported methods., schema: {type: string}, example: 'GET, HEAD'}
@@ -1826,7 +1953,11 @@ components:
       additionalProperties: false
       properties:
         count: {type: integer, minimum: 1, maximum: 100000, description: 'By default, 1.'}
-        keyspace: {type: string, description: 'By default, the key space `default`.'}
+        keyspace: {type: string, description: 'By default, that of the token, or else `default`.'}
+        label: {type: string, maxLength: 128, description: 'Groups takes for counts and lists. At most 128 bytes. This field and the following ones need a redeemable key space.'}
+        uses: {type: integer, minimum: 1, maximum: 1000000000, description: 'How often each code can be redeemed. By default, once.'}
+        expires_at: {$ref: '#/components/schemas/OptionalTime'}
+        ttl: {$ref: '#/components/schemas/Duration', description: Instead of `expires_at`.}
     Keys:
       type: object
       required: [keyspace, keys, receipt]
@@ -1834,6 +1965,119 @@ components:
         keyspace: {type: string}
         keys: {type: array, items: Key, minItems: 1, maxItems: 100000}
         receipt: {type: string, description: An opaque text that proves which keys were taken.}
+        take: {type: string, description: 'The id of the take, in a redeemable key space.'}
+    VerifyCode:
+      type: object
+      additionalProperties: false
+      required: [code]
+      properties:
+        keyspace: &codeSpace {type: string, description: 'Required, unless the token is limited to a key space.'}
+        code: &typedCode {type: string, description: 'As it was typed. Spaces are ignored, and so is whatever else the key space ignores.'}
+    UseCode:
+      type: object
+      additionalProperties: false
+      required: [code, reference]
+      properties:
+        keyspace: *codeSpace
+        code: *typedCode
+        reference: {type: string, minLength: 1, maxLength: 256, description: 'Names the redemption, such as the id of an order. At most 256 bytes.'}
+    RevokeCodes:
+      type: object
+      description: Has either `code` or `take`.
+      additionalProperties: false
+      properties:
+        keyspace: *codeSpace
+        code: *typedCode
+        take: {type: string}
+    CodeState:
+      type: object
+      required: [code, state, uses, uses_left, redemptions]
+      properties:
+        code: &issuedCode {type: string, description: In the spelling in which it is issued.}
+        state: {type: string, enum: [mistyped, not_issued, revoked, redeemed, expired, valid], description: The first one that applies.}
+        take: {type: string}
+        label: {type: string}
+        expires_at: {$ref: '#/components/schemas/Time'}
+        uses: {type: integer}
+        uses_left: {type: integer}
+        redemptions: {type: array, items: CodeUse, maxItems: 100, description: Up to 100 of those that were not undone.}
+        redemptions_lost: &redemptionsLost {type: boolean, description: 'The key space refuses to redeem, because a recovery or a restore may have lost redemptions.'}
+    CodeUse:
+      type: object
+      required: [reference, time]
+      properties:
+        reference: {type: string}
+        time: {$ref: '#/components/schemas/Time'}
+    Redemption:
+      type: object
+      required: [code, reference, time, take, uses_left]
+      properties:
+        code: *issuedCode
+        reference: {type: string}
+        time: {$ref: '#/components/schemas/Time'}
+        take: {type: string}
+        label: {type: string}
+        uses_left: {type: integer, description: Right after this redemption.}
+        undone_at: {$ref: '#/components/schemas/Time'}
+    Undone:
+      type: object
+      required: [code, reference, undone, uses_left]
+      properties:
+        code: *issuedCode
+        reference: {type: string}
+        undone: {type: boolean, description: False if the reference never redeemed the code.}
+        uses_left: {type: integer}
+    Revoked:
+      type: object
+      required: [take, revoked]
+      properties:
+        code: *issuedCode
+        take: {type: string}
+        revoked: {type: integer, description: 'The number of codes, including those that were revoked before.'}
+    CodeCounts:
+      type: object
+      required: [issued, redeemed, redemptions, revoked]
+      properties:
+        issued: {type: integer}
+        redeemed: {type: integer, description: Codes without a use left.}
+        redemptions: {type: integer, description: Without those that were undone.}
+        revoked: {type: integer, description: 'Codes, including redeemed ones.'}
+    Take:
+      type: object
+      required: [id, uses, created_at, codes]
+      properties:
+        id: {type: string}
+        label: {type: string}
+        owner: {type: string}
+        uses: {type: integer}
+        created_at: {$ref: '#/components/schemas/Time'}
+        expires_at: {$ref: '#/components/schemas/Time'}
+        revoked_at: {$ref: '#/components/schemas/Time'}
+        codes: {$ref: '#/components/schemas/CodeCounts'}
+    Label:
+      type: object
+      required: [label, codes]
+      properties:
+        label: {type: string}
+        codes: {$ref: '#/components/schemas/CodeCounts'}
+    TakePage:
+      type: object
+      required: [takes, next_cursor]
+      properties:
+        takes: {type: array, items: Take}
+        next_cursor: {$ref: '#/components/schemas/Cursor'}
+    LabelPage:
+      type: object
+      required: [labels, next_cursor]
+      properties:
+        labels: {type: array, items: Label}
+        next_cursor: {$ref: '#/components/schemas/Cursor'}
+    RedemptionPage:
+      type: object
+      required: [redemptions, next_cursor]
+      properties:
+        redemptions: {type: array, items: Redemption}
+        next_cursor: {$ref: '#/components/schemas/Cursor'}
     ReturnKeys:
       type: object
       additionalProperties: false
@@ -2375,6 +2619,7 @@ components:
         blocklist: {type: array, items: {type: string}, maxItems: 10000, description: 'Words that keys must not contain. Words that no key can contain, and those of fewer than 3 characters, are skipped. At most 1,000 may remain.'}
         grow: {type: boolean, description: 'Whether keys get one character longer when all are used. The default is true for the key space `default` and false for others.'}
         require_receipt: &requireReceipt {type: boolean, description: 'Whether each request that creates a link with a taken `key` needs the `receipt` that came with the key.'}
+        redeemable: {type: boolean, description: 'Whether the keys are codes, which are verified and redeemed. They get no links, and cannot be returned.'}
         floor: {type: integer, minimum: 0, description: 'Keys below this position are never issued. To recreate a key space that was lost in a recovery or a restore, set it above all keys issued so far.'}
     KeyspaceChanges:
       type: object
@@ -2382,6 +2627,7 @@ components:
       properties:
         grow: {type: boolean, description: Whether keys get one character longer when all are used.}
         require_receipt: *requireReceipt
+        accept_lost_redemptions: {type: boolean, description: 'True lets a key space with `redemptions_lost` redeem again. Codes whose redemptions were lost can then be redeemed a second time.'}
         floor: {type: integer, minimum: 0, description: 'No key below this position is issued from now on. This cannot be undone.'}
     Keyspace:
       type: object
@@ -2395,6 +2641,9 @@ components:
         check: {type: boolean}
         case_insensitive: {type: boolean}
         blocked_words: {type: integer}
+        redeemable: {type: boolean}
+        codes: {$ref: '#/components/schemas/CodeCounts'}
+        redemptions_lost: *redemptionsLost
         note: {type: string, description: Which words of the blocklist were skipped. Only in the response to a creation.}
         size: {type: integer}
         generated: {type: integer}
@@ -2548,7 +2797,7 @@ components:
       properties:
         url: &webhookURL {type: string, maxLength: 2048, description: 'http or https, without a user name. A private address needs `--webhook-allow`.'}
         name: {type: string, maxLength: 64}
-        events: &webhookEvents {type: array, minItems: 1, items: {type: string, enum: [link.created, link.changed, link.deleted, visits.counted]},
+        events: &webhookEvents {type: array, minItems: 1, items: {type: string, enum: [link.created, link.changed, link.deleted, visits.counted, code.redeemed, code.undone]},
           description: 'A new webhook gets the first three by default. Notices of gaps, restores and recoveries are always sent.'}
         domain: &webhookDomain {type: string, description: 'Only links of this domain cause events. `*` means all, the default for a new webhook.'}
         visits_interval: &webhookInterval {$ref: '#/components/schemas/Duration', description: 'How often visit counts are sent, `10s` to `24h`. The default for a new webhook is `1m`.'}
@@ -2631,6 +2880,7 @@ components:
             - `link.created`, `link.changed`: the `Link` after the change
             - `link.deleted`: `key`, `short_url`, and `domain` outside the default domain
             - `visits.counted`: `from`, `to`, and up to 250 `links` with the same fields, `visits` and `bots`
+            - `code.redeemed`, `code.undone`: `keyspace` and the fields of the `Redemption`, with `uses_left` after the event
             - `webhook.gap`: the number of events that were `dropped` between `from` and `to`; in place of a link event that was too large, also its `link`
             - `cluster.restored`: `backup_time`
             - `cluster.recovered`, `webhook.test`: nothing
@@ -2643,6 +2893,7 @@ components:
         role: {$ref: '#/components/schemas/Role'}
         name: {type: string, maxLength: 64}
         ttl: {$ref: '#/components/schemas/Duration', description: 'How long the token is valid, at least one second. By default, it does not expire.'}
+        keyspace: &tokenKeyspace {type: string, description: 'The only key space that the token can use. It needs the role `read` or `keys`, and cannot use links.'}
         domain: &tokenDomain {type: string, description: 'The only domain that the token can use, possibly `default`. Not with the role `admin`.'}
         max_links: {type: integer, minimum: 0, description: 'The token creates no link if its owner already has this many. 0, the default, means no limit.'}
     Token:
@@ -2658,6 +2909,7 @@ components:
         expires_at: {$ref: '#/components/schemas/Time'}
         max_links: {type: integer}
         domain: *tokenDomain
+        keyspace: *tokenKeyspace
     OwnToken:
       type: object
       required: [auth, role]
@@ -2667,6 +2919,7 @@ components:
         role: {$ref: '#/components/schemas/Role'}
         owner: {type: string, description: 'The name of the token, or its id if it has no name.'}
         domain: *tokenDomain
+        keyspace: *tokenKeyspace
     SignInOffer:
       type: object
       required: [enabled]

@@ -1,0 +1,124 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/fsm/refmodel"
+)
+
+// The redeemable key spaces of the tests. A twentieth of the coupons have a blocked word.
+var (
+	gifts = &pb.Keyspace{Name: "gifts", Alphabet: keyspace.Alphabets["crockford32"], Length: 4, Prefix: "G-", Check: true,
+		CaseInsensitive: true, Redeemable: true, PermutationKey: bytes.Repeat([]byte{10}, 32)}
+	coupons = &pb.Keyspace{Name: "coupons", Alphabet: "0123456789", Length: 6, Prefix: "xx", Grow: new(true), Redeemable: true,
+		Blocklist: strings.Fields("000 111 222 333 444 555 666 777 888 999 123 456 789"), PermutationKey: bytes.Repeat([]byte{11}, 32)}
+)
+
+func takeCodes(space string, count, uses uint64) *pb.Command {
+	return cmd(&pb.TakeCodes{Keyspace: space, Count: count, Uses: uses})
+}
+
+func changeCode(action pb.ChangeCode_Action, space, code, reference string) *pb.Command {
+	return cmd(&pb.ChangeCode{Action: action, Keyspace: space, Code: code, Reference: reference})
+}
+
+func acceptLoss(space string) *pb.Command {
+	return cmd(&pb.UpdateKeyspace{Keyspace: space, AcceptLostRedemptions: true})
+}
+
+// codeCommand returns a command for a redeemable key space. Most are about a few codes and references.
+func (w *world) codeCommand() *pb.Command {
+	row := pick(w, []*pb.Keyspace{gifts, coupons}, "redeemable key space")
+	s, space := w.model.Space(row.Name), row.Name
+	if s == nil {
+		return createKeyspace(row)
+	}
+	if w.chance(30, "not redeemable") {
+		space = w.space()
+	}
+	known := w.model.Codes[row.Name]
+	if known == nil || len(known.Takes) == 0 || w.chance(8, "take") {
+		return cmd(&pb.TakeCodes{Keyspace: space, Count: uint64(w.draw(30, "codes")), Owner: w.owner(), Uses: uint64(w.draw(4, "uses")),
+			Label: pick(w, []string{"", "spring", "fall"}, "label"), ExpiresAt: w.time(), Ttl: w.ttl()})
+	}
+	code, reference := w.code(s, known), fmt.Sprint("order ", w.draw(4, "reference"))
+	switch w.draw(24, "change of a code") {
+	case 0, 1, 2, 3:
+		return changeCode(pb.ChangeCode_UNDO, space, code, reference)
+	case 4:
+		return changeCode(pb.ChangeCode_REVOKE, space, code, "")
+	case 5:
+		id := pick(w, slices.Sorted(maps.Keys(known.Takes)), "revoked take")
+		return cmd(&pb.RevokeTake{Keyspace: space, Take: id + uint64(w.draw(4, "no such take")/3), As: w.owner()})
+	case 6, 7:
+		return acceptLoss(space)
+	case 8, 9:
+		return pick(w, []*pb.Command{
+			lease(space, 3), generate(space, 10), alias(code), taken(space, code), changeCode(3, space, code, reference),
+			changeCode(pb.ChangeCode_REDEEM, space, code, ""),
+			cmd(&pb.CreateToken{Id: w.tokenID(), Hash: make([]byte, 32), Role: pb.Role(1 + w.draw(3, "role")), Keyspace: space}),
+		}, "something else")
+	}
+	return changeCode(pb.ChangeCode_REDEEM, space, code, reference)
+}
+
+// code returns an issued code or a key near one, as somebody may type it.
+func (w *world) code(s *refmodel.Space, known *refmodel.Codes) string {
+	issued := slices.Sorted(maps.Keys(known.Issued))
+	code := issued[w.draw(min(len(issued), 4), "issued code")]
+	if w.chance(6, "perhaps not issued") {
+		code = string(s.Perm.AppendKey(nil, uint64(w.draw(60, "code pos"))))
+	}
+	return pick(w, []string{code, code, code, code, code, code, strings.ToLower(code), strings.NewReplacer("0", "O", "1", "l", "-", "").Replace(code),
+		code[:4] + "-" + code[4:], code[1:]}, "spelling")
+}
+
+// compareCodes compares what readers see with the model.
+func (d *driver) compareCodes(m *refmodel.Model) {
+	d.t.Helper()
+	for name, known := range m.Codes {
+		codes := must(d.m.Codes(name))
+		for code := range known.Issued {
+			state := must(codes.Verify(code))
+			equal(d.t, state.Refusal, known.Refusal(code, m.State.Clock))
+			equal(d.t, len(state.Redemptions), int(known.Standing(code)))
+			equal(d.t, state.Suspended, known.Suspended)
+		}
+	}
+}
+
+// Logs in which most commands are about codes, with restores and a recovery.
+func TestCodesAgainstModel(t *testing.T) {
+	answers := map[pb.Code]int{}
+	for seed := range uint64(6) {
+		random := rand.New(rand.NewPCG(seed, 11))
+		w := newWorld(func(n int, label string) int {
+			if label == "of codes" && random.IntN(5) > 0 {
+				return n - 1
+			}
+			return random.IntN(n)
+		})
+		w.linking, w.recovery = true, 40
+		if seed%2 == 0 {
+			w.backups = &backups{}
+		}
+		for _, results := range play(t, w, times(80)).results {
+			for _, r := range results {
+				answers[r.Code]++
+			}
+		}
+	}
+	for _, code := range []pb.Code{pb.Code_CODE_NOT_ISSUED, pb.Code_CODE_REDEEMED, pb.Code_REDEMPTION_UNDONE} {
+		if answers[code] == 0 {
+			t.Errorf("no command was refused with %v", code)
+		}
+	}
+}

@@ -1,0 +1,285 @@
+package refmodel
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+const (
+	maxTake      = 100_000
+	maxUses      = 1_000_000_000
+	maxLabel     = 128
+	maxReference = 256
+	lostTakes    = 1_000_000
+)
+
+// Codes is what is known about the codes of one redeemable key space. Its maps name a code as it was issued.
+type Codes struct {
+	LastTake    uint64
+	Suspended   bool
+	Takes       map[uint64]*pb.Take // without counts
+	Issued      map[string]uint64   // the take of each code
+	Revoked     map[string]bool     // one by one
+	Redemptions map[string]map[string]*pb.Redemption
+}
+
+// codesOf returns the codes of a redeemable key space.
+func (m *Model) codesOf(name string) *Codes {
+	if m.Codes == nil {
+		m.Codes = map[string]*Codes{}
+	}
+	if m.Codes[name] == nil {
+		m.Codes[name] = &Codes{
+			Takes: map[uint64]*pb.Take{}, Issued: map[string]uint64{}, Revoked: map[string]bool{}, Redemptions: map[string]map[string]*pb.Redemption{},
+		}
+	}
+	return m.Codes[name]
+}
+
+func (m *Model) isRedeemable(name string) bool {
+	s := m.Space(name)
+	return s != nil && s.Row.Redeemable
+}
+
+// refuseCodes returns why a key space has no codes, or nil.
+func (m *Model) refuseCodes(name string) *pb.Result {
+	switch {
+	case m.Space(name) == nil:
+		return code(pb.Code_KEYSPACE_NOT_FOUND)
+	case !m.isRedeemable(name):
+		return code(pb.Code_NOT_REDEEMABLE)
+	}
+	return nil
+}
+
+// allowedKeys returns the keys at some positions that have no blocked word.
+func (s *Space) allowedKeys(from, to uint64) (keys []string) {
+	for pos := from; pos < to; pos++ {
+		key := string(s.Perm.AppendKey(nil, pos))
+		if !slices.ContainsFunc(s.Row.Blocklist, func(word string) bool { return strings.Contains(strings.ToLower(key), word) }) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+func (m *Model) takeCodes(op *pb.TakeCodes) *pb.Result {
+	if refused := m.refuseCodes(op.Keyspace); refused != nil {
+		return refused
+	}
+	if op.Count == 0 || op.Count > maxTake || op.Uses > maxUses || len(op.Label) > maxLabel {
+		return code(pb.Code_INVALID)
+	}
+	s, now := m.Space(op.Keyspace), max(m.time, 1)
+	take := &pb.Take{Owner: op.Owner, Label: op.Label, Uses: max(op.Uses, 1), CreatedAt: now, ExpiresAt: op.ExpiresAt}
+	if op.Ttl != 0 {
+		take.ExpiresAt = now + op.Ttl
+	}
+	if (op.Ttl != 0 || op.ExpiresAt != 0) && take.ExpiresAt <= m.State.Clock {
+		return code(pb.Code_LINK_TIMES)
+	}
+	r := &pb.Result{Count: op.Count}
+	var issued []string
+	for left := op.Count; left > 0; left = op.Count - uint64(len(issued)) {
+		if s.Row.Unused < left || s.Row.ClaimFrom != "" {
+			m.generate(&pb.Generate{Keyspace: op.Keyspace, Count: max(left, min(10_000_000, s.Perm.Size()/100))})
+		}
+		leased := m.lease(&pb.Lease{Keyspace: op.Keyspace, Count: left, Direct: true, Owner: op.Owner, Jump: op.Jump})
+		if leased.Code != pb.Code_OK {
+			return leased
+		}
+		for _, g := range leased.Grants {
+			issued, r.Grants = append(issued, s.allowedKeys(g.From, g.From+g.Count)...), append(r.Grants, g)
+		}
+	}
+	c := m.codesOf(s.Row.Name)
+	take.Id = max(c.LastTake+1, uint64(now)*1000)
+	c.LastTake, c.Takes[take.Id], r.Take = take.Id, take, take.Id
+	for _, key := range issued {
+		c.Issued[key] = take.Id
+	}
+	return r
+}
+
+var lookAlikes = strings.NewReplacer("-", "", "O", "0", "o", "0", "I", "1", "i", "1", "L", "1", "l", "1")
+
+// meant returns the key that a typed text means in one length, or "".
+func (s *Space) meant(text string) string {
+	if row := s.Row; strings.EqualFold(row.Alphabet, keyspace.Alphabets["crockford32"]) {
+		prefix, typed := lookAlikes.Replace(row.Prefix), lookAlikes.Replace(text)
+		if start := typed[:min(len(prefix), len(typed))]; start == prefix || row.CaseInsensitive && strings.EqualFold(start, prefix) {
+			text = row.Prefix + typed[len(prefix):]
+		}
+	}
+	if pos, ok := s.Perm.Position(text); ok {
+		return string(s.Perm.AppendKey(nil, pos))
+	}
+	return ""
+}
+
+// Standing returns how many redemptions of a code were not undone.
+func (c *Codes) Standing(key string) (n uint64) {
+	for _, r := range c.Redemptions[key] {
+		if r.UndoneAt == 0 {
+			n++
+		}
+	}
+	return n
+}
+
+func (c *Codes) usesLeft(key string) uint64 {
+	uses := c.Takes[c.Issued[key]].Uses
+	return uses - min(uses, c.Standing(key))
+}
+
+func (c *Codes) isRevoked(key string) bool {
+	return c.Revoked[key] || c.Takes[c.Issued[key]].RevokedAt != 0
+}
+
+// Refusal returns why a code, as it is issued, is not valid at a time, or Code_OK.
+func (c *Codes) Refusal(key string, clock int64) pb.Code {
+	switch take := c.Takes[c.Issued[key]]; {
+	case take == nil:
+		return pb.Code_CODE_NOT_ISSUED
+	case c.isRevoked(key):
+		return pb.Code_CODE_REVOKED
+	case c.usesLeft(key) == 0:
+		return pb.Code_CODE_REDEEMED
+	case take.ExpiresAt != 0 && take.ExpiresAt <= clock:
+		return pb.Code_CODE_EXPIRED
+	}
+	return pb.Code_OK
+}
+
+func (c *Codes) put(key, reference string, r *pb.Redemption) {
+	if c.Redemptions[key] == nil {
+		c.Redemptions[key] = map[string]*pb.Redemption{}
+	}
+	c.Redemptions[key][reference] = r
+}
+
+func (m *Model) changeCode(op *pb.ChangeCode) *pb.Result {
+	if refused := m.refuseCodes(op.Keyspace); refused != nil {
+		return refused
+	}
+	named := op.Action == pb.ChangeCode_REDEEM || op.Action == pb.ChangeCode_UNDO
+	if !named && op.Action != pb.ChangeCode_REVOKE || named != (op.Reference != "") || len(op.Reference) > maxReference {
+		return code(pb.Code_INVALID)
+	}
+	key := ""
+	for _, s := range m.Lengths(op.Keyspace) {
+		key += s.meant(op.Code) // one length at most
+	}
+	if key == "" {
+		return code(pb.Code_CODE_MISTYPED)
+	}
+	c, now := m.codesOf(m.Space(op.Keyspace).Row.Name), max(m.time, 1)
+	take := c.Takes[c.Issued[key]]
+	if take == nil {
+		return code(pb.Code_CODE_NOT_ISSUED)
+	}
+	change, r := &pb.CodeChange{Code: key, Take: take.Id, Label: take.Label}, c.Redemptions[key][op.Reference]
+	switch why := c.Refusal(key, m.State.Clock); {
+	case op.Action == pb.ChangeCode_REVOKE:
+		if take.RevokedAt == 0 {
+			c.Revoked[key] = true
+		}
+	case op.Action == pb.ChangeCode_UNDO:
+		if r.GetUndoneAt() == 0 {
+			c.put(key, op.Reference, &pb.Redemption{Time: r.GetTime(), UsesLeft: r.GetUsesLeft(), UndoneAt: now})
+		}
+		change.Time, change.UsesLeft = r.GetTime(), c.usesLeft(key)
+	case r.GetUndoneAt() != 0:
+		return code(pb.Code_REDEMPTION_UNDONE)
+	case r != nil:
+		change.Time, change.UsesLeft = r.Time, r.UsesLeft
+	case why != pb.Code_OK:
+		return code(why)
+	case c.Suspended:
+		return code(pb.Code_REDEMPTIONS_LOST)
+	default:
+		change.Time, change.UsesLeft = now, c.usesLeft(key)-1
+		c.put(key, op.Reference, &pb.Redemption{Time: now, UsesLeft: change.UsesLeft})
+	}
+	return &pb.Result{CodeChange: change}
+}
+
+func (m *Model) revokeTake(op *pb.RevokeTake) *pb.Result {
+	if refused := m.refuseCodes(op.Keyspace); refused != nil {
+		return refused
+	}
+	c := m.codesOf(m.Space(op.Keyspace).Row.Name)
+	take := c.Takes[op.Take]
+	if take == nil {
+		return code(pb.Code_TAKE_NOT_FOUND)
+	}
+	if op.As != "" && op.As != take.Owner {
+		return code(pb.Code_NOT_OWNER)
+	}
+	if take.RevokedAt == 0 {
+		take.RevokedAt = max(m.time, 1)
+	}
+	r := &pb.Result{}
+	for _, id := range c.Issued {
+		if id == take.Id {
+			r.Count++
+		}
+	}
+	return r
+}
+
+func (m *Model) suspendCodes() {
+	for _, s := range m.Spaces {
+		if s.Row.Redeemable && m.Space(s.Row.Name) == s {
+			c := m.codesOf(s.Row.Name)
+			c.Suspended, c.LastTake = true, c.LastTake+lostTakes
+		}
+	}
+}
+
+// restoreCodes adds what only the backup knows, and suspends all key spaces if there was any, or if the log was lost.
+func (m *Model) restoreCodes(b *backup, adopts, ahead bool) {
+	lost := adopts || ahead
+	if adopts {
+		m.Codes, b.Codes = b.Codes, nil
+	}
+	for name, theirs := range b.Codes {
+		lost = m.codesOf(name).add(theirs) || lost
+	}
+	if lost {
+		m.suspendCodes()
+	}
+}
+
+// add reports whether theirs had something new. It assumes that no code was issued by two takes.
+func (c *Codes) add(theirs *Codes) (isNew bool) {
+	for id, take := range theirs.Takes {
+		if own := c.Takes[id]; own == nil || own.RevokedAt == 0 && take.RevokedAt != 0 {
+			c.Takes[id], c.LastTake, isNew = proto.CloneOf(take), max(c.LastTake, id), true
+		}
+	}
+	maps.Copy(c.Issued, theirs.Issued)
+	for key := range theirs.Revoked {
+		if !c.isRevoked(key) {
+			c.Revoked[key], isNew = true, true
+		}
+	}
+	for key, all := range theirs.Redemptions {
+		for reference, r := range all {
+			switch own := c.Redemptions[key][reference]; {
+			case own == nil:
+				c.put(key, reference, r)
+				isNew = true
+			case own.UndoneAt == 0 && r.UndoneAt != 0:
+				own.UndoneAt, isNew = r.UndoneAt, true
+			}
+		}
+	}
+	return isNew
+}
