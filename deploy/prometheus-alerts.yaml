@@ -147,6 +147,16 @@ groups:
             When all keys are used the key space continues with longer ones. Make sure that the programs that store or
             show keys have room for them.
 
+      - alert: KgsRedemptionsLost
+        expr: max by (job, keyspace) (kgs_redemptions_lost{job="kgs"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: No code of {{ $labels.keyspace }} can be redeemed
+          description: >-
+            A recovery or a restore may have lost redemptions. See docs/vouchers.md, and then run
+            kgs keyspace update NAME --accept-lost-redemptions.
+
       - alert: KgsBufferEmpty
         # An idle key space has a target of 0. A busy one may be empty at a scrape, but issues keys.
         expr: >-

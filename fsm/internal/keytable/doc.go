@@ -18,6 +18,7 @@
 //     new link nor returned.
 //   - If an alias is also a key of some key space, the entry that creates the link marks the alias as used
 //     there, even if the key has not been generated yet.
+//   - A redeemable key space has only the direct leases of package codes, and aliases ignore it.
 //   - No string can be a key of two key spaces, because all links are in one table. A new key space that
 //     overlaps with another one is refused.
 //   - Existing aliases that are keys of a new key space are claimed when it is created. If there are many

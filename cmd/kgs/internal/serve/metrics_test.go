@@ -43,6 +43,10 @@ func TestMetricsAreDocumented(t *testing.T) {
 	if _, err := clitest.NewClient(t, nodes[0].URL).CreateWebhook(t.Context(), hook); err != nil { // each has its own series
 		t.Fatal(err)
 	}
+	gifts := client.NewKeyspace{Name: "gifts", Alphabet: "digits", Length: 12, Redeemable: true}
+	if _, err := clitest.NewClient(t, nodes[0].URL).CreateKeyspace(t.Context(), gifts); err != nil { // the same
+		t.Fatal(err)
+	}
 	for _, path := range []string{"/v1/cluster", "/v1/links/nothing-there"} { // these metrics appear with the first event
 		for _, node := range nodes {
 			response, err := http.Get(node.URL + path)
