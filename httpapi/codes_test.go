@@ -89,8 +89,8 @@ func (s *shop) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Result(), nil
 }
 
-func (s *shop) client(addrs ...string) *client.Client {
-	c, err := client.New(client.Config{Addrs: addrs, Token: strings.TrimPrefix(s.admin, "X-Api-Key: "), HTTPClient: &http.Client{Transport: s}, Timeout: time.Minute})
+func (s *shop) client(node string) *client.Client {
+	c, err := client.New(client.Config{Addrs: []string{"http://" + node}, Token: strings.TrimPrefix(s.admin, "X-Api-Key: "), HTTPClient: &http.Client{Transport: s}, Timeout: time.Minute})
 	if err != nil {
 		s.t.Fatal(err)
 	}
