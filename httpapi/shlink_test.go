@@ -56,7 +56,7 @@ func TestCreateShortURL(t *testing.T) {
 		t.Errorf("asked for %v", create)
 	}
 	send(t, s, "GET", "/rest/v3/short-urls/my-slug?domain=DEFAULT", "").wantStatus(200).wantBody(`{"shortCode":"my-slug","shortUrl":"https://kgs.example/my-slug",` +
-		`"longUrl":"https://a.example/?x","dateCreated":"2026-03-04T05:06:07+00:00","visitsSummary":{"total":0,"nonBots":0,"bots":0},"tags":["b","a"],` +
+		`"longUrl":"https://a.example/?x","dateCreated":"2026-03-04T05:06:07+00:00","visitsSummary":{"total":0,"nonBots":0,"bots":0},"tags":["a","b"],` +
 		`"meta":{"validSince":"2025-12-31T23:00:00+00:00","validUntil":"2030-01-01T00:00:00+00:00","maxVisits":3},` +
 		`"domain":null,"title":"T","crawlable":true,"forwardQuery":false,"hasRedirectRules":false}` + "\n")
 	send(t, s, "POST", "/rest/v3/short-urls", `{"longUrl":"https://a.example/","customSlug":"my-slug"}`).wantShlink(400, "non-unique-slug")
@@ -333,12 +333,12 @@ func TestListShortURLs(t *testing.T) {
 		{many, "orderBy=visits-DESC&itemsPerPage=3&page=2", "39,49,59 2/4000 12000"},
 		{many, "orderBy=longUrl-ASC&searchTerm=1199&itemsPerPage=3", "8457,10457,8570 1/4 12"},
 		{many, "tags[]=three&tags[]=Even&orderBy=dateCreated-ASC&itemsPerPage=3", "11998,11997,11996 1/2667 8000"},
-		{many, "tags[]=Even&tags[]=three&tags[]=rare&tagsMode=any&searchTerm=example&itemsPerPage=2", "0,2 1/4001 8001"},
+		{many, "tags[]=Even&tags[]=three&tags[]=rare&tagsMode=any&searchTerm=https&itemsPerPage=2", "0,2 1/4001 8001"},
 		{many, "startDate=2100-01-01T00:00:00Z", " 1/1 0"},
 		{most, "page=1000", "9990,9991,9992,9993,9994,9995,9996,9997,9998,9999 1000/10200 102000"},
-		{many, "searchTerm=example&orderBy=dateCreated-DESC&itemsPerPage=2", "0,1 1/6000 12000"},
-		{many, "searchTerm=example&orderBy=visits-DESC&itemsPerPage=2", "9,19 1/6000 12000"},
-		{many, "searchTerm=example&orderBy=title-ASC&itemsPerPage=2", "0,1 1/6000 12000"},
+		{many, "searchTerm=https&orderBy=dateCreated-DESC&itemsPerPage=2", "0,1 1/6000 12000"},
+		{many, "searchTerm=https&orderBy=visits-DESC&itemsPerPage=2", "9,19 1/6000 12000"},
+		{many, "searchTerm=https&orderBy=title-ASC&itemsPerPage=2", "0,1 1/6000 12000"},
 		{many, "tags[]=rare", "5 1/1 1"},
 		{many, "tags[]=Even&itemsPerPage=2&page=2", "4,6 2/3000 6000"},
 		{many, "searchTerm=1199&itemsPerPage=3", "1713,1714,3428 1/4 12"},
@@ -365,7 +365,7 @@ func TestListShortURLs(t *testing.T) {
 		send(t, few, "GET", "/rest/v3/"+target, "").wantShlink(400, "invalid-data") // ignoring it would return a list of all links
 	}
 	for _, query := range []string{"page=1001", "itemsPerPage=10001", "page=4611686018427387905", "orderBy=dateCreated-DESC", "orderBy=visits", "startDate=2100-01-01T00:00:00Z",
-		"searchTerm=example&orderBy=title"} {
+		"searchTerm=https&orderBy=title"} {
 		t.Run(query, func(t *testing.T) {
 			send(t, most, "GET", "/rest/v3/short-urls?"+query, "").wantShlink(501, "urn:kgs:problem:not_supported")
 		})

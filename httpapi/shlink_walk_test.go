@@ -15,7 +15,7 @@ import (
 func TestListsWalkBoundedly(t *testing.T) {
 	node := newLibrary(102_000)
 	s := serverOf(t, node)
-	for query, calls := range map[string]int{"": 1, "page=100": 2, "page=1000": 11, "orderBy=title": 101, "searchTerm=nothing": 1, "searchTerm=example&orderBy=title": 101, "tags[]=Even": 22, "startDate=2100-01-01T00:00:00Z": 101} {
+	for query, calls := range map[string]int{"": 1, "page=100": 2, "page=1000": 11, "orderBy=title": 101, "searchTerm=nothing": 1, "searchTerm=https&orderBy=title": 101, "tags[]=Even": 22, "startDate=2100-01-01T00:00:00Z": 101} {
 		node.calls.Store(0)
 		if send(t, s, "GET", "/rest/v3/short-urls?"+query, ""); int(node.calls.Load()) != calls {
 			t.Errorf("%q: %d calls, want %d", query, node.calls.Load(), calls)
@@ -63,7 +63,7 @@ func TestSlowClientsKeepNoWalk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := serverOf(t, newLibrary(3_000))
 		for target, slots := range map[string]int{
-			"short-urls?orderBy=title": 0, "short-urls?searchTerm=example&orderBy=title&itemsPerPage=1000": 0, "tags/stats": 0, "visits": 0,
+			"short-urls?orderBy=title": 0, "short-urls?searchTerm=https&orderBy=title&itemsPerPage=1000": 0, "tags/stats": 0, "visits": 0,
 			"short-urls?orderBy=title&itemsPerPage=1001": 1,
 		} {
 			w, done := &slow{httptest.NewRecorder(), make(chan time.Time, 2)}, make(chan struct{})

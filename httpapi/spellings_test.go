@@ -152,7 +152,7 @@ func TestRetaggingSparesLookalikes(t *testing.T) {
 func TestShlinkConvertsTags(t *testing.T) {
 	withListedNode(t, func(t *testing.T, n *listedNode) {
 		n.send("PATCH", "/rest/v3/short-urls/c", `{"tags":["Big Sale","big-sale"," <b>ÜBER</b>  all","a < b","<i>"]}`).
-			wantText(`"tags":["big-sale","über--all",`, `-b"]`)
+			wantText(`"tags":["a-`, `-b","big-sale","über--all"]`)
 		n.send("PATCH", "/v1/links/d", `{"tags":["Big Sale","x"]}`).wantStatus(200)
 		for query, want := range map[string]int{
 			"tags[]=big-sale": 1, "tags[]=BIG+SALE": 1, "tags[]=Big+Sale": 2, "tags[]=Big+Sale&tags[]=X": 4,

@@ -1855,7 +1855,7 @@ components:
     Page: {name: page, in: query, schema: {type: integer, minimum: 1, default: 1}}
     ItemsPerPage: {name: itemsPerPage, in: query, description: '-1 means 10,000. A larger number is refused if the list has more than 10,000 items.', schema: {type: integer, minimum: -1, default: 10}}
     ItemsPerTagPage: {name: itemsPerPage, in: query, description: '-1 means 10,000. A larger number is refused if the list has more than 10,000 items.', schema: {type: integer, minimum: -1, default: -1}}
-    SearchTerm: {name: searchTerm, in: query, description: 'Only items whose short code, long URL, title or tags contain this text, ignoring case, accents and escapes. At most 256 bytes.', schema: {type: string, maxLength: 256}}
+    SearchTerm: {name: searchTerm, in: query, description: 'Only items whose short code, domain, long URL, title or tags contain this text, ignoring case, accents and escapes. At most 256 bytes.', schema: {type: string, maxLength: 256}}
     Tags: {name: 'tags[]', in: query, schema: {type: array, items: {type: string}}}
     TagsMode: {name: tagsMode, in: query, schema: {type: string, enum: [any, all], default: any}}
     ExcludeTags: {name: 'excludeTags[]', in: query, schema: {type: array, items: {type: string}}}
@@ -1945,6 +1945,7 @@ components:
         invalidElements: {type: array, items: {type: string}, description: 'In the Shlink API, the invalid fields.'}
         shortCode: {type: string, description: 'In the Shlink API, the short code that was not found.'}
         customSlug: {type: string, description: 'In the Shlink API, the slug that is taken.'}
+        domain: {type: string, description: 'In the Shlink API, the domain of `shortCode` or `customSlug`, unless it is the default one.'}
       examples:
         - {type: "urn:kgs:problem:alias_taken", title: The alias is already in use, status: 409, detail: "the alias is already in use: go-doc", code: alias_taken}
 

@@ -85,6 +85,7 @@ type Body struct {
 	InvalidElements []string `json:"invalidElements,omitempty"` // this and the following only in Shlink's API
 	ShortCode       string   `json:"shortCode,omitempty"`
 	CustomSlug      string   `json:"customSlug,omitempty"`
+	Domain          string   `json:"domain,omitempty"`
 }
 
 // Truncate truncates client input that a response quotes.

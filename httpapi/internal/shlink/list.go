@@ -99,6 +99,9 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	if f.tags, err = h.dropUnused(ctx, level, f.indexed.Domain, f.tags); err != nil {
 		return err
 	}
+	if err := h.matchDomains(ctx, r, level, &f); err != nil {
+		return err
+	}
 	w := h.newWalk(ctx, c, level)
 	defer w.end()
 	found, err := (&search{&f, h, w, p.page * p.size}).find()

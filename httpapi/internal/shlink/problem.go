@@ -7,6 +7,7 @@ import (
 
 	"github.com/labstack/echo/v4"
 
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
@@ -56,10 +57,10 @@ var timeNames = strings.NewReplacer("expires_at", "validUntil", "not_before", "v
 // explained are the kinds whose details need no title.
 var explained = map[*problem.Kind]bool{problem.InvalidRequest: true, problem.Unauthorized: true, problem.Forbidden: true, problem.CrossOrigin: true, problem.NotSupported: true}
 
-// slugTaken adds the custom slug to the error that says it is taken.
+// slugTaken adds the custom slug and its domain to the error that says it is taken.
 type slugTaken struct {
 	error
-	slug string
+	slug, domain string
 }
 
 func (e slugTaken) Unwrap() error { return e.error }
@@ -84,10 +85,13 @@ func Problem(c echo.Context, p *problem.Error, err error) problem.Body {
 		answer.InvalidElements = []string{p.Member}
 	}
 	if taken, ok := errors.AsType[slugTaken](err); ok {
-		answer.CustomSlug = taken.slug
+		answer.CustomSlug, answer.Domain = taken.slug, taken.domain
 	}
 	if answer.Type == errorPrefix+"short-url-not-found" {
 		answer.ShortCode = problem.Truncate(request.PathParam(c, "key"))
+		if domain := access.Domain(c); domain != fsm.DefaultDomain {
+			answer.Domain = domain
+		}
 	}
 	return answer
 }

@@ -82,6 +82,7 @@ func readFlag(query url.Values, name string) (bool, error) {
 type listFilter struct {
 	tags     []string // links with any of them
 	text     string
+	named    []string // domains whose names contain text, so that all their links match
 	keep     []func(*pb.Link) bool
 	order    func(a, b countedLink) int // nil: byShortCode
 	byVisits bool

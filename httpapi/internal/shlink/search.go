@@ -2,7 +2,9 @@ package shlink
 
 import (
 	"cmp"
+	"context"
 	"errors"
+	"net/http"
 	"slices"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -10,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/internal/textsearch"
 )
 
 const (
@@ -40,8 +43,41 @@ type matches struct {
 func (f *listFilter) filters() bool { return len(f.tags)+len(f.text)+len(f.keep) > 0 }
 
 // has reports whether a link of a stream passes the filters, and is not in an earlier stream.
-func (f *listFilter) has(s *stream, l *pb.Link) bool {
-	return !hasAny(l, s.before) && !slices.ContainsFunc(f.keep, func(keep func(*pb.Link) bool) bool { return !keep(l) })
+func (f *listFilter) has(s *stream, l countedLink) bool {
+	if domain, _ := fsm.SplitID(l.Key); s.query.Text != "" && slices.Contains(f.named, cmp.Or(domain, fsm.DefaultDomain)) {
+		return false // its domain has a stream of its own
+	}
+	return !hasAny(l.Link, s.before) && !slices.ContainsFunc(f.keep, func(keep func(*pb.Link) bool) bool { return !keep(l.Link) })
+}
+
+// matchDomains finds the domains whose names contain the text of a filter, because Shlink searches those too. As there,
+// the default domain's name counts only in a list of all domains.
+func (h *Handler) matchDomains(ctx context.Context, r *http.Request, level cluster.Level, f *listFilter) error {
+	if f.text == "" || f.indexed.Domain == fsm.DefaultDomain {
+		return nil
+	}
+	rows, err := h.node.Domains(ctx, level)
+	if err != nil {
+		return err
+	}
+	search, others := textsearch.New(f.text), false
+	for _, row := range rows {
+		name := row.Name
+		if name == fsm.DefaultDomain {
+			name = h.site.DefaultAuthority(r)
+		}
+		switch {
+		case f.indexed.Domain != "" && row.Name != f.indexed.Domain:
+		case search.In([]byte(name)):
+			f.named = append(f.named, row.Name)
+		default:
+			others = true
+		}
+	}
+	if len(f.named) > 0 && !others {
+		f.text, f.named = "", nil // every link matches
+	}
+	return nil
 }
 
 // find reads the links in their order if it can, which is fast if many match. It sorts all matches if there is no
@@ -111,6 +147,7 @@ func (s *search) domains() (names []string, err error) {
 // byIndex is the lister of an indexed order.
 func (s *search) byIndex(level cluster.Level, from fsm.LinkQuery) ([]countedLink, string, error) {
 	q := s.indexed
+	q.Domain = from.Domain
 	q.Texts, q.After, q.Limit, q.WithVisits = []string{from.Text}, from.After, from.Limit, s.byVisits && len(s.tags) > 1
 	if from.Tag != "" {
 		q.Tags = []string{from.Tag}
@@ -123,15 +160,23 @@ func (s *search) byIndex(level cluster.Level, from fsm.LinkQuery) ([]countedLink
 	return links, page.Next, err
 }
 
-// streams returns a stream for each tag in each domain.
+// streams returns a stream for each tag in each domain. A domain whose name matches needs no search.
 func (s *search) streams(domains ...string) (streams []*stream) {
 	tags := s.tags
 	if len(tags) == 0 {
 		tags = []string{""}
 	}
 	for i, tag := range tags {
+		add := func(domain, text string) {
+			streams = append(streams, &stream{query: fsm.LinkQuery{Domain: domain, Tag: tag, Text: text, Limit: request.MaxPage}, before: tags[:i]})
+		}
+		for _, domain := range s.named {
+			add(domain, "")
+		}
 		for _, domain := range domains {
-			streams = append(streams, &stream{query: fsm.LinkQuery{Domain: domain, Tag: tag, Text: s.text, Limit: request.MaxPage}, before: tags[:i]})
+			if !slices.Contains(s.named, domain) {
+				add(domain, s.text)
+			}
 		}
 	}
 	return streams
@@ -148,7 +193,7 @@ func (s *search) readInOrder(list lister, domains []string) (found matches, err 
 	}
 	found.whole = true
 	err = s.w.merge(streams, list, s.compare, func(from *stream, l countedLink) bool {
-		if !s.has(from, l.Link) {
+		if !s.has(from, l) {
 			return true
 		}
 		if found.total++; found.total <= s.wanted {
@@ -201,7 +246,7 @@ func (s *search) sortAll() (found matches, err error) {
 func (s *search) eachMatch(visit func(countedLink) error) (failed error) {
 	for _, st := range s.streams(s.w.domain) {
 		err := s.w.each(st, func(from *stream, l countedLink) bool {
-			if s.has(from, l.Link) {
+			if s.has(from, l) {
 				failed = visit(l)
 			}
 			return failed == nil

@@ -133,18 +133,18 @@ func (h *Handler) decodeShortURLChanges(body []byte, r *http.Request) (*pb.Updat
 
 // Create is POST /rest/v3/short-urls and GET /rest/v3/short-urls/shorten.
 func (h *Handler) Create(ctx context.Context, c echo.Context) error {
-	step, slug := stepOf(c.Request()), ""
+	step := stepOf(c.Request())
 	if step.fault != nil {
 		return step.fault
 	}
-	outcome, err := h.links.CreateWith(ctx, c, func(body []byte, r *http.Request) (*pb.CreateLink, error) {
-		create, err := h.decodeNewShortURL(h.links.Creator(c), body, r)
-		slug = create.GetAlias()
+	var create *pb.CreateLink
+	outcome, err := h.links.CreateWith(ctx, c, func(body []byte, r *http.Request) (_ *pb.CreateLink, err error) {
+		create, err = h.decodeNewShortURL(h.links.Creator(c), body, r)
 		return create, err
 	})
 	switch {
 	case errors.Is(err, fsm.ErrAliasTaken):
-		return slugTaken{err, slug}
+		return slugTaken{err, create.GetAlias(), create.GetDomain()}
 	case err != nil:
 		return err
 	case step.text:
@@ -249,6 +249,7 @@ func (h *Handler) newShortURLJSON(r *http.Request, key string, link *pb.Link, vi
 		Tags: append([]string{}, link.GetTags()...), Crawlable: true, ForwardQuery: link.GetForwardQuery(), Title: orNull(link.GetTitle()),
 		Meta: shortURLMetaJSON{timeOrNull(link.GetNotBefore()), timeOrNull(link.GetExpiresAt()), orNull(link.GetMaxVisits())},
 	}
+	slices.Sort(j.Tags) // as Shlink does
 	j.HasRedirectRules = len(link.GetRules()) > 0
 	j.VisitsSummary.add(visits)
 	j.VisitsCount = j.VisitsSummary.forLegacyAPI(r)
