@@ -23,7 +23,7 @@ export GOFLAGS    += -trimpath
 REAL := $(addprefix github.com/kgs-cluster/kgs/test/,chaos clients install process shlink)
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package test test-real lint lint-clients vulncheck api-check race microbench bench bench-growth bench-tasks bench-lists bench-mailing bench-check bench-against sim chaos mutants fuzz report proto mutants-sim clean
+.PHONY: help run build package test test-real lint lint-clients vulncheck api-check race microbench bench bench-growth bench-tasks bench-lists bench-mailing bench-check bench-against sim chaos mutants fuzz report reference proto mutants-sim clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -162,6 +162,9 @@ report: ## bin/report/report.html about all parts of the proof; a part without a
 	@test -e $(REPORT)/kills.json || KGS_REPORT_DIR=$(REPORT) KGS_CHAOS_KILLS=$(KILLS) \
 		go test ./test/chaos -run LeaderKills -count=1 -v -timeout 0 || echo "kills has failed"
 	go run ./test/report/cmd $(REPORT) > $(REPORT)/report.html
+
+reference: ## generates docs/reference from the program; make test fails if it is out of date
+	KGS_UPDATE=1 go test -vet=off -count=1 -run '^TestReferenceOf' ./cmd/kgs ./cmd/kgs/internal/serve ./httpapi
 
 proto: ## generates the code of the .proto files
 	go run $(BUF) generate --template .buf.gen.yaml

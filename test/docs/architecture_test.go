@@ -1,4 +1,4 @@
-// Package docs tests that the functions and tests which the pages under docs/ name exist.
+// Package docs tests that the pages, functions and tests which the manual names exist.
 package docs
 
 import (

@@ -21,23 +21,22 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/ports"
+	"github.com/kgs-cluster/kgs/test/reference"
 )
 
-// metricsPage documents all metrics. With KGS_UPDATE=1, the test rewrites it.
 const metricsPage = "../../../../docs/reference/metrics.md"
 
 const metricsIntro = `# Metrics
 
-Each node answers ` + "`GET /metrics`" + ` in the format of Prometheus. Besides these there are those of the Go runtime
-and of the process, ` + "`go_*` and `process_*`" + `. The ` + "`raft_*`" + ` ones are what hashicorp/raft and raft-boltdb measure; their
-own name stands first. Written by ` + "`KGS_UPDATE=1 go test ./cmd/kgs/internal/serve -run TestMetricsAreDocumented`" + `.
+Each node serves these metrics at ` + "`/metrics`" + `, in the format of Prometheus. It also serves those of the Go runtime and the process.
+The descriptions of raft's metrics begin with their names in hashicorp/raft.
 
 | name | type | labels | what |
 |---|---|---|---|
 `
 
-// TestMetricsAreDocumented: the page lists exactly the metrics that the nodes of a cluster export.
-func TestMetricsAreDocumented(t *testing.T) {
+// TestReferenceOfMetrics: the page lists exactly the metrics that the nodes of a cluster export.
+func TestReferenceOfMetrics(t *testing.T) {
 	nodes := serveThree(t, "--webhook-allow", "127.0.0.1")
 	hook := client.NewWebhook{URL: nodes[0].URL, Paused: true}
 	if _, err := clitest.NewClient(t, nodes[0].URL).CreateWebhook(t.Context(), hook); err != nil { // each has its own series
@@ -72,31 +71,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 		}
 	}
 	slices.Sort(rows)
-	want := metricsIntro + strings.Join(rows, "")
-	if os.Getenv("KGS_UPDATE") != "" {
-		if err := os.WriteFile(metricsPage, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	page, err := os.ReadFile(metricsPage)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if string(page) == want {
-		return
-	}
-	documented := strings.SplitAfter(string(page), "\n")
-	for _, row := range rows {
-		if !slices.Contains(documented, row) {
-			t.Errorf("%s lacks: %s", metricsPage, row)
-		}
-	}
-	for _, line := range documented {
-		if strings.HasPrefix(line, "| `") && !slices.Contains(rows, line) {
-			t.Errorf("%s has what no node exports: %s", metricsPage, line)
-		}
-	}
-	t.Errorf("%s is not up to date: run this test with KGS_UPDATE=1", metricsPage)
+	reference.Check(t, metricsPage, metricsIntro+strings.Join(rows, ""))
 }
 
 // certificateMetrics returns the metrics of a node with TLS.
