@@ -5,6 +5,12 @@
 node-id: n1
 initial-cluster: n1=127.0.0.1:9080
 
+# For HTTPS with certificates from Let's Encrypt, add these lines. The node then also listens
+# on ports 80 and 443.
+#   base-url: https://s.example.com
+#   acme-email: admin@example.com
+#   auth: on
+
 # For three machines, write these lines instead, before the first start. Adapt node-id,
 # the two addresses, tls-cert and tls-key to each machine.
 # /etc/kgs/tls has the files of

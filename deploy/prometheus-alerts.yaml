@@ -205,6 +205,24 @@ groups:
             Put new files in place of the old ones: a node reads them within ten seconds, or at SIGHUP. Under systemd,
             restart it. New connections fail once the certificate has expired.
 
+      - alert: KgsCertificateOrderFails
+        expr: max by (name, cause) (kgs_acme_certificate_state{job="kgs", cause!=""})
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster cannot get a certificate for {{ $labels.name }}: {{ $labels.cause }}"
+          description: >-
+            `kgs domains list` shows the answer of the CA. Usually the name's DNS record is wrong, or ports 80 and 443 are
+            closed. Correct that, and run `kgs domains retry`.
+
+      - alert: KgsCertificateExpired
+        expr: max by (name) (kgs_acme_certificate_state{job="kgs", state="expired"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The certificate of {{ $labels.name }} has expired"
+          description: Browsers refuse its links. `kgs domains list` shows why the renewal fails. Renewals also need a leader.
+
       - alert: KgsLeaderChanges
         expr: max by (job) (increase(kgs_leader_changes_total{job="kgs"}[1h])) > 5 or sum by (job) (increase(kgs_leadership_lost_total{job="kgs"}[1h])) > 5
         labels: {severity: warning}

@@ -63,6 +63,9 @@ var leastRoles = map[string]pb.Role{
 	"PATCH /v1/domains/:name":  pb.Role_ADMIN,
 	"DELETE /v1/domains/:name": pb.Role_ADMIN,
 
+	"POST /v1/domains/:name/certificate/retry": pb.Role_ADMIN,
+	"GET /v1/tls/ask":                          pb.Role_NO_ROLE,
+
 	"GET /v1/keyspaces":              pb.Role_READ,
 	"POST /v1/keyspaces":             pb.Role_ADMIN,
 	"GET /v1/keyspaces/:name":        pb.Role_READ,

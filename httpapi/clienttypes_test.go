@@ -30,6 +30,7 @@ func TestClientTypesAreInStep(t *testing.T) {
 		{"members.statusJSON", "client.ClusterStatus", nil},
 		{"backups.restoredJSON", "client.Restored", nil},
 		{"backups.restoreJobJSON", "client.RestoreJob", nil},
+		{"domains.certificateJSON", "client.Certificate", nil},
 		{"tokens.tokenJSON", "client.Token", nil},
 		{"webhooks.webhookJSON", "client.Webhook", nil},
 		{"webhooks.webhookTestJSON", "client.WebhookTest", nil},

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/kgs-cluster/kgs/httpapi/internal/domains"
 	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
 	"github.com/kgs-cluster/kgs/httpapi/internal/signin"
 	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
@@ -38,6 +39,8 @@ type Config struct {
 	// Strict-Transport-Security header, because it would apply to the browsers of all visitors and to all
 	// ports of the host.
 	TLS *tls.Config
+	// Certificates adds the state of its certificate to each domain in the API; nil: domains have none.
+	Certificates Certificates
 	// RateLimit is the number of requests per second that a client may send to /v1 and /rest/v3, with bursts
 	// of twice that number. A batch counts as one request. Clients are told apart by token if Auth is on and
 	// the token is valid, otherwise by address. 0: no limit.
@@ -74,8 +77,8 @@ type Config struct {
 	Version string
 	// Registry receives this package's collectors and is served at /metrics; nil: a new one.
 	Registry *prometheus.Registry
-	// MaxConns is the maximum number of open connections. Further ones displace those that have been idle the
-	// longest, or wait if all are busy. Default: 16,384.
+	// MaxConns is the maximum number of open connections of each port. Further ones displace those that have been
+	// idle the longest, or wait if all are busy. Default: 16,384.
 	MaxConns int
 	// MaxBatches is the maximum number of batches in memory, each up to 16 MiB. Further ones wait until their
 	// deadline and are then refused as busy. One client can have half of them. Default: 8.
@@ -93,6 +96,9 @@ type SignIn = signin.Config
 
 // DefaultSessionTTL is the default of SignIn.SessionTTL.
 const DefaultSessionTTL = signin.DefaultTTL
+
+// Certificates gets the certificates of the domains from a CA.
+type Certificates = domains.Certificates
 
 func (c Config) withDefaults() Config {
 	if c.Logger == nil {

@@ -36,6 +36,8 @@ func operations(t *testing.T) (all []operation) {
 			for _, p := range op.Parameters {
 				if p.Value.In == "path" {
 					o.target = strings.ReplaceAll(o.target, "{"+p.Value.Name+"}", fmt.Sprint(p.Value.Example))
+				} else if p.Value.In == "query" && p.Value.Required {
+					o.target += fmt.Sprintf("?%s=%v", p.Value.Name, p.Value.Example)
 				}
 			}
 			if op.RequestBody != nil {
@@ -93,7 +95,7 @@ func (x exchanger) server(o operation, node *fakenode.Node, rate float64) *Serve
 	}
 	node.Replace(5) // earlier changes can no longer be watched
 	node.Name, node.Roles = "n1", map[string]pb.Role{"r": pb.Role_READ, "a": pb.Role_ADMIN}
-	s, err := New(Config{Service: fakenode.WithDomains{Node: node}, Auth: true, RateLimit: rate, MissLimit: rate, GuessLimit: MinRate})
+	s, err := New(Config{Service: fakenode.WithDomains{Node: node}, Auth: true, RateLimit: rate, MissLimit: rate, GuessLimit: MinRate, Certificates: &failingCertificates{}})
 	if err != nil {
 		x.t.Fatal(err)
 	}
@@ -156,6 +158,7 @@ var badInput = []struct{ operation, code, target, body, header string }{
 	{"createKeyspace", "invalid_keyspace", "", `{"name":"v","alphabet":"aa","length":7}`, ""},
 	{"addDomain", "invalid_url", "", `{"name":"a.example","root_url":"/"}`, ""},
 	{"updateDomain", "invalid_url", "", `{"root_url":"/"}`, ""},
+	{"retryCertificate", "not_supported", "/v1/domains/default/certificate/retry", "", ""},
 	{"shlinkDomainRedirects", "invalid_url", "", `{"domain":"DEFAULT","baseUrlRedirect":"/"}`, ""},
 	{"getKeyspace", "keyspace_not_found", "/v1/keyspaces/nope", "", ""},
 	{"unusedKeys", "invalid_request", "/v1/keyspaces/default/unused?cursor=!", "", ""},

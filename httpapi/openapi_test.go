@@ -231,7 +231,7 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 		"Webhook": "webhooks.webhookJSON", "WebhookTest": "webhooks.webhookTestJSON", "WebhookEvent": "webhooks.webhookEventJSON",
 		"CodeState": "codes.stateJSON", "CodeUse": "codes.useJSON", "Redemption": "codes.redemptionJSON", "Take": "codes.takeJSON",
 		"Label": "client.Label", "CodeCounts": "client.CodeCounts",
-		"Token": "tokens.tokenJSON", "LinkDomain": "domains.domainJSON",
+		"Token": "tokens.tokenJSON", "LinkDomain": "domains.domainJSON", "Certificate": "domains.certificateJSON",
 		"ShortUrl": "shlink.shortURLJSON", "ShortUrlMeta": "shlink.shortURLMetaJSON", "VisitsSummary": "shlink.visitsSummaryJSON",
 		"Pagination": "shlink.paginationJSON", "TagStats": "shlink.tagStatsJSON", "RedirectRules": "shlink.redirectRulesJSON",
 		"Domain": "shlink.domainJSON", "NotFoundRedirects": "shlink.redirectsJSON",

@@ -117,6 +117,8 @@ func (s *Server) routes() []router.Route {
 		route("GET /v1/domains/:name", read, neutral, s.domains.Get),
 		route("PATCH /v1/domains/:name", admin, neutral, s.domains.Update),
 		route("DELETE /v1/domains/:name", admin, neutral, s.domains.Delete),
+		route("POST /v1/domains/:name/certificate/retry", admin, neutral, s.domains.RetryCertificate),
+		route("GET /v1/tls/ask", public, closed, s.domains.Ask, "domain"),
 
 		route("GET /v1/keyspaces", read, neutral, s.keys.ListSpaces),
 		route("POST /v1/keyspaces", admin, neutral, s.keys.CreateSpace),

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"net/http"
@@ -46,19 +47,18 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // last visits. Clients that try another node when a connection is refused or reset see no errors. Stop the node only after Serve has returned,
 // because running requests need it.
 func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
-	var open conns.Tracker
-	server := &http.Server{
-		Handler:           s,
-		ReadHeaderTimeout: readHeaderTimeout,
-		ReadTimeout:       readTimeout,
-		WriteTimeout:      writeTimeout,
-		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    maxHeader,
-		TLSConfig:         s.config.TLS,
-		ConnState:         open.Track,
-		ConnContext:       conns.WithConn,
-		ErrorLog:          s.config.Logger.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
-	}
+	return s.ServePorts(ctx, Port{Listener: listener, TLS: s.config.TLS})
+}
+
+// Port is a listener, and what it speaks.
+type Port struct {
+	Listener net.Listener
+	TLS      *tls.Config  // nil: HTTP
+	Handler  http.Handler // nil: the Server
+}
+
+// ServePorts is Serve for several ports, which shut down together. It ignores Config.TLS.
+func (s *Server) ServePorts(ctx context.Context, ports ...Port) error {
 	var tasks sync.WaitGroup
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	tasks.Go(func() { s.visits.Run(background) })
@@ -66,11 +66,16 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	defer s.visits.Finish(ctx)
 	defer tasks.Wait()
 	defer stop()
-	limited := conns.Limit(listener, s.config.MaxConns, s.metrics.Connections, s.config.Logger)
-	ended := make(chan error, 1)
-	go func() { ended <- serveOn(server, limited) }()
+	failed := make(chan error, len(ports))
+	var open []*openPort
+	for _, port := range ports {
+		open = append(open, s.start(port, failed))
+	}
 	select {
-	case err := <-ended:
+	case err := <-failed:
+		for _, p := range open {
+			p.limited.Close()
+		}
 		return fmt.Errorf("httpapi: %w", err)
 	case <-ctx.Done():
 	}
@@ -79,19 +84,57 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 	defer cancel()
 	canServe := s.config.HandOver == nil || s.config.HandOver(ctx) == nil
 	s.closing.Store(true)
-	if canServe {
-		conns.AwaitBacklog(ctx, listener, s.drain.Linger)
+	var closing sync.WaitGroup
+	for _, p := range open {
+		closing.Go(func() { s.shutDown(ctx, p, canServe) })
 	}
-	limited.Close()
-	<-ended
-	if canServe {
-		open.Linger(ctx, s.drain.Linger)
-	}
-	if err := server.Shutdown(ctx); err != nil {
-		s.config.Logger.Warn("requests were cut off at shutdown", "error", err)
-		server.Close()
-	}
+	closing.Wait()
 	return nil
+}
+
+// openPort is a port that is being served.
+type openPort struct {
+	listener, limited net.Listener
+	server            *http.Server
+	conns             conns.Tracker
+	accepting         sync.WaitGroup
+}
+
+// start serves a port. When that ends, it sends the reason to ended.
+func (s *Server) start(port Port, ended chan<- error) *openPort {
+	p := &openPort{listener: port.Listener, limited: conns.Limit(port.Listener, s.config.MaxConns, s.metrics.Connections, s.config.Logger)}
+	p.server = &http.Server{
+		Handler:           port.Handler,
+		ReadHeaderTimeout: readHeaderTimeout,
+		ReadTimeout:       readTimeout,
+		WriteTimeout:      writeTimeout,
+		IdleTimeout:       idleTimeout,
+		MaxHeaderBytes:    maxHeader,
+		TLSConfig:         port.TLS,
+		ConnState:         p.conns.Track,
+		ConnContext:       conns.WithConn,
+		ErrorLog:          s.config.Logger.StandardLogger(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug}),
+	}
+	if port.Handler == nil {
+		p.server.Handler = s
+	}
+	p.accepting.Go(func() { ended <- serveOn(p.server, p.limited) })
+	return p
+}
+
+func (s *Server) shutDown(ctx context.Context, p *openPort, canServe bool) {
+	if canServe {
+		conns.AwaitBacklog(ctx, p.listener, s.drain.Linger)
+	}
+	p.limited.Close()
+	p.accepting.Wait()
+	if canServe {
+		p.conns.Linger(ctx, s.drain.Linger)
+	}
+	if err := p.server.Shutdown(ctx); err != nil {
+		s.config.Logger.Warn("requests were cut off at shutdown", "error", err)
+		p.server.Close()
+	}
 }
 
 func serveOn(server *http.Server, listener net.Listener) error {

@@ -142,7 +142,7 @@ func (s *Server) assemble(n node) error {
 	})
 	s.stats = &stats.Handler{Node: n}
 	s.kept = retention.Handler{Node: n}
-	s.domains = &domains.Handler{Node: n, Site: own, Access: checker}
+	s.domains = &domains.Handler{Node: n, Site: own, Access: checker, Certificates: c.Certificates}
 	s.tokens = &tokens.Handler{Node: n, Access: checker}
 	s.signIn = signin.New(n, own, checker, c.SignIn, c.Logger, c.AuditLogger)
 	s.members = members.New(n, streams, c.Country != nil)

@@ -17,7 +17,7 @@ import (
 func newDomains() *cobra.Command {
 	f := &remote.Flags{}
 	return f.Register(cli.NewGroup("domains", "Manage the domains of short links",
-		newDomainsAdd(f), newDomainsList(f), newDomainsUpdate(f), newDomainsDelete(f)))
+		newDomainsAdd(f), newDomainsList(f), newDomainsUpdate(f), newDomainsDelete(f), newDomainsRetry(f)))
 }
 
 func newDomainsAdd(f *remote.Flags) *cobra.Command {
@@ -26,7 +26,8 @@ func newDomainsAdd(f *remote.Flags) *cobra.Command {
 		Use:   "add DOMAIN",
 		Short: "Add a domain",
 		Long: `Add a domain. Its host then serves only its own links, and no longer those of the default
-domain. Point its DNS record at the cluster, and add it to your TLS certificate.`,
+domain. Point its DNS record at the cluster first. Nodes with --acme-email then get a
+certificate for it; otherwise add it to your own.`,
 		Example: `  kgs domains add go.example.com --root-url https://example.com/
   kgs links create https://example.com/jobs --domain go.example.com --alias jobs`,
 		Args: cli.Args("DOMAIN"),
@@ -75,7 +76,7 @@ func targetFlags(targets *client.DomainTargets, cmd *cobra.Command) *cobra.Comma
 func newDomainsList(f *remote.Flags) *cobra.Command {
 	return &cobra.Command{
 		Use:     "list",
-		Short:   "List domains with their numbers of links",
+		Short:   "List domains with their numbers of links and their certificates",
 		Example: `  kgs domains list`,
 		Args:    cli.Args(),
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
@@ -111,10 +112,12 @@ default domain, so remove its DNS record first.`,
 func domainRow(t *display.Table, d client.Domain) { domainTable(t, d) }
 
 func domainTable(t *display.Table, domains ...client.Domain) {
-	t.Head("DOMAIN", "LINKS", "ROOT", "UNKNOWN KEY", "UNKNOWN PATH", "EXPIRED", "PAUSED")
+	t.Head(append([]string{"DOMAIN", "LINKS", "ROOT", "UNKNOWN KEY", "UNKNOWN PATH", "EXPIRED", "PAUSED"}, certificateHead(domains)...)...)
 	for _, d := range domains {
-		t.Row(d.Name, d.Links, display.Free(d.RootURL), display.Free(d.UnknownKeyURL), display.Free(d.UnknownPathURL), display.Free(d.ExpiredURL), display.Free(d.PausedURL))
+		row := []any{d.Name, d.Links, display.Free(d.RootURL), display.Free(d.UnknownKeyURL), display.Free(d.UnknownPathURL), display.Free(d.ExpiredURL), display.Free(d.PausedURL)}
+		t.Row(append(row, certificateCells(d.Certificate)...)...)
 	}
+	explainCertificates(t, domains)
 }
 
 func completeDomains(ctx context.Context, s *remote.Session) (names []cobra.Completion, err error) {

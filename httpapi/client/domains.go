@@ -87,6 +87,8 @@ type Domain struct {
 	UnknownPathURL string `json:"unknown_path_url,omitempty"`
 	ExpiredURL     string `json:"expired_url,omitempty"`
 	PausedURL      string `json:"paused_url,omitempty"`
+
+	Certificate *Certificate `json:"certificate,omitempty"` // nil unless the cluster gets certificates from an ACME CA
 }
 
 // DomainTargets say where a domain sends visitors who reach no link. nil fields remain unchanged, and "" brings

@@ -79,6 +79,8 @@ type Layout struct {
 	Prefix []string
 	// Host returns the machine of a node. If it is nil, all nodes run on loopback.
 	Host func(id string) Host
+	// ArgsOf returns further arguments for one node. It may be nil.
+	ArgsOf func(id string) []string
 }
 
 // Host is a machine on which one node runs.
@@ -121,7 +123,7 @@ func (l Layout) Start(tb testing.TB) *Cluster {
 		initial = append(initial, node.ID+"="+node.Addr)
 	}
 	for _, node := range c.Nodes {
-		node.Args = append([]string{"--initial-cluster", strings.Join(initial, ",")}, l.Args...)
+		node.Args = append([]string{"--initial-cluster", strings.Join(initial, ",")}, l.argsOf(node.ID)...)
 		node.Binary = l.Binary
 		node.Start()
 	}
@@ -129,6 +131,13 @@ func (l Layout) Start(tb testing.TB) *Cluster {
 		node.WaitReady(30 * time.Second)
 	}
 	return c
+}
+
+func (l Layout) argsOf(id string) []string {
+	if l.ArgsOf == nil {
+		return l.Args
+	}
+	return slices.Concat(l.Args, l.ArgsOf(id))
 }
 
 // Join starts another node, which joins the cluster.
@@ -143,7 +152,7 @@ func (c *Cluster) Join(id string) *Node {
 	}
 	c.place([]string{id})
 	node := c.Nodes[len(c.Nodes)-1]
-	node.Args = append([]string{"--join", strings.Join(members, ",")}, c.layout.Args...)
+	node.Args = append([]string{"--join", strings.Join(members, ",")}, c.layout.argsOf(id)...)
 	node.Start()
 	return node
 }

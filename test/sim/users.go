@@ -46,6 +46,7 @@ func (w *world) inviteToDomains(working *sync.WaitGroup, stop <-chan struct{}) {
 	w.judges = append(w.judges, func(*world) { brand.Judge() })
 	working.Go(func() { brand.Run(stop) })
 	working.Go(func() { domains.NewEditor(forDomains{w}, w.plan.seed).Run(stop) })
+	working.Go(func() { w.contendForCertificates(stop) })
 }
 
 // forDomains implements domains.Cluster.

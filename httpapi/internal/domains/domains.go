@@ -27,11 +27,13 @@ type Node interface {
 	DeleteDomain(ctx context.Context, name string, idem *cluster.Idempotency) cluster.Outcome
 }
 
-// Handler serves /v1/domains. All fields must be set. It is safe for concurrent use.
+// Handler serves /v1/domains. Only Certificates may be nil. It is safe for concurrent use.
 type Handler struct {
 	Node   Node
 	Site   *site.Site
 	Access *access.Checker
+
+	Certificates Certificates
 }
 
 // domainJSON is a domain in a response.
@@ -45,11 +47,13 @@ type domainJSON struct {
 	UnknownPath string `json:"unknown_path_url,omitempty"`
 	Expired     string `json:"expired_url,omitempty"`
 	Paused      string `json:"paused_url,omitempty"`
+
+	Certificate *certificateJSON `json:"certificate,omitempty"`
 }
 
 func (h *Handler) newDomainJSON(r *http.Request, row *pb.Domain) domainJSON {
 	return domainJSON{Name: row.Name, BaseURL: h.Site.ShortURL(r, fsm.LinkID(row.Name, "")), Links: row.Links,
-		Expired: row.ExpiredUrl, Paused: row.PausedUrl,
+		Expired: row.ExpiredUrl, Paused: row.PausedUrl, Certificate: h.certificateOf(row.Name),
 		Root: row.RootUrl, UnknownKey: row.UnknownKeyUrl, UnknownPath: row.UnknownPathUrl, CreatedAt: strictjson.OptionalTime(row.CreatedAt)}
 }
 

@@ -593,6 +593,29 @@ paths:
       x-codes: [domain_not_found, domain_in_use, idempotency_mismatch, too_many_records]
       responses:
         '204': {description: The domain is deleted.}
+  /v1/domains/{name}/certificate/retry:
+    post:
+      tags: [domains]
+      operationId: retryCertificate
+      summary: Order a certificate again without waiting
+      description: Ends the wait after a failed order. The domain then shows the outcome of the next one. It needs nodes with `--acme-email`.
+      parameters: [HostName]
+      x-codes: [domain_not_found, not_supported]
+      responses: {'200': *theDomain}
+  /v1/tls/ask:
+    get:
+      tags: [domains]
+      operationId: askCertificate
+      x-headers: [Cache-Control]
+      summary: Check that a host name should have a certificate
+      description: For a proxy that gets certificates on demand, such as Caddy.
+      parameters: [AskedDomain]
+      x-codes: [domain_not_found, no_leader, busy, stopped, timeout, canceled, internal]
+      responses:
+        '200':
+          description: The name is the host of the base URL, or a domain.
+          content:
+            application/json: {schema: {type: object, required: [domain], properties: {domain: {type: string}}}, example: {domain: go.example.com}}
 
   /v1/visits:
     get:
@@ -1873,6 +1896,7 @@ components:
     Domains: {name: domain, in: query, description: 'A domain, `default`, or `*` for all. Without it: the domain of the token, or else the default domain.', schema: {type: string}}
     ShlinkDomains: {name: domain, in: query, description: 'A domain, or `DEFAULT`. Without it: all domains that the token may use.', schema: {type: string}}
     QRDomain: {name: domain, in: query, description: 'The domain of the link, if it is not that of the request.', schema: {type: string}}
+    AskedDomain: {name: domain, in: query, required: true, description: A host name., schema: {type: string}, example: go.example.com}
     HostName: {name: name, in: path, required: true, description: 'A domain, or `default`.', schema: {type: string}, example: go.example.com}
     TagName: {name: tag, in: path, required: true, schema: {type: string}, example: go}
     DomainName: {name: domain, in: path, required: true, schema: {type: string}, example: DEFAULT}
@@ -2604,6 +2628,18 @@ components:
         unknown_path_url: *unknownPathURL
         expired_url: *expiredURL
         paused_url: *pausedURL
+        certificate: {$ref: '#/components/schemas/Certificate'}
+    Certificate:
+      type: object
+      description: A domain's certificate from an ACME CA. Absent unless a node has `--acme-email`.
+      required: [name, state]
+      properties:
+        name: {type: string, description: 'The host name. For the default domain, that of the base URL.'}
+        state: {type: string, enum: [pending, valid, renewal_failed, failed, expired, unsupported]}
+        expires_at: {$ref: '#/components/schemas/Time'}
+        cause: {type: string, enum: [dns, connection, wrong_answer, caa, rate_limited, refused, unreachable, clock], description: Why the last order failed.}
+        detail: {type: string, description: An explanation for people.}
+        retry_at: {$ref: '#/components/schemas/Time'}
     LinkDomains: {type: object, required: [domains], properties: {domains: {type: array, items: LinkDomain}}}
 
     NewKeyspace:

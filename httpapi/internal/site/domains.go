@@ -2,6 +2,7 @@ package site
 
 import (
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/labstack/echo/v4"
@@ -56,4 +57,14 @@ func (s *Site) DomainName(r *http.Request, text string) (string, error) {
 func (s *Site) ServesDefault(r *http.Request, name string) bool {
 	shown, _ := weburl.DomainName(s.DefaultAuthority(r))
 	return name == fsm.DefaultDomain || name == shown || s.hasHost(name)
+}
+
+// Serves reports whether a name in its stored form is the host of the base URL, or a domain that this node knows.
+func (s *Site) Serves(name string) bool {
+	if base, err := url.Parse(s.baseURL); err == nil {
+		if host, _ := weburl.DomainName(base.Host); host == name {
+			return true
+		}
+	}
+	return domainAt(s.node.DomainSet(), name) != ""
 }

@@ -6,7 +6,25 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+	"syscall"
 )
+
+// listenAddr is an address on which the node listens, and the flag that sets it.
+type listenAddr struct{ flag, addr string }
+
+// listen listens for HTTP or HTTPS. Its errors say what to do.
+func (at listenAddr) listen() (net.Listener, error) {
+	listener, err := net.Listen("tcp", at.addr)
+	switch {
+	case err == nil:
+		return listener, nil
+	case errors.Is(err, syscall.EADDRINUSE):
+		return nil, fmt.Errorf("HTTP address %s is in use: stop the program that listens there, or choose another address with %s", at.addr, at.flag)
+	case errors.Is(err, syscall.EACCES):
+		return nil, fmt.Errorf("this user is not allowed to listen on HTTP address %s: choose a port above 1023 with %s, or give kgs the capability CAP_NET_BIND_SERVICE", at.addr, at.flag)
+	}
+	return nil, fmt.Errorf("HTTP address %s: %w; choose an address of this machine with %s", at.addr, err, at.flag)
+}
 
 // checkAddrs refuses addresses without a valid port, and two listeners on one port.
 func (f *nodeFlags) checkAddrs() error {
@@ -23,7 +41,11 @@ func (f *nodeFlags) checkAddrs() error {
 	check("--cluster-addr", true, f.clusterAddr)
 	check("--cluster-advertise", true, f.clusterAdvertise)
 	check("--debug-addr", true, f.debugAddr)
-	listeners := []struct{ flag, addr string }{{"--http-addr", f.httpAddr}, {"--cluster-addr", f.clusterAddr}, {"--debug-addr", f.debugAddr}}
+	listeners := []listenAddr{{"--http-addr", f.httpAddr}, {"--cluster-addr", f.clusterAddr}, {"--debug-addr", f.debugAddr}}
+	for _, at := range f.acme.addrs() {
+		check(at.flag, false, at.addr)
+		listeners = append(listeners, at)
+	}
 	for i, a := range listeners {
 		for _, b := range listeners[i+1:] {
 			if collide(a.addr, b.addr) {

@@ -24,7 +24,8 @@ func (f *nodeFlags) check() (cluster.Config, nodeTLS, error) {
 		return config, nodeTLS{}, err
 	}
 	certificates, err := f.tls.open(f.nodeID)
-	return config, certificates, errors.Join(err, f.traces.CheckFiles(), f.checkOpen(), f.checkDataDir(), f.geo.open(), f.checkSignIn())
+	_, badRoots := f.acme.roots()
+	return config, certificates, errors.Join(err, badRoots, f.traces.CheckFiles(), f.checkOpen(), f.checkDataDir(), f.geo.open(), f.checkSignIn())
 }
 
 // checkDataDir refuses a data directory that is a file or belongs to another node.

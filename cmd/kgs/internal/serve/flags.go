@@ -40,6 +40,7 @@ type nodeFlags struct {
 	signIn                        signInFlags
 	geo                           geoFlag
 	tls                           tlsFlags
+	acme                          acmeFlags
 	limits                        limitFlags
 }
 
@@ -73,6 +74,7 @@ func (f *nodeFlags) register(flags *pflag.FlagSet) {
 	f.signIn.register(flags)
 	flags.StringSliceVar(&f.corsOrigins, "cors-origins", nil, "`ORIGIN,...` of web pages that may use the API, such as https://app.example.org, or *; needs --auth on (default none)")
 	f.tls.register(flags)
+	f.acme.register(flags)
 	flags.StringVar(&f.logLevel, "log-level", "info", "debug, info, warn or error")
 	flags.StringVar(&f.logFormat, "log-format", "text", "text or json")
 	flags.StringVar(&f.config, settings.ConfigFlag, "", "YAML or JSON `FILE` with settings, such as \"node-id: n1\" for --node-id n1")
@@ -109,7 +111,7 @@ func (f *nodeFlags) clusterConfig() (cluster.Config, error) {
 	if err == nil {
 		err = f.checkNode(c)
 	}
-	return c, errors.Join(err, f.checkAddrs(), f.memory.check(), f.checkHTTP(), f.checkURLs(), f.tls.check(), f.checkExposure(),
+	return c, errors.Join(err, f.checkAddrs(), f.memory.check(), f.checkHTTP(), f.checkURLs(), f.tls.check(), f.checkACME(), f.checkExposure(),
 		settings.CheckAuth(f.auth), f.checkCORS(), f.checkLog(), f.backups.Check(), f.limits.check(), f.traces.Check(), f.checkDebug())
 }
 

@@ -18,7 +18,9 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/kgs-cluster/kgs/cluster/certs"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/autotls"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/ports"
 	"github.com/kgs-cluster/kgs/test/reference"
@@ -84,12 +86,20 @@ func certificateMetrics(t *testing.T) []*dto.MetricFamily {
 	}
 	registry := prometheus.NewRegistry()
 	nodeTLS{http: source}.registerMetrics(registry)
+	registry.MustRegister(autotls.New(nil, emptyState{}, autotls.Config{Email: "a@example.com", Directory: "ca", Host: "s.example"}))
 	families, err := registry.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}
 	return families
 }
+
+// emptyState is the state of a cluster that has no certificates yet.
+type emptyState struct{ autotls.State }
+
+func (emptyState) Certificates() *fsm.CertificateSet { return &fsm.CertificateSet{} }
+func (emptyState) DomainSet() *fsm.DomainSet         { return nil }
+func (emptyState) Version() uint32                   { return 1 }
 
 // scrape adds the metrics of a node.
 func scrape(t *testing.T, url string, families map[string]*dto.MetricFamily) {

@@ -85,7 +85,7 @@ func (p *process) openNode(listener net.Listener) (*cluster.Node, net.Listener, 
 		}
 	}
 	if err = errors.Join(err, server.Close()); err == nil {
-		listener, err = listenHTTP(listener.Addr().String())
+		listener, err = listenAddr{"--http-addr", listener.Addr().String()}.listen()
 	}
 	if err != nil && node != nil {
 		err = errors.Join(err, closeNode(node))

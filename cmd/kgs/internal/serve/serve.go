@@ -9,7 +9,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"os"
@@ -42,6 +41,9 @@ environment, and the environment over the file. 'kgs config print' shows the res
 On SIGHUP, the node reloads the file. log-level changes immediately; the log says which
 other changes need a restart. The TLS files and --geoip are reloaded on SIGHUP and when they
 change. With Type=notify in its unit, systemd is notified of start, reload and stop.
+
+With --acme-email, the cluster gets and renews certificates for the host of --base-url and
+for every domain. The node then also listens on ports 443 and 80.
 
 With --auth on, clients need tokens. Once all nodes have this setting, the cluster keeps it
 until all nodes have --auth off. If there is no admin token, the leader creates one, stores it
@@ -91,6 +93,7 @@ type process struct {
 	// Set by run.
 	config       cluster.Config
 	certificates nodeTLS
+	public       []net.Listener // at acmeFlags.addrs
 	registry     *prometheus.Registry
 	running      context.Context // ends at a signal, or when the node fails or leaves; its cause says which
 	stop         context.CancelCauseFunc
@@ -105,11 +108,19 @@ func (p *process) run(ctx context.Context) (err error) {
 	if err := nodedir.MakePrivate(p.flags.dataDir); err != nil {
 		return err
 	}
-	listener, err := listenHTTP(p.flags.httpAddr)
+	listener, err := listenAddr{"--http-addr", p.flags.httpAddr}.listen()
 	if err != nil {
 		return err
 	}
 	defer listener.Close() // does nothing if a server has closed it
+	for _, at := range p.flags.acme.addrs() {
+		public, err := at.listen()
+		if err != nil {
+			return err
+		}
+		defer public.Close()
+		p.public = append(p.public, public)
+	}
 	p.running, p.stop = context.WithCancelCause(ctx)
 	defer p.stop(nil)
 	if err := p.configure(listener.Addr()); err != nil {
@@ -266,7 +277,13 @@ func (p *process) serveHTTP(node *cluster.Node, listener net.Listener) error {
 	}
 	api.SignIn = signIn
 	api.Country = f.geo.watch(p.running, p.log.Named("geoip"))
-	api.MaxConns = fitConnections(api.MaxConns, p.log)
+	ports, stopACME, err := p.startACME(p.running, node, &api)
+	if err != nil {
+		return err
+	}
+	defer stopACME()
+	ports = append(ports, httpapi.Port{Listener: listener, TLS: api.TLS})
+	api.MaxConns = fitConnections(api.MaxConns*len(ports), p.log) / len(ports)
 	server, err := httpapi.New(api)
 	if err != nil {
 		return err
@@ -274,21 +291,7 @@ func (p *process) serveHTTP(node *cluster.Node, listener net.Listener) error {
 	p.log.Info("node is up", "node", config.NodeID, "http", config.HTTPAdvertise, "cluster", config.ClusterAdvertise, "version", p.version)
 	f.explainTokens(node, p.log)
 	defer reportSlowStop(p.running, p.log, "the leadership transfer and the requests in flight")()
-	return server.Serve(p.running, listener)
-}
-
-// listenHTTP listens on addr. Its errors say what to do.
-func listenHTTP(addr string) (net.Listener, error) {
-	listener, err := net.Listen("tcp", addr)
-	switch {
-	case err == nil:
-		return listener, nil
-	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, fmt.Errorf("HTTP address %s is in use: stop the program that listens there, or choose another address with --http-addr", addr)
-	case errors.Is(err, syscall.EACCES):
-		return nil, fmt.Errorf("this user is not allowed to listen on HTTP address %s: choose a port above 1023 with --http-addr", addr)
-	}
-	return nil, fmt.Errorf("HTTP address %s: %w; choose an address of this machine with --http-addr", addr, err)
+	return server.ServePorts(p.running, ports...)
 }
 
 func (f *nodeFlags) newLogger(name, level string, w io.Writer) hclog.Logger {

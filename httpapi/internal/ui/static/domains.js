@@ -2,6 +2,7 @@
 import { call } from "./api.js";
 import { ask } from "./dialog.js";
 import { $, button, h, icon, neighbor, put, render } from "./dom.js";
+import { certificateBadge, certificateNote, retryAction, watchCertificates } from "./domain-certificate.js";
 import { hostOf, learnDomains } from "./domain-names.js";
 import { bare, plural } from "./format.js";
 import { fault } from "./forms.js";
@@ -28,6 +29,7 @@ export async function showDomains({ signal }) {
     put($("domain-count"), plural(domains.length, "domain"));
     $("no-domains").hidden = domains.length > 1;
     render($("domain-list"), domains.map((domain) => item(domain, most)));
+    watchCertificates(domains, signal, showDomains);
   } catch (error) {
     if (!signal.aborted) fault($("domains-fault"), error);
   }
@@ -38,13 +40,15 @@ function item(domain, most) {
   const set = Object.keys(targets).filter((name) => domain[name]);
   const actions = [
     { text: "Edit", symbol: "edit", run: () => edit(domain) },
+    retryAction(domain),
     !isDefault && { text: "Delete", symbol: "trash", danger: true, run: () => remove(domain) },
   ];
   return h("li", { className: "item", "data-key": domain.name },
     h("p", { className: "what bar-line" },
-      h("a", { href: hashOf("links", { domain: domain.name }) }, hostOf(domain)), isDefault && h("span", { className: "badge good" }, "Default")),
+      h("a", { href: hashOf("links", { domain: domain.name }) }, hostOf(domain)), isDefault && h("span", { className: "badge good" }, "Default"), certificateBadge(domain)),
     h("span", { className: "amount", style: `--share: ${domain.links / most}` }, plural(domain.links, "link")),
     button({ className: "plain", ariaLabel: `Actions for ${hostOf(domain)}`, ariaHasPopup: "menu", onclick: (event) => openMenu(event.currentTarget, actions) }, icon("more")),
+    certificateNote(domain),
     set.map((name) => h("p", { className: "dim", title: domain[name] }, `${labels[name]} → `, h("bdi", {}, bare(domain[name])))));
 }
 

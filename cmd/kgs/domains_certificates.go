@@ -1,0 +1,63 @@
+package main
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+func newDomainsRetry(f *remote.Flags) *cobra.Command {
+	return &cobra.Command{
+		Use:   "retry DOMAIN",
+		Short: "Order a domain's certificate again without waiting",
+		Long: `End the wait after a failed order for the certificate of a domain, which may be "default".
+Correct the cause first, because the CA limits failures. 'kgs domains list' shows the outcome.`,
+		Example:           `  kgs domains retry go.example.com`,
+		Args:              cli.Args("DOMAIN"),
+		ValidArgsFunction: f.CompleteFirst(completeDomains),
+		RunE: f.Run(remote.Show(domainRow, func(ctx context.Context, s *remote.Session, args []string) (client.Domain, error) {
+			return s.RetryCertificate(ctx, args[0])
+		})),
+	}
+}
+
+// certificateHead returns the last columns of a table of domains. A cluster without ACME has none.
+func certificateHead(domains []client.Domain) []string {
+	if slices.ContainsFunc(domains, func(d client.Domain) bool { return d.Certificate != nil }) {
+		return []string{"CERTIFICATE", "[EXPIRES]"}
+	}
+	return nil
+}
+
+func certificateCells(c *client.Certificate) []any {
+	if c == nil {
+		return nil
+	}
+	return []any{c.State, display.Time(c.ExpiresAt)}
+}
+
+// explainCertificates writes a line for each certificate that has failed or must wait.
+func explainCertificates(t *display.Table, domains []client.Domain) {
+	var lines []string
+	for _, d := range domains {
+		c := d.Certificate
+		if c == nil || c.Detail == "" {
+			continue
+		}
+		line := c.Name + ": " + c.Detail
+		if !c.RetryAt.IsZero() {
+			line += ". Next attempt: " + display.Time(c.RetryAt) + ", or after 'kgs domains retry " + d.Name + "'"
+		}
+		lines = append(lines, display.Printable(line))
+	}
+	if len(lines) > 0 {
+		t.Line("\n%s", strings.Join(lines, "\n"))
+	}
+}

@@ -1,0 +1,143 @@
+// Package autotls gets certificates from an ACME CA, renews them, and serves them.
+//
+// Everything lasting is in the replicated state. Each node with ACME settings stores them there, so all nodes agree on
+// the CA and on the names. A node that finds work takes the lock of the certificates, and orders one at a time. It
+// stores each challenge before the CA looks for it, so any node can answer. Handshakes read only the node's own state.
+//
+// Package certmagic speaks to the CA, and keeps its accounts and challenges in the state. It does not manage the
+// certificates: it would write a key and its certificate separately, and keep its back-off in the memory of one node.
+package autotls
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+)
+
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	ID() string
+	Certificates(context.Context, cluster.Level) (*fsm.CertificateSet, error)
+	ChangeCertificates(context.Context, *pb.ChangeCertificates) error
+}
+
+// State is what this package needs of the node's *fsm.Machine.
+type State interface {
+	Certificates() *fsm.CertificateSet
+	DomainSet() *fsm.DomainSet
+	Node(id string) (*pb.Node, error)
+	Version() uint32
+}
+
+// Config has the ACME settings of a node. Without Email, the node only reports on the certificates of other nodes.
+type Config struct {
+	Email     string
+	Directory string         // URL
+	Roots     *x509.CertPool // for connections to the directory; nil: those of the system
+	Host      string         // of the base URL, in lower-case ASCII
+	Port      string         // of the base URL; "" for 443
+	// Listening is an address at which this process listens. It keeps certmagic from opening ports of its own.
+	Listening *net.TCPAddr
+	// Fallback returns the certificate for all other names, and for IP addresses; nil: none.
+	Fallback func(*tls.ClientHelloInfo) (*tls.Certificate, error)
+	Log      hclog.Logger
+}
+
+// Manager is one node's part in getting and serving certificates. It is safe for concurrent use.
+type Manager struct {
+	cfg    Config
+	node   Node
+	state  State
+	parsed sync.Map // *tls.Certificate by *pb.Certificate
+}
+
+// New returns a Manager, which serves the stored certificates even before Run.
+func New(node Node, state State, c Config) *Manager {
+	return &Manager{cfg: c, node: node, state: state}
+}
+
+const (
+	tick         = 500 * time.Millisecond // how often a node looks for work
+	writeTimeout = 10 * time.Second
+)
+
+// Run keeps the node's settings in the state, and orders what is due, until ctx ends.
+func (m *Manager) Run(ctx context.Context) {
+	ca := newAuthority(m.cfg)
+	defer ca.close()
+	m.run(ctx, ca)
+}
+
+func (m *Manager) run(ctx context.Context, ca issuer) {
+	o := &orderer{Manager: m, ca: ca}
+	var warned string
+	for ticks := time.Tick(tick); ; {
+		m.forgetReplaced()
+		if m.enroll(ctx) {
+			obstacle := m.obstacle()
+			if obstacle == "" {
+				o.contend(ctx)
+			} else if obstacle != warned {
+				m.cfg.Log.Warn("this node orders no certificates", "reason", obstacle)
+			}
+			warned = obstacle
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticks:
+		}
+	}
+}
+
+// enroll brings the settings in the state up to date: those of this node, and those of removed nodes. It reports
+// whether this node has settings, and the state has them too.
+func (m *Manager) enroll(ctx context.Context) bool {
+	clients, own := m.state.Certificates().Clients, m.ownSettings()
+	put := func(row *pb.CertificateClient) error {
+		return m.change(ctx, writeTimeout, &pb.ChangeCertificates{Change: &pb.ChangeCertificates_Client{Client: row}})
+	}
+	for id := range clients {
+		if row, _ := m.state.Node(id); id == m.node.ID() && own == nil || id != m.node.ID() && row.GetRemoved() {
+			_ = put(&pb.CertificateClient{Node: id}) // the next tick tries again
+		}
+	}
+	return own != nil && m.state.Version() >= cmdset.Certificates && (proto.Equal(own, clients[own.Node]) || put(own) == nil)
+}
+
+// ownSettings returns the row for this node, or nil if ACME is off.
+func (m *Manager) ownSettings() *pb.CertificateClient {
+	if m.cfg.Email == "" {
+		return nil
+	}
+	return &pb.CertificateClient{Node: m.node.ID(), Directory: m.cfg.Directory, Host: m.cfg.Host}
+}
+
+// obstacle says why this node must leave the orders to others, or returns "".
+func (m *Manager) obstacle() string {
+	if used := m.view().directory; used != m.cfg.Directory {
+		return "the cluster uses " + used + ": give all nodes the same --acme-directory"
+	}
+	return ""
+}
+
+func (m *Manager) change(ctx context.Context, timeout time.Duration, op *pb.ChangeCertificates) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	err := m.node.ChangeCertificates(ctx, op)
+	if err != nil {
+		m.cfg.Log.Debug("cannot change the certificates", "reason", err)
+	}
+	return err
+}

@@ -1,0 +1,255 @@
+package autotls
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/mholt/acmez/v3/acme"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+)
+
+var errDNS = acme.Problem{Type: acme.ProblemTypeDNS, Detail: "NXDOMAIN", Resource: acme.Authorization{}}
+
+func (n *node) served(name string) *tls.Certificate {
+	n.t.Helper()
+	c, err := n.certificate(n.t.Context(), &tls.ClientHelloInfo{ServerName: name})
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	return c
+}
+
+func TestLifeOfACertificate(t *testing.T) {
+	inWorld(t, fsm.Version, func(w *world) {
+		n1, off := w.start("n1", "ca"), w.start("n2", "")
+		w.addDomain("go.example")
+		w.addDomain("a.localhost")
+		w.wantOrders(time.Second, "n1 s.example", "n1 go.example")
+		off.wantState(fsm.DefaultDomain, client.CertificateValid, "")
+		off.wantState("a.localhost", client.CertificateUnsupported, "")
+		first := n1.served("S.example.")
+		if first == nil || n1.served("") != first || n1.served("other.example") != nil {
+			t.Fatal("wrong certificates are served")
+		}
+
+		w.must(&pb.Command{Op: &pb.Command_DeleteDomain{DeleteDomain: &pb.DeleteDomain{Name: "go.example"}}})
+		w.wantOrders(time.Second)
+		idle := w.machine.Applied()
+		w.wantOrders(lifetime*2/3 - time.Minute)
+		if n1.served("go.example") != nil || w.machine.Applied() != idle {
+			t.Fatal("the deleted domain has a certificate, or an idle node writes")
+		}
+
+		w.set(func() { w.refusal = errDNS })
+		w.wantOrders(2*time.Minute, "n1 s.example")
+		off.wantState(fsm.DefaultDomain, client.CertificateRenewalFailed, causeDNS)
+		w.wantOrders(lifetime/3, "n1 s.example", "n1 s.example")
+		off.wantState(fsm.DefaultDomain, client.CertificateExpired, causeDNS)
+
+		w.set(func() { w.refusal = nil })
+		if err := off.RetryCertificate(w.t.Context(), "s.example"); err != nil {
+			t.Fatal(err)
+		}
+		w.wantOrders(time.Second, "n1 s.example")
+		if n1.served("s.example").Leaf.Equal(first.Leaf) {
+			t.Error("the old certificate is still served")
+		}
+	})
+}
+
+func TestTheLockPassesOnAndFences(t *testing.T) {
+	inWorld(t, fsm.Version, func(w *world) {
+		hang := make(chan struct{})
+		w.hang = hang
+		n1, n2 := w.start("n1", "ca"), w.start("n2", "ca")
+		w.wantOrders(3*leaseTimeout, "n1 s.example") // n1 renews its lease
+		n1.cut.Store(true)
+		w.wantOrders(leaseTimeout+time.Second, "n2 s.example")
+		stored := n2.served("s.example")
+		n1.cut.Store(false)
+		close(hang)
+		w.wantOrders(time.Minute)
+		if n2.served("s.example") != stored {
+			t.Error("the former holder has replaced the certificate")
+		}
+	})
+}
+
+func TestTheDirectoryOfMostNodesCounts(t *testing.T) {
+	inWorld(t, fsm.Version, func(w *world) {
+		w.start("n1", "staging")
+		n2 := w.start("n2", "staging")
+		n3 := w.start("n3", "real")
+		w.wantOrders(time.Minute, "n1 s.example")
+		n2.stop()
+		n3.stop()
+		n2 = w.start("n2", "real")
+		w.wantOrders(time.Minute, "n2 s.example")
+
+		w.must(&pb.Command{Op: &pb.Command_RemoveNode{RemoveNode: &pb.RemoveNode{Id: "n3", Barred: true}}})
+		n2.stop()
+		w.start("n2", "")
+		w.wantOrders(time.Minute, "n1 s.example")
+		if clients := w.machine.Certificates().Clients; len(clients) != 1 {
+			t.Errorf("settings: %v", clients)
+		}
+	})
+}
+
+func TestOrdersWaitForTheUpgrade(t *testing.T) {
+	inWorld(t, cmdset.Certificates-1, func(w *world) {
+		n1 := w.start("n1", "ca")
+		w.wantOrders(time.Minute)
+		if c := n1.Certificate(fsm.DefaultDomain); !strings.Contains(c.Detail, "upgraded") || w.machine.Applied() != 1 {
+			t.Errorf("%+v after %d entries", c, w.machine.Applied())
+		}
+		if c := w.start("n2", "").Certificate(fsm.DefaultDomain); c != nil {
+			t.Errorf("without ACME: %+v", c)
+		}
+		w.must(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: cmdset.Certificates}}})
+		w.wantOrders(time.Second, "n1 s.example")
+	})
+}
+
+func TestAWrongClockCausesNoFloodOfOrders(t *testing.T) {
+	inWorld(t, fsm.Version, func(w *world) {
+		w.skew = 365 * 24 * time.Hour
+		n1 := w.start("n1", "ca")
+		w.wantOrders(4*time.Minute, "n1 s.example")
+		n1.wantState(fsm.DefaultDomain, client.CertificateRenewalFailed, causeClock)
+		w.set(func() { w.skew = 0 })
+		w.wantOrders(clockMemory, "n1 s.example")
+		n1.wantState(fsm.DefaultDomain, client.CertificateValid, "")
+	})
+}
+
+func TestTheCACanAskForAnEarlyRenewal(t *testing.T) {
+	inWorld(t, fsm.Version, func(w *world) {
+		n1 := w.start("n1", "ca")
+		askNow := func() {
+			l, err := n1.acquire(w.t.Context(), w.machine.Certificates().Lock.Revision)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer l.release()
+			row := proto.CloneOf(w.machine.Certificates().Certificates["s.example"])
+			row.CheckAt = 1
+			put(l, row)
+		}
+		askNow()
+		w.wantOrders(time.Minute, "n1 s.example")
+		w.set(func() {
+			w.advice.SuggestedWindow.Start, w.advice.SuggestedWindow.End = time.Now().Add(-time.Hour), time.Now()
+		})
+		askNow()
+		w.wantOrders(time.Minute, "n1 s.example")
+	})
+}
+
+func TestManyFailingDomainsObeyTheRateLimit(t *testing.T) {
+	inWorld(t, fsm.Version, func(w *world) {
+		for i := range orderBurst {
+			w.addDomain(fmt.Sprint("d", i, ".example"))
+		}
+		w.refusal = errDNS
+		n1 := w.start("n1", "ca")
+		time.Sleep(4 * orderInterval)
+		n1.stop()
+		w.start("n2", "ca").stop() // the limit is that of the cluster
+		// Each failure counts twice.
+		if want := (orderBurst + 4) / 2; len(w.orders) < want || len(w.orders) > want+1 || w.orders[0] != "n1 s.example" {
+			t.Errorf("%d orders, want %d; the first is %s", len(w.orders), want, w.orders[0])
+		}
+	})
+}
+
+func TestFailures(t *testing.T) {
+	now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	for _, c := range []struct {
+		err      error
+		previous *pb.CertificateFailure
+		cause    string
+		wait     time.Duration
+	}{
+		{fmt.Errorf("solving: %w", errDNS), nil, causeDNS, 5 * time.Minute},
+		{errDNS, &pb.CertificateFailure{Count: 500}, causeDNS, 24 * time.Hour},
+		{errDNS, &pb.CertificateFailure{Count: 500, Cause: causeUnreachable}, causeDNS, 5 * time.Minute},
+		{errors.New(strings.Repeat("\xff\n", 9999)), nil, causeUnreachable, 15 * time.Second},
+		{acme.Problem{Type: acme.ProblemTypeUnauthorized}, nil, causeRefused, 5 * time.Minute},
+		{acme.Problem{Type: acme.ProblemTypeRateLimited, Detail: "too many, retry after 2030-01-03 00:00:00 UTC: see"}, nil, causeRateLimited, 48 * time.Hour},
+	} {
+		f := newFailure(c.err, c.previous, now)
+		if data, err := proto.Marshal(f); err != nil || len(data) > 1000 || f.Cause != c.cause || f.RetryAt != now.Add(c.wait).UnixMilli() {
+			t.Errorf("%.80v: %v, %v", c.err, f, err)
+		}
+	}
+}
+
+func TestNamesWithoutCertificates(t *testing.T) {
+	for name, never := range map[string][2]bool{ // with Let's Encrypt, and with another CA
+		"s.example.com": {}, "s.internal": {true}, "intranet": {true}, "192.0.2.1": {true, true}, "::1": {true, true}, "localhost": {true, true},
+	} {
+		if got := [2]bool{whyNever(name, LetsEncrypt) != "", whyNever(name, "https://ca.internal/") != ""}; got != never {
+			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
+
+// laggard learns of a challenge only when it catches up.
+type laggard struct {
+	Node
+	challenge acme.Challenge
+}
+
+func (l laggard) Certificates(_ context.Context, level cluster.Level) (*fsm.CertificateSet, error) {
+	if level == cluster.Local {
+		return &fsm.CertificateSet{}, nil
+	}
+	data, err := json.Marshal(l.challenge)
+	return &fsm.CertificateSet{Files: map[string]*pb.CertificateFile{"acme/ca/challenge_tokens/new.example.json": {Data: data, Index: 1}}}, err
+}
+
+func TestPortsOfANodeThatLags(t *testing.T) {
+	inWorld(t, fsm.Version, func(w *world) {
+		w.addDomain("go.example")
+		own := &tls.Certificate{}
+		challenge := acme.Challenge{Type: acme.ChallengeTypeTLSALPN01, Token: "t", KeyAuthorization: "t.k", Identifier: acme.Identifier{Type: "dns", Value: "new.example"}}
+		m := New(laggard{challenge: challenge}, w.machine, Config{Host: "s.example", Fallback: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return own, nil }})
+		for request, want := range map[string]string{
+			"GET http://New.example:80/.well-known/acme-challenge/t": "200 t.k",
+			"GET http://new.example/.well-known/acme-challenge/x":    "404 404 page not found\n",
+			"GET http://go.example/.well-known/acme-challenge/t":     "404 404 page not found\n",
+			"GET http://go.example:8080//a%2Fb?c=d":                  "301 https://go.example//a%2Fb?c=d",
+			"POST http://s.example/abc":                              "307 https://s.example/abc",
+			"GET http://other.example/abc":                           "302 https://s.example/abc",
+		} {
+			method, target, _ := strings.Cut(request, " ")
+			r := httptest.NewRecorder()
+			m.ServeHTTP(r, httptest.NewRequest(method, target, nil))
+			if got := fmt.Sprint(r.Code, " ", r.Header().Get("Location"), r.Body); got != want {
+				t.Errorf("%s: %q, want %q", request, got, want)
+			}
+		}
+		if c, err := m.certificate(w.t.Context(), &tls.ClientHelloInfo{ServerName: "new.example", SupportedProtos: []string{"acme-tls/1"}}); err != nil || c == own {
+			t.Errorf("no answer to the challenge: %v", err)
+		}
+		for _, name := range []string{"", "new.example"} {
+			if c, err := m.certificate(w.t.Context(), &tls.ClientHelloInfo{ServerName: name}); c != own {
+				t.Errorf("%q does not get the node's own certificate: %v", name, err)
+			}
+		}
+	})
+}

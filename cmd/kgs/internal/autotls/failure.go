@@ -1,0 +1,105 @@
+package autotls
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/mholt/acmez/v3/acme"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+)
+
+// The causes of failures. They are part of the API, and labels of a metric.
+const (
+	causeDNS         = "dns"
+	causeConnection  = "connection"
+	causeWrongAnswer = "wrong_answer"
+	causeCAA         = "caa"
+	causeRateLimited = "rate_limited"
+	causeRefused     = "refused"
+	causeUnreachable = "unreachable"
+	causeClock       = "clock"
+)
+
+var causes = map[string]string{
+	acme.ProblemTypeDNS:               causeDNS,
+	acme.ProblemTypeConnection:        causeConnection,
+	acme.ProblemTypeTLS:               causeConnection,
+	acme.ProblemTypeUnauthorized:      causeWrongAnswer,
+	acme.ProblemTypeIncorrectResponse: causeWrongAnswer,
+	acme.ProblemTypeCAA:               causeCAA,
+	acme.ProblemTypeRateLimited:       causeRateLimited,
+	acme.ProblemTypeServerInternal:    causeUnreachable,
+	acme.ProblemTypeBadNonce:          causeUnreachable,
+}
+
+// The waits after each failure in a row; the last one repeats. An attempt can fail two validations, and Let's Encrypt
+// allows five failed ones for a name, and then one every 12 minutes.
+var (
+	backoff            = []time.Duration{5 * time.Minute, 15 * time.Minute, time.Hour, 3 * time.Hour, 6 * time.Hour, 12 * time.Hour, 24 * time.Hour}
+	unreachableBackoff = []time.Duration{15 * time.Second, time.Minute, 5 * time.Minute, 15 * time.Minute, time.Hour}
+)
+
+var errDueAtOnce = errors.New("the new certificate is already due for renewal: check the leader's clock")
+
+// retryAfter finds the end of a rate limit in a message of Let's Encrypt.
+var retryAfter = regexp.MustCompile(`retry after (\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC`)
+
+const maxDetail = 600 // bytes of the CA's text
+
+// newFailure describes a failed order. previous may be nil.
+func newFailure(err error, previous *pb.CertificateFailure, now time.Time) *pb.CertificateFailure {
+	f := &pb.CertificateFailure{Count: previous.GetCount() + 1}
+	f.Cause, f.Detail = explain(err)
+	if previous.GetCause() == causeUnreachable && f.Cause != causeUnreachable {
+		f.Count = 1 // the CA has not counted those attempts
+	}
+	waits := backoff
+	if f.Cause == causeUnreachable {
+		waits = unreachableBackoff
+	}
+	wait := waits[min(int(f.Count), len(waits))-1]
+	if found := retryAfter.FindStringSubmatch(f.Detail); found != nil {
+		if end, err := time.Parse(time.DateTime, found[1]); err == nil {
+			wait = min(max(wait, end.Sub(now)), longestWait)
+		}
+	}
+	f.RetryAt = now.Add(wait).UnixMilli()
+	return f
+}
+
+// explain returns the cause of an error, and a text that says what to do.
+func explain(err error) (cause, detail string) {
+	var problem acme.Problem
+	switch {
+	case errors.Is(err, errDueAtOnce):
+		return causeClock, err.Error()
+	case !errors.As(err, &problem):
+		return causeUnreachable, fmt.Sprintf("%s; check that the nodes can reach --acme-directory", shorten(err.Error()))
+	}
+	detail = problem.Detail
+	for _, part := range problem.Subproblems {
+		detail += "; " + part.Detail
+	}
+	detail = "the CA says: " + shorten(detail)
+	_, validating := problem.Resource.(acme.Authorization)
+	if cause = causes[problem.Type]; cause == "" || cause == causeWrongAnswer && !validating {
+		cause = causeRefused
+	}
+	if validating && cause != causeCAA {
+		detail += "; check that the name's DNS records point to the cluster, and that ports 80 and 443 are open"
+	}
+	return cause, detail
+}
+
+// shorten returns a text as one line of bounded length.
+func shorten(text string) string {
+	text = strings.Join(strings.Fields(text), " ")
+	if len(text) > maxDetail {
+		text = text[:maxDetail] + "..."
+	}
+	return strings.ToValidUTF8(text, "")
+}
