@@ -63,7 +63,7 @@ func Needs(cmd *pb.Command) uint32 {
 	case *pb.Command_BuildIndex:
 		return lists.Since(op.BuildIndex.GetIndex())
 	case *pb.Command_AddVisits:
-		return needs(cmdset.VisitDetails, hasDetails(op.AddVisits))
+		return max(needs(cmdset.VisitDetails, hasDetails(op.AddVisits)), needs(cmdset.VisitRanges, hasTimeline(op.AddVisits)))
 	case *pb.Command_RecordVisits, *pb.Command_FoldVisits:
 		return cmdset.VisitJournal
 	case *pb.Command_DeleteVisits:

@@ -115,6 +115,12 @@ func hasDetails(op *pb.AddVisits) bool {
 	})
 }
 
+// hasTimeline reports whether a command has the field that is only meant for rows. It has no effect.
+func hasTimeline(op *pb.AddVisits) bool {
+	has := func(l *pb.LinkVisits) bool { return len(l.GetVisits().GetTimeline()) > 0 }
+	return slices.ContainsFunc(op.GetLinks(), has) || slices.ContainsFunc(op.GetMissed(), has)
+}
+
 // VisitsForVersion returns op, or a copy without the fields that a version of the command set lacks.
 func VisitsForVersion(op *pb.AddVisits, version uint32) *pb.AddVisits {
 	if version >= cmdset.VisitDetails || !hasDetails(op) {

@@ -33,9 +33,10 @@ const (
 	VisitJournal
 	Certificates
 	Codes
+	VisitArchive
 
 	internal  Table = 0 // the applied row, which belongs to the store
-	lastTable       = Codes
+	lastTable       = VisitArchive
 )
 
 var tableNames = [...]string{
@@ -66,6 +67,7 @@ var tableNames = [...]string{
 	VisitJournal:      "visit_journal",
 	Certificates:      "certificates",
 	Codes:             "codes",
+	VisitArchive:      "visit_archive",
 }
 
 func (t Table) String() string {

@@ -1177,6 +1177,8 @@ type Visits struct {
 	// Without bots: the same for countries, see Country in package fsm. Unknown ones are left out.
 	Countries     []uint32 `protobuf:"varint,102,rep,packed,name=countries,proto3" json:"countries,omitempty"`
 	CountryCounts []uint64 `protobuf:"varint,103,rep,packed,name=country_counts,json=countryCounts,proto3" json:"country_counts,omitempty"`
+	// Only in rows: the latest visits by quarter of an hour, and their details by day. See package timeline.
+	Timeline      []byte `protobuf:"bytes,150,opt,name=timeline,proto3" json:"timeline,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1291,6 +1293,13 @@ func (x *Visits) GetCountries() []uint32 {
 func (x *Visits) GetCountryCounts() []uint64 {
 	if x != nil {
 		return x.CountryCounts
+	}
+	return nil
+}
+
+func (x *Visits) GetTimeline() []byte {
+	if x != nil {
+		return x.Timeline
 	}
 	return nil
 }
@@ -2474,7 +2483,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x14\n" +
 	"\x05links\x18\x03 \x01(\x04R\x05links\"\x1d\n" +
 	"\x05Owner\x12\x14\n" +
-	"\x05links\x18\x01 \x01(\x04R\x05links\"\xe1\x04\n" +
+	"\x05links\x18\x01 \x01(\x04R\x05links\"\xfe\x04\n" +
 	"\x06Visits\x12\x16\n" +
 	"\x06visits\x18\x01 \x01(\x04R\x06visits\x12\x12\n" +
 	"\x04bots\x18\x02 \x01(\x04R\x04bots\x12\x12\n" +
@@ -2488,7 +2497,8 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\vhour_counts\x18e \x03(\x04R\n" +
 	"hourCounts\x12\x1c\n" +
 	"\tcountries\x18f \x03(\rR\tcountries\x12%\n" +
-	"\x0ecountry_counts\x18g \x03(\x04R\rcountryCounts\x1a<\n" +
+	"\x0ecountry_counts\x18g \x03(\x04R\rcountryCounts\x12\x1b\n" +
+	"\btimeline\x18\x96\x01 \x01(\fR\btimeline\x1a<\n" +
 	"\x0eReferrersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a;\n" +

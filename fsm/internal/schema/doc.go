@@ -20,11 +20,13 @@
 //	link_expiry         time (8), key                                    -
 //	link_visits         key                                              pb.Visits
 //	link_visits         0, domain                                        pb.Visits to unknown keys
+//	visit_archive       key of link_visits, 0xff, first day (4)          16 days of a timeline
 //	visit_sums          0                                                oldest slot of the ring (1), before version 9
 //	visit_sums          1, slot (1)                                      changes of sums, before version 9
-//	visit_sums          2, length, tag, domain                           a tally
+//	visit_sums          2, length, tag, domain                           a tally, and the head of a timeline
+//	visit_sums          3, length, tag, domain, 0xff, first day (4)      16 days of a timeline
 //	visit_journal       0                                                pb.VisitJournal
-//	visit_journal       1, domain                                        a tally
+//	visit_journal       1, domain                                        a tally, and a timeline
 //	visit_journal       2, shard (1), number (8)                         pb.JournalRow
 //	link_lists          0, index (1)                                     pb.IndexBuild
 //	link_lists          index, [length, owner or tag], [rank (8)], key   -

@@ -34,6 +34,7 @@ var fates = map[store.Table]Fate{
 	store.LinkURLs:     Replaced,
 	store.LinkExpiry:   Replaced,
 	store.LinkVisits:   Replaced,
+	store.VisitArchive: Replaced,
 	store.VisitJournal: Merged,  // its rows are marked as restored
 	store.Owners:       Derived, // counted from the links
 	store.Domains:      Merged,  // a domain that only the cluster has stays, without links
