@@ -147,7 +147,7 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 	case *pb.Command_VisitLink:
 		return m.visitLink(op.VisitLink)
 	case *pb.Command_AddVisits:
-		return m.addVisits(op.AddVisits)
+		return m.addCommandedVisits(op.AddVisits)
 	case *pb.Command_RecordVisits:
 		return m.recordVisits(op.RecordVisits)
 	case *pb.Command_FoldVisits:

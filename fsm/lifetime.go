@@ -79,7 +79,7 @@ func (m *Machine) sweepLinks(limit int) error {
 func (m *Machine) bury(key string, link, tombstone *pb.Link) {
 	m.deleteIndexes(key, link)
 	m.indexes.Update(key, link, nil)
-	m.tx.Batch.Delete(store.LinkVisits, []byte(key))
+	m.visits.Delete(key)
 	m.putLink(LinkDeleted, key, tombstone)
 	m.owners.add(link.Owner, -1)
 	m.domains.CountLinks(key, -1)

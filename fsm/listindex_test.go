@@ -49,7 +49,7 @@ func (d *driver) churn(random *rand.Rand, n int) {
 	key := func() string { return fmt.Sprint("k", random.IntN(n)) }
 	for i := range 30 {
 		d.now++
-		d.apply(deleteLink(key()), addVisits(key(), &pb.Visits{Visits: uint64(i % 7)}), addVisits(key(), &pb.Visits{Visits: 300}),
+		d.apply(deleteLink(key()), addVisits(key(), &pb.Visits{Visits: uint64(i % 7)}), addVisits(key(), &pb.Visits{Visits: 300, Bots: uint64(i%4) * 100}),
 			cmd(&pb.UpdateLink{Key: key(), SetTags: true, Tags: []string{"t1", "new"}, Ttl: proto.Int64(20)}))
 	}
 }
@@ -81,8 +81,10 @@ func (d *driver) compareLists(start int64, domain string) {
 	for _, f := range []LinkFilter{{}, {Owner: "ann"}, {Tags: []string{"t1"}}, {Tags: []string{"all", "t2"}, Owner: "anna"},
 		{CreatedSince: start + 3, CreatedBefore: start + 6}, {Texts: []string{"P2", "k1"}}, {State: Expired, Now: d.now},
 		{Keys: []string{"k7", "k150", "k7", "none", "k99", "k3", "k44", "k45"}}} {
-		for order := range ByVisits + 1 {
-			f.Domain = domain
+		for order := range ByPeople + 1 {
+			if f.Domain = domain; order == ByPeople && d.m.Version() < 11 {
+				continue
+			}
 			d.compareList(model, ListQuery{LinkFilter: f, Order: order, Limit: 7, WithVisits: true, WithTotal: true})
 		}
 	}
@@ -97,8 +99,8 @@ func (d *driver) compareList(model *refmodel.Model, q ListQuery) {
 		}
 	}
 	value := func(key string) int64 {
-		link := model.Links[key]
-		return []int64{0, link.CreatedAt, max(link.CreatedAt, link.UpdatedAt), int64(model.Visits[key].GetVisits())}[q.Order]
+		link, visits := model.Links[key], model.Visits[key]
+		return []int64{0, link.CreatedAt, max(link.CreatedAt, link.UpdatedAt), int64(visits.GetVisits()), int64(visits.GetVisits() - visits.GetBots())}[q.Order]
 	}
 	slices.SortFunc(want, func(a, b string) int { return cmp.Or(cmp.Compare(value(b), value(a)), cmp.Compare(a, b)) })
 	for more := true; more; more = q.After != "" {

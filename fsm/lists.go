@@ -37,6 +37,7 @@ const (
 	ByNewest  = lists.ByNewest  // latest creation first
 	ByUpdated = lists.ByUpdated // latest edit or creation first
 	ByVisits  = lists.ByVisits  // most visits first, including those of bots
+	ByPeople  = lists.ByPeople  // most visits first, without those of bots
 )
 
 // LinkState says whether a link redirects, and if not, why.

@@ -44,7 +44,8 @@ func (d *driver) touchEveryTable(round uint64) {
 		takeCodes(gifts.Name, 1, 1),
 		cmd(&pb.CreateLink{Alias: name, Ttl: 60 * minute, Link: &pb.Link{Url: name, Tags: []string{name}, Owner: name}}),
 		visitsOfLinks(visitsAt(d.now, 1, ""), name),
-		record(round, groupAt(d.now, 1, name)),
+		directly(2*round, pastDays(d.now, 30, name)...),
+		record(2*round+1, groupAt(d.now, 1, name)),
 		cmd(&pb.BuildIndex{Index: uint32(ByNewest) + uint32(round)}),
 		idempotent(request(generate(digits, 1), round, 1, 1), name),
 	} {

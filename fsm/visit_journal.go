@@ -29,11 +29,12 @@ func (m *Machine) recordVisits(op *pb.RecordVisits) (*pb.Result, error) {
 		return refusal.New(pb.Code_TOO_MANY_RECORDS, "the journal of visits is full"), nil
 	}
 	m.journal.Accept(op.Source, op.Number)
+	withTimelines := m.tx.Uses(cmdset.VisitRanges)
 	if op.Direct {
-		return m.addVisits(tally.AddUp(op.Links, op.Missed))
+		return m.addVisits(tally.AddUp(op.Links, op.Missed, withTimelines))
 	}
 	m.journal.Append(op.Links)
-	return m.addVisits(tally.AddUp(nil, op.Missed))
+	return m.addVisits(tally.AddUp(nil, op.Missed, withTimelines))
 }
 
 // foldVisits moves the oldest visits from the journal to their links. Those of deleted links are dropped.
@@ -73,7 +74,9 @@ func elementsOf(groups []*pb.VisitGroup) (n int) {
 
 // AddUpVisits returns the AddVisits with the visits of a batch, for a cluster that has no journal yet. Each key of
 // the batch must have its count and its time.
-func AddUpVisits(batch *pb.RecordVisits) *pb.AddVisits { return tally.AddUp(batch.Links, batch.Missed) }
+func AddUpVisits(batch *pb.RecordVisits) *pb.AddVisits {
+	return tally.AddUp(batch.Links, batch.Missed, false)
+}
 
 // VisitJournal describes the visits that wait for FoldVisits.
 func (m *Machine) VisitJournal() (*pb.VisitJournal, error) { return tally.JournalHead(m.db) }

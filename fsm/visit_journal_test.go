@@ -40,6 +40,9 @@ func (w *world) journalCommand() *pb.Command {
 		g.Referrer = pick(w, []string{"", "a.example", "b.example"}, "referrer")
 		op.Links = append(op.Links, g)
 	}
+	if w.model.State.Version >= 11 && w.chance(5, "many days") {
+		op.Links = append(op.Links, pastDays(w.now, 30, w.key())...)
+	}
 	if w.chance(3, "missed") {
 		op.Missed = append(op.Missed, groupAt(w.now, 2, "", w.domain()))
 	}

@@ -22,6 +22,14 @@ type visited struct {
 	link   *pb.Link // may be nil if no index needs it
 }
 
+// addCommandedVisits applies an AddVisits from the log.
+func (m *Machine) addCommandedVisits(op *pb.AddVisits) (*pb.Result, error) {
+	if hasTimeline(op) {
+		return refusal.New(pb.Code_INVALID, "only rows have timelines of visits"), nil
+	}
+	return m.addVisits(op)
+}
+
 // addVisits adds the counted visits to the rows of existing links.
 func (m *Machine) addVisits(op *pb.AddVisits) (*pb.Result, error) {
 	if err := m.visits.AddMisses(op, m.domains.Has); err != nil {
@@ -46,8 +54,8 @@ func (m *Machine) addToLinks(adds []*pb.LinkVisits, notify bool) error {
 				return err
 			}
 		}
-		var before uint64
-		if l.row, before, err = m.visits.AddToRow(l.row, add.Visits); err != nil {
+		var before tally.Count
+		if l.row, before, err = m.visits.AddToRow(l.key, l.row, add.Visits); err != nil {
 			return err
 		}
 		m.indexes.AddVisits(l.key, l.link, before, add.Visits)
@@ -101,10 +109,10 @@ func (m *Machine) deleteVisits(op *pb.DeleteVisits) (*pb.Result, error) {
 		return refused, nil
 	}
 	row, _ := m.tx.Batch.Get(store.LinkVisits, []byte(key))
-	visits, err := tally.Total(row)
-	m.indexes.DeleteVisits(key, link, visits)
-	m.tx.Batch.Delete(store.LinkVisits, []byte(key))
-	return &pb.Result{Key: key, Count: visits + m.journal.Drop(key)}, err
+	total, err := tally.Total(row)
+	m.indexes.DeleteVisits(key, link, total)
+	m.visits.Delete(key)
+	return &pb.Result{Key: key, Count: total.Visits + m.journal.Drop(key)}, err
 }
 
 // hasDetails reports whether a command has fields of version 6.
@@ -115,7 +123,7 @@ func hasDetails(op *pb.AddVisits) bool {
 	})
 }
 
-// hasTimeline reports whether a command has the field that is only meant for rows. It has no effect.
+// hasTimeline reports whether a command has the field that is only meant for rows.
 func hasTimeline(op *pb.AddVisits) bool {
 	has := func(l *pb.LinkVisits) bool { return len(l.GetVisits().GetTimeline()) > 0 }
 	return slices.ContainsFunc(op.GetLinks(), has) || slices.ContainsFunc(op.GetMissed(), has)

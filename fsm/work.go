@@ -1,8 +1,11 @@
 package fsm
 
 import (
+	"cmp"
+
 	"github.com/kgs-cluster/kgs/fsm/internal/keytable"
 	"github.com/kgs-cluster/kgs/fsm/internal/lists"
+	"github.com/kgs-cluster/kgs/fsm/internal/tally"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -55,7 +58,19 @@ func Work(cmd *pb.Command) int {
 // has. Any goroutine may call it.
 func (m *Machine) Work(cmd *pb.Command) int {
 	like := likeAddVisits(cmd)
-	return Work(cmd) + (m.webhooks.Work(like)+m.indexes.Work(like))/8
+	return Work(cmd) + (m.webhooks.Work(like)+m.indexes.Work(like))/8 + m.timelineWork(cmd)
+}
+
+// timelineWork is the work of moving the timeline of a link into or out of sums.
+func (m *Machine) timelineWork(cmd *pb.Command) int {
+	key := cmp.Or(cmd.GetDeleteLink().GetKey(), cmd.GetDeleteVisits().GetKey())
+	if op := cmd.GetUpdateLink(); op.GetSetTags() {
+		key = op.Key
+	}
+	if key == "" {
+		return 0
+	}
+	return tally.MoveWork(m.db, key)
 }
 
 // SearchWork is the additional work of searching for a link by its URL, if a hundred other links have the URL

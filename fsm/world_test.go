@@ -324,7 +324,7 @@ func (w *world) operation() *pb.Command {
 		return pick(w, []*pb.Command{generate(space, 20), lease(space, 20)}, "generate or lease")
 	}
 	if w.model.State.Version >= 5 && w.chance(12, "index") {
-		return cmd(&pb.BuildIndex{Index: uint32(16*w.draw(4, "scope") + w.draw(4, "order") + 8*w.draw(2, "revised"))})
+		return cmd(&pb.BuildIndex{Index: uint32(16*w.draw(4, "scope") + w.draw(4+int(min(1, w.model.State.Version/11)), "order") + 8*w.draw(2, "revised"))})
 	}
 	if w.model.State.Version >= 9 && w.chance(10, "journal of visits") {
 		return w.journalCommand()

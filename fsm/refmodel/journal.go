@@ -41,7 +41,7 @@ func singly(groups []*pb.VisitGroup) (all []*pb.VisitGroup, ok bool) {
 }
 
 // perLink adds up groups that have one link each.
-func perLink(groups []*pb.VisitGroup) (links []*pb.LinkVisits) {
+func (m *Model) perLink(groups []*pb.VisitGroup) (links []*pb.LinkVisits) {
 	sums := map[string]*pb.Visits{}
 	for _, g := range groups {
 		v := cmp.Or(sums[g.Keys[0]], &pb.Visits{Referrers: map[string]uint64{}, Browsers: map[string]uint64{}, Systems: map[string]uint64{}})
@@ -50,6 +50,9 @@ func perLink(groups []*pb.VisitGroup) (links []*pb.LinkVisits) {
 		v.Last = max(v.Last, int64(g.Quarter)*15*minute+int64(g.Latest[0]))
 		v.Days, v.Counts = addCounts(v.Days, v.Counts, []uint32{g.Quarter / 96}, g.Counts, 0)
 		v.Hours, v.HourCounts = addCounts(v.Hours, v.HourCounts, []uint32{g.Quarter / 4}, g.Counts, 0)
+		if m.since(11) {
+			addCells(v, cellsOfGroup(g))
+		}
 		if g.Bot {
 			v.Bots += g.Counts[0]
 			continue
@@ -79,12 +82,12 @@ func (m *Model) recordVisits(op *pb.RecordVisits) *pb.Result {
 	}
 	others := slices.DeleteFunc(m.batches, func(b batchID) bool { return b.source == op.Source })
 	m.batches = append([]batchID{{op.Source, op.Number}}, others[:min(len(others), 255)]...)
-	add := &pb.AddVisits{Missed: perLink(missed)}
+	add := &pb.AddVisits{Missed: m.perLink(missed)}
 	for _, g := range missed {
 		add.Misses += g.Counts[0]
 	}
 	if op.Direct {
-		add.Links = perLink(links)
+		add.Links = m.perLink(links)
 		return m.addVisits(add)
 	}
 	shards := map[byte][]*pb.VisitGroup{}
@@ -118,7 +121,7 @@ func (m *Model) foldVisits(op *pb.FoldVisits) *pb.Result {
 			taken, links[g.Keys[0]] = append(taken, g), true
 		}
 	}
-	links := perLink(taken)
+	links := m.perLink(taken)
 	m.addVisits(&pb.AddVisits{Links: links})
 	return &pb.Result{Count: uint64(len(links))}
 }

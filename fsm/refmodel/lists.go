@@ -28,6 +28,9 @@ func (m *Model) buildIndex(op *pb.BuildIndex) *pb.Result {
 	if m.since(9) && slices.Contains([]uint32{0x0a, 0x0b, 0x1a, 0x1b, 0x2a, 0x2b, 0x38}, index) {
 		return code(pb.Code_OK)
 	}
+	if m.since(11) && slices.Contains([]uint32{0x0c, 0x1c, 0x2c}, index) {
+		return code(pb.Code_OK)
+	}
 	if !m.since(5) || !slices.Contains([]uint32{1, 2, 3, 0x10, 0x11, 0x12, 0x13, 0x21, 0x22, 0x23, 0x30}, index) {
 		return code(pb.Code_INVALID)
 	}
@@ -66,7 +69,11 @@ func (l *loader) lists() error {
 func (l *loader) addListRows(rows map[string]uint64, index byte, key string) {
 	link, scope, order := l.Links[key], index&^perDomain/16, index%8
 	tags, edited := slices.Compact(slices.Sorted(slices.Values(link.Tags))), link.UpdatedAt
-	if index&revised != 0 && (order == 2 && edited == 0 || order == 3 && l.Visits[key].GetVisits() == 0) {
+	visits := l.Visits[key].GetVisits()
+	if order == 4 {
+		visits -= min(visits, l.Visits[key].GetBots())
+	}
+	if index&revised != 0 && (order == 2 && edited == 0 || order >= 3 && visits == 0) {
 		return
 	}
 	if index == 0x30|revised && len(tags) > 0 {
@@ -92,7 +99,7 @@ func (l *loader) addListRows(rows map[string]uint64, index byte, key string) {
 			row = append(binary.AppendUvarint(row, uint64(len(name))), name...)
 		}
 		if order > 0 {
-			row = binary.BigEndian.AppendUint64(row, ^[]uint64{uint64(link.CreatedAt), uint64(edited), l.Visits[key].GetVisits()}[order-1])
+			row = binary.BigEndian.AppendUint64(row, ^[]uint64{uint64(link.CreatedAt), uint64(edited), visits, visits}[order-1])
 		}
 		rows[string(row)+key] = 0
 	}

@@ -169,7 +169,7 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 	case *pb.Command_FoldVisits:
 		r = m.foldVisits(op.FoldVisits)
 	case *pb.Command_AddVisits:
-		r = m.addVisits(op.AddVisits)
+		r = m.addCommandedVisits(op.AddVisits)
 	case *pb.Command_DeleteLink:
 		r = m.deleteLinkAs(op.DeleteLink)
 	case *pb.Command_BeginRestore:

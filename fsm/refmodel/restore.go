@@ -86,7 +86,7 @@ func readBackup(file []byte) *backup {
 	}
 	b.State.Links = b.header.Links
 	l := loader{b.Model, tables}
-	if l.spaces() != nil || l.used() != nil || l.codes() != nil || l.links() != nil || l.visits() != nil || l.visitJournal() != nil || l.domains() != nil {
+	if l.spaces() != nil || l.used() != nil || l.codes() != nil || l.links() != nil || l.visits() != nil || l.timelines() != nil || l.visitJournal() != nil || l.domains() != nil {
 		return nil
 	}
 	return b

@@ -38,6 +38,7 @@ func (m *Model) addDetails(row, add *pb.Visits) {
 		row.Hours, row.HourCounts = addCounts(row.Hours, row.HourCounts, add.Hours, add.HourCounts, m.State.DueBy/3_600_000-8*24)
 		row.Countries, row.CountryCounts = addCounts(row.Countries, row.CountryCounts, add.Countries, add.CountryCounts, 1)
 	}
+	addCells(row, cellsOf(add))
 }
 
 // addMisses counts for the default domain whatever belongs to no added one.

@@ -63,6 +63,8 @@ func (c *checker) row(t store.Table, key, value []byte) error {
 		c.expire -= rowSum(key)
 	case store.LinkVisits:
 		err = tally.Check(value, c.header.Version)
+	case store.VisitArchive:
+		err = tally.CheckArchive(key, value, c.header.Version)
 	case store.VisitJournal:
 		if err = c.journal.Row(key, value); c.header.Version < cmdset.VisitJournal {
 			err = fmt.Errorf("no table of version %d", c.header.Version)

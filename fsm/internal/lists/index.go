@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/tally"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
@@ -24,19 +25,31 @@ const (
 	ByNewest        // latest creation first
 	ByUpdated       // latest edit or creation first
 	ByVisits        // most visits first, including those of bots
+	ByPeople        // most visits first, without those of bots
 )
+
+// hasVisits reports whether the order depends on visits.
+func (o Order) hasVisits() bool { return o == ByVisits || o == ByPeople }
+
+// counted returns the visits by which the order ranks.
+func (o Order) counted(visits tally.Count) uint64 {
+	if o == ByPeople {
+		return visits.People()
+	}
+	return visits.Visits
+}
 
 const rankSize = 8 // bytes
 
 // appendPosition appends the place of a link in the order. Positions compare as bytes.
-func (o Order) appendPosition(b []byte, key string, link *pb.Link, visits uint64) []byte {
+func (o Order) appendPosition(b []byte, key string, link *pb.Link, visits tally.Count) []byte {
 	switch o {
 	case ByNewest:
 		b = appendRank(b, uint64(link.CreatedAt))
 	case ByUpdated:
 		b = appendRank(b, uint64(cmp.Or(link.UpdatedAt, link.CreatedAt)))
-	case ByVisits:
-		b = appendRank(b, visits)
+	case ByVisits, ByPeople:
+		b = appendRank(b, o.counted(visits))
 	}
 	return append(b, key...)
 }
@@ -67,7 +80,7 @@ const (
 )
 
 // kept are the indexes that every cluster has. They serve all lists. The remaining ones only speed up the lists of
-// a domain, and those of an owner by key, and would double the rows of a link.
+// a domain, and those of an owner by key, or order by people. They would double the rows of a link.
 var kept = []index{
 	ofAll | newest, ofAll | edited, ofAll | visited,
 	ofOwner | newest, ofOwner | edited, ofOwner | visited,
@@ -81,7 +94,7 @@ func (x index) order() Order { return Order(x & 0x7) }
 // exists is false for all links and for tags by key: the tables links and link_tags are these lists.
 func (x index) exists() bool {
 	if x&revised != 0 {
-		return (x &^ revised).isReplaced()
+		return (x &^ revised).isReplaced() || x.scope() < tagCounts && x.order() == ByPeople
 	}
 	return x.isReplaced() || x == visitSums || x == ofOwner || x.scope() < tagCounts && x&0xf == newest
 }
@@ -90,6 +103,9 @@ func (x index) exists() bool {
 func (x index) isReplaced() bool {
 	return x&^perDomain == tagCounts || x.scope() < tagCounts && (x&0xf == index(ByUpdated) || x&0xf == index(ByVisits))
 }
+
+// isOfVisited reports whether the index has only the links with visits.
+func (x index) isOfVisited() bool { return x&revised != 0 && x.order().hasVisits() }
 
 // rest returns the list that has the links which a revised list lacks, in the same order.
 func (x index) rest() index {
@@ -102,6 +118,8 @@ func (x index) rest() index {
 // since returns the first version of the command set that has the index.
 func (x index) since() uint32 {
 	switch {
+	case x&revised != 0 && x.order() == ByPeople:
+		return cmdset.VisitRanges
 	case x&revised != 0:
 		return cmdset.KeptIndexes
 	case x&perDomain != 0:
@@ -144,10 +162,10 @@ type listed struct {
 	key    string
 	link   *pb.Link // nil if there is none, or no longer
 	tags   []string // distinct, in order
-	visits uint64
+	visits tally.Count
 }
 
-func newListed(key string, link *pb.Link, visits uint64) listed {
+func newListed(key string, link *pb.Link, visits tally.Count) listed {
 	tags := link.GetTags()
 	if len(tags) > 1 {
 		tags = slices.Compact(slices.Sorted(slices.Values(tags)))
@@ -159,7 +177,7 @@ func newListed(key string, link *pb.Link, visits uint64) listed {
 func (x index) rows(l *listed) int {
 	switch {
 	case l.link == nil, x == visitSums, x.scope() == ofOwner && l.link.Owner == "",
-		x&0xf == edited && l.link.UpdatedAt == 0, x&0xf == visited && l.visits == 0:
+		x&0xf == edited && l.link.UpdatedAt == 0, x.isOfVisited() && x.order().counted(l.visits) == 0:
 		return 0
 	case x.scope() <= ofOwner:
 		return 1
@@ -209,7 +227,7 @@ func (x index) mostWrites(cmd *pb.Command, mostTags int) int {
 	case *pb.Command_CreateLink:
 		switch history := op.CreateLink.GetHistory(); {
 		case x&0xf == edited && history.GetUpdatedAt() == 0:
-		case (x == visitSums || x&0xf == visited) && history.GetTotalVisits() == 0:
+		case (x == visitSums || x.isOfVisited()) && history.GetTotalVisits() == 0:
 		default:
 			return rows(len(op.CreateLink.GetLink().GetTags()))
 		}
@@ -222,7 +240,7 @@ func (x index) mostWrites(cmd *pb.Command, mostTags int) int {
 			return 2 * rows(mostTags)
 		}
 	case *pb.Command_AddVisits:
-		if x.order() == ByVisits {
+		if x.order().hasVisits() {
 			return 2 * rows(mostTags) * len(op.AddVisits.GetLinks())
 		} else if x == visitSums {
 			return rows(mostTags) * len(op.AddVisits.GetLinks())

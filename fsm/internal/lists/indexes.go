@@ -90,9 +90,9 @@ func (ix *Indexes) Publish() {
 }
 
 // visits returns the visits of a link if an index needs them.
-func (ix *Indexes) visits(key string, indexes []startedIndex) uint64 {
-	if !slices.ContainsFunc(indexes, func(x startedIndex) bool { return x.order() == ByVisits }) {
-		return 0
+func (ix *Indexes) visits(key string, indexes []startedIndex) tally.Count {
+	if !slices.ContainsFunc(indexes, func(x startedIndex) bool { return x.order().hasVisits() }) {
+		return tally.Count{}
 	}
 	row, _ := ix.tx.Batch.Get(store.LinkVisits, []byte(key))
 	visits, err := tally.Total(row)
@@ -104,7 +104,7 @@ func (ix *Indexes) visits(key string, indexes []startedIndex) uint64 {
 
 // Update updates the indexes for a changed link. old is nil for a new link, and link for a deleted one.
 func (ix *Indexes) Update(key string, old, link *pb.Link) {
-	before, after := newListed(key, old, 0), newListed(key, link, 0)
+	before, after := newListed(key, old, tally.Count{}), newListed(key, link, tally.Count{})
 	if old != nil {
 		if ix.isSummed(key) {
 			ix.sums.MoveSums(key, old, link)
@@ -124,12 +124,12 @@ func (ix *Indexes) Update(key string, old, link *pb.Link) {
 }
 
 // relistVisited updates the indexes for a link whose visits have changed.
-func (ix *Indexes) relistVisited(key string, link *pb.Link, from, to uint64) {
+func (ix *Indexes) relistVisited(key string, link *pb.Link, from, to tally.Count) {
 	before := newListed(key, link, from)
 	after := before
 	after.visits = to
 	for _, x := range ix.started {
-		if x.order() == ByVisits && x.covers(key) {
+		if x.order().hasVisits() && x.covers(key) {
 			ix.replaceRows(x.index, &before, &after)
 		}
 	}
@@ -220,20 +220,20 @@ func (ix *Indexes) isSummed(key string) bool {
 
 // HasVisits reports whether any index depends on visits.
 func (ix *Indexes) HasVisits() bool {
-	return slices.ContainsFunc(ix.started, func(x startedIndex) bool { return x.order() == ByVisits || x.index == visitSums })
+	return slices.ContainsFunc(ix.started, func(x startedIndex) bool { return x.order().hasVisits() || x.index == visitSums })
 }
 
 // AddVisits updates the indexes for a link that gets more visits. link may be nil unless HasVisits is true.
-func (ix *Indexes) AddVisits(key string, link *pb.Link, before uint64, add *pb.Visits) {
-	ix.relistVisited(key, link, before, before+add.Visits)
+func (ix *Indexes) AddVisits(key string, link *pb.Link, before tally.Count, add *pb.Visits) {
+	ix.relistVisited(key, link, before, tally.Count{Visits: before.Visits + add.Visits, Bots: before.Bots + add.Bots})
 	if ix.isSummed(key) {
 		ix.sums.AddToSums(key, link, add)
 	}
 }
 
 // DeleteVisits updates the indexes for a link whose visits are about to be deleted.
-func (ix *Indexes) DeleteVisits(key string, link *pb.Link, before uint64) {
-	ix.relistVisited(key, link, before, 0)
+func (ix *Indexes) DeleteVisits(key string, link *pb.Link, before tally.Count) {
+	ix.relistVisited(key, link, before, tally.Count{})
 	if ix.isSummed(key) {
 		ix.sums.MoveSums(key, link, nil)
 	}

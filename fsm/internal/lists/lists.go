@@ -12,6 +12,7 @@ import (
 	"fmt"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
+	"github.com/kgs-cluster/kgs/fsm/internal/tally"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -51,6 +52,7 @@ type Page struct {
 	Index uint64 // the page shows all changes up to this log index
 
 	Visits []uint64 // of each link; only WithVisits
+	Bots   []uint64 // among these
 	Total  uint64   // the links on all pages; only WithTotal
 	Exact  bool     // Total is not an estimate
 }
@@ -66,7 +68,7 @@ type listing struct {
 // Read returns a page of links. Its work is bounded, however many links there are. It returns an *IndexError if
 // it needs an index that is not complete.
 func Read(db *store.DB, folding spacerow.Folding, q Query) (Page, error) {
-	if q.Order > ByVisits {
+	if q.Order > ByPeople {
 		return Page{}, fmt.Errorf("fsm: unknown order %d", q.Order)
 	}
 	r, err := newReader(db)
@@ -102,9 +104,11 @@ func (l *listing) fill(list *Page) error {
 		return true
 	})
 	if l.WithVisits {
-		list.Visits = make([]uint64, len(list.Links))
+		list.Visits, list.Bots = make([]uint64, len(list.Links)), make([]uint64, len(list.Links))
 		for i := 0; i < len(list.Links) && err == nil; i++ {
-			list.Visits[i], err = l.visits(list.Links[i].Key)
+			var total tally.Count
+			total, err = l.visits(list.Links[i].Key)
+			list.Visits[i], list.Bots[i] = total.Visits, total.Bots
 		}
 	}
 	if l.WithTotal && err == nil {

@@ -37,10 +37,10 @@ func newReader(db *store.DB) (reader, error) {
 	return r, nil
 }
 
-func (r reader) visits(key string) (uint64, error) {
+func (r reader) visits(key string) (tally.Count, error) {
 	row, _, err := r.Get(store.LinkVisits, []byte(key))
 	if err != nil {
-		return 0, err
+		return tally.Count{}, err
 	}
 	return tally.Total(row)
 }
@@ -74,6 +74,9 @@ type source struct {
 // chooseSource returns the list of the query's rarest tag, else that of its owner, else that of all links.
 func (l *listing) chooseSource() (source, error) {
 	s := source{index: index(l.Order)}
+	if l.Order == ByPeople { // it came after version 9
+		s.index |= revised
+	}
 	tags, err := l.listedTags()
 	switch {
 	case err != nil || len(l.Keys) > 0:
@@ -166,7 +169,7 @@ func (l *listing) eachMerged(s source, from string, visit candidate) error {
 		more = visit(position, key, row)
 		return more
 	}
-	if s.index.order() == ByVisits {
+	if s.index.order().hasVisits() {
 		if err := l.eachFrom(s, from, "", relay); err != nil || !more {
 			return err
 		}
@@ -191,8 +194,8 @@ func (l *listing) eachMerged(s source, from string, visit candidate) error {
 
 // isAt reports whether a candidate of a revised list or its rest is in its place.
 func (l *listing) isAt(position, key []byte, link *pb.Link) (_ bool, err error) {
-	var visits uint64
-	if l.Order == ByVisits {
+	var visits tally.Count
+	if l.Order.hasVisits() {
 		if string(position[:rankSize]) != rank(0) {
 			return true, nil
 		}
@@ -264,7 +267,7 @@ func (l *listing) eachKey(after string, visit candidate) error {
 			row, ok, err = l.Get(store.Links, []byte(key))
 		}
 		row = slices.Clone(row)
-		link, visits := &pb.Link{}, uint64(0)
+		link, visits := &pb.Link{}, tally.Count{}
 		if err == nil && l.Order != ByKey {
 			visits, err = l.visits(key)
 			err = cmp.Or(err, proto.Unmarshal(row, link))

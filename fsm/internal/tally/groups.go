@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/timeline"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -44,16 +45,25 @@ func tallyGroup(to *pb.Visits, g *pb.VisitGroup, count uint64) {
 }
 
 // byLink adds up groups by their keys.
-type byLink map[string]*pb.Visits
+type byLink map[string]*linkSum
 
-func (links byLink) add(groups []*pb.VisitGroup) (elements int) {
+type linkSum struct {
+	visits   pb.Visits
+	timeline timeline.Sum
+}
+
+func (links byLink) add(groups []*pb.VisitGroup, withTimelines bool) (elements int) {
 	for _, g := range groups {
 		for i, key := range g.Keys {
-			v := links[key]
-			if v == nil {
-				v = &pb.Visits{}
-				links[key] = v
+			sum := links[key]
+			if sum == nil {
+				sum = &linkSum{}
+				links[key] = sum
 			}
+			if withTimelines {
+				sum.timeline.Add(timeline.Of(g, Country(g.Country).String(), g.Counts[i]))
+			}
+			v := &sum.visits
 			tallyGroup(v, g, g.Counts[i])
 			v.Last = max(v.Last, int64(g.Quarter)*Quarter.Milliseconds()+int64(g.Latest[i]))
 			if !g.Bot {
@@ -75,21 +85,22 @@ func addKnownName(to *map[string]uint64, name string, count uint64) {
 
 func (links byLink) sorted() []*pb.LinkVisits {
 	all, sorted := make([]pb.LinkVisits, len(links)), make([]*pb.LinkVisits, 0, len(links))
-	for key, visits := range links {
+	for key, sum := range links {
 		link := &all[len(sorted)]
-		link.Key, link.Visits = key, visits
+		link.Key, link.Visits, sum.visits.Timeline = key, &sum.visits, sum.timeline.Total()
 		sorted = append(sorted, link)
 	}
 	slices.SortFunc(sorted, func(a, b *pb.LinkVisits) int { return strings.Compare(a.Key, b.Key) })
 	return sorted
 }
 
-// AddUp returns the command that adds groups directly to the rows of their links and domains.
-func AddUp(links, missed []*pb.VisitGroup) *pb.AddVisits {
-	ofLinks, ofDomains := byLink{}, byLink{}
-	ofLinks.add(links)
-	ofDomains.add(missed)
-	op := &pb.AddVisits{Links: ofLinks.sorted(), Missed: ofDomains.sorted()}
+// AddUp returns the command that adds groups directly to the rows of their links and domains. With timelines, it is
+// not for the log.
+func AddUp(links, missed []*pb.VisitGroup, withTimelines bool) *pb.AddVisits {
+	byKey, byDomain := byLink{}, byLink{}
+	byKey.add(links, withTimelines)
+	byDomain.add(missed, withTimelines)
+	op := &pb.AddVisits{Links: byKey.sorted(), Missed: byDomain.sorted()}
 	for _, domain := range op.Missed {
 		op.Misses += domain.Visits.Visits
 	}

@@ -12,8 +12,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/timeline"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -24,6 +26,7 @@ import (
 // The hash of a link selects one of 256 shards, and a batch adds a row to each shard that it touches. So all visits
 // of a link are in one short range: a reader finds them there, and a fold merges those of many batches into one write.
 // For each domain, the table also has the tally of all its visits in the journal. That keeps totals current.
+// From version 11 on, their quarters follow the tally as a timeline.
 
 const (
 	// MaxJournalBytes bounds the journal. An element of a group takes 12 bytes or more.
@@ -184,7 +187,7 @@ func (j *Journal) Take(links int) (visits []*pb.LinkVisits, restored bool) {
 				j.oldest[shard] = rowStamp{true, numberOf(key), row.Time}
 				return false
 			}
-			elements += taken.add(row.Groups)
+			elements += taken.add(row.Groups, j.tx.Uses(cmdset.VisitRanges))
 			domains.add(row.Groups)
 			j.head.Bytes -= uint64(len(key) + len(value))
 			j.tx.Batch.Delete(store.VisitJournal, key)
@@ -219,10 +222,11 @@ func (j *Journal) Drop(link string) (visits uint64) {
 		}
 		return true
 	})
-	if len(dropped) > 0 {
-		j.finish(dropped, minus)
+	if len(dropped) == 0 {
+		return 0
 	}
-	return dropped[schema.DomainOf(link)].GetVisits()
+	j.finish(dropped, minus)
+	return dropped[schema.DomainOf(link)].tally.Visits
 }
 
 // splitRow returns the visits of a link in an encoded row, and the row without them if there are any.
@@ -240,13 +244,17 @@ func (j *Journal) finish(changes byDomain, sign uint64) {
 	for _, domain := range slices.Sorted(maps.Keys(changes)) {
 		sum := &pb.Visits{}
 		row, _ := j.tx.Batch.Get(store.VisitJournal, domainKey(domain))
-		j.tx.Fail(addEncoded(sum, row))
-		if addTally(sum, changes[domain], sign); sum.Visits == 0 {
+		quarters, err := addRow(sum, row)
+		if j.tx.Fail(err); j.tx.Uses(cmdset.VisitRanges) {
+			// Visits that were appended before the upgrade have no quarters to subtract.
+			quarters, _ = timeline.Timeline(quarters).Plus(changes[domain].timeline(sign)).Limited(0)
+		}
+		if addTally(sum, &changes[domain].tally, sign); sum.Visits == 0 {
 			j.tx.Batch.Delete(store.VisitJournal, domainKey(domain))
 		} else {
-			j.tx.Batch.Put(store.VisitJournal, domainKey(domain), appendTally(nil, sum))
+			j.tx.Batch.Put(store.VisitJournal, domainKey(domain), append(appendTally(nil, sum), quarters...))
 		}
-		j.head.Visits += sign * changes[domain].Visits
+		j.head.Visits += sign * changes[domain].tally.Visits
 	}
 	j.head.First, j.head.Since = j.head.Next, 0
 	if _, oldest := j.oldestShard(); oldest.exists {
@@ -256,7 +264,25 @@ func (j *Journal) finish(changes byDomain, sign uint64) {
 }
 
 // byDomain adds up groups to a tally for each domain.
-type byDomain map[string]*pb.Visits
+type byDomain map[string]*domainSum
+
+type domainSum struct {
+	tally    pb.Visits
+	quarters map[visitorsAt]uint64
+}
+
+type visitorsAt struct {
+	quarter uint32
+	bot     bool
+}
+
+func (d *domainSum) timeline(sign uint64) timeline.Timeline {
+	var sum timeline.Sum
+	for at, count := range d.quarters {
+		sum.Add(timeline.Counted(at.quarter, at.bot, sign*count))
+	}
+	return sum.Total()
+}
 
 func (domains byDomain) add(groups []*pb.VisitGroup) {
 	for _, g := range groups {
@@ -266,9 +292,10 @@ func (domains byDomain) add(groups []*pb.VisitGroup) {
 				count += g.Counts[i]
 			}
 			if domains[domain] == nil {
-				domains[domain] = &pb.Visits{}
+				domains[domain] = &domainSum{quarters: map[visitorsAt]uint64{}}
 			}
-			tallyGroup(domains[domain], g, count)
+			tallyGroup(&domains[domain].tally, g, count)
+			domains[domain].quarters[visitorsAt{g.Quarter, g.Bot}] += count
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/timeline"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -28,9 +29,13 @@ func (c *JournalCheck) Row(key, value []byte) error {
 	case len(key) == 1 && key[0] == headRow:
 		return proto.Unmarshal(value, &c.head)
 	case len(key) > 1 && key[0] == domainRow:
-		sum := &pb.Visits{}
+		sum := &domainSum{}
 		c.stated[string(key[1:])] = sum
-		return addEncoded(sum, value)
+		quarters, err := addRow(&sum.tally, value)
+		if err == nil && !timeline.Timeline(quarters).Valid() {
+			return errTimeline
+		}
+		return err
 	case len(key) != shardKeySize || key[0] != shardRow || numberOf(key) < c.head.First || numberOf(key) >= c.head.Next:
 		return errors.New("it is out of place")
 	}
@@ -51,9 +56,9 @@ func (c *JournalCheck) Row(key, value []byte) error {
 func (c *JournalCheck) End() error {
 	var visits uint64
 	for _, sum := range c.actual {
-		visits += sum.Visits
+		visits += sum.tally.Visits
 	}
-	same := maps.EqualFunc(c.stated, c.actual, func(a, b *pb.Visits) bool { return proto.Equal(a, b) })
+	same := maps.EqualFunc(c.stated, c.actual, func(a, b *domainSum) bool { return proto.Equal(&a.tally, &b.tally) })
 	if !same || visits != c.head.Visits || c.bytes != c.head.Bytes || c.head.First > c.head.Next {
 		return fmt.Errorf("the totals of %s do not match its rows", store.VisitJournal)
 	}

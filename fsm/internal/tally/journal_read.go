@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/timeline"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -21,26 +22,34 @@ func OfLink(db *store.DB, link string) (*pb.Visits, error) {
 		return nil, err
 	}
 	defer r.Close()
+	visits, _, err := readLink(r, link)
+	visits.Timeline = nil
+	return visits, err
+}
+
+// readLink returns the row of a link plus its visits in the journal. Their timeline is separate from that of the row.
+func readLink(r *store.Reader, link string) (*pb.Visits, timeline.Timeline, error) {
 	visits := &pb.Visits{}
 	head, err := JournalHead(r)
 	if err = cmp.Or(err, schema.GetRow(r, store.LinkVisits, []byte(link), visits)); err != nil || head.Visits == 0 {
-		return visits, err
+		return visits, nil, err
 	}
 	var failed error
-	unfolded := byLink{}
+	unfolded := byLink{link: {}}
 	err = r.Scan(store.VisitJournal, shardKey(shardOf(link), head.First), shardKey(shardOf(link), head.Next), func(_, value []byte) bool {
 		var own []*pb.VisitGroup
 		_, own, failed = splitRow(value, link)
-		unfolded.add(own)
+		unfolded.add(own, true)
 		return failed == nil
 	})
-	if more := unfolded[link]; more != nil {
-		Merge(visits, more)
+	more := unfolded[link]
+	if more.visits.Visits > 0 {
+		Merge(visits, &more.visits)
 	}
-	return visits, cmp.Or(err, failed)
+	return visits, more.timeline.Total(), cmp.Or(err, failed)
 }
 
 // addUnfolded adds the journal's visits in a domain, or in all domains for "".
 func addUnfolded(to *pb.Visits, r *store.Reader, domain string) error {
-	return eachDomain(r, store.VisitJournal, domainKey(""), domain, func(row []byte) error { return addEncoded(to, row) })
+	return eachDomain(r, store.VisitJournal, domainKey(""), domain, adding(to))
 }

@@ -2,9 +2,11 @@
 // domain, and the table visit_sums, with their sums by tag and domain. Visits reach both through the [Journal].
 //
 // These rows are bounded: they keep the latest days and hours, and the most frequent referrers, browsers and systems.
+// From version 11 on, each also has a timeline, from which a [Report] gets its periods and details.
 package tally
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -12,46 +14,74 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/timeline"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Ledger writes the tables link_visits and visit_sums. It belongs to the applying goroutine.
+// The archives of timelines. A sum has room for more names than a link, because it has those of many.
+var (
+	ofLinks = timeline.Archive{Table: store.VisitArchive, Names: 32}
+	ofSums  = timeline.Archive{Table: store.VisitSums, Names: 128}
+)
+
+// Ledger writes the tables link_visits, visit_archive and visit_sums. It belongs to the applying goroutine.
 type Ledger struct {
-	tx      *txn.Txn
-	changes map[string][]byte // of the current entry: encoded tallies by the key of their sum
-	work    int               // see Work
-	ring    ring
-	row     visitRow // scratch
-	scratch *pb.Visits
+	tx        *txn.Txn
+	changes   map[string][]byte        // of the current entry: encoded tallies by the key of their sum
+	timelines map[string]*timeline.Sum // the same for their timelines
+	work      int                      // see Work
+	ring      ring
+	row       visitRow // scratch
+	scratch   *pb.Visits
 }
 
 // New returns a Ledger that has yet to be loaded.
 func New(tx *txn.Txn) *Ledger { return &Ledger{tx: tx} }
 
-// AddToRow returns an encoded row of link_visits with more visits, and the number of visits that it had.
-func (l *Ledger) AddToRow(value []byte, add *pb.Visits) (_ []byte, before uint64, err error) {
+// AddToRow returns an encoded row of link_visits with more visits, and the visits that it had. It replaces
+// add.Timeline with the change of the row's timeline, which also has the names that were displaced.
+func (l *Ledger) AddToRow(key string, value []byte, add *pb.Visits) (_ []byte, before Count, err error) {
 	if l.tx.Uses(cmdset.VisitDetails) {
-		return l.addToRow(value, add)
+		return l.addToRow(key, value, add)
 	}
 	return l.addToOlderRow(value, add)
 }
 
 // addToOlderRow is addToRow before version 6.
-func (l *Ledger) addToOlderRow(value []byte, add *pb.Visits) (_ []byte, before uint64, err error) {
+func (l *Ledger) addToOlderRow(value []byte, add *pb.Visits) (_ []byte, before Count, err error) {
 	row := &pb.Visits{}
 	if err := proto.Unmarshal(value, row); err != nil {
-		return nil, 0, fmt.Errorf("table %s: %w", store.LinkVisits, err)
+		return nil, before, fmt.Errorf("table %s: %w", store.LinkVisits, err)
 	}
-	if before = row.Visits; l.tx.Uses(cmdset.FrequentNames) {
+	if before = (Count{row.Visits, row.Bots}); l.tx.Uses(cmdset.FrequentNames) {
 		mergeVisits(row, add, addNames)
 	} else {
 		mergeVisits(row, add, addFirstNames)
 	}
 	value, err = schema.Marshal(row)
 	return value, before, err
+}
+
+// Delete deletes the row of a link with its timeline.
+func (l *Ledger) Delete(key string) {
+	value, _ := l.tx.Batch.Get(store.LinkVisits, []byte(key))
+	_, head, err := scanRow(value)
+	l.tx.Fail(err)
+	ofLinks.Drop(l.tx, key, head)
+	l.tx.Batch.Delete(store.LinkVisits, []byte(key))
+}
+
+// MoveWork estimates the work of adding the timeline of a link to sums, or of subtracting it, in the unit of fsm.Work.
+func MoveWork(rows schema.Getter, link string) int {
+	const mostVisits = 25_000                               // with more, a timeline hardly grows
+	value, _, _ := rows.Get(store.LinkVisits, []byte(link)) // applying the command reports any damage
+	if total, head, _ := scanRow(value); head.HasArchive() {
+		return 8 + int(min(total.Visits, mostVisits))/100
+	}
+	return 0
 }
 
 // Merge adds the visits in add to those in to, within the limits of a row.
@@ -88,20 +118,27 @@ func addDay(to *pb.Visits, day uint32, count uint64) {
 	}
 }
 
-// Total returns the field visits of an encoded pb.Visits. Decoding the rest would take much longer.
-func Total(row []byte) (visits uint64, err error) {
-	for len(row) > 0 {
-		field, kind, n := protowire.ConsumeField(row)
-		if n < 0 {
-			return 0, protowire.ParseError(n)
+// Total returns the totals in an encoded pb.Visits.
+func Total(row []byte) (Count, error) {
+	total, _, err := scanRow(row)
+	return total, err
+}
+
+// scanRow returns some fields of an encoded pb.Visits. Decoding the rest would take much longer.
+func scanRow(row []byte) (total Count, head timeline.Head, err error) {
+	const visitsField, botsField, timelineField = 1, 2, 150
+	err = eachField(row, func(number protowire.Number, field, content []byte) error {
+		switch kind := protowire.Type(field[0] & 7); {
+		case number == visitsField && kind == protowire.VarintType:
+			total.Visits, _ = protowire.ConsumeVarint(content)
+		case number == botsField && kind == protowire.VarintType:
+			total.Bots, _ = protowire.ConsumeVarint(content)
+		case number == timelineField && kind == protowire.BytesType:
+			head = content
 		}
-		if field == 1 && kind == protowire.VarintType {
-			_, _, tag := protowire.ConsumeTag(row)
-			visits, _ = protowire.ConsumeVarint(row[tag:])
-		}
-		row = row[n:]
-	}
-	return visits, nil
+		return nil
+	})
+	return total, head, err
 }
 
 // Check checks a row of link_visits in a backup of a version of the command set.
@@ -113,10 +150,23 @@ func Check(value []byte, version uint32) error {
 	if len(row.Days) != len(row.Counts) || !slices.IsSorted(row.Days) {
 		return fmt.Errorf("%d days with %d counts, or in disorder", len(row.Days), len(row.Counts))
 	}
+	if len(row.Timeline) > 0 && version < cmdset.VisitRanges || !timeline.Head(row.Timeline).Valid() {
+		return errTimeline
+	}
 	for _, h := range histogramsOf(row) {
 		if version >= cmdset.VisitDetails && !h.valid() {
 			return fmt.Errorf("%d hours or countries with %d counts, or in disorder", len(*h.keys), len(*h.counts))
 		}
+	}
+	return nil
+}
+
+var errTimeline = errors.New("a malformed timeline of visits")
+
+// CheckArchive checks a row of visit_archive in a backup of a version of the command set.
+func CheckArchive(key, value []byte, version uint32) error {
+	if version < cmdset.VisitRanges || !timeline.ValidRow(key, value) {
+		return errTimeline
 	}
 	return nil
 }

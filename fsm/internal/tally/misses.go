@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/timeline"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
@@ -45,13 +46,15 @@ func (l *Ledger) AddMisses(op *pb.AddVisits, isDomain func(name string) bool) er
 		if adds[add.Key] == nil && isDomain(add.Key) {
 			adds[add.Key] = &pb.Visits{}
 		}
-		addTally(cmp.Or(adds[add.Key], adds[schema.DefaultDomain]), add.Visits, plus)
+		to := cmp.Or(adds[add.Key], adds[schema.DefaultDomain])
+		addTally(to, add.Visits, plus)
+		to.Timeline = timeline.Timeline(to.Timeline).Plus(add.Visits.Timeline)
 		left -= min(left, add.Visits.Visits)
 	}
 	adds[schema.DefaultDomain].Visits += left // from a node that did not know of the upgrade yet
 	for _, domain := range slices.Sorted(maps.Keys(adds)) {
 		value, _ := l.tx.Batch.Get(store.LinkVisits, missKey(domain))
-		value, _, err := l.addToRow(value, adds[domain])
+		value, _, err := l.addToRow(string(missKey(domain)), value, adds[domain])
 		if err != nil {
 			return err
 		}
@@ -65,17 +68,17 @@ func (l *Ledger) DeleteMisses(domain string) (_ *pb.Result, err error) {
 	result := &pb.Result{Key: string(missKey(domain))} // a restore drops the idempotency records that have a key
 	from, to := domainRows(missKey(""), domain)
 	l.tx.Batch.Scan(store.LinkVisits, from, to, func(key, row []byte) bool {
-		var visits uint64
-		visits, err = Total(row)
-		result.Count += visits
-		l.tx.Batch.Delete(store.LinkVisits, key)
+		var total Count
+		total, err = Total(row)
+		result.Count += total.Visits
+		l.Delete(string(key))
 		return err == nil
 	})
 	return result, err
 }
 
 // DropDomain deletes the misses of a deleted domain.
-func (l *Ledger) DropDomain(domain string) { l.tx.Batch.Delete(store.LinkVisits, missKey(domain)) }
+func (l *Ledger) DropDomain(domain string) { l.Delete(string(missKey(domain))) }
 
 // Misses returns the misses of a domain, or of all domains for "".
 func Misses(db *store.DB, domain string) (*pb.Visits, error) {
@@ -85,7 +88,7 @@ func Misses(db *store.DB, domain string) (*pb.Visits, error) {
 	}
 	defer r.Close()
 	sum := &pb.Visits{}
-	err = eachDomain(r, store.LinkVisits, missKey(""), domain, func(value []byte) error {
+	err = eachDomain(r, store.LinkVisits, missKey(""), domain, func(_, value []byte) error {
 		row := &pb.Visits{}
 		err := proto.Unmarshal(value, row)
 		addTally(sum, row, plus)

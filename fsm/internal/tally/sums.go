@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/timeline"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
@@ -26,6 +27,9 @@ func appendSumKey(b []byte, tag, domain string) []byte {
 	return append(protowire.AppendString(append(b, 2), tag), domain...)
 }
 
+// sumOwner returns the owner of a sum's rows in its archive.
+func sumOwner(key string) string { return "\x03" + key[1:] }
+
 // zero returns an empty tally, which is valid until the next call.
 func (l *Ledger) zero() *pb.Visits {
 	l.scratch.Visits, l.scratch.Bots = 0, 0
@@ -43,7 +47,7 @@ func (l *Ledger) Load(db *store.DB) error {
 	}
 	defer r.Close()
 	l.ring, err = readRing(r, func([]byte) bool { return true })
-	l.changes, l.scratch = map[string][]byte{}, &pb.Visits{}
+	l.changes, l.timelines, l.scratch = map[string][]byte{}, map[string]*timeline.Sum{}, &pb.Visits{}
 	return err
 }
 
@@ -66,14 +70,25 @@ func (l *Ledger) AddToSums(key string, link *pb.Link, visits *pb.Visits) {
 // are the same on all replicas.
 func (l *Ledger) Work() int { return l.work }
 
-// changeSums adds visits to the sums of some tags in the domain of a link, or subtracts them.
+// changeSums adds visits to the sums of some tags in the domain of a link, or subtracts them. Their timeline is no head.
 func (l *Ledger) changeSums(link string, tags []string, visits *pb.Visits, sign uint64) {
 	change := l.zero()
 	addTally(change, visits, sign)
 	key, tally := make([]byte, 0, 128), appendTally(make([]byte, 0, 128), change)
+	days := timeline.Timeline(visits.Timeline)
+	if sign == minus && len(tags) > 0 {
+		days = days.Negated()
+	}
 	for _, tag := range tags {
 		key = appendSumKey(key[:0], tag, schema.DomainOf(link))
 		l.changes[string(key)] = append(l.changes[string(key)], tally...)
+		if len(days) == 0 {
+			continue
+		}
+		if l.timelines[string(key)] == nil {
+			l.timelines[string(key)] = &timeline.Sum{}
+		}
+		l.timelines[string(key)].Add(days)
 	}
 }
 
@@ -94,9 +109,11 @@ func (l *Ledger) MoveSums(key string, old, link *pb.Link) (work int) {
 	}
 	var row visitRow
 	l.tx.Fail(row.decode(value))
+	days, rows := ofLinks.Whole(l.tx, key, row.counts.Timeline)
+	row.counts.Timeline = days
 	l.changeSums(key, from, &row.counts, minus)
 	l.changeSums(key, to, &row.counts, plus)
-	work = (len(from) + len(to)) * (2 + len(value)/1024)
+	work = (len(from) + len(to)) * (2 + len(value)/1024 + rows + len(days)/1024)
 	l.work += work
 	return work
 }
@@ -107,6 +124,7 @@ func (l *Ledger) WriteSums() {
 		return
 	}
 	defer clear(l.changes)
+	defer clear(l.timelines)
 	keys := slices.Sorted(maps.Keys(l.changes))
 	if !l.tx.Uses(cmdset.VisitJournal) {
 		l.writeToRing(keys)
@@ -117,16 +135,21 @@ func (l *Ledger) WriteSums() {
 	}
 }
 
-// addToSum adds encoded tallies to the row of a sum. A sum without visits has no row.
+// addToSum adds encoded tallies, and the change of its timeline, to the row of a sum. A sum without visits has no row.
 func (l *Ledger) addToSum(key string, tallies []byte) {
 	sum := l.zero()
 	row, _ := l.tx.Batch.Get(store.VisitSums, []byte(key))
-	l.tx.Fail(cmp.Or(addEncoded(sum, row), addEncoded(sum, tallies)))
+	head, err := addRow(sum, row)
+	l.tx.Fail(cmp.Or(err, addEncoded(sum, tallies)))
 	if sum.Visits == 0 && l.ring.pending[key] == nil {
+		ofSums.Drop(l.tx, sumOwner(key), head)
 		l.tx.Batch.Delete(store.VisitSums, []byte(key))
 		return
 	}
 	daysOf(sum).trim(0, maxSumDays)
 	l.expireHours(sum)
-	l.tx.Batch.Put(store.VisitSums, []byte(key), appendTally(nil, sum))
+	if change := l.timelines[key]; change != nil {
+		head, _ = ofSums.Add(l.tx, sumOwner(key), slices.Clone(head), change.Total()) // the next lookup overwrites row
+	}
+	l.tx.Batch.Put(store.VisitSums, []byte(key), append(appendTally(make([]byte, 0, len(row)+128), sum), head...))
 }

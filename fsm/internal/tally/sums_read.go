@@ -19,7 +19,7 @@ func EachSum(r *store.Reader, domain string, tags []string, visit func(tag strin
 	}
 	for _, tag := range tags {
 		sum := &pb.Visits{}
-		err := eachDomain(r, store.VisitSums, appendSumKey(nil, tag, ""), domain, func(row []byte) error { return addEncoded(sum, row) })
+		err := eachDomain(r, store.VisitSums, appendSumKey(nil, tag, ""), domain, adding(sum))
 		if tag == "" {
 			err = cmp.Or(err, addUnfolded(sum, r, domain))
 		}
@@ -33,6 +33,14 @@ func EachSum(r *store.Reader, domain string, tags []string, visit func(tag strin
 		}
 	}
 	return nil
+}
+
+// adding returns a function that adds the tally of a row to a sum.
+func adding(sum *pb.Visits) func(key, row []byte) error {
+	return func(_, row []byte) error {
+		_, err := addRow(sum, row)
+		return err
+	}
 }
 
 // pendingByTag returns the changes in the ring.
@@ -71,11 +79,11 @@ func domainRows(prefix []byte, domain string) (from, to []byte) {
 	return from, append(slices.Clip(from), 0)
 }
 
-func eachDomain(r *store.Reader, t store.Table, prefix []byte, domain string, visit func(row []byte) error) error {
+func eachDomain(r *store.Reader, t store.Table, prefix []byte, domain string, visit func(key, row []byte) error) error {
 	from, to := domainRows(prefix, domain)
 	var failed error
-	err := r.Scan(t, from, to, func(_, row []byte) bool {
-		failed = visit(row)
+	err := r.Scan(t, from, to, func(key, row []byte) bool {
+		failed = visit(key, row)
 		return failed == nil
 	})
 	return cmp.Or(err, failed)

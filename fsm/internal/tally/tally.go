@@ -34,8 +34,17 @@ func (c Country) String() string {
 	if !c.known() {
 		return ""
 	}
-	return string([]byte{'A' + byte((c-1)/26), 'A' + byte((c-1)%26)})
+	return countryCodes[2*c-2 : 2*c]
 }
+
+// countryCodes has all codes in a row, so that String does not allocate.
+var countryCodes = func() string {
+	var codes []byte
+	for c := range lastCountry {
+		codes = append(codes, 'A'+byte(c/26), 'A'+byte(c%26))
+	}
+	return string(codes)
+}()
 
 func (c Country) known() bool { return c > 0 && c <= lastCountry }
 
@@ -139,6 +148,14 @@ var errTally = fmt.Errorf("%w: a sum of visits is cut off", schema.ErrDamaged)
 
 // addEncoded adds any number of encoded tallies.
 func addEncoded(to *pb.Visits, b []byte) (err error) {
+	for len(b) > 0 && err == nil {
+		b, err = addRow(to, b)
+	}
+	return err
+}
+
+// addRow adds the tally at the start of a row, if there is one, and returns the timeline that follows it.
+func addRow(to *pb.Visits, b []byte) (rest []byte, err error) {
 	next := func() uint64 {
 		value, n := binary.Varint(b)
 		if n <= 0 {
@@ -147,7 +164,7 @@ func addEncoded(to *pb.Visits, b []byte) (err error) {
 		b = b[n:]
 		return uint64(value)
 	}
-	for len(b) > 0 {
+	if len(b) > 0 {
 		to.Visits += next()
 		to.Bots += next()
 		for _, h := range histogramsOf(to) {
@@ -157,5 +174,5 @@ func addEncoded(to *pb.Visits, b []byte) (err error) {
 			}
 		}
 	}
-	return err
+	return b, err
 }

@@ -1,0 +1,176 @@
+package timeline
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/txn"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+const (
+	// maxHead is the size in bytes beyond which a head keeps only the current day.
+	maxHead = 1024
+	// rowDays is the number of days in a row of an archive. The first one is a multiple of it.
+	rowDays = 16
+	// maxRows limits the rows of an owner. The oldest ones go, whatever their age, so that a wrong clock cannot expire
+	// them. 400 days touch 26 rows, and the others leave room for days in the future.
+	maxRows = 30
+)
+
+// Head is the part of a stored timeline that is in the row of its owner: a day as a varint, and the timeline from that
+// day on. Earlier days are in the archive. The day is 0 if there are none, and an empty Head has no visits.
+type Head []byte
+
+func (h Head) split() (from uint32, recent Timeline) {
+	day, n := binary.Uvarint(h)
+	if n <= 0 {
+		return 0, nil
+	}
+	return uint32(day), Timeline(h[n:])
+}
+
+// HasArchive reports whether the timeline may have rows of its own.
+func (h Head) HasArchive() bool {
+	from, _ := h.split()
+	return from > 0
+}
+
+// Valid reports whether h is well-formed.
+func (h Head) Valid() bool {
+	from, recent := h.split()
+	early, _ := recent.cut(from)
+	return len(h) == 0 || recent != nil && recent.Valid() && len(early) == 0
+}
+
+// Archive is the place of the earlier days of some timelines. An owner is a key that is no start of another one
+// once 0xff follows it.
+type Archive struct {
+	Table store.Table
+	Names int // see Timeline.Limited
+}
+
+func rowKey(owner string, day uint32) []byte {
+	return binary.BigEndian.AppendUint32(append([]byte(owner), 0xff), day-day%rowDays)
+}
+
+func rowsOf(owner string) (from, to []byte) { return rowKey(owner, 0), []byte(owner + "\xff\xff") }
+
+// ValidRow reports whether a row of an archive is well-formed.
+func ValidRow(key, value []byte) bool {
+	at := len(key) - 4
+	if at < 2 || key[at-1] != 0xff {
+		return false
+	}
+	first := binary.BigEndian.Uint32(key[at:])
+	early, rest := Timeline(value).cut(first)
+	_, late := rest.cut(first + rowDays)
+	return first%rowDays == 0 && Timeline(value).Valid() && len(early)+len(late) == 0
+}
+
+// Add changes a timeline, and returns its new head. It also returns the change that remains within the limits of names.
+func (a Archive) Add(tx *txn.Txn, owner string, head Head, change Timeline) (_ Head, applied Timeline) {
+	if len(change) == 0 {
+		return head, nil
+	}
+	applied = change
+	limit := func(sum Timeline) Timeline {
+		limited, changed := sum.Limited(a.Names)
+		if changed {
+			applied = applied.Plus(limited.Plus(sum.Negated()))
+		}
+		return limited
+	}
+	from, recent := head.split()
+	late, change := change.cut(from)
+	if recent = limit(recent.Plus(change)); len(recent) > maxHead {
+		keep := firstToKeep(recent, uint32(max(0, tx.Time)/(24*time.Hour).Milliseconds()))
+		if closed, open := recent.cut(keep); len(closed) > 0 {
+			from, late, recent = keep, late.Plus(closed), open
+		}
+	}
+	a.addToRows(tx, owner, late, limit)
+	return append(binary.AppendUvarint(make(Head, 0, 5+len(recent)), uint64(from)), recent...), applied
+}
+
+// firstToKeep returns the day from which a large head stays. A few days that a wrong clock has put in the future stay
+// as well, or all visits until then would go to the large rows of the archive.
+func firstToKeep(recent Timeline, today uint32) uint32 {
+	const mostAhead = 4
+	var ahead []uint32
+	for day := range recent.Days {
+		if day > today {
+			ahead = append(ahead, day)
+		}
+	}
+	if len(ahead) > mostAhead {
+		return ahead[len(ahead)-1]
+	}
+	return today
+}
+
+func (a Archive) addToRows(tx *txn.Txn, owner string, change Timeline, limit func(Timeline) Timeline) {
+	grown := false
+	for len(change) > 0 {
+		var part Timeline
+		day, _, _ := change.first()
+		part, change = change.cut(day - day%rowDays + rowDays)
+		key := rowKey(owner, day)
+		row, existed := tx.Batch.Get(a.Table, key)
+		if sum := limit(Timeline(row).Plus(part)); len(sum) > 0 {
+			tx.Batch.Put(a.Table, key, sum)
+			grown = grown || !existed
+		} else if existed {
+			tx.Batch.Delete(a.Table, key)
+		}
+	}
+	if grown {
+		a.keepLatest(tx, owner, maxRows)
+	}
+}
+
+func (a Archive) keepLatest(tx *txn.Txn, owner string, rows int) {
+	var keys [][]byte
+	from, to := rowsOf(owner)
+	tx.Batch.Scan(a.Table, from, to, func(key, _ []byte) bool {
+		keys = append(keys, slices.Clone(key))
+		return true
+	})
+	for _, key := range keys[:max(0, len(keys)-rows)] {
+		tx.Batch.Delete(a.Table, key)
+	}
+}
+
+// Drop deletes the rows of a timeline.
+func (a Archive) Drop(tx *txn.Txn, owner string, head Head) {
+	if head.HasArchive() {
+		a.keepLatest(tx, owner, 0)
+	}
+}
+
+// Whole returns a copy of a timeline, and the number of its rows.
+func (a Archive) Whole(tx *txn.Txn, owner string, head Head) (t Timeline, rows int) {
+	if head.HasArchive() {
+		from, to := rowsOf(owner)
+		tx.Batch.Scan(a.Table, from, to, func(_, row []byte) bool {
+			t, rows = append(t, row...), rows+1
+			return true
+		})
+	}
+	_, recent := head.split()
+	return append(t, recent...), rows
+}
+
+// Read visits the parts of a timeline that have the days from first to last. They may have other days too, and are
+// only valid during the call.
+func (a Archive) Read(r *store.Reader, owner string, head Head, first, last uint32, visit func(Timeline)) error {
+	from, recent := head.split()
+	if visit(recent); first >= from {
+		return nil
+	}
+	return r.Scan(a.Table, rowKey(owner, first), rowKey(owner, last+rowDays), func(_, row []byte) bool {
+		visit(row)
+		return true
+	})
+}

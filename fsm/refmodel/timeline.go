@@ -1,0 +1,96 @@
+package refmodel
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// In the model, Visits.Timeline has all days, as a JSON object from the names of cells to their counts. It never
+// reaches the limits of days and names.
+
+func cellName(day uint64, kind byte, name string) string {
+	return fmt.Sprint(day, " ", kind, " ", name)
+}
+
+func cellsOf(v *pb.Visits) map[string]uint64 {
+	cells := map[string]uint64{}
+	_ = json.Unmarshal(v.Timeline, &cells) // it is empty, or comes from addCells
+	return cells
+}
+
+func addCells(to *pb.Visits, add map[string]uint64) {
+	if len(add) == 0 {
+		return
+	}
+	sum := cellsOf(to)
+	for name, count := range add {
+		sum[name] += count
+	}
+	to.Timeline, _ = json.Marshal(sum)
+}
+
+// cellsOfGroup returns the cells of a group that has one link.
+func cellsOfGroup(g *pb.VisitGroup) map[string]uint64 {
+	day, quarter, country := uint64(g.Quarter/96), byte(g.Quarter%96), ""
+	if g.Bot {
+		return map[string]uint64{cellName(day, 96+quarter, ""): g.Counts[0]}
+	}
+	if g.Country >= 1 && g.Country <= 26*26 {
+		country = fmt.Sprintf("%c%c", 'A'+(g.Country-1)/26, 'A'+(g.Country-1)%26)
+	}
+	cells := map[string]uint64{cellName(day, quarter, ""): g.Counts[0]}
+	for i, name := range []string{country, g.Referrer, g.Browser, g.System} {
+		if len(name) <= 100 {
+			cells[cellName(day, byte(192+i), name)] = g.Counts[0]
+		}
+	}
+	return cells
+}
+
+// addCommandedVisits refuses timelines, which are only for rows.
+func (m *Model) addCommandedVisits(op *pb.AddVisits) *pb.Result {
+	if slices.ContainsFunc(slices.Concat(op.Links, op.Missed), func(l *pb.LinkVisits) bool { return len(l.Visits.GetTimeline()) > 0 }) {
+		return code(pb.Code_INVALID)
+	}
+	return m.addVisits(op)
+}
+
+func decodeCells(days []byte) map[string]uint64 {
+	all := map[string]uint64{}
+	for len(days) > 0 {
+		day, n := binary.Uvarint(days)
+		cells, m := protowire.ConsumeBytes(days[n:])
+		for days = days[n+m:]; len(cells) > 0; {
+			key, n := protowire.ConsumeBytes(cells)
+			count, m := binary.Varint(cells[n:])
+			all[cellName(day, key[0], string(key[1:]))] += uint64(count)
+			cells = cells[n+m:]
+		}
+	}
+	return all
+}
+
+// timelines joins the heads in the rows of visits with their archives.
+func (l *loader) timelines() error {
+	for _, row := range l.Visits {
+		_, n := binary.Uvarint(row.Timeline)
+		head := decodeCells(row.Timeline[n:])
+		row.Timeline = nil
+		addCells(row, head)
+	}
+	return each(l.rows, store.VisitArchive, nil, func(key, value []byte) error {
+		row := l.Visits[string(key[:len(key)-5])]
+		if row == nil {
+			return fmt.Errorf("the link has no visits")
+		}
+		addCells(row, decodeCells(value))
+		return nil
+	})
+}

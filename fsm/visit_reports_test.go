@@ -1,0 +1,270 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/store"
+)
+
+// periods returns a range of periods with a length in milliseconds.
+func (d *driver) periods(start, length int64, n int) VisitRange {
+	span := VisitRange{Now: d.now / 1000}
+	for i := range int64(n) + 1 {
+		span.Edges = append(span.Edges, (start+i*length)/1000)
+	}
+	return span
+}
+
+func referred(now int64, count uint64, referrer string, keys ...string) *pb.VisitGroup {
+	g := groupAt(now, count, keys...)
+	g.Referrer = referrer
+	return g
+}
+
+// pastDays returns a visit on each of the days before now. Thirty are too many for the row of a link.
+func pastDays(now int64, days int, keys ...string) (groups []*pb.VisitGroup) {
+	for day := range int64(days) {
+		groups = append(groups, groupAt(now-(day+1)*oneDay, 1, keys...))
+	}
+	return groups
+}
+
+func directly(number uint64, groups ...*pb.VisitGroup) *pb.Command {
+	return cmd(&pb.RecordVisits{Source: 7, Number: number, Links: groups, Direct: true})
+}
+
+// The test keeps every visit, and compares reports of random ranges with them. It has more referrers than fit.
+func TestReportsFollowTheirLinks(t *testing.T) {
+	d, replica, random := newDriver(t), newDriver(t), rand.New(rand.NewPCG(5, 6))
+	keys, tags, seen := []string{"a", "b", "c", "d", "e", "f", "g", "h"}, []string{"", "x", "y"}, map[string][]*pb.VisitGroup{}
+	apply := func(cmds ...*pb.Command) {
+		replica.now = d.now
+		d.apply(cmds...)
+		replica.apply(cmds...)
+	}
+	for _, key := range keys {
+		apply(alias(key))
+	}
+	compare := func(q VisitQuery) {
+		want, names, people := make([]VisitCount, len(q.Edges)-1), map[string]uint64{}, uint64(0)
+		got := must(d.m.ReportVisits(q))
+		for key, groups := range seen {
+			if link := must(d.m.Link(key)); q.Link != "" && key != q.Link || q.Tag != "" && !slices.Contains(link.Tags, q.Tag) {
+				continue
+			}
+			for _, g := range groups {
+				at := int64(g.Quarter) * 900
+				if i, _ := slices.BinarySearch(q.Edges, at+1); i > 0 && i < len(q.Edges) {
+					if want[i-1].Visits += g.Counts[0]; g.Bot {
+						want[i-1].Bots += g.Counts[0]
+					}
+				}
+				if at >= got.Details.Since && at < got.Details.Before && !g.Bot {
+					names[g.Referrer], people = names[g.Referrer]+g.Counts[0], people+g.Counts[0]
+				}
+			}
+		}
+		equal(t, fmt.Sprint(got.Periods, got.Approximate, got.Details.People, got.Details.Countries["DE"], got.Details.Referrers[""]),
+			fmt.Sprint(want, 0, people, people, names[""]))
+		for name, count := range got.Details.Referrers {
+			if count > names[name] {
+				t.Fatalf("%+v: %d visits from %s, but there were only %d", q, count, name, names[name])
+			}
+		}
+		if got := got.Details.Referrers["often.example"]; got+people/10 < names["often.example"] {
+			t.Fatalf("%+v: %d of %d visits from a frequent referrer", q, got, names["often.example"])
+		}
+	}
+	for step := range uint64(60) {
+		d.now += random.Int64N(2 * oneDay)
+		var groups []*pb.VisitGroup
+		for range []int{5, 5, 5, 5, 5, 500}[step%6] {
+			late := []int64{0, 0, 0, random.Int64N(20 * oneDay)}[random.IntN(4)]
+			referrer := []string{"", "often.example", fmt.Sprint(random.IntN(1000)), fmt.Sprint(random.IntN(1000))}[random.IntN(4)]
+			key := keys[random.IntN(len(keys))]
+			g := referred(d.now-late, 1+random.Uint64N(3), referrer, key)
+			g.Bot = random.IntN(5) == 0
+			groups, seen[key] = append(groups, g), append(seen[key], g)
+		}
+		apply(record(step+1, groups...))
+		span := d.periods(d.now/900_000*900_000-random.Int64N(40*96)*900_000, (1+random.Int64N(400))*900_000, 20)
+		apply(fold(2))
+		apply(fold(4096), retagged(keys[random.IntN(len(keys))], tags[1+random.IntN(2):]...))
+		switch key := keys[random.IntN(len(keys))]; step % 20 {
+		case 9:
+			apply(cmd(&pb.DeleteVisits{Key: key}))
+			delete(seen, key)
+		case 19:
+			apply(deleteLink(key))
+			delete(seen, key)
+			keys = slices.DeleteFunc(keys, func(k string) bool { return k == key })
+			check(t, replica.m.Restore(bytes.NewReader(replica.stream())))
+		}
+		if step == 50 {
+			equal(t, replica.m.db.Applied(), d.m.db.Applied())
+			d.restored(d.backup(), 0)
+			for len(must(d.m.IncompleteIndexes())) > 0 {
+				d.ok(cmd(&pb.BuildIndex{Index: must(d.m.IncompleteIndexes())[0]}))
+			}
+		}
+		compare(VisitQuery{VisitRange: span, Link: keys[0]})
+		compare(VisitQuery{VisitRange: span, Tag: tags[step%3]})
+	}
+	for _, key := range keys {
+		d.ok(deleteLink(key))
+	}
+	equal(t, d.count(store.VisitArchive)+d.count(store.VisitSums), 0)
+}
+
+func TestReportsHaveTheJournal(t *testing.T) {
+	d := journaled(t)
+	bot := groupAt(d.now, 3, "a")
+	bot.Bot = true
+	d.ok(cmd(&pb.RecordVisits{Source: 7, Number: 3, Links: []*pb.VisitGroup{bot}, Missed: pastDays(d.now+oneDay, 40, "")}))
+	span := d.periods(d.now/900_000*900_000, 900_000, 1)
+	span.WithoutBots = true
+	for range 2 {
+		var got []any
+		for _, q := range []VisitQuery{{Link: "a"}, {}, {Unknown: true}} {
+			q.VisitRange = span
+			report := must(d.m.ReportVisits(q))
+			got = append(got, report.Periods, report.Approximate)
+		}
+		equal(t, fmt.Sprint(got), "[[{14 3}] 0 [{25 3}] 0 [{1 0}] 0]")
+		d.ok(fold(100))
+	}
+	d.ok(cmd(&pb.DeleteVisits{Missed: true}))
+	equal(t, d.count(store.VisitArchive), 0)
+}
+
+func TestReportsOfVisitsBeforeVersion11(t *testing.T) {
+	d := driverOf(t, 10)
+	today := d.now/oneDay*oneDay + oneDay
+	d.now = today + 12*60*minute
+	bot := groupAt(today+10*minute, 1, "a")
+	bot.Bot = true
+	d.apply(alias("a"), directly(1, groupAt(today-20*oneDay, 1000, "a"), groupAt(today+10*minute, 99, "a"), bot), record(2, groupAt(today+20*minute, 10, "a")))
+	d.ok(raise(11))
+	d.apply(record(3, groupAt(today+40*minute, 1, "a")), fold(10))
+	const hour = 60 * minute
+	people := d.periods(today, oneDay, 1)
+	people.WithoutBots = true
+	for _, c := range []struct {
+		name string
+		span VisitRange
+		want string // the visits of each period, and the approximate ones
+	}{
+		{"days in UTC", d.periods(today-20*oneDay, 20*oneDay, 2), "[{1000 0} {111 0}] 0"},
+		{"an old day in Tokyo", d.periods(today-20*oneDay-9*hour, oneDay, 2), "[{1000 0} {0 0}] 1000"},
+		{"a recent day in Tokyo", d.periods(today-9*hour, oneDay, 1), "[{111 0}] 0"},
+		{"two hours of an old day", d.periods(today-20*oneDay+11*hour, 2*hour, 1), "[{0 0}] 1000"},
+		{"quarters", d.periods(today, 15*minute, 3), "[{0 0} {10 0} {1 0}] 100"},
+		{"without bots", people, "[{111 0}] 100"},
+	} {
+		for _, link := range []string{"a", ""} {
+			r := must(d.m.ReportVisits(VisitQuery{VisitRange: c.span, Link: link}))
+			if got := fmt.Sprint(r.Periods, r.Approximate); got != c.want || r.AllTime.Visits != 1111 {
+				t.Errorf("%s of %q: %s, want %s", c.name, link, got, c.want)
+			}
+		}
+	}
+	details := must(d.m.ReportVisits(VisitQuery{VisitRange: people})).Details
+	equal(t, [2]uint64{details.People, details.Undescribed}, [2]uint64{11, 100})
+}
+
+// A link with few visits has only its own row. That of a busy one stays small, even after a clock was far ahead.
+func TestTimelinesAreBounded(t *testing.T) {
+	d := newDriver(t)
+	d.apply(alias("a"), directly(1, append(pastDays(d.now, 10, "a"), groupAt(d.now+300*oneDay, 1, "a"))...))
+	equal(t, d.count(store.VisitArchive), 0)
+	quiet := d.m.Work(deleteLink("a"))
+	d.ok(directly(2, pastDays(d.now, 600, "a")...))
+	equal(t, [2]int{d.count(store.VisitArchive), d.count(store.VisitSums)}, [2]int{30, 31})
+	archive := d.allRows()[store.VisitArchive]
+	d.ok(directly(3, groupAt(d.now, 1, "a")))
+	equal(t, fmt.Sprint(d.allRows()[store.VisitArchive]), fmt.Sprint(archive))
+	equal(t, d.m.Work(deleteLink("a")) > quiet, true)
+	span := d.periods(d.now/oneDay*oneDay-(VisitDays-1)*oneDay, VisitDays*oneDay, 1)
+	equal(t, must(d.m.ReportVisits(VisitQuery{VisitRange: span})).Details.People, uint64(VisitDays+10))
+}
+
+func TestVisitedLinks(t *testing.T) {
+	d := newDriver(t)
+	bot := groupAt(d.now, 50, "c")
+	bot.Bot = true
+	d.apply(addDomain(oneDomain), alias("a"), alias("b"), alias("c"), alias("d"), alias("e"), inDomain(oneDomain, alias("f")), retagged("b", "x"), retagged("d", "x"))
+	d.ok(directly(1, append(pastDays(d.now, 100, "a", "d"), groupAt(d.now, 1, "a"), groupAt(d.now, 7, "b"), groupAt(d.now, 2, "c"), bot,
+		groupAt(d.now, 5, LinkID(oneDomain, "f")))...))
+	d.ok(buildIndex(perDomain | 0x0b))
+	for _, c := range []struct {
+		query  VisitedQuery
+		people bool
+		want   string
+	}{
+		{VisitedQuery{Top: true, Limit: 2}, false, "c 52, b 7"},
+		{VisitedQuery{Top: true, Limit: 2}, true, "b 7, f 5"},
+		{VisitedQuery{Top: true, Limit: 9, Domain: DefaultDomain}, true, "b 7, c 52, a 1"},
+		{VisitedQuery{Top: true, Limit: 9, Tag: "x"}, false, "b 7"},
+		{VisitedQuery{Limit: 2, Domain: DefaultDomain}, false, "a 1, b 7, c 52, d 0, e 0"},
+	} {
+		q := c.query
+		q.Range = d.periods(d.now/oneDay*oneDay, oneDay, 1)
+		q.WithoutBots = c.people
+		var got []string
+		for more := true; more; more = q.After != "" {
+			page := must(d.m.VisitedLinks(q))
+			for _, l := range page.Links {
+				got = append(got, fmt.Sprint(l.Key[len(l.Key)-1:], " ", l.InRange.Visits))
+			}
+			equal(t, page.Unranked, uint64(0))
+			q.After = page.Next
+		}
+		equal(t, strings.Join(got, ", "), c.want)
+	}
+}
+
+// Folds of 512 links, of which each has one of 20 tags. A busy link has had visits in each hour of 400 days.
+func BenchmarkFoldVisits(b *testing.B) {
+	for _, kind := range []struct {
+		name         string
+		links, hours int
+	}{{"quiet", 20_000, 1}, {"busy", 64, VisitDays * 24}} {
+		for _, version := range []uint32{10, 11} {
+			b.Run(fmt.Sprint(kind.name, "/version ", version), func(b *testing.B) {
+				d, keys := driverOf(b, version), make([]string, kind.links)
+				d.options.CacheBytes, d.options.MemTableBytes = 0, 0
+				d.reopen()
+				var create []*pb.Command
+				for i := range keys {
+					keys[i] = fmt.Sprint("link-", i)
+					create = append(create, cmd(&pb.CreateLink{Alias: keys[i], Link: &pb.Link{Url: "u", Tags: []string{fmt.Sprint("tag-", i%20)}}}))
+				}
+				d.apply(create...)
+				var past []*pb.VisitGroup
+				for hour := range int64(kind.hours) {
+					past = append(past, referred(d.now-hour*60*minute, 1, fmt.Sprint(hour%20, ".example"), keys...))
+				}
+				d.ok(directly(1, past...))
+				check(b, d.m.db.Flush())
+				b.ReportAllocs()
+				for b.Loop() {
+					b.StopTimer()
+					visited := make([]string, 512)
+					for i := range visited {
+						visited[i] = keys[rand.IntN(len(keys))]
+					}
+					d.ok(record(d.index, groupAt(d.now, 1, visited...)))
+					entry := d.entry(fold(512))
+					b.StartTimer()
+					must(d.m.Apply([]LogEntry{entry}))
+				}
+			})
+		}
+	}
+}
