@@ -65,27 +65,48 @@ func (a *agents) of(header string, exact bool) agent {
 func parseAgent(header string, isCrawler func(string) bool) agent {
 	parsed := useragent.Parse(header)
 	used := device.Of(header)
-	found := agent{browser: strings.ToValidUTF8(parsed.Name, ""), system: used.System} // the log accepts only valid UTF-8
+	found := agent{browser: browserOf(header, parsed), system: used.System}
 	onDevice := parsed.Desktop || parsed.Mobile || parsed.Tablet
 	// Many bots name a browser first. Those that the list lacks usually call themselves "compatible".
-	crawler := parsed.Bot || !onDevice && strings.Contains(header, "(compatible;") || isCrawler(header)
+	lower := strings.ToLower(header)
+	crawler := parsed.Bot || !onDevice && strings.Contains(header, "compatible;") || hasAny(lower, previewers) || isCrawler(header)
 	// Programs on computers name their system too, but only browsers start with Mozilla.
 	found.bot = crawler || !(onDevice || used.Class == device.Mobile || used.System != "" && strings.HasPrefix(header, "Mozilla/"))
+	crawler = crawler || found.bot && hasAny(lower, chatServices)
 	if crawler && strings.Contains(header, headless) {
 		crawler = parseAgent(strings.ReplaceAll(header, headless, "Chrome"), isCrawler).uninvited
 	}
-	found.uninvited = crawler && !isTool(header)
+	found.uninvited = crawler && !isTool(lower, isCrawler)
 	return found
 }
 
-// isTool reports whether a User-Agent names one of tools, and no bot that is built on it.
-func isTool(header string) bool {
-	header = strings.ToLower(header)
-	name, _, _ := strings.Cut(header, "/")
-	name, _, _ = strings.Cut(name, " ")
-	return tools[name] && !slices.ContainsFunc([]string{"bot", "crawl", "spider", "preview"}, func(word string) bool {
-		return strings.Contains(header, word)
+func hasAny(text string, words []string) bool {
+	return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(text, word) })
+}
+
+// The list of crawlers lacks these, which fetch a link as soon as somebody pastes it.
+var (
+	previewers = []string{"cardyb", "kakaotalk-scrap", "line-poker", "meta-external", "meta-webindexer", "steamchaturllookup", "url preview"}
+	// The apps of these services have browsers with the same names. Only their servers name no device.
+	chatServices = []string{"akkoma", "bluesky", "friendica", "gotosocial", "lemmy", "mastodon", "misskey", "pleroma", "snapchat",
+		"synapse", "tumblr", "valve/steam", "viber", "preview", "unfurl"}
+)
+
+// isTool reports whether a User-Agent in lower case names one of tools, and no bot that is built on it.
+func isTool(header string, isCrawler func(string) bool) bool {
+	words := strings.Fields(header)
+	namesTool := func(word string) bool {
+		name, _, _ := strings.Cut(word, "/")
+		return tools[name]
+	}
+	if len(words) == 0 || !namesTool(words[0]) || hasAny(header, []string{"bot", "crawl", "spider"}) || hasAny(header, previewers) || hasAny(header, chatServices) {
+		return false
+	}
+	// Tools also name their libraries, their language and their home page.
+	others := slices.DeleteFunc(words, func(word string) bool {
+		return namesTool(strings.TrimLeft(word, "(")) || hasAny(word, []string{"libwww", "httpclient", "openssl", "github.com/"})
 	})
+	return len(others) == 0 || !isCrawler("Mozilla/5.0 (; "+strings.Join(others, " ")) // some patterns only match at the start
 }
 
 // headless is Chrome without a window. It counts as a tool.

@@ -72,3 +72,41 @@ func TestSearchesAreLimited(t *testing.T) {
 		t.Error("a bot was not recognized")
 	}
 }
+
+func TestPreviewsOfChats(t *testing.T) {
+	const android = "Mozilla/5.0 (Linux; Android 14; Pixel 8 Build/UQ1A; wv) AppleWebKit/537.36 (KHTML, like Gecko) Version/4.0 Chrome/131.0.0.0 Mobile Safari/537.36"
+	for header, want := range map[string]bool{
+		"Viber": true, "Tumblr/15.2": true, "meta-externalfetcher/1.1": true, "Valve/Steam HTTP Client 1.0 (SteamChatURLLookup)": true,
+		"Mozilla/5.0 AppleWebKit/537.36 (KHTML, like Gecko; compatible; Bluesky Cardyb/1.1) Chrome/131.0.0.0 Safari/537.36": true,
+		"http.rb/5.2.0 (Mastodon/4.3.1; +https://social.example/)":                                                          true,
+		"Java/17.0.1 Pingdom": true, "curl/8.9.1 Nagios": true, // the list knows what these are used for
+		android + " Viber/24.0": false, "Apache-HttpClient/4.5.14 (Java/17.0.1)": false, "Python/3.12 aiohttp/3.10.5": false,
+		"GuzzleHttp/6.5.5 curl/7.74.0 PHP/8.1.2": false, "rest-client/2.1.0 (linux x86_64) ruby/3.2.2p53": false, "Symfony HttpClient/Curl": false,
+		"Faraday v2.9.0": false, "Dart/3.5 (dart:io)": false, "go-resty/2.16.2 (https://github.com/go-resty/resty)": false,
+	} {
+		if got := new(agents).of(header, true); got.uninvited != want {
+			t.Errorf("%s: %+v", header, got)
+		}
+	}
+}
+
+func TestNamesOfWebViews(t *testing.T) {
+	const (
+		webKit  = " AppleWebKit/605.1.15 (KHTML, like Gecko)"
+		iPhone  = "Mozilla/5.0 (iPhone; CPU iPhone OS 17_5 like Mac OS X)" + webKit
+		android = "Mozilla/5.0 (Linux; Android 14; Pixel 8 Build/UQ1A; wv) AppleWebKit/537.36 (KHTML, like Gecko) Version/4.0 Chrome/131.0.0.0 Mobile Safari/537.36"
+	)
+	for header, want := range map[string]string{
+		iPhone + " Mobile/15E148": webView, android: webView,
+		"Mozilla/5.0 (iPad; CPU OS 17_5 like Mac OS X)" + webKit + " Mobile/15E148": webView,
+		"Mozilla/5.0 (Macintosh; Intel Mac OS X 10_15_7)" + webKit:                  webView,
+		iPhone + " Mobile/15E148 [LinkedInApp]/9.30":                                "LinkedIn App",
+		iPhone + " Mobile/15E148 Instagram 340.0.0.22.93":                           "Instagram App",
+		android + " [FB_IAB/FB4A;FBAV/470.0.0.61.82;]":                              "Facebook App",
+		iPhone + " Version/17.5 Mobile/15E148 Safari/604.1":                         "Safari",
+	} {
+		if got := new(agents).of(header, true); got.bot || got.browser != want {
+			t.Errorf("%s: %+v", header, got)
+		}
+	}
+}
