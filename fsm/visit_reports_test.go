@@ -229,6 +229,24 @@ func TestVisitedLinks(t *testing.T) {
 	}
 }
 
+func TestTopLinksStateTheirLimit(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it needs 10,000 links")
+	}
+	d := newDriver(t)
+	create := []*pb.Command{alias("new"), directly(1, groupAt(d.now, 2, "new"))}
+	for i := range 10_001 {
+		create = append(create, cmd(&pb.CreateLink{Alias: fmt.Sprint("old-", i), Link: &pb.Link{Url: "u"}, History: &pb.LinkHistory{TotalVisits: 3}}))
+	}
+	d.apply(create...)
+	q := VisitedQuery{Range: d.periods(d.now/oneDay*oneDay, oneDay, 1), Top: true, Limit: 1}
+	top := must(d.m.VisitedLinks(q))
+	equal(t, fmt.Sprint(len(top.Links), top.Unranked), "0 3")
+	d.ok(directly(2, groupAt(d.now, 2, "new")))
+	top = must(d.m.VisitedLinks(q))
+	equal(t, fmt.Sprint(len(top.Links), top.Unranked), "1 0")
+}
+
 // Folds of 512 links, of which each has one of 20 tags. A busy link has had visits in each hour of 400 days.
 func BenchmarkFoldVisits(b *testing.B) {
 	for _, kind := range []struct {

@@ -52,6 +52,8 @@ var leastRoles = map[string]pb.Role{
 	"GET /v1/links/:key/visits":    pb.Role_READ,
 	"DELETE /v1/links/:key/visits": pb.Role_WRITE,
 	"GET /v1/visits":               pb.Role_READ,
+	"GET /v1/visits/top":           pb.Role_READ,
+	"GET /v1/visits/links":         pb.Role_READ,
 	"GET /v1/visits/unknown":       pb.Role_READ,
 	"DELETE /v1/visits/unknown":    pb.Role_WRITE,
 	"PATCH /v1/links/:key":         pb.Role_WRITE,

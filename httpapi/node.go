@@ -28,6 +28,7 @@ type node interface {
 	linkChanger
 	unlocker
 	visitSums
+	visitReporter
 	visitRecorder
 	restoreJobs
 	webhookStore
@@ -88,6 +89,10 @@ type (
 		DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *cluster.Idempotency) (uint64, cluster.Outcome)
 		CountsHours() error
 	}
+	visitReporter interface {
+		ReportVisits(ctx context.Context, l cluster.Level, q fsm.VisitQuery) (fsm.VisitReport, error)
+		VisitedLinks(ctx context.Context, l cluster.Level, q fsm.VisitedQuery) (fsm.VisitedLinks, error)
+	}
 	visitRecorder interface {
 		RecordVisits(ctx context.Context, batch *pb.RecordVisits) error
 		KeepVisits(batches []*pb.RecordVisits) error
@@ -129,6 +134,7 @@ func adapt(s Service) node {
 		linkChanger
 		unlocker
 		visitSums
+		visitReporter
 		visitRecorder
 		restoreJobs
 		webhookStore
@@ -136,7 +142,7 @@ func adapt(s Service) node {
 	}{
 		s, part[basics](s, old), tokenRulesIn(s), part[changeAuthenticator](s, old), part[replayMemory](s, old),
 		part[stateReader](s, old), part[codeStore](s, old), part[domainStore](s, old), part[linkLister](s, old), part[tagCounter](s, old), part[retainer](s, old),
-		part[linkChanger](s, old), part[unlocker](s, old), part[visitSums](s, old), part[visitRecorder](s, old), part[restoreJobs](s, old),
+		part[linkChanger](s, old), part[unlocker](s, old), part[visitSums](s, old), part[visitReporter](s, old), part[visitRecorder](s, old), part[restoreJobs](s, old),
 		part[webhookStore](s, old), part[webhookLeader](s, old),
 	}
 }

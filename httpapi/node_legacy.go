@@ -165,6 +165,23 @@ func (legacyService) DeleteVisits(context.Context, *pb.DeleteVisits, *cluster.Id
 
 func (legacyService) CountsHours() error { return errNoVisitSums }
 
+func (s legacyService) ReportVisits(ctx context.Context, l cluster.Level, q fsm.VisitQuery) (_ fsm.VisitReport, err error) {
+	var v *pb.Visits
+	switch sums := part[visitSums](s.Service, s); {
+	case q.Link != "":
+		_, v, err = s.Visits(ctx, l, q.Link)
+	case q.Unknown:
+		v, err = sums.UnknownVisits(ctx, l, q.Domain)
+	default:
+		v, err = sums.SumVisits(ctx, l, q.Domain, q.Tag)
+	}
+	return q.Of(v), err
+}
+
+func (legacyService) VisitedLinks(context.Context, cluster.Level, fsm.VisitedQuery) (fsm.VisitedLinks, error) {
+	return fsm.VisitedLinks{}, errNoVisitSums
+}
+
 func (legacyService) RecordVisits(context.Context, *pb.RecordVisits) error { return errNoJournal }
 
 func (legacyService) KeepVisits([]*pb.RecordVisits) error { return errNoJournal }

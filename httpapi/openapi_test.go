@@ -224,6 +224,7 @@ func TestOpenAPISchemasAreTheTypes(t *testing.T) {
 		"KeyState": "keys.keyJSON", "Lease": "keys.leaseJSON", "Row": "keys.rowJSON", "RowPage": "keys.rowPage",
 		"Keyspace": "client.Keyspace", "Keyspaces": "keys.SpacesJSON",
 		"VisitReport": "client.VisitReport", "PeriodVisits": "client.PeriodVisits", "VisitTotals": "client.VisitTotals",
+		"VisitDetails": "client.VisitDetails", "VisitedLinks": "client.VisitedLinks", "VisitedLink": "client.VisitedLink",
 		"Stats": "stats.statsJSON", "Day": "client.DayVisits", "Name": "client.NamedVisits",
 		"Status": "members.statusJSON", "Digest": "client.Digest", "Node": "client.Node",
 		"RestoreJob": "backups.restoreJobJSON", "RestoreNode": "client.RestoreNode",

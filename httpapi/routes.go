@@ -34,7 +34,8 @@ const (
 
 var (
 	listParams  = []string{"limit", "cursor", "order", "tag", "q", "search", "owner", "created_since", "created_before", "state", "include"}
-	visitParams = []string{"interval", "since", "before", "last", "format", "table"}
+	rangeParams = []string{"interval", "since", "before", "last", "tz", "bots"}
+	visitParams = append([]string{"format", "table"}, rangeParams...)
 )
 
 // route returns a line of the route table. pattern is a method and a path.
@@ -101,6 +102,8 @@ func (s *Server) routes() []router.Route {
 		route("POST /v1/imports/rejects", write, neutral, s.imports.Rejects),
 
 		route("GET /v1/visits", read, anyDomains, s.stats.AllVisits, append([]string{"tag"}, visitParams...)...),
+		route("GET /v1/visits/top", read, anyDomains, s.stats.TopLinks, append([]string{"tag", "limit"}, rangeParams...)...),
+		route("GET /v1/visits/links", read, anyDomains, s.stats.VisitedLinks, append([]string{"tag", "limit", "cursor", "format"}, rangeParams...)...),
 		route("GET /v1/visits/unknown", read, anyDomains, s.stats.UnknownVisits, visitParams...),
 		route("DELETE /v1/visits/unknown", write, anyDomains, s.stats.DeleteUnknownVisits),
 		route("GET /v1/links/:key/visits", read, oneDomain, s.stats.LinkVisits, visitParams...),

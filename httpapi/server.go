@@ -140,7 +140,7 @@ func (s *Server) assemble(n node) error {
 		Site: own, Access: checker, Health: s.health, Visits: s.visits, Hashing: room.hashing,
 		Metrics: s.metrics, Drain: s.drain, MissLimit: c.MissLimit,
 	})
-	s.stats = &stats.Handler{Node: n}
+	s.stats = &stats.Handler{Node: n, Site: own}
 	s.kept = retention.Handler{Node: n}
 	s.domains = &domains.Handler{Node: n, Site: own, Access: checker, Certificates: c.Certificates}
 	s.tokens = &tokens.Handler{Node: n, Access: checker}

@@ -45,6 +45,8 @@ var printing = map[string]struct{ args, route string }{
 	"kgs links export":            {"", ""},
 	"kgs links bulk-update":       {"abc --ttl 1h", ""},
 	"kgs visits show":             {"", "GET /v1/visits"},
+	"kgs visits top":              {"", "GET /v1/visits/top"},
+	"kgs visits links":            {"", "GET /v1/visits/links"},
 	"kgs visits delete":           {"abc", "DELETE /v1/links/{key}/visits"},
 	"kgs tags list":               {"", ""},
 	"kgs tags rename":             {"a b --yes", ""},

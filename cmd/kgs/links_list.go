@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -15,7 +16,7 @@ import (
 )
 
 var (
-	linkOrders = []string{client.OrderNewest, client.OrderUpdated, client.OrderVisits, client.OrderKey}
+	linkOrders = []string{client.OrderNewest, client.OrderUpdated, client.OrderVisits, client.OrderPeople, client.OrderKey}
 	linkStates = []string{client.LinkActive, client.LinkScheduled, client.LinkPaused, client.LinkExpired, client.LinkUsedUp}
 )
 
@@ -30,7 +31,7 @@ func newLinksList(f *remote.Flags) *cobra.Command {
 and JSON is ordered by key. After a restore or an upgrade, the other orders take a while
 with millions of links. Without --domain, the table shows all domains, and JSON only one.`,
 		Example: `  kgs links list --tag go
-  kgs links list --order visits --state active --limit 10
+  kgs links list --order people --state active --limit 10
   kgs links list --search "doc go" --total
   kgs links list --query go.dev --limit 1000 --format json`,
 		Args: cli.Args(),
@@ -55,18 +56,19 @@ with millions of links. Without --domain, the table shows all domains, and JSON 
 			return cli.UsageError(cmd, "--limit %d: want 1 or more", query.Limit)
 		}
 		if query.Order != "" && !slices.Contains(linkOrders, query.Order) {
-			return cli.UsageError(cmd, "--order %s: want newest, updated, visits or key", query.Order)
+			return cli.UsageError(cmd, "--order %s: want newest, updated, visits, people or key", query.Order)
 		}
 		tags = slices.DeleteFunc(tags, func(tag string) bool { return tag == "" })
 		query.Tags, query.Text, query.Search, query.Owner = &tags, filter.Text, filter.Search, filter.Owner
 		query.State, query.CreatedSince, query.CreatedBefore = filter.State, filter.CreatedSince, filter.CreatedBefore
-		query.WithVisits = query.WithVisits || query.Order == client.OrderVisits
+		query.WithPeople = query.Order == client.OrderPeople
+		query.WithVisits = query.WithVisits || query.WithPeople || query.Order == client.OrderVisits
 		return list(cmd, args)
 	}
 	flags := cmd.Flags()
 	flags.IntVar(&query.Limit, "limit", 100, "maximum number of links; 'kgs links export' prints all")
 	flags.StringVar(&query.Cursor, "cursor", "", "continue after the previous list, which printed this cursor")
-	flags.StringVar(&query.Order, "order", "", "`ORDER` of the links: newest, updated, visits or key")
+	flags.StringVar(&query.Order, "order", "", "`ORDER` of the links: newest, updated, visits, people (visits without bots) or key")
 	flags.StringArrayVar(&tags, "tag", nil, "only links with this `TAG`; can be repeated")
 	flags.BoolVar(&query.WithVisits, "visits", false, "show the visits of each link")
 	flags.BoolVar(&query.WithTotal, "total", false, "show how many links match")
@@ -134,8 +136,8 @@ func printLinks(s *remote.Session, page client.LinkPage, withVisits bool) error 
 		}
 		for _, link := range page.Links {
 			cells := []any{link.Name()}
-			if withVisits && link.TotalVisits != nil {
-				cells = append(cells, *link.TotalVisits)
+			if visits := cmp.Or(link.PeopleVisits, link.TotalVisits); withVisits && visits != nil {
+				cells = append(cells, *visits)
 			}
 			t.Row(append(cells, display.Free(link.URL), display.Time(link.CreatedAt), display.Free(strings.Join(link.Tags, ",")), display.Free(link.Title))...)
 		}

@@ -13,22 +13,28 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/visitcsv"
 )
 
 func newVisits() *cobra.Command {
 	f := &remote.Flags{}
-	return registerInDomain(f, cli.NewGroup("visits", "Show visits over time and by country", newVisitsShow(f), newVisitsDelete(f)))
+	return registerInDomain(f, cli.NewGroup("visits", "Show visits over time, by origin and by link", newVisitsShow(f), newVisitsTop(f), newVisitsLinks(f), newVisitsDelete(f)))
 }
 
 const byCountry = "country"
 
-var visitViews = []string{client.ByDay, client.ByHour, byCountry}
+var visitViews = append([]string{client.ByDay, client.ByHour}, visitcsv.Kinds...)
 
 // visitsShow is the command 'kgs visits show'.
 type visitsShow struct {
-	query        client.VisitQuery
-	by, tag      string
-	unknown, csv bool
+	visitFlags
+	by      string
+	unknown bool
+
+	selected client.VisitQuery
+	// plain is selected with the defaults of the API, UTC and bots. Scripts rely on them, and older nodes have no others.
+	plain   client.VisitQuery
+	allTime bool // countries without a range
 }
 
 func newVisitsShow(f *remote.Flags) *cobra.Command {
@@ -38,107 +44,151 @@ func newVisitsShow(f *remote.Flags) *cobra.Command {
 		Short: "Show the visits of a link, a tag or all links",
 		Long: `Show the visits of a link, of the links with a tag, of all links, or to unknown keys.
 
-The cluster keeps 400 days and 192 hours, in UTC; both include bots. Countries cover all
-time, leave out bots, and need 'kgs serve --geoip'. The first call for many links adds up
-their visits, which takes a while with millions of links.`,
+The cluster keeps 400 days and 192 hours. The table is in the local time zone and leaves out
+bots. JSON and CSV are in UTC and include bots, unless you add --tz and --bots=false.
+
+Countries, referrers, browsers and systems never include bots, and cover whole days in UTC.
+Countries need 'kgs serve --geoip', and cover all time unless you choose a range.`,
 		Example: `  kgs visits show --last 7
   kgs links create https://go.dev/blog/ --alias go-news
-  kgs visits show go-news --by hour
-  kgs visits show --tag go --by country
+  kgs visits show go-news --by hour --tz Asia/Tokyo
+  kgs visits show --tag go --by referrer
   kgs visits show --unknown --csv`,
 		Args: func(cmd *cobra.Command, keys []string) error { return v.check(cmd, keys, f.Format) },
 		RunE: f.Run(v.run),
 	}
-	flags := cmd.Flags()
-	flags.StringVar(&v.tag, "tag", "", "the links with this `TAG`")
-	flags.BoolVar(&v.unknown, "unknown", false, "keys without a link")
-	flags.StringVar(&v.by, "by", client.ByDay, "`UNIT` of the rows: day, hour or country")
-	flags.IntVar(&v.query.Last, "last", 0, "number of days or hours (default: 30 days or 24 hours)")
-	flags.Var((*timeFlag)(&v.query.Since), "since", "start at this `TIME` instead, such as 2027-01-31 (UTC) or 2027-01-31T12:00:00Z")
-	flags.Var((*timeFlag)(&v.query.Before), "before", "end before this `TIME` (default: now)")
-	flags.BoolVar(&v.csv, "csv", false, "print CSV")
+	v.register(f, cmd, "number of days or hours (default: 30 days or 24 hours)")
+	cmd.Flags().BoolVar(&v.unknown, "unknown", false, "keys without a link")
+	cmd.Flags().StringVar(&v.by, "by", client.ByDay, "`UNIT` of the rows: day, hour, country, referrer, browser or system")
 	cli.CompleteFlag(cmd, "by", cobra.FixedCompletions(visitViews, cobra.ShellCompDirectiveNoFileComp))
-	cli.CompleteFlag(cmd, "tag", f.CompleteFirst(completeTags))
 	return cmd
 }
 
-func (v *visitsShow) check(cmd *cobra.Command, keys []string, format cli.Format) error {
-	switch given := cmd.Flags().Changed; {
+func (v *visitsShow) byTime() bool { return v.by == client.ByDay || v.by == client.ByHour }
+
+func (v *visitsShow) check(cmd *cobra.Command, keys []string, format cli.Format) (err error) {
+	given := cmd.Flags().Changed
+	switch {
 	case len(keys) > 1 || len(keys) == 1 && (given("tag") || v.unknown) || given("tag") && v.unknown:
 		return cli.UsageError(cmd, "want only one of KEY, --tag and --unknown")
-	case given("tag") && v.tag == "":
-		return cli.UsageError(cmd, "--tag is empty: name a tag, or leave it out")
-	case given("last") && (v.query.Last < 1 || given("since")):
-		return cli.UsageError(cmd, "--last %d: want 1 or more, and no --since", v.query.Last)
 	case !slices.Contains(visitViews, v.by):
-		return cli.UsageError(cmd, "--by %s: want day, hour or country", v.by)
-	case v.by == byCountry && slices.ContainsFunc([]string{"last", "since", "before"}, given):
-		return cli.UsageError(cmd, "countries are counted for all time: leave out --last, --since and --before")
-	case v.csv && format == cli.FormatJSON:
-		return cli.UsageError(cmd, "want either --csv or JSON")
+		return cli.UsageError(cmd, "--by %s: want day, hour, country, referrer, browser or system", v.by)
+	case !v.byTime() && v.bots:
+		return cli.UsageError(cmd, "bots are not counted by %s: leave out --bots", v.by)
+	case !v.byTime() && v.by != byCountry && v.unknown:
+		return cli.UsageError(cmd, "unknown keys are not counted by %s: want day, hour or country", v.by)
 	}
-	return nil
+	v.allTime = v.by == byCountry && !slices.ContainsFunc([]string{"last", "since", "before"}, given)
+	if v.plain, err = v.query(cmd, format, true); err != nil {
+		return err
+	}
+	v.selected, err = v.query(cmd, format, v.csv || format == cli.FormatJSON || !v.byTime())
+	return err
 }
 
 func (v *visitsShow) run(ctx context.Context, s *remote.Session, keys []string) error {
 	report, err := v.read(ctx, s.Client, keys)
+	if client.HasCode(err, client.CodeInvalidRequest) && v.selected != v.plain {
+		v.selected = v.plain
+		if older, failed := v.read(ctx, s.Client, keys); failed == nil && older.Zone == "" {
+			report, err = older, nil
+		}
+	}
 	if err != nil {
 		return err
+	}
+	if report.Zone == "" && !v.byTime() && !v.allTime {
+		return fmt.Errorf("this node does not count by %s for a range: upgrade it", v.by)
 	}
 	if len(keys) == 0 {
 		defer v.elsewhere().note(ctx, s)
 	}
-	if v.by == byCountry && len(report.AllTime.Countries) == 0 {
-		fmt.Fprintln(s.Stderr, "No country is known. Nodes need --geoip for that, and bots are left out.")
-	}
+	defer v.note(s, report)
 	switch {
 	case !v.csv:
 		return s.Out.Print(report, func(t *display.Table) { v.draw(t, report) })
-	case v.by == byCountry:
+	case v.allTime:
 		_, err = s.Out.W.Write(report.CountriesCSV())
-	default:
+	case v.byTime():
 		_, err = s.Out.W.Write(report.PeriodsCSV())
+	default:
+		_, err = s.Out.W.Write(visitcsv.Details(report.Details, v.by))
 	}
 	return cli.Local(err)
 }
 
+// note tells what the output covers.
+func (v *visitsShow) note(s *remote.Session, report client.VisitReport) {
+	isTable, d := !v.csv && !s.Out.JSON, report.Details
+	switch {
+	case v.allTime:
+	case !v.byTime():
+		if isTable {
+			noteRange(s.Stderr, d.Since, d.Before, "UTC", true)
+		}
+		if d.Undescribed > 0 {
+			fmt.Fprintf(s.Stderr, "not included: %s from before the upgrade; 'kgs links stats' has all time\n", display.Plural(d.Undescribed, "visit"))
+		}
+	case isTable && report.Zone == "":
+		fmt.Fprintln(s.Stderr, "in UTC and with bots: upgrade the node for other reports")
+	default:
+		if isTable {
+			noteRange(s.Stderr, report.Since, report.Before, report.Zone, report.WithoutBots)
+		}
+		noteApproximate(s.Stderr, report.Approximate)
+	}
+	if v.by == byCountry && len(report.AllTime.Countries) == 0 {
+		fmt.Fprintln(s.Stderr, "No country is known. Nodes need --geoip for that, and bots are left out.")
+	}
+}
+
 func (v *visitsShow) elsewhere() omission {
 	return omission{unit: "visit", withoutLinks: v.unknown, count: func(ctx context.Context, c *client.Client, _ client.Domain) (int, error) {
-		report, err := v.read(ctx, c, nil)
-		if v.by == byCountry {
+		switch report, err := v.read(ctx, c, nil); {
+		case v.allTime:
 			return report.AllTime.Visits - report.AllTime.Bots, err
+		case v.byTime():
+			return report.Visits, err
+		default:
+			return report.Details.Visits, err
 		}
-		return report.Visits, err
 	}}
 }
 
 func (v *visitsShow) read(ctx context.Context, c *client.Client, keys []string) (client.VisitReport, error) {
-	if v.by != byCountry {
-		v.query.Interval = v.by
+	query := v.selected
+	if v.byTime() {
+		query.Interval = v.by
 	}
 	switch {
 	case len(keys) > 0:
-		return c.LinkVisits(ctx, keys[0], v.query)
+		return c.LinkVisits(ctx, keys[0], query)
 	case v.unknown:
-		return c.UnknownVisits(ctx, v.query)
+		return c.UnknownVisits(ctx, query)
 	}
-	return c.Visits(ctx, v.tag, v.query)
+	return c.Visits(ctx, v.tag, query)
 }
 
 func (v *visitsShow) draw(t *display.Table, report client.VisitReport) {
 	t.Head(strings.ToUpper(v.by), "VISITS")
-	if v.by == byCountry {
-		for _, country := range report.AllTime.Countries {
-			t.Row(country.Name, country.Visits)
+	if !v.byTime() {
+		names := visitcsv.Names(report.Details, v.by)
+		if v.allTime {
+			names = report.AllTime.Countries
+		}
+		for _, n := range names {
+			t.Row(n.Name, n.Visits)
 		}
 		return
 	}
 	layout := time.DateOnly
-	if v.by == client.ByHour {
+	if v.by == client.ByHour && v.selected.Zone == "" {
 		layout += " 15:04 UTC"
+	} else if v.by == client.ByHour {
+		layout += " 15:04 -07:00" // the offset tells a repeated hour apart
 	}
 	for _, p := range report.Periods {
-		t.Row(p.Start.UTC().Format(layout), p.Visits)
+		t.Row(p.Start.Format(layout), p.Visits)
 	}
 	t.Row("total", report.Visits)
 }

@@ -89,14 +89,15 @@ type Link struct {
 	NotBefore    time.Time `json:"not_before,omitzero"`
 	MaxVisits    int       `json:"max_visits,omitempty"`
 	ForwardQuery bool      `json:"forward_query,omitempty"`
-	Owner        string    `json:"owner,omitempty"`        // at first the name or id of the token that created the link
-	CreatedBy    string    `json:"created_by,omitempty"`   // the owner of that token
-	UpdatedBy    string    `json:"updated_by,omitempty"`   // the owner of the token that changed it last, if that is known
-	Visits       int       `json:"visits,omitempty"`       // towards MaxVisits: those made while the link had a limit
-	VisitsLeft   *int      `json:"visits_left,omitempty"`  // nil without MaxVisits, and from older nodes
-	Version      uint64    `json:"version,omitempty"`      // each edit adds 1
-	TotalVisits  *int      `json:"total_visits,omitempty"` // only with LinkQuery.WithVisits
-	Meta         Meta      `json:"-"`                      // of the mutation that returned the link
+	Owner        string    `json:"owner,omitempty"`         // at first the name or id of the token that created the link
+	CreatedBy    string    `json:"created_by,omitempty"`    // the owner of that token
+	UpdatedBy    string    `json:"updated_by,omitempty"`    // the owner of the token that changed it last, if that is known
+	Visits       int       `json:"visits,omitempty"`        // towards MaxVisits: those made while the link had a limit
+	VisitsLeft   *int      `json:"visits_left,omitempty"`   // nil without MaxVisits, and from older nodes
+	Version      uint64    `json:"version,omitempty"`       // each edit adds 1
+	TotalVisits  *int      `json:"total_visits,omitempty"`  // only with LinkQuery.WithVisits
+	PeopleVisits *int      `json:"people_visits,omitempty"` // without bots; only with LinkQuery.WithPeople
+	Meta         Meta      `json:"-"`                       // of the mutation that returned the link
 
 	Paused bool `json:"paused,omitempty"`
 	// DeletesAt is when an expired link will be deleted with its statistics, see [Client.Retention]. Only reads set it.
@@ -199,6 +200,7 @@ const (
 	OrderNewest  = "newest"
 	OrderUpdated = "updated" // latest edit or creation first
 	OrderVisits  = "visits"  // most visits first
+	OrderPeople  = "people"  // most visits first, without bots
 )
 
 // The states of a link.
@@ -227,6 +229,7 @@ type LinkQuery struct {
 
 	WithTotal  bool // sets LinkPage.Total
 	WithVisits bool // sets Link.TotalVisits
+	WithPeople bool // sets Link.PeopleVisits too
 	// WithPasswordHashes sets Link.PasswordHash for the links that the token may change.
 	WithPasswordHashes bool
 }
@@ -239,6 +242,9 @@ func (q LinkQuery) values() url.Values {
 	}
 	if q.WithVisits {
 		include = append(include, "visits")
+	}
+	if q.WithPeople {
+		include = append(include, "people")
 	}
 	if q.WithPasswordHashes {
 		include = append(include, "password_hashes")

@@ -46,6 +46,14 @@ var methods = map[string]func(context.Context, *client.Client) error{
 	"UnknownVisits": func(ctx context.Context, c *client.Client) error {
 		return second(c.UnknownVisits(ctx, client.VisitQuery{}))
 	},
+	"TopLinks": func(ctx context.Context, c *client.Client) error {
+		return second(c.TopLinks(ctx, "", client.VisitQuery{}, 0))
+	},
+	"VisitedLinkPages": func(ctx context.Context, c *client.Client) (err error) {
+		for _, err = range c.VisitedLinkPages(ctx, "", client.VisitQuery{}) {
+		}
+		return err
+	},
 	"DeleteLinkVisits": func(ctx context.Context, c *client.Client) error {
 		return second(c.DeleteLinkVisits(ctx, "mine"))
 	},

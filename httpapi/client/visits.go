@@ -9,21 +9,33 @@ import (
 	"time"
 )
 
-// The intervals of a VisitQuery. Days are in UTC.
+// The intervals of a VisitQuery.
 const (
 	ByDay  = "day"  // kept for 400 days
 	ByHour = "hour" // kept for 192 hours
 )
 
-// UnknownCountry is the name under which visitors without a known country are counted.
-const UnknownCountry = "unknown"
+// The values of VisitQuery.Bots.
+const (
+	IncludeBots = "include"
+	ExcludeBots = "exclude"
+)
 
-// VisitQuery selects the kept periods that overlap with a range of time.
+// Special names in lists of NamedVisits.
+const (
+	UnknownCountry = "unknown" // also an unknown browser or system
+	DirectVisits   = "direct"  // without a referrer
+	OtherNames     = "other"   // all names that were too rare for the list
+)
+
+// VisitQuery selects a range of time, to a quarter of an hour, and divides it into periods.
 type VisitQuery struct {
 	Interval string    // default: ByDay
 	Since    time.Time // cannot be combined with Last
 	Before   time.Time // default: now
 	Last     int       // the number of periods; default: 30 days or 24 hours
+	Zone     string    // of the periods: an IANA name such as Asia/Tokyo, or an offset such as +09:00; default: UTC
+	Bots     string    // default: IncludeBots for a VisitReport, and ExcludeBots for VisitedLinks
 }
 
 // VisitReport are visits over time. Those of the last second may be missing.
@@ -32,9 +44,34 @@ type VisitReport struct {
 	Visits   int            `json:"visits"`  // the sum of Periods
 	Periods  []PeriodVisits `json:"periods"` // oldest first, without gaps
 	AllTime  VisitTotals    `json:"all_time"`
+
+	// Since and Before are the range that Visits belongs to. Older nodes leave out these fields and the following ones.
+	Since       time.Time `json:"since,omitzero"`
+	Before      time.Time `json:"before,omitzero"`
+	Zone        string    `json:"tz,omitzero"`
+	Bots        int       `json:"bots"` // in the range; Visits includes them unless WithoutBots
+	WithoutBots bool      `json:"without_bots,omitempty"`
+	// Approximate counts the visits from before command set 11 that may belong to another period, may lie on the other
+	// side of Since or Before, or may be bots although WithoutBots is true. They are only known by day or hour in UTC.
+	Approximate int          `json:"approximate,omitempty"`
+	Details     VisitDetails `json:"details,omitzero"`
 }
 
-// PeriodVisits is the number of visits in an hour or a day, including those of bots.
+// VisitDetails describe the people who came on the days in UTC that overlap with a range. Each list has the most
+// frequent name first, and is empty or adds up to Visits.
+type VisitDetails struct {
+	Since     time.Time     `json:"since"`
+	Before    time.Time     `json:"before"`
+	Visits    int           `json:"visits"`
+	Countries []NamedVisits `json:"countries"` // empty if none is known
+	Referrers []NamedVisits `json:"referrers"`
+	Browsers  []NamedVisits `json:"browsers"`
+	Systems   []NamedVisits `json:"systems"`
+	// Undescribed counts further visits on these days. They are from before command set 11, and include bots.
+	Undescribed int `json:"undescribed,omitempty"`
+}
+
+// PeriodVisits is the number of visits in an hour or a day, or in its part within the range.
 type PeriodVisits struct {
 	Start  time.Time `json:"start"`
 	Visits int       `json:"visits"`
@@ -56,12 +93,15 @@ func (r VisitReport) PeriodsCSV() []byte {
 		layout = time.DateOnly
 	}
 	for _, p := range r.Periods {
-		file = fmt.Appendf(file, "%s,%d\n", p.Start.UTC().Format(layout), p.Visits)
+		if r.Zone == "" {
+			p.Start = p.Start.UTC()
+		}
+		file = fmt.Appendf(file, "%s,%d\n", p.Start.Format(layout), p.Visits)
 	}
 	return file
 }
 
-// CountriesCSV returns a file with the columns country and visits.
+// CountriesCSV returns a file with the columns country and visits, for all time.
 func (r VisitReport) CountriesCSV() []byte {
 	file := []byte("country,visits\n")
 	for _, c := range r.AllTime.Countries {
@@ -75,11 +115,7 @@ const unknownVisitsPath = "/v1/visits/unknown"
 // Visits returns the visits of the links that have a tag now, or of all links for "", in the client's domain. After
 // a restore or an upgrade, a large cluster may fail with CodeIndexBuilding.
 func (c *Client) Visits(ctx context.Context, tag string, q VisitQuery, opts ...Option) (r VisitReport, err error) {
-	query := q.values()
-	if tag != "" {
-		query.Set("tag", tag)
-	}
-	err = c.read(ctx, "/v1/visits", query, opts, &r)
+	err = c.read(ctx, "/v1/visits", q.valuesFor(tag), opts, &r)
 	return r, err
 }
 
@@ -119,8 +155,10 @@ func (c *Client) deleteVisits(ctx context.Context, path string, opts []Option) (
 
 func (q VisitQuery) values() url.Values {
 	query := url.Values{}
-	if q.Interval != "" {
-		query.Set("interval", q.Interval)
+	for name, value := range map[string]string{"interval": q.Interval, "tz": q.Zone, "bots": q.Bots} {
+		if value != "" {
+			query.Set(name, value)
+		}
 	}
 	if q.Last != 0 {
 		query.Set("last", strconv.Itoa(q.Last))

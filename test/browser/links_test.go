@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -26,11 +27,12 @@ func TestLink(t *testing.T) {
 
 	p.run(`getSelection().selectAllChildren($("#link-facts a"))`)
 	visit(t, evaluate[string](p, `$("#link-short a").href`), "https://news.example/today")
-	p.shows("#visit-figures", "In this range 1 All time 1 Bots, all time 0")
+	p.shows("#visit-figures", "In this range 1 All time 1 Bots, left out 0")
 	p.lists("#tops bdi", "news.example|Firefox|Linux")
 	p.until(`String(getSelection()).startsWith("https://example.com")`)
-	p.fill("#range [name=from]", "2020-02-27")
-	p.fill("#range [name=to]", "2020-03-01")
+	past := time.Now().AddDate(0, 0, -10)
+	p.fill("#range [name=from]", past.AddDate(0, 0, -3).Format(time.DateOnly))
+	p.fill("#range [name=to]", past.Format(time.DateOnly))
 	p.click("#theme")
 	p.choose("#menu", "Dark")
 	p.do(chromedp.Reload())

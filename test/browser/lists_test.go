@@ -47,8 +47,8 @@ func TestOrdersAndFilters(t *testing.T) {
 	p.fill("#filters [name=tag]", "OD")
 	p.lists("[role=option] > *", "odd|30")
 	p.press(kb.ArrowDown + kb.Enter)
-	p.fill("[name=order]", "visits")
-	p.until(`location.hash.includes("visits")`)
+	p.fill("[name=order]", "people")
+	p.until(`location.hash.includes("people")`)
 	p.do(chromedp.Reload())
 	p.lists("#link-count, #chips .tag", "30 links|seed|odd")
 	p.until(`$("` + firstKey + `").textContent === "/k007" || !($("#progress") || document.dispatchEvent(new Event("kgs-self")))`) // visits arrive late

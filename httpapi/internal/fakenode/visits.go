@@ -36,3 +36,15 @@ func (n *Node) CountsHours() error {
 	}
 	return nil
 }
+
+func (n *Node) ReportVisits(ctx context.Context, l cluster.Level, q fsm.VisitQuery) (fsm.VisitReport, error) {
+	if q.Link != "" {
+		_, v, err := n.Visits(ctx, l, q.Link)
+		return q.Of(v), err
+	}
+	return q.Of(nil), n.enter(ctx, "ReportVisits", l, q.Domain, q.Tag)
+}
+
+func (n *Node) VisitedLinks(ctx context.Context, l cluster.Level, q fsm.VisitedQuery) (fsm.VisitedLinks, error) {
+	return fsm.VisitedLinks{}, n.enter(ctx, "VisitedLinks", l, q.Domain, q.Tag)
+}

@@ -41,8 +41,9 @@ type Link struct {
 	HasPassword  bool       `json:"has_password,omitempty"`
 	PasswordHash string     `json:"password_hash,omitempty"` // only in lists, on request
 
-	TotalVisits *uint64 `json:"total_visits,omitempty"` // only in lists, on request
-	DeletesAt   string  `json:"deletes_at,omitempty"`   // only in reads of expired links
+	TotalVisits  *uint64 `json:"total_visits,omitempty"`  // only in lists, on request
+	PeopleVisits *uint64 `json:"people_visits,omitempty"` // the same
+	DeletesAt    string  `json:"deletes_at,omitempty"`    // only in reads of expired links
 }
 
 // New returns the link with this ID as the client of r sees it.

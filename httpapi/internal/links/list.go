@@ -21,7 +21,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
 )
 
-var listOrders = map[string]fsm.Order{"key": fsm.ByKey, "newest": fsm.ByNewest, "updated": fsm.ByUpdated, "visits": fsm.ByVisits}
+var listOrders = map[string]fsm.Order{"key": fsm.ByKey, "newest": fsm.ByNewest, "updated": fsm.ByUpdated, "visits": fsm.ByVisits, "people": fsm.ByPeople}
 
 // linkPage is a page of the list of links.
 type linkPage struct {
@@ -44,10 +44,14 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	page := linkPage{Links: make([]linkjson.Link, len(list.Links)), Next: newListCursor(q.Order, list.Next)}
+	withPeople := strings.Contains(c.QueryParam("include"), "people")
 	withHashes := strings.Contains(c.QueryParam("include"), "password_hashes")
 	for i, l := range list.Links {
 		if page.Links[i] = h.asRead(r, l.Key, l.Link); q.WithVisits {
 			page.Links[i].TotalVisits = &list.Visits[i]
+		}
+		if withPeople && i < len(list.Bots) {
+			page.Links[i].PeopleVisits = new(fsm.VisitCount{Visits: list.Visits[i], Bots: list.Bots[i]}.People())
 		}
 		if withHashes {
 			page.Links[i].PasswordHash = exportedHash(c, l.Link)
@@ -64,7 +68,7 @@ func (h *Handler) readListQuery(r *http.Request) (q fsm.ListQuery, err error) {
 	query := r.URL.Query()
 	var known bool
 	if q.Order, known = listOrders[query.Get("order")]; !known && query.Has("order") {
-		return q, problem.Invalidf("order %.40q: want key, newest, updated or visits", query.Get("order"))
+		return q, problem.Invalidf("order %.40q: want key, newest, updated, visits or people", query.Get("order"))
 	}
 	if q.Limit, err = request.PageLimit(query); err != nil {
 		return q, err
@@ -76,11 +80,11 @@ func (h *Handler) readListQuery(r *http.Request) (q fsm.ListQuery, err error) {
 		switch {
 		case part == "total":
 			q.WithTotal = true
-		case part == "visits":
+		case part == "visits", part == "people":
 			q.WithVisits = true
 		case part == "password_hashes": // see List
 		case query.Has("include"):
-			return q, problem.Invalidf("include %.40q: want total, visits or password_hashes, or several with commas", part)
+			return q, problem.Invalidf("include %.40q: want total, visits, people or password_hashes, or several with commas", part)
 		}
 	}
 	q.LinkFilter, err = h.linkFilter(filterParams(query), r)
@@ -100,7 +104,7 @@ func decodeListCursor(order fsm.Order, cursor string) (string, error) {
 	const head = 1 + 8 // order and rank
 	next, err := base64.RawURLEncoding.DecodeString(cursor)
 	switch {
-	case err != nil || len(next) == 0 || order == fsm.ByKey && next[0] > byte(fsm.ByVisits):
+	case err != nil || len(next) == 0 || order == fsm.ByKey && next[0] > byte(fsm.ByPeople):
 		return request.DecodeCursor(cursor)
 	case next[0] != byte(order):
 		return "", problem.Invalidf("cursor: it belongs to a list in another order")
@@ -122,7 +126,7 @@ func (h *Handler) findLinks(ctx context.Context, level cluster.Level, q fsm.List
 		var more fsm.List
 		q.After, q.WithTotal = list.Next, false
 		more, err = h.Node.List(ctx, cluster.Local, q)
-		list.Links, list.Visits, list.Next = more.Links, more.Visits, more.Next
+		list.Links, list.Visits, list.Bots, list.Next = more.Links, more.Visits, more.Bots, more.Next
 	}
 	if list.Total = max(list.Total, uint64(len(list.Links))); isFirst && list.Next == "" {
 		list.Total, list.Exact = uint64(len(list.Links)), true

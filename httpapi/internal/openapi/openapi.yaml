@@ -623,11 +623,11 @@ paths:
       operationId: visits
       summary: Get the visits of a tag, a domain or all links
       description: The sum over the links that exist and have the tag now.
-      parameters: [VisitTag, VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitFormat, VisitTable, Consistency]
+      parameters: [VisitTag, VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitZone, VisitBots, VisitFormat, VisitTable, Consistency]
       x-codes: [index_building, upgrade_pending, disk_full, wrong_clock]
       responses: &visitReport
         '200':
-          description: The periods that overlap with the range, among the last 400 days or 192 hours.
+          description: The part of the range that lies within the last 400 days or 192 hours.
           headers: [Cache-Control, Content-Disposition]
           content:
             application/json:
@@ -637,14 +637,55 @@ paths:
                 visits: 5
                 periods: [{start: "2026-11-24T00:00:00Z", visits: 0}, {start: "2026-11-25T00:00:00Z", visits: 5}]
                 all_time: {visits: 9, bots: 3, countries: [{name: DE, visits: 4}, {name: unknown, visits: 2}]}
+                since: "2026-11-24T00:00:00Z"
+                before: "2026-11-26T00:00:00Z"
+                tz: UTC
+                bots: 3
+                details: {since: "2026-11-24T00:00:00Z", before: "2026-11-26T00:00:00Z", visits: 2, countries: [{name: DE, visits: 2}],
+                  referrers: [{name: direct, visits: 1}, {name: news.example, visits: 1}], browsers: [{name: Firefox, visits: 2}], systems: [{name: Linux, visits: 2}]}
             text/csv: {schema: {type: string}, example: "day,visits\n2026-11-24,0\n2026-11-25,5\n"}
+  /v1/visits/top:
+    get:
+      tags: [visits]
+      operationId: topLinks
+      summary: Get the links with the most visits in a range
+      description: Searches the 10,000 links with the most visits of all time. If another link could have a place, the response has `unranked`.
+      parameters: [VisitTag, VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitZone, VisitBots, TopLimit, Consistency]
+      x-codes: [index_building, upgrade_pending, disk_full, wrong_clock]
+      responses:
+        '200':
+          description: Links with visits in the range, the most first.
+          content:
+            application/json: &visitedLinks
+              schema: VisitedLinks
+              example:
+                links: [{key: golang, short_url: "https://s.example/golang", url: "https://go.dev/", tags: [go], visits: 2, bots: 3, all_time: 6}]
+                since: "2026-11-24T00:00:00Z"
+                before: "2026-11-26T00:00:00Z"
+                tz: UTC
+                without_bots: true
+  /v1/visits/links:
+    get:
+      tags: [visits]
+      operationId: visitedLinks
+      summary: List links with their visits in a range
+      description: JSON comes in pages, which can be short or empty before the last one. A CSV file has all links.
+      parameters: [VisitTag, VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitZone, VisitBots, Limit, Cursor, VisitFormat, Consistency]
+      x-codes: [upgrade_pending]
+      responses:
+        '200':
+          description: Links by key, also those without visits.
+          headers: [Cache-Control, Content-Disposition]
+          content:
+            application/json: *visitedLinks
+            text/csv: {schema: {type: string}, example: "key,domain,short_url,url,title,tags,visits,bots,approximate,all_time,since,before\ngolang,,https://s.example/golang,https://go.dev/,,go,2,3,0,6,2026-11-24T00:00:00Z,2026-11-26T00:00:00Z\n"}
   /v1/visits/unknown:
     get:
       tags: [visits]
       operationId: unknownVisits
       summary: Get the visits to unknown keys
       description: Requests for keys without a link. The keys are not stored.
-      parameters: [VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitFormat, VisitTable, Consistency]
+      parameters: [VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitZone, VisitBots, VisitFormat, VisitTable, Consistency]
       x-codes: [upgrade_pending]
       responses: *visitReport
     delete:
@@ -661,7 +702,7 @@ paths:
       tags: [visits]
       operationId: linkVisits
       summary: Get a link's visits over time
-      parameters: [Key, VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitFormat, VisitTable, Consistency]
+      parameters: [Key, VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitZone, VisitBots, VisitFormat, VisitTable, Consistency]
       x-codes: [link_not_found, link_expired, upgrade_pending]
       responses: *visitReport
     delete:
@@ -1842,21 +1883,24 @@ components:
     Limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
     Cursor: {name: cursor, in: query, description: The unchanged `next_cursor` of the previous page., schema: {type: string}}
     Tag: {name: tag, in: query, description: Only links with this tag. Repeat it for links that have several., schema: {type: array, maxItems: 16, items: {type: string, maxLength: 64}}}
-    Order: {name: order, in: query, description: 'By key, or the latest creation, the latest edit or the most visits first. A cursor belongs to one order.', schema: {type: string, enum: [key, newest, updated, visits], default: key}}
+    Order: {name: order, in: query, description: 'By key, or the latest creation, the latest edit or the most visits first; `people` leaves out bots. A cursor belongs to one order.', schema: {type: string, enum: [key, newest, updated, visits, people], default: key}}
     Search: {name: search, in: query, description: &search 'Words in any order, each in the key, URL, title or a tag, ignoring case, accents and escapes. A short URL finds its link.', schema: {type: string, maxLength: 256}}
     Owner: {name: owner, in: query, description: Only links of this owner., schema: {type: string, minLength: 1, maxLength: 256}}
     CreatedSince: {name: created_since, in: query, description: Only links created at or after this time., schema: Moment}
     CreatedBefore: {name: created_before, in: query, description: Only links created before this time., schema: Moment}
     State: {name: state, in: query, description: &state 'Only links that redirect, are before their `not_before`, are paused, have expired, or have reached their `max_visits`. A paused link that has expired counts as expired.', schema: {type: string, enum: &states [active, scheduled, paused, expired, used_up]}}
-    Include: {name: include, in: query, description: '`total` adds the number of matching links, `visits` the `total_visits` of each link, `password_hashes` its `password_hash`.', schema: {type: string, pattern: '^(total|visits|password_hashes)(,(total|visits|password_hashes))*$'}}
+    Include: {name: include, in: query, description: '`total` adds the number of matching links, `visits` the `total_visits` of each link, `people` also its `people_visits`, `password_hashes` its `password_hash`.', schema: {type: string, pattern: '^(total|visits|people|password_hashes)(,(total|visits|people|password_hashes))*$'}}
     IfVersion: {name: if_version, in: query, description: &ifVersion Refuse with `link_changed` if the link has another `version`., schema: {type: integer, minimum: 0}}
     VisitTag: {name: tag, in: query, description: Only the links with this tag., schema: {type: string, minLength: 1, maxLength: 64}}
-    VisitInterval: {name: interval, in: query, description: The length of a period. Days are in UTC., schema: {type: string, enum: [day, hour], default: day}}
+    VisitInterval: {name: interval, in: query, description: The length of a period., schema: {type: string, enum: [day, hour], default: day}}
     VisitsLast: {name: last, in: query, description: 'The number of periods, up to 400 days or 192 hours. Default: 30 days or 24 hours.', schema: {type: integer, minimum: 1, maximum: 400}}
-    VisitsSince: {name: since, in: query, description: 'Instead of `last`: the start of the range, as a date in UTC or a time in RFC 3339.', schema: {type: string}}
-    VisitsBefore: {name: before, in: query, description: 'The range ends before this date or time. Default: now.', schema: {type: string}}
+    VisitsSince: {name: since, in: query, description: 'Instead of `last`: the start of the range, as a date in `tz` or a time in RFC 3339. It is rounded down to a quarter of an hour.', schema: {type: string}}
+    VisitsBefore: {name: before, in: query, description: 'The range ends before this date or time, rounded up to a quarter of an hour. Default: the end of the current period.', schema: {type: string}}
+    VisitZone: {name: tz, in: query, description: 'The time zone of periods and dates: an IANA name such as `Asia/Tokyo`, or an offset such as `-03:30`. Default: `UTC`.', schema: {type: string}}
+    VisitBots: {name: bots, in: query, description: 'Whether the visits of bots count. Default: `include` for visits over time, and `exclude` for lists of links.', schema: {type: string, enum: [include, exclude]}}
+    TopLimit: {name: limit, in: query, description: 'Default: 10.', schema: {type: integer, minimum: 1, maximum: 1000}}
     VisitFormat: {name: format, in: query, description: The format of the response., schema: {type: string, enum: [json, csv], default: json}}
-    VisitTable: {name: table, in: query, description: 'With `format=csv`: the rows of the file. Default: `periods`.', schema: {type: string, enum: [periods, countries]}}
+    VisitTable: {name: table, in: query, description: 'With `format=csv`: the rows of the file. Default: `periods`. `countries` covers all time, and `details` the range.', schema: {type: string, enum: [periods, countries, details]}}
     TagText: {name: q, in: query, description: 'Only tags that contain this text, ignoring case, accents and escapes.', schema: {type: string, maxLength: 256}}
     Text: {name: q, in: query, description: 'Only links whose key, URL, title or tags contain this text, ignoring case, accents and escapes. At most 256 bytes.', schema: {type: string, maxLength: 256}}
     After: {name: after, in: query, description: 'The `id` of an event, or a log index. The stream starts with the next change.', schema: {type: string, pattern: '^[0-9]+(-[0-9]+)?(\.[0-9a-z]+)?$'}}
@@ -2290,6 +2334,7 @@ components:
         visits: {type: integer, description: 'The visits that count towards `max_visits`: those made while the link had a limit. Only for links with `max_visits`.'}
         visits_left: {type: integer, description: How often the link can still be followed. Only for links with `max_visits`.}
         total_visits: {type: integer, description: 'All visits, including those of bots. Only in a list with `include=visits`.'}
+        people_visits: {type: integer, description: 'All visits without those of bots. Only in a list with `include=people`.'}
         version: {type: integer, description: Each edit adds 1. Absent if it is 0.}
         owner: {type: string, description: 'At first the creator. Only tokens of this owner, editors and admins can change the link.'}
         created_by: {type: string, description: 'The name of the token that created the link, or its id if it has no name.'}
@@ -2440,12 +2485,57 @@ components:
         countries: &visitCountries {type: array, items: Name, description: 'Codes of ISO 3166-1 and `unknown`, most frequent first, without bots. There are none until a node with `--geoip` has found a country.'}
     VisitReport:
       type: object
-      required: [interval, visits, periods, all_time]
+      required: [interval, visits, periods, all_time, since, before, tz, bots, details]
       properties:
         interval: {type: string, enum: [day, hour]}
         visits: {type: integer, description: The sum of the periods.}
-        periods: {type: array, items: PeriodVisits, description: 'Oldest first, without gaps. They include bots.'}
+        periods: {type: array, items: PeriodVisits, description: 'Oldest first, without gaps. The first and the last are cut to the range.'}
         all_time: {$ref: '#/components/schemas/VisitTotals'}
+        since: &visitsSince {type: string, format: date-time, description: The start of the range that was counted.}
+        before: &visitsBefore {type: string, format: date-time, description: The end of the range that was counted.}
+        tz: {type: string}
+        bots: &visitBots {type: integer, description: 'The bots in the range. `visits` includes them unless `without_bots` is true.'}
+        without_bots: {type: boolean}
+        approximate: &approximateVisits {type: integer, description: 'Visits from before command set 11 that may belong to another period or range, or may be bots despite `without_bots`.'}
+        details: {$ref: '#/components/schemas/VisitDetails'}
+    VisitDetails:
+      type: object
+      description: The people who came on the days in UTC that overlap with the range. Each list has the most frequent name first, and is empty or adds up to `visits`.
+      required: [since, before, visits, countries, referrers, browsers, systems]
+      properties:
+        since: *visitsSince
+        before: *visitsBefore
+        visits: {type: integer}
+        countries: *visitCountries
+        referrers: {type: array, items: Name, description: 'Hosts, and `direct` for visits without a referrer.'}
+        browsers: {type: array, items: Name}
+        systems: {type: array, items: Name}
+        undescribed: {type: integer, description: 'Further visits on these days. They are from before command set 11, and include bots.'}
+    VisitedLinks:
+      type: object
+      required: [links, since, before, tz]
+      properties:
+        links: {type: array, items: VisitedLink}
+        since: *visitsSince
+        before: *visitsBefore
+        tz: {type: string}
+        without_bots: {type: boolean}
+        unranked: {type: integer, description: The search for top links has reached its limit. A link that it has not seen can have up to this many visits.}
+        next_cursor: {type: string, description: Absent on the last page.}
+    VisitedLink:
+      type: object
+      required: [key, short_url, url, visits, bots, all_time]
+      properties:
+        key: {type: string}
+        domain: {type: string, description: Absent in the default domain.}
+        short_url: {type: string}
+        url: {type: string}
+        title: {type: string}
+        tags: {type: array, items: {type: string}}
+        visits: {type: integer, description: In the range.}
+        bots: *visitBots
+        approximate: *approximateVisits
+        all_time: {type: integer, description: 'Like `visits`, for all time.'}
     PeriodVisits: {type: object, required: [start, visits], properties: {start: {type: string, format: date-time}, visits: {type: integer}}}
     VisitTotals:
       type: object

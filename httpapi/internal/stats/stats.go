@@ -3,7 +3,6 @@
 package stats
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"time"
@@ -15,19 +14,18 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
-	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
 	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
-	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
+	"github.com/kgs-cluster/kgs/httpapi/internal/site"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
 )
 
 // Node is what this package needs of a *cluster.Node.
 type Node interface {
 	Now() time.Time // the time by which links expire; this machine's clock may be wrong
-	SumVisits(ctx context.Context, l cluster.Level, domain, tag string) (*pb.Visits, error)
-	UnknownVisits(ctx context.Context, l cluster.Level, domain string) (*pb.Visits, error)
+	ReportVisits(ctx context.Context, l cluster.Level, q fsm.VisitQuery) (fsm.VisitReport, error)
+	VisitedLinks(ctx context.Context, l cluster.Level, q fsm.VisitedQuery) (fsm.VisitedLinks, error)
 	DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *cluster.Idempotency) (uint64, cluster.Outcome)
 	CountsHours() error // nil once the cluster keeps sums of visits
 	Visits(ctx context.Context, l cluster.Level, key string) (at string, v *pb.Visits, err error)
@@ -36,6 +34,7 @@ type Node interface {
 // Handler serves the routes for visits. All fields must be set. It is safe for concurrent use.
 type Handler struct {
 	Node Node
+	Site *site.Site
 }
 
 // statsJSON are the visits of a link.
@@ -79,71 +78,11 @@ func namesJSON(counts map[string]uint64) []client.NamedVisits {
 	list := []client.NamedVisits{}
 	for _, n := range fsm.MostFirst(counts) {
 		if n.Name == "" {
-			n.Name = "other"
+			n.Name = client.OtherNames
 		}
 		list = append(list, client.NamedVisits{Name: n.Name, Visits: int(n.Count)})
 	}
 	return list
-}
-
-// AllVisits is GET /v1/visits.
-func (h *Handler) AllVisits(ctx context.Context, c echo.Context) error {
-	tags := c.QueryParams()["tag"]
-	if len(tags) > 1 {
-		return problem.Invalidf("parameter tag is given twice: visits are added up for one tag at a time")
-	}
-	tags, err := linkjson.FilterTags(tags)
-	if err != nil {
-		return err
-	}
-	return h.reportVisits(c, func(q visitQuery) (*pb.Visits, error) {
-		return h.Node.SumVisits(ctx, q.level, access.Domain(c), cmp.Or(tags...))
-	})
-}
-
-// UnknownVisits is GET /v1/visits/unknown.
-func (h *Handler) UnknownVisits(ctx context.Context, c echo.Context) error {
-	return h.reportVisits(c, func(q visitQuery) (*pb.Visits, error) {
-		v, err := h.Node.UnknownVisits(ctx, q.level, access.Domain(c))
-		return v, cmp.Or(err, h.Node.CountsHours())
-	})
-}
-
-// LinkVisits is GET /v1/links/{key}/visits.
-func (h *Handler) LinkVisits(ctx context.Context, c echo.Context) error {
-	key, err := access.PathLinkID(c)
-	if err != nil {
-		return err
-	}
-	return h.reportVisits(c, func(q visitQuery) (*pb.Visits, error) {
-		_, v, err := h.Node.Visits(ctx, q.level, key)
-		if err == nil && q.interval == hourly {
-			err = h.Node.CountsHours()
-		}
-		return v, err
-	})
-}
-
-// reportVisits responds with the visits that read returns.
-func (h *Handler) reportVisits(c echo.Context, read func(visitQuery) (*pb.Visits, error)) error {
-	q, err := readVisitQuery(c.Request(), h.Node.Now())
-	if err != nil {
-		return err
-	}
-	v, err := read(q)
-	if err != nil {
-		return err
-	}
-	report := q.report(v)
-	if q.table == "" {
-		return respond.JSON(c, http.StatusOK, report)
-	}
-	name, table := q.interval.name, report.PeriodsCSV
-	if q.table == "countries" {
-		name, table = "country", report.CountriesCSV
-	}
-	c.Response().Header().Set(echo.HeaderContentDisposition, `attachment; filename="visits-by-`+name+`.csv"`)
-	return c.Blob(http.StatusOK, "text/csv; charset=utf-8", table())
 }
 
 // DeleteLinkVisits is DELETE /v1/links/{key}/visits, and the same in Shlink's API.

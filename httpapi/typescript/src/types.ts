@@ -106,7 +106,7 @@ export interface LinkQuery {
   state?: "active" | "scheduled" | "paused" | "expired" | "used_up";
   created_since?: Date | string;
   created_before?: Date | string;
-  order?: "key" | "newest" | "updated" | "visits";
+  order?: "key" | "newest" | "updated" | "visits" | "people";
   /** The size of a page, up to 1,000. It does not limit the total. */
   limit?: number;
 }

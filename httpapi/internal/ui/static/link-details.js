@@ -13,7 +13,8 @@ import { labels } from "./problem.js";
 import { hashOf, lastHash, refresh, replace } from "./router.js";
 import { rulesPanel } from "./rules.js";
 import { mayChange, mayChangeOwners } from "./session.js";
-import { allHours, drawVisits, isHourly } from "./visits.js";
+import { drawVisits } from "./visits.js";
+import { rangeQuery } from "./visits-range.js";
 
 const period = 3000; // ms; nodes write their counts to the log every second
 let shown = ""; // the key
@@ -45,9 +46,9 @@ function clear(key) {
 
 async function load(key, params, options) {
   const level = readLevel();
-  const read = (below, query) => get(linkPath(fromID(key), below, { ...query, ...level }), options);
-  const [link, stats, hours] = await Promise.all([read(""), read("/stats"), isHourly(params) && read("/visits", allHours)]);
-  const periods = hours ? hours.periods : stats.days.map(({ date, visits }) => ({ start: date, visits }));
+  const read = (below) => get(linkPath(fromID(key), below, level), options);
+  const path = (more) => linkPath(fromID(key), "/visits", { ...rangeQuery(params), ...level, ...more });
+  const [link, stats, report] = await Promise.all([read(""), read("/stats"), get(path(), options)]);
   fault($("link-fault"), null);
   put($("link-title"), nameOf(link));
   render($("link-emblem"), emblem(link));
@@ -58,7 +59,7 @@ async function load(key, params, options) {
   render($("link-facts"), facts(link));
   render($("link-rules"), rulesPanel(link));
   render($("link-qr"), qrCode(link));
-  drawVisits($("link-body"), { ...stats, periods, title: "Visits", name: key }, params, (range) => replace(hashOf(`links/${key}`, range)));
+  drawVisits($("link-body"), { report, stats, path, title: "Visits", name: key }, params, (range) => replace(hashOf(`links/${key}`, range)));
   $("link-body").hidden = false;
 }
 

@@ -28,7 +28,7 @@ export async function readPage(filter, order, cursor, { signal, partial }) {
   const found = new Map(); // by key, because a link can move between two requests
   const page = { order, next: cursor };
   for (;;) {
-    const include = page.next ? "visits" : "total,visits";
+    const include = `${page.next ? "" : "total,"}${order === "visits" ? "visits" : "people"}`;
     const answer = await get(listPath(filter, { order, include, limit: pageSize - found.size, cursor: page.next }), { signal });
     if (!page.next) Object.assign(page, { total: answer.total, exact: answer.total_exact });
     for (const link of answer.links) found.set(idOf(link), link);

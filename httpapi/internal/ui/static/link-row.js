@@ -11,10 +11,14 @@ import { may, mayChange } from "./session.js";
 
 const mostTags = 2;
 
+// visitsOf leaves out bots, unless the list is ordered by all visits.
+export const visitsOf = (link) => link.people_visits ?? link.total_visits;
+
 // row shows a link. busiest is the highest number of visits on the page, and time the field in the column of dates.
 export function row(link, { isNew, selected, busiest, time, on }) {
   const key = idOf(link);
-  const { tags = [], total_visits: visits } = link;
+  const { tags = [] } = link;
+  const visits = visitsOf(link);
   const cell = (name, ...content) => h("td", { className: `col-${name}` }, ...content);
   return h("tr", { "data-key": key, className: isNew && "new" },
     may("write") && cell("select", h("label", {}, h("input", {

@@ -9,7 +9,7 @@ import { importLinks } from "./import.js";
 import { same } from "./link-fields.js";
 import { hashWithoutFilter, showFilter } from "./link-filter.js";
 import { firstPage, pageSize, readPage } from "./link-pages.js";
-import { row } from "./link-row.js";
+import { row, visitsOf } from "./link-row.js";
 import { Selection } from "./link-selection.js";
 import { openMenu } from "./popup.js";
 import { refresh, replace } from "./router.js";
@@ -109,7 +109,7 @@ const on = {
 function draw() {
   const links = [...new Map([...pinned, ...page.links].map((link) => [idOf(link), link])).values()];
   const ready = status === "ready";
-  const busiest = Math.max(...links.map((link) => link.total_visits ?? 0));
+  const busiest = Math.max(...links.map((link) => visitsOf(link) ?? 0));
   const time = page.order === "updated" ? "updated_at" : "created_at";
   selection.show(links, ready && (page.next || cursors.length) ? { filter: query.filter, amount: total() } : null);
   render($("link-list"), links.map((link) => row(link, { isNew: idOf(link) === idOf(pinned[0] ?? {}), selected: selection.has(link), busiest, time, on })));

@@ -6,10 +6,13 @@ const mostBars = 100; // a range with more days has a bar per week
 
 const dateFormat = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeZone: "UTC" });
 const hourFormat = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short", hour: "2-digit", minute: "2-digit", timeZone: "UTC" });
+
+// wallTime returns the milliseconds at which clocks in UTC show the same as a time with an offset.
+export const wallTime = (text) => Date.parse(`${text.slice(0, 19)}Z`);
 export const periodName = ({ start }, hourly) => (hourly ? hourFormat : dateFormat).format(start);
 
-// chart takes {start, visits} for each day or hour.
-export function chart(periods, hourly) {
+// chart takes {start, visits} for each day or hour, with start as a wallTime in the zone.
+export function chart(periods, hourly, zone) {
   const weekly = !hourly && periods.length > mostBars;
   const unit = weekly ? "week" : hourly ? "hour" : "day";
   const bars = weekly ? group(periods, 7) : periods.map((p) => ({ name: periodName(p, hourly), visits: p.visits }));
@@ -22,7 +25,7 @@ export function chart(periods, hourly) {
       bars.map(({ name, visits }, i) =>
         h("i", { style: `--share: ${visits / top}; --at: ${(100 * (i + 0.5)) / bars.length}%`, "data-tip": `${name}: ${plural(visits, "visit")}` })),
       !peak.visits && h("p", {}, summary)),
-    h("div", { className: "axis" }, [periodName(periods[0], hourly), `per ${unit}, UTC`, periodName(periods.at(-1), hourly)].map((text) => h("span", {}, text))));
+    h("div", { className: "axis" }, [periodName(periods[0], hourly), `per ${unit}, ${zone}`, periodName(periods.at(-1), hourly)].map((text) => h("span", {}, text))));
 }
 
 // group counts back from the last day, so that the latest bar is a full one.

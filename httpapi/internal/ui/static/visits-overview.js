@@ -6,10 +6,12 @@ import { fault } from "./forms.js";
 import { readLevel } from "./health.js";
 import { hashOf, replace } from "./router.js";
 import { TagInput } from "./tag-input.js";
-import { allDays, allHours, drawVisits, isHourly } from "./visits.js";
+import { drawVisits } from "./visits.js";
+import { rangeQuery } from "./visits-range.js";
 
 const period = 3000; // ms
 let shown = {}; // the parameters
+let ranking = { due: 0 }; // the top links, and when to read them again
 
 const given = (params) => Object.fromEntries(Object.entries(params).filter(([, value]) => value));
 const change = (params) => replace(hashOf("visits", given({ ...shown, ...params })));
@@ -49,17 +51,28 @@ function drawScope(unknown, links) {
   tagInput.value = [links.tag];
   tagInput.el.hidden = $("most-visited").hidden = unknown;
   $("visit-domain").value = links.domain ?? "";
-  $("most-visited").href = hashOf("links", { ...links, order: "visits" });
+  $("most-visited").href = hashOf("links", { ...links, order: "people" });
+}
+
+// topLinks can take a while with many links. So updates in the background use at most a twentieth of the time.
+async function topLinks(query, options) {
+  const start = performance.now();
+  if (options.background && start < ranking.due) return ranking.top;
+  const top = await get(withParams("v1/visits/top", query), options);
+  ranking = { top, due: start + 20 * (performance.now() - start) };
+  return top;
 }
 
 async function load(unknown, links, params, options) {
-  const query = { ...links, ...scope(links.domain), ...(isHourly(params) ? allHours : allDays), ...readLevel() };
-  const report = await get(withParams(unknown ? "v1/visits/unknown" : "v1/visits", query), options);
+  const query = { ...links, ...scope(links.domain), ...rangeQuery(params), ...readLevel() };
+  const path = (more) => withParams(unknown ? "v1/visits/unknown" : "v1/visits", { ...query, ...more });
+  const [report, top] = await Promise.all([get(path(), options), unknown ? null : topLinks(query, options)]);
+  const linksCSV = !unknown && withParams("v1/visits/links", { ...query, format: "csv" });
   const which = `${links.domain ? ` of ${hostNamed(links.domain)}` : ""}${links.tag ? ` tagged ${links.tag}` : ""}`;
   const title = unknown ? `Unknown keys${which}` : which ? `Links${which}` : "All links";
   const name = unknown ? "unknown" : links.tag ?? links.domain ?? "all";
   explain(null);
-  drawVisits($("visits-body"), { ...report.all_time, periods: report.periods, title, name }, params,
-    (range) => change({ days: "", from: "", to: "", by: "", ...range }));
+  drawVisits($("visits-body"), { report, top, path, linksCSV, title, name }, params,
+    (range) => change({ days: "", from: "", to: "", by: "", bots: "", ...range }));
   $("visits-body").hidden = false;
 }

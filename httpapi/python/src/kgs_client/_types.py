@@ -79,7 +79,7 @@ class LinkQuery(TypedDict, total=False):
     state: Literal["active", "scheduled", "paused", "expired", "used_up"]
     created_since: datetime | str
     created_before: datetime | str
-    order: Literal["key", "newest", "updated", "visits"]
+    order: Literal["key", "newest", "updated", "visits", "people"]
     limit: int  # the size of a page, up to 1,000; it does not limit the total
 
 

@@ -1,0 +1,89 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/timezone"
+)
+
+// visitFlags are the flags that all reports of visits have.
+type visitFlags struct {
+	tag, since, before, zone string
+	last                     int
+	bots, csv                bool
+}
+
+func (v *visitFlags) register(f *remote.Flags, cmd *cobra.Command, last string) {
+	flags := cmd.Flags()
+	flags.StringVar(&v.tag, "tag", "", "the links with this `TAG`")
+	flags.IntVar(&v.last, "last", 0, last)
+	flags.StringVar(&v.since, "since", "", "start at this `TIME` instead, such as 2027-01-31 or 2027-01-31T12:00:00Z")
+	flags.StringVar(&v.before, "before", "", "end before this `TIME` (default: now)")
+	flags.StringVar(&v.zone, "tz", "", "the time `ZONE` of days and dates, such as Asia/Tokyo, UTC or local")
+	flags.BoolVar(&v.bots, "bots", false, "include the visits of bots")
+	flags.BoolVar(&v.csv, "csv", false, "print CSV")
+	cli.CompleteFlag(cmd, "tag", f.CompleteFirst(completeTags))
+}
+
+// query checks the flags. Where they are silent, it asks for the local zone and for people, or if plain is true for the
+// defaults of the API.
+func (v *visitFlags) query(cmd *cobra.Command, format cli.Format, plain bool) (q client.VisitQuery, err error) {
+	given, zone := cmd.Flags().Changed, time.UTC
+	switch {
+	case given("tag") && v.tag == "":
+		return q, cli.UsageError(cmd, "--tag is empty: name a tag, or leave it out")
+	case given("last") && (v.last < 1 || given("since")):
+		return q, cli.UsageError(cmd, "--last %d: want 1 or more, and no --since", v.last)
+	case v.csv && format == cli.FormatJSON:
+		return q, cli.UsageError(cmd, "want either --csv or JSON")
+	case v.zone == "local" || !given("tz") && !plain:
+		zone = timezone.Local()
+	case given("tz"):
+		if zone, err = timezone.Load(v.zone); err != nil {
+			return q, cli.UsageError(cmd, "--tz %s: %v", v.zone, err)
+		}
+	}
+	if q.Last = v.last; zone != time.UTC {
+		q.Zone = zone.String()
+	}
+	if v.bots {
+		q.Bots = client.IncludeBots
+	} else if given("bots") || !plain {
+		q.Bots = client.ExcludeBots
+	}
+	parse := func(name, text string, into *time.Time) (err error) {
+		if given(name) {
+			if *into, err = timezone.ParseTime(text, zone); err != nil {
+				return cli.UsageError(cmd, "--%s %s: %v", name, text, err)
+			}
+		}
+		return nil
+	}
+	err = cmp.Or(parse("since", v.since, &q.Since), parse("before", v.before, &q.Before))
+	return q, err
+}
+
+// noteRange says which visits a table has.
+func noteRange(w io.Writer, since, before time.Time, zone string, withoutBots bool) {
+	const layout = "2006-01-02 15:04"
+	bots := "with bots"
+	if withoutBots {
+		bots = "without bots"
+	}
+	fmt.Fprintf(w, "from %s until %s (%s), %s\n", since.Format(layout), before.Format(layout), zone, bots)
+}
+
+func noteApproximate(w io.Writer, visits int) {
+	if visits > 0 {
+		fmt.Fprintf(w, "approximate: %s from before the upgrade, which kgs only knows by day or hour in UTC, with their bots\n", display.Plural(visits, "visit"))
+	}
+}

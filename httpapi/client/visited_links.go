@@ -1,0 +1,72 @@
+package client
+
+import (
+	"context"
+	"iter"
+	"net/url"
+	"strconv"
+	"time"
+)
+
+// VisitedLinks are links with their visits in a range. The latest visits may be missing while the cluster is busy.
+type VisitedLinks struct {
+	Links       []VisitedLink `json:"links"`
+	Since       time.Time     `json:"since"`
+	Before      time.Time     `json:"before"`
+	Zone        string        `json:"tz"`
+	WithoutBots bool          `json:"without_bots,omitempty"`
+	// Unranked is 0 if the top links are certain. Otherwise the search has reached its limit, and a link that it has
+	// not seen can have up to this many visits.
+	Unranked   int    `json:"unranked,omitempty"`
+	NextCursor string `json:"next_cursor,omitempty"` // "" on the last page
+}
+
+// VisitedLink is a link with its visits. Visits, Bots and Approximate are as in a VisitReport.
+type VisitedLink struct {
+	Key         string   `json:"key"`
+	Domain      string   `json:"domain,omitempty"`
+	ShortURL    string   `json:"short_url"`
+	URL         string   `json:"url"`
+	Title       string   `json:"title,omitempty"`
+	Tags        []string `json:"tags,omitempty"`
+	Visits      int      `json:"visits"`
+	Bots        int      `json:"bots"`
+	Approximate int      `json:"approximate,omitempty"`
+	AllTime     int      `json:"all_time"` // has bots if Visits has
+}
+
+// TopLinks returns the links with the most visits in a range, among those with a tag, or all for "". limit is 1 to
+// 1000, or 0 for 10. It leaves out bots unless q asks for them.
+func (c *Client) TopLinks(ctx context.Context, tag string, q VisitQuery, limit int, opts ...Option) (top VisitedLinks, err error) {
+	query := q.valuesFor(tag)
+	if limit != 0 {
+		query.Set("limit", strconv.Itoa(limit))
+	}
+	err = c.read(ctx, "/v1/visits/top", query, opts, &top)
+	return top, err
+}
+
+// VisitedLinkPages returns all links with a tag, or all for "", by key and with their visits in a range. It leaves out
+// bots unless q asks for them. Config.Timeout applies to each page, and an error ends the sequence.
+func (c *Client) VisitedLinkPages(ctx context.Context, tag string, q VisitQuery, opts ...Option) iter.Seq2[VisitedLinks, error] {
+	return func(yield func(VisitedLinks, error) bool) {
+		q := q
+		pages("", func(cursor string) (page VisitedLinks, next string, err error) {
+			query := q.valuesFor(tag)
+			if query.Set("limit", "1000"); cursor != "" {
+				query.Set("cursor", cursor)
+			}
+			err = c.read(ctx, "/v1/visits/links", query, opts, &page)
+			q.Since, q.Before, q.Last = page.Since, page.Before, 0 // a new day must not move the range
+			return page, page.NextCursor, err
+		})(yield)
+	}
+}
+
+func (q VisitQuery) valuesFor(tag string) url.Values {
+	query := q.values()
+	if tag != "" {
+		query.Set("tag", tag)
+	}
+	return query
+}
