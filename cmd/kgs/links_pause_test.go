@@ -33,7 +33,7 @@ func TestLookingAfterLinks(t *testing.T) {
 		{"links resume --tag x --yes", `{"tag":"x","paused":false}`, "resumed 2 links\n"},
 		{"links retarget x y --dry-run", `{"all":true,"dry_run":true,"from":"x","to":"y"}`, "would change 1 link\n  a: x -> y\nleft out: 3 links with"},
 		{"links retarget x y --tag t --yes --format json", `{"tag":"t","from":"x","to":"y"}`, `"already_moved":3`},
-		{"links update a --ttl 1h", `{"ttl":"1h"}`, "note: 90 days after it expires"},
+		{"links update a --ttl 1h", `{"ttl":"1h0m0s"}`, "note: 90 days after it expires"},
 		{"cluster retention --set forever", `{"keep_expired":"forever"}`, "forever"},
 	} {
 		got := kgs.Run(t, "", append(strings.Fields(c[0]), "--addr", url)...)

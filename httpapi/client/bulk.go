@@ -117,6 +117,9 @@ func (c *Client) bulkStep(ctx context.Context, path string, b bulkBody, total *B
 	if err == nil && b.decode != nil {
 		err = b.decode(got)
 	}
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		refusal.explainOldNode()
+	}
 	total.Undercounted = total.Undercounted || step.Undercounted || asked.mayHave || errors.Is(err, ErrOutcomeUnknown)
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import { h } from "./dom.js";
 import { idOf, linkPath } from "./domain-names.js";
 import { bare, when } from "./format.js";
 import { Fields, same } from "./link-fields.js";
+import { obstacle } from "./link-parts.js";
 import { toast } from "./notify.js";
 import { labels, mistake } from "./problem.js";
 
@@ -73,15 +74,16 @@ export async function togglePause(link, done) {
   done();
 }
 
-export const pauseHint = () => h("p", {}, "A pause stops a link too, but keeps its key and its statistics, and you can undo it.");
+export const pauseHint = () => h("p", {}, "A pause stops a link too, but keeps its key and its statistics, and you can undo it. A paused link still expires.");
 
 // deleteLink calls done after the deletion, and focuses the element that it returns. It calls paused if the user
 // pauses the link instead.
 export function deleteLink(link, done, paused) {
+  const works = !link.paused && obstacle(link) !== "Expired";
   ask({
     title: `Delete ${idOf(link)}?`,
-    body: [h("p", {}, `${bare(link.short_url)} will stop working, and ${idOf(link)} can never be used again.`), !link.paused && pauseHint()],
-    instead: !link.paused && { text: "Pause instead", run: () => togglePause(link, paused) },
+    body: [h("p", {}, `${bare(link.short_url)} will stop working, and ${idOf(link)} can never be used again.`), works && pauseHint()],
+    instead: works && { text: "Pause instead", run: () => togglePause(link, paused) },
     action: "Delete",
     danger: true,
     async work() {

@@ -9,6 +9,7 @@ import { may } from "./session.js";
 
 const path = "v1/cluster/retention";
 let days = 30; // Infinity: for ever
+let saves = 0; // an answer to an earlier read is out of date
 
 const sentence = () => (days === Infinity ? "Expired links are kept for ever." : `A link is deleted with its statistics ${plural(days, "day")} after it expires.`);
 
@@ -19,7 +20,8 @@ function show({ keep_expired: kept }) {
 
 // learnRetention keeps the last answer if the node gives none. Older nodes have only the default.
 export function learnRetention() {
-  if (may("read")) get(`${path}?consistency=local`, { background: true }).then(show, () => {});
+  const before = saves;
+  if (may("read")) get(`${path}?consistency=local`, { background: true }).then((answer) => before === saves && show(answer), () => {});
 }
 
 // retentionNote returns the sentence for a field that sets an expiry.
@@ -43,6 +45,7 @@ function change() {
         if (error.code === "links_due") consent.hidden = false;
         throw error;
       }));
+      saves++;
       toast(sentence());
     },
   });
