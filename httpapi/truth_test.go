@@ -61,7 +61,7 @@ func changes() map[string]change {
 		"POST /v1/keyspaces":                 {path: "/v1/keyspaces", body: `{"name":"codes","alphabet":"0123456789","length":8}`, status: 201, replayed: true},
 		"PATCH /v1/keyspaces/:name":          {path: "/v1/keyspaces/vouchers", body: `{"grow":true}`, status: 200, replayed: true},
 		"POST /v1/links/bulk/update":         {path: "/v1/links/bulk/update", body: `{"tag":"t","ttl":"1h"}`, status: 200},
-		"POST /v1/links/bulk/retarget":       {path: "/v1/links/bulk/retarget", body: `{"from":"https://b.example","to":"https://c.example"}`, status: 200},
+		"POST /v1/links/bulk/retarget":       {path: "/v1/links/bulk/retarget", body: `{"from":"https://example.org","to":"https://example.net"}`, status: 200},
 		"PUT /v1/cluster/retention":          {path: "/v1/cluster/retention", body: `{"keep_expired":"forever"}`, status: 200, replayed: true},
 		"POST /v1/tags/rename":               {path: "/v1/tags/rename", body: `{"tag":"t","to":"u"}`, status: 200},
 		"POST /v1/tags/delete":               {path: "/v1/tags/delete", body: `{"tag":"t"}`, status: 200},
