@@ -32,7 +32,7 @@ func TestALinkChangesItsOwner(t *testing.T) {
 	find := func(owner string) *pb.Command {
 		return cmd(&pb.CreateLink{Link: &pb.Link{Url: "u", Owner: owner}, FindIfExists: true})
 	}
-	equal(t, d.ok(ownedLink("a", "ann", 1)).Link.Creator, nil)
+	equal(t, d.ok(ownedLink("a", "ann", 1)).Link.Creator == nil, true)
 	equal(t, d.ok(find("ann")).Key, "a")
 
 	link := give("bob")
@@ -46,7 +46,7 @@ func TestALinkChangesItsOwner(t *testing.T) {
 
 	equal(t, give("").CreatedBy(), "ann")
 	equal(t, d.count(store.Owners), 1)
-	equal(t, give("ann").Creator, nil)
+	equal(t, give("ann").Creator == nil, true)
 	equal(t, d.ok(cmd(&pb.UpdateLink{Key: "a"})).Link.UpdatedBy, "") // not Eve's change
 }
 

@@ -94,7 +94,7 @@ func TestMalformedTokensAreRefused(t *testing.T) {
 		"a taken id":      func(op *pb.CreateToken) { op.Id = "AAAAAAAA" },
 		"no hash":         func(op *pb.CreateToken) { op.Hash = nil },
 		"no role":         func(op *pb.CreateToken) { op.Role = 0 },
-		"an unknown role": func(op *pb.CreateToken) { op.Role = 5 },
+		"an unknown role": func(op *pb.CreateToken) { op.Role = 6 },
 		"a long name":     func(op *pb.CreateToken) { op.Name = strings.Repeat("n", MaxTokenName+1) },
 		"a negative time": func(op *pb.CreateToken) { op.Ttl = -1 },
 		"a long time":     func(op *pb.CreateToken) { op.Ttl = MaxTokenTTL.Milliseconds() + 1 },

@@ -70,7 +70,7 @@ func TestImportByRole(t *testing.T) {
 	}
 	check.AwaitTrue(t, "the cluster accepts histories", func() bool {
 		status, err := c.ClusterStatus(t.Context())
-		return err == nil && status.Commands >= cmdset.LinkHistories
+		return err == nil && status.Commands >= cmdset.Editors
 	})
 	writer, err := c.CreateToken(t.Context(), client.NewToken{Role: "write", Name: "team"})
 	if err != nil {
@@ -78,13 +78,26 @@ func TestImportByRole(t *testing.T) {
 	}
 	admin, team := linksAt(t, node.URL, "--token", token, "--json"), linksAt(t, node.URL, "--token", writer.Text, "--json")
 	const file = "url,created,owner,max_visits,visits\nhttps://a.example/,2020-01-02,ann,10,9\n"
-	team(file, "import - --owner bob", cli.ExitServer, "--owner needs an admin token")
-	if got := team(file, "import -", cli.ExitOK, "are not kept: that needs an admin token"); !strings.Contains(got, `"max_visits":1,"owner":"team"`) {
+	team(file, "import - --owner bob", cli.ExitServer, "--owner needs an editor or admin token")
+	if got := team(file, "import -", cli.ExitOK, "are not kept: that needs an editor or admin token"); !strings.Contains(got, `"max_visits":1,"owner":"team"`) {
 		t.Error(got)
 	}
 	if got := admin(file, "import - --anew --owner bob", cli.ExitOK, ""); !strings.Contains(got, `"owner":"bob","visits":9`) || !strings.Contains(got, "2020-01-02") {
 		t.Error(got)
 	}
+
+	eve, err := c.CreateToken(t.Context(), client.NewToken{Role: "editor", Name: "eve"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	editor := linksAt(t, node.URL, "--token", eve.Text, "--json")
+	const export = "key,url,alias,created_at,owner,created_by\nold,https://b.example/,true,2020-01-02,ann,bob\n"
+	clitest.CheckContains(t, editor(export, "import -", cli.ExitOK, "who created and changed the links is not kept"), `"owner":"ann","created_by":"eve"`)
+	team("", "update old --owner team", cli.ExitServer, "only an editor")
+	editor("", "update old --owner cy", cli.ExitOK, "")
+	editor("", "bulk-update --owner cy --set-owner team --yes", cli.ExitOK, "")
+	team("", "update old --title t", cli.ExitOK, "")
+	clitest.CheckContains(t, admin("", "export --to csv", cli.ExitOK, ""), ",eve,team")
 }
 
 // Earlier releases read fewer columns. The rows that they have imported get no second link.

@@ -10,8 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chromedp/chromedp"
-
 	"github.com/kgs-cluster/kgs/test/ports"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
@@ -38,6 +36,7 @@ func TestPeopleSignIn(t *testing.T) {
 	idp, front := startProvider(t), ports.Reserve(t)
 	nodes := proc.Start(t, 2, append(idp.flags("http://"+front), "--log-level", "debug")...).Nodes
 	balance(t, front, nodes)
+	awaitSessions(t, nodes)
 	home := "http://" + front + "/ui/"
 
 	// A code that this tab has not asked for signs nobody in.
@@ -60,20 +59,23 @@ func TestPeopleSignIn(t *testing.T) {
 	desk.shoot("sign-in")
 	idp.signIn(desk, bob)
 	desk.until(`location.href === "` + home + "#links/" + key + `"`)
+	desk.shoot("editor")
 	desk.lists(".top nav a", "Links|Visits|Tags|Keys|Cluster|API")
 	desk.click(`[aria-label="Change the owner"]`)
 	desk.enter("dialog [name=owner]", "shop")
 	desk.shows("#link-facts", "Owner shop")
 	desk.shows("#link-facts", "by cy@example.org")
 	desk.shows("#link-facts", "by bob@example.org")
+	desk.run(`$("#link-facts").scrollIntoView()`)
 	desk.shoot("owner")
 	phone.reread()
 	phone.until(`$("#link-list input").disabled`)
 
 	// Signing out revokes the session.
+	phone.run("window.stale = true")
 	phone.click("#account")
 	phone.choose("#menu", "Sign out")
-	phone.until(`$("#provider") && localStorage.length === 0`)
+	phone.until(`!window.stale && $("#provider") && localStorage.length === 0`)
 	if status := evaluate[int](phone, `fetch("../v1/links", { headers: { "X-Api-Key": "`+session+`" } }).then((r) => r.status)`); status != 401 {
 		t.Errorf("after signing out: status %d", status)
 	}
@@ -90,7 +92,7 @@ func TestPeopleSignIn(t *testing.T) {
 	desk.shows("#link-facts", "Owner cy@example.org")
 
 	// Ann ends Bob's session.
-	phone.do(chromedp.Navigate(home + "#tokens"))
+	phone.part("tokens")
 	phone.shows("#token-list", bob.PreferredUsername)
 	phone.fits()
 	phone.click(`[aria-label="Revoke bob@example.org"]`)

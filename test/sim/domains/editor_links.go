@@ -144,7 +144,7 @@ func (e *Editor) findLink() {
 	}
 }
 
-// changeInBulk changes and deletes the one of two links that has a tag.
+// changeInBulk changes and deletes the one of two links that has a tag. The other one gets a new owner.
 func (e *Editor) changeInBulk() {
 	tagged, spared := e.name("tagged"), e.name("spared")
 	create := func(key string) bool {
@@ -162,5 +162,6 @@ func (e *Editor) changeInBulk() {
 		e.expect(http.MethodGet, linkPath(tagged), nil, fields{"tags": []string{tagged, "z"}, "paused": true, "url": editorSite + "moved/"}) != nil &&
 		bulk("delete", nil) &&
 		e.expect(http.MethodGet, linkPath(tagged), nil, refusal("link_not_found")) != nil &&
-		e.expect(http.MethodGet, linkPath(spared), nil, fields{"tags": []string{spared}}) != nil
+		e.expect(http.MethodGet, linkPath(spared), nil, fields{"tags": []string{spared}}) != nil &&
+		e.expect(http.MethodPatch, linkPath(spared), fields{"owner": "heir"}, fields{"owner": "heir"}) != nil
 }

@@ -100,12 +100,12 @@ func TestConfigPrintAgreesWithServe(t *testing.T) {
 		"--http-addr 127.0.0.1:":                            "! want HOST:PORT",
 		"--initial-cluster n1=127.0.0.1:9080,n2=127.0.0.1:": "! want ID=HOST:PORT",
 		"--initial-cluster n1=127.0.0.1:9085":               "! --cluster-addr and --initial-cluster:",
-		"--otlp-endpoint me:secret@127.0.0.1:4318":          "! me:xxxxx@",
-		"--otlp-endpoint http://me:secret#1@127.0.0.1":      "! me:xxxxx@",
+		"--otlp-endpoint me:sesame@127.0.0.1:4318":          "! me:xxxxx@",
+		"--otlp-endpoint http://me:sesame#1@127.0.0.1":      "! me:xxxxx@",
 	} {
 		got := kgs.Run(t, "", strings.Fields("config print --node-id n1 --data-dir d "+args)...)
 		text := strings.Join(strings.Fields(got.Stdout+got.Stderr), " ")
-		if want, fails := strings.CutPrefix(want, "! "); fails != (got.Code == cli.ExitLocal) || !strings.Contains(text, want) || strings.Contains(text, "secret") {
+		if want, fails := strings.CutPrefix(want, "! "); fails != (got.Code == cli.ExitLocal) || !strings.Contains(text, want) || strings.Contains(text, "sesame") {
 			t.Errorf("%s: want %q, got %+v", args, want, got)
 		}
 	}
@@ -122,8 +122,8 @@ func TestMisspelledVariable(t *testing.T) {
 }
 
 func TestConfigPrintHidesPasswords(t *testing.T) {
-	got := kgs.Run(t, "", "config", "print", "--otlp-endpoint", "http://me:secret@127.0.0.1:4318")
-	if strings.Contains(got.Stdout, "secret") || !strings.Contains(got.Stdout, "http://me:xxxxx@127.0.0.1:4318") {
+	got := kgs.Run(t, "", "config", "print", "--otlp-endpoint", "http://me:sesame@127.0.0.1:4318")
+	if strings.Contains(got.Stdout, "sesame") || !strings.Contains(got.Stdout, "http://me:xxxxx@127.0.0.1:4318") {
 		t.Errorf("%+v", got)
 	}
 }

@@ -11,7 +11,7 @@ import { showLink } from "./link-details.js";
 import { showLinks } from "./links.js";
 import { start } from "./router.js";
 import { learnSelf } from "./session.js";
-import { resumeSignIn } from "./sign-in.js";
+import { resumeSignIn, showSignIn } from "./sign-in.js";
 import { watch } from "./stream.js";
 import { showTags } from "./tags.js";
 import { showTokens } from "./tokens.js";
@@ -22,7 +22,7 @@ import "./link-create.js";
 import "./theme-button.js";
 
 await resumeSignIn();
-start({ links: showLinks, link: showLink, visits: showVisits, tags: showTags, keys: showKeyspaces, domains: showDomains, tokens: showTokens, webhooks: showWebhooks, "sign-in": () => ($("provider").hidden ? $("secret") : $("provider").querySelector("button")).focus() });
+start({ links: showLinks, link: showLink, visits: showVisits, tags: showTags, keys: showKeyspaces, domains: showDomains, tokens: showTokens, webhooks: showWebhooks, "sign-in": showSignIn });
 learnSelf();
 
 watch({

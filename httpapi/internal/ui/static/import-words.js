@@ -17,6 +17,7 @@ const fieldLabels = {
   ...labels, code: "Old short code", custom_codes: "Further short codes", short_url: "Old short URL", visits: "Visits towards the limit",
   drop_query: "Drop query parameters", has_password: "Has a password", ios_url: "URL for iOS", android_url: "URL for Android",
   mobile_url: "URL for other phones", desktop_url: "URL for computers", country_urls: "URLs by country", created_at: "Created", updated_at: "Last changed",
+  updated_by: "Last changed by",
 };
 
 export const fieldLabel = (name) => fieldLabels[name] ?? capital(name.replaceAll("_", " "));

@@ -12,11 +12,17 @@ let pageURL;
 // offerProvider shows the button if people can sign in.
 export async function offerProvider() {
   const offer = await get("v1/sign-in", { background: true }).catch(() => ({})); // older nodes lack the route
+  const isNew = offer.enabled && !pageURL;
   pageURL = offer.page_url;
   $("provider").hidden = !offer.enabled;
   $("token-needed").hidden = Boolean(offer.enabled);
   $("use-token").className = offer.enabled ? "" : "primary";
-  if (offer.enabled && document.activeElement === $("secret") && !$("secret").value) button.focus();
+  if (isNew && document.activeElement === $("secret") && !$("secret").value) button.focus();
+}
+
+// showSignIn also runs when somebody comes back to the tab to paste a token.
+export function showSignIn() {
+  if (document.activeElement !== $("secret")) ($("provider").hidden ? $("secret") : button).focus();
 }
 
 async function start() {

@@ -1,0 +1,35 @@
+package cluster_test
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/test/harness"
+)
+
+// Edits keep working during an upgrade, without their author. Sessions, editors and new owners wait.
+func TestPeopleDuringAnUpgrade(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		n := harness.Start(t, 1, func(cfg *cluster.Config) { cfg.KnowCommands(cmdset.Editors - 1) }).Node("n1")
+		n.CreateLinks(ctx, []cluster.CreateRequest{{Create: &pb.CreateLink{Alias: "abc", Link: &pb.Link{Url: "u", Owner: "ann"}}}})
+		edit := &pb.UpdateLink{Key: "abc", By: "ann"}
+		for _, o := range append(n.ChangeLinks(ctx, []cluster.LinkChange{{Update: edit}}), n.UpdateLink(ctx, edit, nil)) {
+			if o.Err != nil || o.Link.UpdatedBy != "" {
+				t.Errorf("an edit: %+v", o)
+			}
+		}
+		_, session := n.CreateToken(ctx, cluster.TokenRequest{Role: pb.Role_READ, Name: "ann", Person: "Ann", TTL: time.Hour})
+		_, editor := n.CreateToken(ctx, cluster.TokenRequest{Role: pb.Role_EDITOR})
+		for i, err := range []error{session, editor, n.UpdateLink(ctx, &pb.UpdateLink{Key: "abc", Owner: new("bob")}, nil).Err} {
+			if !errors.Is(err, cluster.ErrUpgrade) {
+				t.Errorf("change %d: %v", i, err)
+			}
+		}
+	})
+}
