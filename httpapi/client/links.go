@@ -90,11 +90,11 @@ type Link struct {
 	MaxVisits    int       `json:"max_visits,omitempty"`
 	ForwardQuery bool      `json:"forward_query,omitempty"`
 	Owner        string    `json:"owner,omitempty"`         // at first the name or id of the token that created the link
-	CreatedBy    string    `json:"created_by,omitempty"`    // the owner of that token
-	UpdatedBy    string    `json:"updated_by,omitempty"`    // the owner of the token that changed it last, if that is known
 	Visits       int       `json:"visits,omitempty"`        // towards MaxVisits: those made while the link had a limit
 	VisitsLeft   *int      `json:"visits_left,omitempty"`   // nil without MaxVisits, and from older nodes
 	Version      uint64    `json:"version,omitempty"`       // each edit adds 1
+	CreatedBy    string    `json:"created_by,omitempty"`    // the owner of the token that created the link
+	UpdatedBy    string    `json:"updated_by,omitempty"`    // the owner of the token that changed it last, if that is known
 	TotalVisits  *int      `json:"total_visits,omitempty"`  // only with LinkQuery.WithVisits
 	PeopleVisits *int      `json:"people_visits,omitempty"` // without bots; only with LinkQuery.WithPeople
 	Meta         Meta      `json:"-"`                       // of the mutation that returned the link
