@@ -44,6 +44,7 @@ var changesOfOthers = map[string]struct{ query, body string }{
 	"DELETE /v1/links/:key/visits": {query: "&"},
 	"POST /v1/links/bulk/delete":   {body: `{"keys":["KEY"]}`},
 	"POST /v1/links/bulk/update":   {body: `{"keys":["KEY"],"add_tags":["new"]}`},
+	"POST /v1/links/bulk/retarget": {body: `{"keys":["KEY"],"from":"https://a.example","to":"https://b.example"}`},
 	"POST /v1/tags/rename":         {body: `{"tag":"KEY","to":"new"}`},
 	"POST /v1/tags/delete":         {body: `{"tag":"KEY"}`},
 
