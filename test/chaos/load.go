@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/proc"
+	"github.com/kgs-cluster/kgs/test/shop"
 )
 
 const (
@@ -34,6 +35,9 @@ type load struct {
 	links   links
 	seed    uint64
 	pace    time.Duration
+
+	shop      *shop.Shop
+	closeShop context.CancelFunc
 
 	// still is held for reading by clients that use links or old responses, so that a restore can pause them.
 	// Clients that take keys are never paused.
@@ -118,6 +122,9 @@ func (l *load) stop() {
 		stop()
 	}
 	l.mu.Unlock()
+	if l.shop != nil {
+		l.closeShop()
+	}
 	l.workers.Wait()
 }
 

@@ -92,6 +92,7 @@ func startOf(tb testing.TB, name string, s settings, nodes int, binary string) *
 	for _, n := range r.cluster.Nodes {
 		r.load.attach(n)
 	}
+	r.load.openShop()
 	r.heal()
 	r.stood = r.account()
 	r.logf("%d nodes are up, with clients", nodes)
@@ -108,6 +109,7 @@ func (r *run) finish() {
 	r.judgeCalm()
 	r.judgeMedians()
 	r.logf("the clients have stopped")
+	r.load.shop.Judge()
 	r.awaitEqual()
 	r.sweep()
 	r.audit()

@@ -38,6 +38,7 @@ func (w *world) endLife(recovery *oracle.Recovery, members []*member, survivor *
 		w.violate("equal logs", "%s", text)
 	}
 	w.lives = append(w.lives, ended)
+	w.recoveries.Add(1)
 	w.mu.Lock()
 	w.acks = nil
 	w.mu.Unlock()

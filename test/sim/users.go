@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/shop"
 	"github.com/kgs-cluster/kgs/test/sim/domains"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
@@ -47,6 +48,25 @@ func (w *world) inviteToDomains(working *sync.WaitGroup, stop <-chan struct{}) {
 	working.Go(func() { brand.Run(stop) })
 	working.Go(func() { domains.NewEditor(forDomains{w}, w.plan.seed).Run(stop) })
 	working.Go(func() { w.contendForCertificates(stop) })
+}
+
+// inviteShop starts a shop that redeems vouchers.
+func (w *world) inviteShop(working *sync.WaitGroup, stop <-chan struct{}) {
+	s := shop.New(forShop{forDomains{w}}, w.plan.seed, time.Second)
+	w.judges = append(w.judges, func(*world) { s.Judge() })
+	working.Go(func() { s.Run(stop) })
+}
+
+// forShop implements shop.Cluster.
+type forShop struct{ forDomains }
+
+func (c forShop) Recoveries() int { return int(c.w.recoveries.Load()) }
+
+func (c forShop) Send(node int, r wire.Request) wire.Answer {
+	if alive := c.w.alive(); len(alive) > 0 {
+		return c.w.send(alive[node%len(alive)], r)
+	}
+	return wire.Answer{}
 }
 
 // forDomains implements domains.Cluster.

@@ -37,6 +37,8 @@ type world struct {
 	counts  *counts
 	log     func(id string) hclog.Logger
 
+	recoveries atomic.Int32 // that have begun
+
 	mu         sync.Mutex
 	members    []*member // in the order of their first start; never shrinks
 	violations []violation
