@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -9,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/sim/wire"
 )
@@ -45,13 +48,15 @@ func (t *intruder) run(stop <-chan struct{}) {
 			continue
 		}
 		p := alive[t.draw(len(alive))]
-		switch t.draw(6) {
+		switch t.draw(7) {
 		case 0:
 			t.create(p)
 		case 1:
 			t.revoke(p)
 		case 2:
 			t.use(p)
+		case 3:
+			t.signIn(p)
 		default:
 			t.intrude(p)
 		}
@@ -81,6 +86,20 @@ func (t *intruder) create(p *process) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.valid = append(t.valid, token{id: made.ID, text: made.Token})
+	}
+}
+
+// signIn creates a session, as a front end does for a person. It outlasts all steps of the clocks.
+func (t *intruder) signIn(p *process) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	name := fmt.Sprintf("person%d@example.org", t.draw(1<<30))
+	made, err := p.node.CreateToken(ctx, cluster.TokenRequest{Role: pb.Role_ADMIN, Name: name, Person: "A Person", TTL: 50 * 365 * 24 * time.Hour})
+	if err == nil && !p.isDead() {
+		t.w.counts.checked("sessions", 1)
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.valid = append(t.valid, token{id: made.ID, text: made.Text})
 	}
 }
 

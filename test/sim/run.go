@@ -69,6 +69,8 @@ func (w *world) live() {
 	}
 	if w.plan.profile.domains {
 		w.inviteToDomains(&working, stop)
+		k := &keeper{w: w, random: rand.New(rand.NewPCG(w.plan.seed, 13))}
+		working.Go(func() { k.run(stop) })
 	}
 	if w.plan.profile.domains || w.plan.profile.restores {
 		w.inviteShop(&working, stop)

@@ -61,7 +61,7 @@ func (e *Editor) editLink() {
 	if link == nil || !e.visit(key, values) {
 		return
 	}
-	old, change := link.version(), e.someValues()
+	old, change := link.version(), e.someValues().with(fields{"owner": e.name("owner")})
 	values = values.with(change)
 	link = e.expect(http.MethodPatch, path, change.with(fields{"if_version": old}), shown(values))
 	_ = link != nil && e.visit(key, values) &&
@@ -157,9 +157,9 @@ func (e *Editor) changeInBulk() {
 	}
 	_ = create(tagged) && create(spared) &&
 		bulk("delete", fields{"dry_run": true}) &&
-		bulk("update", fields{"add_tags": []string{"z"}, "paused": true}) &&
+		bulk("update", fields{"add_tags": []string{"z"}, "paused": true, "set_owner": "ann"}) &&
 		bulk("retarget", fields{"from": editorSite, "to": editorSite + "moved/"}) &&
-		e.expect(http.MethodGet, linkPath(tagged), nil, fields{"tags": []string{tagged, "z"}, "paused": true, "url": editorSite + "moved/"}) != nil &&
+		e.expect(http.MethodGet, linkPath(tagged), nil, fields{"tags": []string{tagged, "z"}, "paused": true, "owner": "ann", "url": editorSite + "moved/"}) != nil &&
 		bulk("delete", nil) &&
 		e.expect(http.MethodGet, linkPath(tagged), nil, refusal("link_not_found")) != nil &&
 		e.expect(http.MethodGet, linkPath(spared), nil, fields{"tags": []string{spared}}) != nil &&
