@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"sync"
 	"time"
 )
@@ -30,6 +31,8 @@ var ErrPoolClosed = errors.New("the pool of keys is closed")
 // Pool fetches keys in advance, so that taking one takes well under a microsecond. While the keys of one
 // request are used, it fetches the next ones: as many as were used in two seconds recently. It is safe for
 // concurrent use.
+//
+// A pool refuses a redeemable key space with CodeKeyspaceRedeemable, because the codes in it would be valid already.
 type Pool struct {
 	client *Client
 	config PoolConfig
@@ -42,6 +45,7 @@ type Pool struct {
 	began    time.Time
 	fetching chan struct{} // closed when the running request ends; nil: none is running
 	failed   error         // error of the last request
+	refused  bool          // the key space is redeemable, so no request follows
 	closed   bool
 }
 
@@ -74,6 +78,8 @@ func (p *Pool) TakeWithReceipt(ctx context.Context) (key, receipt string, err er
 		switch {
 		case p.closed:
 			return "", "", ErrPoolClosed
+		case p.refused:
+			return "", "", p.failed
 		case len(p.left) > 0:
 			key := p.left[len(p.left)-1]
 			if p.left = p.left[:len(p.left)-1]; len(p.left) <= p.size/2 && p.next == nil {
@@ -121,9 +127,12 @@ func (p *Pool) fetch() {
 	go func() {
 		defer close(done)
 		keys, asked, err := p.takeUpTo(size)
+		if keys.Take != "" {
+			err = p.refuse(keys)
+		}
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.fetching, p.failed = nil, err
+		p.fetching, p.failed, p.refused = nil, err, keys.Take != ""
 		if asked < size {
 			p.size = asked
 		}
@@ -142,6 +151,15 @@ func (p *Pool) takeUpTo(count int) (keys Keys, asked int, err error) {
 			return keys, count, err
 		}
 	}
+}
+
+// refuse revokes the codes of the first request, and returns the error for all takes.
+func (p *Pool) refuse(codes Keys) error {
+	detail := fmt.Sprintf("a pool cannot hold the codes of %s: use Client.Take", codes.Keyspace)
+	if _, err := p.client.RevokeTake(context.Background(), codes.Keyspace, codes.Take); err != nil {
+		detail += fmt.Sprintf("; revoke the take %s, which the pool could not: %v", codes.Take, err)
+	}
+	return &Error{Status: http.StatusConflict, Code: CodeKeyspaceRedeemable, Detail: detail}
 }
 
 // Close returns the remaining keys to the cluster and reports their number. Keys that cannot be returned are

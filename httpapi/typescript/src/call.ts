@@ -31,6 +31,8 @@ export interface Request<T> {
   body?: string;
   contentType?: string;
   idempotencyKey?: string;
+  /** It changes nothing, although it is a POST. */
+  reads?: boolean;
   signal?: AbortSignal;
   /** How long a node may work on it. */
   hold?: number;
@@ -60,7 +62,7 @@ export class Call<T> {
     if (this.#key && !/^[ -~]+$/.test(this.#key)) throw new TypeError("an idempotency key must be printable ASCII");
     this.#errors = cluster.addresses.map(() => undefined);
     this.#end = performance.now() + cluster.timeout;
-    this.#reads = request.method === "GET";
+    this.#reads = request.reads ?? request.method === "GET";
   }
 
   async run(): Promise<T> {

@@ -1,6 +1,7 @@
 import { createHash, randomUUID } from "node:crypto";
 import { Batch } from "./batch.js";
 import { Call, type Cluster } from "./call.js";
+import type { Code, CodeQuery, CodeTerms, Label, Redemption, Take, Undone } from "./codes.js";
 import { FailedError, KgsError, UnknownOutcomeError } from "./errors.js";
 import { encode, withVersion } from "./json.js";
 import type { BatchLink, Keys, Link, LinkChanges, LinkQuery, NewLink } from "./types.js";
@@ -23,6 +24,11 @@ export interface ChangeOptions extends ReadOptions {
   idempotencyKey?: string;
 }
 
+export interface KeyspaceOption {
+  /** Default: that of the token, or else the default key space. */
+  keyspace?: string;
+}
+
 const maxBatch = 10_000;
 const smallReturn = 1 << 20; // bytes that all versions of kgs accept, and nginx by default
 
@@ -41,10 +47,16 @@ export class Client {
     this.#domain = domain || undefined;
   }
 
-  /** Takes 1 to 100,000 keys. If a response is lost, so are its keys, unless the call has an idempotency key. */
-  async take(count = 1, { keyspace, signal, idempotencyKey }: ChangeOptions & { keyspace?: string } = {}): Promise<Keys> {
-    // No key by default: with one, the request goes through the log instead of the leader's memory.
-    const body = encode({ count, keyspace });
+  /**
+   * Takes 1 to 100,000 keys. If a response is lost, so are its keys, unless the call has an idempotency key or terms.
+   * Terms are for the codes of a redeemable key space.
+   */
+  async take(count = 1, options: ChangeOptions & KeyspaceOption & CodeTerms = {}): Promise<Keys> {
+    const { keyspace, label, uses, expires_at, ttl, signal } = options;
+    // With a key, the request goes through the log instead of the leader's memory. Codes do that anyway.
+    const hasTerms = (label ?? uses ?? expires_at ?? ttl) !== undefined;
+    const idempotencyKey = options.idempotencyKey || (hasTerms ? randomUUID() : undefined);
+    const body = encode({ count, keyspace, label, uses, expires_at, ttl });
     return new Call<Keys>(this.#cluster, { method: "POST", target: "/v1/keys", body, signal, idempotencyKey, decode: JSON.parse }).run();
   }
 
@@ -72,6 +84,50 @@ export class Client {
       throw error;
     }
     return returned;
+  }
+
+  /** Resolves to the state of a code. It reserves nothing: only `redeem` decides who gets a valid code. */
+  async verify(code: string, { keyspace, signal }: ReadOptions & KeyspaceOption = {}): Promise<Code> {
+    const body = encode({ keyspace, code });
+    return new Call<Code>(this.#cluster, { method: "POST", target: "/v1/codes/verify", body, reads: true, signal, decode: JSON.parse }).run();
+  }
+
+  /**
+   * Uses a code once. A repeat with the same reference, such as an order id, gets the same success at any later time.
+   * After an UnknownOutcomeError, repeat the call or call `undo`.
+   */
+  async redeem(code: string, reference: string, options: ChangeOptions & KeyspaceOption = {}): Promise<Redemption> {
+    return this.#change("POST", "/v1/codes/redeem", { keyspace: options.keyspace, code, reference }, options);
+  }
+
+  /** Gives a code back the use that a reference has taken. From then on, that reference cannot redeem the code. */
+  async undo(code: string, reference: string, options: ChangeOptions & KeyspaceOption = {}): Promise<Undone> {
+    return this.#change("POST", "/v1/codes/undo", { keyspace: options.keyspace, code, reference }, options);
+  }
+
+  /** Makes a code invalid permanently. Its redemptions stay. */
+  async revokeCode(code: string, options: ChangeOptions & KeyspaceOption = {}): Promise<void> {
+    await this.#change("POST", "/v1/codes/revoke", { keyspace: options.keyspace, code }, options);
+  }
+
+  /** Revokes all codes of a take, and resolves to their number. */
+  async revokeTake(take: string, options: ChangeOptions & KeyspaceOption = {}): Promise<number> {
+    return (await this.#change<{ revoked: number }>("POST", "/v1/codes/revoke", { keyspace: options.keyspace, take }, options)).revoked;
+  }
+
+  /** Yields the takes of a redeemable key space, the oldest first. */
+  async *takes({ keyspace, ...query }: CodeQuery, options: ReadOptions = {}): AsyncGenerator<Take, void, undefined> {
+    yield* this.#list<Take>(keyspacePath(keyspace), "takes", query, options);
+  }
+
+  /** Yields the counts of each label. */
+  async *labels({ keyspace, ...query }: Omit<CodeQuery, "label">, options: ReadOptions = {}): AsyncGenerator<Label, void, undefined> {
+    yield* this.#list<Label>(keyspacePath(keyspace), "labels", query, options);
+  }
+
+  /** Yields the redemptions, including those that were undone. */
+  async *redemptions({ keyspace, ...query }: CodeQuery, options: ReadOptions = {}): AsyncGenerator<Redemption, void, undefined> {
+    yield* this.#list<Redemption>(keyspacePath(keyspace), "redemptions", query, options);
   }
 
   async createLink(link: NewLink, options: ChangeOptions = {}): Promise<Link> {
@@ -124,10 +180,15 @@ export class Client {
 
   /** Yields all matching links. It reads pages as the loop needs them; the timeout applies to each page. */
   async *links(query: LinkQuery = {}, options: ReadOptions = {}): AsyncGenerator<Link, void, undefined> {
-    let cursor: string | null = null;
+    for await (const link of this.#list<Link>("/v1", "links", { domain: this.#domain, ...query }, options)) yield withVersion(link);
+  }
+
+  /** Yields the items of all pages of a list. Its name is the end of its path, and the field of a page. */
+  async *#list<T>(parent: string, name: string, query: object, options: ReadOptions): AsyncGenerator<T, void, undefined> {
+    let cursor: unknown;
     do {
-      const page: { links: Link[]; next_cursor: string | null } = await this.#read(this.#target("/v1/links", { ...query, cursor }), options);
-      yield* page.links.map(withVersion);
+      const page = await this.#read<Record<string, unknown>>(withQuery(`${parent}/${name}`, { ...query, cursor }), options);
+      yield* page[name] as T[];
       cursor = page.next_cursor;
     } while (cursor);
   }
@@ -142,12 +203,16 @@ export class Client {
   }
 
   #target(path: string, parameters: object = {}): string {
-    const query = new URLSearchParams();
-    for (const [name, values] of Object.entries({ domain: this.#domain, ...parameters })) {
-      for (const value of [values ?? []].flat() as unknown[]) query.append(name, value instanceof Date ? value.toISOString() : String(value));
-    }
-    return query.size > 0 ? `${path}?${query}` : path;
+    return withQuery(path, { domain: this.#domain, ...parameters });
   }
+}
+
+function withQuery(path: string, parameters: object): string {
+  const query = new URLSearchParams();
+  for (const [name, values] of Object.entries(parameters)) {
+    for (const value of [values ?? []].flat() as unknown[]) query.append(name, value instanceof Date ? value.toISOString() : String(value));
+  }
+  return query.size > 0 ? `${path}?${query}` : path;
 }
 
 function baseURL(address: string): string {
@@ -159,7 +224,11 @@ function baseURL(address: string): string {
   return url.origin + url.pathname.replace(/\/+$/, "");
 }
 
-function linkPath(key: string): string {
-  if (["", ".", ".."].includes(key)) throw new TypeError(`"${key}" is not a key`); // it would name another route
-  return `/v1/links/${encodeURIComponent(key)}`;
+const linkPath = (key: string): string => `/v1/links/${segment(key, "a key")}`;
+
+const keyspacePath = (name: string): string => `/v1/keyspaces/${segment(name, "a key space")}`;
+
+function segment(name: string, what: string): string {
+  if (["", ".", ".."].includes(name)) throw new TypeError(`"${name}" is not ${what}`); // it would name another route
+  return encodeURIComponent(name);
 }

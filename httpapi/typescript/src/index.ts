@@ -1,4 +1,5 @@
-export { Client, type ClientOptions, type ChangeOptions, type ReadOptions } from "./client.js";
+export { Client, type ClientOptions, type ChangeOptions, type KeyspaceOption, type ReadOptions } from "./client.js";
 export { FailedError, KgsError, UnknownOutcomeError, type BatchResult } from "./errors.js";
 export { Pool, type PoolOptions } from "./pool.js";
+export type * from "./codes.js";
 export type * from "./types.js";

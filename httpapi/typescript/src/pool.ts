@@ -1,5 +1,5 @@
 import type { Client } from "./client.js";
-import { KgsError } from "./errors.js";
+import { FailedError, KgsError, Problem } from "./errors.js";
 import type { Keys } from "./types.js";
 
 export interface PoolOptions {
@@ -15,6 +15,8 @@ const ahead = 2000; // how long the keys of one request should last, in millisec
 /**
  * Fetches keys in advance: as many as were used in two seconds recently. Workers of `node:cluster` and
  * `node:worker_threads` share no objects, so each has its own pool and its own keys.
+ *
+ * A pool refuses a redeemable key space with `keyspace_redeemable`, because the codes in it would be valid already.
  */
 export class Pool {
   readonly #client: Client;
@@ -26,6 +28,7 @@ export class Pool {
   #next?: Keys;
   #began = 0;
   #fetching?: Promise<void>;
+  #refusal?: FailedError;
   #closed = false;
 
   /** The pool fetches nothing before the first `take`. */
@@ -92,14 +95,24 @@ export class Pool {
 
   /** A key space refuses a request for more keys than it has left, so this then asks for half as many. */
   async #takeUpToSize(): Promise<void> {
+    if (this.#refusal) throw this.#refusal;
     for (;;) {
       try {
-        this.#next = await this.#client.take(this.#size, { keyspace: this.#keyspace });
+        const taken = await this.#client.take(this.#size, { keyspace: this.#keyspace });
+        if (taken.take) throw (this.#refusal = await this.#refuse(taken.keyspace, taken.take));
+        this.#next = taken;
         return;
       } catch (error) {
         if (this.#size === 1 || !(error instanceof KgsError && error.code === "keyspace_exhausted")) throw error;
         this.#size >>= 1;
       }
     }
+  }
+
+  /** Revokes the codes of the first request, and returns the error for all takes. */
+  async #refuse(keyspace: string, take: string): Promise<FailedError> {
+    const left = await this.#client.revokeTake(take, { keyspace }).then(() => "", (error) => `; revoke the take ${take}, which the pool could not: ${error.message}`);
+    const problem = new Problem({ status: 409, code: "keyspace_redeemable", detail: `a pool cannot hold the codes of ${keyspace}: use Client.take${left}` });
+    return new FailedError(problem.message, problem);
   }
 }

@@ -6,6 +6,8 @@ export interface Keys {
   keys: string[];
   /** Proves that the keys were taken. It is needed to return them. */
   receipt: string;
+  /** The id of the take, in a redeemable key space. */
+  take?: string;
 }
 
 /** Redirects the visitors who meet all its conditions to `url`. */

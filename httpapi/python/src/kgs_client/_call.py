@@ -61,6 +61,7 @@ class Request(Generic[T]):
     idempotency_key: str | None = None
     content_type: str = "application/json"
     hold: float = 5.0  # how long a node may work on it
+    reads: bool = False  # it changes nothing, although it is a POST
 
 
 class Call(Generic[T]):
@@ -73,7 +74,7 @@ class Call(Generic[T]):
         self._may_have = False  # the same, or a line of a batch has an unknown outcome
         self._cluster = cluster
         self._request = request
-        self._reads = request.method == "GET"
+        self._reads = request.reads or request.method == "GET"
         self._key = request.idempotency_key or None
         self._end = monotonic() + cluster.timeout
         self._next = -math.inf  # the time of the next attempt

@@ -7,14 +7,15 @@ import re
 import ssl
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from datetime import datetime
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 from urllib.parse import quote, urlencode
 
 from ._batch import Batch
 from ._call import Call, Cluster, Request, new_key
+from ._codes import Code, Label, Redemption, Take, Undone, decode_code, decode_label, decode_redemption, decode_take
 from ._errors import FailedError, KgsError, UnknownOutcomeError
 from ._node import Node
-from ._types import BatchLink, Keys, Link, LinkChanges, LinkOptions, LinkQuery, decode_link
+from ._types import BatchLink, Keys, Link, LinkChanges, LinkOptions, LinkQuery, build, decode_link
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -63,11 +64,27 @@ class Client:
         for node in self._cluster.nodes:
             node.close_idle()
 
-    def take(self, count: int = 1, *, keyspace: str | None = None, idempotency_key: str | None = None) -> Keys:
-        """Take 1 to 100,000 keys. If a response is lost, so are its keys, unless the call has an idempotency key."""
-        body = _encode({"count": count, "keyspace": keyspace} if keyspace else {"count": count})
-        # No key by default: with one, the request goes through the log instead of the leader's memory.
-        return Call(self._cluster, Request("POST", "/v1/keys", _keys, body, idempotency_key)).run()
+    def take(
+        self,
+        count: int = 1,
+        *,
+        keyspace: str | None = None,
+        label: str | None = None,
+        uses: int | None = None,
+        expires_at: datetime | str | None = None,
+        ttl: str | None = None,
+        idempotency_key: str | None = None,
+    ) -> Keys:
+        """Take 1 to 100,000 keys.
+
+        If a response is lost, so are its keys, unless the call has an idempotency key or terms. The terms are for the
+        codes of a redeemable key space: a label, the uses of each code, and `expires_at` or a `ttl` such as "30d".
+        """
+        terms = _given(label=label, uses=uses, expires_at=expires_at, ttl=ttl)
+        # With a key, the request goes through the log instead of the leader's memory. Codes do that anyway.
+        key = idempotency_key or (new_key() if terms else None)
+        body = _encode(_given(count=count, keyspace=keyspace or None, **terms))
+        return Call(self._cluster, Request("POST", "/v1/keys", _keys, body, key)).run()
 
     def return_keys(self, receipt: str, keys: Iterable[str], *, idempotency_key: str | None = None) -> int:
         """Return unused keys of one receipt, and report their number. If the request is too large, send parts."""
@@ -95,6 +112,49 @@ class Client:
                 error.idempotency_key = key
             raise
         return returned
+
+    def verify(self, code: str, *, keyspace: str | None = None) -> Code:
+        """Return the state of a code. This reserves nothing: only redeem decides who gets a valid code."""
+        body = _encode(_given(keyspace=keyspace, code=code))
+        return Call(self._cluster, Request("POST", "/v1/codes/verify", _code, body, reads=True)).run()
+
+    def redeem(
+        self, code: str, reference: str, *, keyspace: str | None = None, idempotency_key: str | None = None
+    ) -> Redemption:
+        """Use a code once. After an UnknownOutcomeError, repeat the call or call undo.
+
+        A repeat with the same reference, such as an order id, gets the same success at any later time.
+        """
+        body = _given(keyspace=keyspace, code=code, reference=reference)
+        return self._change_code("redeem", body, idempotency_key, decode_redemption)
+
+    def undo(
+        self, code: str, reference: str, *, keyspace: str | None = None, idempotency_key: str | None = None
+    ) -> Undone:
+        """Give a code back the use that a reference has taken. From then on, that reference cannot redeem the code."""
+        body = _given(keyspace=keyspace, code=code, reference=reference)
+        return self._change_code("undo", body, idempotency_key, lambda data: build(Undone, data))
+
+    def revoke_code(self, code: str, *, keyspace: str | None = None, idempotency_key: str | None = None) -> None:
+        """Make a code invalid permanently. Its redemptions stay."""
+        self._change_code("revoke", _given(keyspace=keyspace, code=code), idempotency_key, lambda _: None)
+
+    def revoke_take(self, take: str, *, keyspace: str | None = None, idempotency_key: str | None = None) -> int:
+        """Revoke all codes of a take, and report their number."""
+        body = _given(keyspace=keyspace, take=take)
+        return self._change_code("revoke", body, idempotency_key, lambda data: int(data["revoked"]))
+
+    def takes(self, *, keyspace: str, label: str | None = None, limit: int | None = None) -> Iterator[Take]:
+        """Yield the takes of a redeemable key space, the oldest first. `limit` is the size of a page."""
+        return self._list(_keyspace_path(keyspace), "takes", decode_take, {"label": label, "limit": limit})
+
+    def labels(self, *, keyspace: str, limit: int | None = None) -> Iterator[Label]:
+        """Yield the counts of each label."""
+        return self._list(_keyspace_path(keyspace), "labels", decode_label, {"limit": limit})
+
+    def redemptions(self, *, keyspace: str, label: str | None = None, limit: int | None = None) -> Iterator[Redemption]:
+        """Yield the redemptions, including those that were undone."""
+        return self._list(_keyspace_path(keyspace), "redemptions", decode_redemption, {"label": label, "limit": limit})
 
     def create_link(self, url: str, *, idempotency_key: str | None = None, **options: Unpack[LinkOptions]) -> Link:
         """Store a link. Without `alias` or `key`, it gets a generated key."""
@@ -142,13 +202,29 @@ class Client:
 
     def links(self, **query: Unpack[LinkQuery]) -> Iterator[Link]:
         """Yield all matching links. Pages are read as the loop needs them; the timeout applies to each page."""
+        return self._list("/v1", "links", decode_link, {"domain": self._domain, **query})
+
+    def _list(
+        self, parent: str, name: str, decode: Callable[[dict[str, Any]], T], query: Mapping[str, object]
+    ) -> Iterator[T]:
+        """Yield the items of all pages of a list. Its name is the end of its path, and the field of a page."""
+
+        def page(body: bytes) -> tuple[list[T], str | None]:
+            data = json.loads(body)
+            return [decode(item) for item in data[name]], data["next_cursor"]
+
         cursor = None
         while True:
-            target = self._target("/v1/links", cursor=cursor, **query)
-            links, cursor = Call(self._cluster, Request("GET", target, _page)).run()
-            yield from links
+            target = _with_query(f"{parent}/{name}", {**query, "cursor": cursor})
+            items, cursor = Call(self._cluster, Request("GET", target, page)).run()
+            yield from items
             if not cursor:
                 return
+
+    def _change_code(
+        self, action: str, body: Mapping[str, object], key: str | None, decode: Callable[[dict[str, Any]], T]
+    ) -> T:
+        return self._change("POST", f"/v1/codes/{action}", body, key, lambda data: decode(json.loads(data)))
 
     def _change(
         self, method: str, target: str, body: Mapping[str, object] | None, key: str | None, decode: Callable[[bytes], T]
@@ -157,15 +233,30 @@ class Client:
         return Call(self._cluster, Request(method, target, decode, data, key or new_key())).run()
 
     def _target(self, path: str, **parameters: object) -> str:
-        given = {"domain": self._domain, **parameters}.items()
-        query = {name: _time(v) if isinstance(v, datetime) else v for name, v in given if v is not None}
-        return f"{path}?{urlencode(query, doseq=True)}" if query else path
+        return _with_query(path, {"domain": self._domain, **parameters})
+
+
+def _given(**values: object) -> dict[str, object]:
+    return {name: value for name, value in values.items() if value is not None}
+
+
+def _with_query(path: str, parameters: Mapping[str, object]) -> str:
+    query = {name: _time(v) if isinstance(v, datetime) else v for name, v in _given(**parameters).items()}
+    return f"{path}?{urlencode(query, doseq=True)}" if query else path
 
 
 def _link_path(key: str) -> str:
-    if key in ("", ".", ".."):  # it would name another route
-        raise ValueError(f"{key!r} is not a key")
-    return f"/v1/links/{quote(key, safe='')}"
+    return f"/v1/links/{_segment(key, 'a key')}"
+
+
+def _keyspace_path(name: str) -> str:
+    return f"/v1/keyspaces/{_segment(name, 'a key space')}"
+
+
+def _segment(name: str, what: str) -> str:
+    if name in ("", ".", ".."):  # it would name another route
+        raise ValueError(f"{name!r} is not {what}")
+    return quote(name, safe="")
 
 
 def _time(value: object) -> str:
@@ -182,13 +273,12 @@ def _encode(body: Mapping[str, object]) -> bytes:
 
 def _keys(body: bytes) -> Keys:
     data = json.loads(body)
-    return Keys(data["keyspace"], data["keys"], data["receipt"])
+    return Keys(data["keyspace"], data["keys"], data["receipt"], data.get("take", ""))
 
 
 def _link(body: bytes) -> Link:
     return decode_link(json.loads(body))
 
 
-def _page(body: bytes) -> tuple[list[Link], str | None]:
-    data = json.loads(body)
-    return [decode_link(link) for link in data["links"]], data["next_cursor"]
+def _code(body: bytes) -> Code:
+    return decode_code(json.loads(body))

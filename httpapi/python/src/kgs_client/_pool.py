@@ -6,7 +6,7 @@ from time import monotonic
 
 from ._call import in_background
 from ._client import Client
-from ._errors import KgsError
+from ._errors import KgsError, Problem, verdict
 from ._fork import PerProcess
 from ._types import Keys
 
@@ -31,6 +31,8 @@ class Pool:
     """Fetches keys in advance: as many as were used in two seconds recently.
 
     Threads can share a pool. After a fork, the parent keeps its keys, and the child starts with none.
+
+    A pool refuses a redeemable key space with keyspace_redeemable, because the codes in it would be valid already.
     """
 
     def __init__(
@@ -44,6 +46,7 @@ class Pool:
         self._client = client
         self._keyspace = keyspace
         self._closed = False
+        self._refusal: KgsError | None = None
         self._stock = PerProcess(lambda: _Stock(least))
 
     def __enter__(self) -> Pool:
@@ -111,7 +114,8 @@ class Pool:
             in_background(lambda: self._refill(stock, size))
 
     def _refill(self, stock: _Stock, size: int) -> None:
-        taken, failure = None, None
+        taken = None
+        failure: Exception | None = self._refusal
         while not taken and not failure:
             try:
                 taken = self._client.take(size, keyspace=self._keyspace)
@@ -121,7 +125,20 @@ class Pool:
                     size //= 2
                 else:
                     failure = error
+        if taken and taken.take:
+            failure = self._refusal = self._refuse(taken)
+            taken = None
         with stock.changed:
             stock.size, stock.next, stock.error = size, taken, failure
             stock.fetching, stock.fetches = False, stock.fetches + 1
             stock.changed.notify_all()
+
+    def _refuse(self, taken: Keys) -> KgsError:
+        """Revoke the codes of the first request, and return the error for all takes."""
+        detail = f"a pool cannot hold the codes of {taken.keyspace}: use Client.take"
+        try:
+            self._client.revoke_take(taken.take, keyspace=taken.keyspace)
+        except KgsError as error:
+            detail += f"; revoke the take {taken.take}, which the pool could not: {error}"
+        problem = Problem(409, {"code": "keyspace_redeemable", "detail": detail}, {})
+        return verdict(False, str(problem), problem, None)

@@ -1,8 +1,10 @@
 """The fields have the names of the HTTP API. The page /docs of a node explains each."""
 
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, Literal, TypedDict
+from typing import Any, Literal, TypedDict, TypeVar
+
+T = TypeVar("T")
 
 
 @dataclass(frozen=True)
@@ -12,6 +14,7 @@ class Keys:
     keyspace: str
     keys: list[str]
     receipt: str
+    take: str = ""  # the id of the take, in a redeemable key space
 
 
 # A rule redirects the visitors who meet all its conditions. "from" cannot be a field of a class.
@@ -116,11 +119,14 @@ class Link:
     deletes_at: datetime | None = None
 
 
-_LINK_FIELDS = frozenset(f.name for f in fields(Link))
+def build(kind: type[T], data: dict[str, Any], **decoded: object) -> T:
+    """Return a dataclass with the fields that it knows, because newer nodes may send more."""
+    known = {name: data[name] for name in vars(kind)["__dataclass_fields__"].keys() & data.keys()}
+    for name, value in known.items():
+        if name.endswith("_at") or name in ("not_before", "time"):
+            known[name] = datetime.fromisoformat(value.replace("Z", "+00:00"))
+    return kind(**{**known, **decoded})
 
 
 def decode_link(data: dict[str, Any]) -> Link:
-    known = {name: value for name, value in data.items() if name in _LINK_FIELDS}  # newer nodes may send more
-    for name in known.keys() & {"created_at", "updated_at", "expires_at", "not_before", "deletes_at"}:
-        known[name] = datetime.fromisoformat(known[name].replace("Z", "+00:00"))
-    return Link(**known)
+    return build(Link, data)
