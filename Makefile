@@ -23,7 +23,7 @@ export GOFLAGS    += -trimpath
 REAL := $(addprefix github.com/kgs-cluster/kgs/test/,chaos clients install process shlink)
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package test test-real lint lint-clients vulncheck api-check race microbench bench bench-growth bench-tasks bench-lists bench-mailing bench-check bench-against sim chaos mutants fuzz report reference proto mutants-sim clean
+.PHONY: help run build package test test-real lint lint-clients vulncheck api-check race microbench bench bench-growth bench-tasks bench-lists bench-mailing bench-check bench-against sim chaos shops mutants fuzz report reference proto mutants-sim clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -68,9 +68,10 @@ lint: ## gofmt, the imports of packages, go vet and staticcheck; of test/bench t
 		go vet ./... && go run $(STATICCHECK) ./...; \
 	else echo "test/bench is skipped: its modules are not downloaded"; fi
 
+lint-clients: SHOP := ../../examples/shop/shop.py
 lint-clients: httpapi/typescript/node_modules ## tsc and oxlint, ruff and mypy on the clients; needs npm, ruff and mypy
 	cd httpapi/typescript && npm run --silent lint
-	cd httpapi/python && ruff check --no-cache && ruff format --no-cache --check && mypy --cache-dir /dev/null
+	cd httpapi/python && ruff check --no-cache . $(SHOP) && ruff format --no-cache --check . $(SHOP) && mypy --cache-dir /dev/null src $(SHOP)
 
 httpapi/typescript/node_modules: httpapi/typescript/package-lock.json
 	cd $(@D) && npm ci --ignore-scripts --no-audit --no-fund --prefer-offline
@@ -142,6 +143,9 @@ mutants-sim: ## the same bugs, and former ones, each to be caught by the simulat
 
 chaos: ## faults at random on real processes, for DURATION (60s)
 	KGS_REPORT_DIR=$(REPORT) KGS_CHAOS_DURATION=$(DURATION) go test -vet=off ./test/chaos -run TestChaos -count=1 -v -timeout 0
+
+shops: ## the example shops of the three clients while leaders are killed, with VOUCHERS (10000) vouchers each
+	KGS_SHOP_VOUCHERS=$(or $(VOUCHERS),10000) go test -vet=off ./test/clients -run TestShops -count=1 -v -timeout 0
 
 # Minimizing is kept short: with goroutines in the background the same input
 # covers other code each time, and there is no end to it.

@@ -1,6 +1,7 @@
 package clients
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -43,6 +44,7 @@ func TestConformance(t *testing.T) {
 					}
 				}
 				s.calls(&cases, front)
+				s.codes(&cases, front)
 				s.faults(&cases, front)
 				cases.Wait()
 				t.Run("outage", func(t *testing.T) { s.endure(t, outage, arrive, &ready) })
@@ -78,6 +80,11 @@ func startCluster(t *testing.T) subject {
 		t.Fatal(err)
 	}
 	t.Cleanup(admin.Close)
+	space := client.NewKeyspace{Name: vouchers, Alphabet: "crockford32", Length: 12, Check: true, Redeemable: true}
+	check.Until(t, patience, func() (bool, string) { // a new cluster may not use the newest commands yet
+		_, err := admin.CreateKeyspace(t.Context(), space)
+		return err == nil, fmt.Sprint(err)
+	})
 	return subject{cluster: c, admin: admin, issued: new(sync.Map)}
 }
 

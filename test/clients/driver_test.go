@@ -30,6 +30,14 @@ type order struct {
 	Title          string           `json:"title"`
 	Version        uint64           `json:"version"`
 	Tag            string           `json:"tag"`
+
+	// For codes. Key is the code.
+	Keyspace  string `json:"keyspace,omitempty"` // of a pool
+	Label     string `json:"label"`
+	Uses      int    `json:"uses"`
+	TTL       string `json:"ttl,omitempty"`
+	Reference string `json:"reference"`
+	Take      string `json:"take"`
 }
 
 // The values of result.Outcome.
@@ -49,6 +57,13 @@ type result struct {
 	Returned               int
 	Lines                  []result
 	Key, URL, Title        string
+
+	// Of codes.
+	State, Take, Label string
+	References         []string
+	UsesLeft           int `json:"uses_left"`
+	Issued, Revoked    int
+	Expires, Undone    bool
 }
 
 // driver runs an order. It is safe for concurrent use.

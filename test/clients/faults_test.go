@@ -9,11 +9,11 @@ import (
 	"github.com/kgs-cluster/kgs/test/ports"
 )
 
-// faultCase creates links through faults.
+// faultCase creates links and redeems codes through faults.
 type faultCase struct {
 	name    string
 	faults  []fault // nil: nothing listens
-	batch   int     // the number of links in a batch; 0: both a single link and a small batch
+	batch   int     // the number of links in a batch; 0: a single link, a small batch and a redemption
 	timeout int64   // in milliseconds
 	want    string  // "": failed or unknown
 }
@@ -54,8 +54,8 @@ var faultCases = []faultCase{
 
 func (s subject) faults(cases *group, front *proxy) {
 	for i, c := range faultCases {
-		for _, op := range []string{"create", "batch"} {
-			if op == "create" && c.batch > 0 {
+		for _, op := range []string{"create", "batch", "redeem"} {
+			if op != "batch" && c.batch > 0 {
 				continue
 			}
 			cases.run(c.name+"/"+op, func(t *testing.T) {
@@ -76,16 +76,19 @@ func (s subject) faults(cases *group, front *proxy) {
 // suffer runs a case, and checks that the client has told the truth.
 func (s subject) suffer(t *testing.T, front *proxy, c faultCase, op, tag string) result {
 	o := order{Op: op, Links: newLinks(tag, 0, 1), TimeoutMS: c.timeout}
+	if c.faults == nil {
+		o.Addrs = []string{ports.Reserve(t)}
+	} else {
+		o.Addrs = front.script(c.faults...).addrs
+	}
+	if op == "redeem" {
+		return s.sufferRedemption(t, o.Addrs, c.timeout, tag)
+	}
 	if op == "batch" {
 		o.Links = newLinks(tag, 0, cmp.Or(c.batch, 3))
 		for i := range o.Links {
 			o.Links[i].URL += "?" + strings.Repeat("a", 1800) // 40 of them are too large to go to two nodes at once
 		}
-	}
-	if c.faults == nil {
-		o.Addrs = []string{ports.Reserve(t)}
-	} else {
-		o.Addrs = front.script(c.faults...).addrs
 	}
 	r := s.do(t, o)
 	final := s.settle(t, o, r)

@@ -86,12 +86,57 @@ func runInGo(ctx context.Context, c *client.Client, o order) (r result, err erro
 			}
 			r.Lines = append(r.Lines, lineOf(link))
 		}
+	default:
+		return useCodes(ctx, c, o)
+	}
+	return r, err
+}
+
+func useCodes(ctx context.Context, c *client.Client, o order) (r result, err error) {
+	switch o.Op {
+	case "issue":
+		ttl, _ := time.ParseDuration(o.TTL) // 0 without one
+		taken, err := c.Take(ctx, vouchers, o.Count, client.WithTerms(client.CodeTerms{Label: o.Label, Uses: uint64(o.Uses), TTL: ttl}))
+		return result{Keys: taken.Keys, Take: taken.Take}, err
+	case "verify":
+		code, err := c.Verify(ctx, vouchers, o.Key)
+		r = result{State: code.State, Take: code.Take, Label: code.Label, UsesLeft: int(code.UsesLeft), Expires: code.ExpiresAt.After(time.Now())}
+		for _, redemption := range code.Redemptions {
+			r.References = append(r.References, redemption.Reference)
+		}
+		return r, err
+	case "redeem":
+		redemption, err := c.Redeem(ctx, vouchers, o.Key, o.Reference)
+		return result{UsesLeft: int(redemption.UsesLeft)}, err
+	case "undo":
+		undone, err := c.Undo(ctx, vouchers, o.Key, o.Reference)
+		return result{Undone: undone.Undone, UsesLeft: int(undone.UsesLeft)}, err
+	case "revoke code":
+		_, err = c.RevokeCode(ctx, vouchers, o.Key)
+	case "revoke take":
+		revoked, err := c.RevokeTake(ctx, vouchers, o.Take)
+		return result{Revoked: int(revoked.Revoked)}, err
+	case "redemptions":
+		for redemption, failure := range c.Redemptions(ctx, vouchers, o.Label) {
+			if err = failure; redemption.UndoneAt.IsZero() {
+				r.References = append(r.References, redemption.Reference)
+			}
+		}
+	case "counts":
+		for label, failure := range c.Labels(ctx, vouchers) {
+			if err = failure; label.Label == o.Label {
+				r.Issued = int(label.Codes.Issued)
+			}
+		}
+		for take, failure := range c.Takes(ctx, vouchers, o.Label) {
+			r.Take, err = take.ID, errors.Join(err, failure)
+		}
 	}
 	return r, err
 }
 
 func usePool(ctx context.Context, c *client.Client, o order) (r result, err error) {
-	pool, err := c.NewPool(client.PoolConfig{Min: 8, Max: 32})
+	pool, err := c.NewPool(client.PoolConfig{Keyspace: o.Keyspace, Min: 8, Max: 32})
 	if err != nil {
 		return r, err
 	}

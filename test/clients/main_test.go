@@ -4,6 +4,7 @@ package clients
 
 import (
 	"context"
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,8 +18,16 @@ import (
 // patience limits each step that must succeed. A busy machine can be very slow.
 const patience = 3 * time.Minute
 
+// scratch is a directory for files that outlive a test.
+var scratch string
+
 func TestMain(m *testing.M) {
+	var err error
+	if scratch, err = os.MkdirTemp("", "kgs-clients"); err != nil {
+		log.Fatal(err)
+	}
 	code := m.Run()
+	os.RemoveAll(scratch)
 	proc.Clean()
 	os.Exit(code)
 }
@@ -91,7 +100,10 @@ func addNodeTools(t *testing.T, dir string) {
 // copyOf copies the named files and directories of from to a new directory.
 func copyOf(t *testing.T, from string, names ...string) (dir string) {
 	t.Helper()
-	dir = t.TempDir()
+	dir, err := os.MkdirTemp(scratch, "")
+	if err != nil {
+		t.Fatal(err)
+	}
 	run(t, from, append(append([]string{"cp", "-R"}, names...), dir)...)
 	return dir
 }

@@ -51,15 +51,21 @@ func (o *outage) awaitProgress(t *testing.T) {
 	}
 }
 
-// endure takes keys and creates links during the outage, which begins when all clients have arrived.
+// endure takes keys, creates links and redeems codes during the outage, which begins when all clients have arrived.
 func (s subject) endure(t *testing.T, o *outage, arrive func(), all *sync.WaitGroup) {
 	var workers sync.WaitGroup
-	for op, links := range map[string]int{"pool": 0, "create": 1, "batch": 3} {
+	for op, links := range map[string]int{"pool": 0, "create": 1, "batch": 3, "redeem": 0} {
 		successes := new(atomic.Int64)
 		o.workers.Store(successes, nil)
 		workers.Go(func() {
 			all.Wait()
-			t.Run(op, func(t *testing.T) { s.work(t, o, op, links, successes) })
+			t.Run(op, func(t *testing.T) {
+				if op == "redeem" {
+					s.sell(t, o, successes)
+				} else {
+					s.work(t, o, op, links, successes)
+				}
+			})
 			o.workers.Delete(successes)
 			successes.Add(1 << 32) // nobody waits for a worker that has ended
 		})

@@ -11,11 +11,14 @@ function verdict(error) {
 
 const line = (result) => (result instanceof Error ? verdict(result) : { outcome: "ok", key: result.key, url: result.url, title: result.title });
 
+const keyspace = "vouchers";
+
 const operations = {
   take: (kgs, order, options) => kgs.take(order.count, options),
   return: async (kgs, order, options) => ({ returned: await kgs.returnKeys(order, options) }),
-  async pool(kgs, { count }) {
-    const pool = new Pool(kgs, { min: 8, max: 32 });
+  async pool(kgs, order) {
+    const { count } = order;
+    const pool = new Pool(kgs, { keyspace: order.keyspace, min: 8, max: 32 });
     const takes = await Promise.allSettled(Array.from({ length: count }, () => pool.take()));
     const keys = takes.flatMap((take) => take.value ?? []);
     const failure = takes.find((take) => take.reason);
@@ -31,6 +34,26 @@ const operations = {
     const lines = [];
     for await (const link of kgs.links({ tag, limit: 2 })) lines.push(line(link));
     return { lines };
+  },
+  issue: (kgs, { count, label, uses, ttl }) => kgs.take(count, { keyspace, label, uses, ttl }),
+  async verify(kgs, { key }) {
+    const code = await kgs.verify(key, { keyspace });
+    return { ...code, code: "", expires: Date.parse(code.expires_at) > Date.now(), references: code.redemptions.map((r) => r.reference) };
+  },
+  redeem: async (kgs, { key, reference }) => ({ uses_left: (await kgs.redeem(key, reference, { keyspace })).uses_left }),
+  undo: (kgs, { key, reference }) => kgs.undo(key, reference, { keyspace }).then(({ undone, uses_left }) => ({ undone, uses_left })),
+  "revoke code": (kgs, { key }) => kgs.revokeCode(key, { keyspace }),
+  "revoke take": (kgs, { take }) => kgs.revokeTake(take, { keyspace }).then((revoked) => ({ revoked })),
+  async redemptions(kgs, { label }) {
+    const references = [];
+    for await (const r of kgs.redemptions({ keyspace, label, limit: 2 })) if (!r.undone_at) references.push(r.reference);
+    return { references };
+  },
+  async counts(kgs, { label }) {
+    const result = {};
+    for await (const counts of kgs.labels({ keyspace })) if (counts.label === label) Object.assign(result, counts.codes);
+    for await (const { id } of kgs.takes({ keyspace, label })) result.take = id;
+    return result;
   },
 };
 

@@ -6,6 +6,7 @@ import sys
 import threading
 import traceback
 from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime, timezone
 
 from kgs_client import Client, FailedError, KgsError, Pool, UnknownOutcomeError
 
@@ -27,7 +28,7 @@ def lines(results):
 
 
 def use_pool(kgs, order):
-    pool = Pool(kgs, min_size=8, max_size=32)
+    pool = Pool(kgs, keyspace=order.get("keyspace"), min_size=8, max_size=32)
     with ThreadPoolExecutor(4) as threads:
         takes = [threads.submit(pool.take) for _ in range(order["count"])]
     keys = [take.result() for take in takes if not take.exception()]
@@ -61,6 +62,35 @@ def run(kgs, order):
             return {}
         case "list":
             return lines(kgs.links(tag=order["tag"], limit=2))
+    return use_codes(kgs, order, "vouchers")
+
+
+def use_codes(kgs, order, keyspace):
+    code, reference, label = order["key"], order["reference"], order["label"]
+    match order["op"]:
+        case "issue":
+            return vars(kgs.take(order["count"], keyspace=keyspace, label=label, uses=order["uses"], ttl=order.get("ttl")))
+        case "verify":
+            got = kgs.verify(code, keyspace=keyspace)
+            expires = bool(got.expires_at) and got.expires_at > datetime.now(timezone.utc)
+            known = {name: getattr(got, name) for name in ("state", "take", "label", "uses_left")}
+            return {**known, "expires": expires, "references": [r.reference for r in got.redemptions]}
+        case "redeem":
+            return {"uses_left": kgs.redeem(code, reference, keyspace=keyspace).uses_left}
+        case "undo":
+            got = kgs.undo(code, reference, keyspace=keyspace)
+            return {"undone": got.undone, "uses_left": got.uses_left}
+        case "revoke code":
+            kgs.revoke_code(code, keyspace=keyspace)
+        case "revoke take":
+            return {"revoked": kgs.revoke_take(order["take"], keyspace=keyspace)}
+        case "redemptions":
+            listed = kgs.redemptions(keyspace=keyspace, label=label, limit=2)
+            return {"references": [r.reference for r in listed if not r.undone_at]}
+        case "counts":
+            (take,) = kgs.takes(keyspace=keyspace, label=label)
+            return {"take": take.id, "issued": sum(c.codes.issued for c in kgs.labels(keyspace=keyspace) if c.label == label)}
+    return {}
 
 
 @functools.cache

@@ -1,0 +1,29 @@
+// Issues vouchers, and lets workers race to redeem each. Usage: node shop.js [VOUCHERS [WORKERS]]
+import { randomUUID } from "node:crypto";
+import { Client, FailedError } from "kgs-client";
+
+const [count = 10_000, workers = 20] = process.argv.slice(2).map(Number);
+const kgs = new Client(process.env.KGS_ADDR?.split(",") ?? [], { token: process.env.KGS_TOKEN });
+
+/** Reports whether the order gets the discount. */
+async function checkout(code: string, order: string, retries = 10): Promise<boolean> {
+  try {
+    await kgs.redeem(code, order, { keyspace: "vouchers" });
+    return true;
+  } catch (error) {
+    if (error instanceof FailedError && error.code === "code_redeemed") return false; // another order was first
+    if (retries === 0) throw error;
+    // The order may have the voucher already. A repeat with the same reference is safe.
+    return checkout(code, order, retries - 1);
+  }
+}
+
+async function work(codes: string[]): Promise<void> {
+  for (const code of codes) {
+    const order = `order-${randomUUID()}`;
+    if (await checkout(code, order)) console.log(code, order);
+  }
+}
+
+const vouchers = await kgs.take(count, { keyspace: "vouchers", label: "typescript-shop", ttl: "30d" });
+await Promise.all(Array.from({ length: workers }, () => work(vouchers.keys)));
