@@ -61,6 +61,9 @@ var printing = map[string]struct{ args, route string }{
 	"kgs keys take":               {"", "POST /v1/keys"},
 	"kgs keys inspect":            {"abc", "GET /v1/keys/{key}"},
 	"kgs keys return":             {"--receipt r abc", "POST /v1/keys/return"},
+	"kgs codes redeem":            {"c --reference r --keyspace v", "POST /v1/codes/redeem"},
+	"kgs codes undo":              {"c --reference r --keyspace v", "POST /v1/codes/undo"},
+	"kgs codes revoke":            {"c --keyspace v", "POST /v1/codes/revoke"},
 	"kgs keyspace list":           {"", "GET /v1/keyspaces"},
 	"kgs keyspace create":         {"v --alphabet digits --length 8", "POST /v1/keyspaces"},
 	"kgs keyspace update":         {"d --grow", "PATCH /v1/keyspaces/{name}"},
@@ -88,8 +91,9 @@ var printing = map[string]struct{ args, route string }{
 	"kgs version":                 {"", ""},
 }
 
-// elsewhere are commands with tests of their own: two run until they are stopped, one needs a stopped node.
-var elsewhere = []string{"kgs dev", "kgs links watch", "kgs cluster recover"}
+// elsewhere are commands with tests of their own: two run until they are stopped, one needs a stopped node, and the
+// others need codes.
+var elsewhere = []string{"kgs dev", "kgs links watch", "kgs cluster recover", "kgs codes verify", "kgs codes takes", "kgs codes labels", "kgs codes redemptions"}
 
 // TestFormats: every command that prints data has --format and can print JSON. If the API returns the same
 // data, the JSON is complete.

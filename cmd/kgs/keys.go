@@ -24,28 +24,46 @@ func newKeys() *cobra.Command {
 func newKeysTake(f *remote.Flags) *cobra.Command {
 	var count int
 	var keyspace string
+	var terms client.CodeTerms
+	var once idempotency
 	cmd := &cobra.Command{
 		Use:   "take",
 		Short: "Take keys, printed one per line",
 		Long: `Take keys that are never issued to anybody else, and print one per line. --format json
-also prints the receipt, which is needed to return keys.`,
+also prints the receipt, which is needed to return keys.
+
+In a redeemable key space, this issues codes; see 'kgs help codes'. They can have a label,
+an expiry and a number of uses. They cannot be returned, only revoked.`,
 		Example: `  kgs keys take
   kgs keys take -n 1000 >keys.txt
-  kgs keys take -n 10 --format json >taken.json`,
+  kgs keys take -n 10 --format json >taken.json
+  kgs keys take -n 500 --keyspace gifts --label spring --ttl 90d >spring.txt`,
 		Args: cli.Args(),
 	}
 	cmd.Flags().IntVarP(&count, "count", "n", 1, "number of keys")
 	keyspaceFlag(f, cmd, &keyspace)
+	cmd.Flags().StringVar(&terms.Label, "label", "", "`LABEL` under which the codes are counted")
+	cmd.Flags().Uint64Var(&terms.Uses, "uses", 0, "how often each code can be redeemed (default once)")
+	cmd.Flags().DurationVar(&terms.TTL, "ttl", 0, "how long the codes are valid, such as 24h or 90d (default: no expiry)")
+	cmd.Flags().Var((*timeFlag)(&terms.ExpiresAt), "expires-at", "`TIME` at which the codes expire, such as 2027-01-31 (0:00 UTC) or 2027-01-31T12:00:00Z")
+	once.register(cmd)
 	take := f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
-		keys, err := s.Take(ctx, keyspace, count)
+		keys, err := s.Take(ctx, keyspace, count, client.WithTerms(terms), once.option())
 		if err != nil {
-			return err
+			return once.explain(err)
 		}
 		return printKeys(ctx, s, keys)
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if count < 1 || count > remote.MaxTake {
+		switch given := cmd.Flags().Changed; {
+		case count < 1 || count > remote.MaxTake:
 			return cli.UsageError(cmd, "-n %d: want 1 to %d", count, remote.MaxTake)
+		case given("uses") && terms.Uses == 0:
+			return cli.UsageError(cmd, "--uses 0: want 1 or more")
+		case given("ttl") && terms.TTL <= 0:
+			return cli.UsageError(cmd, "--ttl %s: want more than 0", terms.TTL)
+		case given("ttl") && given("expires-at"):
+			return cli.UsageError(cmd, "want either --ttl or --expires-at")
 		}
 		return take(cmd, args)
 	}
@@ -68,6 +86,9 @@ func printKeys(ctx context.Context, s *remote.Session, keys client.Keys) error {
 	n, err := s.Out.W.Write(text.Bytes())
 	if err == nil {
 		return nil
+	}
+	if keys.Take != "" {
+		return cli.Local(fmt.Errorf("%w; the codes are valid: revoke them with 'kgs codes revoke --take %s --keyspace %s'", err, keys.Take, keys.Keyspace))
 	}
 	seen := 0
 	if n > 0 && s.Out.JSON {
@@ -98,7 +119,8 @@ func newKeysInspect(f *remote.Flags) *cobra.Command {
 		Use:   "inspect KEY",
 		Short: "Show the state of a key",
 		Long: `Show whether a key is unused, used or not generated yet. For a used key, this includes
-its purpose and lease. KEY can be any key of the key space.`,
+its purpose and lease. KEY can be any key of the key space. This is no proof that anybody
+has received the key; 'kgs codes verify' gives that in a redeemable key space.`,
 		Example: `  kgs keys inspect golang
   kgs keys inspect V-J86XAG3X2GH --keyspace vouchers`,
 		Args: cli.Args("KEY"),

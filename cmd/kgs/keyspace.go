@@ -39,6 +39,11 @@ be used at the current rate.`,
 			if err != nil {
 				return err
 			}
+			for _, k := range spaces {
+				if k.RedemptionsLost {
+					fmt.Fprintf(s.Stderr, "warning: %s: %s\n", k.Name, lostRedemptions(k.Name))
+				}
+			}
 			return s.Out.Print(map[string]any{"keyspaces": spaces}, func(t *display.Table) {
 				t.Head("NAME", "LENGTH", "SIZE", "UNUSED", "USED", "BUFFERED", "LOST", "KEYS/S", "EXHAUSTED")
 				for _, k := range spaces {
@@ -70,12 +75,14 @@ func keyspaceRows(t *display.Table, k client.Keyspace) {
 		t.Row("grows", "no: "+k.GrowthBlocked)
 	}
 	t.RowIf(k.RequireReceipt, "receipt", "required for links under taken keys")
+	t.RowIf(k.Redeemable && !k.RedemptionsLost, "redeemable", "yes")
+	t.RowIf(k.RedemptionsLost, "redeemable", display.Cell{Text: lostRedemptions(k.Name), Style: display.Bad})
 }
 
 func newKeyspaceUpdate(f *remote.Flags) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "update NAME [--grow=true|false] [--require-receipt=true|false] [--floor POSITION]",
-		Short: "Change whether a key space grows or requires receipts, or raise its floor",
+		Use:   "update NAME [--grow=true|false] [--require-receipt=true|false] [--floor POSITION] [--accept-lost-redemptions]",
+		Short: "Change the options of a key space, raise its floor, or let it redeem again",
 		Long: `Change the options of a key space.
 
 With --grow, keys get one character longer when all are used. By default, only the key
@@ -83,7 +90,11 @@ space "default" grows. With --require-receipt, creating a link under a taken key
 receipt that came with the key.
 
 --floor burns all keys below a position, for example if the floor of a restore or a recovery
-was too low. This cannot be undone.`,
+was too low. This cannot be undone.
+
+After a recovery, or a restore into another cluster, a redeemable key space refuses to redeem.
+--accept-lost-redemptions ends that. Codes whose redemption or revocation was lost are valid
+again, so first revoke those that you know of.`,
 		Example: `  kgs keyspace update default --grow=false
   kgs keyspace update default --require-receipt`,
 		Args:              cli.Args("NAME"),
@@ -93,6 +104,7 @@ was too low. This cannot be undone.`,
 	receipt := cmd.Flags().Bool("require-receipt", false, "whether links under taken keys need the receipt")
 	floor := cmd.Flags().Uint64("floor", 0, "`POSITION` below which no keys are issued from now on")
 	var changes client.KeyspaceChanges
+	cmd.Flags().BoolVar(&changes.AcceptLostRedemptions, "accept-lost-redemptions", false, "redeem codes again, although redemptions may have been lost")
 	update := f.Run(remote.Show(keyspaceRows, func(ctx context.Context, s *remote.Session, args []string) (client.Keyspace, error) {
 		return s.UpdateKeyspace(ctx, args[0], changes)
 	}))
@@ -101,7 +113,7 @@ was too low. This cannot be undone.`,
 		changes.RequireReceipt = ifGiven(cmd.Flags(), "require-receipt", receipt)
 		changes.Floor = *floor
 		if changes == (client.KeyspaceChanges{}) {
-			return cli.UsageError(cmd, "want --grow=true, --grow=false, --require-receipt=true, --require-receipt=false or --floor POSITION")
+			return cli.UsageError(cmd, "want --grow=true, --grow=false, --require-receipt=true, --require-receipt=false, --floor POSITION or --accept-lost-redemptions")
 		}
 		return update(cmd, args)
 	}
@@ -120,11 +132,14 @@ to 64 characters, and there must be at least a million. A definition that could 
 keys of another key space is refused: choose another length or prefix. Creating a key
 space again with the same definition has no effect.
 
+With --redeemable, the keys are codes such as vouchers; see 'kgs help codes'.
+
 Alphabets: ` + strings.Join(slices.Sorted(maps.Keys(keyspace.Alphabets)), ", ") + `, or
 2 to 64 characters of A-Z a-z 0-9 _ -, also as ranges such as A-Z2-7. To use characters
 that look like a name or a range, write chars: before them.`,
 		Example: `  kgs keyspace create vouchers --alphabet crockford32 --length 10 --prefix V- --check
-  kgs keys take -n 5 --keyspace vouchers`,
+  kgs keys take -n 5 --keyspace vouchers
+  kgs keyspace create gifts --alphabet crockford32 --length 12 --prefix G- --check --redeemable`,
 		Args: cli.Args("NAME"),
 	}
 	cmd.Flags().StringVar(&k.Alphabet, "alphabet", "", "name of an alphabet, or its characters and ranges")
@@ -135,6 +150,7 @@ that look like a name or a range, write chars: before them.`,
 	cmd.Flags().StringVar(&blocklist, "blocklist", "", "`FILE` of words that no key may contain in upper or lower case, one per line; # starts a comment")
 	cmd.Flags().Uint64Var(&k.Floor, "floor", 0, "to recreate a key space that a recovery or a restore has lost: a `POSITION` above all keys that it may have issued")
 	cmd.Flags().BoolVar(&k.RequireReceipt, "require-receipt", false, "require a taken key's receipt to create a link under it")
+	cmd.Flags().BoolVar(&k.Redeemable, "redeemable", false, "make the keys codes that can be verified and redeemed; this cannot be changed later")
 	grow := cmd.Flags().Bool("grow", false, "make keys one character longer when all are used")
 	create := f.Run(remote.Show(keyspaceRows, func(ctx context.Context, s *remote.Session, args []string) (client.Keyspace, error) {
 		k.Name, k.Grow = args[0], ifGiven(cmd.Flags(), "grow", grow)
@@ -224,6 +240,12 @@ leader that crashed, and are never issued.`,
 				t.Row("  lost", k.Lost)
 				t.Row("keys/s", fmt.Sprintf("%.1f", k.Rate))
 				t.Row("exhausted", exhaustion(k))
+				if c := k.Codes; c != nil {
+					t.Row("codes", c.Issued)
+					t.Row("  redeemed", c.Redeemed)
+					t.Row("  revoked", c.Revoked)
+					t.Row("redemptions", c.Redemptions)
+				}
 			})
 		}),
 	}

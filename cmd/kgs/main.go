@@ -76,7 +76,7 @@ First steps:
 		id, title string
 		members   []*cobra.Command
 	}{
-		{partUse, "Use a cluster", []*cobra.Command{newLinks(), newTags(), newVisits(), newDomains(), newKeys(), newKeyspace()}},
+		{partUse, "Use a cluster", []*cobra.Command{newLinks(), newTags(), newVisits(), newDomains(), newKeys(), newCodes(), newKeyspace()}},
 		{partOperate, "Operate a cluster", []*cobra.Command{newStatus(), newCluster(), newToken(), newWebhooks(), backup.NewCommand(), newHealth(), bench.NewCommand()}},
 		{partRun, "Run a cluster", []*cobra.Command{dev.NewCommand(node.Flags()), node, serve.NewConfigCommand(), newTLS()}},
 		{partMore, "More", []*cobra.Command{newCompletion(), newVersion()}},

@@ -30,12 +30,13 @@ func newTokenCreate(f *remote.Flags) *cobra.Command {
 		Long: `Create a token. It is shown only once. Each role includes the ones above it:
 
   read    read keys, links, key spaces, the cluster state and metrics
-  keys    take and return keys
+  keys    take and return keys; verify, redeem and revoke codes
   write   create links, and change and delete its own
   editor  change and delete everybody's links, and change their owners
   admin   everything else, such as members, key spaces, backups and tokens`,
 		Example: `  kgs token create --role write --name shop
-  kgs token create --role keys --name worker --ttl 720h --format json`,
+  kgs token create --role keys --name worker --ttl 720h --format json
+  kgs token create --role keys --name checkout --keyspace gifts`,
 		Args: cli.Args(),
 	}
 	cmd.Flags().StringVar(&token.Role, "role", "", "`ROLE`: read, keys, write, editor or admin")
@@ -43,6 +44,8 @@ func newTokenCreate(f *remote.Flags) *cobra.Command {
 	cmd.Flags().Uint64Var(&token.MaxLinks, "max-links", 0, "maximum number of links that the owner may have (default no limit)")
 	cmd.Flags().DurationVar(&token.TTL, "ttl", 0, "how long the token is valid, such as 12h or 30d (default: no expiry)")
 	domainFlag(f, cmd, &token.Domain, "the only `DOMAIN` whose links the token can read and change (default: all)")
+	cmd.Flags().StringVar(&token.Keyspace, "keyspace", "", "`NAME` of the only key space that the token can use, with the role read or keys (default: all)")
+	cli.CompleteFlag(cmd, "keyspace", f.Complete(completeKeyspaces))
 	create := f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 		made, err := s.CreateToken(ctx, token)
 		if err != nil {
@@ -55,6 +58,7 @@ func newTokenCreate(f *remote.Flags) *cobra.Command {
 			t.Row("name", made.Name)
 			t.Row("expires", expiry(made))
 			t.RowIf(made.Domain != "", "domain", made.Domain)
+			t.RowIf(made.Keyspace != "", "keyspace", made.Keyspace)
 		})
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -82,13 +86,24 @@ func newTokenList(f *remote.Flags) *cobra.Command {
 			}
 			return s.Out.Print(map[string]any{"tokens": tokens}, func(t *display.Table) {
 				head := []string{"ID", "ROLE", "NAME", "CREATED", "EXPIRES"}
-				if slices.ContainsFunc(tokens, func(token client.Token) bool { return token.Domain != "" }) {
+				domains := slices.ContainsFunc(tokens, func(token client.Token) bool { return token.Domain != "" })
+				keyspaces := slices.ContainsFunc(tokens, func(token client.Token) bool { return token.Keyspace != "" })
+				if domains {
 					head = append(head, "DOMAIN")
+				}
+				if keyspaces {
+					head = append(head, "KEYSPACE")
 				}
 				t.Head(head...)
 				for _, token := range tokens {
-					cells := []any{token.ID, token.Role, display.Free(holder(token)), display.Time(token.CreatedAt), expiry(token), token.Domain}
-					t.Row(cells[:len(head)]...)
+					cells := []any{token.ID, token.Role, display.Free(holder(token)), display.Time(token.CreatedAt), expiry(token)}
+					if domains {
+						cells = append(cells, token.Domain)
+					}
+					if keyspaces {
+						cells = append(cells, token.Keyspace)
+					}
+					t.Row(cells...)
 				}
 			})
 		}),

@@ -27,7 +27,7 @@ func newWebhooks() *cobra.Command {
 func webhookFlags(cmd *cobra.Command, w *client.NewWebhook) {
 	flags := cmd.Flags()
 	flags.StringVar(&w.Name, "name", "", "a `NAME` for people")
-	flags.StringSliceVar(&w.Events, "events", nil, "`TYPE,...` of link.created, link.changed, link.deleted and visits.counted")
+	flags.StringSliceVar(&w.Events, "events", nil, "`TYPE,...` of link.created, link.changed, link.deleted, visits.counted, code.redeemed and code.undone")
 	flags.StringVar(&w.Domain, "domain", "", "only the links of this `DOMAIN`; '*' for all")
 	flags.DurationVar(&w.VisitsInterval, "visits-interval", 0, "how often visit counts are sent, 10s to 24h")
 	flags.IntVar(&w.BatchSize, "batch-size", 0, "maximum number of events in a request, 1 to 1000; above 1, every request is a batch")

@@ -41,6 +41,9 @@ var advice = map[string]string{
 	"node_not_found":     "'kgs cluster status' shows the members",
 	"alias_taken":        "choose another alias, or leave out --alias",
 	"not_returnable":     "'kgs keys inspect KEY' shows the state of a key",
+	"redemptions_lost":   "see --accept-lost-redemptions in 'kgs help keyspace update'",
+	"take_not_found":     "'kgs codes takes' shows the ids",
+	"code_redeemed":      "'kgs codes verify CODE' shows the references",
 	"no_leader":          "'kgs cluster status' shows which nodes are missing",
 }
 

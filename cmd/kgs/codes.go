@@ -1,0 +1,218 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+)
+
+func newCodes() *cobra.Command {
+	f := &remote.Flags{}
+	group := f.Register(cli.NewGroup("codes", "Verify, redeem and revoke vouchers and invite codes",
+		newCodesVerify(f), newCodesRedeem(f), newCodesUndo(f), newCodesRevoke(f), newCodesTakes(f), newCodesLabels(f), newCodesRedemptions(f)))
+	group.Long = `Verify, redeem and revoke the codes of a redeemable key space, such as vouchers.
+'kgs keyspace create --redeemable' creates such a key space, and 'kgs keys take' issues codes.`
+	return group
+}
+
+// codesAction is the action of a command for the codes of one key space.
+type codesAction func(ctx context.Context, s *remote.Session, keyspace string, args []string) error
+
+// inKeyspace adds --keyspace to a command, and returns its RunE.
+func inKeyspace(f *remote.Flags, cmd *cobra.Command, do codesAction) func(*cobra.Command, []string) error {
+	keyspace := cmd.Flags().String("keyspace", "", "`NAME` of the redeemable key space (default: that of the token)")
+	cli.CompleteFlag(cmd, "keyspace", f.Complete(completeKeyspaces))
+	return f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
+		if *keyspace == "" {
+			self, err := s.Self(ctx)
+			if err != nil {
+				return err
+			}
+			if *keyspace = self.Keyspace; *keyspace == "" {
+				return cli.Local(cli.UsageError(cmd, "set --keyspace"))
+			}
+		}
+		return do(ctx, s, *keyspace, args)
+	})
+}
+
+func newCodesVerify(f *remote.Flags) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "verify CODE",
+		Short: "Show whether a code is valid, and who has redeemed it",
+		Long: `Show whether a code is valid, redeemed, expired, revoked, not issued or mistyped. The exit
+code is 0 only if it is valid. This reserves nothing: only 'kgs codes redeem' decides who
+gets a valid code.`,
+		Example: `  kgs codes verify G-7QK2M9XW4TBDH --keyspace gifts`,
+		Args:    cli.Args("CODE"),
+	}
+	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, args []string) error {
+		code, err := s.Verify(ctx, keyspace, args[0])
+		if err != nil {
+			return err
+		}
+		if err := printCode(s, code); err != nil {
+			return err
+		}
+		if code.RedemptionsLost {
+			fmt.Fprintf(s.Stderr, "warning: %s\n", lostRedemptions(keyspace))
+		}
+		if code.State != client.StateValid {
+			return fmt.Errorf("the code is not valid: %s", code.State)
+		}
+		return nil
+	})
+	return cmd
+}
+
+func printCode(s *remote.Session, code client.CodeState) error {
+	// The redemptions of a code have only these fields.
+	type use struct {
+		Reference string    `json:"reference"`
+		Time      time.Time `json:"time"`
+	}
+	shown := struct {
+		client.CodeState
+		Redemptions []use `json:"redemptions"`
+	}{code, []use{}}
+	for _, r := range code.Redemptions {
+		shown.Redemptions = append(shown.Redemptions, use{r.Reference, r.Time})
+	}
+	return s.Out.Print(shown, func(t *display.Table) {
+		t.Row("code", code.Code)
+		t.Row("state", code.State)
+		if code.Take == "" {
+			return
+		}
+		t.Row("take", code.Take)
+		t.RowIf(code.Label != "", "label", code.Label)
+		t.RowIf(!code.ExpiresAt.IsZero(), "expires", display.Time(code.ExpiresAt))
+		t.Row("uses left", fmt.Sprintf("%d of %d", code.UsesLeft, code.Uses))
+		for _, r := range code.Redemptions {
+			t.Row("redeemed", display.Time(r.Time)+"  "+r.Reference)
+		}
+		if more := int(code.Uses-code.UsesLeft) - len(code.Redemptions); more > 0 {
+			t.Row("redeemed", fmt.Sprintf("%d more; see 'kgs codes redemptions'", more))
+		}
+	})
+}
+
+func lostRedemptions(keyspace string) string {
+	return fmt.Sprintf("redemptions may have been lost, so no code is redeemed until an admin runs 'kgs keyspace update %s --accept-lost-redemptions'", keyspace)
+}
+
+func newCodesRedeem(f *remote.Flags) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "redeem CODE --reference TEXT",
+		Short: "Use a code once",
+		Long: `Use a code once. The reference, such as an order id, names the redemption: a repeat with
+the same one gets the same success at any later time, and takes no further use.`,
+		Example: `  kgs codes redeem G-7QK2M9XW4TBDH --reference order-1001 --keyspace gifts`,
+	}
+	return withReference(f, cmd, func(ctx context.Context, s *remote.Session, keyspace, code, reference string) error {
+		r, err := s.Redeem(ctx, keyspace, code, reference)
+		if err != nil {
+			return err
+		}
+		return s.Out.Print(r, func(t *display.Table) {
+			t.Row("code", r.Code)
+			t.Row("reference", r.Reference)
+			t.Row("redeemed", display.Time(r.Time))
+			t.RowIf(r.Label != "", "label", r.Label)
+			t.Row("uses left", r.UsesLeft)
+		})
+	})
+}
+
+func newCodesUndo(f *remote.Flags) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "undo CODE --reference TEXT",
+		Short: "Undo a redemption, for example after a refund",
+		Long: `Give a code back the use that a reference has taken. From then on, that reference cannot
+redeem the code, even if it never did. A repeat has no further effect.`,
+		Example: `  kgs codes undo G-7QK2M9XW4TBDH --reference order-1001 --keyspace gifts`,
+	}
+	return withReference(f, cmd, func(ctx context.Context, s *remote.Session, keyspace, code, reference string) error {
+		u, err := s.Undo(ctx, keyspace, code, reference)
+		if err != nil {
+			return err
+		}
+		if !u.Undone {
+			fmt.Fprintf(s.Stderr, "warning: %q has not redeemed this code; 'kgs codes verify' shows the references\n", reference)
+		}
+		return s.Out.Print(u, func(t *display.Table) {
+			t.Row("code", u.Code)
+			t.Row("reference", u.Reference)
+			t.Row("undone", u.Undone)
+			t.Row("uses left", u.UsesLeft)
+		})
+	})
+}
+
+// withReference completes a command for one redemption of a code.
+func withReference(f *remote.Flags, cmd *cobra.Command, do func(ctx context.Context, s *remote.Session, keyspace, code, reference string) error) *cobra.Command {
+	reference := cmd.Flags().String("reference", "", "`TEXT` that names the redemption, such as an order id")
+	run := inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, args []string) error {
+		return adviseRepeat(do(ctx, s, keyspace, args[0], *reference))
+	})
+	cmd.Args = cli.Args("CODE")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if *reference == "" {
+			return cli.UsageError(cmd, "set --reference, for example to the id of the order")
+		}
+		return run(cmd, args)
+	}
+	return cmd
+}
+
+func adviseRepeat(err error) error {
+	if errors.Is(err, client.ErrOutcomeUnknown) {
+		return fmt.Errorf("%w; run it again, and it takes effect only once", err)
+	}
+	return err
+}
+
+func newCodesRevoke(f *remote.Flags) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "revoke (CODE | --take ID)",
+		Short: "Revoke a code, or all codes of a take",
+		Long: `Make a code invalid, or all codes of a take. This cannot be undone. Their redemptions stay.
+Only its owner or an admin can revoke a take.`,
+		Example: `  kgs codes revoke G-7QK2M9XW4TBDH --keyspace gifts
+  kgs codes takes --keyspace gifts    # shows the ids
+  kgs codes revoke --take ID --keyspace gifts`,
+		Args: cli.Args("[CODE]"),
+	}
+	take := cmd.Flags().String("take", "", "`ID` of the take")
+	run := inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, args []string) (err error) {
+		var r client.Revoked
+		if len(args) > 0 {
+			r, err = s.RevokeCode(ctx, keyspace, args[0])
+		} else {
+			r, err = s.RevokeTake(ctx, keyspace, *take)
+		}
+		if err != nil {
+			return adviseRepeat(err)
+		}
+		return s.Out.Print(r, func(t *display.Table) {
+			t.RowIf(r.Code != "", "code", r.Code)
+			t.Row("take", r.Take)
+			t.Row("revoked", display.Plural(int(r.Revoked), "code"))
+		})
+	})
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if (len(args) == 0) == (*take == "") {
+			return cli.UsageError(cmd, "want either a CODE or --take")
+		}
+		return run(cmd, args)
+	}
+	return cmd
+}

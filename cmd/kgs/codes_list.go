@@ -1,0 +1,144 @@
+package main
+
+import (
+	"context"
+	"encoding/csv"
+	"iter"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
+	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/linkfile"
+)
+
+const countsHelp = `
+A code counts as redeemed when it has no use left. Redemptions that were undone do not count.`
+
+func newCodesTakes(f *remote.Flags) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "takes",
+		Short:   "List the takes that have issued codes",
+		Long:    "List the takes that have issued codes, the oldest first." + countsHelp,
+		Example: `  kgs codes takes --keyspace gifts --label spring`,
+		Args:    cli.Args(),
+	}
+	label := cmd.Flags().String("label", "", "only takes with this `LABEL`")
+	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, _ []string) error {
+		head := []string{"ID", "LABEL", "[OWNER]", "[CREATED]", "EXPIRES", "USES", "ISSUED", "REDEEMED", "REDEMPTIONS", "REVOKED"}
+		return printList(s, "takes", s.Takes(ctx, keyspace, *label), head, func(t client.Take) []any {
+			return append([]any{t.ID, display.Free(t.Label), t.Owner, display.Time(t.CreatedAt), display.Time(t.ExpiresAt), t.Uses}, countCells(t.Codes)...)
+		})
+	})
+	return cmd
+}
+
+func newCodesLabels(f *remote.Flags) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "labels",
+		Short:   "Count the codes of each label",
+		Long:    "Count the issued, redeemed and revoked codes of each label." + countsHelp,
+		Example: `  kgs codes labels --keyspace gifts`,
+		Args:    cli.Args(),
+	}
+	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, _ []string) error {
+		head := []string{"LABEL", "ISSUED", "REDEEMED", "REDEMPTIONS", "REVOKED"}
+		return printList(s, "labels", s.Labels(ctx, keyspace), head, func(l client.Label) []any {
+			return append([]any{display.Free(l.Label)}, countCells(l.Codes)...)
+		})
+	})
+	return cmd
+}
+
+func countCells(c client.CodeCounts) []any {
+	return []any{c.Issued, c.Redeemed, c.Redemptions, c.Revoked}
+}
+
+// printList prints all items as a table, or as the JSON field name.
+func printList[T any](s *remote.Session, name string, items iter.Seq2[T, error], head []string, cells func(T) []any) error {
+	all := []T{}
+	for item, err := range items {
+		if err != nil {
+			return err
+		}
+		all = append(all, item)
+	}
+	return s.Out.Print(map[string]any{name: all}, func(t *display.Table) {
+		t.Head(head...)
+		for _, item := range all {
+			t.Row(cells(item)...)
+		}
+	})
+}
+
+func newCodesRedemptions(f *remote.Flags) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "redemptions",
+		Short: "List redemptions, or export them as CSV",
+		Long: `List all redemptions, including those that were undone. --to prints them while it reads
+them, which suits millions. In CSV, a text that a spreadsheet would treat as a formula starts
+with a '.`,
+		Example: `  kgs codes redemptions --keyspace gifts
+  kgs codes redemptions --keyspace gifts --label spring --to csv >spring.csv`,
+		Args: cli.Args(),
+	}
+	label := cmd.Flags().String("label", "", "only redemptions of codes with this `LABEL`")
+	to := cmd.Flags().String("to", "", "export in this `FORMAT`: csv or jsonl")
+	run := inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, _ []string) error {
+		all := s.Redemptions(ctx, keyspace, *label)
+		switch *to {
+		case "csv":
+			return exportRedemptions(s, all)
+		case "jsonl":
+			return printEach(s, all, func(r client.Redemption) error { return cli.WriteJSON(s.Out.W, r) })
+		}
+		return printList(s, "redemptions", all, []string{"CODE", "REFERENCE", "REDEEMED", "UNDONE", "[TAKE]", "LABEL"}, func(r client.Redemption) []any {
+			return []any{r.Code, r.Reference, display.Time(r.Time), display.Time(r.UndoneAt), r.Take, display.Free(r.Label)}
+		})
+	})
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed("to") && *to != "csv" && *to != "jsonl" {
+			return cli.UsageError(cmd, "--to %s: want csv or jsonl", *to)
+		}
+		return run(cmd, args)
+	}
+	return cmd
+}
+
+func printEach(s *remote.Session, all iter.Seq2[client.Redemption, error], write func(client.Redemption) error) error {
+	for r, err := range all {
+		if err != nil {
+			return err
+		}
+		s.Printed = true
+		if err := write(r); err != nil {
+			return cli.Local(err)
+		}
+	}
+	return nil
+}
+
+// exportRedemptions writes the same CSV as the API. It reads pages, so it continues at another node if one fails.
+func exportRedemptions(s *remote.Session, all iter.Seq2[client.Redemption, error]) error {
+	stamp := func(t time.Time) string {
+		if t.IsZero() {
+			return ""
+		}
+		return t.UTC().Format("2006-01-02T15:04:05.000Z")
+	}
+	w := csv.NewWriter(s.Out.W)
+	w.Write([]string{"time", "code", "reference", "label", "take", "uses_left", "undone_at"}) // only into the buffer
+	err := printEach(s, all, func(r client.Redemption) error {
+		return w.Write([]string{stamp(r.Time), linkfile.Inert(r.Code), linkfile.Inert(r.Reference), linkfile.Inert(r.Label),
+			r.Take, strconv.FormatUint(r.UsesLeft, 10), stamp(r.UndoneAt)})
+	})
+	if err != nil {
+		return err
+	}
+	w.Flush()
+	return cli.Local(w.Error())
+}
