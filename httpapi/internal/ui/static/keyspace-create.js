@@ -39,8 +39,9 @@ onSubmit($("new-space"), async (form) => {
   const made = await call("POST", "v1/keyspaces", {
     name: form.get("name").trim(), alphabet: form.get("alphabet") === "own" ? form.get("characters") : form.get("alphabet"), length: Number(form.get("length")),
     prefix: form.get("prefix"), check: form.has("check"), case_insensitive: form.has("ignore-case"),
+    ...(form.has("redeemable") && { redeemable: true }), // older nodes refuse the field
   });
   $("new-space").reset();
-  preselect(made.name);
+  preselect(made);
   toast(`Created ${made.name}: ${about(made.size)} keys`);
 });

@@ -1,4 +1,5 @@
 // How full the key spaces are.
+import { offerCodes } from "./codes.js";
 import { $, arrange, h, render } from "./dom.js";
 import { about, count, percent, span } from "./format.js";
 import { offerKeyspaces } from "./keys.js";
@@ -11,6 +12,13 @@ const figures = {
   buffered: "used keys in the leader's memory",
   lost: "used keys lost when a leader crashed",
   rate: "issued per second",
+};
+
+const codeFigures = {
+  issued: "codes",
+  redeemed: "codes without a use left",
+  redemptions: "without those that were undone",
+  revoked: "codes",
 };
 
 const soon = 30 * 86400; // seconds
@@ -39,8 +47,9 @@ export function updateKeyspaces(keyspaces) {
   if (!$("keys").hidden) showKeyspaces();
 }
 
-// showKeyspaces draws the cards that have changed.
-export function showKeyspaces() {
+// showKeyspaces draws the cards that have changed. The router passes a view when other data may be stale too.
+export function showKeyspaces(view) {
+  offerCodes(latest, Boolean(view));
   const names = latest.map((k) => k.name);
   const before = drawn;
   drawn = new Map(latest.map((k) => {
@@ -52,23 +61,25 @@ export function showKeyspaces() {
   for (const [name, { el }] of before) if (!drawn.has(name)) el.remove();
   if (names.join() === [...before.keys()].join()) return;
   arrange($("spaces"), names.map((name) => drawn.get(name).el));
-  offerKeyspaces(names);
+  offerKeyspaces(latest);
 }
 
 function card(k) {
   const share = (name) => k[name] > 0 && h("i", { className: name, style: `width: ${(100 * k[name]) / k.size}%` });
+  const { size, unused, used } = figures;
+  const [shown, values] = k.codes ? [{ ...codeFigures, size, unused, used }, { ...k, ...k.codes }] : [figures, k]; // codes are never buffered
   return h("article", { className: "panel space", "data-key": k.name, ariaLabel: `Key space ${k.name}` },
     h("header", {}, h("h2", {}, k.name), h("p", { className: "dim", title: k.alphabet }, shape(k))),
     h("div", { className: "meter", ariaHidden: "true" }, share("used"), share("unused")),
     h("p", { className: "forecast", "data-state": runsOut(k) ? "bad" : k.used > 0.9 * k.size ? "tight" : "good" }, forecast(k)),
-    h("dl", { className: "figures" }, Object.entries(figures).map(([name, help]) => h("div", {},
+    h("dl", { className: "figures" }, Object.entries(shown).map(([name, help]) => h("div", {},
       h("dt", { className: `of-${name}` }, name, h("small", {}, help)),
-      h("dd", { className: name === "lost" && k.lost > 0 && "warn" }, figure(k[name]))))));
+      h("dd", { className: name === "lost" && k.lost > 0 && "warn" }, figure(values[name]))))));
 }
 
 const shape = (k) => [
   `${k.length} characters from an alphabet of ${k.alphabet.length}`,
-  k.prefix && `prefix ${k.prefix}`, k.check && "with a check character", k.case_insensitive && "ignoring case",
+  k.prefix && `prefix ${k.prefix}`, k.check && "with a check character", k.case_insensitive && "ignoring case", k.redeemable && "redeemable",
 ].filter(Boolean).join(", ");
 
 function forecast(k) {

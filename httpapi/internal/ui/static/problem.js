@@ -4,6 +4,7 @@ export const labels = {
   url: "Long URL", alias: "Alias", title: "Title", tags: "Tags", redirect: "Redirect", not_before: "Active from",
   expires_at: "Expires", max_visits: "Visit limit", forward_query: "Pass on query parameters", password: "Password", rules: "Redirect rules",
   add_tags: "Add tags", remove_tags: "Remove tags", to: "New name", search: "Search", owner: "Owner", set_owner: "Owner", ttl: "Valid for", name: "Name", count: "Count",
+  label: "Label", uses: "Uses per code", code: "Code", reference: "Reference", keyspace: "Key space",
   receiver: "Receiver URL", events: "Events", batch_size: "Events per request", visits_interval: "Send visit counts every", headers: "Header",
   paused: "Paused", keep_expired: "Days", from_url: "Old beginning", to_url: "New beginning", expired_url: "Expired links", paused_url: "Paused links",
   domain: "Domain", root_url: "Home page", unknown_key_url: "Unknown links", unknown_path_url: "Other addresses",
@@ -30,6 +31,7 @@ const byCode = {
   invalid_times: () => mistake("expires_at", `choose a time in the future, and after “${labels.not_before}”`),
   links_due: (detail) => new Error(`This deletes ${/\d+( or more)?/.exec(detail)[0]} of the expired links at once, with their statistics.`),
   link_not_found: () => new Error("This link does not exist. It may have been deleted."),
+  redemptions_lost: () => new Error("This key space redeems nothing until an admin accepts that redemptions may have been lost."),
   upgrade_pending: () => new Error("This works once all nodes are upgraded."),
   outcome_unknown: () => new Error("The cluster did not confirm the change in time. It may or may not have taken effect."),
   invalid_request(detail) {

@@ -10,7 +10,10 @@ import { labels, mistake } from "./problem.js";
 import { refresh } from "./router.js";
 import { copy } from "./save.js";
 
-export const eventNames = { "link.created": "Link created", "link.changed": "Link changed", "link.deleted": "Link deleted", "visits.counted": "Visit counts" };
+export const eventNames = {
+  "link.created": "Link created", "link.changed": "Link changed", "link.deleted": "Link deleted", "visits.counted": "Visit counts",
+  "code.redeemed": "Code redeemed", "code.undone": "Redemption undone",
+};
 
 export const nameOf = (w) => w.name || bare(w.url).split(/[/?#]/)[0];
 

@@ -1,0 +1,148 @@
+// Checking, redeeming and revoking one code of a redeemable key space, and the warning about lost redemptions.
+import { call } from "./api.js";
+import { showCodeLists } from "./code-lists.js";
+import { ask } from "./dialog.js";
+import { $, button, fact, h, render } from "./dom.js";
+import { count, plural, when } from "./format.js";
+import { fault, onSubmit } from "./forms.js";
+import { toast } from "./notify.js";
+import { mistake } from "./problem.js";
+import { may } from "./session.js";
+
+const states = {
+  valid: ["Valid", ""],
+  redeemed: ["Redeemed", "It has no use left."],
+  expired: ["Expired", ""],
+  revoked: ["Revoked", ""],
+  not_issued: ["Not issued", "Nobody has received this code."],
+  mistyped: ["Mistyped", "A character is wrong or missing."],
+};
+
+const chooser = $("code-space");
+const input = $("check-code").elements.code;
+let spaces = []; // the redeemable ones
+let listed = ""; // the key space and its counts when the lists were read
+let checked = null; // {keyspace, code} of the shown state
+
+// offerCodes takes the latest state of all key spaces. Unless it must reread, it reads the lists only if a count has changed.
+export function offerCodes(keyspaces, reread) {
+  spaces = keyspaces.filter((k) => k.redeemable);
+  $("codes").hidden = spaces.length === 0;
+  render(chooser, spaces.map(({ name }) => h("option", { "data-key": name }, name)));
+  render($("lost"), spaces.filter((k) => k.redemptions_lost).map(warning));
+  if (reread) listed = "";
+  update();
+}
+
+chooser.addEventListener("change", update);
+
+function update() {
+  const space = spaces.find((k) => k.name === chooser.value);
+  if (checked?.keyspace !== space?.name) forget();
+  const text = JSON.stringify([space?.name, space?.codes]);
+  if (space && text !== listed) showCodeLists(space.name, recheck);
+  listed = text;
+}
+
+const warning = ({ name }) => h("p", { className: "banner bar-line", "data-key": name },
+  h("span", {}, h("strong", {}, `No code of ${name} can be redeemed.`), " A recovery or a restore may have lost redemptions, and an admin must accept that."),
+  may("admin") && button({ className: "small danger", onclick: () => acceptLoss(name) }, "Accept lost redemptions"));
+
+function acceptLoss(name) {
+  ask({
+    title: `Accept lost redemptions of ${name}?`,
+    body: h("p", {}, "Codes can then be redeemed again, even if their redemption or revocation was lost. First repeat the lost revocations, and stop your shop. Afterwards, repeat the redemptions of your latest orders."),
+    action: "Accept",
+    danger: true,
+    async work() {
+      await call("PATCH", `v1/keyspaces/${name}`, { accept_lost_redemptions: true });
+      toast(`The codes of ${name} can be redeemed again`);
+      return $("keys-title");
+    },
+  });
+}
+
+function forget() {
+  checked = null;
+  render($("code-state"));
+}
+
+onSubmit($("check-code"), () => {
+  forget(); // after an error, the state of another code must not stay
+  return check({ keyspace: chooser.value, code: input.value.trim() });
+});
+
+async function check(wanted) {
+  const answer = await call("POST", "v1/codes/verify", wanted, { harmless: true });
+  if (wanted.keyspace !== chooser.value) return;
+  checked = { keyspace: wanted.keyspace, code: answer.code };
+  render($("code-state"), describe(answer, checked));
+}
+
+// recheck follows a change that has succeeded, so its error does not belong into the dialog.
+async function recheck() {
+  if (!checked) return;
+  await check(checked).catch((error) => {
+    forget();
+    fault($("check-code"), error);
+  });
+}
+
+function describe({ code, state, take, label, expires_at, uses, uses_left, redemptions }, which) {
+  const [name, meaning] = states[state];
+  const unlisted = uses - uses_left - redemptions.length;
+  return [
+    h("p", { className: "bar-line" },
+      h("strong", { className: "mono" }, code), h("span", { className: state === "valid" ? "badge good" : "badge" }, name), h("span", { className: "dim" }, meaning),
+      h("span", { className: "acts" },
+        state === "valid" && button({ className: "small", "data-key": "redeem", onclick: () => redeem(which) }, "Redeem"),
+        take && state !== "revoked" && button({ className: "small danger", "data-key": "revoke", onclick: () => revoke(which) }, "Revoke"))),
+    take && h("dl", { className: "link-facts" },
+      fact("Take", take, label && [" · ", h("bdi", {}, label)]),
+      fact("Expires", expires_at ? when(expires_at) : "Never"),
+      fact("Uses left", `${count(uses_left)} of ${count(uses)}`),
+      redemptions.map(({ reference, time }) => fact("Redeemed", h("span", { className: "bar-line" }, h("bdi", {}, reference), when(time),
+        button({ className: "small", ariaLabel: `Undo ${reference}`, onclick: () => undo(which, reference) }, "Undo")))),
+      unlisted > 0 && fact("Redeemed", `${plural(unlisted, "more time")}; the CSV file has all`)),
+  ];
+}
+
+async function change(action, body, done) {
+  await call("POST", `v1/codes/${action}`, body);
+  toast(done);
+  await recheck();
+  return input;
+}
+
+function redeem(which) {
+  const reference = h("input", { name: "reference", autocomplete: "off", autocapitalize: "off" });
+  ask({
+    title: `Redeem ${which.code}`,
+    body: h("label", { className: "field" }, "Reference", reference, h("small", {}, "Such as the id of the order. A repeat with the same reference takes no further use.")),
+    action: "Redeem",
+    async work() {
+      if (!reference.value.trim()) throw mistake("reference", "enter one, such as the id of the order");
+      return change("redeem", { ...which, reference: reference.value.trim() }, `Redeemed ${which.code}`);
+    },
+  });
+}
+
+function undo(which, reference) {
+  ask({
+    title: "Undo this redemption?",
+    body: h("p", {}, `${which.code} gets back the use that “`, h("bdi", {}, reference), "” has taken. That reference cannot redeem it again."),
+    action: "Undo",
+    danger: true,
+    work: () => change("undo", { ...which, reference }, "Undid the redemption"),
+  });
+}
+
+function revoke(which) {
+  ask({
+    title: `Revoke ${which.code}?`,
+    body: h("p", {}, "The code can never be redeemed again. Its redemptions stay."),
+    action: "Revoke",
+    danger: true,
+    work: () => change("revoke", which, `Revoked ${which.code}`),
+  });
+}

@@ -1,0 +1,90 @@
+package browser
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestCodes(t *testing.T) {
+	node := single(t)
+	p := open(t, 1280, node.URL+"/ui/#keys")
+	p.until(`$(".space") && !$("#codes") && !$("#take [name=label]")`)
+	p.click("#new-space [name=check]", "#new-space [name=redeemable]")
+	p.enter("#new-space [name=name]", "gifts")
+	p.shows("[data-key=gifts].space", "redeemable")
+
+	const label = "<b>=spring"
+	p.fill("#take [name=label]", label)
+	p.fill("#take [name=uses]", "2")
+	p.fill("#take [name=expires_at]", "2001-01-31T12:00")
+	p.click("#take button")
+	p.shows("#take .fault", "Expires: choose a time in the future")
+	p.fill("#take [name=expires_at]", "2999-01-31T12:00")
+	p.click("#take button")
+	codes := strings.Fields(p.text("#taken pre"))
+	p.shows("[data-key=labels] tbody", label+" 5 0 0 0")
+
+	p.enter("#check-code [name=code]", codes[0][1:])
+	p.shows("#code-state", "Mistyped")
+	p.enter("#check-code [name=code]", " "+codes[0])
+	p.shows("#code-state", "31 Jan 2999, 12:00")
+	for _, reference := range []string{"<i>1", "2"} {
+		p.choose("#code-state", "Redeem")
+		p.fill("dialog [name=reference]", reference)
+		p.confirm()
+		p.shows("#code-state", reference)
+	}
+	p.shows("#code-state", "It has no use left")
+	p.shows("[data-key=labels] tbody", "5 1 2 0")
+	p.click(`[aria-label="Undo 2"]`)
+	p.confirm()
+	p.shows("#code-state", "1 of 2")
+	p.shows("[data-key=labels] tbody", "5 0 1 0")
+	p.run(`$("#codes").scrollIntoView()`)
+	p.accessible("codes")
+	p.choose("#code-state", "Revoke")
+	p.confirm()
+	p.shows("#code-state .badge", "Revoked")
+	if file := p.download(func() { p.choose("[data-key=labels]", "CSV") }); strings.Count(file, codes[0]) != 2 {
+		t.Errorf("the file has:\n%s", file)
+	}
+
+	// The takes of a label come after more than a page of others.
+	p.run(`Promise.all(Array.from({ length: 20 }, () => fetch("../v1/keys", { method: "POST", body: new Blob(['{"keyspace":"gifts"}']) }))).then(() => { window.issued = true; })`)
+	p.until(`window.issued`)
+	late := strings.TrimSpace(command(t, node, "", "keys", "take", "--keyspace", "gifts", "--label", "late"))
+	p.shows("[data-key=labels] tbody", "late 1")
+	p.click(`[aria-label="Next takes"]`)
+	p.until(`$$("[data-key=takes] tbody tr").length === 2`)
+	p.click(`[aria-label="Takes of ` + label + `"]`)
+	p.until(`$$("[data-key=takes] tbody tr").length === 1`)
+	p.choose("[data-key=takes]", "Revoke")
+	p.shows("dialog", "Revoke the 5 codes")
+	p.confirm()
+	p.shows("[data-key=takes] tbody", "1 5 Revoked")
+	p.quiet("status of 400")
+
+	// Another cluster cannot know the redemptions since the backup.
+	backup := filepath.Join(t.TempDir(), "backup")
+	command(t, node, "", "snapshot", "save", backup)
+	other, admin := guarded(t)
+	command(t, other, admin, "snapshot", "restore", backup, "--floor", "auto")
+	p = open(t, 360, other.URL+"/ui/#keys")
+	p.signIn(admin, "admin")
+	p.lists("#health-text", "Redeeming stopped")
+	p.enter("#check-code [name=code]", late)
+	p.shows("#code-state .badge", "Valid")
+	p.shows("[data-key=takes]", "Next")
+	p.run(`scrollTo(0, 0)`)
+	p.accessible("lost-redemptions")
+	p.choose("#lost", "Accept lost redemptions")
+	p.confirm()
+	p.lists("#health-text", "Healthy")
+
+	p.part("tokens")
+	p.fill("#new-token [name=keyspace]", "gifts")
+	p.enter("#new-token [name=name]", "shop")
+	p.shows("#token-list", "only the key space gifts")
+	p.quiet("status of 401")
+}
