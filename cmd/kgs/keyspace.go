@@ -93,8 +93,9 @@ receipt that came with the key.
 was too low. This cannot be undone.
 
 After a recovery, or a restore into another cluster, a redeemable key space refuses to redeem.
---accept-lost-redemptions ends that. Codes whose redemption or revocation was lost are valid
-again, so first revoke those that you know of.`,
+--accept-lost-redemptions ends that. Codes whose redemption or revocation was lost can then be
+redeemed. So first repeat the lost revocations and stop your shop, and afterwards repeat the
+redemptions of your latest orders.`,
 		Example: `  kgs keyspace update default --grow=false
   kgs keyspace update default --require-receipt`,
 		Args:              cli.Args("NAME"),
