@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -269,21 +270,20 @@ func TestCodesWithManyUsesHaveShortAnswers(t *testing.T) {
 	equal(t, len(seen), 250)
 }
 
-// Each entry has 64 commands.
-func BenchmarkRedeem(b *testing.B) {
-	d := newDriver(b)
-	row := &pb.Keyspace{Name: gifts.Name, Alphabet: gifts.Alphabet, Length: 10, Redeemable: true}
-	d.ok(createKeyspace(row))
-	var codes []string
-	for b.Loop() {
-		if len(codes) < 64 {
-			codes = d.gifts(MaxTake)
-		}
-		commands := make([]*pb.Command, 64)
-		for i := range commands {
-			commands[i] = &pb.Command{Op: &pb.Command_ChangeCode{ChangeCode: &pb.ChangeCode{Keyspace: row.Name, Code: codes[i], Reference: "order"}}}
-		}
-		codes = codes[64:]
-		d.apply(commands...)
+// Codes come in random order. Compare with BenchmarkApplyGeneratedLinks.
+func BenchmarkApplyRedemptions(b *testing.B) {
+	for _, n := range []int{10, 1000} {
+		b.Run(fmt.Sprint("redemptions=", n), func(b *testing.B) {
+			d, _ := benchDriver(b)
+			d.ok(createKeyspace(&pb.Keyspace{Name: gifts.Name, Alphabet: gifts.Alphabet, Length: 10, Redeemable: true}))
+			var codes []string
+			applyAll(b, d, n, func(i int) *pb.Command {
+				if i%MaxTake == 0 {
+					codes = d.gifts(MaxTake)
+					slices.Sort(codes)
+				}
+				return request(redeem(codes[i%MaxTake], "order-1001"), 77, uint64(i+1), uint64(max(1, i-2000)))
+			})
+		})
 	}
 }

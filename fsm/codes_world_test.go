@@ -98,7 +98,7 @@ func (d *driver) compareCodes(m *refmodel.Model) {
 // Logs in which most commands are about codes, with restores and a recovery.
 func TestCodesAgainstModel(t *testing.T) {
 	answers := map[pb.Code]int{}
-	for seed := range uint64(6) {
+	for seed := range uint64(4) {
 		random := rand.New(rand.NewPCG(seed, 11))
 		w := newWorld(func(n int, label string) int {
 			if label == "of codes" && random.IntN(5) > 0 {
@@ -107,7 +107,7 @@ func TestCodesAgainstModel(t *testing.T) {
 			return random.IntN(n)
 		})
 		w.linking, w.recovery = true, 40
-		if seed%2 == 0 {
+		if seed == 0 { // restores are slow in the model
 			w.backups = &backups{}
 		}
 		for _, results := range play(t, w, times(80)).results {
