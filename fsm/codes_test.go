@@ -143,6 +143,22 @@ func TestRepeatedRedemptionsGetTheSameAnswer(t *testing.T) {
 	}
 }
 
+// Only the replica that has seen the take knows without a lookup which codes have rows.
+func TestRestartedReplicasRedeemAlike(t *testing.T) {
+	d, codes := shop(t)
+	codes = append(codes, d.gifts(70)...)
+	d.ok(redeem(codes[75], "a"))
+	restarted := d.twin(t)
+	for _, replica := range []*driver{d, restarted} {
+		results := replica.apply(redeem(codes[75], "b"), redeem(codes[9], "a"), redeem(codes[9], "b"), undo(codes[9], "a"), redeem(codes[10], "a"), redeem(codes[9], "b"))
+		for i, want := range []pb.Code{pb.Code_CODE_REDEEMED, pb.Code_OK, pb.Code_CODE_REDEEMED, pb.Code_OK, pb.Code_OK, pb.Code_OK} {
+			equal(t, results[i].Code, want)
+		}
+		replica.wantStates(map[string]pb.Code{codes[9]: pb.Code_CODE_REDEEMED, codes[11]: pb.Code_OK}, false)
+	}
+	equal(t, restarted.m.db.Applied(), d.m.db.Applied())
+}
+
 // A delayed copy of a request must not succeed after its caller has heard a refusal, or has undone it.
 func TestLateRedemptionsAreRefused(t *testing.T) {
 	d, codes := shop(t)

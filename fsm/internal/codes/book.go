@@ -28,7 +28,7 @@ type book struct {
 
 	open    map[string]*openRow
 	changed []*openRow // in the order of their first change, which is the same on all replicas
-	lastRun cachedRun  // runs never change
+	known   knownRuns
 	scratch []byte
 }
 
@@ -36,12 +36,6 @@ type openRow struct {
 	key     string
 	row     proto.Message
 	changed bool
-}
-
-type cachedRun struct {
-	length uint32
-	keyspace.Run
-	take uint64
 }
 
 func (b *book) note(err error) {
@@ -107,25 +101,15 @@ func (b *book) take(space uint32, id uint64) *pb.Take {
 }
 
 // runBefore returns the last run that starts at or before a place, or an empty one.
-func (b *book) runBefore(p place) cachedRun {
+func (b *book) runBefore(p place) run {
 	key, value, ok := b.rows.Floor(store.Codes, p.runPrefix(), p.key(runRows))
 	if !ok {
-		return cachedRun{}
+		return run{}
 	}
 	row := &pb.CodeRun{}
 	b.note(proto.Unmarshal(value, row))
 	start, _ := placeAt(key, headSize)
-	return cachedRun{p.length, keyspace.Run{From: start.pos, To: row.To}, row.Take}
-}
-
-// takeAt returns the take that has issued a position, or nil.
-func (b *book) takeAt(p place) *pb.Take {
-	if b.lastRun.length != p.length || !b.lastRun.Contains(p.pos) {
-		if b.lastRun = b.runBefore(p); !b.lastRun.Contains(p.pos) {
-			return nil
-		}
-	}
-	return b.take(p.space, b.lastRun.take)
+	return run{length: p.length, Run: keyspace.Run{From: start.pos, To: row.To}, take: row.Take}
 }
 
 // count changes the counts of a take, of its label and of its key space.
@@ -154,7 +138,7 @@ func (b *book) addTake(space uint32, terms *pb.Take, issued uint64) *pb.Take {
 	return take
 }
 
-func (b *book) addRun(first place, run *pb.CodeRun) { b.put(first.key(runRows), b.encode(run)) }
+func (b *book) addRun(first place, row *pb.CodeRun) { b.put(first.key(runRows), b.encode(row)) }
 
 // revokeTake reports whether the take was valid.
 func (b *book) revokeTake(space uint32, take *pb.Take, at int64) bool {
@@ -170,6 +154,7 @@ func (b *book) revokeTake(space uint32, take *pb.Take, at int64) bool {
 // issuedCode is a code of a take.
 type issuedCode struct {
 	place
+	run    run
 	take   *pb.Take
 	use    *pb.CodeUse
 	hasRow bool // if not, it has no redemptions either
@@ -177,26 +162,41 @@ type issuedCode struct {
 
 // code returns nil if no take has issued the position.
 func (b *book) code(p place) *issuedCode {
-	take := b.takeAt(p)
+	in, ok := b.known.find(p)
+	if !ok {
+		if in = b.runBefore(p); !in.has(p) {
+			return nil
+		}
+		b.known.add(in)
+	}
+	take := b.take(p.space, in.take)
 	if take == nil {
 		return nil
 	}
-	c := &issuedCode{place: p, take: take, use: &pb.CodeUse{}}
-	c.hasRow = b.read(p.key(useRows), c.use)
+	c := &issuedCode{place: p, run: in, take: take, use: &pb.CodeUse{}}
+	c.hasRow = in.mayHaveRow(p.pos) && b.read(p.key(useRows), c.use)
 	return c
 }
 
 // redemption returns nil if the reference has neither redeemed the code nor been undone.
 func (b *book) redemption(c *issuedCode, reference string) *pb.Redemption {
-	if r := (&pb.Redemption{}); c.hasRow && b.read(c.redemptionKey(reference), r) {
+	if !c.hasRow {
+		return nil
+	}
+	if r := (&pb.Redemption{}); b.read(c.redemptionKey(reference), r) {
 		return r
 	}
 	return nil
 }
 
 func (b *book) putUse(c *issuedCode) {
-	b.put(c.key(useRows), b.encode(c.use))
+	if c.hasRow {
+		b.put(c.key(useRows), b.encode(c.use))
+	} else {
+		b.add(c.key(useRows), b.encode(c.use))
+	}
 	c.hasRow = true
+	c.run.touch(c.pos)
 }
 
 // redeem adds the redemption of a new reference.

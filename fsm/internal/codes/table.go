@@ -4,6 +4,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -99,6 +100,7 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	result.Take = t.book.addTake(space, terms, result.Count).Id
 	for _, g := range result.Grants {
 		t.book.addRun(place{space, last.ID, g.From}, &pb.CodeRun{To: g.From + g.Count, Take: result.Take})
+		t.book.known.add(run{last.ID, keyspace.Run{From: g.From, To: g.From + g.Count}, result.Take, make([]uint64, (g.Count+63)/64)})
 	}
 	return result
 }
