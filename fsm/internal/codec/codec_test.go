@@ -68,6 +68,11 @@ func randomEntry(t testing.TB, r *rand.Rand) []byte {
 		fill(r, create.Link.ProtoReflect(), 6)
 		fill(r, create.ProtoReflect(), 4)
 		cmd.Op = &pb.Command_CreateLink{CreateLink: create}
+		if r.IntN(4) == 0 {
+			change := &pb.ChangeCode{}
+			fill(r, change.ProtoReflect(), 2)
+			cmd.Op = &pb.Command_ChangeCode{ChangeCode: change}
+		}
 		entry.Commands = append(entry.Commands, cmd)
 	}
 	data, err := proto.Marshal(entry)
@@ -116,6 +121,14 @@ func TestAUsualCreationNeedsNoProto(t *testing.T) {
 	}}}
 	data, _ := proto.Marshal(cmd)
 	if got := decodeCreation(data); !proto.Equal(got, cmd) {
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestARedemptionNeedsNoProto(t *testing.T) {
+	cmd := &pb.Command{Request: &pb.RequestID{Session: 1, Seq: 2}, Op: &pb.Command_ChangeCode{ChangeCode: &pb.ChangeCode{Keyspace: "gifts", Code: "G-1", Reference: "a"}}}
+	data, _ := proto.Marshal(cmd)
+	if got := decodeRedemption(data); !proto.Equal(got, cmd) {
 		t.Errorf("got %v", got)
 	}
 }

@@ -26,14 +26,33 @@ type book struct {
 	put, add func(key, value []byte) // add is put for a new row
 	err      error                   // the first one
 
-	open    map[string]*openRow
+	open    map[countedID]*openRow
 	changed []*openRow // in the order of their first change, which is the same on all replicas
 	known   knownRuns
 	scratch []byte
 }
 
+// countedID names a row that has counts, without the allocation of its key.
+type countedID struct {
+	kind  byte
+	space uint32
+	take  uint64
+	label string
+}
+
+func takeID(space uint32, take uint64) countedID {
+	return countedID{kind: takeRows, space: space, take: take}
+}
+
+func (id countedID) key() []byte {
+	if id.kind == takeRows {
+		return binary.BigEndian.AppendUint64(head(takeRows, id.space), id.take)
+	}
+	return append(head(id.kind, id.space), id.label...)
+}
+
 type openRow struct {
-	key     string
+	key     []byte
 	row     proto.Message
 	changed bool
 }
@@ -65,15 +84,15 @@ func (b *book) encode(row proto.Message) []byte {
 func counted[T any, M interface {
 	*T
 	proto.Message
-}](b *book, key []byte, change bool) M {
-	o := b.open[string(key)]
+}](b *book, id countedID, change bool) M {
+	o := b.open[id]
 	if o == nil {
-		o = &openRow{key: string(key), row: M(new(T))}
-		b.read(key, o.row)
+		o = &openRow{key: id.key(), row: M(new(T))}
+		b.read(o.key, o.row)
 		if b.open == nil {
-			b.open = map[string]*openRow{}
+			b.open = map[countedID]*openRow{}
 		}
-		b.open[o.key] = o
+		b.open[id] = o
 	}
 	if change && !o.changed {
 		o.changed, b.changed = true, append(b.changed, o)
@@ -83,18 +102,18 @@ func counted[T any, M interface {
 
 func (b *book) flush() {
 	for _, o := range b.changed {
-		b.put([]byte(o.key), b.encode(o.row))
+		b.put(o.key, b.encode(o.row))
 	}
 	b.open, b.changed = nil, nil
 }
 
 func (b *book) space(id uint32, change bool) *pb.CodeSpace {
-	return counted[pb.CodeSpace](b, head(spaceRows, id), change)
+	return counted[pb.CodeSpace](b, countedID{kind: spaceRows, space: id}, change)
 }
 
 // take returns nil if there is no such take.
 func (b *book) take(space uint32, id uint64) *pb.Take {
-	if take := counted[pb.Take](b, takeKey(space, id), false); take.Id != 0 {
+	if take := counted[pb.Take](b, takeID(space, id), false); take.Id != 0 {
 		return take
 	}
 	return nil
@@ -115,7 +134,7 @@ func (b *book) runBefore(p place) run {
 // count changes the counts of a take, of its label and of its key space.
 func (b *book) count(space uint32, take *pb.Take, change func(*pb.CodeCounts)) {
 	all := b.space(space, true)
-	counted[pb.Take](b, takeKey(space, take.Id), true)
+	counted[pb.Take](b, takeID(space, take.Id), true)
 	if all.Counts == nil {
 		all.Counts = &pb.CodeCounts{}
 	}
@@ -124,12 +143,12 @@ func (b *book) count(space uint32, take *pb.Take, change func(*pb.CodeCounts)) {
 	}
 	change(all.Counts)
 	change(take.Counts)
-	change(counted[pb.CodeCounts](b, labelKey(space, take.Label), true))
+	change(counted[pb.CodeCounts](b, countedID{kind: labelRows, space: space, label: take.Label}, true))
 }
 
 // addTake adds a take with these terms, of whose codes none is redeemed or revoked.
 func (b *book) addTake(space uint32, terms *pb.Take, issued uint64) *pb.Take {
-	take := counted[pb.Take](b, takeKey(space, terms.Id), true)
+	take := counted[pb.Take](b, takeID(space, terms.Id), true)
 	take.Id, take.Owner, take.Label, take.Uses = terms.Id, terms.Owner, terms.Label, terms.Uses
 	take.CreatedAt, take.ExpiresAt = terms.CreatedAt, terms.ExpiresAt
 	b.count(space, take, func(c *pb.CodeCounts) { c.Issued += issued })

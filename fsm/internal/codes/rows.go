@@ -41,12 +41,6 @@ func head(kind byte, space uint32) []byte {
 	return binary.BigEndian.AppendUint32(append(make([]byte, 0, 64), kind), space)
 }
 
-func labelKey(space uint32, label string) []byte { return append(head(labelRows, space), label...) }
-
-func takeKey(space uint32, id uint64) []byte {
-	return binary.BigEndian.AppendUint64(head(takeRows, space), id)
-}
-
 func (p place) appendTo(key []byte) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(key, p.length), p.pos)
 }
