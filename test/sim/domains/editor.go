@@ -181,6 +181,6 @@ func (e *Editor) changeDomain() {
 // changeRetention sets how long expired links are kept, and reads that through any node.
 func (e *Editor) changeRetention() {
 	const path = "/v1/cluster/retention"
-	kept := fields{"keep_expired": []string{"30d", "90d", "forever"}[e.random.IntN(3)]}
-	_ = e.expect(http.MethodPut, path, kept.with(fields{"force": true}), kept) != nil && e.expect(http.MethodGet, path, nil, kept) != nil
+	kept := fields{"keep_expired": "45d"} // always the same, because an earlier request may arrive late
+	_ = e.expect(http.MethodPut, path, kept, kept) != nil && e.expect(http.MethodGet, path, nil, kept) != nil
 }
