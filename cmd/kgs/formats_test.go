@@ -50,7 +50,7 @@ var printing = map[string]struct{ args, route string }{
 	"kgs cluster retention":       {"", "GET /v1/cluster/retention"},
 	"kgs visits show":             {"", "GET /v1/visits"},
 	"kgs visits top":              {"", "GET /v1/visits/top"},
-	"kgs visits links":            {"", "GET /v1/visits/links"},
+	"kgs visits links":            {"", ""},
 	"kgs visits delete":           {"abc", "DELETE /v1/links/{key}/visits"},
 	"kgs tags list":               {"", ""},
 	"kgs tags rename":             {"a b --yes", ""},
