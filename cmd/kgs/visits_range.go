@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"time"
@@ -17,17 +16,36 @@ import (
 
 // visitFlags are the flags that all reports of visits have.
 type visitFlags struct {
-	tag, since, before, zone string
-	last                     int
-	bots, csv                bool
+	tag, zone     string
+	since, before zonedTime
+	last          int
+	bots, csv     bool
+}
+
+// zonedTime is a flag for a time or a date. It keeps its text, because the start of a date depends on another flag.
+type zonedTime string
+
+func (t *zonedTime) Type() string   { return "TIME" }
+func (t *zonedTime) String() string { return string(*t) }
+
+func (t *zonedTime) Set(text string) error {
+	*t = zonedTime(text)
+	_, err := timezone.ParseTime(text, time.UTC)
+	return err
+}
+
+// in returns the zero time if the flag is not set.
+func (t *zonedTime) in(zone *time.Location) time.Time {
+	at, _ := timezone.ParseTime(string(*t), zone) // Set has checked it
+	return at
 }
 
 func (v *visitFlags) register(f *remote.Flags, cmd *cobra.Command, last string) {
 	flags := cmd.Flags()
 	flags.StringVar(&v.tag, "tag", "", "the links with this `TAG`")
 	flags.IntVar(&v.last, "last", 0, last)
-	flags.StringVar(&v.since, "since", "", "start at this `TIME` instead, such as 2027-01-31 or 2027-01-31T12:00:00Z")
-	flags.StringVar(&v.before, "before", "", "end before this `TIME` (default: now)")
+	flags.Var(&v.since, "since", "start at this `TIME` instead, such as 2027-01-31 or 2027-01-31T12:00:00Z")
+	flags.Var(&v.before, "before", "end before this `TIME` (default: now)")
 	flags.StringVar(&v.zone, "tz", "", "the time `ZONE` of days and dates, such as Asia/Tokyo, UTC or local")
 	flags.BoolVar(&v.bots, "bots", false, "include the visits of bots")
 	flags.BoolVar(&v.csv, "csv", false, "print CSV")
@@ -60,16 +78,8 @@ func (v *visitFlags) query(cmd *cobra.Command, format cli.Format, plain bool) (q
 	} else if given("bots") || !plain {
 		q.Bots = client.ExcludeBots
 	}
-	parse := func(name, text string, into *time.Time) (err error) {
-		if given(name) {
-			if *into, err = timezone.ParseTime(text, zone); err != nil {
-				return cli.UsageError(cmd, "--%s %s: %v", name, text, err)
-			}
-		}
-		return nil
-	}
-	err = cmp.Or(parse("since", v.since, &q.Since), parse("before", v.before, &q.Before))
-	return q, err
+	q.Since, q.Before = v.since.in(zone), v.before.in(zone)
+	return q, nil
 }
 
 // noteRange says which visits a table has.
