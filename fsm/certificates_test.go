@@ -77,7 +77,7 @@ func TestCertificatesAreBoundedAndInNoBackup(t *testing.T) {
 
 	loaded := must(New(d.m.db)).Certificates()
 	equal(t, len(loaded.Files), 64)
-	equal(t, loaded.Files["99"], nil)
+	equal(t, loaded.Files["99"] == nil, true)
 	equal(t, string(loaded.Certificates["a.example"].PrivateKey), "very secret")
 	equal(t, loaded.Lock.Holder, 1)
 }

@@ -57,6 +57,7 @@ var printing = map[string]struct{ args, route string }{
 	"kgs tags delete":             {"a --yes", ""},
 	"kgs domains add":             {"a.example", "POST /v1/domains"},
 	"kgs domains list":            {"", "GET /v1/domains"},
+	"kgs domains retry":           {"a.example", "POST /v1/domains/{name}/certificate/retry"},
 	"kgs domains update":          {"a.example --root-url https://x/", "PATCH /v1/domains/{name}"},
 	"kgs keys take":               {"", "POST /v1/keys"},
 	"kgs keys inspect":            {"abc", "GET /v1/keys/{key}"},

@@ -68,12 +68,11 @@ func TestACME(t *testing.T) {
 		t.Errorf("ordered %v", names)
 	}
 
-	for _, n := range c.Nodes[1:] {
-		n.Kill()
-	}
-	if code := c.Nodes[0].Stop(); code != 0 {
+	if code := c.Nodes[2].Stop(); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
+	c.Nodes[1].Kill()
+	c.Nodes[0].Kill()
 	c.Nodes[0].Start()
 	c.awaitServed("go.example") // without a leader
 }
