@@ -47,7 +47,6 @@ func (w *world) inviteToDomains(working *sync.WaitGroup, stop <-chan struct{}) {
 	w.judges = append(w.judges, func(*world) { brand.Judge() })
 	working.Go(func() { brand.Run(stop) })
 	working.Go(func() { domains.NewEditor(forDomains{w}, w.plan.seed).Run(stop) })
-	working.Go(func() { w.contendForCertificates(stop) })
 }
 
 // inviteShop starts a shop that redeems vouchers.
