@@ -79,5 +79,5 @@ func TestCertificatesAreBoundedAndInNoBackup(t *testing.T) {
 	equal(t, len(loaded.Files), 64)
 	equal(t, loaded.Files["99"] == nil, true)
 	equal(t, string(loaded.Certificates["a.example"].PrivateKey), "very secret")
-	equal(t, loaded.Lock.Holder, 1)
+	equal(t, loaded.Lock.Holder, uint64(1))
 }
