@@ -1,4 +1,5 @@
 // Issues vouchers, and lets workers race to redeem each. Usage: node shop.js [VOUCHERS [WORKERS]]
+// Compile it with tsc as an ES module, in a project that has installed kgs-client.
 import { randomUUID } from "node:crypto";
 import { Client, FailedError } from "kgs-client";
 

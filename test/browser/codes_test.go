@@ -72,7 +72,7 @@ func TestCodes(t *testing.T) {
 	command(t, other, admin, "snapshot", "restore", backup, "--floor", "auto")
 	p = open(t, 360, other.URL+"/ui/#keys")
 	p.signIn(admin, "admin")
-	p.lists("#health-text", "Redeeming stopped")
+	p.lists("#health-text", "Codes blocked")
 	p.enter("#check-code [name=code]", late)
 	p.shows("#code-state .badge", "Valid")
 	p.shows("[data-key=takes]", "Next")
