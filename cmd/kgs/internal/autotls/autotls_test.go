@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -74,13 +75,15 @@ func TestTheLockPassesOnAndFences(t *testing.T) {
 	inWorld(t, fsm.Version, func(w *world) {
 		hang := make(chan struct{})
 		w.hang = hang
+		resume := sync.OnceFunc(func() { close(hang) })
+		defer resume() // or a failed test cannot stop n1
 		n1, n2 := w.start("n1", "ca"), w.start("n2", "ca")
 		w.wantOrders(3*leaseTimeout, "n1 s.example") // n1 renews its lease
 		n1.cut.Store(true)
 		w.wantOrders(leaseTimeout+time.Second, "n2 s.example")
 		stored := n2.served("s.example")
 		n1.cut.Store(false)
-		close(hang)
+		resume()
 		w.wantOrders(time.Minute)
 		if n2.served("s.example") != stored {
 			t.Error("the former holder has replaced the certificate")
