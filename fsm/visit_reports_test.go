@@ -122,6 +122,19 @@ func TestReportsFollowTheirLinks(t *testing.T) {
 	equal(t, d.count(store.VisitArchive)+d.count(store.VisitSums), 0)
 }
 
+// A sum has more room than a link. It must not keep names that the link can no longer take along.
+func TestDisplacedNamesLeaveWithTheirLink(t *testing.T) {
+	d := newDriver(t)
+	groups := []*pb.VisitGroup{referred(d.now, 1, "", "b")}
+	for i := range 40 {
+		groups = append(groups, referred(d.now, 1, fmt.Sprint(i), "a"))
+	}
+	d.apply(alias("a"), alias("b"), directly(1, groups...))
+	d.ok(deleteLink("a"))
+	details := must(d.m.ReportVisits(VisitQuery{VisitRange: d.periods(d.now/oneDay*oneDay, oneDay, 1)})).Details
+	equal(t, fmt.Sprint(details.People, details.Referrers), "1 map[:1]")
+}
+
 func TestReportsHaveTheJournal(t *testing.T) {
 	d := journaled(t)
 	bot := groupAt(d.now, 3, "a")
