@@ -122,6 +122,7 @@ func (m Move) Apply(raw string) (string, error) {
 		return "", err
 	}
 	tail, _ := m.from.cut(url)
+	tail = m.keepQuery(tail)
 	switch {
 	case tail == "":
 	case strings.HasSuffix(m.to.rest, "/") && !strings.HasSuffix(m.from.rest, "/"):
@@ -137,4 +138,19 @@ func (m Move) Apply(raw string) (string, error) {
 		return "", errMovesAgain
 	}
 	return moved, nil
+}
+
+// keepQuery makes the parameters in a tail a query again, if the old beginning ends in a query and the new one has none.
+func (m Move) keepQuery(tail string) string {
+	from := m.from.rest
+	if tail == "" || !strings.Contains(from, "?") || strings.Contains(from, "#") || strings.ContainsAny(m.to.rest, "?#") {
+		return tail
+	}
+	if strings.HasSuffix(from, "?") || strings.HasSuffix(from, "&") {
+		return "?" + tail
+	}
+	if at := strings.IndexAny(tail, "&#"); at >= 0 && tail[at] == '&' {
+		return tail[:at] + "?" + tail[at+1:]
+	}
+	return tail
 }

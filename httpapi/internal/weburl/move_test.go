@@ -19,6 +19,11 @@ func TestMove(t *testing.T) {
 		{"https://a.example/blog", "https://b.example/?p=1", map[string]string{
 			"https://a.example/blog?q#r": "https://b.example/?p=1&q#r", "https://a.example/blogger": elsewhere, "https://a.example/Blog": elsewhere}},
 		{"https://a.example/p?id=", "https://b.example", map[string]string{"https://a.example/p?id=7": "https://b.example/7"}},
+		{"https://a.example/p?id=", "https://b.example/posts/", map[string]string{
+			"https://a.example/p?id=7&a=1&b=2": "https://b.example/posts/7?a=1&b=2", "https://a.example/p?id=7#a&b": "https://b.example/posts/7#a&b"}},
+		{"https://a.example/p?id=7", "https://b.example", map[string]string{"https://a.example/p?id=7&a=1": "https://b.example?a=1"}},
+		{"https://a.example/p?id=7", "https://b.example/?p=7", map[string]string{"https://a.example/p?id=7&a=1": "https://b.example/?p=7&a=1"}},
+		{"https://a.example/p?", "https://b.example/q", map[string]string{"https://a.example/p?a=1&b=2": "https://b.example/q?a=1&b=2"}},
 		{"https://a.example/", "https://a.example/en/", map[string]string{
 			"https://a.example/a": "https://a.example/en/a", "https://a.example/end": "https://a.example/en/end", "https://a.example/en/a": moved, "https://a.example/en": moved}},
 		{"https://a.example/v1/", "https://a.example/v1/old", map[string]string{"https://a.example/v1/older": "https://a.example/v1/old/older"}},
