@@ -41,6 +41,16 @@ func TestAPausedLinkNeverRedirects(t *testing.T) {
 	})
 }
 
+func TestWebhooksReportAPause(t *testing.T) {
+	withHookedCluster(t, 1, func(t *testing.T, c *hookedCluster) {
+		c.link("one")
+		c.answer("/", 204)
+		c.call("POST", "", `{"url":"http://receiver/"}`)
+		send(t, c.s, "PATCH", "/v1/links/one", `{"paused":true}`).wantStatus(200)
+		c.wantRequests("/", `"paused":true`)
+	})
+}
+
 func TestTargetsForPausedAndExpiredLinks(t *testing.T) {
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		for domain, host := range map[string]string{"default": "kgs.example", "go.example": "go.example"} {

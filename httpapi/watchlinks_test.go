@@ -67,13 +67,13 @@ func TestWatchLinks(t *testing.T) {
 	node.Change(7)
 	node.Change(8, fsm.Change{Kind: fsm.LinkDeleted, Key: "aaaaaa"})
 	changed := madeLink("https://c.example/")
-	changed.UpdatedAt = changed.CreatedAt + 1
+	changed.UpdatedAt, changed.Paused = changed.CreatedAt+1, true
 	node.Change(10, fsm.Change{Kind: fsm.LinkChanged, Key: "bbbbbb", Link: changed})
 	all := []string{
 		event("6-0", "created", fmt.Sprintf(madeLinkJSON, "aaaaaa", "https://a.example/?<&>")),
 		event("6", "created", fmt.Sprintf(madeLinkJSON, "bbbbbb", "https://b.example/")),
 		event("8", "deleted", `{"key":"aaaaaa","index":8}`),
-		event("10", "changed", strings.TrimSuffix(fmt.Sprintf(madeLinkJSON, "bbbbbb", "https://c.example/"), "}")+`,"updated_at":"2026-03-04T05:06:07.090Z"}`),
+		event("10", "changed", strings.TrimSuffix(fmt.Sprintf(madeLinkJSON, "bbbbbb", "https://c.example/"), "}")+`,"updated_at":"2026-03-04T05:06:07.090Z","paused":true}`),
 	}
 	first.want(strings.Join(all, ""))
 
