@@ -3,6 +3,7 @@ package linkfile
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
@@ -20,20 +21,19 @@ func (a *around) add(inner around) {
 	a.off, a.domain = cmp.Or(a.off, inner.off), cmp.Or(inner.domain, a.domain)
 }
 
-// pausedWords are the deadWords that leave no doubt that a link still has its code.
-var pausedWords = wordSet("disabled deactivated inactive paused suspended")
+// fillers do not change what a name says about links. Other words may, as in includeDisabled.
+var fillers = wordSet("is short link links url urls redirects items")
 
 // aroundName reads the name of a list or an object, such as deletedLinks.
 func aroundName(name string) (a around) {
 	if name == "" {
 		return a
 	}
-	for word := range strings.FieldsSeq(wordsOf(name)) {
-		if pausedWords[word] {
-			a.paused = true
-		} else if deadWords[word] {
-			a.off = name
-		}
+	words := slices.DeleteFunc(strings.Fields(wordsOf(name)), func(word string) bool { return fillers[word] })
+	if len(words) == 1 && pausedWords[words[0]] {
+		a.paused = true
+	} else if slices.ContainsFunc(words, func(word string) bool { return deadWords[word] }) {
+		a.off = name
 	}
 	return a
 }
@@ -47,6 +47,8 @@ func (m *mapping) aroundOf(o object) (a around) {
 			a.paused = true
 		case cell == "true":
 			a.add(aroundName(name))
+		case statusNames[normal(name)] && deadWords[strings.ToLower(cell)]:
+			a.add(aroundName(cell))
 		case bareHost.MatchString(cell) && m.riskOf(name) == riskDomain:
 			a.domain = name
 		}
@@ -61,7 +63,7 @@ func (a around) check(m *mapping, row *Row) {
 		row.Fault = fmt.Errorf("the link may be disabled, because of %q around it: leave it out, or move it to another list", clip(a.off))
 	case a.domain != "" && m.KeepDomains && row.Link.Domain == "" && m.Domain == "":
 		row.Fault = fmt.Errorf("%q around the link may be its domain: import the links of each domain with --domain", clip(a.domain))
-	case a.paused:
+	case a.paused && !row.Link.Paused:
 		m.count(row.Line, notePaused)
 		row.Link.Paused = true
 		for i := range m.more {

@@ -62,7 +62,7 @@ func (d *draft) fill() error {
 	if err := d.checkURL(); err != nil {
 		return err
 	}
-	if d.link.Paused && !d.c.export {
+	if d.pauseByStatus(); d.link.Paused && !d.c.export {
 		d.later(notePaused)
 	}
 	d.addTargets()
@@ -126,8 +126,6 @@ func (d *draft) later(text string) { d.notes = append(d.notes, text) }
 
 var errFlag = errors.New("want true or false")
 
-const notePaused = "the link is disabled in the file, so it is created paused"
-
 // set reads a cell that is not empty.
 func (d *draft) set(at int, field, cell string) (err error) {
 	link := &d.link
@@ -159,7 +157,7 @@ func (d *draft) set(at int, field, cell string) (err error) {
 	case fieldDisabled:
 		link.Paused = link.Paused || !isUnset(cell) && (isFlag(cell) || !isLive(cell))
 	case fieldEnabled:
-		link.Paused = link.Paused || !isBlank(cell) && !isLive(cell)
+		err = d.setEnabled(at, cell)
 	case fieldLocked, fieldPassword, fieldHash:
 		err = d.setPassword(at, field, cell)
 	case fieldRules, fieldIOS, fieldAndroid, fieldMobile, fieldDesktop, fieldCountry:

@@ -38,10 +38,11 @@ func (d *draft) judge() {
 			continue
 		}
 		switch r := d.riskIn(t.Name, cell, 0); {
+		case r != nil && d.saysPaused(i):
 		case r != nil && r.field == fieldDisabled && d.link.Paused: // such as who has disabled the link
 		case r != nil:
 			d.stop(i, r)
-		case t.Field != "" && !isUnset(cell):
+		case d.c.fields[i] != "" && !isUnset(cell):
 			d.later(fmt.Sprintf("the column %q is ignored, because it does not mean the same as in kgs", clip(t.Name)))
 		}
 	}
@@ -49,8 +50,8 @@ func (d *draft) judge() {
 
 func (d *draft) stop(column int, r *risk) {
 	t := d.m.tallyOf(d.c, column)
-	if t.Field == "" {
-		t.Use = Stops
+	if d.c.fields[column] == "" {
+		t.Field, t.Use = "", Stops
 	}
 	if len(d.stops) < maxStops {
 		d.stops = append(d.stops, stop{t.Name, r})

@@ -172,6 +172,17 @@ func TestImportExpiredAlias(t *testing.T) {
 	}
 }
 
+func TestImportOfALinkThatExpiredLongAgo(t *testing.T) {
+	im := importer{began: time.Now()}
+	refusal := client.BatchResult{Err: &client.Error{Status: 400, Code: client.CodeInvalidTimes}}
+	link := client.NewLink{ExpiresAt: im.began.AddDate(-1, 0, 0)}
+	if err := im.resultOf(link, refusal).err; strings.Contains(err.Error(), "retention") {
+		t.Errorf("without a creation date: %v", err)
+	}
+	link.History.CreatedAt = im.began.AddDate(-2, 0, 0)
+	clitest.CheckContains(t, im.resultOf(link, refusal).err.Error(), "kgs cluster retention")
+}
+
 // An interrupted import says how far it got, and how to continue without duplicates.
 func TestImportAdvice(t *testing.T) {
 	const lines = 3 * batchLines

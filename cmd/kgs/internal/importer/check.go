@@ -66,6 +66,8 @@ func (im *importer) resultOf(want client.NewLink, a client.BatchResult) rowResul
 		return rowResult{err: errOtherPassword}
 	case a.Err != nil && a.Err.Code == client.CodeIdempotencyMismatch:
 		return rowResult{err: errOtherValues}
+	case a.Err != nil && a.Err.Code == client.CodeInvalidTimes && !want.History.CreatedAt.IsZero() && want.ExpiresAt.After(want.NotBefore):
+		return rowResult{err: fmt.Errorf("%w; to import links that expired so long ago, keep them longer with 'kgs cluster retention'", a.Err)}
 	case a.Err != nil:
 		return rowResult{err: a.Err, unknown: isRetryable(a.Err)}
 	case a.Replay == client.ReplayDeleted:

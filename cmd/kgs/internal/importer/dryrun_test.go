@@ -10,7 +10,7 @@ import (
 
 func TestDryRun(t *testing.T) {
 	s := newLinkAPI(t, healthy)
-	file := "Ziel;Kurz;password;Status;Notes\n" + strings.Repeat("http://a/;k;sesame;active;Hi\n", previewRows+1) + "http://b/;l;;paused;\n"
+	file := "Ziel;Kurz;password;Status;Notes\n" + strings.Repeat("http://a/;k;sesame;active;Hi\n", previewRows+1) + "http://b/;l;;archived;\n"
 	for format, wants := range map[string][]string{
 		"table": {"Kurz alias imported k", "Status - stops active", `line 11: {"url":"http://a/","alias":"k","password":"(hidden)"}`},
 		"json":  {`{"name":"Status","use":"stops","example":"active"}`, `"links":11,"refused":1,"notes":["format csv; ignored columns: Notes"]`},

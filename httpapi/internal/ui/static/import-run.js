@@ -12,6 +12,9 @@ const most = { rows: 500, characters: 2 ** 19, passwords: 16 }; // of a batch
 export function reasonOf(answer, link) {
   if (answer.code === "idempotency_mismatch") return `An earlier import created this link with other values; “${choiceLabels.anew}” creates another one`;
   if (answer.detail?.startsWith("unknown field")) return problem({ code: "upgrade_pending" }).message; // from an older node
+  if (answer.code === "invalid_times" && link.history?.created_at && Date.parse(link.expires_at) > Date.parse(link.not_before ?? "1970")) {
+    return "It expired longer ago than links are kept; an admin can keep them longer under Cluster";
+  }
   if (answer.code === "alias_taken") {
     return `The short code ${link.alias} ${answer.detail.endsWith("stays reserved") ? "belongs to a deleted link, and stays reserved" : "is or was in use"}`;
   }

@@ -1,0 +1,46 @@
+package linkfile
+
+import "strings"
+
+const notePaused = "the link is disabled in the file, so it is created paused"
+
+var (
+	// pausedWords are the deadWords that leave no doubt that a link is off and still has its code. An archived link
+	// redirects in some products.
+	pausedWords = wordSet("disabled deactivated inactive paused suspended deaktiviert inaktiv pausiert désactivé inactif desactivado inactivo desativado inativo disattivato inactief")
+	// statusNames are the names, in normal form, of a status that cannot be that of something else.
+	statusNames = wordSet("status state linkstatus linkstate urlstatus")
+)
+
+// setEnabled reads a flag or a status. Only in a column that the user has mapped does an unknown word mean off.
+func (d *draft) setEnabled(at int, cell string) error {
+	switch {
+	case isBlank(cell), isLive(cell):
+	case isFlag(cell), isZero(cell), deadWords[strings.ToLower(cell)], d.c.about[at].chosen:
+		d.link.Paused = true
+	default:
+		return errFlag
+	}
+	return nil
+}
+
+// saysPaused reports whether a cell is a status such as paused, in a column without a field. Other values in such a
+// column are left to judge.
+func (d *draft) saysPaused(at int) bool {
+	return d.c.fields[at] == "" && !d.c.about[at].ignored &&
+		pausedWords[strings.ToLower(strings.Trim(d.cells[at], spaces))] && statusNames[normal(d.c.names[at])]
+}
+
+// pauseByStatus pauses the link if its status says so.
+func (d *draft) pauseByStatus() {
+	for at := range d.cells {
+		if !d.saysPaused(at) {
+			continue
+		}
+		d.keepBasis()
+		d.link.Paused = true
+		if t := d.m.tallyOf(d.c, at); t.Use == Ignored {
+			t.Field, t.Use = fieldEnabled, Imported
+		}
+	}
+}
