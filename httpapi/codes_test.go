@@ -169,6 +169,24 @@ func TestTokenOfOneKeyspace(t *testing.T) {
 	})
 }
 
+func TestRightsOverLinksDoNotExtendToCodes(t *testing.T) {
+	withShop(t, 1, func(t *testing.T, s *shop) {
+		taken := s.take("")
+		revoke := `{"keyspace":"gifts","take":"` + taken.Take + `"}`
+		editor := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_EDITOR})
+		s.send("POST /v1/codes/revoke", revoke, editor).wantProblem(403, "forbidden")
+
+		tenant := "X-Api-Key: " + s.token(cluster.TokenRequest{Role: pb.Role_WRITE, Domain: "default"})
+		s.send("POST /v1/keys", "", tenant).wantStatus(201)
+		s.send("POST /v1/keys", `{"keyspace":"gifts"}`, tenant).wantProblem(403, "wrong_domain")
+		s.send("GET /v1/keyspaces/gifts/redemptions", "", tenant).wantProblem(403, "wrong_domain")
+		for action, more := range map[string]string{"verify": "", "revoke": "", "redeem": `,"reference":"a"`, "undo": `,"reference":"a"`} {
+			s.about(action, taken.Keys[0], more, tenant).wantProblem(403, "wrong_domain")
+		}
+		s.send("POST /v1/codes/revoke", revoke).wantStatus(200)
+	})
+}
+
 func TestClientsRedeemEachUseOnceWhileTheLeaderDies(t *testing.T) {
 	withShop(t, 3, func(t *testing.T, s *shop) {
 		leader, ctx := s.WaitLeader(), t.Context()

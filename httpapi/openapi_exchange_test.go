@@ -260,6 +260,8 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 			other, node := o, stockedNode(noFault)
 			if node.Domain = "own.example"; o.Parameters.GetByInAndName("query", "domain") != nil {
 				other.target += "?domain=default"
+			} else if o.path == "/v1/keys" {
+				other.body = `{"label":"codes"}`
 			}
 			x.send(other, node).wantStatus(403)
 		}

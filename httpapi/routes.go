@@ -82,10 +82,10 @@ func (s *Server) routes() []router.Route {
 		route("POST /v1/keys/return", keyRole, neutral, s.keys.Return),
 		route("GET /v1/keys/:key", read, closed, s.keys.Inspect, "keyspace"),
 
-		route("POST /v1/codes/verify", keyRole, neutral, s.codes.Verify),
-		route("POST /v1/codes/redeem", keyRole, neutral, s.codes.Redeem),
-		route("POST /v1/codes/undo", keyRole, neutral, s.codes.Undo),
-		route("POST /v1/codes/revoke", keyRole, neutral, s.codes.Revoke),
+		route("POST /v1/codes/verify", keyRole, closed, s.codes.Verify),
+		route("POST /v1/codes/redeem", keyRole, closed, s.codes.Redeem),
+		route("POST /v1/codes/undo", keyRole, closed, s.codes.Undo),
+		route("POST /v1/codes/revoke", keyRole, closed, s.codes.Revoke),
 
 		route("POST /v1/links", write, oneDomain, s.links.Create),
 		route("GET /v1/links", read, anyDomains, s.links.List, listParams...),
@@ -131,7 +131,7 @@ func (s *Server) routes() []router.Route {
 		route("GET /v1/keyspaces/:name/used", read, closed, s.keys.UsedRows, "limit", "cursor"),
 		route("GET /v1/keyspaces/:name/takes", read, neutral, s.codes.Takes, "limit", "cursor", "label"),
 		route("GET /v1/keyspaces/:name/labels", read, neutral, s.codes.Labels, "limit", "cursor"),
-		route("GET /v1/keyspaces/:name/redemptions", keyRole, neutral, s.codes.Redemptions, "limit", "cursor", "label", "format"), // it shows codes
+		route("GET /v1/keyspaces/:name/redemptions", keyRole, closed, s.codes.Redemptions, "limit", "cursor", "label", "format"), // it shows codes
 
 		route("GET /v1/cluster", read, neutral, s.members.Status),
 		route("GET /v1/cluster/watch", read, neutral, s.members.Watch),

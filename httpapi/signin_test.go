@@ -167,6 +167,15 @@ func TestASessionExpires(t *testing.T) {
 	})
 }
 
+func TestARuleNamesTheDefaultDomainByItsHost(t *testing.T) {
+	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
+		c := s.second.config
+		c.Registry, c.BaseURL, c.SignIn.Roles = nil, base, []string{"domain:example.org=editor@kgs.example"}
+		s.second = serverWith(t, c)
+		send(t, s.first, "GET", "/v1/tokens/self", "", s.session(annWith(nil))).wantText(`"domain":"default"`)
+	})
+}
+
 func TestWhoIsNotSignedIn(t *testing.T) {
 	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
 		s.try(annWith(object{"email": "ann@example.com"})).wantProblem(403, "sign_in_refused", "ann@example.com has no role")

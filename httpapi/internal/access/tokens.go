@@ -53,7 +53,7 @@ func Bearer(c echo.Context) fsm.Bearer {
 	return b
 }
 
-// Actor returns the owner whose links and keys the request may change, or "" for all owners.
+// Actor returns the owner whose links the request may change, or "" for all owners.
 func Actor(c echo.Context) string {
 	if Has(c, pb.Role_EDITOR) {
 		return ""

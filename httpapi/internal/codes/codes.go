@@ -270,7 +270,11 @@ func (h *Handler) revokeTake(ctx context.Context, c echo.Context, r codeRequest,
 	if err != nil {
 		return err
 	}
-	outcome := h.node.RevokeTake(ctx, &pb.RevokeTake{Keyspace: r.keyspace, Take: id, As: access.Actor(c)}, idem)
+	op := &pb.RevokeTake{Keyspace: r.keyspace, Take: id}
+	if !access.Has(c, pb.Role_ADMIN) {
+		op.As = access.Bearer(c).Owner
+	}
+	outcome := h.node.RevokeTake(ctx, op, idem)
 	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
 	if errors.Is(outcome.Err, fsm.ErrNotOwner) {
 		return problem.Forbidden.Errorf("only the owner of a take and admins can revoke it")

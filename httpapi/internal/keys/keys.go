@@ -78,6 +78,9 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 	if take.Keyspace, err = access.Keyspace(c, take.Keyspace); err != nil {
 		return err
 	}
+	if limit := access.Bearer(c).Domain; limit != "" && h.wantsCodes(take) {
+		return problem.WrongDomain.Errorf("codes belong to no domain, and the token is limited to %s", limit)
+	}
 	if take.Idempotency, err = access.Idempotency(c, body); err != nil {
 		return err
 	}
@@ -116,6 +119,13 @@ func (h *Handler) Take(ctx context.Context, c echo.Context) error {
 	}
 	buf.Write(appendKeysJSON(buf.AvailableBuffer(), keys))
 	return respond.Bytes(c, http.StatusCreated, respond.TypeJSON, buf.Bytes())
+}
+
+// wantsCodes reports whether a take would issue codes. With terms, it does so even if this node does not know the key
+// space yet.
+func (h *Handler) wantsCodes(take cluster.TakeRequest) bool {
+	m := h.Node.Machine()
+	return take.Terms != cluster.CodeTerms{} || m != nil && m.IsRedeemable(take.Keyspace)
 }
 
 // checkTextReceipt refuses to take more than maxText keys as text from a key space with blocked words.

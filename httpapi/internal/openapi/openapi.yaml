@@ -70,7 +70,7 @@ paths:
 
         The keys of a redeemable key space are codes. Send an `Idempotency-Key` for them: if the response is lost, they are issued anyway.
       parameters: [Idempotency-Key]
-      x-codes: [not_acceptable, not_redeemable, invalid_times, keyspace_not_found, keyspace_exhausted, idempotency_mismatch, too_many_records]
+      x-codes: [wrong_domain, not_acceptable, not_redeemable, invalid_times, keyspace_not_found, keyspace_exhausted, idempotency_mismatch, too_many_records]
       requestBody:
         content:
           application/json: {schema: TakeKeys, example: {count: 2}}

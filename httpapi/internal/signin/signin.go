@@ -151,6 +151,11 @@ func (h *Handler) Finish(ctx context.Context, c echo.Context) error {
 		audit.Info("sign-in refused: no rule matches", "email", cleanName(said.text("email")), "verified", p.email != "", "groups", fmt.Sprintf("%.2000s", fmt.Sprintf("%q", p.groups)))
 		return refusal(p, said)
 	}
+	if g.domain != "" { // the host of the base URL means the default domain
+		if g.domain, err = h.access.AllowedDomain(c, g.domain); err != nil {
+			return err
+		}
+	}
 	ctx, cancel := context.WithTimeout(c.Request().Context(), createTimeout)
 	defer cancel()
 	made, err := h.node.CreateToken(ctx, cluster.TokenRequest{Role: g.role, Domain: g.domain, Name: p.owner, Person: p.name, TTL: h.provider.SessionTTL})
