@@ -172,3 +172,25 @@ func TestRejoinKeepsTheDataUnlessTheClusterReplacesTheNode(t *testing.T) {
 		t.Errorf("it is %+v, and was %+v; %v, %v", after, before, err, lost)
 	}
 }
+
+func TestCostsAreThoseOfTheLastLength(t *testing.T) {
+	t.Parallel()
+	cfg, secret := stoppedMember(t, "n1", "n2"), make([]byte, 32)
+	s := open(t, cfg)
+	data, err := proto.Marshal(&pb.Entry{Version: 1, Commands: []*pb.Command{
+		{Op: &pb.Command_InitCluster{InitCluster: &pb.InitCluster{ClusterId: "c", ReceiptSecret: secret,
+			Keyspaces: []*pb.Keyspace{{Name: fsm.DefaultKeyspace, PermutationKey: secret, Alphabet: "0123456789", Length: 6}}}}},
+		{Op: &pb.Command_Generate{Generate: &pb.Generate{Count: 1_000_000}}},
+		{Op: &pb.Command_GrowKeyspace{GrowKeyspace: &pb.GrowKeyspace{FromLength: 6}}},
+	}})
+	must(t, err)
+	_, err = s.dir.Machine.Apply([]fsm.LogEntry{{Index: lastIndex, Term: lastTerm, Data: data}})
+	must(t, errors.Join(err, s.Close()))
+
+	s = open(t, cfg)
+	floors := fsm.Floors{Others: 2_000_000} // in the second length
+	if costs := s.FloorCosts(floors); len(costs) != 1 || costs[0].Left == 0 {
+		t.Errorf("got %+v, want the keys that are left of the second length", costs)
+	}
+	must(t, s.Recover(floors))
+}

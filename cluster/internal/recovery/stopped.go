@@ -168,9 +168,11 @@ func (s *Stopped) readCommands(data []byte) error {
 	return nil
 }
 
+// addSpaces adds the key spaces whose names are new, each with all its lengths.
 func (s *Stopped) addSpaces(spaces ...*pb.Keyspace) {
+	before := s.spaces
 	for _, space := range spaces {
-		if !slices.ContainsFunc(s.spaces, func(known *pb.Keyspace) bool { return known.Name == space.Name }) {
+		if !slices.ContainsFunc(before, func(known *pb.Keyspace) bool { return known.Name == space.Name }) {
 			s.spaces = append(s.spaces, space)
 		}
 	}
