@@ -137,6 +137,9 @@ func spaceOf(cmd *pb.Command) string {
 	if op := cmd.GetLease(); op != nil {
 		return op.Keyspace
 	}
+	if op := cmd.GetTakeCodes(); op != nil {
+		return op.Keyspace
+	}
 	return cmd.GetCreateLink().GetKeyspace()
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // startQueue answers a group when something is sent to its key space's channel.
@@ -94,4 +95,10 @@ func TestSpaceQueueIsBounded(t *testing.T) {
 			t.Errorf("%d wait, %d groups went", a.count, len(groups))
 		}
 	})
+}
+
+func TestATakeOfCodesWaitsWithItsOwnKeySpace(t *testing.T) {
+	if got := spaceOf(&pb.Command{Op: &pb.Command_TakeCodes{TakeCodes: &pb.TakeCodes{Keyspace: "gifts"}}}); got != "gifts" {
+		t.Errorf("it waits with the key space %q", got)
+	}
 }
