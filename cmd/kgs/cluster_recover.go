@@ -40,6 +40,8 @@ highest term, then the highest index.
   - Changes that only the lost nodes had are lost. New links are gone and their aliases
     are free again; deleted links and revoked tokens are back.
   - Webhooks are paused until 'kgs webhooks resume', in case this node is a copy.
+  - Redeemable key spaces redeem no code until you run
+    'kgs keyspace update NAME --accept-lost-redemptions'.
   - Scheduled backups get new names, and the earlier ones are never deleted.
   - No key is issued twice. All keys that the lost nodes may have issued are burned: all
     unused keys, a twentieth of the key space that new leaders may have skipped, and 10

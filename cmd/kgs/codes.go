@@ -63,7 +63,7 @@ gets a valid code.`,
 			return err
 		}
 		if code.RedemptionsLost {
-			fmt.Fprintf(s.Stderr, "warning: %s\n", lostRedemptions(keyspace))
+			fmt.Fprintf(s.Stderr, "warning: %s\n", remote.LostRedemptions(keyspace))
 		}
 		if code.State != client.StateValid {
 			return fmt.Errorf("the code is not valid: %s", code.State)
@@ -103,10 +103,6 @@ func printCode(s *remote.Session, code client.CodeState) error {
 			t.Row("redeemed", fmt.Sprintf("%d more; see 'kgs codes redemptions'", more))
 		}
 	})
-}
-
-func lostRedemptions(keyspace string) string {
-	return fmt.Sprintf("redemptions may have been lost, so no code is redeemed until an admin runs 'kgs keyspace update %s --accept-lost-redemptions'", keyspace)
 }
 
 func newCodesRedeem(f *remote.Flags) *cobra.Command {

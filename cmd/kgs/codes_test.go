@@ -92,8 +92,8 @@ func TestCodes(t *testing.T) {
 	fresh := wantRun(t, ok, "keys take"+in) + in
 	wantRun(t, ok, "snapshot save a.backup")
 	t.Setenv("KGS_ADDR", oneNode(t))
-	wantRun(t, ok, "snapshot restore a.backup --floor auto")
 	const accept = "keyspace update gifts --accept-lost-redemptions"
+	wantRun(t, ok, "snapshot restore a.backup --floor auto", accept)
 	wantRun(t, refused, "codes redeem --reference 6 "+fresh, "redemptions_lost", "--accept-lost-redemptions")
 	for _, line := range []string{"codes verify " + fresh, "keyspace stats gifts", "keyspace list"} {
 		wantRun(t, ok, line, accept)

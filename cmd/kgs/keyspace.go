@@ -39,11 +39,7 @@ be used at the current rate.`,
 			if err != nil {
 				return err
 			}
-			for _, k := range spaces {
-				if k.RedemptionsLost {
-					fmt.Fprintf(s.Stderr, "warning: %s: %s\n", k.Name, lostRedemptions(k.Name))
-				}
-			}
+			s.WarnLostRedemptions(spaces)
 			return s.Out.Print(map[string]any{"keyspaces": spaces}, func(t *display.Table) {
 				t.Head("NAME", "LENGTH", "SIZE", "UNUSED", "USED", "BUFFERED", "LOST", "KEYS/S", "EXHAUSTED")
 				for _, k := range spaces {
@@ -76,7 +72,7 @@ func keyspaceRows(t *display.Table, k client.Keyspace) {
 	}
 	t.RowIf(k.RequireReceipt, "receipt", "required for links under taken keys")
 	t.RowIf(k.Redeemable && !k.RedemptionsLost, "redeemable", "yes")
-	t.RowIf(k.RedemptionsLost, "redeemable", display.Cell{Text: lostRedemptions(k.Name), Style: display.Bad})
+	t.RowIf(k.RedemptionsLost, "redeemable", display.Cell{Text: remote.LostRedemptions(k.Name), Style: display.Bad})
 }
 
 func newKeyspaceUpdate(f *remote.Flags) *cobra.Command {

@@ -30,6 +30,7 @@ standard input. Anything but a file is first copied to TMPDIR.
   - The backup replaces all links. Links created since are gone.
   - Keys are not restored. All keys issued so far are burned and never issued again,
     including those that were taken but not used yet.
+  - Redeemable codes stay valid, and keep their redemptions.
   - Members, tokens and settings of the cluster do not change.
 
 On a terminal, the command says what it will discard and asks first. It does not ask with
@@ -113,6 +114,8 @@ func restore(ctx context.Context, s *remote.Session, file *os.File, size int64, 
 		return err
 	}
 	warnRestored(s, done)
+	spaces, _ := s.Keyspaces(ctx) // the restore has succeeded, even if this fails
+	s.WarnLostRedemptions(spaces)
 	return s.Out.Print(done, func(t *display.Table) { restoredRows(t, done) })
 }
 
