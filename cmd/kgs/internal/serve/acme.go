@@ -69,7 +69,8 @@ func (f *nodeFlags) checkACME() error {
 	if _, _, err := f.baseHost(); err != nil {
 		faults = append(faults, err)
 	}
-	if host, _, err := net.SplitHostPort(a.httpsAddr); err == nil && !isLoopback(host) && f.auth != "on" && !f.insecure {
+	// --insecure is no exception: it vouches for the network of the nodes, but this port is for the public.
+	if host, _, err := net.SplitHostPort(a.httpsAddr); err == nil && !isLoopback(host) && f.auth != "on" {
 		faults = append(faults, fmt.Errorf("--acme-email needs --auth on: without tokens, anybody who can reach --https-addr %s is an admin", a.httpsAddr))
 	}
 	return errors.Join(faults...)

@@ -14,6 +14,7 @@ func TestACMESettings(t *testing.T) {
 		on + "--redirect-addr off": "",
 		on + "--auth off --https-addr 127.0.0.1:1":       "",
 		on + "--auth off":                                "needs --auth on",
+		on + "--auth off --insecure":                     "needs --auth on",
 		on + "--base-url http://s.example":               "needs a --base-url with https",
 		on + "--base-url=":                               "needs a --base-url with https",
 		on + "--acme-email admin":                        "want one address",
