@@ -40,7 +40,12 @@ func TestACME(t *testing.T) {
 	c := startWithACME(t, ca, 3)
 
 	asked()
-	orderer := c.Nodes[slices.IndexFunc(c.Nodes, func(n *proc.Node) bool { return strings.Contains(n.Output.String(), "ordering a certificate") })]
+	var at int
+	check.AwaitTrue(t, "a node logs the order", func() bool {
+		at = slices.IndexFunc(c.Nodes, func(n *proc.Node) bool { return strings.Contains(n.Output.String(), "ordering a certificate") })
+		return at >= 0
+	})
+	orderer := c.Nodes[at]
 	check.AwaitTrue(t, "the node that orders leads", func() bool {
 		exec.Command(proc.Binary(t), "cluster", "transfer-leader", orderer.ID, "--addr", orderer.URL).Run()
 		return c.Leader() == orderer

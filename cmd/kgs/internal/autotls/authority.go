@@ -66,6 +66,10 @@ func (a *authority) issue(ctx context.Context, files *storage, name string) (cha
 		return nil, nil, err
 	}
 	issued, err := a.acme.Issue(ctx, request)
+	if err != nil && err.Error() == "no certificate chains" {
+		// The CA has forgotten the account. certmagic deletes it, but repeats the order with the same one.
+		issued, err = a.acme.Issue(ctx, request)
+	}
 	if err != nil {
 		return nil, nil, err
 	}

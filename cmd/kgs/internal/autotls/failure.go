@@ -74,10 +74,16 @@ func newFailure(err error, previous *pb.CertificateFailure, now time.Time) *pb.C
 // explain returns the cause of an error, and a text that says what to do.
 func explain(err error) (cause, detail string) {
 	var problem acme.Problem
+	var ofOrder *acme.Problem // acmez returns the error of an invalid order as a pointer, which may be nil
 	switch {
 	case errors.Is(err, errDueAtOnce):
 		return causeClock, err.Error()
-	case !errors.As(err, &problem):
+	case errors.As(err, &problem):
+	case errors.As(err, &ofOrder) && ofOrder != nil:
+		problem = *ofOrder
+	case strings.Contains(err.Error(), "HTTP 429:"): // without a problem document
+		return causeRateLimited, shorten(err.Error())
+	default:
 		return causeUnreachable, fmt.Sprintf("%s; check that the nodes can reach --acme-directory", shorten(err.Error()))
 	}
 	detail = problem.Detail

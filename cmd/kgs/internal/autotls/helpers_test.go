@@ -40,19 +40,21 @@ type world struct {
 const lifetime = 90 * time.Minute
 
 func inWorld(t *testing.T, version uint32, test func(*world)) {
-	synctest.Test(t, func(t *testing.T) {
-		db, err := store.Open(store.Options{Dir: "data", FS: vfs.NewMem(), CacheBytes: 1 << 20, MemTableBytes: 256 << 10})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { db.Close() })
-		w := &world{t: t}
-		if w.machine, err = fsm.New(db); err != nil {
-			t.Fatal(err)
-		}
-		w.must(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: version}}})
-		test(w)
-	})
+	synctest.Test(t, func(t *testing.T) { test(newWorld(t, version)) })
+}
+
+func newWorld(t *testing.T, version uint32) *world {
+	db, err := store.Open(store.Options{Dir: "data", FS: vfs.NewMem(), CacheBytes: 1 << 20, MemTableBytes: 256 << 10})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { db.Close() })
+	w := &world{t: t}
+	if w.machine, err = fsm.New(db); err != nil {
+		t.Fatal(err)
+	}
+	w.must(&pb.Command{Op: &pb.Command_RaiseVersion{RaiseVersion: &pb.RaiseVersion{Version: version}}})
+	return w
 }
 
 func (w *world) apply(c *pb.Command) error {
