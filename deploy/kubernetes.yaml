@@ -1,6 +1,6 @@
 # A cluster of three pods, kgs-0 to kgs-2, in one namespace (Kubernetes 1.30 or
-# later, for the preStop sleep), with TLS and tokens. Put your image and storage
-# class in, then
+# later, for the preStop sleep), with TLS and tokens. Put the version of the image
+# and your storage class in, then
 #   kgs tls init --dir tls --nodes kgs-0,kgs-1,kgs-2 --hosts 'kgs,kgs.NAMESPACE.svc,kgs-0.kgs-nodes,kgs-1.kgs-nodes,kgs-2.kgs-nodes'
 #   mv tls/ca.key SOMEWHERE_SAFE
 #   kubectl create secret generic -n NAMESPACE kgs-tls --from-file=tls
@@ -8,20 +8,52 @@
 # One pod, here kgs-0, logs "admin token stored in". The image has neither cat nor tar, so
 # use that token to create your own:
 #   kubectl exec -n NAMESPACE kgs-0 -- /kgs token create --role admin --name ops --ca /etc/kgs/tls/ca.crt --token-file /var/lib/kgs/node/admin.token
-# prometheus-kubernetes.yaml scrapes the pods. Do not raise replicas: further pods need --join
-# instead of --initial-cluster.
+# prometheus-kubernetes.yaml scrapes the pods. Do not change replicas here: for five nodes,
+# use the Helm chart.
 #
 # If kgs-1 has lost its data, or refuses to start with it, replace it. Keep this order, and let
 # kubectl wait until the volume is gone: once the node is readmitted, it joins with the one it has.
 #   kgs cluster remove kgs-1 &&
 #   kubectl delete -n NAMESPACE --ignore-not-found pvc/data-kgs-1 pod/kgs-1 &&
 #   kgs cluster readmit kgs-1
+#
+# The objects below are generated from the chart in deploy/chart.
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: kgs
+  labels: {app: kgs}
+spec:
+  podSelector:
+    matchLabels: {app: kgs}
+  policyTypes: [Ingress]
+  ingress:
+    - ports: [{port: http}]
+    # Only the nodes need the cluster port, whose certificates keep others out too.
+    - from:
+        - podSelector:
+            matchLabels: {app: kgs}
+      ports: [{port: cluster}]
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: kgs
+  labels: {app: kgs}
+spec:
+  maxUnavailable: 1 # three nodes keep their majority, and five can still lose one
+  selector:
+    matchLabels: {app: kgs}
+---
 apiVersion: v1
 kind: Service
 metadata:
   name: kgs # for clients: every node answers every request
   labels: {app: kgs}
 spec:
+  type: ClusterIP
+  publishNotReadyAddresses: false
   selector: {app: kgs}
   ports:
     - {name: https, port: 443, targetPort: http}
@@ -38,33 +70,6 @@ spec:
   ports:
     - {name: cluster, port: 9080, targetPort: cluster}
     - {name: http, port: 8080, targetPort: http}
----
-# Only the nodes need the cluster port, whose certificates keep others out too.
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  name: kgs
-  labels: {app: kgs}
-spec:
-  podSelector:
-    matchLabels: {app: kgs}
-  policyTypes: [Ingress]
-  ingress:
-    - ports: [{port: http}]
-    - from:
-        - podSelector:
-            matchLabels: {app: kgs}
-      ports: [{port: cluster}]
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: kgs
-  labels: {app: kgs}
-spec:
-  maxUnavailable: 1 # two of three are the majority
-  selector:
-    matchLabels: {app: kgs}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -105,7 +110,8 @@ spec:
                   matchLabels: {app: kgs}
       containers:
         - name: kgs
-          image: kgs:latest
+          image: "ghcr.io/kgs-cluster/kgs:latest"
+          imagePullPolicy: IfNotPresent
           args:
             - serve
             - --node-id=$(POD_NAME)
@@ -118,7 +124,7 @@ spec:
             - --tls-key=/etc/kgs/tls/$(POD_NAME).key
             - --tls-ca=/etc/kgs/tls/ca.crt
             - --auth=on
-            - --log-format=json
+            - "--log-format=json"
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -150,9 +156,11 @@ spec:
             preStop:
               sleep: {seconds: 5} # until no more requests come; SIGTERM then hands leadership and keys over
           resources:
-            # A node uses up to 3/4 of the limit, which keeps two million links in its cache.
-            requests: {cpu: 500m, memory: 1Gi}
-            limits: {memory: 1Gi}
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 500m
+              memory: 1Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -162,7 +170,17 @@ spec:
             - {name: tls, mountPath: /etc/kgs/tls, readOnly: true}
       volumes:
         - name: tls
-          secret: {secretName: kgs-tls, defaultMode: 0440} # fsGroup reads it
+          secret:
+            secretName: "kgs-tls"
+            defaultMode: 0440 # fsGroup reads it
+            items: # never ca.key, even if the Secret has it
+              - {key: ca.crt, path: ca.crt}
+              - {key: kgs-0.crt, path: kgs-0.crt}
+              - {key: kgs-0.key, path: kgs-0.key}
+              - {key: kgs-1.crt, path: kgs-1.crt}
+              - {key: kgs-1.key, path: kgs-1.key}
+              - {key: kgs-2.crt, path: kgs-2.crt}
+              - {key: kgs-2.key, path: kgs-2.key}
   volumeClaimTemplates:
     - metadata:
         name: data

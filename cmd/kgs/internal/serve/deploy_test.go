@@ -283,7 +283,7 @@ func TestPackagedSettings(t *testing.T) {
 
 // TestKGSNamesInDeploy: all mentioned settings exist.
 func TestKGSNamesInDeploy(t *testing.T) {
-	known := append([]string{"KGS_UPDATE", "KGS_SHARE"}, clientSettings...)
+	known := append([]string{"KGS_UPDATE"}, clientSettings...)
 	_, flags := newNodeFlags()
 	flags.VisitAll(func(flag *pflag.Flag) { known = append(known, settings.EnvName(flag.Name)) })
 	files, err := filepath.Glob("../../../../deploy/*")
@@ -291,6 +291,9 @@ func TestKGSNamesInDeploy(t *testing.T) {
 		t.Fatal(files, err)
 	}
 	for _, file := range files {
+		if info, err := os.Stat(file); err == nil && info.IsDir() {
+			continue // test/install runs the chart
+		}
 		for _, name := range regexp.MustCompile(`KGS_[A-Z_]*[A-Z]`).FindAllString(string(deployed(t, filepath.Base(file))), -1) {
 			if !slices.Contains(known, name) {
 				t.Errorf("%s: nobody reads %s", file, name)

@@ -1,0 +1,164 @@
+{{- $name := include "kgs.name" . -}}
+{{- include "kgs.refuseToShrink" . -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels: {app: {{ $name }}}
+spec:
+  serviceName: {{ $name }}-nodes
+  replicas: {{ .Values.replicas }}
+  podManagementPolicy: Parallel # no node is ready before a majority runs
+  selector:
+    matchLabels: {app: {{ $name }}}
+  template:
+    metadata:
+      labels: {app: {{ $name }}}
+      {{- with .Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      terminationGracePeriodSeconds: 60 # 5 s below, 10 s for running requests, 20 s to close
+      enableServiceLinks: false # else the Service puts KGS_... into the environment
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      {{- with .Values.image.pullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ quote . }}
+        {{- end }}
+      {{- end }}
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
+      {{- with .Values.nodeSelector }}
+      nodeSelector: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.tolerations }}
+      tolerations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      affinity:
+        podAntiAffinity:
+          {{- if .Values.separateMachines }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {app: {{ $name }}}
+          {{- end }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels: {app: {{ $name }}}
+      containers:
+        - name: kgs
+          image: {{ include "kgs.image" . | quote }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          args:
+            - serve
+            - --node-id=$(POD_NAME)
+            - --data-dir=/var/lib/kgs/node
+            - --http-addr=0.0.0.0:8080
+            - --http-advertise=https://$(POD_NAME).{{ $name }}-nodes:8080
+            - --cluster-addr=0.0.0.0:9080
+            - --initial-cluster={{ include "kgs.initialCluster" . }}
+            - --tls-cert=/etc/kgs/tls/$(POD_NAME).crt
+            - --tls-key=/etc/kgs/tls/$(POD_NAME).key
+            - --tls-ca=/etc/kgs/tls/ca.crt
+            {{- if .Values.tls.httpSecret }}
+            - --http-tls-cert=/etc/kgs/http-tls/tls.crt
+            - --http-tls-key=/etc/kgs/http-tls/tls.key
+            {{- end }}
+            {{- if include "kgs.acme" . }}
+            - --https-addr=0.0.0.0:8443
+            - --redirect-addr=0.0.0.0:8081
+            {{- end }}
+            - --auth=on
+            {{- with include "kgs.settings" . | trim }}{{ nindent 12 . }}{{ end }}
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            {{- with .Values.env }}{{ toYaml . | nindent 12 }}{{ end }}
+          {{- with .Values.envSecrets }}
+          envFrom:
+            {{- range . }}
+            - secretRef: {name: {{ quote . }}}
+            {{- end }}
+          {{- end }}
+          ports:
+            - {name: http, containerPort: 8080}
+            - {name: cluster, containerPort: 9080}
+            {{- if include "kgs.acme" . }}
+            - {name: public, containerPort: 8443}
+            - {name: redirect, containerPort: 8081}
+            {{- end }}
+          # A start may have to replay much of the log.
+          startupProbe:
+            httpGet: {path: /livez, port: http, scheme: HTTPS}
+            periodSeconds: 5
+            failureThreshold: 120
+          # A restart does not help a node that waits for the others, so /livez
+          # only checks that the process answers.
+          livenessProbe:
+            httpGet: {path: /livez, port: http, scheme: HTTPS}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          # Not /readyz: without a leader it fails on all pods, and clients would lose
+          # their redirects too. After a restart a pod is not ready until it has met a
+          # leader, so that an update stops there. If no majority comes back, let clients
+          # reach it anyway, with publishNotReadyAddresses: true in the Service {{ $name }}.
+          readinessProbe:
+            httpGet: {path: /readyz/redirects, port: http, scheme: HTTPS}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 2
+          lifecycle:
+            preStop:
+              sleep: {seconds: 5} # until no more requests come; SIGTERM then hands leadership and keys over
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/kgs}
+            - {name: tls, mountPath: /etc/kgs/tls, readOnly: true}
+            {{- if .Values.tls.httpSecret }}
+            - {name: http-tls, mountPath: /etc/kgs/http-tls, readOnly: true}
+            {{- end }}
+            {{- with .Values.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
+      volumes:
+        - name: tls
+          secret:
+            secretName: {{ include "kgs.tlsSecret" . | quote }}
+            defaultMode: 0440 # fsGroup reads it
+            items: # never ca.key, even if the Secret has it
+              - {key: ca.crt, path: ca.crt}
+              {{- range include "kgs.nodes" . | splitList "," }}
+              - {key: {{ . }}.crt, path: {{ . }}.crt}
+              - {key: {{ . }}.key, path: {{ . }}.key}
+              {{- end }}
+        {{- with .Values.tls.httpSecret }}
+        - name: http-tls
+          secret: {secretName: {{ quote . }}, defaultMode: 0440}
+        {{- end }}
+        {{- with .Values.volumes }}{{ toYaml . | nindent 8 }}{{ end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+        labels: {app: {{ $name }}}
+      spec:
+        accessModes: [{{ .Values.volume.accessMode }}]
+        {{- with .Values.volume.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ .Values.volume.size }}}
