@@ -1,6 +1,6 @@
 # What is built, tested and run, and how. `make help` lists the targets.
 
-VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
+VERSION  ?= $(shell git describe --tags --always --dirty --abbrev=8 2>/dev/null || echo dev)
 DURATION ?= 60s
 FUZZTIME ?= 30s
 SEEDS    ?= 16
@@ -8,12 +8,14 @@ KILLS    ?= 50
 ARGS     ?=
 REPORT   := $(CURDIR)/bin/report
 PACKAGES ?= $(CURDIR)/bin/packages
+RELEASE  ?= $(CURDIR)/bin/release
+
+PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64 windows/arm64
 
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 BUF         := github.com/bufbuild/buf/cmd/buf@v1.50.0
 GOTESTSUM   := gotest.tools/gotestsum@v1.13.0
 GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
-NFPM        := github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 
 # The same for all, so that nothing is compiled twice.
 export CGO_ENABLED = 0
@@ -23,7 +25,7 @@ export GOFLAGS    += -trimpath
 REAL := $(addprefix github.com/kgs-cluster/kgs/test/,chaos clients install process shlink)
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package test test-real lint lint-clients vulncheck api-check race microbench bench bench-growth bench-tasks bench-lists bench-mailing bench-check bench-against sim chaos shops mutants fuzz report reference proto mutants-sim clean
+.PHONY: help run build package release test test-real lint lint-clients vulncheck api-check race microbench bench bench-growth bench-tasks bench-lists bench-mailing bench-check bench-against sim chaos shops mutants fuzz report reference proto mutants-sim clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -34,8 +36,14 @@ run: build ## a cluster of three nodes on this machine; ARGS="--nodes 5" and the
 build: ## the binary, static: bin/kgs
 	go build -ldflags '-s -w -X main.version=$(VERSION)' -o bin/kgs ./cmd/kgs
 
+# A module of its own. It runs on this machine, whatever GOARCH says.
+RELEASE_TOOL := GOOS= GOARCH= go run -C deploy/release .
+
 package: ## a .deb, an .rpm and a tarball in bin/packages; for other machines: GOARCH=arm64
-	@VERSION='$(VERSION)' PACKAGES='$(PACKAGES)' NFPM=$(NFPM) deploy/package.sh
+	@$(RELEASE_TOOL) packages "$$(mkdir -p '$(PACKAGES)' && cd '$(PACKAGES)' && pwd)" '$(VERSION)' linux/$$(go env GOARCH)
+
+release: httpapi/typescript/node_modules ## all files of a release in bin/release; needs npm; fewer: PLATFORMS=linux/amd64
+	@$(RELEASE_TOOL) all "$$(mkdir -p '$(RELEASE)' && cd '$(RELEASE)' && pwd)" '$(VERSION)' $(PLATFORMS)
 
 # Prints each package when it is done, and failed or skipped tests at the end.
 # go vet is part of make lint, which would have to repeat the work.
@@ -57,6 +65,7 @@ test: ## the tests that need nothing but Go
 test-real: ## the tests on real processes: kill -9, full disks, upgrades, a browser; reports what it skips
 	@$(TEST) -timeout 30m -count=1 $(REAL)
 	@cd test/browser && $(TEST) -timeout 30m -count=1 .
+	@cd deploy/release && $(TEST) .
 
 lint: ## gofmt, the imports of packages, go vet and staticcheck; of test/bench too if its modules are on this machine
 	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt -w these: $$unformatted"; exit 1; }
@@ -64,6 +73,7 @@ lint: ## gofmt, the imports of packages, go vet and staticcheck; of test/bench t
 	go vet ./...
 	go run $(STATICCHECK) ./...
 	cd test/browser && go vet . && go run $(STATICCHECK) .
+	cd deploy/release && go vet . && go run $(STATICCHECK) .
 	@cd test/bench && if GOPROXY=off go list -deps -test ./... >/dev/null 2>&1; then \
 		go vet ./... && go run $(STATICCHECK) ./...; \
 	else echo "test/bench is skipped: its modules are not downloaded"; fi

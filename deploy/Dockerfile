@@ -1,4 +1,5 @@
 # syntax=docker/dockerfile:1
+# For compose.yaml. make release builds the published image without Docker, with the same settings.
 # Built from the repository's root: docker build -f deploy/Dockerfile -t kgs --build-arg VERSION=$(git describe --tags --always) .
 FROM golang:1.26 AS build
 WORKDIR /src
@@ -17,6 +18,7 @@ COPY --from=build /out/kgs /kgs
 COPY --from=build --chown=65532:65532 /out/data /var/lib/kgs
 # Restores and imports need temporary files, and only the volume is writable.
 ENV TMPDIR=/var/lib/kgs
+VOLUME /var/lib/kgs
 USER 65532:65532
 EXPOSE 8080 9080
 # A node without a leader still redirects, so it must not be restarted or bypassed.

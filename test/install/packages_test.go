@@ -1,70 +1,24 @@
-// Package install tests the packages that make package builds.
 package install
 
 import (
-	"bytes"
-	"context"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
-	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/ports"
-	"github.com/kgs-cluster/kgs/test/proc"
 )
 
-const (
-	version   = "v1.2.3-4-gabcdef0"
-	generator = "/usr/lib/systemd/system-generators/kgs-credentials"
-)
-
-// unreachable matches Go's errors when nfpm cannot be fetched.
-var unreachable = regexp.MustCompile(`no such host|connection refused|i/o timeout|network is unreachable|module lookup disabled`)
-
-// run runs a command that must succeed.
-func run(t *testing.T, env []string, name string, args ...string) string {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute) // the first build fetches and compiles nfpm
-	defer cancel()
-	var said bytes.Buffer
-	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Env, cmd.Stderr = append(os.Environ(), env...), &said
-	out, err := cmd.Output()
-	if err != nil && unreachable.Match(said.Bytes()) {
-		t.Skipf("nfpm cannot be fetched: %v\n%s", err, said.Bytes())
-	}
-	if err != nil {
-		t.Fatalf("%s %s: %v\n%s%s", name, strings.Join(args, " "), err, out, said.Bytes())
-	}
-	return strings.TrimSpace(string(out))
-}
-
-// only returns the file that matches the pattern.
-func only(t *testing.T, pattern string) string {
-	t.Helper()
-	files, err := filepath.Glob(pattern)
-	if err != nil || len(files) != 1 {
-		t.Fatalf("%s: %v, %v", pattern, files, err)
-	}
-	return files[0]
-}
+const generator = "/usr/lib/systemd/system-generators/kgs-credentials"
 
 // TestPackages unpacks the .deb, starts the node as its unit and its settings say, takes a key, creates a link
 // and follows it.
 func TestPackages(t *testing.T) {
 	t.Parallel()
-	if _, err := exec.LookPath("dpkg-deb"); err != nil {
-		t.Skip("dpkg-deb is not installed")
-	}
-	packages, root := t.TempDir(), t.TempDir()
-	run(t, nil, "make", "-C", "../..", "package", "VERSION="+version, "PACKAGES="+packages)
+	need(t, "dpkg-deb")
+	packages, root := release(t), t.TempDir()
 	deb := only(t, packages+"/kgs_1.2.3+4.gabcdef0_*.deb")
 	run(t, nil, "dpkg-deb", "-x", deb, root)
 	kgs := root + "/usr/bin/kgs"
@@ -76,45 +30,23 @@ func TestPackages(t *testing.T) {
 	web, peers := fmt.Sprintf("127.0.0.1:%d", free[0]), fmt.Sprintf("127.0.0.1:%d", free[1])
 	env := []string{"KGS_ADDR=http://" + web, "KGS_HTTP_ADDR=" + web, "KGS_CLUSTER_ADDR=" + peers, "KGS_INITIAL_CLUSTER=n1=" + peers}
 	node := exec.Command(kgs, command(t, root)...)
-	var log proc.Output
-	node.Env, node.Stdout, node.Stderr = append(os.Environ(), env...), &log, &log
-	if err := node.Start(); err != nil {
-		t.Fatal(err)
-	}
-	ended := make(chan error, 1)
-	go func() { ended <- node.Wait() }()
-	t.Cleanup(func() {
-		node.Process.Kill()
-		if t.Failed() {
-			t.Log(log.String())
-		}
-	})
-	check.Until(t, time.Minute, func() (bool, string) {
-		err := exec.Command(kgs, "health", "--addr", "http://"+web).Run()
-		return err == nil, fmt.Sprintf("not healthy: %v\n%s", err, log.String())
-	})
+	node.Env = append(os.Environ(), env...)
+	running := start(t, node)
+	running.await(func() error { return exec.Command(kgs, "health", "--addr", "http://"+web).Run() })
 	if key := run(t, env, kgs, "keys", "take"); len(key) != 6 {
 		t.Errorf("took %q", key)
 	}
 	run(t, env, kgs, "links", "create", "https://go.dev/", "--alias", "golang")
-	browser := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	response, err := browser.Get("http://" + web + "/golang")
-	if err != nil {
-		t.Fatal(err)
+	if to := follow(t, "http://"+web+"/golang"); to != "https://go.dev/" {
+		t.Errorf("the link leads to %q", to)
 	}
-	response.Body.Close()
-	if to := response.Header.Get("Location"); to != "https://go.dev/" {
-		t.Errorf("%s to %q", response.Status, to)
-	}
-	node.Process.Signal(syscall.SIGTERM)
-	if err := <-ended; err != nil {
-		t.Errorf("the node ended with %v", err)
-	}
+	running.stop()
 	if page := run(t, nil, "gzip", "-cd", root+"/usr/share/man/man1/kgs-links-create.1.gz"); !strings.Contains(page, ".SH EXAMPLE") {
 		t.Errorf("the man page is\n%s", page)
 	}
 	only(t, root+"/usr/share/zsh/vendor-completions/_kgs") // Debian's zsh does not search site-functions in /usr/share
 	run(t, nil, "test", "-x", root+generator)
+	run(t, nil, "grep", "-q", "github.com/hashicorp/raft@", root+"/usr/share/doc/kgs/THIRD-PARTY-LICENSES")
 	checkOthers(t, packages, kgs)
 }
 

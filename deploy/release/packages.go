@@ -1,0 +1,136 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/goreleaser/nfpm/v2"
+	"github.com/goreleaser/nfpm/v2/deb"
+	"github.com/goreleaser/nfpm/v2/files"
+	"github.com/goreleaser/nfpm/v2/rpm"
+)
+
+const (
+	description = summary + `
+kgs issues short, unique, random-looking keys, and short links that use them. Its nodes
+replicate everything, and keep working when one of them fails.`
+
+	reloadScript = `#!/bin/sh
+# A running node goes on with the old program until you restart it, one node at a time.
+if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
+`
+	stopScript = `#!/bin/sh
+# dpkg says "remove", rpm says 0; both say something else before an upgrade.
+if [ -d /run/systemd/system ] && { [ "$1" = remove ] || [ "$1" = 0 ]; }; then systemctl disable --now kgs; fi
+`
+)
+
+// Paths under /usr or /usr/local.
+const (
+	settingsFile  = "share/doc/kgs/kgs.yaml"
+	generatorFile = "lib/systemd/system-generators/kgs-credentials"
+	zshFile       = "share/zsh/site-functions/_kgs"
+)
+
+// writePackages writes the archive of a platform, and for Linux the .deb and the .rpm.
+func (r *release) writePackages(p program) error {
+	name, top := fmt.Sprintf("kgs_%s_%s_%s", r.version, p.os, p.arch), fmt.Sprint("kgs-", r.version)
+	if p.os == "windows" {
+		t := tree{"kgs.exe": executable(p.binary)}
+		maps.Copy(t, p.licenses)
+		return r.writeArchive(name+".zip", t.under(top))
+	}
+	usr := tree{"bin/kgs": executable(p.binary)}
+	maps.Copy(usr, p.manual.under("share"))
+	maps.Copy(usr, p.licenses.under("share/doc/kgs"))
+	if p.os == "linux" {
+		err := r.copyInto(usr, map[string]string{
+			"lib/systemd/system/kgs.service": "deploy/kgs.service",
+			generatorFile:                    "deploy/kgs-credentials",
+			settingsFile:                     "deploy/kgs.yaml",
+		})
+		if err != nil {
+			return err
+		}
+		usr[generatorFile] = executable(usr[generatorFile].data)
+		if err := r.writeLinuxPackages(p.arch, usr); err != nil {
+			return err
+		}
+	}
+	// It has no directories, so that unpacking it into /usr/local leaves their owners alone.
+	return r.writeArchive(name+".tar.gz", usr.under(top))
+}
+
+// writeLinuxPackages writes a .deb and an .rpm that install a tree in /usr.
+func (r *release) writeLinuxPackages(arch string, usr tree) error {
+	dir, err := os.MkdirTemp("", "kgs-package-") // nfpm reads only from files
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	staged := tree{"reload.sh": plain([]byte(reloadScript)), "stop.sh": plain([]byte(stopScript))}
+	maps.Copy(staged, usr)
+	for name, f := range staged {
+		path := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			return err
+		}
+		if err := os.WriteFile(path, f.data, 0o600); err != nil {
+			return err
+		}
+	}
+	for _, packager := range []nfpm.Packager{deb.Default, rpm.DefaultRPM} {
+		info := r.packageInfo(arch, dir)
+		info.Contents = contents(dir, usr, packager == deb.Default)
+		// Both formats mark a pre-release with a tilde, which GitHub does not keep in the name of a download.
+		name := strings.ReplaceAll(packager.ConventionalFileName(info), "~", "-")
+		var out bytes.Buffer
+		if err := packager.Package(info, &out); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		if err := r.write(name, out.Bytes()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *release) packageInfo(arch, dir string) *nfpm.Info {
+	info := &nfpm.Info{
+		Name: "kgs", Arch: arch, Version: r.version.numbers, VersionMetadata: r.version.build, MTime: r.time,
+		Section: "net", Description: description, Homepage: homepage, License: license,
+		Maintainer: "The kgs authors <" + homepage + "/issues>", DisableGlobbing: true,
+	}
+	if r.version.stage != "" {
+		info.Prerelease = r.version.stage + "." + r.version.serial
+	}
+	reload := filepath.Join(dir, "reload.sh")
+	info.Scripts = nfpm.Scripts{PostInstall: reload, PreRemove: filepath.Join(dir, "stop.sh"), PostRemove: reload}
+	info.RPM.BuildHost = "localhost" // instead of this machine's name
+	info.RPM.Compression = fmt.Sprint("gzip:", gzipLevel)
+	info.Deb.Compression = info.RPM.Compression
+	return nfpm.WithDefaults(info)
+}
+
+// contents lists what a package installs. The files of usr are in dir.
+func contents(dir string, usr tree, debian bool) files.Contents {
+	list := files.Contents{
+		{Source: filepath.Join(dir, settingsFile), Destination: "/etc/kgs/kgs.yaml", Type: files.TypeConfigNoReplace, FileInfo: &files.ContentFileInfo{Mode: 0o644}},
+		{Destination: "/etc/kgs/tls", Type: files.TypeDir, FileInfo: &files.ContentFileInfo{Mode: 0o700}}, // for root alone, see kgs.service
+	}
+	for _, name := range usr.names() {
+		destination := "/usr/" + name
+		if debian && name == zshFile {
+			destination = "/usr/share/zsh/vendor-completions/_kgs" // Debian's zsh searches only there
+		}
+		list = append(list, &files.Content{
+			Source: filepath.Join(dir, name), Destination: destination, FileInfo: &files.ContentFileInfo{Mode: fs.FileMode(usr[name].mode)},
+		})
+	}
+	return list
+}

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+)
+
+// version is the output of 'git describe', in parts that package managers can order.
+type version struct {
+	described string // as kgs prints it: v1.2.0-rc.1-3-g1a2b3c4
+	numbers   string // 1.2.0
+	stage     string // alpha, beta, rc or ""
+	serial    string // of the stage: 1
+	build     string // 3.g1a2b3c4; "" at a tag
+}
+
+var (
+	versionText = regexp.MustCompile(`^[0-9A-Za-z]+([-+.][0-9A-Za-z]+)*$`)
+	tagged      = regexp.MustCompile(`^v?(\d+\.\d+\.\d+)(?:-(alpha|beta|rc)\.(\d+))?(?:[-+](.+))?$`)
+)
+
+// parseVersion accepts a tag such as v1.2.0 or v1.2.0-rc.1, also with a suffix. Any other name, such as that of a
+// commit before the first tag, becomes 0.0.0+TIME.NAME.
+func parseVersion(described string, committed time.Time) (version, error) {
+	if !versionText.MatchString(described) {
+		return version{}, fmt.Errorf("the version is %q: want one like v1.2.0 or v1.2.0-rc.1", described)
+	}
+	v := version{described: described, numbers: "0.0.0", build: committed.UTC().Format("20060102150405.") + described}
+	if m := tagged.FindStringSubmatch(described); m != nil {
+		v.numbers, v.stage, v.serial, v.build = m[1], m[2], m[3], m[4]
+	}
+	v.build = strings.ToLower(strings.NewReplacer("-", ".", "+", ".").Replace(v.build))
+	return v, nil
+}
+
+// String returns the semantic version: 1.2.0-rc.1+3.g1a2b3c4.
+func (v version) String() string {
+	if v.stage == "" {
+		return v.withBuild(v.numbers)
+	}
+	return v.withBuild(v.numbers + "-" + v.stage + "." + v.serial)
+}
+
+// python returns the version as PEP 440 spells it: 1.2.0rc1+3.g1a2b3c4.
+func (v version) python() string {
+	stage := map[string]string{"alpha": "a", "beta": "b", "rc": "rc"}[v.stage]
+	return v.withBuild(v.numbers + stage + v.serial)
+}
+
+// imageTag returns the version without the plus sign, which a tag cannot contain. The chart does the same.
+func (v version) imageTag() string { return strings.ReplaceAll(v.String(), "+", "_") }
+
+func (v version) withBuild(s string) string {
+	if v.build == "" {
+		return s
+	}
+	return s + "+" + v.build
+}
