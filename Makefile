@@ -25,7 +25,7 @@ export GOFLAGS    += -trimpath
 REAL := $(addprefix github.com/kgs-cluster/kgs/test/,chaos clients install process shlink)
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package release test test-real lint lint-clients vulncheck api-check race microbench bench bench-growth bench-tasks bench-lists bench-mailing bench-check bench-against sim chaos shops mutants fuzz report reference proto mutants-sim clean
+.PHONY: help run build package release test test-real lint lint-clients vulncheck api-check race microbench bench bench-growth bench-tasks bench-lists bench-mailing bench-check bench-against sim chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -179,6 +179,9 @@ report: ## bin/report/report.html about all parts of the proof; a part without a
 
 reference: ## generates docs/reference from the program; make test fails if it is out of date
 	KGS_UPDATE=1 go test -vet=off -count=1 -run '^TestReferenceOf' ./cmd/kgs ./cmd/kgs/internal/serve ./httpapi
+
+screenshots: ## the pictures in docs/images, with invented data; needs Chromium
+	cd test/browser && KGS_SCREENSHOTS=$(CURDIR)/docs/images go test -vet=off -count=1 -run '^TestScreenshots$$' .
 
 proto: ## generates the code of the .proto files
 	go run $(BUF) generate --template .buf.gen.yaml

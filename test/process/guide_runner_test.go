@@ -31,6 +31,7 @@ type guide struct {
 	page    string
 	varies  []string // regular expressions for output that differs between runs, such as keys
 	replace []string // pairs of old and new text, for what a test cannot have, such as other machines
+	prelude string   // shell commands that run first, such as stand-ins for programs
 }
 
 var (
@@ -66,7 +67,7 @@ func (g guide) run(t *testing.T) {
 	})
 	dir := fakeClone(t, fmt.Sprintf(kgsWrapper, proc.Binary(t), free[0], free[5]))
 
-	script := fmt.Sprintf("export KGS_ADDR=127.0.0.1:%d\n", free[0])
+	script := fmt.Sprintf("export KGS_ADDR=127.0.0.1:%d\n%s\n", free[0], g.prelude)
 	var commands, expected []string // by sh block
 	output := func(block int) string { return filepath.Join(dir, fmt.Sprintf(".output-%d", block)) }
 	for _, block := range codeBlock.FindAllStringSubmatch(text, -1) {
@@ -127,8 +128,10 @@ func missingLine(got, want string) string {
 	return ""
 }
 
-// fakeClone returns a directory with the sources of a clone, in which 'make build' only installs the given bin/kgs.
+// fakeClone returns a directory with the sources of a clone, in which 'make build' only installs the given bin/kgs,
+// and 'make package' an empty file.
 func fakeClone(t *testing.T, kgs string) string {
+	const makefile = "build:\n\tmkdir -p bin && cp .kgs bin/kgs\npackage:\n\tmkdir -p bin/packages && touch bin/packages/kgs_1_amd64.deb\n"
 	dir := t.TempDir()
 	root, err := filepath.Abs("../..")
 	if err != nil {
@@ -139,7 +142,7 @@ func fakeClone(t *testing.T, kgs string) string {
 			t.Fatal(err)
 		}
 	}
-	for name, text := range map[string]string{".kgs": kgs, "Makefile": "build:\n\tmkdir -p bin && cp .kgs bin/kgs\n"} {
+	for name, text := range map[string]string{".kgs": kgs, "Makefile": makefile} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o755); err != nil {
 			t.Fatal(err)
 		}
