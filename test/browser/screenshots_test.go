@@ -60,12 +60,12 @@ func TestScreenshots(t *testing.T) {
 
 	p := open(t, 1100, node.URL+"/ui/#links")
 	p.shows("#links", "18,704")
-	p.picture(filepath.Join(dir, "links.png"), 600)
+	p.picture(filepath.Join(dir, "links.png"), 555)
 
 	p.intercept(inventedVisits)
 	p.run(`location.hash = "#visits"`)
 	p.shows("#tops", "Germany")
-	p.picture(filepath.Join(dir, "visits.png"), 680)
+	p.picture(filepath.Join(dir, "visits.png"), 620)
 
 	kgs("keyspace create gifts --redeemable --prefix G- --alphabet crockford32 --length 12 --check")
 	kgs("keys take -n 250 --keyspace gifts --label newsletter")
@@ -78,11 +78,11 @@ func TestScreenshots(t *testing.T) {
 	p.enter("#check-code [name=code]", codes[0])
 	p.shows("#code-state", "order-1001")
 	p.run(`$("#codes").scrollIntoView()`)
-	p.picture(filepath.Join(dir, "vouchers.png"), 680)
+	p.picture(filepath.Join(dir, "vouchers.png"), 540)
 
 	p.run(`location.hash = "#cluster"`)
 	p.shows("#cluster", "n3")
-	p.picture(filepath.Join(dir, "cluster.png"), 560)
+	p.picture(filepath.Join(dir, "cluster.png"), 525)
 }
 
 // picture saves a screenshot with few colors, which makes the file small.
