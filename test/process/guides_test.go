@@ -44,7 +44,7 @@ systemctl() {
 # On a busy machine, a node can get the certificate later than the others, and the CA's validation can time out.
 curl() {
 	until command curl --noproxy '*' --cacert trusted.pem --connect-to ::{balancer} "$@"; do
-		if kgs domains list --json | grep '"cause"'; then kgs domains retry s.example.com || true; fi
+		if kgs domains list --json | grep '"cause"'; then kgs domains retry default || true; fi
 		sleep 0.5
 	done
 }
