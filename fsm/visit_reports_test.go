@@ -207,6 +207,21 @@ func TestTimelinesAreBounded(t *testing.T) {
 	equal(t, must(d.m.ReportVisits(VisitQuery{VisitRange: span})).Details.People, uint64(VisitDays+10))
 }
 
+// Visits must not go to the large rows of the archive until the day that a wrong clock has shown.
+func TestTimelinesOutliveAWrongClock(t *testing.T) {
+	d := newDriver(t)
+	d.apply(alias("a"))
+	now := d.now
+	d.now += 300 * oneDay
+	d.ok(directly(1, append(pastDays(now, 100, "a"), groupAt(d.now, 1, "a"))...))
+	archive := fmt.Sprint(d.allRows()[store.VisitArchive])
+	d.now = now
+	d.ok(directly(2, groupAt(now, 1, "a")))
+	equal(t, fmt.Sprint(d.allRows()[store.VisitArchive]) == archive, true)
+	span := d.periods(now/oneDay*oneDay-100*oneDay, 101*oneDay, 1)
+	equal(t, must(d.m.ReportVisits(VisitQuery{VisitRange: span, Link: "a"})).Details.People, uint64(101))
+}
+
 func TestVisitedLinks(t *testing.T) {
 	d := newDriver(t)
 	bot := groupAt(d.now, 50, "c")

@@ -87,7 +87,10 @@ func (a Archive) Add(tx *txn.Txn, owner string, head Head, change Timeline) (_ H
 	if recent = limit(recent.Plus(change)); len(recent) > maxHead {
 		keep := firstToKeep(recent, uint32(max(0, tx.Time)/(24*time.Hour).Milliseconds()))
 		if closed, open := recent.cut(keep); len(closed) > 0 {
-			from, late, recent = keep, late.Plus(closed), open
+			late, recent = late.Plus(closed), open
+			for day := range closed.Days {
+				from = day + 1 // keep may come from a clock that is far ahead
+			}
 		}
 	}
 	a.addToRows(tx, owner, late, limit)
