@@ -54,15 +54,17 @@ type linkSum struct {
 
 func (links byLink) add(groups []*pb.VisitGroup, withTimelines bool) (elements int) {
 	for _, g := range groups {
+		var days timeline.Timeline // most keys of a group have the same count, and share it
 		for i, key := range g.Keys {
 			sum := links[key]
 			if sum == nil {
 				sum = &linkSum{}
 				links[key] = sum
 			}
-			if withTimelines {
-				sum.timeline.Add(timeline.Of(g, Country(g.Country).String(), g.Counts[i]))
+			if withTimelines && (i == 0 || g.Counts[i] != g.Counts[i-1]) {
+				days = timeline.Of(g, Country(g.Country).String(), g.Counts[i])
 			}
+			sum.timeline.Add(days)
 			v := &sum.visits
 			tallyGroup(v, g, g.Counts[i])
 			v.Last = max(v.Last, int64(g.Quarter)*Quarter.Milliseconds()+int64(g.Latest[i]))

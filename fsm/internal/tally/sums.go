@@ -85,10 +85,12 @@ func (l *Ledger) changeSums(link string, tags []string, visits *pb.Visits, sign 
 		if len(days) == 0 {
 			continue
 		}
-		if l.timelines[string(key)] == nil {
-			l.timelines[string(key)] = &timeline.Sum{}
+		sum := l.timelines[string(key)]
+		if sum == nil {
+			sum = &timeline.Sum{}
+			l.timelines[string(key)] = sum
 		}
-		l.timelines[string(key)].Add(days)
+		sum.Add(days)
 	}
 }
 
