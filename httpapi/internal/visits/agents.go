@@ -104,9 +104,11 @@ func isTool(header string, isCrawler func(string) bool) bool {
 	}
 	// Tools also name their libraries, their language and their home page.
 	others := slices.DeleteFunc(words, func(word string) bool {
-		return namesTool(strings.TrimLeft(word, "(")) || hasAny(word, []string{"libwww", "httpclient", "openssl", "github.com/"})
+		return namesTool(strings.Trim(word, "()")) || hasAny(word, []string{"libwww", "httpclient", "openssl", "github.com/"})
 	})
-	return len(others) == 0 || !isCrawler("Mozilla/5.0 (; "+strings.Join(others, " ")) // some patterns only match at the start
+	// Only bots give another address to contact. Some patterns of the list only match at the start.
+	rest := strings.Join(others, " ")
+	return rest == "" || !strings.Contains(rest, "+http") && !isCrawler("Mozilla/5.0 (; "+rest)
 }
 
 // headless is Chrome without a window. It counts as a tool.
@@ -119,7 +121,8 @@ var tools = func() map[string]bool {
 	for name := range strings.FieldsSeq("ahc aiohttp apache-httpclient aria2 axios curl dart faraday go-http-client got guzzlehttp " +
 		"httpie java java-http-client jetty kgs libcurl libwww-perl lwp-request node node-fetch okhttp php postmanruntime python " +
 		"python-httpx python-requests python-urllib python-urllib3 reqwest rest-client ruby symfony undici ureq wget " +
-		"elinks go-resty links lynx pycurl restsharp") {
+		"akka-http apache-httpasyncclient cpp-httplib elinks fasthttp go-resty hackney http-tiny http.rb httpurlconnection httr httr2 " +
+		"jersey links lua-resty-http lynx mojolicious needle node-superagent pycurl r-curl reactornetty restsharp typhoeus wget2") {
 		names[name] = true
 	}
 	return names

@@ -83,6 +83,9 @@ func TestPreviewsOfChats(t *testing.T) {
 		android + " Viber/24.0": false, "Apache-HttpClient/4.5.14 (Java/17.0.1)": false, "Python/3.12 aiohttp/3.10.5": false,
 		"GuzzleHttp/6.5.5 curl/7.74.0 PHP/8.1.2": false, "rest-client/2.1.0 (linux x86_64) ruby/3.2.2p53": false, "Symfony HttpClient/Curl": false,
 		"Faraday v2.9.0": false, "Dart/3.5 (dart:io)": false, "go-resty/2.16.2 (https://github.com/go-resty/resty)": false,
+		"Symfony HttpClient (Curl)": false, "libcurl/8.5.0 r-curl/5.2.1 httr/1.4.7": false, "Wget2/2.1": false, "http.rb/5.2.0": false,
+		"ReactorNetty/1.1.20": false, "Jersey/3.1 (HttpUrlConnection 17)": false, "Typhoeus - https://github.com/typhoeus/typhoeus": false,
+		"Python-urllib/3.12 (+https://corpus.example/about)": true,
 	} {
 		if got := new(agents).of(header, true); got.uninvited != want {
 			t.Errorf("%s: %+v", header, got)
