@@ -23,8 +23,10 @@ var ErrUnknown = errors.New("want a time zone such as Asia/Tokyo or UTC, or an o
 // Load returns the zone with an IANA name or a fixed offset. Its String method returns the name.
 func Load(name string) (*time.Location, error) {
 	if at, err := time.Parse(offsetLayout, name); err == nil {
-		if _, offset := at.Zone(); time.Duration(offset)*time.Second%quarter == 0 {
-			return time.FixedZone(name, offset), nil
+		_, seconds := at.Zone()
+		// Parse accepts 24 hours, which RFC 3339 cannot express.
+		if offset := time.Duration(seconds) * time.Second; offset%quarter == 0 && offset.Abs() < 24*time.Hour {
+			return time.FixedZone(name, seconds), nil
 		}
 	}
 	// "Local", and files in lower case such as "localtime", differ between machines.

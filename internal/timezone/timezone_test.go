@@ -23,7 +23,7 @@ func TestDatesInZones(t *testing.T) {
 			t.Errorf("%v: %v, %v", c, at, err)
 		}
 	}
-	for _, name := range []string{"", "Local", "localtime", "Tokyo", "+05:20", "9", "Asia", "Asia/../UTC"} {
+	for _, name := range []string{"", "Local", "localtime", "Tokyo", "+05:20", "+24:00", "-24:00", "+23:60", "9", "Asia", "Asia/../UTC"} {
 		if _, err := Load(name); err == nil {
 			t.Errorf("%q is a zone", name)
 		}
