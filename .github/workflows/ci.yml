@@ -37,6 +37,8 @@ jobs:
       # Without root, .ci/run cannot install these. The runner has a browser and a C compiler.
       - run: sudo apt-get update -qq && sudo apt-get install -yqq --no-install-recommends fish rpm strace zsh
       - run: .ci/run
+        env:
+          KGS_REPRODUCE: 1
       - name: Run the image, which needs root
         run: go test -trimpath -vet=off -count=1 -timeout 30m -exec "sudo -E env PATH=$PATH" -run '^TestImage$' -v ./test/install
         env:

@@ -3,6 +3,7 @@ package main
 import (
 	"archive/zip"
 	"bytes"
+	"errors"
 	"io"
 	"log"
 	"maps"
@@ -12,7 +13,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-containerregistry/pkg/name"
@@ -38,6 +41,7 @@ func testRelease(t *testing.T, version string) *release {
 	t.Setenv("SOURCE_DATE_EPOCH", "1700000000")
 	r, err := newRelease("../..", t.TempDir(), version)
 	must(t, err)
+	t.Setenv("SOURCE_DATE_EPOCH", "") // nfpm must get the time from the release
 	return r
 }
 
@@ -98,6 +102,29 @@ func TestPackagesOfAllPlatforms(t *testing.T) {
 	}
 	if got, err := exec.Command("dpkg-deb", "-f", filepath.Join(r.dir, "kgs_1.2.0-rc.1_arm64.deb"), "Version").Output(); err == nil && string(got) != "1.2.0~rc.1\n" {
 		t.Errorf("the .deb has the version %q, which must come before 1.2.0", got)
+	}
+}
+
+// The second run has another clock, time zone, umask and directory.
+func TestPackingIsReproducible(t *testing.T) {
+	pack := func(t *testing.T, r *release) {
+		linux := standIn("linux", "amd64")
+		image, err := r.writeImage(linux)
+		must(t, errors.Join(err, r.writeImageDigest([]string{image}), r.writePackages(linux), r.writePackages(standIn("windows", "amd64")),
+			r.writePython(), r.writeKubernetes()))
+	}
+	first := testRelease(t, "v1.2.0")
+	pack(t, first)
+
+	defer syscall.Umask(syscall.Umask(0o077))
+	defer func(zone *time.Location) { time.Local = zone }(time.Local)
+	time.Local = time.FixedZone("", 14*60*60)
+	second := testRelease(t, "v1.2.0")
+	synctest.Test(t, func(t *testing.T) { pack(t, second) })
+	for name, sum := range first.sums {
+		if second.sums[name] != sum {
+			t.Errorf("%s differs", name)
+		}
 	}
 }
 

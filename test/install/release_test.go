@@ -50,6 +50,9 @@ func release(t *testing.T) string {
 // TestReleaseIsReproducible builds a copy of this tree later, at another path, and with another umask and time zone.
 func TestReleaseIsReproducible(t *testing.T) {
 	t.Parallel()
+	if os.Getenv("KGS_REPRODUCE") == "" {
+		t.Skip("set KGS_REPRODUCE=1 to build the release a second time; deploy/release tests the packing alone")
+	}
 	committed, err := attempt(t, nil, "git", "log", "-1", "--no-show-signature", "--format=%ct")
 	if err != nil {
 		t.Skip("this tree is no git repository")
