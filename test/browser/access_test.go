@@ -38,6 +38,7 @@ var axe = sync.OnceValues(func() (string, error) {
 
 // TestAxe is skipped if the other tests run without axe.
 func TestAxe(t *testing.T) {
+	t.Parallel()
 	findBrowser(t)
 	if _, err := axe(); err != nil {
 		t.Skip(err)
@@ -142,6 +143,7 @@ func (p *page) reachable(where string) {
 
 // TestAccess checks the views, menus and dialogs at both widths, with the longest texts that a link can have.
 func TestAccess(t *testing.T) {
+	t.Parallel()
 	node, admin := guarded(t)
 	key := strings.Repeat("W", 64)
 	command(t, node, admin, "links", "create", "https://example.org/"+strings.Repeat("long", 500), "--alias", key,
@@ -190,7 +192,7 @@ func accessLinks(p *page, key string) {
 	p.run(`$("#link-list .col-menu button").focus()`)
 	p.press(kb.Enter)
 	p.accessible("menu")
-	p.press(kb.ArrowUp + kb.ArrowUp + kb.ArrowUp + kb.Enter)
+	p.press(strings.Repeat(kb.ArrowUp, 4) + kb.Enter)
 	p.shows("dialog h2", "Edit")
 	p.accessible("edit")
 	p.press(kb.Escape)

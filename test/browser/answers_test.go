@@ -5,6 +5,7 @@ import "testing"
 // If the response to a creation is lost, the page does not create another link. If a request is refused
 // temporarily, the page retries it and shows that it is waiting.
 func TestLostAnswers(t *testing.T) {
+	t.Parallel()
 	p := open(t, 1280, single(t).URL+"/ui/")
 	p.lists("#link-count", "0 links")
 	p.run(`const later = setTimeout;
@@ -30,6 +31,7 @@ func TestLostAnswers(t *testing.T) {
 
 // The page handles the answers that only large or half-upgraded clusters give.
 func TestRareAnswers(t *testing.T) {
+	t.Parallel()
 	node := single(t)
 	for _, key := range []string{"first", "second"} {
 		command(t, node, "", "links", "create", "https://go.dev/", "--alias", key)
@@ -75,6 +77,7 @@ func TestRareAnswers(t *testing.T) {
 
 // The user goes on while an answer is on its way.
 func TestLateAnswers(t *testing.T) {
+	t.Parallel()
 	node := single(t)
 	seed(t, node, 3)
 	p := open(t, 1280, node.URL+"/ui/#links?order=key")

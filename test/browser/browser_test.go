@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 
 	"github.com/kgs-cluster/kgs/test/check"
@@ -27,7 +28,9 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	code := m.Run()
-	closeBrowser()
+	if shared.stop != nil {
+		shared.stop()
+	}
 	proc.Clean()
 	os.Exit(code)
 }
@@ -58,30 +61,39 @@ type page struct {
 	errors []string // errors on its console
 }
 
-// All tests share one browser, because starting it costs more than most of them.
-var (
-	browser      context.Context
-	closeBrowser = func() {}
-)
+// needless are the features that cost every window further processes, mostly for an address bar that nobody sees.
+const needless = "Translate,BlinkGenPropertyTrees,SpareRendererForSitePerProcess,BackForwardCache,OptimizationHints,AutofillServerCommunication," +
+	"InitialWebUI,PreloadTopChromeWebUI,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,WebUIReloadButton"
+
+// launch starts a browser in a time zone. It finds the hosts that end in .example on loopback, and no others.
+func launch(path, zone string, more ...chromedp.ExecAllocatorOption) (browser context.Context, stop func(), err error) {
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU,
+		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-features", needless),
+		chromedp.Flag("host-resolver-rules", "MAP *.example 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"), chromedp.Flag("no-proxy-server", true),
+		chromedp.Flag("force-prefers-reduced-motion", true), chromedp.Env("TZ="+zone),
+		chromedp.WSURLReadTimeout(90*time.Second)) // a busy machine starts the browser slowly
+	browser, stop = chromedp.NewExecAllocator(context.Background(), append(options, more...)...)
+	browser, _ = chromedp.NewContext(browser)
+	return browser, stop, chromedp.Do(browser)
+}
+
+// The tests share one browser, because starting it costs more than most of them.
+var shared struct {
+	once    sync.Once
+	browser context.Context
+	stop    func()
+	err     error
+}
 
 // open returns a tab with storage of its own.
 func open(t *testing.T, width int64, url string) *page {
 	t.Helper()
-	if browser == nil {
-		options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(findBrowser(t)), chromedp.DisableGPU,
-			chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
-			chromedp.NoSandbox, chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"), // it only opens pages of the test
-			chromedp.Flag("force-prefers-reduced-motion", true), chromedp.Env("TZ=Asia/Kolkata"),
-			chromedp.WSURLReadTimeout(90*time.Second)) // a busy machine starts the browser slowly
-		ctx, stop := chromedp.NewExecAllocator(context.Background(), options...)
-		ctx, _ = chromedp.NewContext(ctx)
-		if err := chromedp.Do(ctx); err != nil {
-			stop()
-			t.Fatal(err)
-		}
-		browser, closeBrowser = ctx, stop
+	path := findBrowser(t)
+	shared.once.Do(func() { shared.browser, shared.stop, shared.err = launch(path, "Asia/Kolkata") })
+	if shared.err != nil {
+		t.Fatal(shared.err)
 	}
-	return openTab(t, browser, width, url, chromedp.WithNewBrowserContext())
+	return openTab(t, shared.browser, width, url, chromedp.WithNewBrowserContext())
 }
 
 // openTab returns a tab that shares the storage of parent, unless an option says otherwise.
@@ -91,6 +103,10 @@ func openTab(t *testing.T, parent context.Context, width int64, url string, opti
 	t.Cleanup(closeTab)
 	p := &page{t: t, ctx: ctx, width: width}
 	if err := chromedp.Do(ctx, chromedp.EmulateViewport(width, 680)); err != nil {
+		t.Fatal(err)
+	}
+	// Only one window can have the focus, and other tests run beside this one.
+	if _, err := chromedp.Call(ctx, emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true}); err != nil {
 		t.Fatal(err)
 	}
 	messages := chromedp.Console(ctx)

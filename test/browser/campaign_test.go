@@ -7,6 +7,7 @@ import (
 
 // A user tags a URL for a campaign, pauses its link instead of deleting it, and moves its target.
 func TestCampaign(t *testing.T) {
+	t.Parallel()
 	for _, width := range widths {
 		t.Run(fmt.Sprint(width), func(t *testing.T) { lookAfterCampaign(t, width) })
 	}

@@ -10,6 +10,8 @@ import (
 
 // The domains show their certificates without a reload, and an admin retries a failed order.
 func TestCertificates(t *testing.T) {
+	t.Parallel()
+	findBrowser(t)
 	ca := pebble.Start(t, 0)
 	ca.Resolve("typo.example", false)
 	node := proc.Layout{Nodes: 1, Args: ca.Args("s.example"), ArgsOf: ca.NodeArgs}.Start(t).Nodes[0]

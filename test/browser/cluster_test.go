@@ -14,6 +14,7 @@ import (
 // A user moves the leadership, and sees the leader die and another node take over. Then the majority is lost, and
 // the node that serves the page goes down and comes back.
 func TestCluster(t *testing.T) {
+	t.Parallel()
 	findBrowser(t)
 	c := proc.Start(t, 3)
 	own := c.Leader()

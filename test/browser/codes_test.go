@@ -7,6 +7,7 @@ import (
 )
 
 func TestCodes(t *testing.T) {
+	t.Parallel()
 	node := single(t)
 	p := open(t, 1280, node.URL+"/ui/#keys")
 	p.until(`$(".space") && !$("#codes") && !$("#take [name=label]")`)

@@ -12,6 +12,7 @@ import (
 
 // A user reads about the API at /docs and sends a request from there.
 func TestDocs(t *testing.T) {
+	t.Parallel()
 	findBrowser(t)
 	c := proc.Start(t, 1)
 	for i, width := range widths {

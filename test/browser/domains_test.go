@@ -8,6 +8,7 @@ import (
 
 // Two links with the same key stay apart in the list, the details, the export and a bulk action.
 func TestDomains(t *testing.T) {
+	t.Parallel()
 	for _, width := range widths {
 		t.Run(fmt.Sprint(width), func(t *testing.T) { useDomains(t, width) })
 	}
@@ -56,6 +57,7 @@ func useDomains(t *testing.T, width int64) {
 
 // An import never moves the links of an export to the default domain, because their aliases would stay used there.
 func TestImportIntoDomains(t *testing.T) {
+	t.Parallel()
 	node := single(t)
 	const file = "key,url,alias,domain\njobs,https://go.dev/,true,go.example.com\nblog,https://go.dev/blog,true,\n"
 	p := open(t, 1280, node.URL+"/ui/")

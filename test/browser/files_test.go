@@ -6,6 +6,7 @@ import (
 )
 
 func TestImportAndExport(t *testing.T) {
+	t.Parallel()
 	node := single(t)
 	command(t, node, "", "links", "create", "https://go.dev/a,b;=1", "--alias", "007", "--title", `=1+1;@x, "é"`,
 		"--tag", "a;b", "--tag", "-c", "--ttl", "24h", "--max-visits", "5")

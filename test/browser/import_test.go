@@ -90,6 +90,7 @@ func importLikeTheCommand(p *page, node *proc.Node) {
 }
 
 func TestImportDialog(t *testing.T) {
+	t.Parallel()
 	node := single(t)
 	p := open(t, 360, node.URL+"/ui/")
 

@@ -6,6 +6,7 @@ import (
 )
 
 func TestKeys(t *testing.T) {
+	t.Parallel()
 	p := open(t, 360, single(t).URL+"/ui/#keys")
 	p.click("#take button")
 	first := p.text("#taken pre")
@@ -36,6 +37,7 @@ func TestKeys(t *testing.T) {
 
 // The header warns of a pace that lasts, not of one large request.
 func TestKeysRunOut(t *testing.T) {
+	t.Parallel()
 	p := open(t, 1280, single(t).URL+"/ui/#keys")
 	take := func() {
 		p.run(`fetch("../v1/keys", { method: "POST", body: new Blob(['{"keyspace":"codes","count":5000}']) })`)
@@ -52,6 +54,7 @@ func TestKeysRunOut(t *testing.T) {
 
 // There may be a thousand key spaces, and their figures change each second.
 func TestKeyspacesAreOnlyDrawnWhenTheyAreSeenAndChanged(t *testing.T) {
+	t.Parallel()
 	node := single(t)
 	command(t, node, "", "keyspace", "create", "quiet", "--alphabet", "hex", "--length", "12")
 	p := open(t, 1000, node.URL+"/ui/#links")

@@ -12,6 +12,7 @@ import (
 
 // A user shortens a URL, looks at its visits, changes it and deletes it.
 func TestLink(t *testing.T) {
+	t.Parallel()
 	node := single(t)
 	p := open(t, 360, node.URL+"/")
 	p.shows("#no-links", "No links yet. Paste a URL above.")
@@ -66,6 +67,7 @@ func TestLink(t *testing.T) {
 
 // An error names the field as the page labels it, and leads to it.
 func TestMistakes(t *testing.T) {
+	t.Parallel()
 	node := single(t)
 	command(t, node, "", "links", "create", "https://go.dev/", "--alias", "taken", "--title", "\u202egpj.exe")
 	p := open(t, 1280, node.URL+"/ui/")
@@ -98,6 +100,7 @@ func TestMistakes(t *testing.T) {
 
 // An edit does not silently overwrite another one, and rows keep the focus when they change or move.
 func TestConcurrentEdits(t *testing.T) {
+	t.Parallel()
 	node := single(t)
 	for _, key := range []string{"one", "two"} {
 		command(t, node, "", "links", "create", "https://go.dev/", "--alias", key, "--tag", "Berlin, Germany")

@@ -12,6 +12,7 @@ import (
 const firstKey = "#link-list tr:first-child .short b"
 
 func TestOrdersAndFilters(t *testing.T) {
+	t.Parallel()
 	node := single(t)
 	seed(t, node, 60)
 	visit(t, node.URL+"/k007", "")
@@ -59,6 +60,7 @@ func TestOrdersAndFilters(t *testing.T) {
 }
 
 func TestBulkActions(t *testing.T) {
+	t.Parallel()
 	node := single(t)
 	seed(t, node, 110)
 	p := open(t, 1280, node.URL+"/ui/#links?order=key")

@@ -59,6 +59,8 @@ func tokenOf(t *testing.T, node *proc.Node, admin, role string) (text, id string
 	return found[1], found[2]
 }
 
+const personAgent = "Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0"
+
 // visit follows a link like a person's browser does.
 func visit(t *testing.T, short, from string) {
 	t.Helper()
@@ -66,7 +68,7 @@ func visit(t *testing.T, short, from string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Header.Set("User-Agent", "Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0")
+	r.Header.Set("User-Agent", personAgent)
 	r.Header.Set("Referer", from)
 	response, err := http.DefaultTransport.RoundTrip(r)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 
 // An owner sets rules and a password. A visitor follows a copy of the link that was exported and imported.
 func TestRulesAndPassword(t *testing.T) {
+	t.Parallel()
 	target := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, "<p>%s %s with %d bytes", r.Method, r.URL.Path, r.ContentLength)
 	}))

@@ -33,6 +33,7 @@ func balance(t *testing.T, address string, nodes []*proc.Node) {
 }
 
 func TestPeopleSignIn(t *testing.T) {
+	t.Parallel()
 	idp, front := startProvider(t), ports.Reserve(t)
 	nodes := proc.Start(t, 2, append(idp.flags("http://"+front), "--log-level", "debug")...).Nodes
 	balance(t, front, nodes)

@@ -8,6 +8,7 @@ import (
 
 // The page shows exactly what the token's role allows, and nothing once the token is forgotten or revoked.
 func TestRoles(t *testing.T) {
+	t.Parallel()
 	node, admin := guarded(t)
 	command(t, node, admin, "links", "create", "https://go.dev/", "--alias", "admins")
 	tokens, ids := map[string]string{"admin": admin}, map[string]string{}
@@ -16,7 +17,7 @@ func TestRoles(t *testing.T) {
 	}
 	command(t, node, tokens["write"], "links", "create", "https://go.dev/", "--alias", "writers")
 	p := open(t, 1280, node.URL+"/ui/")
-	const look, change = "Visits and QR code|Copy short link", "Visits and QR code|Copy short link|Edit|Redirect rules|Delete"
+	const look, change = "Visits and QR code|Copy short link", "Visits and QR code|Copy short link|Edit|Redirect rules|Pause|Delete"
 	for _, tt := range []struct{ role, nav, forms, own, others string }{
 		{"admin", "Domains|Keys|Cluster|Webhooks|Tokens|", "create take new-space", change, change},
 		{"write", "Keys|Cluster|", "create take", change, look},
@@ -43,6 +44,7 @@ func TestRoles(t *testing.T) {
 }
 
 func TestTokens(t *testing.T) {
+	t.Parallel()
 	node, admin := guarded(t)
 	p := open(t, 1280, node.URL+"/ui/#tokens")
 	p.signIn(admin, "admin")

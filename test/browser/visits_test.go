@@ -10,6 +10,7 @@ import (
 )
 
 func TestVisits(t *testing.T) {
+	t.Parallel()
 	findBrowser(t)
 	countries := tempFile(t, string(geotest.File(map[string]geotest.Record{"127.0.0.0/8": geotest.Country("NZ")})))
 	node := proc.Start(t, 1, "--geoip", countries).Nodes[0]
