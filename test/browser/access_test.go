@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 )
 
@@ -116,20 +115,25 @@ func (p *page) accessible(where string) {
 func (p *page) reachable(where string) {
 	p.t.Helper()
 	const stops = `[...(document.querySelector("dialog[open]") ?? document).querySelectorAll("a[href], button, input, select, summary, [tabindex='0']")].filter((el) => el.checkVisibility() && !el.disabled)`
-	evaluate[int](p, `window.stops = `+stops+`, window.seen = [], window.ringless = "", document.activeElement.blur(), getSelection().removeAllRanges(), 0`)
-	for range 12 * evaluate[int](p, `stops.length`) { // a date field takes several tab stops
-		p.do(chromedp.KeyEvent(kb.Tab))
-		if evaluate[bool](p, `(() => {
+	count := evaluate[int](p, `window.stops = `+stops+`, window.seen = [], window.ringless = "", document.activeElement.blur(), getSelection().removeAllRanges();
+		window.note = () => { // it returns true after a whole round
 			const el = document.activeElement, style = getComputedStyle(el.matches(".tag-input input") ? el.parentElement : el);
 			if (el === document.body) return false; // past the last one
 			if (seen[0] === el && seen.length > 1) return true;
 			if (seen.at(-1) !== el) seen.push(el);
 			if (stops.includes(el) && !(style.outlineStyle !== "none" && parseFloat(style.outlineWidth) >= 2)) window.ringless = el.outerHTML.slice(0, 80);
 			return false;
-		})()`) {
+		};
+		addEventListener("keydown", note, true);
+		stops.length`)
+	tab := kb.Encode('\t')[0]
+	for i := range 12 * count { // a date field takes several tab stops
+		p.key(tab)
+		if i >= count && evaluate[bool](p, "note()") {
 			break
 		}
 	}
+	p.run(`removeEventListener("keydown", note, true)`)
 	if fault := evaluate[string](p, `(() => {
 		const missed = stops.filter((el) => !seen.includes(el));
 		if (missed.length) return "not reached: " + missed.map((el) => el.outerHTML.slice(0, 80)).join("\n");

@@ -48,6 +48,22 @@ func TestRareAnswers(t *testing.T) {
 	p.shows("#links-notice", "sorted by key until all nodes are upgraded")
 	p.lists("#link-list .name", "Mine|go.dev")
 
+	// Nothing offers a pause until the last node knows it.
+	p.intercept(`if (url.includes("cluster/watch")) {
+		const status = JSON.stringify({ ...await (await node("../v1/cluster")).json(), commands: 10 });
+		return new Response(new ReadableStream({ start(body) {
+			body.enqueue(new TextEncoder().encode("event: cluster\ndata: " + status + "\n\n"));
+			options.signal.onabort = () => body.close();
+		} }));
+	}`)
+	p.reread()
+	p.shows("#health", "Upgrading")
+	p.click(`[aria-label="Actions for first"]`)
+	p.lists("#menu button", "Visits and QR code|Copy short link|Edit|Redirect rules|Delete")
+	p.choose("#menu", "Delete")
+	p.lists("dialog button", "Cancel|Delete")
+	p.choose("dialog", "Cancel")
+
 	p.intercept(`if (/order=newest/.test(url)) return refuse(503, { code: "index_building", progress: 37 })`)
 	p.reread()
 	p.shows("#links-notice", "37 %")

@@ -1,21 +1,15 @@
 package browser
 
 import (
-	"encoding/json"
-	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/oauth2-proxy/mockoidc"
 
-	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/ports"
-	"github.com/kgs-cluster/kgs/test/proc"
 )
 
 // provider is an identity provider on loopback. It signs in whoever a test names, without a form.
@@ -63,23 +57,6 @@ func startProvider(t *testing.T) *provider {
 func (p *provider) flags(address string) []string {
 	return []string{"--auth", "on", "--oidc-issuer", p.Issuer(), "--oidc-client-id", p.ClientID, "--oidc-client-secret-file", p.secretFile,
 		"--oidc-page-url", address + "/ui/", "--oidc-roles", "group:ops=admin,group:marketing=editor,domain:example.org=write"}
-}
-
-// awaitSessions waits until a new cluster can store sessions, and returns its admin token.
-func awaitSessions(t *testing.T, nodes []*proc.Node) (admin string) {
-	t.Helper()
-	check.Until(t, 60*time.Second, func() (bool, string) {
-		for _, node := range nodes {
-			if text, err := os.ReadFile(filepath.Join(node.Dir, "admin.token")); err == nil {
-				admin = strings.TrimSpace(string(text))
-			}
-		}
-		var status struct{ Commands uint32 }
-		out, err := exec.Command(proc.Binary(t), "cluster", "status", "--format", "json", "--addr", nodes[0].URL, "--token", admin).Output()
-		json.Unmarshal(out, &status)
-		return admin != "" && status.Commands >= 11, fmt.Sprintf("%s (%v)", out, err)
-	})
-	return admin
 }
 
 // try clicks the button on a page that asks for a sign-in.

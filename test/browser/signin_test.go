@@ -37,7 +37,7 @@ func TestPeopleSignIn(t *testing.T) {
 	idp, front := startProvider(t), ports.Reserve(t)
 	nodes := proc.Start(t, 2, append(idp.flags("http://"+front), "--log-level", "debug")...).Nodes
 	balance(t, front, nodes)
-	awaitSessions(t, nodes)
+	awaitCommands(t, nodes)
 	home := "http://" + front + "/ui/"
 
 	// A code that this tab has not asked for signs nobody in.

@@ -26,7 +26,7 @@ func TestTeam(t *testing.T) {
 	idp, ca := startProvider(t), pebble.Start(t, 0)
 	site := teamSite{t, ca, ca.URL("s.example")}
 	c := proc.Layout{Nodes: 3, Args: append(ca.Args("s.example"), idp.flags(site.url)...), ArgsOf: ca.NodeArgs}.Start(t)
-	c.Token = awaitSessions(t, c.Nodes)
+	c.Token = awaitCommands(t, c.Nodes)
 
 	// The browser has no way to learn a CA from a flag. It accepts only the key of the certificate that Go has verified.
 	pin := sha256.Sum256(site.awaitCertificate(c.Nodes).RawSubjectPublicKeyInfo)

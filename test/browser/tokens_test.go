@@ -1,6 +1,8 @@
 package browser
 
 import (
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -41,6 +43,35 @@ func TestRoles(t *testing.T) {
 	p.reread()
 	p.shows("#sign-in .fault", "revoked")
 	p.quiet("status of 401", "status of 503")
+}
+
+// A token for one key space gets only its keys and codes, and a token for one domain gets no codes.
+func TestLimitedTokens(t *testing.T) {
+	t.Parallel()
+	node, admin := guarded(t)
+	command(t, node, admin, "keyspace", "create", "gifts", "--alphabet", "hex", "--length", "12", "--redeemable")
+	limited := func(limit ...string) string {
+		return regexp.MustCompile(`kgs_\S+`).FindString(command(t, node, admin, append([]string{"token", "create", "--role", "keys"}, limit...)...))
+	}
+	p := open(t, 360, node.URL+"/ui/#links/sale")
+	p.signIn(limited("--keyspace", "gifts"), "keys")
+	p.lists(".top nav a", "Keys|Cluster|API")
+	p.lists("#health-text, .space h2", "Healthy|gifts")
+	p.enter("#take [name=label]", "spring")
+	p.enter("#check-code [name=code]", strings.Fields(p.text("#taken pre"))[0])
+	p.shows("#code-state .badge", "Valid")
+	p.lists("#code-lists button", "All redemptions as CSV|Takes|CSV|Revoke")
+	p.shoot("keyspace-token")
+	p.part("cluster")
+	p.shows("#leads", "n1 leads")
+	p.signOut()
+
+	p.signIn(limited("--domain", "default"), "keys")
+	p.part("keys")
+	p.lists("#codes button", "Takes")
+	p.until(`$("#take [name=keyspace]").textContent === "default"`)
+	p.shoot("domain-token")
+	p.quiet("status of 401", "403 (Forbidden) "+node.URL+"/v1/cluster/watch", "status of 503")
 }
 
 func TestTokens(t *testing.T) {

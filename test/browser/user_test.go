@@ -88,13 +88,17 @@ func (p *page) press(keys string) {
 		events := kb.Encode(key) // down, the character if there is one, up
 		down, up := events[0], events[len(events)-1]
 		down.Text = events[1].Text
-		for _, event := range []*input.DispatchKeyEventParams{down, up} {
-			p.do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
-				_, err := chromedp.Call(ctx, input.DispatchKeyEvent, *event)
-				return err
-			}))
-		}
+		p.key(down)
+		p.key(up)
 	}
+}
+
+func (p *page) key(event *input.DispatchKeyEventParams) {
+	p.t.Helper()
+	p.do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		_, err := chromedp.Call(ctx, input.DispatchKeyEvent, *event)
+		return err
+	}))
 }
 
 // fill focuses a control and replaces its value.

@@ -8,7 +8,7 @@ import { fault } from "./forms.js";
 import { readLevel } from "./health.js";
 import { toast } from "./notify.js";
 import { download } from "./save.js";
-import { may } from "./session.js";
+import { mayUseCodes } from "./session.js";
 
 const pageSize = 20;
 const csvFile = { read: (response) => response.blob(), patience: 600_000 };
@@ -66,6 +66,7 @@ const counts = (codes) => counted.map((name) => h("td", { className: "number" },
 function table(list, title, extra, head, rows, { next }) {
   const cursors = view.cursors[list];
   const turn = (text, possible, change) => button({ className: "small", disabled: !possible, ariaLabel: `${text} ${list}`, onclick: () => { change(); read(); } }, text);
+  for (const row of rows) [...head, ...counted].forEach((name, i) => { row.cells[i].dataset.column = name; }); // a phone has no room for columns
   return h("div", { className: "code-list", "data-key": list },
     h("div", { className: "bar-line" }, h("h3", {}, title), h("span", { className: "acts" }, extra)),
     rows.length === 0 ? h("p", { className: "dim" }, "No codes have been issued yet.") : h("div", { className: "scrolls", tabIndex: 0, role: "group", ariaLabel: `Table of ${list}` },
@@ -82,8 +83,8 @@ function labelTable(page) {
     h("td", { className: "text" }, label ? h("bdi", {}, label) : h("span", { className: "dim" }, "no label")), counts(codes),
     h("td", { className: "number" }, label && [
       button({ className: "small", ariaLabel: `Takes of ${label}`, onclick: () => narrow(label) }, "Takes"), " ",
-      may("keys") && button({ className: "small", ariaLabel: `CSV of ${label}`, onclick: () => save(label) }, "CSV")])));
-  return table("labels", "Labels", may("keys") && button({ className: "small", onclick: () => save("") }, icon("download"), "All redemptions as CSV"), ["Label"], rows, page);
+      mayUseCodes() && button({ className: "small", ariaLabel: `CSV of ${label}`, onclick: () => save(label) }, "CSV")])));
+  return table("labels", "Labels", mayUseCodes() && button({ className: "small", onclick: () => save("") }, icon("download"), "All redemptions as CSV"), ["Label"], rows, page);
 }
 
 function takeTable(page) {
@@ -91,7 +92,7 @@ function takeTable(page) {
     h("td", {}, take.id), h("td", { className: "text" }, h("bdi", {}, take.label)), h("td", {}, when(take.created_at)),
     h("td", {}, take.expires_at ? when(take.expires_at) : "Never"), h("td", {}, count(take.uses)), counts(take.codes),
     h("td", { className: "number" }, take.revoked_at ? h("span", { className: "badge" }, "Revoked")
-      : may("keys") && button({ className: "small danger", ariaLabel: `Revoke take ${take.id}`, onclick: () => revokeTake(view.keyspace, take.id, take.codes.issued) }, "Revoke"))));
+      : mayUseCodes() && button({ className: "small danger", ariaLabel: `Revoke take ${take.id}`, onclick: () => revokeTake(view.keyspace, take.id, take.codes.issued) }, "Revoke"))));
   const title = view.label ? ["Takes of ", h("bdi", {}, view.label)] : "Takes";
   return table("takes", title, view.label && button({ className: "small", onclick: () => narrow("") }, "Show all takes"), ["Take", "Label", "Created", "Expires", "Uses"], rows, page);
 }

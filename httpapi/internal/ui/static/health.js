@@ -13,8 +13,11 @@ const noMajority = () => Boolean(known.cluster) && spare(known.cluster.nodes) < 
 // readLevel returns the query parameters for a read. Without a majority, the node can still show its own state.
 export const readLevel = () => (noMajority() ? { consistency: "local" } : {});
 
+// canPause is false until the last node has the command set with pauses.
+export const canPause = () => !(known.cluster?.commands < 11);
+
 export function updateHealth(news) {
-  const before = noMajority();
+  const [before, couldPause] = [noMajority(), canPause()];
   Object.assign(known, news);
   const [state, text, href = "#cluster"] = assess(known);
   Object.assign($("health"), { href, title: known.error?.message ?? "" });
@@ -29,14 +32,14 @@ export function updateHealth(news) {
   $("banner").hidden = !lost;
   if (lost) drawBanner(known);
   if (back) note("connected to the cluster again");
-  if (back || before !== noMajority()) refresh();
+  if (back || before !== noMajority() || couldPause !== canPause()) refresh();
 }
 
 // assess returns the most urgent finding. "bad" means that someone needs to act.
 function assess({ connection, cluster, keyspaces }) {
   const scarce = keyspaces.filter(runsOut);
   if (connection === "lost") return ["bad", "Reconnecting"];
-  if (connection === "wait") return ["unknown", "Needs a token"];
+  if (connection === "wait") return ["unknown", "Not signed in"];
   if (!cluster) return ["unknown", "Connecting"];
   const sick = cluster.nodes.filter((n) => !n.healthy);
   if (noMajority()) return ["bad", "No majority"];

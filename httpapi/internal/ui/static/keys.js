@@ -8,6 +8,7 @@ import { onSubmit } from "./forms.js";
 import { announce, toast } from "./notify.js";
 import { mistake } from "./problem.js";
 import { copy, download } from "./save.js";
+import { limitedTo } from "./session.js";
 
 const mostShown = 1000; // keys of a batch
 const controls = $("take").elements;
@@ -18,9 +19,9 @@ export function offerKeyspaces(keyspaces) {
   if (keyspaces.some((k) => k.name === awaited?.name)) awaited = null;
   const chosen = controls.keyspace.value;
   spaces = awaited ? [...keyspaces, awaited] : keyspaces;
-  const names = spaces.map((k) => k.name);
+  const names = spaces.filter((k) => !k.redeemable || !limitedTo("domain")).map((k) => k.name);
   render(controls.keyspace, names.map((name) => h("option", { "data-key": name }, name)));
-  const value = names.includes(chosen) ? chosen : "default";
+  const value = names.includes(chosen) ? chosen : names.find((name) => name === "default") ?? names[0];
   if (controls.keyspace.value !== value) controls.keyspace.value = value;
   offerTerms();
 }
@@ -38,6 +39,7 @@ function offerTerms() {
 }
 
 controls.keyspace.addEventListener("change", offerTerms);
+document.addEventListener("kgs-self", () => { if (spaces.length) offerKeyspaces(spaces); });
 
 onSubmit($("take"), async (form) => {
   const wanted = { count: Number(form.get("count")), keyspace: form.get("keyspace") ?? undefined };

@@ -4,6 +4,7 @@ import { ask } from "./dialog.js";
 import { h } from "./dom.js";
 import { idOf, linkPath } from "./domain-names.js";
 import { bare, when } from "./format.js";
+import { canPause } from "./health.js";
 import { Fields, same } from "./link-fields.js";
 import { obstacle } from "./link-parts.js";
 import { toast } from "./notify.js";
@@ -79,11 +80,11 @@ export const pauseHint = () => h("p", {}, "A pause stops a link too, but keeps i
 // deleteLink calls done after the deletion, and focuses the element that it returns. It calls paused if the user
 // pauses the link instead.
 export function deleteLink(link, done, paused) {
-  const works = !link.paused && obstacle(link) !== "Expired";
+  const pausable = canPause() && !link.paused && obstacle(link) !== "Expired";
   ask({
     title: `Delete ${idOf(link)}?`,
-    body: [h("p", {}, `${bare(link.short_url)} will stop working, and ${idOf(link)} can never be used again.`), works && pauseHint()],
-    instead: works && { text: "Pause instead", run: () => togglePause(link, paused) },
+    body: [h("p", {}, `${bare(link.short_url)} will stop working, and ${idOf(link)} can never be used again.`), pausable && pauseHint()],
+    instead: pausable && { text: "Pause instead", run: () => togglePause(link, paused) },
     action: "Delete",
     danger: true,
     async work() {

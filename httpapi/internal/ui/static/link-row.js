@@ -2,6 +2,7 @@
 import { button, h, icon } from "./dom.js";
 import { idOf } from "./domain-names.js";
 import { age, bare, count } from "./format.js";
+import { canPause } from "./health.js";
 import { deleteLink, editLink, togglePause } from "./link-edit.js";
 import { hashWithTag } from "./link-filter.js";
 import { copyLink, emblem, nameOf, shortLink, stateBadge, tagLink } from "./link-parts.js";
@@ -48,6 +49,6 @@ const actions = (link, on) => [
   { text: "Copy short link", symbol: "copy", run: () => copyLink(link) },
   mayChange(link) && { text: "Edit", symbol: "edit", run: () => editLink(link, on.edited) },
   mayChange(link) && { text: "Redirect rules", symbol: "rules", run: () => editRules(link, on.edited) },
-  mayChange(link) && { text: link.paused ? "Resume" : "Pause", symbol: link.paused ? "play" : "pause", run: () => togglePause(link, on.edited) },
+  mayChange(link) && canPause() && { text: link.paused ? "Resume" : "Pause", symbol: link.paused ? "play" : "pause", run: () => togglePause(link, on.edited) },
   mayChange(link) && { text: "Delete", symbol: "trash", danger: true, run: () => deleteLink(link, () => on.deleted(link), on.edited) },
 ];

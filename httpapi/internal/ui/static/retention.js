@@ -5,7 +5,7 @@ import { $, h, put } from "./dom.js";
 import { plural } from "./format.js";
 import { toast } from "./notify.js";
 import { mistake } from "./problem.js";
-import { may } from "./session.js";
+import { limitedTo, may } from "./session.js";
 
 const path = "v1/cluster/retention";
 let days = 30; // Infinity: for ever
@@ -21,7 +21,7 @@ function show({ keep_expired: kept }) {
 // learnRetention keeps the last answer if the node gives none. Older nodes have only the default.
 export function learnRetention() {
   const before = saves;
-  if (may("read")) get(`${path}?consistency=local`, { background: true }).then((answer) => before === saves && show(answer), () => {});
+  if (may("read") && !limitedTo("keyspace")) get(`${path}?consistency=local`, { background: true }).then((answer) => before === saves && show(answer), () => {});
 }
 
 // retentionNote returns the sentence for a field that sets an expiry.

@@ -59,9 +59,9 @@ function revealTab() {
 function route() {
   if (locked()) return { id: "sign-in" };
   const [, name, key, query] = /^#?([^/?]*)\/?([^?]*)(.*)/.exec(location.hash);
-  const tab = tabs().some((a) => a.hash === `#${name}`) ? name : "links";
+  const tab = tabs().some((a) => a.hash === `#${name}`) ? name : tabs()[0].hash.slice(1);
   const params = new URLSearchParams(query);
-  return name === "links" && /^([a-z\d.-]+\/)?[\w-][\w.-]*$/.test(key) ? { id: "link", tab, key, params } : { id: tab, tab, params };
+  return tab === "links" && name === tab && /^([a-z\d.-]+\/)?[\w-][\w.-]*$/.test(key) ? { id: "link", tab, key, params } : { id: tab, tab, params };
 }
 
 function leave({ id, hash }) {

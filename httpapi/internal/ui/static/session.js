@@ -16,6 +16,11 @@ export const locked = () => Boolean(self?.auth && !self.role);
 
 export const may = (role = "") => roles.indexOf(self?.role ?? "") >= roles.indexOf(role);
 
+// A token that is limited to a key space has no links, and one that is limited to a domain has no codes.
+export const limitedTo = (kind) => Boolean(self?.[kind]);
+
+export const mayUseCodes = () => may("keys") && !limitedTo("domain");
+
 export const mayChangeOwners = () => Boolean(self?.auth) && may("editor");
 
 export const mayChange = (link) => may("write") && (may("editor") || !link.owner || link.owner === self.owner);
@@ -39,17 +44,18 @@ export async function learnSelf() {
 // The views need the domains before their first request.
 async function introduce(secret) {
   const answer = await get("v1/tokens/self", { secret });
-  await learnDomains({ secret });
+  if (!answer.keyspace) await learnDomains({ secret });
   return answer;
 }
 
+// become hides the elements that need tokens (data-auth), a higher role (data-needs), or no such limit (data-unless).
 function become(next) {
   if (JSON.stringify(next) === JSON.stringify(self)) return;
   self = next;
   shownTo ??= self.owner;
   if (self.owner && self.owner !== shownTo) return location.reload();
-  for (const el of document.querySelectorAll("[data-auth], [data-needs]")) {
-    el.hidden = ("auth" in el.dataset && !self.auth) || !may(el.dataset.needs);
+  for (const el of document.querySelectorAll("[data-auth], [data-needs], [data-unless]")) {
+    el.hidden = ("auth" in el.dataset && !self.auth) || !may(el.dataset.needs) || limitedTo(el.dataset.unless);
   }
   put($("role"), self.person ?? self.role ?? "");
   put($("account-kind"), self.person ? "Signed in as " : "Token: ");

@@ -3,6 +3,7 @@ import { address, authorization, pause, silence } from "./api.js";
 import { problemOf } from "./problem.js";
 
 const renewed = "renewed"; // abort reason of a healthy stream
+const period = 2000; // ms between two polls
 
 // watch follows the cluster until the page is closed. EventSource cannot send a token.
 // on.event(name, data, node), on.state("wait" | "live" | "lost", error).
@@ -21,7 +22,11 @@ export function watch(on) {
     try {
       alive();
       const response = await fetch(address("v1/cluster/watch"), { headers: authorization(), cache: "no-store", signal: abort.signal });
-      if (!response.ok) throw await problemOf(response);
+      if (!response.ok) {
+        const error = await problemOf(response);
+        if (error.code === "wrong_keyspace") return await poll(abort.signal, alive);
+        throw error;
+      }
       const node = response.headers.get("X-Kgs-Node");
       failed = 0;
       on.state("live");
@@ -40,6 +45,21 @@ export function watch(on) {
     } finally {
       clearTimeout(timer);
       abort.abort();
+    }
+  }
+
+  // The stream has all key spaces, so a token that is limited to one must ask for the same data.
+  async function poll(signal, alive) {
+    for (let first = true; ; first = false) {
+      for (const [name, path] of [["cluster", "v1/cluster"], ["keyspaces", "v1/keyspaces?consistency=local"]]) {
+        const response = await fetch(address(path), { headers: authorization(), cache: "no-store", signal });
+        if (!response.ok) throw await problemOf(response);
+        on.event(name, await response.json(), response.headers.get("X-Kgs-Node"));
+      }
+      failed = 0;
+      if (first) on.state("live");
+      alive();
+      await pause(period);
     }
   }
 

@@ -27,7 +27,7 @@ function item(t) {
   return h("li", { className: "item", "data-key": t.id },
     h("div", { className: "what" },
       h("p", { className: "bar-line" }, h("strong", { dir: "auto" }, name), h("span", { className: "role" }, t.role),
-        t.person && h("span", { className: "badge" }, "session"),
+        t.person && h("span", { className: "role" }, "session"),
         token.get().startsWith(`kgs_${t.id}_`) && h("span", { className: "badge good" }, "in use here")),
       h("p", { className: "dim" }, h("code", {}, t.id), t.person && [" · ", h("bdi", {}, t.person)], " · created ", when(t.created_at), " · ", validity,
         t.domain && ` · only ${t.domain === "default" ? "the default domain" : t.domain}`,

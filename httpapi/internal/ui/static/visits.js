@@ -66,7 +66,7 @@ function drawDetails({ details, all_time: totals }, ever) {
     refresh();
   }
   render($("tops-range"), totals.visits > totals.bots && [
-    h("span", {}, allTime ? "People, all time" : `People, ${days} in UTC${missing}`),
+    h("span", {}, allTime ? "People, all time" : `People, ${days} (whole days in UTC)${missing}`),
     button({ className: "plain small", onclick: toggle }, allTime ? "Show this range" : "Show all time")]);
   render($("tops"), top("Countries", countries, country), top("Referrers", referrers, named), top("Browsers", browsers, named), top("Systems", systems, named));
 }
