@@ -112,7 +112,7 @@ func TestImportDialog(t *testing.T) {
 	p.accessible("import")
 
 	// The answer to the first batch is lost after it has taken effect.
-	p.intercept(`if (url.includes("batch") && !window.lost && (await node(url, options)).ok) return (window.lost = refuse(500, { title: "Lost" }))`)
+	p.intercept(`if (url.includes("batch") && !window.dropped && (await node(url, options)).ok) return (window.dropped = refuse(500, { title: "Lost" }))`)
 	p.click("dialog .primary")
 	p.shows("dialog .fault", "Lost. Press Import to continue.")
 	p.click("dialog .primary")

@@ -58,13 +58,13 @@ func TestKeyspacesAreOnlyDrawnWhenTheyAreSeenAndChanged(t *testing.T) {
 	node := single(t)
 	command(t, node, "", "keyspace", "create", "quiet", "--alphabet", "hex", "--length", "12")
 	p := open(t, 1000, node.URL+"/ui/#links")
-	p.run(`import("./keyspaces.js").then((m) => { window.spaces = m; })`)
-	p.until(`window.spaces`)
+	p.run(`import("./keyspaces.js").then((m) => { window.loaded = m; })`)
+	p.until(`window.loaded`)
 	p.run(`window.cards = [];
 		const create = document.createElement;
 		document.createElement = function(tag) { const el = create.call(this, tag); if (tag === "article") cards.push(el); return el; };
 		window.drawn = () => cards.splice(0).filter((el) => el.matches(".space")).map((el) => el.dataset.key)`)
-	p.run(`fetch("../v1/keyspaces").then((r) => r.json()).then((all) => { spaces.updateKeyspaces(all.keyspaces); window.unseen = drawn(); })`)
+	p.run(`fetch("../v1/keyspaces").then((r) => r.json()).then((all) => { loaded.updateKeyspaces(all.keyspaces); window.unseen = drawn(); })`)
 	p.until(`window.unseen?.length === 0`)
 
 	p.click(`.top nav a[href="#keys"]`)
