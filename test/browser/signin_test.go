@@ -46,8 +46,7 @@ func TestPeopleSignIn(t *testing.T) {
 	idp.try(phone, eve)
 	phone.shows("#sign-in .fault", "eve@example.org.test has no role")
 	phone.until(`$("#provider")`)
-	phone.accessible("sign-in")
-	phone.shoot("sign-in")
+	phone.accessible("provider")
 	idp.signIn(phone, cy)
 	phone.enter("#create [name=url]", "https://go.dev/")
 	phone.until(`$("#link-list tr")`)
@@ -57,7 +56,7 @@ func TestPeopleSignIn(t *testing.T) {
 	// Bob starts at the address of a node, and arrives at the link that he wanted.
 	desk := open(t, 1280, nodes[1].URL+"/ui/#links/"+key)
 	desk.until(`$("#provider")`)
-	desk.shoot("sign-in")
+	desk.shoot("provider")
 	idp.signIn(desk, bob)
 	desk.until(`location.href === "` + home + "#links/" + key + `"`)
 	desk.shoot("editor")

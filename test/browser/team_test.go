@@ -65,11 +65,14 @@ func TestTeam(t *testing.T) {
 	anns.shows("#link-facts", "https://example.org/summer")
 	anns.until(`/Created.* by ann@example.orgChanged.* by bob@example.org$/.test($("#link-facts").textContent)`)
 	anns.shows("#visit-figures", "In this range 5 All time 5 Bots, left out 0")
+	anns.shoot("team-link")
 
 	anns.run(`location.hash = "#visits?days=7"`)
 	anns.shows("#visit-figures", "In this range 7 All time 7 Bots, left out 2")
-	anns.lists("#top-links li > *", "sale|5|news|2")
+	anns.until(`$$("#top-links li > *").map((el) => el.textContent).join() === "sale,5,news,2" ||
+		!($("#progress") || dispatchEvent(new Event("hashchange")))`) // on a slow machine, the page rarely reads them again
 	anns.shows("#chart .axis", "per day, Asia/Tokyo")
+	anns.shoot("team-report")
 	days := evaluate[string](anns, `[...document.getElementById("visit-days").rows].reverse()
 		.map((row) => row.cells[0].textContent.replace("Sept", "Sep") + "," + row.cells[1].textContent).join("\n")`)
 	wantPeriods(t, days, "2 Jan 2006", 24*time.Hour, start, 7)
