@@ -30,7 +30,9 @@ func TestDevUsesOrNamesTheEnvironment(t *testing.T) {
 func TestDevPassesSettings(t *testing.T) {
 	own := []string{
 		"node-id", "data-dir", "http-addr", "http-advertise", "cluster-addr", "cluster-advertise", "initial-cluster", "join", "non-voter",
-		"wipe-and-rejoin", "tls-cert", "tls-key", "tls-ca", "http-tls-cert", "http-tls-key", "config", "debug-addr", "insecure",
+		"wipe-and-rejoin", "oidc-issuer", "oidc-client-id", "oidc-client-secret-file", "oidc-roles", "oidc-page-url", "oidc-groups-claim",
+		"oidc-scopes", "oidc-trust-email", "oidc-session-ttl", "tls-cert", "tls-key", "tls-ca", "http-tls-cert", "http-tls-key",
+		"acme-email", "acme-directory", "acme-ca", "https-addr", "redirect-addr", "config", "debug-addr", "insecure",
 	}
 	for i, name := range own {
 		own[i] = settings.EnvName(name)

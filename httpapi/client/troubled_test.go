@@ -197,6 +197,43 @@ var methods = map[string]func(context.Context, *client.Client) error{
 		}
 		return nil
 	},
+	"Verify": func(ctx context.Context, c *client.Client) error {
+		return second(c.Verify(ctx, "v", "code"))
+	},
+	"Redeem": func(ctx context.Context, c *client.Client) error {
+		return second(c.Redeem(ctx, "v", "code", "order"))
+	},
+	"Undo": func(ctx context.Context, c *client.Client) error {
+		return second(c.Undo(ctx, "v", "code", "order"))
+	},
+	"RevokeCode": func(ctx context.Context, c *client.Client) error {
+		return second(c.RevokeCode(ctx, "v", "code"))
+	},
+	"RevokeTake": func(ctx context.Context, c *client.Client) error {
+		return second(c.RevokeTake(ctx, "v", "1"))
+	},
+	"Takes": func(ctx context.Context, c *client.Client) error {
+		return firstError(c.Takes(ctx, "v", ""))
+	},
+	"Labels": func(ctx context.Context, c *client.Client) error {
+		return firstError(c.Labels(ctx, "v"))
+	},
+	"Redemptions": func(ctx context.Context, c *client.Client) error {
+		return firstError(c.Redemptions(ctx, "v", ""))
+	},
+	"RetryCertificate": func(ctx context.Context, c *client.Client) error {
+		if _, err := c.RetryCertificate(ctx, "default"); !client.HasCode(err, client.CodeNotSupported) {
+			return fmt.Errorf("want the refusal of a node without certificates: %w", err)
+		}
+		return nil
+	},
+	"SetRetention": func(ctx context.Context, c *client.Client) error {
+		return second(c.SetRetention(ctx, client.Retention{KeepExpired: "90d"}, false))
+	},
+	"Retention": func(ctx context.Context, c *client.Client) error { return second(c.Retention(ctx)) },
+	"RetargetLinks": func(ctx context.Context, c *client.Client) error {
+		return second(c.RetargetLinks(ctx, client.Bulk{}, "https://old.example/", "https://new.example/"))
+	},
 	"NewPool": func(ctx context.Context, c *client.Client) error {
 		pool, err := c.NewPool(client.PoolConfig{})
 		if err != nil {

@@ -87,7 +87,7 @@ func TestServeConfig(t *testing.T) {
 	base := nodeFlags{
 		nodeID: "n1", dataDir: "d", httpAddr: "127.0.0.1:8080", clusterAddr: "10.0.0.1:9080", initialCluster: members,
 		auth: "off", bufferMin: 10, heartbeat: time.Second, election: time.Second, logLevel: "info", logFormat: "text", insecure: true,
-		acme: defaultACME,
+		acme: defaultACME, limits: limitFlags{guesses: 1},
 	}
 	t.Run("advertises where it listens", func(t *testing.T) {
 		f := base

@@ -16,7 +16,7 @@ import (
 )
 
 func TestTrustedProxies(t *testing.T) {
-	f := limitFlags{rate: 5, misses: 0.5, connections: 7, trustedProxies: []string{"10.0.0.0/8", " 2001:db8::/32", "192.0.2.7", "2001:db8::7", "::ffff:192.0.2.8"}}
+	f := limitFlags{rate: 5, misses: 0.5, guesses: 2, connections: 7, trustedProxies: []string{"10.0.0.0/8", " 2001:db8::/32", "192.0.2.7", "2001:db8::7", "::ffff:192.0.2.8"}}
 	var c httpapi.Config
 	if err := f.applyTo(&c); err != nil {
 		t.Fatal(err)
@@ -24,7 +24,7 @@ func TestTrustedProxies(t *testing.T) {
 	if got := fmt.Sprint(c.TrustedProxies); got != "[10.0.0.0/8 2001:db8::/32 192.0.2.7/32 2001:db8::7/128 192.0.2.8/32]" {
 		t.Error(got)
 	}
-	if c.MaxConns != 7 || c.RateLimit != 5 || c.MissLimit != 0.5 {
+	if c.MaxConns != 7 || c.RateLimit != 5 || c.MissLimit != 0.5 || c.GuessLimit != 2 {
 		t.Errorf("%+v", c)
 	}
 	for _, bad := range []string{"", "10.0.0.0/33", "10.0.0.1:80", "fe80::1%eth0", "::ffff:10.0.0.0/104", "10.0.0.0/8/8"} {
