@@ -115,21 +115,44 @@ func openTab(t *testing.T, parent context.Context, width int64, url string, opti
 			if err != nil {
 				return
 			}
-			if m.IsException() || m.Type == "error" {
+			if (m.IsException() || m.Type == "error") && !strings.Contains(m.Text, networkChanged) {
 				p.mu.Lock()
 				p.errors = append(p.errors, m.Text+" "+m.URL)
 				p.mu.Unlock()
 			}
 		}
 	}()
-	p.do(chromedp.Navigate(url))
 	t.Cleanup(func() {
 		if t.Failed() {
 			p.shoot("failed")
 			p.t.Logf("the page shows:\n%s", evaluate[string](p, "document.body.innerText"))
+			p.quiet()
 		}
 	})
+	p.load(url)
 	return p
+}
+
+// The browser cancels its waiting requests when the machine gains or loses an address, as it does during test/chaos.
+// The page retries most of its own requests, but not its files.
+const networkChanged = "ERR_NETWORK_CHANGED"
+
+// load opens an address, and starts again if a file got no response.
+func (p *page) load(url string) {
+	p.t.Helper()
+	ctx, cancel := context.WithTimeout(p.ctx, 2*check.Patience)
+	defer cancel()
+	for {
+		err := chromedp.Do(ctx, chromedp.Navigate(url))
+		if err != nil && !strings.Contains(err.Error(), networkChanged) {
+			p.t.Fatal(err)
+		}
+		if err == nil && !evaluate[bool](p, `performance.getEntriesByType("resource").some((r) => /\.(js|css)$/.test(r.name) && !r.responseStatus)`) {
+			return
+		}
+		p.t.Log("loading the page again")
+		p.do(chromedp.Navigate("about:blank"))
+	}
 }
 
 // do runs actions with a timeout. It repeats one whose element the page replaced after the action had found it.
