@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-const usage = "usage: release all|packages DIR VERSION OS/ARCH...\n       release push DIR NAME:TAG..."
+const usage = "usage: release all|packages DIR VERSION OS/ARCH [OS/ARCH...]\n       release push DIR NAME:TAG [NAME:TAG...]"
 
 // pushTimeout bounds the upload of all platforms and tags.
 const pushTimeout = 15 * time.Minute
