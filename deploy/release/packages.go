@@ -102,12 +102,9 @@ func (r *release) writeLinuxPackages(arch string, usr tree) error {
 
 func (r *release) packageInfo(arch, dir string) *nfpm.Info {
 	info := &nfpm.Info{
-		Name: "kgs", Arch: arch, Version: r.version.numbers, VersionMetadata: r.version.build, MTime: r.time,
+		Name: "kgs", Arch: arch, Version: r.version.numbers, Prerelease: r.version.pre, VersionMetadata: r.version.build, MTime: r.time,
 		Section: "net", Description: description, Homepage: homepage, License: license,
 		Maintainer: "The kgs authors <" + homepage + "/issues>", DisableGlobbing: true,
-	}
-	if r.version.stage != "" {
-		info.Prerelease = r.version.stage + "." + r.version.serial
 	}
 	reload := filepath.Join(dir, "reload.sh")
 	info.Scripts = nfpm.Scripts{PostInstall: reload, PreRemove: filepath.Join(dir, "stop.sh"), PostRemove: reload}

@@ -11,14 +11,14 @@ import (
 type version struct {
 	described string // as kgs prints it: v1.2.0-rc.1-3-g1a2b3c4
 	numbers   string // 1.2.0
-	stage     string // alpha, beta, rc or ""
-	serial    string // of the stage: 1
+	pre       string // rc.1; "" unless it is a pre-release
 	build     string // 3.g1a2b3c4; "" at a tag
 }
 
 var (
 	versionText = regexp.MustCompile(`^[0-9A-Za-z]+([-+.][0-9A-Za-z]+)*$`)
-	tagged      = regexp.MustCompile(`^v?(\d+\.\d+\.\d+)(?:-(alpha|beta|rc)\.(\d+))?(?:[-+](.+))?$`)
+	tagged      = regexp.MustCompile(`^v?(\d+\.\d+\.\d+)(?:-([A-Za-z][0-9A-Za-z.]*))?(?:[-+](.+))?$`)
+	pythonStage = regexp.MustCompile(`^(?:(a)lpha|(b)eta|(rc))\.?(\d+)$`)
 )
 
 // parseVersion accepts a tag such as v1.2.0 or v1.2.0-rc.1, also with a suffix. Any other name, such as that of a
@@ -29,7 +29,10 @@ func parseVersion(described string, committed time.Time) (version, error) {
 	}
 	v := version{described: described, numbers: "0.0.0", build: committed.UTC().Format("20060102150405.") + described}
 	if m := tagged.FindStringSubmatch(described); m != nil {
-		v.numbers, v.stage, v.serial, v.build = m[1], m[2], m[3], m[4]
+		v.numbers, v.pre, v.build = m[1], m[2], m[3]
+		if v.pre == "dirty" { // git's suffix, which comes after the release
+			v.pre, v.build = "", strings.TrimSuffix("dirty."+v.build, ".")
+		}
 	}
 	v.build = strings.ToLower(strings.NewReplacer("-", ".", "+", ".").Replace(v.build))
 	return v, nil
@@ -37,16 +40,18 @@ func parseVersion(described string, committed time.Time) (version, error) {
 
 // String returns the semantic version: 1.2.0-rc.1+3.g1a2b3c4.
 func (v version) String() string {
-	if v.stage == "" {
+	if v.pre == "" {
 		return v.withBuild(v.numbers)
 	}
-	return v.withBuild(v.numbers + "-" + v.stage + "." + v.serial)
+	return v.withBuild(v.numbers + "-" + v.pre)
 }
 
-// python returns the version as PEP 440 spells it: 1.2.0rc1+3.g1a2b3c4.
+// python returns the version as PEP 440 spells it: 1.2.0rc1+3.g1a2b3c4. Other kinds of pre-release become .dev0.
 func (v version) python() string {
-	stage := map[string]string{"alpha": "a", "beta": "b", "rc": "rc"}[v.stage]
-	return v.withBuild(v.numbers + stage + v.serial)
+	if v.pre != "" && !pythonStage.MatchString(v.pre) {
+		return v.withBuild(v.numbers + ".dev0")
+	}
+	return v.withBuild(v.numbers + pythonStage.ReplaceAllString(v.pre, "$1$2$3$4"))
 }
 
 // imageTag returns the version without the plus sign, which a tag cannot contain. The chart does the same.
