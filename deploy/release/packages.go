@@ -106,6 +106,7 @@ func (r *release) packageInfo(arch, dir string) *nfpm.Info {
 		Section: "net", Description: description, Homepage: homepage, License: license,
 		Maintainer: "The kgs authors <" + homepage + "/issues>", DisableGlobbing: true,
 	}
+	info.Recommends = []string{"ca-certificates"} // for ACME, sign-in, webhooks and S3
 	reload := filepath.Join(dir, "reload.sh")
 	info.Scripts = nfpm.Scripts{PostInstall: reload, PreRemove: filepath.Join(dir, "stop.sh"), PostRemove: reload}
 	info.RPM.BuildHost = "localhost" // instead of this machine's name
