@@ -1,10 +1,12 @@
 package refmodel
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -13,7 +15,7 @@ import (
 )
 
 // In the model, Visits.Timeline has all days, as a JSON object from the names of cells to their counts. It never
-// reaches the limits of days and names.
+// reaches the limit of days.
 
 func cellName(day uint64, kind byte, name string) string {
 	return fmt.Sprint(day, " ", kind, " ", name)
@@ -34,6 +36,31 @@ func addCells(to *pb.Visits, add map[string]uint64) {
 		sum[name] += count
 	}
 	to.Timeline, _ = json.Marshal(sum)
+}
+
+// limitNames keeps at most 32 referrers, browsers and systems on each day. All counts of a kind with more lose that of
+// the most frequent name without room.
+func limitNames(row *pb.Visits) {
+	const room = 32
+	cells, byKind := cellsOf(row), map[string][]string{}
+	for cell := range cells {
+		if parts := strings.SplitN(cell, " ", 3); parts[2] != "" && parts[1] != "192" { // countries have no limit
+			byKind[parts[0]+" "+parts[1]] = append(byKind[parts[0]+" "+parts[1]], cell)
+		}
+	}
+	for _, names := range byKind {
+		if len(names) <= room {
+			continue
+		}
+		slices.SortFunc(names, func(a, b string) int { return cmp.Compare(cells[b], cells[a]) })
+		less := cells[names[room]]
+		for _, name := range names {
+			if cells[name] -= min(less, cells[name]); cells[name] == 0 {
+				delete(cells, name)
+			}
+		}
+		row.Timeline, _ = json.Marshal(cells)
+	}
 }
 
 // cellsOfGroup returns the cells of a group that has one link.

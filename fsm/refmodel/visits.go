@@ -39,6 +39,7 @@ func (m *Model) addDetails(row, add *pb.Visits) {
 		row.Countries, row.CountryCounts = addCounts(row.Countries, row.CountryCounts, add.Countries, add.CountryCounts, 1)
 	}
 	addCells(row, cellsOf(add))
+	limitNames(row)
 }
 
 // addMisses counts for the default domain whatever belongs to no added one.
