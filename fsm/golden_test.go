@@ -106,9 +106,14 @@ var golden = map[string]struct {
 		equal(t, d.m.Applied(), uint64(530))
 	}},
 	// Random commands of version 10, with links that have a history.
-	"testdata/v10.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+	"testdata/v10.drawn.entries": {nil, func(t *testing.T, d *driver) {
 		equal(t, d.m.Version(), uint32(10))
 		equal(t, d.m.Applied(), uint64(543))
+	}},
+	// Random commands of version 11.
+	"testdata/v11.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
+		equal(t, d.m.Version(), uint32(11))
+		equal(t, d.m.Applied(), uint64(529))
 	}},
 }
 
