@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
@@ -12,38 +11,8 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-// clusterClock returns the replicated time and the current time.
-func (n *Node) clusterClock() Clock {
-	c := Clock{Nodes: n.cfg.Now()}
-	if state, err := n.machine.State(); err == nil {
-		c.Cluster = time.UnixMilli(state.Clock)
-	}
-	return c
-}
-
-// Ahead returns how far the cluster's clock is ahead of the nodes', or 0 if that is at most a minute.
-// SetClock corrects it. A clock that is behind is harmless: the next entry advances it.
-func (c Clock) Ahead() time.Duration {
-	if ahead := c.Cluster.Sub(c.Nodes); ahead > clocks.Tolerance {
-		return ahead
-	}
-	return 0
-}
-
-func (c Clock) remark() string {
-	if c.Ahead() == 0 {
-		return ""
-	}
-	return fmt.Sprintf("the cluster's clock is %s the nodes': links expire by it; 'kgs cluster clock --set' sets it right", clocks.Describe(c.Ahead()))
-}
-
 // Now returns this node's time, or the majority's if this node's clock is wrong.
 func (n *Node) Now() time.Time { return n.cfg.Now() }
-
-func (n *Node) clockCheck() Check {
-	fault := n.clock.Fault()
-	return Check{Name: "clock", OK: fault == "", Detail: fault, Remark: n.clusterClock().remark()}
-}
 
 // ClockSet is the result of SetClock.
 type ClockSet struct {
@@ -73,7 +42,7 @@ func (n *Node) SetClock(ctx context.Context, now time.Time, from string) (ClockS
 
 func (n *Node) watchClock(ctx context.Context) {
 	n.clock.Run(ctx, clocks.Cluster{
-		Peers: n.peers, Log: n.log, Remark: func() string { return n.clusterClock().remark() },
+		Peers: n.peers, Log: n.log, Remark: func() string { return n.clock.Remark(n.machine) },
 		StepDown: func(ctx context.Context) (stuck bool) {
 			if !n.lead.Serves() {
 				return false

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -17,20 +16,6 @@ type CodeTerms struct {
 	Uses      uint64        // of each code; 0: once
 	ExpiresAt int64         // in Unix milliseconds; 0: never
 	TTL       time.Duration // instead of ExpiresAt
-}
-
-// takeCodes issues codes through the log.
-func (n *Node) takeCodes(ctx context.Context, r TakeRequest, keys *Keys) ([]keybuf.Grant, error) {
-	op := &pb.TakeCodes{
-		Keyspace: r.Keyspace, Count: uint64(r.Count), Owner: r.Owner,
-		Label: r.Terms.Label, Uses: r.Terms.Uses, ExpiresAt: r.Terms.ExpiresAt, Ttl: r.Terms.TTL.Milliseconds(),
-	}
-	taken, err := n.writes.WriteOne(ctx, &pb.Command{Idempotency: r.Idempotency.command(), Op: &pb.Command_TakeCodes{TakeCodes: op}})
-	if err != nil {
-		return nil, err
-	}
-	keys.Index, keys.Replayed, keys.Take = taken.Index, taken.Replayed, taken.Take
-	return n.keys.Encode(r.Keyspace, taken.Grants)
 }
 
 // Codes returns the reader of a redeemable key space.

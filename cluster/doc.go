@@ -11,6 +11,10 @@
 //	propose     combines all waiting commands into one log entry
 //	raftnet     sends the entry to the followers while raftlog writes it
 //
+// # A request for keys
+//
+// Package keyrequests asks the leader's issuer for keys from its buffer, and adds a receipt. That writes nothing to the log.
+//
 // # A read
 //
 // Every node answers reads from its own state. For a linearizable one, package reads first gets a log index
@@ -31,6 +35,7 @@
 //
 //	datadir     the files of a node
 //	identity    who a node is, and whom it accepts
+//	health      whether it is ready to serve, and fit to lead
 //	life        new, joining, member, removed or refused
 //	formation   the first state of a new cluster
 //	restores    takes a backup to all nodes

@@ -53,7 +53,7 @@ func TestAnOlderProgramStopsAtANewerLog(t *testing.T) {
 			t.Errorf("%s: the state is at index %d, was at %d", life, n.machine.Applied(), at)
 		}
 		at = n.machine.Applied()
-		if problem := n.problem(); problem == "" {
+		if problem := n.health.Problem(); problem == "" {
 			t.Errorf("%s: the node says that nothing is wrong", life)
 		}
 		n.Close()

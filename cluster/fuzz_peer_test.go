@@ -81,7 +81,7 @@ func FuzzPeer(f *testing.F) {
 			time.Sleep(10 * time.Millisecond)
 			grants, err = localLeader{n}.TakeKeys(ctx, "", 1)
 		}
-		if fault := n.problem(); fault != "" || err != nil || len(grants) != 1 || grants[0].Count != 1 {
+		if fault := n.health.Problem(); fault != "" || err != nil || len(grants) != 1 || grants[0].Count != 1 {
 			t.Fatalf("afterwards the node has %q and gives %v, %v", fault, grants, err)
 		}
 		perm, _, err := n.machine.Space("")
@@ -109,7 +109,7 @@ func TestCommandsThatWouldStopTheClusterAreRefused(t *testing.T) {
 		!errors.Is(answers[3].Err, ErrRefused) || !errors.Is(answers[4].Err, ErrRefused) || answers[5].Result.GetKey() == "" {
 		t.Errorf("answers %v", answers)
 	}
-	if fault := n.problem(); fault != "" {
+	if fault := n.health.Problem(); fault != "" {
 		t.Error(fault)
 	}
 }

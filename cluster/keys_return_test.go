@@ -29,6 +29,11 @@ func scattered(t *testing.T, n *Node, count int) (receipt []byte, keys []string)
 	return taken.Receipt, keys
 }
 
+// returnAtOnce returns keys with one command, under this idempotency key.
+func returnAtOnce(t *testing.T, n *Node, op *pb.ReturnKeys, key string) Outcome {
+	return n.mutate(t.Context(), &Idempotency{Key: key, Fingerprint: []byte("f")}, &pb.Command{Op: &pb.Command_ReturnKeys{ReturnKeys: op}})
+}
+
 // Many keys are returned by one request: others write in between, and a repeat, also of a
 // try that ended half-way, has no second effect and the same answer.
 func TestReturnManyKeys(t *testing.T) {
@@ -73,7 +78,7 @@ func TestReturnManyKeys(t *testing.T) {
 			t.Fatal(err)
 		}
 		for i, part := range parts[:3] {
-			if o := outcomeOf(n.returnPart(t.Context(), part, idem.part(i))); o.Err != nil {
+			if o := returnAtOnce(t, n, part, "k"+[]string{"", "\x001", "\x002"}[i]); o.Err != nil {
 				t.Fatal(o.Err)
 			}
 		}
@@ -83,7 +88,7 @@ func TestReturnManyKeys(t *testing.T) {
 		// Returned by one command, before there were parts.
 		receipt, keys = scattered(t, n, count)
 		idem.Key = "whole"
-		expect(outcomeOf(n.returnPart(t.Context(), &pb.ReturnKeys{Receipt: receipt, Keys: keys}, idem)), false, 3*count)
+		expect(returnAtOnce(t, n, &pb.ReturnKeys{Receipt: receipt, Keys: keys}, idem.Key), false, 3*count)
 		expect(n.ReturnKeys(t.Context(), "", receipt, keys, idem), true, 3*count)
 	})
 }

@@ -86,7 +86,7 @@ func (l living) Found() error {
 		return err
 	}
 	n.log.Info("cluster formed", "cluster", n.dir.ID.Name().Cluster, "nodes", n.cfg.initialCluster())
-	if !n.avoidsLeadership() { // it has waited for a heartbeat timeout already
+	if !n.health.AvoidsLeadership() { // it has waited for a heartbeat timeout already
 		n.transport.ElectNow(n.ctx)
 	}
 	return nil

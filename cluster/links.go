@@ -33,12 +33,12 @@ func (n *Node) CreateLinks(ctx context.Context, rs []CreateRequest) []Outcome {
 
 // UpdateLink changes those fields of a link that are set.
 func (n *Node) UpdateLink(ctx context.Context, u *pb.UpdateLink, idem *Idempotency) Outcome {
-	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_UpdateLink{UpdateLink: n.supported(u)}})
+	return n.mutate(ctx, idem, &pb.Command{Op: &pb.Command_UpdateLink{UpdateLink: supportedUpdate(u, n.machine.Version())}})
 }
 
-// supported drops the author of a change while the cluster cannot record it, so that edits work during an upgrade.
-func (n *Node) supported(u *pb.UpdateLink) *pb.UpdateLink {
-	if u.GetBy() != "" && u.Owner == nil && n.machine.Version() < cmdset.Editors {
+// supportedUpdate drops the author of a change while the cluster cannot record it, so that edits work during an upgrade.
+func supportedUpdate(u *pb.UpdateLink, version uint32) *pb.UpdateLink {
+	if u.GetBy() != "" && u.Owner == nil && version < cmdset.Editors {
 		u = proto.CloneOf(u)
 		u.By = ""
 	}
@@ -76,7 +76,7 @@ func (n *Node) ChangeLinks(ctx context.Context, changes []LinkChange) []Outcome 
 	for i, c := range changes {
 		commands[i] = &pb.Command{Idempotency: c.Idempotency.command()}
 		if c.Update != nil {
-			commands[i].Op = &pb.Command_UpdateLink{UpdateLink: n.supported(c.Update)}
+			commands[i].Op = &pb.Command_UpdateLink{UpdateLink: supportedUpdate(c.Update, n.machine.Version())}
 		} else if c.Delete != nil {
 			commands[i].Op = &pb.Command_DeleteLink{DeleteLink: c.Delete}
 		}

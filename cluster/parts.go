@@ -10,6 +10,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/formation"
 	"github.com/kgs-cluster/kgs/cluster/internal/fulldisk"
 	"github.com/kgs-cluster/kgs/cluster/internal/issuer"
+	"github.com/kgs-cluster/kgs/cluster/internal/keptvisits"
+	"github.com/kgs-cluster/kgs/cluster/internal/keyrequests"
 	"github.com/kgs-cluster/kgs/cluster/internal/logsize"
 	"github.com/kgs-cluster/kgs/cluster/internal/membership"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
@@ -41,6 +43,10 @@ func (n *Node) assemble() {
 		BufferMin: n.cfg.BufferMin, BufferMax: n.cfg.BufferMax, Reserved: n.cfg.Reserved, NoJumps: n.cfg.NoJumps, Issued: n.cfg.Issued,
 	})
 	n.writes = writes.NewWriter(writes.Config{Router: n.leader, Machine: n.machine, Disk: n.dir.Disk, CatchUp: n.reads.CatchUp, Now: n.cfg.Now})
+	n.keyRequests = &keyrequests.Handler{
+		Machine: n.machine, Issuer: n.keys, Router: n.leader, Write: n.writes.Write, CatchUp: n.reads.CatchUp, Spawn: n.spawn,
+	}
+	n.keptVisits = keptvisits.Files{FS: n.dir.Files(), Dir: n.dir.Path(), Fullness: n.dir.Disk.Fullness, Log: n.log}
 	n.leaderWrites = &writes.Leader{Node: n.cfg.NodeID, Term: n.lead, Keys: n.keys, Proposer: n.proposer, Machine: n.machine, Now: n.cfg.Now}
 	n.transfers = transfer.New(transfer.Config{
 		Node: n.cfg.NodeID, Term: n.lead, Keys: n.keys, Router: n.leader, Peers: n.peers,
@@ -49,7 +55,7 @@ func (n *Node) assemble() {
 	n.failover = failover.New(failover.Config{
 		Node: n.cfg.NodeID, Disconnects: n.disconnects, Router: n.leader, Peers: n.peers, Client: n.client, Dial: n.cfg.Network.Dial,
 		Raft: n.raft, Logs: n.dir.Logs, Log: n.log, AppliedTerm: func() uint64 { return n.dir.DB.Applied().Term },
-		AvoidsLeadership: n.avoidsLeadership, ElectNow: n.transport.ElectNow,
+		AvoidsLeadership: n.health.AvoidsLeadership, ElectNow: n.transport.ElectNow,
 	})
 	n.upkeep = &upkeep.Tasks{Leader: n.lead, Proposer: n.proposer, Machine: n.machine, Now: n.cfg.Now}
 	n.members = membership.New(n.ctx, membership.Config{
@@ -101,7 +107,7 @@ func (n *Node) startTasks() {
 		Dir: n.dir, Log: n.log, Audit: n.cfg.AuditLogger, Now: n.cfg.Now, Required: n.tokens.KnownRequired, Show: n.cfg.AdminToken,
 		Leading: n.lead.Leading, Apply: n.proposer.Apply, Write: n.writes.WriteOne,
 	}.Run)
-	n.spawn(func(ctx context.Context) { n.keptVisits().Replay(ctx, n.RecordVisits) })
+	n.spawn(func(ctx context.Context) { n.keptVisits.Replay(ctx, n.RecordVisits) })
 	n.spawn(n.restores.Stage)
 	n.spawn(n.restores.Prepare)
 	n.spawn(n.restores.Lead)

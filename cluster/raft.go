@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/health"
 	"github.com/kgs-cluster/kgs/cluster/internal/logsize"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
@@ -22,7 +23,8 @@ func (n *Node) startRaft() error {
 	c.LocalID = raft.ServerID(n.cfg.NodeID)
 	c.HeartbeatTimeout = n.cfg.Heartbeat
 	c.ElectionTimeout = n.cfg.Election
-	c.LeaderLeaseTimeout = n.lease()
+	// The lease is the longest that raft allows, because this machine may just have stalled. Reads do not rely on it.
+	c.LeaderLeaseTimeout = n.cfg.Heartbeat
 	// Followers learn the commit index with the next entries or after this.
 	c.CommitTimeout = 5 * time.Millisecond
 	c.SnapshotInterval = n.cfg.SnapshotInterval
@@ -66,10 +68,22 @@ func (n *Node) startRaft() error {
 	n.dir.Attach(n.raft, n.voteName())
 	n.client = peers.NewClient(n.mux, failure.Decode)
 	n.leader = forward.NewRouter(n.ctx, forward.Config{
-		Node: n.cfg.NodeID, Raft: n.raft, Lease: n.lease(), Local: localLeader{n}, Client: n.client, Tracer: n.cfg.Tracer,
+		Node: n.cfg.NodeID, Raft: n.raft, Lease: c.LeaderLeaseTimeout, Local: localLeader{n}, Client: n.client, Tracer: n.cfg.Tracer,
 	})
-	n.reads = reads.New(n.ctx, n.readsConfig(), n.ageAtStart())
-	n.transport.Attach(n.raft, n.dir.Logs, n.dir.Snapshots, n.log, raftnet.Hooks{AvoidsLeadership: n.avoidsLeadership, KnowsCommitted: n.lead.ServesIn, Appended: n.reads.ObserveAppend, Follower: n.life.Follower})
+	n.reads = reads.New(n.ctx, reads.Config{
+		Node: n.cfg.NodeID, Started: n.started, Heartbeat: n.cfg.Heartbeat,
+		Machine: n.machine, Raft: n.raft, Futures: n.futures, Logs: n.dir.Logs, Transport: n.transport, Servers: n.servers,
+		Leader: n.lead, Router: n.leader, Progress: n.progress,
+	}, n.clock.StateAge(n.machine))
+	n.health = &health.Monitor{
+		Node: n.cfg.NodeID, Heartbeat: n.cfg.Heartbeat, Dir: n.dir, Disk: n.dir.Disk, Machine: n.machine, Clock: n.clock,
+		Reads: n.reads, Progress: n.progress, Outside: n.life.Outside, Stopping: n.stopping.Load,
+		Leader: func() string { return n.leader.Current().ID },
+		Lag:    func() int64 { return int64(n.raft.CommitIndex()) - int64(n.raft.AppliedIndex()) },
+	}
+	n.transport.Attach(n.raft, n.dir.Logs, n.dir.Snapshots, n.log, raftnet.Hooks{
+		AvoidsLeadership: n.health.AvoidsLeadership, KnowsCommitted: n.lead.ServesIn, Appended: n.reads.ObserveAppend, Follower: n.life.Follower,
+	})
 	return nil
 }
 
@@ -90,7 +104,3 @@ func newRaft(c *raft.Config, machine raft.FSM, logs raft.LogStore, stable raft.S
 	}()
 	return raft.NewRaft(c, machine, logs, stable, snaps, transport)
 }
-
-// lease returns how long a leader keeps leading without contact to a majority. It is the maximum that raft
-// allows, because this machine may just have stalled. Reads do not rely on it.
-func (n *Node) lease() time.Duration { return n.cfg.Heartbeat }

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -9,17 +8,19 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
+
+// Ready lists what this node needs in order to serve, and what is missing.
+func (n *Node) Ready() []Check { return n.health.Ready() }
 
 // Status asks every member and says who leads, who lags and who is away.
 func (n *Node) Status(ctx context.Context) (Status, error) {
 	leader := n.leader.Current()
 	status := Status{ClusterID: n.machine.ClusterID(), Leader: leader.ID, Term: n.raft.CurrentTerm(), Commands: n.machine.Version()}
 	status.Applied, status.Chain = n.machine.Position()
-	status.Clock = n.clusterClock()
+	status.Clock = n.clock.Times(n.machine)
 	members, err := n.peers.Poll(ctx, peers.All)
 	if err != nil {
 		return Status{}, err
@@ -78,15 +79,10 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 		Leader: n.leader.Current().ID, Term: n.raft.CurrentTerm(),
 		Applied: n.machine.Applied(), LastLog: n.raft.LastIndex(),
 		Http: n.cfg.HTTPAdvertise, LastContactMs: n.reads.Silence().Milliseconds(),
-		Version: n.cfg.Version, Commands: n.cfg.commands, RequiresTokens: n.cfg.AdminToken != nil, Leading: leading, Fault: cmp.Or(n.problem(), n.clock.Fault()),
+		Version: n.cfg.Version, Commands: n.cfg.commands, RequiresTokens: n.cfg.AdminToken != nil, Leading: leading,
 		Clock: n.clock.Own().UnixMilli(), Restore: n.restores.Status(),
 	}
-	if s.DiskFull, _ = n.dir.Disk.Fullness(); s.DiskFull != "" && s.Fault == "" {
-		s.Fault = "disk full on " + s.DiskFull
-	}
-	if s.Stopping = n.stopping.Load(); s.Stopping && s.Fault == "" {
-		s.Fault = "it is being stopped"
-	}
+	n.health.Report(s)
 	if leading {
 		for space, b := range n.keys.Buffers() {
 			stats := b.Stats()
@@ -94,20 +90,6 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 		}
 	}
 	return s
-}
-
-// leaderBuffers returns the statistics of the leader's buffers, or none if the leader is unreachable.
-func (n *Node) leaderBuffers(ctx context.Context) map[string]keybuf.Stats {
-	buffers := map[string]keybuf.Stats{}
-	leader := n.leader.Current()
-	if leader.ID == "" {
-		return buffers
-	}
-	m := n.peers.Ask(ctx, raft.Server{ID: raft.ServerID(leader.ID), Address: raft.ServerAddress(leader.Addr)})
-	for _, b := range m.Status.GetBuffers() {
-		buffers[b.Keyspace] = keybuf.Stats{Available: int(b.Buffered), Rate: b.Rate}
-	}
-	return buffers
 }
 
 // servers returns the members.

@@ -3,6 +3,9 @@ package cluster
 import (
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/clocks"
+	"github.com/kgs-cluster/kgs/cluster/internal/health"
+	"github.com/kgs-cluster/kgs/cluster/internal/usage"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -137,41 +140,12 @@ type CreatedKeyspace struct {
 	Replayed bool
 }
 
-// KeyspaceStats describes a key space and its usage. Counts are in keys.
-type KeyspaceStats struct {
-	Name      string
-	Alphabet  string
-	Length    int // of the keys that are generated now, without prefix and check character
-	Prefix    string
-	Check     bool
-	Blocked   int // words
-	Size      uint64
-	Generated uint64 // Unused + Used
-	Unused    uint64
-	Used      uint64
-	Returned  uint64        // of Used, those in quarantine
-	Buffered  uint64        // of Used, those in the leader's memory
-	Lost      uint64        // of Used, an upper bound of those lost with a leader's buffer
-	Regained  uint64        // no longer counted in Lost: their leader was still running and returned them
-	Rate      float64       // handed out per second, recently
-	Exhausted time.Duration // until the current length runs out at that rate; 0: not within 100 years
-	// CaseInsensitive: keys may be written in either case.
-	CaseInsensitive bool
-	RequireReceipt  bool // as in KeyspaceRequest
-	// Lengths lists the key lengths, shortest first. All but the last are fully generated.
-	Lengths []LengthStats
-	Grows   bool // it will go on with longer keys
-	// GrowthBlocked is the reason why a key space that is set to grow cannot, or "".
-	GrowthBlocked string
-	// Codes is nil unless the key space is redeemable.
-	Codes *pb.CodeSpace
-}
+// KeyspaceStats describes a key space and its usage. Counts are in keys: Size is the whole key space, and Generated
+// is Unused plus Used. Returned, Buffered and Lost are parts of Used.
+type KeyspaceStats = usage.KeyspaceStats
 
 // LengthStats is the usage of one key length of a key space.
-type LengthStats struct {
-	Length             int
-	Size, Unused, Used uint64
-}
+type LengthStats = usage.LengthStats
 
 // KeyPlace is a place in the key tables of a key space.
 type KeyPlace struct {
@@ -210,11 +184,10 @@ type NodeStatus struct {
 	ClockAhead time.Duration
 }
 
-// Clock compares the replicated time with the nodes' time. The replicated clock advances only with writes.
-type Clock struct {
-	Cluster time.Time // the replicated time, by which links and tokens expire
-	Nodes   time.Time // the answering node's time, or the majority's if its clock is wrong
-}
+// Clock compares the replicated time (Cluster), by which links and tokens expire, with the nodes' time (Nodes).
+// The replicated clock advances only with writes. The method Ahead returns how far it is ahead, or 0 if that is at
+// most a minute. SetClock corrects it.
+type Clock = clocks.Times
 
 // Status is the cluster as the answering node sees it.
 type Status struct {
@@ -239,12 +212,5 @@ type JoinRequest struct {
 	NonVoter bool
 }
 
-// Check is one thing a node needs in order to serve.
-type Check struct {
-	Name   string
-	OK     bool
-	Detail string // what is missing
-	Remark string // a warning that does not affect OK, or ""
-
-	Starting bool // not OK because this node has not caught up once since its start
-}
+// Check is one thing a node needs in order to serve. Unless it is OK, Detail says what is missing.
+type Check = health.Check

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/keptvisits"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -45,11 +44,7 @@ func (n *Node) KeepVisits(batches []*pb.RecordVisits) error {
 	if n.ctx.Err() != nil {
 		return ErrStopped
 	}
-	return n.keptVisits().Save(batches)
-}
-
-func (n *Node) keptVisits() keptvisits.Files {
-	return keptvisits.Files{FS: n.dir.Files(), Dir: n.dir.Path(), Fullness: n.dir.Disk.Fullness, Log: n.log}
+	return n.keptVisits.Save(batches)
 }
 
 // DeleteVisits deletes counted visits and returns their number.

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
@@ -15,14 +14,6 @@ import (
 func (n *Node) mutate(ctx context.Context, idem *Idempotency, cmd *pb.Command) Outcome {
 	cmd.Idempotency = idem.command()
 	return outcomeOf(n.writes.Write(ctx, []*pb.Command{cmd})[0])
-}
-
-// part returns the idempotency key of one of the commands of a request, counted from 0.
-func (i *Idempotency) part(n int) *Idempotency {
-	if i == nil || n == 0 {
-		return i
-	}
-	return &Idempotency{Key: fmt.Sprintf("%s\x00%d", i.Key, n), Fingerprint: i.Fingerprint}
 }
 
 func (i *Idempotency) command() *pb.IdempotencyKey {

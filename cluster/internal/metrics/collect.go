@@ -2,14 +2,15 @@ package metrics
 
 import (
 	"math"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
-	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/cluster/internal/usage"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -33,21 +34,11 @@ func sendDescs(ch chan<- *prometheus.Desc, all ...described) {
 	}
 }
 
-// Keyspace holds the counts of a key space, as in cluster.KeyspaceStats.
-type Keyspace struct {
-	Name                               string
-	Length                             int
-	Grows                              bool
-	Size, Unused, Used, Lost, Regained uint64
-	Exhausted                          time.Duration
-	Buffer                             keybuf.Stats  // of this node
-	Codes                              *pb.CodeSpace // nil unless it is redeemable
-}
-
 // keyspaceCollector exports the counts of each key space.
 type keyspaceCollector struct {
-	keyspaces func() []Keyspace
-	leading   func() bool
+	machine *fsm.Machine
+	keys    *issuer.Issuer
+	leading func() bool
 }
 
 var (
@@ -80,8 +71,16 @@ func (keyspaceCollector) Describe(ch chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c keyspaceCollector) Collect(ch chan<- prometheus.Metric) {
 	leading := c.leading()
-	for _, stats := range c.keyspaces() {
-		b := stats.Buffer
+	rows, err := c.machine.Keyspaces()
+	if err != nil {
+		return
+	}
+	buffers := map[string]keybuf.Stats{}
+	for space, b := range c.keys.Buffers() {
+		buffers[space] = b.Stats()
+	}
+	for _, stats := range usage.All(c.machine, rows, buffers) {
+		b := buffers[stats.Name]
 		keysUnused.send(ch, float64(stats.Unused), stats.Name)
 		keysUsed.send(ch, float64(stats.Used), stats.Name)
 		keysFree.send(ch, 1-float64(stats.Used)/float64(stats.Size), stats.Name)

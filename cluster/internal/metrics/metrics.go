@@ -5,7 +5,6 @@ package metrics
 import (
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
@@ -14,6 +13,8 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/datadir"
 	"github.com/kgs-cluster/kgs/cluster/internal/delays"
 	"github.com/kgs-cluster/kgs/cluster/internal/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/health"
+	"github.com/kgs-cluster/kgs/cluster/internal/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/leadership"
 	"github.com/kgs-cluster/kgs/cluster/internal/membership"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
@@ -32,18 +33,15 @@ type Sources struct {
 	Peers    *peers.Poller
 	Router   *forward.Router
 	Term     *leadership.Leadership
+	Keys     *issuer.Issuer
 	Proposer *propose.Proposer
 	Reads    *reads.Reader
 	Members  *membership.Manager
 	Clock    *clocks.Clock
+	Health   *health.Monitor
 	Delays   *delays.Monitor
 
 	Divergence prometheus.Collector
-
-	Now               func() time.Time
-	Ready             func() bool
-	ClusterClockAhead func() time.Duration
-	Keyspaces         func() []Keyspace
 }
 
 // Register registers the metrics of a node. After unregister, the process can open the node again with the same
@@ -51,7 +49,7 @@ type Sources struct {
 func Register(registry prometheus.Registerer, s Sources) (unregister func()) {
 	all := slices.Concat(s.gauges(), s.counters(), s.Proposer.Collectors())
 	all = append(all, s.Term.Collector(), s.Delays.Counts, s.Divergence,
-		keyspaceCollector{s.Keyspaces, s.Term.Serves}, storeCollector{s.Dir.DB}, peerCollector{s.Client})
+		keyspaceCollector{s.Dir.Machine, s.Keys, s.Term.Serves}, storeCollector{s.Dir.DB}, peerCollector{s.Client})
 	registry.MustRegister(all...)
 	return func() {
 		for _, c := range all {
@@ -65,7 +63,9 @@ func (s Sources) gauges() []prometheus.Collector {
 	gauge := func(name, help string, value func() float64) {
 		all = append(all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "kgs", Name: name, Help: help}, value))
 	}
-	gauge("ready", "1 while this node can serve, as GET /readyz says.", func() float64 { return oneIf(s.Ready()) })
+	gauge("ready", "1 while this node can serve, as GET /readyz says.", func() float64 {
+		return oneIf(!slices.ContainsFunc(s.Health.Ready(), func(c health.Check) bool { return !c.OK }))
+	})
 	gauge("leading", "1 while this node leads and serves.", func() float64 { return oneIf(s.Term.Serves()) })
 	gauge("leader_known", "1 while this node knows of a leader.", func() float64 { return oneIf(s.Router.Current().ID != "") })
 	gauge("leader_contact_seconds", "Time since this node heard from the leader.", func() float64 {
@@ -99,7 +99,7 @@ func (s Sources) gauges() []prometheus.Collector {
 		return s.Clock.Ahead().Seconds()
 	})
 	gauge("cluster_clock_ahead_seconds", "How far the replicated clock is ahead of the nodes', if that is more than a minute: links expire by it.", func() float64 {
-		return s.ClusterClockAhead().Seconds()
+		return s.Clock.Times(s.Dir.Machine).Ahead().Seconds()
 	})
 	gauge("link_cache_bytes", "Memory of the link cache.", func() float64 { return float64(s.Dir.Machine.LinkCacheBytes()) })
 	gauge("links", "Links that are not deleted.", func() float64 {
@@ -123,7 +123,7 @@ func (s Sources) gauges() []prometheus.Collector {
 	gauge("visit_journal_bytes", "Size of the journal of visits. At 128 MiB, redirects wait for it.",
 		journal(func(j *pb.VisitJournal) float64 { return float64(j.Bytes) }))
 	gauge("visit_journal_lag_seconds", "Age of the oldest visits in the journal.",
-		journal(func(j *pb.VisitJournal) float64 { return fsm.VisitLag(j, s.Now()).Seconds() }))
+		journal(func(j *pb.VisitJournal) float64 { return fsm.VisitLag(j, s.Clock.Now()).Seconds() }))
 	return all
 }
 
