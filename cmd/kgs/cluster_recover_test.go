@@ -47,7 +47,7 @@ func TestRecoveryIsRefusedWhileAMemberAnswers(t *testing.T) {
 		"not with HTTP from here":    {"http://" + nobody, silent.Addr().String(), "cluster address"},
 		"its HTTP port is not known": {"", silent.Addr().String(), "cluster address"},
 		"an address of nothing":      {"http://" + nobody, "127.0.0.1", "cannot be asked"},
-		"a name that is not known":   {"", "n3.invalid:9080", "cannot be asked"},
+		"a name that is not known":   {"", "n3..invalid:9080", "cannot be asked"}, // fails without a query to the DNS
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

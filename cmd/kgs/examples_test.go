@@ -1,10 +1,9 @@
 package main
 
 import (
-	"fmt"
+	"errors"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -14,29 +13,13 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 )
 
-// asKgs makes the test binary behave like kgs: "run" runs the command, "parse" only checks the command, its
-// flags and arguments.
-const asKgs = "KGS_TEST_AS"
+// asKgs is the variable that makes the test binary behave like kgs.
+const asKgs = "KGS_TEST_AS_KGS"
 
 func TestMain(m *testing.M) {
-	mode := os.Getenv(asKgs)
-	os.Unsetenv(asKgs) // not a setting of a node
-	switch mode {
-	case "run":
+	if os.Getenv(asKgs) != "" {
+		os.Unsetenv(asKgs) // not a setting of a node
 		main()
-	case "parse":
-		cmd, args, err := newRoot().Find(os.Args[1:])
-		if err == nil {
-			err = cmd.ParseFlags(args)
-		}
-		if err == nil {
-			err = cmd.ValidateArgs(cmd.Flags().Args())
-		}
-		if err != nil || !cmd.Runnable() {
-			fmt.Fprintf(os.Stderr, "%q: %v\n", os.Args[1:], err)
-			os.Exit(cli.ExitLocal)
-		}
-		os.Exit(cli.ExitOK)
 	}
 	os.Exit(m.Run())
 }
@@ -63,8 +46,13 @@ var notRun = []string{
 	"kgs token revoke", "kgs links import", "kgs links watch", "kgs snapshot restore", "kgs bench keys", "kgs bench create", "kgs bench batch", "kgs bench redirect", "kgs bench mixed",
 }
 
-// TestExamples: every command has examples, and they work as printed, one after the other.
-func TestExamples(t *testing.T) {
+// exampleShell runs examples in a directory with their files, against a node.
+type exampleShell struct {
+	t    *testing.T
+	bash string
+}
+
+func newExampleShell(t *testing.T) exampleShell {
 	bash, err := exec.LookPath("bash")
 	if err != nil {
 		t.Skip(err)
@@ -74,7 +62,11 @@ func TestExamples(t *testing.T) {
 		t.Fatal(err)
 	}
 	url, dir := oneNode(t), t.TempDir()
-	if err := os.Symlink(self, filepath.Join(dir, "kgs")); err != nil {
+	t.Setenv("KGS_ADDR", url)
+	t.Setenv("HOME", dir)
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	t.Chdir(dir)
+	if err := errors.Join(os.Symlink(self, "kgs"), os.MkdirAll(".config/fish/completions", 0o700)); err != nil {
 		t.Fatal(err)
 	}
 	for name, content := range map[string]string{
@@ -82,22 +74,73 @@ func TestExamples(t *testing.T) {
 		"urls.txt": "https://go.dev/\nhttps://go.dev/doc/\n",
 		"kgs.yaml": "node-id: n1\ndata-dir: data\ninitial-cluster: n1=127.0.0.1:9080\n",
 	} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o700); err != nil {
+		if err := os.WriteFile(name, []byte(content), 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := os.MkdirAll(filepath.Join(dir, ".config/fish/completions"), 0o700); err != nil {
-		t.Fatal(err)
+	return exampleShell{t, bash}
+}
+
+// script runs a script, and returns its stdout.
+func (s exampleShell) script(text string) string {
+	s.t.Helper()
+	var stderr strings.Builder
+	cmd := exec.CommandContext(s.t.Context(), s.bash, "-e", "-o", "pipefail", "-c", text)
+	cmd.Env, cmd.Stderr = append(os.Environ(), "GORACE=atexit_sleep_ms=0", asKgs+"=1"), &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		s.t.Errorf("%s: %v\n%s%s", text, err, out, &stderr)
 	}
-	shell := func(mode, line string) {
-		t.Helper()
-		cmd := exec.CommandContext(t.Context(), bash, "-e", "-o", "pipefail", "-c", line)
-		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), "GORACE=atexit_sleep_ms=0", asKgs+"="+mode, "KGS_ADDR="+url, "HOME="+dir, "PATH="+dir+":"+os.Getenv("PATH"))
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Errorf("%s: %v\n%s", line, err, out)
+	return string(out)
+}
+
+// calls returns the arguments that bash passes to each kgs in a line. It starts none of them.
+func (s exampleShell) calls(line string) (all [][]string) {
+	s.t.Helper()
+	const record = `exec 3>&1; kgs() { printf '%s\0' "$@" >&3; echo >&3; }; `
+	for call := range strings.Lines(s.script(record + line)) {
+		all = append(all, strings.Split(strings.TrimSuffix(call, "\x00\n"), "\x00"))
+	}
+	if len(all) == 0 {
+		s.t.Errorf("%s: does not call kgs", line)
+	}
+	return all
+}
+
+// parse checks only the commands in a line, with their flags and arguments.
+func (s exampleShell) parse(line string) {
+	s.t.Helper()
+	for _, call := range s.calls(line) {
+		cmd, args, err := newRoot().Find(call)
+		if err == nil {
+			err = cmd.ParseFlags(args)
+		}
+		if err == nil {
+			err = cmd.ValidateArgs(cmd.Flags().Args())
+		}
+		if err != nil || !cmd.Runnable() {
+			s.t.Errorf("%q: %v", call, err)
 		}
 	}
+}
+
+// run runs a line. Starting a process costs more than most commands, so only lines that connect streams get one.
+func (s exampleShell) run(line string) {
+	s.t.Helper()
+	if strings.ContainsAny(line, "<>|&") {
+		s.script(line)
+		return
+	}
+	for _, call := range s.calls(line) {
+		if got := kgs.Run(s.t, "", call...); got.Code != cli.ExitOK {
+			s.t.Errorf("%s: %+v", line, got)
+		}
+	}
+}
+
+// TestExamples: every command has examples, and they work as printed, one after the other.
+func TestExamples(t *testing.T) {
+	shell := newExampleShell(t)
 	root := newRoot()
 	all := leaves(root)
 	spaces := func(cmd *cobra.Command) bool { return cmd.Parent().Name() == "keyspace" }
@@ -106,7 +149,7 @@ func TestExamples(t *testing.T) {
 	examples := root.Long[strings.Index(root.Long, "First steps:\n")+len("First steps:\n"):]
 	for line := range strings.Lines(examples) {
 		command, _, _ := strings.Cut(strings.TrimSpace(line), "    ")
-		shell("parse", command)
+		shell.parse(command)
 	}
 	for _, cmd := range all {
 		if cmd.Example == "" {
@@ -120,9 +163,9 @@ func TestExamples(t *testing.T) {
 				t.Errorf("%s: too long: %q", cmd.CommandPath(), line)
 			}
 			if slices.Contains(notRun, cmd.CommandPath()) || strings.Contains(line, "--watch") {
-				shell("parse", line)
+				shell.parse(line)
 			} else {
-				shell("run", line)
+				shell.run(line)
 			}
 		}
 	}

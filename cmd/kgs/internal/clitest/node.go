@@ -20,7 +20,8 @@ func ServeArgs(t *testing.T, dir string, more ...string) []string {
 	return append([]string{
 		"serve", "--node-id", "n1", "--data-dir", dir,
 		"--http-addr", ports.Reserve(t), "--cluster-addr", addr, "--initial-cluster", "n1=" + addr,
-		"--heartbeat", "100ms", // the node waits this long before it elects itself
+		"--heartbeat", "20ms", // the node waits this long before it elects itself
+		"--buffer-min", "1000",
 	}, more...)
 }
 
@@ -41,6 +42,7 @@ func (p Program) Start(t *testing.T, args []string) *Node {
 	ended := make(chan int, 1)
 	go func() { ended <- p.RunIO(ctx, args, nil, &n.Stdout, &n.Log) }()
 	n.Stop = sync.OnceFunc(func() {
+		http.DefaultClient.CloseIdleConnections() // the node would wait a second for them
 		stop()
 		if code := <-ended; code != cli.ExitOK || t.Failed() {
 			t.Errorf("the node at %s has ended with exit code %d\n%s", n.URL, code, &n.Log)
