@@ -104,12 +104,8 @@ request fails. The old leader first returns the keys in its memory.`,
 		Example:           `  kgs cluster transfer-leader n2`,
 		Args:              cli.Args("[ID]"),
 		ValidArgsFunction: f.CompleteFirst(completeNodes),
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
-			to := ""
-			if len(args) > 0 {
-				to = args[0]
-			}
-			leader, err := s.Transfer(ctx, to)
+		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
+			leader, err := s.Transfer(ctx, s.Cmd.Flags().Arg(0))
 			if err != nil {
 				return err
 			}

@@ -156,15 +156,15 @@ redeem the code, even if it never did. A repeat has no further effect.`,
 // withReference completes a command for one redemption of a code.
 func withReference(f *remote.Flags, cmd *cobra.Command, do func(ctx context.Context, s *remote.Session, keyspace, code, reference string) error) *cobra.Command {
 	reference := cmd.Flags().String("reference", "", "`TEXT` that names the redemption, such as an order id")
-	run := inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, args []string) error {
+	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, args []string) error {
 		return adviseRepeat(do(ctx, s, keyspace, args[0], *reference))
 	})
 	cmd.Args = cli.Args("CODE")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if *reference == "" {
 			return cli.UsageError(cmd, "set --reference, for example to the id of the order")
 		}
-		return run(cmd, args)
+		return nil
 	}
 	return cmd
 }
@@ -188,7 +188,7 @@ Only its owner or an admin can revoke a take.`,
 		Args: cli.Args("[CODE]"),
 	}
 	take := cmd.Flags().String("take", "", "`ID` of the take")
-	run := inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, args []string) (err error) {
+	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, args []string) (err error) {
 		var r client.Revoked
 		if len(args) > 0 {
 			r, err = s.RevokeCode(ctx, keyspace, args[0])
@@ -204,11 +204,11 @@ Only its owner or an admin can revoke a take.`,
 			t.Row("revoked", display.Plural(int(r.Revoked), "code"))
 		})
 	})
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		if (len(args) == 0) == (*take == "") {
 			return cli.UsageError(cmd, "want either a CODE or --take")
 		}
-		return run(cmd, args)
+		return nil
 	}
 	return cmd
 }

@@ -88,7 +88,7 @@ with a '.`,
 	}
 	label := cmd.Flags().String("label", "", "only redemptions of codes with this `LABEL`")
 	to := cmd.Flags().String("to", "", "export in this `FORMAT`: csv or jsonl")
-	run := inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, _ []string) error {
+	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, _ []string) error {
 		all := s.Redemptions(ctx, keyspace, *label)
 		switch *to {
 		case "csv":
@@ -100,11 +100,11 @@ with a '.`,
 			return []any{r.Code, r.Reference, display.Time(r.Time), display.Time(r.UndoneAt), r.Take, display.Free(r.Label)}
 		})
 	})
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if cmd.Flags().Changed("to") && *to != "csv" && *to != "jsonl" {
 			return cli.UsageError(cmd, "--to %s: want csv or jsonl", *to)
 		}
-		return run(cmd, args)
+		return nil
 	}
 	return cmd
 }

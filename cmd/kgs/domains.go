@@ -39,9 +39,6 @@ certificate for it; otherwise add it to your own.`,
 
 func newDomainsUpdate(f *remote.Flags) *cobra.Command {
 	var targets client.DomainTargets
-	update := f.Run(remote.Show(domainRow, func(ctx context.Context, s *remote.Session, args []string) (client.Domain, error) {
-		return s.UpdateDomain(ctx, args[0], targets)
-	}))
 	return targetFlags(&targets, &cobra.Command{
 		Use:               "update DOMAIN",
 		Short:             "Change where a domain sends visitors who reach no link",
@@ -49,12 +46,15 @@ func newDomainsUpdate(f *remote.Flags) *cobra.Command {
 		Example:           `  kgs domains update default --unknown-key-url https://example.com/not-found`,
 		Args:              cli.Args("DOMAIN"),
 		ValidArgsFunction: f.CompleteFirst(completeDomains),
-		RunE: func(cmd *cobra.Command, args []string) error {
+		PreRunE: func(cmd *cobra.Command, _ []string) error {
 			if targets == (client.DomainTargets{}) {
 				return cli.UsageError(cmd, "nothing to change: give at least one of --root-url, --unknown-key-url, --unknown-path-url, --expired-url and --paused-url")
 			}
-			return update(cmd, args)
+			return nil
 		},
+		RunE: f.Run(remote.Show(domainRow, func(ctx context.Context, s *remote.Session, args []string) (client.Domain, error) {
+			return s.UpdateDomain(ctx, args[0], targets)
+		})),
 	})
 }
 

@@ -47,14 +47,14 @@ an expiry and a number of uses. They cannot be returned, only revoked.`,
 	cmd.Flags().DurationVar(&terms.TTL, "ttl", 0, "how long the codes are valid, such as 24h or 90d (default: no expiry)")
 	cmd.Flags().Var((*timeFlag)(&terms.ExpiresAt), "expires-at", "`TIME` at which the codes expire, such as 2027-01-31 (0:00 UTC) or 2027-01-31T12:00:00Z")
 	once.register(cmd)
-	take := f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
+	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 		keys, err := s.Take(ctx, keyspace, count, client.WithTerms(terms), once.option())
 		if err != nil {
 			return once.explain(err)
 		}
 		return printKeys(ctx, s, keys)
 	})
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		switch given := cmd.Flags().Changed; {
 		case count < 1 || count > remote.MaxTake:
 			return cli.UsageError(cmd, "-n %d: want 1 to %d", count, remote.MaxTake)
@@ -65,7 +65,7 @@ an expiry and a number of uses. They cannot be returned, only revoked.`,
 		case given("ttl") && given("expires-at"):
 			return cli.UsageError(cmd, "want either --ttl or --expires-at")
 		}
-		return take(cmd, args)
+		return nil
 	}
 	return cmd
 }
@@ -124,25 +124,23 @@ has received the key; 'kgs codes verify' gives that in a redeemable key space.`,
 		Example: `  kgs keys inspect golang
   kgs keys inspect V-J86XAG3X2GH --keyspace vouchers`,
 		Args: cli.Args("KEY"),
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
-			state, err := s.Inspect(ctx, keyspace, args[0])
-			if err != nil {
-				return err
-			}
-			return s.Out.Print(state, func(t *display.Table) {
-				t.Row("key", state.Key)
-				t.Row("keyspace", state.Keyspace)
-				t.Row("state", state.State)
-				t.Row("purpose", state.Purpose)
-				t.Row("link", state.Link)
-				if l := state.Lease; l != nil {
-					t.Row("lease", fmt.Sprintf("%s of %s, term %d, index %d, %s", l.ID, l.Node, l.Term, l.Index, display.Time(l.Time)))
-				}
-			})
-		}),
+		RunE: f.Run(remote.Show(keyRows, func(ctx context.Context, s *remote.Session, args []string) (client.KeyState, error) {
+			return s.Inspect(ctx, keyspace, args[0])
+		})),
 	}
 	keyspaceFlag(f, cmd, &keyspace)
 	return cmd
+}
+
+func keyRows(t *display.Table, state client.KeyState) {
+	t.Row("key", state.Key)
+	t.Row("keyspace", state.Keyspace)
+	t.Row("state", state.State)
+	t.Row("purpose", state.Purpose)
+	t.Row("link", state.Link)
+	if l := state.Lease; l != nil {
+		t.Row("lease", fmt.Sprintf("%s of %s, term %d, index %d, %s", l.ID, l.Node, l.Term, l.Index, display.Time(l.Time)))
+	}
 }
 
 func newKeysReturn(f *remote.Flags) *cobra.Command {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -102,17 +103,17 @@ redemptions of your latest orders.`,
 	floor := cmd.Flags().Uint64("floor", 0, "`POSITION` below which no keys are issued from now on")
 	var changes client.KeyspaceChanges
 	cmd.Flags().BoolVar(&changes.AcceptLostRedemptions, "accept-lost-redemptions", false, "redeem codes again, although redemptions may have been lost")
-	update := f.Run(remote.Show(keyspaceRows, func(ctx context.Context, s *remote.Session, args []string) (client.Keyspace, error) {
+	cmd.RunE = f.Run(remote.Show(keyspaceRows, func(ctx context.Context, s *remote.Session, args []string) (client.Keyspace, error) {
 		return s.UpdateKeyspace(ctx, args[0], changes)
 	}))
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		changes.Grow = ifGiven(cmd.Flags(), "grow", grow)
 		changes.RequireReceipt = ifGiven(cmd.Flags(), "require-receipt", receipt)
 		changes.Floor = *floor
 		if changes == (client.KeyspaceChanges{}) {
 			return cli.UsageError(cmd, "want --grow=true, --grow=false, --require-receipt=true, --require-receipt=false, --floor POSITION or --accept-lost-redemptions")
 		}
-		return update(cmd, args)
+		return nil
 	}
 	return cmd
 }
@@ -149,7 +150,7 @@ that look like a name or a range, write chars: before them.`,
 	cmd.Flags().BoolVar(&k.RequireReceipt, "require-receipt", false, "require a taken key's receipt to create a link under it")
 	cmd.Flags().BoolVar(&k.Redeemable, "redeemable", false, "make the keys codes that can be verified and redeemed; this cannot be changed later")
 	grow := cmd.Flags().Bool("grow", false, "make keys one character longer when all are used")
-	create := f.Run(remote.Show(keyspaceRows, func(ctx context.Context, s *remote.Session, args []string) (client.Keyspace, error) {
+	cmd.RunE = f.Run(remote.Show(keyspaceRows, func(ctx context.Context, s *remote.Session, args []string) (client.Keyspace, error) {
 		k.Name, k.Grow = args[0], ifGiven(cmd.Flags(), "grow", grow)
 		made, err := s.CreateKeyspace(ctx, k)
 		if made.Note != "" {
@@ -157,7 +158,7 @@ that look like a name or a range, write chars: before them.`,
 		}
 		return made, err
 	}))
-	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if k.Alphabet == "" || k.Length == 0 {
 			return cli.UsageError(cmd, "set --alphabet and --length, for example --alphabet crockford32 --length 10")
 		}
@@ -172,7 +173,7 @@ that look like a name or a range, write chars: before them.`,
 				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s contains no words, so none is blocked\n", blocklist)
 			}
 		}
-		return create(cmd, args)
+		return nil
 	}
 	return cmd
 }
@@ -218,33 +219,27 @@ leader that crashed, and are never issued.`,
 		Example:           `  kgs keyspace stats`,
 		Args:              cli.Args("[NAME]"),
 		ValidArgsFunction: f.CompleteFirst(completeKeyspaces),
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
-			name := "default"
-			if len(args) > 0 {
-				name = args[0]
-			}
-			k, err := s.Keyspace(ctx, name)
-			if err != nil {
-				return err
-			}
-			return s.Out.Print(k, func(t *display.Table) {
-				keyspaceRows(t, k)
-				t.Row("generated", k.Generated)
-				t.Row("unused", k.Unused)
-				t.Row("used", k.Used)
-				t.Row("  returned", k.Returned)
-				t.Row("  buffered", k.Buffered)
-				t.Row("  lost", k.Lost)
-				t.Row("keys/s", fmt.Sprintf("%.1f", k.Rate))
-				t.Row("exhausted", exhaustion(k))
-				if c := k.Codes; c != nil {
-					t.Row("codes", c.Issued)
-					t.Row("  redeemed", c.Redeemed)
-					t.Row("  revoked", c.Revoked)
-					t.Row("redemptions", c.Redemptions)
-				}
-			})
-		}),
+		RunE: f.Run(remote.Show(keyspaceStatsRows, func(ctx context.Context, s *remote.Session, _ []string) (client.Keyspace, error) {
+			return s.Keyspace(ctx, cmp.Or(s.Cmd.Flags().Arg(0), "default"))
+		})),
+	}
+}
+
+func keyspaceStatsRows(t *display.Table, k client.Keyspace) {
+	keyspaceRows(t, k)
+	t.Row("generated", k.Generated)
+	t.Row("unused", k.Unused)
+	t.Row("used", k.Used)
+	t.Row("  returned", k.Returned)
+	t.Row("  buffered", k.Buffered)
+	t.Row("  lost", k.Lost)
+	t.Row("keys/s", fmt.Sprintf("%.1f", k.Rate))
+	t.Row("exhausted", exhaustion(k))
+	if c := k.Codes; c != nil {
+		t.Row("codes", c.Issued)
+		t.Row("  redeemed", c.Redeemed)
+		t.Row("  revoked", c.Revoked)
+		t.Row("redemptions", c.Redemptions)
 	}
 }
 

@@ -117,28 +117,26 @@ browser, system and country. Visits are included about a second later. 'kgs visi
 has hours, other ranges and CSV.`,
 		Example: `  kgs links stats golang`,
 		Args:    cli.Args("KEY"),
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
-			stats, err := s.LinkStats(ctx, args[0])
-			if err != nil {
-				return err
-			}
-			return s.Out.Print(stats, func(t *display.Table) {
-				t.Row("visits", stats.Visits)
-				t.Row("bots", stats.Bots)
-				t.RowIf(!stats.LastVisit.IsZero(), "last", display.Time(stats.LastVisit))
-				for _, day := range stats.Days[max(0, len(stats.Days)-shownDays):] {
-					t.Row(day.Date, day.Visits)
-				}
-				for _, list := range []struct {
-					title string
-					names []client.NamedVisits
-				}{{"from", stats.Referrers}, {"browser", stats.Browsers}, {"system", stats.Systems}, {"country", stats.Countries}} {
-					for _, n := range list.names[:min(len(list.names), shownNames)] {
-						t.Row(list.title+" "+n.Name, n.Visits)
-					}
-				}
-			})
-		}),
+		RunE: f.Run(remote.Show(linkStatsRows, func(ctx context.Context, s *remote.Session, args []string) (client.LinkStats, error) {
+			return s.LinkStats(ctx, args[0])
+		})),
+	}
+}
+
+func linkStatsRows(t *display.Table, stats client.LinkStats) {
+	t.Row("visits", stats.Visits)
+	t.Row("bots", stats.Bots)
+	t.RowIf(!stats.LastVisit.IsZero(), "last", display.Time(stats.LastVisit))
+	for _, day := range stats.Days[max(0, len(stats.Days)-shownDays):] {
+		t.Row(day.Date, day.Visits)
+	}
+	for _, list := range []struct {
+		title string
+		names []client.NamedVisits
+	}{{"from", stats.Referrers}, {"browser", stats.Browsers}, {"system", stats.Systems}, {"country", stats.Countries}} {
+		for _, n := range list.names[:min(len(list.names), shownNames)] {
+			t.Row(list.title+" "+n.Name, n.Visits)
+		}
 	}
 }
 
@@ -179,7 +177,7 @@ removes a visit limit.` + expiryHelp + rulesHelp,
 	flags.BoolVar(&secret.remove, "no-password", false, "remove the password")
 	flags.Uint64Var(&version, "if-version", 0, "fail unless the link has this `VERSION`; a new link has 0")
 	var change client.LinkChange
-	update := f.Run(remote.Show(linkRows, func(ctx context.Context, s *remote.Session, args []string) (client.Link, error) {
+	cmd.RunE = f.Run(remote.Show(linkRows, func(ctx context.Context, s *remote.Session, args []string) (client.Link, error) {
 		link, err := s.UpdateLink(ctx, args[0], change)
 		warnWithoutGeoIP(ctx, s, link)
 		if change.TTL != nil || change.ExpiresAt != nil {
@@ -187,7 +185,7 @@ removes a visit limit.` + expiryHelp + rulesHelp,
 		}
 		return link, err
 	}))
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if len(tags) == 1 && tags[0] == "" {
 			tags = nil
 		}
@@ -210,7 +208,7 @@ removes a visit limit.` + expiryHelp + rulesHelp,
 			return cli.UsageError(cmd, "nothing to change: give at least one of --url, --title, --tag, --owner, --redirect, --ttl, --expires-at, --not-before, --max-visits, --forward-query, --rule and the flags for the password")
 		}
 		change.IfVersion = ifGiven(flags, "if-version", &version)
-		return update(cmd, args)
+		return nil
 	}
 	return cmd
 }

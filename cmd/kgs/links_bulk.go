@@ -39,20 +39,21 @@ needs --yes. Concurrent edits are kept. If it is interrupted, run it again.` + e
 	flags.StringVar(&ttl, "ttl", "", "how long the links are valid from now on, such as 24h or 90d")
 	flags.StringVar(&expiresAt, "expires-at", "", "`TIME` at which the links expire; \"\" for never")
 	cmd.Args = b.check
-	cmd.RunE = func(cmd *cobra.Command, keys []string) error {
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		change.SetOwner = ifGiven(flags, "set-owner", &owner)
 		change.TTL = ifGiven(flags, "ttl", &ttl)
 		change.ExpiresAt = ifGiven(flags, "expires-at", &expiresAt)
 		if len(change.AddTags)+len(change.RemoveTags) == 0 && change.SetOwner == nil && change.TTL == nil && change.ExpiresAt == nil {
 			return cli.UsageError(cmd, "nothing to change: give at least one of --add-tag, --remove-tag, --set-owner, --ttl and --expires-at")
 		}
-		return f.Run(func(ctx context.Context, s *remote.Session, keys []string) error {
-			if len(keys) > 0 {
-				b.Keys, b.yes = &keys, true
-			}
-			return b.run(ctx, s, nil)
-		})(cmd, keys)
+		return nil
 	}
+	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, keys []string) error {
+		if len(keys) > 0 {
+			b.Keys, b.yes = &keys, true
+		}
+		return b.run(ctx, s, nil)
+	})
 	return cmd
 }
 

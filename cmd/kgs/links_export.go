@@ -38,17 +38,17 @@ starts with a ', which the import removes. --format has no effect on the export.
 	}
 	cmd.Flags().StringVar(&to, "to", "jsonl", "output format: jsonl or csv")
 	cmd.Flags().BoolVar(&textKeys, "text-keys", false, "with --to csv: start each key with ', so that spreadsheets do not change keys such as 00123")
-	run := f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
+	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 		return exportLinks(ctx, s, to, textKeys)
 	})
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if to != "jsonl" && to != "csv" {
 			return cli.UsageError(cmd, "--to %s: want jsonl or csv", to)
 		}
 		if textKeys && to != "csv" {
 			return cli.UsageError(cmd, "--text-keys needs --to csv")
 		}
-		return run(cmd, args)
+		return nil
 	}
 	return cmd
 }

@@ -36,7 +36,7 @@ with millions of links. Without --domain, the table shows all domains, and JSON 
   kgs links list --query go.dev --limit 1000 --format json`,
 		Args: cli.Args(),
 	}
-	list := f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
+	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
 		if !s.Out.JSON { // scripts may take the key for the whole name of a link
 			if _, err := spanDomains(ctx, s); err != nil {
 				return err
@@ -51,7 +51,7 @@ with millions of links. Without --domain, the table shows all domains, and JSON 
 		}
 		return err
 	})
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if query.Limit < 1 {
 			return cli.UsageError(cmd, "--limit %d: want 1 or more", query.Limit)
 		}
@@ -63,7 +63,7 @@ with millions of links. Without --domain, the table shows all domains, and JSON 
 		query.State, query.CreatedSince, query.CreatedBefore = filter.State, filter.CreatedSince, filter.CreatedBefore
 		query.WithPeople = query.Order == client.OrderPeople
 		query.WithVisits = query.WithVisits || query.WithPeople || query.Order == client.OrderVisits
-		return list(cmd, args)
+		return nil
 	}
 	flags := cmd.Flags()
 	flags.IntVar(&query.Limit, "limit", 100, "maximum number of links; 'kgs links export' prints all")

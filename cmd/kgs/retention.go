@@ -22,13 +22,6 @@ const expiryHelp = `
 func newClusterRetention(f *remote.Flags) *cobra.Command {
 	var set client.Retention
 	var force bool
-	run := f.Run(remote.Show(func(t *display.Table, r client.Retention) { t.Row("keep expired links", r.KeepExpired) },
-		func(ctx context.Context, s *remote.Session, _ []string) (client.Retention, error) {
-			if s.Cmd.Flags().Changed("set") {
-				return s.SetRetention(ctx, set, force)
-			}
-			return s.Retention(ctx)
-		}))
 	cmd := &cobra.Command{
 		Use:   "retention",
 		Short: "Show or set how long expired links are kept",
@@ -39,17 +32,25 @@ have already expired. If a shorter one would delete some at once, it needs --for
   kgs cluster retention --set 365d
   kgs cluster retention --set forever`,
 		Args: cli.Args(),
-		RunE: func(cmd *cobra.Command, args []string) error {
+		PreRunE: func(cmd *cobra.Command, _ []string) error {
 			if force && !cmd.Flags().Changed("set") {
 				return cli.UsageError(cmd, "--force needs --set")
 			}
-			return run(cmd, args)
+			return nil
 		},
+		RunE: f.Run(remote.Show(retentionRows, func(ctx context.Context, s *remote.Session, _ []string) (client.Retention, error) {
+			if s.Cmd.Flags().Changed("set") {
+				return s.SetRetention(ctx, set, force)
+			}
+			return s.Retention(ctx)
+		})),
 	}
 	cmd.Flags().StringVar(&set.KeepExpired, "set", "", "keep expired links for `DAYS`, such as 365d, or forever; at least 30d")
 	cmd.Flags().BoolVar(&force, "force", false, "delete the links that expired longer ago")
 	return cmd
 }
+
+func retentionRows(t *display.Table, r client.Retention) { t.Row("keep expired links", r.KeepExpired) }
 
 // noteWait limits how long a note can delay the output of a change that has succeeded.
 const noteWait = 2 * time.Second

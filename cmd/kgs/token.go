@@ -46,31 +46,29 @@ func newTokenCreate(f *remote.Flags) *cobra.Command {
 	domainFlag(f, cmd, &token.Domain, "the only `DOMAIN` whose links the token can read and change (default: all)")
 	cmd.Flags().StringVar(&token.Keyspace, "keyspace", "", "`NAME` of the only key space that the token can use, with the role read or keys (default: all)")
 	cli.CompleteFlag(cmd, "keyspace", f.Complete(completeKeyspaces))
-	create := f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
-		made, err := s.CreateToken(ctx, token)
-		if err != nil {
-			return err
-		}
-		return s.Out.Print(made, func(t *display.Table) {
-			t.Row("token", made.Text)
-			t.Row("id", made.ID)
-			t.Row("role", made.Role)
-			t.Row("name", made.Name)
-			t.Row("expires", expiry(made))
-			t.RowIf(made.Domain != "", "domain", made.Domain)
-			t.RowIf(made.Keyspace != "", "keyspace", made.Keyspace)
-		})
-	})
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.RunE = f.Run(remote.Show(createdTokenRows, func(ctx context.Context, s *remote.Session, _ []string) (client.Token, error) {
+		return s.CreateToken(ctx, token)
+	}))
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if token.Role == "" {
 			return cli.UsageError(cmd, "set --role: read, keys, write, editor or admin")
 		}
 		if cmd.Flags().Changed("ttl") && token.TTL <= 0 {
 			return cli.UsageError(cmd, "--ttl %s: want more than 0", token.TTL)
 		}
-		return create(cmd, args)
+		return nil
 	}
 	return cmd
+}
+
+func createdTokenRows(t *display.Table, made client.Token) {
+	t.Row("token", made.Text)
+	t.Row("id", made.ID)
+	t.Row("role", made.Role)
+	t.Row("name", made.Name)
+	t.Row("expires", expiry(made))
+	t.RowIf(made.Domain != "", "domain", made.Domain)
+	t.RowIf(made.Keyspace != "", "keyspace", made.Keyspace)
 }
 
 func newTokenList(f *remote.Flags) *cobra.Command {

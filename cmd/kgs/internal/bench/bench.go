@@ -116,14 +116,14 @@ func newKeys(f *runFlags) *cobra.Command {
 		Example: `  kgs bench keys --batch 10000 --text --clients 4`}
 	cmd.Flags().IntVar(&batch, "batch", 1, "keys per request")
 	cmd.Flags().BoolVar(&text, "text", false, "request keys as text, one per line, instead of JSON")
-	measure := f.runPlan("keys", func(_ context.Context, _ *remote.Session, target load.Target) (load.Config, error) {
+	cmd.RunE = f.runPlan("keys", func(_ context.Context, _ *remote.Session, target load.Target) (load.Config, error) {
 		return load.Config{Connect: target.Connect(load.TakeKeys(batch, text))}, nil
 	})
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if batch < 1 || batch > remote.MaxTake {
 			return cli.UsageError(cmd, "--batch %d: want 1 to %d", batch, remote.MaxTake)
 		}
-		return measure(cmd, args)
+		return nil
 	}
 	return cmd
 }
@@ -147,15 +147,15 @@ func newBatch(f *runFlags) *cobra.Command {
 		Example: `  kgs bench batch --batch 1000 --clients 4`}
 	urlsFlag(cmd, &from)
 	cmd.Flags().IntVar(&batch, "batch", 1000, "links per request")
-	measure := f.runPlan("links", func(_ context.Context, _ *remote.Session, target load.Target) (load.Config, error) {
+	cmd.RunE = f.runPlan("links", func(_ context.Context, _ *remote.Session, target load.Target) (load.Config, error) {
 		urls, err := readURLs(cmd, from)
 		return load.Config{Connect: target.Connect(load.CreateBatches(urls, batch))}, err
 	})
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if batch < 1 || batch > client.MaxBatch {
 			return cli.UsageError(cmd, "--batch %d: want 1 to %d", batch, client.MaxBatch)
 		}
-		return measure(cmd, args)
+		return nil
 	}
 	return cmd
 }
@@ -165,7 +165,7 @@ func newRedirect(f *runFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "redirect", Short: "Create links, then follow them", Args: cli.Args(),
 		Example: `  kgs bench redirect --links 10000`}
 	l.register(cmd)
-	cmd.RunE = l.run(f, func(ctx context.Context, s *remote.Session, target load.Target) (load.Config, error) {
+	cmd.RunE = f.runPlan("links", func(ctx context.Context, s *remote.Session, target load.Target) (load.Config, error) {
 		read, _, err := l.create(ctx, s, target)
 		return load.Config{Connect: target.Connect(read)}, err
 	})
@@ -182,7 +182,7 @@ func newMixed(f *runFlags) *cobra.Command {
 	}
 	l.register(cmd)
 	cmd.Flags().Var(mix, "mix", "share of each kind of request")
-	cmd.RunE = l.run(f, func(ctx context.Context, s *remote.Session, target load.Target) (load.Config, error) {
+	cmd.RunE = f.runPlan("links", func(ctx context.Context, s *remote.Session, target load.Target) (load.Config, error) {
 		read, urls, err := l.create(ctx, s, target)
 		if err != nil {
 			return load.Config{}, err

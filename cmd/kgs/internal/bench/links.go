@@ -49,19 +49,17 @@ func (l *linkFlags) register(cmd *cobra.Command) {
 	cmd.Flags().IntVar(&l.count, "links", 100_000, "number of links to create first and then follow")
 	cmd.Flags().Float64Var(&l.skew, "skew", load.DefaultSkew, "exponent of the Zipf distribution of requests over links, above 1; 0 for a uniform one")
 	urlsFlag(cmd, &l.from)
+	cmd.PreRunE = l.check
 }
 
-func (l *linkFlags) run(f *runFlags, do plan) func(*cobra.Command, []string) error {
-	measure := f.runPlan("links", do)
-	return func(cmd *cobra.Command, args []string) error {
-		switch {
-		case l.count < 1 || l.count > maxReadLinks:
-			return cli.UsageError(cmd, "--links %d: want 1 to %d", l.count, maxReadLinks)
-		case l.skew != 0 && !(l.skew > 1 && l.skew <= 10):
-			return cli.UsageError(cmd, "--skew %g: want 0, or more than 1 up to 10", l.skew)
-		}
-		return measure(cmd, args)
+func (l *linkFlags) check(cmd *cobra.Command, _ []string) error {
+	switch {
+	case l.count < 1 || l.count > maxReadLinks:
+		return cli.UsageError(cmd, "--links %d: want 1 to %d", l.count, maxReadLinks)
+	case l.skew != 0 && !(l.skew > 1 && l.skew <= 10):
+		return cli.UsageError(cmd, "--skew %g: want 0, or more than 1 up to 10", l.skew)
 	}
+	return nil
 }
 
 // create creates the links. It returns an operation that follows them, and the URLs that it has not used.

@@ -18,10 +18,9 @@ func UsageError(cmd *cobra.Command, format string, args ...any) error {
 	return fmt.Errorf("%s; see '%s'", display.OneLine(fmt.Errorf(format, args...)), helpPath(cmd))
 }
 
-// Args checks the number of arguments. Names in brackets are optional, and one that ends in ... can be
-// repeated.
+// Args checks the number of arguments. Names in brackets are optional.
 func Args(names ...string) cobra.PositionalArgs {
-	least, repeated := 0, len(names) > 0 && strings.HasSuffix(names[len(names)-1], "...")
+	least := 0
 	for _, name := range names {
 		if !strings.HasPrefix(name, "[") {
 			least++
@@ -31,7 +30,7 @@ func Args(names ...string) cobra.PositionalArgs {
 		switch {
 		case len(names) == 0 && len(args) > 0:
 			return UsageError(cmd, "unexpected %q", args[0])
-		case len(args) < least || len(args) > len(names) && !repeated:
+		case len(args) < least || len(args) > len(names):
 			return UsageError(cmd, "want %s, not %s", strings.Join(names, " "), display.Plural(len(args), "argument"))
 		}
 		return nil

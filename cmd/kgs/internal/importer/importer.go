@@ -113,7 +113,7 @@ that in 24 hours are refused.`,
 	flags.BoolVar(&o.anew, "anew", false, "also create links for rows that were imported in the last 24 hours")
 	flags.StringVar(&o.salt, "idempotency-key", "", "continue the interrupted import with --anew that printed this `KEY`")
 	flags.DurationVar(&o.timeout, "timeout", defaultTimeout, "for each batch of 1,000 rows, including retries")
-	run := f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
+	cmd.RunE = f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 		in, size, err := cli.Open(s.Cmd, args[0])
 		if err != nil {
 			return cli.Local(err)
@@ -121,7 +121,7 @@ that in 24 hours are refused.`,
 		defer in.Close()
 		return importFile(ctx, s, in, size, o)
 	})
-	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) (err error) {
 		if o.Map, err = parseMap(pairs); err != nil {
 			return cli.UsageError(cmd, "%v", err)
 		}
@@ -142,7 +142,7 @@ that in 24 hours are refused.`,
 			o.Domain = f.Domain
 		}
 		f.Domain = client.AllDomains // each row names its own
-		return run(cmd, args)
+		return nil
 	}
 	return cmd
 }

@@ -1,7 +1,7 @@
 // Package remote connects a client command to a running cluster. It owns the flags that all such commands share,
 // finds the token, retries until --timeout, and adds advice to errors.
 //
-// A command calls Flags.Register, and passes its Action to Flags.Run.
+// A command calls Flags.Register, checks its own flags in its PreRunE, and passes its Action to Flags.Run.
 package remote
 
 import (

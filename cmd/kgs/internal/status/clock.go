@@ -32,22 +32,19 @@ restoring a backup from that time.`,
 		Example: `  kgs cluster clock
   kgs cluster clock --set`,
 		Args: cli.Args(),
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
+		RunE: f.Run(remote.Show(clockTable, func(ctx context.Context, s *remote.Session, _ []string) (client.ClusterStatus, error) {
 			if set {
 				changed, err := s.SetClock(ctx)
 				if err != nil && changed > 0 {
-					return fmt.Errorf("the cluster's clock is set, but only %s corrected so far; run this again: %w", display.Plural(int(changed), "row"), err)
-				} else if err != nil {
-					return err
+					err = fmt.Errorf("the cluster's clock is set, but only %s corrected so far; run this again: %w", display.Plural(int(changed), "row"), err)
+				}
+				if err != nil {
+					return client.ClusterStatus{}, err
 				}
 				fmt.Fprintf(s.Stderr, "the cluster's clock is set; %s corrected\n", display.Plural(int(changed), "row"))
 			}
-			status, err := s.ClusterStatus(ctx)
-			if err != nil {
-				return err
-			}
-			return s.Out.Print(status, func(t *display.Table) { clockTable(t, status) })
-		}),
+			return s.ClusterStatus(ctx)
+		})),
 	}
 	cmd.Flags().BoolVar(&set, "set", false, "set the cluster's clock back to the current time")
 	return cmd
