@@ -14,6 +14,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/interrupt"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -117,12 +118,7 @@ func (f *Schedule) newScheduler(log hclog.Logger, registry prometheus.Registerer
 // run writes backups until ctx ends.
 func (b *scheduler) run(ctx context.Context) {
 	wait := min(b.every, time.Second) // lets the node start up
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(wait):
-		}
+	for interrupt.Sleep(ctx, wait) {
 		wait = min(b.every, checkInterval)
 		if err := b.runDue(ctx); err != nil && ctx.Err() == nil {
 			b.failed.Inc()

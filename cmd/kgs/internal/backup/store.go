@@ -8,9 +8,9 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"time"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/bucket"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/interrupt"
 )
 
 // store is a directory or bucket for backups. Several nodes may share it.
@@ -84,13 +84,8 @@ func (b bucketStore) Write(ctx context.Context, name string, write func(io.Write
 	uploading, done := context.WithCancel(ctx)
 	defer done()
 	touching.Go(func() {
-		for {
-			select {
-			case <-uploading.Done():
-				return
-			case <-time.After(checkInterval):
-				_ = b.Touch(uploading, marker) // at worst, another node writes an extra backup
-			}
+		for interrupt.Sleep(uploading, checkInterval) {
+			_ = b.Touch(uploading, marker) // at worst, another node writes an extra backup
 		}
 	})
 	return writeToBucket(ctx, b.Dir, name, write)

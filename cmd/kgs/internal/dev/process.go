@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/interrupt"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 )
 
@@ -130,9 +130,7 @@ func awaitReady(ctx context.Context, n node) error {
 		if ctx.Err() == nil || last == nil {
 			last = err
 		}
-		select {
-		case <-time.After(readyPoll):
-		case <-ctx.Done():
+		if !interrupt.Sleep(ctx, readyPoll) {
 			return fmt.Errorf("not ready after %s: %w", readyTimeout, last)
 		}
 	}

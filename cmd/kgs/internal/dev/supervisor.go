@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/interrupt"
 )
 
 // process is a running or ended node.
@@ -191,18 +192,14 @@ func (s *supervisor) wasRemoved(i int) bool {
 
 // relaunch starts a node after the delay. It returns false if ctx ends first.
 func (s *supervisor) relaunch(ctx context.Context, i int) bool {
-	for {
-		select {
-		case <-time.After(s.restartAfter):
-		case <-ctx.Done():
-			return false
-		}
+	for interrupt.Sleep(ctx, s.restartAfter) {
 		err := s.launch(i)
 		if err == nil {
 			return true
 		}
 		s.logf("%v; next try in %s", err, s.restartAfter)
 	}
+	return false
 }
 
 func isClosed(c <-chan struct{}) bool {

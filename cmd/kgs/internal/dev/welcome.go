@@ -12,6 +12,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/certs"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/interrupt"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/nodedir"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
@@ -56,9 +57,7 @@ func (c config) awaitLeader(ctx context.Context, nodes []node, urls []string) (a
 			}
 			api.Close()
 		}
-		select {
-		case <-time.After(leaderPoll):
-		case <-ctx.Done():
+		if !interrupt.Sleep(ctx, leaderPoll) {
 			return nil, "", status, fmt.Errorf("no leader after %s: %w", readyTimeout, remote.Explain(errors.Join(err, ctx.Err())))
 		}
 	}
@@ -166,12 +165,7 @@ Data and logs are in %[6]s.`,
 
 // watchLeader reports new leaders until ctx ends.
 func (s *supervisor) watchLeader(ctx context.Context, api *client.Client, leader string) {
-	for {
-		select {
-		case <-time.After(leaderPoll):
-		case <-ctx.Done():
-			return
-		}
+	for interrupt.Sleep(ctx, leaderPoll) {
 		if status, err := api.ClusterStatus(ctx); err == nil {
 			leader = s.announce(status.Leader, leader)
 		}

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/interrupt"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/linkfile"
 	"github.com/kgs-cluster/kgs/internal/rowkey"
@@ -270,10 +271,7 @@ func (im *importer) retry(ctx context.Context, try func(context.Context) error) 
 		if client.HasCode(err, "too_many_requests") {
 			end = time.Now().Add(im.timeout)
 		}
-		select {
-		case <-time.After(min(retryPause, time.Until(end))):
-		case <-ctx.Done():
-		}
+		interrupt.Sleep(ctx, min(retryPause, time.Until(end)))
 		if ctx.Err() != nil || !time.Now().Before(end) {
 			return fmt.Errorf("gave up: %w", err)
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/interrupt"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
@@ -19,9 +20,7 @@ func (f *Flags) retry(ctx context.Context, s *Session, do Action, args []string)
 		if !f.timeoutGiven || f.NoRetry || s.Printed || !hadNoEffect(err) {
 			return err
 		}
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
+		if !interrupt.Sleep(ctx, retryPause) {
 			return err
 		}
 		left := time.Until(end)

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/interrupt"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 )
 
@@ -18,12 +19,7 @@ const (
 // warnWithoutLeader logs what to do while a member has no leader, until ctx ends.
 func warnWithoutLeader(ctx context.Context, ready func() []cluster.Check, log hclog.Logger) {
 	var since, warned time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(leaderCheck):
-		}
+	for interrupt.Sleep(ctx, leaderCheck) {
 		failed := map[string]bool{}
 		for _, check := range ready() {
 			failed[check.Name] = !check.OK

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/interrupt"
 	"github.com/kgs-cluster/kgs/httpapi"
 )
 
@@ -33,12 +34,7 @@ const diskFullRetry = time.Second
 // process with a new one of the same program and settings. This removes whatever is blocked in the old process, and
 // a supervisor notices no exit. It returns if no restart is needed, if the restart fails, or if ctx ends.
 func RestartIfNeeded(ctx context.Context, err error) {
-	if !errors.As(err, new(restartError)) {
-		return
-	}
-	select {
-	case <-time.After(diskFullRetry):
-	case <-ctx.Done():
+	if !errors.As(err, new(restartError)) || !interrupt.Sleep(ctx, diskFullRetry) {
 		return
 	}
 	signal.Ignore(syscall.SIGHUP) // stays in effect until the new process listens for the signal

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/interrupt"
 )
 
 // stopReport is the interval at which a slow shutdown is logged.
@@ -16,13 +18,8 @@ const stopReport = 3 * time.Second
 func reportSlowStop(running context.Context, log hclog.Logger, what string) (done func()) {
 	step, done := context.WithCancel(context.Background())
 	context.AfterFunc(running, func() {
-		for {
-			select {
-			case <-step.Done():
-				return
-			case <-time.After(stopReport):
-				log.Warn("still stopping; a second signal ends the process at once, and loses nothing that was acknowledged", "waiting_for", what)
-			}
+		for interrupt.Sleep(step, stopReport) {
+			log.Warn("still stopping; a second signal ends the process at once, and loses nothing that was acknowledged", "waiting_for", what)
 		}
 	})
 	return done

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/interrupt"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 )
@@ -87,10 +88,7 @@ func (w *watcher) poll(ctx context.Context) view {
 	for i := range w.clients {
 		at := (w.current + i) % len(w.clients)
 		go func() {
-			select {
-			case <-time.After(time.Duration(i) * nextAfter):
-			case <-ctx.Done():
-			}
+			interrupt.Sleep(ctx, time.Duration(i)*nextAfter)
 			status, err := w.clients[at].ClusterStatus(ctx)
 			answers <- answer{at, status, err}
 		}()
