@@ -9,10 +9,10 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"os"
 	"strconv"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/tempfile"
 )
 
 // InMemory is how many distinct rows are counted in memory. Further ones go to a temporary file.
@@ -56,16 +56,18 @@ func (k *Keys) Of(link client.NewLink) (string, error) {
 }
 
 // repeats counts a row, and returns how often it has occurred before.
-func (k *Keys) repeats(row uint64) (n int, err error) {
+func (k *Keys) repeats(row uint64) (int, error) {
 	n, known := k.seen[row]
 	if known || len(k.seen) < InMemory {
 		k.seen[row]++
 		return n, nil
 	}
 	if k.more == nil {
-		if k.more, err = newCountFile(); err != nil {
+		file, err := tempfile.New("kgs-import-")
+		if err != nil {
 			return 0, err
 		}
+		k.more = &countFile{file: file}
 	}
 	return k.more.add(row)
 }
@@ -73,14 +75,14 @@ func (k *Keys) repeats(row uint64) (n int, err error) {
 // Close removes the temporary file, if there is one.
 func (k *Keys) Close() {
 	if k.more != nil {
-		k.more.close()
+		k.more.file.Close()
 	}
 }
 
 // countFile counts 64-bit numbers in a temporary file, so that memory does not grow with the
 // rows of an import. It is a hash table with linear probing in a sparse file.
 type countFile struct {
-	file *os.File
+	file *tempfile.File
 	used int
 }
 
@@ -88,15 +90,6 @@ const (
 	countSlots = 1 << 24 // the cluster remembers 10 million rows
 	countSize  = 16      // of a slot: the number and its count
 )
-
-func newCountFile() (*countFile, error) {
-	file, err := os.CreateTemp("", "kgs-import-")
-	if err != nil {
-		return nil, err
-	}
-	os.Remove(file.Name()) // so that a crash leaves nothing behind; close tries again
-	return &countFile{file: file}, nil
-}
 
 func (c *countFile) add(number uint64) (before int, err error) {
 	var slot [countSize]byte
@@ -119,9 +112,4 @@ func (c *countFile) add(number uint64) (before int, err error) {
 		_, err := c.file.WriteAt(slot[:], int64(at*countSize))
 		return int(count), err
 	}
-}
-
-func (c *countFile) close() {
-	c.file.Close()
-	os.Remove(c.file.Name())
 }

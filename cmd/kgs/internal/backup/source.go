@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/display"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/settings"
+	"github.com/kgs-cluster/kgs/internal/tempfile"
 )
 
 // stdio stands for standard input or output in place of a file.
@@ -103,32 +104,17 @@ func (s *source) spool(stderr io.Writer) error {
 		return nil
 	}
 	const advice = "set TMPDIR to a directory with room for the backup"
-	file, err := os.CreateTemp("", "kgs-restore-")
+	temp, err := tempfile.New("kgs-restore-")
 	if err != nil {
 		return fmt.Errorf("%w; %s", err, advice)
 	}
-	temp := tempFile{file, os.Remove(file.Name()) != nil}
 	bar := display.NewProgress(stderr, s.size)
 	defer bar.Clear()
-	size, err := io.Copy(&progressWriter{Writer: io.NewOffsetWriter(file, 0), bar: bar}, s) // the file position stays at 0
+	size, err := io.Copy(&progressWriter{Writer: io.NewOffsetWriter(temp, 0), bar: bar}, s) // the file position stays at 0
 	if err != nil {
 		return errors.Join(cmp.Or(s.err, fmt.Errorf("%w; %s", err, advice)), temp.Close())
 	}
 	s.Close()
-	s.ReadCloser, s.file, s.size = temp, file, size
+	s.ReadCloser, s.file, s.size = temp, temp.File, size
 	return nil
-}
-
-// tempFile is a file that is gone after Close.
-type tempFile struct {
-	*os.File
-	named bool // Windows cannot remove an open file
-}
-
-func (f tempFile) Close() error {
-	err := f.File.Close()
-	if f.named {
-		err = errors.Join(err, os.Remove(f.Name()))
-	}
-	return err
 }

@@ -177,11 +177,11 @@ func sameFile(path string, stdin io.Reader, other string) bool {
 // importFile imports the rows of in. size is -1 if it is unknown.
 func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64, o options) error {
 	if size < 0 && hasNames(o.Options) {
-		file, length, remove, err := spool(in)
-		defer remove()
+		file, length, err := spool(in)
 		if err != nil {
 			return cli.Local(err)
 		}
+		defer file.Close()
 		in, size = file, length
 	}
 	if file, isFile := in.(io.ReadSeeker); isFile && size >= 0 {

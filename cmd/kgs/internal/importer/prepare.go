@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/internal/linkfile"
+	"github.com/kgs-cluster/kgs/internal/tempfile"
 )
 
 // parseMap parses the values of --map.
@@ -87,18 +87,13 @@ func precheck(file io.ReadSeeker, o linkfile.Options) error {
 
 func hasNames(o linkfile.Options) bool { return len(o.Map) > 0 || len(o.Ignore) > 0 }
 
-// spool copies a pipe to a temporary file, so that precheck can read it too. The caller must call remove.
-func spool(in io.Reader) (file *os.File, size int64, remove func(), err error) {
-	if file, err = os.CreateTemp("", "kgs-import-"); err != nil {
-		return nil, 0, func() {}, err
+// spool copies a pipe to a temporary file, so that precheck can read it too.
+func spool(in io.Reader) (file *tempfile.File, size int64, err error) {
+	if file, err = tempfile.New("kgs-import-"); err != nil {
+		return nil, 0, err
 	}
-	os.Remove(file.Name()) // so that a crash leaves nothing behind; Windows needs the second try
-	remove = func() {
-		file.Close()
-		os.Remove(file.Name())
+	if size, err = io.Copy(io.NewOffsetWriter(file, 0), in); err != nil { // the file position stays at 0
+		return nil, 0, errors.Join(err, file.Close())
 	}
-	if size, err = io.Copy(file, in); err == nil {
-		_, err = file.Seek(0, io.SeekStart)
-	}
-	return file, size, remove, err
+	return file, size, nil
 }
