@@ -265,8 +265,8 @@ func isAbsent(err error) bool {
 			return true
 		}
 	}
-	silent := net.Error(nil)
-	return errors.As(err, &silent) && silent.Timeout()
+	failure, ok := errors.AsType[net.Error](err)
+	return ok && failure.Timeout()
 }
 
 func (v survivorView) table(t *display.Table) {

@@ -20,9 +20,7 @@ const (
 )
 
 // Decode returns the text of a file in UTF-8, without a byte-order mark. It decompresses gzip.
-func Decode(r io.Reader) (io.Reader, error) { return decode(r) }
-
-func decode(r io.Reader) (*bufio.Reader, error) {
+func Decode(r io.Reader) (*bufio.Reader, error) {
 	raw := bufio.NewReaderSize(r, bufferSize)
 	start, _ := raw.Peek(headSize)
 	for layers := 0; bytes.HasPrefix(start, []byte("\x1f\x8b")); layers++ {
@@ -149,7 +147,7 @@ func CheckEncoding(r io.Reader) error {
 	if isWorkbook(raw) {
 		return nil
 	}
-	text, err := decode(raw)
+	text, err := Decode(raw)
 	if err != nil || isRejects(sample(text)) {
 		return err
 	}

@@ -98,9 +98,7 @@ func (d *draft) setAll(added bool) error {
 			continue
 		}
 		t := d.m.tallyOf(d.c, at)
-		if t.Example == "" && !t.secret {
-			t.Example = clip(cell)
-		}
+		t.offerExample(cell)
 		if added {
 			d.keepBasis()
 		}

@@ -31,9 +31,7 @@ func (d *draft) judge() {
 			continue
 		}
 		t := d.m.tallyOf(d.c, i)
-		if t.Example == "" && !t.secret {
-			t.Example = clip(cell)
-		}
+		t.offerExample(cell)
 		if d.c.product.harmless != nil && isWithin(t.Name, func(name string) bool { return slices.Contains(d.c.product.harmless, name) }) {
 			continue
 		}

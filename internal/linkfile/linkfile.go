@@ -176,7 +176,7 @@ func Open(r io.Reader, o Options) (*File, error) {
 	if isWorkbook(raw) {
 		return openWorkbook(raw, o)
 	}
-	text, err := decode(raw)
+	text, err := Decode(raw)
 	if err != nil {
 		return nil, err
 	}

@@ -31,6 +31,13 @@ type tally struct {
 	secret bool
 }
 
+// offerExample makes a value the example, unless the column has one or is secret.
+func (t *tally) offerExample(cell string) {
+	if t.Example == "" && !t.secret {
+		t.Example = clip(cell)
+	}
+}
+
 const (
 	maxTallies = 1000 // JSON can have new members in every row
 	maxCounts  = 100

@@ -230,8 +230,7 @@ func (d *dialect) split(record []byte) ([]string, error) {
 	if d.comma == '\t' && bytes.IndexByte(bytes.TrimRight(record, "\r\n"), '\n') < 0 { // quotes in tab-separated cells may have no meaning
 		return strings.Split(strings.TrimRight(string(record), "\r\n"), "\t"), nil
 	}
-	var malformed *csv.ParseError
-	if errors.As(err, &malformed) {
+	if malformed, ok := errors.AsType[*csv.ParseError](err); ok {
 		err = malformed.Err
 	}
 	return nil, err

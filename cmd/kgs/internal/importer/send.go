@@ -150,16 +150,15 @@ func (im *importer) readBatch(entries *linkfile.File) (*batch, error) {
 // send creates the links of a batch. Rows with aliases keep the order of the file. The others are sorted by
 // idempotency key, because nodes look up and store sorted keys faster.
 func (im *importer) send(ctx context.Context, b *batch) {
-	var valid []int // indexes of the entries without a fault
+	var order []int // indexes of the rows without a fault
 	for i, e := range b.entries {
 		if e.Fault == nil {
-			valid = append(valid, i)
+			order = append(order, i)
 		}
 	}
-	if len(valid) == 0 {
+	if len(order) == 0 {
 		return
 	}
-	order := slices.Clone(valid)
 	slices.SortStableFunc(order, func(i, j int) int {
 		return cmp.Compare(b.entries[i].Link.IdempotencyKey, b.entries[j].Link.IdempotencyKey)
 	})
@@ -290,8 +289,8 @@ func firstRetryable(answers []client.BatchResult) error {
 
 // isRetryable reports whether a retry may have another outcome.
 func isRetryable(err error) bool {
-	var refusal *client.Error
-	if !errors.As(err, &refusal) {
+	refusal, ok := errors.AsType[*client.Error](err)
+	if !ok {
 		return true // no node answered
 	}
 	return refusal.Retryable() || refusal.Code == "too_many_requests" || errors.Is(err, client.ErrOutcomeUnknown)

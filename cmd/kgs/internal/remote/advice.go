@@ -47,17 +47,24 @@ var advice = map[string]string{
 	"no_leader":          "'kgs cluster status' shows which nodes are missing",
 }
 
-// Explain adds advice to an error.
-func Explain(err error) error {
-	var said *client.Error
-	if errors.As(err, &said) && advice[said.Code] != "" {
-		return fmt.Errorf("%w; %s", err, advice[said.Code])
+// explain is Explain with the advice that depends on the flags.
+func (f *Flags) explain(cmd *cobra.Command, err error) error {
+	switch {
+	case cmd.Context().Err() != nil: // advice would blame the cluster for the interruption
+		return err
+	case f.tokenFrom != "" && client.HasCode(err, "unauthorized"):
+		return fmt.Errorf("%w; set another one with %s", err, f.tokenFrom)
+	case client.HasCode(err, "no_leader"):
+		return f.explainNoLeader(cmd, err)
 	}
-	return explainUnreachable(err)
+	return Explain(err)
 }
 
-// explainUnreachable adds advice if no node responded.
-func explainUnreachable(err error) error {
+// Explain adds advice to an error.
+func Explain(err error) error {
+	if refusal, ok := errors.AsType[*client.Error](err); ok && advice[refusal.Code] != "" {
+		return fmt.Errorf("%w; %s", err, advice[refusal.Code])
+	}
 	if !errors.Is(err, client.ErrUnreachable) {
 		return err
 	}

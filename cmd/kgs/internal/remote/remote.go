@@ -6,7 +6,6 @@ package remote
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"os"
 
@@ -50,16 +49,7 @@ func (f *Flags) Run(do Action) func(*cobra.Command, []string) error {
 		if err == nil || cli.IsLocal(err) {
 			return err
 		}
-		if cmd.Context().Err() != nil { // advice would blame the cluster for the interruption
-			return cli.Server(err)
-		}
-		if f.tokenFrom != "" && client.HasCode(err, "unauthorized") {
-			return cli.Server(fmt.Errorf("%w; set another one with %s", err, f.tokenFrom))
-		}
-		if client.HasCode(err, "no_leader") {
-			return cli.Server(f.explainNoLeader(cmd, err))
-		}
-		return cli.Server(Explain(err))
+		return cli.Server(f.explain(cmd, err))
 	}
 }
 

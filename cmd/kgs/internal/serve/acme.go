@@ -109,7 +109,7 @@ func (f *acmeFlags) roots() (*x509.CertPool, error) {
 
 // startACME adds the certificates to the configuration of the server, and returns the ports that they need. A node
 // without ACME settings also runs a manager, to report on the certificates of the others. Call stop before the node closes.
-func (p *process) startACME(ctx context.Context, node *cluster.Node, api *httpapi.Config) (ports []httpapi.Port, stop func(), err error) {
+func (p *process) startACME(node *cluster.Node, api *httpapi.Config) (ports []httpapi.Port, stop func(), err error) {
 	f := p.flags
 	c := autotls.Config{Email: f.acme.email, Directory: f.acme.directory, Log: p.log.Named("acme")}
 	if c.Email != "" {
@@ -138,7 +138,7 @@ func (p *process) startACME(ctx context.Context, node *cluster.Node, api *httpap
 		ports = append(ports, port)
 	}
 	var running sync.WaitGroup
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(p.running)
 	running.Go(func() { manager.Run(ctx) })
 	return ports, func() { cancel(); running.Wait() }, nil
 }

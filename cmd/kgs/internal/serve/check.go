@@ -25,7 +25,8 @@ func (f *nodeFlags) check() (cluster.Config, nodeTLS, error) {
 	}
 	certificates, err := f.tls.open(f.nodeID)
 	_, badRoots := f.acme.roots()
-	return config, certificates, errors.Join(err, badRoots, f.traces.CheckFiles(), f.checkOpen(), f.checkDataDir(), f.geo.open(), f.checkSignIn())
+	_, badSignIn := f.signInConfig()
+	return config, certificates, errors.Join(err, badRoots, f.traces.CheckFiles(), f.checkOpen(), f.checkDataDir(), f.geo.open(), badSignIn)
 }
 
 // checkDataDir refuses a data directory that is a file or belongs to another node.

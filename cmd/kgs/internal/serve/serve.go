@@ -277,7 +277,7 @@ func (p *process) serveHTTP(node *cluster.Node, listener net.Listener) error {
 	}
 	api.SignIn = signIn
 	api.Country = f.geo.watch(p.running, p.log.Named("geoip"))
-	ports, stopACME, err := p.startACME(p.running, node, &api)
+	ports, stopACME, err := p.startACME(node, &api)
 	if err != nil {
 		return err
 	}

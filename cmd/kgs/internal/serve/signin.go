@@ -70,8 +70,3 @@ func readSecret(path string) (string, error) {
 	}
 	return secret, err
 }
-
-func (f *nodeFlags) checkSignIn() error {
-	_, err := f.signInConfig()
-	return err
-}

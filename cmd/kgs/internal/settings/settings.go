@@ -113,8 +113,7 @@ func ignoreInitialCluster(flags *pflag.FlagSet, from Sources) error {
 
 // valueError removes the prefix that pflag adds to the error of a value.
 func valueError(err error) error {
-	var invalid *pflag.InvalidValueError
-	if errors.As(err, &invalid) {
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		return invalid.Unwrap()
 	}
 	return err

@@ -34,12 +34,11 @@ func (v spelled) Set(text string) error {
 			return err
 		}
 	}
-	if err := v.Value.Set(text); err != nil && v.want != "" {
+	err := v.Value.Set(text)
+	if err != nil && v.want != "" {
 		return errors.New(v.want)
-	} else if err != nil {
-		return err
 	}
-	return nil
+	return err
 }
 
 // spellings maps pflag's type names to their spellings.
