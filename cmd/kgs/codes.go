@@ -153,7 +153,7 @@ redeem the code, even if it never did. A repeat has no further effect.`,
 	})
 }
 
-// withReference completes a command for one redemption of a code.
+// withReference gives a command the arguments, flags and action for one redemption of a code.
 func withReference(f *remote.Flags, cmd *cobra.Command, do func(ctx context.Context, s *remote.Session, keyspace, code, reference string) error) *cobra.Command {
 	reference := cmd.Flags().String("reference", "", "`TEXT` that names the redemption, such as an order id")
 	cmd.RunE = inKeyspace(f, cmd, func(ctx context.Context, s *remote.Session, keyspace string, args []string) error {

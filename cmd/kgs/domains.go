@@ -22,7 +22,7 @@ func newDomains() *cobra.Command {
 
 func newDomainsAdd(f *remote.Flags) *cobra.Command {
 	var targets client.DomainTargets
-	return targetFlags(&targets, &cobra.Command{
+	return addTargetFlags(&targets, &cobra.Command{
 		Use:   "add DOMAIN",
 		Short: "Add a domain",
 		Long: `Add a domain. Its host then serves only its own links, and no longer those of the default
@@ -39,7 +39,7 @@ certificate for it; otherwise add it to your own.`,
 
 func newDomainsUpdate(f *remote.Flags) *cobra.Command {
 	var targets client.DomainTargets
-	return targetFlags(&targets, &cobra.Command{
+	return addTargetFlags(&targets, &cobra.Command{
 		Use:               "update DOMAIN",
 		Short:             "Change where a domain sends visitors who reach no link",
 		Long:              `Change the given targets of a domain, which may be "default". "" removes a target.`,
@@ -58,7 +58,7 @@ func newDomainsUpdate(f *remote.Flags) *cobra.Command {
 	})
 }
 
-func targetFlags(targets *client.DomainTargets, cmd *cobra.Command) *cobra.Command {
+func addTargetFlags(targets *client.DomainTargets, cmd *cobra.Command) *cobra.Command {
 	add := func(into **string, name, visitors string) {
 		cmd.Flags().Func(name, "`URL` for visitors of "+visitors, func(text string) error {
 			*into = &text
@@ -112,7 +112,7 @@ default domain, so remove its DNS record first.`,
 func domainRow(t *display.Table, d client.Domain) { domainTable(t, d) }
 
 func domainTable(t *display.Table, domains ...client.Domain) {
-	t.Head(append([]string{"DOMAIN", "LINKS", "ROOT", "UNKNOWN KEY", "UNKNOWN PATH", "EXPIRED", "PAUSED"}, certificateHead(domains)...)...)
+	t.Head(append([]string{"DOMAIN", "LINKS", "ROOT", "UNKNOWN KEY", "UNKNOWN PATH", "EXPIRED", "PAUSED"}, certificateHeadings(domains)...)...)
 	for _, d := range domains {
 		row := []any{d.Name, d.Links, display.Free(d.RootURL), display.Free(d.UnknownKeyURL), display.Free(d.UnknownPathURL), display.Free(d.ExpiredURL), display.Free(d.PausedURL)}
 		t.Row(append(row, certificateCells(d.Certificate)...)...)
@@ -142,15 +142,15 @@ func (d *domainValue) Set(text string) error {
 	return nil
 }
 
-// domainFlag adds --domain.
-func domainFlag(f *remote.Flags, cmd *cobra.Command, into *string, usage string) {
+// addDomainFlag adds --domain.
+func addDomainFlag(f *remote.Flags, cmd *cobra.Command, into *string, usage string) {
 	cmd.PersistentFlags().Var((*domainValue)(into), "domain", usage)
 	cli.CompleteFlag(cmd, "domain", f.Complete(completeDomains))
 }
 
 // registerInDomain is Register for commands that act on links.
 func registerInDomain(f *remote.Flags, group *cobra.Command) *cobra.Command {
-	domainFlag(f, group, &f.Domain, "`DOMAIN` of the links, or '*' for all; a KEY can also be DOMAIN/KEY or a short URL")
+	addDomainFlag(f, group, &f.Domain, "`DOMAIN` of the links, or '*' for all; a KEY can also be DOMAIN/KEY or a short URL")
 	return f.Register(group)
 }
 

@@ -28,8 +28,8 @@ Correct the cause first, because the CA limits failures. 'kgs domains list' show
 	}
 }
 
-// certificateHead returns the last columns of a table of domains. A cluster without ACME has none.
-func certificateHead(domains []client.Domain) []string {
+// certificateHeadings returns the last columns of a table of domains. A cluster without ACME has none.
+func certificateHeadings(domains []client.Domain) []string {
 	if slices.ContainsFunc(domains, func(d client.Domain) bool { return d.Certificate != nil }) {
 		return []string{"CERTIFICATE", "[EXPIRES]"}
 	}

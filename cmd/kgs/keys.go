@@ -41,7 +41,7 @@ an expiry and a number of uses. They cannot be returned, only revoked.`,
 		Args: cli.Args(),
 	}
 	cmd.Flags().IntVarP(&count, "count", "n", 1, "number of keys")
-	keyspaceFlag(f, cmd, &keyspace)
+	addKeyspaceFlag(f, cmd, &keyspace)
 	cmd.Flags().StringVar(&terms.Label, "label", "", "`LABEL` under which the codes are counted")
 	cmd.Flags().Uint64Var(&terms.Uses, "uses", 0, "how often each code can be redeemed (default once)")
 	cmd.Flags().DurationVar(&terms.TTL, "ttl", 0, "how long the codes are valid, such as 24h or 90d (default: no expiry)")
@@ -98,15 +98,15 @@ func printKeys(ctx context.Context, s *remote.Session, keys client.Keys) error {
 	}
 	if left := keys.Keys[min(seen, len(keys.Keys)):]; len(left) > 0 {
 		if returned, failed := s.Return(ctx, keys.Receipt, left); failed != nil {
-			return cli.Local(fmt.Errorf("%w; of the keys that were not printed, %w", err, partlyReturned(returned, len(left), failed)))
+			return cli.Local(fmt.Errorf("%w; of the keys that were not printed, %w", err, partialReturnError(returned, len(left), failed)))
 		}
 		err = fmt.Errorf("%w; %s returned", err, display.Plural(len(left), "key"))
 	}
 	return cli.Local(err)
 }
 
-// partlyReturned adds to the error of a return how many of the keys went back.
-func partlyReturned(returned, of int, err error) error {
+// partialReturnError adds to the error of a return how many of the keys went back.
+func partialReturnError(returned, of int, err error) error {
 	if errors.Is(err, client.ErrOutcomeUnknown) {
 		return fmt.Errorf("between %d and %s were returned: %w", returned, display.Plural(of, "key"), err)
 	}
@@ -128,7 +128,7 @@ has received the key; 'kgs codes verify' gives that in a redeemable key space.`,
 			return s.Inspect(ctx, keyspace, args[0])
 		})),
 	}
-	keyspaceFlag(f, cmd, &keyspace)
+	addKeyspaceFlag(f, cmd, &keyspace)
 	return cmd
 }
 
@@ -168,7 +168,7 @@ arguments, all of its keys are returned.`,
 		s.Printed = true
 		printErr := s.Out.Print(map[string]any{"returned": returned}, func(t *display.Table) { t.Row("returned", returned) })
 		if err != nil {
-			return once.explain(partlyReturned(returned, len(keys), err))
+			return once.explain(partialReturnError(returned, len(keys), err))
 		}
 		return printErr
 	})

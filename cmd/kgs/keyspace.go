@@ -269,8 +269,8 @@ func completeKeyspaces(ctx context.Context, s *remote.Session) (names []cobra.Co
 	return names, err
 }
 
-// keyspaceFlag adds the flag --keyspace.
-func keyspaceFlag(f *remote.Flags, cmd *cobra.Command, into *string) {
+// addKeyspaceFlag adds the flag --keyspace.
+func addKeyspaceFlag(f *remote.Flags, cmd *cobra.Command, into *string) {
 	cmd.Flags().StringVar(into, "keyspace", "", "`NAME` of the key space (default \"default\")")
 	cli.CompleteFlag(cmd, "keyspace", f.Complete(completeKeyspaces))
 }

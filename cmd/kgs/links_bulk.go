@@ -84,7 +84,7 @@ func (b *bulkCommand) register(flags *pflag.FlagSet) {
 func (b *bulkCommand) registerFilters(cmd *cobra.Command, f *remote.Flags) {
 	flags := cmd.Flags()
 	flags.StringVar(&b.Tag, "tag", "", "only links with this `TAG`")
-	filterFlags(f, cmd, &b.LinkFilter)
+	addFilterFlags(f, cmd, &b.LinkFilter)
 	flags.BoolVar(&b.expired, "expired", false, "only links that have expired")
 	flags.BoolVar(&b.All, "all", false, "all links")
 	b.register(flags)
@@ -109,7 +109,7 @@ func (v *countedValue) Set(text string) error {
 	return v.Value.Set(text)
 }
 
-// check completes the filter, and refuses a command line that could affect more than its author meant.
+// check fills in the filter, and refuses a command line that could affect more than its author meant.
 func (b *bulkCommand) check(cmd *cobra.Command, keys []string) error {
 	b.Expired = ifGiven(cmd.Flags(), "expired", &b.expired)
 	for _, name := range valueFilters {
@@ -140,7 +140,7 @@ func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) er
 			return err
 		}
 		fmt.Fprintf(s.Stderr, "would %s %s\n", b.verb, bulkCounts(found))
-		full := b.explain(s, found)
+		full := b.printDetails(s, found)
 		b.noteOtherDomains(ctx, s)
 		if b.DryRun || found.Count == 0 {
 			return b.print(s, found, full)
@@ -174,15 +174,15 @@ func (b *bulkCommand) run(ctx context.Context, s *remote.Session, _ []string) er
 	if err != nil {
 		return err
 	}
-	full := b.explain(s, result)
+	full := b.printDetails(s, result)
 	if !counted && b.Keys == nil {
 		b.noteOtherDomains(ctx, s)
 	}
 	return b.print(s, result, full)
 }
 
-// explain prints the details of a result, and returns its full form.
-func (b *bulkCommand) explain(s *remote.Session, r client.BulkResult) any {
+// printDetails prints the details of a result, and returns its full form.
+func (b *bulkCommand) printDetails(s *remote.Session, r client.BulkResult) any {
 	if b.details == nil {
 		return r
 	}

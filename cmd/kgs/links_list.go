@@ -72,7 +72,7 @@ with millions of links. Without --domain, the table shows all domains, and JSON 
 	flags.StringArrayVar(&tags, "tag", nil, "only links with this `TAG`; can be repeated")
 	flags.BoolVar(&query.WithVisits, "visits", false, "show the visits of each link")
 	flags.BoolVar(&query.WithTotal, "total", false, "show how many links match")
-	filterFlags(f, cmd, &filter)
+	addFilterFlags(f, cmd, &filter)
 	cli.CompleteFlag(cmd, "order", cobra.FixedCompletions(linkOrders, cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
@@ -93,8 +93,8 @@ func listedElsewhere(query client.LinkQuery) omission {
 	}}
 }
 
-// filterFlags adds the filters that lists and bulk actions share. The command must have --tag.
-func filterFlags(f *remote.Flags, cmd *cobra.Command, into *client.LinkFilter) {
+// addFilterFlags adds the filters that lists and bulk actions share. The command must have --tag.
+func addFilterFlags(f *remote.Flags, cmd *cobra.Command, into *client.LinkFilter) {
 	flags := cmd.Flags()
 	flags.StringVar(&into.Text, "query", "", "only links whose key, URL, title or tags contain this text")
 	flags.StringVar(&into.Search, "search", "", "like --query, but `WORDS` in any order, or a short URL")

@@ -9,6 +9,7 @@
 //	importer  'kgs links import'
 //	status    'kgs cluster status' and 'kgs cluster clock'
 //	bench     load for a running cluster
+//	autotls   a node's certificates from an ACME CA
 //
 // All commands build on four packages, each of which may use those below it:
 //
@@ -17,8 +18,9 @@
 //	settings  values from flags, the environment and a file
 //	display   tables, progress bars, the terminal
 //
-// The others have one task each: linkfile parses files of links, bucket accesses S3, geoip finds countries, traces
-// exports spans, nodedir protects a data directory, and interrupt handles signals. Tests run commands with clitest.
+// The others have one task each: bucket accesses S3, geoip finds countries, traces exports spans, memory divides a
+// node's memory, nodedir protects a data directory, shorturl reads pasted short URLs, and interrupt handles signals.
+// Tests run commands with clitest.
 package main
 
 import (

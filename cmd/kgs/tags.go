@@ -68,7 +68,7 @@ func newTagsRename(f *remote.Flags) *cobra.Command {
 		Example: `  kgs tags rename golang go --yes`,
 		Args:    cli.Args("TAG", "NEW"),
 	}
-	return retagging(f, cmd, func(c *client.Client, ctx context.Context, b client.Bulk) (client.BulkResult, error) {
+	return newRetagCommand(f, cmd, func(c *client.Client, ctx context.Context, b client.Bulk) (client.BulkResult, error) {
 		return c.RenameTag(ctx, cmd.Flags().Arg(0), cmd.Flags().Arg(1), b)
 	})
 }
@@ -81,13 +81,13 @@ func newTagsDelete(f *remote.Flags) *cobra.Command {
 		Example: `  kgs tags delete spring-sale --yes`,
 		Args:    cli.Args("TAG"),
 	}
-	return retagging(f, cmd, func(c *client.Client, ctx context.Context, b client.Bulk) (client.BulkResult, error) {
+	return newRetagCommand(f, cmd, func(c *client.Client, ctx context.Context, b client.Bulk) (client.BulkResult, error) {
 		return c.DeleteTag(ctx, cmd.Flags().Arg(0), b)
 	})
 }
 
-// retagging completes a command that changes all links with a tag.
-func retagging(f *remote.Flags, cmd *cobra.Command, call bulkCall) *cobra.Command {
+// newRetagCommand makes cmd change all links with a tag.
+func newRetagCommand(f *remote.Flags, cmd *cobra.Command, call bulkCall) *cobra.Command {
 	b := newBulkChange(call)
 	b.register(cmd.Flags())
 	cmd.RunE, cmd.ValidArgsFunction = f.Run(b.run), f.CompleteFirst(completeTags)

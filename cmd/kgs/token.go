@@ -43,7 +43,7 @@ func newTokenCreate(f *remote.Flags) *cobra.Command {
 	cmd.Flags().StringVar(&token.Name, "name", "", "owner: tokens with the same name own the same links and keys (default: the token's id)")
 	cmd.Flags().Uint64Var(&token.MaxLinks, "max-links", 0, "maximum number of links that the owner may have (default no limit)")
 	cmd.Flags().DurationVar(&token.TTL, "ttl", 0, "how long the token is valid, such as 12h or 30d (default: no expiry)")
-	domainFlag(f, cmd, &token.Domain, "the only `DOMAIN` whose links the token can read and change (default: all)")
+	addDomainFlag(f, cmd, &token.Domain, "the only `DOMAIN` whose links the token can read and change (default: all)")
 	cmd.Flags().StringVar(&token.Keyspace, "keyspace", "", "`NAME` of the only key space that the token can use, with the role read or keys (default: all)")
 	cli.CompleteFlag(cmd, "keyspace", f.Complete(completeKeyspaces))
 	cmd.RunE = f.Run(remote.Show(createdTokenRows, func(ctx context.Context, s *remote.Session, _ []string) (client.Token, error) {

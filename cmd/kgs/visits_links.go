@@ -24,8 +24,8 @@ type linkReport struct {
 
 type visitedPages = iter.Seq2[client.VisitedLinks, error]
 
-// complete gives a command its flags, and makes it print the pages that read returns.
-func (r *linkReport) complete(f *remote.Flags, cmd *cobra.Command, read func(context.Context, *remote.Session) visitedPages) {
+// attach gives a command its flags, and makes it print the pages that read returns.
+func (r *linkReport) attach(f *remote.Flags, cmd *cobra.Command, read func(context.Context, *remote.Session) visitedPages) {
 	r.register(f, cmd, "number of days (default 30)")
 	cmd.Args = func(cmd *cobra.Command, args []string) (err error) {
 		if r.selected, err = r.query(cmd, f.Format, false); err != nil {
@@ -50,7 +50,7 @@ bots, and of all domains, unless flags say otherwise.`,
 		Example: "  kgs visits top --last 7\n  kgs visits top --tag go --limit 100 --tz Asia/Tokyo --csv",
 	}
 	r, limit := &linkReport{}, cmd.Flags().Int("limit", 10, "number of links, up to 1000")
-	r.complete(f, cmd, func(ctx context.Context, s *remote.Session) visitedPages {
+	r.attach(f, cmd, func(ctx context.Context, s *remote.Session) visitedPages {
 		return func(yield func(client.VisitedLinks, error) bool) { yield(s.TopLinks(ctx, r.tag, r.selected, *limit)) }
 	})
 	return cmd
@@ -65,7 +65,7 @@ bots, and of all domains, unless flags say otherwise. JSON has a line for each p
 		Example: "  kgs visits links --last 7 --csv",
 	}
 	r := &linkReport{}
-	r.complete(f, cmd, func(ctx context.Context, s *remote.Session) visitedPages {
+	r.attach(f, cmd, func(ctx context.Context, s *remote.Session) visitedPages {
 		return s.VisitedLinkPages(ctx, r.tag, r.selected)
 	})
 	return cmd

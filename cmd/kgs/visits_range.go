@@ -52,8 +52,8 @@ func (v *visitFlags) register(f *remote.Flags, cmd *cobra.Command, last string) 
 	cli.CompleteFlag(cmd, "tag", f.CompleteFirst(completeTags))
 }
 
-// query checks the flags. Where they are silent, it asks for the local zone and for people, or if plain is true for the
-// defaults of the API.
+// query checks the flags. Without --tz and --bots, the result asks for the local zone and leaves out bots. If plain is
+// true, it uses the defaults of the API instead.
 func (v *visitFlags) query(cmd *cobra.Command, format cli.Format, plain bool) (q client.VisitQuery, err error) {
 	given, zone := cmd.Flags().Changed, time.UTC
 	switch {

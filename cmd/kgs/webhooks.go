@@ -23,8 +23,8 @@ func newWebhooks() *cobra.Command {
 		newWebhookPause(f), newWebhookResume(f), newWebhookRotate(f), newWebhookDiscard(f), newWebhookDelete(f)))
 }
 
-// webhookFlags adds the flags that create and update share.
-func webhookFlags(cmd *cobra.Command, w *client.NewWebhook) {
+// addWebhookFlags adds the flags that create and update share.
+func addWebhookFlags(cmd *cobra.Command, w *client.NewWebhook) {
 	flags := cmd.Flags()
 	flags.StringVar(&w.Name, "name", "", "a `NAME` for people")
 	flags.StringSliceVar(&w.Events, "events", nil, "`TYPE,...` of link.created, link.changed, link.deleted, visits.counted, code.redeemed and code.undone")
@@ -68,9 +68,9 @@ func readHeaders(cmd *cobra.Command, path string) (map[string]string, error) {
 	return headers, nil
 }
 
-// secretFlag adds --secret-file to a command that has its RunE. Other users can see arguments, so no flag takes the
+// addSecretFlag adds --secret-file to a command that has its RunE. Other users can see arguments, so no flag takes the
 // secret itself.
-func secretFlag(cmd *cobra.Command, secret *string) *cobra.Command {
+func addSecretFlag(cmd *cobra.Command, secret *string) *cobra.Command {
 	path := cmd.Flags().String("secret-file", "", "`FILE` with the secret, which starts with whsec_ (default: a random secret)")
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -85,7 +85,7 @@ func secretFlag(cmd *cobra.Command, secret *string) *cobra.Command {
 	return cmd
 }
 
-// forWebhook completes a command whose argument is the id of a webhook.
+// forWebhook gives a command its action, and the id of a webhook as its argument.
 func forWebhook(f *remote.Flags, cmd *cobra.Command, do remote.Action) *cobra.Command {
 	cmd.Args, cmd.ValidArgsFunction = cli.Args("ID"), f.CompleteFirst(completeWebhooks)
 	cmd.RunE = f.Run(do)
@@ -119,9 +119,9 @@ If the receiver needs a header such as Authorization, put it into a file for --h
 			return s.CreateWebhook(ctx, w)
 		})),
 	}
-	webhookFlags(cmd, &w)
+	addWebhookFlags(cmd, &w)
 	cmd.Flags().BoolVar(&w.Paused, "paused", false, "keep the events until 'kgs webhooks resume'")
-	return secretFlag(cmd, &w.Secret)
+	return addSecretFlag(cmd, &w.Secret)
 }
 
 func newWebhookList(f *remote.Flags) *cobra.Command {
@@ -166,7 +166,7 @@ func newWebhookUpdate(f *remote.Flags) *cobra.Command {
 		Example: `  kgs webhooks update ID --url https://crm.example/v2/kgs --batch-size 100`,
 	}
 	cmd.Flags().StringVar(&w.URL, "url", "", "`URL` of the receiver")
-	webhookFlags(cmd, &w)
+	addWebhookFlags(cmd, &w)
 	noHeaders := cmd.Flags().Bool("no-headers", false, "remove the headers")
 	forWebhook(f, cmd, remote.Show(webhookRows, func(ctx context.Context, s *remote.Session, args []string) (client.Webhook, error) {
 		if *noHeaders {
@@ -251,7 +251,7 @@ func newWebhookRotate(f *remote.Flags) *cobra.Command {
 	forWebhook(f, cmd, remote.Show(webhookRows, func(ctx context.Context, s *remote.Session, args []string) (client.Webhook, error) {
 		return s.RotateWebhookSecret(ctx, args[0], secret, *overlap)
 	}))
-	return secretFlag(cmd, &secret)
+	return addSecretFlag(cmd, &secret)
 }
 
 func newWebhookDiscard(f *remote.Flags) *cobra.Command {

@@ -188,8 +188,8 @@ func isLive(cell string) bool {
 	return set || liveWords[strings.ToLower(cell)]
 }
 
-// TagSeparator separates the tags in a cell of an export.
-const TagSeparator = ";"
+// tagSeparator separates the tags in a cell of an export.
+const tagSeparator = ";"
 
 // splitTags splits a cell at the separators, unless it contains a JSON list.
 func splitTags(cell, separators string) []string {
@@ -226,8 +226,8 @@ func jsonTags(cell string) (tags []string, ok bool) {
 
 // JoinTags returns a cell from which an import reads the same tags, whatever characters they contain.
 func JoinTags(tags []string) string {
-	cell := strings.Join(tags, TagSeparator)
-	if slices.Equal(splitTags(cell, TagSeparator), tags) {
+	cell := strings.Join(tags, tagSeparator)
+	if slices.Equal(splitTags(cell, tagSeparator), tags) {
 		return cell
 	}
 	return strings.TrimSuffix(string(jsonLine(tags)), "\n")

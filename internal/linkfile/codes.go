@@ -99,11 +99,11 @@ func (d *draft) setCodes() error {
 	case d.link.Alias == "" && c.product != generic:
 		return errNoCode
 	case d.link.Alias == "" && d.m.sawCodes:
-		d.later("the link gets a new key, because the row has no short code")
+		d.addNote("the link gets a new key, because the row has no short code")
 	case d.link.Alias == "":
 		d.m.note(noteNoCodes)
 	case short != "" && short != d.link.Alias && !strings.HasSuffix(short, "/"+d.link.Alias): // somebody has changed the code
-		d.later(fmt.Sprintf("%q has another short code than the link gets; to keep both, use %s", clip(c.label(c.column(fieldShort))), mapFlag(c.label(c.column(fieldShort)), fieldCustom)))
+		d.addNote(fmt.Sprintf("%q has another short code than the link gets; to keep both, use %s", clip(c.label(c.column(fieldShort))), mapFlag(c.label(c.column(fieldShort)), fieldCustom)))
 	}
 	return nil
 }
@@ -165,7 +165,7 @@ func (d *draft) setCustom(host, own string) error {
 		add(s.split(short))
 	}
 	if len(all) > 0 && own != "" && host != "" && host == d.c.product.host {
-		d.later(fmt.Sprintf("only the custom short code is kept: the generated one belongs to %s", host))
+		d.addNote(fmt.Sprintf("only the custom short code is kept: the generated one belongs to %s", host))
 	} else {
 		add(host, own)
 	}
@@ -175,7 +175,7 @@ func (d *draft) setCustom(host, own string) error {
 	case len(all) > 1 && d.link.MaxVisits > 0:
 		return fmt.Errorf("the row has several short codes, whose links could not share its visit limit: keep one, or use %s", ignoreFlag(d.c.label(d.c.column(fieldCustom))))
 	case len(all) > 1:
-		d.later("each of several short codes gets a link of its own")
+		d.addNote("each of several short codes gets a link of its own")
 	}
 	d.link.Domain, d.link.Alias, s.further = all[0].domain, all[0].alias, all[1:]
 	return nil

@@ -187,7 +187,7 @@ func (c *columns) tidy(field, cell string) string {
 		}
 	}
 	if inert || c.rejected {
-		return FromInert(cell)
+		return fromInert(cell)
 	}
 	return cell
 }
@@ -196,7 +196,7 @@ func (c *columns) tidy(field, cell string) string {
 // tables written by hand may use others in cells without a semicolon.
 func (c *columns) tags(cell string) []string {
 	if c.product == generic && (c.exact || strings.Contains(cell, ";")) {
-		return splitTags(cell, TagSeparator)
+		return splitTags(cell, tagSeparator)
 	}
 	return splitTags(cell, cmp.Or(c.product.separators, anySeparator))
 }

@@ -137,7 +137,7 @@ func checkUTF8(start []byte) error {
 // isRejects reports whether the file contains rejected rows. Some may have been rejected for invalid
 // characters.
 func isRejects(start []byte) bool {
-	return bytes.HasPrefix(start, []byte(ReasonColumn)) || bytes.HasPrefix(start, []byte(`{"`+ReasonColumn))
+	return bytes.HasPrefix(start, []byte(reasonColumn)) || bytes.HasPrefix(start, []byte(`{"`+reasonColumn))
 }
 
 // CheckEncoding reads a whole file. It returns an error if the file has a wrong encoding that Open cannot

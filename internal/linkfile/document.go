@@ -42,12 +42,12 @@ var (
 
 // level is a list or an object that is not a row, or the file.
 type level struct {
-	isObject bool
-	path     string // of member names
-	member   string // the name whose value follows, or ""
-	listed   bool   // an object in a list
-	paging   bool   // its members may describe a page of results
-	around   around
+	isObject     bool
+	path         string // of member names
+	member       string // the name whose value follows, or ""
+	listed       bool   // an object in a list
+	paging       bool   // its members may describe a page of results
+	surroundings surroundings
 
 	// An object that could have been a row turns out to be one without a URL, unless it contains rows.
 	unread     *Row
@@ -127,7 +127,7 @@ func (d *document) step() error {
 		return d.token(nil)
 	}
 	row := Row{Line: line, Fault: errLarge}
-	unread, said := &row, around{}
+	unread, said := &row, surroundings{}
 	var source bytes.Buffer
 	if text != nil && json.Compact(&source, text) == nil {
 		o, err := d.objects.read(source.Bytes())
@@ -141,16 +141,16 @@ func (d *document) step() error {
 		case hasList(o):
 			unread = nil
 		default:
-			row.Fault = o.noURL()
+			row.Fault = o.noURLError()
 		}
 		if err == nil {
-			said = d.objects.m.aroundOf(o)
+			said = d.objects.m.surroundingsOf(o)
 		}
 	}
 	if err := d.token(unread); err != nil {
 		return err
 	}
-	d.top().around.add(said)
+	d.top().surroundings.add(said)
 	return nil
 }
 
@@ -216,7 +216,7 @@ func (d *document) add(o object, row Row) error {
 	}
 	d.rows += len(top.waiting) + 1
 	if d.objects.convert(o, &row); row.Fault == nil {
-		top.around.check(d.objects.m, &row)
+		top.surroundings.check(d.objects.m, &row)
 	}
 	d.ready = append(append(d.ready, top.waiting...), row)
 	top.hasRows, top.waiting = true, nil
@@ -266,8 +266,8 @@ func (d *document) enter(isObject bool, unread *Row) error {
 	}
 	top := d.top()
 	l := level{isObject: isObject, path: join(top.path, top.member), unread: unread, rowsBefore: d.rows}
-	l.around = top.around
-	l.around.add(aroundName(top.member))
+	l.surroundings = top.surroundings
+	l.surroundings.add(surroundingsOfName(top.member))
 	l.listed = isObject && !top.isObject && len(d.open) > 1
 	isPage := isObject && l.path == "" // the file may have several, also in a list
 	if l.paging = isPage || top.paging && !l.listed; isPage {
@@ -331,7 +331,7 @@ func (d *document) end() error {
 	if names := d.top().outsideNames(); len(names) > 0 {
 		for _, name := range names {
 			if m.isIgnored(name) {
-				m.found(name)
+				m.markFound(name)
 			}
 		}
 		m.note("ignored outside the links: " + joinNames(names))

@@ -63,12 +63,12 @@ func (d *draft) fill() error {
 		return err
 	}
 	if d.pauseByStatus(); d.link.Paused && !d.c.export {
-		d.later(notePaused)
+		d.addNote(notePaused)
 	}
 	d.addTargets()
 	fault := cmp.Or(d.setCodes(), d.checkLocked(), d.setHistory())
 	d.judge()
-	return cmp.Or(d.stopped(), fault)
+	return cmp.Or(d.stopError(), fault)
 }
 
 func (d *draft) checkURL() (err error) {
@@ -119,8 +119,8 @@ func (d *draft) keepBasis() {
 	}
 }
 
-// later adds a note about the row.
-func (d *draft) later(text string) { d.notes = append(d.notes, text) }
+// addNote adds a note about the row.
+func (d *draft) addNote(text string) { d.notes = append(d.notes, text) }
 
 var errFlag = errors.New("want true or false")
 

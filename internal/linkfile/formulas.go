@@ -27,8 +27,8 @@ func Inert(cell string) string {
 	return cell
 }
 
-// FromInert removes the ' that Inert puts at the start of a cell.
-func FromInert(cell string) string {
+// fromInert removes the ' that Inert puts at the start of a cell.
+func fromInert(cell string) string {
 	if formula.MatchString(cell) {
 		return strings.TrimPrefix(cell, "'")
 	}

@@ -89,7 +89,7 @@ func checkImport(t *testing.T, file string, o Options) {
 			sources = ""
 		}
 	}
-	if strings.Contains(file, ReasonColumn) || !utf8.ValidString(file) || strings.Contains(file, "\x00") || !strings.Contains(file, "\n") && strings.Contains(file, "\r") {
+	if strings.Contains(file, reasonColumn) || !utf8.ValidString(file) || strings.Contains(file, "\x00") || !strings.Contains(file, "\n") && strings.Contains(file, "\r") {
 		sources = ""
 	}
 	if sources != "" && !strings.HasSuffix(unblank(file), unblank(sources)) {

@@ -64,7 +64,7 @@ func (p *past) set(d *draft, at int, field, cell string) {
 	}
 	p.matters = p.matters || cell != "0"
 	if err != nil && d.m.KeepHistory {
-		d.later(fmt.Sprintf("%q is not kept: %v", clip(d.c.label(at)), err))
+		d.addNote(fmt.Sprintf("%q is not kept: %v", clip(d.c.label(at)), err))
 	}
 }
 
@@ -90,7 +90,7 @@ func (d *draft) setHistory() error {
 	case p.badCount != nil:
 		return p.badCount
 	case d.c.product != generic && !d.c.has(fieldVisits) && !d.c.has(fieldTotal):
-		d.later("the visit limit starts again, because the file does not say how much of it is used")
+		d.addNote("the visit limit starts again, because the file does not say how much of it is used")
 	}
 	if !d.m.KeepHistory {
 		if p.matters {
@@ -143,6 +143,6 @@ func (d *draft) shrinkLimit(used int) error {
 	}
 	d.keepBasis()
 	d.link.MaxVisits -= used
-	d.later("the visit limit is reduced to the visits that are left")
+	d.addNote("the visit limit is reduced to the visits that are left")
 	return nil
 }

@@ -46,7 +46,7 @@ func (jsonLines) Header() []byte { return nil }
 // Reject inserts the reason as the first member of the line. If the line is not an object with members, the
 // reason gets a line of its own before it.
 func (jsonLines) Reject(row Row, reason string) []byte {
-	line := jsonLine(map[string]string{ReasonColumn: reason})
+	line := jsonLine(map[string]string{reasonColumn: reason})
 	text := withoutReason(row.Source)
 	if members := bytes.TrimPrefix(text, []byte("{")); len(members) < len(text) && json.Valid(text) && !bytes.HasPrefix(bytes.Trim(members, blanks), []byte("}")) {
 		line = append(line[:len(line)-len("}\n")], ',')
@@ -55,7 +55,7 @@ func (jsonLines) Reject(row Row, reason string) []byte {
 	return append(append(line, text...), '\n')
 }
 
-var reasonMember = regexp.MustCompile(`^\{"` + ReasonColumn + `":"(?:[^"\\]|\\.)*",?`)
+var reasonMember = regexp.MustCompile(`^\{"` + reasonColumn + `":"(?:[^"\\]|\\.)*",?`)
 
 // withoutReason undoes Reject. It returns nil if the line contains only a reason.
 func withoutReason(text []byte) []byte {

@@ -41,7 +41,7 @@ func (d *draft) judge() {
 		case r != nil:
 			d.stop(i, r)
 		case d.c.fields[i] != "" && !isUnset(cell):
-			d.later(fmt.Sprintf("the column %q is ignored, because it does not mean the same as in kgs", clip(t.Name)))
+			d.addNote(fmt.Sprintf("the column %q is ignored, because it does not mean the same as in kgs", clip(t.Name)))
 		}
 	}
 }
@@ -56,8 +56,8 @@ func (d *draft) stop(column int, r *risk) {
 	}
 }
 
-// stopped returns the reason for the stops of a row, or nil.
-func (d *draft) stopped() error {
+// stopError returns the reason for the stops of a row, or nil.
+func (d *draft) stopError() error {
 	var reasons []string
 	for _, s := range d.stops {
 		field := s.field
@@ -93,7 +93,7 @@ func (d *draft) riskIn(name, value string, depth int) (found *risk) {
 				member = cmp.Or(setting, member)
 			}
 			inner += "." + member
-			d.m.found(inner)
+			d.m.markFound(inner)
 		}
 		if d.m.isIgnored(inner) {
 			continue

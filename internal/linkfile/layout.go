@@ -97,10 +97,10 @@ func (m *mapping) findTable(p preview, try string) (t *layout, skip int, err err
 		rows := p.records(at+1, t.comma)
 		isOther := func(row []byte) bool { return bytes.IndexByte(row, t.comma) < 0 && t.hasOtherComma(row) }
 		if len(rows) > 0 && !slices.ContainsFunc(rows, func(row []byte) bool { return !isOther(row) }) {
-			return nil, 0, t.otherComma()
+			return nil, 0, t.otherCommaError()
 		}
 		if m.Format == "" {
-			err = t.undecided(m.checkURLs(t, rows))
+			err = t.columnError(m.checkURLs(t, rows))
 		}
 		return t, p.at[at] + 1, err
 	}
@@ -188,7 +188,7 @@ func (m *mapping) headerOf(line []byte, try string) (best *layout) {
 			continue
 		}
 		names = slices.Clone(names)
-		if len(names) > 1 && normal(names[0]) == ReasonColumn {
+		if len(names) > 1 && normal(names[0]) == reasonColumn {
 			names, t.reasons = names[1:], true
 			t.headerRow = t.headerRow[fieldEnd(line, comma):]
 		}

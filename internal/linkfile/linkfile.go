@@ -33,8 +33,8 @@ const MaxLine = 64 << 10
 // maxTitle is the API's limit for a title, in characters.
 const maxTitle = 512
 
-// ReasonColumn is the column or member that contains the reason in a file of rejected rows.
-const ReasonColumn = "reason"
+// reasonColumn is the column or member that contains the reason in a file of rejected rows.
+const reasonColumn = "reason"
 
 // Formats are the values of Options.Format.
 var Formats = []string{"jsonl", "csv", "shlink", "yourls", "bitly", "urls"}

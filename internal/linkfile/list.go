@@ -122,7 +122,7 @@ func unwrap(text string) string {
 	}
 }
 
-func (urlList) Header() []byte { return csvLine(',', ReasonColumn, "url") }
+func (urlList) Header() []byte { return csvLine(',', reasonColumn, "url") }
 
 func (urlList) Reject(row Row, reason string) []byte {
 	return inertRow(csvLine(',', Inert(reason), string(row.Source)), ',', true)

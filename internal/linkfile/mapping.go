@@ -75,8 +75,8 @@ func isWithin(name string, is func(string) bool) bool {
 	return true
 }
 
-// found records that the file has a column, and so its parents.
-func (m *mapping) found(name string) {
+// markFound records that the file has a column, and so its parents.
+func (m *mapping) markFound(name string) {
 	if len(m.missing) > 0 {
 		isWithin(name, func(name string) bool {
 			if m.ignored[name] {
@@ -132,7 +132,7 @@ func (m *mapping) bind(c *columns) {
 	}
 	c.bound = true
 	for i, name := range c.names {
-		if m.found(c.label(i)); strings.Trim(name, spaces) != "" || c.about[i].chosen {
+		if m.markFound(c.label(i)); strings.Trim(name, spaces) != "" || c.about[i].chosen {
 			m.tallyOf(c, i)
 		}
 	}

@@ -47,7 +47,7 @@ func (s *objects) read(text []byte) (object, error) {
 			switch name = prefix + name; {
 			case len(names) > maxMembers:
 				return
-			case name == ReasonColumn && len(names) == 0: // where Reject puts it
+			case name == reasonColumn && len(names) == 0: // where Reject puts it
 				o.rejected = true
 			case value[0] == '{' && s.isSplit(name, value):
 				add(name+".", value)
@@ -105,17 +105,17 @@ func (s *objects) convert(o object, row *Row) {
 		row.Fault = errNotUTF8
 	case !o.hasURL():
 		s.m.bind(o.columns)
-		row.Fault = o.noURL()
+		row.Fault = o.noURLError()
 	default:
 		s.m.convert(o.columns, o.cells, row)
 	}
 }
 
-// noURL returns the fault of an object without a member for the URL.
-func (o object) noURL() error {
+// noURLError returns the fault of an object without a member for the URL.
+func (o object) noURLError() error {
 	for i, cell := range o.cells {
 		if o.fields[i] == "" && !o.about[i].ignored && startsURL.MatchString(cell) && !noTargets.MatchString(normal(o.names[i])) {
-			return o.undecided(askForColumn(o.label(i)))
+			return o.columnError(noColumnError(o.label(i)))
 		}
 	}
 	return errNoURL

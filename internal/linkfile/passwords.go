@@ -32,9 +32,9 @@ func (d *draft) setPassword(at int, field, cell string) error {
 	case field == fieldHash && isUnset(cell):
 	case field == fieldPassword && c.has(fieldLocked) && !c.has(fieldHash) && !c.verbatim && isUnset(c.cell(d.cells, fieldLocked)):
 		// Exports of kgs do not count, because people add passwords to them.
-		d.later(fmt.Sprintf("the column %q is ignored, because the row says that its link has no password", clip(c.label(at))))
+		d.addNote(fmt.Sprintf("the column %q is ignored, because the row says that its link has no password", clip(c.label(at))))
 	case !c.verbatim && !c.about[at].chosen && (isBlank(trimmed) || strings.EqualFold(trimmed, "none")):
-		d.later(fmt.Sprintf("the link gets no password, because %q has only a placeholder; if that is the password, use %s", clip(c.label(at)), mapFlag(c.label(at), fieldPassword)))
+		d.addNote(fmt.Sprintf("the link gets no password, because %q has only a placeholder; if that is the password, use %s", clip(c.label(at)), mapFlag(c.label(at), fieldPassword)))
 	case hashStart.MatchString(trimmed):
 		d.link.PasswordHash = trimmed
 	case field == fieldHash:

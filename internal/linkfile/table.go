@@ -175,7 +175,7 @@ func (t *tableRows) cells(record []byte) ([]string, error) {
 		return []string{line}, nil // a URL with commas
 	}
 	if len(cells) == 1 && t.hasOtherComma(record) {
-		return nil, t.otherComma()
+		return nil, t.otherCommaError()
 	}
 	if wide := len(t.fields); len(cells) > wide && slices.ContainsFunc(cells[wide:], isFilled) {
 		return nil, fmt.Errorf("%d cells, but the header has %d: a cell that contains %q needs quotes around it", len(cells), wide, t.comma)
@@ -196,7 +196,7 @@ func (t *layout) hasOtherComma(row []byte) bool {
 	return len(t.fields) > 1 && slices.ContainsFunc([]byte(commas), func(c byte) bool { return c != t.comma && cellsIn(line, c) == 2 })
 }
 
-func (t *layout) otherComma() error {
+func (t *layout) otherCommaError() error {
 	return fmt.Errorf("the row uses another separator than the header, %q", t.comma)
 }
 
@@ -276,7 +276,7 @@ func (t *tableRows) Header() []byte {
 	if header == nil {
 		header = bytes.TrimSuffix(csvLine(t.comma, t.names...), []byte("\n"))
 	}
-	return t.prefixed(ReasonColumn, header)
+	return t.prefixed(reasonColumn, header)
 }
 
 // Reject puts the reason into the first column, which exists in rows of any length.

@@ -55,8 +55,8 @@ func (m *mapping) mayHaveTargets(c *columns, column int) bool {
 
 var errNoColumn = errors.New("no known column contains the URLs")
 
-// askForColumn returns errNoColumn with the advice to map a column.
-func askForColumn(name string) error {
+// noColumnError returns errNoColumn with the advice to map a column.
+func noColumnError(name string) error {
 	return fmt.Errorf("%w: name it, as in %s", errNoColumn, mapFlag(name, fieldURL))
 }
 
@@ -81,7 +81,7 @@ func (m *mapping) namedByContent(p preview, first int, comma byte) (*layout, int
 			case i < len(names) && names[i] == "" && strings.Trim(cell, spaces) != "" && (i > 0 || isURL):
 				return nil, 0, errNoHeader // the line above is a title, not a header row
 			case isURL && i >= len(names):
-				return nil, 0, t.undecided(askForColumn("COLUMN"))
+				return nil, 0, t.columnError(noColumnError("COLUMN"))
 			case isURL && !slices.Contains(withURLs, i):
 				withURLs = append(withURLs, i)
 			}
@@ -89,7 +89,7 @@ func (m *mapping) namedByContent(p preview, first int, comma byte) (*layout, int
 	}
 	at, err := m.targetsAmong(t.columns, withURLs)
 	if err != nil {
-		return nil, 0, t.undecided(err)
+		return nil, 0, t.columnError(err)
 	}
 	t.use(at, fieldURL)
 	t.about[at].added, t.guessed = false, names[at]
@@ -123,9 +123,9 @@ func (m *mapping) targetsAmong(c *columns, withURLs []int) (int, error) {
 	case likely == nil && short != "":
 		return 0, fmt.Errorf("the file has short URLs (%s), but not their targets", short)
 	case likely == nil || noTargets.MatchString(normal(c.names[likely[0]])):
-		return 0, askForColumn("COLUMN")
+		return 0, noColumnError("COLUMN")
 	case len(likely) > 1:
-		return 0, askForColumn(c.label(likely[0]))
+		return 0, noColumnError(c.label(likely[0]))
 	}
 	return likely[0], nil
 }
@@ -140,8 +140,8 @@ func (e *ColumnError) Error() string { return e.Err.Error() }
 
 func (e *ColumnError) Unwrap() error { return e.Err }
 
-// undecided adds the columns to an error, unless that is nil.
-func (c *columns) undecided(err error) error {
+// columnError adds the columns to an error, unless that is nil.
+func (c *columns) columnError(err error) error {
 	if err == nil {
 		return nil
 	}

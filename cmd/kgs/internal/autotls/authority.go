@@ -38,7 +38,7 @@ func newAuthority(c Config) *authority {
 		GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) { return nil, errors.ErrUnsupported },
 	})}
 	a.config = certmagic.New(a.cache, certmagic.Config{Logger: log, Storage: &storage{}, Issuers: []certmagic.Issuer{}})
-	// certmagic listens for a challenge itself unless the address is in use, and then relies on whoever uses it.
+	// certmagic listens for a challenge itself unless the address is in use, and then relies on the program that listens there.
 	a.acme = certmagic.NewACMEIssuer(a.config, certmagic.ACMEIssuer{
 		CA: c.Directory, Email: c.Email, Agreed: true, TrustedRoots: c.Roots, Logger: log,
 		ListenHost: c.Listening.AddrPort().Addr().Unmap().String(), AltHTTPPort: c.Listening.Port, AltTLSALPNPort: c.Listening.Port,

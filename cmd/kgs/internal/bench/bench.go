@@ -132,7 +132,7 @@ func newCreate(f *runFlags) *cobra.Command {
 	var from string
 	cmd := &cobra.Command{Use: "create", Short: "Create short links, one per request", Args: cli.Args(),
 		Example: `  kgs bench create --count 10000`}
-	urlsFlag(cmd, &from)
+	addURLsFlag(cmd, &from)
 	cmd.RunE = f.runPlan("links", func(_ context.Context, _ *remote.Session, target load.Target) (load.Config, error) {
 		urls, err := readURLs(cmd, from)
 		return load.Config{Connect: target.Connect(load.CreateLinks(urls))}, err
@@ -145,7 +145,7 @@ func newBatch(f *runFlags) *cobra.Command {
 	var batch int
 	cmd := &cobra.Command{Use: "batch", Short: "Create short links in batches", Args: cli.Args(),
 		Example: `  kgs bench batch --batch 1000 --clients 4`}
-	urlsFlag(cmd, &from)
+	addURLsFlag(cmd, &from)
 	cmd.Flags().IntVar(&batch, "batch", 1000, "links per request")
 	cmd.RunE = f.runPlan("links", func(_ context.Context, _ *remote.Session, target load.Target) (load.Config, error) {
 		urls, err := readURLs(cmd, from)

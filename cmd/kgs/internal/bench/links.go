@@ -17,7 +17,7 @@ import (
 
 const maxReadLinks = 100_000_000
 
-func urlsFlag(cmd *cobra.Command, from *string) {
+func addURLsFlag(cmd *cobra.Command, from *string) {
 	cmd.Flags().StringVar(from, "urls", "", "`FILE` with target URLs, one per line, reused as needed (default: generated URLs)")
 }
 
@@ -48,7 +48,7 @@ type linkFlags struct {
 func (l *linkFlags) register(cmd *cobra.Command) {
 	cmd.Flags().IntVar(&l.count, "links", 100_000, "number of links to create first and then follow")
 	cmd.Flags().Float64Var(&l.skew, "skew", load.DefaultSkew, "exponent of the Zipf distribution of requests over links, above 1; 0 for a uniform one")
-	urlsFlag(cmd, &l.from)
+	addURLsFlag(cmd, &l.from)
 	cmd.PreRunE = l.check
 }
 

@@ -22,7 +22,7 @@ const (
 	ExitServer = 2 // the server refused the request or was unreachable
 )
 
-// Setup completes a root command that has all its subcommands.
+// Setup applies the conventions to a root command that has all its subcommands.
 func Setup(root *cobra.Command) *cobra.Command {
 	root.SilenceErrors, root.SilenceUsage = true, true // Run prints errors
 	root.Args = cobra.ArbitraryArgs                    // runGroup refuses them with a better error

@@ -115,7 +115,7 @@ func TestImportOwnAliases(t *testing.T) {
 		b := &batch{}
 		for i := range batchLines {
 			alias := fmt.Sprintf("promo-%d", i)
-			b.entries = append(b.entries, linkfile.Row{Line: i + 1, Link: client.NewLink{URL: "https://example.org/" + alias, Alias: alias}})
+			b.rows = append(b.rows, linkfile.Row{Line: i + 1, Link: client.NewLink{URL: "https://example.org/" + alias, Alias: alias}})
 		}
 		im := &importer{api: a, timeout: defaultTimeout, keys: rowkey.New(""), waiting: func(error) {}, checks: make(chan struct{}, 1)}
 		im.send(t.Context(), b)
@@ -310,7 +310,7 @@ func TestBatchOfLongRows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if b, err := (&importer{keys: rowkey.New("")}).readBatch(file); err != nil || len(b.entries) != batchBytes/cell+1 {
-		t.Errorf("%d rows, %v", len(b.entries), err)
+	if b, err := (&importer{keys: rowkey.New("")}).readBatch(file); err != nil || len(b.rows) != batchBytes/cell+1 {
+		t.Errorf("%d rows, %v", len(b.rows), err)
 	}
 }

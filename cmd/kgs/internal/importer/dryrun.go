@@ -41,10 +41,10 @@ type previewRow struct {
 }
 
 // dryRun reads the whole file, and shows what an import would do. It reports refused rows as the import does.
-func dryRun(ctx context.Context, s *remote.Session, entries *linkfile.File, r *reporter) error {
+func dryRun(ctx context.Context, s *remote.Session, source *linkfile.File, r *reporter) error {
 	p := preview{Columns: []previewColumn{}, First: []previewRow{}}
 	for {
-		row, err := entries.Next()
+		row, err := source.Next()
 		if err == io.EOF {
 			break
 		}
@@ -58,8 +58,8 @@ func dryRun(ctx context.Context, s *remote.Session, entries *linkfile.File, r *r
 			p.add(row)
 		}
 	}
-	p.Format, p.Refused, p.Notes = entries.Format(), r.refused, append([]string{}, entries.Notes()...)
-	for _, c := range entries.Columns() {
+	p.Format, p.Refused, p.Notes = source.Format(), r.refused, append([]string{}, source.Notes()...)
+	for _, c := range source.Columns() {
 		p.Columns = append(p.Columns, previewColumn(c))
 	}
 	if err := s.Out.Print(p, p.show); err != nil {

@@ -10,7 +10,7 @@ import (
 )
 
 // The idempotency key of a row covers only its basis, see linkfile.Row.Basis. So the cluster reports a mismatch if an
-// earlier import has sent less of the row: because it was an earlier release, or not by an admin.
+// earlier import has sent less of the row. That happens if an older release ran it, or if its token was not an admin's.
 
 var (
 	errOtherPassword = errors.New("an earlier import created this link with another password; --anew creates another link")

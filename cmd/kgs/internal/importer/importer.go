@@ -191,7 +191,7 @@ func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64
 	}
 	unreachable := askCluster(ctx, s, &o.Options)
 	counted := &countingReader{r: in}
-	entries, err := linkfile.Open(counted, o.Options)
+	source, err := linkfile.Open(counted, o.Options)
 	switch {
 	case err != nil:
 		return cli.Local(err)
@@ -204,22 +204,22 @@ func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64
 	}
 	report := newReporter(s, size, o)
 	if o.rejects != "" {
-		if report.rejects, err = createRejects(o.rejects, entries); err != nil {
+		if report.rejects, err = createRejects(o.rejects, source); err != nil {
 			return cli.Local(err)
 		}
 	}
 	if o.dryRun {
-		return errors.Join(dryRun(ctx, s, entries, report), cli.Local(report.rejects.close()))
+		return errors.Join(dryRun(ctx, s, source, report), cli.Local(report.rejects.close()))
 	}
-	printNotes(s, entries.Notes())
+	printNotes(s, source.Notes())
 	im := &importer{
 		api: s.Client, timeout: o.timeout, keys: rowkey.New(o.salt), began: o.Now,
 		waiting: func(err error) { report.reportRetry(err, o.timeout) },
 	}
 	defer im.keys.Close()
-	run := im.start(ctx, entries, counted.count.Load)
+	run := im.start(ctx, source, counted.count.Load)
 	if err = report.reportAll(ctx, run); run.isRead() {
-		printNotes(s, entries.Notes())
+		printNotes(s, source.Notes())
 	}
 	return errors.Join(err, cli.Local(report.rejects.close()))
 }

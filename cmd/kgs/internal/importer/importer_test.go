@@ -391,7 +391,7 @@ func TestImportOfPasswords(t *testing.T) {
 		if err != nil && err != io.EOF {
 			t.Fatal(err)
 		}
-		return b.entries
+		return b.rows
 	}
 	many, other := read("url,password\n"+strings.Repeat("https://a.example/,one\n", 40)), read(`{"url":"https://a.example/","password":"two"}`)
 	if len(many) != client.MaxBatchPasswords || many[0].Link.Password != "one" || other[0].Link.Password != "two" {

@@ -40,8 +40,8 @@ func parseMap(values []string) (map[string]string, error) {
 // askCluster sets the options that depend on the cluster: its time, which new links get, and whether it accepts
 // histories from this token. It fails only if no address leads to a node.
 //
-// Without an answer it assumes that the cluster does. A refused row can be imported again, but a link that was created
-// without its history keeps its alias.
+// Without an answer it assumes that the cluster accepts histories. A refused row can be imported again, but a link
+// that was created without its history keeps its alias.
 func askCluster(ctx context.Context, s *remote.Session, o *linkfile.Options) error {
 	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
 	defer cancel()
@@ -75,9 +75,9 @@ func precheck(file io.ReadSeeker, o linkfile.Options) error {
 	if err := rewind(linkfile.CheckEncoding(file)); err != nil || !hasNames(o) {
 		return err
 	}
-	entries, err := linkfile.Open(file, o)
-	for err == nil && !entries.HasNames() {
-		_, err = entries.Next()
+	source, err := linkfile.Open(file, o)
+	for err == nil && !source.HasNames() {
+		_, err = source.Next()
 	}
 	if err == io.EOF {
 		err = nil

@@ -24,7 +24,7 @@ type rejects struct {
 
 // createRejects opens the file early, to check that it is writable. An existing file may contain corrected rows, so
 // it stays unchanged until a row is refused.
-func createRejects(path string, entries *linkfile.File) (*rejects, error) {
+func createRejects(path string, source *linkfile.File) (*rejects, error) {
 	r := &rejects{path: path, created: true}
 	var err error
 	r.file, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
@@ -33,7 +33,7 @@ func createRejects(path string, entries *linkfile.File) (*rejects, error) {
 		r.file, err = os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o666) // it may be a dangling symbolic link
 	}
 	r.w = bufio.NewWriter(r.file)
-	r.rows = entries.Rejects(r.w)
+	r.rows = source.Rejects(r.w)
 	return r, err
 }
 

@@ -140,17 +140,17 @@ func (r *reporter) reportBatch(b *batch) error {
 	defer r.mu.Unlock()
 	r.bar.Clear()
 	defer func() { r.bar.Set(b.read, display.LinkRate(r.imported, r.began)) }()
-	r.last = b.entries[len(b.entries)-1].Line
+	r.last = b.rows[len(b.rows)-1].Line
 	if b.err != nil {
-		if r.failed += len(b.entries); !isRetryable(b.err) {
+		if r.failed += len(b.rows); !isRetryable(b.err) {
 			r.advicePrefix = "once that is fixed, "
 		}
-		fmt.Fprintf(r.notes, "lines %d to %d failed: %s\n", b.entries[0].Line, r.last, display.OneLine(remote.Explain(b.err)))
+		fmt.Fprintf(r.notes, "lines %d to %d failed: %s\n", b.rows[0].Line, r.last, display.OneLine(remote.Explain(b.err)))
 		return nil
 	}
 	var unknown []rowResult
-	for i, e := range b.entries {
-		fault := e.Fault
+	for i, row := range b.rows {
+		fault := row.Fault
 		if fault == nil {
 			result := b.results[i]
 			if result.unknown {
@@ -165,13 +165,13 @@ func (r *reporter) reportBatch(b *batch) error {
 			}
 			fault = result.err
 		}
-		if err := r.reportRefusal(e, fault); err != nil {
+		if err := r.reportRefusal(row, fault); err != nil {
 			return err
 		}
 	}
 	if len(unknown) > 0 {
 		r.failed += len(unknown)
-		fmt.Fprintf(r.notes, "%d of the lines %d to %d failed: %s\n", len(unknown), b.entries[0].Line, r.last, display.OneLine(remote.Explain(unknown[0].err)))
+		fmt.Fprintf(r.notes, "%d of the lines %d to %d failed: %s\n", len(unknown), b.rows[0].Line, r.last, display.OneLine(remote.Explain(unknown[0].err)))
 	}
 	if r.failed == 0 {
 		r.done = r.last
@@ -182,23 +182,23 @@ func (r *reporter) reportBatch(b *batch) error {
 // maxShown limits the refusals that are printed with --rejects.
 const maxShown = 20
 
-func (r *reporter) reportRefusal(e linkfile.Row, fault error) error {
+func (r *reporter) reportRefusal(row linkfile.Row, fault error) error {
 	r.refused++
-	isReserved := client.HasCode(fault, "invalid_alias") && slices.Contains(r.reservedWords, strings.ToLower(e.Link.Alias))
+	isReserved := client.HasCode(fault, "invalid_alias") && slices.Contains(r.reservedWords, strings.ToLower(row.Link.Alias))
 	if isReserved {
-		r.reserved = append(r.reserved, fmt.Sprintf("%s (line %d)", e.Link.Alias, e.Line))
+		r.reserved = append(r.reserved, fmt.Sprintf("%s (line %d)", row.Link.Alias, row.Line))
 	}
 	switch {
 	case isReserved && len(r.reserved) > 1: // the summary has them
 	case r.rejects == nil || r.refused <= maxShown:
-		fmt.Fprintf(r.notes, "line %d: %s\n", e.Line, display.OneLine(fault))
+		fmt.Fprintf(r.notes, "line %d: %s\n", row.Line, display.OneLine(fault))
 	case r.refused == maxShown+1:
 		fmt.Fprintf(r.notes, "further refused rows are only in %s\n", r.rejects.path)
 	}
 	if r.rejects == nil {
 		return nil
 	}
-	err := r.rejects.add(e, display.OneLine(fault))
+	err := r.rejects.add(row, display.OneLine(fault))
 	if r.rejects.count == 1 && r.rejects.kept != "" {
 		fmt.Fprintf(r.notes, "the previous content of %s is now in %s\n", r.rejects.path, r.rejects.kept)
 	}

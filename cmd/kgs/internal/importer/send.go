@@ -35,12 +35,12 @@ type linkStore interface {
 
 // batch holds the rows of one request.
 type batch struct {
-	entries []linkfile.Row
-	read    int64 // approximate position in the file after the last row
-	done    chan struct{}
+	rows []linkfile.Row
+	read int64 // approximate position in the file after the last row
+	done chan struct{}
 
-	// Valid once done is closed: one result per entry, or an error for the whole batch.
-	// An entry with a fault has an empty result.
+	// Valid once done is closed: one result per row, or an error for the whole batch.
+	// A row with a fault has an empty result.
 	results []rowResult
 	err     error
 }
@@ -91,7 +91,7 @@ func (r *pipeline) isRead() bool {
 
 // start reads and sends all rows in the background. After a batch fails, it starts no new ones. The end of ctx also
 // cancels those in flight.
-func (im *importer) start(ctx context.Context, entries *linkfile.File, position func() int64) *pipeline {
+func (im *importer) start(ctx context.Context, source *linkfile.File, position func() int64) *pipeline {
 	run := &pipeline{batches: make(chan *batch, maxInFlight)}
 	slots := make(chan struct{}, maxInFlight)
 	im.checks = make(chan struct{}, maxLookups)
@@ -103,8 +103,8 @@ func (im *importer) start(ctx context.Context, entries *linkfile.File, position 
 			if failed.Load() || ctx.Err() != nil {
 				return
 			}
-			b, err := im.readBatch(entries)
-			if len(b.entries) > 0 {
+			b, err := im.readBatch(source)
+			if len(b.rows) > 0 {
 				b.read = position()
 				go func() {
 					im.send(ctx, b)
@@ -126,21 +126,21 @@ func (im *importer) start(ctx context.Context, entries *linkfile.File, position 
 }
 
 // readBatch reads the next batch. With an error, it returns the rows read so far.
-func (im *importer) readBatch(entries *linkfile.File) (*batch, error) {
+func (im *importer) readBatch(source *linkfile.File) (*batch, error) {
 	b := &batch{done: make(chan struct{})}
-	for size, passwords := 0, 0; len(b.entries) < batchLines && size < batchBytes && passwords < client.MaxBatchPasswords; {
-		e, err := entries.Next()
+	for size, passwords := 0, 0; len(b.rows) < batchLines && size < batchBytes && passwords < client.MaxBatchPasswords; {
+		row, err := source.Next()
 		if err != nil {
 			return b, err
 		}
-		if e.Fault == nil {
-			if e.Link.IdempotencyKey, err = im.keys.Of(e.Basis()); err != nil {
+		if row.Fault == nil {
+			if row.Link.IdempotencyKey, err = im.keys.Of(row.Basis()); err != nil {
 				return b, err
 			}
 		}
-		b.entries = append(b.entries, e)
-		size += len(e.Source) + rowOverhead // it contains the link's text, and the batch keeps it for a rejection
-		if e.Link.Password != "" {
+		b.rows = append(b.rows, row)
+		size += len(row.Source) + rowOverhead // it contains the link's text, and the batch keeps it for a rejection
+		if row.Link.Password != "" {
 			passwords++
 		}
 	}
@@ -151,8 +151,8 @@ func (im *importer) readBatch(entries *linkfile.File) (*batch, error) {
 // idempotency key, because nodes look up and store sorted keys faster.
 func (im *importer) send(ctx context.Context, b *batch) {
 	var order []int // indexes of the rows without a fault
-	for i, e := range b.entries {
-		if e.Fault == nil {
+	for i, row := range b.rows {
+		if row.Fault == nil {
 			order = append(order, i)
 		}
 	}
@@ -160,18 +160,18 @@ func (im *importer) send(ctx context.Context, b *batch) {
 		return
 	}
 	slices.SortStableFunc(order, func(i, j int) int {
-		return cmp.Compare(b.entries[i].Link.IdempotencyKey, b.entries[j].Link.IdempotencyKey)
+		return cmp.Compare(b.rows[i].Link.IdempotencyKey, b.rows[j].Link.IdempotencyKey)
 	})
 	links := make([]client.NewLink, len(order))
 	for at, i := range order {
-		links[at] = b.entries[i].Link
+		links[at] = b.rows[i].Link
 	}
 	var results []rowResult
-	basis := func(at int) client.NewLink { return b.entries[order[at]].Basis() }
+	basis := func(at int) client.NewLink { return b.rows[order[at]].Basis() }
 	if results, b.err = im.create(ctx, links, basis); results == nil {
 		return
 	}
-	b.results = make([]rowResult, len(b.entries))
+	b.results = make([]rowResult, len(b.rows))
 	for at, i := range order {
 		b.results[i] = results[at]
 	}

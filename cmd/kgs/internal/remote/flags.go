@@ -22,7 +22,7 @@ import (
 
 const defaultHost = "127.0.0.1:8080"
 
-// Flags are the flags of all client commands. Run completes them from the environment and the defaults before
+// Flags are the flags of all client commands. Run fills them from the environment and the defaults before
 // it calls the action.
 type Flags struct {
 	Addrs   []string
@@ -101,8 +101,8 @@ func (f *Flags) open(cmd *cobra.Command) (*Session, error) {
 	return &Session{Client: c, Cmd: cmd, Out: f.Format.Output(cmd), Stderr: cmd.ErrOrStderr()}, nil
 }
 
-// splitPassword reports whether an address may be the rest of the one before, cut at a comma in its password. That
-// is as good as certain if it has no password of its own.
+// splitPassword reports whether a comma in a password may have cut one address into two. That is as good as certain if
+// the second part has an @ but no password of its own.
 func splitPassword(addrs []string) (possible, certain bool) {
 	for _, addr := range addrs[1:] {
 		if user, _, ok := strings.Cut(addr, "@"); ok && !strings.Contains(user, "://") {
