@@ -9,7 +9,6 @@ import (
 	"net/mail"
 	"net/netip"
 	"net/url"
-	"os"
 	"strings"
 	"sync"
 
@@ -19,6 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/autotls"
 	"github.com/kgs-cluster/kgs/httpapi"
+	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
 // acmeFlags are the settings for certificates from an ACME CA, and the two ports that come with them.
@@ -96,7 +96,7 @@ func (f *acmeFlags) roots() (*x509.CertPool, error) {
 	if f.ca == "" {
 		return nil, nil
 	}
-	data, err := os.ReadFile(f.ca)
+	data, err := textfile.Read(f.ca)
 	if err != nil {
 		return nil, fmt.Errorf("--acme-ca: %w", err)
 	}
