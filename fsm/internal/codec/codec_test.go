@@ -125,14 +125,6 @@ func TestAUsualCreationNeedsNoProto(t *testing.T) {
 	}
 }
 
-func TestARedemptionNeedsNoProto(t *testing.T) {
-	cmd := &pb.Command{Request: &pb.RequestID{Session: 1, Seq: 2}, Op: &pb.Command_ChangeCode{ChangeCode: &pb.ChangeCode{Keyspace: "gifts", Code: "G-1", Reference: "a"}}}
-	data, _ := proto.Marshal(cmd)
-	if got := decodeRedemption(data); !proto.Equal(got, cmd) {
-		t.Errorf("got %v", got)
-	}
-}
-
 func TestAppendLink(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	for range 5000 {

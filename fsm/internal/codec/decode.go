@@ -1,7 +1,7 @@
 // Package codec decodes log entries and encodes links exactly as package proto does, but faster. Every node
 // does both for each new link, and proto took a quarter of a follower's time for them.
 //
-// It knows only the common fields of a creation and of a redemption, and leaves all other messages to proto.
+// It knows only the common fields of a creation, and leaves all other messages to proto.
 package codec
 
 import (
@@ -32,9 +32,6 @@ func DecodeEntry(data []byte, entry *pb.Entry) error {
 		}
 		cmd := decodeCreation(r.bytes)
 		if cmd == nil {
-			cmd = decodeRedemption(r.bytes)
-		}
-		if cmd == nil {
 			cmd = &pb.Command{}
 			if err := proto.Unmarshal(r.bytes, cmd); err != nil {
 				return err
@@ -62,7 +59,7 @@ type creation struct {
 
 // decodeCreation returns nil unless the command is a valid CreateLink with common fields only.
 func decodeCreation(data []byte) *pb.Command {
-	if !isPlain(data, 17<<3|delimited) {
+	if !isCreation(data) {
 		return nil
 	}
 	c, r := &creation{}, reader{rest: data}
@@ -84,11 +81,11 @@ func decodeCreation(data []byte) *pb.Command {
 	return &c.command
 }
 
-// isPlain reports whether a command has the operation with this tag, and at most a request id and a token besides.
-func isPlain(data []byte, op uint64) (found bool) {
+// isCreation reports whether a command has a CreateLink, and at most a request id and a token besides.
+func isCreation(data []byte) (found bool) {
 	for r := (reader{rest: data}); r.next(); {
 		switch r.tag {
-		case op:
+		case 17<<3 | delimited:
 			found = true
 		case 1<<3 | delimited, 3<<3 | delimited:
 		default:
