@@ -85,7 +85,7 @@ func (t *Tables) bindGenerated(space string, key *pb.GeneratedKey) *pb.Result {
 	if refused != nil {
 		return refused
 	}
-	if !t.lastKeys.has(s, key.GetPosition(), key.GetKey()) || t.folding.Canonical(key.GetKey()) != key.GetKey() {
+	if !s.hasKeyAt(key.GetPosition(), key.GetKey()) || t.folding.Canonical(key.GetKey()) != key.GetKey() {
 		return refusal.New(pb.Code_INVALID, "%q is not the key at position %d of %q", key.GetKey(), key.GetPosition(), s.row.Name)
 	}
 	row := t.leased(s, key.GetPosition())
@@ -95,6 +95,12 @@ func (t *Tables) bindGenerated(space string, key *pb.GeneratedKey) *pb.Result {
 	}
 	t.bind(s, key.GetPosition(), key.GetKey())
 	return nil
+}
+
+// hasKeyAt reports whether key is the key at a position, in exactly this spelling.
+func (s *space) hasKeyAt(pos uint64, key string) bool {
+	var room [64]byte
+	return pos < s.perm.Size() && string(s.perm.AppendKey(room[:0], pos)) == key
 }
 
 // All domains share the key tables. A leased key gets one link, in one domain. An alias takes its position out
@@ -126,32 +132,4 @@ func (t *Tables) leased(s *space, pos uint64) *pb.Used {
 		t.lastLease = leaseRow{s, run, row}
 	}
 	return t.lastLease.row
-}
-
-// keyRun caches the keys of consecutive positions. A leader hands out keys in this order, and encrypting many
-// positions at once takes a third of the time per key.
-type keyRun struct {
-	space    *space
-	from, to uint64
-	keys     []byte // concatenated
-}
-
-const keysInARow = 16
-
-// has reports whether key is the key at a position.
-func (r *keyRun) has(s *space, pos uint64, key string) bool {
-	if pos >= s.perm.Size() {
-		return false
-	}
-	if r.space != s || pos < r.from || pos >= r.to {
-		count := uint64(1)
-		if r.space == s && pos == r.to {
-			count = min(keysInARow, s.perm.Size()-pos)
-		}
-		r.space, r.from, r.to = s, pos, pos+count
-		r.keys = s.perm.AppendKeys(r.keys[:0], pos, count)
-	}
-	length := len(r.keys) / int(r.to-r.from)
-	at := int(pos-r.from) * length
-	return string(r.keys[at:at+length]) == key
 }

@@ -32,7 +32,6 @@ type Tables struct {
 
 	// These only save lookups, and may differ between replicas.
 	lastLease     leaseRow
-	lastKeys      keyRun
 	watched       []watchedRun
 	hasBoundMarks bool // see markBound
 
@@ -73,7 +72,7 @@ func (t *Tables) Load(db *store.DB) error {
 		return err
 	}
 	t.setSpaces(spaces)
-	t.front, t.lastLease, t.lastKeys = front{}, leaseRow{}, keyRun{}
+	t.front, t.lastLease = front{}, leaseRow{}
 	t.watched, t.hasBoundMarks = nil, false
 	return db.Scan(store.Links, []byte(schema.BoundMark), nil, func(_, _ []byte) bool {
 		t.hasBoundMarks = true

@@ -218,21 +218,19 @@ func TestOnlyAliasesAndOldMarksAreSoughtInAllDomains(t *testing.T) {
 	}
 }
 
-// Consecutive keys, keys at the end of the space, and keys of another space in between.
 func TestGeneratedKeysAreThoseOfTheirPositions(t *testing.T) {
-	var run keyRun
 	for _, s := range newDriver(t).spaces {
 		for _, positions := range [][]uint64{{0, 1, 2, 3, 1, 0}, {s.perm.Size() - 3, s.perm.Size() - 2, s.perm.Size() - 1, 0, 7}} {
 			for _, pos := range positions {
 				right := string(s.perm.AppendKey(nil, pos))
 				wrong := string(s.perm.AppendKey(nil, (pos+1)%s.perm.Size()))
-				if !run.has(s, pos, right) || run.has(s, pos, wrong) || run.has(s, pos, "") {
-					t.Errorf("position %d of %d: has %s: %t, has %s: %t", pos, s.perm.Size(), right, run.has(s, pos, right), wrong, run.has(s, pos, wrong))
+				if !s.hasKeyAt(pos, right) || s.hasKeyAt(pos, wrong) || s.hasKeyAt(pos, "") {
+					t.Errorf("position %d of %d: has %s: %t, has %s: %t", pos, s.perm.Size(), right, s.hasKeyAt(pos, right), wrong, s.hasKeyAt(pos, wrong))
 				}
 			}
 		}
 		for _, beyond := range []uint64{s.perm.Size(), s.perm.Size() + 1, math.MaxUint64} {
-			if run.has(s, beyond, "123456") {
+			if s.hasKeyAt(beyond, "123456") {
 				t.Errorf("position %d of %d has a key", beyond, s.perm.Size())
 			}
 		}
