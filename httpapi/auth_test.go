@@ -267,9 +267,12 @@ func TestEveryRouteNeedsItsRole(t *testing.T) {
 			t.Errorf("%s %s is not in the contract", r.Method, r.Path)
 			continue
 		}
-		methods := []string{r.Method}
+		methods, target := []string{r.Method}, pathParams.Replace(r.Path)
 		if r.Method == http.MethodGet {
 			methods = append(methods, http.MethodHead)
+		}
+		if strings.HasPrefix(r.Path, "/:key/qr") {
+			target += "?size=64" // quick to draw
 		}
 		for _, method := range methods {
 			for _, b := range credentials {
@@ -279,7 +282,7 @@ func TestEveryRouteNeedsItsRole(t *testing.T) {
 						headers = append(headers, "Authorization: Bearer "+b.token)
 					}
 					node.Asked()
-					e := send(t, s, method, pathParams.Replace(r.Path), "", headers...)
+					e := send(t, s, method, target, "", headers...)
 					switch {
 					case slices.Index(rolesInOrder, b.role) >= slices.Index(rolesInOrder, least):
 						if e.Code == 401 || e.Code == 403 {

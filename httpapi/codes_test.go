@@ -99,7 +99,7 @@ func (s *shop) client(node string) *client.Client {
 
 func TestLifeOfACode(t *testing.T) {
 	withShop(t, 1, func(t *testing.T, s *shop) {
-		taken := s.take(`,"count":4,"label":"=spring","ttl":"1h"`)
+		taken := s.take(`,"count":4,"label":"=spring","ttl":"10s"`)
 		code, revoked, expired := taken.Keys[0], taken.Keys[1], taken.Keys[2]
 		typed := " " + strings.ToLower(code[:6]+"-"+code[6:]) + " "
 		s.about("verify", typed, "").wantText(`"code":"`+code+`","state":"valid","take":"`+taken.Take+`"`, `"uses_left":1`)
@@ -111,7 +111,7 @@ func TestLifeOfACode(t *testing.T) {
 		s.about("revoke", revoked, "").wantStatus(200)
 		s.about("redeem", revoked, `,"reference":"b"`).wantProblem(410, "code_revoked")
 
-		time.Sleep(time.Hour) // nobody writes, so the cluster's clock stands still
+		time.Sleep(10 * time.Second) // nobody writes, so the cluster's clock stands still
 		s.about("verify", expired, "").wantText(`"state":"expired"`)
 		s.about("redeem", code, `,"reference":"+a"`).wantBody(first)
 		s.about("undo", code, `,"reference":"+a"`).wantText(`"undone":true,"uses_left":1`)

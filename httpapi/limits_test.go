@@ -160,7 +160,7 @@ func TestMisses(t *testing.T) {
 
 // Previews and QR codes must not allow free guesses.
 func TestOtherLooksAtAKeyAreMissesToo(t *testing.T) {
-	for _, suffix := range []string{"+", "/qr"} {
+	for _, suffix := range []string{"+", "/qr?size=64"} {
 		synctest.Test(t, func(t *testing.T) {
 			node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{"abcdef": {Url: "https://a.example/"}}}
 			s := serverWith(t, Config{Service: node, MissLimit: 1})

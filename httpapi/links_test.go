@@ -68,6 +68,8 @@ func TestCreateLinkLimits(t *testing.T) {
 		return "[" + strings.Join(all, ",") + "]"
 	}
 	with := func(member string) string { return `{"url":"https://a.example/",` + member + `}` }
+	node := &fakenode.Node{}
+	s := newServer(t, node)
 	for _, row := range []struct {
 		body, code string // "": success
 		detail     string
@@ -166,8 +168,9 @@ func TestCreateLinkLimits(t *testing.T) {
 		{`"x"`, "invalid_request", "object"},
 		{`{x}`, "invalid_request", "invalid JSON"},
 	} {
-		node := &fakenode.Node{}
-		e := send(t, newServer(t, node), "POST", "/v1/links", row.body)
+		clear(node.Stored)
+		node.Asked()
+		e := send(t, s, "POST", "/v1/links", row.body)
 		if row.code == "" {
 			if e.Code != 201 {
 				t.Errorf("%.100s: %d %s", row.body, e.Code, e.Body)

@@ -20,7 +20,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
-// listedNode is a real node with the links a to d, which were created a minute apart.
+// listedNode is a real node with the links a to d, which were created two seconds apart. Link b has expired.
 type listedNode struct {
 	*cluster.Node
 	t            *testing.T
@@ -35,7 +35,7 @@ func withListedNode(t *testing.T, test func(t *testing.T, n *listedNode)) {
 		n.s = serverWith(t, Config{Service: n, BaseURL: base})
 		for i, link := range []*pb.Link{
 			{Title: "Spring sale", Tags: []string{"x", "y"}, Owner: "ann"},
-			{Title: "Sale in spring", Tags: []string{"x"}, ExpiresAt: time.Now().Add(2 * time.Minute).UnixMilli()},
+			{Title: "Sale in spring", Tags: []string{"x"}, ExpiresAt: time.Now().Add(4 * time.Second).UnixMilli()},
 			{Tags: []string{"y"}, Owner: "ann", NotBefore: strictjson.LastTime},
 			{},
 		} {
@@ -43,7 +43,7 @@ func withListedNode(t *testing.T, test func(t *testing.T, n *listedNode)) {
 			if err := n.CreateLinks(t.Context(), []cluster.CreateRequest{{Create: &pb.CreateLink{Alias: "abcd"[i : i+1], Link: link}}})[0].Err; err != nil {
 				t.Fatal(err)
 			}
-			time.Sleep(time.Minute)
+			time.Sleep(2 * time.Second)
 		}
 		test(t, n)
 	})

@@ -30,7 +30,7 @@ type operation struct {
 
 func operations(t *testing.T) (all []operation) {
 	t.Helper()
-	for path, item := range specificationFor(t).specified.Paths.Map() {
+	for path, item := range specificationFor(t).Paths.Map() {
 		for method, op := range item.Operations() {
 			o := operation{Operation: op, method: method, path: path, target: path}
 			for _, p := range op.Parameters {
@@ -79,15 +79,28 @@ func (o operation) codes() map[string]bool {
 type exchanger struct {
 	t    *testing.T
 	seen map[string]map[string]bool // per operation: the codes seen, and "2xx" for a status below 400
+
+	// Building a server takes longer than an exchange, so each operation has one without limits.
+	servers map[string]*Server
+	service *fakenode.WithDomains // of all servers; it has the node of the latest exchange
+}
+
+func newExchanger(t *testing.T) exchanger {
+	return exchanger{t, map[string]map[string]bool{}, map[string]*Server{}, &fakenode.WithDomains{}}
 }
 
 func (x exchanger) send(o operation, node *fakenode.Node, headers ...string) exchange {
 	x.t.Helper()
-	return x.sendTo(x.server(o, node, 0), o, headers...)
+	if x.servers[o.OperationID] == nil {
+		x.servers[o.OperationID] = x.server(o, node, 0, MaxRate)
+	} else {
+		x.use(o, node)
+	}
+	return x.sendTo(x.servers[o.OperationID], o, headers...)
 }
 
-func (x exchanger) server(o operation, node *fakenode.Node, rate float64) *Server {
-	x.t.Helper()
+// use makes a node answer the following requests.
+func (x exchanger) use(o operation, node *fakenode.Node) {
 	if strings.Contains(o.path, "{key}") {
 		node.Stored["go-doc"] = &pb.Link{Url: "https://go.dev/", Redirect: 307}
 		node.Stored["locked"] = &pb.Link{Url: "https://go.dev/", PasswordHash: "unknown"}
@@ -95,10 +108,13 @@ func (x exchanger) server(o operation, node *fakenode.Node, rate float64) *Serve
 	}
 	node.Replace(5) // earlier changes can no longer be watched
 	node.Name, node.Roles = "n1", map[string]pb.Role{"r": pb.Role_READ, "a": pb.Role_ADMIN}
-	s, err := New(Config{Service: fakenode.WithDomains{Node: node}, Auth: true, RateLimit: rate, MissLimit: rate, GuessLimit: MinRate, Certificates: &failingCertificates{}})
-	if err != nil {
-		x.t.Fatal(err)
-	}
+	x.service.Node = node
+}
+
+func (x exchanger) server(o operation, node *fakenode.Node, rate, guesses float64) *Server {
+	x.t.Helper()
+	x.use(o, node)
+	s := serverWith(x.t, Config{Service: x.service, Auth: true, RateLimit: rate, MissLimit: rate, GuessLimit: guesses, Certificates: &failingCertificates{}})
 	endLongRequests(s, o.path)
 	return s
 }
@@ -218,7 +234,7 @@ var badInput = []struct{ operation, code, target, body, header string }{
 // Sends the examples of each operation and invalid requests. Requests and responses must match the document:
 // status, headers, members and code.
 func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
-	x := exchanger{t, map[string]map[string]bool{}}
+	x := newExchanger(t)
 	all, tooLarge := operations(t), strings.Repeat(" ", maxReturnBody+1)
 	// These need a provider or a session, see signin_test.go.
 	all = slices.DeleteFunc(all, func(o operation) bool {
@@ -236,7 +252,7 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 		x.send(o, stockedNode(noFault), "X-Kgs-Timeout: soon")
 		if o.Operation.Parameters.GetByInAndName("header", "Idempotency-Key") != nil {
 			node := stockedNode(noFault)
-			s := x.server(o, node, 0)
+			s := x.server(o, node, 0, MaxRate)
 			x.sendTo(s, o, "Idempotency-Key: k")
 			x.sendTo(s, o, "Idempotency-Key: k")
 			x.send(o, stockedNode(noFault), "Idempotency-Key: \x01")
@@ -275,7 +291,7 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 			x.send(other, node).wantProblem(403, "wrong_keyspace")
 		}
 		if o.codes()["too_many_guesses"] {
-			guess, s := o, x.server(o, stockedNode(noFault), 0)
+			guess, s := o, x.server(o, stockedNode(noFault), 0, MinRate)
 			guess.body = strings.Replace(o.body, "V-7QK2M9XD4TC", fakenode.NotIssued, 1)
 			x.sendTo(s, guess)
 			x.sendTo(s, o).wantProblem(429, "too_many_guesses")
@@ -287,7 +303,7 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 		if strings.HasPrefix(o.path, "/{key}") {
 			limited.target = strings.Replace(o.target, "go-doc", "nope", 1)
 		}
-		s := x.server(o, stockedNode(noFault), MinRate)
+		s := x.server(o, stockedNode(noFault), MinRate, MinRate)
 		for range 2 {
 			x.sendTo(s, limited)
 		}
@@ -338,7 +354,7 @@ func TestOpenAPIIsWhatTheServerDoes(t *testing.T) {
 
 // If a link expired more than fsm.ExpiredKept ago, only its key is left. Every lookup can return this error.
 func TestOpenAPIHasLinksThatExpiredLongAgo(t *testing.T) {
-	x := exchanger{t, map[string]map[string]bool{}}
+	x := newExchanger(t)
 	looks := 0
 	for _, o := range operations(t) {
 		if o.method == http.MethodGet && o.codes()["link_not_found"] {

@@ -30,7 +30,7 @@ func TestBaseURLWithAPath(t *testing.T) {
 			sent("GET", at+"/abc/", "").wantStatus(302)
 			sent("GET", at+"/link", "").wantStatus(302).wantHeader("Location", "https://b.example/")
 			sent("GET", at+"/abc+", "", browser).wantPage(200, `href="abc"`)
-			sent("GET", at+"/abc/qr", "").wantStatus(200)
+			sent("GET", at+"/abc/qr?size=64", "").wantStatus(200)
 			sent("GET", at+"/ui", "").wantStatus(302).wantHeader("Location", "ui/")
 			sent("GET", at+"/ui/app.js", "").wantStatus(200)
 			sent("GET", at+"/", "", browser).wantStatus(302).wantHeader("Location", "ui/")

@@ -32,13 +32,16 @@ func modules(t *testing.T, code *qr.Code, black func(x, y int) bool) {
 func TestQR(t *testing.T) {
 	node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/", MaxVisits: 1}, strings.Repeat("a", 64): {}}}
 	s := newServer(t, node)
-	etags := map[string]string{}
+	etags, largest := map[string]string{}, 2048
+	if testing.Short() {
+		largest = 600
+	}
 	for _, key := range []string{"abc", strings.Repeat("a", 64)} {
 		code, err := qr.Encode(base+"/"+key, qr.M)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for query, size := range map[string]int{"": 512, "?format=png": 512, "?size=64": 64, "?size=2048&format=png": 2048, "?size=301": 301} {
+		for query, size := range map[string]int{"": 512, "?format=png": 512, "?size=64": 64, fmt.Sprintf("?size=%d&format=png", largest): largest, "?size=301": 301} {
 			e := send(t, s, "GET", "/"+key+"/qr"+query, "").wantStatus(200).wantHeader("Content-Type", "image/png").
 				wantHeader("Cache-Control", "public, max-age=3600").wantHeader("X-Content-Type-Options", "nosniff")
 			picture, err := png.Decode(bytes.NewReader(e.Body.Bytes()))

@@ -24,7 +24,7 @@ func TestQueriesAreReadStrictly(t *testing.T) {
 			known, methods = []string{"consistency"}, []string{"GET", "HEAD"}
 		}
 		path := openAPIPath(r.Path)
-		for _, p := range specificationFor(t).specified.Paths.Value(path).GetOperation(r.Method).Parameters {
+		for _, p := range specificationFor(t).Paths.Value(path).GetOperation(r.Method).Parameters {
 			if p.Value.In == "query" && p.Value.Name != "consistency" {
 				known = append(known, p.Value.Name)
 			}

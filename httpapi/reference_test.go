@@ -19,7 +19,7 @@ role shown, or a higher one. [HTTP API](../http-api.md) explains headers and ret
 `
 
 func TestReferenceOfRoutes(t *testing.T) {
-	api := specificationFor(t).specified
+	api := specificationFor(t)
 	page := routesIntro
 	for _, tag := range api.Tags {
 		page += fmt.Sprintf("\n## %s\n\n| route | role | purpose |\n|---|---|---|\n", strings.ToUpper(tag.Name[:1])+tag.Name[1:])

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -238,6 +239,15 @@ func (l *library) Visits(_ context.Context, level cluster.Level, key string) (st
 	return key, &pb.Visits{Visits: uint64(key[5]-'0'+1) * 10, Bots: uint64('9' - key[5])}, nil
 }
 
+// newLargeLibrary returns a library with more than shlinkWalk links, which it shares with other tests.
+func newLargeLibrary() *library {
+	l := newLibrary(0)
+	l.links = manyLinks()
+	return l
+}
+
+var manyLinks = sync.OnceValue(func() []fsm.KeyedLink { return newLibrary(102_000).links })
+
 // newLibrary returns a node with links l00000 and so on. Links with higher numbers are older.
 func newLibrary(n int) *library {
 	l := &library{Node: fakenode.Node{Name: "n1"}, tags: []string{"Even", "rare", "three"}}
@@ -297,7 +307,7 @@ func (e exchange) list() string {
 }
 
 func TestListShortURLs(t *testing.T) {
-	few, many, most := serverOf(t, newLibrary(13)), serverOf(t, newLibrary(12_000)), serverOf(t, newLibrary(102_000))
+	few, many, most := serverOf(t, newLibrary(13)), serverOf(t, newLibrary(12_000)), serverOf(t, newLargeLibrary())
 	for _, row := range []struct {
 		server      *Server
 		query, want string
@@ -436,7 +446,7 @@ func TestShlinkTagsAndVisits(t *testing.T) {
 		}
 	}
 	send(t, s, "GET", "/rest/v3/tags/stats?orderBy=visits-DESC&itemsPerPage=1&page=2", "").wantStatus(200).wantHeader("Content-Type", "application/json")
-	many := serverOf(t, newLibrary(102_000))
+	many := serverOf(t, newLargeLibrary())
 	send(t, many, "GET", "/rest/v3/visits", "").wantShlink(501, "urn:kgs:problem:not_supported")
 	send(t, many, "GET", "/rest/v3/tags/stats", "").wantStatus(200)
 }

@@ -13,7 +13,7 @@ import (
 // A page needs only as many steps as its position requires, and requests that would need too many are
 // refused.
 func TestListsWalkBoundedly(t *testing.T) {
-	node := newLibrary(102_000)
+	node := newLargeLibrary()
 	s := serverOf(t, node)
 	for query, calls := range map[string]int{"": 1, "page=100": 2, "page=1000": 11, "orderBy=title": 101, "searchTerm=nothing": 1, "searchTerm=https&orderBy=title": 101, "tags[]=Even": 22, "startDate=2100-01-01T00:00:00Z": 101} {
 		node.calls.Store(0)

@@ -27,7 +27,7 @@ func TestNoClientTakesAllSlots(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				release, busy := make(chan struct{}), sync.WaitGroup{}
-				library := newLibrary(3_000)
+				library := newLibrary(request.MaxPage + 1)
 				slow := func(context.Context, string) { <-release }
 				if library.Hook = slow; name == "lists" {
 					library.Hook = nil

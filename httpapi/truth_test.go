@@ -29,6 +29,9 @@ type change struct {
 	gone       int // status of a repeated request, if different
 }
 
+// batchLines makes a batch larger than request.MaxBody, so that it keeps request.BodyRate even if it arrives slowly.
+const batchLines = 600
+
 // changes returns all changes by route.
 func changes() map[string]change {
 	link, shlink := `{"url":"https://a.example/"}`, `{"longUrl":"https://a.example/"}`
@@ -54,7 +57,7 @@ func changes() map[string]change {
 		"POST /v1/keys":                      {path: "/v1/keys", body: `{"count":2}`, status: 201, replayed: true},
 		"POST /v1/keys/return":               {path: "/v1/keys/return", body: `{"receipt":"` + receipt + `","keys":["k00000"]}`, status: 200, replayed: true},
 		"POST /v1/links":                     {path: "/v1/links", body: link, status: 201, replayed: true},
-		"POST /v1/links/batch":               {path: "/v1/links/batch", body: strings.Repeat(`{"url":"https://a.example/`+strings.Repeat("p", 1900)+`"}`+"\n", 1500), status: 200, replayed: true},
+		"POST /v1/links/batch":               {path: "/v1/links/batch", body: strings.Repeat(`{"url":"https://a.example/`+strings.Repeat("p", 1900)+`"}`+"\n", batchLines), status: 200, replayed: true},
 		"POST /v1/links/bulk/delete":         {path: bulkPath, body: `{"tag":"t"}`, status: 200},
 		"PATCH /v1/links/:key":               {path: "/v1/links/abc", body: link, status: 200, replayed: true},
 		"DELETE /v1/links/:key":              {path: "/v1/links/abc", status: 204, replayed: true, gone: 404},
@@ -168,7 +171,7 @@ func (c change) try(t *testing.T, method, header string) {
 		conn := dial()
 		c.write(conn, method, header, part, slowly/4)
 		conn.Close()
-		time.Sleep(time.Minute)
+		time.Sleep(slowly)
 		if asked > 0 {
 			t.Fatalf("the node was asked after %d of %d bytes", part, len(c.body))
 		}
@@ -181,7 +184,7 @@ func (c change) try(t *testing.T, method, header string) {
 	conn := dial() // the response is lost
 	c.write(conn, method, header, len(c.body), 0)
 	conn.Close()
-	time.Sleep(time.Minute)
+	time.Sleep(slowly)
 	if status != 400 {
 		made++
 	}
