@@ -175,6 +175,7 @@ func TestDefiniteRefusals(t *testing.T) {
 }
 
 func TestGivingUp(t *testing.T) {
+	t.Parallel() // it mostly waits
 	short := func(addrs ...string) *client.Client {
 		c, err := client.New(client.Config{Addrs: addrs, Timeout: time.Second})
 		if err != nil {

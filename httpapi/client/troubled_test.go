@@ -279,6 +279,9 @@ func TestHealthyNodeAnswersInTime(t *testing.T) {
 	} {
 		for _, timeout := range []time.Duration{time.Second, client.DefaultTimeout} {
 			for _, http2 := range []bool{false, true} {
+				if testing.Short() && http2 != (timeout == time.Second) { // each timeout and each protocol once
+					continue
+				}
 				t.Run(fmt.Sprintf("%s, %v, HTTP/2 %v", trouble, timeout, http2), func(t *testing.T) {
 					synctest.Test(t, func(t *testing.T) {
 						network := serve(t, http2, nodes)

@@ -139,6 +139,7 @@ func TestWatchForgetsWhoHadNothing(t *testing.T) {
 }
 
 func TestWatchRefused(t *testing.T) {
+	t.Parallel() // it mostly waits
 	for code, status := range map[string]int{"unauthorized": 401, "invalid_request": 400, "not_found": 404} {
 		node, other := newScript(t, problem(status, code)), newScript(t, events())
 		if _, err := watched(t, "", "", node.URL, other.URL); !client.HasCode(err, code) || other.requests() != 0 {
