@@ -3,6 +3,7 @@
 package openapi
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	_ "embed"
@@ -81,8 +82,9 @@ func build(routes []router.Route, version, prefix string) (ui.Asset, error) {
 	schema := member(member(components, "schemas"), "Problem")
 	set(member(member(schema, "properties"), "code"), "enum", codes)
 	set(schema, "description", member(schema, "description").Value+"\n\n"+listKinds(problem.Kinds))
-	data, err := appendYAML(nil, doc)
-	return ui.NewAsset(append(data, '\n'), "application/json"), err
+	var data bytes.Buffer
+	err := writeJSON(&data, doc)
+	return ui.NewAsset(append(data.Bytes(), '\n'), "application/json"), err
 }
 
 // previewPath is handled by the route of /{key} and has no route of its own.
@@ -103,10 +105,10 @@ var domainParameters = map[access.Reach]string{access.OneDomain: "Domain", acces
 
 // describe adds what the tables define to an operation.
 func describe(op *yaml.Node, r router.Route, refusals *yaml.Node) {
-	role, security := "public", []map[string][]string{}
+	role, security := "public", []any{}
 	if !r.IsPublic() {
 		role = access.RoleName(r.Role)
-		security = []map[string][]string{{"bearer": {role}}, {"apiKey": {role}}}
+		security = []any{map[string]any{"bearer": []string{role}}, map[string]any{"apiKey": []string{role}}}
 	}
 	set(op, "x-role", role)
 	set(op, "security", security)

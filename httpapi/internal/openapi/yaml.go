@@ -2,8 +2,10 @@ package openapi
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strconv"
 
 	"go.yaml.in/yaml/v3"
 
@@ -63,28 +65,50 @@ func member(n *yaml.Node, name string) *yaml.Node {
 	return nil
 }
 
+// nodeOf returns the node for a string, an int, or a list or map of such values. It sorts the members of a map.
+// Node.Encode would write the value as text and parse that, which takes ten times as long.
+func nodeOf(value any) *yaml.Node {
+	n := &yaml.Node{Kind: yaml.SequenceNode}
+	switch value := value.(type) {
+	case string:
+		n.Kind, n.Tag, n.Value = yaml.ScalarNode, "!!str", value
+	case int:
+		n.Kind, n.Tag, n.Value = yaml.ScalarNode, "!!int", strconv.Itoa(value)
+	case []string:
+		for _, element := range value {
+			n.Content = append(n.Content, nodeOf(element))
+		}
+	case []any:
+		for _, element := range value {
+			n.Content = append(n.Content, nodeOf(element))
+		}
+	case map[string]any:
+		n.Kind = yaml.MappingNode
+		for _, name := range slices.Sorted(maps.Keys(value)) {
+			set(n, name, value[name])
+		}
+	default:
+		panic(fmt.Sprintf("openapi: no node for a %T", value))
+	}
+	return n
+}
+
 // set replaces a member, or appends it.
 func set(n *yaml.Node, name string, value any) {
-	var node yaml.Node
-	if err := node.Encode(value); err != nil {
-		panic(err) // only called with values that can be encoded
+	if old := member(n, name); old != nil {
+		*old = *nodeOf(value)
+	} else {
+		n.Content = append(n.Content, nodeOf(name), nodeOf(value))
 	}
-	for i := 0; i+1 < len(n.Content); i += 2 {
-		if n.Content[i].Value == name {
-			n.Content[i+1] = &node
-			return
-		}
-	}
-	n.Content = append(n.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: name}, &node)
 }
 
 // add appends to a list, which it creates if necessary.
 func add(n *yaml.Node, name string, value any) {
-	var list []any
-	if old := member(n, name); old != nil {
-		_ = old.Decode(&list)
+	if member(n, name) == nil {
+		set(n, name, []any{})
 	}
-	set(n, name, append(list, value))
+	list := member(n, name)
+	list.Content = append(list.Content, nodeOf(value))
 }
 
 // setHeaders adds headers to a response.
@@ -97,34 +121,39 @@ func setHeaders(response *yaml.Node, names []string) {
 	}
 }
 
-// appendYAML appends a node as JSON.
-func appendYAML(dst []byte, n *yaml.Node) (_ []byte, err error) {
+// writeJSON writes a node as JSON.
+func writeJSON(buf *bytes.Buffer, n *yaml.Node) error {
 	switch n.Kind {
 	case yaml.MappingNode, yaml.SequenceNode:
 		brackets, step := "[]", 1
 		if n.Kind == yaml.MappingNode {
 			brackets, step = "{}", 2
 		}
-		dst = append(dst, brackets[0])
+		buf.WriteByte(brackets[0])
 		for i, child := range n.Content {
 			if i > 0 {
-				dst = append(dst, ",:"[i%step])
+				buf.WriteByte(",:"[i%step])
 			}
 			if step == 2 && i%2 == 0 { // names such as '201' are strings
-				child = &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: child.Value}
+				child = nodeOf(child.Value)
 			}
-			if dst, err = appendYAML(dst, child); err != nil {
-				return nil, err
+			if err := writeJSON(buf, child); err != nil {
+				return err
 			}
 		}
-		return append(dst, brackets[1]), nil
+		return buf.WriteByte(brackets[1])
 	case yaml.ScalarNode:
-		var value any
-		var buf bytes.Buffer
-		if err := errors.Join(n.Decode(&value), strictjson.Encode(&buf, value)); err != nil {
-			return nil, err
+		var value any = n.Value
+		if n.Tag != "!!str" {
+			if err := n.Decode(&value); err != nil {
+				return err
+			}
 		}
-		return append(dst, bytes.TrimRight(buf.Bytes(), "\n")...), nil
+		if err := strictjson.Encode(buf, value); err != nil {
+			return err
+		}
+		buf.Truncate(buf.Len() - len("\n"))
+		return nil
 	}
-	return nil, fmt.Errorf("openapi.yaml:%d: neither a mapping nor a list nor a value", n.Line)
+	return fmt.Errorf("openapi.yaml:%d: neither a mapping nor a list nor a value", n.Line)
 }
