@@ -101,11 +101,11 @@ func (c *Client) bulk(ctx context.Context, path string, b bulkBody) (BulkResult,
 
 // bulkStep runs one step and adds its result to total.
 func (c *Client) bulkStep(ctx context.Context, path string, b bulkBody, total *BulkResult) error {
-	call, err := jsonCall(http.MethodPost, path, b)
-	if err != nil {
+	call := idempotentCall(http.MethodPost, path)
+	call.dryRun = b.DryRun
+	if err := call.setJSON(b); err != nil {
 		return err
 	}
-	call.idempotencyKey, call.alone, call.dryRun = keyOr(""), true, b.DryRun // a step can be retried
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	asked := c.ask(ctx, call)

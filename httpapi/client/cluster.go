@@ -64,17 +64,9 @@ type NewNode struct {
 	NonVoter bool   `json:"non_voter,omitempty"`
 }
 
-// Membership changes are idempotent as long as they run one after the other, so they can be retried. Their
-// idempotency key only marks them as retryable.
-
 // Join adds a node to the cluster.
 func (c *Client) Join(ctx context.Context, node NewNode) error {
-	call, err := jsonCall(http.MethodPost, "/v1/cluster/nodes", node)
-	if err != nil {
-		return err
-	}
-	call.idempotencyKey, call.alone = keyOr(""), true
-	_, err = c.do(ctx, call)
+	_, err := c.exchange(ctx, idempotentCall(http.MethodPost, "/v1/cluster/nodes"), node, nil)
 	return err
 }
 
@@ -82,7 +74,7 @@ func (c *Client) Join(ctx context.Context, node NewNode) error {
 // the same call succeeded but its response was lost. With force, it removes the node even if no healthy
 // majority remains; writes then wait until there is one.
 func (c *Client) Remove(ctx context.Context, id string, force bool) error {
-	remove := &call{method: http.MethodDelete, path: "/v1/cluster/nodes/" + url.PathEscape(id), idempotencyKey: keyOr(""), alone: true}
+	remove := idempotentCall(http.MethodDelete, "/v1/cluster/nodes/"+url.PathEscape(id))
 	if force {
 		remove.query = url.Values{"force": {"true"}}
 	}
@@ -92,7 +84,7 @@ func (c *Client) Remove(ctx context.Context, id string, force bool) error {
 
 // Readmit allows a removed node to join again. Only clusters that require tokens need it.
 func (c *Client) Readmit(ctx context.Context, id string) error {
-	_, err := c.do(ctx, &call{method: http.MethodPost, path: "/v1/cluster/nodes/" + url.PathEscape(id) + "/readmit", idempotencyKey: keyOr(""), alone: true})
+	_, err := c.do(ctx, idempotentCall(http.MethodPost, "/v1/cluster/nodes/"+url.PathEscape(id)+"/readmit"))
 	return err
 }
 
@@ -100,54 +92,40 @@ func (c *Client) Readmit(ctx context.Context, id string) error {
 // that is known. A transfer to any node is not retried after a node may have received it, because the
 // leadership would then move twice.
 func (c *Client) Transfer(ctx context.Context, to string) (leader string, err error) {
-	call, err := jsonCall(http.MethodPost, "/v1/cluster/transfer", struct {
-		To string `json:"to,omitempty"`
-	}{to})
-	if err != nil {
-		return "", err
-	}
+	transfer := &call{method: http.MethodPost, path: "/v1/cluster/transfer"}
 	if to != "" {
-		call.idempotencyKey, call.alone = keyOr(""), true
+		transfer = idempotentCall(transfer.method, transfer.path)
 	}
-	got, err := c.do(ctx, call)
-	if err != nil {
-		return "", err
-	}
-	var body struct {
+	var result struct {
 		Leader string `json:"leader"`
 	}
-	err = got.decode(&body)
-	return body.Leader, err
+	_, err = c.exchange(ctx, transfer, struct {
+		To string `json:"to,omitempty"`
+	}{to}, &result)
+	return result.Leader, err
 }
 
 // SetClock sets the cluster's clock back to the current time, and corrects timestamps that were written while
 // it was ahead. It returns the number of corrections. The clocks of the caller and the leader must be right.
 // The call is idempotent.
 func (c *Client) SetClock(ctx context.Context) (changed uint64, err error) {
-	var set struct {
-		Changed uint64 `json:"changed"`
-		Next    string `json:"next_cursor"`
-	}
-	for first := true; first || set.Next != ""; first = false {
-		call, err := jsonCall(http.MethodPut, "/v1/cluster/clock", struct {
+	for cursor := ""; ; {
+		var step struct {
+			Changed uint64 `json:"changed"`
+			Next    string `json:"next_cursor"`
+		}
+		_, err := c.exchange(ctx, idempotentCall(http.MethodPut, "/v1/cluster/clock"), struct {
 			Time   time.Time `json:"time"`
 			Cursor string    `json:"cursor,omitempty"`
-		}{time.Now().UTC(), set.Next})
+		}{time.Now().UTC(), cursor}, &step)
 		if err != nil {
 			return changed, err
 		}
-		call.idempotencyKey, call.alone = keyOr(""), true
-		got, err := c.do(ctx, call)
-		if err != nil {
-			return changed, err
+		changed += step.Changed
+		if cursor = step.Next; cursor == "" {
+			return changed, nil
 		}
-		set.Next = ""
-		if err := got.decode(&set); err != nil {
-			return changed, err
-		}
-		changed += set.Changed
 	}
-	return changed, nil
 }
 
 // Ready asks the first node that responds whether it can serve requests. report lists its checks, one per

@@ -133,7 +133,7 @@ func (c *Client) UpdateDomain(ctx context.Context, name string, targets DomainTa
 
 // DeleteDomain deletes a domain. The error has CodeDomainInUse while it has links, tokens or webhooks.
 func (c *Client) DeleteDomain(ctx context.Context, name string, opts ...Option) error {
-	_, err := c.do(ctx, &call{method: http.MethodDelete, path: domainPath(name), idempotencyKey: keyOr(apply(opts).idempotencyKey)})
+	_, err := c.mutate(ctx, http.MethodDelete, domainPath(name), nil, opts, nil)
 	return err
 }
 

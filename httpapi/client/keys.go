@@ -11,70 +11,6 @@ import (
 	"time"
 )
 
-// Option modifies a single call.
-type Option func(*options)
-
-type options struct {
-	idempotencyKey string
-	local          bool
-	readAhead      bool
-	floors         []string
-	terms          CodeTerms
-
-	restoreProgress func(RestoreJob)
-}
-
-// WithIdempotencyKey sets the idempotency key of a mutation. All mutations with the same key within a day
-// take effect once.
-func WithIdempotencyKey(key string) Option {
-	return func(o *options) { o.idempotencyKey = key }
-}
-
-// WithLocalRead lets the node answer a read from its own state. That needs no leader, but may lag behind.
-func WithLocalRead() Option {
-	return func(o *options) { o.local = true }
-}
-
-func apply(opts []Option) (o options) {
-	for _, opt := range opts {
-		opt(&o)
-	}
-	return o
-}
-
-// read sends a GET request and decodes the JSON response.
-func (c *Client) read(ctx context.Context, path string, query url.Values, opts []Option, into any) error {
-	got, err := c.get(ctx, path, query, opts)
-	if err != nil {
-		return err
-	}
-	return got.decode(into)
-}
-
-func (c *Client) get(ctx context.Context, path string, query url.Values, opts []Option) (*answer, error) {
-	if apply(opts).local {
-		if query == nil {
-			query = url.Values{}
-		}
-		query.Set("consistency", "local")
-	}
-	return c.do(ctx, &call{method: http.MethodGet, path: path, query: query})
-}
-
-// mutate sends a JSON request with an idempotency key and decodes the JSON response.
-func (c *Client) mutate(ctx context.Context, method, path string, body any, opts []Option, into any) (Meta, error) {
-	call, err := jsonCall(method, path, body)
-	if err != nil {
-		return Meta{}, err
-	}
-	call.idempotencyKey = keyOr(apply(opts).idempotencyKey)
-	got, err := c.do(ctx, call)
-	if err != nil {
-		return Meta{}, err
-	}
-	return got.meta(), got.decode(into)
-}
-
 // Keys are keys that were issued to this caller only.
 type Keys struct {
 	Keyspace string   `json:"keyspace"`
@@ -88,7 +24,8 @@ type Keys struct {
 // lost, so are its keys, except with WithIdempotencyKey. See the package comment.
 func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...Option) (Keys, error) {
 	o := apply(opts)
-	call, err := jsonCall(http.MethodPost, "/v1/keys", struct {
+	call := &call{method: http.MethodPost, path: "/v1/keys", idempotencyKey: o.idempotencyKey, keyLater: true}
+	err := call.setJSON(struct {
 		Count    int    `json:"count"`
 		Keyspace string `json:"keyspace,omitempty"`
 		termsJSON
@@ -96,7 +33,6 @@ func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...O
 	if err != nil {
 		return Keys{}, err
 	}
-	call.idempotencyKey, call.keyLater = o.idempotencyKey, true
 	if o.terms != (CodeTerms{}) { // a lost take would count as issued
 		call.idempotencyKey = keyOr(o.idempotencyKey)
 	}

@@ -85,7 +85,9 @@ type NewKeyspace struct {
 // CreateKeyspace creates a key space, or returns the existing one if it is the same. The error has the code
 // CodeKeyspaceExists if a different key space has the name.
 func (c *Client) CreateKeyspace(ctx context.Context, k NewKeyspace, opts ...Option) (Keyspace, error) {
-	return c.changeKeyspace(ctx, http.MethodPost, "/v1/keyspaces", k, opts)
+	var made Keyspace
+	_, err := c.mutate(ctx, http.MethodPost, "/v1/keyspaces", k, opts, &made)
+	return made, err
 }
 
 // KeyspaceChanges are changes to a key space; nil fields remain unchanged.
@@ -101,13 +103,9 @@ type KeyspaceChanges struct {
 
 // UpdateKeyspace changes a key space.
 func (c *Client) UpdateKeyspace(ctx context.Context, name string, changes KeyspaceChanges, opts ...Option) (Keyspace, error) {
-	return c.changeKeyspace(ctx, http.MethodPatch, "/v1/keyspaces/"+url.PathEscape(name), changes, opts)
-}
-
-func (c *Client) changeKeyspace(ctx context.Context, method, path string, body any, opts []Option) (Keyspace, error) {
-	var made Keyspace
-	_, err := c.mutate(ctx, method, path, body, opts, &made)
-	return made, err
+	var changed Keyspace
+	_, err := c.mutate(ctx, http.MethodPatch, "/v1/keyspaces/"+url.PathEscape(name), changes, opts, &changed)
+	return changed, err
 }
 
 // KeyTable is one of the two key tables of a key space.

@@ -11,19 +11,7 @@ import (
 // Links returns all links that match q, in its order. It reads pages as the loop needs them; see LinkPages. An
 // error ends the sequence.
 func (c *Client) Links(ctx context.Context, q LinkQuery, opts ...Option) iter.Seq2[Link, error] {
-	return func(yield func(Link, error) bool) {
-		for page, err := range c.LinkPages(ctx, q, opts...) {
-			if err != nil {
-				yield(Link{}, err)
-				return
-			}
-			for _, link := range page.Links {
-				if !yield(link, nil) {
-					return
-				}
-			}
-		}
-	}
+	return itemsOf(c.LinkPages(ctx, q, opts...), func(page LinkPage) []Link { return page.Links })
 }
 
 // LinkPages returns the pages of ListLinks, from q.Cursor to the last one. q.Limit is the size of a page, not a
@@ -62,6 +50,23 @@ func pages[P any](first string, get func(cursor string) (page P, next string, er
 	}
 }
 
+// itemsOf returns the items of all pages. An error ends the sequence.
+func itemsOf[P, T any](all iter.Seq2[P, error], items func(P) []T) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		for page, err := range all {
+			if err != nil {
+				yield(*new(T), err)
+				return
+			}
+			for _, item := range items(page) {
+				if !yield(item, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // WithReadAhead makes Links and LinkPages request and decode a few pages before the loop needs them. That is
 // faster if the loop reads the whole list.
 func WithReadAhead() Option {
@@ -84,7 +89,7 @@ func (c *Client) linkPagesAhead(ctx context.Context, q LinkQuery, opts []Option)
 		go func(q LinkQuery) {
 			defer close(queue)
 			for more := true; more; more = q.Cursor != "" {
-				got, err := c.getLinkPage(ctx, q, opts)
+				got, err := c.get(ctx, "/v1/links", q.values(), opts)
 				decode := sync.OnceValues(func() (LinkPage, error) { return decodeLinkPage(got, err) })
 				go decode()
 				if queue <- decode; err != nil {

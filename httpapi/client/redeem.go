@@ -20,18 +20,14 @@ func WithTerms(t CodeTerms) Option {
 }
 
 type termsJSON struct {
-	Label     string    `json:"label,omitempty"`
-	Uses      uint64    `json:"uses,omitempty"`
-	ExpiresAt time.Time `json:"expires_at,omitzero"`
-	TTL       string    `json:"ttl,omitempty"`
+	Label     string       `json:"label,omitempty"`
+	Uses      uint64       `json:"uses,omitempty"`
+	ExpiresAt time.Time    `json:"expires_at,omitzero"`
+	TTL       textDuration `json:"ttl,omitempty"`
 }
 
 func (t CodeTerms) json() termsJSON {
-	j := termsJSON{Label: t.Label, Uses: t.Uses, ExpiresAt: t.ExpiresAt}
-	if t.TTL != 0 {
-		j.TTL = t.TTL.String()
-	}
-	return j
+	return termsJSON{t.Label, t.Uses, t.ExpiresAt, textDuration(t.TTL)}
 }
 
 // The values of [CodeState.State]. If several apply, the first one does.
@@ -95,17 +91,9 @@ type codeRequest struct {
 
 // Verify returns the state of a code. It reserves nothing: only Redeem decides who gets a valid code.
 func (c *Client) Verify(ctx context.Context, keyspace, code string) (CodeState, error) {
-	call, err := jsonCall(http.MethodPost, "/v1/codes/verify", codeRequest{Keyspace: keyspace, Code: code})
-	if err != nil {
-		return CodeState{}, err
-	}
-	call.dryRun = true
-	got, err := c.do(ctx, call)
-	if err != nil {
-		return CodeState{}, err
-	}
 	var state CodeState
-	err = got.decode(&state)
+	verify := &call{method: http.MethodPost, path: "/v1/codes/verify", dryRun: true}
+	_, err := c.exchange(ctx, verify, codeRequest{Keyspace: keyspace, Code: code}, &state)
 	return state, err
 }
 

@@ -57,6 +57,12 @@ type call struct {
 	accept func(*answer) error
 }
 
+// idempotentCall returns a call for a change that has no second effect as long as its attempts run one after the
+// other, such as a change of membership. Its idempotency key only marks it as retryable.
+func idempotentCall(method, path string) *call {
+	return &call{method: method, path: path, idempotencyKey: keyOr(""), alone: true}
+}
+
 // reads reports whether the call changes nothing.
 func (c *call) reads() bool {
 	return c.method == http.MethodGet || c.method == http.MethodHead || c.dryRun
@@ -72,15 +78,13 @@ func (c *call) setBody(body []byte, contentType string) {
 	c.body, c.size, c.contentType = bytes.NewReader(body), int64(len(body)), contentType
 }
 
-// jsonCall returns a call with v as its JSON body.
-func jsonCall(method, path string, v any) (*call, error) {
+func (c *call) setJSON(v any) error {
 	body, err := json.Marshal(v)
 	if err != nil {
-		return nil, fmt.Errorf("client: %w", err)
+		return fmt.Errorf("client: %w", err)
 	}
-	c := &call{method: method, path: path}
 	c.setBody(body, "application/json")
-	return c, nil
+	return nil
 }
 
 // held returns how long a node may work on the call before ctx ends.

@@ -149,6 +149,6 @@ func (c *Client) WaitRestore(ctx context.Context, id string, opts ...Option) (Re
 
 // CancelRestore ends a job without restoring anything. The error has CodeRefused if the job is already done.
 func (c *Client) CancelRestore(ctx context.Context, id string) error {
-	_, err := c.do(ctx, &call{method: http.MethodDelete, path: restoresPath + "/" + url.PathEscape(id), idempotencyKey: keyOr("")})
+	_, err := c.mutate(ctx, http.MethodDelete, restoresPath+"/"+url.PathEscape(id), nil, nil, nil)
 	return err
 }

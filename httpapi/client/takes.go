@@ -68,17 +68,5 @@ func codeList[T any](ctx context.Context, c *Client, keyspace, list, label strin
 		err = c.read(ctx, "/v1/keyspaces/"+url.PathEscape(keyspace)+"/"+list, query, opts, &page)
 		return page, page.Next, err
 	})
-	return func(yield func(T, error) bool) {
-		for page, err := range all {
-			if err != nil {
-				yield(*new(T), err)
-				return
-			}
-			for _, item := range items(page) {
-				if !yield(item, nil) {
-					return
-				}
-			}
-		}
-	}
+	return itemsOf(all, items)
 }

@@ -35,27 +35,15 @@ type NewToken struct {
 // CreateToken creates a token. It is not retried once a node may have received the request. A token whose
 // response was lost cannot be used, but appears in Tokens.
 func (c *Client) CreateToken(ctx context.Context, t NewToken) (Token, error) {
-	ttl := ""
-	if t.TTL != 0 {
-		ttl = t.TTL.String()
-	}
-	call, err := jsonCall(http.MethodPost, "/v1/tokens", struct {
-		Role     string `json:"role"`
-		Name     string `json:"name,omitempty"`
-		TTL      string `json:"ttl,omitempty"`
-		MaxLinks uint64 `json:"max_links,omitempty"`
-		Domain   string `json:"domain,omitempty"`
-		Keyspace string `json:"keyspace,omitempty"`
-	}{t.Role, t.Name, ttl, t.MaxLinks, t.Domain, t.Keyspace})
-	if err != nil {
-		return Token{}, err
-	}
-	got, err := c.do(ctx, call)
-	if err != nil {
-		return Token{}, err
-	}
 	var made Token
-	err = got.decode(&made)
+	_, err := c.exchange(ctx, &call{method: http.MethodPost, path: "/v1/tokens"}, struct {
+		Role     string       `json:"role"`
+		Name     string       `json:"name,omitempty"`
+		TTL      textDuration `json:"ttl,omitempty"`
+		MaxLinks uint64       `json:"max_links,omitempty"`
+		Domain   string       `json:"domain,omitempty"`
+		Keyspace string       `json:"keyspace,omitempty"`
+	}{t.Role, t.Name, textDuration(t.TTL), t.MaxLinks, t.Domain, t.Keyspace}, &made)
 	return made, err
 }
 
@@ -71,10 +59,7 @@ func (c *Client) Tokens(ctx context.Context, opts ...Option) ([]Token, error) {
 // RevokeToken revokes a token permanently. id may also be the whole token. The error has CodeLastAdmin if
 // it is the last valid admin token.
 func (c *Client) RevokeToken(ctx context.Context, id string, opts ...Option) error {
-	_, err := c.do(ctx, &call{
-		method: http.MethodDelete, path: "/v1/tokens/" + url.PathEscape(tokenID(id)),
-		idempotencyKey: keyOr(apply(opts).idempotencyKey),
-	})
+	_, err := c.mutate(ctx, http.MethodDelete, "/v1/tokens/"+url.PathEscape(tokenID(id)), nil, opts, nil)
 	return err
 }
 

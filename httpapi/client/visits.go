@@ -146,10 +146,7 @@ func (c *Client) deleteVisits(ctx context.Context, path string, opts []Option) (
 	var result struct {
 		Deleted int `json:"deleted"`
 	}
-	got, err := c.do(ctx, &call{method: http.MethodDelete, path: path, idempotencyKey: keyOr(apply(opts).idempotencyKey)})
-	if err == nil {
-		err = got.decode(&result)
-	}
+	_, err := c.mutate(ctx, http.MethodDelete, path, nil, opts, &result)
 	return result.Deleted, err
 }
 

@@ -64,11 +64,6 @@ type WebhookChanges struct {
 	Headers map[string]string `json:"headers,omitzero"`
 }
 
-// textDuration is a duration as the API expects it.
-type textDuration time.Duration
-
-func (d textDuration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
-
 func webhookPath(id string) string { return "/v1/webhooks/" + url.PathEscape(id) }
 
 // CreateWebhook creates a webhook, which gets the events from now on. The result contains its secret.
@@ -116,16 +111,13 @@ func (c *Client) RotateWebhookSecret(ctx context.Context, id, secret string, ove
 
 // DiscardWebhookBacklog replaces the events that await delivery with one of the type webhook.gap.
 func (c *Client) DiscardWebhookBacklog(ctx context.Context, id string, opts ...Option) (w Webhook, err error) {
-	got, err := c.do(ctx, &call{method: http.MethodDelete, path: webhookPath(id) + "/backlog", idempotencyKey: keyOr(apply(opts).idempotencyKey)})
-	if err == nil {
-		err = got.decode(&w)
-	}
+	_, err = c.mutate(ctx, http.MethodDelete, webhookPath(id)+"/backlog", nil, opts, &w)
 	return w, err
 }
 
 // DeleteWebhook deletes a webhook and its backlog.
 func (c *Client) DeleteWebhook(ctx context.Context, id string, opts ...Option) error {
-	_, err := c.do(ctx, &call{method: http.MethodDelete, path: webhookPath(id), idempotencyKey: keyOr(apply(opts).idempotencyKey)})
+	_, err := c.mutate(ctx, http.MethodDelete, webhookPath(id), nil, opts, nil)
 	return err
 }
 
@@ -142,9 +134,6 @@ type WebhookTest struct {
 // The receiver has 15 s to answer, as for real events, but at most half of the call's time: see Config.Timeout.
 func (c *Client) TestWebhook(ctx context.Context, id string) (t WebhookTest, err error) {
 	const hold = 16 * time.Second // a receiver may take 15 s
-	got, err := c.do(ctx, &call{method: http.MethodPost, path: webhookPath(id) + "/test", dryRun: true, alone: true, hold: hold})
-	if err == nil {
-		err = got.decode(&t)
-	}
+	_, err = c.exchange(ctx, &call{method: http.MethodPost, path: webhookPath(id) + "/test", dryRun: true, alone: true, hold: hold}, nil, &t)
 	return t, err
 }

@@ -1,0 +1,85 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// Option modifies a single call.
+type Option func(*options)
+
+type options struct {
+	idempotencyKey string
+	local          bool
+	readAhead      bool
+	floors         []string
+	terms          CodeTerms
+
+	restoreProgress func(RestoreJob)
+}
+
+// WithIdempotencyKey sets the idempotency key of a mutation. All mutations with the same key within a day
+// take effect once.
+func WithIdempotencyKey(key string) Option {
+	return func(o *options) { o.idempotencyKey = key }
+}
+
+// WithLocalRead lets the node answer a read from its own state. That needs no leader, but may lag behind.
+func WithLocalRead() Option {
+	return func(o *options) { o.local = true }
+}
+
+func apply(opts []Option) (o options) {
+	for _, opt := range opts {
+		opt(&o)
+	}
+	return o
+}
+
+// read sends a GET request and decodes the JSON response.
+func (c *Client) read(ctx context.Context, path string, query url.Values, opts []Option, into any) error {
+	got, err := c.get(ctx, path, query, opts)
+	if err != nil {
+		return err
+	}
+	return got.decode(into)
+}
+
+func (c *Client) get(ctx context.Context, path string, query url.Values, opts []Option) (*answer, error) {
+	if apply(opts).local {
+		if query == nil {
+			query = url.Values{}
+		}
+		query.Set("consistency", "local")
+	}
+	return c.do(ctx, &call{method: http.MethodGet, path: path, query: query})
+}
+
+// mutate is exchange for a request with an idempotency key.
+func (c *Client) mutate(ctx context.Context, method, path string, body any, opts []Option, into any) (Meta, error) {
+	return c.exchange(ctx, &call{method: method, path: path, idempotencyKey: keyOr(apply(opts).idempotencyKey)}, body, into)
+}
+
+// exchange runs a call with body as JSON, and decodes the JSON response. Both body and into may be nil.
+func (c *Client) exchange(ctx context.Context, call *call, body, into any) (Meta, error) {
+	if body != nil {
+		if err := call.setJSON(body); err != nil {
+			return Meta{}, err
+		}
+	}
+	got, err := c.do(ctx, call)
+	if err != nil {
+		return Meta{}, err
+	}
+	if into != nil {
+		err = got.decode(into)
+	}
+	return got.meta(), err
+}
+
+// textDuration is a duration as the API expects it.
+type textDuration time.Duration
+
+func (d textDuration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
