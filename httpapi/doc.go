@@ -19,10 +19,13 @@
 //	keys        keys and key spaces
 //	links       links, batches, lists, bulk actions, tags, and the stream of changes
 //	redirect    what visitors see: redirects, previews, QR codes, the form for a password
+//	codes       redeemable codes
 //	stats       reports of visits
 //	domains     domains
 //	tokens      tokens
+//	signin      sessions of people, through OpenID Connect
 //	members     the cluster's members, leader and clock
+//	retention   how long the cluster keeps expired links
 //	backups     backups and restores
 //	imports     reads the files that the web page imports
 //	webhooks    webhooks, and the delivery of their events
@@ -47,6 +50,8 @@
 //	strictjson  JSON and its times
 //	linkjson    links in JSON, and the limits of their fields
 //	rules       the conditions of redirect rules
+//	device      the operating system in a User-Agent
+//	spacetext   alphabets and blocklists as people write them
 //	password    password hashes
 //	weburl      URLs and host names as browsers read them
 //	paths       which paths are keys, and which belong to the API

@@ -44,22 +44,22 @@ type Server struct {
 	router   *router.Router
 
 	// The handlers of the route table.
-	keys     *keys.Handler
-	codes    *codes.Handler
-	links    *links.Handler
-	imports  *imports.Handler
-	redirect *redirect.Handler
-	stats    *stats.Handler
-	domains  *domains.Handler
-	kept     retention.Handler
-	tokens   *tokens.Handler
-	signIn   *signin.Handler
-	members  *members.Handler
-	backups  *backups.Handler
-	webhooks *webhooks.Handler
-	health   *health.Handler
-	shlink   *shlink.Handler
-	openAPI  router.Handler
+	keys      *keys.Handler
+	codes     *codes.Handler
+	links     *links.Handler
+	imports   *imports.Handler
+	redirect  *redirect.Handler
+	stats     *stats.Handler
+	domains   *domains.Handler
+	retention retention.Handler
+	tokens    *tokens.Handler
+	signIn    *signin.Handler
+	members   *members.Handler
+	backups   *backups.Handler
+	webhooks  *webhooks.Handler
+	health    *health.Handler
+	shlink    *shlink.Handler
+	openAPI   router.Handler
 }
 
 // How many expensive requests of each kind run at the same time; further ones wait. Config.MaxBatches is another.
@@ -141,7 +141,7 @@ func (s *Server) assemble(n node) error {
 		Metrics: s.metrics, Drain: s.drain, MissLimit: c.MissLimit,
 	})
 	s.stats = &stats.Handler{Node: n, Site: own}
-	s.kept = retention.Handler{Node: n}
+	s.retention = retention.Handler{Node: n}
 	s.domains = &domains.Handler{Node: n, Site: own, Access: checker, Certificates: c.Certificates}
 	s.tokens = &tokens.Handler{Node: n, Access: checker}
 	s.signIn = signin.New(n, own, checker, c.SignIn, c.Logger, c.AuditLogger)

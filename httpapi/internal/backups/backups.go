@@ -80,7 +80,6 @@ func (w *backupWriter) begin() {
 	header := w.c.Response().Header()
 	header["Content-Type"] = []string{"application/octet-stream"}
 	header["Content-Disposition"] = []string{`attachment; filename="kgs.backup"`}
-	header["Cache-Control"] = respond.NoStore
 	w.c.Response().WriteHeader(http.StatusOK)
 }
 

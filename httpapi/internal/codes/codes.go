@@ -186,11 +186,10 @@ func (h *Handler) change(ctx context.Context, c echo.Context, r codeRequest, act
 	}
 	op := &pb.ChangeCode{Action: action, Keyspace: r.keyspace, Code: *r.code, Reference: r.reference}
 	change, outcome := h.node.ChangeCode(ctx, op, idem)
-	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
 	if errors.Is(outcome.Err, fsm.ErrCodeNotIssued) || errors.Is(outcome.Err, fsm.ErrOutcomeUnknown) && h.seemsNotIssued(ctx, r) {
 		h.charge(who)
 	}
-	return change, outcome.Err
+	return change, respond.MarkOutcome(c, outcome)
 }
 
 // seemsNotIssued asks this node's own state. Otherwise a client could guess for free: it would hang up before each
@@ -275,12 +274,10 @@ func (h *Handler) revokeTake(ctx context.Context, c echo.Context, r codeRequest,
 		op.As = access.Bearer(c).Owner
 	}
 	outcome := h.node.RevokeTake(ctx, op, idem)
-	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
-	if errors.Is(outcome.Err, fsm.ErrNotOwner) {
+	if err = respond.MarkOutcome(c, outcome); errors.Is(err, fsm.ErrNotOwner) {
 		return problem.Forbidden.Errorf("only the owner of a take and admins can revoke it")
-	}
-	if outcome.Err != nil {
-		return outcome.Err
+	} else if err != nil {
+		return err
 	}
 	return respond.JSON(c, http.StatusOK, client.Revoked{Take: strconv.FormatUint(id, 10), Revoked: uint64(outcome.Count)})
 }

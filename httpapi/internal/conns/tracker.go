@@ -45,13 +45,11 @@ func (c *Tracker) Linger(ctx context.Context, longest time.Duration) {
 	defer cancel()
 	tick := time.NewTicker(lingerStep)
 	defer tick.Stop()
-	for c.open.Load() > 0 {
+	for c.open.Load() > 0 && ctx.Err() == nil {
 		select {
 		case <-tick.C:
-			continue
 		case <-ctx.Done():
 		}
-		break
 	}
 	c.unused.Range(func(conn, _ any) bool {
 		conn.(net.Conn).Close()

@@ -152,8 +152,7 @@ func (h *Handler) Put(ctx context.Context, c echo.Context, put *pb.PutDomain, ta
 	}
 	put.Name = name
 	row, outcome := h.Node.PutDomain(ctx, put, idem)
-	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
-	return row, outcome.Err
+	return row, respond.MarkOutcome(c, outcome)
 }
 
 // Delete is DELETE /v1/domains/{name}.

@@ -261,12 +261,10 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 		keys[i] = h.Node.Machine().Respell(typed)
 	}
 	outcome := h.Node.ReturnKeys(ctx, access.Bearer(c).Owner, receipt, keys, idem)
-	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
-	if outcome.Err != nil && outcome.Count > 0 {
-		return request.Problem(c.Request(), outcome.Err).WithReturned(outcome.Count)
-	}
-	if outcome.Err != nil {
-		return outcome.Err
+	if err = respond.MarkOutcome(c, outcome); err != nil && outcome.Count > 0 {
+		return request.Problem(c.Request(), err).WithReturned(outcome.Count)
+	} else if err != nil {
+		return err
 	}
 	return respond.JSON(c, http.StatusOK, struct {
 		Returned int `json:"returned"`

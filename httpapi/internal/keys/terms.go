@@ -2,7 +2,6 @@ package keys
 
 import (
 	"strings"
-	"time"
 	"unicode"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -12,8 +11,6 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
 )
-
-const maxTTL = 100 * 365 * 24 * time.Hour
 
 // termFields are the fields of a take that only redeemable key spaces have.
 type termFields struct {
@@ -34,13 +31,8 @@ func (f termFields) parse() (t cluster.CodeTerms, err error) {
 	if err != nil {
 		return t, err
 	}
-	if f.ttl != nil {
-		if t.TTL, err = strictjson.ParseDuration("ttl", *f.ttl); err != nil {
-			return t, err
-		}
-		if t.TTL < time.Millisecond || t.TTL > maxTTL {
-			return t, problem.Invalidf("ttl: want 1 millisecond to 100 years").About("ttl")
-		}
+	if t.TTL, err = strictjson.ParseTTL(f.ttl); err != nil {
+		return t, err
 	}
 	t.Label, t.Uses, t.ExpiresAt = f.label, uint64(strictjson.Value(f.uses)), strictjson.Value(expires)
 	return t, CheckText("label", f.label, fsm.MaxLabel)

@@ -2,7 +2,6 @@ package linkjson
 
 import (
 	"strings"
-	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -75,10 +74,7 @@ func (f *Fields) checkPassword() error {
 	return nil
 }
 
-const (
-	maxTTL    = 100 * 365 * 24 * time.Hour
-	maxVisits = 1_000_000_000
-)
+const maxVisits = 1_000_000_000
 
 // CheckLimits parses the limits. The state machine checks whether they are in the future, so that a replay
 // gets the original response.
@@ -92,16 +88,10 @@ func (f *Fields) CheckLimits() (err error) {
 	if f.Starts, err = strictjson.ParseTime("not_before", f.notBefore); err != nil {
 		return err
 	}
-	if f.TTL != nil {
-		ttl, err := strictjson.ParseDuration("ttl", *f.TTL)
-		if err != nil {
-			return err
-		}
-		if ttl < time.Millisecond || ttl > maxTTL {
-			return problem.Invalidf("ttl: want 1 millisecond to 100 years")
-		}
-		ms := ttl.Milliseconds()
-		f.Lifetime = &ms
+	if ttl, err := strictjson.ParseTTL(f.TTL); err != nil {
+		return err
+	} else if ttl > 0 {
+		f.Lifetime = new(ttl.Milliseconds())
 	}
 	f.Visits, err = CheckMaxVisits("max_visits", f.MaxVisits)
 	return err

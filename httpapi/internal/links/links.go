@@ -57,8 +57,7 @@ func (h *Handler) CreateWith(ctx context.Context, c echo.Context, decode func([]
 	if len(outcomes) != 1 {
 		return cluster.Outcome{}, errOutcomes
 	}
-	respond.MarkMutation(c.Response().Header(), outcomes[0].Index, outcomes[0].Replayed)
-	return outcomes[0], outcomes[0].Err
+	return outcomes[0], respond.MarkOutcome(c, outcomes[0])
 }
 
 // readChange reads and decodes the body of a request that creates or changes a link.
@@ -157,8 +156,7 @@ func (h *Handler) UpdateWith(ctx context.Context, c echo.Context, decode func([]
 	}
 	update.Key, update.As, update.By = key, access.Actor(c), access.Bearer(c).Owner
 	outcome := h.Node.UpdateLink(ctx, update, idem)
-	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
-	return outcome.Key, outcome.Link, outcome.Err
+	return outcome.Key, outcome.Link, respond.MarkOutcome(c, outcome)
 }
 
 // Delete is DELETE /v1/links/{key}.

@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
 	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
@@ -25,20 +26,9 @@ const maxExamples, maxFailures = 5, 100
 // retargetResult is the result of a step of Retarget.
 type retargetResult struct {
 	BulkResult
-	AlreadyMoved int           `json:"already_moved,omitempty"`
-	Examples     []exampleJSON `json:"examples,omitempty"`
-	Failures     []failureJSON `json:"failures,omitempty"`
-}
-
-type exampleJSON struct {
-	Link string `json:"link"`
-	From string `json:"from"`
-	To   string `json:"to"`
-}
-
-type failureJSON struct {
-	Link   string `json:"link"`
-	Reason string `json:"reason"`
+	AlreadyMoved int                      `json:"already_moved,omitempty"`
+	Examples     []client.RetargetExample `json:"examples,omitempty"`
+	Failures     []client.RetargetFailure `json:"failures,omitempty"`
 }
 
 // Retarget is POST /v1/links/bulk/retarget.
@@ -90,7 +80,7 @@ func (t *retargeting) action(as string, l fsm.KeyedLink) (*cluster.LinkChange, e
 	name := fsm.LinkName(l.Key)
 	if err != nil {
 		if len(t.result.Failures) < maxFailures {
-			t.result.Failures = append(t.result.Failures, failureJSON{name, err.Error()})
+			t.result.Failures = append(t.result.Failures, client.RetargetFailure{Link: name, Reason: err.Error()})
 		}
 		return nil, err
 	}
@@ -101,7 +91,7 @@ func (t *retargeting) action(as string, l fsm.KeyedLink) (*cluster.LinkChange, e
 }
 
 // fill sets the targets of a link that move, and returns the first of them.
-func (t *retargeting) fill(update *pb.UpdateLink, link *pb.Link) (first exampleJSON, err error) {
+func (t *retargeting) fill(update *pb.UpdateLink, link *pb.Link) (first client.RetargetExample, err error) {
 	if t.move.Locate(link.Url) == weburl.ToMove {
 		if first, err = t.moved(link.Url); err != nil {
 			return first, err
@@ -129,13 +119,13 @@ func (t *retargeting) fill(update *pb.UpdateLink, link *pb.Link) (first exampleJ
 }
 
 // moved returns a target before and after the move.
-func (t *retargeting) moved(url string) (exampleJSON, error) {
+func (t *retargeting) moved(url string) (client.RetargetExample, error) {
 	to, err := t.move.Apply(url)
 	if err != nil {
-		return exampleJSON{}, err
+		return client.RetargetExample{}, err
 	}
 	if err := t.check(to); err != nil {
-		return exampleJSON{}, fmt.Errorf("the new URL is not valid: %s", problem.From(err).Detail)
+		return client.RetargetExample{}, fmt.Errorf("the new URL is not valid: %s", problem.From(err).Detail)
 	}
-	return exampleJSON{From: url, To: to}, nil
+	return client.RetargetExample{From: url, To: to}, nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
@@ -21,14 +22,9 @@ import (
 	"github.com/kgs-cluster/kgs/internal/tagname"
 )
 
-type tagJSON struct {
-	Tag   string `json:"tag"`
-	Links uint64 `json:"links"`
-}
-
 type tagPageJSON struct {
-	Tags []tagJSON `json:"tags"`
-	Next *string   `json:"next_cursor"`
+	Tags []client.TagCount `json:"tags"`
+	Next *string           `json:"next_cursor"`
 }
 
 // ListTags is GET /v1/tags.
@@ -46,9 +42,9 @@ func (h *Handler) ListTags(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	page := tagPageJSON{make([]tagJSON, len(counts)), request.NewCursor(next)}
+	page := tagPageJSON{make([]client.TagCount, len(counts)), request.NewCursor(next)}
 	for i, tag := range counts {
-		page.Tags[i] = tagJSON{tag.Name, tag.Count}
+		page.Tags[i] = client.TagCount{Tag: tag.Name, Links: int(tag.Count)}
 	}
 	return respond.JSON(c, http.StatusOK, page)
 }

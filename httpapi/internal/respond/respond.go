@@ -82,6 +82,12 @@ func MarkMutation(header http.Header, index uint64, replayed bool) {
 	}
 }
 
+// MarkOutcome is MarkMutation for an outcome of the node. It returns the outcome's error.
+func MarkOutcome(c echo.Context, outcome cluster.Outcome) error {
+	MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
+	return outcome.Err
+}
+
 // maxPooled is the largest buffer that returns to the pool, so that an occasional huge response does not stay
 // in memory.
 const maxPooled = 1 << 20
@@ -107,9 +113,8 @@ func Harden(header http.Header) {
 
 // Deleted responds with the outcome of a deletion: 204, or its error.
 func Deleted(c echo.Context, outcome cluster.Outcome) error {
-	MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
-	if outcome.Err != nil {
-		return outcome.Err
+	if err := MarkOutcome(c, outcome); err != nil {
+		return err
 	}
 	return c.NoContent(http.StatusNoContent)
 }

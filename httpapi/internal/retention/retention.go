@@ -63,13 +63,12 @@ func (h Handler) Set(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	outcome := h.Node.SetRetention(ctx, &pb.SetRetention{ExpiredKept: int64(kept), Force: force}, idem)
-	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
-	if errors.Is(outcome.Err, fsm.ErrLinksDue) {
-		return fmt.Errorf("%w; to delete them, repeat with force", outcome.Err)
+	err = respond.MarkOutcome(c, h.Node.SetRetention(ctx, &pb.SetRetention{ExpiredKept: int64(kept), Force: force}, idem))
+	if errors.Is(err, fsm.ErrLinksDue) {
+		return fmt.Errorf("%w; to delete them, repeat with force", err)
 	}
-	if outcome.Err != nil {
-		return outcome.Err
+	if err != nil {
+		return err
 	}
 	return write(c, kept)
 }

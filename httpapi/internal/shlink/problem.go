@@ -1,6 +1,7 @@
 package shlink
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"strings"
@@ -40,10 +41,7 @@ var shlinkKinds, shlinkProblems = func() (map[*problem.Kind]*problem.Kind, map[*
 
 // Kind returns the kind as Shlink's API presents it.
 func Kind(k *problem.Kind) *problem.Kind {
-	if theirs := shlinkKinds[k]; theirs != nil {
-		return theirs
-	}
-	return k
+	return cmp.Or(shlinkKinds[k], k)
 }
 
 // invalidElements are the invalid members that follow from a kind.
@@ -67,10 +65,7 @@ func (e slugTaken) Unwrap() error { return e.error }
 
 // Problem returns the body of a problem in Shlink's format. err is the error that p came from.
 func Problem(c echo.Context, p *problem.Error, err error) problem.Body {
-	theirs := shlinkProblems[p]
-	if theirs == nil {
-		theirs = Kind(p.Kind)
-	}
+	theirs := cmp.Or(shlinkProblems[p], Kind(p.Kind))
 	answer := p.Body()
 	ours := answer.Title
 	answer.Type, answer.Title, answer.Status = theirs.URI, theirs.Title, theirs.Status

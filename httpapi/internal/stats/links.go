@@ -35,7 +35,7 @@ func (h *Handler) TopLinks(ctx context.Context, c echo.Context) error {
 	if links.Top = true; !c.QueryParams().Has("limit") {
 		links.Limit = usualTop
 	}
-	page, err := h.Node.VisitedLinks(ctx, q.level, links)
+	page, err := h.Node.VisitedLinks(ctx, request.Level(c), links)
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (h *Handler) VisitedLinks(ctx context.Context, c echo.Context) error {
 		}
 		links.Limit = request.MaxPage
 	}
-	page, err := h.Node.VisitedLinks(ctx, q.level, links)
+	page, err := h.Node.VisitedLinks(ctx, request.Level(c), links)
 	switch {
 	case err != nil:
 		return err
@@ -62,7 +62,6 @@ func (h *Handler) VisitedLinks(ctx context.Context, c echo.Context) error {
 		return respond.JSON(c, http.StatusOK, h.linksJSON(c, q, page))
 	}
 	c.Response().Header().Set(echo.HeaderContentType, attachCSV(c, "visits-by-link"))
-	c.Response().Header()["Cache-Control"] = respond.NoStore
 	if c.Request().Method == http.MethodHead {
 		return c.NoContent(http.StatusOK)
 	}

@@ -10,12 +10,10 @@ import (
 
 	"github.com/labstack/echo/v4"
 
-	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/linkjson"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
-	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 	"github.com/kgs-cluster/kgs/internal/timezone"
 )
 
@@ -59,7 +57,6 @@ func (i *visitInterval) keptEdges(now time.Time) []time.Time {
 
 // visitQuery is a request for the visits in a range.
 type visitQuery struct {
-	level       cluster.Level
 	tag         string
 	interval    *visitInterval
 	now         time.Time   // in the zone of the request
@@ -97,10 +94,7 @@ func readVisitQuery(c echo.Context, now time.Time, bots string) (q visitQuery, e
 	if q.edges, err = q.interval.readRange(query, q.now); err != nil {
 		return q, err
 	}
-	if q.tag, err = readTag(query); err != nil {
-		return q, err
-	}
-	q.level, err = request.ParseLevel(c.Request())
+	q.tag, err = readTag(query)
 	return q, err
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
 	"github.com/kgs-cluster/kgs/internal/visitcsv"
 )
@@ -42,7 +43,7 @@ func (h *Handler) report(ctx context.Context, c echo.Context, of fsm.VisitQuery)
 		return err
 	}
 	of.VisitRange, of.Tag = q.span(q.edges...), q.tag
-	counts, err := h.Node.ReportVisits(ctx, q.level, of)
+	counts, err := h.Node.ReportVisits(ctx, request.Level(c), of)
 	if err == nil && (of.Unknown || of.Link != "" && q.interval == hourly) {
 		err = h.Node.CountsHours()
 	}

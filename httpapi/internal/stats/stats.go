@@ -105,8 +105,8 @@ func (h *Handler) deleteVisits(ctx context.Context, c echo.Context, op *pb.Delet
 		return err
 	}
 	count, outcome := h.Node.DeleteVisits(ctx, op, idem)
-	if respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed); outcome.Err != nil {
-		return outcome.Err
+	if err := respond.MarkOutcome(c, outcome); err != nil {
+		return err
 	}
 	if paths.IsShlink(c.Path()) {
 		return respond.JSON(c, http.StatusOK, map[string]uint64{"deletedVisits": count})

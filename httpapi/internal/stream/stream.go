@@ -90,7 +90,7 @@ type Stream struct {
 func (h *Hub) Begin(c echo.Context) *Stream {
 	w := c.Response()
 	header := w.Header()
-	header["Content-Type"], header["Cache-Control"] = typeEventStream, respond.NoStore
+	header["Content-Type"] = typeEventStream
 	header["X-Accel-Buffering"] = []string{"no"} // keeps nginx from buffering events
 	w.WriteHeader(http.StatusOK)
 	if c.Request().Method == http.MethodHead {

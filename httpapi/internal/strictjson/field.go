@@ -70,7 +70,7 @@ func Number(name string, into any) Field { return Custom(name, into, "a whole nu
 // Time describes a string that the caller passes to ParseTime.
 func Time(name string, into any) Field { return Custom(name, into, wantTime) }
 
-// Duration describes a string that the caller passes to ParseDuration.
+// Duration describes a string that the caller parses as a duration.
 func Duration(name string, into any) Field { return Custom(name, into, wantDuration) }
 
 // Custom describes a member of any type. want completes the error message "want ...".

@@ -32,13 +32,21 @@ func ParseTime(name string, text *string) (*int64, error) {
 	return &ms, nil
 }
 
-// ParseDuration parses the duration in the member with this name.
-func ParseDuration(name, text string) (time.Duration, error) {
-	d, err := timetext.ParseDuration(text)
-	if err != nil {
-		return 0, problem.Invalidf("field %q: want %s", name, wantDuration)
+const maxTTL = 100 * 365 * 24 * time.Hour
+
+// ParseTTL parses the member ttl, the lifetime of a link or a code: 0 if absent.
+func ParseTTL(text *string) (time.Duration, error) {
+	if text == nil {
+		return 0, nil
 	}
-	return d, nil
+	ttl, err := timetext.ParseDuration(*text)
+	if err != nil {
+		return 0, problem.Invalidf(`field "ttl": want %s`, wantDuration)
+	}
+	if ttl < time.Millisecond || ttl > maxTTL {
+		return 0, problem.Invalidf("ttl: want 1 millisecond to 100 years")
+	}
+	return ttl, nil
 }
 
 // FormatTime formats a time of the state machine (Unix milliseconds) in RFC 3339. Times outside the years 1970

@@ -81,9 +81,7 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	if made.Row.Keyspace != request.Keyspace { // another Service has ignored it; nobody learns the secret
 		return problem.NotSupported.Errorf("this node cannot limit a token to a key space")
 	}
-	header := c.Response().Header()
-	header["Cache-Control"] = respond.NoStore
-	respond.MarkMutation(header, made.Index, false)
+	respond.MarkMutation(c.Response().Header(), made.Index, false)
 	answer := newTokenJSON(made.ID, made.Row)
 	answer.Token = made.Text
 	return respond.JSON(c, http.StatusCreated, answer)
@@ -161,7 +159,6 @@ func (h *Handler) Self(_ context.Context, c echo.Context) error {
 	if b := access.Bearer(c); access.Guarded(c) {
 		answer.Role, answer.Owner = access.RoleName(b.Role), b.Owner
 	}
-	c.Response().Header()["Cache-Control"] = respond.NoStore
 	return respond.JSON(c, http.StatusOK, answer)
 }
 

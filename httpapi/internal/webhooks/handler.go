@@ -189,9 +189,8 @@ func (h *Handler) putWebhook(ctx context.Context, c echo.Context, body []byte, o
 		return err
 	}
 	hook, outcome := h.node.PutWebhook(ctx, op, idem)
-	respond.MarkMutation(c.Response().Header(), outcome.Index, outcome.Replayed)
-	if outcome.Err != nil {
-		return outcome.Err
+	if err := respond.MarkOutcome(c, outcome); err != nil {
+		return err
 	}
 	answer := newWebhookJSON(hook)
 	if op.Secret != nil {

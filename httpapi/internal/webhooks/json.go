@@ -65,12 +65,7 @@ var pauseNames = map[pb.Webhook_Pause]string{pb.Webhook_BY_ADMIN: "admin", pb.We
 
 // newWebhookJSON leaves out the secret and the values of the headers.
 func newWebhookJSON(h *pb.Webhook) webhookJSON {
-	at := func(ms int64) string {
-		if ms == 0 {
-			return ""
-		}
-		return strictjson.FormatTime(ms)
-	}
+	at := strictjson.OptionalTime
 	j := webhookJSON{
 		ID: h.Id, URL: h.Url, Name: h.Name, Events: subscribed(h.Types), Domain: h.Domain, BatchSize: h.BatchSize, HeaderNames: headerNames(h),
 		VisitsInterval: briefDuration(time.Duration(h.Interval) * time.Millisecond),
@@ -212,8 +207,8 @@ func decodeRotation(body []byte) (op *pb.PutWebhook, err error) {
 func webhookSecret(text *string) ([]byte, error) {
 	if text == nil {
 		secret := make([]byte, newSecret)
-		_, err := rand.Read(secret)
-		return secret, err
+		rand.Read(secret)
+		return secret, nil
 	}
 	encoded, ok := strings.CutPrefix(*text, secretPrefix)
 	secret, err := base64.StdEncoding.DecodeString(encoded)
