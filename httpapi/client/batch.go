@@ -64,7 +64,7 @@ func (c *Client) CreateLinks(ctx context.Context, links []NewLink, opts ...Optio
 	if len(links) > MaxBatch {
 		return nil, fmt.Errorf("client: %d links: at most %d in a batch", len(links), MaxBatch)
 	}
-	idempotencyKey, from := keyOr(apply(opts).idempotencyKey), receiptLines(links)
+	idempotencyKey, from := keyOrRandom(optionsOf(opts).idempotencyKey), receiptLines(links)
 	results, err := c.postBatch(ctx, links, from, idempotencyKey)
 	// A line mismatches if an earlier call with this idempotency key has sent its whole receipt.
 	needsReceipt := func(i int) bool {

@@ -31,7 +31,7 @@ func WithLocalRead() Option {
 	return func(o *options) { o.local = true }
 }
 
-func apply(opts []Option) (o options) {
+func optionsOf(opts []Option) (o options) {
 	for _, opt := range opts {
 		opt(&o)
 	}
@@ -48,7 +48,7 @@ func (c *Client) read(ctx context.Context, path string, query url.Values, opts [
 }
 
 func (c *Client) get(ctx context.Context, path string, query url.Values, opts []Option) (*answer, error) {
-	if apply(opts).local {
+	if optionsOf(opts).local {
 		if query == nil {
 			query = url.Values{}
 		}
@@ -59,7 +59,7 @@ func (c *Client) get(ctx context.Context, path string, query url.Values, opts []
 
 // mutate is exchange for a request with an idempotency key.
 func (c *Client) mutate(ctx context.Context, method, path string, body any, opts []Option, into any) (Meta, error) {
-	return c.exchange(ctx, &call{method: method, path: path, idempotencyKey: keyOr(apply(opts).idempotencyKey)}, body, into)
+	return c.exchange(ctx, &call{method: method, path: path, idempotencyKey: keyOrRandom(optionsOf(opts).idempotencyKey)}, body, into)
 }
 
 // exchange runs a call with body as JSON, and decodes the JSON response. Both body and into may be nil.

@@ -23,7 +23,7 @@ type Keys struct {
 // Take takes count keys, from 1 to 100,000, of a key space; "" is the default key space. If a response is
 // lost, so are its keys, except with WithIdempotencyKey. See the package comment.
 func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...Option) (Keys, error) {
-	o := apply(opts)
+	o := optionsOf(opts)
 	call := &call{method: http.MethodPost, path: "/v1/keys", idempotencyKey: o.idempotencyKey, keyLater: true}
 	err := call.setJSON(struct {
 		Count    int    `json:"count"`
@@ -34,7 +34,7 @@ func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...O
 		return Keys{}, err
 	}
 	if o.terms != (CodeTerms{}) { // a lost take would count as issued
-		call.idempotencyKey = keyOr(o.idempotencyKey)
+		call.idempotencyKey = keyOrRandom(o.idempotencyKey)
 	}
 	if call.idempotencyKey == "" && count == 1 && keyspace == "" {
 		call.body, call.size, call.contentType = nil, 0, "" // an empty body is the fastest
@@ -88,7 +88,7 @@ func (c *Client) Inspect(ctx context.Context, keyspace, key string, opts ...Opti
 // skips those that are bound or returned meanwhile. And if an older node or a proxy refuses the size of the
 // request, Return sends the keys in parts, in their order, up to the first part that fails.
 func (c *Client) Return(ctx context.Context, receipt string, keys []string, opts ...Option) (returned int, err error) {
-	idempotencyKey := keyOr(apply(opts).idempotencyKey)
+	idempotencyKey := keyOrRandom(optionsOf(opts).idempotencyKey)
 	returned, err = c.returnSome(ctx, receipt, keys, idempotencyKey)
 	if e, ok := errors.AsType[*Error](err); ok && e.Status == http.StatusRequestEntityTooLarge && len(keys) > 1 && !errors.Is(err, ErrOutcomeUnknown) {
 		return c.returnInParts(ctx, receipt, keys, idempotencyKey)

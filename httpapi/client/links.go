@@ -147,7 +147,7 @@ func (c *Client) DeleteLinkIfVersion(ctx context.Context, key string, version ui
 func (c *Client) deleteLink(ctx context.Context, key string, query url.Values, opts []Option) error {
 	_, err := c.do(ctx, &call{
 		method: http.MethodDelete, path: linkPath(key), query: query,
-		idempotencyKey: keyOr(apply(opts).idempotencyKey),
+		idempotencyKey: keyOrRandom(optionsOf(opts).idempotencyKey),
 	})
 	return err
 }

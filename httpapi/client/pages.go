@@ -18,7 +18,7 @@ func (c *Client) Links(ctx context.Context, q LinkQuery, opts ...Option) iter.Se
 // limit on the total. Config.Timeout applies to each page. An error ends the sequence; the NextCursor of the
 // previous page resumes it.
 func (c *Client) LinkPages(ctx context.Context, q LinkQuery, opts ...Option) iter.Seq2[LinkPage, error] {
-	if apply(opts).readAhead {
+	if optionsOf(opts).readAhead {
 		return c.linkPagesAhead(ctx, q, opts)
 	}
 	return pages(q.Cursor, func(cursor string) (LinkPage, string, error) {

@@ -60,7 +60,7 @@ type call struct {
 // idempotentCall returns a call for a change that has no second effect as long as its attempts run one after the
 // other, such as a change of membership. Its idempotency key only marks it as retryable.
 func idempotentCall(method, path string) *call {
-	return &call{method: method, path: path, idempotencyKey: keyOr(""), alone: true}
+	return &call{method: method, path: path, idempotencyKey: keyOrRandom(""), alone: true}
 }
 
 // reads reports whether the call changes nothing.
@@ -87,11 +87,11 @@ func (c *call) setJSON(v any) error {
 	return nil
 }
 
-// held returns how long a node may work on the call before ctx ends.
-func (c *call) held(ctx context.Context) time.Duration {
-	held := min(cmp.Or(c.hold, tryTimeout), left(ctx)/10*9) // leaves time for the response
+// nodeTimeout returns how long a node may work on the call before ctx ends.
+func (c *call) nodeTimeout(ctx context.Context) time.Duration {
+	held := min(cmp.Or(c.hold, tryTimeout), timeLeft(ctx)/10*9) // leaves time for the response
 	if !c.hedged() {
-		held = min(held, left(ctx)/2) // leaves time for another node
+		held = min(held, timeLeft(ctx)/2) // leaves time for another node
 	}
 	return max(held, time.Millisecond)
 }
@@ -151,7 +151,7 @@ func (a *answer) isProxyPage() bool {
 // decode decodes a JSON response into v.
 func (a *answer) decode(v any) error {
 	if err := json.Unmarshal(a.body, v); err != nil {
-		return withKey(a.key, unknown(a.changed, fmt.Errorf("client: invalid response: %w", err)))
+		return withKey(a.key, unknownIf(a.changed, fmt.Errorf("client: invalid response: %w", err)))
 	}
 	return nil
 }

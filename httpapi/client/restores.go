@@ -79,7 +79,7 @@ func (o options) report(job RestoreJob) {
 // StartRestore is [Client.Restore], but returns once a node has the backup. The job is already done, and has no
 // ID, if a restore with the same idempotency key has succeeded, or if some nodes do not support jobs yet.
 func (c *Client) StartRestore(ctx context.Context, file io.ReaderAt, size int64, floor uint64, opts ...Option) (job RestoreJob, err error) {
-	o := apply(opts)
+	o := optionsOf(opts)
 	if floor > 0 {
 		o.floors = append(o.floors, strconv.FormatUint(floor, 10))
 	}
@@ -87,7 +87,7 @@ func (c *Client) StartRestore(ctx context.Context, file io.ReaderAt, size int64,
 	defer cancel()
 	got, err := c.ask(ctx, &call{
 		method: http.MethodPut, path: snapshotPath, query: url.Values{"floor": o.floors}, body: file, size: size,
-		idempotencyKey: keyOr(o.idempotencyKey), alone: true, hold: batchTimeout, endless: true, async: true,
+		idempotencyKey: keyOrRandom(o.idempotencyKey), alone: true, hold: batchTimeout, endless: true, async: true,
 	}).whole()
 	if err != nil {
 		return job, err
@@ -133,7 +133,7 @@ func (c *Client) WaitRestore(ctx context.Context, id string, opts ...Option) (Re
 		switch {
 		case err == nil:
 			heard = time.Now()
-			if apply(opts).report(job); job.Ended() {
+			if optionsOf(opts).report(job); job.Ended() {
 				return job, nil
 			}
 		case isFinal(err), time.Since(heard) > restoreOutage:

@@ -55,11 +55,11 @@ func (c *Client) ask(ctx context.Context, call *call) *asking {
 
 // silence returns how long a node may be silent, so that each node gets its share of the time.
 func (c *Client) silence(ctx context.Context) time.Duration {
-	return max(leastWait, min(maxSilence, left(ctx)/time.Duration(len(c.nodes)+1)))
+	return max(leastWait, min(maxSilence, timeLeft(ctx)/time.Duration(len(c.nodes)+1)))
 }
 
-// left returns the time until the deadline of ctx.
-func left(ctx context.Context) time.Duration {
+// timeLeft returns the time until the deadline of ctx.
+func timeLeft(ctx context.Context) time.Duration {
 	if deadline, ok := ctx.Deadline(); ok {
 		return time.Until(deadline)
 	}
@@ -90,7 +90,7 @@ func (a *asking) whole() (*answer, error) {
 		if t.err == nil {
 			return got, nil
 		}
-		if err := a.failed(t); err != nil {
+		if err := a.recordFailure(t); err != nil {
 			return nil, err
 		}
 	}
@@ -119,7 +119,7 @@ func (a *asking) answer() (*try, error) {
 				a.client.failFast.Store(false)
 				return t, nil
 			}
-			if err := a.failed(t); err != nil {
+			if err := a.recordFailure(t); err != nil {
 				return nil, err
 			}
 			if t.number == a.tries {
@@ -127,7 +127,7 @@ func (a *asking) answer() (*try, error) {
 			}
 		case <-ended:
 			if len(a.open) == 0 {
-				return nil, a.gaveUp()
+				return nil, a.giveUp()
 			}
 			ended = nil // the open attempts end now and report whether the call was sent
 		}
@@ -149,7 +149,7 @@ func (a *asking) start() time.Duration {
 	}
 	if a.call.keyLater && a.call.idempotencyKey == "" && (a.mayHave || len(a.open) > 0) {
 		keyed := *a.call
-		keyed.idempotencyKey = keyOr("")
+		keyed.idempotencyKey = keyOrRandom("")
 		a.call = &keyed
 	}
 	t := a.client.newTry(a.ctx, a.call, (a.first+i)%len(a.errs))
@@ -191,8 +191,8 @@ func (c *Client) moveOn(at int) (next uint32, moved bool) {
 	return next, c.current.CompareAndSwap(uint32(at), next)
 }
 
-// failed records the result of a failed attempt. If it returns an error, the call has ended.
-func (a *asking) failed(t *try) error {
+// recordFailure records the result of a failed attempt. If it returns an error, the call has ended.
+func (a *asking) recordFailure(t *try) error {
 	t.cancel(t.err)
 	if a.errs[t.at] == nil || a.ctx.Err() == nil { // a timeout says less than an earlier error
 		a.errs[t.at] = fmt.Errorf("%s: %w", t.node.name, t.err)
@@ -207,17 +207,17 @@ func (a *asking) failed(t *try) error {
 	switch {
 	case isFinal(t.err):
 		others := a.mayHave || len(a.open) > 0 && !a.call.reads()
-		return withKey(a.call.idempotencyKey, unknown(others && !refusal.logged, t.err))
+		return withKey(a.call.idempotencyKey, unknownIf(others && !refusal.logged, t.err))
 	case unclear && !a.call.repeatable():
 		a.leave(t, t.err)
-		return unknown(true, t.err)
+		return unknownIf(true, t.err)
 	case len(a.open) == 0 && (a.all(refusedByProxy) || a.client.failFast.Load() && a.all(leadsNowhere)):
-		return a.gaveUp()
+		return a.giveUp()
 	case len(a.open) == 0 && errors.Is(a.ctx.Err(), context.DeadlineExceeded):
 		a.leave(t, t.err)
-		return a.gaveUp()
-	case len(a.open) == 0 && (a.ctx.Err() != nil || a.tries == maxRounds*len(a.errs) || a.limited() > left(a.ctx)):
-		return a.gaveUp()
+		return a.giveUp()
+	case len(a.open) == 0 && (a.ctx.Err() != nil || a.tries == maxRounds*len(a.errs) || a.requestedWait() > timeLeft(a.ctx)):
+		return a.giveUp()
 	}
 	if refusal == nil || !refusal.burdened() {
 		a.leave(t, t.err)
@@ -235,11 +235,11 @@ func (a *asking) pause() time.Duration {
 	if a.tries%len(a.errs) > 0 || a.tries == 0 {
 		return 0
 	}
-	return max(backoff(a.tries/len(a.errs)), a.limited())
+	return max(backoff(a.tries/len(a.errs)), a.requestedWait())
 }
 
-// limited returns how long to wait if all nodes ask for it, otherwise 0.
-func (a *asking) limited() time.Duration {
+// requestedWait returns how long to wait if all nodes ask for it, otherwise 0.
+func (a *asking) requestedWait() time.Duration {
 	soonest := never
 	for _, err := range a.errs {
 		var refusal *Error
@@ -251,13 +251,13 @@ func (a *asking) limited() time.Duration {
 	return soonest
 }
 
-// gaveUp returns the error of a call that ran out of rounds or time.
-func (a *asking) gaveUp() error {
+// giveUp returns the error of a call that ran out of rounds or time.
+func (a *asking) giveUp() error {
 	err := joinNodeErrors(a.errs)
 	if ended := a.ctx.Err(); ended != nil && !errors.Is(err, ended) {
 		err = fmt.Errorf("%w: %w", ended, err)
 	}
-	return withKey(a.call.idempotencyKey, unknown(a.mayHave, err))
+	return withKey(a.call.idempotencyKey, unknownIf(a.mayHave, err))
 }
 
 // joinNodeErrors joins the errors of all addresses. Those of proxies come last, so that errors.As prefers what a
@@ -281,8 +281,8 @@ func joinNodeErrors(errs []error) error {
 	return err
 }
 
-// unknown adds ErrOutcomeUnknown to err if mayHave is true.
-func unknown(mayHave bool, err error) error {
+// unknownIf adds ErrOutcomeUnknown to err if mayHave is true.
+func unknownIf(mayHave bool, err error) error {
 	if mayHave && !errors.Is(err, ErrOutcomeUnknown) {
 		return fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
 	}
@@ -295,8 +295,8 @@ func backoff(round int) time.Duration {
 	return longest/2 + rand.N(longest/2)
 }
 
-// keyOr returns the given idempotency key, or a new one if it is empty.
-func keyOr(given string) string {
+// keyOrRandom returns the given idempotency key, or a new one if it is empty.
+func keyOrRandom(given string) string {
 	if given != "" {
 		return given
 	}

@@ -34,7 +34,7 @@ func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 		case end.size > 0: // w is no longer empty
 			return got.err
 		}
-		if err := asked.failed(got); err != nil {
+		if err := asked.recordFailure(got); err != nil {
 			return err
 		}
 	}
@@ -91,8 +91,8 @@ func WithAutoFloor() Option {
 // the others have a copy. If ctx ends first, Restore takes up to two more seconds to cancel the job. If that
 // fails, the job may continue, and the error is [ErrOutcomeUnknown].
 func (c *Client) Restore(ctx context.Context, file io.ReaderAt, size int64, floor uint64, opts ...Option) (Restored, error) {
-	o := apply(opts)
-	key := keyOr(o.idempotencyKey)
+	o := optionsOf(opts)
+	key := keyOrRandom(o.idempotencyKey)
 	opts = append(slices.Clip(opts), WithIdempotencyKey(key))
 	for jobs := 1; ; jobs++ {
 		job, err := c.StartRestore(ctx, file, size, floor, opts...)
@@ -119,7 +119,7 @@ func (c *Client) abandonRestore(ctx context.Context, id string, err error) error
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abandonTimeout)
 	defer cancel()
 	if c.CancelRestore(ctx, id) != nil {
-		return unknown(true, err)
+		return unknownIf(true, err)
 	}
 	return fmt.Errorf("%w; nothing was restored", err)
 }

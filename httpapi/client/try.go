@@ -68,7 +68,7 @@ func (t *try) send(silence time.Duration) {
 			return
 		}
 	}
-	held := t.held(t.ctx)
+	held := t.nodeTimeout(t.ctx)
 	if t.alone && !t.endless {
 		defer time.AfterFunc(held+slack, func() { t.cancel(errSilent) }).Stop()
 	} else if !t.hedged() {
@@ -164,7 +164,7 @@ type steadyBody struct {
 func (b *steadyBody) Read(p []byte) (int, error) {
 	limit := maxStall
 	if !b.try.stream {
-		limit = min(limit, left(b.try.ctx)/2) // leaves time for the next node
+		limit = min(limit, timeLeft(b.try.ctx)/2) // leaves time for the next node
 	}
 	stalled := time.AfterFunc(limit, func() { b.try.cancel(errStalled) })
 	defer stalled.Stop()

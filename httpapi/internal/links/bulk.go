@@ -89,15 +89,15 @@ func (h *Handler) bulkResult(ctx context.Context, c echo.Context, req bulkReques
 }
 
 // stepBulk runs one step.
-func (h *Handler) stepBulk(ctx context.Context, c echo.Context, request bulkRequest, action bulkAction) (*bulkStep, error) {
+func (h *Handler) stepBulk(ctx context.Context, c echo.Context, req bulkRequest, action bulkAction) (*bulkStep, error) {
 	release, err := h.Bulks.Take(ctx, h.Access.Client(c))
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	request.filter.Domain = access.Domain(c)
+	req.filter.Domain = access.Domain(c)
 	deadline, _ := ctx.Deadline()
-	step := &bulkStep{bulkRequest: request, handler: h, action: action, as: access.Actor(c), by: access.Bearer(c).Owner,
+	step := &bulkStep{bulkRequest: req, handler: h, action: action, as: access.Actor(c), by: access.Bearer(c).Owner,
 		end: time.Now().Add(min(bulkTime, time.Until(deadline)/2))}
 	// An error would tell the client that nothing happened. So a step that has changed links reports its progress
 	// instead. If the cause persists, the next step reports it.
@@ -105,7 +105,7 @@ func (h *Handler) stepBulk(ctx context.Context, c echo.Context, request bulkRequ
 		if step.Count == 0 {
 			return nil, err
 		}
-		if step.after == request.after { // the first entry succeeded only in part
+		if step.after == req.after { // the first entry succeeded only in part
 			return nil, problem.OutcomeUnknown.Errorf("only some links were changed; repeat the request")
 		}
 	}

@@ -22,11 +22,11 @@ import (
 
 // BulkDelete is POST /v1/links/bulk/delete.
 func (h *Handler) BulkDelete(ctx context.Context, c echo.Context) error {
-	request, err := h.decodeBulk(c, bulkRequest{})
+	req, err := h.decodeBulk(c, bulkRequest{})
 	if err != nil {
 		return err
 	}
-	return h.runBulk(ctx, c, request, func(as string, l fsm.KeyedLink) (*cluster.LinkChange, error) {
+	return h.runBulk(ctx, c, req, func(as string, l fsm.KeyedLink) (*cluster.LinkChange, error) {
 		return &cluster.LinkChange{Delete: &pb.DeleteLink{Key: l.Key, As: as, IfVersion: &l.Link.Version}}, nil
 	})
 }
@@ -35,7 +35,7 @@ func (h *Handler) BulkDelete(ctx context.Context, c echo.Context) error {
 func (h *Handler) BulkUpdate(ctx context.Context, c echo.Context) error {
 	var edit bulkEdit
 	var f linkjson.Fields
-	request, err := h.decodeBulk(c, bulkRequest{},
+	req, err := h.decodeBulk(c, bulkRequest{},
 		strictjson.Strings("add_tags", &edit.add).AtMost(linkjson.MaxTags),
 		strictjson.Strings("remove_tags", &edit.remove).AtMost(linkjson.MaxTags),
 		strictjson.String("set_owner", &edit.owner),
@@ -46,10 +46,10 @@ func (h *Handler) BulkUpdate(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	edit.expires, edit.lives = f.Expires, f.Lifetime
-	if err := edit.check(request.filter.Now); err != nil {
+	if err := edit.check(req.filter.Now); err != nil {
 		return err
 	}
-	return h.runBulk(ctx, c, request, edit.action)
+	return h.runBulk(ctx, c, req, edit.action)
 }
 
 // decodeBulk decodes the selection of a bulk action into r. more are the fields of the action.

@@ -83,8 +83,8 @@ func (b *batch) notePassword(link *pb.Link, line []byte) error {
 
 func (h *Handler) hashPasswords(ctx context.Context, c echo.Context, b *batch) error {
 	for _, line := range b.passwords {
-		request := b.requests[line.request]
-		if err := h.hashPassword(ctx, c, line.data, &request.Create.Link.PasswordHash, request.Idempotency); err != nil {
+		req := b.requests[line.request]
+		if err := h.hashPassword(ctx, c, line.data, &req.Create.Link.PasswordHash, req.Idempotency); err != nil {
 			return err
 		}
 	}

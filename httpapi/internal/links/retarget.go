@@ -35,7 +35,7 @@ type retargetResult struct {
 func (h *Handler) Retarget(ctx context.Context, c echo.Context) error {
 	var from, to string
 	t := &retargeting{check: func(url string) error { return h.Site.CheckTarget(url, c.Request()) }}
-	request, err := h.decodeBulk(c, bulkRequest{concerns: t.concerns}, strictjson.String("from", &from), strictjson.String("to", &to))
+	req, err := h.decodeBulk(c, bulkRequest{concerns: t.concerns}, strictjson.String("from", &from), strictjson.String("to", &to))
 	if err != nil {
 		return err
 	}
@@ -45,10 +45,10 @@ func (h *Handler) Retarget(ctx context.Context, c echo.Context) error {
 	if err := t.check(to); err != nil {
 		return problem.InvalidURL.Errorf("to: %s", problem.From(err).Detail).About("to")
 	}
-	if t.result.BulkResult, err = h.bulkResult(ctx, c, request, t.action); err != nil {
+	if t.result.BulkResult, err = h.bulkResult(ctx, c, req, t.action); err != nil {
 		return err
 	}
-	if !request.dryRun {
+	if !req.dryRun {
 		t.result.Examples = nil // they may not have been applied
 	}
 	return respond.JSON(c, http.StatusOK, t.result)

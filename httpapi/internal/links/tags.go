@@ -51,44 +51,44 @@ func (h *Handler) ListTags(ctx context.Context, c echo.Context) error {
 
 // RenameTag is POST /v1/tags/rename.
 func (h *Handler) RenameTag(ctx context.Context, c echo.Context) error {
-	var request bulkRequest
+	var req bulkRequest
 	var tag, to string
-	if err := request.decode(c, strictjson.String("tag", &tag), strictjson.String("to", &to)); err != nil {
+	if err := req.decode(c, strictjson.String("tag", &tag), strictjson.String("to", &to)); err != nil {
 		return err
 	}
 	if tag == "" || to == "" || to == tag {
 		return problem.Invalidf("want a tag, and a different name to rename it to")
 	}
-	return h.replaceTag(ctx, c, request, tag, to)
+	return h.replaceTag(ctx, c, req, tag, to)
 }
 
 // DeleteTag is POST /v1/tags/delete.
 func (h *Handler) DeleteTag(ctx context.Context, c echo.Context) error {
-	var request bulkRequest
+	var req bulkRequest
 	var tag string
-	if err := request.decode(c, strictjson.String("tag", &tag)); err != nil {
+	if err := req.decode(c, strictjson.String("tag", &tag)); err != nil {
 		return err
 	}
-	return h.replaceTag(ctx, c, request, tag)
+	return h.replaceTag(ctx, c, req, tag)
 }
 
-func (h *Handler) replaceTag(ctx context.Context, c echo.Context, request bulkRequest, tag string, with ...string) error {
+func (h *Handler) replaceTag(ctx context.Context, c echo.Context, req bulkRequest, tag string, with ...string) error {
 	edit := bulkEdit{remove: []string{tag}, add: with, exact: true}
 	if err := edit.check(0); err != nil {
 		return err
 	}
-	if request.after == "" {
+	if req.after == "" {
 		stored, err := h.StoredTag(ctx, edit.remove[0])
 		if err != nil {
 			return err
 		}
-		request.cleaned = stored != edit.remove[0]
+		req.cleaned = stored != edit.remove[0]
 	}
-	if request.cleaned {
+	if req.cleaned {
 		edit.remove[0] = cmp.Or(tagname.Clean(tag), tag)
 	}
-	request.filter.Tags = edit.remove
-	return h.runBulk(ctx, c, request, edit.action)
+	req.filter.Tags = edit.remove
+	return h.runBulk(ctx, c, req, edit.action)
 }
 
 // StoredTag returns the one tag that is meant when a tag is renamed or deleted: the typed one if a link has it, else

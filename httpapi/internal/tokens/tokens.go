@@ -65,20 +65,20 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	request, err := decodeToken(body)
+	req, err := decodeToken(body)
 	if err != nil {
 		return err
 	}
-	if request.Domain != "" {
-		if request.Domain, err = h.Access.AllowedDomain(c, request.Domain); err != nil {
+	if req.Domain != "" {
+		if req.Domain, err = h.Access.AllowedDomain(c, req.Domain); err != nil {
 			return err
 		}
 	}
-	made, err := h.Node.CreateToken(ctx, request)
+	made, err := h.Node.CreateToken(ctx, req)
 	if err != nil {
 		return err
 	}
-	if made.Row.Keyspace != request.Keyspace { // another Service has ignored it; nobody learns the secret
+	if made.Row.Keyspace != req.Keyspace { // another Service has ignored it; nobody learns the secret
 		return problem.NotSupported.Errorf("this node cannot limit a token to a key space")
 	}
 	respond.MarkMutation(c.Response().Header(), made.Index, false)

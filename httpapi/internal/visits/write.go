@@ -119,7 +119,7 @@ func (c *Counter) writeFirst(ctx context.Context) error {
 	batch := c.outbox.batches[0]
 	switch err := c.log.RecordVisits(ctx, batch); {
 	case errors.Is(err, cluster.ErrUpgrade):
-		return c.writeOlder(ctx, batch)
+		return c.writeLegacy(ctx, batch)
 	case errors.Is(err, fsm.ErrInvalidCommand): // it would block all later batches
 		c.lose(visitsOf(batch), "the log refused them", err)
 	case err != nil:
@@ -129,9 +129,9 @@ func (c *Counter) writeFirst(ctx context.Context) error {
 	return nil
 }
 
-// writeOlder writes a few visits of the first batch to a cluster that has no journal yet. That cluster would count a
+// writeLegacy writes a few visits of the first batch to a cluster that has no journal yet. That cluster would count a
 // repeated command twice, so a stop does not cancel the write.
-func (c *Counter) writeOlder(ctx context.Context, batch *pb.RecordVisits) error {
+func (c *Counter) writeLegacy(ctx context.Context, batch *pb.RecordVisits) error {
 	deadline, _ := ctx.Deadline()
 	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
 	defer cancel()
