@@ -288,6 +288,9 @@ func TestEveryRouteNeedsItsRole(t *testing.T) {
 						if e.Code == 401 || e.Code == 403 {
 							t.Errorf("refused: %s", e.Body)
 						}
+						if !r.IsPublic() {
+							e.wantHeader("Cache-Control", "no-store")
+						}
 					case b.role == pb.Role_NO_ROLE:
 						e.wantProblem(401, "unauthorized").wantHeader("WWW-Authenticate", "Bearer")
 						wantUnasked(t, &node.Node)
