@@ -201,7 +201,7 @@ func TestServeOfAnUnfitNodeEndsAtOnce(t *testing.T) {
 
 func awaitRefusal(t *testing.T, address string) {
 	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); ; {
+	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(10 * time.Millisecond) {
 		conn, err := net.Dial("tcp", strings.TrimPrefix(address, "http://"))
 		if err != nil {
 			return
