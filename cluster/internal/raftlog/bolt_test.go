@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog/logtest"
@@ -109,39 +110,49 @@ func TestLogInUse(t *testing.T) {
 // A damaged file either causes an error or does no harm. It never causes a panic, a fault or a
 // hang.
 func TestLogCorrupt(t *testing.T) {
+	// With small pages, few entries make a tree of three levels. With a free list that is an array, each run
+	// damages the same file.
+	const page, entries = boltMinPage, 300
 	dir := t.TempDir()
-	log, _, closeLog := mustOpenLog(t, dir)
-	for i := range uint64(30) {
+	log, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(dir, FileName), BoltOptions: &bbolt.Options{PageSize: page, NoFreelistSync: true}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range uint64(entries / 10) {
 		var batch []*raft.Log
-		for j := range uint64(100) {
-			batch = append(batch, logtest.Entry(100*i+j+1, 1, strings.Repeat("x", 200)))
+		for j := range uint64(10) {
+			batch = append(batch, logtest.Entry(10*i+j+1, 1, strings.Repeat("x", 100)))
 		}
 		if err := log.StoreLogs(batch); err != nil {
 			t.Fatal(err)
 		}
 	}
-	closeLog()
+	log.Close()
 	good, err := os.ReadFile(filepath.Join(dir, FileName))
 	if err != nil {
 		t.Fatal(err)
 	}
-	page := os.Getpagesize()
 	used := 0
 	db, err := bbolt.Open(filepath.Join(dir, FileName), 0, &bbolt.Options{ReadOnly: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	db.View(func(tx *bbolt.Tx) error { used = int(tx.Size()); return nil })
+	db.View(func(tx *bbolt.Tx) error {
+		if depth := tx.Bucket([]byte("logs")).Stats().Depth; depth < 3 {
+			t.Errorf("the tree has only %d levels", depth)
+		}
+		used = int(tx.Size())
+		return nil
+	})
 	db.Close()
 	try := func(what string, data []byte, mustFail bool) {
 		t.Helper()
-		dir := t.TempDir()
 		if err := os.WriteFile(filepath.Join(dir, FileName), data, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		log, _, closeLog, err := openLog(dir)
 		if err == nil {
-			for i := range uint64(3000) { // readable or not, it must not fault
+			for i := range uint64(entries) { // readable or not, it must not fault
 				log.GetLog(i+1, new(raft.Log))
 			}
 			closeLog()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"syscall"
 	"testing"
@@ -332,11 +333,13 @@ func TestGuardAgainstModel(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 7))
 			g := newGuardUnderTest()
 			var model []*raft.Log // what raft was told
-			show := func() (s string) {
-				for _, e := range model {
-					s += fmt.Sprintf("%d@%d ", e.Index, e.Term)
+			compare := func(when string) {
+				same := func(got raft.Log, told *raft.Log) bool { return got.Index == told.Index && got.Term == told.Term }
+				if !slices.EqualFunc(logtest.Entries(t, g), model, same) {
+					told := raft.NewInmemStore()
+					told.StoreLogs(model)
+					t.Fatalf("seed %d, %s: shows %s, raft was told %s", seed, when, logtest.Contents(t, g), logtest.Contents(t, told))
 				}
-				return s
 			}
 			next, term := uint64(1), uint64(1)
 			for range 60 {
@@ -371,13 +374,9 @@ func TestGuardAgainstModel(t *testing.T) {
 						model = append(model[:n:n], logs...)
 					}
 				}
-				if got := logtest.Contents(t, g); got != show() {
-					t.Fatalf("seed %d: shows %s, raft was told %s", seed, got, show())
-				}
+				compare("at once")
 				logtest.Hang(time.Duration(rng.IntN(8)) * time.Second)
-				if got := logtest.Contents(t, g); got != show() {
-					t.Fatalf("seed %d, later: shows %s, raft was told %s", seed, got, show())
-				}
+				compare("later")
 			}
 			g.inner.Plan()
 			<-time.After(5 * time.Minute)

@@ -46,7 +46,9 @@ var errAppliedAnother = errors.New("the machines have applied different entries"
 // seconds here.
 func staleCommit(t *testing.T, bare bool) (err error) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, rigConfig{inFlight: 1, timeout: 2 * time.Second, bare: bare})
+		r := newRig(t, rigConfig{timeout: 2 * time.Second, bare: bare, tune: func(c *raft.Config) {
+			c.CommitTimeout = 10 * time.Millisecond // so replication backs off nearly all the time
+		}})
 		defer func() {
 			if stuck := r.stop(); stuck != nil {
 				err = errors.Join(err, fmt.Errorf("not stopped: %v", stuck))
@@ -80,8 +82,7 @@ func staleCommit(t *testing.T, bare bool) (err error) {
 			}
 		}
 		r.net.Up(old.id)
-		<-time.After(20 * time.Second)
-		if _, err = r.converged(30 * time.Second); err != nil {
+		if _, err = r.converged(20 * time.Second); err != nil {
 			err = fmt.Errorf("%w: %v", errAppliedAnother, err)
 		}
 	})

@@ -31,10 +31,11 @@ func (l *heldLog) GetLog(index uint64, entry *raft.Log) error {
 func TestRaftDeposedLeaderSendsNoTornLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var logs []*heldLog
-		r := newRig(t, rigConfig{nodes: "abcde", inFlight: 1, timeout: 2 * time.Second,
+		r := newRig(t, rigConfig{nodes: "abcde", timeout: 2 * time.Second,
 			tune: func(c *raft.Config) {
+				c.CommitTimeout = 10 * time.Millisecond
 				if c.LocalID == "a" { // it stays leader for a while
-					c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 20*time.Second, 20*time.Second, 20*time.Second
+					setTimeouts(c, 20*time.Second)
 				}
 			},
 			log: func(log raft.LogStore) raft.LogStore {

@@ -56,9 +56,9 @@ func TestRaftPausedLeaderDivergesWithTheFastPath(t *testing.T) {
 func pausedLeader(t *testing.T, seed uint64, bare bool) (err error) {
 	synctest.Test(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 695))
-		r := newRig(t, rigConfig{inFlight: 1, timeout: 2 * time.Second, bare: bare, tune: func(c *raft.Config) {
+		r := newRig(t, rigConfig{timeout: 2 * time.Second, bare: bare, tune: func(c *raft.Config) {
 			if c.LocalID == "a" {
-				c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 20*time.Second, 20*time.Second, 20*time.Second
+				setTimeouts(c, 20*time.Second)
 			}
 		}})
 		defer func() {
@@ -87,10 +87,10 @@ func pausedLeader(t *testing.T, seed uint64, bare bool) (err error) {
 		for i := range 1 + rng.IntN(5) {
 			next.raft.Apply(fmt.Appendf(nil, "after/%d", i), time.Second)
 		}
-		<-time.After(20 * time.Second) // replication has backed off
+		<-time.After(time.Second)
 		r.leader(20 * time.Second)
-		if err = r.logMatching(); err == nil {
-			_, err = r.converged(30 * time.Second)
+		if _, err = r.converged(30 * time.Second); err != nil { // replication has backed off
+			err = errors.Join(r.logMatching(), err)
 		}
 	})
 	return err

@@ -24,8 +24,9 @@ func withIdleRig(t *testing.T, test func(t *testing.T, r *rig, leader *rigNode))
 // withTunedIdleRig is withIdleRig with other settings. Node c does not win the first election.
 func withTunedIdleRig(t *testing.T, tune func(*raft.Config), test func(t *testing.T, r *rig, leader *rigNode)) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, rigConfig{inFlight: 1, timeout: Timeout, tune: func(c *raft.Config) {
-			c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = idleLease, idleLease, idleLease
+		r := newRig(t, rigConfig{timeout: Timeout, tune: func(c *raft.Config) {
+			setTimeouts(c, idleLease)
+			c.CommitTimeout = 10 * time.Millisecond
 			tune(c)
 		}})
 		defer r.stop()

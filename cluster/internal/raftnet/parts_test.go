@@ -13,8 +13,10 @@ import (
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
-// A leader sends 64 entries of a megabyte each to a node that receives six per second.
+// A leader sends entries of a megabyte each to a node that receives three per second. Together they take longer than
+// Timeout.
 func TestLargeEntriesReachASlowNode(t *testing.T) {
+	const count = 20
 	synctest.Test(t, func(t *testing.T) {
 		net := memnet.New()
 		from, to := transportOn(t, net, "a"), transportOn(t, net, "b")
@@ -28,7 +30,7 @@ func TestLargeEntriesReachASlowNode(t *testing.T) {
 					return
 				}
 				request := rpc.Command.(*raft.AppendEntriesRequest)
-				<-time.After(time.Duration(len(request.Entries)) * time.Second / 6)
+				<-time.After(time.Duration(len(request.Entries)) * time.Second / 3)
 				if request.PrevLogEntry == has {
 					has += uint64(len(request.Entries))
 				}
@@ -36,7 +38,7 @@ func TestLargeEntriesReachASlowNode(t *testing.T) {
 			}
 		}()
 		var entries []*raft.Log
-		for i := range uint64(64) {
+		for i := range uint64(count) {
 			entries = append(entries, &raft.Log{Index: i + 1, Term: 3, Data: make([]byte, 1<<20)})
 		}
 		for next := 0; next < len(entries); {
@@ -47,7 +49,7 @@ func TestLargeEntriesReachASlowNode(t *testing.T) {
 			}
 			next += len(request.Entries)
 		}
-		if has != 64 {
+		if has != count {
 			t.Errorf("raft believes that all entries have arrived, but only %d have", has)
 		}
 	})

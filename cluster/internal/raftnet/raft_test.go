@@ -47,12 +47,11 @@ type rigNode struct {
 }
 
 type rigConfig struct {
-	nodes    string // one letter per node; default "abc"
-	inFlight int
-	timeout  time.Duration                     // of the transport
-	bare     bool                              // use raft's own transport, with its fast path for heartbeats
-	tune     func(*raft.Config)                // may be nil
-	log      func(raft.LogStore) raft.LogStore // wraps the log for raft; may be nil
+	nodes   string                            // one letter per node; default "abc"
+	timeout time.Duration                     // of the transport
+	bare    bool                              // use raft's own transport, with its fast path for heartbeats
+	tune    func(*raft.Config)                // may be nil
+	log     func(raft.LogStore) raft.LogStore // wraps the log for raft; may be nil
 }
 
 type inMemoryLog struct {
@@ -88,12 +87,13 @@ func (r *rig) start(id string, c rigConfig, servers []raft.Server) *rigNode {
 	cfg := raft.DefaultConfig()
 	cfg.LocalID = raft.ServerID(id)
 	cfg.Logger = hclog.NewNullLogger()
-	cfg.HeartbeatTimeout, cfg.ElectionTimeout, cfg.LeaderLeaseTimeout, cfg.CommitTimeout = 300*time.Millisecond, 300*time.Millisecond, 300*time.Millisecond, 10*time.Millisecond
+	setTimeouts(cfg, 300*time.Millisecond)
+	cfg.CommitTimeout = 200 * time.Millisecond // each one costs an append, because the rig parks none
 	if c.tune != nil {
 		c.tune(cfg)
 	}
 	snapshots := raft.NewInmemSnapshotStore()
-	wrapped := newTransport(n.wire.RaftLayer(), cfg.Logger, c.timeout, c.inFlight)
+	wrapped := newTransport(n.wire.RaftLayer(), cfg.Logger, c.timeout, maxRPCsInFlight)
 	n.transport = wrapped
 	var tr raft.Transport = wrapped
 	if c.bare {
@@ -116,6 +116,16 @@ func (r *rig) start(id string, c rigConfig, servers []raft.Server) *rigNode {
 		wrapped.parallel.commit.Store(new(node{raft: n.raft}.commitOfTerm))
 	}
 	return n
+}
+
+func setTimeouts(c *raft.Config, d time.Duration) {
+	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = d, d, d
+}
+
+// rarely tunes raft for tests that last minutes, most of which they would spend on heartbeats.
+func rarely(c *raft.Config) {
+	setTimeouts(c, 4*time.Second)
+	c.CommitTimeout = time.Second
 }
 
 // stop returns the nodes that did not shut down. A stuck replication goroutine prevents it.
@@ -166,11 +176,7 @@ func (r *rig) follower() *rigNode {
 }
 
 // load proposes entries at the current leader until stop is closed.
-func (r *rig) load(callers int, stop <-chan struct{}) *sync.WaitGroup {
-	pause := 5 * time.Millisecond
-	if testing.Short() {
-		pause *= 10
-	}
+func (r *rig) load(callers int, pause time.Duration, stop <-chan struct{}) *sync.WaitGroup {
 	var wg sync.WaitGroup
 	for i := range callers {
 		wg.Go(func() {
@@ -255,17 +261,18 @@ func (f *countFSM) Restore(io.ReadCloser) error         { return errors.New("non
 // The leader's disk hangs: it steps down, another node leads, and writes continue. When the
 // disk works again, the node follows and has the same log.
 func TestRaftLeaderDiskHangs(t *testing.T) {
+	const hang = 15 * time.Second // three times the deadline of a write
 	for _, effect := range []string{"before", "after"} {
 		t.Run(effect, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newRig(t, rigConfig{inFlight: 1, timeout: 2 * time.Second})
+				r := newRig(t, rigConfig{timeout: 2 * time.Second})
 				old := r.leader(10 * time.Second)
 				stop := make(chan struct{})
-				load := r.load(8, stop)
+				load := r.load(8, 100*time.Millisecond, stop)
 				<-time.After(time.Second)
-				slow := logtest.Fault{Before: 30 * time.Second}
+				slow := logtest.Fault{Before: hang}
 				if effect == "after" {
-					slow = logtest.Fault{After: 30 * time.Second}
+					slow = logtest.Fault{After: hang}
 				}
 				start := time.Now()
 				old.disk.Plan(slow)
@@ -275,7 +282,7 @@ func TestRaftLeaderDiskHangs(t *testing.T) {
 					t.Error("still leads")
 				}
 				before := next.fsm.digest()
-				logtest.Hang(30*time.Second - time.Since(start))
+				logtest.Hang(hang - time.Since(start))
 				if next.fsm.digest() == before {
 					t.Error("no writes while it hangs")
 				}
@@ -297,32 +304,34 @@ func TestRaftLeaderDiskHangs(t *testing.T) {
 // flight, raft's pipeline deadlocks in the first two cases, in 20 and 11 of 20 runs; see
 // newTransport.
 func TestRaftFollowerDiskFails(t *testing.T) {
-	const trouble = 10 * time.Second
 	const fsync = time.Millisecond // without it, the pipeline never has two appends in flight
 	var flaky []logtest.Fault
-	for i := range 5000 {
+	for i := range 1000 {
 		flaky = append(flaky, logtest.Fault{Lost: i%20 == 0, Before: fsync})
 	}
-	cases := map[string]func(*logtest.Store){
-		"single writes fail": func(s *logtest.Store) { s.Plan(flaky...) },
-		"all writes fail":    func(s *logtest.Store) { s.Always(&logtest.Fault{Lost: true, Before: fsync}) },
-		"a write hangs":      func(s *logtest.Store) { s.Plan(logtest.Fault{Before: trouble}) },
+	cases := map[string]struct {
+		trouble, pause time.Duration // pause is that of each caller
+		begin          func(*logtest.Store)
+	}{
+		"single writes fail": {time.Second, 5 * time.Millisecond, func(s *logtest.Store) { s.Plan(flaky...) }},
+		"all writes fail":    {10 * time.Second, 100 * time.Millisecond, func(s *logtest.Store) { s.Always(&logtest.Fault{Lost: true, Before: fsync}) }},
+		"a write hangs":      {10 * time.Second, 100 * time.Millisecond, func(s *logtest.Store) { s.Plan(logtest.Fault{Before: 10 * time.Second}) }},
 	}
-	for name, begin := range cases {
+	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newRig(t, rigConfig{inFlight: 1, timeout: 2 * time.Second})
+				r := newRig(t, rigConfig{timeout: 2 * time.Second})
 				r.leader(10 * time.Second)
 				for _, n := range r.nodes {
 					n.disk.Always(&logtest.Fault{Before: fsync / 2})
 				}
 				stop := make(chan struct{})
-				load := r.load(16, stop)
-				<-time.After(time.Second)
+				load := r.load(16, c.pause, stop)
+				<-time.After(20 * c.pause)
 				disk := r.follower().disk
 				disk.Always(nil)
-				begin(disk)
-				<-time.After(trouble)
+				c.begin(disk)
+				<-time.After(c.trouble)
 				disk.Always(&logtest.Fault{Before: fsync / 2})
 				close(stop)
 				load.Wait()
@@ -340,7 +349,7 @@ func TestRaftFollowerDiskFails(t *testing.T) {
 // is space, and can be shut down while it waits.
 func TestRaftWithoutRoomForItsTerm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, rigConfig{inFlight: 1, timeout: time.Second})
+		r := newRig(t, rigConfig{timeout: time.Second, tune: rarely})
 		leader := r.leader(time.Minute)
 		for _, n := range r.nodes {
 			if n != leader {

@@ -80,9 +80,9 @@ func TestTransportSeeksNoElection(t *testing.T) {
 // accumulate requests whose senders have given up.
 func TestTransportForgetsWhatWasGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, rigConfig{inFlight: 1, timeout: Timeout})
+		r := newRig(t, rigConfig{timeout: Timeout, tune: rarely})
 		defer r.stop()
-		leader := r.leader(10 * time.Second)
+		leader := r.leader(time.Minute)
 		full, other := r.others(leader)[0], r.others(leader)[1]
 		full.stable.Full.Store(-1)
 		if err := leader.raft.LeadershipTransferToServer(raft.ServerID(other.id), raft.ServerAddress(other.id)).Error(); err != nil {

@@ -305,6 +305,8 @@ func TestNoRemovalAfterAFailedSync(t *testing.T) {
 // The next write can supply what a torn batch lacks: the id and number at its start, or zeros at its end.
 func TestATornWriteDoesNotComeBack(t *testing.T) {
 	const block = 4096
+	defer func(zeros int64) { zerosAhead = zeros }(zerosAhead)
+	zerosAhead = block
 	for inFirstBlock, tear := range map[int]func(file []byte) []byte{
 		16: func(file []byte) []byte { clear(file[block-16 : block]); return file },
 		45: func(file []byte) []byte { return file[:block] },

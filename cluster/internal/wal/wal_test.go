@@ -145,6 +145,8 @@ func TestValues(t *testing.T) {
 
 // Segments go once all their entries are deleted, and stable values stay.
 func TestSegments(t *testing.T) {
+	defer func(size int64) { segmentSize = size }(segmentSize)
+	segmentSize = 64 << 10
 	fs := vfs.NewMem()
 	l := newLog(t, fs)
 	if err := l.SetUint64([]byte("term"), 7); err != nil {
