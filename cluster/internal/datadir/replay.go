@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -89,15 +90,8 @@ const idleTick = time.Second
 // NoteCommitted records the commit index while there are no writes. Flushing the state instead
 // would cost far more: with many links, several megabytes for each single new one.
 func (d *Dir) NoteCommitted(ctx context.Context) {
-	tick := time.NewTicker(idleTick)
-	defer tick.Stop()
 	var seen, noted uint64
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for range pace.Ticks(ctx, idleTick) {
 		applied := d.Machine.Applied()
 		if applied == seen && applied != noted && d.Stable.SetUint64(raftlog.CommittedKey, applied) == nil { // after an error, the log has reported it
 			noted = applied

@@ -4,13 +4,13 @@ package delays
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
 )
 
@@ -27,26 +27,22 @@ var warnings = map[string]string{
 	cpu:       "this process was paused or got no CPU time; check its CPU limit, swapping and the host's load, or raise --heartbeat and --election",
 }
 
-const (
-	minLimit     = 250 * time.Millisecond // keeps Run cheap if the heartbeat timeout is short
-	warnInterval = time.Minute            // between two warnings about the same cause
-)
+// minLimit keeps Run cheap if the heartbeat timeout is short.
+const minLimit = 250 * time.Millisecond
 
 // Monitor counts and logs delays. It is safe for concurrent use.
 type Monitor struct {
 	Counts *prometheus.CounterVec
 
-	limit time.Duration
-	log   hclog.Logger
-
-	mu     sync.Mutex
-	warned map[string]time.Time // by cause
+	limit  time.Duration
+	log    hclog.Logger
+	warned pace.Messages // by cause
 }
 
 // New returns a monitor of delays that exceed half of raft's heartbeat timeout, so that it warns before they
 // cause an election.
 func New(heartbeatTimeout time.Duration, log hclog.Logger) *Monitor {
-	m := &Monitor{limit: max(heartbeatTimeout/2, minLimit), log: log, warned: map[string]time.Time{}}
+	m := &Monitor{limit: max(heartbeatTimeout/2, minLimit), log: log}
 	m.Counts = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "kgs_delays_total",
 		Help: "Delays of more than half of --heartbeat: writes to the raft log (disk), answers to this leader's heartbeats (heartbeat), pauses of this process (cpu).",
@@ -59,13 +55,7 @@ func New(heartbeatTimeout time.Duration, log hclog.Logger) *Monitor {
 
 func (m *Monitor) report(cause string, took time.Duration, args ...any) {
 	m.Counts.WithLabelValues(cause).Inc()
-	m.mu.Lock()
-	due := time.Since(m.warned[cause]) >= warnInterval
-	if due {
-		m.warned[cause] = time.Now()
-	}
-	m.mu.Unlock()
-	if due {
+	if m.warned.Allow(cause) {
 		m.log.Warn(warnings[cause], append(args, "delay", took.Round(time.Millisecond), "limit", m.limit)...)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
 )
 
@@ -28,15 +29,8 @@ const (
 
 // Tune adapts raft's limits to the size of recent entries. applied returns the totals of this process.
 func Tune(ctx context.Context, r *raft.Raft, applied func() (entries, bytes uint64), log hclog.Logger) {
-	tick := time.NewTicker(logSizeInterval)
-	defer tick.Stop()
 	growth := logGrowth{{}}
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for range pace.Ticks(ctx, logSizeInterval) {
 		if !growth.add(applied()) {
 			continue
 		}

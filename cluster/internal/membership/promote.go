@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 )
 
@@ -32,14 +33,7 @@ type applicant struct {
 // a busy leader would soon be more than promoteLag ahead of one that had to wait for slower members.
 func (m *Manager) Promote(ctx context.Context) {
 	var known map[raft.ServerID]applicant
-	tick := time.NewTicker(promoteTick)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for range pace.Ticks(ctx, promoteTick) {
 		servers, _ := m.cfg.Peers.Servers(m.wantsToVote) // none if the node is stopping
 		now := map[raft.ServerID]applicant{}
 		for _, s := range servers {

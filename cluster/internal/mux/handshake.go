@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"sync"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -213,33 +212,4 @@ func readMessage(conn io.Reader, m proto.Message) error {
 		return fmt.Errorf("%w: %w", errNotKGS, err)
 	}
 	return nil
-}
-
-// warnOnce lets each message through at most once per period.
-type warnOnce struct {
-	period time.Duration
-	mu     sync.Mutex
-	last   map[string]time.Time
-}
-
-// maxWarned limits how many messages a warnOnce remembers, because strangers can cause any
-// number of them.
-const maxWarned = 1024
-
-func newWarnOnce(period time.Duration) *warnOnce {
-	return &warnOnce{period: period, last: make(map[string]time.Time)}
-}
-
-func (o *warnOnce) first(key string) bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	now := time.Now()
-	if last, ok := o.last[key]; ok && now.Sub(last) < o.period {
-		return false
-	}
-	if len(o.last) >= maxWarned {
-		clear(o.last)
-	}
-	o.last[key] = now
-	return true
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
 // Kind is the purpose of a connection. It is the byte after the magic.
@@ -79,7 +80,7 @@ type Mux struct {
 	raft   *raftLayer
 	queues map[Kind]chan accepted
 	slots  chan struct{} // one per unfinished incoming handshake
-	warned *warnOnce
+	warned pace.Messages
 	closed chan struct{}
 	wg     sync.WaitGroup // accept loop and handshakes
 
@@ -100,7 +101,6 @@ func New(cfg Config) *Mux {
 		cfg:    cfg,
 		queues: map[Kind]chan accepted{Raft: make(chan accepted, acceptQueue), RPC: make(chan accepted, acceptQueue)},
 		slots:  make(chan struct{}, maxHandshakes),
-		warned: newWarnOnce(time.Minute),
 		closed: make(chan struct{}),
 		conns:  make(map[*trackedConn]struct{}),
 	}
@@ -228,7 +228,7 @@ func (m *Mux) logRefusal(remote net.Addr, peer Identity, err error) {
 	var insecure *tlsError
 	if errors.As(err, &insecure) && insecure.kind != errHandshake {
 		host, _, _ := net.SplitHostPort(remote.String())
-		if m.warned.first(host + "\x00" + insecure.kind.Error()) {
+		if m.warned.Allow(host + "\x00" + insecure.kind.Error()) {
 			m.cfg.Logger.Warn("connection refused", "remote", remote, "reason", err)
 		}
 		return
@@ -240,7 +240,7 @@ func (m *Mux) logRefusal(remote net.Addr, peer Identity, err error) {
 	if own := new(identity.Refusal); errors.As(err, &own) && own.Reason == identity.Itself { // it looks for a clone
 		return
 	}
-	if m.warned.first(peer.NodeID + "\x00" + refused.Reason) {
+	if m.warned.Allow(peer.NodeID + "\x00" + refused.Reason) {
 		m.cfg.Logger.Warn("connection refused", "remote", remote, "node", peer.NodeID, "by_peer", refused.ByPeer, "reason", refused.Reason)
 	}
 }

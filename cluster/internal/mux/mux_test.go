@@ -2,7 +2,6 @@ package mux
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"os"
@@ -256,24 +255,5 @@ func TestWireUnacceptedConnectionsAreClosed(t *testing.T) {
 			t.Fatal("closed, of one beyond the queue:", n)
 		}
 		w.Close()
-	})
-}
-
-func TestWarnOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		o := newWarnOnce(time.Minute)
-		if !o.first("a") || o.first("a") || !o.first("b") {
-			t.Fatal("not once each")
-		}
-		<-time.After(time.Minute) // virtual
-		if !o.first("a") {
-			t.Fatal("not again after a minute")
-		}
-		for i := range 3 * maxWarned {
-			o.first(fmt.Sprint(i))
-		}
-		if len(o.last) > maxWarned {
-			t.Fatal("unbounded:", len(o.last))
-		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
@@ -76,15 +77,9 @@ func (p *Poller) Poll(ctx context.Context, selected Filter) ([]Member, error) {
 // Watch polls all members at once and then after each interval, until ctx ends.
 func (p *Poller) Watch(ctx context.Context, interval time.Duration) iter.Seq[[]Member] {
 	return func(yield func([]Member) bool) {
-		tick := time.NewTicker(interval)
-		defer tick.Stop()
-		for ctx.Err() == nil {
+		for range pace.NowAndTicks(ctx, interval) {
 			if members, err := p.Poll(ctx, All); err == nil && !yield(members) {
 				return
-			}
-			select {
-			case <-tick.C:
-			case <-ctx.Done():
 			}
 		}
 	}

@@ -18,6 +18,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
 // ErrReplaced means that the path no longer leads to the directory.
@@ -96,18 +98,12 @@ func (d *Dir) Watch(ctx context.Context) error {
 	if d == nil {
 		return nil
 	}
-	tick := time.NewTicker(watchInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return nil
-		}
+	for range pace.Ticks(ctx, watchInterval) {
 		if err := d.Check(); err != nil {
 			return err
 		}
 	}
+	return nil
 }
 
 // Explain returns err with the user's path in the place of those that Path has returned.

@@ -2,10 +2,10 @@ package raftnet
 
 import (
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
 // quietLogger logs less than raft. Raft logs each step of its protocol and, while a node is away,
@@ -13,21 +13,13 @@ import (
 // most once per minute, and everything else for debugging.
 type quietLogger struct {
 	hclog.Logger
-	said *loggedOnce
+	said *pace.Messages
 	quit <-chan struct{} // closed when the node stops, because connections fail then
 }
 
-// loggedOnce records when each message was last logged. Raft has a fixed set of messages.
-type loggedOnce struct {
-	mu   sync.Mutex
-	last map[string]time.Time
-}
-
-const errorInterval = time.Minute
-
 // NewLogger returns a logger for raft. quit is closed when the node stops.
 func NewLogger(l hclog.Logger, quit <-chan struct{}) hclog.Logger {
-	return quietLogger{l.Named("raft"), &loggedOnce{last: map[string]time.Time{}}, quit}
+	return quietLogger{l.Named("raft"), &pace.Messages{}, quit}
 }
 
 func (l quietLogger) Error(msg string, args ...any) {
@@ -41,21 +33,11 @@ func (l quietLogger) Error(msg string, args ...any) {
 		return
 	default:
 	}
-	if l.said.due(msg) {
+	if l.said.Allow(msg) {
 		l.Logger.Warn(msg, args...)
 	} else {
 		l.Debug(msg, args...)
 	}
-}
-
-func (s *loggedOnce) due(msg string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if time.Since(s.last[msg]) < errorInterval {
-		return false
-	}
-	s.last[msg] = time.Now()
-	return true
 }
 
 func (l quietLogger) Warn(msg string, args ...any) { l.Debug(msg, args...) }

@@ -17,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/datadir"
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/writes"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -61,10 +62,8 @@ type Admin struct {
 
 // Run creates an admin token whenever one is missing or requested.
 func (a Admin) Run(ctx context.Context) {
-	tick := time.NewTicker(adminTokenTick)
-	defer tick.Stop()
 	unfinished, logged := true, "" // an earlier process may have left a pending token
-	for {
+	for range pace.NowAndTicks(ctx, adminTokenTick) {
 		var err error
 		if a.Required() {
 			if requested := a.isRequested(); unfinished || requested || a.lacksAdmin() {
@@ -79,11 +78,6 @@ func (a Admin) Run(ctx context.Context) {
 		case err.Error() != logged:
 			unfinished, logged = true, err.Error()
 			a.Log.Warn("cannot create an admin token", "reason", a.Dir.Pinned.Explain(err))
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
 		}
 	}
 }

@@ -1,0 +1,57 @@
+// Package pace spaces out what a node repeats: the rounds of its tasks, and the messages in its log.
+package pace
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// Ticks yields after each interval, until ctx ends. It skips ticks while the loop's body is slow.
+func Ticks(ctx context.Context, interval time.Duration) func(yield func() bool) {
+	return func(yield func() bool) { tick(ctx, time.Tick(interval), yield) }
+}
+
+// NowAndTicks is like Ticks, but also yields at once.
+func NowAndTicks(ctx context.Context, interval time.Duration) func(yield func() bool) {
+	return func(yield func() bool) {
+		if ticks := time.Tick(interval); ctx.Err() == nil && yield() {
+			tick(ctx, ticks, yield)
+		}
+	}
+}
+
+func tick(ctx context.Context, ticks <-chan time.Time, yield func() bool) {
+	for {
+		select {
+		case <-ticks:
+		case <-ctx.Done():
+		}
+		if ctx.Err() != nil || !yield() {
+			return
+		}
+	}
+}
+
+// Messages lets each message through once a minute. The zero value is ready, and safe for concurrent use.
+type Messages struct {
+	mu   sync.Mutex
+	last map[string]time.Time
+}
+
+// maxMessages limits how many messages are remembered, because strangers can cause any number of them.
+const maxMessages = 1024
+
+// Allow reports whether the caller should log the message with this key now.
+func (m *Messages) Allow(key string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if time.Since(m.last[key]) < time.Minute {
+		return false
+	}
+	if m.last == nil || len(m.last) >= maxMessages {
+		m.last = map[string]time.Time{}
+	}
+	m.last[key] = time.Now()
+	return true
+}
