@@ -209,7 +209,7 @@ var assorted = []bug{
 		pkg:   "./test/leadership", run: "TestP9_WritesGoOnWhenTheLeadersDiskHangs", profile: "one failure at a time"},
 	{name: "transfers-to-the-dead", words: "a transfer to a node that is away is begun, and again at once (hashicorp/raft#696)",
 		edits: []edit{
-			{"cluster/internal/transfer/successor.go", "		case c.err != nil:\n", "		case c.err != nil && !named:\n"},
+			{"cluster/internal/transfer/successor.go", "		case c.obstacle != nil:\n", "		case c.obstacle != nil && !named:\n"},
 			{"cluster/internal/transfer/successor.go", "const transferAgain = raftnet.Timeout + 11*time.Second", "const transferAgain = 0 * raftnet.Timeout"}},
 		pkg: "./test/leadership", run: "TestTransfersToANodeThatIsAway", profile: "lulls"},
 	{name: "no-pre-vote", words: "a node that was cut off comes back with a higher term",

@@ -32,13 +32,6 @@ import (
 // pollInterval is how often the leader asks the voters about their disks.
 const pollInterval = 500 * time.Millisecond
 
-// voterDisk is the state of a voter's disk as known to the leader.
-type voterDisk struct {
-	id   string
-	away bool   // it did not answer
-	full string // description of the full disk; "" if it has free space
-}
-
 // diskView is the conclusion from the state of all disks. In the zero value, all have free
 // space.
 type diskView struct {
@@ -47,17 +40,17 @@ type diskView struct {
 }
 
 // judge decides what the leader, self, does about the voters' disks.
-func judge(self string, voters []voterDisk) diskView {
+func judge(self string, voters []peers.Member) diskView {
 	var view diskView
 	var full []string
 	selfFull := false
 	fit := 0
 	for _, v := range voters {
 		switch {
-		case v.full != "":
-			full = append(full, v.full)
-			selfFull = selfFull || v.id == self
-		case !v.away:
+		case v.Status.GetDiskFull() != "":
+			full = append(full, v.Status.DiskFull)
+			selfFull = selfFull || string(v.ID) == self
+		case v.Err == nil: // only its disk matters here, not its other faults
 			fit++
 		}
 	}
@@ -132,7 +125,7 @@ func (w *Watch) Run(ctx context.Context) {
 			w.view.Store(nil)
 			continue
 		}
-		voters, err := w.askDisks(ctx)
+		voters, err := w.cfg.Peers.Poll(ctx, peers.IsVoter)
 		if err != nil {
 			continue
 		}
@@ -142,14 +135,4 @@ func (w *Watch) Run(ctx context.Context) {
 			w.cfg.Log.Debug("leadership transfer to a node with free disk space", "error", w.cfg.Transfer(ctx))
 		}
 	}
-}
-
-// askDisks asks all voters.
-func (w *Watch) askDisks(ctx context.Context) ([]voterDisk, error) {
-	members, err := w.cfg.Peers.Poll(ctx, peers.IsVoter)
-	voters := make([]voterDisk, len(members))
-	for i, m := range members {
-		voters[i] = voterDisk{id: string(m.ID), away: m.Err != nil, full: m.Status.GetDiskFull()}
-	}
-	return voters, err
 }

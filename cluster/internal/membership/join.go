@@ -93,8 +93,8 @@ func (m *Manager) add(term uint64, row *pb.Node, known bool) error {
 }
 
 func (m *Manager) isVoter(id string) bool {
-	servers, _ := m.cfg.Peers.Servers(peers.All)
-	return slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == id && s.Suffrage == raft.Voter })
+	servers, _ := m.cfg.Peers.Servers(peers.IsVoter)
+	return slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == id })
 }
 
 // checkVersion refuses a node that does not know the commands in use.

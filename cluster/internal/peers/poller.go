@@ -65,13 +65,18 @@ func (p *Poller) Ask(ctx context.Context, s raft.Server) Member {
 // other answers may be up to DialTimeout old.
 func (p *Poller) Poll(ctx context.Context, selected Filter) ([]Member, error) {
 	servers, err := p.Servers(selected)
+	return p.AskAll(ctx, servers), err
+}
+
+// AskAll is Poll for the given members.
+func (p *Poller) AskAll(ctx context.Context, servers []raft.Server) []Member {
 	members := make([]Member, len(servers))
 	var asked sync.WaitGroup
 	for i, s := range servers {
 		asked.Go(func() { members[i] = p.Ask(ctx, s) })
 	}
 	asked.Wait()
-	return members, err
+	return members
 }
 
 // Watch polls all members at once and then after each interval, until ctx ends.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -13,7 +12,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
-	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
 // Raft chooses the target of a transfer by its log, even if it is unreachable. A transfer to a voter whose
@@ -49,29 +47,21 @@ func (m *Mover) successor(ctx context.Context, to string, leaves bool) (raft.Ser
 	default:
 		return raft.Server{}, fmt.Errorf("%w: %s", failure.ErrUnknownNode, to)
 	}
-	found := make([]candidate, len(voters))
-	var asked sync.WaitGroup
-	for i, s := range voters {
-		asked.Go(func() { found[i] = m.candidate(ctx, s, leaves) })
+	var found []candidate
+	for _, member := range m.cfg.Peers.AskAll(ctx, voters) {
+		c := candidate{member, cmp.Or(member.Err, member.Unreplicated)}
+		if c.obstacle == nil && !leaves { // it does not matter if raft gets stuck on a node that stops
+			c.obstacle = m.checkLastTransfer(member.ID)
+		}
+		found = append(found, c)
 	}
-	asked.Wait()
 	return choose(found, to != "", leaves)
 }
 
-// candidate is a voter that may lead next, with its status.
+// candidate is a voter that may lead next.
 type candidate struct {
-	raft.Server
-	status *clusterpb.StatusResponse
-	err    error // why it cannot lead
-}
-
-func (m *Mover) candidate(ctx context.Context, s raft.Server, leaves bool) candidate {
-	peer := m.cfg.Peers.Ask(ctx, s)
-	c := candidate{s, peer.Status, cmp.Or(peer.Err, peer.Unreplicated)}
-	if c.err == nil && !leaves { // it does not matter if raft gets stuck on a node that stops
-		c.err = m.mayTransferTo(s.ID)
-	}
-	return c
+	peers.Member
+	obstacle error // why no transfer to it may begin, even if it is healthy
 }
 
 // choose returns the healthy candidate with the longest log. A candidate that an admin has named need not
@@ -82,13 +72,13 @@ func choose(found []candidate, named, leaves bool) (raft.Server, error) {
 	for i := range found {
 		c := &found[i]
 		switch {
-		case c.err != nil:
-			reasons = append(reasons, fmt.Sprintf("%s: %v", c.ID, c.err))
-		case named || c.status.Fault == "":
+		case c.obstacle != nil:
+			reasons = append(reasons, fmt.Sprintf("%s: %v", c.ID, c.obstacle))
+		case named || c.Problem() == nil:
 			best = longer(best, c)
 		default:
-			reasons = append(reasons, fmt.Sprintf("%s: %s", c.ID, c.status.Fault))
-			if c.status.DiskFull != "" {
+			reasons = append(reasons, fmt.Sprintf("%s: %v", c.ID, c.Problem()))
+			if c.Status.DiskFull != "" {
 				full = longer(full, c)
 			}
 		}
@@ -103,7 +93,7 @@ func choose(found []candidate, named, leaves bool) (raft.Server, error) {
 }
 
 func longer(a, b *candidate) *candidate {
-	if a != nil && a.status.LastLog >= b.status.LastLog {
+	if a != nil && a.Status.LastLog >= b.Status.LastLog {
 		return a
 	}
 	return b
@@ -114,8 +104,8 @@ func longer(a, b *candidate) *candidate {
 // "transfer in progress" could stay set (see leadership.StuckAfter).
 const transferAgain = raftnet.Timeout + 11*time.Second
 
-// mayTransferTo returns an error if a transfer to the node has failed within transferAgain.
-func (m *Mover) mayTransferTo(id raft.ServerID) error {
+// checkLastTransfer returns an error if a transfer to the node has failed within transferAgain.
+func (m *Mover) checkLastTransfer(id raft.ServerID) error {
 	if at, failed := m.failedTransfers.Load(id); failed {
 		if since := time.Since(at.(time.Time)); since < transferAgain {
 			return fmt.Errorf("the last transfer failed %s ago; another one is safe after %s", since.Round(time.Second), transferAgain)

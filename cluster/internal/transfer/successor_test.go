@@ -8,14 +8,16 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
 func TestChooseSuccessor(t *testing.T) {
 	says := func(id string, last uint64, fault, full string) candidate {
-		return candidate{Server: raft.Server{ID: raft.ServerID(id)}, status: &clusterpb.StatusResponse{LastLog: last, Fault: fault, DiskFull: full}}
+		return candidate{Member: peers.Member{Server: raft.Server{ID: raft.ServerID(id)}, Status: &clusterpb.StatusResponse{LastLog: last, Fault: fault, DiskFull: full}}}
 	}
-	away := candidate{Server: raft.Server{ID: "away"}, err: errors.New("connection refused")}
+	refused := errors.New("connection refused")
+	away := candidate{peers.Member{Server: raft.Server{ID: "away"}, Err: refused}, refused}
 	sick, full, fuller := says("sick", 99, "the disk hangs", ""), says("full", 50, "disk full", "1 MB free"), says("fuller", 40, "disk full", "1 MB free")
 	for name, c := range map[string]struct {
 		found         []candidate
