@@ -111,7 +111,7 @@ var (
 
 // AppendEntries ignores heartbeats that fail, because raft logs those itself.
 func (t timedTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if len(r.Entries) > 0 || r.PrevLogEntry != 0 || r.LeaderCommitIndex != 0 { // not a heartbeat
+	if !raftnet.IsHeartbeat(r) {
 		return t.Transport.AppendEntries(id, target, r, resp)
 	}
 	start := time.Now()

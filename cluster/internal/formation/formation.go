@@ -5,7 +5,6 @@ package formation
 import (
 	"context"
 	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"time"
 
@@ -71,7 +70,7 @@ func (f Founder) formOnce(ctx context.Context) error {
 	}
 	id := f.ID.Name().Cluster
 	if id == "" {
-		id = randomID()
+		id = identity.RandomID()
 	}
 	secrets := make([]byte, 64)
 	rand.Read(secrets)
@@ -107,10 +106,4 @@ func (f Founder) firstMembers(ctx context.Context) ([]*pb.Command, error) {
 		}
 	}
 	return commands, nil
-}
-
-func randomID() string {
-	var b [8]byte
-	rand.Read(b[:])
-	return hex.EncodeToString(b[:])
 }

@@ -164,7 +164,7 @@ func (f *File) load(node string) (err error) {
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		f.now.Name = Name{Node: node, Disk: randomID()}
+		f.now.Name = Name{Node: node, Disk: RandomID()}
 		f.named = f.now.Name
 		return f.write(NameFile, f.named)
 	case err != nil:
@@ -219,7 +219,8 @@ func (f *File) Sync() error {
 // Close unlocks the directory. It does not call Sync.
 func (f *File) Close() error { return f.lock.Close() }
 
-func randomID() string {
+// RandomID returns a new id for a cluster, a disk or a restore.
+func RandomID() string {
 	var b [8]byte
 	rand.Read(b[:])
 	return hex.EncodeToString(b[:])

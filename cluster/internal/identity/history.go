@@ -72,7 +72,7 @@ var ErrExpected = errors.New("a cluster expects this node")
 
 // Found draws the id of a new cluster, unless an earlier call has.
 func (f *File) Found() error {
-	cluster := randomID()
+	cluster := RandomID()
 	return f.update(func(h *history) error {
 		if len(h.Peers) > 0 {
 			return ErrExpected

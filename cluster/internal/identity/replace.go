@@ -38,7 +38,7 @@ func (f *File) Successor() (Name, error) {
 	if planned, err := readJSON[Name](f.fs, f.dir, planFile); err == nil && planned.Replaces == old.Disk {
 		return planned, nil
 	}
-	next := Name{Node: old.Node, Disk: randomID(), Replaces: old.Disk}
+	next := Name{Node: old.Node, Disk: RandomID(), Replaces: old.Disk}
 	return next, f.write(planFile, next)
 }
 

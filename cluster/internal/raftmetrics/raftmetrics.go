@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/go-metrics/compat"
+	metrics "github.com/hashicorp/go-metrics/compat"
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -85,7 +85,7 @@ func perPeer(upstream string) bool { return strings.HasPrefix(upstream, "raft.re
 func Register(registry prometheus.Registerer) error {
 	sink := newSink()
 	for _, m := range sink.targets {
-		if err := registry.Register(m.collector()); err != nil {
+		if err := registry.Register(m.Collector); err != nil {
 			return err
 		}
 	}
@@ -103,69 +103,51 @@ func ObserveAppend(peer string, start time.Time) {
 // sink implements metrics.MetricSink. Raft calls it for each entry and heartbeat, so finding a
 // metric allocates nothing.
 type sink struct {
-	targets map[string]*target // by upstream name; read-only
+	targets map[string]target // by upstream name; read-only
 
 	mu    sync.Mutex
 	peers map[string]bool
 }
 
-// target receives the values of a metric. One of the five collectors is set.
+// target is the Prometheus metric that receives a measurement.
 type target struct {
-	scale      float64
-	counter    prometheus.Counter
-	counters   *prometheus.CounterVec
-	gauge      prometheus.Gauge
-	histogram  prometheus.Histogram
-	histograms *prometheus.HistogramVec
+	prometheus.Collector
+	record func(value float64, labels []metrics.Label)
 }
 
 func newSink() *sink {
-	s := &sink{targets: map[string]*target{}, peers: map[string]bool{}}
+	s := &sink{targets: map[string]target{}, peers: map[string]bool{}}
 	for _, m := range exported {
-		s.targets[m.upstream] = newTarget(m)
+		s.targets[m.upstream] = s.newTarget(m)
 	}
 	return s
 }
 
-func newTarget(m metric) *target {
-	help := m.upstream + ": " + m.help
-	b := &target{scale: 1}
-	buckets := SecondsBuckets
+func (s *sink) newTarget(m metric) target {
+	opts := prometheus.Opts{Name: m.name, Help: m.upstream + ": " + m.help}
+	histogram, scale := prometheus.HistogramOpts{Name: opts.Name, Help: opts.Help, Buckets: SecondsBuckets}, 1.0
 	switch m.kind {
 	case millisKind:
-		b.scale = 1e-3
+		scale = 1e-3
 	case countKind:
-		buckets = CountBuckets
+		histogram.Buckets = CountBuckets
 	}
-	histogram := prometheus.HistogramOpts{Name: m.name, Help: help, Buckets: buckets}
-	labels := []string{peerLabel}
-	switch counter := (prometheus.CounterOpts{Name: m.name, Help: help}); {
-	case m.kind == gaugeKind:
-		b.gauge = prometheus.NewGauge(prometheus.GaugeOpts{Name: m.name, Help: help})
-	case m.kind == counterKind && perPeer(m.upstream):
-		b.counters = prometheus.NewCounterVec(counter, labels)
-	case m.kind == counterKind:
-		b.counter = prometheus.NewCounter(counter)
-	case perPeer(m.upstream):
-		b.histograms = prometheus.NewHistogramVec(histogram, labels)
-	default:
-		b.histogram = prometheus.NewHistogram(histogram)
-	}
-	return b
-}
-
-func (b *target) collector() prometheus.Collector {
 	switch {
-	case b.counter != nil:
-		return b.counter
-	case b.counters != nil:
-		return b.counters
-	case b.gauge != nil:
-		return b.gauge
-	case b.histogram != nil:
-		return b.histogram
+	case m.kind == gaugeKind:
+		g := prometheus.NewGauge(prometheus.GaugeOpts(opts))
+		return target{g, func(v float64, _ []metrics.Label) { g.Set(v) }}
+	case m.kind == counterKind && perPeer(m.upstream):
+		c := prometheus.NewCounterVec(prometheus.CounterOpts(opts), []string{peerLabel})
+		return target{c, func(v float64, labels []metrics.Label) { c.WithLabelValues(s.peer(labels)).Add(v) }}
+	case m.kind == counterKind:
+		c := prometheus.NewCounter(prometheus.CounterOpts(opts))
+		return target{c, func(v float64, _ []metrics.Label) { c.Add(v) }}
+	case perPeer(m.upstream):
+		h := prometheus.NewHistogramVec(histogram, []string{peerLabel})
+		return target{h, func(v float64, labels []metrics.Label) { h.WithLabelValues(s.peer(labels)).Observe(v * scale) }}
 	}
-	return b.histograms
+	h := prometheus.NewHistogram(histogram)
+	return target{h, func(v float64, _ []metrics.Label) { h.Observe(v * scale) }}
 }
 
 // take adds a value to its metric, if there is one.
@@ -178,22 +160,8 @@ func (s *sink) take(key []string, value float32, labels []metrics.Label) {
 		}
 		name = append(name, part...)
 	}
-	b := s.targets[string(name)]
-	if b == nil {
-		return
-	}
-	v := float64(value) * b.scale
-	switch {
-	case b.counter != nil:
-		b.counter.Add(v)
-	case b.gauge != nil:
-		b.gauge.Set(v)
-	case b.histogram != nil:
-		b.histogram.Observe(v)
-	case b.counters != nil:
-		b.counters.WithLabelValues(s.peer(labels)).Add(v)
-	default:
-		b.histograms.WithLabelValues(s.peer(labels)).Observe(v)
+	if t, ok := s.targets[string(name)]; ok {
+		t.record(float64(value), labels)
 	}
 }
 

@@ -2,6 +2,7 @@ package raftnet
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -67,15 +68,7 @@ func (n node) commitOfTerm(term uint64) uint64 {
 
 // replicatesTo reports whether this node leads in the term and the peer is a member.
 func (n node) replicatesTo(id raft.ServerID, term uint64) bool {
-	if !n.leads(term) {
-		return false
-	}
-	for _, s := range n.servers() {
-		if s.ID == id {
-			return true
-		}
-	}
-	return false
+	return n.leads(term) && slices.ContainsFunc(n.servers(), func(s raft.Server) bool { return s.ID == id })
 }
 
 // The following methods are for the node.

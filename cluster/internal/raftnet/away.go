@@ -82,8 +82,8 @@ func (a *unreachablePeers) has(id raft.ServerID, term uint64) bool {
 	return gone && last.term == term
 }
 
-// isHeartbeat reports whether an append is a heartbeat. Raft sends heartbeats concurrently with the
+// IsHeartbeat reports whether an append is a heartbeat. Raft sends heartbeats concurrently with the
 // entries, even to an unreachable peer.
-func isHeartbeat(r *raft.AppendEntriesRequest) bool {
+func IsHeartbeat(r *raft.AppendEntriesRequest) bool {
 	return len(r.Entries) == 0 && r.PrevLogEntry == 0 && r.LeaderCommitIndex == 0
 }

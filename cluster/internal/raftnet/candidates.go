@@ -17,7 +17,7 @@ import (
 // candidate is not a voter in this node's log but has a longer log; otherwise its own.
 func (n node) votersID(candidate []byte, last raftlog.Position) []byte {
 	var voter []byte
-	for _, s := range n.raft.GetConfiguration().Configuration().Servers {
+	for _, s := range n.servers() {
 		if s.Suffrage != raft.Voter {
 			continue
 		}

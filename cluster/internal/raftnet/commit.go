@@ -26,7 +26,7 @@ func IsPartial(r *raft.AppendEntriesRequest) bool {
 // endClaim after the answer.
 func (t *Transport) tellCommitted(id raft.ServerID, args *raft.AppendEntriesRequest) (claimed bool) {
 	commit, complete := t.parallel.commit.Load(), t.complete.Load()
-	if commit == nil || complete == nil || isHeartbeat(args) {
+	if commit == nil || complete == nil || IsHeartbeat(args) {
 		return false
 	}
 	_, overlaps := t.unmarked.LoadOrStore(id, nil)

@@ -103,7 +103,7 @@ func TestPartsThatArrived(t *testing.T) {
 
 // transportOn returns the transport of a node. It closes with the test.
 func transportOn(t *testing.T, net *memnet.Net, id string) *Transport {
-	tr := newTransport(muxtest.Start(t, net.Node(id), id).RaftLayer(), hclog.NewNullLogger(), Timeout, maxRPCsInFlight)
+	tr := newTransport(muxtest.Start(t, net.Node(id), id).RaftLayer(), hclog.NewNullLogger(), Timeout)
 	t.Cleanup(func() { tr.Close() })
 	return tr
 }

@@ -93,7 +93,7 @@ func (r *rig) start(id string, c rigConfig, servers []raft.Server) *rigNode {
 		c.tune(cfg)
 	}
 	snapshots := raft.NewInmemSnapshotStore()
-	wrapped := newTransport(n.wire.RaftLayer(), cfg.Logger, c.timeout, maxRPCsInFlight)
+	wrapped := newTransport(n.wire.RaftLayer(), cfg.Logger, c.timeout)
 	n.transport = wrapped
 	var tr raft.Transport = wrapped
 	if c.bare {

@@ -82,12 +82,12 @@ type Transport struct {
 
 // New returns a transport that accepts connections on layer. Call Attach once raft runs.
 func New(layer raft.StreamLayer, logger hclog.Logger) *Transport {
-	return newTransport(layer, logger, Timeout, maxRPCsInFlight)
+	return newTransport(layer, logger, Timeout)
 }
 
 // newTransport is New with another time limit, which applies to the sending of one RPC and to its
 // answer. Snapshots get more time, depending on their size.
-func newTransport(layer raft.StreamLayer, logger hclog.Logger, timeout time.Duration, maxRPCsInFlight int) *Transport {
+func newTransport(layer raft.StreamLayer, logger hclog.Logger, timeout time.Duration) *Transport {
 	t := &Transport{
 		quorum: newReadQuorum(), parallel: newParallelAppend(), retention: newRetention(), unreachable: newUnreachablePeers(), requests: make(chan raft.RPC), closed: make(chan struct{}),
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
@@ -137,7 +137,7 @@ func (t *Transport) receive() {
 			if request, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok && t.receiver.Load() != nil {
 				t.installs.Go(func() { t.install(t.receiver.Load(), rpc, request) })
 			} else {
-				if request, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && !isHeartbeat(request) {
+				if request, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && !IsHeartbeat(request) {
 					if told := t.told.Load(); told != nil {
 						(*told)(request)
 					}
@@ -212,7 +212,7 @@ func (t *Transport) Close() error {
 // Then a later leader may have replaced them, and the peer would accept the new entries as
 // successors of the old predecessor. While this node leads, its log only grows.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if isHeartbeat(args) {
+	if IsHeartbeat(args) {
 		return t.heartbeat(id, target, args, resp)
 	}
 	t.unreachable.await(id, args.Term, 0)
@@ -273,7 +273,7 @@ func (t *Transport) append(id raft.ServerID, target raft.ServerAddress, args *ra
 		}
 		return err
 	})
-	if err == nil && !isHeartbeat(args) {
+	if err == nil && !IsHeartbeat(args) {
 		raftmetrics.ObserveAppend(string(id), start)
 	}
 	if err == nil && resp.Success && holds != nil {

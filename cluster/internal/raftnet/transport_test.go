@@ -22,7 +22,7 @@ var (
 func TestTransportHeartbeatsTakeTheConsumer(t *testing.T) {
 	check.Leaks(t)
 	w := muxtest.Start(t, muxtest.TCP{}, "127.0.0.1:0")
-	tr := newTransport(w.RaftLayer(), hclog.NewNullLogger(), 5*time.Second, maxRPCsInFlight)
+	tr := newTransport(w.RaftLayer(), hclog.NewNullLogger(), 5*time.Second)
 	defer tr.Close()
 	var asTransport raft.Transport = tr // as raft calls it
 	asTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
@@ -56,7 +56,7 @@ func TestTransportHeartbeatsTakeTheConsumer(t *testing.T) {
 func TestTransportSeeksNoElection(t *testing.T) {
 	check.Leaks(t)
 	w := muxtest.Start(t, muxtest.TCP{}, "127.0.0.1:0")
-	tr := newTransport(w.RaftLayer(), hclog.NewNullLogger(), 5*time.Second, maxRPCsInFlight)
+	tr := newTransport(w.RaftLayer(), hclog.NewNullLogger(), 5*time.Second)
 	defer tr.Close()
 	defer w.Close()
 	tr.avoidsLeadership.Store(new(func() bool { return true }))

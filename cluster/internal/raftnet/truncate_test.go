@@ -40,7 +40,7 @@ func (f failingFSM) Restore(io.ReadCloser) error { return f.err }
 func TestTransportPassesWhatFollowsOnASnapshot(t *testing.T) {
 	check.Leaks(t)
 	w := muxtest.Start(t, memnet.New().Node("a"), "a")
-	tr := newTransport(w.RaftLayer(), hclog.NewNullLogger(), 5*time.Second, maxRPCsInFlight)
+	tr := newTransport(w.RaftLayer(), hclog.NewNullLogger(), 5*time.Second)
 	defer tr.Close()
 	got := make(chan raft.AppendEntriesRequest, 1)
 	go func() {

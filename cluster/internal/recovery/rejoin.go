@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net"
 	"time"
@@ -21,6 +20,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
+	"github.com/kgs-cluster/kgs/cluster/internal/repair"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/store"
@@ -144,12 +144,7 @@ func readAll(d *datadir.Dir, fresh bool) (err error) {
 	if err := (&Stopped{dir: d, http: map[string]string{}}).readLog(); err != nil {
 		return err
 	}
-	view, err := d.DB.View()
-	if err != nil {
-		return fmt.Errorf("state: %w", err)
-	}
-	defer view.Close()
-	if _, err := view.WriteTo(io.Discard); err != nil {
+	if err := repair.ReadState(d.DB); err != nil {
 		return fmt.Errorf("state: %w", err)
 	}
 	return d.Fault()

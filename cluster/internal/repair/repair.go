@@ -54,7 +54,7 @@ type Plan struct {
 
 // Examine reads the whole state, and what is readable of the closed log and the snapshots.
 func Examine(d Dir) (*Plan, error) {
-	if err := readAll(d.DB); err != nil {
+	if err := ReadState(d.DB); err != nil {
 		return nil, err
 	}
 	at := d.DB.Applied()
@@ -114,13 +114,15 @@ func (p *Plan) dropChecks() error {
 	return err
 }
 
-func readAll(db *store.DB) error {
+// ReadState reads every row, and returns an error if the state is damaged.
+func ReadState(db *store.DB) (err error) {
 	view, err := db.View()
 	if err != nil {
 		return err
 	}
+	defer func() { err = errors.Join(err, view.Close()) }()
 	_, err = view.WriteTo(io.Discard)
-	return errors.Join(err, view.Close())
+	return err
 }
 
 // fill stores the entries after the state and the term in p.Log. It returns the index before the first gap.

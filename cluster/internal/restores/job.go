@@ -2,14 +2,13 @@ package restores
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/writes"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -55,7 +54,7 @@ func (r *Runner) begin(ctx context.Context, u *upload, attended bool) (Started, 
 	}
 	h := u.header
 	op := &pb.BeginRestore{
-		Restore: newID(), Node: r.cfg.Self, Size: uint64(u.Size()), PartSize: backupPart, Floor: u.floors.Others, Floors: u.floors.Named,
+		Restore: identity.RandomID(), Node: r.cfg.Self, Size: uint64(u.Size()), PartSize: backupPart, Floor: u.floors.Others, Floors: u.floors.Named,
 		Backup: &pb.BackupHeader{ClusterId: h.ClusterId, Index: h.Index, Term: h.Term, Time: h.Time, Links: h.Links}, Attended: attended,
 		Jumps: r.cfg.Jumps(), AutoFloor: u.floors.Auto,
 	}
@@ -156,11 +155,4 @@ func failureOf(job fsm.RestoreJob) error {
 
 func abortRestore(id string, failure pb.RestoreJob_Failure, detail string) *pb.Command {
 	return &pb.Command{Op: &pb.Command_AbortRestore{AbortRestore: &pb.AbortRestore{Restore: id, Failure: failure, Detail: detail}}}
-}
-
-// newID returns the id of a restore.
-func newID() string {
-	var b [8]byte
-	rand.Read(b[:])
-	return hex.EncodeToString(b[:])
 }
