@@ -31,11 +31,11 @@ const (
 func CertFile(dir, node string) string { return filepath.Join(dir, node+".crt") }
 func KeyFile(dir, node string) string  { return filepath.Join(dir, node+".key") }
 
-// caYears is how long an authority lasts: a new one has to be told to every
-// node and every client.
+// caYears is how long an authority lasts. It is long, because an admin must install
+// a new one on every node and every client.
 const caYears = 10
 
-// clockSkew is how far the clocks of two machines may differ at first.
+// clockSkew backdates certificates, so that a machine with a slow clock accepts a new one.
 const clockSkew = 5 * time.Minute
 
 // Authority signs the certificates of one cluster's nodes. All keys are ECDSA on
@@ -95,17 +95,18 @@ func newAuthority(dir string) (*Authority, error) {
 	return &Authority{dir, cert, key}, writePair(filepath.Join(dir, CAFile), filepath.Join(dir, caKeyFile), der, key)
 }
 
-// Expires is when all that the authority signed ends.
+// Expires returns when the authority expires, and with it all its certificates.
 func (a *Authority) Expires() time.Time { return a.cert.NotAfter }
 
-// Has tells whether the directory holds a file of this node.
+// Has reports whether the directory holds a file of this node.
 func (a *Authority) Has(node string) bool {
 	return exists(CertFile(a.dir, node)) || exists(KeyFile(a.dir, node))
 }
 
 // Issue makes the certificate of a node and writes it with its key; it
 // overwrites nothing. hosts are the names and addresses under which clients
-// reach the node, besides those of loopback. It never outlasts the authority.
+// reach the node, besides those of loopback. The certificate never outlasts the
+// authority.
 func (a *Authority) Issue(node string, hosts []string, life time.Duration) (expires time.Time, err error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -1,5 +1,6 @@
 // Package certs handles the certificates of a cluster: it verifies them, reloads
-// their files, and has a small authority that signs them. It knows nothing of connections; package cluster checks peers with it.
+// their files, and has a small authority that signs them. It opens no connections;
+// package cluster uses it to check peers.
 //
 // A node's certificate carries the URI kgs://node/ID as a subject alternative
 // name. Between nodes that id counts, and host names do not: a node may move to

@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// NodeURI is what the certificate of a node carries.
+// NodeURI returns the subject alternative name in the certificate of a node.
 func NodeURI(id string) *url.URL {
 	return &url.URL{Scheme: "kgs", Host: "node", Path: "/" + id}
 }
 
-// NodeID is the id of the node that a certificate speaks for. "": of none, or
-// of several, which is nobody's either.
+// NodeID returns the id of the node for which a certificate was issued, or "" if
+// it names no node or several.
 func NodeID(c *x509.Certificate) string {
 	found := ""
 	for _, uri := range c.URIs {
@@ -30,8 +30,8 @@ func NodeID(c *x509.Certificate) string {
 }
 
 // Verify checks that a chain, the leaf first, leads to one of the roots now, for
-// this use. It returns when the first certificate of that chain expires. Host
-// names are not looked at.
+// this use. It returns when the first certificate of that chain expires. It
+// ignores host names.
 func Verify(chain []*x509.Certificate, roots *x509.CertPool, use x509.ExtKeyUsage) (expires time.Time, err error) {
 	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{use}}
 	for _, c := range chain[1:] {

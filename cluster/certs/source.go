@@ -12,8 +12,8 @@ import (
 	"github.com/kgs-cluster/kgs/internal/textfile"
 )
 
-// Files are PEM files. The certificate's may hold intermediate ones after it,
-// the CA's several certificates: so one authority can take over from another.
+// Files are PEM files. In Cert, intermediate certificates may follow the leaf. CA
+// may hold several certificates, so that one authority can take over from another.
 type Files struct {
 	Cert, Key string
 	CA        string // "": the certificate is for clients only, which bring their own roots
@@ -38,29 +38,29 @@ type content struct {
 
 // Open reads the files. With a CA the certificate must be good for both ends of
 // a connection of this node, so that a fault shows here and not at each peer.
-// Without one, node is not looked at.
+// Without a CA, Open ignores node.
 func Open(files Files, node string) (*Source, error) {
 	s := &Source{files: files, node: node}
 	_, err := s.Reload()
 	return s, err
 }
 
-// Current is what new connections use: this node's certificate, and the roots
-// that a peer's must lead to. Neither may be changed.
+// Current returns what new connections use: this node's certificate, and the roots
+// that a peer's must lead to. The caller must change neither.
 func (s *Source) Current() (own *tls.Certificate, roots *x509.CertPool) {
 	c := s.current.Load()
 	return c.pair, c.roots
 }
 
-// Expires is when Current will be refused by others: the end of the certificate
-// or of its CA, whichever comes first.
+// Expires returns when the current certificate or its CA expires, whichever comes
+// first.
 func (s *Source) Expires() time.Time { return s.current.Load().expires }
 
 // CertFile names the certificate, for messages.
 func (s *Source) CertFile() string { return s.files.Cert }
 
-// Reload reads the files again and says whether they held something new. After
-// an error Current stays what it was: so a file that is just being written, or a
+// Reload reads the files again and reports whether they have changed. After
+// an error, Current stays the same. So a file that is just being written, or a
 // certificate that came without its key, does no harm.
 //
 // It compares contents: unlike a modification time, they cannot be the same by

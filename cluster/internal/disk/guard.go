@@ -78,7 +78,7 @@ func NewGuard(ctx context.Context, fs vfs.FS, dir, node string, log hclog.Logger
 	g := &Guard{ctx: ctx, fs: fs, dir: dir, node: node, log: log, Changed: make(chan struct{}, 1)}
 	g.ballast.Store(true)
 	g.release()
-	g.look()
+	g.measure()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.known && g.free+ballastOf(g.reserve) < g.reserve/16 {
@@ -98,7 +98,7 @@ func (g *Guard) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		switch g.look() {
+		switch g.measure() {
 		case levelRoomy:
 			g.takeBallast()
 		case levelSpent:
@@ -118,8 +118,8 @@ func (g *Guard) nextCheck() time.Duration {
 	return checkInterval
 }
 
-// look reads the free space from the file system and returns the new level.
-func (g *Guard) look() level {
+// measure reads the free space from the file system and returns the new level.
+func (g *Guard) measure() level {
 	usage, err := g.fs.GetDiskUsage(g.dir)
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -232,7 +232,7 @@ func (g *Guard) NoteFull() {
 	g.mu.Lock()
 	g.noRoom = time.Now()
 	g.mu.Unlock()
-	g.look()
+	g.measure()
 }
 
 // Await is called after a write that must not fail has found no space. After a pause, it

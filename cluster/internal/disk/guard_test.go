@@ -88,7 +88,7 @@ func TestDiskLevels(t *testing.T) {
 		{0, levelSpent}, {3 * testReserve, levelRoomy},
 	} {
 		disk.free.Store(step.free + ballast)
-		if got := g.look(); got != step.want {
+		if got := g.measure(); got != step.want {
 			t.Errorf("%d free: level %d, want %d", step.free, got, step.want)
 		}
 		if text, spent := g.Fullness(); (text == "") != (step.want == levelRoomy) || spent != (step.want == levelSpent) {
@@ -179,7 +179,7 @@ func TestDiskAdmits(t *testing.T) {
 	if err := g.Admit([]*raft.Log{{Type: raft.LogNoop}, {Type: raft.LogBarrier}, {Type: raft.LogConfiguration, Data: make([]byte, 100)}}); err != nil {
 		t.Errorf("raft's own entries: %v", err)
 	}
-	g.look()
+	g.measure()
 	if err := g.RoomFor(0); err != nil {
 		t.Error(err)
 	}
@@ -199,11 +199,11 @@ func TestDiskNoRoomWhateverItSays(t *testing.T) {
 		if !g.Await(errors.New("no space")) {
 			t.Error("no retry")
 		}
-		if g.look() != levelSpent || g.Admit(command(1)) == nil {
+		if g.measure() != levelSpent || g.Admit(command(1)) == nil {
 			t.Error("no longer full right after a write failed for lack of space")
 		}
 		time.Sleep(DoubtTime)
-		if g.look() != levelRoomy {
+		if g.measure() != levelRoomy {
 			t.Error("still full")
 		}
 	})
@@ -234,7 +234,7 @@ func TestDiskFullAtTheStart(t *testing.T) {
 // A file system that does not report its free space, such as an in-memory one, is never full.
 func TestDiskUnknown(t *testing.T) {
 	g, _ := guardOn(t, vfs.NewMem())
-	if g.look() != levelRoomy || g.Admit(command(1<<30)) != nil || g.RoomFor(1<<40) != nil {
+	if g.measure() != levelRoomy || g.Admit(command(1<<30)) != nil || g.RoomFor(1<<40) != nil {
 		t.Error("full")
 	}
 	g.takeBallast()

@@ -65,13 +65,13 @@ func (b *Buffer) PopLast(n int, l *Loan) []Grant {
 
 // cut takes n keys of the length whose chunks begin at start, and have at least n.
 func (b *Buffer) cut(dst []Grant, start, n int, l *Loan) []Grant {
-	good := l == nil || l == ToPeer
-	if good {
+	forGood := l == nil || l == ToPeer
+	if forGood {
 		start = b.chunks.inARow(start, n)
 	}
 	dst = b.chunks.cut(dst, start, n)
 	b.available -= n
-	if !good {
+	if !forGood {
 		b.lend(l, dst)
 		return dst
 	}

@@ -49,8 +49,8 @@ func (a *addresses) claim(id string) string {
 	return a.claims[id]
 }
 
-// found records where a greeting has found a member, and reports whether that is a new detour.
-func (a *addresses) found(id, configured, actual string) (news bool) {
+// noteFound records where a greeting has found a member, and reports whether that is a new detour.
+func (a *addresses) noteFound(id, configured, actual string) (news bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if actual == configured {
@@ -84,8 +84,8 @@ func (l *Life) IsElsewhere(id, configured string) bool {
 // Dialing it fails at once.
 func Vacated(id string) string { return "(" + id + " is moving)" }
 
-// moved returns the detours that are still needed, for other nodes.
-func (a *addresses) moved(members map[string]string) (moved map[string]string) {
+// detoursFor returns the detours that are still needed, for other nodes.
+func (a *addresses) detoursFor(members map[string]string) (moved map[string]string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for id, d := range a.detours {

@@ -16,7 +16,7 @@ func (l *Life) card(f Facts) identity.Card {
 	}
 	c.MemberAt, c.MemberTerm = at.Index, at.Term
 	c.Process, c.Stored, c.Committed, c.HasLeader = l.process, f.Stored, f.Committed, f.HasLeader
-	c.Address, c.Moved = l.Address, l.addresses.moved(f.Members)
+	c.Address, c.Moved = l.Address, l.addresses.detoursFor(f.Members)
 	return c
 }
 
@@ -31,13 +31,13 @@ func (l *Life) Judge(m identity.Meeting) *identity.Refusal {
 	}
 	f := l.Node.Facts()
 	return identity.Judge(l.card(f), identity.Knowledge{
-		Row: row, Mark: l.File.Mark(m.Peer), Address: l.known(f)[m.Peer.NodeID],
+		Row: row, Mark: l.File.Mark(m.Peer), Address: l.knownAddresses(f)[m.Peer.NodeID],
 		Alone: f.Alone, Current: f.Current, Leads: f.Leads, Upgraded: f.Upgraded,
 	}, m)
 }
 
-// known returns the addresses of the members, and of the nodes that a recovery has left behind.
-func (l *Life) known(f Facts) map[string]string {
+// knownAddresses returns the addresses of the members, and of the nodes that a recovery has left behind.
+func (l *Life) knownAddresses(f Facts) map[string]string {
 	known := map[string]string{}
 	maps.Copy(known, l.File.Lost())
 	maps.Copy(known, f.Members)
@@ -81,7 +81,7 @@ func (l *Life) Met(m identity.Meeting) error {
 
 // learn notes what a node of this cluster has shown. What a caller says is only a reason to greet it.
 func (l *Life) learn(self identity.Card, f Facts, m identity.Meeting) {
-	peer, known := m.Peer, l.known(f)
+	peer, known := m.Peer, l.knownAddresses(f)
 	switch {
 	case peer.NodeID == l.id:
 		if m.Found() && peer.DiskID == self.DiskID && l.File.Drill() {

@@ -70,7 +70,7 @@ func (l *Life) search(ctx context.Context, a answer, id, configured string) answ
 			a = next
 		}
 	}
-	if a.err == nil && l.addresses.found(id, configured, a.meeting.Dialed) {
+	if a.err == nil && l.addresses.noteFound(id, configured, a.meeting.Dialed) {
 		l.Log.Info("a member has moved", "node", id, "from", configured, "to", a.meeting.Dialed)
 	}
 	return a

@@ -65,14 +65,14 @@ func (l *Life) stepNew() error {
 	case missing != nil:
 		l.report(hclog.Info, "waiting for all nodes of the initial cluster", missing)
 	case !time.Now().Before(l.listens):
-		return l.found()
+		return l.formCluster()
 	}
 	return nil
 }
 
 var errNoAnswer = errors.New("no answer yet")
 
-func (l *Life) found() error {
+func (l *Life) formCluster() error {
 	defer l.Nudge()
 	err := l.File.Found()
 	if errors.Is(err, identity.ErrExpected) {

@@ -36,16 +36,16 @@ func identityOf(h *pb.Hello) Identity {
 	}
 }
 
-// wordsOf returns the fields of a message that send a refusal, which may be nil.
-func wordsOf(r *identity.Refusal) (text string, unsure bool, ground *pb.Ground) {
+// encodeRefusal returns the fields of a message that send a refusal, which may be nil.
+func encodeRefusal(r *identity.Refusal) (text string, unsure bool, ground *pb.Ground) {
 	if r == nil {
 		return "", false, nil
 	}
 	return reasonOf(r), !r.Sure, &pb.Ground{Reason: string(r.Reason), Incarnation: r.Mark.Incarnation, Index: r.Mark.Index}
 }
 
-// refusalOf reverses wordsOf.
-func refusalOf(text string, unsure bool, ground *pb.Ground) *identity.Refusal {
+// decodeRefusal reverses encodeRefusal.
+func decodeRefusal(text string, unsure bool, ground *pb.Ground) *identity.Refusal {
 	switch {
 	case text == "":
 		return nil

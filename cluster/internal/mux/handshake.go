@@ -72,7 +72,7 @@ func (m *Mux) offerHandshake(conn net.Conn, kind Kind, wanted, addr string) (ide
 	case err != nil:
 		return met, fmt.Errorf("handshake with %s: %w", addr, err)
 	}
-	met.Theirs = refusalOf(welcome.Refusal, welcome.Unsure, welcome.Ground)
+	met.Theirs = decodeRefusal(welcome.Refusal, welcome.Unsure, welcome.Ground)
 	if welcome.Hello == nil && met.Theirs != nil { // it does not say who it is
 		met.Theirs.Reason = identity.Unjudged
 		return met, refusedError(addr, met)
@@ -90,7 +90,7 @@ func (m *Mux) offerHandshake(conn net.Conn, kind Kind, wanted, addr string) (ide
 		met.Theirs = nil // whatever it says, it is not the node that was asked
 	} else if met.Theirs == nil {
 		var verdict pb.Verdict
-		verdict.Refusal, verdict.Unsure, verdict.Ground = wordsOf(met.Ours)
+		verdict.Refusal, verdict.Unsure, verdict.Ground = encodeRefusal(met.Ours)
 		if err := writeMessage(conn, nil, &verdict); err != nil {
 			return met, fmt.Errorf("handshake with %s: %w", addr, err)
 		}
@@ -150,7 +150,7 @@ func (m *Mux) answerHandshake(conn net.Conn) (kind Kind, peer Identity, err erro
 	met := identity.Meeting{Peer: peer, Raft: kind == Raft, Wanted: hello.Wanted}
 	met.Ours = m.cfg.Check(met)
 	welcome := &pb.Welcome{Hello: helloOf(m.cfg.Self(), "")}
-	welcome.Refusal, welcome.Unsure, welcome.Ground = wordsOf(met.Ours)
+	welcome.Refusal, welcome.Unsure, welcome.Ground = encodeRefusal(met.Ours)
 	if err := writeMessage(conn, nil, welcome); err != nil {
 		return 0, peer, err
 	}
@@ -159,7 +159,7 @@ func (m *Mux) answerHandshake(conn net.Conn) (kind Kind, peer Identity, err erro
 		if err := readMessage(conn, &verdict); err != nil {
 			return 0, peer, err
 		}
-		met.Theirs = refusalOf(verdict.Refusal, verdict.Unsure, verdict.Ground)
+		met.Theirs = decodeRefusal(verdict.Refusal, verdict.Unsure, verdict.Ground)
 	}
 	return kind, peer, m.conclude(conn, addr, met)
 }

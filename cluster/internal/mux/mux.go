@@ -84,9 +84,9 @@ type Mux struct {
 	closed chan struct{}
 	wg     sync.WaitGroup // accept loop and handshakes
 
-	mu    sync.Mutex
-	conns map[*trackedConn]struct{} // nil once closed
-	early list.List                 // of *trackedConn with unfinished handshakes, oldest first
+	mu         sync.Mutex
+	conns      map[*trackedConn]struct{} // nil once closed
+	unfinished list.List                 // of *trackedConn with unfinished handshakes, oldest first
 }
 
 // accepted is an incoming connection after its handshake.
@@ -151,7 +151,7 @@ func (m *Mux) acceptLoop() {
 		if err != nil {
 			return // closed
 		}
-		shaken := m.shaking(tracked) // register it here, because displace may need it before the goroutine runs
+		shaken := m.beginHandshake(tracked) // register it here, because displace may need it before the goroutine runs
 		m.wg.Go(func() {
 			defer func() { <-m.slots }()
 			m.receive(tracked, shaken)
@@ -196,15 +196,15 @@ func (m *Mux) receive(conn *trackedConn, shaken func()) {
 	}
 }
 
-// shaking registers a connection until its handshake has ended.
-func (m *Mux) shaking(conn *trackedConn) (ended func()) {
+// beginHandshake registers a connection until its handshake has ended.
+func (m *Mux) beginHandshake(conn *trackedConn) (ended func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	e := m.early.PushBack(conn)
+	e := m.unfinished.PushBack(conn)
 	return func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.early.Remove(e)
+		m.unfinished.Remove(e)
 	}
 }
 
@@ -214,11 +214,11 @@ func (m *Mux) shaking(conn *trackedConn) (ended func()) {
 func (m *Mux) displace() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	oldest := m.early.Front()
+	oldest := m.unfinished.Front()
 	if oldest == nil {
 		return false
 	}
-	m.early.Remove(oldest)
+	m.unfinished.Remove(oldest)
 	oldest.Value.(*trackedConn).Conn.Close()
 	return true
 }

@@ -15,7 +15,7 @@ import (
 // It returns ErrCorrupt if a part of the log is damaged, missing, or older than another part knows it
 // to be. In that case it removes and overwrites nothing that the log has stored.
 func OpenFile(dir string) (Log, error) {
-	found, err := look(vfs.Default, dir)
+	found, err := findTraces(vfs.Default, dir)
 	switch {
 	case err != nil:
 		return nil, err
@@ -52,7 +52,7 @@ func Format(log Log) int {
 // openFirstFormat opens a log of format 1. A write-ahead log beside it is the copy of an interrupted Move,
 // unless it knows more: then FileName was replaced, and is not the log.
 func openFirstFormat(dir string) (Log, error) {
-	found, err := look(vfs.Default, dir)
+	found, err := findTraces(vfs.Default, dir)
 	if err != nil {
 		return nil, err
 	}

@@ -385,7 +385,7 @@ func (g *guardedLog) close(closeInner func() error) error {
 		return nil
 	}
 	g.closeOnce.Do(func() { close(g.closed) })
-	if err != nil && g.hasEnded() == nil {
+	if err != nil && g.endError() == nil {
 		return err
 	}
 	done := make(chan error, 1)

@@ -42,7 +42,7 @@ type traces struct {
 
 func (t traces) any() bool { return t != traces{} }
 
-func look(files vfs.FS, dir string) (found traces, err error) {
+func findTraces(files vfs.FS, dir string) (found traces, err error) {
 	found.entries, err = wal.Exists(files, filepath.Join(dir, dirName))
 	size := func(name string) int64 {
 		info, failed := files.Stat(filepath.Join(dir, name))
@@ -62,7 +62,7 @@ func look(files vfs.FS, dir string) (found traces, err error) {
 
 // Exists reports whether a directory contains any part of a log. If not, OpenFile would create one.
 func Exists(dir string) (bool, error) {
-	found, err := look(vfs.Default, dir)
+	found, err := findTraces(vfs.Default, dir)
 	return found.any(), err
 }
 

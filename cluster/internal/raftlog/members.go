@@ -46,7 +46,7 @@ func (g *guardedLog) end(why error) {
 	g.cfg.OnDead(why)
 }
 
-func (g *guardedLog) hasEnded() error {
+func (g *guardedLog) endError() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.ended

@@ -32,7 +32,7 @@ const moveBytes = 4 << 20
 // Move changes a log of format 1 to format 2. If it fails or is interrupted, the log has not changed.
 // After it, older programs cannot use the log. room returns an error if there is no space for that many bytes.
 func Move(dir string, room func(bytes int64) error) error {
-	if found, err := look(vfs.Default, dir); err != nil || !found.bolt {
+	if found, err := findTraces(vfs.Default, dir); err != nil || !found.bolt {
 		return err
 	}
 	from, err := openFirstFormat(dir)
@@ -52,7 +52,7 @@ func Move(dir string, room func(bytes int64) error) error {
 	}
 	if err = writeNote(dir); err != nil {
 		// The node goes on with the old log, unless the note has replaced it. A stale copy could pass for a newer log.
-		if found, unknown := look(vfs.Default, dir); unknown == nil && found.bolt {
+		if found, unknown := findTraces(vfs.Default, dir); unknown == nil && found.bolt {
 			err = errors.Join(err, os.RemoveAll(path))
 		}
 	}

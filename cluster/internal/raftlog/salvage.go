@@ -22,7 +22,7 @@ type Remains struct {
 
 // Salvage reads as much as it can of the closed log in a directory, whichever of its files are damaged or missing.
 func Salvage(dir string, keep func(*raft.Log) bool) (Remains, error) {
-	found, err := look(vfs.Default, dir)
+	found, err := findTraces(vfs.Default, dir)
 	if err != nil {
 		return Remains{}, err
 	}

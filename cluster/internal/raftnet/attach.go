@@ -31,9 +31,9 @@ func (t *Transport) Attach(r *raft.Raft, log raft.LogStore, snaps *snapshots.Sto
 	n := node{r, log, &t.snapshot}
 	t.idle.timeout.Store(int64(r.ReloadableConfig().HeartbeatTimeout))
 	t.leads.Store(new(n.leads))
-	t.complete.Store(&h.KnowsCommitted)
+	t.knowsCommitted.Store(&h.KnowsCommitted)
 	t.servers.Store(new(n.servers))
-	t.told.Store(&h.Appended)
+	t.appended.Store(&h.Appended)
 	t.follower.Store(&h.Follower)
 	t.parallel.commit.Store(new(n.commitOfTerm))
 	t.unreachable.wanted.Store(new(n.replicatesTo))

@@ -25,15 +25,15 @@ func IsPartial(r *raft.AppendEntriesRequest) bool {
 // tellCommitted updates the commit index of an append. If it returns true, the caller must call
 // endClaim after the answer.
 func (t *Transport) tellCommitted(id raft.ServerID, args *raft.AppendEntriesRequest) (claimed bool) {
-	commit, complete := t.parallel.commit.Load(), t.complete.Load()
-	if commit == nil || complete == nil || IsHeartbeat(args) {
+	commit, knowsCommitted := t.parallel.commit.Load(), t.knowsCommitted.Load()
+	if commit == nil || knowsCommitted == nil || IsHeartbeat(args) {
 		return false
 	}
 	_, overlaps := t.unmarked.LoadOrStore(id, nil)
 	unsure := overlaps || t.unreachable.has(id, args.Term) || !t.followedSinceUnmarked(id, args)
 	committed := (*commit)(args.Term) // last, because it checks that this node still leads
 	args.LeaderCommitIndex = max(args.LeaderCommitIndex, committed)
-	if unsure || committed == 0 || committed > args.PrevLogEntry+uint64(len(args.Entries)) || !(*complete)(args.Term) {
+	if unsure || committed == 0 || committed > args.PrevLogEntry+uint64(len(args.Entries)) || !(*knowsCommitted)(args.Term) {
 		//lint:ignore SA1019 see IsPartial
 		args.Leader = partial
 	}

@@ -55,7 +55,7 @@ func TestAnAppendAfterATimeoutIsPartial(t *testing.T) {
 		tr := New(layer, hclog.NewNullLogger())
 		defer tr.Close()
 		tr.parallel.commit.Store(new(func(uint64) uint64 { return 5 }))
-		tr.complete.Store(new(func(uint64) bool { return true }))
+		tr.knowsCommitted.Store(new(func(uint64) bool { return true }))
 		for i, want := range []bool{false, true} {
 			failed := make(chan error)
 			go func() {

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hashicorp/go-metrics/compat"
+	metrics "github.com/hashicorp/go-metrics/compat"
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -45,7 +45,7 @@ func withTunedIdleRig(t *testing.T, tune func(*raft.Config), test func(t *testin
 func TestIdleFollowersGetOneAppendPerHeartbeat(t *testing.T) {
 	withIdleRig(t, func(t *testing.T, r *rig, _ *rigNode) {
 		var appends atomic.Int64
-		r.follower().transport.told.Store(new(func(*raft.AppendEntriesRequest) { appends.Add(1) }))
+		r.follower().transport.appended.Store(new(func(*raft.AppendEntriesRequest) { appends.Add(1) }))
 		<-time.After(10 * idleLease)
 		if n := appends.Load(); n < 50 || n > 110 {
 			t.Errorf("%d appends during 50 to 100 heartbeats", n)
@@ -90,7 +90,7 @@ func TestARefusedParkedAppendIsNoRefusedHeartbeat(t *testing.T) {
 	withIdleRig(t, func(t *testing.T, r *rig, leader *rigNode) {
 		for _, n := range r.nodes {
 			var refused atomic.Bool
-			n.transport.told.Store(new(func(request *raft.AppendEntriesRequest) {
+			n.transport.appended.Store(new(func(request *raft.AppendEntriesRequest) {
 				if !refused.Swap(true) {
 					request.PrevLogEntry++ // as if the follower had lost its last entry
 				}
@@ -165,7 +165,7 @@ func TestAFollowerWithAShorterTimeoutKeepsItsLeader(t *testing.T) {
 func TestAFollowerKeepsItsLeaderWhileAHeartbeatHangs(t *testing.T) {
 	withIdleRig(t, func(t *testing.T, r *rig, leader *rigNode) {
 		var hung atomic.Bool
-		leader.transport.complete.Store(new(func(uint64) bool { // called before an append is sent
+		leader.transport.knowsCommitted.Store(new(func(uint64) bool { // called before an append is sent
 			if !hung.Swap(true) {
 				<-time.After(2 * idleLease)
 			}

@@ -24,7 +24,7 @@ import (
 // it knew as that leader. If the leader then fails to write an entry, or crashes, there is no
 // other entry with the same index and term: raft steps down after a failed write, and no node
 // leads twice in a term. The next leader may or may not commit the entry, so its outcome is
-// unknown (raftError).
+// unknown (failure.FromRaft).
 type parallelAppend struct {
 	send func(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error
 	// commit returns the commit index, or 0 unless this node leads in the term: entries that
@@ -89,7 +89,7 @@ func (a *parallelAppend) entries(entries []*raft.Log) {
 	first, last := entries[0], entries[len(entries)-1]
 	for id, p := range a.peers {
 		if p.call != nil || p.term != first.Term || p.last != first.Index-1 || p.asked < p.before {
-			continue // ... or raft has stopped sending to it, because it is no longer a member
+			continue // it is busy or lags, or raft has stopped sending to it because it is no longer a member
 		}
 		p.before, p.call = p.last, &appendCall{last: last.Index, done: make(chan struct{})}
 		request := &raft.AppendEntriesRequest{
@@ -97,11 +97,11 @@ func (a *parallelAppend) entries(entries []*raft.Log) {
 			PrevLogEntry: p.last, PrevLogTerm: p.entryTerm, Entries: entries, LeaderCommitIndex: min(committed, last.Index),
 		}
 		call := p.call
-		a.calls.Go(func() { a.make(id, p, call, request) })
+		a.calls.Go(func() { a.sendAhead(id, p, call, request) })
 	}
 }
 
-func (a *parallelAppend) make(id raft.ServerID, p *appendPeer, call *appendCall, request *raft.AppendEntriesRequest) {
+func (a *parallelAppend) sendAhead(id raft.ServerID, p *appendPeer, call *appendCall, request *raft.AppendEntriesRequest) {
 	var response raft.AppendEntriesResponse
 	call.err = a.send(id, p.target, request, &response)
 	a.mu.Lock()

@@ -97,7 +97,7 @@ func (r *rig) start(id string, c rigConfig, servers []raft.Server) *rigNode {
 	n.transport = wrapped
 	var tr raft.Transport = wrapped
 	if c.bare {
-		wrapped.close.Do(func() { close(wrapped.closed) }) // it accepts no requests
+		wrapped.closeOnce.Do(func() { close(wrapped.closed) }) // it accepts no requests
 		tr = wrapped.NetworkTransport
 	}
 	err = raft.BootstrapCluster(cfg, n.guard, stable, snapshots, tr, raft.Configuration{Servers: servers})

@@ -29,9 +29,9 @@ type receiver struct {
 	applied func() uint64 // raft's applied index
 	log     hclog.Logger
 
-	mu   sync.Mutex
-	term uint64 // of the snapshot being received
-	give context.CancelFunc
+	mu     sync.Mutex
+	term   uint64 // of the snapshot being received
+	cancel context.CancelFunc
 
 	installing chan struct{} // holds a value while raft installs a snapshot
 }
@@ -46,17 +46,17 @@ func (r *receiver) begin(term uint64) (context.Context, context.CancelFunc, erro
 	if term < r.term {
 		return nil, nil, errSuperseded
 	}
-	if r.give != nil {
-		r.give()
+	if r.cancel != nil {
+		r.cancel()
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
-	r.term, r.give = term, func() { cancel(errSuperseded) }
-	return ctx, r.give, nil
+	r.term, r.cancel = term, func() { cancel(errSuperseded) }
+	return ctx, r.cancel, nil
 }
 
 // install receives a snapshot, has raft install it, and answers the request.
 func (t *Transport) install(r *receiver, rpc raft.RPC, request *raft.InstallSnapshotRequest) {
-	answer, err := t.takeIn(r, rpc, request)
+	answer, err := t.receiveSnapshot(r, rpc, request)
 	if err != nil {
 		r.log.Warn("snapshot from another node not installed", "index", request.LastLogIndex, "bytes", request.Size, "reason", err)
 		endRequest(rpc.Reader)
@@ -65,7 +65,7 @@ func (t *Transport) install(r *receiver, rpc raft.RPC, request *raft.InstallSnap
 	rpc.RespChan <- answer // buffered
 }
 
-func (t *Transport) takeIn(r *receiver, rpc raft.RPC, request *raft.InstallSnapshotRequest) (answer raft.RPCResponse, err error) {
+func (t *Transport) receiveSnapshot(r *receiver, rpc raft.RPC, request *raft.InstallSnapshotRequest) (answer raft.RPCResponse, err error) {
 	ctx, cancel, err := r.begin(request.Term)
 	if err != nil {
 		return answer, err

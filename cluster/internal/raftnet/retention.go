@@ -71,8 +71,7 @@ func (s *retention) begin(to raft.ServerID, snapshot uint64, bytes int64) (end f
 	}
 }
 
-// busy reports whether a snapshot is being sent to the node. Meanwhile raft sends it nothing
-// else, and a second transfer of leadership to it would never end.
+// busy reports whether a snapshot is being sent to the node.
 func (s *retention) busy(to raft.ServerID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,7 +155,7 @@ func (l retainingLog) DeleteRange(first, last uint64) error {
 func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	t.unreachable.await(id, args.Term, awaySnapshot)
 	defer t.retention.begin(id, args.LastLogIndex, args.Size)()
-	return t.NetworkTransport.InstallSnapshot(id, only(id, target), args, resp, paced{data, t.retention.pace})
+	return t.NetworkTransport.InstallSnapshot(id, memberAddress(id, target), args, resp, paced{data, t.retention.pace})
 }
 
 // paced limits the rate of a reader to sendRate.

@@ -51,7 +51,7 @@ func TestARepeatedAppendDoesNotClaimAnOldCommitIndex(t *testing.T) {
 		committed.Store(5)
 		commit, complete := func(uint64) uint64 { return committed.Load() }, func(uint64) bool { return true }
 		tr.parallel.commit.Store(&commit)
-		tr.complete.Store(&complete)
+		tr.knowsCommitted.Store(&complete)
 		go tr.append("a", "a", &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 5}, new(raft.AppendEntriesResponse))
 		first := <-tr.Consumer()
 		committed.Store(6)

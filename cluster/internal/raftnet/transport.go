@@ -66,18 +66,18 @@ type Transport struct {
 	unmarkedAt       sync.Map                    // by peer, the time at which the last unmarked append ended
 	avoidsLeadership atomic.Pointer[func() bool] // this node should not start an election
 	leads            atomic.Pointer[func(term uint64) bool]
-	complete         atomic.Pointer[func(term uint64) bool]
+	knowsCommitted   atomic.Pointer[func(term uint64) bool]
 	servers          atomic.Pointer[func() []raft.Server]
-	told             atomic.Pointer[func(*raft.AppendEntriesRequest)]
+	appended         atomic.Pointer[func(*raft.AppendEntriesRequest)]
 	follower         atomic.Pointer[func(id string) func(index uint64)]
 	snapshot         atomic.Pointer[raftlog.Position] // end of the newest snapshot; see truncate.go
 	receiver         atomic.Pointer[receiver]         // nil: raft reads snapshots itself
 	votersID         atomic.Pointer[func(candidate []byte, last raftlog.Position) []byte]
 
-	requests chan raft.RPC
-	installs sync.WaitGroup
-	close    sync.Once
-	closed   chan struct{}
+	requests  chan raft.RPC
+	installs  sync.WaitGroup
+	closeOnce sync.Once
+	closed    chan struct{}
 }
 
 // New returns a transport that accepts connections on layer. Call Attach once raft runs.
@@ -103,9 +103,9 @@ func newTransport(layer raft.StreamLayer, logger hclog.Logger, timeout time.Dura
 	return t
 }
 
-// only returns the address under which the stream layer connects to this member and to no other node. Raft
+// memberAddress returns the address under which the stream layer connects to this member and to no other node. Raft
 // credits each answer to the member that it has dialed, and never checks who answered.
-func only(id raft.ServerID, addr raft.ServerAddress) raft.ServerAddress {
+func memberAddress(id raft.ServerID, addr raft.ServerAddress) raft.ServerAddress {
 	return raft.ServerAddress(mux.At(string(id), string(addr)))
 }
 
@@ -138,8 +138,8 @@ func (t *Transport) receive() {
 				t.installs.Go(func() { t.install(t.receiver.Load(), rpc, request) })
 			} else {
 				if request, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && !IsHeartbeat(request) {
-					if told := t.told.Load(); told != nil {
-						(*told)(request)
+					if appended := t.appended.Load(); appended != nil {
+						(*appended)(request)
 					}
 					if len(request.Entries) == 0 && t.idle.timeout.Load() != 0 {
 						t.stateTimeout(&rpc)
@@ -198,7 +198,7 @@ func (t *Transport) asVoter(candidate []byte, last raftlog.Position) []byte {
 
 // Close implements raft.WithClose.
 func (t *Transport) Close() error {
-	t.close.Do(func() { close(t.closed) })
+	t.closeOnce.Do(func() { close(t.closed) })
 	err := t.NetworkTransport.Close()
 	t.installs.Wait() // their connections are closed now
 	return err
@@ -266,7 +266,7 @@ func (t *Transport) append(id raft.ServerID, target raft.ServerAddress, args *ra
 	round := t.quorum.latest()
 	start := time.Now()
 	err := skipStale(func() error {
-		err := t.NetworkTransport.AppendEntries(id, only(id, target), args, resp)
+		err := t.NetworkTransport.AppendEntries(id, memberAddress(id, target), args, resp)
 		if err != nil && claimed { // it may have arrived, and more may be committed by now
 			//lint:ignore SA1019 see IsPartial
 			args.Leader = partial
@@ -289,16 +289,18 @@ func (t *Transport) append(id raft.ServerID, target raft.ServerAddress, args *ra
 	return err
 }
 
-// SetHeartbeatHandler ignores the handler; see transport.
+// SetHeartbeatHandler ignores the handler; see Transport.
 func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
 // RequestPreVote asks for no votes while this node should not be elected, because raft has no
 // other way to prevent it. This is safe: a node may always decline to be a candidate, and a
 // pre-vote changes no state.
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) error {
-	if back := t.avoidsLeadership.Load(); back != nil && (*back)() {
+	if avoids := t.avoidsLeadership.Load(); avoids != nil && (*avoids)() {
 		response.Term = request.Term
 		return nil // not granted
 	}
-	return skipStale(func() error { return t.NetworkTransport.RequestPreVote(id, only(id, target), request, response) })
+	return skipStale(func() error {
+		return t.NetworkTransport.RequestPreVote(id, memberAddress(id, target), request, response)
+	})
 }

@@ -27,7 +27,7 @@ const (
 	// keyBytes is about how much longer a command gets with a key.
 	keyBytes = 32
 	// workBytes converts fsm.Work to bytes. A short command that is slow to apply counts as a large one,
-	// because it delays later entries. An entry still has room for maxEntryCommands new links with keys.
+	// because it delays later entries. An entry still has room for MaxEntryCommands new links with keys.
 	workBytes = propose.MaxEntryBytes/propose.MaxEntryCommands - keyBytes
 )
 
