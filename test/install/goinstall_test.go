@@ -4,36 +4,75 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// The version is part of every path, so no package of kgs is in the build cache. Without optimizations, they compile in half the time.
-const quickly = "-gcflags=github.com/kgs-cluster/kgs/...=-N -l -dwarf=false"
+const module = "github.com/kgs-cluster/kgs"
 
-// TestGoInstall installs the program from a git repository, as 'go install github.com/kgs-cluster/kgs/cmd/kgs@main'
-// does, with the last commit of this tree in the place of GitHub. The other modules come from this machine's cache.
+// TestGoInstall follows 'go install github.com/kgs-cluster/kgs/cmd/kgs@main', with the last commit of this tree in the
+// place of GitHub. The other modules come from this machine's cache.
+//
+// That command would compile all of kgs again, because the version is part of every path. So it runs with -n, which
+// still fetches the module, checks it and loads its packages. Then the test installs the fetched files as a main
+// module, whose packages are in the build cache.
 func TestGoInstall(t *testing.T) {
 	t.Parallel()
 	if exec.Command("git", "-C", "../..", "rev-parse", "--git-dir").Run() != nil {
 		t.Skip("this tree is no git repository")
 	}
 	dir := t.TempDir()
-	repo := dir + "/kgs.git"
-	commit := run(t, nil, "git", "-C", "../..", "rev-parse", "HEAD")
-	run(t, nil, "git", "init", "--quiet", "--bare", "--initial-branch=main", repo)
-	run(t, nil, "git", "-C", repo, "config", "receive.shallowUpdate", "true") // this tree may be a shallow clone
-	run(t, nil, "git", "-C", "../..", "push", "--quiet", repo, commit+":refs/heads/main")
-	config := filepath.Join(dir, "gitconfig")
-	if err := os.WriteFile(config, []byte("[url \"file://"+repo+"\"]\n\tinsteadOf = https://github.com/kgs-cluster/kgs\n"), 0o600); err != nil {
-		t.Fatal(err)
+	repo, modules, clone := dir+"/kgs.git", dir+"/modules", dir+"/clone"
+	commit := publish(t, repo)
+	cache := run(t, nil, "go", "env", "GOMODCACHE")
+	shareModules(t, cache, modules)
+	config := write(t, dir+"/gitconfig", "[url \"file://"+repo+"\"]\n\tinsteadOf = https://"+module+"\n")
+	env := []string{"GOFLAGS=-trimpath -modcacherw", "GOBIN=" + dir, "CGO_ENABLED=0"}
+	plan := run(t, append(env,
+		"GIT_CONFIG_GLOBAL="+config, "GIT_ALLOW_PROTOCOL=file", "GOPRIVATE="+module, "GOPROXY=file://"+cache+"/cache/download", "GOSUMDB=off",
+		"GOMODCACHE="+modules, "GODEBUG=goindex=0", // an index of the modules at this path would never be used again
+	), "sh", "-c", `go install -n "$0" 2>&1`, module+"/cmd/kgs@main")
+
+	fetched := only(t, modules+"/"+module+"@v0.0.0-*-"+commit[:12])
+	_, pseudoVersion, _ := strings.Cut(filepath.Base(fetched), "@")
+	if !strings.Contains(plan, `mod\t`+module+`\t`+pseudoVersion) {
+		t.Errorf("go install would not link the version %s into the program", pseudoVersion)
 	}
-	run(t, []string{
-		"GIT_CONFIG_GLOBAL=" + config, "GIT_ALLOW_PROTOCOL=file",
-		"GOPRIVATE=github.com/kgs-cluster/kgs", "GOPROXY=file://" + run(t, nil, "go", "env", "GOMODCACHE") + "/cache/download", "GOSUMDB=off",
-		"GOMODCACHE=" + dir + "/modules", "GOFLAGS=-trimpath -modcacherw", "GOBIN=" + dir, "CGO_ENABLED=0",
-	}, "go", "install", quickly, "-ldflags=-s", "github.com/kgs-cluster/kgs/cmd/kgs@main")
-	if got := run(t, nil, dir+"/kgs", "version"); !strings.HasPrefix(got, "kgs v0.0.0-") || !strings.Contains(got, commit[:12]) {
-		t.Errorf("the version of commit %s is %q", commit, got)
+
+	run(t, nil, "git", "clone", "--quiet", "--shared", "--no-checkout", repo, clone) // gives the files their version
+	must(t, os.CopyFS(clone, os.DirFS(fetched)))
+	run(t, env, "go", "install", "-C", clone, "-ldflags=-s", "./cmd/kgs")
+	if got := run(t, nil, dir+"/kgs", "version"); !strings.HasPrefix(got, "kgs "+pseudoVersion) {
+		t.Errorf("the version of commit %s is %q, want %s", commit, got, pseudoVersion)
+	}
+}
+
+// publish creates a repository with one commit, which it returns: the files of this tree's last commit, without the
+// history that go would fetch.
+func publish(t *testing.T, repo string) (commit string) {
+	t.Helper()
+	run(t, nil, "git", "init", "--quiet", "--bare", "--initial-branch=main", repo)
+	write(t, repo+"/objects/info/alternates", run(t, nil, "git", "rev-parse", "--path-format=absolute", "--git-path", "objects")+"\n")
+	tree := run(t, nil, "git", "rev-parse", "HEAD^{tree}")
+	commit = run(t, nil, "git", "-C", repo, "-c", "user.name=Test", "-c", "user.email=test@example.org", "commit-tree", "--no-gpg-sign", "-m", "kgs", tree)
+	run(t, nil, "git", "-C", repo, "update-ref", "refs/heads/main", commit)
+	return commit
+}
+
+// shareModules fills a new module cache with links to the modules in another, except for kgs. Unpacking them again
+// would take longer than all the rest.
+func shareModules(t *testing.T, from, to string) {
+	t.Helper()
+	own := []string{"cache", "github.com", "kgs-cluster"}
+	for _, dir := range []string{"", "github.com", "cache/download", "cache/download/github.com"} {
+		must(t, os.MkdirAll(filepath.Join(to, dir), 0o755))
+		entries, err := os.ReadDir(filepath.Join(from, dir))
+		must(t, err)
+		for _, entry := range entries {
+			if !slices.Contains(own, entry.Name()) {
+				must(t, os.Symlink(filepath.Join(from, dir, entry.Name()), filepath.Join(to, dir, entry.Name())))
+			}
+		}
 	}
 }
