@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -37,7 +36,7 @@ func TestCluster(t *testing.T) {
 	p.shows("#history", next+" was elected leader")
 	p.shows("#verdict", " cannot be lost: "+leader.ID+" is unhealthy")
 	p.focused(".node a")
-	check.Until(t, 30*time.Second, func() (bool, string) {
+	proc.Until(t, 30*time.Second, func() (bool, string) {
 		out, verdict := command(t, own, "", "cluster", "status"), p.text("#verdict")
 		return strings.Contains(out, "\n"+verdict+"\n"), fmt.Sprintf("the page shows %q, kgs cluster status:\n%s", verdict, out)
 	})

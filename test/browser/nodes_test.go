@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
@@ -38,7 +37,7 @@ func guarded(t *testing.T) (node *proc.Node, admin string) {
 func awaitCommands(t *testing.T, nodes []*proc.Node) (admin string) {
 	t.Helper()
 	client := &http.Client{Timeout: check.Patience}
-	check.Until(t, 2*check.Patience, func() (bool, string) {
+	proc.Until(t, 2*check.Patience, func() (bool, string) {
 		for _, node := range nodes {
 			if text, err := os.ReadFile(filepath.Join(node.Dir, "admin.token")); err == nil {
 				admin = strings.TrimSpace(string(text))
@@ -67,7 +66,6 @@ func awaitCommands(t *testing.T, nodes []*proc.Node) (admin string) {
 		if status.Commands > 0 && !slices.ContainsFunc(status.Nodes, func(n struct{ Commands uint32 }) bool { return n.Commands != status.Commands }) {
 			return true, ""
 		}
-		time.Sleep(40 * time.Millisecond) // each request asks all nodes
 		return false, fmt.Sprintf("%s: %+v", response.Status, status)
 	})
 	return admin

@@ -12,7 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/ports"
 )
 
-// provider is an identity provider on loopback. It signs in whoever a test names, without a form.
+// provider is an identity provider on loopback. It signs in the person that a test names, without a form.
 type provider struct {
 	*mockoidc.MockOIDC
 	secretFile string

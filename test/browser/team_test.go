@@ -113,12 +113,11 @@ func (s teamSite) ask(node *proc.Node, method, path, agent string) (*http.Respon
 // awaitCertificate returns the certificate once all nodes serve it.
 func (s teamSite) awaitCertificate(nodes []*proc.Node) (leaf *x509.Certificate) {
 	s.t.Helper()
-	check.Until(s.t, 3*check.Patience, func() (bool, string) {
+	proc.Until(s.t, 3*check.Patience, func() (bool, string) {
 		leaf = nil
 		for _, node := range nodes {
 			response, err := s.ask(node, "GET", "livez", "")
 			if err != nil || leaf != nil && !leaf.Equal(response.TLS.PeerCertificates[0]) {
-				time.Sleep(100 * time.Millisecond) // handshakes take the CPU from the nodes
 				return false, fmt.Sprintf("%s lacks the certificate (error: %v)", node.ID, err)
 			}
 			leaf = response.TLS.PeerCertificates[0]

@@ -2,14 +2,11 @@ package clients
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -67,21 +64,14 @@ func (g *group) run(name string, test func(*testing.T)) { g.Go(func() { g.t.Run(
 
 func startCluster(t *testing.T) subject {
 	c := proc.Start(t, 3, "--auth", "on")
-	check.Until(t, patience, func() (bool, string) {
-		for _, n := range c.Nodes {
-			if data, err := os.ReadFile(filepath.Join(n.Dir, "admin.token")); err == nil {
-				c.Token = strings.TrimSpace(string(data))
-			}
-		}
-		return c.Token != "", "no admin token"
-	})
+	c.AwaitToken()
 	admin, err := client.New(client.Config{Addrs: c.URLs(), Token: c.Token, Timeout: patience})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(admin.Close)
 	space := client.NewKeyspace{Name: vouchers, Alphabet: "crockford32", Length: 12, Check: true, Redeemable: true}
-	check.Until(t, patience, func() (bool, string) { // a new cluster may not use the newest commands yet
+	proc.Until(t, patience, func() (bool, string) { // a new cluster may not use the newest commands yet
 		_, err := admin.CreateKeyspace(t.Context(), space)
 		return err == nil, fmt.Sprint(err)
 	})

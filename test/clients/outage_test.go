@@ -33,7 +33,7 @@ func (o *outage) run(t *testing.T, c *proc.Cluster) {
 
 // leader returns a running node that has led recently.
 func leader(t *testing.T, c *proc.Cluster) (n *proc.Node) {
-	check.Until(t, patience, func() (bool, string) {
+	proc.Until(t, patience, func() (bool, string) {
 		n = c.Leader()
 		return n.Running(), "the leader is dead"
 	})

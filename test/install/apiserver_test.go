@@ -16,7 +16,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/ports"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
@@ -78,7 +77,7 @@ func (a *apiServer) run(args []string) {
 	a.t.Helper()
 	var process *server
 	starts := 0
-	check.Until(a.t, 3*patience, func() (bool, string) {
+	proc.Until(a.t, 3*patience, func() (bool, string) {
 		if process == nil || process.hasEnded() {
 			if starts++; starts > 3 {
 				a.t.Fatal("kube-apiserver does not start")

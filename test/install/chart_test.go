@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/ports"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
@@ -199,7 +198,7 @@ func readFiles(t *testing.T, dir string) map[string]string {
 // createToken runs the command of the notes in the pod that has logged the first token, and returns the new one.
 func createToken(t *testing.T, k *kubelet, pods []*pod, command []string) (token string) {
 	t.Helper()
-	check.Until(t, patience, func() (bool, string) {
+	proc.Until(t, patience, func() (bool, string) {
 		state := "no pod has logged a token"
 		for _, p := range pods {
 			if strings.Contains(p.log.String(), "admin token stored in") {

@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -147,13 +146,10 @@ func (s *server) hasEnded() bool {
 // await waits until a probe succeeds. The server must not end meanwhile.
 func (s *server) await(probe func() error) {
 	s.t.Helper()
-	check.Until(s.t, patience, func() (bool, string) {
+	proc.Until(s.t, patience, func() (bool, string) {
 		err := probe()
 		if err != nil && s.hasEnded() {
 			s.t.Fatalf("%s has ended: %v", s.cmd.Args[0], s.cmd.ProcessState)
-		}
-		if err != nil {
-			time.Sleep(100 * time.Millisecond) // most probes start a process, which takes the CPU from the server
 		}
 		return err == nil, fmt.Sprint(err)
 	})

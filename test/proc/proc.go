@@ -19,9 +19,13 @@ import (
 	"github.com/kgs-cluster/kgs/test/ports"
 )
 
-// Binary builds cmd/kgs once per test process and returns the path of the binary.
+// Binary returns the path of kgs: KGS_TEST_BINARY if that is set, as in make test-real. Otherwise it builds cmd/kgs,
+// once per test process.
 func Binary(tb testing.TB) string {
 	tb.Helper()
+	if built := os.Getenv("KGS_TEST_BINARY"); built != "" {
+		return built
+	}
 	binary.once.Do(func() {
 		dir, err := os.MkdirTemp("", "kgs-bin-")
 		if err != nil {
@@ -49,8 +53,12 @@ var binary struct {
 	err  error
 }
 
-// Clean deletes the binary. Call it at the end of TestMain.
-func Clean() { os.RemoveAll(filepath.Dir(binary.path)) }
+// Clean deletes the binary if Binary has built it. Call it at the end of TestMain.
+func Clean() {
+	if binary.path != "" {
+		os.RemoveAll(filepath.Dir(binary.path))
+	}
+}
 
 // web has a timeout, because nodes may be frozen, and never uses a proxy.
 var web = &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{}}
@@ -191,6 +199,19 @@ func (c *Cluster) place(ids []string) {
 	}
 }
 
+// AwaitToken waits until a leader has created the first admin token, and sets Token.
+func (c *Cluster) AwaitToken() {
+	c.tb.Helper()
+	check.Until(c.tb, 3*time.Minute, func() (bool, string) {
+		for _, n := range c.Nodes {
+			if data, err := os.ReadFile(filepath.Join(n.Dir, "admin.token")); err == nil {
+				c.Token = strings.TrimSpace(string(data))
+			}
+		}
+		return c.Token != "", "no admin token"
+	})
+}
+
 // URLs returns the addresses of the HTTP front ends.
 func (c *Cluster) URLs() []string {
 	urls := make([]string, len(c.Nodes))
@@ -204,7 +225,7 @@ func (c *Cluster) URLs() []string {
 func (c *Cluster) Leader() *Node {
 	c.tb.Helper()
 	var leader *Node
-	check.Until(c.tb, 20*time.Second, func() (bool, string) {
+	Until(c.tb, 20*time.Second, func() (bool, string) {
 		for _, n := range c.Nodes {
 			var status struct{ Leader string }
 			request, err := http.NewRequest(http.MethodGet, n.URL+"/v1/cluster", nil)

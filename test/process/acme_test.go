@@ -31,7 +31,8 @@ func startWithACME(t *testing.T, ca *pebble.CA, nodes int, args ...string) acmeC
 	return acmeCluster{proc.Layout{Nodes: nodes, Args: args, ArgsOf: ca.NodeArgs}.Start(t), t, ca}
 }
 
-// TestACME: one node orders, every node answers both types of challenge, and all serve the certificates, whoever dies.
+// TestACME: one node orders, every node answers both types of challenge, and all serve the certificates, even after
+// the death of any node.
 func TestACME(t *testing.T) {
 	t.Parallel()
 	ca := pebble.Start(t, 0)
@@ -145,11 +146,7 @@ func TestACMERenewal(t *testing.T) {
 
 func (c acmeCluster) kgs(n *proc.Node, args ...string) string {
 	c.t.Helper()
-	out, err := exec.Command(proc.Binary(c.t), append(args, "--addr", n.URL, "--timeout", "30s")...).CombinedOutput()
-	if err != nil {
-		c.t.Fatalf("kgs %v: %v\n%s", args, err, out)
-	}
-	return string(out)
+	return kgs(c.t, append(args, "--addr", n.URL, "--timeout", "30s")...)
 }
 
 // awaitServed waits until each running node has a valid certificate for a name.
@@ -194,10 +191,7 @@ func (c acmeCluster) retryFailed(n *proc.Node) {
 // awaitSlowly is check.Await for long waits with costly attempts.
 func (c acmeCluster) awaitSlowly(what string, attempt func() error) {
 	c.t.Helper()
-	pace := time.NewTicker(100 * time.Millisecond)
-	defer pace.Stop()
-	check.Until(c.t, 3*time.Minute, func() (bool, string) {
-		<-pace.C
+	proc.Until(c.t, 3*time.Minute, func() (bool, string) {
 		err := attempt()
 		return err == nil, fmt.Sprintf("%s: %v", what, err)
 	})

@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -121,7 +120,7 @@ func (s samples) sum(metric, label string) (total float64) {
 // scrapeWhen returns the first scrape that meets a condition.
 func scrapeWhen(t *testing.T, c *proc.Cluster, condition func(samples) bool) (s samples) {
 	t.Helper()
-	check.Until(t, time.Minute, func() (bool, string) {
+	proc.Until(t, time.Minute, func() (bool, string) {
 		s = scrape(t, c.Nodes...)
 		return condition(s), fmt.Sprintf("%v nodes are ready, %v lead", s.sum("kgs_ready", ""), s.sum("kgs_leading", ""))
 	})
@@ -135,8 +134,7 @@ func serving(s samples) bool {
 func TestAlerts(t *testing.T) {
 	needPromtool(t)
 	c := proc.Start(t, 3)
-	t.Setenv("KGS_ADDR", strings.Join(c.URLs(), ","))
-	kgs(t, "keyspace", "create", "pins", "--alphabet", "digits", "--length", "6", "--prefix", "P-")
+	kgs(t, "keyspace", "create", "pins", "--alphabet", "digits", "--length", "6", "--prefix", "P-", "--addr", strings.Join(c.URLs(), ","))
 	idle := scrapeWhen(t, c, serving)
 	wantAlerts(t, "idle, with a key space that nobody uses", idle, idle)
 
@@ -149,7 +147,7 @@ func TestAlerts(t *testing.T) {
 	}
 	wantAlerts(t, "Prometheus cannot reach the leader", hidden, hidden, "KgsNodeDown")
 
-	load := startClients(t, c, 10)
+	load := startClients(t, c, 10, 0)
 	load.progress(t, 500)
 	busy := scrapeWhen(t, c, serving)
 	load.end()
@@ -192,12 +190,13 @@ func TestWebhookAlertsIgnoreCutOffNode(t *testing.T) {
 }
 
 func TestAlertsWithoutKeys(t *testing.T) {
+	t.Parallel()
 	needPromtool(t)
 	c := proc.Start(t, 1)
-	t.Setenv("KGS_ADDR", c.Nodes[0].URL)
-	kgs(t, "keyspace", "create", "pins", "--alphabet", "digits", "--length", "6", "--prefix", "P-")
+	admin := environment{"KGS_ADDR=" + c.Nodes[0].URL}
+	admin.kgs(t, "keyspace", "create", "pins", "--alphabet", "digits", "--length", "6", "--prefix", "P-")
 	for range 10 {
-		kgs(t, "keys", "take", "--keyspace", "pins", "-n", "100000", "--timeout", "1m")
+		admin.kgs(t, "keys", "take", "--keyspace", "pins", "-n", "100000", "--timeout", "1m")
 	}
 	empty := scrapeWhen(t, c, serving)
 	wantAlerts(t, "exhausted", empty, empty, "KgsBufferEmpty")

@@ -38,16 +38,6 @@ func awaitText(t *testing.T, out *proc.Output, text string) {
 	})
 }
 
-// kgs runs a client command, which must succeed.
-func kgs(t *testing.T, args ...string) string {
-	t.Helper()
-	out, err := exec.CommandContext(t.Context(), proc.Binary(t), args...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v: %v\n%s", args, err, out)
-	}
-	return string(out)
-}
-
 func TestDevAnnouncesDeletion(t *testing.T) {
 	t.Parallel()
 	free := ports.Free(t, 2)

@@ -34,7 +34,7 @@ func startOnSmallDisks(t *testing.T) *proc.Cluster {
 			t.Skipf("a tmpfs of 64 MiB cannot be mounted (%v): run as root", err)
 		}
 		t.Cleanup(func() {
-			if err := syscall.Unmount(mount, 0); err != nil {
+			if err := syscall.Unmount(mount, syscall.MNT_DETACH); err != nil { // a child of another test has our open files until its exec
 				t.Errorf("unmount %s: %v", mount, err)
 			}
 		})
@@ -82,7 +82,7 @@ type clients struct {
 	end          context.CancelFunc
 }
 
-func startClients(t *testing.T, c *proc.Cluster, urlBytes int) *clients {
+func startClients(t *testing.T, c *proc.Cluster, urlBytes int, pause time.Duration) *clients {
 	ctx, stop := context.WithCancel(context.Background())
 	l := &clients{keys: newKeySet(), end: stop}
 	t.Cleanup(func() { stop(); l.running.Wait() })
@@ -92,6 +92,7 @@ func startClients(t *testing.T, c *proc.Cluster, urlBytes int) *clients {
 			l.running.Go(func() {
 				for i := 0; ctx.Err() == nil; i++ {
 					l.once(t, api, fmt.Sprintf("https://%s.example/%d/%d/%s", node.ID, w, i, strings.Repeat("x", urlBytes)))
+					time.Sleep(pause)
 				}
 			})
 		}
@@ -151,11 +152,11 @@ func answer(t *testing.T, method, url, body string) (status int, text string) {
 // changes for the same reason.
 func refuses(t *testing.T, n *proc.Node) {
 	t.Helper()
-	check.Until(t, time.Minute, func() (bool, string) {
+	proc.Until(t, time.Minute, func() (bool, string) {
 		status, text := answer(t, "GET", n.URL+"/readyz?verbose", "")
 		return status == 503 && strings.Contains(text, "full on "+n.ID), text
 	})
-	check.Until(t, time.Minute, func() (bool, string) {
+	proc.Until(t, time.Minute, func() (bool, string) {
 		status, text := answer(t, "POST", n.URL+"/v1/links", `{"url":"https://example.org/refused"}`)
 		return status == 503 && strings.Contains(text, `"disk_full"`) && strings.Contains(text, "bytes free, needs"), text
 	})
@@ -165,7 +166,7 @@ func refuses(t *testing.T, n *proc.Node) {
 // and cannot say how much it needs.
 func refusesLinks(t *testing.T, n *proc.Node) {
 	t.Helper()
-	check.Until(t, time.Minute, func() (bool, string) {
+	proc.Until(t, time.Minute, func() (bool, string) {
 		status, text := answer(t, "POST", n.URL+"/v1/links", `{"url":"https://example.org/refused"}`)
 		return status == 503 && strings.Contains(text, `"disk_full"`), text
 	})
@@ -188,6 +189,7 @@ func wentOn(t *testing.T, n *proc.Node, pid int) {
 // them, completely and repeatedly. Redirects continue, nothing acknowledged is lost, and no key is issued
 // twice. When there is free space again, the same processes continue.
 func TestDiskFullRecoversByItself(t *testing.T) {
+	t.Parallel()
 	c := startOnSmallDisks(t)
 	var pids []int
 	for _, n := range c.Nodes {
@@ -198,7 +200,7 @@ func TestDiskFullRecoversByItself(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	load := startClients(t, c, 1500)
+	load := startClients(t, c, 1500, 0)
 	load.progress(t, 200)
 	leader := c.Leader()
 	for _, full := range [][]*proc.Node{{leader}, c.Nodes, c.Nodes, c.Nodes, c.Nodes, c.Nodes} { // often enough to interrupt a flush
@@ -222,7 +224,7 @@ func TestDiskFullRecoversByItself(t *testing.T) {
 	}
 	load.end()
 	load.running.Wait()
-	check.Until(t, time.Minute, func() (bool, string) { // until the last follower has caught up
+	proc.Until(t, time.Minute, func() (bool, string) { // until the last follower has caught up
 		_, text := answer(t, "GET", leader.URL+"/v1/cluster", "")
 		return strings.Count(text, `"healthy":true`) == len(c.Nodes), text
 	})
@@ -262,10 +264,11 @@ func TestDiskFullAtTheStart(t *testing.T) {
 // TestDiskFullSyncStartsAgain: if a sync fails because the disk is full, only a new start can trust the
 // files. The node restarts itself within the same process.
 func TestDiskFullSyncStartsAgain(t *testing.T) {
+	t.Parallel()
 	if _, err := exec.LookPath("strace"); err != nil {
 		t.Skip("strace is not installed")
 	}
-	c := proc.Start(t, 3)
+	c := proc.Start(t, 3, "--cache-mib", "64") // the smallest cache has the smallest memtables
 	n := c.Nodes[0]
 	pid := n.Pid()
 	// Only syncs of the state's directory fail, which follow each flush: without its log, the node would
@@ -285,16 +288,17 @@ func TestDiskFullSyncStartsAgain(t *testing.T) {
 		<-ended
 	})
 	t.Cleanup(detach)
-	load := startClients(t, c, 10)
+	load := startClients(t, c, 10, 100*time.Millisecond)
 	// The node flushes when its memory is full. Single requests would take a minute to fill it.
 	api := connect(t, c.Nodes[1].URL, c.Nodes[2].URL)
 	batch := slices.Repeat([]client.NewLink{{URL: "https://example.org/" + strings.Repeat("x", 1900)}}, 500)
-	check.Until(t, 5*time.Minute, func() (bool, string) { // however slow the disk is
+	proc.Until(t, 5*time.Minute, func() (bool, string) { // however slow the disk is
 		if len(ended) > 0 {
 			t.Skip("strace may not trace another process here")
 		}
 		if made, err := api.CreateLinks(t.Context(), batch); err == nil && made[0].Err == nil {
 			load.links.Store(made[0].Link.Key, batch[0].URL)
+			answer(t, "GET", n.URL+"/v1/links/"+made[0].Link.Key, "") // waits for the node, which strace slows down
 		}
 		return strings.Contains(n.Output.String(), "waiting for free disk space"), n.Output.String()
 	})
@@ -313,7 +317,7 @@ func TestDiskFullSyncStartsAgain(t *testing.T) {
 // refusesStart checks that a node that cannot start reports this to clients.
 func refusesStart(t *testing.T, n *proc.Node) {
 	t.Helper()
-	check.Until(t, time.Minute, func() (bool, string) {
+	proc.Until(t, time.Minute, func() (bool, string) {
 		status, text := answer(t, "POST", n.URL+"/v1/keys", "")
 		return status == 503 && strings.Contains(text, `"disk_full"`), text
 	})

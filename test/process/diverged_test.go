@@ -61,7 +61,7 @@ func TestP8_DivergedProcessEnds(t *testing.T) {
 	if code := liar.WaitExit(time.Second); code != 1 || !strings.Contains(said, "differs from the leader's") || !strings.Contains(said, "empty its data directory and join it again") {
 		t.Errorf("exit code %d:\n%s", code, said)
 	}
-	check.Until(t, 10*time.Second, func() (bool, string) {
+	proc.Until(t, 10*time.Second, func() (bool, string) {
 		a, errA := api.ClusterStatus(ctx)
 		b, errB := connect(t, other.URL).ClusterStatus(ctx)
 		if err := errors.Join(errA, errB); err != nil {

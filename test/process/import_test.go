@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/ports"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
@@ -151,7 +150,7 @@ func startDev(t *testing.T) *dev {
 func (d *dev) waitReady(t *testing.T) {
 	t.Helper()
 	for _, url := range d.urls {
-		check.Until(t, 30*time.Second, func() (bool, string) {
+		proc.Until(t, 30*time.Second, func() (bool, string) {
 			response, err := http.Get(url + "/readyz")
 			if err != nil {
 				return false, err.Error()
@@ -181,7 +180,7 @@ func (d *dev) killLeader(t *testing.T) {
 	}
 	var old string
 	var term uint64
-	check.Until(t, 10*time.Second, func() (bool, string) { old, term = leader(); return old != "", "no leader" })
+	proc.Until(t, 10*time.Second, func() (bool, string) { old, term = leader(); return old != "", "no leader" })
 	text, err := os.ReadFile(filepath.Join(d.dir, old, "kgs.pid"))
 	if err != nil {
 		t.Fatal(err)
@@ -193,7 +192,7 @@ func (d *dev) killLeader(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	check.Until(t, 10*time.Second, func() (bool, string) {
+	proc.Until(t, 10*time.Second, func() (bool, string) {
 		now, later := leader() // the killed node may be back and win again
 		return now != "" && later > term, "no new leader after " + old
 	})

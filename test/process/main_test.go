@@ -1,10 +1,12 @@
 // Package process tests kgs with real processes: kill -9, restarts and real files.
 //
-// Tests that mostly wait run in parallel. Those that load the machine, need a calm one or set the environment do not.
+// The tests mostly wait, so they run in parallel, except for those that need a calm machine.
 package process
 
 import (
 	"os"
+	"os/exec"
+	"strings"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/test/proc"
@@ -14,4 +16,38 @@ func TestMain(m *testing.M) {
 	code := m.Run()
 	proc.Clean()
 	os.Exit(code)
+}
+
+// environment has further variables for a command, as NAME=VALUE. The last one of a name counts.
+type environment []string
+
+func (e environment) run(t *testing.T, args []string) (string, error) {
+	cmd := exec.CommandContext(t.Context(), proc.Binary(t), args...)
+	cmd.Env = append(os.Environ(), e...)
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+// kgs runs a client command, which must succeed.
+func (e environment) kgs(t *testing.T, args ...string) string {
+	t.Helper()
+	out, err := e.run(t, args)
+	if err != nil {
+		t.Fatalf("%v: %v\n%s", args, err, out)
+	}
+	return out
+}
+
+// kgsFails runs a client command, which must fail with the given text.
+func (e environment) kgsFails(t *testing.T, want string, args ...string) {
+	t.Helper()
+	if out, err := e.run(t, args); err == nil || !strings.Contains(out, want) {
+		t.Errorf("%v: %v, want %q\n%s", args, err, want, out)
+	}
+}
+
+// kgs runs a client command without further variables.
+func kgs(t *testing.T, args ...string) string {
+	t.Helper()
+	return environment{}.kgs(t, args...)
 }

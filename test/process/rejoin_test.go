@@ -62,7 +62,7 @@ func TestWipeAndRejoin(t *testing.T) {
 			t.Errorf("kept: %v", kept)
 		}
 		checkLinks(t, c, &links)
-		check.Until(t, 30*time.Second, func() (bool, string) {
+		proc.Until(t, 30*time.Second, func() (bool, string) {
 			status, err := api.ClusterStatus(t.Context())
 			for _, n := range status.Nodes {
 				if n.ID == victim.ID {

@@ -17,13 +17,12 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/ports"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
-// startMinIO runs a server on loopback with a bucket named backups, and points the environment to it.
-func startMinIO(t *testing.T) *minio.Client {
+// startMinIO runs a server on loopback with a bucket named backups, and returns the variables that lead kgs to it.
+func startMinIO(t *testing.T) (*minio.Client, environment) {
 	t.Helper()
 	if _, err := exec.LookPath("minio"); err != nil {
 		t.Skip("minio is not installed (conda-forge: minio-server)")
@@ -37,34 +36,22 @@ func startMinIO(t *testing.T) *minio.Client {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { server.Wait() })
-	for name, value := range map[string]string{
-		"KGS_S3_ENDPOINT": "http://" + addr, "AWS_ACCESS_KEY_ID": "tester", "AWS_SECRET_ACCESS_KEY": secret, "AWS_SESSION_TOKEN": "",
-	} {
-		t.Setenv(name, value)
-	}
 	s3, err := minio.New(addr, &minio.Options{Creds: credentials.NewStaticV4("tester", secret, "")})
 	if err != nil {
 		t.Fatal(err)
 	}
-	check.Until(t, time.Minute, func() (bool, string) {
+	proc.Until(t, time.Minute, func() (bool, string) {
 		err := s3.MakeBucket(t.Context(), "backups", minio.MakeBucketOptions{})
 		return err == nil, fmt.Sprint(err, &log)
 	})
-	return s3
-}
-
-// kgsFails runs a client command, which must fail with the given text.
-func kgsFails(t *testing.T, want string, args ...string) {
-	t.Helper()
-	if out, err := exec.CommandContext(t.Context(), proc.Binary(t), args...).CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
-		t.Errorf("%v: %v, want %q\n%s", args, err, want, out)
-	}
+	return s3, environment{"KGS_S3_ENDPOINT=http://" + addr, "AWS_ACCESS_KEY_ID=tester", "AWS_SECRET_ACCESS_KEY=" + secret, "AWS_SESSION_TOKEN="}
 }
 
 // A backup of several parts goes to a bucket and back. A failed one neither replaces it nor leaves parts.
 func TestS3SaveAndRestore(t *testing.T) {
-	s3 := startMinIO(t)
-	t.Setenv("KGS_ADDR", proc.Start(t, 1).Nodes[0].URL)
+	t.Parallel()
+	s3, env := startMinIO(t)
+	env = append(env, "KGS_ADDR="+proc.Start(t, 1).Nodes[0].URL)
 	var urls []byte
 	for range 5000 {
 		noise := make([]byte, 1000)
@@ -75,44 +62,47 @@ func TestS3SaveAndRestore(t *testing.T) {
 	if err := os.WriteFile(file, urls, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	kgs(t, "links", "import", file)
+	env.kgs(t, "links", "import", file)
 	const name = "für uns/a+b.backup"
 	const object = "s3://backups/" + name
-	saved := kgs(t, "snapshot", "save", object)
+	saved := env.kgs(t, "snapshot", "save", object)
 
-	kgs(t, "snapshot", "save", file)
+	env.kgs(t, "snapshot", "save", file)
 	backup, err := os.ReadFile(file)
 	if err != nil || len(backup) < 9<<20 {
 		t.Fatalf("%d bytes, want more than one part: %v", len(backup), err)
 	}
 	truncating := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write(backup[:len(backup)-1]) }))
 	defer truncating.Close()
-	kgsFails(t, "damaged", "snapshot", "save", object, "--addr", truncating.URL)
+	env.kgsFails(t, "damaged", "snapshot", "save", object, "--addr", truncating.URL)
 	for upload := range s3.ListIncompleteUploads(t.Context(), "backups", name, true) {
 		t.Errorf("left behind: %+v", upload)
 	}
-	if verified := kgs(t, "snapshot", "verify", object); verified != saved {
+	if verified := env.kgs(t, "snapshot", "verify", object); verified != saved {
 		t.Errorf("saved\n%sverified\n%s", saved, verified)
 	}
 
-	kgs(t, "links", "create", "https://example.org/newer")
-	if out := kgs(t, "snapshot", "restore", object, "--json"); !strings.Contains(out, `"links":5000,"links_lost":1`) {
+	env.kgs(t, "links", "create", "https://example.org/newer")
+	if out := env.kgs(t, "snapshot", "restore", object, "--json"); !strings.Contains(out, `"links":5000,"links_lost":1`) {
 		t.Error(out)
 	}
-	kgsFails(t, "kgs snapshot list", "snapshot", "inspect", "s3://backups/none")
-	kgsFails(t, "create the bucket", "snapshot", "save", "s3://missing/a")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "wrong")
-	kgsFails(t, "check AWS_SECRET_ACCESS_KEY", "snapshot", "save", object)
+	env.kgsFails(t, "kgs snapshot list", "snapshot", "inspect", "s3://backups/none")
+	env.kgsFails(t, "create the bucket", "snapshot", "save", "s3://missing/a")
+	env = append(env, "AWS_SECRET_ACCESS_KEY=wrong")
+	env.kgsFails(t, "check AWS_SECRET_ACCESS_KEY", "snapshot", "save", object)
 }
 
 // Nodes that share a bucket delete their oldest backups, and nothing else.
 func TestS3ScheduledBackups(t *testing.T) {
-	startMinIO(t)
-	c := proc.Start(t, 3, "--backup-dir", "s3://backups/kgs/", "--s3-endpoint", os.Getenv("KGS_S3_ENDPOINT"), "--backup-interval", "1s", "--backup-keep", "2")
-	kgs(t, "snapshot", "save", "s3://backups/kgs/mine.backup", "--addr", c.Nodes[0].URL)
+	t.Parallel()
+	s3, env := startMinIO(t)
+	c := proc.Layout{Nodes: 3, Prefix: append([]string{"env"}, env...), Args: []string{
+		"--backup-dir", "s3://backups/kgs/", "--s3-endpoint", s3.EndpointURL().String(), "--backup-interval", "1s", "--backup-keep", "2",
+	}}.Start(t)
+	env.kgs(t, "snapshot", "save", "s3://backups/kgs/mine.backup", "--addr", c.Nodes[0].URL)
 	scheduled, seen := regexp.MustCompile(`s3://backups/kgs/kgs-\S+`), map[string]bool{}
-	check.Until(t, 2*time.Minute, func() (bool, string) {
-		list := kgs(t, "snapshot", "list", "s3://backups/kgs")
+	proc.Until(t, 2*time.Minute, func() (bool, string) {
+		list := env.kgs(t, "snapshot", "list", "s3://backups/kgs")
 		names := scheduled.FindAllString(list, -1)
 		for _, name := range names {
 			seen[name] = true
@@ -122,7 +112,7 @@ func TestS3ScheduledBackups(t *testing.T) {
 	for _, n := range c.Nodes {
 		n.Kill()
 	}
-	for _, name := range scheduled.FindAllString(kgs(t, "snapshot", "list", "s3://backups/kgs"), -1)[1:] { // the oldest may be about to go
-		kgs(t, "snapshot", "verify", name)
+	for _, name := range scheduled.FindAllString(env.kgs(t, "snapshot", "list", "s3://backups/kgs"), -1)[1:] { // the oldest may be about to go
+		env.kgs(t, "snapshot", "verify", name)
 	}
 }

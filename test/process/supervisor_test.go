@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -35,10 +34,8 @@ func supervise(t *testing.T, nodes int, args ...string) *supervisor {
 	withEnvFile := []string{"sh", "-c", `set -a; [ ! -f "$0/$4.env" ] || . "$0/$4.env"; exec "$@"`, dir} // $4 is the node's id
 	layout := proc.Layout{Nodes: nodes, Dir: dir, TLS: true, Prefix: withEnvFile, Args: append(args, "--auth", "on")}
 	s := &supervisor{Cluster: layout.Start(t), t: t, stopped: map[*proc.Node]bool{}, failed: map[*proc.Node]bool{}}
-	s.until(func() (bool, string) { return s.tokenHolder() != nil, "no admin token" })
-	token, err := os.ReadFile(s.tokenHolder().Dir + "/admin.token")
-	s.must(err)
-	s.Token = strings.TrimSpace(string(token))
+	s.AwaitToken()
+	var err error
 	s.api, err = client.New(client.Config{Addrs: s.URLs(), Token: s.Token, TLS: s.Trust(), Timeout: time.Minute})
 	s.must(err)
 	t.Cleanup(func() { s.api.Close() })
@@ -81,7 +78,7 @@ const restarted = "--- restarted ---\n"
 // until restarts nodes until a condition holds.
 func (s *supervisor) until(condition func() (bool, string)) {
 	s.t.Helper()
-	check.Until(s.t, time.Minute, func() (bool, string) {
+	proc.Until(s.t, time.Minute, func() (bool, string) {
 		s.restart()
 		return condition()
 	})

@@ -55,7 +55,7 @@ func TestTLS(t *testing.T) {
 		before := serialOf(t, c, n)
 		c.Certify(n.ID)
 		n.Signal(syscall.SIGHUP)
-		check.Until(t, 20*time.Second, func() (bool, string) {
+		proc.Until(t, 20*time.Second, func() (bool, string) {
 			return serialOf(t, c, n) != before, n.ID + " still uses its old certificate"
 		})
 	}

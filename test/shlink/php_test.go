@@ -37,7 +37,7 @@ func installPHP(t *testing.T) string {
 func TestPHPSDK(t *testing.T) {
 	dir := installPHP(t)
 	c := proc.Start(t, 1, "--auth", "on")
-	awaitToken(t, c)
+	c.AwaitToken()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	php := exec.CommandContext(ctx, "php", "sdk.php")

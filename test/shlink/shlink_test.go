@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -70,7 +69,7 @@ func install(t *testing.T) string {
 func TestSDK(t *testing.T) {
 	dir := install(t)
 	c := proc.Start(t, 3, "--auth", "on")
-	awaitToken(t, c)
+	c.AwaitToken()
 	writer, reader := token(t, c, "write"), token(t, c, "read")
 	leader := c.Leader()
 	var urls []string
@@ -115,19 +114,6 @@ func TestSDK(t *testing.T) {
 	if leader.Running() {
 		t.Error("the leader was not killed")
 	}
-}
-
-// awaitToken waits until a leader has created the admin token.
-func awaitToken(t *testing.T, c *proc.Cluster) {
-	t.Helper()
-	check.Until(t, 20*time.Second, func() (bool, string) {
-		for _, n := range c.Nodes {
-			if data, err := os.ReadFile(filepath.Join(n.Dir, "admin.token")); err == nil {
-				c.Token = strings.TrimSpace(string(data))
-			}
-		}
-		return c.Token != "", "no admin token"
-	})
 }
 
 func token(t *testing.T, c *proc.Cluster, role string) string {
