@@ -97,16 +97,16 @@ func (r *run) judgeMedians() {
 // within waits for a condition. If that takes too long, it ends the run.
 func (r *run) within(limit time.Duration, what string, condition func() (bool, string)) {
 	r.tb.Helper()
-	overdue := time.Now().Add(busy * limit)
+	began := time.Now()
 	for {
 		ok, state := condition()
 		if ok {
 			return
 		}
-		if time.Now().After(overdue) {
+		if time.Since(began) > busy*limit {
 			r.breakOff(oracleHeal, "waited %s for %s: %s", busy*limit, what, state)
 		}
-		time.Sleep(10 * time.Millisecond)
+		proc.Pause(began)
 	}
 }
 

@@ -21,9 +21,10 @@ const (
 	workersPerNode = 2
 	// betweenRequests keeps the load light: the test is about faults, and the machine has other work.
 	betweenRequests = 10 * time.Millisecond
-	// roverPace keeps a rover's connections busy almost all the time, because a node that shuts down can
-	// only fail requests in flight.
-	roverPace = time.Millisecond
+	// rushPace keeps a rover's connections busy almost all the time, because a node that shuts down can
+	// only fail requests in flight. At other times, rovers have calmPace.
+	rushPace = time.Millisecond
+	calmPace = 100 * time.Millisecond
 	// callTimeout is the deadline of one call of a client, including retries.
 	callTimeout = 12 * time.Second
 )
@@ -35,6 +36,7 @@ type load struct {
 	links   links
 	seed    uint64
 	pace    time.Duration
+	rushing atomic.Bool // the rovers have rushPace
 
 	shop      *shop.Shop
 	closeShop context.CancelFunc
@@ -96,6 +98,13 @@ func (l *load) rove(rovers int, urls []string) {
 		w := newWorker(l, nil, i)
 		l.workers.Go(func() { w.run(ctx) })
 	}
+}
+
+// rush keeps the rovers busy until the returned function is called.
+func (l *load) rush() (calm func()) {
+	l.rushing.Store(true)
+	time.Sleep(calmPace) // until their last long pauses are over
+	return func() { l.rushing.Store(false) }
 }
 
 // route adds nodes for the rovers.
@@ -207,18 +216,25 @@ func home(n *proc.Node) string {
 // run sends requests until ctx ends, and waits for the last one.
 func (w *worker) run(ctx context.Context) {
 	defer func() { w.api.Close() }()
-	pace := w.pace
-	if w.node == nil {
-		pace = roverPace
-	}
 	for ctx.Err() == nil {
 		w.learn()
 		w.step()
 		select {
-		case <-time.After(pace):
+		case <-time.After(w.pause()):
 		case <-ctx.Done():
 		}
 	}
+}
+
+// pause returns the time until the worker's next request.
+func (w *worker) pause() time.Duration {
+	switch {
+	case w.node != nil:
+		return w.pace
+	case w.rushing.Load():
+		return rushPace
+	}
+	return calmPace
 }
 
 // learn updates a rover's list of nodes.

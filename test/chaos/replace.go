@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -30,7 +29,7 @@ func (r *run) newID() string {
 // awaitVoter waits until the leader has promoted a node that joined. Other nodes may still know it as the
 // voter that it was with its previous disk.
 func (r *run) awaitVoter(n *proc.Node) {
-	check.Until(r.tb, busy*caughtUpWithin, func() (bool, string) {
+	proc.Until(r.tb, busy*caughtUpWithin, func() (bool, string) {
 		api := connect(r.leader().URL)
 		defer api.Close()
 		status, err := api.ClusterStatus(context.Background())

@@ -105,7 +105,7 @@ func (r *run) sweepLinks(keys []string) {
 	r.checked(oracleSweep, len(keys)*len(ids))
 }
 
-// readBoth reads a link by its redirect and through the API.
+// readBoth reads a link by its redirect and through the API. The node has caught up, so it need not ask the leader.
 func readBoth(n *proc.Node, key string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
@@ -113,7 +113,7 @@ func readBoth(n *proc.Node, key string) (string, error) {
 	if err != nil && !client.HasCode(err, "link_not_found") {
 		return "", err
 	}
-	shown, err := plainRequest(ctx, http.MethodGet, n.URL+"/v1/links/"+key, "")
+	shown, err := plainRequest(ctx, http.MethodGet, n.URL+"/v1/links/"+key+"?consistency=local", "")
 	if err != nil && !client.HasCode(err, "link_not_found") {
 		return "", err
 	}

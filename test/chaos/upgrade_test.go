@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -30,7 +32,10 @@ func TestP9_RollingRestart(t *testing.T) {
 	t.Parallel()
 	r := startWithRovers(t, 3)
 	for range 2 { // the second time, another node leads
-		r.strike(fault{class: "rolling restart", strike: rollingRestart})
+		r.strike(fault{class: "rolling restart", strike: func(r *run) []*proc.Node {
+			defer r.load.rush()()
+			return rollingRestart(r)
+		}})
 	}
 	r.finish()
 }
@@ -71,10 +76,13 @@ func TestP9_GrowAndShrink(t *testing.T) {
 	r.finish()
 }
 
-// retire removes a node and waits until its process has ended.
+// retire removes a node while the rovers rush, and waits until its process has ended.
 func (r *run) retire(n *proc.Node) {
+	defer r.load.rush()()
 	r.load.detach(n)
-	if err := r.api().Remove(context.Background(), n.ID, false); err != nil {
+	err := r.api().Remove(context.Background(), n.ID, false)
+	repeated := errors.Is(err, client.ErrOutcomeUnknown) && client.HasCode(err, "node_not_found") // the first attempt was slow, but has succeeded
+	if err != nil && !repeated {
 		r.violatef(oracleReply, "removal of %s: %v", n.ID, err)
 	}
 	if code := n.WaitExit(10 * time.Second); code != 1 {
