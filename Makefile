@@ -21,8 +21,8 @@ GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.10.0
 export CGO_ENABLED = 0
 export GOFLAGS    += -trimpath
 
-# What needs more than Go, or real time: processes, a browser, npm, root, an older commit.
-REAL := $(addprefix github.com/kgs-cluster/kgs/test/,chaos clients install process shlink)
+# What needs more than Go, or real time: processes, a browser, npm, root, an older commit. The longest starts first.
+REAL := $(addprefix github.com/kgs-cluster/kgs/test/,process install chaos clients shlink)
 
 .DEFAULT_GOAL := help
 .PHONY: help run build package release test test-real lint lint-clients vulncheck api-check race microbench bench bench-growth bench-tasks bench-lists bench-mailing bench-check bench-against sim chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
@@ -53,7 +53,7 @@ TEST := go run $(GOTESTSUM) --format pkgname --format-hide-empty-pkg -- -vet=off
 test sim race lint mutants mutants-sim build: export GOGC ?= 300
 
 # They also create and sync thousands of small files, which takes a third of the time in memory. go test runs its
-# programs there, too. make test-real uses the disk.
+# programs there, too. make test-real uses the disk, except for the browser.
 MEMORY := $(shell grep -s ' /dev/shm tmpfs ' /proc/mounts | grep -qv noexec && df -Pk /dev/shm | awk 'NR == 2 && $$4 > 4000000 { print $$6 }')
 test race mutants: export TMPDIR ?= $(or $(MEMORY),/tmp)
 
@@ -61,10 +61,11 @@ test: ## the tests that need nothing but Go
 	@$(TEST) -timeout 30m $(filter-out $(REAL),$(shell go list ./...))
 	@echo "make test-real runs the others: browser $(notdir $(REAL))"
 
-# -count=1: these tests build the binary, which the cache of results does not know.
-test-real: ## the tests on real processes: kill -9, full disks, upgrades, a browser; reports what it skips
-	@$(TEST) -timeout 30m -count=1 $(REAL)
-	@cd test/browser && $(TEST) -timeout 30m -count=1 .
+# -count=1: these tests run the binary, which the cache of results does not know. -parallel: they mostly wait.
+test-real: export KGS_TEST_BINARY = $(CURDIR)/bin/kgs
+test-real: build ## the tests on real processes: kill -9, full disks, upgrades, a browser; reports what it skips
+	@$(TEST) -timeout 30m -count=1 -parallel 3 $(REAL)
+	@cd test/browser && TMPDIR="$${TMPDIR:-$(or $(MEMORY),/tmp)}" $(TEST) -timeout 30m -count=1 -parallel 3 .
 	@cd deploy/release && $(TEST) .
 
 lint: ## gofmt, the imports of packages, go vet and staticcheck; of test/bench too if its modules are on this machine
