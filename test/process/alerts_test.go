@@ -190,13 +190,15 @@ func TestWebhookAlertsIgnoreCutOffNode(t *testing.T) {
 }
 
 func TestAlertsWithoutKeys(t *testing.T) {
-	t.Parallel()
 	needPromtool(t)
 	c := proc.Start(t, 1)
 	admin := environment{"KGS_ADDR=" + c.Nodes[0].URL}
 	admin.kgs(t, "keyspace", "create", "pins", "--alphabet", "digits", "--length", "6", "--prefix", "P-")
 	for range 10 {
-		admin.kgs(t, "keys", "take", "--keyspace", "pins", "-n", "100000", "--timeout", "1m")
+		out, err := admin.run(t, "keys", "take", "--keyspace", "pins", "-n", "100000", "--timeout", "1m")
+		if err != nil && !strings.Contains(out, ": 0 are left") { // on a busy machine, a repeated request takes keys, too
+			t.Fatalf("%v\n%s", err, out)
+		}
 	}
 	empty := scrapeWhen(t, c, serving)
 	wantAlerts(t, "exhausted", empty, empty, "KgsBufferEmpty")

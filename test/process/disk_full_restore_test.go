@@ -13,7 +13,6 @@ import (
 // Disks fill up during a restore: first the leader's, then all. Whether the job succeeds or fails, every node has the
 // links that its result promises, and the next restore works.
 func TestDiskFullDuringARestore(t *testing.T) {
-	t.Parallel()
 	c := startOnSmallDisks(t)
 	ctx := t.Context()
 	api, err := client.New(client.Config{Addrs: c.URLs(), Timeout: 3 * time.Minute}) // the batch is large, and the machine may be busy

@@ -1,6 +1,6 @@
 // Package process tests kgs with real processes: kill -9, restarts and real files.
 //
-// The tests mostly wait, so they run in parallel, except for those that need a calm machine.
+// The tests mostly wait, so they run in parallel, except for those that load the machine or need a calm one.
 package process
 
 import (
@@ -21,7 +21,7 @@ func TestMain(m *testing.M) {
 // environment has further variables for a command, as NAME=VALUE. The last one of a name counts.
 type environment []string
 
-func (e environment) run(t *testing.T, args []string) (string, error) {
+func (e environment) run(t *testing.T, args ...string) (string, error) {
 	cmd := exec.CommandContext(t.Context(), proc.Binary(t), args...)
 	cmd.Env = append(os.Environ(), e...)
 	out, err := cmd.CombinedOutput()
@@ -31,7 +31,7 @@ func (e environment) run(t *testing.T, args []string) (string, error) {
 // kgs runs a client command, which must succeed.
 func (e environment) kgs(t *testing.T, args ...string) string {
 	t.Helper()
-	out, err := e.run(t, args)
+	out, err := e.run(t, args...)
 	if err != nil {
 		t.Fatalf("%v: %v\n%s", args, err, out)
 	}
@@ -41,7 +41,7 @@ func (e environment) kgs(t *testing.T, args ...string) string {
 // kgsFails runs a client command, which must fail with the given text.
 func (e environment) kgsFails(t *testing.T, want string, args ...string) {
 	t.Helper()
-	if out, err := e.run(t, args); err == nil || !strings.Contains(out, want) {
+	if out, err := e.run(t, args...); err == nil || !strings.Contains(out, want) {
 		t.Errorf("%v: %v, want %q\n%s", args, err, want, out)
 	}
 }
