@@ -8,7 +8,6 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/retention"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
-	"github.com/kgs-cluster/kgs/fsm/internal/urlindex"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
@@ -75,7 +74,7 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 	}
 	m.keys.StartEntry()
 	m.codes.StartEntry()
-	m.urls = urlindex.ForEntry(&m.tx)
+	m.links.StartEntry()
 	m.tokens.StartEntry()
 	m.tx.State.Clock = max(m.tx.State.Clock, entry.Time)
 	results := make([]*pb.Result, len(entry.Commands))
@@ -90,7 +89,7 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 	m.dedup.Sweep(sweep)
 	if !m.restorer.Pending() { // a restore needs the staged backup, and has already counted the links
 		m.restorer.Sweep()
-		if err := m.sweepLinks(sweep); err != nil {
+		if err := m.links.Sweep(sweep); err != nil {
 			return nil, err
 		}
 	}
@@ -131,7 +130,7 @@ func (m *Machine) writeChanged() {
 	m.dedup.Write()
 	m.webhooks.Write()
 	m.visits.WriteSums()
-	m.owners.write(&m.tx)
+	m.links.Write()
 	m.domains.Write()
 	m.indexes.WriteTagCounts()
 	m.tx.Put(store.Meta, schema.StateKey, m.tx.State)
@@ -141,21 +140,21 @@ func (m *Machine) writeChanged() {
 func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 	switch op := cmd.Op.(type) {
 	case *pb.Command_CreateLink:
-		return m.createLink(op.CreateLink)
+		return m.links.Create(op.CreateLink)
 	case *pb.Command_UpdateLink:
-		return m.updateLink(op.UpdateLink)
+		return m.links.Update(op.UpdateLink)
 	case *pb.Command_VisitLink:
-		return m.visitLink(op.VisitLink)
+		return m.links.Visit(op.VisitLink)
 	case *pb.Command_AddVisits:
-		return m.addCommandedVisits(op.AddVisits)
+		return m.links.AddVisits(op.AddVisits)
 	case *pb.Command_RecordVisits:
-		return m.recordVisits(op.RecordVisits)
+		return m.links.RecordVisits(op.RecordVisits)
 	case *pb.Command_FoldVisits:
-		return m.foldVisits(op.FoldVisits)
+		return m.links.FoldVisits(op.FoldVisits)
 	case *pb.Command_DeleteVisits:
-		return m.deleteVisits(op.DeleteVisits)
+		return m.links.DeleteVisits(op.DeleteVisits)
 	case *pb.Command_DeleteLink:
-		return m.deleteLink(op.DeleteLink)
+		return m.links.Delete(op.DeleteLink)
 	case *pb.Command_BuildIndex:
 		return m.indexes.Build(op.BuildIndex)
 	case *pb.Command_Generate:

@@ -319,8 +319,9 @@ func TestASnapshotEndsWatches(t *testing.T) {
 	equalChanges(t, changes, []Change{{ID: Through(d.index), Kind: LinkCreated, Key: "three", Link: d.link("three")}})
 }
 
-// resizeChangeLog gives the machine a new change log, as a restart does.
+// resizeChangeLog replaces the machine by one with another change log, as a restart does.
 func (d *driver) resizeChangeLog(chunkSize, keep int) {
-	d.m.changes = changelog.New(chunkSize, keep)
-	check(d.t, d.m.load())
+	var err error
+	d.m, err = newMachine(d.m.db, changelog.New(chunkSize, keep))
+	check(d.t, err)
 }

@@ -3,11 +3,8 @@ package fsm
 import (
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/store"
 )
 
 // If a leader's clock is a year ahead, a single entry moves the machine's clock a year ahead, and it stays
@@ -46,93 +43,43 @@ func (m *Machine) setClock(op *pb.SetClock) (*pb.Result, error) {
 	state := m.tx.State
 	state.Clock = now
 	state.DueBy, state.DueNext = min(state.DueBy, now), min(state.DueNext, now)
-	r := &restamping{m: m, now: now, left: setClockWork}
-	m.dedup.RestampSessions(r.spend)
-	m.tokens.Restamp(now, r.spend)
-	m.webhooks.Restamp(now, r.spend)
+	r := &restampBudget{left: setClockWork}
+	m.dedup.RestampSessions(r.Spend)
+	m.tokens.Restamp(now, r.Spend)
+	m.webhooks.Restamp(now, r.Spend)
 	m.restorer.Restamp(now)
-	if err := m.dedup.RestampRecords(now, r.spend); err != nil {
+	if err := m.dedup.RestampRecords(now, r.Spend); err != nil {
 		return nil, err
 	}
-	m.keys.Restamp(now, r.spend)
-	if r.left > 0 {
+	m.keys.Restamp(now, r.Spend)
+	if !r.IsSpent() {
 		var err error
-		if next, err = r.links(op.From); err != nil {
+		if next, err = m.links.Restamp(op.From, now, r); err != nil {
 			return nil, err
 		}
 	}
 	return &pb.Result{Count: r.count, Next: next}, nil
 }
 
-// restamping does the work of one SetClock.
-type restamping struct {
-	m     *Machine
-	now   int64
+// restampBudget limits the work of one SetClock.
+type restampBudget struct {
 	left  int
 	count uint64 // rewritten rows
 }
 
-// spend reserves the cost of rewriting a row. It returns false when the command has done
+// IsSpent reports whether the command has done enough.
+func (r *restampBudget) IsSpent() bool { return r.left <= 0 }
+
+// CountRead counts a link that was read.
+func (r *restampBudget) CountRead() { r.left-- }
+
+// Spend reserves the cost of rewriting a row. It returns false when the command has done
 // enough; the next one continues.
-func (r *restamping) spend() bool {
-	if r.left <= 0 {
+func (r *restampBudget) Spend() bool {
+	if r.IsSpent() {
 		return false
 	}
 	r.left -= rewrittenRow
 	r.count++
 	return true
-}
-
-// links corrects links, starting at a key. It returns the key to continue at, or "" at the end.
-func (r *restamping) links(from string) (next string, err error) {
-	type change struct {
-		key       string
-		old, link *pb.Link
-	}
-	var changes []change
-	r.m.tx.Batch.Scan(store.Links, []byte(from), nil, func(key, value []byte) bool {
-		if r.left <= 0 {
-			next = string(key)
-			return false
-		}
-		old := &pb.Link{}
-		if err = proto.Unmarshal(value, old); err != nil {
-			return false
-		}
-		if link := restamped(old, r.now); link != nil && r.spend() {
-			changes = append(changes, change{string(key), old, link})
-		}
-		r.left--
-		return true
-	})
-	for _, c := range changes {
-		if c.link.ExpiresAt != c.old.ExpiresAt {
-			r.m.changeIndexes(c.key, c.old, c.link)
-		}
-		r.m.indexes.Update(c.key, c.old, c.link)
-		r.m.putLink(LinkChanged, c.key, c.link)
-	}
-	return next, err
-}
-
-// restamped returns a copy of the link in which timestamps later than now are now, or nil if there are none.
-// An expiry time that was set as a date stays the same. One that was set as a TTL moves with the timestamp.
-// The row does not say which of the two it was, but the milliseconds do: TTLs and dates are whole seconds,
-// and timestamps are not.
-func restamped(link *pb.Link, now int64) *pb.Link {
-	if link.DeletedAt != 0 || link.CreatedAt <= now && link.UpdatedAt <= now {
-		return nil
-	}
-	link = proto.CloneOf(link)
-	expires := link.ExpiresAt
-	for _, stamp := range []*int64{&link.CreatedAt, &link.UpdatedAt} {
-		if *stamp <= now {
-			continue
-		}
-		if ttl := expires - *stamp; ttl > 0 && ttl%1000 == 0 && expires%1000 != 0 {
-			link.ExpiresAt = now + ttl
-		}
-		*stamp = now
-	}
-	return link
 }

@@ -24,13 +24,14 @@
 //
 // # Parts
 //
-// This package offers the public API, and applies the commands that change the tables of several parts: those for
-// links and visits, DeleteDomain, SetClock, RaiseVersion and RecoverCluster. It keeps the tables links, link_tags,
-// link_expiry and owners itself. The rest is in the packages under internal, whose comments name their tables.
+// This package offers the public API, and applies the commands that change the tables of several parts: InitCluster,
+// DeleteDomain, SetClock, RaiseVersion and RecoverCluster. The rest is in the packages under internal, whose comments
+// name their tables.
 //
 // These parts have state:
 //
 //	keytable    generates, leases, returns and binds keys; creates and grows key spaces
+//	linktable   creates, changes and deletes links, and adds visits to them
 //	codes       issues, redeems and revokes the codes of redeemable key spaces
 //	restore     replaces the state with that of a backup, and burns the keys that somebody may have
 //	dedup       gives a repeated command one effect and one answer

@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/internal/domains"
 	"github.com/kgs-cluster/kgs/fsm/internal/keytable"
 	"github.com/kgs-cluster/kgs/fsm/internal/linkcache"
+	"github.com/kgs-cluster/kgs/fsm/internal/linktable"
 	"github.com/kgs-cluster/kgs/fsm/internal/lists"
 	"github.com/kgs-cluster/kgs/fsm/internal/lostlog"
 	"github.com/kgs-cluster/kgs/fsm/internal/restore"
@@ -37,13 +38,12 @@ type Machine struct {
 	// Owned by the applying goroutine.
 	tx     txn.Txn
 	chains chainRing
-	owners owners
-	urls   urlindex.Index
 	failed error // sticky: after an error, the machine applies nothing
 
 	// The parts. Each says which of its methods readers may call.
 	dedup    *dedup.Filter
 	keys     *keytable.Tables
+	links    *linktable.Table
 	codes    *codes.Table
 	domains  *domains.Table
 	tokens   *tokens.Table
@@ -75,8 +75,10 @@ type published struct {
 }
 
 // New returns the machine over the state in db.
-func New(db *store.DB) (*Machine, error) {
-	m := &Machine{db: db, changes: NewChangeLog()}
+func New(db *store.DB) (*Machine, error) { return newMachine(db, NewChangeLog()) }
+
+func newMachine(db *store.DB, changes *ChangeLog) (*Machine, error) {
+	m := &Machine{db: db, changes: changes}
 	m.dedup = dedup.New(&m.tx, m.execute)
 	m.keys = keytable.New(&m.tx)
 	m.domains = domains.New(&m.tx)
@@ -87,6 +89,10 @@ func New(db *store.DB) (*Machine, error) {
 	m.visits = tally.New(&m.tx)
 	m.journal = tally.NewJournal(&m.tx)
 	m.indexes = lists.NewIndexes(&m.tx, m.visits)
+	m.links = linktable.New(&m.tx, linktable.Parts{
+		Keys: m.keys, Domains: m.domains, Webhooks: m.webhooks, Visits: m.visits, Journal: m.journal, Indexes: m.indexes,
+		Changes: m.changes, Cache: &m.cache,
+	})
 	m.restorer = restore.New(db, &m.tx, m.webhooks)
 	if err := m.load(); err != nil {
 		return nil, err
@@ -108,7 +114,7 @@ func (m *Machine) load() error {
 		return err
 	}
 	for _, load := range []func(*store.DB) error{
-		m.dedup.Load, m.keys.Load, m.codes.Load, m.owners.load, m.domains.Load, m.tokens.Load, m.webhooks.Load, m.visits.Load, m.journal.Load, m.indexes.Load, m.restorer.Load,
+		m.dedup.Load, m.keys.Load, m.codes.Load, m.links.Load, m.domains.Load, m.tokens.Load, m.webhooks.Load, m.visits.Load, m.journal.Load, m.indexes.Load, m.restorer.Load,
 		m.certificates.Load,
 	} {
 		if err := load(m.db); err != nil {

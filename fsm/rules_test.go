@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/linktable"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -41,7 +42,7 @@ func (w *world) changeRulesAndPassword(op *pb.UpdateLink) {
 func TestRulesAreBounded(t *testing.T) {
 	d := driverOf(t, 6)
 	largest := &pb.Link{Url: strings.Repeat("u", 2048), Title: strings.Repeat("😀", 512), Owner: strings.Repeat("😀", 128),
-		Tags: slices.Repeat([]string{strings.Repeat("😀", 64)}, 16), PasswordHash: strings.Repeat("h", maxPasswordHash),
+		Tags: slices.Repeat([]string{strings.Repeat("😀", 64)}, 16), PasswordHash: strings.Repeat("h", linktable.MaxPasswordHash),
 		Rules: slices.Repeat([]*pb.Rule{{Url: strings.Repeat("u", MaxRuleBytes/MaxRules-3)}}, MaxRules)}
 	d.ok(cmd(&pb.CreateLink{Alias: "largest", Link: largest}))
 	size := proto.Size(d.link("largest"))

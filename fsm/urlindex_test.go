@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/urlindex"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
 	"github.com/kgs-cluster/kgs/store"
@@ -224,8 +225,9 @@ func TestFindAfterManyDeletions(t *testing.T) {
 	d.apply(deletions...)
 	d.m.tx.Batch = d.m.db.NewBatch()
 	defer d.m.tx.Batch.Close()
+	urls := urlindex.ForEntry(&d.m.tx)
 	for i := range 20 {
-		must(d.m.urls.Find("", &pb.Link{Url: fmt.Sprint("new page ", i)}))
+		must(urls.Find("", &pb.Link{Url: fmt.Sprint("new page ", i)}))
 		equal(t, d.m.tx.Batch.Passed(), 0)
 	}
 }

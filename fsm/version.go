@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"strings"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/linktable"
 	"github.com/kgs-cluster/kgs/fsm/internal/lists"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -63,7 +63,7 @@ func Needs(cmd *pb.Command) uint32 {
 	case *pb.Command_BuildIndex:
 		return lists.Since(op.BuildIndex.GetIndex())
 	case *pb.Command_AddVisits:
-		return max(needs(cmdset.VisitDetails, hasDetails(op.AddVisits)), needs(cmdset.VisitRanges, hasTimeline(op.AddVisits)))
+		return max(needs(cmdset.VisitDetails, hasDetails(op.AddVisits)), needs(cmdset.VisitRanges, linktable.HasTimeline(op.AddVisits)))
 	case *pb.Command_RecordVisits, *pb.Command_FoldVisits:
 		return cmdset.VisitJournal
 	case *pb.Command_DeleteVisits:
@@ -129,13 +129,6 @@ func Needs(cmd *pb.Command) uint32 {
 			needs(cmdset.Jumps, op.RecoverCluster.Jumps || op.RecoverCluster.AutoFloor))
 	}
 	return cmdset.First
-}
-
-// isShortOrDotted reports whether a key has fewer than three characters, or a dot. Front ends of version 3
-// answer 404 for such a key without looking it up, although their state machine stores the link like any
-// other.
-func isShortOrDotted(key string) bool {
-	return key != "" && len(key) < 3 || strings.Contains(key, ".")
 }
 
 // backupNeeds returns the version of the command set that the backup's cluster used, given the first part of

@@ -3,10 +3,8 @@ package fsm
 import (
 	"time"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/tally"
 	"github.com/kgs-cluster/kgs/fsm/pb"
-	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 const (
@@ -15,39 +13,6 @@ const (
 	// MaxVisitJournal is the size in bytes at which the journal refuses RecordVisits.
 	MaxVisitJournal = tally.MaxJournalBytes
 )
-
-// recordVisits counts a batch, unless it has been counted before.
-func (m *Machine) recordVisits(op *pb.RecordVisits) (*pb.Result, error) {
-	switch {
-	case !m.tx.Uses(cmdset.VisitJournal):
-		return refusal.New(pb.Code_INVALID, "the journal of visits needs version 9"), nil
-	case !tally.ValidGroups(op.Links) || !tally.ValidGroups(op.Missed):
-		return refusal.New(pb.Code_INVALID, "a link without visits"), nil
-	case m.journal.Has(op.Source, op.Number):
-		return &pb.Result{}, nil
-	case !op.Direct && m.journal.IsFull():
-		return refusal.New(pb.Code_TOO_MANY_RECORDS, "the journal of visits is full"), nil
-	}
-	m.journal.Accept(op.Source, op.Number)
-	withTimelines := m.tx.Uses(cmdset.VisitRanges)
-	if op.Direct {
-		return m.addVisits(tally.AddUp(op.Links, op.Missed, withTimelines))
-	}
-	m.journal.Append(op.Links)
-	return m.addVisits(tally.AddUp(nil, op.Missed, withTimelines))
-}
-
-// foldVisits moves the oldest visits from the journal to their links. Those of deleted links are dropped.
-func (m *Machine) foldVisits(op *pb.FoldVisits) (*pb.Result, error) {
-	switch {
-	case !m.tx.Uses(cmdset.VisitJournal):
-		return refusal.New(pb.Code_INVALID, "the journal of visits needs version 9"), nil
-	case op.Links == 0 || op.Links > tally.MaxFoldLinks:
-		return refusal.New(pb.Code_INVALID, "a fold of %d links", op.Links), nil
-	}
-	links, restored := m.journal.Take(int(op.Links))
-	return &pb.Result{Count: uint64(len(links))}, m.addToLinks(links, !restored)
-}
 
 // likeAddVisits returns an AddVisits that changes as many rows as cmd, if that is a command of the journal, and else cmd.
 func likeAddVisits(cmd *pb.Command) *pb.Command {

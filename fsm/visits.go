@@ -1,133 +1,13 @@
 package fsm
 
 import (
-	"slices"
-	"strings"
-
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/lists"
-	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/tally"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
-	"github.com/kgs-cluster/kgs/store"
 )
-
-// visited is a link of an AddVisits command.
-type visited struct {
-	key    string
-	row    []byte // of link_visits
-	exists bool
-	link   *pb.Link // may be nil if no index needs it
-}
-
-// addCommandedVisits applies an AddVisits from the log.
-func (m *Machine) addCommandedVisits(op *pb.AddVisits) (*pb.Result, error) {
-	if hasTimeline(op) {
-		return refusal.New(pb.Code_INVALID, "only rows have timelines of visits"), nil
-	}
-	return m.addVisits(op)
-}
-
-// addVisits adds the counted visits to the rows of existing links.
-func (m *Machine) addVisits(op *pb.AddVisits) (*pb.Result, error) {
-	if err := m.visits.AddMisses(op, m.domains.Has); err != nil {
-		return nil, err
-	}
-	return &pb.Result{}, m.addToLinks(op.Links, true)
-}
-
-// addToLinks adds visits to the rows and indexes of the links that exist. If notify is true, webhooks count them too.
-func (m *Machine) addToLinks(adds []*pb.LinkVisits, notify bool) error {
-	links, err := m.readVisited(adds)
-	if err != nil {
-		return err
-	}
-	for i, add := range adds {
-		l := links[i]
-		if !l.exists || add.Visits == nil {
-			continue
-		}
-		if notify {
-			if err := m.webhooks.CountVisits(l.key, add.Visits); err != nil {
-				return err
-			}
-		}
-		var before tally.Count
-		if l.row, before, err = m.visits.AddToRow(l.key, l.row, add.Visits); err != nil {
-			return err
-		}
-		m.indexes.AddVisits(l.key, l.link, before, add.Visits)
-		m.tx.Batch.Put(store.LinkVisits, []byte(l.key), l.row)
-	}
-	return nil
-}
-
-// readVisited returns the rows for each element of adds. It reads one table after the other, in key order and
-// without writes in between, so that the store's iterator only moves forward and keeps its files open.
-func (m *Machine) readVisited(adds []*pb.LinkVisits) (_ []*visited, err error) {
-	links, distinct, byKey := make([]*visited, len(adds)), make([]*visited, 0, len(adds)), make(map[string]*visited, len(adds))
-	for i, add := range adds {
-		key := m.linkKey(add.Key)
-		if links[i] = byKey[key]; links[i] == nil {
-			links[i] = &visited{key: key}
-			byKey[key], distinct = links[i], append(distinct, links[i])
-		}
-	}
-	slices.SortFunc(distinct, func(a, b *visited) int { return strings.Compare(a.key, b.key) })
-	for _, l := range distinct {
-		row, ok := m.tx.Batch.Get(store.LinkVisits, []byte(l.key))
-		l.row, l.exists = slices.Clone(row), ok && !tally.IsMissKey(l.key) // a deleted link has no row
-	}
-	needed := !m.tx.Uses(cmdset.VisitDetails) || m.indexes.HasVisits()
-	for _, l := range distinct {
-		if needed || !l.exists {
-			if l.link, _, err = m.tx.Link(l.key); err != nil {
-				return nil, err
-			}
-			l.exists = l.link != nil
-		}
-	}
-	return links, nil
-}
-
-// deleteVisits leaves Link.Visits as it is, so a link that has reached its limit stays used up.
-func (m *Machine) deleteVisits(op *pb.DeleteVisits) (*pb.Result, error) {
-	switch {
-	case !m.tx.Uses(cmdset.VisitDetails):
-		return refusal.New(pb.Code_INVALID, "deleting visits needs version 6"), nil
-	case op.Missed:
-		return m.visits.DeleteMisses(op.Key)
-	}
-	key := m.linkKey(op.Key)
-	link, refused, err := m.tx.Link(key)
-	if link == nil {
-		return refused, err
-	}
-	if refused := mayChange(link.Owner, op.As); refused != nil {
-		return refused, nil
-	}
-	row, _ := m.tx.Batch.Get(store.LinkVisits, []byte(key))
-	total, err := tally.Total(row)
-	m.indexes.DeleteVisits(key, link, total)
-	m.visits.Delete(key)
-	return &pb.Result{Key: key, Count: total.Visits + m.journal.Drop(key)}, err
-}
-
-// hasDetails reports whether a command has fields of version 6.
-func hasDetails(op *pb.AddVisits) bool {
-	return len(op.GetMissed()) > 0 || slices.ContainsFunc(op.GetLinks(), func(l *pb.LinkVisits) bool {
-		v := l.GetVisits()
-		return len(v.GetHours())+len(v.GetHourCounts())+len(v.GetCountries())+len(v.GetCountryCounts()) > 0
-	})
-}
-
-// hasTimeline reports whether a command has the field that is only meant for rows.
-func hasTimeline(op *pb.AddVisits) bool {
-	has := func(l *pb.LinkVisits) bool { return len(l.GetVisits().GetTimeline()) > 0 }
-	return slices.ContainsFunc(op.GetLinks(), has) || slices.ContainsFunc(op.GetMissed(), has)
-}
 
 // VisitsForVersion returns op, or a copy without the fields that a version of the command set lacks.
 func VisitsForVersion(op *pb.AddVisits, version uint32) *pb.AddVisits {

@@ -3,13 +3,13 @@ package main
 // conditions are fields of requests that are ignored.
 var conditions = []bug{
 	{name: "if-version-ignored", words: "a change that was meant for another version of a link is made",
-		edits: []edit{{"fsm/links.go", "want != nil && *want != link.Version {", "false {"}}, profile: "kills"},
+		edits: []edit{{"fsm/internal/linktable/change.go", "want != nil && *want != link.Version {", "false {"}}, profile: "kills"},
 	{name: "if-version-dropped", words: "the front end does not pass if_version on",
 		edits: []edit{{"httpapi/internal/linkjson/decode.go", "	update.IfVersion = version\n", ""}}, profile: "kills"},
 	{name: "deletion-without-version", words: "the front end deletes a link whatever its version",
 		edits: []edit{{"httpapi/internal/links/links.go", `	if !c.QueryParams().Has("if_version") {`, "	if true {"}}, profile: "kills"},
 	{name: "not-before-kept", words: "an edit does not change when a link begins to work",
-		edits: []edit{{"fsm/lifetime.go", "	schema.Patch(&link.NotBefore, op.NotBefore)\n", ""}}, profile: "kills"},
+		edits: []edit{{"fsm/internal/linktable/change.go", "	schema.Patch(&link.NotBefore, op.NotBefore)\n", ""}}, profile: "kills"},
 	{name: "password-dropped", words: "the front end creates a link without its password",
 		edits: []edit{{"httpapi/internal/linkjson/decode.go", ", PasswordHash: strictjson.Value(f.hash),\n", ",\n"}}, profile: "kills"},
 	{name: "found-link-created", words: "the front end does not pass find_if_exists on",

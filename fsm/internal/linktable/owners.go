@@ -1,4 +1,4 @@
-package fsm
+package linktable
 
 import (
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
@@ -13,35 +13,21 @@ import (
 // same name. Only its owner, editors and admins may change or delete the link. Links and receipts created without a
 // token may be used by everyone.
 
-// usesPeople reports whether a command is about a session, the role editor, a new owner, or the authors of a link.
-func usesPeople(cmd *pb.Command) bool {
-	switch op := cmd.Op.(type) {
-	case *pb.Command_CreateLink:
-		link := op.CreateLink.GetLink()
-		return link != nil && (link.Creator != nil || link.UpdatedBy != "")
-	case *pb.Command_UpdateLink:
-		return op.UpdateLink.Owner != nil || op.UpdateLink.By != ""
-	case *pb.Command_CreateToken:
-		return op.CreateToken.GetPerson() != "" || op.CreateToken.GetRole() == pb.Role_EDITOR
-	}
-	return false
-}
-
 // attribute records who changes a link, and gives it to its new owner.
-func (m *Machine) attribute(link *pb.Link, op *pb.UpdateLink) {
-	if !m.tx.Uses(cmdset.Editors) {
+func (t *Table) attribute(link *pb.Link, op *pb.UpdateLink) {
+	if !t.tx.Uses(cmdset.Editors) {
 		return
 	}
 	link.UpdatedBy = op.By
 	if op.Owner != nil && *op.Owner != link.Owner {
-		m.owners.add(link.Owner, -1)
-		m.owners.add(*op.Owner, 1)
+		t.owners.add(link.Owner, -1)
+		t.owners.add(*op.Owner, 1)
 		link.Attribute(*op.Owner, link.CreatedBy())
 	}
 }
 
-// mayChange refuses a change by someone other than the owner.
-func mayChange(owner, as string) *pb.Result {
+// checkOwner refuses a change by someone other than the owner.
+func checkOwner(owner, as string) *pb.Result {
 	if as != "" && owner != "" && owner != as {
 		return refusal.New(pb.Code_NOT_OWNER, "it belongs to %s", owner)
 	}

@@ -1,15 +1,14 @@
-package fsm
+package linktable
 
 import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
-	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // Redirect rules and the hash of a password are part of a link's row. Front ends interpret them; the state machine
-// only bounds their size, so that the largest link still fits into the link cache and into a chunk of the ChangeLog.
+// only bounds their size, so that the largest link still fits into the link cache and into a chunk of the change log.
 const (
 	// MaxRules is the number of redirect rules that a link can have.
 	MaxRules = 32
@@ -17,8 +16,8 @@ const (
 	MaxRuleValues = 256
 	// MaxRuleBytes limits the encoded size of all rules of a link.
 	MaxRuleBytes = 6 << 10
-
-	maxPasswordHash = 128 // bytes
+	// MaxPasswordHash limits the hash of a password, in bytes.
+	MaxPasswordHash = 128
 )
 
 // MeasureRules returns the numbers that MaxRuleValues and MaxRuleBytes limit.
@@ -34,25 +33,8 @@ func checkRulesAndPassword(rules []*pb.Rule, hash string) *pb.Result {
 	if values, bytes := MeasureRules(rules); len(rules) > MaxRules || values > MaxRuleValues || bytes > MaxRuleBytes {
 		return refusal.New(pb.Code_INVALID, "%d rules with %d values and %d bytes", len(rules), values, bytes)
 	}
-	if len(hash) > maxPasswordHash {
+	if len(hash) > MaxPasswordHash {
 		return refusal.New(pb.Code_INVALID, "a password hash of %d bytes", len(hash))
 	}
 	return nil
 }
-
-// usesRulesOrPassword reports whether a command has a field for redirect rules or passwords.
-func usesRulesOrPassword(cmd *pb.Command) bool {
-	switch op := cmd.Op.(type) {
-	case *pb.Command_CreateLink:
-		link := op.CreateLink.GetLink()
-		return len(link.GetRules()) > 0 || link.GetPasswordHash() != ""
-	case *pb.Command_UpdateLink:
-		return op.UpdateLink.SetRules || len(op.UpdateLink.Rules) > 0 || op.UpdateLink.PasswordHash != nil
-	case *pb.Command_VisitLink:
-		return op.VisitLink.GetPasswordHash() != ""
-	}
-	return false
-}
-
-// SameRules reports whether two links have the same rules in the same order.
-func SameRules(a, b *pb.Link) bool { return schema.SameRules(a, b) }
