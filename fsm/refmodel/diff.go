@@ -96,13 +96,16 @@ func diffSpace(got, want *Space) error {
 		}
 		return fmt.Errorf("%s: position %d is used as %v, want %v", want.Row.Name, pos, pair[0], pair[1])
 	}
-	for pos := range uint64(max(len(got.near), len(want.near))) {
+	for pos := uint64(0); pos < max(got.rowOf.end(), want.rowOf.end()); {
 		if err := check(pos); err != nil {
 			return err
 		}
+		_, gotTo := got.rowOf.span(pos)
+		_, wantTo := want.rowOf.span(pos)
+		pos = min(gotTo, wantTo)
 	}
-	far := maps.Clone(got.far)
-	maps.Copy(far, want.far)
+	far := maps.Clone(got.rowOf.far)
+	maps.Copy(far, want.rowOf.far)
 	for pos := range far {
 		if err := check(pos); err != nil {
 			return err

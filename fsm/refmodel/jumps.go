@@ -58,7 +58,7 @@ func (s *Space) jump(random, term uint64, version uint32) {
 	}
 	row.Cursor = row.Reached
 	s.generateUpTo(row.Cursor)
-	s.grow(row.Cursor)
+	s.rowOf.grow(row.Cursor)
 	for ; row.LeasedTo < row.Cursor; row.LeasedTo++ {
 		s.skipped = append(s.skipped, row.LeasedTo)
 	}
@@ -81,13 +81,13 @@ func (s *Space) fewRuns(from, count uint64) bool {
 // ring returns the positions at which a jump can land: the lowest ones that are unused or not generated yet. In
 // version 7 they are the lowest ones that were never leased.
 func (s *Space) ring(version uint32) []uint64 {
-	size := s.Perm.Size()
-	ring, pos := make([]uint64, 0, jumpRange(size)), s.first
+	size, most := s.Perm.Size(), int(jumpRange(s.Perm.Size()))
+	ring, pos := make([]uint64, 0, most), s.first
 	if version < 8 {
 		ring, pos = append(ring, s.skipped...), s.Row.LeasedTo
 	}
-	for ; pos < size && uint64(len(ring)) < jumpRange(size); pos++ {
-		if version < 8 || pos >= s.Row.HighWaterMark || s.Unused(pos) {
+	for ; pos < size && len(ring) < most; pos++ {
+		if version < 8 || pos >= s.Row.HighWaterMark || s.rowOf.get(pos) == 0 {
 			ring = append(ring, pos)
 		}
 	}
@@ -227,12 +227,7 @@ func (m *Model) block(s *Space, mark uint64) {
 		}
 	}
 	s.returned, s.Row.Returned = nil, 0
-	s.grow(mark)
-	for pos := range mark {
-		if s.Used(pos) == nil {
-			s.set(pos)
-		}
-	}
+	s.setUnused(mark)
 	s.unskip(0, mark)
 }
 

@@ -29,8 +29,7 @@ type Space struct {
 	Row  *pb.Keyspace
 	Perm *keyspace.Permutation
 
-	near     []uint32          // index in rows by position; 0 if the position is not used
-	far      map[uint64]uint32 // the same for positions that are not in near
+	rowOf    slots // index in rows by position; 0 if the position is not used
 	rows     []*pb.Used
 	first    uint64        // no position below this one is unused
 	skipped  []uint64      // positions that jumps have passed and that were never leased, in ascending order
@@ -47,19 +46,16 @@ func (a returnedRun) compare(b returnedRun) int {
 }
 
 func newSpace(row *pb.Keyspace, perm *keyspace.Permutation) *Space {
-	return &Space{Row: row, Perm: perm, far: map[uint64]uint32{}, rows: []*pb.Used{nil}}
+	return &Space{Row: row, Perm: perm, rowOf: slots{far: map[uint64]uint32{}}, rows: []*pb.Used{nil}}
 }
 
 // Used returns the row of a used position, without the end of its run, or nil if the position is not used.
-func (s *Space) Used(pos uint64) *pb.Used {
-	if pos < uint64(len(s.near)) {
-		return s.rows[s.near[pos]]
-	}
-	return s.rows[s.far[pos]]
-}
+func (s *Space) Used(pos uint64) *pb.Used { return s.rows[s.rowOf.get(pos)] }
+
+func (s *Space) usedBelow(mark uint64) uint64 { return s.rowOf.count(0, mark) }
 
 // Unused reports whether the position is generated and not used.
-func (s *Space) Unused(pos uint64) bool { return pos < s.Row.HighWaterMark && s.Used(pos) == nil }
+func (s *Space) Unused(pos uint64) bool { return pos < s.Row.HighWaterMark && s.rowOf.get(pos) == 0 }
 
 // Space returns the last length of a key space; "" is the default one.
 func (m *Model) Space(name string) *Space {
@@ -104,6 +100,13 @@ func (m *Model) newRow(s *Space, p pb.Purpose) *pb.Used {
 // set assigns the position to the latest row.
 func (s *Space) set(pos uint64) { s.put(pos, uint32(len(s.rows)-1)) }
 
+// setUnused assigns all unused positions below mark to the latest row. They must have been generated.
+func (s *Space) setUnused(mark uint64) {
+	s.rowOf.grow(mark)
+	n := s.rowOf.fill(0, mark, uint32(len(s.rows)-1))
+	s.Row.Used, s.Row.Unused = s.Row.Used+n, s.Row.Unused-n
+}
+
 func (s *Space) put(pos uint64, row uint32) {
 	if was := s.Used(pos); was == nil && row != 0 {
 		s.Row.Used++
@@ -115,43 +118,7 @@ func (s *Space) put(pos uint64, row uint32) {
 		s.Row.Unused++ // only issued keys are freed, so the position has been generated
 		s.first = min(s.first, pos)
 	}
-	s.place(pos, row)
-}
-
-// place assigns a row to a position without changing any counter.
-func (s *Space) place(pos uint64, row uint32) {
-	if pos == uint64(len(s.near)) {
-		s.grow(pos + 1)
-	}
-	if pos < uint64(len(s.near)) {
-		s.near[pos] = row
-	} else if row == 0 {
-		delete(s.far, pos)
-	} else {
-		s.far[pos] = row
-	}
-}
-
-// grow extends near to n positions, and moves the adjacent ones from far to near.
-func (s *Space) grow(n uint64) {
-	if had := uint64(len(s.near)); n > had+uint64(len(s.far)) { // much faster than one lookup for each position
-		s.near = append(s.near, make([]uint32, n-had)...)
-		for pos, row := range s.far {
-			if pos < n {
-				s.near[pos] = row
-				delete(s.far, pos)
-			}
-		}
-	}
-	for {
-		next := uint64(len(s.near))
-		row, ok := s.far[next]
-		if !ok && next >= n {
-			return
-		}
-		delete(s.far, next)
-		s.near = append(s.near, row)
-	}
+	s.rowOf.set(pos, row)
 }
 
 // endQuarantine reports whether it leaves runs whose quarantine is over.
@@ -193,18 +160,8 @@ func (m *Model) generate(op *pb.Generate) *pb.Result {
 		return code(pb.Code_KEYSPACE_EXHAUSTED)
 	}
 	count := s.generatable(op.Count)
-	r := &pb.Result{Count: count}
 	to := s.Row.HighWaterMark + count
-	for pos := range s.far { // claimed above the high-water mark
-		if s.Row.HighWaterMark <= pos && pos < to {
-			r.Count--
-		}
-	}
-	for pos := s.Row.HighWaterMark; pos < min(to, uint64(len(s.near))); pos++ {
-		if s.near[pos] != 0 {
-			r.Count--
-		}
-	}
+	r := &pb.Result{Count: count - s.rowOf.count(s.Row.HighWaterMark, to)} // without the claimed ones
 	s.Row.HighWaterMark = to
 	s.Row.Unused += r.Count
 	return r

@@ -47,13 +47,10 @@ func (l *loader) used() error {
 		used.To = 0
 		s.rows = append(s.rows, used)
 		if to <= s.Row.HighWaterMark { // above it there are only single positions, far apart
-			s.grow(to)
+			s.rowOf.grow(to)
 		}
-		for pos := from; pos < to; pos++ {
-			if s.Used(pos) != nil {
-				return fmt.Errorf("position %d is in two rows", pos)
-			}
-			s.place(pos, uint32(len(s.rows)-1))
+		if filled := s.rowOf.fill(from, to, uint32(len(s.rows)-1)); filled != to-from {
+			return fmt.Errorf("%d of its positions are in another row too", to-from-filled)
 		}
 		return nil
 	})
@@ -72,15 +69,8 @@ func (l *loader) unused() error {
 		if from >= to || to > s.Row.HighWaterMark {
 			return fmt.Errorf("a run ends at %d, but only %d positions are generated", to, s.Row.HighWaterMark)
 		}
-		for pos := from; pos < min(to, uint64(len(s.near))); pos++ {
-			if s.near[pos] != 0 {
-				return fmt.Errorf("position %d is used, as %v", pos, s.Used(pos))
-			}
-		}
-		for pos := range s.far {
-			if from <= pos && pos < to {
-				return fmt.Errorf("position %d is used, as %v", pos, s.Used(pos))
-			}
+		if used := s.rowOf.count(from, to); used > 0 {
+			return fmt.Errorf("%d of its positions are used", used)
 		}
 		counts[s] += to - from
 		return nil
@@ -96,20 +86,6 @@ func (l *loader) unused() error {
 		}
 	}
 	return err
-}
-
-func (s *Space) usedBelow(mark uint64) (n uint64) {
-	for pos := range min(mark, uint64(len(s.near))) {
-		if s.near[pos] != 0 {
-			n++
-		}
-	}
-	for pos := range s.far {
-		if pos < mark {
-			n++
-		}
-	}
-	return n
 }
 
 func (l *loader) quarantine() error {

@@ -143,11 +143,14 @@ func (m *Model) find(op *pb.CreateLink, want *pb.Link) (key string) {
 }
 
 func (m *Model) findWith(op *pb.CreateLink, want *pb.Link, noOthers bool) string {
-	for _, key := range slices.Sorted(maps.Keys(m.Links)) {
+	var keys []string
+	if name := op.Alias + op.TakenKey; name == "" {
+		keys = slices.Sorted(maps.Keys(m.Links))
+	} else if key := m.LinkOf(linkID(op.Domain, name)); m.Links[key] != nil {
+		keys = []string{key}
+	}
+	for _, key := range keys {
 		has := m.Links[key]
-		if name := op.Alias + op.TakenKey; name != "" && m.LinkOf(linkID(op.Domain, name)) != key {
-			continue
-		}
 		if _, own := splitID(key); m.since(6) && linkID(op.Domain, own) != key {
 			continue
 		}

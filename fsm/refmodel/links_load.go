@@ -71,6 +71,10 @@ func (l *loader) owners() error {
 }
 
 func (l *loader) urls() error {
+	stored := map[string]bool{}
+	if err := each(l.rows, store.LinkURLs, nil, func(row, _ []byte) error { stored[string(row)] = true; return nil }); err != nil {
+		return err
+	}
 	return l.index(store.LinkURLs, func(key string, link *pb.Link) []string {
 		s, hash := l.State, sha256.Sum256([]byte(link.Url))
 		if link.DeletedAt != 0 || s.Version >= 2 && !s.UrlsIndexed {
@@ -80,7 +84,7 @@ func (l *loader) urls() error {
 		if s.Version >= 3 {
 			either = append(either, string(hash[:8])+likeness(key, link)+key)
 		}
-		rows := slices.DeleteFunc(slices.Clone(either), func(row string) bool { return !l.has(store.LinkURLs, row) })
+		rows := slices.DeleteFunc(slices.Clone(either), func(row string) bool { return !stored[row] })
 		if len(rows) == 0 && (s.Version < 2 || s.IndexUrlsFrom == "" || key < s.IndexUrlsFrom) {
 			return either[:1] // otherwise, the row exists only if the link was created or changed since the index was created
 		}
@@ -125,11 +129,6 @@ func count(is bool) uint64 {
 		return 1
 	}
 	return 0
-}
-
-func (l *loader) has(t store.Table, row string) (found bool) {
-	err := l.rows.Scan(t, []byte(row), []byte(row+"\x00"), func(_, _ []byte) bool { found = true; return false })
-	return found && err == nil
 }
 
 func (l *loader) expiries() error {

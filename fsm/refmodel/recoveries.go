@@ -99,10 +99,8 @@ func (m *Model) begin(s *Space, mark uint64) {
 	s.Row.HighWaterMark = min(mark, s.Perm.Size())
 	s.Row.LeasedTo, s.first = s.Row.HighWaterMark, s.Row.HighWaterMark
 	m.newRow(s, pb.Purpose_BLOCKED)
-	s.Row.Unused = s.Row.HighWaterMark // set changes the counters for each position
-	for pos := range s.Row.HighWaterMark {
-		s.set(pos)
-	}
+	s.Row.Unused = s.Row.HighWaterMark
+	s.setUnused(s.Row.HighWaterMark)
 }
 
 // beyondAll reports whether the floor is higher than the key space can reach at any length.

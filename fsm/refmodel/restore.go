@@ -310,47 +310,18 @@ func (m *Model) burn(s, theirs *Space, mark uint64) *Space {
 	if job, row := m.Job(), burnt.rows[blocked]; job != nil {
 		row.Node, row.Term, row.Index, row.Time = job.Leader, job.Term, job.Index, job.Time
 	}
-	burnt.grow(mark)
-	for pos := range mark {
-		row := blocked
-		if theirs.Used(pos) != nil {
-			row = theirs.rowAt(pos)
-		}
-		burnt.place(pos, row)
-	}
-	theirs.eachFrom(mark, func(pos uint64) { burnt.place(pos, theirs.rowAt(pos)) })
-	s.eachFrom(mark, func(pos uint64) {
-		if burnt.Used(pos) == nil { // its link no longer exists
-			u := proto.CloneOf(s.Used(pos))
-			u.Purpose = pb.Purpose_BLOCKED
-			burnt.rows = append(burnt.rows, u)
-			burnt.place(pos, uint32(len(burnt.rows)-1))
-		}
+	burnt.rowOf.grow(mark)
+	theirs.rowOf.visit(0, s.Perm.Size(), func(from, to uint64, row uint32) { burnt.rowOf.fill(from, to, row) })
+	burnt.rowOf.fill(0, mark, blocked)
+	s.rowOf.visit(mark, s.Perm.Size(), func(from, to uint64, row uint32) { // keys whose links no longer exist
+		u := proto.CloneOf(s.rows[row])
+		u.Purpose = pb.Purpose_BLOCKED
+		burnt.rows = append(burnt.rows, u)
+		burnt.rowOf.fill(from, to, uint32(len(burnt.rows)-1))
 	})
 	burnt.first = mark
 	row.Used = burnt.usedBelow(s.Perm.Size())
 	return burnt
-}
-
-func (s *Space) rowAt(pos uint64) uint32 {
-	if pos < uint64(len(s.near)) {
-		return s.near[pos]
-	}
-	return s.far[pos]
-}
-
-// eachFrom visits the used positions starting at from.
-func (s *Space) eachFrom(from uint64, visit func(pos uint64)) {
-	for pos := from; pos < uint64(len(s.near)); pos++ {
-		if s.near[pos] != 0 {
-			visit(pos)
-		}
-	}
-	for pos := range s.far {
-		if pos >= from {
-			visit(pos)
-		}
-	}
 }
 
 // mergeLinks returns the backup's links and tombstones for all others.
