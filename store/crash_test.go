@@ -2,11 +2,14 @@ package store
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"pgregory.net/rapid"
@@ -26,7 +29,7 @@ func TestCrashLeavesAPrefix(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		fs := vfs.NewCrashableMem()
 		db := openFS(t, fs)
-		history := map[uint64][32]byte{0: must(emptyDigest())}
+		history := map[uint64]uint64{0: hashOf(t, db)}
 		var flushed, index uint64
 		for range rapid.IntRange(1, 3).Draw(t, "lives") {
 			for range rapid.IntRange(1, 25).Draw(t, "batches") {
@@ -42,7 +45,7 @@ func TestCrashLeavesAPrefix(t *testing.T) {
 				}
 				check(t, b.Commit())
 				b.Close()
-				_, history[index] = digestOf(t, db)
+				history[index] = hashOf(t, db)
 				if rapid.IntRange(0, 5).Draw(t, "flush") == 0 {
 					check(t, db.Flush())
 					flushed = index
@@ -53,9 +56,9 @@ func TestCrashLeavesAPrefix(t *testing.T) {
 			check(t, db.Close())
 
 			fs, db = after, openFS(t, after)
-			a, digest := digestOf(t, db)
+			a := db.Applied()
 			want, whole := history[a.Index]
-			if !whole || digest != want {
+			if !whole || hashOf(t, db) != want {
 				t.Fatalf("reopened at %d: the state differs from that of this index (known index: %v)", a.Index, whole)
 			}
 			if a.Index < flushed {
@@ -68,21 +71,42 @@ func TestCrashLeavesAPrefix(t *testing.T) {
 	})
 }
 
-func emptyDigest() ([32]byte, error) {
-	db, err := Open(smallOptions(vfs.NewMem()))
-	if err != nil {
-		return [32]byte{}, err
+// hashOf returns a hash of all rows. It is much faster than a digest.
+func hashOf(t fataler, db *DB) uint64 {
+	t.Helper()
+	v := must(db.View())
+	defer func() { check(t, v.Close()) }()
+	if v.Applied() != db.Applied() {
+		t.Fatalf("view at %+v, db at %+v", v.Applied(), db.Applied())
 	}
-	defer db.Close()
-	v, err := db.View()
-	if err != nil {
-		return [32]byte{}, err
-	}
-	defer v.Close()
-	return v.Digest()
+	sum := xxhash.New()
+	var row []byte
+	check(t, v.loadedRows(everyRow, func(key, value []byte) error {
+		row = appendRow(row[:0], key, value)
+		_, err := sum.Write(row)
+		return err
+	}))
+	return sum.Sum64()
 }
 
-// crasher is a file system that, while recording, clones the disk before every write.
+// hashFiles adds the names and contents of all files in a directory to sum.
+func hashFiles(sum *xxhash.Digest, fs vfs.FS, dir string) {
+	for _, name := range slices.Sorted(slices.Values(must(fs.List(dir)))) {
+		path := fs.PathJoin(dir, name)
+		info := must(fs.Stat(path))
+		fmt.Fprintln(sum, path, info.IsDir(), info.Size())
+		if info.IsDir() {
+			hashFiles(sum, fs, path)
+			continue
+		}
+		f := must(fs.Open(path))
+		must(sum.Write(must(io.ReadAll(f))))
+		_ = f.Close()
+	}
+}
+
+// crasher is a file system that, while recording, clones the disk before every write. Most clones are equal to an
+// earlier one. It keeps only one of these between two calls of record, where tests expect the same of them.
 type crasher struct {
 	vfs.FS // mem, which calls MaybeError before each operation
 	mem    *vfs.MemFS
@@ -90,6 +114,8 @@ type crasher struct {
 	mu        sync.Mutex
 	recording bool
 	pictures  []crashPicture
+	clones    uint64          // so far; seeds the next one
+	kept      map[uint64]bool // hashes of the pictures since the last call of record
 }
 
 type crashPicture struct {
@@ -125,19 +151,24 @@ func (c *crasher) Lock(name string) (io.Closer, error) {
 }
 
 func (c *crasher) take(op string) {
+	if !c.recording {
+		return
+	}
 	for _, percent := range []int{0, 30, 70, 100} {
-		if c.recording {
-			fs := crash(c.mem, percent, uint64(len(c.pictures)))
+		fs, sum := crash(c.mem, percent, c.clones), xxhash.New()
+		c.clones++
+		if hashFiles(sum, fs, "/"); !c.kept[sum.Sum64()] {
+			c.kept[sum.Sum64()] = true
 			c.pictures = append(c.pictures, crashPicture{op, percent, fs})
 		}
 	}
 }
 
-// record turns recording on or off and returns the number of clones so far.
+// record turns recording on or off and returns the number of pictures so far.
 func (c *crasher) record(on bool) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.recording = on
+	c.recording, c.kept = on, map[uint64]bool{}
 	return len(c.pictures)
 }
 

@@ -67,8 +67,8 @@ func openFS(t fataler, fs vfs.FS) *DB {
 }
 
 func check(t fataler, err error) {
-	t.Helper()
 	if err != nil {
+		t.Helper()
 		t.Fatal(err)
 	}
 }

@@ -73,7 +73,7 @@ func (r *restoreBench) restored(t testing.TB) {
 var errReader = errors.New("the peer hung up")
 
 func TestRestoreFromFailingReader(t *testing.T) {
-	r := newRestoreBench(t, vfs.NewMem(), 2000)
+	r := newRestoreBench(t, vfs.NewMem(), 1000) // three blocks
 	defer func() { check(t, r.db.Close()) }()
 	var cuts []int
 	for at := 0; at < len(r.stream); at += 4096 {

@@ -15,7 +15,7 @@ func TestStreamRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		db := openFS(t, vfs.NewMem())
 		defer func() { check(t, db.Close()) }()
-		big := rapid.SampledFrom([]int{0, 0, 0, blockTarget - 40, blockTarget, 3 * blockTarget})
+		big := rapid.SampledFrom([]int{0, 0, 0, 0, 0, 0, 0, 0, 0, blockTarget - 40, blockTarget, 3 * blockTarget})
 		n := rapid.IntRange(0, 30).Draw(t, "rows")
 		b := db.NewBatch()
 		for range n {
