@@ -63,8 +63,9 @@ func playOn(p *promises, w *world, more func() bool) *history {
 		d.readLinks(w.model) // adds the links to the cache before the next entry changes them
 		h.entries = append(h.entries, entry)
 		h.results = append(h.results, got[0])
-		h.applied = append(h.applied, d.m.db.Applied())
-		h.digests = append(h.digests, d.digest())
+		if w.replicated {
+			h.applied, h.digests = append(h.applied, d.m.db.Applied()), append(h.digests, d.digest())
+		}
 	}
 	d.compare(w.model)
 	return h

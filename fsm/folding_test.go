@@ -156,7 +156,7 @@ func TestOneLinkAWordWhileAliasesAreClaimed(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := manyLinks(t, 3*claimStep)
+			d := manyLinks(t, 2*claimStep) // the words come after them, in the third step
 			old, gone, free := "xabcdefg"[:c.length], "xgabcdef"[:c.length], "xbbbbbbb"[:c.length]
 			d.ok(alias(old))
 			d.ok(alias(gone))
@@ -177,6 +177,7 @@ func TestOneLinkAWordWhileAliasesAreClaimed(t *testing.T) {
 				}
 				return got
 			}
+			waited := false
 			for _, written := range []string{old[:1] + swapped(old[1:]), swapped(gone), swapped(free), free} {
 				find := alias(written)
 				find.GetCreateLink().FindIfExists = true
@@ -185,7 +186,7 @@ func TestOneLinkAWordWhileAliasesAreClaimed(t *testing.T) {
 					if r[1].Code != r[0].Code || tries > 4 {
 						t.Fatalf("%s: %v", written, r)
 					}
-					r = apply(alias(written), find)
+					r, waited = apply(alias(written), find), true
 				}
 				if written == swapped(free) {
 					equal(t, r[0].Key, written)
@@ -194,6 +195,7 @@ func TestOneLinkAWordWhileAliasesAreClaimed(t *testing.T) {
 					equal(t, r[0].Code, pb.Code_ALIAS_TAKEN)
 				}
 			}
+			equal(t, waited, true)
 			equal(t, d.keyspace("loose").ClaimFrom, "")
 			d.checkCounters("loose")
 			check(t, refmodel.Diff(must(refmodel.Load(d.m.db)), model))

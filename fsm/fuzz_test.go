@@ -54,7 +54,7 @@ func FuzzHistory(f *testing.F) {
 		}
 		source := &choices{draws[:min(len(draws), 4<<10)]}
 		w := newWorld(source.draw)
-		w.backups, w.grown = &backups{}, w.chance(4, "grown")
+		w.backups, w.grown, w.replicated = &backups{}, w.chance(4, "grown"), true
 		h := play(t, w, func() bool { return len(source.data) > 0 })
 
 		next := &choices{events}

@@ -219,7 +219,7 @@ func TestBurnReachesTheNextLength(t *testing.T) {
 	own.checkCounters(digits)
 }
 
-// Like TestAgainstModel and TestRestoreAgainstModel, but with key spaces that are used up and grow, and with
+// Like TestAgainstModel, but with key spaces that are used up and grow, and with
 // restores, recoveries and elections. No key is issued twice.
 func TestGrowthAgainstModel(t *testing.T) {
 	grown := 0

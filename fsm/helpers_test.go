@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"fmt"
 	"math"
+	"slices"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -59,8 +61,8 @@ type tester interface {
 }
 
 func check(t tester, err error) {
-	t.Helper()
 	if err != nil {
+		t.Helper()
 		t.Fatalf("%v", err)
 	}
 }
@@ -77,9 +79,16 @@ type driver struct {
 }
 
 // emptyDriver returns a machine without a cluster.
-func emptyDriver(t tester) *driver {
-	small := store.Options{Dir: "data", CacheBytes: 1 << 20, MemTableBytes: 256 << 10}
-	d := &driver{t: t, fs: vfs.NewCrashableMem(), term: 1, now: 1_000_000 * minute, node: "n1", options: small}
+func emptyDriver(t tester) *driver { return emptyDriverWith(t, roomyStore) }
+
+// The store allocates only what it uses. With little room, a test of many rows spends its time in compactions.
+var (
+	roomyStore = store.Options{Dir: "data", CacheBytes: 8 << 20}
+	smallStore = store.Options{Dir: "data", CacheBytes: 1 << 20, MemTableBytes: 256 << 10}
+)
+
+func emptyDriverWith(t tester, o store.Options) *driver {
+	d := &driver{t: t, fs: vfs.NewCrashableMem(), term: 1, now: 1_000_000 * minute, node: "n1", options: o}
 	d.open()
 	return d
 }
@@ -295,17 +304,20 @@ func (d *driver) checkCountersOf(row *pb.Keyspace) {
 	}
 }
 
-// cmd wraps an operation in a command.
+// operationFields are the fields of a command by the type of their operation.
+var operationFields = func() map[protoreflect.FullName]protoreflect.FieldDescriptor {
+	byType := map[protoreflect.FullName]protoreflect.FieldDescriptor{}
+	fields := (&pb.Command{}).ProtoReflect().Descriptor().Oneofs().Get(0).Fields()
+	for i := range fields.Len() {
+		byType[fields.Get(i).Message().FullName()] = fields.Get(i)
+	}
+	return byType
+}()
+
+// cmd wraps a copy of an operation in a command.
 func cmd(op proto.Message) *pb.Command {
 	c := &pb.Command{}
-	m := c.ProtoReflect()
-	for i := range m.Descriptor().Oneofs().Get(0).Fields().Len() {
-		f := m.Descriptor().Oneofs().Get(0).Fields().Get(i)
-		if f.Message().FullName() == op.ProtoReflect().Descriptor().FullName() {
-			m.Set(f, m.NewField(f))
-			proto.Merge(m.Get(f).Message().Interface(), op)
-		}
-	}
+	proto.Merge(c.ProtoReflect().Mutable(operationFields[proto.MessageName(op)]).Message().Interface(), op)
 	return c
 }
 
@@ -398,16 +410,18 @@ func (d *driver) keysOf(space string, r *pb.Result) (keys []string) {
 	for _, g := range r.Grants {
 		perm, _, err := d.m.GrantSpace(space, g.Space)
 		check(d.t, err)
-		for pos := g.From; pos < g.From+g.Count; pos++ {
-			keys = append(keys, string(perm.AppendKey(nil, pos)))
+		all, length := string(perm.AppendKeys(nil, g.From, g.Count)), perm.Space().KeyLength()
+		keys = slices.Grow(keys, int(g.Count))
+		for ; all != ""; all = all[length:] {
+			keys = append(keys, all[:length])
 		}
 	}
 	return keys
 }
 
 func equal(t tester, got, want any) {
-	t.Helper()
 	if got != want {
+		t.Helper()
 		t.Fatalf("got %v, want %v", got, want)
 	}
 }

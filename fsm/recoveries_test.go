@@ -328,7 +328,7 @@ func TestBackupOfLongBlocklists(t *testing.T) {
 			words[i] = fmt.Sprintf("word-%08d", i*7919)
 		}
 		for i := range 80 {
-			d.ok(createKeyspace(&pb.Keyspace{Name: fmt.Sprint("t", i), Alphabet: "abcdefghijklmnopqrstuvwxyz0123456789-", Length: 11,
+			d.ok(createKeyspace(&pb.Keyspace{Name: fmt.Sprint("t", i), Alphabet: "abcdefghijklmnopqrstuvwxyz0123456789-", Length: 8,
 				Prefix: fmt.Sprintf("%02d", i), PermutationKey: bytes.Repeat([]byte{byte(i)}, 32), Blocklist: words}))
 		}
 		file := d.backup()

@@ -107,12 +107,15 @@ func (r *replica) move() {
 }
 
 // P8: replicas that have applied the same entries have the same state and have returned the same results, no
-// matter how the entries were batched and what happened in between.
+// matter how the entries were batched and what happened in between. The logs have backups and restores among all
+// else, and the first replica is compared with the model.
 func TestReplicasAreEqual(t *testing.T) {
+	runs, restores := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(evenly(t))
-		w.backups = &backups{}
+		w.backups, w.replicated = &backups{}, true
 		h := play(t, w, times(10+w.draw(70, "entries")))
+		runs, restores = runs+1, restores+h.promises.restores
 
 		batched := &replica{driver: emptyDriver(t), h: h}
 		defer func() { batched.close() }()
@@ -120,7 +123,7 @@ func TestReplicasAreEqual(t *testing.T) {
 			batched.take(rapid.IntRange(1, 20).Draw(t, "batch"), 0)
 		}
 
-		tossed := &replica{driver: emptyDriver(t), h: h}
+		tossed := &replica{driver: emptyDriverWith(t, smallStore), h: h}
 		defer func() { tossed.close() }()
 		for tossed.next < len(h.entries) {
 			had := 0
@@ -142,6 +145,9 @@ func TestReplicasAreEqual(t *testing.T) {
 			tossed.take(rapid.IntRange(1, 10).Draw(t, "batch"), had)
 		}
 	})
+	if restores < runs/5 { // a short run has fewer
+		t.Errorf("only %d restores in %d runs", restores, runs)
+	}
 }
 
 // transientCodes are the refusals that the machine does not store.

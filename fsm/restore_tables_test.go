@@ -55,7 +55,7 @@ func (d *driver) touchEveryTable(round uint64) {
 }
 
 // Every table has rows in the backup's state and other rows before the restore. Afterwards it has those that its
-// fate says. TestRestoreAgainstModel checks the details of the merged and derived tables.
+// fate says. TestReplicasAreEqual compares the details of the merged and derived tables with the model.
 func TestRestoreGivesEveryTableItsFate(t *testing.T) {
 	for _, job := range []bool{false, true} {
 		d := newDriver(t)

@@ -3,10 +3,8 @@ package fsm
 import (
 	"bytes"
 	"fmt"
-	"testing"
 
 	"google.golang.org/protobuf/proto"
-	"pgregory.net/rapid"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -80,20 +78,4 @@ func (w *world) beginRestore() {
 	}
 	b.parts = append(b.parts, file)
 	b.op = &pb.RestoreBackup{Restore: fmt.Sprint("r", w.index), Parts: uint64(len(b.parts)), Floor: uint64(w.draw(3, "floor") * 2000), Floors: floors, Grow: w.chance(2, "grow")}
-}
-
-// Random logs with backups and restores among all else are answered as the model
-// answers them and end in its state.
-func TestRestoreAgainstModel(t *testing.T) {
-	runs, restores := 0, 0
-	rapid.Check(t, func(t *rapid.T) {
-		runs++
-		w := newWorld(evenly(t))
-		w.backups = &backups{}
-		h := play(t, w, times(10+w.draw(60, "entries")))
-		restores += h.promises.restores
-	})
-	if restores < runs/5 { // a short run has fewer
-		t.Errorf("only %d restores in %d runs", restores, runs)
-	}
 }

@@ -214,8 +214,7 @@ func TestURLsOfVersion1StayIndexed(t *testing.T) {
 
 // A search does not step over the deleted rows of other URLs, not even the first one after a restart.
 func TestFindAfterManyDeletions(t *testing.T) {
-	d := manyLinks(t, 1000)
-	d.options.MemTableBytes = 0 // no compaction removes them
+	d := manyLinks(t, 1000) // too few for a compaction, which would remove them
 	d.reopen()
 	d.findURL("page 0")
 	var deletions []*pb.Command

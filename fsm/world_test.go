@@ -31,6 +31,7 @@ type world struct {
 	grown       bool     // key spaces are used up and grow
 	issuing     bool     // most commands generate keys or lease them, and a recovery has no floor
 	linking     bool     // the newest version is used from the start, and most commands are about few keys
+	replicated  bool     // replicas apply the log too, and need the state after each entry
 	recovery    int      // number of entries until the cluster is recovered; 0 if it is not
 }
 
@@ -57,13 +58,14 @@ func newWorld(draw func(n int, label string) int) *world {
 // evenly makes choices with rapid. rapid's own ranges prefer small numbers so much that
 // most operations would fail.
 func evenly(t *rapid.T) func(n int, label string) int {
+	bit := rapid.Bool()
 	return func(n int, label string) int {
 		return rapid.Custom(func(t *rapid.T) int {
 			const width = 12
 			x := 0
 			for range width {
 				x *= 2
-				if rapid.Bool().Draw(t, "bit") {
+				if bit.Draw(t, "bit") {
 					x++
 				}
 			}

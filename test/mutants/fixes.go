@@ -55,7 +55,7 @@ var fixes = []bug{
 		pkg:   "./test/requests", run: "TestTheLeadersClockJumps", profile: "wrong clocks"},
 	{name: "answers-outlive-restores", words: "a repeated request is answered with a link that a restore has undone",
 		edits: []edit{{"fsm/internal/restore/records.go", "	if p.now.uses(cmdset.Recoveries) {\n		u.after", "	if false {\n		u.after"}},
-		pkg:   "./fsm", run: "TestRestoreKeepsAnswers|TestRestoreAgainstModel", profile: "restores"},
+		pkg:   "./fsm", run: "TestRestoreKeepsAnswers|TestReplicasAreEqual", profile: "restores"},
 	{name: "unwritten-members-count", words: "a leader goes on with a change of the members that it could not write",
 		edits: []edit{{"cluster/internal/raftlog/guard.go", "	if must && err != nil {\n		g.end", "	if false {\n		g.end"}},
 		pkg:   "./test/membership", run: "TestARemovalThatIsNotWritten", profile: "writes"},
