@@ -19,6 +19,12 @@ import (
 // Heartbeat is short to keep tests fast, but long enough for a busy machine.
 const Heartbeat = 120 * time.Millisecond
 
+// RareHeartbeats gives a node the default timeouts of the product. An idle cluster spends most of its CPU time on
+// heartbeats, so this is for tests that let much virtual time pass.
+func RareHeartbeats(cfg *cluster.Config) {
+	cfg.Heartbeat, cfg.Election = cluster.DefaultHeartbeat, cluster.DefaultHeartbeat
+}
+
 // Cluster is a set of nodes, each up or down. Only the test's goroutine may call its
 // methods, except for Node and Up.
 type Cluster struct {

@@ -81,10 +81,16 @@ func (c *Cluster) Heal() { c.Net.HealAll() }
 func (c *Cluster) WaitEqual(t testing.TB) {
 	t.Helper()
 	check.Await(t, "equal states", func() error {
+		up := c.Up()
+		for _, id := range up { // a digest reads the whole state
+			if want, got := c.Node(up[0]).Machine().Applied(), c.Node(id).Machine().Applied(); got != want {
+				return fmt.Errorf("%s is at log index %d, %s at %d", up[0], want, id, got)
+			}
+		}
 		var first string
 		var index uint64
 		var digest [32]byte
-		for _, id := range c.Up() {
+		for _, id := range up {
 			i, d, err := c.Node(id).Machine().Digest()
 			switch {
 			case err != nil:

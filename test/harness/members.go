@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/test/check"
@@ -41,6 +42,7 @@ func (c *Cluster) WaitRole(t *testing.T, id, want string) {
 		role, err := c.Role(t, id)
 		if err == nil && role != want {
 			err = fmt.Errorf("it is %s", role)
+			time.Sleep(25 * time.Millisecond) // each status calls all members
 		}
 		return err
 	})

@@ -76,9 +76,9 @@ func MustTakeOf(t testing.TB, n *cluster.Node, space string, count int) (keys []
 
 // List returns the keys as strings.
 func List(k cluster.Keys) []string {
-	keys := make([]string, k.Count())
+	all, keys := string(k.Bytes), make([]string, k.Count())
 	for i := range keys {
-		keys[i] = string(k.Bytes[i*k.Length : (i+1)*k.Length])
+		keys[i] = all[i*k.Length : (i+1)*k.Length]
 	}
 	return keys
 }

@@ -17,7 +17,7 @@ type stream struct {
 	link *link
 
 	mu       sync.Mutex
-	changed  chan struct{} // closed and replaced on each change
+	changed  chan struct{} // closed at the next change; nil if nobody waits for one
 	queue    []segment
 	bytes    int       // size of queue
 	busy     time.Time // when the last segment has left
@@ -35,7 +35,7 @@ type segment struct {
 	at   time.Time
 }
 
-func newStream(l *link) *stream { return &stream{link: l, changed: make(chan struct{})} }
+func newStream(l *link) *stream { return &stream{link: l} }
 
 // set changes the stream and wakes all waiting readers and writers.
 func (s *stream) set(change func(*stream)) {
@@ -46,8 +46,10 @@ func (s *stream) set(change func(*stream)) {
 }
 
 func (s *stream) wake() {
-	close(s.changed)
-	s.changed = make(chan struct{})
+	if s.changed != nil {
+		close(s.changed)
+		s.changed = nil
+	}
 }
 
 // read waits until data has arrived.
@@ -95,7 +97,7 @@ func (s *stream) tryRead(p []byte) (n int, wait func(), err error) {
 			return n, nil, nil
 		}
 	}
-	return 0, waiter(s.changed, relinked, wake), nil
+	return 0, s.waiter(relinked, wake), nil
 }
 
 // write waits until all of p is in transit.
@@ -130,7 +132,7 @@ func (s *stream) tryWrite(p []byte) (n int, wait func(), err error) {
 		return 0, nil, nil
 	}
 	if n = min(len(p), s.link.window()-s.bytes); n <= 0 {
-		return 0, waiter(s.changed, relinked, s.writeBy), nil
+		return 0, s.waiter(relinked, s.writeBy), nil
 	}
 	n, took := s.link.carry(n)
 	s.busy = now.Add(max(s.busy.Sub(now), 0) + took)
@@ -145,8 +147,13 @@ func (s *stream) push(data []byte, at time.Time) {
 	s.wake()
 }
 
-// waiter returns a function that waits until one of the channels is closed or the deadline has passed.
-func waiter(changed, relinked <-chan struct{}, deadline time.Time) func() {
+// waiter returns a function that waits until the stream or its link changes, or the deadline has passed. The
+// caller holds mu.
+func (s *stream) waiter(relinked <-chan struct{}, deadline time.Time) func() {
+	if s.changed == nil {
+		s.changed = make(chan struct{})
+	}
+	changed := s.changed
 	return func() {
 		var expired <-chan time.Time
 		if !deadline.IsZero() {
