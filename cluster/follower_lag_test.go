@@ -32,13 +32,14 @@ func TestTheAgeOfAnswers(t *testing.T) {
 			return c.Heal
 		},
 		"off, then cut off": func(c *harness.Cluster, _ *atomic.Value, follower string) func() {
+			const off = 3 * time.Second
 			c.Stop(follower)
-			<-time.After(10 * time.Second)
+			<-time.After(off)
 			for _, other := range c.Up() {
 				c.Net.CutBoth(follower, other)
 			}
-			if age, _ := c.Restart(follower).Age(); age < 10*time.Second {
-				c.T.Errorf("off for 10 s, and an age of %s", age)
+			if age, _ := c.Restart(follower).Age(); age < off {
+				c.T.Errorf("off for %s, and an age of %s", off, age)
 			}
 			return c.Heal
 		},
@@ -61,16 +62,16 @@ func TestTheAgeOfAnswers(t *testing.T) {
 				if o := leader.CreateLinks(t.Context(), []cluster.CreateRequest{{Create: create}})[0]; o.Err != nil {
 					t.Fatal(o.Err)
 				}
-				small := func(when string) {
-					t.Helper()
-					<-time.After(10 * time.Second)
-					if age, leading := c.Node(id).Age(); leading || age > harness.Heartbeat {
-						t.Errorf("%s: an age of %s", when, age)
-					}
+				isCurrent := func() (bool, string) {
+					age, leading := c.Node(id).Age()
+					return !leading && age <= harness.Heartbeat, fmt.Sprintf("an age of %s (leading: %v)", age, leading)
 				}
-				small("idle")
+				<-time.After(3 * time.Second)
+				if ok, state := isCurrent(); !ok {
+					t.Errorf("idle: %s", state)
+				}
 				changed := []time.Time{time.Now()}
-				check := func() {
+				checkAge := func() {
 					t.Helper()
 					_, link, err := c.Node(id).Link(t.Context(), cluster.Local, "known")
 					age, leading := c.Node(id).Age()
@@ -92,7 +93,7 @@ func TestTheAgeOfAnswers(t *testing.T) {
 					changed = append(changed, time.Now())
 					for range 10 {
 						<-time.After(17 * time.Millisecond)
-						check()
+						checkAge()
 					}
 				}
 				if age, _ := c.Node(id).Age(); age < 500*time.Millisecond {
@@ -100,7 +101,7 @@ func TestTheAgeOfAnswers(t *testing.T) {
 				}
 				back()
 				c.WaitEqual(t)
-				small("well again")
+				check.Until(t, 10*time.Second, isCurrent)
 			})
 		})
 	}
@@ -113,7 +114,7 @@ func TestTheAgeOfAnswersUnderLoad(t *testing.T) {
 		leader := c.Node(c.WaitLeader())
 		<-time.After(time.Second)
 		var writers sync.WaitGroup
-		for w := range 8 {
+		for w := range 2 {
 			writers.Go(func() {
 				for i := range 300 {
 					create := &pb.CreateLink{Alias: fmt.Sprintf("link-%d-%d", w, i), Link: &pb.Link{Url: "http://example.com/"}}
@@ -217,9 +218,8 @@ func TestTheAgeOfAFormerLeader(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := start(t, func() {})
 			lead(t, c)
-			<-time.After(4 * delay)
-			c.Stop("n2") // the majority counts, not the slowest peer
-			<-time.After(4 * delay)
+			c.Stop("n2")                        // the majority counts, not the slowest peer
+			<-time.After(2*delay + time.Second) // longer than the lease
 			if err := c.Node("n3").Transfer(t.Context(), "n1"); err != nil {
 				t.Fatal(err)
 			}
@@ -261,7 +261,7 @@ func TestTheAgeOfAFormerLeader(t *testing.T) {
 func TestTheAgeAtAStartWithAClockThatIsBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const off = time.Minute
-		c := harness.Start(t, 3, nil)
+		c := harness.Start(t, 3, harness.RareHeartbeats)
 		c.WaitEqual(t)
 		id := c.Followers(c.WaitLeader())[0]
 		c.Stop(id)

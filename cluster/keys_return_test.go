@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -46,7 +47,7 @@ func TestReturnManyKeys(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer n.Close()
-		const count = 20_000
+		const count = 5 * fsm.MaxReturn
 		returned := func() uint64 {
 			stats, err := n.Keyspace(t.Context(), Linearizable, "")
 			if err != nil {
@@ -93,25 +94,30 @@ func TestReturnManyKeys(t *testing.T) {
 	})
 }
 
-// Who returns many keys gives up half-way: all of them are returned.
+// A caller that returns many keys gives up half-way: all of them are returned.
 func TestReturnManyKeysAndGiveUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, err := Open(Config{
+		ctx, giveUp := context.WithCancel(t.Context())
+		defer giveUp()
+		var untilGivingUp atomic.Int32 // log entries
+		cfg := Config{
 			NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
 			Network: memnet.New().Node("n1"),
+		}
+		cfg.SlowApplies(func() {
+			if untilGivingUp.Add(-1) == 0 {
+				giveUp()
+				time.Sleep(time.Millisecond) // the caller has left by then
+			}
 		})
+		n, err := Open(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer n.Close()
-		const count = 20_000
+		const count = 4 * fsm.MaxReturn
 		receipt, keys := scattered(t, n, count)
-		ctx, giveUp := context.WithCancel(t.Context())
-		begun := n.machine.Applied() + 2
-		go func() {
-			_ = n.machine.WaitApplied(t.Context(), begun)
-			giveUp()
-		}()
+		untilGivingUp.Store(2)
 		if o := n.ReturnKeys(ctx, "", receipt, keys, nil); !errors.Is(o.Err, fsm.ErrOutcomeUnknown) {
 			t.Errorf("%+v", o)
 		}

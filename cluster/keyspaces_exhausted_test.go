@@ -51,11 +51,11 @@ func TestAUsedUpKeySpaceRests(t *testing.T) {
 		}
 		defer n.Close()
 		space := keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "V-"}
-		if _, err := n.CreateKeyspace(t.Context(), KeyspaceRequest{Name: "vouchers", Space: space}, nil); err != nil {
+		if _, err := n.CreateKeyspace(t.Context(), KeyspaceRequest{Name: "vouchers", Space: space, Floor: 960_000}, nil); err != nil {
 			t.Fatal(err)
 		}
 		for range 4 {
-			if _, err := n.TakeKeys(t.Context(), TakeRequest{Keyspace: "vouchers", Count: 250_000}); err != nil {
+			if _, err := n.TakeKeys(t.Context(), TakeRequest{Keyspace: "vouchers", Count: 10_000}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -102,10 +102,10 @@ func TestTheLastKeysMakeLinks(t *testing.T) {
 				}
 				defer n.Close()
 				space := keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "V-"}
-				if _, err := n.CreateKeyspace(t.Context(), KeyspaceRequest{Name: "vouchers", Space: space, Grow: new(bool)}, nil); err != nil {
+				if _, err := n.CreateKeyspace(t.Context(), KeyspaceRequest{Name: "vouchers", Space: space, Grow: new(bool), Floor: 990_000}, nil); err != nil {
 					t.Fatal(err)
 				}
-				for _, count := range []int{250_000, 250_000, 250_000, 249_995} {
+				for _, count := range []int{2500, 2500, 2500, 2495} {
 					if _, err := n.TakeKeys(t.Context(), TakeRequest{Keyspace: "vouchers", Count: count}); err != nil {
 						t.Fatal(err)
 					}

@@ -106,6 +106,7 @@ func TestNoTransferToANodeWhoseRaftHangs(t *testing.T) {
 		var hangs atomic.Value
 		hangs.Store("")
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+			harness.RareHeartbeats(cfg)
 			id := cfg.NodeID
 			cfg.SlowApplies(func() {
 				if hangs.Load() == id {

@@ -57,7 +57,7 @@ func TestIndexBuildSurvivesTheLeader(t *testing.T) {
 		})
 		leader := c.WaitLeader()
 		node := c.Node(c.Followers(leader)[0])
-		createTagged(t, node, 1200, strings.Split("abcdefghijklmnop", "")...) // six steps
+		createTagged(t, node, 800, strings.Split("abcdefghijklmnop", "")...) // four steps
 		delay.Store(int64(400 * time.Millisecond))
 		wantResponse(t, node, "GET /v1/tags", `"code":"index_building","progress":`)
 		c.Kill(leader)
@@ -72,7 +72,7 @@ func TestIndexBuildSurvivesTheLeader(t *testing.T) {
 		check.AwaitTrue(t, "the index is complete", complete)
 		c.Restart(leader)
 		c.WaitEqual(t)
-		wantResponse(t, c.Node(leader), "GET /v1/tags", `{"tag":"p","links":1199}`)
+		wantResponse(t, c.Node(leader), "GET /v1/tags", `{"tag":"p","links":799}`)
 	})
 }
 
@@ -97,8 +97,8 @@ func TestTagRenameSurvivesTheLeader(t *testing.T) {
 				time.AfterFunc(50*time.Millisecond, func() { c.Kill(leader); close(killed) })
 			}
 		}}
-		createTagged(t, node.Node, 500, "old")
-		wantResponse(t, node, "GET /v1/tags", `[{"tag":"old","links":500}]`)
+		createTagged(t, node.Node, 300, "old") // more than one page of 256
+		wantResponse(t, node, "GET /v1/tags", `[{"tag":"old","links":300}]`)
 		wantResponse(t, node, `PUT /rest/v3/tags {"oldName":"old","newName":"new"}`, "204")
 		if batches < 2 {
 			t.Fatal("the leader did not die")
@@ -106,8 +106,8 @@ func TestTagRenameSurvivesTheLeader(t *testing.T) {
 		<-killed
 		c.Restart(leader)
 		c.WaitEqual(t)
-		wantResponse(t, c.Node(leader), "GET /v1/tags", `[{"tag":"new","links":500}]`)
-		links, _, err := node.Machine().Links(fsm.LinkQuery{Limit: 500})
+		wantResponse(t, c.Node(leader), "GET /v1/tags", `[{"tag":"new","links":300}]`)
+		links, _, err := node.Machine().Links(fsm.LinkQuery{Limit: 300})
 		if err != nil {
 			t.Fatal(err)
 		}

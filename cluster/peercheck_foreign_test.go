@@ -15,7 +15,7 @@ import (
 func TestALostMembersAddressEndsNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := memnet.New()
-		c := harness.NewOn(t, net, "n", 3, nil)
+		c := harness.NewOn(t, net, "n", 3, harness.RareHeartbeats)
 		for _, id := range []string{"n1", "n2", "n3"} {
 			c.Run(id)
 		}
@@ -24,7 +24,7 @@ func TestALostMembersAddressEndsNobody(t *testing.T) {
 		c.Wipe("n3")
 		c.Stop("n1")
 		c.Stop("n2")
-		other := harness.NewOn(t, net, "n", 3, nil)
+		other := harness.NewOn(t, net, "n", 3, harness.RareHeartbeats)
 		cfg := other.Config("n3")
 		cfg.InitialCluster = map[string]string{"n3": harness.Addr("n3")}
 		other.RunWith(cfg)

@@ -16,7 +16,7 @@ import (
 func TestAFormerMembersAddressEndsNobody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := memnet.New()
-		c := harness.NewOn(t, net, "n", 3, nil)
+		c := harness.NewOn(t, net, "n", 3, harness.RareHeartbeats)
 		for _, id := range []string{"n1", "n2", "n3"} {
 			c.Run(id)
 		}
@@ -29,7 +29,7 @@ func TestAFormerMembersAddressEndsNobody(t *testing.T) {
 		}
 		<-time.After(5 * time.Second)
 		c.Wipe("n2")
-		other := harness.NewOn(t, net, "n", 2, nil)
+		other := harness.NewOn(t, net, "n", 2, harness.RareHeartbeats)
 		cfg := other.Config("n2")
 		cfg.InitialCluster = map[string]string{"n2": harness.Addr("n2")}
 		other.RunWith(cfg)

@@ -16,7 +16,7 @@ import (
 func TestAReusedHostBelongsToItsNewCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := memnet.New()
-		old := harness.NewOn(t, net, "n", 3, nil)
+		old := harness.NewOn(t, net, "n", 3, harness.RareHeartbeats)
 		for _, id := range []string{"n1", "n2", "n3"} {
 			old.Run(id)
 		}

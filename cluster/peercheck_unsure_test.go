@@ -14,7 +14,7 @@ import (
 // with an empty disk it has to wait, not to end: the member cannot judge it.
 func TestAMemberThatIsCutOffTurnsNobodyAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := harness.Start(t, 5, nil)
+		c := harness.Start(t, 5, harness.RareHeartbeats)
 		<-time.After(5 * time.Second) // all are registered
 		leader := c.WaitLeader()
 		cut, gone := c.Followers(leader)[0], c.Followers(leader)[1]

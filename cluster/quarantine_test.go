@@ -47,7 +47,7 @@ func TestScatteredKeysAreHandedOutAgain(t *testing.T) {
 			return made, err
 		},
 	} {
-		if testing.Short() && name != "from the buffer" { // each case takes a million keys
+		if testing.Short() && name != "from the buffer" {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
@@ -63,12 +63,12 @@ func TestScatteredKeysAreHandedOutAgain(t *testing.T) {
 				}
 				defer n.Close()
 				space := keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "V-"}
-				if _, err := n.CreateKeyspace(t.Context(), KeyspaceRequest{Name: "vouchers", Space: space}, nil); err != nil {
+				const scattered = 6000
+				if _, err := n.CreateKeyspace(t.Context(), KeyspaceRequest{Name: "vouchers", Space: space, Floor: 1_000_000 - 2*scattered}, nil); err != nil {
 					t.Fatal(err)
 				}
-				const scattered = 6000
 				for range 4 {
-					keys, err := n.TakeKeys(t.Context(), TakeRequest{Keyspace: "vouchers", Count: 250_000})
+					keys, err := n.TakeKeys(t.Context(), TakeRequest{Keyspace: "vouchers", Count: 2 * scattered / 4})
 					if err != nil {
 						t.Fatal(err)
 					}

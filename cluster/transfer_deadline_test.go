@@ -50,6 +50,7 @@ func TestATransferThatRunsOutOfTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var slow atomic.Bool
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+			harness.RareHeartbeats(cfg)
 			cfg.SlowApplies(func() {
 				if slow.Load() {
 					<-time.After(50 * time.Millisecond)

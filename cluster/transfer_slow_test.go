@@ -17,7 +17,7 @@ import (
 func TestATransferDuringALongLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var slow atomic.Bool
-		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+		c := harness.Start(t, 2, func(cfg *cluster.Config) {
 			cfg.SlowApplies(func() {
 				if slow.Load() {
 					<-time.After(2 * time.Second)

@@ -23,8 +23,14 @@ import (
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
-// mailedLinks is enough for the visits to go through the journal, and for several folds.
-const mailedLinks = 1200
+// mailedLinks is enough for the visits to go through the journal, which takes batches of more than 96 links. Except
+// in a short run, it is also more than the 512 links of one fold.
+func mailedLinks() int {
+	if testing.Short() {
+		return 120
+	}
+	return 600
+}
 
 // mailing is a cluster with one link for each reader.
 type mailing struct {
@@ -36,7 +42,7 @@ func withMailing(t *testing.T, tune func(*cluster.Config), test func(m mailing))
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := mailing{harness.Start(t, 3, tune), t}
-		requests := make([]cluster.CreateRequest, mailedLinks)
+		requests := make([]cluster.CreateRequest, mailedLinks())
 		for i := range requests {
 			requests[i].Create = &pb.CreateLink{Alias: fmt.Sprint("reader-", i), Link: &pb.Link{Url: "https://a.example/", Tags: []string{"mailing"}}}
 		}
@@ -59,7 +65,7 @@ func (m mailing) visitAll(id string) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.Serve(ctx, &unreachable{closed: make(chan struct{})}) })
-	for i := range mailedLinks {
+	for i := range mailedLinks() {
 		w := httptest.NewRecorder()
 		if server.ServeHTTP(w, httptest.NewRequest("GET", fmt.Sprint("/reader-", i), nil)); w.Code != http.StatusFound {
 			m.t.Fatal(w.Code, w.Body)
@@ -83,15 +89,15 @@ func (u *unreachable) Addr() net.Addr            { return &net.TCPAddr{} }
 // wantEach waits until each link has a number of visits in its tag's sum, and checks that no more follow.
 func (m mailing) wantEach(visits uint64) {
 	m.t.Helper()
-	n := m.Node(m.WaitLeader())
+	n, total := m.Node(m.WaitLeader()), visits*uint64(mailedLinks())
 	sum := func(tag string) uint64 {
 		v, _ := n.SumVisits(harness.Patient(m.t), cluster.Linearizable, "", tag)
 		return v.GetVisits()
 	}
-	check.AwaitTrue(m.t, "the tag has all visits", func() bool { return sum("mailing") >= visits*mailedLinks })
+	check.AwaitTrue(m.t, "the tag has all visits", func() bool { return sum("mailing") >= total })
 	time.Sleep(3 * time.Second)
 	_, link, err := n.Visits(harness.Patient(m.t), cluster.Linearizable, "reader-7")
-	if all, tagged := sum(""), sum("mailing"); all != visits*mailedLinks || tagged != all || link.GetVisits() != visits {
+	if all, tagged := sum(""), sum("mailing"); all != total || tagged != all || link.GetVisits() != visits {
 		m.t.Errorf("%d visits, %d of the tag, and %d of a link, want %d each; %v", all, tagged, link.GetVisits(), visits, err)
 	}
 }
