@@ -174,12 +174,12 @@ func TestAliasBeforeItsKeyspace(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		n := c.Node("n2")
 		early := map[string]bool{}
-		for i := range 40 {
+		for i := range 200 {
 			early[harness.MustCreate(t, n, harness.AliasTo(fmt.Sprintf("%07d", 1234567+i*99), "http://example.com/early"))] = true
 		}
 		harness.MustCreateKeyspace(t, n, sevenDigits)
 		taken := 0
-		for taken < 2_000_000 { // of 10 million: 8 of the aliases would be among them
+		for taken < 400_000 { // of 10 million: 8 of the aliases would be among them
 			keys, err := n.TakeKeys(harness.Patient(t), cluster.TakeRequest{Keyspace: "d7", Count: 100_000})
 			if err != nil {
 				t.Fatal(err)
@@ -212,8 +212,8 @@ func TestAliasBeforeACaseInsensitiveKeyspace(t *testing.T) {
 		leader := c.WaitLeader()
 		c.WaitNewestCommands(t)
 		n := c.Node(c.Followers(leader)[0])
-		for range 3 {
-			for _, o := range n.CreateLinks(harness.Patient(t), slices.Repeat([]cluster.CreateRequest{{Create: harness.LinkTo("http://example.com/")}}, 9_000)) {
+		for range 3 { // one command searches 10,000 links
+			for _, o := range n.CreateLinks(harness.Patient(t), slices.Repeat([]cluster.CreateRequest{{Create: harness.LinkTo("http://example.com/")}}, 7_000)) {
 				if o.Err != nil {
 					t.Fatal(o.Err)
 				}

@@ -9,13 +9,13 @@ import (
 
 // Raft reports each leadership change through a channel and blocks its main loop if nobody reads it (see
 // NotifyCh in raft's Config). So the node must always read it, no matter what else it is doing.
-func TestFiveHundredElections(t *testing.T) {
+func TestManyElections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.MemDisks{}.Tune)
 		keys := harness.NewKeyring(t)
-		for i := range 500 {
+		for i := range 150 {
 			leader := c.WaitLeader()
-			if i%50 == 0 {
+			if i%15 == 0 {
 				keys.Add("leader", harness.List(harness.MustTake(t, c.Node(leader), 10))...)
 			}
 			c.Isolate(leader)

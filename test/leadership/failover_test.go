@@ -18,8 +18,10 @@ import (
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
-// silence is the time after which followers give up on a silent leader.
-const silence = 20 * time.Second
+const (
+	silence = 6 * time.Second // after which followers give up on a silent leader
+	atOnce  = 2 * time.Second // the limit for an election that does not wait for that
+)
 
 // P9: when the leader's process dies, the others do not wait for the heartbeat timeout.
 func TestP9_ADeadProcessIsSucceededAtOnce(t *testing.T) {
@@ -37,7 +39,7 @@ func TestP9_ADeadProcessIsSucceededAtOnce(t *testing.T) {
 					c.Kill(leader)
 					next := c.WaitLeaderOther(leader)
 					harness.MustTake(t, c.Node(next), 10)
-					if took := time.Since(died); took > silence/10 {
+					if took := time.Since(died); took > atOnce {
 						t.Errorf("%s leads after %s", next, took)
 					}
 				}
@@ -123,7 +125,7 @@ func TestSurvivorsInTwoPlacesElectOne(t *testing.T) {
 		died := time.Now()
 		c.Kill("n5")
 		next := c.WaitLeaderOther("n5")
-		if took := time.Since(died); took > silence/10 {
+		if took := time.Since(died); took > atOnce {
 			t.Errorf("%s leads after %s", next, took)
 		}
 	})
@@ -174,7 +176,7 @@ func TestACandidateThatDiesIsSucceededToo(t *testing.T) {
 		}
 		c.Kill("n1") // it has requested votes, but received none
 		next := c.WaitLeaderOther("n5")
-		if took := time.Since(died); took > silence/10 {
+		if took := time.Since(died); took > atOnce {
 			t.Errorf("%s leads after %s", next, took)
 		}
 	})

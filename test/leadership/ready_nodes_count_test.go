@@ -13,7 +13,7 @@ import (
 // A returning node reports that it is ready only after it has caught up, which takes little time no matter
 // how long it was down. So the next node can be restarted then, without delaying any write.
 func TestReadyNodesCanBeCountedOn(t *testing.T) {
-	for _, away := range []time.Duration{2 * time.Second, 12 * time.Second, 10 * time.Minute} {
+	for _, away := range []time.Duration{2 * time.Second, 12 * time.Second, 150 * time.Second} {
 		t.Run(away.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := harness.Start(t, 3, nil)

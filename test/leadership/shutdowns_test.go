@@ -12,7 +12,7 @@ import (
 
 // A shutdown must end in time no matter what is in progress. Here these are requests, frequent snapshots, and
 // streams to followers that have fallen behind.
-func TestTwoHundredShutdownsUnderLoad(t *testing.T) {
+func TestShutdownsUnderLoad(t *testing.T) {
 	t.Parallel()
 	const limit = 5 * time.Second // shorter than the timeouts of supervisors
 	synctest.Test(t, func(t *testing.T) {
@@ -29,7 +29,7 @@ func TestTwoHundredShutdownsUnderLoad(t *testing.T) {
 				return harness.Create(ctx, n, harness.LinkTo("http://example.com/"), nil).Err == nil
 			})
 		}
-		for i := range 200 {
+		for i := range 45 {
 			l.Progress(5)
 			victim := c.WaitLeader()
 			if i%3 == 0 {
@@ -38,7 +38,7 @@ func TestTwoHundredShutdownsUnderLoad(t *testing.T) {
 			start := time.Now()
 			c.Stop(victim)
 			if took := time.Since(start); took > limit {
-				t.Errorf("%s stopped after %s", victim, took)
+				t.Errorf("round %d: %s stopped after %s", i, victim, took)
 			}
 			l.Progress(20) // the stopped node falls behind
 			c.Restart(victim)

@@ -56,7 +56,7 @@ func TestTwoRemovalsAtOnce(t *testing.T) {
 // promoting it at the same time.
 func TestANodeIsRemovedWhileItIsPromoted(t *testing.T) {
 	t.Parallel()
-	for after := time.Duration(0); after < 1500*time.Millisecond; after += 20 * time.Millisecond {
+	for after := time.Duration(0); after < 1500*time.Millisecond; after += 50 * time.Millisecond { // twice in each round trip
 		synctest.Test(t, func(t *testing.T) {
 			c := harness.Start(t, 1, harness.MemDisks{}.Tune)
 			harness.MustCreate(t, c.Node("n1"), harness.LinkTo("http://example.com/"))

@@ -18,6 +18,7 @@ func TestDeadNodesAreRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		registry, disks := prometheus.NewRegistry(), harness.MemDisks{}
 		c := harness.Start(t, 4, func(cfg *cluster.Config) {
+			harness.RareHeartbeats(cfg)
 			disks.Tune(cfg)
 			cfg.RemoveDeadAfter = time.Minute
 			if cfg.NodeID == "n1" {

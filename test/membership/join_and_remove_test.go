@@ -186,7 +186,7 @@ func TestARemovedNodeEnds(t *testing.T) {
 	})
 }
 
-// A follower that was isolated for a minute has tried a hundred times to be elected. When it returns, either
+// A follower that was isolated for a minute has tried dozens of times to be elected. When it returns, either
 // as a member or after its removal, the leader stays in place: pre-vote has kept the follower's term, and the
 // members ignore a removed node.
 func TestAReturningNodeDoesNotDisturb(t *testing.T) {
@@ -194,7 +194,10 @@ func TestAReturningNodeDoesNotDisturb(t *testing.T) {
 	for _, removed := range []bool{false, true} {
 		t.Run(fmt.Sprintf("removed %v", removed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := harness.Start(t, 3, harness.MemDisks{}.Tune)
+				c := harness.Start(t, 3, func(cfg *cluster.Config) {
+					harness.RareHeartbeats(cfg)
+					harness.MemDisks{}.Tune(cfg)
+				})
 				c.WaitRegistered(t)
 				leader := c.WaitLeader()
 				gone := c.Followers(leader)[0]

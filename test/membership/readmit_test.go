@@ -43,6 +43,7 @@ func TestARemovedNodeWaitsToBeReadmitted(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				audit := &harness.LogBuffer{}
 				c := harness.Start(t, 3, func(cfg *cluster.Config) {
+					harness.RareHeartbeats(cfg)
 					withTokens(cfg)
 					cfg.AuditLogger = hclog.New(&hclog.LoggerOptions{Output: audit})
 				})
@@ -57,10 +58,14 @@ func TestARemovedNodeWaitsToBeReadmitted(t *testing.T) {
 				}
 				n := c.RunJoining(gone, nil)
 				if how != "readmit first" {
-					time.Sleep(time.Minute)
+					wait := time.Minute
+					if how == "join" { // until the admin acts, it is the same case as "readmit"
+						wait = 5 * time.Second
+					}
+					time.Sleep(wait)
 					leader := c.WaitLeader()
 					c.TransferTo(t, slices.DeleteFunc(c.Followers(leader), func(id string) bool { return id == gone })[0])
-					time.Sleep(time.Minute)
+					time.Sleep(wait)
 					if role, _ := c.Role(t, gone); role != harness.Absent || c.Fatal(gone) != nil {
 						t.Fatalf("%s is %s; %v", gone, role, c.Fatal(gone))
 					}
@@ -104,6 +109,7 @@ func TestADeadNodeReturnsUnlessAnAdminRemovesIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := harness.Start(t, 4, func(cfg *cluster.Config) {
+			harness.RareHeartbeats(cfg)
 			withTokens(cfg)
 			cfg.RemoveDeadAfter = time.Minute
 		})
@@ -161,7 +167,10 @@ func TestWithoutTokensARemovedNodeReturns(t *testing.T) {
 func TestARemovalKeepsOutANodeThatIsJoining(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := harness.Start(t, 3, withTokens)
+		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+			harness.RareHeartbeats(cfg)
+			withTokens(cfg)
+		})
 		awaitTokensRequired(t, c, true)
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()

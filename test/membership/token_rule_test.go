@@ -35,8 +35,10 @@ func statusWithout(t *testing.T, n *cluster.Node, method string) int {
 // node is set to require them.
 func TestANodeAddedWithoutTokensLetsNobodyIn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		require := func(c *cluster.Config) { c.AdminToken = func(string, string) {} }
-		c := harness.Start(t, 3, require)
+		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+			harness.RareHeartbeats(cfg)
+			withTokens(cfg)
+		})
 		awaitRule := func(want bool) {
 			t.Helper()
 			check.Await(t, fmt.Sprint("tokens required: ", want), func() error {
@@ -79,6 +81,7 @@ func TestANodeAddedWithoutTokensLetsNobodyIn(t *testing.T) {
 func TestNodesWithDifferentTokenSettings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := harness.Start(t, 3, func(c *cluster.Config) {
+			harness.RareHeartbeats(c)
 			if c.NodeID != "n3" {
 				c.AdminToken = func(string, string) {}
 			}

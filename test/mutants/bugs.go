@@ -221,7 +221,7 @@ var assorted = []bug{
 		pkg:   "./test/storage", run: "TestTheLogIsBoundedAcrossShortLives", profile: "one failure at a time"},
 	{name: "stream-never-let-go", words: "a stop waits for a follower that reads no more of a snapshot",
 		edits: []edit{{"cluster/internal/snapshots/snapshots.go", "	err := r.PipeReader.Close()\n	<-r.done\n", "	<-r.done\n	err := r.PipeReader.Close()\n"}},
-		pkg:   "./test/leadership", run: "TestTwoHundredShutdownsUnderLoad", profile: "one failure at a time"},
+		pkg:   "./test/leadership", run: "TestShutdownsUnderLoad", profile: "one failure at a time"},
 	{name: "lost-buffer-kept", words: "a leader that is elected again goes on with its old buffer",
 		edits: []edit{{"cluster/internal/keybuf/buffer.go", "	b.term, b.coming, b.chunks, b.available, b.short, b.dry = 0, nil, nil, 0, 0, nil\n", "	b.term, b.coming, b.short, b.dry = 0, nil, 0, nil\n"}},
 		pkg:   "./test/keys", run: "TestP1_ReelectedLeaderNeverUsesItsOldBuffer", profile: "partitions"},

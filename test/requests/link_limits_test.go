@@ -137,7 +137,7 @@ func TestFindIfExistsAmongManyLinks(t *testing.T) {
 				leader := c.WaitLeader()
 				front := c.Node(c.Followers(leader)[0])
 				var all []cluster.CreateRequest
-				for i := range 8_000 {
+				for i := range 5_500 { // one entry indexes 5,000
 					all = append(all, cluster.CreateRequest{Create: harness.LinkTo(fmt.Sprint("http://example.com/", i))})
 				}
 				var last cluster.Outcome
@@ -174,12 +174,12 @@ func TestFindIfExistsAmongManyLinks(t *testing.T) {
 func TestFindIfExistsAmongVeryManyLinks(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := harness.Start(t, 3, nil)
+		c := harness.Start(t, 2, nil)
 		front := c.Node(c.Followers(c.WaitLeader())[0])
 		var last cluster.Outcome
-		for from := range 8 {
+		for from := range 7 { // one request indexes 55,000 links
 			var all []cluster.CreateRequest
-			for i := range 9_000 {
+			for i := range 8_200 {
 				all = append(all, cluster.CreateRequest{Create: harness.LinkTo(fmt.Sprint("http://example.com/", from, "/", i))})
 			}
 			for _, last = range front.CreateLinks(harness.Patient(t), all) {

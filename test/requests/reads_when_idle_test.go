@@ -13,7 +13,7 @@ import (
 // if nobody writes. Here, the last entry is such an entry, a configuration change.
 func TestP6_AReadOnAnIdleClusterAfterAnElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := harness.Start(t, 3, nil)
+		c := harness.Start(t, 3, harness.RareHeartbeats)
 		key := harness.MustCreate(t, c.Node("n1"), harness.LinkTo("http://example.com/"))
 		reads := func(when string) {
 			t.Helper()

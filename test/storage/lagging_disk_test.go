@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
@@ -13,7 +14,7 @@ import (
 // becomes ready only after it has caught up.
 func TestANodeCatchesUpAfterAFullDiskBeforeItIsReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, disks := harness.StartOnSizedDisks(t, 3, harness.Heartbeat)
+		c, disks := harness.StartOnSizedDisks(t, 3, cluster.DefaultHeartbeat)
 		leader := c.WaitLeader()
 		full := c.Followers(leader)[0]
 		disks.Fill(harness.DiskSpent, full)
@@ -32,7 +33,7 @@ func TestANodeCatchesUpAfterAFullDiskBeforeItIsReady(t *testing.T) {
 // is full. The node retries until that member has caught up.
 func TestAJoinerWaitsForAMemberThatLags(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, disks := harness.StartOnSizedDisks(t, 5, harness.Heartbeat)
+		c, disks := harness.StartOnSizedDisks(t, 5, cluster.DefaultHeartbeat)
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
 		full, again := c.Followers(leader)[0], c.Followers(leader)[1]

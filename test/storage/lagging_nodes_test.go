@@ -65,7 +65,7 @@ func TestANodeThatLagsCatchesUp(t *testing.T) {
 			disks.Tune(cfg)
 			counter := &streamCounter{FS: slowSnapshots{disks[cfg.NodeID].FS}}
 			disks[cfg.NodeID].FS, streams[cfg.NodeID] = counter, counter
-			cfg.SnapshotInterval, cfg.SnapshotThreshold, cfg.TrailingLogs = 200*time.Millisecond, 200, 200
+			cfg.SnapshotInterval, cfg.SnapshotThreshold, cfg.TrailingLogs = 200*time.Millisecond, 80, 80
 		})
 		leader := c.WaitLeader()
 		lagging := c.Followers(leader)[0]
@@ -81,16 +81,18 @@ func TestANodeThatLagsCatchesUp(t *testing.T) {
 		}
 		before := streams[lagging].received.Load()
 		c.Heal()
-		c.Net.Delay(leader, lagging, 100*time.Millisecond)
-		c.Net.Delay(lagging, leader, 100*time.Millisecond)
-		for range 6000 {
+		// The snapshot takes 25 s. The entries of that time take another 15 s, at 64 for each round trip. That is
+		// longer than the 10 s for which the leader retains them without progress.
+		c.Net.Delay(leader, lagging, 250*time.Millisecond)
+		c.Net.Delay(lagging, leader, 250*time.Millisecond)
+		for range 2800 {
 			write("http://example.com/")
-			<-time.After(8 * time.Millisecond)
+			<-time.After(20 * time.Millisecond)
 		}
 		if n := streams[lagging].received.Load() - before; n != 1 {
 			t.Errorf("%d snapshots were sent to %s", n, lagging)
 		}
-		if lag := c.Node(leader).Machine().Applied() - c.Node(lagging).Machine().Applied(); lag > 400 {
+		if lag := c.Node(leader).Machine().Applied() - c.Node(lagging).Machine().Applied(); lag > 160 {
 			t.Errorf("the node lags by %d entries", lag)
 		}
 	})
