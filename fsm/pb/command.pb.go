@@ -1810,7 +1810,7 @@ type CreateLink struct {
 	// when the leader checked that the key was not in it. The leader has not issued any key of a later lease,
 	// so a caller that names one has guessed it.
 	BufferedTo uint64 `protobuf:"varint,6,opt,name=buffered_to,json=bufferedTo,proto3" json:"buffered_to,omitempty"`
-	// Return an existing link if there is an equivalent one, see Machine.findLink.
+	// Return an existing link if there is an equivalent one, see Table.find in package linktable.
 	FindIfExists bool `protobuf:"varint,7,opt,name=find_if_exists,json=findIfExists,proto3" json:"find_if_exists,omitempty"`
 	// TTL in milliseconds, used instead of link.expires_at; 0 if unset.
 	Ttl int64 `protobuf:"varint,8,opt,name=ttl,proto3" json:"ttl,omitempty"`

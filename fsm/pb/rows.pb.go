@@ -1544,7 +1544,7 @@ type ClusterState struct {
 	// The places at which a part of the log was lost, oldest first.
 	Recoveries []*Recovery `protobuf:"bytes,12,rep,name=recoveries,proto3" json:"recoveries,omitempty"`
 	// Both are times of the machine's clock in Unix milliseconds. Links are deleted if they were due at due_by.
-	// due_next becomes due_by when the clock is an hour past it, see Machine.dueBy.
+	// due_next becomes due_by when the clock is an hour past it, see Txn.DueBy in package txn.
 	DueBy   int64 `protobuf:"varint,13,opt,name=due_by,json=dueBy,proto3" json:"due_by,omitempty"`
 	DueNext int64 `protobuf:"varint,14,opt,name=due_next,json=dueNext,proto3" json:"due_next,omitempty"`
 	// Whether every front end requires tokens, see RequireTokens.
