@@ -76,7 +76,7 @@ func (r *run) replaceDisk(n *proc.Node) {
 		r.deaths++
 		r.graceful++
 	}
-	if err := r.api().Remove(context.Background(), n.ID, false); err != nil {
+	if err := r.remove(n); err != nil {
 		r.breakOff(oracleReply, "removal of %s: %v", n.ID, err)
 	}
 	n.Stop()

@@ -2,10 +2,12 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -24,6 +26,15 @@ func replaceAll(r *run) []*proc.Node {
 func (r *run) newID() string {
 	r.newest++
 	return fmt.Sprintf("n%d", r.newest)
+}
+
+// remove removes a node from the cluster. If a slow attempt has succeeded, the client's next one finds no node.
+func (r *run) remove(n *proc.Node) error {
+	err := r.api().Remove(context.Background(), n.ID, false)
+	if errors.Is(err, client.ErrOutcomeUnknown) && client.HasCode(err, client.CodeNodeNotFound) {
+		return nil
+	}
+	return err
 }
 
 // awaitVoter waits until the leader has promoted a node that joined. Other nodes may still know it as the
@@ -60,7 +71,7 @@ func (r *run) takeOut(n *proc.Node) {
 	}
 	r.load.detach(n)
 	r.cluster.Forget(n)
-	if err := r.api().Remove(context.Background(), n.ID, false); err != nil {
+	if err := r.remove(n); err != nil {
 		r.violatef(oracleReply, "removal of %s: %v", n.ID, err)
 	}
 	n.Stop()

@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm"
-	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -80,9 +78,7 @@ func TestP9_GrowAndShrink(t *testing.T) {
 func (r *run) retire(n *proc.Node) {
 	defer r.load.rush()()
 	r.load.detach(n)
-	err := r.api().Remove(context.Background(), n.ID, false)
-	repeated := errors.Is(err, client.ErrOutcomeUnknown) && client.HasCode(err, "node_not_found") // the first attempt was slow, but has succeeded
-	if err != nil && !repeated {
+	if err := r.remove(n); err != nil {
 		r.violatef(oracleReply, "removal of %s: %v", n.ID, err)
 	}
 	if code := n.WaitExit(10 * time.Second); code != 1 {
