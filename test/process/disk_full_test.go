@@ -189,7 +189,6 @@ func wentOn(t *testing.T, n *proc.Node, pid int) {
 // them, completely and repeatedly. Redirects continue, nothing acknowledged is lost, and no key is issued
 // twice. When there is free space again, the same processes continue.
 func TestDiskFullRecoversByItself(t *testing.T) {
-	t.Parallel()
 	c := startOnSmallDisks(t)
 	var pids []int
 	for _, n := range c.Nodes {
