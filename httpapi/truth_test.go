@@ -29,7 +29,8 @@ type change struct {
 	gone       int // status of a repeated request, if different
 }
 
-// batchLines makes a batch larger than request.MaxBody, so that it keeps request.BodyRate even if it arrives slowly.
+// batchLines makes a batch larger than request.MaxBody. At request.BodyRate, and with the grace period, such a body
+// may take longer than slowly.
 const batchLines = 600
 
 // changes returns all changes by route.
