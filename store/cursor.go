@@ -5,10 +5,9 @@ import "errors"
 // Cursor reads many rows of a View or Draft on one goroutine. Like a Batch, it reuses an iterator for its
 // lookups, and its errors are sticky. It must be closed before its source.
 type Cursor struct {
-	from  pebbleReader
-	point pebbleIterator
-	key   []byte
-	err   error
+	from   pebbleReader
+	lookup lookup
+	err    error
 }
 
 // Cursor returns a Cursor of the View, which must be open.
@@ -16,21 +15,10 @@ func (v *View) Cursor() *Cursor { return &Cursor{from: v.snap} }
 
 // Get returns the value of a row. The slice is valid until the next Get.
 func (c *Cursor) Get(t Table, key []byte) (value []byte, ok bool) {
-	if c.err == nil && c.point == nil {
-		it, err := newIterator(c.from, pointRead)
-		if c.err = err; err == nil {
-			c.point = it
-		}
+	if c.err == nil {
+		value, ok, c.err = c.lookup.get(c.from, t, key)
 	}
-	if c.err != nil {
-		return nil, false
-	}
-	if c.key = rowKey(c.key[:0], t, key); !c.point.SeekPrefixGE(c.key) {
-		c.err = c.point.Error()
-		return nil, false
-	}
-	value, c.err = c.point.ValueAndErr()
-	return value, c.err == nil
+	return value, ok
 }
 
 // Scan is like DB.Scan. fn may use the Cursor.
@@ -48,9 +36,8 @@ func (c *Cursor) Err() error { return c.err }
 
 // Close releases the Cursor and returns its first error.
 func (c *Cursor) Close() error {
-	if c.point != nil {
-		c.err = errors.Join(c.err, c.point.Close())
-		c.point = nil
+	if err := c.lookup.close(); err != nil {
+		c.err = errors.Join(c.err, err)
 	}
 	return c.err
 }

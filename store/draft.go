@@ -117,8 +117,8 @@ func (d *Draft) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) 
 
 // Get is like Batch.Get.
 func (d *Draft) Get(t Table, key []byte) ([]byte, bool) {
-	if d.cursor.point != nil {
-		asIterator(d.cursor.point).SetOptions(pointRead) // makes it see the latest writes
+	if it := d.cursor.lookup.it; it != nil {
+		asIterator(it).SetOptions(pointRead) // makes it see the latest writes
 	}
 	return d.cursor.Get(t, key)
 }

@@ -11,6 +11,36 @@ import (
 // read otherwise.
 var pointRead = &pebble.IterOptions{UseL6Filters: true}
 
+// lookup reads single rows of one source, and reuses its iterator. The zero value is ready to use.
+type lookup struct {
+	it  pebbleIterator
+	key []byte // scratch
+}
+
+// get returns the value of a row, which is valid until the next call.
+func (l *lookup) get(from pebbleReader, t Table, key []byte) (value []byte, ok bool, err error) {
+	if l.it == nil {
+		it, err := newIterator(from, pointRead)
+		if err != nil {
+			return nil, false, err
+		}
+		l.it = it
+	}
+	if l.key = rowKey(l.key[:0], t, key); !l.it.SeekPrefixGE(l.key) {
+		return nil, false, l.it.Error()
+	}
+	value, err = l.it.ValueAndErr()
+	return value, err == nil, err
+}
+
+// close releases the iterator. The next get opens a new one.
+func (l *lookup) close() (err error) {
+	if l.it != nil {
+		err, l.it = l.it.Close(), nil
+	}
+	return err
+}
+
 // useRow calls fn with the value of a row, if the row exists.
 func useRow(r pebbleReader, t Table, key []byte, fn func(value []byte) error) (ok bool, err error) {
 	it, err := newIterator(r, pointRead)
@@ -123,8 +153,5 @@ func (db *DB) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) er
 		return err
 	}
 	defer s.unref()
-	if err := scanRows(s.pdb, t, from, to, fn); err != nil {
-		return readError(s.dir, err)
-	}
-	return nil
+	return readError(s.dir, scanRows(s.pdb, t, from, to, fn))
 }

@@ -8,13 +8,12 @@ import (
 // Reader is a snapshot for one goroutine that scans an index and looks up many rows. It does both faster than a
 // View. It must be closed, once.
 type Reader struct {
-	s     *state
-	snap  pebbleReader
-	point pebbleIterator // reused by lookups
-	key   []byte         // scratch
-	known gapSet
-	found *gapSet // nil if there are none
-	steps int     // over rows, dead or alive
+	s      *state
+	snap   pebbleReader
+	lookup lookup
+	known  gapSet
+	found  *gapSet // nil if there are none
+	steps  int     // over rows, dead or alive
 }
 
 // Reader takes a snapshot of the committed state.
@@ -29,30 +28,16 @@ func (db *DB) Reader() (*Reader, error) {
 }
 
 // Close releases the snapshot.
-func (r *Reader) Close() (err error) {
+func (r *Reader) Close() error {
 	defer r.s.unref()
 	r.s.gaps.close(r)
-	if r.point != nil {
-		err = r.point.Close()
-	}
-	return errors.Join(err, r.snap.Close())
+	return errors.Join(r.lookup.close(), r.snap.Close())
 }
 
 // Get returns the value of a row. The slice is valid until the next Get.
 func (r *Reader) Get(t Table, key []byte) (value []byte, ok bool, err error) {
-	if r.point == nil {
-		it, err := newIterator(r.snap, pointRead)
-		if err != nil {
-			return nil, false, readError(r.s.dir, err)
-		}
-		r.point = it
-	}
-	r.key = rowKey(r.key[:0], t, key)
-	if !r.point.SeekPrefixGE(r.key) {
-		return nil, false, readError(r.s.dir, r.point.Error())
-	}
-	value, err = r.point.ValueAndErr()
-	return value, err == nil, readError(r.s.dir, err)
+	value, ok, err = r.lookup.get(r.snap, t, key)
+	return value, ok, readError(r.s.dir, err)
 }
 
 // Scan is DB.Scan on the snapshot. fn may call Get.

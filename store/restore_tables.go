@@ -24,7 +24,7 @@ func (db *DB) writeTables(dir string, from source) (files []string, applied Appl
 	w := &tableWriter{fs: db.opts.FS, dir: dir, opts: tableOptions(db)}
 	defer func() {
 		if err != nil {
-			w.abort()
+			_ = w.finish() // the file is removed with the directory
 		}
 	}()
 	if applied, err = from(w.add); err != nil {
@@ -83,6 +83,3 @@ func (t *tableWriter) finish() error {
 	t.w = nil
 	return err
 }
-
-// abort closes the open table. Its file is removed with the directory.
-func (t *tableWriter) abort() { _ = t.finish() }
