@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"strconv"
+	"slices"
 	"time"
 )
 
@@ -50,7 +50,8 @@ type Share struct {
 // shares must be in the order of Config.Kinds.
 func (t Target) ConnectMix(shares []Share) func(context.Context, int) (Worker, error) {
 	return func(ctx context.Context, client int) (Worker, error) {
-		addrs := append(append([]string{}, t.Addrs[client%len(t.Addrs):]...), t.Addrs[:client%len(t.Addrs)]...)
+		first := client % len(t.Addrs)
+		addrs := slices.Concat(t.Addrs[first:], t.Addrs[:first])
 		conn, err := Dial(ctx, addrs, t.Token, t.TLS, t.Timeout)
 		if err != nil {
 			return nil, err
@@ -246,7 +247,7 @@ func (o *readLink) check(answer Response) (int, error) {
 		return 0, refusal(answer)
 	}
 	if answer.Header.Get("Location") == "" {
-		return 0, errAnswer("status %s without a Location", strconv.Itoa(answer.Status))
+		return 0, errAnswer("status %d without a Location", answer.Status)
 	}
 	return 1, nil
 }
