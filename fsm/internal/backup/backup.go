@@ -89,22 +89,21 @@ func headerOf(view *store.View, now int64) (*pb.BackupHeader, error) {
 		UrlsIndexed: state.UrlsIndexed, IndexUrlsFrom: state.IndexUrlsFrom, Recoveries: state.Recoveries, DomainLinks: state.DomainLinks,
 		ExpiredKept: state.ExpiredKept,
 	}
-	var failed error
-	err := view.Scan(store.Keyspaces, nil, nil, func(_, value []byte) bool {
+	spacesErr := schema.EachRow(view, store.Keyspaces, nil, nil, func(_, value []byte) error {
 		row := &pb.Keyspace{}
-		failed = proto.Unmarshal(value, row)
+		err := proto.Unmarshal(value, row)
 		h.Keyspaces = append(h.Keyspaces, inHeader(row, state.Version))
-		return failed == nil
+		return err
 	})
-	nodes := view.Scan(store.Nodes, nil, nil, func(key, value []byte) bool {
+	nodesErr := schema.EachRow(view, store.Nodes, nil, nil, func(key, value []byte) error {
 		row := &pb.Node{}
-		failed = errors.Join(failed, proto.Unmarshal(value, row))
+		err := proto.Unmarshal(value, row)
 		if row.Barred {
 			h.Barred = append(h.Barred, string(key))
 		}
-		return failed == nil
+		return err
 	})
-	return h, errors.Join(err, nodes, failed)
+	return h, errors.Join(spacesErr, nodesErr)
 }
 
 // inHeader returns the form in which a backup's header holds the row of a key space, given the version of the

@@ -58,11 +58,9 @@ func New(tx *txn.Txn) *Table { return &Table{tx: tx} }
 // Load reads the table.
 func (t *Table) Load(db *store.DB) error {
 	rows := Set{&pb.CertificateLock{}, map[string]*pb.Certificate{}, map[string]*pb.CertificateFile{}, map[string]*pb.CertificateClient{}}
-	var failed error
-	err := db.Scan(store.Certificates, nil, nil, func(key, value []byte) bool {
+	err := schema.EachRow(db, store.Certificates, nil, nil, func(key, value []byte) error {
 		if len(key) == 0 || key[0] > clientRow {
-			failed = schema.ErrDamaged
-			return false
+			return schema.ErrDamaged
 		}
 		var row proto.Message = rows.Lock
 		switch name := string(key[1:]); key[0] {
@@ -73,11 +71,10 @@ func (t *Table) Load(db *store.DB) error {
 		case clientRow:
 			row = add(rows.Clients, name)
 		}
-		failed = proto.Unmarshal(value, row)
-		return failed == nil
+		return proto.Unmarshal(value, row)
 	})
 	t.rows, t.changed = rows, true
-	return cmp.Or(err, failed)
+	return err
 }
 
 func add[Row any](rows map[string]*Row, name string) *Row {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
@@ -60,14 +61,11 @@ func (t *Tables) claimAlias(domain, written, alias string) *pb.Result {
 
 // claim moves one position, which is unused or not yet generated, to used_keys.
 func (t *Tables) claim(s *space, pos uint64) {
-	run := runsOf([]uint64{pos})[0]
+	run := keyspace.Run{From: pos, To: pos + 1}
 	if t.unused(s).Remove(run) {
 		s.row.Unused--
 	}
-	t.expect(t.used(s).Insert(run, &pb.Used{
-		Purpose: pb.Purpose_ALIAS,
-		Node:    t.tx.Node, Term: t.tx.Term, Index: t.tx.Index, Time: t.tx.State.Clock,
-	}), s, run, "free for an alias, and used too")
+	t.expect(t.used(s).Insert(run, t.newUsed(pb.Purpose_ALIAS)), s, run, "free for an alias, and used too")
 	s.row.Used++
 	s.dirty = true
 }

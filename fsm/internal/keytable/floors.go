@@ -89,7 +89,7 @@ func (t *Tables) coverAliases(s *space, found []uint64) {
 	for more > 0 && row.HighWaterMark < size {
 		run := keyspace.Run{From: row.HighWaterMark, To: min(row.HighWaterMark+more, size)}
 		for _, gap := range t.used(s).Gaps(run) {
-			t.used(s).Insert(gap, t.blocked())
+			t.used(s).Insert(gap, t.newUsed(pb.Purpose_BLOCKED))
 			row.Used += gap.Len()
 			more -= gap.Len()
 		}
@@ -104,7 +104,7 @@ func (t *Tables) burnBelow(s *space, floor uint64) {
 	if floor <= s.row.Floor {
 		return
 	}
-	blocked, below := t.blocked(), keyspace.Run{To: floor}
+	blocked, below := t.newUsed(pb.Purpose_BLOCKED), keyspace.Run{To: floor}
 	t.dropQuarantine(s, blocked)
 	t.generateUpTo(s, floor)
 	t.unskip(s, below)

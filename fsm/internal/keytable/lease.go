@@ -101,10 +101,8 @@ func (t *Tables) lease(lengths []*space, op *pb.Lease) *pb.Result {
 	if s != lengths[0] {
 		id = s.row.Id
 	}
-	row := &pb.Used{
-		Purpose: pb.Purpose_LEASE, Lease: t.tx.State.NextLease, Direct: op.Direct,
-		Node: t.tx.Node, Term: t.tx.Term, Index: t.tx.Index, Time: t.tx.State.Clock,
-	}
+	row := t.newUsed(pb.Purpose_LEASE)
+	row.Lease, row.Direct = t.tx.State.NextLease, op.Direct
 	if op.Direct {
 		row.Owner = op.Owner
 	}

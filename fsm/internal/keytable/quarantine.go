@@ -35,7 +35,7 @@ func (t *Tables) Return(op *pb.ReturnKeys) *pb.Result {
 	if err != nil {
 		return refusal.New(pb.Code_INVALID_RECEIPT, "%v", err)
 	}
-	s := t.spaceByID(receipt.Space)
+	s := spaceByID(t.spaces, receipt.Space)
 	if s == nil {
 		return refusal.New(pb.Code_INVALID_RECEIPT, "its key space is gone")
 	}
@@ -56,12 +56,14 @@ func (t *Tables) Return(op *pb.ReturnKeys) *pb.Result {
 		}
 	}
 	slices.Sort(positions)
-	for i := 1; i < len(positions); i++ {
-		if positions[i] == positions[i-1] {
-			return refusal.New(pb.Code_NOT_RETURNABLE, "%s is named twice", s.perm.AppendKey(nil, positions[i]))
+	runs := make([]keyspace.Run, len(positions))
+	for i, pos := range positions {
+		if i > 0 && pos == positions[i-1] {
+			return refusal.New(pb.Code_NOT_RETURNABLE, "%s is named twice", s.perm.AppendKey(nil, pos))
 		}
+		runs[i] = keyspace.Run{From: pos, To: pos + 1}
 	}
-	for _, run := range runsOf(positions) {
+	for _, run := range joinRuns(runs) {
 		t.quarantine(s, run)
 	}
 	if t.tx.Uses(cmdset.EntryBudgets) {
@@ -99,26 +101,10 @@ func (t *Tables) returnable(s *space, receipt receipts.Receipt, key string) (uin
 	return pos, nil
 }
 
-// runsOf joins sorted, distinct positions into runs.
-func runsOf(positions []uint64) []keyspace.Run {
-	var runs []keyspace.Run
-	for _, pos := range positions {
-		if n := len(runs); n > 0 && runs[n-1].To == pos {
-			runs[n-1].To++
-		} else {
-			runs = append(runs, keyspace.Run{From: pos, To: pos + 1})
-		}
-	}
-	return runs
-}
-
 // quarantine marks leased positions, which may span several rows, as returned.
 func (t *Tables) quarantine(s *space, run keyspace.Run) {
 	t.used(s).Cut(run, func(*pb.Used) bool { return true })
-	t.usedRows(s).Put(run, &pb.Used{ // Cut has removed all rows of the run
-		Purpose: pb.Purpose_RETURNED,
-		Node:    t.tx.Node, Term: t.tx.Term, Index: t.tx.Index, Time: t.tx.State.Clock,
-	})
+	t.usedRows(s).Put(run, t.newUsed(pb.Purpose_RETURNED)) // Cut has removed all rows of the run
 	t.tx.Batch.Put(store.Quarantine, quarantineKey(s.row.Id, t.tx.State.Clock+Quarantine.Milliseconds(), run.From),
 		binary.BigEndian.AppendUint64(nil, run.To))
 	t.moved--
@@ -136,31 +122,25 @@ func (t *Tables) endQuarantine(s *space) (more bool) {
 	if t.tx.Uses(cmdset.EntryBudgets) {
 		most = maxQuarantineRows - t.moved
 	}
-	type row struct {
-		key []byte
-		run keyspace.Run
-	}
-	var over []row
-	t.tx.Batch.Scan(store.Quarantine, schema.SpaceKey(s.row.Id), quarantineKey(s.row.Id, t.tx.State.Clock+1, 0), func(key, value []byte) bool {
-		if more = len(over) == most; more {
-			return false
-		}
-		over = append(over, row{slices.Clone(key), keyspace.Run{
-			From: binary.BigEndian.Uint64(key[12:]), To: binary.BigEndian.Uint64(value)}})
-		return true
+	seen := 0
+	over := t.tx.Rows(store.Quarantine, schema.SpaceKey(s.row.Id), quarantineKey(s.row.Id, t.tx.State.Clock+1, 0), func() bool {
+		more = seen == most
+		seen++
+		return !more
 	})
-	for _, r := range over {
-		t.tx.Batch.Delete(store.Quarantine, r.key)
-		returned := t.used(s).Cut(r.run, func(u *pb.Used) bool {
+	for _, row := range over {
+		t.tx.Batch.Delete(store.Quarantine, row.Key)
+		run := quarantinedRun(row)
+		returned := t.used(s).Cut(run, func(u *pb.Used) bool {
 			if t.tx.Uses(cmdset.ExpiryByEntryTime) {
 				t.tx.State.ReissuedTo = max(t.tx.State.ReissuedTo, u.Index)
 			}
 			return u.Purpose == pb.Purpose_RETURNED
 		})
-		t.expect(returned && t.unused(s).Add(r.run), s, r.run, "in quarantine, but not returned")
-		s.row.Returned -= r.run.Len()
-		s.row.Used -= r.run.Len()
-		s.row.Unused += r.run.Len()
+		t.expect(returned && t.unused(s).Add(run), s, run, "in quarantine, but not returned")
+		s.row.Returned -= run.Len()
+		s.row.Used -= run.Len()
+		s.row.Unused += run.Len()
 		s.dirty = true
 	}
 	t.moved += len(over)
@@ -169,15 +149,9 @@ func (t *Tables) endQuarantine(s *space) (more bool) {
 
 // dropQuarantine blocks the returned positions.
 func (t *Tables) dropQuarantine(s *space, blocked *pb.Used) {
-	var keys [][]byte
-	var runs []keyspace.Run
-	t.tx.Batch.Scan(store.Quarantine, schema.SpaceKey(s.row.Id), schema.SpaceKey(s.row.Id+1), func(key, value []byte) bool {
-		keys = append(keys, slices.Clone(key))
-		runs = append(runs, keyspace.Run{From: binary.BigEndian.Uint64(key[12:]), To: binary.BigEndian.Uint64(value)})
-		return true
-	})
-	for i, run := range runs {
-		t.tx.Batch.Delete(store.Quarantine, keys[i])
+	for _, row := range t.tx.Rows(store.Quarantine, schema.SpaceKey(s.row.Id), schema.SpaceKey(s.row.Id+1), func() bool { return true }) {
+		t.tx.Batch.Delete(store.Quarantine, row.Key)
+		run := quarantinedRun(row)
 		returned := t.used(s).Cut(run, func(u *pb.Used) bool { return u.Purpose == pb.Purpose_RETURNED })
 		t.expect(returned && t.used(s).Insert(run, blocked), s, run, "in quarantine, but not returned")
 	}
@@ -194,6 +168,10 @@ func (t *Tables) Restamp(now int64, spend func() bool) {
 			t.tx.Batch.Put(store.Quarantine, quarantineKey(s.row.Id, latest, binary.BigEndian.Uint64(row.Key[12:])), row.Value)
 		}
 	}
+}
+
+func quarantinedRun(row schema.Row) keyspace.Run {
+	return keyspace.Run{From: binary.BigEndian.Uint64(row.Key[12:]), To: binary.BigEndian.Uint64(row.Value)}
 }
 
 func quarantineKey(id uint32, until int64, pos uint64) []byte {

@@ -49,7 +49,7 @@ func (t *Tables) burnedTo(s *space, op *pb.RecoverCluster) uint64 {
 // that are still in quarantine.
 func (t *Tables) burnUnused(s *space, mark uint64) *pb.RestoredKeyspace {
 	known, before := s.row.HighWaterMark, s.row.Used
-	blocked := t.blocked()
+	blocked := t.newUsed(pb.Purpose_BLOCKED)
 	t.dropQuarantine(s, blocked)
 	t.unused(s).Take(s.row.Unused, math.MaxInt)
 	t.unskip(s, keyspace.Run{To: mark})
@@ -65,11 +65,6 @@ func (t *Tables) burnUnused(s *space, mark uint64) *pb.RestoredKeyspace {
 	return &pb.RestoredKeyspace{
 		Name: s.row.Name, HighWaterMark: mark, Burned: s.row.Used - before, Margin: mark - known, Left: s.perm.Size() - mark,
 	}
-}
-
-// blocked returns the used_keys row for positions that the current entry blocks.
-func (t *Tables) blocked() *pb.Used {
-	return &pb.Used{Purpose: pb.Purpose_BLOCKED, Node: t.tx.Node, Term: t.tx.Term, Index: t.tx.Index, Time: t.tx.State.Clock}
 }
 
 // BurnBeyondUsedUp burns the start of the next length of all key spaces that are used up and have not grown:

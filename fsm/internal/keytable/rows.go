@@ -31,6 +31,11 @@ func (t *Tables) usedRows(s *space) keyspace.Rows[*pb.Used] {
 	return usedRows{t, s.row.Id}
 }
 
+// newUsed returns a row of used_keys that names the current entry.
+func (t *Tables) newUsed(purpose pb.Purpose) *pb.Used {
+	return &pb.Used{Purpose: purpose, Node: t.tx.Node, Term: t.tx.Term, Index: t.tx.Index, Time: t.tx.State.Clock}
+}
+
 // expect stops the machine if ok is false: the key tables contradict each other, and
 // continuing could issue a key twice.
 func (t *Tables) expect(ok bool, s *space, run keyspace.Run, found string) {

@@ -1,6 +1,7 @@
 package keytable
 
 import (
+	"cmp"
 	"sync/atomic"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
@@ -107,9 +108,7 @@ func newSpace(row *pb.Keyspace) (*space, error) {
 
 // lengthsOf returns the lengths of a key space; "" is the default one.
 func (t *Tables) lengthsOf(name string) ([]*space, *pb.Result) {
-	if name == "" {
-		name = spacerow.Default
-	}
+	name = cmp.Or(name, spacerow.Default)
 	if lengths := t.lengths[name]; lengths != nil {
 		return lengths, nil
 	}
@@ -125,17 +124,23 @@ func (t *Tables) spaceNamed(name string) (*space, *pb.Result) {
 	return lengths[len(lengths)-1], nil
 }
 
-// spaceWith returns the length of a key space to which the key can belong.
+// spaceWith returns the length of a key space to which the key can belong: each has keys of a different size. If
+// there is none, it returns the last length.
 func (t *Tables) spaceWith(name, key string) (*space, *pb.Result) {
 	lengths, refused := t.lengthsOf(name)
 	if refused != nil {
 		return nil, refused
 	}
-	return lengthOf(lengths, key), nil
+	for _, s := range lengths {
+		if s.perm.Space().KeyLength() == len(key) {
+			return s, nil
+		}
+	}
+	return lengths[len(lengths)-1], nil
 }
 
-func (t *Tables) spaceByID(id uint32) *space {
-	for _, s := range t.spaces {
+func spaceByID(spaces []*space, id uint32) *space {
+	for _, s := range spaces {
 		if s.row.Id == id {
 			return s
 		}
@@ -172,26 +177,10 @@ func (t *Tables) setSpaces(spaces []*space) {
 	t.index, t.folding = spacerow.NewIndex(perms), spacerow.NewFolding(ofLinks)
 }
 
-// lengthOf returns the length to which the key can belong: each has keys of a different size. If there is
-// none, it returns the last length.
-func lengthOf(lengths []*space, key string) *space {
-	for _, s := range lengths {
-		if s.perm.Space().KeyLength() == len(key) {
-			return s
-		}
-	}
-	return lengths[len(lengths)-1]
-}
-
 // grantSpace returns the length to which a grant belongs, or nil.
 func grantSpace(lengths []*space, g *pb.Grant) *space {
 	if g.Space == 0 {
 		return lengths[0]
 	}
-	for _, s := range lengths {
-		if s.row.Id == g.Space {
-			return s
-		}
-	}
-	return nil
+	return spaceByID(lengths, g.Space)
 }

@@ -1,7 +1,6 @@
 package lists
 
 import (
-	"cmp"
 	"encoding/binary"
 	"fmt"
 	"maps"
@@ -11,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/tally"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -52,13 +52,12 @@ type startedIndex struct {
 func (x startedIndex) covers(key string) bool { return x.build.Complete || key < x.build.From }
 
 func readStarted(db *store.DB) (started []startedIndex, err error) {
-	var failed error
-	err = db.Scan(store.LinkLists, []byte{0, 0}, []byte{1}, func(key, value []byte) bool {
+	err = schema.EachRow(db, store.LinkLists, []byte{0, 0}, []byte{1}, func(key, value []byte) error {
 		x := startedIndex{index(key[1]), &pb.IndexBuild{}}
-		started, failed = append(started, x), proto.Unmarshal(value, x.build)
-		return failed == nil
+		started = append(started, x)
+		return proto.Unmarshal(value, x.build)
 	})
-	return started, cmp.Or(err, failed)
+	return started, err
 }
 
 // Load reads which indexes exist, and how far they are built.

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -165,11 +166,7 @@ type edit struct {
 	err    error
 }
 
-func (e *edit) note(err error) {
-	if e.err == nil {
-		e.err = err
-	}
-}
+func (e *edit) note(err error) { e.err = cmp.Or(e.err, err) }
 
 func (e *edit) ok() bool { return e.err == nil && e.rows.Err() == nil }
 

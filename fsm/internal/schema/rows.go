@@ -81,25 +81,33 @@ func GetRow(from Getter, t store.Table, key []byte, row proto.Message) error {
 	return cmp.Or(err, proto.Unmarshal(value, row))
 }
 
+// Scanner is a store.DB, a store.View or a store.Reader.
+type Scanner interface {
+	Scan(t store.Table, from, to []byte, fn func(key, value []byte) bool) error
+}
+
+// EachRow visits the rows [from, to) of a table in order, and stops at the first error.
+func EachRow(rows Scanner, t store.Table, from, to []byte, visit func(key, value []byte) error) error {
+	var visitErr error
+	err := rows.Scan(t, from, to, func(key, value []byte) bool {
+		visitErr = visit(key, value)
+		return visitErr == nil
+	})
+	return cmp.Or(err, visitErr)
+}
+
 // ScanRows decodes all rows of a table in order and calls fn for each.
 func ScanRows[T any, M interface {
 	*T
 	proto.Message
 }](db *store.DB, t store.Table, fn func(key []byte, row M) error) error {
-	var failed error
-	err := db.Scan(t, nil, nil, func(key, value []byte) bool {
+	return EachRow(db, t, nil, nil, func(key, value []byte) error {
 		row := M(new(T))
 		if err := proto.Unmarshal(value, row); err != nil {
-			failed = fmt.Errorf("table %s: %w", t, err)
-		} else {
-			failed = fn(key, row)
+			return fmt.Errorf("table %s: %w", t, err)
 		}
-		return failed == nil
+		return fn(key, row)
 	})
-	if err != nil {
-		return err
-	}
-	return failed
 }
 
 // UnusedRow decodes a row of unused_keys or skipped_keys, if a lookup has found one.

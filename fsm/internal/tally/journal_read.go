@@ -34,19 +34,17 @@ func readLink(r *store.Reader, link string) (*pb.Visits, timeline.Timeline, erro
 	if err = cmp.Or(err, schema.GetRow(r, store.LinkVisits, []byte(link), visits)); err != nil || head.Visits == 0 {
 		return visits, nil, err
 	}
-	var failed error
 	unfolded := byLink{link: {}}
-	err = r.Scan(store.VisitJournal, shardKey(shardOf(link), head.First), shardKey(shardOf(link), head.Next), func(_, value []byte) bool {
-		var own []*pb.VisitGroup
-		_, own, failed = splitRow(value, link)
+	err = schema.EachRow(r, store.VisitJournal, shardKey(shardOf(link), head.First), shardKey(shardOf(link), head.Next), func(_, value []byte) error {
+		_, own, err := splitRow(value, link)
 		unfolded.add(own, true)
-		return failed == nil
+		return err
 	})
 	more := unfolded[link]
 	if more.visits.Visits > 0 {
 		Merge(visits, &more.visits)
 	}
-	return visits, more.timeline.Total(), cmp.Or(err, failed)
+	return visits, more.timeline.Total(), err
 }
 
 // addUnfolded adds the journal's visits in a domain, or in all domains for "".

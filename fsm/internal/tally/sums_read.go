@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -81,10 +82,5 @@ func domainRows(prefix []byte, domain string) (from, to []byte) {
 
 func eachDomain(r *store.Reader, t store.Table, prefix []byte, domain string, visit func(key, row []byte) error) error {
 	from, to := domainRows(prefix, domain)
-	var failed error
-	err := r.Scan(t, from, to, func(key, row []byte) bool {
-		failed = visit(key, row)
-		return failed == nil
-	})
-	return cmp.Or(err, failed)
+	return schema.EachRow(r, t, from, to, visit)
 }

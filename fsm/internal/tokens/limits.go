@@ -39,12 +39,7 @@ func (t *Table) makeRoom(op *pb.CreateToken) *pb.Result {
 
 // endOldestSession deletes the oldest session of a person who has maxOwnSessions.
 func (t *Table) endOldestSession(name string) {
-	var own []string
-	for id, row := range t.rows {
-		if isSession(row) && row.Name == name {
-			own = append(own, id)
-		}
-	}
+	own := t.find(func(row *pb.Token) bool { return isSession(row) && row.Name == name })
 	if len(own) >= maxOwnSessions {
 		t.delete(slices.MinFunc(own, func(a, b string) int {
 			return cmp.Or(cmp.Compare(t.rows[a].CreatedAt, t.rows[b].CreatedAt), cmp.Compare(a, b))

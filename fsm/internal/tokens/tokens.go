@@ -112,14 +112,7 @@ func (t *Table) sweep(by int64) {
 		return
 	}
 	t.swept = by
-	var ids []string
-	for id, row := range t.rows {
-		if isExpired(row, by) {
-			ids = append(ids, id)
-		}
-	}
-	slices.Sort(ids)
-	for _, id := range ids {
+	for _, id := range t.find(func(row *pb.Token) bool { return isExpired(row, by) }) {
 		t.delete(id)
 	}
 }
@@ -191,7 +184,9 @@ func (t *Table) Restamp(now int64, spend func() bool) {
 
 // RefuseDomainDeletion refuses to delete a domain that has valid tokens other than sessions.
 func (t *Table) RefuseDomainDeletion(domain string) *pb.Result {
-	valid := slices.DeleteFunc(t.in(domain), func(id string) bool { return isSession(t.rows[id]) || isExpired(t.rows[id], t.tx.Now()) })
+	valid := t.find(func(row *pb.Token) bool {
+		return row.Domain == domain && !isSession(row) && !isExpired(row, t.tx.Now())
+	})
 	if len(valid) == 0 {
 		return nil
 	}
@@ -202,16 +197,16 @@ func (t *Table) RefuseDomainDeletion(domain string) *pb.Result {
 // clock, and would then be valid again for the next user of the name.
 func (t *Table) DropDomain(domain string) {
 	if t.tx.Uses(cmdset.ExpiryByEntryTime) {
-		for _, id := range t.in(domain) {
+		for _, id := range t.find(func(row *pb.Token) bool { return row.Domain == domain }) {
 			t.delete(id)
 		}
 	}
 }
 
-// in returns the ids of a domain's tokens in order.
-func (t *Table) in(domain string) (ids []string) {
+// find returns the ids of the matching tokens in order.
+func (t *Table) find(matches func(*pb.Token) bool) (ids []string) {
 	for id, row := range t.rows {
-		if row.Domain == domain {
+		if matches(row) {
 			ids = append(ids, id)
 		}
 	}

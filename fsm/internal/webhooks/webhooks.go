@@ -9,7 +9,6 @@ package webhooks
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -79,15 +78,12 @@ type published struct {
 
 // Load reads the webhooks.
 func (t *Table) Load(db *store.DB) error {
-	t.all = nil
-	var failed error
-	err := db.Scan(store.Webhooks, nil, []byte{settingRows + 1}, func(_, value []byte) bool {
+	t.all, t.unpublished = nil, true
+	return schema.EachRow(db, store.Webhooks, nil, []byte{settingRows + 1}, func(_, value []byte) error {
 		h := &webhook{Webhook: &pb.Webhook{}}
-		t.all, failed = append(t.all, h), proto.Unmarshal(value, h.Webhook)
-		return failed == nil
+		t.all = append(t.all, h)
+		return proto.Unmarshal(value, h.Webhook)
 	})
-	t.unpublished = true
-	return errors.Join(err, failed)
 }
 
 // Write writes the rows that the current entry has changed.
