@@ -75,7 +75,7 @@ func (b *Batch) Add(t Table, key, value []byte) {
 // each in call order. So the chain does not depend on when the added rows were indexed, which can differ
 // between replicas: one of them may skip the read that triggers it.
 func (b *Batch) set(to pebbleBatch, sum *xxhash.Digest, t Table, key, value []byte) bool {
-	if !b.writable(t) {
+	if !b.isWritable(t) {
 		return false
 	}
 	if n := len(key) + len(value); n > MaxRow {
@@ -103,7 +103,7 @@ func (b *Batch) count(in pebbleBatch, from int, sum *xxhash.Digest) {
 // index makes the added rows of t visible to reads by merging them into a new indexed batch, below the rows
 // that were put and deleted. This happens at most once per batch; from then on, Add works like Put.
 func (b *Batch) index(t Table) {
-	if b.err != nil || !t.known() || !b.addedIn[t] {
+	if b.err != nil || !t.isKnown() || !b.addedIn[t] {
 		return
 	}
 	all := asDB(b.s.pdb).NewIndexedBatch()
@@ -118,7 +118,7 @@ func (b *Batch) index(t Table) {
 
 // Delete removes a row. Deleting an absent row is allowed, and enters the chain like any other operation.
 func (b *Batch) Delete(t Table, key []byte) {
-	if !b.writable(t) {
+	if !b.isWritable(t) {
 		return
 	}
 	b.key = rowKey(b.key[:0], t, key)
@@ -128,7 +128,7 @@ func (b *Batch) Delete(t Table, key []byte) {
 		return
 	}
 	b.count(b.pb, from, &b.puts)
-	b.gaps.deleted(b.key)
+	b.gaps.noteDeletion(b.key)
 }
 
 // EndEntry closes the current log entry, which owns all writes since the last EndEntry, and extends the
@@ -215,8 +215,8 @@ func (b *Batch) Close() {
 	}
 }
 
-func (b *Batch) writable(t Table) bool {
-	if b.err == nil && !t.known() {
+func (b *Batch) isWritable(t Table) bool {
+	if b.err == nil && !t.isKnown() {
 		b.fail(fmt.Errorf("%w: no such table: %s", ErrMisuse, t))
 	}
 	return b.err == nil

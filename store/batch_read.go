@@ -28,7 +28,7 @@ func (b *Batch) Has(t Table, key []byte) bool { return b.seek(t, key) }
 // seek positions the lookup iterator on the row.
 func (b *Batch) seek(t Table, key []byte) bool {
 	b.key = rowKey(b.key[:0], t, key)
-	if b.err == nil && t.known() && b.addedIn[t] && b.addedKeys.mayHave(b.added, b.key) {
+	if b.err == nil && t.isKnown() && b.addedIn[t] && b.addedKeys.mayHave(b.added, b.key) {
 		b.index(t)
 	}
 	it := b.keep(&b.point, pointRead)
@@ -132,7 +132,7 @@ func (b *Batch) Passed() int { return b.passed }
 func (b *Batch) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) {
 	b.passed = 0
 	b.key = rowKey(rowKey(b.key[:0], t, from), t, to)
-	if to != nil && b.gaps.of(t).cover(b.key[:1+len(from)], b.key[1+len(from):]) {
+	if to != nil && b.gaps.of(t).covers(b.key[:1+len(from)], b.key[1+len(from):]) {
 		return
 	}
 	o, ok := scanBounds(t, from, to)

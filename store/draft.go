@@ -62,7 +62,7 @@ func (d *Draft) Base() *Cursor { return &Cursor{from: d.base} }
 func (d *Draft) Put(t Table, key, value []byte) (old []byte, had bool) {
 	if old, had = d.subtract(t, key); d.cursor.err == nil {
 		d.sum += d.hash(d.key, value)
-		d.wrote(asBatch(d.pending).Set(d.key, value, nil))
+		d.afterWrite(asBatch(d.pending).Set(d.key, value, nil))
 	}
 	return old, had
 }
@@ -70,14 +70,14 @@ func (d *Draft) Put(t Table, key, value []byte) (old []byte, had bool) {
 // Delete removes a row. It returns a copy of its value, if it existed.
 func (d *Draft) Delete(t Table, key []byte) (old []byte, had bool) {
 	if old, had = d.subtract(t, key); had {
-		d.wrote(asBatch(d.pending).Delete(d.key, nil))
+		d.afterWrite(asBatch(d.pending).Delete(d.key, nil))
 	}
 	return old, had
 }
 
 // subtract removes a row from the sum, and sets d.key to its key.
 func (d *Draft) subtract(t Table, key []byte) (old []byte, had bool) {
-	if !t.known() {
+	if !t.isKnown() {
 		d.cursor.err = fmt.Errorf("%w: no such table: %s", ErrMisuse, t)
 	}
 	d.key = rowKey(d.key[:0], t, key)
@@ -87,7 +87,7 @@ func (d *Draft) subtract(t Table, key []byte) (old []byte, had bool) {
 	return bytes.Clone(old), had
 }
 
-func (d *Draft) wrote(err error) {
+func (d *Draft) afterWrite(err error) {
 	if d.cursor.err = err; d.pending.Len() >= draftBatch {
 		d.commit()
 	}
@@ -175,7 +175,7 @@ func (b *Batch) Switch(index, term uint64, d *Draft) error {
 	}
 	applied := b.applied.next(index, term, b.adds.Sum64(), b.puts.Sum64())
 	applied.Chain = chainRows(applied.Chain, d.sum)
-	d.wrote(asBatch(d.pending).Set(appliedKey, applied.encode(), nil))
+	d.afterWrite(asBatch(d.pending).Set(appliedKey, applied.encode(), nil))
 	if d.commit(); d.Err() != nil {
 		return d.Err()
 	}

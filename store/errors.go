@@ -45,13 +45,13 @@ func corrupt(dir string, cause error) error {
 	return fmt.Errorf("%w: %s: %w (%s)", ErrCorrupt, dir, cause, adviceCorrupt)
 }
 
-// damage reports whether err shows a damaged file: a bad checksum or an early end.
-func damage(err error) bool {
+// isDamage reports whether err shows a damaged file: a bad checksum or an early end.
+func isDamage(err error) bool {
 	return pebble.IsCorruptionError(err) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// diskFull reports whether a write failed for lack of disk space or quota.
-func diskFull(err error) bool {
+// isDiskFull reports whether a write failed for lack of disk space or quota.
+func isDiskFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
@@ -59,7 +59,7 @@ func diskFull(err error) bool {
 // means damage here: the manifest of a complete state lists a file that is missing from the directory.
 func openError(dir string, err error) error {
 	switch {
-	case damage(err), errors.Is(err, pebble.ErrDBDoesNotExist),
+	case isDamage(err), errors.Is(err, pebble.ErrDBDoesNotExist),
 		errors.Is(err, pebble.ErrDBNotPristine), errors.Is(err, fs.ErrNotExist):
 		return corrupt(dir, err)
 	case errors.Is(err, fs.ErrPermission):
@@ -73,7 +73,7 @@ func readError(dir string, err error) error {
 	if err == nil {
 		return nil
 	}
-	if damage(err) {
+	if isDamage(err) {
 		return corrupt(dir, err)
 	}
 	return fmt.Errorf("store: read %s: %w", dir, err)

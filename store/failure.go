@@ -32,7 +32,7 @@ func (f *failure) set(cause error) bool {
 	if f.err != nil {
 		return false
 	}
-	if damage(cause) {
+	if isDamage(cause) {
 		cause = corrupt(f.dir, cause)
 	}
 	f.err = fmt.Errorf("%w: %w", ErrFailed, cause)
@@ -65,7 +65,7 @@ func (f *failure) arm(notify func(error)) {
 	}
 }
 
-func (f *failure) armed() bool {
+func (f *failure) isArmed() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.notify != nil
@@ -82,7 +82,7 @@ func (f *failure) Err() error {
 func (f *failure) untilRoom(write func() error) error {
 	for {
 		err := write()
-		if !diskFull(err) || !f.armed() || !f.awaitRoom(err) {
+		if !isDiskFull(err) || !f.isArmed() || !f.awaitRoom(err) {
 			return err
 		}
 		if err := f.Err(); err != nil {

@@ -35,7 +35,7 @@ func (f *fuse) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 			return nil, err
 		}
 	}
-	file, err := f.file(f.opened(func() (vfs.File, error) { return f.FS.Create(name, c) }))
+	file, err := f.wrap(f.openWithRoom(func() (vfs.File, error) { return f.FS.Create(name, c) }))
 	if err == nil && strings.HasPrefix(f.FS.PathBase(name), manifestPrefix) {
 		return &fuseManifest{File: file, failure: f.failure}, nil
 	}
@@ -46,14 +46,14 @@ func (f *fuse) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.Open
 	if err := f.failure.Err(); err != nil {
 		return nil, err
 	}
-	return f.file(f.FS.OpenReadWrite(name, c, o...))
+	return f.wrap(f.FS.OpenReadWrite(name, c, o...))
 }
 
 func (f *fuse) ReuseForWrite(oldname, newname string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	if err := f.failure.Err(); err != nil {
 		return nil, err
 	}
-	return f.file(f.opened(func() (vfs.File, error) { return f.FS.ReuseForWrite(oldname, newname, c) }))
+	return f.wrap(f.openWithRoom(func() (vfs.File, error) { return f.FS.ReuseForWrite(oldname, newname, c) }))
 }
 
 func (f *fuse) OpenDir(name string) (vfs.File, error) {
@@ -94,7 +94,7 @@ func (f *fuse) GetDiskUsage(path string) (vfs.DiskUsage, error) {
 	return u, nil
 }
 
-func (f *fuse) opened(open func() (vfs.File, error)) (file vfs.File, err error) {
+func (f *fuse) openWithRoom(open func() (vfs.File, error)) (file vfs.File, err error) {
 	err = f.failure.untilRoom(func() (err error) {
 		file, err = open()
 		return err
@@ -102,7 +102,7 @@ func (f *fuse) opened(open func() (vfs.File, error)) (file vfs.File, err error) 
 	return file, err
 }
 
-func (f *fuse) file(file vfs.File, err error) (vfs.File, error) {
+func (f *fuse) wrap(file vfs.File, err error) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}

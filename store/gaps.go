@@ -50,8 +50,8 @@ func (g gaps) touching(from, to []byte) (i, j int) {
 	return i, j
 }
 
-// cover reports whether one gap contains the whole range [from, to).
-func (g gaps) cover(from, to []byte) bool {
+// covers reports whether one gap contains the whole range [from, to).
+func (g gaps) covers(from, to []byte) bool {
 	g = g.after(from)
 	return len(g) > 0 && bytes.Compare(g[0].from, from) <= 0 && bytes.Compare(to, g[0].to) <= 0
 }
@@ -70,7 +70,7 @@ func (s *gapSet) clone() gapSet {
 
 // of returns the gaps of a table. They are valid until s changes.
 func (s *gapSet) of(t Table) gaps {
-	if !t.known() {
+	if !t.isKnown() {
 		return nil
 	}
 	return s.tables[t]
@@ -78,7 +78,7 @@ func (s *gapSet) of(t Table) gaps {
 
 // frozen is like of, but later changes of s do not affect the result.
 func (s *gapSet) frozen(t Table) gaps {
-	if t.known() {
+	if t.isKnown() {
 		s.owned[t] = false
 	}
 	return s.of(t)
@@ -87,7 +87,7 @@ func (s *gapSet) frozen(t Table) gaps {
 // add merges a gap with those that it touches.
 func (s *gapSet) add(g gap) {
 	t := Table(g.from[0])
-	if !t.known() || s.of(t).cover(g.from, g.to) {
+	if !t.isKnown() || s.of(t).covers(g.from, g.to) {
 		return
 	}
 	i, j := s.of(t).touching(g.from, g.to)
@@ -112,8 +112,8 @@ func (s *gapSet) addAll(other *gapSet) {
 	}
 }
 
-// deleted extends the gaps that touch a deleted row.
-func (s *gapSet) deleted(key []byte) {
+// noteDeletion extends the gaps that touch a deleted row.
+func (s *gapSet) noteDeletion(key []byte) {
 	known := s.of(Table(key[0]))
 	if len(known) == 0 {
 		return

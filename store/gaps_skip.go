@@ -100,7 +100,7 @@ func (s *skipper) countSteps() int {
 
 // report passes on a range without rows, unless it is known.
 func (s *skipper) report(from, to []byte, dead int) {
-	if bytes.Compare(from, to) < 0 && s.it.Error() == nil && !s.known.cover(from, to) {
+	if bytes.Compare(from, to) < 0 && s.it.Error() == nil && !s.known.covers(from, to) {
 		s.found(gap{from: bytes.Clone(from), to: bytes.Clone(to), dead: dead})
 	}
 }

@@ -112,7 +112,7 @@ func TestGapsDuringACommit(t *testing.T) {
 			l.scan(0, 500, func() {})
 		}
 		for _, known := range []gaps{s.gaps.known.of(LinkLists), s.gaps.reported.of(LinkLists)} {
-			if known.cover(key, successor(key)) || len(known) == 0 && found != "during" {
+			if known.covers(key, successor(key)) || len(known) == 0 && found != "during" {
 				t.Errorf("found %s: gaps %v", found, known)
 			}
 		}
@@ -233,7 +233,7 @@ func TestPollingAQueue(t *testing.T) {
 		return rows
 	}
 	b.Put(LinkExpiry, key64(100), nil)
-	if poll() != 0 || !b.gaps.of(LinkExpiry).cover([]byte{byte(LinkExpiry)}, rowKey(nil, LinkExpiry, key64(100))) {
+	if poll() != 0 || !b.gaps.of(LinkExpiry).covers([]byte{byte(LinkExpiry)}, rowKey(nil, LinkExpiry, key64(100))) {
 		t.Errorf("gaps %v", b.gaps.of(LinkExpiry))
 	}
 	if b.Add(LinkExpiry, key64(99), nil); poll() != 1 {

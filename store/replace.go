@@ -38,7 +38,7 @@ func (b *Batch) Replace(index, term uint64, rows func(put func(t Table, key, val
 // AwaitRoom waits for disk space if building a new state has failed for lack of it. It reports whether to try
 // again.
 func (b *Batch) AwaitRoom(err error) bool {
-	return diskFull(err) && b.err == nil && b.s.failure.Err() == nil && b.db.opts.AwaitRoom(err)
+	return isDiskFull(err) && b.err == nil && b.s.failure.Err() == nil && b.db.opts.AwaitRoom(err)
 }
 
 // ascending returns a function that checks the order of rows and passes them to add.
@@ -46,7 +46,7 @@ func ascending(add addRow) func(t Table, key, value []byte) error {
 	var key, last []byte
 	return func(t Table, k, value []byte) error {
 		key = rowKey(key[:0], t, k)
-		if !t.known() || bytes.Compare(key, last) <= 0 {
+		if !t.isKnown() || bytes.Compare(key, last) <= 0 {
 			return fmt.Errorf("%w: row %x after %x", ErrMisuse, key, last)
 		}
 		last = append(last[:0], key...)

@@ -69,10 +69,10 @@ func (s *state) unref() {
 	}
 }
 
-// guarded runs a Pebble write on its own goroutine, so that the caller gets an answer even if Pebble waits
+// guard runs a Pebble write on its own goroutine, so that the caller gets an answer even if Pebble waits
 // for a flush that cannot succeed any more. After a failure, it is unknown whether the write took effect in
 // memory. The disk holds a prefix that may or may not include it.
-func (s *state) guarded(write func() error) error {
+func (s *state) guard(write func() error) error {
 	if err := s.failure.Err(); err != nil {
 		return err
 	}
@@ -96,14 +96,14 @@ func (s *state) guarded(write func() error) error {
 
 // apply commits b without waiting for the disk.
 func (s *state) apply(b pebbleBatch) error {
-	return s.guarded(func() error { return asDB(s.pdb).Apply(asBatch(b), pebble.NoSync) })
+	return s.guard(func() error { return asDB(s.pdb).Apply(asBatch(b), pebble.NoSync) })
 }
 
 // flush makes everything committed so far durable. Concurrent commits only wait while Pebble switches to a
 // new memtable.
 func (s *state) flush() error {
 	var flushed <-chan struct{}
-	err := s.guarded(func() (err error) {
+	err := s.guard(func() (err error) {
 		flushed, err = asDB(s.pdb).AsyncFlush()
 		return err
 	})

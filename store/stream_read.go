@@ -70,7 +70,7 @@ func (s *StreamReader) next() (key, value []byte, err error) {
 	}
 	key, rest, ok1 := cutBytes(s.payload)
 	value, rest, ok2 := cutBytes(rest)
-	if !ok1 || !ok2 || len(key) == 0 || !Table(key[0]).known() || bytes.Compare(key, s.last) <= 0 {
+	if !ok1 || !ok2 || len(key) == 0 || !Table(key[0]).isKnown() || bytes.Compare(key, s.last) <= 0 {
 		return nil, nil, fmt.Errorf("%w: bad row after row %d", ErrStream, s.total)
 	}
 	s.payload = rest

@@ -77,8 +77,8 @@ func (t Table) String() string {
 	return fmt.Sprintf("table(%d)", byte(t))
 }
 
-// known reports whether t is a table that callers may use; the internal table belongs to the store.
-func (t Table) known() bool { return t > internal && t <= lastTable }
+// isKnown reports whether t is a table that callers may use; the internal table belongs to the store.
+func (t Table) isKnown() bool { return t > internal && t <= lastTable }
 
 // rowKey appends the on-disk key of a row to dst.
 func rowKey(dst []byte, t Table, key []byte) []byte {

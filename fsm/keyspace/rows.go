@@ -31,8 +31,8 @@ func neighbours[V any](rows Rows[V], r Run) (left, right Run, free bool) {
 	return left, right, left.To <= r.From
 }
 
-// remainder removes r from row, which contains it, and writes back what is left: nothing, one row or two.
-func remainder[V any](rows Rows[V], row, r Run, v V) {
+// cutOut removes r from row, which contains it, and writes back what is left: nothing, one row or two.
+func cutOut[V any](rows Rows[V], row, r Run, v V) {
 	if row.From < r.From {
 		rows.Put(Run{row.From, r.From}, v) // replaces row
 	} else {

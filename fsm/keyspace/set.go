@@ -57,7 +57,7 @@ func (s Set) TakeIn(r Run, n uint64, maxRuns int) []Run {
 		if part.Len() > n {
 			part.To = part.From + n
 		}
-		remainder(s.rows, row, part, struct{}{})
+		cutOut(s.rows, row, part, struct{}{})
 		taken = append(taken, part)
 		n -= part.Len()
 		r.From = part.To // continue here, so that the store need not step over the deleted rows again
@@ -96,6 +96,6 @@ func (s Set) Remove(r Run) bool {
 	if !ok || !row.covers(r) { // rows are merged, so a covered r lies in a single row
 		return false
 	}
-	remainder(s.rows, row, r, struct{}{})
+	cutOut(s.rows, row, r, struct{}{})
 	return true
 }

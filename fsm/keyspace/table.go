@@ -40,7 +40,7 @@ func (t Table[V]) Cut(r Run, ok func(V) bool) bool {
 	}
 	for _, row := range rows {
 		part := Run{max(row.From, r.From), min(row.To, r.To)}
-		remainder(t.rows, row.Run, part, row.value)
+		cutOut(t.rows, row.Run, part, row.value)
 	}
 	return true
 }

@@ -90,7 +90,7 @@ func FloorAliases(row *pb.Keyspace) uint64 {
 	return max(row.GetFloorAliases(), spacerow.ClaimedAhead(row))
 }
 
-// AboveAliases adds to a floor the aliases that the rows of a key space have recorded. No floor stays none.
+// AboveAliases adds to a floor the aliases that the rows of a key space have recorded. A floor of 0 stays 0.
 func AboveAliases(floor uint64, space string, rows []*pb.Keyspace) uint64 {
 	for _, row := range rows {
 		if row.Name == space && floor > 0 {

@@ -185,7 +185,7 @@ func (c *Log) Publish(index uint64) {
 	}
 }
 
-// Mark returns the identifier of the log.
+// Mark returns the identifier of the log. Mark and SetMark are not methods, because package fsm makes Log public.
 func Mark(c *Log) uint32 {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -110,7 +110,7 @@ func (f *Filter) keep(s *session, seq uint64, cmd *pb.Command, result *pb.Result
 		last++
 		s.fresh = append(s.fresh, &answersRow{
 			index: f.tx.Index, term: f.tx.Term, part: byte(last), time: f.tx.State.Clock, fresh: true})
-		f.changed(s)
+		f.markDirty(s)
 	}
 	k.row = s.fresh[last]
 	k.row.seqs = append(k.row.seqs, seq)
@@ -192,13 +192,13 @@ func (f *Filter) session(id *pb.RequestID) *session {
 	}
 	if minute := f.minute(); s.row.LastSeen != minute || s.row.IdleSince != 0 {
 		s.row.LastSeen, s.row.IdleSince = minute, 0
-		f.changed(s)
+		f.markDirty(s)
 	}
 	return s
 }
 
-// changed marks the session's row to be written at the end of the entry.
-func (f *Filter) changed(s *session) {
+// markDirty marks the session's row to be written at the end of the entry.
+func (f *Filter) markDirty(s *session) {
 	if !s.dirty {
 		s.dirty = true
 		f.dirtySessions = append(f.dirtySessions, s)
@@ -226,7 +226,7 @@ func (f *Filter) forgetAnswered(s *session, answered uint64) {
 		}
 	}
 	s.row.Answered = answered
-	f.changed(s)
+	f.markDirty(s)
 }
 
 func (f *Filter) forget(s *session, seq uint64) {
@@ -259,7 +259,7 @@ func (f *Filter) sweepSessions() {
 			f.tx.Batch.Delete(store.Sessions, requestKey(id, 0)[:8])
 		case s.row.IdleSince == 0 && now-s.row.LastSeen > idle:
 			s.row.IdleSince = now
-			f.changed(s)
+			f.markDirty(s)
 		}
 	}
 }
@@ -276,7 +276,7 @@ func (f *Filter) RestampSessions(spend func() bool) {
 		s := f.sessions[id]
 		if (s.row.LastSeen > minute || s.row.IdleSince > minute) && spend() {
 			s.row.LastSeen, s.row.IdleSince = min(s.row.LastSeen, minute), min(s.row.IdleSince, minute)
-			f.changed(s)
+			f.markDirty(s)
 		}
 	}
 }

@@ -88,7 +88,7 @@ func (t *Tables) bindGenerated(space string, key *pb.GeneratedKey) *pb.Result {
 	if !s.hasKeyAt(key.GetPosition(), key.GetKey()) || t.folding.Canonical(key.GetKey()) != key.GetKey() {
 		return refusal.New(pb.Code_INVALID, "%q is not the key at position %d of %q", key.GetKey(), key.GetPosition(), s.row.Name)
 	}
-	row := t.leased(s, key.GetPosition())
+	row := t.usedAt(s, key.GetPosition())
 	if row == nil || row.Lease != key.GetLease() || row.Purpose != pb.Purpose_LEASE ||
 		t.isBound(s, key.GetPosition(), key.GetKey()) {
 		return refusal.New(pb.Code_GENERATED_KEY_BOUND, "%s", key.GetKey())
@@ -121,9 +121,9 @@ func (t *Tables) hadLink(key []byte) bool {
 	return t.tx.Batch.Has(store.Links, key) || t.hasBoundMarks && t.tx.Batch.Has(store.Links, append([]byte(schema.BoundMark), key...))
 }
 
-// leased returns the used_keys row of a position, or nil. Generated keys come from few leases, so the last
+// usedAt returns the used_keys row of a position, or nil. Generated keys come from few leases, so the last
 // row found usually fits. It is cached until it changes.
-func (t *Tables) leased(s *space, pos uint64) *pb.Used {
+func (t *Tables) usedAt(s *space, pos uint64) *pb.Used {
 	if t.lastLease.space != s || !t.lastLease.run.Contains(pos) {
 		run, row, ok := t.used(s).Find(pos)
 		if !ok {

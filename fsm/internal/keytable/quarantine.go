@@ -82,7 +82,7 @@ func (t *Tables) returnable(s *space, receipt receipts.Receipt, key string) (uin
 	if !ok {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s is not of this receipt", key)
 	}
-	row := t.leased(s, pos)
+	row := t.usedAt(s, pos)
 	if row.GetPurpose() == pb.Purpose_BLOCKED {
 		return 0, refusal.New(pb.Code_NOT_RETURNABLE, "%s was burned by a restore", key)
 	}

@@ -82,7 +82,7 @@ func (r usedRows) Ceil(pos uint64) (keyspace.Run, *pb.Used, bool) {
 }
 
 func (r usedRows) Put(run keyspace.Run, used *pb.Used) {
-	r.changed(run.From)
+	r.forgetLease(run.From)
 	to := used.To // both parts of a split row share their value
 	used.To = run.To
 	r.t.tx.Put(store.UsedKeys, schema.PositionKey(r.space, run.From), used)
@@ -90,13 +90,13 @@ func (r usedRows) Put(run keyspace.Run, used *pb.Used) {
 }
 
 func (r usedRows) Delete(from uint64) {
-	r.changed(from)
+	r.forgetLease(from)
 	r.t.tx.Batch.Delete(store.UsedKeys, schema.PositionKey(r.space, from))
 }
 
-// changed drops the cached lease row if it starts at from: every change of a row writes or deletes
+// forgetLease drops the cached lease row if it starts at from: every change of a row writes or deletes
 // it at its first position.
-func (r usedRows) changed(from uint64) {
+func (r usedRows) forgetLease(from uint64) {
 	if last := &r.t.lastLease; last.space != nil && last.space.row.Id == r.space && last.run.From == from {
 		*last = leaseRow{}
 	}

@@ -17,8 +17,8 @@ func (r reader) linksIn(domain string) (uint64, error) {
 	return row.Links, err
 }
 
-// narrowing returns "" for the default domain while it has all links, so that it needs no indexes of its own.
-func (r reader) narrowing(domain string) string {
+// narrowDomain returns "" for the default domain while it has all links, so that it needs no indexes of its own.
+func (r reader) narrowDomain(domain string) string {
 	if domain == schema.DefaultDomain && r.state.DomainLinks == 0 {
 		return ""
 	}

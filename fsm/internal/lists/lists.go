@@ -76,7 +76,7 @@ func Read(db *store.DB, folding spacerow.Folding, q Query) (Page, error) {
 		return Page{}, err
 	}
 	defer r.Close()
-	q.Domain = r.narrowing(q.Domain)
+	q.Domain = r.narrowDomain(q.Domain)
 	l := &listing{q, r, q.searches(), folding}
 	var list Page
 	if err := l.fill(&list); err != nil {

@@ -45,8 +45,8 @@ func (r reader) visits(key string) (tally.Count, error) {
 	return tally.Total(row)
 }
 
-// need returns an *IndexError unless the index is complete.
-func (r reader) need(x index) error {
+// checkComplete returns an *IndexError unless the index is complete.
+func (r reader) checkComplete(x index) error {
 	build := &pb.IndexBuild{}
 	if err := schema.GetRow(r, store.LinkLists, x.buildKey(), build); err != nil || build.Complete {
 		return err
@@ -57,9 +57,9 @@ func (r reader) need(x index) error {
 // current returns the index to read for x, and an *IndexError unless it is complete. A replaced index serves until
 // the leader drops it.
 func (r reader) current(x index) (index, error) {
-	err := r.need(x)
+	err := r.checkComplete(x)
 	if errors.Is(err, ErrBuilding) && x.isReplaced() && cmdset.Of(r.state) >= cmdset.KeptIndexes {
-		return x | revised, r.need(x | revised)
+		return x | revised, r.checkComplete(x | revised)
 	}
 	return x, err
 }

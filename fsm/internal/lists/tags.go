@@ -31,7 +31,7 @@ func TagCounts(db *store.DB, q TagQuery) (page []tally.NamedCount, next string, 
 		return nil, "", err
 	}
 	defer r.Close()
-	q.Domain = r.narrowing(q.Domain)
+	q.Domain = r.narrowDomain(q.Domain)
 	counts, err := r.current(tagCounts.in(q.Domain))
 	if err != nil {
 		return nil, "", err
@@ -87,9 +87,9 @@ func CountTags(db *store.DB, domain string) (count uint64, known bool, err error
 		return 0, false, err
 	}
 	defer r.Close()
-	domain = r.narrowing(domain)
+	domain = r.narrowDomain(domain)
 	counts := tagCounts.in(domain) | revised
-	if err := r.need(counts); errors.Is(err, ErrBuilding) {
+	if err := r.checkComplete(counts); errors.Is(err, ErrBuilding) {
 		return 0, false, nil
 	} else if err != nil {
 		return 0, false, err
@@ -132,7 +132,7 @@ func SumVisits(db *store.DB, domain, tag string) (sum *pb.Visits, err error) {
 		return nil, err
 	}
 	defer r.Close()
-	if err := r.need(visitSums); err != nil {
+	if err := r.checkComplete(visitSums); err != nil {
 		return nil, err
 	}
 	tags, err := r.spellings(tag)
@@ -157,9 +157,9 @@ func TagTotals(db *store.DB, domain string, tags []string) (totals []TagTotal, e
 		return nil, err
 	}
 	defer r.Close()
-	domain = r.narrowing(domain)
+	domain = r.narrowDomain(domain)
 	counts, err := r.current(tagCounts.in(domain))
-	if err := cmp.Or(r.need(visitSums), err); err != nil {
+	if err := cmp.Or(r.checkComplete(visitSums), err); err != nil {
 		return nil, err
 	}
 	err = tally.EachSum(r.Reader, domain, tags, func(tag string, v *pb.Visits) error {

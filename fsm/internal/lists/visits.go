@@ -26,7 +26,7 @@ func ReportSum(db *store.DB, domain, tag string, span tally.Range) (tally.Report
 	}
 	defer r.Close()
 	tags, err := r.spellings(tag)
-	if err = cmp.Or(r.need(visitSums), err); err != nil {
+	if err = cmp.Or(r.checkComplete(visitSums), err); err != nil {
 		return tally.Report{}, err
 	}
 	return tally.ReportSum(r.Reader, domain, tags[0], span)
@@ -65,7 +65,7 @@ func ReadVisits(db *store.DB, q VisitsQuery) (VisitsPage, error) {
 		return VisitsPage{}, err
 	}
 	defer r.Close()
-	l := &listing{Query: Query{LinkFilter: LinkFilter{Domain: r.narrowing(q.Domain)}}, reader: r}
+	l := &listing{Query: Query{LinkFilter: LinkFilter{Domain: r.narrowDomain(q.Domain)}}, reader: r}
 	if l.texts = l.searches(); q.Tag != "" {
 		l.Tags = []string{q.Tag}
 	}

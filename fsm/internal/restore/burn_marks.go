@@ -21,9 +21,9 @@ type plannedSpace struct {
 	spared []keyspace.Run // those that do
 }
 
-// continued returns the new row of a key space of this cluster, with the higher of the two high-water marks.
+// continueSpace returns the new row of a key space of this cluster, with the higher of the two high-water marks.
 // Keys that remain in a leader's buffer are lost.
-func (p *plan) continued(own, backed *pb.Keyspace) *pb.Keyspace {
+func (p *plan) continueSpace(own, backed *pb.Keyspace) *pb.Keyspace {
 	row := proto.CloneOf(own)
 	row.HighWaterMark = max(own.HighWaterMark, backed.GetHighWaterMark())
 	if p.now.uses(cmdset.CoveredAliases) {
@@ -40,8 +40,8 @@ func (p *plan) continued(own, backed *pb.Keyspace) *pb.Keyspace {
 	return row
 }
 
-// adopted returns the new row of a key space of another cluster.
-func (p *plan) adopted(backed *pb.Keyspace) *pb.Keyspace {
+// adoptSpace returns the new row of a key space of another cluster.
+func (p *plan) adoptSpace(backed *pb.Keyspace) *pb.Keyspace {
 	row := proto.CloneOf(backed)
 	if p.now.uses(cmdset.CoveredAliases) {
 		row.FloorAliases = burn.FloorAliases(backed)

@@ -40,7 +40,7 @@ type filler struct {
 
 // newDraft reads the rest of the backup, and merges the current state into it.
 func newDraft(db *store.DB, p *plan) (_ *draft, err error) {
-	d := &draft{undone: p.undoes(), burned: map[uint32]*burnedSpace{}}
+	d := &draft{undone: p.selectUndone(), burned: map[uint32]*burnedSpace{}}
 	d.rows, err = db.NewDraft(func(put putFunc) error {
 		f := &filler{d, p, put}
 		for _, t := range schema.Tables() {
@@ -125,7 +125,7 @@ func (d *draft) fits(p *plan) bool {
 			return false
 		}
 	}
-	u := p.undoes()
+	u := p.selectUndone()
 	return u.adopted == d.undone.adopted && u.after == d.undone.after
 }
 

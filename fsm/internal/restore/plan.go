@@ -99,13 +99,13 @@ func (p *plan) decide(backed []*pb.Keyspace) {
 	}
 	switch {
 	case header.Version > cmdset.Of(p.now.state):
-		p.refused = tooNew(header, cmdset.Of(p.now.state))
+		p.refused = refuseTooNew(header, cmdset.Of(p.now.state))
 	case p.ahead && p.floors.Missing(backed) != nil:
 		p.refused = p.floors.RefuseIncomplete(header, p.now.state, true)
 	case !p.result.Adopted:
 		rows := slices.Clone(p.now.spaces)
 		for i, own := range rows {
-			rows[i] = p.continued(own, find(backed, own.Id))
+			rows[i] = p.continueSpace(own, find(backed, own.Id))
 		}
 		p.setMarks(rows, above)
 		for i, s := range p.spaces[:min(len(p.spaces), len(p.now.spaces))] {
@@ -121,7 +121,7 @@ func (p *plan) decide(backed []*pb.Keyspace) {
 	default:
 		rows := make([]*pb.Keyspace, len(backed))
 		for i, row := range backed {
-			rows[i] = p.adopted(row)
+			rows[i] = p.adoptSpace(row)
 		}
 		p.setMarks(rows, burn.AdoptedMargin(p.grow).WithJumps(p.jumps))
 	}
@@ -141,7 +141,7 @@ func find(rows []*pb.Keyspace, id uint32) *pb.Keyspace {
 func RefuseEarly(h *pb.BackupHeader, floors burn.Floors, state *pb.ClusterState, index uint64) *pb.Result {
 	version := cmdset.Of(state)
 	if h.Version > version {
-		return tooNew(h, version)
+		return refuseTooNew(h, version)
 	}
 	ahead := h.ClusterId == state.ClusterId && version >= cmdset.Recoveries && lostlog.IsAhead(h, state, index)
 	if h.ClusterId != state.ClusterId || ahead {
@@ -152,7 +152,7 @@ func RefuseEarly(h *pb.BackupHeader, floors burn.Floors, state *pb.ClusterState,
 	return floors.RefuseUnfit(h.Keyspaces, version)
 }
 
-// tooNew refuses a backup that uses a newer version of the command set than this cluster.
-func tooNew(h *pb.BackupHeader, used uint32) *pb.Result {
+// refuseTooNew refuses a backup that uses a newer version of the command set than this cluster.
+func refuseTooNew(h *pb.BackupHeader, used uint32) *pb.Result {
 	return refusal.New(pb.Code_RESTORE_REFUSED, "its cluster used commands of version %d, this one uses version %d until all its nodes have been upgraded", h.Version, used)
 }

@@ -42,8 +42,8 @@ func (u *undone) has(key []byte, record *pb.IdempotencyRecord) (bool, error) {
 	return result.Key != "" || result.Domain != nil || u.adopted && result.Keyspace != nil || result.Code != pb.Code_OK, nil
 }
 
-// undoes returns the selection of the records to drop.
-func (p *plan) undoes() undone {
+// selectUndone returns the selection of the records to drop.
+func (p *plan) selectUndone() undone {
 	u := undone{adopted: p.result.Adopted, after: math.MaxUint64, first: math.MaxInt64, domains: map[string]bool{}, doubtful: map[string]bool{}}
 	if p.now.uses(cmdset.Recoveries) {
 		u.after = lostlog.SharedUntil(p.now.state, p.backup.Header)

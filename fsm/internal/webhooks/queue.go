@@ -42,8 +42,8 @@ func (h *webhook) wants(kind pb.WebhookEvent_Type, link string) bool {
 	return h.Types&(1<<kind) != 0 && schema.InDomain(link, h.Domain)
 }
 
-// filled reports whether the queue has reached this share of one of its limits.
-func (h *webhook) filled(percent uint64) bool {
+// isFilled reports whether the queue has reached this share of one of its limits.
+func (h *webhook) isFilled(percent uint64) bool {
 	return h.Tail-h.Head >= MaxBacklog*percent/100 || h.Bytes >= MaxBytes*percent/100
 }
 
@@ -73,7 +73,7 @@ func (t *Table) QueueCode(kind pb.WebhookEvent_Type, op *pb.ChangeCode, change *
 
 // offerEvent queues an event, or counts it as dropped.
 func (t *Table) offerEvent(h *webhook, event *pb.WebhookEvent) {
-	if h.Gap != nil || h.filled(100) {
+	if h.Gap != nil || h.isFilled(100) {
 		h.drop(1, t.tx.State.Clock, t.tx.State.Clock)
 	} else {
 		t.queueEvent(h, event)

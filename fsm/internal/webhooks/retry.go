@@ -68,7 +68,7 @@ func (t *Table) dequeue(h *webhook, head uint64) error {
 	h.Delivered += head - h.Head
 	h.Head, h.Oldest, h.DeliveredAt = head, min(next.Time, t.tx.State.Clock), t.tx.State.Clock // SetClock does not correct events
 	h.Failures, h.RetryAt, h.dirty = 0, 0, true
-	if !h.filled(reopenPercent) {
+	if !h.isFilled(reopenPercent) {
 		t.closeGap(h)
 	}
 	return nil

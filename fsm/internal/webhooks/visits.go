@@ -28,7 +28,7 @@ func (t *Table) CountVisits(link string, add *pb.Visits) error {
 		if add.Visits == 0 || !h.wants(pb.WebhookEvent_VISITS, link) {
 			continue
 		}
-		key, row := periodKey(h.Id, h.period(t.tx.State.Clock), link), &pb.WebhookVisits{}
+		key, row := periodKey(h.Id, h.openPeriod(t.tx.State.Clock), link), &pb.WebhookVisits{}
 		if _, err := t.tx.Get(store.Webhooks, key, row); err != nil {
 			return err
 		}
@@ -39,8 +39,8 @@ func (t *Table) CountVisits(link string, add *pb.Visits) error {
 	return nil
 }
 
-// period returns the number of the period that takes visits now. It starts one if necessary.
-func (h *webhook) period(now int64) uint64 {
+// openPeriod returns the number of the period that takes visits now. It starts one if necessary.
+func (h *webhook) openPeriod(now int64) uint64 {
 	from := now - now%h.Interval
 	to := from + h.Interval
 	if n := len(h.Periods); n > 0 {

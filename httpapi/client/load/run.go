@@ -75,8 +75,8 @@ type Run struct {
 	done    chan struct{}
 }
 
-// connecting limits how many clients connect at the same time, because a server's backlog is limited too.
-const connecting = 64
+// maxConnecting limits how many clients connect at the same time, because a server's backlog is limited too.
+const maxConnecting = 64
 
 // Start connects all clients and starts the run. It ends when Wait returns, or soon after ctx ends.
 func Start(ctx context.Context, config Config) (*Run, error) {
@@ -111,7 +111,7 @@ func Start(ctx context.Context, config Config) (*Run, error) {
 func (r *Run) connect(ctx context.Context) error {
 	var dialing sync.WaitGroup
 	var failed atomic.Pointer[error]
-	slots := make(chan struct{}, connecting)
+	slots := make(chan struct{}, maxConnecting)
 	for i := range r.workers {
 		slots <- struct{}{}
 		if ctx.Err() != nil || failed.Load() != nil {
@@ -179,17 +179,17 @@ func (r *Run) drive(ctx context.Context, client int) {
 func (r *Run) next(ctx context.Context) (due time.Time, more bool) {
 	now := time.Now()
 	if r.config.Rate == 0 {
-		if r.over(now) || (r.config.Count > 0 && !now.Before(r.began) && r.tickets.Add(1) > r.config.Count) {
+		if r.isOver(now) || (r.config.Count > 0 && !now.Before(r.began) && r.tickets.Add(1) > r.config.Count) {
 			return now, false
 		}
 		return now, ctx.Err() == nil
 	}
-	if r.over(now) { // checked before taking a ticket, so that the rest counts as unsent
+	if r.isOver(now) { // checked before taking a ticket, so that the rest counts as unsent
 		return now, false
 	}
 	n := r.tickets.Add(1) - 1
 	due = r.began.Add(time.Duration(float64(n) / r.config.Rate * 1e9))
-	if (r.config.Count > 0 && n >= r.config.Count) || r.over(due) {
+	if (r.config.Count > 0 && n >= r.config.Count) || r.isOver(due) {
 		r.tickets.Add(-1)
 		return due, false
 	}
@@ -197,7 +197,7 @@ func (r *Run) next(ctx context.Context) (due time.Time, more bool) {
 	return due, ctx.Err() == nil
 }
 
-func (r *Run) over(t time.Time) bool {
+func (r *Run) isOver(t time.Time) bool {
 	return r.stopped.Load() || r.config.Duration > 0 && t.Sub(r.began) >= r.config.Duration
 }
 

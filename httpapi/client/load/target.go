@@ -34,10 +34,10 @@ type Operation interface {
 	check(answer Response) (items int, err error)
 }
 
-// Connect returns a function for Config.Connect whose workers perform one kind of operation. make is called
+// Connect returns a function for Config.Connect whose workers perform one kind of operation. It calls create
 // for each client.
-func (t Target) Connect(make func() Operation) func(context.Context, int) (Worker, error) {
-	return t.ConnectMix([]Share{{1, make}})
+func (t Target) Connect(create func() Operation) func(context.Context, int) (Worker, error) {
+	return t.ConnectMix([]Share{{1, create}})
 }
 
 // Share is a kind of operation and its weight in a mix.
@@ -94,8 +94,8 @@ func (w *worker) Do(ctx context.Context) (Done, error) {
 	return Done{kind, items}, err
 }
 
-// errAnswer is for responses with the right status but wrong content.
-func errAnswer(format string, args ...any) error {
+// wrongAnswer is for responses with the right status but wrong content.
+func wrongAnswer(format string, args ...any) error {
 	return &Error{code: "wrong_answer", detail: fmt.Sprintf(format, args...)}
 }
 
@@ -131,7 +131,7 @@ func (o *takeKeys) check(answer Response) (int, error) {
 		return 0, refusal(answer)
 	}
 	if lines := bytes.Count(answer.Body, []byte("\n")); o.accept != "" && lines != o.count {
-		return 0, errAnswer("%d lines for %d keys", lines, o.count)
+		return 0, wrongAnswer("%d lines for %d keys", lines, o.count)
 	}
 	return o.count, nil
 }
@@ -197,7 +197,7 @@ func (o *createBatch) check(answer Response) (int, error) {
 		o.keys = append(o.keys, key)
 	}
 	if len(o.keys) != o.size {
-		return 0, errAnswer("%d lines for %d links", len(o.keys), o.size)
+		return 0, wrongAnswer("%d lines for %d links", len(o.keys), o.size)
 	}
 	return o.size, o.made(o.keys)
 }
@@ -215,7 +215,7 @@ func createdKey(line []byte) ([]byte, error) {
 		Status int
 	}
 	if err := json.Unmarshal(line, &link); err != nil {
-		return nil, errAnswer("%v", err)
+		return nil, wrongAnswer("%v", err)
 	}
 	if link.Key == "" {
 		return nil, refusal(Response{Status: link.Status, Body: line})
@@ -247,7 +247,7 @@ func (o *readLink) check(answer Response) (int, error) {
 		return 0, refusal(answer)
 	}
 	if answer.Header.Get("Location") == "" {
-		return 0, errAnswer("status %d without a Location", answer.Status)
+		return 0, wrongAnswer("status %d without a Location", answer.Status)
 	}
 	return 1, nil
 }
