@@ -105,8 +105,8 @@ ONE_GOROUTINE := AgainstModel|TestChangesAreTheTable|TestLinksVisitBoundedRows|T
 ONE_GOROUTINE := $(ONE_GOROUTINE)|TestBijectionOnWholeSpace|TestPrecomputedKeysAreTheSame|TestLogCorrupt
 
 # Long tests whose point is their size. Smaller ones run the same goroutines.
-LARGE := TestScatteredKeysAreHandedOutAgain|^TestReturnManyKeys$$|TestATransferDuringALongLease|TestTheLastKeysMakeLinks
-LARGE := $(LARGE)|TestAUsedUpKeySpaceRests|TestReturnManyLongKeys|TestReturnManyKeysWhileOneIsBound
+LARGE := TestScatteredKeysAreHandedOutAgain|^TestReturnManyKeys$$|TestATransferDuringALongLease
+LARGE := $(LARGE)|TestReturnManyLongKeys|TestReturnManyKeysWhileOneIsBound
 LARGE := $(LARGE)|TestTheLastKeysThroughAFollower|TestBatchesOfTwoKeySpacesGetTheirKeys
 
 RACE = go test -vet=off -timeout 30m -race -short -skip '$(ONE_GOROUTINE)|$(LARGE)'
