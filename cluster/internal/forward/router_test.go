@@ -249,7 +249,7 @@ func TestTryContext(t *testing.T) {
 				select {
 				case <-child.Done():
 				case <-time.After(time.Second):
-					t.Errorf("%s, waited on before: %v: whoever waits does not hear of it", name, waitedOn)
+					t.Errorf("%s, waited on before: %v: the waiting caller does not hear of it", name, waitedOn)
 				}
 			})
 		}
