@@ -1,4 +1,4 @@
-package client
+package client_test
 
 import (
 	"bytes"
@@ -10,18 +10,25 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 // Results tell what happened to existing links, and whether they have the alias. Older nodes do not report
 // this.
 func TestBatchAgain(t *testing.T) {
-	got := &answer{body: []byte(`{"key":"a","replay":"deleted"}` + "\n" + `{"key":"b"}` + "\n" + `{"status":409,"code":"alias_taken"}` + "\n" +
-		`{"status":409,"code":"alias_taken","link":{"key":"c"}}` + "\n"), header: http.Header{}}
-	results, err := decodeBatch(got, 4)
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		io.WriteString(w, `{"key":"a","replay":"deleted"}`+"\n"+`{"key":"b"}`+"\n"+`{"status":409,"code":"alias_taken"}`+"\n"+
+			`{"status":409,"code":"alias_taken","link":{"key":"c"}}`+"\n")
+	}))
+	defer node.Close()
+	c := must(client.New(client.Config{Addrs: []string{node.URL}}))(t)
+	defer c.Close()
+	results, err := c.CreateLinks(t.Context(), make([]client.NewLink, 4))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, want := range []string{ReplayDeleted, "", "", ""} {
+	for i, want := range []string{client.ReplayDeleted, "", "", ""} {
 		if results[i].Replay != want || (results[i].Own != nil) != (i == 3) {
 			t.Errorf("result %d: %+v", i, results[i])
 		}
@@ -29,8 +36,8 @@ func TestBatchAgain(t *testing.T) {
 }
 
 func TestBatchSendsALongReceiptOnce(t *testing.T) {
-	a, b := strings.Repeat("a", longReceipt+1), strings.Repeat("b", longReceipt+1)
-	links := []NewLink{
+	a, b := strings.Repeat("a", 1000), strings.Repeat("b", 1000)
+	links := []client.NewLink{
 		{Key: "k1", Receipt: a}, {Key: "k2", Receipt: b}, {Key: "k3", Receipt: a}, {Key: "k4", Receipt: a, IdempotencyKey: "own"},
 		{Key: "k5", Receipt: b}, {Key: "k6", Receipt: "short"}, {Key: "k7", Receipt: "short"},
 	}
@@ -58,7 +65,7 @@ func TestBatchSendsALongReceiptOnce(t *testing.T) {
 			}
 		}))
 		defer node.Close()
-		c, err := New(Config{Addrs: []string{node.URL}})
+		c, err := client.New(client.Config{Addrs: []string{node.URL}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,10 +1,12 @@
-package client
+package client_test
 
 import (
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"testing"
+
+	"github.com/kgs-cluster/kgs/httpapi/client"
 )
 
 func TestHistoryAtAnOldNode(t *testing.T) {
@@ -16,15 +18,15 @@ func TestHistoryAtAnOldNode(t *testing.T) {
 		io.WriteString(w, `{"status":400,"code":"invalid_request","title":"Invalid request","detail":"unknown field \"history\""}`)
 	}))
 	defer old.Close()
-	c, err := New(Config{Addrs: []string{old.URL}})
+	c, err := client.New(client.Config{Addrs: []string{old.URL}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	link := NewLink{URL: "https://a.example/", History: LinkHistory{TotalVisits: 1}}
-	if _, err := c.CreateLink(t.Context(), link); !HasCode(err, CodeUpgradePending) {
+	link := client.NewLink{URL: "https://a.example/", History: client.LinkHistory{TotalVisits: 1}}
+	if _, err := c.CreateLink(t.Context(), link); !client.HasCode(err, client.CodeUpgradePending) {
 		t.Errorf("one link: %v", err)
 	}
-	if results, err := c.CreateLinks(t.Context(), []NewLink{link}); err != nil || !HasCode(results[0].Err, CodeUpgradePending) {
+	if results, err := c.CreateLinks(t.Context(), []client.NewLink{link}); err != nil || !client.HasCode(results[0].Err, client.CodeUpgradePending) {
 		t.Errorf("a batch: %+v, %v", results, err)
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"slices"
 	"time"
+
+	"github.com/kgs-cluster/kgs/httpapi/client/internal/plainkeys"
 )
 
 // Keys are keys that were issued to this caller only.
@@ -43,10 +45,11 @@ func (c *Client) Take(ctx context.Context, keyspace string, count int, opts ...O
 	if err != nil {
 		return Keys{}, err
 	}
-	keys := Keys{Meta: got.meta()}
-	if !keys.decodePlain(got.body) {
-		err = got.decode(&keys)
+	if plain, ok := plainkeys.Decode(got.body); ok {
+		return Keys{Meta: got.meta(), Keyspace: plain.Keyspace, Keys: plain.Keys, Receipt: plain.Receipt}, nil
 	}
+	keys := Keys{Meta: got.meta()}
+	err = got.decode(&keys)
 	return keys, err
 }
 

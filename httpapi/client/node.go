@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/kgs-cluster/kgs/httpapi/client/internal/dial"
 )
 
 // node is an address of a Client. It may lead to several nodes.
@@ -91,7 +93,7 @@ func (c *connections) CloseIdleConnections() {
 func newTransport(config *tls.Config) *http.Transport {
 	return &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
-		DialContext:         newDialer().DialContext,
+		DialContext:         dial.Context,
 		MaxIdleConns:        256,
 		MaxIdleConnsPerHost: 64,
 		IdleConnTimeout:     90 * time.Second,

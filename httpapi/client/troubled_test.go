@@ -320,15 +320,19 @@ func TestHurriedCallsLeaveASilentNode(t *testing.T) {
 // A few slow responses must not cause new connections. Under load, these would slow down more responses.
 func TestSlowAnswersKeepConnections(t *testing.T) {
 	inMemory(t, client.Config{Timeout: time.Second}, func(t *testing.T, n *network, c *client.Client) {
+		slow := 10
+		if testing.Short() {
+			slow = 2
+		}
 		var all sync.WaitGroup
 		for range 20 {
 			all.Go(func() {
-				for range 300 {
+				for range 30 * slow {
 					must(c.GetLink(t.Context(), "quick"))(t)
 				}
 			})
 		}
-		for range 10 {
+		for range slow {
 			must(c.GetLink(t.Context(), "slow"))(t)
 		}
 		if all.Wait(); n.dials.Load() > 100 {

@@ -1,4 +1,6 @@
-package client
+// Package dial connects to the first address of a name that responds. net.Dialer tries each address for two seconds
+// before the next one, which is longer than many callers wait.
+package dial
 
 import (
 	"cmp"
@@ -12,19 +14,18 @@ const (
 	dialPause   = 250 * time.Millisecond // before the next address of a name is tried, as in RFC 8305
 )
 
-// dialer connects to the first address of a name that responds. net.Dialer tries each address for two seconds
-// before the next one, which is longer than many callers wait.
 type dialer struct {
 	lookup func(ctx context.Context, host string) (addrs []string, err error)
 	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-func newDialer() dialer {
+// Context is like net.Dialer.DialContext.
+func Context(ctx context.Context, network, addr string) (net.Conn, error) {
 	one := net.Dialer{Timeout: dialTimeout, KeepAlive: 30 * time.Second}
-	return dialer{net.DefaultResolver.LookupHost, one.DialContext}
+	return dialer{net.DefaultResolver.LookupHost, one.DialContext}.connect(ctx, network, addr)
 }
 
-func (d dialer) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+func (d dialer) connect(ctx context.Context, network, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*dialTimeout)
 	defer cancel()
 	host, port, err := net.SplitHostPort(addr)

@@ -1,4 +1,4 @@
-package client
+package plainkeys
 
 import (
 	"encoding/json"
@@ -17,14 +17,14 @@ func TestPlainKeysAreThoseOfTheJSON(t *testing.T) {
 		``: false, `"abc","de"`: false, `"ab","c","def"`: false, `"ab","\n"`: false, `"abc", "de"`: false, `"abc"."def"`: false,
 		`"abcd","","a"`: false, `"abc",`: false, `"abc"],"more":["def"`: false,
 	} {
-		var got, want Keys
-		if got.decodePlain(keysBody(list)) != plain {
+		var want Response
+		if got, ok := Decode(keysBody(list)); ok != plain {
 			t.Errorf("%s: plain: %t", list, !plain)
 		} else if err := json.Unmarshal(keysBody(list), &want); plain && (err != nil || !reflect.DeepEqual(got, want)) {
 			t.Errorf("%s: %+v, want %+v, %v", list, got, want, err)
 		}
 	}
-	if new(Keys).decodePlain([]byte(`{"keyspace":"default","keys":["abc"],"receipt":"AQID","more":"x"}` + "\n")) {
+	if _, ok := Decode([]byte(`{"keyspace":"default","keys":["abc"],"receipt":"AQID","more":"x"}` + "\n")); ok {
 		t.Error("a new field is part of the receipt")
 	}
 }
@@ -33,12 +33,12 @@ func BenchmarkDecodeKeys(b *testing.B) {
 	body := keysBody(strings.Repeat(`"9KrSOU",`, 9999) + `"ZDDlP5"`)
 	b.Run("plain", func(b *testing.B) {
 		for b.Loop() {
-			new(Keys).decodePlain(body)
+			Decode(body)
 		}
 	})
 	b.Run("json", func(b *testing.B) {
 		for b.Loop() {
-			json.Unmarshal(body, new(Keys))
+			json.Unmarshal(body, new(Response))
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package client
+package dial
 
 import (
 	"context"
@@ -35,14 +35,14 @@ func TestNameWithDeadAddresses(t *testing.T) {
 			},
 		}
 		began := time.Now()
-		conn, err := d.DialContext(t.Context(), "tcp", "some:80")
+		conn, err := d.connect(t.Context(), "tcp", "some:80")
 		if took := time.Since(began); conn != near || err != nil || took > time.Second {
 			t.Errorf("%v, %v after %v", conn, err, took)
 		}
-		if conn, err := d.DialContext(t.Context(), "tcp", ":80"); conn != near || err != nil {
+		if conn, err := d.connect(t.Context(), "tcp", ":80"); conn != near || err != nil {
 			t.Error(conn, err)
 		}
-		if _, err := d.DialContext(t.Context(), "tcp", "none:80"); err != refused {
+		if _, err := d.connect(t.Context(), "tcp", "none:80"); err != refused {
 			t.Error(err)
 		}
 		time.Sleep(2 * time.Minute)
