@@ -11,7 +11,7 @@ import (
 
 // build compiles the tests of a package, with the files that the overlay replaces.
 func build(pkg, overlay, binary string) error {
-	args := []string{"test", "-c", "-o", binary}
+	args := []string{"test", "-c", "-vet=off", "-ldflags=-s -w", "-o", binary} // each bug would pay for vet and for debug information
 	if overlay != "" {
 		args = append(args, "-overlay", overlay)
 	}
