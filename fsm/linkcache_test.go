@@ -72,7 +72,7 @@ func TestLinkNeverGoesBack(t *testing.T) {
 	}
 	updates := int64(3000)
 	if testing.Short() {
-		updates = 600
+		updates = 150
 	}
 	for n := range updates {
 		title := fmt.Sprint(n)

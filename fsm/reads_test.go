@@ -228,12 +228,16 @@ func TestReadersWhileApplying(t *testing.T) {
 	}
 	d.ok(cmd(testInit()))
 	d.ok(generate(digits, 1000))
-	for i := range 100 {
+	rounds := 100
+	if testing.Short() {
+		rounds = 30
+	}
+	for i := range rounds {
 		n := fmt.Sprint(i)
 		d.apply(request(alias("a"+n), 1, uint64(2*i+1), uint64(2*i)), idempotent(alias("b"+n), n))
 		r := d.ok(request(lease(digits, 3), 1, uint64(2*i+2), uint64(2*i)))
 		d.ok(cmd(&pb.Release{Keyspace: digits, Grants: r.Grants}))
-		if i == 50 {
+		if i == rounds/2 {
 			check(t, d.m.Restore(bytes.NewReader(d.stream())))
 		}
 	}

@@ -252,12 +252,16 @@ func TestARestoreThatBeginsAnew(t *testing.T) {
 	source := inhabited(t)
 	file := source.backup()
 	source.ok(alias("lost"))
+	step := int64(1)
+	if testing.Short() {
+		step = 5
+	}
 	for name, stage := range map[string]func(d *driver) *pb.Command{
 		"without a job": func(d *driver) *pb.Command { return cmd(d.stage(file)) },
 		"with a job":    func(d *driver) *pb.Command { return d.stageJob(file, 0) },
 	} {
 		var want store.Applied
-		for fullAt := int64(0); ; fullAt++ {
+		for fullAt := int64(0); ; fullAt += step {
 			d := newDriver(t)
 			disk := d.watchDisk()
 			check(t, d.m.Restore(bytes.NewReader(source.stream())))

@@ -27,6 +27,9 @@ func TestAdminActionsAreLogged(t *testing.T) {
 	}
 	s.drain.Begin() // streams end at once
 	for route, least := range leastRoles {
+		if testing.Short() && least == pb.Role_NO_ROLE { // some of them draw pictures or build documents
+			continue
+		}
 		method, path, _ := strings.Cut(route, " ")
 		path = pathParams.Replace(path)
 		for _, token := range []string{admin, writer, ""} {

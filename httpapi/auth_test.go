@@ -261,6 +261,7 @@ func TestEveryRouteNeedsItsRole(t *testing.T) {
 	if len(routes) != len(leastRoles) {
 		t.Errorf("%d routes, %d in the contract", len(routes), len(leastRoles))
 	}
+	turn := 0
 	for _, r := range routes {
 		least, ok := leastRoles[r.Method+" "+r.Path]
 		if !ok {
@@ -276,6 +277,10 @@ func TestEveryRouteNeedsItsRole(t *testing.T) {
 		}
 		for _, method := range methods {
 			for _, b := range credentials {
+				// Under -short, the credentials take turns. The document takes long to build.
+				if turn++; testing.Short() && (turn%7 != 0 || r.Path == "/openapi.json") {
+					continue
+				}
 				t.Run(method+" "+r.Path+" "+b.name, func(t *testing.T) {
 					var headers []string
 					if b.token != "" {

@@ -33,6 +33,9 @@ func TestARefusedBodyIsReadToItsEnd(t *testing.T) {
 		{"/v1/nothing", 2 * request.MaxBody, "", 404},
 		{"/hook", 2 * request.MaxBody, "", 307},
 	} {
+		if testing.Short() && row.bytes > request.MaxBatchBody {
+			continue
+		}
 		for _, chunked := range []bool{false, true} {
 			t.Run(fmt.Sprint(row.path, row.header, chunked), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {

@@ -42,6 +42,14 @@ const (
 	shlinkErrors     = "https://shlink.io/api/error/"
 )
 
+// orShort returns full, or short under -short, which the slow runs with the race detector use.
+func orShort[T any](full, short T) T {
+	if testing.Short() {
+		return short
+	}
+	return full
+}
+
 func newServer(t testing.TB, node *fakenode.Node) *Server {
 	t.Helper()
 	node.Name = "n1"

@@ -21,8 +21,8 @@ func TestLongInputsStopEarly(t *testing.T) {
 	listed := fmt.Sprint(list) // only a return takes so many
 	node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{"go-doc": {Url: "https://a.example/"}}}
 	s := serverWith(t, Config{Service: fakenode.WithDomains{Node: node}})
-	for _, o := range operations(t) {
-		if strings.HasSuffix(o.path, "/watch") {
+	for i, o := range operations(t) {
+		if strings.HasSuffix(o.path, "/watch") || testing.Short() && i%10 != 0 {
 			continue
 		}
 		try := func(what, target, body, header string) {

@@ -13,7 +13,8 @@ import (
 // A proxy that serves https://s.example/go may remove the path or pass it on.
 func TestBaseURLWithAPath(t *testing.T) {
 	node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}, "link": {Url: "https://b.example/"}}}
-	for _, base := range []string{"https://s.example/go", "https://s.example/link/", "https://s.example/r/ü"} {
+	bases := []string{"https://s.example/go", "https://s.example/link/", "https://s.example/r/ü"}
+	for _, base := range orShort(bases, bases[2:]) {
 		s, err := New(Config{Service: node, BaseURL: base, OwnHosts: []string{"s.example", "n1.example"}})
 		if err != nil {
 			t.Fatal(err)

@@ -308,7 +308,7 @@ func (e exchange) list() string {
 
 func TestListShortURLs(t *testing.T) {
 	few, many, most := serverOf(t, newLibrary(13)), serverOf(t, newLibrary(12_000)), serverOf(t, newLargeLibrary())
-	for _, row := range []struct {
+	for i, row := range []struct {
 		server      *Server
 		query, want string
 	}{
@@ -355,6 +355,9 @@ func TestListShortURLs(t *testing.T) {
 		{most, "tags[]=Even&itemsPerPage=2", "0,2 1/10000 20000"}, // the maximum number of links counted
 		{many, "tags[]=rare&tags[]=Even&itemsPerPage=2", "0,2 1/3001 6001"},
 	} {
+		if testing.Short() && row.server != few && i%8 != 0 {
+			continue
+		}
 		t.Run(row.query, func(t *testing.T) {
 			if got := send(t, row.server, "GET", "/rest/v3/short-urls?"+row.query, "").list(); got != row.want {
 				t.Errorf("%s, want %s", got, row.want)
@@ -374,8 +377,9 @@ func TestListShortURLs(t *testing.T) {
 	for _, target := range []string{"short-urls?tags[]=%zz", "short-urls?searchTerm=50%", "tags?searchTerm=a;b", "tags/stats?searchTerm=%"} {
 		send(t, few, "GET", "/rest/v3/"+target, "").wantShlink(400, "invalid-data") // ignoring it would return a list of all links
 	}
-	for _, query := range []string{"page=1001", "itemsPerPage=10001", "page=4611686018427387905", "orderBy=dateCreated-DESC", "orderBy=visits", "startDate=2100-01-01T00:00:00Z",
-		"searchTerm=https&orderBy=title"} {
+	tooFar := []string{"page=1001", "itemsPerPage=10001", "page=4611686018427387905", "orderBy=dateCreated-DESC", "orderBy=visits", "startDate=2100-01-01T00:00:00Z",
+		"searchTerm=https&orderBy=title"}
+	for _, query := range orShort(tooFar, tooFar[:3]) {
 		t.Run(query, func(t *testing.T) {
 			send(t, most, "GET", "/rest/v3/short-urls?"+query, "").wantShlink(501, "urn:kgs:problem:not_supported")
 		})

@@ -16,6 +16,9 @@ func TestListsWalkBoundedly(t *testing.T) {
 	node := newLargeLibrary()
 	s := serverOf(t, node)
 	for query, calls := range map[string]int{"": 1, "page=100": 2, "page=1000": 11, "orderBy=title": 101, "searchTerm=nothing": 1, "searchTerm=https&orderBy=title": 101, "tags[]=Even": 22, "startDate=2100-01-01T00:00:00Z": 101} {
+		if testing.Short() && calls > 100 {
+			continue
+		}
 		node.calls.Store(0)
 		if send(t, s, "GET", "/rest/v3/short-urls?"+query, ""); int(node.calls.Load()) != calls {
 			t.Errorf("%q: %d calls, want %d", query, node.calls.Load(), calls)
@@ -27,7 +30,7 @@ func TestListsWalkBoundedly(t *testing.T) {
 // Further ones wait until their deadline. Short lists need no slot.
 func TestWalksAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := serverOf(t, newLibrary(3_000))
+		s := serverOf(t, newLibrary(orShort(3_000, 2_100)))
 		long := "/rest/v3/short-urls?orderBy=title&itemsPerPage=-1"
 		release, slow := make(chan struct{}), sync.WaitGroup{}
 		for client := range maxWalks {
@@ -45,7 +48,7 @@ func TestWalksAreBounded(t *testing.T) {
 		send(t, s, "GET", "/rest/v3/short-urls?tags[]=Even", "", "X-Kgs-Timeout: 1s").wantStatus(200) // a page of 10, counted page by page
 		close(release)
 		slow.Wait()
-		for range 2 * maxWalks {
+		for range orShort(2*maxWalks, maxWalks+1) {
 			send(t, s, "GET", long, "").wantStatus(200)
 		}
 	})

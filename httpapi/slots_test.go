@@ -24,6 +24,9 @@ func TestNoClientTakesAllSlots(t *testing.T) {
 		"restores": {"PUT", snapshotPath, "x", func(s *Server) *limits.Slots { return s.capacity.snapshots }},
 		"lists":    {"GET", "/rest/v3/short-urls?orderBy=title&itemsPerPage=-1", "", func(s *Server) *limits.Slots { return s.capacity.walks }},
 	} {
+		if testing.Short() && len(row.body) > request.MaxBody { // slow to decode
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				release, busy := make(chan struct{}), sync.WaitGroup{}

@@ -17,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
@@ -96,7 +97,7 @@ func changes() map[string]change {
 // response knows the outcome, and one that gets none can repeat the request.
 func TestTheAnswerIsWhatHappened(t *testing.T) {
 	table := changes()
-	for _, r := range newServer(t, &fakenode.Node{}).routes() {
+	for i, r := range newServer(t, &fakenode.Node{}).routes() {
 		if r.Method == http.MethodGet || r.IsPublic() || strings.HasPrefix(r.Path, "/v1/imports/") { // these only read their body
 			continue
 		}
@@ -109,7 +110,11 @@ func TestTheAnswerIsWhatHappened(t *testing.T) {
 			send(t, newServer(t, &fakenode.Node{}), r.Method, r.Path, "").wantProblem(501, "not_supported")
 			continue
 		}
-		for _, header := range []string{"", "Idempotency-Key: k\r\n"} {
+		if testing.Short() && len(change.body) > request.MaxBody { // slow to decode
+			continue
+		}
+		headers := []string{"", "Idempotency-Key: k\r\n"}
+		for _, header := range orShort(headers, headers[i%2:][:1]) {
 			t.Run(route+" "+header, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) { change.try(t, r.Method, header) })
 			})

@@ -32,7 +32,7 @@ func TestCrashLeavesAPrefix(t *testing.T) {
 		history := map[uint64]uint64{0: hashOf(t, db)}
 		var flushed, index uint64
 		for range rapid.IntRange(1, 3).Draw(t, "lives") {
-			for range rapid.IntRange(1, 25).Draw(t, "batches") {
+			for range rapid.IntRange(1, orShort(25, 6)).Draw(t, "batches") {
 				b := db.NewBatch()
 				for range rapid.IntRange(1, 5).Draw(t, "entries") {
 					index++
@@ -154,7 +154,7 @@ func (c *crasher) take(op string) {
 	if !c.recording {
 		return
 	}
-	for _, percent := range []int{0, 30, 70, 100} {
+	for _, percent := range orShort([]int{0, 30, 70, 100}, []int{30}) {
 		fs, sum := crash(c.mem, percent, c.clones), xxhash.New()
 		c.clones++
 		if hashFiles(sum, fs, "/"); !c.kept[sum.Sum64()] {

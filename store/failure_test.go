@@ -137,7 +137,7 @@ func TestFlushWithOneFailedWrite(t *testing.T) {
 			failed++
 		}
 		_ = db.Close()
-		for _, percent := range []int{0, 50, 100} {
+		for _, percent := range orShort([]int{0, 50, 100}, []int{50}) {
 			after := openFS(t, crash(mem, percent, uint64(at)))
 			a, digest := digestOf(t, after)
 			if digest != want[a.Index] || a.Index < 20 || first == nil && a.Index < 30 {

@@ -78,7 +78,7 @@ func TestReaderStepsOverDeadRowsOnce(t *testing.T) {
 
 func TestGapsHideNoRows(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	for range 20 {
+	for range orShort(20, 2) {
 		l := newListTable(t)
 		write := func() {
 			from := random.IntN(500)
@@ -140,7 +140,7 @@ func TestGapsHideNoRowsFromABatch(t *testing.T) {
 	for _, size := range []int{5, 60, 2000} {
 		l := newListTable(t)
 		committed := make([]bool, size)
-		for range 60 {
+		for range orShort(60, 8) {
 			b, rows := l.db.NewBatch(), slices.Clone(committed)
 			t.Cleanup(b.Close) // otherwise a failure would block closing the store
 			set := func(n int, exists bool) {

@@ -44,6 +44,14 @@ func smallOptions(fs vfs.FS) Options {
 	return Options{Dir: "data", FS: fs, CacheBytes: 1 << 20, MemTableBytes: 256 << 10}
 }
 
+// orShort returns full, or short under -short, which the slow runs with the race detector use.
+func orShort[T any](full, short T) T {
+	if testing.Short() {
+		return short
+	}
+	return full
+}
+
 type fataler interface {
 	Helper()
 	Fatal(args ...any)

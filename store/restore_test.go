@@ -76,10 +76,10 @@ func TestRestoreFromFailingReader(t *testing.T) {
 	r := newRestoreBench(t, vfs.NewMem(), 1000) // three blocks
 	defer func() { check(t, r.db.Close()) }()
 	var cuts []int
-	for at := 0; at < len(r.stream); at += 4096 {
+	for at := 0; at < len(r.stream); at += orShort(4096, 40_000) {
 		cuts = append(cuts, at)
 	}
-	for at := 0; at < headerSize+blockHeadSize+40; at += 3 {
+	for at := 0; at < headerSize+blockHeadSize+40; at += orShort(3, 30) {
 		cuts = append(cuts, at, len(r.stream)-1-at)
 	}
 	for _, at := range cuts {
@@ -104,7 +104,7 @@ func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 func TestRestoreFromDamagedStream(t *testing.T) {
 	r := newRestoreBench(t, vfs.NewMem(), 1000)
 	defer func() { check(t, r.db.Close()) }()
-	step := len(r.stream)/150 + 1
+	step := len(r.stream)/orShort(150, 15) + 1
 	for at := 0; at < len(r.stream); at += step {
 		damaged := bytes.Clone(r.stream)
 		damaged[at] ^= 1 << (at % 8)

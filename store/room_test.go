@@ -63,9 +63,10 @@ func TestWritesWaitForRoom(t *testing.T) {
 	check(t, err)
 	disk.grow(-disk.room)
 	ref := openFS(t, vfs.NewMem())
+	entries := orShort[uint64](10, 1) // in each round
 	for i := range uint64(200) {
 		for _, db := range []*DB{db, ref} {
-			fill(t, db, 10*i+1, 10*i+10)
+			fill(t, db, entries*i+1, entries*(i+1))
 			if i%20 == 19 {
 				check(t, db.Flush())
 			}

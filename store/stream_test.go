@@ -16,7 +16,7 @@ func TestStreamRoundTrip(t *testing.T) {
 		db := openFS(t, vfs.NewMem())
 		defer func() { check(t, db.Close()) }()
 		big := rapid.SampledFrom([]int{0, 0, 0, 0, 0, 0, 0, 0, 0, blockTarget - 40, blockTarget, 3 * blockTarget})
-		n := rapid.IntRange(0, 30).Draw(t, "rows")
+		n := rapid.IntRange(0, orShort(30, 5)).Draw(t, "rows")
 		b := db.NewBatch()
 		for range n {
 			value := drawValue.Draw(t, "value")

@@ -146,6 +146,9 @@ func TestExamples(t *testing.T) {
 	spaces := func(cmd *cobra.Command) bool { return cmd.Parent().Name() == "keyspace" }
 	all = append(slices.DeleteFunc(slices.Clone(all), func(cmd *cobra.Command) bool { return !spaces(cmd) }), // other examples use their keys
 		slices.DeleteFunc(all, spaces)...)
+	if testing.Short() { // examples depend only on earlier ones
+		all = all[:len(all)/5]
+	}
 	examples := root.Long[strings.Index(root.Long, "First steps:\n")+len("First steps:\n"):]
 	for line := range strings.Lines(examples) {
 		command, _, _ := strings.Cut(strings.TrimSpace(line), "    ")

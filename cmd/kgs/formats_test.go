@@ -109,9 +109,12 @@ func TestFormats(t *testing.T) {
 		t.Fatalf("%+v", got)
 	}
 	document := openAPIOf(t, url)
-	for _, cmd := range leaves(newRoot()) {
+	for i, cmd := range leaves(newRoot()) {
 		path := cmd.CommandPath()
 		if slices.Contains(noData, path) {
+			continue
+		}
+		if testing.Short() && printing[path].route != "" && i%8 != 0 { // these commands all send one request
 			continue
 		}
 		checkFormatFlag(t, cmd)

@@ -35,7 +35,11 @@ func TestBufferTargetFollowsUse(t *testing.T) {
 	if b.target < 2500 || b.target > 3500 {
 		t.Errorf("at 300 keys a second the target is %d, want about ten seconds' worth", b.target)
 	}
-	for range 60 {
+	busy := 60
+	if testing.Short() {
+		busy = 5
+	}
+	for range busy {
 		second(5000)
 	}
 	if b.target != 10_000 {

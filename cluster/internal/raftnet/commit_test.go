@@ -20,7 +20,11 @@ import (
 // afterwards. So a deposed leader that comes back at this moment applies an entry of its own
 // that was never committed.
 func TestRaftFollowerCommitsOnlyWhatItWasSent(t *testing.T) {
-	for range 5 {
+	rounds := 5
+	if testing.Short() {
+		rounds = 1
+	}
+	for range rounds {
 		if err := staleCommit(t, false); err != nil {
 			t.Fatal(err)
 		}

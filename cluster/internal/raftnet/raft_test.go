@@ -262,7 +262,11 @@ func (f *countFSM) Restore(io.ReadCloser) error         { return errors.New("non
 // disk works again, the node follows and has the same log.
 func TestRaftLeaderDiskHangs(t *testing.T) {
 	const hang = 15 * time.Second // three times the deadline of a write
-	for _, effect := range []string{"before", "after"} {
+	effects := []string{"before", "after"}
+	if testing.Short() {
+		effects = effects[:1]
+	}
+	for _, effect := range effects {
 		t.Run(effect, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newRig(t, rigConfig{timeout: 2 * time.Second})
@@ -317,6 +321,10 @@ func TestRaftFollowerDiskFails(t *testing.T) {
 		"all writes fail":    {10 * time.Second, 100 * time.Millisecond, func(s *logtest.Store) { s.Always(&logtest.Fault{Lost: true, Before: fsync}) }},
 		"a write hangs":      {10 * time.Second, 100 * time.Millisecond, func(s *logtest.Store) { s.Plan(logtest.Fault{Before: 10 * time.Second}) }},
 	}
+	callers := 16
+	if testing.Short() {
+		callers = 3
+	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -326,7 +334,7 @@ func TestRaftFollowerDiskFails(t *testing.T) {
 					n.disk.Always(&logtest.Fault{Before: fsync / 2})
 				}
 				stop := make(chan struct{})
-				load := r.load(16, c.pause, stop)
+				load := r.load(callers, c.pause, stop)
 				<-time.After(20 * c.pause)
 				disk := r.follower().disk
 				disk.Always(nil)
