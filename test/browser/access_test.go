@@ -45,20 +45,22 @@ func TestAxe(t *testing.T) {
 }
 
 // violations lists what axe finds. It leaves the contrast to legible, which is faster and includes placeholders.
-const violations = `window.axe?.run({ preload: false, resultTypes: ["violations"], rules: { "color-contrast": { enabled: false } } })
+const violations = `window.axe?.run({ preload: false, selectors: false, resultTypes: ["violations"], rules: { "color-contrast": { enabled: false } } })
 	.then((result) => result.violations.map((v) => v.id + ": " + v.nodes[0].html).join("\n")) ?? ""`
 
 // legible lists texts whose contrast with their background is lower than WCAG AA requires:
 // 4.5, or 3 for large text.
 const legible = `(() => {
 	const dot = new OffscreenCanvas(1, 1).getContext("2d", { willReadFrequently: true }); // it knows all ways to write a colour
-	const parse = (colour) => {
+	const paint = (colour) => {
 		dot.clearRect(0, 0, 1, 1);
 		dot.fillStyle = colour;
 		dot.fillRect(0, 0, 1, 1);
 		const [r, g, b, a] = dot.getImageData(0, 0, 1, 1).data;
 		return [r, g, b, a / 255];
 	};
+	const known = {};
+	const parse = (colour) => known[colour] ??= paint(colour);
 	const over = (front, back, a = front[3]) => [0, 1, 2].map((i) => front[i] * a + back[i] * (1 - a));
 	const light = (c) => c.map((v) => v / 255).map((v) => (v <= 0.04045 ? v / 12.92 : ((v + 0.055) / 1.055) ** 2.4)).reduce((sum, v, i) => sum + v * [0.2126, 0.7152, 0.0722][i], 0);
 	const behind = (el) => {
@@ -124,14 +126,19 @@ func (p *page) reachable(where string) {
 			if (stops.includes(el) && !(style.outlineStyle !== "none" && parseFloat(style.outlineWidth) >= 2)) window.ringless = el.outerHTML.slice(0, 80);
 			return false;
 		};
+		// ahead counts the new stops between the focus and the end of the page. Past the end the browser moves the focus
+		// itself, so that step must not overlap with others.
+		window.ahead = () => {
+			const at = stops.indexOf(document.activeElement);
+			return at < 0 ? 0 : stops.slice(at + 1).filter((el) => !seen.includes(el)).length;
+		};
 		addEventListener("keydown", note, true);
 		stops.length`)
 	tab := kb.Encode('\t')[0]
-	for i := range 12 * count { // a date field takes several tab stops
-		p.key(tab)
-		if i >= count && evaluate[bool](p, "note()") {
-			break
-		}
+	for presses, left := 1, 12*count; presses > 0 && left > 0; { // a date field takes several tab stops
+		p.repeat(tab, presses)
+		left -= presses
+		presses = evaluate[int](p, "note() ? 0 : Math.max(1, ahead())")
 	}
 	p.run(`removeEventListener("keydown", note, true)`)
 	if fault := evaluate[string](p, `(() => {

@@ -14,7 +14,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/css"
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
 	"github.com/kgs-cluster/kgs/test/check"
@@ -41,7 +44,8 @@ var widths = []int64{360, 1280}
 // findBrowser returns the path of a browser, or skips the test if there is none.
 func findBrowser(t *testing.T) string {
 	t.Helper()
-	names := []string{"chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "chrome", "headless-shell"}
+	// Debian's headless shell comes first: it has no user interface, and needs less CPU.
+	names := []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "chrome", "headless-shell"}
 	for _, name := range names {
 		if path, err := exec.LookPath(name); err == nil {
 			return path
@@ -61,9 +65,10 @@ type page struct {
 	errors []string // errors on its console
 }
 
-// needless are the features that cost every window further processes, mostly for an address bar that nobody sees.
+// needless are the features that cost every window further processes and threads, mostly for an address bar that nobody sees.
 const needless = "Translate,BlinkGenPropertyTrees,SpareRendererForSitePerProcess,BackForwardCache,OptimizationHints,AutofillServerCommunication," +
-	"InitialWebUI,PreloadTopChromeWebUI,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,WebUIReloadButton"
+	"InitialWebUI,PreloadTopChromeWebUI,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup,WebUIReloadButton," +
+	"RenderDocument,ScriptStreaming,BackgroundResourceFetch,PaintHolding"
 
 // launch starts a browser in a time zone. It finds the hosts that end in .example on loopback, and no others.
 func launch(path, zone string, more ...chromedp.ExecAllocatorOption) (browser context.Context, stop func(), err error) {
@@ -71,6 +76,11 @@ func launch(path, zone string, more ...chromedp.ExecAllocatorOption) (browser co
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true), chromedp.Flag("disable-features", needless),
 		chromedp.Flag("host-resolver-rules", "MAP *.example 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"), chromedp.Flag("no-proxy-server", true),
 		chromedp.Flag("force-prefers-reduced-motion", true), chromedp.Env("TZ="+zone),
+		chromedp.Flag("disable-site-isolation-trials", true),
+		// A small window is cheap to draw. If its toolbars leave no room for the page, the page gets only one frame per second.
+		chromedp.WindowSize(100, 400),
+		// A page lives for seconds, so optimizing and caching its code costs more than it saves.
+		chromedp.Flag("js-flags", "--no-turbofan --no-maglev --single-threaded"), chromedp.Flag("v8-cache-options", "none"),
 		chromedp.WSURLReadTimeout(90*time.Second)) // a busy machine starts the browser slowly
 	browser, stop = chromedp.NewExecAllocator(context.Background(), append(options, more...)...)
 	browser, _ = chromedp.NewContext(browser)
@@ -102,7 +112,18 @@ func openTab(t *testing.T, parent context.Context, width int64, url string, opti
 	ctx, closeTab := chromedp.NewContext(parent, append(options, chromedp.WithNewWindow(true))...)
 	t.Cleanup(closeTab)
 	p := &page{t: t, ctx: ctx, width: width}
-	if err := chromedp.Do(ctx, chromedp.EmulateViewport(width, 680)); err != nil {
+	// The page has the full size, but the browser draws only the corner that fits in its small window.
+	keepWindow := func(metrics *emulation.SetDeviceMetricsOverrideParams, _ *emulation.SetTouchEmulationEnabledParams) {
+		metrics.DontSetVisibleSize = new(true)
+	}
+	if err := chromedp.Do(ctx, chromedp.EmulateViewport(width, 680, keepWindow)); err != nil {
+		t.Fatal(err)
+	}
+	// chromedp subscribes to all requests and style sheets. No test reads them, and failed requests still reach the console.
+	if _, err := chromedp.Call(ctx, network.Disable, cdp.Empty{}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := chromedp.Call(ctx, css.Disable, cdp.Empty{}); err != nil {
 		t.Fatal(err)
 	}
 	// Only one window can have the focus, and other tests run beside this one.

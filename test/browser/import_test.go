@@ -19,7 +19,8 @@ func (p *page) upload(path string) {
 	p.t.Helper()
 	p.until(`$(".import")`)
 	p.run(`$(".import").ariaBusy = null`)
-	p.do(chromedp.SetUploadFiles(chromedp.CSS("dialog [type=file]"), []string{path}))
+	// A closed dialog stays in the document until the next frame.
+	p.do(chromedp.SetUploadFiles(chromedp.CSS("dialog[open] [type=file]"), []string{path}))
 	p.until(`$(".import").ariaBusy === "false"`)
 }
 

@@ -2,7 +2,9 @@ package browser
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
@@ -98,6 +100,20 @@ func (p *page) key(event *input.DispatchKeyEventParams) {
 	p.do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 		_, err := chromedp.Call(ctx, input.DispatchKeyEvent, *event)
 		return err
+	}))
+}
+
+// repeat sends an event n times at once, so that the browser does not draw a frame after each.
+func (p *page) repeat(event *input.DispatchKeyEventParams, n int) {
+	p.t.Helper()
+	p.do(chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		errs := make([]error, n)
+		var sending sync.WaitGroup
+		for i := range errs {
+			sending.Go(func() { _, errs[i] = chromedp.Call(ctx, input.DispatchKeyEvent, *event) })
+		}
+		sending.Wait()
+		return errors.Join(errs...)
 	}))
 }
 
