@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/kgs-cluster/kgs/internal/stack"
 )
 
 // state is one generation of the data: one directory, one Pebble instance. Restore puts a new one in its
@@ -79,6 +81,7 @@ func (s *state) guard(write func() error) error {
 	done := make(chan error, 1)
 	s.inPebble.Add(1)
 	go func() {
+		stack.Grow()
 		err := write()
 		s.inPebble.Add(-1)
 		done <- err

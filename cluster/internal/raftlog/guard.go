@@ -11,6 +11,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/wal"
+	"github.com/kgs-cluster/kgs/internal/stack"
 )
 
 // ErrStalled: the disk takes too long to write to the log. For raft, the write has failed,
@@ -326,6 +327,7 @@ func (g *guardedLog) acquire(deadline <-chan time.Time) error {
 // execute runs the write. Unless it succeeds within the deadline, execute rolls it back, and
 // retries the rollback until it succeeds.
 func (g *guardedLog) execute(w *logWrite) {
+	stack.Grow()
 	err := w.do()
 	if err == nil {
 		if g.settle(w, true) {

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/internal/stack"
 )
 
 // parallelAppend implements parallel append: followers write a leader's entries while the leader
@@ -102,6 +104,7 @@ func (a *parallelAppend) entries(entries []*raft.Log) {
 }
 
 func (a *parallelAppend) sendAhead(id raft.ServerID, p *appendPeer, call *appendCall, request *raft.AppendEntriesRequest) {
+	stack.Grow()
 	var response raft.AppendEntriesResponse
 	call.err = a.send(id, p.target, request, &response)
 	a.mu.Lock()
