@@ -96,6 +96,8 @@ func (t trial) start(p program) (outcome, error) {
 	cmd.Dir = t.pkg
 	cmd.Env = append(os.Environ(), "KGS_REPORT_DIR="+dir, "KGS_SIM_STOP=1", "KGS_SIM_FROM=", "KGS_SIM_PROFILE="+t.profile,
 		"KGS_SIM_SEEDS="+strconv.Itoa(t.seeds), "KGS_SIM_SEED="+t.seed, switchVariable+"="+p.bug)
+	// A property test must not save its failure, or later trials would replay it. Nobody reads a shrunk one.
+	cmd.Env = append(cmd.Env, "RAPID_NOFAILFILE=true", "RAPID_SHRINKTIME=1ms")
 	if p.overlay != "" {
 		cmd.Env = append(cmd.Env, "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+p.overlay)
 	}
