@@ -42,6 +42,9 @@ func deposedLeader(t *testing.T, beyond uint64, restart bool) {
 	old := c.WaitLeader()
 	c.Kill(old)
 	next := c.WaitLeaderOther(old)
+	<-time.After(time.Second)
+	// The leader may hold an append with all its entries so far until the node is back. This entry is not in it.
+	harness.MustCreate(t, c.Node(next), harness.LinkTo("http://example.com/later"))
 	<-time.After(5 * time.Second)
 	end, _ := disks[next].Log.LastIndex()
 	extendLog(t, disks[old].Log, end+beyond)
