@@ -20,16 +20,22 @@ import (
 // the old entries, finds that log and snapshot differ, and sends the snapshot again and again (raft#697).
 func TestADeposedLeaderNeedsOneSnapshot(t *testing.T) {
 	t.Parallel()
+	var cases, snapshots int64
 	for _, beyond := range []uint64{0, 2} {
 		for _, restart := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%d entries beyond the snapshot, restart %v", beyond, restart), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { deposedLeader(t, beyond, restart) })
+				cases++
+				synctest.Test(t, func(t *testing.T) { snapshots += deposedLeader(t, beyond, restart) })
 			})
 		}
 	}
+	if cases == 4 && snapshots == 0 { // -run may select fewer
+		t.Error("no case needed a snapshot, so the test proves nothing")
+	}
 }
 
-func deposedLeader(t *testing.T, beyond uint64, restart bool) {
+// deposedLeader returns the number of snapshots that the deposed leader received.
+func deposedLeader(t *testing.T, beyond uint64, restart bool) int64 {
 	disks := harness.MemDisks{}
 	streams := map[string]*streamCounter{}
 	c := harness.Start(t, 3, func(cfg *cluster.Config) {
@@ -54,10 +60,12 @@ func deposedLeader(t *testing.T, beyond uint64, restart bool) {
 		<-time.After(5 * time.Second)
 	}
 	// Rarely, none is needed: the successor prepared an append with all its entries before it compacted them.
-	if n := streams[old].received.Load() - before; n > 1 {
+	n := streams[old].received.Load() - before
+	if n > 1 {
 		t.Errorf("%d snapshots were sent to %s", n, old)
 	}
 	c.CheckWrites(t)
+	return n
 }
 
 // extendLog adds entries of the log's last term up to an index, as a leader without followers would. A real one
