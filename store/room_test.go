@@ -23,6 +23,13 @@ func (d *smallDisk) grow(bytes int) {
 	d.room += bytes
 }
 
+// exhaust takes all space away. A compaction may be writing meanwhile.
+func (d *smallDisk) exhaust() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.room = 0
+}
+
 func (d *smallDisk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := d.FS.Create(name, c)
 	return &smallDiskFile{f, d}, err
@@ -61,7 +68,7 @@ func TestWritesWaitForRoom(t *testing.T) {
 	}
 	db, err := Open(o)
 	check(t, err)
-	disk.grow(-disk.room)
+	disk.exhaust()
 	ref := openFS(t, vfs.NewMem())
 	entries := orShort[uint64](10, 1) // in each round
 	for i := range uint64(200) {
@@ -98,7 +105,7 @@ func TestWaitingForRoomEnds(t *testing.T) {
 	}
 	db, err := Open(o)
 	check(t, err)
-	disk.grow(-disk.room)
+	disk.exhaust()
 	fill(t, db, 1, 10)
 	flushed := make(chan error, 1)
 	go func() { flushed <- db.Flush() }()
@@ -118,11 +125,11 @@ func TestWaitingForRoomEnds(t *testing.T) {
 func TestReplaceWaitsForRoom(t *testing.T) {
 	disk := &smallDisk{FS: vfs.NewMem(), room: 1 << 20}
 	o := smallOptions(disk)
-	waits := 0
+	var waits atomic.Int64 // compactions of the old state wait too
 	o.AwaitRoom = func(error) bool {
-		waits++
-		disk.grow(waits * 5000) // each attempt uses it up
-		return waits < 1000
+		n := int(waits.Add(1))
+		disk.grow(n * 5000) // each attempt uses it up
+		return n < 1000
 	}
 	db, err := Open(o)
 	check(t, err)
@@ -131,7 +138,7 @@ func TestReplaceWaitsForRoom(t *testing.T) {
 		fill(t, db, 1, 200)
 		check(t, db.Flush())
 		if i == 0 {
-			disk.grow(-disk.room)
+			disk.exhaust()
 		}
 		b := half(t, db)
 		check(t, b.Replace(300, 1, keepLinks(b)))
@@ -141,7 +148,7 @@ func TestReplaceWaitsForRoom(t *testing.T) {
 	if wantAt, want := digestOf(t, ref); at != wantAt || got != want {
 		t.Errorf("%x at %v, want %x at %v", got, at, want, wantAt)
 	}
-	if waits == 0 {
+	if waits.Load() == 0 {
 		t.Error("the disk was never full")
 	}
 	check(t, errors.Join(db.Close(), ref.Close()))
