@@ -107,7 +107,7 @@ ONE_GOROUTINE := $(ONE_GOROUTINE)|TestBijectionOnWholeSpace|TestPrecomputedKeysA
 # Long tests whose point is their size. Smaller ones run the same goroutines.
 LARGE := TestScatteredKeysAreHandedOutAgain|^TestReturnManyKeys$$|TestATransferDuringALongLease
 LARGE := $(LARGE)|TestReturnManyLongKeys|TestReturnManyKeysWhileOneIsBound
-LARGE := $(LARGE)|TestTheLastKeysThroughAFollower|TestBatchesOfTwoKeySpacesGetTheirKeys
+LARGE := $(LARGE)|TestBatchesOfTwoKeySpacesGetTheirKeys
 
 RACE = go test -vet=off -timeout 30m -race -short -skip '$(ONE_GOROUTINE)|$(LARGE)'
 

@@ -37,3 +37,26 @@ func openAlone(t testing.TB, cfg Config) *Node {
 	check.AwaitTrue(t, "the version is raised", func() bool { return n.machine.Version() >= n.cfg.commands })
 	return n
 }
+
+// two returns the nodes of a new cluster, which has issued one key.
+func two(t *testing.T, cfg Config) (leader, follower *Node) {
+	t.Helper()
+	net, nodes := memnet.New(), map[string]*Node{}
+	cfg.InitialCluster = map[string]string{"n1": "n1:1", "n2": "n2:1"}
+	for id, addr := range cfg.InitialCluster {
+		cfg.NodeID, cfg.DataDir, cfg.ClusterAddr, cfg.Network = id, t.TempDir(), addr, net.Node(id)
+		n, err := Open(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { n.Close() })
+		nodes[id] = n
+	}
+	if _, err := nodes["n1"].TakeKeys(t.Context(), TakeRequest{Count: 1}); err != nil {
+		t.Fatal(err)
+	}
+	if nodes["n1"].lead.Serves() {
+		return nodes["n1"], nodes["n2"]
+	}
+	return nodes["n2"], nodes["n1"]
+}

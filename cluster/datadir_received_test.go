@@ -3,6 +3,7 @@ package cluster_test
 import (
 	"errors"
 	"path/filepath"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -89,7 +90,8 @@ func TestANodeThatStopsDuringARestoreStartsAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		cfg, restoring := c.Config(id), make(chan struct{})
-		cfg.SlowRestores(func() { close(restoring); <-time.After(9 * time.Second) }) // longer than Close waits for the leader
+		begin := sync.OnceFunc(func() { close(restoring) })                 // the leader may send the snapshot again
+		cfg.SlowRestores(func() { begin(); <-time.After(9 * time.Second) }) // longer than Close waits for the leader
 		c.RunWith(cfg)
 		select {
 		case <-restoring:

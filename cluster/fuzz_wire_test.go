@@ -144,6 +144,10 @@ func FuzzWire(f *testing.F) {
 			t.Fatal("neither read nor closed")
 		}
 		conn.Close()
+		// The port accepts in order. Otherwise it might not know conn yet, and its cost would count for the next input.
+		if _, err := target.mux.Greet("a", 10*time.Second); err != nil {
+			t.Fatal(err)
+		}
 		check.Until(t, 10*time.Second, func() (bool, string) {
 			return target.mux.Connections() <= 2 /* both ends of its own call */, "the connection is given up"
 		})

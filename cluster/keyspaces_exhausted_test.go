@@ -135,48 +135,40 @@ func TestTheLastKeysMakeLinks(t *testing.T) {
 // At the end of a key space there are too few keys for all that ask at once
 // through a follower: those that are left are given all the same.
 func TestTheLastKeysThroughAFollower(t *testing.T) {
-	const size, left = 1_000_000, 37
-	n := followerOfTwo(t, Config{Keyspace: keyspace.Space{Alphabet: "0123456789", Length: 6}, BufferMin: 10, BufferMax: 20,
-		Heartbeat: 3 * time.Second, Election: 3 * time.Second}) // a busy machine costs no leader its office, and the test no keys
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
-	for n.machine.Version() < fsm.Version && n.machine.WaitApplied(ctx, n.machine.Applied()+1) == nil {
-	}
-	ends := false
-	if _, err := n.UpdateKeyspace(ctx, "", &ends, nil); err != nil {
-		t.Fatal(err)
-	}
-	for taken := 1; taken < size-left; { // followerOfTwo took one
-		count := min(100_000, size-left-taken)
-		if _, err := n.TakeKeys(ctx, TakeRequest{Count: count}); err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		const left = 37
+		_, n := two(t, Config{BufferMin: 10, BufferMax: 20})
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		space := keyspace.Space{Alphabet: "0123456789", Length: 6, Prefix: "V-"}
+		if _, err := n.CreateKeyspace(ctx, KeyspaceRequest{Name: "vouchers", Space: space, Grow: new(bool), Floor: 999_000}, nil); err != nil {
 			t.Fatal(err)
 		}
-		taken += count
-	}
-	var mu sync.Mutex
-	given := map[string]bool{}
-	var callers sync.WaitGroup
-	for range 3 * left {
-		callers.Go(func() {
-			keys, err := n.TakeKeys(ctx, TakeRequest{Count: 1})
-			mu.Lock()
-			defer mu.Unlock()
-			switch {
-			case err == nil && given[string(keys.Bytes)]:
-				t.Errorf("key %s twice", keys.Bytes)
-			case err == nil:
-				given[string(keys.Bytes)] = true
-			case !errors.Is(err, fsm.ErrKeyspaceExhausted):
-				t.Error(err)
-			}
-		})
-	}
-	callers.Wait()
-	stats, err := n.Keyspace(ctx, Linearizable, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if lost := int(stats.Lost); len(given) > left || len(given)+lost < left { // lost: a leader that got no time left office
-		t.Errorf("%d keys given and at most %d lost, %d were left", len(given), lost, left)
-	}
+		if _, err := n.TakeKeys(ctx, TakeRequest{Keyspace: "vouchers", Count: 1000 - left}); err != nil {
+			t.Fatal(err)
+		}
+
+		var mu sync.Mutex
+		given := map[string]bool{}
+		var callers sync.WaitGroup
+		for range 3 * left {
+			callers.Go(func() {
+				keys, err := n.TakeKeys(ctx, TakeRequest{Keyspace: "vouchers", Count: 1})
+				mu.Lock()
+				defer mu.Unlock()
+				switch {
+				case err == nil && given[string(keys.Bytes)]:
+					t.Errorf("key %s twice", keys.Bytes)
+				case err == nil:
+					given[string(keys.Bytes)] = true
+				case !errors.Is(err, fsm.ErrKeyspaceExhausted):
+					t.Error(err)
+				}
+			})
+		}
+		callers.Wait()
+		if len(given) != left {
+			t.Errorf("%d keys given, %d were left", len(given), left)
+		}
+	})
 }

@@ -98,7 +98,7 @@ func TestAHandOverThatReturnsNothingKeepsTheKeys(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := leaderOfTwo(t)
+				n, _ := two(t, Config{})
 				if _, err := n.TakeKeys(t.Context(), TakeRequest{Count: 1}); err != nil {
 					t.Fatal(err)
 				}
@@ -128,22 +128,4 @@ func setTransferInProgress(r *raft.Raft, on bool) {
 		value = 1
 	}
 	atomic.StoreInt32((*int32)(unsafe.Pointer(flag.UnsafeAddr())), value)
-}
-
-// leaderOfTwo returns the leader of a new cluster of two nodes.
-func leaderOfTwo(t *testing.T) *Node {
-	t.Helper()
-	net, initial, nodes := memnet.New(), map[string]string{"n1": "n1:1", "n2": "n2:1"}, map[string]*Node{}
-	for id, addr := range initial {
-		n, err := Open(Config{NodeID: id, DataDir: t.TempDir(), ClusterAddr: addr, InitialCluster: initial, Network: net.Node(id)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { n.Close() })
-		nodes[id] = n
-	}
-	if _, err := nodes["n1"].TakeKeys(t.Context(), TakeRequest{Count: 1}); err != nil {
-		t.Fatal(err)
-	}
-	return nodes[nodes["n1"].leader.Current().ID]
 }

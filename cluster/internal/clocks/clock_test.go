@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -67,87 +68,95 @@ func clockOf(others ...time.Duration) (c *Clock, ahead *time.Duration, ask func(
 // A jump is seen before the next entry is stamped. What follows from it is known when the
 // others were asked again.
 func TestEntriesAfterAJump(t *testing.T) {
-	c, ahead, ask := clockOf(0, 0)
-	stamped := func(want error) {
-		t.Helper()
-		ms, err := c.EntryTime()
-		if !errors.Is(err, want) || (want == nil) != (ms != 0) {
-			t.Errorf("an entry at %d, %v; want %v", ms, err, want)
+	synctest.Test(t, func(t *testing.T) {
+		c, ahead, ask := clockOf(0, 0)
+		stamped := func(want error) {
+			t.Helper()
+			ms, err := c.EntryTime()
+			if !errors.Is(err, want) || (want == nil) != (ms != 0) {
+				t.Errorf("an entry at %d, %v; want %v", ms, err, want)
+			}
+			if off := time.Until(c.Now()).Abs(); off > 10*time.Second {
+				t.Errorf("it goes by a clock that is %s off", off)
+			}
 		}
-		if off := time.Until(c.Now()).Abs(); off > 10*time.Second {
-			t.Errorf("it goes by a clock that is %s off", off)
+		stamped(nil)
+		*ahead = 24 * time.Hour
+		stamped(failure.ErrNotLeader)
+		if len(c.jumped) != 1 {
+			t.Error("nobody is asked")
 		}
-	}
-	stamped(nil)
-	*ahead = 24 * time.Hour
-	stamped(failure.ErrNotLeader)
-	if len(c.jumped) != 1 {
-		t.Error("nobody is asked")
-	}
-	ask()
-	stamped(failure.ErrNotLeader) // another node is to offset
-	c.stuck.Store(true)
-	stamped(failure.ErrClock)
-	if _, err := c.EntryTime(); !strings.Contains(err.Error(), "n1: its clock is 24h0m0s ahead of most") {
-		t.Errorf("it says %q", err)
-	}
-	*ahead = 0
-	stamped(failure.ErrNotLeader)
-	ask()
-	stamped(nil)
+		ask()
+		stamped(failure.ErrNotLeader) // another node is to offset
+		c.stuck.Store(true)
+		stamped(failure.ErrClock)
+		if _, err := c.EntryTime(); !strings.Contains(err.Error(), "n1: its clock is 24h0m0s ahead of most") {
+			t.Errorf("it says %q", err)
+		}
+		*ahead = 0
+		stamped(failure.ErrNotLeader)
+		ask()
+		stamped(nil)
+	})
 }
 
 // A clock that has jumped is not believed before the others were asked, also if they did
 // not agree with one another the last time.
 func TestNobodyGoesByAJump(t *testing.T) {
-	const year = 365 * 24 * time.Hour
-	c, ahead, _ := clockOf(0, -year)
-	*ahead = year
-	if off := time.Until(c.Now()).Abs(); off > 10*time.Second {
-		t.Errorf("it goes by a clock that is %s off", off)
-	}
-	c, ahead, ask := clockOf() // nobody answers
-	*ahead = year
-	ask()
-	if off := time.Until(c.Now()); off < year-time.Minute {
-		t.Errorf("it is alone, and goes by a clock that is %s off its own", year-off)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		const year = 365 * 24 * time.Hour
+		c, ahead, _ := clockOf(0, -year)
+		*ahead = year
+		if off := time.Until(c.Now()).Abs(); off > 10*time.Second {
+			t.Errorf("it goes by a clock that is %s off", off)
+		}
+		c, ahead, ask := clockOf() // nobody answers
+		*ahead = year
+		ask()
+		if off := time.Until(c.Now()); off < year-time.Minute {
+			t.Errorf("it is alone, and goes by a clock that is %s off its own", year-off)
+		}
+	})
 }
 
 // The machine slept, and its clock is right: the others' have moved, too.
 func TestClockAfterASleep(t *testing.T) {
-	c, ahead, _ := clockOf(0, 0)
-	*ahead = time.Hour
-	if _, err := c.EntryTime(); err != failure.ErrNotLeader {
-		t.Errorf("before anybody was asked: %v", err)
-	}
-	for _, id := range []raft.ServerID{"n2", "n3"} {
-		c.hear(id, time.Now().Add(time.Hour).UnixMilli(), time.Now(), time.Now())
-	}
-	c.judge([]raft.ServerID{"n2", "n3"}, 3)
-	if ms, err := c.EntryTime(); err != nil || ms < time.Now().Add(time.Hour-time.Minute).UnixMilli() {
-		t.Errorf("an entry at %d, %v", ms, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c, ahead, _ := clockOf(0, 0)
+		*ahead = time.Hour
+		if _, err := c.EntryTime(); err != failure.ErrNotLeader {
+			t.Errorf("before anybody was asked: %v", err)
+		}
+		for _, id := range []raft.ServerID{"n2", "n3"} {
+			c.hear(id, time.Now().Add(time.Hour).UnixMilli(), time.Now(), time.Now())
+		}
+		c.judge([]raft.ServerID{"n2", "n3"}, 3)
+		if ms, err := c.EntryTime(); err != nil || ms < time.Now().Add(time.Hour-time.Minute).UnixMilli() {
+			t.Errorf("an entry at %d, %v", ms, err)
+		}
+	})
 }
 
 // Who does not answer any more still counts, who does not say what time it is does not.
 func TestSilentVoters(t *testing.T) {
-	c, ahead, _ := clockOf(0, 0)
-	*ahead = time.Hour
-	c.hear("n2", time.Now().UnixMilli(), time.Now(), time.Now())
-	c.judge([]raft.ServerID{"n2", "n3"}, 3)
-	if c.Wrong() == 0 {
-		t.Error("the clock of one that is gone was forgotten")
-	}
-	c, ahead, _ = clockOf()
-	if c.isSure() {
-		t.Error("nobody was heard, and it is sure")
-	}
-	*ahead = time.Hour
-	c.hear("n2", 0, time.Now(), time.Now())
-	c.hear("n3", time.Now().UnixMilli(), time.Now(), time.Now())
-	c.judge([]raft.ServerID{"n2", "n3"}, 3)
-	if c.Wrong() != 0 || !c.isSure() {
-		t.Error("one voter's word counts")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c, ahead, _ := clockOf(0, 0)
+		*ahead = time.Hour
+		c.hear("n2", time.Now().UnixMilli(), time.Now(), time.Now())
+		c.judge([]raft.ServerID{"n2", "n3"}, 3)
+		if c.Wrong() == 0 {
+			t.Error("the clock of one that is gone was forgotten")
+		}
+		c, ahead, _ = clockOf()
+		if c.isSure() {
+			t.Error("nobody was heard, and it is sure")
+		}
+		*ahead = time.Hour
+		c.hear("n2", 0, time.Now(), time.Now())
+		c.hear("n3", time.Now().UnixMilli(), time.Now(), time.Now())
+		c.judge([]raft.ServerID{"n2", "n3"}, 3)
+		if c.Wrong() != 0 || !c.isSure() {
+			t.Error("one voter's word counts")
+		}
+	})
 }

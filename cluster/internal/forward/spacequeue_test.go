@@ -81,6 +81,7 @@ func TestSpaceQueueIsBounded(t *testing.T) {
 		for n := 0; err == nil && n < 2*propose.MaxQueuedCalls; n++ {
 			err = a.add(ctx, "a", "a")
 		}
+		synctest.Wait() // the queue's goroutine changes the count
 		if !errors.Is(err, failure.ErrBusy) || a.count > propose.MaxQueuedCalls {
 			t.Errorf("%d wait: %v", a.count, err)
 		}

@@ -139,12 +139,12 @@ func TestBufferForgetsWhyNoKeysCame(t *testing.T) {
 
 // A crash loses the lent keys too, so they count towards the maximum.
 func TestBufferCountsItsLoans(t *testing.T) {
-	b := testBuffer(100, 1000)
-	b.Open(1, time.Now())
+	b, now := testBuffer(100, 1000), time.Now()
+	b.Open(1, now)
 	next := uint64(0)
 	fill := func() {
 		for {
-			count, _ := b.Want(time.Now())
+			count, _ := b.Want(now)
 			if count == 0 {
 				return
 			}

@@ -260,31 +260,33 @@ func TestParallelAppendSendsNothingElse(t *testing.T) {
 // The acknowledgement of an entry neither waits for later entries nor fails with them, although
 // they may be in progress when raft asks.
 func TestParallelAppendWaitsForNoOthers(t *testing.T) {
-	r := newAheadRig(t)
-	r.acknowledged(4)
-	r.acknowledged(5)
-	r.entries(commands(3, 6))
-	r.begun(6)
-	r.ends(took)
-	r.entries(commands(3, 7))
-	r.begun(7)
-	asked := make(chan error, 1)
-	go func() {
-		left, err := r.asks(6)
-		if left != nil {
-			err = fmt.Errorf("raft sends %v", left)
+	synctest.Test(t, func(t *testing.T) {
+		r := newAheadRig(t)
+		r.acknowledged(4)
+		r.acknowledged(5)
+		r.entries(commands(3, 6))
+		r.begun(6)
+		r.ends(took)
+		r.entries(commands(3, 7))
+		r.begun(7)
+		asked := make(chan error, 1)
+		go func() {
+			left, err := r.asks(6)
+			if left != nil {
+				err = fmt.Errorf("raft sends %v", left)
+			}
+			asked <- err
+		}()
+		select {
+		case err := <-asked:
+			if err != nil {
+				t.Error(err)
+			}
+		case <-time.After(time.Second):
+			t.Error("entry 6, which the peer has acknowledged, waits for entry 7")
 		}
-		asked <- err
-	}()
-	select {
-	case err := <-asked:
-		if err != nil {
-			t.Error(err)
-		}
-	case <-time.After(time.Second):
-		t.Error("entry 6, which the peer has acknowledged, waits for entry 7")
-	}
-	r.ends(raft.AppendEntriesResponse{}) // an error
+		r.ends(raft.AppendEntriesResponse{}) // an error
+	})
 }
 
 // Raft may send to the peer while a parallel append tells it a commit index. Run with -race.

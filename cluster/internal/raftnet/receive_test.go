@@ -3,6 +3,7 @@ package raftnet
 import (
 	"errors"
 	"io"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -64,8 +65,8 @@ func TestSnapshotsOnTheirWayIn(t *testing.T) {
 					t.Fatal(err)
 				}
 				snaps.Room = func(int64) error { return row.room }
-				applied := uint64(0)
-				to.receiver.Store(&receiver{snaps: snaps, applied: func() uint64 { applied += 5; return applied }, log: hclog.NewNullLogger(), installing: make(chan struct{}, 1)})
+				var applied atomic.Uint64 // each snapshot has its own goroutine
+				to.receiver.Store(&receiver{snaps: snaps, applied: func() uint64 { return applied.Add(5) }, log: hclog.NewNullLogger(), installing: make(chan struct{}, 1)})
 				installed := 0
 				go func() {
 					for {
