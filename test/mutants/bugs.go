@@ -206,7 +206,7 @@ var assorted = []bug{
 		edits: []edit{{"cluster/internal/reads/index.go", "	index, err := r.lastCommand(r.cfg.Raft.CommitIndex())\n", "	index, err := r.cfg.Raft.CommitIndex(), error(nil)\n"}},
 		pkg:   "./test/requests", run: "TestP6_AReadOnAnIdleClusterAfterAnElection", profile: "lulls"},
 	{name: "log-without-deadline", words: "a leader waits for its disk, however long, and stays the leader",
-		edits: []edit{{"cluster/internal/raftlog/raftlog.go", "cmp.Or(c.WriteDeadline, 5*time.Second)", "cmp.Or(c.WriteDeadline, time.Hour)"}},
+		edits: []edit{{"cluster/internal/raftlog/raftlog.go", "= 5 * time.Second", "= time.Hour"}, {"cluster/internal/raftlog/raftlog.go", "= time.Minute", "= time.Hour"}},
 		pkg:   "./test/leadership", run: "TestP9_WritesGoOnWhenTheLeadersDiskHangs", profile: "one failure at a time"},
 	{name: "transfers-to-the-dead", words: "a transfer to a node that is away is begun, and again at once (hashicorp/raft#696)",
 		edits: []edit{

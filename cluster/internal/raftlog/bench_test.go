@@ -24,7 +24,7 @@ func BenchmarkCommits(b *testing.B) {
 				if err != nil {
 					b.Fatal(err)
 				}
-				log, _, closeLog := Guard(inner, Config{})
+				log, _, closeLog := Guard(inner, Config{}.withDefaults())
 				index := commits(b, log, 1, nil) // warm
 				var before, after []time.Duration
 				index = commits(b, log, index, &before)

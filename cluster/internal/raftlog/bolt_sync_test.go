@@ -47,7 +47,7 @@ func TestLogAfterAFailedSync(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log, stable, closeLog := Guard(inner, Config{OnDead: func(error) { dead++ }, RaftRuns: func() bool { return false }})
+	log, stable, closeLog := Guard(inner, Config{OnDead: func(error) { dead++ }, RaftRuns: func() bool { return false }}.withDefaults())
 	for i := range uint64(51) {
 		if err := log.StoreLogs(logtest.Batch(10*i+1, 10*i+10, 1)); err != nil {
 			t.Fatal(err)

@@ -22,7 +22,7 @@ func openLog(dir string) (raft.LogStore, raft.StableStore, func() error, error) 
 	if err != nil {
 		return nil, nil, nil, err
 	}
-	log, stable, closeLog := Guard(inner, Config{})
+	log, stable, closeLog := Guard(inner, Config{}.withDefaults())
 	return log, stable, closeLog, nil
 }
 

@@ -20,7 +20,7 @@ func OpenFile(dir string) (Log, error) {
 	case err != nil:
 		return nil, err
 	case found.bolt:
-		return openFirstFormat(dir)
+		return openFirstFormat(dir, found)
 	case found.any() && !found.entries:
 		return nil, errMissing(filepath.Join(dir, dirName))
 	}
@@ -51,11 +51,7 @@ func Format(log Log) int {
 
 // openFirstFormat opens a log of format 1. A write-ahead log beside it is the copy of an interrupted Move,
 // unless it knows more: then FileName was replaced, and is not the log.
-func openFirstFormat(dir string) (Log, error) {
-	found, err := findTraces(vfs.Default, dir)
-	if err != nil {
-		return nil, err
-	}
+func openFirstFormat(dir string, found traces) (Log, error) {
 	log, err := openBolt(dir)
 	if err != nil {
 		return nil, err

@@ -172,7 +172,7 @@ func TestGuardedWAL(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log, stable, closeLog := Guard(inner, Config{})
+	log, stable, closeLog := Guard(inner, Config{}.withDefaults())
 	if err := errors.Join(
 		log.StoreLogs(logtest.Batch(1, 500, 1)), log.DeleteRange(1, 490), // a compaction
 		log.DeleteRange(499, 500), log.StoreLogs([]*raft.Log{logtest.Entry(499, 2, "x")}), // another leader

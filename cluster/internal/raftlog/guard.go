@@ -106,7 +106,6 @@ func Guard(inner Log, cfg Config) (log raft.LogStore, stable raft.StableStore, c
 }
 
 func newGuardedLog(inner raft.LogStore, cfg Config) *guardedLog {
-	cfg = cfg.withDefaults()
 	return &guardedLog{inner: inner, cfg: cfg, watch: &stallWatch{cfg: cfg}, slot: make(chan struct{}, 1), chunk: deleteChunk, closed: make(chan struct{})}
 }
 
@@ -221,19 +220,16 @@ func (g *guardedLog) restore(before *logView) error {
 	return g.inner.StoreLogs(before.entries)
 }
 
-// DeleteRange deletes the entries from min to max, inclusive. It deletes a compacted prefix in
+// DeleteRange deletes a range of entries, including both ends. It deletes a compacted prefix in
 // chunks, so that appends can run in between. It only hides a suffix, which the following
 // StoreLogs then deletes.
-func (g *guardedLog) DeleteRange(min, max uint64) error {
-	min, max, err := g.truncate(min, max)
+func (g *guardedLog) DeleteRange(from, to uint64) error {
+	from, to, err := g.truncate(from, to)
 	if err != nil {
 		return err
 	}
-	for lo, hi := min, max; lo <= max; lo = hi + 1 {
-		if hi = max; hi-lo >= g.chunk {
-			hi = lo + g.chunk - 1
-		}
-		remove := func() error { return g.inner.DeleteRange(lo, hi) }
+	for lo := from; lo <= to; lo += g.chunk {
+		remove := func() error { return g.inner.DeleteRange(lo, min(lo+g.chunk-1, to)) }
 		// A rollback is unnecessary: a snapshot covers the prefix, even if only part of it was
 		// deleted.
 		if _, err := g.run(&logWrite{do: remove, undo: func() error { return nil }}); err != nil {
@@ -243,11 +239,11 @@ func (g *guardedLog) DeleteRange(min, max uint64) error {
 	return nil
 }
 
-// truncate hides the entries from min to max if they are the end of the log. Otherwise it
+// truncate hides the entries of a range if they are the end of the log. Otherwise it
 // returns the part of the range that exists. It holds the slot, because compaction runs
 // concurrently with appends.
-func (g *guardedLog) truncate(min, max uint64) (uint64, uint64, error) {
-	deadline := time.NewTimer(g.cfg.WriteDeadline)
+func (g *guardedLog) truncate(from, to uint64) (uint64, uint64, error) {
+	deadline := time.NewTimer(writeDeadline)
 	defer deadline.Stop()
 	if err := g.acquire(deadline.C); err != nil {
 		return 0, 0, err
@@ -261,23 +257,20 @@ func (g *guardedLog) truncate(min, max uint64) (uint64, uint64, error) {
 	if err != nil {
 		return 0, 0, err
 	}
-	if last == 0 || min > last || max < first || max < min {
+	if last == 0 || from > last || to < first || to < from {
 		return 1, 0, nil
 	}
-	if max >= last {
-		g.view.Store(&logView{from: min, hidden: true})
+	if to >= last {
+		g.view.Store(&logView{from: from, hidden: true})
 		return 1, 0, nil
 	}
-	if min < first {
-		min = first
-	}
-	return min, max, nil
+	return max(from, first), to, nil
 }
 
 // run executes a write on its own goroutine and waits for it until the deadline. If started is
 // false, nothing was written.
 func (g *guardedLog) run(w *logWrite) (started bool, err error) {
-	deadline := time.NewTimer(g.cfg.WriteDeadline)
+	deadline := time.NewTimer(writeDeadline)
 	defer deadline.Stop()
 	if err := g.acquire(deadline.C); err != nil {
 		return false, err
@@ -379,7 +372,7 @@ func (g *guardedLog) settle(w *logWrite, inTime bool) bool {
 
 // close waits for the current write, at most until the deadline, and prevents further writes.
 func (g *guardedLog) close(closeInner func() error) error {
-	deadline := time.NewTimer(g.cfg.WriteDeadline)
+	deadline := time.NewTimer(writeDeadline)
 	defer deadline.Stop()
 	defer g.watch.stop()
 	err := g.acquire(deadline.C)
@@ -395,7 +388,7 @@ func (g *guardedLog) close(closeInner func() error) error {
 	select {
 	case err := <-done:
 		return err
-	case <-time.After(g.cfg.WriteDeadline):
+	case <-time.After(writeDeadline):
 		return ErrStalled
 	}
 }

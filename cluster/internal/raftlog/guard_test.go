@@ -33,7 +33,7 @@ func newGuardUnderTest() *guardUnderTest {
 		OnStall:   func(error) { note("stall") },
 		OnRecover: func() { note("recover") },
 		OnDead:    func(error) { note("dead") },
-	})
+	}.withDefaults())
 	return g
 }
 

@@ -26,16 +26,17 @@ func Convert(dir string, format int, room func(bytes int64) error) error {
 	return errors.Join(log.pair(dir), log.Close())
 }
 
-// moveBytes is about the size of the batches in which Move copies the entries.
+// moveBytes is about the size of the batches of CopyEntries.
 const moveBytes = 4 << 20
 
 // Move changes a log of format 1 to format 2. If it fails or is interrupted, the log has not changed.
 // After it, older programs cannot use the log. room returns an error if there is no space for that many bytes.
 func Move(dir string, room func(bytes int64) error) error {
-	if found, err := findTraces(vfs.Default, dir); err != nil || !found.bolt {
+	found, err := findTraces(vfs.Default, dir)
+	if err != nil || !found.bolt {
 		return err
 	}
-	from, err := openFirstFormat(dir)
+	from, err := openFirstFormat(dir, found)
 	if err != nil {
 		return err
 	}
@@ -81,6 +82,12 @@ func copyLog(from Log, to *wal.Log, room func(int64) error) error {
 	if err := errors.Join(err1, err2); err != nil || last == 0 {
 		return err
 	}
+	return CopyEntries(from, to, first, last, room)
+}
+
+// CopyEntries copies the entries from first to last in batches. Before each batch, it calls room with the size of all
+// batches so far.
+func CopyEntries(from, to raft.LogStore, first, last uint64, room func(bytes int64) error) error {
 	var batch []*raft.Log
 	size, total := 0, int64(0)
 	for index := first; index <= last; index++ {

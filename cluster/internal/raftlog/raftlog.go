@@ -3,14 +3,11 @@
 package raftlog
 
 import (
-	"cmp"
 	"errors"
 	"io"
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 )
 
 // ErrCorrupt: the log is damaged or lost. Entries that the node has acknowledged may be lost, so it must
@@ -21,45 +18,21 @@ var ErrCorrupt = errors.New("the raft log of this node is damaged" + Advice)
 const Advice = " (if the cluster has other members, start this node once with --wipe-and-rejoin; " +
 	"if it is the only member, run `kgs cluster recover --data-dir DIR --yes`)"
 
-// Config sets the time limits for writes to the log, and the callbacks for stalls. The callbacks
-// run under a lock: they must neither block nor call into raft or the log.
-type Config struct {
-	WriteDeadline time.Duration // after this, a write has failed for raft; default 5 s
-	DeadAfter     time.Duration // after this, a write or its rollback is considered stuck, and the node should exit; default 60 s
-	OnStall       func(error)   // writes hang or fail, and the log accepts no more
-	OnRecover     func()        // writes work again, or may be retried
-	OnDead        func(error)   // only a restart can help; may be called more than once
-	RaftRuns      func() bool   // raft's main goroutine is running, where nothing recovers a panic
-	Leads         func() bool   // this node is the raft leader, so new entries are its own; default: never
-	Candidate     func() []byte // this node as raft names it in a vote if it is a candidate now, or nil; default: nil
-	Disk          Disk          // tells whether there is space for entries; default: always
-}
+const (
+	writeDeadline = 5 * time.Second // after this, a write has failed for raft
+	deadAfter     = time.Minute     // after this, a write or its rollback is considered stuck, and the node should exit
+)
 
-func (c Config) withDefaults() Config {
-	c.WriteDeadline = cmp.Or(c.WriteDeadline, 5*time.Second)
-	c.DeadAfter = max(cmp.Or(c.DeadAfter, time.Minute), c.WriteDeadline)
-	if c.OnStall == nil {
-		c.OnStall = func(error) {}
-	}
-	if c.OnRecover == nil {
-		c.OnRecover = func() {}
-	}
-	if c.RaftRuns == nil {
-		c.RaftRuns = func() bool { return true }
-	}
-	if c.Leads == nil {
-		c.Leads = func() bool { return false }
-	}
-	if c.Candidate == nil {
-		c.Candidate = func() []byte { return nil }
-	}
-	if c.OnDead == nil {
-		c.OnDead = func(error) {}
-	}
-	if c.Disk == nil {
-		c.Disk = unlimited{}
-	}
-	return c
+// Config is what Guard needs of its node. All fields are required. The callbacks run under a lock: they must
+// neither block nor call into raft or the log.
+type Config struct {
+	OnStall   func(error)   // writes hang or fail, and the log accepts no more
+	OnRecover func()        // writes work again, or may be retried
+	OnDead    func(error)   // only a restart can help; may be called more than once
+	RaftRuns  func() bool   // raft's main goroutine is running, where nothing recovers a panic
+	Leads     func() bool   // this node is the raft leader, so new entries are its own
+	Candidate func() []byte // this node as raft names it in a vote if it is a candidate now, or nil
+	Disk      Disk          // tells whether there is space for entries
 }
 
 // Log is raft's log and its stable store. A write is on disk when it returns nil. After an error it
@@ -81,10 +54,3 @@ type Disk interface {
 	NoteFull()                       // a write found no space
 	Await(error) bool                // NoteFull and a pause; false once the node closes
 }
-
-// unlimited is a disk that is never full.
-type unlimited struct{}
-
-func (unlimited) Admit([]*raft.Log) error { return nil }
-func (unlimited) NoteFull()               {}
-func (unlimited) Await(error) bool        { time.Sleep(disk.RetryInterval); return true }

@@ -27,7 +27,7 @@ func Salvage(dir string, keep func(*raft.Log) bool) (Remains, error) {
 		return Remains{}, err
 	}
 	if found.bolt {
-		log, err := openFirstFormat(dir)
+		log, err := openFirstFormat(dir, found)
 		if err == nil {
 			remains, err := salvageBolt(log, keep)
 			return remains, errors.Join(err, log.Close())

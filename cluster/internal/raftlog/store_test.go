@@ -271,7 +271,7 @@ func TestCommitsOfAnElection(t *testing.T) {
 		return id
 	}
 	dir := t.TempDir()
-	log, stable, closeLog := Guard(mustOpen(t, dir), Config{})
+	log, stable, closeLog := Guard(mustOpen(t, dir), Config{}.withDefaults())
 	defer closeLog()
 	before := commits(dir)
 	must(t,
@@ -287,7 +287,7 @@ func TestCommitsOfAnElection(t *testing.T) {
 func TestACandidateStoresItsVoteWithItsTerm(t *testing.T) {
 	_, late, _ := history(t)
 	inner := mustOpen(t, late.dir(t))
-	_, stable, closeLog := Guard(inner, Config{Candidate: func() []byte { return []byte("n1") }})
+	_, stable, closeLog := Guard(inner, Config{Candidate: func() []byte { return []byte("n1") }}.withDefaults())
 	defer closeLog()
 	commits := func() uint64 { return inner.(*store).progress().Ballot }
 	before := commits()
@@ -305,7 +305,7 @@ func TestAnUnreadableEntryEndsTheNode(t *testing.T) {
 	_, late, _ := history(t)
 	dir := late.dir(t)
 	var dead error
-	log, _, closeLog := Guard(mustOpen(t, dir), Config{OnDead: func(err error) { dead = err }})
+	log, _, closeLog := Guard(mustOpen(t, dir), Config{OnDead: func(err error) { dead = err }}.withDefaults())
 	defer closeLog()
 	entry := logtest.Entry(26, 2, "data")
 	if err := log.GetLog(26, entry); err == nil || dead != nil {

@@ -35,7 +35,7 @@ func (w *stallWatch) stall(err error) {
 	if !w.failing.Load() {
 		w.cfg.OnStall(err)
 	}
-	w.dead = time.AfterFunc(w.cfg.DeadAfter-w.cfg.WriteDeadline, w.hangs)
+	w.dead = time.AfterFunc(deadAfter-writeDeadline, w.hangs)
 }
 
 // hangs reports that only a restart will end the stall, unless its cause is a full disk, which
@@ -46,9 +46,9 @@ func (w *stallWatch) hangs() {
 	switch {
 	case w.stalls == 0:
 	case time.Since(w.noRoom) < disk.DoubtTime:
-		w.dead.Reset(w.cfg.DeadAfter)
+		w.dead.Reset(deadAfter)
 	default:
-		w.cfg.OnDead(fmt.Errorf("raft log: the disk has been hanging for %s", w.cfg.DeadAfter))
+		w.cfg.OnDead(fmt.Errorf("raft log: the disk has been hanging for %s", deadAfter))
 	}
 }
 
@@ -108,7 +108,7 @@ func (w *stallWatch) stop() {
 func (w *stallWatch) during() (over func()) {
 	var mu sync.Mutex
 	var ended, stalled bool
-	timer := time.AfterFunc(w.cfg.WriteDeadline, func() {
+	timer := time.AfterFunc(writeDeadline, func() {
 		mu.Lock()
 		defer mu.Unlock()
 		if !ended {

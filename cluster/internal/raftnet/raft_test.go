@@ -83,7 +83,10 @@ func (r *rig) start(id string, c rigConfig, servers []raft.Server) *rigNode {
 		r.t.Fatal(err)
 	}
 	var stable raft.StableStore
-	n.guard, stable, _ = raftlog.Guard(inMemoryLog{n.disk, n.stable, io.NopCloser(nil)}, raftlog.Config{Disk: disk})
+	n.guard, stable, _ = raftlog.Guard(inMemoryLog{n.disk, n.stable, io.NopCloser(nil)}, raftlog.Config{
+		OnStall: func(error) {}, OnRecover: func() {}, OnDead: func(error) {}, Disk: disk,
+		RaftRuns: func() bool { return true }, Leads: func() bool { return false }, Candidate: func() []byte { return nil },
+	})
 	cfg := raft.DefaultConfig()
 	cfg.LocalID = raft.ServerID(id)
 	cfg.Logger = hclog.NewNullLogger()

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
@@ -24,9 +23,6 @@ const (
 	readyDir = "repair.ready" // an admin may well name a folder "repair"
 	newDir   = "new"
 )
-
-// batchBytes is about the size of the writes to the new log.
-const batchBytes = 4 << 20
 
 // Install writes the new files and switches to them. It returns the name of the folder with the old ones. The state
 // must not have changed since Examine, except by entries of p.Log.
@@ -62,21 +58,7 @@ func (p *Plan) writeLog(dir string) (err error) {
 	if err := errors.Join(err1, err2, log.SetUint64(raftlog.CurrentTermKey, term)); err != nil {
 		return err
 	}
-	var batch []*raft.Log
-	for index, size := p.Base.Index+1, 0; index <= last; index++ {
-		entry := new(raft.Log)
-		if err := p.Log.GetLog(index, entry); err != nil {
-			return err
-		}
-		batch = append(batch, entry)
-		if size += len(entry.Data); size >= batchBytes || index == last {
-			if err := log.StoreLogs(batch); err != nil {
-				return err
-			}
-			batch, size = nil, 0
-		}
-	}
-	return nil
+	return raftlog.CopyEntries(p.Log, log, p.Base.Index+1, last, func(int64) error { return nil })
 }
 
 // Finish completes a repair whose new files are complete, and returns the name of the folder with the old ones. It

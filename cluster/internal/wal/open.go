@@ -31,11 +31,8 @@ func Exists(files vfs.FS, dir string) (bool, error) {
 	return slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, suffix) }), err
 }
 
-// Open opens the log in a directory, which must exist, or creates one. No other process may use the
-// directory.
-func Open(fs vfs.FS, dir string) (*Log, error) { return OpenSized(fs, dir, 0) }
-
-// OpenSized is Open with the size in bytes from which on a new segment begins; 0 is the default.
+// OpenSized opens the log in a directory, which must exist, or creates one. No other process may use the
+// directory. A new segment begins after size bytes; 0 is the default.
 func OpenSized(fs vfs.FS, dir string, size int64) (*Log, error) {
 	l := &Log{fs: fs, dir: dir, size: cmp.Or(size, segmentSize), next: 1, values: map[string][]byte{}}
 	names, err := l.list()

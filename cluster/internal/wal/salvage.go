@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -107,9 +108,7 @@ func (r *Remains) readSegment(data []byte) {
 			r.add(entry)
 			r.Open = false
 		}
-		for key, value := range b.values {
-			r.Values[key] = value
-		}
+		maps.Copy(r.Values, b.values)
 		data = data[len(b.data):]
 	}
 }

@@ -168,18 +168,6 @@ func (l *Log) Get(key []byte) ([]byte, error) {
 	return slices.Clone(value), nil
 }
 
-// GetUint64 returns a stable number.
-func (l *Log) GetUint64(key []byte) (uint64, error) {
-	value, err := l.Get(key)
-	if err != nil {
-		return 0, err
-	}
-	if len(value) != 8 {
-		return 0, fmt.Errorf("%w: %q is not a number", ErrDamaged, key)
-	}
-	return order.Uint64(value), nil
-}
-
 // Close closes the files. A write in progress ends first.
 func (l *Log) Close() error {
 	l.writing.Lock()

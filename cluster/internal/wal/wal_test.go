@@ -250,3 +250,18 @@ func TestPairOutlivesItsSegment(t *testing.T) {
 		t.Errorf("paired: %t, with %d segments", l.Paired(), len(l.segments))
 	}
 }
+
+// GetUint64 returns a stable number.
+func (l *Log) GetUint64(key []byte) (uint64, error) {
+	value, err := l.Get(key)
+	if err != nil {
+		return 0, err
+	}
+	if len(value) != 8 {
+		return 0, fmt.Errorf("%w: %q is not a number", ErrDamaged, key)
+	}
+	return order.Uint64(value), nil
+}
+
+// Open is OpenSized with the default size.
+func Open(fs vfs.FS, dir string) (*Log, error) { return OpenSized(fs, dir, 0) }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 	"time"
@@ -248,9 +249,7 @@ func (l *Log) apply(b *batch, s *segment, at int64) {
 	for _, e := range b.entries {
 		l.entries = append(l.entries, position{segment: s.ordinal, at: uint32(at) + e.at, size: e.size})
 	}
-	for key, value := range b.values {
-		l.values[key] = value
-	}
+	maps.Copy(l.values, b.values)
 	l.paired = l.paired || b.pairs
 	l.next++
 	l.doubtful, l.remains = false, 0
