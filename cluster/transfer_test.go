@@ -110,7 +110,7 @@ func TestAHandOverThatReturnsNothingKeepsTheKeys(t *testing.T) {
 					t.Errorf("the transfer: %v", err)
 				}
 				end()
-				if after := b.Stats(); before.Available == 0 || after.Available != before.Available || after.Lost != before.Lost {
+				if after := b.Stats(); before.Available == 0 || after.Available != before.Available {
 					t.Errorf("the buffer held %+v, and holds %+v", before, after)
 				}
 				if _, err := n.TakeKeys(t.Context(), TakeRequest{Count: 1}); err != nil {

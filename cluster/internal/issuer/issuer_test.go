@@ -187,7 +187,7 @@ func TestKeysOfALeaseInDoubtAreLost(t *testing.T) {
 
 // Reason 4.
 func TestAFailedReleaseKeepsItsKeysOnlyIfThereIsNoDoubt(t *testing.T) {
-	for cause, wantLost := range map[error]uint64{failure.ErrBusy: 0, fsm.ErrOutcomeUnknown: bufferKeys - 1} {
+	for cause, kept := range map[error]int{failure.ErrBusy: bufferKeys - 1, fsm.ErrOutcomeUnknown: 0} {
 		withCluster(t, func(t *testing.T, c *cluster) {
 			n := c.leader(1)
 			n.take(1)
@@ -200,7 +200,7 @@ func TestAFailedReleaseKeepsItsKeysOnlyIfThereIsNoDoubt(t *testing.T) {
 			if err := n.release(); !errors.Is(err, cause) {
 				t.Errorf("%v, want %v", err, cause)
 			}
-			if s := n.stats(); s.Lost != wantLost || s.Available != bufferKeys-1-int(wantLost) {
+			if s := n.stats(); s.Available != kept {
 				t.Errorf("%v: %+v", cause, s)
 			}
 			c.Intercept(nil)

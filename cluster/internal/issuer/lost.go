@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -36,11 +34,9 @@ func (is *Issuer) releaseNothing(ctx context.Context) (none bool) {
 	}
 	rows, err := is.cfg.Machine.Keyspaces()
 	var commands []*pb.Command
-	bytes := 0
 	for _, row := range rows {
 		if row.Buffered > 0 && row.BufferTerm != term && len(commands) < propose.MaxEntryCommands {
-			cmd := &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: row.Name}}}
-			commands, bytes = append(commands, cmd), bytes+proto.Size(cmd)
+			commands = append(commands, &pb.Command{Op: &pb.Command_Release{Release: &pb.Release{Keyspace: row.Name}}})
 		}
 	}
 	if len(commands) == 0 {
@@ -48,6 +44,6 @@ func (is *Issuer) releaseNothing(ctx context.Context) (none bool) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
-	is.cfg.Proposer.Submit(ctx, commands, bytes) // the next attempt sees in the rows what has failed
+	is.cfg.Proposer.Submit(ctx, commands, propose.Size(commands)) // the next attempt sees in the rows what has failed
 	return false
 }

@@ -121,7 +121,6 @@ func (is *Issuer) release(ctx context.Context, releases []release, bytes int) er
 	var returned uint64
 	var failed error
 	for i, a := range is.cfg.Proposer.Submit(ctx, commands, bytes) {
-		b, op := releases[i].buffer, commands[i].GetRelease()
 		if a.Err == nil {
 			returned += a.Result.Count
 			a.Err = fsm.ResultError(a.Result)
@@ -129,8 +128,8 @@ func (is *Issuer) release(ctx context.Context, releases []release, bytes int) er
 		if a.Err == nil {
 			continue
 		}
-		if a.Result != nil || errors.Is(a.Err, fsm.ErrOutcomeUnknown) || !b.Undrain() {
-			b.Abandon(op.Grants)
+		if a.Result == nil && !errors.Is(a.Err, fsm.ErrOutcomeUnknown) { // it was certainly not proposed
+			releases[i].buffer.Undrain()
 		}
 		failed = a.Err // mostly the same for all
 	}

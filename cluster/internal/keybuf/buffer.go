@@ -67,7 +67,6 @@ type Buffer struct {
 	looked    time.Time // when rate was updated
 	leases    uint64    // leases added by this process
 	total     uint64    // keys handed out by this process
-	lost      uint64    // keys lost by this process
 	dry       error     // why no keys arrive; nil if they do, or if none are needed
 	exhausted exhausted // set if the reason is that the key space has none left
 	paused    bool      // a transfer or restore is in progress: nobody may wait for keys
@@ -88,7 +87,7 @@ func New(keys Encoder, first, minKeys, maxKeys int) *Buffer {
 func (b *Buffer) Continue(old *Buffer) *Buffer {
 	if old != nil {
 		s := old.Stats()
-		b.leases, b.total, b.lost, b.rate = s.Leases, s.Total, s.Lost, s.Rate
+		b.leases, b.total, b.rate = s.Leases, s.Total, s.Rate
 	}
 	return b
 }
@@ -135,7 +134,6 @@ func (b *Buffer) Close() {
 	if b.term != 0 {
 		b.left = &pb.Release{Term: b.term, Grants: b.grants(), HandedOut: b.handedOut - min(b.unsure, b.handedOut)}
 	}
-	b.lost += uint64(b.available)
 	b.reset()
 }
 
@@ -183,15 +181,6 @@ func (b *Buffer) Undrain() bool {
 	return true
 }
 
-// Abandon counts drained keys as lost, because they could not be released.
-func (b *Buffer) Abandon(left []*pb.Grant) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, g := range left {
-		b.lost += g.Count
-	}
-}
-
 // The caller of the following methods holds the lock.
 
 func (b *Buffer) reset() {
@@ -221,14 +210,14 @@ func (b *Buffer) grants() (all []*pb.Grant) {
 
 // Stats describes a buffer.
 type Stats struct {
-	Available, Target   int
-	Rate                float64 // keys taken per second
-	Leases, Total, Lost uint64  // leases added, keys handed out and keys lost, since the process started
+	Available, Target int
+	Rate              float64 // keys taken per second
+	Leases, Total     uint64  // leases added and keys handed out since the process started
 }
 
 // Stats returns the current statistics.
 func (b *Buffer) Stats() Stats {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return Stats{b.available, b.target, b.rate, b.leases, b.total, b.lost}
+	return Stats{b.available, b.target, b.rate, b.leases, b.total}
 }

@@ -59,9 +59,6 @@ func TestBufferRule1OnlyALeaseOfThisTermEnters(t *testing.T) {
 	if !b.Add(2, b.Encoder, 1, run(0, 10)) || b.Stats().Available != 10 {
 		t.Errorf("keys of its own term: %+v", b.Stats())
 	}
-	if lost := b.Stats().Lost; lost != 40 {
-		t.Errorf("%d keys counted as lost, want 40", lost)
-	}
 }
 
 func TestBufferRule2NothingBeforeItOpens(t *testing.T) {
@@ -83,7 +80,7 @@ func TestBufferRule3ClosingEmptiesItForGood(t *testing.T) {
 	if keys, err := popped(b, 1); err == nil {
 		t.Errorf("the next term begins with %v", keys)
 	}
-	if s := b.Stats(); s.Lost != 10 || s.Available != 0 {
+	if s := b.Stats(); s.Available != 0 {
 		t.Errorf("%+v", s)
 	}
 }
@@ -101,9 +98,6 @@ func TestBufferRule4DrainingReturnsWhatIsLeft(t *testing.T) {
 	}
 	if keys, err := popped(b, 1); !errors.Is(err, ErrNotLeader) {
 		t.Errorf("after it: %v, %v", keys, err)
-	}
-	if lost := b.Stats().Lost; lost != 0 {
-		t.Errorf("%d keys counted as lost", lost)
 	}
 }
 

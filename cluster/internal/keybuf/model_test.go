@@ -15,6 +15,7 @@ type ledger struct {
 	entered               map[uint64]uint64
 	given                 map[string]bool
 	added, drained, taken uint64
+	leftover              uint64
 	aside                 uint64 // of drained, what may still come back
 	asideOf               uint64 // its term
 	loans                 []*Loan
@@ -33,6 +34,7 @@ func (m *ledger) close(t *rapid.T) {
 	m.b.Close()
 	if left := m.b.left; left != nil {
 		for _, g := range left.Grants {
+			m.leftover += g.Count
 			if m.entered[g.Lease] != left.Term {
 				t.Fatalf("lease %d is of term %d, given back as of term %d", g.Lease, m.entered[g.Lease], left.Term)
 			}
@@ -144,7 +146,9 @@ func (m *ledger) add(t *rapid.T, term uint64) {
 		t.Fatalf("keys of term %d into a buffer of term %d: %v", term, m.term, ok)
 	}
 	m.next += count
-	m.added += count
+	if term == m.term {
+		m.added += count
+	}
 }
 
 func (m *ledger) drain() {
@@ -203,7 +207,7 @@ func (m *ledger) check(t *rapid.T) {
 	for _, l := range m.loans {
 		lent += uint64(l.count)
 	}
-	if s.Total != m.taken || m.added != m.taken+lent+m.drained+s.Lost+uint64(s.Available) {
-		t.Fatalf("%d added; %d taken, %d drained, %+v", m.added, m.taken, m.drained, s)
+	if s.Total != m.taken || m.added != m.taken+lent+m.drained+m.leftover+uint64(s.Available) {
+		t.Fatalf("%d added; %d taken, %d drained, %d left over, %+v", m.added, m.taken, m.drained, m.leftover, s)
 	}
 }

@@ -127,7 +127,6 @@ func (b *Buffer) push(term uint64, g Grant) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.term != term {
-		b.lost += g.Count
 		return false
 	}
 	b.arrived(g.From, g.From+g.Count)
