@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
 // Batcher combines the items that arrive while earlier batches are in flight. It has no timer: when
@@ -117,8 +118,5 @@ func (b *Batcher[T]) run(ctx context.Context) {
 // end makes room for another batch.
 func (b *Batcher[T]) end() {
 	<-b.slots
-	select {
-	case b.ended <- struct{}{}:
-	default:
-	}
+	pace.Wake(b.ended)
 }

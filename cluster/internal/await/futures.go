@@ -77,12 +77,10 @@ func (f *Futures) Close(within time.Duration) error {
 		f.signalIdle()
 	}
 	f.mu.Unlock()
-	timer := time.NewTimer(within)
-	defer timer.Stop()
 	select {
 	case <-f.idle:
 		return nil
-	case <-timer.C:
+	case <-time.After(within):
 		return errors.New("raft does not answer")
 	}
 }

@@ -29,6 +29,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
 // Tolerance is how far a clock may be from all those that agree.
@@ -114,10 +115,7 @@ func (c *Clock) read() (now time.Time, wrong time.Duration, sure bool) {
 		wrong = offset - v.right
 	}
 	if sure = (offset - v.own).Abs() < minJump; !sure {
-		select {
-		case c.jumped <- struct{}{}:
-		default:
-		}
+		pace.Wake(c.jumped)
 	}
 	return now, wrong, sure
 }

@@ -17,6 +17,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
 // ErrFull: there is too little free space.
@@ -160,10 +162,7 @@ func (g *Guard) judge() {
 	} else if level == levelRoomy {
 		g.log.Info("there is free disk space again", "free", g.free)
 	}
-	select {
-	case g.Changed <- struct{}{}:
-	default:
-	}
+	pace.Wake(g.Changed)
 }
 
 // describe returns the node, its free space and the required space. The caller holds the lock.

@@ -25,6 +25,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/forward"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
@@ -56,10 +57,7 @@ func (c *Disconnects) Note(id string) {
 	c.mu.Lock()
 	c.last[id] = time.Now()
 	c.mu.Unlock()
-	select {
-	case c.wake <- struct{}{}:
-	default: // a wake-up is already pending
-	}
+	pace.Wake(c.wake)
 }
 
 func (c *Disconnects) recently(id string) bool {

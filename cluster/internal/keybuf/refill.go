@@ -3,6 +3,7 @@ package keybuf
 import (
 	"time"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 )
 
@@ -70,12 +71,7 @@ func (b *Buffer) Unreport(handedOut uint64) {
 }
 
 // poke signals that a refill may be due.
-func (b *Buffer) poke() {
-	select {
-	case b.Low <- struct{}{}:
-	default:
-	}
-}
+func (b *Buffer) poke() { pace.Wake(b.Low) }
 
 // Add adds the keys of a lease. It makes each chunk available as soon as it is encoded. It reports
 // false if the term of the lease has ended: then the remaining keys are abandoned.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/pb"
 )
 
@@ -57,12 +58,7 @@ func (l *Life) greetNow() {
 }
 
 // Nudge makes the loop take a step.
-func (l *Life) Nudge() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
-}
+func (l *Life) Nudge() { pace.Wake(l.wake) }
 
 // pause returns how long the loop waits if nothing happens.
 func (l *Life) pause(f Facts) time.Duration {

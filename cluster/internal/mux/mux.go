@@ -161,12 +161,11 @@ func (m *Mux) acceptLoop() {
 
 // receive performs the handshake of an incoming connection and queues the connection.
 func (m *Mux) receive(conn *trackedConn, shaken func()) {
-	timeout := time.NewTimer(handshakeTimeout)
-	defer timeout.Stop()
+	deadline := time.Now().Add(handshakeTimeout)
 	var kind Kind
 	var peer Identity
 	var stream net.Conn
-	err := conn.SetDeadline(time.Now().Add(handshakeTimeout))
+	err := conn.SetDeadline(deadline)
 	if err == nil {
 		stream, err = m.secure(conn, conn.RemoteAddr().String(), false)
 	}
@@ -188,7 +187,7 @@ func (m *Mux) receive(conn *trackedConn, shaken func()) {
 	}
 	select {
 	case m.queues[kind] <- accepted{stream, peer}:
-	case <-timeout.C:
+	case <-time.After(time.Until(deadline)):
 		m.cfg.Logger.Warn("connection closed: it was not accepted in time", "kind", kind, "node", peer.NodeID)
 		conn.Close()
 	case <-m.closed:

@@ -55,3 +55,12 @@ func (m *Messages) Allow(key string) bool {
 	m.last[key] = time.Now()
 	return true
 }
+
+// Wake signals a channel with room for one value, unless a signal is pending. So any number of calls cause one more
+// round of the task that waits for it.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

@@ -5,6 +5,8 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
 // readQuorum tracks the latest read round that each peer has acknowledged. Rounds are ordered by a
@@ -47,10 +49,7 @@ func (a *readQuorum) add(from raft.ServerID, answer confirmation) {
 		a.newest[from] = answer
 	}
 	a.mu.Unlock()
-	select {
-	case a.heard <- struct{}{}:
-	default:
-	}
+	pace.Wake(a.heard)
 }
 
 // majority reports whether a majority of the voters, including self, has confirmed the round.

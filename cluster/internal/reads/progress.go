@@ -8,6 +8,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 )
 
@@ -58,10 +59,7 @@ func (p *Progress) EverCaughtUp() bool { return p.ever.Load() }
 // up again: it lags, although it is in contact with the leader.
 func (p *Progress) FallBehind() {
 	p.caughtUp.Store(false)
-	select {
-	case p.behind <- struct{}{}:
-	default:
-	}
+	pace.Wake(p.behind)
 }
 
 // AwaitStart waits until the node has caught up, but at most until two seconds after its start.

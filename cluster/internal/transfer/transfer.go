@@ -91,12 +91,10 @@ func (m *Mover) To(ctx context.Context, to string) error {
 	var begun await.Claim // taken when raft's transfer begins, or by a caller who gives up before that
 	done := make(chan error, 1)
 	m.cfg.Spawn(func(ctx context.Context) { done <- m.transfer(ctx, term, successor, &begun) })
-	timer := time.NewTimer(time.Until(await.Deadline(ctx))) // not ctx itself, which also ends with this leadership
-	defer timer.Stop()
 	select {
 	case err := <-done:
 		return err
-	case <-timer.C:
+	case <-time.After(time.Until(await.Deadline(ctx))): // not ctx itself, which also ends with this leadership
 		if begun.Take() {
 			return fmt.Errorf("%w: leadership stays with %s: the buffered keys were not returned in time", failure.ErrRefused, m.cfg.Node)
 		}
