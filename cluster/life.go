@@ -25,10 +25,7 @@ func (l living) begin() *life.Life {
 	n := l.n
 	return life.Begin(life.Config{
 		File: n.dir.ID, Roster: n.roster, Node: l,
-		Greet: func(target string) (identity.Meeting, error) {
-			met, err := n.mux.Greet(target, peers.DialTimeout)
-			return met, peers.PublicError(err)
-		},
+		Greet:   func(target string) (identity.Meeting, error) { return n.mux.Greet(target, peers.DialTimeout) },
 		Address: n.cfg.ClusterAdvertise, Initial: n.cfg.InitialCluster, InitialList: n.cfg.initialCluster(), Join: n.cfg.Join,
 		Heartbeat: n.cfg.Heartbeat, Log: n.log,
 	})

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
-	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 )
 
 // Network makes connections. Tests replace it by an in-memory network that can delay and drop
@@ -48,4 +47,4 @@ type Identity struct {
 
 // RefusedError means that one side refused the connection of the other. A retry only helps after something has
 // changed on one of them. Its fields are Addr, Reason, ByPeer and Err.
-type RefusedError = peers.RefusedError
+type RefusedError = mux.RefusedError

@@ -34,7 +34,7 @@ func (n *Node) startRaft() error {
 	c.NoSnapshotRestoreOnStart = true // the store itself is the snapshot; see datadir.Dir.Open
 	c.ShutdownOnRemove = false
 	c.NoLegacyTelemetry = true // these metrics are duplicates
-	c.Logger = raftnet.NewLogger(n.log, n.ctx.Done())
+	c.Logger = raftnet.NewLogger(n.ctx, n.log)
 	n.lead.Observe(c)
 	n.transport = raftnet.New(n.mux.RaftLayer(), c.Logger)
 	restored := func() error {

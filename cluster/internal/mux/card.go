@@ -1,6 +1,7 @@
 package mux
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
@@ -60,12 +61,6 @@ func decodeRefusal(text string, unsure bool, ground *pb.Ground) *identity.Refusa
 // reasonOf returns the text of a refusal to send. It is never empty, fits in a message and is
 // valid UTF-8, as protobuf requires.
 func reasonOf(refusal error) string {
-	text := refusal.Error()
-	if len(text) > maxReason {
-		text = text[:maxReason]
-	}
-	if text == "" {
-		text = "no reason given"
-	}
-	return strings.ToValidUTF8(text, "?")
+	text := cmp.Or(refusal.Error(), "no reason given")
+	return strings.ToValidUTF8(text[:min(len(text), maxReason)], "?")
 }

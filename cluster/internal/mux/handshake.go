@@ -35,7 +35,8 @@ const (
 )
 
 // RefusedError: one side refused the connection of the other. Retrying only helps after
-// something has changed on one of them.
+// something has changed on one of them. Package cluster has an alias for it, so every exported field and method
+// is public API.
 type RefusedError struct {
 	Addr   string // of the other side
 	Reason string

@@ -223,16 +223,15 @@ func (m *Mux) displace() bool {
 }
 
 func (m *Mux) logRefusal(remote net.Addr, peer Identity, err error) {
-	var refused *RefusedError
-	var insecure *tlsError
-	if errors.As(err, &insecure) && insecure.kind != errHandshake {
+	if insecure, ok := errors.AsType[*tlsError](err); ok && insecure.kind != errHandshake {
 		host, _, _ := net.SplitHostPort(remote.String())
 		if m.warned.Allow(host + "\x00" + insecure.kind.Error()) {
 			m.cfg.Logger.Warn("connection refused", "remote", remote, "reason", err)
 		}
 		return
 	}
-	if !errors.As(err, &refused) {
+	refused, ok := errors.AsType[*RefusedError](err)
+	if !ok {
 		m.cfg.Logger.Debug("handshake failed", "remote", remote, "error", err)
 		return
 	}

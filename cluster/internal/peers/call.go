@@ -43,7 +43,7 @@ var ErrUnencodable = errors.New("a message that protobuf cannot encode")
 func NewClient(port *mux.Mux, decode func([]byte) error) *rpc.Client {
 	return rpc.NewClient(func(_ context.Context, target string) (net.Conn, error) {
 		conn, _, err := port.Dial(mux.RPC, target, DialTimeout)
-		return conn, PublicError(err)
+		return conn, err
 	}, decode)
 }
 
@@ -62,17 +62,3 @@ func Call(ctx context.Context, client *rpc.Client, target string, m rpc.Method, 
 
 // Target returns the target that reaches this member, and no other node at its address.
 func Target(s raft.Server) string { return mux.At(string(s.ID), string(s.Address)) }
-
-// RefusedError is a refused handshake. Package cluster has an alias for it, so every exported method is public API.
-type RefusedError mux.RefusedError
-
-func (e *RefusedError) Error() string { return (*mux.RefusedError)(e).Error() }
-func (e *RefusedError) Unwrap() error { return e.Err }
-
-// PublicError turns a refused handshake into a *RefusedError, and returns other errors as they are.
-func PublicError(err error) error {
-	if refused, ok := err.(*mux.RefusedError); ok {
-		return (*RefusedError)(refused)
-	}
-	return err
-}

@@ -1,6 +1,7 @@
 package raftnet
 
 import (
+	"context"
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
@@ -13,30 +14,21 @@ import (
 // most once per minute, and everything else for debugging.
 type quietLogger struct {
 	hclog.Logger
-	said *pace.Messages
-	quit <-chan struct{} // closed when the node stops, because connections fail then
+	said    *pace.Messages
+	running context.Context // ends when the node stops, because connections fail then
 }
 
-// NewLogger returns a logger for raft. quit is closed when the node stops.
-func NewLogger(l hclog.Logger, quit <-chan struct{}) hclog.Logger {
-	return quietLogger{l.Named("raft"), &pace.Messages{}, quit}
+// NewLogger returns a logger for raft. ctx ends when the node stops.
+func NewLogger(ctx context.Context, l hclog.Logger) hclog.Logger {
+	return quietLogger{l.Named("raft"), &pace.Messages{}, ctx}
 }
 
 func (l quietLogger) Error(msg string, args ...any) {
-	if strings.HasPrefix(msg, "peer has newer term") { // this happens at each transfer
+	expected := strings.HasPrefix(msg, "peer has newer term") // this happens at each transfer
+	if expected || l.running.Err() != nil || !l.said.Allow(msg) {
 		l.Debug(msg, args...)
-		return
-	}
-	select {
-	case <-l.quit:
-		l.Debug(msg, args...)
-		return
-	default:
-	}
-	if l.said.Allow(msg) {
-		l.Logger.Warn(msg, args...)
 	} else {
-		l.Debug(msg, args...)
+		l.Logger.Warn(msg, args...)
 	}
 }
 
@@ -44,11 +36,11 @@ func (l quietLogger) Warn(msg string, args ...any) { l.Debug(msg, args...) }
 func (l quietLogger) Info(msg string, args ...any) { l.Debug(msg, args...) }
 
 func (l quietLogger) Named(name string) hclog.Logger {
-	return quietLogger{l.Logger.Named(name), l.said, l.quit}
+	return quietLogger{l.Logger.Named(name), l.said, l.running}
 }
 func (l quietLogger) With(args ...any) hclog.Logger {
-	return quietLogger{l.Logger.With(args...), l.said, l.quit}
+	return quietLogger{l.Logger.With(args...), l.said, l.running}
 }
 func (l quietLogger) ResetNamed(name string) hclog.Logger {
-	return quietLogger{l.Logger.ResetNamed(name), l.said, l.quit}
+	return quietLogger{l.Logger.ResetNamed(name), l.said, l.running}
 }

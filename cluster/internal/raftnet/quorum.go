@@ -3,6 +3,7 @@ package raftnet
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
@@ -13,8 +14,9 @@ import (
 // counter, not by a clock. So an answer only confirms rounds that began before its append was
 // sent, no matter how long it took or how long this process was paused.
 type readQuorum struct {
+	rounds atomic.Uint64 // number of rounds so far
+
 	mu     sync.Mutex
-	rounds uint64 // number of rounds so far
 	newest map[raft.ServerID]confirmation
 	heard  chan struct{} // signaled at each answer
 }
@@ -28,19 +30,10 @@ func newReadQuorum() *readQuorum {
 }
 
 // begin starts a round. Only appends sent from now on can confirm it.
-func (a *readQuorum) begin() (round uint64) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.rounds++
-	return a.rounds
-}
+func (a *readQuorum) begin() (round uint64) { return a.rounds.Add(1) }
 
 // latest returns the round that an append sent now confirms.
-func (a *readQuorum) latest() (round uint64) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.rounds
-}
+func (a *readQuorum) latest() (round uint64) { return a.rounds.Load() }
 
 func (a *readQuorum) add(from raft.ServerID, answer confirmation) {
 	a.mu.Lock()

@@ -162,7 +162,7 @@ func askToReplace(ctx context.Context, m Member, old, next identity.Name) (err e
 		for _, addr := range m.Join {
 			self := identity.Card{ClusterID: old.Cluster, NodeID: old.Node, DiskID: old.Disk, Damaged: true}
 			answer := askOnce(ctx, m, addr, self, request)
-			if errors.As(answer, new(*peers.RefusedError)) { // the old member was already replaced or removed
+			if errors.As(answer, new(*mux.RefusedError)) { // the old member was already replaced or removed
 				self.DiskID = next.Disk
 				answer = askOnce(ctx, m, addr, self, request)
 			}
@@ -172,7 +172,7 @@ func askToReplace(ctx context.Context, m Member, old, next identity.Name) (err e
 			if answer == nil || errors.Is(answer, failure.ErrRefused) {
 				return answer
 			}
-			if err == nil || errors.As(answer, new(*peers.RefusedError)) || errors.As(answer, new(*failure.RemoteError)) { // it says more than silence
+			if err == nil || errors.As(answer, new(*mux.RefusedError)) || errors.As(answer, new(*failure.RemoteError)) { // it says more than silence
 				err = answer
 			}
 		}

@@ -20,13 +20,12 @@ const (
 type Client struct {
 	dial   func(ctx context.Context, addr string) (net.Conn, error)
 	decode func([]byte) error
-	ctx    context.Context
+	ctx    context.Context // ends at Close, while mu is held
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // dials, readers, writers
 
-	mu     sync.Mutex
-	closed bool
-	peers  map[string]*peer
+	mu    sync.Mutex
+	peers map[string]*peer
 }
 
 // peer is the state of an address; guarded by Client.mu.
@@ -114,7 +113,6 @@ func (c *Client) Failures() map[string]uint64 {
 // Close fails all calls, closes the connections and waits for their goroutines.
 func (c *Client) Close() error {
 	c.mu.Lock()
-	c.closed = true
 	c.cancel()
 	for _, p := range c.peers {
 		if p.conn != nil {
@@ -149,7 +147,7 @@ func (c *Client) connection(ctx context.Context, addr string) (*clientConn, erro
 func (c *Client) lookup(addr string) (*clientConn, chan struct{}, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.closed {
+	if c.ctx.Err() != nil {
 		return nil, nil, errConnClosed
 	}
 	p := c.peers[addr]
@@ -194,7 +192,7 @@ func (c *Client) connect(addr string, p *peer) {
 	switch {
 	case err != nil:
 		p.failed(err)
-	case c.closed:
+	case c.ctx.Err() != nil:
 		conn.Close()
 	default:
 		p.conn = newClientConn(conn, c.decode, &c.wg, func(ended *clientConn) { c.ended(p, ended) })

@@ -29,15 +29,13 @@ type Server struct {
 	cancel   context.CancelFunc
 	wg       sync.WaitGroup // connections and their handlers
 
-	mu     sync.Mutex
-	closed bool
-	conns  map[net.Conn]struct{}
+	mu sync.Mutex // keeps start from adding to wg after Close has begun to wait
 }
 
 // NewServer serves the connections that accept returns, until accept returns an error. encode
 // encodes the errors of handlers for the client.
 func NewServer(accept func() (net.Conn, mux.Identity, error), handlers map[Method]Handler, encode func(error) []byte, logger hclog.Logger) *Server {
-	s := &Server{handlers: handlers, encode: encode, logger: logger, conns: make(map[net.Conn]struct{})}
+	s := &Server{handlers: handlers, encode: encode, logger: logger}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	go func() {
 		for {
@@ -56,11 +54,7 @@ func NewServer(accept func() (net.Conn, mux.Identity, error), handlers map[Metho
 // it does after mux.Mux.Close.
 func (s *Server) Close() error {
 	s.mu.Lock()
-	s.closed = true
 	s.cancel()
-	for conn := range s.conns {
-		conn.Close()
-	}
 	s.mu.Unlock()
 	s.wg.Wait()
 	return nil
@@ -69,21 +63,16 @@ func (s *Server) Close() error {
 func (s *Server) start(conn net.Conn, from mux.Identity) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closed {
+	if s.ctx.Err() != nil {
 		conn.Close()
 		return
 	}
-	s.conns[conn] = struct{}{}
-	s.wg.Go(func() {
-		s.serve(conn, from)
-		s.mu.Lock()
-		delete(s.conns, conn)
-		s.mu.Unlock()
-	})
+	s.wg.Go(func() { s.serve(conn, from) })
 }
 
 // serve handles a connection until it fails, and waits for its handlers.
 func (s *Server) serve(conn net.Conn, from mux.Identity) {
+	defer context.AfterFunc(s.ctx, func() { conn.Close() })()
 	ctx, cancel := context.WithCancel(s.ctx)
 	queue := make(chan *frame, queueSize)
 	var wg sync.WaitGroup
