@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"sort"
+	"slices"
 	"strings"
 	"time"
 
@@ -117,29 +117,21 @@ const DefaultHeartbeat = 900 * time.Millisecond
 
 // withDefaults fills in what was left out.
 func (c Config) withDefaults() Config {
-	setDefault(&c.ClusterAddr, "127.0.0.1:9080")
-	setDefault(&c.ClusterAdvertise, c.ClusterAddr)
-	setDefault(&c.Keyspace, keyspace.Space{Alphabet: keyspace.Base62, Length: 6})
-	setDefault(&c.BufferMin, 10_000)
-	setDefault(&c.BufferMax, max(1_000_000, c.BufferMin))
-	if c.Heartbeat == 0 {
-		c.Heartbeat = min(DefaultHeartbeat, cmp.Or(c.Election, DefaultHeartbeat))
-	}
-	setDefault(&c.Election, max(DefaultHeartbeat, c.Heartbeat))
-	setDefault(&c.SnapshotInterval, 10*time.Second)
-	setDefault(&c.Version, "dev")
-	setDefault(&c.commands, fsm.Version)
-	if c.Logger == nil {
-		c.Logger = hclog.NewNullLogger()
-	}
+	c.ClusterAddr = cmp.Or(c.ClusterAddr, "127.0.0.1:9080")
+	c.ClusterAdvertise = cmp.Or(c.ClusterAdvertise, c.ClusterAddr)
+	c.Keyspace = cmp.Or(c.Keyspace, keyspace.Space{Alphabet: keyspace.Base62, Length: 6})
+	c.BufferMin = cmp.Or(c.BufferMin, 10_000)
+	c.BufferMax = cmp.Or(c.BufferMax, max(1_000_000, c.BufferMin))
+	c.Heartbeat = cmp.Or(c.Heartbeat, min(DefaultHeartbeat, cmp.Or(c.Election, DefaultHeartbeat)))
+	c.Election = cmp.Or(c.Election, max(DefaultHeartbeat, c.Heartbeat))
+	c.SnapshotInterval = cmp.Or(c.SnapshotInterval, 10*time.Second)
+	c.Version = cmp.Or(c.Version, "dev")
+	c.commands = cmp.Or(c.commands, fsm.Version)
+	c.Network = cmp.Or[Network](c.Network, TCP{})
+	c.Disk = cmp.Or[Disk](c.Disk, osDisk{})
+	c.Logger = cmp.Or(c.Logger, hclog.NewNullLogger())
 	if c.AuditLogger == nil {
 		c.AuditLogger = c.Logger.Named("audit")
-	}
-	if c.Network == nil {
-		c.Network = TCP{}
-	}
-	if c.Disk == nil {
-		c.Disk = osDisk{}
 	}
 	if c.Now == nil {
 		c.Now = time.Now
@@ -149,13 +141,6 @@ func (c Config) withDefaults() Config {
 		c.Fatal = func(err error) { logger.Error("the node cannot go on", "error", err) }
 	}
 	return c
-}
-
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
 }
 
 // Validate reports all faults at once, each with what to do.
@@ -227,6 +212,6 @@ func (c Config) initialCluster() string {
 	for id, addr := range c.InitialCluster {
 		pairs = append(pairs, id+"="+addr)
 	}
-	sort.Strings(pairs)
+	slices.Sort(pairs)
 	return strings.Join(pairs, ",")
 }

@@ -24,11 +24,7 @@ func (n *Node) CreateLinks(ctx context.Context, rs []CreateRequest) []Outcome {
 			Op:          &pb.Command_CreateLink{CreateLink: r.Create},
 		}
 	}
-	outcomes := make([]Outcome, len(rs))
-	for i, a := range n.writes.Write(ctx, commands) {
-		outcomes[i] = outcomeOf(a)
-	}
-	return outcomes
+	return n.mutateAll(ctx, commands)
 }
 
 // UpdateLink changes those fields of a link that are set.
@@ -81,11 +77,7 @@ func (n *Node) ChangeLinks(ctx context.Context, changes []LinkChange) []Outcome 
 			commands[i].Op = &pb.Command_DeleteLink{DeleteLink: c.Delete}
 		}
 	}
-	outcomes := make([]Outcome, len(changes))
-	for i, a := range n.writes.Write(ctx, commands) {
-		outcomes[i] = outcomeOf(a)
-	}
-	return outcomes
+	return n.mutateAll(ctx, commands)
 }
 
 // Link finds a link. at is its key, which in a case-insensitive key space may be written differently from
@@ -173,27 +165,23 @@ const (
 
 // List returns a page of links. If it needs an index that the cluster lacks, it starts the build. If that takes
 // more than a second, the error is an *fsm.IndexError.
-func (n *Node) List(ctx context.Context, l Level, q fsm.ListQuery) (list fsm.List, err error) {
-	err = n.readIndexed(ctx, l, func() (err error) {
-		list, err = n.machine.List(q)
-		return err
-	})
-	return list, err
+func (n *Node) List(ctx context.Context, l Level, q fsm.ListQuery) (fsm.List, error) {
+	return readIndexed(ctx, n, l, func() (fsm.List, error) { return n.machine.List(q) })
 }
 
 // TagCounts returns a page of tags, see fsm.Machine.TagCounts. It builds its index as List does.
 func (n *Node) TagCounts(ctx context.Context, l Level, q fsm.TagQuery) (page []fsm.NamedCount, next string, err error) {
-	err = n.readIndexed(ctx, l, func() (err error) {
+	page, err = readIndexed(ctx, n, l, func() (page []fsm.NamedCount, err error) {
 		page, next, err = n.machine.TagCounts(q)
-		return err
+		return page, err
 	})
 	return page, next, err
 }
 
 // readIndexed repeats a read while its index is being built.
-func (n *Node) readIndexed(ctx context.Context, l Level, read func() error) error {
+func readIndexed[T any](ctx context.Context, n *Node, l Level, read func() (T, error)) (result T, err error) {
 	if err := n.catchUp(ctx, l); err != nil {
-		return err
+		return result, err
 	}
 	if l == Local { // starting a build needs a leader, for which a local read must not wait long
 		var cancel context.CancelFunc
@@ -202,15 +190,15 @@ func (n *Node) readIndexed(ctx context.Context, l Level, read func() error) erro
 	}
 	for end := time.Now().Add(indexWait); ; {
 		var missing *fsm.IndexError
-		if err := read(); !errors.As(err, &missing) || ctx.Err() != nil || time.Now().After(end) {
-			return err
+		if result, err = read(); !errors.As(err, &missing) || ctx.Err() != nil || time.Now().After(end) {
+			return result, err
 		}
 		if missing.Started {
 			await.Sleep(ctx, indexPoll)
 		} else if _, err := n.writes.WriteOne(ctx, upkeep.IndexCommand(missing.Index)); errors.Is(err, fsm.ErrOutcomeUnknown) {
-			return missing // a read has no outcome
+			return result, missing // a read has no outcome
 		} else if err != nil {
-			return err
+			return result, err
 		}
 	}
 }

@@ -55,21 +55,13 @@ func (n *Node) DeleteVisits(ctx context.Context, d *pb.DeleteVisits, idem *Idemp
 }
 
 // SumVisits returns the visits of many links, see fsm.Machine.SumVisits. It builds its index as List does.
-func (n *Node) SumVisits(ctx context.Context, l Level, domain, tag string) (sum *pb.Visits, err error) {
-	err = n.readIndexed(ctx, l, func() (err error) {
-		sum, err = n.machine.SumVisits(domain, tag)
-		return err
-	})
-	return sum, err
+func (n *Node) SumVisits(ctx context.Context, l Level, domain, tag string) (*pb.Visits, error) {
+	return readIndexed(ctx, n, l, func() (*pb.Visits, error) { return n.machine.SumVisits(domain, tag) })
 }
 
 // TagTotals returns the numbers of links and visits of each tag. It builds its indexes as List does.
-func (n *Node) TagTotals(ctx context.Context, l Level, domain string, tags []string) (totals []fsm.TagTotal, err error) {
-	err = n.readIndexed(ctx, l, func() (err error) {
-		totals, err = n.machine.TagTotals(domain, tags)
-		return err
-	})
-	return totals, err
+func (n *Node) TagTotals(ctx context.Context, l Level, domain string, tags []string) ([]fsm.TagTotal, error) {
+	return readIndexed(ctx, n, l, func() ([]fsm.TagTotal, error) { return n.machine.TagTotals(domain, tags) })
 }
 
 // UnknownVisits returns the visits to keys without a link in a domain, or in all domains for "".

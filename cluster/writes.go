@@ -16,6 +16,14 @@ func (n *Node) mutate(ctx context.Context, idem *Idempotency, cmd *pb.Command) O
 	return outcomeOf(n.writes.Write(ctx, []*pb.Command{cmd})[0])
 }
 
+func (n *Node) mutateAll(ctx context.Context, commands []*pb.Command) []Outcome {
+	outcomes := make([]Outcome, len(commands))
+	for i, a := range n.writes.Write(ctx, commands) {
+		outcomes[i] = outcomeOf(a)
+	}
+	return outcomes
+}
+
 func (i *Idempotency) command() *pb.IdempotencyKey {
 	if i == nil {
 		return nil
