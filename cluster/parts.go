@@ -57,7 +57,7 @@ func (n *Node) assemble() {
 		Raft: n.raft, Logs: n.dir.Logs, Log: n.log, AppliedTerm: func() uint64 { return n.dir.DB.Applied().Term },
 		AvoidsLeadership: n.health.AvoidsLeadership, ElectNow: n.transport.ElectNow,
 	})
-	n.upkeep = &upkeep.Tasks{Leader: n.lead, Proposer: n.proposer, Machine: n.machine, Now: n.cfg.Now}
+	n.upkeep = &upkeep.Tasks{Leader: n.lead, Apply: n.proposer.Apply, Machine: n.machine, Now: n.cfg.Now}
 	n.members = membership.New(n.ctx, membership.Config{
 		Self: n.cfg.NodeID, Address: n.cfg.ClusterAdvertise, Raft: n.raft, Futures: n.futures, Machine: n.machine,
 		Peers: n.peers, Client: n.client, Log: n.log, Audit: n.cfg.AuditLogger,

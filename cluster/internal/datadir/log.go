@@ -83,13 +83,9 @@ func (d *Dir) checkLog() error {
 	}
 	first, err1 := d.Logs.FirstIndex()
 	last, err2 := d.Logs.LastIndex()
-	snapshots, err3 := d.Snapshots.List()
+	snapshot, err3 := d.Snapshots.Newest()
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return fmt.Errorf("log: %w", err)
-	}
-	var snapshot uint64
-	if len(snapshots) > 0 {
-		snapshot = snapshots[0].Index
 	}
 	var newest raft.Log
 	if last > 0 {
@@ -97,11 +93,11 @@ func (d *Dir) checkLog() error {
 			return fmt.Errorf("log: %w", err)
 		}
 	}
-	applied, end := d.Machine.Applied(), max(last, snapshot)
+	applied, end := d.Machine.Applied(), max(last, snapshot.Index)
 	switch {
 	case newest.Term > term: // raft stores a term before its entries
 		return fmt.Errorf("%w: it has entries of term %d, but has stored term %d", raftlog.ErrCorrupt, newest.Term, term)
-	case first > max(applied, snapshot)+1:
+	case first > max(applied, snapshot.Index)+1:
 		return fmt.Errorf("%w: it begins at index %d, and the state is at %d", raftlog.ErrCorrupt, first, applied)
 	case end >= applied:
 		return nil
@@ -167,11 +163,8 @@ func (d *Dir) LogEntries() uint64 {
 // hasLog reports whether raft has entries, or a snapshot that replaces them.
 func (d *Dir) hasLog() (bool, error) {
 	last, err1 := d.Logs.LastIndex()
-	snapshots, err2 := d.Snapshots.List()
-	if len(snapshots) > 0 {
-		last = max(last, snapshots[0].Index)
-	}
-	return last > 0, errors.Join(err1, err2)
+	snapshot, err2 := d.Snapshots.Newest()
+	return last > 0 || snapshot.Index > 0, errors.Join(err1, err2)
 }
 
 // HasState reports whether this node has been part of a cluster. For raft, a stored term is

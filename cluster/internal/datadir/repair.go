@@ -1,12 +1,10 @@
 package datadir
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 
-	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/internal/repair"
@@ -83,15 +81,11 @@ func (d *Dir) Repair(plan *repair.Plan) (aside string, err error) {
 }
 
 // RestoreName writes a lost identity again. If the directory has a wrong one, it sets that aside.
-func (d *Dir) RestoreName(name *identity.Name) error {
+func (d *Dir) RestoreName(name *identity.Name) (err error) {
 	if _, err := repair.SetAside(d.cfg.Files, d.cfg.Path, identity.NameFile, identity.NameFile+".damaged"); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	data, err := json.MarshalIndent(name, "", "  ")
-	if err == nil {
-		err = disk.ReplaceFile(d.cfg.Files, d.Path(identity.NameFile), append(data, '\n'))
-	}
-	if err != nil {
+	if err := identity.WriteName(d.cfg.Files, d.cfg.Path, *name); err != nil {
 		return err
 	}
 	if d.ID != nil { // meanwhile the lock of the state keeps others out

@@ -156,6 +156,11 @@ func (f *File) write(file string, content any) error {
 	return disk.ReplaceFile(f.fs, filepath.Join(f.dir, file), append(data, '\n'))
 }
 
+// WriteName gives a directory a name that it has lost.
+func WriteName(files vfs.FS, dir string, name Name) error {
+	return (&File{fs: files, dir: dir}).write(NameFile, name)
+}
+
 func (f *File) load(node string) (err error) {
 	f.now, f.named, err = read(f.fs, f.dir)
 	f.dirty = true // one of the files may be missing

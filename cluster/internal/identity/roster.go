@@ -39,7 +39,8 @@ func NewRoster(db *store.DB, machine *fsm.Machine, log raft.LogStore) *Roster {
 	return &Roster{db: db, machine: machine, log: log}
 }
 
-// stateRow returns the row of an id in the state, or nil, and the position of that state.
+// stateRow returns the row of an id in the state, or nil, and the position of that state. It needs a view: with a row
+// that is newer than its position, a node would claim to have been a member before it joined, and count as removed.
 func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err error) {
 	view, err := r.db.View()
 	if err != nil {

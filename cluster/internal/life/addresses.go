@@ -25,9 +25,6 @@ const maxMoved = 8
 func (a *addresses) hear(card identity.Card, members map[string]string) (news bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.claims == nil {
-		a.claims = map[string]string{}
-	}
 	note := func(id, addr string) {
 		if members[id] != "" && addr != "" && addr != a.claims[id] {
 			news = news || addr != members[id] || a.detours[id] != detour{}
@@ -56,9 +53,6 @@ func (a *addresses) noteFound(id, configured, actual string) (news bool) {
 	if actual == configured {
 		delete(a.detours, id)
 		return false
-	}
-	if a.detours == nil {
-		a.detours = map[string]detour{}
 	}
 	news = a.detours[id] != detour{configured, actual}
 	a.detours[id] = detour{configured, actual}

@@ -105,6 +105,7 @@ func Begin(cfg Config) *Life {
 		Config: cfg, id: cfg.File.Name().Node, process: rand.Uint64() | 1, state: New,
 		wake: make(chan struct{}, 1), admitted: make(chan struct{}), ended: make(chan struct{}), asking: make(chan struct{}, 1),
 		contacts: map[string]*contact{}, answers: make(chan answer), reported: map[string]report{},
+		addresses: addresses{claims: map[string]string{}, detours: map[string]detour{}},
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
+	"github.com/kgs-cluster/kgs/cluster/internal/snapshots"
 )
 
 // FirstLimit is the number of entries to retain until their size is known.
@@ -48,16 +49,13 @@ func Tune(ctx context.Context, r *raft.Raft, applied func() (entries, bytes uint
 
 // SnapshotIfDue takes a snapshot if one is already due at the start. Raft checks only after
 // SnapshotInterval, so the log of a node that restarts more often would grow without bound.
-func SnapshotIfDue(ctx context.Context, r *raft.Raft, store raft.SnapshotStore, snapshot func() error) {
-	notes, err := store.List()
+func SnapshotIfDue(ctx context.Context, r *raft.Raft, store *snapshots.Store, snapshot func() error) {
+	taken, err := store.Newest()
 	if err != nil {
 		return // raft will say so
 	}
-	last, taken := r.LastIndex(), uint64(0)
-	if len(notes) > 0 {
-		taken = notes[0].Index
-	}
-	if last < taken+r.ReloadableConfig().SnapshotThreshold {
+	last := r.LastIndex()
+	if last < taken.Index+r.ReloadableConfig().SnapshotThreshold {
 		return
 	}
 	for ctx.Err() == nil {

@@ -73,9 +73,7 @@ func (s Sources) gauges() []prometheus.Collector {
 	})
 	gauge("term", "Raft term.", func() float64 { return float64(s.Raft.CurrentTerm()) })
 	gauge("applied_index", "Index of the last log entry that readers see.", func() float64 { return float64(s.Dir.Machine.Applied()) })
-	gauge("commit_lag", "Committed log entries not applied yet.", func() float64 {
-		return float64(int64(s.Raft.CommitIndex()) - int64(s.Raft.AppliedIndex()))
-	})
+	gauge("commit_lag", "Committed log entries not applied yet.", func() float64 { return float64(s.Health.Lag()) })
 	gauge("voters", "Voting members.", func() float64 {
 		voters, _ := s.Peers.Servers(peers.IsVoter)
 		return float64(len(voters))

@@ -175,11 +175,7 @@ func (p *Plan) Only() *pb.Node {
 func Renote(node string, db *store.DB, machine *fsm.Machine, log raft.LogStore, snaps *snapshots.Store) (bool, error) {
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()
-	notes, err3 := snaps.List()
-	var note raft.SnapshotMeta
-	if len(notes) > 0 {
-		note = *notes[0]
-	}
+	note, err3 := snaps.Newest()
 	if err := errors.Join(err1, err2, err3); err != nil || first <= note.Index+1 || first > machine.Applied()+1 {
 		return false, err
 	}

@@ -50,8 +50,7 @@ func (k *sink) Close() error {
 		if err := errors.Join(k.store.Room(k.note.Size), k.file.Sync(), k.file.Close(), k.readApplied()); err != nil {
 			return errors.Join(err, k.store.fs.Remove(k.data()))
 		}
-	}
-	if k.file == nil {
+	} else {
 		// A snapshot from another node may have arrived since Create. Received ones were
 		// compared in Create.
 		if err := k.store.isNewest(k.note.Index); err != nil {

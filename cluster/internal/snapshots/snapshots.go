@@ -113,9 +113,9 @@ func (s *Store) newID(index, term uint64) (string, error) {
 
 // isNewest returns an error if there is a snapshot with a higher index.
 func (s *Store) isNewest(index uint64) error {
-	notes, err := s.notes()
-	if err == nil && len(notes) > 0 && index < notes[len(notes)-1].Index {
-		err = fmt.Errorf("the snapshot at log index %d is older than the latest one at %d", index, notes[len(notes)-1].Index)
+	newest, err := s.Newest()
+	if index < newest.Index {
+		return fmt.Errorf("the snapshot at log index %d is older than the latest one at %d", index, newest.Index)
 	}
 	return err
 }
@@ -131,6 +131,15 @@ func (s *Store) List() ([]*raft.SnapshotMeta, error) {
 		metas = append(metas, &notes[i].SnapshotMeta)
 	}
 	return metas, nil
+}
+
+// Newest returns the newest snapshot, or the zero value if there is none.
+func (s *Store) Newest() (raft.SnapshotMeta, error) {
+	notes, err := s.notes()
+	if len(notes) == 0 {
+		return raft.SnapshotMeta{}, err
+	}
+	return notes[len(notes)-1].SnapshotMeta, nil
 }
 
 // ReceivedUpTo returns the highest applied index of a state that came from another node, or 0. Up to

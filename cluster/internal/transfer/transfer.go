@@ -19,6 +19,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/leadership"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
@@ -34,17 +35,11 @@ var (
 	errGivenUp = errors.New("the caller has given up")
 )
 
-// Keys are the leader's key buffers. Package issuer documents the methods.
-type Keys interface {
-	Release(ctx context.Context, term uint64, leaving bool) error
-	Resume(term uint64)
-}
-
 // Config is what a Mover needs of its node.
 type Config struct {
 	Node      string // its id
 	Term      *leadership.Leadership
-	Keys      Keys
+	Keys      *issuer.Issuer
 	Router    *forward.Router
 	Peers     *peers.Poller
 	Raft      *raft.Raft

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -20,17 +21,12 @@ type Leader interface {
 	Paused() bool
 }
 
-// Proposer writes to the log; see propose.Proposer.
-type Proposer interface {
-	Apply(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error)
-}
-
 // Tasks are the leader's background tasks. Each runs until its context ends.
 type Tasks struct {
-	Leader   Leader
-	Proposer Proposer
-	Machine  *fsm.Machine
-	Now      func() time.Time
+	Leader  Leader
+	Apply   propose.ApplyFunc
+	Machine *fsm.Machine
+	Now     func() time.Time
 }
 
 // Propose applies a command of the leader itself, except during a transfer or a restore.
@@ -38,7 +34,7 @@ func (t *Tasks) Propose(ctx context.Context, cmd *pb.Command) error {
 	if !t.Leader.Serves() || t.Leader.Paused() {
 		return failure.ErrNotLeader
 	}
-	_, err := t.Proposer.Apply(ctx, cmd)
+	_, err := t.Apply(ctx, cmd)
 	return err
 }
 
@@ -74,7 +70,7 @@ func (t *Tasks) claimAll(ctx context.Context) bool {
 			}
 			start := time.Now()
 			claim := &pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: row.Name}}} // generates no keys, only claims
-			if _, err := t.Proposer.Apply(ctx, claim); err != nil || t.Leader.Paused() {
+			if _, err := t.Apply(ctx, claim); err != nil || t.Leader.Paused() {
 				return false
 			}
 			await.Sleep(ctx, time.Since(start)) // leave half of the time to other writes
@@ -105,7 +101,7 @@ func (t *Tasks) buildAll(ctx context.Context) bool {
 			return err == nil
 		}
 		start := time.Now()
-		if _, err := t.Proposer.Apply(ctx, IndexCommand(indexes[0])); err != nil {
+		if _, err := t.Apply(ctx, IndexCommand(indexes[0])); err != nil {
 			return false
 		}
 		await.Sleep(ctx, time.Since(start)) // leave half of the time to other writes
