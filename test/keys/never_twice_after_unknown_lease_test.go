@@ -21,6 +21,7 @@ func TestP1_ALeaseOfUnknownOutcomeIsNeitherUsedNorReturned(t *testing.T) {
 		old := c.WaitLeader()
 		keys.Add("before", harness.List(harness.MustTake(t, c.Node(old), 50))...)
 		c.WaitEqual(t)
+		synctest.Wait() // an append in flight would keep the lease from reaching the followers
 		known := leases(t, c.Node(old))
 		for _, other := range c.Followers(old) {
 			c.Net.Cut(other, old)

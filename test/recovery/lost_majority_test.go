@@ -109,8 +109,9 @@ func TestRecoveryOfAStateAheadOfItsLog(t *testing.T) {
 		}
 		write(40)
 		newest := c.Node(leader).Machine().Applied()
-		c.Heal()
-		c.Net.Delay(leader, survivor, 500*time.Millisecond)
+		c.Net.Delay(leader, survivor, 500*time.Millisecond) // first, or the log could follow the state at once
+		c.Net.HealBoth(leader, survivor)
+		c.Net.HealBoth(other, survivor)
 		check.Await(t, "the state", func() error {
 			if at := c.Node(survivor).Machine().Applied(); at < newest-1 {
 				return fmt.Errorf("the node is at log index %d", at)
@@ -152,7 +153,10 @@ func TestLostNodesWithLongerLogsAreRefused(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
-		c := harness.Start(t, 3, disks.Tune)
+		c := harness.Start(t, 3, func(cfg *cluster.Config) {
+			disks.Tune(cfg)
+			harness.RareHeartbeats(cfg)
+		})
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
 		survivor := c.Followers(leader)[0]

@@ -23,6 +23,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
+	"github.com/kgs-cluster/kgs/test/ports"
 )
 
 // front is the HTTP server of a node. It keeps its address across restarts of the node.
@@ -42,7 +43,7 @@ func (f *front) run(n *cluster.Node) {
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	f.addr, f.server = listener.Addr().String(), &http.Server{Handler: s}
+	f.server = &http.Server{Handler: s}
 	go f.server.Serve(listener)
 }
 
@@ -92,7 +93,7 @@ func TestWatchersMissNothingAcrossDeaths(t *testing.T) {
 	fronts := map[string]*front{}
 	var addrs []string
 	for _, id := range c.Up() {
-		fronts[id] = &front{t: t, addr: "127.0.0.1:0"}
+		fronts[id] = &front{t: t, addr: ports.Reserve(t)}
 		fronts[id].run(c.Node(id))
 		defer func() { fronts[id].kill() }()
 		addrs = append(addrs, "http://"+fronts[id].addr)

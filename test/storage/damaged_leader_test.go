@@ -23,6 +23,9 @@ func TestALeaderThatCannotReadAnEntryEnds(t *testing.T) {
 		leader := c.WaitLeader()
 		away := c.Followers(leader)[0]
 		c.Stop(away)
+		// The leader holds one append in memory until the node is back. The entry that rots must not be in it.
+		harness.MustCreate(t, c.Node(leader), harness.LinkTo("http://example.com/held"))
+		time.Sleep(time.Second)
 		const url = "http://example.com/rots"
 		key := harness.MustCreate(t, c.Node(leader), harness.LinkTo(url))
 		for range 130 { // until it has left the cache
