@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"runtime"
+	"syscall"
 	"testing"
 )
 
@@ -49,6 +51,12 @@ func address(port int) string { return fmt.Sprintf("127.0.0.1:%d", port) }
 
 // claim takes a free TCP port for a test. The UDP port with the same number serves as the lock.
 func claim(tb testing.TB, port int) error {
+	// A child of another goroutine would keep the listener open until its exec, and the caller could not listen.
+	// On some other systems, package net takes this lock itself.
+	if runtime.GOOS == "linux" {
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
 	addr := address(port)
 	lock, err := net.ListenPacket("udp", addr)
 	if err != nil {
