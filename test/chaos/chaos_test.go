@@ -43,7 +43,7 @@ func TestP1P3P9_LeaderKills(t *testing.T) {
 		}
 	}
 	r := start(t, "kills", newSettings(t, time.Minute), 3)
-	r.load.pace = 50 * time.Millisecond
+	r.load.slow.Store(true)
 	for range kills {
 		r.strike(fault{class: "kill -9 of the leader", strike: killLeader})
 	}

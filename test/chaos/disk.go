@@ -21,7 +21,7 @@ const hungWithin = 10 * time.Second
 const oracleHung = "P9 writes go on when the leader's disk hangs"
 
 // tamper calls the function tamper for a node. It must succeed if noTamper has found no reason against it.
-// The returned function fails the test if the node synced nothing meanwhile, because the fault then had no effect.
+// It returns once the node has begun a sync, because the fault has no effect before.
 func (r *run) tamper(n *proc.Node, inject string) (detach func()) {
 	r.tb.Helper()
 	log := filepath.Join(r.cluster.Dir, n.ID+".strace")
@@ -30,12 +30,11 @@ func (r *run) tamper(n *proc.Node, inject string) (detach func()) {
 		r.tb.Fatalf("%s: %v", n.ID, err)
 	}
 	r.tb.Cleanup(end)
-	return func() {
-		end()
-		if calls, err := os.ReadFile(log); err != nil || !strings.Contains(string(calls), "sync(") {
-			r.tb.Errorf("%s synced nothing while its disk was at fault: the fault had no effect (%v)", n.ID, err)
-		}
-	}
+	r.within(writeWithin, n.ID+" to sync", func() (bool, string) {
+		calls, err := os.ReadFile(log)
+		return strings.Contains(string(calls), "sync("), fmt.Sprintf("the fault has had no effect (%v)", err)
+	})
+	return end
 }
 
 // slowDisk delays every sync of a node, but not long enough to count as hanging.

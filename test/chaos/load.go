@@ -21,6 +21,7 @@ const (
 	workersPerNode = 2
 	// betweenRequests keeps the load light: the test is about faults, and the machine has other work.
 	betweenRequests = 10 * time.Millisecond
+	slowPace        = 50 * time.Millisecond
 	// rushPace keeps a rover's connections busy almost all the time, because a node that shuts down can
 	// only fail requests in flight. At other times, rovers have calmPace.
 	rushPace = time.Millisecond
@@ -35,7 +36,7 @@ type load struct {
 	history *history
 	links   links
 	seed    uint64
-	pace    time.Duration
+	slow    atomic.Bool // the clients of the nodes have slowPace
 	rushing atomic.Bool // the rovers have rushPace
 
 	shop      *shop.Shop
@@ -70,7 +71,7 @@ func (t trouble) String() string {
 }
 
 func newLoad(j *judge, h *history, seed uint64) *load {
-	return &load{judge: j, history: h, seed: seed, pace: betweenRequests, stops: map[*proc.Node]context.CancelFunc{}, counts: map[string]int{}, outcomes: map[string]int{}}
+	return &load{judge: j, history: h, seed: seed, stops: map[*proc.Node]context.CancelFunc{}, counts: map[string]int{}, outcomes: map[string]int{}}
 }
 
 // attach starts the clients of a node.
@@ -229,8 +230,10 @@ func (w *worker) run(ctx context.Context) {
 // pause returns the time until the worker's next request.
 func (w *worker) pause() time.Duration {
 	switch {
+	case w.node != nil && w.slow.Load():
+		return slowPace
 	case w.node != nil:
-		return w.pace
+		return betweenRequests
 	case w.rushing.Load():
 		return rushPace
 	}

@@ -81,7 +81,7 @@ func (r *run) retire(n *proc.Node) {
 	if err := r.remove(n); err != nil {
 		r.violatef(oracleReply, "removal of %s: %v", n.ID, err)
 	}
-	if code := n.WaitExit(10 * time.Second); code != 1 {
+	if code := n.WaitExit(busy * stopWithin); code != 1 {
 		r.violatef(oracleReply, "after its removal, %s ended with exit code %d", n.ID, code)
 	}
 	r.cluster.Forget(n)
