@@ -248,6 +248,12 @@ func (p *page) shoot(name string) {
 	}
 }
 
+// indexBuilding is the error on the console if a node needs more than a second to build the index for a path. It
+// does so at the first request.
+func indexBuilding(node *proc.Node, path string) string {
+	return "503 (Service Unavailable) " + node.URL + path
+}
+
 // quiet checks that the console has no errors except the expected ones. Violations of the content security
 // policy appear there, too.
 func (p *page) quiet(but ...string) {

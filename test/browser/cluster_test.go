@@ -24,7 +24,9 @@ func TestCluster(t *testing.T) {
 	p.click("#health")
 	p.shows("#verdict", "can lose 1 more node")
 	p.choose("[data-node="+leader.ID+"]", "Make leader")
-	p.confirm()
+	p.click("dialog .primary")
+	// The cluster refuses a transfer if a node stalls for a second, and the next ones for a while.
+	p.until(`!document.querySelector("dialog") || $("dialog .fault")?.textContent.includes("leadership") && $("dialog .primary").click()`)
 	p.shows("#leads", leader.ID+" leads")
 
 	p.run(`$(".node a").focus()`)
@@ -41,7 +43,7 @@ func TestCluster(t *testing.T) {
 		return strings.Contains(out, "\n"+verdict+"\n"), fmt.Sprintf("the page shows %q, kgs cluster status:\n%s", verdict, out)
 	})
 	p.accessible("leader-dead")
-	p.quiet("status of 50")
+	p.quiet("status of 50", "409 (Conflict) "+own.URL+"/v1/cluster/transfer")
 
 	command(t, own, "", "links", "create", "https://go.dev/", "--alias", "kept")
 	others[1].Kill()

@@ -52,7 +52,7 @@ func useDomains(t *testing.T, width int64) {
 	p.choose("#menu", "Delete")
 	p.confirm()
 	p.shows("#domain-count", "1 domain")
-	p.quiet("status of 400")
+	p.quiet("status of 400", indexBuilding(node, "/v1/links?"))
 }
 
 // An import never moves the links of an export to the default domain, because their aliases would stay used there.

@@ -42,7 +42,8 @@ func TestKeysRunOut(t *testing.T) {
 	take := func() {
 		p.run(`fetch("../v1/keys", { method: "POST", body: new Blob(['{"keyspace":"codes","count":5000}']) })`)
 	}
-	evaluate[int](p, `fetch("../v1/keyspaces", { method: "POST", body: new Blob(['{"name":"codes","alphabet":"digits","length":8,"prefix":"c-"}']) }).then((r) => r.status)`)
+	// The rate fades within seconds. In so small a key space, the forecast stays below a day for almost half a minute.
+	evaluate[int](p, `fetch("../v1/keyspaces", { method: "POST", body: new Blob(['{"name":"codes","alphabet":"digits","length":6,"prefix":"c-"}']) }).then((r) => r.status)`)
 	take()
 	take()
 	p.until(`/exhausted in .* (hour|minute)s? at this rate/.test($("[data-key=codes] .forecast").textContent)`)
@@ -73,5 +74,5 @@ func TestKeyspacesAreOnlyDrawnWhenTheyAreSeenAndChanged(t *testing.T) {
 	p.run(`drawn(); window.later = new Set()`)
 	command(t, node, "", "keys", "take")
 	p.until(`(drawn().forEach((name) => later.add(name)), later.has("default") && !later.has("quiet"))`)
-	p.quiet()
+	p.quiet(indexBuilding(node, "/v1/links?"))
 }

@@ -1,18 +1,15 @@
 package browser
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -20,55 +17,16 @@ import (
 func single(t *testing.T) *proc.Node {
 	t.Helper()
 	findBrowser(t)
-	nodes := proc.Start(t, 1).Nodes
-	awaitCommands(t, nodes)
-	return nodes[0]
+	return proc.Start(t, 1).Nodes[0]
 }
 
 // guarded starts a node that requires tokens, and returns it with the first admin token.
 func guarded(t *testing.T) (node *proc.Node, admin string) {
 	t.Helper()
 	findBrowser(t)
-	nodes := proc.Start(t, 1, "--auth", "on").Nodes
-	return nodes[0], awaitCommands(t, nodes)
-}
-
-// awaitCommands waits until a new cluster uses the command set of this build. It returns the admin token, if any.
-func awaitCommands(t *testing.T, nodes []*proc.Node) (admin string) {
-	t.Helper()
-	client := &http.Client{Timeout: check.Patience}
-	proc.Until(t, 2*check.Patience, func() (bool, string) {
-		for _, node := range nodes {
-			if text, err := os.ReadFile(filepath.Join(node.Dir, "admin.token")); err == nil {
-				admin = strings.TrimSpace(string(text))
-			}
-		}
-		if admin == "" && slices.Contains(nodes[0].Args, "--auth") {
-			return false, "no token was created"
-		}
-		request, err := http.NewRequest("GET", nodes[0].URL+"/v1/cluster", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if admin != "" {
-			request.Header.Set("X-Api-Key", admin)
-		}
-		response, err := client.Do(request)
-		if err != nil {
-			return false, err.Error()
-		}
-		defer response.Body.Close()
-		var status struct {
-			Commands uint32
-			Nodes    []struct{ Commands uint32 }
-		}
-		json.NewDecoder(response.Body).Decode(&status)
-		if status.Commands > 0 && !slices.ContainsFunc(status.Nodes, func(n struct{ Commands uint32 }) bool { return n.Commands != status.Commands }) {
-			return true, ""
-		}
-		return false, fmt.Sprintf("%s: %+v", response.Status, status)
-	})
-	return admin
+	c := proc.Start(t, 1, "--auth", "on")
+	c.AwaitToken()
+	return c.Nodes[0], c.Token
 }
 
 // command runs kgs against a node with a token.

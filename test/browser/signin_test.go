@@ -35,9 +35,10 @@ func balance(t *testing.T, address string, nodes []*proc.Node) {
 func TestPeopleSignIn(t *testing.T) {
 	t.Parallel()
 	idp, front := startProvider(t), ports.Reserve(t)
-	nodes := proc.Start(t, 2, append(idp.flags("http://"+front), "--log-level", "debug")...).Nodes
+	c := proc.Start(t, 2, append(idp.flags("http://"+front), "--log-level", "debug")...)
+	c.AwaitToken()
+	nodes := c.Nodes
 	balance(t, front, nodes)
-	awaitCommands(t, nodes)
 	home := "http://" + front + "/ui/"
 
 	// A code that this tab has not asked for signs nobody in.

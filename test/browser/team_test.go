@@ -26,10 +26,10 @@ func TestTeam(t *testing.T) {
 	idp, ca := startProvider(t), pebble.Start(t, 0)
 	site := teamSite{t, ca, ca.URL("s.example")}
 	c := proc.Layout{Nodes: 3, Args: append(ca.Args("s.example"), idp.flags(site.url)...), ArgsOf: ca.NodeArgs}.Start(t)
-	c.Token = awaitCommands(t, c.Nodes)
+	c.AwaitToken()
 
 	// The browser has no way to learn a CA from a flag. It accepts only the key of the certificate that Go has verified.
-	pin := sha256.Sum256(site.awaitCertificate(c.Nodes).RawSubjectPublicKeyInfo)
+	pin := sha256.Sum256(site.awaitCertificate(c).RawSubjectPublicKeyInfo)
 	browser, stop, err := launch(findBrowser(t), "Asia/Tokyo", chromedp.Flag("ignore-certificate-errors-spki-list", base64.StdEncoding.EncodeToString(pin[:])))
 	t.Cleanup(stop)
 	if err != nil {
@@ -111,13 +111,14 @@ func (s teamSite) ask(node *proc.Node, method, path, agent string) (*http.Respon
 }
 
 // awaitCertificate returns the certificate once all nodes serve it.
-func (s teamSite) awaitCertificate(nodes []*proc.Node) (leaf *x509.Certificate) {
+func (s teamSite) awaitCertificate(c *proc.Cluster) (leaf *x509.Certificate) {
 	s.t.Helper()
 	proc.Until(s.t, 3*check.Patience, func() (bool, string) {
 		leaf = nil
-		for _, node := range nodes {
+		for _, node := range c.Nodes {
 			response, err := s.ask(node, "GET", "livez", "")
 			if err != nil || leaf != nil && !leaf.Equal(response.TLS.PeerCertificates[0]) {
+				s.ca.RetryFailed(node, c.Token)
 				return false, fmt.Sprintf("%s lacks the certificate (error: %v)", node.ID, err)
 			}
 			leaf = response.TLS.PeerCertificates[0]

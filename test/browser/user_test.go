@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
@@ -55,18 +56,48 @@ func (p *page) choose(within, text string) {
 	p.clickOn(fmt.Sprintf("$$(%q).find((el) => el.textContent === %q)", within+" button", text))
 }
 
-// clickOn waits until nothing covers the element, and until no response is due that could move it.
+// clickOn clicks an element. It tries again if the page has moved the element before the mouse came down.
 func (p *page) clickOn(element string, options ...chromedp.MouseOption) {
+	p.t.Helper()
+	for range 10 {
+		x, y := p.aim(element)
+		p.do(chromedp.MouseClickXY(x, y, options...))
+		if !p.missed() {
+			return
+		}
+		p.t.Logf("%s has moved", element)
+	}
+	p.t.Fatalf("%s keeps moving", element)
+}
+
+// aim returns the middle of an element, once nothing covers it and no response is due that could move it. Updates in
+// the background still can, so the page does not get the next click if that begins elsewhere.
+func (p *page) aim(element string) (x, y float64) {
 	p.t.Helper()
 	p.until(`((el) => {
 		el.scrollIntoView({ block: "nearest" });
 		const { x, y, width, height } = el.getBoundingClientRect();
-		window.point = [x + width / 2, y + height / 2];
+		window.aimed = { el, point: [x + width / 2, y + height / 2] };
 		const sorting = $("#links-notice")?.textContent.includes("%"); // the page polls until the index is built
-		return !$("#progress") && !sorting && el.contains(document.elementFromPoint(...point));
+		return !$("#progress") && !sorting && el.contains(document.elementFromPoint(...aimed.point));
 	})(` + element + `)`)
-	point := evaluate[[]float64](p, "point")
-	p.do(chromedp.MouseClickXY(point[0], point[1], options...))
+	point := evaluate[[]float64](p, `window.dropMisses ??= (event) => {
+			if (event.type === "pointerdown") aimed.missed = !aimed.el.contains(event.target);
+			if (!aimed.missed) return;
+			event.preventDefault();
+			event.stopImmediatePropagation();
+		};
+		for (const name of ["pointerdown", "mousedown", "click"]) addEventListener(name, dropMisses, true);
+		aimed.point`)
+	return point[0], point[1]
+}
+
+// missed reports whether the last click was dropped. An error means that it has loaded another page.
+func (p *page) missed() bool {
+	ctx, cancel := context.WithTimeout(p.ctx, 30*time.Second)
+	defer cancel()
+	missed, _ := chromedp.Run(ctx, chromedp.Evaluate[bool]("!!window.aimed?.missed"))
+	return missed
 }
 
 // act chooses an item from the menu of a row.

@@ -25,6 +25,7 @@ func TestVisits(t *testing.T) {
 	robot.Body.Close()
 	p := open(t, 360, node.URL+"/ui/#visits?bots=1")
 	p.shows("#visit-figures", "In this range 3 All time 3 Bots, included 1")
+	p.reread() // on a slow machine, the page rarely reads the top links again
 	p.lists("#top-links a", "news|sale")
 	p.click("#with-bots input")
 	p.shows("#visit-figures", "In this range 2 All time 2 Bots, left out 1")
@@ -49,5 +50,5 @@ func TestVisits(t *testing.T) {
 	p.run(`location.hash = "#links/sale?days=1"`)
 	p.until(`$$("#link .bars i").length === 24 && $$('.bars i[data-tip$=": 1 visit"]').length === 1`)
 	p.lists("#tops bdi", "New Zealand|Direct|Firefox|Linux")
-	p.quiet()
+	p.quiet(indexBuilding(node, "/v1/visits"), indexBuilding(node, "/v1/tags?"))
 }

@@ -1,7 +1,6 @@
 package clients
 
 import (
-	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -71,10 +70,9 @@ func startCluster(t *testing.T) subject {
 	}
 	t.Cleanup(admin.Close)
 	space := client.NewKeyspace{Name: vouchers, Alphabet: "crockford32", Length: 12, Check: true, Redeemable: true}
-	proc.Until(t, patience, func() (bool, string) { // a new cluster may not use the newest commands yet
-		_, err := admin.CreateKeyspace(t.Context(), space)
-		return err == nil, fmt.Sprint(err)
-	})
+	if _, err := admin.CreateKeyspace(t.Context(), space); err != nil {
+		t.Fatal(err)
+	}
 	return subject{cluster: c, admin: admin, issued: new(sync.Map)}
 }
 

@@ -19,25 +19,16 @@ type outage struct {
 
 func (o *outage) run(t *testing.T, c *proc.Cluster) {
 	o.awaitProgress(t)
-	first := leader(t, c)
+	first := c.Leader()
 	first.Kill()
 	o.awaitProgress(t)
 	first.Start()
 	first.WaitReady(patience)
 
-	second := leader(t, c)
+	second := c.Leader()
 	second.Signal(syscall.SIGSTOP)
 	defer second.Signal(syscall.SIGCONT)
 	o.awaitProgress(t)
-}
-
-// leader returns a running node that has led recently.
-func leader(t *testing.T, c *proc.Cluster) (n *proc.Node) {
-	proc.Until(t, patience, func() (bool, string) {
-		n = c.Leader()
-		return n.Running(), "the leader is dead"
-	})
-	return n
 }
 
 // awaitProgress waits until each worker has begun and completed a call.

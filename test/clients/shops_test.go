@@ -63,7 +63,7 @@ func pythonShop(t *testing.T) (dir string, line []string) {
 // runShop returns the order that has got each voucher. It kills the leader at the first sale, halfway, and after
 // every thousand.
 func (s subject) runShop(t *testing.T, dir string, line []string, vouchers int) (sold map[string]string) {
-	victim := leader(t, s.cluster)
+	victim := s.cluster.Leader()
 	shop := exec.CommandContext(t.Context(), line[0], append(line[1:], strconv.Itoa(vouchers))...)
 	var faults proc.Output
 	shop.Dir, shop.Stderr = dir, &faults
@@ -85,7 +85,7 @@ func (s subject) runShop(t *testing.T, dir string, line []string, vouchers int) 
 			victim.Kill()
 			victim.Start()
 			victim.WaitReady(patience)
-			victim = leader(t, s.cluster)
+			victim = s.cluster.Leader()
 			kills++
 		}
 		code, order, _ := strings.Cut(sales.Text(), " ")

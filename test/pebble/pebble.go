@@ -32,6 +32,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/ports"
 	"github.com/kgs-cluster/kgs/test/proc"
@@ -197,6 +198,24 @@ func (ca *CA) Stall() (await func()) {
 	}
 	return func() {
 		check.AwaitTrue(ca.tb, "a node asks for a validation", func() bool { return asked.Err() != nil })
+	}
+}
+
+// RetryFailed ends a cluster's waits after failed orders, because Pebble's validations can time out on a busy machine.
+func (ca *CA) RetryFailed(n *proc.Node, token string) {
+	api, err := client.New(client.Config{Addrs: []string{n.URL}, Token: token})
+	if err != nil {
+		ca.tb.Fatal(err)
+	}
+	defer api.Close()
+	ctx, cancel := context.WithTimeout(ca.tb.Context(), time.Second)
+	defer cancel()
+	domains, _ := api.Domains(ctx)
+	for _, d := range domains {
+		if d.Certificate != nil && d.Certificate.Cause != "" {
+			ca.tb.Logf("retrying after %+v", *d.Certificate)
+			api.RetryCertificate(ctx, d.Name)
+		}
 	}
 }
 

@@ -115,13 +115,13 @@ func (n *Node) Running() bool {
 // Kill ends the process with SIGKILL and waits for it.
 func (n *Node) Kill() {
 	n.Signal(syscall.SIGKILL)
-	n.WaitExit(10 * time.Second)
+	n.WaitExit(check.Patience)
 }
 
 // Stop ends the process with SIGTERM, as an admin would, and returns its exit code.
 func (n *Node) Stop() int {
 	n.Signal(syscall.SIGTERM)
-	return n.WaitExit(20 * time.Second)
+	return n.WaitExit(check.Patience)
 }
 
 // WaitExit waits until the process has ended. It returns the exit code, or -1 if a signal ended the process.

@@ -3,7 +3,6 @@
 package proc
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -110,7 +109,7 @@ func Start(tb testing.TB, n int, args ...string) *Cluster {
 	return Layout{Nodes: n, Args: args}.Start(tb)
 }
 
-// Start starts the cluster and waits until all nodes are ready.
+// Start starts the cluster and waits until all nodes are ready. If it requires tokens, call AwaitToken next.
 func (l Layout) Start(tb testing.TB) *Cluster {
 	tb.Helper()
 	c := &Cluster{tb: tb, layout: l, web: web, Dir: l.Dir}
@@ -136,8 +135,9 @@ func (l Layout) Start(tb testing.TB) *Cluster {
 		node.Start()
 	}
 	for _, node := range c.Nodes {
-		node.WaitReady(30 * time.Second)
+		node.WaitReady(check.Patience)
 	}
+	c.awaitCommands()
 	return c
 }
 
@@ -210,6 +210,7 @@ func (c *Cluster) AwaitToken() {
 		}
 		return c.Token != "", "no admin token"
 	})
+	c.awaitCommands()
 }
 
 // URLs returns the addresses of the HTTP front ends.
@@ -219,35 +220,4 @@ func (c *Cluster) URLs() []string {
 		urls[i] = node.URL
 	}
 	return urls
-}
-
-// Leader waits until a node leads, and returns it.
-func (c *Cluster) Leader() *Node {
-	c.tb.Helper()
-	var leader *Node
-	Until(c.tb, 20*time.Second, func() (bool, string) {
-		for _, n := range c.Nodes {
-			var status struct{ Leader string }
-			request, err := http.NewRequest(http.MethodGet, n.URL+"/v1/cluster", nil)
-			if err != nil {
-				c.tb.Fatal(err)
-			}
-			if c.Token != "" {
-				request.Header.Set("X-Api-Key", c.Token)
-			}
-			response, err := c.web.Do(request)
-			if err != nil {
-				continue
-			}
-			err = json.NewDecoder(response.Body).Decode(&status)
-			response.Body.Close()
-			for _, m := range c.Nodes {
-				if err == nil && m.ID == status.Leader {
-					leader = m
-				}
-			}
-		}
-		return leader != nil, "no leader"
-	})
-	return leader
 }

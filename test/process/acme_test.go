@@ -2,7 +2,6 @@ package process
 
 import (
 	"bytes"
-	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -126,7 +125,7 @@ func TestACMERenewal(t *testing.T) {
 		var first []byte
 		c.awaitSlowly(n.ID+" serves a second certificate", func() error {
 			conn, err := tls.Dial("tcp", c.ca.HTTPS.Node(n.ID), &tls.Config{ServerName: "s.example", InsecureSkipVerify: true}) // a slow machine lets it expire
-			c.retryFailed(n)
+			c.ca.RetryFailed(n, "")
 			if err != nil {
 				return err
 			}
@@ -159,7 +158,7 @@ func (c acmeCluster) awaitServed(name string) {
 		c.awaitSlowly(n.ID+" serves "+name, func() error {
 			response, err := c.ca.Client(c.ca.HTTPS.Node(n.ID)).Get(c.ca.URL(name) + "/livez")
 			if err != nil {
-				c.retryFailed(n)
+				c.ca.RetryFailed(n, "")
 				return err
 			}
 			if response.ProtoMajor != 2 {
@@ -167,24 +166,6 @@ func (c acmeCluster) awaitServed(name string) {
 			}
 			return response.Body.Close()
 		})
-	}
-}
-
-// retryFailed ends the waits after failed orders, because Pebble's validations can time out on a busy machine.
-func (c acmeCluster) retryFailed(n *proc.Node) {
-	api, err := client.New(client.Config{Addrs: []string{n.URL}})
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	defer api.Close()
-	ctx, cancel := context.WithTimeout(c.t.Context(), time.Second)
-	defer cancel()
-	domains, _ := api.Domains(ctx)
-	for _, d := range domains {
-		if d.Certificate != nil && d.Certificate.Cause != "" {
-			c.t.Logf("retrying after %+v", *d.Certificate)
-			api.RetryCertificate(ctx, d.Name)
-		}
 	}
 }
 

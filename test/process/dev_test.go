@@ -55,7 +55,9 @@ func TestDevLeavesRemovedNodeStopped(t *testing.T) {
 	for run := range 2 {
 		out, stop := runDev(t, args...)
 		if run == 0 {
-			kgs(t, "cluster", "remove", "n3", "--timeout", "1m", "--addr", "127.0.0.1:"+strconv.Itoa(http))
+			insist(t, func() (string, error) {
+				return environment{}.run(t, "cluster", "remove", "n3", "--timeout", "1m", "--addr", "127.0.0.1:"+strconv.Itoa(http))
+			})
 		}
 		awaitText(t, out, "n3 was removed from the cluster and stays stopped")
 		if stop(); strings.Contains(out.String(), "it restarts") || strings.Contains(out.String(), "Deleted") {

@@ -1,7 +1,6 @@
 package process
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -31,8 +30,7 @@ func TestP8_DivergedProcessEnds(t *testing.T) {
 			t.Fatalf("%s ended with exit code %d", liar.ID, code)
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := t.Context()
 	api := connect(t, leader.URL)
 	stop()
 	state, before := filepath.Join(liar.Dir, "state"), filepath.Join(c.Dir, "before")
@@ -61,7 +59,7 @@ func TestP8_DivergedProcessEnds(t *testing.T) {
 	if code := liar.WaitExit(time.Second); code != 1 || !strings.Contains(said, "differs from the leader's") || !strings.Contains(said, "empty its data directory and join it again") {
 		t.Errorf("exit code %d:\n%s", code, said)
 	}
-	proc.Until(t, 10*time.Second, func() (bool, string) {
+	proc.Until(t, patience, func() (bool, string) {
 		a, errA := api.ClusterStatus(ctx)
 		b, errB := connect(t, other.URL).ClusterStatus(ctx)
 		if err := errors.Join(errA, errB); err != nil {

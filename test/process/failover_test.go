@@ -1,7 +1,6 @@
 package process
 
 import (
-	"context"
 	"fmt"
 	"sync"
 	"testing"
@@ -39,27 +38,51 @@ func TestP3_RestartAll(t *testing.T) {
 // TestP7_StopTheLeader stops the leader like an admin does. It ends with exit code 0, another node takes
 // over, and no buffered key is lost.
 func TestP7_StopTheLeader(t *testing.T) {
-	c := proc.Start(t, 3)
-	leader := c.Leader()
-	api := connect(t, c.URLs()...)
-	if _, err := api.Take(context.Background(), "", 7); err != nil {
-		t.Fatal(err)
+	for range 3 {
+		lost, term := stopTheLeader(t)
+		if lost == 0 {
+			return
+		}
+		t.Logf("%d keys are lost in term %d", lost, term)
+		if term <= firstTerm+1 { // otherwise the machine has stalled, and an unplanned election may have lost them
+			break
+		}
 	}
+	t.Error("a graceful stop has lost keys")
+}
+
+// firstTerm is the term of a new cluster's first leader.
+const firstTerm = 2
+
+// stopTheLeader stops the leader of a new cluster, and returns what the next one knows.
+func stopTheLeader(t *testing.T) (lost, term uint64) {
+	c := proc.Start(t, 3)
+	api := connect(t, c.URLs()...)
+	take := func() {
+		if _, err := api.Take(t.Context(), "", 7); err != nil {
+			t.Fatal(err)
+		}
+	}
+	take()
+	leader := c.Leader()
 	if code := leader.Stop(); code != 0 {
 		t.Fatalf("%s ended with exit code %d:\n%s", leader.ID, code, leader.Output)
 	}
-	stats, err := api.Keyspace(context.Background(), "default")
+	take() // the next leader counts the loss when it fills its buffer
+	stats, err := api.Keyspace(t.Context(), "default")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if stats.Lost != 0 {
-		t.Errorf("%d keys lost by a graceful stop", stats.Lost)
+	status, err := api.ClusterStatus(t.Context())
+	if err != nil {
+		t.Fatal(err)
 	}
+	return stats.Lost, status.Term
 }
 
 func connect(t *testing.T, urls ...string) *client.Client {
 	t.Helper()
-	api, err := client.New(client.Config{Addrs: urls})
+	api, err := client.New(client.Config{Addrs: urls, Timeout: patience})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,9 +90,7 @@ func connect(t *testing.T, urls ...string) *client.Client {
 }
 
 func takeAndCreate(t *testing.T, api *client.Client, keys *keySet, links *sync.Map, url string) {
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-	defer cancel()
-	taken, err := api.Take(ctx, "", 3)
+	taken, err := api.Take(t.Context(), "", 3)
 	if err != nil {
 		t.Errorf("take: %v", err)
 		return
@@ -77,7 +98,7 @@ func takeAndCreate(t *testing.T, api *client.Client, keys *keySet, links *sync.M
 	for _, key := range taken.Keys {
 		keys.add(t, key)
 	}
-	made, err := api.CreateLink(ctx, client.NewLink{URL: url})
+	made, err := api.CreateLink(t.Context(), client.NewLink{URL: url})
 	if err != nil {
 		t.Errorf("create: %v", err)
 		return

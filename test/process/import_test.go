@@ -180,7 +180,7 @@ func (d *dev) killLeader(t *testing.T) {
 	}
 	var old string
 	var term uint64
-	proc.Until(t, 10*time.Second, func() (bool, string) { old, term = leader(); return old != "", "no leader" })
+	proc.Until(t, patience, func() (bool, string) { old, term = leader(); return old != "", "no leader" })
 	text, err := os.ReadFile(filepath.Join(d.dir, old, "kgs.pid"))
 	if err != nil {
 		t.Fatal(err)
@@ -192,7 +192,7 @@ func (d *dev) killLeader(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	proc.Until(t, 10*time.Second, func() (bool, string) {
+	proc.Until(t, patience, func() (bool, string) {
 		now, later := leader() // the killed node may be back and win again
 		return now != "" && later > term, "no new leader after " + old
 	})
@@ -258,7 +258,7 @@ func writeLines(t *testing.T, w io.Writer, lines []string) {
 }
 
 var noFollow = &http.Client{
-	Timeout:       10 * time.Second,
+	Timeout:       patience,
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 

@@ -6,11 +6,17 @@ package process
 import (
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
+
+// patience limits a step that must succeed, and whose speed is not the point.
+const patience = time.Minute
 
 func TestMain(m *testing.M) {
 	code := m.Run()
@@ -51,3 +57,23 @@ func kgs(t *testing.T, args ...string) string {
 	t.Helper()
 	return environment{}.kgs(t, args...)
 }
+
+// insist runs an admin's command, which must succeed in the end. The cluster refuses a removal or a transfer if a node
+// stalls for a second. And if a removal is slow, the command's next attempt finds no node.
+func insist(t *testing.T, run func() (string, error)) {
+	t.Helper()
+	proc.Until(t, patience, func() (bool, string) {
+		out, err := run()
+		if err == nil || strings.Contains(out, client.ErrOutcomeUnknown.Error()) && strings.Contains(out, client.CodeNodeNotFound) {
+			return true, ""
+		}
+		if !stalled.MatchString(out) {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		t.Log(out)
+		time.Sleep(time.Second)
+		return false, out
+	})
+}
+
+var stalled = regexp.MustCompile(`there is no healthy majority|leadership stays with|no voter can take leadership over`)

@@ -1,16 +1,12 @@
 package process
 
 import (
-	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
-	"time"
 
 	"github.com/kgs-cluster/kgs/test/ports"
 	"github.com/kgs-cluster/kgs/test/proc"
@@ -46,22 +42,9 @@ func TestReadme(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "Makefile"), []byte(makefile), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	said, err := os.Create(filepath.Join(t.TempDir(), "said"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer said.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	shell := exec.CommandContext(ctx, "sh", "-c", "set -e\n"+block+"\nfor node in $(echo $KGS_ADDR | tr , ' '); do kgs links list --addr $node; done")
-	shell.Dir, shell.Stdout, shell.Stderr = dir, said, said
-	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	shell.Cancel = func() error { return syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) }
-	if err = shell.Start(); err == nil {
-		defer syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) // the nodes are still running when their shell has ended
-		err = shell.Wait()
-	}
-	if output, _ := os.ReadFile(said.Name()); err != nil || strings.Count(string(output), "https://go.dev/") != 4 { // created once, and listed by three nodes
+	const list = "for node in $(echo $KGS_ADDR | tr , ' '); do kgs links list --addr $node --timeout 1m; done"
+	err = runShell(t, dir, "sh -e >said 2>&1 <<'END'\n"+block+"\n"+list+"\nEND")
+	if output, _ := os.ReadFile(filepath.Join(dir, "said")); err != nil || strings.Count(string(output), "https://go.dev/") != 4 { // created once, and listed by three nodes
 		t.Fatalf("%v\n%s\noutput:\n%s", err, block, output)
 	}
 }

@@ -27,6 +27,7 @@ func TestRecoverALostMajority(t *testing.T) {
 		}
 	}
 	use(c.URLs()...)
+	checkLinks(t, c, &links) // a recovery loses what the survivor has not received yet
 	survivor, lost := c.Nodes[2], []*proc.Node{c.Nodes[0], c.Nodes[1]}
 	recoverWith := func(want int, args ...string) string {
 		t.Helper()

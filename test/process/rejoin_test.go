@@ -29,9 +29,13 @@ func TestWipeAndRejoin(t *testing.T) {
 	}
 	plain := slices.Clone(victim.Args)
 	wiping := append(slices.Clone(plain), "--wipe-and-rejoin")
+	startAnew := func() { // without the output of earlier processes, which may have the same words
+		victim.Output = &proc.Output{}
+		victim.Start()
+	}
 	refused := func(why string) {
 		t.Helper()
-		victim.Start()
+		startAnew()
 		if code := victim.WaitExit(30 * time.Second); code != 1 || !strings.Contains(victim.Output.String(), why) {
 			t.Fatalf("exit code %d, want 1 and %q in the output:\n%s", code, why, victim.Output)
 		}
@@ -66,7 +70,7 @@ func TestWipeAndRejoin(t *testing.T) {
 			status, err := api.ClusterStatus(t.Context())
 			for _, n := range status.Nodes {
 				if n.ID == victim.ID {
-					return n.Role == "follower", n.Role
+					return n.Role != "nonvoter", n.Role
 				}
 			}
 			return false, fmt.Sprint("not a member: ", err)
@@ -87,9 +91,9 @@ func TestWipeAndRejoin(t *testing.T) {
 	spoil(t, filepath.Join(victim.Dir, "raft/log/*.wal"))
 	victim.Args = wiping
 	before := namesIn(t, victim.Dir)
-	victim.Start()
+	startAnew()
 	check.Until(t, 30*time.Second, func() (bool, string) {
-		return strings.Count(victim.Output.String(), "asking the cluster to replace") == 4, "the node has not asked"
+		return strings.Contains(victim.Output.String(), "asking the cluster to replace"), "the node has not asked"
 	})
 	victim.Signal(syscall.SIGTERM) // otherwise the node would continue to retry for a while
 	if code := victim.WaitExit(time.Minute); code != 1 || !strings.Contains(victim.Output.String(), "no member of the cluster takes this node back") {

@@ -204,14 +204,24 @@ func (s *supervisor) shell(n *proc.Node, command string) {
 		"kgs-1", n.ID, "/var/lib/private/kgs", n.Dir, "/var/lib/kgs/node", n.Dir, "/var/lib/kgs", link,
 		"/etc/kgs/kgs.env", n.Dir+".env", "/etc/kgs/tls", s.CertDir(),
 	).Replace(command)
-	runIn(s.t, s.Dir, command, "KGS_ADDR="+strings.Join(s.URLs(), ","), "KGS_TOKEN="+s.Token, "KGS_CA="+s.CA())
+	insist(s.t, func() (string, error) {
+		return tryIn(s.t, s.Dir, command, "KGS_ADDR="+strings.Join(s.URLs(), ","), "KGS_TOKEN="+s.Token, "KGS_CA="+s.CA())
+	})
 }
 
 // beyondTest matches the programs and paths of a real installation.
 var beyondTest = regexp.MustCompile(`\b(systemctl|systemd-run|docker|kubectl|sudo)\b|[ =>]/(etc|var|run)/`)
 
 // runIn runs a command in a folder of dir. The command must succeed, and stay within dir.
-func runIn(t *testing.T, dir, command string, env ...string) {
+func runIn(t *testing.T, dir, command string) {
+	t.Helper()
+	if out, err := tryIn(t, dir, command); err != nil {
+		t.Fatalf("%s: %v\n%s", command, err, out)
+	}
+}
+
+// tryIn is runIn for a command that may fail.
+func tryIn(t *testing.T, dir, command string, env ...string) (string, error) {
 	t.Helper()
 	if beyondTest.MatchString(strings.ReplaceAll(command, dir, "DIR")) {
 		t.Fatalf("this test does not know how to run: %s", command)
@@ -222,7 +232,6 @@ func runIn(t *testing.T, dir, command string, env ...string) {
 	if err := os.MkdirAll(cmd.Dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", command, err, out)
-	}
+	out, err := cmd.CombinedOutput()
+	return string(out), err
 }

@@ -141,7 +141,7 @@ func takeSecurely(t *testing.T, c *proc.Cluster, keys *keySet, n *proc.Node) {
 
 func connectSecurely(t *testing.T, c *proc.Cluster, urls ...string) *client.Client {
 	t.Helper()
-	api, err := client.New(client.Config{Addrs: urls, TLS: c.Trust()})
+	api, err := client.New(client.Config{Addrs: urls, TLS: c.Trust(), Timeout: patience})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,6 @@
 package process
 
 import (
-	"context"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -38,10 +37,9 @@ func TestTokens(t *testing.T) {
 		return token != "", "no token was created"
 	})
 	c.Token = token
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := t.Context()
 	as := func(n *proc.Node, token string) *client.Client {
-		api, err := client.New(client.Config{Addrs: []string{n.URL}, Token: token})
+		api, err := client.New(client.Config{Addrs: []string{n.URL}, Token: token, Timeout: patience})
 		if err != nil {
 			t.Fatal(err)
 		}

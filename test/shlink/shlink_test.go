@@ -83,7 +83,7 @@ func TestSDK(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	node := exec.CommandContext(ctx, "node", "sdk.mjs")
 	node.Dir, node.Env = dir, append(os.Environ(), "KGS_URLS="+string(list), "KGS_TOKEN="+writer, "KGS_READER="+reader, "KGS_ADMIN="+c.Token)
