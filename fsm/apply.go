@@ -79,30 +79,21 @@ func (m *Machine) applyEntry(e LogEntry) ([]*pb.Result, error) {
 	m.tx.State.Clock = max(m.tx.State.Clock, entry.Time)
 	results := make([]*pb.Result, len(entry.Commands))
 	for i, cmd := range entry.Commands {
-		result, err := m.dedup.Apply(cmd)
-		if err != nil {
-			return nil, err
-		}
-		results[i] = result
+		results[i] = m.dedup.Apply(cmd)
 	}
 	sweep := 2*len(entry.Commands) + 8 // more rows than the entry can add, so that due ones cannot pile up
 	m.dedup.Sweep(sweep)
 	if !m.restorer.Pending() { // a restore needs the staged backup, and has already counted the links
 		m.restorer.Sweep()
-		if err := m.links.Sweep(sweep); err != nil {
-			return nil, err
-		}
+		m.links.Sweep(sweep)
 	}
 	m.writeChanged()
-	if m.restorer.Pending() && m.tx.Damage() == nil {
+	if m.restorer.Pending() && m.tx.Err() == nil {
 		return results, m.replaceState()
 	}
 	m.tx.Batch.EndEntry(e.Index, e.Term)
-	if err := m.tx.Batch.Err(); err != nil {
+	if err := m.tx.Err(); err != nil {
 		return nil, err
-	}
-	if m.tx.Damage() != nil {
-		return nil, m.tx.Damage()
 	}
 	m.changes.EndEntry(e.Index)
 	m.chains.add(e.Index, m.tx.Batch.Applied().Chain)
@@ -137,7 +128,10 @@ func (m *Machine) writeChanged() {
 }
 
 // execute applies a command that has not been answered before.
-func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
+func (m *Machine) execute(cmd *pb.Command) *pb.Result {
+	if m.tx.Err() != nil {
+		return &pb.Result{} // nobody gets it
+	}
 	switch op := cmd.Op.(type) {
 	case *pb.Command_CreateLink:
 		return m.links.Create(op.CreateLink)
@@ -158,29 +152,29 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 	case *pb.Command_BuildIndex:
 		return m.indexes.Build(op.BuildIndex)
 	case *pb.Command_Generate:
-		return m.keys.Generate(op.Generate), nil
+		return m.keys.Generate(op.Generate)
 	case *pb.Command_Lease:
-		return m.keys.Lease(op.Lease), nil
+		return m.keys.Lease(op.Lease)
 	case *pb.Command_Release:
-		return m.keys.Release(op.Release), nil
+		return m.keys.Release(op.Release)
 	case *pb.Command_ReturnKeys:
-		return m.keys.Return(op.ReturnKeys), nil
+		return m.keys.Return(op.ReturnKeys)
 	case *pb.Command_TakeCodes:
-		return m.codes.Take(op.TakeCodes), nil
+		return m.codes.Take(op.TakeCodes)
 	case *pb.Command_ChangeCode:
-		return m.codes.Change(op.ChangeCode), nil
+		return m.codes.Change(op.ChangeCode)
 	case *pb.Command_RevokeTake:
-		return m.codes.RevokeTake(op.RevokeTake), nil
+		return m.codes.RevokeTake(op.RevokeTake)
 	case *pb.Command_StageBackup:
-		return m.restorer.Stage(op.StageBackup), nil
+		return m.restorer.Stage(op.StageBackup)
 	case *pb.Command_RestoreBackup:
 		return m.restorer.Complete(op.RestoreBackup)
 	case *pb.Command_BeginRestore:
-		return m.restorer.Begin(op.BeginRestore, cmd.Idempotency), nil
+		return m.restorer.Begin(op.BeginRestore, cmd.Idempotency)
 	case *pb.Command_AbortRestore:
-		return m.restorer.Abort(op.AbortRestore), nil
+		return m.restorer.Abort(op.AbortRestore)
 	case *pb.Command_InitCluster:
-		return m.initCluster(op.InitCluster), nil
+		return m.initCluster(op.InitCluster)
 	case *pb.Command_PutNode:
 		return members.Put(&m.tx, op.PutNode)
 	case *pb.Command_RemoveNode:
@@ -188,22 +182,22 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 	case *pb.Command_ReadmitNode:
 		return members.Readmit(&m.tx, op.ReadmitNode)
 	case *pb.Command_ChangeCertificates:
-		return m.certificates.Change(op.ChangeCertificates), nil
+		return m.certificates.Change(op.ChangeCertificates)
 	case *pb.Command_PutDomain:
-		return m.domains.Put(op.PutDomain), nil
+		return m.domains.Put(op.PutDomain)
 	case *pb.Command_DeleteDomain:
-		return m.deleteDomain(op.DeleteDomain), nil
+		return m.deleteDomain(op.DeleteDomain)
 	case *pb.Command_CreateToken:
 		if refused := m.keys.Need(op.CreateToken.Keyspace); refused != nil {
-			return refused, nil
+			return refused
 		}
-		return m.tokens.Create(op.CreateToken), nil
+		return m.tokens.Create(op.CreateToken)
 	case *pb.Command_RevokeToken:
-		return m.tokens.Revoke(op.RevokeToken), nil
+		return m.tokens.Revoke(op.RevokeToken)
 	case *pb.Command_PutWebhook:
-		return m.webhooks.Put(op.PutWebhook), nil
+		return m.webhooks.Put(op.PutWebhook)
 	case *pb.Command_DeleteWebhook:
-		return m.webhooks.Delete(op.DeleteWebhook), nil
+		return m.webhooks.Delete(op.DeleteWebhook)
 	case *pb.Command_RecordDelivery:
 		return m.webhooks.RecordDelivery(op.RecordDelivery)
 	case *pb.Command_SweepWebhook:
@@ -211,24 +205,25 @@ func (m *Machine) execute(cmd *pb.Command) (*pb.Result, error) {
 	case *pb.Command_RecoverCluster:
 		return m.recoverCluster(op.RecoverCluster)
 	case *pb.Command_CreateKeyspace:
-		return m.keys.Create(op.CreateKeyspace), nil
+		return m.keys.Create(op.CreateKeyspace)
 	case *pb.Command_RaiseVersion:
-		return m.raiseVersion(op.RaiseVersion), nil
+		return m.raiseVersion(op.RaiseVersion)
 	case *pb.Command_GrowKeyspace:
-		return m.keys.Grow(op.GrowKeyspace), nil
+		return m.keys.Grow(op.GrowKeyspace)
 	case *pb.Command_UpdateKeyspace:
 		result := m.keys.Update(op.UpdateKeyspace)
 		if result.Code == pb.Code_OK && op.UpdateKeyspace.AcceptLostRedemptions {
 			m.codes.Resume(op.UpdateKeyspace.Keyspace)
 		}
-		return result, nil
+		return result
 	case *pb.Command_SetRetention:
-		return retention.Set(&m.tx, op.SetRetention), nil
+		return retention.Set(&m.tx, op.SetRetention)
 	case *pb.Command_SetClock:
 		return m.setClock(op.SetClock)
 	case *pb.Command_RequireTokens:
-		return m.tokens.Require(op.RequireTokens), nil
+		return m.tokens.Require(op.RequireTokens)
 	default:
-		return nil, ErrUnknownCommand
+		m.tx.Fail(ErrUnknownCommand)
+		return &pb.Result{}
 	}
 }

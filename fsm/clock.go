@@ -3,6 +3,7 @@ package fsm
 import (
 	"time"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/linktable"
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -19,67 +20,37 @@ import (
 const (
 	// clockDoubt is the largest accepted difference between the clocks of the leader and of the caller.
 	clockDoubt = 2 * time.Minute
-	// setClockWork limits the work of one SetClock: reading a link costs 1, rewriting
-	// a row costs rewrittenRow.
+	// setClockWork is the linktable.Budget of one SetClock.
 	setClockWork = 10_000
-	rewrittenRow = 10
 )
 
-func (m *Machine) setClock(op *pb.SetClock) (*pb.Result, error) {
+func (m *Machine) setClock(op *pb.SetClock) *pb.Result {
 	now := m.tx.Time
 	if doubt := clockDoubt.Milliseconds(); op.Time < now-doubt || op.Time > now+doubt {
 		return refusal.New(pb.Code_CLOCKS_DIFFER, "it is %s by the leader's clock, %s by that of who asks",
-			time.UnixMilli(now).UTC().Format(time.RFC3339), time.UnixMilli(op.Time).UTC().Format(time.RFC3339)), nil
+			time.UnixMilli(now).UTC().Format(time.RFC3339), time.UnixMilli(op.Time).UTC().Format(time.RFC3339))
 	}
 	next := max(op.From, "\x00") // lower than the key of any link
 	// Delete the records that are due before the clock goes back, or they would be valid again. Before version 7, a
 	// repeated request could then get keys that another caller has by now.
-	const most = setClockWork / rewrittenRow
+	const most = setClockWork / linktable.RewriteCost
 	records := m.tx.State.IdempotencyRecords
 	m.dedup.SweepRecords(m.tx.SweepBy(), most)
 	if gone := records - m.tx.State.IdempotencyRecords; gone == most { // there may be more
-		return &pb.Result{Count: gone, Next: next}, nil
+		return &pb.Result{Count: gone, Next: next}
 	}
 	state := m.tx.State
 	state.Clock = now
 	state.DueBy, state.DueNext = min(state.DueBy, now), min(state.DueNext, now)
-	r := &restampBudget{left: setClockWork}
+	r := &linktable.Budget{Left: setClockWork}
 	m.dedup.RestampSessions(r.Spend)
 	m.tokens.Restamp(now, r.Spend)
 	m.webhooks.Restamp(now, r.Spend)
 	m.restorer.Restamp(now)
-	if err := m.dedup.RestampRecords(now, r.Spend); err != nil {
-		return nil, err
-	}
+	m.dedup.RestampRecords(now, r.Spend)
 	m.keys.Restamp(now, r.Spend)
 	if !r.IsSpent() {
-		var err error
-		if next, err = m.links.Restamp(op.From, now, r); err != nil {
-			return nil, err
-		}
+		next = m.links.Restamp(op.From, now, r)
 	}
-	return &pb.Result{Count: r.count, Next: next}, nil
-}
-
-// restampBudget limits the work of one SetClock.
-type restampBudget struct {
-	left  int
-	count uint64 // rewritten rows
-}
-
-// IsSpent reports whether the command has done enough.
-func (r *restampBudget) IsSpent() bool { return r.left <= 0 }
-
-// CountRead counts a link that was read.
-func (r *restampBudget) CountRead() { r.left-- }
-
-// Spend reserves the cost of rewriting a row. It returns false when the command has done
-// enough; the next one continues.
-func (r *restampBudget) Spend() bool {
-	if r.IsSpent() {
-		return false
-	}
-	r.left -= rewrittenRow
-	r.count++
-	return true
+	return &pb.Result{Count: r.Rewritten, Next: next}
 }

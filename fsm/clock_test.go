@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/linktable"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
 	"github.com/kgs-cluster/kgs/store"
@@ -265,7 +266,7 @@ func TestSetClockInParts(t *testing.T) {
 	right := d.now
 	d.now += year + 77
 	var keys []string
-	for i := range 3 * setClockWork / rewrittenRow / 1000 {
+	for i := range 3 * setClockWork / linktable.RewriteCost / 1000 {
 		cmds := make([]*pb.Command, 1000)
 		for j := range cmds {
 			keys = append(keys, fmt.Sprintf("link-%d-%d", i, j))
@@ -290,7 +291,7 @@ func TestSetClockInParts(t *testing.T) {
 		} else {
 			check(t, other.m.Restore(bytes.NewReader(d.stream())))
 		}
-		if results[0][0].Count > setClockWork/rewrittenRow {
+		if results[0][0].Count > setClockWork/linktable.RewriteCost {
 			t.Fatalf("one command wrote %d rows", results[0][0].Count)
 		}
 		from, changed = results[0][0].Next, changed+results[0][0].Count

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 
 	"google.golang.org/protobuf/proto"
@@ -49,9 +50,7 @@ func (m *Machine) Space(name string) (perm *keyspace.Permutation, id uint32, err
 }
 
 func (m *Machine) publishedLengths(name string) ([]spacerow.Length, error) {
-	if name == "" {
-		name = DefaultKeyspace
-	}
+	name = cmp.Or(name, DefaultKeyspace)
 	if lengths := m.keys.Published().Lengths[name]; lengths != nil {
 		return lengths, nil
 	}
@@ -124,28 +123,17 @@ type KeyState struct {
 // Key returns the state of a key, or ErrNotInKeyspace if the string is not a key of the key space. It reads
 // Crockford's alphabet as Respell does.
 func (m *Machine) Key(space, key string) (KeyState, error) {
-	if space == "" {
-		space = DefaultKeyspace
-	}
 	lengths, err := m.publishedLengths(space)
 	if err != nil {
 		return KeyState{}, err
 	}
-	s, meant := lengths[len(lengths)-1], key
-	for _, length := range lengths {
-		if read, ok := spacerow.Respell(length.Perm.Space(), key); ok {
-			s, meant = length, read
-			break
-		} else if length.Perm.Space().KeyLength() == len(key) {
-			s = length
-		}
-	}
+	s, meant := spacerow.Locate(lengths, key)
 	pos, ok := s.Perm.Position(meant)
 	canonical, _ := s.Perm.Canonical(meant)
 	if !ok {
 		return KeyState{}, fmt.Errorf("%w: %s: %s", ErrNotInKeyspace, key, s.Perm.Fault(meant))
 	}
-	state := KeyState{Keyspace: space, Key: canonical, Position: pos}
+	state := KeyState{Keyspace: cmp.Or(space, DefaultKeyspace), Key: canonical, Position: pos}
 	view, err := m.db.View() // a consistent view, because the key may be moving between tables
 	if err != nil {
 		return KeyState{}, err

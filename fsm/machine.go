@@ -83,9 +83,9 @@ func newMachine(db *store.DB, changes *ChangeLog) (*Machine, error) {
 	m.keys = keytable.New(&m.tx)
 	m.domains = domains.New(&m.tx)
 	m.certificates = certificates.New(&m.tx)
-	m.tokens = tokens.New(&m.tx, m.domains)
-	m.webhooks = webhooks.New(&m.tx, m.domains)
-	m.codes = codes.New(&m.tx, m.keys, m.webhooks)
+	m.tokens = tokens.New(&m.tx, m.domains.Need)
+	m.webhooks = webhooks.New(&m.tx, m.domains.Need)
+	m.codes = codes.New(&m.tx, m.keys, m.webhooks.QueueCode)
 	m.visits = tally.New(&m.tx)
 	m.journal = tally.NewJournal(&m.tx)
 	m.indexes = lists.NewIndexes(&m.tx, m.visits)
@@ -93,7 +93,7 @@ func newMachine(db *store.DB, changes *ChangeLog) (*Machine, error) {
 		Keys: m.keys, Domains: m.domains, Webhooks: m.webhooks, Visits: m.visits, Journal: m.journal, Indexes: m.indexes,
 		Changes: m.changes, Cache: &m.cache,
 	})
-	m.restorer = restore.New(db, &m.tx, m.webhooks)
+	m.restorer = restore.New(db, &m.tx, m.webhooks.AnnounceRestore)
 	if err := m.load(); err != nil {
 		return nil, err
 	}

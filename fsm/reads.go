@@ -76,12 +76,8 @@ func (m *Machine) scanLinks(from []byte, visit func(key, row []byte) bool) error
 
 // State returns the row with the cluster's counters and clock.
 func (m *Machine) State() (*pb.ClusterState, error) {
-	value, ok, err := m.db.Get(store.Meta, schema.StateKey)
 	row := &pb.ClusterState{}
-	if err != nil || !ok {
-		return row, err
-	}
-	return row, proto.Unmarshal(value, row)
+	return row, schema.GetRow(m.db, store.Meta, schema.StateKey, row)
 }
 
 // Position returns the last applied index and the hash chain there. The proposer puts them into an entry for

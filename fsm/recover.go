@@ -17,22 +17,18 @@ import (
 // because their keys may have been returned and issued to another caller.
 //
 // After the first check nothing can be refused: no caller waits for the result.
-func (m *Machine) recoverCluster(op *pb.RecoverCluster) (*pb.Result, error) {
+func (m *Machine) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	if op.Node.GetId() == "" {
-		return refusal.New(pb.Code_INVALID, "a recovery needs its node"), nil
+		return refusal.New(pb.Code_INVALID, "a recovery needs its node")
 	}
-	if err := members.RemoveOthers(&m.tx, op.Node); err != nil {
-		return nil, err
-	}
+	members.RemoveOthers(&m.tx, op.Node)
 	if op.Grow {
 		m.upgradeTo(cmdset.Growth)
 	}
 	m.upgradeTo(op.Version) // the only member knows this version
 	if m.tx.Uses(cmdset.Recoveries) {
 		lostlog.Record(&m.tx, m.tx.State, nil, op.Jumps, op.AutoFloor)
-		if err := m.dedup.ForgetTakes(m.tx.Committed); err != nil {
-			return nil, err
-		}
+		m.dedup.ForgetTakes(m.tx.Committed)
 	}
 	m.restorer.AbortAfterRecovery()
 	m.webhooks.AnnounceRecovery()
@@ -40,7 +36,7 @@ func (m *Machine) recoverCluster(op *pb.RecoverCluster) (*pb.Result, error) {
 	m.tx.State.ReceiptSecret = nextSecret(m.tx.State.ReceiptSecret)
 	m.tx.Unpublished = true
 	m.changes.Cut(m.tx.Index) // watchers may have seen a different end of the log
-	return &pb.Result{Restored: &pb.Restored{Links: m.tx.State.Links, Keyspaces: m.keys.Recover(op)}}, nil
+	return &pb.Result{Restored: &pb.Restored{Links: m.tx.State.Links, Keyspaces: m.keys.Recover(op)}}
 }
 
 // nextSecret returns a secret that cannot be derived from receipts.

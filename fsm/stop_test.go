@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"testing"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -70,6 +71,39 @@ func TestMachineStops(t *testing.T) {
 			good := d.entry(generate(digits, 100), request(generate(digits, 1), 5, 1, 1), cmd(&pb.PutNode{Node: &pb.Node{Id: "x"}}))
 			good.Index = d.m.Applied() + 1
 			d.expectStop(c.want, good, bad)
+		})
+	}
+}
+
+// Every command that meets a row which it cannot decode stops the machine, and the next one does not run.
+func TestUndecodableRowsStopTheMachine(t *testing.T) {
+	for _, c := range []struct {
+		table   store.Table
+		key     string
+		command *pb.Command
+	}{
+		{store.Links, "a", visit("a")},
+		{store.Links, "a", visitedOnce("a")},
+		{store.Links, "a", cmd(&pb.CreateLink{FindIfExists: true, Link: &pb.Link{}})},
+		{store.Links, "a", buildIndex(listIndex(ByNewest) | perDomain)},
+		{store.Links, "a", setClock(1_000_000*minute, "")},
+		{store.LinkVisits, "a", visitedOnce("a")},
+		{store.LinkVisits, "a", cmd(&pb.DeleteVisits{Key: "a"})},
+		{store.LinkVisits, "\x00default", cmd(&pb.AddVisits{Misses: 1})},
+		{store.LinkVisits, "\x00default", cmd(&pb.DeleteVisits{Missed: true})},
+		{store.Nodes, "n2", cmd(&pb.PutNode{Node: &pb.Node{Id: "n2"}})},
+		{store.Nodes, "n2", recoverWith()},
+		{store.Idempotency, "k", idempotent(alias("b"), "k")},
+		{store.Idempotency, "k", recoverWith()},
+	} {
+		t.Run(fmt.Sprintf("%s, %T", c.table, c.command.Op), func(t *testing.T) {
+			d := newDriver(t)
+			d.ok(alias("a"))
+			d.damage(c.table, []byte(c.key))
+			d.expectStop(nil, d.entry(c.command, alias("next")))
+			if d.m.tx.State.Links != 1 {
+				t.Error("a link was created after the damage was found")
+			}
 		})
 	}
 }

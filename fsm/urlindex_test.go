@@ -226,7 +226,7 @@ func TestFindAfterManyDeletions(t *testing.T) {
 	defer d.m.tx.Batch.Close()
 	urls := urlindex.ForEntry(&d.m.tx)
 	for i := range 20 {
-		must(urls.Find("", &pb.Link{Url: fmt.Sprint("new page ", i)}))
+		urls.Find("", &pb.Link{Url: fmt.Sprint("new page ", i)})
 		equal(t, d.m.tx.Batch.Passed(), 0)
 	}
 }

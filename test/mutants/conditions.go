@@ -3,7 +3,7 @@ package main
 // conditions are fields of requests that are ignored.
 var conditions = []bug{
 	{name: "if-version-ignored", words: "a change that was meant for another version of a link is made",
-		edits: []edit{{"fsm/internal/linktable/change.go", "want != nil && *want != link.Version {", "false {"}}, profile: "kills"},
+		edits: []edit{{"fsm/internal/linktable/change.go", "version != nil && *version != link.Version:", "false:"}}, profile: "kills"},
 	{name: "if-version-dropped", words: "the front end does not pass if_version on",
 		edits: []edit{{"httpapi/internal/linkjson/decode.go", "	update.IfVersion = version\n", ""}}, profile: "kills"},
 	{name: "deletion-without-version", words: "the front end deletes a link whatever its version",

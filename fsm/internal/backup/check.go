@@ -40,7 +40,7 @@ type checkedSpace struct {
 }
 
 func newChecker(h *pb.BackupHeader) *checker {
-	return &checker{header: h, owners: map[string]uint64{}}
+	return &checker{header: h, domains: domainCheck{links: map[string]uint64{}}, owners: map[string]uint64{}}
 }
 
 // row checks one row. It returns ErrInvalid.
@@ -214,9 +214,6 @@ type domainCheck struct {
 func (c *domainCheck) link(id []byte) {
 	if id[0] != schema.DomainMark[0] {
 		return
-	}
-	if c.links == nil {
-		c.links = map[string]uint64{}
 	}
 	if domain, _ := schema.SplitID(string(id)); domain != "" {
 		c.links[domain]++

@@ -101,15 +101,7 @@ var errMalformed = errors.New("a malformed row")
 // locate returns the place of the code that a text means, and the code as it is issued. Its refusals do not repeat the
 // text, because errors end up in logs.
 func locate(lengths []spacerow.Length, text string) (_ place, code string, refused *pb.Result) {
-	in, meant := lengths[len(lengths)-1], text
-	for _, length := range lengths {
-		if read, ok := spacerow.Respell(length.Perm.Space(), text); ok {
-			in, meant = length, read
-			break
-		} else if length.Perm.Space().KeyLength() == len(text) {
-			in = length
-		}
-	}
+	in, meant := spacerow.Locate(lengths, text)
 	pos, ok := in.Perm.Position(meant)
 	if !ok {
 		return place{}, "", &pb.Result{Code: pb.Code_CODE_MISTYPED, Detail: in.Perm.Fault(meant)}

@@ -28,9 +28,7 @@ type Keys interface {
 }
 
 // Listener is told about each redemption and each undo of one.
-type Listener interface {
-	QueueCode(kind pb.WebhookEvent_Type, op *pb.ChangeCode, change *pb.CodeChange)
-}
+type Listener func(kind pb.WebhookEvent_Type, op *pb.ChangeCode, change *pb.CodeChange)
 
 // Table applies the commands for codes. It belongs to the applying goroutine.
 type Table struct {
@@ -166,7 +164,7 @@ func (t *Table) redeem(op *pb.ChangeCode, c *issuedCode, change *pb.CodeChange) 
 	}
 	change.Time, change.UsesLeft = t.now(), usesLeft(c.take, c.use)-1
 	t.book.redeem(c, op.Reference, &pb.Redemption{Time: change.Time, UsesLeft: change.UsesLeft})
-	t.listener.QueueCode(pb.WebhookEvent_CODE_REDEEMED, op, change)
+	t.listener(pb.WebhookEvent_CODE_REDEEMED, op, change)
 	return pb.Code_OK
 }
 
@@ -179,7 +177,7 @@ func (t *Table) undo(op *pb.ChangeCode, c *issuedCode, change *pb.CodeChange) {
 	}
 	change.Time, change.UsesLeft = r.GetTime(), usesLeft(c.take, c.use)
 	if first && r != nil {
-		t.listener.QueueCode(pb.WebhookEvent_CODE_UNDONE, op, change)
+		t.listener(pb.WebhookEvent_CODE_UNDONE, op, change)
 	}
 }
 

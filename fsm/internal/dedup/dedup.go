@@ -16,7 +16,7 @@ import (
 // Filter stands between the log and the commands' effects. It belongs to the applying goroutine.
 type Filter struct {
 	tx      *txn.Txn
-	execute func(*pb.Command) (*pb.Result, error)
+	execute func(*pb.Command) *pb.Result
 
 	sessions      map[uint64]*session
 	dirtySessions []*session
@@ -24,12 +24,12 @@ type Filter struct {
 }
 
 // New returns a Filter that has yet to be loaded. It calls execute for each command that has not been answered before.
-func New(tx *txn.Txn, execute func(*pb.Command) (*pb.Result, error)) *Filter {
+func New(tx *txn.Txn, execute func(*pb.Command) *pb.Result) *Filter {
 	return &Filter{tx: tx, execute: execute}
 }
 
 // Apply applies cmd, unless it has been applied before: then it returns the answer given then.
-func (f *Filter) Apply(cmd *pb.Command) (*pb.Result, error) {
+func (f *Filter) Apply(cmd *pb.Command) *pb.Result {
 	id := cmd.Request
 	if id == nil {
 		return f.applyIdempotent(cmd)
@@ -38,22 +38,19 @@ func (f *Filter) Apply(cmd *pb.Command) (*pb.Result, error) {
 	f.forgetAnswered(s, id.Answered)
 	if id.Seq < s.row.Answered {
 		// A late copy: the front end has received the answer or has given up.
-		return refusal.New(pb.Code_OUTCOME_UNKNOWN, "request %x-%d was closed by its sender", id.Session, id.Seq), nil
+		return refusal.New(pb.Code_OUTCOME_UNKNOWN, "request %x-%d was closed by its sender", id.Session, id.Seq)
 	}
 	if k, ok := s.answers[id.Seq]; ok {
-		return k.repeat(cmd), nil
+		return k.repeat(cmd)
 	}
 	if len(s.answers) >= MaxSessionResults {
-		return f.stamped(refusal.New(pb.Code_TOO_MANY_RECORDS, "session %x has %d unanswered requests", id.Session, len(s.answers))), nil
+		return f.stamped(refusal.New(pb.Code_TOO_MANY_RECORDS, "session %x has %d unanswered requests", id.Session, len(s.answers)))
 	}
-	result, err := f.applyIdempotent(cmd)
-	if err != nil {
-		return nil, err
-	}
+	result := f.applyIdempotent(cmd)
 	if !isTransient(result) {
 		f.keep(s, id.Seq, cmd, result)
 	}
-	return result, nil
+	return result
 }
 
 // Recall returns the answers to an entry that was already applied, before a restart or as part of a restore.
@@ -89,9 +86,6 @@ func isTransient(r *pb.Result) bool {
 // stamped sets the log position of a result. From here on a refusal is stored, so its text must
 // be the same on every node.
 func (f *Filter) stamped(r *pb.Result) *pb.Result {
-	if r == nil {
-		return nil
-	}
 	r.Index, r.Term = f.tx.Index, f.tx.Term
 	if r.Detail != "" && f.tx.Uses(cmdset.FixedTexts) {
 		r.Detail = refusal.FixedText(r.Detail)

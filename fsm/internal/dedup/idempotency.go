@@ -3,7 +3,6 @@ package dedup
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -34,17 +33,13 @@ const (
 )
 
 // applyIdempotent applies cmd, unless its idempotency key has been used: then it returns the stored result.
-func (f *Filter) applyIdempotent(cmd *pb.Command) (*pb.Result, error) {
+func (f *Filter) applyIdempotent(cmd *pb.Command) *pb.Result {
 	key := cmd.Idempotency
 	if key == nil {
-		result, err := f.execute(cmd)
-		return f.stamped(result), err
+		return f.stamped(f.execute(cmd))
 	}
 	record := &pb.IdempotencyRecord{}
-	found, err := f.tx.Get(store.Idempotency, []byte(key.Key), record)
-	if err != nil {
-		return nil, err
-	}
+	found := f.tx.Get(store.Idempotency, []byte(key.Key), record)
 	if found && isExpired(record, f.tx.State, f.tx.Time) { // but not swept yet
 		f.forgetRecord(schema.TimeKey(record.ExpiresAt, []byte(key.Key)))
 		found = false
@@ -54,34 +49,30 @@ func (f *Filter) applyIdempotent(cmd *pb.Command) (*pb.Result, error) {
 	}
 	remembered, refused := f.roomFor(cmd)
 	if refused != nil {
-		return f.stamped(refused), nil
+		return f.stamped(refused)
 	}
-	result, err := f.execute(cmd)
-	if err != nil {
-		return nil, err
-	}
-	if f.stamped(result); isTransient(result) || !remembered {
-		return result, nil
+	result := f.stamped(f.execute(cmd))
+	if isTransient(result) || !remembered {
+		return result
 	}
 	// The table of codes answers the repeat of a success. A refusal is stored, or a delayed copy could still succeed.
 	if result.CodeChange != nil {
-		return result, nil
+		return result
 	}
 	record.Fingerprint = key.Fingerprint
 	stored := result
 	if isCreation(cmd, result) {
 		stored = &pb.Result{Index: result.Index, Term: result.Term, Key: result.Key, Link: &pb.Link{CreatedAt: result.Link.CreatedAt}}
 	}
+	var err error
 	record.Result, err = schema.Marshal(stored)
-	if err != nil {
-		return nil, err
-	}
+	f.tx.Fail(err)
 	record.Session, record.Seq = cmd.Request.GetSession(), cmd.Request.GetSeq()
 	record.ExpiresAt = f.tx.State.Clock + RecordKept.Milliseconds()
 	f.tx.Put(store.Idempotency, []byte(key.Key), record)
 	f.tx.Batch.Put(store.IdempotencyExpiry, schema.TimeKey(record.ExpiresAt, []byte(key.Key)), nil)
 	f.tx.State.IdempotencyRecords++
-	return result, nil
+	return result
 }
 
 // isExpired reports whether a record no longer answers a request that the leader has received at a time.
@@ -152,12 +143,16 @@ func (f *Filter) roomFor(cmd *pb.Command) (remembered bool, refused *pb.Result) 
 		f.tx.State.IdempotencyRecords, RecordKept)
 }
 
-func (f *Filter) replay(cmd *pb.Command, record *pb.IdempotencyRecord) (*pb.Result, error) {
+func (f *Filter) replay(cmd *pb.Command, record *pb.IdempotencyRecord) *pb.Result {
 	result, err := recordedAnswer(cmd, record)
-	if result.GetCode() == pb.Code_IDEMPOTENCY_MISMATCH && result.Index == 0 {
+	if err != nil {
+		f.tx.Fail(err)
+		return &pb.Result{}
+	}
+	if result.Code == pb.Code_IDEMPOTENCY_MISMATCH && result.Index == 0 {
 		f.stamped(result)
 	}
-	return result, err
+	return result
 }
 
 // recordedAnswer returns the answer in the record, or a refusal if it belongs to another request.
@@ -194,38 +189,31 @@ func (f *Filter) forgetRecord(expiry []byte) {
 
 // ForgetTakes deletes the idempotency records of requests that took keys in entries that may never have been
 // committed. The lost nodes may have issued the same keys to other callers.
-func (f *Filter) ForgetTakes(committed uint64) error {
+func (f *Filter) ForgetTakes(committed uint64) {
 	var taken [][]byte
-	var failed error
 	f.tx.Batch.Scan(store.Idempotency, nil, nil, func(key, value []byte) bool {
 		record, result := &pb.IdempotencyRecord{}, &pb.Result{}
-		if failed = proto.Unmarshal(value, record); failed == nil {
-			failed = proto.Unmarshal(record.Result, result)
-		}
-		if failed == nil && result.Index > committed && len(result.Grants) > 0 {
+		ok := f.tx.Decode(value, record) && f.tx.Decode(record.Result, result)
+		if ok && result.Index > committed && len(result.Grants) > 0 {
 			taken = append(taken, schema.TimeKey(record.ExpiresAt, key))
 		}
-		return failed == nil
+		return ok
 	})
 	for _, key := range taken {
 		f.forgetRecord(key)
 	}
-	return errors.Join(failed, f.tx.Batch.Err())
 }
 
 // RestampRecords is the part of SetClock that corrects the records that would be kept for longer than a new one. It
 // asks spend before it changes one.
-func (f *Filter) RestampRecords(now int64, spend func() bool) error {
+func (f *Filter) RestampRecords(now int64, spend func() bool) {
 	latest := now + RecordKept.Milliseconds()
 	for _, row := range f.tx.Rows(store.IdempotencyExpiry, schema.TimeKey(latest+1, nil), nil, spend) {
 		key, record := row.Key[8:], &pb.IdempotencyRecord{}
-		if _, err := f.tx.Get(store.Idempotency, key, record); err != nil {
-			return err
-		}
+		f.tx.Get(store.Idempotency, key, record)
 		record.ExpiresAt = latest
 		f.tx.Put(store.Idempotency, key, record)
 		f.tx.Batch.Delete(store.IdempotencyExpiry, row.Key)
 		f.tx.Batch.Put(store.IdempotencyExpiry, schema.TimeKey(latest, key), nil)
 	}
-	return nil
 }

@@ -26,9 +26,9 @@ func newDriver(t *testing.T) *driver {
 }
 
 func (d *driver) reopen() {
-	d.f = New(&d.Tx, func(*pb.Command) (*pb.Result, error) {
+	d.f = New(&d.Tx, func(*pb.Command) *pb.Result {
 		d.executed++
-		return &pb.Result{}, nil
+		return &pb.Result{}
 	})
 	d.Check(d.f.Load(d.DB))
 }
@@ -36,9 +36,7 @@ func (d *driver) reopen() {
 func (d *driver) apply(commands ...*pb.Command) (results []*pb.Result) {
 	d.Apply(func() {
 		for _, cmd := range commands {
-			result, err := d.f.Apply(cmd)
-			d.Check(err)
-			results = append(results, result)
+			results = append(results, d.f.Apply(cmd))
 		}
 		d.f.Sweep(10)
 		d.f.Write()

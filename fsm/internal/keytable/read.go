@@ -114,13 +114,9 @@ func Lookup(view *store.View, id uint32, pos uint64) (used *pb.Used, unused bool
 }
 
 func viewUsed(view *store.View, id uint32, pos uint64) (*pb.Used, error) {
-	k, v, ok, err := view.Floor(store.UsedKeys, schema.SpaceKey(id), schema.PositionKey(id, pos))
-	if err != nil {
-		return nil, err
+	key, value, ok, err := view.Floor(store.UsedKeys, schema.SpaceKey(id), schema.PositionKey(id, pos))
+	if run, row, ok := schema.UsedRow(key, value, ok); ok && run.Contains(pos) {
+		return row, nil
 	}
-	run, row, ok := schema.UsedRow(k, v, ok)
-	if !ok || !run.Contains(pos) {
-		return nil, nil
-	}
-	return row, nil
+	return nil, err
 }

@@ -164,8 +164,8 @@ func TestTheFrontNoticesUsedKeys(t *testing.T) {
 	tx.Batch = d.log.DB.NewBatch()
 	defer tx.Batch.Close()
 	d.usedRows(d.spaces[0]).Put(keyspace.Run{From: 1, To: 2}, d.newUsed(pb.Purpose_BLOCKED))
-	if d.Lease(&pb.Lease{Count: 1, Direct: true}); !errors.Is(tx.Damage(), schema.ErrDamaged) {
-		t.Errorf("damage: %v", tx.Damage())
+	if d.Lease(&pb.Lease{Count: 1, Direct: true}); !errors.Is(tx.Err(), schema.ErrDamaged) {
+		t.Errorf("damage: %v", tx.Err())
 	}
 }
 

@@ -11,25 +11,19 @@ import (
 )
 
 // Update changes the fields that the command sets.
-func (t *Table) Update(op *pb.UpdateLink) (*pb.Result, error) {
+func (t *Table) Update(op *pb.UpdateLink) *pb.Result {
 	key := t.storedKey(op.Key)
-	link, refused, err := t.tx.Link(key)
-	if link == nil {
-		return refused, err
-	}
-	if refused := checkOwner(link.Owner, op.As); refused != nil {
-		return refused, nil
-	}
-	if refused := checkVersion(key, link, op.IfVersion); refused != nil {
-		return refused, nil
+	link, refused := t.linkFor(key, op.As, op.IfVersion)
+	if refused != nil {
+		return refused
 	}
 	if refused := checkRulesAndPassword(op.Rules, op.GetPasswordHash()); refused != nil {
-		return refused, nil
+		return refused
 	}
 	old := link
 	if link = updated(old, op, t.tx.State.Clock); op.ExpiresAt != nil || op.Ttl != nil || op.NotBefore != nil {
 		if refused := t.checkTimes(link); refused != nil {
-			return refused, nil
+			return refused
 		}
 	}
 	if t.tx.Uses(cmdset.LinkVersions) {
@@ -39,15 +33,22 @@ func (t *Table) Update(op *pb.UpdateLink) (*pb.Result, error) {
 	t.changeIndexes(key, old, link)
 	t.parts.Indexes.Update(key, old, link)
 	t.put(changelog.Changed, key, link)
-	return &pb.Result{Key: key, Link: link}, nil
+	return &pb.Result{Key: key, Link: link}
 }
 
-// checkVersion refuses a change that was meant for another version of the link.
-func checkVersion(key string, link *pb.Link, want *uint64) *pb.Result {
-	if want != nil && *want != link.Version {
-		return refusal.New(pb.Code_LINK_CHANGED, "%s has version %d, not %d", key, link.Version, *want)
+// linkFor returns the link that a command is about. It refuses the command if as is not its owner, or if the command
+// was meant for another version of the link. "" and nil are no conditions.
+func (t *Table) linkFor(key, as string, version *uint64) (*pb.Link, *pb.Result) {
+	link := t.tx.Link(key)
+	switch {
+	case link == nil:
+		return nil, refusal.New(pb.Code_LINK_NOT_FOUND, "%s", key)
+	case as != "" && link.Owner != "" && link.Owner != as:
+		return nil, refusal.New(pb.Code_NOT_OWNER, "it belongs to %s", link.Owner)
+	case version != nil && *version != link.Version:
+		return nil, refusal.New(pb.Code_LINK_CHANGED, "%s has version %d, not %d", key, link.Version, *version)
 	}
-	return nil
+	return link, nil
 }
 
 // updated returns a copy of the link with the command's changes.
@@ -76,20 +77,14 @@ func updated(link *pb.Link, op *pb.UpdateLink, clock int64) *pb.Link {
 }
 
 // Delete replaces the link with a tombstone, so that its key is never issued again.
-func (t *Table) Delete(op *pb.DeleteLink) (*pb.Result, error) {
+func (t *Table) Delete(op *pb.DeleteLink) *pb.Result {
 	key := t.storedKey(op.Key)
-	link, refused, err := t.tx.Link(key)
-	if link == nil {
-		return refused, err
-	}
-	if refused := checkOwner(link.Owner, op.As); refused != nil {
-		return refused, nil
-	}
-	if refused := checkVersion(key, link, op.IfVersion); refused != nil {
-		return refused, nil
+	link, refused := t.linkFor(key, op.As, op.IfVersion)
+	if refused != nil {
+		return refused
 	}
 	t.bury(key, link, t.tombstone(link))
-	return &pb.Result{Key: key}, nil
+	return &pb.Result{Key: key}
 }
 
 func (t *Table) tombstone(link *pb.Link) *pb.Link {

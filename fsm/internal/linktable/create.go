@@ -12,34 +12,34 @@ import (
 )
 
 // Create creates a link under an alias, a key that the caller took before, or a generated key.
-func (t *Table) Create(op *pb.CreateLink) (*pb.Result, error) {
+func (t *Table) Create(op *pb.CreateLink) *pb.Result {
 	if op.Link == nil {
-		return refusal.New(pb.Code_INVALID, "no link to create"), nil
+		return refusal.New(pb.Code_INVALID, "no link to create")
 	}
 	if t.tx.Uses(cmdset.Domains) && strings.HasPrefix(op.Alias, schema.DomainMark) {
-		return refusal.New(pb.Code_INVALID, "an alias that starts with %s", schema.DomainMark), nil
+		return refusal.New(pb.Code_INVALID, "an alias that starts with %s", schema.DomainMark)
 	}
 	if refused := t.parts.Domains.Need(op.Domain); refused != nil {
-		return refused, nil
+		return refused
 	}
 	if refused := checkRulesAndPassword(op.Link.Rules, op.Link.PasswordHash); refused != nil {
-		return refused, nil
+		return refused
 	}
 	link := schema.CreatedLink(op, t.tx.State.Clock)
 	if refused := t.checkNew(link, op.History); refused != nil {
-		return refused, nil
+		return refused
 	}
 	if op.FindIfExists {
-		if found, err := t.find(op, link); found != nil || err != nil {
-			return found, err
+		if found := t.find(op, link); found != nil {
+			return found
 		}
 	}
 	if op.MaxLinks != 0 && t.owners.links[link.Owner] >= op.MaxLinks {
-		return refusal.New(pb.Code_TOO_MANY_LINKS, "%s has %d", link.Owner, t.owners.links[link.Owner]), nil
+		return refusal.New(pb.Code_TOO_MANY_LINKS, "%s has %d", link.Owner, t.owners.links[link.Owner])
 	}
 	key, refused := t.parts.Keys.Assign(op)
 	if refused != nil {
-		return refused, nil
+		return refused
 	}
 	if id := schema.LinkID(op.Domain, key); id != key {
 		key = id
@@ -50,12 +50,15 @@ func (t *Table) Create(op *pb.CreateLink) (*pb.Result, error) {
 	t.parts.Indexes.Update(key, nil, link)
 	t.owners.add(link.Owner, 1)
 	t.tx.State.Links++
-	return &pb.Result{Key: key, Link: link}, t.addEarlierVisits(key, op.History)
+	if visits := op.History.GetTotalVisits(); visits > 0 { // the link had them elsewhere
+		t.addToLinks([]*pb.LinkVisits{{Key: key, Visits: &pb.Visits{Visits: visits}}}, false)
+	}
+	return &pb.Result{Key: key, Link: link}
 }
 
 // find returns an existing link that is equivalent to the wanted one, or nil. If the command names an alias or a
 // taken key, only the link with that key is considered.
-func (t *Table) find(op *pb.CreateLink, want *pb.Link) (*pb.Result, error) {
+func (t *Table) find(op *pb.CreateLink, want *pb.Link) *pb.Result {
 	if key := op.Alias + op.TakenKey; key != "" { // at most one of the two is set
 		return t.urls.FindAmong(want, t.storedKey(schema.LinkID(op.Domain, key)))
 	}
@@ -72,12 +75,4 @@ func (t *Table) checkNew(link *pb.Link, history *pb.LinkHistory) *pb.Result {
 		return nil
 	}
 	return t.checkTimes(link)
-}
-
-// addEarlierVisits counts the visits that a new link had elsewhere.
-func (t *Table) addEarlierVisits(key string, history *pb.LinkHistory) error {
-	if history.GetTotalVisits() == 0 {
-		return nil
-	}
-	return t.addToLinks([]*pb.LinkVisits{{Key: key, Visits: &pb.Visits{Visits: history.TotalVisits}}}, false)
 }

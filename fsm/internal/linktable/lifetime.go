@@ -25,14 +25,14 @@ func (t *Table) checkTimes(link *pb.Link) *pb.Result {
 }
 
 // Visit counts a visit, unless the link has reached its visit limit or the visitor has not unlocked it.
-func (t *Table) Visit(op *pb.VisitLink) (*pb.Result, error) {
+func (t *Table) Visit(op *pb.VisitLink) *pb.Result {
 	key := t.storedKey(op.Key)
-	link, refused, err := t.tx.Link(key)
-	if link == nil {
-		return refused, err
+	link, refused := t.linkFor(key, "", nil)
+	if refused != nil {
+		return refused
 	}
 	if code := schema.Unusable(link, t.tx.State.Clock); code != pb.Code_OK {
-		return refusal.New(code, "%s", key), nil
+		return refusal.New(code, "%s", key)
 	}
 	if link.MaxVisits != 0 && link.PasswordHash == op.PasswordHash {
 		link.Visits++
@@ -44,12 +44,12 @@ func (t *Table) Visit(op *pb.VisitLink) (*pb.Result, error) {
 		}
 		t.put(changelog.Changed, key, link)
 	}
-	return &pb.Result{Key: key, Link: link}, nil
+	return &pb.Result{Key: key, Link: link}
 }
 
 // Sweep replaces links that are no longer kept with tombstones, up to limit of them. It stops
 // early when subtracting their visits from the sums has taken as long as a step of a build.
-func (t *Table) Sweep(limit int) error {
+func (t *Table) Sweep(limit int) {
 	start := t.parts.Visits.Work()
 	for _, due := range t.tx.DueRows(store.LinkExpiry, retention.Of(t.tx.State).Cutoff(t.tx.DueBy()), limit) {
 		if t.parts.Visits.Work()-start >= lists.BuildStep {
@@ -57,12 +57,9 @@ func (t *Table) Sweep(limit int) error {
 		}
 		key := string(due[8:])
 		link := &pb.Link{}
-		if _, err := t.tx.Get(store.Links, []byte(key), link); err != nil {
-			return err
-		}
+		t.tx.Get(store.Links, []byte(key), link)
 		tombstone := t.tombstone(link)
 		tombstone.ExpiresAt = link.ExpiresAt
 		t.bury(key, link, tombstone)
 	}
-	return nil
 }

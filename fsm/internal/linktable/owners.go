@@ -1,7 +1,6 @@
 package linktable
 
 import (
-	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -24,14 +23,6 @@ func (t *Table) attribute(link *pb.Link, op *pb.UpdateLink) {
 		t.owners.add(*op.Owner, 1)
 		link.Attribute(*op.Owner, link.CreatedBy())
 	}
-}
-
-// checkOwner refuses a change by someone other than the owner.
-func checkOwner(owner, as string) *pb.Result {
-	if as != "" && owner != "" && owner != as {
-		return refusal.New(pb.Code_NOT_OWNER, "it belongs to %s", owner)
-	}
-	return nil
 }
 
 // owners is the table owners in memory.

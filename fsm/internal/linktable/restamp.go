@@ -8,19 +8,32 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Budget limits the work of one Restamp.
-type Budget interface {
-	// IsSpent reports whether the command has done enough.
-	IsSpent() bool
-	// CountRead counts a link that was read.
-	CountRead()
-	// Spend reserves the cost of rewriting a row, or returns false.
-	Spend() bool
+// Budget limits the work of one SetClock: reading a link costs 1, rewriting a row costs RewriteCost.
+type Budget struct {
+	Left      int
+	Rewritten uint64 // rows
+}
+
+// RewriteCost is what a Budget charges for a row.
+const RewriteCost = 10
+
+// IsSpent reports whether the command has done enough.
+func (b *Budget) IsSpent() bool { return b.Left <= 0 }
+
+// Spend reserves the cost of rewriting a row. It returns false when the command has done enough; the next one
+// continues.
+func (b *Budget) Spend() bool {
+	if b.IsSpent() {
+		return false
+	}
+	b.Left -= RewriteCost
+	b.Rewritten++
+	return true
 }
 
 // Restamp sets the timestamps of links that are later than now back to now, starting at a key. It returns the key to
 // continue at, or "" at the end.
-func (t *Table) Restamp(from string, now int64, budget Budget) (next string, err error) {
+func (t *Table) Restamp(from string, now int64, budget *Budget) (next string) {
 	type change struct {
 		key       string
 		old, link *pb.Link
@@ -32,13 +45,13 @@ func (t *Table) Restamp(from string, now int64, budget Budget) (next string, err
 			return false
 		}
 		old := &pb.Link{}
-		if err = proto.Unmarshal(value, old); err != nil {
+		if !t.tx.Decode(value, old) {
 			return false
 		}
 		if link := restamped(old, now); link != nil && budget.Spend() {
 			changes = append(changes, change{string(key), old, link})
 		}
-		budget.CountRead()
+		budget.Left--
 		return true
 	})
 	for _, c := range changes {
@@ -48,7 +61,7 @@ func (t *Table) Restamp(from string, now int64, budget Budget) (next string, err
 		t.parts.Indexes.Update(c.key, c.old, c.link)
 		t.put(changelog.Changed, c.key, c.link)
 	}
-	return next, err
+	return next
 }
 
 // restamped returns a copy of the link in which timestamps later than now are now, or nil if there are none.

@@ -12,24 +12,24 @@ import (
 )
 
 // AddVisits applies an AddVisits from the log.
-func (t *Table) AddVisits(op *pb.AddVisits) (*pb.Result, error) {
+func (t *Table) AddVisits(op *pb.AddVisits) *pb.Result {
 	if HasTimeline(op) {
-		return refusal.New(pb.Code_INVALID, "only rows have timelines of visits"), nil
+		return refusal.New(pb.Code_INVALID, "only rows have timelines of visits")
 	}
 	return t.addVisits(op)
 }
 
 // RecordVisits counts a batch, unless it has been counted before.
-func (t *Table) RecordVisits(op *pb.RecordVisits) (*pb.Result, error) {
+func (t *Table) RecordVisits(op *pb.RecordVisits) *pb.Result {
 	switch {
 	case !t.tx.Uses(cmdset.VisitJournal):
-		return refusal.New(pb.Code_INVALID, "the journal of visits needs version 9"), nil
+		return refusal.New(pb.Code_INVALID, "the journal of visits needs version 9")
 	case !tally.ValidGroups(op.Links) || !tally.ValidGroups(op.Missed):
-		return refusal.New(pb.Code_INVALID, "a link without visits"), nil
+		return refusal.New(pb.Code_INVALID, "a link without visits")
 	case t.parts.Journal.Has(op.Source, op.Number):
-		return &pb.Result{}, nil
+		return &pb.Result{}
 	case !op.Direct && t.parts.Journal.IsFull():
-		return refusal.New(pb.Code_TOO_MANY_RECORDS, "the journal of visits is full"), nil
+		return refusal.New(pb.Code_TOO_MANY_RECORDS, "the journal of visits is full")
 	}
 	t.parts.Journal.Accept(op.Source, op.Number)
 	withTimelines := t.tx.Uses(cmdset.VisitRanges)
@@ -41,15 +41,16 @@ func (t *Table) RecordVisits(op *pb.RecordVisits) (*pb.Result, error) {
 }
 
 // FoldVisits moves the oldest visits from the journal to their links. Those of deleted links are dropped.
-func (t *Table) FoldVisits(op *pb.FoldVisits) (*pb.Result, error) {
+func (t *Table) FoldVisits(op *pb.FoldVisits) *pb.Result {
 	switch {
 	case !t.tx.Uses(cmdset.VisitJournal):
-		return refusal.New(pb.Code_INVALID, "the journal of visits needs version 9"), nil
+		return refusal.New(pb.Code_INVALID, "the journal of visits needs version 9")
 	case op.Links == 0 || op.Links > tally.MaxFoldLinks:
-		return refusal.New(pb.Code_INVALID, "a fold of %d links", op.Links), nil
+		return refusal.New(pb.Code_INVALID, "a fold of %d links", op.Links)
 	}
 	links, restored := t.parts.Journal.Take(int(op.Links))
-	return &pb.Result{Count: uint64(len(links))}, t.addToLinks(links, !restored)
+	t.addToLinks(links, !restored)
+	return &pb.Result{Count: uint64(len(links))}
 }
 
 // visited is a link of an AddVisits command.
@@ -61,42 +62,32 @@ type visited struct {
 }
 
 // addVisits adds the counted visits to the rows of existing links.
-func (t *Table) addVisits(op *pb.AddVisits) (*pb.Result, error) {
-	if err := t.parts.Visits.AddMisses(op, t.parts.Domains.Has); err != nil {
-		return nil, err
-	}
-	return &pb.Result{}, t.addToLinks(op.Links, true)
+func (t *Table) addVisits(op *pb.AddVisits) *pb.Result {
+	t.parts.Visits.AddMisses(op, t.parts.Domains.Has)
+	t.addToLinks(op.Links, true)
+	return &pb.Result{}
 }
 
 // addToLinks adds visits to the rows and indexes of the links that exist. If notify is true, webhooks count them too.
-func (t *Table) addToLinks(adds []*pb.LinkVisits, notify bool) error {
-	links, err := t.readVisited(adds)
-	if err != nil {
-		return err
-	}
-	for i, add := range adds {
-		l := links[i]
-		if !l.exists || add.Visits == nil {
+func (t *Table) addToLinks(adds []*pb.LinkVisits, notify bool) {
+	for i, l := range t.readVisited(adds) {
+		add := adds[i].Visits
+		if !l.exists || add == nil {
 			continue
 		}
 		if notify {
-			if err := t.parts.Webhooks.CountVisits(l.key, add.Visits); err != nil {
-				return err
-			}
+			t.parts.Webhooks.CountVisits(l.key, add)
 		}
 		var before tally.Count
-		if l.row, before, err = t.parts.Visits.AddToRow(l.key, l.row, add.Visits); err != nil {
-			return err
-		}
-		t.parts.Indexes.AddVisits(l.key, l.link, before, add.Visits)
+		l.row, before = t.parts.Visits.AddToRow(l.key, l.row, add)
+		t.parts.Indexes.AddVisits(l.key, l.link, before, add)
 		t.tx.Batch.Put(store.LinkVisits, []byte(l.key), l.row)
 	}
-	return nil
 }
 
 // readVisited returns the rows for each element of adds. It reads one table after the other, in key order and
 // without writes in between, so that the store's iterator only moves forward and keeps its files open.
-func (t *Table) readVisited(adds []*pb.LinkVisits) (_ []*visited, err error) {
+func (t *Table) readVisited(adds []*pb.LinkVisits) []*visited {
 	links, distinct, byKey := make([]*visited, len(adds)), make([]*visited, 0, len(adds)), make(map[string]*visited, len(adds))
 	for i, add := range adds {
 		key := t.storedKey(add.Key)
@@ -113,37 +104,33 @@ func (t *Table) readVisited(adds []*pb.LinkVisits) (_ []*visited, err error) {
 	needed := !t.tx.Uses(cmdset.VisitDetails) || t.parts.Indexes.HasVisits()
 	for _, l := range distinct {
 		if needed || !l.exists {
-			if l.link, _, err = t.tx.Link(l.key); err != nil {
-				return nil, err
-			}
+			l.link = t.tx.Link(l.key)
 			l.exists = l.link != nil
 		}
 	}
-	return links, nil
+	return links
 }
 
 // DeleteVisits deletes the visits of a link, or the misses of a domain. It leaves Link.Visits as it is,
 // so a link that has reached its limit stays used up.
-func (t *Table) DeleteVisits(op *pb.DeleteVisits) (*pb.Result, error) {
+func (t *Table) DeleteVisits(op *pb.DeleteVisits) *pb.Result {
 	switch {
 	case !t.tx.Uses(cmdset.VisitDetails):
-		return refusal.New(pb.Code_INVALID, "deleting visits needs version 6"), nil
+		return refusal.New(pb.Code_INVALID, "deleting visits needs version 6")
 	case op.Missed:
 		return t.parts.Visits.DeleteMisses(op.Key)
 	}
 	key := t.storedKey(op.Key)
-	link, refused, err := t.tx.Link(key)
-	if link == nil {
-		return refused, err
-	}
-	if refused := checkOwner(link.Owner, op.As); refused != nil {
-		return refused, nil
+	link, refused := t.linkFor(key, op.As, nil)
+	if refused != nil {
+		return refused
 	}
 	row, _ := t.tx.Batch.Get(store.LinkVisits, []byte(key))
 	total, err := tally.Total(row)
+	t.tx.Fail(err)
 	t.parts.Indexes.DeleteVisits(key, link, total)
 	t.parts.Visits.Delete(key)
-	return &pb.Result{Key: key, Count: total.Visits + t.parts.Journal.Drop(key)}, err
+	return &pb.Result{Key: key, Count: total.Visits + t.parts.Journal.Drop(key)}
 }
 
 // HasTimeline reports whether a command has the field that is only meant for rows.

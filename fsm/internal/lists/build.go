@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
@@ -68,30 +66,31 @@ func (ix *Indexes) start(id index) startedIndex {
 
 // Build starts an index if necessary, and adds the next links to it. From version 9 on, it adds them to all indexes
 // that have come equally far, so that an upgrade or a restore reads the links once.
-func (ix *Indexes) Build(op *pb.BuildIndex) (*pb.Result, error) {
+func (ix *Indexes) Build(op *pb.BuildIndex) *pb.Result {
 	id := index(op.Index)
 	if !id.exists() || !ix.tx.Uses(id.since()) {
-		return refusal.New(pb.Code_INVALID, "no index %d", op.Index), nil
+		return refusal.New(pb.Code_INVALID, "no index %d", op.Index)
 	}
 	keeps := ix.tx.Uses(cmdset.KeptIndexes)
 	if keeps {
 		ix.Keep() // a restore has dropped them
 		if id.isReplaced() {
 			ix.drop(id)
-			return &pb.Result{}, nil
+			return &pb.Result{}
 		}
 	}
 	x := ix.start(id)
 	if x.build.Complete {
-		return &pb.Result{}, nil
+		return &pb.Result{}
 	}
-	return &pb.Result{}, ix.advance(slices.DeleteFunc(slices.Clone(ix.started), func(other startedIndex) bool {
+	ix.advance(slices.DeleteFunc(slices.Clone(ix.started), func(other startedIndex) bool {
 		return other != x && (!keeps || other.isReplaced() || other.build.Complete || other.build.From != x.build.From)
 	}))
+	return &pb.Result{}
 }
 
 // advance adds the next links to indexes that have come equally far.
-func (ix *Indexes) advance(indexes []startedIndex) (err error) {
+func (ix *Indexes) advance(indexes []startedIndex) {
 	left, next, links := BuildStep, "", uint64(0)
 	ix.tx.Batch.Scan(store.Links, []byte(indexes[0].build.From), nil, func(key, value []byte) bool {
 		if left <= 0 {
@@ -100,8 +99,8 @@ func (ix *Indexes) advance(indexes []startedIndex) (err error) {
 		}
 		left--
 		link := &pb.Link{}
-		if err = proto.Unmarshal(value, link); err != nil || link.DeletedAt != 0 {
-			return err == nil
+		if ok := ix.tx.Decode(value, link); !ok || link.DeletedAt != 0 {
+			return ok
 		}
 		l := newListed(string(key), link, ix.visits(string(key), indexes))
 		for _, x := range indexes {
@@ -117,7 +116,6 @@ func (ix *Indexes) advance(indexes []startedIndex) (err error) {
 		ix.tx.Put(store.LinkLists, x.buildKey(), x.build)
 	}
 	ix.tx.Unpublished = ix.tx.Unpublished || next == ""
-	return err
 }
 
 // drop deletes the next rows of a replaced index. It does nothing while lists may still need the index.

@@ -17,16 +17,10 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-// Sums is the table visit_sums, which Indexes builds and updates like one of its own.
-type Sums interface {
-	AddToSums(key string, link *pb.Link, visits *pb.Visits)
-	MoveSums(key string, old, link *pb.Link) (work int)
-}
-
 // Indexes writes the table link_lists. Any goroutine may call Work, and only the applying one the other methods.
 type Indexes struct {
 	tx          *txn.Txn
-	sums        Sums
+	sums        *tally.Ledger       // of the table visit_sums, which Indexes builds and updates like one of its own
 	started     []startedIndex      // ordered by id
 	tagChanges  map[string]int64    // what the current entry adds to rows of tagCounts
 	linksByTags [maxTags + 1]uint64 // a copy of these counts
@@ -41,7 +35,7 @@ type published struct {
 }
 
 // NewIndexes returns Indexes that have yet to be loaded.
-func NewIndexes(tx *txn.Txn, sums Sums) *Indexes { return &Indexes{tx: tx, sums: sums} }
+func NewIndexes(tx *txn.Txn, sums *tally.Ledger) *Indexes { return &Indexes{tx: tx, sums: sums} }
 
 // startedIndex is an index that is complete or being built.
 type startedIndex struct {

@@ -132,11 +132,8 @@ func SumVisits(db *store.DB, domain, tag string) (sum *pb.Visits, err error) {
 		return nil, err
 	}
 	defer r.Close()
-	if err := r.checkComplete(visitSums); err != nil {
-		return nil, err
-	}
 	tags, err := r.spellings(tag)
-	if err != nil {
+	if err := cmp.Or(r.checkComplete(visitSums), err); err != nil {
 		return nil, err
 	}
 	// A link may have both spellings, so their sums cannot be added.

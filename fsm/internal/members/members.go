@@ -13,37 +13,31 @@ import (
 
 // Put records a node's addresses. A node id is tied to one data directory until the node is removed: a
 // node with an emptied directory has lost the votes and log entries that it acknowledged.
-func Put(tx *txn.Txn, op *pb.PutNode) (*pb.Result, error) {
+func Put(tx *txn.Txn, op *pb.PutNode) *pb.Result {
 	if op.Node.GetId() == "" {
-		return refusal.New(pb.Code_INVALID, "a node needs an id"), nil
+		return refusal.New(pb.Code_INVALID, "a node needs an id")
 	}
-	old, err := nodeRow(tx, op.Node.Id)
-	if err != nil {
-		return nil, err
-	}
+	old := nodeRow(tx, op.Node.Id)
 	if conflict := nodeConflict(old, op.Node); conflict != "" {
-		return refusal.New(pb.Code_NODE_CONFLICT, "%s", conflict), nil
+		return refusal.New(pb.Code_NODE_CONFLICT, "%s", conflict)
 	}
 	if old.GetBarred() {
-		return refusal.New(pb.Code_NODE_BARRED, "%s", op.Node.Id), nil
+		return refusal.New(pb.Code_NODE_BARRED, "%s", op.Node.Id)
 	}
 	tx.Put(store.Nodes, []byte(op.Node.Id), op.Node)
-	return &pb.Result{}, nil
+	return &pb.Result{}
 }
 
 // Remove marks a node as removed, and bars it if the command says so.
-func Remove(tx *txn.Txn, op *pb.RemoveNode) (*pb.Result, error) {
-	old, err := nodeRow(tx, op.Id)
-	if err != nil {
-		return nil, err
-	}
+func Remove(tx *txn.Txn, op *pb.RemoveNode) *pb.Result {
+	old := nodeRow(tx, op.Id)
 	node := removedNode(old, op)
 	if node == old {
-		return refusal.New(pb.Code_NODE_NOT_FOUND, "%s", op.Id), nil
+		return refusal.New(pb.Code_NODE_NOT_FOUND, "%s", op.Id)
 	}
 	tx.Put(store.Nodes, []byte(op.Id), node)
 	tx.Unpublished = true // changes Machine.Revision
-	return &pb.Result{}, nil
+	return &pb.Result{}
 }
 
 // removedNode returns the row of a node after its removal, or old if nothing changes. A node without a row can be
@@ -61,29 +55,25 @@ func removedNode(old *pb.Node, op *pb.RemoveNode) *pb.Node {
 }
 
 // Readmit lets a barred node join again. It changes nothing if the node is not barred, so it can be repeated.
-func Readmit(tx *txn.Txn, op *pb.ReadmitNode) (*pb.Result, error) {
-	node, err := nodeRow(tx, op.Id)
-	if err != nil {
-		return nil, err
-	}
+func Readmit(tx *txn.Txn, op *pb.ReadmitNode) *pb.Result {
+	node := nodeRow(tx, op.Id)
 	if node == nil {
-		return refusal.New(pb.Code_NODE_NOT_FOUND, "%s", op.Id), nil
+		return refusal.New(pb.Code_NODE_NOT_FOUND, "%s", op.Id)
 	}
 	if node.Barred {
 		node.Barred = false
 		tx.Put(store.Nodes, []byte(op.Id), node)
 		tx.Unpublished = true // changes Machine.Revision
 	}
-	return &pb.Result{}, nil
+	return &pb.Result{}
 }
 
 // nodeRow returns the row of a node, or nil.
-func nodeRow(tx *txn.Txn, id string) (*pb.Node, error) {
-	row := &pb.Node{}
-	if found, err := tx.Get(store.Nodes, []byte(id), row); err != nil || !found {
-		return nil, err
+func nodeRow(tx *txn.Txn, id string) *pb.Node {
+	if row := (&pb.Node{}); tx.Get(store.Nodes, []byte(id), row) {
+		return row
 	}
-	return row, nil
+	return nil
 }
 
 // nodeConflict returns the reason why a row may not replace the old one, or "".
@@ -121,19 +111,13 @@ func After(id string, row *pb.Node, cmd *pb.Command) *pb.Node {
 }
 
 // RemoveOthers marks all nodes except one as removed.
-func RemoveOthers(tx *txn.Txn, left *pb.Node) error {
-	var nodes []*pb.Node
-	var failed error
+func RemoveOthers(tx *txn.Txn, left *pb.Node) {
 	tx.Batch.Scan(store.Nodes, nil, nil, func(_, value []byte) bool {
 		node := &pb.Node{}
-		failed = proto.Unmarshal(value, node)
-		nodes = append(nodes, node)
-		return failed == nil
-	})
-	for _, node := range nodes {
+		ok := tx.Decode(value, node)
 		node.Removed = true
 		tx.Put(store.Nodes, []byte(node.Id), node)
-	}
+		return ok
+	})
 	tx.Put(store.Nodes, []byte(left.Id), left)
-	return failed
 }

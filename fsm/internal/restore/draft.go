@@ -72,13 +72,7 @@ func (f *filler) putRow(t store.Table, key []byte, row proto.Message) error {
 	return f.put(t, key, value)
 }
 
-// scanner is a draft or the current state. Its errors are sticky.
-type scanner interface {
-	Scan(t store.Table, from, to []byte, fn func(key, value []byte) bool)
-	Err() error
-}
-
-func copyTable(from scanner, t store.Table, put putFunc) (err error) {
+func copyTable(from schema.Reader, t store.Table, put putFunc) (err error) {
 	from.Scan(t, nil, nil, func(key, value []byte) bool {
 		err = put(t, key, value)
 		return err == nil

@@ -14,11 +14,9 @@ import (
 // ErrNotStaged means that the running job, if there is one, does not have its whole backup.
 var ErrNotStaged = errors.New("the backup is no longer staged: another restore started, or this one waited too long")
 
-// Listener is told about a restore in its entry, before the state is replaced.
-type Listener interface {
-	// AnnounceRestore gets the time of the backup, and whether the backup is ahead of the log.
-	AnnounceRestore(backupTime int64, lostLog bool)
-}
+// Listener is told about a restore in its entry, before the state is replaced. It gets the time of the backup, and
+// whether the backup is ahead of the log.
+type Listener func(backupTime int64, lostLog bool)
 
 // Restorer applies the commands of restores. Any goroutine may call Jobs and RunningJob, one at a time Prepare and
 // Discard, and only the applying one the other methods.

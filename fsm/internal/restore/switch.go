@@ -14,21 +14,21 @@ import (
 
 // Complete applies RestoreBackup. It decides whether the backup can be restored, and counts what the restore changes.
 // If it succeeds, Pending becomes true. It waits for a running Prepare, which is faster than starting over.
-func (r *Restorer) Complete(op *pb.RestoreBackup) (*pb.Result, error) {
+func (r *Restorer) Complete(op *pb.RestoreBackup) *pb.Result {
 	job := r.running()
 	switch {
 	case !r.tx.Alone:
-		return refusal.New(pb.Code_INVALID, "a restore needs a log entry of its own"), nil
+		return refusal.New(pb.Code_INVALID, "a restore needs a log entry of its own")
 	case op.Term != r.tx.Term:
-		return refusal.New(pb.Code_NOT_STOPPED, "the hand-out was stopped in term %d, this is term %d", op.Term, r.tx.Term), nil
+		return refusal.New(pb.Code_NOT_STOPPED, "the hand-out was stopped in term %d, this is term %d", op.Term, r.tx.Term)
 	case r.staged == nil || r.staged.Restore != op.Restore || r.staged.Parts != op.Parts, job.Running() && !job.Preparing():
-		return refusal.New(pb.Code_NOT_STAGED, "%s, %d parts", op.Restore, op.Parts), nil
+		return refusal.New(pb.Code_NOT_STAGED, "%s, %d parts", op.Restore, op.Parts)
 	}
 	s := &switchover{db: r.db, tx: r.tx, job: job.RestoreJob, op: op}
 	err := s.makePlan()
 	if err == nil && s.plan.refused != nil {
 		r.fail(pb.RestoreJob_REFUSED, s.plan.refused.Detail)
-		return s.plan.refused, nil
+		return s.plan.refused
 	}
 	if err == nil {
 		if r.switching == nil {
@@ -43,17 +43,18 @@ func (r *Restorer) Complete(op *pb.RestoreBackup) (*pb.Result, error) {
 		if r.tx.Uses(cmdset.FixedTexts) {
 			err = backup.ErrInvalid // the error may contain text of a library, which differs between builds
 		}
-		return refusal.New(pb.Code_INVALID, "%v", err), nil
+		return refusal.New(pb.Code_INVALID, "%v", err)
 	}
 	if err != nil {
-		return nil, err
+		r.tx.Fail(err)
+		return &pb.Result{}
 	}
 	if job.Running() {
 		r.endJob(s.plan.result, pb.RestoreJob_NONE, "")
 	}
 	r.pending = s
-	r.listener.AnnounceRestore(s.plan.backup.Header.Time, s.plan.ahead)
-	return &pb.Result{Restored: s.plan.result}, nil
+	r.listener(s.plan.backup.Header.Time, s.plan.ahead)
+	return &pb.Result{Restored: s.plan.result}
 }
 
 // Pending reports whether the current entry restores a backup. Then Switch must end it.

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -52,10 +53,8 @@ func LinkName(id string) string {
 
 // DomainOf returns the domain of a link. The default domain is DefaultDomain.
 func DomainOf(id string) string {
-	if domain, _ := SplitID(id); domain != "" {
-		return domain
-	}
-	return DefaultDomain
+	domain, _ := SplitID(id)
+	return cmp.Or(domain, DefaultDomain)
 }
 
 // MaxDomainName is the maximum length of a domain's name in bytes, as in the DNS.

@@ -57,7 +57,7 @@ func Append(b []byte, row proto.Message) ([]byte, error) {
 	return deterministic.MarshalAppend(b, row)
 }
 
-// Reader reads a batch or a view. Errors are sticky.
+// Reader reads a batch, a draft or a view. Errors are sticky.
 type Reader interface {
 	Get(t store.Table, key []byte) ([]byte, bool)
 	Scan(t store.Table, from, to []byte, fn func(key, value []byte) bool)

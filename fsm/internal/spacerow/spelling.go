@@ -41,13 +41,22 @@ func (s Speller) Respell(text string) string {
 	return meant
 }
 
-// Respell returns what a text means in one length of a key space with Crockford's alphabet. ok is false for another
-// alphabet, prefix or length. The key may still have a wrong character.
-func Respell(s keyspace.Space, text string) (key string, ok bool) {
-	if isCrockford(s) {
-		key = readCrockford(s, text)
+// Locate returns the length of a key space to which a typed text can belong, or else the last one, and the key that the
+// text means there. The key may still have a wrong character.
+func Locate(lengths []Length, text string) (in Length, key string) {
+	in = lengths[len(lengths)-1]
+	for _, length := range lengths {
+		s := length.Perm.Space()
+		if isCrockford(s) {
+			if key := readCrockford(s, text); key != "" {
+				return length, key
+			}
+		}
+		if s.KeyLength() == len(text) {
+			in = length
+		}
 	}
-	return key, key != ""
+	return in, text
 }
 
 func isCrockford(s keyspace.Space) bool {

@@ -43,7 +43,7 @@ func New(tx *txn.Txn) *Ledger { return &Ledger{tx: tx} }
 
 // AddToRow returns an encoded row of link_visits with more visits, and the visits that it had. It replaces
 // add.Timeline with the change of the row's timeline, which also has the names that were displaced.
-func (l *Ledger) AddToRow(key string, value []byte, add *pb.Visits) (_ []byte, before Count, err error) {
+func (l *Ledger) AddToRow(key string, value []byte, add *pb.Visits) (_ []byte, before Count) {
 	if l.tx.Uses(cmdset.VisitDetails) {
 		return l.addToRow(key, value, add)
 	}
@@ -51,18 +51,20 @@ func (l *Ledger) AddToRow(key string, value []byte, add *pb.Visits) (_ []byte, b
 }
 
 // addToOlderRow is addToRow before version 6.
-func (l *Ledger) addToOlderRow(value []byte, add *pb.Visits) (_ []byte, before Count, err error) {
+func (l *Ledger) addToOlderRow(value []byte, add *pb.Visits) (_ []byte, before Count) {
 	row := &pb.Visits{}
 	if err := proto.Unmarshal(value, row); err != nil {
-		return nil, before, fmt.Errorf("table %s: %w", store.LinkVisits, err)
+		l.tx.Fail(fmt.Errorf("table %s: %w", store.LinkVisits, err))
+		return value, before
 	}
 	if before = (Count{row.Visits, row.Bots}); l.tx.Uses(cmdset.FrequentNames) {
 		mergeVisits(row, add, addNames)
 	} else {
 		mergeVisits(row, add, addFirstNames)
 	}
-	value, err = schema.Marshal(row)
-	return value, before, err
+	value, err := schema.Marshal(row)
+	l.tx.Fail(err)
+	return value, before
 }
 
 // Delete deletes the row of a link with its timeline.

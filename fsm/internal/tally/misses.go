@@ -33,10 +33,10 @@ func (l *Ledger) AdoptMisses() {
 }
 
 // AddMisses counts the misses of a command. Those of a domain that does not exist count for the default one.
-func (l *Ledger) AddMisses(op *pb.AddVisits, isDomain func(name string) bool) error {
+func (l *Ledger) AddMisses(op *pb.AddVisits, isDomain func(name string) bool) {
 	l.tx.State.Misses += op.Misses
 	if op.Misses == 0 || !l.tx.Uses(cmdset.VisitDetails) {
-		return nil
+		return
 	}
 	adds, left := map[string]*pb.Visits{schema.DefaultDomain: {}}, op.Misses
 	for _, add := range op.Missed {
@@ -54,27 +54,23 @@ func (l *Ledger) AddMisses(op *pb.AddVisits, isDomain func(name string) bool) er
 	adds[schema.DefaultDomain].Visits += left // from a node that did not know of the upgrade yet
 	for _, domain := range slices.Sorted(maps.Keys(adds)) {
 		value, _ := l.tx.Batch.Get(store.LinkVisits, missKey(domain))
-		value, _, err := l.addToRow(string(missKey(domain)), value, adds[domain])
-		if err != nil {
-			return err
-		}
+		value, _ = l.addToRow(string(missKey(domain)), value, adds[domain])
 		l.tx.Batch.Put(store.LinkVisits, missKey(domain), value)
 	}
-	return nil
 }
 
 // DeleteMisses deletes the misses of a domain, or of all domains for "".
-func (l *Ledger) DeleteMisses(domain string) (_ *pb.Result, err error) {
+func (l *Ledger) DeleteMisses(domain string) *pb.Result {
 	result := &pb.Result{Key: string(missKey(domain))} // a restore drops the idempotency records that have a key
 	from, to := domainRows(missKey(""), domain)
 	l.tx.Batch.Scan(store.LinkVisits, from, to, func(key, row []byte) bool {
-		var total Count
-		total, err = Total(row)
+		total, err := Total(row)
+		l.tx.Fail(err)
 		result.Count += total.Visits
 		l.Delete(string(key))
 		return err == nil
 	})
-	return result, err
+	return result
 }
 
 // DropDomain deletes the misses of a deleted domain.

@@ -31,22 +31,24 @@ type countedName struct {
 }
 
 // addToRow is AddToRow without decoding the maps of names.
-func (l *Ledger) addToRow(key string, value []byte, add *pb.Visits) (_ []byte, before Count, err error) {
+func (l *Ledger) addToRow(key string, value []byte, add *pb.Visits) (_ []byte, before Count) {
 	row := &l.row
 	if err := row.decode(value); err != nil {
-		return nil, before, err
+		l.tx.Fail(err)
+		return value, before
 	}
 	before = Count{row.counts.Visits, row.counts.Bots}
 	mergeCounts(&row.counts, add)
 	addHoursAndCountries(&row.counts, add, plus)
 	l.expireHours(&row.counts)
 	row.counts.Timeline, add.Timeline = ofLinks.Add(l.tx, key, row.counts.Timeline, add.Timeline)
-	value, err = schema.Append(make([]byte, 0, len(value)+192), &row.counts)
+	value, err := schema.Append(make([]byte, 0, len(value)+192), &row.counts)
+	l.tx.Fail(err)
 	for i, names := range [...]map[string]uint64{add.Referrers, add.Browsers, add.Systems} {
 		row.names[i] = row.names[i].with(names)
 		value = row.names[i].appendTo(value, referrersField+protowire.Number(i))
 	}
-	return value, before, err
+	return value, before
 }
 
 // decode replaces the content of r. The names refer to value.

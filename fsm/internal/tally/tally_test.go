@@ -95,8 +95,8 @@ func TestEncodedRowsMergeLikeDecodedOnes(t *testing.T) {
 		for range []int{0, 1, 3, 3 * step}[step%4] {
 			add.Referrers[fmt.Sprint(random.IntN(300))] = random.Uint64N(1000)
 		}
-		again, _, _ := l.addToRow("a", row, add)
-		row, _, _ = l.addToRow("a", row, add)
+		again, _ := l.addToRow("a", row, add)
+		row, _ = l.addToRow("a", row, add)
 		got := &pb.Visits{}
 		equal(t, proto.Unmarshal(row, got), nil)
 		if Merge(want, add); !proto.Equal(got, want) || !bytes.Equal(row, again) || len(got.Countries) != 1 {

@@ -9,9 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/store"
 )
 
-type anyDomain struct{}
-
-func (anyDomain) Need(string) *pb.Result { return nil }
+func anyDomain(string) *pb.Result { return nil }
 
 func TestSessionsAndTokensHaveTheirOwnLimits(t *testing.T) {
 	log := txntest.New(t)
@@ -23,7 +21,7 @@ func TestSessionsAndTokensHaveTheirOwnLimits(t *testing.T) {
 			log.Tx.Put(store.Tokens, fmt.Appendf(nil, "S%07d", i), &pb.Token{Role: pb.Role_READ, Name: fmt.Sprint(i), Person: "P", ExpiresAt: log.Now + 1000})
 		}
 	})
-	table := New(&log.Tx, anyDomain{})
+	table := New(&log.Tx, anyDomain)
 	log.Check(table.Load(log.DB))
 	create := func(id, person string, want pb.Code) {
 		t.Helper()

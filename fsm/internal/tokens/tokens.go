@@ -33,24 +33,20 @@ const (
 	MaxTTL = 100 * 365 * 24 * time.Hour
 )
 
-// Domains says which domains exist.
-type Domains interface {
-	// Need refuses a domain that does not exist.
-	Need(name string) *pb.Result
-}
-
 // Table is the table tokens in memory. It belongs to the applying goroutine, but any goroutine may call Published.
 type Table struct {
-	tx        *txn.Txn
-	domains   Domains
-	rows      map[string]*pb.Token // by id; rows are replaced, not modified, because readers share them
-	sessions  int                  // how many of the rows are sessions
-	swept     int64                // the current entry has deleted the tokens that had expired at this time
-	published atomic.Pointer[Set]
+	tx         *txn.Txn
+	needDomain func(name string) *pb.Result
+	rows       map[string]*pb.Token // by id; rows are replaced, not modified, because readers share them
+	sessions   int                  // how many of the rows are sessions
+	swept      int64                // the current entry has deleted the tokens that had expired at this time
+	published  atomic.Pointer[Set]
 }
 
-// New returns a Table that has yet to be loaded.
-func New(tx *txn.Txn, domains Domains) *Table { return &Table{tx: tx, domains: domains} }
+// New returns a Table that has yet to be loaded. needDomain refuses a domain that does not exist.
+func New(tx *txn.Txn, needDomain func(name string) *pb.Result) *Table {
+	return &Table{tx: tx, needDomain: needDomain}
+}
 
 // StartEntry must be called before the commands of each entry.
 func (t *Table) StartEntry() { t.swept = 0 }
@@ -85,7 +81,7 @@ func (t *Table) Create(op *pb.CreateToken) *pb.Result {
 	case t.rows[op.Id] != nil:
 		return refusal.New(pb.Code_INVALID, "there is a token %s", op.Id)
 	}
-	if refused := t.domains.Need(op.Domain); refused != nil {
+	if refused := t.needDomain(op.Domain); refused != nil {
 		return refused
 	}
 	if refused := t.makeRoom(op); refused != nil {

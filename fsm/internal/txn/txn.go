@@ -12,7 +12,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
@@ -39,42 +38,48 @@ type Txn struct {
 	// the commit.
 	Unpublished bool
 
-	damage  error
+	failed  error
 	scratch []byte
 }
 
 // Uses reports whether the cluster uses this version of the command set, or a newer one.
 func (tx *Txn) Uses(version uint32) bool { return cmdset.Of(tx.State) >= version }
 
-// Fail stops the machine at the end of the entry, unless err is nil. It is for damaged tables.
-func (tx *Txn) Fail(err error) { tx.damage = cmp.Or(tx.damage, err) }
+// Fail stops the machine, unless err is nil. It is mostly for damaged tables. The current command goes on, as it does
+// after an error of the batch, but nothing of its entry is committed.
+func (tx *Txn) Fail(err error) { tx.failed = cmp.Or(tx.failed, err) }
 
-// Damage returns the first error that was passed to Fail.
-func (tx *Txn) Damage() error { return tx.damage }
+// Err returns the error of the batch, or else the first one that was passed to Fail. A batch with an error finds no
+// rows, which looks like damage.
+func (tx *Txn) Err() error { return cmp.Or(tx.Batch.Err(), tx.failed) }
 
-// Get decodes a row, or returns false if there is none. After an error, the store is damaged and the machine must stop.
-func (tx *Txn) Get(t store.Table, key []byte, row proto.Message) (bool, error) {
+// Get decodes a row, or returns false if there is none. A row that cannot be decoded stops the machine, see Fail.
+func (tx *Txn) Get(t store.Table, key []byte, row proto.Message) bool {
 	value, ok := tx.Batch.Get(t, key)
 	if !ok {
-		return false, tx.Batch.Err()
+		return false
 	}
-	if err := proto.Unmarshal(value, row); err != nil {
-		return false, fmt.Errorf("table %s: %w", t, err)
+	err := proto.Unmarshal(value, row)
+	if err != nil {
+		tx.Fail(fmt.Errorf("table %s: %w", t, err))
 	}
-	return true, nil
+	return err == nil
 }
 
-// Link returns a link that is not deleted, or a refusal.
-func (tx *Txn) Link(id string) (*pb.Link, *pb.Result, error) {
+// Decode decodes a row that a scan has found. If it cannot, it calls Fail and returns false.
+func (tx *Txn) Decode(value []byte, row proto.Message) bool {
+	err := proto.Unmarshal(value, row)
+	tx.Fail(err)
+	return err == nil
+}
+
+// Link returns a link, or nil if there is none or it is deleted.
+func (tx *Txn) Link(id string) *pb.Link {
 	link := &pb.Link{}
-	found, err := tx.Get(store.Links, []byte(id), link)
-	if err != nil {
-		return nil, nil, err
+	if !tx.Get(store.Links, []byte(id), link) || link.DeletedAt != 0 {
+		return nil
 	}
-	if !found || link.DeletedAt != 0 {
-		return nil, refusal.New(pb.Code_LINK_NOT_FOUND, "%s", id), nil
-	}
-	return link, nil, nil
+	return link
 }
 
 // Put writes a row. It returns the encoded row, which is valid until the next Put or Add.

@@ -1,6 +1,7 @@
 package urlindex
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
@@ -83,9 +84,4 @@ func isEquivalent(link, want *pb.Link) bool {
 		!slices.ContainsFunc(want.Tags, func(tag string) bool { return !slices.Contains(link.Tags, tag) })
 }
 
-func status(link *pb.Link) uint32 {
-	if link.Redirect == 0 {
-		return 302
-	}
-	return link.Redirect
-}
+func status(link *pb.Link) uint32 { return cmp.Or(link.Redirect, 302) }

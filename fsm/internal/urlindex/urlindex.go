@@ -6,8 +6,6 @@ import (
 	"bytes"
 	"slices"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -47,12 +45,12 @@ func IsComplete(state *pb.ClusterState) bool {
 
 // addOlderLinks adds links that are older than the URL index to it, up to indexStep per entry. It reports
 // whether the index is complete.
-func (x *Index) addOlderLinks() (done bool, err error) {
+func (x *Index) addOlderLinks() (done bool) {
 	if IsComplete(x.tx.State) {
-		return true, nil
+		return true
 	}
 	if x.indexed {
-		return false, nil
+		return false
 	}
 	seen, next := 0, ""
 	var rows [][]byte
@@ -63,7 +61,7 @@ func (x *Index) addOlderLinks() (done bool, err error) {
 		}
 		seen++
 		link := &pb.Link{}
-		if err = proto.Unmarshal(value, link); err != nil {
+		if !x.tx.Decode(value, link) {
 			return false
 		}
 		if link.DeletedAt == 0 {
@@ -71,15 +69,12 @@ func (x *Index) addOlderLinks() (done bool, err error) {
 		}
 		return true
 	})
-	if err != nil {
-		return false, err
-	}
 	for _, row := range rows {
 		x.tx.Batch.Put(store.LinkURLs, row, nil)
 	}
 	x.tx.State.UrlsIndexed, x.tx.State.IndexUrlsFrom = true, next
 	x.indexed, x.tx.Unpublished = true, true
-	return next == "", nil
+	return next == ""
 }
 
 // Find returns an existing link that is equivalent to the wanted one, or nil. An equivalent link has the same
@@ -88,30 +83,30 @@ func (x *Index) addOlderLinks() (done bool, err error) {
 //
 // Among several links Find prefers those with exactly the wanted tags, and then the first in key order.
 // If more than maxFound links differ only in their tags, it may miss those with additional ones.
-func (x *Index) Find(domain string, want *pb.Link) (*pb.Result, error) {
-	if done, err := x.addOlderLinks(); !done || err != nil {
-		return &pb.Result{Code: pb.Code_URLS_NOT_INDEXED}, err
+func (x *Index) Find(domain string, want *pb.Link) *pb.Result {
+	if !x.addOlderLinks() {
+		return &pb.Result{Code: pb.Code_URLS_NOT_INDEXED}
 	}
 	if !x.tx.Uses(cmdset.URLFingerprints) {
 		return x.FindAmong(want, x.keysOf(urlKey(want.Url, ""), urlHashSize)...)
 	}
-	known, done, err := x.renewRows(want.Url)
-	if !known || err != nil {
-		return nil, err
+	known, done := x.renewRows(want.Url)
+	if !known {
+		return nil
 	}
 	start := schema.LinkID(domain, "")
 	row := bytes.TrimSuffix(fingerprintKey(want, start), []byte(start))
 	candidates := func(prefix []byte) []string { // the fingerprints of two domains can collide
 		return slices.DeleteFunc(x.keysOf(prefix, len(row)), func(id string) bool { return schema.DomainOf(id) != schema.DomainOf(start) })
 	}
-	found, err := x.FindAmong(want, candidates(row)...)
-	if found == nil && err == nil && x.tagsExist(want.Tags) {
-		found, err = x.FindAmong(want, candidates(row[:len(row)-tagsHashSize])...)
+	found := x.FindAmong(want, candidates(row)...)
+	if found == nil && x.tagsExist(want.Tags) {
+		found = x.FindAmong(want, candidates(row[:len(row)-tagsHashSize])...)
 	}
-	if found == nil && err == nil && !done {
-		return &pb.Result{Code: pb.Code_URLS_NOT_INDEXED}, nil
+	if found == nil && !done {
+		return &pb.Result{Code: pb.Code_URLS_NOT_INDEXED}
 	}
-	return found, err
+	return found
 }
 
 // tagsExist reports whether every tag is used by at least one link.
@@ -123,17 +118,13 @@ func (x *Index) tagsExist(tags []string) bool {
 }
 
 // FindAmong returns the first of the links with these keys that is equivalent to the wanted one, or nil.
-func (x *Index) FindAmong(want *pb.Link, keys ...string) (*pb.Result, error) {
+func (x *Index) FindAmong(want *pb.Link, keys ...string) *pb.Result {
 	for _, key := range keys {
-		link, _, err := x.tx.Link(key)
-		if err != nil {
-			return nil, err
-		}
-		if link != nil && isEquivalent(link, want) {
-			return &pb.Result{Key: key, Link: link, Found: true}, nil
+		if link := x.tx.Link(key); link != nil && isEquivalent(link, want) {
+			return &pb.Result{Key: key, Link: link, Found: true}
 		}
 	}
-	return nil, nil
+	return nil
 }
 
 // keysOf returns the link keys of up to maxFound rows of the URL index with the prefix, in order. at is the
@@ -149,7 +140,7 @@ func (x *Index) keysOf(prefix []byte, at int) (keys []string) {
 
 // renewRows rewrites the index rows of a URL that version 2 wrote, up to indexStep per entry. known reports
 // whether any link has the URL, done whether no old rows are left.
-func (x *Index) renewRows(url string) (known, done bool, err error) {
+func (x *Index) renewRows(url string) (known, done bool) {
 	prefix, left := urlKey(url, ""), indexStep-x.renewed
 	var keys []string
 	x.tx.Batch.Scan(store.LinkURLs, prefix, after(prefix), func(row, _ []byte) bool {
@@ -161,17 +152,13 @@ func (x *Index) renewRows(url string) (known, done bool, err error) {
 	})
 	done = len(keys) <= left
 	for _, key := range keys[:min(left, len(keys))] {
-		link, _, err := x.tx.Link(key)
-		if err != nil {
-			return false, false, err
-		}
 		x.tx.Batch.Delete(store.LinkURLs, urlKey(url, key))
-		if link != nil {
+		if link := x.tx.Link(key); link != nil {
 			x.tx.Batch.Put(store.LinkURLs, fingerprintKey(link, key), nil)
 		}
 		x.renewed++
 	}
-	return known, done, nil
+	return known, done
 }
 
 // rowOf returns the key of a link's row in the URL index.

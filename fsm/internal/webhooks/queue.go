@@ -163,23 +163,21 @@ func (t *Table) AnnounceRecovery() {
 }
 
 // Sweep does a step of the work that is too large for the command that causes it.
-func (t *Table) Sweep(op *pb.SweepWebhook) (*pb.Result, error) {
+func (t *Table) Sweep(op *pb.SweepWebhook) *pb.Result {
 	h, at := t.find(op.Id)
 	if h == nil {
-		return refusal.New(pb.Code_WEBHOOK_NOT_FOUND, "%s", op.Id), nil
+		return refusal.New(pb.Code_WEBHOOK_NOT_FOUND, "%s", op.Id)
 	}
 	h.dirty = true
 	for end := min(h.Head, h.Swept+sweepStep); h.Swept < end; h.Swept++ {
 		t.tx.Batch.Delete(store.Webhooks, eventKey(h.Id, h.Swept))
 	}
 	if len(h.Periods) > 0 && h.Periods[0].Number == op.Period {
-		if err := t.queueVisits(h); err != nil {
-			return nil, err
-		}
+		t.queueVisits(h)
 	}
 	if h.Deleted && h.Swept == h.Head && len(h.Periods) == 0 {
 		t.tx.Batch.Delete(store.Webhooks, rowKey(settingRows, h.Id))
 		t.all, t.unpublished = slices.Delete(t.all, at, at+1), true
 	}
-	return &pb.Result{}, nil
+	return &pb.Result{}
 }

@@ -12,22 +12,17 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
-type anyDomain struct{}
-
-func (anyDomain) Need(string) *pb.Result { return nil }
+func anyDomain(string) *pb.Result { return nil }
 
 func TestFullQueue(t *testing.T) {
 	log := txntest.New(t)
-	hooks := New(&log.Tx, anyDomain{})
+	hooks := New(&log.Tx, anyDomain)
 	create := func(keys ...string) {
 		for _, key := range keys {
 			hooks.QueueChange(changelog.Created, key, nil)
 		}
 	}
-	deliver := func(head uint64) {
-		_, err := hooks.RecordDelivery(&pb.RecordDelivery{Id: "w", Head: head})
-		log.Check(err)
-	}
+	deliver := func(head uint64) { hooks.RecordDelivery(&pb.RecordDelivery{Id: "w", Head: head}) }
 	wantBacklog := func(want string) []*pb.WebhookEvent {
 		t.Helper()
 		events, err := Events(log.DB, hooks.all[0].Webhook, MaxBacklog, math.MaxInt)

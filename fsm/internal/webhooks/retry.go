@@ -29,18 +29,18 @@ func Events(db *store.DB, h *pb.Webhook, limit, maxBytes int) (events []*pb.Webh
 
 // RecordDelivery records the outcome of a request: it removes the delivered events, or counts the failure and
 // stores when to retry. Repeating the command changes nothing.
-func (t *Table) RecordDelivery(op *pb.RecordDelivery) (*pb.Result, error) {
+func (t *Table) RecordDelivery(op *pb.RecordDelivery) *pb.Result {
 	h, refused := t.get(op.Id)
 	switch {
 	case refused != nil:
-		return refused, nil
+		return refused
 	case op.Head > min(h.Tail, h.Head+MaxBatch) || len(op.Error) > refusal.MaxDetail:
-		return refusal.New(pb.Code_INVALID, "a delivery of events that were not due, or too long an error"), nil
+		return refusal.New(pb.Code_INVALID, "a delivery of events that were not due, or too long an error")
 	case op.Head > h.Head:
 		if op.Dropped {
 			h.Dropped++
 		}
-		return &pb.Result{}, t.dequeue(h, op.Head)
+		t.dequeue(h, op.Head)
 	case op.Head == 0 && op.Revision == h.Revision && op.Failures == h.Failures:
 		h.Failures++
 		h.Error, h.ErrorAt, h.RetryAt, h.dirty = op.Error, t.tx.State.Clock, op.RetryAt, true
@@ -48,11 +48,11 @@ func (t *Table) RecordDelivery(op *pb.RecordDelivery) (*pb.Result, error) {
 			h.Pause = pb.Webhook_BY_RECEIVER
 		}
 	}
-	return &pb.Result{}, nil
+	return &pb.Result{}
 }
 
 // dequeue removes the delivered events before a position.
-func (t *Table) dequeue(h *webhook, head uint64) error {
+func (t *Table) dequeue(h *webhook, head uint64) {
 	t.tx.Batch.Scan(store.Webhooks, eventKey(h.Id, h.Head), eventKey(h.Id, head), func(key, value []byte) bool {
 		h.Bytes -= uint64(len(value))
 		t.tx.Batch.Delete(store.Webhooks, key)
@@ -62,14 +62,11 @@ func (t *Table) dequeue(h *webhook, head uint64) error {
 		h.Swept = head
 	}
 	next := &pb.WebhookEvent{}
-	if _, err := t.tx.Get(store.Webhooks, eventKey(h.Id, head), next); err != nil {
-		return err
-	}
+	t.tx.Get(store.Webhooks, eventKey(h.Id, head), next)
 	h.Delivered += head - h.Head
 	h.Head, h.Oldest, h.DeliveredAt = head, min(next.Time, t.tx.State.Clock), t.tx.State.Clock // SetClock does not correct events
 	h.Failures, h.RetryAt, h.dirty = 0, 0, true
 	if !h.isFilled(reopenPercent) {
 		t.closeGap(h)
 	}
-	return nil
 }

@@ -3,8 +3,6 @@ package webhooks
 import (
 	"encoding/binary"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -23,20 +21,17 @@ func periodKey(id string, period uint64, link string) []byte {
 }
 
 // CountVisits adds visits of a link to the current period of the webhooks that want them.
-func (t *Table) CountVisits(link string, add *pb.Visits) error {
+func (t *Table) CountVisits(link string, add *pb.Visits) {
 	for _, h := range t.all {
 		if add.Visits == 0 || !h.wants(pb.WebhookEvent_VISITS, link) {
 			continue
 		}
 		key, row := periodKey(h.Id, h.openPeriod(t.tx.State.Clock), link), &pb.WebhookVisits{}
-		if _, err := t.tx.Get(store.Webhooks, key, row); err != nil {
-			return err
-		}
+		t.tx.Get(store.Webhooks, key, row)
 		row.Visits += add.Visits
 		row.Bots += add.Bots
 		t.tx.Put(store.Webhooks, key, row)
 	}
-	return nil
 }
 
 // openPeriod returns the number of the period that takes visits now. It starts one if necessary.
@@ -59,7 +54,7 @@ func (h *webhook) openPeriod(now int64) uint64 {
 }
 
 // queueVisits turns the next rows of the oldest period into an event.
-func (t *Table) queueVisits(h *webhook) (err error) {
+func (t *Table) queueVisits(h *webhook) {
 	p := h.Periods[0]
 	event := &pb.WebhookEvent{Type: pb.WebhookEvent_VISITS, From: p.From, To: p.To}
 	from, to := periodKey(h.Id, p.Number, p.Next), periodKey(h.Id, p.Number+1, "")
@@ -71,10 +66,10 @@ func (t *Table) queueVisits(h *webhook) (err error) {
 			return false
 		}
 		row := &pb.WebhookVisits{}
-		err = proto.Unmarshal(value, row)
+		ok := t.tx.Decode(value, row)
 		row.Key, event.Visits = link, append(event.Visits, row)
 		t.tx.Batch.Delete(store.Webhooks, key)
-		return err == nil
+		return ok
 	})
 	if p.Next == "" {
 		h.Periods = h.Periods[1:]
@@ -82,5 +77,4 @@ func (t *Table) queueVisits(h *webhook) (err error) {
 	if !h.Deleted {
 		t.offerEvent(h, event)
 	}
-	return err
 }

@@ -46,24 +46,20 @@ func rowKey(rows byte, id string) []byte {
 	return append(append(append(make([]byte, 0, 48), rows), id...), 0)
 }
 
-// Domains says which domains exist.
-type Domains interface {
-	// Need refuses a domain that does not exist.
-	Need(name string) *pb.Result
-}
-
 // Table holds the settings and the progress of the webhooks in memory. Any goroutine may call Published and Work, and
 // only the applying one the other methods.
 type Table struct {
 	tx          *txn.Txn
-	domains     Domains
+	needDomain  func(name string) *pb.Result
 	all         []*webhook // ordered by id
 	unpublished bool
 	published   atomic.Pointer[published]
 }
 
-// New returns a Table that has yet to be loaded.
-func New(tx *txn.Txn, domains Domains) *Table { return &Table{tx: tx, domains: domains} }
+// New returns a Table that has yet to be loaded. needDomain refuses a domain that does not exist.
+func New(tx *txn.Txn, needDomain func(name string) *pb.Result) *Table {
+	return &Table{tx: tx, needDomain: needDomain}
+}
 
 type webhook struct {
 	*pb.Webhook
@@ -166,7 +162,7 @@ func (t *Table) Put(op *pb.PutWebhook) *pb.Result {
 		op.Overlap < 0 || op.Overlap > MaxOverlap.Milliseconds() || proto.Size(op) > maxSettings {
 		return refusal.New(pb.Code_INVALID, "a setting of the webhook is out of range")
 	}
-	if refused := t.domains.Need(op.GetDomain()); refused != nil {
+	if refused := t.needDomain(op.GetDomain()); refused != nil {
 		return refused
 	}
 	h, refused := t.get(op.Id)

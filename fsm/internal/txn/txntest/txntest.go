@@ -44,7 +44,7 @@ func (l *Log) Apply(commands func()) {
 	tx.State.Clock = max(tx.State.Clock, l.Now)
 	commands()
 	tx.Batch.EndEntry(tx.Index, tx.Term)
-	l.Check(errors.Join(tx.Damage(), tx.Batch.Commit()))
+	l.Check(errors.Join(tx.Err(), tx.Batch.Commit()))
 }
 
 // Count returns the number of rows in a table.
