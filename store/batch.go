@@ -84,8 +84,7 @@ func (b *Batch) set(to pebbleBatch, sum *xxhash.Digest, t Table, key, value []by
 	}
 	b.key = rowKey(b.key[:0], t, key)
 	from := to.Len()
-	if err := asBatch(to).Set(b.key, value, nil); err != nil {
-		b.fail(err)
+	if b.fail(asBatch(to).Set(b.key, value, nil)) {
 		return false
 	}
 	b.count(to, from, sum)
@@ -111,9 +110,7 @@ func (b *Batch) index(t Table) {
 	b.pb = all // a scan may still use the old batch, so leave it to the garbage collector
 	b.added.Reset()
 	b.addedIn, b.indexed = [lastTable + 1]bool{}, true
-	if err != nil {
-		b.fail(err)
-	}
+	b.fail(err)
 }
 
 // Delete removes a row. Deleting an absent row is allowed, and enters the chain like any other operation.
@@ -123,8 +120,7 @@ func (b *Batch) Delete(t Table, key []byte) {
 	}
 	b.key = rowKey(b.key[:0], t, key)
 	from := b.pb.Len()
-	if err := asBatch(b.pb).Delete(b.key, nil); err != nil {
-		b.fail(err)
+	if b.fail(asBatch(b.pb).Delete(b.key, nil)) {
 		return
 	}
 	b.count(b.pb, from, &b.puts)
@@ -158,36 +154,27 @@ func (b *Batch) Err() error { return b.err }
 // It blocks while the memtables are full. Without a closed entry it does nothing. After Commit, the batch
 // can only be closed.
 func (b *Batch) Commit() error {
-	if b.err != nil {
-		return b.err
-	}
 	if b.ops > 0 {
 		b.fail(fmt.Errorf("%w: rows written after the last EndEntry", ErrMisuse))
+	}
+	if b.err != nil || !b.dirty {
 		return b.err
 	}
-	if !b.dirty {
-		return nil
-	}
-	if err := b.closeIterators(); err != nil {
-		b.fail(err)
+	if b.fail(b.closeIterators()) {
 		return b.err
 	}
-	if err := asBatch(b.pb).Set(appliedKey, b.applied.encode(), nil); err != nil {
-		b.fail(err)
+	if b.fail(asBatch(b.pb).Set(appliedKey, b.applied.encode(), nil)) {
 		return b.err
 	}
-	if err := b.merge(); err != nil {
-		b.fail(err)
+	if b.fail(b.merge()) {
 		return b.err
 	}
 	all := b.added
-	if err := b.s.gaps.beforeCommit(all); err != nil {
-		b.fail(err)
+	if b.fail(b.s.gaps.beforeCommit(all)) {
 		return b.err
 	}
-	if err := b.db.commit(b.s, all); err != nil {
+	if b.fail(b.db.commit(b.s, all)) {
 		b.added = nil // Pebble may still be reading it
-		b.fail(err)
 		return b.err
 	}
 	b.s.gaps.afterCommit(&b.gaps)
@@ -222,8 +209,10 @@ func (b *Batch) isWritable(t Table) bool {
 	return b.err == nil
 }
 
-func (b *Batch) fail(err error) {
-	if b.err == nil {
+// fail records the batch's first error, unless err is nil. It reports whether there was an error.
+func (b *Batch) fail(err error) bool {
+	if err != nil && b.err == nil {
 		b.err = fmt.Errorf("store: batch after entry %d: %w", b.applied.Index, err)
 	}
+	return err != nil
 }

@@ -14,8 +14,7 @@ func (b *Batch) Get(t Table, key []byte) ([]byte, bool) {
 		return nil, false
 	}
 	value, err := b.point.ValueAndErr()
-	if err != nil {
-		b.fail(err)
+	if b.fail(err) {
 		return nil, false
 	}
 	b.value = append(b.value[:0], value...)
@@ -36,11 +35,7 @@ func (b *Batch) seek(t Table, key []byte) bool {
 		return false
 	}
 	found := it.SeekPrefixGE(b.key)
-	if err := it.Error(); err != nil {
-		b.fail(err)
-		return false
-	}
-	return found
+	return !b.fail(it.Error()) && found
 }
 
 // keep returns an iterator that is reused for the whole batch; SetOptions makes it see the batch's latest
@@ -56,8 +51,7 @@ func (b *Batch) keep(kept *pebbleIterator, o *pebble.IterOptions) pebbleIterator
 		return *kept
 	}
 	it, err := newIterator(b.pb, o)
-	if err != nil {
-		b.fail(err)
+	if b.fail(err) {
 		return nil
 	}
 	*kept = it
@@ -110,9 +104,7 @@ func nearest(b *Batch, t Table, prefix []byte, seek func(rows *skipper, from, to
 	} else {
 		err = it.Error()
 	}
-	if err != nil {
-		b.fail(err)
-	}
+	b.fail(err)
 	b.passed = rows.steps
 	if !ok || err != nil {
 		return nil, nil, false
@@ -143,8 +135,7 @@ func (b *Batch) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) 
 		return
 	}
 	it, err := newIterator(b.pb, o)
-	if err != nil {
-		b.fail(err)
+	if b.fail(err) {
 		return
 	}
 	rowsPut := b.rowsPut
@@ -155,7 +146,5 @@ func (b *Batch) Scan(t Table, from, to []byte, fn func(key, value []byte) bool) 
 	}}
 	err = rows.scan(o.LowerBound, o.UpperBound, fn)
 	b.passed = rows.steps
-	if err = cmp.Or(it.Close(), err); err != nil {
-		b.fail(err)
-	}
+	b.fail(cmp.Or(it.Close(), err))
 }

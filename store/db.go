@@ -60,7 +60,7 @@ func lockDir(o Options) (io.Closer, error) {
 	if err == nil {
 		return lock, nil
 	}
-	if pathErr := (*fs.PathError)(nil); errors.As(err, &pathErr) {
+	if _, ok := errors.AsType[*fs.PathError](err); ok {
 		return nil, fmt.Errorf("%w: %s: %w", ErrUnwritable, o.Dir, err)
 	}
 	return nil, fmt.Errorf("%w: %s: %w", ErrLocked, o.Dir, err)
@@ -205,13 +205,11 @@ func (db *DB) acquire() (*state, error) {
 
 // retire releases the DB's own reference to a replaced state, and removes the state after its last reader.
 func (db *DB) retire(s *state) {
-	db.retiring.Add(1)
-	s.unref()
-	go func() {
-		defer db.retiring.Done()
+	db.retiring.Go(func() {
 		<-s.idle
-		if err := errors.Join(s.close(), db.opts.FS.RemoveAll(s.dir)); err != nil {
+		if err := db.discard(s); err != nil {
 			db.opts.Logger.Errorf("store: cannot remove the replaced state: %v (the next start tries again)", err)
 		}
-	}()
+	})
+	s.unref()
 }

@@ -77,15 +77,14 @@ func (f *failure) Err() error {
 	return f.err
 }
 
-// untilRoom retries a write while the disk is full and AwaitRoom returns true. A state under construction
-// does not wait: its own files may be what fills the disk.
+// untilRoom retries a write while the disk is full and AwaitRoom returns true. After a failure it does not write. A
+// state under construction does not wait: its own files may be what fills the disk.
 func (f *failure) untilRoom(write func() error) error {
 	for {
-		err := write()
-		if !isDiskFull(err) || !f.isArmed() || !f.awaitRoom(err) {
+		if err := f.Err(); err != nil {
 			return err
 		}
-		if err := f.Err(); err != nil {
+		if err := write(); !isDiskFull(err) || !f.isArmed() || !f.awaitRoom(err) {
 			return err
 		}
 	}

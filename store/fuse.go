@@ -37,7 +37,7 @@ func (f *fuse) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	}
 	file, err := f.wrap(f.openWithRoom(func() (vfs.File, error) { return f.FS.Create(name, c) }))
 	if err == nil && strings.HasPrefix(f.FS.PathBase(name), manifestPrefix) {
-		return &fuseManifest{File: file, failure: f.failure}, nil
+		return &fuseManifest{fuseDir{File: file, failure: f.failure}}, nil
 	}
 	return file, err
 }
@@ -50,9 +50,6 @@ func (f *fuse) OpenReadWrite(name string, c vfs.DiskWriteCategory, o ...vfs.Open
 }
 
 func (f *fuse) ReuseForWrite(oldname, newname string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	if err := f.failure.Err(); err != nil {
-		return nil, err
-	}
 	return f.wrap(f.openWithRoom(func() (vfs.File, error) { return f.FS.ReuseForWrite(oldname, newname, c) }))
 }
 
@@ -65,16 +62,10 @@ func (f *fuse) OpenDir(name string) (vfs.File, error) {
 }
 
 func (f *fuse) Link(oldname, newname string) error {
-	if err := f.failure.Err(); err != nil {
-		return err
-	}
 	return f.failure.untilRoom(func() error { return f.FS.Link(oldname, newname) })
 }
 
 func (f *fuse) Rename(oldname, newname string) error {
-	if err := f.failure.Err(); err != nil {
-		return err
-	}
 	return f.failure.untilRoom(func() error { return f.FS.Rename(oldname, newname) })
 }
 
@@ -128,8 +119,7 @@ func (f *fuseDir) Sync() error {
 // knew of a failed write, it would forever retry a flush that creates no file, and so never make a call that
 // can be throttled (retryPause).
 type fuseManifest struct {
-	vfs.File // a fuseFile
-	failure  *failure
+	fuseDir // for its Sync; the File is a fuseFile
 }
 
 func (f *fuseManifest) Write(p []byte) (int, error) {
@@ -139,22 +129,12 @@ func (f *fuseManifest) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (f *fuseManifest) Sync() error {
-	if err := f.File.Sync(); err != nil {
-		f.failure.set(err)
-	}
-	return nil
-}
-
 type fuseFile struct {
 	vfs.File
 	failure *failure
 }
 
 func (f *fuseFile) Write(p []byte) (int, error) {
-	if err := f.failure.Err(); err != nil {
-		return 0, err
-	}
 	n := 0 // bytes written so far: a full disk accepts only part of p
 	err := f.failure.untilRoom(func() error {
 		k, err := f.File.Write(p[n:])
@@ -165,9 +145,6 @@ func (f *fuseFile) Write(p []byte) (int, error) {
 }
 
 func (f *fuseFile) WriteAt(p []byte, off int64) (int, error) {
-	if err := f.failure.Err(); err != nil {
-		return 0, err
-	}
 	n := 0
 	err := f.failure.untilRoom(func() error {
 		k, err := f.File.WriteAt(p[n:], off+int64(n))

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 
 	"github.com/cockroachdb/pebble/v2"
 )
@@ -42,32 +43,19 @@ func (l *lookup) close() (err error) {
 }
 
 // useRow calls fn with the value of a row, if the row exists.
-func useRow(r pebbleReader, t Table, key []byte, fn func(value []byte) error) (ok bool, err error) {
-	it, err := newIterator(r, pointRead)
-	if err != nil {
-		return false, err
+func useRow(r pebbleReader, t Table, key []byte, fn func(value []byte)) (ok bool, err error) {
+	var l lookup
+	defer func() { err = cmp.Or(err, l.close()) }()
+	value, ok, err := l.get(r, t, key)
+	if ok {
+		fn(value)
 	}
-	defer func() {
-		if cerr := it.Close(); err == nil {
-			err = cerr
-		}
-	}()
-	if !it.SeekPrefixGE(rowKey(nil, t, key)) {
-		return false, it.Error()
-	}
-	value, err := it.ValueAndErr()
-	if err != nil {
-		return false, err
-	}
-	return true, fn(value)
+	return ok, err
 }
 
 // getRow returns a copy of the value of a row.
 func getRow(r pebbleReader, t Table, key []byte) (value []byte, ok bool, err error) {
-	ok, err = useRow(r, t, key, func(v []byte) error {
-		value = append(make([]byte, 0, len(v)), v...)
-		return nil
-	})
+	ok, err = useRow(r, t, key, func(v []byte) { value = append(make([]byte, 0, len(v)), v...) })
 	return value, ok && err == nil, err
 }
 
@@ -94,11 +82,7 @@ func scanRows(r pebbleReader, t Table, from, to []byte, fn func(key, value []byt
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if cerr := it.Close(); err == nil {
-			err = cerr
-		}
-	}()
+	defer func() { err = cmp.Or(err, it.Close()) }()
 	for valid := it.First(); valid; valid = it.Next() {
 		value, err := it.ValueAndErr()
 		if err != nil {
@@ -119,10 +103,7 @@ func (db *DB) Get(t Table, key []byte) (value []byte, ok bool, err error) {
 	}
 	defer s.unref()
 	value, ok, err = getRow(s.pdb, t, key)
-	if err != nil {
-		return nil, false, readError(s.dir, err)
-	}
-	return value, ok, nil
+	return value, ok, readError(s.dir, err)
 }
 
 // Use is Get without the copy: value is only valid inside fn. fn is not called if the row does not exist.
@@ -134,10 +115,7 @@ func (db *DB) Use(t Table, key []byte, fn func(value []byte) error) (ok bool, er
 	}
 	defer s.unref()
 	var fnErr error
-	ok, err = useRow(s.pdb, t, key, func(value []byte) error {
-		fnErr = fn(value)
-		return nil
-	})
+	ok, err = useRow(s.pdb, t, key, func(value []byte) { fnErr = fn(value) })
 	if err != nil {
 		return false, readError(s.dir, err)
 	}

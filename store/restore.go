@@ -142,7 +142,7 @@ func (s *state) ingest(files []string) error {
 	return nil
 }
 
-// discard closes and removes a state that was never in use.
+// discard closes and removes a state that is not in use.
 func (db *DB) discard(s *state) error {
 	return errors.Join(s.close(), db.opts.FS.RemoveAll(s.dir))
 }

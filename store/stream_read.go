@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"slices"
 )
 
 // VerifyStream reads a stream to its end and makes all checks of a Restore without a DB. Errors: ErrStream,
@@ -120,11 +121,8 @@ func (s *StreamReader) nextBlock() error {
 }
 
 func (s *StreamReader) readPayload(head []byte, size int) ([]byte, error) {
-	if need := len(head) + size + checksumSize; cap(s.block) < need {
-		s.block = make([]byte, need)
-	} else {
-		s.block = s.block[:need]
-	}
+	need := len(head) + size + checksumSize
+	s.block = slices.Grow(s.block[:0], need)[:need]
 	copy(s.block, head)
 	if err := readFull(s.r, s.block[len(head):], "block"); err != nil {
 		return nil, err
