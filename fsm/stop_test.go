@@ -57,6 +57,15 @@ func TestMachineStops(t *testing.T) {
 			d.damage(store.UnusedKeys, schema.PositionKey(1, 3))
 			return d.entry(lease(digits, 4))
 		}, ErrDamaged},
+		"missing unused keys": {func(d *driver) LogEntry {
+			d.ok(createKeyspace(gifts))
+			d.ok(generate(gifts.Name, 10))
+			b := d.m.db.NewBatch()
+			defer b.Close()
+			b.Delete(store.UnusedKeys, schema.PositionKey(d.keyspace(gifts.Name).Id, 0))
+			d.commit(b)
+			return d.entry(takeCodes(gifts.Name, 1, 1))
+		}, ErrDamaged},
 		"undecodable row": {func(d *driver) LogEntry {
 			d.damage(store.Links, []byte("a"))
 			return d.entry(deleteLink("a"))
@@ -119,6 +128,12 @@ func (d *driver) damage(table store.Table, key []byte) {
 	} else {
 		b.Put(table, key, []byte{0xff})
 	}
+	d.commit(b)
+}
+
+// commit commits a batch as the next entry, without the machine.
+func (d *driver) commit(b *store.Batch) {
+	d.t.Helper()
 	d.index++
 	b.EndEntry(d.index, d.term)
 	check(d.t, b.Commit())

@@ -1,7 +1,10 @@
 package codes
 
 import (
+	"fmt"
+
 	"github.com/kgs-cluster/kgs/fsm/internal/refusal"
+	"github.com/kgs-cluster/kgs/fsm/internal/schema"
 	"github.com/kgs-cluster/kgs/fsm/internal/spacerow"
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
@@ -86,6 +89,10 @@ func (t *Table) Take(op *pb.TakeCodes) *pb.Result {
 	for result.Count < op.Count { // each round leaves at most a tenth of the previous one, see keyspace.CleanBlocklist
 		leased := t.keys.LeaseCodes(op, op.Count-result.Count)
 		if leased.Code != pb.Code_OK {
+			return leased
+		}
+		if len(leased.Grants) == 0 { // another round would get none either
+			t.tx.Fail(fmt.Errorf("%w: the unused keys of %q are missing", schema.ErrDamaged, op.Keyspace))
 			return leased
 		}
 		for _, g := range leased.Grants {
