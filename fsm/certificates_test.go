@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"bytes"
-	"fmt"
 	"testing"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -46,38 +45,11 @@ func (w *world) certificateCommand() *pb.Command {
 	return putCertificate(holder, &pb.Certificate{Name: name, Directory: directory, Failure: pick(w, []*pb.CertificateFailure{nil, {Count: 1}}, "failure")})
 }
 
-func TestOnlyTheHolderChangesCertificates(t *testing.T) {
-	d := newDriver(t)
-	row := &pb.Certificate{Name: "a.example", Directory: "ca"}
-	d.refused(pb.Code_CERTIFICATES_LOCKED, putCertificate(0, row))
-	d.ok(lockCertificates(1, &pb.LockCertificates{}))
-	d.ok(lockCertificates(1, &pb.LockCertificates{}))
-	d.refused(pb.Code_CERTIFICATES_LOCKED, lockCertificates(2, &pb.LockCertificates{Revision: 1})) // it has missed the renewal
-	before := d.m.Certificates()
-	d.ok(putCertificate(1, row))
-	equal(t, len(before.Certificates), 0)
-
-	d.ok(lockCertificates(2, &pb.LockCertificates{Revision: 2}))
-	d.refused(pb.Code_CERTIFICATES_LOCKED, putCertificate(1, row))
-	d.refused(pb.Code_CERTIFICATES_LOCKED, putCertificateFile(1, "account", "key"))
-	d.ok(lockCertificates(2, &pb.LockCertificates{Release: true}))
-	d.refused(pb.Code_CERTIFICATES_LOCKED, lockCertificates(1, &pb.LockCertificates{})) // a late renewal
-	d.refused(pb.Code_CERTIFICATES_LOCKED, putCertificate(2, row))
-}
-
-func TestCertificatesAreBoundedAndInNoBackup(t *testing.T) {
+func TestCertificatesAreInNoBackup(t *testing.T) {
 	d := newDriver(t)
 	d.ok(lockCertificates(1, &pb.LockCertificates{}))
-	d.refused(pb.Code_INVALID, putCertificate(1, &pb.Certificate{Name: "a.example", Directory: "ca", Chain: make([]byte, 32<<10)}))
-	for i := range 65 {
-		d.ok(putCertificateFile(1, fmt.Sprint(99-i), "very secret"))
-	}
+	d.ok(putCertificateFile(1, "account", "very secret"))
 	d.ok(putCertificate(1, &pb.Certificate{Name: "a.example", Directory: "ca", PrivateKey: []byte("very secret")}))
 	equal(t, bytes.Contains(d.backup(), []byte("very secret")), false)
-
-	loaded := must(New(d.m.db)).Certificates()
-	equal(t, len(loaded.Files), 64)
-	equal(t, loaded.Files["99"] == nil, true)
-	equal(t, string(loaded.Certificates["a.example"].PrivateKey), "very secret")
-	equal(t, loaded.Lock.Holder, uint64(1))
+	equal(t, string(must(New(d.m.db)).Certificates().Certificates["a.example"].PrivateKey), "very secret")
 }

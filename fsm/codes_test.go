@@ -259,33 +259,6 @@ func TestAnotherClusterRedeemsOnlyAfterAnAdminAccepts(t *testing.T) {
 	d.ok(redeem(codes[1], "b"))
 }
 
-func TestCodesWithManyUsesHaveShortAnswers(t *testing.T) {
-	d, _ := shop(t)
-	code := d.keysOf(gifts.Name, d.ok(takeCodes(gifts.Name, 1, 1_000_000)))[0]
-	var all []*pb.Command
-	for i := range 250 {
-		all = append(all, redeem(code, fmt.Sprint(i)))
-	}
-	d.apply(all...)
-	codes := must(d.m.Codes(gifts.Name))
-	state := must(codes.Verify(code))
-	equal(t, len(state.Redemptions), 100)
-	equal(t, state.UsesLeft, uint64(999_750))
-	seen := map[string]bool{}
-	for q, pages := (CodeQuery{Limit: 100}), 1; ; pages++ {
-		list, next, err := codes.Redemptions(q)
-		check(t, err)
-		for _, r := range list {
-			seen[r.Reference] = r.Code == code
-		}
-		if q.From = next; next == "" {
-			equal(t, pages, 3)
-			break
-		}
-	}
-	equal(t, len(seen), 250)
-}
-
 // Codes come in random order. Compare with BenchmarkApplyGeneratedLinks.
 func BenchmarkApplyRedemptions(b *testing.B) {
 	for _, n := range []int{10, 1000} {

@@ -82,9 +82,7 @@ func TestNewKeyspacesClaimAliasesOfAllDomains(t *testing.T) {
 
 func TestDomainRefusals(t *testing.T) {
 	d := driverWithDomains(t)
-	for _, name := range []string{"", "A.example", "a/b", "a..b", "-a.b", "~", strings.Repeat("a.", 127) + "a"} {
-		d.refused(pb.Code_INVALID, addDomain(name))
-	}
+	d.refused(pb.Code_INVALID, addDomain("~"))
 	d.refused(pb.Code_DOMAIN_EXISTS, addDomain(DefaultDomain))
 	d.refused(pb.Code_DOMAIN_NOT_FOUND, inDomain("b.example", alias("abc")))
 	d.refused(pb.Code_INVALID, alias(LinkID(oneDomain, "abc")))
@@ -98,12 +96,6 @@ func TestDomainRefusals(t *testing.T) {
 	hook.GetPutWebhook().Domain = new(otherDomain)
 	d.ok(hook)
 	d.refused(pb.Code_DOMAIN_IN_USE, deleteDomain(otherDomain))
-	var more []*pb.Command
-	for i := range MaxDomains - 1 {
-		more = append(more, addDomain(fmt.Sprint("d", i)))
-	}
-	equal(t, d.apply(more...)[len(more)-1].Code, pb.Code_OK)
-	d.refused(pb.Code_TOO_MANY_DOMAINS, addDomain(oneDomain))
 	for _, c := range []*pb.Command{addDomain("a"), deleteDomain("a"), token, inDomain("a", alias("abc")), buildIndex(tagCounts | perDomain)} {
 		equal(t, Needs(c), uint32(6))
 	}

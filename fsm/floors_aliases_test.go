@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/burn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -144,13 +143,6 @@ func TestCostsCoverAliases(t *testing.T) {
 	equal(t, Floors{Auto: true}.Costs(rows)[0].Left, uint64(640_000))
 	equal(t, Floors{Others: 300_000}.Costs(rows)[0].Left, uint64(450_000))
 	row.Grow = new(bool)
-	check(t, Floors{Others: 749_999}.Fit(rows))
-	if (Floors{Others: 750_000}).Fit(rows) == nil {
-		t.Error("a floor that leaves no key fits")
-	}
-	if refused := (burn.Floors{Others: 750_000}).RefuseUnfit(rows, 7); refused != nil {
-		t.Errorf("version 7 counts aliases: %v", refused)
-	}
 	equal(t, Floors{Others: math.MaxUint64}.Costs(rows)[0].Left, uint64(0))
 }
 

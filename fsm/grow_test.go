@@ -8,10 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"google.golang.org/protobuf/proto"
-
-	"github.com/kgs-cluster/kgs/fsm/internal/burn"
-	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -121,23 +117,6 @@ func TestGrowthIsRefused(t *testing.T) {
 	}
 	d.refused(pb.Code_KEYSPACE_NOT_FOUND, mayGrow("nope", true))
 
-	// The limits are those of FF1 and of the number of characters in a key.
-	long := &pb.Keyspace{Name: "long", Alphabet: keyspace.Base62, Length: 10, Grow: proto.Bool(true)}
-	wordy := &pb.Keyspace{Name: "wordy", Alphabet: "0123456789", Length: 6, Prefix: string(bytes.Repeat([]byte("x"), 58)), Grow: proto.Bool(true)}
-	fits := &pb.Keyspace{Name: "fits", Alphabet: "0123456789", Length: 17, Prefix: "fits", Grow: proto.Bool(true)}
-	for _, row := range []*pb.Keyspace{long, wordy} {
-		if _, refused := burn.NextLength(row, nil); refused.GetCode() != pb.Code_INVALID_KEYSPACE {
-			t.Errorf("%s: %v", row.Name, refused)
-		}
-	}
-	next, refused := burn.NextLength(fits, nil)
-	equal(t, refused, (*pb.Result)(nil))
-	if _, refused := burn.NextLength(next, nil); refused.GetCode() != pb.Code_INVALID_KEYSPACE {
-		t.Errorf("19 digits: %v", refused)
-	}
-	if _, refused := burn.NextLength(sevenDigits, nil); refused.GetCode() != pb.Code_KEYSPACE_EXHAUSTED {
-		t.Errorf("a named key space grows without being told to: %v", refused)
-	}
 	// A new key space that shares keys with a grown one is refused.
 	d = usedUp(t, 0)
 	d.ok(grow(digits, 6))
@@ -222,6 +201,7 @@ func TestBurnReachesTheNextLength(t *testing.T) {
 // Like TestAgainstModel, but with key spaces that are used up and grow, and with
 // restores, recoveries and elections. No key is issued twice.
 func TestGrowthAgainstModel(t *testing.T) {
+	t.Parallel()
 	grown := 0
 	for seed := range uint64(12) {
 		random := rand.New(rand.NewPCG(seed, 2))

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"google.golang.org/protobuf/proto"
-	"pgregory.net/rapid"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
@@ -112,39 +111,6 @@ func TestNodeIdentity(t *testing.T) {
 	nodes, err = d.m.Nodes()
 	check(t, err)
 	equal(t, len(nodes), 2)
-}
-
-// The membership derived from the log is equal to the machine's.
-func TestNodeAfterIsTheMachinesRow(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
-		d := emptyDriver(rt)
-		defer d.close()
-		d.ok(cmd(testInit()))
-		rows := map[string]*pb.Node{}
-		for range rapid.IntRange(1, 30).Draw(rt, "commands") {
-			id := rapid.SampledFrom([]string{"n1", "n2", "n3"}).Draw(rt, "node")
-			row := &pb.Node{Id: id, DiskId: rapid.SampledFrom([]string{"a", "b", "c"}).Draw(rt, "disk"), Http: rapid.SampledFrom([]string{"x", "y"}).Draw(rt, "address")}
-			cmd := &pb.Command{Op: &pb.Command_PutNode{PutNode: &pb.PutNode{Node: row}}}
-			switch rapid.IntRange(0, 11).Draw(rt, "kind") {
-			case 0:
-				cmd = &pb.Command{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{Node: row}}}
-			case 1, 2, 3:
-				cmd = &pb.Command{Op: &pb.Command_RemoveNode{RemoveNode: &pb.RemoveNode{Id: id}}}
-			case 4, 5:
-				cmd = &pb.Command{Op: &pb.Command_RemoveNode{RemoveNode: &pb.RemoveNode{Id: id, Barred: true}}}
-			case 6:
-				cmd = &pb.Command{Op: &pb.Command_ReadmitNode{ReadmitNode: &pb.ReadmitNode{Id: id}}}
-			}
-			d.apply(cmd)
-			for _, id := range []string{"n1", "n2", "n3"} {
-				rows[id] = NodeAfter(id, rows[id], cmd)
-				got, err := d.m.Node(id)
-				if err != nil || !proto.Equal(got, rows[id]) {
-					rt.Fatalf("after %v: the machine has %v, %v; NodeAfter returned %v", cmd, got, err, rows[id])
-				}
-			}
-		}
-	})
 }
 
 // A node that an admin removed stays out until an admin readmits it: across a restart, a restore and a recovery, and

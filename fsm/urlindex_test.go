@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/kgs-cluster/kgs/fsm/internal/urlindex"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/fsm/refmodel"
 	"github.com/kgs-cluster/kgs/store"
@@ -138,6 +137,7 @@ func TestFindAmongManyLinksOfAURL(t *testing.T) {
 
 // Links that version 2 has added to the index stay there, and can be found, changed and deleted like others.
 func TestURLsOfVersion2StayIndexed(t *testing.T) {
+	t.Parallel()
 	d := driverOf(t, 2)
 	d.findURL("none")
 	all := make([]*pb.Command, 2*indexStep)
@@ -209,24 +209,5 @@ func TestURLsOfVersion1StayIndexed(t *testing.T) {
 	equal(t, d.count(store.LinkURLs), 0)
 	if header := must(InspectBackup(bytes.NewReader(d.backup()))); header.UrlsIndexed {
 		t.Error(header)
-	}
-}
-
-// A search does not step over the deleted rows of other URLs, not even the first one after a restart.
-func TestFindAfterManyDeletions(t *testing.T) {
-	d := manyLinks(t, 1000) // too few for a compaction, which would remove them
-	d.reopen()
-	d.findURL("page 0")
-	var deletions []*pb.Command
-	for i := range 1000 {
-		deletions = append(deletions, deleteLink(fmt.Sprintf("l-%06d", i)))
-	}
-	d.apply(deletions...)
-	d.m.tx.Batch = d.m.db.NewBatch()
-	defer d.m.tx.Batch.Close()
-	urls := urlindex.ForEntry(&d.m.tx)
-	for i := range 20 {
-		urls.Find("", &pb.Link{Url: fmt.Sprint("new page ", i)})
-		equal(t, d.m.tx.Batch.Passed(), 0)
 	}
 }

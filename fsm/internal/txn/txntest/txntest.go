@@ -47,6 +47,24 @@ func (l *Log) Apply(commands func()) {
 	l.Check(errors.Join(tx.Err(), tx.Batch.Commit()))
 }
 
+// Expect applies one command as the next entry, and ends the test unless its result has this code.
+func (l *Log) Expect(code pb.Code, command func() *pb.Result) (result *pb.Result) {
+	l.t.Helper()
+	l.Apply(func() { result = command() })
+	if result.Code != code {
+		l.t.Fatalf("entry %d: got %v, want %v", l.Tx.Index, result, code)
+	}
+	return result
+}
+
+// Equal ends the test unless got is want.
+func Equal[T comparable](t testing.TB, got, want T) {
+	t.Helper()
+	if got != want {
+		t.Fatalf("got %v, want %v", got, want)
+	}
+}
+
 // Count returns the number of rows in a table.
 func (l *Log) Count(t store.Table) (n int) {
 	l.t.Helper()
