@@ -18,6 +18,7 @@ import (
 // Random logs: the machine returns the same results as the model. After every entry, the counters match the
 // tables, and the tables, read through the public methods, are equal to the model.
 func TestAgainstModel(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(evenly(t))
 		play(t, w, times(10+w.draw(70, "entries")))
@@ -57,9 +58,7 @@ func playOn(p *promises, w *world, more func() bool) *history {
 			equal(t, texts.Judge(w.index, w.model.State.Version, e.Commands[i], got[0][i]), "")
 		}
 		h.promises.applied(w.index, e, got[0])
-		for _, s := range w.model.Spaces {
-			d.checkCounters(s.Row.Name)
-		}
+		d.checkAllCounters()
 		d.readLinks(w.model) // adds the links to the cache before the next entry changes them
 		h.entries = append(h.entries, entry)
 		h.results = append(h.results, got[0])

@@ -118,6 +118,7 @@ func equalChanges(t tester, got, want []Change) {
 // A second replica applies the same log with other batches and restarts, and keeps few changes. For each
 // place at which a watch may have been interrupted, it returns exactly the remaining changes or ErrWatchGone.
 func TestChangesAreTheTable(t *testing.T) {
+	t.Parallel()
 	gone, resumed := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(evenly(t))

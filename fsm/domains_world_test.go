@@ -125,6 +125,7 @@ func (d *driver) compareDomains(m *refmodel.Model, live []string) {
 
 // Like TestAgainstModel, but most commands are about the same few keys in several domains.
 func TestDomainsAgainstModel(t *testing.T) {
+	t.Parallel()
 	var bound, shared, restores int
 	for seed := range uint64(9) {
 		random := rand.New(rand.NewPCG(seed, 4))

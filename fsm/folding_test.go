@@ -135,8 +135,10 @@ func TestAliasesOfBeforeACaseInsensitiveKeyspace(t *testing.T) {
 // While a new key space is still claiming aliases among many links, no key gets a second
 // link in another spelling.
 func TestOneLinkAWordWhileAliasesAreClaimed(t *testing.T) {
+	t.Parallel()
 	row := &pb.Keyspace{Name: "loose", Alphabet: "ABCDEFGHIJ", Length: 6, Prefix: "X", CaseInsensitive: true, Grow: proto.Bool(true),
 		PermutationKey: bytes.Repeat([]byte{9}, 32)}
+	links := manyLinks(t, 2*claimStep) // the words come after them, in the third step
 	for name, c := range map[string]struct {
 		length int // of the words
 		begin  func(d *driver)
@@ -156,7 +158,7 @@ func TestOneLinkAWordWhileAliasesAreClaimed(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := manyLinks(t, 2*claimStep) // the words come after them, in the third step
+			d := links.twin(t)
 			old, gone, free := "xabcdefg"[:c.length], "xgabcdef"[:c.length], "xbbbbbbb"[:c.length]
 			d.ok(alias(old))
 			d.ok(alias(gone))

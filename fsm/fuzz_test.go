@@ -191,14 +191,10 @@ func decoded(t tester, data []byte) *pb.Entry {
 	return e
 }
 
-// checkAllCounters calls checkCounters for every key space with a name.
+// checkAllCounters is checkCounters for every key space.
 func (d *driver) checkAllCounters() {
 	d.t.Helper()
-	rows, err := d.m.Keyspaces()
-	check(d.t, err)
-	for _, row := range rows {
-		if row.Name != "" {
-			d.checkCounters(row.Name)
-		}
+	for _, row := range must(d.m.Keyspaces()) {
+		d.checkCountersOf(row)
 	}
 }

@@ -121,6 +121,7 @@ var golden = map[string]struct {
 // releases would report each other as diverged during an upgrade. KGS_UPDATE=1 writes missing files. Existing
 // files never change: new entries go into a new file.
 func TestEntriesOfEarlierVersions(t *testing.T) {
+	t.Parallel()
 	for name, g := range golden {
 		t.Run(name, func(t *testing.T) {
 			if _, err := os.Stat(name); err != nil && os.Getenv("KGS_UPDATE") != "" {

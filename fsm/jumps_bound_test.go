@@ -132,6 +132,7 @@ func TestCleanRestartsJumpFromTheLastIssuedKey(t *testing.T) {
 // A history that issues or loses n keys ends at most n positions above its start, plus the range of the jumps and the
 // buffers of two leaders. The margins of restores and recoveries rely on this.
 func TestFrontierFollowsSpentKeys(t *testing.T) {
+	t.Parallel()
 	for seed, c := range []struct{ start, size uint64 }{{0, 8000}, {0, 300}, {200_000, 3000}, {930_000, 3000}} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 			b := &buffered{jumper: newJumper(t, "c", uint64(seed)), size: c.size}

@@ -109,6 +109,7 @@ func (w *jumpWorld) restoreAny() {
 }
 
 func TestJumpsAgainstModel(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(2) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := &jumpWorld{jumper: &jumper{driver: emptyDriver(t), random: rand.New(rand.NewPCG(seed, 1))}, model: refmodel.New()}

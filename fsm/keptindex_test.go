@@ -60,6 +60,7 @@ func TestNewClusterKeepsItsLists(t *testing.T) {
 
 // The indexes of version 8 serve until their successors are complete, and then disappear. Links change all the time.
 func TestUpgradeReplacesIndexes(t *testing.T) {
+	t.Parallel()
 	const links = 2100
 	d, random := driverOf(t, 8), rand.New(rand.NewPCG(5, 6))
 	d.createListed(0, links)

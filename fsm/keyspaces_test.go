@@ -179,6 +179,7 @@ func TestClaimingIsSpreadOverEntries(t *testing.T) {
 // P1 and P4: no key is leased in two key spaces, and no alias is leased, no matter which key spaces exist and
 // in which order they and the aliases are created.
 func TestKeyspacesNeverShareKeys(t *testing.T) {
+	t.Parallel()
 	accepted := 0
 	rapid.Check(t, func(t *rapid.T) {
 		d := emptyDriver(t)

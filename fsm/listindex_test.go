@@ -55,6 +55,7 @@ func (d *driver) churn(random *rand.Rand, n int) {
 }
 
 func TestListsInEveryOrder(t *testing.T) {
+	t.Parallel()
 	for _, version := range []uint32{8, Version} {
 		d, random := driverOf(t, version), rand.New(rand.NewPCG(1, 2))
 		start := d.now

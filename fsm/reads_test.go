@@ -78,6 +78,7 @@ func TestTagsInOrder(t *testing.T) {
 
 // The number of rows that are read for one page is limited.
 func TestLinksVisitBoundedRows(t *testing.T) {
+	t.Parallel()
 	d := newDriver(t)
 	cmds := make([]*pb.Command, maxVisited+5)
 	for i := range cmds {

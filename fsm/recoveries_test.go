@@ -321,6 +321,7 @@ func TestWatchAcrossVersion3(t *testing.T) {
 
 // Every backup that can be written can be read, no matter how long the blocklists are.
 func TestBackupOfLongBlocklists(t *testing.T) {
+	t.Parallel()
 	for _, version := range []uint32{2, Version} {
 		d := driverOf(t, version)
 		words := make([]string, 1000)

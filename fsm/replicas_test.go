@@ -110,6 +110,7 @@ func (r *replica) move() {
 // matter how the entries were batched and what happened in between. The logs have backups and restores among all
 // else, and the first replica is compared with the model.
 func TestReplicasAreEqual(t *testing.T) {
+	t.Parallel()
 	runs, restores := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
 		w := newWorld(evenly(t))

@@ -55,6 +55,9 @@ type watchedDisk struct {
 }
 
 func (w *watchedDisk) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	if strings.Contains(name, "state-000001") { // a late compaction of the old state must not get the fault
+		return w.FS.Create(name, c)
+	}
 	if w.fullAt.Add(-1) == 0 || w.full.Load() {
 		return nil, syscall.ENOSPC
 	}

@@ -151,6 +151,7 @@ func TestQuarantineEndIsBounded(t *testing.T) {
 // Keys are returned one by one, and more than leases alone would move out of quarantine. All of them become
 // unused soon after their quarantine.
 func TestQuarantineKeepsPace(t *testing.T) {
+	t.Parallel()
 	d := newDriver(t)
 	const perDay, returned = 20, 2 * oldQuarantineRows
 	d.ok(generate(wide, 1_000_000))
@@ -182,6 +183,7 @@ func TestKeysOutOfQuarantineAreNotExhausted(t *testing.T) {
 
 // The logs of TestAgainstModel have too few runs to reach the limits of an entry.
 func TestManyRunsAgainstModel(t *testing.T) {
+	t.Parallel()
 	for _, version := range []uint32{2, Version} {
 		d, model := emptyDriver(t), refmodel.New()
 		defer d.close()

@@ -105,6 +105,7 @@ func keepPeriods(periods *[]uint32, counts *[]uint64, first uint32, most int) {
 
 // The test runs for several laps of the ring of version 8, and beyond the retention. One replica keeps reloading its state.
 func TestSumsFollowTheirLinks(t *testing.T) {
+	t.Parallel()
 	t.Run("with the ring", func(t *testing.T) { testSumsFollowTheirLinks(t, 8, 1+ringRows+1) })
 	t.Run("without", func(t *testing.T) { testSumsFollowTheirLinks(t, Version, 1) })
 }

@@ -218,6 +218,7 @@ func (m *batchMachine) check(t *rapid.T) {
 }
 
 func TestBatchAgainstModel(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		m := &batchMachine{fs: vfs.NewMem(), committed: model{}}
 		m.db = openFS(t, m.fs)

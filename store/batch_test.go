@@ -13,6 +13,7 @@ import (
 
 // Replicas group the same entries into different batches, and may skip reads. Neither may affect the chain.
 func TestChainDoesNotDependOnBatching(t *testing.T) {
+	t.Parallel()
 	entries := orShort[uint64](60, 20)
 	var digest [32]byte
 	history := make([]Applied, entries+1)

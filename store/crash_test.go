@@ -26,6 +26,7 @@ func crash(fs *vfs.MemFS, percent int, seed uint64) *vfs.MemFS {
 // After a power loss that drops unsynced data at random, a reopened store contains a prefix of the history:
 // complete batches up to its own index, at least up to the last Flush.
 func TestCrashLeavesAPrefix(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		fs := vfs.NewCrashableMem()
 		db := openFS(t, fs)

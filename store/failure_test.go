@@ -22,7 +22,7 @@ func failingStore(t *testing.T) (mem *vfs.MemFS, inj *faults, db *DB, fatal chan
 	db, err := Open(o)
 	check(t, err)
 	fill(t, db, 1, 20)
-	check(t, db.Flush())
+	compact(t, db) // or a late compaction could get the fault that is meant for a flush
 	return mem, inj, db, fatal
 }
 

@@ -98,8 +98,9 @@ func TestWaitingForRoomEnds(t *testing.T) {
 	closing := make(chan struct{})
 	o := smallOptions(disk)
 	o.OnFatal = func(err error) { fatal <- err }
+	notify := sync.OnceFunc(func() { close(waited) }) // several writes may wait
 	o.AwaitRoom = func(error) bool {
-		close(waited)
+		notify()
 		<-closing
 		return false
 	}

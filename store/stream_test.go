@@ -12,6 +12,7 @@ import (
 )
 
 func TestStreamRoundTrip(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		db := openFS(t, vfs.NewMem())
 		defer func() { check(t, db.Close()) }()
