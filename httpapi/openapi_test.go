@@ -221,7 +221,7 @@ func TestOpenAPIRequestsAreWhatIsDecoded(t *testing.T) {
 		"BulkDelete": "links.decodeBulk links.decode", "BulkUpdate": "links.BulkUpdate links.decodeBulk links.decode",
 		"BulkRetarget": "links.Retarget links.decodeBulk links.decode", "SetRetention": "retention.Set",
 		"TagRename": "links.RenameTag links.decode", "TagDelete": "links.DeleteTag links.decode",
-		"NewWebhook": "webhooks.Create webhooks.decodeWebhook", "WebhookChanges": "webhooks.decodeWebhook", "WebhookRotation": "webhooks.decodeRotation",
+		"NewWebhook": "webhooks.Create webhooks.decodeWebhook", "WebhookChanges": "webhooks.decodeWebhook", "WebhookRotation": "webhooks.Rotate",
 		"VerifyCode": "codes.decode", "UseCode": "codes.decode codes.decodeUse", "RevokeCodes": "codes.decode codes.Revoke",
 		"NewNode": "members.Join", "Transfer": "members.Transfer", "SetClock": "members.SetClock", "NewToken": "tokens.decodeToken",
 		"NewSession": "signin.decodeCode",

@@ -81,11 +81,8 @@ type codeRequest struct {
 
 // decode reads the key space, the code, and more fields.
 func decode(c echo.Context, more ...strictjson.Field) (r codeRequest, err error) {
-	if r.body, err = request.RequireJSON(c); err != nil {
-		return r, err
-	}
 	fields := append(more, strictjson.String("keyspace", &r.keyspace), strictjson.String("code", &r.code))
-	if err := strictjson.Decode(r.body, strictjson.NullIsAbsent, fields...); err != nil {
+	if r.body, err = request.Decode(c, strictjson.NullIsAbsent, fields...); err != nil {
 		return r, err
 	}
 	if r.keyspace, err = access.Keyspace(c, r.keyspace); err != nil {

@@ -24,11 +24,7 @@ const maxWords = 10 * keyspace.MaxBlocklist
 // CreateSpace is POST /v1/keyspaces. It responds with 201, or with 200 if the same key space exists
 // already.
 func (h *Handler) CreateSpace(ctx context.Context, c echo.Context) error {
-	body, err := request.RequireJSON(c)
-	if err != nil {
-		return err
-	}
-	typed, err := decodeKeyspace(body)
+	typed, body, err := decodeKeyspace(c)
 	if err != nil {
 		return err
 	}
@@ -44,8 +40,8 @@ func (h *Handler) CreateSpace(ctx context.Context, c echo.Context) error {
 	return respondKeyspace(c, made, note, err)
 }
 
-func decodeKeyspace(body []byte) (r cluster.KeyspaceRequest, err error) {
-	err = strictjson.Decode(body, strictjson.NullIsAbsent,
+func decodeKeyspace(c echo.Context) (r cluster.KeyspaceRequest, body []byte, err error) {
+	body, err = request.Decode(c, strictjson.NullIsAbsent,
 		strictjson.String("name", &r.Name),
 		strictjson.String("alphabet", &r.Space.Alphabet),
 		strictjson.Number("length", &r.Space.Length),
@@ -60,7 +56,7 @@ func decodeKeyspace(body []byte) (r cluster.KeyspaceRequest, err error) {
 	if err == nil && len(r.Name) > fsm.MaxKeyspaceName {
 		err = problem.InvalidKeyspace.Errorf("name %.80q: at most %d characters", r.Name, fsm.MaxKeyspaceName)
 	}
-	return r, err
+	return r, body, err
 }
 
 // readKeyspace returns the key space that a request means, and a note about the words that it skips. Earlier versions

@@ -91,12 +91,8 @@ func respondKeyspace(c echo.Context, made cluster.CreatedKeyspace, note string, 
 
 // UpdateSpace is PATCH /v1/keyspaces/{name}.
 func (h *Handler) UpdateSpace(ctx context.Context, c echo.Context) error {
-	body, err := request.RequireJSON(c)
-	if err != nil {
-		return err
-	}
 	change := cluster.KeyspaceChange{Name: request.PathParam(c, "name")}
-	err = strictjson.Decode(body, strictjson.NullIsWrong, strictjson.Bool("grow", &change.Grow), strictjson.Bool("require_receipt", &change.RequireReceipt),
+	body, err := request.Decode(c, strictjson.NullIsWrong, strictjson.Bool("grow", &change.Grow), strictjson.Bool("require_receipt", &change.RequireReceipt),
 		strictjson.Number("floor", &change.Floor), strictjson.Bool("accept_lost_redemptions", &change.AcceptLostRedemptions))
 	if err != nil {
 		return err

@@ -99,12 +99,9 @@ func (h *Handler) decodeBulk(c echo.Context, r bulkRequest, more ...strictjson.F
 
 // decode decodes the fields that all bulk actions have, and more.
 func (r *bulkRequest) decode(c echo.Context, more ...strictjson.Field) error {
-	body, err := request.IdempotentBody(c, request.RequireJSON)
-	if err != nil {
-		return err
-	}
 	var cursor string
-	if err := strictjson.Decode(body, strictjson.NullIsWrong, append(more, strictjson.Bool("dry_run", &r.dryRun), strictjson.String("cursor", &cursor))...); err != nil {
+	err := request.DecodeIdempotent(c, strictjson.NullIsWrong, append(more, strictjson.Bool("dry_run", &r.dryRun), strictjson.String("cursor", &cursor))...)
+	if err != nil {
 		return err
 	}
 	cursor, r.cleaned = strings.CutPrefix(cursor, cleanedMark)

@@ -91,12 +91,8 @@ func newStatusJSON(status cluster.Status, geoIP bool) statusJSON {
 
 // Join is POST /v1/cluster/nodes.
 func (h *Handler) Join(ctx context.Context, c echo.Context) error {
-	body, err := request.IdempotentBody(c, request.RequireJSON)
-	if err != nil {
-		return err
-	}
 	var join cluster.JoinRequest
-	err = strictjson.Decode(body, strictjson.NullIsAbsent,
+	err := request.DecodeIdempotent(c, strictjson.NullIsAbsent,
 		strictjson.String("id", &join.ID),
 		strictjson.String("disk_id", &join.DiskID),
 		strictjson.String("http", &join.HTTP),
@@ -177,15 +173,12 @@ func (h *Handler) Readmit(ctx context.Context, c echo.Context) error {
 
 // Transfer is POST /v1/cluster/transfer.
 func (h *Handler) Transfer(ctx context.Context, c echo.Context) error {
-	body, err := request.IdempotentBody(c, request.ReadJSON)
-	if err != nil {
+	if _, err := request.IdempotencyKey(c.Request().Header); err != nil {
 		return err
 	}
 	var to string
-	if len(body) > 0 {
-		if err := strictjson.Decode(body, strictjson.NullIsAbsent, strictjson.String("to", &to)); err != nil {
-			return err
-		}
+	if _, err := request.DecodeOptional(c, strictjson.String("to", &to)); err != nil {
+		return err
 	}
 	if to != "" && !isNodeID(to) {
 		return problem.NodeNotFound.Errorf("%.80q", to)
@@ -208,12 +201,8 @@ func (h *Handler) Transfer(ctx context.Context, c echo.Context) error {
 // SetClock is PUT /v1/cluster/clock. If the change takes too long for one request, the response contains a
 // cursor to continue from.
 func (h *Handler) SetClock(ctx context.Context, c echo.Context) error {
-	body, err := request.IdempotentBody(c, request.RequireJSON)
-	if err != nil {
-		return err
-	}
 	var text, cursor string
-	if err := strictjson.Decode(body, strictjson.NullIsAbsent, strictjson.Time("time", &text), strictjson.String("cursor", &cursor)); err != nil {
+	if err := request.DecodeIdempotent(c, strictjson.NullIsAbsent, strictjson.Time("time", &text), strictjson.String("cursor", &cursor)); err != nil {
 		return err
 	}
 	now, err := strictjson.ParseTime("time", &text)

@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/conns"
 	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
 )
 
 const (
@@ -158,10 +159,29 @@ const FormType = "application/x-www-form-urlencoded"
 // shlinkTypes are the types, besides JSON, under which Shlink's clients send JSON. Shlink ignores the type.
 var shlinkTypes = map[string]bool{FormType: true, "text/plain": true, "application/octet-stream": true}
 
-// IdempotentBody reads the body of an idempotent change. It checks an Idempotency-Key but does not use it.
-func IdempotentBody(c echo.Context, read func(echo.Context) ([]byte, error)) ([]byte, error) {
-	if _, err := IdempotencyKey(c.Request().Header); err != nil {
+// Decode reads the JSON object that a route requires into fields. It returns the raw body, for the fingerprint.
+func Decode(c echo.Context, null strictjson.Nulls, fields ...strictjson.Field) ([]byte, error) {
+	body, err := RequireJSON(c)
+	if err != nil {
 		return nil, err
 	}
-	return read(c)
+	return body, strictjson.Decode(body, null, fields...)
+}
+
+// DecodeOptional is Decode for a route whose body, like each of its members, may be absent.
+func DecodeOptional(c echo.Context, fields ...strictjson.Field) ([]byte, error) {
+	body, err := ReadJSON(c)
+	if len(body) == 0 {
+		return nil, err
+	}
+	return body, strictjson.Decode(body, strictjson.NullIsAbsent, fields...)
+}
+
+// DecodeIdempotent is Decode for an idempotent change. It checks an Idempotency-Key but does not use it.
+func DecodeIdempotent(c echo.Context, null strictjson.Nulls, fields ...strictjson.Field) error {
+	_, err := IdempotencyKey(c.Request().Header)
+	if err == nil {
+		_, err = Decode(c, null, fields...)
+	}
+	return err
 }

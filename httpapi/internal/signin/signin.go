@@ -174,10 +174,7 @@ func (h *Handler) Finish(ctx context.Context, c echo.Context) error {
 var verifierForm = regexp.MustCompile(`^[\w.~-]{43,128}$`) // RFC 7636, 4.1
 
 func decodeCode(c echo.Context) (code, verifier string, err error) {
-	body, err := request.RequireJSON(c)
-	if err == nil {
-		err = strictjson.Decode(body, strictjson.NullIsAbsent, strictjson.String("code", &code), strictjson.String("verifier", &verifier))
-	}
+	_, err = request.Decode(c, strictjson.NullIsAbsent, strictjson.String("code", &code), strictjson.String("verifier", &verifier))
 	if err == nil && (code == "" || len(code) > maxCode || !verifierForm.MatchString(verifier)) {
 		err = problem.Invalidf("want the code from the identity provider, and the verifier from POST /v1/sign-in")
 	}

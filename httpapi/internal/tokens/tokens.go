@@ -61,11 +61,7 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	if len(c.Request().Header["Idempotency-Key"]) > 0 {
 		return problem.IdempotencyUnsupported.Errorf("the token's secret is not stored, so a repeated request could not return it; send no Idempotency-Key, and revoke a token whose response was lost")
 	}
-	body, err := request.RequireJSON(c)
-	if err != nil {
-		return err
-	}
-	req, err := decodeToken(body)
+	req, err := decodeToken(c)
 	if err != nil {
 		return err
 	}
@@ -87,10 +83,10 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, http.StatusCreated, answer)
 }
 
-func decodeToken(body []byte) (r cluster.TokenRequest, err error) {
+func decodeToken(c echo.Context) (r cluster.TokenRequest, err error) {
 	var role, ttl string
 	var domain, keyspace *string
-	err = strictjson.Decode(body, strictjson.NullIsAbsent,
+	_, err = request.Decode(c, strictjson.NullIsAbsent,
 		strictjson.String("role", &role),
 		strictjson.String("name", &r.Name),
 		strictjson.String("domain", &domain),

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/limits"
@@ -112,12 +113,8 @@ func (h *Handler) Get(ctx context.Context, c echo.Context) error {
 
 // Create is POST /v1/webhooks.
 func (h *Handler) Create(ctx context.Context, c echo.Context) error {
-	body, err := request.RequireJSON(c)
-	if err != nil {
-		return err
-	}
 	var secret *string
-	op, err := h.decodeWebhook(ctx, c, body, strictjson.NullIsAbsent, strictjson.String("secret", &secret))
+	op, body, err := h.decodeWebhook(ctx, c, strictjson.NullIsAbsent, strictjson.String("secret", &secret))
 	if err != nil {
 		return err
 	}
@@ -139,11 +136,7 @@ func (h *Handler) Create(ctx context.Context, c echo.Context) error {
 
 // Update is PATCH /v1/webhooks/{id}.
 func (h *Handler) Update(ctx context.Context, c echo.Context) error {
-	body, err := request.RequireJSON(c)
-	if err != nil {
-		return err
-	}
-	op, err := h.decodeWebhook(ctx, c, body, strictjson.NullIsWrong)
+	op, body, err := h.decodeWebhook(ctx, c, strictjson.NullIsWrong)
 	if err != nil {
 		return err
 	}
@@ -165,15 +158,19 @@ func (h *Handler) Update(ctx context.Context, c echo.Context) error {
 
 // Rotate is POST /v1/webhooks/{id}/rotate.
 func (h *Handler) Rotate(ctx context.Context, c echo.Context) error {
-	body, err := request.ReadJSON(c)
+	var secret *string
+	overlap := "24h"
+	body, err := request.DecodeOptional(c, strictjson.String("secret", &secret), strictjson.Duration("overlap", &overlap))
 	if err != nil {
 		return err
 	}
-	op, err := decodeRotation(body)
-	if err != nil {
+	op := &pb.PutWebhook{Id: webhookID(c)}
+	if op.Overlap, err = secondsBetween("overlap", overlap, 0, fsm.MaxWebhookOverlap); err != nil {
 		return err
 	}
-	op.Id = webhookID(c)
+	if op.Secret, err = webhookSecret(secret); err != nil {
+		return err
+	}
 	return h.putWebhook(ctx, c, body, op)
 }
 

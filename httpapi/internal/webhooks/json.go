@@ -18,6 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
 	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
 	"github.com/kgs-cluster/kgs/internal/timetext"
@@ -113,13 +114,14 @@ func parseSubscribed(names []string) (*uint32, error) {
 	return &types, nil
 }
 
-// decodeWebhook decodes and checks the settings of a webhook. more are additional fields.
-func (h *Handler) decodeWebhook(ctx context.Context, c echo.Context, body []byte, null strictjson.Nulls, more ...strictjson.Field) (*pb.PutWebhook, error) {
+// decodeWebhook decodes and checks the settings of a webhook, and also returns the raw body. more are
+// additional fields.
+func (h *Handler) decodeWebhook(ctx context.Context, c echo.Context, null strictjson.Nulls, more ...strictjson.Field) (*pb.PutWebhook, []byte, error) {
 	op := &pb.PutWebhook{}
 	var events *[]string
 	var interval *string
 	var headers map[string]string
-	err := strictjson.Decode(body, null, append(more,
+	body, err := request.Decode(c, null, append(more,
 		strictjson.String("url", &op.Url),
 		strictjson.String("name", &op.Name),
 		strictjson.Strings("events", &events),
@@ -129,40 +131,40 @@ func (h *Handler) decodeWebhook(ctx context.Context, c echo.Context, body []byte
 		strictjson.Custom("headers", &headers, `names and values, such as {"Authorization": "Bearer ..."}`),
 		strictjson.Bool("paused", &op.Paused))...)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if op.Url != nil {
 		if err := h.checkReceiver(*op.Url); err != nil {
-			return nil, problem.InvalidURL.Errorf("%v", err)
+			return nil, nil, problem.InvalidURL.Errorf("%v", err)
 		}
 	}
 	if name := op.GetName(); utf8.RuneCountInString(name) > maxWebhookName || strings.ContainsFunc(name, unicode.IsControl) {
-		return nil, problem.Invalidf("name: want at most %d characters and no control characters", maxWebhookName)
+		return nil, nil, problem.Invalidf("name: want at most %d characters and no control characters", maxWebhookName)
 	}
 	if op.BatchSize != nil && (*op.BatchSize < 1 || *op.BatchSize > fsm.MaxWebhookBatch) {
-		return nil, problem.Invalidf("batch_size: want 1 to %d", fsm.MaxWebhookBatch)
+		return nil, nil, problem.Invalidf("batch_size: want 1 to %d", fsm.MaxWebhookBatch)
 	}
 	if events != nil {
 		if op.Types, err = parseSubscribed(*events); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	if headers != nil {
 		if op.Headers, err = parseHeaders(headers); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	if interval != nil {
 		ms, err := secondsBetween("visits_interval", *interval, fsm.MinWebhookInterval, fsm.MaxWebhookInterval)
 		if op.Interval = &ms; err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	if op.GetDomain() != "" {
 		err = h.access.ChooseDomain(ctx, c, *op.Domain)
 		op.Domain = new(access.Domain(c))
 	}
-	return op, err
+	return op, body, err
 }
 
 // checkReceiver checks the URL of a webhook.
@@ -184,23 +186,6 @@ func secondsBetween(name, text string, least, most time.Duration) (int64, error)
 		return 0, problem.Invalidf("%s %.40q: want %s to %s, in whole seconds", name, text, briefDuration(least), briefDuration(most))
 	}
 	return d.Milliseconds(), nil
-}
-
-// decodeRotation decodes a request for a new secret. The body may be empty.
-func decodeRotation(body []byte) (op *pb.PutWebhook, err error) {
-	var secret *string
-	overlap := "24h"
-	if len(body) > 0 {
-		if err := strictjson.Decode(body, strictjson.NullIsAbsent, strictjson.String("secret", &secret), strictjson.Duration("overlap", &overlap)); err != nil {
-			return nil, err
-		}
-	}
-	op = &pb.PutWebhook{}
-	if op.Overlap, err = secondsBetween("overlap", overlap, 0, fsm.MaxWebhookOverlap); err != nil {
-		return nil, err
-	}
-	op.Secret, err = webhookSecret(secret)
-	return op, err
 }
 
 // webhookSecret parses a secret, or returns a random one if text is nil.
