@@ -77,9 +77,7 @@ type backupWriter struct {
 }
 
 func (w *backupWriter) begin() {
-	header := w.c.Response().Header()
-	header["Content-Type"] = []string{"application/octet-stream"}
-	header["Content-Disposition"] = []string{`attachment; filename="kgs.backup"`}
+	respond.Attach(w.c, []string{"application/octet-stream"}, "kgs.backup")
 	w.c.Response().WriteHeader(http.StatusOK)
 }
 

@@ -70,13 +70,7 @@ func (h *Handler) ListJobs(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	answer := struct {
-		Restores []restoreJobJSON `json:"restores"`
-	}{make([]restoreJobJSON, len(jobs))}
-	for i, job := range jobs {
-		answer.Restores[i] = newRestoreJobJSON(job)
-	}
-	return respond.JSON(c, http.StatusOK, answer)
+	return respond.Member(c, "restores", respond.List(jobs, newRestoreJobJSON))
 }
 
 // GetJob is GET /v1/cluster/restores/{id}.

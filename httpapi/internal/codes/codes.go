@@ -141,6 +141,8 @@ type useJSON struct {
 	Time      string `json:"time"`
 }
 
+func newUseJSON(r fsm.Redemption) useJSON { return useJSON{r.Reference, strictjson.FormatTime(r.Time)} }
+
 // Verify is POST /v1/codes/verify.
 func (h *Handler) Verify(ctx context.Context, c echo.Context) error {
 	r, err := decode(c)
@@ -161,14 +163,10 @@ func (h *Handler) Verify(ctx context.Context, c echo.Context) error {
 	if s.Refusal == pb.Code_CODE_NOT_ISSUED {
 		h.charge(who)
 	}
-	answer := stateJSON{
+	return respond.JSON(c, http.StatusOK, stateJSON{
 		cmp.Or(s.Code, *r.code), states[s.Refusal], s.Take.GetId(), s.Take.GetLabel(), strictjson.OptionalTime(s.Take.GetExpiresAt()),
-		s.Take.GetUses(), s.UsesLeft, make([]useJSON, len(s.Redemptions)), s.Suspended,
-	}
-	for i, use := range s.Redemptions {
-		answer.Redemptions[i] = useJSON{use.Reference, strictjson.FormatTime(use.Time)}
-	}
-	return respond.JSON(c, http.StatusOK, answer)
+		s.Take.GetUses(), s.UsesLeft, respond.List(s.Redemptions, newUseJSON), s.Suspended,
+	})
 }
 
 // change applies an action to the request's code.

@@ -40,11 +40,7 @@ func (h *Handler) open(ctx context.Context, c echo.Context) (codes fsm.CodeReade
 
 // respondPage sends the items of a page under a name.
 func respondPage[T, J any](c echo.Context, name string, items []T, next string, asJSON func(T) J) error {
-	list := make([]J, len(items))
-	for i, item := range items {
-		list[i] = asJSON(item)
-	}
-	return respond.JSON(c, http.StatusOK, map[string]any{name: list, "next_cursor": request.NewCursor(next)})
+	return respond.JSON(c, http.StatusOK, map[string]any{name: respond.List(items, asJSON), "next_cursor": request.NewCursor(next)})
 }
 
 type takeJSON struct {
@@ -143,8 +139,7 @@ func (h *Handler) sendCSV(c echo.Context, q fsm.CodeQuery) error {
 				strconv.FormatUint(r.Take, 10), strconv.FormatUint(r.UsesLeft, 10), r.UndoneAt})
 		}
 		if !w.Committed {
-			w.Header().Set(echo.HeaderContentType, "text/csv; charset=utf-8")
-			w.Header().Set(echo.HeaderContentDisposition, `attachment; filename="`+name+`-redemptions.csv"`)
+			respond.Attach(c, respond.TypeCSV, name+"-redemptions.csv")
 		}
 		file.Flush()
 		deadline.Within(maxStall)

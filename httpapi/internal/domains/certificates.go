@@ -92,7 +92,5 @@ func (h *Handler) Ask(ctx context.Context, c echo.Context) error {
 			return err
 		}
 	}
-	return respond.JSON(c, http.StatusOK, struct {
-		Domain string `json:"domain"`
-	}{name})
+	return respond.Member(c, "domain", name)
 }

@@ -63,13 +63,8 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	list := make([]domainJSON, len(rows))
-	for i, row := range rows {
-		list[i] = h.newDomainJSON(c.Request(), row)
-	}
-	return respond.JSON(c, http.StatusOK, struct {
-		Domains []domainJSON `json:"domains"`
-	}{list})
+	list := respond.List(rows, func(row *pb.Domain) domainJSON { return h.newDomainJSON(c.Request(), row) })
+	return respond.Member(c, "domains", list)
 }
 
 // Get is GET /v1/domains/{name}.

@@ -266,9 +266,7 @@ func (h *Handler) Return(ctx context.Context, c echo.Context) error {
 	} else if err != nil {
 		return err
 	}
-	return respond.JSON(c, http.StatusOK, struct {
-		Returned int `json:"returned"`
-	}{outcome.Count})
+	return respond.Member(c, "returned", outcome.Count)
 }
 
 // keyJSON is the state of a key.

@@ -59,11 +59,7 @@ type SpacesJSON struct {
 
 // NewSpacesJSON returns the response of GET /v1/keyspaces.
 func NewSpacesJSON(spaces []cluster.KeyspaceStats) SpacesJSON {
-	answer := SpacesJSON{make([]client.Keyspace, len(spaces))}
-	for i, k := range spaces {
-		answer.Keyspaces[i] = newKeyspaceJSON(k)
-	}
-	return answer
+	return SpacesJSON{respond.List(spaces, newKeyspaceJSON)}
 }
 
 // GetSpace is GET /v1/keyspaces/{name}.

@@ -42,11 +42,8 @@ func (h *Handler) ListTags(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	page := tagPageJSON{make([]client.TagCount, len(counts)), request.NewCursor(next)}
-	for i, tag := range counts {
-		page.Tags[i] = client.TagCount{Tag: tag.Name, Links: int(tag.Count)}
-	}
-	return respond.JSON(c, http.StatusOK, page)
+	tags := respond.List(counts, func(tag fsm.NamedCount) client.TagCount { return client.TagCount{Tag: tag.Name, Links: int(tag.Count)} })
+	return respond.JSON(c, http.StatusOK, tagPageJSON{tags, request.NewCursor(next)})
 }
 
 // RenameTag is POST /v1/tags/rename.

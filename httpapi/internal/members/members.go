@@ -107,9 +107,7 @@ func (h *Handler) Join(ctx context.Context, c echo.Context) error {
 	if err := h.node.Join(ctx, join); err != nil {
 		return err
 	}
-	return respond.JSON(c, http.StatusOK, struct {
-		ID string `json:"id"`
-	}{join.ID})
+	return respond.Member(c, "id", join.ID)
 }
 
 func checkJoin(join cluster.JoinRequest) error {

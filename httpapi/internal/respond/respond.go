@@ -24,6 +24,7 @@ var (
 	TypeNDJSON  = []string{"application/x-ndjson"}
 	TypeProblem = []string{"application/problem+json"}
 	TypeHTML    = []string{"text/html; charset=utf-8"}
+	TypeCSV     = []string{"text/csv; charset=utf-8"}
 	TypeText    = []string{"text/plain; charset=utf-8"}
 	NoStore     = []string{"no-store"}
 	RetryAfter  = []string{"1"}
@@ -57,6 +58,26 @@ func JSON(c echo.Context, status int, v any) error {
 		return err
 	}
 	return Bytes(c, status, TypeJSON, buf.Bytes())
+}
+
+// List converts the items of a list. The result is never nil, because that would be encoded as null.
+func List[T, J any](items []T, convert func(T) J) []J {
+	list := make([]J, len(items))
+	for i, item := range items {
+		list[i] = convert(item)
+	}
+	return list
+}
+
+// Member responds with 200 and an object that has one member.
+func Member(c echo.Context, name string, value any) error {
+	return JSON(c, http.StatusOK, map[string]any{name: value})
+}
+
+// Attach marks the response as a file to download. name must need no escaping.
+func Attach(c echo.Context, contentType []string, name string) {
+	header := c.Response().Header()
+	header["Content-Type"], header["Content-Disposition"] = contentType, []string{`attachment; filename="` + name + `"`}
 }
 
 // ETag returns a strong ETag for data.

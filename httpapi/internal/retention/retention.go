@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/labstack/echo/v4"
@@ -41,7 +40,7 @@ func (h Handler) Get(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	return write(c, kept)
+	return respond.Member(c, "keep_expired", format(kept))
 }
 
 // Set is PUT /v1/cluster/retention.
@@ -70,7 +69,7 @@ func (h Handler) Set(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	return write(c, kept)
+	return respond.Member(c, "keep_expired", format(kept))
 }
 
 func parse(text string) (fsm.Retention, error) {
@@ -91,8 +90,4 @@ func format(kept fsm.Retention) string {
 		return forever
 	}
 	return fmt.Sprintf("%dd", int64(kept)/day.Milliseconds())
-}
-
-func write(c echo.Context, kept fsm.Retention) error {
-	return respond.JSON(c, http.StatusOK, map[string]string{"keep_expired": format(kept)})
 }

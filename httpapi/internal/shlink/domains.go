@@ -51,9 +51,7 @@ func (h *Handler) Domains(ctx context.Context, c echo.Context) error {
 			data[i].Domain = h.site.DefaultAuthority(c.Request())
 		}
 	}
-	return respond.JSON(c, http.StatusOK, struct {
-		Domains domainsJSON `json:"domains"`
-	}{domainsJSON{Data: data}})
+	return respond.Member(c, "domains", domainsJSON{Data: data})
 }
 
 // SetRedirects is PATCH /rest/v3/domains/redirects. As in Shlink, it adds a domain that does not exist.

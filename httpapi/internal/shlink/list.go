@@ -3,7 +3,6 @@ package shlink
 import (
 	"context"
 	"errors"
-	"net/http"
 
 	"github.com/labstack/echo/v4"
 
@@ -122,12 +121,7 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	if err := h.countVisits(ctx, page); err != nil {
 		return err
 	}
-	data := make([]shortURLJSON, len(page))
-	for i, l := range page {
-		data[i] = h.newShortURLJSON(r, l.Key, l.Link, l.visits)
-	}
+	data := respond.List(page, func(l countedLink) shortURLJSON { return h.newShortURLJSON(r, l.Key, l.Link, l.visits) })
 	w.beginResponse(len(data), c)
-	return respond.JSON(c, http.StatusOK, struct {
-		ShortURLs listJSON[shortURLJSON] `json:"shortUrls"`
-	}{newList(p, data, total)})
+	return respond.Member(c, "shortUrls", newList(p, data, total))
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -135,13 +134,6 @@ func (h *Handler) findTags(ctx context.Context, q tagQuery, counted bool) (found
 	return found, false, nil
 }
 
-// respondTags responds with a page of tags or tag statistics.
-func respondTags[T any](c echo.Context, list listJSON[T]) error {
-	return respond.JSON(c, http.StatusOK, struct {
-		Tags listJSON[T] `json:"tags"`
-	}{list})
-}
-
 // Tags is GET /rest/v3/tags.
 func (h *Handler) Tags(ctx context.Context, c echo.Context) error {
 	q, err := readTagQuery(c)
@@ -158,7 +150,7 @@ func (h *Handler) Tags(ctx context.Context, c echo.Context) error {
 			return err
 		}
 	}
-	return respondTags(c, list)
+	return respond.Member(c, "tags", list)
 }
 
 type tagStatsJSON struct {
@@ -195,7 +187,7 @@ func (h *Handler) TagStats(ctx context.Context, c echo.Context) error {
 		})
 		data = pageOf(q.pageNumber, data)
 	}
-	return respondTags(c, newList(q.pageNumber, data, total))
+	return respond.Member(c, "tags", newList(q.pageNumber, data, total))
 }
 
 // countTags returns the statistics of tags.
@@ -283,9 +275,7 @@ func (h *Handler) Visits(ctx context.Context, c echo.Context) error {
 	}
 	overview.Orphan.add(misses)
 	overview.VisitsCount, overview.OrphanVisitsCount = overview.NonOrphan.forLegacyAPI(c.Request()), overview.Orphan.forLegacyAPI(c.Request())
-	return respond.JSON(c, http.StatusOK, struct {
-		Visits visitsOverviewJSON `json:"visits"`
-	}{overview})
+	return respond.Member(c, "visits", overview)
 }
 
 // sumOrWalk reads sums of visits for Shlink's routes. While the cluster has none, it walks over the links instead.

@@ -61,7 +61,7 @@ func (h *Handler) VisitedLinks(ctx context.Context, c echo.Context) error {
 	case q.table == "":
 		return respond.JSON(c, http.StatusOK, h.linksJSON(c, q, page))
 	}
-	c.Response().Header().Set(echo.HeaderContentType, attachCSV(c, "visits-by-link"))
+	respond.Attach(c, respond.TypeCSV, "visits-by-link.csv")
 	if c.Request().Method == http.MethodHead {
 		return c.NoContent(http.StatusOK)
 	}

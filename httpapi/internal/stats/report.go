@@ -55,20 +55,20 @@ func (h *Handler) report(ctx context.Context, c echo.Context, of fsm.VisitQuery)
 	}
 	switch report := q.reportJSON(counts); q.table {
 	case "periods":
-		return c.Blob(http.StatusOK, attachCSV(c, "visits-by-"+q.interval.name), report.PeriodsCSV())
+		return sendCSV(c, "visits-by-"+q.interval.name, report.PeriodsCSV())
 	case "countries":
-		return c.Blob(http.StatusOK, attachCSV(c, "visits-by-country"), report.CountriesCSV())
+		return sendCSV(c, "visits-by-country", report.CountriesCSV())
 	case "details":
-		return c.Blob(http.StatusOK, attachCSV(c, "visit-details"), visitcsv.Details(report.Details, visitcsv.Kinds...))
+		return sendCSV(c, "visit-details", visitcsv.Details(report.Details, visitcsv.Kinds...))
 	default:
 		return respond.JSON(c, http.StatusOK, report)
 	}
 }
 
-// attachCSV names the file of a response, and returns its content type.
-func attachCSV(c echo.Context, name string) string {
-	c.Response().Header().Set(echo.HeaderContentDisposition, `attachment; filename="`+name+`.csv"`)
-	return "text/csv; charset=utf-8"
+func sendCSV(c echo.Context, name string, file []byte) error {
+	respond.Attach(c, respond.TypeCSV, name+".csv")
+	_, err := c.Response().Write(file)
+	return err
 }
 
 func (q visitQuery) reportJSON(counts fsm.VisitReport) client.VisitReport {

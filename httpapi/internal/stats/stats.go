@@ -3,6 +3,7 @@
 package stats
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"time"
@@ -75,14 +76,9 @@ func (h *Handler) LinkSummary(ctx context.Context, c echo.Context) error {
 }
 
 func namesJSON(counts map[string]uint64) []client.NamedVisits {
-	list := []client.NamedVisits{}
-	for _, n := range fsm.MostFirst(counts) {
-		if n.Name == "" {
-			n.Name = client.OtherNames
-		}
-		list = append(list, client.NamedVisits{Name: n.Name, Visits: int(n.Count)})
-	}
-	return list
+	return respond.List(fsm.MostFirst(counts), func(n fsm.NamedCount) client.NamedVisits {
+		return client.NamedVisits{Name: cmp.Or(n.Name, client.OtherNames), Visits: int(n.Count)}
+	})
 }
 
 // DeleteLinkVisits is DELETE /v1/links/{key}/visits, and the same in Shlink's API.
@@ -109,7 +105,7 @@ func (h *Handler) deleteVisits(ctx context.Context, c echo.Context, op *pb.Delet
 		return err
 	}
 	if paths.IsShlink(c.Path()) {
-		return respond.JSON(c, http.StatusOK, map[string]uint64{"deletedVisits": count})
+		return respond.Member(c, "deletedVisits", count)
 	}
-	return respond.JSON(c, http.StatusOK, map[string]uint64{"deleted": count})
+	return respond.Member(c, "deleted", count)
 }

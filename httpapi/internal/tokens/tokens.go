@@ -129,16 +129,13 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	answer := struct {
-		Tokens []tokenJSON `json:"tokens"`
-	}{make([]tokenJSON, 0, len(tokens))}
-	now := h.Node.Now().UnixMilli()
+	list, now := []tokenJSON{}, h.Node.Now().UnixMilli()
 	for _, t := range tokens {
 		if t.Person == "" || t.ExpiresAt > now { // sessions expire all the time
-			answer.Tokens = append(answer.Tokens, newTokenJSON(t.ID, t.Token))
+			list = append(list, newTokenJSON(t.ID, t.Token))
 		}
 	}
-	return respond.JSON(c, http.StatusOK, answer)
+	return respond.Member(c, "tokens", list)
 }
 
 // Self is GET /v1/tokens/self: the permissions of the request's own token. Without authentication,

@@ -95,11 +95,7 @@ func (h *Handler) List(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	list := make([]webhookJSON, len(hooks))
-	for i, hook := range hooks {
-		list[i] = newWebhookJSON(hook)
-	}
-	return respond.JSON(c, http.StatusOK, map[string]any{"webhooks": list})
+	return respond.Member(c, "webhooks", respond.List(hooks, newWebhookJSON))
 }
 
 // Get is GET /v1/webhooks/{id}.
