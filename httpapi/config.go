@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -107,21 +108,13 @@ func (c Config) withDefaults() Config {
 	if c.AuditLogger == nil {
 		c.AuditLogger = c.Logger.Named("audit")
 	}
-	if c.Version == "" {
-		c.Version = "dev"
-	}
 	if c.Registry == nil {
 		c.Registry = prometheus.NewRegistry()
 	}
-	if c.MaxConns == 0 {
-		c.MaxConns = 16_384
-	}
-	if c.MaxBatches == 0 {
-		c.MaxBatches = 8
-	}
-	if c.DrainTimeout == 0 {
-		c.DrainTimeout = 10 * time.Second
-	}
+	c.Version = cmp.Or(c.Version, "dev")
+	c.MaxConns = cmp.Or(c.MaxConns, 16_384)
+	c.MaxBatches = cmp.Or(c.MaxBatches, 8)
+	c.DrainTimeout = cmp.Or(c.DrainTimeout, 10*time.Second)
 	c.BaseURL = strings.TrimRight(c.BaseURL, "/")
 	return c
 }
@@ -132,9 +125,7 @@ func (c Config) Validate() error {
 	if c.Service == nil {
 		faults = append(faults, errors.New("no service"))
 	}
-	if err := checkBaseURL(c.BaseURL); err != nil {
-		faults = append(faults, err)
-	}
+	faults = append(faults, checkBaseURL(c.BaseURL))
 	if c.SignIn != nil {
 		faults = append(faults, c.SignIn.Validate())
 		if !c.Auth {
@@ -168,16 +159,15 @@ func (c Config) Validate() error {
 	if c.GuessLimit != 0 && !(c.GuessLimit >= MinRate && c.GuessLimit <= MaxRate) {
 		faults = append(faults, fmt.Errorf("guess limit %v: want %v to %d per second", c.GuessLimit, MinRate, MaxRate))
 	}
-	for _, network := range c.WebhookAllow {
-		if !network.IsValid() || network.Addr().Is4In6() {
-			faults = append(faults, fmt.Errorf("network for webhooks %v: want an IPv4 or IPv6 network, such as 10.0.0.0/8", network))
+	checkNetworks := func(name string, networks []netip.Prefix) {
+		for _, network := range networks {
+			if !network.IsValid() || network.Addr().Is4In6() { // addresses are unmapped before the comparison
+				faults = append(faults, fmt.Errorf("%s %v: want an IPv4 or IPv6 network, such as 10.0.0.0/8", name, network))
+			}
 		}
 	}
-	for _, proxies := range c.TrustedProxies {
-		if !proxies.IsValid() || proxies.Addr().Is4In6() { // addresses are unmapped before the comparison
-			faults = append(faults, fmt.Errorf("trusted proxies %v: want an IPv4 or IPv6 network, such as 10.0.0.0/8", proxies))
-		}
-	}
+	checkNetworks("network for webhooks", c.WebhookAllow)
+	checkNetworks("trusted proxies", c.TrustedProxies)
 	return errors.Join(faults...)
 }
 

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
 	"fmt"
 	"net/http"
 
@@ -25,10 +24,8 @@ func Waiting(why error) http.Handler {
 		default:
 			header["Content-Type"], header["Retry-After"] = respond.TypeProblem, respond.RetryAfter
 			p := problem.From(why)
-			var body bytes.Buffer
-			strictjson.Encode(&body, p.Body())
 			w.WriteHeader(p.Kind.Status)
-			w.Write(body.Bytes())
+			strictjson.Encode(w, p.Body())
 		}
 	})
 }

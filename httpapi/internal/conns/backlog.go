@@ -12,9 +12,17 @@ const backlogStep = time.Millisecond
 // AwaitBacklog waits until the server has accepted all connections that the kernel holds for l, or for longest.
 // Closing l would reset them, and their clients may already have sent a request.
 func AwaitBacklog(ctx context.Context, l net.Listener, longest time.Duration) {
+	waitWhile(ctx, longest, backlogStep, func() bool { return hasBacklog(l) })
+}
+
+// waitWhile checks a condition once per step until it is false, for at most longest.
+func waitWhile(ctx context.Context, longest, step time.Duration, condition func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, longest)
 	defer cancel()
-	for ctx.Err() == nil && hasBacklog(l) {
-		time.Sleep(backlogStep)
+	for ctx.Err() == nil && condition() {
+		select {
+		case <-time.After(step):
+		case <-ctx.Done():
+		}
 	}
 }

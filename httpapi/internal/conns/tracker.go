@@ -41,16 +41,7 @@ func (c *Tracker) Track(conn net.Conn, state http.ConnState) {
 // Linger waits until all connections are closed, or for longest. It then closes the connections that have
 // never sent a request, because http.Server.Shutdown would wait for them.
 func (c *Tracker) Linger(ctx context.Context, longest time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, longest)
-	defer cancel()
-	tick := time.NewTicker(lingerStep)
-	defer tick.Stop()
-	for c.open.Load() > 0 && ctx.Err() == nil {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-		}
-	}
+	waitWhile(ctx, longest, lingerStep, func() bool { return c.open.Load() > 0 })
 	c.unused.Range(func(conn, _ any) bool {
 		conn.(net.Conn).Close()
 		return true

@@ -1,7 +1,6 @@
 package imports
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"io"
@@ -57,7 +56,6 @@ func (h *Handler) writeRows(c echo.Context, u *upload, w io.Writer) error {
 	}
 	keys := rowkey.New(u.salt)
 	defer keys.Close()
-	var buf bytes.Buffer
 	return eachRow(ctx, f, func(i int, row linkfile.Row) (err error) {
 		out := rowJSON{Line: row.Line}
 		if row.Fault != nil {
@@ -71,14 +69,10 @@ func (h *Handler) writeRows(c echo.Context, u *upload, w io.Writer) error {
 			}
 			out.Link = &row.Link
 		}
-		if buf.Reset(); i > 0 {
-			buf.WriteByte(',')
+		if i > 0 {
+			io.WriteString(w, ",") // w keeps its first error
 		}
-		if err := strictjson.Encode(&buf, out); err != nil {
-			return err
-		}
-		_, err = w.Write(buf.Bytes())
-		return err
+		return strictjson.Encode(w, out)
 	})
 }
 

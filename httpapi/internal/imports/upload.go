@@ -1,6 +1,7 @@
 package imports
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -127,13 +128,10 @@ func eachRow(ctx context.Context, f *linkfile.File, visit func(int, linkfile.Row
 		if err == io.EOF {
 			return nil
 		}
-		if err == nil {
-			err = context.Cause(ctx)
+		if err := cmp.Or(err, context.Cause(ctx)); err != nil {
+			return err
 		}
-		if err == nil {
-			err = visit(i, row)
-		}
-		if err != nil {
+		if err := visit(i, row); err != nil {
 			return err
 		}
 	}

@@ -34,8 +34,7 @@ func newKeyspaceJSON(k cluster.KeyspaceStats) client.Keyspace {
 		}
 	}
 	if k.Exhausted > 0 {
-		seconds := k.Exhausted.Seconds()
-		j.ExhaustedInSeconds = &seconds
+		j.ExhaustedInSeconds = new(k.Exhausted.Seconds())
 	}
 	return j
 }

@@ -105,6 +105,5 @@ func CheckMaxVisits(name string, n *int) (*uint64, error) {
 	if *n < 0 || *n > maxVisits {
 		return nil, problem.Invalidf("%s: want 1 to %d, or 0 for no limit", name, maxVisits).About(name)
 	}
-	visits := uint64(*n)
-	return &visits, nil
+	return new(uint64(*n)), nil
 }

@@ -80,10 +80,8 @@ func (f *Fields) Check(own *site.Site, r *http.Request) error {
 			return err
 		}
 	}
-	if f.Title != nil {
-		if err := checkTitle(*f.Title); err != nil {
-			return err
-		}
+	if err := checkTitle(strictjson.Value(f.Title)); err != nil {
+		return err
 	}
 	if f.Tags != nil {
 		tags, err := CleanTags(*f.Tags)
@@ -210,8 +208,7 @@ func (f *Fields) Changes() *pb.UpdateLink {
 	update := &pb.UpdateLink{Url: f.URL, Title: f.Title, Owner: f.owner, SetRules: f.rawRules != nil, Rules: f.rules, PasswordHash: f.hash,
 		ExpiresAt: f.Expires, Ttl: f.Lifetime, NotBefore: f.Starts, MaxVisits: f.Visits, ForwardQuery: f.ForwardQuery, Paused: f.paused}
 	if f.redirect != nil {
-		redirect := uint32(*f.redirect)
-		update.Redirect = &redirect
+		update.Redirect = new(uint32(*f.redirect))
 	}
 	if f.Tags != nil {
 		update.SetTags, update.Tags = true, *f.Tags

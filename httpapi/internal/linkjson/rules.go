@@ -1,6 +1,7 @@
 package linkjson
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -48,13 +49,10 @@ func decodeRule(raw json.RawMessage) (*pb.Rule, error) {
 	if err != nil {
 		return nil, err
 	}
-	start, err := strictjson.ParseTime("from", from)
-	if err != nil {
-		return nil, err
-	}
-	end, err := strictjson.ParseTime("before", before)
+	start, badStart := strictjson.ParseTime("from", from)
+	end, badEnd := strictjson.ParseTime("before", before)
 	rule.From, rule.Before = strictjson.Value(start), strictjson.Value(end)
-	return rule, err
+	return rule, cmp.Or(badStart, badEnd)
 }
 
 // DecodeRules decodes and checks the rules of a link.

@@ -101,17 +101,15 @@ func (w *watch) enter() *poller {
 // leave removes a stream. The last one stops the goroutine.
 func (w *watch) leave() {
 	w.mu.Lock()
-	w.watchers--
+	if w.watchers--; w.watchers > 0 {
+		w.mu.Unlock()
+		return
+	}
 	last := w.poller
-	if w.watchers == 0 {
-		last.cancel()
-		w.poller = nil
-	}
-	left := w.watchers
+	w.poller = nil
 	w.mu.Unlock()
-	if left == 0 {
-		<-last.done
-	}
+	last.cancel()
+	<-last.done
 }
 
 func (w *watch) run(ctx context.Context, seen *poller) {

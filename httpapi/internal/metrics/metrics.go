@@ -34,45 +34,25 @@ type Set struct {
 // New registers the metrics.
 func New(registry *prometheus.Registry, version string) (*Set, error) {
 	labels := []string{"method", "route", "class"}
+	limited := counters("kgs_http_rate_limited_total", "Requests refused by a limit: --rate-limit (requests), --miss-limit (misses), --guess-limit (codes), wrong passwords of a link (guesses), or open streams per client (streams).", "limit")
 	m := &Set{
-		page: promhttp.HandlerFor(registry, promhttp.HandlerOpts{}),
-		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "kgs_http_requests_total", Help: "Answered requests, by status class.",
-		}, labels),
+		page:     promhttp.HandlerFor(registry, promhttp.HandlerOpts{}),
+		requests: counters("kgs_http_requests_total", "Answered requests, by status class.", labels...),
 		latency: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "kgs_http_request_duration_seconds", Help: "Time from the request's headers to the end of the response.",
 			Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30},
 		}, labels),
-		Running: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "kgs_http_requests_running", Help: "Requests in flight.",
-		}),
-		Watchers: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "kgs_http_watchers", Help: "Open streams of GET /v1/watch and /v1/cluster/watch; at most 64, and 16 per client.",
-		}),
-		Connections: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "kgs_http_connections", Help: "Open client connections.",
-		}),
-		MaxConnections: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "kgs_http_connections_limit", Help: "Maximum number of open client connections; further ones displace idle ones, or wait.",
-		}),
-		Problems: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "kgs_http_problems_total", Help: "Requests answered with an error, by problem code.",
-		}, []string{"code"}),
+		Running:         gauge("kgs_http_requests_running", "Requests in flight."),
+		Watchers:        gauge("kgs_http_watchers", "Open streams of GET /v1/watch and /v1/cluster/watch; at most 64, and 16 per client."),
+		Connections:     gauge("kgs_http_connections", "Open client connections."),
+		MaxConnections:  gauge("kgs_http_connections_limit", "Maximum number of open client connections; further ones displace idle ones, or wait."),
+		Problems:        counters("kgs_http_problems_total", "Requests answered with an error, by problem code.", "code"),
+		VisitsLost:      counter("kgs_visits_lost_total", "Visits that were not counted, because the log took no writes and this node had no room to keep them."),
+		VisitsHeld:      counter("kgs_visits_held_total", "Redirects that waited, for up to a second, because the journal of visits was full."),
+		VisitsUnwritten: gauge("kgs_visits_unwritten", "Visits that were only in this node's memory after its last attempt to write them. A crash loses them."),
 	}
-	limited := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "kgs_http_rate_limited_total", Help: "Requests refused by a limit: --rate-limit (requests), --miss-limit (misses), --guess-limit (codes), wrong passwords of a link (guesses), or open streams per client (streams).",
-	}, []string{"limit"})
 	m.LimitedRequests, m.LimitedMisses, m.LimitedStreams = limited.WithLabelValues("requests"), limited.WithLabelValues("misses"), limited.WithLabelValues("streams")
 	m.LimitedGuesses, m.LimitedCodes = limited.WithLabelValues("guesses"), limited.WithLabelValues("codes")
-	m.VisitsLost = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "kgs_visits_lost_total", Help: "Visits that were not counted, because the log took no writes and this node had no room to keep them.",
-	})
-	m.VisitsHeld = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "kgs_visits_held_total", Help: "Redirects that waited, for up to a second, because the journal of visits was full.",
-	})
-	m.VisitsUnwritten = prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "kgs_visits_unwritten", Help: "Visits that were only in this node's memory after its last attempt to write them. A crash loses them.",
-	})
 	build := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "kgs_build_info", Help: "Always 1.", ConstLabels: prometheus.Labels{"version": version},
 	})
@@ -83,6 +63,18 @@ func New(registry *prometheus.Registry, version string) (*Set, error) {
 		}
 	}
 	return m, nil
+}
+
+func gauge(name, help string) prometheus.Gauge {
+	return prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: help})
+}
+
+func counter(name, help string) prometheus.Counter {
+	return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
+}
+
+func counters(name, help string, labels ...string) *prometheus.CounterVec {
+	return prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels)
 }
 
 // Route are the metrics of one route. Each status class is created on first use; afterwards, Observe

@@ -9,6 +9,7 @@ import (
 	_ "embed"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +22,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
 	"github.com/kgs-cluster/kgs/httpapi/internal/problem"
+	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/router"
 	"github.com/kgs-cluster/kgs/httpapi/internal/shlink"
 	"github.com/kgs-cluster/kgs/httpapi/internal/ui"
@@ -75,12 +77,8 @@ func build(routes []router.Route, version, prefix string) (ui.Asset, error) {
 			}
 		}
 	}
-	var codes []string
-	for _, k := range problem.Kinds {
-		codes = append(codes, k.Code)
-	}
 	schema := member(member(components, "schemas"), "Problem")
-	set(member(member(schema, "properties"), "code"), "enum", codes)
+	set(member(member(schema, "properties"), "code"), "enum", codesIn(problem.Kinds))
 	set(schema, "description", member(schema, "description").Value+"\n\n"+listKinds(problem.Kinds))
 	var data bytes.Buffer
 	err := writeJSON(&data, doc)
@@ -91,15 +89,9 @@ func build(routes []router.Route, version, prefix string) (ui.Asset, error) {
 const previewPath = "/{key}+"
 
 // pathOf converts the path of a route to OpenAPI syntax, such as /v1/keys/{key}.
-func pathOf(path string) string {
-	segments := strings.Split(path, "/")
-	for i, segment := range segments {
-		if name, ok := strings.CutPrefix(segment, ":"); ok {
-			segments[i] = "{" + name + "}"
-		}
-	}
-	return strings.Join(segments, "/")
-}
+func pathOf(path string) string { return pathParameter.ReplaceAllString(path, "{$1}") }
+
+var pathParameter = regexp.MustCompile(`:(\w+)`)
 
 var domainParameters = map[access.Reach]string{access.OneDomain: "Domain", access.Batch: "Domain", access.AnyDomains: "Domains", access.Spanning: "ShlinkDomains"}
 
@@ -120,12 +112,7 @@ func describe(op *yaml.Node, r router.Route, refusals *yaml.Node) {
 	if paths.IsAPI(r.Path) {
 		all = append(all, "X-Content-Type-Options", "Referrer-Policy")
 	}
-	var written []string // headers named in the source
-	if headers := member(op, "x-headers"); headers != nil {
-		for _, header := range headers.Content {
-			written = append(written, header.Value)
-		}
-	}
+	written := texts(member(op, "x-headers")) // headers named in the source
 	if !r.IsPublic() && !slices.Contains(written, "Cache-Control") {
 		all = append(all, "Cache-Control")
 	}
@@ -136,9 +123,7 @@ func describe(op *yaml.Node, r router.Route, refusals *yaml.Node) {
 	var answered []string
 	for _, group := range byStatus(codesOf(op, r), paths.IsShlink(r.Path)) {
 		status := strconv.Itoa(group[0].Status)
-		for _, k := range group {
-			answered = append(answered, k.Code)
-		}
+		answered = append(answered, codesIn(group)...)
 		if member(responses, status) != nil { // readyz, which responds in plain text
 			continue
 		}
@@ -153,7 +138,7 @@ func describe(op *yaml.Node, r router.Route, refusals *yaml.Node) {
 		case http.StatusServiceUnavailable, http.StatusTooManyRequests:
 			headers = append(slices.Clone(written), "Retry-After")
 		}
-		name := refusalName(group, headers)
+		name := strings.Join(append(codesIn(group), headers...), ".") // equal for equal responses, so that operations can share them
 		if paths.IsShlink(r.Path) {
 			name += ".shlink"
 		} else if !paths.IsAPI(r.Path) {
@@ -207,11 +192,7 @@ func codesOf(op *yaml.Node, r router.Route) []string {
 			codes = append(codes, "body_too_large", "unsupported_media_type")
 		}
 	}
-	if written := member(op, "x-codes"); written != nil {
-		for _, code := range written.Content {
-			codes = append(codes, code.Value)
-		}
-	}
+	codes = append(codes, texts(member(op, "x-codes"))...)
 	for _, parameter := range member(op, "parameters").Content {
 		if strings.HasSuffix(member(parameter, "$ref").Value, "/Idempotency-Key") {
 			codes = append(codes, "invalid_idempotency_key")
@@ -240,17 +221,13 @@ func byStatus(codes []string, forShlink bool) (groups [][]*problem.Kind) {
 
 // refusal returns the response for kinds of the same status.
 func refusal(group []*problem.Kind) map[string]any {
-	codes := make([]string, len(group))
-	for i, k := range group {
-		codes[i] = k.Code
-	}
 	first := group[0]
 	return map[string]any{
 		"description": listKinds(group),
 		"content": map[string]any{"application/problem+json": map[string]any{
 			"schema": map[string]any{
 				"$ref": "#/components/schemas/Problem", "type": "object",
-				"properties": map[string]any{"status": map[string]any{"const": group[0].Status}, "code": map[string]any{"enum": codes}},
+				"properties": map[string]any{"status": map[string]any{"const": group[0].Status}, "code": map[string]any{"enum": codesIn(group)}},
 			},
 			"example": map[string]any{
 				"type": "urn:kgs:problem:" + first.Code, "title": first.Title,
@@ -260,13 +237,8 @@ func refusal(group []*problem.Kind) map[string]any {
 	}
 }
 
-// refusalName is equal for equal responses, so that operations can share them.
-func refusalName(group []*problem.Kind, headers []string) string {
-	names := make([]string, len(group))
-	for i, k := range group {
-		names[i] = k.Code
-	}
-	return strings.Join(append(names, headers...), ".")
+func codesIn(kinds []*problem.Kind) []string {
+	return respond.List(kinds, func(k *problem.Kind) string { return k.Code })
 }
 
 func listKinds(list []*problem.Kind) string {

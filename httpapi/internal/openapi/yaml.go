@@ -9,6 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
 )
 
@@ -26,11 +27,7 @@ func expand(n *yaml.Node) {
 			}
 			set(n, key, headers)
 		case key == "parameters" && value.Kind == yaml.SequenceNode:
-			list := []any{}
-			for _, name := range value.Content {
-				list = append(list, reference("parameters", name.Value))
-			}
-			set(n, key, list)
+			set(n, key, respond.List(texts(value), func(name string) any { return reference("parameters", name) }))
 		}
 	}
 	for _, child := range n.Content {
@@ -63,6 +60,14 @@ func member(n *yaml.Node, name string) *yaml.Node {
 		}
 	}
 	return nil
+}
+
+// texts returns the elements of a list of strings. n may be nil.
+func texts(n *yaml.Node) []string {
+	if n == nil {
+		return nil
+	}
+	return respond.List(n.Content, func(element *yaml.Node) string { return element.Value })
 }
 
 // nodeOf returns the node for a string, an int, or a list or map of such values. It sorts the members of a map.

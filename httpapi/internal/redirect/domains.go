@@ -108,7 +108,7 @@ func (h *Handler) serveDomainRoot(c echo.Context) (handled bool, err error) {
 // sendTo redirects to a target of the visitor's domain, and reports whether there is one. The response is not cached,
 // because the key may get a link, or its link may work again.
 func (h *Handler) sendTo(c echo.Context, target string) bool {
-	if hasPlaceholders(target) {
+	if placeholder.MatchString(target) {
 		r := c.Request()
 		host, _ := weburl.CutPort(h.Site.DefaultAuthority(r))
 		target = fillIn(target, cmp.Or(h.Site.HostDomain(c, h.node.DomainSet()), host), originalPath(r))
@@ -139,7 +139,5 @@ func (h *Handler) Root(ctx context.Context, c echo.Context) error {
 	if path, _, _ := strings.Cut(c.Request().RequestURI, "?"); h.Site.Prefix() != "" && !strings.HasSuffix(path, "/") { // "/go"
 		to = path[strings.LastIndexByte(path, '/')+1:] + "/ui/"
 	}
-	header["Location"] = []string{to}
-	c.Response().WriteHeader(http.StatusFound)
-	return nil
+	return c.Redirect(http.StatusFound, to)
 }

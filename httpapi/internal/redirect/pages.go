@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
-	"embed"
+	_ "embed"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -27,23 +27,18 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
 )
 
-// pageFiles are the pages for visitors of a link: the preview and the problems. Each page is self-contained,
+// The pages for visitors of a link: the preview and the problems. Each page is self-contained,
 // because a proxy may forward only the links. Its style is inside the HTML and allowed by its hash.
-//
-//go:embed pages
-var pageFiles embed.FS
-
-var pageStyle = func() template.CSS {
-	style, err := pageFiles.ReadFile("pages/page.css")
-	if err != nil {
-		panic(err) // impossible: the file is embedded
-	}
-	return template.CSS(style)
-}()
+var (
+	//go:embed pages/pages.html
+	pageSource string
+	//go:embed pages/page.css
+	pageStyle template.CSS
+)
 
 var pages = template.Must(template.New("").Funcs(template.FuncMap{
 	"style": func() template.CSS { return pageStyle },
-}).ParseFS(pageFiles, "pages/pages.html"))
+}).Parse(pageSource))
 
 // pagePolicy is the Content-Security-Policy that allows only this style.
 var pagePolicy = func() []string {
@@ -115,8 +110,7 @@ func newPreviewPage(short, key, to string, link *pb.Link) previewPage {
 		}
 	}
 	if link.ExpiresAt != 0 {
-		expires := time.UnixMilli(link.ExpiresAt).UTC()
-		p.Expires = &expires
+		p.Expires = new(time.UnixMilli(link.ExpiresAt).UTC())
 	}
 	return p
 }

@@ -13,8 +13,6 @@ import (
 // cannot contain one, so a visitor never chooses the site.
 var placeholder = regexp.MustCompile(`/?(\{|%7[Bb])(DOMAIN|ORIGINAL_PATH)(\}|%7[Dd])`)
 
-func hasPlaceholders(target string) bool { return placeholder.MatchString(target) }
-
 // originalPath returns the escaped path of a request as it was before the router shortened it.
 func originalPath(r *http.Request) string {
 	if sent, err := url.ParseRequestURI(r.RequestURI); err == nil {

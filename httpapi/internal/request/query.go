@@ -33,13 +33,10 @@ func ParseLevel(r *http.Request) (cluster.Level, error) {
 		return cluster.Linearizable, nil
 	}
 	query := r.URL.Query()
-	if !query.Has("consistency") {
+	switch level := query.Get("consistency"); {
+	case level == "linearizable" || !query.Has("consistency"):
 		return cluster.Linearizable, nil
-	}
-	switch level := query.Get("consistency"); level {
-	case "linearizable":
-		return cluster.Linearizable, nil
-	case "local":
+	case level == "local":
 		return cluster.Local, nil
 	default:
 		return 0, problem.Invalidf("consistency %.100q: want linearizable or local", level)
@@ -63,8 +60,7 @@ func NewCursor(next string) *string {
 	if next == "" {
 		return nil
 	}
-	cursor := base64.RawURLEncoding.EncodeToString([]byte(next))
-	return &cursor
+	return new(base64.RawURLEncoding.EncodeToString([]byte(next)))
 }
 
 // DecodeCursor is the inverse of NewCursor.

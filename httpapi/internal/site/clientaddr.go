@@ -19,10 +19,7 @@ func (s *Site) ClientAddress(r *http.Request) netip.Addr {
 	if !s.trusts(address) {
 		return address
 	}
-	lines := r.Header["X-Forwarded-For"]
-	if len(lines) == 0 {
-		lines = forwarded(r.Header, "for")
-	}
+	lines := forwarded(r.Header, "X-Forwarded-For", "for")
 	for i := len(lines) - 1; i >= 0; i-- {
 		for rest, more := lines[i], true; more; {
 			var item string
@@ -94,31 +91,33 @@ func (s *Site) Country(r *http.Request) string {
 	return s.countryOf(s.ClientAddress(r))
 }
 
-// isSecure reports whether the client used HTTPS: with this node, or with the proxy in front of it. Without
+// scheme returns the scheme that the client used: with this node, or with the proxy in front of it. Without
 // trusted proxies, any client may state its scheme. Like Host, the scheme only changes the short URLs in
 // the response to that client; see FixesShortURLs.
-func (s *Site) isSecure(r *http.Request) bool {
+func (s *Site) scheme(r *http.Request) string {
 	if len(s.trusted) == 0 || s.trusts(peerAddress(r)) {
-		schemes := r.Header["X-Forwarded-Proto"]
-		if len(schemes) == 0 {
-			schemes = forwarded(r.Header, "proto")
-		}
-		if len(schemes) > 0 {
+		if schemes := forwarded(r.Header, "X-Forwarded-Proto", "proto"); len(schemes) > 0 {
 			first, _, _ := strings.Cut(schemes[0], ",") // each proxy may append its own
 			switch first = strings.TrimSpace(first); {
 			case strings.EqualFold(first, "https"):
-				return true
+				return "https"
 			case strings.EqualFold(first, "http"):
-				return false
+				return "http"
 			}
 		}
 	}
-	return r.TLS != nil
+	if r.TLS != nil {
+		return "https"
+	}
+	return "http"
 }
 
-// forwarded returns the values of a parameter of the header Forwarded (RFC 7239), one for each proxy that sent
-// it.
-func forwarded(header http.Header, name string) (values []string) {
+// forwarded returns the lines of an X-Forwarded header. Without any, it returns the values of the same parameter in the
+// header Forwarded (RFC 7239), one for each proxy that sent it.
+func forwarded(header http.Header, xHeader, name string) (values []string) {
+	if lines := header[xHeader]; len(lines) > 0 {
+		return lines
+	}
 	for _, line := range header["Forwarded"] {
 		for pair := range strings.FieldsFuncSeq(line, func(r rune) bool { return r == ',' || r == ';' }) {
 			key, value, _ := strings.Cut(strings.TrimSpace(pair), "=")
@@ -137,10 +136,7 @@ func (s *Site) forwardedHost(r *http.Request) string {
 	if len(s.trusted) == 0 {
 		return ""
 	}
-	hosts := r.Header["X-Forwarded-Host"]
-	if len(hosts) == 0 {
-		hosts = forwarded(r.Header, "host")
-	}
+	hosts := forwarded(r.Header, "X-Forwarded-Host", "host")
 	if len(hosts) == 0 || !s.trusts(peerAddress(r)) {
 		return ""
 	}

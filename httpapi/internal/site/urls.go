@@ -25,11 +25,7 @@ func (s *Site) ShortURL(r *http.Request, id string) string {
 	if s.baseURL != "" {
 		return s.baseURL + "/" + key
 	}
-	scheme := "http://"
-	if s.isSecure(r) {
-		scheme = "https://"
-	}
-	return scheme + s.defaultHost(r) + "/" + key
+	return s.scheme(r) + "://" + s.defaultHost(r) + "/" + key
 }
 
 // FixesShortURLs reports whether short URLs are the same for all clients. If not, they depend on headers that a shared
@@ -79,11 +75,7 @@ func (s *Site) DefaultAuthority(r *http.Request) string {
 
 // Origin returns the scheme and host through which a request has reached this service.
 func (s *Site) Origin(r *http.Request) string {
-	scheme := "http"
-	if s.isSecure(r) {
-		scheme = "https"
-	}
-	return scheme + "://" + strings.ToValidUTF8(s.usedHost(r), "")
+	return s.scheme(r) + "://" + strings.ToValidUTF8(s.usedHost(r), "")
 }
 
 // RequestAt is the inverse of Origin: it returns a request through this scheme and host.

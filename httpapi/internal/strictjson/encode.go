@@ -1,13 +1,13 @@
 package strictjson
 
 import (
-	"bytes"
 	"encoding/json"
+	"io"
 )
 
 // Encode writes v as one line of JSON. It does not escape <, > and &, so URLs remain readable.
-func Encode(buf *bytes.Buffer, v any) error {
-	e := json.NewEncoder(buf)
+func Encode(w io.Writer, v any) error {
+	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)
 	return e.Encode(v)
 }

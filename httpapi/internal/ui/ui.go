@@ -97,9 +97,7 @@ func (a Asset) Respond(c echo.Context) error {
 
 // Moved is GET /ui. The redirect is relative because a proxy may use another path.
 func Moved(_ context.Context, c echo.Context) error {
-	c.Response().Header()["Location"] = []string{"ui/"}
-	c.Response().WriteHeader(http.StatusFound)
-	return nil
+	return c.Redirect(http.StatusFound, "ui/")
 }
 
 // Docs is GET /docs, a page that shows the OpenAPI document.

@@ -97,7 +97,7 @@ func isTool(header string, isCrawler func(string) bool) bool {
 	words := strings.Fields(header)
 	namesTool := func(word string) bool {
 		name, _, _ := strings.Cut(word, "/")
-		return tools[name]
+		return slices.Contains(tools, name)
 	}
 	if len(words) == 0 || !namesTool(words[0]) || hasAny(header, []string{"bot", "crawl", "spider"}) || hasAny(header, previewers) || hasAny(header, chatServices) {
 		return false
@@ -116,17 +116,11 @@ const headless = "HeadlessChrome"
 
 // tools are command-line programs and HTTP libraries, as they name themselves. They follow a link because their
 // user asks them to.
-var tools = func() map[string]bool {
-	names := map[string]bool{}
-	for name := range strings.FieldsSeq("ahc aiohttp apache-httpclient aria2 axios curl dart faraday go-http-client got guzzlehttp " +
-		"httpie java java-http-client jetty kgs libcurl libwww-perl lwp-request node node-fetch okhttp php postmanruntime python " +
-		"python-httpx python-requests python-urllib python-urllib3 reqwest rest-client ruby symfony undici ureq wget " +
-		"akka-http apache-httpasyncclient cpp-httplib elinks fasthttp go-resty hackney http-tiny http.rb httpurlconnection httr httr2 " +
-		"jersey links lua-resty-http lynx mojolicious needle node-superagent pycurl r-curl reactornetty restsharp typhoeus wget2") {
-		names[name] = true
-	}
-	return names
-}()
+var tools = strings.Fields("ahc aiohttp apache-httpclient aria2 axios curl dart faraday go-http-client got guzzlehttp " +
+	"httpie java java-http-client jetty kgs libcurl libwww-perl lwp-request node node-fetch okhttp php postmanruntime python " +
+	"python-httpx python-requests python-urllib python-urllib3 reqwest rest-client ruby symfony undici ureq wget " +
+	"akka-http apache-httpasyncclient cpp-httplib elinks fasthttp go-resty hackney http-tiny http.rb httpurlconnection httr httr2 " +
+	"jersey links lua-resty-http lynx mojolicious needle node-superagent pycurl r-curl reactornetty restsharp typhoeus wget2")
 
 // IsPrefetch reports whether a browser requests a link before anyone has followed it.
 func IsPrefetch(header http.Header) bool {

@@ -25,9 +25,11 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
 )
 
-// Store is what a Handler needs of a *cluster.Node.
-type Store interface {
-	Node
+// Node is what this package needs of a *cluster.Node.
+type Node interface {
+	Machine() *fsm.Machine // may be nil
+	AwaitLeading(ctx context.Context) (context.Context, error)
+	RecordDelivery(ctx context.Context, op *pb.RecordDelivery) error
 	Webhooks(ctx context.Context, l cluster.Level) ([]*pb.Webhook, error)
 	PutWebhook(ctx context.Context, op *pb.PutWebhook, idem *cluster.Idempotency) (*pb.Webhook, cluster.Outcome)
 	DeleteWebhook(ctx context.Context, id string, idem *cluster.Idempotency) cluster.Outcome
@@ -46,7 +48,7 @@ type Config struct {
 
 // Handler serves /v1/webhooks, and runs the sender. It is safe for concurrent use.
 type Handler struct {
-	node   Store
+	node   Node
 	site   *site.Site
 	access *access.Checker
 	guard  guard
@@ -55,9 +57,9 @@ type Handler struct {
 }
 
 // New returns a Handler, and registers the metrics of the webhooks.
-func New(node Store, site *site.Site, access *access.Checker, c Config) (*Handler, error) {
+func New(node Node, site *site.Site, access *access.Checker, c Config) (*Handler, error) {
 	h := &Handler{node: node, site: site, access: access, guard: c.Allow, tests: c.Tests}
-	h.sender = &sender{transport: newTransport(c.Allow), encode: h.encodeEvents, userAgent: c.UserAgent, log: c.Log}
+	h.sender = &sender{node: node, transport: newTransport(c.Allow), encode: h.encodeEvents, userAgent: c.UserAgent, log: c.Log}
 	if c.Dial != nil {
 		h.sender.transport.DialContext = c.Dial
 	}
@@ -71,7 +73,7 @@ func New(node Store, site *site.Site, access *access.Checker, c Config) (*Handle
 // no events.
 func (h *Handler) Run(ctx context.Context) {
 	if h.node.Machine() != nil {
-		h.sender.run(ctx, h.node)
+		h.sender.run(ctx)
 	}
 }
 

@@ -30,15 +30,9 @@ const (
 	batchBytes    = 256 << 10   // a batch ends once its stored events have this size
 )
 
-// Node is what a sender needs of a *cluster.Node.
-type Node interface {
-	Machine() *fsm.Machine
-	AwaitLeading(ctx context.Context) (context.Context, error)
-	RecordDelivery(ctx context.Context, op *pb.RecordDelivery) error
-}
-
 // sender sends requests to receivers. All fields must be set. It is safe for concurrent use.
 type sender struct {
+	node      Node
 	transport *http.Transport
 	encode    func(h *pb.Webhook, events []*pb.WebhookEvent) ([]byte, error) // returns the body of a request
 	userAgent string
@@ -46,28 +40,28 @@ type sender struct {
 }
 
 // run delivers events whenever the node leads, until ctx ends or the node stops.
-func (s *sender) run(ctx context.Context, node Node) {
+func (s *sender) run(ctx context.Context) {
 	defer s.transport.CloseIdleConnections()
 	for ctx.Err() == nil {
-		term, err := node.AwaitLeading(ctx)
+		term, err := s.node.AwaitLeading(ctx)
 		if err != nil {
 			return
 		}
 		term, cancel := context.WithCancel(term)
 		stop := context.AfterFunc(ctx, cancel)
-		s.lead(term, node)
+		s.lead(term)
 		stop()
 		cancel()
 	}
 }
 
 // lead runs a worker for each webhook until ctx ends.
-func (s *sender) lead(ctx context.Context, node Node) {
+func (s *sender) lead(ctx context.Context) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	stops := map[string]context.CancelFunc{}
 	for ctx.Err() == nil {
-		hooks, changed := node.Machine().Webhooks()
+		hooks, changed := s.node.Machine().Webhooks()
 		for id, stop := range stops {
 			if find(hooks, id) == nil {
 				stop()
@@ -78,7 +72,7 @@ func (s *sender) lead(ctx context.Context, node Node) {
 			if !h.Deleted && stops[h.Id] == nil {
 				ctx, stop := context.WithCancel(ctx)
 				stops[h.Id] = stop
-				workers.Go(func() { (&worker{sender: s, node: node}).run(ctx, h.Id) })
+				workers.Go(func() { (&worker{sender: s}).run(ctx, h.Id) })
 			}
 		}
 		await(ctx, changed, nil)
@@ -107,7 +101,6 @@ func await(ctx context.Context, changed <-chan struct{}, timer <-chan time.Time)
 // worker delivers the events of one webhook.
 type worker struct {
 	*sender
-	node      Node
 	sent      int // number of events in the last request
 	limit     batchLimit
 	oversized uint64 // sequence number of the last event that was too large alone

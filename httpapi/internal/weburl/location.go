@@ -27,10 +27,7 @@ func asciiAuthority(authority string) string {
 	if IsURI(authority) {
 		return authority
 	}
-	host, port := authority, ""
-	if colon := strings.LastIndexByte(authority, ':'); colon >= 0 {
-		host, port = authority[:colon], authority[colon:]
-	}
+	host, port := CutPort(authority)
 	unescaped, err := url.PathUnescape(host)
 	if err != nil {
 		return authority
