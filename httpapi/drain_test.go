@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -10,6 +9,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -67,7 +67,7 @@ func (c rawConn) awaitKey(t *testing.T) (last bool) {
 func TestServeEndsOpenConnectionsWithAnAnswer(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	handing, handed := make(chan struct{}), make(chan struct{})
-	s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, HandOver: func(context.Context) error {
+	s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, DrainTimeout: time.Minute, HandOver: func(context.Context) error {
 		close(handing)
 		<-handed
 		return nil
@@ -76,7 +76,7 @@ func TestServeEndsOpenConnectionsWithAnAnswer(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.drain.Linger = time.Minute
-	address, stop := serve(t, s)
+	address, stop, refusing := serve(t, s)
 	idle := dial(t, address)
 	if idle.take(t) {
 		t.Error("closed although the server goes on")
@@ -91,7 +91,7 @@ func TestServeEndsOpenConnectionsWithAnAnswer(t *testing.T) {
 		late.Close()
 	}
 	close(handed)
-	awaitRefusal(t, address)
+	<-refusing
 	if !idle.take(t) {
 		t.Error("the client was not told that this was the last answer")
 	}
@@ -148,7 +148,7 @@ func TestServeAnswersAConnectionAboveTheLimit(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.drain.Linger = time.Minute
-	address, stop := serve(t, s)
+	address, stop, _ := serve(t, s)
 	first, waiting := dial(t, address), dial(t, address)
 	waiting.askForKey(t)
 	if line := <-logged; !strings.Contains(line, "new clients must wait") {
@@ -166,21 +166,19 @@ func TestServeAnswersAConnectionAboveTheLimit(t *testing.T) {
 
 // An unused connection does not delay the shutdown.
 func TestServeClosesSilentConnections(t *testing.T) {
-	var said bytes.Buffer
-	s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, DrainTimeout: 3 * time.Second, Logger: hclog.New(&hclog.LoggerOptions{Output: &said})})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.drain.Linger = time.Millisecond
-	address, stop := serve(t, s)
-	dial(t, address)
-	dial(t, address).take(t) // accepted after the unused one
-	if err := stop(); err != nil {
-		t.Error(err)
-	}
-	if strings.Contains(said.String(), "cut off") {
-		t.Error("a connection without a request was waited for")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t, &fakenode.Node{})
+		dial, stop := serveUntilStopped(t, s)
+		unused, used := dial(), dial()
+		defer unused.Close()
+		defer used.Close()
+		rawConn{used, bufio.NewReader(used)}.take(t)
+
+		began := time.Now()
+		if stop(); time.Since(began) > 2*s.drain.Linger {
+			t.Errorf("a connection without a request was waited for: %v", time.Since(began))
+		}
+	})
 }
 
 // A node that has failed does not wait for idle connections.
@@ -191,24 +189,10 @@ func TestServeOfAnUnfitNodeEndsAtOnce(t *testing.T) {
 	}
 	s.drain.Linger = time.Hour
 	s.config.DrainTimeout = time.Hour
-	address, stop := serve(t, s)
+	address, stop, _ := serve(t, s)
 	idle := dial(t, address)
 	idle.take(t)
 	if err := stop(); err != nil {
 		t.Error(err)
-	}
-}
-
-func awaitRefusal(t *testing.T, address string) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-		conn, err := net.Dial("tcp", strings.TrimPrefix(address, "http://"))
-		if err != nil {
-			return
-		}
-		conn.Close()
-		if time.Now().After(deadline) {
-			t.Fatal("still listening")
-		}
 	}
 }

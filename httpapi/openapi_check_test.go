@@ -172,7 +172,7 @@ func (s *specification) faults(r *http.Request, body string, w *httptest.Respons
 			body = withoutNulls(r.Method, body)
 			r.Body, r.ContentLength = io.NopCloser(strings.NewReader(body)), int64(len(body))
 			if r.Header.Get("Content-Type") == "" && route.Operation.RequestBody != nil {
-				r.Header.Set("Content-Type", slices.Collect(maps.Keys(route.Operation.RequestBody.Value.Content))[0])
+				r.Header.Set("Content-Type", slices.Sorted(maps.Keys(route.Operation.RequestBody.Value.Content))[0])
 			}
 		}
 		if err := openapi3filter.ValidateRequest(context.Background(), input); err != nil {

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -39,26 +40,37 @@ func TestConfigReportsAllFaults(t *testing.T) {
 	}
 }
 
-// serve runs s on its own port. stop shuts it down and returns the result of Serve.
-func serve(t *testing.T, s *Server) (address string, stop func() error) {
+// closingListener tells when it has been closed. Dialing cannot tell, because another process may get the port.
+type closingListener struct {
+	*net.TCPListener
+	closed func()
+}
+
+func (l closingListener) Close() error {
+	defer l.closed()
+	return l.TCPListener.Close()
+}
+
+// serve runs s on its own port. stop shuts it down and returns the result of Serve. refusing is closed with the port.
+func serve(t *testing.T, s *Server) (address string, stop func() error, refusing <-chan struct{}) {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error, 1)
-	go func() { done <- s.Serve(ctx, listener) }()
-	return "http://" + listener.Addr().String(), func() error { cancel(); return <-done }
+	done, closed := make(chan error, 1), make(chan struct{})
+	go func() { done <- s.Serve(ctx, closingListener{listener, sync.OnceFunc(func() { close(closed) })}) }()
+	return "http://" + listener.Addr().String(), func() error { cancel(); return <-done }, closed
 }
 
 // A running request completes, and new connections are refused.
 func TestServeDrains(t *testing.T) {
 	defer goleak.VerifyNone(t)
 	entered, release := make(chan struct{}), make(chan struct{})
-	node := &fakenode.Node{Hook: func(context.Context, string) { close(entered); <-release }}
-	s := newServer(t, node)
-	address, stop := serve(t, s)
+	node := &fakenode.Node{Name: "n1", Hook: func(context.Context, string) { close(entered); <-release }}
+	s := serverWith(t, Config{Service: node, DrainTimeout: time.Hour})
+	address, stop, refusing := serve(t, s)
 	transport := &http.Transport{}
 	defer transport.CloseIdleConnections()
 	answered := make(chan string, 1)
@@ -75,7 +87,7 @@ func TestServeDrains(t *testing.T) {
 	<-entered
 	stopped := make(chan error, 1)
 	go func() { stopped <- stop() }()
-	awaitRefusal(t, address)
+	<-refusing
 	send(t, s, "GET", "/readyz", "").wantStatus(503)
 	select {
 	case err := <-stopped:
@@ -99,7 +111,7 @@ func TestServeCutsOffAfterTheDrainTimeout(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	address, stop := serve(t, s)
+	address, stop, _ := serve(t, s)
 	transport := &http.Transport{}
 	defer transport.CloseIdleConnections()
 	failed := make(chan error, 1)

@@ -22,7 +22,7 @@ func TestServeTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	address, stop := serve(t, s)
+	address, stop, _ := serve(t, s)
 	address = strings.Replace(address, "http://", "https://", 1)
 	trust := certified.Client().Transport.(*http.Transport).TLSClientConfig
 	for protocol, http2 := range map[string]bool{"HTTP/1.1": false, "HTTP/2.0": true} {

@@ -13,17 +13,19 @@ import (
 // A page needs only as many steps as its position requires, and requests that would need too many are
 // refused.
 func TestListsWalkBoundedly(t *testing.T) {
-	node := newLargeLibrary()
-	s := serverOf(t, node)
-	for query, calls := range map[string]int{"": 1, "page=100": 2, "page=1000": 11, "orderBy=title": 101, "searchTerm=nothing": 1, "searchTerm=https&orderBy=title": 101, "tags[]=Even": 22, "startDate=2100-01-01T00:00:00Z": 101} {
-		if testing.Short() && calls > 100 {
-			continue
+	synctest.Test(t, func(t *testing.T) {
+		node := newLargeLibrary()
+		s := serverOf(t, node)
+		for query, calls := range map[string]int{"": 1, "page=100": 2, "page=1000": 11, "orderBy=title": 101, "searchTerm=nothing": 1, "searchTerm=https&orderBy=title": 101, "tags[]=Even": 22, "startDate=2100-01-01T00:00:00Z": 101} {
+			if testing.Short() && calls > 100 {
+				continue
+			}
+			node.calls.Store(0)
+			if send(t, s, "GET", "/rest/v3/short-urls?"+query, ""); int(node.calls.Load()) != calls {
+				t.Errorf("%q: %d calls, want %d", query, node.calls.Load(), calls)
+			}
 		}
-		node.calls.Store(0)
-		if send(t, s, "GET", "/rest/v3/short-urls?"+query, ""); int(node.calls.Load()) != calls {
-			t.Errorf("%q: %d calls, want %d", query, node.calls.Load(), calls)
-		}
-	}
+	})
 }
 
 // At most maxWalks requests keep more than one page of links in memory until their response is written.

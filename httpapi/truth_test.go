@@ -210,25 +210,35 @@ func (c change) write(conn net.Conn, method, header string, bytes int, within ti
 // serveInMemory runs the server until the test ends, inside its synctest bubble.
 func serveInMemory(t *testing.T, s *Server) (dial func() net.Conn) {
 	t.Helper()
+	dial, _ = serveUntilStopped(t, s)
+	return dial
+}
+
+// serveUntilStopped is serveInMemory with a function that shuts the server down earlier, and waits for that.
+func serveUntilStopped(t *testing.T, s *Server) (dial func() net.Conn, stop func()) {
+	t.Helper()
 	network := memnet.New()
 	listener, err := network.Node("n1").Listen("n1:80")
 	if err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- s.Serve(ctx, listener) }()
-	t.Cleanup(func() {
-		cancel()
-		if err := <-done; err != nil {
+	var serving sync.WaitGroup
+	serving.Go(func() {
+		if err := s.Serve(ctx, listener); err != nil {
 			t.Error(err)
 		}
 	})
+	stop = func() {
+		cancel()
+		serving.Wait()
+	}
+	t.Cleanup(stop)
 	return func() net.Conn {
 		conn, err := network.Node("client").Dial("n1:80", time.Second)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return conn
-	}
+	}, stop
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -22,38 +23,40 @@ const (
 )
 
 func TestVisitsAreCounted(t *testing.T) {
-	node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}, "def": {Url: "https://b.example/"}}}
-	s := newServer(t, node)
-	send(t, s, "GET", "/v1/links/abc/stats", "").wantStatus(200).
-		wantBody(`{"key":"abc","visits":0,"bots":0,"days":[],"referrers":[],"browsers":[],"systems":[]}` + "\n")
-	send(t, s, "GET", "/abc", "", firefox, "Referer: https://News.example:8443/x?secret=1").wantStatus(302)
-	send(t, s, "GET", "/abc", "", firefox, "Referer: not a URL").wantStatus(302)
-	send(t, s, "GET", "/abc", "", googlebot, "Referer: https://news.example/").wantStatus(302)
-	send(t, s, "GET", "/abc", "", "User-Agent: curl/8.9.1").wantStatus(302)
-	send(t, s, "GET", "/abc", "").wantStatus(302)
-	send(t, s, "HEAD", "/abc", "", firefox).wantStatus(302) // not counted
-	send(t, s, "GET", "/nope", "").wantStatus(404)
-	s.visits.Finish(t.Context())
-	got := node.Visited["abc"]
-	if now := time.Now().UnixMilli(); got == nil || got.Last > now || got.Last < now-60_000 {
-		t.Fatal(got)
-	}
-	day := uint32(got.Last / (24 * 60 * 60 * 1000))
-	want := &pb.Visits{Visits: 5, Bots: 3, Last: got.Last, Days: []uint32{day}, Counts: []uint64{5}, Hours: got.Hours, HourCounts: got.HourCounts,
-		Referrers: map[string]uint64{"news.example": 1}, Browsers: map[string]uint64{"Firefox": 2}, Systems: map[string]uint64{"Linux": 2}}
-	if !proto.Equal(got, want) || node.Visited["def"] != nil || node.Misses != 1 {
-		t.Errorf("got %v, want %v; %d misses", got, want, node.Misses)
-	}
-	if s.visits.Finish(t.Context()); node.Visited["abc"].Visits != 5 || node.Misses != 1 {
-		t.Error("counted twice")
-	}
-	send(t, s, "GET", "/v1/links/abc/stats", "").wantStatus(200).wantBody(fmt.Sprintf(
-		`{"key":"abc","visits":5,"bots":3,"last_visit":%q,"days":[{"date":%q,"visits":5}],"referrers":[{"name":"news.example","visits":1}],`+
-			`"browsers":[{"name":"Firefox","visits":2}],"systems":[{"name":"Linux","visits":2}]}`+"\n",
-		strictjson.FormatTime(want.Last), time.UnixMilli(want.Last).UTC().Format(time.DateOnly)))
-	send(t, s, "GET", "/v1/links/nope/stats", "").wantProblem(404, "link_not_found")
-	send(t, s, "GET", "/v1/links/.ab/stats", "").wantProblem(404, "link_not_found")
-	send(t, s, "GET", "/v1/links/abc/stats?consistency=x", "").wantProblem(400, "invalid_request")
+	synctest.Test(t, func(t *testing.T) {
+		node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}, "def": {Url: "https://b.example/"}}}
+		s := newServer(t, node)
+		send(t, s, "GET", "/v1/links/abc/stats", "").wantStatus(200).
+			wantBody(`{"key":"abc","visits":0,"bots":0,"days":[],"referrers":[],"browsers":[],"systems":[]}` + "\n")
+		send(t, s, "GET", "/abc", "", firefox, "Referer: https://News.example:8443/x?secret=1").wantStatus(302)
+		send(t, s, "GET", "/abc", "", firefox, "Referer: not a URL").wantStatus(302)
+		send(t, s, "GET", "/abc", "", googlebot, "Referer: https://news.example/").wantStatus(302)
+		send(t, s, "GET", "/abc", "", "User-Agent: curl/8.9.1").wantStatus(302)
+		send(t, s, "GET", "/abc", "").wantStatus(302)
+		send(t, s, "HEAD", "/abc", "", firefox).wantStatus(302) // not counted
+		send(t, s, "GET", "/nope", "").wantStatus(404)
+		s.visits.Finish(t.Context())
+		got := node.Visited["abc"]
+		if got.GetLast() != time.Now().UnixMilli() {
+			t.Fatal(got)
+		}
+		day := uint32(got.Last / (24 * 60 * 60 * 1000))
+		want := &pb.Visits{Visits: 5, Bots: 3, Last: got.Last, Days: []uint32{day}, Counts: []uint64{5}, Hours: got.Hours, HourCounts: got.HourCounts,
+			Referrers: map[string]uint64{"news.example": 1}, Browsers: map[string]uint64{"Firefox": 2}, Systems: map[string]uint64{"Linux": 2}}
+		if !proto.Equal(got, want) || node.Visited["def"] != nil || node.Misses != 1 {
+			t.Errorf("got %v, want %v; %d misses", got, want, node.Misses)
+		}
+		if s.visits.Finish(t.Context()); node.Visited["abc"].Visits != 5 || node.Misses != 1 {
+			t.Error("counted twice")
+		}
+		send(t, s, "GET", "/v1/links/abc/stats", "").wantStatus(200).wantBody(fmt.Sprintf(
+			`{"key":"abc","visits":5,"bots":3,"last_visit":%q,"days":[{"date":%q,"visits":5}],"referrers":[{"name":"news.example","visits":1}],`+
+				`"browsers":[{"name":"Firefox","visits":2}],"systems":[{"name":"Linux","visits":2}]}`+"\n",
+			strictjson.FormatTime(want.Last), time.UnixMilli(want.Last).UTC().Format(time.DateOnly)))
+		send(t, s, "GET", "/v1/links/nope/stats", "").wantProblem(404, "link_not_found")
+		send(t, s, "GET", "/v1/links/.ab/stats", "").wantProblem(404, "link_not_found")
+		send(t, s, "GET", "/v1/links/abc/stats?consistency=x", "").wantProblem(400, "invalid_request")
+	})
 }
 
 // Headers can contain any bytes, but the log only accepts valid UTF-8. One invalid text would make the whole

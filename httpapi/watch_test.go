@@ -17,7 +17,6 @@ import (
 	"time"
 
 	dto "github.com/prometheus/client_model/go"
-	"go.uber.org/goleak"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -62,8 +61,9 @@ func (n *changingNode) Authenticate(context.Context, string) (fsm.Bearer, error)
 }
 
 // clientInMemory serves s inside the test's synctest bubble. All requests of the client lead there.
-func clientInMemory(t *testing.T, s *Server) *http.Client {
-	dial := serveInMemory(t, s)
+func clientInMemory(t *testing.T, s *Server) *http.Client { return clientOf(t, serveInMemory(t, s)) }
+
+func clientOf(t *testing.T, dial func() net.Conn) *http.Client {
 	transport := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return dial(), nil }}
 	t.Cleanup(transport.CloseIdleConnections)
 	return &http.Client{Transport: transport}
@@ -229,22 +229,17 @@ func serveHastily(t *testing.T, s *Server, timeout time.Duration, protection *tl
 }
 
 func TestServeEndsStreams(t *testing.T) {
-	defer goleak.VerifyNone(t)
-	s := newServer(t, &fakenode.Node{})
-	address, stop := serve(t, s)
-	client := &http.Client{Transport: &http.Transport{}}
-	defer client.CloseIdleConnections()
-	watcher, links := openStream(t, client, address), openStreamOf(t, client, address+"/v1/watch", "")
-	stopped := make(chan error, 1)
-	go func() { stopped <- stop() }()
-	for _, stream := range []*eventReader{watcher, links} {
-		if err := stream.end(); err != nil {
-			t.Errorf("the stream broke off: %v", err)
+	synctest.Test(t, func(t *testing.T) {
+		dial, stop := serveUntilStopped(t, newServer(t, &fakenode.Node{}))
+		client := clientOf(t, dial)
+		watcher, links := openStream(t, client, "http://n1"), openStreamOf(t, client, "http://n1/v1/watch", "")
+		go stop()
+		for _, stream := range []*eventReader{watcher, links} {
+			if err := stream.end(); err != nil {
+				t.Errorf("the stream broke off: %v", err)
+			}
 		}
-	}
-	if err := <-stopped; err != nil {
-		t.Error(err)
-	}
+	})
 }
 
 // A revoked token ends the stream. If the node cannot check the token, the stream continues.

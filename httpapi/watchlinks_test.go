@@ -50,53 +50,53 @@ func (s *eventReader) want(text string) {
 }
 
 func TestWatchLinks(t *testing.T) {
-	node := &fakenode.Node{}
-	node.Replace(5)
-	s := newServer(t, node)
-	server := httptest.NewServer(s)
-	defer server.Close()
-	defer s.drain.Begin()
-	watch := func(query, last string) *eventReader {
-		return openStreamOf(t, server.Client(), server.URL+"/v1/watch"+query, last)
-	}
-	first := watch("", "")
-	first.want(event("5", "index", `{"index":5,"age_ms":42}`))
-	node.Change(6,
-		fsm.Change{Kind: fsm.LinkCreated, Key: "aaaaaa", Link: madeLink("https://a.example/?<&>")},
-		fsm.Change{Kind: fsm.LinkCreated, Key: "bbbbbb", Link: madeLink("https://b.example/")})
-	node.Change(7)
-	node.Change(8, fsm.Change{Kind: fsm.LinkDeleted, Key: "aaaaaa"})
-	changed := madeLink("https://c.example/")
-	changed.UpdatedAt, changed.Paused = changed.CreatedAt+1, true
-	node.Change(10, fsm.Change{Kind: fsm.LinkChanged, Key: "bbbbbb", Link: changed})
-	all := []string{
-		event("6-0", "created", fmt.Sprintf(madeLinkJSON, "aaaaaa", "https://a.example/?<&>")),
-		event("6", "created", fmt.Sprintf(madeLinkJSON, "bbbbbb", "https://b.example/")),
-		event("8", "deleted", `{"key":"aaaaaa","index":8}`),
-		event("10", "changed", strings.TrimSuffix(fmt.Sprintf(madeLinkJSON, "bbbbbb", "https://c.example/"), "}")+`,"updated_at":"2026-03-04T05:06:07.090Z","paused":true}`),
-	}
-	first.want(strings.Join(all, ""))
-
-	// The rest is the same from any starting point. The header takes precedence.
-	for after, id := range []string{"5", "6-0", "7", "8", "10"} {
-		rest := event(id, "index", fmt.Sprintf(`{"index":%s,"age_ms":42}`, strings.TrimSuffix(id, "-0"))) + strings.Join(all[after:], "")
-		watch("?after="+id, "").want(rest)
-		watch("?after=5", id).want(rest)
-	}
-
-	// A restore ends all watches with a reason.
-	node.Replace(20)
-	for _, line := range first.until("event: gone", "") {
-		if strings.HasPrefix(line, "id:") {
-			t.Errorf("%q would be sent back", line)
+	synctest.Test(t, func(t *testing.T) {
+		node := &fakenode.Node{}
+		node.Replace(5)
+		s := newServer(t, node)
+		client := clientInMemory(t, s)
+		watch := func(query, last string) *eventReader {
+			return openStreamOf(t, client, "http://n1/v1/watch"+query, last)
 		}
-	}
-	first.until("data: {", `"status":410,"detail":"these changes are no longer available at this node`)
-	if err := first.end(); err != nil {
-		t.Error(err)
-	}
-	send(t, s, "GET", "/v1/watch", "", "Last-Event-ID: 10").wantProblem(410, "watch_gone", "list the links", "changes after 10 were requested", "after 20")
-	send(t, s, "HEAD", "/v1/watch", "").wantStatus(200).wantHeader("Content-Type", "text/event-stream").wantBody("")
+		first := watch("", "")
+		first.want(event("5", "index", `{"index":5,"age_ms":42}`))
+		node.Change(6,
+			fsm.Change{Kind: fsm.LinkCreated, Key: "aaaaaa", Link: madeLink("https://a.example/?<&>")},
+			fsm.Change{Kind: fsm.LinkCreated, Key: "bbbbbb", Link: madeLink("https://b.example/")})
+		node.Change(7)
+		node.Change(8, fsm.Change{Kind: fsm.LinkDeleted, Key: "aaaaaa"})
+		changed := madeLink("https://c.example/")
+		changed.UpdatedAt, changed.Paused = changed.CreatedAt+1, true
+		node.Change(10, fsm.Change{Kind: fsm.LinkChanged, Key: "bbbbbb", Link: changed})
+		all := []string{
+			event("6-0", "created", fmt.Sprintf(madeLinkJSON, "aaaaaa", "https://a.example/?<&>")),
+			event("6", "created", fmt.Sprintf(madeLinkJSON, "bbbbbb", "https://b.example/")),
+			event("8", "deleted", `{"key":"aaaaaa","index":8}`),
+			event("10", "changed", strings.TrimSuffix(fmt.Sprintf(madeLinkJSON, "bbbbbb", "https://c.example/"), "}")+`,"updated_at":"2026-03-04T05:06:07.090Z","paused":true}`),
+		}
+		first.want(strings.Join(all, ""))
+
+		// The rest is the same from any starting point. The header takes precedence.
+		for after, id := range []string{"5", "6-0", "7", "8", "10"} {
+			rest := event(id, "index", fmt.Sprintf(`{"index":%s,"age_ms":42}`, strings.TrimSuffix(id, "-0"))) + strings.Join(all[after:], "")
+			watch("?after="+id, "").want(rest)
+			watch("?after=5", id).want(rest)
+		}
+
+		// A restore ends all watches with a reason.
+		node.Replace(20)
+		for _, line := range first.until("event: gone", "") {
+			if strings.HasPrefix(line, "id:") {
+				t.Errorf("%q would be sent back", line)
+			}
+		}
+		first.until("data: {", `"status":410,"detail":"these changes are no longer available at this node`)
+		if err := first.end(); err != nil {
+			t.Error(err)
+		}
+		send(t, s, "GET", "/v1/watch", "", "Last-Event-ID: 10").wantProblem(410, "watch_gone", "list the links", "changes after 10 were requested", "after 20")
+		send(t, s, "HEAD", "/v1/watch", "").wantStatus(200).wantHeader("Content-Type", "text/event-stream").wantBody("")
+	})
 }
 
 // A stream without changes regularly reports the position in the log and its age.
