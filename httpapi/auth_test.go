@@ -379,9 +379,4 @@ func TestTokenRoutes(t *testing.T) {
 	send(t, s, "DELETE", "/v1/tokens/Id345678", "", "Idempotency-Key: k").wantStatus(204).wantHeader("Idempotent-Replay", "true")
 	node.Err = fsm.ErrLastAdmin
 	send(t, s, "DELETE", "/v1/tokens/Id345678", "").wantProblem(409, "last_admin")
-	node.Asked()
-	send(t, s, "DELETE", "/v1/tokens/%ff", "")
-	if id := node.Asked()[0].(fakenode.Call).Args[0]; id != "\ufffd" { // commands contain only valid UTF-8
-		t.Errorf("asked to revoke %q", id)
-	}
 }

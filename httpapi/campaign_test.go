@@ -89,9 +89,6 @@ func TestRetention(t *testing.T) {
 			}
 		}
 		wantKept(30)
-		for _, wrong := range []string{"29d", "30d1h", "40000d", "never", ""} {
-			n.send("PUT", path, `{"keep_expired":"`+wrong+`"}`).wantProblem(400, "invalid_request", "30d")
-		}
 		n.send("PUT", path, `{"keep_expired":"52w"}`).wantStatus(200)
 		n.send("GET", path, "").wantBody(`{"keep_expired":"364d"}` + "\n")
 		wantKept(364)

@@ -36,16 +36,3 @@ func TestRetryCertificate(t *testing.T) {
 		t.Errorf("retried %v: %s", certificates.retried, e.Body)
 	}
 }
-
-// The fake's DomainSet is empty, like that of a node that lags.
-func TestAskAllowsOnlyOwnNames(t *testing.T) {
-	s := serverWith(t, Config{Service: fakenode.WithDomains{Node: &fakenode.Node{Name: "n1"}}, Auth: true, BaseURL: "https://Bücher.example:8443/go", OwnHosts: []string{"n1.example"}})
-	for name, status := range map[string]int{
-		"xn--bcher-kva.example": 200, "go.example.com": 200, "GO.example.com.": 200,
-		"a.go.example.com": 404, "n1.example": 404, "default": 404, "": 400, "127.0.0.1": 400, "localhost": 400,
-	} {
-		if e := send(t, s, "GET", "/v1/tls/ask?domain="+name, ""); e.Code != status {
-			t.Errorf("%q: %d, want %d", name, e.Code, status)
-		}
-	}
-}

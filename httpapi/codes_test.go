@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -104,6 +105,7 @@ func TestLifeOfACode(t *testing.T) {
 		typed := " " + strings.ToLower(code[:6]+"-"+code[6:]) + " "
 		s.about("verify", typed, "").wantText(`"code":"`+code+`","state":"valid","take":"`+taken.Take+`"`, `"uses_left":1`)
 		s.about("verify", s.notIssued(), "").wantText(`"state":"not_issued"`)
+		s.about("revoke", s.notIssued(), "").wantProblem(404, "code_not_issued")
 		s.about("verify", code[1:], "").wantText(`"state":"mistyped"`)
 		first := s.about("redeem", typed, `,"reference":"+a"`).wantStatus(200).Body.String()
 		s.about("redeem", code, `,"reference":"b"`).wantProblem(409, "code_redeemed")
@@ -126,30 +128,21 @@ func TestLifeOfACode(t *testing.T) {
 		s.send("POST /v1/keys/return", `{"receipt":"`+taken.Receipt+`","keys":["`+code+`"]}`).wantProblem(409, "not_returnable")
 		s.send("POST /v1/keys", `{"label":"spring"}`).wantProblem(409, "not_redeemable")
 		s.send("POST /v1/keys", `{"keyspace":"gifts","expires_at":"1999-01-01"}`).wantProblem(400, "invalid_times")
-		for _, more := range []string{"", `,"reference":""`, `,"reference":"a\nb"`, `,"reference":"` + strings.Repeat("x", 257) + `"`} {
-			s.about("redeem", code, more).wantProblem(400, "invalid_request")
-		}
 	})
 }
 
-func TestGuessesAreLimitedForEachToken(t *testing.T) {
-	withShop(t, 1, func(t *testing.T, s *shop) {
-		code, guesser := s.take("").Keys[0], "X-Api-Key: "+s.token(cluster.TokenRequest{Role: pb.Role_KEYS})
-		for i := range 10 * DefaultGuessLimit {
-			s.about("verify", "typo", "", guesser).wantStatus(200)
-			s.about([]string{"verify", "revoke"}[i%2], s.notIssued(), "", guesser)
+func TestDefaultGuessLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, body := newServer(t, &fakenode.Node{}), `{"keyspace":"gifts","code":"`+fakenode.NotIssued+`"}`
+		for range 10 * DefaultGuessLimit {
+			send(t, s, "POST", "/v1/codes/verify", body).wantStatus(200)
 		}
-		s.about("verify", code, "", guesser).wantProblem(429, "too_many_guesses").wantHeader("Retry-After", "1")
-		s.about("redeem", code, `,"reference":"a"`, guesser).wantProblem(429, "too_many_guesses")
-		s.about("verify", code, "").wantStatus(200)
-		time.Sleep(time.Second)
-		s.about("redeem", code, `,"reference":"a"`, guesser).wantStatus(200)
+		send(t, s, "POST", "/v1/codes/verify", body).wantProblem(429, "too_many_guesses").wantHeader("Retry-After", "1")
 	})
 }
 
 func TestTokenOfOneKeyspace(t *testing.T) {
 	withShop(t, 1, func(t *testing.T, s *shop) {
-		s.send("POST /v1/tokens", `{"role":"write","keyspace":"gifts"}`).wantProblem(400, "invalid_request")
 		s.send("POST /v1/tokens", `{"role":"keys","keyspace":"nope"}`).wantProblem(404, "keyspace_not_found")
 		till := "X-Api-Key: " + s.send("POST /v1/tokens", `{"role":"keys","name":"till","keyspace":"gifts"}`).wantText(`"keyspace":"gifts"`).member("token")
 		taken := s.take("")

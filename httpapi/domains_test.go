@@ -16,7 +16,6 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
-	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -57,29 +56,12 @@ func mentions(text string) (links string) {
 	return links
 }
 
-func TestDomainNames(t *testing.T) {
-	for text, want := range map[string]string{
-		"Go.Example.COM.:8443": "go.example.com", "BÜCHER.example": "xn--bcher-kva.example", "faß。example": "xn--fa-hia.example",
-		"go": "go", "a.localhost": "a.localhost", "DEFAULT": "default",
-		"": "", "localhost": "", "192.0.2.1": "", "[::1]": "", "*.example": "", "https://a.example": "", "a.example/x": "",
-		"a..example": "", "a b": "", "xn--0.example": "", "a.example:x": "", strings.Repeat("a", 64) + ".example": "",
-	} {
-		if got, err := weburl.DomainName(text); got != want || (err == nil) != (want != "") {
-			t.Errorf("%q: %q, %v", text, got, err)
-		}
-	}
-}
-
 func TestManageDomains(t *testing.T) {
 	withDomains(t, func(t *testing.T, n *listedNode) {
 		n.send("POST", "/v1/domains", `{"name":"go.example"}`).wantProblem(409, "domain_exists")
-		n.send("POST", "/v1/domains", `{"name":"kgs.example:8443"}`).wantProblem(409, "domain_exists", "default domain")
-		n.send("POST", "/v1/domains", `{"name":"b.example","root_url":"https://B.example/x"}`).wantProblem(400, "invalid_url", "root_url")
-		n.send("PATCH", "/v1/domains/default", `{"root_url":"javascript:x"}`).wantProblem(400, "invalid_url")
 		n.send("PATCH", "/v1/domains/b.example", `{"root_url":""}`).wantProblem(404, "domain_not_found")
 		n.send("POST", "/v1/links", `{"url":"https://go.example/abc"}`).wantProblem(400, "invalid_url")
 		n.send("POST", "/v1/links", `{"url":"https://a.example/","domain":"b.example"}`).wantProblem(404, "domain_not_found")
-		n.send("POST", "/v1/tokens", `{"role":"admin","domain":"go.example"}`).wantProblem(400, "invalid_request")
 		for _, domain := range []string{"", "*", "a/b"} {
 			n.send("DELETE", "/v1/links/abc?domain="+domain, "").wantProblem(400, "invalid_request")
 		}

@@ -113,10 +113,11 @@ var nodeErrors = []struct {
 }
 
 func TestNodeErrorsAsProblems(t *testing.T) {
+	node := &fakenode.Node{}
+	s := newServer(t, node)
 	for _, row := range nodeErrors {
 		t.Run(row.name, func(t *testing.T) {
-			node := &fakenode.Node{Err: fmt.Errorf("wrapped: %w", row.err)}
-			s := newServer(t, node)
+			node.Err = fmt.Errorf("wrapped: %w", row.err)
 			send(t, s, "GET", "/v1/links/abcdef", "").wantProblem(row.status, row.code)
 			code := row.code
 			if code == "timeout" || code == "canceled" {

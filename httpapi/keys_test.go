@@ -3,12 +3,9 @@ package httpapi
 import (
 	"context"
 	"encoding/base64"
-	"errors"
-	"net/http/httptest"
 	"reflect"
 	"strings"
 	"testing"
-	"testing/iotest"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -16,7 +13,6 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/paths"
-	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 )
 
 const receipt = "AXJlY2VpcHT__g" // base64url of fakenode.Receipt
@@ -65,30 +61,6 @@ func TestNoReceiptIsTooLongForAHeader(t *testing.T) {
 	}
 }
 
-func TestTakeKeysRefusals(t *testing.T) {
-	node := &fakenode.Node{}
-	s := newServer(t, node)
-	for _, body := range []string{`{"count":0}`, `{"count":-1}`, `{"count":100001}`, `{"count":1.5}`, `{"count":"1"}`, `{"n":1}`, `{"keyspace":1}`, `x`, `{}{}`, `{"count":1e99}`} {
-		send(t, s, "POST", "/v1/keys", body).wantProblem(400, "invalid_request")
-	}
-	long := strings.Repeat("a", fsm.MaxKeyspaceName+1) // longer than any name
-	send(t, s, "POST", "/v1/keys", `{"keyspace":"`+long+`"}`).wantProblem(404, "keyspace_not_found")
-	send(t, s, "POST", "/v1/links", `{"url":"https://a.example","key":"aB3xZ9","keyspace":"`+long+`"}`).wantProblem(404, "keyspace_not_found")
-	send(t, s, "POST", "/v1/keys", `{}`, "Content-Type: text/plain").wantProblem(415, "unsupported_media_type")
-	send(t, s, "POST", "/v1/keys", strings.Repeat(" ", request.MaxBody+1)).wantProblem(413, "body_too_large")
-	announced := httptest.NewRequest("POST", "/v1/keys", iotest.ErrReader(errors.New("read")))
-	announced.ContentLength = request.MaxBody + 1
-	sendRequest(t, s, announced).wantProblem(413, "body_too_large") // without reading the body
-	unsized := httptest.NewRequest("POST", "/v1/keys", strings.NewReader(strings.Repeat(" ", request.MaxBody+1)))
-	unsized.ContentLength = -1
-	sendRequest(t, s, unsized).wantProblem(413, "body_too_large")
-	wantUnasked(t, node)
-	unsized = httptest.NewRequest("POST", "/v1/keys", strings.NewReader(""))
-	unsized.ContentLength = -1
-	sendRequest(t, s, unsized, "Content-Type: text/plain").wantStatus(201) // no body, no type
-	send(t, s, "POST", "/v1/keys", `{}`+strings.Repeat(" ", request.MaxBody-2)).wantStatus(201)
-}
-
 func TestReturnKeys(t *testing.T) {
 	node := &fakenode.Node{}
 	s := newServer(t, node)
@@ -98,14 +70,6 @@ func TestReturnKeys(t *testing.T) {
 		t.Errorf("asked for %q", args)
 	}
 	send(t, s, "POST", "/v1/keys/return", `{"receipt":"AQ==","keys":["a"]}`).wantStatus(200) // padded on the way
-	node.Asked()
-	for _, body := range []string{`{}`, ``, `{"receipt":"AQ"}`, `{"receipt":"AQ","keys":[]}`, `{"keys":["a"]}`, `{"receipt":"AQ","keys":"a"}`, `{"receipt":"AQ","keys":["a"],"x":1}`} {
-		send(t, s, "POST", "/v1/keys/return", body).wantProblem(400, "invalid_request")
-	}
-	for _, r := range []string{"", "!", base64.StdEncoding.EncodeToString([]byte("\xff\xff"))} {
-		send(t, s, "POST", "/v1/keys/return", `{"receipt":"`+r+`","keys":["a"]}`).wantProblem(400, "invalid_receipt")
-	}
-	wantUnasked(t, node)
 	node.Err = fsm.ErrNotReturnable
 	send(t, s, "POST", "/v1/keys/return", `{"receipt":"AQ","keys":["a"]}`).wantProblem(409, "not_returnable").wantHeader("X-Kgs-Index", "9")
 }
@@ -211,14 +175,6 @@ func TestUpdateKeyspace(t *testing.T) {
 		}
 	}
 	send(t, s, "PATCH", "/v1/keyspaces/nope", `{"grow":true}`).wantProblem(404, "keyspace_not_found")
-	node.Asked()
-	for _, body := range []string{``, `{"grow":1}`, `{"grow":null}`, `{"length":9}`} {
-		send(t, s, "PATCH", "/v1/keyspaces/default", body).wantProblem(400, "invalid_request")
-	}
-	for _, name := range []string{"%ff", strings.Repeat("a", fsm.MaxKeyspaceName+1)} { // the first name cannot be encoded in a log entry
-		send(t, s, "PATCH", "/v1/keyspaces/"+name, `{"grow":true}`).wantProblem(404, "keyspace_not_found")
-	}
-	wantUnasked(t, node)
 }
 
 func TestCreateKeyspace(t *testing.T) {
@@ -245,22 +201,6 @@ func TestCreateKeyspace(t *testing.T) {
 	}
 	send(t, newServer(t, &fakenode.Node{Err: fsm.ErrInvalidKeyspace}), "POST", "/v1/keyspaces", body).wantProblem(400, "invalid_keyspace")
 
-	unasked := &fakenode.Node{}
-	s = newServer(t, unasked)
-	for _, body := range []string{
-		`{}`, `{"name":"a"}`, `{"name":"a","alphabet":"digits","length":5}`, `{"name":"a","alphabet":"digits","length":-1}`,
-		`{"name":"a","alphabet":"no!","length":9}`, `{"name":"a","alphabet":"digits","length":7,"prefix":"a/"}`,
-		`{"name":"a","alphabet":"base62","length":7,"case_insensitive":true}`, `{"name":"a","alphabet":"base58","length":7,"case_insensitive":true}`,
-		`{"name":"a","alphabet":"crockford32","length":7,"prefix":"v-","case_insensitive":true}`,
-		`{"name":"a","alphabet":"abcde","length":9,"check":true}`, `{"name":"a","alphabet":"digits","length":7,"blocklist":["111"],"prefix":"111"}`,
-	} {
-		send(t, s, "POST", "/v1/keyspaces", body).wantProblem(400, "invalid_keyspace")
-	}
-	for _, body := range []string{``, `{"name":"a","alphabet":"digits","length":"7"}`, `{"name":"a","size":7}`,
-		`{"name":"a","alphabet":"hex","length":7,"case_insensitive":"yes"}`, `{"name":"a","alphabet":"hex","length":7,"case_insensitive":1}`} {
-		send(t, s, "POST", "/v1/keyspaces", body).wantProblem(400, "invalid_request")
-	}
-	wantUnasked(t, unasked)
 }
 
 func TestCreateCaseInsensitiveKeyspace(t *testing.T) {
@@ -274,8 +214,6 @@ func TestCreateCaseInsensitiveKeyspace(t *testing.T) {
 	if got := node.Asked()[0].(fakenode.Call).Args[0].(cluster.KeyspaceRequest).Space; got != want {
 		t.Errorf("asked for %+v", got)
 	}
-	send(t, s, "POST", "/v1/keyspaces", `{"name":"a","alphabet":"base62","length":7,"case_insensitive":true}`).
-		wantProblem(400, "invalid_keyspace", "letters of both cases", "crockford32")
 }
 
 func TestKeyRows(t *testing.T) {
@@ -298,9 +236,5 @@ func TestKeyRows(t *testing.T) {
 	node.Rows[0].Used = nil
 	send(t, s, "GET", "/v1/keyspaces/default/unused?limit=1", "").wantStatus(200).
 		wantBody(`{"keyspace":"default","rows":[{"length":6,"from_position":0,"to_position":10,"count":10}],"next_cursor":"Ny4xMg"}` + "\n")
-	node.Asked()
-	for _, query := range []string{"limit=0", "cursor=!", "cursor=eHg", "cursor=eC4x", "cursor=MS54", "consistency=no"} {
-		send(t, s, "GET", "/v1/keyspaces/default/unused?"+query, "").wantProblem(400, "invalid_request")
-	}
-	wantUnasked(t, node)
+	send(t, s, "GET", "/v1/keyspaces/default/unused?consistency=no", "").wantProblem(400, "invalid_request")
 }

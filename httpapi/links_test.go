@@ -189,6 +189,13 @@ func TestCreateLinkLimits(t *testing.T) {
 	}
 }
 
+func TestLinkInAKeyspaceThatCannotExist(t *testing.T) {
+	node := &fakenode.Node{}
+	s, long := newServer(t, node), strings.Repeat("a", fsm.MaxKeyspaceName+1)
+	send(t, s, "POST", "/v1/links", `{"url":"https://a.example","key":"aB3xZ9","keyspace":"`+long+`"}`).wantProblem(404, "keyspace_not_found")
+	wantUnasked(t, node)
+}
+
 func TestShortURLWithoutBaseURL(t *testing.T) {
 	s, err := New(Config{Service: &fakenode.Node{Name: "n1"}})
 	if err != nil {

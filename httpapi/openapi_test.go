@@ -44,6 +44,14 @@ func TestOpenAPIIsValid(t *testing.T) {
 			}
 		}
 	}
+	// For each example, Validate would compile its schema. The translated document checks those of the many refusals faster.
+	for name, response := range specificationFor(t).Components.Responses {
+		refusal := response.Value.Content["application/problem+json"]
+		if err := refusal.Schema.Value.VisitJSON(refusal.Example); err != nil {
+			t.Errorf("the example of %s: %v", name, err)
+		}
+		doc.Components.Responses[name].Value.Content["application/problem+json"].Example = nil
+	}
 	if err := doc.Validate(t.Context(), openapi3.EnableExamplesValidation()); err != nil {
 		t.Error(err)
 	}

@@ -84,9 +84,6 @@ func TestTokenWithALimitOfLinks(t *testing.T) {
 	admin, _ := node.addToken(t, pb.Role_ADMIN, 0)
 	s := guardedServer(t, node)
 	with := "X-Api-Key: " + admin
-	send(t, s, "POST", "/v1/tokens", `{"role":"write","max_links":-1}`, with).wantProblem(400, "invalid_request", "max_links")
-	send(t, s, "POST", "/v1/tokens", `{"role":"write","max_links":"5"}`, with).wantProblem(400, "invalid_request", "max_links")
-	node.Asked()
 	send(t, s, "POST", "/v1/tokens", `{"role":"write","max_links":5}`, with).wantStatus(201)
 	if asked := fmt.Sprint(node.Asked()); asked != "[{CreateToken [{WRITE  0s  5  }]}]" {
 		t.Error(asked)

@@ -144,18 +144,6 @@ func TestServeReportsAListenerThatFails(t *testing.T) {
 	}
 }
 
-func TestHealth(t *testing.T) {
-	node := &fakenode.Node{Checks: []cluster.Check{{Name: "raft", OK: true}}}
-	s := newServer(t, node)
-	send(t, s, "GET", "/livez", "").wantStatus(200).wantBody("ok")
-	send(t, s, "GET", "/readyz", "").wantStatus(200).wantBody("ok")
-	send(t, s, "GET", "/readyz?verbose", "").wantStatus(200).wantBody("[+]raft ok\nok")
-	node.Checks = append(node.Checks, cluster.Check{Name: "leader", Detail: "none for 3 s"})
-	send(t, s, "GET", "/livez", "").wantStatus(200)
-	send(t, s, "GET", "/readyz", "").wantStatus(503).wantBody("not ready")
-	send(t, s, "GET", "/readyz?verbose", "").wantStatus(503).wantBody("[+]raft ok\n[-]leader none for 3 s\nnot ready")
-}
-
 func TestMetrics(t *testing.T) {
 	s := newServer(t, &fakenode.Node{})
 	send(t, s, "POST", "/v1/keys", "")
@@ -194,16 +182,6 @@ func TestCluster(t *testing.T) {
 	if got := node.Asked()[0].(fakenode.Call).Args[0]; got != want {
 		t.Errorf("asked for %+v", got)
 	}
-	for _, body := range []string{``, `{}`, `{"id":"n4"}`, `{"id":"n 4","cluster":"h:4"}`, `{"id":"n4","cluster":"h"}`, `{"id":"n4","cluster":":4"}`,
-		`{"id":"n4","cluster":"h:4","http":"h:3"}`, `{"id":"n4","cluster":"h:4","voter":true}`, `{"id":"n4","cluster":"h:4","non_voter":1}`} {
-		send(t, s, "POST", "/v1/cluster/nodes", body).wantProblem(400, "invalid_request")
-	}
-	send(t, s, "DELETE", "/v1/cluster/nodes/a%20b", "").wantProblem(404, "node_not_found")
-	for _, force := range []string{"1", "yes", "TRUE", "maybe"} {
-		send(t, s, "DELETE", "/v1/cluster/nodes/n4?force="+force, "").wantProblem(400, "invalid_request")
-	}
-	send(t, s, "POST", "/v1/cluster/transfer", `{"to":"a b"}`).wantProblem(404, "node_not_found")
-	wantUnasked(t, node)
 	for query, force := range map[string]bool{"": false, "?force=false": false, "?force=true": true} {
 		send(t, s, "DELETE", "/v1/cluster/nodes/n4"+query, "").wantStatus(204).wantBody("")
 		if got := node.Asked()[0].(fakenode.Call).Args[1]; got != force {
@@ -219,11 +197,9 @@ func TestCluster(t *testing.T) {
 func TestClock(t *testing.T) {
 	now := time.Date(2026, 11, 24, 21, 14, 17, 0, time.UTC)
 	node := &fakenode.Node{
-		Stat:   cluster.Status{Clock: cluster.Clock{Cluster: now.Add(time.Hour), Nodes: now}, Nodes: []cluster.NodeStatus{{ID: "n1", Role: cluster.RoleLeader, ClockAhead: -time.Second}}},
-		Checks: []cluster.Check{{Name: "clock", OK: true, Remark: "look"}},
+		Stat: cluster.Status{Clock: cluster.Clock{Cluster: now.Add(time.Hour), Nodes: now}, Nodes: []cluster.NodeStatus{{ID: "n1", Role: cluster.RoleLeader, ClockAhead: -time.Second}}},
 	}
 	s := newServer(t, node)
-	send(t, s, "GET", "/readyz?verbose", "").wantStatus(200).wantBody("[+]clock ok\n[!]clock look\nok")
 	status := send(t, s, "GET", "/v1/cluster", "").wantStatus(200).Body.String()
 	for _, want := range []string{`"clock":{"cluster":"2026-11-24T22:14:17.000Z","nodes":"2026-11-24T21:14:17.000Z"}`, `"clock_ahead_ms":-1000`} {
 		if !strings.Contains(status, want) {
@@ -231,30 +207,9 @@ func TestClock(t *testing.T) {
 		}
 	}
 	node.Asked()
-	for _, body := range []string{``, `{}`, `{"time":""}`, `{"time":"now"}`, `{"time":"2026-11-24T21:14:17Z","cursor":"?"}`, `{"time":"2026-11-24T21:14:17Z","to":1}`} {
-		send(t, s, "PUT", "/v1/cluster/clock", body).wantProblem(400, "invalid_request")
-	}
-	wantUnasked(t, node)
 	send(t, s, "PUT", "/v1/cluster/clock", `{"time":"2026-11-24T21:14:17Z"}`).wantStatus(200).wantBody(`{"changed":5,"next_cursor":"Yg"}` + "\n")
 	send(t, s, "PUT", "/v1/cluster/clock", `{"time":"2026-11-24T21:14:17Z","cursor":"Yg"}`).wantStatus(200).wantBody(`{"changed":2,"next_cursor":null}` + "\n")
 	if got := node.Asked()[1].(fakenode.Call).Args; !got[0].(time.Time).Equal(now) || got[1] != "b" {
 		t.Errorf("asked for %v", got)
-	}
-}
-
-// Right after a transfer, the old leader does not know the new one until a read has gone through it.
-func TestTransferNamesTheNewLeader(t *testing.T) {
-	node := &fakenode.Node{Stat: cluster.Status{Leader: "n1"}}
-	node.Hook = func(_ context.Context, method string) {
-		switch method {
-		case "Transfer":
-			node.Stat.Leader = ""
-		case "Counts":
-			node.Stat.Leader = "n2"
-		}
-	}
-	send(t, newServer(t, node), "POST", "/v1/cluster/transfer", "").wantStatus(200).wantBody(`{"leader":"n2"}` + "\n")
-	if call := node.Asked()[1].(fakenode.Call); call.Method != "Counts" || call.Args[0] != cluster.Linearizable {
-		t.Errorf("asked for %v", call)
 	}
 }

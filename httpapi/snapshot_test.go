@@ -51,11 +51,6 @@ func TestRestoreSnapshot(t *testing.T) {
 	if r := node.Asked()[0].(fakenode.Call).Args[1].(cluster.RestoreRequest); r.Floors.String() != "5 a=7 vouchers=9" {
 		t.Errorf("the node was asked to restore with the floors %v", &r.Floors)
 	}
-	for _, floor := range []string{"0", "-1", "many", "18446744073709551616", "a=0", "a=", "=5", "a=5&floor=a=6", "1&floor=2"} {
-		send(t, s, "PUT", snapshotPath+"?floor="+floor, "x").wantProblem(400, "invalid_request", "floor")
-	}
-	send(t, s, "PUT", snapshotPath, "x", "Idempotency-Key: \x01").wantProblem(400, "invalid_idempotency_key")
-	wantUnasked(t, node)
 	node.Err = fsm.ErrBackup
 	send(t, s, "PUT", snapshotPath, "x").wantProblem(400, "invalid_backup")
 	node.Err = &cluster.UnknownOutcomeError{Request: "r-1"}

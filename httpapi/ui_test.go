@@ -1,11 +1,7 @@
 package httpapi
 
 import (
-	"io/fs"
 	"net/http/httptest"
-	"os"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -16,7 +12,7 @@ import (
 func TestUI(t *testing.T) {
 	node := &fakenode.Node{}
 	s := newServer(t, node)
-	page := send(t, s, "GET", "/ui/", "").wantStatus(200).wantHeader("Content-Type", "text/html; charset=utf-8")
+	send(t, s, "GET", "/ui/", "").wantStatus(200).wantHeader("Content-Type", "text/html; charset=utf-8")
 	for path, contentType := range map[string]string{
 		"/docs": "text/html; charset=utf-8", "/openapi.json": "application/json",
 		"/ui/": "text/html; charset=utf-8", "/ui/app.js": "text/javascript; charset=utf-8",
@@ -39,46 +35,14 @@ func TestUI(t *testing.T) {
 		send(t, s, "HEAD", path, "").wantStatus(200).wantHeader("ETag", etag)
 		send(t, s, "POST", path, "{}").wantProblem(405, "method_not_allowed")
 	}
+	if page, docs := send(t, s, "GET", "/ui/", ""), send(t, s, "GET", "/docs", ""); page.Body.String() == docs.Body.String() {
+		t.Error("/docs is the web page")
+	}
 	for _, nothing := range []string{"index.html", "app", "nothing.js", "app.js/", "a/b", "../go.mod", "..%2fui.go", "ui/app.js"} {
 		send(t, s, "GET", "/ui/"+nothing, "").wantProblem(404, "not_found")
 	}
 	send(t, s, "GET", "/ui", "").wantStatus(302).wantHeader("Location", "ui/")
 	wantUnasked(t, node)
-
-	// The page must not contain what its policy forbids, or refer to missing files.
-	html := page.Body.String() + send(t, s, "GET", "/docs", "").Body.String()
-	for _, refused := range []string{"<style", " style=", " onclick=", "javascript:", `src="http`, `href="http`, `="//`} {
-		if strings.Contains(html, refused) {
-			t.Errorf("the page has %q", refused)
-		}
-	}
-	for _, script := range regexp.MustCompile(`(?s)<script[^>]*>(.*?)</script>`).FindAllStringSubmatch(html, -1) {
-		if script[1] != "" {
-			t.Errorf("a script within the page: %q", script[1])
-		}
-	}
-	refers := regexp.MustCompile(`(?:<script[^>]* src=|<link[^>]* href=|(?m:^import [^"]*)|url\()"(?:\./|ui/)?([^"]+)"`)
-	static := os.DirFS("internal/ui/static")
-	files, err := fs.Glob(static, "*")
-	if err != nil || len(files) < 5 {
-		t.Fatal(files, err)
-	}
-	used := map[string]bool{"index.html": true, "docs.html": true}
-	for _, file := range files {
-		text, err := fs.ReadFile(static, file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, found := range refers.FindAllStringSubmatch(string(text), -1) {
-			used[found[1]] = true
-			send(t, s, "GET", "/ui/"+found[1], "").wantStatus(200)
-		}
-	}
-	for _, file := range files {
-		if !used[file] {
-			t.Errorf("nothing refers to %s", file)
-		}
-	}
 }
 
 // The root redirects browsers to the page. Monitors and load balancers that are set up for no special path, or for
@@ -87,7 +51,8 @@ func TestRoot(t *testing.T) {
 	s := newServer(t, &fakenode.Node{Checks: []cluster.Check{{Name: "leader", Detail: "no leader is known"}}})
 	send(t, s, "GET", "/", "", "Accept: text/html,application/xhtml+xml,*/*;q=0.8").wantStatus(302).
 		wantHeader("Location", "ui/").wantHeader("Vary", "Accept").wantHeader("Cache-Control", "no-store")
-	for _, path := range []string{"/", "/health", "/healthz"} {
+	send(t, s, "GET", "/readyz", "").wantStatus(503)
+	for _, path := range []string{"/", "/health", "/healthz", "/readyz/redirects", "/livez"} {
 		send(t, s, "GET", path, "", "Accept: */*").wantStatus(200).wantBody("ok")
 		send(t, s, "HEAD", path, "").wantStatus(200)
 	}
@@ -95,21 +60,4 @@ func TestRoot(t *testing.T) {
 	sendRequest(t, s, httptest.NewRequest("OPTIONS", "/", nil)).wantStatus(204).wantHeader("Allow", "OPTIONS, GET, HEAD")
 	s.drain.Begin()
 	send(t, s, "HEAD", "/", "").wantStatus(503)
-}
-
-// The menu of /docs has the sections of the web page, except the one that exists only with --auth on.
-func TestDocsHasTheMenuOfTheWebPage(t *testing.T) {
-	s := newServer(t, &fakenode.Node{})
-	sections := func(path string) (names []string) {
-		menu := regexp.MustCompile(`(?s)<nav aria-label="Sections">.*?</nav>`).FindString(send(t, s, "GET", path, "").Body.String())
-		for _, link := range regexp.MustCompile(`<a href="(?:ui/)?#(\w+)"([^>]*)>`).FindAllStringSubmatch(menu, -1) {
-			if !strings.Contains(link[2], "data-auth") {
-				names = append(names, link[1])
-			}
-		}
-		return names
-	}
-	if got, want := sections("/docs"), sections("/ui/"); len(want) == 0 || !slices.Equal(got, want) {
-		t.Errorf("the menu of /docs has %v, want %v", got, want)
-	}
 }

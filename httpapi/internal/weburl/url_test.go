@@ -60,3 +60,16 @@ func TestIsAuthority(t *testing.T) {
 		}
 	}
 }
+
+func TestDomainNames(t *testing.T) {
+	for text, want := range map[string]string{
+		"Go.Example.COM.:8443": "go.example.com", "BÜCHER.example": "xn--bcher-kva.example", "faß。example": "xn--fa-hia.example",
+		"go": "go", "a.localhost": "a.localhost", "DEFAULT": "default",
+		"": "", "localhost": "", "192.0.2.1": "", "[::1]": "", "*.example": "", "https://a.example": "", "a.example/x": "",
+		"a..example": "", "a b": "", "xn--0.example": "", "a.example:x": "", strings.Repeat("a", 64) + ".example": "",
+	} {
+		if got, err := DomainName(text); got != want || (err == nil) != (want != "") {
+			t.Errorf("%q: %q, %v", text, got, err)
+		}
+	}
+}
