@@ -39,12 +39,12 @@ func optionsOf(opts []Option) (o options) {
 }
 
 // read sends a GET request and decodes the JSON response.
-func (c *Client) read(ctx context.Context, path string, query url.Values, opts []Option, into any) error {
+func read[T any](ctx context.Context, c *Client, path string, query url.Values, opts []Option) (result T, err error) {
 	got, err := c.get(ctx, path, query, opts)
-	if err != nil {
-		return err
+	if err == nil {
+		err = got.decode(&result)
 	}
-	return got.decode(into)
+	return result, err
 }
 
 func (c *Client) get(ctx context.Context, path string, query url.Values, opts []Option) (*answer, error) {
@@ -55,6 +55,19 @@ func (c *Client) get(ctx context.Context, path string, query url.Values, opts []
 		query.Set("consistency", "local")
 	}
 	return c.do(ctx, &call{method: http.MethodGet, path: path, query: query})
+}
+
+// setNonEmpty adds a parameter to a query, unless its value is "".
+func setNonEmpty(query url.Values, name, value string) {
+	if value != "" {
+		query.Set(name, value)
+	}
+}
+
+// write sends a mutation and decodes the JSON response.
+func write[T any](ctx context.Context, c *Client, method, path string, body any, opts []Option) (result T, err error) {
+	_, err = c.mutate(ctx, method, path, body, opts, &result)
+	return result, err
 }
 
 // mutate is exchange for a request with an idempotency key.

@@ -27,7 +27,6 @@ type Certificate struct {
 }
 
 // RetryCertificate ends the wait after a failed order for a domain's certificate. It does not wait for the new order.
-func (c *Client) RetryCertificate(ctx context.Context, domain string, opts ...Option) (d Domain, err error) {
-	_, err = c.mutate(ctx, http.MethodPost, domainPath(domain)+"/certificate/retry", struct{}{}, opts, &d)
-	return d, err
+func (c *Client) RetryCertificate(ctx context.Context, domain string, opts ...Option) (Domain, error) {
+	return write[Domain](ctx, c, http.MethodPost, domainPath(domain)+"/certificate/retry", struct{}{}, opts)
 }

@@ -50,9 +50,7 @@ type Node struct {
 
 // ClusterStatus returns the state of the cluster.
 func (c *Client) ClusterStatus(ctx context.Context) (ClusterStatus, error) {
-	var status ClusterStatus
-	err := c.read(ctx, "/v1/cluster", nil, nil, &status)
-	return status, err
+	return read[ClusterStatus](ctx, c, "/v1/cluster", nil, nil)
 }
 
 // NewNode describes a node that joins the cluster.

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -87,15 +88,12 @@ func New(c Config) (*Client, error) {
 	if err := c.Validate(); err != nil {
 		return nil, fmt.Errorf("client: %w", err)
 	}
-	if c.Timeout == 0 {
-		c.Timeout = DefaultTimeout
-	}
 	var common http.Client
 	if c.HTTPClient != nil {
 		common = *c.HTTPClient
 	}
 	common.Timeout = 0 // it would interrupt long backups
-	client := &Client{token: c.Token, timeout: c.Timeout, current: new(atomic.Uint32), failFast: new(atomic.Bool)}
+	client := &Client{token: c.Token, timeout: cmp.Or(c.Timeout, DefaultTimeout), current: new(atomic.Uint32), failFast: new(atomic.Bool)}
 	client.failFast.Store(c.FailFast)
 	for _, addr := range c.Addrs {
 		client.nodes = append(client.nodes, newNode(strings.TrimRight(c.withScheme(addr), "/"), common, c.TLS))

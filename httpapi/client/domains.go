@@ -103,32 +103,28 @@ type DomainTargets struct {
 
 // Domains returns the domains that the token may use: the default domain, then the others by name.
 func (c *Client) Domains(ctx context.Context, opts ...Option) ([]Domain, error) {
-	var list struct {
+	list, err := read[struct {
 		Domains []Domain `json:"domains"`
-	}
-	err := c.read(ctx, "/v1/domains", nil, opts, &list)
+	}](ctx, c, "/v1/domains", nil, opts)
 	return list.Domains, err
 }
 
 // Domain returns a domain. The error has CodeDomainNotFound if there is none.
-func (c *Client) Domain(ctx context.Context, name string, opts ...Option) (d Domain, err error) {
-	err = c.read(ctx, domainPath(name), nil, opts, &d)
-	return d, err
+func (c *Client) Domain(ctx context.Context, name string, opts ...Option) (Domain, error) {
+	return read[Domain](ctx, c, domainPath(name), nil, opts)
 }
 
 // AddDomain adds a domain. From then on, its host no longer serves the links of the default domain.
-func (c *Client) AddDomain(ctx context.Context, name string, targets DomainTargets, opts ...Option) (d Domain, err error) {
-	_, err = c.mutate(ctx, http.MethodPost, "/v1/domains", struct {
+func (c *Client) AddDomain(ctx context.Context, name string, targets DomainTargets, opts ...Option) (Domain, error) {
+	return write[Domain](ctx, c, http.MethodPost, "/v1/domains", struct {
 		Name string `json:"name"`
 		DomainTargets
-	}{name, targets}, opts, &d)
-	return d, err
+	}{name, targets}, opts)
 }
 
 // UpdateDomain changes the targets of a domain, which may be DefaultDomain.
-func (c *Client) UpdateDomain(ctx context.Context, name string, targets DomainTargets, opts ...Option) (d Domain, err error) {
-	_, err = c.mutate(ctx, http.MethodPatch, domainPath(name), targets, opts, &d)
-	return d, err
+func (c *Client) UpdateDomain(ctx context.Context, name string, targets DomainTargets, opts ...Option) (Domain, error) {
+	return write[Domain](ctx, c, http.MethodPatch, domainPath(name), targets, opts)
 }
 
 // DeleteDomain deletes a domain. The error has CodeDomainInUse while it has links, tokens or webhooks.

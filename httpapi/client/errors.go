@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -157,9 +158,7 @@ func readError(response *http.Response, body []byte) *Error {
 	seconds, _ := strconv.Atoi(header.Get("Retry-After")) // 0 if absent, or a date
 	e.RetryAfter = time.Duration(max(seconds, 0)) * time.Second
 	e.Status, e.Node, e.logged = response.StatusCode, header.Get("X-Kgs-Node"), header.Get("X-Kgs-Index") != ""
-	if e.Title == "" {
-		e.Title = http.StatusText(response.StatusCode)
-	}
+	e.Title = cmp.Or(e.Title, http.StatusText(response.StatusCode))
 	return e
 }
 
@@ -168,8 +167,7 @@ func (c *call) mayHaveHappened(err error) bool {
 	if c.reads() {
 		return false
 	}
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.unclear()
 	}
 	return !errors.As(err, new(notSentError))

@@ -76,12 +76,8 @@ type Lease struct {
 // space.
 func (c *Client) Inspect(ctx context.Context, keyspace, key string, opts ...Option) (KeyState, error) {
 	query := url.Values{}
-	if keyspace != "" {
-		query.Set("keyspace", keyspace)
-	}
-	var state KeyState
-	err := c.read(ctx, "/v1/keys/"+url.PathEscape(key), query, opts, &state)
-	return state, err
+	setNonEmpty(query, "keyspace", keyspace)
+	return read[KeyState](ctx, c, "/v1/keys/"+url.PathEscape(key), query, opts)
 }
 
 // Return returns keys from one receipt. returned counts the keys that went back, also if there is an error; with

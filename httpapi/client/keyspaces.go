@@ -47,18 +47,15 @@ type Length struct {
 
 // Keyspaces returns all key spaces.
 func (c *Client) Keyspaces(ctx context.Context, opts ...Option) ([]Keyspace, error) {
-	var body struct {
+	list, err := read[struct {
 		Keyspaces []Keyspace `json:"keyspaces"`
-	}
-	err := c.read(ctx, "/v1/keyspaces", nil, opts, &body)
-	return body.Keyspaces, err
+	}](ctx, c, "/v1/keyspaces", nil, opts)
+	return list.Keyspaces, err
 }
 
 // Keyspace returns a key space.
 func (c *Client) Keyspace(ctx context.Context, name string, opts ...Option) (Keyspace, error) {
-	var space Keyspace
-	err := c.read(ctx, "/v1/keyspaces/"+url.PathEscape(name), nil, opts, &space)
-	return space, err
+	return read[Keyspace](ctx, c, "/v1/keyspaces/"+url.PathEscape(name), nil, opts)
 }
 
 // NewKeyspace describes a key space to create. Alphabet is a name such as base62, or characters and ranges such as
@@ -85,9 +82,7 @@ type NewKeyspace struct {
 // CreateKeyspace creates a key space, or returns the existing one if it is the same. The error has the code
 // CodeKeyspaceExists if a different key space has the name.
 func (c *Client) CreateKeyspace(ctx context.Context, k NewKeyspace, opts ...Option) (Keyspace, error) {
-	var made Keyspace
-	_, err := c.mutate(ctx, http.MethodPost, "/v1/keyspaces", k, opts, &made)
-	return made, err
+	return write[Keyspace](ctx, c, http.MethodPost, "/v1/keyspaces", k, opts)
 }
 
 // KeyspaceChanges are changes to a key space; nil fields remain unchanged.
@@ -103,9 +98,7 @@ type KeyspaceChanges struct {
 
 // UpdateKeyspace changes a key space.
 func (c *Client) UpdateKeyspace(ctx context.Context, name string, changes KeyspaceChanges, opts ...Option) (Keyspace, error) {
-	var changed Keyspace
-	_, err := c.mutate(ctx, http.MethodPatch, "/v1/keyspaces/"+url.PathEscape(name), changes, opts, &changed)
-	return changed, err
+	return write[Keyspace](ctx, c, http.MethodPatch, "/v1/keyspaces/"+url.PathEscape(name), changes, opts)
 }
 
 // KeyTable is one of the two key tables of a key space.
@@ -135,8 +128,6 @@ type KeyRowPage struct {
 
 // KeyRows returns a page of a key table. limit and cursor work as in LinkQuery.
 func (c *Client) KeyRows(ctx context.Context, keyspace string, table KeyTable, limit int, cursor string, opts ...Option) (KeyRowPage, error) {
-	var page KeyRowPage
 	path := "/v1/keyspaces/" + url.PathEscape(keyspace) + "/" + string(table)
-	err := c.read(ctx, path, pageQuery(limit, cursor), opts, &page)
-	return page, err
+	return read[KeyRowPage](ctx, c, path, pageQuery(limit, cursor), opts)
 }

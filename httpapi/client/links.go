@@ -124,13 +124,11 @@ func (c *Client) UpdateLink(ctx context.Context, key string, change LinkChange, 
 	return c.mutateLink(ctx, http.MethodPatch, linkPath(key), change, opts)
 }
 
-func (c *Client) mutateLink(ctx context.Context, method, path string, body any, opts []Option) (Link, error) {
-	var link Link
-	meta, err := c.mutate(ctx, method, path, body, opts, &link)
+func (c *Client) mutateLink(ctx context.Context, method, path string, body any, opts []Option) (link Link, err error) {
+	link.Meta, err = c.mutate(ctx, method, path, body, opts, &link)
 	if refusal, ok := errors.AsType[*Error](err); ok {
 		refusal.explainOldNode()
 	}
-	link.Meta = meta
 	return link, err
 }
 
@@ -155,9 +153,7 @@ func (c *Client) deleteLink(ctx context.Context, key string, query url.Values, o
 // GetLink returns a link. The error has CodeLinkNotFound if there is none, or CodeLinkExpired if it
 // has expired and is no longer kept, see [Client.Retention].
 func (c *Client) GetLink(ctx context.Context, key string, opts ...Option) (Link, error) {
-	var link Link
-	err := c.read(ctx, linkPath(key), nil, opts, &link)
-	return link, err
+	return read[Link](ctx, c, linkPath(key), nil, opts)
 }
 
 // LinkStats are the visits of a link.
@@ -189,9 +185,7 @@ type NamedVisits struct {
 
 // LinkStats returns the visits of a link. Those of the last second may be missing.
 func (c *Client) LinkStats(ctx context.Context, key string, opts ...Option) (LinkStats, error) {
-	var stats LinkStats
-	err := c.read(ctx, linkPath(key)+"/stats", nil, opts, &stats)
-	return stats, err
+	return read[LinkStats](ctx, c, linkPath(key)+"/stats", nil, opts)
 }
 
 // The orders of a list. After a restore or an upgrade, a large cluster may fail with CodeIndexBuilding.
@@ -251,9 +245,7 @@ func (q LinkQuery) values() url.Values {
 	}
 	for name, value := range map[string]string{"tag": q.Tag, "q": q.Text, "order": q.Order, "search": q.Search,
 		"owner": q.Owner, "state": q.State, "include": strings.Join(include, ",")} {
-		if value != "" {
-			query.Set(name, value)
-		}
+		setNonEmpty(query, name, value)
 	}
 	for name, at := range map[string]time.Time{"created_since": q.CreatedSince, "created_before": q.CreatedBefore} {
 		if !at.IsZero() {
@@ -299,9 +291,7 @@ func pageQuery(limit int, cursor string) url.Values {
 	if limit != 0 {
 		query.Set("limit", strconv.Itoa(limit))
 	}
-	if cursor != "" {
-		query.Set("cursor", cursor)
-	}
+	setNonEmpty(query, "cursor", cursor)
 	return query
 }
 
@@ -319,8 +309,7 @@ func (c *Client) Resolve(ctx context.Context, key string) (location string, err 
 		stored, _ := url.PathUnescape(got.header.Get("X-Kgs-Target")) // if the redirect has another encoding
 		return cmp.Or(stored, got.header.Get(leadsTo)), nil
 	}
-	var refusal *Error
-	if !errors.As(err, &refusal) || refusal.Node == "" || refusal.Retryable() {
+	if refusal, ok := errors.AsType[*Error](err); !ok || refusal.Node == "" || refusal.Retryable() {
 		return "", err
 	}
 	// A response to HEAD contains no reason. The preview does, and is not counted as a visit either.

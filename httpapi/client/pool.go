@@ -51,12 +51,8 @@ type Pool struct {
 
 // NewPool returns a pool that must be closed. It fetches no keys before the first Take.
 func (c *Client) NewPool(config PoolConfig) (*Pool, error) {
-	if config.Min == 0 {
-		config.Min = min(100, cmp.Or(config.Max, 100))
-	}
-	if config.Max == 0 {
-		config.Max = max(10_000, config.Min)
-	}
+	config.Min = cmp.Or(config.Min, min(100, cmp.Or(config.Max, 100)))
+	config.Max = cmp.Or(config.Max, max(10_000, config.Min))
 	if config.Min < 1 || config.Max < config.Min || config.Max > maxPoolKeys {
 		return nil, fmt.Errorf("pool of %d to %d keys: want 1 <= Min <= Max <= %d", config.Min, config.Max, maxPoolKeys)
 	}

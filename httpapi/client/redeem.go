@@ -100,16 +100,14 @@ func (c *Client) Verify(ctx context.Context, keyspace, code string) (CodeState, 
 // Redeem uses a code once. reference, such as an order id, names the redemption: a repeat with it gets the same
 // success at any later time. After ErrOutcomeUnknown, repeat the call or call Undo.
 func (c *Client) Redeem(ctx context.Context, keyspace, code, reference string, opts ...Option) (r Redemption, err error) {
-	meta, err := c.mutate(ctx, http.MethodPost, "/v1/codes/redeem", codeRequest{keyspace, code, reference}, opts, &r)
-	r.Meta = meta
+	r.Meta, err = c.mutate(ctx, http.MethodPost, "/v1/codes/redeem", codeRequest{keyspace, code, reference}, opts, &r)
 	return r, err
 }
 
 // Undo gives a code back the use that a reference has taken. From then on that reference cannot redeem the code, even
 // if its Redeem is still on its way. The call may be repeated.
 func (c *Client) Undo(ctx context.Context, keyspace, code, reference string, opts ...Option) (u Undone, err error) {
-	meta, err := c.mutate(ctx, http.MethodPost, "/v1/codes/undo", codeRequest{keyspace, code, reference}, opts, &u)
-	u.Meta = meta
+	u.Meta, err = c.mutate(ctx, http.MethodPost, "/v1/codes/undo", codeRequest{keyspace, code, reference}, opts, &u)
 	return u, err
 }
 
@@ -127,7 +125,6 @@ func (c *Client) RevokeTake(ctx context.Context, keyspace, take string, opts ...
 }
 
 func (c *Client) revoke(ctx context.Context, body any, opts []Option) (r Revoked, err error) {
-	meta, err := c.mutate(ctx, http.MethodPost, "/v1/codes/revoke", body, opts, &r)
-	r.Meta = meta
+	r.Meta, err = c.mutate(ctx, http.MethodPost, "/v1/codes/revoke", body, opts, &r)
 	return r, err
 }

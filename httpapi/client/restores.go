@@ -118,11 +118,10 @@ func (c *Client) RestoreJob(ctx context.Context, id string, opts ...Option) (Res
 
 // RestoreJobs returns the latest 16 jobs, newest first. Only the first one can be running.
 func (c *Client) RestoreJobs(ctx context.Context, opts ...Option) ([]RestoreJob, error) {
-	var page struct {
+	list, err := read[struct {
 		Restores []RestoreJob `json:"restores"`
-	}
-	err := c.read(ctx, restoresPath, nil, opts, &page)
-	return page.Restores, err
+	}](ctx, c, restoresPath, nil, opts)
+	return list.Restores, err
 }
 
 // WaitRestore returns a job once it has ended; [RestoreJob.Err] tells whether it has failed. It waits through

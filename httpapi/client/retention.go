@@ -16,17 +16,15 @@ type Retention struct {
 const retentionPath = "/v1/cluster/retention"
 
 // Retention returns how long the cluster keeps expired links.
-func (c *Client) Retention(ctx context.Context, opts ...Option) (r Retention, err error) {
-	err = c.read(ctx, retentionPath, nil, opts, &r)
-	return r, err
+func (c *Client) Retention(ctx context.Context, opts ...Option) (Retention, error) {
+	return read[Retention](ctx, c, retentionPath, nil, opts)
 }
 
 // SetRetention sets how long the cluster keeps expired links, including those that have already expired. If a shorter
 // time would delete links at once, the error has CodeLinksDue, unless force is true.
-func (c *Client) SetRetention(ctx context.Context, r Retention, force bool, opts ...Option) (set Retention, err error) {
-	_, err = c.mutate(ctx, http.MethodPut, retentionPath, struct {
+func (c *Client) SetRetention(ctx context.Context, r Retention, force bool, opts ...Option) (Retention, error) {
+	return write[Retention](ctx, c, http.MethodPut, retentionPath, struct {
 		Retention
 		Force bool `json:"force,omitempty"`
-	}{r, force}, opts, &set)
-	return set, err
+	}{r, force}, opts)
 }

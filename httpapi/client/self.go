@@ -13,7 +13,6 @@ type Identity struct {
 }
 
 // Self returns what the client's token may do.
-func (c *Client) Self(ctx context.Context, opts ...Option) (self Identity, err error) {
-	err = c.read(ctx, "/v1/tokens/self", nil, opts, &self)
-	return self, err
+func (c *Client) Self(ctx context.Context, opts ...Option) (Identity, error) {
+	return read[Identity](ctx, c, "/v1/tokens/self", nil, opts)
 }

@@ -27,12 +27,8 @@ type TagPage struct {
 // ListTags returns a page of tags. After a restore or an upgrade, a large cluster may fail with CodeIndexBuilding.
 func (c *Client) ListTags(ctx context.Context, q TagQuery, opts ...Option) (TagPage, error) {
 	query := pageQuery(q.Limit, q.Cursor)
-	if q.Text != "" {
-		query.Set("q", q.Text)
-	}
-	var page TagPage
-	err := c.read(ctx, "/v1/tags", query, opts, &page)
-	return page, err
+	setNonEmpty(query, "q", q.Text)
+	return read[TagPage](ctx, c, "/v1/tags", query, opts)
 }
 
 // TagPages returns the pages of ListTags, from q.Cursor to the last one. An error ends the sequence.

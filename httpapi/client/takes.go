@@ -62,10 +62,8 @@ const codePageSize = 1000
 func codeList[T any](ctx context.Context, c *Client, keyspace, list, label string, opts []Option, items func(codePage) []T) iter.Seq2[T, error] {
 	all := pages("", func(cursor string) (page codePage, next string, err error) {
 		query := pageQuery(codePageSize, cursor)
-		if label != "" {
-			query.Set("label", label)
-		}
-		err = c.read(ctx, "/v1/keyspaces/"+url.PathEscape(keyspace)+"/"+list, query, opts, &page)
+		setNonEmpty(query, "label", label)
+		page, err = read[codePage](ctx, c, "/v1/keyspaces/"+url.PathEscape(keyspace)+"/"+list, query, opts)
 		return page, page.Next, err
 	})
 	return itemsOf(all, items)

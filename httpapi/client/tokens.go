@@ -49,11 +49,10 @@ func (c *Client) CreateToken(ctx context.Context, t NewToken) (Token, error) {
 
 // Tokens returns all tokens and sessions, oldest first.
 func (c *Client) Tokens(ctx context.Context, opts ...Option) ([]Token, error) {
-	var page struct {
+	list, err := read[struct {
 		Tokens []Token `json:"tokens"`
-	}
-	err := c.read(ctx, "/v1/tokens", nil, opts, &page)
-	return page.Tokens, err
+	}](ctx, c, "/v1/tokens", nil, opts)
+	return list.Tokens, err
 }
 
 // RevokeToken revokes a token permanently. id may also be the whole token. The error has CodeLastAdmin if

@@ -37,13 +37,12 @@ type VisitedLink struct {
 
 // TopLinks returns the links with the most visits in a range, among those with a tag, or all for "". limit is 1 to
 // 1000, or 0 for 10. It leaves out bots unless q asks for them.
-func (c *Client) TopLinks(ctx context.Context, tag string, q VisitQuery, limit int, opts ...Option) (top VisitedLinks, err error) {
+func (c *Client) TopLinks(ctx context.Context, tag string, q VisitQuery, limit int, opts ...Option) (VisitedLinks, error) {
 	query := q.valuesFor(tag)
 	if limit != 0 {
 		query.Set("limit", strconv.Itoa(limit))
 	}
-	err = c.read(ctx, "/v1/visits/top", query, opts, &top)
-	return top, err
+	return read[VisitedLinks](ctx, c, "/v1/visits/top", query, opts)
 }
 
 // VisitedLinkPages returns all links with a tag, or all for "", by key and with their visits in a range. It leaves out
@@ -53,10 +52,9 @@ func (c *Client) VisitedLinkPages(ctx context.Context, tag string, q VisitQuery,
 		q := q
 		pages("", func(cursor string) (page VisitedLinks, next string, err error) {
 			query := q.valuesFor(tag)
-			if query.Set("limit", "1000"); cursor != "" {
-				query.Set("cursor", cursor)
-			}
-			err = c.read(ctx, "/v1/visits/links", query, opts, &page)
+			query.Set("limit", "1000")
+			setNonEmpty(query, "cursor", cursor)
+			page, err = read[VisitedLinks](ctx, c, "/v1/visits/links", query, opts)
 			q.Since, q.Before, q.Last = page.Since, page.Before, 0 // a new day must not move the range
 			return page, page.NextCursor, err
 		})(yield)
@@ -65,8 +63,6 @@ func (c *Client) VisitedLinkPages(ctx context.Context, tag string, q VisitQuery,
 
 func (q VisitQuery) valuesFor(tag string) url.Values {
 	query := q.values()
-	if tag != "" {
-		query.Set("tag", tag)
-	}
+	setNonEmpty(query, "tag", tag)
 	return query
 }

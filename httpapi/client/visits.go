@@ -114,21 +114,18 @@ const unknownVisitsPath = "/v1/visits/unknown"
 
 // Visits returns the visits of the links that have a tag now, or of all links for "", in the client's domain. After
 // a restore or an upgrade, a large cluster may fail with CodeIndexBuilding.
-func (c *Client) Visits(ctx context.Context, tag string, q VisitQuery, opts ...Option) (r VisitReport, err error) {
-	err = c.read(ctx, "/v1/visits", q.valuesFor(tag), opts, &r)
-	return r, err
+func (c *Client) Visits(ctx context.Context, tag string, q VisitQuery, opts ...Option) (VisitReport, error) {
+	return read[VisitReport](ctx, c, "/v1/visits", q.valuesFor(tag), opts)
 }
 
 // LinkVisits returns the visits of one link.
-func (c *Client) LinkVisits(ctx context.Context, key string, q VisitQuery, opts ...Option) (r VisitReport, err error) {
-	err = c.read(ctx, linkPath(key)+"/visits", q.values(), opts, &r)
-	return r, err
+func (c *Client) LinkVisits(ctx context.Context, key string, q VisitQuery, opts ...Option) (VisitReport, error) {
+	return read[VisitReport](ctx, c, linkPath(key)+"/visits", q.values(), opts)
 }
 
 // UnknownVisits returns the visits to keys without a link in the client's domain.
-func (c *Client) UnknownVisits(ctx context.Context, q VisitQuery, opts ...Option) (r VisitReport, err error) {
-	err = c.read(ctx, unknownVisitsPath, q.values(), opts, &r)
-	return r, err
+func (c *Client) UnknownVisits(ctx context.Context, q VisitQuery, opts ...Option) (VisitReport, error) {
+	return read[VisitReport](ctx, c, unknownVisitsPath, q.values(), opts)
 }
 
 // DeleteLinkVisits deletes the counted visits of a link and returns their number. They still count towards its
@@ -152,11 +149,9 @@ func (c *Client) deleteVisits(ctx context.Context, path string, opts []Option) (
 
 func (q VisitQuery) values() url.Values {
 	query := url.Values{}
-	for name, value := range map[string]string{"interval": q.Interval, "tz": q.Zone, "bots": q.Bots} {
-		if value != "" {
-			query.Set(name, value)
-		}
-	}
+	setNonEmpty(query, "interval", q.Interval)
+	setNonEmpty(query, "tz", q.Zone)
+	setNonEmpty(query, "bots", q.Bots)
 	if q.Last != 0 {
 		query.Set("last", strconv.Itoa(q.Last))
 	}

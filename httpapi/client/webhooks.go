@@ -67,52 +67,46 @@ type WebhookChanges struct {
 func webhookPath(id string) string { return "/v1/webhooks/" + url.PathEscape(id) }
 
 // CreateWebhook creates a webhook, which gets the events from now on. The result contains its secret.
-func (c *Client) CreateWebhook(ctx context.Context, w NewWebhook, opts ...Option) (made Webhook, err error) {
-	_, err = c.mutate(ctx, http.MethodPost, "/v1/webhooks", struct {
+func (c *Client) CreateWebhook(ctx context.Context, w NewWebhook, opts ...Option) (Webhook, error) {
+	return write[Webhook](ctx, c, http.MethodPost, "/v1/webhooks", struct {
 		NewWebhook
 		Interval textDuration `json:"visits_interval,omitempty"`
-	}{w, textDuration(w.VisitsInterval)}, opts, &made)
-	return made, err
+	}{w, textDuration(w.VisitsInterval)}, opts)
 }
 
 // Webhooks returns all webhooks, oldest first.
 func (c *Client) Webhooks(ctx context.Context, opts ...Option) ([]Webhook, error) {
-	var body struct {
+	list, err := read[struct {
 		Webhooks []Webhook `json:"webhooks"`
-	}
-	err := c.read(ctx, "/v1/webhooks", nil, opts, &body)
-	return body.Webhooks, err
+	}](ctx, c, "/v1/webhooks", nil, opts)
+	return list.Webhooks, err
 }
 
 // Webhook returns a webhook.
-func (c *Client) Webhook(ctx context.Context, id string, opts ...Option) (w Webhook, err error) {
-	err = c.read(ctx, webhookPath(id), nil, opts, &w)
-	return w, err
+func (c *Client) Webhook(ctx context.Context, id string, opts ...Option) (Webhook, error) {
+	return read[Webhook](ctx, c, webhookPath(id), nil, opts)
 }
 
 // UpdateWebhook changes, pauses or resumes a webhook. After any change, a failing webhook retries at once.
-func (c *Client) UpdateWebhook(ctx context.Context, id string, changes WebhookChanges, opts ...Option) (w Webhook, err error) {
-	_, err = c.mutate(ctx, http.MethodPatch, webhookPath(id), struct {
+func (c *Client) UpdateWebhook(ctx context.Context, id string, changes WebhookChanges, opts ...Option) (Webhook, error) {
+	return write[Webhook](ctx, c, http.MethodPatch, webhookPath(id), struct {
 		WebhookChanges
 		Interval textDuration `json:"visits_interval,omitempty"`
-	}{changes, textDuration(changes.VisitsInterval)}, opts, &w)
-	return w, err
+	}{changes, textDuration(changes.VisitsInterval)}, opts)
 }
 
 // RotateWebhookSecret gives a webhook a new secret, a random one if secret is "". During overlap, requests are also
 // signed with the previous one.
-func (c *Client) RotateWebhookSecret(ctx context.Context, id, secret string, overlap time.Duration, opts ...Option) (w Webhook, err error) {
-	_, err = c.mutate(ctx, http.MethodPost, webhookPath(id)+"/rotate", struct {
+func (c *Client) RotateWebhookSecret(ctx context.Context, id, secret string, overlap time.Duration, opts ...Option) (Webhook, error) {
+	return write[Webhook](ctx, c, http.MethodPost, webhookPath(id)+"/rotate", struct {
 		Secret  string       `json:"secret,omitempty"`
 		Overlap textDuration `json:"overlap"`
-	}{secret, textDuration(overlap)}, opts, &w)
-	return w, err
+	}{secret, textDuration(overlap)}, opts)
 }
 
 // DiscardWebhookBacklog replaces the events that await delivery with one of the type webhook.gap.
-func (c *Client) DiscardWebhookBacklog(ctx context.Context, id string, opts ...Option) (w Webhook, err error) {
-	_, err = c.mutate(ctx, http.MethodDelete, webhookPath(id)+"/backlog", nil, opts, &w)
-	return w, err
+func (c *Client) DiscardWebhookBacklog(ctx context.Context, id string, opts ...Option) (Webhook, error) {
+	return write[Webhook](ctx, c, http.MethodDelete, webhookPath(id)+"/backlog", nil, opts)
 }
 
 // DeleteWebhook deletes a webhook and its backlog.

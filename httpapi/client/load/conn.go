@@ -3,6 +3,7 @@ package load
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -85,10 +86,7 @@ type Response struct {
 // addresses; nil: Go's defaults. timeout limits each request; 0: DefaultTimeout. When ctx ends, the
 // connection is closed.
 func Dial(ctx context.Context, addrs []string, token string, config *tls.Config, timeout time.Duration) (*Conn, error) {
-	c := &Conn{token: token, tls: &tls.Config{}, timeout: timeout, in: bufio.NewReaderSize(nil, 8<<10)}
-	if timeout == 0 {
-		c.timeout = DefaultTimeout
-	}
+	c := &Conn{token: token, tls: &tls.Config{}, timeout: cmp.Or(timeout, DefaultTimeout), in: bufio.NewReaderSize(nil, 8<<10)}
 	if config != nil {
 		c.tls = config.Clone()
 	}
@@ -217,8 +215,6 @@ func (c *Conn) write(r Request) {
 func refusal(answer Response) *Error {
 	var problem struct{ Code, Title, Detail string }
 	_ = json.Unmarshal(answer.Body, &problem) // fails if the response is not from a kgs node
-	if problem.Code == "" {
-		problem.Code = "http_" + strconv.Itoa(answer.Status)
-	}
-	return &Error{answer.Status, problem.Code, strings.TrimSpace(problem.Title + " " + problem.Detail)}
+	code := cmp.Or(problem.Code, "http_"+strconv.Itoa(answer.Status))
+	return &Error{answer.Status, code, strings.TrimSpace(problem.Title + " " + problem.Detail)}
 }

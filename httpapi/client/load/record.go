@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"errors"
 	"runtime"
 	"sync"
@@ -130,9 +131,7 @@ func (r *record) summary(now time.Time) Summary {
 			sum.Errors[code] += n
 			sum.Failed += n
 		}
-		if sum.FirstError == "" {
-			sum.FirstError = s.first
-		}
+		sum.FirstError = cmp.Or(sum.FirstError, s.first)
 		s.mu.Unlock()
 	}
 	all := kinds[0]
