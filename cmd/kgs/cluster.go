@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -39,11 +38,8 @@ node's --cluster-advertise. The node becomes a voter once it has caught up.`,
 		Args:    cli.Args("ID", "HOST:PORT"),
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
 			node.ID, node.Cluster = args[0], args[1]
-			if err := s.Join(ctx, node); err != nil {
-				return err
-			}
-			fmt.Fprintf(s.Stderr, "%s is a member; 'kgs cluster status' shows when it has caught up\n", node.ID)
-			return nil
+			err := s.Join(ctx, node)
+			return s.Confirm(err, "%s is a member; 'kgs cluster status' shows when it has caught up", node.ID)
 		}),
 	}
 	cmd.Flags().StringVar(&node.HTTP, "http", "", "`URL` of the node's HTTP API")
@@ -65,11 +61,8 @@ If the cluster requires tokens, the node can only join again after 'kgs cluster 
 		Args:              cli.Args("ID"),
 		ValidArgsFunction: f.CompleteFirst(completeNodes),
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
-			if err := s.Remove(ctx, args[0], force); err != nil {
-				return err
-			}
-			fmt.Fprintf(s.Stderr, "%s is no longer a member, and its process ends by itself; to bring it back, start it once with --wipe-and-rejoin. If the cluster requires tokens, 'kgs cluster readmit %s' allows that\n", args[0], args[0])
-			return nil
+			err := s.Remove(ctx, args[0], force)
+			return s.Confirm(err, "%s is no longer a member, and its process ends by itself; to bring it back, start it once with --wipe-and-rejoin. If the cluster requires tokens, 'kgs cluster readmit %s' allows that", args[0], args[0])
 		}),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "remove the node even if no healthy majority remains")
@@ -86,11 +79,8 @@ directory and --join. 'kgs cluster join' also readmits the node.`,
 		Example: `  kgs cluster readmit n3`,
 		Args:    cli.Args("ID"),
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
-			if err := s.Readmit(ctx, args[0]); err != nil {
-				return err
-			}
-			fmt.Fprintf(s.Stderr, "%s may join again; if it does not run yet, start it with an empty data directory and --join\n", args[0])
-			return nil
+			err := s.Readmit(ctx, args[0])
+			return s.Confirm(err, "%s may join again; if it does not run yet, start it with an empty data directory and --join", args[0])
 		}),
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/linkfile"
+	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
 const countsHelp = `
@@ -124,12 +125,7 @@ func printEach(s *remote.Session, all iter.Seq2[client.Redemption, error], write
 
 // exportRedemptions writes the same CSV as the API. It reads pages, so it continues at another node if one fails.
 func exportRedemptions(s *remote.Session, all iter.Seq2[client.Redemption, error]) error {
-	stamp := func(t time.Time) string {
-		if t.IsZero() {
-			return ""
-		}
-		return t.UTC().Format("2006-01-02T15:04:05.000Z")
-	}
+	stamp := func(t time.Time) string { return timetext.Format(t.UTC(), "2006-01-02T15:04:05.000Z") }
 	w := csv.NewWriter(s.Out.W)
 	w.Write([]string{"time", "code", "reference", "label", "take", "uses_left", "undone_at"}) // only into the buffer
 	err := printEach(s, all, func(r client.Redemption) error {

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -79,13 +78,7 @@ func newDomainsList(f *remote.Flags) *cobra.Command {
 		Short:   "List domains with their numbers of links and their certificates",
 		Example: `  kgs domains list`,
 		Args:    cli.Args(),
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
-			domains, err := s.Domains(ctx)
-			if err != nil {
-				return err
-			}
-			return s.Out.Print(map[string]any{"domains": domains}, func(t *display.Table) { domainTable(t, domains...) })
-		}),
+		RunE:    f.Run(remote.ShowList("domains", domainTable, (*client.Client).Domains)),
 	}
 }
 
@@ -100,18 +93,15 @@ default domain, so remove its DNS record first.`,
 		Args:              cli.Args("DOMAIN"),
 		ValidArgsFunction: f.CompleteFirst(completeDomains),
 		RunE: f.Run(func(ctx context.Context, s *remote.Session, args []string) error {
-			if err := s.DeleteDomain(ctx, args[0]); err != nil {
-				return err
-			}
-			fmt.Fprintf(s.Stderr, "deleted %s\n", args[0])
-			return nil
+			err := s.DeleteDomain(ctx, args[0])
+			return s.Confirm(err, "deleted %s", args[0])
 		}),
 	}
 }
 
-func domainRow(t *display.Table, d client.Domain) { domainTable(t, d) }
+func domainRow(t *display.Table, d client.Domain) { domainTable(t, []client.Domain{d}) }
 
-func domainTable(t *display.Table, domains ...client.Domain) {
+func domainTable(t *display.Table, domains []client.Domain) {
 	t.Head(append([]string{"DOMAIN", "LINKS", "ROOT", "UNKNOWN KEY", "UNKNOWN PATH", "EXPIRED", "PAUSED"}, certificateHeadings(domains)...)...)
 	for _, d := range domains {
 		row := []any{d.Name, d.Links, display.Free(d.RootURL), display.Free(d.UnknownKeyURL), display.Free(d.UnknownPathURL), display.Free(d.ExpiredURL), display.Free(d.PausedURL)}

@@ -81,12 +81,7 @@ type timeFlag time.Time
 
 func (t *timeFlag) Type() string { return "TIME" }
 
-func (t *timeFlag) String() string {
-	if time.Time(*t).IsZero() {
-		return ""
-	}
-	return time.Time(*t).Format(time.RFC3339)
-}
+func (t *timeFlag) String() string { return timetext.Format(time.Time(*t), time.RFC3339) }
 
 func (t *timeFlag) Set(text string) error {
 	at, err := timetext.ParseTime(text)

@@ -18,6 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/linkfile"
+	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
 func newLinksExport(f *remote.Flags) *cobra.Command {
@@ -66,11 +67,10 @@ func exportLinks(ctx context.Context, s *remote.Session, to string, textKeys boo
 	bar, began := display.NewProgress(s.Stderr, -1), time.Now()
 	count, withoutHash, withoutTotal := 0, 0, 0
 	for page, err := range exportPages(ctx, s) {
+		bar.Clear()
 		if err != nil {
-			bar.Clear()
 			return fmt.Errorf("after %d links: %w", count, err)
 		}
-		bar.Clear()
 		for _, link := range page.Links {
 			if lacksHash(link) {
 				withoutHash++
@@ -142,12 +142,7 @@ func cellFlag(set bool) string {
 	return "true"
 }
 
-func cellTime(at time.Time) string {
-	if at.IsZero() {
-		return ""
-	}
-	return at.Format(time.RFC3339Nano)
-}
+func cellTime(at time.Time) string { return timetext.Format(at, time.RFC3339Nano) }
 
 func cellCount(n int) string {
 	if n == 0 {

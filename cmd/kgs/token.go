@@ -77,34 +77,30 @@ func newTokenList(f *remote.Flags) *cobra.Command {
 		Short:   "List tokens and the sessions of people, without their secrets",
 		Example: `  kgs token list`,
 		Args:    cli.Args(),
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
-			tokens, err := s.Tokens(ctx)
-			if err != nil {
-				return err
-			}
-			return s.Out.Print(map[string]any{"tokens": tokens}, func(t *display.Table) {
-				head := []string{"ID", "ROLE", "NAME", "CREATED", "EXPIRES"}
-				domains := slices.ContainsFunc(tokens, func(token client.Token) bool { return token.Domain != "" })
-				keyspaces := slices.ContainsFunc(tokens, func(token client.Token) bool { return token.Keyspace != "" })
-				if domains {
-					head = append(head, "DOMAIN")
-				}
-				if keyspaces {
-					head = append(head, "KEYSPACE")
-				}
-				t.Head(head...)
-				for _, token := range tokens {
-					cells := []any{token.ID, token.Role, display.Free(holder(token)), display.Time(token.CreatedAt), expiry(token)}
-					if domains {
-						cells = append(cells, token.Domain)
-					}
-					if keyspaces {
-						cells = append(cells, token.Keyspace)
-					}
-					t.Row(cells...)
-				}
-			})
-		}),
+		RunE:    f.Run(remote.ShowList("tokens", tokenTable, (*client.Client).Tokens)),
+	}
+}
+
+func tokenTable(t *display.Table, tokens []client.Token) {
+	head := []string{"ID", "ROLE", "NAME", "CREATED", "EXPIRES"}
+	domains := slices.ContainsFunc(tokens, func(token client.Token) bool { return token.Domain != "" })
+	keyspaces := slices.ContainsFunc(tokens, func(token client.Token) bool { return token.Keyspace != "" })
+	if domains {
+		head = append(head, "DOMAIN")
+	}
+	if keyspaces {
+		head = append(head, "KEYSPACE")
+	}
+	t.Head(head...)
+	for _, token := range tokens {
+		cells := []any{token.ID, token.Role, display.Free(holder(token)), display.Time(token.CreatedAt), expiry(token)}
+		if domains {
+			cells = append(cells, token.Domain)
+		}
+		if keyspaces {
+			cells = append(cells, token.Keyspace)
+		}
+		t.Row(cells...)
 	}
 }
 
@@ -123,11 +119,8 @@ the owner, whose other tokens remain valid. The last valid admin token cannot be
 			if of, _, ok := fsm.ParseToken(strings.TrimSpace(id)); ok { // the whole token
 				id = of
 			}
-			if err := s.RevokeToken(ctx, id); err != nil {
-				return err
-			}
-			fmt.Fprintf(s.Stderr, "revoked %s\n", id)
-			return nil
+			err := s.RevokeToken(ctx, id)
+			return s.Confirm(err, "revoked %s", id)
 		}),
 	}
 }

@@ -130,21 +130,17 @@ func newWebhookList(f *remote.Flags) *cobra.Command {
 		Short:   "List webhooks with their state and backlog",
 		Example: `  kgs webhooks list`,
 		Args:    cli.Args(),
-		RunE: f.Run(func(ctx context.Context, s *remote.Session, _ []string) error {
-			hooks, err := s.Webhooks(ctx)
-			if err != nil {
-				return err
-			}
-			return s.Out.Print(map[string]any{"webhooks": hooks}, func(t *display.Table) {
-				t.Head("ID", "NAME", "STATE", "BACKLOG", "URL", "ERROR")
-				for _, w := range hooks {
-					if w.Failures == 0 {
-						w.LastError = ""
-					}
-					t.Row(w.ID, display.Free(w.Name), webhookState(w), w.Backlog, display.Free(w.URL), display.Free(w.LastError))
-				}
-			})
-		}),
+		RunE:    f.Run(remote.ShowList("webhooks", webhookTable, (*client.Client).Webhooks)),
+	}
+}
+
+func webhookTable(t *display.Table, hooks []client.Webhook) {
+	t.Head("ID", "NAME", "STATE", "BACKLOG", "URL", "ERROR")
+	for _, w := range hooks {
+		if w.Failures == 0 {
+			w.LastError = ""
+		}
+		t.Row(w.ID, display.Free(w.Name), webhookState(w), w.Backlog, display.Free(w.URL), display.Free(w.LastError))
 	}
 }
 
@@ -270,11 +266,8 @@ func newWebhookDelete(f *remote.Flags) *cobra.Command {
 		Short:   "Delete a webhook and its backlog",
 		Example: `  kgs webhooks delete ID`,
 	}, func(ctx context.Context, s *remote.Session, args []string) error {
-		if err := s.DeleteWebhook(ctx, args[0]); err != nil {
-			return err
-		}
-		fmt.Fprintf(s.Stderr, "deleted %s\n", args[0])
-		return nil
+		err := s.DeleteWebhook(ctx, args[0])
+		return s.Confirm(err, "deleted %s", args[0])
 	})
 }
 

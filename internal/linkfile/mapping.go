@@ -26,6 +26,7 @@ type mapping struct {
 
 func newMapping(o Options) (*mapping, error) {
 	m := &mapping{Options: o, mapped: map[string]string{}, ignored: map[string]bool{}, missing: map[string]string{}, risks: map[string]*risk{}}
+	m.report = report{byName: map[string]*tally{}, noted: map[string]bool{}}
 	if m.Now.IsZero() {
 		m.Now = time.Now()
 	}

@@ -76,9 +76,6 @@ func (m *mapping) tallyOf(c *columns, column int) *tally {
 		} else if t.listed = true; !m.takes(c, field) {
 			t.Use = Ignored // another note says why
 		}
-		if m.byName == nil {
-			m.byName = map[string]*tally{}
-		}
 		if len(m.tallies) < maxTallies && len(name) <= maxPath {
 			m.tallies, m.byName[name+"="+field] = append(m.tallies, t), t
 		} else {
@@ -112,9 +109,6 @@ func (m *mapping) takes(c *columns, field string) bool {
 
 // note adds a note, unless it was added before.
 func (r *report) note(text string) {
-	if r.noted == nil {
-		r.noted = map[string]bool{}
-	}
 	if !r.noted[text] {
 		r.notes, r.noted[text] = append(r.notes, text), true
 	}

@@ -65,3 +65,11 @@ func ParseTime(text string) (time.Time, error) {
 	}
 	return at, nil
 }
+
+// Format is [time.Time.Format], but returns "" for the zero time, which stands for none.
+func Format(at time.Time, layout string) string {
+	if at.IsZero() {
+		return ""
+	}
+	return at.Format(layout)
+}

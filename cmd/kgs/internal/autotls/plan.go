@@ -22,12 +22,10 @@ type view struct {
 	hosts     []string // of the base URLs
 }
 
-func (m *Manager) view() view { return newView(m.state.Certificates(), m.state.DomainSet()) }
-
-func newView(set *fsm.CertificateSet, domains *fsm.DomainSet) view {
-	v, votes := view{CertificateSet: set, domains: domains}, map[string]int{}
-	for _, id := range slices.Sorted(maps.Keys(set.Clients)) {
-		client := set.Clients[id]
+func (m *Manager) view() view {
+	v, votes := view{CertificateSet: m.state.Certificates(), domains: m.state.DomainSet()}, map[string]int{}
+	for _, id := range slices.Sorted(maps.Keys(v.Clients)) {
+		client := v.Clients[id]
 		if votes[client.Directory]++; votes[client.Directory] > votes[v.directory] {
 			v.directory = client.Directory
 		}

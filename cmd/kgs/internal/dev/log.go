@@ -32,8 +32,7 @@ func (l *logTail) follow(ended <-chan struct{}, emit func(line string)) {
 		return
 	}
 	reader, line := bufio.NewReader(file), []byte(nil)
-	tick := time.NewTicker(logPoll)
-	defer tick.Stop()
+	ticks := time.Tick(logPoll)
 	for over := false; ; {
 		for {
 			more, err := reader.ReadSlice('\n')
@@ -52,7 +51,7 @@ func (l *logTail) follow(ended <-chan struct{}, emit func(line string)) {
 			return
 		}
 		select {
-		case <-tick.C:
+		case <-ticks:
 		case <-ended:
 			over = true
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"slices"
@@ -116,10 +117,11 @@ func (p *nodeProcess) exitReason() string {
 
 // awaitReady polls a node until it is ready.
 func awaitReady(ctx context.Context, n node) error {
-	web, err := n.httpClient()
+	trust, err := n.tlsConfig()
 	if err != nil {
 		return err
 	}
+	web := &http.Client{Transport: &http.Transport{TLSClientConfig: trust}}
 	defer web.CloseIdleConnections()
 	var last error
 	for {

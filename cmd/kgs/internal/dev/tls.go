@@ -3,7 +3,6 @@ package dev
 import (
 	"crypto/tls"
 	"fmt"
-	"net/http"
 	"path/filepath"
 	"time"
 
@@ -49,10 +48,4 @@ func (n node) tlsConfig() (*tls.Config, error) {
 		return nil, nil
 	}
 	return remote.TrustCA(filepath.Join(n.certDir, certs.CAFile))
-}
-
-// httpClient returns an HTTP client for the node.
-func (n node) httpClient() (*http.Client, error) {
-	config, err := n.tlsConfig()
-	return &http.Client{Transport: &http.Transport{TLSClientConfig: config}}, err
 }

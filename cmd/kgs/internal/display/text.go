@@ -5,15 +5,12 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/kgs-cluster/kgs/internal/timetext"
 )
 
 // Time formats a time in the local zone, to the second. It returns "" for the zero time.
-func Time(t time.Time) string {
-	if t.IsZero() {
-		return ""
-	}
-	return t.Local().Format("2006-01-02 15:04:05")
-}
+func Time(t time.Time) string { return timetext.Format(t.Local(), time.DateTime) }
 
 // OneLine returns the text of an error in one line. Joined errors have several.
 func OneLine(err error) string {

@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,7 +62,7 @@ func dryRun(ctx context.Context, s *remote.Session, source *linkfile.File, r *re
 		p.Columns = append(p.Columns, previewColumn(c))
 	}
 	if err := s.Out.Print(p, p.show); err != nil {
-		return cli.Local(err)
+		return err
 	}
 	printNotes(s, p.Notes)
 	fmt.Fprintf(s.Stderr, "dry run, nothing was created: would import %d, refuse %d; the cluster may refuse more, such as aliases in use and invalid URLs\n", p.Links, p.Refused)
@@ -92,7 +91,7 @@ func (p preview) show(t *display.Table) {
 		t.Head("COLUMN", "FIELD", "USE", "EXAMPLE")
 	}
 	for _, c := range p.Columns {
-		t.Row(c.Name, cmp.Or(c.Field, "-"), string(c.Use), display.Free(c.Example))
+		t.Row(c.Name, c.Field, string(c.Use), display.Free(c.Example))
 	}
 	if len(p.First) > 0 {
 		t.Line("")

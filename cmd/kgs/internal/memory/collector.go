@@ -6,6 +6,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/interrupt"
 )
 
 // Frequent garbage collection slows down requests: with GOGC=200, a leader creates a quarter fewer links in
@@ -62,15 +64,8 @@ func (p Plan) Enforce(ctx context.Context) {
 	}
 	tune()
 	go func() {
-		tick := time.NewTicker(tunePeriod)
-		defer tick.Stop()
-		for {
-			select {
-			case <-tick.C:
-				tune()
-			case <-ctx.Done():
-				return
-			}
+		for interrupt.Sleep(ctx, tunePeriod) {
+			tune()
 		}
 	}()
 }

@@ -6,6 +6,7 @@ package remote
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"os"
 
@@ -62,6 +63,25 @@ func Show[T any](rows func(*display.Table, T), call func(ctx context.Context, s 
 		}
 		return s.Out.Print(result, func(t *display.Table) { rows(t, result) })
 	}
+}
+
+// ShowList is Show for a list that a method of the client returns. In JSON, the list is the field name.
+func ShowList[T any](name string, rows func(*display.Table, []T), list func(*client.Client, context.Context, ...client.Option) ([]T, error)) Action {
+	return func(ctx context.Context, s *Session, _ []string) error {
+		items, err := list(s.Client, ctx)
+		if err != nil {
+			return err
+		}
+		return s.Out.Print(map[string]any{name: items}, func(t *display.Table) { rows(t, items) })
+	}
+}
+
+// Confirm prints a line to stderr if err is nil, and returns err. It is for changes that have no data to show.
+func (s *Session) Confirm(err error, format string, args ...any) error {
+	if err == nil {
+		fmt.Fprintf(s.Stderr, format+"\n", args...)
+	}
+	return err
 }
 
 // Interactive reports whether a person runs the command. Any redirection, or JSON output, indicates a script.

@@ -70,7 +70,7 @@ func (f *nodeFlags) checkACME() error {
 		faults = append(faults, err)
 	}
 	// --insecure is no exception: it vouches for the network of the nodes, but this port is for the public.
-	if host, _, err := net.SplitHostPort(a.httpsAddr); err == nil && !isLoopback(host) && f.auth != "on" {
+	if isExposed(a.httpsAddr) && f.auth != "on" {
 		faults = append(faults, fmt.Errorf("--acme-email needs --auth on: without tokens, anybody who can reach --https-addr %s is an admin", a.httpsAddr))
 	}
 	return errors.Join(faults...)

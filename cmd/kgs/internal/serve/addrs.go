@@ -65,8 +65,7 @@ func (f *nodeFlags) checkExposure() error {
 		flag, addr string
 		protected  bool
 	}{{"--http-addr", f.httpAddr, f.tls.forHTTP()}, {"--cluster-addr", f.clusterAddr, f.tls.forCluster()}} {
-		host, _, err := net.SplitHostPort(listen.addr)
-		if err == nil && !listen.protected && !isLoopback(host) {
+		if !listen.protected && isExposed(listen.addr) {
 			return fmt.Errorf("%s %s can be reached from other machines and is not protected by TLS: use 127.0.0.1, set --tls-cert, --tls-key and --tls-ca (see 'kgs help tls init'), or add --insecure if you trust the whole network", listen.flag, listen.addr)
 		}
 	}
@@ -89,6 +88,12 @@ func collide(a, b string) bool {
 	hostA, portA, _ := net.SplitHostPort(resolve(a))
 	hostB, portB, _ := net.SplitHostPort(resolve(b))
 	return portA == portB && portA != "" && portA != "0" && (hostA == hostB || isUnspecified(a) || isUnspecified(b))
+}
+
+// isExposed reports whether addr is a HOST:PORT that other machines may reach.
+func isExposed(addr string) bool {
+	host, _, err := net.SplitHostPort(addr)
+	return err == nil && !isLoopback(host)
 }
 
 // isLoopback reports whether only this machine can reach host. Names other than localhost may resolve to any

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -94,11 +95,8 @@ func (f *nodeFlags) clusterConfig() (cluster.Config, error) {
 		ClusterAddr: f.clusterAddr, ClusterAdvertise: f.clusterAdvertise, HTTPAdvertise: f.advertisedURL(),
 		Join: f.join, NonVoter: f.nonVoter,
 		Keyspace:  keyspace.Space{Alphabet: keyspace.Base62, Length: 6},
-		BufferMin: f.bufferMin, BufferMax: f.bufferMax,
+		BufferMin: f.bufferMin, BufferMax: cmp.Or(f.bufferMax, max(1_000_000, f.bufferMin)),
 		Heartbeat: unlessDefault(f.heartbeat), Election: unlessDefault(f.election), RemoveDeadAfter: f.removeDeadAfter,
-	}
-	if f.bufferMax == 0 {
-		c.BufferMax = max(1_000_000, f.bufferMin)
 	}
 	members, err := parseMembers(f.initialCluster)
 	c.InitialCluster = members

@@ -70,15 +70,11 @@ func (p *process) openNode(listener net.Listener) (*cluster.Node, net.Listener, 
 		go server.Serve(listener)
 	}
 	p.manager.serving() // the service manager must not wait for disk space
-	tick := time.NewTicker(diskFullRetry)
-	defer tick.Stop()
 	for errors.Is(err, cluster.ErrDiskFull) {
-		select {
-		case <-tick.C:
-			node, err = cluster.Open(p.config)
-		case <-p.running.Done():
+		if !interrupt.Sleep(p.running, diskFullRetry) {
 			return nil, nil, server.Close()
 		}
+		node, err = cluster.Open(p.config)
 	}
 	if err = errors.Join(err, server.Close()); err == nil {
 		listener, err = listenAddr{"--http-addr", listener.Addr().String()}.listen()

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -36,9 +37,7 @@ func (f *nodeFlags) signInConfig() (*httpapi.SignIn, error) {
 	if c.Issuer == "" && c.ClientID == "" && c.PageURL == "" && secretFile == "" && len(c.Roles) == 0 {
 		return nil, nil
 	}
-	if c.PageURL == "" {
-		c.PageURL = strings.TrimRight(f.baseURL, "/") + "/ui/"
-	}
+	c.PageURL = cmp.Or(c.PageURL, strings.TrimRight(f.baseURL, "/")+"/ui/")
 	var faults []error
 	if err := c.Validate(); err != nil {
 		faults = append(faults, errors.New("--oidc-"+strings.ReplaceAll(err.Error(), "\n", "\n--oidc-")))

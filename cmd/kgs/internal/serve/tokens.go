@@ -3,7 +3,6 @@ package serve
 import (
 	"fmt"
 	"io"
-	"net"
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
@@ -28,10 +27,7 @@ func showAdminToken(stdout io.Writer) func(text, file string) {
 }
 
 // isOpen reports whether anybody who can reach the HTTP address from another machine is an admin.
-func (f *nodeFlags) isOpen() bool {
-	host, _, err := net.SplitHostPort(f.httpAddr)
-	return err == nil && f.auth != "on" && !f.insecure && !isLoopback(host)
-}
+func (f *nodeFlags) isOpen() bool { return f.auth != "on" && !f.insecure && isExposed(f.httpAddr) }
 
 // checkOpen refuses to form a new cluster that is open to everybody by mistake. Nodes of existing clusters may
 // be open, because the first release allowed it.

@@ -4,6 +4,7 @@
 package settings
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -40,12 +41,7 @@ func (s Sources) Ignored(name string) (source string, ok bool) {
 }
 
 // Of describes the source of a setting, such as "env KGS_NODE_ID".
-func (s Sources) Of(name string) string {
-	if source := s[name]; source != "" {
-		return source
-	}
-	return "default"
-}
+func (s Sources) Of(name string) string { return cmp.Or(s[name], "default") }
 
 // Name returns the name of a setting in the place where the user has set it.
 func (s Sources) Name(flag string) string {

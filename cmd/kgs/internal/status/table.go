@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,11 +15,7 @@ import (
 // statusTable writes the state of the cluster, on one screen.
 func statusTable(t *display.Table, status client.ClusterStatus) {
 	nodes := byID(status.Nodes)
-	leader := status.Leader
-	if leader == "" {
-		leader = "none"
-	}
-	t.Line("cluster %s   leader %s   term %d", status.ClusterID, leader, status.Term)
+	t.Line("cluster %s   leader %s   term %d", status.ClusterID, cmp.Or(status.Leader, "none"), status.Term)
 	t.Line("")
 	head := []string{"NODE", "ROLE", "HTTP", "[CLUSTER]", "HEALTHY", "APPLIED", "LAG", "LAST CONTACT"}
 	mixed := mixedVersions(nodes)

@@ -46,9 +46,7 @@ func watch(ctx context.Context, s *remote.Session, f *remote.Flags, every time.D
 		defer live.close()
 		show = live.draw
 	}
-	tick := time.NewTicker(every)
-	defer tick.Stop()
-	for {
+	for ticks := time.Tick(every); ; {
 		now := w.poll(ctx)
 		if ctx.Err() != nil {
 			return nil
@@ -60,7 +58,7 @@ func watch(ctx context.Context, s *remote.Session, f *remote.Flags, every time.D
 			return cli.Local(err)
 		}
 		select {
-		case <-tick.C:
+		case <-ticks:
 		case <-ctx.Done():
 			return nil
 		}
