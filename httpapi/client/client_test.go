@@ -201,9 +201,10 @@ func TestResolve(t *testing.T) {
 	if to, err := c.Resolve(ctx, "ui"); err == nil {
 		t.Errorf("a page resolves to %q", to)
 	}
-	proxy := newScript(t, func(w http.ResponseWriter, r *http.Request) {
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, "https://kgs.example"+r.URL.Path, http.StatusMovedPermanently)
-	})
+	}))
+	defer proxy.Close()
 	if to, err := newClient(t, proxy.URL).Resolve(ctx, "once"); err == nil || !strings.Contains(err.Error(), "https://kgs.example/once") {
 		t.Errorf("what a proxy says: %q, %v", to, err)
 	}

@@ -47,17 +47,19 @@ func TestNodeDiesAfterStoring(t *testing.T) {
 
 // A node's own refusal says nothing about an earlier attempt. A refusal by the log under the same key does.
 func TestRefusedAfterALostAnswer(t *testing.T) {
-	logged := func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("X-Kgs-Index", "7")
-		problem(409, "alias_taken")(w, r)
-	}
-	for _, refusal := range []http.HandlerFunc{problem(401, "unauthorized"), logged} {
-		one, two := newScript(t, hangUp), newScript(t, refusal)
-		err := create(newClient(t, one.URL, two.URL))
-		if errors.Is(err, client.ErrOutcomeUnknown) == client.HasCode(err, "alias_taken") {
-			t.Error(err)
+	onStage(t, func(t *testing.T, on *stage) {
+		logged := func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("X-Kgs-Index", "7")
+			problem(409, "alias_taken")(w, r)
 		}
-	}
+		for _, refusal := range []http.HandlerFunc{problem(401, "unauthorized"), logged} {
+			one, two := on.script(hangUp), on.script(refusal)
+			err := create(on.client(one.URL, two.URL))
+			if errors.Is(err, client.ErrOutcomeUnknown) == client.HasCode(err, "alias_taken") {
+				t.Error(err)
+			}
+		}
+	})
 }
 
 func TestErrorSaysThatTheContextEnded(t *testing.T) {

@@ -155,8 +155,9 @@ func TestPoolDrainsAKeyspace(t *testing.T) {
 func TestPoolClosedWhileItFetches(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	late := make(chan struct{})
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { cancel(); <-late; keyed(w, r) }))
+	defer node.Close()
 	defer close(late)
-	node := newScript(t, func(w http.ResponseWriter, r *http.Request) { cancel(); <-late; keyed(w, r) })
 	c := newClient(t, node.URL)
 	pool := must(c.NewPool(client.PoolConfig{}))(t)
 	if _, err := pool.Take(ctx); !errors.Is(err, context.Canceled) {

@@ -7,61 +7,11 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"slices"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
-	"github.com/kgs-cluster/kgs/test/ports"
 )
-
-// script is a server with a list of responses. It repeats the last one.
-type script struct {
-	*httptest.Server
-	mu      sync.Mutex
-	answers []http.HandlerFunc
-	sent    []string // Idempotency-Key of each request
-	seen    []*http.Request
-}
-
-func newScript(t *testing.T, answers ...http.HandlerFunc) *script {
-	s := &script{answers: answers}
-	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/livez" {
-			return
-		}
-		io.Copy(io.Discard, r.Body)
-		s.mu.Lock()
-		s.seen, s.sent = append(s.seen, r), append(s.sent, r.Header.Get("Idempotency-Key"))
-		answer := s.answers[0]
-		if len(s.answers) > 1 {
-			s.answers = s.answers[1:]
-		}
-		s.mu.Unlock()
-		answer(w, r)
-	}))
-	t.Cleanup(s.Close)
-	return s
-}
-
-func (s *script) requests() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.seen)
-}
-
-func (s *script) keys() []string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Clone(s.sent)
-}
-
-func (s *script) header(request int) http.Header {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.seen[request].Header
-}
 
 func problem(status int, code string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
@@ -84,9 +34,6 @@ var (
 	linked   = body(201, `{"key":"aaaaaa"}`)
 )
 
-// refusing returns an address where nothing listens.
-func refusing(t *testing.T) string { return "http://" + ports.Reserve(t) }
-
 func create(c *client.Client) error {
 	_, err := c.CreateLink(context.Background(), client.NewLink{URL: "https://a.example/"})
 	return err
@@ -98,134 +45,140 @@ func take(c *client.Client) error {
 }
 
 func TestNextAddress(t *testing.T) {
-	for _, first := range []http.HandlerFunc{noLeader, problem(503, "stopped"), problem(503, "busy")} {
-		one, two := newScript(t, first), newScript(t, keyed)
-		c := newClient(t, refusing(t), one.URL, two.URL)
-		for range 3 { // stays with the node that responded
-			if err := take(c); err != nil {
-				t.Fatal(err)
+	onStage(t, func(t *testing.T, on *stage) {
+		for _, first := range []http.HandlerFunc{noLeader, problem(503, "stopped"), problem(503, "busy")} {
+			one, two := on.script(first), on.script(keyed)
+			c := on.client(refusing, one.URL, two.URL)
+			for range 3 { // stays with the node that responded
+				if err := take(c); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if one.requests() != 1 || two.requests() != 3 {
+				t.Errorf("%d and %d requests", one.requests(), two.requests())
 			}
 		}
-		if one.requests() != 1 || two.requests() != 3 {
-			t.Errorf("%d and %d requests", one.requests(), two.requests())
-		}
-	}
+	})
 }
 
 func TestRoundsUntilALeaderIsThere(t *testing.T) {
-	one := newScript(t, noLeader, noLeader, linked)
-	c := newClient(t, one.URL, refusing(t))
-	if err := create(c); err != nil {
-		t.Fatal(err)
-	}
-	if one.requests() != 3 || one.keys()[0] == "" || one.keys()[0] != one.keys()[1] || one.keys()[0] != one.keys()[2] {
-		t.Errorf("idempotency keys %q", one.keys())
-	}
-	if err := create(c); err != nil || one.keys()[3] == one.keys()[0] {
-		t.Errorf("another mutation has the same key (%v)", err)
-	}
+	onStage(t, func(t *testing.T, on *stage) {
+		one := on.script(noLeader, noLeader, linked)
+		c := on.client(one.URL, refusing)
+		if err := create(c); err != nil {
+			t.Fatal(err)
+		}
+		if one.requests() != 3 || one.keys()[0] == "" || one.keys()[0] != one.keys()[1] || one.keys()[0] != one.keys()[2] {
+			t.Errorf("idempotency keys %q", one.keys())
+		}
+		if err := create(c); err != nil || one.keys()[3] == one.keys()[0] {
+			t.Errorf("another mutation has the same key (%v)", err)
+		}
+	})
 }
 
 // A mutation whose response was lost is retried with its key. A take gets a key from then on. Requests
 // without a key are not retried.
 func TestLostAnswers(t *testing.T) {
-	for _, lost := range []http.HandlerFunc{hangUp, problem(504, "outcome_unknown"), body(502, "proxy"), body(503, "proxy")} {
-		one, two := newScript(t, lost), newScript(t, lost, keyed)
-		err := take(newClient(t, one.URL, two.URL))
-		if keys := append(one.keys(), two.keys()...); err != nil || len(keys) != 4 || keys[0] != "" || keys[1] == "" || keys[1] != keys[2] || keys[1] != keys[3] {
-			t.Errorf("take: %v, keys %q", err, keys)
+	onStage(t, func(t *testing.T, on *stage) {
+		for _, lost := range []http.HandlerFunc{hangUp, problem(504, "outcome_unknown"), body(502, "proxy"), body(503, "proxy")} {
+			one, two := on.script(lost), on.script(lost, keyed)
+			err := take(on.client(one.URL, two.URL))
+			if keys := append(one.keys(), two.keys()...); err != nil || len(keys) != 4 || keys[0] != "" || keys[1] == "" || keys[1] != keys[2] || keys[1] != keys[3] {
+				t.Errorf("take: %v, keys %q", err, keys)
+			}
+			one, two = on.script(lost), on.script(keyed)
+			_, err = on.client(one.URL, two.URL).Transfer(t.Context(), "")
+			if !errors.Is(err, client.ErrOutcomeUnknown) || one.requests() != 1 || two.requests() != 0 {
+				t.Errorf("transfer: %v after %d and %d requests", err, one.requests(), two.requests())
+			}
+			one, two = on.script(lost), on.script(linked)
+			if err := create(on.client(one.URL, two.URL)); err != nil || two.requests() != 1 || one.keys()[0] != two.keys()[0] {
+				t.Errorf("create: %v, keys %q and %q", err, one.keys(), two.keys())
+			}
+			one, two = on.script(lost), on.script(keyed)
+			_, err = on.client(one.URL, two.URL).Take(t.Context(), "", 1, client.WithIdempotencyKey("K"))
+			if err != nil || two.keys()[0] != "K" {
+				t.Errorf("take with a key: %v, %q", err, two.keys())
+			}
+			one, two = on.script(lost), on.script(body(200, `{"leader":"n1"}`))
+			if _, err := on.client(one.URL, two.URL).ClusterStatus(t.Context()); err != nil {
+				t.Errorf("read: %v", err)
+			}
 		}
-		one, two = newScript(t, lost), newScript(t, keyed)
-		_, err = newClient(t, one.URL, two.URL).Transfer(t.Context(), "")
-		if !errors.Is(err, client.ErrOutcomeUnknown) || one.requests() != 1 || two.requests() != 0 {
-			t.Errorf("transfer: %v after %d and %d requests", err, one.requests(), two.requests())
-		}
-		one, two = newScript(t, lost), newScript(t, linked)
-		if err := create(newClient(t, one.URL, two.URL)); err != nil || two.requests() != 1 || one.keys()[0] != two.keys()[0] {
-			t.Errorf("create: %v, keys %q and %q", err, one.keys(), two.keys())
-		}
-		one, two = newScript(t, lost), newScript(t, keyed)
-		_, err = newClient(t, one.URL, two.URL).Take(t.Context(), "", 1, client.WithIdempotencyKey("K"))
-		if err != nil || two.keys()[0] != "K" {
-			t.Errorf("take with a key: %v, %q", err, two.keys())
-		}
-		one, two = newScript(t, lost), newScript(t, body(200, `{"leader":"n1"}`))
-		if _, err := newClient(t, one.URL, two.URL).ClusterStatus(t.Context()); err != nil {
-			t.Errorf("read: %v", err)
-		}
-	}
+	})
 }
 
 func TestDefiniteRefusals(t *testing.T) {
-	for _, status := range []int{400, 404, 409, 422, 501, 507} {
-		one, two := newScript(t, problem(status, "c")), newScript(t, linked)
-		err := create(newClient(t, one.URL, two.URL))
-		if !client.HasCode(err, "c") || errors.Is(err, client.ErrOutcomeUnknown) || one.requests() != 1 || two.requests() != 0 {
-			t.Errorf("%d: %v after %d and %d requests", status, err, one.requests(), two.requests())
+	onStage(t, func(t *testing.T, on *stage) {
+		for _, status := range []int{400, 404, 409, 422, 501, 507} {
+			one, two := on.script(problem(status, "c")), on.script(linked)
+			err := create(on.client(one.URL, two.URL))
+			if !client.HasCode(err, "c") || errors.Is(err, client.ErrOutcomeUnknown) || one.requests() != 1 || two.requests() != 0 {
+				t.Errorf("%d: %v after %d and %d requests", status, err, one.requests(), two.requests())
+			}
 		}
-	}
-	one, two := newScript(t, problem(429, "too_many_records")), newScript(t, linked)
-	if err := create(newClient(t, one.URL, two.URL)); !client.HasCode(err, "too_many_records") || two.requests() != 0 {
-		t.Errorf("no limit of one node: %v", err)
-	}
-	var e *client.Error
-	if err := create(newClient(t, newScript(t, body(404, "<html>")).URL)); !errors.As(err, &e) || e.Code != "" || e.Status != 404 {
-		t.Errorf("an answer of something else: %v", err)
-	}
+		one, two := on.script(problem(429, "too_many_records")), on.script(linked)
+		if err := create(on.client(one.URL, two.URL)); !client.HasCode(err, "too_many_records") || two.requests() != 0 {
+			t.Errorf("no limit of one node: %v", err)
+		}
+		var e *client.Error
+		if err := create(on.client(on.script(body(404, "<html>")).URL)); !errors.As(err, &e) || e.Code != "" || e.Status != 404 {
+			t.Errorf("an answer of something else: %v", err)
+		}
+	})
 }
 
 func TestGivingUp(t *testing.T) {
-	t.Parallel() // it mostly waits
-	short := func(addrs ...string) *client.Client {
-		c, err := client.New(client.Config{Addrs: addrs, Timeout: time.Second})
-		if err != nil {
-			t.Fatal(err)
+	onStage(t, func(t *testing.T, on *stage) {
+		short := func(addrs ...string) *client.Client { return on.clientWithin(time.Second, addrs...) }
+		err := take(short(refusing, refusing))
+		if !errors.Is(err, client.ErrUnreachable) || errors.Is(err, client.ErrOutcomeUnknown) {
+			t.Errorf("nobody there: %v", err)
 		}
-		t.Cleanup(c.Close)
-		return c
-	}
-	err := take(short(refusing(t), refusing(t)))
-	if !errors.Is(err, client.ErrUnreachable) || errors.Is(err, client.ErrOutcomeUnknown) {
-		t.Errorf("nobody there: %v", err)
-	}
-	err = create(short(newScript(t, noLeader).URL, refusing(t)))
-	if !client.HasCode(err, "no_leader") || errors.Is(err, client.ErrUnreachable) || errors.Is(err, client.ErrOutcomeUnknown) {
-		t.Errorf("no leader: %v", err)
-	}
-	// The first attempt may have taken effect, even if later ones certainly did not.
-	err = create(short(newScript(t, hangUp, noLeader).URL))
-	if !client.HasCode(err, "no_leader") || !errors.Is(err, client.ErrOutcomeUnknown) {
-		t.Errorf("unclear: %v", err)
-	}
-	err = create(short(newScript(t, hangUp).URL))
-	if !errors.Is(err, client.ErrUnreachable) || !errors.Is(err, client.ErrOutcomeUnknown) {
-		t.Errorf("no answer at all: %v", err)
-	}
-	_, err = short(newScript(t, hangUp).URL).ClusterStatus(t.Context())
-	if !errors.Is(err, client.ErrUnreachable) || errors.Is(err, client.ErrOutcomeUnknown) {
-		t.Errorf("a read has no outcome: %v", err)
-	}
+		err = create(short(on.script(noLeader).URL, refusing))
+		if !client.HasCode(err, "no_leader") || errors.Is(err, client.ErrUnreachable) || errors.Is(err, client.ErrOutcomeUnknown) {
+			t.Errorf("no leader: %v", err)
+		}
+		// The first attempt may have taken effect, even if later ones certainly did not.
+		err = create(short(on.script(hangUp, noLeader).URL))
+		if !client.HasCode(err, "no_leader") || !errors.Is(err, client.ErrOutcomeUnknown) {
+			t.Errorf("unclear: %v", err)
+		}
+		err = create(short(on.script(hangUp).URL))
+		if !errors.Is(err, client.ErrUnreachable) || !errors.Is(err, client.ErrOutcomeUnknown) {
+			t.Errorf("no answer at all: %v", err)
+		}
+		_, err = short(on.script(hangUp).URL).ClusterStatus(t.Context())
+		if !errors.Is(err, client.ErrUnreachable) || errors.Is(err, client.ErrOutcomeUnknown) {
+			t.Errorf("a read has no outcome: %v", err)
+		}
+	})
 }
 
 // The context ends a call even while a node is working on it.
 func TestContext(t *testing.T) {
-	ctx, cancel := context.WithCancel(t.Context())
-	held := newScript(t, func(_ http.ResponseWriter, r *http.Request) { cancel(); <-r.Context().Done() })
-	_, err := newClient(t, held.URL, held.URL).ClusterStatus(ctx)
-	if !errors.Is(err, context.Canceled) || held.requests() != 1 {
-		t.Errorf("%v after %d requests", err, held.requests())
-	}
+	onStage(t, func(t *testing.T, on *stage) {
+		ctx, cancel := context.WithCancel(t.Context())
+		held := on.script(func(_ http.ResponseWriter, r *http.Request) { cancel(); <-r.Context().Done() })
+		_, err := on.client(held.URL, held.URL).ClusterStatus(ctx)
+		if !errors.Is(err, context.Canceled) || held.requests() != 1 {
+			t.Errorf("%v after %d requests", err, held.requests())
+		}
+	})
 }
 
 func TestRequestHeaders(t *testing.T) {
-	one := newScript(t, linked)
-	if err := create(newClient(t, one.URL)); err != nil {
-		t.Fatal(err)
-	}
-	header := one.header(0)
-	if header.Get("Authorization") != "Bearer secret" || header.Get("Content-Type") != "application/json" || header.Get("X-Kgs-Timeout") != "5000ms" {
-		t.Errorf("%v", header)
-	}
+	onStage(t, func(t *testing.T, on *stage) {
+		one := on.script(linked)
+		if err := create(on.client(one.URL)); err != nil {
+			t.Fatal(err)
+		}
+		header := one.header(0)
+		if header.Get("Authorization") != "Bearer secret" || header.Get("Content-Type") != "application/json" || header.Get("X-Kgs-Timeout") != "5000ms" {
+			t.Errorf("%v", header)
+		}
+	})
 }
 
 // inProcess calls a handler without a network.

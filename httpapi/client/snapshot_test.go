@@ -74,76 +74,82 @@ func TestBackupAndRestore(t *testing.T) {
 // A restore is retried at the next node with the same idempotency key, whatever happened at the first one. A
 // refusal is final.
 func TestRestoreIsSentAgain(t *testing.T) {
-	file := strings.NewReader("a backup")
-	restored := body(200, `{"index":3}`)
-	for name, first := range map[string]http.HandlerFunc{
-		"cannot serve": noLeader, "unknown": problem(504, "outcome_unknown"), "hangs up": hangUp,
-	} {
-		a, b := newScript(t, first), newScript(t, restored)
-		done, err := newClient(t, a.URL, b.URL).Restore(t.Context(), file, 8, 0)
-		if err != nil || done.Index != 3 || b.requests() != 1 {
-			t.Errorf("%s: %+v, %v", name, done, err)
+	onStage(t, func(t *testing.T, on *stage) {
+		file := strings.NewReader("a backup")
+		restored := body(200, `{"index":3}`)
+		for name, first := range map[string]http.HandlerFunc{
+			"cannot serve": noLeader, "unknown": problem(504, "outcome_unknown"), "hangs up": hangUp,
+		} {
+			a, b := on.script(first), on.script(restored)
+			done, err := on.client(a.URL, b.URL).Restore(t.Context(), file, 8, 0)
+			if err != nil || done.Index != 3 || b.requests() != 1 {
+				t.Errorf("%s: %+v, %v", name, done, err)
+			}
+			if keys := append(a.keys(), b.keys()...); len(slices.Compact(keys)) != 1 || keys[0] == "" {
+				t.Errorf("%s: idempotency keys %q", name, keys)
+			}
 		}
-		if keys := append(a.keys(), b.keys()...); len(slices.Compact(keys)) != 1 || keys[0] == "" {
-			t.Errorf("%s: idempotency keys %q", name, keys)
+		a, b := on.script(problem(409, "not_restored")), on.script(restored)
+		if _, err := on.client(a.URL, b.URL).Restore(t.Context(), file, 8, 0); !client.HasCode(err, "not_restored") || b.requests() > 0 {
+			t.Errorf("refused: %v", err)
 		}
-	}
-	a, b := newScript(t, problem(409, "not_restored")), newScript(t, restored)
-	if _, err := newClient(t, a.URL, b.URL).Restore(t.Context(), file, 8, 0); !client.HasCode(err, "not_restored") || b.requests() > 0 {
-		t.Errorf("refused: %v", err)
-	}
-	a, b = newScript(t, hangUp, problem(409, "not_restored")), newScript(t, noLeader)
-	if _, err := newClient(t, a.URL, b.URL).Restore(t.Context(), file, 8, 0); !errors.Is(err, client.ErrOutcomeUnknown) {
-		t.Errorf("unknown, then refused: %v", err)
-	}
+		a, b = on.script(hangUp, problem(409, "not_restored")), on.script(noLeader)
+		if _, err := on.client(a.URL, b.URL).Restore(t.Context(), file, 8, 0); !errors.Is(err, client.ErrOutcomeUnknown) {
+			t.Errorf("unknown, then refused: %v", err)
+		}
+	})
 }
 
 func TestBackupFromTheNextNode(t *testing.T) {
-	var got bytes.Buffer
-	a, b := newScript(t, noLeader), newScript(t, body(200, longBackup))
-	if err := newClient(t, a.URL, b.URL).Backup(t.Context(), &got); err != nil || got.String() != longBackup {
-		t.Errorf("%q, %v", got.String(), err)
-	}
-	got.Reset()
-	page, node := newScript(t, body(200, "<html>Sign in</html>")), newScript(t, body(200, longBackup))
-	if err := newClient(t, page.URL, node.URL).Backup(t.Context(), &got); err != nil || got.String() != longBackup {
-		t.Errorf("after a proxy's page: %q, %v", got.String(), err)
-	}
-	half := newScript(t, func(w http.ResponseWriter, r *http.Request) {
-		io.WriteString(w, fakenode.Backup(strings.Repeat("x", 200_000))[:100_000])
-		hangUp(w, r)
+	onStage(t, func(t *testing.T, on *stage) {
+		var got bytes.Buffer
+		a, b := on.script(noLeader), on.script(body(200, longBackup))
+		if err := on.client(a.URL, b.URL).Backup(t.Context(), &got); err != nil || got.String() != longBackup {
+			t.Errorf("%q, %v", got.String(), err)
+		}
+		got.Reset()
+		page, node := on.script(body(200, "<html>Sign in</html>")), on.script(body(200, longBackup))
+		if err := on.client(page.URL, node.URL).Backup(t.Context(), &got); err != nil || got.String() != longBackup {
+			t.Errorf("after a proxy's page: %q, %v", got.String(), err)
+		}
+		half := on.script(func(w http.ResponseWriter, r *http.Request) {
+			io.WriteString(w, fakenode.Backup(strings.Repeat("x", 200_000))[:100_000])
+			hangUp(w, r)
+		})
+		if err := on.client(half.URL, b.URL).Backup(t.Context(), &got); err == nil || b.requests() != 1 {
+			t.Errorf("a backup that breaks off: %v, then %d requests to the other node", err, b.requests()-1)
+		}
 	})
-	if err := newClient(t, half.URL, b.URL).Backup(t.Context(), &got); err == nil || b.requests() != 1 {
-		t.Errorf("a backup that breaks off: %v, then %d requests to the other node", err, b.requests()-1)
-	}
 }
 
 // Restore follows its job through errors of the node, and starts another one only if the first was interrupted.
 func TestRestoreFollowsItsJob(t *testing.T) {
-	started, done := body(202, `{"id":"a","state":"copying"}`), body(200, `{"id":"a","state":"done","result":{"index":3}}`)
-	failed := func(reason string) http.HandlerFunc {
-		return body(200, `{"id":"a","state":"failed","reason":"`+reason+`"}`)
-	}
-	for want, script := range map[string][]http.HandlerFunc{
-		"copying preparing done":      {started, noLeader, body(200, `{"id":"a","state":"preparing"}`), done},
-		"copying failed copying done": {started, failed("interrupted"), started, done},
-		"copying failed not_restored": {started, failed("canceled")},
-		"copying unknown":             {started, problem(401, "unauthorized"), problem(401, "unauthorized")},
-	} {
-		var got []string
-		node := newScript(t, script...)
-		result, err := newClient(t, node.URL).Restore(t.Context(), strings.NewReader("x"), 1, 0,
-			client.WithRestoreProgress(func(job client.RestoreJob) { got = append(got, job.State) }))
-		switch {
-		case errors.Is(err, client.ErrOutcomeUnknown):
-			got = append(got, "unknown")
-		case client.HasCode(err, client.CodeNotRestored):
-			got = append(got, "not_restored")
-		case err != nil || result.Meta.Index != 3:
-			t.Errorf("%s: %+v, %v", want, result, err)
+	onStage(t, func(t *testing.T, on *stage) {
+		started, done := body(202, `{"id":"a","state":"copying"}`), body(200, `{"id":"a","state":"done","result":{"index":3}}`)
+		failed := func(reason string) http.HandlerFunc {
+			return body(200, `{"id":"a","state":"failed","reason":"`+reason+`"}`)
 		}
-		if strings.Join(got, " ") != want || node.requests() != len(script) {
-			t.Errorf("%q after %d requests, want %s", got, node.requests(), want)
+		for want, script := range map[string][]http.HandlerFunc{
+			"copying preparing done":      {started, noLeader, body(200, `{"id":"a","state":"preparing"}`), done},
+			"copying failed copying done": {started, failed("interrupted"), started, done},
+			"copying failed not_restored": {started, failed("canceled")},
+			"copying unknown":             {started, problem(401, "unauthorized"), problem(401, "unauthorized")},
+		} {
+			var got []string
+			node := on.script(script...)
+			result, err := on.client(node.URL).Restore(t.Context(), strings.NewReader("x"), 1, 0,
+				client.WithRestoreProgress(func(job client.RestoreJob) { got = append(got, job.State) }))
+			switch {
+			case errors.Is(err, client.ErrOutcomeUnknown):
+				got = append(got, "unknown")
+			case client.HasCode(err, client.CodeNotRestored):
+				got = append(got, "not_restored")
+			case err != nil || result.Meta.Index != 3:
+				t.Errorf("%s: %+v, %v", want, result, err)
+			}
+			if strings.Join(got, " ") != want || node.requests() != len(script) {
+				t.Errorf("%q after %d requests, want %s", got, node.requests(), want)
+			}
 		}
-	}
+	})
 }

@@ -32,10 +32,9 @@ const goneEvent = `0 gone {"status":410,"code":"watch_gone","detail":"list"}`
 var errEnough = errors.New("enough")
 
 // watched runs a Watch until the event with the id last, or its error.
-func watched(t *testing.T, after, last string, addrs ...string) (ids []string, err error) {
-	t.Helper()
-	c := newClient(t, addrs...)
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+func (on *stage) watched(after, last string, addrs ...string) (ids []string, err error) {
+	c := on.client(addrs...)
+	ctx, cancel := context.WithTimeout(on.t.Context(), 30*time.Second)
 	defer cancel()
 	err = c.Watch(ctx, after, func(e client.Event) error {
 		if ids = append(ids, e.ID); e.ID == last {
@@ -63,92 +62,103 @@ func wantEqual(t *testing.T, got, want []string) {
 }
 
 func TestWatchEvents(t *testing.T) {
-	node := newScript(t, events(
-		`7 index {"index":7,"age_ms":1500}`,
-		`8-0 created {"key":"abc","url":"https://a.example/","tags":["x"]}`,
-		`8 later {"some":"thing"}`,
-		`8 changed {"key":"abc","url":"https://b.example/"}`,
-		`9 deleted {"key":"abc","index":9}`))
-	c := newClient(t, node.URL)
-	var got []client.Event
-	err := c.Watch(t.Context(), "", func(e client.Event) error {
-		if got = append(got, e); e.Kind == client.LinkDeleted {
-			return errEnough
+	onStage(t, func(t *testing.T, on *stage) {
+		node := on.script(events(
+			`7 index {"index":7,"age_ms":1500}`,
+			`8-0 created {"key":"abc","url":"https://a.example/","tags":["x"]}`,
+			`8 later {"some":"thing"}`,
+			`8 changed {"key":"abc","url":"https://b.example/"}`,
+			`9 deleted {"key":"abc","index":9}`))
+		c := on.client(node.URL)
+		var got []client.Event
+		err := c.Watch(t.Context(), "", func(e client.Event) error {
+			if got = append(got, e); e.Kind == client.LinkDeleted {
+				return errEnough
+			}
+			return nil
+		})
+		if err != errEnough || len(got) != 4 {
+			t.Fatal(got, err)
 		}
-		return nil
+		if e := got[0]; e.Kind != client.LogIndex || e.Index != 7 || e.Age != 1500*time.Millisecond {
+			t.Error(e)
+		}
+		if e := got[1]; e.ID != "8-0" || e.Kind != client.LinkCreated || e.Key != "abc" || e.Link.URL != "https://a.example/" {
+			t.Error(e)
+		}
+		if e := got[3]; e.ID != "9" || e.Key != "abc" || e.Link != nil || e.Index != 9 {
+			t.Error(e)
+		}
 	})
-	if err != errEnough || len(got) != 4 {
-		t.Fatal(got, err)
-	}
-	if e := got[0]; e.Kind != client.LogIndex || e.Index != 7 || e.Age != 1500*time.Millisecond {
-		t.Error(e)
-	}
-	if e := got[1]; e.ID != "8-0" || e.Kind != client.LinkCreated || e.Key != "abc" || e.Link.URL != "https://a.example/" {
-		t.Error(e)
-	}
-	if e := got[3]; e.ID != "9" || e.Key != "abc" || e.Link != nil || e.Index != 9 {
-		t.Error(e)
-	}
 }
 
 // If a stream ends, a node does not respond or a node is busy, the next one is asked for the changes after
 // the last event.
 func TestWatchGoesOnElsewhere(t *testing.T) {
-	first := newScript(t, events(`5 index {"index":5}`, `6 deleted {"key":"a"}`), problem(503, "busy"))
-	second := newScript(t, events(`6 index {"index":6}`, `7-0 deleted {"key":"b"}`), events(`7-1 deleted {"key":"c"}`))
-	ids, err := watched(t, "", "7-1", first.URL, refusing(t), second.URL)
-	if err != errEnough {
-		t.Error(err)
-	}
-	wantEqual(t, ids, []string{"5", "6", "6", "7-0", "7-1"})
-	wantEqual(t, first.afters(), []string{"", "7-0"})
-	wantEqual(t, second.afters(), []string{"6", "7-0"})
+	onStage(t, func(t *testing.T, on *stage) {
+		first := on.script(events(`5 index {"index":5}`, `6 deleted {"key":"a"}`), problem(503, "busy"))
+		second := on.script(events(`6 index {"index":6}`, `7-0 deleted {"key":"b"}`), events(`7-1 deleted {"key":"c"}`))
+		ids, err := on.watched("", "7-1", first.URL, refusing, second.URL)
+		if err != errEnough {
+			t.Error(err)
+		}
+		wantEqual(t, ids, []string{"5", "6", "6", "7-0", "7-1"})
+		wantEqual(t, first.afters(), []string{"", "7-0"})
+		wantEqual(t, second.afters(), []string{"6", "7-0"})
+	})
 }
 
 // Clients only have to list the links again if no node has the next changes.
 func TestWatchGone(t *testing.T) {
-	first := newScript(t, events(`5 index {"index":5}`, goneEvent), problem(410, "watch_gone"))
-	second := newScript(t, problem(410, "watch_gone"))
-	third := newScript(t, events(`6 deleted {"key":"a"}`, goneEvent), problem(410, "watch_gone"))
-	ids, err := watched(t, "4", "", first.URL, second.URL, third.URL)
-	if !client.HasCode(err, "watch_gone") {
-		t.Error(err)
-	}
-	wantEqual(t, ids, []string{"5", "6"})
-	wantEqual(t, first.afters(), []string{"4", "6"})
-	wantEqual(t, second.afters(), []string{"5", "6"})
-	wantEqual(t, third.afters(), []string{"5"}) // not asked in the second round, because it has already said so
+	onStage(t, func(t *testing.T, on *stage) {
+		first := on.script(events(`5 index {"index":5}`, goneEvent), problem(410, "watch_gone"))
+		second := on.script(problem(410, "watch_gone"))
+		third := on.script(events(`6 deleted {"key":"a"}`, goneEvent), problem(410, "watch_gone"))
+		ids, err := on.watched("4", "", first.URL, second.URL, third.URL)
+		if !client.HasCode(err, "watch_gone") {
+			t.Error(err)
+		}
+		wantEqual(t, ids, []string{"5", "6"})
+		wantEqual(t, first.afters(), []string{"4", "6"})
+		wantEqual(t, second.afters(), []string{"5", "6"})
+		wantEqual(t, third.afters(), []string{"5"}) // not asked in the second round, because it has already said so
+	})
 }
 
 // A node that is restarting may have changes that another one no longer has.
 func TestWatchWaitsForTheLastNode(t *testing.T) {
-	first := newScript(t, problem(410, "watch_gone"))
-	second := newScript(t, problem(503, "stopped"), hangUp, events(`6 deleted {"key":"a"}`))
-	if ids, err := watched(t, "5", "6", first.URL, second.URL); err != errEnough {
-		t.Error(ids, err)
-	}
+	onStage(t, func(t *testing.T, on *stage) {
+		first := on.script(problem(410, "watch_gone"))
+		second := on.script(problem(503, "stopped"), hangUp, events(`6 deleted {"key":"a"}`))
+		if ids, err := on.watched("5", "6", first.URL, second.URL); err != errEnough {
+			t.Error(ids, err)
+		}
+	})
 }
 
 // Nodes that lacked the changes are asked again after another node had them.
 func TestWatchForgetsWhoHadNothing(t *testing.T) {
-	first := newScript(t, problem(410, "watch_gone"), problem(503, "busy"))
-	second := newScript(t, events(`6 deleted {"key":"a"}`), events(`7 deleted {"key":"b"}`))
-	if ids, err := watched(t, "5", "7", first.URL, second.URL); err != errEnough {
-		t.Error(ids, err)
-	}
+	onStage(t, func(t *testing.T, on *stage) {
+		first := on.script(problem(410, "watch_gone"), problem(503, "busy"))
+		second := on.script(events(`6 deleted {"key":"a"}`), events(`7 deleted {"key":"b"}`))
+		if ids, err := on.watched("5", "7", first.URL, second.URL); err != errEnough {
+			t.Error(ids, err)
+		}
+	})
 }
 
 func TestWatchRefused(t *testing.T) {
-	t.Parallel() // it mostly waits
-	for code, status := range map[string]int{"unauthorized": 401, "invalid_request": 400, "not_found": 404} {
-		node, other := newScript(t, problem(status, code)), newScript(t, events())
-		if _, err := watched(t, "", "", node.URL, other.URL); !client.HasCode(err, code) || other.requests() != 0 {
-			t.Errorf("%s: %v", code, err)
+	onStage(t, func(t *testing.T, on *stage) {
+		for code, status := range map[string]int{"unauthorized": 401, "invalid_request": 400, "not_found": 404} {
+			node, other := on.script(problem(status, code)), on.script(events())
+			if _, err := on.watched("", "", node.URL, other.URL); !client.HasCode(err, code) || other.requests() != 0 {
+				t.Errorf("%s: %v", code, err)
+			}
 		}
-	}
-	if _, err := watched(t, "", "", refusing(t)); !errors.Is(err, client.ErrUnreachable) {
-		t.Error(err)
-	}
+		if _, err := on.watched("", "", refusing); !errors.Is(err, client.ErrUnreachable) {
+			t.Error(err)
+		}
+	})
 }
 
 // A node without a leader has enough time to say so.
@@ -165,40 +175,41 @@ func TestWatchWithoutALeader(t *testing.T) {
 
 // A node that is cut off is replaced by another one, unless all are cut off.
 func TestWatchLeavesAStaleNode(t *testing.T) {
-	const stale, fresh = `5 index {"index":5,"age_ms":60000}`, `5 index {"index":5,"age_ms":0}`
-	cut, well := newScript(t, events(fresh, stale, `9 deleted {"key":"no"}`)), newScript(t, events(fresh, `6 deleted {"key":"a"}`))
-	ids, err := watched(t, "", "6", cut.URL, well.URL)
-	if err != errEnough {
-		t.Error(err)
-	}
-	wantEqual(t, ids, []string{"5", "5", "5", "6"})
-	both := newScript(t, events(stale, stale, `6 deleted {"key":"a"}`))
-	if ids, err = watched(t, "", "6", cut.URL, both.URL); err != errEnough {
-		t.Error(err)
-	}
-	wantEqual(t, ids, []string{"5", "5", "5", "5", "6"})
+	onStage(t, func(t *testing.T, on *stage) {
+		const stale, fresh = `5 index {"index":5,"age_ms":60000}`, `5 index {"index":5,"age_ms":0}`
+		cut, well := on.script(events(fresh, stale, `9 deleted {"key":"no"}`)), on.script(events(fresh, `6 deleted {"key":"a"}`))
+		ids, err := on.watched("", "6", cut.URL, well.URL)
+		if err != errEnough {
+			t.Error(err)
+		}
+		wantEqual(t, ids, []string{"5", "5", "5", "6"})
+		both := on.script(events(stale, stale, `6 deleted {"key":"a"}`))
+		if ids, err = on.watched("", "6", cut.URL, both.URL); err != errEnough {
+			t.Error(err)
+		}
+		wantEqual(t, ids, []string{"5", "5", "5", "5", "6"})
+	})
 }
 
 func TestWatchEndsWithItsContext(t *testing.T) {
-	held := make(chan struct{})
-	node := newScript(t, func(w http.ResponseWriter, r *http.Request) {
-		events(`5 index {"index":5}`)(w, r)
-		w.(http.Flusher).Flush()
-		close(held)
-		<-r.Context().Done()
+	onStage(t, func(t *testing.T, on *stage) {
+		held := make(chan struct{})
+		node := on.script(func(w http.ResponseWriter, r *http.Request) {
+			events(`5 index {"index":5}`)(w, r)
+			w.(http.Flusher).Flush()
+			close(held)
+			<-r.Context().Done()
+		})
+		c := on.clientWithin(time.Nanosecond, node.URL) // does not apply to a watch
+		ctx, cancel := context.WithCancel(t.Context())
+		go func() {
+			<-held
+			cancel()
+		}()
+		if err := c.Watch(ctx, "", func(client.Event) error { return nil }); !errors.Is(err, context.Canceled) {
+			t.Error(err)
+		}
 	})
-	c, err := client.New(client.Config{Addrs: []string{node.URL}, Timeout: time.Nanosecond}) // does not apply to a watch
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	go func() {
-		<-held
-		cancel()
-	}()
-	if err := c.Watch(ctx, "", func(client.Event) error { return nil }); !errors.Is(err, context.Canceled) {
-		t.Error(err)
-	}
 }
 
 // byFunc responds without a network, for virtual time.
