@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/ports"
 )
 
@@ -51,9 +52,13 @@ func TestRecoveryIsRefusedWhileAMemberAnswers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			view := newSurvivorView(t.Context(), http.DefaultClient, cluster.Survivor{Node: "n1", Members: []cluster.SurvivorMember{
+			web := &http.Client{}
+			if name == "says nothing" { // all others answer at once, or as soon as a busy machine lets them
+				web.Timeout = 50 * time.Millisecond
+			}
+			view := newSurvivorView(t.Context(), web, cluster.Survivor{Node: "n1", Members: []cluster.SurvivorMember{
 				{ID: "n1"}, {ID: "n2", HTTP: "http://" + nobody, Cluster: nobody}, {ID: "n3", HTTP: c.http, Cluster: c.cluster},
-			}}, remote.ProbeTimeout)
+			}}, check.Patience)
 			err := view.checkMajorityLost()
 			if (err == nil) != (c.want == "") || err != nil && (!strings.Contains(err.Error(), c.want) || !strings.HasPrefix(err.Error(), "n3 ")) {
 				t.Errorf("refusal %v, want %q; members %+v", err, c.want, view.Members)

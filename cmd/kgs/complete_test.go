@@ -5,12 +5,14 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/ports"
 )
 
@@ -64,7 +66,12 @@ func TestComplete(t *testing.T) {
 
 func checkCompletion(t *testing.T, args, want string) {
 	t.Helper()
-	got := kgs.Run(t, "", append([]string{cobra.ShellCompRequestCmd}, strings.Split(args, " ")...)...)
+	var got clitest.Result
+	check.AwaitTrue(t, "a completion that a busy machine does not delay until it gives up", func() bool {
+		began := time.Now()
+		got = kgs.Run(t, "", append([]string{cobra.ShellCompRequestCmd}, strings.Split(args, " ")...)...)
+		return time.Since(began) < time.Second
+	})
 	if text := strings.Join(strings.Split(strings.TrimSpace(got.Stdout), "\n"), " "); got.Code != cli.ExitOK || text != want {
 		t.Errorf("%q: %q, want %q (%+v)", args, text, want, got)
 	}

@@ -149,18 +149,18 @@ func TestOtherUsersCannotReadTheData(t *testing.T) {
 	if got := kgs.Run(t, "", "token", "create", "--role", "read", "--name", "alice ", "--addr", node.URL); got.Code != cli.ExitServer {
 		t.Errorf("an owner that looks like another: %+v", got)
 	}
-	err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
-		if err != nil || filepath.Dir(path) != dir {
-			return err
-		}
-		info, err := e.Info()
-		if err == nil && info.Mode().Perm()&0o077 != 0 {
-			t.Errorf("%s: %s", path, info.Mode())
-		}
-		return err
-	})
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		t.Error(err)
+	}
+	for _, e := range entries {
+		switch info, err := e.Info(); {
+		case errors.Is(err, fs.ErrNotExist): // the node has renamed a temporary file
+		case err != nil:
+			t.Error(err)
+		case info.Mode().Perm()&0o077 != 0:
+			t.Errorf("%s: %s", e.Name(), info.Mode())
+		}
 	}
 	if node.Stop(); strings.Count(node.Log.String(), "admin action") != 2 { // whatever the log level
 		t.Error("not one audit line for each request")

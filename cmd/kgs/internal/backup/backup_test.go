@@ -3,7 +3,6 @@ package backup
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -139,14 +138,39 @@ func TestSnapshotRestore(t *testing.T) {
 	if query != "floor=a%3D5&floor=b%3D7&floor=99" || key != "mine" || got.Stderr != "warning: take care\n" {
 		t.Errorf("query %q, key %q, %+v", query, key, got)
 	}
-	status, answer = 504, `{"status":504,"code":"outcome_unknown","title":"T"}`
-	got = kgs.Run(t, "", "snapshot", "restore", goldenBackup, "--addr", url, "--timeout", "300ms")
-	if clitest.CheckOneLine(t, got.Stderr, "outcome_unknown", fmt.Sprintf("--idempotency-key %s", key)); got.Code != cli.ExitServer {
-		t.Errorf("%+v", got)
-	}
 	status, answer = 409, `{"status":409,"code":"not_restored","title":"T","detail":"name a floor"}`
 	got = kgs.Run(t, "", "snapshot", "restore", goldenBackup, "--addr", url)
 	if clitest.CheckOneLine(t, got.Stderr, "not_restored", "name a floor"); got.Code != cli.ExitServer || strings.Contains(got.Stderr, "idempotency") {
+		t.Errorf("%+v", got)
+	}
+}
+
+// A restore that ends without an answer says how to repeat it.
+func TestSnapshotRestoreWithUnknownOutcome(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	keys := make(chan string, 1)
+	url := clitest.API(t, map[string]http.HandlerFunc{"PUT /v1/cluster/snapshot": func(w http.ResponseWriter, r *http.Request) {
+		io.Copy(io.Discard, r.Body) // otherwise the server does not notice that the client disconnects
+		select {
+		case keys <- r.Header.Get("Idempotency-Key"):
+			clitest.Answer(504, `{"status":504,"code":"outcome_unknown","title":"T"}`)(w, r)
+		default: // a retry
+			interrupt()
+			<-r.Context().Done()
+		}
+	}})
+	got := kgs.RunContext(ctx, "", "snapshot", "restore", goldenBackup, "--addr", url)
+	if len(keys) == 0 || got.Code != cli.ExitServer {
+		t.Fatalf("%+v", got)
+	}
+	clitest.CheckOneLine(t, got.Stderr, "outcome_unknown", "--idempotency-key "+<-keys)
+}
+
+func TestSnapshotRestoreTimesOut(t *testing.T) {
+	silent := clitest.API(t, map[string]http.HandlerFunc{"/": func(http.ResponseWriter, *http.Request) { <-t.Context().Done() }})
+	got := kgs.Run(t, "", "snapshot", "restore", goldenBackup, "--addr", silent, "--timeout", "10ms")
+	if clitest.CheckOneLine(t, got.Stderr, "deadline exceeded"); got.Code != cli.ExitServer {
 		t.Errorf("%+v", got)
 	}
 }

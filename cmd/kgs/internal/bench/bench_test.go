@@ -3,11 +3,11 @@ package bench
 import (
 	"context"
 	"encoding/json"
-	"io"
 	"net/http"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
@@ -114,14 +114,15 @@ func TestBenchFailures(t *testing.T) {
 
 // If the cluster answers no request after the warm-up, the command fails and shows no rates.
 func TestBenchUnanswered(t *testing.T) {
-	url := benchAPI(t, map[string]http.HandlerFunc{"POST /v1/links": func(_ http.ResponseWriter, r *http.Request) {
-		io.Copy(io.Discard, r.Body) // otherwise the server does not notice that the client disconnects
-		<-r.Context().Done()
+	url := benchAPI(t, map[string]http.HandlerFunc{"POST /v1/links": func(http.ResponseWriter, *http.Request) {
+		time.Sleep(201 * time.Millisecond) // until the run is over
+		panic(http.ErrAbortHandler)
 	}})
 	for _, pace := range []string{"", "--rate 10"} {
 		t.Run(pace, func(t *testing.T) {
 			t.Parallel()
-			line := "bench create --clients 2 --warmup 500ms --duration 50ms --timeout 500ms --addr " + url + " " + pace
+			// With a longer duration, a client that starts late could send a request that counts.
+			line := "bench create --clients 2 --warmup 200ms --duration 1ns --addr " + url + " " + pace
 			got := kgs.Run(t, "", strings.Fields(line)...)
 			if got.Code != cli.ExitServer || !strings.HasPrefix(got.Stdout, "requests  0 in ") {
 				t.Errorf("%s: %+v", line, got)

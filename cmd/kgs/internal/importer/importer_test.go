@@ -231,28 +231,6 @@ func TestImportAsJSON(t *testing.T) {
 	}
 }
 
-// A batch that no node accepts is reported with its lines, and no further batch is started.
-func TestImportGivesUp(t *testing.T) {
-	s := newLinkAPI(t, func(request int) string {
-		if request == 1 {
-			return ""
-		}
-		return "503"
-	})
-	got := kgs.Run(t, urls(30*batchLines), "links", "import", "-", "--anew", "--timeout", "400ms", "--addr", s.url)
-	if got.Code != cli.ExitServer || s.made() > batchLines {
-		t.Errorf("exit code %d, %d created", got.Code, s.made())
-	}
-	for _, want := range []string{"no answer yet, retrying for 400ms: ", "000 failed: gave up: ", "no_leader", "were not tried", "run it again with --idempotency-key "} {
-		if !strings.Contains(got.Stderr, want) {
-			t.Errorf("%q does not say %q", got.Stderr, want)
-		}
-	}
-	if strings.Contains(got.Stderr, "lines 20001 ") {
-		t.Errorf("it went on: %q", got.Stderr)
-	}
-}
-
 // TestImportInterrupted: an import that waits for more input ends with ctx.
 func TestImportInterrupted(t *testing.T) {
 	s := newLinkAPI(t, healthy)

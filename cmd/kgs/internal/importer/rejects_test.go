@@ -20,17 +20,21 @@ func TestImportKeepsOldRejects(t *testing.T) {
 		file, kept string // afterwards
 		fault      func(int) string
 		rows       string
+		timeout    string
 	}{
-		"no row is refused": {corrected, "", healthy, "http://a/\n"},
-		"no node answers":   {corrected, "", func(int) string { return "503" }, "http://a/\n"},
-		"a row is refused":  {"reason,url\nline 2: invalid_url: Bad URL,ftp://b/\n", corrected, healthy, "http://a/\nftp://b/\n"},
+		"no row is refused": {corrected, "", healthy, "http://a/\n", "1m0s"},
+		"no node answers":   {corrected, "", func(int) string { return "503" }, "http://a/\n", "50ms"},
+		"a row is refused":  {"reason,url\nline 2: invalid_url: Bad URL,ftp://b/\n", corrected, healthy, "http://a/\nftp://b/\n", "1m0s"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := clitest.WriteFile(t, corrected)
 			if err := os.WriteFile(path+".1", []byte("older"), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			got := kgs.Run(t, tt.rows, "links", "import", "-", "--rejects", path, "--timeout", "300ms", "--addr", newLinkAPI(t, tt.fault).url)
+			got := kgs.Run(t, tt.rows, "links", "import", "-", "--rejects", path, "--timeout", tt.timeout, "--addr", newLinkAPI(t, tt.fault).url)
+			if strings.Contains(got.Stderr, "no answer yet, retrying for "+tt.timeout) != (tt.fault(1) != "") {
+				t.Error(got.Stderr)
+			}
 			file, _ := os.ReadFile(path)
 			older, _ := os.ReadFile(path + ".1")
 			kept, _ := os.ReadFile(path + ".2")

@@ -31,7 +31,7 @@ func TestWatchTerminal(t *testing.T) {
 	moved := strings.ReplaceAll(clitest.Status, `"leader":"n1","term":3`, `"leader":"n2","term":4`)
 	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.AnswerInTurn(stop, clitest.Status, moved)})
 	s := clitest.NewTerminal(t, 200)
-	if code := kgs.RunIO(ctx, []string{"cluster", "status", "--watch=100ms", "--addr", url}, nil, s.TTY, s.TTY); code != cli.ExitOK {
+	if code := kgs.RunIO(ctx, []string{"cluster", "status", "--watch=100ms", "--timeout=1m", "--addr", url}, nil, s.TTY, s.TTY); code != cli.ExitOK {
 		t.Errorf("exit code %d", code)
 	}
 	text := s.Close()

@@ -28,7 +28,7 @@ func TestWatchPiped(t *testing.T) {
 	} {
 		ctx, stop := context.WithCancel(t.Context())
 		url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.AnswerInTurn(stop, first, later, later, moved, moved)})
-		got := kgs.RunContext(ctx, "", "cluster", "status", "--watch=100ms", "--format", format, "--addr", url)
+		got := kgs.RunContext(ctx, "", "cluster", "status", "--watch=100ms", "--timeout=1m", "--format", format, "--addr", url)
 		if got.Code != cli.ExitOK || got.Stderr != "" || !regexp.MustCompile(want).MatchString(got.Stdout) || strings.Count(got.Stdout, "leader n")+strings.Count(got.Stdout, `"term"`) != 2 {
 			t.Errorf("%s: %+v\nwant %s", format, got, want)
 		}
@@ -58,7 +58,7 @@ func TestWatchUnreachable(t *testing.T) {
 	defer stop()
 	dead := "http://" + ports.Reserve(t)
 	url := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": clitest.AnswerInTurn(stop, clitest.Status)})
-	got := kgs.RunContext(ctx, "", "cluster", "status", "--watch=100ms", "--addr", dead+","+url)
+	got := kgs.RunContext(ctx, "", "cluster", "status", "--watch=100ms", "--timeout=1m", "--addr", dead+","+url)
 	if got.Code != cli.ExitOK || !strings.Contains(got.Stdout, "leader n1   term 3") {
 		t.Errorf("one of two addresses: %+v", got)
 	}
