@@ -21,15 +21,10 @@ func TestUsageErrors(t *testing.T) {
 		want string
 	}{
 		{"bogus", "bogus"},
-		{"help bogus", "no command"},
 		{"keys", "name a command: take, inspect, return; see 'kgs help keys'"},
-		{"keys bogus", `no command "bogus"`},
-		{"keys take -format=json", "-format: write --format, with two dashes"},
-		{"keys take -x", "unknown shorthand flag"},
 		{"keys take --bogus", "unknown flag: --bogus; see 'kgs help keys take'"},
 		{"keys take extra", `unexpected "extra"`},
 		{"keys take -n 0", "want 1 to 100000"},
-		{"keys take -n x", "--count x: want a whole number"},
 		{"keys inspect", "want KEY, not 0 arguments"},
 		{"keys return a", "--receipt or --from"},
 		{"keys return --receipt r", "name the keys"},

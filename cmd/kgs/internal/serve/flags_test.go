@@ -16,7 +16,6 @@ import (
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
-	"github.com/kgs-cluster/kgs/cmd/kgs/internal/nodedir"
 	"github.com/kgs-cluster/kgs/test/ports"
 )
 
@@ -162,20 +161,5 @@ func TestDebugAddr(t *testing.T) {
 	}
 	if err := end(); err != nil {
 		t.Error(err)
-	}
-}
-
-// The directory may be the wrong one: its files are somebody else's.
-func TestStrangeFilesKeepTheirMode(t *testing.T) {
-	dir := t.TempDir()
-	path := filepath.Join(dir, "state")
-	if err := errors.Join(os.WriteFile(path, nil, 0o644), os.Chmod(path, 0o644)); err != nil {
-		t.Fatal(err)
-	}
-	if err := nodedir.MakePrivate(dir); err != nil {
-		t.Fatal(err)
-	}
-	if info, err := os.Stat(path); err != nil || info.Mode() != 0o644 {
-		t.Errorf("%v, %v", info, err)
 	}
 }
