@@ -150,6 +150,7 @@ func TestPHPSDKReadsLists(t *testing.T) {
 func TestShlinkQueries(t *testing.T) {
 	s := serverOf(t, newLibrary(13))
 	for query, want := range map[string]string{
+		"orderBy[dateCreated]=ASC&orderBy[longUrl]=DESC&orderBy[shortCode]=DESC&itemsPerPage=2": "12,11 1/7 13",
 		"orderBy[dateCreated]=ASC&itemsPerPage=2":                                               "12,11 1/7 13",
 		"orderBy=visitsCount-DESC&itemsPerPage=2&unknown=1&page=":                               "9,8 1/7 13",
 		"tags[0]=Even&tags[1]=&tags[10]=three&tagsMode=all":                                     "0,6,12 1/1 3",

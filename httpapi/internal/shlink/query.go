@@ -2,6 +2,7 @@ package shlink
 
 import (
 	"cmp"
+	"maps"
 	"net/url"
 	"slices"
 	"strconv"
@@ -118,7 +119,7 @@ var legacyOrders = map[string]string{"visitsCount": "visits", "visitCount": "vis
 
 // orderOf returns the orderBy parameter. Before version 3, Shlink's clients wrote orderBy[title]=DESC.
 func orderOf(query url.Values) string {
-	for key := range query {
+	for _, key := range slices.Sorted(maps.Keys(query)) { // of several, all pages must use the same one
 		if name, ok := strings.CutPrefix(key, "orderBy["); ok {
 			return strings.TrimSuffix(name, "]") + "-" + query.Get(key)
 		}
