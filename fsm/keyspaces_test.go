@@ -180,8 +180,9 @@ func TestClaimingIsSpreadOverEntries(t *testing.T) {
 // in which order they and the aliases are created.
 func TestKeyspacesNeverShareKeys(t *testing.T) {
 	t.Parallel()
-	accepted := 0
+	runs, accepted := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
+		runs++
 		d := emptyDriver(t)
 		defer d.close()
 		init := testInit()
@@ -236,8 +237,8 @@ func TestKeyspacesNeverShareKeys(t *testing.T) {
 			}
 		}
 	})
-	if accepted < 50 {
-		t.Errorf("only %d key spaces were created", accepted)
+	if accepted < 2*runs {
+		t.Errorf("only %d key spaces were created in %d runs", accepted, runs)
 	}
 }
 

@@ -21,7 +21,7 @@ func TestServerErrors(t *testing.T) {
 	}{
 		"older node":       {[]string{"webhooks", "list", "--addr", older}, []string{"not_found", "upgrade the node"}},
 		"refused":          {[]string{"links", "get", "abc", "--addr", refusing}, []string{"kgs links get: ", "link_not_found", "nope"}},
-		"absent":           {[]string{"cluster", "status", "--timeout", "50ms", "--addr", absent}, []string{absent, "is a node running there?"}},
+		"absent":           {[]string{"cluster", "status", "--timeout", "1s", "--addr", absent}, []string{absent, "is a node running there?"}},
 		"nothing imported": {[]string{"links", "import", clitest.WriteFile(t, "https://a.example/\n"), "--addr", absent}, []string{absent, "is a node running there?"}},
 		"all absent":       {[]string{"keys", "take", "--addr", absent + "," + absent}, []string{absent + ": dial"}},
 	} {

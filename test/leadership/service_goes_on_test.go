@@ -67,6 +67,7 @@ func TestP9_RedirectsGoOnWithoutAMajority(t *testing.T) {
 				t.Fatalf("redirect: %v, %v", link, err)
 			}
 		}
+		time.Sleep(time.Millisecond) // no virtual time need have passed since the last heartbeat
 		if age, leading := last.Age(); leading || age <= 0 {
 			t.Errorf("the answer's age is %s, leading: %v", age, leading)
 		}

@@ -71,3 +71,11 @@ func TestARowThatCannotBeDecodedIsDamage(t *testing.T) {
 	txntest.Equal(t, scanning.Decode([]byte{0xff}, &pb.Link{}), false)
 	txntest.Equal(t, scanning.Err() != nil, true)
 }
+
+func TestAnErrorOfTheBatchComesFirst(t *testing.T) {
+	tx := &txn.Txn{Batch: txntest.New(t).DB.NewBatch()}
+	defer tx.Batch.Close()
+	tx.Fail(errors.New("a consequence"))
+	tx.Batch.Put(store.Links, []byte("k"), make([]byte, store.MaxRow))
+	txntest.Equal(t, errors.Is(tx.Err(), store.ErrMisuse), true)
+}
