@@ -94,7 +94,7 @@ var assorted = []bug{
 			{"httpapi/internal/linkjson/decode.go", "			Url: *f.URL, Title", "			Url: strings.Replace(*f.URL, \":443/\", \"/\", 1), Title"},
 			{"httpapi/internal/linkjson/decode.go", "	\"net/http\"\n", "	\"net/http\"\n	\"strings\"\n"}}},
 	{name: "delete-lost", words: "a deletion is acknowledged and not stored",
-		edits: []edit{{"fsm/internal/linktable/change.go", "	t.bury(key, link, t.tombstone(link))\n", ""}}},
+		edits: []edit{{"fsm/internal/linktable/change.go", "	t.bury(key, link, t.tombstone(link))\n", "	_ = link\n"}}},
 	{name: "deleted-key-comes-back", words: "a deletion leaves no tombstone",
 		edits: []edit{{"fsm/internal/linktable/change.go", "	t.put(changelog.Deleted, key, tombstone)\n", "	t.tx.Batch.Delete(store.Links, []byte(key))\n"},
 			{"fsm/internal/linktable/change.go", "	\"github.com/kgs-cluster/kgs/internal/cmdset\"\n", "	\"github.com/kgs-cluster/kgs/internal/cmdset\"\n	\"github.com/kgs-cluster/kgs/store\"\n"}}},
