@@ -47,6 +47,10 @@ func (o *Op) signature() string {
 		return "take under " + o.Idempotency
 	case Restore:
 		return "restore" // of which backup, the log does not say
+	case Create:
+		link := *o // a node replaces a long receipt with one for the link's key
+		link.Receipt = fmt.Sprint(o.Receipt != "")
+		return link.body() + o.Idempotency
 	}
 	return o.body() + o.Idempotency
 }
