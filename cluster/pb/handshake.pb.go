@@ -31,8 +31,8 @@ type Hello struct {
 	NodeId    string `protobuf:"bytes,2,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	// Drawn when the data directory was made: tells a node from its wiped self.
 	DiskId string `protobuf:"bytes,3,opt,name=disk_id,json=diskId,proto3" json:"disk_id,omitempty"`
-	// Index and term of the log entry up to which this node's own state has it as a
-	// member with this disk; 0: it has not. A node that knows less of the log takes its word.
+	// Index and term of the log entry up to which this node's own state lists it with
+	// this disk, even as removed; 0: it does not. A node that knows less of the log takes its word.
 	MemberAt   uint64 `protobuf:"varint,4,opt,name=member_at,json=memberAt,proto3" json:"member_at,omitempty"`
 	MemberTerm uint64 `protobuf:"varint,7,opt,name=member_term,json=memberTerm,proto3" json:"member_term,omitempty"`
 	// Only builds before command set 7 send these, and judge a node only if it does.

@@ -13,7 +13,7 @@ type Card struct {
 	ClusterID string // "" until the node knows its cluster
 	NodeID    string
 	DiskID    string
-	// MemberAt and MemberTerm are the position of the node's state if that lists it as a member with this disk.
+	// MemberAt and MemberTerm are the position of the node's state if that lists this disk, even as removed.
 	MemberAt, MemberTerm uint64
 
 	Process      uint64   // random for each process, and never 0

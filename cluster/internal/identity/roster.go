@@ -56,9 +56,10 @@ func (r *Roster) stateRow(id string) (row *pb.Node, at raftlog.Position, err err
 	return row, at, proto.Unmarshal(value, row)
 }
 
-// MemberAt returns the position of the state if that lists the directory as a member, and otherwise zero.
+// MemberAt returns the position of the state if that lists the directory, and otherwise zero. A directory that is
+// listed as removed counts too: with zero, its peers would take it for a new one, and advise to remove its successor.
 func (r *Roster) MemberAt(name Name) raftlog.Position {
-	if row, at, err := r.stateRow(name.Node); err == nil && row.GetDiskId() == name.Disk && !row.GetRemoved() {
+	if row, at, err := r.stateRow(name.Node); err == nil && row.GetDiskId() == name.Disk {
 		return at
 	}
 	return raftlog.Position{}

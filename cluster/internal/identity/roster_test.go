@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -79,6 +80,16 @@ func TestRosterFollowsTheLog(t *testing.T) {
 	write(4, 2, remove)
 	apply(4)
 	expect("removed", "a", true, 4)
+
+	// Raft may send a node its own removal. It must still be told that it was removed, not that its id is taken.
+	for disk, want := range map[string]Reason{"a": Removed, "new": Occupied} {
+		at := roster.MemberAt(Name{Node: "n3", Disk: disk})
+		peer := Card{NodeID: "n3", DiskID: disk, MemberAt: at.Index, MemberTerm: at.Term}
+		successor := Row{Listed: true, Disk: "b", At: raftlog.Position{Index: 5, Term: 2}}
+		if got := Judge(Card{NodeID: "n1"}, Knowledge{Row: successor}, Meeting{Peer: peer}); got == nil || got.Reason != want {
+			t.Errorf("disk %s: %v; want %s", disk, got, want)
+		}
+	}
 }
 
 // replacedLog replaces entries with those of a new leader while the log is being read.
