@@ -73,6 +73,7 @@ func (c *Client) Join(ctx context.Context, node NewNode) error {
 // majority remains; writes then wait until there is one.
 func (c *Client) Remove(ctx context.Context, id string, force bool) error {
 	remove := idempotentCall(http.MethodDelete, "/v1/cluster/nodes/"+url.PathEscape(id))
+	remove.hold = removeTimeout
 	if force {
 		remove.query = url.Values{"force": {"true"}}
 	}

@@ -62,6 +62,23 @@ func TestRefusedAfterALostAnswer(t *testing.T) {
 	})
 }
 
+// The leader removes itself while another member hangs, which takes six seconds. Its process then ends, so no
+// second attempt could find out what has happened.
+func TestSlowRemoval(t *testing.T) {
+	const takes = 6 * time.Second
+	onStage(t, func(t *testing.T, on *stage) {
+		leader := on.script(func(w http.ResponseWriter, r *http.Request) {
+			held, _ := time.ParseDuration(r.Header.Get("X-Kgs-Timeout"))
+			if time.Sleep(min(held, takes)); held < takes {
+				problem(504, "outcome_unknown")(w, r)
+			}
+		}, hangUp)
+		if err := on.clientWithin(client.DefaultTimeout, leader.URL).Remove(t.Context(), "n1", false); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestErrorSaysThatTheContextEnded(t *testing.T) {
 	inMemory(t, client.Config{}, func(t *testing.T, n *network, c *client.Client) {
 		n.Down("0:80/0")
