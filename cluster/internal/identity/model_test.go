@@ -26,6 +26,7 @@ func TestRuleAgainstModel(t *testing.T) {
 		{3, 2, "clone a, clone b, x writes"},
 		{3, 2, "empty b, remove b, stop c, b joins, a writes"},
 		{3, 2, "empty c, remove c, c joins, a writes, stop c, roll back a, roll back b, a writes, a writes"},
+		{3, 2, "remove c, c hears of its removal, copy, clone c, empty c, c joins, a writes"},
 		{3, 2, "empty b, empty c, recover a, b joins, a writes"},
 	} {
 		t.Run(fmt.Sprint(c.members, " ", c.beginning), func(t *testing.T) {
@@ -146,7 +147,11 @@ func checkJudge(n, peer *node, m Meeting) (fault string) {
 	r, seen := n.rows[peer.id], n.seen[peer.id]
 	forked := !strings.HasPrefix(n.log, peer.log) && !strings.HasPrefix(peer.log, n.log)
 	listed := r.member() && r.disk == peer.disk
-	joinedLater := peer.isMember() && len(peer.log) > len(n.log) && r.disk != peer.disk
+	memberUntil := len(peer.log)
+	if !peer.isMember() { // knowing of its removal must gain it nothing
+		memberUntil--
+	}
+	joinedLater := peer.rows[peer.id].disk == peer.disk && memberUntil > len(n.log) && r.disk != peer.disk
 	// A mark cannot tell a log that has grown anew from the one that it has seen, so only the length counts.
 	lacks := seen.disk == peer.disk && (len(peer.log) < seen.entries ||
 		seen.incarnation != 0 && !slices.Contains(m.Peer.Incarnations, seen.incarnation))

@@ -128,7 +128,7 @@ func (n *node) card() Card {
 	c := n.file().Card()
 	c.Process, c.Address, c.HasLeader = uint64(n.addr), label(n.addr), n.hasLeader
 	c.Stored, c.Committed = n.end().Index, n.end().Index
-	if n.isMember() {
+	if n.rows[n.id].disk == n.disk {
 		c.MemberAt, c.MemberTerm = n.end().Index, n.end().Term
 	}
 	return c
@@ -388,6 +388,13 @@ func steps(members int) []step {
 			var disk uint8
 			if w.ask(func(s *state) bool { disk = s.rows[i].disk; return s.rows[i].member() }, func(s *state) { s.rows[i].removed = true }) {
 				w.retire(disk)
+			}
+		})
+		add("%s hears of its removal", func(w *world, n *node) { // raft may send it that entry, and no later one
+			for _, a := range w.nodes {
+				if r := a.rows[i]; n.runs() && n.isMember() && r.removed && r.disk == n.disk && a.term == n.term && a.log[:len(a.log)-1] == n.log {
+					n.state = a.state
+				}
 			}
 		})
 		add("%s joins", func(w *world, n *node) {
