@@ -147,6 +147,10 @@ func (m *matching) unknown(all [][]*Op, left []executed, again int) {
 		m.report("log index %d: it happened, but the client was told otherwise: %v", left[len(open)].index, all[0][0])
 		left = left[:len(open)]
 	}
+	otherBackup := func(tries []*Op) bool { return tries[0].File != open[0][0].File }
+	if 0 < len(left) && len(left) < len(open) && slices.ContainsFunc(open, otherBackup) {
+		return // the log does not say which backup was restored, so these stay unknown
+	}
 	for i, x := range left {
 		from, _ := open[0][0].span() // which of them it was makes no difference
 		m.done[open[i][0]] = placed{x, from}

@@ -205,6 +205,13 @@ func TestCheckRestore(t *testing.T) {
 	expect(t, Linearizable(state.Resolve(lost, rules), rules), "")
 	lost.Record(get(10, 11, "x", "v"))
 	expect(t, Linearizable(state.Resolve(lost, rules), rules), noOrder)
+
+	// Of two restores without an answer, the one in the log may be the second.
+	two := history(append(ops, index(5, backup(5, 6, "g")), unknown(restore(6, 6, "g")), unknown(restore(7, 7, "f")))...)
+	expect(t, state.Check(two, rules), "")
+	expect(t, Linearizable(state.Resolve(two, rules), rules), "")
+	two.Record(missing(get(10, 11, "x", "")))
+	expect(t, Linearizable(state.Resolve(two, rules), rules), noOrder)
 }
 
 // Forty updates of unknown outcome are a search without end, unless the log knows.
