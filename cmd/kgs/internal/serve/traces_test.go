@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/check"
 )
 
@@ -24,8 +25,7 @@ type collector struct {
 	mu sync.Mutex
 	// The spans of each trace, as node and name, such as "n1 forward".
 	traces map[string][]string
-	spans  map[string]bool   // ids
-	above  map[string]string // id to parent id
+	above  map[string]map[string]string // for each trace, the id of each span's parent
 }
 
 func (c *collector) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
@@ -47,9 +47,10 @@ func (c *collector) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 			for _, span := range scope.Spans {
 				trace, id := hex.EncodeToString(span.TraceId), hex.EncodeToString(span.SpanId)
 				c.traces[trace] = append(c.traces[trace], node+" "+span.Name)
-				if strings.Trim(trace[:30], trace[:1]) == "" { // started by the test itself
-					c.spans[id], c.above[id] = true, hex.EncodeToString(span.ParentSpanId)
+				if c.above[trace] == nil {
+					c.above[trace] = map[string]string{}
 				}
+				c.above[trace][id] = hex.EncodeToString(span.ParentSpanId)
 			}
 		}
 	}
@@ -68,39 +69,77 @@ func (c *collector) trace(id string, least int) []string {
 	return spans
 }
 
+// clientSpan is the id of the client's own span.
+const clientSpan = "00000000000000ff"
+
+// checkParents checks that each span of a trace is below the client's, or below another one of the trace.
+func (c *collector) checkParents(trace string) {
+	c.t.Helper()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id, above := range c.above[trace] {
+		if _, known := c.above[trace][above]; !known && above != clientSpan {
+			c.t.Errorf("span %s hangs in the air", id)
+		}
+	}
+}
+
+// postTraced sends a request as a part of a trace, and returns the response without its body.
+func postTraced(t *testing.T, url, body, trace, id string) *http.Response {
+	t.Helper()
+	request, err := http.NewRequest("POST", url, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	request.Header.Set("Traceparent", "00-"+trace+"-"+clientSpan+"-01")
+	request.Header.Set("X-Request-Id", id)
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	response.Body.Close()
+	return response
+}
+
+// underOneLeader repeats send until the node of api sees no election meanwhile, and returns the leader. A machine
+// that stalls can cause one at any time.
+func underOneLeader(t *testing.T, api *client.Client, send func()) (leader string) {
+	t.Helper()
+	check.AwaitTrue(t, "a request without an election", func() bool {
+		before, err := api.ClusterStatus(t.Context())
+		if leader = before.Leader; err != nil || leader == "" {
+			return false
+		}
+		send()
+		after, err := api.ClusterStatus(t.Context())
+		return err == nil && after.Leader == leader && after.Term == before.Term
+	})
+	return leader
+}
+
 // TestTraces: a request through a follower is one trace over two nodes, below the client's own span. Both
 // nodes log its id.
 func TestTraces(t *testing.T) {
-	c := &collector{t: t, traces: map[string][]string{}, spans: map[string]bool{}, above: map[string]string{}}
+	c := &collector{t: t, traces: map[string][]string{}, above: map[string]map[string]string{}}
 	server := httptest.NewServer(c)
 	t.Cleanup(server.Close)
 	t.Setenv("OTEL_BSP_SCHEDULE_DELAY", "20")
 	t.Setenv("OTEL_EXPORTER_OTLP_HEADERS", "key=a%20b")
 	nodes := serveThree(t, "--otlp-endpoint", server.URL+"/", "--log-level", "debug")
-	status, err := clitest.NewClient(t, nodes[0].URL).ClusterStatus(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	leader := status.Leader
+	sent := 0
 	for i := range nodes {
-		node := "n" + string(rune('1'+i))
+		node, api := "n"+string(rune('1'+i)), clitest.NewClient(t, nodes[i].URL)
 		for _, r := range []struct{ path, body, rpc string }{
 			{"/v1/links", `{"url":"https://go.dev/"}`, "propose"},
 			{"/v1/keys", "", "take"},
 		} {
-			trace := strings.Repeat(string(rune('a'+i)), 30) + map[string]string{"propose": "01", "take": "02"}[r.rpc]
-			id := "request-" + r.rpc + "-" + node
-			request, err := http.NewRequest("POST", nodes[i].URL+r.path, strings.NewReader(r.body))
-			if err != nil {
-				t.Fatal(err)
-			}
-			request.Header.Set("Traceparent", "00-"+trace+"-00000000000000ff-01")
-			request.Header.Set("X-Request-Id", id)
-			response, err := http.DefaultClient.Do(request)
-			if err != nil {
-				t.Fatal(err)
-			}
-			response.Body.Close()
+			var trace, id string
+			var response *http.Response
+			leader := underOneLeader(t, api, func() {
+				sent++
+				trace, id = fmt.Sprintf("%032x", sent), fmt.Sprintf("request-%d-%s", sent, r.rpc)
+				response = postTraced(t, nodes[i].URL+r.path, r.body, trace, id)
+			})
 			if response.StatusCode != 201 || response.Header.Get("X-Request-Id") != id {
 				t.Errorf("%d %v", response.StatusCode, response.Header)
 			}
@@ -117,20 +156,11 @@ func TestTraces(t *testing.T) {
 			if got := c.trace(trace, len(want)); !slices.Equal(got, want) {
 				t.Errorf("through %s, with %s leading:\n%q, want\n%q", node, leader, got, want)
 			}
+			c.checkParents(trace)
 			if got := strings.Count(nodes[0].Log.String()+nodes[1].Log.String()+nodes[2].Log.String(), "request="+id); got != lines {
 				t.Errorf("%d lines of log have %s, want %d", got, id, lines)
 			}
 		}
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for id, above := range c.above {
-		if above != "00000000000000ff" && !c.spans[above] {
-			t.Errorf("span %s hangs in the air", id)
-		}
-	}
-	if len(c.above) == 0 {
-		t.Error("no span was looked at")
 	}
 	// Without both headers, the request uses the id of the trace.
 	response, err := http.Get(nodes[0].URL + "/v1/cluster")
