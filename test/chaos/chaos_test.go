@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/proc"
 )
 
@@ -55,7 +56,10 @@ func TestP1P3P9_LeaderKills(t *testing.T) {
 func TestP7_GracefulMovesLoseNoKey(t *testing.T) {
 	t.Parallel()
 	r := start(t, "", newSettings(t, time.Minute), 3)
-	r.strike(fault{class: "transfer", strike: transfer})
+	check.AwaitTrue(t, "leadership is transferred", func() bool { // raft gives up if the machine stalls
+		r.strike(fault{class: "transfer", strike: transfer})
+		return r.graceful > 0
+	})
 	r.strike(fault{class: "SIGTERM of the leader", strike: func(r *run) []*proc.Node {
 		leader := r.leader()
 		r.stop(leader)
@@ -63,9 +67,6 @@ func TestP7_GracefulMovesLoseNoKey(t *testing.T) {
 		return r.others(leader)
 	}})
 	r.finish()
-	if r.graceful == 0 {
-		t.Error("leadership was never transferred")
-	}
 }
 
 func newSettings(t *testing.T, duration time.Duration) settings {
