@@ -239,6 +239,7 @@ func TestWireUnacceptedConnectionsAreClosed(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			synctest.Wait() // the other side ends its handshake later, and too many unfinished ones close a connection too
 			go func() {
 				conn.SetDeadline(time.Now().Add(2 * handshakeTimeout))
 				_, err := conn.Read(make([]byte, 1))
