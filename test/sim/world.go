@@ -168,7 +168,9 @@ func (w *world) violated() bool {
 func (w *world) note(format string, args ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.trace = append(w.trace, fmt.Sprintf("%9.3fs  %s", w.now().Seconds(), fmt.Sprintf(format, args...)))
+	text := fmt.Sprintf(format, args...)
+	w.trace = append(w.trace, fmt.Sprintf("%9.3fs  %s", w.now().Seconds(), text))
+	w.log("schedule").Info(text) // the trace is lost if the run panics or hangs
 }
 
 func addr(id string) string { return id + ":9080" }
@@ -241,7 +243,7 @@ func (w *world) run(p *process) {
 		return
 	}
 	for front, auth := range map[**httpapi.Server]bool{&p.http: false, &p.guarded: true} {
-		if *front, err = httpapi.New(httpapi.Config{Service: node, BaseURL: "https://kgs.example", Auth: auth, WebhookDial: w.receiver.Dial}); err != nil {
+		if *front, err = httpapi.New(httpapi.Config{Service: node, BaseURL: "https://kgs.example", Auth: auth, WebhookDial: w.receiver.Dial, Logger: cfg.Logger}); err != nil {
 			panic(err)
 		}
 	}

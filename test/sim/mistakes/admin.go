@@ -28,7 +28,7 @@ type Violation struct{ Oracle, Text string }
 
 // Run simulates one seed. The caller provides the synctest bubble, and a logger for each machine.
 func Run(seed uint64, log func(machine string) hclog.Logger) Result {
-	w := &world{began: time.Now(), net: memnet.New(), books: books{keys: map[string]string{}, links: map[string]link{}}}
+	w := &world{began: time.Now(), schedule: log("schedule"), net: memnet.New(), books: books{keys: map[string]string{}, links: map[string]link{}}}
 	w.result.Mistakes = map[string]int{}
 	ctx, stop := context.WithCancel(context.Background())
 	w.tasks.Go(func() { w.watch(ctx) })

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
+
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
@@ -15,6 +17,7 @@ import (
 // world is the machines, their supervisors and their clients.
 type world struct {
 	began      time.Time
+	schedule   hclog.Logger
 	net        *memnet.Net
 	wrongNames sync.Map    // address -> the address to which it leads instead
 	lull       atomic.Bool // the clients pause
@@ -51,7 +54,9 @@ func (w *world) locked(do func()) {
 func (w *world) note(format string, args ...any) { w.locked(func() { w.noteLocked(format, args...) }) }
 
 func (w *world) noteLocked(format string, args ...any) {
-	w.result.Trace = append(w.result.Trace, fmt.Sprintf("%9.3fs  %s", time.Since(w.began).Seconds(), fmt.Sprintf(format, args...)))
+	text := fmt.Sprintf(format, args...)
+	w.result.Trace = append(w.result.Trace, fmt.Sprintf("%9.3fs  %s", time.Since(w.began).Seconds(), text))
+	w.schedule.Info(text) // the trace is lost if the run panics or hangs
 }
 
 // stands sets what the cluster owes the machines from now on.
