@@ -27,7 +27,11 @@ func (is *Issuer) Generate(ctx context.Context, space string, count uint64) erro
 // may take many log entries. A transfer of leadership waits for at most one of them.
 func (is *Issuer) generateFor(ctx context.Context, space string, count uint64, whole bool) (unused uint64, err error) {
 	for !is.cfg.Leader.Paused() {
-		generated := is.generate(ctx, space, count)
+		perm, id, err := is.cfg.Machine.Space(space)
+		if err != nil {
+			return 0, err
+		}
+		generated := is.generate(ctx, space, max(count, fsm.GenerateAhead(perm.Size())))
 		if generated != nil && !errors.Is(generated, fsm.ErrKeyspaceExhausted) {
 			return 0, generated
 		}
@@ -35,10 +39,11 @@ func (is *Issuer) generateFor(ctx context.Context, space string, count uint64, w
 		if err != nil {
 			return 0, err
 		}
-		if row.Unused >= count || generated != nil && row.Unused > 0 && !whole {
+		exhausted := generated != nil && row.Id == id // otherwise another caller has added a length in the meantime
+		if row.Unused >= count || exhausted && row.Unused > 0 && !whole {
 			return row.Unused, nil
 		}
-		if generated != nil {
+		if exhausted {
 			if err := is.grow(ctx, row); err != nil {
 				return 0, exhaustedError(err, row.Unused, count)
 			}
@@ -48,13 +53,7 @@ func (is *Issuer) generateFor(ctx context.Context, space string, count uint64, w
 }
 
 func (is *Issuer) generate(ctx context.Context, space string, count uint64) error {
-	perm, _, err := is.cfg.Machine.Space(space)
-	if err != nil {
-		return err
-	}
-	ahead := fsm.GenerateAhead(perm.Size())
-	_, err = is.cfg.Proposer.Apply(ctx, &pb.Command{Op: &pb.Command_Generate{
-		Generate: &pb.Generate{Keyspace: space, Count: max(count, ahead)}}})
+	_, err := is.cfg.Proposer.Apply(ctx, &pb.Command{Op: &pb.Command_Generate{Generate: &pb.Generate{Keyspace: space, Count: count}}})
 	return err
 }
 
