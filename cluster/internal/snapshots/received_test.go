@@ -4,8 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 )
@@ -106,5 +111,44 @@ func TestAWithdrawnSnapshotStaysOnlyIfItWasRestored(t *testing.T) {
 		if err := arrived.Withdraw(); err != nil || r.list()[0].Index != want || !restored && len(r.files()) != 1 {
 			t.Errorf("restored: %v; files %v, %v", restored, r.files(), err)
 		}
+	}
+}
+
+// A power loss keeps any subset of the names that were not synced. A note without its stream would stop every start.
+func TestAPowerLossNeverLeavesANoteWithoutItsStream(t *testing.T) {
+	leader, follower := openReplica(t, t.TempDir()), openReplica(t, t.TempDir())
+	leader.apply(20)
+	leader.snapshot(20)
+	data, files, random := leader.stream(), vfs.NewCrashableMem(), rand.New(rand.NewPCG(1, 1))
+	var crashes []*vfs.MemFS
+	crash := errorfs.InjectorFunc(func(errorfs.Op) error {
+		for range 100 {
+			crashes = append(crashes, files.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 50, RNG: random}))
+		}
+		return nil
+	})
+	var err error
+	if follower.snaps, err = New(errorfs.Wrap(files, crash), "/snapshots", follower.db); err != nil {
+		t.Fatal(err)
+	}
+	arrived, err := follower.snaps.Receive(t.Context(), raftlog.Position{Index: 20, Term: 1}, bytes.NewReader(data), int64(len(data)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	arrived.Offer()
+	k := follower.create(20).(*sink)
+	if _, err := k.ReadFrom(nil); errors.Join(err, k.Close()) != nil {
+		t.Fatal("the snapshot was not stored")
+	}
+	notes := 0
+	for _, left := range crashes {
+		if names, _ := left.List("/snapshots"); slices.Contains(names, k.ID()+".json") {
+			if notes++; !slices.Contains(names, k.ID()+".data") {
+				t.Fatalf("a power loss leaves %v", names)
+			}
+		}
+	}
+	if notes == 0 {
+		t.Error("no power loss has left a note")
 	}
 }

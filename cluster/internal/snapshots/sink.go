@@ -39,7 +39,8 @@ func (k *sink) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Close makes the snapshot visible: it syncs the stream first, then writes the note.
+// Close makes the snapshot visible: it syncs the stream and its name first, then writes the note. A note
+// without its stream would pass for restored.
 func (k *sink) Close() error {
 	if k.done {
 		return nil
@@ -47,7 +48,7 @@ func (k *sink) Close() error {
 	k.done = true
 	if k.file != nil {
 		// Restoring the stream takes about the same amount of space again.
-		if err := errors.Join(k.store.Room(k.note.Size), k.file.Sync(), k.file.Close(), k.readApplied()); err != nil {
+		if err := errors.Join(k.store.Room(k.note.Size), k.file.Sync(), k.file.Close(), disk.SyncDir(k.store.fs, k.store.dir), k.readApplied()); err != nil {
 			return errors.Join(err, k.store.fs.Remove(k.data()))
 		}
 	} else {
