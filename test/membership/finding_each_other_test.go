@@ -64,6 +64,35 @@ func TestMembersFindEachOtherAfterAMove(t *testing.T) {
 	}
 }
 
+// All nodes of a grown cluster move. The first one, whose settings name nobody else, returns after the others have
+// elected a leader.
+func TestAFounderThatMovesLastIsFound(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 1, harness.MemDisks{}.Tune)
+		joiners := []string{"n2", "n3"}
+		for _, id := range joiners {
+			c.RunJoining(id, nil)
+			c.WaitRole(t, id, harness.Voter)
+		}
+		c.CheckWrites(t)
+		for _, id := range c.Up() {
+			c.Stop(id)
+		}
+		for _, id := range joiners {
+			c.RunJoining(id, func(cfg *cluster.Config) { cfg.ClusterAddr, cfg.Join = id+":1", []string{"n1:1", "n2:1", "n3:1"} })
+		}
+		c.WaitLeader()
+		time.Sleep(5 * time.Second)
+		cfg := c.Config("n1")
+		cfg.ClusterAddr, cfg.InitialCluster = "n1:1", map[string]string{"n1": "n1:1"}
+		c.RunWith(cfg)
+		c.WaitReady(t)
+		c.CheckWrites(t)
+		noneHasEnded(t, c)
+	})
+}
+
 // A node joins with an address that, from the members, leads to one of them, as a loopback address does.
 func TestAJoinerMustAnswerAtItsAddress(t *testing.T) {
 	t.Parallel()

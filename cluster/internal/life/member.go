@@ -14,10 +14,12 @@ import (
 // addMembers adds the contacts of a member. It is one of them itself: if another process answers at its
 // configured address, it is a clone.
 func (l *Life) addMembers(f Facts, add func(id, addr string, counts bool) *contact) {
-	checked := false
+	checked, missing := false, false
 	for id, addr := range f.Members {
 		if c := add(id, addr, id != l.id); id == l.id {
 			checked = c.answered()
+		} else if c.answered() && !c.accepted() {
+			missing = true
 		}
 	}
 	for id, addr := range l.File.Lost() {
@@ -28,7 +30,7 @@ func (l *Life) addMembers(f Facts, add func(id, addr string, counts bool) *conta
 			add(id, addr, false)
 		}
 	}
-	if len(f.Members) != 1 && !f.HasLeader { // all may have moved
+	if missing || len(f.Members) != 1 && !f.HasLeader { // a member that has moved may not know where the others are now
 		for _, addr := range l.Join {
 			add("", addr, false)
 		}
