@@ -179,6 +179,35 @@ func TestASoundNodeIsNotWiped(t *testing.T) {
 	})
 }
 
+// A machine is restored from a copy that predates the replacement of its node. Both messages name the same
+// steps, and these work.
+func TestACopyOfAFormerMemberRejoinsAsItIsTold(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		c.WaitRegistered(t)
+		c.WaitEqual(t)
+		victim := c.Followers(c.WaitLeader())[0]
+		c.Stop(victim)
+		c.Remove(t, victim)
+		c.RunJoining(victim, func(cfg *cluster.Config) { cfg.DataDir += "-successor" })
+		c.WaitRole(t, victim, harness.Voter)
+		c.WaitEqual(t)
+		c.Stop(victim)
+
+		advice := "run kgs cluster remove " + victim + " and then start it once with --wipe-and-rejoin"
+		c.Run(victim)
+		c.WaitFatal(t, victim, advice)
+		c.Stop(victim)
+		c.Net.Up(victim)
+		if _, err := cluster.Rejoin(harness.Patient(t), c.Config(victim)); !errors.Is(err, cluster.ErrRefused) || !strings.HasSuffix(err.Error(), advice) {
+			t.Fatalf("without the removal: %v", err)
+		}
+		c.Remove(t, victim)
+		rejoins(t, c, victim, nil)
+	})
+}
+
 // givenUp makes a Rejoin that reaches no other node, and returns the name that it has planned.
 func givenUp(t *testing.T, c *harness.Cluster, victim string) (plan map[string]string) {
 	t.Helper()

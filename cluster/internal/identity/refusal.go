@@ -69,6 +69,13 @@ func refuse(reason Reason, sure bool, format string, args ...any) *Refusal {
 // Bar returns the refusal of a barred node.
 func Bar(id string) *Refusal { return refuse(Barred, false, "kgs cluster readmit %s", id) }
 
+// Superseded returns the refusal of a removed directory whose id has joined again. Such a directory has no more right
+// than an empty one to displace that member, so an admin must decide.
+func Superseded(id, cluster string, sure bool) *Refusal {
+	return refuse(Removed, sure, "%s was removed from cluster %s, and has joined again with another data directory; use that one, or if it is lost, run kgs cluster remove %[1]s and then %[3]s",
+		id, cluster, rejoin)
+}
+
 // Parse returns the refusal that an older build has sent as a mere text. It is never a verdict, because older
 // builds take a clone's word.
 func Parse(text string, sure bool) *Refusal {

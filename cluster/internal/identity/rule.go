@@ -115,6 +115,8 @@ func judgeDisk(self Card, k Knowledge, m Meeting) *Refusal {
 	switch {
 	case !row.Listed, row.Disk == peer.DiskID && !row.Removed:
 		return nil
+	case !row.Removed && peer.MemberAt > 0 && !knowsMore:
+		return Superseded(peer.NodeID, self.ClusterID, row.Applied)
 	case row.Disk == peer.DiskID, peer.MemberAt > 0 && !knowsMore:
 		readmit := ""
 		if row.Barred {
@@ -151,7 +153,7 @@ func Concede(self Card, members map[string]string, m Meeting) *Refusal {
 		return theirs
 	case theirs.Reason == Occupied && m.Ours == nil && m.Dialed == "" && m.Peer.Process != 0 && len(members) == 1 && members[self.NodeID] != "":
 		// An only member that really knew more would know the caller, and refuse it as removed.
-		return refuse(Removed, true, "%s was removed from cluster %s, which goes on with %s; to bring it back, %s", self.NodeID, self.ClusterID, m.Peer.NodeID, rejoin)
+		return Superseded(self.NodeID, self.ClusterID, true)
 	case theirs.Reason == OldCopy && self.lacks(theirs.Mark): // the card that it has judged may be out of date
 		return theirs
 	}

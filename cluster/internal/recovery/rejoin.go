@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -31,8 +32,9 @@ import (
 // majority, and adds the new one as a non-voter. Only then is the data set aside (identity.File.Replace).
 
 const (
-	rejoinTimeout = 30 * time.Second       // for finding a member that takes this node back
-	rejoinRetry   = 200 * time.Millisecond // between two rounds
+	rejoinTimeout  = 30 * time.Second       // for finding a member that takes this node back
+	rejoinRetry    = 200 * time.Millisecond // between two rounds
+	removalSpreads = 2 * time.Second        // until all members know of a removal
 )
 
 // Member holds the settings of the node that rejoins.
@@ -158,13 +160,16 @@ func askToReplace(ctx context.Context, m Member, old, next identity.Name) (err e
 		Id: next.Node, Disk: next.Disk, Http: m.HTTP,
 		Cluster: m.Address, NonVoter: m.NonVoter, Replaces: old.Disk, Commands: fsm.Version,
 	}
-	for ; ctx.Err() == nil; await.Sleep(ctx, rejoinRetry) {
+	for began := time.Now(); ctx.Err() == nil; await.Sleep(ctx, rejoinRetry) {
 		for _, addr := range m.Join {
 			self := identity.Card{ClusterID: old.Cluster, NodeID: old.Node, DiskID: old.Disk, Damaged: true}
-			answer := askOnce(ctx, m, addr, self, request)
+			occupied, answer := askOnce(ctx, m, addr, self, request)
 			if errors.As(answer, new(*mux.RefusedError)) { // the old member was already replaced or removed
 				self.DiskID = next.Disk
-				answer = askOnce(ctx, m, addr, self, request)
+				var again bool
+				if again, answer = askOnce(ctx, m, addr, self, request); occupied && again && time.Since(began) > removalSpreads {
+					return fmt.Errorf("%w: %w", failure.ErrRefused, identity.Superseded(old.Node, old.Cluster, true))
+				}
 			}
 			if answer == nil {
 				m.Dir.Log.Info("the cluster has replaced this node", "through", addr)
@@ -180,11 +185,13 @@ func askToReplace(ctx context.Context, m Member, old, next identity.Name) (err e
 	return fmt.Errorf("no member of the cluster takes this node back: %w; if no majority of sound nodes is left, stop all nodes and run kgs cluster recover on them", cmp.Or(err, ctx.Err()))
 }
 
-// askOnce asks one member, and shows it the card.
-func askOnce(ctx context.Context, m Member, addr string, self identity.Card, request *clusterpb.JoinRequest) error {
+// askOnce asks one member, and shows it the card. occupied reports that the id certainly belongs to another disk.
+func askOnce(ctx context.Context, m Member, addr string, self identity.Card, request *clusterpb.JoinRequest) (occupied bool, err error) {
+	var theirs atomic.Pointer[identity.Refusal]
 	port := mux.New(mux.Config{
 		Listener: noListener{}, Network: m.Network, Advertise: m.Address, Self: func() mux.Identity { return self },
 		Check: func(met identity.Meeting) *identity.Refusal { return identity.Judge(self, identity.Knowledge{}, met) },
+		Met:   func(met identity.Meeting) error { theirs.Store(met.Theirs); return nil },
 		TLS:   m.TLS, Logger: m.Dir.Log.Named("wire"),
 	})
 	defer port.Close()
@@ -192,7 +199,9 @@ func askOnce(ctx context.Context, m Member, addr string, self identity.Card, req
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
-	return peers.Call(ctx, client, addr, peers.MethodJoin, request, &clusterpb.JoinResponse{})
+	err = peers.Call(ctx, client, addr, peers.MethodJoin, request, &clusterpb.JoinResponse{})
+	refusal := theirs.Load()
+	return refusal != nil && refusal.Reason == identity.Occupied && refusal.Sure, err
 }
 
 // noListener accepts no connections.

@@ -1,6 +1,7 @@
 package mistakes
 
 import (
+	"encoding/json"
 	"errors"
 	"maps"
 	"math/rand/v2"
@@ -78,6 +79,20 @@ func (d *disk) remove(name string) {
 	if err != nil {
 		panic(err)
 	}
+}
+
+// id returns the id that its node has drawn for it, or "".
+func (d *disk) id() string {
+	f, err := d.files.Open(path.Join(dataDir, "node.json"))
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	var name struct{ Disk string }
+	if err := json.NewDecoder(f).Decode(&name); err != nil {
+		panic(err)
+	}
+	return name.Disk
 }
 
 func (d *disk) Files() vfs.FS { return d.files }

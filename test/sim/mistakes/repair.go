@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -107,17 +108,29 @@ func (a *admin) rejoin(m *machine) {
 	a.joinsOthers(m)
 	a.note("%s is wiped and rejoins", m)
 	var err error
-	if !awaitEach(time.Second, repairedWithin, func() bool {
-		cfg, port := m.cfg, a.portOf(m)
-		defer port.Kill()
-		cfg.Disk, cfg.Network = m.disk, port
-		_, err = cluster.Rejoin(context.Background(), cfg)
-		return err == nil
-	}) {
+	if !awaitEach(time.Second, repairedWithin, func() bool { err = a.tryRejoin(m); return err == nil }) {
 		a.fail("repair", "%s cannot rejoin: %v", m, err)
 	}
 	a.locked(func() { clear(m.disk.knows) })
 	a.start(m)
+}
+
+func (a *admin) tryRejoin(m *machine) error {
+	cfg, port := m.cfg, a.portOf(m)
+	defer port.Kill()
+	cfg.Disk, cfg.Network = m.disk, port
+	_, err := cluster.Rejoin(context.Background(), cfg)
+	return err
+}
+
+// removeSuccessor follows the advice for a disk from before its node was replaced. That disk must not displace the
+// member by itself.
+func (a *admin) removeSuccessor(m *machine) {
+	a.joinsOthers(m)
+	if err := a.tryRejoin(m); !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "kgs cluster remove "+m.id()) {
+		a.fail("repair", "%s rejoins with the disk of a former member: %v", m, err)
+	}
+	a.remove(m)
 }
 
 // replace repairs a member that has ended: its right disk turns up, or it rejoins, or it is
@@ -128,6 +141,9 @@ func (a *admin) replace(m *machine, right *disk, canRejoin bool) {
 		a.note("%s gets its right disk back", m)
 		a.change(m, sound, func() { m.disk = right })
 	case canRejoin && !a.oneIn(3):
+		if a.kill(m); m.disk.id() != right.id() {
+			a.removeSuccessor(m)
+		}
 		a.rejoin(m)
 	default:
 		a.kill(m)
