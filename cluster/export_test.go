@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"io"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -62,4 +63,12 @@ func (n *Node) HoldLeases(space string) (release func(), err error) {
 	}
 	b := n.keys.Buffers()[issuer.SpaceName(space)]
 	return b.Leasing.Unlock, b.Leasing.Lock(n.ctx)
+}
+
+// QueueBarriers has the leader commit barriers one by one, without waiting for its state machine.
+func (n *Node) QueueBarriers(count int) {
+	for range count {
+		time.Sleep(time.Millisecond)
+		n.raft.Barrier(time.Millisecond)
+	}
 }

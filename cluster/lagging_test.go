@@ -98,51 +98,6 @@ func TestARevokedTokenChangesNothingThroughANodeThatLags(t *testing.T) {
 	})
 }
 
-// Leadership is to go to a node whose raft hangs while it answers otherwise. It stays
-// where it is, however often that is tried.
-func TestNoTransferToANodeWhoseRaftHangs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		free := make(chan struct{})
-		var hangs atomic.Value
-		hangs.Store("")
-		c := harness.Start(t, 3, func(cfg *cluster.Config) {
-			harness.RareHeartbeats(cfg)
-			id := cfg.NodeID
-			cfg.SlowApplies(func() {
-				if hangs.Load() == id {
-					<-free
-				}
-			})
-		})
-		defer close(free)
-		leader := c.WaitLeader()
-		to := c.Followers(leader)[0]
-		hangs.Store(to)
-		create := func() error {
-			link := &pb.CreateLink{Link: &pb.Link{Url: "http://example.com/"}}
-			return c.Node(leader).CreateLinks(t.Context(), []cluster.CreateRequest{{Create: link}})[0].Err
-		}
-		for range 300 { // more than raft queues for its machine
-			if err := create(); err != nil {
-				t.Fatal(err)
-			}
-		}
-		<-time.After(12 * time.Second)
-		for range 2 {
-			if err := c.Node(leader).Transfer(t.Context(), to); !errors.Is(err, cluster.ErrRefused) {
-				t.Errorf("a transfer to %s: %v", to, err)
-			}
-			if err := create(); err != nil {
-				t.Error(err)
-			}
-			<-time.After(20 * time.Second)
-		}
-		if err := c.Fatal(leader); err != nil {
-			t.Errorf("the leader has given up: %v", err)
-		}
-	})
-}
-
 // A node that has to catch up is not ready, though it has a leader.
 func TestANodeThatLagsIsNotReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

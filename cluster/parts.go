@@ -50,7 +50,7 @@ func (n *Node) assemble() {
 	n.leaderWrites = &writes.Leader{Node: n.cfg.NodeID, Term: n.lead, Keys: n.keys, Proposer: n.proposer, Machine: n.machine, Now: n.cfg.Now}
 	n.transfers = transfer.New(transfer.Config{
 		Node: n.cfg.NodeID, Term: n.lead, Keys: n.keys, Router: n.leader, Peers: n.peers,
-		Raft: n.raft, Futures: n.futures, Transport: n.transport, Disk: n.dir.Disk, Log: n.log, Spawn: n.spawn,
+		Raft: n.raft, Futures: n.futures, Transport: n.transport, Disk: n.dir.Disk, Applies: n.health.Applies, Log: n.log, Spawn: n.spawn,
 	})
 	n.failover = failover.New(failover.Config{
 		Node: n.cfg.NodeID, Disconnects: n.disconnects, Router: n.leader, Peers: n.peers, Client: n.client, Dial: n.cfg.Network.Dial,
@@ -92,6 +92,7 @@ func (n *Node) startTasks() {
 	}
 	n.spawn(n.leader.Run)
 	n.spawn(n.failover.Run)
+	n.spawn(n.transfers.ResignWhenStuck)
 	n.spawn(n.disks.Run)
 	n.spawn(n.watchClock)
 	n.spawn(n.delays.Run)

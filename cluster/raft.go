@@ -55,12 +55,13 @@ func (n *Node) startRaft() error {
 	if n.cfg.wrapFSM != nil {
 		machine = n.cfg.wrapFSM(machine)
 	}
+	timed := &health.TimedFSM{BatchingFSM: machine}
 	log := n.transport.Log(n.delays.Log(n.dir.Logs), n.progress.FallBehind)
 	if n.cfg.wrapLog != nil {
 		log = n.cfg.wrapLog(log)
 	}
 	var err error
-	n.raft, err = newRaft(c, machine, log, n.dir.Stable, n.dir.Snapshots, n.delays.Transport(n.transport))
+	n.raft, err = newRaft(c, timed, log, n.dir.Stable, n.dir.Snapshots, n.delays.Transport(n.transport))
 	if err != nil {
 		return fmt.Errorf("raft: %w", err)
 	}
@@ -77,7 +78,7 @@ func (n *Node) startRaft() error {
 	}, n.clock.StateAge(n.machine))
 	n.health = &health.Monitor{
 		Node: n.cfg.NodeID, Heartbeat: n.cfg.Heartbeat, Dir: n.dir, Disk: n.dir.Disk, Machine: n.machine, Clock: n.clock,
-		Reads: n.reads, Progress: n.progress, Outside: n.life.Outside, Stopping: n.stopping.Load,
+		Applies: timed, Reads: n.reads, Progress: n.progress, Outside: n.life.Outside, Stopping: n.stopping.Load,
 		Leader: func() string { return n.leader.Current().ID },
 		Lag:    func() int64 { return int64(n.raft.CommitIndex()) - int64(n.raft.AppliedIndex()) },
 	}

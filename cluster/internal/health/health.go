@@ -50,6 +50,7 @@ type Monitor struct {
 	Heartbeat time.Duration // raft's heartbeat timeout
 
 	Dir      Dir
+	Applies  interface{ Stall() error } // see TimedFSM
 	Disk     *disk.Guard
 	Machine  *fsm.Machine
 	Clock    *clocks.Clock
@@ -99,6 +100,9 @@ func (m *Monitor) checkJoined() Check {
 func (m *Monitor) checkCaughtUp(age time.Duration) Check {
 	lag := m.Lag()
 	c := Check{Name: "caught-up", OK: lag < readyLag, Detail: fmt.Sprintf("%d log entries behind", lag), Starting: !m.Progress.EverCaughtUp()}
+	if err := m.Applies.Stall(); err != nil {
+		c.OK, c.Detail = false, err.Error()
+	}
 	if c.OK && !m.Progress.CaughtUp() {
 		c.OK, c.Detail = false, "still catching up after its start"
 	}
@@ -122,6 +126,9 @@ func (m *Monitor) Report(s *clusterpb.StatusResponse) {
 	if s.DiskFull, _ = m.Disk.Fullness(); s.DiskFull != "" && s.Fault == "" {
 		s.Fault = "disk full on " + s.DiskFull
 	}
+	if err := m.Applies.Stall(); err != nil && s.Fault == "" {
+		s.Fault = err.Error()
+	}
 	if s.Stopping = m.Stopping(); s.Stopping && s.Fault == "" {
 		s.Fault = "it is being stopped"
 	}
@@ -131,7 +138,7 @@ func (m *Monitor) Report(s *clusterpb.StatusResponse) {
 // to lead leaves the election to others for a while.
 func (m *Monitor) AvoidsLeadership() bool {
 	full, _ := m.Disk.Fullness()
-	if full == "" && !m.Stopping() && m.Dir.Stall() == nil && m.Clock.Wrong() == 0 {
+	if full == "" && !m.Stopping() && m.Dir.Stall() == nil && m.Applies.Stall() == nil && m.Clock.Wrong() == 0 {
 		return false
 	}
 	return m.Reads.Silence() < m.leaderlessAfter()

@@ -15,7 +15,7 @@ import (
 // facts are what a monitor reads. The zero value, with a leader, is a sound follower.
 type facts struct {
 	leader                          string
-	fault, stall                    error
+	fault, stall, applies           error
 	age, silence                    time.Duration
 	lag                             int64
 	leading, behind, full, stopping bool
@@ -46,6 +46,7 @@ func TestVerdicts(t *testing.T) {
 		"fallen behind":         {facts: facts{leader: "n2", behind: true}, missing: "caught-up"},
 		"failed":                {facts{leader: "n2", fault: errors.New("broken")}, "node", false, "broken"},
 		"a log that hangs":      {facts{leader: "n2", stall: errors.New("hangs")}, "node", true, "hangs"},
+		"a state that hangs":    {facts{leader: "n1", leading: true, applies: errors.New("hangs")}, "caught-up", true, "hangs"},
 		"a full disk":           {facts{leader: "n2", full: true}, "disk", true, "disk full on "},
 		"stopping":              {facts{leader: "n2", stopping: true}, "", true, "it is being stopped"},
 		"nobody else can lead":  {facts{silence: long, full: true}, "disk leader", false, "disk full on "},
@@ -57,7 +58,7 @@ func TestVerdicts(t *testing.T) {
 					spend()
 				}
 				m := Monitor{
-					Node: "n1", Heartbeat: time.Second, Dir: c.facts, Reads: c.facts, Progress: c.facts,
+					Node: "n1", Heartbeat: time.Second, Dir: c.facts, Applies: facts{stall: c.applies}, Reads: c.facts, Progress: c.facts,
 					Disk: guard, Machine: parttest.NewLog(t).Machine, Clock: clocks.New("n1", time.Now),
 					Leader: func() string { return c.leader }, Lag: func() int64 { return c.lag },
 					Outside: func() string { return "" }, Stopping: func() bool { return c.stopping },

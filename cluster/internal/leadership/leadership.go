@@ -98,6 +98,14 @@ func (l *Leadership) Restart(term uint64) {
 	}
 }
 
+// Resign stops serving without waiting for raft, which may hang. The caller must have made sure that nothing more
+// is committed in the term, so that the node cannot pass another barrier.
+func (l *Leadership) Resign(term uint64) {
+	l.log.Error("this leader cannot serve, and resigns", "term", term)
+	l.losses.pending.Store(byStall)
+	l.Restart(term)
+}
+
 // Await waits until this node serves. It returns a context that ends with the term, or at a Restart.
 func (l *Leadership) Await(ctx context.Context) (context.Context, error) {
 	select {
@@ -129,10 +137,11 @@ var ErrStuck = errors.New("raft is stuck in a leadership transfer that has ended
 // AwaitCommit makes sure that raft accepts entries again after a failed transfer, and returns nil once one is
 // committed. If raft is stuck, it ends the node with ErrStuck. The barrier of a new term does the same.
 func (l *Leadership) AwaitCommit(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, StuckAfter)
+	refusing := time.Now().Add(StuckAfter)
+	ctx, cancel := context.WithTimeout(ctx, StuckAfter+barrierTimeout)
 	defer cancel()
-	for ctx.Err() == nil {
-		if err := l.barrier(time.Second); !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
+	for ctx.Err() == nil && time.Now().Before(refusing) {
+		if err := l.barrier(ctx, time.Second); !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 			return err
 		}
 		await.Sleep(ctx, 100*time.Millisecond)
@@ -143,8 +152,8 @@ func (l *Leadership) AwaitCommit(ctx context.Context) error {
 	return ErrStuck
 }
 
-// barrier returns when this node has applied everything that is in its log now. timeout only
+// barrier returns when this node has applied everything that is in its log now, or ctx ends. timeout only
 // limits the wait for space in raft's queue.
-func (l *Leadership) barrier(timeout time.Duration) error {
-	return l.futures.AwaitUntil(l.ctx, func() raft.Future { return l.raft.Barrier(timeout) })
+func (l *Leadership) barrier(ctx context.Context, timeout time.Duration) error {
+	return l.futures.AwaitUntil(ctx, func() raft.Future { return l.raft.Barrier(timeout) })
 }

@@ -15,6 +15,7 @@ var (
 	byTransfer   = &reason{label: "transfer"}
 	byNoQuorum   = &reason{"no_quorum", "no majority answered within --heartbeat: the other nodes are down, cut off or slow, or this one was paused"}
 	byLogWrite   = &reason{"log_write", "this node could not write to its raft log; check its disk"}
+	byStall      = &reason{"stalled", "this node did not apply its log in time, and left leadership to a healthy one; check its disk"}
 	byHigherTerm = &reason{"higher_term", "another node started an election, usually because this node's heartbeats were late"}
 )
 
@@ -28,9 +29,9 @@ type losses struct {
 func newLosses(log hclog.Logger) *losses {
 	s := &losses{log: log, counts: prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "kgs_leadership_lost_total",
-		Help: "Times this node stopped leading, even if it won the next election: planned (transfer), or because of no_quorum, log_write or higher_term.",
+		Help: "Times this node stopped leading, even if it won the next election: planned (transfer), or because of no_quorum, log_write, stalled or higher_term.",
 	}, []string{"reason"})}
-	for _, why := range []*reason{byTransfer, byNoQuorum, byLogWrite, byHigherTerm} {
+	for _, why := range []*reason{byTransfer, byNoQuorum, byLogWrite, byStall, byHigherTerm} {
 		s.counts.WithLabelValues(why.label)
 	}
 	return s
@@ -60,7 +61,9 @@ type raftLogger struct {
 func (l raftLogger) Warn(msg string, args ...any) {
 	switch msg {
 	case "failed to contact quorum of nodes, stepping down":
-		l.losses.pending.Store(byNoQuorum)
+		if l.losses.pending.Load() != byStall { // a leader that resigns stops asking
+			l.losses.pending.Store(byNoQuorum)
+		}
 	case "heartbeat timeout reached, starting election":
 		if len(args) > 0 && args[len(args)-1] != raft.ServerID("") { // at its start, a node has no leader to miss
 			l.losses.log.Warn("no heartbeat from the leader: starting an election", "leader", args[len(args)-1])

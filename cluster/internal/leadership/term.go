@@ -111,7 +111,7 @@ func (l *Leadership) serve(ctx context.Context, w Work, tasks *sync.WaitGroup) {
 // it will report that too.
 func (l *Leadership) passBarrier(ctx context.Context, term uint64) bool {
 	for start := time.Now(); ; {
-		err := l.barrier(barrierTimeout)
+		err := l.barrier(ctx, barrierTimeout)
 		if err == nil {
 			return l.IsElected(term)
 		}

@@ -25,7 +25,7 @@ type Member struct {
 }
 
 // Problem returns nil if the member is healthy: it answers, and reports no fault. A fault is a full disk, a log
-// that hangs, a wrong clock, or that the member is stopping.
+// or state machine that hangs, a wrong clock, or that the member is stopping.
 func (m Member) Problem() error {
 	if m.Err == nil && m.Status.Fault != "" {
 		return errors.New(m.Status.Fault)

@@ -113,6 +113,10 @@ func (t *Transport) storing(entries []*raft.Log) {
 // Wait returns when no parallel append is in progress.
 func (t *Transport) Wait() { t.parallel.calls.Wait() }
 
+// Mute stops all appends and heartbeats of the term. The followers then elect a leader, and raft steps down
+// when its lease expires.
+func (t *Transport) Mute(term uint64) { t.muted.Store(term) }
+
 // HandedOver reports whether a leader has asked this node to succeed it since the last call.
 func (t *Transport) HandedOver() bool { return t.handedOver.Swap(false) }
 

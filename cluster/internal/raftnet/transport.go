@@ -54,7 +54,8 @@ const maxRPCsInFlight = 1
 // WithPeers, which only tests use.
 type Transport struct {
 	*raft.NetworkTransport
-	handedOver atomic.Bool // see HandedOver
+	handedOver atomic.Bool   // see HandedOver
+	muted      atomic.Uint64 // a term; see Mute
 
 	quorum           *readQuorum
 	parallel         *parallelAppend
@@ -254,6 +255,9 @@ func (t *Transport) appendPart(id raft.ServerID, target raft.ServerAddress, args
 // a deposed leader that came back applied an entry of its own that was never committed
 // (TestRaftFollowerCommitsOnlyWhatItWasSent).
 func (t *Transport) append(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if muted := t.muted.Load(); muted != 0 && args.Term == muted {
+		return errDeposed
+	}
 	claimed := t.tellCommitted(id, args)
 	if claimed {
 		defer t.endClaim(id, IsPartial(args))

@@ -18,8 +18,8 @@ import (
 // replication is backing off fails, and the next one can leave raft stuck (see leadership.StuckAfter). So the
 // leader probes the voters first.
 
-// successor returns the target of a transfer: the voter named by to or, if to is "", the healthy voter
-// with the longest log. If the leader is stopping (leaves), a voter with a full disk is the last resort.
+// successor returns the target of a transfer: the voter named by to or, if to is "", the one with the
+// longest log. It must be healthy. If the leader is stopping (leaves), a voter with a full disk is the last resort.
 func (m *Mover) successor(ctx context.Context, to string, leaves bool) (raft.Server, error) {
 	if leader := m.cfg.Router.Current(); leader.ID == m.cfg.Node { // stop probing when leadership ends
 		bound, cancel := leader.Bind(ctx)
@@ -55,7 +55,7 @@ func (m *Mover) successor(ctx context.Context, to string, leaves bool) (raft.Ser
 		}
 		found = append(found, c)
 	}
-	return choose(found, to != "", leaves)
+	return choose(found, leaves)
 }
 
 // candidate is a voter that may lead next.
@@ -64,9 +64,8 @@ type candidate struct {
 	obstacle error // why no transfer to it may begin, even if it is healthy
 }
 
-// choose returns the healthy candidate with the longest log. A candidate that an admin has named need not
-// be healthy.
-func choose(found []candidate, named, leaves bool) (raft.Server, error) {
+// choose returns the healthy candidate with the longest log.
+func choose(found []candidate, leaves bool) (raft.Server, error) {
 	var best, full *candidate
 	var reasons []string
 	for i := range found {
@@ -74,7 +73,7 @@ func choose(found []candidate, named, leaves bool) (raft.Server, error) {
 		switch {
 		case c.obstacle != nil:
 			reasons = append(reasons, fmt.Sprintf("%s: %v", c.ID, c.obstacle))
-		case named || c.Problem() == nil:
+		case c.Problem() == nil:
 			best = longer(best, c)
 		default:
 			reasons = append(reasons, fmt.Sprintf("%s: %v", c.ID, c.Problem()))

@@ -20,19 +20,17 @@ func TestChooseSuccessor(t *testing.T) {
 	away := candidate{peers.Member{Server: raft.Server{ID: "away"}, Err: refused}, refused}
 	sick, full, fuller := says("sick", 99, "the disk hangs", ""), says("full", 50, "disk full", "1 MB free"), says("fuller", 40, "disk full", "1 MB free")
 	for name, c := range map[string]struct {
-		found         []candidate
-		named, leaves bool
-		want          string // "": refused
+		found  []candidate
+		leaves bool
+		want   string // "": refused
 	}{
-		"the longest log":           {[]candidate{says("a", 5, "", ""), says("b", 7, "", ""), says("c", 6, "", "")}, false, false, "b"},
-		"of those that are well":    {[]candidate{away, sick, full, says("a", 5, "", "")}, false, true, "a"},
-		"a full disk is a fault":    {[]candidate{away, sick, full}, false, false, ""},
-		"but better than no leader": {[]candidate{away, sick, full, fuller}, false, true, "full"},
-		"a hanging one is not":      {[]candidate{away, sick}, false, true, ""},
-		"who is named is taken":     {[]candidate{sick}, true, false, "sick"},
-		"if it is there":            {[]candidate{away}, true, false, ""},
+		"the longest log":           {[]candidate{says("a", 5, "", ""), says("b", 7, "", ""), says("c", 6, "", "")}, false, "b"},
+		"of those that are well":    {[]candidate{away, sick, full, says("a", 5, "", "")}, true, "a"},
+		"a full disk is a fault":    {[]candidate{away, sick, full}, false, ""},
+		"but better than no leader": {[]candidate{away, sick, full, fuller}, true, "full"},
+		"a hanging one is not":      {[]candidate{away, sick}, true, ""},
 	} {
-		got, err := choose(c.found, c.named, c.leaves)
+		got, err := choose(c.found, c.leaves)
 		if string(got.ID) != c.want || (c.want == "") != errors.Is(err, failure.ErrRefused) {
 			t.Errorf("%s: %q, %v", name, got.ID, err)
 		}

@@ -2,7 +2,7 @@
 // each voter last failed.
 //
 // The leader chooses a successor, pauses, returns its buffered keys through the log, and then has raft transfer.
-// If it still leads afterwards, it serves again.
+// If it still leads afterwards, it serves again. A leader that is too stuck for that resigns.
 package transfer
 
 import (
@@ -46,6 +46,7 @@ type Config struct {
 	Futures   *await.Futures
 	Transport *raftnet.Transport
 	Disk      *disk.Guard
+	Applies   interface{ Stall() error } // see health.TimedFSM
 	Log       hclog.Logger
 	Spawn     func(task func(context.Context)) // runs a task until the node closes
 }
