@@ -1,0 +1,96 @@
+// Command soak searches for failures that the seeded tests cannot find. Run it with make soak. Its arguments name the
+// parts to run; the default is all of them.
+//
+// Each run is a process of its own, with the nodes' logs turned on. Its output is kept if it fails, because the same
+// seed may pass the next time.
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"os/signal"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+)
+
+func main() {
+	log.SetFlags(0)
+	duration := flag.Duration("duration", time.Minute, "how long to start new runs")
+	dir := flag.String("dir", "bin/soak", "where to keep the output of failed runs")
+	workers := flag.Int("workers", runtime.GOMAXPROCS(0), "how many runs at a time")
+	concurrent := flag.String("concurrent", "", "the directories of the packages with concurrent tests")
+	properties := flag.String("properties", "", "the files with property tests")
+	flag.Parse()
+	parts, err := chooseParts(flag.Args(), strings.Fields(*concurrent), strings.Fields(*properties))
+	if err != nil {
+		log.Fatal(err)
+	}
+	r, err := newRunner(*dir)
+	if err != nil {
+		log.Fatal(err)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err = soak(ctx, parts, *workers, *duration, r.run)
+	stop()
+	if err = errors.Join(err, r.close()); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// soak starts jobs for the duration, and waits for them. It returns an error if one has failed, or none has passed.
+func soak(ctx context.Context, parts []*part, workers int, duration time.Duration, run func(context.Context, job) error) error {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	var mu sync.Mutex // guards parts
+	var running sync.WaitGroup
+	end := time.Now().Add(duration)
+	for range workers {
+		running.Go(func() {
+			for ctx.Err() == nil && time.Now().Before(end) {
+				mu.Lock()
+				p := slices.MinFunc(parts, func(a, b *part) int { return cmp.Compare(a.served(), b.served()) })
+				j, began := p.next(), time.Now()
+				mu.Unlock()
+				err := run(ctx, j)
+				if errors.Is(err, context.Canceled) {
+					return
+				}
+				if err != nil {
+					log.Printf("FAIL %s: %v", j.name, err)
+				}
+				mu.Lock()
+				p.record(time.Since(began), err == nil)
+				mu.Unlock()
+				if errors.Is(err, errBuild) {
+					stop()
+				}
+			}
+		})
+	}
+	running.Wait()
+	return summarize(parts)
+}
+
+func summarize(parts []*part) error {
+	passed, failed := 0, 0
+	for _, p := range parts {
+		log.Printf("%s: %d passed, %d failed", p.name, p.passed, p.failed)
+		passed, failed = passed+p.passed, failed+p.failed
+	}
+	switch {
+	case failed > 0:
+		return fmt.Errorf("%d of %d runs have failed", failed, passed+failed)
+	case passed == 0:
+		return errors.New("no run has finished")
+	}
+	return nil
+}
