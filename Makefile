@@ -25,7 +25,7 @@ export GOFLAGS    += -trimpath
 REAL := $(addprefix github.com/kgs-cluster/kgs/test/,process install chaos clients shlink)
 
 .DEFAULT_GOAL := help
-.PHONY: help run build package release test test-real lint lint-clients vulncheck api-check race microbench bench bench-growth bench-tasks bench-lists bench-mailing bench-check bench-against sim chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
+.PHONY: help run build package release test test-real lint lint-clients vulncheck api-check race microbench bench bench-growth bench-tasks bench-lists bench-mailing bench-check bench-against sim soak chaos shops mutants fuzz report reference screenshots proto mutants-sim clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -50,12 +50,15 @@ release: httpapi/typescript/node_modules ## all files of a release in bin/releas
 TEST := go run $(GOTESTSUM) --format pkgname --format-hide-empty-pkg -- -vet=off
 
 # The compiler and clusters in virtual time allocate much and keep little.
-test sim race lint mutants mutants-sim build: export GOGC ?= 300
+test sim soak race lint mutants mutants-sim build: export GOGC ?= 300
 
 # They also create and sync thousands of small files, which takes a third of the time in memory. go test runs its
 # programs there, too. make test-real uses the disk, except for the browser.
 MEMORY := $(shell grep -s ' /dev/shm tmpfs ' /proc/mounts | grep -qv noexec && df -Pk /dev/shm | awk 'NR == 2 && $$4 > 4000000 { print $$6 }')
-test race mutants: export TMPDIR ?= $(or $(MEMORY),/tmp)
+test soak race mutants: export TMPDIR ?= $(or $(MEMORY),/tmp)
+
+# Property tests get the same cases in every run. make soak draws new ones.
+test test-real race: export RAPID_SEED ?= 1
 
 test: ## the tests that need nothing but Go
 	@$(TEST) -timeout 30m $(filter-out $(REAL),$(shell go list ./...))
@@ -70,6 +73,7 @@ test-real: build ## the tests on real processes: kill -9, full disks, upgrades, 
 
 lint: ## gofmt, the imports of packages, go vet and staticcheck; of test/bench too if its modules are on this machine
 	@unformatted=$$(gofmt -l .); test -z "$$unformatted" || { echo "gofmt -w these: $$unformatted"; exit 1; }
+	@! grep -rnF 'synctest.Test(' --include='*_test.go' cluster cmd fsm httpapi internal store test || { echo "use check.Bubble, which ends a stuck test"; exit 1; }
 	go run ./test/layers
 	go vet ./...
 	go run $(STATICCHECK) ./...
@@ -96,7 +100,7 @@ api-check: ## fails if an exported Go name of a release is lost, or a new one is
 
 # The race detector makes tests ten times slower, so it only runs where something can race: in the packages that start
 # goroutines, nodes or servers. The state machine starts none, so there it runs the test files that do.
-STARTS         := ^\s*go [a-z]|\.Go\(|synctest|parttest|clitest|httptest\.New\w*Server
+STARTS         := ^\s*go [a-z]|\.Go\(|synctest|check\.Bubble|parttest|clitest|httptest\.New\w*Server
 CONCURRENT      = $(sort $(dir $(shell grep -rlE '$(STARTS)' --include='*.go' ./cluster ./fsm ./store ./httpapi ./cmd ./internal)))
 CONCURRENT_FSM  = $(shell grep -lE '$(STARTS)' fsm/*_test.go | xargs grep -ho '^func Test\w*' | cut -c6- | paste -sd'|' -)
 
@@ -146,6 +150,13 @@ bench-against: ## this tree against the build of COMMIT (HEAD), in turns; fails 
 
 sim: ## the death of leaders in virtual time: SEEDS (16) runs of 90 virtual seconds
 	KGS_REPORT_DIR=$(REPORT) KGS_SIM_SEEDS=$(SEEDS) go test -vet=off ./test/sim -run TestSim -count=1 -v -timeout 0
+
+# The suites of clusters in one process, and the files with property tests.
+SUITES     = $(filter-out ./test/sim/,$(sort $(dir $(shell grep -rlF check.Bubble --include='*_test.go' ./test))))
+PROPERTIES = $(shell grep -rlF rapid.Check --include='*_test.go' .)
+
+soak: ## new seeds and repeated tests for DURATION (60s), at low priority; failures go to bin/soak; some: ARGS="sim mistakes"
+	@nice go run ./test/soak -duration $(DURATION) -concurrent '$(CONCURRENT) $(SUITES)' -properties '$(PROPERTIES)' $(ARGS)
 
 mutants: ## bugs planted one at a time, each to be seen by a test; ARGS="NAME..." for some
 	KGS_REPORT_DIR=$(REPORT) go run ./test/mutants $(ARGS)

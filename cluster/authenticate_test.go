@@ -3,19 +3,19 @@ package cluster_test
 import (
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // A token is valid on every node as soon as its maker has it, also on one that
 // has not heard of it yet.
 func TestATokenIsValidOnANodeThatLags(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var fast atomic.Value // the only node that applies at once; "": all do
 		fast.Store("")
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {

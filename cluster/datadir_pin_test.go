@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cluster/internal/pinned"
@@ -17,7 +16,7 @@ import (
 
 // The other directory has the same folders, like a volume that is mounted late.
 func TestANodeWritesNothingIntoADirectoryThatReplacesItsOwn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		n, dir, own := c.Node(c.WaitLeader()), c.Dir("n1"), filepath.Join(t.TempDir(), "own")
 		folders := func(path string, entry fs.DirEntry, err error) error {

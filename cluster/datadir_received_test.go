@@ -5,18 +5,18 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // A received snapshot explains why the log lacks the entries in it, but not later ones.
 func TestALostEndOfTheLogIsNoticedAfterAReceivedSnapshot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, func(cfg *cluster.Config) { cfg.TrailingLogs = 1 })
 		write := func(n *cluster.Node) (index uint64) {
 			for range 5 {
@@ -50,7 +50,7 @@ func TestALostEndOfTheLogIsNoticedAfterAReceivedSnapshot(t *testing.T) {
 
 // The last entries of a snapshot may be raft's own. Its receiver cannot look them up in its log.
 func TestASnapshotThatEndsWithoutACommand(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.TrailingLogs = 1 })
 		leader := c.Node(c.WaitLeader())
 		<-time.After(time.Second) // until all have registered
@@ -75,7 +75,7 @@ func TestASnapshotThatEndsWithoutACommand(t *testing.T) {
 
 // At a shutdown, raft reports that the snapshot has failed, and goes on restoring it.
 func TestANodeThatStopsDuringARestoreStartsAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.TrailingLogs = 1 })
 		leader := c.Node(c.WaitLeader())
 		<-time.After(time.Second) // until all have registered

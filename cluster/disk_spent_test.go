@@ -5,7 +5,6 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -13,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -44,7 +44,7 @@ func (d *spendableDisk) spend() {
 // The disk fills up while a lease is on its way to a caller who has given up. The log refuses to take the keys
 // back. Later callers still hear that the disk is full.
 func TestALeaseThatCannotBeReturnedHoldsNobodyUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disk := &spendableDisk{FS: vfs.Default}
 		var slow atomic.Bool
 		c := harness.Start(t, 1, func(cfg *cluster.Config) {
@@ -81,7 +81,7 @@ func TestALeaseThatCannotBeReturnedHoldsNobodyUp(t *testing.T) {
 }
 
 func TestARepeatIsAnsweredOnASpentDisk(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := map[string]*spendableDisk{"n1": {FS: vfs.Default}, "n2": {FS: vfs.Default}, "n3": {FS: vfs.Default}}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.Disk = disks[cfg.NodeID] })
 		leader := c.Node(c.WaitLeader())

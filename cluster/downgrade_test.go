@@ -22,7 +22,7 @@ import (
 // guess what the entry does. It stops with a message, before and after a
 // restart, and its state stays as it was; the newer program could go on.
 func TestAnOlderProgramStopsAtANewerLog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var fatal atomic.Pointer[error]
 		cfg := Config{
 			NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -45,7 +44,7 @@ func TestTheAgeOfAnswers(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				slow := &atomic.Value{}
 				slow.Store("")
 				c := harness.Start(t, 3, func(cfg *cluster.Config) {
@@ -109,7 +108,7 @@ func TestTheAgeOfAnswers(t *testing.T) {
 
 // Raft is always busy with entries, and says little else.
 func TestTheAgeOfAnswersUnderLoad(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.Node(c.WaitLeader())
 		<-time.After(time.Second)
@@ -181,7 +180,7 @@ func TestTheAgeOfAFormerLeader(t *testing.T) {
 	}
 
 	t.Run("late answers", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			c := start(t, func() {})
 			lead(t, c)
 			for _, other := range c.Followers("n3") {
@@ -195,7 +194,7 @@ func TestTheAgeOfAFormerLeader(t *testing.T) {
 		})
 	})
 	t.Run("a replica still follows it", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			c := start(t, func() {})
 			replica := c.RunJoining("n4", func(cfg *cluster.Config) { cfg.NonVoter = true })
 			c.WaitEqual(t)
@@ -215,7 +214,7 @@ func TestTheAgeOfAFormerLeader(t *testing.T) {
 		})
 	})
 	t.Run("planned transfer", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			c := start(t, func() {})
 			lead(t, c)
 			c.Stop("n2")                        // the majority counts, not the slowest peer
@@ -230,7 +229,7 @@ func TestTheAgeOfAFormerLeader(t *testing.T) {
 		})
 	})
 	t.Run("never complete", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			var hangs atomic.Bool
 			resume := make(chan struct{})
 			defer close(resume)
@@ -259,7 +258,7 @@ func TestTheAgeOfAFormerLeader(t *testing.T) {
 
 // A timestamp in the future says nothing about the age of the state.
 func TestTheAgeAtAStartWithAClockThatIsBehind(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		const off = time.Minute
 		c := harness.Start(t, 3, harness.RareHeartbeats)
 		c.WaitEqual(t)
@@ -277,7 +276,7 @@ func TestTheAgeAtAStartWithAClockThatIsBehind(t *testing.T) {
 
 // A replica's age depends on the answers of voters, which are rare if their heartbeat timeout is long.
 func TestAReplicaWithAShorterHeartbeatStaysCurrent(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, func(cfg *cluster.Config) { cfg.Heartbeat, cfg.Election = 10*time.Second, 10*time.Second })
 		voter := c.RunJoining("n2", nil)
 		replica := c.RunJoining("n3", func(cfg *cluster.Config) { cfg.NonVoter, cfg.Heartbeat = true, harness.Heartbeat })

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -23,7 +22,7 @@ func TestSlowLeasesLoseNoKeys(t *testing.T) {
 		"leases for the buffer":     {900, 12 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				var slow atomic.Bool
 				nodes := harness.Start(t, 3, func(cfg *cluster.Config) {
 					cfg.BufferMin, cfg.BufferMax = 100, 2000

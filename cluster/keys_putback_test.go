@@ -3,17 +3,17 @@ package cluster_test
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // The key of a link in a domain is not issued again, and links for an unknown domain use up no keys.
 func TestKeysOfLinksInDomains(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		n := c.Node(c.WaitLeader())
 		if _, o := n.PutDomain(t.Context(), &pb.PutDomain{Name: "go.example", Create: true}, nil); o.Err != nil {

@@ -2,18 +2,18 @@ package cluster_test
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // Of many links every other one is refused, and its key goes back. Who takes keys then
 // does not get those, one by one: the caller's receipt would name each of them.
 func TestReceiptsStayShort(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, func(c *cluster.Config) { c.BufferMin, c.BufferMax = 0, 0 })
 		n := c.Node(c.WaitLeader())
 		<-time.After(5 * time.Second)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
@@ -25,7 +26,7 @@ func scattered(t *testing.T, n *Node, count int) (receipt []byte, keys []string)
 	for i := range count {
 		keys = append(keys, string(taken.Bytes[2*i*taken.Length:][:taken.Length]))
 	}
-	rand.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
+	rand.New(rand.NewPCG(1, 1)).Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
 	synctest.Wait() // the leader has raised the version and refilled its buffer: the next entries are the test's
 	return taken.Receipt, keys
 }
@@ -38,7 +39,7 @@ func returnAtOnce(t *testing.T, n *Node, op *pb.ReturnKeys, key string) Outcome 
 // Many keys are returned by one request: others write in between, and a repeat, also of a
 // try that ended half-way, has no second effect and the same answer.
 func TestReturnManyKeys(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		n, err := Open(Config{
 			NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
 			Network: memnet.New().Node("n1"),
@@ -96,7 +97,7 @@ func TestReturnManyKeys(t *testing.T) {
 
 // A caller that returns many keys gives up half-way: all of them are returned.
 func TestReturnManyKeysAndGiveUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		ctx, giveUp := context.WithCancel(t.Context())
 		defer giveUp()
 		var untilGivingUp atomic.Int32 // log entries
@@ -131,7 +132,7 @@ func TestReturnManyKeysAndGiveUp(t *testing.T) {
 // A key of many gets a link while they are returned: it has the link, and the others are
 // returned; or it was returned, and has none.
 func TestReturnManyKeysWhileOneIsBound(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		n, err := Open(Config{
 			NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
 			Network: memnet.New().Node("n1"),

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
@@ -39,7 +39,7 @@ func TestTakenKeyAfterAFailedHandOver(t *testing.T) {
 
 // A request for a key that is still in the buffer keeps its answer after somebody else has taken that key.
 func TestARefusedGuessIsRemembered(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		n := alone(t)
 		take := func() string {
 			keys, err := n.TakeKeys(t.Context(), TakeRequest{Count: 1})

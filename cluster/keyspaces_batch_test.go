@@ -4,12 +4,12 @@ import (
 	"context"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -18,7 +18,7 @@ import (
 func TestBatchesOfTwoKeySpacesGetTheirKeys(t *testing.T) {
 	for _, spaces := range [][2]string{{"a", "b"}, {"", "default"}} {
 		t.Run(spaces[0]+" "+spaces[1], func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c := harness.Start(t, 1, func(c *cluster.Config) { c.BufferMin, c.BufferMax = 100, 600 })
 				n := c.Node(c.WaitLeader())
 				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -15,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
@@ -40,7 +40,7 @@ func (l *lines) seen() int {
 // A key space that is used up costs no log entries while nothing changes, however
 // often it is asked, and one warning. Once it may grow, who asks next gets keys.
 func TestAUsedUpKeySpaceRests(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		warnings := &lines{}
 		n, err := Open(Config{
 			NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
@@ -92,7 +92,7 @@ func TestAUsedUpKeySpaceRests(t *testing.T) {
 func TestTheLastKeysMakeLinks(t *testing.T) {
 	for _, wanted := range []int{10, 512} { // the second is more than a buffer is asked for
 		t.Run(fmt.Sprint(wanted), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				n, err := Open(Config{
 					NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
 					Network: memnet.New().Node("n1"), BufferMax: 1000, BufferMin: 100,
@@ -135,7 +135,7 @@ func TestTheLastKeysMakeLinks(t *testing.T) {
 // At the end of a key space there are too few keys for all that ask at once
 // through a follower: those that are left are given all the same.
 func TestTheLastKeysThroughAFollower(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		const left = 37
 		_, n := two(t, Config{BufferMin: 10, BufferMax: 20})
 		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -35,7 +34,7 @@ func startLagging(t *testing.T) (c *harness.Cluster, lag func(id string)) {
 // A link that was deleted by mistake is brought back from a backup. A node that lags
 // must not say that it is gone.
 func TestARestoredLinkIsNotDeletedAnywhere(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, lag := startLagging(t)
 		leader := c.Node(c.WaitLeader())
 		follower := c.Node(c.Followers(leader.ID())[0])
@@ -66,7 +65,7 @@ func TestARestoredLinkIsNotDeletedAnywhere(t *testing.T) {
 // A token was revoked, and a node has yet to hear of it: the leader refuses what it
 // passes on for that token.
 func TestARevokedTokenChangesNothingThroughANodeThatLags(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, lag := startLagging(t)
 		leader := c.Node(c.WaitLeader())
 		follower := c.Node(c.Followers(leader.ID())[0])
@@ -100,7 +99,7 @@ func TestARevokedTokenChangesNothingThroughANodeThatLags(t *testing.T) {
 
 // A node that has to catch up is not ready, though it has a leader.
 func TestANodeThatLagsIsNotReady(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, lag := startLagging(t)
 		leader := c.Node(c.WaitLeader())
 		id := c.Followers(leader.ID())[0]
@@ -122,7 +121,7 @@ func TestANodeThatLagsIsNotReady(t *testing.T) {
 
 // A node was removed, which the one that it then joins through has not heard of.
 func TestAJoinerOutlastsARefusalForLackOfNews(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 5, nil)
 		leader := c.WaitLeader()
 		others := c.Followers(leader)

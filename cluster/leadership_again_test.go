@@ -2,18 +2,18 @@ package cluster_test
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // A leader that lost the others, and its office, leads again later. It sends them its
 // entries at once: that they were away is no news of this term.
 func TestWhoLeadsAgainSendsAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.Heartbeat, cfg.Election = 3*time.Second, 3*time.Second })
 		first := c.WaitLeader()
 		<-time.After(5 * time.Second)

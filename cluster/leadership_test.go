@@ -3,20 +3,20 @@ package cluster
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 // The entry that sets up a cluster names the data directory of each member, so that
 // there is no moment at which an emptied one would be let in.
 func TestTheFirstEntryKnowsTheMembers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		net, initial := memnet.New(), map[string]string{}
 		for i := range 3 {
 			id := fmt.Sprintf("n%d", i+1)

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -49,7 +48,7 @@ func createTagged(t *testing.T, n *cluster.Node, links int, tags ...string) {
 
 // The next leader completes an index without another request.
 func TestIndexBuildSurvivesTheLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var delay atomic.Int64
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			cfg.KnowCommands(8) // later versions count tags from the start
@@ -89,7 +88,7 @@ func (n interruptedChanger) ChangeLinks(ctx context.Context, changes []cluster.L
 
 // The leader dies with a batch that it has not answered. Each link is still edited exactly once.
 func TestTagRenameSurvivesTheLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.SlowApplies(func() { time.Sleep(100 * time.Millisecond) }) })
 		leader, batches, killed := c.WaitLeader(), 0, make(chan struct{})
 		node := interruptedChanger{c.Node(c.Followers(leader)[0]), func() {
@@ -120,7 +119,7 @@ func TestTagRenameSurvivesTheLeader(t *testing.T) {
 }
 
 func TestListsDuringAnUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		older := "n3"
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			if cfg.NodeID == older {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -17,7 +16,7 @@ import (
 // The leader dies after it has removed a node, and before it says so. The next leader
 // finds no such node: that is what the admin wanted.
 func TestARemovalWhoseAnswerIsLost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var slow atomic.Value
 		slow.Store("")
 		c := harness.Start(t, 4, func(cfg *cluster.Config) {
@@ -52,7 +51,7 @@ func TestARemovalWhoseAnswerIsLost(t *testing.T) {
 
 // The answer is lost, and the node that was asked lags too much to see that its first attempt has succeeded.
 func TestARemovalWhoseAnswerIsLostAtALaggingNode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var slow atomic.Value
 		slow.Store("")
 		c := harness.Start(t, 5, func(cfg *cluster.Config) {

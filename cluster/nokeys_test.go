@@ -5,10 +5,10 @@ import (
 	"errors"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -16,7 +16,7 @@ import (
 // before its own deadline: for keys and for links, through each node, alone and beside
 // callers with other deadlines.
 func TestNoKeysInTimeIsBusy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		n := c.Node(c.WaitLeader())
 		createSpace(t, n, "new")
@@ -58,7 +58,7 @@ func TestNoKeysInTimeIsBusy(t *testing.T) {
 // A caller with time left gets keys once they come, though others in the same RPC have
 // run out of time.
 func TestKeysForThePatient(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
 		n, through := c.Node(leader), c.Node(c.Followers(leader)[0])

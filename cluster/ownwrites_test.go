@@ -4,18 +4,18 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // A client that stays on one node sees its own writes there, however long that
 // node takes to apply them.
 func TestOwnWritesAreSeenOnASlowNode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var slow atomic.Value
 		slow.Store("")
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {

@@ -2,7 +2,6 @@ package cluster_test
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/test/check"
@@ -13,7 +12,7 @@ import (
 // One of three is lost, and its address belongs to another cluster now. The other two
 // start again after a power loss, the second one some time after the first.
 func TestALostMembersAddressEndsNobody(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		net := memnet.New()
 		c := harness.NewOn(t, net, "n", 3, harness.RareHeartbeats)
 		for _, id := range []string{"n1", "n2", "n3"} {

@@ -3,10 +3,10 @@ package cluster_test
 import (
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
@@ -14,7 +14,7 @@ import (
 // A host of one cluster, which was never removed there, becomes one of a new cluster with
 // the same node ids. The old leader still calls it: it belongs to the new one all the same.
 func TestAReusedHostBelongsToItsNewCluster(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		net := memnet.New()
 		old := harness.NewOn(t, net, "n", 3, harness.RareHeartbeats)
 		for _, id := range []string{"n1", "n2", "n3"} {

@@ -3,7 +3,6 @@ package cluster
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
@@ -11,13 +10,14 @@ import (
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 // The process of a removed node goes on, with its connections: the old leader, and
 // the next one, answer it nothing, and it learns that it was removed.
 func TestARemovedNodeIsNotServed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		initial := map[string]string{"n1": "n1:1", "n2": "n2:1", "n3": "n3:1", "n4": "n4:1"}
 		network, nodes := memnet.New(), map[string]*Node{}
 		for id, addr := range initial {

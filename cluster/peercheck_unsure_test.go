@@ -2,7 +2,6 @@ package cluster_test
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -13,7 +12,7 @@ import (
 // A member that is cut off does not know that a node was removed. When that node comes
 // with an empty disk it has to wait, not to end: the member cannot judge it.
 func TestAMemberThatIsCutOffTurnsNobodyAway(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 5, harness.RareHeartbeats)
 		<-time.After(5 * time.Second) // all are registered
 		leader := c.WaitLeader()

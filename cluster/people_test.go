@@ -3,18 +3,18 @@ package cluster_test
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // Edits keep working during an upgrade, without their author. Sessions, editors and new owners wait.
 func TestPeopleDuringAnUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		ctx := t.Context()
 		n := harness.Start(t, 1, func(cfg *cluster.Config) { cfg.KnowCommands(cmdset.Editors - 1) }).Node("n1")
 		n.CreateLinks(ctx, []cluster.CreateRequest{{Create: &pb.CreateLink{Alias: "abc", Link: &pb.Link{Url: "u", Owner: "ann"}}}})

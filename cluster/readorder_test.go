@@ -3,18 +3,18 @@ package cluster_test
 import (
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // A follower may apply an entry before the leader does. Who has read it there must
 // find it at the leader, too.
 func TestLinearizableReadsNeverGoBackInTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var slow atomic.Value
 		slow.Store("")
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {

@@ -3,17 +3,17 @@ package cluster_test
 import (
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // What one node was told, FindLinks sees on another, however far behind that is.
 func TestFindLinksOnASlowNode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var slow atomic.Value
 		slow.Store("")
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {

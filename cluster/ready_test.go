@@ -5,7 +5,6 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -17,7 +16,7 @@ import (
 // Raft calls a node the leader before it has applied what the old leader had
 // committed. Until its barrier it must answer nothing: no key, no read.
 func TestANewLeaderServesOnlyAfterItsBarrier(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var fast atomic.Value // the only node that applies at once; none: all do
 		fast.Store("")
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {

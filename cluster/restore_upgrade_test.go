@@ -3,15 +3,15 @@ package cluster_test
 import (
 	"bytes"
 	"testing"
-	"testing/synctest"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // While a node does not support jobs, StartRestore completes the restore itself.
 func TestRestoreDuringAnUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			if cfg.NodeID == "n3" {
 				cfg.KnowCommands(4)

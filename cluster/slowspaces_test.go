@@ -11,13 +11,14 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // Key spaces whose first keys take long do not hold up who wants keys, or a link, of
 // another one through the same follower.
 func TestSlowKeySpacesDoNotHoldUpOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.Node(c.WaitLeader())
 		through := c.Node(c.Followers(leader.ID())[0])

@@ -5,13 +5,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
 // Raft may never complete a snapshot: its main goroutine exits if it cannot store a term. Close waits
 // for the task that has asked for one, so that task must not wait for raft.
 func TestASnapshotDoesNotHoldUpAStop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		cfg := Config{NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"}, Network: memnet.New().Node("n1")}
 		stuck := make(chan struct{})
 		cfg.SlowApplies(func() { <-stuck })

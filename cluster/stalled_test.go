@@ -6,10 +6,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -47,7 +47,7 @@ func createApart(t *testing.T, n *cluster.Node, links int) {
 func TestNoTransferToANodeWhoseRaftHangs(t *testing.T) {
 	for _, links := range []int{20, 300} {
 		t.Run(fmt.Sprint(links, " entries behind"), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c, stall, _ := startStalling(t)
 				leader := c.Node(c.WaitLeader())
 				to := c.Followers(leader.ID())[0]
@@ -78,7 +78,7 @@ func TestNoTransferToANodeWhoseRaftHangs(t *testing.T) {
 func TestALeaderThatCannotPassItsBarrierResigns(t *testing.T) {
 	for name, fillQueue := range map[string]bool{"raft runs": false, "raft hangs too": true} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c, stall, resume := startStalling(t)
 				old := c.Node(c.WaitLeader())
 				to := c.Followers(old.ID())[0]
@@ -103,7 +103,7 @@ func TestALeaderThatCannotPassItsBarrierResigns(t *testing.T) {
 }
 
 func TestALeaderThatStopsApplyingResigns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, stall, resume := startStalling(t)
 		old := c.WaitLeader()
 		stall(old)
@@ -117,7 +117,7 @@ func TestALeaderThatStopsApplyingResigns(t *testing.T) {
 }
 
 func TestLeadershipStaysIfAllNodesHang(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, stall, resume := startStalling(t)
 		leader := c.Node(c.WaitLeader())
 		term := harness.Term(t, leader)

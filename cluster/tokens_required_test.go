@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -15,7 +14,7 @@ import (
 
 // An upgrade may take weeks. In the meantime, the cluster still learns that all nodes require tokens.
 func TestTheTokenRuleDoesNotWaitForAnUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			cfg.AdminToken = func(string, string) {}
 			if cfg.NodeID == "n3" {
@@ -31,7 +30,7 @@ func TestTheTokenRuleDoesNotWaitForAnUpgrade(t *testing.T) {
 // A new node receives the log from its beginning, when the cluster did not require tokens. Until it has caught up, it
 // does not show its links to anybody.
 func TestANewNodeDoesNotFollowAnOldTokenRule(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := requiringTokensLate(t)
 		n2 := c.RunJoining("n2", func(cfg *cluster.Config) { cfg.SlowApplies(func() { time.Sleep(5 * time.Second) }) })
 		check.AwaitTrue(t, "n2 has a link", func() bool { return n2.Machine().Applied() > 20 })
@@ -52,7 +51,7 @@ func TestANewNodeDoesNotFollowAnOldTokenRule(t *testing.T) {
 
 // The same holds if the node restarts with only a part of the log.
 func TestARestartedNewNodeDoesNotFollowAnOldTokenRule(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := requiringTokensLate(t)
 		c.Net.Delay("n1", "n2", 100*time.Millisecond)
 		n2 := c.RunJoining("n2", nil)

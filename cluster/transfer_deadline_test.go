@@ -7,13 +7,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -47,7 +47,7 @@ func lost(t *testing.T, c *harness.Cluster, spaces ...string) (keys uint64) {
 // A transfer whose deadline comes at any moment, with slow disks and a slow network:
 // no key is lost, and one that is refused has not moved leadership.
 func TestATransferThatRunsOutOfTime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var slow atomic.Bool
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			harness.RareHeartbeats(cfg)
@@ -119,7 +119,7 @@ func TestATransferThatRunsOutOfTime(t *testing.T) {
 // The buffers of many key spaces go back together: a transfer takes no longer, and
 // loses nothing.
 func TestAHandOverOfManyKeySpaces(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		const count = 100
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()

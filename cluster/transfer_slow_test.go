@@ -3,19 +3,19 @@ package cluster_test
 import (
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // The first keys of a key space take many log entries when there are many links. A
 // transfer waits for one of them, and loses no key.
 func TestATransferDuringALongLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var slow atomic.Bool
 		c := harness.Start(t, 2, func(cfg *cluster.Config) {
 			cfg.SlowApplies(func() {
@@ -57,7 +57,7 @@ func TestATransferDuringALongLease(t *testing.T) {
 // The leader stops while a lease of one key space does not end: the keys of the others
 // are returned.
 func TestALeaderStopsDuringALease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
 		n, through := c.Node(leader), c.Node(c.Followers(leader)[0])

@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 	"unsafe"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/keybuf"
 	"github.com/kgs-cluster/kgs/cluster/internal/leadership"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
@@ -27,7 +27,7 @@ func TestAStuckTransferEndsTheNode(t *testing.T) {
 		"later term": func(n *Node, _ context.Context) { n.lead.Restart(n.raft.CurrentTerm()) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				var fatal atomic.Pointer[error]
 				n, err := Open(Config{
 					NodeID: "n1", DataDir: t.TempDir(), ClusterAddr: "n1:1", InitialCluster: map[string]string{"n1": "n1:1"},
@@ -97,7 +97,7 @@ func TestAHandOverThatReturnsNothingKeepsTheKeys(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				n, _ := two(t, Config{})
 				if _, err := n.TakeKeys(t.Context(), TakeRequest{Count: 1}); err != nil {
 					t.Fatal(err)

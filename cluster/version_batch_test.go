@@ -3,16 +3,16 @@ package cluster_test
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // During an upgrade, a batch fails only for the links that older nodes cannot find.
 func TestBatchDuringAnUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			if cfg.NodeID == "n3" {
 				cfg.KnowCommands(3)

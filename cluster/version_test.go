@@ -5,7 +5,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -19,7 +18,7 @@ import (
 // them; one that is away is waited for, too. From then on a node that does not
 // know them is not taken in.
 func TestNewerCommandsWaitForTheLastNode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		older := map[string]bool{"n3": true, "n4": true}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			if older[cfg.NodeID] {
@@ -80,7 +79,7 @@ func TestNewerCommandsWaitForTheLastNode(t *testing.T) {
 
 // A command that cannot be encoded fails alone, at the leader and through a follower.
 func TestACommandThatCannotBeEncodedFailsAlone(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.WaitEqual(t)
 		for _, id := range c.Up() {

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -40,7 +39,7 @@ type mailing struct {
 
 func withMailing(t *testing.T, tune func(*cluster.Config), test func(m mailing)) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		m := mailing{harness.Start(t, 3, tune), t}
 		requests := make([]cluster.CreateRequest, mailedLinks())
 		for i := range requests {

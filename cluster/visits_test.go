@@ -2,7 +2,6 @@ package cluster_test
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -25,7 +24,7 @@ func addVisit(t *testing.T, n *cluster.Node) {
 
 // The leader dies with visits that it has not answered. Each is counted once.
 func TestVisitSumsSurviveTheLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.SlowApplies(func() { time.Sleep(100 * time.Millisecond) }) })
 		leader, killed := c.WaitLeader(), make(chan struct{})
 		node := c.Node(c.Followers(leader)[0])
@@ -48,7 +47,7 @@ func TestVisitSumsSurviveTheLeader(t *testing.T) {
 }
 
 func TestVisitsDuringAnUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		older := "n3"
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			if cfg.NodeID == older {

@@ -22,7 +22,7 @@ func TestReturnInParts(t *testing.T) {
 	op := &pb.ReturnKeys{As: "ann", Keys: d.keysOf(digits, &all)}
 	receipt := must(OpenReceipt(testSecret, d.receiptOf(digits, &all)))
 	op.Receipt = receipt.SealFor("ann", nil, testSecret)
-	rand.Shuffle(len(op.Keys), func(i, j int) { op.Keys[i], op.Keys[j] = op.Keys[j], op.Keys[i] })
+	rand.New(rand.NewPCG(1, 1)).Shuffle(len(op.Keys), func(i, j int) { op.Keys[i], op.Keys[j] = op.Keys[j], op.Keys[i] })
 
 	parts := must(d.m.ReturnParts(op))
 	equal(t, len(parts), 5000/MaxReturn)

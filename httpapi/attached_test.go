@@ -4,10 +4,10 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"testing"
-	"testing/synctest"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // Other programs take characters next to a link for a part of it.
@@ -45,7 +45,7 @@ func TestCharactersAttachedToALink(t *testing.T) {
 
 // An attached character costs no second miss, and an ordinary key no second lookup.
 func TestMissesWithAttachedCharacters(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{"abcdef": {Url: "https://a.example/"}}}
 		s := serverWith(t, Config{Service: node, MissLimit: 1})
 		for range 20 {

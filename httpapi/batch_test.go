@@ -16,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 const ndjson = "Content-Type: application/x-ndjson"
@@ -244,7 +245,7 @@ func TestBatchWithoutLeader(t *testing.T) {
 
 // At most MaxBatches batches are in memory. The next one waits until its deadline.
 func TestBatchesAreBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		release := make(chan struct{})
 		node := &fakenode.Node{Name: "n1", Hook: func(context.Context, string) { <-release }}
 		s, err := New(Config{Service: node, MaxBatches: 1})
@@ -270,7 +271,7 @@ func TestBatchAnswersNobodyReads(t *testing.T) {
 		status int
 	}{"few": {0, 200}, "many": {maxUnread, 503}} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, MaxBatches: 1})
 				if err != nil {
 					t.Fatal(err)
@@ -301,7 +302,7 @@ func TestBatchAnswersNobodyReads(t *testing.T) {
 
 // Neither does a client that reads its response slowly.
 func TestBatchAnswersThatAreReadSlowly(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, MaxBatches: 1})
 		if err != nil {
 			t.Fatal(err)

@@ -8,12 +8,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // Many clients read the response only after they have sent the whole body. They must still see an early
@@ -38,7 +38,7 @@ func TestARefusedBodyIsReadToItsEnd(t *testing.T) {
 		}
 		for _, chunked := range []bool{false, true} {
 			t.Run(fmt.Sprint(row.path, row.header, chunked), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
+				check.Bubble(t, func(t *testing.T) {
 					conn := serveInMemory(t, newServer(t, &fakenode.Node{Stored: map[string]*pb.Link{"hook": {Url: "https://a.example/", Redirect: 307}}}))()
 					defer conn.Close()
 					length, body := fmt.Sprintf("Content-Length: %d", row.bytes), strings.Repeat(" ", row.bytes)
@@ -66,7 +66,7 @@ func TestARefusedBodyIsReadToItsEnd(t *testing.T) {
 
 // Reading the rest of a refused body must not delay a shutdown.
 func TestARefusedBodyHoldsUpNoShutdown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var conn net.Conn
 		var end time.Time
 		t.Cleanup(func() { // after the server has stopped

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -17,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 const bulkPath = "/v1/links/bulk/delete"
@@ -65,7 +65,7 @@ func TestBulkDeleteFilters(t *testing.T) {
 		{"root", `{"expired":false}`, "a", 2, 0},
 		{"root", `{"created_before":"1970-01-01T00:00:02Z"}`, "bc", 1, 0},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			s, node := bulkServer(t, map[string]*pb.Link{
 				"a": {Owner: "ann", Tags: []string{"x"}, CreatedAt: 1000, ExpiresAt: 5000},
 				"b": {Owner: "bob", Tags: []string{"x"}, CreatedAt: 2000, ExpiresAt: strictjson.LastTime},
@@ -99,7 +99,7 @@ func TestBulkDeleteRefusesDoubtfulFilters(t *testing.T) {
 // A step ends after its time or at an error, and its cursor skips no link. It never says that nothing happened
 // if something did.
 func TestBulkDeleteInSteps(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		links := map[string]*pb.Link{}
 		for i := range 2500 {
 			links[fmt.Sprint(i)] = &pb.Link{}
@@ -129,7 +129,7 @@ func TestBulkDeleteInSteps(t *testing.T) {
 
 // Entries end in the middle of pages. Each link still counts once.
 func TestBulkDeleteCountsAcrossPages(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		links := map[string]*pb.Link{}
 		for i := range 900 {
 			links[fmt.Sprint(i)] = []*pb.Link{{Owner: "ann", ExpiresAt: 1}, {Owner: "bob", ExpiresAt: 1}, {Owner: "ann"}}[i%3]
@@ -145,7 +145,7 @@ func TestBulkDeleteCountsAcrossPages(t *testing.T) {
 
 // A link that stops matching while an earlier entry is in flight is not deleted.
 func TestBulkDeleteReadsBeforeEachEntry(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		links := map[string]*pb.Link{"z": {ExpiresAt: 1}}
 		for i := range bulkEntry {
 			links[fmt.Sprint(i)] = &pb.Link{ExpiresAt: 1}
@@ -164,7 +164,7 @@ func TestBulkDeleteReadsBeforeEachEntry(t *testing.T) {
 
 // A step that reports progress instead of an unknown outcome says that its count may be too low.
 func TestBulkDeleteWithUnknownOutcome(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		links := map[string]*pb.Link{}
 		for i := range bulkEntry + 1 {
 			links[fmt.Sprint(i)] = &pb.Link{}

@@ -9,13 +9,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -29,7 +29,7 @@ type shop struct {
 
 func withShop(t *testing.T, nodes int, test func(t *testing.T, s *shop)) {
 	specificationFor(t)
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := &shop{Cluster: harness.Start(t, nodes, nil), t: t, servers: map[string]*Server{}}
 		s.WaitNewestCommands(t)
 		for _, id := range s.Up() {
@@ -132,7 +132,7 @@ func TestLifeOfACode(t *testing.T) {
 }
 
 func TestDefaultGuessLimit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s, body := newServer(t, &fakenode.Node{}), `{"keyspace":"gifts","code":"`+fakenode.NotIssued+`"}`
 		for range 10 * DefaultGuessLimit {
 			send(t, s, "POST", "/v1/codes/verify", body).wantStatus(200)

@@ -18,11 +18,12 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // A connection above the limit displaces the one that has been idle the longest. The log mentions it once.
 func TestServeBoundsConnections(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		logged := make(chan string, 8)
 		s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, MaxConns: 2, Logger: hclog.New(&hclog.LoggerOptions{Output: lines(logged)})})
 		if err != nil {
@@ -81,7 +82,7 @@ func (l lines) Write(p []byte) (int, error) {
 
 // A batch whose body does not arrive releases its slot.
 func TestSlowBatchIsGivenUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		node := &fakenode.Node{}
 		s := newServer(t, node)
 		dial := serveInMemory(t, s)
@@ -148,7 +149,7 @@ func TestNewClientsFindAConnection(t *testing.T) {
 		"unused": "", "half a header": "GET /livez HTTP/1.1\r\nHo", "busy": "GET /v1/keyspaces HTTP/1.1\r\nHost: x\r\n\r\n",
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				node := &fakenode.Node{Name: "n1", Hook: func(context.Context, string) { time.Sleep(4 * time.Second) }}
 				s, err := New(Config{Service: node, MaxConns: 8})
 				if err != nil {
@@ -181,7 +182,7 @@ func TestNewClientsFindAConnection(t *testing.T) {
 // Once new clients displace others, a client that pauses between requests is asked to close its connection, so
 // that none of its requests is lost. Clients without pauses keep theirs.
 func TestPausingClientsLeaveCrowdedServers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s, err := New(Config{Service: &fakenode.Node{Name: "n1"}, MaxConns: 2})
 		if err != nil {
 			t.Fatal(err)

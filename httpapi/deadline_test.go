@@ -3,10 +3,10 @@ package httpapi
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 func TestTimeoutReachesTheNode(t *testing.T) {
@@ -14,7 +14,7 @@ func TestTimeoutReachesTheNode(t *testing.T) {
 		"": 5 * time.Second, "250ms": 250 * time.Millisecond, "2": 2 * time.Second, "1.5": 1500 * time.Millisecond,
 		"30s": 30 * time.Second, "30": 30 * time.Second, "0.5m": 30 * time.Second,
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			start := time.Now()
 			node := &fakenode.Node{Hook: func(ctx context.Context, method string) {
 				<-ctx.Done()
@@ -41,7 +41,7 @@ func TestTimeoutReachesTheNode(t *testing.T) {
 
 // Time spent waiting before the body is read does not count as reading, so it is not refunded.
 func TestAWaitBeforeTheBodyCounts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := newServer(t, &fakenode.Node{Hook: func(ctx context.Context, _ string) { <-ctx.Done() }})
 		time.AfterFunc(defaultTimeout/2, takeAll(s.capacity.batches)[0])
 		start := time.Now()

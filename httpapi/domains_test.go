@@ -8,7 +8,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -16,13 +15,14 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // withDomains has a link abc in the default domain and in go.example. All texts of the first contain "first".
 func withDomains(t *testing.T, test func(t *testing.T, n *listedNode)) {
 	specificationFor(t)
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		n := &listedNode{Node: harness.Start(t, 1, nil).Node("n1"), t: t}
 		n.s = serverWith(t, Config{Service: n.Node, BaseURL: base})
 		n.send("POST", "/v1/domains", `{"name":"Go.Example.:443"}`).wantStatus(201)

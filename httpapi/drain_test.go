@@ -9,13 +9,13 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"go.uber.org/goleak"
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // rawConn is a client that keeps its connection open, whatever the server says.
@@ -166,7 +166,7 @@ func TestServeAnswersAConnectionAboveTheLimit(t *testing.T) {
 
 // An unused connection does not delay the shutdown.
 func TestServeClosesSilentConnections(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := newServer(t, &fakenode.Node{})
 		dial, stop := serveUntilStopped(t, s)
 		unused, used := dial(), dial()

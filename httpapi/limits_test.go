@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -19,6 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // from sends a request from an address. headers have the form "Name: value".
@@ -39,7 +39,7 @@ func wantLimited(t *testing.T, s *Server, limit string, want float64) {
 }
 
 func TestRequestsPerAddress(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{"abcdef": {Url: "https://a.example/"}}}
 		s := serverWith(t, Config{Service: node, RateLimit: 2})
 		for range 4 { // the burst, for all routes together
@@ -69,7 +69,7 @@ func TestRequestsPerAddress(t *testing.T) {
 }
 
 func TestRetryAfterIsWhenOneIsThere(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := serverWith(t, Config{Service: &fakenode.Node{Name: "n1"}, RateLimit: 0.1})
 		from(t, s, "192.0.2.1", "POST", "/v1/keys").wantStatus(201)
 		time.Sleep(2500 * time.Millisecond)
@@ -80,7 +80,7 @@ func TestRetryAfterIsWhenOneIsThere(t *testing.T) {
 }
 
 func TestAddressesOfOneClient(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := serverWith(t, Config{Service: &fakenode.Node{Name: "n1"}, RateLimit: 0.5})
 		from(t, s, "2001:db8::1", "POST", "/v1/keys").wantStatus(201)
 		from(t, s, "2001:db8::ffff:0:0:2", "POST", "/v1/keys").wantProblem(429, "too_many_requests")
@@ -97,7 +97,7 @@ func TestRequestsPerToken(t *testing.T) {
 	node.Name = "n1"
 	one, _ := node.addToken(t, pb.Role_KEYS, 0)
 	two, _ := node.addToken(t, pb.Role_KEYS, 0)
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := serverWith(t, Config{Service: node, Auth: true, RateLimit: 1})
 		forged := "X-Api-Key: " + one[:13] + two[13:]
 		from(t, s, "192.0.2.1", "POST", "/v1/keys", forged).wantProblem(401, "unauthorized")
@@ -115,7 +115,7 @@ func TestTokensDoNotCountWithoutAuthentication(t *testing.T) {
 	node := newGuardedNode(t)
 	node.Name = "n1"
 	one, _ := node.addToken(t, pb.Role_KEYS, 0)
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := serverWith(t, Config{Service: node, RateLimit: 0.5})
 		from(t, s, "192.0.2.1", "POST", "/v1/keys").wantStatus(201)
 		from(t, s, "192.0.2.1", "POST", "/v1/keys", "X-Api-Key: "+one).wantProblem(429, "too_many_requests")
@@ -123,7 +123,7 @@ func TestTokensDoNotCountWithoutAuthentication(t *testing.T) {
 }
 
 func TestMisses(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{"abcdef": {Url: "https://a.example/"}}}
 		s := serverWith(t, Config{Service: node, MissLimit: 1})
 		hit := func() exchange { return from(t, s, "192.0.2.1", "GET", "/abcdef") }
@@ -161,7 +161,7 @@ func TestMisses(t *testing.T) {
 // Previews and QR codes must not allow free guesses.
 func TestOtherLooksAtAKeyAreMissesToo(t *testing.T) {
 	for _, suffix := range []string{"+", "/qr?size=64"} {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			node := &fakenode.Node{Name: "n1", Stored: map[string]*pb.Link{"abcdef": {Url: "https://a.example/"}}}
 			s := serverWith(t, Config{Service: node, MissLimit: 1})
 			for range 50 {
@@ -181,7 +181,7 @@ func TestOtherLooksAtAKeyAreMissesToo(t *testing.T) {
 
 // Errors of the node do not count as misses.
 func TestFaultsAreNoMisses(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := serverWith(t, Config{Service: &fakenode.Node{Name: "n1", Err: cluster.ErrNoLeader}, MissLimit: 0.1})
 		for range 5 {
 			from(t, s, "192.0.2.1", "GET", "/abcdef").wantProblem(503, "no_leader")
@@ -198,7 +198,7 @@ func TestWithoutLimits(t *testing.T) {
 }
 
 func TestClientsBehindAProxy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		trusted := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
 		s := serverWith(t, Config{Service: &fakenode.Node{Name: "n1"}, RateLimit: 0.5, MissLimit: 0.1, TrustedProxies: trusted})
 		for _, row := range []struct {
@@ -220,7 +220,7 @@ func TestClientsBehindAProxy(t *testing.T) {
 // The audit log contains the address of the client and not of the proxy. Requests above the rate limit are
 // not logged.
 func TestAuditNamesTheClientBehindAProxy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var log bytes.Buffer
 		s := serverWith(t, Config{
 			Service: &fakenode.Node{Name: "n1"}, RateLimit: 0.5, TrustedProxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")},

@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -17,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -30,7 +30,7 @@ type listedNode struct {
 
 func withListedNode(t *testing.T, test func(t *testing.T, n *listedNode)) {
 	specificationFor(t)
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		n := &listedNode{Node: harness.Start(t, 1, nil).Node("n1"), t: t, beforeChange: func() {}}
 		n.s = serverWith(t, Config{Service: n, BaseURL: base})
 		for i, link := range []*pb.Link{
@@ -166,7 +166,7 @@ func TestShlinkCountsNarrowListsOfLargeClusters(t *testing.T) {
 // Without a leader, nobody can build the index.
 func TestShlinkListsLocallyWithoutALeader(t *testing.T) {
 	specificationFor(t)
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		createMany(t, c.Node("n1"), request.MaxPage+1)
 		s := serverWith(t, Config{Service: c.Node("n1"), BaseURL: base})

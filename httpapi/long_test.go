@@ -11,12 +11,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // overBoth runs a test that takes long with both protocols, because they handle the deadlines of a connection
@@ -27,7 +27,7 @@ func overBoth(t *testing.T, node func() Service, try func(t *testing.T, client *
 	trust := certified.Client().Transport.(*http.Transport).TLSClientConfig
 	for protocol, http2 := range map[string]bool{"HTTP/1.1": false, "HTTP/2.0": true} {
 		t.Run(protocol, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				s, err := New(Config{Service: node(), TLS: &tls.Config{Certificates: certified.TLS.Certificates}})
 				if err != nil {
 					t.Fatal(err)

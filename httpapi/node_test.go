@@ -5,12 +5,12 @@ import (
 	"errors"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -76,7 +76,7 @@ func wrappersOf(node Service) map[string]Service {
 func TestAWrappedNodeRequiresTokens(t *testing.T) {
 	specificationFor(t)
 	for _, required := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			token := make(chan string, 1)
 			node := harness.Start(t, 1, func(c *cluster.Config) {
 				if required {

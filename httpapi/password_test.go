@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"golang.org/x/crypto/bcrypt"
@@ -19,6 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/access"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -100,7 +100,7 @@ func TestBadPasswords(t *testing.T) {
 
 func TestGuessesAreLimited(t *testing.T) {
 	const maxHashing = 4 // hashes at once
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := newServer(t, &fakenode.Node{Stored: map[string]*pb.Link{"door": {Url: "https://a.example/", PasswordHash: sesameHash()}}})
 		try := func(visitor int, text string) exchange {
 			return postAs(t, s, visitor, "/door/unlock", "password="+text, asForm)
@@ -148,7 +148,7 @@ func (p *proposals) UpdateLink(ctx context.Context, u *pb.UpdateLink, idem *clus
 
 func TestOnlyTheSlowHashIsProposed(t *testing.T) {
 	specificationFor(t)
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		node, seen := &proposals{Node: &fakenode.Node{Name: "n1"}}, map[string]bool{}
 		s := serverWith(t, Config{Service: node})
 		const rest = `{"url":"https://a.example/"}`
@@ -181,7 +181,7 @@ func TestWhoGetsPasswordHashes(t *testing.T) {
 }
 
 func TestRulesAndPasswordWhileTheLeaderDies(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		time.Sleep(5 * time.Second) // until the cluster uses the newest commands
 		leader := c.WaitLeader()

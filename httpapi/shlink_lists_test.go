@@ -9,12 +9,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // library is a node with many links.
@@ -132,7 +132,7 @@ func (e exchange) list() string {
 
 // listShortURLs asks in virtual time, so that a long walk on a slow machine does not reach the request's deadline.
 func listShortURLs(t *testing.T, s *Server, query string) (e exchange) {
-	synctest.Test(t, func(t *testing.T) { e = send(t, s, "GET", "/rest/v3/short-urls?"+query, "") })
+	check.Bubble(t, func(t *testing.T) { e = send(t, s, "GET", "/rest/v3/short-urls?"+query, "") })
 	e.t = t
 	return e
 }
@@ -219,7 +219,7 @@ func TestListShortURLs(t *testing.T) {
 
 // A client that creates many tags does not take the list of tags from the others.
 func TestShlinkManyTags(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		node := newLibrary(13)
 		s := serverOf(t, node)
 		list := func(query string, parts ...string) {
@@ -250,7 +250,7 @@ func TestShlinkManyTags(t *testing.T) {
 }
 
 func TestShlinkTagsAndVisits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := serverOf(t, newLibrary(13))
 		send(t, s, "GET", "/rest/v3/tags", "").wantStatus(200).
 			wantBody(`{"tags":{"data":["Even","rare","three"],"pagination":{"currentPage":1,"pagesCount":1,"itemsPerPage":10000,"itemsInCurrentPage":3,"totalItems":3}}}` + "\n")

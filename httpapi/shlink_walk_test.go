@@ -8,12 +8,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // A page needs only as many steps as its position requires, and requests that would need too many are
 // refused.
 func TestListsWalkBoundedly(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		node := newLargeLibrary()
 		s := serverOf(t, node)
 		for query, calls := range map[string]int{"": 1, "page=100": 2, "page=1000": 11, "orderBy=title": 101, "searchTerm=nothing": 1, "searchTerm=https&orderBy=title": 101, "tags[]=Even": 22, "startDate=2100-01-01T00:00:00Z": 101} {
@@ -31,7 +33,7 @@ func TestListsWalkBoundedly(t *testing.T) {
 // At most maxWalks requests keep more than one page of links in memory until their response is written.
 // Further ones wait until their deadline. Short lists need no slot.
 func TestWalksAreBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := serverOf(t, newLibrary(orShort(3_000, 2_100)))
 		long := "/rest/v3/short-urls?orderBy=title&itemsPerPage=-1"
 		release, slow := make(chan struct{}), sync.WaitGroup{}
@@ -65,7 +67,7 @@ func (w writerFunc) Write(p []byte) (int, error) { w(); return len(p), nil }
 
 // Slow clients keep a slot only for a limited time, and none for short responses.
 func TestSlowClientsKeepNoWalk(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := serverOf(t, newLibrary(3_000))
 		for target, slots := range map[string]int{
 			"short-urls?orderBy=title": 0, "short-urls?searchTerm=https&orderBy=title&itemsPerPage=1000": 0, "tags/stats": 0, "visits": 0,

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/limits"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // A client whose requests of a kind take long gets half of the slots for them. So other clients still find one.
@@ -28,7 +29,7 @@ func TestNoClientTakesAllSlots(t *testing.T) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				release, busy := make(chan struct{}), sync.WaitGroup{}
 				library := newLibrary(request.MaxPage + 1)
 				slow := func(context.Context, string) { <-release }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // A client that stops in the middle of a body learns that nothing happened, and why.
@@ -20,7 +21,7 @@ func TestABodyThatStopsIsTooSlow(t *testing.T) {
 			continue
 		}
 		t.Run(route, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				node := &fakenode.Node{}
 				conn := serveInMemory(t, newServer(t, node))()
 				defer conn.Close()
@@ -41,7 +42,7 @@ func TestABodyThatStopsIsTooSlow(t *testing.T) {
 
 // Clients that stop in the middle of a return of many keys do not block others for long.
 func TestSlowReturnsGiveTheirPlacesBack(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := newServer(t, &fakenode.Node{})
 		dial := serveInMemory(t, s)
 		for range maxReturns {

@@ -11,12 +11,12 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 const snapshotPath = "/v1/cluster/snapshot"
@@ -138,7 +138,7 @@ func (n slowRestore) RestoreBackup(ctx context.Context, r io.Reader, request clu
 
 // The timeouts of a connection must not interrupt a request while the node is working on it.
 func TestALongRestoreIsNotCutOff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s, err := New(Config{Service: slowRestore{&fakenode.Node{Name: "n1"}}})
 		if err != nil {
 			t.Fatal(err)

@@ -11,13 +11,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/request"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
@@ -116,7 +116,7 @@ func TestTheAnswerIsWhatHappened(t *testing.T) {
 		headers := []string{"", "Idempotency-Key: k\r\n"}
 		for _, header := range orShort(headers, headers[i%2:][:1]) {
 			t.Run(route+" "+header, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { change.try(t, r.Method, header) })
+				check.Bubble(t, func(t *testing.T) { change.try(t, r.Method, header) })
 			})
 		}
 	}

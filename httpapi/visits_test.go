@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -15,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 const (
@@ -23,7 +23,7 @@ const (
 )
 
 func TestVisitsAreCounted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		node := &fakenode.Node{Stored: map[string]*pb.Link{"abc": {Url: "https://a.example/"}, "def": {Url: "https://b.example/"}}}
 		s := newServer(t, node)
 		send(t, s, "GET", "/v1/links/abc/stats", "").wantStatus(200).

@@ -22,6 +22,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
@@ -124,7 +125,7 @@ func (s *eventReader) end() error {
 }
 
 func TestWatch(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		node := &changingNode{status: cluster.Status{ClusterID: "c", Leader: "n1", Term: 4}}
 		node.Name, node.Spaces = "n1", []cluster.KeyspaceStats{{Name: "default"}}
 		s, err := New(Config{Service: node})
@@ -186,7 +187,7 @@ func TestWatchOutlivesRequests(t *testing.T) {
 	defer certified.Close()
 	trust := certified.Client().Transport.(*http.Transport).TLSClientConfig
 	for _, http2 := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			node := &changingNode{status: cluster.Status{Term: 1}}
 			node.Name = "n1"
 			s, err := New(Config{Service: node})
@@ -229,7 +230,7 @@ func serveHastily(t *testing.T, s *Server, timeout time.Duration, protection *tl
 }
 
 func TestServeEndsStreams(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		dial, stop := serveUntilStopped(t, newServer(t, &fakenode.Node{}))
 		client := clientOf(t, dial)
 		watcher, links := openStream(t, client, "http://n1"), openStreamOf(t, client, "http://n1/v1/watch", "")
@@ -244,7 +245,7 @@ func TestServeEndsStreams(t *testing.T) {
 
 // A revoked token ends the stream. If the node cannot check the token, the stream continues.
 func TestWatchEndsWithItsToken(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		node := &changingNode{role: pb.Role_READ}
 		node.Name = "n1"
 		client := clientInMemory(t, guardedServer(t, node))
@@ -302,7 +303,7 @@ func TestStreamsOfOneClient(t *testing.T) {
 		{"token", "192.0.2.1", "192.0.2.1", []string{"X-Api-Key: " + one}, []string{"X-Api-Key: " + two}, guarded},
 	} {
 		t.Run(row.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				s := serverWith(t, Config{Service: row.node, Auth: row.client != nil})
 				var leave []func()
 				for range maxClientStreams {
@@ -325,7 +326,7 @@ func TestStreamsOfOneClient(t *testing.T) {
 }
 
 func TestWatchersAreBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := newServer(t, &fakenode.Node{})
 		for i := range maxStreams {
 			defer openOne(t, s, fmt.Sprintf("198.51.100.%d", i))()

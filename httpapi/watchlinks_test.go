@@ -15,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 func madeLink(url string) *pb.Link {
@@ -50,7 +51,7 @@ func (s *eventReader) want(text string) {
 }
 
 func TestWatchLinks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		node := &fakenode.Node{}
 		node.Replace(5)
 		s := newServer(t, node)
@@ -101,7 +102,7 @@ func TestWatchLinks(t *testing.T) {
 
 // A stream without changes regularly reports the position in the log and its age.
 func TestWatchLinksBeats(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		node := &fakenode.Node{}
 		watcher := openStreamOf(t, clientInMemory(t, newServer(t, node)), "http://n1/v1/watch", "")
 		for range 3 {
@@ -151,7 +152,7 @@ func TestAClientThatTakesNothing(t *testing.T) {
 
 // It does not delay a shutdown for long either.
 func TestAClientThatTakesNothingAtTheEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := newServer(t, &fakenode.Node{})
 		done := make(chan struct{})
 		go func() {

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -39,7 +38,7 @@ type hookedCluster struct {
 
 func withHookedCluster(t *testing.T, nodes int, test func(t *testing.T, c *hookedCluster)) {
 	specificationFor(t)
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := &hookedCluster{Cluster: harness.Start(t, nodes, nil), t: t, outside: memnet.New(), status: map[string]int{}, received: map[string][]string{}}
 		listener, err := c.outside.Node("receiver").Listen("receiver:80")
 		if err != nil {

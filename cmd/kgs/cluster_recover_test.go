@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -101,7 +100,7 @@ func (d slowNode) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestRecoveryWaitsForSlowMembers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		view := newSurvivorView(t.Context(), &http.Client{Transport: slowNode(10 * remote.ProbeTimeout)}, cluster.Survivor{
 			Node: "n1", Members: []cluster.SurvivorMember{{ID: "n2", HTTP: "http://n2"}}}, 11*remote.ProbeTimeout)
 		if !view.Members[0].ready {

@@ -12,9 +12,9 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"testing/synctest"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // roundTripper is a function as the transport of a client.
@@ -37,7 +37,7 @@ func TestFailFast(t *testing.T) {
 		"reset by peers": {syscall.ECONNRESET, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				var tries atomic.Int32
 				up := false
 				c, err := client.New(client.Config{
@@ -90,7 +90,7 @@ func TestTransportWithoutTrace(t *testing.T) {
 		{&net.OpError{Op: "dial", Err: syscall.ETIMEDOUT}, false, false},
 		{io.ErrUnexpectedEOF, true, false},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			transport := roundTripper(func(r *http.Request) (*http.Response, error) {
 				if trace := httptrace.ContextClientTrace(r.Context()); tt.traces && trace.GetConn != nil {
 					trace.GetConn(r.Host)

@@ -8,17 +8,17 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // inMemory runs a test in virtual time. The client has one address for each handler.
 func inMemory(t *testing.T, config client.Config, test func(*testing.T, *network, *client.Client), handlers ...http.HandlerFunc) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var behind nodes
 		for _, h := range handlers {
 			behind = append(behind, []func(*testing.T) http.Handler{func(*testing.T) http.Handler { return h }})

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
@@ -30,7 +30,7 @@ const refusing = "http://nobody:80"
 // end an attempt.
 func onStage(t *testing.T, test func(*testing.T, *stage)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) { test(t, &stage{t: t, net: memnet.New()}) })
+	check.Bubble(t, func(t *testing.T) { test(t, &stage{t: t, net: memnet.New()}) })
 }
 
 func (on *stage) client(addrs ...string) *client.Client {

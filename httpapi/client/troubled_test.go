@@ -11,7 +11,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -19,6 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi"
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
@@ -45,7 +45,7 @@ func TestHealthyNodeAnswersInTime(t *testing.T) {
 					continue
 				}
 				t.Run(fmt.Sprintf("%s, %v, HTTP/2 %v", trouble, timeout, http2), func(t *testing.T) {
-					synctest.Test(t, func(t *testing.T) {
+					check.Bubble(t, func(t *testing.T) {
 						network := serve(t, http2, nodes)
 						for name, method := range methods {
 							c, lose := network.client(t, client.Config{Timeout: timeout})
@@ -68,7 +68,7 @@ func TestHealthyNodeAnswersInTime(t *testing.T) {
 
 // If a call has no time for a second node, the next call starts with that node.
 func TestHurriedCallsLeaveASilentNode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, _ := serve(t, false, nodes{{silent}, {healthy}}).client(t, client.Config{Timeout: 100 * time.Millisecond})
 		if _, err := c.GetLink(t.Context(), "mine"); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("a silent node: %v", err)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // inTurn responds with one handler after the other, and repeats the last one.
@@ -60,7 +61,7 @@ func TestUnreadableSuccessIsUnknown(t *testing.T) {
 // Every method gets past a proxy without a node, and later calls do not ask it again.
 func TestProxyWithoutANodeIsLeft(t *testing.T) {
 	for _, status := range []int{404, 521} {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			var asked atomic.Int32
 			proxy := func(*testing.T) http.Handler {
 				return alive(func(w http.ResponseWriter, r *http.Request) { asked.Add(1); body(status, "no backend")(w, r) })
@@ -279,7 +280,7 @@ func TestErrorsHidePasswords(t *testing.T) {
 			t.Errorf("%s: %v", addr, err)
 		}
 	}
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := must(client.New(client.Config{Addrs: []string{"http://u:secret@h"}, HTTPClient: &http.Client{Transport: inProcess{noLeader}}}))(t)
 		for _, err := range []error{create(c), c.Watch(t.Context(), "", nil)} {
 			if !strings.Contains(err.Error(), "http://u:xxxxx@h") || strings.Contains(err.Error(), "secret") {

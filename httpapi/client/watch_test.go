@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // events sends a stream of events, each given as "id event data", and ends it.
@@ -230,7 +230,7 @@ func (d lasting) Read([]byte) (int, error) {
 // If a proxy ends each stream after the first event, Watch waits before it tries again. After a long stream,
 // it continues at once.
 func TestWatchDoesNotHurry(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		const hasty, most = 100, 2 * time.Second

@@ -7,12 +7,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"testing/synctest"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // Every test that docs/testing/hazards.md names must exist.
 func TestHazardsHaveTheirTests(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		page, err := os.ReadFile("../../docs/testing/hazards.md")
 		if err != nil {
 			t.Fatal(err)

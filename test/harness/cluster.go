@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
@@ -56,6 +57,9 @@ func New(t testing.TB, n int, tune func(*cluster.Config)) *Cluster {
 // NewOn is New on a network that other clusters also use. The node ids start with prefix.
 func NewOn(t testing.TB, net *memnet.Net, prefix string, n int, tune func(*cluster.Config)) *Cluster {
 	t.Helper()
+	if test, ok := t.(*testing.T); ok {
+		check.Watch(test)
+	}
 	c := &Cluster{T: t, Net: net, tune: tune, root: t.TempDir(), initial: map[string]string{}, nodes: map[string]*member{}}
 	for i := 1; i <= n; i++ {
 		id := fmt.Sprintf("%s%d", prefix, i)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"math/rand/v2"
 	"sync"
@@ -67,9 +68,10 @@ func (r *Keyring) TakeThrough(l *Load, id string) {
 		return true
 	}
 	l.Client(id, func(ctx context.Context, n *cluster.Node) bool { return take(ctx, n, 1) })
+	random := rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(id))), 0)) // only for the next client
 	l.Client(id, func(ctx context.Context, n *cluster.Node) bool {
-		count := 1 + rand.IntN(100)
-		if rand.IntN(50) == 0 {
+		count := 1 + random.IntN(100)
+		if random.IntN(50) == 0 {
 			count = 2500 // more than half of the buffer of 4000, so they are leased directly
 		}
 		return take(ctx, n, count)
@@ -99,7 +101,7 @@ func (r *Keyring) TakeThrough(l *Load, id string) {
 
 // takeOnce takes keys with an idempotency key and retries the request through another node.
 func (r *Keyring) takeOnce(ctx context.Context, c *Cluster, n *cluster.Node, name string) bool {
-	request := cluster.TakeRequest{Count: 1 + rand.IntN(5), Idempotency: Idem(name)}
+	request := cluster.TakeRequest{Count: 1 + int(crc32.ChecksumIEEE([]byte(name))%5), Idempotency: Idem(name)}
 	first, err := n.TakeKeys(ctx, request)
 	if err != nil {
 		r.explain(n, "take once", err)

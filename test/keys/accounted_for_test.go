@@ -35,7 +35,7 @@ func awaitBalance(t *testing.T, c *harness.Cluster, keys *harness.Keyring, missi
 
 func TestP7_AHandOverUnderLoadLosesNoKey(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		l, keys := harness.NewLoad(t, c), harness.NewKeyring(t)
 		for _, id := range c.Up() {
@@ -60,7 +60,7 @@ func TestP7_AHandOverUnderLoadLosesNoKey(t *testing.T) {
 // issued once to another client.
 func TestP7_RefusedLinksUseNoKey(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		l, keys := harness.NewLoad(t, c), harness.NewKeyring(t)
 		known := &pb.Link{Url: "http://example.com/known", Owner: "bob"}
@@ -113,7 +113,7 @@ func TestP7_RefusedLinksUseNoKey(t *testing.T) {
 
 func TestP7_AStopOfTheLeaderLosesNoKey(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		keys := harness.NewKeyring(t)
 		for range 3 {
@@ -137,7 +137,7 @@ func TestP7_AStopOfTheLeaderLosesNoKey(t *testing.T) {
 // The lost keys are counted even if nobody uses their key space again.
 func TestP7_AnIdleKeySpaceCountsItsLostKeys(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
 		space := cluster.KeyspaceRequest{Name: "idle", Space: keyspace.Space{Alphabet: "0123456789", Length: 8, Prefix: "i-"}}
@@ -161,7 +161,7 @@ func TestP7_AnIdleKeySpaceCountsItsLostKeys(t *testing.T) {
 // A killed leader loses at most the keys in its buffer, and the counter of lost keys is at least as high.
 func TestP7_ACrashLosesAtMostTheBuffer(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		const most = 2000
 		c := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.BufferMin, cfg.BufferMax = 1000, most })
 		keys := harness.NewKeyring(t)
@@ -191,7 +191,7 @@ func TestP7_ACrashLosesAtMostTheBuffer(t *testing.T) {
 // A deposed leader that is still running returns its buffered keys: none are lost, and none are issued twice.
 func TestP7_ADeposedLeaderGivesItsKeysBack(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		keys := harness.NewKeyring(t)
 		for range 3 {
@@ -217,7 +217,7 @@ func TestP7_ADeposedLeaderGivesItsKeysBack(t *testing.T) {
 // front end requests other keys from the next leader.
 func TestP7_AnswersOfADeposedLeaderThatAreLostAreCounted(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		keys := harness.NewKeyring(t)
 		leader := c.WaitLeader()
@@ -246,7 +246,7 @@ func TestP7_AnswersOfADeposedLeaderThatAreLostAreCounted(t *testing.T) {
 // even if a transfer or a crash follows immediately.
 func TestP7_LeasesPastTheBufferAreAccountedFor(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		const large = 3000 // the buffer holds 4000 at most
 		c := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.Heartbeat, cfg.Election = time.Second, time.Second })
 		keys := harness.NewKeyring(t)
@@ -291,7 +291,7 @@ func TestP7_LeasesPastTheBufferAreAccountedFor(t *testing.T) {
 
 // `kill` with the process ids of all nodes stops them at the same time. The leader still returns its keys.
 func TestP7_StoppingAllNodesLosesNoKey(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.MemDisks{}.Tune)
 		for range 10 {
 			harness.MustTake(t, c.Node(c.WaitLeader()), 10)
@@ -316,7 +316,7 @@ func TestP7_StoppingAllNodesLosesNoKey(t *testing.T) {
 
 // A node that is elected while it stops leases no keys ahead of time, because it may not get to return them.
 func TestP7_AStoppingLeaderLeasesOnlyOnDemand(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.MemDisks{}.Tune)
 		stopping := c.Node(c.Followers(c.WaitLeader())[0])
 		stopping.HandOver(harness.Patient(t))
@@ -332,7 +332,7 @@ func TestP7_AStoppingLeaderLeasesOnlyOnDemand(t *testing.T) {
 // A follower that stops does not leave as soon as the leader is gone. The next leader may be stopping too, and
 // needs a majority to return its keys.
 func TestP7_AStoppingFollowerWaitsForTheNextLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.MemDisks{}.Tune)
 		c.WaitRegistered(t)
 		c.TransferTo(t, "n1")
@@ -356,7 +356,7 @@ func TestP7_AStoppingFollowerWaitsForTheNextLeader(t *testing.T) {
 
 // A follower that stops waits only once for a leader that does not answer.
 func TestP7_AStoppingFollowerAsksASilentLeaderOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			disks.Tune(cfg)

@@ -5,19 +5,19 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 func TestP4_AliasesRacingOnAllNodesHaveOneWinner(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		for round := range 10 {
 			alias := fmt.Sprintf("racing-%d", round)
@@ -51,7 +51,7 @@ func TestP4_AliasesRacingOnAllNodesHaveOneWinner(t *testing.T) {
 // A key that a client has taken, or that is in the leader's buffer, cannot be used as an alias.
 func TestP4_AKeyInUseIsNoAlias(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		taken := harness.List(harness.MustTake(t, c.Node("n1"), 1))[0]
 		generated := harness.MustCreate(t, c.Node("n2"), harness.LinkTo("http://example.com/"))
@@ -73,7 +73,7 @@ func TestP4_AKeyInUseIsNoAlias(t *testing.T) {
 // claimed as aliases. No number is used twice, and none is left out.
 func TestP4_AWholeKeySpaceWithAliasesAmongIt(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		const size, claims = 1_000_000, 300
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			cfg.Keyspace = keyspace.Space{Alphabet: "0123456789", Length: 6}

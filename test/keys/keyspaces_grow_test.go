@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -43,7 +42,7 @@ func claimSixDigits(t *testing.T, n *cluster.Node) string {
 // issued twice, and no client is told that there are no keys left.
 func TestP1_AKeySpaceGrows(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, sixDigits)
 		c.WaitLeader()
 		c.WaitNewestCommands(t)
@@ -157,7 +156,7 @@ func TestP1_AKeySpaceGrows(t *testing.T) {
 // issued after the first growth are not issued again.
 func TestRecoveryWithoutTheGrowth(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			disks.Tune(cfg)
@@ -206,7 +205,7 @@ func TestRecoveryWithoutTheGrowth(t *testing.T) {
 // keys and report why. After growing has been allowed, the next client gets longer keys.
 func TestAKeySpaceThatCannotGrow(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, sixDigits)
 		n := c.Node(c.WaitLeader())
 		c.WaitNewestCommands(t)
@@ -269,7 +268,7 @@ func TestAKeySpaceThatCannotGrow(t *testing.T) {
 // no keys left while there are.
 func TestManyTakeManyAtOnce(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, sixDigits)
 		n := c.Node(c.WaitLeader())
 		var clients sync.WaitGroup

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -28,7 +27,7 @@ var sevenDigits = cluster.KeyspaceRequest{Name: "d7", Space: keyspace.Space{Alph
 // alias, even if that node has not applied the creation yet.
 func TestCaseInsensitiveKeyspace(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
 		c.WaitNewestCommands(t)
@@ -84,7 +83,7 @@ func TestCaseInsensitiveKeyspace(t *testing.T) {
 // generated for links, and returned.
 func TestKeyspaceThroughAllNodes(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
 		others := c.Followers(leader)
@@ -152,7 +151,7 @@ func TestKeyspaceThroughAllNodes(t *testing.T) {
 // A node that does not know a key space asks the leader before it reports an error.
 func TestKeyspaceOnANodeThatWasCutOff(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
 		away := c.Followers(leader)[0]
@@ -170,7 +169,7 @@ func TestKeyspaceOnANodeThatWasCutOff(t *testing.T) {
 // matter how the keys are taken.
 func TestAliasBeforeItsKeyspace(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		n := c.Node("n2")
 		early := map[string]bool{}
@@ -207,7 +206,7 @@ func TestAliasBeforeItsKeyspace(t *testing.T) {
 // created again in another case. All aliases are claimed even if nobody requests one.
 func TestAliasBeforeACaseInsensitiveKeyspace(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
 		c.WaitNewestCommands(t)
@@ -237,7 +236,7 @@ func TestAliasBeforeACaseInsensitiveKeyspace(t *testing.T) {
 // Keys with blocked words are never issued, and cannot be bound by a client that guesses them.
 func TestBlocklist(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		n := c.Node("n1")
 		r := sevenDigits
@@ -289,7 +288,7 @@ func anotherLeader(t *testing.T, c *harness.Cluster, time int) {
 // spaces have no buffered keys.
 func TestManyKeyspacesAcrossLeaders(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		const spaces = 40
 		name := func(i int) string { return fmt.Sprint("s", i) }

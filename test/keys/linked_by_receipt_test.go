@@ -7,18 +7,18 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // One token takes keys, for example to print them, and another one creates their links. In a key space that requires
 // receipts, a token without the receipt cannot do that.
 func TestOnlyTheReceiptGivesATakenKeyALink(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.WaitRegistered(t)
 		n := c.Node(c.Followers(c.WaitLeader())[0])
@@ -80,7 +80,7 @@ func TestOnlyTheReceiptGivesATakenKeyALink(t *testing.T) {
 }
 
 func TestTheRefusalOfAnotherOwnersReceiptSaysSo(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		n := harness.Start(t, 1, nil).Node("n1")
 		keys, err := n.TakeKeys(harness.Patient(t), cluster.TakeRequest{Count: 1, Owner: "ann"})
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -15,7 +16,7 @@ import (
 // not know the outcome, and its successor commits the lease. The old leader must neither use nor release
 // it, even if it leads again.
 func TestP1_ALeaseOfUnknownOutcomeIsNeitherUsedNorReturned(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		keys := harness.NewKeyring(t)
 		old := c.WaitLeader()

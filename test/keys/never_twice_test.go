@@ -2,16 +2,16 @@ package keys
 
 import (
 	"testing"
-	"testing/synctest"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 func TestP1_NoKeyTwiceAcrossLeaderKills(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		l, keys := harness.NewLoad(t, c), harness.NewKeyring(t)
 		for _, id := range c.Up() {
@@ -36,7 +36,7 @@ func TestP1_NoKeyTwiceAcrossLeaderKills(t *testing.T) {
 // from leases of its new term.
 func TestP1_ReelectedLeaderNeverUsesItsOldBuffer(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		keys := harness.NewKeyring(t)
 		a := c.WaitLeader()
@@ -80,7 +80,7 @@ func TestP1_NoKeyTwiceAcrossARestartOfAll(t *testing.T) {
 		down func(*harness.Cluster, string)
 	}{{"killed", (*harness.Cluster).Kill}, {"stopped", (*harness.Cluster).Stop}} {
 		t.Run(how.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c := harness.Start(t, 3, nil)
 				keys := harness.NewKeyring(t)
 				ids := c.Up()

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -18,7 +17,7 @@ import (
 
 func TestP2_OnlyTheReceiptReturnsAKey(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		n := c.Node("n2")
 		mine, others := harness.MustTake(t, n, 3), harness.MustTake(t, n, 3)
@@ -57,7 +56,7 @@ func TestP2_OnlyTheReceiptReturnsAKey(t *testing.T) {
 
 func TestP2_AKeyIsReturnedOnceThroughWhicheverNode(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		for range 5 {
 			keys := harness.MustTake(t, c.Node("n1"), 4)
@@ -88,7 +87,7 @@ func TestP2_AKeyIsReturnedOnceThroughWhicheverNode(t *testing.T) {
 // A returned key can be issued again after its quarantine. From then on, the first receipt is void.
 func TestP2_AReceiptIsVoidOnceTheKeyIsLeasedAnew(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var ahead atomic.Int64 // offset from real time
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			cfg.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }

@@ -2,15 +2,15 @@ package leadership
 
 import (
 	"testing"
-	"testing/synctest"
 
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // Raft reports each leadership change through a channel and blocks its main loop if nobody reads it (see
 // NotifyCh in raft's Config). So the node must always read it, no matter what else it is doing.
 func TestManyElections(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.MemDisks{}.Tune)
 		keys := harness.NewKeyring(t)
 		for i := range 150 {

@@ -9,12 +9,12 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -27,7 +27,7 @@ const (
 func TestP9_ADeadProcessIsSucceededAtOnce(t *testing.T) {
 	for _, nodes := range []int{3, 5} {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c := harness.Start(t, nodes, func(cfg *cluster.Config) {
 					harness.MemDisks{}.Tune(cfg)
 					cfg.Heartbeat, cfg.Election = silence, silence
@@ -82,7 +82,7 @@ func (w wall) end(addr string) {
 
 // A follower cannot reach the leader, but the others can. The leader is not deposed.
 func TestARefusedConnectionDeposesNoLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		walls := map[string]wall{}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			harness.MemDisks{}.Tune(cfg)
@@ -106,7 +106,7 @@ func TestARefusedConnectionDeposesNoLeader(t *testing.T) {
 // The four survivors of five nodes hear from each other at different times. They
 // still agree on one candidate.
 func TestSurvivorsInTwoPlacesElectOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 5, func(cfg *cluster.Config) {
 			harness.MemDisks{}.Tune(cfg)
 			cfg.Heartbeat, cfg.Election = silence, silence
@@ -133,7 +133,7 @@ func TestSurvivorsInTwoPlacesElectOne(t *testing.T) {
 
 // No node can open new connections to the leader. It continues to lead over the existing ones.
 func TestAClosedPortDeposesNoLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		walls := map[string]wall{}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			harness.MemDisks{}.Tune(cfg)
@@ -157,7 +157,7 @@ func TestAClosedPortDeposesNoLeader(t *testing.T) {
 
 // The candidate dies during the election. The next node takes its place.
 func TestACandidateThatDiesIsSucceededToo(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 5, func(cfg *cluster.Config) {
 			harness.MemDisks{}.Tune(cfg)
 			cfg.Heartbeat, cfg.Election = silence, silence
@@ -184,7 +184,7 @@ func TestACandidateThatDiesIsSucceededToo(t *testing.T) {
 
 // A dying leader closes several connections, but causes only one election.
 func TestADeadLeaderIsSucceededOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var stood atomic.Int32
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			harness.MemDisks{}.Tune(cfg)
@@ -216,7 +216,7 @@ func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 
 // The election does not change the members or their roles.
 func TestADeadLeaderTakesNoMemberWithIt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.MemDisks{}.Tune)
 		c.RunJoining("replica", func(cfg *cluster.Config) { cfg.NonVoter = true })
 		c.WaitEqual(t)

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -23,7 +22,7 @@ func TestP9_WritesGoOnWhenTheLeadersDiskHangs(t *testing.T) {
 		ends bool
 	}{{"for 20 s", 20 * time.Second, false}, {"for good", 90 * time.Second, true}} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { diskHangs(t, c.hang, c.ends) })
+			check.Bubble(t, func(t *testing.T) { diskHangs(t, c.hang, c.ends) })
 		})
 	}
 }
@@ -72,7 +71,7 @@ func diskHangs(t *testing.T, hang time.Duration, ends bool) {
 // is acknowledged or applied. The leader dies before that, and the client's node retries with the next one.
 // Only one link is created.
 func TestEntriesTravelWhileTheLeaderWrites(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 3, disks.Tune)
 		leader := c.WaitLeader()

@@ -2,13 +2,13 @@ package leadership
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 	"github.com/kgs-cluster/kgs/test/promtest"
 )
@@ -61,7 +61,7 @@ func TestLostLeadershipIsExplained(t *testing.T) {
 		},
 	} {
 		t.Run(reason, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				o := startObserved(t)
 				leader := o.WaitLeader()
 				depose(t, o, leader)
@@ -74,7 +74,7 @@ func TestLostLeadershipIsExplained(t *testing.T) {
 
 func TestASlowDiskIsReported(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		o := startObserved(t)
 		leader := o.WaitLeader()
 		time.AfterFunc(700*time.Millisecond, o.disks[leader].Hang())
@@ -86,7 +86,7 @@ func TestASlowDiskIsReported(t *testing.T) {
 
 func TestLateHeartbeatsAreReported(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		o := startObserved(t)
 		leader := o.WaitLeader()
 		slow := o.Followers(leader)[0]

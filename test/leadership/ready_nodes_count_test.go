@@ -2,7 +2,6 @@ package leadership
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -15,7 +14,7 @@ import (
 func TestReadyNodesCanBeCountedOn(t *testing.T) {
 	for _, away := range []time.Duration{2 * time.Second, 12 * time.Second, 150 * time.Second} {
 		t.Run(away.String(), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c := harness.Start(t, 3, nil)
 				leader := c.WaitLeader()
 				others := c.Followers(leader)

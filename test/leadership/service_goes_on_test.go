@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -26,7 +25,7 @@ func TestP9_NoErrorOnSurvivorsWhileTheLeaderDies(t *testing.T) {
 		{"unreachable", (*harness.Cluster).Isolate, func(c *harness.Cluster, _ string) { c.Heal() }},
 	} {
 		t.Run(how.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c := harness.Start(t, 3, nil)
 				known := harness.MustCreate(t, c.Node("n1"), harness.LinkTo("http://example.com/known"))
 				for range 3 {
@@ -51,7 +50,7 @@ func TestP9_NoErrorOnSurvivorsWhileTheLeaderDies(t *testing.T) {
 
 func TestP9_RedirectsGoOnWithoutAMajority(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		key := harness.MustCreate(t, c.Node("n1"), harness.LinkTo("http://example.com/"))
 		c.WaitEqual(t)

@@ -3,10 +3,10 @@ package leadership
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -15,7 +15,7 @@ import (
 func TestShutdownsUnderLoad(t *testing.T) {
 	t.Parallel()
 	const limit = 5 * time.Second // shorter than the timeouts of supervisors
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			disks.Tune(cfg)

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -17,7 +17,7 @@ import (
 // in the meantime. Afterwards, every node must be able to lead again and accept a write.
 func TestTransfersToANodeThatIsAway(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.MemDisks{}.Tune)
 		for range 8 {
 			leader := c.WaitLeader()
@@ -43,7 +43,7 @@ func TestTransfersToANodeThatIsAway(t *testing.T) {
 func TestTransfersRacedWithCuts(t *testing.T) {
 	t.Parallel()
 	const step, latest = 4 * time.Millisecond, 200 * time.Millisecond
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.MemDisks{}.Tune)
 		for delay := time.Duration(0); delay <= latest; delay += step {
 			leader := c.WaitLeader()
@@ -77,7 +77,7 @@ func TestTransfersRacedWithCuts(t *testing.T) {
 // longest log, and fail. A transfer to an unreachable node is refused at once.
 func TestTransferChoosesWhoIsThere(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.MemDisks{}.Tune)
 		for _, id := range c.Up() {
 			leader := c.WaitLeader()
@@ -113,7 +113,7 @@ func eachLeads(t *testing.T, c *harness.Cluster) {
 
 func TestTransferChoosesOrObeys(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
 		others := c.Followers(leader)
@@ -138,7 +138,7 @@ func TestTransferChoosesOrObeys(t *testing.T) {
 // retried: leadership would move again and again.
 func TestTransferToAnyNodeMovesOnce(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.MemDisks{}.Tune)
 		for range 20 {
 			leader := c.WaitLeader()
@@ -161,7 +161,7 @@ func TestTransferToAnyNodeMovesOnce(t *testing.T) {
 func TestHandOverBeforeTheEnd(t *testing.T) {
 	t.Parallel()
 	for _, nodes := range []int{1, 3} {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			c := harness.Start(t, nodes, harness.MemDisks{}.Tune)
 			leader := c.WaitLeader()
 			n := c.Node(leader)
@@ -180,7 +180,7 @@ func TestHandOverBeforeTheEnd(t *testing.T) {
 // restarted, and must not cost it an election.
 func TestAFormerLeaderWinsAfterOthersRestarted(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.MemDisks{}.Tune)
 		former := c.WaitLeader()
 		others := c.Followers(former)
@@ -203,7 +203,7 @@ func TestAFormerLeaderWinsAfterOthersRestarted(t *testing.T) {
 // After a transfer has timed out, only its target must wait for the next one.
 func TestAFailedTransferDoesNotBlockOtherTargets(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 3, disks.Tune)
 		c.WaitRegistered(t)

@@ -2,18 +2,18 @@ package membership
 
 import (
 	"testing"
-	"testing/synctest"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // Some changes of access are made by a node, without a request. They are audited too.
 func TestNodesAuditTheirOwnChangesOfAccess(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		audit := &harness.LogBuffer{}
 		c := harness.Start(t, 1, func(cfg *cluster.Config) {
 			withTokens(cfg)
@@ -32,7 +32,7 @@ func TestNodesAuditTheirOwnChangesOfAccess(t *testing.T) {
 // If one of the initial nodes lacks --auth on, the cluster never starts to require tokens. Any leader says so.
 func TestTheLeaderNamesNodesThatNeedNoToken(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		logs := map[string]*harness.LogBuffer{"n1": {}, "n2": {}, "n3": {}}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			if cfg.NodeID != "n3" {

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -18,7 +17,7 @@ import (
 // One of four voters is dead. After either of two removals a healthy majority remains, but not after both.
 func TestTwoRemovalsAtOnce(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 4, disks.Tune)
 		c.WaitRegistered(t)
@@ -57,7 +56,7 @@ func TestTwoRemovalsAtOnce(t *testing.T) {
 func TestANodeIsRemovedWhileItIsPromoted(t *testing.T) {
 	t.Parallel()
 	for after := time.Duration(0); after < 1500*time.Millisecond; after += 50 * time.Millisecond { // twice in each round trip
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			c := harness.Start(t, 1, harness.MemDisks{}.Tune)
 			harness.MustCreate(t, c.Node("n1"), harness.LinkTo("http://example.com/"))
 			c.Net.Delay("n1", "n2", 50*time.Millisecond)
@@ -80,7 +79,7 @@ func TestANodeIsRemovedWhileItIsPromoted(t *testing.T) {
 // started anyway. It cannot complete, and the request ends at its deadline.
 func TestAVoterWithoutRoomIsNotHealthy(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, disks := harness.StartOnSizedDisks(t, 3, harness.Heartbeat)
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
@@ -115,7 +114,7 @@ func TestAVoterWithoutRoomIsNotHealthy(t *testing.T) {
 // A node with a full disk cannot store the log, so it is not promoted until it has caught up.
 func TestANodeWithoutRoomIsNotPromoted(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, disks := harness.StartOnSizedDisks(t, 1, harness.Heartbeat)
 		harness.MustCreate(t, c.Node("n1"), harness.LinkTo("http://example.com/"))
 		disks.Fill(harness.DiskSpent, "n2")
@@ -136,7 +135,7 @@ func TestANodeWithoutRoomIsNotPromoted(t *testing.T) {
 // node is full. It still stops within its deadlines.
 func TestALeaderWithoutAMajorityOfDisksStops(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, disks := harness.StartOnSizedDisks(t, 2, harness.Heartbeat)
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
@@ -162,7 +161,7 @@ func TestALeaderWithoutAMajorityOfDisksStops(t *testing.T) {
 // nothing. With its own address, the node joins.
 func TestAJoinAtAnothersAddress(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
@@ -191,7 +190,7 @@ func TestAJoinAtAnothersAddress(t *testing.T) {
 // Moving a voter to an address where it does not listen would cost the majority a member.
 func TestAMemberDoesNotMoveToWhereItIsNot(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
@@ -214,7 +213,7 @@ func TestAMemberDoesNotMoveToWhereItIsNot(t *testing.T) {
 
 // An admin repeats the join of a member with only the required arguments.
 func TestARepeatedJoinChangesNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.RunJoining("n4", func(cfg *cluster.Config) { cfg.NonVoter = true })
 		c.WaitRole(t, "n4", harness.Nonvoter)
@@ -234,7 +233,7 @@ func TestARepeatedJoinChangesNothing(t *testing.T) {
 
 // An admin mistypes the id of the node to remove, and the leader dies before it can answer.
 func TestANodeThatNeverWasIsNotRemoved(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.MemDisks{}.Tune)
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()

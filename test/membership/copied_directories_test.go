@@ -58,7 +58,7 @@ func noneHasEnded(t *testing.T, c *harness.Cluster) {
 // its acknowledgments betray it. It stays refused when nobody who knows is left, until it rejoins.
 func TestACopyOfARunningNodeStaysRefused(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.WaitRegistered(t)
 		n1 := c.TransferTo(t, "n1")
@@ -98,7 +98,7 @@ func TestACopyOfARunningNodeStaysRefused(t *testing.T) {
 // has come by itself, and it remembers whom to ask for its way back.
 func TestACopyThatLeadsAloneIsTold(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		c.CheckWrites(t)
 		old := onDir(c, "n1", copyOfDir(t, c.Dir("n1")))
@@ -131,7 +131,7 @@ func TestACopyThatLeadsAloneIsTold(t *testing.T) {
 
 func TestACloneEndsAndItsOriginalStays(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.WaitRegistered(t)
 		time.Sleep(2 * time.Second)
@@ -164,7 +164,7 @@ func TestACloneEndsAndItsOriginalStays(t *testing.T) {
 // An admin practices a recovery on a copy, within reach of the cluster.
 func TestARecoveryDrillEndsNobody(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.WaitRegistered(t)
 		dir := copyOfDir(t, c.Dir("n3"))
@@ -192,7 +192,7 @@ func TestOneLineageSurvives(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c := harness.Start(t, 3, harness.MemDisks{}.Tune)
 				c.WaitRegistered(t)
 				for _, id := range c.Up() {
@@ -225,7 +225,7 @@ func TestOneLineageSurvives(t *testing.T) {
 // A recovery that has yielded is started again and again. The others must not yield to it while they have no leader.
 func TestAVoidRecoveryEndsNobody(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.MemDisks{}.Tune)
 		c.WaitRegistered(t)
 		c.Stop("n3")
@@ -250,7 +250,7 @@ func TestASurvivorAtAnotherAddress(t *testing.T) {
 	for name, outlived := range map[string]bool{"a copy": true, "the original": false} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c := harness.Start(t, 3, nil)
 				c.WaitRegistered(t)
 				c.Stop("n3")

@@ -2,12 +2,12 @@ package membership
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -15,7 +15,7 @@ import (
 // stay even if they are dead.
 func TestDeadNodesAreRemoved(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		registry, disks := prometheus.NewRegistry(), harness.MemDisks{}
 		c := harness.Start(t, 4, func(cfg *cluster.Config) {
 			harness.RareHeartbeats(cfg)

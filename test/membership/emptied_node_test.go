@@ -3,8 +3,8 @@ package membership
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -15,7 +15,7 @@ func TestAnEmptiedNodeReturnsWithItsOldFlags(t *testing.T) {
 	for name, lost := range map[string]string{"the founder": "n1", "another one": "n3"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c := harness.Start(t, 3, withTokens)
 				c.WaitRegistered(t)
 				awaitTokensRequired(t, c, true)

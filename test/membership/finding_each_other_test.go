@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -32,7 +31,7 @@ func TestMembersFindEachOtherAfterAMove(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c := harness.Start(t, move.nodes, harness.MemDisks{}.Tune)
 				c.WaitRegistered(t)
 				n1 := c.TransferTo(t, "n1")
@@ -68,7 +67,7 @@ func TestMembersFindEachOtherAfterAMove(t *testing.T) {
 // elected a leader.
 func TestAFounderThatMovesLastIsFound(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, harness.MemDisks{}.Tune)
 		joiners := []string{"n2", "n3"}
 		for _, id := range joiners {
@@ -96,7 +95,7 @@ func TestAFounderThatMovesLastIsFound(t *testing.T) {
 // A node joins with an address that, from the members, leads to one of them, as a loopback address does.
 func TestAJoinerMustAnswerAtItsAddress(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 1, func(cfg *cluster.Config) {
 			disks.Tune(cfg)
@@ -116,7 +115,7 @@ func TestAJoinerMustAnswerAtItsAddress(t *testing.T) {
 // The first node of a cluster that has grown loses its disk. Its settings still describe a cluster of one.
 func TestAnEmptiedFounderWaitsForItsRemoval(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 1, disks.Tune)
 		for _, id := range []string{"n2", "n3"} {
@@ -145,7 +144,7 @@ func TestAnEmptiedFounderWaitsForItsRemoval(t *testing.T) {
 // All voters start without their volumes. Only a replica knows better.
 func TestAReplicaKeepsEmptyVotersFromFormingACluster(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 3, disks.Tune)
 		c.RunJoining("r1", func(cfg *cluster.Config) { cfg.NonVoter = true })

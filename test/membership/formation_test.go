@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -29,7 +28,7 @@ func noCluster(t *testing.T, c *harness.Cluster) {
 // A script that waits until a new cluster is ready can use every feature at once.
 func TestANewClusterIsReadyWithTheNewestCommands(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.New(t, 3, nil)
 		ids := []string{"n1", "n2", "n3"}
 		for _, from := range ids {
@@ -54,7 +53,7 @@ func TestANewClusterIsReadyWithTheNewestCommands(t *testing.T) {
 
 func TestBootstrapNeedsAllNodes(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.New(t, 3, nil)
 		c.Run("n1")
 		c.Run("n2")
@@ -75,7 +74,7 @@ func TestBootstrapNeedsAllNodes(t *testing.T) {
 
 func TestBootstrapNeedsTheSameListEverywhere(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.New(t, 2, nil)
 		c.Run("n1")
 		other := c.Config("n2")
@@ -92,7 +91,7 @@ func TestAWipedMajorityFormsNoSecondCluster(t *testing.T) {
 	t.Parallel()
 	for _, wiped := range [][]string{{"n1", "n2"}, {"n2", "n3"}} {
 		t.Run(strings.Join(wiped, " "), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c := harness.Start(t, 3, nil)
 				id := c.Status(t).ClusterID
 				c.WaitRegistered(t)
@@ -122,7 +121,7 @@ func TestAWipedMajorityFormsNoSecondCluster(t *testing.T) {
 // As above, but the wiped nodes cannot reach the survivor, so they wait for it.
 func TestAWipedMajorityWaitsForTheSurvivor(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.WaitRegistered(t)
 		for _, lost := range []string{"n1", "n2"} {
@@ -141,7 +140,7 @@ func TestAWipedMajorityWaitsForTheSurvivor(t *testing.T) {
 
 func TestANodeOfAnotherClusterIsRefused(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		net := memnet.New()
 		a, b := harness.NewOn(t, net, "a", 1, nil), harness.NewOn(t, net, "b", 2, nil)
 		a.Run("a1")
@@ -170,7 +169,7 @@ func TestANodeOfAnotherClusterIsRefused(t *testing.T) {
 
 func TestADataDirectoryBelongsToOneNodeAndOneProcess(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		shared := c.Config("n1")
 		shared.ClusterAddr = "elsewhere:1"
@@ -197,7 +196,7 @@ func TestADataDirectoryBelongsToOneNodeAndOneProcess(t *testing.T) {
 
 func TestTheSameAddressTwiceIsSaidSo(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		second := c.Config("n1")
 		second.DataDir = t.TempDir()

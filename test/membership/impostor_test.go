@@ -2,10 +2,10 @@ package membership
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -23,7 +23,7 @@ func TestOnlyAMemberAnswersForItself(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				dns, disks := &names{at: map[string]string{}}, harness.MemDisks{}
 				c := harness.Start(t, 3, func(cfg *cluster.Config) {
 					disks.Tune(cfg)

@@ -4,17 +4,17 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 func TestAFourthNodeJoinsAndIsPromoted(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		key := harness.MustCreate(t, c.Node("n1"), harness.LinkTo("http://example.com/old"))
 		c.RunJoining("n4", nil)
@@ -34,7 +34,7 @@ func TestAFourthNodeJoinsAndIsPromoted(t *testing.T) {
 // An unreachable voter would cost the majority a member. So a node that never answers remains a non-voter.
 func TestAnUnreachableNodeIsNotPromoted(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		leader := c.Node("n1")
 		err := leader.Join(harness.Patient(t), cluster.JoinRequest{ID: "n2", DiskID: "unknown", Cluster: "nowhere:1"})
@@ -51,7 +51,7 @@ func TestAnUnreachableNodeIsNotPromoted(t *testing.T) {
 
 func TestANonVoterStaysOneAcrossARestart(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.RunJoining("n4", func(cfg *cluster.Config) { cfg.NonVoter = true })
 		c.WaitRole(t, "n4", harness.Nonvoter)
@@ -72,7 +72,7 @@ func TestANonVoterStaysOneAcrossARestart(t *testing.T) {
 
 func TestTheLeaderCanBeRemoved(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		keys := harness.NewKeyring(t)
 		for range 2 {
@@ -98,7 +98,7 @@ func TestTheLeaderCanBeRemoved(t *testing.T) {
 
 func TestARemovalThatCostsTheMajorityIsRefused(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
 		others := c.Followers(leader)
@@ -123,7 +123,7 @@ func TestARemovalThatCostsTheMajorityIsRefused(t *testing.T) {
 // voter cannot be removed even with force.
 func TestARemovalByForce(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
@@ -149,7 +149,7 @@ func TestARemovalByForce(t *testing.T) {
 
 func TestThreeTwoOneThree(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.CheckWrites(t)
 		c.Remove(t, "n2")
@@ -170,7 +170,7 @@ func TestThreeTwoOneThree(t *testing.T) {
 // A removed node with its old data directory is not accepted again, and reports why.
 func TestARemovedNodeEnds(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.WaitRegistered(t)
 		gone := c.Followers(c.WaitLeader())[0]
@@ -193,7 +193,7 @@ func TestAReturningNodeDoesNotDisturb(t *testing.T) {
 	t.Parallel()
 	for _, removed := range []bool{false, true} {
 		t.Run(fmt.Sprintf("removed %v", removed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c := harness.Start(t, 3, func(cfg *cluster.Config) {
 					harness.RareHeartbeats(cfg)
 					harness.MemDisks{}.Tune(cfg)

@@ -3,10 +3,10 @@ package membership
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -14,7 +14,7 @@ import (
 // long heartbeats it would notice the leader's silence too late.
 func TestANodeThatLeavesHearsOfItsRemoval(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		left := make(chan error, 1)
 		var c *harness.Cluster
 		c = harness.Start(t, 3, func(cfg *cluster.Config) {

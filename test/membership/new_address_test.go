@@ -5,10 +5,10 @@ import (
 	"net"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -16,7 +16,7 @@ import (
 // updated the address. It is still a voter and has its state.
 func TestAMemberMovesToAnotherAddress(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
@@ -47,7 +47,7 @@ func TestAMemberMovesToAnotherAddress(t *testing.T) {
 // Repeating a join keeps the HTTP address that an admin has set, and cannot turn a voter into a non-voter.
 func TestARepeatedJoinKeepsAddressAndVote(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 2, nil)
 		c.WaitRegistered(t)
 		time.Sleep(time.Second)
@@ -97,7 +97,7 @@ func (n named) Dial(addr string, timeout time.Duration) (net.Conn, error) {
 // store the name and resolve it at each dial.
 func TestANameThatLeadsElsewhere(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		dns := &names{at: map[string]string{}}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			cfg.Network = named{cfg.Network, dns}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -40,7 +39,7 @@ func TestARemovedNodeWaitsToBeReadmitted(t *testing.T) {
 	t.Parallel()
 	for _, how := range []string{"readmit", "readmit first", "join"} {
 		t.Run(how, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				audit := &harness.LogBuffer{}
 				c := harness.Start(t, 3, func(cfg *cluster.Config) {
 					harness.RareHeartbeats(cfg)
@@ -107,7 +106,7 @@ func TestARemovedNodeWaitsToBeReadmitted(t *testing.T) {
 // A node that was removed because it was dead returns by itself. An admin can still lock it out.
 func TestADeadNodeReturnsUnlessAnAdminRemovesIt(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 4, func(cfg *cluster.Config) {
 			harness.RareHeartbeats(cfg)
 			withTokens(cfg)
@@ -144,7 +143,7 @@ func TestADeadNodeReturnsUnlessAnAdminRemovesIt(t *testing.T) {
 // Once no node is set to require tokens, a removed node returns by itself, because anybody is an admin.
 func TestWithoutTokensARemovedNodeReturns(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, withTokens)
 		awaitTokensRequired(t, c, true)
 		c.Remove(t, "n3")
@@ -166,7 +165,7 @@ func TestWithoutTokensARemovedNodeReturns(t *testing.T) {
 // A node with an emptied data directory is already asking to join when an admin removes it.
 func TestARemovalKeepsOutANodeThatIsJoining(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			harness.RareHeartbeats(cfg)
 			withTokens(cfg)
@@ -199,7 +198,7 @@ func withBarred(t *testing.T, id string) *harness.Cluster {
 
 func TestARefusedJoinReadmitsNobody(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := withBarred(t, "n3")
 		n := c.Node("n1")
 		for _, addr := range []string{"no port", harness.Addr("n2"), harness.Addr("n3")} {
@@ -218,7 +217,7 @@ func TestARemovedInitialNodeWaitsToBeReadmitted(t *testing.T) {
 	t.Parallel()
 	for _, id := range []string{"n1", "n3"} { // n1 is the founder
 		t.Run(id, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c := withBarred(t, id)
 				n := c.Run(id)
 				time.Sleep(15 * time.Second)
@@ -240,7 +239,7 @@ func TestARemovedInitialNodeWaitsToBeReadmitted(t *testing.T) {
 // The only member in --join refuses a node and then becomes unreachable. An admin adds the node through another one.
 func TestANodeThatAnAdminAddsForgetsItsRefusal(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := withBarred(t, "n3")
 		leader := c.WaitLeader()
 		asked := c.Followers(leader)[0]

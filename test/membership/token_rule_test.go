@@ -6,7 +6,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -34,7 +33,7 @@ func statusWithout(t *testing.T, n *cluster.Node, method string) int {
 // If all nodes are set to require tokens, the cluster requires them on every node, including new ones, until no
 // node is set to require them.
 func TestANodeAddedWithoutTokensLetsNobodyIn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			harness.RareHeartbeats(cfg)
 			withTokens(cfg)
@@ -79,7 +78,7 @@ func TestANodeAddedWithoutTokensLetsNobodyIn(t *testing.T) {
 
 // If only some nodes are set to require tokens, each node follows its own setting, as in the first release.
 func TestNodesWithDifferentTokenSettings(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, func(c *cluster.Config) {
 			harness.RareHeartbeats(c)
 			if c.NodeID != "n3" {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -40,7 +39,7 @@ func (l changeFailsLog) StoreLogs(entries []*raft.Log) error {
 // The leader cannot write the removal of a node to its log. Raft would continue without that node, leaving
 // the leader alone in the cluster. If another node was down, there would be no leader.
 func TestARemovalThatIsNotWritten(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks, fails := harness.MemDisks{}, &atomic.Bool{}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			disks.Tune(cfg)
@@ -70,7 +69,7 @@ func TestARemovalThatIsNotWritten(t *testing.T) {
 
 // On full disks a removal is refused at once and has no effect.
 func TestARemovalOnFullDisks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, disks := harness.StartOnSizedDisks(t, 3, harness.Heartbeat)
 		c.WaitRegistered(t)
 		disks.Fill(harness.DiskSpent, c.Up()...)
@@ -91,7 +90,7 @@ func TestARemovalOnFullDisks(t *testing.T) {
 // The first start of a cluster fails half-way: raft has stored its term, but not the members. The
 // next start forms the cluster.
 func TestAFormationThatIsNotWritten(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks, fails := harness.MemDisks{}, &atomic.Bool{}
 		fails.Store(true)
 		c := harness.New(t, 3, func(cfg *cluster.Config) {

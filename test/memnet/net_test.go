@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/net/nettest"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // pair returns both ends of a connection from a to b.
@@ -64,7 +66,7 @@ func silent(t *testing.T, c net.Conn, d time.Duration) {
 }
 
 func TestACutLosesNothingThatIsWrittenAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		n := New()
 		near, far := pair(t, n)
 		n.Cut("a", "b")
@@ -78,7 +80,7 @@ func TestACutLosesNothingThatIsWrittenAgain(t *testing.T) {
 }
 
 func TestACutHidesTheEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		n := New()
 		near, far := pair(t, n)
 		n.CutBoth("a", "b")
@@ -96,7 +98,7 @@ func TestACutHidesTheEnd(t *testing.T) {
 }
 
 func TestACutWakesNobodyButAHealDoes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		n := New()
 		near, far := pair(t, n)
 		n.Cut("a", "b")
@@ -121,7 +123,7 @@ func TestACutWakesNobodyButAHealDoes(t *testing.T) {
 
 func TestDialNeedsBothDirections(t *testing.T) {
 	for _, cut := range [][2]string{{"a", "b"}, {"b", "a"}} {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			n := New()
 			pair(t, n)
 			n.Cut(cut[0], cut[1])
@@ -139,7 +141,7 @@ func TestDialNeedsBothDirections(t *testing.T) {
 }
 
 func TestDelayKeepsTheOrder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		n := New()
 		near, far := pair(t, n)
 		n.Delay("a", "b", 50*time.Millisecond)
@@ -155,7 +157,7 @@ func TestDelayKeepsTheOrder(t *testing.T) {
 }
 
 func TestAWriterBlocksWhenThePeerReadsNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		near, far := pair(t, New())
 		near.SetWriteDeadline(time.Now().Add(time.Second))
 		n, err := near.Write(make([]byte, window+1))
@@ -245,7 +247,7 @@ func TestAKilledProcessIsReplacedAtOnce(t *testing.T) {
 }
 
 func TestLimitedAndLossyLinks(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		n := New()
 		near, far := pair(t, n)
 		text := string(make([]byte, 10*packetSize))

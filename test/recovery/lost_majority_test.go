@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -20,7 +19,7 @@ import (
 // empty data directories they can join again.
 func TestRecoveryFromALostMajority(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			disks.Tune(cfg)
@@ -87,7 +86,7 @@ func TestRecoveryFromALostMajority(t *testing.T) {
 // of its log. The recovery's entry must follow the state.
 func TestRecoveryOfAStateAheadOfItsLog(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			disks.Tune(cfg)
@@ -151,7 +150,7 @@ func TestRecoveryOfAStateAheadOfItsLog(t *testing.T) {
 // survivor does not follow them.
 func TestLostNodesWithLongerLogsAreRefused(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			disks.Tune(cfg)
@@ -206,7 +205,7 @@ func (h logHook) Write(line []byte) (int, error) {
 // The survivor's own row in the table of nodes has never reached it.
 func TestRecoveryOfANodeThatIsNotRegistered(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		var c *harness.Cluster
 		slow := logHook{"cluster formed", func() { // the first leader gets no response from n3
@@ -253,7 +252,7 @@ func TestRecoveryOfANodeThatIsNotRegistered(t *testing.T) {
 
 func TestRecoveryIsRefused(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 1, disks.Tune)
 		c.WaitLeader()

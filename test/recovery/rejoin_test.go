@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -70,7 +70,7 @@ func TestADamagedNodeRejoins(t *testing.T) {
 	for _, file := range []string{"raft/log/*", "state/*/*.sst", "state/*/MANIFEST-*"} {
 		t.Run(strings.ReplaceAll(file, "/", " "), func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c, victim, made := damaged(t, file)
 				before, err := os.ReadFile(filepath.Join(c.Dir(victim), "node.json"))
 				if err != nil {
@@ -102,7 +102,7 @@ func TestADamagedNodeRejoins(t *testing.T) {
 // The snapshot covers the whole state, so only the identity knows that there was a log. The admin may yet find it.
 func TestANodeThatHasLostItsLogRejoins(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.WaitRegistered(t)
 		made := map[string]string{harness.MustCreate(t, c.Node("n1"), harness.LinkTo("http://example.com/old")): "http://example.com/old"}
@@ -129,7 +129,7 @@ func TestANodeThatHasLostItsLogRejoins(t *testing.T) {
 // One byte of a link is damaged. No check at startup reads it.
 func TestDamageThatOnlyAReadFinds(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.WaitRegistered(t)
 		links := make([]cluster.CreateRequest, 1000)
@@ -157,7 +157,7 @@ func TestDamageThatOnlyAReadFinds(t *testing.T) {
 // There is nothing to replace in an undamaged directory: the admin has chosen the wrong node.
 func TestASoundNodeIsNotWiped(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.WaitRegistered(t)
 		victim := c.Followers(c.WaitLeader())[0]
@@ -183,7 +183,7 @@ func TestASoundNodeIsNotWiped(t *testing.T) {
 // steps, and these work.
 func TestACopyOfAFormerMemberRejoinsAsItIsTold(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.WaitRegistered(t)
 		c.WaitEqual(t)
@@ -244,7 +244,7 @@ func TestARejoinIsFinished(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c, victim, made := damaged(t, "raft/log/*")
 				if err := cut(t, c, victim, givenUp(t, c, victim)["disk"]); err != nil {
 					t.Fatal(err)
@@ -258,7 +258,7 @@ func TestARejoinIsFinished(t *testing.T) {
 // The directory itself is never renamed, so it may be a symbolic link or a mount point.
 func TestARejoinStaysInsideItsDirectory(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, victim, made := damaged(t, "raft/log/*")
 		cfg, link := c.Config(victim), filepath.Join(t.TempDir(), "link")
 		if err := os.Symlink(cfg.DataDir, link); err != nil {

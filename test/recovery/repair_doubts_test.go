@@ -6,10 +6,10 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -33,7 +33,7 @@ func openDamaged(t *testing.T, cfg cluster.Config, harms ...harm) *cluster.Stopp
 // The state is from before the cluster grew. The node must not pass for the only member: the others may be running.
 func TestARepairKnowsMembersThatJoinedInLostEntries(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		c.WaitRegistered(t)
 		if err := c.Node("n1").Snapshot(); err != nil {
@@ -89,7 +89,7 @@ func TestP1_ARepairedCopyIssuesNoKeyTwice(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				nodes, issued := harness.Start(t, 1, withoutJumps), harness.NewKeyring(t)
 				nodes.WaitRegistered(t)
 				if c.grown {

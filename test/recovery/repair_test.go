@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -118,7 +118,7 @@ func TestP1_TheOnlyMemberIsRepaired(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				nodes := harness.Start(t, 1, func(cfg *cluster.Config) {
 					if c.starts {
 						cfg.TrailingLogs = 1
@@ -173,7 +173,7 @@ func TestP1_TheOnlyMemberIsRepaired(t *testing.T) {
 // The rows of the state tell that there were other members, which may have issued more keys.
 func TestP1_ALastSurvivorWithoutItsLogIsRecovered(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, issued := harness.Start(t, 3, func(cfg *cluster.Config) { cfg.BufferMin, cfg.BufferMax, cfg.NoJumps = 10, 100, true }), harness.NewKeyring(t)
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()
@@ -203,7 +203,7 @@ func TestP1_ALastSurvivorWithoutItsLogIsRecovered(t *testing.T) {
 // The snapshot note proves that the state had more than the log can rebuild.
 func TestALostStateWithADamagedLogIsNotRepaired(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		harness.MustCreate(t, c.Node(c.WaitLeader()), harness.LinkTo("http://example.com/"))
 		err := c.Node("n1").Snapshot()

@@ -67,7 +67,7 @@ func (d jobDisk) step(name string, reached bool) error {
 
 func withJobRig(t *testing.T, test func(t *testing.T, r *jobRig)) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		r := &jobRig{t: t, hooks: map[string]func() error{}}
 		d := &r.disks
 		r.Cluster = harness.Start(t, 3, func(cfg *cluster.Config) { cfg.Disk = jobDisk{d.Of(cfg.NodeID), d.Of(cfg.NodeID), r} })

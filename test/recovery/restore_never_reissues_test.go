@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -87,7 +86,7 @@ func allWays(t *testing.T, n *cluster.Node, mark uint64, once string) (keys []st
 // backup, no earlier key is issued again, and no earlier key can be used.
 func TestP1_RestoreNeverReissues(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		keys := harness.NewKeyring(t)
 		leader := c.WaitLeader()
@@ -137,7 +136,7 @@ func TestP1_RestoreNeverReissues(t *testing.T) {
 // all nodes. The restore is still completed exactly once, and no key is issued twice.
 func TestP1_RestoreAcrossALeaderKill(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
 		linked(t, c.Node(leader), 500)
@@ -177,7 +176,7 @@ func TestP1_RestoreWhileAFollowerIsAway(t *testing.T) {
 	for name, tune := range map[string]func(*cluster.Config){"by the log": nil, "by a snapshot": harness.ShortLog} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c := harness.Start(t, 3, tune)
 				keys := harness.NewKeyring(t)
 				leader := c.WaitLeader()
@@ -212,7 +211,7 @@ func TestP1_RestoreWhileAFollowerIsAway(t *testing.T) {
 // A bad file or a failing upload changes nothing.
 func TestRestoreOfABadFileChangesNothing(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		n := c.Node("n1")
 		linked(t, n, 60)
@@ -264,7 +263,7 @@ func TestRestoreOfABadFileChangesNothing(t *testing.T) {
 
 func TestRestoreOfAnotherClustersBackup(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		old := harness.Start(t, 1, nil)
 		keys := harness.NewKeyring(t)
 		n := old.Node("n1")
@@ -313,7 +312,7 @@ func TestRestoreOfAnotherClustersBackup(t *testing.T) {
 // P10: the result of a failed restore is correct: it was done, was not done, or the outcome is unknown.
 func TestP10_ARestoreThatFailsSaysWhatItKnows(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
 		linked(t, c.Node(leader), 300)

@@ -5,18 +5,18 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"testing/synctest"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // Each domain and link is created once while the leader dies, and no generated key appears in two domains.
 func TestDomainsWhileTheLeaderDies(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
 		node, ctx := c.Node(c.Followers(leader)[0]), harness.Within(t, harness.ClientDeadline)

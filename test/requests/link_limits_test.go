@@ -7,7 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -20,7 +19,7 @@ import (
 // exactly as often as its limit allows.
 func TestALimitOfVisitsIsExactAcrossADeath(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		const limit = 300
 		link := harness.LinkTo("http://example.com/")
@@ -63,7 +62,7 @@ func TestALimitOfVisitsIsExactAcrossADeath(t *testing.T) {
 // and finding it uses no keys.
 func TestFindIfExistsHasNoRace(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		for round := range 10 {
 			url := fmt.Sprintf("http://example.com/%d", round)
@@ -132,7 +131,7 @@ func TestFindIfExistsAmongManyLinks(t *testing.T) {
 	t.Parallel()
 	for name, kill := range map[string]bool{"calm": false, "the leader dies": true} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c := harness.Start(t, 3, nil)
 				leader := c.WaitLeader()
 				front := c.Node(c.Followers(leader)[0])
@@ -173,7 +172,7 @@ func TestFindIfExistsAmongManyLinks(t *testing.T) {
 // that retries gets its result.
 func TestFindIfExistsAmongVeryManyLinks(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 2, nil)
 		front := c.Node(c.Followers(c.WaitLeader())[0])
 		var last cluster.Outcome

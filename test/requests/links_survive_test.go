@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -28,7 +28,7 @@ func TestP3_AcknowledgedLinksSurviveTheLossOfANode(t *testing.T) {
 	t.Parallel()
 	for _, loss := range []string{"leader", "follower"} {
 		t.Run(loss, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c := harness.Start(t, 3, nil)
 				lost := c.WaitLeader()
 				if loss == "follower" {
@@ -60,7 +60,7 @@ func TestP3_AcknowledgedLinksSurviveTheLossOfANode(t *testing.T) {
 
 func TestP3_ADeletedLinkStaysDeletedAndItsKeyUsed(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		key := harness.MustCreate(t, c.Node("n1"), harness.LinkTo("http://example.com/"))
 		if o := c.Node("n2").DeleteLink(harness.Patient(t), "", key, nil); o.Err != nil {

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -15,7 +14,7 @@ import (
 
 // A request that still waits in a queue at its deadline never reaches the log, and its error says so.
 func TestNothingIsProposedAfterItsDeadline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 3, disks.Tune)
 		leader := c.WaitLeader()
@@ -55,7 +54,7 @@ func TestNothingIsProposedAfterItsDeadline(t *testing.T) {
 // The network can deliver a forwarded change long after its client has given up. If the client has repeated
 // it with the same idempotency key, the late copy does not undo later changes.
 func TestALateCopyOfARepeatedChangeHasNoEffect(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.Node(c.WaitLeader())
 		follower := c.Node(c.Followers(leader.ID())[0])

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -29,7 +28,7 @@ func lastLink(t *testing.T, n *cluster.Node) *pb.CreateLink {
 
 func TestP5_ARepeatIsAnsweredWhenNoKeyIsLeft(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		n := c.Node(c.WaitLeader())
 		link := lastLink(t, n)
@@ -56,7 +55,7 @@ func TestP5_ARepeatIsAnsweredWhenNoKeyIsLeft(t *testing.T) {
 // The first attempt gets the last key, and its answer is lost with the leader.
 func TestP5_FrontEndRepeatsWhenNoKeyIsLeft(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
 		front, other := c.Node(c.Followers(leader)[0]), c.Node(c.Followers(leader)[1])
@@ -77,7 +76,7 @@ func TestP5_FrontEndRepeatsWhenNoKeyIsLeft(t *testing.T) {
 
 func TestP5_ARepeatIsAnsweredOnAFullDisk(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, disks := harness.StartOnSizedDisks(t, 1, harness.Heartbeat)
 		n, link := c.Node("n1"), harness.LinkTo("http://example.com/")
 		first := harness.Create(harness.Patient(t), n, link, harness.Idem("first"))
@@ -97,7 +96,7 @@ func TestP5_ARepeatIsAnsweredOnAFullDisk(t *testing.T) {
 // The front end refuses URLs on the cluster's own domains, and requests for domains that do not exist.
 func TestP5_ARepeatIsAnsweredAfterDomainsHaveChanged(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		c.WaitNewestCommands(t)
 		s, err := httpapi.New(httpapi.Config{Service: c.Node("n1")})
@@ -145,7 +144,7 @@ func TestP5_ARepeatIsAnsweredAfterDomainsHaveChanged(t *testing.T) {
 // An expired answer stays on disk for a while. A request with its key is a new one, and is checked like any other.
 func TestP5_AnExpiredKeyIsNoRepeat(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var ahead atomic.Int64
 		c := harness.Start(t, 1, func(cfg *cluster.Config) {
 			cfg.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
@@ -176,7 +175,7 @@ func TestP5_AnExpiredKeyIsNoRepeat(t *testing.T) {
 // may lack fewer keys than the second one has.
 func TestP5_OnlyTheSecondPartOfATakeIsRemembered(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		n := c.Node(c.WaitLeader())
 		harness.MustCreateKeyspace(t, n, cluster.KeyspaceRequest{

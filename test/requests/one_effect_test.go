@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"testing/synctest"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
@@ -18,7 +17,7 @@ import (
 // moves. There is one link and one result.
 func TestP5_OneEffectForOneIdempotencyKeyDuringElections(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		for round, f := range harness.Faults {
 			name := fmt.Sprintf("order-%d", round)
@@ -63,7 +62,7 @@ func TestP5_OneEffectForOneIdempotencyKeyDuringElections(t *testing.T) {
 
 func TestP5_AnotherRequestUnderTheSameKeyIsRefused(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		first := harness.Create(harness.Patient(t), c.Node("n1"), harness.LinkTo("http://example.com/"), harness.Idem("same"))
 		if first.Err != nil || first.Replayed {
@@ -92,7 +91,7 @@ func TestP5_AnotherRequestUnderTheSameKeyIsRefused(t *testing.T) {
 // and retry with the same request id.
 func TestP5_FrontEndRepeatsWhatTheOldLeaderCouldNotCommit(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		for range 3 {
 			before := harness.CountLinks(t, c.Node("n1"))
@@ -115,7 +114,7 @@ func TestP5_FrontEndRepeatsWhatTheOldLeaderCouldNotCommit(t *testing.T) {
 // The entry is committed, but the response is lost. The retry must not have a second effect.
 func TestP5_FrontEndRepeatsWhatTheLeaderHadCommitted(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
 		followers := c.Followers(leader)

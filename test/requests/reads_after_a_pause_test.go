@@ -2,9 +2,9 @@ package requests
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -12,7 +12,7 @@ import (
 // still leads, because another leader may have accepted writes in the meantime. The test delays the answers
 // and gives the leader a long lease: a frozen process does not notice that time passes.
 func TestP6_AnswersFromBeforeAPauseProveNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		const pause = 4 * time.Second // raft waits 5 s for an answer
 		c := harness.New(t, 3, nil)
 		for _, id := range []string{"n1", "n2", "n3"} { // n1 forms the cluster

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -71,7 +70,7 @@ func (r *register) read(ctx context.Context, n *cluster.Node) bool {
 
 func TestP6_LinearizableReadsAreNeverStale(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		r := newRegister(t, c.Node("n1"))
 		l := harness.NewLoad(t, c)
@@ -114,7 +113,7 @@ func TestP6_LinearizableReadsAreNeverStale(t *testing.T) {
 // from its own state. The long lease leaves time to send it one.
 func TestP6_APartitionedLeaderAnswersNoLinearizableRead(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		const lease = 4 * time.Second
 		c := harness.New(t, 3, nil)
 		for _, id := range []string{"n1", "n2", "n3"} {
@@ -150,7 +149,7 @@ func TestP6_APartitionedLeaderAnswersNoLinearizableRead(t *testing.T) {
 
 func TestP6_AClientSeesItsOwnWritesOnItsNode(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
 		for _, other := range c.Followers(leader) { // keeps the followers behind
@@ -187,7 +186,7 @@ func TestP6_AClientSeesItsOwnWritesOnItsNode(t *testing.T) {
 // A lagging node does not have the link yet, but still finds it.
 func TestP6_ALocalReadFindsWhatWasAcknowledgedElsewhere(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
 		behind := c.Node(c.Followers(leader)[0])

@@ -2,17 +2,17 @@ package requests
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
 // Raft's own log entries never reach the state machine. A read that waits for raft's commit index would hang
 // if nobody writes. Here, the last entry is such an entry, a configuration change.
 func TestP6_AReadOnAnIdleClusterAfterAnElection(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.RareHeartbeats)
 		key := harness.MustCreate(t, c.Node("n1"), harness.LinkTo("http://example.com/"))
 		reads := func(when string) {
@@ -40,7 +40,7 @@ func TestP6_AReadOnAnIdleClusterAfterAnElection(t *testing.T) {
 // Followers learn the commit index with the next entry. If there is none, the leader sends it within
 // milliseconds, not with the next heartbeat.
 func TestFollowersLearnOfACommitSoon(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.WaitLeader()
 		for range 20 {
@@ -62,7 +62,7 @@ func TestFollowersLearnOfACommitSoon(t *testing.T) {
 // A client of a follower waits for messages only, and never for a timer. Nothing else happens that would tell
 // the follower the commit index.
 func TestAFollowerAnswersAsSoonAsItKnows(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.MemDisks{}.Tune)
 		leader := c.WaitLeader()
 		harness.MustCreate(t, c.Node(leader), harness.LinkTo("http://example.com/first"))

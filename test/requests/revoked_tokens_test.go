@@ -6,12 +6,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -23,7 +23,7 @@ func (f atEnd) Read([]byte) (int, error) { return 0, f() }
 // Uploading a backup may take an hour, and any other body a minute. The client must still
 // be authorized at the end.
 func TestARequestIsRefusedIfItsTokenIsRevokedMeanwhile(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 1, nil)
 		n := c.Node(c.WaitLeader())
 		s, err := httpapi.New(httpapi.Config{Service: n, Auth: true})

@@ -20,7 +20,7 @@ import (
 // later retry has one effect.
 func TestP10_AnIsolatedLeaderSaysThatItDoesNotKnow(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		for round := range 3 {
 			leader := c.WaitLeader()
@@ -46,7 +46,7 @@ func TestP10_AnIsolatedLeaderSaysThatItDoesNotKnow(t *testing.T) {
 // A request that was certainly not proposed does not return an unknown outcome.
 func TestP10_WithoutALeaderNothingHappens(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.Kill("n1")
 		c.Kill("n2")
@@ -68,7 +68,7 @@ func TestP10_WithoutALeaderNothingHappens(t *testing.T) {
 // acknowledged links exist, failed ones do not, and those of unknown outcome may or may not.
 func TestP10_AcknowledgedIsThereAndFailedIsNot(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		l := harness.NewLoad(t, c)
 		var mu sync.Mutex

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -47,7 +46,7 @@ func TestTheLeadersClockJumps(t *testing.T) {
 	for _, jump := range []time.Duration{365 * 24 * time.Hour, 10 * time.Minute, -24 * time.Hour} {
 		t.Run(fmt.Sprint(jump), func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				clocks := &clocks{}
 				c := harness.Start(t, 3, func(cfg *cluster.Config) {
 					clocks.tune(cfg)
@@ -81,7 +80,7 @@ func TestTheLeadersClockJumps(t *testing.T) {
 // first, and restarts do not change that.
 func TestAClockIsWrongFromTheStart(t *testing.T) {
 	for _, id := range []string{"n1", "n2", "n3"} {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			clocks := &clocks{}
 			clocks.set(id, 365*24*time.Hour)
 			c := harness.Start(t, 3, clocks.tune)
@@ -104,7 +103,7 @@ func TestAClockIsWrongFromTheStart(t *testing.T) {
 // With two nodes, nobody can tell whose clock is wrong. The cluster continues with its clock ahead
 // until an admin sets it back.
 func TestSetTheClock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		clocks := &clocks{}
 		c := harness.Start(t, 2, clocks.tune)
 		for _, id := range c.Up() {

@@ -3,8 +3,8 @@ package sim
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
 
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/report"
 	"github.com/kgs-cluster/kgs/test/sim/mistakes"
 )
@@ -12,7 +12,7 @@ import (
 // makeMistakes runs a seed of the profile "mistakes".
 func makeMistakes(t *testing.T, seed uint64, total *total, verbose bool) {
 	var r mistakes.Result
-	synctest.Test(t, func(*testing.T) { r = mistakes.Run(seed-FirstMistakes, logger) })
+	check.Bubble(t, func(*testing.T) { r = mistakes.Run(seed-FirstMistakes, logger) })
 	total.addMistakes(seed, r)
 	if verbose || len(r.Violations) > 0 {
 		t.Logf("seed %d: profile %s\n%s", seed, Mistakes, strings.Join(r.Trace, "\n"))

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"go.uber.org/goleak"
 
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/oracle"
 	"github.com/kgs-cluster/kgs/test/report"
 )
@@ -104,7 +104,8 @@ func named(name string) func(profile) bool {
 
 // simulate runs a plan in a bubble of its own.
 func simulate(t *testing.T, p plan) (w *world) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		check.Allow(t, p.length)
 		w = newWorld(p, logger)
 		w.live()
 	})

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -17,7 +16,7 @@ import (
 // A follower needs an entry that has rotted on the leader's disk. The leader ends, and the next one sends it.
 func TestALeaderThatCannotReadAnEntryEnds(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -19,7 +18,7 @@ import (
 // and clients notice nothing.
 func TestDiskFullOnTheLeader(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, disks := harness.StartOnSizedDisks(t, 3, time.Second) // only the disk can cost a leader its leadership
 		leader := c.WaitLeader()
 		known := harness.MustCreate(t, c.Node(leader), harness.LinkTo("http://example.com/known"))
@@ -52,7 +51,7 @@ func TestDiskFullAtTheFirstStart(t *testing.T) {
 		full  []string
 		waits bool // until there is free space
 	}{{1, []string{"n1"}, true}, {3, []string{"n1", "n2", "n3"}, true}, {3, []string{"n1"}, false}} {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			d := &harness.SizedDisks{}
 			c := harness.New(t, test.nodes, func(cfg *cluster.Config) { cfg.Disk = d.Of(cfg.NodeID) })
 			d.Fill(harness.DiskSpent, test.full...)
@@ -74,7 +73,7 @@ func TestDiskFullAtTheFirstStart(t *testing.T) {
 // catches up when there is free space again.
 func TestDiskSpentOnAFollower(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, disks := harness.StartOnSizedDisks(t, 3, harness.Heartbeat)
 		leader := c.WaitLeader()
 		full := c.Node(c.Followers(leader)[0])
@@ -111,7 +110,7 @@ func TestDiskFullEverywhere(t *testing.T) {
 		free uint64
 	}{{"full", harness.DiskFull}, {"spent", harness.DiskSpent}} {
 		t.Run(level.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c, disks := harness.StartOnSizedDisks(t, 3, harness.Heartbeat)
 				known := harness.MustCreate(t, c.Node("n1"), harness.LinkTo("http://example.com/known"))
 				c.WaitEqual(t)
@@ -165,7 +164,7 @@ func TestDiskFullEverywhere(t *testing.T) {
 func TestDiskFullWhileAKeySpaceRunsOut(t *testing.T) {
 	for _, full := range []time.Duration{5 * time.Second, time.Minute} {
 		t.Run(full.String(), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c, disks := harness.StartOnSizedDisks(t, 1, harness.Heartbeat)
 				n := c.Node("n1")
 				space := keyspace.Space{Alphabet: keyspace.Base62, Length: 8}
@@ -235,7 +234,7 @@ func linkCount(t *testing.T, n *cluster.Node) uint64 {
 // A single node with a full disk refuses changes and continues to serve reads.
 func TestDiskFullOnTheOnlyNode(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, disks := harness.StartOnSizedDisks(t, 1, harness.Heartbeat)
 		n := c.Node("n1")
 		known := harness.MustCreate(t, n, harness.LinkTo("http://example.com/"))
@@ -266,7 +265,7 @@ func TestDiskFullOnTheOnlyNode(t *testing.T) {
 // dead leader's last entry.
 func TestDiskFullNodeStandsBack(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, disks := harness.StartOnSizedDisks(t, 3, time.Second) // ten of them for the others
 		full := c.Followers(c.WaitLeader())[0]
 		disks.Fill(harness.DiskFull, full)
@@ -291,7 +290,7 @@ func TestDiskFullNodeStandsBack(t *testing.T) {
 // lack of a leader first, but does not win the next elections.
 func TestFailingLogLosesLeadership(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, disks := harness.StartOnSizedDisks(t, 3, harness.Heartbeat)
 		leader := c.WaitLeader()
 		disks.Of(leader).Failing.Store(true)

@@ -5,13 +5,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -25,7 +25,7 @@ func TestADeposedLeaderNeedsOneSnapshot(t *testing.T) {
 		for _, restart := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%d entries beyond the snapshot, restart %v", beyond, restart), func(t *testing.T) {
 				cases++
-				synctest.Test(t, func(t *testing.T) { snapshots += deposedLeader(t, beyond, restart) })
+				check.Bubble(t, func(t *testing.T) { snapshots += deposedLeader(t, beyond, restart) })
 			})
 		}
 	}
@@ -87,7 +87,7 @@ func extendLog(t *testing.T, log *raft.InmemStore, to uint64) {
 // finally a snapshot, which the successor does not have.
 func TestADeposedLeaderGoesOnFromItsOwnSnapshot(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			disks.Tune(cfg)

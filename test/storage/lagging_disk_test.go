@@ -2,7 +2,6 @@ package storage
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
@@ -13,7 +12,7 @@ import (
 // A node with a full disk hears from the leader but stores nothing. When there is free space again, it
 // becomes ready only after it has caught up.
 func TestANodeCatchesUpAfterAFullDiskBeforeItIsReady(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, disks := harness.StartOnSizedDisks(t, 3, cluster.DefaultHeartbeat)
 		leader := c.WaitLeader()
 		full := c.Followers(leader)[0]
@@ -32,7 +31,7 @@ func TestANodeCatchesUpAfterAFullDiskBeforeItIsReady(t *testing.T) {
 // A removed and emptied node joins again through a member that has not stored the removal, because its disk
 // is full. The node retries until that member has caught up.
 func TestAJoinerWaitsForAMemberThatLags(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, disks := harness.StartOnSizedDisks(t, 5, cluster.DefaultHeartbeat)
 		c.WaitRegistered(t)
 		leader := c.WaitLeader()

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -17,7 +17,7 @@ import (
 // taken newer snapshots and compacted its log far beyond its end.
 func TestANodeThatLagsNeedsOneSnapshot(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		streams := map[string]*streamCounter{}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
@@ -58,7 +58,7 @@ func TestANodeThatLagsNeedsOneSnapshot(t *testing.T) {
 // them, even if clients continue to write.
 func TestANodeThatLagsCatchesUp(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		streams := map[string]*streamCounter{}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {

@@ -2,10 +2,10 @@ package storage
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -14,7 +14,7 @@ import (
 func TestTheLogIsBoundedAcrossShortLives(t *testing.T) {
 	t.Parallel()
 	const restarts, entries, due, kept = 60, 25, 300, 100
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := harness.MemDisks{}
 		c := harness.Start(t, 1, func(cfg *cluster.Config) {
 			disks.Tune(cfg)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -134,7 +133,7 @@ func aloneTogether(t *testing.T, c *harness.Cluster, given *harness.Keyring) (ke
 func TestAPowerLossAndAForgetfulDisk(t *testing.T) {
 	for _, disk := range []string{"empty", "removed"} {
 		t.Run(disk, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c, disks := startVolatile(t)
 				var found *volatileDisk
 				if disk == "removed" {
@@ -171,7 +170,7 @@ func TestAPowerLossAndAForgetfulDisk(t *testing.T) {
 // Two of three nodes come back with all their data. One of them got its disk as a replacement after the other
 // one last flushed its state.
 func TestAPowerLossAfterADiskWasReplaced(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, disks := startVolatile(t)
 		c.Stop("n2") // flushes its state
 		c.Restart("n2")
@@ -193,7 +192,7 @@ func TestAPowerLossAfterADiskWasReplaced(t *testing.T) {
 // Two of three nodes come back, and only one of them knows that it had become a voter. The other one must
 // vote for it, because its own log is shorter.
 func TestAPowerLossAfterAPromotion(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := &volatileDisks{all: map[string]*volatileDisk{}}
 		c := harness.Start(t, 2, func(cfg *cluster.Config) {
 			disks.tune(cfg)
@@ -222,7 +221,7 @@ func TestAPowerLossAfterAPromotion(t *testing.T) {
 func TestTheOnlySurvivorOfAPowerLossRedirects(t *testing.T) {
 	for name, idle := range map[string]time.Duration{"during writes": 0, "after a quiet moment": 5 * time.Second} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c, disks := startVolatile(t)
 				var made []string
 				for range 20 {
@@ -250,7 +249,7 @@ func TestTheOnlySurvivorOfAPowerLossRedirects(t *testing.T) {
 // After a power loss, a node knows everything it has acknowledged as soon as it answers, even without a
 // leader: a changed link, a revoked token and the version of the command set.
 func TestANodeKnowsAfterAPowerLossWhatItAcknowledged(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := &volatileDisks{all: map[string]*volatileDisk{}}
 		c := harness.Start(t, 1, disks.tune)
 		c.WaitNewestCommands(t)
@@ -294,7 +293,7 @@ func TestANodeKnowsAfterAPowerLossWhatItAcknowledged(t *testing.T) {
 // A token was revoked while a node was isolated. It cannot change anything through that node, even if the
 // node reconnects before the request ends.
 func TestARevokedTokenChangesNothingThroughANodeThatWasCutOff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		leader := c.Node(c.WaitLeader())
 		if _, err := leader.CreateToken(harness.Patient(t), cluster.TokenRequest{Role: pb.Role_ADMIN, Name: "boss"}); err != nil {
@@ -331,7 +330,7 @@ func TestARevokedTokenChangesNothingThroughANodeThatWasCutOff(t *testing.T) {
 // An old copy of a data directory is restored from a file backup. It lacks the votes that its node has cast
 // since, so the node could vote for a candidate that lacks acknowledged entries.
 func TestAnOldCopyOfADataDirectoryIsRefused(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, disks := startVolatile(t)
 		c.Stop("n3")
 		copied := disks.replace("n3", nil).afterPowerLoss(t)

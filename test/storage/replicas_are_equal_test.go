@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"testing/synctest"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -20,7 +19,7 @@ import (
 
 func TestP8_EqualStatesAfterFaultsOfAllKinds(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, nil)
 		l, keys := harness.NewLoad(t, c), harness.NewKeyring(t)
 		for _, id := range c.Up() {
@@ -48,7 +47,7 @@ func TestP8_EqualStatesAfterFaultsOfAllKinds(t *testing.T) {
 // next entry and report it.
 func TestP8_AReplicaThatDiffersStops(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		registries := map[string]*prometheus.Registry{}
 		c := harness.Start(t, 3, func(cfg *cluster.Config) {
 			registries[cfg.NodeID] = prometheus.NewRegistry()

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -60,7 +59,7 @@ func sendsItsState(t *testing.T, follower int, full bool) (c *harness.Cluster, f
 
 // The leader becomes silent, but its connections stay open. The other two nodes are a majority.
 func TestP9_ALeaderFallsSilentWhileItSendsItsState(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, _, leader, lagging, _ := sendsItsState(t, 0, false)
 		c.Isolate(leader)
 		next := c.WaitLeaderOther(leader)
@@ -76,7 +75,7 @@ func TestP9_ALeaderFallsSilentWhileItSendsItsState(t *testing.T) {
 func TestP9_ANodeThatIsSentTheStateFollows(t *testing.T) {
 	for _, full := range []bool{false, true} {
 		t.Run(fmt.Sprint("full=", full), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c, _, leader, _, other := sendsItsState(t, 0, full)
 				c.Kill(other)
 				for range 150 {
@@ -95,7 +94,7 @@ func TestP9_ANodeThatIsSentTheStateFollows(t *testing.T) {
 func TestP9_AFullLeaderMakesWayWhileItSendsItsState(t *testing.T) {
 	for follower := range 2 {
 		t.Run(fmt.Sprint("follower=", follower), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c, files, leader, _, other := sendsItsState(t, follower, false)
 				files[leader].free.Store(harness.DiskFull)
 				<-time.After(10 * time.Second)

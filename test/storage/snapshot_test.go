@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"testing"
-	"testing/synctest"
 
 	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
@@ -32,7 +31,7 @@ func received(t *testing.T, c *harness.Cluster, id string) bool {
 
 func TestRestartAfterSnapshots(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.ShortLog)
 		made := map[string]string{}
 		ids := c.Up()
@@ -53,7 +52,7 @@ func TestRestartAfterSnapshots(t *testing.T) {
 // The log entries that the follower needs have been deleted, so it receives the state as a stream.
 func TestAFollowerFarBehindGetsTheState(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.ShortLog)
 		keys := harness.NewKeyring(t)
 		for range 2 {
@@ -80,7 +79,7 @@ func TestAFollowerFarBehindGetsTheState(t *testing.T) {
 // Only a stream can have delivered the rows: the log entries were deleted before the node joined.
 func TestANewNodeGetsTheStateWhileClientsWrite(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.ShortLog)
 		made := map[string]string{}
 		c.WaitSnapshot(t, made, c.Up()...)
@@ -100,7 +99,7 @@ func TestANewNodeGetsTheStateWhileClientsWrite(t *testing.T) {
 
 func TestFaultsWithAShortLog(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.ShortLog)
 		l, keys := harness.NewLoad(t, c), harness.NewKeyring(t)
 		for _, id := range c.Up() {

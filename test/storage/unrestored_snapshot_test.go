@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/kgs-cluster/kgs/cluster"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
@@ -77,13 +78,13 @@ func TestP9_ARemovalDoesNotRelyOnAVoterThatNeedsASnapshot(t *testing.T) {
 		}
 	}
 	t.Run("in transit", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			c, _, leader, _, other := sendsItsState(t, 0, false)
 			refused(t, c.Node(leader), other, "being sent the whole state")
 		})
 	})
 	t.Run("between attempts", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			c := startStuckVoter(t)
 			refused(t, c.Node(c.leader), c.other, c.stuck+": it")
 		})
@@ -94,7 +95,7 @@ func TestP9_ARemovalDoesNotRelyOnAVoterThatNeedsASnapshot(t *testing.T) {
 func TestP8_ASnapshotThatWasNotRestoredDoesNotCount(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
 		t.Run(fmt.Sprint("restarts=", restarts), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c := startStuckVoter(t)
 				c.TransferTo(t, c.other)
 				if restarts {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // sentBatch is a batch of strings. Call done to answer it.
@@ -64,7 +65,7 @@ func none(t *testing.T, groups chan sentBatch) {
 }
 
 func TestBatcherSendsALoneItemAtOnceAndGroupsTheRest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		g, groups, _ := startBatcher(t, roomy)
 		start := time.Now()
 		addAll(t, g, "a")
@@ -96,7 +97,7 @@ func TestBatcherKeepsItsBoundsAndTheOrder(t *testing.T) {
 			[]string{"b", "cccccc", "d", "e"}, [][]string{{"b"}, {"cccccc"}, {"d", "e"}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				g, groups, _ := startBatcher(t, c.config)
 				addAll(t, g, "a")
 				done := next(t, groups, "a")
@@ -113,7 +114,7 @@ func TestBatcherKeepsItsBoundsAndTheOrder(t *testing.T) {
 }
 
 func TestBatcherSendsOnlyFullGroupsBehindOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		g, groups, stop := startBatcher(t, Limits{Queued: 100, InFlight: 10, Count: 3, Bytes: 9, OnlyFull: true})
 		addAll(t, g, "a")
 		ends := []func(){next(t, groups, "a")}
@@ -135,7 +136,7 @@ func TestBatcherSendsOnlyFullGroupsBehindOthers(t *testing.T) {
 }
 
 func TestBatcherHasSomeGroupsUnderWay(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := roomy
 		c.InFlight = 2
 		g, groups, _ := startBatcher(t, c)
@@ -151,7 +152,7 @@ func TestBatcherHasSomeGroupsUnderWay(t *testing.T) {
 }
 
 func TestBatcherRefusesWhenItsQueueIsFull(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := roomy
 		c.Queued = 2
 		g, groups, stop := startBatcher(t, c)

@@ -3,8 +3,9 @@ package await
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // A caller gets the answer at once, and notices the end of its context within a tick.
@@ -22,7 +23,7 @@ func TestAwait(t *testing.T) {
 		"cancelled before the tick": {cancelled: 1, most: pulseTick},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				p := &Pulse{}
 				<-p.tick() // the pulse stops after this, and must start again
 				after := func(d time.Duration, do func()) {

@@ -11,12 +11,13 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // A reader that comes while a round is under way waits for the next one: the
 // round under way may have asked before the reader's question.
 func TestRoundsAReaderNeverJoinsARoundThatHasBegun(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var r Rounds
 		var begun uint64
 		release := make(chan struct{})
@@ -67,7 +68,7 @@ func TestRoundsAnswersAreNeverOlderThanTheQuestion(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		delays := rapid.SliceOfN(rapid.IntRange(0, 20), 1, 40).Draw(rt, "delays")
 		asking := rapid.IntRange(0, 10).Draw(rt, "asking")
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			var r Rounds
 			start := time.Now()
 			now := func() uint64 { return uint64(time.Since(start)) }
@@ -92,7 +93,7 @@ func TestRoundsAnswersAreNeverOlderThanTheQuestion(t *testing.T) {
 }
 
 func TestRoundsGiveUpAndFail(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var r Rounds
 		release := make(chan struct{})
 		failed := errors.New("failed")

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // A clock is wrong if a majority agrees, and not with it: one voter alone says nothing, and
@@ -68,7 +68,7 @@ func clockOf(others ...time.Duration) (c *Clock, ahead *time.Duration, ask func(
 // A jump is seen before the next entry is stamped. What follows from it is known when the
 // others were asked again.
 func TestEntriesAfterAJump(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, ahead, ask := clockOf(0, 0)
 		stamped := func(want error) {
 			t.Helper()
@@ -103,7 +103,7 @@ func TestEntriesAfterAJump(t *testing.T) {
 // A clock that has jumped is not believed before the others were asked, also if they did
 // not agree with one another the last time.
 func TestNobodyGoesByAJump(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		const year = 365 * 24 * time.Hour
 		c, ahead, _ := clockOf(0, -year)
 		*ahead = year
@@ -121,7 +121,7 @@ func TestNobodyGoesByAJump(t *testing.T) {
 
 // The machine slept, and its clock is right: the others' have moved, too.
 func TestClockAfterASleep(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, ahead, _ := clockOf(0, 0)
 		*ahead = time.Hour
 		if _, err := c.EntryTime(); err != failure.ErrNotLeader {
@@ -139,7 +139,7 @@ func TestClockAfterASleep(t *testing.T) {
 
 // Who does not answer any more still counts, who does not say what time it is does not.
 func TestSilentVoters(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, ahead, _ := clockOf(0, 0)
 		*ahead = time.Hour
 		c.hear("n2", time.Now().UnixMilli(), time.Now(), time.Now())

@@ -4,12 +4,12 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/promtest"
 )
 
@@ -19,7 +19,7 @@ func TestPauses(t *testing.T) {
 		late            time.Duration
 		counted, logged int
 	}{{400 * time.Millisecond, 0, 0}, {9500 * time.Millisecond, 9, 2}} {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			var log strings.Builder
 			m := New(time.Second, hclog.New(&hclog.LoggerOptions{Output: &log}))
 			registry := prometheus.NewRegistry()

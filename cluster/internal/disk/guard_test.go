@@ -17,6 +17,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // testDisk reports a free space that the test sets. Preallocated files reduce it.
@@ -101,7 +103,7 @@ func TestDiskLevels(t *testing.T) {
 }
 
 func TestDiskBallast(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disk := newTestDisk(4 * testReserve)
 		g, _ := guardOn(t, disk)
 		ctx, stop := context.WithCancel(t.Context())
@@ -135,7 +137,7 @@ func TestDiskBallast(t *testing.T) {
 
 // The guard does not constantly retry on a file system that cannot preallocate.
 func TestDiskWithoutBallast(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disk := &unallocatable{testDisk: newTestDisk(4 * testReserve)}
 		g, _ := guardOn(t, disk)
 		ctx, stop := context.WithCancel(t.Context())
@@ -194,7 +196,7 @@ func TestDiskAdmits(t *testing.T) {
 // With a quota, or if another program has just filled the disk, the free space reported by the
 // file system is not available.
 func TestDiskNoRoomWhateverItSays(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		g, _ := guardOn(t, newTestDisk(4*testReserve))
 		if !g.Await(errors.New("no space")) {
 			t.Error("no retry")

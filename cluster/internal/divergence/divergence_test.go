@@ -2,17 +2,17 @@ package divergence
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // A report counts only for the disk of a member, and only for a while. test/process covers the call and the metric.
 func TestHowLongAReportCounts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		disks := map[string]string{"n2": "old"}
 		r := New(Config{Self: "n1", Disk: func(id string) string { return disks[id] }, Log: hclog.NewNullLogger()})
 		want := func(when string, counts bool) {

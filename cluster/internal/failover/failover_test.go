@@ -6,7 +6,6 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -19,6 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // scene is what this node finds in a cluster of three voters: itself, the leader, and another one.
@@ -76,7 +76,7 @@ func TestWhoStartsAnElection(t *testing.T) {
 		"this node must not lead":        {scene{closed: "leader", other: agrees, avoids: true}, never},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				var elections atomic.Int32
 				d := c.detector(t, func(context.Context) bool { return elections.Add(1) > 0 })
 				parttest.Go(t, d.Run)
@@ -96,7 +96,7 @@ func TestWhoStartsAnElection(t *testing.T) {
 }
 
 func TestAnswersToOtherVoters(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		d := scene{}.detector(t, nil)
 		ask := func(leader string) *clusterpb.GoneResponse {
 			answer, err := d.Answer(t.Context(), mux.Identity{}, &clusterpb.GoneRequest{Leader: leader})

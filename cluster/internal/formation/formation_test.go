@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -17,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 func newIdentity(t *testing.T) *identity.File {
@@ -37,7 +37,7 @@ func newFounder(t *testing.T, c *peerstest.Cluster) Founder {
 }
 
 func TestAClusterIsFormedOnceWithTheMembersThatAnswer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := peerstest.New(t, "n1", "n2", "n3")
 		c.Set("n3", peerstest.Node{Hangs: true})
 		f, formed := newFounder(t, c), 0
@@ -70,7 +70,7 @@ func TestAFounderThatFails(t *testing.T) {
 		"gives up once it is deposed": {err: failure.ErrDiskFull, deposed: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				c := peerstest.New(t, "n1", "n2")
 				f, failed, asked := newFounder(t, c), false, false
 				f.IsElected = func(uint64) bool { return !test.deposed }
@@ -101,7 +101,7 @@ func newRegistrar(t *testing.T, c *peerstest.Cluster, fatal *[]error) Registrar 
 }
 
 func TestANodeRegistersOnlyWhatHasChanged(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var fatal []error
 		c := peerstest.Formed(t, fsm.Version)
 		r, before := newRegistrar(t, c, &fatal), c.Machine.Applied()
@@ -122,7 +122,7 @@ func TestANodeRegistersOnlyWhatHasChanged(t *testing.T) {
 }
 
 func TestANodeThatIsRecordedWithAnotherDirectoryEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var fatal []error
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()

@@ -14,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // fakeLeader answers commands as the test says.
@@ -53,7 +54,7 @@ func TestRetrySaysWhatIsKnown(t *testing.T) {
 		{"busy is final", "n1", []error{failure.ErrBusy, nil}, failure.ErrBusy, failure.ErrNoLeader},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				r, lead := retrying(t, fakeLeader{})
 				lead(c.leader, 1)
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -74,7 +75,7 @@ func TestRetrySaysWhatIsKnown(t *testing.T) {
 
 // A try at a leader that is one no more is given up at once, not at its deadline.
 func TestRetryGivesUpAnOldLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		r, lead := retrying(t, fakeLeader{})
 		lead("old", 1)
 		start := time.Now()
@@ -103,7 +104,7 @@ func TestRetryGivesUpAnOldLeader(t *testing.T) {
 
 // A try that was cut short by another leader's election was busy for nothing.
 func TestRetryRepeatsWhatAnElectionCutShort(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		r, lead := retrying(t, fakeLeader{})
 		lead("old", 1)
 		err := r.Retry(t.Context(), func(ctx context.Context, to Ref) error {
@@ -127,7 +128,7 @@ func TestRetryEndsWithTheNode(t *testing.T) {
 		want error
 	}{{"nothing happened", failure.ErrNotLeader, failure.ErrStopped}, {"perhaps", rpc.ErrNoAnswer, fsm.ErrOutcomeUnknown}} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				r, lead := retrying(t, fakeLeader{})
 				var stop func()
 				r.ctx, stop = context.WithCancel(r.ctx)
@@ -164,7 +165,7 @@ func TestProposeSaysWhatIsKnown(t *testing.T) {
 		{"busy at a leader that was overtaken", []propose.Answer{{Err: failure.ErrBusy}, done}, 1, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				tries := 0
 				var lead func(id string, term uint64)
 				r, lead := retrying(t, fakeLeader{answer: func() propose.Answer {
@@ -190,7 +191,7 @@ func TestProposeSaysWhatIsKnown(t *testing.T) {
 
 // Nodes come and go, so a former leader must leave nothing behind.
 func TestQueuesOfAFormerLeaderEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		r, _ := retrying(t, nil)
 		former, current := r.leaderAt("n2", "n2:1"), r.leaderAt("n3", "n3:1")
 		if r.leaderAt("n3", "n3:1") != current {
@@ -225,7 +226,7 @@ func TestTryContext(t *testing.T) {
 			"over":         {func(_, _, release func()) { release() }, context.Canceled},
 			"deadline":     {func(_, _, _ func()) { time.Sleep(time.Minute) }, context.DeadlineExceeded},
 		} {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				parent, request := context.WithTimeout(context.WithValue(t.Context(), key{}, "v"), time.Second)
 				leader, end := context.WithCancel(t.Context())
 				defer end()

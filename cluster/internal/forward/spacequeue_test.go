@@ -10,6 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // startQueue answers a group when something is sent to its key space's channel.
@@ -26,7 +27,7 @@ func startQueue(spaces ...string) (*spaceQueue[string], chan []string, map[strin
 }
 
 func TestSpaceQueueGroupsByKeySpace(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		a, groups, answer := startQueue("a", "b")
 		add := func(ctx context.Context, calls ...string) {
 			t.Helper()
@@ -74,7 +75,7 @@ func TestSpaceQueueGroupsByKeySpace(t *testing.T) {
 
 // However many wait for one key space, there is room for those of others.
 func TestSpaceQueueIsBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		a, groups, answer := startQueue("a", "b")
 		ctx, leave := context.WithCancel(t.Context())
 		var err error

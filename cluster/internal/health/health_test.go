@@ -4,12 +4,12 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/clocks"
 	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // facts are what a monitor reads. The zero value, with a leader, is a sound follower.
@@ -52,7 +52,7 @@ func TestVerdicts(t *testing.T) {
 		"nobody else can lead":  {facts{silence: long, full: true}, "disk leader", false, "disk full on "},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				guard, spend := parttest.NewDisk(t)
 				if c.full {
 					spend()

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // These tests cover what the world of TestRuleAgainstModel does not have.
@@ -188,7 +188,7 @@ func TestIncarnationsBeyondTheCard(t *testing.T) {
 // A card may be older than the mark that its process has raised since. But a virtual machine that is set back
 // also has the same process.
 func TestAMarkSparesOnlyARecentCard(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		f, b := new(File), member("b")
 		b.Committed, b.Incarnations = 8, []uint64{3}
 		f.Witness(b, "at b")

@@ -17,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 const (
@@ -32,7 +33,7 @@ type cluster struct {
 }
 
 func withCluster(t *testing.T, test func(*testing.T, *cluster)) {
-	synctest.Test(t, func(t *testing.T) { test(t, &cluster{parttest.NewLog(t), t, map[string]bool{}}) })
+	check.Bubble(t, func(t *testing.T) { test(t, &cluster{parttest.NewLog(t), t, map[string]bool{}}) })
 }
 
 func (c *cluster) row() *pb.Keyspace { return c.Keyspace(fsm.DefaultKeyspace) }

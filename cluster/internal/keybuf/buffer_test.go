@@ -11,6 +11,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 var bufferSpace = sync.OnceValue(func() *keyspace.Permutation {
@@ -114,7 +115,7 @@ func TestBufferRule5AWaitEnds(t *testing.T) {
 		{"with enough keys", func(b *Buffer, _ context.CancelFunc) { b.Add(1, b.Encoder, 2, run(10, 20)) }, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				b := testBuffer(10, 100)
 				b.Open(1, time.Now())
 				b.Add(1, b.Encoder, 1, run(0, 5))

@@ -17,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/leadership"
 	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // steps records the calls of a leader's work.
@@ -92,7 +93,7 @@ const (
 )
 
 func TestTheStepsOfATerm(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		r := parttest.NewRaft(t, nil)
 		l, s := r.Leadership, &steps{lead: r.Leadership}
 		term := r.Lead(s.work())
@@ -116,7 +117,7 @@ func TestTheStepsOfATerm(t *testing.T) {
 }
 
 func TestARestartEndsThePauseOfItsTerm(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		r := parttest.NewRaft(t, nil)
 		l, s := r.Leadership, &steps{lead: r.Leadership}
 		term := r.Lead(s.work())
@@ -134,7 +135,7 @@ func TestARestartEndsThePauseOfItsTerm(t *testing.T) {
 }
 
 func TestALeaderServesOnlyWhatItHasApplied(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		slow, apply := context.WithCancel(t.Context())
 		defer apply()
 		r := parttest.NewRaft(t, func() { <-slow.Done() })
@@ -150,7 +151,7 @@ func TestALeaderServesOnlyWhatItHasApplied(t *testing.T) {
 }
 
 func TestALeaderThatIsNotPreparedDoesNotServe(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		r := parttest.NewRaft(t, nil)
 		var prepared atomic.Bool
 		r.Lead(leadership.Work{Prepare: func(context.Context, uint64) bool { return prepared.Swap(true) }})
@@ -162,7 +163,7 @@ func TestALeaderThatIsNotPreparedDoesNotServe(t *testing.T) {
 
 // Leadership may end at any moment of its beginning: nothing of it may stay.
 func TestLeadershipThatEndsWhileItBegins(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		r := parttest.NewRaft(t, nil)
 		r.AwaitElection()
 		for i := range 100 {

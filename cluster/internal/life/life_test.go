@@ -17,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 const (
@@ -50,7 +51,7 @@ type fakeNode struct {
 
 // withNode runs a test in virtual time, with a node that is empty and not started.
 func withNode(t *testing.T, id string, test func(n *fakeNode)) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		file, err := identity.Open(vfs.NewMem(), "data", id)
 		if err != nil {
 			t.Fatal(err)

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -19,6 +18,7 @@ import (
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // leader is the Manager of n1 in a simulated cluster. It is also that Manager's Raft.
@@ -34,7 +34,7 @@ type leader struct {
 
 // withLeader runs a test in a bubble. voters is a list of ids, like "n1 n2".
 func withLeader(t *testing.T, voters string, test func(*testing.T, *leader)) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		l := &leader{Cluster: peerstest.Formed(t, fsm.Version, strings.Fields(voters)...), t: t}
 		l.m = New(t.Context(), Config{
 			Self: "n1", Address: peerstest.Address("n1"), Raft: l, Futures: await.NewFutures(), Machine: l.Machine,

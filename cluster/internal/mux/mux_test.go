@@ -172,7 +172,7 @@ func TestWireGarbage(t *testing.T) {
 }
 
 func TestWireOversizedHelloIsNotWaitedFor(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		network := memnet.New().Node("a")
 		w := start(t, network, "a", nil)
 		conn, err := network.Dial("a", time.Second)
@@ -213,7 +213,7 @@ func TestWireSilentStrangersAreBounded(t *testing.T) {
 }
 
 func TestWireDeadlinesAreCleared(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		w := start(t, memnet.New().Node("a"), "a", nil)
 		conn, _, err := w.Dial(RPC, "a", time.Second)
 		if err != nil {
@@ -231,7 +231,7 @@ func TestWireDeadlinesAreCleared(t *testing.T) {
 }
 
 func TestWireUnacceptedConnectionsAreClosed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		w := start(t, memnet.New().Node("a"), "a", nil)
 		closed := make(chan bool, acceptQueue+1)
 		for range acceptQueue + 1 {

@@ -4,15 +4,16 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 func TestTicks(t *testing.T) {
 	for want, ticks := range map[string]func(context.Context, time.Duration) func(func() bool){
 		"[2s 4s 6s]": Ticks, "[0s 2s 4s 6s]": NowAndTicks,
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 7*time.Second)
 			defer cancel()
 			start, rounds := time.Now(), []time.Duration{}
@@ -31,7 +32,7 @@ func TestTicks(t *testing.T) {
 }
 
 func TestMessages(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var m Messages
 		if !m.Allow("a") || m.Allow("a") || !m.Allow("b") {
 			t.Fatal("not once each")

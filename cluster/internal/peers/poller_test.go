@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -16,6 +15,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 var servers = []raft.Server{{ID: "self", Address: "a:1"}, {ID: "full", Address: "b:1"}, {ID: "down", Address: "c:1", Suffrage: raft.Nonvoter}}
@@ -55,7 +55,7 @@ func newPoller(t *testing.T) *Poller {
 }
 
 func TestWhoIsHealthy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		p := newPoller(t)
 		all, err := p.Poll(t.Context(), All)
 		if err != nil || len(all) != 3 {

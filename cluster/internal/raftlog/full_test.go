@@ -13,6 +13,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog/logtest"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // testDisk is full when the test says so, or after a write found no space.
@@ -74,7 +75,7 @@ func TestLogRefusesOnASpentDisk(t *testing.T) {
 // A write that fails for lack of space is rolled back, even if the rollback has to wait for
 // space. It counts as a full disk, not as a stall that a restart could fix.
 func TestLogWriteFindsNoRoom(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		g := newGuardUnderTest()
 		disk := g.onDisk(t)
 		if err := g.StoreLogs([]*raft.Log{logtest.Entry(1, 1, "a"), logtest.Entry(2, 1, "b")}); err != nil {
@@ -108,7 +109,7 @@ func TestLogWriteFindsNoRoom(t *testing.T) {
 }
 
 func TestStableWaitsForRoom(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		g := newGuardUnderTest()
 		g.onDisk(t)
 		inner := &logtest.Stable{StableStore: raft.NewInmemStore()}
@@ -128,7 +129,7 @@ func TestStableWaitsForRoom(t *testing.T) {
 
 // An error would make raft panic, and success would be false.
 func TestStableWaitEndsWithTheNode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		ctx, closing := context.WithCancel(t.Context())
 		inner := &logtest.Stable{StableStore: raft.NewInmemStore()}
 		inner.Full.Store(-1)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog/logtest"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // guardUnderTest counts the callbacks.
@@ -46,7 +47,7 @@ func (g *guardUnderTest) heard() string {
 func TestGuardStalledAppend(t *testing.T) {
 	for name, hang := range map[string]logtest.Fault{"before": {Before: 20 * time.Second}, "after": {After: 20 * time.Second}} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				g := newGuardUnderTest()
 				if err := g.StoreLogs(logtest.Batch(1, 3, 1)); err != nil {
 					t.Fatal(err)
@@ -95,7 +96,7 @@ func TestGuardFailedReplacementOfASuffix(t *testing.T) {
 	}
 	for name, plan := range faults {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				g := newGuardUnderTest()
 				if err := g.StoreLogs(logtest.Batch(1, 9, 1)); err != nil {
 					t.Fatal(err)
@@ -131,7 +132,7 @@ func TestGuardFailedReplacementOfASuffix(t *testing.T) {
 
 // A compaction hangs between raft's deletion of a suffix and the store.
 func TestGuardReplacementThatNeverBegins(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		g := newGuardUnderTest()
 		if err := errors.Join(g.StoreLogs(logtest.Batch(1, 9, 1)), g.DeleteRange(7, 9)); err != nil {
 			t.Fatal(err)
@@ -162,7 +163,7 @@ func TestGuardReplacementThatNeverBegins(t *testing.T) {
 }
 
 func TestGuardSuffixTooLargeToKeep(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		g := newGuardUnderTest()
 		huge := logtest.Batch(1, 4, 1)
 		for _, e := range huge {
@@ -186,7 +187,7 @@ func TestGuardSuffixTooLargeToKeep(t *testing.T) {
 }
 
 func TestGuardDead(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		g := newGuardUnderTest()
 		gate := make(chan struct{})
 		g.inner.Plan(logtest.Fault{Gate: gate})
@@ -208,7 +209,7 @@ func TestGuardDead(t *testing.T) {
 }
 
 func TestGuardStableStallIsHeardOf(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		g := newGuardUnderTest()
 		stable := &guardedStable{slowStable{raft.NewInmemStore()}, g.watch, g.cfg.Disk}
 		if err := stable.SetUint64([]byte("k"), 1); err != nil || g.heard() != "[stall recover]" {
@@ -261,7 +262,7 @@ func (s slowStable) SetUint64(k []byte, v uint64) error {
 
 // Appends run between the chunks of a compaction.
 func TestGuardCompactionDoesNotHoldUpAppends(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		g := newGuardUnderTest()
 		if err := g.StoreLogs(logtest.Batch(1, 10_500, 1)); err != nil {
 			t.Fatal(err)
@@ -291,7 +292,7 @@ func TestGuardCompactionDoesNotHoldUpAppends(t *testing.T) {
 func TestGuardForgetsWhatASnapshotReplaced(t *testing.T) {
 	for _, plan := range [][]logtest.Fault{nil, {{Lost: true}}, {{Fails: true}}, {{}, {Lost: true}}, {{Before: 20 * time.Second}}, {{}, {After: 20 * time.Second}}} {
 		for _, end := range []uint64{5, 9} { // the log reaches the end of the snapshot, or does not
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				g := newGuardUnderTest()
 				if err := errors.Join(g.StoreLogs(logtest.Batch(1, 5, 1)), Truncate(g, Position{end, 2})); err != nil {
 					t.Fatal(err)
@@ -329,7 +330,7 @@ func TestGuardForgetsWhatASnapshotReplacedOnAFullDisk(t *testing.T) {
 // Regardless of hangs and failures, the log always shows exactly what raft was told.
 func TestGuardAgainstModel(t *testing.T) {
 	for seed := range uint64(300) {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 7))
 			g := newGuardUnderTest()
 			var model []*raft.Log // what raft was told

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog/logtest"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // If raft's configuration differs from its log, the node accepts no more entries and reports
@@ -33,7 +33,7 @@ func TestGuardEndsWithOtherMembersThanInTheLog(t *testing.T) {
 		"after a received snapshot": {false, 1, logtest.Entry(6, 2, ""), false},
 	} {
 		for _, f := range []logtest.Fault{{Lost: true}, {Fails: true}, {Before: 20 * time.Second}} {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				g := newGuardUnderTest()
 				if err := g.StoreLogs(old); err != nil {
 					t.Fatal(err)

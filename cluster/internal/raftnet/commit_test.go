@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -49,7 +48,7 @@ var errAppliedAnother = errors.New("the machines have applied different entries"
 // That has chosen its entries before the successor stored its first one, which takes two
 // seconds here.
 func staleCommit(t *testing.T, bare bool) (err error) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		r := newRig(t, rigConfig{timeout: 2 * time.Second, bare: bare, tune: func(c *raft.Config) {
 			c.CommitTimeout = 10 * time.Millisecond // so replication backs off nearly all the time
 		}})

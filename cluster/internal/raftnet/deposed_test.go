@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // heldLog blocks the reader of one entry until open is closed.
@@ -29,7 +30,7 @@ func (l *heldLog) GetLog(index uint64, entry *raft.Log) error {
 // it is deposed in between, its log gets other entries. A peer that does not know the new term
 // yet must not receive these as successors of the old predecessor.
 func TestRaftDeposedLeaderSendsNoTornLog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var logs []*heldLog
 		r := newRig(t, rigConfig{nodes: "abcde", timeout: 2 * time.Second,
 			tune: func(c *raft.Config) {

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog/logtest"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // A deposed leader must not write entries with its successor's term (raft#695). In each round the
@@ -54,7 +54,7 @@ func TestRaftPausedLeaderDivergesWithTheFastPath(t *testing.T) {
 
 // pausedLeader runs one round and compares all logs and machines.
 func pausedLeader(t *testing.T, seed uint64, bare bool) (err error) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 695))
 		r := newRig(t, rigConfig{timeout: 2 * time.Second, bare: bare, tune: func(c *raft.Config) {
 			if c.LocalID == "a" {

@@ -3,16 +3,17 @@ package raftnet
 import (
 	"net"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 func TestFollowedUntil(t *testing.T) {
 	const unknown = -1
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var f followed
 		ago := func(seconds time.Duration) time.Time { return time.Now().Add(-seconds * time.Second) }
 		f.add("b", 2, ago(1))
@@ -49,7 +50,7 @@ func TestFollowedUntil(t *testing.T) {
 
 // A paused follower receives all appends that have timed out at once, however old they are.
 func TestAnAppendAfterATimeoutIsPartial(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		layer := &lossyLayer{conns: make(chan net.Conn)}
 		layer.lost.Store(true)
 		tr := New(layer, hclog.NewNullLogger())

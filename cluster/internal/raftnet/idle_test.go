@@ -3,7 +3,6 @@ package raftnet
 import (
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	metrics "github.com/hashicorp/go-metrics/compat"
@@ -11,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/raftmetrics"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // idleLease is the heartbeat timeout and lease in these tests.
@@ -23,7 +23,7 @@ func withIdleRig(t *testing.T, test func(t *testing.T, r *rig, leader *rigNode))
 
 // withTunedIdleRig is withIdleRig with other settings. Node c does not win the first election.
 func withTunedIdleRig(t *testing.T, tune func(*raft.Config), test func(t *testing.T, r *rig, leader *rigNode)) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		r := newRig(t, rigConfig{timeout: Timeout, tune: func(c *raft.Config) {
 			setTimeouts(c, idleLease)
 			c.CommitTimeout = 10 * time.Millisecond

@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // parallelRig is the leader's side of parallel appends to one peer, whose answers the test
@@ -140,7 +141,7 @@ func TestParallelAppendFails(t *testing.T) {
 		"later term": {raft.AppendEntriesResponse{Term: 4}, []uint64{6}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				r := newAheadRig(t)
 				r.acknowledged(5)
 				r.entries(commands(3, 6))
@@ -260,7 +261,7 @@ func TestParallelAppendSendsNothingElse(t *testing.T) {
 // The acknowledgement of an entry neither waits for later entries nor fails with them, although
 // they may be in progress when raft asks.
 func TestParallelAppendWaitsForNoOthers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		r := newAheadRig(t)
 		r.acknowledged(4)
 		r.acknowledged(5)

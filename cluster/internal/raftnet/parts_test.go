@@ -3,13 +3,13 @@ package raftnet
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/mux/muxtest"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
@@ -17,7 +17,7 @@ import (
 // Timeout.
 func TestLargeEntriesReachASlowNode(t *testing.T) {
 	const count = 20
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		net := memnet.New()
 		from, to := transportOn(t, net, "a"), transportOn(t, net, "b")
 		var has uint64 // the last entry that the node has

@@ -6,6 +6,8 @@ import (
 	"testing/synctest"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 func TestReadQuorumMajority(t *testing.T) {
@@ -39,7 +41,7 @@ func TestReadQuorumMajority(t *testing.T) {
 }
 
 func TestReadQuorumAwait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		voters := []raft.Server{{ID: "a"}, {ID: "b"}, {ID: "c"}}
 		a := newReadQuorum()
 		before := a.latest()

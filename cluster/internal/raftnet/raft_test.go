@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -22,6 +21,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/mux/muxtest"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog/logtest"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
@@ -271,7 +271,7 @@ func TestRaftLeaderDiskHangs(t *testing.T) {
 	}
 	for _, effect := range effects {
 		t.Run(effect, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				r := newRig(t, rigConfig{timeout: 2 * time.Second})
 				old := r.leader(10 * time.Second)
 				stop := make(chan struct{})
@@ -330,7 +330,7 @@ func TestRaftFollowerDiskFails(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				r := newRig(t, rigConfig{timeout: 2 * time.Second})
 				r.leader(10 * time.Second)
 				for _, n := range r.nodes {
@@ -359,7 +359,7 @@ func TestRaftFollowerDiskFails(t *testing.T) {
 // Raft panics if it cannot store its term. With the guard it waits, continues as soon as there
 // is space, and can be shut down while it waits.
 func TestRaftWithoutRoomForItsTerm(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		r := newRig(t, rigConfig{timeout: time.Second, tune: rarely})
 		leader := r.leader(time.Minute)
 		for _, n := range r.nodes {

@@ -5,7 +5,6 @@ import (
 	"io"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -15,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/internal/snapshots"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
@@ -56,7 +56,7 @@ func TestSnapshotsOnTheirWayIn(t *testing.T) {
 		"a later leader sends one": {index: 20, later: true, most: size},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				net := memnet.New()
 				from, other, to := transportOn(t, net, "a"), transportOn(t, net, "b"), transportOn(t, net, "c")
 				files := vfs.NewMem()
@@ -115,7 +115,7 @@ func TestSnapshotsOnTheirWayIn(t *testing.T) {
 
 // A snapshot that arrives while raft installs another one waits for its turn.
 func TestSnapshotsAreInstalledInTurn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		net := memnet.New()
 		to := transportOn(t, net, "c")
 		snaps, err := snapshots.New(vfs.NewMem(), "snapshots", nil)

@@ -3,19 +3,19 @@ package raftnet
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog/logtest"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // The log that follows a snapshot is retained while the snapshot is being sent, and for some
 // time afterwards.
 func TestLogIsKeptForASnapshotUnderWay(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := newRetention()
 		log := retainingLog{raft.NewInmemStore(), s, func([]*raft.Log) {}, func() {}}
 		check := func(when string, want uint64) {
@@ -56,7 +56,7 @@ func TestLogIsKeptForASnapshotUnderWay(t *testing.T) {
 
 // The log that the node has acknowledged is released; the rest is retained.
 func TestLogIsKeptWhileItIsSent(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := newRetention()
 		log := retainingLog{raft.NewInmemStore(), s, func([]*raft.Log) {}, func() {}}
 		if err := log.StoreLogs(logtest.Batch(1, 100, 1)); err != nil {

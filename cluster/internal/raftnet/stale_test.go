@@ -10,6 +10,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // lossyLayer connects a transport to itself, and loses the first answer.
@@ -43,7 +45,7 @@ func (l *lossyLayer) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
 
 // A follower assumes that the commit index of an unmarked append was read after the previous one arrived.
 func TestARepeatedAppendDoesNotClaimAnOldCommitIndex(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		tr := New(&lossyLayer{conns: make(chan net.Conn)}, hclog.NewNullLogger())
 		defer tr.Close()
 		defer tr.CloseStreams()

@@ -2,7 +2,6 @@ package raftnet
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -79,7 +78,7 @@ func TestTransportSeeksNoElection(t *testing.T) {
 // A follower waits for disk space before it stores a new term. Meanwhile the transport does not
 // accumulate requests whose senders have given up.
 func TestTransportForgetsWhatWasGivenUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		r := newRig(t, rigConfig{timeout: Timeout, tune: rarely})
 		defer r.stop()
 		leader := r.leader(time.Minute)

@@ -6,7 +6,6 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -19,6 +18,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // node leads. Its raft does not apply entries to its machine, so the test decides how far that lags.
@@ -61,7 +61,7 @@ func (unplugged) Addr() net.Addr { return &net.TCPAddr{} }
 func (unplugged) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) { return nil, net.ErrClosed }
 
 func withNode(t *testing.T, test func(*testing.T, *node)) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		r := parttest.NewRaft(t, nil)
 		r.Lead(leadership.Work{})
 		transport := raftnet.New(unplugged{make(chan struct{})}, hclog.NewNullLogger())

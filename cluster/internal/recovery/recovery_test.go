@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -23,6 +22,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/memnet"
 )
 
@@ -155,7 +155,7 @@ func TestRejoinKeepsTheDataUnlessTheClusterReplacesTheNode(t *testing.T) {
 	m := Member{Dir: stoppedMember(t, "n1", "n2"), Address: "n1:1", Now: time.Now}
 	before, err := identity.Read(m.Dir.Files, m.Dir.Path)
 	must(t, err)
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		m.Network = memnet.New().Node("n1")
 		_, err := Rejoin(t.Context(), m)
 		wantRefusal(t, err, "no other node")

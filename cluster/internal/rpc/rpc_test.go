@@ -156,7 +156,7 @@ func TestRPCConnectionLost(t *testing.T) {
 }
 
 func TestRPCDialFailureAndBackoff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var dials int
 		refused := errors.New("connection refused")
 		c := NewClient(func(context.Context, string) (net.Conn, error) { dials++; return nil, refused }, decodeTest)
@@ -178,7 +178,7 @@ func TestRPCDialFailureAndBackoff(t *testing.T) {
 }
 
 func TestRPCCancelledCallDoesNotEndTheSharedDial(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer far.Close()
 		c := NewClient(func(context.Context, string) (net.Conn, error) { <-time.After(time.Second); return near, nil }, decodeTest)
@@ -196,7 +196,7 @@ func TestRPCCancelledCallDoesNotEndTheSharedDial(t *testing.T) {
 }
 
 func TestRPCDeadlineTravels(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		p := newPair(t, memnet.New().Node("a"), "a")
 		var left time.Duration
 		p.server.handlers[mEcho] = func(ctx context.Context, _ mux.Identity, _ []byte) ([]byte, error) {
@@ -215,7 +215,7 @@ func TestRPCDeadlineTravels(t *testing.T) {
 }
 
 func TestRPCLateAnswerIsDropped(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		p := newPair(t, memnet.New().Node("a"), "a")
 		p.server.handlers[mHang] = func(context.Context, mux.Identity, []byte) ([]byte, error) {
 			<-time.After(2 * time.Second)
@@ -243,7 +243,7 @@ func TestRPCLateAnswerIsDropped(t *testing.T) {
 }
 
 func TestRPCHalfOpenConnectionIsClosed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var dials int
 		var fars []net.Conn
 		c := NewClient(func(context.Context, string) (net.Conn, error) {
@@ -276,7 +276,7 @@ func TestRPCHalfOpenConnectionIsClosed(t *testing.T) {
 }
 
 func TestRPCIdleConnectionIsNotTakenForHalfOpen(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		p := newPair(t, memnet.New().Node("a"), "a")
 		for range 3 {
 			if _, err := p.client.Call(within(t, time.Second), "a", mEcho, nil); err != nil {
@@ -348,7 +348,7 @@ func TestRPCCloseWithPendingCalls(t *testing.T) {
 }
 
 func TestRPCServerCloseWaitsForHandlers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		p := newPair(t, memnet.New().Node("a"), "a")
 		ended := false
 		p.server.handlers[mHang] = func(ctx context.Context, _ mux.Identity, _ []byte) ([]byte, error) {

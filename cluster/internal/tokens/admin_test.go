@@ -7,7 +7,6 @@ import (
 	"os"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -20,6 +19,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // next is the next token that is shown; it is in the file, too, which nobody else can read.
@@ -221,7 +221,7 @@ type leader struct {
 }
 
 func withLeader(t *testing.T, test func(*testing.T, *leader)) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		g := &leader{t: t, dir: datadir.New(t.Context(), datadir.Config{Path: t.TempDir()}), shown: make(chan string, 16), stop: func() {}}
 		db, err := store.Open(store.Options{Dir: "state", FS: vfs.NewMem()})
 		if err != nil {

@@ -2,18 +2,18 @@ package tokens
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/peers/peerstest"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // Another task has asked n2 just before it lost its setting.
 func TestTheRuleChangesOnlyWhileAllMembersAgree(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, on := peerstest.Formed(t, fsm.Version, "n1", "n2", "n3"), peerstest.Node{RequiresTokens: true}
 		c.Set("n1", on)
 		c.Set("n2", on)

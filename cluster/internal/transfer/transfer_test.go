@@ -18,12 +18,13 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // The node loses leadership and wins it again while it chooses a successor. Nobody would end a pause that the
 // transfer of the old term began in the new one.
 func TestALateTransferDoesNotPauseTheNextTerm(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		log, r := parttest.NewLog(t), parttest.NewRaft(t, nil)
 		guard, _ := parttest.NewDisk(t)
 		keys := issuer.New(issuer.Config{Leader: r.Leadership, Machine: log.Machine, Stopping: func() bool { return true }})

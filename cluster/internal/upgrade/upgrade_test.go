@@ -3,7 +3,6 @@ package upgrade
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -12,11 +11,12 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/peers/peerstest"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // withUpgrader runs a test in a bubble, on a cluster of three that uses version 2.
 func withUpgrader(t *testing.T, test func(*testing.T, *peerstest.Cluster, *Upgrader)) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := peerstest.Formed(t, 2, "n1", "n2", "n3")
 		test(t, c, New(Config{Commands: fsm.Version, Machine: c.Machine, Peers: c.Peers, Log: hclog.NewNullLogger(), Apply: c.Apply}))
 	})

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -18,6 +17,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 type leader struct {
@@ -30,7 +30,7 @@ func (l *leader) Serves() bool { return !l.follows.Load() }
 func (l *leader) Paused() bool { return l.paused.Load() }
 
 func withLeader(t *testing.T, test func(*testing.T, *leader)) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		l := &leader{Log: parttest.NewLog(t)}
 		l.tasks = &Tasks{Leader: l, Apply: l.Log.Apply, Machine: l.Machine, Now: time.Now}
 		test(t, l)

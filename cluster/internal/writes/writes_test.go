@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -17,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // node has both sides of writes, and leads.
@@ -38,7 +38,7 @@ func (l local) Propose(ctx context.Context, commands []*pb.Command) []propose.An
 }
 
 func withNode(t *testing.T, test func(*testing.T, *node)) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		log, r := parttest.NewLog(t), parttest.NewRaft(t, nil)
 		guard, spend := parttest.NewDisk(t)
 		keys := issuer.New(issuer.Config{

@@ -5,8 +5,9 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // fake is a worker controlled by the test.
@@ -47,7 +48,7 @@ func TestCount(t *testing.T) {
 }
 
 func TestDurationEnds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := runFake(t, Config{Clients: 3, Duration: 20 * time.Millisecond, Warmup: 10 * time.Millisecond}, func() (Done, error) {
 			time.Sleep(time.Millisecond)
 			return Done{}, nil
@@ -61,7 +62,7 @@ func TestDurationEnds(t *testing.T) {
 // TestStallIsCharged: a server stalls once for 100 ms. In a closed loop, that makes one operation slow. With
 // a rate, it slows down all operations that were due meanwhile.
 func TestStallIsCharged(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		stall := func() func() (Done, error) {
 			var calls atomic.Int64
 			return func() (Done, error) {
@@ -81,7 +82,7 @@ func TestStallIsCharged(t *testing.T) {
 }
 
 func TestUnsent(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := runFake(t, Config{Clients: 1, Duration: 50 * time.Millisecond, Rate: 10_000}, func() (Done, error) {
 			time.Sleep(20 * time.Millisecond)
 			return Done{}, nil

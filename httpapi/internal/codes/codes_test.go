@@ -4,13 +4,13 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/httpapi/internal/apitest"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // serve lets each client guess ten codes at once, and one more per second.
@@ -72,7 +72,7 @@ func TestTypedCodesAreCleaned(t *testing.T) {
 }
 
 func TestGuessesAreLimitedForEachToken(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		one, two := fsm.NewToken(), fsm.NewToken()
 		api := serve(t, &fakenode.Node{Roles: map[string]pb.Role{one: pb.Role_KEYS, two: pb.Role_KEYS}})
 		guesser := "X-Api-Key: " + one
@@ -92,7 +92,7 @@ func TestGuessesAreLimitedForEachToken(t *testing.T) {
 
 // A client that hangs up before each answer pays for its misses, and only for those.
 func TestGuessesWithAnUnknownOutcome(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		api := serve(t, &fakenode.Node{Err: fsm.ErrOutcomeUnknown})
 		for range 10 {
 			about(api, "redeem", "V-1", order).WantProblem(504, "outcome_unknown")

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // lateCase is a connection in virtual time.
@@ -36,7 +38,7 @@ func (c *countingConn) Read(p []byte) (int, error) {
 }
 
 func withLateConn(t *testing.T, f func(c *lateCase)) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		here, there := net.Pipe()
 		defer here.Close()
 		defer there.Close()

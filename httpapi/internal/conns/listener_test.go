@@ -4,17 +4,18 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // A displaced connection first reads what has already arrived. On a busy machine, that is often a request, or a
 // part of the TLS handshake. Then it continues as before.
 func TestDisplacedConnectionReadsWhatHasArrived(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		l := Limit(busyMachine{}, 1, prometheus.NewGauge(prometheus.GaugeOpts{}), hclog.NewNullLogger())
 		conn, _ := l.Accept()
 		defer conn.Close()

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 func TestLimitersAreBounded(t *testing.T) {
@@ -63,7 +65,7 @@ func TestAFreeSlotIsNeverRefused(t *testing.T) {
 }
 
 func TestHashingIsBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		h := NewHashing()
 		ctx, cancel := context.WithTimeout(t.Context(), 9500*time.Millisecond)
 		defer cancel()
@@ -106,7 +108,7 @@ func TestSlotsForgetClients(t *testing.T) {
 
 // Concurrent guesses are answered, but all of them are charged.
 func TestMissesAtOnceAreAllCharged(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		l := NewRate(1, 10*time.Second)
 		client := Client{Address: netip.MustParseAddr("192.0.2.1")}
 		for range 15 {
@@ -124,7 +126,7 @@ func TestMissesAtOnceAreAllCharged(t *testing.T) {
 
 // Concurrent requests of a new client share one budget.
 func TestRequestsAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		l := NewRate(5, 2*time.Second)
 		var taken atomic.Int32
 		var all sync.WaitGroup

@@ -9,6 +9,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/httpapi/internal/apitest"
 	"github.com/kgs-cluster/kgs/httpapi/internal/fakenode"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 func serve(t *testing.T, node *fakenode.Node) *apitest.API {
@@ -63,7 +64,7 @@ func TestTransferNamesTheNewLeader(t *testing.T) {
 }
 
 func TestStreamsShareOnePoller(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		node := &fakenode.Node{}
 		w := &watch{node: node}
 		wantCalls := func(want int) {

@@ -4,14 +4,15 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 type contextKey struct{}
 
 func TestLazyDeadline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		parent, cancel := context.WithCancel(context.WithValue(t.Context(), contextKey{}, "v"))
 		defer cancel()
 

@@ -19,6 +19,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // fakeLog counts each batch once. If err is ErrOutcomeUnknown, a write takes effect although it fails.
@@ -87,7 +88,7 @@ func newFixture(t testing.TB) *fixture {
 
 // running tests a Counter that runs in virtual time.
 func running(t *testing.T, test func(f *fixture)) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		f := newFixture(t)
 		go f.Run(t.Context())
 		test(f)

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // This test opens no connection.
@@ -59,7 +59,7 @@ func TestPostIsGuardedAndFollowsNoRedirect(t *testing.T) {
 
 // After status 101, net/http no longer closes the connection when the context ends.
 func TestPostEndsIfTheReceiverSwitchesProtocols(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		conn, receiver := net.Pipe()
 		go func() {
 			_, _ = http.ReadRequest(bufio.NewReader(receiver))

@@ -9,10 +9,11 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 func TestOnlyPlannedTransfersDoNotJump(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		h := start(t, emptyDisks(3), 9, true)
 		skipped := func() uint64 {
 			h.take("", 1, false)
@@ -41,7 +42,7 @@ func TestOnlyPlannedTransfersDoNotJump(t *testing.T) {
 
 // The survivor of a recovery, or a new cluster with a backup, knows nothing of later elections.
 func TestLostElections(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		lost := start(t, emptyDisks(3), 9, true)
 		lost.take("", 1, false)
 		var file bytes.Buffer
@@ -88,7 +89,7 @@ func TestLostElections(t *testing.T) {
 
 // The leader's buffer has keys below the new floor.
 func TestFloorHoldsAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		h := start(t, emptyDisks(3), 9, true)
 		follower := h.Node(h.Followers(h.WaitLeader())[0])
 		again := vouchers

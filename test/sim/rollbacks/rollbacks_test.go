@@ -10,6 +10,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/fsm/keyspace"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 var vouchers = cluster.KeyspaceRequest{Name: "vouchers", Space: keyspace.Space{Alphabet: "0123456789", Length: 9, Prefix: "V-"}}
@@ -21,7 +22,7 @@ func TestAllDisksAreSetBack(t *testing.T) {
 		jumps bool
 	}{{1, true}, {3, true}, {3, false}} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				lost := start(t, emptyDisks(c.nodes), 9, c.jumps)
 				_, err := lost.leader().CreateKeyspace(lost.patient(), vouchers, nil)
 				lost.check(err)
@@ -59,7 +60,7 @@ func TestRateOfRepeatedKeys(t *testing.T) {
 	}
 	scaled := func(keys float64) int { return int(math.Round(keys * size / defaultSize)) }
 	var past disks
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		h := start(t, emptyDisks(1), digits, true)
 		h.take("", 1, true)
 		synctest.Wait()
@@ -67,7 +68,7 @@ func TestRateOfRepeatedKeys(t *testing.T) {
 	})
 	issued := make([][]string, forks)
 	for i := range issued {
-		synctest.Test(t, func(t *testing.T) { issued[i] = start(t, past.snapshot(), digits, true).take("", scaled(1e6), false) })
+		check.Bubble(t, func(t *testing.T) { issued[i] = start(t, past.snapshot(), digits, true).take("", scaled(1e6), false) })
 	}
 	pairs := float64(forks * (forks - 1) / 2)
 	for perTerm, documented := range map[float64]float64{1e4: 0.0007, 1e5: 0.007, 1e6: 0.07} {

@@ -22,6 +22,7 @@ import (
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // world is a cluster whose nodes share one state machine, and the CA that they ask. It runs in virtual time.
@@ -40,7 +41,7 @@ type world struct {
 const lifetime = 90 * time.Minute
 
 func inWorld(t *testing.T, version uint32, test func(*world)) {
-	synctest.Test(t, func(t *testing.T) { test(newWorld(t, version)) })
+	check.Bubble(t, func(t *testing.T) { test(newWorld(t, version)) })
 }
 
 func newWorld(t *testing.T, version uint32) *world {

@@ -11,13 +11,13 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // newTestBackups writes backups with the given content to a temporary directory. fail makes them fail with an
@@ -71,7 +71,7 @@ func files(t *testing.T, dir string) (names []string) {
 // files are not touched.
 func TestBackupsAreMadeWhenDue(t *testing.T) {
 	content := golden(t)
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		b, _ := newTestBackups(t, content)
 		if err := os.MkdirAll(b.dir(), 0o755); err != nil {
 			t.Fatal(err)
@@ -114,7 +114,7 @@ func TestBackupsAreMadeWhenDue(t *testing.T) {
 // A failed backup leaves existing files unchanged and is soon retried.
 func TestBackupThatFails(t *testing.T) {
 	content := golden(t)
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		b, fail := newTestBackups(t, content)
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -187,7 +187,7 @@ func TestPartsOfBackups(t *testing.T) {
 // Files with a time in the future, caused by a wrong clock, neither prevent backups nor displace real ones.
 func TestBackupsOfTheFuture(t *testing.T) {
 	content := golden(t)
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		b, _ := newTestBackups(t, content)
 		if err := os.MkdirAll(b.dir(), 0o755); err != nil {
 			t.Fatal(err)
@@ -215,7 +215,7 @@ func TestBackupsOfTheFuture(t *testing.T) {
 // Another node that shares the directory has already removed the oldest backup.
 func TestBackupsThatAnotherNodeRemoves(t *testing.T) {
 	content := golden(t)
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		b, _ := newTestBackups(t, content)
 		write := b.write
 		b.write = func(ctx context.Context, w io.Writer) error {
@@ -275,7 +275,7 @@ func oldBackups(n int) (names []string) {
 // Two drills use the directory of their original. Each starts with the state from before its recovery.
 func TestRecoveredClusterLeavesOtherBackups(t *testing.T) {
 	content := golden(t)
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		b, _ := newTestBackups(t, content)
 		original := oldBackups(b.keep + 2)
 		putFiles(t, b.dir(), original...)
@@ -339,7 +339,7 @@ func (a appendOnly) Write(ctx context.Context, name string, write func(io.Writer
 // A marker that cannot be deleted is reported, and delays no backup.
 func TestMarkerThatStays(t *testing.T) {
 	content := golden(t)
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		b, _ := newTestBackups(t, content)
 		dir := b.dir()
 		b.store, b.every = appendOnly{dirStore(dir), t}, time.Minute

@@ -6,13 +6,13 @@ import (
 	"io"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 func reading(ctx context.Context, stdin io.Reader) *cobra.Command {
@@ -41,7 +41,7 @@ func TestReadSecret(t *testing.T) {
 }
 
 func TestWaitForInputEndsWithTheCommand(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		silent, user := io.Pipe()
 		defer user.Close()
 		ctx, interrupt := context.WithCancel(t.Context())

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // fakeProcess ends when the test says so.
@@ -80,7 +81,7 @@ func (c *fakeCluster) latest(node string) *fakeProcess {
 // supervised runs three fake nodes in virtual time during scenario, then stops them.
 func supervised(t *testing.T, c *fakeCluster, restartAfter time.Duration, scenario func(s *supervisor, stop func())) (notes string, err error) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		var said clitest.Buffer
@@ -191,7 +192,7 @@ func TestSupervisorStop(t *testing.T) {
 // TestSupervisorStopsManySlowNodes: each node has its full time to end, and the last one is killed even
 // though the others were slower.
 func TestSupervisorStopsManySlowNodes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c := &fakeCluster{change: func(p *fakeProcess) {
 			p.takes, p.stubborn = stopTurn+time.Second, p.node == "n9"
 		}}
@@ -222,7 +223,7 @@ func TestSupervisorStartFaults(t *testing.T) {
 				p.end("exit status 1")
 			}
 		}}
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			s := newSupervisor(config{nodes: 3, dataDir: "d"}.layout(), 0, &clitest.Buffer{}, c.start)
 			s.awaitReady = func(ctx context.Context, n node) error {
 				if n.id == "n1" {
@@ -240,7 +241,7 @@ func TestSupervisorStartFaults(t *testing.T) {
 	})
 	t.Run("a node is never ready", func(t *testing.T) {
 		c := &fakeCluster{}
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			s := newSupervisor(config{nodes: 1, dataDir: "d"}.layout(), 0, &clitest.Buffer{}, c.start)
 			began := time.Now()
 			s.awaitReady = func(ctx context.Context, _ node) error {
@@ -256,7 +257,7 @@ func TestSupervisorStartFaults(t *testing.T) {
 	})
 	t.Run("a node is killed before it is ready", func(t *testing.T) {
 		c := &fakeCluster{}
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			ctx, stop := context.WithCancel(t.Context())
 			var said clitest.Buffer
 			s := newSupervisor(config{nodes: 2, dataDir: "d"}.layout(), time.Second, &said, c.start)
@@ -282,7 +283,7 @@ func TestSupervisorStartFaults(t *testing.T) {
 	})
 	t.Run("stopped before it is ready", func(t *testing.T) {
 		c := &fakeCluster{}
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			ctx, stop := context.WithCancel(t.Context())
 			s := newSupervisor(config{nodes: 2, dataDir: "d"}.layout(), 0, &clitest.Buffer{}, c.start)
 			s.awaitReady = func(ctx context.Context, _ node) error {

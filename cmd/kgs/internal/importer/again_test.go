@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
@@ -17,6 +16,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/linkfile"
 	"github.com/kgs-cluster/kgs/internal/rowkey"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // An import tells links of an earlier run from new ones, and replaces those that were deleted. It fetches
@@ -123,7 +123,7 @@ func TestImportOwnAliases(t *testing.T) {
 	}
 	for name, limited := range map[string]time.Duration{"far away": 0, "limited": 5 * defaultTimeout} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				for i, r := range send(t, &takenAPI{limited: time.Now().Add(limited)}).results {
 					if r.err != nil || !r.existed {
 						t.Fatalf("row %d: %+v", i, r)
@@ -133,7 +133,7 @@ func TestImportOwnAliases(t *testing.T) {
 		})
 	}
 	t.Run("down", func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) {
+		check.Bubble(t, func(t *testing.T) {
 			a := &takenAPI{}
 			time.AfterFunc(10*time.Second, func() { a.down.Store(true) })
 			b := send(t, a)

@@ -23,6 +23,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/internal/linkfile"
 	"github.com/kgs-cluster/kgs/internal/rowkey"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/ports"
 )
 
@@ -281,7 +282,7 @@ func (s *slowAPI) GetLink(context.Context, string, ...client.Option) (client.Lin
 
 // While maxInFlight batches are in flight, the import stops reading.
 func TestImportIsBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		s := &slowAPI{release: make(chan struct{})}
 		input := &countingReader{r: strings.NewReader(urls(20 * batchLines))}
 		entries, err := linkfile.Open(input, linkfile.Options{})

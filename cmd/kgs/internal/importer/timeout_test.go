@@ -6,7 +6,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,6 +14,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // inProcess calls a handler without a network, for virtual time.
@@ -38,7 +38,7 @@ func TestImportGivesUp(t *testing.T) {
 		}
 		return "503"
 	})
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		c, err := client.New(client.Config{Addrs: []string{s.url}, HTTPClient: &http.Client{Transport: inProcess(s.batch)}})
 		if err != nil {
 			t.Fatal(err)

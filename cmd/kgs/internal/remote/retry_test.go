@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/remote"
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/ports"
 )
 
@@ -38,7 +38,7 @@ func TestRetry(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			nobody := ports.Reserve(t)
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				tries := 0
 				f := &remote.Flags{}
 				cmd := f.Register(&cobra.Command{SilenceErrors: true, SilenceUsage: true, RunE: f.Run(func(_ context.Context, s *remote.Session, _ []string) error {
@@ -68,7 +68,7 @@ func (silentNode) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestProbeGivesUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		began := time.Now()
 		err := remote.CheckReady(t.Context(), &http.Client{Transport: silentNode{}}, "http://n1", 7*time.Second)
 		if took := time.Since(began); !errors.Is(err, context.DeadlineExceeded) || took != 7*time.Second {

@@ -13,11 +13,12 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/test/check"
 	"github.com/kgs-cluster/kgs/test/geotest"
 )
 
 func TestGeoIPIsReloaded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		f, hangup := &geoFlag{path: filepath.Join(t.TempDir(), "countries.mmdb")}, make(chan os.Signal)
 		var log clitest.Buffer
 		must := func(err error) {

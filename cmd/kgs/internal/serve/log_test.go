@@ -5,17 +5,17 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/kgs-cluster/kgs/cluster"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 func TestLogWithoutLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var log clitest.Buffer
 		var led atomic.Bool
 		go warnWithoutLeader(t.Context(), func() []cluster.Check { return []cluster.Check{{Name: "leader", OK: led.Load()}} }, hclog.New(&hclog.LoggerOptions{Output: &log}))
@@ -28,7 +28,7 @@ func TestLogWithoutLeader(t *testing.T) {
 }
 
 func TestLogOfSlowStop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		var log clitest.Buffer
 		running, stop := context.WithCancel(t.Context())
 		done := reportSlowStop(running, hclog.New(&hclog.LoggerOptions{Output: &log}), "the disk")

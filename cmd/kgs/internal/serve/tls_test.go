@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/certs"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/cli"
 	"github.com/kgs-cluster/kgs/cmd/kgs/internal/clitest"
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // issue creates a CA and a certificate for each node in a temporary directory.
@@ -80,7 +81,7 @@ func TestExposure(t *testing.T) {
 // TestCertWatch: changed files are loaded automatically, at the latest by the next check. An error is logged
 // once, the expiry once a day.
 func TestCertWatch(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		dir := issue(t, expiryWarning+2*time.Hour, "n1")
 		source, err := certs.Open(certs.Files{Cert: certs.CertFile(dir, "n1"), Key: certs.KeyFile(dir, "n1"), CA: filepath.Join(dir, certs.CAFile)}, "n1")
 		if err != nil {

@@ -8,10 +8,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 type roundTrip func(*http.Request) (*http.Response, error)
@@ -42,7 +43,7 @@ func TestTracesAreSentAgain(t *testing.T) {
 		"busy, the node stops": {answers: []int{503}, end: 2 * time.Second, earliest: []int{0, 1}, logged: "503"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
 				running, stop := context.WithCancel(t.Context())
 				defer stop()
 				if c.end > 0 {

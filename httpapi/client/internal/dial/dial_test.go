@@ -5,13 +5,14 @@ import (
 	"errors"
 	"net"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/kgs-cluster/kgs/test/check"
 )
 
 // The addresses of a name must be tried before the caller gives up.
 func TestNameWithDeadAddresses(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
 		refused := errors.New("refused")
 		near, far := net.Pipe()
 		late, _ := net.Pipe()
