@@ -163,8 +163,8 @@ func TestTheAgeOfAFormerLeader(t *testing.T) {
 		}
 		return time.Now()
 	}
-	// check waits until n3, which is cut off, has stepped down.
-	check := func(t *testing.T, c *harness.Cluster, missed time.Time) {
+	// checkAge waits until n3, which is cut off, has stepped down.
+	checkAge := func(t *testing.T, c *harness.Cluster, missed time.Time) {
 		t.Helper()
 		<-time.After(4 * delay)
 		if age, leading := c.Node("n3").Age(); leading || age < time.Since(missed) {
@@ -190,7 +190,7 @@ func TestTheAgeOfAFormerLeader(t *testing.T) {
 			for _, other := range c.Followers("n3") {
 				c.Net.Cut("n3", other)
 			}
-			check(t, c, write(t, c.Node(c.WaitLeaderOther("n3"))))
+			checkAge(t, c, write(t, c.Node(c.WaitLeaderOther("n3"))))
 		})
 	})
 	t.Run("a replica still follows it", func(t *testing.T) {
@@ -251,7 +251,7 @@ func TestTheAgeOfAFormerLeader(t *testing.T) {
 				}
 			}
 			c.Isolate("n3")
-			check(t, c, missed)
+			checkAge(t, c, missed)
 		})
 	})
 }

@@ -51,6 +51,7 @@ func TestSlowLeasesLoseNoKeys(t *testing.T) {
 					}
 				}
 				slow.Store(false)
+				nodes.WaitHealthy(t)
 				if err := n.Transfer(t.Context(), ""); err != nil {
 					t.Fatal(err)
 				}

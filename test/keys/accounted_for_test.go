@@ -318,9 +318,14 @@ func TestP7_StoppingAllNodesLosesNoKey(t *testing.T) {
 func TestP7_AStoppingLeaderLeasesOnlyOnDemand(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c := harness.Start(t, 3, harness.MemDisks{}.Tune)
-		stopping := c.Node(c.Followers(c.WaitLeader())[0])
-		stopping.HandOver(harness.Patient(t))
-		c.TransferTo(t, stopping.ID())
+		leader := c.WaitLeader()
+		stopping := c.Node(c.Followers(leader)[0])
+		c.WaitHealthy(t)
+		c.Net.Delay(stopping.ID(), leader, 10*time.Millisecond) // it begins to stop after it has said that it is healthy
+		time.AfterFunc(5*time.Millisecond, func() { stopping.HandOver(t.Context()) })
+		if err := c.Node(leader).Transfer(harness.Patient(t), stopping.ID()); err != nil {
+			t.Fatal(err)
+		}
 		<-time.After(time.Second)
 		if s, err := stopping.Keyspace(harness.Patient(t), cluster.Linearizable, ""); err != nil || s.Used != 0 {
 			t.Errorf("%d keys are used, %v", s.Used, err)

@@ -38,7 +38,7 @@ var assorted = []bug{
 		edits:   []edit{{"cluster/internal/keybuf/buffer.go", "	b.reset()\n	b.drained = aside\n", "	b.drained = aside\n"}},
 		profile: "graceful"},
 	{name: "barrier-skipped", words: "a new leader serves before it has applied what was committed before",
-		edits: []edit{{"cluster/internal/leadership/term.go", "		err := l.barrier(barrierTimeout)\n", "		err := error(nil)\n"}}},
+		edits: []edit{{"cluster/internal/leadership/term.go", "		err := l.barrier(ctx, barrierTimeout)\n", "		err := error(nil)\n"}}},
 	{name: "no-verify-leader", words: "a leader answers linearizable reads without asking whether it still leads",
 		edits: []edit{
 			{"cluster/internal/reads/index.go", "	if err := r.cfg.Futures.Await(r.cfg.Raft.VerifyLeader); err != nil {\n		return 0, failure.ErrNotLeader\n	}\n", ""},

@@ -36,7 +36,7 @@ func TestJudge(t *testing.T) {
 		{"itself", func(k *K, m *M) { m.Peer = member("a") }, Itself, false, ""},
 		{"a call for another node", func(k *K, m *M) { m.Wanted = "c" }, WrongNode, false, "a answers"},
 		{"a call for any node", func(k *K, m *M) { m.Wanted = "" }, "", false, ""},
-		{"replaced", func(k *K, m *M) { k.Row.Disk = "new" }, Removed, true, "back, " + rejoin},
+		{"replaced", func(k *K, m *M) { k.Row.Disk = "new" }, Removed, true, "remove b and then " + rejoin},
 		{"an unlisted id", func(k *K, m *M) { k.Row, m.Peer = Row{}, newcomer }, "", false, ""},
 		{"removed", func(k *K, m *M) { k.Row.Removed = true }, Removed, true, rejoin},
 		{"removed, uncommitted", func(k *K, m *M) { k.Row.Removed, k.Row.Applied = true, false }, Removed, false, ""},
