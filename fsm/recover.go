@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
 
@@ -30,6 +31,7 @@ func (m *Machine) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 		lostlog.Record(&m.tx, m.tx.State, nil, op.Jumps, op.AutoFloor)
 		m.dedup.ForgetTakes(m.tx.Committed)
 	}
+	m.tx.State.ClusterId = cmp.Or(op.ClusterId, m.tx.State.ClusterId)
 	m.restorer.AbortAfterRecovery()
 	m.webhooks.AnnounceRecovery()
 	m.codes.SuspendAll()

@@ -21,7 +21,7 @@ import (
 // A new command, a new field of a command or a changed effect needs a new version, unless the newest one has
 // not been released yet. Name it in that package, add it to [Needs], and make a changed effect depend on
 // Txn.Uses. The text of a refusal is an effect, too: it is stored for retries, so it enters the hash chain.
-const Version = 11
+const Version = 12
 
 // This line only compiles if the two are equal.
 const _ = uint(Version-cmdset.Newest) + uint(cmdset.Newest-Version)
@@ -124,7 +124,7 @@ func Needs(cmd *pb.Command) uint32 {
 			needs(cmdset.Jumps, op.RestoreBackup.Jumps || op.RestoreBackup.AutoFloor))
 	case *pb.Command_RecoverCluster:
 		return max(needs(cmdset.NamedFloors, len(op.RecoverCluster.Floors) > 0 || op.RecoverCluster.Grow),
-			needs(cmdset.Recoveries, op.RecoverCluster.Version != 0),
+			needs(cmdset.Recoveries, op.RecoverCluster.Version != 0), needs(cmdset.Copies, op.RecoverCluster.ClusterId != ""),
 			needs(cmdset.BarredNodes, op.RecoverCluster.GetNode().GetBarred()),
 			needs(cmdset.Jumps, op.RecoverCluster.Jumps || op.RecoverCluster.AutoFloor))
 	}
@@ -204,6 +204,9 @@ func (m *Machine) upgradeTo(version uint32) {
 	}
 	if !m.tx.Uses(cmdset.KeptIndexes) && version >= cmdset.KeptIndexes {
 		m.indexes.Keep()
+	}
+	if !m.tx.Uses(cmdset.LastChange) && version >= cmdset.LastChange {
+		m.tx.State.ChangeIndex, m.tx.State.ChangeTerm = m.tx.Last.Index, m.tx.Last.Term
 	}
 	m.tx.State.Version = max(m.tx.State.Version, version)
 }

@@ -49,7 +49,11 @@ type Hello struct {
 	Address      string            `protobuf:"bytes,15,opt,name=address,proto3" json:"address,omitempty"`
 	Moved        map[string]string `protobuf:"bytes,16,rep,name=moved,proto3" json:"moved,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The id of the node that the dialer means; empty: any.
-	Wanted        string `protobuf:"bytes,17,opt,name=wanted,proto3" json:"wanted,omitempty"`
+	Wanted string `protobuf:"bytes,17,opt,name=wanted,proto3" json:"wanted,omitempty"`
+	// Builds before command set 12 send none of these.
+	Ancestors     []*Lineage `protobuf:"bytes,18,rep,name=ancestors,proto3" json:"ancestors,omitempty"`
+	ChangeIndex   *uint64    `protobuf:"varint,19,opt,name=change_index,json=changeIndex,proto3,oneof" json:"change_index,omitempty"`
+	ChangeTerm    uint64     `protobuf:"varint,20,opt,name=change_term,json=changeTerm,proto3" json:"change_term,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -203,6 +207,27 @@ func (x *Hello) GetWanted() string {
 	return ""
 }
 
+func (x *Hello) GetAncestors() []*Lineage {
+	if x != nil {
+		return x.Ancestors
+	}
+	return nil
+}
+
+func (x *Hello) GetChangeIndex() uint64 {
+	if x != nil && x.ChangeIndex != nil {
+		return *x.ChangeIndex
+	}
+	return 0
+}
+
+func (x *Hello) GetChangeTerm() uint64 {
+	if x != nil {
+		return x.ChangeTerm
+	}
+	return 0
+}
+
 // Lineage is an identity.Lineage.
 type Lineage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -212,6 +237,7 @@ type Lineage struct {
 	FromTerm      uint64                 `protobuf:"varint,4,opt,name=from_term,json=fromTerm,proto3" json:"from_term,omitempty"`
 	Untried       bool                   `protobuf:"varint,5,opt,name=untried,proto3" json:"untried,omitempty"`
 	Branch        uint64                 `protobuf:"fixed64,6,opt,name=branch,proto3" json:"branch,omitempty"`
+	Chosen        uint64                 `protobuf:"varint,7,opt,name=chosen,proto3" json:"chosen,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -284,6 +310,13 @@ func (x *Lineage) GetUntried() bool {
 func (x *Lineage) GetBranch() uint64 {
 	if x != nil {
 		return x.Branch
+	}
+	return 0
+}
+
+func (x *Lineage) GetChosen() uint64 {
+	if x != nil {
+		return x.Chosen
 	}
 	return 0
 }
@@ -486,7 +519,7 @@ var File_cluster_pb_handshake_proto protoreflect.FileDescriptor
 
 const file_cluster_pb_handshake_proto_rawDesc = "" +
 	"\n" +
-	"\x1acluster/pb/handshake.proto\x12\x0ekgs.cluster.v1\"\xd3\x04\n" +
+	"\x1acluster/pb/handshake.proto\x12\x0ekgs.cluster.v1\"\xe4\x05\n" +
 	"\x05Hello\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -508,11 +541,16 @@ const file_cluster_pb_handshake_proto_rawDesc = "" +
 	"\adamaged\x18\x0e \x01(\bR\adamaged\x12\x18\n" +
 	"\aaddress\x18\x0f \x01(\tR\aaddress\x126\n" +
 	"\x05moved\x18\x10 \x03(\v2 .kgs.cluster.v1.Hello.MovedEntryR\x05moved\x12\x16\n" +
-	"\x06wanted\x18\x11 \x01(\tR\x06wanted\x1a8\n" +
+	"\x06wanted\x18\x11 \x01(\tR\x06wanted\x125\n" +
+	"\tancestors\x18\x12 \x03(\v2\x17.kgs.cluster.v1.LineageR\tancestors\x12&\n" +
+	"\fchange_index\x18\x13 \x01(\x04H\x00R\vchangeIndex\x88\x01\x01\x12\x1f\n" +
+	"\vchange_term\x18\x14 \x01(\x04R\n" +
+	"changeTerm\x1a8\n" +
 	"\n" +
 	"MovedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9d\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x0f\n" +
+	"\r_change_index\"\xb5\x01\n" +
 	"\aLineage\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\x04R\x05count\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x06R\x02id\x12\x1d\n" +
@@ -520,7 +558,8 @@ const file_cluster_pb_handshake_proto_rawDesc = "" +
 	"from_index\x18\x03 \x01(\x04R\tfromIndex\x12\x1b\n" +
 	"\tfrom_term\x18\x04 \x01(\x04R\bfromTerm\x12\x18\n" +
 	"\auntried\x18\x05 \x01(\bR\auntried\x12\x16\n" +
-	"\x06branch\x18\x06 \x01(\x06R\x06branch\"\x98\x01\n" +
+	"\x06branch\x18\x06 \x01(\x06R\x06branch\x12\x16\n" +
+	"\x06chosen\x18\a \x01(\x04R\x06chosen\"\x98\x01\n" +
 	"\aWelcome\x12+\n" +
 	"\x05hello\x18\x01 \x01(\v2\x15.kgs.cluster.v1.HelloR\x05hello\x12\x18\n" +
 	"\arefusal\x18\x02 \x01(\tR\arefusal\x12\x16\n" +
@@ -559,14 +598,15 @@ var file_cluster_pb_handshake_proto_goTypes = []any{
 var file_cluster_pb_handshake_proto_depIdxs = []int32{
 	1, // 0: kgs.cluster.v1.Hello.lineage:type_name -> kgs.cluster.v1.Lineage
 	5, // 1: kgs.cluster.v1.Hello.moved:type_name -> kgs.cluster.v1.Hello.MovedEntry
-	0, // 2: kgs.cluster.v1.Welcome.hello:type_name -> kgs.cluster.v1.Hello
-	4, // 3: kgs.cluster.v1.Welcome.ground:type_name -> kgs.cluster.v1.Ground
-	4, // 4: kgs.cluster.v1.Verdict.ground:type_name -> kgs.cluster.v1.Ground
-	5, // [5:5] is the sub-list for method output_type
-	5, // [5:5] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	1, // 2: kgs.cluster.v1.Hello.ancestors:type_name -> kgs.cluster.v1.Lineage
+	0, // 3: kgs.cluster.v1.Welcome.hello:type_name -> kgs.cluster.v1.Hello
+	4, // 4: kgs.cluster.v1.Welcome.ground:type_name -> kgs.cluster.v1.Ground
+	4, // 5: kgs.cluster.v1.Verdict.ground:type_name -> kgs.cluster.v1.Ground
+	6, // [6:6] is the sub-list for method output_type
+	6, // [6:6] is the sub-list for method input_type
+	6, // [6:6] is the sub-list for extension type_name
+	6, // [6:6] is the sub-list for extension extendee
+	0, // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_cluster_pb_handshake_proto_init() }
@@ -574,6 +614,7 @@ func file_cluster_pb_handshake_proto_init() {
 	if File_cluster_pb_handshake_proto != nil {
 		return
 	}
+	file_cluster_pb_handshake_proto_msgTypes[0].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

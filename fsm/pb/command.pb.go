@@ -3549,8 +3549,10 @@ type RecoverCluster struct {
 	// Version of the command set that the cluster uses from now on; 0 means 2 if grow is set, else no change.
 	Version uint32 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
 	// As in RestoreBackup.
-	Jumps         bool `protobuf:"varint,20,opt,name=jumps,proto3" json:"jumps,omitempty"`
-	AutoFloor     bool `protobuf:"varint,21,opt,name=auto_floor,json=autoFloor,proto3" json:"auto_floor,omitempty"`
+	Jumps     bool `protobuf:"varint,20,opt,name=jumps,proto3" json:"jumps,omitempty"`
+	AutoFloor bool `protobuf:"varint,21,opt,name=auto_floor,json=autoFloor,proto3" json:"auto_floor,omitempty"`
+	// If set, the node is a copy, and continues as a separate cluster with this id.
+	ClusterId     string `protobuf:"bytes,22,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3632,6 +3634,13 @@ func (x *RecoverCluster) GetAutoFloor() bool {
 		return x.AutoFloor
 	}
 	return false
+}
+
+func (x *RecoverCluster) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
 }
 
 // CreateKeyspace adds a key space. It uses only the fields of the row that define one. If the same key space
@@ -4713,7 +4722,7 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\tmax_links\x18\x06 \x01(\x04R\bmaxLinks\x12\x16\n" +
 	"\x06domain\x18P \x01(\tR\x06domain\"\x1d\n" +
 	"\vRevokeToken\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\xda\x01\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\xf9\x01\n" +
 	"\x0eRecoverCluster\x12$\n" +
 	"\x04node\x18\x01 \x01(\v2\x10.kgs.fsm.v1.NodeR\x04node\x12\x14\n" +
 	"\x05floor\x18\x02 \x01(\x04R\x05floor\x12)\n" +
@@ -4722,7 +4731,9 @@ const file_fsm_pb_command_proto_rawDesc = "" +
 	"\aversion\x18\x05 \x01(\rR\aversion\x12\x14\n" +
 	"\x05jumps\x18\x14 \x01(\bR\x05jumps\x12\x1d\n" +
 	"\n" +
-	"auto_floor\x18\x15 \x01(\bR\tautoFloor\"X\n" +
+	"auto_floor\x18\x15 \x01(\bR\tautoFloor\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x16 \x01(\tR\tclusterId\"X\n" +
 	"\x0eCreateKeyspace\x120\n" +
 	"\bkeyspace\x18\x01 \x01(\v2\x14.kgs.fsm.v1.KeyspaceR\bkeyspace\x12\x14\n" +
 	"\x05floor\x18\x02 \x01(\x04R\x05floor\"(\n" +

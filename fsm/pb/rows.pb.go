@@ -1553,7 +1553,11 @@ type ClusterState struct {
 	ExpiredKept int64 `protobuf:"varint,160,opt,name=expired_kept,json=expiredKept,proto3" json:"expired_kept,omitempty"`
 	// Keys that were taken up to this log index may have been returned and issued again, so no repeated request
 	// gets them. From version 7 on.
-	ReissuedTo    uint64 `protobuf:"varint,20,opt,name=reissued_to,json=reissuedTo,proto3" json:"reissued_to,omitempty"`
+	ReissuedTo uint64 `protobuf:"varint,20,opt,name=reissued_to,json=reissuedTo,proto3" json:"reissued_to,omitempty"`
+	// The last log entry with a change for a client (fsm.IsChange). From version 12 on; at first, the entry before
+	// the switch to that version.
+	ChangeIndex   uint64 `protobuf:"varint,21,opt,name=change_index,json=changeIndex,proto3" json:"change_index,omitempty"`
+	ChangeTerm    uint64 `protobuf:"varint,22,opt,name=change_term,json=changeTerm,proto3" json:"change_term,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1710,6 +1714,20 @@ func (x *ClusterState) GetExpiredKept() int64 {
 func (x *ClusterState) GetReissuedTo() uint64 {
 	if x != nil {
 		return x.ReissuedTo
+	}
+	return 0
+}
+
+func (x *ClusterState) GetChangeIndex() uint64 {
+	if x != nil {
+		return x.ChangeIndex
+	}
+	return 0
+}
+
+func (x *ClusterState) GetChangeTerm() uint64 {
+	if x != nil {
+		return x.ChangeTerm
 	}
 	return 0
 }
@@ -2527,7 +2545,7 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"expires_at\x18\x05 \x01(\x03R\texpiresAt\x12\x1b\n" +
 	"\tmax_links\x18\x06 \x01(\x04R\bmaxLinks\x12\x1a\n" +
 	"\bkeyspace\x18x \x01(\tR\bkeyspace\x12\x16\n" +
-	"\x06domain\x18P \x01(\tR\x06domain\"\xeb\x04\n" +
+	"\x06domain\x18P \x01(\tR\x06domain\"\xaf\x05\n" +
 	"\fClusterState\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12%\n" +
@@ -2552,7 +2570,10 @@ const file_fsm_pb_rows_proto_rawDesc = "" +
 	"\x0ftokens_required\x18\x0f \x01(\bR\x0etokensRequired\x12\"\n" +
 	"\fexpired_kept\x18\xa0\x01 \x01(\x03R\vexpiredKept\x12\x1f\n" +
 	"\vreissued_to\x18\x14 \x01(\x04R\n" +
-	"reissuedTo\"\x9c\x01\n" +
+	"reissuedTo\x12!\n" +
+	"\fchange_index\x18\x15 \x01(\x04R\vchangeIndex\x12\x1f\n" +
+	"\vchange_term\x18\x16 \x01(\x04R\n" +
+	"changeTerm\"\x9c\x01\n" +
 	"\bRecovery\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04time\x18\x02 \x01(\x03R\x04time\x12\x1d\n" +

@@ -184,7 +184,21 @@ func (m *Model) execute(c *pb.Command) *pb.Result {
 		return nil
 	}
 	r.Index, r.Term = m.index, m.term
+	if m.since(12) && r.Code == pb.Code_OK && isForClient(c) {
+		m.State.ChangeIndex, m.State.ChangeTerm = m.index, m.term
+	}
 	return r
+}
+
+func isForClient(c *pb.Command) bool {
+	switch c.Op.(type) {
+	case *pb.Command_CreateLink, *pb.Command_UpdateLink, *pb.Command_DeleteLink, *pb.Command_VisitLink, *pb.Command_DeleteVisits,
+		*pb.Command_TakeCodes, *pb.Command_ChangeCode, *pb.Command_RevokeTake, *pb.Command_ReturnKeys,
+		*pb.Command_CreateKeyspace, *pb.Command_UpdateKeyspace, *pb.Command_CreateToken, *pb.Command_RevokeToken,
+		*pb.Command_PutDomain, *pb.Command_DeleteDomain, *pb.Command_PutWebhook, *pb.Command_SetRetention, *pb.Command_RestoreBackup:
+		return true
+	}
+	return c.GetLease().GetDirect() || c.GetRelease().GetUnseal() || c.GetLease().GetHandedOut()+c.GetRelease().GetHandedOut() > 0
 }
 
 func (m *Model) initCluster(op *pb.InitCluster) *pb.Result {
@@ -231,6 +245,9 @@ func (m *Model) use(version uint32) {
 	}
 	if version >= 6 && !m.since(6) && m.State.Misses > 0 {
 		m.Visits[defaultMisses] = &pb.Visits{Visits: m.State.Misses}
+	}
+	if version >= 12 && !m.since(12) {
+		m.State.ChangeIndex, m.State.ChangeTerm = m.lastIndex, m.lastTerm
 	}
 	if version >= 7 && !m.since(7) {
 		m.estimateReissued()

@@ -29,6 +29,9 @@ func (m *Model) recoverCluster(op *pb.RecoverCluster) *pb.Result {
 	}
 	m.use(op.Version)
 	m.noteRecovery(nil, op.Jumps, op.AutoFloor)
+	if op.ClusterId != "" {
+		m.State.ClusterId = op.ClusterId
+	}
 	m.suspendCodes()
 	m.endJob(nil, pb.RestoreJob_SUPERSEDED)
 	if m.since(3) { // others may have been given the keys

@@ -9,7 +9,7 @@ import "github.com/kgs-cluster/kgs/fsm/pb"
 // First is the version of a cluster that has never raised it, and Newest the last one that this program knows.
 const (
 	First  = 1
-	Newest = 11
+	Newest = 12
 )
 
 // The changes of version 2.
@@ -111,6 +111,12 @@ const (
 	VisitRanges     = 11 // visits by time zone, without bots, and with their details by month
 	PausedLinks     = 11 // paused links, and a domain's targets for paused and expired ones
 	KeptLinks       = 11 // the cluster says how long it keeps expired links
+)
+
+// The changes of version 12.
+const (
+	LastChange = 12 // the state records the last entry with a change for a client
+	Copies     = 12 // a recovery can give the cluster a new id
 )
 
 // Of returns the version that a cluster uses.

@@ -52,6 +52,7 @@ func (is *Issuer) fill(ctx context.Context, term uint64, space string, b *keybuf
 		select {
 		case <-b.Low:
 		case <-tick.C:
+			b.ReportSoon() // after a recovery elsewhere, only the log shows that this side has clients
 		case <-ctx.Done():
 			return
 		}

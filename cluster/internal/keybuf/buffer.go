@@ -57,6 +57,7 @@ type Buffer struct {
 	available int
 	short     int           // largest request that failed for lack of keys since keys last arrived
 	handedOut uint64        // keys since the last report to the log
+	reportDue bool          // see ReportSoon
 	unsure    uint64        // those of them that possibly nobody received
 	more      chan struct{} // closed when keys arrive or the buffer closes
 	target    int           // number of keys to hold

@@ -54,11 +54,20 @@ func (b *Buffer) Want(now time.Time) (count int, handedOut uint64) {
 	if count == 0 && b.exhausted.at.IsZero() {
 		b.dry = nil // no lease follows that could clear it; the next request starts one
 	}
-	if enough && b.handedOut <= uint64(b.max)/2 {
+	due := b.reportDue
+	b.reportDue = false
+	if enough && !due && b.handedOut <= uint64(b.max)/2 {
 		return 0, 0
 	}
 	handedOut, b.handedOut, b.unsure = b.handedOut, 0, 0
 	return count, handedOut
+}
+
+// ReportSoon makes the next call of Want return the keys that were handed out, however few.
+func (b *Buffer) ReportSoon() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.reportDue = true
 }
 
 // Unreport undoes the report of Want, which did not reach the log. Otherwise these keys would

@@ -1,0 +1,33 @@
+package fsm
+
+import (
+	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
+)
+
+// IsChange reports whether a client would miss the command if it were lost: it changes links, keys or settings, or
+// says that keys were issued. The cluster's own upkeep, its members and counted visits are no changes.
+func IsChange(cmd *pb.Command) bool {
+	switch op := cmd.Op.(type) {
+	case *pb.Command_Lease:
+		return op.Lease.GetDirect() || op.Lease.GetHandedOut() > 0
+	case *pb.Command_Release:
+		return op.Release.GetUnseal() || op.Release.GetHandedOut() > 0
+	case *pb.Command_InitCluster, *pb.Command_RecoverCluster, *pb.Command_RaiseVersion, *pb.Command_RequireTokens, *pb.Command_SetClock,
+		*pb.Command_PutNode, *pb.Command_RemoveNode, *pb.Command_ReadmitNode, *pb.Command_ChangeCertificates,
+		*pb.Command_Generate, *pb.Command_GrowKeyspace, *pb.Command_BuildIndex,
+		*pb.Command_AddVisits, *pb.Command_RecordVisits, *pb.Command_FoldVisits, *pb.Command_RecordDelivery, *pb.Command_SweepWebhook,
+		*pb.Command_BeginRestore, *pb.Command_StageBackup, *pb.Command_AbortRestore:
+		return false
+	}
+	return true
+}
+
+// executeAndMark is execute, and records the position of a change.
+func (m *Machine) executeAndMark(cmd *pb.Command) *pb.Result {
+	result := m.execute(cmd)
+	if result.Code == pb.Code_OK && m.tx.Uses(cmdset.LastChange) && IsChange(cmd) {
+		m.tx.State.ChangeIndex, m.tx.State.ChangeTerm = m.tx.Index, m.tx.Term
+	}
+	return result
+}
