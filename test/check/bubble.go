@@ -16,11 +16,13 @@ import (
 // In virtual time, a wait without a deadline never ends: heartbeats keep the clock running, so synctest sees no
 // deadlock. And while a goroutine waits for a lock, the clock stands still. A watchdog outside the bubbles catches both.
 
-// Bubble runs f in virtual time like synctest.Test, and calls Watch.
+// Bubble runs f in virtual time like synctest.Test, and watches it like Watch.
 func Bubble(t *testing.T, f func(*testing.T)) {
 	t.Helper()
+	unwatch := func() {}
+	defer func() { unwatch() }() // later than the cleanups, because the bubble waits for all its goroutines
 	synctest.Test(t, func(t *testing.T) {
-		Watch(t)
+		unwatch = startWatch(t)
 		f(t)
 	})
 }
@@ -29,11 +31,16 @@ func Bubble(t *testing.T, f func(*testing.T)) {
 // test's name and what its goroutines wait for. Time spent waiting for a CPU does not count, so a busy machine
 // fails no test. Call Watch on the test's goroutine, inside a bubble or not.
 func Watch(t *testing.T) {
+	if _, known := watched.Load(t); !known {
+		t.Cleanup(startWatch(t))
+	}
+}
+
+func startWatch(t *testing.T) (stop func()) {
 	stack := make([]byte, 64)
 	goroutine, _, _ := strings.Cut(string(stack[:runtime.Stack(stack, false)]), "[")
-	if _, known := watched.LoadOrStore(t, &watch{goroutine: goroutine}); !known {
-		t.Cleanup(func() { watched.Delete(t) })
-	}
+	watched.Store(t, &watch{goroutine: goroutine})
+	return func() { watched.Delete(t) }
 }
 
 // Allow is for a test in a Bubble that has much work. For the next d of virtual time, its limit begins anew with each
@@ -104,7 +111,10 @@ func isIdle() bool {
 // stacks returns the stack of the test's goroutine, and then all others.
 func (w *watch) stacks() string {
 	all := make([]byte, 16<<20)
-	before, rest, _ := strings.Cut(string(all[:runtime.Stack(all, true)]), "\n\n"+w.goroutine)
+	before, rest, runs := strings.Cut(string(all[:runtime.Stack(all, true)]), "\n\n"+w.goroutine)
+	if !runs {
+		return "It has returned, and waits for one of these goroutines:\n\n" + before
+	}
 	own, after, _ := strings.Cut(rest, "\n\n")
 	return fmt.Sprintf("It waits here:\n\n%s%s\n\nThe other goroutines:\n\n%s\n\n%s", w.goroutine, own, before, after)
 }

@@ -22,8 +22,10 @@ func lockTwice(*testing.T) {
 	}
 }
 
+func leaveOneBehind(t *testing.T) { go lockTwice(t) }
+
 func TestAStuckTestFailsAndSaysWhere(t *testing.T) {
-	for name, stuck := range map[string]func(*testing.T){"retryForever": retryForever, "lockTwice": lockTwice} {
+	for name, stuck := range map[string]func(*testing.T){"retryForever": retryForever, "lockTwice": lockTwice, "leaveOneBehind": leaveOneBehind} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if os.Getenv("KGS_TEST_STUCK") != "" {

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -35,6 +36,9 @@ func (p *part) record(took time.Duration, passed bool) {
 func chooseParts(names, concurrentDirs, propertyFiles []string) ([]*part, error) {
 	var concurrent, properties []job
 	for _, dir := range concurrentDirs {
+		if tests, _ := filepath.Glob(filepath.Join(dir, "*_test.go")); len(tests) == 0 {
+			continue
+		}
 		concurrent = append(concurrent, job{name: path.Clean(dir), dir: path.Clean(dir), tests: ".", cpus: "1,2,8"})
 	}
 	for _, file := range propertyFiles {

@@ -14,13 +14,15 @@ import (
 
 func TestPartsShareTheTimeAndAFailureStopsNothing(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
-		parts, err := chooseParts(nil, []string{"./a/"}, []string{"soak_test.go"})
+		parts, err := chooseParts(nil, []string{"./", "./untested/"}, []string{"soak_test.go"})
 		if err != nil {
 			t.Fatal(err)
 		}
 		seen := map[string]bool{}
 		err = soak(t.Context(), parts, 1, 100*time.Second, func(_ context.Context, j job) error {
-			time.Sleep(time.Second)
+			if time.Sleep(time.Second); j.dir == "untested" {
+				t.Error("a package without tests has no binary")
+			}
 			if seen[j.seed] = true; len(seen) == 1 {
 				return errors.New("planted")
 			}
