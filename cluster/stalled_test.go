@@ -30,6 +30,7 @@ func startStalling(t *testing.T) (c *harness.Cluster, stall func(id string), res
 	resume = sync.OnceFunc(func() { close(free) })
 	t.Cleanup(resume)
 	c.CheckWrites(t)
+	time.Sleep(2 * time.Second) // until the leader has reported its keys
 	return c, func(id string) { stalled.Store(id, true) }, resume
 }
 
@@ -106,10 +107,12 @@ func TestALeaderThatStopsApplyingResigns(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		c, stall, resume := startStalling(t)
 		old := c.WaitLeader()
+		c.Stop(c.Followers(old)[1]) // so that the successor needs its vote
+		next, term := c.Node(c.Followers(old)[0]), c.Node(old).Term()
 		stall(old)
-		createApart(t, c.Node(c.Followers(old)[0]), 1)
-		if leader := c.WaitLeader(); leader == old {
-			t.Errorf("%s still leads", old)
+		createApart(t, next, 1)
+		if leader := c.WaitLeader(); leader != next.ID() || next.Term() != term+1 {
+			t.Errorf("%s leads in term %d, after %s in term %d", leader, next.Term(), old, term)
 		}
 		resume()
 		c.CheckWrites(t)

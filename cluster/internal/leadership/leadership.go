@@ -32,9 +32,10 @@ type Leadership struct {
 	restart chan uint64          // see Restart
 	offers  chan context.Context // see Await
 
-	ready  atomic.Uint64 // the term in which this node serves, or 0
-	paused atomic.Bool
-	last   atomic.Pointer[servedTerm]
+	ready    atomic.Uint64 // the term in which this node serves, or 0
+	resigned atomic.Uint64 // a term; see Resign
+	paused   atomic.Bool
+	last     atomic.Pointer[servedTerm]
 }
 
 // servedTerm is a term in which this node has begun to serve.
@@ -98,10 +99,11 @@ func (l *Leadership) Restart(term uint64) {
 	}
 }
 
-// Resign stops serving without waiting for raft, which may hang. The caller must have made sure that nothing more
-// is committed in the term, so that the node cannot pass another barrier.
+// Resign stops serving without waiting for raft, which may hang. The node appends no further barrier in the term:
+// with the longest log, it might have to win the next election.
 func (l *Leadership) Resign(term uint64) {
 	l.log.Error("this leader cannot serve, and resigns", "term", term)
+	l.resigned.Store(term)
 	l.losses.pending.Store(byStall)
 	l.Restart(term)
 }

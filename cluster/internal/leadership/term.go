@@ -110,7 +110,7 @@ func (l *Leadership) serve(ctx context.Context, w Work, tasks *sync.WaitGroup) {
 // passBarrier reports whether a barrier was applied, and raft still leads in the term. If it no longer does,
 // it will report that too.
 func (l *Leadership) passBarrier(ctx context.Context, term uint64) bool {
-	for start := time.Now(); ; {
+	for start := time.Now(); l.resigned.Load() != term; {
 		err := l.barrier(ctx, barrierTimeout)
 		if err == nil {
 			return l.IsElected(term)
@@ -125,4 +125,5 @@ func (l *Leadership) passBarrier(ctx context.Context, term uint64) bool {
 		}
 		l.log.Warn("the new leader cannot serve yet", "term", term, "reason", err)
 	}
+	return false
 }
