@@ -154,5 +154,5 @@ func writePEM(path, kind string, data []byte, mode fs.FileMode) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(pem.Encode(file, &pem.Block{Type: kind, Bytes: data}), file.Close())
+	return errors.Join(pem.Encode(file, &pem.Block{Type: kind, Bytes: data}), file.Sync(), file.Close())
 }
