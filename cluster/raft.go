@@ -60,11 +60,17 @@ func (n *Node) startRaft() error {
 	if n.cfg.wrapLog != nil {
 		log = n.cfg.wrapLog(log)
 	}
-	var err error
+	last, err := n.dir.LastIndex()
+	if err != nil {
+		return fmt.Errorf("log: %w", err)
+	}
+	n.transport.Restrict(raftnet.Electorate{Self: c.LocalID, Supports: func(last uint64) bool { return n.roster.Supports(n.dir.ID, last) }})
+	log, started := n.transport.HideSoleVote(log, last)
 	n.raft, err = newRaft(c, timed, log, n.dir.Stable, n.dir.Snapshots, n.delays.Transport(n.transport))
 	if err != nil {
 		return fmt.Errorf("raft: %w", err)
 	}
+	started()
 	n.lead.Attach(n.raft)
 	n.dir.Attach(n.raft, n.voteName())
 	n.client = peers.NewClient(n.mux, failure.Decode)
@@ -78,7 +84,7 @@ func (n *Node) startRaft() error {
 	}, n.clock.StateAge(n.machine))
 	n.health = &health.Monitor{
 		Node: n.cfg.NodeID, Heartbeat: n.cfg.Heartbeat, Dir: n.dir, Disk: n.dir.Disk, Machine: n.machine, Clock: n.clock,
-		Applies: timed, Reads: n.reads, Progress: n.progress, Outside: n.life.Outside, Stopping: n.stopping.Load,
+		Applies: timed, Reads: n.reads, Progress: n.progress, Outside: n.life.Outside, Disputed: n.life.Disputed, Stopping: n.stopping.Load,
 		Leader: func() string { return n.leader.Current().ID },
 		Lag:    func() int64 { return int64(n.raft.CommitIndex()) - int64(n.raft.AppliedIndex()) },
 	}

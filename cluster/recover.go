@@ -6,7 +6,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/recovery"
 )
 
-// Rejoin has the cluster replace a member whose data directory is damaged or was refused, and moves its data to a
+// Rejoin has the cluster replace a member whose data directory is damaged, refused or removed, and moves its data to a
 // subdirectory. It asks the nodes of cfg.Join or cfg.InitialCluster, and the members that the directory remembers.
 // It returns the Config with which to open the node. It refuses a sound directory. After an error, the data is
 // where it was.
@@ -29,7 +29,8 @@ func Rejoin(ctx context.Context, cfg Config) (Config, error) {
 // majority of the nodes was lost for good, or after its own log was.
 //
 // Its method Survivor describes the directory. Recover makes the node the only member, repairs the Damage, and burns
-// the keys that lost entries may have issued; FloorCosts estimates how many. Close unlocks the directory.
+// the keys that lost entries may have issued; FloorCosts estimates how many. After DeclareCopy, Recover also gives the
+// cluster a new id. Close unlocks the directory.
 type Stopped = recovery.Stopped
 
 // Survivor describes such a directory. Among the survivors of a lost majority, the newest has the highest LastTerm,

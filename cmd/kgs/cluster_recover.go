@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -48,11 +49,17 @@ highest term, then the highest index.
     million more, or a tenth of a smaller key space. If the survivor was away for so long
     that the others may have issued more, set --floor auto for a billion, or a position.
     Keys taken before can still be bound to links, but not returned.
-  - The lost nodes are removed. If they start with their data, they end once they reach
-    this node; until then, a majority of them would run as a second cluster. Empty their
-    data directories, then start them with --join.
+  - The lost nodes are removed. If a majority of them starts again, it runs as a second
+    cluster until it reaches this node. Then one side stops, and says how to choose.
+    To add a lost node again, start it once with --wipe-and-rejoin. That gives up the
+    changes of which it has the only copy.
 
 If a majority of the nodes can be started again, start them instead. Then nothing is lost.
+
+To practice on a copy of a data directory, add --copy. It becomes a separate cluster.
+
+If all disks were rolled back to a snapshot, even that of a single node, run this with
+--floor auto --yes before any node starts.
 
 This also repairs the only member of a cluster whose raft log, snapshots or node.json are
 damaged or missing, if its state is intact. The damaged files are kept. If acknowledged
@@ -65,15 +72,16 @@ changes may be lost, it says so, and burns keys as above. A damaged survivor is 
 	cmd.Flags().StringVar(&r.dataDir, "data-dir", "", "data `DIR` of the survivor")
 	cmd.Flags().BoolVar(&r.yes, "yes", false, "recover; without it, nothing is changed")
 	cmd.Flags().BoolVar(&r.force, "force", false, "recover even if another member answers")
+	cmd.Flags().BoolVar(&r.copy, "copy", false, "the directory is a copy: give it a new cluster id, so that it cannot disturb its original")
 	r.floors.Register(cmd)
 	return cmd
 }
 
 type recovery struct {
 	*remote.Flags
-	dataDir    string
-	yes, force bool
-	floors     backup.FloorsFlag
+	dataDir          string
+	yes, force, copy bool
+	floors           backup.FloorsFlag
 }
 
 // survivorView is the output of the command.
@@ -86,6 +94,7 @@ type survivorView struct {
 	Recovered bool               `json:"recovered"`
 	Costs     []backup.FloorCost `json:"costs"`
 	Damage    *damageView        `json:"damage,omitempty"`
+	copy      string             // the new cluster id
 }
 
 type damageView struct {
@@ -130,11 +139,14 @@ func (r *recovery) run(ctx context.Context, s *remote.Session) (err error) {
 	if ctx.Err() != nil { // the members were not really asked
 		return errors.New("interrupted; nothing was changed")
 	}
+	if r.copy {
+		view.copy = stopped.DeclareCopy()
+	}
 	view.Costs = append([]backup.FloorCost{}, backup.FloorCosts(stopped.FloorCosts(r.floors.Floors))...)
 	if !r.yes {
 		return s.Out.Print(view, view.table)
 	}
-	if err := view.checkMajorityLost(); err != nil && !r.force {
+	if err := view.checkMajorityLost(); err != nil && !r.force && !r.copy {
 		return err
 	}
 	if err := stopped.Recover(r.floors.Floors); err != nil {
@@ -144,7 +156,7 @@ func (r *recovery) run(ctx context.Context, s *remote.Session) (err error) {
 	if err := stopped.Close(); err != nil {
 		return err
 	}
-	view.Recovered = true
+	view.Recovered, view.Cluster = true, cmp.Or(view.copy, view.Cluster)
 	return s.Out.Print(view, view.table)
 }
 
@@ -161,7 +173,7 @@ func (v survivorView) checkMajorityLost() (err error) {
 	}
 	for _, m := range v.Members {
 		if m.ready {
-			return fmt.Errorf("%s at %s is ready, so the cluster has a majority without this node: %s, or add --force if that is another cluster", m.ID, m.HTTP, instead)
+			return fmt.Errorf("%s at %s is ready, so the cluster has a majority without this node: %s, or add --force if that is another cluster, or --copy for a drill", m.ID, m.HTTP, instead)
 		}
 		if !m.absent && err == nil {
 			err = fmt.Errorf("%s %s; there may be a majority without this node.%s If there is none, add --force", m.ID, m.State, ifMajority)
@@ -292,9 +304,16 @@ func (v survivorView) table(t *display.Table) {
 	if len(v.Members) == 1 && v.Damage != nil {
 		return
 	}
+	if v.Recovered && v.copy != "" {
+		t.Line("%s is now a separate cluster. Start it with addresses of its own. Any webhooks are paused.", v.Node)
+		return
+	}
 	if v.Recovered {
 		t.Line("%s is now the whole cluster. Start it as before.", v.Node)
-		t.Line("Empty the data directories of the other nodes, then start them with --join.")
+		if len(v.Members) > 1 {
+			t.Line("Empty the data directories of the other nodes, then start them with --join.")
+			t.Line("A directory with a newer last entry than this one may have the only copy of acknowledged changes.")
+		}
 		t.Line("Any webhooks are paused: see 'kgs webhooks list'.")
 		return
 	}

@@ -3,6 +3,7 @@ package recovery
 import (
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -278,5 +279,29 @@ func TestRecoveryIsRefused(t *testing.T) {
 		}
 		c.Restart("n1")
 		c.WaitLeader()
+	})
+}
+
+// An admin knows that the disk of the only node was rolled back.
+func TestAFloorRecoversTheOnlyMember(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c, issued := harness.Start(t, 1, nil), harness.NewKeyring(t)
+		c.Stop("n1")
+		old := c.Config("n1")
+		old.DataDir += "-old"
+		if err := os.CopyFS(old.DataDir, os.DirFS(c.Dir("n1"))); err != nil {
+			t.Fatal(err)
+		}
+		issued.Add("before", harness.List(harness.MustTake(t, c.Run("n1"), 100))...)
+		c.Stop("n1")
+		stopped, err := cluster.OpenStopped(old)
+		if err == nil {
+			err = errors.Join(stopped.Recover(cluster.Floors{Auto: true}), stopped.Close())
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		issued.Add("after", harness.List(harness.MustTake(t, c.RunWith(old), 100))...)
 	})
 }

@@ -179,6 +179,18 @@ func TestASoundNodeIsNotWiped(t *testing.T) {
 	})
 }
 
+func TestANodeThatWasRemovedWhileOffRejoins(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := harness.Start(t, 3, nil)
+		c.WaitRegistered(t)
+		c.Stop("n3")
+		c.Remove(t, "n3")
+		c.Net.Up("n3")
+		rejoins(t, c, "n3", nil)
+	})
+}
+
 // A machine is restored from a copy that predates the replacement of its node. Both messages name the same
 // steps, and these work.
 func TestACopyOfAFormerMemberRejoinsAsItIsTold(t *testing.T) {
@@ -195,7 +207,7 @@ func TestACopyOfAFormerMemberRejoinsAsItIsTold(t *testing.T) {
 		c.WaitEqual(t)
 		c.Stop(victim)
 
-		advice := "run kgs cluster remove " + victim + " and then start it once with --wipe-and-rejoin"
+		advice := "run kgs cluster remove " + victim + ", and with tokens also kgs cluster readmit " + victim + "; then start it once with --wipe-and-rejoin"
 		c.Run(victim)
 		c.WaitFatal(t, victim, advice)
 		c.Stop(victim)

@@ -160,11 +160,11 @@ func (d *Dir) LogEntries() uint64 {
 	return last - first + 1
 }
 
-// hasLog reports whether raft has entries, or a snapshot that replaces them.
-func (d *Dir) hasLog() (bool, error) {
+// LastIndex returns the end of raft's entries, or of the snapshot that replaces them.
+func (d *Dir) LastIndex() (uint64, error) {
 	last, err1 := d.Logs.LastIndex()
 	snapshot, err2 := d.Snapshots.Newest()
-	return last > 0 || snapshot.Index > 0, errors.Join(err1, err2)
+	return max(last, snapshot.Index), errors.Join(err1, err2)
 }
 
 // HasState reports whether this node has been part of a cluster. For raft, a stored term is
@@ -172,8 +172,8 @@ func (d *Dir) hasLog() (bool, error) {
 // its two writes, the term is all that it leaves, and the cluster would never be formed. The node
 // has promised nothing in such a term, so HasState resets it.
 func (d *Dir) HasState() (bool, error) {
-	if known, err := d.hasLog(); known || err != nil {
-		return known, err
+	if last, err := d.LastIndex(); last > 0 || err != nil {
+		return last > 0, err
 	}
 	if voted, err := d.Stable.GetUint64(raftlog.VoteTermKey); err == nil && voted > 0 { // an error means that there is none
 		return true, nil

@@ -23,7 +23,7 @@ type Check struct {
 	Detail string // what is missing
 	Remark string // a warning that does not affect OK, or ""
 
-	Starting bool // not OK because this node has not caught up once since its start
+	Starting bool // not OK because this node has not caught up with its cluster since its start
 }
 
 // Dir is the data directory. Package datadir documents the methods.
@@ -60,6 +60,7 @@ type Monitor struct {
 	Leader   func() string // its id, or ""
 	Lag      func() int64  // committed entries that are not applied
 	Outside  func() string // why the node has not joined, or ""
+	Disputed func() string // why its cluster may be a mistake, or ""
 	Stopping func() bool
 }
 
@@ -92,6 +93,9 @@ func (m *Monitor) checkJoined() Check {
 	c := Check{Name: "cluster", OK: m.Machine.ClusterID() != "", Detail: "not formed, or not joined yet"}
 	if reason := m.Outside(); reason != "" {
 		c.Detail = "not joined yet: " + reason
+	}
+	if reason := m.Disputed(); reason != "" {
+		c.OK, c.Detail, c.Starting = false, reason, true
 	}
 	return c
 }

@@ -61,7 +61,7 @@ func TestVerdicts(t *testing.T) {
 					Node: "n1", Heartbeat: time.Second, Dir: c.facts, Applies: facts{stall: c.applies}, Reads: c.facts, Progress: c.facts,
 					Disk: guard, Machine: parttest.NewLog(t).Machine, Clock: clocks.New("n1", time.Now),
 					Leader: func() string { return c.leader }, Lag: func() int64 { return c.lag },
-					Outside: func() string { return "" }, Stopping: func() bool { return c.stopping },
+					Disputed: func() string { return "" }, Outside: func() string { return "" }, Stopping: func() bool { return c.stopping },
 				}
 				var missing []string
 				for _, check := range m.Ready() {

@@ -1,7 +1,6 @@
 package identity
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
@@ -19,10 +18,12 @@ type Card struct {
 	Process      uint64   // random for each process, and never 0
 	Incarnations []uint64 // the latest ones of this disk, in ascending order
 	Lineage      Lineage
-	Stored       uint64 // the end of its log
-	Committed    uint64 // up to here, it knows that its log is committed
-	HasLeader    bool
-	Damaged      bool // its log counts for nothing: it is ending, or asks to be replaced
+	Ancestors    []Lineage        // the latest recoveries before it, oldest first
+	Changed      raftlog.Position // its last entry with a change for a client; see fsm.IsChange
+	Stored       uint64           // the end of its log
+	Committed    uint64           // up to here, it knows that its log is committed
+	Serves       bool             // it has a leader, and has caught up since its start
+	Damaged      bool             // its log counts for nothing: it is ending, or asks to be replaced
 
 	Address string            // that it advertises
 	Moved   map[string]string // by id, where it has found members that are not at their configured address
@@ -67,34 +68,4 @@ func (m Mark) join(other Mark) Mark {
 func (c Card) lacks(m Mark) bool {
 	unlisted := m.Incarnation == 0 || len(c.Incarnations) == maxIncarnations && m.Incarnation>>32 < c.Incarnations[0]>>32
 	return c.Stored < m.Index || !unlisted && !slices.Contains(c.Incarnations, m.Incarnation)
-}
-
-// Lineage names a recovery and the nodes that descend from it. The zero value means no recovery.
-type Lineage struct {
-	Count uint64           `json:"count"` // of the recoveries so far
-	ID    uint64           `json:"id"`    // random
-	From  raftlog.Position `json:"from"`  // the survivor's last entry
-
-	// Untried: the survivor has not led yet, so nothing is lost if it ends.
-	Untried bool `json:"untried,omitempty"`
-	// Branch is the ID of the latest drill among the recoveries: its survivor was a copy of a node that still
-	// ran. Nodes of different branches are as good as different clusters.
-	Branch uint64 `json:"branch,omitempty"`
-}
-
-// Same reports whether both name the same recovery.
-func (l Lineage) Same(other Lineage) bool { return l.Count == other.Count && l.ID == other.ID }
-
-// yields reports whether a node must end in favor of one of another lineage. At most one of two does.
-func (c Card) yields(to Card) bool {
-	a, b := c.Lineage, to.Lineage
-	switch {
-	case a.Branch != b.Branch:
-		return false
-	case a.Untried != b.Untried && (a.Untried && to.HasLeader || b.Untried && c.HasLeader):
-		return a.Untried // the majority was not lost after all
-	case a.Count == b.Count && a.Untried != b.Untried:
-		return a.Untried
-	}
-	return cmp.Or(cmp.Compare(a.Count, b.Count), cmp.Compare(a.From.Term, b.From.Term), cmp.Compare(a.From.Index, b.From.Index), cmp.Compare(a.ID, b.ID)) < 0
 }

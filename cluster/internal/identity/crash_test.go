@@ -37,7 +37,7 @@ func condemned(t *testing.T) (*vfs.MemFS, *File) {
 		must(disk.MakeDir(files, filepath.Join(testDir, name)))
 		must(disk.ReplaceFile(files, filepath.Join(testDir, name, "file"), []byte(name)))
 	}
-	must(errors.Join(f.Adopt("c"), f.Recover(raftlog.Position{Index: 5, Term: 1}, map[string]string{"lost": "gone"}), f.Incarnate()))
+	must(errors.Join(f.Adopt("c"), f.Recover(Recovery{From: raftlog.Position{Index: 5, Term: 1}, Lost: map[string]string{"lost": "gone"}}), f.Incarnate()))
 	f.Witness(witnessed, "at b")
 	f.Condemn(refuse(OldCopy, true, "old"), member("c"))
 	must(errors.Join(f.Sync(), f.Close()))

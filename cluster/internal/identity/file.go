@@ -40,10 +40,13 @@ type Name struct {
 type history struct {
 	Name
 	Lineage      Lineage           `json:"lineage,omitzero"`
+	Ancestors    []Lineage         `json:"ancestors,omitempty"`
+	Followed     bool              `json:"followed,omitempty"`
 	Incarnations []uint64          `json:"incarnations,omitempty"`
 	Peers        map[string]peer   `json:"peers,omitempty"`
 	Lost         map[string]string `json:"lost,omitempty"` // addresses of the members that a recovery has left behind
 	LostAt       time.Time         `json:"lost_at,omitzero"`
+	Origin       string            `json:"origin,omitempty"` // this node's address among them
 	Verdict      *Refusal          `json:"verdict,omitempty"`
 }
 

@@ -7,8 +7,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
-
-	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 )
 
 // What a node records about itself is on the disk before it shows on its card. What it records about others
@@ -35,7 +33,7 @@ func (f *File) Name() Name {
 func (f *File) Card() Card {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return Card{ClusterID: f.now.Cluster, NodeID: f.now.Node, DiskID: f.now.Disk, Lineage: f.now.Lineage, Incarnations: f.now.Incarnations}
+	return Card{ClusterID: f.now.Cluster, NodeID: f.now.Node, DiskID: f.now.Disk, Lineage: f.now.Lineage, Ancestors: f.now.Ancestors, Incarnations: f.now.Incarnations}
 }
 
 func (h *history) adopt(cluster string) error {
@@ -58,13 +56,20 @@ func (f *File) Adopt(cluster string) error {
 func (f *File) Follow(leader Card) error {
 	lineage := leader.Lineage
 	lineage.Untried = false
-	if own := f.Card(); own.ClusterID == leader.ClusterID && own.Lineage == lineage {
+	if own := f.Card(); own.ClusterID == leader.ClusterID && own.Lineage == lineage && f.Followed() {
 		return nil
 	}
 	return f.update(func(h *history) error {
-		h.Lineage = lineage
+		h.Lineage, h.Ancestors, h.Followed = lineage, leader.Ancestors, true
 		return h.adopt(leader.ClusterID)
 	})
+}
+
+// Followed reports whether the log was copied from another node, so that it may list an earlier member with this id.
+func (f *File) Followed() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.now.Followed
 }
 
 // ErrExpected is the error of Found in a directory that knows members of an existing cluster.
@@ -105,23 +110,6 @@ func (f *File) Incarnate() error {
 	})
 }
 
-// Recover begins a lineage whose only member is this node. from is its last entry, and lost has the addresses of
-// the other members. Recover lifts a verdict.
-func (f *File) Recover(from raftlog.Position, lost map[string]string) error {
-	id, now := rand.Uint64(), time.Now()
-	return f.update(func(h *history) error {
-		if len(lost) > 0 || !h.Lineage.Untried {
-			h.Lost, h.LostAt = lost, now
-		}
-		h.Lineage = Lineage{Count: h.Lineage.Count + 1, ID: id, From: from, Untried: true, Branch: h.Lineage.Branch}
-		if h.Verdict != nil && h.Verdict.Reason == Twin {
-			h.drill()
-		}
-		h.Peers, h.Verdict = nil, nil
-		return nil
-	})
-}
-
 // note makes a change in memory. change reports whether there was something to change.
 func (f *File) note(change func(*history) bool) (changed bool) {
 	f.mu.Lock()
@@ -131,32 +119,13 @@ func (f *File) note(change func(*history) bool) (changed bool) {
 	return changed
 }
 
-// Tried records that the node is about to lead. It counts even if it cannot be saved yet.
-func (f *File) Tried() error {
-	if f.note(func(h *history) (was bool) { was, h.Lineage.Untried = h.Lineage.Untried, false; return was }) {
-		return f.Sync()
-	}
-	return nil
-}
-
-// Drill records that this recovered node is a copy of one that still runs. It reports whether that is news.
-func (f *File) Drill() bool { return f.note((*history).drill) }
-
-func (h *history) drill() bool {
-	if !h.Lineage.Untried || h.Lineage.Branch == h.Lineage.ID {
-		return false
-	}
-	h.Lineage.Branch, h.Lost = h.Lineage.ID, nil
-	return true
-}
-
 // Condemn records a verdict against this node, and the member that has told it. The first verdict stays.
 func (f *File) Condemn(verdict *Refusal, by Card) {
 	f.note(func(h *history) bool {
 		if h.Verdict != nil {
 			return false
 		}
-		h.Verdict = &Refusal{Reason: verdict.Reason, Text: verdict.Text, By: by.Address}
+		h.Verdict = &Refusal{Reason: verdict.Reason, Text: verdict.Text, By: by.Address, Winner: verdict.Winner}
 		if by.NodeID != h.Node && by.Address != "" {
 			h.put(by.NodeID, peer{Addr: by.Address}) // it can take this node back
 		}
@@ -275,12 +244,4 @@ func (f *File) Addresses() map[string]string {
 		addrs[id] = p.Addr
 	}
 	return addrs
-}
-
-// Lost returns the addresses of the members that a recovery has left behind, by id. A drill has none. The caller
-// must not change the map.
-func (f *File) Lost() map[string]string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.now.Lost
 }

@@ -28,6 +28,7 @@ func TestRuleAgainstModel(t *testing.T) {
 		{3, 2, "empty c, remove c, c joins, a writes, stop c, roll back a, roll back b, a writes, a writes"},
 		{3, 2, "remove c, c hears of its removal, copy, clone c, empty c, c joins, a writes"},
 		{3, 2, "empty b, empty c, recover a, b joins, a writes"},
+		{3, 2, "stop a, stop b, recover c, c leads, stop c, restart a, restart b, a writes"},
 	} {
 		t.Run(fmt.Sprint(c.members, " ", c.beginning), func(t *testing.T) {
 			all, start := steps(c.members), newWorld(c.members)
@@ -124,12 +125,16 @@ func checkCall(a, b *node) (fault string) {
 			return "a drill ends a node"
 		case ends && endsToo:
 			return "both lineages yield"
-		case ours.Branch == theirs.Branch && !ends && !endsToo && a.members()[ids[b.id]] == label(b.addr) && a.card().yields(b.card()):
+		case ours.Branch == theirs.Branch && !ends && !endsToo && a.members()[ids[b.id]] == label(b.addr) && b.hasLeader && b.card().outranks(a.card()):
 			return "a node goes on although it has found a better lineage at a member's address"
-		case ours.Branch == theirs.Branch && a.card().yields(b.card()) == b.card().yields(a.card()):
+		case ours.Branch == theirs.Branch && a.card().outranks(b.card()) == b.card().outranks(a.card()):
 			return "not exactly one lineage is the better one"
-		case ends && a.hasLeader && theirs.Untried:
-			return "a cluster that has a leader yields to a recovery that has done nothing"
+		case ends && !b.hasLeader:
+			return "a node yields to a side that cannot serve"
+		case ends && a.original && b.original && a.hasMoreThan(b) && b.changed <= int(theirs.From.Index) && theirs.Count == 1 && ours.Count == 0:
+			return "a side with changes yields to a recovery that has none"
+		case ends && a.original && b.original && a.hasMoreThan(b) && !strings.Contains(verdict.Text, "only copy"):
+			return "a node does not say that it has changes"
 		}
 		return ""
 	}
@@ -140,6 +145,13 @@ func checkCall(a, b *node) (fault string) {
 		return "the acceptor " + fault
 	}
 	return ""
+}
+
+// hasMoreThan reports whether the node has a write that the other one lacks. It reports false if clones
+// had forked their logs before any recovery, because no node can see that.
+func (n *node) hasMoreThan(other *node) bool {
+	shared := min(len(n.log), len(other.log), int(fork(n.card(), other.card()).Index))
+	return n.log[:shared] == other.log[:shared] && !strings.HasPrefix(other.log, n.log[:n.changed])
 }
 
 // checkJudge checks one side of a handshake between different ids of one lineage.

@@ -35,14 +35,22 @@ const (
 
 // Refusal is one node's reason not to talk to another one. Its text tells an admin what to do.
 type Refusal struct {
-	Reason Reason `json:"reason"`
-	Text   string `json:"text"`
-	By     string `json:"by,omitempty"` // of a verdict: the address of the node that has proved it
-	Sure   bool   `json:"-"`            // the judge would say the same if it had caught up
-	Mark   Mark   `json:"-"`            // with OldCopy: what the node lacks
+	Reason    Reason   `json:"reason"`
+	Text      string   `json:"text"`
+	By        string   `json:"by,omitempty"`     // of a verdict: the address of the node that has proved it
+	Winner    *Lineage `json:"winner,omitempty"` // of a verdict with OtherLineage: the one that goes on
+	Outranked bool     `json:"-"`                // with OtherLineage: the judge would yield if the other side served
+	Sure      bool     `json:"-"`                // the judge would say the same if it had caught up
+	Mark      Mark     `json:"-"`                // with OldCopy: what the node lacks
 }
 
 func (r *Refusal) Error() string { return r.Text }
+
+// WithCaution returns a copy of a verdict that warns against wiping a node that may have served apart.
+func (r Refusal) WithCaution() *Refusal {
+	r.Text += onlyCopy
+	return &r
+}
 
 // Unwrap returns the error by which callers outside of this package know the reason, or nil.
 func (r *Refusal) Unwrap() error {
@@ -72,7 +80,7 @@ func Bar(id string) *Refusal { return refuse(Barred, false, "kgs cluster readmit
 // Superseded returns the refusal of a removed directory whose id has joined again. Such a directory has no more right
 // than an empty one to displace that member, so an admin must decide.
 func Superseded(id, cluster string, sure bool) *Refusal {
-	return refuse(Removed, sure, "%s was removed from cluster %s, and has joined again with another data directory; use that one, or if it is lost, run kgs cluster remove %[1]s and then %[3]s",
+	return refuse(Removed, sure, "%s was removed from cluster %s, and has joined again with another data directory; use that one, or if it is lost, run kgs cluster remove %[1]s, and with tokens also kgs cluster readmit %[1]s; then %[3]s",
 		id, cluster, rejoin)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -24,6 +25,7 @@ type Roster struct {
 	mu      sync.Mutex
 	read    raftlog.Position // last log entry that was read
 	changes []membership     // after the state, in log order
+	changed raftlog.Position // last log entry that was read and has a change for a client
 
 	applied sync.Map // of appliedRow, by id
 }
@@ -85,8 +87,38 @@ func (r *Roster) Row(id string) (Row, error) {
 	return r.rowOf(row, at, at == applied), nil
 }
 
+// Supports reports whether the node with this file may vote for a candidate whose log ends at lastIndex. A member
+// list from before its admission gives it no vote. Its state may be ahead of its log, and know of the admission
+// first. But then a candidate with such a list lacks entries of that state, which no leader may.
+func (r *Roster) Supports(f *File, lastIndex uint64) bool {
+	if f.Followed() {
+		if row, err := r.Row(f.Name().Node); err != nil || row.Disk != "" && row.Disk != f.Name().Disk {
+			return false
+		}
+	}
+	return lastIndex >= r.db.Applied().Index
+}
+
+// Changed returns the last entry with a change for a client. In doubt, it returns a later one.
+func (r *Roster) Changed() raftlog.Position {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	applied := r.db.Applied()
+	unread := r.follow(r.log, applied.Index)
+	switch state, err := r.machine.State(); {
+	case err != nil || unread != nil:
+		return UnknownChange
+	case r.changed.Index > max(applied.Index, state.ChangeIndex):
+		return r.changed
+	case cmdset.Of(state) < cmdset.LastChange:
+		return raftlog.Position{Index: applied.Index, Term: applied.Term}
+	default:
+		return raftlog.Position{Index: state.ChangeIndex, Term: state.ChangeTerm}
+	}
+}
+
 func (r *Roster) rowOf(row *pb.Node, at raftlog.Position, applied bool) Row {
-	return Row{Listed: row != nil, Disk: row.GetDiskId(), Removed: row.GetRemoved(), Barred: row.GetBarred() && r.machine.TokensRequired(), At: at, Applied: applied}
+	return Row{Listed: row != nil, Disk: row.GetDiskId(), Address: row.GetCluster(), Removed: row.GetRemoved(), Barred: row.GetBarred() && r.machine.TokensRequired(), At: at, Applied: applied}
 }
 
 // appliedRow is a row of the state, which is valid until the state's revision changes.
@@ -133,7 +165,7 @@ func (r *Roster) follow(log raft.LogStore, applied uint64) error {
 			return err
 		}
 		if err != nil || entry.Term != r.read.Term {
-			r.read, r.changes = raftlog.Position{}, nil
+			r.read, r.changed, r.changes = raftlog.Position{}, raftlog.Position{}, nil
 		}
 	}
 	for len(r.changes) > 0 && r.changes[0].at.Index <= applied {
@@ -149,6 +181,9 @@ func (r *Roster) follow(log raft.LogStore, applied uint64) error {
 		r.read = raftlog.Position{Index: index, Term: entry.Term}
 		if entry.Type != raft.LogCommand {
 			continue
+		}
+		if hasChange(entry.Data) {
+			r.changed = r.read
 		}
 		for _, cmd := range nodeCommands(entry.Data) {
 			r.changes = append(r.changes, membership{r.read, cmd})

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
@@ -39,6 +40,16 @@ func nodeCommands(entry []byte) (commands []*pb.Command) {
 		}
 	}
 	return commands
+}
+
+// hasChange reports whether an encoded log entry has a change for a client. Under load, the first command is one.
+func hasChange(entry []byte) bool {
+	for number, encoded := range messages(entry) {
+		if cmd := new(pb.Command); number == commandsField && proto.Unmarshal(encoded, cmd) == nil && fsm.IsChange(cmd) {
+			return true
+		}
+	}
+	return false
 }
 
 // messages yields the length-delimited fields of an encoded message. It stops at damage, which the state machine

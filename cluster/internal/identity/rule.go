@@ -26,6 +26,7 @@ func (m Meeting) Found() bool { return m.Dialed != "" && m.Wanted == m.Peer.Node
 type Row struct {
 	Listed  bool // there is a row
 	Disk    string
+	Address string
 	Removed bool
 	Barred  bool
 	At      raftlog.Position // the row is valid at this position
@@ -47,6 +48,9 @@ type Knowledge struct {
 // rejoin is the repair of a data directory that cannot be a member again.
 const rejoin = "start it once with --wipe-and-rejoin"
 
+// onlyCopy follows that advice if the node may have served apart from its cluster.
+const onlyCopy = "; if it has accepted changes apart from the cluster, it may have their only copy, which kgs cluster recover --yes --copy keeps"
+
 // Judge returns why a node refuses the peer of a meeting, or nil if it accepts it.
 func Judge(self Card, k Knowledge, m Meeting) *Refusal {
 	peer, answers := m.Peer, self
@@ -66,10 +70,7 @@ func Judge(self Card, k Knowledge, m Meeting) *Refusal {
 	case peer.NodeID == self.NodeID:
 		return refuse(Twin, false, "two processes run on copies of the data directory of %s", self.NodeID)
 	case self.HasLog() && peer.HasLog() && !self.Lineage.Same(peer.Lineage):
-		if self.yields(peer) && isHeir(k, m) {
-			return refuse(LeftBehind, false, "%s yields to %s after a recovery", self.NodeID, peer.NodeID)
-		}
-		return parted(self, peer)
+		return judgeLineage(self, k, m)
 	}
 	if refusal := judgeDisk(self, k, m); refusal != nil {
 		return refusal
@@ -81,30 +82,6 @@ func Judge(self Card, k Knowledge, m Meeting) *Refusal {
 		return refusal
 	}
 	return nil
-}
-
-// isHeir reports whether a peer of another lineage is more than a recovered copy of a member, which must end nobody.
-func isHeir(k Knowledge, m Meeting) bool {
-	survivor := m.Peer
-	survivor.Stored = survivor.Lineage.From.Index
-	switch {
-	case m.Found(): // where the member belongs, or with all that the member had
-		return m.Dialed == k.Address || k.Row.Disk == survivor.DiskID && !survivor.lacks(k.Mark)
-	case m.Dialed == "": // a node that knows nobody to ask has only the caller's word
-		return m.Wanted != "" && k.Alone && !k.Row.Listed
-	}
-	return false
-}
-
-// parted returns the refusal of a peer of another lineage.
-func parted(self, peer Card) *Refusal {
-	switch {
-	case !peer.yields(self):
-		return refuse(OtherLineage, false, "%s and %s were parted by a recovery of cluster %s", self.NodeID, peer.NodeID, self.ClusterID)
-	case peer.Lineage.Untried:
-		return refuse(OtherLineage, true, "%s was recovered, but cluster %s goes on without it on %s; if this is a copy for a drill, delete it, and start the next one while its original runs; otherwise %s", peer.NodeID, self.ClusterID, self.NodeID, rejoin)
-	}
-	return refuse(OtherLineage, true, "%s was removed from cluster %s by a recovery, and the cluster goes on with %s; %s", peer.NodeID, self.ClusterID, self.NodeID, rejoin)
 }
 
 // judgeDisk compares the peer's disk with the row of its id.
@@ -136,22 +113,22 @@ func judgeDisk(self Card, k Knowledge, m Meeting) *Refusal {
 	return nil
 }
 
-// Concede returns the verdict against this node that a meeting proves, or nil. A verdict is final: the data
-// directory can never be a member again. members has the addresses in the node's log, by id.
+// Concede returns the verdict against this node that a meeting proves, or nil. Only a recovery lifts a
+// verdict. members has the addresses in the node's log, by id.
 func Concede(self Card, members map[string]string, m Meeting) *Refusal {
 	ours, theirs := cmp.Or(m.Ours, &Refusal{}), cmp.Or(m.Theirs, &Refusal{})
 	switch {
 	case ours.Reason == Twin && m.Found() && !m.Peer.Damaged && len(members) != 1:
-		return refuse(Twin, true, "this data directory is a clone: %s runs at its address %s; delete the clone, or make a cluster of its own from it with kgs cluster recover --yes --force",
+		return refuse(Twin, true, "this data directory is a clone: %s runs at its address %s; delete the clone, or make a cluster of its own from it with kgs cluster recover --yes --copy",
 			self.NodeID, m.Dialed)
 	case ours.Reason == LeftBehind:
-		return parted(m.Peer, self)
+		return yield(self, m.Peer)
 	case ours.Reason == Removed || ours.Reason == Barred || ours.Reason == OldCopy: // it has no say
 	case m.Dialed == "" && members[m.Peer.NodeID] != "" && members[m.Peer.NodeID] != m.Peer.Address:
 		// It may be a clone. If the member has moved, this node will find it and hear the same.
 	case theirs.Reason == Removed && theirs.Sure:
 		return theirs
-	case theirs.Reason == Occupied && m.Ours == nil && m.Dialed == "" && m.Peer.Process != 0 && len(members) == 1 && members[self.NodeID] != "":
+	case theirs.Reason == Occupied && m.Ours == nil && m.Dialed == "" && m.Peer.Process != 0 && len(members) == 1 && members[self.NodeID] != "" && self.MemberAt > 0:
 		// An only member that really knew more would know the caller, and refuse it as removed.
 		return Superseded(self.NodeID, self.ClusterID, true)
 	case theirs.Reason == OldCopy && self.lacks(theirs.Mark): // the card that it has judged may be out of date

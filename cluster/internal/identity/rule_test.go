@@ -24,6 +24,9 @@ func TestJudge(t *testing.T) {
 		K = Knowledge
 		M = Meeting
 	)
+	rival := func(k *K, m *M) {
+		m.Peer.Lineage.ID, m.Peer.Serves, k.Row.Removed, k.Row.Address = 9, true, true, m.Peer.Address
+	}
 	for _, c := range []struct {
 		name   string
 		change func(k *K, m *M) // of a call by the sound member b
@@ -36,7 +39,7 @@ func TestJudge(t *testing.T) {
 		{"itself", func(k *K, m *M) { m.Peer = member("a") }, Itself, false, ""},
 		{"a call for another node", func(k *K, m *M) { m.Wanted = "c" }, WrongNode, false, "a answers"},
 		{"a call for any node", func(k *K, m *M) { m.Wanted = "" }, "", false, ""},
-		{"replaced", func(k *K, m *M) { k.Row.Disk = "new" }, Removed, true, "remove b and then " + rejoin},
+		{"replaced", func(k *K, m *M) { k.Row.Disk = "new" }, Removed, true, "remove b"},
 		{"an unlisted id", func(k *K, m *M) { k.Row, m.Peer = Row{}, newcomer }, "", false, ""},
 		{"removed", func(k *K, m *M) { k.Row.Removed = true }, Removed, true, rejoin},
 		{"removed, uncommitted", func(k *K, m *M) { k.Row.Removed, k.Row.Applied = true, false }, Removed, false, ""},
@@ -58,7 +61,9 @@ func TestJudge(t *testing.T) {
 		{"an older build of another lineage", func(k *K, m *M) { m.Peer.Process, m.Peer.Stored, m.Peer.Lineage = 0, 0, Lineage{} }, OtherLineage, true, "by a recovery"},
 		{"a later lineage, whose state lags", func(k *K, m *M) { m.Peer.Lineage.Count, m.Peer.MemberAt = 2, 0 }, OtherLineage, false, ""},
 		{"a later lineage", func(k *K, m *M) { m.Peer.Lineage.Count++ }, OtherLineage, false, "parted"},
-		{"an untried lineage", func(k *K, m *M) { m.Peer.Lineage.ID, m.Peer.Lineage.Untried = 9, true }, OtherLineage, true, "b was recovered"},
+		{"a removed node that serves", func(k *K, m *M) { rival(k, m) }, LeftBehind, false, ""},
+		{"a copy of it elsewhere", func(k *K, m *M) { rival(k, m); m.Peer.Address = "staging" }, OtherLineage, false, ""},
+		{"a stolen one", func(k *K, m *M) { rival(k, m); k.Row.Barred = true }, OtherLineage, false, ""},
 	} {
 		self, m := member("a"), M{Peer: member("b"), Wanted: "a"}
 		self.Lineage = Lineage{Count: 1, ID: 7}
@@ -81,7 +86,7 @@ func TestJudge(t *testing.T) {
 func TestConcede(t *testing.T) {
 	self, removed := member("a"), &Refusal{Reason: Removed, Sure: true}
 	later := member("b")
-	later.Lineage.Count = 1
+	later.Lineage.Count, later.Serves = 1, true
 	for _, c := range []struct {
 		name string
 		m    Meeting
@@ -112,33 +117,6 @@ func TestAnOnlyMemberLearnsThatItWasReplaced(t *testing.T) {
 	}
 	if got := Concede(member("a"), map[string]string{"a": "at a", "b": "at b"}, m); got != nil {
 		t.Errorf("the caller is a member that may lag: %v", got)
-	}
-}
-
-func TestTheBetterLineageGoesOn(t *testing.T) {
-	from := func(term, index uint64) raftlog.Position { return raftlog.Position{Term: term, Index: index} }
-	for name, c := range map[string]struct{ worse, better Card }{
-		"more recoveries": {Card{Lineage: Lineage{Count: 1, ID: 9, From: from(9, 9)}}, Card{Lineage: Lineage{Count: 2, Untried: true}}},
-		"a leader":        {Card{Lineage: Lineage{Count: 2, Untried: true}}, Card{Lineage: Lineage{Count: 1}, HasLeader: true}},
-		"it has led":      {Card{Lineage: Lineage{Count: 1, ID: 9, From: from(9, 9), Untried: true}}, Card{Lineage: Lineage{Count: 1}}},
-		"a later term":    {Card{Lineage: Lineage{Count: 1, ID: 9, From: from(1, 9)}}, Card{Lineage: Lineage{Count: 1, From: from(2, 1)}}},
-		"a longer log":    {Card{Lineage: Lineage{Count: 1, ID: 9, From: from(1, 1)}}, Card{Lineage: Lineage{Count: 1, From: from(1, 2)}}},
-		"the lot":         {Card{Lineage: Lineage{Count: 1, ID: 1}}, Card{Lineage: Lineage{Count: 1, ID: 2}}},
-	} {
-		if !c.worse.yields(c.better) || c.better.yields(c.worse) {
-			t.Errorf("%s does not decide", name)
-		}
-	}
-}
-
-func TestExactlyOneLineageYields(t *testing.T) {
-	card := func(bits, id uint64) Card {
-		return Card{HasLeader: bits&1 != 0, Lineage: Lineage{ID: id, Untried: bits&2 != 0, Count: 1 + bits>>2&1, From: raftlog.Position{Index: bits >> 3}}}
-	}
-	for bits := range uint64(256) {
-		if a, b := card(bits%16, 1), card(bits/16, 2); a.yields(b) == b.yields(a) {
-			t.Errorf("%+v and %+v: both or neither", a, b)
-		}
 	}
 }
 

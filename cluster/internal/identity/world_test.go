@@ -52,9 +52,11 @@ type directory struct {
 
 // state is a committed log with one byte for each entry, and the members according to it.
 type state struct {
-	log  string
-	term uint8
-	rows [maxMembers]row
+	log       string
+	term      uint8
+	changed   int   // length of the log at the last write of a client
+	changedIn uint8 // its term
+	rows      [maxMembers]row
 }
 
 type row struct {
@@ -126,7 +128,8 @@ func (s *state) end() raftlog.Position {
 
 func (n *node) card() Card {
 	c := n.file().Card()
-	c.Process, c.Address, c.HasLeader = uint64(n.addr), label(n.addr), n.hasLeader
+	c.Process, c.Address, c.Serves = uint64(n.addr), label(n.addr), n.hasLeader
+	c.Changed = raftlog.Position{Index: uint64(n.changed), Term: uint64(n.changedIn)}
 	c.Stored, c.Committed = n.end().Index, n.end().Index
 	if n.rows[n.id].disk == n.disk {
 		c.MemberAt, c.MemberTerm = n.end().Index, n.end().Term
@@ -167,7 +170,7 @@ func (w *world) meet(a, b *node, id int, raft bool) bool {
 	a.conclude(out)
 	b.conclude(in)
 	if a != b && out.Found() && a.id == b.id && a.disk == b.disk {
-		a.edit(func(f *File) { f.Drill() })
+		a.edit(func(f *File) { f.Drill(out.Peer) })
 	}
 	if !out.Agreed() {
 		return false
@@ -311,7 +314,7 @@ func (w *world) recover(n *node) {
 	}
 	n.edit(func(f *File) {
 		f.fs = vfs.NewMem()
-		must(f.Recover(n.end(), nil))
+		must(f.Recover(Recovery{From: n.end()}))
 		drill := f.now.Lineage.Branch == f.now.Lineage.ID
 		if f.now.Lineage.ID = uint64(w.draw()); drill {
 			f.now.Lineage.Branch = f.now.Lineage.ID
@@ -358,7 +361,12 @@ func steps(members int) []step {
 		if members <= i && i < maxMembers {
 			continue
 		}
-		add("%s writes", func(w *world, n *node) { w.commit(n, func(*state) {}) })
+		add("%s writes", func(w *world, n *node) { w.commit(n, func(s *state) { s.changed, s.changedIn = len(s.log), s.term }) })
+		add("%s leads", func(w *world, n *node) {
+			if !n.hasLeader {
+				w.commit(n, func(*state) {})
+			}
+		})
 		add("%s greets", (*world).greet)
 		add("stop %s", func(_ *world, n *node) { n.restart(); n.stopped = true })
 		add("restart %s", func(_ *world, n *node) { n.restart() })

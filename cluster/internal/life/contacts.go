@@ -125,7 +125,7 @@ func (l *Life) isDue(c *contact, f Facts) bool {
 	case !c.answered():
 		return true
 	case c.id == l.id:
-		return since >= slowly && unsettled
+		return since >= slowly && (unsettled || c.addr != f.Members[l.id])
 	case c.news != l.news.Load():
 		return true
 	case l.state != Member, l.hurries(), !f.HasLeader && !c.accepted():

@@ -14,8 +14,8 @@ func (l *Life) card(f Facts) identity.Card {
 	if l.File.Verdict() != nil { // nobody may yield to it
 		return identity.Card{ClusterID: c.ClusterID, NodeID: c.NodeID, DiskID: c.DiskID, Process: l.process, Damaged: true}
 	}
-	c.MemberAt, c.MemberTerm = at.Index, at.Term
-	c.Process, c.Stored, c.Committed, c.HasLeader = l.process, f.Stored, f.Committed, f.HasLeader
+	c.MemberAt, c.MemberTerm, c.Changed = at.Index, at.Term, l.Roster.Changed()
+	c.Process, c.Stored, c.Committed, c.Serves = l.process, f.Stored, f.Committed, f.HasLeader && f.CaughtUp
 	c.Address, c.Moved = l.Address, l.addresses.detoursFor(f.Members)
 	return c
 }
@@ -50,6 +50,9 @@ func (l *Life) Met(m identity.Meeting) error {
 	f := l.Node.Facts()
 	self := l.card(f)
 	if verdict := identity.Concede(self, f.Members, m); verdict != nil {
+		if verdict.Winner != nil && l.isDrill(f, *verdict.Winner) {
+			return nil
+		}
 		l.File.Condemn(verdict, m.Peer)
 		l.Nudge()
 		return nil // one side has refused already
@@ -57,6 +60,7 @@ func (l *Life) Met(m identity.Meeting) error {
 	if self.Damaged || m.Peer.Damaged {
 		return nil
 	}
+	l.noteRival(f, m)
 	if l.isExpected(self, m) {
 		defer l.Nudge()
 		return l.File.Expected(m.Peer)
@@ -84,7 +88,7 @@ func (l *Life) learn(self identity.Card, f Facts, m identity.Meeting) {
 	peer, known := m.Peer, l.knownAddresses(f)
 	switch {
 	case peer.NodeID == l.id:
-		if m.Found() && peer.DiskID == self.DiskID && l.File.Drill() {
+		if m.Found() && peer.DiskID == self.DiskID && l.File.Drill(peer) {
 			l.Log.Warn("the original of this recovered node still runs; the two clusters ignore each other", "address", m.Dialed)
 		}
 	case peer.Process == 0: // an older build shows too little

@@ -88,6 +88,9 @@ type Life struct {
 	joined    atomic.Bool
 	asking    chan struct{} // holds a value during a request to join
 
+	defersUntil atomic.Pointer[time.Time] // see deferToRival
+	disputed    atomic.Pointer[report]    // see Disputed
+
 	// Only the loop uses these.
 	state    State
 	contacts map[string]*contact // by target
@@ -154,6 +157,9 @@ func (l *Life) loop(ctx context.Context) error {
 // step makes the transitions that are due. It returns why the node ends, if it does.
 func (l *Life) step(f Facts) (end error) {
 	verdict := l.File.Verdict()
+	if verdict != nil && verdict.Winner == nil && (f.Alone || verdict.Reason == identity.OtherLineage) { // the latter is an older build's
+		verdict = verdict.WithCaution()
+	}
 	switch {
 	case verdict != nil && verdict.Reason == identity.Removed:
 		l.enter(Removed)
@@ -266,6 +272,9 @@ func (l *Life) awaitAdmission(done <-chan struct{}) error {
 // MayLead waits until a node that raft has elected may serve. It returns false if it never may, or ctx is done.
 func (l *Life) MayLead(ctx context.Context) bool {
 	if l.awaitAdmission(ctx.Done()) != nil {
+		return false
+	}
+	if l.deferToRival(ctx); ctx.Err() != nil || l.awaitAdmission(nil) != nil {
 		return false
 	}
 	if err := l.File.Tried(); err != nil {

@@ -294,7 +294,7 @@ func TestAMemberWaitsOneHeartbeatForASilentPeer(t *testing.T) {
 func TestARecoveredNodeAwaitsEveryGreeting(t *testing.T) {
 	withMember(t, func(n *fakeNode) {
 		n.facts = Facts{Members: map[string]string{"n1": "n1:1"}, Stored: 7, Alone: true}
-		if err := n.File.Recover(raftlog.Position{Index: 5, Term: 1}, map[string]string{"n2": "n2:1"}); err != nil {
+		if err := n.File.Recover(identity.Recovery{From: raftlog.Position{Index: 5, Term: 1}, Lost: map[string]string{"n2": "n2:1"}}); err != nil {
 			n.t.Fatal(err)
 		}
 		n.set(fakePeer{hangs: true}, "n2:1")

@@ -22,6 +22,9 @@ func (l *Life) addMembers(f Facts, add func(id, addr string, counts bool) *conta
 			missing = true
 		}
 	}
+	if origin := l.origin(f); origin != "" { // the original of a drill may come within reach late
+		checked = add(l.id, origin, false).answered() && checked
+	}
 	for id, addr := range l.File.Lost() {
 		if f.Members[id] != "" { // the id has joined again elsewhere; a lost node at this address will call back
 			id = ""

@@ -15,25 +15,42 @@ type Identity = identity.Card
 func helloOf(c Identity, wanted string) *pb.Hello {
 	h := &pb.Hello{
 		ClusterId: c.ClusterID, NodeId: c.NodeID, DiskId: c.DiskID, MemberAt: c.MemberAt, MemberTerm: c.MemberTerm,
-		Process: c.Process, Incarnations: c.Incarnations, Stored: c.Stored, Committed: c.Committed, HasLeader: c.HasLeader,
-		Damaged: c.Damaged, Address: c.Address, Moved: c.Moved, Wanted: wanted,
+		Process: c.Process, Incarnations: c.Incarnations, Stored: c.Stored, Committed: c.Committed, HasLeader: c.Serves,
+		Damaged: c.Damaged, Address: c.Address, Moved: c.Moved, Wanted: wanted, ChangeIndex: &c.Changed.Index, ChangeTerm: c.Changed.Term,
 	}
-	if l := c.Lineage; l.Count > 0 {
-		h.Lineage = &pb.Lineage{Count: l.Count, Id: l.ID, FromIndex: l.From.Index, FromTerm: l.From.Term, Untried: l.Untried, Branch: l.Branch}
+	if c.Lineage.Count > 0 {
+		h.Lineage = encodeLineage(c.Lineage)
+	}
+	for _, l := range c.Ancestors {
+		h.Ancestors = append(h.Ancestors, encodeLineage(l))
 	}
 	return h
 }
 
 func identityOf(h *pb.Hello) Identity {
-	l := h.GetLineage()
-	return Identity{
+	c := Identity{
 		ClusterID: h.GetClusterId(), NodeID: h.GetNodeId(), DiskID: h.GetDiskId(), MemberAt: h.GetMemberAt(), MemberTerm: h.GetMemberTerm(),
-		Process: h.GetProcess(), Incarnations: h.GetIncarnations(), Stored: h.GetStored(), Committed: h.GetCommitted(), HasLeader: h.GetHasLeader(),
+		Process: h.GetProcess(), Incarnations: h.GetIncarnations(), Stored: h.GetStored(), Committed: h.GetCommitted(), Serves: h.GetHasLeader(),
 		Damaged: h.GetDamaged(), Address: h.GetAddress(), Moved: h.GetMoved(),
-		Lineage: identity.Lineage{
-			Count: l.GetCount(), ID: l.GetId(), From: raftlog.Position{Index: l.GetFromIndex(), Term: l.GetFromTerm()},
-			Untried: l.GetUntried(), Branch: l.GetBranch(),
-		},
+		Lineage: decodeLineage(h.GetLineage()), Changed: raftlog.Position{Index: h.GetChangeIndex(), Term: h.GetChangeTerm()},
+	}
+	for _, l := range h.GetAncestors() {
+		c.Ancestors = append(c.Ancestors, decodeLineage(l))
+	}
+	if c.Process != 0 && h.ChangeIndex == nil && !c.Lineage.Untried { // a build before command set 12
+		c.Changed = identity.UnknownChange
+	}
+	return c
+}
+
+func encodeLineage(l identity.Lineage) *pb.Lineage {
+	return &pb.Lineage{Count: l.Count, Id: l.ID, FromIndex: l.From.Index, FromTerm: l.From.Term, Chosen: l.Chosen, Untried: l.Untried, Branch: l.Branch}
+}
+
+func decodeLineage(l *pb.Lineage) identity.Lineage {
+	return identity.Lineage{
+		Count: l.GetCount(), ID: l.GetId(), From: raftlog.Position{Index: l.GetFromIndex(), Term: l.GetFromTerm()},
+		Chosen: l.GetChosen(), Untried: l.GetUntried(), Branch: l.GetBranch(),
 	}
 }
 

@@ -31,6 +31,7 @@ func (t *Transport) Attach(r *raft.Raft, log raft.LogStore, snaps *snapshots.Sto
 	n := node{r, log, &t.snapshot}
 	t.idle.timeout.Store(int64(r.ReloadableConfig().HeartbeatTimeout))
 	t.leads.Store(new(n.leads))
+	t.lastIndex.Store(new(r.LastIndex))
 	t.knowsCommitted.Store(&h.KnowsCommitted)
 	t.servers.Store(new(n.servers))
 	t.appended.Store(&h.Appended)
@@ -121,8 +122,11 @@ func (t *Transport) Mute(term uint64) { t.muted.Store(term) }
 func (t *Transport) HandedOver() bool { return t.handedOver.Swap(false) }
 
 // ElectNow makes raft start an election immediately, like a leader that transfers its leadership.
-// It returns false if raft did not take the request before ctx ended.
+// It returns false if this node may not be elected, or raft did not take the request before ctx ended.
 func (t *Transport) ElectNow(ctx context.Context) bool {
+	if last := t.lastIndex.Load(); last != nil && !t.supports((*last)()) {
+		return false
+	}
 	request := raft.RPC{
 		Command:  &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}},
 		RespChan: make(chan raft.RPCResponse, 1),

@@ -89,6 +89,7 @@ func (t *Transport) receiveSnapshot(r *receiver, rpc raft.RPC, request *raft.Ins
 		return answer, fmt.Errorf("the log has reached index %d in the meantime", now) // raft would go back to the snapshot
 	}
 	defer spool.Offer()()
+	request.Configuration = t.withoutSoleVote(request.Configuration)
 	answers := make(chan raft.RPCResponse, 1)
 	select {
 	case t.requests <- raft.RPC{Command: request, Reader: strings.NewReader(""), RespChan: answers}:

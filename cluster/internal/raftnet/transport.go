@@ -74,6 +74,8 @@ type Transport struct {
 	snapshot         atomic.Pointer[raftlog.Position] // end of the newest snapshot; see truncate.go
 	receiver         atomic.Pointer[receiver]         // nil: raft reads snapshots itself
 	votersID         atomic.Pointer[func(candidate []byte, last raftlog.Position) []byte]
+	electorate       atomic.Pointer[Electorate]
+	lastIndex        atomic.Pointer[func() uint64]
 
 	requests  chan raft.RPC
 	installs  sync.WaitGroup
@@ -183,8 +185,14 @@ func (t *Transport) adjust(request any) {
 			r.PrevLogEntry, r.PrevLogTerm = 0, 0
 		}
 	case *raft.RequestVoteRequest:
+		if !t.supports(r.LastLogIndex) {
+			r.LastLogIndex, r.LastLogTerm = 0, 0 // raft refuses a shorter log
+		}
 		r.ID = t.asVoter(r.ID, raftlog.Position{Index: r.LastLogIndex, Term: r.LastLogTerm})
 	case *raft.RequestPreVoteRequest:
+		if !t.supports(r.LastLogIndex) {
+			r.LastLogIndex, r.LastLogTerm = 0, 0
+		}
 		r.ID = t.asVoter(r.ID, raftlog.Position{Index: r.LastLogIndex, Term: r.LastLogTerm})
 	}
 }
@@ -300,7 +308,7 @@ func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 // other way to prevent it. This is safe: a node may always decline to be a candidate, and a
 // pre-vote changes no state.
 func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) error {
-	if avoids := t.avoidsLeadership.Load(); avoids != nil && (*avoids)() {
+	if avoids := t.avoidsLeadership.Load(); avoids != nil && (*avoids)() || !t.supports(request.LastLogIndex) {
 		response.Term = request.Term
 		return nil // not granted
 	}

@@ -105,7 +105,7 @@ func (s *Stopped) checkDisk() error {
 	d := s.dir
 	row, err := d.Machine.Node(s.node)
 	alone := len(s.members.Servers) == 1 && s.members.Servers[0].ID == raft.ServerID(s.node)
-	if err != nil || d.Pinned == nil || !alone || row.GetDiskId() == "" || row.Removed || row.DiskId == d.ID.Name().Disk {
+	if err != nil || d.Pinned == nil || !alone || d.ID.Followed() || row.GetDiskId() == "" || row.Removed || row.DiskId == d.ID.Name().Disk {
 		return nil
 	}
 	return fmt.Errorf("%s does not belong to the state beside it", d.Path(identity.NameFile))

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -35,8 +36,8 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 	switch {
 	case self.Address == "":
 		return fmt.Errorf("%w: %s is no member of the cluster any more", failure.ErrRefused, self.ID)
-	case len(lost) == 0 && s.damage == nil && d.ID.Verdict() == nil:
-		return fmt.Errorf("%w: %s is the only member already; start it", failure.ErrRefused, self.ID)
+	case s.damage == nil && !s.burns(floors):
+		return fmt.Errorf("%w: %s is the only member already; start it, or add --floor auto if its disk was rolled back", failure.ErrRefused, self.ID)
 	}
 	if err := floors.Fit(s.spaces); err != nil {
 		return fmt.Errorf("%w: %w", failure.ErrRefused, err)
@@ -55,7 +56,7 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 	row := &pb.Node{Id: s.node, DiskId: d.ID.Name().Disk, Cluster: string(self.Address), Http: s.http[s.node]}
 	recovery := &pb.Command{Op: &pb.Command_RecoverCluster{RecoverCluster: &pb.RecoverCluster{
 		Node: row, Grow: true, Version: fsm.Version, Floor: floors.Others, Floors: floors.Named,
-		AutoFloor: floors.Auto, Jumps: s.jumps}}}
+		AutoFloor: floors.Auto, Jumps: s.jumps, ClusterId: s.copy}}}
 	if err := d.Replay(); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
@@ -77,14 +78,14 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 	if err := d.Stable.SetUint64(raftlog.CurrentTermKey, term); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
-	err = d.Logs.StoreLogs(append(entries,
-		&raft.Log{Index: s.last.Index + 1, Term: term, Type: raft.LogConfiguration, Data: alone},
-		&raft.Log{Index: s.last.Index + 2, Term: term, Type: raft.LogCommand, Data: command},
-	))
-	if err != nil {
+	entries = append(entries, &raft.Log{Index: s.last.Index + 1, Term: term, Type: raft.LogConfiguration, Data: alone})
+	for round := range uint64(d.ID.RecoveryRounds()) {
+		entries = append(entries, &raft.Log{Index: s.last.Index + 2 + round, Term: term, Type: raft.LogCommand, Data: command})
+	}
+	if err := d.Logs.StoreLogs(entries); err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
-	if err := d.ID.Recover(s.last, lost); err != nil {
+	if err := d.ID.Recover(identity.Recovery{From: s.last, Address: string(self.Address), Lost: lost, Cluster: s.copy}); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	if s.damage != nil {
@@ -97,13 +98,27 @@ func (s *Stopped) Recover(floors fsm.Floors) error {
 func (s *Stopped) burns(floors fsm.Floors) bool {
 	id := s.dir.ID
 	switch {
-	case len(s.members.Servers) > 1, id != nil && id.Verdict() != nil:
+	case len(s.members.Servers) > 1, id != nil && id.Verdict() != nil, floors.String() != "", s.copy != "", s.wasJoining():
 		return true
 	case s.damage == nil:
 		return false
 	}
 	// A repair that was interrupted may have lifted a verdict, and not installed the recovery.
-	return s.damage.Lossy || floors.String() != "" || id != nil && id.Card().Lineage.Untried
+	return s.damage.Lossy || id != nil && id.Card().Lineage.Untried
+}
+
+// wasJoining reports whether the only member in the log is an earlier node with this id.
+func (s *Stopped) wasJoining() bool {
+	d := s.dir
+	return d.ID != nil && d.ID.Followed() &&
+		(s.members.Servers[0].Suffrage != raft.Voter || !identity.NewRoster(d.DB, d.Machine, d.Logs).Supports(d.ID, s.logEnd))
+}
+
+// DeclareCopy makes Recover give the node a new cluster id, which it returns. The copy and its original then
+// refuse each other like any two clusters.
+func (s *Stopped) DeclareCopy() (cluster string) {
+	s.copy = identity.RandomID()
+	return s.copy
 }
 
 // termLeap takes the survivor to terms that the lost nodes will not reach. Otherwise their logs

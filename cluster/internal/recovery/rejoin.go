@@ -70,7 +70,9 @@ func Rejoin(ctx context.Context, m Member) (join []string, err error) {
 	case damage == nil && id.Name().Replaces != "": // an earlier call has done it
 		return m.Join, nil
 	case damage == nil:
-		return nil, fmt.Errorf("%w: %s is not damaged; start this node without --wipe-and-rejoin", failure.ErrRefused, m.Dir.Path)
+		if damage = findRemoval(m, id.Card()); damage == nil {
+			return nil, fmt.Errorf("%w: %s is not damaged, and no member says that it was removed; start this node without --wipe-and-rejoin", failure.ErrRefused, m.Dir.Path)
+		}
 	}
 	next, err := id.Successor()
 	if err != nil {
@@ -84,7 +86,7 @@ func Rejoin(ctx context.Context, m Member) (join []string, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	m.Dir.Log.Warn("the old data is kept; delete it once this node is ready", "kept", aside)
+	m.Dir.Log.Warn("the old data is kept; delete it once this node is ready, unless it has the only copy of changes that the cluster lacks", "kept", aside)
 	return m.Join, nil
 }
 
@@ -152,6 +154,22 @@ func readAll(d *datadir.Dir, fresh bool) (err error) {
 	return d.Fault()
 }
 
+// findRemoval returns a member's word that the directory was removed, or nil. A node that was off has not heard of it.
+func findRemoval(m Member, own identity.Card) error {
+	port := m.port(identity.Card{ClusterID: own.ClusterID, NodeID: own.NodeID, DiskID: own.DiskID, Damaged: true}, nil)
+	defer port.Close()
+	for _, addr := range m.Join {
+		met, _ := port.Greet(addr, peers.DialTimeout)
+		if r := met.Theirs; r != nil && r.Sure && r.Reason == identity.Removed {
+			if !met.Peer.Lineage.Same(own.Lineage) {
+				return r.WithCaution()
+			}
+			return r
+		}
+	}
+	return nil
+}
+
 // askToReplace asks the cluster to replace the member with the old disk by one with the next.
 func askToReplace(ctx context.Context, m Member, old, next identity.Name) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, rejoinTimeout)
@@ -160,14 +178,17 @@ func askToReplace(ctx context.Context, m Member, old, next identity.Name) (err e
 		Id: next.Node, Disk: next.Disk, Http: m.HTTP,
 		Cluster: m.Address, NonVoter: m.NonVoter, Replaces: old.Disk, Commands: fsm.Version,
 	}
+	barred := false
 	for began := time.Now(); ctx.Err() == nil; await.Sleep(ctx, rejoinRetry) {
 		for _, addr := range m.Join {
 			self := identity.Card{ClusterID: old.Cluster, NodeID: old.Node, DiskID: old.Disk, Damaged: true}
-			occupied, answer := askOnce(ctx, m, addr, self, request)
+			first, answer := askOnce(ctx, m, addr, self, request)
 			if errors.As(answer, new(*mux.RefusedError)) { // the old member was already replaced or removed
 				self.DiskID = next.Disk
-				var again bool
-				if again, answer = askOnce(ctx, m, addr, self, request); occupied && again && time.Since(began) > removalSpreads {
+				var second identity.Reason
+				second, answer = askOnce(ctx, m, addr, self, request)
+				barred = second == identity.Barred
+				if first == identity.Occupied && second == first && time.Since(began) > removalSpreads {
 					return fmt.Errorf("%w: %w", failure.ErrRefused, identity.Superseded(old.Node, old.Cluster, true))
 				}
 			}
@@ -182,26 +203,35 @@ func askToReplace(ctx context.Context, m Member, old, next identity.Name) (err e
 			}
 		}
 	}
+	if barred {
+		return fmt.Errorf("no member of the cluster takes this node back: %w", identity.Bar(old.Node))
+	}
 	return fmt.Errorf("no member of the cluster takes this node back: %w; if no majority of sound nodes is left, stop all nodes and run kgs cluster recover on them", cmp.Or(err, ctx.Err()))
 }
 
-// askOnce asks one member, and shows it the card. occupied reports that the id certainly belongs to another disk.
-func askOnce(ctx context.Context, m Member, addr string, self identity.Card, request *clusterpb.JoinRequest) (occupied bool, err error) {
+// askOnce asks one member, and shows it the card. If the member refuses the card, askOnce says why.
+func askOnce(ctx context.Context, m Member, addr string, self identity.Card, request *clusterpb.JoinRequest) (why identity.Reason, err error) {
 	var theirs atomic.Pointer[identity.Refusal]
-	port := mux.New(mux.Config{
-		Listener: noListener{}, Network: m.Network, Advertise: m.Address, Self: func() mux.Identity { return self },
-		Check: func(met identity.Meeting) *identity.Refusal { return identity.Judge(self, identity.Knowledge{}, met) },
-		Met:   func(met identity.Meeting) error { theirs.Store(met.Theirs); return nil },
-		TLS:   m.TLS, Logger: m.Dir.Log.Named("wire"),
-	})
+	port := m.port(self, func(met identity.Meeting) error { theirs.Store(met.Theirs); return nil })
 	defer port.Close()
 	client := peers.NewClient(port, failure.Decode)
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, peers.AskTimeout)
 	defer cancel()
 	err = peers.Call(ctx, client, addr, peers.MethodJoin, request, &clusterpb.JoinResponse{})
-	refusal := theirs.Load()
-	return refusal != nil && refusal.Reason == identity.Occupied && refusal.Sure, err
+	if refusal := theirs.Load(); refusal != nil && (refusal.Sure || refusal.Reason == identity.Barred) {
+		why = refusal.Reason
+	}
+	return why, err
+}
+
+// port returns a port that only dials, and shows the card. met may be nil.
+func (m Member) port(self identity.Card, met func(identity.Meeting) error) *mux.Mux {
+	return mux.New(mux.Config{
+		Listener: noListener{}, Network: m.Network, Advertise: m.Address, Self: func() mux.Identity { return self },
+		Check: func(met identity.Meeting) *identity.Refusal { return identity.Judge(self, identity.Knowledge{}, met) },
+		Met:   met, TLS: m.TLS, Logger: m.Dir.Log.Named("wire"),
+	})
 }
 
 // noListener accepts no connections.

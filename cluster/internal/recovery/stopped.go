@@ -29,6 +29,7 @@ type Stopped struct {
 	node    string // its id
 	now     func() time.Time
 	jumps   bool
+	copy    string // see DeclareCopy
 	stop    context.CancelFunc
 	closed  sync.Once
 	members raft.Configuration
