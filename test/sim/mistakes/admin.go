@@ -77,6 +77,9 @@ var mistakes = []mistake{
 	{"a machine that was replaced by its copy returns", 2, (*admin).leftBehind},
 	{"a former member runs a new cluster", 2, (*admin).reusedMachine},
 	{"a recovery drill", 2, (*admin).drill},
+	{"a replacement", 1, (*admin).replacement},
+	{"a recovery by the book", 3, (*admin).recoveryByTheBook},
+	{"a hasty recovery", 3, (*admin).hastyRecovery},
 }
 
 const (
@@ -150,6 +153,7 @@ func (a *admin) form(least int) {
 	}
 	if founders == 1 {
 		a.backUp(a.members[0])
+		a.lengthenLog()
 	}
 	for len(a.members) < voters {
 		a.grow(false)

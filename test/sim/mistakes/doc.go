@@ -7,7 +7,7 @@
 //
 // An admin forms a cluster and makes a few mistakes, one after the other (admin.go). Around each,
 // other nodes lag, go down, restart and return at random. Then the admin repairs the cluster as
-// documented (repair.go).
+// documented (repair.go). The manual's procedures run too, with crashes, cuts and changes of mind (procedures.go).
 //
 // The judge (judge.go) knows what the cluster owes each machine, and demands:
 //

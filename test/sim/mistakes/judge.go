@@ -185,8 +185,7 @@ func (a *admin) awaitEnd(machines ...*machine) {
 
 // judgeLinks reads all acknowledged links from each sound member that runs.
 func (a *admin) judgeLinks() {
-	var links map[string]link
-	a.locked(func() { links = maps.Clone(a.books.links) })
+	links := a.links()
 	ctx, cancel := context.WithTimeout(context.Background(), writesWithin)
 	defer cancel()
 	for _, m := range a.those(a.members, runsSound) {

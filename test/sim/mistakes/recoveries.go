@@ -114,18 +114,19 @@ func (a *admin) bringBack(m *machine) {
 	a.awaitWhole()
 }
 
-// drill: the admin practices a recovery on a copy, while its original runs.
+// drill: the admin practices a recovery on a copy, while its original runs. It may be out of reach at first.
 func (a *admin) drill() {
 	original := a.pick(a.voters())
 	m := a.twin(original, a.copyOf(original))
 	a.recover(m)
 	a.stands(apart, m)
+	a.cutOff(m, a.oneIn(2))
 	a.start(m)
-	if !await(writesWithin, func() bool { return isReady(a.nodeOf(m)) }) {
-		a.fail("progress", "the recovered copy %s is not ready within %s", m, writesWithin)
-	}
-	if others := without(a.members, original); a.oneIn(2) {
-		a.stop(a.some(1, others)...)
+	a.awaitReady(m)
+	a.cutOff(m, false)
+	a.letLearn()
+	if a.oneIn(2) {
+		a.stop(a.some(1, a.members)...)
 	}
 	a.linger()
 	a.kill(m)

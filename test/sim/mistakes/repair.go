@@ -105,6 +105,12 @@ func (a *admin) empty(m *machine) {
 
 // rejoin does what `kgs serve --wipe-and-rejoin` does.
 func (a *admin) rejoin(m *machine) {
+	a.wipe(m)
+	a.start(m)
+}
+
+// wipe is the part of rejoin before the node starts.
+func (a *admin) wipe(m *machine) {
 	a.joinsOthers(m)
 	a.note("%s is wiped and rejoins", m)
 	var err error
@@ -112,7 +118,6 @@ func (a *admin) rejoin(m *machine) {
 		a.fail("repair", "%s cannot rejoin: %v", m, err)
 	}
 	a.locked(func() { clear(m.disk.knows) })
-	a.start(m)
 }
 
 func (a *admin) tryRejoin(m *machine) error {
