@@ -5,6 +5,10 @@
 node-id: n1
 initial-cluster: n1=127.0.0.1:9080
 
+# When you add nodes, replace initial-cluster with their cluster addresses. Otherwise this node
+# forms a second cluster if it ever starts without its data.
+#   join: 10.0.0.2:9080,10.0.0.3:9080
+
 # For HTTPS with certificates from Let's Encrypt, add these lines. The node then also listens
 # on ports 80 and 443.
 #   base-url: https://s.example.com

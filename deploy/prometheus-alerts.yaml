@@ -55,7 +55,7 @@ groups:
           summary: "{{ $labels.peer_id }} found that its state differs from the leader's and stopped"
           description: >-
             Its log says whether it or the leader is damaged. Copy that node's data directory and log, which are needed to
-            find the cause. Run 'kgs cluster remove ID', start it with an empty data directory, then 'kgs cluster readmit ID'.
+            find the cause. Run 'kgs cluster remove ID', start it with an empty data directory and --join, then 'kgs cluster readmit ID'.
 
       - alert: KgsLagging
         # Nodes are scraped at different times. So each is compared with what the others had a whole interval earlier.

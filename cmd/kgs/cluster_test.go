@@ -37,5 +37,8 @@ func TestMembershipCommands(t *testing.T) {
 		if run.Code != cli.ExitOK || got != want[0] || run.Stdout != want[1] {
 			t.Errorf("%s: %+v, sent %s", args, run, got)
 		}
+		if strings.HasPrefix(args, "remove") && !strings.Contains(run.Stderr, "--initial-cluster") {
+			t.Errorf("%s does not warn of a second cluster: %s", args, run.Stderr)
+		}
 	}
 }

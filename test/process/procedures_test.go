@@ -49,6 +49,17 @@ func TestReplaceUnderSupervisor(t *testing.T) {
 	}
 }
 
+// The initial cluster of the first node names only itself, so it would form a second cluster.
+func TestReplaceTheFounderOfAGrownCluster(t *testing.T) {
+	t.Parallel()
+	s := supervise(t, 1)
+	s.Join("n2")
+	s.Join("n3")
+	s.awaitWhole()
+	s.run(s.Nodes[0], procedure(t, "kgs.service", "has lost its data"))
+	s.awaitWhole()
+}
+
 // The tasks of docs/operations.md and the repairs of docs/recovery.md in which a process ends.
 func TestTasksUnderSupervisor(t *testing.T) {
 	t.Parallel()

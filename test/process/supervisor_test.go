@@ -34,6 +34,10 @@ func supervise(t *testing.T, nodes int, args ...string) *supervisor {
 	withEnvFile := []string{"sh", "-c", `set -a; [ ! -f "$0/$4.env" ] || . "$0/$4.env"; exec "$@"`, dir} // $4 is the node's id
 	layout := proc.Layout{Nodes: nodes, Dir: dir, TLS: true, Prefix: withEnvFile, Args: append(args, "--auth", "on")}
 	s := &supervisor{Cluster: layout.Start(t), t: t, stopped: map[*proc.Node]bool{}, failed: map[*proc.Node]bool{}}
+	for _, n := range s.Nodes { // under systemd, the initial cluster is not a flag, so KGS_JOIN overrides it
+		s.must(os.WriteFile(n.Dir+".env", []byte("KGS_INITIAL_CLUSTER="+n.Args[1]+"\n"), 0o600))
+		n.Args = n.Args[2:]
+	}
 	s.AwaitToken()
 	var err error
 	s.api, err = client.New(client.Config{Addrs: s.URLs(), Token: s.Token, TLS: s.Trust(), Timeout: time.Minute})
@@ -200,7 +204,14 @@ func (s *supervisor) shell(n *proc.Node, command string) {
 	if err := os.Symlink(n.Dir, link); !errors.Is(err, os.ErrExist) {
 		s.must(err)
 	}
+	var others []string
+	for _, other := range s.Nodes {
+		if other != n {
+			others = append(others, other.Addr)
+		}
+	}
 	command = strings.NewReplacer(
+		" n2", " "+n.ID, "10.0.0.1:9080,10.0.0.3:9080", strings.Join(others, ","),
 		"kgs-1", n.ID, "/var/lib/private/kgs", n.Dir, "/var/lib/kgs/node", n.Dir, "/var/lib/kgs", link,
 		"/etc/kgs/kgs.env", n.Dir+".env", "/etc/kgs/tls", s.CertDir(),
 	).Replace(command)
