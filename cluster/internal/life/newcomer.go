@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"time"
 
@@ -113,7 +114,10 @@ func Entrances(file *identity.File, initial map[string]string, join []string) []
 // askToJoin asks one member at a time, because two addresses may lead to different clusters.
 func (l *Life) askToJoin(ctx context.Context, _, addr string) answer {
 	a := l.greet("", addr)
-	if a.err == nil && !a.meeting.Peer.HasLog() {
+	if isFailedHandshake(a.err) {
+		a.err = fmt.Errorf("%w; check that this is a member's cluster port (--cluster-addr), not its HTTP port", a.err)
+	}
+	if a.err == nil && !isInCluster(a.meeting.Peer) {
 		a.err = fmt.Errorf("%s at %s is in no cluster either", a.meeting.Peer.NodeID, addr)
 	}
 	if a.err != nil {
@@ -137,6 +141,19 @@ func (l *Life) askToJoin(ctx context.Context, _, addr string) answer {
 		l.Log.Info("joined", "cluster", cluster, "through", addr)
 	}
 	return a
+}
+
+// isInCluster reports whether a peer has been part of a cluster. The first release shows only its cluster's id.
+func isInCluster(peer identity.Card) bool {
+	return peer.HasLog() || peer.Process == 0 && peer.ClusterID != ""
+}
+
+// isFailedHandshake reports whether something has accepted a greeting, but has not answered like a node.
+func isFailedHandshake(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
+		return false
+	}
+	return err != nil && !errors.As(err, new(*mux.RefusedError))
 }
 
 // stepJoining returns an error if the cluster will never add this node.
