@@ -36,7 +36,7 @@ var (
 )
 
 const adviceCorrupt = "if the cluster has other members, start this node once with --wipe-and-rejoin; " +
-	"if it is the only member, keep this directory, and restore a backup into a new one with `kgs snapshot restore`"
+	"if it is the only member, run `kgs cluster recover`"
 
 func corrupt(dir string, cause error) error {
 	if errors.Is(cause, ErrCorrupt) {

@@ -127,7 +127,7 @@ func (d *Dir) Open() (err error) {
 	if err := d.removeSpools(); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	if err := d.openMachine(); err != nil {
+	if err := d.openMachine(d.cfg.Files); err != nil {
 		return err
 	}
 	if err := d.openLog(); err != nil {
@@ -143,8 +143,8 @@ func (d *Dir) Open() (err error) {
 	return d.checkLog()
 }
 
-func (d *Dir) openMachine() (err error) {
-	d.DB, err = store.Open(store.Options{Dir: d.Path("state"), FS: d.cfg.Files, CacheBytes: d.cfg.CacheBytes, OnFatal: d.Fail, AwaitRoom: d.Disk.Await})
+func (d *Dir) openMachine(files vfs.FS) (err error) {
+	d.DB, err = store.Open(store.Options{Dir: d.Path("state"), FS: files, CacheBytes: d.cfg.CacheBytes, OnFatal: d.Fail, AwaitRoom: d.Disk.Await})
 	if err != nil {
 		return fmt.Errorf("state: %w", err)
 	}

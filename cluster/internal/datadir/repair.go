@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"io/fs"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/internal/repair"
+	"github.com/kgs-cluster/kgs/store"
 )
 
 func (d *Dir) repairDir() repair.Dir {
@@ -64,8 +67,25 @@ func (d *Dir) PlanRepair() (*repair.Plan, error) {
 			return nil, err
 		}
 	}
-	if d.DB == nil {
-		if err := d.openMachine(); err != nil {
+	plan, err := d.examine(d.cfg.Files)
+	if !errors.Is(err, store.ErrCorrupt) {
+		return plan, err
+	}
+	d.Machine = nil // an empty state in memory stands in for the damaged one
+	if plan, err = d.examine(vfs.NewMem()); err != nil {
+		return nil, fmt.Errorf("%s is damaged, and without it, %w", d.Path("state"), err)
+	}
+	plan.ReplacesState = true
+	return plan, nil
+}
+
+// examine plans a repair. Unless a machine is open, it uses the state in files.
+func (d *Dir) examine(files vfs.FS) (*repair.Plan, error) {
+	if d.Machine == nil {
+		if d.DB != nil {
+			_ = d.DB.Close() // it would report its damage again
+		}
+		if err := d.openMachine(files); err != nil {
 			return nil, err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/internal/repair"
 	"github.com/kgs-cluster/kgs/cluster/internal/snapshots"
+	"github.com/kgs-cluster/kgs/store"
 )
 
 // Damage describes what Stopped.Recover repairs in a data directory.
@@ -31,11 +32,11 @@ type Damage struct {
 type damaged struct {
 	Damage
 	plan  *repair.Plan
-	files bool           // raft's files are damaged
+	files bool           // the state or raft's files are damaged
 	name  *identity.Name // nil if the identity is sound
 }
 
-// openOrExamine opens the state and the log. If the log, the snapshots or the identity are damaged, it prepares
+// openOrExamine opens the state and the log. If they, the snapshots or the identity are damaged, it prepares
 // their repair. nameErr is why the identity cannot be read, or nil.
 func (s *Stopped) openOrExamine(nameErr error) error {
 	d := s.dir
@@ -46,12 +47,15 @@ func (s *Stopped) openOrExamine(nameErr error) error {
 			return nil
 		}
 	case problem == nil:
-	case d.Pinned == nil, !errors.Is(problem, raftlog.ErrCorrupt) && !errors.Is(problem, snapshots.ErrDamaged):
+	case d.Pinned == nil, !errors.Is(problem, raftlog.ErrCorrupt) && !errors.Is(problem, snapshots.ErrDamaged) && !errors.Is(problem, store.ErrCorrupt):
 		return problem
 	}
 	plan, err := d.PlanRepair()
 	if err != nil {
 		return err
+	}
+	if plan.ReplacesState {
+		problem = fmt.Errorf("%s is damaged; the repair rebuilds it from the log", d.Path("state"))
 	}
 	text := d.Pinned.Explain(errors.Join(nameErr, problem)).Error()
 	s.damage = &damaged{plan: plan, files: problem != nil, Damage: Damage{Problem: strings.NewReplacer(raftlog.Advice, "", ": "+identity.ErrNameless.Error(), "", "\n", "; ").Replace(text)}}
@@ -96,7 +100,10 @@ func (s *Stopped) openSound(nameErr error) error {
 	if err := d.Open(); err != nil {
 		return err
 	}
-	return s.readLog()
+	if err := s.readLog(); err != nil || len(s.members.Servers) > 1 || d.Pinned == nil {
+		return err
+	}
+	return repair.ReadState(d.DB) // Open reads few rows, and the only member has no other repair
 }
 
 // checkDisk returns an error if the only member has another disk than its state says. Earlier versions wrote

@@ -62,6 +62,7 @@ type SurvivorMember struct {
 func Open(dir datadir.Config, now func() time.Time, jumps bool) (*Stopped, error) {
 	id, nameErr := identity.Read(dir.Files, dir.Path)
 	dir.Node = id.Node
+	dir.Fatal = func(error) {} // the call that fails reports it
 	ctx, stop := context.WithCancel(context.Background())
 	s := &Stopped{dir: datadir.New(ctx, dir), node: id.Node, now: now, jumps: jumps, stop: stop, http: map[string]string{}}
 	if err := s.open(nameErr); err != nil {

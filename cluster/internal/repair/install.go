@@ -35,6 +35,9 @@ func (p *Plan) Install(d Dir) (aside string, err error) {
 	if err == nil && p.Base.Index > 0 {
 		err = snaps.Note(p.Base, p.Members)
 	}
+	if err == nil && p.ReplacesState {
+		err = disk.MakeDir(files, filepath.Join(draft, newDir, stateDir))
+	}
 	if err == nil {
 		err = p.writeLog(filepath.Join(draft, newDir, logDir))
 	}
@@ -62,13 +65,13 @@ func (p *Plan) writeLog(dir string) (err error) {
 }
 
 // Finish completes a repair whose new files are complete, and returns the name of the folder with the old ones. It
-// returns "" if there is no such repair. Call it before anything reads the log or the snapshots.
+// returns "" if there is no such repair. Call it before anything reads the state, the log or the snapshots.
 func Finish(files vfs.FS, dir string) (aside string, err error) {
 	ready := filepath.Join(dir, readyDir)
 	if _, err := files.Stat(ready); errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}
-	for _, name := range []string{logDir, snapshotsDir} {
+	for _, name := range []string{logDir, snapshotsDir, stateDir} {
 		fresh, path := filepath.Join(ready, newDir, name), filepath.Join(dir, name)
 		if _, err := files.Stat(fresh); errors.Is(err, fs.ErrNotExist) {
 			continue // it is in its place

@@ -16,7 +16,7 @@ func TestFinishAfterACrash(t *testing.T) {
 		files := vfs.NewMem()
 		for dir, content := range map[string]string{
 			"/d/raft": "old", "/d/snapshots": "old", "/d/repair.ready/new/raft": "new", "/d/repair.ready/new/snapshots": "new",
-			"/d/damaged-1": "older", "/d/repair": "the admin's",
+			"/d/state": "old", "/d/repair.ready/new/state": "new", "/d/damaged-1": "older", "/d/repair": "the admin's",
 		} {
 			if err := errors.Join(disk.MakeDir(files, dir), disk.ReplaceFile(files, dir+"/file", []byte(content))); err != nil {
 				t.Fatal(err)
@@ -34,6 +34,7 @@ func TestFinishAfterACrash(t *testing.T) {
 			t.Fatalf("step %d: %v", step, err)
 		}
 		for dir, want := range map[string]string{
+			"state": "new", "damaged-2/state": "old",
 			"raft": "new", "snapshots": "new", "damaged-2/raft": "old", "damaged-2/snapshots": "old", "damaged-1": "older", "repair": "the admin's",
 		} {
 			if got, err := disk.ReadFile(files, "/d/"+dir+"/file"); string(got) != want {

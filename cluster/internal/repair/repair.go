@@ -4,6 +4,8 @@
 // the readable entries after it. [Examine] collects them in memory and changes nothing. If entries may be missing,
 // the caller appends a recovery, which burns the keys that they may have issued. [Plan.Install] then switches to
 // the new files in one step, so the node never starts from a shorter log without that recovery.
+//
+// An empty state replaces a damaged one in the same step, if the log still begins with the cluster's first entry.
 package repair
 
 import (
@@ -29,6 +31,7 @@ import (
 const (
 	logDir       = "raft"
 	snapshotsDir = "snapshots"
+	stateDir     = "state"
 )
 
 // ErrStateLost means that the state and the log together are too little to continue from.
@@ -50,6 +53,8 @@ type Plan struct {
 	Log     *raft.InmemStore    // the term, and the entries after Base
 	Lossy   bool                // acknowledged entries may be missing
 	Shared  bool                // the cluster has or had more than one member
+
+	ReplacesState bool // the state on disk is damaged, and the caller has examined an empty one instead
 }
 
 // Examine reads the whole state, and what is readable of the closed log and the snapshots.
