@@ -2,10 +2,12 @@ package process
 
 import (
 	"encoding/pem"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/kgs-cluster/kgs/httpapi/client"
 	"github.com/kgs-cluster/kgs/test/pebble"
 )
 
@@ -22,6 +24,24 @@ func TestGuideVouchers(t *testing.T) {
 func TestGuideMovingIn(t *testing.T) {
 	t.Parallel()
 	guide{page: "moving-in.md", varies: []string{`\S+ s, \S+ links/s`}}.run(t)
+}
+
+// patientAdmin retries what a busy machine can make fail, like insist.
+const patientAdmin = `
+kgs() {
+	[ "$1" = cluster ] || { command kgs "$@"; return; }
+	until out=$(command kgs "$@" --timeout 1m 2>&1) || [[ $out = *'%s'* && $out = *'%s'* ]]; do
+		grep -E '%s' <<<"$out" || { echo "$out"; return 1; }
+		sleep 1
+	done
+	echo "$out"
+}
+curl() { command curl --noproxy '*' --retry 10 "$@"; }
+`
+
+func TestGuideCluster(t *testing.T) {
+	t.Parallel()
+	guide{page: "cluster.md", prelude: fmt.Sprintf(patientAdmin, client.ErrOutcomeUnknown, client.CodeNodeNotFound, stalled)}.run(t)
 }
 
 // machines makes each machine a directory, and the internet a load balancer on loopback.
