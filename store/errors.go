@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"strings"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -60,7 +61,8 @@ func isDiskFull(err error) bool {
 func openError(dir string, err error) error {
 	switch {
 	case isDamage(err), errors.Is(err, pebble.ErrDBDoesNotExist),
-		errors.Is(err, pebble.ErrDBNotPristine), errors.Is(err, fs.ErrNotExist):
+		errors.Is(err, pebble.ErrDBNotPristine), errors.Is(err, fs.ErrNotExist),
+		strings.Contains(err.Error(), "object size mismatch"): // Pebble has no error value for a truncated table
 		return corrupt(dir, err)
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w: %s: %w", ErrUnwritable, dir, err)

@@ -66,6 +66,7 @@ func TestOpenDamaged(t *testing.T) {
 		"pointer is cut":         func(fs vfs.FS) error { write(t, fs, "data/"+pointerName, "state-000001"); return nil },
 		"state emptied":          func(fs vfs.FS) error { return errors.Join(fs.RemoveAll(state), fs.MkdirAll(state, 0o755)) },
 		"table missing":          func(fs vfs.FS) error { return fs.Remove(sstables(fs)[0]) },
+		"table is cut":           func(fs vfs.FS) error { write(t, fs, sstables(fs)[0], "half"); return nil },
 		"no pointer, later state": func(fs vfs.FS) error {
 			return errors.Join(fs.Remove("data/"+pointerName), fs.Rename(state, "data/state-000002"))
 		},
