@@ -62,8 +62,9 @@ If all disks were rolled back to a snapshot, even that of a single node, run thi
 --floor auto --yes before any node starts.
 
 This also repairs the only member of a cluster whose raft log, snapshots or node.json are
-damaged or missing, if its state is intact. The damaged files are kept. If acknowledged
-changes may be lost, it says so, and burns keys as above. A damaged survivor is repaired too.`,
+damaged or missing, if its state is intact. It rebuilds a damaged state if the log still
+begins at index 1. The damaged files are kept. If acknowledged changes may be lost, it
+says so, and burns keys as above. A damaged survivor is repaired too.`,
 		Example: `  kgs cluster recover --data-dir /var/lib/kgs    # with TLS: --ca ca.crt, too
   kgs cluster recover --data-dir /var/lib/kgs --yes`,
 		Args: cli.Args(),

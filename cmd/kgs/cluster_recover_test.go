@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"io"
 	"log"
 	"net"
@@ -74,6 +75,24 @@ func TestInterruptedRecoveryChangesNothing(t *testing.T) {
 	interrupt()
 	if got := kgs.RunContext(ctx, "", "cluster", "recover", "--data-dir", dir, "--yes", "--force"); got.Stdout != "" || !strings.Contains(got.Stderr, "nothing was changed") {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestARecoveredCopyHasANewClusterID(t *testing.T) {
+	dir := t.TempDir()
+	kgs.Serve(t, clitest.ServeArgs(t, dir)).Stop()
+	clusterAfter := func(flags ...string) string {
+		got := kgs.RunContext(t.Context(), "", append([]string{"cluster", "recover", "--json", "--data-dir", dir}, flags...)...)
+		var view survivorView
+		if err := json.Unmarshal([]byte(got.Stdout), &view); err != nil {
+			t.Fatalf("%+v", got)
+		}
+		return view.Cluster
+	}
+	before, copied := clusterAfter("--copy"), clusterAfter("--copy", "--yes")
+	kgs.Serve(t, clitest.ServeArgs(t, dir)).Stop()
+	if after := clusterAfter(); copied == before || after != copied {
+		t.Errorf("cluster %s, then %s, then %s", before, copied, after)
 	}
 }
 

@@ -212,7 +212,7 @@ func (l *Life) rejection(f Facts) error {
 		refusal := c.meeting.Theirs
 		allAlien = allAlien && refusal != nil && refusal.Reason == identity.OtherCluster
 		switch {
-		case c.accepted() && c.meeting.Peer.HasLog():
+		case c.accepted() && isInCluster(c.meeting.Peer):
 			l.rejected = time.Time{}
 			return nil
 		case refusal == nil:

@@ -57,7 +57,7 @@ func (a *admin) replacement() {
 
 // prepareJoin empties a machine that was removed while it was off, in one of the two documented ways.
 func (a *admin) prepareJoin(m *machine) {
-	if a.oneIn(2) {
+	if a.oneIn(4) {
 		a.wipe(m)
 		return
 	}
