@@ -1087,7 +1087,9 @@ type JoinRequest struct {
 	// As in StatusResponse.
 	Commands uint32 `protobuf:"varint,7,opt,name=commands,proto3" json:"commands,omitempty"`
 	// The node itself asks, and answers at its cluster address.
-	Listens       bool `protobuf:"varint,8,opt,name=listens,proto3" json:"listens,omitempty"`
+	Listens bool `protobuf:"varint,8,opt,name=listens,proto3" json:"listens,omitempty"`
+	// The replaced directory may have issued the keys below these floors, on the other side of a recovery.
+	Floors        []*pb.Floor `protobuf:"bytes,9,rep,name=floors,proto3" json:"floors,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1176,6 +1178,13 @@ func (x *JoinRequest) GetListens() bool {
 		return x.Listens
 	}
 	return false
+}
+
+func (x *JoinRequest) GetFloors() []*pb.Floor {
+	if x != nil {
+		return x.Floors
+	}
+	return nil
 }
 
 type JoinResponse struct {
@@ -1471,7 +1480,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\fBufferStatus\x12\x1a\n" +
 	"\bkeyspace\x18\x01 \x01(\tR\bkeyspace\x12\x1a\n" +
 	"\bbuffered\x18\x02 \x01(\x04R\bbuffered\x12\x12\n" +
-	"\x04rate\x18\x03 \x01(\x01R\x04rate\"\xce\x01\n" +
+	"\x04rate\x18\x03 \x01(\x01R\x04rate\"\xf9\x01\n" +
 	"\vJoinRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x12\n" +
@@ -1480,7 +1489,8 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\tnon_voter\x18\x05 \x01(\bR\bnonVoter\x12\x1a\n" +
 	"\breplaces\x18\x06 \x01(\tR\breplaces\x12\x1a\n" +
 	"\bcommands\x18\a \x01(\rR\bcommands\x12\x18\n" +
-	"\alistens\x18\b \x01(\bR\alistens\"-\n" +
+	"\alistens\x18\b \x01(\bR\alistens\x12)\n" +
+	"\x06floors\x18\t \x03(\v2\x11.kgs.fsm.v1.FloorR\x06floors\"-\n" +
 	"\fJoinResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\"5\n" +
@@ -1531,6 +1541,7 @@ var file_cluster_pb_rpc_proto_goTypes = []any{
 	(*pb.Command)(nil),        // 22: kgs.fsm.v1.Command
 	(*pb.Result)(nil),         // 23: kgs.fsm.v1.Result
 	(*pb.Grant)(nil),          // 24: kgs.fsm.v1.Grant
+	(*pb.Floor)(nil),          // 25: kgs.fsm.v1.Floor
 }
 var file_cluster_pb_rpc_proto_depIdxs = []int32{
 	22, // 0: kgs.cluster.v1.ProposeRequest.commands:type_name -> kgs.fsm.v1.Command
@@ -1543,11 +1554,12 @@ var file_cluster_pb_rpc_proto_depIdxs = []int32{
 	24, // 7: kgs.cluster.v1.TakeAnswer.grants:type_name -> kgs.fsm.v1.Grant
 	15, // 8: kgs.cluster.v1.StatusResponse.buffers:type_name -> kgs.cluster.v1.BufferStatus
 	14, // 9: kgs.cluster.v1.StatusResponse.restore:type_name -> kgs.cluster.v1.RestoreStatus
-	10, // [10:10] is the sub-list for method output_type
-	10, // [10:10] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	25, // 10: kgs.cluster.v1.JoinRequest.floors:type_name -> kgs.fsm.v1.Floor
+	11, // [11:11] is the sub-list for method output_type
+	11, // [11:11] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_cluster_pb_rpc_proto_init() }

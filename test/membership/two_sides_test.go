@@ -128,6 +128,27 @@ func TestAnAdminChoosesTheSideThatHasStopped(t *testing.T) {
 	}
 }
 
+// The next recovery of the side that goes on would land on the keys of the first one.
+func TestTheKeysOfAnAbandonedSideAreBurned(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c, issued := split(t), harness.NewKeyring(t)
+		issued.Add("n3", harness.List(harness.MustTake(t, c.Run("n3"), 100))...)
+		stopAll(c)
+		runSide(c, majority)
+		c.CheckWrites(t)
+		c.Run("n3")
+		c.WaitFatal(t, "n3", "only copy")
+		c.Stop("n3")
+		if _, err := cluster.Rejoin(harness.Patient(t), c.Config("n3")); err != nil {
+			t.Fatal(err)
+		}
+		stopAll(c)
+		harness.Recover(t, c.Config("n1"))
+		issued.Add("n1", harness.List(harness.MustTake(t, c.Run("n1"), 100))...)
+	})
+}
+
 // A drill serves clients before it can reach the idle production. Later its original stops.
 func TestADrillThatBeginsOutOfReachEndsNobody(t *testing.T) {
 	t.Parallel()

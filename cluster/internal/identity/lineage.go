@@ -127,6 +127,6 @@ func yield(self, to Card) *Refusal {
 	} else if self.Changed.Index > to.Stored { // the other side lags, or was rolled back to before the fork
 		verdict = refuse(OtherLineage, true, split+"It may have the only copy of the changes after log index %d. To give them up, "+rejoin, self.ClusterID, self.NodeID, to.NodeID, to.Stored)
 	}
-	verdict.Winner = &to.Lineage
+	verdict.Winner, verdict.Changed = &to.Lineage, self.hasChanges(to)
 	return verdict
 }

@@ -37,11 +37,12 @@ const (
 type Refusal struct {
 	Reason    Reason   `json:"reason"`
 	Text      string   `json:"text"`
-	By        string   `json:"by,omitempty"`     // of a verdict: the address of the node that has proved it
-	Winner    *Lineage `json:"winner,omitempty"` // of a verdict with OtherLineage: the one that goes on
-	Outranked bool     `json:"-"`                // with OtherLineage: the judge would yield if the other side served
-	Sure      bool     `json:"-"`                // the judge would say the same if it had caught up
-	Mark      Mark     `json:"-"`                // with OldCopy: what the node lacks
+	By        string   `json:"by,omitempty"`      // of a verdict: the address of the node that has proved it
+	Winner    *Lineage `json:"winner,omitempty"`  // of a verdict with OtherLineage: the one that goes on
+	Changed   bool     `json:"changed,omitempty"` // and whether this node has changes that it lacks
+	Outranked bool     `json:"-"`                 // with OtherLineage: the judge would yield if the other side served
+	Sure      bool     `json:"-"`                 // the judge would say the same if it had caught up
+	Mark      Mark     `json:"-"`                 // with OldCopy: what the node lacks
 }
 
 func (r *Refusal) Error() string { return r.Text }

@@ -12,6 +12,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/writes"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 )
 
 // Client asks the leader for changes on behalf of an admin or of a joining node. It runs on any member.
@@ -119,11 +120,31 @@ func (c *Client) Join(ctx context.Context, _ mux.Identity, r *clusterpb.JoinRequ
 			return nil, err
 		}
 	}
+	if err := c.raiseFloors(ctx, r); err != nil {
+		return nil, err
+	}
 	response := &clusterpb.JoinResponse{}
 	err := c.changeAtLeader(ctx, func(ctx context.Context, to forward.Ref, _ bool) error {
 		return to.Change(ctx, peers.MethodJoin, r, response)
 	})
 	return response, err
+}
+
+// raiseFloors burns the keys that a joining node has issued apart from this cluster, and takes them off the request.
+func (c *Client) raiseFloors(ctx context.Context, r *clusterpb.JoinRequest) error {
+	for _, floor := range r.Floors {
+		_, err := c.Write(ctx, &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: &pb.UpdateKeyspace{Keyspace: floor.Keyspace, Floor: floor.Position}}})
+		switch what := []any{"node", r.Id, "keyspace", floor.Keyspace, "floor", floor.Position}; {
+		case err == nil:
+			c.Local.cfg.Audit.Info("keys of the other side of a recovery are burned", what...)
+		case errors.Is(err, fsm.ErrKeyspaceNotFound), errors.Is(err, fsm.ErrInvalidKeyspace), errors.Is(err, failure.ErrUpgrade):
+			c.Local.cfg.Log.Warn("keys of the other side of a recovery cannot be burned, and may be issued again", append(what, "reason", err)...)
+		default:
+			return err
+		}
+	}
+	r.Floors = nil
+	return nil
 }
 
 func validateJoin(r *clusterpb.JoinRequest) error {

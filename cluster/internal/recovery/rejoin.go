@@ -24,6 +24,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/repair"
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 	"github.com/kgs-cluster/kgs/fsm"
+	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -79,7 +80,11 @@ func Rejoin(ctx context.Context, m Member) (join []string, err error) {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	m.Dir.Log.Warn("asking the cluster to replace this node", "reason", damage)
-	if err := askToReplace(ctx, m, id.Name(), next); err != nil {
+	floors, err := issuedApart(ctx, m, id)
+	if err != nil {
+		m.Dir.Log.Warn("cannot tell which keys this node has issued apart from the cluster; raise the floors with kgs keyspace update", "reason", err)
+	}
+	if err := askToReplace(ctx, m, id.Name(), next, floors); err != nil {
 		return nil, err
 	}
 	aside, err := id.Replace(next, m.Now())
@@ -98,14 +103,9 @@ func examine(ctx context.Context, m Member, id *identity.File) (damage, err erro
 	} else if verdict != nil {
 		return verdict, nil
 	}
-	m.Dir.Fatal = func(error) {} // readAll reports it as damage
-	closing, stop := context.WithCancel(ctx)
-	d := datadir.New(closing, m.Dir)
-	d.ID = id
+	d, closeDir := m.dir(ctx, id)
 	defer func() {
-		stop()
-		d.ID = nil // the caller closes it
-		if err := d.Close(); damage == nil {
+		if err := closeDir(); damage == nil {
 			damage = err
 		}
 	}()
@@ -122,6 +122,43 @@ func examine(ctx context.Context, m Member, id *identity.File) (damage, err erro
 		return nil, errors.Join(damage, ctx.Err())
 	}
 	return damage, nil
+}
+
+// dir returns the unopened directory of an identity that stays open. Its calls return their errors.
+func (m Member) dir(ctx context.Context, id *identity.File) (_ *datadir.Dir, closeDir func() error) {
+	m.Dir.Fatal = func(error) {}
+	ctx, stop := context.WithCancel(ctx)
+	d := datadir.New(ctx, m.Dir)
+	d.ID = id
+	return d, func() error {
+		stop()
+		d.ID = nil
+		return d.Close()
+	}
+}
+
+// issuedApart returns floors above all keys of a node that has served on the losing side of a recovery. The cluster
+// would otherwise reach those keys later.
+func issuedApart(ctx context.Context, m Member, id *identity.File) (floors []*pb.Floor, err error) {
+	if verdict := id.Verdict(); verdict == nil || !verdict.Changed {
+		return nil, nil
+	}
+	d, closeDir := m.dir(ctx, id)
+	defer closeDir()
+	for _, step := range []func() error{d.GuardDisk, d.Open, d.Replay} {
+		if err := step(); err != nil {
+			return nil, err
+		}
+	}
+	lengths, err := d.Machine.Keyspaces()
+	generated := map[string]uint64{}
+	for _, row := range lengths {
+		generated[row.Name] += row.HighWaterMark
+	}
+	for name, position := range generated {
+		floors = append(floors, &pb.Floor{Keyspace: name, Position: position})
+	}
+	return floors, err
 }
 
 // readAll opens the state and the log, and reads every row and every entry. Unless the directory is fresh, it is
@@ -171,12 +208,12 @@ func findRemoval(m Member, own identity.Card) error {
 }
 
 // askToReplace asks the cluster to replace the member with the old disk by one with the next.
-func askToReplace(ctx context.Context, m Member, old, next identity.Name) (err error) {
+func askToReplace(ctx context.Context, m Member, old, next identity.Name, floors []*pb.Floor) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, rejoinTimeout)
 	defer cancel()
 	request := &clusterpb.JoinRequest{
 		Id: next.Node, Disk: next.Disk, Http: m.HTTP,
-		Cluster: m.Address, NonVoter: m.NonVoter, Replaces: old.Disk, Commands: fsm.Version,
+		Cluster: m.Address, NonVoter: m.NonVoter, Replaces: old.Disk, Commands: fsm.Version, Floors: floors,
 	}
 	barred := false
 	for began := time.Now(); ctx.Err() == nil; await.Sleep(ctx, rejoinRetry) {
