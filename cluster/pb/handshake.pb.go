@@ -51,9 +51,10 @@ type Hello struct {
 	// The id of the node that the dialer means; empty: any.
 	Wanted string `protobuf:"bytes,17,opt,name=wanted,proto3" json:"wanted,omitempty"`
 	// Builds before command set 12 send none of these.
-	Ancestors     []*Lineage `protobuf:"bytes,18,rep,name=ancestors,proto3" json:"ancestors,omitempty"`
-	ChangeIndex   *uint64    `protobuf:"varint,19,opt,name=change_index,json=changeIndex,proto3,oneof" json:"change_index,omitempty"`
-	ChangeTerm    uint64     `protobuf:"varint,20,opt,name=change_term,json=changeTerm,proto3" json:"change_term,omitempty"`
+	Ancestors     []*Lineage        `protobuf:"bytes,18,rep,name=ancestors,proto3" json:"ancestors,omitempty"`
+	ChangeIndex   *uint64           `protobuf:"varint,19,opt,name=change_index,json=changeIndex,proto3,oneof" json:"change_index,omitempty"`
+	ChangeTerm    uint64            `protobuf:"varint,20,opt,name=change_term,json=changeTerm,proto3" json:"change_term,omitempty"`
+	Lost          map[string]string `protobuf:"bytes,21,rep,name=lost,proto3" json:"lost,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -226,6 +227,13 @@ func (x *Hello) GetChangeTerm() uint64 {
 		return x.ChangeTerm
 	}
 	return 0
+}
+
+func (x *Hello) GetLost() map[string]string {
+	if x != nil {
+		return x.Lost
+	}
+	return nil
 }
 
 // Lineage is an identity.Lineage.
@@ -519,7 +527,7 @@ var File_cluster_pb_handshake_proto protoreflect.FileDescriptor
 
 const file_cluster_pb_handshake_proto_rawDesc = "" +
 	"\n" +
-	"\x1acluster/pb/handshake.proto\x12\x0ekgs.cluster.v1\"\xe4\x05\n" +
+	"\x1acluster/pb/handshake.proto\x12\x0ekgs.cluster.v1\"\xd2\x06\n" +
 	"\x05Hello\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x17\n" +
@@ -545,9 +553,13 @@ const file_cluster_pb_handshake_proto_rawDesc = "" +
 	"\tancestors\x18\x12 \x03(\v2\x17.kgs.cluster.v1.LineageR\tancestors\x12&\n" +
 	"\fchange_index\x18\x13 \x01(\x04H\x00R\vchangeIndex\x88\x01\x01\x12\x1f\n" +
 	"\vchange_term\x18\x14 \x01(\x04R\n" +
-	"changeTerm\x1a8\n" +
+	"changeTerm\x123\n" +
+	"\x04lost\x18\x15 \x03(\v2\x1f.kgs.cluster.v1.Hello.LostEntryR\x04lost\x1a8\n" +
 	"\n" +
 	"MovedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a7\n" +
+	"\tLostEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x0f\n" +
 	"\r_change_index\"\xb5\x01\n" +
@@ -586,7 +598,7 @@ func file_cluster_pb_handshake_proto_rawDescGZIP() []byte {
 	return file_cluster_pb_handshake_proto_rawDescData
 }
 
-var file_cluster_pb_handshake_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_cluster_pb_handshake_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_cluster_pb_handshake_proto_goTypes = []any{
 	(*Hello)(nil),   // 0: kgs.cluster.v1.Hello
 	(*Lineage)(nil), // 1: kgs.cluster.v1.Lineage
@@ -594,19 +606,21 @@ var file_cluster_pb_handshake_proto_goTypes = []any{
 	(*Verdict)(nil), // 3: kgs.cluster.v1.Verdict
 	(*Ground)(nil),  // 4: kgs.cluster.v1.Ground
 	nil,             // 5: kgs.cluster.v1.Hello.MovedEntry
+	nil,             // 6: kgs.cluster.v1.Hello.LostEntry
 }
 var file_cluster_pb_handshake_proto_depIdxs = []int32{
 	1, // 0: kgs.cluster.v1.Hello.lineage:type_name -> kgs.cluster.v1.Lineage
 	5, // 1: kgs.cluster.v1.Hello.moved:type_name -> kgs.cluster.v1.Hello.MovedEntry
 	1, // 2: kgs.cluster.v1.Hello.ancestors:type_name -> kgs.cluster.v1.Lineage
-	0, // 3: kgs.cluster.v1.Welcome.hello:type_name -> kgs.cluster.v1.Hello
-	4, // 4: kgs.cluster.v1.Welcome.ground:type_name -> kgs.cluster.v1.Ground
-	4, // 5: kgs.cluster.v1.Verdict.ground:type_name -> kgs.cluster.v1.Ground
-	6, // [6:6] is the sub-list for method output_type
-	6, // [6:6] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	6, // 3: kgs.cluster.v1.Hello.lost:type_name -> kgs.cluster.v1.Hello.LostEntry
+	0, // 4: kgs.cluster.v1.Welcome.hello:type_name -> kgs.cluster.v1.Hello
+	4, // 5: kgs.cluster.v1.Welcome.ground:type_name -> kgs.cluster.v1.Ground
+	4, // 6: kgs.cluster.v1.Verdict.ground:type_name -> kgs.cluster.v1.Ground
+	7, // [7:7] is the sub-list for method output_type
+	7, // [7:7] is the sub-list for method input_type
+	7, // [7:7] is the sub-list for extension type_name
+	7, // [7:7] is the sub-list for extension extendee
+	0, // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_cluster_pb_handshake_proto_init() }
@@ -621,7 +635,7 @@ func file_cluster_pb_handshake_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_cluster_pb_handshake_proto_rawDesc), len(file_cluster_pb_handshake_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -266,6 +266,7 @@ func TestASurvivorAtAnotherAddress(t *testing.T) {
 				onAnotherHost(t, c, "n3", dir)
 				n4 := c.RunJoining("n4", func(cfg *cluster.Config) { cfg.Join = []string{harness.Addr("other")} })
 				check.AwaitTrue(t, "n4 has joined", func() bool { return harness.IsReady(n4) })
+				harness.MustCreate(t, n4, harness.LinkTo("http://example.com/"))
 				c.Restart("n1")
 				c.Restart("n2")
 				time.Sleep(5 * time.Second)

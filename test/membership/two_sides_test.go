@@ -52,7 +52,7 @@ func TestASideWithoutClientsYields(t *testing.T) {
 				c.WaitReady(t)
 				runSide(c, sides.used)
 				for _, id := range sides.idle {
-					c.WaitFatal(t, id, "no change that is missing")
+					c.WaitFatal(t, id, "no change since")
 					c.Stop(id)
 				}
 				c.CheckWrites(t)
@@ -75,7 +75,7 @@ func TestAnUnusedRecoveryDefersToAMajorityThatStartsWithIt(t *testing.T) {
 		if o := harness.Create(harness.Within(t, 5*time.Second), c.Run("n3"), harness.LinkTo("http://example.com/"), nil); o.Err == nil {
 			t.Fatal("the survivor has created a link")
 		}
-		c.WaitFatal(t, "n3", "no change that is missing")
+		c.WaitFatal(t, "n3", "no change since")
 	})
 }
 
@@ -92,7 +92,7 @@ func TestAMinorityStopsNobody(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		noneHasEnded(t, c)
 		harness.MustCreate(t, survivor, harness.LinkTo("http://example.com/"))
-		c.WaitFatal(t, "n1", "only copy")
+		c.WaitFatal(t, "n1", "has the only copy")
 	})
 }
 
@@ -111,7 +111,7 @@ func TestAnAdminChoosesTheSideThatHasStopped(t *testing.T) {
 				time.Sleep(2 * time.Second)
 				runSide(c, sides.chosen)
 				for _, id := range sides.chosen {
-					c.WaitFatal(t, id, "only copy")
+					c.WaitFatal(t, id, "has the only copy")
 					c.Stop(id)
 				}
 				c.CheckWrites(t)
@@ -119,7 +119,7 @@ func TestAnAdminChoosesTheSideThatHasStopped(t *testing.T) {
 				harness.Recover(t, c.Config(sides.chosen[0]))
 				issued.Add("the chosen side", harness.List(harness.MustTake(t, c.Run(sides.chosen[0]), 1000))...)
 				for _, id := range sides.other {
-					c.WaitFatal(t, id, "only copy")
+					c.WaitFatal(t, id, "has the only copy")
 					c.Stop(id)
 				}
 				c.CheckLinks(t, made)
@@ -138,7 +138,7 @@ func TestTheKeysOfAnAbandonedSideAreBurned(t *testing.T) {
 		runSide(c, majority)
 		c.CheckWrites(t)
 		c.Run("n3")
-		c.WaitFatal(t, "n3", "only copy")
+		c.WaitFatal(t, "n3", "has the only copy")
 		c.Stop("n3")
 		if _, err := cluster.Rejoin(harness.Patient(t), c.Config("n3")); err != nil {
 			t.Fatal(err)
@@ -146,6 +146,45 @@ func TestTheKeysOfAnAbandonedSideAreBurned(t *testing.T) {
 		stopAll(c)
 		harness.Recover(t, c.Config("n1"))
 		issued.Add("n1", harness.List(harness.MustTake(t, c.Run("n1"), 100))...)
+	})
+}
+
+// All members of a losing side stop, not only the survivor.
+func TestASideThatHasGrownYields(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := split(t)
+		harness.MustCreate(t, runSide(c, majority), harness.LinkTo("http://example.com/"))
+		stopAll(c)
+		c.Run("n3")
+		for _, id := range []string{"n4", "n5"} {
+			c.RunJoining(id, nil)
+			c.WaitRole(t, id, harness.Voter)
+		}
+		grown := c.Up()
+		runSide(c, majority)
+		for _, id := range grown {
+			c.WaitFatal(t, id, "no change since")
+			c.Stop(id)
+		}
+		c.CheckWrites(t)
+	})
+}
+
+// Both serve when they meet, and the original is down. The node at another address may be a drill, so it stops.
+func TestASideInUseDoesNotYieldToAnotherAddress(t *testing.T) {
+	t.Parallel()
+	check.Bubble(t, func(t *testing.T) {
+		c := split(t)
+		runSide(c, majority)
+		c.CheckWrites(t)
+		c.Isolate("other")
+		drill, _, ended := onAnotherHost(t, c, "n3", c.Dir("n3"))
+		harness.MustCreate(t, drill, harness.LinkTo("http://example.com/"))
+		c.Heal()
+		check.AwaitTrue(t, "the copy stops", func() bool { return len(ended) > 0 })
+		time.Sleep(3 * time.Second)
+		noneHasEnded(t, c)
 	})
 }
 

@@ -27,6 +27,7 @@ type Card struct {
 
 	Address string            // that it advertises
 	Moved   map[string]string // by id, where it has found members that are not at their configured address
+	Lost    map[string]string // as File.Lost, so that later members look for these nodes too
 }
 
 // HasLog reports whether the node has been part of its cluster.

@@ -33,7 +33,7 @@ func (f *File) Name() Name {
 func (f *File) Card() Card {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return Card{ClusterID: f.now.Cluster, NodeID: f.now.Node, DiskID: f.now.Disk, Lineage: f.now.Lineage, Ancestors: f.now.Ancestors, Incarnations: f.now.Incarnations}
+	return Card{ClusterID: f.now.Cluster, NodeID: f.now.Node, DiskID: f.now.Disk, Lineage: f.now.Lineage, Ancestors: f.now.Ancestors, Lost: f.now.Lost, Incarnations: f.now.Incarnations}
 }
 
 func (h *history) adopt(cluster string) error {
@@ -61,6 +61,9 @@ func (f *File) Follow(leader Card) error {
 	}
 	return f.update(func(h *history) error {
 		h.Lineage, h.Ancestors, h.Followed = lineage, leader.Ancestors, true
+		if h.Lost = leader.Lost; len(h.Lost) > 0 {
+			h.LostAt = time.Now()
+		}
 		return h.adopt(leader.ClusterID)
 	})
 }

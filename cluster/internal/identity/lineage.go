@@ -2,6 +2,7 @@ package identity
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 
 // A recovery forks the log. If the nodes that it has left behind run again, the cluster has two sides. A node stops
 // when it meets a side that serves and outranks its own. A side that cannot serve, such as a minority, stops nobody.
+// A lone survivor also stops if a side in use takes it for a stranger, and so would never stop for it.
 
 // Lineage names a recovery and the nodes that descend from it. The zero value means no recovery.
 type Lineage struct {
@@ -86,47 +88,55 @@ func (c Card) outranks(other Card) bool {
 	return cmp.Or(cmp.Compare(a.From.Term, b.From.Term), cmp.Compare(a.From.Index, b.From.Index), cmp.Compare(a.ID, b.ID)) > 0
 }
 
-// judgeLineage returns the refusal of a peer of another lineage.
+// judgeLineage returns the refusal of a peer of another lineage. It is sure if the peer must stop whatever its rank.
 func judgeLineage(self Card, k Knowledge, m Meeting) *Refusal {
 	peer := m.Peer
-	switch outranked := peer.outranks(self) && isHeir(k, m); {
-	case outranked && peer.Serves:
+	heir, outranked := isHeir(self, k, m), peer.outranks(self)
+	// A caller's word counts only if this node will not call it back.
+	proven := heir && (m.Found() || m.Dialed == "" && m.Wanted != "" && k.Address == "")
+	switch {
+	case outranked && proven && peer.Serves:
 		return refuse(LeftBehind, false, "%s yields to %s after a recovery", self.NodeID, peer.NodeID)
 	case peer.Process == 0: // such an old build stops only if it is told to
 		return refuse(OtherLineage, true, "%s was removed from cluster %s by a recovery; %s%s", peer.NodeID, self.ClusterID, rejoin, onlyCopy)
-	default:
-		refusal := refuse(OtherLineage, false, "%s and %s were parted by a recovery of cluster %s", self.NodeID, peer.NodeID, self.ClusterID)
-		refusal.Outranked = outranked
-		return refusal
 	}
+	refusal := refuse(OtherLineage, outranked && !heir && self.isInUse(peer), "%s and %s were parted by a recovery of cluster %s", self.NodeID, peer.NodeID, self.ClusterID)
+	refusal.Heir, refusal.Outranked = proven, outranked
+	return refusal
 }
 
+func (c Card) isInUse(other Card) bool { return c.Serves && c.hasChanges(other) }
+
 // isHeir reports whether a peer of another lineage is more than a recovered copy of a member, which must end nobody.
-func isHeir(k Knowledge, m Meeting) bool {
-	survivor, row := m.Peer, k.Row
+func isHeir(self Card, k Knowledge, m Meeting) bool {
+	survivor, row, at := m.Peer, k.Row, cmp.Or(m.Dialed, m.Peer.Address)
 	survivor.Stored = survivor.Lineage.From.Index
 	switch {
-	case m.Found(): // where the member belongs, or with all that the member had
-		return m.Dialed == k.Address || row.Disk == survivor.DiskID && !survivor.lacks(k.Mark)
-	case m.Dialed != "" || m.Wanted == "" || k.Address != "":
+	case k.Address == "": // it is no member
+		return k.Alone && !row.Listed || row.Removed && !row.Barred && row.Disk == survivor.DiskID && row.Address == at
+	case k.Address == at:
+		return true
+	case self.isInUse(survivor) && survivor.Lineage.Chosen <= self.Lineage.Chosen: // it may be a drill
 		return false
 	}
-	// This node will not call back, so it has only the caller's word.
-	return k.Alone && !row.Listed || row.Removed && !row.Barred && row.Disk == survivor.DiskID && row.Address == survivor.Address
+	return row.Disk == survivor.DiskID && !survivor.lacks(k.Mark) // it has all that the member had
 }
 
 // yield returns the verdict of a node against itself in favor of another lineage.
 func yield(self, to Card) *Refusal {
-	const split = "a recovery has split cluster %s; %s stops, and the cluster goes on without it on %s. "
-	verdict := refuse(OtherLineage, true, split+"Its log has no change that is missing there; "+rejoin, self.ClusterID, self.NodeID, to.NodeID)
-	if self.hasChanges(to) {
-		verdict = refuse(OtherLineage, true, split+"Its side has the only copy of the changes after log index %d; the last one here is at term %d, index %d. "+
-			"To keep these and give up those of %[3]s, run kgs cluster recover --data-dir DIR --yes --force on this side's node with the newest entry. "+
-			"To keep both, as separate clusters, add --copy. To give these changes up, "+rejoin,
-			self.ClusterID, self.NodeID, to.NodeID, fork(self, to).Index, self.Changed.Term, self.Changed.Index)
-	} else if self.Changed.Index > to.Stored { // the other side lags, or was rolled back to before the fork
-		verdict = refuse(OtherLineage, true, split+"It may have the only copy of the changes after log index %d. To give them up, "+rejoin, self.ClusterID, self.NodeID, to.NodeID, to.Stored)
+	verdict := refuse(OtherLineage, true, "a recovery has split cluster %s; %s stops, and the cluster goes on without it on %s. ", self.ClusterID, self.NodeID, to.NodeID)
+	if verdict.Winner, verdict.Changed = &to.Lineage, self.hasChanges(to); !verdict.Changed {
+		verdict.Text += "It has no change since the split, so " + rejoin +
+			". But if the other side was rolled back, it may have the only copy of earlier ones, which kgs cluster recover --yes --copy keeps"
+		return verdict
 	}
-	verdict.Winner, verdict.Changed = &to.Lineage, self.hasChanges(to)
+	first := ""
+	if self.outranks(to) { // that side does not take this node for a member
+		first = "stop all nodes of that side, and "
+	}
+	verdict.Text += fmt.Sprintf("Its side has the only copy of the changes after log index %d; the last one here is at term %d, index %d. "+
+		"To keep these and give up those of %s, %srun kgs cluster recover --data-dir DIR --yes --force on the node that prints the newest one. "+
+		"To keep both, as separate clusters, add --copy. To give these changes up, %s",
+		fork(self, to).Index, self.Changed.Term, self.Changed.Index, to.NodeID, first, rejoin)
 	return verdict
 }

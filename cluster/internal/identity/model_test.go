@@ -133,7 +133,7 @@ func checkCall(a, b *node) (fault string) {
 			return "a node yields to a side that cannot serve"
 		case ends && a.original && b.original && a.hasMoreThan(b) && b.changed <= int(theirs.From.Index) && theirs.Count == 1 && ours.Count == 0:
 			return "a side with changes yields to a recovery that has none"
-		case ends && a.original && b.original && a.hasMoreThan(b) && !strings.Contains(verdict.Text, "only copy"):
+		case ends && a.original && b.original && a.hasMoreThan(b) && !verdict.Changed && a.changed > int(max(ours.From.Index, theirs.From.Index)):
 			return "a node does not say that it has changes"
 		}
 		return ""
@@ -147,12 +147,8 @@ func checkCall(a, b *node) (fault string) {
 	return ""
 }
 
-// hasMoreThan reports whether the node has a write that the other one lacks. It reports false if clones
-// had forked their logs before any recovery, because no node can see that.
-func (n *node) hasMoreThan(other *node) bool {
-	shared := min(len(n.log), len(other.log), int(fork(n.card(), other.card()).Index))
-	return n.log[:shared] == other.log[:shared] && !strings.HasPrefix(other.log, n.log[:n.changed])
-}
+// hasMoreThan reports whether the node has a write that the other one lacks.
+func (n *node) hasMoreThan(other *node) bool { return !strings.HasPrefix(other.log, n.log[:n.changed]) }
 
 // checkJudge checks one side of a handshake between different ids of one lineage.
 func checkJudge(n, peer *node, m Meeting) (fault string) {

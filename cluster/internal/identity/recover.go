@@ -47,7 +47,11 @@ func (f *File) Recover(r Recovery) error {
 // first burn as many as the other side has, or it would continue with the very keys that the other side has issued.
 func (f *File) RecoveryRounds() int {
 	own := f.Card().Lineage.Count
-	if verdict := f.Verdict(); verdict != nil && verdict.Winner != nil && verdict.Winner.Count > own {
+	switch verdict := f.Verdict(); {
+	case verdict == nil || verdict.Reason != OtherLineage:
+	case verdict.Winner == nil: // older builds did not record it
+		return 2
+	case verdict.Winner.Count > own:
 		return 1 + int(min(verdict.Winner.Count-own, maxAncestors))
 	}
 	return 1

@@ -40,7 +40,8 @@ type Refusal struct {
 	By        string   `json:"by,omitempty"`      // of a verdict: the address of the node that has proved it
 	Winner    *Lineage `json:"winner,omitempty"`  // of a verdict with OtherLineage: the one that goes on
 	Changed   bool     `json:"changed,omitempty"` // and whether this node has changes that it lacks
-	Outranked bool     `json:"-"`                 // with OtherLineage: the judge would yield if the other side served
+	Heir      bool     `json:"-"`                 // with OtherLineage: the peer is no mere copy
+	Outranked bool     `json:"-"`                 // with OtherLineage: by the peer
 	Sure      bool     `json:"-"`                 // the judge would say the same if it had caught up
 	Mark      Mark     `json:"-"`                 // with OldCopy: what the node lacks
 }

@@ -121,7 +121,8 @@ func Concede(self Card, members map[string]string, m Meeting) *Refusal {
 	case ours.Reason == Twin && m.Found() && !m.Peer.Damaged && len(members) != 1:
 		return refuse(Twin, true, "this data directory is a clone: %s runs at its address %s; delete the clone, or make a cluster of its own from it with kgs cluster recover --yes --copy",
 			self.NodeID, m.Dialed)
-	case ours.Reason == LeftBehind:
+	case ours.Reason == LeftBehind,
+		ours.Heir && theirs.Reason == OtherLineage && theirs.Sure && m.Peer.isInUse(self) && len(members) == 1:
 		return yield(self, m.Peer)
 	case ours.Reason == Removed || ours.Reason == Barred || ours.Reason == OldCopy: // it has no say
 	case m.Dialed == "" && members[m.Peer.NodeID] != "" && members[m.Peer.NodeID] != m.Peer.Address:

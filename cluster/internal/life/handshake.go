@@ -16,6 +16,7 @@ func (l *Life) card(f Facts) identity.Card {
 	}
 	c.MemberAt, c.MemberTerm, c.Changed = at.Index, at.Term, l.Roster.Changed()
 	c.Process, c.Stored, c.Committed, c.Serves = l.process, f.Stored, f.Committed, f.HasLeader && f.CaughtUp
+	c.Lineage.Untried = c.Lineage.Untried || c.Lineage.Count > 0 && !c.Serves // so that older builds with a leader go on
 	c.Address, c.Moved = l.Address, l.addresses.detoursFor(f.Members)
 	return c
 }

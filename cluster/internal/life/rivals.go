@@ -12,9 +12,9 @@ import (
 func (l *Life) noteRival(f Facts, m identity.Meeting) {
 	switch {
 	case m.Ours == nil:
-	case m.Ours.Outranked && !f.CaughtUp:
+	case m.Ours.Heir && m.Ours.Outranked && !f.CaughtUp:
 		l.defersUntil.CompareAndSwap(nil, new(time.Now().Add(4*l.Heartbeat+slowly)))
-	case m.Ours.Reason == identity.OtherCluster && m.Dialed == "" && m.Wanted == l.id && m.Peer.HasLog() && len(l.Initial) == 1 && f.Alone:
+	case m.Ours.Reason == identity.OtherCluster && m.Dialed == "" && m.Wanted == l.id && m.Peer.HasLog() && l.isLoneFounder(f):
 		why := fmt.Sprintf("%s at %s expects this node in cluster %s, but it has founded cluster %s; start it with its right data directory, "+
 			"or replace it with an empty one and --join instead of --initial-cluster; the changes that it has accepted exist only here",
 			m.Peer.NodeID, m.Peer.Address, m.Peer.ClusterID, l.File.Name().Cluster)
@@ -23,6 +23,10 @@ func (l *Life) noteRival(f Facts, m identity.Meeting) {
 		}
 		l.disputed.Store(&report{why, time.Now()})
 	}
+}
+
+func (l *Life) isLoneFounder(f Facts) bool {
+	return len(l.Initial) == 1 && f.Alone && l.File.Card().Lineage.Count == 0
 }
 
 // deferToRival gives a side that outranks this one the time for an election. When both start together, the faster

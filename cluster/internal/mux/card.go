@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/kgs-cluster/kgs/cluster/internal/identity"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 	"github.com/kgs-cluster/kgs/cluster/pb"
@@ -24,6 +26,9 @@ func helloOf(c Identity, wanted string) *pb.Hello {
 	for _, l := range c.Ancestors {
 		h.Ancestors = append(h.Ancestors, encodeLineage(l))
 	}
+	if h.Lost = c.Lost; len(h.Lost) > 0 && proto.Size(h) > maxHandshakeSize-2*maxReason { // a refusal must still fit
+		h.Lost = nil
+	}
 	return h
 }
 
@@ -31,7 +36,7 @@ func identityOf(h *pb.Hello) Identity {
 	c := Identity{
 		ClusterID: h.GetClusterId(), NodeID: h.GetNodeId(), DiskID: h.GetDiskId(), MemberAt: h.GetMemberAt(), MemberTerm: h.GetMemberTerm(),
 		Process: h.GetProcess(), Incarnations: h.GetIncarnations(), Stored: h.GetStored(), Committed: h.GetCommitted(), Serves: h.GetHasLeader(),
-		Damaged: h.GetDamaged(), Address: h.GetAddress(), Moved: h.GetMoved(),
+		Damaged: h.GetDamaged(), Address: h.GetAddress(), Moved: h.GetMoved(), Lost: h.GetLost(),
 		Lineage: decodeLineage(h.GetLineage()), Changed: raftlog.Position{Index: h.GetChangeIndex(), Term: h.GetChangeTerm()},
 	}
 	for _, l := range h.GetAncestors() {
