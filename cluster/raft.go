@@ -64,7 +64,9 @@ func (n *Node) startRaft() error {
 	if err != nil {
 		return fmt.Errorf("log: %w", err)
 	}
-	n.transport.Restrict(raftnet.Electorate{Self: c.LocalID, Supports: func(last uint64) bool { return n.roster.Supports(n.dir.ID, last) }})
+	n.transport.Restrict(raftnet.Electorate{Self: c.LocalID, Supports: func(last uint64) bool {
+		return n.roster.Supports(n.dir.ID, len(n.cfg.Join) > 0, last)
+	}})
 	log, started := n.transport.HideSoleVote(log, last)
 	n.raft, err = newRaft(c, timed, log, n.dir.Stable, n.dir.Snapshots, n.delays.Transport(n.transport))
 	if err != nil {

@@ -2,6 +2,8 @@ package membership
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -24,13 +26,15 @@ func TestJoinersDoNotInheritVotes(t *testing.T) {
 					for _, id := range joiners {
 						joinPartly(t, c, id)
 					}
-					for range 2 {
+					for round := range 3 {
 						time.Sleep(2 * time.Second)
 						for _, id := range joiners {
 							if term := harness.Term(t, c.Node(id)); term > harness.Term(t, c.Node("n3")) {
 								t.Fatalf("%s has campaigned in term %d", id, term)
 							}
-							c.Kill(id)
+							if c.Stop(id); round == 1 {
+								os.Remove(filepath.Join(c.Dir(id), "history.json"))
+							}
 							c.Restart(id)
 						}
 					}

@@ -3,6 +3,7 @@ package formation
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -54,6 +55,9 @@ func (r Registrar) registerOnce(ctx context.Context) error {
 		return err
 	}
 	if err := r.ID.Adopt(r.Machine.ClusterID()); err != nil {
+		if errors.Is(err, identity.ErrOtherCluster) {
+			err = fmt.Errorf("%w; if kgs cluster recover --copy was interrupted, repeat it", err)
+		}
 		r.Fail(err)
 		return err
 	}

@@ -90,8 +90,9 @@ func (r *Roster) Row(id string) (Row, error) {
 // Supports reports whether the node with this file may vote for a candidate whose log ends at lastIndex. A member
 // list from before its admission gives it no vote. Its state may be ahead of its log, and know of the admission
 // first. But then a candidate with such a list lacks entries of that state, which no leader may.
-func (r *Roster) Supports(f *File, lastIndex uint64) bool {
-	if f.Followed() {
+// joins says that the settings make it a joiner, in case the file has forgotten that.
+func (r *Roster) Supports(f *File, joins bool, lastIndex uint64) bool {
+	if joins || f.Followed() {
 		if row, err := r.Row(f.Name().Node); err != nil || row.Disk != "" && row.Disk != f.Name().Disk {
 			return false
 		}

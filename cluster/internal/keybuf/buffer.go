@@ -57,8 +57,8 @@ type Buffer struct {
 	available int
 	short     int           // largest request that failed for lack of keys since keys last arrived
 	handedOut uint64        // keys since the last report to the log
-	reportDue bool          // see ReportSoon
 	unsure    uint64        // those of them that possibly nobody received
+	reportDue bool          // see ReportSoon
 	more      chan struct{} // closed when keys arrive or the buffer closes
 	target    int           // number of keys to hold
 	rate      float64       // keys taken per second, smoothed

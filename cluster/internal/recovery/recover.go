@@ -111,7 +111,7 @@ func (s *Stopped) burns(floors fsm.Floors) bool {
 func (s *Stopped) wasJoining() bool {
 	d := s.dir
 	return d.ID != nil && d.ID.Followed() &&
-		(s.members.Servers[0].Suffrage != raft.Voter || !identity.NewRoster(d.DB, d.Machine, d.Logs).Supports(d.ID, s.logEnd))
+		(s.members.Servers[0].Suffrage != raft.Voter || !identity.NewRoster(d.DB, d.Machine, d.Logs).Supports(d.ID, true, s.logEnd))
 }
 
 // DeclareCopy makes Recover give the node a new cluster id, which it returns. The copy and its original then

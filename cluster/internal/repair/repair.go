@@ -146,7 +146,7 @@ func (p *Plan) fill(remains raftlog.Remains, members *members) (complete uint64,
 			continue
 		}
 		for _, c := range commands.Commands {
-			p.Cluster = cmp.Or(p.Cluster, c.GetInitCluster().GetClusterId())
+			p.Cluster = cmp.Or(c.GetRecoverCluster().GetClusterId(), p.Cluster, c.GetInitCluster().GetClusterId())
 			members.read(e.Index, c)
 		}
 		if e.Index == complete+1 {
