@@ -32,8 +32,12 @@ func TestJoinersDoNotInheritVotes(t *testing.T) {
 							if term := harness.Term(t, c.Node(id)); term > harness.Term(t, c.Node("n3")) {
 								t.Fatalf("%s has campaigned in term %d", id, term)
 							}
-							if c.Stop(id); round == 1 {
-								os.Remove(filepath.Join(c.Dir(id), "history.json"))
+							history := filepath.Join(c.Dir(id), "history.json")
+							switch c.Stop(id); round {
+							case 1:
+								mustRename(t, history, history+".lost")
+							case 2:
+								mustRename(t, history+".lost", history)
 							}
 							c.Restart(id)
 						}
@@ -47,6 +51,13 @@ func TestJoinersDoNotInheritVotes(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+func mustRename(t *testing.T, from, to string) {
+	t.Helper()
+	if err := os.Rename(from, to); err != nil {
+		t.Fatal(err)
 	}
 }
 
