@@ -131,22 +131,29 @@ func TestAnAdminChoosesTheSideThatHasStopped(t *testing.T) {
 // The next recovery of the side that goes on would land on the keys of the first one.
 func TestTheKeysOfAnAbandonedSideAreBurned(t *testing.T) {
 	t.Parallel()
-	check.Bubble(t, func(t *testing.T) {
-		c, issued := split(t), harness.NewKeyring(t)
-		issued.Add("n3", harness.List(harness.MustTake(t, c.Run("n3"), 100))...)
-		stopAll(c)
-		runSide(c, majority)
-		c.CheckWrites(t)
-		c.Run("n3")
-		c.WaitFatal(t, "n3", "has the only copy")
-		c.Stop("n3")
-		if _, err := cluster.Rejoin(harness.Patient(t), c.Config("n3")); err != nil {
-			t.Fatal(err)
-		}
-		stopAll(c)
-		harness.Recover(t, c.Config("n1"))
-		issued.Add("n1", harness.List(harness.MustTake(t, c.Run("n1"), 100))...)
-	})
+	for name, removed := range map[string]bool{"it has yielded": false, "it was removed while off": true} {
+		t.Run(name, func(t *testing.T) {
+			check.Bubble(t, func(t *testing.T) {
+				c, issued := split(t), harness.NewKeyring(t)
+				issued.Add("n3", harness.List(harness.MustTake(t, c.Run("n3"), 100))...)
+				stopAll(c)
+				runSide(c, majority)
+				if c.CheckWrites(t); removed {
+					c.Remove(t, "n3")
+				} else {
+					c.Run("n3")
+					c.WaitFatal(t, "n3", "has the only copy")
+					c.Stop("n3")
+				}
+				if _, err := cluster.Rejoin(harness.Patient(t), c.Config("n3")); err != nil {
+					t.Fatal(err)
+				}
+				stopAll(c)
+				harness.Recover(t, c.Config("n1"))
+				issued.Add("n1", harness.List(harness.MustTake(t, c.Run("n1"), 100))...)
+			})
+		})
+	}
 }
 
 // All members of a losing side stop, not only the survivor.

@@ -136,7 +136,7 @@ func yield(self, to Card) *Refusal {
 	}
 	verdict.Text += fmt.Sprintf("Its side has the only copy of the changes after log index %d; the last one here is at term %d, index %d. "+
 		"To keep these and give up those of %s, %srun kgs cluster recover --data-dir DIR --yes --force on the node that prints the newest one. "+
-		"To keep both, as separate clusters, add --copy. To give these changes up, %s",
+		"To keep both as separate clusters, or if this is a drill, add --copy. To give these changes up, %s",
 		fork(self, to).Index, self.Changed.Term, self.Changed.Index, to.NodeID, first, rejoin)
 	return verdict
 }

@@ -120,21 +120,23 @@ func (c *Client) Join(ctx context.Context, _ mux.Identity, r *clusterpb.JoinRequ
 			return nil, err
 		}
 	}
-	if err := c.raiseFloors(ctx, r); err != nil {
-		return nil, err
-	}
+	floors := r.Floors
+	r.Floors = nil // the leader need not raise them too
 	response := &clusterpb.JoinResponse{}
 	err := c.changeAtLeader(ctx, func(ctx context.Context, to forward.Ref, _ bool) error {
 		return to.Change(ctx, peers.MethodJoin, r, response)
 	})
-	return response, err
+	if err != nil {
+		return response, err
+	}
+	return response, c.raiseFloors(ctx, r.Id, floors)
 }
 
-// raiseFloors burns the keys that a joining node has issued apart from this cluster, and takes them off the request.
-func (c *Client) raiseFloors(ctx context.Context, r *clusterpb.JoinRequest) error {
-	for _, floor := range r.Floors {
+// raiseFloors burns the keys that a joining node has issued apart from this cluster.
+func (c *Client) raiseFloors(ctx context.Context, id string, floors []*pb.Floor) error {
+	for _, floor := range floors {
 		_, err := c.Write(ctx, &pb.Command{Op: &pb.Command_UpdateKeyspace{UpdateKeyspace: &pb.UpdateKeyspace{Keyspace: floor.Keyspace, Floor: floor.Position}}})
-		switch what := []any{"node", r.Id, "keyspace", floor.Keyspace, "floor", floor.Position}; {
+		switch what := []any{"node", id, "keyspace", floor.Keyspace, "floor", floor.Position}; {
 		case err == nil:
 			c.Local.cfg.Audit.Info("keys of the other side of a recovery are burned", what...)
 		case errors.Is(err, fsm.ErrKeyspaceNotFound), errors.Is(err, fsm.ErrInvalidKeyspace), errors.Is(err, failure.ErrUpgrade):
@@ -143,7 +145,6 @@ func (c *Client) raiseFloors(ctx context.Context, r *clusterpb.JoinRequest) erro
 			return err
 		}
 	}
-	r.Floors = nil
 	return nil
 }
 

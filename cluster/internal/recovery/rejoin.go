@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -80,8 +81,10 @@ func Rejoin(ctx context.Context, m Member) (join []string, err error) {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	m.Dir.Log.Warn("asking the cluster to replace this node", "reason", damage)
-	floors, err := issuedApart(ctx, m, id)
-	if err != nil {
+	floors, err := issuedApart(ctx, m, id, damage)
+	if isObstacle(err) {
+		return nil, err
+	} else if err != nil {
 		m.Dir.Log.Warn("cannot tell which keys this node has issued apart from the cluster; raise the floors with kgs keyspace update", "reason", err)
 	}
 	if err := askToReplace(ctx, m, id.Name(), next, floors); err != nil {
@@ -113,15 +116,16 @@ func examine(ctx context.Context, m Member, id *identity.File) (damage, err erro
 		return nil, err
 	}
 	damage = readAll(d, id.Name().Replaces != "")
-	for _, other := range []error{fs.ErrPermission, store.ErrVersion, store.ErrLocked, store.ErrUnwritable} {
-		if errors.Is(damage, other) {
-			return nil, damage
-		}
-	}
-	if disk.IsFull(damage) || ctx.Err() != nil {
+	if isObstacle(damage) || ctx.Err() != nil {
 		return nil, errors.Join(damage, ctx.Err())
 	}
 	return damage, nil
+}
+
+// isObstacle reports whether a directory cannot be read for a reason other than damage.
+func isObstacle(err error) bool {
+	others := []error{fs.ErrPermission, store.ErrVersion, store.ErrLocked, store.ErrUnwritable}
+	return disk.IsFull(err) || slices.ContainsFunc(others, func(other error) bool { return errors.Is(err, other) })
 }
 
 // dir returns the unopened directory of an identity that stays open. Its calls return their errors.
@@ -137,10 +141,11 @@ func (m Member) dir(ctx context.Context, id *identity.File) (_ *datadir.Dir, clo
 	}
 }
 
-// issuedApart returns floors above all keys of a node that has served on the losing side of a recovery. The cluster
+// issuedApart returns floors above all keys of a node that may have served on the losing side of a recovery. The cluster
 // would otherwise reach those keys later.
-func issuedApart(ctx context.Context, m Member, id *identity.File) (floors []*pb.Floor, err error) {
-	if verdict := id.Verdict(); verdict == nil || !verdict.Changed {
+func issuedApart(ctx context.Context, m Member, id *identity.File, damage error) (floors []*pb.Floor, err error) {
+	verdict, ok := errors.AsType[*identity.Refusal](damage)
+	if !ok || verdict.Reason != identity.OtherLineage || verdict.Winner != nil && !verdict.Changed {
 		return nil, nil
 	}
 	d, closeDir := m.dir(ctx, id)
@@ -199,6 +204,7 @@ func findRemoval(m Member, own identity.Card) error {
 		met, _ := port.Greet(addr, peers.DialTimeout)
 		if r := met.Theirs; r != nil && r.Sure && r.Reason == identity.Removed {
 			if !met.Peer.Lineage.Same(own.Lineage) {
+				r.Reason = identity.OtherLineage
 				return r.WithCaution()
 			}
 			return r
