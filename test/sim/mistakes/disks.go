@@ -152,6 +152,10 @@ func (a *admin) lostDisks() {
 	}
 	for _, m := range lost {
 		a.remove(m)
+		named := a.those(without(a.members, lost...), func(other *machine) bool { return slices.Contains(m.cfg.Join, other.addr()) })
+		if m.cfg.Join != nil && len(named) == 0 { // an empty node must not join whichever cluster calls it
+			a.joinsOthers(m)
+		}
 	}
 }
 
