@@ -152,11 +152,20 @@ func (a *admin) lostDisks() {
 	}
 	for _, m := range lost {
 		a.remove(m)
-		named := a.those(without(a.members, lost...), func(other *machine) bool { return slices.Contains(m.cfg.Join, other.addr()) })
-		if m.cfg.Join != nil && len(named) == 0 { // an empty node must not join whichever cluster calls it
+		if a.hasOutdatedSettings(m, without(a.members, lost...)) { // an empty node must not guess its cluster
 			a.joinsOthers(m)
 		}
 	}
+}
+
+// hasOutdatedSettings reports whether the settings would join none of the members, or have another id at one's address.
+func (a *admin) hasOutdatedSettings(m *machine, members []*machine) bool {
+	for id, addr := range m.cfg.InitialCluster {
+		if slices.ContainsFunc(a.members, func(other *machine) bool { return other.addr() == addr && other.id() != id }) {
+			return true
+		}
+	}
+	return m.cfg.Join != nil && !slices.ContainsFunc(members, func(other *machine) bool { return slices.Contains(m.cfg.Join, other.addr()) })
 }
 
 // losses are the files and folders that a data directory may lose.
