@@ -13,7 +13,7 @@ import (
 	"github.com/kgs-cluster/kgs/test/harness"
 )
 
-// The lost nodes of a recovery join again with their ids, and lose the leader while they catch up. The member list
+// Removed founders join again with their ids, and lose the leader while they catch up. The member list
 // that they have by then makes them a majority.
 func TestJoinersDoNotInheritVotes(t *testing.T) {
 	t.Parallel()
@@ -22,7 +22,7 @@ func TestJoinersDoNotInheritVotes(t *testing.T) {
 			t.Run(fmt.Sprint(founders, " founders, snapshot ", snapshot), func(t *testing.T) {
 				t.Parallel()
 				check.Bubble(t, func(t *testing.T) {
-					c := recoverAfterALongLog(t, founders, snapshot)
+					c := shrinkAfterALongLog(t, founders, snapshot)
 					for _, id := range joiners {
 						joinPartly(t, c, id)
 					}
@@ -61,8 +61,8 @@ func mustRename(t *testing.T, from, to string) {
 	}
 }
 
-// recoverAfterALongLog returns a cluster of n3 alone. Its snapshot, or the start of its log, lists only the founders.
-func recoverAfterALongLog(t *testing.T, founders int, snapshot bool) *harness.Cluster {
+// shrinkAfterALongLog returns a cluster of n3 alone. Its snapshot, or the start of its log, lists only the founders.
+func shrinkAfterALongLog(t *testing.T, founders int, snapshot bool) *harness.Cluster {
 	c := harness.Start(t, founders, func(cfg *cluster.Config) {
 		cfg.SnapshotInterval, cfg.SnapshotThreshold, cfg.TrailingLogs = time.Hour, 1000, 1
 	})
@@ -78,11 +78,11 @@ func recoverAfterALongLog(t *testing.T, founders int, snapshot bool) *harness.Cl
 		c.RunJoining("n3", nil)
 		c.WaitRole(t, "n3", harness.Voter)
 	}
-	for _, id := range c.Up() {
+	n3 := c.TransferTo(t, "n3")
+	for _, id := range c.Followers("n3") {
+		check.Await(t, "a removal", func() error { return n3.Remove(harness.Patient(t), id, false) })
 		c.Stop(id)
 	}
-	harness.Recover(t, c.Config("n3"))
-	c.Restart("n3")
 	c.CheckWrites(t)
 	return c
 }
