@@ -22,7 +22,7 @@ var unguarded = []bug{
 		edits:   []edit{{"cluster/internal/life/member.go", "		if checked {", "		if checked && false {"}},
 		profile: sim.Mistakes},
 	{name: "recovery-always-wins", words: "a recovery that has served nobody stops a majority that has",
-		edits:   []edit{{"cluster/internal/identity/lineage.go", "	case changed != other.hasChanges(c):\n", "	case a.Count != b.Count && !a.Untried && !b.Untried:\n		return a.Count > b.Count\n	case changed != other.hasChanges(c):\n"}},
+		edits:   []edit{{"cluster/internal/identity/lineage.go", "	case changed != other.hasChanges(c):\n", "	case a.Count != b.Count:\n		return a.Count > b.Count\n	case changed != other.hasChanges(c):\n"}},
 		profile: sim.Mistakes},
 	{name: "joiner-inherits-vote", words: "a node that catches up takes the vote of an earlier member with its id",
 		edits:   []edit{{"cluster/internal/raftnet/joiners.go", "{ t.electorate.Store(&e) }", "{}"}},

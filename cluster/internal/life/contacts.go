@@ -43,9 +43,10 @@ const slowly = time.Second
 // listens for callers.
 func (l *Life) quickly() time.Duration { return min(200*time.Millisecond, l.Heartbeat*3/4) }
 
-// Hurry makes the node greet everybody, and keep at it until a leader that is gone would be missed.
+// Hurry makes the node greet everybody, and keep at it until a leader that is gone would be missed. Raft takes up
+// to three heartbeat timeouts for that.
 func (l *Life) Hurry() {
-	l.hurry.Store(time.Now().Add(2 * l.Heartbeat).UnixNano())
+	l.hurry.Store(time.Now().Add(4 * l.Heartbeat).UnixNano())
 	l.Nudge()
 }
 

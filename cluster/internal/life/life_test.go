@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -315,6 +316,30 @@ func TestAMemberIsDialedWhereItWasFound(t *testing.T) {
 		// n3 still answers at its configured address, so the other one may be a clone's.
 		if n2, n3 := n.Resolve("n2", "n2:1"), n.Resolve("n3", "n3:1"); n2 != "n2:2" || n3 != "n3:1" {
 			n.t.Errorf("it dials %s and %s", n2, n3)
+		}
+	})
+}
+
+// Raft misses a leader after up to three timeouts. An old copy that starts in its place meanwhile may lead alone after
+// one, so it must be called before that.
+func TestALeaderThatHasHungUpIsCalledUntilItIsMissed(t *testing.T) {
+	withMember(t, func(n *fakeNode) {
+		var last atomic.Pointer[time.Time]
+		n.facts.HasLeader, n.facts.CaughtUp = true, true
+		n.Greet = func(target string) (identity.Meeting, error) {
+			if strings.HasPrefix(target, "n2") {
+				last.Store(new(time.Now()))
+			}
+			return n.answerGreeting(target)
+		}
+		n.start()
+		time.Sleep(long)
+		n.set(fakePeer{down: true}, "n2:1")
+		n.Hurry()
+		for range 30 {
+			if time.Sleep(heartbeat / 10); time.Since(*last.Load()) > n.quickly() {
+				n.t.Fatalf("no greeting for %s", time.Since(*last.Load()))
+			}
 		}
 	})
 }
