@@ -3,7 +3,7 @@
 VERSION  ?= $(shell git describe --tags --always --dirty --abbrev=8 2>/dev/null || echo dev)
 DURATION ?= 60s
 FUZZTIME ?= 30s
-SEEDS    ?= 16
+SEEDS    ?= 18
 KILLS    ?= 50
 ARGS     ?=
 REPORT   := $(CURDIR)/bin/report
@@ -148,7 +148,7 @@ bench-check: bench-against ## the same as bench-against
 bench-against: ## this tree against the build of COMMIT (HEAD), in turns; fails if it is a fifth slower; some rows: ONLY=REGEXP
 	export KGS_BENCH_AGAINST='$(or $(COMMIT),HEAD)'; $(BENCH) -run TestAgainst
 
-sim: ## the death of leaders in virtual time: SEEDS (16) runs of 90 virtual seconds
+sim: ## the death of leaders in virtual time: SEEDS (18) runs of 90 virtual seconds
 	KGS_REPORT_DIR=$(REPORT) KGS_SIM_SEEDS=$(SEEDS) go test -vet=off ./test/sim -run TestSim -count=1 -v -timeout 0
 
 # The suites of clusters in one process, and the files with property tests.

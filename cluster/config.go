@@ -59,7 +59,7 @@ type Config struct {
 	// end's own routes.
 	Reserved []string
 
-	Heartbeat time.Duration // a follower that hears nothing for one to two of these starts an election; default DefaultHeartbeat
+	Heartbeat time.Duration // a follower that hears nothing for this long starts an election; default DefaultHeartbeat
 	Election  time.Duration // how long a candidate waits for votes; default DefaultHeartbeat, or the heartbeat if that is longer
 
 	// RemoveDeadAfter is how long a member may be unreachable before the leader removes it, provided that

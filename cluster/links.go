@@ -92,6 +92,9 @@ func (n *Node) Link(ctx context.Context, l Level, key string) (at string, link *
 		if !errors.Is(err, fsm.ErrLinkNotFound) {
 			return at, link, err
 		}
+		if n.health.Leaderless() { // a visitor should not wait in vain
+			return key, nil, ErrNoLeader
+		}
 	}
 	if err := n.reads.CatchUp(ctx); err != nil {
 		return key, nil, err

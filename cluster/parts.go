@@ -14,7 +14,6 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/keyrequests"
 	"github.com/kgs-cluster/kgs/cluster/internal/logsize"
 	"github.com/kgs-cluster/kgs/cluster/internal/membership"
-	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/restores"
 	"github.com/kgs-cluster/kgs/cluster/internal/tokens"
@@ -26,16 +25,13 @@ import (
 
 // assemble creates the parts that need raft, each after those that it uses. None of them runs yet.
 func (n *Node) assemble() {
-	n.peers = peers.NewPoller(peers.Config{
-		Self: raft.ServerID(n.cfg.NodeID), Client: n.client, Servers: n.servers, OwnStatus: n.ownStatus, Unreplicated: n.unreplicated,
-	})
 	n.disks = fulldisk.New(fulldisk.Config{
 		Self: n.cfg.NodeID, Disk: n.dir.Disk, Peers: n.peers, Log: n.log, Transfer: n.transferToAny,
 		IsElected: func() bool { return n.raft.State() == raft.Leader },
 	})
 	n.proposer = propose.New(n.ctx, propose.Config{
 		Node: n.cfg.NodeID, Raft: n.raft, Futures: n.futures, Machine: n.machine,
-		Time: n.clock.EntryTime, Admit: n.disks.Admit, Tracer: n.cfg.Tracer,
+		Time: n.clock.EntryTime, Admit: n.disks.Admit, Network: n.transport, Tracer: n.cfg.Tracer,
 	})
 	n.keys = issuer.New(issuer.Config{
 		Leader: n.lead, Proposer: n.proposer, Machine: n.machine, Disk: n.dir.Disk, Log: n.log,
@@ -50,12 +46,12 @@ func (n *Node) assemble() {
 	n.leaderWrites = &writes.Leader{Node: n.cfg.NodeID, Term: n.lead, Keys: n.keys, Proposer: n.proposer, Machine: n.machine, Now: n.cfg.Now}
 	n.transfers = transfer.New(transfer.Config{
 		Node: n.cfg.NodeID, Term: n.lead, Keys: n.keys, Router: n.leader, Peers: n.peers,
-		Raft: n.raft, Futures: n.futures, Transport: n.transport, Disk: n.dir.Disk, Applies: n.health.Applies, Log: n.log, Spawn: n.spawn,
+		Raft: n.raft, Futures: n.futures, Transport: n.transport, Disk: n.dir.Disk, Health: n.health, Log: n.log, Spawn: n.spawn,
 	})
 	n.failover = failover.New(failover.Config{
 		Node: n.cfg.NodeID, Disconnects: n.disconnects, Router: n.leader, Peers: n.peers, Client: n.client, Dial: n.cfg.Network.Dial,
 		Raft: n.raft, Logs: n.dir.Logs, Log: n.log, AppliedTerm: func() uint64 { return n.dir.DB.Applied().Term },
-		AvoidsLeadership: n.health.AvoidsLeadership, ElectNow: n.transport.ElectNow,
+		AvoidsLeadership: n.health.AvoidsLeadership, Heartbeat: n.cfg.Heartbeat, Transport: n.transport, RoundTrips: &n.transport.RoundTrips,
 	})
 	n.upkeep = &upkeep.Tasks{Leader: n.lead, Apply: n.proposer.Apply, Machine: n.machine, Now: n.cfg.Now}
 	n.members = membership.New(n.ctx, membership.Config{
@@ -92,7 +88,9 @@ func (n *Node) startTasks() {
 	}
 	n.spawn(n.leader.Run)
 	n.spawn(n.failover.Run)
-	n.spawn(n.transfers.ResignWhenStuck)
+	n.spawn(n.transfers.ResignWhenSick)
+	n.spawn(n.links.Run)
+	n.spawn(func(ctx context.Context) { n.health.Run(ctx, n.log) })
 	n.spawn(n.disks.Run)
 	n.spawn(n.watchClock)
 	n.spawn(n.delays.Run)

@@ -56,7 +56,8 @@ func (n *Node) startRaft() error {
 		machine = n.cfg.wrapFSM(machine)
 	}
 	timed := &health.TimedFSM{BatchingFSM: machine}
-	log := n.transport.Log(n.delays.Log(n.dir.Logs), n.progress.FallBehind)
+	writes := &health.TimedLog{LogStore: n.delays.Log(n.dir.Logs)}
+	log := n.transport.Log(writes, n.progress.FallBehind)
 	if n.cfg.wrapLog != nil {
 		log = n.cfg.wrapLog(log)
 	}
@@ -78,17 +79,21 @@ func (n *Node) startRaft() error {
 	n.client = peers.NewClient(n.mux, failure.Decode)
 	n.leader = forward.NewRouter(n.ctx, forward.Config{
 		Node: n.cfg.NodeID, Raft: n.raft, Lease: c.LeaderLeaseTimeout, Local: localLeader{n}, Client: n.client, Tracer: n.cfg.Tracer,
+		RoundTrips: &n.transport.RoundTrips,
 	})
 	n.reads = reads.New(n.ctx, reads.Config{
 		Node: n.cfg.NodeID, Started: n.started, Heartbeat: n.cfg.Heartbeat,
 		Machine: n.machine, Raft: n.raft, Futures: n.futures, Logs: n.dir.Logs, Transport: n.transport, Servers: n.servers,
 		Leader: n.lead, Router: n.leader, Progress: n.progress,
 	}, n.clock.StateAge(n.machine))
+	n.peers = peers.NewPoller(peers.Config{
+		Self: raft.ServerID(n.cfg.NodeID), Client: n.client, Servers: n.servers, OwnStatus: n.ownStatus, Unreplicated: n.unreplicated,
+	})
+	n.links = &health.Links{Self: c.LocalID, Peers: n.peers, Client: n.client, Router: n.leader, Transport: n.transport}
 	n.health = &health.Monitor{
 		Node: n.cfg.NodeID, Heartbeat: n.cfg.Heartbeat, Dir: n.dir, Disk: n.dir.Disk, Machine: n.machine, Clock: n.clock,
 		Applies: timed, Reads: n.reads, Progress: n.progress, Outside: n.life.Outside, Disputed: n.life.Disputed, Stopping: n.stopping.Load,
-		Leader: func() string { return n.leader.Current().ID },
-		Lag:    func() int64 { return int64(n.raft.CommitIndex()) - int64(n.raft.AppliedIndex()) },
+		Writes: writes, Raft: n.raft, Links: n.links, Leader: func() string { return n.leader.Current().ID },
 	}
 	n.transport.Attach(n.raft, n.dir.Logs, n.dir.Snapshots, n.log, raftnet.Hooks{
 		AvoidsLeadership: n.health.AvoidsLeadership, KnowsCommitted: n.lead.ServesIn, Appended: n.reads.ObserveAppend, Follower: n.life.Follower,

@@ -26,13 +26,13 @@ func (n *Node) Status(ctx context.Context) (Status, error) {
 		return Status{}, err
 	}
 	status.Nodes = make([]NodeStatus, len(members))
-	for i, m := range members {
-		status.Nodes[i] = n.nodeStatus(m, leader.ID)
+	for i, problem := range peers.Problems(members, leader.ID) {
+		status.Nodes[i] = n.nodeStatus(members[i], problem, leader.ID)
 	}
 	return status, nil
 }
 
-func (n *Node) nodeStatus(m peers.Member, leader string) NodeStatus {
+func (n *Node) nodeStatus(m peers.Member, problem error, leader string) NodeStatus {
 	ns := NodeStatus{ID: string(m.ID), Role: RoleFollower, Cluster: string(m.Address), Healthy: true}
 	switch {
 	case m.Suffrage != raft.Voter:
@@ -43,8 +43,8 @@ func (n *Node) nodeStatus(m peers.Member, leader string) NodeStatus {
 	if row, err := n.machine.Node(ns.ID); err == nil && row != nil {
 		ns.HTTP = row.Http
 	}
-	if err := m.Problem(); err != nil {
-		ns.Healthy, ns.Problem = false, err.Error()
+	if problem != nil {
+		ns.Healthy, ns.Problem = false, problem.Error()
 	}
 	if m.Err != nil {
 		return ns
@@ -61,6 +61,7 @@ func (n *Node) nodeStatus(m peers.Member, leader string) NodeStatus {
 // unreplicated returns why raft cannot send entries to a member now, or nil.
 func (n *Node) unreplicated(id raft.ServerID) error {
 	switch {
+	case n.raft.State() != raft.Leader: // what it knew as the leader is outdated
 	case n.transport.SendsSnapshot(id):
 		return errors.New("it is being sent the whole state")
 	case n.transport.IsAway(id, n.raft.CurrentTerm()):
@@ -80,7 +81,7 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 		Applied: n.machine.Applied(), LastLog: n.raft.LastIndex(),
 		Http: n.cfg.HTTPAdvertise, LastContactMs: n.reads.Silence().Milliseconds(),
 		Version: n.cfg.Version, Commands: n.cfg.commands, RequiresTokens: n.cfg.AdminToken != nil, Leading: leading,
-		Clock: n.clock.Own().UnixMilli(), Restore: n.restores.Status(),
+		Clock: n.clock.Own().UnixMilli(), Restore: n.restores.Status(), UptimeMs: time.Since(n.started).Milliseconds(),
 	}
 	n.health.Report(s)
 	if leading {

@@ -11,12 +11,15 @@ import (
 // VisitLink counts a visit to a link with a limit of visits, or returns an error if the limit is reached.
 // The limit is exact, because the log decides.
 func (n *Node) VisitLink(ctx context.Context, key string) Outcome {
-	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_VisitLink{VisitLink: &pb.VisitLink{Key: key}}})
+	return n.VisitUnlocked(ctx, key, "")
 }
 
 // VisitUnlocked is VisitLink for a visitor who has entered the password with this hash. If the link in the outcome
 // has another hash, the visit was not counted, and the visitor must not be redirected.
 func (n *Node) VisitUnlocked(ctx context.Context, key, passwordHash string) Outcome {
+	if n.health.Leaderless() { // a visitor should not wait in vain
+		return Outcome{Err: ErrNoLeader}
+	}
 	return n.mutate(ctx, nil, &pb.Command{Op: &pb.Command_VisitLink{VisitLink: &pb.VisitLink{Key: key, PasswordHash: passwordHash}}})
 }
 

@@ -571,7 +571,7 @@ func (x *ReadIndexResponse) GetIndex() uint64 {
 	return 0
 }
 
-// GoneRequest asks whether the process of a leader has ended.
+// GoneRequest asks whether a leader has died or fallen silent.
 type GoneRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Leader        string                 `protobuf:"bytes,1,opt,name=leader,proto3" json:"leader,omitempty"`
@@ -740,7 +740,8 @@ type StatusResponse struct {
 	Version        string          `protobuf:"bytes,12,opt,name=version,proto3" json:"version,omitempty"`
 	Leading        bool            `protobuf:"varint,13,opt,name=leading,proto3" json:"leading,omitempty"`
 	Buffers        []*BufferStatus `protobuf:"bytes,14,rep,name=buffers,proto3" json:"buffers,omitempty"`
-	Fault          string          `protobuf:"bytes,15,opt,name=fault,proto3" json:"fault,omitempty"`
+	// What is wrong with the node itself.
+	Fault string `protobuf:"bytes,15,opt,name=fault,proto3" json:"fault,omitempty"`
 	// How full the node's disk is, when that is too full for commands.
 	DiskFull string `protobuf:"bytes,16,opt,name=disk_full,json=diskFull,proto3" json:"disk_full,omitempty"`
 	// Newest version of the log's commands that the node knows; 0 is 1.
@@ -751,6 +752,13 @@ type StatusResponse struct {
 	Stopping bool `protobuf:"varint,19,opt,name=stopping,proto3" json:"stopping,omitempty"`
 	// The node is set to require tokens.
 	RequiresTokens bool `protobuf:"varint,20,opt,name=requires_tokens,json=requiresTokens,proto3" json:"requires_tokens,omitempty"`
+	// Why the node makes no progress. The cause may lie with the network or the leader.
+	Stall string `protobuf:"bytes,21,opt,name=stall,proto3" json:"stall,omitempty"`
+	// The voters that do not answer its calls.
+	CannotCall []string `protobuf:"bytes,22,rep,name=cannot_call,json=cannotCall,proto3" json:"cannot_call,omitempty"`
+	// How long a write to its log takes.
+	WriteMs  *int64 `protobuf:"varint,23,opt,name=write_ms,json=writeMs,proto3,oneof" json:"write_ms,omitempty"`
+	UptimeMs int64  `protobuf:"varint,24,opt,name=uptime_ms,json=uptimeMs,proto3" json:"uptime_ms,omitempty"`
 	// Unset if the node knows of no running restore job.
 	Restore       *RestoreStatus `protobuf:"bytes,60,opt,name=restore,proto3" json:"restore,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -925,6 +933,34 @@ func (x *StatusResponse) GetRequiresTokens() bool {
 		return x.RequiresTokens
 	}
 	return false
+}
+
+func (x *StatusResponse) GetStall() string {
+	if x != nil {
+		return x.Stall
+	}
+	return ""
+}
+
+func (x *StatusResponse) GetCannotCall() []string {
+	if x != nil {
+		return x.CannotCall
+	}
+	return nil
+}
+
+func (x *StatusResponse) GetWriteMs() int64 {
+	if x != nil && x.WriteMs != nil {
+		return *x.WriteMs
+	}
+	return 0
+}
+
+func (x *StatusResponse) GetUptimeMs() int64 {
+	if x != nil {
+		return x.UptimeMs
+	}
+	return 0
 }
 
 func (x *StatusResponse) GetRestore() *RestoreStatus {
@@ -1446,7 +1482,7 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\tlast_term\x18\x02 \x01(\x04R\blastTerm\x12\x19\n" +
 	"\blast_log\x18\x03 \x01(\x04R\alastLog\x12\x10\n" +
 	"\x03fit\x18\x04 \x01(\bR\x03fit\"\x0f\n" +
-	"\rStatusRequest\"\x89\x05\n" +
+	"\rStatusRequest\"\x8a\x06\n" +
 	"\x0eStatusResponse\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04disk\x18\x02 \x01(\tR\x04disk\x12\x1d\n" +
@@ -1469,8 +1505,14 @@ const file_cluster_pb_rpc_proto_rawDesc = "" +
 	"\bcommands\x18\x11 \x01(\rR\bcommands\x12\x14\n" +
 	"\x05clock\x18\x12 \x01(\x03R\x05clock\x12\x1a\n" +
 	"\bstopping\x18\x13 \x01(\bR\bstopping\x12'\n" +
-	"\x0frequires_tokens\x18\x14 \x01(\bR\x0erequiresTokens\x127\n" +
-	"\arestore\x18< \x01(\v2\x1d.kgs.cluster.v1.RestoreStatusR\arestore\"\x87\x01\n" +
+	"\x0frequires_tokens\x18\x14 \x01(\bR\x0erequiresTokens\x12\x14\n" +
+	"\x05stall\x18\x15 \x01(\tR\x05stall\x12\x1f\n" +
+	"\vcannot_call\x18\x16 \x03(\tR\n" +
+	"cannotCall\x12\x1e\n" +
+	"\bwrite_ms\x18\x17 \x01(\x03H\x00R\awriteMs\x88\x01\x01\x12\x1b\n" +
+	"\tuptime_ms\x18\x18 \x01(\x03R\buptimeMs\x127\n" +
+	"\arestore\x18< \x01(\v2\x1d.kgs.cluster.v1.RestoreStatusR\arestoreB\v\n" +
+	"\t_write_ms\"\x87\x01\n" +
 	"\rRestoreStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
 	"\tattending\x18\x02 \x01(\bR\tattending\x12\x14\n" +
@@ -1567,6 +1609,7 @@ func file_cluster_pb_rpc_proto_init() {
 	if File_cluster_pb_rpc_proto != nil {
 		return
 	}
+	file_cluster_pb_rpc_proto_msgTypes[13].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

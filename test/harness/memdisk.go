@@ -2,6 +2,8 @@ package harness
 
 import (
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
@@ -14,6 +16,8 @@ import (
 type MemDisk struct {
 	FS  vfs.FS
 	Log *raft.InmemStore
+
+	slow atomic.Int64
 
 	mu   sync.Mutex
 	free chan struct{} // closed while writes to the log are not blocked
@@ -34,7 +38,11 @@ func (d *MemDisk) Hang() (release func()) {
 	return func() { close(free) }
 }
 
+// Slow makes each write to the log take this long.
+func (d *MemDisk) Slow(each time.Duration) { d.slow.Store(int64(each)) }
+
 func (d *MemDisk) wait() {
+	time.Sleep(time.Duration(d.slow.Load()))
 	d.mu.Lock()
 	free := d.free
 	d.mu.Unlock()

@@ -190,7 +190,7 @@ func TestADeadLeaderIsSucceededOnce(t *testing.T) {
 			harness.MemDisks{}.Tune(cfg)
 			cfg.Heartbeat, cfg.Election = silence, silence
 			cfg.Logger = hclog.New(&hclog.LoggerOptions{Output: writerFunc(func(line []byte) (int, error) {
-				if bytes.Contains(line, []byte("standing for election")) {
+				if bytes.Contains(line, []byte("is gone: starting an election")) {
 					stood.Add(1)
 				}
 				return len(line), nil

@@ -11,6 +11,7 @@
 //   - A cut link loses packets: neither data nor the end of a connection arrives, and dials time out. When the
 //     link is healed, data written in the meantime arrives, because TCP would retransmit it. A dial needs both
 //     directions.
+//   - A closed port and a wrong MTU are cuts for some connections only.
 //   - A delayed link delivers data in order, each byte after the delay.
 //   - A limited link delivers packet by packet, at the same rate for each connection.
 //   - A lossy link holds up a connection for 200 ms for each lost packet, while others overtake it.

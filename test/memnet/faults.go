@@ -20,13 +20,22 @@ func (n *Net) HealBoth(a, b string) {
 	n.Heal(b, a)
 }
 
-// HealAll undoes all cuts, delays, limits and losses. Nodes that are down stay down.
+// HealAll undoes all faults of links. Nodes that are down stay down.
 func (n *Net) HealAll() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, way := range n.links {
-		way.set(func(l *link) { l.cut, l.delay, l.rate, l.loss = false, 0, 0, 0 })
+		way.set(func(l *link) { l.cut, l.closed, l.mtu, l.delay, l.rate, l.loss = false, false, 0, 0, 0, 0 })
 	}
+}
+
+// ClosePort drops what one node sends to the port of another, like a firewall. Connections that the other one has
+// dialed still work.
+func (n *Net) ClosePort(from, to string) { n.change(from, to, func(l *link) { l.closed = true }) }
+
+// DropLarge makes a connection hang at its first write that fills a packet, like a wrong MTU.
+func (n *Net) DropLarge(from, to string) {
+	n.change(from, to, func(l *link) { l.mtu = packetSize - 1 })
 }
 
 // Delay sets the delay for data written from now on.

@@ -10,6 +10,8 @@ import (
 type link struct {
 	mu      sync.Mutex
 	cut     bool
+	closed  bool // for the connections that are dialed in this direction
+	mtu     int  // a longer write never arrives; 0: no limit
 	delay   time.Duration
 	rate    int           // bytes per second of each connection; 0: no limit
 	loss    float64       // chance that a packet has to be sent again
@@ -25,6 +27,13 @@ func (l *link) state() (cut bool, delay time.Duration, changed <-chan struct{}) 
 	return l.cut, l.delay, l.changed
 }
 
+// drops reports whether a firewall or the MTU stops that many bytes. calls is whether the sender has dialed.
+func (l *link) drops(calls bool, bytes int) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return calls && l.closed || l.mtu > 0 && bytes > l.mtu
+}
+
 func (l *link) set(change func(*link)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -34,10 +43,10 @@ func (l *link) set(change func(*link)) {
 }
 
 // pass waits as long as a packet takes. It returns false if the packet does not arrive before the timeout.
-func (l *link) pass(timeout <-chan time.Time) bool {
+func (l *link) pass(calls bool, timeout <-chan time.Time) bool {
 	for {
 		cut, delay, changed := l.state()
-		if !cut && delay == 0 {
+		if cut = cut || l.drops(calls, 0); !cut && delay == 0 {
 			return true
 		}
 		var arrival <-chan time.Time

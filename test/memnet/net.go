@@ -62,7 +62,7 @@ func (h *Host) Dial(addr string, timeout time.Duration) (net.Conn, error) {
 		return nil, err
 	}
 	for _, way := range []*link{out, back} {
-		if !way.pass(timer.C) {
+		if !way.pass(way == out, timer.C) {
 			return nil, opError("dial", addr, os.ErrDeadlineExceeded)
 		}
 	}
@@ -90,6 +90,7 @@ func (n *Net) connect(from *Host, l *listener, out, back *link) (net.Conn, error
 		return nil, opError("dial", string(l.addr), syscall.ECONNREFUSED)
 	}
 	there, here := newStream(out), newStream(back)
+	there.calls = true
 	near := &conn{net: n, owner: from, in: here, out: there, local: address(from.id), remote: l.addr}
 	far := &conn{net: n, owner: l.host, in: there, out: here, local: l.addr, remote: address(from.id)}
 	near.peer, far.peer = far, near

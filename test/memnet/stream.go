@@ -14,7 +14,8 @@ const window = 256 << 10
 
 // stream is one direction of a connection.
 type stream struct {
-	link *link
+	link  *link
+	calls bool // from the end that has dialed
 
 	mu       sync.Mutex
 	changed  chan struct{} // closed at the next change; nil if nobody waits for one
@@ -78,7 +79,7 @@ func (s *stream) tryRead(p []byte) (n int, wait func(), err error) {
 		return 0, nil, os.ErrDeadlineExceeded
 	}
 	wake := s.readBy
-	if len(s.queue) > 0 && !cut {
+	if len(s.queue) > 0 && !cut && !s.link.drops(s.calls, len(s.queue[0].data)) {
 		head := &s.queue[0]
 		switch {
 		case now.Before(head.at):

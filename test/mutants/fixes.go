@@ -63,7 +63,7 @@ var fixes = []bug{
 		edits: []edit{{"cluster/internal/raftnet/transport.go", "; ok && t.receiver.Load() != nil {", "; ok && t.receiver.Load() != nil && false {"}},
 		pkg:   "./test/storage", run: "TestP9_ALeaderFallsSilentWhileItSendsItsState", profile: "one failure at a time"},
 	{name: "torn-log-sent", words: "a deposed leader sends entries of a later one behind an entry of its own",
-		edits: []edit{{"cluster/internal/raftnet/transport.go", "leads != nil && !(*leads)(args.Term) {", "leads != nil && false {"}},
+		edits: []edit{{"cluster/internal/raftnet/append.go", "leads != nil && !(*leads)(args.Term) {", "leads != nil && false {"}},
 		pkg:   "./cluster/internal/raftnet", run: "TestRaftDeposedLeaderSendsNoTornLog", profile: "lulls"},
 	{name: "half-a-vote", words: "a vote that a crash interrupts counts for another candidate",
 		edits: []edit{

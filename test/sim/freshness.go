@@ -48,12 +48,17 @@ func (w *world) judgeAgeAt(p *process, now, age time.Duration) {
 		due = w.acks[n-1]
 	}
 	w.mu.Unlock()
-	if p.node.Machine().Applied() >= due.index || slices.ContainsFunc(p.node.Ready(), func(c cluster.Check) bool { return c.Starting }) {
+	if p.node.Machine().Applied() >= due.index || slices.ContainsFunc(p.node.Ready(), hasNeverCaughtUp) {
 		return
 	}
 	if applied := p.node.Machine().Applied(); applied < due.index { // again, because it may just have caught up
 		w.violate("age", "%s is at index %d and states an age of %s; index %d was acknowledged %s earlier", p.member.id, applied, age, due.index, now-due.at)
 	}
+}
+
+// hasNeverCaughtUp: the node still waits for that, or remarks that it has found no majority.
+func hasNeverCaughtUp(c cluster.Check) bool {
+	return c.Starting || c.Name == "caught-up" && c.Remark != ""
 }
 
 // settlesWithin is how long after its start a node holds local reads back if it has not caught up.

@@ -27,6 +27,9 @@ func (n *nemesis) run() {
 	for _, f := range n.w.plan.profile.faults {
 		total += f.weight
 	}
+	if n.w.plan.profile.apart {
+		n.begin(apart)
+	}
 	for n.w.now() < n.w.plan.length && !n.w.violated() {
 		if n.w.plan.profile.calm && !n.settle() {
 			return

@@ -37,6 +37,7 @@ type profile struct {
 	// graceful: no fault kills or cuts anything. Then no key may be lost either.
 	graceful bool
 	overlap  bool  // a fault may begin before the last one has ended
+	apart    bool  // all links have a delay
 	restores bool  // of backups: each burns keys, so the key space is a large one
 	quiet    bool  // snapshots are few, so that states on disk are old
 	busy     bool  // snapshots are frequent, so that a node that was away needs one
@@ -74,7 +75,7 @@ func newPlan(seed uint64, length time.Duration) plan {
 	random := rand.New(rand.NewPCG(seed, 0))
 	p := plan{seed: seed, profile: profiles[seed%uint64(len(profiles))], nodes: 3, clients: 6, length: length,
 		space: keyspace.Space{Alphabet: keyspace.Base62, Length: 6}, snapshotEach: 1 << 20, trailing: 1 << 20}
-	if p.profile.graceful { // the moments in which it can go wrong are short
+	if p.profile.graceful || p.profile.apart { // the moments in which it can go wrong are short
 		p.clients = 20
 	}
 	if random.IntN(4) == 0 {

@@ -2,16 +2,19 @@ package await
 
 import (
 	"context"
+	"sync/atomic"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
-// Batcher combines the items that arrive while earlier batches are in flight. It has no timer: when
-// idle, it sends an item immediately, and under load the batches grow by themselves.
+// Batcher combines the items that arrive while earlier batches are in flight. When idle, it sends an
+// item immediately, and under load the batches grow by themselves.
 type Batcher[T any] struct {
 	queue   chan T
-	slots   chan struct{} // one per batch in flight, and one for the next
+	flying  atomic.Int32 // batches in flight
+	sent    time.Time    // when the last one left
 	limits  Limits
 	size    func(T) (count, bytes int)
 	flush   func(batch []T, done func())
@@ -28,13 +31,15 @@ type Limits struct {
 	// OnlyFull sends a batch while others are in flight only if it is full. Otherwise many small batches take the
 	// place of a few large ones, although the cost of a batch hardly depends on its size.
 	OnlyFull bool
+	// Gap lets up to pace.MaxOverlap more batches leave, if nodes are far apart; see pace.Gap. It may be nil.
+	Gap func() time.Duration
 }
 
 // NewBatcher starts a batcher that ends with ctx. Items that are still queued then are not answered, so their
 // callers need deadlines. flush must call its second argument once the batch is answered.
 func NewBatcher[T any](ctx context.Context, limits Limits, size func(T) (int, int), flush func([]T, func())) *Batcher[T] {
 	b := &Batcher[T]{
-		queue: make(chan T, limits.Queued), slots: make(chan struct{}, limits.InFlight),
+		queue:  make(chan T, limits.Queued),
 		limits: limits, size: size, flush: flush,
 		stopped: make(chan struct{}), ended: make(chan struct{}, 1),
 	}
@@ -66,10 +71,15 @@ func (b *Batcher[T]) run(ctx context.Context) {
 	defer close(b.stopped)
 	var left *T // taken from the queue, but too much for the last batch
 	for {
-		select {
-		case b.slots <- struct{}{}:
-		case <-ctx.Done():
-			return
+		overlaps := false
+		for !overlaps && int(b.flying.Load()) >= b.limits.InFlight {
+			select {
+			case <-b.ended:
+			case <-b.gapEnd():
+				overlaps = true
+			case <-ctx.Done():
+				return
+			}
 		}
 		batch, count, bytes := []T(nil), 0, 0
 		take := func(item T) bool {
@@ -93,6 +103,10 @@ func (b *Batcher[T]) run(ctx context.Context) {
 				return
 			}
 		}
+		var gapEnd <-chan time.Time
+		if b.limits.OnlyFull && b.flying.Load() > 0 {
+			gapEnd = b.gapEnd()
+		}
 		for more := true; more; {
 			select {
 			case item := <-b.queue:
@@ -100,23 +114,37 @@ func (b *Batcher[T]) run(ctx context.Context) {
 				continue
 			default:
 			}
-			if !b.limits.OnlyFull || len(b.slots) == 1 || count >= b.limits.Count || bytes >= b.limits.Bytes {
+			if !b.limits.OnlyFull || overlaps || b.flying.Load() == 0 || count >= b.limits.Count || bytes >= b.limits.Bytes {
 				break
 			}
 			select {
 			case item := <-b.queue:
 				more = take(item)
 			case <-b.ended:
+			case <-gapEnd:
+				overlaps = true
 			case <-ctx.Done():
 				more = false
 			}
 		}
+		b.flying.Add(1)
+		b.sent = time.Now()
 		b.flush(batch, b.end)
 	}
 }
 
+// gapEnd fires when the next batch may overlap those in flight. It is nil if the batch must wait for an answer.
+func (b *Batcher[T]) gapEnd() <-chan time.Time {
+	if b.limits.Gap != nil && int(b.flying.Load()) < b.limits.InFlight+pace.MaxOverlap {
+		if gap := b.limits.Gap(); gap > 0 {
+			return time.After(gap - time.Since(b.sent))
+		}
+	}
+	return nil
+}
+
 // end makes room for another batch.
 func (b *Batcher[T]) end() {
-	<-b.slots
+	b.flying.Add(-1)
 	pace.Wake(b.ended)
 }

@@ -3,14 +3,22 @@ package await
 import (
 	"context"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
 // Rounds lets all waiting readers share one answer. A reader joins the next round, not the current one,
 // so that its answer is not older than its question. etcd's LinearizableReadLoop does the same. The zero
 // value is ready to use.
 type Rounds struct {
+	// Gap lets rounds overlap if nodes are far apart; see pace.Gap. It may be nil.
+	Gap func() time.Duration
+
+	overlapping atomic.Int32
+
 	mu      sync.Mutex
 	next    *round
 	running bool
@@ -54,7 +62,28 @@ func (r *Rounds) run(ask func() (uint64, error)) {
 			return
 		}
 		r.mu.Unlock()
+		r.begin(current, ask)
+	}
+}
+
+// begin begins a round, and returns when the next one may begin.
+func (r *Rounds) begin(current *round, ask func() (uint64, error)) {
+	var gap time.Duration
+	if r.overlapping.Add(1) <= pace.MaxOverlap && r.Gap != nil {
+		gap = r.Gap()
+	}
+	finish := func() {
 		current.index, current.err = ask()
+		r.overlapping.Add(-1)
 		close(current.done)
+	}
+	if gap == 0 {
+		finish()
+		return
+	}
+	go finish()
+	select {
+	case <-current.done:
+	case <-time.After(gap):
 	}
 }

@@ -1,14 +1,13 @@
-// Package failover starts an election as soon as the leader's process has died. It remembers closed connections
-// and the result of its last probe, and only reads the log.
+// Package failover starts one election as soon as the leader is gone. It remembers closed connections and the result
+// of its last probe, and only reads the log.
 //
-// A process that dies closes its connections and its port. A stalled machine or a lossy network closes
-// neither. So followers can use a long timeout for a silent leader, and still replace a dead one
-// immediately.
+// A process that dies closes its connections and its port, so followers replace it immediately. A machine that
+// vanishes closes neither, and looks like one that has stalled. It counts as gone after one heartbeat timeout of
+// silence. Raft alone would take up to three, and wait for the slowest follower.
 //
-// When the leader's connection closes, a follower probes the leader's port and asks the other voters to do
-// the same. It starts an election only if a majority of all voters finds the leader gone, so a firewall
-// between two nodes cannot depose a healthy leader. The voter with the longest log goes first. The others
-// follow in turn if it does not win.
+// A follower with either kind of evidence asks the other voters. It starts an election only if a majority of all voters
+// finds the leader gone, so a firewall between two nodes cannot depose a healthy leader. The voter with the longest
+// log goes first. The others follow in turn if it does not win.
 package failover
 
 import (
@@ -31,45 +30,33 @@ import (
 	clusterpb "github.com/kgs-cluster/kgs/cluster/pb"
 )
 
+// The waits grow with the round trip between the voters; see Detector.wait.
 const (
-	probeTimeout  = 200 * time.Millisecond // how long to probe the leader's port
-	probeRetry    = 5 * time.Millisecond
+	probeTimeout  = 200 * time.Millisecond // how long to look for evidence
 	askTimeout    = 2 * probeTimeout       // how long to wait for the other voters' probes
 	stragglerWait = 20 * time.Millisecond  // how long to wait for more answers once a majority agrees
 	turnDelay     = 100 * time.Millisecond // delay between two candidates
-	evidenceAge   = 5 * time.Second        // how long a closed connection counts as evidence
 )
 
-// Disconnects records when each peer last closed a connection. Create it with NewDisconnects.
-type Disconnects struct {
-	wake chan struct{}
-	mu   sync.Mutex
-	last map[string]time.Time
-}
+const (
+	probeRetry  = 5 * time.Millisecond
+	evidenceAge = 5 * time.Second // how long a closed connection counts as evidence
+	silentTries = 3               // heartbeat timeouts, after which raft's own timers have taken over
+)
 
-// NewDisconnects returns an empty record.
-func NewDisconnects() *Disconnects {
-	return &Disconnects{wake: make(chan struct{}, 1), last: map[string]time.Time{}}
-}
-
-// Note records that the node with this id has closed a connection.
-func (c *Disconnects) Note(id string) {
-	c.mu.Lock()
-	c.last[id] = time.Now()
-	c.mu.Unlock()
-	pace.Wake(c.wake)
-}
-
-func (c *Disconnects) recently(id string) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return time.Since(c.last[id]) < evidenceAge
+// Transport is raft's transport. Package raftnet documents the methods.
+type Transport interface {
+	Silence() time.Duration
+	ElectNow(context.Context) bool
 }
 
 // Config is what a Detector needs of its node.
 type Config struct {
-	Node        string // its id
+	Node        string        // its id
+	Heartbeat   time.Duration // raft's heartbeat timeout
 	Disconnects *Disconnects
+	Transport   Transport
+	RoundTrips  *pace.RoundTrips // may be nil
 	Router      *forward.Router
 	Peers       *peers.Poller
 	Client      *rpc.Client
@@ -78,16 +65,16 @@ type Config struct {
 	Logs        raft.LogStore
 	Log         hclog.Logger
 
-	AppliedTerm      func() uint64              // of the last entry in the state
-	AvoidsLeadership func() bool                // whether another node should be elected if possible
-	ElectNow         func(context.Context) bool // starts an election, and reports whether it did
+	AppliedTerm      func() uint64 // of the last entry in the state
+	AvoidsLeadership func() bool   // whether another node should be elected if possible
 }
 
-// Detector finds out, together with the other voters, whether the leader has died.
+// Detector finds out, together with the other voters, whether the leader is gone.
 type Detector struct {
 	cfg Config
 
 	mu   sync.Mutex
+	dial *portProbe              // in progress, or nil
 	said *clusterpb.GoneResponse // the last verdict that the leader is gone, with its term and time
 	term uint64
 	at   time.Time
@@ -96,43 +83,55 @@ type Detector struct {
 // New returns the detector of a node.
 func New(cfg Config) *Detector { return &Detector{cfg: cfg} }
 
-// Run checks whether the leader has died whenever it closes a connection.
+// Run checks whether the leader is gone whenever it closes a connection or falls silent.
 func (d *Detector) Run(ctx context.Context) {
 	stood := uint64(0) // the last term handled: a dying leader closes several connections
 	for {
+		closed := false
 		select {
 		case <-d.cfg.Disconnects.wake:
-			leader := d.cfg.Router.Current()
-			if leader.Term > stood && leader.ID != d.cfg.Node && d.cfg.Disconnects.recently(leader.ID) && d.isGone(ctx, leader) && d.campaign(ctx, leader) {
-				stood = leader.Term
-			}
+			closed = true
+		case <-time.After(d.nextLook()):
 		case <-ctx.Done():
 			return
+		}
+		leader, ok := d.leader()
+		if ok && leader.Term > stood && (closed && d.cfg.Disconnects.recently(leader.ID) || d.isSilent()) && d.campaign(ctx, leader) {
+			stood = leader.Term
 		}
 	}
 }
 
-// isGone reports whether the leader's process has ended. The leader must have closed a connection to this
-// node. In addition, its port must refuse connections, or belong to a restarted process that does not
-// lead. The port alone is no proof: a firewall or a DNS failure blocks new connections while the existing
-// ones keep working.
-func (d *Detector) isGone(ctx context.Context, leader forward.Ref) bool {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	for ; ctx.Err() == nil; await.Sleep(ctx, probeRetry) {
-		if !d.cfg.Disconnects.recently(leader.ID) { // no connection has closed yet
-			continue
-		}
-		conn, err := d.cfg.Dial(leader.Addr, probeTimeout)
-		if err != nil {
-			return true // a timeout counts too: a container's address vanishes with its process
-		}
-		conn.Close()
-		if status, err := d.cfg.Peers.StatusAt(ctx, mux.At(leader.ID, leader.Addr)); err == nil {
-			return !status.Leading && status.Leader != leader.ID
-		}
+// nextLook returns how soon the leader may have been silent for too long, or other voters may agree that it has.
+func (d *Detector) nextLook() time.Duration {
+	if left := d.cfg.Heartbeat - d.cfg.Transport.Silence(); left > 0 {
+		return left
 	}
-	return false
+	if d.isSilent() {
+		return d.cfg.Heartbeat / 10
+	}
+	return d.cfg.Heartbeat
+}
+
+// leader returns the other node that leads the current term. Raft's own timer may already have made it forget that node.
+func (d *Detector) leader() (_ forward.Ref, ok bool) {
+	last := d.cfg.Router.Last()
+	return last, last.ID != "" && last.ID != d.cfg.Node && last.Term == d.cfg.Raft.CurrentTerm()
+}
+
+// wait returns a time limit for something that takes this many round trips between voters.
+func (d *Detector) wait(base time.Duration, roundTrips int) time.Duration {
+	voters, _ := d.cfg.Peers.Servers(peers.IsVoter) // none if the node is stopping
+	var longest time.Duration
+	for _, s := range voters {
+		longest = max(longest, d.cfg.RoundTrips.To(s.ID))
+	}
+	return base + time.Duration(roundTrips)*min(longest, d.cfg.Heartbeat/2)
+}
+
+func (d *Detector) isSilent() bool {
+	silence := d.cfg.Transport.Silence()
+	return d.cfg.Heartbeat <= silence && silence < silentTries*d.cfg.Heartbeat
 }
 
 // survivor is a voter other than the leader, with the result of its probe.
@@ -152,8 +151,7 @@ func (d *Detector) campaign(ctx context.Context, leader forward.Ref) bool {
 		return false
 	}
 	answers := make(chan survivor, len(servers))
-	answers <- survivor{d.cfg.Node, d.verdict(leader, true)}
-	asking, cancel := context.WithTimeout(ctx, askTimeout)
+	asking, cancel := context.WithTimeout(ctx, d.wait(askTimeout, 6))
 	defer cancel()
 	waiting := 1
 	for _, s := range servers {
@@ -168,34 +166,50 @@ func (d *Detector) campaign(ctx context.Context, leader forward.Ref) bool {
 			}()
 		}
 	}
-	agree := agreeing(answers, waiting, len(servers)/2+1)
+	found := d.probe(ctx, leader) // while the questions travel
+	if found == "" {
+		return false
+	}
+	answers <- survivor{d.cfg.Node, d.verdict(leader, true)}
+	agree := agreeing(answers, waiting, len(servers)/2+1, d.wait(stragglerWait, 1))
 	if len(agree) <= len(servers)/2 {
 		return false
 	}
 	turn, fit := d.turnAmong(agree)
-	if !fit {
+	if !fit || !d.awaitTurn(ctx, leader, turn) {
 		return false
 	}
-	patience := time.Duration(turn) * turnDelay
-	for now := leader; ; now = d.cfg.Router.Current() {
-		await.Sleep(now.Context(), patience)
-		if now.Context().Err() == nil {
-			d.cfg.Log.Info("the leader's process is gone: standing for election", "leader", leader.ID, "term", leader.Term)
-			electing, cancel := context.WithTimeout(now.Context(), askTimeout) // raft's main loop may have other work
-			defer cancel()
-			return d.cfg.ElectNow(electing)
+	if found == silent && d.cfg.Raft.CurrentTerm() == leader.Term && d.cfg.Transport.Silence() < d.cfg.Heartbeat {
+		return false // the leader is back
+	}
+	d.cfg.Log.Warn(string(found)+": starting an election", "leader", leader.ID, "term", leader.Term)
+	electing, cancel := context.WithTimeout(d.cfg.Router.Current().Context(), askTimeout) // raft's main loop may have other work
+	defer cancel()
+	return d.cfg.Transport.ElectNow(electing)
+}
+
+// awaitTurn gives the voters before this one time to win, and reports whether there is still no successor.
+func (d *Detector) awaitTurn(ctx context.Context, gone forward.Ref, turn int) bool {
+	delay := d.wait(turnDelay, 4) // a vote on a new connection
+	term, end := gone.Term, time.Now().Add(time.Duration(turn)*delay)
+	for ; ctx.Err() == nil; await.Sleep(ctx, probeRetry) {
+		if now := d.cfg.Raft.CurrentTerm(); now != term { // another node is a candidate, but may fail
+			term, end = now, time.Now().Add(time.Duration(max(turn, 1))*delay)
 		}
-		if ctx.Err() != nil || d.cfg.Router.Current().ID != "" {
+		if _, id := d.cfg.Raft.LeaderWithID(); id != "" && term != gone.Term {
 			return false
 		}
-		patience = time.Duration(max(turn, 1)) * turnDelay // another node is a candidate, but may fail
+		if !time.Now().Before(end) {
+			return true
+		}
 	}
+	return false
 }
 
 // agreeing collects up to waiting answers, and returns the voters that find the leader gone. Once they are
 // a majority, it still waits briefly for the rest: two nodes with different sets of answers might both go
 // first.
-func agreeing(answers <-chan survivor, waiting, majority int) (agree []survivor) {
+func agreeing(answers <-chan survivor, waiting, majority int, stragglers time.Duration) (agree []survivor) {
 	var enough <-chan time.Time
 	for ; waiting > 0; waiting-- {
 		select {
@@ -207,7 +221,7 @@ func agreeing(answers <-chan survivor, waiting, majority int) (agree []survivor)
 			return agree
 		}
 		if len(agree) == majority && enough == nil {
-			enough = time.After(stragglerWait)
+			enough = time.After(stragglers)
 		}
 	}
 	return agree
@@ -247,6 +261,6 @@ func (d *Detector) verdict(leader forward.Ref, gone bool) *clusterpb.GoneRespons
 
 // Answer probes the leader for another voter.
 func (d *Detector) Answer(ctx context.Context, _ mux.Identity, r *clusterpb.GoneRequest) (*clusterpb.GoneResponse, error) {
-	leader := d.cfg.Router.Current()
-	return d.verdict(leader, leader.ID == r.Leader && leader.ID != d.cfg.Node && d.isGone(ctx, leader)), nil
+	leader, ok := d.leader()
+	return d.verdict(leader, ok && leader.ID == r.Leader && d.probe(ctx, leader) != ""), nil
 }

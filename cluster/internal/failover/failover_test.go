@@ -23,11 +23,20 @@ import (
 
 // scene is what this node finds in a cluster of three voters: itself, the leader, and another one.
 type scene struct {
-	closed string                    // who closes a connection
-	port   *clusterpb.StatusResponse // the answer at the leader's port; nil if it refuses connections
-	other  *clusterpb.GoneResponse   // the other voter's answer; nil if there is none
-	avoids bool                      // this node should not lead
+	closed  string                    // who closes a connection
+	port    *clusterpb.StatusResponse // the answer at the leader's port; nil if it refuses connections
+	other   *clusterpb.GoneResponse   // the other voter's answer; nil if there is none
+	silence time.Duration             // of the leader
+	avoids  bool                      // this node should not lead
 }
+
+type transport struct {
+	silence time.Duration
+	elect   func(context.Context) bool
+}
+
+func (t transport) Silence() time.Duration            { return t.silence }
+func (t transport) ElectNow(ctx context.Context) bool { return t.elect(ctx) }
 
 func (s scene) detector(t *testing.T, elect func(context.Context) bool) *Detector {
 	r := parttest.NewRaft(t, nil)
@@ -54,7 +63,7 @@ func (s scene) detector(t *testing.T, elect func(context.Context) bool) *Detecto
 			conn, _ := net.Pipe()
 			return conn, nil
 		},
-		AvoidsLeadership: func() bool { return s.avoids }, ElectNow: elect,
+		AvoidsLeadership: func() bool { return s.avoids }, Heartbeat: time.Second, Transport: transport{s.silence, elect},
 	})
 }
 
@@ -67,6 +76,9 @@ func TestWhoStartsAnElection(t *testing.T) {
 	}{
 		"the leader has died":            {scene{closed: "leader", other: agrees}, first},
 		"it has restarted as a follower": {scene{closed: "leader", other: agrees, port: &clusterpb.StatusResponse{}}, first},
+		"it is silent":                   {scene{silence: time.Second, other: agrees}, first},
+		"it has only stalled":            {scene{silence: time.Second * 9 / 10, other: agrees}, never},
+		"only this node misses it":       {scene{silence: time.Second, other: &clusterpb.GoneResponse{Fit: true}}, never},
 		"it still leads":                 {scene{closed: "leader", other: agrees, port: &clusterpb.StatusResponse{Leading: true}}, never},
 		"only its port is blocked":       {scene{closed: "other", other: agrees}, never},
 		"the other voter reaches it":     {scene{closed: "leader", other: &clusterpb.GoneResponse{Fit: true}}, never},

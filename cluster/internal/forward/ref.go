@@ -31,6 +31,7 @@ type Ref struct {
 	Leader   // nil if there is none
 	ID, Addr string
 	Term     uint64
+	since    time.Time       // when the node learned of it
 	ctx      context.Context // ends when the node learns of a change
 	cancel   context.CancelFunc
 }
@@ -44,12 +45,16 @@ func (r Ref) Bind(ctx context.Context) (context.Context, context.CancelFunc) {
 // Context returns a context that ends when the node learns of another leader or term.
 func (r Ref) Context() context.Context { return r.ctx }
 
-// retryPause is the wait between two attempts at the same leader.
+// retryPause is the longest wait between two attempts at the same leader.
 const retryPause = 20 * time.Millisecond
 
-// AwaitChange returns when the leader has changed, after retryPause, or when ctx ends.
+// AwaitChange returns when the leader has changed, after a pause, or when ctx ends.
 func (r Ref) AwaitChange(ctx context.Context) {
-	timer := time.NewTimer(retryPause)
+	pause := retryPause
+	if r.ID != "" { // a new leader serves after one round trip
+		pause = min(time.Millisecond+time.Since(r.since)/8, retryPause)
+	}
+	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	select {
 	case <-r.ctx.Done():

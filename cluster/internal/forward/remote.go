@@ -7,11 +7,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/propose"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
@@ -23,7 +25,7 @@ import (
 const (
 	maxRPCCommands  = propose.MaxEntryCommands // so a call that needs its own entry fills an RPC too
 	maxRPCBytes     = 1 << 20
-	maxRPCsAhead    = 4       // shared RPCs of one kind in flight
+	maxRPCsAhead    = 4       // shared RPCs of one kind in flight, unless the leader is far away
 	MaxTakes        = 1024    // requests for keys in one RPC
 	maxRPCTakenKeys = 100_000 // keys in one RPC, unless one request is for more
 	maxMergedKeys   = 256     // keys of merged requests
@@ -44,9 +46,15 @@ type remoteLeader struct {
 func newRemoteLeader(router *Router, id, addr string) *remoteLeader {
 	ctx, stop := context.WithCancel(router.ctx)
 	r := &remoteLeader{router: router, id: id, addr: addr, target: mux.At(id, addr), stop: stop}
-	r.commands = newRPCQueue(ctx, maxRPCCommands, maxRPCBytes, (*propose.Call).Size, r.sendCommands)
-	r.takes = newRPCQueue(ctx, MaxTakes, maxRPCTakenKeys, (*takeCall).size, r.sendTakes)
+	r.reads.Gap = r.gap
+	r.commands = newRPCQueue(ctx, r.gap, maxRPCCommands, maxRPCBytes, (*propose.Call).Size, r.sendCommands)
+	r.takes = newRPCQueue(ctx, r.gap, MaxTakes, maxRPCTakenKeys, (*takeCall).size, r.sendTakes)
 	return r
+}
+
+// gap is pace.Gap for requests that take two round trips: to the leader, and from there to a majority.
+func (r *remoteLeader) gap() time.Duration {
+	return 2 * pace.Gap(r.router.cfg.RoundTrips.To(raft.ServerID(r.id)), 0)
 }
 
 // rpcQueue holds requests of one kind to a leader. While RPCs are in flight, requests wait and share the
@@ -56,9 +64,9 @@ type rpcQueue[T any] struct {
 	bySpace *spaceQueue[T]
 }
 
-func newRPCQueue[T any](ctx context.Context, maxCount, maxBytes int, size func(T) (count, bytes int), send func(calls []T, atOnce bool)) rpcQueue[T] {
+func newRPCQueue[T any](ctx context.Context, gap func() time.Duration, maxCount, maxBytes int, size func(T) (count, bytes int), send func(calls []T, atOnce bool)) rpcQueue[T] {
 	return rpcQueue[T]{
-		await.NewBatcher(ctx, await.Limits{Queued: propose.MaxQueuedCalls, InFlight: maxRPCsAhead, Count: maxCount, Bytes: maxBytes}, size,
+		await.NewBatcher(ctx, await.Limits{Queued: propose.MaxQueuedCalls, InFlight: maxRPCsAhead, Count: maxCount, Bytes: maxBytes, Gap: gap}, size,
 			func(calls []T, done func()) {
 				go func() {
 					defer done()

@@ -8,6 +8,7 @@
 package forward
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -16,17 +17,19 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
 )
 
 // Config is what a Router needs of its node.
 type Config struct {
-	Node   string // its id
-	Raft   *raft.Raft
-	Lease  time.Duration // raft's leader lease
-	Local  Leader        // this node as the leader
-	Client *rpc.Client
-	Tracer trace.Tracer // may be nil
+	Node       string // its id
+	Raft       *raft.Raft
+	Lease      time.Duration // raft's leader lease
+	Local      Leader        // this node as the leader
+	Client     *rpc.Client
+	RoundTrips *pace.RoundTrips // may be nil
+	Tracer     trace.Tracer     // may be nil
 }
 
 // Router tracks who leads, and takes requests there. It is safe for concurrent use.
@@ -36,11 +39,10 @@ type Router struct {
 	pulse await.Pulse
 
 	ref    atomic.Pointer[Ref]
+	last   atomic.Pointer[Ref]
 	looked atomic.Int64 // when look was last called, in Unix nanoseconds
 
-	// Only look uses these.
-	last   string        // id of the newest leader, even if there is none now
-	remote *remoteLeader // the last other node that led
+	remote *remoteLeader // the last other node that led; only look uses it
 
 	changes, unanswered atomic.Uint64
 }
@@ -91,26 +93,28 @@ func (r *Router) look() {
 
 // set replaces the reference. Attempts at the previous leader end, and are retried.
 func (r *Router) set(id, addr string, term uint64) {
-	ref := &Ref{ID: id, Addr: addr, Term: term}
+	ref := &Ref{ID: id, Addr: addr, Term: term, since: time.Now()}
 	if id != "" {
 		ref.Leader = r.leaderAt(id, addr)
 	}
 	ref.ctx, ref.cancel = context.WithCancel(r.ctx)
-	r.count(id)
+	r.count(ref)
 	if previous := r.ref.Swap(ref); previous != nil {
 		previous.cancel()
 	}
 }
 
-func (r *Router) count(id string) {
-	if id == "" || id == r.last {
+func (r *Router) count(ref *Ref) {
+	if ref.ID == "" {
 		return
 	}
-	if r.last != "" {
+	if last := r.last.Swap(ref); last != nil && last.ID != ref.ID {
 		r.changes.Add(1)
 	}
-	r.last = id
 }
+
+// Last returns the newest leader that this node has known, even if it knows none now.
+func (r *Router) Last() Ref { return *cmp.Or(r.last.Load(), r.ref.Load()) }
 
 // Current returns the leader as known now.
 func (r *Router) Current() Ref { return *r.ref.Load() }

@@ -271,7 +271,7 @@ func hasEnded[T any](t *testing.T, queue *await.Batcher[T], item T) bool {
 func TestLeaderChanges(t *testing.T) {
 	w := &Router{}
 	for _, id := range []string{"", "n1", "", "n1", "n2", "", "n3"} {
-		w.count(id)
+		w.count(&Ref{ID: id})
 	}
 	if got := w.Changes(); got != 2 {
 		t.Errorf("%d changes", got)

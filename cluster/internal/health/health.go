@@ -1,10 +1,16 @@
-// Package health decides whether this node is ready to serve, and whether it is fit to lead. It only reads the
-// other parts. Package peers judges the other members by what their monitors report.
+// Package health defines when a node is healthy (P13). Readiness, the cluster's status, metrics, removals, promotions
+// and transfers all use its checks. Other nodes get the result with this node's status; see peers.Member.
+//
+// A healthy node has no fault of its own, such as a full disk or a wrong clock. And it makes progress: a follower
+// applies what is committed and can call the leader, and a leader commits.
 package health
 
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/clocks"
@@ -23,7 +29,8 @@ type Check struct {
 	Detail string // what is missing
 	Remark string // a warning that does not affect OK, or ""
 
-	Starting bool // not OK because this node has not caught up with its cluster since its start
+	Starting   bool // not OK because this node still waits to catch up with its cluster after its start
+	Leaderless bool // not OK for longer than an election takes: it is no use waiting for a leader
 }
 
 // Dir is the data directory. Package datadir documents the methods.
@@ -44,6 +51,20 @@ type Progress interface {
 	EverCaughtUp() bool
 }
 
+// Raft is the position of raft's log.
+type Raft interface {
+	LastIndex() uint64
+	CommitIndex() uint64
+	AppliedIndex() uint64
+}
+
+// Network is what Links finds out.
+type Network interface {
+	Broken() map[string]error
+	Uncallable() bool
+	LeftOut() bool
+}
+
 // Monitor judges one node. It is safe for concurrent use.
 type Monitor struct {
 	Node      string        // its id
@@ -51,6 +72,9 @@ type Monitor struct {
 
 	Dir      Dir
 	Applies  interface{ Stall() error } // see TimedFSM
+	Writes   *TimedLog
+	Raft     Raft
+	Links    Network
 	Disk     *disk.Guard
 	Machine  *fsm.Machine
 	Clock    *clocks.Clock
@@ -58,35 +82,68 @@ type Monitor struct {
 	Progress Progress
 
 	Leader   func() string // its id, or ""
-	Lag      func() int64  // committed entries that are not applied
 	Outside  func() string // why the node has not joined, or ""
 	Disputed func() string // why its cluster may be a mistake, or ""
 	Stopping func() bool
+
+	waiting  atomic.Pointer[waitingCommit]
+	stranded atomic.Bool // see watchStart
 }
 
 // Ready lists what the node needs in order to serve, and what is missing.
 func (m *Monitor) Ready() []Check {
 	problem, wrongClock, leader := m.Problem(), m.Clock.Fault(), m.Leader()
-	full, _ := m.Disk.Fullness()
 	age, leading := m.Reads.Age()
 	checks := []Check{
 		{Name: "node", OK: problem == "", Detail: problem},
-		{Name: "disk", OK: full == "", Detail: "full on " + full},
+		m.checkDisk(),
 		{Name: "clock", OK: wrongClock == "", Detail: wrongClock, Remark: m.Clock.Remark(m.Machine)},
 		m.checkJoined(),
-		{Name: "leader", OK: leader != "", Detail: "no leader is known"},
+		{Name: "leader", OK: leader != "", Detail: "no leader is known", Leaderless: leader == "" && m.Reads.Silence() >= m.Patience()},
 		m.checkCaughtUp(age),
 	}
 	switch {
 	case leader == m.Node:
-		checks = append(checks, Check{Name: "leading", OK: leading, Detail: "elected, but its state is not complete yet"})
+		checks = append(checks, Check{Name: "leading", OK: leading, Detail: "elected, but its state is not complete yet"}, m.checkCommits())
 	case leader != "" && !leading:
-		silence := m.Reads.Silence()
-		checks = append(checks, Check{
-			Name: "leader-contact", OK: silence < m.leaderlessAfter(), Detail: fmt.Sprintf("nothing heard for %s", silence.Round(time.Millisecond)),
-		})
+		checks = append(checks, m.checkContact(leader))
 	}
 	return checks
+}
+
+// Leaderless reports whether a check says that it is no use waiting for a leader.
+func (m *Monitor) Leaderless() bool {
+	if leader := m.Leader(); leader != "" {
+		return m.Links.Broken()[leader] != nil
+	}
+	return m.Reads.Silence() >= m.Patience()
+}
+
+// Lag returns how many committed entries are not applied.
+func (m *Monitor) Lag() int64 { return int64(m.Raft.CommitIndex()) - int64(m.Raft.AppliedIndex()) }
+
+func (m *Monitor) checkDisk() Check {
+	if full, _ := m.Disk.Fullness(); full != "" {
+		return Check{Name: "disk", Detail: "full on " + full}
+	}
+	slow := m.Writes.slowerThan(max(m.Heartbeat, time.Second))
+	return Check{Name: "disk", OK: slow == "", Detail: slow}
+}
+
+func (m *Monitor) checkCommits() Check {
+	stall := m.CommitStall()
+	return Check{
+		Name: "commits", OK: stall < m.Patience(),
+		Detail: fmt.Sprintf("it has committed nothing for %s; check the followers' disks, and whether large packets reach them", stall.Round(time.Second)),
+	}
+}
+
+func (m *Monitor) checkContact(leader string) Check {
+	if err := m.Links.Broken()[leader]; err != nil {
+		return Check{Name: "leader-contact", Leaderless: true, Detail: fmt.Sprintf("it cannot call the leader; check the firewall: %v", err)}
+	}
+	silence := m.Reads.Silence()
+	return Check{Name: "leader-contact", OK: silence < m.Patience(), Detail: fmt.Sprintf("nothing heard for %s", silence.Round(time.Millisecond))}
 }
 
 func (m *Monitor) checkJoined() Check {
@@ -104,14 +161,17 @@ func (m *Monitor) checkJoined() Check {
 func (m *Monitor) checkCaughtUp(age time.Duration) Check {
 	lag := m.Lag()
 	c := Check{Name: "caught-up", OK: lag < readyLag, Detail: fmt.Sprintf("%d log entries behind", lag), Starting: !m.Progress.EverCaughtUp()}
+	if c.Starting && m.stranded.Load() {
+		c.Starting, c.Remark = false, strandedRemark
+	}
 	if err := m.Applies.Stall(); err != nil {
 		c.OK, c.Detail = false, err.Error()
 	}
 	if c.OK && !m.Progress.CaughtUp() {
 		c.OK, c.Detail = false, "still catching up after its start"
 	}
-	if c.OK && age >= m.leaderlessAfter() {
-		c.OK, c.Detail = false, fmt.Sprintf("its state may be %s old", age.Round(time.Millisecond))
+	if c.OK && age >= m.Patience() {
+		c.OK, c.Detail = false, fmt.Sprintf("its state may be %s old, because log entries arrive or are applied late; check its network and disk", age.Round(time.Millisecond))
 	}
 	return c
 }
@@ -124,30 +184,50 @@ func (m *Monitor) Problem() string {
 	return ""
 }
 
+// verdict returns the first fault of the node itself among the checks, and why it makes no progress. An election alone
+// makes no node unhealthy: if it takes too long, the state gets old.
+func verdict(checks []Check) (fault, stall string) {
+	election := ""
+	for _, c := range checks {
+		switch {
+		case c.OK:
+		case c.Name == "node" || c.Name == "clock":
+			fault = cmp.Or(fault, c.Detail)
+		case c.Name == "disk":
+			fault = cmp.Or(fault, "disk "+c.Detail)
+		case c.Name == "leader" || c.Name == "leading":
+			election = c.Detail
+		case c.Leaderless: // this explains the others
+			stall = c.Detail
+		default:
+			stall = cmp.Or(stall, election, c.Detail)
+		}
+	}
+	return fault, stall
+}
+
 // Report adds to the node's status why other nodes should not count on it.
 func (m *Monitor) Report(s *clusterpb.StatusResponse) {
-	s.Fault = cmp.Or(m.Problem(), m.Clock.Fault())
-	if s.DiskFull, _ = m.Disk.Fullness(); s.DiskFull != "" && s.Fault == "" {
-		s.Fault = "disk full on " + s.DiskFull
-	}
+	s.Fault, s.Stall = verdict(m.Ready())
 	if err := m.Applies.Stall(); err != nil && s.Fault == "" {
 		s.Fault = err.Error()
 	}
 	if s.Stopping = m.Stopping(); s.Stopping && s.Fault == "" {
 		s.Fault = "it is being stopped"
 	}
+	s.DiskFull, _ = m.Disk.Fullness()
+	each, _ := m.Writes.Speed()
+	s.WriteMs, s.CannotCall = new(each.Milliseconds()), slices.Sorted(maps.Keys(m.Links.Broken()))
 }
 
 // AvoidsLeadership reports whether another node should be elected if possible. A node that is not fit
 // to lead leaves the election to others for a while.
 func (m *Monitor) AvoidsLeadership() bool {
-	full, _ := m.Disk.Fullness()
-	if full == "" && !m.Stopping() && m.Dir.Stall() == nil && m.Applies.Stall() == nil && m.Clock.Wrong() == 0 {
+	if m.checkDisk().OK && !m.Stopping() && m.Dir.Stall() == nil && m.Applies.Stall() == nil && m.Clock.Wrong() == 0 {
 		return false
 	}
-	return m.Reads.Silence() < m.leaderlessAfter()
+	return m.Reads.Silence() < m.Patience()
 }
 
-// leaderlessAfter is how long the node waits for another leader. After that time, either it is cut off, or the
-// others cannot lead.
-func (m *Monitor) leaderlessAfter() time.Duration { return 3*m.Heartbeat + time.Second }
+// Patience is how long a healthy node may go without progress. It outlasts an election.
+func (m *Monitor) Patience() time.Duration { return 3*m.Heartbeat + time.Second }

@@ -17,6 +17,7 @@ type facts struct {
 	leader                          string
 	fault, stall, applies           error
 	age, silence                    time.Duration
+	broken                          map[string]error
 	lag                             int64
 	leading, behind, full, stopping bool
 }
@@ -27,6 +28,13 @@ func (f facts) Age() (time.Duration, bool) { return f.age, f.leading }
 func (f facts) Silence() time.Duration     { return f.silence }
 func (f facts) CaughtUp() bool             { return !f.behind }
 func (f facts) EverCaughtUp() bool         { return true }
+
+func (f facts) LastIndex() uint64        { return uint64(f.lag) }
+func (f facts) CommitIndex() uint64      { return uint64(f.lag) }
+func (f facts) AppliedIndex() uint64     { return 0 }
+func (f facts) Broken() map[string]error { return f.broken }
+func (f facts) Uncallable() bool         { return false }
+func (f facts) LeftOut() bool            { return false }
 
 func TestVerdicts(t *testing.T) {
 	const long = 4 * time.Second // three heartbeats and a second
@@ -41,6 +49,7 @@ func TestVerdicts(t *testing.T) {
 		"just elected":          {facts: facts{leader: "n1"}, missing: "leading"},
 		"no leader":             {missing: "leader"},
 		"a silent leader":       {facts: facts{leader: "n2", silence: long}, missing: "leader-contact"},
+		"a closed port":         {facts: facts{leader: "n2", broken: map[string]error{"n2": errors.New("timeout")}}, missing: "leader-contact"},
 		"an old state":          {facts: facts{leader: "n2", age: long}, missing: "caught-up"},
 		"many entries to apply": {facts: facts{leader: "n2", lag: readyLag}, missing: "caught-up"},
 		"fallen behind":         {facts: facts{leader: "n2", behind: true}, missing: "caught-up"},
@@ -60,7 +69,7 @@ func TestVerdicts(t *testing.T) {
 				m := Monitor{
 					Node: "n1", Heartbeat: time.Second, Dir: c.facts, Applies: facts{stall: c.applies}, Reads: c.facts, Progress: c.facts,
 					Disk: guard, Machine: parttest.NewLog(t).Machine, Clock: clocks.New("n1", time.Now),
-					Leader: func() string { return c.leader }, Lag: func() int64 { return c.lag },
+					Leader: func() string { return c.leader }, Raft: c.facts, Links: c.facts, Writes: &TimedLog{},
 					Disputed: func() string { return "" }, Outside: func() string { return "" }, Stopping: func() bool { return c.stopping },
 				}
 				var missing []string
@@ -77,6 +86,10 @@ func TestVerdicts(t *testing.T) {
 				}
 				s := &clusterpb.StatusResponse{}
 				m.Report(s)
+				elects := c.missing == "leader" || c.missing == "leading"
+				if healthy := s.Fault+s.Stall == ""; healthy != (c.missing == "" && !c.stopping || elects) {
+					t.Errorf("it lacks %q, and reports %v", c.missing, s)
+				}
 				if !strings.HasPrefix(s.Fault, c.report) || (s.Fault == "") != (c.report == "") || s.Stopping != c.stopping || (s.DiskFull != "") != c.full {
 					t.Errorf("it reports %v", s)
 				}

@@ -104,6 +104,19 @@ func (is *Issuer) Release(ctx context.Context, term uint64, leaving bool) error 
 	return failed
 }
 
+// Settle waits until no key is on its way into or out of a buffer, so that Leftovers will have all that were not issued.
+// The caller has paused the leader.
+func (is *Issuer) Settle(ctx context.Context, term uint64) {
+	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
+	defer cancel()
+	is.awaitServed(ctx)
+	for _, b := range is.buffersOf(term) {
+		if b.Leasing.Lock(ctx) == nil {
+			b.Leasing.Unlock()
+		}
+	}
+}
+
 // release is what one buffer returns.
 type release struct {
 	buffer  *keybuf.Buffer

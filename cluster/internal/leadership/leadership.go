@@ -101,12 +101,15 @@ func (l *Leadership) Restart(term uint64) {
 
 // Resign stops serving without waiting for raft, which may hang. The node appends no further barrier in the term:
 // with the longest log, it might have to win the next election.
-func (l *Leadership) Resign(term uint64) {
-	l.log.Error("this leader cannot serve, and resigns", "term", term)
+func (l *Leadership) Resign(term uint64, why *Reason) {
+	l.log.Error("this leader cannot serve, and resigns", "term", term, "reason", why.detail)
 	l.resigned.Store(term)
-	l.losses.pending.Store(byStall)
+	l.losses.pending.Store(why)
 	l.Restart(term)
 }
+
+// HasResigned reports whether Resign was called for the term.
+func (l *Leadership) HasResigned(term uint64) bool { return l.resigned.Load() == term }
 
 // Await waits until this node serves. It returns a context that ends with the term, or at a Restart.
 func (l *Leadership) Await(ctx context.Context) (context.Context, error) {

@@ -8,22 +8,28 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// reason is why a leader became a follower.
-type reason struct{ label, detail string }
+// Reason is why a leader became a follower.
+type Reason struct{ label, detail string }
 
 var (
-	byTransfer   = &reason{label: "transfer"}
-	byNoQuorum   = &reason{"no_quorum", "no majority answered within --heartbeat: the other nodes are down, cut off or slow, or this one was paused"}
-	byLogWrite   = &reason{"log_write", "this node could not write to its raft log; check its disk"}
-	byStall      = &reason{"stalled", "this node did not apply its log in time, and left leadership to a healthy one; check its disk"}
-	byHigherTerm = &reason{"higher_term", "another node started an election, usually because this node's heartbeats were late"}
+	byTransfer   = &Reason{label: "transfer"}
+	byNoQuorum   = &Reason{"no_quorum", "no majority answered within --heartbeat: the other nodes are down, cut off or slow, or this one was paused"}
+	byLogWrite   = &Reason{"log_write", "this node could not write to its raft log; check its disk"}
+	byHigherTerm = &Reason{"higher_term", "another node started an election, usually because this node's heartbeats were late"}
+)
+
+// The reasons to resign.
+var (
+	Stuck       = &Reason{"stalled", "this node did not apply its log in time, and left leadership to a healthy one; check its disk"}
+	SlowDisk    = &Reason{byLogWrite.label, "this node writes its raft log much more slowly than the other voters; check its disk"}
+	Undelivered = &Reason{Stuck.label, "this node's entries did not reach the other voters; check its network and the MTU"}
 )
 
 // losses counts and explains each loss of leadership, even if the same node wins the next election.
 type losses struct {
 	log     hclog.Logger
 	counts  *prometheus.CounterVec
-	pending atomic.Pointer[reason] // for the next loss; nil means byHigherTerm
+	pending atomic.Pointer[Reason] // for the next loss; nil means byHigherTerm
 }
 
 func newLosses(log hclog.Logger) *losses {
@@ -31,7 +37,7 @@ func newLosses(log hclog.Logger) *losses {
 		Name: "kgs_leadership_lost_total",
 		Help: "Times this node stopped leading, even if it won the next election: planned (transfer), or because of no_quorum, log_write, stalled or higher_term.",
 	}, []string{"reason"})}
-	for _, why := range []*reason{byTransfer, byNoQuorum, byLogWrite, byStall, byHigherTerm} {
+	for _, why := range []*Reason{byTransfer, byNoQuorum, byLogWrite, Stuck, byHigherTerm} {
 		s.counts.WithLabelValues(why.label)
 	}
 	return s
@@ -61,7 +67,7 @@ type raftLogger struct {
 func (l raftLogger) Warn(msg string, args ...any) {
 	switch msg {
 	case "failed to contact quorum of nodes, stepping down":
-		if l.losses.pending.Load() != byStall { // a leader that resigns stops asking
+		if why := l.losses.pending.Load(); why == nil || why == byTransfer { // a leader that resigns stops asking
 			l.losses.pending.Store(byNoQuorum)
 		}
 	case "heartbeat timeout reached, starting election":

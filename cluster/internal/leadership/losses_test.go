@@ -16,7 +16,7 @@ func TestEachLossHasItsOwnReason(t *testing.T) {
 	noQuorum := func() { c.Logger.Warn("failed to contact quorum of nodes, stepping down") }
 	for i, loss := range []struct {
 		before func()
-		want   *reason
+		want   *Reason
 	}{
 		{func() { l.ExpectTransfer() }, byTransfer},
 		{func() {}, byHigherTerm},

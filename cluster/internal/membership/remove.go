@@ -150,10 +150,10 @@ func (m *Manager) checkStoring(ctx context.Context, s raft.Server) error {
 	committed := m.cfg.Raft.CommitIndex()
 	for start := time.Now(); ; await.Sleep(ctx, storeTick) {
 		member := m.cfg.Peers.Ask(ctx, s)
-		if err := member.Problem(); err != nil {
+		if err := member.Fault(); err != nil {
 			return err
 		}
-		err := member.Unreplicated
+		err := member.Problem()
 		if err == nil && member.Status.LastLog < committed {
 			err = fmt.Errorf("its log is at index %d of %d", member.Status.LastLog, committed)
 		}

@@ -49,7 +49,7 @@ type Sources struct {
 func Register(registry prometheus.Registerer, s Sources) (unregister func()) {
 	all := slices.Concat(s.gauges(), s.counters(), s.Proposer.Collectors())
 	all = append(all, s.Term.Collector(), s.Delays.Counts, s.Divergence,
-		keyspaceCollector{s.Dir.Machine, s.Keys, s.Term.Serves}, storeCollector{s.Dir.DB}, peerCollector{s.Client})
+		keyspaceCollector{s.Dir.Machine, s.Keys, s.Term.Serves}, storeCollector{s.Dir.DB}, peerCollector{s.Client}, checkCollector{s.Health})
 	registry.MustRegister(all...)
 	return func() {
 		for _, c := range all {

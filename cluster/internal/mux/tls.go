@@ -64,6 +64,12 @@ func (e *tlsError) Error() string {
 
 func (e *tlsError) Unwrap() []error { return []error{e.kind, e.detail} }
 
+// IsTLSMismatch reports whether a dial has reached a node whose TLS settings do not fit those of this one.
+func IsTLSMismatch(err error) bool {
+	e, ok := errors.AsType[*tlsError](err)
+	return ok && e.kind != errHandshake
+}
+
 // secure starts TLS on a connection that has a deadline. Without credentials it returns the
 // connection unchanged.
 func (m *Mux) secure(conn *trackedConn, addr string, dialed bool) (net.Conn, error) {

@@ -1,5 +1,4 @@
-// Package peers calls the other members, and asks them for their status. It defines when a member is healthy
-// (Member.Problem), and has no state.
+// Package peers calls the other members, and asks them for their status. It has no state.
 package peers
 
 import (

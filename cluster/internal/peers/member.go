@@ -24,9 +24,19 @@ type Member struct {
 	Asked, Answered time.Time
 }
 
-// Problem returns nil if the member is healthy: it answers, and reports no fault. A fault is a full disk, a log
-// or state machine that hangs, a wrong clock, or that the member is stopping.
+// Problem returns nil if the member is healthy: it has no fault, and makes progress. Package health defines both.
 func (m Member) Problem() error {
+	if err := m.Fault(); err != nil {
+		return err
+	}
+	if m.Status.Stall != "" {
+		return errors.New(m.Status.Stall)
+	}
+	return m.Unreplicated
+}
+
+// Fault returns the part of Problem that another leader would not cure. Under a sick leader, no member makes progress.
+func (m Member) Fault() error {
 	if m.Err == nil && m.Status.Fault != "" {
 		return errors.New(m.Status.Fault)
 	}

@@ -11,6 +11,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -20,6 +21,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftmetrics"
 	"github.com/kgs-cluster/kgs/fsm"
 	"github.com/kgs-cluster/kgs/fsm/pb"
@@ -29,7 +31,7 @@ import (
 const (
 	MaxEntryCommands = 1024    // commands in one log entry
 	MaxEntryBytes    = 1 << 20 // bytes of one log entry, unless one command is larger
-	maxEntriesAhead  = 4       // entries that are not committed yet
+	maxEntriesAhead  = 4       // full entries that are not committed yet
 	MaxQueuedCalls   = 16_384  // calls that wait for the next entry
 	enqueueTimeout   = time.Second
 )
@@ -40,6 +42,11 @@ const ownTimeout = 5 * time.Second
 // ApplyFunc is Proposer.Apply, for the tasks of a leader.
 type ApplyFunc func(ctx context.Context, cmd *pb.Command, others ...*pb.Command) (*pb.Result, error)
 
+// Network knows how far away the other members are. Package raftnet documents the method.
+type Network interface {
+	Distances() (majority, farthest time.Duration)
+}
+
 // Config is what a Proposer needs of its node.
 type Config struct {
 	Node    string // its id
@@ -48,6 +55,7 @@ type Config struct {
 	Machine *fsm.Machine
 	Time    func() (ms int64, refusal error) // the time of an entry, or why it may only return keys
 	Admit   func(*Call) error                // why a call must not go into the log now
+	Network Network                          // may be nil
 	Tracer  trace.Tracer                     // may be nil
 }
 
@@ -56,6 +64,7 @@ type Proposer struct {
 	cfg   Config
 	group *await.Batcher[*Call]
 	pulse await.Pulse
+	work  atomic.Int64 // of an entry; see pace.Work
 
 	commands, took prometheus.Histogram // of each entry
 }
@@ -74,8 +83,27 @@ func New(ctx context.Context, cfg Config) *Proposer {
 	// Raft's main loop does nothing else while it writes an entry. If the next one were waiting, the loop would write it
 	// too before it noticed that the first is committed, and that one's callers would wait for another sync.
 	limits := await.Limits{Queued: MaxQueuedCalls, InFlight: maxEntriesAhead, OnlyFull: true, Count: MaxEntryCommands, Bytes: MaxEntryBytes}
+	if cfg.Network != nil {
+		limits.Gap = p.gap
+	}
 	p.group = await.NewBatcher(ctx, limits, (*Call).Size, func(calls []*Call, done func()) { p.appendEntry(InTime(calls), done) })
 	return p
+}
+
+// gap returns how soon an entry may follow one that is not committed yet. A member that lags gets 64 entries per
+// round trip, so even the farthest one must see fewer new ones in that time.
+func (p *Proposer) gap() time.Duration {
+	majority, farthest := p.cfg.Network.Distances()
+	return pace.Gap(majority, max(time.Duration(p.work.Load()), farthest/pace.MaxOverlap))
+}
+
+// observe records how long an entry took until it was applied.
+func (p *Proposer) observe(took time.Duration) {
+	p.took.Observe(took.Seconds())
+	if p.cfg.Network != nil {
+		majority, _ := p.cfg.Network.Distances()
+		p.work.Store(int64(pace.Work(time.Duration(p.work.Load()), took, majority)))
+	}
 }
 
 // Collectors returns the metrics of the entries that this node proposes.
@@ -180,7 +208,7 @@ func (p *Proposer) appendEntry(calls []*Call, done func()) {
 func (p *Proposer) answer(calls []*Call, entry raft.ApplyFuture, start time.Time, commands int) {
 	results, err := entryResults(entry)
 	if err == nil {
-		p.took.Observe(time.Since(start).Seconds())
+		p.observe(time.Since(start))
 	}
 	for _, c := range calls {
 		c.spans.end(p.cfg.Tracer, start, commands, err)

@@ -31,12 +31,12 @@ func (t *Transport) Attach(r *raft.Raft, log raft.LogStore, snaps *snapshots.Sto
 	n := node{r, log, &t.snapshot}
 	t.idle.timeout.Store(int64(r.ReloadableConfig().HeartbeatTimeout))
 	t.leads.Store(new(n.leads))
-	t.lastIndex.Store(new(r.LastIndex))
+	t.raft.Store(r)
 	t.knowsCommitted.Store(&h.KnowsCommitted)
 	t.servers.Store(new(n.servers))
 	t.appended.Store(&h.Appended)
 	t.follower.Store(&h.Follower)
-	t.parallel.commit.Store(new(n.commitOfTerm))
+	t.commit.Store(new(n.commitOfTerm))
 	t.unreachable.wanted.Store(new(n.replicatesTo))
 	t.votersID.Store(new(n.votersID))
 	t.receiver.Store(&receiver{snaps: snaps, applied: r.AppliedIndex, log: logger, installing: make(chan struct{}, 1)})
@@ -75,10 +75,42 @@ func (n node) replicatesTo(id raft.ServerID, term uint64) bool {
 // The following methods are for the node.
 
 // BeginRound starts a read round; see readQuorum.
-func (t *Transport) BeginRound() (round uint64) { return t.quorum.begin() }
+func (t *Transport) BeginRound() (round uint64) {
+	round = t.quorum.begin()
+	if servers := t.servers.Load(); servers != nil {
+		t.pipelines.confirm((*servers)())
+	}
+	return round
+}
+
+// Distances returns the round trip in which this leader hears from a majority of the voters, and the one to the
+// farthest member. Members that do not answer are left out.
+func (t *Transport) Distances() (majority, farthest time.Duration) {
+	r := t.raft.Load()
+	if r == nil {
+		return 0, 0
+	}
+	voters, answering := 0, make([]time.Duration, 0, 8)
+	for _, s := range r.GetConfiguration().Configuration().Servers {
+		if s.Suffrage == raft.Voter {
+			voters++
+		}
+		if t.IsAway(s.ID, r.CurrentTerm()) {
+			continue
+		}
+		roundTrip := t.RoundTrips.To(s.ID) // 0 for this node
+		if farthest = max(farthest, roundTrip); s.Suffrage == raft.Voter {
+			answering = append(answering, roundTrip)
+		}
+	}
+	if slices.Sort(answering); len(answering) <= voters/2 {
+		return 0, farthest
+	}
+	return answering[voters/2], farthest
+}
 
 // AwaitRound returns true once a majority of the voters has confirmed the round in the term, and
-// false if ctx ends. Only one caller at a time may use it.
+// false if ctx ends.
 func (t *Transport) AwaitRound(ctx context.Context, self raft.ServerID, servers []raft.Server, term, round uint64) bool {
 	return t.quorum.await(ctx, self, servers, confirmation{term, round})
 }
@@ -89,8 +121,8 @@ func (t *Transport) FollowedUntil(self raft.ServerID, servers []raft.Server, ter
 	return t.followed.until(servers, term, self)
 }
 
-// SendCommit sends the commit index to a peer that waits for an entry; see parallelAppend.
-func (t *Transport) SendCommit(to raft.ServerID) { t.parallel.tell(to) }
+// SendCommit sends the commit index to a peer that waits for an entry.
+func (t *Transport) SendCommit(to raft.ServerID) { t.pipelines.tell(to) }
 
 // SendsSnapshot reports whether a snapshot is being sent to the node. Meanwhile raft sends it
 // nothing else, and a second transfer of leadership to it would never end.
@@ -101,41 +133,24 @@ func (t *Transport) IsAway(id raft.ServerID, term uint64) bool { return t.unreac
 
 // Log returns the log for raft to use. refused is called when entries could not be stored.
 func (t *Transport) Log(log raft.LogStore, refused func()) raft.LogStore {
-	return retainingLog{log, t.retention, t.storing, refused}
+	return retainingLog{log, t.retention, t.storing, func(err error) {
+		if t.writing.Store(false); err != nil {
+			refused()
+		}
+	}}
 }
 
 func (t *Transport) storing(entries []*raft.Log) {
+	t.writing.Store(true)
 	if len(entries) > 0 {
-		t.parallel.entries(entries)
+		t.pipelines.storing(entries)
 		t.idle.stored(entries[len(entries)-1].Index)
 	}
 }
 
-// Wait returns when no parallel append is in progress.
-func (t *Transport) Wait() { t.parallel.calls.Wait() }
+// Wait returns when all calls in the background have ended, after Close.
+func (t *Transport) Wait() { t.calls.Wait() }
 
 // Mute stops all appends and heartbeats of the term. The followers then elect a leader, and raft steps down
 // when its lease expires.
 func (t *Transport) Mute(term uint64) { t.muted.Store(term) }
-
-// HandedOver reports whether a leader has asked this node to succeed it since the last call.
-func (t *Transport) HandedOver() bool { return t.handedOver.Swap(false) }
-
-// ElectNow makes raft start an election immediately, like a leader that transfers its leadership.
-// It returns false if this node may not be elected, or raft did not take the request before ctx ended.
-func (t *Transport) ElectNow(ctx context.Context) bool {
-	if last := t.lastIndex.Load(); last != nil && !t.supports((*last)()) {
-		return false
-	}
-	request := raft.RPC{
-		Command:  &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}},
-		RespChan: make(chan raft.RPCResponse, 1),
-	}
-	select {
-	case t.requests <- request:
-		return true
-	case <-ctx.Done():
-	case <-t.closed:
-	}
-	return false
-}

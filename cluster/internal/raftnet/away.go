@@ -74,6 +74,12 @@ func (a *unreachablePeers) await(id raft.ServerID, term uint64, limit time.Durat
 	}
 }
 
+// isWanted calls wanted. Without that, every call is wanted.
+func (a *unreachablePeers) isWanted(id raft.ServerID, term uint64) bool {
+	wanted := a.wanted.Load()
+	return wanted == nil || (*wanted)(id, term)
+}
+
 // has reports whether the last call to the peer in the term got no answer.
 func (a *unreachablePeers) has(id raft.ServerID, term uint64) bool {
 	a.mu.Lock()

@@ -25,7 +25,7 @@ func IsPartial(r *raft.AppendEntriesRequest) bool {
 // tellCommitted updates the commit index of an append. If it returns true, the caller must call
 // endClaim after the answer.
 func (t *Transport) tellCommitted(id raft.ServerID, args *raft.AppendEntriesRequest) (claimed bool) {
-	commit, knowsCommitted := t.parallel.commit.Load(), t.knowsCommitted.Load()
+	commit, knowsCommitted := t.commit.Load(), t.knowsCommitted.Load()
 	if commit == nil || knowsCommitted == nil || IsHeartbeat(args) {
 		return false
 	}

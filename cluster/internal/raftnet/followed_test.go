@@ -55,12 +55,12 @@ func TestAnAppendAfterATimeoutIsPartial(t *testing.T) {
 		layer.lost.Store(true)
 		tr := New(layer, hclog.NewNullLogger())
 		defer tr.Close()
-		tr.parallel.commit.Store(new(func(uint64) uint64 { return 5 }))
+		tr.commit.Store(new(func(uint64) uint64 { return 5 }))
 		tr.knowsCommitted.Store(new(func(uint64) bool { return true }))
 		for i, want := range []bool{false, true} {
 			failed := make(chan error)
 			go func() {
-				failed <- tr.append("a", "a", &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 5}, new(raft.AppendEntriesResponse))
+				failed <- tr.appendAside("a", "a", &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 5}, new(raft.AppendEntriesResponse))
 			}()
 			got := IsPartial((<-tr.Consumer()).Command.(*raft.AppendEntriesRequest))
 			if err := <-failed; got != want || err == nil {

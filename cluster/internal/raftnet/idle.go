@@ -121,7 +121,7 @@ func (i *idlePeers) wakeAll() {
 
 // appendEmpty sends an append without entries, and parks the call if the peer then knows everything.
 func (t *Transport) appendEmpty(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if err := t.appendPart(id, target, args, resp); err != nil || !resp.Success {
+	if err := skipStale(func() error { return t.pipelines.send(id, target, args, resp) }); err != nil || !resp.Success {
 		return err
 	}
 	if !t.idle.heartbeatsSuffice(resp) {
@@ -134,10 +134,7 @@ func (t *Transport) appendEmpty(id raft.ServerID, target raft.ServerAddress, arg
 		return nil
 	}
 	// Raft renews the leader's lease when this call succeeds, so the old answer is not enough.
-	if answered, err := t.parallel.awaitLater(id, args.Term, args.PrevLogEntry); answered || err != nil {
-		return err
-	}
-	return t.appendPart(id, target, args, resp)
+	return t.appendNext(id, target, args, resp)
 }
 
 // waitWhileIdle parks an append, and reports whether it did.
@@ -164,7 +161,7 @@ func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args 
 			t.idle.wake(id, p) // raft only stops the heartbeats once the call has returned
 		}
 		request := p.request
-		err := t.appendPart(id, target, &request, resp)
+		err := t.appendAside(id, target, &request, resp)
 		if err == nil && resp.Success {
 			p.overdue.Reset(t.idle.limit())
 			return nil
@@ -175,7 +172,7 @@ func (t *Transport) heartbeat(id raft.ServerID, target raft.ServerAddress, args 
 		}
 		// The peer may only have lost entries, but raft takes a refused heartbeat for the end of its term.
 	}
-	return t.appendPart(id, target, args, resp)
+	return t.appendAside(id, target, args, resp)
 }
 
 // StayAwake ends all parked appends, and parks none until done is called. Raft waits for an empty

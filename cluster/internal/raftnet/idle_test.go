@@ -58,7 +58,7 @@ func TestAWriteDoesNotWaitForAParkedAppend(t *testing.T) {
 		for _, write := range []func() raft.Future{
 			func() raft.Future { return leader.raft.Apply([]byte("a"), 0) },
 			func() raft.Future { return leader.raft.Apply([]byte("b"), 0) },
-			func() raft.Future { return leader.raft.Barrier(0) }, // not appended in parallel
+			func() raft.Future { return leader.raft.Barrier(0) },
 		} {
 			start := time.Now()
 			if err := write().Error(); err != nil || time.Since(start) > 0 {

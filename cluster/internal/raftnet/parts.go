@@ -27,7 +27,7 @@ func firstPart(entries []*raft.Log) int {
 }
 
 // inParts sends raft's request in parts. When it returns, args contains only the entries that
-// were sent.
+// were sent. If send shortens a part, that is the last one.
 func inParts(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, send func(*raft.AppendEntriesRequest, *raft.AppendEntriesResponse) error) error {
 	start, sent := time.Now(), 0
 	for {
@@ -37,7 +37,8 @@ func inParts(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, 
 			part.PrevLogEntry, part.PrevLogTerm = last.Index, last.Term
 		}
 		part.Entries = args.Entries[sent:]
-		part.Entries = part.Entries[:firstPart(part.Entries)]
+		offered := firstPart(part.Entries)
+		part.Entries = part.Entries[:offered]
 		var answer raft.AppendEntriesResponse
 		err := send(&part, &answer)
 		if err != nil && sent > 0 {
@@ -47,7 +48,7 @@ func inParts(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, 
 		if err != nil || !answer.Success {
 			return err
 		}
-		if sent += len(part.Entries); sent == len(args.Entries) || time.Since(start) > partsTime {
+		if sent += len(part.Entries); sent == len(args.Entries) || len(part.Entries) < offered || time.Since(start) > partsTime {
 			break
 		}
 	}

@@ -56,17 +56,16 @@ func TestLargeEntriesReachASlowNode(t *testing.T) {
 }
 
 // Only the entries of one part are sent ahead.
-func TestParallelAppendSendsOnePart(t *testing.T) {
-	r := newAheadRig(t)
-	r.acknowledged(4)
-	large := commands(3, 5, 6, 7)
-	for _, e := range large {
-		e.Data = make([]byte, partBytes/2)
-	}
-	r.entries(large)
-	r.begun(5, 6)
-	r.ends(took)
-	r.wantLeft(r.asks(5, 6, 7))(7)
+func TestPipelineSendsOnePart(t *testing.T) {
+	withPipeline(t, 0, func(r *pipeRig) {
+		large := commands(3, 6, 7, 8)
+		for _, e := range large {
+			e.Data = make([]byte, partBytes/2)
+		}
+		r.storing(large)
+		r.receive(accepts, 6, 7)
+		r.receive(accepts, 8)
+	})
 }
 
 // If a part fails, raft learns which parts have arrived before it.

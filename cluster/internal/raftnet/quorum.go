@@ -6,8 +6,6 @@ import (
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 )
 
 // readQuorum tracks the latest read round that each peer has acknowledged. Rounds are ordered by a
@@ -18,7 +16,7 @@ type readQuorum struct {
 
 	mu     sync.Mutex
 	newest map[raft.ServerID]confirmation
-	heard  chan struct{} // signaled at each answer
+	heard  chan struct{} // closed when a later round is confirmed
 }
 
 // confirmation records that a peer knew of no later term than term when it received an append
@@ -26,7 +24,7 @@ type readQuorum struct {
 type confirmation struct{ term, round uint64 }
 
 func newReadQuorum() *readQuorum {
-	return &readQuorum{newest: map[raft.ServerID]confirmation{}, heard: make(chan struct{}, 1)}
+	return &readQuorum{newest: map[raft.ServerID]confirmation{}, heard: make(chan struct{})}
 }
 
 // begin starts a round. Only appends sent from now on can confirm it.
@@ -40,9 +38,10 @@ func (a *readQuorum) add(from raft.ServerID, answer confirmation) {
 	last := a.newest[from]
 	if answer.term > last.term || answer.term == last.term && answer.round > last.round {
 		a.newest[from] = answer
+		close(a.heard)
+		a.heard = make(chan struct{})
 	}
 	a.mu.Unlock()
-	pace.Wake(a.heard)
 }
 
 // majority reports whether a majority of the voters, including self, has confirmed the round.
@@ -62,15 +61,19 @@ func (a *readQuorum) majority(self raft.ServerID, servers []raft.Server, want co
 	return answered > voters/2
 }
 
-// await returns true once a majority has confirmed the round, and false if ctx ends. Only one
-// caller at a time may use it.
+// await returns true once a majority has confirmed the round, and false if ctx ends.
 func (a *readQuorum) await(ctx context.Context, self raft.ServerID, servers []raft.Server, want confirmation) bool {
-	for !a.majority(self, servers, want) {
+	for {
+		a.mu.Lock()
+		heard := a.heard
+		a.mu.Unlock()
+		if a.majority(self, servers, want) {
+			return true
+		}
 		select {
-		case <-a.heard:
+		case <-heard:
 		case <-ctx.Done():
 			return false
 		}
 	}
-	return true
 }

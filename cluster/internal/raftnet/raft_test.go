@@ -101,7 +101,7 @@ func (r *rig) start(id string, c rigConfig, servers []raft.Server) *rigNode {
 	var tr raft.Transport = wrapped
 	if c.bare {
 		wrapped.closeOnce.Do(func() { close(wrapped.closed) }) // it accepts no requests
-		tr = wrapped.NetworkTransport
+		tr = unpipelined{wrapped.NetworkTransport}
 	}
 	err = raft.BootstrapCluster(cfg, n.guard, stable, snapshots, tr, raft.Configuration{Servers: servers})
 	if err != nil {
@@ -116,9 +116,15 @@ func (r *rig) start(id string, c rigConfig, servers []raft.Server) *rigNode {
 	}
 	if !c.bare {
 		wrapped.leads.Store(new(node{raft: n.raft}.leads))
-		wrapped.parallel.commit.Store(new(node{raft: n.raft}.commitOfTerm))
+		wrapped.commit.Store(new(node{raft: n.raft}.commitOfTerm))
 	}
 	return n
+}
+
+type unpipelined struct{ *raft.NetworkTransport }
+
+func (unpipelined) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
+	return nil, raft.ErrPipelineReplicationNotSupported
 }
 
 func setTimeouts(c *raft.Config, d time.Duration) {
@@ -309,7 +315,7 @@ func TestRaftLeaderDiskHangs(t *testing.T) {
 
 // A follower whose disk fails or hangs for a while catches up by itself. With two RPCs in
 // flight, raft's pipeline deadlocks in the first two cases, in 20 and 11 of 20 runs; see
-// newTransport.
+// AppendEntriesPipeline.
 func TestRaftFollowerDiskFails(t *testing.T) {
 	const fsync = time.Millisecond // without it, the pipeline never has two appends in flight
 	var flaky []logtest.Fault

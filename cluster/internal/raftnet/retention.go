@@ -120,7 +120,7 @@ type retainingLog struct {
 	raft.LogStore
 	retention *retention
 	storing   func([]*raft.Log) // called before entries are stored
-	refused   func()            // called when entries could not be stored
+	stored    func(error)       // and afterwards
 }
 
 // StoreLogs passes copies of the entries to the log below, which may cache them. A leader's
@@ -136,9 +136,7 @@ func (l retainingLog) StoreLogs(entries []*raft.Log) error {
 		own[i] = &copies[i]
 	}
 	err := l.LogStore.StoreLogs(own)
-	if err != nil {
-		l.refused()
-	}
+	l.stored(err)
 	return err
 }
 

@@ -17,7 +17,7 @@ import (
 func TestLogIsKeptForASnapshotUnderWay(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		s := newRetention()
-		log := retainingLog{raft.NewInmemStore(), s, func([]*raft.Log) {}, func() {}}
+		log := retainingLog{raft.NewInmemStore(), s, func([]*raft.Log) {}, func(error) {}}
 		check := func(when string, want uint64) {
 			t.Helper()
 			if first, err := log.FirstIndex(); err != nil || first != want {
@@ -58,7 +58,7 @@ func TestLogIsKeptForASnapshotUnderWay(t *testing.T) {
 func TestLogIsKeptWhileItIsSent(t *testing.T) {
 	check.Bubble(t, func(t *testing.T) {
 		s := newRetention()
-		log := retainingLog{raft.NewInmemStore(), s, func([]*raft.Log) {}, func() {}}
+		log := retainingLog{raft.NewInmemStore(), s, func([]*raft.Log) {}, func(error) {}}
 		if err := log.StoreLogs(logtest.Batch(1, 100, 1)); err != nil {
 			t.Fatal(err)
 		}
@@ -87,7 +87,7 @@ func TestLogIsKeptWhileItIsSent(t *testing.T) {
 // A log that outgrows the snapshot is released.
 func TestLogIsNotKeptForEver(t *testing.T) {
 	s := newRetention()
-	log := retainingLog{raft.NewInmemStore(), s, func([]*raft.Log) {}, func() {}}
+	log := retainingLog{raft.NewInmemStore(), s, func([]*raft.Log) {}, func(error) {}}
 	if err := log.StoreLogs(logtest.Batch(1, 100, 1)); err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +116,7 @@ func TestLogIsNotKeptForEver(t *testing.T) {
 // Truncations by raft and after a snapshot from another node also apply to the retained log.
 func TestKeptLogIsTruncated(t *testing.T) {
 	s := newRetention()
-	log := retainingLog{raft.NewInmemStore(), s, func([]*raft.Log) {}, func() {}}
+	log := retainingLog{raft.NewInmemStore(), s, func([]*raft.Log) {}, func(error) {}}
 	if err := log.StoreLogs(logtest.Batch(1, 100, 1)); err != nil {
 		t.Fatal(err)
 	}

@@ -52,9 +52,9 @@ func TestARepeatedAppendDoesNotClaimAnOldCommitIndex(t *testing.T) {
 		var committed atomic.Uint64
 		committed.Store(5)
 		commit, complete := func(uint64) uint64 { return committed.Load() }, func(uint64) bool { return true }
-		tr.parallel.commit.Store(&commit)
+		tr.commit.Store(&commit)
 		tr.knowsCommitted.Store(&complete)
-		go tr.append("a", "a", &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 5}, new(raft.AppendEntriesResponse))
+		go tr.appendAside("a", "a", &raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 5}, new(raft.AppendEntriesResponse))
 		first := <-tr.Consumer()
 		committed.Store(6)
 		first.Respond(new(raft.AppendEntriesResponse), nil)

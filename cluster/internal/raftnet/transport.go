@@ -1,5 +1,5 @@
-// Package raftnet is raft's network transport. It works around faults in hashicorp/raft (docs/testing/hazards.md), writes
-// entries to followers in parallel with the leader, and sends snapshots without slowing down clients.
+// Package raftnet is raft's network transport. It works around faults in hashicorp/raft (docs/testing/hazards.md),
+// pipelines entries to followers while the leader writes them, and sends snapshots without slowing down clients.
 //
 // Raft's fast path for heartbeats is off. While nobody writes, a follower gets one message per heartbeat. Large
 // appends are split, entries for an unreachable peer wait until it is back, and the log that the receiver of a
@@ -18,25 +18,15 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
-	"github.com/kgs-cluster/kgs/cluster/internal/raftmetrics"
 )
 
-var errDeposed = errors.New("this node no longer leads in the term of the entries")
-
-// poolSize is the number of idle connections that raft keeps per peer: one each for heartbeats,
-// replication, parallel appends, and votes.
+// poolSize is the number of idle connections that raft keeps per peer, for heartbeats, votes and the next pipeline.
 const poolSize = 4
 
 // Timeout is the time limit of one RPC of raft.
 const Timeout = 5 * time.Second
-
-// maxRPCsInFlight disables pipelining of appends. With 2, a follower that rejects one append can
-// be cut off forever: pipelineDecode returns, decodeResponses waits for somebody to take the next
-// answer, and pipelineSend waits for decodeResponses. Then raft notices neither the end of the
-// term nor Shutdown (raft#612, raft#614, pyroscope#5518; TestRaftFollowerDiskFails). Group commit
-// and raft's batches of 64 entries make up for it.
-const maxRPCsInFlight = 1
 
 // Transport is raft's network transport without its fast path for heartbeats.
 //
@@ -45,20 +35,23 @@ const maxRPCsInFlight = 1
 // main loop may be in the middle of dispatchLogs. The deposed leader then writes an entry with
 // the new term, so that two logs contain different entries at the same index and term
 // (hashicorp/raft#695, open; reproduced with v1.7.3). Without the callback, heartbeats use the
-// Consumer channel like any other RPC, and only the main loop processes them. The disadvantage:
-// a node whose log write hangs does not answer heartbeats either, until the write deadline of
-// the log store.
+// Consumer channel like any other RPC, and only the main loop processes them.
 //
 // Transport embeds the pointer to keep the optional interfaces that raft looks for (WithPreVote
 // in NewRaft and preElectSelf, WithClose in Shutdown). NetworkTransport does not implement
 // WithPeers, which only tests use.
 type Transport struct {
 	*raft.NetworkTransport
-	handedOver atomic.Bool   // see HandedOver
-	muted      atomic.Uint64 // a term; see Mute
+	RoundTrips pace.RoundTrips
+
+	raft       atomic.Pointer[raft.Raft] // nil until Attach
+	writing    atomic.Bool               // raft is storing entries
+	heard      atomic.Pointer[time.Time] // see answerWhileWriting
+	handedOver atomic.Bool               // see HandedOver
+	muted      atomic.Uint64             // a term; see Mute
 
 	quorum           *readQuorum
-	parallel         *parallelAppend
+	pipelines        *pipelines
 	retention        *retention
 	unreachable      *unreachablePeers
 	idle             idlePeers
@@ -75,9 +68,10 @@ type Transport struct {
 	receiver         atomic.Pointer[receiver]         // nil: raft reads snapshots itself
 	votersID         atomic.Pointer[func(candidate []byte, last raftlog.Position) []byte]
 	electorate       atomic.Pointer[Electorate]
-	lastIndex        atomic.Pointer[func() uint64]
+	commit           atomic.Pointer[func(term uint64) uint64] // see commitIn
 
 	requests  chan raft.RPC
+	calls     sync.WaitGroup // see Wait
 	installs  sync.WaitGroup
 	closeOnce sync.Once
 	closed    chan struct{}
@@ -92,16 +86,16 @@ func New(layer raft.StreamLayer, logger hclog.Logger) *Transport {
 // answer. Snapshots get more time, depending on their size.
 func newTransport(layer raft.StreamLayer, logger hclog.Logger, timeout time.Duration) *Transport {
 	t := &Transport{
-		quorum: newReadQuorum(), parallel: newParallelAppend(), retention: newRetention(), unreachable: newUnreachablePeers(), requests: make(chan raft.RPC), closed: make(chan struct{}),
+		quorum: newReadQuorum(), retention: newRetention(), unreachable: newUnreachablePeers(), requests: make(chan raft.RPC), closed: make(chan struct{}),
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream:          patientLayer{layer},
 			Logger:          logger,
 			MaxPool:         poolSize,
-			MaxRPCsInFlight: maxRPCsInFlight,
+			MaxRPCsInFlight: maxCalls,
 			Timeout:         timeout,
 		}),
 	}
-	t.parallel.send = t.append
+	t.pipelines = newPipelines(t)
 	t.installs.Go(t.receive) // starts the other goroutines of installs
 	return t
 }
@@ -139,7 +133,7 @@ func (t *Transport) receive() {
 		case rpc := <-t.NetworkTransport.Consumer():
 			if request, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok && t.receiver.Load() != nil {
 				t.installs.Go(func() { t.install(t.receiver.Load(), rpc, request) })
-			} else {
+			} else if !t.answerWhileWriting(rpc) {
 				if request, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && !IsHeartbeat(request) {
 					if appended := t.appended.Load(); appended != nil {
 						(*appended)(request)
@@ -208,96 +202,9 @@ func (t *Transport) asVoter(candidate []byte, last raftlog.Position) []byte {
 // Close implements raft.WithClose.
 func (t *Transport) Close() error {
 	t.closeOnce.Do(func() { close(t.closed) })
+	t.pipelines.close()
 	err := t.NetworkTransport.Close()
 	t.installs.Wait() // their connections are closed now
-	return err
-}
-
-// AppendEntries sends those entries or heartbeats that the peer does not have yet (see
-// parallelAppend). Without pipelining, raft sends all of them through this method.
-//
-// It only sends entries if this node still leads in the term of the request. Raft reads the
-// entries from the log after their predecessor, and may do so long after this node was deposed.
-// Then a later leader may have replaced them, and the peer would accept the new entries as
-// successors of the old predecessor. While this node leads, its log only grows.
-func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if IsHeartbeat(args) {
-		return t.heartbeat(id, target, args, resp)
-	}
-	t.unreachable.await(id, args.Term, 0)
-	if len(args.Entries) == 0 {
-		return t.appendEmpty(id, target, args, resp)
-	}
-	if leads := t.leads.Load(); leads != nil && !(*leads)(args.Term) {
-		return errDeposed
-	}
-	return inParts(args, resp, func(part *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-		return t.appendPart(id, target, part, resp)
-	})
-}
-
-func (t *Transport) appendPart(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	left, err := t.parallel.rest(id, args)
-	if err != nil {
-		return err
-	}
-	if left == nil {
-		resp.Term, resp.LastLog, resp.Success = args.Term, args.Entries[len(args.Entries)-1].Index, true
-	} else if err := t.append(id, target, left, resp); err != nil {
-		return err
-	} else {
-		t.parallel.answered(id, target, left, resp)
-	}
-	if resp.Success {
-		t.retention.acknowledged(id, args.Entries)
-	}
-	return nil
-}
-
-// append sends entries or a heartbeat, and records which read round the answer confirms.
-//
-// It limits the commit index to the last entry sent. Raft's followers commit up to the leader's
-// commit index or the end of their own log, instead of the last entry that they have compared
-// (Raft, figure 2). Raft also chooses the entries before replication backs off, but reads the
-// commit index afterwards, so that it may be seconds newer than the entries. In this situation,
-// a deposed leader that came back applied an entry of its own that was never committed
-// (TestRaftFollowerCommitsOnlyWhatItWasSent).
-func (t *Transport) append(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	if muted := t.muted.Load(); muted != 0 && args.Term == muted {
-		return errDeposed
-	}
-	claimed := t.tellCommitted(id, args)
-	if claimed {
-		defer t.endClaim(id, IsPartial(args))
-	}
-	args.LeaderCommitIndex = min(args.LeaderCommitIndex, args.PrevLogEntry+uint64(len(args.Entries)))
-	var holds func(index uint64)
-	if follower := t.follower.Load(); follower != nil && args.LeaderCommitIndex > 0 {
-		holds = (*follower)(string(id))
-	}
-	round := t.quorum.latest()
-	start := time.Now()
-	err := skipStale(func() error {
-		err := t.NetworkTransport.AppendEntries(id, memberAddress(id, target), args, resp)
-		if err != nil && claimed { // it may have arrived, and more may be committed by now
-			//lint:ignore SA1019 see IsPartial
-			args.Leader = partial
-		}
-		return err
-	})
-	if err == nil && !IsHeartbeat(args) {
-		raftmetrics.ObserveAppend(string(id), start)
-	}
-	if err == nil && resp.Success && holds != nil {
-		holds(args.LeaderCommitIndex)
-	}
-	t.unreachable.note(id, args.Term, err)
-	if err == nil && resp.Term == args.Term {
-		t.quorum.add(id, confirmation{args.Term, round})
-		if leads := t.leads.Load(); leads != nil && (*leads)(args.Term) { // this node counts for the majority too
-			t.followed.add(id, args.Term, start)
-		}
-	}
 	return err
 }
 

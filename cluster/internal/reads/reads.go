@@ -19,6 +19,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
 	"github.com/kgs-cluster/kgs/fsm"
 )
@@ -60,6 +61,10 @@ type Reader struct {
 // New returns the reader of a node that closes with ctx. age is that of its state at its start.
 func New(ctx context.Context, cfg Config, age time.Duration) *Reader {
 	r := &Reader{ctx: ctx, cfg: cfg}
+	r.rounds.Gap = func() time.Duration {
+		majority, _ := cfg.Transport.Distances()
+		return pace.Gap(majority, 0)
+	}
 	r.fresh.start = cfg.Started
 	r.fresh.currentAt.Store(-int64(age))
 	return r

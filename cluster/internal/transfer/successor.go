@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
 	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
@@ -18,9 +20,24 @@ import (
 // replication is backing off fails, and the next one can leave raft stuck (see leadership.StuckAfter). So the
 // leader probes the voters first.
 
+// occasion is why leadership moves. It decides who may lead if no voter is healthy.
+type occasion int
+
+const (
+	planned occasion = iota // nobody
+	sick                    // a voter without a fault of its own, because the leader may be why it makes no progress
+	leaving                 // that, or else one with a full disk
+)
+
+// A planned transfer gives a voter that has just returned successorWait to catch up.
+const (
+	successorWait = time.Second
+	successorPoll = 50 * time.Millisecond
+)
+
 // successor returns the target of a transfer: the voter named by to or, if to is "", the one with the
-// longest log. It must be healthy. If the leader is stopping (leaves), a voter with a full disk is the last resort.
-func (m *Mover) successor(ctx context.Context, to string, leaves bool) (raft.Server, error) {
+// longest log.
+func (m *Mover) successor(ctx context.Context, to string, why occasion) (raft.Server, error) {
 	if leader := m.cfg.Router.Current(); leader.ID == m.cfg.Node { // stop probing when leadership ends
 		bound, cancel := leader.Bind(ctx)
 		defer cancel()
@@ -47,15 +64,25 @@ func (m *Mover) successor(ctx context.Context, to string, leaves bool) (raft.Ser
 	default:
 		return raft.Server{}, fmt.Errorf("%w: %s", failure.ErrUnknownNode, to)
 	}
-	var found []candidate
+	for start := time.Now(); ; await.Sleep(ctx, successorPoll) {
+		found := m.candidates(ctx, voters, why)
+		chosen, err := choose(found, why)
+		catchesUp := slices.ContainsFunc(found, func(c candidate) bool { return c.obstacle == nil && c.Fault() == nil })
+		if err == nil || !catchesUp || time.Since(start) >= successorWait {
+			return chosen, err
+		}
+	}
+}
+
+func (m *Mover) candidates(ctx context.Context, voters []raft.Server, why occasion) (found []candidate) {
 	for _, member := range m.cfg.Peers.AskAll(ctx, voters) {
 		c := candidate{member, cmp.Or(member.Err, member.Unreplicated)}
-		if c.obstacle == nil && !leaves { // it does not matter if raft gets stuck on a node that stops
+		if c.obstacle == nil && why != leaving { // it does not matter if raft gets stuck on a node that stops
 			c.obstacle = m.checkLastTransfer(member.ID)
 		}
 		found = append(found, c)
 	}
-	return choose(found, leaves)
+	return found
 }
 
 // candidate is a voter that may lead next.
@@ -65,8 +92,8 @@ type candidate struct {
 }
 
 // choose returns the healthy candidate with the longest log.
-func choose(found []candidate, leaves bool) (raft.Server, error) {
-	var best, full *candidate
+func choose(found []candidate, why occasion) (raft.Server, error) {
+	var best, sound, full *candidate
 	var reasons []string
 	for i := range found {
 		c := &found[i]
@@ -77,15 +104,15 @@ func choose(found []candidate, leaves bool) (raft.Server, error) {
 			best = longer(best, c)
 		default:
 			reasons = append(reasons, fmt.Sprintf("%s: %v", c.ID, c.Problem()))
-			if c.Status.DiskFull != "" {
+			if c.Fault() == nil && why != planned {
+				sound = longer(sound, c)
+			}
+			if c.Status.DiskFull != "" && why == leaving {
 				full = longer(full, c)
 			}
 		}
 	}
-	if best == nil && leaves {
-		best = full
-	}
-	if best == nil {
+	if best = cmp.Or(best, sound, full); best == nil {
 		return raft.Server{}, fmt.Errorf("%w: no voter can take leadership over (%s)", failure.ErrRefused, strings.Join(reasons, "; "))
 	}
 	return best.Server, nil

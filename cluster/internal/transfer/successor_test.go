@@ -18,19 +18,23 @@ func TestChooseSuccessor(t *testing.T) {
 	}
 	refused := errors.New("connection refused")
 	away := candidate{peers.Member{Server: raft.Server{ID: "away"}, Err: refused}, refused}
-	sick, full, fuller := says("sick", 99, "the disk hangs", ""), says("full", 50, "disk full", "1 MB free"), says("fuller", 40, "disk full", "1 MB free")
+	hung, full, fuller := says("hung", 99, "the disk hangs", ""), says("full", 50, "disk full", "1 MB free"), says("fuller", 40, "disk full", "1 MB free")
+	stalled := says("stalled", 9, "", "")
+	stalled.Status.Stall = "its state is old"
 	for name, c := range map[string]struct {
-		found  []candidate
-		leaves bool
-		want   string // "": refused
+		found []candidate
+		why   occasion
+		want  string // "": refused
 	}{
-		"the longest log":           {[]candidate{says("a", 5, "", ""), says("b", 7, "", ""), says("c", 6, "", "")}, false, "b"},
-		"of those that are well":    {[]candidate{away, sick, full, says("a", 5, "", "")}, true, "a"},
-		"a full disk is a fault":    {[]candidate{away, sick, full}, false, ""},
-		"but better than no leader": {[]candidate{away, sick, full, fuller}, true, "full"},
-		"a hanging one is not":      {[]candidate{away, sick}, true, ""},
+		"the longest log":           {[]candidate{says("a", 5, "", ""), says("b", 7, "", ""), says("c", 6, "", "")}, planned, "b"},
+		"of those that are well":    {[]candidate{away, hung, full, says("a", 5, "", "")}, leaving, "a"},
+		"a full disk is a fault":    {[]candidate{away, hung, full}, planned, ""},
+		"but better than no leader": {[]candidate{away, hung, full, fuller}, leaving, "full"},
+		"no progress":               {[]candidate{away, stalled}, planned, ""},
+		"under a sick leader":       {[]candidate{away, full, stalled}, sick, "stalled"},
+		"a hanging one is not":      {[]candidate{away, hung}, leaving, ""},
 	} {
-		got, err := choose(c.found, c.leaves)
+		got, err := choose(c.found, c.why)
 		if string(got.ID) != c.want || (c.want == "") != errors.Is(err, failure.ErrRefused) {
 			t.Errorf("%s: %q, %v", name, got.ID, err)
 		}

@@ -2,7 +2,8 @@
 // each voter last failed.
 //
 // The leader chooses a successor, pauses, returns its buffered keys through the log, and then has raft transfer.
-// If it still leads afterwards, it serves again. A leader that is too stuck for that resigns.
+// If it still leads afterwards, it serves again. A leader that is too sick for that resigns, and returns its keys
+// through its successor. That cannot be the only way: a node that stops may have no successor, or no time to wait for it.
 package transfer
 
 import (
@@ -19,6 +20,7 @@ import (
 	"github.com/kgs-cluster/kgs/cluster/internal/disk"
 	"github.com/kgs-cluster/kgs/cluster/internal/failure"
 	"github.com/kgs-cluster/kgs/cluster/internal/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/health"
 	"github.com/kgs-cluster/kgs/cluster/internal/issuer"
 	"github.com/kgs-cluster/kgs/cluster/internal/leadership"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
@@ -46,7 +48,7 @@ type Config struct {
 	Futures   *await.Futures
 	Transport *raftnet.Transport
 	Disk      *disk.Guard
-	Applies   interface{ Stall() error } // see health.TimedFSM
+	Health    *health.Monitor
 	Log       hclog.Logger
 	Spawn     func(task func(context.Context)) // runs a task until the node closes
 }
@@ -73,10 +75,15 @@ func (m *Mover) To(ctx context.Context, to string) error {
 	if to == m.cfg.Node {
 		return nil
 	}
-	successor, err := m.successor(ctx, to, false)
+	successor, err := m.successor(ctx, to, planned)
 	if err != nil {
 		return err
 	}
+	return m.move(ctx, term, successor)
+}
+
+// move pauses the leader of the term, and transfers leadership.
+func (m *Mover) move(ctx context.Context, term uint64, successor raft.Server) error {
 	if !m.cfg.Term.Pause() {
 		return ErrInProgress
 	}
@@ -102,8 +109,18 @@ func (m *Mover) To(ctx context.Context, to string) error {
 // Even if raft reports a failure, it may have told the other node to start an election. Only an entry
 // that this node commits afterwards in the same term shows that it still leads.
 func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun *await.Claim) error {
-	err := m.returnKeys(ctx, term)
-	if _, spent := m.cfg.Disk.Fullness(); spent && m.cfg.Term.IsElected(term) {
+	var err error
+	slow := m.othersAreFaster(ctx)
+	if slow {
+		m.cfg.Keys.Settle(ctx, term)
+	} else {
+		err = m.returnKeys(ctx, term)
+		slow = err == nil && m.othersAreFaster(ctx) // an idle leader only finds out now
+	}
+	if !m.cfg.Term.IsElected(term) || m.cfg.Term.HasResigned(term) {
+		return failure.ErrNotLeader
+	}
+	if _, spent := m.cfg.Disk.Fullness(); spent {
 		err = nil // the log of such a leader accepts no keys, and another node must lead
 	}
 	if err == nil && !begun.Take() {
@@ -112,6 +129,9 @@ func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun
 	if err != nil {
 		m.cfg.Keys.Resume(term)
 		return err
+	}
+	if slow {
+		return m.resignFor(ctx, term, to)
 	}
 	if err = m.transferInRaft(ctx, to); err == nil {
 		m.cfg.Term.AwaitEnd(term)
@@ -127,11 +147,7 @@ func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun
 // returnKeys returns the buffered keys of the term. From then on, the node issues no keys until Resume
 // or a new term.
 func (m *Mover) returnKeys(ctx context.Context, term uint64) error {
-	err := m.cfg.Keys.Release(ctx, term, false)
-	if err != nil && !m.cfg.Term.IsElected(term) {
-		return failure.ErrNotLeader
-	}
-	if err != nil {
+	if err := m.cfg.Keys.Release(ctx, term, false); err != nil {
 		return fmt.Errorf("%w: leadership stays with %s: the buffered keys were not returned: %v", failure.ErrRefused, m.cfg.Node, err)
 	}
 	return nil
@@ -173,7 +189,7 @@ func (m *Mover) OnClose(ctx context.Context) error {
 		}
 		await.Sleep(ctx, 10*time.Millisecond) // the transfer in progress may succeed
 	}
-	to, chosen := m.successor(ctx, "", true)
+	to, chosen := m.successor(ctx, "", leaving)
 	if err := m.cfg.Keys.Release(ctx, term, true); err != nil {
 		m.cfg.Log.Warn("buffered keys are lost", "reason", err)
 	}
@@ -185,7 +201,7 @@ func (m *Mover) OnClose(ctx context.Context) error {
 
 // BeforeServing transfers leadership from a node that was elected but cannot serve, and so has no keys.
 func (m *Mover) BeforeServing(ctx context.Context) error {
-	to, err := m.successor(ctx, "", false)
+	to, err := m.successor(ctx, "", sick)
 	if err != nil {
 		return err
 	}

@@ -62,10 +62,15 @@ func (h *Handler) Checks() []cluster.Check {
 	return checks
 }
 
+// Leaderless reports whether it is no use waiting for a leader.
+func (h *Handler) Leaderless() bool {
+	return slices.ContainsFunc(h.Node.Ready(), func(check cluster.Check) bool { return check.Leaderless })
+}
+
 // RedirectsReady is GET /readyz/redirects, for load balancers. Unlike readyz, it succeeds on a node without a
 // leader or with a full disk, because such a node still redirects. If readyz decided, a load balancer would drop
 // all nodes at once. A node that has never caught up since its start fails, so that a rolling update does not go
-// on to the next node.
+// on to the next node, unless it finds that the cluster has no majority.
 func (h *Handler) RedirectsReady(_ context.Context, c echo.Context) error {
 	switch {
 	case h.Drain.Begun():

@@ -62,7 +62,7 @@ func neverExisted(err error) bool {
 // checkLimits returns the link if it currently redirects. If its visits are limited and isVisit is true, the log
 // counts this one. HEAD requests, previews, uninvited bots and visitors who still need a password do not count.
 func (h *Handler) checkLimits(ctx context.Context, key string, link *pb.Link, isVisit bool, r *http.Request) (*pb.Link, error) {
-	if fsm.Unusable(link, h.node.Now().UnixMilli()) != nil {
+	if fsm.Unusable(link, h.node.Now().UnixMilli()) != nil && !h.Health.Leaderless() {
 		// The limit may have been changed through another node. Without a leader, the local state decides.
 		if _, fresh, err := h.node.Link(ctx, cluster.Linearizable, key); err == nil {
 			link = fresh

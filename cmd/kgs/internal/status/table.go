@@ -31,14 +31,17 @@ func statusTable(t *display.Table, status client.ClusterStatus) {
 	for _, n := range nodes {
 		healthy, applied, lag, contact := display.Cell{Text: "no", Style: display.Bad}, "", "", ""
 		if n.Healthy {
-			healthy, applied = display.Cell{Text: "yes", Style: display.Good}, fmt.Sprint(n.AppliedIndex)
+			healthy = display.Cell{Text: "yes", Style: display.Good}
+		}
+		if n.Healthy || n.AppliedIndex > 0 { // it has answered
+			applied = fmt.Sprint(n.AppliedIndex)
 			if n.ID != status.Leader {
 				behind, heard := newest-min(newest, n.AppliedIndex), time.Duration(n.LastContactMS)*time.Millisecond
 				lag, contact = fmt.Sprint(behind), heard.String()+" ago"
-				if behind > maxLag {
+				if n.Healthy && behind > maxLag {
 					remarks = append(remarks, fmt.Sprintf("%s lags: %d log entries behind", n.ID, behind))
 				}
-				if heard > maxSilence {
+				if n.Healthy && heard > maxSilence {
 					remarks = append(remarks, fmt.Sprintf("%s has not heard from a leader for %s", n.ID, heard.Round(time.Second)))
 				}
 			}

@@ -1,0 +1,135 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/await"
+	"github.com/kgs-cluster/kgs/cluster/internal/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/mux"
+	"github.com/kgs-cluster/kgs/cluster/internal/peers"
+	"github.com/kgs-cluster/kgs/cluster/internal/raftnet"
+	"github.com/kgs-cluster/kgs/cluster/internal/rpc"
+)
+
+const (
+	callOften   = time.Second     // the leader, and voters that have not answered
+	callRarely  = 3 * time.Second // the other voters
+	brokenAfter = 3               // calls in a row without an answer; a pause of this process costs only one
+)
+
+// Links finds out which voters this node can call. Raft only shows that the leader can call the others. But requests
+// need the opposite direction, and the next election needs the links between followers.
+type Links struct {
+	Self      raft.ServerID
+	Peers     *peers.Poller
+	Client    *rpc.Client
+	Router    *forward.Router
+	Transport *raftnet.Transport
+
+	mu    sync.Mutex
+	links map[raft.ServerID]*link
+}
+
+// link is the result of the last call to a voter.
+type link struct {
+	peers.Member
+	missed  int // calls in a row
+	calling bool
+}
+
+// Run calls the voters until ctx ends.
+func (l *Links) Run(ctx context.Context) {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	for ctx.Err() == nil {
+		leader := l.Router.Current()
+		voters, _ := l.Peers.Servers(peers.IsVoter) // none if the node is stopping
+		votes := slices.ContainsFunc(voters, func(s raft.Server) bool { return s.ID == l.Self })
+		l.mu.Lock()
+		known := l.links
+		l.links = map[raft.ServerID]*link{}
+		for _, s := range voters {
+			needed := leader.ID == "" || leader.ID == string(s.ID)
+			if s.ID == l.Self || !votes && !needed {
+				continue
+			}
+			to := known[s.ID]
+			if to == nil || to.Server != s {
+				to = &link{Member: peers.Member{Server: s}}
+			}
+			l.links[s.ID] = to
+			if !to.calling && (needed || !follows(to.Member, leader) || time.Since(to.Asked) >= callRarely) {
+				to.calling = true
+				calls.Go(func() { l.call(ctx, s, to, leader) })
+			}
+		}
+		l.mu.Unlock()
+		await.Sleep(leader.Context(), callOften)
+	}
+}
+
+// follows reports whether the member was a healthy follower of the leader.
+func follows(m peers.Member, leader forward.Ref) bool {
+	return m.Status != nil && m.Problem() == nil && leader.ID != "" && m.Status.Leader == leader.ID && string(m.ID) != leader.ID
+}
+
+func (l *Links) call(ctx context.Context, s raft.Server, to *link, leader forward.Ref) {
+	l.Client.ResetBackoff(peers.Target(s))
+	m := l.Peers.Ask(ctx, s)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	to.Member, to.calling = m, false
+	if m.Err != nil {
+		to.missed++
+		return
+	}
+	to.missed = 0
+	l.Transport.RoundTrips.Observe(s.ID, m.Answered.Sub(m.Asked))
+	if follows(m, leader) && leader.ID != string(l.Self) {
+		l.Transport.Connect(s)
+	}
+}
+
+// Broken returns why this node cannot call a voter, by id.
+func (l *Links) Broken() map[string]error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	broken := map[string]error{}
+	for id, to := range l.links {
+		if to.missed >= brokenAfter {
+			broken[string(id)] = to.Err
+		}
+	}
+	return broken
+}
+
+// Uncallable reports whether a majority of the voters says that it cannot call this one.
+func (l *Links) Uncallable() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	count := 0
+	for _, to := range l.links {
+		if slices.Contains(to.Status.GetCannotCall(), string(l.Self)) {
+			count++
+		}
+	}
+	return count > (len(l.links)+1)/2
+}
+
+// LeftOut reports whether the cluster may be working without this node: a voter has a leader, or refuses it.
+func (l *Links) LeftOut() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, to := range l.links {
+		if to.Status.GetLeader() != "" || errors.As(to.Err, new(*mux.RefusedError)) || mux.IsTLSMismatch(to.Err) {
+			return true
+		}
+	}
+	return false
+}

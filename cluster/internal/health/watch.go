@@ -1,0 +1,66 @@
+package health
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/pace"
+)
+
+// strandedAfter is how long a node that has started waits for a majority before it asks for visitors all the same.
+const strandedAfter = 10 * time.Second
+
+// waitingCommit is a leader's commit index while later entries wait.
+type waitingCommit struct {
+	index uint64
+	since time.Time
+}
+
+// Run follows what takes time to tell, and logs when the node stops making progress. It returns when ctx ends.
+func (m *Monitor) Run(ctx context.Context, log hclog.Logger) {
+	stalled := false
+	for range pace.Ticks(ctx, time.Second) {
+		m.watchCommits()
+		if !m.Progress.EverCaughtUp() {
+			m.watchStart(log)
+			continue
+		}
+		_, stall := verdict(m.Ready())
+		switch {
+		case stall != "" && !stalled && !m.Stopping():
+			log.Warn("this node is not healthy", "reason", stall)
+		case stall == "" && stalled:
+			log.Info("this node makes progress again")
+		}
+		stalled = stall != ""
+	}
+}
+
+func (m *Monitor) watchCommits() {
+	commit := m.Raft.CommitIndex()
+	if m.Leader() != m.Node || m.Raft.LastIndex() <= commit {
+		m.waiting.Store(nil)
+	} else if w := m.waiting.Load(); w == nil || w.index != commit {
+		m.waiting.Store(&waitingCommit{commit, time.Now()})
+	}
+}
+
+// CommitStall returns for how long this leader has had entries to commit, and has committed none.
+func (m *Monitor) CommitStall() time.Duration {
+	if w := m.waiting.Load(); w != nil && w.index == m.Raft.CommitIndex() {
+		return time.Since(w.since)
+	}
+	return 0
+}
+
+// watchStart notices that the node has started while its cluster has no majority. It may be the last one that
+// redirects. A node that is only misconfigured must not pass, or a rolling update would go on to the next one.
+func (m *Monitor) watchStart(log hclog.Logger) {
+	if m.Leader() == "" && m.Reads.Silence() >= max(strandedAfter, m.Patience()) && m.checkJoined().OK && !m.Links.LeftOut() && !m.stranded.Swap(true) {
+		log.Warn(strandedRemark)
+	}
+}
+
+const strandedRemark = "this node has found no majority since its start, and redirects from the state on its disk"

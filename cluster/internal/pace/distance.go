@@ -1,0 +1,79 @@
+package pace
+
+import (
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// MaxOverlap bounds the rounds of one kind that overlap because nodes are far apart.
+const MaxOverlap = 32
+
+// Gap returns how soon a round may follow one that is still in flight, or 0 if it should wait for the answer. work is
+// the time that a round takes besides the network's round trip.
+//
+// Rounds only gain from overlapping while they travel. If they mostly wait for disks or CPUs, a few large ones
+// are faster than many small ones.
+func Gap(roundTrip, work time.Duration) time.Duration {
+	gap := max(work, roundTrip/(MaxOverlap*3/4), time.Millisecond)
+	if gap > roundTrip/2 {
+		return 0
+	}
+	return gap
+}
+
+// Work updates a moving average of Gap's work with a round that has ended. The average includes queueing, so rounds
+// that follow each other too closely widen the gap.
+func Work(average, took, roundTrip time.Duration) time.Duration {
+	sample := min(max(took-roundTrip, 0), 2*roundTrip+10*time.Millisecond) // one stall must not count for long
+	if average == 0 {
+		return sample
+	}
+	return average + (sample-average)/8
+}
+
+// RoundTrips estimates the network's round trip to each peer as the quickest recent answer. The zero value is ready,
+// and safe for concurrent use.
+type RoundTrips struct {
+	mu    sync.Mutex
+	peers map[raft.ServerID]quickest
+}
+
+// quickest holds the minimum of two periods.
+type quickest struct {
+	previous, current time.Duration
+	since             time.Time
+}
+
+const quickestPeriod = 2 * time.Second
+
+// Observe records how long a peer took to answer.
+func (r *RoundTrips) Observe(id raft.ServerID, took time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	q, known := r.peers[id]
+	switch {
+	case !known:
+		q = quickest{took, took, time.Now()}
+	case time.Since(q.since) >= quickestPeriod:
+		q = quickest{q.current, took, time.Now()}
+	default:
+		q.current = min(q.current, took)
+	}
+	if r.peers == nil {
+		r.peers = map[raft.ServerID]quickest{}
+	}
+	r.peers[id] = q
+}
+
+// To returns the round trip to a peer, or 0 if it has never answered.
+func (r *RoundTrips) To(id raft.ServerID) time.Duration {
+	if r == nil {
+		return 0
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	q := r.peers[id]
+	return min(q.previous, q.current)
+}

@@ -1,0 +1,45 @@
+package peers
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// rumorAge is for how long others may still say that they cannot call a node that has just started.
+const rumorAge = 3 * time.Second
+
+// CannotCall reports whether the member says that it cannot call the other one, which has answered this node.
+func (m Member) CannotCall(other Member) bool {
+	justStarted := other.Status.GetUptimeMs() < rumorAge.Milliseconds()
+	return !justStarted && slices.Contains(m.Status.GetCannotCall(), string(other.ID))
+}
+
+// Problems returns Member.Problem for each member. In addition, the voters that remain healthy can all call each
+// other, so any majority of them can elect a leader. A broken link counts against the follower that has most of them.
+func Problems(members []Member, leader string) []error {
+	problems := make([]error, len(members))
+	for i, m := range members {
+		problems[i] = m.Problem()
+	}
+	counts := func(i int) bool { return problems[i] == nil && IsVoter(members[i].Server) }
+	for {
+		worst, most := -1, []string(nil)
+		for i, m := range members {
+			var broken []string
+			for j, other := range members {
+				if counts(i) && counts(j) && (m.CannotCall(other) || other.CannotCall(m)) {
+					broken = append(broken, string(other.ID))
+				}
+			}
+			if len(broken) > len(most) && string(m.ID) != leader {
+				worst, most = i, broken
+			}
+		}
+		if worst < 0 {
+			return problems
+		}
+		problems[worst] = fmt.Errorf("calls between it and %s fail; check the network and the firewalls", strings.Join(most, " and "))
+	}
+}

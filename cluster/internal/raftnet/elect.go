@@ -1,0 +1,81 @@
+package raftnet
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// anonymous is the header of the requests that the transport makes up itself.
+var anonymous = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
+
+// answerWhileWriting answers a heartbeat in raft's place while its main loop writes entries, and reports whether it
+// did. Otherwise slow disks on the followers would depose the leader, and no successor could do better.
+//
+// Unlike raft's fast path, it changes nothing. The answer only says that this node knows of no later term, and raft
+// publishes a term before it votes in it.
+func (t *Transport) answerWhileWriting(rpc raft.RPC) bool {
+	request, ok := rpc.Command.(*raft.AppendEntriesRequest)
+	r := t.raft.Load()
+	if !ok || !IsHeartbeat(request) || !t.writing.Load() || r == nil || r.CurrentTerm() != request.Term {
+		return false
+	}
+	t.heard.Store(new(time.Now()))
+	rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: anonymous, Term: request.Term, LastLog: r.LastIndex(), Success: true}, nil)
+	return true
+}
+
+// Silence returns for how long this follower has heard nothing from a leader. Call it after Attach.
+func (t *Transport) Silence() time.Duration {
+	silence := time.Since(t.raft.Load().LastContact())
+	if heard := t.heard.Load(); heard != nil {
+		return min(silence, time.Since(*heard))
+	}
+	return silence
+}
+
+// Connect makes sure, in the background, that a connection to the voter is open. A new one would add two or three round
+// trips to an election. It sends a pre-vote for term 0, which changes nothing.
+func (t *Transport) Connect(to raft.Server) {
+	t.calls.Go(func() {
+		_ = skipStale(func() error { // if it fails, the election dials
+			return t.NetworkTransport.RequestPreVote(to.ID, memberAddress(to.ID, to.Address), &raft.RequestPreVoteRequest{RPCHeader: anonymous}, &raft.RequestPreVoteResponse{})
+		})
+	})
+}
+
+// HandOver asks a voter to start an election. Unlike raft's transfer, it does not need this node's main loop.
+func (t *Transport) HandOver(to raft.Server) error {
+	return t.TimeoutNow(to.ID, to.Address, &raft.TimeoutNowRequest{RPCHeader: anonymous}, &raft.TimeoutNowResponse{})
+}
+
+// HandedOver reports whether a leader has asked this node to succeed it since the last call.
+func (t *Transport) HandedOver() bool { return t.handedOver.Swap(false) }
+
+// ElectNow makes raft start an election immediately, like a leader that transfers its leadership.
+// It returns false if this node may not be elected, or raft did not take the request before ctx ended.
+func (t *Transport) ElectNow(ctx context.Context) bool {
+	if r := t.raft.Load(); r != nil {
+		if !t.supports(r.LastIndex()) {
+			return false
+		}
+		// A candidate whose pre-vote has failed would go on waiting for its timer (runCandidate in raft.go). A
+		// heartbeat from nobody makes it a follower again.
+		if term := r.CurrentTerm(); r.State() == raft.Candidate && !t.inject(ctx, &raft.AppendEntriesRequest{RPCHeader: anonymous, Term: term}) {
+			return false
+		}
+	}
+	return t.inject(ctx, &raft.TimeoutNowRequest{RPCHeader: anonymous})
+}
+
+// inject reports whether raft has taken the request.
+func (t *Transport) inject(ctx context.Context, request any) bool {
+	select {
+	case t.requests <- raft.RPC{Command: request, RespChan: make(chan raft.RPCResponse, 1)}:
+		return true
+	case <-ctx.Done():
+	case <-t.closed:
+	}
+	return false
+}
