@@ -32,6 +32,9 @@ type fakeProvider struct {
 	ignorePKCE bool
 	hangs      bool
 	secret     string
+	onlyInBody bool // where it accepts the secret
+	infoFails  bool
+	refusal    object // of a fresh code, which is then spent
 }
 
 var providerKey = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
@@ -46,12 +49,17 @@ func (p *fakeProvider) RoundTrip(r *http.Request) (*http.Response, error) {
 	switch _, secret, _ := r.BasicAuth(); {
 	case r.URL.Path == "/.well-known/openid-configuration":
 		answer = object{"issuer": issuer, "authorization_endpoint": issuer + "/authorize", "token_endpoint": issuer + "/token",
-			"userinfo_endpoint": issuer + "/userinfo", "jwks_uri": issuer + "/keys", "id_token_signing_alg_values_supported": []string{"EdDSA"}}
+			"userinfo_endpoint": issuer + "/userinfo", "scopes_supported": []string{"groups"}, "jwks_uri": issuer + "/keys", "id_token_signing_alg_values_supported": []string{"EdDSA"}}
 	case r.URL.Path == "/keys":
 		answer = object{"keys": []object{{"kty": "OKP", "crv": "Ed25519", "x": encode(providerKey.Public().(ed25519.PublicKey))}}}
 	case r.URL.Path == "/userinfo":
-	case secret+r.PostFormValue("client_secret") != p.secret:
+		if p.infoFails {
+			status = 401
+		}
+	case secret+r.PostFormValue("client_secret") != p.secret, p.onlyInBody && secret != "":
 		status, answer = 401, object{"error": "invalid_client", "error_description": "wrong secret " + clientSecret}
+	case p.refusal != nil:
+		status, answer, p.refusal = 400, p.refusal, object{"error": "invalid_grant"}
 	case !p.ignorePKCE && oauth2.S256ChallengeFromVerifier(r.PostFormValue("code_verifier")) != p.asked.Get("code_challenge"):
 		status, answer = 400, object{"error": "invalid_grant"}
 	default:
@@ -202,6 +210,67 @@ func TestUserInfoCompletesAnIDToken(t *testing.T) {
 		s.try(object{"sub": "2"}).wantProblem(403, "sign_in_refused")
 		s.provider.userInfo = object{"sub": "1", "email": "ann@example.com", "email_verified": true}
 		s.try(object{"email": "boss@example.org"}).wantProblem(403, "sign_in_refused", "not verified")
+	})
+}
+
+// restart gives both nodes other settings.
+func (s *signInNodes) restart(change func(*SignIn)) {
+	c := s.second.config
+	c.Registry = nil
+	change(c.SignIn)
+	s.first, s.second = serverWith(s.t, c), serverWith(s.t, c)
+}
+
+func TestScopesCanBeAddedAndRemoved(t *testing.T) {
+	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
+		for setting, want := range map[string]string{"": "openid email profile groups", "-groups": "openid email profile", "roles -profile,email": "openid email groups roles"} {
+			s.restart(func(c *SignIn) { c.Scopes = strings.Split(setting, ",") })
+			if s.start(); s.provider.asked.Get("scope") != want {
+				t.Errorf("%q: %q, want %q", setting, s.provider.asked.Get("scope"), want)
+			}
+		}
+	})
+}
+
+func TestUserInfoMayFailIfTheIDTokenSuffices(t *testing.T) {
+	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
+		unsure := annWith(object{"email_verified": nil, "groups": "staff"})
+		s.provider.infoFails = true
+		s.try(unsure).wantProblem(502, "provider_failed") // the owner is unknown
+		s.restart(func(c *SignIn) { c.TrustEmail, c.Roles = true, append(c.Roles, "email:boss@example.org=admin") })
+		s.session(unsure)
+		s.session(object{"email": "boss@example.org"})
+		s.try(annWith(nil)).wantProblem(502, "provider_failed") // a group might give her more
+
+		s.provider.infoFails, s.provider.userInfo = false, annWith(object{"sub": "1", "email_verified": false})
+		s.try(unsure).wantProblem(403, "sign_in_refused", "not verified")
+	})
+}
+
+func TestWithheldGroupsLowerNoRole(t *testing.T) {
+	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
+		overage := annWith(object{"_claim_names": object{"groups": "src1"}, "_claim_sources": object{"src1": object{"endpoint": issuer + "/groups"}}})
+		s.try(overage).wantProblem(403, "sign_in_refused", "too many")
+		s.try(annWith(object{"hasgroups": true})).wantProblem(403, "sign_in_refused", "too many")
+		s.restart(func(c *SignIn) { c.Roles = []string{"domain:example.org=write", "group:guests=read"} })
+		s.session(overage)
+	})
+}
+
+func TestTheProvidersReasonIsPassedOn(t *testing.T) {
+	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
+		for _, s.provider.onlyInBody = range []bool{false, true} {
+			for kind, status := range map[string]int{"invalid_request": 502, "invalid_grant": 403} {
+				s.log.Reset()
+				s.provider.refusal = object{"error": kind, "error_description": "no policy for " + clientSecret}
+				s.try(nil).wantStatus(status).wantText("no policy for xxxxx")
+				if !strings.Contains(s.log.String(), "no policy for xxxxx") {
+					t.Errorf("the log lacks the reason:\n%s", &s.log)
+				}
+			}
+		}
+		s.provider.refusal = nil
+		s.session(annWith(nil))
 	})
 }
 

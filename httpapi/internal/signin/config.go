@@ -27,12 +27,16 @@ type Config struct {
 	Roles []string
 	// GroupsClaim is the claim with a person's groups, or a path such as realm_access.roles. Default: groups.
 	GroupsClaim string
-	// Scopes are requested in addition to openid, email and profile.
+	// Scopes are requested in addition to openid, email, profile and, if a rule needs it, groups. A minus sign
+	// removes one of the last three, as in -groups.
 	Scopes []string
 	// TrustEmail accepts an address if the provider does not say whether it is verified.
 	TrustEmail bool
-	SessionTTL time.Duration     // 1 minute to 30 days; default: 12 hours
-	Transport  http.RoundTripper // reaches the provider; nil: http.DefaultTransport
+	// AlwaysTrustEmail accepts even an address that the provider calls unverified. People who can choose their
+	// address can then take the role and the links of anybody else.
+	AlwaysTrustEmail bool
+	SessionTTL       time.Duration     // 1 minute to 30 days; default: 12 hours
+	Transport        http.RoundTripper // reaches the provider; nil: http.DefaultTransport
 }
 
 // Validate reports all mistakes in c, one per line. Each starts with the name of its setting.
@@ -55,11 +59,19 @@ func (c Config) Validate() error {
 			faults = append(faults, fmt.Errorf("roles %q: %w", text, err))
 		}
 	}
+	for _, scope := range c.scopeChanges() {
+		if scope[0] == '-' && scope != "-email" && scope != "-profile" && scope != "-groups" {
+			faults = append(faults, fmt.Errorf("scopes %q: only email, profile and groups can be removed", scope))
+		}
+	}
 	if c.SessionTTL != 0 && (c.SessionTTL < minTTL || c.SessionTTL > maxTTL) {
 		faults = append(faults, fmt.Errorf("session-ttl %s: want 1m to 30d", c.SessionTTL))
 	}
 	return errors.Join(faults...)
 }
+
+// scopeChanges returns Scopes one by one. Providers print them with spaces in between.
+func (c Config) scopeChanges() []string { return strings.Fields(strings.Join(c.Scopes, " ")) }
 
 func isWeb(address string) bool {
 	u, err := url.Parse(address)

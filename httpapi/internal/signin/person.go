@@ -34,7 +34,7 @@ const (
 // personOf reads verified claims.
 func (c Config) personOf(said claims) person {
 	p := person{groups: namesIn(said.find(c.GroupsClaim))}
-	if verified := said["email_verified"]; verified == true || verified == "true" || verified == nil && c.TrustEmail {
+	if verified := said["email_verified"]; verified == true || verified == "true" || verified == nil && c.TrustEmail || c.AlwaysTrustEmail {
 		p.email = cleanEmail(said.text("email"))
 	}
 	// Anybody can create a private Google account for an address, and keep it after losing the address.
@@ -64,6 +64,12 @@ func (c claims) find(name string) any {
 		return claims(inner).find(rest)
 	}
 	return nil
+}
+
+// withholds reports whether the provider says that it has left out a claim (OpenID Connect Core, 5.6.2). Entra ID does
+// that with more than 200 groups.
+func (c claims) withholds(name string) bool {
+	return c.find("_claim_names."+name) != nil || name == "groups" && (c["hasgroups"] == true || c["hasgroups"] == "true")
 }
 
 // complete adds the claims that c lacks. An address keeps the email_verified of its own source.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/coreos/go-oidc/v3/oidc"
+	"github.com/hashicorp/go-hclog"
 	"golang.org/x/oauth2"
 )
 
@@ -23,15 +24,13 @@ const (
 	maxResponse     = 1 << 20 // bytes
 )
 
-// errStale means that a code cannot be redeemed, or not with this verifier.
-var errStale = errors.New("the code has expired, was used, or belongs to another sign-in")
-
 // provider talks to the identity provider. It first does so when somebody signs in, so a node starts without it.
 type provider struct {
 	Config
-	wantsGroups bool
-	client      *http.Client
-	latest      atomic.Pointer[discovery]
+	rules  []rule
+	log    hclog.Logger
+	client *http.Client
+	latest atomic.Pointer[discovery]
 }
 
 // discovery is what the provider has said about itself.
@@ -39,11 +38,17 @@ type discovery struct {
 	*oidc.Provider
 	oauth *oauth2.Config
 	at    time.Time
+	style atomic.Int32 // the oauth2.AuthStyle that has worked
 }
 
-func newProvider(c Config, wantsGroups bool) *provider {
+func newProvider(c Config, log hclog.Logger) *provider {
 	client := &http.Client{Timeout: providerTimeout, Transport: guardedTransport{cmp.Or(c.Transport, http.DefaultTransport)}}
-	return &provider{Config: c, wantsGroups: wantsGroups, client: client}
+	p := &provider{Config: c, log: log.With("issuer", c.Issuer), client: client}
+	for _, text := range c.Roles {
+		r, _ := parseRule(text)
+		p.rules = append(p.rules, r)
+	}
+	return p
 }
 
 // guardedTransport keeps secrets off plain HTTP, also after a redirect, and limits the size of responses.
@@ -78,18 +83,20 @@ func (p *provider) discover(ctx context.Context) (*discovery, error) {
 		return nil, fmt.Errorf("discovery: %w", err)
 	}
 	scopes := []string{oidc.ScopeOpenID, "email", "profile"}
-	if p.wantsGroups && slices.Contains(offered.Scopes, "groups") { // other providers refuse this scope
+	if groupsCanRaise(p.rules, grant{}) && slices.Contains(offered.Scopes, "groups") { // other providers refuse this scope
 		scopes = append(scopes, "groups")
 	}
-	for _, scope := range p.Scopes {
-		if !slices.Contains(scopes, scope) {
+	for _, scope := range p.scopeChanges() {
+		if unwanted, ok := strings.CutPrefix(scope, "-"); ok {
+			scopes = slices.DeleteFunc(scopes, func(s string) bool { return s == unwanted })
+		} else if !slices.Contains(scopes, scope) {
 			scopes = append(scopes, scope)
 		}
 	}
 	d := &discovery{Provider: found, at: time.Now(),
 		oauth: &oauth2.Config{ClientID: p.ClientID, ClientSecret: p.ClientSecret, Endpoint: found.Endpoint(), RedirectURL: p.PageURL, Scopes: scopes}}
 	if p.ClientSecret == "" {
-		d.oauth.Endpoint.AuthStyle = oauth2.AuthStyleInParams
+		d.style.Store(int32(oauth2.AuthStyleInParams))
 	}
 	p.latest.Store(d)
 	return d, nil
@@ -117,9 +124,9 @@ func (p *provider) redeem(ctx context.Context, code, verifier string) (claims, e
 		return nil, err
 	}
 	ctx = oidc.ClientContext(ctx, p.client)
-	token, err := d.oauth.Exchange(ctx, code, oauth2.VerifierOption(verifier))
+	token, err := d.exchange(ctx, code, verifier)
 	if err != nil {
-		return nil, p.explainExchange(err)
+		return nil, err
 	}
 	raw, _ := token.Extra("id_token").(string)
 	id, err := d.Verifier(&oidc.Config{ClientID: p.ClientID}).Verify(ctx, raw)
@@ -135,38 +142,36 @@ func (p *provider) redeem(ctx context.Context, code, verifier string) (claims, e
 	if err := id.Claims(&said); err != nil {
 		return nil, fmt.Errorf("ID token: %w", err)
 	}
-	if d.UserInfoEndpoint() == "" || p.suffices(said) {
-		return said, nil
+	return said, p.addUserInfo(ctx, d, token, said)
+}
+
+// addUserInfo completes the claims of an ID token, because some providers put the address or the groups only into the
+// user info. It fails only if the person might get another owner or role without them.
+func (p *provider) addUserInfo(ctx context.Context, d *discovery, token *oauth2.Token, said claims) error {
+	hasEmail := said["email"] != nil
+	settled := hasEmail && (said["email_verified"] != nil || p.AlwaysTrustEmail) // or the user info may call it unverified
+	if d.UserInfoEndpoint() == "" || settled && (said.find(p.GroupsClaim) != nil || !groupsCanRaise(p.rules, grant{})) {
+		return nil
 	}
-	var more claims
 	info, err := d.UserInfo(ctx, oauth2.StaticTokenSource(token))
-	if err == nil && info.Subject == id.Subject { // OpenID Connect Core, 5.3.2
+	if err == nil && info.Subject == said.text("sub") { // OpenID Connect Core, 5.3.2
+		var more claims
 		err = info.Claims(&more)
 		said.complete(more)
 	}
-	if err != nil { // without these claims, the person might get another owner or role
-		return nil, fmt.Errorf("user info: %w", err)
-	}
-	return said, nil
-}
-
-// suffices reports whether an ID token has all claims that matter. Some providers put them only into the user info.
-func (p *provider) suffices(said claims) bool {
-	return said["email"] != nil && said["email_verified"] != nil && (!p.wantsGroups || said.find(p.GroupsClaim) != nil)
-}
-
-// explainExchange leaves out the body of a refusal, because providers quote the client secret there.
-func (p *provider) explainExchange(err error) error {
-	refusal, ok := errors.AsType[*oauth2.RetrieveError](err)
 	switch {
-	case !ok:
-		return fmt.Errorf("token endpoint: %w", err)
-	case refusal.ErrorCode == "invalid_grant":
-		return errStale
+	case err == nil:
+	case p.lacksGroups(said) && !said.withholds(p.GroupsClaim):
+		return fmt.Errorf("the ID token lacks the claim %s, and the user info fails: %w", p.GroupsClaim, err)
+	case settled, hasEmail && p.TrustEmail, !slices.Contains(d.oauth.Scopes, "email"):
+		p.log.Warn("the user info fails, so a sign-in uses only the ID token", "reason", fmt.Sprintf("%.500v", err))
+	default:
+		return fmt.Errorf("the ID token lacks email or email_verified, and the user info fails: %w", err)
 	}
-	description := refusal.ErrorDescription
-	if p.ClientSecret != "" {
-		description = strings.ReplaceAll(description, p.ClientSecret, "xxxxx")
-	}
-	return fmt.Errorf("token endpoint: status %d, %q: %q; check the client id and secret", refusal.Response.StatusCode, refusal.ErrorCode, description)
+	return nil
+}
+
+// lacksGroups reports whether the claims have no groups, although one could give the person a higher role.
+func (p *provider) lacksGroups(said claims) bool {
+	return said.find(p.GroupsClaim) == nil && groupsCanRaise(p.rules, grantOf(p.rules, p.personOf(said)))
 }

@@ -83,3 +83,8 @@ func grantOf(rules []rule, p person) (best grant) {
 	}
 	return best
 }
+
+// groupsCanRaise reports whether the rule for some group exceeds a grant.
+func groupsCanRaise(rules []rule, g grant) bool {
+	return slices.ContainsFunc(rules, func(r rule) bool { return r.kind == "group" && r.exceeds(g) })
+}

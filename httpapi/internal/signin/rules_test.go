@@ -45,6 +45,7 @@ func TestWhoGetsWhichRole(t *testing.T) {
 		{plain, `"name":"ann@kiosk.org","preferred_username":"ann@kiosk.org","email_verified":true`, "NO_ROLE"},
 		{trusting, `"email":"ann@kiosk.org"`, "WRITE"},
 		{trusting, `"email":"ann@kiosk.org","email_verified":false`, "NO_ROLE"},
+		{Config{AlwaysTrustEmail: true}, `"email":"ann@kiosk.org","email_verified":false`, "WRITE"},
 		{Config{Issuer: google}, verified("ann@kiosk.org"), "NO_ROLE"},
 		{Config{Issuer: google}, verified("ann@kiosk.org") + `,"hd":"kiosk.org"`, "WRITE"},
 

@@ -17,7 +17,6 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
-	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -51,28 +50,23 @@ const (
 
 // Handler serves /v1/sign-in and /v1/sessions. It is safe for concurrent use.
 type Handler struct {
-	node       Node
-	site       *site.Site
-	access     *access.Checker
-	log, audit hclog.Logger
-	running    *limits.Slots
-	rules      []rule
-	provider   *provider // nil: nobody can sign in
+	node     Node
+	site     *site.Site
+	access   *access.Checker
+	audit    hclog.Logger
+	running  *limits.Slots
+	provider *provider // nil: nobody can sign in
 }
 
 // New returns a Handler. c must be valid, or nil if nobody can sign in.
 func New(node Node, own *site.Site, checker *access.Checker, c *Config, log, audit hclog.Logger) *Handler {
-	h := &Handler{node: node, site: own, access: checker, log: log, audit: audit, running: limits.NewSlots(maxRunning, "sign-ins")}
+	h := &Handler{node: node, site: own, access: checker, audit: audit, running: limits.NewSlots(maxRunning, "sign-ins")}
 	if c == nil {
 		return h
 	}
-	for _, text := range c.Roles {
-		r, _ := parseRule(text)
-		h.rules = append(h.rules, r)
-	}
 	config := *c
 	config.GroupsClaim, config.SessionTTL = cmp.Or(c.GroupsClaim, "groups"), cmp.Or(c.SessionTTL, DefaultTTL)
-	h.provider = newProvider(config, slices.ContainsFunc(h.rules, func(r rule) bool { return r.kind == "group" }))
+	h.provider = newProvider(config, log)
 	return h
 }
 
@@ -107,7 +101,8 @@ func (h *Handler) Start(ctx context.Context, c echo.Context) error {
 	return respond.JSON(c, http.StatusOK, answer)
 }
 
-// ask runs requests to the provider. Anybody can cause them, so only the log says why they failed.
+// ask runs requests to the provider. Anybody can cause them, so the response has the provider's reason for a refusal,
+// and only the log says why anything else failed.
 func (h *Handler) ask(ctx context.Context, c echo.Context, requests func(context.Context) error) error {
 	if h.provider == nil {
 		return problem.NotFound.Errorf("sign-in is not set up on node %s: start every node with --oidc-issuer", h.node.ID())
@@ -119,13 +114,20 @@ func (h *Handler) ask(ctx context.Context, c echo.Context, requests func(context
 	defer release()
 	ctx, cancel := context.WithTimeout(c.Request().Context(), providerTimeout)
 	defer cancel()
-	switch err := requests(ctx); {
-	case err == nil:
+	if err = requests(ctx); err == nil {
 		return nil
-	case errors.Is(err, errStale):
+	}
+	if c.Request().Context().Err() == nil {
+		h.provider.log.Warn("a sign-in through the identity provider has failed", "reason", fmt.Sprintf("%.1000v", err))
+	}
+	refused, hasReason := errors.AsType[*codeError](err)
+	switch stale := errors.Is(err, errStale); {
+	case stale && hasReason:
+		return problem.SignInRefused.Errorf("the identity provider refuses the code with %s; sign in again", refused.public())
+	case stale:
 		return problem.SignInRefused.Errorf("%v; sign in again", err)
-	case c.Request().Context().Err() == nil:
-		h.log.Warn("nobody can sign in through the identity provider", "issuer", h.provider.Issuer, "reason", fmt.Sprintf("%.500v", err))
+	case hasReason:
+		return problem.ProviderFailed.Errorf("it answers %s; an admin finds that in the log of node %s", refused.public(), h.node.ID())
 	}
 	return problem.ProviderFailed.Errorf("try again later; the log of node %s has the reason", h.node.ID())
 }
@@ -145,8 +147,13 @@ func (h *Handler) Finish(ctx context.Context, c echo.Context) error {
 		return err
 	}
 	p := h.provider.personOf(said)
-	g := grantOf(h.rules, p)
+	g := grantOf(h.provider.rules, p)
 	audit := h.audit.With("owner", p.owner, "person", p.name, "from", h.site.ClientName(c.Request()))
+	if h.provider.lacksGroups(said) && said.withholds(h.provider.GroupsClaim) {
+		audit.Warn("sign-in refused: the identity provider has left out the groups (overage)", "claim", h.provider.GroupsClaim)
+		return problem.SignInRefused.Errorf("the role of %s is unknown, because the identity provider leaves out the groups of people who have too many; "+
+			"ask an admin to make it send only the groups that are assigned to this application", p.name)
+	}
 	if g.role == pb.Role_NO_ROLE {
 		audit.Info("sign-in refused: no rule matches", "email", cleanName(said.text("email")), "verified", p.email != "", "groups", fmt.Sprintf("%.2000s", fmt.Sprintf("%q", p.groups)))
 		return refusal(p, said)
@@ -184,7 +191,7 @@ func decodeCode(c echo.Context) (code, verifier string, err error) {
 // refusal tells a person without a role what to ask for.
 func refusal(p person, said claims) error {
 	if p.email == "" && said.text("email") != "" {
-		return problem.SignInRefused.Errorf("%s has no role here, and the identity provider has not verified the e-mail address; ask an admin", p.name)
+		return problem.SignInRefused.Errorf("%s has no role here, and the identity provider has not verified the e-mail address; ask an admin to verify it there, or to consider --oidc-trust-email", p.name)
 	}
 	return problem.SignInRefused.Errorf("%s has no role here; ask an admin", cmp.Or(p.email, p.name))
 }

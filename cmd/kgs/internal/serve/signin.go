@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -26,9 +27,29 @@ func (f *signInFlags) register(flags *pflag.FlagSet) {
 	flags.StringSliceVar(&f.Roles, "oidc-roles", nil, "`RULE,...` for who gets in, such as group:ops=admin, domain:example.org=write or email:ann@example.org=editor@go.example.org")
 	flags.StringVar(&f.PageURL, "oidc-page-url", "", "`URL` of the web page, which is the redirect URI at the provider (default: /ui/ below --base-url)")
 	flags.StringVar(&f.GroupsClaim, "oidc-groups-claim", "groups", "`CLAIM` with a person's groups, or a path such as realm_access.roles")
-	flags.StringSliceVar(&f.Scopes, "oidc-scopes", nil, "`SCOPE,...` to request besides openid, email and profile")
-	flags.BoolVar(&f.TrustEmail, "oidc-trust-email", false, "accept e-mail addresses that come without email_verified; only if people cannot choose their address")
+	flags.StringSliceVar(&f.Scopes, "oidc-scopes", nil, "`SCOPE,...` to request besides openid, email and profile; a minus sign removes one, as in -groups")
+	flags.VarPF((*emailTrust)(&f.SignIn), "oidc-trust-email", "", "`WHEN` to accept unverified e-mail addresses: true if they come without email_verified, "+
+		"=always even if that is false. Risk: people who can choose their address can take the role and links of others").NoOptDefVal = "true"
 	flags.DurationVar(&f.SessionTTL, "oidc-session-ttl", httpapi.DefaultSessionTTL, "how long people stay signed in, 1m to 30d")
+}
+
+// emailTrust is the value of --oidc-trust-email.
+type emailTrust httpapi.SignIn
+
+func (*emailTrust) Type() string { return "boolOrAlways" }
+
+func (t *emailTrust) String() string {
+	if t.AlwaysTrustEmail {
+		return "always"
+	}
+	return strconv.FormatBool(t.TrustEmail)
+}
+
+func (t *emailTrust) Set(text string) (err error) {
+	if t.AlwaysTrustEmail = text == "always"; !t.AlwaysTrustEmail {
+		t.TrustEmail, err = strconv.ParseBool(text)
+	}
+	return err
 }
 
 // signInConfig returns nil if nobody can sign in. It reports all mistakes at once.

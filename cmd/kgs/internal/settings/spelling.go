@@ -43,12 +43,13 @@ func (v spelled) Set(text string) error {
 
 // spellings maps pflag's type names to their spellings.
 var spellings = map[string]spelling{
-	"int":         {readInt, "want a whole number, in digits only"},
-	"uint64":      {readInt, "want a whole number, in digits only"},
-	"float64":     {nil, "want a number, such as 0.5"},
-	"bool":        {readBool, "want true or false"},
-	"duration":    {readDuration, timetext.ErrDuration.Error()},
-	"stringSlice": {readList, ""},
+	"int":          {readInt, "want a whole number, in digits only"},
+	"uint64":       {readInt, "want a whole number, in digits only"},
+	"float64":      {nil, "want a number, such as 0.5"},
+	"bool":         {readBool, "want true or false"},
+	"boolOrAlways": {readBool, "want true, false or always"},
+	"duration":     {readDuration, timetext.ErrDuration.Error()},
+	"stringSlice":  {readList, ""},
 }
 
 // Spell makes all flags accept the additional spellings of their types, such as 7d for a duration.
@@ -56,6 +57,8 @@ func Spell(flags *pflag.FlagSet) {
 	flags.VisitAll(func(flag *pflag.Flag) {
 		how, known := spellings[flag.Value.Type()]
 		switch name, _ := pflag.UnquoteUsage(flag); {
+		case flag.Name == "oidc-roles":
+			how = spelling{read: readRoles}
 		case known:
 		case name == "FILE" || name == "DIR":
 			how = spelling{read: readPath}
@@ -98,6 +101,30 @@ func SplitList(text string) (items []string) {
 
 // readList puts a list on one line, because pflag ignores all further lines.
 func readList(text string) (string, error) { return strings.Join(SplitList(text), ","), nil }
+
+var (
+	quotedRole = regexp.MustCompile(`(?m)(^|,)\s*"(group|domain|email):`)
+	nextRole   = regexp.MustCompile(`,\s*(group|domain|email):`)
+	// groupRole matches the rule for a group such as "Sales, Europe" or cn=ops,dc=example. It does not match a rule
+	// that a mistyped one follows, such as group:a=read,b=write.
+	groupRole = regexp.MustCompile(`^group:([^=]*|.*=[^,]*)=[^,=]*$`)
+)
+
+// readRoles is readList for the rules of sign-in, in which the name of a group may have commas. pflag reads CSV.
+func readRoles(text string) (string, error) {
+	if quotedRole.MatchString(text) {
+		return readList(text)
+	}
+	var rules []string
+	for line := range strings.Lines(nextRole.ReplaceAllString(text, "\n$1:")) {
+		if line = strings.Trim(line, ", \t\r\n"); groupRole.MatchString(line) {
+			rules = append(rules, `"`+strings.ReplaceAll(line, `"`, `""`)+`"`)
+		} else {
+			rules = append(rules, SplitList(line)...)
+		}
+	}
+	return strings.Join(rules, ","), nil
+}
 
 // readInt removes leading zeros, which would make the number octal, and the .0 that some programs write.
 func readInt(text string) (string, error) {
