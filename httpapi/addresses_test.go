@@ -38,6 +38,21 @@ func TestVisitorsHeadersStayWithThem(t *testing.T) {
 	})
 }
 
+// A cache in front of the proxy would store the default domain's response under go.example.
+func TestAVisitorCannotHideTheForwardedHost(t *testing.T) {
+	withDomains(t, func(t *testing.T, n *listedNode) {
+		c := Config{Service: n.Node, BaseURL: base}
+		trustProxies(&c)
+		n.s = serverWith(t, c)
+		for _, forged := range []string{"node1", "no host"} {
+			r := n.visit("GET", "node1", "/abc/qr?format=svg", "Forwarded: host=go.example", "X-Forwarded-Host: "+forged)
+			if got := r.Header().Get("Cache-Control"); got != "private, max-age=3600" {
+				t.Errorf("%s: %s", forged, got)
+			}
+		}
+	})
+}
+
 // Events have the port through which their webhook was created, not the one on which the node listens.
 func TestShortURLsInEvents(t *testing.T) {
 	withDomains(t, func(t *testing.T, n *listedNode) {

@@ -53,7 +53,7 @@ type Config struct {
 	// GuessLimit is the number of codes per second that a client may try although they were not issued, with bursts of
 	// ten times that number. A client without budget can neither verify nor redeem. 0: DefaultGuessLimit.
 	GuessLimit float64
-	// TrustedProxies are the networks of proxies whose X-Forwarded-For and X-Forwarded-Proto, or Forwarded, are
+	// TrustedProxies are the networks of proxies whose X-Forwarded-For, -Host and -Proto, or Forwarded, are
 	// used. If nil, forwarded addresses are ignored, and any client may state its scheme.
 	TrustedProxies []netip.Prefix
 	// Country returns the ISO 3166-1 code of an address's country in upper case, or "". Redirects call it

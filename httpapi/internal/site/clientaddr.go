@@ -9,17 +9,28 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/weburl"
 )
 
-// ClientAddress returns the address that a request comes from. That is the peer of the connection, unless the
-// peer is a trusted proxy. Then it is the last untrusted address in X-Forwarded-For or, without that header, in
-// Forwarded. Each proxy appends the address of its own client, so a client can forge everything before that
-// address. If all addresses are trusted, it is the first one. The search stops at an item that is not an address
-// and returns the proxy that sent it. The result is the zero Addr if the connection has no IP address.
+// ClientAddress returns the address that a request comes from: the peer of the connection, or the client that a trusted
+// proxy names in X-Forwarded-For or Forwarded. A proxy that writes one of them passes on the visitor's own text in the
+// other, so neither counts if they disagree. The result is the zero Addr if the connection has no IP address.
 func (s *Site) ClientAddress(r *http.Request) netip.Addr {
-	address := peerAddress(r)
-	if !s.trusts(address) {
-		return address
+	peer := peerAddress(r)
+	if !s.trusts(peer) {
+		return peer
 	}
-	lines := forwarded(r.Header, "X-Forwarded-For", "for")
+	lines, standard := r.Header["X-Forwarded-For"], forwarded(r.Header, "for")
+	if len(lines) == 0 {
+		return s.clientIn(standard, peer)
+	}
+	if client := s.clientIn(lines, peer); len(standard) == 0 || client == s.clientIn(standard, peer) {
+		return client
+	}
+	return peer
+}
+
+// clientIn returns the last untrusted address in the lines that the proxy at address has sent. Each proxy appends
+// its own client, so a client can forge everything before that. If all addresses are trusted, it returns the first one.
+// The search stops at an item that is not an address, and returns the proxy that sent it.
+func (s *Site) clientIn(lines []string, address netip.Addr) netip.Addr {
 	for i := len(lines) - 1; i >= 0; i-- {
 		for rest, more := lines[i], true; more; {
 			var item string
@@ -96,7 +107,7 @@ func (s *Site) Country(r *http.Request) string {
 // the response to that client; see FixesShortURLs.
 func (s *Site) scheme(r *http.Request) string {
 	if len(s.trusted) == 0 || s.trusts(peerAddress(r)) {
-		if schemes := forwarded(r.Header, "X-Forwarded-Proto", "proto"); len(schemes) > 0 {
+		if schemes := slices.Concat(r.Header["X-Forwarded-Proto"], forwarded(r.Header, "proto")); len(schemes) > 0 {
 			first, _, _ := strings.Cut(schemes[0], ",") // each proxy may append its own
 			switch first = strings.TrimSpace(first); {
 			case strings.EqualFold(first, "https"):
@@ -112,12 +123,8 @@ func (s *Site) scheme(r *http.Request) string {
 	return "http"
 }
 
-// forwarded returns the lines of an X-Forwarded header. Without any, it returns the values of the same parameter in the
-// header Forwarded (RFC 7239), one for each proxy that sent it.
-func forwarded(header http.Header, xHeader, name string) (values []string) {
-	if lines := header[xHeader]; len(lines) > 0 {
-		return lines
-	}
+// forwarded returns the values of a parameter in the header Forwarded (RFC 7239), one for each proxy that sent it.
+func forwarded(header http.Header, name string) (values []string) {
 	for _, line := range header["Forwarded"] {
 		for pair := range strings.FieldsFuncSeq(line, func(r rune) bool { return r == ',' || r == ';' }) {
 			key, value, _ := strings.Cut(strings.TrimSpace(pair), "=")
@@ -129,21 +136,36 @@ func forwarded(header http.Header, xHeader, name string) (values []string) {
 	return values
 }
 
-// forwardedHost returns the host that a trusted proxy reports, or "". Unlike the scheme, it selects a link, so
-// the proxy must be configured. Only the last value is from that proxy. A proxy may also pass on what a visitor
-// has sent, so a value that is no host is ignored.
+// reportedHosts returns the last host in X-Forwarded-Host and in Forwarded, as far as a trusted proxy has sent them.
+// Unlike the scheme, the host selects a link, so the proxy must be configured.
+func (s *Site) reportedHosts(r *http.Request) (hosts []string) {
+	if len(s.trusted) == 0 || !s.trusts(peerAddress(r)) {
+		return nil
+	}
+	for _, lines := range [][]string{r.Header["X-Forwarded-Host"], forwarded(r.Header, "host")} {
+		if len(lines) > 0 {
+			last := lines[len(lines)-1]
+			hosts = append(hosts, strings.TrimSpace(last[strings.LastIndexByte(last, ',')+1:]))
+		}
+	}
+	return hosts
+}
+
+// forwardedHost returns the host that a trusted proxy reports, or "". A proxy may also pass on what a visitor has
+// sent, so it ignores a value that is no host, and headers that disagree.
 func (s *Site) forwardedHost(r *http.Request) string {
-	if len(s.trusted) == 0 {
+	hosts := s.reportedHosts(r)
+	if len(hosts) == 0 || !weburl.IsAuthority(hosts[0]) || !allName(hosts, hosts[0]) {
 		return ""
 	}
-	hosts := forwarded(r.Header, "X-Forwarded-Host", "host")
-	if len(hosts) == 0 || !s.trusts(peerAddress(r)) {
-		return ""
-	}
-	last := hosts[len(hosts)-1]
-	last = strings.TrimSpace(last[strings.LastIndexByte(last, ',')+1:])
-	if !weburl.IsAuthority(last) {
-		return ""
-	}
-	return last
+	return hosts[0]
+}
+
+// allName reports whether all hosts have the same name as authority, whatever their ports.
+func allName(hosts []string, authority string) bool {
+	want, _ := weburl.CutPort(authority)
+	return !slices.ContainsFunc(hosts, func(host string) bool {
+		name, _ := weburl.CutPort(host)
+		return !strings.EqualFold(name, want)
+	})
 }

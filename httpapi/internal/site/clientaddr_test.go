@@ -142,9 +142,35 @@ func TestClientAddressFromForwarded(t *testing.T) {
 		if got := proxied().ClientAddress(r).String(); got != want {
 			t.Errorf("%s: %s, want %s", line, got, want)
 		}
-		r.Header.Set("X-Forwarded-For", "192.0.2.7")
-		if got := proxied().ClientAddress(r).String(); got != "192.0.2.7" {
-			t.Errorf("%s replaces X-Forwarded-For: %s", line, got)
+		for other, want := range map[string]string{"unknown": "10.0.0.1", "192.0.2.7": "10.0.0.1", want: want} {
+			if other == "192.0.2.7" && !strings.Contains(line, "for=") {
+				want = other
+			}
+			r.Header.Set("X-Forwarded-For", other)
+			if got := proxied().ClientAddress(r).String(); got != want {
+				t.Errorf("%s with X-Forwarded-For %s: %s, want %s", line, other, got, want)
+			}
+		}
+	}
+}
+
+func TestHostBehindAProxy(t *testing.T) {
+	for _, c := range []struct{ peer, legacy, standard, want string }{
+		{"10.0.0.1:5", "s.example", "", "s.example"},
+		{"10.0.0.1:5", "", `host="s.example:8443"`, "s.example:8443"},
+		{"10.0.0.1:5", "forged.example, s.example", `host="S.example:443"`, "s.example"},
+		{"10.0.0.1:5", "forged.example", "host=s.example", "node:8080"},
+		{"10.0.0.1:5", "s.example/path", "", "node:8080"},
+		{"192.0.2.1:5", "s.example", "", "node:8080"},
+	} {
+		r := requestFrom(c.peer)
+		r.Host = "node:8080"
+		if r.Header.Set("Forwarded", c.standard); c.legacy != "" {
+			r.Header.Set("X-Forwarded-Host", c.legacy)
+		}
+		short := proxied().ShortURL(r, "abc")
+		if key, ok := proxied().IDOfShortURL(short, r); short != "http://"+c.want+"/abc" || key != "abc" || !ok {
+			t.Errorf("%+v: %s, which a search reads as %q, %v", c, short, key, ok)
 		}
 	}
 }

@@ -32,11 +32,11 @@ func (s *Site) HostDomain(c echo.Context, set *fsm.DomainSet) string {
 	if domain != "" || set == nil {
 		return domain
 	}
-	forwarded, _ := weburl.CutPort(s.forwardedHost(c.Request()))
-	if host, _ := weburl.CutPort(c.Request().Host); forwarded != "" && !strings.EqualFold(forwarded, host) {
-		respond.KeepPrivate(c) // also in the default domain, whose link a cache would serve for all domains
+	if allName(s.reportedHosts(c.Request()), c.Request().Host) {
+		return ""
 	}
-	return domainAt(set, forwarded)
+	respond.KeepPrivate(c) // also in the default domain, whose link a cache would serve for all domains
+	return domainAt(set, s.forwardedHost(c.Request()))
 }
 
 // DomainName returns the stored name for what a client calls a domain. The hosts of the default domain stand

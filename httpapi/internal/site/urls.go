@@ -57,8 +57,10 @@ func (s *Site) usedHost(r *http.Request) string { return cmp.Or(s.forwardedHost(
 
 // defaultHost returns a host of the default domain, for nodes without a base URL.
 func (s *Site) defaultHost(r *http.Request) string {
-	if domainAt(s.node.DomainSet(), r.Host) == "" {
-		return r.Host
+	for _, host := range [...]string{s.usedHost(r), r.Host} {
+		if domainAt(s.node.DomainSet(), host) == "" {
+			return host
+		}
 	}
 	if local, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr); ok {
 		return local.String()
@@ -103,7 +105,8 @@ func (s *Site) IDOfShortURL(word string, r *http.Request) (key string, ok bool) 
 	}
 	at, err := weburl.ParseAuthority(host)
 	here, _ := weburl.ParseAuthority(r.Host)
+	shown, _ := weburl.ParseAuthority(s.DefaultAuthority(r))
 	prefix, isOwn := s.ownPaths[at]
 	key, ok = strings.CutPrefix("/"+strings.TrimRight(path, "/+."), prefix+"/")
-	return key, ok && err == nil && (isOwn || at == here) && paths.IsKey(key)
+	return key, ok && err == nil && (isOwn || at == here || at == shown) && paths.IsKey(key)
 }
