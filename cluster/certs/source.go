@@ -24,6 +24,7 @@ type Files struct {
 type Source struct {
 	files   Files
 	node    string
+	spare   bool
 	reading sync.Mutex
 	current atomic.Pointer[content]
 }
@@ -41,6 +42,14 @@ type content struct {
 // Without a CA, Open ignores node.
 func Open(files Files, node string) (*Source, error) {
 	s := &Source{files: files, node: node}
+	_, err := s.Reload()
+	return s, err
+}
+
+// OpenSpare is Open without a CA, for a certificate that the caller can do without: it may have expired.
+// Reload still refuses to replace it by an expired one.
+func OpenSpare(cert, key string) (*Source, error) {
+	s := &Source{files: Files{Cert: cert, Key: key}, spare: true}
 	_, err := s.Reload()
 	return s, err
 }
@@ -108,7 +117,7 @@ func (s *Source) parse(c *content) error {
 	}
 	c.pair = &pair
 	if s.files.CA == "" {
-		if c.expires = pair.Leaf.NotAfter; time.Now().After(c.expires) {
+		if c.expires = pair.Leaf.NotAfter; time.Now().After(c.expires) && (!s.spare || s.current.Load() != nil) {
 			return fmt.Errorf("TLS certificate %s expired at %s: renew it", s.files.Cert, c.expires.Format(time.RFC3339))
 		}
 		return nil

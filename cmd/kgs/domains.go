@@ -87,7 +87,8 @@ func newDomainsDelete(f *remote.Flags) *cobra.Command {
 		Use:   "delete DOMAIN",
 		Short: "Delete a domain that has no links",
 		Long: `Delete a domain that has no links, tokens or webhooks. Its host then serves the links of the
-default domain, so remove its DNS record first.`,
+default domain, so remove its DNS record first. For a former host of --base-url, delete its
+certificate.`,
 		Example: `  kgs links delete --domain go.example.com --all --yes
   kgs domains delete go.example.com`,
 		Args:              cli.Args("DOMAIN"),

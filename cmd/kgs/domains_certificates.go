@@ -43,19 +43,27 @@ func certificateCells(c *client.Certificate) []any {
 	return []any{c.State, display.Time(c.ExpiresAt)}
 }
 
-// explainCertificates writes a line for each certificate that has failed or must wait.
+// explainCertificates writes a line for each certificate that has failed or must wait, and for each former host.
 func explainCertificates(t *display.Table, domains []client.Domain) {
 	var lines []string
-	for _, d := range domains {
-		c := d.Certificate
+	explain := func(c *client.Certificate, domain string) {
 		if c == nil || c.Detail == "" {
-			continue
+			return
 		}
 		line := c.Name + ": " + c.Detail
 		if !c.RetryAt.IsZero() {
-			line += ". Next attempt: " + display.Time(c.RetryAt) + ", or after 'kgs domains retry " + d.Name + "'"
+			line += ". Next attempt: " + display.Time(c.RetryAt) + ", or after 'kgs domains retry " + domain + "'"
 		}
 		lines = append(lines, display.Printable(line))
+	}
+	for _, d := range domains {
+		if explain(d.Certificate, d.Name); d.FormerHosts == nil {
+			continue
+		}
+		for _, c := range *d.FormerHosts {
+			lines = append(lines, display.Printable(c.Name+" was the host of --base-url. It keeps its certificate ("+c.State+") until 'kgs domains delete "+c.Name+"'"))
+			explain(&c, c.Name)
+		}
 	}
 	if len(lines) > 0 {
 		t.Line("\n%s", strings.Join(lines, "\n"))

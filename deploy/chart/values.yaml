@@ -11,7 +11,7 @@ image:
 tls:
   # The Secret with the files of 'kgs tls init': ca.crt, kgs-0.crt, kgs-0.key and so on.
   secret: "" # kgs-tls
-  # A Secret of the type kubernetes.io/tls, whose certificate clients get instead.
+  # A Secret of the type kubernetes.io/tls, whose certificate clients get for its names.
   httpSecret: ""
 
 # Each node has its own volume. Kubernetes does not let an upgrade change these values.

@@ -89,6 +89,9 @@ type Domain struct {
 	PausedURL      string `json:"paused_url,omitempty"`
 
 	Certificate *Certificate `json:"certificate,omitempty"` // nil unless the cluster gets certificates from an ACME CA
+	// FormerHosts has the certificates for the hosts of former base URLs, which serve the default domain until
+	// DeleteDomain names them; nil: none. The pointer keeps Domain comparable.
+	FormerHosts *[]Certificate `json:"former_hosts,omitempty"`
 }
 
 // DomainTargets say where a domain sends visitors who reach no link. nil fields remain unchanged, and "" brings

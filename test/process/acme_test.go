@@ -82,6 +82,25 @@ func TestACME(t *testing.T) {
 	c.awaitServed("go.example") // without a leader
 }
 
+func TestANewBaseURLKeepsPrintedLinks(t *testing.T) {
+	t.Parallel()
+	c := startWithACME(t, pebble.Start(t, 0), 1)
+	n := c.Nodes[0]
+	c.awaitServed("s.example")
+	c.kgs(n, "links", "create", "https://example.org/", "--alias", "jobs")
+	n.Kill()
+	n.Args = append(n.Args, "--base-url", c.ca.URL("new.example"))
+	n.Start()
+	c.awaitServed("new.example")
+	environment{}.kgsFails(t, "would stop working", "domains", "add", "s.example", "--addr", n.URL)
+	c.wantRedirect(c.ca.HTTPS.Addr, c.ca.URL("s.example")+"/jobs", "https://example.org/")
+	if out := c.kgs(n, "domains", "retry", "s.example"); !strings.Contains(out, "(valid) until 'kgs domains delete s.example'") {
+		t.Errorf("the former host is not shown:\n%s", out)
+	}
+	c.kgs(n, "domains", "delete", "s.example")
+	c.kgs(n, "domains", "add", "s.example")
+}
+
 // repairDNS adds a domain that the DNS lacks. Every node tells the cause, and a retry succeeds once it is gone.
 func (c acmeCluster) repairDNS() {
 	c.ca.Resolve("typo.example", false)

@@ -3,6 +3,7 @@ package domains
 import (
 	"context"
 	"net/http"
+	"slices"
 
 	"github.com/labstack/echo/v4"
 
@@ -25,6 +26,24 @@ type Certificates interface {
 	RetryCertificate(ctx context.Context, name string) error
 }
 
+// hostKeeper is a Certificates that also keeps those for the hosts of former base URLs.
+type hostKeeper interface {
+	FormerHosts() []client.Certificate
+	DeleteFormerHost(ctx context.Context, host string) error
+}
+
+// formerHosts returns the further certificates of a domain. Only the default domain has any.
+func (h *Handler) formerHosts(domain string) []*certificateJSON {
+	if keeper, ok := h.Certificates.(hostKeeper); ok && domain == fsm.DefaultDomain {
+		return respond.List(keeper.FormerHosts(), newCertificateJSON)
+	}
+	return nil
+}
+
+func (h *Handler) isFormerHost(name string) bool {
+	return slices.ContainsFunc(h.formerHosts(fsm.DefaultDomain), func(c *certificateJSON) bool { return c.Name == name })
+}
+
 // certificateJSON is a certificate in a response.
 type certificateJSON struct {
 	Name      string `json:"name"`
@@ -44,6 +63,10 @@ func (h *Handler) certificateOf(domain string) *certificateJSON {
 	if c == nil {
 		return nil
 	}
+	return newCertificateJSON(*c)
+}
+
+func newCertificateJSON(c client.Certificate) *certificateJSON {
 	return &certificateJSON{Name: c.Name, State: c.State, Cause: c.Cause, Detail: c.Detail,
 		ExpiresAt: strictjson.OptionalTime(max(c.ExpiresAt.UnixMilli(), 0)), RetryAt: strictjson.OptionalTime(max(c.RetryAt.UnixMilli(), 0))}
 }
@@ -62,11 +85,15 @@ func (h *Handler) RetryCertificate(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
+	host := name
+	if h.isFormerHost(host) {
+		name = fsm.DefaultDomain
+	}
 	row, err := h.Access.FindDomain(ctx, cluster.Linearizable, name)
 	if err != nil {
 		return err
 	}
-	certificate := h.certificateOf(name)
+	certificate := h.certificateOf(host)
 	if certificate == nil {
 		return errNoACME
 	}

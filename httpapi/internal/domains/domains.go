@@ -5,6 +5,7 @@ package domains
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 
 	"github.com/labstack/echo/v4"
@@ -48,12 +49,13 @@ type domainJSON struct {
 	Expired     string `json:"expired_url,omitempty"`
 	Paused      string `json:"paused_url,omitempty"`
 
-	Certificate *certificateJSON `json:"certificate,omitempty"`
+	Certificate *certificateJSON   `json:"certificate,omitempty"`
+	FormerHosts []*certificateJSON `json:"former_hosts,omitempty"`
 }
 
 func (h *Handler) newDomainJSON(r *http.Request, row *pb.Domain) domainJSON {
 	return domainJSON{Name: row.Name, BaseURL: h.Site.ShortURL(r, fsm.LinkID(row.Name, "")), Links: row.Links,
-		Expired: row.ExpiredUrl, Paused: row.PausedUrl, Certificate: h.certificateOf(row.Name),
+		Expired: row.ExpiredUrl, Paused: row.PausedUrl, Certificate: h.certificateOf(row.Name), FormerHosts: h.formerHosts(row.Name),
 		Root: row.RootUrl, UnknownKey: row.UnknownKeyUrl, UnknownPath: row.UnknownPathUrl, CreatedAt: strictjson.OptionalTime(row.CreatedAt)}
 }
 
@@ -130,6 +132,9 @@ func (h *Handler) Put(ctx context.Context, c echo.Context, put *pb.PutDomain, ta
 	if put.Create && h.Site.ServesDefault(r, name) {
 		return nil, problem.DomainExists.Errorf("%.253s serves the default domain, whose short links would stop working; if it should not, set --base-url", put.Name)
 	}
+	if put.Create && h.isFormerHost(name) {
+		return nil, problem.DomainExists.Errorf("%s was the host of --base-url and still serves the default domain, whose short links would stop working there; if it should not, run 'kgs domains delete %[1]s' first", name)
+	}
 	if h.Access.IsRepeat(idem) {
 		r = site.AsRepeat(r)
 	}
@@ -160,5 +165,9 @@ func (h *Handler) Delete(ctx context.Context, c echo.Context) error {
 	if err != nil {
 		return err
 	}
-	return respond.Deleted(c, h.Node.DeleteDomain(ctx, name, idem))
+	outcome := h.Node.DeleteDomain(ctx, name, idem)
+	if errors.Is(outcome.Err, fsm.ErrDomainNotFound) && h.isFormerHost(name) {
+		outcome.Err = h.Certificates.(hostKeeper).DeleteFormerHost(ctx, name)
+	}
+	return respond.Deleted(c, outcome)
 }

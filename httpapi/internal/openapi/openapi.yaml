@@ -588,7 +588,7 @@ paths:
       operationId: deleteDomain
       x-headers: [X-Kgs-Index, Idempotent-Replay]
       summary: Delete a domain
-      description: It must have no links, tokens or webhooks. Its host then serves the default domain.
+      description: It must have no links, tokens or webhooks. Its host then serves the default domain. For one of the `former_hosts`, this deletes its certificate.
       parameters: [HostName, Idempotency-Key]
       x-codes: [domain_not_found, domain_in_use, idempotency_mismatch, too_many_records]
       responses:
@@ -2719,6 +2719,7 @@ components:
         expired_url: *expiredURL
         paused_url: *pausedURL
         certificate: {$ref: '#/components/schemas/Certificate'}
+        former_hosts: {type: array, items: Certificate, description: 'In the default domain, the certificates for the hosts of former base URLs.'}
     Certificate:
       type: object
       description: A domain's certificate from an ACME CA. Absent unless a node has `--acme-email`.

@@ -8,6 +8,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"net/http"
 
 	"github.com/caddyserver/certmagic"
 	"github.com/hashicorp/go-hclog"
@@ -22,9 +23,10 @@ const LetsEncrypt = certmagic.LetsEncryptProductionCA
 
 // authority is a CA that certmagic speaks to. It changes none of certmagic's global settings. One goroutine uses it.
 type authority struct {
-	cache  *certmagic.Cache // stays empty, but certmagic requires one
-	config *certmagic.Config
-	acme   *certmagic.ACMEIssuer
+	cache    *certmagic.Cache // stays empty, but certmagic requires one
+	config   *certmagic.Config
+	acme     *certmagic.ACMEIssuer
+	refusals *refusalLog
 }
 
 // newAuthority starts nothing if ACME is off.
@@ -32,8 +34,9 @@ func newAuthority(c Config) *authority {
 	if c.Email == "" {
 		return &authority{}
 	}
-	log := debugLogger(c.Log)
-	a := &authority{cache: certmagic.NewCache(certmagic.CacheOptions{
+	refusals := &refusalLog{}
+	log := zap.New(zapcore.NewTee(debugLog(c.Log), refusals))
+	a := &authority{refusals: refusals, cache: certmagic.NewCache(certmagic.CacheOptions{
 		Logger:           log,
 		GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) { return nil, errors.ErrUnsupported },
 	})}
@@ -54,6 +57,7 @@ func (a *authority) close() {
 
 func (a *authority) issue(ctx context.Context, files *storage, name string) (chain, keyPEM []byte, err error) {
 	a.config.Storage = files
+	a.refusals.last.Store(new(http.Header))
 	if err := a.acme.PreCheck(ctx, []string{name}, false); err != nil {
 		return nil, nil, err
 	}
@@ -71,7 +75,7 @@ func (a *authority) issue(ctx context.Context, files *storage, name string) (cha
 		issued, err = a.acme.Issue(ctx, request)
 	}
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, refusedError{err, *a.refusals.last.Load()}
 	}
 	keyPEM, err = certmagic.PEMEncodePrivateKey(key)
 	return issued.Certificate, keyPEM, err
@@ -81,11 +85,11 @@ func (a *authority) renewalInfo(ctx context.Context, leaf *x509.Certificate) (ac
 	return a.acme.GetRenewalInfo(ctx, certmagic.Certificate{Certificate: tls.Certificate{Leaf: leaf}})
 }
 
-// debugLogger passes certmagic's messages on at level debug. The orderer logs the outcome of each order itself.
-func debugLogger(log hclog.Logger) *zap.Logger {
-	return zap.New(zapcore.NewCore(
+// debugLog passes certmagic's messages on at level debug. The orderer logs the outcome of each order itself.
+func debugLog(log hclog.Logger) zapcore.Core {
+	return zapcore.NewCore(
 		zapcore.NewConsoleEncoder(zapcore.EncoderConfig{MessageKey: "message", EncodeTime: zapcore.RFC3339TimeEncoder, EncodeDuration: zapcore.StringDurationEncoder}),
 		zapcore.AddSync(log.Named("certmagic").StandardWriter(&hclog.StandardLoggerOptions{ForceLevel: hclog.Debug})),
 		zap.LevelEnablerFunc(func(zapcore.Level) bool { return log.IsDebug() }),
-	))
+	)
 }

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 
@@ -35,6 +36,7 @@ func TestAnswersOfTheCA(t *testing.T) {
 		"forgotten account": {[]answer{refusal("accountDoesNotExist"), refusal("accountDoesNotExist"), refusal("caa")}, causeCAA},
 		"invalid order":     {[]answer{order(`"status": "invalid", "error": ` + problem("caa"))}, causeCAA},
 		"without a reason":  {[]answer{order(`"status": "invalid"`)}, causeUnreachable},
+		"rate limit":        {[]answer{{429, "application/problem+json", problem("rateLimited")}}, causeRateLimited},
 		"429 of a proxy":    {[]answer{{429, "text/html", "<h1>Slow down</h1>"}}, causeRateLimited},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -50,6 +52,9 @@ func TestAnswersOfTheCA(t *testing.T) {
 				}
 				if a.status == 200 {
 					a.body = fmt.Sprintf(`{"finalize": "%s/order", %s`, at, a.body[1:])
+				}
+				if a.status == 429 {
+					w.Header().Set("Retry-After", "77")
 				}
 				w.Header().Set("Replay-Nonce", "n")
 				w.Header().Set("Location", at+r.URL.Path)
@@ -73,6 +78,9 @@ func TestAnswersOfTheCA(t *testing.T) {
 			_, _, err := ca.issue(t.Context(), &storage{l}, "s.example")
 			if err == nil {
 				t.Fatal("no error")
+			}
+			if wait := advisedWait(err, time.Now()); (wait == 77*time.Second) != (c.cause == causeRateLimited) {
+				t.Errorf("the CA advises to wait %s", wait)
 			}
 			if cause, detail := explain(err); cause != c.cause {
 				t.Errorf("%s, want %s: %s", cause, c.cause, detail)

@@ -105,15 +105,12 @@ func (m *Manager) run(ctx context.Context, ca issuer) {
 // whether this node has settings, and the state has them too.
 func (m *Manager) enroll(ctx context.Context) bool {
 	clients, own := m.state.Certificates().Clients, m.ownSettings()
-	put := func(row *pb.CertificateClient) error {
-		return m.change(ctx, writeTimeout, &pb.ChangeCertificates{Change: &pb.ChangeCertificates_Client{Client: row}})
-	}
 	for id := range clients {
 		if row, _ := m.state.Node(id); id == m.node.ID() && own == nil || id != m.node.ID() && row.GetRemoved() {
-			_ = put(&pb.CertificateClient{Node: id}) // the next tick tries again
+			_ = m.replaceSettings(ctx, &pb.CertificateClient{Node: id}) // the next tick tries again
 		}
 	}
-	return own != nil && m.state.Version() >= cmdset.Certificates && (proto.Equal(own, clients[own.Node]) || put(own) == nil)
+	return own != nil && m.state.Version() >= cmdset.Certificates && (proto.Equal(own, clients[own.Node]) || m.replaceSettings(ctx, own) == nil)
 }
 
 // ownSettings returns the row for this node, or nil if ACME is off.

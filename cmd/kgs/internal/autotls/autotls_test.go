@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -57,7 +59,7 @@ func TestLifeOfACertificate(t *testing.T) {
 		w.set(func() { w.refusal = errDNS })
 		w.wantOrders(2*time.Minute, "n1 s.example")
 		off.wantState(fsm.DefaultDomain, client.CertificateRenewalFailed, causeDNS)
-		w.wantOrders(lifetime/3, "n1 s.example", "n1 s.example")
+		w.wantOrders(lifetime/3, slices.Repeat([]string{"n1 s.example"}, 10)...) // ever more often
 		off.wantState(fsm.DefaultDomain, client.CertificateExpired, causeDNS)
 
 		w.set(func() { w.refusal = nil })
@@ -106,7 +108,7 @@ func TestTheDirectoryOfMostNodesCounts(t *testing.T) {
 		n2.stop()
 		w.start("n2", "")
 		w.wantOrders(time.Minute, "n1 s.example")
-		if clients := w.machine.Certificates().Clients; len(clients) != 1 {
+		if clients := w.machine.Certificates().Clients; clients["n1"] == nil || clients["n2"] != nil || clients["n3"] != nil {
 			t.Errorf("settings: %v", clients)
 		}
 	})
@@ -162,21 +164,93 @@ func TestTheCACanAskForAnEarlyRenewal(t *testing.T) {
 	})
 }
 
-func TestManyFailingDomainsObeyTheRateLimit(t *testing.T) {
+func limited(retryAfter string) error {
+	return refusedError{acme.Problem{Type: acme.ProblemTypeRateLimited}, http.Header{"Retry-After": {retryAfter}}}
+}
+
+func TestARateLimitDelaysOnlyItsName(t *testing.T) {
 	inWorld(t, fsm.Version, func(w *world) {
-		for i := range orderBurst {
-			w.addDomain(fmt.Sprint("d", i, ".example"))
-		}
-		w.refusal = errDNS
+		w.refusal = limited("90")
+		w.start("n1", "ca")
+		w.set(func() { w.refusal = nil })
+		w.addDomain("a.example")
+		w.addDomain("b.example")
+		w.wantOrders(time.Second, "n1 s.example", "n1 a.example", "n1 b.example")
+		w.wantOrders(88 * time.Second)
+		w.wantOrders(2*time.Second, "n1 s.example")
+	})
+}
+
+func TestAFormerHostKeepsItsCertificate(t *testing.T) {
+	inWorld(t, fsm.Version, func(w *world) {
+		w.start("n1", "ca").stop()
+		w.start("n2", "ca").stop()
+		w.host, w.refusal = "typo.example", errDNS
+		w.start("n1", "ca").stop()
+		w.host, w.refusal = "t.example", nil
 		n1 := w.start("n1", "ca")
-		time.Sleep(4 * orderInterval)
-		n1.stop()
-		w.start("n2", "ca").stop() // the limit is that of the cluster
-		// Each failure counts twice.
-		if want := (orderBurst + 4) / 2; len(w.orders) < want || len(w.orders) > want+1 || w.orders[0] != "n1 s.example" {
-			t.Errorf("%d orders, want %d; the first is %s", len(w.orders), want, w.orders[0])
+		if err := n1.DeleteFormerHost(w.t.Context(), "s.example"); !errors.Is(err, fsm.ErrDomainInUse) {
+			t.Errorf("while n2 has the host: %v", err)
+		}
+		w.start("n2", "ca").stop()
+		w.wantOrders(time.Second, "n1 s.example", "n1 typo.example", "n1 t.example")
+		w.wantOrders(lifetime, "n1 t.example", "n1 s.example")
+		if former := n1.FormerHosts(); len(former) != 1 || former[0].State != client.CertificateValid || n1.served("s.example") == nil {
+			t.Errorf("former hosts: %+v", former)
+		}
+		err := n1.DeleteFormerHost(w.t.Context(), "s.example")
+		if w.wantOrders(time.Second); err != nil || n1.FormerHosts() != nil || n1.served("s.example") != nil {
+			t.Errorf("the deleted host is still served: %v", err)
 		}
 	})
+}
+
+func TestAValidCertificateReplacesAnExpiredOne(t *testing.T) {
+	inWorld(t, fsm.Version, func(w *world) {
+		n1 := w.start("n1", "ca")
+		n1.stop()
+		issued := n1.served("s.example")
+		leaf := *issued.Leaf
+		own := &tls.Certificate{Leaf: &leaf}
+		n1.cfg.Fallback = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return own, nil }
+		other := &tls.Config{GetCertificate: n1.cfg.Fallback}
+		n1.Supplement(other)
+		expect := func(onHTTPS, onOther *tls.Certificate) {
+			t.Helper()
+			if c, _ := other.GetCertificate(&tls.ClientHelloInfo{ServerName: "s.example"}); c != onOther || n1.served("s.example") != onHTTPS {
+				t.Error("a port serves the wrong certificate")
+			}
+		}
+		expect(issued, own)
+		leaf.NotAfter = time.Now().Add(-time.Second)
+		expect(issued, issued)
+		leaf.NotAfter = time.Now().Add(3 * lifetime)
+		time.Sleep(2 * lifetime)
+		expect(own, own)
+	})
+}
+
+func TestWaitsAroundTheExpiry(t *testing.T) {
+	now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	for _, c := range []struct {
+		err        error
+		left, wait time.Duration
+	}{
+		{errDNS, 2 * time.Minute, time.Minute},
+		{errDNS, time.Second, lastWait},
+		{errDNS, -time.Second, 5 * time.Minute},
+		{errDNS, -time.Hour, time.Hour},
+		{errors.New("unreachable"), time.Hour, 30 * time.Minute},
+		{limited("soon"), time.Hour, 30 * time.Minute},
+		{limited("60"), time.Hour, 30 * time.Minute},
+		{limited("Tue, 01 Jan 2030 02:00:00 GMT"), time.Hour, 2 * time.Hour},
+		{limited("999999999"), time.Hour, longestWait},
+	} {
+		f := newFailure(c.err, &pb.Certificate{ExpiresAt: now.Add(c.left).UnixMilli(), Failure: &pb.CertificateFailure{Count: 9}}, now)
+		if got := timeOf(f.RetryAt).Sub(now); got != c.wait {
+			t.Errorf("%v with %s left: %s, want %s", c.err, c.left, got, c.wait)
+		}
+	}
 }
 
 func TestFailures(t *testing.T) {
@@ -194,7 +268,7 @@ func TestFailures(t *testing.T) {
 		{acme.Problem{Type: acme.ProblemTypeUnauthorized}, nil, causeRefused, 5 * time.Minute},
 		{acme.Problem{Type: acme.ProblemTypeRateLimited, Detail: "too many, retry after 2030-01-03 00:00:00 UTC: see"}, nil, causeRateLimited, 48 * time.Hour},
 	} {
-		f := newFailure(c.err, c.previous, now)
+		f := newFailure(c.err, &pb.Certificate{Failure: c.previous}, now)
 		if data, err := proto.Marshal(f); err != nil || len(data) > 1000 || f.Cause != c.cause || f.RetryAt != now.Add(c.wait).UnixMilli() {
 			t.Errorf("%.80v: %v, %v", c.err, f, err)
 		}

@@ -3,7 +3,6 @@ package autotls
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
@@ -41,33 +40,41 @@ var causes = map[string]string{
 var (
 	backoff            = []time.Duration{5 * time.Minute, 15 * time.Minute, time.Hour, 3 * time.Hour, 6 * time.Hour, 12 * time.Hour, 24 * time.Hour}
 	unreachableBackoff = []time.Duration{15 * time.Second, time.Minute, 5 * time.Minute, 15 * time.Minute, time.Hour}
+	// If the CA says how long to wait, these only keep many names that share a limit from all asking each time.
+	advisedBackoff = []time.Duration{time.Second, 5 * time.Second, time.Minute, 5 * time.Minute, 15 * time.Minute, time.Hour}
 )
+
+// lastWait is the shortest wait as a certificate approaches its expiry.
+const lastWait = 10 * time.Second
 
 var errDueAtOnce = errors.New("the new certificate is already due for renewal: check the leader's clock")
 
-// retryAfter finds the end of a rate limit in a message of Let's Encrypt.
-var retryAfter = regexp.MustCompile(`retry after (\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC`)
-
 const maxDetail = 600 // bytes of the CA's text
 
-// newFailure describes a failed order. previous may be nil.
-func newFailure(err error, previous *pb.CertificateFailure, now time.Time) *pb.CertificateFailure {
+// newFailure describes a failed order for a row.
+func newFailure(err error, row *pb.Certificate, now time.Time) *pb.CertificateFailure {
+	previous := row.Failure
 	f := &pb.CertificateFailure{Count: previous.GetCount() + 1}
 	f.Cause, f.Detail = explain(err)
 	if previous.GetCause() == causeUnreachable && f.Cause != causeUnreachable {
 		f.Count = 1 // the CA has not counted those attempts
 	}
-	waits := backoff
-	if f.Cause == causeUnreachable {
+	waits, advised := backoff, time.Duration(0)
+	if f.Cause == causeUnreachable || f.Cause == causeRateLimited {
+		advised = advisedWait(err, now)
+	}
+	if advised > 0 {
+		waits = advisedBackoff
+	} else if f.Cause == causeUnreachable {
 		waits = unreachableBackoff
 	}
 	wait := waits[min(int(f.Count), len(waits))-1]
-	if found := retryAfter.FindStringSubmatch(f.Detail); found != nil {
-		if end, err := time.Parse(time.DateTime, found[1]); err == nil {
-			wait = min(max(wait, end.Sub(now)), longestWait)
-		}
+	if left := time.UnixMilli(row.ExpiresAt).Sub(now); left > 0 {
+		wait = min(wait, max(left/2, lastWait))
+	} else if row.ExpiresAt != 0 {
+		wait = min(wait, max(-left, backoff[0])) // the attempts before the expiry must not prolong the outage
 	}
-	f.RetryAt = now.Add(wait).UnixMilli()
+	f.RetryAt = now.Add(min(max(wait, advised), longestWait)).UnixMilli()
 	return f
 }
 

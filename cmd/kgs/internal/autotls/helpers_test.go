@@ -29,6 +29,7 @@ import (
 type world struct {
 	t       *testing.T
 	machine *fsm.Machine
+	host    string // of the nodes that start next
 
 	mu      sync.Mutex
 	skew    time.Duration // of the leader's clock
@@ -50,7 +51,7 @@ func newWorld(t *testing.T, version uint32) *world {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { db.Close() })
-	w := &world{t: t}
+	w := &world{t: t, host: "s.example"}
 	if w.machine, err = fsm.New(db); err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +114,7 @@ type node struct {
 // start starts a node. Without a directory, it has no ACME settings.
 func (w *world) start(id, directory string) *node {
 	n := &node{world: w, id: id}
-	c := Config{Directory: directory, Host: "s.example", Log: hclog.NewNullLogger()}
+	c := Config{Directory: directory, Host: w.host, Log: hclog.NewNullLogger()}
 	if directory != "" {
 		c.Email = "admin@example.com"
 	}

@@ -101,18 +101,8 @@ func put(l *lease, row *pb.Certificate) error {
 	return l.write(&pb.ChangeCertificates{Change: &pb.ChangeCertificates_Put{Put: row}})
 }
 
-// spend counts orders against the rate limit of the cluster.
-func (o *orderer) spend(l *lease, orders time.Duration) error {
-	now := o.now()
-	at := restedAt(o.state.Certificates().Lock, now).Add(orders * orderInterval)
-	return l.write(l.command(&pb.LockCertificates{RestedAt: min(at.UnixMilli(), now.Add((orderBurst+2)*orderInterval).UnixMilli())}))
-}
-
 // order orders a certificate, and stores it or the cause of the failure. It returns an error if it can store neither.
 func (o *orderer) order(l *lease, row *pb.Certificate) error {
-	if err := o.spend(l, 1); err != nil { // first, so that a node that keeps crashing also obeys the limit
-		return err
-	}
 	if row.Directory != o.cfg.Directory {
 		row.Directory, row.Failure = o.cfg.Directory, nil
 	}
@@ -159,16 +149,10 @@ func (o *orderer) obtain(l *lease, name string) (*pb.Certificate, error) {
 }
 
 func (o *orderer) fail(l *lease, row *pb.Certificate, err error) error {
-	f := newFailure(err, row.Failure, o.now())
+	f := newFailure(err, row, o.now())
 	o.cfg.Log.Warn("cannot get a certificate", "name", row.Name, "cause", f.Cause, "reason", f.Detail, "retry", timeOf(f.RetryAt).Format(time.RFC3339))
 	row.Failure = f
-	if err := put(l, row); err != nil || f.Cause == causeUnreachable {
-		return err
-	}
-	if f.Cause == causeRateLimited {
-		return o.spend(l, orderBurst) // the limit may apply to the other names too
-	}
-	return o.spend(l, 1) // certmagic may have tried the other type of challenge in a second order
+	return put(l, row)
 }
 
 // askRenewal brings a renewal forward if the CA asks for that, as it does before it revokes a certificate (RFC 9773).

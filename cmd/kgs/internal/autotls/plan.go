@@ -20,12 +20,17 @@ type view struct {
 	domains   *fsm.DomainSet
 	directory string   // the one that most nodes name; "" if ACME is off
 	hosts     []string // of the base URLs
+	kept      []string // hosts that a base URL has had, and may still have
 }
 
 func (m *Manager) view() view {
 	v, votes := view{CertificateSet: m.state.Certificates(), domains: m.state.DomainSet()}, map[string]int{}
 	for _, id := range slices.Sorted(maps.Keys(v.Clients)) {
 		client := v.Clients[id]
+		if id == keptID(client.Host) {
+			v.kept = append(v.kept, client.Host)
+			continue
+		}
 		if votes[client.Directory]++; votes[client.Directory] > votes[v.directory] {
 			v.directory = client.Directory
 		}
@@ -38,7 +43,7 @@ func (m *Manager) view() view {
 
 // wants reports whether the cluster serves a host name.
 func (v view) wants(name string) bool {
-	return slices.Contains(v.hosts, name) || name != fsm.DefaultDomain && v.domains.Get(name) != nil
+	return slices.Contains(v.hosts, name) || slices.Contains(v.kept, name) || name != fsm.DefaultDomain && v.domains.Get(name) != nil
 }
 
 // names returns the host names that the cluster serves.
@@ -47,6 +52,11 @@ func (v view) names() []string {
 	for name := range v.domains.Names() {
 		if name != fsm.DefaultDomain && !slices.Contains(v.hosts, name) {
 			names = append(names, name)
+		}
+	}
+	for _, host := range v.kept {
+		if !slices.Contains(names, host) {
+			names = append(names, host)
 		}
 	}
 	return names
@@ -93,7 +103,7 @@ func (v view) next(now time.Time) (_ job, name string) {
 		}
 	}
 	switch {
-	case len(due) > 0 && restedAt(v.Lock, now).Sub(now) < orderBurst*orderInterval:
+	case len(due) > 0:
 		return order, slices.MinFunc(due, v.byUrgency)
 	case name != "":
 		return askRenewal, name
@@ -131,19 +141,4 @@ const longestWait = 7 * 24 * time.Hour
 func hasCome(at int64, now time.Time) bool {
 	left := time.UnixMilli(at).Sub(now)
 	return left <= 0 || left > longestWait+time.Hour
-}
-
-// The rate limit of the whole cluster. Let's Encrypt allows an account 300 new orders at once, and then one every 36 s.
-const (
-	orderBurst    = 250
-	orderInterval = 40 * time.Second
-)
-
-// restedAt returns when the full burst of orders is available again.
-func restedAt(lock *pb.CertificateLock, now time.Time) time.Time {
-	at := time.UnixMilli(lock.RestedAt)
-	if left := at.Sub(now); left < 0 || left > orderBurst*orderInterval+time.Hour { // as in hasCome
-		return now
-	}
-	return at
 }

@@ -54,16 +54,44 @@ func (m *Manager) certificate(ctx context.Context, hello *tls.ClientHelloInfo) (
 		set, _ := m.node.Certificates(ctx, cluster.Local) // waits only if the node has just started
 		row = set.Certificates[name]
 	}
-	switch {
-	case len(row.GetChain()) > 0:
-		return m.parse(row)
-	case m.cfg.Fallback != nil:
-		return m.cfg.Fallback(hello)
+	issued, err := m.parse(row)
+	if err != nil || m.cfg.Fallback == nil {
+		return issued, err // with nil, the client learns that the name is unknown
 	}
-	return nil, nil // the client learns that the name is unknown
+	own, err := m.cfg.Fallback(hello)
+	return Choose(name, issued, own), err
 }
 
+// Supplement makes another port serve the CA's certificate for each name for which it has no valid one.
+func (m *Manager) Supplement(port *tls.Config) {
+	getOwn := port.GetCertificate
+	port.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		own, err := getOwn(hello)
+		issued, _ := m.parse(m.state.Certificates().Certificates[hostName(hello.ServerName)]) // own may suffice
+		return Choose(hello.ServerName, own, issued), err
+	}
+}
+
+// Choose returns the first certificate that is valid now for a name, or else the first that is not nil. A client
+// that sends no name has dialed an IP address, and address translation hides which one.
+func Choose(name string, candidates ...*tls.Certificate) *tls.Certificate {
+	now := time.Now()
+	for _, c := range candidates {
+		if c == nil || c.Leaf == nil || now.Before(c.Leaf.NotBefore) || now.After(c.Leaf.NotAfter) {
+			continue
+		}
+		if name == "" && len(c.Leaf.IPAddresses) > 0 || c.Leaf.VerifyHostname(name) == nil {
+			return c
+		}
+	}
+	return cmp.Or(candidates...)
+}
+
+// parse returns nil if the row has no certificate, or is nil.
 func (m *Manager) parse(row *pb.Certificate) (*tls.Certificate, error) {
+	if len(row.GetChain()) == 0 {
+		return nil, nil
+	}
 	if known, ok := m.parsed.Load(row); ok {
 		return known.(*tls.Certificate), nil
 	}

@@ -54,8 +54,6 @@ func (m *Manager) status(v view, name string, now time.Time) *client.Certificate
 		c.State = client.CertificateFailed
 	case m.state.Version() < cmdset.Certificates:
 		c.State, c.Detail = client.CertificatePending, "the cluster orders certificates once every node is upgraded and reachable"
-	case restedAt(v.Lock, now).Sub(now) > (orderBurst-1)*orderInterval:
-		c.State, c.Detail = client.CertificatePending, "waiting for its turn within the CA's rate limit"
 	default:
 		c.State = client.CertificatePending
 	}

@@ -121,12 +121,15 @@ func (p *process) startACME(node *cluster.Node, api *httpapi.Config) (ports []ht
 			return nil, nil, err
 		}
 		if api.TLS != nil {
-			c.Fallback = api.TLS.GetCertificate
+			c.Fallback = p.certificates.forVisitor
 		}
 		c.Log.Info("certificates come from an ACME CA; 'kgs domains list' shows their state", "directory", c.Directory, "https", f.acme.httpsAddr, "redirect", f.acme.redirectAddr)
 	}
 	manager := autotls.New(node, node.Machine(), c)
 	api.Certificates = manager
+	if c.Fallback != nil {
+		manager.Supplement(api.TLS)
+	}
 	if err := p.registry.Register(manager); err != nil {
 		return nil, nil, err
 	}

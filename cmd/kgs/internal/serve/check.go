@@ -23,7 +23,7 @@ func (f *nodeFlags) check() (cluster.Config, nodeTLS, error) {
 	if err != nil {
 		return config, nodeTLS{}, err
 	}
-	certificates, err := f.tls.open(f.nodeID)
+	certificates, err := f.tls.open(f.nodeID, f.acme.email != "")
 	_, badRoots := f.acme.roots()
 	_, badSignIn := f.signInConfig()
 	return config, certificates, errors.Join(err, badRoots, f.traces.CheckFiles(), f.checkOpen(), f.checkDataDir(), f.geo.open(), badSignIn)

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kgs-cluster/kgs/cluster/certs"
+	"github.com/kgs-cluster/kgs/cmd/kgs/internal/autotls"
 )
 
 // tlsFlags are the files with the certificates of a node.
@@ -25,7 +26,7 @@ func (f *tlsFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.cert, "tls-cert", "", "`FILE` with this node's certificate from 'kgs tls init', for TLS between nodes and HTTPS")
 	flags.StringVar(&f.key, "tls-key", "", "`FILE` with the key of --tls-cert")
 	flags.StringVar(&f.ca, "tls-ca", "", "`FILE` with the CA of all nodes")
-	flags.StringVar(&f.httpCert, "http-tls-cert", "", "`FILE` with a separate certificate for HTTPS (default --tls-cert)")
+	flags.StringVar(&f.httpCert, "http-tls-cert", "", "`FILE` with a separate certificate for HTTPS under the names that it has (default --tls-cert)")
 	flags.StringVar(&f.httpKey, "http-tls-key", "", "`FILE` with the key of --http-tls-cert")
 }
 
@@ -45,20 +46,29 @@ func (f *tlsFlags) forCluster() bool { return f.cert != "" }
 func (f *tlsFlags) forHTTP() bool    { return f.cert != "" || f.httpCert != "" }
 
 // nodeTLS contains the certificates for the two ports of a node, which may be the same; nil: no TLS.
-type nodeTLS struct{ cluster, http *certs.Source }
+type nodeTLS struct {
+	cluster, http *certs.Source
+	acme          bool // visitors have a port of their own
+}
 
 // open loads the files.
-func (f *tlsFlags) open(node string) (t nodeTLS, err error) {
+func (f *tlsFlags) open(node string, acme bool) (t nodeTLS, err error) {
+	t.acme = acme
 	if f.forCluster() {
 		if t.cluster, err = certs.Open(certs.Files{Cert: f.cert, Key: f.key, CA: f.ca}, node); err != nil {
 			return t, fmt.Errorf("--tls-cert: %w", err)
 		}
 		t.http = t.cluster
 	}
-	if f.httpCert != "" {
-		if t.http, err = certs.Open(certs.Files{Cert: f.httpCert, Key: f.httpKey}, node); err != nil {
-			return t, fmt.Errorf("--http-tls-cert: %w", err)
-		}
+	switch {
+	case f.httpCert == "":
+	case acme || f.forCluster():
+		t.http, err = certs.OpenSpare(f.httpCert, f.httpKey)
+	default:
+		t.http, err = certs.Open(certs.Files{Cert: f.httpCert, Key: f.httpKey}, node)
+	}
+	if err != nil {
+		return t, fmt.Errorf("--http-tls-cert: %w", err)
 	}
 	return t, nil
 }
@@ -70,11 +80,26 @@ func (t nodeTLS) serverConfig() *tls.Config {
 	}
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12,
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-			own, _ := t.http.Current()
-			return own, nil
+		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+			if t.acme { // this port is left to commands and Prometheus, which trust the cluster's CA
+				return autotls.Choose(hello.ServerName, current(t.cluster), current(t.http)), nil
+			}
+			return t.forVisitor(hello)
 		},
 	}
+}
+
+// forVisitor prefers the separate certificate, because browsers do not trust the cluster's CA.
+func (t nodeTLS) forVisitor(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	return autotls.Choose(hello.ServerName, current(t.http), current(t.cluster)), nil
+}
+
+// current returns nil without a source.
+func current(source *certs.Source) (own *tls.Certificate) {
+	if source != nil {
+		own, _ = source.Current()
+	}
+	return own
 }
 
 // registerMetrics registers the expiry times of the certificates.
@@ -155,6 +180,9 @@ func (w *certWatch) warnIfExpiring() {
 		return
 	}
 	w.warned = time.Now()
-	w.log.Warn("the TLS certificate expires soon: renew it, or connections to this node will fail",
-		"file", w.source.CertFile(), "expires", w.source.Expires().Format(time.RFC3339))
+	text := "the TLS certificate expires soon: renew it, or connections that need it will fail"
+	if left < 0 {
+		text = "the TLS certificate has expired: renew it, or remove its settings if others have replaced it"
+	}
+	w.log.Warn(text, "file", w.source.CertFile(), "expires", w.source.Expires().Format(time.RFC3339))
 }

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"crypto/tls"
 	"os"
 	"path/filepath"
 	"strings"
@@ -55,6 +56,46 @@ func TestServeTLSFaults(t *testing.T) {
 			clitest.CheckOneLine(t, got.Stderr, "kgs serve: ", tt.want)
 		})
 	}
+}
+
+func TestEachNameGetsAValidCertificate(t *testing.T) {
+	check.Bubble(t, func(t *testing.T) {
+		dir := t.TempDir()
+		authority, _, err := certs.OpenAuthority(dir)
+		if err == nil {
+			_, err = authority.Issue("n1", []string{"n1.example.com", "n1.internal"}, 9*time.Hour)
+		}
+		if err == nil {
+			_, err = authority.Issue("old", []string{"*.example.com"}, time.Hour)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		alone := tlsFlags{httpCert: certs.CertFile(dir, "old"), httpKey: certs.KeyFile(dir, "old")}
+		both := alone
+		both.cert, both.key, both.ca = certs.CertFile(dir, "n1"), certs.KeyFile(dir, "n1"), filepath.Join(dir, certs.CAFile)
+		expect := func(f tlsFlags, acme bool, served map[string]string) {
+			t.Helper()
+			own, err := f.open("n1", acme)
+			if err != nil {
+				t.Fatal(err)
+			}
+			current(own.http).Leaf.IPAddresses = nil // like one from a public CA
+			for name, want := range served {
+				if c, _ := own.serverConfig().GetCertificate(&tls.ClientHelloInfo{ServerName: name}); c.Leaf.Subject.CommonName != want {
+					t.Errorf("%q gets %s, want %s", name, c.Leaf.Subject, want)
+				}
+			}
+		}
+		expect(both, false, map[string]string{"": "n1", "n1.internal": "n1", "n1.example.com": "old", "other.example": "old"})
+		expect(both, true, map[string]string{"": "n1", "n1.example.com": "n1", "s.example.com": "old"})
+		time.Sleep(2 * time.Hour)
+		expect(both, false, map[string]string{"n1.example.com": "n1"})
+		expect(alone, true, map[string]string{"": "old"})
+		if _, err := alone.open("n1", false); err == nil || !strings.Contains(err.Error(), "expired") {
+			t.Errorf("the only certificate has expired: %v", err)
+		}
+	})
 }
 
 // TestExposure: other machines may reach addresses that TLS protects.

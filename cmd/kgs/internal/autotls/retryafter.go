@@ -1,0 +1,66 @@
+package autotls
+
+import (
+	"errors"
+	"net/http"
+	"regexp"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"go.uber.org/zap/zapcore"
+)
+
+// refusedError is a failed order, with the header of the CA's last refusal.
+type refusedError struct {
+	error
+	header http.Header
+}
+
+func (e refusedError) Unwrap() error { return e.error }
+
+// retryAfter finds the end of a rate limit in a message of Let's Encrypt.
+var retryAfter = regexp.MustCompile(`retry after (\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) UTC`)
+
+// advisedWait returns how long the CA wants the next order for the same name to wait, or 0 if it does not say.
+func advisedWait(err error, now time.Time) time.Duration {
+	refused, _ := errors.AsType[refusedError](err)
+	text := refused.header.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
+		return time.Duration(seconds) * time.Second
+	}
+	end, invalid := http.ParseTime(text)
+	if found := retryAfter.FindStringSubmatch(err.Error()); invalid != nil && found != nil {
+		end, _ = time.Parse(time.DateTime, found[1])
+	}
+	return max(end.Sub(now), 0)
+}
+
+// refusalLog is a log that keeps only the header of the CA's last refusal. certmagic neither returns headers nor
+// accepts an HTTP client, but it logs each response.
+type refusalLog struct{ last atomic.Pointer[http.Header] }
+
+func (*refusalLog) Enabled(zapcore.Level) bool          { return true }
+func (*refusalLog) Sync() error                         { return nil }
+func (l *refusalLog) With([]zapcore.Field) zapcore.Core { return l }
+
+func (l *refusalLog) Check(e zapcore.Entry, checked *zapcore.CheckedEntry) *zapcore.CheckedEntry {
+	return checked.AddCore(e, l)
+}
+
+func (l *refusalLog) Write(_ zapcore.Entry, fields []zapcore.Field) error {
+	var header http.Header
+	var status int64
+	for _, f := range fields {
+		switch f.Key {
+		case "response_headers":
+			header, _ = f.Interface.(http.Header)
+		case "status_code":
+			status = f.Integer
+		}
+	}
+	if status >= http.StatusBadRequest {
+		l.last.Store(&header)
+	}
+	return nil
+}
