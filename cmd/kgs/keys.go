@@ -52,6 +52,7 @@ an expiry and a number of uses. They cannot be returned, only revoked.`,
 		if err != nil {
 			return once.explain(err)
 		}
+		noteMidnight(s)
 		return printKeys(ctx, s, keys)
 	})
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {

@@ -52,6 +52,7 @@ needs --yes. Concurrent edits are kept. If it is interrupted, run it again.` + e
 		if len(keys) > 0 {
 			b.Keys, b.yes = &keys, true
 		}
+		noteMidnight(s)
 		return b.run(ctx, s, nil)
 	})
 	return cmd

@@ -100,28 +100,59 @@ func TestImportByRole(t *testing.T) {
 	clitest.CheckContains(t, admin("", "export --to csv", cli.ExitOK, ""), ",eve,team")
 }
 
-// Earlier releases read fewer columns. The rows that they have imported get no second link.
+// The keys of earlier releases cover less of a row. The rows that they have imported get no second link.
 func TestImportAfterAnEarlierRelease(t *testing.T) {
 	addr := oneNode(t)
-	links, keys := linksAt(t, addr), rowkey.New("")
-	earlier := []client.NewLink{{URL: "https://a.example/"}, {URL: "https://b.example/"}}
+	links, keys := linksAt(t, addr), rowkey.New("", cmdset.WholeRows-1)
+	earlier := []client.NewLink{{URL: "https://a.example/"}, {URL: "https://a.example/"}, {URL: "https://b.example/"}}
 	for i := range earlier {
-		earlier[i].IdempotencyKey, _ = keys.Of(earlier[i])
+		earlier[i].IdempotencyKey, _ = keys.Of(earlier[i], nil)
 	}
 	made, err := clitest.NewClient(t, addr).CreateLinks(t.Context(), earlier)
 	if err != nil {
 		t.Fatal(err)
 	}
-	const file = "url,Created,Visit Limit\nhttps://a.example/,2020-01-02,\nhttps://b.example/,2020-01-02,5\n"
-	got := links(file, "import -", cli.ExitServer, "line 3: an earlier import created "+made[1].Link.Key+" from this row, but without its limits")
-	if got != made[0].Link.Key+"\thttps://a.example/\n" {
+	const file = "url,Guest,utm_source\nhttps://a.example/,Ann,\nhttps://a.example/,Bob,\nhttps://b.example/,,mail\n"
+	got := links(file, "import -", cli.ExitServer, "line 4: an earlier import created this link with other values")
+	if clitest.Column(got, 0) != made[0].Link.Key+"\n"+made[1].Link.Key+"\n" {
 		t.Error(got)
 	}
 	links("", "delete "+made[1].Link.Key, cli.ExitOK, "")
 	for _, existed := range []string{"1 of them existed", "2 of them existed"} {
-		links(file, "import -", cli.ExitOK, existed)
+		links(file, "import -", cli.ExitServer, existed)
 	}
-	if got := links("", "export", cli.ExitOK, "exported 2 links"); !strings.Contains(got, `"max_visits":5`) {
-		t.Error(got)
+	links("", "export", cli.ExitOK, "exported 3 links")
+}
+
+func TestImportTellsRowsApartByAllCells(t *testing.T) {
+	links := linksAt(t, oneNode(t))
+	keys := func(file, flags string) []string {
+		file = strings.ReplaceAll(file, "@", "https://a.example/")
+		return strings.Fields(clitest.Column(links(file, "import -"+flags, cli.ExitOK, ""), 0))
+	}
+	keys("url,Expires\n@,2099-01-31\n", "")
+	first := keys("Guest,url,Expires\nAnn,@,2099-01-31\n+Bob,@,2099-01-31\n", "")
+	keys("reason,Guest,url,Expires\nx,Cy,@,2099-01-31\n", "")
+	again := keys("reason;url;Expires;Guest;Notes\nx;@;31.01.2099;'+Bob;\nx;@;31.01.2099; Ann;\n", " --ignore Guest")
+	if again[0] != first[1] || again[1] != first[0] {
+		t.Errorf("%v, then %v", first, again)
+	}
+	links("", "export", cli.ExitOK, "exported 4 links")
+}
+
+func TestImportWithoutCodesCanBeUndone(t *testing.T) {
+	links := linksAt(t, oneNode(t))
+	const file = "slug,url\nsale,https://a.example/\n"
+	links(file, "import -", cli.ExitOK, "| cut -f1 | xargs kgs links delete")
+	links("", "delete "+clitest.Column(links(file, "import -", cli.ExitOK, ""), 0), cli.ExitOK, "")
+	links(file, "import - --keep-codes", cli.ExitOK, "")
+	links("", "export", cli.ExitOK, "exported 1 link")
+	links("slug,alias,url\nold,,https://b.example/\n,mine,https://b.example/\n", "import -", cli.ExitOK, "spare those with an alias")
+}
+
+func TestCommandsPrintTheMomentOfADate(t *testing.T) {
+	links := linksAt(t, oneNode(t))
+	for _, command := range []string{"create https://a.example/ --alias sale", "update sale", "bulk-update sale"} {
+		links("", command+" --expires-at 2099-01-31", cli.ExitOK, "2099-01-31 00:00:00 UTC")
 	}
 }

@@ -115,6 +115,7 @@ const (
 
 // The changes of version 12.
 const (
+	WholeRows  = 12 // nodes choose between the two idempotency keys of an imported row
 	LastChange = 12 // the state records the last entry with a change for a client
 	Copies     = 12 // a recovery can give the cluster a new id
 )

@@ -26,8 +26,6 @@ var (
 
 var redirectStatus = regexp.MustCompile(`^30[1-8]$`)
 
-const defaultStatus = http.StatusFound
-
 // statusOf reads the status of a redirect.
 func statusOf(cell string) (int, error) {
 	switch strings.ToLower(cell) {
@@ -168,6 +166,13 @@ var (
 	// noTime matches how MySQL, Go, Unix and people say that there is no time.
 	noTime = regexp.MustCompile(`^(0000-00-00|0001-01-01|1970-01-01[T ]00:00:00|(?i:no (expiry|expiration|end date|limit)|never expires)$)`)
 )
+
+// errorCell matches what spreadsheets show for a formula that has failed, in several languages.
+var errorCell = regexp.MustCompile(`^(#(N/[ABD]|NV|Н/Д|[¡¿]?(DIV/0|REF|VALUE|NAME|NUM|NULL|SPILL|CALC|ERROR|FIELD|BLOCKED|BEZUG|WERT|ZAHL|VALEUR|VALORE?|NOM(E|BRE)?|RIF|WAARDE|VERW|NAAM|ЗНАЧ|ССЫЛКА|ИМЯ)[!?])|(Err|Fehler):\d{3})$`)
+
+func isErrorCell(cell string) bool {
+	return strings.ContainsAny(cell, "#:") && errorCell.MatchString(cell)
+}
 
 // isBlank reports whether a cell is empty, or stands for an empty one.
 func isBlank(cell string) bool {

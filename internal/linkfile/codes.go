@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 )
@@ -87,6 +86,8 @@ func (d *draft) setCodes() error {
 		return errRoot
 	}
 	if !d.m.KeepCodes {
+		old := cmp.Or(short, code, strings.Join(s.custom, ""))
+		d.m.lostCodes = d.m.lostCodes || d.link.Alias == "" && old != "" && !strings.Contains(old, " ") // an address may be a street
 		return nil
 	}
 	if len(s.custom) > 0 {
@@ -102,6 +103,7 @@ func (d *draft) setCodes() error {
 		d.addNote("the link gets a new key, because the row has no short code")
 	case d.link.Alias == "":
 		d.m.note(noteNoCodes)
+		d.m.lostCodes = true
 	case short != "" && short != d.link.Alias && !strings.HasSuffix(short, "/"+d.link.Alias): // somebody has changed the code
 		d.addNote(fmt.Sprintf("%q has another short code than the link gets; to keep both, use %s", clip(c.label(c.column(fieldShort))), mapFlag(c.label(c.column(fieldShort)), fieldCustom)))
 	}
@@ -203,9 +205,5 @@ func (s *codes) split(short string) (host, code string) {
 	if !hasPath && !hasScheme && !strings.EqualFold(rest, s.domain) {
 		host, path = "", rest
 	}
-	path = strings.Trim(path, "/")
-	if code, err := url.PathUnescape(path); err == nil {
-		return host, code
-	}
-	return host, path
+	return host, unescaped(strings.Trim(path, "/"))
 }

@@ -43,12 +43,40 @@ func (m *mapping) convert(c *columns, cells []string, row *Row) {
 	for _, text := range d.notes {
 		m.count(row.Line, text)
 	}
-	row.Link, row.basis = d.link, d.basis
+	row.Link, row.basis, row.Rest = d.link, d.basis, d.rest()
 	for _, code := range d.codes.further {
 		more := *row
 		more.Link.Alias, more.Link.Domain, more.Link.History.TotalVisits = code.alias, code.domain, 0
 		m.more = append(m.more, more)
 	}
+}
+
+// rest returns Row.Rest. It leaves out a password, of which no fast hash may be stored, and what changes from one export
+// of a link to the next.
+func (d *draft) rest() (cells []string) {
+	for i, cell := range d.cells {
+		switch d.c.fields[i] {
+		case fieldURL, fieldPassword:
+			continue
+		case fieldVisits, fieldTotal, fieldUpdated:
+			if !d.c.about[i].chosen { // a run without Options.Map has counted it
+				continue
+			}
+		case fieldTitle, fieldTags, fieldRedirect, fieldExpires, fieldStarts, fieldLimit, fieldForward:
+			if !d.c.about[i].added { // the basis has the value, however it is spelled
+				continue
+			}
+		}
+		space := " "
+		if cell = fromInert(strings.Trim(cell, spaces)); strings.IndexAny(cell, "[{") == 0 { // JSON may be indented
+			space = ""
+		}
+		if cell != "" {
+			cells = append(cells, normal(d.c.label(i))+"="+strings.Join(strings.Fields(cell), space))
+		}
+	}
+	slices.Sort(cells)
+	return cells
 }
 
 // fill reads all cells.
@@ -59,13 +87,14 @@ func (d *draft) fill() error {
 	if err := cmp.Or(d.setAll(false), d.setAll(true)); err != nil {
 		return err
 	}
-	if err := d.checkURL(); err != nil {
+	if err := cmp.Or(d.checkURL(), d.addUTM()); err != nil {
 		return err
 	}
 	if d.pauseByStatus(); d.link.Paused && !d.c.export {
 		d.addNote(notePaused)
 	}
 	d.addTargets()
+	d.includeLastDay()
 	fault := cmp.Or(d.setCodes(), d.checkLocked(), d.setHistory())
 	d.judge()
 	return cmp.Or(d.stopError(), fault)
@@ -122,10 +151,38 @@ func (d *draft) keepBasis() {
 // addNote adds a note about the row.
 func (d *draft) addNote(text string) { d.notes = append(d.notes, text) }
 
-var errFlag = errors.New("want true or false")
+var (
+	errFlag    = errors.New("want true or false")
+	errFormula = errors.New("the cell has the error of a formula: correct it")
+)
+
+// isFailed reports whether the error of a formula would become a part of the link.
+func (d *draft) isFailed(field, cell string) bool {
+	switch field {
+	case fieldKey, fieldCode, fieldVisits, fieldTotal, fieldCreated, fieldUpdated: // see unmangled and past
+		return false
+	}
+	return isErrorCell(cell) && !d.c.verbatim && d.m.takes(d.c, field) && (!d.c.exact || field == fieldPassword)
+}
+
+// includeLastDay lets a link work on the day that a table names as its end. The column expires_at means what it does in the API.
+func (d *draft) includeLastDay() {
+	end := d.link.ExpiresAt.AddDate(0, 0, 1)
+	if d.link.ExpiresAt.IsZero() || end.Year() > 9999 || d.c.typed || strings.EqualFold(d.c.label(d.c.column(fieldExpires)), fieldExpires) {
+		return
+	}
+	if cell := d.c.cell(d.cells, fieldExpires); !strings.Contains(cell, ":") && !digits.MatchString(cell) {
+		d.keepBasis()
+		d.link.ExpiresAt = end
+		d.addNote("the link works until the end of its last day, 24:00 UTC")
+	}
+}
 
 // set reads a cell that is not empty.
 func (d *draft) set(at int, field, cell string) (err error) {
+	if d.isFailed(field, cell) {
+		return errFormula
+	}
 	link := &d.link
 	if field == fieldCode && d.c.ruleCode && redirectStatus.MatchString(cell) {
 		field = fieldRedirect

@@ -26,25 +26,19 @@ func withValue(name, value string) []string {
 
 func TestValuesThatStopARow(t *testing.T) {
 	for _, pair := range [][2]string{
-		{"End date", "2027-01-01"}, {"cutoff", "2026-01-01"}, {"lifetime", "30"}, {"End date", "#N/A"}, {"ttl", "3600"}, {"deleteAfter", "30d"}, {"Gültig bis", "1.1.2027"}, {"expired", "true"}, {"expiredUrl", "https://c.test/"},
-		{"scheduled_for", "2027-01-01"}, {"publishAt", "2027-01-01T00:00:00Z"}, {"Start", "6/7/2031"},
-		{"status", "archived"}, {"Status", "0"}, {"campaign state", "Disabled"}, {"is_published", "false"}, {"deleted_at", "2026-01-01"}, {"archived", "true"}, {"link_status", "3"},
-		{"usage_limit", "5"}, {"clicks_left", "0"}, {"oneTime", "true"}, {"MAXSCANS", "1"},
-		{"passcode", "1234"}, {"PIN", "1234"}, {"protected", "yes"}, {"visibility", "team"}, {"allowed_ips", `["192.0.2.1"]`}, {"x", "$pbkdf2$10000$c2FsdA$aGFzaA"},
-		{"iOSLink", "myapp://open"}, {"device", "tablet"}, {"Country", "DE"}, {"lang_targets", `{"de":"https://c.test/"}`},
-		{"fallback", "c.test"}, {"hasRedirectRules", "true"}, {"redirect_mode", "frame"}, {"backup", "https://c.test/"}, {"b", "c.test/x"}, {"extra", `[{"to":"https://c.test/"}]`},
-		{"aliases", `["c"]`}, {"old_slug", "c"}, {"Short Code 2", "c"}, {"vorher", "/c"},
-		{"Frist", "2027-03-01"}, {"Frist", "3/1/2028"}, {"data", `{"disabled":true}`},
-		{"state", "0"}, {"current_status", "off"}, {"status_code", "410"}, {"visible", "no"}, {"Still active?", "no"}, {"Actief", "nee"}, {"Активна", "нет"}, {"状态", "禁用"}, {"discarded_at", "2026-01-01"}, {"closed", "yes"},
-		{"Enddatum", "1.2.2025"}, {"Date de fin", "2025-02-01"}, {"Geldig tot", "2025-02-01"}, {"stop_at", "1700000000"}, {"valid_days", "30"}, {"views_allowed", "3"},
-		{"Frist", "1900000000"}, {"Frist", "1900000000000"}, {"Frist", "12/31/2026"}, {"Frist", "2026-12-31 10:00 AM"}, {"Start", "12/5/2026"},
-		{"Zugangscode", "1234"}, {"pin", "0000"}, {"ip_range", "192.0.2.0/24"}, {"os", "ios"}, {"Länder", "DE"}, {"synonyms", "c"}, {"old_keyword", "c"}, {"options", "{'disabled': True}"},
-		{"timeout", "30"}, {"duration_days", "7"}, {"Zustand", "aus"}, {"bot_redirect_url", "https://c.test/"}, {"meta", `[{"name":"maxClicks","value":5}]`},
+		{"End date", "2027-01-01"}, {"End date", "#N/A"}, {"ttl", "3600"}, {"deleteAfter", "30d"}, {"Gültig bis", "1.1.2027"}, {"expired", "true"}, {"Offer ends", "31-Jan-27"},
+		{"Enddatum", "1.2.2025"}, {"Date de fin", "2025-02-01"}, {"Geldig tot", "2025-02-01"}, {"stop_at", "1700000000"}, {"valid_days", "30"},
+		{"publishAt", "2027-01-01T00:00:00Z"}, {"Start", "6/7/2031"}, {"Start date (DD/MM/YYYY)", "12/5/2026"},
+		{"status", "archived"}, {"Status", "0"}, {"campaign state", "Disabled"}, {"deleted_at", "2026-01-01"}, {"data", `{"disabled":true}`}, {"Still active?", "no"}, {"Активна", "нет"},
+		{"usage_limit", "5"}, {"clicks_left", "0"}, {"oneTime", "true"}, {"MAXSCANS", "1"}, {"views_allowed", "3"}, {"Max. number of clicks", "3"},
+		{"passcode", "1234"}, {"PIN", "1234"}, {"protected", "yes"}, {"Zugangscode", "1234"}, {"pin", "0000"},
+		{"iOSLink", "myapp://open"}, {"expiredUrl", "https://c.test/"}, {"lang_targets", `{"de":"https://c.test/"}`}, {"b", "c.test/x"}, {"extra", `[{"to":"https://c.test/"}]`},
+		{"Source (UTM)", "mail"}, {"Parameters", "?utm_source=mail"},
 	} {
 		for _, file := range withValue(pair[0], pair[1]) {
 			o := Options{KeepCodes: true, Now: today}
 			_, rows, err := readRows(strings.NewReader(file), o)
-			if err != nil && strings.Contains(err.Error(), "--ignore") {
+			if err != nil && strings.Contains(err.Error(), "contain URLs") {
 				continue
 			}
 			if err != nil || len(rows) != 2 || rows[0].Fault != nil || rows[1].Fault == nil || !strings.Contains(rows[1].Fault.Error(), "--ignore") {
@@ -72,10 +66,12 @@ func TestNamesWithLineBreaks(t *testing.T) {
 func TestHarmlessValues(t *testing.T) {
 	for _, pair := range [][2]string{
 		{"meta", `[{"name":"color","value":"red"}]`}, {"avg_visit_duration", "7"}, {"bot_clicks", "7"}, {"id", "7"}, {"lifetime_clicks", "7"}, {"Internal notes", "x"}, {"user_id", "u7"}, {"Notes", "expired, see https://c.test/"}, {"Anmerkung", "the same page as in https://c.test/"}, {"unique_clicks", "7"}, {"mobile_clicks", "7"},
-		{"Last visit", "2026-11-01"}, {"last_accessed_at", "2026-11-01"}, {"access_count", "4"}, {"Campaign", "spring"}, {"utm_source", "mail"}, {"image", "https://c.test/a.png"}, {"qr_code", "https://c.test/qr"},
+		{"Last visit", "2026-11-01"}, {"last_accessed_at", "2026-11-01"}, {"access_count", "4"}, {"Campaign", "spring"}, {"image", "https://c.test/a.png"}, {"qr_code", "https://c.test/qr"},
 		{"Promo code", "SAVE"}, {"Keywords", "shoes"}, {"State", "Texas"}, {"Target audience", "students"}, {"Platform", "Facebook"}, {"Date", "2026-11-01"}, {"phone", "4915112345678"},
 		{"status", "Active"}, {"published", "true"}, {"published_at", "2026-01-01"}, {"tracking_enabled", "false"}, {"password_enabled", "false"}, {"is_custom", "1"},
 		{"ttl", "0"}, {"End date", "never"}, {"deleted_at", "0000-00-00 00:00:00"}, {"limit", "-1"}, {"Country", "all"}, {"device", "NULL"}, {"targeting", `[{"ios":null}]`}, {"variants", "[]"},
+		{"Country", "Portugal"}, {"Language", "de"}, {"Mobile", "+15550100"}, {"Date", "2035-02-10"}, {"Variant", "B"}, {"Max CPC", "1.20"}, {"Status", "Done"}, {"Status", "Draft"}, {"Device", "tablet"},
+		{"Duration", "30"}, {"End time", "10:30"}, {"Start", "Lisbon"}, {"Deadline", "2035-01-01"}, {"Age limit", "18"}, {"Auth", "OAuth"}, {"Sector", "Private"}, {"UTM zone", "32"}, {"Stack", "ASP.NET/C#"},
 		{"old_slug", "b"}, {"final", "https://b.test/"}, {"domain_id", "2"}, {"redirect_mode", "302"},
 		{"Status", "Posted"}, {"Status", "✅"}, {"status_code", "301"}, {"Marital status", "single"}, {"Start date", "1/5/2026"}, {"Launch date", "5 January 2026"}, {"End date", "No expiry"},
 		{"long_url_hash", "1900000000"}, {"Phone", "2015550123"}, {"seen", "1700000000"}, {"Secretary", "Bo"}, {"Closed deals", "3"}, {"Palabra clave", "zapatos"}, {"cover", "https://c.test/a.png"}, {"site", "go.test"},
@@ -120,13 +116,48 @@ func TestOutcomes(t *testing.T) {
 		{"key,url\n_root,https://a.test/\n", Options{}, errRoot.Error()},
 		{"slug,url\n,https://a.test/\n", codes, "in line 2, the link gets a new key"},
 		{"id,url\n7,https://a.test/\n", codes, noteNoCodes},
-		{"id,url\nx7Kq,https://a.test/\n", codes, `"id" may be a short code: use --map id=code`},
+		{"id,url\nx7Kq,https://a.test/\n", codes, "ignored columns: id"},
 		{"slug,url,short_url\nnew,https://a.test/,https://s.test/old\n", codes, "has another short code"},
 		{"bitlink,custom bitlink,long url,max_visits\ns.test/a,s.test/b,https://a.test/,5\n", codes, "could not share its visit limit"},
 		{"alias,slug,url\nnew,old,https://a.test/\n", codes, `"slug" may be a short code`},
 		{"bitlink,custom bitlink,long url\ns.test/a,go.test/b,https://a.test/\n", Options{KeepCodes: true, KeepDomains: true}, `"domain":"s.test","alias":"a"`},
 		{"short_url,long_url\ngo.test/a,https://a.test/\ngo.test,https://a.test/\n", codes, "3 refused: " + errRoot.Error()},
-		{"url,site\nhttps://a.test/,go.test\n", Options{KeepDomains: true}, "--map site=domain"},
+		{"url,host\nhttps://a.test/,go.test\n", Options{KeepDomains: true}, "--map host=domain"},
+
+		// Targets
+		{"Landing Page,Source,Tracking URL\nhttps://a.test/,x,https://a.test/?utm_source=x\n", Options{}, `error: line 1: both "Landing Page" and "Tracking URL"`},
+		{"Channel URL,Video URL\nhttps://a.test/,https://a.test/v\n", Options{}, "error: line 1: both"},
+		{"Destination,Link\nhttps://a.test/,https://a.test/?s=x\n", Options{}, "error: line 1: both"},
+		{"Destination,Link\nhttps://a.test/,https://b.test/go/x?to=a\n", Options{}, "error: line 1: both"},
+		{"Target,QR code\nhttps://a.test/,https://a.test/?s=qr\n", Options{Format: "csv"}, "error: line 1: both"},
+		{"Keyword,URL,Final\nshoes,https://a.test/,https://a.test/?s=x\n", Options{}, `refused: "Final" may be another target: use --map Final=url`},
+		{"Channel URL,Video URL\nhttps://b.test/,https://a.test/\n", mapping("Video URL", "url"), "2 " + a + "}\nnote: format csv; ignored columns: Channel URL"},
+		{"URL,Tagged\nhttps://a.test/x,https://a.test/x?s=1\n", Options{KeepCodes: true, Map: map[string]string{"Tagged": "url"}}, `x?s=1"}`},
+		{"url,UTM Source,utm_medium,utm_term\nhttps://a.test/?q=%2f#top,A & B,c%20d,n/a\n", Options{}, `"https://a.test/?q=%2f&utm_source=A+%26+B&utm_medium=c+d#top"}`},
+		{"url,Channel\nhttps://a.test/,mail\n", mapping("Channel", "utm_medium"), `/?utm_medium=mail"}`},
+		{"url,utm_campaign\nhttps://a.test/?utm_campaign=big-sale,Big Sale\n", Options{}, `/?utm_campaign=big-sale"}`},
+		{"url,utm_source\nhttps://a.test/?utm_source=mail,poster\n", Options{}, `refused: utm_source "poster": the URL has utm_source=mail`},
+
+		// URLs above the header
+		{"Links,\nWebsite:,https://b.test/\n,\nNote,URL\nx,https://a.test/\n", Options{}, "5 " + a + "}\nnote: line 4 is the header row"},
+		{"Owner:;Ann\nWebsite:;https://b.test/\nWas;Ziel\nx;https://a.test/\n", Options{}, "4 " + a + "}\nnote: line 3 is the header row"},
+		{"https://b.test/\nNote,URL\nx,https://a.test/\n", Options{}, "3 " + a + "}\nnote: line 2 is the header row"},
+		{"Owner,Ann\nWebsite,https://b.test/\n,\nTitle,URL\n,https://a.test/\n", Options{}, "note: line 4 is the header row"},
+		{"Links\nhttps://b.test/\n\nTitle,URL\n,https://a.test/\n", Options{}, "note: line 4 is the header row"},
+		{"Links of https://b.test/\nURL\nhttps://a.test/\n", Options{}, "3 " + a + "}\nnote: line 2 is the header row"},
+		{"Was,Ziel\nx,https://a.test/\ny,Link\nz,https://b.test/\n", Options{}, "2 " + a + "}"},
+		{"https://a.test/\nLinks\nhttps://b.test/\n", Options{}, "1 " + a + "}"},
+
+		// The last day
+		{"url,Valid from,Valid until\nhttps://a.test/,31.1.2035,31.1.2035\n", Options{}, `"expires_at":"2035-02-01T00:00:00Z","not_before":"2035-01-31T00:00:00Z"`},
+		{"url,Valid until\nhttps://a.test/,2035-01-31 00:00\n", Options{}, `"2035-01-31T00:00:00Z"`},
+		{"url,Valid until\nhttps://a.test/,9999-12-31\n", Options{}, `"9999-12-31T00:00:00Z"`},
+
+		// Formulas that have failed
+		{"url,password\nhttps://a.test/,#N/A\n", mapping("password", "password"), errFormula.Error()},
+		{"url,utm_source\nhttps://a.test/,#BEZUG!\n", Options{}, errFormula.Error()},
+		{"url,short_url\nhttps://a.test/,#N/A\n", codes, errFormula.Error()},
+		{"url,password,price\nhttps://a.test/,#SALE!,#REF!\n", Options{}, `"password":"#SALE!"`},
 
 		// Passwords
 		{"url,password\nhttps://a.test/,N/A\n", Options{}, "2 " + a + "}\nnote: in line 2, the link gets no password"},
@@ -171,8 +202,8 @@ func TestOutcomes(t *testing.T) {
 		{`{"Kurz":"k","Ziel":"https://a.test/"}`, Options{}, "error: line 1: no known column contains the URLs: name it, as in --map Ziel=url"},
 		{`{"Kurz":"k","to":{"Ziel":"https://a.test/"}}`, mapping("kurz", "alias", "to.ziel", "URL"), a + `,"alias":"k"}`},
 		{"Link,URL\nhttps://a.test/,https://s.test/k\n", mapping("Link", "url"), "2 " + a + "}"},
-		{"url,,title\nhttps://a.test/,expired,\n", Options{}, "--ignore 'column 2'"},
-		{"url,,title\nhttps://a.test/,expired,\n", ignoring("Column 2"), "2 " + a + "}"},
+		{"url,,title\nhttps://a.test/,?utm_id=1,\n", Options{}, "--ignore 'column 2'"},
+		{"url,,title\nhttps://a.test/,?utm_id=1,\n", ignoring("Column 2"), "2 " + a + "}"},
 		{a + `,"meta":{"maxVisits":1,"ttl":1}}`, ignoring("meta"), "1 " + a + "}"},
 		{a + `,"x":[{"ttl":1,"id":2}]}`, ignoring("x.ttl"), "1 " + a + "}\nnote"},
 		{"url,x\nhttps://a.test/,\"{\"\"ttl\"\":1}\"\n", ignoring("x.ttl"), "2 " + a + "}\nnote"},
@@ -228,6 +259,7 @@ func TestBasisNeverChanges(t *testing.T) {
 		"url,Title,Visit Limit,Expiry,Created,iOS\nhttps://a.test/),A,5,2031-01-01,2026-01-01,https://b.test/\n": a + `,"title":"A"}`,
 		a + `,"title":" A ","max_visits":10,"visits":9,"owner":"ann"}`:                                           a + `,"title":" A ","max_visits":10}`,
 		`{"originalURL":"https://a.test/","shortURL":"https://go.test/k","skipQS":false,"redirectType":301}`:     a + `,"domain":"go.test","redirect":301}`,
+		"url,Valid until,utm_source\nhttps://a.test/,2031-01-01,mail\n":                                          a + `,"expires_at":"2031-01-01T00:00:00Z"}`,
 		"url,Custom domain\nhttps://a.test/,go.test\n":                                                           a + "}",
 	} {
 		for _, isAdmin := range []bool{false, true} {

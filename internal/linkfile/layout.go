@@ -62,12 +62,16 @@ func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
 	if sep, found := bytes.CutPrefix(p.lines[0], []byte("sep=")); found && len(sep) == 1 && len(p.lines) > 1 { // written by Excel
 		p, try = p.from(1), string(sep)
 	}
-	t, skip, err := m.findTable(p, try)
+	title := m.titleWithURL(p, try)
+	t, skip, err := m.findTable(p.from(title), try)
 	if err != nil {
-		return nil, fmt.Errorf("line %d: %w", l.line+p.at[0]+1, err)
+		return nil, fmt.Errorf("line %d: %w", l.line+p.at[title]+1, err)
 	}
 	if t == nil {
 		return m.openList(l, p)
+	}
+	if title > 0 {
+		m.note(fmt.Sprintf("line %d is the header row; the URLs above it are not imported", l.line+skip))
 	}
 	for range skip {
 		l.nextLine()
@@ -85,6 +89,46 @@ func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
 	return &tableRows{layout: *t, m: m, lines: l}, m.checkColumns()
 }
 
+// titleWithURL returns the number of lines above the header row if they contain a URL, and otherwise 0. A row that lacks
+// its URL is not taken for the header, because it has no more cells than the real one.
+func (m *mapping) titleWithURL(p preview, try string) (lines int) {
+	widest, widestText, quotes := 0, 0, 0 // of the lines so far, and of those without a URL
+	for i, own := range p.lines[:min(len(p.lines), titleLines)] {
+		inCell := quotes%2 == 1
+		if quotes += bytes.Count(own, []byte(`"`)); inCell {
+			continue
+		}
+		line, last := p.joined(i)
+		width, comma := widthOf(unquoted(line), try)
+		if !hasURL(line) {
+			above, below := p.lines[:i], p.lines[last+1:]
+			t := m.headerOf(unquoted(line), try)
+			isKnown := t != nil && (len(t.used) > 1 || width > widestText && (width > 1 || !slices.ContainsFunc(above, startsURL.Match)))
+			isHeader := isKnown || width > max(widest, 1) && isTable(below, comma)
+			if isHeader && slices.ContainsFunc(above, hasURL) && slices.ContainsFunc(below, hasURL) {
+				lines = i
+			}
+			if widestText = max(widestText, width); t != nil && width > 1 {
+				break
+			}
+		}
+		widest = max(widest, width)
+	}
+	return lines
+}
+
+// widthOf returns the most cells that a separator gives a line, without empty ones and labels such as "Website:".
+func widthOf(line []byte, try string) (width int, comma byte) {
+	for _, c := range []byte(try) {
+		cells, _ := (&dialect{comma: c}).split(line)
+		cells = slices.DeleteFunc(cells, func(cell string) bool { return cell == "" || strings.HasSuffix(cell, ":") })
+		if len(cells) > width {
+			width, comma = len(cells), c
+		}
+	}
+	return width, comma
+}
+
 // findTable returns the layout of a table and the number of lines before its first row. It returns a nil
 // layout for a list of URLs, and an error if the text is a table that cannot be read.
 func (m *mapping) findTable(p preview, try string) (t *layout, skip int, err error) {
@@ -99,10 +143,7 @@ func (m *mapping) findTable(p preview, try string) (t *layout, skip int, err err
 		if len(rows) > 0 && !slices.ContainsFunc(rows, func(row []byte) bool { return !isOther(row) }) {
 			return nil, 0, t.otherCommaError()
 		}
-		if m.Format == "" {
-			err = t.columnError(m.checkURLs(t, rows))
-		}
-		return t, p.at[at] + 1, err
+		return t, p.at[at] + 1, t.columnError(t.checkURLs(rows))
 	}
 	if first := slices.IndexFunc(p.lines, hasURL); first == 0 || first > 0 && bytes.Count(p.lines[first-1], []byte(`"`))%2 == 0 {
 		if t := m.headless(p.lines[first], try, first > 0); t != nil {

@@ -7,7 +7,7 @@
 //
 // Every value in a file is imported, or is harmless and its column listed once, or stops its row. Tables and JSON
 // objects take the same way: Fields and products map the names of columns to fields, a draft reads the cells of these
-// columns, and judge looks at all others, by their names (risks) and by their values.
+// columns, and judge looks at all others, for a second target and for the names in risks.
 //
 // The package also repairs short codes that a spreadsheet has converted, and keeps spreadsheets from evaluating the
 // cells of an export.
@@ -72,12 +72,14 @@ type Row struct {
 	Link   client.NewLink
 	Fault  error
 	Source []byte // the row as in the file, in UTF-8, without its line ending
+	// Rest has the cells that tell rows with the same Basis apart, such as the name of a guest, as sorted NAME=VALUE.
+	Rest []string
 
 	basis *client.NewLink // nil: the same as Link
 }
 
-// Basis returns the link from which to derive the row's idempotency key. It leaves out the history, and the columns
-// that earlier releases did not read. So the cluster recognizes a row that one of them has imported.
+// Basis returns the link from which every release derives the row's idempotency key, so it must not change. It leaves out
+// the history, and whatever the first release did not read.
 func (r Row) Basis() client.NewLink {
 	link := *cmp.Or(r.basis, &r.Link)
 	link.Alias, link.History, link.IdempotencyKey = r.Link.Alias, client.LinkHistory{}, ""
@@ -115,7 +117,7 @@ func (f *File) Next() (row Row, err error) {
 	} else if err == io.EOF {
 		return row, cmp.Or(m.checkNames(), err)
 	}
-	f.sheet.check(&row)
+	f.sheet.check(m, &row)
 	if f.rows++; err != nil || row.Fault != nil {
 		m.more = nil
 		return row, err
@@ -145,6 +147,10 @@ func (f *File) Notes() []string { return f.m.takeNotes(f.rows > 0) }
 
 // HasNames reports whether the file has shown all columns that Options.Map and Options.Ignore name.
 func (f *File) HasNames() bool { return len(f.m.missing) == 0 }
+
+// DropsCodes reports whether a row so far has lost its short code: for lack of Options.KeepCodes, or because no
+// column is known to have it.
+func (f *File) DropsCodes() bool { return f.m.lostCodes }
 
 // Format returns the product that wrote the file, or else csv, jsonl or urls. For JSON it is known after the first row.
 func (f *File) Format() string {

@@ -20,6 +20,7 @@ type mapping struct {
 	last      *columns         // those of the last row
 	risks     map[string]*risk // a cache of riskOf
 	sawCodes  bool             // some row had a column with keys or short codes
+	lostCodes bool             // see File.DropsCodes
 	firstHost string           // of the short URLs
 	more      []Row            // further links of the last row
 }
@@ -74,6 +75,11 @@ func isWithin(name string, is func(string) bool) bool {
 		name = name[:dot]
 	}
 	return true
+}
+
+// isAmong reports whether a list of normal names has a column, or a member that contains it.
+func isAmong(name string, list []string) bool {
+	return list != nil && isWithin(name, func(name string) bool { return slices.Contains(list, name) })
 }
 
 // markFound records that the file has a column, and so its parents.

@@ -114,7 +114,7 @@ func (s *objects) convert(o object, row *Row) {
 // noURLError returns the fault of an object without a member for the URL.
 func (o object) noURLError() error {
 	for i, cell := range o.cells {
-		if o.fields[i] == "" && !o.about[i].ignored && startsURL.MatchString(cell) && !noTargets.MatchString(normal(o.names[i])) {
+		if o.fields[i] == "" && !o.about[i].ignored && startsURL.MatchString(cell) && !asides.MatchString(wordsOf(o.names[i])) {
 			return o.columnError(noColumnError(o.label(i)))
 		}
 	}

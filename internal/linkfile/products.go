@@ -13,6 +13,8 @@ type product struct {
 	fields, added map[string]string
 	// harmless are columns that look as if they could change a link, but do not. A name includes its nested members.
 	harmless []string
+	// redirects are columns that send some visitors elsewhere, in a way that cannot be imported.
+	redirects []string
 	// separators are the characters that can separate the tags in a cell. Default: anySeparator.
 	separators string
 	forwards   bool     // links forward queries unless a row says otherwise
@@ -43,7 +45,8 @@ var products = []*product{
 		// short_urls. Older exports of the web client separate tags with commas, and contain the short code
 		// only as part of the short URL.
 		name: "shlink", separators: "|,", forwards: true,
-		signs: [][]string{{"longurl", "shortcode"}, {"originalurl", "shortcode"}, {"longurl", "shorturl", "visits"}, {"longUrl", "shortUrl"}},
+		signs:     [][]string{{"longurl", "shortcode"}, {"originalurl", "shortcode"}, {"longurl", "shorturl", "visits"}, {"longUrl", "shortUrl"}},
+		redirects: []string{"hasredirectrules"},
 	},
 	{
 		// The table yourls_url. The columns source and target are those of the plugin,
@@ -55,14 +58,16 @@ var products = []*product{
 	},
 	{ // all links, selected links, and the API: support.bitly.com, dev.bitly.com
 		name: "bitly", separators: ",", host: "bit.ly",
-		signs:    [][]string{{"destinationurl", "customlink"}, {"longurl", "bitlink"}, {"longurl", "link"}, {"longurl", "custombitlinks"}, {"longurl", "custombitlink"}},
-		harmless: []string{"archived", "references"}, // an archived link is hidden from lists, but redirects
+		signs:     [][]string{{"destinationurl", "customlink"}, {"longurl", "bitlink"}, {"longurl", "link"}, {"longurl", "custombitlinks"}, {"longurl", "custombitlink"}},
+		harmless:  []string{"references"},
+		redirects: []string{"deeplinks"},
 	},
 	{ // CSV and API: github.com/dubinc/dub
 		name: "dub", inert: true, host: "dub.sh", pageSize: 100,
-		signs:    [][]string{{"destinationurl", "shortlink"}, {"url", "key", "domain"}},
-		fields:   map[string]string{"key": fieldCode},
-		harmless: []string{"archived"},
+		signs:     [][]string{{"destinationurl", "shortlink"}, {"url", "key", "domain"}},
+		fields:    map[string]string{"key": fieldCode},
+		harmless:  []string{"video"}, // of the preview
+		redirects: []string{"testvariants", "expiredurl"},
 	},
 	{ // the table links and the API: github.com/thedevs-network/kutt
 		name: "kutt", host: "kutt.it",
@@ -72,19 +77,21 @@ var products = []*product{
 	{ // developers.rebrandly.com/docs/link-entity
 		name: "rebrandly", host: "rebrand.ly", pageSize: 25,
 		signs:    [][]string{{"destination", "slashtag"}, {"destination", "shorturl"}},
-		harmless: []string{"domain", "ispublic"}, // the settings of the domain; whether the statistics are public
+		harmless: []string{"domain"}, // its settings
 	},
 	{ // developers.short.io
-		name:     "short.io",
-		signs:    [][]string{{"originalurl", "path"}, {"originalurl", "shorturl"}},
-		fields:   map[string]string{"clicks": fieldVisits, "redirecttype": fieldRedirect},
-		added:    map[string]string{"skipqs": fieldDrop},
-		harmless: []string{"archived", "passwordcontact", "splitpercent"}, // the last two only refine password and splitURL
+		name:      "short.io",
+		signs:     [][]string{{"originalurl", "path"}, {"originalurl", "shorturl"}},
+		fields:    map[string]string{"clicks": fieldVisits, "redirecttype": fieldRedirect},
+		added:     map[string]string{"skipqs": fieldDrop},
+		harmless:  []string{"passwordcontact"},
+		redirects: []string{"spliturl", "expiredurl"},
 	},
 	{
 		name: "tinyurl", host: "tinyurl.com",
-		signs:  [][]string{{"longurl", "tinyurl"}, {"url", "tinyurl"}},
-		fields: map[string]string{"alias": fieldCode},
+		signs:    [][]string{{"longurl", "tinyurl"}, {"url", "tinyurl"}},
+		fields:   map[string]string{"alias": fieldCode},
+		harmless: []string{"analytics"},
 	},
 }
 

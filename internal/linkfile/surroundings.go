@@ -49,7 +49,7 @@ func (m *mapping) surroundingsOf(o object) (s surroundings) {
 			s.add(surroundingsOfName(name))
 		case statusNames[normal(name)] && deadWords[strings.ToLower(cell)]:
 			s.add(surroundingsOfName(cell))
-		case bareHost.MatchString(cell) && m.riskOf(name) == riskDomain:
+		case hostName.MatchString(cell) && m.riskOf(name) == riskDomain:
 			s.domain = name
 		}
 	}

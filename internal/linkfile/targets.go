@@ -10,47 +10,81 @@ import (
 	"strings"
 )
 
-// checkURLs refuses a table if the column of targets is uncertain. This is the case if another column has
-// URLs too, and the name of the known one could also stand for short URLs, or if only the other one has URLs.
-func (m *mapping) checkURLs(t *layout, rows [][]byte) error {
-	at, other, has := t.column(fieldURL), "", false
-	if t.reasons || t.product != generic || t.exact || t.about[at].chosen { // Open has accepted the original of rejected rows
-		return nil
-	}
+var (
+	// asides matches the names of columns whose URLs are not targets: pictures, notes, and the references of an API.
+	asides = words(`\b(image|img|picture|photo|logo|(fav)?icon|avatar|thumb(nail)?|cover|screenshot|qr( ?code)?|referr?er|visited|webhook|` +
+		`note|comment|description|remark|notiz|bemerkung|kommentar|beschreibung)s?( (url|link|src|\d+))*($| \.)|\b(self|user|author|creator|owner) \.|(^|\. )self$|^links \. (\w+ \. )?href$`)
+	linkStart = regexp.MustCompile(`^(www\.|[a-z\d-]+(\.[a-z\d-]+)*\.[a-z]{2,}/)\S+$`)
+	shortURL  = regexp.MustCompile(`^(?:https?://)?([^/]+)/[^/?]+/?$`)
+)
+
+// maxLinkWords tells a few URLs with their conditions from a sentence that mentions one.
+const maxLinkWords = 3
+
+// isAddress reports whether a value is one or several URLs, perhaps without a scheme.
+func isAddress(value string) bool {
+	return isWebURL(value) || strings.Count(value, " ") < maxLinkWords*strings.Count(value, "://") || strings.Contains(value, ".") && linkStart.MatchString(value)
+}
+
+// mayBeTarget reports whether the address in a column could be meant instead of target.
+func mayBeTarget(name, address, target string) bool {
+	return address != target && (isSamePage(address, target) || !asides.MatchString(wordsOf(name)))
+}
+
+func isSamePage(a, b string) bool {
+	a, _, _ = strings.Cut(a, "?")
+	b, _, _ = strings.Cut(b, "?")
+	return strings.TrimSuffix(a, "/") == strings.TrimSuffix(b, "/")
+}
+
+// isSettled reports whether the user has named the column of targets.
+func (c *columns) isSettled() bool { return c.about[c.column(fieldURL)].chosen }
+
+// checkURLs refuses a table if another column could have the targets. For the files of products, and for rows after
+// the preview, judge refuses single rows instead.
+func (t *layout) checkURLs(rows [][]byte) error {
+	other, has := "", false
 	for _, row := range rows {
+		if t.reasons {
+			row = row[fieldEnd(row, t.comma):]
+		}
 		cells, _ := t.split(row)
-		for i, cell := range cells[:min(len(cells), len(t.names))] {
-			switch {
-			case i == at:
-				has = has || hasURL([]byte(cell)) || hostName.MatchString(cell)
-			case other == "" && startsURL.MatchString(cell) && m.mayHaveTargets(t.columns, i):
+		target := t.cell(cells, fieldURL)
+		has = has || hasURL([]byte(target)) || hostName.MatchString(target)
+		if at := t.column(fieldShort); at >= 0 && isVague(t.label(at)) && !t.about[at].chosen && target != "" && isSamePage(t.cell(cells, fieldShort), target) {
+			t.fields[at], t.used = "", slices.DeleteFunc(t.used, func(i int) bool { return i == at }) // no short URL after all
+		}
+		for i := 0; i < min(len(cells), len(t.names)) && other == ""; i++ {
+			if t.isRival(i, strings.Trim(cells[i], spaces), target) {
 				other = t.label(i)
 			}
 		}
 	}
-	switch name := t.label(at); {
-	case other == "":
+	switch name := t.label(t.column(fieldURL)); {
+	case other == "" || t.reasons || t.product != generic || t.exact || t.isSettled(): // Open has accepted the original of rejected rows
 		return nil
 	case !has:
 		return fmt.Errorf("%q contains no URLs, but %q does: use %s", name, other, mapFlag(other, fieldURL))
-	case isVague(name):
-		return fmt.Errorf("both %q and %q contain URLs: name the one with the targets, as in %s, or use %s", name, other, mapFlag(other, fieldURL), ignoreFlag(other))
+	default:
+		return fmt.Errorf("both %q and %q contain URLs: name the one with the targets: use %s or %s", name, other, mapFlag(name, fieldURL), mapFlag(other, fieldURL))
 	}
-	return nil
+}
+
+// isRival reports whether a cell could be meant instead of the target of its row.
+func (c *columns) isRival(column int, cell, target string) bool {
+	if about := c.about[column]; about.chosen || about.ignored || !isAddress(cell) {
+		return false
+	}
+	if c.fields[column] == fieldShort && isVague(c.label(column)) {
+		short := shortURL.FindStringSubmatch(cell)
+		return short == nil || strings.Contains(target, short[1]+"/") || isVague(c.label(c.column(fieldURL))) || !strings.Contains(target, ".") && target != ""
+	}
+	return (c.fields[column] == "" || c.fields[column] == fieldCode && !shortURL.MatchString(cell)) && mayBeTarget(c.label(column), cell, target)
 }
 
 // isVague reports whether a name can stand for targets as well as for short URLs.
 func isVague(name string) bool {
 	return slices.Contains([]string{"url", "urls", "link", "links"}, normal(name))
-}
-
-// mayHaveTargets reports whether nothing says what the URLs in a column are.
-func (m *mapping) mayHaveTargets(c *columns, column int) bool {
-	if about := c.about[column]; about.chosen || about.ignored {
-		return false
-	}
-	r := m.riskOf(c.label(column))
-	return c.fields[column] == "" && (r == nil || r == everyday) || c.fields[column] == fieldShort && isVague(c.label(column))
 }
 
 var errNoColumn = errors.New("no known column contains the URLs")
@@ -59,9 +93,6 @@ var errNoColumn = errors.New("no known column contains the URLs")
 func noColumnError(name string) error {
 	return fmt.Errorf("%w: name it, as in %s", errNoColumn, mapFlag(name, fieldURL))
 }
-
-// noTargets matches the names of columns whose URLs are not targets, but referrers or pictures.
-var noTargets = regexp.MustCompile(`referr?er|visited|image|picture|photo|logo|icon|qrcode`)
 
 // namedByContent reads a table whose header has no known name for the URLs. They must all be in one column.
 func (m *mapping) namedByContent(p preview, first int, comma byte) (*layout, int, error) {
@@ -87,7 +118,7 @@ func (m *mapping) namedByContent(p preview, first int, comma byte) (*layout, int
 			}
 		}
 	}
-	at, err := m.targetsAmong(t.columns, withURLs)
+	at, err := t.firstTargets(withURLs)
 	if err != nil {
 		return nil, 0, t.columnError(err)
 	}
@@ -96,38 +127,26 @@ func (m *mapping) namedByContent(p preview, first int, comma byte) (*layout, int
 	names = slices.Clone(names)
 	names[at] = fieldURL // a file of rejected rows may not contain URLs that identify the column
 	t.headerRow = bytes.TrimSuffix(csvLine(comma, names...), []byte("\n"))
-	return &t, p.at[first-1] + 1, nil
+	return &t, p.at[first-1] + 1, t.columnError(t.checkURLs(p.records(first, comma)))
 }
 
-// targetsAmong returns the column with the targets, given those that contain URLs.
-func (m *mapping) targetsAmong(c *columns, withURLs []int) (int, error) {
-	var likely, others []int
-	short := ""
+// firstTargets returns the first column that could have the targets, among those that contain URLs.
+func (c *columns) firstTargets(withURLs []int) (int, error) {
+	if withURLs == nil { // no row with a URL can be parsed
+		return 0, errNoHeader
+	}
+	err := noColumnError("COLUMN")
+	slices.SortStableFunc(withURLs, func(a, b int) int { return cmp.Compare(c.fields[a], c.fields[b]) }) // those without a field first
 	for _, i := range withURLs {
 		switch {
 		case c.about[i].ignored || c.about[i].chosen:
 		case c.fields[i] == fieldShort || c.fields[i] == fieldCustom:
-			short = cmp.Or(short, c.names[i])
-		case m.mayHaveTargets(c, i):
-			likely = append(likely, i)
-		default:
-			others = append(others, i)
+			err = fmt.Errorf("the file has short URLs (%s), but not their targets", c.names[i])
+		case !asides.MatchString(wordsOf(c.names[i])):
+			return i, nil
 		}
 	}
-	if likely == nil {
-		likely = others
-	}
-	switch {
-	case withURLs == nil: // no row with a URL can be parsed
-		return 0, errNoHeader
-	case likely == nil && short != "":
-		return 0, fmt.Errorf("the file has short URLs (%s), but not their targets", short)
-	case likely == nil || noTargets.MatchString(normal(c.names[likely[0]])):
-		return 0, noColumnError("COLUMN")
-	case len(likely) > 1:
-		return 0, noColumnError(c.label(likely[0]))
-	}
-	return likely[0], nil
+	return 0, err
 }
 
 // ColumnError says that the column with the URLs is not known. Options.Map can name one of Columns.
@@ -148,8 +167,8 @@ func (c *columns) columnError(err error) error {
 	e := &ColumnError{Err: err}
 	for i, field := range c.fields[:min(len(c.fields), maxTallies)] {
 		column := Column{Name: c.label(i), Field: field, Use: Imported}
-		if field == "" {
-			column.Use = Ignored
+		if field == "" || field == fieldURL { // the user has yet to choose that one
+			column.Field, column.Use = "", Ignored
 		}
 		e.Columns = append(e.Columns, column)
 	}

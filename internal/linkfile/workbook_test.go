@@ -14,7 +14,7 @@ import (
 
 // readBook returns the notes and the rows of a workbook that comes through a pipe, or the error of Open.
 func readBook(t *testing.T, book xlsxtest.Book) string {
-	book.Styles = `<cellXfs><xf/><xf numFmtId="14"/></cellXfs>`
+	book.Styles = `<cellXfs><xf/><xf numFmtId="14"/><xf numFmtId="22"/></cellXfs>`
 	if err := CheckEncoding(bytes.NewReader(book.File())); err != nil {
 		t.Fatal(err)
 	}
@@ -27,7 +27,7 @@ func readBook(t *testing.T, book xlsxtest.Book) string {
 		row, err := f.Next()
 		switch l := row.Link; {
 		case err == io.EOF:
-			return text
+			return text + strings.Join(f.Notes(), "\n")
 		case err != nil:
 			t.Fatal(err)
 		case row.Fault != nil:
@@ -40,6 +40,7 @@ func readBook(t *testing.T, book xlsxtest.Book) string {
 
 func TestWorkbookCells(t *testing.T) {
 	const date = `<c s="1"><v>46418</v></c>`
+	long := "https://a.test/" + strings.Repeat("x", 300)
 	for name, c := range map[string]struct {
 		sheet xlsxtest.Sheet
 		want  []string
@@ -54,8 +55,13 @@ func TestWorkbookCells(t *testing.T) {
 			Rows: xlsxtest.Rows("title|url", "Sale|open", "|https://A.test/ü", "|https://a.test/new", "|https://a.test/lo…",
 				`|<c><f>HYPERLINK("https://a.test/f","open")</f><v/></c>`),
 			Links: map[string]string{"A2": "https://wiki.test/", "B2": "https://a.test/sale", "B3": "https://a.test/%C3%BC", "B4": "https://a.test/old", "B5": "https://a.test/long"}},
-			[]string{"2: https://a.test/sale||Sale|\n3: https://A.test/ü|||\n", `4: cell B4 shows one URL, but its hyperlink leads to "https://a.test/old"`,
+			[]string{"2: https://a.test/sale||Sale|\n3: https://A.test/ü|||\n", "4: https://a.test/new|||\n", "in line 4, the link leads to the URL that the cell shows",
 				"5: https://a.test/long|||\n6: https://a.test/f|||\n"}},
+		"shortened hyperlinks": {xlsxtest.Sheet{Rows: xlsxtest.Rows("url|title", "https://a.test/e#", long, "open"),
+			Links: map[string]string{"A2": "https://a.test/e", "A3": long[:255], "A4": long[:255]}},
+			[]string{"2: https://a.test/e#|||\n3: " + long + "|||\n4: the spreadsheet may have cut off"}},
+		"a day and a midnight": {xlsxtest.Sheet{Rows: xlsxtest.Rows("url|Valid until", "https://a.test/|"+date, `https://a.test/|<c s="2"><v>46418</v></c>`)},
+			[]string{"2: https://a.test/|||2027-02-01\n3: https://a.test/|||2027-01-31\n"}},
 		"only hyperlinks": {xlsxtest.Sheet{Rows: xlsxtest.Rows("Link|Title", "open|A", "open|B"), Links: map[string]string{"A2": "https://a.test/", "A3": "https://b.test/"}},
 			[]string{"2: https://a.test/||A|\n3: https://b.test/||B|\n"}},
 		"URLs without a scheme": {xlsxtest.Sheet{Rows: xlsxtest.Rows("url|title", "www.A.test", "a.test/sale", "a.test/new"),

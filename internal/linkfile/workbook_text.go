@@ -3,9 +3,9 @@ package linkfile
 import (
 	"bytes"
 	"fmt"
-	"net/url"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/kgs-cluster/kgs/internal/linkfile/internal/xlsx"
 )
@@ -70,9 +70,12 @@ func (s *sheetText) textOf(cell xlsx.Cell, column int) string {
 		cell.Link, cell.LinkUnknown = "", false
 	case !isWebURL(cell.Link):
 		cell.Link = ""
-	case isWebURL(shown) && plainURL(shown) == plainURL(cell.Link): // spreadsheets rewrite the URLs that they link
+	case isWebURL(shown) && (plainURL(shown) == plainURL(cell.Link) || isCutLink(cell.Link) && !isLabelOf(shown, cell.Link)): // spreadsheets rewrite the URLs that they link
 		cell.Link = ""
 	case isLabelOf(shown, cell.Link):
+		if isCutLink(cell.Link) {
+			s.doubts = append(s.doubts, doubt{s.line, column, cell})
+		}
 		return cell.Link
 	}
 	if cell.Link != "" || cell.LinkUnknown || cell.Converted || cell.Uncomputed {
@@ -83,7 +86,7 @@ func (s *sheetText) textOf(cell xlsx.Cell, column int) string {
 }
 
 // check refuses a row whose link depends on a doubtful cell. s is nil for other files.
-func (s *sheetText) check(row *Row) {
+func (s *sheetText) check(m *mapping, row *Row) {
 	for ; s != nil && len(s.doubts) > 0 && s.doubts[0].line <= row.Line; s.doubts = s.doubts[1:] {
 		d := s.doubts[0]
 		if d.line < row.Line {
@@ -95,6 +98,10 @@ func (s *sheetText) check(row *Row) {
 			row.Fault = fmt.Errorf("the workbook lacks the result of the formula in cell %s: open it in a spreadsheet, and save it", name)
 		case d.LinkUnknown:
 			row.Fault = fmt.Errorf("the workbook lacks the target of the HYPERLINK formula in cell %s: remove the second argument, so that the cell shows the URL", name)
+		case isCutLink(d.Link):
+			row.Fault = fmt.Errorf("the spreadsheet may have cut off the hyperlink of cell %s: put the whole URL into the cell", name)
+		case d.Link != "" && isWebURL(strings.Trim(d.Text, spaces)):
+			m.count(row.Line, "the link leads to the URL that the cell shows, although its hyperlink has another one")
 		case d.Link != "":
 			row.Fault = fmt.Errorf("cell %s shows one URL, but its hyperlink leads to %q: remove the hyperlink, or correct the text", name, d.Link)
 		case d.Converted && row.Fault == nil && d.Text == row.Link.Alias:
@@ -102,6 +109,9 @@ func (s *sheetText) check(row *Row) {
 		}
 	}
 }
+
+// isCutLink reports whether a hyperlink has the length to which LibreOffice shortens longer ones.
+func isCutLink(link string) bool { return utf8.RuneCountInString(link) == 255 }
 
 // bareURL matches a URL without its scheme, but not a mere name such as Node.js.
 var bareURL = regexp.MustCompile(`^(www\.\S+|[\w-]+(\.[\w-]+)*\.[a-zA-Z]{2,}/\S*)$`)
@@ -120,12 +130,9 @@ func isWebURL(text string) bool {
 	return found && (strings.EqualFold(scheme, "https") || strings.EqualFold(scheme, "http"))
 }
 
-// plainURL returns a URL without the differences that spreadsheets cause: escapes, the case of the host, a last slash.
+// plainURL returns a URL without the differences that spreadsheets cause: escapes, the case of the host, a last / or #.
 func plainURL(text string) string {
-	if unescaped, err := url.PathUnescape(text); err == nil {
-		text = unescaped
-	}
-	scheme, rest, _ := strings.Cut(text, "://")
+	scheme, rest, _ := strings.Cut(unescaped(text), "://")
 	end := strings.IndexAny(rest+"/", "/?#")
-	return strings.ToLower(scheme+"://"+rest[:end]) + "/" + strings.Trim(rest[end:], "/")
+	return strings.ToLower(scheme+"://"+rest[:end]) + "/" + strings.Trim(rest[end:], "/#")
 }

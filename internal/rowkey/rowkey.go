@@ -10,8 +10,10 @@ import (
 	"errors"
 	"io"
 	"strconv"
+	"strings"
 
 	"github.com/kgs-cluster/kgs/httpapi/client"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/internal/tempfile"
 )
 
@@ -20,19 +22,29 @@ const InMemory = 1 << 18
 
 const rowKeyBytes = 12 // bytes of the hash; the chance of a collision among 4 million rows is 1 in 10^16
 
+const sharedBytes = 2 // of the two keys of a row
+
 // Keys derives a row's idempotency key from its content and the number of identical rows before it. So the key is
 // the same in every run, even if rows are reordered. A row with an alias needs none.
+//
+// Before [cmdset.WholeRows], the key covered only the link, and a cluster may still remember the row under that former key.
+// So a row gets a pair of keys, "kgs-row:FORMER:KEY", of which the node chooses one with [Choose].
 type Keys struct {
-	salt string
-	seen map[uint64]int // by the start of the hash; a collision is harmless
-	more *countFile     // rows beyond InMemory, or nil
+	salt        string
+	paired      bool
+	links, rows counter
 }
 
-// New returns the keys for one run. Runs with the same salt get the same keys.
-func New(salt string) *Keys { return &Keys{salt: salt, seen: map[uint64]int{}} }
+const pairPrefix = "kgs-row:"
 
-// Of returns the key of the next row.
-func (k *Keys) Of(link client.NewLink) (string, error) {
+// New returns the keys for one run on a cluster that uses a version of the command set, or 0 if that is unknown. Runs with
+// the same salt get the same keys.
+func New(salt string, commands uint32) *Keys {
+	return &Keys{salt: salt, paired: commands == 0 || commands >= cmdset.WholeRows}
+}
+
+// Of returns the key of the next row. rest are its cells besides the link.
+func (k *Keys) Of(link client.NewLink, rest []string) (string, error) {
 	if link.Alias != "" {
 		return "", nil
 	}
@@ -47,8 +59,47 @@ func (k *Keys) Of(link client.NewLink) (string, error) {
 	}
 	io.WriteString(hash, k.salt)
 	sum := hash.Sum(nil)
+	former, err := k.links.key(sum)
+	if err != nil || !k.paired {
+		return former, err
+	}
+	encoder.Encode(rest) // strings always encode
+	// The same start keeps the two keys of a row close to each other in a node's table, and a sorted batch sorted.
+	key, err := k.rows.key(hash.Sum(sum[:sharedBytes]))
+	return pairPrefix + former + ":" + key, err
+}
+
+// Choose returns the key of a pair under which to create its link: the former one only if the cluster remembers that, and
+// not the other. It keeps the ending of a [client.ReplacementKey], and returns any other key unchanged.
+func Choose(pair string, remembers func(key string) bool) string {
+	keys, isPair := strings.CutPrefix(pair, pairPrefix)
+	former, whole, hasBoth := strings.Cut(keys, ":")
+	key, _, _ := strings.Cut(whole, "@")
+	switch {
+	case !isPair || !hasBoth || former == "" || key == "":
+		return pair
+	case remembers(former) && !remembers(key):
+		return former + whole[len(key):]
+	}
+	return whole
+}
+
+// Close removes the temporary files, if there are any.
+func (k *Keys) Close() {
+	k.links.close()
+	k.rows.close()
+}
+
+// counter numbers the rows that have the same hash.
+type counter struct {
+	seen map[uint64]int // by a part of the hash; a collision is harmless
+	more *countFile     // rows beyond InMemory, or nil
+}
+
+// key returns the key of the next row with a hash.
+func (k *counter) key(sum []byte) (string, error) {
 	key := base64.RawURLEncoding.EncodeToString(sum[:rowKeyBytes])
-	n, err := k.repeats(binary.BigEndian.Uint64(sum))
+	n, err := k.repeats(binary.BigEndian.Uint64(sum[sharedBytes:]))
 	if n > 0 {
 		key += "#" + strconv.Itoa(n)
 	}
@@ -56,7 +107,10 @@ func (k *Keys) Of(link client.NewLink) (string, error) {
 }
 
 // repeats counts a row, and returns how often it has occurred before.
-func (k *Keys) repeats(row uint64) (int, error) {
+func (k *counter) repeats(row uint64) (int, error) {
+	if k.seen == nil {
+		k.seen = map[uint64]int{}
+	}
 	n, known := k.seen[row]
 	if known || len(k.seen) < InMemory {
 		k.seen[row]++
@@ -72,8 +126,7 @@ func (k *Keys) repeats(row uint64) (int, error) {
 	return k.more.add(row)
 }
 
-// Close removes the temporary file, if there is one.
-func (k *Keys) Close() {
+func (k *counter) close() {
 	if k.more != nil {
 		k.more.file.Close()
 	}

@@ -4,8 +4,8 @@ import "testing"
 
 // Identical rows get different keys, also beyond the rows that are counted in memory.
 func TestRowKeys(t *testing.T) {
-	keys := New("")
-	defer keys.Close()
+	var keys counter
+	defer keys.close()
 	for i := range uint64(InMemory) {
 		keys.repeats(i)
 	}

@@ -76,14 +76,13 @@ func importLikeTheCommand(p *page, node *proc.Node) {
 	byCommand("4 of them existed before")
 
 	// The user names the column with the URLs, decides about one that stops its row, and wants a second link.
-	const foreign = "Alt,Neu,Geo Block\nhttps://go.dev/old,https://go.dev/new,DE\n"
-	command(t, node, "", "links", "import", "--map", "Neu=url", "--ignore", "Alt", "--ignore", "Geo Block", tempFile(t, foreign))
+	const foreign = "Alt,Neu,Usage Cap\nhttps://go.dev/old,https://go.dev/new,5\n"
+	command(t, node, "", "links", "import", "--map", "Neu=url", "--ignore", "Usage Cap", tempFile(t, foreign))
 	p.preview(foreign)
-	p.shows("dialog .fault", "such as “Alt” as Long URL")
+	p.shows("dialog .fault", "import “Alt” as Long URL or “Neu” as Long URL")
 	p.fill("[data-column=Neu]", "url")
 	p.shows(".rejected", "or ignore it")
-	p.fill("[data-column=Alt]", "")
-	p.fill("[data-column='Geo Block']", "")
+	p.fill("[data-column='Usage Cap']", "")
 	p.click("[name=anew]")
 	p.until(`$(".import").ariaBusy === "false"`)
 	p.click("dialog .primary")
@@ -127,17 +126,18 @@ func TestImportDialog(t *testing.T) {
 	p.quiet("status of 400", "status of 503")
 }
 
-// Batches keep their limits, and only the lines that the cluster could not take are sent again.
+// Batches keep their limits and those of a proxy, and only the lines that the cluster could not take are sent again.
 func importInBatches(p *page) {
 	p.run(`window.sizes = []`)
 	p.intercept(`if (!url.includes("batch")) return;
 		const lines = options.body.trimEnd().split("\n");
 		const answer = (line, i) => (sizes.length === 1 && i < 2 ? [{ status: 503, code: "busy" }, { status: 400, code: "invalid_request", detail: "unknown field" }][i] : {});
 		sizes.push(lines.length);
+		if (lines.length > 400) return new Response("<html>", { status: 413 });
 		return new Response(lines.map(answer).map((line) => JSON.stringify(line)).join("\n"))`)
 	file := "url,password\n" + strings.Repeat("https://go.dev/,sesame\n", 17) + strings.Repeat("https://go.dev/,\n", 500)
 	p.importFile(file, "Line 3. This works once all nodes are upgraded.")
-	if sizes := fmt.Sprint(evaluate[[]int](p, "sizes")); sizes != "[16 500 2]" {
+	if sizes := fmt.Sprint(evaluate[[]int](p, "sizes")); sizes != "[16 500 250 250 2]" {
 		p.t.Errorf("the batches have %s lines", sizes)
 	}
 }

@@ -26,7 +26,6 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/site"
 	"github.com/kgs-cluster/kgs/internal/cmdset"
-	"github.com/kgs-cluster/kgs/internal/linkfile"
 )
 
 // Node is what the handlers need of the node.
@@ -57,7 +56,7 @@ func (h *Handler) serve(ctx context.Context, c echo.Context, answer func(*upload
 	if err != nil {
 		return err
 	}
-	if err := h.complete(c, &u.options); err != nil {
+	if err := h.complete(c, u); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeoutCause(c.Request().Context(), maxTime, errSlow)
@@ -77,18 +76,17 @@ const statusTimeout = 2 * time.Second
 
 // complete sets the options that depend on the token and the cluster, as the command does. In doubt it keeps the
 // history: a refused row can be imported again, but a link without its history keeps its alias.
-func (h *Handler) complete(c echo.Context, o *linkfile.Options) error {
-	by := h.Creator(c)
+func (h *Handler) complete(c echo.Context, u *upload) error {
+	by, o := h.Creator(c), &u.options
 	if o.Owner != "" && !by.IsEditor {
 		return problem.Forbidden.Errorf("owner: only an editor or an admin can create links for others")
 	}
-	if o.Now, o.KeepHistory = h.Node.Now(), o.KeepHistory && by.IsEditor; o.KeepHistory {
-		ctx, cancel := context.WithTimeout(c.Request().Context(), statusTimeout)
-		defer cancel()
-		status, err := h.Node.Status(ctx)
-		o.KeepHistory = err != nil || status.Commands >= cmdset.LinkHistories
-		o.KeepAuthors = by.IsAdmin && (err != nil || status.Commands >= cmdset.Editors)
-	}
+	ctx, cancel := context.WithTimeout(c.Request().Context(), statusTimeout)
+	defer cancel()
+	status, err := h.Node.Status(ctx)
+	o.Now, u.commands = h.Node.Now(), status.Commands
+	o.KeepHistory = o.KeepHistory && by.IsEditor && (err != nil || status.Commands >= cmdset.LinkHistories)
+	o.KeepAuthors = by.IsAdmin && (err != nil || status.Commands >= cmdset.Editors)
 	return nil
 }
 

@@ -54,7 +54,7 @@ func (h *Handler) writeRows(c echo.Context, u *upload, w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	keys := rowkey.New(u.salt)
+	keys := rowkey.New(u.salt, u.commands)
 	defer keys.Close()
 	return eachRow(ctx, f, func(i int, row linkfile.Row) (err error) {
 		out := rowJSON{Line: row.Line}
@@ -64,7 +64,7 @@ func (h *Handler) writeRows(c echo.Context, u *upload, w io.Writer) error {
 			if err := h.check(c, row.Link); err != nil {
 				out.Problem = new(problem.From(err).Body())
 			}
-			if row.Link.IdempotencyKey, err = keys.Of(row.Basis()); err != nil {
+			if row.Link.IdempotencyKey, err = keys.Of(row.Basis(), row.Rest); err != nil {
 				return err
 			}
 			out.Link = &row.Link

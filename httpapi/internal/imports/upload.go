@@ -20,10 +20,11 @@ import (
 
 // upload is the body of a request.
 type upload struct {
-	file    []byte
-	options linkfile.Options
-	salt    string         // of the idempotency keys
-	refused map[int]string // reasons by the index of the row
+	file     []byte
+	options  linkfile.Options
+	commands uint32         // the version of the command set; 0: unknown
+	salt     string         // of the idempotency keys
+	refused  map[int]string // reasons by the index of the row
 }
 
 // maxFraming is the room for the boundaries and headers of the parts.

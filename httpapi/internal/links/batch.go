@@ -21,6 +21,7 @@ import (
 	"github.com/kgs-cluster/kgs/httpapi/internal/respond"
 	"github.com/kgs-cluster/kgs/httpapi/internal/site"
 	"github.com/kgs-cluster/kgs/httpapi/internal/strictjson"
+	"github.com/kgs-cluster/kgs/internal/rowkey"
 	"github.com/kgs-cluster/kgs/internal/tagname"
 )
 
@@ -101,12 +102,16 @@ func (h *Handler) readBatch(c echo.Context) (*batch, error) {
 	var own string
 	var receiptLine *int
 	extras := []strictjson.Field{strictjson.String("idempotency_key", &own), strictjson.Number("receipt_line", &receiptLine)}
+	remembers := func(key string) bool { return h.Access.IsRepeat(access.LineIdempotency(r, by.Owner, key, nil)) }
 	err = readLines(request.PacedBody(c, body), func(l line) {
 		req := cluster.CreateRequest{}
 		own, receiptLine = "", nil
 		if l.err == nil {
 			req.Create, l.err = linkjson.DecodeCreate(h.Site, by, l.data, r, extras...)
-			lineKey := own
+			lineKey := rowkey.Choose(own, remembers)
+			if lineKey != own { // the fingerprint must not depend on the other key
+				l.data = bytes.Replace(l.data, []byte(own), []byte(lineKey), 1)
+			}
 			if own == "" && key != "" {
 				lineKey = key + "#" + strconv.Itoa(len(b.faults)+1)
 			}

@@ -2231,7 +2231,7 @@ components:
       type: object
       description: Additional fields for a line of a batch.
       properties:
-        idempotency_key: {type: string, maxLength: 128, description: 'An `Idempotency-Key` for this link alone. Printable ASCII.'}
+        idempotency_key: {type: string, maxLength: 128, description: 'An `Idempotency-Key` for this link alone. Printable ASCII. Keys that start with `kgs-row:` are reserved for imports.'}
         receipt_line: {type: integer, minimum: 1, description: 'Instead of `receipt`: the number of an earlier line whose receipt also came with this `key`. The first line is 1.'}
     ImportForm:
       type: object

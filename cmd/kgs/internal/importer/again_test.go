@@ -117,7 +117,7 @@ func TestImportOwnAliases(t *testing.T) {
 			alias := fmt.Sprintf("promo-%d", i)
 			b.rows = append(b.rows, linkfile.Row{Line: i + 1, Link: client.NewLink{URL: "https://example.org/" + alias, Alias: alias}})
 		}
-		im := &importer{api: a, timeout: defaultTimeout, keys: rowkey.New(""), waiting: func(error) {}, checks: make(chan struct{}, 1)}
+		im := &importer{api: a, timeout: defaultTimeout, keys: rowkey.New("", 0), waiting: func(error) {}, checks: make(chan struct{}, 1)}
 		im.send(t.Context(), b)
 		return b
 	}
@@ -295,7 +295,7 @@ func TestImportAfterManyDeletions(t *testing.T) {
 		a.deleted = run
 		for _, a.counts = range []bool{run%2 == 0, run%2 == 1} { // the second time, the link exists
 			a.requests = 0
-			results, err := im.create(t.Context(), []client.NewLink{{URL: "http://a/", IdempotencyKey: "row"}}, nil)
+			results, err := im.create(t.Context(), []client.NewLink{{URL: "http://a/", IdempotencyKey: "row"}})
 			if err != nil || results[0].err != nil || results[0].link.Key != strconv.Itoa(run) || a.counts && a.requests > 3 {
 				t.Fatalf("run %d: %+v after %d requests, %v", run, results, a.requests, err)
 			}
@@ -310,7 +310,7 @@ func TestBatchOfLongRows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if b, err := (&importer{keys: rowkey.New("")}).readBatch(file); err != nil || len(b.rows) != batchBytes/cell+1 {
+	if b, err := (&importer{keys: rowkey.New("", 0)}).readBatch(file); err != nil || len(b.rows) != batchBytes/cell+1 {
 		t.Errorf("%d rows, %v", len(b.rows), err)
 	}
 }

@@ -18,6 +18,12 @@ import (
 // errDeleted means that an earlier import created the row's link, which was deleted since.
 var errDeleted = errors.New("its link was deleted")
 
+// The cluster reports a mismatch if an earlier import has made another link of the same row.
+var (
+	errOtherPassword = errors.New("an earlier import created this link with another password; --anew creates another link")
+	errOtherValues   = errors.New("an earlier import created this link with other values, such as its limits, owner or visits; --anew creates another link")
+)
+
 // checkAll turns answers into results, and fetches the links of ambiguous answers. If the cluster stops responding,
 // the remaining results are unknown.
 func (im *importer) checkAll(ctx context.Context, links []client.NewLink, answers []client.BatchResult) []rowResult {

@@ -40,8 +40,11 @@ type options struct {
 	rejects  string // path; "": none
 	anew     bool
 	salt     string // mixed into the rows' idempotency keys, so that they differ from those of other imports
+	commands uint32 // the version of the cluster's command set; 0: unknown
 	timeout  time.Duration
 	reserved []string // words that cannot be aliases
+
+	codesChosen bool // the user has said whether to keep short codes
 }
 
 // NewCommand returns 'kgs links import'. reserved are the words that nodes refuse as aliases.
@@ -62,9 +65,10 @@ start of the file. If that is ambiguous, nothing is imported: set --from.
 
 Exports of Dub, Kutt, Polr, Rebrandly, Short.io, tiny.cc and TinyURL are detected, too.
 
-Every value is imported, or is harmless and its column is listed, or stops its row: a value
-that could change where a link leads or who may follow it is never dropped. Say what such a
-column is with --map THEIRS=OURS, or do without it with --ignore. A nested member of JSON is
+Unknown columns are listed and ignored. If several columns could have the targets, name one
+with --map THEIRS=url. A column that plainly names an expiry, a start, a password, a visit
+limit, a short domain or a disabled link stops its rows. Say what it is with
+--map THEIRS=OURS, or do without it with --ignore. A nested member of JSON is
 called parent.member. Try --dry-run first: an alias that was imported by mistake stays used.
 OURS is one of:
 
@@ -102,7 +106,7 @@ that in 24 hours are refused.`,
 	flags := cmd.Flags()
 	flags.StringVar(&o.Format, "from", "", "format of FILE: "+strings.Join(linkfile.Formats, ", ")+" (default: detected)")
 	cli.CompleteFlag(cmd, "from", cobra.FixedCompletions(linkfile.Formats, cobra.ShellCompDirectiveNoFileComp))
-	flags.BoolVar(&o.KeepCodes, "keep-codes", false, "use the short codes of another service as keys")
+	flags.BoolVar(&o.KeepCodes, "keep-codes", false, "use the short codes of another service as keys (default: ask on a terminal, otherwise no)")
 	flags.BoolVar(&o.KeepDomains, "keep-domains", false, "use the domains of another service's short links; add them first")
 	var pairs []string
 	flags.StringArrayVar(&pairs, "map", nil, "`THEIRS=OURS`: import the column THEIRS as the field OURS; can be repeated")
@@ -137,6 +141,7 @@ that in 24 hours are refused.`,
 		if o.anew && o.salt == "" {
 			o.salt = rand.Text()
 		}
+		o.codesChosen = flags.Changed("keep-codes")
 		f.Timeout = o.timeout
 		if f.Domain != client.AllDomains {
 			o.Domain = f.Domain
@@ -188,8 +193,11 @@ func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64
 		if err := precheck(file, o.Options); err != nil {
 			return cli.Local(err)
 		}
+		if err := offerCodes(ctx, s, file, &o); err != nil {
+			return cli.Local(err)
+		}
 	}
-	unreachable := askCluster(ctx, s, &o.Options)
+	unreachable := askCluster(ctx, s, &o)
 	counted := &countingReader{r: in}
 	source, err := linkfile.Open(counted, o.Options)
 	switch {
@@ -213,13 +221,16 @@ func importFile(ctx context.Context, s *remote.Session, in io.Reader, size int64
 	}
 	printNotes(s, source.Notes())
 	im := &importer{
-		api: s.Client, timeout: o.timeout, keys: rowkey.New(o.salt), began: o.Now,
+		api: s.Client, timeout: o.timeout, keys: rowkey.New(o.salt, o.commands), began: o.Now,
 		waiting: func(err error) { report.reportRetry(err, o.timeout) },
 	}
 	defer im.keys.Close()
 	run := im.start(ctx, source, counted.count.Load)
 	if err = report.reportAll(ctx, run); run.isRead() {
 		printNotes(s, source.Notes())
+		if source.DropsCodes() && (o.KeepCodes || !o.codesChosen) && report.imported > report.aliases {
+			fmt.Fprintln(s.Stderr, report.undoAdvice(o.salt))
+		}
 	}
 	return errors.Join(err, cli.Local(report.rejects.close()))
 }

@@ -289,7 +289,7 @@ func TestImportIsBounded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		im := &importer{api: s, timeout: time.Hour, keys: rowkey.New("")}
+		im := &importer{api: s, timeout: time.Hour, keys: rowkey.New("", 0)}
 		run := im.start(t.Context(), entries, input.count.Load)
 		synctest.Wait()
 		if n := s.inFlight.Load(); n != maxInFlight {
@@ -366,7 +366,7 @@ func TestImportOfPasswords(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b, err := (&importer{keys: rowkey.New("")}).readBatch(file)
+		b, err := (&importer{keys: rowkey.New("", 0)}).readBatch(file)
 		if err != nil && err != io.EOF {
 			t.Fatal(err)
 		}
@@ -392,5 +392,21 @@ func TestImportOfPasswords(t *testing.T) {
 		if row := read(text)[0]; row.Fault == nil {
 			t.Errorf("%s is imported as %+v", text, row.Link)
 		}
+	}
+}
+
+func TestImportHalvesWhatAProxyRefuses(t *testing.T) {
+	const limit = 1000
+	s := newLinkAPI(t, healthy)
+	proxy := clitest.API(t, map[string]http.HandlerFunc{"GET /v1/cluster": s.status, "/": func(w http.ResponseWriter, r *http.Request) {
+		if r.ContentLength > limit {
+			http.Error(w, "<html>", http.StatusRequestEntityTooLarge)
+			return
+		}
+		s.batch(w, r)
+	}})
+	got := kgs.Run(t, urls(50)+"http://a/"+strings.Repeat("x", limit), "links", "import", "-", "--addr", proxy)
+	if clitest.Column(got.Stdout, 1) != urls(50) || s.made() != 50 || !strings.Contains(got.Stderr, "line 51: HTTP status 413") {
+		t.Errorf("%+v", got)
 	}
 }

@@ -42,7 +42,7 @@ func parseMap(values []string) (map[string]string, error) {
 //
 // Without an answer it assumes that the cluster accepts histories. A refused row can be imported again, but a link
 // that was created without its history keeps its alias.
-func askCluster(ctx context.Context, s *remote.Session, o *linkfile.Options) error {
+func askCluster(ctx context.Context, s *remote.Session, o *options) error {
 	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
 	defer cancel()
 	o.Now, o.KeepHistory, o.KeepAuthors = time.Now(), true, true
@@ -54,6 +54,7 @@ func askCluster(ctx context.Context, s *remote.Session, o *linkfile.Options) err
 		o.KeepHistory = isRetryable(err)
 		return nil
 	}
+	o.commands = status.Commands
 	if !status.Clock.Cluster.IsZero() {
 		o.Now = status.Clock.Cluster
 	}

@@ -34,7 +34,7 @@ type reporter struct {
 
 	imported, refused, failed int
 	existed                   int      // imported links that existed before this run
-	bare                      int      // those of them that lack a part of their row
+	aliases                   int      // imported links whose key is from the file
 	last                      int      // last line reported
 	done                      int      // line up to which no row failed
 	reserved                  []string // aliases that are reserved words, with their lines
@@ -210,8 +210,8 @@ func (r *reporter) reportLink(result rowResult) error {
 	if result.existed {
 		r.existed++
 	}
-	if result.bare {
-		r.bare++
+	if result.link.Alias {
+		r.aliases++
 	}
 	if r.json {
 		return cli.WriteJSON(r.links, result.link)
@@ -232,8 +232,5 @@ func (r *reporter) printSummary() {
 		r.imported, r.refused, took.Seconds(), float64(r.imported)/took.Seconds())
 	if r.existed > 0 {
 		fmt.Fprintf(r.notes, "%d of them existed before, from an earlier import; --anew creates new links for rows without a key\n", r.existed)
-	}
-	if r.bare > 0 {
-		fmt.Fprintf(r.notes, "%d of those stay as they are: that import read less of their rows, such as no dates, owners or visits\n", r.bare)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -49,7 +50,6 @@ type batch struct {
 type rowResult struct {
 	link    *client.Link
 	existed bool // the link was there before this run
-	bare    bool // and an import has created it from the basis of the row
 	err     error
 	unknown bool // the outcome is unknown: the link may exist despite err
 }
@@ -134,7 +134,7 @@ func (im *importer) readBatch(source *linkfile.File) (*batch, error) {
 			return b, err
 		}
 		if row.Fault == nil {
-			if row.Link.IdempotencyKey, err = im.keys.Of(row.Basis()); err != nil {
+			if row.Link.IdempotencyKey, err = im.keys.Of(row.Basis(), row.Rest); err != nil {
 				return b, err
 			}
 		}
@@ -167,8 +167,7 @@ func (im *importer) send(ctx context.Context, b *batch) {
 		links[at] = b.rows[i].Link
 	}
 	var results []rowResult
-	basis := func(at int) client.NewLink { return b.rows[order[at]].Basis() }
-	if results, b.err = im.create(ctx, links, basis); results == nil {
+	if results, b.err = im.create(ctx, links); results == nil {
 		return
 	}
 	b.results = make([]rowResult, len(b.rows))
@@ -179,19 +178,12 @@ func (im *importer) send(ctx context.Context, b *batch) {
 
 // create creates the links, or finds those that an earlier attempt or run created. A row whose link was deleted since
 // gets a new one. It returns either results or an error.
-func (im *importer) create(ctx context.Context, links []client.NewLink, basis func(int) client.NewLink) (results []rowResult, err error) {
+func (im *importer) create(ctx context.Context, links []client.NewLink) (results []rowResult, err error) {
 	answers, err := im.submit(ctx, links)
 	if answers == nil {
 		return nil, err
 	}
-	earlier, err := im.findEarlier(ctx, links, basis, answers)
-	if err != nil {
-		return nil, err
-	}
 	results = im.checkAll(ctx, links, answers)
-	for _, i := range earlier {
-		results[i] = checkEarlier(results[i], links[i], basis(i))
-	}
 	var open []replacement
 	for i, r := range results {
 		if r.err == errDeleted {
@@ -245,7 +237,7 @@ func (im *importer) submit(ctx context.Context, links []client.NewLink) (answers
 		defer im.hashing.Unlock()
 	}
 	err = im.retry(ctx, func(ctx context.Context) error {
-		got, err := im.api.CreateLinks(ctx, links)
+		got, err := im.post(ctx, links)
 		if got == nil {
 			return err
 		}
@@ -253,6 +245,26 @@ func (im *importer) submit(ctx context.Context, links []client.NewLink) (answers
 		return firstRetryable(got)
 	})
 	return answers, err
+}
+
+// post sends links in one request, or in halves if that is too large for a proxy.
+func (im *importer) post(ctx context.Context, links []client.NewLink) (answers []client.BatchResult, err error) {
+	answers, err = im.api.CreateLinks(ctx, links)
+	refusal, ok := errors.AsType[*client.Error](err)
+	switch {
+	case !ok || refusal.Status != http.StatusRequestEntityTooLarge || answers != nil:
+		return answers, err
+	case len(links) == 1:
+		return []client.BatchResult{{Err: refusal}}, nil
+	}
+	for half := range slices.Chunk(links, (len(links)+1)/2) {
+		got, err := im.post(ctx, half)
+		if got == nil {
+			return nil, err
+		}
+		answers = append(answers, got...)
+	}
+	return answers, nil
 }
 
 // retry calls try until it succeeds, a node refuses, or the timeout passes. Being throttled restarts the timeout.

@@ -44,6 +44,7 @@ export class Run {
   existing = 0;
   refused = new Map(); // reasons by the index of the row
   #open; // the rows without an outcome, the next one last
+  #batchRows = most.rows; // fewer once a proxy has refused a batch
 
   constructor(rows) {
     this.#open = rows.flatMap(({ link }, index) => (link ? [{ index, link, line: link }] : [])).reverse();
@@ -65,7 +66,7 @@ export class Run {
 
   #nextBatch() {
     const batch = [];
-    for (let size = 0, passwords = 0; this.#open.length > 0 && batch.length < most.rows && size < most.characters && passwords < most.passwords;) {
+    for (let size = 0, passwords = 0; this.#open.length > 0 && batch.length < this.#batchRows && size < most.characters && passwords < most.passwords;) {
       const row = this.#open.pop();
       batch.push(row);
       size += JSON.stringify(row.line).length;
@@ -84,6 +85,9 @@ export class Run {
         if (isTrouble(answers[i])) trouble ??= answers[i];
         else if (await this.#settle(row, answers[i])) open.delete(row);
       }
+    } catch (error) {
+      if (error.status !== 413 || batch.length === 1) throw error;
+      this.#batchRows = Math.ceil(batch.length / 2);
     } finally {
       this.#open.push(...[...open].reverse());
     }

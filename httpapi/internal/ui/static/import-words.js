@@ -20,7 +20,7 @@ const fieldLabels = {
   updated_by: "Last changed by",
 };
 
-export const fieldLabel = (name) => fieldLabels[name] ?? capital(name.replaceAll("_", " "));
+export const fieldLabel = (name) => fieldLabels[name] ?? capital(name.replace("utm_", "UTM ").replaceAll("_", " "));
 
 // A flag's argument is quoted for a shell if it needs that.
 const word = String.raw`('(?:[^']|'\\'')*'|[^\s,;]*[^\s,;:])`;

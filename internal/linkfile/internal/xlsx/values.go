@@ -68,6 +68,7 @@ func unescape(text string) string {
 // format is what a number format says about the meaning of a number.
 type format struct {
 	date       bool
+	clock      bool // it shows the time of day, even at midnight
 	scientific bool
 	digits     uint8 // leading zeros fill up to this number, as in 00000
 }
@@ -98,7 +99,7 @@ func (w *Workbook) readFormats(part string) error {
 // builtinFormat returns a format that files do not define. The dates from 27 on are those of Asian locales.
 func builtinFormat(id int) format {
 	in := func(from, to int) bool { return from <= id && id <= to }
-	return format{date: in(14, 22) || in(27, 36) || in(45, 47) || in(50, 58) || in(71, 81), scientific: id == 11 || id == 48}
+	return format{date: in(14, 22) || in(27, 36) || in(45, 47) || in(50, 58) || in(71, 81), clock: id == 22, scientific: id == 11 || id == 48}
 }
 
 // literals matches the parts of a format that show no part of the number: texts, colors, locales and padding.
@@ -112,7 +113,7 @@ func parseFormat(code string) format {
 	case strings.Trim(code, "0") == "":
 		return format{digits: uint8(min(len(code), math.MaxUint8))}
 	}
-	return format{date: strings.ContainsAny(code, "ymdh") && code != "standard"}
+	return format{date: strings.ContainsAny(code, "ymdh") && code != "standard", clock: strings.Contains(code, "h")}
 }
 
 // exactDigits is the number of digits that spreadsheets keep.
@@ -130,7 +131,7 @@ func (w *Workbook) number(stored, style string) Cell {
 	case err != nil:
 		return Cell{Text: stored}
 	case f.date && n >= 0 && n <= lastDay:
-		return Cell{Text: w.date(n), Converted: true}
+		return Cell{Text: w.date(n, f.clock), Converted: true}
 	case strings.ContainsAny(stored, ".eE"): // 0.3 may be stored as 0.30000000000000004
 		n, _ = strconv.ParseFloat(strconv.FormatFloat(n, 'e', exactDigits-1, 64), 64)
 		stored = strconv.FormatFloat(n, 'f', -1, 64)
@@ -142,7 +143,7 @@ func (w *Workbook) number(stored, style string) Cell {
 }
 
 // date formats a number of days in ISO 8601. A workbook has no time zone.
-func (w *Workbook) date(days float64) string {
+func (w *Workbook) date(days float64, clock bool) string {
 	first := time.Date(1899, 12, 30, 0, 0, 0, 0, time.UTC) // not the 31st, because Excel counts a February 29, 1900
 	if w.from1904 {
 		first = time.Date(1904, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -153,7 +154,7 @@ func (w *Workbook) date(days float64) string {
 	switch {
 	case ms < day:
 		return at.Format(time.TimeOnly)
-	case ms%day == 0:
+	case ms%day == 0 && !clock:
 		return at.Format(time.DateOnly)
 	}
 	return at.Format(time.DateTime + ".999")
