@@ -69,8 +69,9 @@ func init() {
 }
 
 func timeOf(cell string) (time.Time, error) {
-	if n, err := strconv.ParseInt(cell, 10, 64); err == nil { // Unix time, in seconds or milliseconds
-		switch len(cell) {
+	whole := strings.TrimSuffix(cell, ".0")
+	if n, err := strconv.ParseInt(whole, 10, 64); err == nil { // Unix time, in seconds or milliseconds
+		switch len(whole) {
 		case 10:
 			return time.Unix(n, 0).UTC(), nil
 		case 13:

@@ -171,7 +171,7 @@ func (d *draft) includeLastDay() {
 	if d.link.ExpiresAt.IsZero() || end.Year() > 9999 || d.c.typed || strings.EqualFold(d.c.label(d.c.column(fieldExpires)), fieldExpires) {
 		return
 	}
-	if cell := d.c.cell(d.cells, fieldExpires); !strings.Contains(cell, ":") && !digits.MatchString(cell) {
+	if cell := d.c.cell(d.cells, fieldExpires); !strings.Contains(cell, ":") && !number.MatchString(cell) {
 		d.keepBasis()
 		d.link.ExpiresAt = end
 		d.addNote("the link works until the end of its last day, 24:00 UTC")

@@ -15,6 +15,12 @@ import (
 // Answered returns, for each command, the stored answer that Apply would repeat for it at a time in Unix
 // milliseconds, or nil if there is none. It finds answers by idempotency key, or else by request id.
 func Answered(db *store.DB, commands []*pb.Command, now int64) ([]*pb.Result, error) {
+	// An import asks once per row, nearly always in vain, and one lookup costs much less than a view.
+	if len(commands) == 1 && commands[0].Idempotency != nil {
+		if _, found, err := db.Get(store.Idempotency, []byte(commands[0].Idempotency.Key)); err == nil && !found {
+			return make([]*pb.Result, 1), nil
+		}
+	}
 	view, err := db.View()
 	if err != nil {
 		return nil, err
