@@ -109,7 +109,7 @@ func (d *draft) riskOfText(name, value string) *risk {
 	case isBlank(value):
 	case isAmong(name, d.c.product.redirects) && !isUnset(value):
 		return riskRedirect
-	case isAddress(value):
+	case isAddress(value), isErrorCell(value) && r == nil && slices.ContainsFunc(strings.Fields(wordsOf(name)), isVague):
 		if !d.c.isSettled() && mayBeTarget(name, value, d.link.URL) && value != d.c.cell(d.cells, fieldURL) && !d.isOwnCode(value) {
 			return riskTarget
 		}

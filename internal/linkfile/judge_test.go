@@ -33,7 +33,7 @@ func TestValuesThatStopARow(t *testing.T) {
 		{"usage_limit", "5"}, {"clicks_left", "0"}, {"oneTime", "true"}, {"MAXSCANS", "1"}, {"views_allowed", "3"}, {"Max. number of clicks", "3"},
 		{"passcode", "1234"}, {"PIN", "1234"}, {"protected", "yes"}, {"Zugangscode", "1234"}, {"pin", "0000"},
 		{"iOSLink", "myapp://open"}, {"expiredUrl", "https://c.test/"}, {"lang_targets", `{"de":"https://c.test/"}`}, {"b", "c.test/x"}, {"extra", `[{"to":"https://c.test/"}]`},
-		{"Source (UTM)", "mail"}, {"Parameters", "?utm_source=mail"},
+		{"Source (UTM)", "mail"}, {"Campaign Medium", "print"}, {"Tracking URL", "#REF!"}, {"Parameters", "?utm_source=mail"},
 	} {
 		for _, file := range withValue(pair[0], pair[1]) {
 			o := Options{KeepCodes: true, Now: today}
@@ -125,6 +125,7 @@ func TestOutcomes(t *testing.T) {
 		{"url,host\nhttps://a.test/,go.test\n", Options{KeepDomains: true}, "--map host=domain"},
 
 		// Targets
+		{"Long,Website\n13.4,https://a.test/\n", Options{}, `error: line 1: "Long" contains no URLs`},
 		{"Landing Page,Source,Tracking URL\nhttps://a.test/,x,https://a.test/?utm_source=x\n", Options{}, `error: line 1: both "Landing Page" and "Tracking URL"`},
 		{"Channel URL,Video URL\nhttps://a.test/,https://a.test/v\n", Options{}, "error: line 1: both"},
 		{"Destination,Link\nhttps://a.test/,https://a.test/?s=x\n", Options{}, "error: line 1: both"},

@@ -12,8 +12,8 @@ import (
 // commas are the characters that can separate cells.
 const commas = ",;\t|"
 
-// titleLines is the maximum number of lines above the header row.
-const titleLines = 10
+// titleLines is the number of lines in which to look for the header row.
+const titleLines = 30
 
 // preview contains the lines at the start of a text, without blank ones.
 type preview struct {

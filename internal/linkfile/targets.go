@@ -50,7 +50,7 @@ func (t *layout) checkURLs(rows [][]byte) error {
 		}
 		cells, _ := t.split(row)
 		target := t.cell(cells, fieldURL)
-		has = has || hasURL([]byte(target)) || hostName.MatchString(target)
+		has = has || hasURL([]byte(target)) || hostName.MatchString(target) && !digits.MatchString(letters(target)) // Long may be a longitude
 		if at := t.column(fieldShort); at >= 0 && isVague(t.label(at)) && !t.about[at].chosen && target != "" && isSamePage(t.cell(cells, fieldShort), target) {
 			t.fields[at], t.used = "", slices.DeleteFunc(t.used, func(i int) bool { return i == at }) // no short URL after all
 		}
