@@ -30,7 +30,7 @@ func TestCodes(t *testing.T) {
 	t.Chdir(t.TempDir())
 	wantRun(t, ok, "keyspace create gifts --alphabet crockford32 --length 12 --check --redeemable", "redeemable yes")
 	codes := strings.Fields(wantRun(t, ok, "keys take -n 3 --label =spring --uses 2 --ttl 30d"+in))
-	other := wantRun(t, ok, "keys take --expires-at 2999-01-31"+in)
+	other := strings.Fields(wantRun(t, ok, "keys take --expires-at 2999-01-31"+in, "2999-01-31 00:00:00 UTC"))[0]
 	code := codes[0] + in
 
 	wantRun(t, ok, "codes verify "+code, "state valid", "label =spring", "expires 2", "uses left 2 of 2")
