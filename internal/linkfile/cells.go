@@ -126,22 +126,16 @@ func countOf(cell string) (int, error) {
 	return n, nil
 }
 
-// flags contains the words for yes and no in the languages of spreadsheets.
-var flags = map[string]bool{}
-
-func init() {
-	for _, word := range strings.Fields("yes y on ja oui sí si sim tak wahr vrai verdadero verdadeiro vero waar prawda sant sand sann tosi pravda igaz doğru истина істина adevărat да 是 ✓ ✔ ✔️ ✅ ☑") {
-		flags[word] = true
-	}
-	for _, word := range strings.Fields("no n off nein aus non não nee nie falsch faux falso onwaar fałsz falskt falsk usann epätosi nepravda hamis yanlış yanliş ложь хибність fals нет 否") {
-		flags[word] = false
-	}
-}
+// The words for yes and no in the languages of spreadsheets.
+var (
+	yesWords = wordSet("yes y on ja oui sí si sim tak wahr vrai verdadero verdadeiro vero waar prawda sant sand sann tosi pravda igaz doğru истина істина adevărat да 是 ✓ ✔ ✔️ ✅ ☑")
+	noWords  = wordSet("no n off nein aus non não nee nie falsch faux falso onwaar fałsz falskt falsk usann epätosi nepravda hamis yanlış yanliş ложь хибність fals нет 否")
+)
 
 func flagOf(cell string) (bool, error) {
 	cell = strings.ToLower(cell)
-	if set, known := flags[cell]; known {
-		return set, nil
+	if yesWords[cell] || noWords[cell] {
+		return yesWords[cell], nil
 	}
 	return strconv.ParseBool(cell)
 }

@@ -79,9 +79,6 @@ func (m *mapping) columnsIn(wrapper string, names []string, format string, flagA
 	for name, field := range c.product.fields {
 		c.offer(has[name]-1, field, false)
 	}
-	for name, field := range c.product.added {
-		c.offer(has[name]-1, field, true)
-	}
 	for _, known := range knownNames {
 		c.offer(has[known.name]-1, known.field, known.added)
 	}

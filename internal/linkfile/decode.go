@@ -43,30 +43,18 @@ func Decode(r io.Reader) (*bufio.Reader, error) {
 		text = bufio.NewReaderSize(&crReader{text}, bufferSize)
 		start = sample(text)
 	}
-	return text, checkUTF8(start)
+	return text, checkUTF8(bufio.NewReader(bytes.NewReader(start)))
 }
 
 // sample returns the start of r, up to sampleLines lines, without consuming it. The result does not depend on
 // how many bytes each read returns.
 func sample(r *bufio.Reader) []byte {
-	lines, counted := 0, 0
-	for {
-		start, err := r.Peek(min(counted+1, bufferSize))
-		if err == nil {
-			start, _ = r.Peek(r.Buffered())
+	for n, lines := 1, 0; ; n++ {
+		start, err := r.Peek(n)
+		if err == nil && start[n-1] == '\n' {
+			lines++
 		}
-		for counted < len(start) {
-			end := bytes.IndexByte(start[counted:], '\n')
-			if end < 0 {
-				counted = len(start)
-				break
-			}
-			counted += end + 1
-			if lines++; lines == sampleLines {
-				return start[:counted]
-			}
-		}
-		if err != nil || len(start) == bufferSize {
+		if err != nil || lines == sampleLines || n == bufferSize {
 			return start
 		}
 	}
@@ -77,61 +65,40 @@ type crReader struct{ r io.Reader }
 
 func (c *crReader) Read(p []byte) (int, error) {
 	n, err := c.r.Read(p)
-	for i, b := range p[:n] {
-		if b == '\r' {
-			p[i] = '\n'
-		}
-	}
-	return n, err
+	return copy(p, bytes.ReplaceAll(p[:n], []byte("\r"), []byte("\n"))), err
 }
 
 // rightPerWrong is the minimum number of valid characters for each invalid one in a UTF-8 text. ASCII
 // characters do not count.
 const rightPerWrong = 10
 
-// characters counts the characters of a text that are not ASCII.
-type characters struct {
-	right, wrong int
-	lines        int // counted so far
-	firstWrong   int // line of the first invalid character
-}
-
-func (c *characters) count(text []byte) {
-	if utf8.Valid(text) {
-		c.right += len(text) - utf8.RuneCount(text) // at least 1 for each character
-	} else {
-		for at, size := 0, 0; at < len(text) && utf8.FullRune(text[at:]); at += size { // the last character may be incomplete
-			var r rune
-			r, size = utf8.DecodeRune(text[at:])
-			switch {
-			case size > 1:
-				c.right++
-			case r == utf8.RuneError:
-				if c.wrong++; c.wrong == 1 {
-					c.firstWrong = c.lines + bytes.Count(text[:at], []byte("\n")) + 1
-				}
+// checkUTF8 refuses a text in a legacy code page, because the bytes do not tell which one it is. In a UTF-8 text
+// with a few invalid characters, only the affected rows are refused. It leaves read errors to Next.
+func checkUTF8(text *bufio.Reader) error {
+	if isRejects(sample(text)) {
+		return nil
+	}
+	right, wrong, line := 0, 0, 1 // line stops at the first invalid character
+	for r, size, err := text.ReadRune(); err == nil; r, size, err = text.ReadRune() {
+		switch {
+		case size > 1:
+			right++
+		case r == '\n' && wrong == 0:
+			line++
+		case r == utf8.RuneError:
+			text.UnreadRune()
+			if rest, _ := text.Peek(utf8.UTFMax); utf8.FullRune(rest) {
+				wrong++
+			} else { // a sample may end within a character
+				size = len(rest)
 			}
+			text.Discard(size)
 		}
 	}
-	c.lines += bytes.Count(text, []byte("\n"))
-}
-
-// check refuses a text in a legacy code page, because the bytes do not tell which one it is. In a UTF-8 text
-// with a few invalid characters, only the affected rows are refused.
-func (c *characters) check() error {
-	if c.wrong*rightPerWrong <= c.right {
+	if wrong*rightPerWrong <= right {
 		return nil
 	}
-	return fmt.Errorf("line %d is not valid UTF-8: save the file as UTF-8, which spreadsheets call CSV UTF-8", c.firstWrong)
-}
-
-func checkUTF8(start []byte) error {
-	if isRejects(start) {
-		return nil
-	}
-	var c characters
-	c.count(start)
-	return c.check()
+	return fmt.Errorf("line %d is not valid UTF-8: save the file as UTF-8, which spreadsheets call CSV UTF-8", line)
 }
 
 // isRejects reports whether the file contains rejected rows. Some may have been rejected for invalid
@@ -148,29 +115,10 @@ func CheckEncoding(r io.Reader) error {
 		return nil
 	}
 	text, err := Decode(raw)
-	if err != nil || isRejects(sample(text)) {
+	if err != nil {
 		return err
 	}
-	var c characters
-	chunk := make([]byte, 0, bufferSize)
-	for {
-		n, err := text.Read(chunk[len(chunk):cap(chunk)])
-		chunk = chunk[:len(chunk)+n]
-		whole := len(chunk)
-		for i := whole - 1; i >= max(0, whole-utf8.UTFMax); i-- {
-			if utf8.RuneStart(chunk[i]) {
-				if !utf8.FullRune(chunk[i:]) {
-					whole = i
-				}
-				break
-			}
-		}
-		c.count(chunk[:whole])
-		chunk = chunk[:copy(chunk, chunk[whole:])]
-		if err != nil {
-			return c.check() // Open reports read errors
-		}
-	}
+	return checkUTF8(text)
 }
 
 // binaryFormat names the type of a binary file, or returns "". The signatures are from

@@ -26,8 +26,8 @@ type draft struct {
 	locked  bool
 	targets map[string][]client.Rule // for devices and countries, by field
 	foreign []int                    // the columns whose cell has nothing to do with their field
-	stops   []stop
-	notes   []string // which count only if the row is not refused
+	stops   []string                 // the reasons
+	notes   []string                 // which count only if the row is not refused
 }
 
 var errNoURL = errors.New("the row has no URL")
@@ -95,9 +95,14 @@ func (d *draft) fill() error {
 	}
 	d.addTargets()
 	d.includeLastDay()
-	fault := cmp.Or(d.setCodes(), d.checkLocked(), d.setHistory())
-	d.judge()
-	return cmp.Or(d.stopError(), fault)
+	fault := cmp.Or(d.setCodes(), d.setHistory())
+	if d.locked && d.link.Password == "" && d.link.PasswordHash == "" {
+		fault = errLocked
+	}
+	if d.judge(); d.stops != nil {
+		return errors.New(strings.Join(d.stops, "; "))
+	}
+	return fault
 }
 
 func (d *draft) checkURL() (err error) {

@@ -74,7 +74,7 @@ var Fields = []Field{
 	{fieldLimit, "the visit limit", "maxvisits clickslimit", "visitlimit visitslimit clicklimit maxclicks maxhits maxuses maxviews"},
 	{fieldVisits, "the visits that count towards the limit", "visits visitssummary visitssummary.total visitscount", ""},
 	{fieldForward, "whether the query of a request is added to the URL", "forwardquery forwardparameters", "redirectwithquery"},
-	{fieldDrop, "the opposite", "", ""},
+	{fieldDrop, "the opposite", "", "skipqs"},
 	{fieldDisabled, "whether, or since when, the link is disabled; it is created paused", "isdisabled banned paused", "disabled disabledat"},
 	{fieldEnabled, "the opposite, or a status such as active", "", "enabled isenabled active isactive"},
 	{fieldLocked, "whether the link has a password", "haspassword secretkey", ""},

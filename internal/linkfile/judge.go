@@ -3,7 +3,6 @@ package linkfile
 import (
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -11,12 +10,6 @@ import (
 	"strings"
 	"time"
 )
-
-// stop is a column whose value refuses a row.
-type stop struct {
-	name string
-	*risk
-}
 
 // maxStops limits the columns that the reason for a row names.
 const maxStops = 10
@@ -36,8 +29,7 @@ func (d *draft) judge() {
 			continue
 		}
 		switch r := d.riskIn(t.Name, cell, 0); {
-		case r != nil && d.saysPaused(i):
-		case r != nil && r.field == fieldDisabled && d.link.Paused: // such as who has disabled the link
+		case r != nil && (d.saysPaused(i) || r.field == fieldDisabled && d.link.Paused):
 		case r != nil:
 			d.stop(i, r)
 		case d.c.fields[i] != "" && !isUnset(cell):
@@ -51,35 +43,18 @@ func (d *draft) stop(column int, r *risk) {
 	if d.c.fields[column] == "" {
 		t.Field, t.Use = "", Stops
 	}
+	field := cmp.Or(r.field, "FIELD")
+	if r == riskTarget && !d.c.typed {
+		field = fieldURL
+	}
 	if len(d.stops) < maxStops {
-		d.stops = append(d.stops, stop{t.Name, r})
+		d.stops = append(d.stops, fmt.Sprintf("%q may be %s: use %s or %s", clip(t.Name), r.what, mapFlag(t.Name, field), ignoreFlag(t.Name)))
 	}
-}
-
-// stopError returns the reason for the stops of a row, or nil.
-func (d *draft) stopError() error {
-	var reasons []string
-	for _, s := range d.stops {
-		field := s.field
-		if field == fieldCode && d.link.Alias != "" {
-			field = fieldCustom
-		} else if s.risk == riskTarget && !d.c.typed {
-			field = fieldURL
-		}
-		reasons = append(reasons, fmt.Sprintf("%q may be %s: use %s or %s", clip(s.name), s.what, mapFlag(s.name, cmp.Or(field, "FIELD")), ignoreFlag(s.name)))
-	}
-	if reasons == nil {
-		return nil
-	}
-	return errors.New(strings.Join(reasons, "; "))
 }
 
 // riskIn returns the risk of a value, or nil. It looks into JSON, whose members continue the name.
 func (d *draft) riskIn(name, value string, depth int) (found *risk) {
-	if isBlank(value) {
-		return nil
-	}
-	if value[0] != '{' && value[0] != '[' || depth == 0 && !json.Valid([]byte(value)) {
+	if isBlank(value) || value[0] != '{' && value[0] != '[' || depth == 0 && !json.Valid([]byte(value)) {
 		return d.riskOfText(name, value)
 	}
 	if depth == maxDepth || len(name) > maxPath {

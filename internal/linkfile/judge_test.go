@@ -141,7 +141,7 @@ func TestOutcomes(t *testing.T) {
 
 		// URLs above the header
 		{"Links,\nWebsite:,https://b.test/\n,\nNote,URL\nx,https://a.test/\n", Options{}, "5 " + a + "}\nnote: line 4 is the header row"},
-		{"Owner:;Ann\nWebsite:;https://b.test/\nWas;Ziel\nx;https://a.test/\n", Options{}, "4 " + a + "}\nnote: line 3 is the header row"},
+		{"Owner:;Ann\nWebsite:;https://b.test/\nWas;Ziel\nx;https://a.test/\n", Options{}, "4 " + a + "}\nnote: the URLs are those of the column \"Ziel\""},
 		{"https://b.test/\nNote,URL\nx,https://a.test/\n", Options{}, "3 " + a + "}\nnote: line 2 is the header row"},
 		{"Owner,Ann\nWebsite,https://b.test/\n,\nTitle,URL\n,https://a.test/\n", Options{}, "note: line 4 is the header row"},
 		{"Links\nhttps://b.test/\n\nTitle,URL\n,https://a.test/\n", Options{}, "note: line 4 is the header row"},

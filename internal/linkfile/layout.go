@@ -83,9 +83,6 @@ func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
 	if m.bind(t.columns); t.reasons {
 		m.excuseNames()
 	}
-	if t.guessed != "" {
-		m.note(fmt.Sprintf("the URLs are those of the column %q", t.guessed))
-	}
 	return &tableRows{layout: *t, m: m, lines: l}, m.checkColumns()
 }
 
@@ -156,7 +153,7 @@ func (m *mapping) findTable(p preview, try string) (t *layout, skip int, err err
 	case "jsonl":
 		err = errors.New("this is not JSON: leave out --from jsonl")
 	default:
-		err = fmt.Errorf("the header row is missing: want %s; or is the file not in the format --from %s?", wanted(m.Format), m.Format)
+		err = fmt.Errorf("the header row is missing: want %s; or is the file not in the format --from %s?", wanted[m.Format], m.Format)
 	}
 	if isNarrow && err != nil {
 		err = errNarrowHeader
@@ -211,12 +208,8 @@ func (t *layout) isNarrow(rows [][]byte) bool {
 	})
 }
 
-// wanted returns the columns that a header row needs, for an error message.
-func wanted(format string) string {
-	return map[string]string{
-		"csv": "url", "shlink": "longUrl and shortCode", "yourls": "keyword and url", "bitly": "Link and Destination URL",
-	}[format]
-}
+// wanted has the columns that the header row of a format needs, for an error message.
+var wanted = map[string]string{"csv": "url", "shlink": "longUrl and shortCode", "yourls": "keyword and url", "bitly": "Link and Destination URL"}
 
 // headerOf reads a line as a header row, with the separator that gives the most known columns. It returns nil
 // if no column is known.

@@ -193,10 +193,8 @@ func Open(r io.Reader, o Options) (*File, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	if o.Format == "" {
-		if name := textFormat(start); name != "" {
-			return nil, fmt.Errorf("the file is %s: want a list of URLs, CSV or JSON", name)
-		}
+	if name := textFormat(start); name != "" && o.Format == "" {
+		return nil, fmt.Errorf("the file is %s: want a list of URLs, CSV or JSON", name)
 	}
 	f := &File{m: m}
 	if isJSON(start) {

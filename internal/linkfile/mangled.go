@@ -19,7 +19,7 @@ func unmangled(shown, short string) string {
 }
 
 func isFlagOf(shown, code string) bool {
-	_, isFlag := flags[strings.ToLower(shown)]
+	isFlag := yesWords[strings.ToLower(shown)] || noWords[strings.ToLower(shown)]
 	return (isFlag || strings.EqualFold(shown, code)) && (strings.EqualFold(code, "true") || strings.EqualFold(code, "false"))
 }
 

@@ -48,11 +48,3 @@ func (d *draft) setPassword(at int, field, cell string) error {
 	}
 	return nil
 }
-
-// checkLocked refuses a link that would lose its password.
-func (d *draft) checkLocked() error {
-	if d.locked && d.link.Password == "" && d.link.PasswordHash == "" {
-		return errLocked
-	}
-	return nil
-}

@@ -9,8 +9,8 @@ type product struct {
 	// Each of signs is a set of columns that identifies the product. A name that is not in normal form must
 	// occur in exactly this spelling.
 	signs [][]string
-	// fields and added are names with another meaning than in Fields. New ones go to added, see Row.Basis.
-	fields, added map[string]string
+	// fields are names with another meaning than in Fields. They must not change, see Row.Basis.
+	fields map[string]string
 	// harmless are columns that look as if they could change a link, but do not. A name includes its nested members.
 	harmless []string
 	// redirects are columns that send some visitors elsewhere, in a way that cannot be imported.
@@ -83,7 +83,6 @@ var products = []*product{
 		name:      "short.io",
 		signs:     [][]string{{"originalurl", "path"}, {"originalurl", "shorturl"}},
 		fields:    map[string]string{"clicks": fieldVisits, "redirecttype": fieldRedirect},
-		added:     map[string]string{"skipqs": fieldDrop},
 		harmless:  []string{"passwordcontact"},
 		redirects: []string{"spliturl", "expiredurl"},
 	},

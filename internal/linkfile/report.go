@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 )
 
 // Use is what an import does with the values of a column.
@@ -164,9 +163,5 @@ func clip(text string) string {
 	if len(text) <= maxClip {
 		return strings.Clone(text)
 	}
-	end := maxClip
-	for end > 0 && !utf8.RuneStart(text[end]) {
-		end--
-	}
-	return text[:end] + "…"
+	return strings.ToValidUTF8(text[:maxClip], "") + "…"
 }

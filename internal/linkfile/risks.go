@@ -3,7 +3,6 @@ package linkfile
 import (
 	"regexp"
 	"strings"
-	"unicode"
 )
 
 // risk is something that a link would lose without a column that is not imported.
@@ -39,7 +38,7 @@ var (
 	riskUTM = &risk{"a UTM parameter that the URL lacks", "",
 		words(`\butm\b.*\b(source|medium|campaign|term|content)\b|\b(source|medium|campaign|term|content) utm\b|\bcampaign (source|medium)$`), (*draft).passesUTM}
 
-	riskCode     = &risk{what: "a short code", field: fieldCode}
+	riskCode     = &risk{what: "a short code", field: fieldCustom}
 	riskTarget   = &risk{what: "another target"}
 	riskRedirect = &risk{what: "another way to redirect"}
 	riskDeep     = &risk{what: "anything, because it is nested too deep"}
@@ -88,24 +87,14 @@ func (m *mapping) riskOf(name string) *risk {
 
 // wordsOf returns the words of a name in lower case: meta.maxURLVisits2 becomes "meta . max url visits 2".
 func wordsOf(name string) string {
-	var text strings.Builder
-	runes := []rune(name[max(0, len(name)-maxPath):])
-	for i, r := range runes {
-		before, after := runes[max(i-1, 0)], runes[min(i+1, len(runes)-1)]
-		isPlural := after == 's' && (i+2 >= len(runes) || !unicode.IsLower(runes[i+2])) // URLs
-		switch {
-		case r == '.':
-			text.WriteString(" . ")
-			continue
-		case !unicode.IsLetter(r) && !unicode.IsDigit(r):
-			r = ' '
-		case unicode.IsDigit(r) != unicode.IsDigit(before), unicode.IsUpper(r) && (unicode.IsLower(before) || unicode.IsLower(after) && !isPlural):
-			text.WriteByte(' ')
-		}
-		text.WriteRune(unicode.ToLower(r))
-	}
-	return strings.Replace(strings.Join(strings.Fields(text.String()), " "), "i os", "ios", 1)
+	name = wordStart.ReplaceAllString(name[max(0, len(name)-maxPath):], "$1$3 $2$4")
+	return strings.ToLower(strings.Join(word.FindAllString(name, -1), " "))
 }
+
+var (
+	wordStart = regexp.MustCompile(`(\p{Ll})(\p{Lu})|(\p{Lu})(\p{Lu}\p{Ll}{2})`) // but not within URLs
+	word      = regexp.MustCompile(`\pL+|\d+|\.`)
+)
 
 func passesUnset(_ *draft, value string) bool { return isUnset(value) }
 

@@ -248,7 +248,7 @@ func TestWhichURL(t *testing.T) {
 		"URL,Short URL,Alias\nhttps://a.test/,https://old.test/q1w,start\n":             "https://a.test/ start|||0\n",
 		"url,short_url,alias\nhttps://a.test/,https://s.test/q1w,WAHR\n":                "https://a.test/ q1w|||0\n",
 		"url,short_url,alias\nhttps://a.test/,https://s.test/q1w,YANLIŞ\n":              "https://a.test/ q1w|||0\n",
-		"Title,Link,Custom Link,Tags\nA,https://bit.ly/3ab,https://go.test/sale,x\n":    "refused: line 1: the file has short URLs (Link), but not their targets\n",
+		"Title,Link,Custom Link,Tags\nA,https://bit.ly/3ab,https://go.test/sale,x\n":    "refused: line 1: the file has short URLs (Custom Link), but not their targets\n",
 		`[{"link":"https://bit.ly/3ab","custom_bitlinks":["https://go.test/sale"]}]`:    "",
 		"Link,URL,Title\nhttps://a.test/x,https://s.test/x,A\n":                         "refused: line 1: both \"URL\" and \"Link\" contain URLs: name the one with the targets: use --map URL=url or --map Link=url\n",
 		"Link,URL,Title\n,https://a.test/,A\n":                                          "https://a.test/ |A||0\n",

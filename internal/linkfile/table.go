@@ -28,7 +28,6 @@ type layout struct {
 	headerRow []byte // nil if there is none
 	reasons   bool   // the file contains rejected rows; columns does not include the reason
 	wrapped   bool   // each row is quoted as a single cell
-	guessed   string // name of the column of URLs, if it was found by its content
 }
 
 // tableRows reads the records of a table. It finds the end of each record itself, so that a quote that is

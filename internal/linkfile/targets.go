@@ -2,7 +2,6 @@ package linkfile
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -94,7 +93,7 @@ func noColumnError(name string) error {
 	return fmt.Errorf("%w: name it, as in %s", errNoColumn, mapFlag(name, fieldURL))
 }
 
-// namedByContent reads a table whose header has no known name for the URLs. They must all be in one column.
+// namedByContent reads a table whose header has no known name for the URLs. It takes the first column that has some.
 func (m *mapping) namedByContent(p preview, first int, comma byte) (*layout, int, error) {
 	t := layout{dialect: dialect{comma: comma}, headerRow: bytes.Clone(p.lines[first-1])}
 	names, err := t.split(p.lines[first-1])
@@ -103,7 +102,7 @@ func (m *mapping) namedByContent(p preview, first int, comma byte) (*layout, int
 	}
 	names = slices.Clone(names)
 	t.columns, _ = m.columnsOf(names, "", false)
-	var withURLs []int
+	at, fault := -1, errNoHeader // if no row with a URL can be parsed
 	for _, row := range p.records(first, comma) {
 		cells, _ := t.split(row)
 		for i, cell := range cells {
@@ -113,58 +112,42 @@ func (m *mapping) namedByContent(p preview, first int, comma byte) (*layout, int
 				return nil, 0, errNoHeader // the line above is a title, not a header row
 			case isURL && i >= len(names):
 				return nil, 0, t.columnError(noColumnError("COLUMN"))
-			case isURL && !slices.Contains(withURLs, i):
-				withURLs = append(withURLs, i)
+			case !isURL:
+			case t.fields[i] == fieldShort || t.fields[i] == fieldCustom:
+				fault = fmt.Errorf("the file has short URLs (%s), but not their targets", names[i])
+			case t.about[i].ignored || t.about[i].chosen || asides.MatchString(wordsOf(names[i])):
+				fault = noColumnError("COLUMN")
+			case at < 0 || t.fields[at] != "" && t.fields[i] == "": // a title may be a URL too
+				at = i
 			}
 		}
 	}
-	at, err := t.firstTargets(withURLs)
-	if err != nil {
-		return nil, 0, t.columnError(err)
+	if at < 0 {
+		return nil, 0, t.columnError(fault)
 	}
 	t.use(at, fieldURL)
-	t.about[at].added, t.guessed = false, names[at]
+	t.about[at].added = false
+	m.note(fmt.Sprintf("the URLs are those of the column %q", names[at]))
 	names = slices.Clone(names)
 	names[at] = fieldURL // a file of rejected rows may not contain URLs that identify the column
 	t.headerRow = bytes.TrimSuffix(csvLine(comma, names...), []byte("\n"))
 	return &t, p.at[first-1] + 1, t.columnError(t.checkURLs(p.records(first, comma)))
 }
 
-// firstTargets returns the first column that could have the targets, among those that contain URLs.
-func (c *columns) firstTargets(withURLs []int) (int, error) {
-	if withURLs == nil { // no row with a URL can be parsed
-		return 0, errNoHeader
-	}
-	err := noColumnError("COLUMN")
-	slices.SortStableFunc(withURLs, func(a, b int) int { return cmp.Compare(c.fields[a], c.fields[b]) }) // those without a field first
-	for _, i := range withURLs {
-		switch {
-		case c.about[i].ignored || c.about[i].chosen:
-		case c.fields[i] == fieldShort || c.fields[i] == fieldCustom:
-			err = fmt.Errorf("the file has short URLs (%s), but not their targets", c.names[i])
-		case !asides.MatchString(wordsOf(c.names[i])):
-			return i, nil
-		}
-	}
-	return 0, err
-}
-
 // ColumnError says that the column with the URLs is not known. Options.Map can name one of Columns.
 type ColumnError struct {
-	Err     error
+	error
 	Columns []Column // without examples
 }
 
-func (e *ColumnError) Error() string { return e.Err.Error() }
-
-func (e *ColumnError) Unwrap() error { return e.Err }
+func (e *ColumnError) Unwrap() error { return e.error }
 
 // columnError adds the columns to an error, unless that is nil.
 func (c *columns) columnError(err error) error {
 	if err == nil {
 		return nil
 	}
-	e := &ColumnError{Err: err}
+	e := &ColumnError{error: err}
 	for i, field := range c.fields[:min(len(c.fields), maxTallies)] {
 		column := Column{Name: c.label(i), Field: field, Use: Imported}
 		if field == "" || field == fieldURL { // the user has yet to choose that one

@@ -76,7 +76,6 @@ func readWorkbook(r *bufio.Reader, stop func() error) (*xlsx.Workbook, error) {
 
 // otherSheets returns the end of a message, which names the sheets that are not read.
 func otherSheets(sheets []*xlsx.Sheet, read *xlsx.Sheet) string {
-	const most = 10
 	var names []string
 	for _, s := range sheets {
 		switch {
@@ -90,10 +89,7 @@ func otherSheets(sheets []*xlsx.Sheet, read *xlsx.Sheet) string {
 	if len(names) == 0 {
 		return ""
 	}
-	if len(names) > most {
-		names = append(names[:most], fmt.Sprintf("%d more", len(names)-most))
-	}
-	return fmt.Sprintf("; other sheets have data and are not imported: %s; to import one, save the workbook while it is selected", strings.Join(names, ", "))
+	return fmt.Sprintf("; other sheets have data and are not imported: %s; to import one, save the workbook while it is selected", joinNames(names))
 }
 
 // sheetTable is what a first pass finds out about a sheet.
