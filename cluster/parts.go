@@ -50,7 +50,7 @@ func (n *Node) assemble() {
 	})
 	n.failover = failover.New(failover.Config{
 		Node: n.cfg.NodeID, Disconnects: n.disconnects, Router: n.leader, Peers: n.peers, Client: n.client, Dial: n.cfg.Network.Dial,
-		Raft: n.raft, Logs: n.dir.Logs, Log: n.log, AppliedTerm: func() uint64 { return n.dir.DB.Applied().Term },
+		Raft: n.raft, Logs: n.dir.Logs, Writes: n.health.Writes, Log: n.log, AppliedTerm: func() uint64 { return n.dir.DB.Applied().Term },
 		AvoidsLeadership: n.health.AvoidsLeadership, Heartbeat: n.cfg.Heartbeat, Transport: n.transport, RoundTrips: &n.transport.RoundTrips,
 	})
 	n.upkeep = &upkeep.Tasks{Leader: n.lead, Apply: n.proposer.Apply, Machine: n.machine, Now: n.cfg.Now}

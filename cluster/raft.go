@@ -89,7 +89,7 @@ func (n *Node) startRaft() error {
 	n.peers = peers.NewPoller(peers.Config{
 		Self: raft.ServerID(n.cfg.NodeID), Client: n.client, Servers: n.servers, OwnStatus: n.ownStatus, Unreplicated: n.unreplicated,
 	})
-	n.links = &health.Links{Self: c.LocalID, Peers: n.peers, Client: n.client, Router: n.leader, Transport: n.transport}
+	n.links = &health.Links{Self: c.LocalID, Heartbeat: n.cfg.Heartbeat, Peers: n.peers, Client: n.client, Router: n.leader, Transport: n.transport}
 	n.health = &health.Monitor{
 		Node: n.cfg.NodeID, Heartbeat: n.cfg.Heartbeat, Dir: n.dir, Disk: n.dir.Disk, Machine: n.machine, Clock: n.clock,
 		Applies: timed, Reads: n.reads, Progress: n.progress, Outside: n.life.Outside, Disputed: n.life.Disputed, Stopping: n.stopping.Load,

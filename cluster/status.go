@@ -81,7 +81,7 @@ func (n *Node) ownStatus() *clusterpb.StatusResponse {
 		Applied: n.machine.Applied(), LastLog: n.raft.LastIndex(),
 		Http: n.cfg.HTTPAdvertise, LastContactMs: n.reads.Silence().Milliseconds(),
 		Version: n.cfg.Version, Commands: n.cfg.commands, RequiresTokens: n.cfg.AdminToken != nil, Leading: leading,
-		Clock: n.clock.Own().UnixMilli(), Restore: n.restores.Status(), UptimeMs: time.Since(n.started).Milliseconds(),
+		Clock: n.clock.Own().UnixMilli(), Restore: n.restores.Status(), UptimeMs: max(time.Since(n.started).Milliseconds(), 1),
 	}
 	n.health.Report(s)
 	if leading {

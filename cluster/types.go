@@ -174,7 +174,7 @@ type NodeStatus struct {
 	Role        Role
 	HTTP        string // URL
 	Cluster     string // host:port
-	Healthy     bool   // answered just now
+	Healthy     bool   // it has answered, has no fault and makes progress
 	Problem     string // why it is not healthy
 	Applied     uint64
 	LastContact time.Duration // since it heard from the leader; 0 on the leader

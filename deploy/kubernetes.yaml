@@ -145,8 +145,8 @@ spec:
             failureThreshold: 6
           # Not /readyz: without a leader it fails on all pods, and clients would lose
           # their redirects too. After a restart a pod is not ready until it has met a
-          # leader, so that an update stops there. If no majority comes back, let clients
-          # reach it anyway, with publishNotReadyAddresses: true in the Service kgs.
+          # leader, so that an update stops there. But a pod that reaches no node with a
+          # leader gets ready after 10 s, so watch updates that change the network.
           readinessProbe:
             httpGet: {path: /readyz/redirects, port: http, scheme: HTTPS}
             periodSeconds: 2

@@ -152,9 +152,8 @@ var assorted = []bug{
 			{"cluster/internal/membership/promote.go", "err := m.checkFitToVote(m.cfg.Peers.Ask(ctx, s), a);", "err := error(nil);"}},
 		profile: "admins"},
 	{name: "sick-voters-count", words: "voters with a fault count as healthy when another one is removed",
-		edits: []edit{{"cluster/internal/membership/remove.go", "err := member.Fault();", "err := member.Err;"},
-			{"cluster/internal/membership/remove.go", "err := member.Problem()", "err := member.Unreplicated"}},
-		pkg: "./cluster/internal/membership", run: "TestARemovalMustLeaveAHealthyMajority", profile: "admins"},
+		edits: []edit{{"cluster/internal/membership/remove.go", "if problem != nil {", "if members[i].Err != nil {"}},
+		pkg:   "./cluster/internal/membership", run: "TestARemovalMustLeaveAHealthyMajority", profile: "admins"},
 	{name: "sick-joiners-promoted", words: "nodes become voters with a full disk, or before they have applied anything",
 		edits: []edit{
 			{"cluster/internal/membership/promote.go", "	case member.Problem() != nil:\n", "	case false:\n"},

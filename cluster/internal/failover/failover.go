@@ -23,6 +23,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/cluster/internal/await"
 	"github.com/kgs-cluster/kgs/cluster/internal/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/health"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/pace"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
@@ -62,6 +63,7 @@ type Config struct {
 	Client      *rpc.Client
 	Dial        func(addr string, timeout time.Duration) (net.Conn, error)
 	Raft        *raft.Raft
+	Writes      *health.TimedLog
 	Logs        raft.LogStore
 	Log         hclog.Logger
 
@@ -190,7 +192,8 @@ func (d *Detector) campaign(ctx context.Context, leader forward.Ref) bool {
 
 // awaitTurn gives the voters before this one time to win, and reports whether there is still no successor.
 func (d *Detector) awaitTurn(ctx context.Context, gone forward.Ref, turn int) bool {
-	delay := d.wait(turnDelay, 4) // a vote on a new connection
+	// A vote may need a new connection. Each side stores the term and the vote, with two syncs each.
+	delay := d.wait(turnDelay, 4) + min(8*d.cfg.Writes.Last(), 2*d.cfg.Heartbeat)
 	term, end := gone.Term, time.Now().Add(time.Duration(turn)*delay)
 	for ; ctx.Err() == nil; await.Sleep(ctx, probeRetry) {
 		if now := d.cfg.Raft.CurrentTerm(); now != term { // another node is a candidate, but may fail

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/cluster/internal/forward"
+	"github.com/kgs-cluster/kgs/cluster/internal/health"
 	"github.com/kgs-cluster/kgs/cluster/internal/mux"
 	"github.com/kgs-cluster/kgs/cluster/internal/parttest"
 	"github.com/kgs-cluster/kgs/cluster/internal/peers"
@@ -63,7 +64,7 @@ func (s scene) detector(t *testing.T, elect func(context.Context) bool) *Detecto
 			conn, _ := net.Pipe()
 			return conn, nil
 		},
-		AvoidsLeadership: func() bool { return s.avoids }, Heartbeat: time.Second, Transport: transport{s.silence, elect},
+		AvoidsLeadership: func() bool { return s.avoids }, Writes: &health.TimedLog{}, Heartbeat: time.Second, Transport: transport{s.silence, elect},
 	})
 }
 

@@ -88,6 +88,7 @@ type Monitor struct {
 
 	waiting  atomic.Pointer[waitingCommit]
 	stranded atomic.Bool // see watchStart
+	leftOut  int         // for how many seconds; only Run uses it
 }
 
 // Ready lists what the node needs in order to serve, and what is missing.
@@ -99,7 +100,7 @@ func (m *Monitor) Ready() []Check {
 		m.checkDisk(),
 		{Name: "clock", OK: wrongClock == "", Detail: wrongClock, Remark: m.Clock.Remark(m.Machine)},
 		m.checkJoined(),
-		{Name: "leader", OK: leader != "", Detail: "no leader is known", Leaderless: leader == "" && m.Reads.Silence() >= m.Patience()},
+		{Name: "leader", OK: leader != "", Detail: "no leader is known", Leaderless: leader == "" && m.Reads.Silence() >= patience(m.Heartbeat)},
 		m.checkCaughtUp(age),
 	}
 	switch {
@@ -116,7 +117,7 @@ func (m *Monitor) Leaderless() bool {
 	if leader := m.Leader(); leader != "" {
 		return m.Links.Broken()[leader] != nil
 	}
-	return m.Reads.Silence() >= m.Patience()
+	return m.Reads.Silence() >= patience(m.Heartbeat)
 }
 
 // Lag returns how many committed entries are not applied.
@@ -126,14 +127,14 @@ func (m *Monitor) checkDisk() Check {
 	if full, _ := m.Disk.Fullness(); full != "" {
 		return Check{Name: "disk", Detail: "full on " + full}
 	}
-	slow := m.Writes.slowerThan(max(m.Heartbeat, time.Second))
+	slow := m.Writes.slowerThan(m.Heartbeat * 2 / 3) // a vote takes two writes, and must arrive before the election ends
 	return Check{Name: "disk", OK: slow == "", Detail: slow}
 }
 
 func (m *Monitor) checkCommits() Check {
 	stall := m.CommitStall()
 	return Check{
-		Name: "commits", OK: stall < m.Patience(),
+		Name: "commits", OK: stall < patience(m.Heartbeat),
 		Detail: fmt.Sprintf("it has committed nothing for %s; check the followers' disks, and whether large packets reach them", stall.Round(time.Second)),
 	}
 }
@@ -143,7 +144,7 @@ func (m *Monitor) checkContact(leader string) Check {
 		return Check{Name: "leader-contact", Leaderless: true, Detail: fmt.Sprintf("it cannot call the leader; check the firewall: %v", err)}
 	}
 	silence := m.Reads.Silence()
-	return Check{Name: "leader-contact", OK: silence < m.Patience(), Detail: fmt.Sprintf("nothing heard for %s", silence.Round(time.Millisecond))}
+	return Check{Name: "leader-contact", OK: silence < patience(m.Heartbeat), Detail: fmt.Sprintf("nothing heard for %s", silence.Round(time.Millisecond))}
 }
 
 func (m *Monitor) checkJoined() Check {
@@ -170,7 +171,7 @@ func (m *Monitor) checkCaughtUp(age time.Duration) Check {
 	if c.OK && !m.Progress.CaughtUp() {
 		c.OK, c.Detail = false, "still catching up after its start"
 	}
-	if c.OK && age >= m.Patience() {
+	if c.OK && age >= patience(m.Heartbeat) {
 		c.OK, c.Detail = false, fmt.Sprintf("its state may be %s old, because log entries arrive or are applied late; check its network and disk", age.Round(time.Millisecond))
 	}
 	return c
@@ -226,8 +227,8 @@ func (m *Monitor) AvoidsLeadership() bool {
 	if m.checkDisk().OK && !m.Stopping() && m.Dir.Stall() == nil && m.Applies.Stall() == nil && m.Clock.Wrong() == 0 {
 		return false
 	}
-	return m.Reads.Silence() < m.Patience()
+	return m.Reads.Silence() < patience(m.Heartbeat)
 }
 
-// Patience is how long a healthy node may go without progress. It outlasts an election.
-func (m *Monitor) Patience() time.Duration { return 3*m.Heartbeat + time.Second }
+// patience is how long a healthy node may go without progress. It outlasts an election.
+func patience(heartbeat time.Duration) time.Duration { return 3*heartbeat + time.Second }

@@ -27,6 +27,7 @@ const (
 // need the opposite direction, and the next election needs the links between followers.
 type Links struct {
 	Self      raft.ServerID
+	Heartbeat time.Duration // raft's heartbeat timeout
 	Peers     *peers.Poller
 	Client    *rpc.Client
 	Router    *forward.Router
@@ -39,7 +40,9 @@ type Links struct {
 // link is the result of the last call to a voter.
 type link struct {
 	peers.Member
-	missed  int // calls in a row
+	missed  int       // calls in a row
+	since   time.Time // when the first of those began
+	term    uint64    // the last one in which the voter led
 	calling bool
 }
 
@@ -63,6 +66,9 @@ func (l *Links) Run(ctx context.Context) {
 			if to == nil || to.Server != s {
 				to = &link{Member: peers.Member{Server: s}}
 			}
+			if leader.ID == string(s.ID) && to.term != leader.Term { // it may have been down until just now
+				to.term, to.missed = leader.Term, 0
+			}
 			l.links[s.ID] = to
 			if !to.calling && (needed || !follows(to.Member, leader) || time.Since(to.Asked) >= callRarely) {
 				to.calling = true
@@ -80,13 +86,14 @@ func follows(m peers.Member, leader forward.Ref) bool {
 }
 
 func (l *Links) call(ctx context.Context, s raft.Server, to *link, leader forward.Ref) {
-	l.Client.ResetBackoff(peers.Target(s))
 	m := l.Peers.Ask(ctx, s)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	to.Member, to.calling = m, false
 	if m.Err != nil {
-		to.missed++
+		if to.missed++; to.missed == 1 {
+			to.since = m.Asked
+		}
 		return
 	}
 	to.missed = 0
@@ -102,7 +109,8 @@ func (l *Links) Broken() map[string]error {
 	defer l.mu.Unlock()
 	broken := map[string]error{}
 	for id, to := range l.links {
-		if to.missed >= brokenAfter {
+		// On a busy link, these calls time out behind others that succeed.
+		if limit := patience(l.Heartbeat); to.missed >= brokenAfter && time.Since(to.since) >= limit && !l.Client.HeardWithin(peers.Target(to.Server), limit) {
 			broken[string(id)] = to.Err
 		}
 	}

@@ -58,7 +58,13 @@ func (m *Monitor) CommitStall() time.Duration {
 // watchStart notices that the node has started while its cluster has no majority. It may be the last one that
 // redirects. A node that is only misconfigured must not pass, or a rolling update would go on to the next one.
 func (m *Monitor) watchStart(log hclog.Logger) {
-	if m.Leader() == "" && m.Reads.Silence() >= max(strandedAfter, m.Patience()) && m.checkJoined().OK && !m.Links.LeftOut() && !m.stranded.Swap(true) {
+	if !m.Links.LeftOut() {
+		m.leftOut = 0
+	} else if m.leftOut++; m.leftOut > 3 { // not at once: when a majority returns, no other node may be ready yet
+		m.stranded.Store(false)
+	}
+	alone := m.leftOut == 0 && m.Leader() == "" && m.Reads.Silence() >= max(strandedAfter, patience(m.Heartbeat))
+	if alone && m.checkJoined().OK && !m.stranded.Swap(true) {
 		log.Warn(strandedRemark)
 	}
 }

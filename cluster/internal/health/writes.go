@@ -11,6 +11,8 @@ import (
 const (
 	// SlowWrite is far more than a sound disk takes for a write to the log, even a busy one.
 	SlowWrite = 250 * time.Millisecond
+	// hiccup is how much time slow writes may take in a row before they count.
+	hiccup = 2 * time.Second
 	// writesCount is for how long the last writes count. A disk may recover while nobody writes.
 	writesCount = 10 * time.Second
 )
@@ -54,11 +56,19 @@ func (l *TimedLog) Speed() (each, slowFor time.Duration) {
 	return l.last, l.slow
 }
 
-// slowerThan describes the disk if its last two writes both took longer than the limit, and otherwise returns "".
+// Last returns how long the last write took, however long ago.
+func (l *TimedLog) Last() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.last
+}
+
+// slowerThan describes the disk if its last two writes both took longer than the limit, and that is no
+// hiccup. Otherwise it returns "".
 func (l *TimedLog) slowerThan(limit time.Duration) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if min(l.last, l.before) <= limit || time.Since(l.ended) > writesCount {
+	if min(l.last, l.before) <= limit || l.slow < hiccup || time.Since(l.ended) > writesCount {
 		return ""
 	}
 	return fmt.Sprintf("too slow: a write to the log takes %s", l.last.Round(100*time.Millisecond))

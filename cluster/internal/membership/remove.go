@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -120,17 +119,18 @@ func (m *Manager) checkMajority(ctx context.Context, r removal, left []raft.Serv
 	if r.force {
 		return nil
 	}
-	troubles := make([]string, len(left))
+	members := make([]peers.Member, len(left))
 	var asked sync.WaitGroup
 	for i, s := range left {
-		asked.Go(func() {
-			if err := m.checkStoring(ctx, s); err != nil {
-				troubles[i] = fmt.Sprintf("%s: %v", s.ID, err)
-			}
-		})
+		asked.Go(func() { members[i] = m.awaitLevel(ctx, s) })
 	}
 	asked.Wait()
-	sick := slices.DeleteFunc(troubles, func(trouble string) bool { return trouble == "" })
+	var sick []string
+	for i, problem := range peers.Problems(members, m.cfg.Self) {
+		if problem != nil {
+			sick = append(sick, fmt.Sprintf("%s: %v", left[i].ID, problem))
+		}
+	}
 	if len(left)-len(sick) < len(left)/2+1 {
 		return fmt.Errorf("%w: %d voters would remain, %d of them unhealthy (%s): without %s there is no healthy majority, and writes would wait; repair or remove the unhealthy nodes first, or use force",
 			failure.ErrRefused, len(left), len(sick), strings.Join(sick, "; "), r.id)
@@ -144,21 +144,17 @@ const (
 	storeTick   = 100 * time.Millisecond
 )
 
-// checkStoring returns an error if a write that needs the voter would have to wait for it. Only the
-// leader can tell.
-func (m *Manager) checkStoring(ctx context.Context, s raft.Server) error {
+// awaitLevel asks a voter for its status, and gives it a moment to catch up. It does not wait for the voter to notice
+// that it lags: the very next write may need it.
+func (m *Manager) awaitLevel(ctx context.Context, s raft.Server) peers.Member {
 	committed := m.cfg.Raft.CommitIndex()
 	for start := time.Now(); ; await.Sleep(ctx, storeTick) {
 		member := m.cfg.Peers.Ask(ctx, s)
-		if err := member.Fault(); err != nil {
-			return err
+		if member.Problem() == nil && member.Status.LastLog < committed {
+			member.Unreplicated = fmt.Errorf("its log is at index %d of %d", member.Status.LastLog, committed)
 		}
-		err := member.Problem()
-		if err == nil && member.Status.LastLog < committed {
-			err = fmt.Errorf("its log is at index %d of %d", member.Status.LastLog, committed)
-		}
-		if err == nil || ctx.Err() != nil || time.Since(start) >= storeWithin {
-			return err
+		if member.Problem() == nil || member.Fault() != nil || ctx.Err() != nil || time.Since(start) >= storeWithin {
+			return member
 		}
 	}
 }

@@ -12,9 +12,13 @@ const rumorAge = 3 * time.Second
 
 // CannotCall reports whether the member says that it cannot call the other one, which has answered this node.
 func (m Member) CannotCall(other Member) bool {
-	justStarted := other.Status.GetUptimeMs() < rumorAge.Milliseconds()
+	uptime := other.Status.GetUptimeMs() // older builds say 0
+	justStarted := 0 < uptime && uptime < rumorAge.Milliseconds()
 	return !justStarted && slices.Contains(m.Status.GetCannotCall(), string(other.ID))
 }
+
+// IsCutFrom reports whether calls fail in either direction.
+func (m Member) IsCutFrom(other Member) bool { return m.CannotCall(other) || other.CannotCall(m) }
 
 // Problems returns Member.Problem for each member. In addition, the voters that remain healthy can all call each
 // other, so any majority of them can elect a leader. A broken link counts against the follower that has most of them.
@@ -29,7 +33,7 @@ func Problems(members []Member, leader string) []error {
 		for i, m := range members {
 			var broken []string
 			for j, other := range members {
-				if counts(i) && counts(j) && (m.CannotCall(other) || other.CannotCall(m)) {
+				if counts(i) && counts(j) && m.IsCutFrom(other) {
 					broken = append(broken, string(other.ID))
 				}
 			}

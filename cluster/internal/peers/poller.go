@@ -53,6 +53,7 @@ func (p *Poller) Ask(ctx context.Context, s raft.Server) Member {
 	if s.ID == p.cfg.Self {
 		m.Status = p.cfg.OwnStatus()
 	} else {
+		p.cfg.Client.ResetBackoff(Target(s)) // it may be back
 		m.Status, m.Err = p.StatusAt(ctx, Target(s))
 	}
 	if m.Answered = time.Now(); m.Err == nil {

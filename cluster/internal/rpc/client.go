@@ -99,6 +99,14 @@ func (c *Client) ResetBackoff(addr string) {
 	}
 }
 
+// HeardWithin reports whether the connection to addr has received anything within d.
+func (c *Client) HeardWithin(addr string, d time.Duration) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := c.peers[addr]
+	return p != nil && p.conn != nil && time.Since(time.Unix(0, p.conn.heard.Load())) < d
+}
+
 // Failures returns how many calls each address did not answer.
 func (c *Client) Failures() map[string]uint64 {
 	c.mu.Lock()
@@ -208,7 +216,7 @@ func (c *Client) ended(p *peer, conn *clientConn) {
 	if p.conn == conn {
 		p.conn = nil
 	}
-	if conn.heard.Load() {
+	if conn.heard.Load() != 0 {
 		p.err, p.backoff = nil, 0
 	} else {
 		p.failed(conn.err)

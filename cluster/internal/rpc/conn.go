@@ -21,9 +21,9 @@ type clientConn struct {
 	decode func([]byte) error
 	queue  chan *frame
 	broken chan struct{} // closed after err is set
-	// heard is set once anything has been received. asked is since when a request waits without
+	// heard is when anything was last received, or 0. asked is since when a request waits without
 	// anything being received (Unix nanoseconds); 0 if none waits.
-	heard atomic.Bool
+	heard atomic.Int64
 	asked atomic.Int64
 
 	mu      sync.Mutex
@@ -186,9 +186,10 @@ type heardReader struct{ c *clientConn }
 func (h heardReader) Read(p []byte) (int, error) {
 	n, err := h.c.conn.Read(p)
 	if n > 0 {
-		h.c.heard.Store(true)
+		now := time.Now().UnixNano()
+		h.c.heard.Store(now)
 		if asked := h.c.asked.Load(); asked != 0 {
-			h.c.asked.CompareAndSwap(asked, time.Now().UnixNano())
+			h.c.asked.CompareAndSwap(asked, now)
 		}
 	}
 	return n, err

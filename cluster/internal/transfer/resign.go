@@ -47,7 +47,11 @@ func (m *Mover) ResignWhenSick(ctx context.Context) {
 		case time.Since(sound) >= patience && canReplace(m.cfg.Node, m.voters(ctx)) && m.isStuck(term):
 			m.resign(term, leadership.Stuck)
 		case slowFor >= patience/2 && m.othersAreFaster(ctx):
-			m.resign(term, leadership.SlowDisk)
+			if hurry := m.hurry.Swap(nil); hurry != nil { // that transfer resigns, in favour of its successor
+				(*hurry)(errTooSlow)
+			} else {
+				m.resign(term, leadership.SlowDisk)
+			}
 		case m.cfg.Health.CommitStall() >= patience && m.othersSuffice(m.voters(ctx), hasLog(m.cfg.Raft.CommitIndex())) && m.cfg.Health.CommitStall() >= patience:
 			m.resign(term, leadership.Undelivered)
 		case m.cfg.Health.Links.Uncallable() && time.Now().After(retry):
@@ -97,8 +101,7 @@ func canReplace(leader string, voters []peers.Member) bool {
 func (m *Mover) othersSuffice(voters []peers.Member, fit func(peers.Member) bool) bool {
 	var able []peers.Member
 	for _, v := range voters {
-		apart := func(other peers.Member) bool { return v.CannotCall(other) || other.CannotCall(v) }
-		if string(v.ID) != m.cfg.Node && v.Fault() == nil && fit(v) && !m.cfg.Transport.SendsSnapshot(v.ID) && !slices.ContainsFunc(able, apart) {
+		if string(v.ID) != m.cfg.Node && v.Fault() == nil && fit(v) && !m.cfg.Transport.SendsSnapshot(v.ID) && !slices.ContainsFunc(able, v.IsCutFrom) {
 			able = append(able, v)
 		}
 	}

@@ -48,15 +48,15 @@ func (m *Mover) successor(ctx context.Context, to string, why occasion) (raft.Se
 		return raft.Server{}, failure.FromRaft(err)
 	}
 	var voters []raft.Server
-	known := false
+	known, votes := false, false
 	for _, s := range servers {
 		known = known || string(s.ID) == to
-		if s.Suffrage == raft.Voter && string(s.ID) != m.cfg.Node && (to == "" || string(s.ID) == to) {
-			voters = append(voters, s)
+		if s.Suffrage == raft.Voter && string(s.ID) != m.cfg.Node {
+			voters, votes = append(voters, s), votes || to == "" || string(s.ID) == to
 		}
 	}
 	switch {
-	case len(voters) > 0:
+	case votes:
 	case to == "":
 		return raft.Server{}, ErrOnlyVoter
 	case known:
@@ -65,7 +65,7 @@ func (m *Mover) successor(ctx context.Context, to string, why occasion) (raft.Se
 		return raft.Server{}, fmt.Errorf("%w: %s", failure.ErrUnknownNode, to)
 	}
 	for start := time.Now(); ; await.Sleep(ctx, successorPoll) {
-		found := m.candidates(ctx, voters, why)
+		found := slices.DeleteFunc(m.candidates(ctx, voters, why), func(c candidate) bool { return to != "" && string(c.ID) != to })
 		chosen, err := choose(found, why)
 		catchesUp := slices.ContainsFunc(found, func(c candidate) bool { return c.obstacle == nil && c.Fault() == nil })
 		if err == nil || !catchesUp || time.Since(start) >= successorWait {
@@ -75,10 +75,16 @@ func (m *Mover) successor(ctx context.Context, to string, why occasion) (raft.Se
 }
 
 func (m *Mover) candidates(ctx context.Context, voters []raft.Server, why occasion) (found []candidate) {
-	for _, member := range m.cfg.Peers.AskAll(ctx, voters) {
+	members := m.cfg.Peers.AskAll(ctx, voters)
+	for _, member := range members {
 		c := candidate{member, cmp.Or(member.Err, member.Unreplicated)}
 		if c.obstacle == nil && why != leaving { // it does not matter if raft gets stuck on a node that stops
 			c.obstacle = m.checkLastTransfer(member.ID)
+		}
+		for _, other := range members {
+			if c.Problem() == nil && other.Err == nil && member.IsCutFrom(other) {
+				c.Status.Stall = fmt.Sprintf("calls between it and %s fail", other.ID)
+			}
 		}
 		found = append(found, c)
 	}

@@ -1,5 +1,4 @@
-// Package transfer moves leadership to another voter without losing a key. Its only state is when a transfer to
-// each voter last failed.
+// Package transfer moves leadership to another voter without losing a key.
 //
 // The leader chooses a successor, pauses, returns its buffered keys through the log, and then has raft transfer.
 // If it still leads afterwards, it serves again. A leader that is too sick for that resigns, and returns its keys
@@ -11,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -34,6 +34,7 @@ var (
 	// ErrInProgress: the leader is paused already.
 	ErrInProgress = fmt.Errorf("%w: another transfer, or a restore, is in progress", failure.ErrRefused)
 
+	errTooSlow = errors.New("the disk is too slow")
 	errGivenUp = errors.New("the caller has given up")
 )
 
@@ -56,7 +57,8 @@ type Config struct {
 // Mover moves leadership from this node to another one. It is safe for concurrent use.
 type Mover struct {
 	cfg             Config
-	failedTransfers sync.Map // by raft.ServerID, the time at which a transfer to it last failed
+	failedTransfers sync.Map                                // by raft.ServerID, the time at which a transfer to it last failed
+	hurry           atomic.Pointer[context.CancelCauseFunc] // ends the wait of a transfer for its keys
 }
 
 // New returns the mover of a node.
@@ -98,7 +100,7 @@ func (m *Mover) move(ctx context.Context, term uint64, successor raft.Server) er
 	case err := <-done:
 		return err
 	case <-time.After(time.Until(await.Deadline(ctx))): // not ctx itself, which also ends with this leadership
-		if begun.Take() {
+		if begun.Take() && !m.cfg.Term.HasResigned(term) {
 			return fmt.Errorf("%w: leadership stays with %s: the buffered keys were not returned in time", failure.ErrRefused, m.cfg.Node)
 		}
 		return fsm.ErrOutcomeUnknown
@@ -109,14 +111,7 @@ func (m *Mover) move(ctx context.Context, term uint64, successor raft.Server) er
 // Even if raft reports a failure, it may have told the other node to start an election. Only an entry
 // that this node commits afterwards in the same term shows that it still leads.
 func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun *await.Claim) error {
-	var err error
-	slow := m.othersAreFaster(ctx)
-	if slow {
-		m.cfg.Keys.Settle(ctx, term)
-	} else {
-		err = m.returnKeys(ctx, term)
-		slow = err == nil && m.othersAreFaster(ctx) // an idle leader only finds out now
-	}
+	slow, err := m.returnKeys(ctx, term)
 	if !m.cfg.Term.IsElected(term) || m.cfg.Term.HasResigned(term) {
 		return failure.ErrNotLeader
 	}
@@ -144,13 +139,25 @@ func (m *Mover) transfer(ctx context.Context, term uint64, to raft.Server, begun
 	return fmt.Errorf("%w: leadership stays with %s: %v", failure.ErrRefused, m.cfg.Node, err)
 }
 
-// returnKeys returns the buffered keys of the term. From then on, the node issues no keys until Resume
-// or a new term.
-func (m *Mover) returnKeys(ctx context.Context, term uint64) error {
-	if err := m.cfg.Keys.Release(ctx, term, false); err != nil {
-		return fmt.Errorf("%w: leadership stays with %s: the buffered keys were not returned: %v", failure.ErrRefused, m.cfg.Node, err)
+// returnKeys returns the buffered keys of the term, unless the disk is so slow that the node should resign instead. From
+// then on, the node issues no keys until Resume or a new term.
+func (m *Mover) returnKeys(ctx context.Context, term uint64) (slow bool, _ error) {
+	waiting, hurry := context.WithCancelCause(ctx)
+	defer hurry(nil)
+	m.hurry.Store(&hurry)
+	defer m.hurry.CompareAndSwap(&hurry, nil)
+	if m.othersAreFaster(ctx) {
+		m.cfg.Keys.Settle(waiting, term)
+		return true, nil
 	}
-	return nil
+	err := m.cfg.Keys.Release(waiting, term, false)
+	switch {
+	case context.Cause(waiting) == errTooSlow: // if the release is being written, the followers have it already
+		return true, nil
+	case err != nil:
+		return false, fmt.Errorf("%w: leadership stays with %s: the buffered keys were not returned: %v", failure.ErrRefused, m.cfg.Node, err)
+	}
+	return m.othersAreFaster(ctx), nil // an idle leader only finds out now
 }
 
 // transferInRaft returns when raft's transfer has ended, or with ctx.

@@ -49,7 +49,7 @@ function headline(status, nodes) {
   const leader = status.nodes.find((n) => n.id === status.leader);
   const el = $("leads");
   el.dataset.state = !leader ? "election" : leader.healthy ? "led" : "headless";
-  put(el, !leader ? (spare(nodes) < 0 ? "No leader" : "No leader: election in progress") : leader.healthy ? `${leader.id} leads` : `${leader.id} was the leader and does not answer`);
+  put(el, !leader ? (spare(nodes) < 0 ? "No leader" : "No leader: election in progress") : leader.healthy ? `${leader.id} leads` : leader.applied_index > 0 ? `${leader.id} leads, but is unhealthy` : `${leader.id} was the leader and does not answer`);
   put($("term"), `term ${count(status.term)}`);
 }
 
