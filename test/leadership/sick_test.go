@@ -49,7 +49,7 @@ func cure(c *harness.Cluster, disks harness.MemDisks) {
 	for _, d := range disks {
 		d.Slow(0)
 	}
-	time.Sleep(12 * time.Second)
+	time.Sleep(15 * time.Second)
 }
 
 // problems returns what a node's status says about the unhealthy members.

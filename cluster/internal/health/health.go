@@ -179,7 +179,7 @@ func (m *Monitor) checkCaughtUp(age time.Duration) Check {
 
 // Problem says why the node cannot continue, or why its log hangs; "" if neither is so.
 func (m *Monitor) Problem() string {
-	if err := cmp.Or(m.Dir.Fault(), m.Dir.Stall()); err != nil {
+	if err := cmp.Or(m.Dir.Fault(), m.Dir.Stall(), m.Writes.stall(m.Heartbeat*5/2)); err != nil {
 		return err.Error()
 	}
 	return ""
@@ -217,8 +217,7 @@ func (m *Monitor) Report(s *clusterpb.StatusResponse) {
 		s.Fault = "it is being stopped"
 	}
 	s.DiskFull, _ = m.Disk.Fullness()
-	each, _ := m.Writes.Speed()
-	s.WriteMs, s.CannotCall = new(each.Milliseconds()), slices.Sorted(maps.Keys(m.Links.Broken()))
+	s.WriteMs, s.CannotCall = new(m.Writes.recently().Milliseconds()), slices.Sorted(maps.Keys(m.Links.Broken()))
 }
 
 // AvoidsLeadership reports whether another node should be elected if possible. A node that is not fit

@@ -24,6 +24,8 @@ type TimedLog struct {
 	mu           sync.Mutex
 	began, ended time.Time     // began is zero between writes
 	last, before time.Duration // of the last two writes
+	spell        time.Duration // of the last write in a slow spell
+	spellAt      time.Time
 	slow         time.Duration // of all writes since the last one that was not slow
 }
 
@@ -39,6 +41,8 @@ func (l *TimedLog) StoreLogs(entries []*raft.Log) error {
 	l.began, l.ended = time.Time{}, time.Now()
 	if l.slow += l.last; l.last < SlowWrite {
 		l.slow = 0
+	} else if l.slow >= hiccup/2 {
+		l.spell, l.spellAt = l.last, l.ended
 	}
 	return err
 }
@@ -54,6 +58,28 @@ func (l *TimedLog) Speed() (each, slowFor time.Duration) {
 		return 0, 0
 	}
 	return l.last, l.slow
+}
+
+// recently is Speed for comparisons with a leader. It remembers a slow spell for longer than the leader does, in case
+// that they have shared it.
+func (l *TimedLog) recently() time.Duration {
+	each, _ := l.Speed()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if time.Since(l.spellAt) < 2*writesCount {
+		return max(each, l.spell)
+	}
+	return each
+}
+
+// stall returns an error while a write takes longer than the limit.
+func (l *TimedLog) stall(limit time.Duration) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.began.IsZero() || time.Since(l.began) <= max(limit, hiccup) {
+		return nil
+	}
+	return fmt.Errorf("the disk hangs: a write to the log has taken %s so far", time.Since(l.began).Round(time.Second))
 }
 
 // Last returns how long the last write took, however long ago.

@@ -150,7 +150,7 @@ func (m *Manager) awaitLevel(ctx context.Context, s raft.Server) peers.Member {
 	committed := m.cfg.Raft.CommitIndex()
 	for start := time.Now(); ; await.Sleep(ctx, storeTick) {
 		member := m.cfg.Peers.Ask(ctx, s)
-		if member.Problem() == nil && member.Status.LastLog < committed {
+		if member.Err == nil && member.Unreplicated == nil && member.Status.LastLog < committed {
 			member.Unreplicated = fmt.Errorf("its log is at index %d of %d", member.Status.LastLog, committed)
 		}
 		if member.Problem() == nil || member.Fault() != nil || ctx.Err() != nil || time.Since(start) >= storeWithin {

@@ -26,7 +26,7 @@ func Gap(roundTrip, work time.Duration) time.Duration {
 // Work updates a moving average of Gap's work with a round that has ended. The average includes queueing, so rounds
 // that follow each other too closely widen the gap.
 func Work(average, took, roundTrip time.Duration) time.Duration {
-	sample := min(max(took-roundTrip, 0), 2*roundTrip+10*time.Millisecond) // one stall must not count for long
+	sample := min(max(took-roundTrip, 0), 2*roundTrip+50*time.Millisecond) // one stall must not count for long
 	if average == 0 {
 		return sample
 	}

@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -26,13 +27,13 @@ type Member struct {
 
 // Problem returns nil if the member is healthy: it has no fault, and makes progress. Package health defines both.
 func (m Member) Problem() error {
-	if err := m.Fault(); err != nil {
+	if err := cmp.Or(m.Fault(), m.Unreplicated); err != nil {
 		return err
 	}
 	if m.Status.Stall != "" {
 		return errors.New(m.Status.Stall)
 	}
-	return m.Unreplicated
+	return nil
 }
 
 // Fault returns the part of Problem that another leader would not cure. Under a sick leader, no member makes progress.

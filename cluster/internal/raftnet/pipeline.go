@@ -62,6 +62,7 @@ type pipeline struct {
 
 	sent    raftlog.Position // where the peer's log ends if it accepts all calls
 	acked   uint64           // up to where it has accepted the leader's log
+	merged  uint64           // up to where merge has sent entries again
 	refused bool             // the last answer; raft is looking for the end of the common log
 
 	told, wants uint64 // the commit index that was sent, and the one that the peer waits for
@@ -106,12 +107,12 @@ func (ps *pipelines) keep(e *raft.Log) {
 	}
 }
 
-// unsent returns the next entries for a pipeline, if the tail has them.
-func (ps *pipelines) unsent(p *pipeline) []*raft.Log {
-	if len(ps.tail) == 0 || ps.tail[0].Term != p.term || p.sent.Index+1 < ps.tail[0].Index {
+// after returns the entries of the term that follow an index, if the tail and the log still have them.
+func (ps *pipelines) after(term, index uint64) []*raft.Log {
+	if len(ps.tail) == 0 || ps.tail[0].Term != term || index+1 < ps.tail[0].Index || index < ps.t.retention.compacted.Load() {
 		return nil
 	}
-	rest := ps.tail[min(p.sent.Index+1-ps.tail[0].Index, uint64(len(ps.tail))):]
+	rest := ps.tail[min(index+1-ps.tail[0].Index, uint64(len(ps.tail))):]
 	return slices.Clone(rest[:firstPart(rest)])
 }
 
@@ -136,8 +137,8 @@ func (ps *pipelines) advance(p *pipeline) {
 	}
 	loaded, empty := ps.windows(p)
 	var entries []*raft.Log
-	if p.loaded < loaded {
-		entries = ps.unsent(p)
+	if p.loaded == 0 || p.loaded < loaded && !ps.isLate(p, p.calls[0]) {
+		entries = ps.after(p.term, p.sent.Index)
 	}
 	awaited := p.confirm || p.told < p.wants && p.wants <= p.sent.Index
 	if len(entries) == 0 && (!awaited || len(p.calls)-p.loaded >= empty) {
@@ -185,8 +186,26 @@ func (ps *pipelines) answer(p *pipeline) {
 	} else if p.acked = max(p.acked, c.last.Index); p.acked > p.sent.Index {
 		p.sent = c.last
 	}
+	if !p.refused && p.loaded > 2 && p.merged <= c.last.Index && ps.isLate(p, c) {
+		ps.merge(p, c.last)
+	}
 	ps.advance(p)
 	p.answered.Broadcast()
+}
+
+// isLate reports whether a call has waited for the peer at least as long as for the network.
+func (ps *pipelines) isLate(p *pipeline, c *appendCall) bool {
+	return time.Since(c.queued) >= 2*ps.t.RoundTrips.To(p.id)
+}
+
+// merge sends the entries in flight again, as one append. A peer whose disk has turned slow then syncs once instead of
+// once for each call, and answers the calls from its log.
+func (ps *pipelines) merge(p *pipeline, acked raftlog.Position) {
+	entries := slices.DeleteFunc(ps.after(p.term, acked.Index), func(e *raft.Log) bool { return e.Index > p.sent.Index })
+	if p.merged = p.sent.Index; len(entries) > 0 {
+		request := &raft.AppendEntriesRequest{RPCHeader: p.header, Term: p.term, PrevLogEntry: acked.Index, PrevLogTerm: acked.Term, Entries: entries}
+		ps.t.calls.Go(func() { _ = ps.t.appendAside(p.id, p.target, request, &raft.AppendEntriesResponse{}) })
+	}
 }
 
 // send sends an append for raft, and waits for the answer.

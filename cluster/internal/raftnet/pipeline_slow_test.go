@@ -41,7 +41,7 @@ func TestPipelineCombinesEntriesWhenADiskTurnsSlow(t *testing.T) {
 		logs[1].syncs.Store(0)
 		var last raft.Future
 		for range 30 {
-			time.Sleep(20 * time.Millisecond)
+			time.Sleep(2 * time.Millisecond)
 			last = leader.raft.Apply(nil, 0)
 		}
 		start := time.Now()

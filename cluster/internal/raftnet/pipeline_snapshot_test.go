@@ -3,41 +3,40 @@ package raftnet
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/kgs-cluster/kgs/cluster/internal/raftlog"
 )
 
 // Raft does not know what the pipeline has sent. A peer that is past a snapshot would refuse it, or go back to it.
 func TestPipelineDoesNotOvertakeASnapshot(t *testing.T) {
-	for name, index := range map[string]uint64{"the peer is past it": 6, "the peer is before it": 9} {
-		t.Run(name, func(t *testing.T) {
-			withPipeline(t, 0, func(r *pipeRig) {
-				r.storing(commands(3, 6, 7))
-				r.receive(accepts, 6, 7)
-				r.storing(commands(3, 8))
-				r.storing(commands(3, 9, 10))
-				eight := <-r.Consumer()
-				go r.InstallSnapshot("peer", "there", &raft.InstallSnapshotRequest{Term: 3, LastLogIndex: index, LastLogTerm: 3}, &raft.InstallSnapshotResponse{}, strings.NewReader(""))
-				synctest.Wait()
-				eight.RespChan <- accepts
-				last, sent := uint64(8), false
-				for range 2 {
-					select {
-					case rpc := <-r.Consumer():
-						if request, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
-							last = request.PrevLogEntry + uint64(len(request.Entries))
-						} else {
-							sent = true
-						}
-					case <-time.After(time.Second):
-					}
-				}
-				if sent && last > index {
-					r.t.Errorf("it gets entry %d and the snapshot at %d", last, index)
-				}
-			})
+	for answer, needed := range map[*raft.RPCResponse]bool{&accepts: false, &refuses: true} {
+		withPipeline(t, 0, func(r *pipeRig) {
+			var resp raft.InstallSnapshotResponse
+			r.storing(commands(3, 6, 7))
+			go r.InstallSnapshot("peer", "there", &raft.InstallSnapshotRequest{Term: 3, LastLogIndex: 6, LastLogTerm: 3}, &resp, strings.NewReader(""))
+			r.receive(*answer, 6, 7)
+			if question := r.receive(*answer); question.PrevLogEntry != 6 || resp.Success == needed {
+				r.t.Errorf("it asks %+v, and raft hears %+v", question, resp)
+			}
+			r.storing(commands(3, 8))
+			if _, sent := (<-r.Consumer()).Command.(*raft.InstallSnapshotRequest); sent != needed || needed && r.inFlight() > 0 {
+				r.t.Errorf("a snapshot: %t, beside %d appends", sent, r.inFlight())
+			}
 		})
+	}
+}
+
+func TestEntriesThatTheSnapshotContainsAreNotCompared(t *testing.T) {
+	var tr Transport
+	tr.SetSnapshot(raftlog.Position{Index: 7, Term: 3})
+	across := &raft.AppendEntriesRequest{PrevLogEntry: 5, PrevLogTerm: 3, Entries: commands(3, 6, 7, 8)}
+	within := &raft.AppendEntriesRequest{PrevLogEntry: 5, PrevLogTerm: 3, Entries: commands(3, 6), LeaderCommitIndex: 9}
+	if tr.adjust(across); across.PrevLogEntry != 0 || len(across.Entries) != 1 || across.Entries[0].Index != 8 {
+		t.Errorf("%+v", across)
+	}
+	if tr.adjust(within); within.PrevLogEntry != 0 || len(within.Entries) != 0 || within.LeaderCommitIndex != 7 {
+		t.Errorf("%+v", within)
 	}
 }

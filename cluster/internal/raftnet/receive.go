@@ -134,7 +134,8 @@ func (l patientLayer) Accept() (net.Conn, error) {
 }
 
 // requestConn fails permanently if the other side sends nothing for Timeout in the middle
-// of a request. Requests and answers alternate.
+// of a request. A request begins with the first read after an answer. In a pipeline it may begin earlier,
+// but snapshots never use one.
 type requestConn struct {
 	net.Conn
 	begun  bool

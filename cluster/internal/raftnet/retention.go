@@ -30,8 +30,9 @@ const MinRetained = 64 << 20
 
 // retention manages the leader's snapshots in progress and the log retained for them.
 type retention struct {
-	pace   *rate.Limiter
-	logged atomic.Uint64 // total bytes of log entries since the start
+	pace      *rate.Limiter
+	logged    atomic.Uint64 // total bytes of log entries since the start
+	compacted atomic.Uint64 // the index up to which the log was last compacted
 
 	keeps atomic.Bool // avoids the lock if nothing is retained
 	mu    sync.Mutex
@@ -145,14 +146,28 @@ func (l retainingLog) DeleteRange(first, last uint64) error {
 		return err
 	} else if last < end { // a compaction, not a truncation
 		last = l.retention.deletable(last)
+		l.retention.compacted.Store(last)
 	}
 	return l.LogStore.DeleteRange(first, last)
 }
 
 // InstallSnapshot sends a snapshot to a lagging node.
+//
+// Raft does not know what the pipeline has sent, and a peer that is past the snapshot would go back to it. So an empty
+// append first asks whether the peer has the snapshot's last entry. A refusal also stops the pipeline.
 func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	t.unreachable.await(id, args.Term, awaySnapshot)
 	defer t.retention.begin(id, args.LastLogIndex, args.Size)()
+	if t.commitIn(args.Term) > 0 {
+		question := &raft.AppendEntriesRequest{RPCHeader: args.RPCHeader, Term: args.Term, PrevLogEntry: args.LastLogIndex, PrevLogTerm: args.LastLogTerm}
+		var answer raft.AppendEntriesResponse
+		if err := skipStale(func() error { return t.pipelines.send(id, target, question, &answer) }); err != nil || answer.Success {
+			resp.Term, resp.Success = answer.Term, answer.Success
+			return err
+		}
+	} else if leads := t.leads.Load(); leads != nil && !(*leads)(args.Term) {
+		return errDeposed
+	}
 	return t.NetworkTransport.InstallSnapshot(id, memberAddress(id, target), args, resp, paced{data, t.retention.pace})
 }
 

@@ -169,13 +169,15 @@ func (r waitingRequest) giveUp() {
 	r.Respond(nil, errNotTaken)
 }
 
-// adjust corrects requests that raft would judge wrongly. If entries directly follow the
-// snapshot, it removes their predecessor, so that raft does not compare it with the log (see
-// truncate.go).
+// adjust corrects requests that raft would judge wrongly. It removes from an append what the snapshot
+// contains, so that raft does not compare that with the log (see truncate.go).
 func (t *Transport) adjust(request any) {
 	switch r := request.(type) {
 	case *raft.AppendEntriesRequest:
-		if end := t.snapshot.Load(); end != nil && *end == (raftlog.Position{Index: r.PrevLogEntry, Term: r.PrevLogTerm}) {
+		if end := t.snapshot.Load(); end != nil && (r.PrevLogEntry < end.Index || *end == raftlog.Position{Index: r.PrevLogEntry, Term: r.PrevLogTerm}) {
+			if r.Entries = slices.DeleteFunc(r.Entries, func(e *raft.Log) bool { return e.Index <= end.Index }); len(r.Entries) == 0 {
+				r.LeaderCommitIndex = min(r.LeaderCommitIndex, end.Index)
+			}
 			r.PrevLogEntry, r.PrevLogTerm = 0, 0
 		}
 	case *raft.RequestVoteRequest:

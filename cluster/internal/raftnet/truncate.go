@@ -25,7 +25,7 @@ import (
 // The second problem also affects a node's own snapshots. Their last entry is deleted with the
 // others once enough entries follow it, even if those are never committed. A new leader that
 // asked for it was told "not found", went back to older entries, and finally sent a snapshot
-// older than the node's own.
+// older than the node's own. The same happens if the leader repeats entries whose answers were lost.
 
 // RestoringFSM calls restored after each restored snapshot.
 type RestoringFSM struct {
