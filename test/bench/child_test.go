@@ -56,11 +56,11 @@ func runChild(name string) {
 func ready() { fmt.Println(childReady); select {} }
 
 // startChild starts a child and waits until it is ready. prefix is a command that runs it.
-func startChild(t *testing.T, name string, args any, prefix ...string) error {
+func startChild(t *testing.T, name string, args any, prefix ...string) (pid int, err error) {
 	t.Helper()
 	data, err := json.Marshal(args)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	line := slices.Concat(prefix, os.Args[:1])
 	cmd := exec.Command(line[0], line[1:]...)
@@ -70,14 +70,14 @@ func startChild(t *testing.T, name string, args any, prefix ...string) error {
 	cmd.Stderr = said
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
-		return err
+		return 0, err
 	}
 	stdout, err := cmd.StdoutPipe()
 	if err != nil {
-		return err
+		return 0, err
 	}
 	if err := cmd.Start(); err != nil {
-		return err
+		return 0, err
 	}
 	t.Cleanup(func() {
 		stdin.Close()
@@ -91,11 +91,11 @@ func startChild(t *testing.T, name string, args any, prefix ...string) error {
 	select {
 	case line := <-lines:
 		if line == childReady {
-			return nil
+			return cmd.Process.Pid, nil
 		}
-		return fmt.Errorf("%s ended during startup: %s", name, said)
+		return 0, fmt.Errorf("%s ended during startup: %s", name, said)
 	case <-time.After(30 * time.Second):
-		return fmt.Errorf("%s did not start: %s", name, said)
+		return 0, fmt.Errorf("%s did not start: %s", name, said)
 	}
 }
 

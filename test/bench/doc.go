@@ -14,7 +14,7 @@
 // Every cluster of kgs maintains the lists of the web page, and every measurement of redirects checks that all
 // visits were counted.
 //
-// Except in the mixed cell, clients are closed loops, so a latency is that of a server with this many
+// Except in the mixed cell and on trios, clients are closed loops, so a latency is that of a server with this many
 // requests in flight, not that at a given rate. For that, use kgs bench --rate.
 //
 // A cell is one measurement, and a row compares two of them. Each round measures all cells, in alternating

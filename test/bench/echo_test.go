@@ -38,5 +38,6 @@ func serveEcho(args []byte) error {
 // startEcho starts the echo server and returns its URL.
 func startEcho(t *testing.T) (string, error) {
 	addr := ports.Reserve(t)
-	return "http://" + addr, startChild(t, "echo", addr)
+	_, err := startChild(t, "echo", addr)
+	return "http://" + addr, err
 }

@@ -21,7 +21,9 @@ import (
 
 // etcdNode contains the arguments of one of three etcd servers.
 type etcdNode struct {
-	Name, Dir, Client, Peer, Cluster string
+	Name, Dir, Client, Peer, Advertise, Cluster string
+
+	pid int
 }
 
 // serveEtcd runs an etcd server with its defaults, except for a larger quota, which its documentation
@@ -36,7 +38,7 @@ func serveEtcd(args []byte) error {
 	config.LogLevel, config.QuotaBackendBytes = "error", 8<<30
 	client, peer := url.URL{Scheme: "http", Host: node.Client}, url.URL{Scheme: "http", Host: node.Peer}
 	config.ListenClientUrls, config.AdvertiseClientUrls = []url.URL{client}, []url.URL{client}
-	config.ListenPeerUrls, config.AdvertisePeerUrls = []url.URL{peer}, []url.URL{peer}
+	config.ListenPeerUrls, config.AdvertisePeerUrls = []url.URL{peer}, []url.URL{{Scheme: "http", Host: node.Advertise}}
 	server, err := embed.StartEtcd(config)
 	if err != nil {
 		return err
@@ -52,37 +54,51 @@ func serveEtcd(args []byte) error {
 
 // startEtcd starts three servers and returns the leader's address. prefix is as in startChild.
 func startEtcd(t *testing.T, prefix ...string) (string, error) {
+	nodes, leader, err := startEtcdOn(&network{t: t}, prefix...)
+	if err != nil {
+		return "", err
+	}
+	return nodes[leader].Client, nil
+}
+
+// startEtcdOn starts three servers on a network, and returns them with the index of the leader.
+func startEtcdOn(n *network, prefix ...string) (nodes []etcdNode, leader int, err error) {
+	t := n.t
 	free := ports.Free(t, 6)
-	var nodes []etcdNode
 	var cluster []string
 	for i := range 3 {
 		node := etcdNode{Name: fmt.Sprintf("e%d", i+1), Dir: t.TempDir(), Client: loopback(free[2*i]), Peer: loopback(free[2*i+1])}
+		node.Advertise = n.expose(node.Peer)
 		nodes = append(nodes, node)
-		cluster = append(cluster, node.Name+"=http://"+node.Peer)
+		cluster = append(cluster, node.Name+"=http://"+node.Advertise)
 	}
 	started := make(chan error)
-	for _, node := range nodes {
+	for i, node := range nodes {
 		node.Cluster = strings.Join(cluster, ",")
-		go func() { started <- startChild(t, "etcd", node, prefix...) }()
+		go func() {
+			pid, err := startChild(t, "etcd", node, prefix...)
+			nodes[i].pid = pid
+			started <- err
+		}()
 	}
 	if err := errors.Join(<-started, <-started, <-started); err != nil {
-		return "", err
+		return nil, 0, err
 	}
-	for _, node := range nodes {
+	for i, node := range nodes {
 		c, err := dialEtcd(node.Client)
 		if err != nil {
-			return "", err
+			return nil, 0, err
 		}
 		status, err := c.Status(t.Context(), node.Client)
 		c.Close()
 		if err != nil {
-			return "", err
+			return nil, 0, err
 		}
 		if status.Leader == status.Header.MemberId {
-			return node.Client, nil
+			return nodes, i, nil
 		}
 	}
-	return "", errors.New("etcd: no leader")
+	return nil, 0, errors.New("etcd: no leader")
 }
 
 func dialEtcd(addr string) (*clientv3.Client, error) {

@@ -55,7 +55,7 @@ func startNATS(t *testing.T) (string, error) {
 		routes = append(routes, "nats://"+loopback(port))
 	}
 	for i := range 3 {
-		if err := startChild(t, "nats", natsNode{t.TempDir(), strings.Join(routes, ","), free[i], free[3+i]}); err != nil {
+		if _, err := startChild(t, "nats", natsNode{t.TempDir(), strings.Join(routes, ","), free[i], free[3+i]}); err != nil {
 			return "", err
 		}
 	}

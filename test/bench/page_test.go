@@ -69,7 +69,7 @@ func (r Row) targetFigure() float64 {
 	switch {
 	case r.Limit:
 		return 0
-	case r.Rival != "":
+	case r.ByRatio():
 		return r.Target * r.RivalFigure
 	}
 	return r.Target

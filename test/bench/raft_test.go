@@ -108,7 +108,7 @@ func startRaft(t *testing.T) ([]string, error) {
 	for i := range 3 {
 		node := raftNode{ID: fmt.Sprint(i), Dir: t.TempDir(), Addr: loopback(free[i]), Control: loopback(free[3+i]), Servers: servers}
 		controls = append(controls, node.Control)
-		if err := startChild(t, "raft", node); err != nil {
+		if _, err := startChild(t, "raft", node); err != nil {
 			return nil, err
 		}
 	}

@@ -48,7 +48,8 @@ type Row struct {
 	Ratio       float64   `json:"ratio,omitempty"`        // median of the rounds' ratios
 	Ratios      []float64 `json:"ratios,omitempty"`
 	Rounds      int       `json:"rounds"`
-	Target      float64   `json:"target,omitempty"` // for the ratio, or for the figure if there is no rival
+	Target      float64   `json:"target,omitempty"`   // for the ratio, or for the figure if there is no rival
+	Absolute    bool      `json:"absolute,omitempty"` // the target is for the figure, although there is a rival
 	AtMost      bool      `json:"at_most,omitempty"`
 	Limit       bool      `json:"limit,omitempty"` // the row has no target
 	Judged      float64   `json:"judged"`          // the value that is compared with the target
@@ -61,6 +62,9 @@ type Row struct {
 	RivalCPU    float64   `json:"rival_cpu_us,omitempty"`
 	Skipped     string    `json:"skipped,omitempty"` // reason why there are no figures
 }
+
+// ByRatio reports whether the target is for the ratio, not for the figure.
+func (r Row) ByRatio() bool { return r.Rival != "" && !r.Absolute }
 
 // judge compares the values of all rounds with the target.
 func (r *Row) judge(rounds []float64) {
@@ -107,9 +111,10 @@ func (r Row) columns() []string {
 	if r.Least != r.Most {
 		spread = fmt.Sprintf(" (%s to %s)", figure(r.Least), figure(r.Most))
 	}
-	if r.Rival == "" {
-		own += spread
-	} else {
+	if !r.ByRatio() {
+		own, spread = own+spread, ""
+	}
+	if r.Rival != "" {
 		rival, ratio = r.Rival+": "+figure(r.RivalFigure), r.RatioText()+spread
 	}
 	if r.KgsCPU != 0 {
@@ -146,7 +151,7 @@ func (r Row) TargetText() string {
 	if r.AtMost {
 		sign = "≤ "
 	}
-	if r.Rival != "" {
+	if r.ByRatio() {
 		unit = " x"
 	}
 	return sign + figure(r.Target) + unit

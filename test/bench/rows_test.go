@@ -2,6 +2,7 @@ package bench
 
 import (
 	"syscall"
+	"time"
 
 	"github.com/kgs-cluster/kgs/httpapi/client/load"
 )
@@ -15,6 +16,8 @@ type row struct {
 	target     float64
 	atMost     bool // the target is a maximum, not a minimum
 	limit      bool // there is no target: the row is for comparison
+	absolute   bool // the target is a figure, although there is a rival
+	percentile int  // if not 0, only this percentile of all measurements counts
 }
 
 // cells are all measurements in the order of a round. Cells that are compared are next to each other.
@@ -72,6 +75,18 @@ var cells = []cell{
 	{"kgs/elections", "elections during all of the above", countElections},
 	{"kgs/kill", "kill -9 of the leader, until the first success through another node", failLeader(syscall.SIGKILL)},
 	{"kgs/freeze", "SIGSTOP of the leader, until the first success through another node", failLeader(syscall.SIGSTOP)},
+	{"trio/kgs/far", "200 requests/s at random times", onTrio(kgsTrio, 40*time.Millisecond, farRequests)},
+	{"trio/etcd/far", "etcd", onTrio(etcdTrio, 40*time.Millisecond, farRequests)},
+	{"trio/kgs/kill/10", "POST /v1/links through a follower", onTrio(kgsTrio, 10*time.Millisecond, killedLeader)},
+	{"trio/etcd/kill/10", "etcd", onTrio(etcdTrio, 10*time.Millisecond, killedLeader)},
+	{"trio/kgs/kill/40", "POST /v1/links through a follower", onTrio(kgsTrio, 40*time.Millisecond, killedLeader)},
+	{"trio/etcd/kill/40", "etcd", onTrio(etcdTrio, 40*time.Millisecond, killedLeader)},
+	{"trio/kgs/kill/150", "POST /v1/links through a follower", onTrio(kgsTrio, 150*time.Millisecond, killedLeader)},
+	{"trio/etcd/kill/150", "etcd", onTrio(etcdTrio, 150*time.Millisecond, killedLeader)},
+	{"trio/kgs/sick", "POST /v1/links through a follower", needsStrace(onTrio(kgsTrio, 0, sickLeader))},
+	{"trio/etcd/sick", "etcd", needsStrace(onTrio(etcdTrio, 0, sickLeader))},
+	{"trio/kgs/silent", "POST /v1/links through a follower", onTrio(kgsTrio, 0, silentLeader)},
+	{"trio/etcd/silent", "etcd", onTrio(etcdTrio, 0, silentLeader)},
 }
 
 var takeKeysOp = takeKeys(1, false)(nil)
@@ -118,5 +133,17 @@ var rows = []row{
 	{id: "import", what: "import of 20,000 real URLs with the CLI", kgs: "kgs/import", by: value, unit: "s", target: 1, atMost: true},
 	{id: "kill", what: "kill -9 of the leader to first success", kgs: "kgs/kill", by: value, unit: "ms", target: 60, atMost: true},
 	{id: "freeze", what: "frozen leader to first success", kgs: "kgs/freeze", by: value, unit: "ms", target: 2000, atMost: true},
+	{id: "silent", what: "silent leader to first success, median", kgs: "trio/kgs/silent", rival: "trio/etcd/silent", by: value, unit: "s", target: 1.1, atMost: true, absolute: true, percentile: 50},
+	{id: "silent-etcd", what: "silent leader to first success, median", kgs: "trio/kgs/silent", rival: "trio/etcd/silent", by: value, unit: "s", target: 1, atMost: true, percentile: 50},
+	{id: "silent-p95", what: "silent leader to first success, 19 of 20", kgs: "trio/kgs/silent", rival: "trio/etcd/silent", by: value, unit: "s", target: 1.5, atMost: true, absolute: true, percentile: 95},
+	{id: "sick-disk", what: "leader with 2 s syncs to healthy writes", kgs: "trio/kgs/sick", rival: "trio/etcd/sick", by: value, unit: "s", target: 5, atMost: true, absolute: true},
+	{id: "far-kill-10", what: "kill -9 of the leader to first success, 10 ms round trips", kgs: "trio/kgs/kill/10", rival: "trio/etcd/kill/10", by: value, unit: "round trips", target: 8, atMost: true, absolute: true},
+	{id: "far-kill-40", what: "kill -9 of the leader to first success, 40 ms round trips", kgs: "trio/kgs/kill/40", rival: "trio/etcd/kill/40", by: value, unit: "round trips", target: 8, atMost: true, absolute: true},
+	{id: "far-kill-150", what: "kill -9 of the leader to first success, 150 ms round trips", kgs: "trio/kgs/kill/150", rival: "trio/etcd/kill/150", by: value, unit: "round trips", target: 8, atMost: true, absolute: true},
+	{id: "far-write-leader", what: "p50 of writes at the leader, 40 ms round trips", kgs: "trio/kgs/far", rival: "trio/etcd/far", by: leaderWrite, unit: "round trips", target: 1.15, atMost: true, absolute: true},
+	{id: "far-write-p99", what: "p99 of writes at the leader, 40 ms round trips", kgs: "trio/kgs/far", rival: "trio/etcd/far", by: leaderWrite.tail(), unit: "round trips", limit: true, atMost: true},
+	{id: "far-write-follower", what: "p50 of writes through a follower, 40 ms round trips", kgs: "trio/kgs/far", rival: "trio/etcd/far", by: followerWrite, unit: "round trips", target: 2.25, atMost: true, absolute: true},
+	{id: "far-read-leader", what: "p50 of linearizable reads at the leader, 40 ms round trips", kgs: "trio/kgs/far", rival: "trio/etcd/far", by: leaderRead, unit: "round trips", target: 1.25, atMost: true, absolute: true},
+	{id: "far-read-follower", what: "p50 of linearizable reads at a follower, 40 ms round trips", kgs: "trio/kgs/far", rival: "trio/etcd/far", by: followerRead, unit: "round trips", target: 2.4, atMost: true, absolute: true},
 	{id: "elections", what: "elections caused by full load", kgs: "kgs/elections", by: value, unit: "elections", target: 0, atMost: true},
 }

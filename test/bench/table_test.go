@@ -172,20 +172,25 @@ func (m *taken) round(n int) {
 	}
 }
 
-// finish counts the elections of all rounds, and then measures the cells that end leaders. A new leader starts with
-// an empty cache, so they would disturb the others.
+// finish counts the elections of all rounds, and then measures the trios and the cells that end leaders. A new
+// leader starts with an empty cache, so they would disturb the others.
 func (m *taken) finish(rounds int) {
 	for round := range rounds {
-		for _, c := range m.cells {
-			if isLast(c) && (round == 0 || c.name != "kgs/elections") {
-				m.take(c)
+		for trial := range silentTrials {
+			for _, c := range m.cells {
+				if isLast(c) && (round == 0 || c.name != "kgs/elections") && (trial == 0 || strings.HasSuffix(c.name, "/silent")) {
+					m.take(c)
+				}
 			}
 		}
 	}
 }
 
+// silentTrials is how many leaders fall silent in each round. Five rounds give the 20 that a p95 needs.
+const silentTrials = 4
+
 func isLast(c cell) bool {
-	return slices.Contains([]string{"kgs/elections", "kgs/kill", "kgs/freeze"}, c.name)
+	return strings.HasPrefix(c.name, "trio/") || slices.Contains([]string{"kgs/elections", "kgs/kill", "kgs/freeze"}, c.name)
 }
 
 // take measures a cell once.
@@ -228,10 +233,15 @@ func median(numbers []float64) float64 {
 	return sorted[len(sorted)/2]
 }
 
+// percentile returns the smallest of the numbers that at least p percent of them do not exceed.
+func percentile(numbers []float64, p int) float64 {
+	return slices.Sorted(slices.Values(numbers))[(len(numbers)*p+99)/100-1]
+}
+
 // row computes a row of the table. Its ratio is the median of the rounds' ratios, so only measurements made
 // within seconds of each other are compared.
 func (m *taken) row(r row) Row {
-	result := Row{ID: r.id, What: r.what, Unit: r.unit, Target: r.target, AtMost: r.atMost, Limit: r.limit, Rounds: len(m.samples[r.kgs])}
+	result := Row{ID: r.id, What: r.what, Unit: r.unit, Target: r.target, AtMost: r.atMost, Absolute: r.absolute, Limit: r.limit, Rounds: len(m.samples[r.kgs])}
 	for _, c := range cells {
 		switch c.name {
 		case r.kgs:
@@ -251,6 +261,9 @@ func (m *taken) row(r row) Row {
 		result.Skipped = "not measured yet"
 		return result
 	}
+	if r.percentile != 0 {
+		own, other = []float64{percentile(own, r.percentile)}, []float64{percentile(other, r.percentile)}
+	}
 	result.KgsFigure, result.KgsCPU = median(own), median(m.values(r.kgs, serverCPU))
 	for _, n := range slices.Concat(m.values(r.kgs, failed), m.values(r.rival, failed)) {
 		result.Errors += int(n)
@@ -263,7 +276,11 @@ func (m *taken) row(r row) Row {
 		result.Ratios = append(result.Ratios, own[i]/other[i])
 	}
 	result.RivalFigure, result.RivalCPU, result.Ratio = median(other), median(m.values(r.rival, serverCPU)), median(result.Ratios)
-	result.judge(result.Ratios)
+	if r.absolute {
+		result.judge(own)
+	} else {
+		result.judge(result.Ratios)
+	}
 	return result
 }
 
@@ -286,6 +303,18 @@ func TestVerdict(t *testing.T) {
 	} {
 		if c.row.judge([]float64{3, 4, 2}); c.row.Verdict() != c.want {
 			t.Errorf("%s: %q, want %q", c.row.TargetText(), c.row.Verdict(), c.want)
+		}
+	}
+}
+
+func TestNineteenOfTwenty(t *testing.T) {
+	r := rows[slices.IndexFunc(rows, func(r row) bool { return r.id == "silent-p95" })]
+	for slow, want := range []string{"reached", "reached", missed} {
+		m := newTaken(nil)
+		m.samples[r.kgs] = append(slices.Repeat([]sample{{value: 3}}, slow), slices.Repeat([]sample{{value: 1}}, 20-slow)...)
+		m.samples[r.rival] = slices.Repeat([]sample{{value: 4}}, 20)
+		if got := m.row(r); got.Verdict() != want || got.TargetText() != "≤ 1.5 s" {
+			t.Errorf("%d slow of 20: %s, %s; want %s", slow, got.TargetText(), got.Verdict(), want)
 		}
 	}
 }

@@ -88,6 +88,9 @@ type Layout struct {
 	Host func(id string) Host
 	// ArgsOf returns further arguments for one node. It may be nil.
 	ArgsOf func(id string) []string
+	// Advertise returns the address at which others reach the cluster port of an initial member, such as that of a
+	// relay. It may be nil.
+	Advertise func(addr string) string
 }
 
 // Host is a machine on which one node runs.
@@ -127,10 +130,15 @@ func (l Layout) Start(tb testing.TB) *Cluster {
 	c.place(ids)
 	var initial []string
 	for _, node := range c.Nodes {
-		initial = append(initial, node.ID+"="+node.Addr)
+		addr := node.Addr
+		if l.Advertise != nil {
+			addr = l.Advertise(addr)
+			node.Args = []string{"--cluster-advertise", addr}
+		}
+		initial = append(initial, node.ID+"="+addr)
 	}
 	for _, node := range c.Nodes {
-		node.Args = append([]string{"--initial-cluster", strings.Join(initial, ",")}, l.argsOf(node.ID)...)
+		node.Args = slices.Concat([]string{"--initial-cluster", strings.Join(initial, ",")}, node.Args, l.argsOf(node.ID))
 		node.Binary = l.Binary
 		node.Start()
 	}
