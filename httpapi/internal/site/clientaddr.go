@@ -17,20 +17,31 @@ func (s *Site) ClientAddress(r *http.Request) netip.Addr {
 	if !s.trusts(peer) {
 		return peer
 	}
-	lines, standard := r.Header["X-Forwarded-For"], forwarded(r.Header, "for")
-	if len(lines) == 0 {
-		return s.clientIn(standard, peer)
-	}
-	if client := s.clientIn(lines, peer); len(standard) == 0 || client == s.clientIn(standard, peer) {
-		return client
+	if one, other := s.reportedClients(r, peer); one == other {
+		return one
 	}
 	return peer
 }
 
+// reportedClients returns the clients in X-Forwarded-For and Forwarded. A header that names only trusted proxies takes
+// its client from the other one, because the outer proxies of a chain may not write it.
+func (s *Site) reportedClients(r *http.Request, proxy netip.Addr) (legacy, standard netip.Addr) {
+	lines := r.Header["X-Forwarded-For"]
+	legacy, inLegacy := s.clientIn(lines, proxy)
+	standard, inStandard := s.clientIn(forwarded(r.Header, "for"), proxy)
+	switch {
+	case inLegacy && inStandard:
+		return legacy, standard
+	case inStandard || len(lines) == 0:
+		return standard, standard
+	}
+	return legacy, legacy
+}
+
 // clientIn returns the last untrusted address in the lines that the proxy at address has sent. Each proxy appends
-// its own client, so a client can forge everything before that. If all addresses are trusted, it returns the first one.
-// The search stops at an item that is not an address, and returns the proxy that sent it.
-func (s *Site) clientIn(lines []string, address netip.Addr) netip.Addr {
+// its own client, so a client can forge everything before that. If all addresses are trusted, it returns the first one
+// and false. The search stops at an item that is not an address, and returns the proxy that sent it.
+func (s *Site) clientIn(lines []string, address netip.Addr) (_ netip.Addr, found bool) {
 	for i := len(lines) - 1; i >= 0; i-- {
 		for rest, more := lines[i], true; more; {
 			var item string
@@ -41,14 +52,14 @@ func (s *Site) clientIn(lines []string, address netip.Addr) netip.Addr {
 			}
 			before := forwardedAddress(strings.Trim(item, " \t"))
 			if !before.IsValid() {
-				return address
+				return address, true
 			}
 			if address = before; !s.trusts(address) {
-				return address
+				return address, true
 			}
 		}
 	}
-	return address
+	return address, false
 }
 
 // ClientName returns ClientAddress for the log, with the port if the client is connected directly.

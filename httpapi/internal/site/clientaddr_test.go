@@ -154,6 +154,17 @@ func TestClientAddressFromForwarded(t *testing.T) {
 	}
 }
 
+// The proxy 10.0.0.1 writes both headers. The one in front of it, 10.0.0.2, writes only one.
+func TestAChainOfDifferentProxies(t *testing.T) {
+	for legacy, standard := range map[string]string{"192.0.2.7, 10.0.0.2": "for=10.0.0.2", "10.0.0.2": "for=192.0.2.7, for=10.0.0.2"} {
+		r := requestFrom("10.0.0.1:5", legacy)
+		r.Header.Set("Forwarded", standard)
+		if got := proxied().ClientAddress(r).String(); got != "192.0.2.7" {
+			t.Errorf("%s with %s: %s", legacy, standard, got)
+		}
+	}
+}
+
 func TestHostBehindAProxy(t *testing.T) {
 	for _, c := range []struct{ peer, legacy, standard, want string }{
 		{"10.0.0.1:5", "s.example", "", "s.example"},
