@@ -1,6 +1,7 @@
 package site
 
 import (
+	"fmt"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -62,12 +63,18 @@ func (s *Site) clientIn(lines []string, address netip.Addr) (_ netip.Addr, found
 	return address, false
 }
 
-// ClientName returns ClientAddress for the log, with the port if the client is connected directly.
+// ClientName returns ClientAddress for the log, with the port if the client is connected directly. If the
+// headers disagree, it adds both clients, so that a visitor cannot hide behind the proxy.
 func (s *Site) ClientName(r *http.Request) string {
-	if len(s.trusted) == 0 || !s.trusts(peerAddress(r)) {
+	peer := peerAddress(r)
+	if !s.trusts(peer) {
 		return r.RemoteAddr
 	}
-	return s.ClientAddress(r).String()
+	legacy, standard := s.reportedClients(r, peer)
+	if legacy != standard {
+		return fmt.Sprintf("%s (X-Forwarded-For %s, Forwarded %s)", peer, legacy, standard)
+	}
+	return legacy.String()
 }
 
 func (s *Site) trusts(address netip.Addr) bool {

@@ -165,6 +165,14 @@ func TestAChainOfDifferentProxies(t *testing.T) {
 	}
 }
 
+func TestAVisitorCannotHideFromTheLog(t *testing.T) {
+	r := requestFrom("10.0.0.1:5", "192.0.2.7")
+	r.Header.Set("Forwarded", "for=192.0.2.8")
+	if got := proxied().ClientName(r); got != "10.0.0.1 (X-Forwarded-For 192.0.2.7, Forwarded 192.0.2.8)" {
+		t.Error(got)
+	}
+}
+
 func TestHostBehindAProxy(t *testing.T) {
 	for _, c := range []struct{ peer, legacy, standard, want string }{
 		{"10.0.0.1:5", "s.example", "", "s.example"},
