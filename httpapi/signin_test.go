@@ -247,13 +247,18 @@ func TestUserInfoMayFailIfTheIDTokenSuffices(t *testing.T) {
 	})
 }
 
-func TestWithheldGroupsLowerNoRole(t *testing.T) {
+func TestWithheldGroupsAreReported(t *testing.T) {
 	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
 		overage := annWith(object{"_claim_names": object{"groups": "src1"}, "_claim_sources": object{"src1": object{"endpoint": issuer + "/groups"}}})
-		s.try(overage).wantProblem(403, "sign_in_refused", "too many")
-		s.try(annWith(object{"hasgroups": true})).wantProblem(403, "sign_in_refused", "too many")
-		s.restart(func(c *SignIn) { c.Roles = []string{"domain:example.org=write", "group:guests=read"} })
-		s.session(overage)
+		s.try(object{"hasgroups": true}).wantProblem(403, "sign_in_refused", "too many")
+		for rule, warns := range map[string]bool{"group:ops=admin": true, "group:guests=read": false} {
+			s.restart(func(c *SignIn) { c.Roles = []string{"domain:example.org=write", rule} })
+			s.log.Reset()
+			send(t, s.first, "GET", "/v1/tokens/self", "", s.session(overage)).wantText(`"role":"write"`)
+			if strings.Contains(s.log.String(), "overage") != warns {
+				t.Errorf("with %s, the log has:\n%s", rule, &s.log)
+			}
+		}
 	})
 }
 

@@ -150,9 +150,12 @@ func (h *Handler) Finish(ctx context.Context, c echo.Context) error {
 	g := grantOf(h.provider.rules, p)
 	audit := h.audit.With("owner", p.owner, "person", p.name, "from", h.site.ClientName(c.Request()))
 	if h.provider.lacksGroups(said) && said.withholds(h.provider.GroupsClaim) {
-		audit.Warn("sign-in refused: the identity provider has left out the groups (overage)", "claim", h.provider.GroupsClaim)
-		return problem.SignInRefused.Errorf("the role of %s is unknown, because the identity provider leaves out the groups of people who have too many; "+
-			"ask an admin to make it send only the groups that are assigned to this application", p.name)
+		audit.Warn("the identity provider has left out the groups (overage), so this person may lack a role; "+
+			"make it send only the groups that are assigned to this application", "claim", h.provider.GroupsClaim)
+		if g.role == pb.Role_NO_ROLE {
+			return problem.SignInRefused.Errorf("the role of %s is unknown, because the identity provider leaves out the groups of people who have too many; "+
+				"ask an admin to make it send only the groups that are assigned to this application", p.name)
+		}
 	}
 	if g.role == pb.Role_NO_ROLE {
 		audit.Info("sign-in refused: no rule matches", "email", cleanName(said.text("email")), "verified", p.email != "", "groups", fmt.Sprintf("%.2000s", fmt.Sprintf("%q", p.groups)))
