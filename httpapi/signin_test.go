@@ -279,6 +279,16 @@ func TestTheProvidersReasonIsPassedOn(t *testing.T) {
 	})
 }
 
+func TestAnErrorInsteadOfACodeIsLogged(t *testing.T) {
+	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
+		body := `{"error":"invalid_scope:\ngroups` + strings.Repeat("x", 1000) + `","verifier":"` + s.start() + `"}`
+		send(t, s.second, "POST", "/v1/sessions", body).wantProblem(403, "sign_in_refused", "invalid_scope")
+		if log := s.log.String(); !strings.Contains(log, "invalid_scope") || strings.Contains(log, "invalid_scope:\n") || strings.Contains(log, strings.Repeat("x", 300)) {
+			t.Errorf("want the reason on one short line:\n%s", log)
+		}
+	})
+}
+
 func TestAProviderThatFails(t *testing.T) {
 	withSignIn(t, func(t *testing.T, _ *listedNode, s *signInNodes) {
 		s.provider.hangs = true

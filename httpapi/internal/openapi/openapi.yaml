@@ -3064,9 +3064,10 @@ components:
     NewSession:
       type: object
       additionalProperties: false
-      required: [code, verifier]
+      required: [verifier]
       properties:
-        code: {type: string, description: From the identity provider.}
+        code: {type: string, description: From the identity provider. Required unless there is an error.}
+        error: {type: string, description: 'What the provider has sent instead of a code. The node logs it, and answers `sign_in_refused`.'}
         verifier: {type: string, description: 'From `POST /v1/sign-in`.'}
     Session:
       type: object

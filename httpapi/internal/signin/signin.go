@@ -134,7 +134,7 @@ func (h *Handler) ask(ctx context.Context, c echo.Context, requests func(context
 
 // Finish is POST /v1/sessions.
 func (h *Handler) Finish(ctx context.Context, c echo.Context) error {
-	code, verifier, err := decodeCode(c)
+	code, verifier, err := h.decodeCode(c)
 	if err != nil {
 		return err
 	}
@@ -183,10 +183,18 @@ func (h *Handler) Finish(ctx context.Context, c echo.Context) error {
 
 var verifierForm = regexp.MustCompile(`^[\w.~-]{43,128}$`) // RFC 7636, 4.1
 
-func decodeCode(c echo.Context) (code, verifier string, err error) {
-	_, err = request.Decode(c, strictjson.NullIsAbsent, strictjson.String("code", &code), strictjson.String("verifier", &verifier))
-	if err == nil && (code == "" || len(code) > maxCode || !verifierForm.MatchString(verifier)) {
+// decodeCode also logs the error that a provider has sent instead of a code, because only the browser has seen it.
+func (h *Handler) decodeCode(c echo.Context) (code, verifier string, err error) {
+	var reason string
+	_, err = request.Decode(c, strictjson.NullIsAbsent, strictjson.String("code", &code), strictjson.String("verifier", &verifier), strictjson.String("error", &reason))
+	switch {
+	case err != nil:
+	case (code == "") == (reason == "") || len(code) > maxCode || !verifierForm.MatchString(verifier):
 		err = problem.Invalidf("want the code from the identity provider, and the verifier from POST /v1/sign-in")
+	case reason != "" && h.provider != nil:
+		reason = fmt.Sprintf("%.300q", reason)
+		h.provider.log.Warn("a browser reports that the identity provider has refused a sign-in", "reason", reason, "from", h.site.ClientName(c.Request()))
+		err = problem.SignInRefused.Errorf("the identity provider answers %s", reason)
 	}
 	return code, verifier, err
 }

@@ -36,7 +36,11 @@ async function finish(query) {
   if (!state || state !== query.get("state")) throw new Error("This sign-in did not start in this tab. Sign in again.");
   sessionStorage.removeItem(running);
   history.replaceState(null, "", location.pathname + hash);
-  if (query.has("error")) throw new Error(`The identity provider did not sign you in: ${query.get("error_description") ?? query.get("error")}`);
+  if (query.has("error")) {
+    const error = [query.get("error"), query.get("error_description")].filter(Boolean).join(": ");
+    call("POST", "v1/sessions", { error, verifier }, { once: false, background: true }).catch(() => {}); // only for the node's log
+    throw new Error(`The identity provider did not sign you in: ${error}`);
+  }
   const session = await call("POST", "v1/sessions", { code: query.get("code"), verifier }, { once: false });
   token.set(session.token, { remember: true, session: true });
 }
