@@ -220,6 +220,9 @@ func TestAValidCertificateReplacesAnExpiredOne(t *testing.T) {
 			if c, _ := other.GetCertificate(&tls.ClientHelloInfo{ServerName: "s.example"}); c != onOther || n1.served("s.example") != onHTTPS {
 				t.Error("a port serves the wrong certificate")
 			}
+			if c, _ := other.GetCertificate(&tls.ClientHelloInfo{}); c != onOther || n1.served("") != onOther {
+				t.Error("a client that sends no name gets the wrong certificate")
+			}
 		}
 		expect(issued, own)
 		leaf.NotAfter = time.Now().Add(-time.Second)
@@ -227,6 +230,8 @@ func TestAValidCertificateReplacesAnExpiredOne(t *testing.T) {
 		leaf.NotAfter = time.Now().Add(3 * lifetime)
 		time.Sleep(2 * lifetime)
 		expect(own, own)
+		own = nil
+		expect(issued, issued)
 	})
 }
 

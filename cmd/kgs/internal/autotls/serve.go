@@ -46,9 +46,12 @@ func (m *Manager) certificate(ctx context.Context, hello *tls.ClientHelloInfo) (
 	}
 	if m.cfg.Fallback == nil {
 		name = cmp.Or(name, m.cfg.Host) // a load balancer that checks an IP address sends no name
+	} else if name == "" {
+		own, err := m.cfg.Fallback(hello)
+		return m.ownOrIssued(name, own), err
 	}
 	row := m.state.Certificates().Certificates[name]
-	if len(row.GetChain()) == 0 && name != "" {
+	if len(row.GetChain()) == 0 {
 		ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 		defer cancel()
 		set, _ := m.node.Certificates(ctx, cluster.Local) // waits only if the node has just started
@@ -67,14 +70,22 @@ func (m *Manager) Supplement(port *tls.Config) {
 	getOwn := port.GetCertificate
 	port.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 		own, err := getOwn(hello)
-		issued, _ := m.parse(m.state.Certificates().Certificates[hostName(hello.ServerName)]) // own may suffice
-		return Choose(hello.ServerName, own, issued), err
+		return m.ownOrIssued(hostName(hello.ServerName), own), err
 	}
 }
 
+// ownOrIssued prefers own, which may be nil, to the CA's certificate for a name or else for the base URL.
+func (m *Manager) ownOrIssued(name string, own *tls.Certificate) *tls.Certificate {
+	rows := m.state.Certificates().Certificates
+	issued, _ := m.parse(cmp.Or(rows[name], rows[m.cfg.Host])) // own may suffice
+	return Choose(name, own, issued)
+}
+
 // Choose returns the first certificate that is valid now for a name, or else the first that is not nil. A client
-// that sends no name has dialed an IP address, and address translation hides which one.
+// that sends no name has dialed an IP address, and address translation hides which one. It gets any valid
+// certificate, preferably one with IP addresses.
 func Choose(name string, candidates ...*tls.Certificate) *tls.Certificate {
+	var anyValid *tls.Certificate
 	now := time.Now()
 	for _, c := range candidates {
 		if c == nil || c.Leaf == nil || now.Before(c.Leaf.NotBefore) || now.After(c.Leaf.NotAfter) {
@@ -83,8 +94,11 @@ func Choose(name string, candidates ...*tls.Certificate) *tls.Certificate {
 		if name == "" && len(c.Leaf.IPAddresses) > 0 || c.Leaf.VerifyHostname(name) == nil {
 			return c
 		}
+		if name == "" {
+			anyValid = cmp.Or(anyValid, c)
+		}
 	}
-	return cmp.Or(candidates...)
+	return cmp.Or(anyValid, cmp.Or(candidates...))
 }
 
 // parse returns nil if the row has no certificate, or is nil.
