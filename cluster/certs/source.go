@@ -47,9 +47,11 @@ func Open(files Files, node string) (*Source, error) {
 }
 
 // OpenSpare is Open without a CA, for a certificate that the caller can do without: it may have expired.
-// Reload still refuses to replace it by an expired one.
+// Reload still refuses to replace it by an expired one. The Source is usable even after an error: until a Reload
+// succeeds, Current returns nil and Expires the Unix epoch.
 func OpenSpare(cert, key string) (*Source, error) {
 	s := &Source{files: Files{Cert: cert, Key: key}, spare: true}
+	s.current.Store(&content{expires: time.Unix(0, 0)})
 	_, err := s.Reload()
 	return s, err
 }
@@ -81,7 +83,7 @@ func (s *Source) Reload() (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if old := s.current.Load(); old != nil && bytes.Equal(old.cert, c.cert) && bytes.Equal(old.key, c.key) && bytes.Equal(old.ca, c.ca) {
+	if old := s.current.Load(); old != nil && old.pair != nil && bytes.Equal(old.cert, c.cert) && bytes.Equal(old.key, c.key) && bytes.Equal(old.ca, c.ca) {
 		return false, nil
 	}
 	if err := s.parse(c); err != nil {
@@ -117,7 +119,7 @@ func (s *Source) parse(c *content) error {
 	}
 	c.pair = &pair
 	if s.files.CA == "" {
-		if c.expires = pair.Leaf.NotAfter; time.Now().After(c.expires) && (!s.spare || s.current.Load() != nil) {
+		if c.expires = pair.Leaf.NotAfter; time.Now().After(c.expires) && (!s.spare || s.current.Load().pair != nil) {
 			return fmt.Errorf("TLS certificate %s expired at %s: renew it", s.files.Cert, c.expires.Format(time.RFC3339))
 		}
 		return nil

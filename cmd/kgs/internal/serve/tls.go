@@ -62,7 +62,9 @@ func (f *tlsFlags) open(node string, acme bool) (t nodeTLS, err error) {
 	}
 	switch {
 	case f.httpCert == "":
-	case acme || f.forCluster():
+	case acme: // the CA replaces it; watch reports a fault
+		t.http, _ = certs.OpenSpare(f.httpCert, f.httpKey)
+	case f.forCluster():
 		t.http, err = certs.OpenSpare(f.httpCert, f.httpKey)
 	default:
 		t.http, err = certs.Open(certs.Files{Cert: f.httpCert, Key: f.httpKey}, node)
@@ -160,7 +162,11 @@ func (w *certWatch) reload(asked bool) {
 	switch {
 	case err != nil:
 		if asked || err.Error() != w.fault {
-			w.log.Error("cannot load the new TLS files, keeping the old certificate", "reason", err)
+			text := "cannot load the new TLS files, keeping the old certificate"
+			if current(w.source) == nil {
+				text = "running without --http-tls-cert: repair its files, or remove its settings"
+			}
+			w.log.Error(text, "reason", err)
 		}
 		w.fault = err.Error()
 		return
@@ -176,7 +182,7 @@ func (w *certWatch) reload(asked bool) {
 // warnIfExpiring warns once a day if the certificate expires soon.
 func (w *certWatch) warnIfExpiring() {
 	left := time.Until(w.source.Expires())
-	if left > expiryWarning || time.Since(w.warned) < expiryEvery {
+	if current(w.source) == nil || left > expiryWarning || time.Since(w.warned) < expiryEvery {
 		return
 	}
 	w.warned = time.Now()

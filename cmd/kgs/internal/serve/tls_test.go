@@ -2,6 +2,7 @@ package serve
 
 import (
 	"crypto/tls"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -96,6 +97,35 @@ func TestEachNameGetsAValidCertificate(t *testing.T) {
 			t.Errorf("the only certificate has expired: %v", err)
 		}
 	})
+}
+
+func TestACMENeedsNoSeparateCertificate(t *testing.T) {
+	for _, name := range []string{"missing", "empty"} {
+		dir := issue(t, time.Hour, "old")
+		f := tlsFlags{httpCert: certs.CertFile(dir, name), httpKey: certs.KeyFile(dir, name)}
+		if name == "empty" {
+			if err := errors.Join(os.WriteFile(f.httpCert, nil, 0o600), os.WriteFile(f.httpKey, nil, 0o600)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		own, err := f.open("n1", true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var log strings.Builder
+		w := certWatch{source: own.http, log: hclog.New(&hclog.LoggerOptions{Output: &log})}
+		w.reload(false)
+		w.warnIfExpiring()
+		if text := log.String(); !strings.Contains(text, "running without") || !strings.Contains(text, f.httpCert) || strings.Contains(text, "expired") {
+			t.Errorf("%s: the log has %q", name, text)
+		}
+		if err := errors.Join(os.Rename(certs.CertFile(dir, "old"), f.httpCert), os.Rename(certs.KeyFile(dir, "old"), f.httpKey)); err != nil {
+			t.Fatal(err)
+		}
+		if w.reload(false); current(own.http) == nil {
+			t.Errorf("%s: the repaired files are not used: %s", name, &log)
+		}
+	}
 }
 
 // TestExposure: other machines may reach addresses that TLS protects.
