@@ -7,7 +7,6 @@ package visits
 
 import (
 	"context"
-	"hash/maphash"
 	"net/http"
 	"net/url"
 	"strings"
@@ -24,8 +23,7 @@ import (
 )
 
 const (
-	shardCount = 16
-	// maxPending bounds the memory of the shards, in bytes. It is enough for 250,000 links with similar visitors.
+	// maxPending bounds the memory of pending visits, in bytes. It is enough for 250,000 pairs of a link and a kind of visitor.
 	maxPending = 24 << 20
 	maxHold    = time.Second // of a redirect, while the journal is full
 	maxHost    = 255         // bytes
@@ -52,9 +50,9 @@ type Counter struct {
 	cfg    Config
 	agents agents
 
-	shards   [shardCount]shard
-	misses   shard         // by domain
-	room     atomic.Int64  // bytes that the shards may still use
+	links    pending
+	misses   pending       // by domain
+	room     atomic.Int64  // bytes that both may still use
 	halfFull chan struct{} // starts a write before its time
 	dropped  atomic.Uint64 // visits without room, since the last warning
 	// held is set while the journal is full, and closed afterwards. Redirects wait for it, so that the node serves no
@@ -64,8 +62,6 @@ type Counter struct {
 	writing sync.Mutex
 	outbox  outbox // guarded by writing
 }
-
-var shardSeed = maphash.MakeSeed()
 
 // NewCounter returns a Counter that writes nothing until Run or Finish is called.
 func NewCounter(log Log, cfg Config) *Counter {
@@ -94,7 +90,7 @@ func (c *Counter) Count(key string, header http.Header, country string, now time
 	if value := header["Referer"]; len(value) > 0 && !who.bot {
 		who.referrer = hostOf(value[0])
 	}
-	c.count(&c.shards[maphash.String(shardSeed, key)%shardCount], key, who, now)
+	c.count(&c.links, key, who, now)
 }
 
 // visitor describes who sends a request, but for the referrer.
@@ -110,8 +106,8 @@ func (c *Counter) visitor(header http.Header, country string) visitor {
 	return visitor{country: fsm.CountryOf(country), browser: agent.browser, system: agent.system}
 }
 
-func (c *Counter) count(s *shard, key string, who visitor, now time.Time) {
-	grown, ok := s.add(key, who, now, c.room.Load() > 0)
+func (c *Counter) count(p *pending, key string, who visitor, now time.Time) {
+	grown, ok := p.add(key, who, now, c.room.Load() > 0)
 	if !ok {
 		c.cfg.Lost.Inc()
 		c.dropped.Add(1)

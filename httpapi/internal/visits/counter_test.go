@@ -198,6 +198,21 @@ func TestWithoutALeaderMemoryIsBounded(t *testing.T) {
 	})
 }
 
+// A kind of visitor needs its memory once, however many links it visits.
+func TestAnOutageKeepsManyKindsOfVisitors(t *testing.T) {
+	const kinds, links = 6000, 18
+	f, now := newFixture(t), time.Now()
+	for kind := range kinds {
+		header := http.Header{"User-Agent": {firefox}, "Referer": {fmt.Sprintf("https://site%d.example/", kind)}}
+		for link := range links {
+			f.Count(fmt.Sprint(link), header, "", now)
+		}
+	}
+	if f.Finish(t.Context()); f.log.visits != kinds*links {
+		t.Errorf("%d of %d visits were counted", f.log.visits, kinds*links)
+	}
+}
+
 func TestAFullJournalHoldsRedirects(t *testing.T) {
 	running(t, func(f *fixture) {
 		wantHeld := func(want time.Duration) {

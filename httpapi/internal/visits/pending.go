@@ -30,8 +30,8 @@ func (v visitor) textSize() int { return len(v.referrer) + len(v.browser) + len(
 // The memory of a group and of one of its elements, in bytes, without their strings.
 const groupMemory, elementMemory = 320, 90
 
-// shard holds the visits since the last write, in the form in which the log takes them.
-type shard struct {
+// pending holds the visits since the last write, in the form in which the log takes them.
+type pending struct {
 	mu       sync.Mutex
 	groups   map[visitor]*pb.VisitGroup
 	elements map[element]int32 // the index in its group
@@ -46,67 +46,50 @@ type element struct {
 
 // add counts a visit, and returns how much memory that took. Unless mayGrow is true, it refuses a visit that needs any.
 // It copies the key and the referrer: they are parts of a request, which would stay in memory.
-func (s *shard) add(key string, who visitor, now time.Time, mayGrow bool) (grown int64, ok bool) {
+func (p *pending) add(key string, who visitor, now time.Time, mayGrow bool) (grown int64, ok bool) {
 	const quarter = int64(fsm.VisitQuarter / time.Millisecond)
 	millis := max(0, now.UnixMilli())
 	who.quarter = uint32(millis / quarter)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	g := s.groups[who]
-	at, found := s.elements[element{g, key}]
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	g := p.groups[who]
+	at, found := p.elements[element{g, key}]
 	if !found {
 		if !mayGrow {
 			return 0, false
 		}
-		if s.groups == nil {
-			s.groups, s.elements = map[visitor]*pb.VisitGroup{}, map[element]int32{}
+		if p.groups == nil {
+			p.groups, p.elements = map[visitor]*pb.VisitGroup{}, map[element]int32{}
 		}
 		if g == nil {
 			who.referrer = strings.Clone(who.referrer)
 			g, grown = who.newGroup(), int64(groupMemory+who.textSize())
-			s.groups[who] = g
+			p.groups[who] = g
 		}
 		at, key = int32(len(g.Keys)), strings.Clone(key)
 		g.Keys, g.Counts, g.Latest = append(g.Keys, key), append(g.Counts, 0), append(g.Latest, 0)
-		s.elements[element{g, key}] = at
+		p.elements[element{g, key}] = at
 		grown += int64(elementMemory + len(key))
-		s.memory += grown
+		p.memory += grown
 	}
 	g.Counts[at]++
 	g.Latest[at] = max(g.Latest[at], uint32(millis%quarter))
-	s.visits++
+	p.visits++
 	return grown, true
 }
 
-// take empties the shard, and returns its groups and the memory that they had.
-func (s *shard) take() (groups map[visitor]*pb.VisitGroup, memory int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	groups, memory = s.groups, s.memory
-	s.groups, s.memory, s.visits = make(map[visitor]*pb.VisitGroup, len(groups)), 0, 0
-	s.elements = make(map[element]int32, len(s.elements)) // the next second is probably like this one
+// take empties p, and returns its groups and the memory that they had.
+func (p *pending) take() (groups map[visitor]*pb.VisitGroup, memory int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	groups, memory = p.groups, p.memory
+	p.groups, p.memory, p.visits = make(map[visitor]*pb.VisitGroup, len(groups)), 0, 0
+	p.elements = make(map[element]int32, len(p.elements)) // the next second is probably like this one
 	return groups, memory
 }
 
-func (s *shard) count() uint64 {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.visits
-}
-
-// takeGroups empties shards, and returns one group for each visitor.
-func (c *Counter) takeGroups(shards ...*shard) (all []*pb.VisitGroup) {
-	merged := map[visitor]*pb.VisitGroup{}
-	for _, s := range shards {
-		groups, memory := s.take()
-		c.room.Add(memory)
-		for who, g := range groups {
-			if to := merged[who]; to != nil {
-				to.Keys, to.Counts, to.Latest = append(to.Keys, g.Keys...), append(to.Counts, g.Counts...), append(to.Latest, g.Latest...)
-			} else {
-				merged[who], all = g, append(all, g)
-			}
-		}
-	}
-	return all
+func (p *pending) count() uint64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.visits
 }

@@ -3,6 +3,8 @@ package visits
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -81,8 +83,8 @@ func (c *Counter) hold(wanted bool) {
 	}
 }
 
-// write writes all visits that were counted before the call. After an error, the outbox is not empty. The shards are
-// only taken when it is, so memory stays bounded and their visits keep merging.
+// write writes all visits that were counted before the call. After an error, the outbox is not empty. Pending visits are
+// only taken when it is, so memory stays bounded and they keep merging.
 func (c *Counter) write(ctx context.Context) error {
 	if err := c.writeOutbox(ctx); err != nil {
 		return err
@@ -93,11 +95,10 @@ func (c *Counter) write(ctx context.Context) error {
 
 // take moves all visits to the outbox.
 func (c *Counter) take() {
-	var shards [shardCount]*shard
-	for i := range shards {
-		shards[i] = &c.shards[i]
-	}
-	c.outbox.add(c.takeGroups(shards[:]...), c.takeGroups(&c.misses))
+	links, ofLinks := c.links.take()
+	misses, ofMisses := c.misses.take()
+	c.room.Add(ofLinks + ofMisses)
+	c.outbox.add(slices.Collect(maps.Values(links)), slices.Collect(maps.Values(misses)))
 }
 
 func (c *Counter) writeOutbox(ctx context.Context) error {
@@ -149,11 +150,7 @@ func (c *Counter) writeLegacy(ctx context.Context, batch *pb.RecordVisits) error
 }
 
 func (c *Counter) unwritten() uint64 {
-	n := visitsOf(c.outbox.batches...) + c.misses.count()
-	for i := range c.shards {
-		n += c.shards[i].count()
-	}
-	return n
+	return visitsOf(c.outbox.batches...) + c.links.count() + c.misses.count()
 }
 
 func (c *Counter) lose(visits uint64, because string, err error) {
