@@ -55,8 +55,8 @@ func (t tallied) Do(ctx context.Context) (load.Done, error) {
 	return done, err
 }
 
-// awaitVisits waits until the log has not grown for more than a second. kgs stores visits once a second, which
-// settle would not notice.
+// awaitVisits waits until the log has not grown for a while. kgs stores visits once a second, and folds them two
+// seconds after the last ones, which settle would not notice.
 func (b *bench) awaitVisits() {
 	var index uint64
 	grown := time.Now()
@@ -65,7 +65,7 @@ func (b *bench) awaitVisits() {
 		if status.Digest.Index != index {
 			index, grown = status.Digest.Index, time.Now()
 		}
-		if err != nil || time.Since(grown) > 1100*time.Millisecond {
+		if err != nil || time.Since(grown) > 3*time.Second {
 			return
 		}
 	}

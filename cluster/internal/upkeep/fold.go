@@ -10,47 +10,47 @@ import (
 )
 
 const (
-	foldTick  = 250 * time.Millisecond // how often the leader looks at an empty journal
-	foldLinks = 512                    // in a relaxed fold; an urgent one has four times as many
+	foldTick  = 250 * time.Millisecond // how often the leader looks at the journal between rounds
+	foldLinks = 1024
 
-	// While visits arrive, a fold is followed by a pause this many times as long. That leaves the time to redirects,
-	// and the visits of a link pile up and are folded together.
-	busyPause = 11
-	// calmAfter is the time without new rows after which the leader uses half of its time.
+	roundPeriod = time.Minute
+	// calmAfter is the time without new rows after which waiting for more saves nothing.
 	calmAfter = 2 * time.Second
-	// The pauses shrink as the journal gets older or larger. At these values there are none.
-	urgentLag   = 5 * time.Minute
+	// urgentBytes is the size of the journal from which the leader folds without pauses.
 	urgentBytes = fsm.MaxVisitJournal / 2
 )
 
-// FoldVisits moves the visits in the journal to their links.
+// FoldVisits moves the visits in the journal to their links. While visits keep arriving, it does so in rounds, so that
+// all visits of a link since the last round share one write.
 func (t *Tasks) FoldVisits(ctx context.Context) {
-	var next uint64
-	var grown time.Time
+	var r round
 	for ctx.Err() == nil {
-		journal, err := t.Machine.VisitJournal()
-		if err != nil || journal.First == journal.Next {
-			await.Sleep(ctx, foldTick)
-			continue
-		}
 		start := time.Now()
-		if journal.Next != next {
-			next, grown = journal.Next, start
-		}
-		links, pause := foldPace(journal.Bytes, fsm.VisitLag(journal, t.Now()), start.Sub(grown) >= calmAfter)
-		if t.Propose(ctx, &pb.Command{Op: &pb.Command_FoldVisits{FoldVisits: &pb.FoldVisits{Links: links}}}) != nil {
+		journal, err := t.Machine.VisitJournal()
+		if err != nil || !r.isDue(journal, start) ||
+			t.Propose(ctx, &pb.Command{Op: &pb.Command_FoldVisits{FoldVisits: &pb.FoldVisits{Links: foldLinks}}}) != nil {
 			await.Sleep(ctx, foldTick)
-			continue
+		} else if journal.Bytes < urgentBytes {
+			await.Sleep(ctx, min(time.Since(start), time.Second)) // leave half of the time to other writes
 		}
-		await.Sleep(ctx, min(time.Duration(pause*float64(time.Since(start))), time.Second))
 	}
 }
 
-// foldPace returns the size of the next fold, and the pause after it as a multiple of its duration.
-func foldPace(bytes uint64, lag time.Duration, calm bool) (links uint32, pause float64) {
-	urgency := min(1, max(float64(bytes)/urgentBytes, float64(lag)/float64(urgentLag)))
-	if pause = busyPause * (1 - urgency); calm {
-		pause = min(pause, 1)
+// round folds the rows that the journal had at its start. The zero value starts at once, so changes of the leader
+// cannot put it off.
+type round struct {
+	end, next      uint64 // VisitJournal.Next at the start, and when it last changed
+	started, grown time.Time
+}
+
+// isDue reports whether to fold now. It starts the next round if it is time.
+func (r *round) isDue(journal *pb.VisitJournal, now time.Time) bool {
+	if journal.Next != r.next {
+		r.next, r.grown = journal.Next, now
 	}
-	return uint32(foldLinks * (1 + 3*urgency)), pause
+	restored := r.end > r.next
+	if restored || now.Sub(r.started) >= roundPeriod || now.Sub(r.grown) >= calmAfter || journal.Bytes >= urgentBytes {
+		r.end, r.started = r.next, now
+	}
+	return journal.First < r.end
 }
