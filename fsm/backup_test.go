@@ -131,6 +131,7 @@ func TestContradictoryBackup(t *testing.T) {
 		"visits of no kind":                 {store.LinkVisits, []byte("x"), []byte{0xff}},
 		"visits of days without counts":     {store.LinkVisits, []byte("x"), must(proto.Marshal(&pb.Visits{Days: []uint32{1}}))},
 		"visits of days in disorder":        {store.LinkVisits, []byte("x"), must(proto.Marshal(&pb.Visits{Days: []uint32{2, 1}, Counts: []uint64{1, 1}}))},
+		"a past of days without counts":     {store.VisitArchive, []byte("x\xfe"), must(proto.Marshal(&pb.Visits{Days: []uint32{1}}))},
 		"a timeline that is cut off":        {store.VisitArchive, []byte("x\xff\x00\x00\x00\x00"), []byte{1, 9}},
 		"a journal without its visits":      {store.VisitJournal, []byte{0}, must(proto.Marshal(&pb.VisitJournal{Next: 1, Visits: 1}))},
 		"a key space of no kind":            {store.Keyspaces, schema.SpaceKey(1), []byte{0xff}},

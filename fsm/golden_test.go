@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"strings"
@@ -114,6 +115,9 @@ var golden = map[string]struct {
 	"testdata/v11.drawn.entries": {writeDrawn, func(t *testing.T, d *driver) {
 		equal(t, d.m.Version(), uint32(11))
 		equal(t, d.m.Applied(), uint64(529))
+	}},
+	"testdata/v11.visits.entries": {writeVisits, func(t *testing.T, d *driver) {
+		equal(t, d.m.Version(), uint32(11))
 	}},
 }
 
@@ -235,6 +239,22 @@ func writeDrawn(g *goldenLog) {
 		g.file = append(binary.BigEndian.AppendUint32(g.file, uint32(e.Term-before)<<24|uint32(len(e.Data))), e.Data...)
 		before = e.Term
 	}
+}
+
+// writeVisits writes a log of version 11 with more days and referrers than fit in a row.
+func writeVisits(g *goldenLog) {
+	g.apply(cmd(testInit()))
+	g.apply(alias("a"), alias("b"), alias("c"), alias("d"), alias("e"), alias("f"), retagged("a", "x"), retagged("b", "x"))
+	g.apply(raise(11))
+	g.apply(directly(1, pastDays(g.now, 40, "a", "b")...), buildSums())
+	for round := range 2 {
+		var groups []*pb.VisitGroup
+		for i := range 200 {
+			groups = append(groups, referred(g.now, uint64(1+i*i%97), fmt.Sprint(i+7*round), "a", string(rune('b'+i%5))))
+		}
+		g.apply(record(uint64(2+round), groups...), fold(100))
+	}
+	g.apply(retagged("a", "y"), deleteLink("b"))
 }
 
 // writeFirst writes every kind of command that changed rows in the first release.

@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -99,7 +100,7 @@ func TestUpgradeReplacesIndexes(t *testing.T) {
 	}
 }
 
-// All indexes share one pass over the links.
+// All lists share one pass over the links. They do not wait for the sums, and neither does a list that a read starts.
 func TestRestoreAndRecoveryRebuildLists(t *testing.T) {
 	restored := newDriver(t)
 	restored.createListed(0, 100)
@@ -111,7 +112,12 @@ func TestRestoreAndRecoveryRebuildLists(t *testing.T) {
 
 	for _, d := range []*driver{restored, recovered} {
 		equal(t, d.buildNext(), true)
-		equal(t, d.buildNext(), false)
+		equal(t, slices.Equal(must(d.m.IncompleteIndexes()), []uint32{uint32(visitSums)}), true)
+		d.createListed(100, 4100)
+		d.ok(buildIndex(0x0c)) // by people
+		equal(t, slices.Equal(must(d.m.IncompleteIndexes()), []uint32{0x0c, uint32(visitSums)}), true)
+		for d.buildNext() {
+		}
 		check(t, d.pageReads())
 		must(refmodel.Load(d.m.db))
 	}

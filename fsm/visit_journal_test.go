@@ -43,6 +43,12 @@ func (w *world) journalCommand() *pb.Command {
 	if w.model.State.Version >= 11 && w.chance(5, "many days") {
 		op.Links = append(op.Links, pastDays(w.now, 30, w.key())...)
 	}
+	if w.model.State.Version >= 12 && w.chance(12, "many referrers") {
+		key, first := w.key(), w.draw(50, "first referrer")
+		for i := range 135 {
+			op.Links = append(op.Links, referred(w.now, uint64(1+i%3), fmt.Sprint(first+i), key))
+		}
+	}
 	if w.chance(3, "missed") {
 		op.Missed = append(op.Missed, groupAt(w.now, 2, "", w.domain()))
 	}

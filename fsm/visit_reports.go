@@ -44,15 +44,15 @@ func (m *Machine) ReportVisits(q VisitQuery) (VisitReport, error) {
 }
 
 // VisitedQuery selects up to Limit links of a Domain and a Tag, with their visits in a Range of one period: the Top
-// ones, or all by key After the previous page.
+// ones, or all by key After the previous page. Closing the channel Stop ends the search for the top ones.
 type VisitedQuery = lists.VisitsQuery
 
 // VisitedLinks is a page of Links with their visits InRange and of AllTime. Next is "" on the last page. If the search
-// for top links has reached its limit, Unranked is the most visits that a link can have which it has not seen.
+// for top links was stopped, Unranked is the most visits that a link can have which it has not seen.
 type VisitedLinks = lists.VisitsPage
 
-// VisitedLinks returns links with their visits, without those in the journal. Its work is bounded, and it needs
-// indexes, like List.
+// VisitedLinks returns links with their visits, without those in the journal. It needs indexes, like List. The search
+// for the top links may read a row of each visited link.
 func (m *Machine) VisitedLinks(q VisitedQuery) (VisitedLinks, error) {
 	return lists.ReadVisits(m.db, q)
 }

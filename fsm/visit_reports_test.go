@@ -84,7 +84,7 @@ func TestReportsFollowTheirLinks(t *testing.T) {
 	for step := range uint64(60) {
 		d.now += random.Int64N(2 * oneDay)
 		var groups []*pb.VisitGroup
-		for range []int{5, 5, 5, 5, 5, 500}[step%6] {
+		for range []int{5, 5, 5, 5, 5, 1200}[step%6] {
 			late := []int64{0, 0, 0, random.Int64N(20 * oneDay)}[random.IntN(4)]
 			referrer := []string{"", "often.example", fmt.Sprint(random.IntN(1000)), fmt.Sprint(random.IntN(1000))}[random.IntN(4)]
 			key := keys[random.IntN(len(keys))]
@@ -113,6 +113,8 @@ func TestReportsFollowTheirLinks(t *testing.T) {
 				d.ok(cmd(&pb.BuildIndex{Index: must(d.m.IncompleteIndexes())[0]}))
 			}
 		}
+		d.checkSums(keys, tags...)
+		d.checkTop(keys, VisitRange{Now: span.Now, Edges: []int64{span.Edges[0], span.Edges[10]}})
 		compare(VisitQuery{VisitRange: span, Link: keys[0]})
 		compare(VisitQuery{VisitRange: span, Tag: tags[step%3]})
 	}
@@ -122,11 +124,27 @@ func TestReportsFollowTheirLinks(t *testing.T) {
 	equal(t, d.count(store.VisitArchive)+d.count(store.VisitSums), 0)
 }
 
+// checkTop compares the top links with the reports of all links.
+func (d *driver) checkTop(keys []string, span VisitRange) {
+	d.t.Helper()
+	var got, want []uint64
+	for _, key := range keys {
+		if visits := must(d.m.ReportVisits(VisitQuery{VisitRange: span, Link: key})).Periods[0].Visits; visits > 0 {
+			want = append(want, visits)
+		}
+	}
+	for _, l := range slices.Backward(must(d.m.VisitedLinks(VisitedQuery{Range: span, Top: true, Limit: 3})).Links) {
+		got = append(got, l.InRange.Visits)
+	}
+	slices.Sort(want)
+	equal(d.t, fmt.Sprint(got), fmt.Sprint(want[max(0, len(want)-3):]))
+}
+
 // A sum has more room than a link. It must not keep names that the link can no longer take along.
 func TestDisplacedNamesLeaveWithTheirLink(t *testing.T) {
 	d := newDriver(t)
 	groups := []*pb.VisitGroup{referred(d.now, 1, "", "b")}
-	for i := range 40 {
+	for i := range 150 {
 		groups = append(groups, referred(d.now, 1, fmt.Sprint(i), "a"))
 	}
 	d.apply(alias("a"), alias("b"), directly(1, groups...))
@@ -198,13 +216,17 @@ func TestTimelinesAreBounded(t *testing.T) {
 	equal(t, d.count(store.VisitArchive), 0)
 	quiet := d.m.Work(deleteLink("a"))
 	d.ok(directly(2, pastDays(d.now, 600, "a")...))
-	equal(t, [2]int{d.count(store.VisitArchive), d.count(store.VisitSums)}, [2]int{30, 31})
+	equal(t, d.count(store.VisitArchive), 30+1) // and the past
 	archive := d.allRows()[store.VisitArchive]
 	d.ok(directly(3, groupAt(d.now, 1, "a")))
 	equal(t, fmt.Sprint(d.allRows()[store.VisitArchive]), fmt.Sprint(archive))
 	equal(t, d.m.Work(deleteLink("a")) > quiet, true)
 	span := d.periods(d.now/oneDay*oneDay-(VisitDays-1)*oneDay, VisitDays*oneDay, 1)
 	equal(t, must(d.m.ReportVisits(VisitQuery{VisitRange: span})).Details.People, uint64(VisitDays+10))
+	for number := uint64(4); d.count(store.VisitSums) != 31 || d.hasBacklog(); number++ {
+		equal(t, number < 300, true)
+		d.ok(directly(number, groupAt(d.now, 1, "a")))
+	}
 }
 
 // Visits must not go to the large rows of the archive until the day that a wrong clock has shown.
@@ -257,22 +279,38 @@ func TestVisitedLinks(t *testing.T) {
 	}
 }
 
-func TestTopLinksStateTheirLimit(t *testing.T) {
+func TestTopLinksAmongManyOlderOnes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it needs 10,000 links")
 	}
-	d := newDriver(t)
-	create := []*pb.Command{alias("new"), directly(1, groupAt(d.now, 2, "new"))}
+	d, abroad := newDriver(t), LinkID(oneDomain, "abroad")
+	create := []*pb.Command{addDomain(oneDomain), inDomain(oneDomain, alias("abroad")), alias("new"), alias("steady"), alias("crawled"), retagged("new", "x")}
 	for i := range 10_001 {
-		create = append(create, cmd(&pb.CreateLink{Alias: fmt.Sprint("old-", i), Link: &pb.Link{Url: "u"}, History: &pb.LinkHistory{TotalVisits: 3}}))
+		create = append(create, cmd(&pb.CreateLink{Alias: fmt.Sprint("old-", i), Link: &pb.Link{Url: "u", Tags: []string{"x"}}, History: &pb.LinkHistory{TotalVisits: 100}}))
 	}
-	d.apply(create...)
-	q := VisitedQuery{Range: d.periods(d.now/oneDay*oneDay, oneDay, 1), Top: true, Limit: 1}
-	top := must(d.m.VisitedLinks(q))
-	equal(t, fmt.Sprint(len(top.Links), top.Unranked), "0 3")
-	d.ok(directly(2, groupAt(d.now, 2, "new")))
-	top = must(d.m.VisitedLinks(q))
-	equal(t, fmt.Sprint(len(top.Links), top.Unranked), "1 0")
+	bots := groupAt(d.now, 50, "crawled")
+	bots.Bot = true
+	d.apply(append(create, cmd(&pb.RecordVisits{Source: 7, Number: 1, Direct: true, Missed: []*pb.VisitGroup{groupAt(d.now, 99, "")},
+		Links: append(pastDays(d.now, 60, "steady"), bots, groupAt(d.now, 5, "new"), groupAt(d.now, 7, abroad), groupAt(d.now, 3, "old-7"))}))...)
+	d.ok(buildIndex(perDomain | 0x0b))
+	stopped := make(chan struct{})
+	close(stopped)
+	for want, q := range map[string]VisitedQuery{
+		"[steady 9 abroad 7 new 5 old-7 3] 0": {Limit: 9},
+		"[steady 9 new 5] 0":                  {Limit: 2, Domain: DefaultDomain},
+		"[new 5 old-7 3] 0":                   {Limit: 9, Tag: "x"},
+		"[old-7 3] 103":                       {Limit: 9, Stop: stopped},
+	} {
+		q.Range = d.periods(d.now/oneDay*oneDay-9*oneDay, 10*oneDay, 1)
+		q.Top, q.WithoutBots = true, true
+		top := must(d.m.VisitedLinks(q))
+		var got []any
+		for _, l := range top.Links {
+			_, key := SplitID(l.Key)
+			got = append(got, key, l.InRange.Visits)
+		}
+		equal(t, fmt.Sprint(got, top.Unranked), want)
+	}
 }
 
 // Folds of 512 links, of which each has one of 20 tags. A busy link has had visits in each hour of 400 days.
@@ -281,7 +319,7 @@ func BenchmarkFoldVisits(b *testing.B) {
 		name         string
 		links, hours int
 	}{{"quiet", 20_000, 1}, {"busy", 64, VisitDays * 24}} {
-		for _, version := range []uint32{10, 11} {
+		for _, version := range []uint32{11, Version} {
 			b.Run(fmt.Sprint(kind.name, "/version ", version), func(b *testing.B) {
 				d, keys := driverOf(b, version), make([]string, kind.links)
 				d.options.CacheBytes, d.options.MemTableBytes = 0, 0

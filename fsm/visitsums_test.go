@@ -151,6 +151,9 @@ func testSumsFollowTheirLinks(t *testing.T, version uint32, rowsLeft int) {
 	for range ringRows {
 		d.ok(visitsOfLinks(visitsAt(d.now, 1, ""), "link"))
 	}
+	for i := 0; i < 256 && d.hasBacklog(); i++ {
+		d.ok(visitsOfLinks(visitsAt(d.now, 1, ""), "link"))
+	}
 	equal(t, d.count(store.VisitSums), rowsLeft) // nothing is left of the tags
 }
 

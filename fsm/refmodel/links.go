@@ -366,7 +366,7 @@ func (m *Model) deleteLink(key string) *pb.Result {
 	}
 	m.Links[key] = &pb.Link{CreatedAt: old.CreatedAt, DeletedAt: max(m.State.Clock, 1), Alias: old.Alias}
 	m.countLink(key, -1)
-	delete(m.Visits, key)
+	m.dropVisits(key)
 	return &pb.Result{Key: key}
 }
 
@@ -378,42 +378,18 @@ func (m *Model) addVisits(op *pb.AddVisits) *pb.Result {
 		if link := m.Links[key]; link == nil || link.DeletedAt != 0 || add.Visits == nil {
 			continue
 		}
-		row := m.Visits[key]
-		if row == nil {
-			row = &pb.Visits{}
-		} else {
-			row = proto.CloneOf(row)
-		}
-		m.Visits[key] = row
-		row.Visits += add.Visits.Visits
-		row.Bots += add.Visits.Bots
-		row.Last = max(row.Last, add.Visits.Last)
-		m.addDetails(row, add.Visits)
-		days := map[uint32]uint64{}
-		for i, day := range row.Days {
-			days[day] += row.Counts[i]
-		}
-		for i, day := range add.Visits.Days {
-			if i < len(add.Visits.Counts) {
-				days[day] += add.Visits.Counts[i]
-			}
-		}
-		row.Days, row.Counts = nil, nil
-		for _, day := range slices.Sorted(maps.Keys(days)) {
-			row.Days, row.Counts = append(row.Days, day), append(row.Counts, days[day])
-		}
-		for _, names := range []struct {
-			to  *map[string]uint64
-			add map[string]uint64
-		}{{&row.Referrers, add.Visits.Referrers}, {&row.Browsers, add.Visits.Browsers}, {&row.Systems, add.Visits.Systems}} {
-			*names.to = m.addNames(*names.to, names.add)
+		had := m.Visits[key].GetDays()
+		row := m.addToRow(key, add.Visits)
+		late := len(had) > 0 && row.Days[0] < had[0]
+		if m.since(12) && len(row.Days) > 2 && (late || len(row.Days)+len(row.Hours)+len(row.Countries)+len(row.Referrers) > 32) {
+			m.addToRow(key+pastMark, splitOffPast(row))
 		}
 	}
 	return code(pb.Code_OK)
 }
 
-// addNames returns the sum of the counts for at most 64 names. "" counts the rest. Since version 3, that is
-// what each name has in common with the 65th in order of their counts; before, all names that came later.
+// addNames returns the trimmed sum of the counts. "" counts the rest. Before version 3, that is all names that came
+// after the first 64.
 func (m *Model) addNames(has, add map[string]uint64) map[string]uint64 {
 	if len(add) == 0 {
 		return has
@@ -428,16 +404,9 @@ func (m *Model) addNames(has, add map[string]uint64) map[string]uint64 {
 		}
 	}
 	names := slices.DeleteFunc(slices.Collect(maps.Keys(sum)), func(name string) bool { return name == "" })
-	if m.State.Version < 3 || len(names) <= 64 {
-		return sum
-	}
-	slices.SortFunc(names, func(a, b string) int { return cmp.Compare(sum[b], sum[a]) })
-	common := sum[names[64]]
-	for _, name := range names {
-		lost := min(sum[name], common)
-		sum[""] += lost
-		if sum[name] -= lost; sum[name] == 0 {
-			delete(sum, name)
+	if m.since(3) {
+		if lost, trimmed := m.trim(sum, names, 64); trimmed {
+			sum[""] += lost
 		}
 	}
 	return sum

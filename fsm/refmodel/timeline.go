@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
@@ -38,10 +39,32 @@ func addCells(to *pb.Visits, add map[string]uint64) {
 	to.Timeline, _ = json.Marshal(sum)
 }
 
-// limitNames keeps at most 32 referrers, browsers and systems on each day. All counts of a kind with more lose that of
-// the most frequent name without room.
-func limitNames(row *pb.Visits) {
-	const room = 32
+// trim keeps at most 128 of the names, and returns the visits that they lose. If there are more, all but the first 64
+// lose the count of the most frequent name without room. Before version 12, the room is smaller and all names lose.
+func (m *Model) trim(counts map[string]uint64, names []string, olderRoom int) (lost uint64, trimmed bool) {
+	room, leading := olderRoom, 0
+	if m.since(12) {
+		room, leading = 128, 64
+	}
+	if len(names) <= room {
+		return 0, false
+	}
+	slices.SortFunc(names, func(a, b string) int { return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b)) })
+	less := counts[names[room]]
+	for i, name := range names {
+		if i >= leading {
+			lost += min(less, counts[name])
+			counts[name] -= min(less, counts[name])
+		}
+		if counts[name] == 0 {
+			delete(counts, name)
+		}
+	}
+	return lost, true
+}
+
+// limitNames trims the referrers, browsers and systems of each day.
+func (m *Model) limitNames(row *pb.Visits) {
 	cells, byKind := cellsOf(row), map[string][]string{}
 	for cell := range cells {
 		if parts := strings.SplitN(cell, " ", 3); parts[2] != "" && parts[1] != "192" { // countries have no limit
@@ -49,17 +72,9 @@ func limitNames(row *pb.Visits) {
 		}
 	}
 	for _, names := range byKind {
-		if len(names) <= room {
-			continue
+		if _, trimmed := m.trim(cells, names, 32); trimmed {
+			row.Timeline, _ = json.Marshal(cells)
 		}
-		slices.SortFunc(names, func(a, b string) int { return cmp.Compare(cells[b], cells[a]) })
-		less := cells[names[room]]
-		for _, name := range names {
-			if cells[name] -= min(less, cells[name]); cells[name] == 0 {
-				delete(cells, name)
-			}
-		}
-		row.Timeline, _ = json.Marshal(cells)
 	}
 }
 
@@ -104,7 +119,7 @@ func decodeCells(days []byte) map[string]uint64 {
 	return all
 }
 
-// timelines joins the heads in the rows of visits with their archives.
+// timelines joins the heads in the rows of visits with their archives, and loads the pasts of links.
 func (l *loader) timelines() error {
 	for _, row := range l.Visits {
 		_, n := binary.Uvarint(row.Timeline)
@@ -113,6 +128,13 @@ func (l *loader) timelines() error {
 		addCells(row, head)
 	}
 	return each(l.rows, store.VisitArchive, nil, func(key, value []byte) error {
+		if link, isPast := strings.CutSuffix(string(key), pastMark); isPast {
+			if l.Visits[link] == nil {
+				return fmt.Errorf("the link has no visits")
+			}
+			l.Visits[string(key)] = &pb.Visits{}
+			return proto.Unmarshal(value, l.Visits[string(key)])
+		}
 		row := l.Visits[string(key[:len(key)-5])]
 		if row == nil {
 			return fmt.Errorf("the link has no visits")

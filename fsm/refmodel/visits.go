@@ -14,6 +14,7 @@ import (
 const (
 	visitSums     = 0xa0 // an index
 	defaultMisses = "\x00default"
+	pastMark      = "\xfe" // follows the key of a link in Model.Visits for the row with its earlier days
 )
 
 // isMisses reports whether a key of Model.Visits stands for the unknown keys of a domain.
@@ -39,7 +40,45 @@ func (m *Model) addDetails(row, add *pb.Visits) {
 		row.Countries, row.CountryCounts = addCounts(row.Countries, row.CountryCounts, add.Countries, add.CountryCounts, 1)
 	}
 	addCells(row, cellsOf(add))
-	limitNames(row)
+	m.limitNames(row)
+}
+
+// addToRow replaces a row of visits with a sum, and returns that.
+func (m *Model) addToRow(key string, add *pb.Visits) *pb.Visits {
+	row := proto.CloneOf(cmp.Or(m.Visits[key], &pb.Visits{}))
+	m.Visits[key] = row
+	row.Visits, row.Bots, row.Last = row.Visits+add.Visits, row.Bots+add.Bots, max(row.Last, add.Last)
+	m.addDetails(row, add)
+	days, counts := map[uint32]uint64{}, slices.Concat(row.Counts, add.Counts)
+	for i, day := range slices.Concat(row.Days, add.Days) {
+		if i < len(counts) {
+			days[day] += counts[i]
+		}
+	}
+	row.Days, row.Counts = nil, nil
+	for _, day := range slices.Sorted(maps.Keys(days)) {
+		row.Days, row.Counts = append(row.Days, day), append(row.Counts, days[day])
+	}
+	row.Referrers, row.Browsers, row.Systems = m.addNames(row.Referrers, add.Referrers), m.addNames(row.Browsers, add.Browsers), m.addNames(row.Systems, add.Systems)
+	return row
+}
+
+// splitOffPast leaves a row with its totals, its timeline, and its last two days with their hours. It returns the rest.
+func splitOffPast(row *pb.Visits) *pb.Visits {
+	day := len(row.Days) - 2
+	hour, _ := slices.BinarySearch(row.Hours, row.Days[day]*24)
+	past := &pb.Visits{
+		Days: row.Days[:day], Counts: row.Counts[:day], Hours: row.Hours[:hour], HourCounts: row.HourCounts[:hour],
+		Countries: row.Countries, CountryCounts: row.CountryCounts, Referrers: row.Referrers, Browsers: row.Browsers, Systems: row.Systems,
+	}
+	row.Days, row.Counts, row.Hours, row.HourCounts = row.Days[day:], row.Counts[day:], row.Hours[hour:], row.HourCounts[hour:]
+	row.Countries, row.CountryCounts, row.Referrers, row.Browsers, row.Systems = nil, nil, nil, nil, nil
+	return past
+}
+
+func (m *Model) dropVisits(key string) {
+	delete(m.Visits, key)
+	delete(m.Visits, key+pastMark)
 }
 
 // addMisses counts for the default domain whatever belongs to no added one.
@@ -86,6 +125,6 @@ func (m *Model) deleteVisits(op *pb.DeleteVisits) *pb.Result {
 		return code(pb.Code_NOT_OWNER)
 	}
 	visits := m.Visits[key].GetVisits() + m.dropUnfolded(key)
-	delete(m.Visits, key)
+	m.dropVisits(key)
 	return &pb.Result{Key: key, Count: visits}
 }

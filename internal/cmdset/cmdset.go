@@ -118,6 +118,10 @@ const (
 	WholeRows  = 12 // nodes choose between the two idempotency keys of an imported row
 	LastChange = 12 // the state records the last entry with a change for a client
 	Copies     = 12 // a recovery can give the cluster a new id
+
+	LeadingNames = 12 // more referrers fit, and the leading ones lose no visits to the others
+	ClosedDays   = 12 // visits do not rewrite the earlier days of their link
+	SumBacklogs  = 12 // changes of sums wait in backlogs, and lists are built before sums
 )
 
 // Of returns the version that a cluster uses.

@@ -14,7 +14,7 @@ import (
 const BuildStep = 4000
 
 // Incomplete returns the indexes that need more BuildIndex commands, the most urgent first. A cluster of this version
-// builds the kept ones, then those that reads have started, and then deletes the replaced ones.
+// builds the kept ones, then those that reads have started, then the sums, and then deletes the replaced ones.
 func Incomplete(db *store.DB, version uint32) (indexes []uint32, err error) {
 	started, err := readStarted(db)
 	keeps := version >= cmdset.KeptIndexes
@@ -30,6 +30,9 @@ func Incomplete(db *store.DB, version uint32) (indexes []uint32, err error) {
 		} else if !x.build.Complete && !slices.Contains(indexes, uint32(x.index)) {
 			indexes = append(indexes, uint32(x.index))
 		}
+	}
+	if at := slices.Index(indexes, uint32(visitSums)); at >= 0 {
+		indexes = append(slices.Delete(indexes, at, at+1), uint32(visitSums))
 	}
 	return append(indexes, replaced...), err
 }
@@ -65,7 +68,8 @@ func (ix *Indexes) start(id index) startedIndex {
 }
 
 // Build starts an index if necessary, and adds the next links to it. From version 9 on, it adds them to all indexes
-// that have come equally far, so that an upgrade or a restore reads the links once.
+// that have come equally far, so that an upgrade or a restore reads the links once. From version 12 on, the sums
+// are built apart: they read all visits, and lists must not wait for that.
 func (ix *Indexes) Build(op *pb.BuildIndex) *pb.Result {
 	id := index(op.Index)
 	if !id.exists() || !ix.tx.Uses(id.since()) {
@@ -84,7 +88,8 @@ func (ix *Indexes) Build(op *pb.BuildIndex) *pb.Result {
 		return &pb.Result{}
 	}
 	ix.advance(slices.DeleteFunc(slices.Clone(ix.started), func(other startedIndex) bool {
-		return other != x && (!keeps || other.isReplaced() || other.build.Complete || other.build.From != x.build.From)
+		apart := ix.tx.Uses(cmdset.SumBacklogs) && (id == visitSums || other.index == visitSums)
+		return other != x && (!keeps || apart || other.isReplaced() || other.build.Complete || other.build.From != x.build.From)
 	}))
 	return &pb.Result{}
 }

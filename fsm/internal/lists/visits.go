@@ -2,21 +2,14 @@ package lists
 
 import (
 	"cmp"
-	"encoding/binary"
-	"math"
-	"slices"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/tally"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
 
-const (
-	// maxRanked limits the links among which the top links of a range are searched.
-	maxRanked = 10_000
-	// maxTimelines limits the bytes of timelines that one query reads.
-	maxTimelines = 64 << 20
-)
+// maxTimelines limits the bytes of timelines that one page reads.
+const maxTimelines = 64 << 20
 
 // ReportSum is like SumVisits for a range.
 func ReportSum(db *store.DB, domain, tag string, span tally.Range) (tally.Report, error) {
@@ -41,6 +34,8 @@ type VisitsQuery struct {
 	// After on.
 	Top   bool
 	After string
+	// Stop ends a long search for the top links when it is closed. It may be nil.
+	Stop <-chan struct{}
 }
 
 // VisitedLink is a link with its visits.
@@ -53,12 +48,13 @@ type VisitedLink struct {
 type VisitsPage struct {
 	Links []VisitedLink
 	Next  string // as in Page; "" for Top
-	// Unranked is 0 if the top links are certain. Otherwise the search has reached its limit, and this is the most
+	// Unranked is 0 if the top links are certain. Otherwise the search was stopped, and this is the most
 	// visits that one of the remaining links can have.
 	Unranked uint64
 }
 
-// ReadVisits returns links with their visits, without those in the journal. Its work is bounded like that of Read.
+// ReadVisits returns links with their visits, without those in the journal. The work for a page is bounded like that
+// of Read. The search for the top links may read a row of each visited link.
 func ReadVisits(db *store.DB, q VisitsQuery) (VisitsPage, error) {
 	r, err := newReader(db)
 	if err != nil {
@@ -93,43 +89,5 @@ func (l *listing) countByKey(s source, q VisitsQuery, counter *tally.LinkCounter
 		}
 		return failed == nil
 	})
-	return page, cmp.Or(err, failed)
-}
-
-// rank needs no index for each range. It goes through the links by their visits of all time, which no range exceeds,
-// and stops once those are too few for a place (Fagin's threshold algorithm).
-func (l *listing) rank(s source, q VisitsQuery, counter *tally.LinkCounter) (page VisitsPage, err error) {
-	score := func(c tally.LinkCount) uint64 {
-		if q.WithoutBots {
-			return c.InRange.People()
-		}
-		return c.InRange.Visits
-	}
-	var failed error
-	rest, toBeat := uint64(math.MaxInt64), uint64(0) // the most visits that a further link can have; those of the last place
-	next, err := l.search(s, "", maxRanked, func(key []byte, link *pb.Link) bool {
-		found := VisitedLink{KeyedLink: KeyedLink{string(key), link}}
-		if link == nil {
-			return true
-		}
-		found.LinkCount, failed = counter.Count(found.Key)
-		if rest = found.AllTime.Visits; score(found.LinkCount) > toBeat {
-			at, _ := slices.BinarySearchFunc(page.Links, score(found.LinkCount)-1, func(l VisitedLink, less uint64) int {
-				return cmp.Compare(less, score(l.LinkCount))
-			})
-			page.Links = slices.Insert(page.Links, at, found)
-			if len(page.Links) >= q.Limit {
-				page.Links = page.Links[:q.Limit]
-				toBeat = score(page.Links[q.Limit-1].LinkCount)
-			}
-		}
-		return failed == nil && rest > toBeat && counter.Bytes() <= maxTimelines
-	})
-	if next != "" { // the search may have passed links of other domains
-		rest = min(rest, ^binary.BigEndian.Uint64([]byte(next)))
-	}
-	if (next != "" || counter.Bytes() > maxTimelines) && rest > toBeat {
-		page.Unranked = rest
-	}
 	return page, cmp.Or(err, failed)
 }

@@ -21,10 +21,13 @@
 //	link_visits         key                                              pb.Visits
 //	link_visits         0, domain                                        pb.Visits to unknown keys
 //	visit_archive       key of link_visits, 0xff, first day (4)          16 days of a timeline
+//	visit_archive       key, 0xfe                                        pb.Visits: the past of a link
 //	visit_sums          0                                                oldest slot of the ring (1), before version 9
 //	visit_sums          1, slot (1)                                      changes of sums, before version 9
 //	visit_sums          2, length, tag, domain                           a tally, and the head of a timeline
 //	visit_sums          3, length, tag, domain, 0xff, first day (4)      16 days of a timeline
+//	visit_sums          4, length, tag, domain                           the size of a backlog
+//	visit_sums          5, length, tag, domain, 0xff, number (8)         a change in it: a tally and a timeline
 //	visit_journal       0                                                pb.VisitJournal
 //	visit_journal       1, domain                                        a tally, and a timeline
 //	visit_journal       2, shard (1), number (8)                         pb.JournalRow

@@ -247,7 +247,7 @@ func (j *Journal) finish(changes byDomain, sign uint64) {
 		quarters, err := addRow(sum, row)
 		if j.tx.Fail(err); j.tx.Uses(cmdset.VisitRanges) {
 			// Visits that were appended before the upgrade have no quarters to subtract.
-			quarters, _ = timeline.Timeline(quarters).Plus(changes[domain].timeline(sign)).Limited(0)
+			quarters, _ = timeline.Timeline(quarters).Plus(changes[domain].timeline(sign)).Limited(timeline.Room{})
 		}
 		if addTally(sum, &changes[domain].tally, sign); sum.Visits == 0 {
 			j.tx.Batch.Delete(store.VisitJournal, domainKey(domain))

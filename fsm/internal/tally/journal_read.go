@@ -27,11 +27,12 @@ func OfLink(db *store.DB, link string) (*pb.Visits, error) {
 	return visits, err
 }
 
-// readLink returns the row of a link plus its visits in the journal. Their timeline is separate from that of the row.
+// readLink returns the row of a link plus its past and its visits in the journal. The timeline of those is separate.
 func readLink(r *store.Reader, link string) (*pb.Visits, timeline.Timeline, error) {
-	visits := &pb.Visits{}
+	visits, past := &pb.Visits{}, &pb.Visits{}
 	head, err := JournalHead(r)
-	if err = cmp.Or(err, schema.GetRow(r, store.LinkVisits, []byte(link), visits)); err != nil || head.Visits == 0 {
+	err = cmp.Or(err, schema.GetRow(r, store.LinkVisits, []byte(link), visits), schema.GetRow(r, store.VisitArchive, pastKey(link), past))
+	if addPast(visits, past); err != nil || head.Visits == 0 {
 		return visits, nil, err
 	}
 	unfolded := byLink{link: {}}

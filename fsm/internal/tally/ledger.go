@@ -23,8 +23,8 @@ import (
 
 // The archives of timelines. A sum has room for more names than a link, because it has those of many.
 var (
-	ofLinks = timeline.Archive{Table: store.VisitArchive, Names: 32}
-	ofSums  = timeline.Archive{Table: store.VisitSums, Names: 128}
+	ofLinks = timeline.Archive{Table: store.VisitArchive, Room: roomForNames, OlderRoom: timeline.Room{Names: 32}}
+	ofSums  = timeline.Archive{Table: store.VisitSums, Room: timeline.Room{Names: 256, Leading: 128}, OlderRoom: timeline.Room{Names: 128}}
 )
 
 // Ledger writes the tables link_visits, visit_archive and visit_sums. It belongs to the applying goroutine.
@@ -34,7 +34,7 @@ type Ledger struct {
 	timelines map[string]*timeline.Sum // the same for their timelines
 	work      int                      // see Work
 	ring      ring
-	row       visitRow // scratch
+	row, past visitRow // scratch
 	scratch   *pb.Visits
 }
 
@@ -58,7 +58,7 @@ func (l *Ledger) addToOlderRow(value []byte, add *pb.Visits) (_ []byte, before C
 		return value, before
 	}
 	if before = (Count{row.Visits, row.Bots}); l.tx.Uses(cmdset.FrequentNames) {
-		mergeVisits(row, add, addNames)
+		mergeVisits(row, add, addOlderNames)
 	} else {
 		mergeVisits(row, add, addFirstNames)
 	}
@@ -67,12 +67,15 @@ func (l *Ledger) addToOlderRow(value []byte, add *pb.Visits) (_ []byte, before C
 	return value, before
 }
 
-// Delete deletes the row of a link with its timeline.
+// Delete deletes the row of a link with its timeline and its past.
 func (l *Ledger) Delete(key string) {
-	value, _ := l.tx.Batch.Get(store.LinkVisits, []byte(key))
+	value, visited := l.tx.Batch.Get(store.LinkVisits, []byte(key))
 	_, head, err := scanRow(value)
 	l.tx.Fail(err)
 	ofLinks.Drop(l.tx, key, head)
+	if visited && l.tx.Batch.Has(store.VisitArchive, pastKey(key)) {
+		l.tx.Batch.Delete(store.VisitArchive, pastKey(key))
+	}
 	l.tx.Batch.Delete(store.LinkVisits, []byte(key))
 }
 
@@ -167,6 +170,9 @@ var errTimeline = errors.New("a malformed timeline of visits")
 
 // CheckArchive checks a row of visit_archive in a backup of a version of the command set.
 func CheckArchive(key, value []byte, version uint32) error {
+	if version >= cmdset.ClosedDays && len(key) > 1 && key[len(key)-1] == pastMark {
+		return Check(value, version)
+	}
 	if version < cmdset.VisitRanges || !timeline.ValidRow(key, value) {
 		return errTimeline
 	}

@@ -4,25 +4,32 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/kgs-cluster/kgs/fsm/internal/timeline"
 )
 
-// These limits keep a row of visits below some ten kilobytes.
-const (
-	maxNames = 64  // for each of referrers, browsers and systems
-	maxName  = 100 // bytes
+const maxName = 100 // bytes
+
+// The room of a link for each of referrers, browsers and systems: from version 12 on, and before.
+var (
+	roomForNames = timeline.Room{Names: 128, Leading: 64}
+	olderRoom    = timeline.Room{Names: 64}
 )
 
-func addNames(to *map[string]uint64, add map[string]uint64) {
+func addNames(to *map[string]uint64, add map[string]uint64)      { addWithin(roomForNames, to, add) }
+func addOlderNames(to *map[string]uint64, add map[string]uint64) { addWithin(olderRoom, to, add) }
+
+func addWithin(room timeline.Room, to *map[string]uint64, add map[string]uint64) {
 	for name, count := range add {
 		addName(to, name, count)
 	}
-	keepFrequent(*to)
+	keepFrequent(*to, room)
 }
 
 // AddName adds count to a name, within the limits of a row.
 func AddName(to *map[string]uint64, name string, count uint64) {
 	addName(to, name, count)
-	keepFrequent(*to)
+	keepFrequent(*to, roomForNames)
 }
 
 // addName uses "" if the name is too long.
@@ -36,34 +43,21 @@ func addName(to *map[string]uint64, name string, count uint64) {
 	(*to)[name] += count
 }
 
-// keepFrequent keeps at most maxNames names and "", which counts the visits of all others. If there are
-// more, it lowers all counts by that of the most frequent name without room. So frequent names displace rare
-// ones, no matter which came first, and each name loses at most a 65th of all visits (Misra and Gries, 1982;
-// for sums of counts: Agarwal et al., Mergeable Summaries, 2012).
-func keepFrequent(counts map[string]uint64) {
-	if len(counts) <= maxNames {
+// keepFrequent trims the names other than "", which gets the visits that they lose.
+func keepFrequent(counts map[string]uint64, room timeline.Room) {
+	if _, hasRest := counts[""]; len(counts) <= room.Names || hasRest && len(counts) == room.Names+1 {
 		return
 	}
-	most := make([]uint64, 0, len(counts))
-	for name, count := range counts {
-		if name != "" {
-			most = append(most, count)
-		}
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(counts)), func(name string) bool { return name == "" })
+	kept := make([]uint64, len(names))
+	for i, name := range names {
+		kept[i] = counts[name]
 	}
-	if len(most) <= maxNames {
-		return
-	}
-	slices.Sort(most)
-	less := most[len(most)-1-maxNames]
-	for name, count := range counts {
-		switch {
-		case name == "":
-		case count <= less:
-			counts[""] += count
+	room.Trim(kept)
+	for i, name := range names {
+		counts[""] += counts[name] - kept[i]
+		if counts[name] = kept[i]; kept[i] == 0 {
 			delete(counts, name)
-		default:
-			counts[""] += less
-			counts[name] = count - less
 		}
 	}
 }
@@ -73,7 +67,7 @@ func keepFrequent(counts map[string]uint64) {
 func addFirstNames(to *map[string]uint64, add map[string]uint64) {
 	for _, name := range slices.Sorted(maps.Keys(add)) {
 		count := add[name]
-		if _, known := (*to)[name]; !known && len(*to) >= maxNames {
+		if _, known := (*to)[name]; !known && len(*to) >= olderRoom.Names {
 			name = ""
 		}
 		addName(to, name, count)

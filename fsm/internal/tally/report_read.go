@@ -2,9 +2,11 @@ package tally
 
 import (
 	"cmp"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/kgs-cluster/kgs/fsm/internal/timeline"
 	"github.com/kgs-cluster/kgs/fsm/pb"
 	"github.com/kgs-cluster/kgs/store"
 )
@@ -49,7 +51,16 @@ func ReportSum(r *store.Reader, domain, tag string, span Range) (Report, error) 
 	var ignored pb.Visits
 	err := eachDomain(r, store.VisitSums, appendSumKey(nil, tag, ""), domain, func(key, row []byte) error {
 		head, err := addRow(&ignored, row)
-		return cmp.Or(err, ofSums.Read(r, sumOwner(string(key)), head, to.first, to.last, to.describe))
+		var sum timeline.Sum
+		add := func(t timeline.Timeline) { sum.Add(slices.Clone(t.Between(to.first, to.last))) }
+		err = cmp.Or(err, readBacklog(r, string(key), func(_, change []byte) error {
+			days, err := addRow(&ignored, change)
+			add(days)
+			return err
+		}), ofSums.Read(r, sumOwner(string(key)), head, to.first, to.last, add))
+		days, _ := sum.Total().Limited(ofSums.Room)
+		to.describe(days)
+		return err
 	})
 	if tag == "" {
 		err = cmp.Or(err, eachDomain(r, store.VisitJournal, domainKey(""), domain, func(_, row []byte) error {
@@ -63,42 +74,4 @@ func ReportSum(r *store.Reader, domain, tag string, span Range) (Report, error) 
 		return nil
 	}))
 	return to.report, err
-}
-
-// LinkCount has the visits of a link in a range, without those in the journal.
-type LinkCount struct {
-	InRange, AllTime Count
-	Approximate      uint64 // as in Report
-}
-
-// LinkCounter counts the visits of one link after the other in the same range.
-type LinkCounter struct {
-	from *store.Reader
-	to   *reporter
-	row  visitRow
-}
-
-// NewLinkCounter returns a counter for a range with one period.
-func NewLinkCounter(r *store.Reader, span Range) *LinkCounter {
-	return &LinkCounter{from: r, to: newReporter(span)}
-}
-
-// Bytes returns the size of the timelines that the counter has read.
-func (c *LinkCounter) Bytes() int { return c.to.bytes }
-
-// Count returns the visits of a link.
-func (c *LinkCounter) Count(link string) (LinkCount, error) {
-	value, _, err := c.from.Get(store.LinkVisits, []byte(link))
-	if err = cmp.Or(err, c.row.decode(value)); err != nil {
-		return LinkCount{}, err
-	}
-	row, to := &c.row.counts, c.to
-	clear(to.days)
-	clear(to.hours)
-	to.report.Periods[0], to.report.Approximate = Count{}, 0
-	if n := len(row.Days); n > 0 && row.Days[n-1] >= to.first {
-		err = ofLinks.Read(c.from, link, row.Timeline, to.first, to.last, to.count)
-	}
-	report := to.finish(row)
-	return LinkCount{report.Periods[0], Count{row.Visits, row.Bots}, report.Approximate}, err
 }

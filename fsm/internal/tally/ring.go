@@ -73,7 +73,7 @@ func (l *Ledger) writeToRing(keys []string) {
 		change := l.zero()
 		l.tx.Fail(addEncoded(change, l.changes[key]))
 		if tally = appendTally(tally[:0], change); len(tally) > maxRingChange || len(row) > maxRingRow {
-			l.addToSum(key, tally)
+			l.addToSum(key, tally, nil)
 			continue
 		}
 		kind := laterChange
@@ -96,7 +96,7 @@ func (l *Ledger) settle(slot int) {
 		if first {
 			tallies := l.ring.pending[string(key)]
 			delete(l.ring.pending, string(key))
-			l.addToSum(string(key), tallies)
+			l.addToSum(string(key), tallies, nil)
 		}
 	})
 	l.tx.Fail(err)

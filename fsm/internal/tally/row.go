@@ -9,7 +9,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/schema"
+	"github.com/kgs-cluster/kgs/fsm/internal/timeline"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -38,17 +40,40 @@ func (l *Ledger) addToRow(key string, value []byte, add *pb.Visits) (_ []byte, b
 		return value, before
 	}
 	before = Count{row.counts.Visits, row.counts.Bots}
+	var first uint32
+	if len(row.counts.Days) > 0 {
+		first = row.counts.Days[0]
+	}
+	l.merge(row, add)
+	row.counts.Timeline, add.Timeline = ofLinks.Add(l.tx, key, row.counts.Timeline, add.Timeline)
+	if l.tx.Uses(cmdset.ClosedDays) && !IsMissKey(key) && row.needsClosing(first) {
+		l.closeDays(key, row)
+	}
+	return l.encode(row), before
+}
+
+// merge adds visits to a row, but for their timeline.
+func (l *Ledger) merge(row *visitRow, add *pb.Visits) {
 	mergeCounts(&row.counts, add)
 	addHoursAndCountries(&row.counts, add, plus)
 	l.expireHours(&row.counts)
-	row.counts.Timeline, add.Timeline = ofLinks.Add(l.tx, key, row.counts.Timeline, add.Timeline)
-	value, err := schema.Append(make([]byte, 0, len(value)+192), &row.counts)
-	l.tx.Fail(err)
-	for i, names := range [...]map[string]uint64{add.Referrers, add.Browsers, add.Systems} {
-		row.names[i] = row.names[i].with(names)
-		value = row.names[i].appendTo(value, referrersField+protowire.Number(i))
+	room := roomForNames
+	if !l.tx.Uses(cmdset.LeadingNames) {
+		room = olderRoom
 	}
-	return value, before
+	for i, names := range [...]map[string]uint64{add.Referrers, add.Browsers, add.Systems} {
+		row.names[i] = row.names[i].with(names, room)
+	}
+}
+
+func (l *Ledger) encode(row *visitRow) []byte {
+	value, err := schema.Append(row.rest[:0], &row.counts)
+	l.tx.Fail(err)
+	for i, names := range row.names {
+		value = names.appendTo(value, referrersField+protowire.Number(i))
+	}
+	row.rest = value
+	return slices.Clone(value)
 }
 
 // decode replaces the content of r. The names refer to value.
@@ -111,10 +136,10 @@ func eachField(message []byte, visit func(number protowire.Number, field, conten
 	return nil
 }
 
-// with is addNames for a list. It sorts new names, because their order enters the hash chain.
-func (l nameList) with(add map[string]uint64) nameList {
-	if len(add) > 2*maxNames { // too many for a linear search
-		return l.frequent(add)
+// with is addWithin for a list. It sorts new names, because their order enters the hash chain.
+func (l nameList) with(add map[string]uint64, room timeline.Room) nameList {
+	if len(add) > 128 { // too many for a linear search
+		return l.frequent(add, room)
 	}
 	had := len(l)
 	for name, count := range add {
@@ -127,8 +152,8 @@ func (l nameList) with(add map[string]uint64) nameList {
 			l = append(l, countedName{[]byte(name), count})
 		}
 	}
-	if len(l) > had && len(l) > maxNames {
-		return l.frequent(nil)
+	if len(l) > had && len(l) > room.Names {
+		return l.frequent(nil, room)
 	}
 	l[had:].sort()
 	return l
@@ -142,13 +167,18 @@ func (l nameList) sort() {
 	slices.SortFunc(l, func(a, b countedName) int { return slices.Compare(a.name, b.name) })
 }
 
-// frequent is the slow path of with, which drops rare names.
-func (l nameList) frequent(add map[string]uint64) nameList {
+func (l nameList) counts() map[string]uint64 {
 	counts := make(map[string]uint64, len(l))
 	for _, n := range l {
 		counts[string(n.name)] += n.count
 	}
-	addNames(&counts, add)
+	return counts
+}
+
+// frequent is the slow path of with, which drops rare names.
+func (l nameList) frequent(add map[string]uint64, room timeline.Room) nameList {
+	counts := l.counts()
+	addWithin(room, &counts, add)
 	l = l[:0]
 	for name, count := range counts {
 		l = append(l, countedName{[]byte(name), count})

@@ -111,6 +111,7 @@ func (l *Ledger) MoveSums(key string, old, link *pb.Link) (work int) {
 	}
 	var row visitRow
 	l.tx.Fail(row.decode(value))
+	addPast(&row.counts, &l.readPast(key).counts)
 	days, rows := ofLinks.Whole(l.tx, key, row.counts.Timeline)
 	row.counts.Timeline = days
 	l.changeSums(key, from, &row.counts, minus)
@@ -133,12 +134,20 @@ func (l *Ledger) WriteSums() {
 		return
 	}
 	for _, key := range keys {
-		l.addToSum(key, l.changes[key])
+		var days timeline.Timeline
+		if sum := l.timelines[key]; sum != nil {
+			days = sum.Total()
+		}
+		if l.tx.Uses(cmdset.SumBacklogs) {
+			l.addToBacklog(key, l.changes[key], days)
+		} else {
+			l.addToSum(key, l.changes[key], days)
+		}
 	}
 }
 
 // addToSum adds encoded tallies, and the change of its timeline, to the row of a sum. A sum without visits has no row.
-func (l *Ledger) addToSum(key string, tallies []byte) {
+func (l *Ledger) addToSum(key string, tallies []byte, days timeline.Timeline) {
 	sum := l.zero()
 	row, _ := l.tx.Batch.Get(store.VisitSums, []byte(key))
 	head, err := addRow(sum, row)
@@ -150,8 +159,6 @@ func (l *Ledger) addToSum(key string, tallies []byte) {
 	}
 	daysOf(sum).trim(0, maxSumDays)
 	l.expireHours(sum)
-	if change := l.timelines[key]; change != nil {
-		head, _ = ofSums.Add(l.tx, sumOwner(key), slices.Clone(head), change.Total()) // the next lookup overwrites row
-	}
+	head, _ = ofSums.Add(l.tx, sumOwner(key), slices.Clone(head), days) // the next lookup overwrites row
 	l.tx.Batch.Put(store.VisitSums, []byte(key), append(appendTally(make([]byte, 0, len(row)+128), sum), head...))
 }

@@ -20,7 +20,9 @@ func EachSum(r *store.Reader, domain string, tags []string, visit func(tag strin
 	}
 	for _, tag := range tags {
 		sum := &pb.Visits{}
-		err := eachDomain(r, store.VisitSums, appendSumKey(nil, tag, ""), domain, adding(sum))
+		err := eachDomain(r, store.VisitSums, appendSumKey(nil, tag, ""), domain, func(key, row []byte) error {
+			return cmp.Or(adding(sum)(key, row), readBacklog(r, string(key), adding(sum)))
+		})
 		if tag == "" {
 			err = cmp.Or(err, addUnfolded(sum, r, domain))
 		}

@@ -101,6 +101,13 @@ func (h histogram) trim(first uint32, most int) {
 	*h.keys, *h.counts = (*h.keys)[at:], (*h.counts)[at:]
 }
 
+// moveTo moves the keys before end to an empty histogram.
+func (h histogram) moveTo(to histogram, end uint32) {
+	at, _ := slices.BinarySearch(*h.keys, end)
+	*to.keys, *to.counts = (*h.keys)[:at:at], (*h.counts)[:at:at]
+	*h.keys, *h.counts = (*h.keys)[at:], (*h.counts)[at:]
+}
+
 // expireHours drops the hours that are no longer kept. It goes by Txn.DueBy, so a clock that is wrong for a moment
 // deletes nothing. For the same reason it leaves room for hours in the future.
 func (l *Ledger) expireHours(v *pb.Visits) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
 	"github.com/kgs-cluster/kgs/fsm/pb"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 )
 
 // A row stays small no matter what visitors send, and every visit is counted.
@@ -23,7 +24,7 @@ func TestARowOfVisitsIsBounded(t *testing.T) {
 	}
 	equal(t, len(row.Days), Days)
 	equal(t, row.Days[0], uint32(600))
-	equal(t, len(row.Referrers) <= maxNames+1, true)
+	equal(t, len(row.Referrers) <= roomForNames.Names+1, true)
 	total := uint64(0)
 	for _, r := range MostFirst(row.Referrers) {
 		total += r.Count
@@ -36,7 +37,7 @@ func TestARowOfVisitsIsBounded(t *testing.T) {
 // their names.
 func TestFrequentNamesDisplaceRareOnes(t *testing.T) {
 	row, invented := &pb.Visits{}, map[string]uint64{}
-	for i := range maxNames {
+	for i := range roomForNames.Names {
 		invented[fmt.Sprint(i)] = 10
 	}
 	Merge(row, &pb.Visits{Referrers: invented})
@@ -48,7 +49,7 @@ func TestFrequentNamesDisplaceRareOnes(t *testing.T) {
 	for _, n := range MostFirst(row.Referrers) {
 		total += n.Count
 	}
-	equal(t, total, uint64(10*maxNames+400))
+	equal(t, total, uint64(10*roomForNames.Names+400))
 	if often, seldom := row.Referrers["often.example"], row.Referrers["seldom.example"]; often < 180 || often > 200 || seldom < 80 || seldom > 100 {
 		t.Errorf("%d of 200 and %d of 100 visits have their names", often, seldom)
 	}
@@ -57,18 +58,18 @@ func TestFrequentNamesDisplaceRareOnes(t *testing.T) {
 // Until the cluster uses version 3, the names that came first stay.
 func TestFirstNamesStayBeforeVersion3(t *testing.T) {
 	row := map[string]uint64{}
-	for n := range maxNames + 6 {
+	for n := range olderRoom.Names + 6 {
 		addFirstNames(&row, map[string]uint64{fmt.Sprint(n): 1})
 	}
 	addFirstNames(&row, map[string]uint64{"often.example": 1000})
-	equal(t, len(row), maxNames+1)
+	equal(t, len(row), olderRoom.Names+1)
 	equal(t, row["often.example"], uint64(0))
 }
 
 // Replicas that apply the same command keep the same names.
 func TestNamesBeyondTheBoundAreTheSameEverywhere(t *testing.T) {
 	add := map[string]uint64{}
-	for i := range 3 * maxNames {
+	for i := range 3 * roomForNames.Names {
 		add[fmt.Sprint(i)] = 1
 	}
 	first := &pb.Visits{}
@@ -83,7 +84,7 @@ func TestNamesBeyondTheBoundAreTheSameEverywhere(t *testing.T) {
 }
 
 func TestEncodedRowsMergeLikeDecodedOnes(t *testing.T) {
-	l, random := New(&txn.Txn{State: &pb.ClusterState{}}), rand.New(rand.NewPCG(3, 4))
+	l, random := New(&txn.Txn{State: &pb.ClusterState{Version: cmdset.Newest}}), rand.New(rand.NewPCG(3, 4))
 	var row []byte
 	want := &pb.Visits{}
 	for step := range 100 {

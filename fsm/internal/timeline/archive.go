@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kgs-cluster/kgs/fsm/internal/txn"
+	"github.com/kgs-cluster/kgs/internal/cmdset"
 	"github.com/kgs-cluster/kgs/store"
 )
 
@@ -47,8 +48,8 @@ func (h Head) Valid() bool {
 // Archive is the place of the earlier days of some timelines. An owner is a key that is no start of another one
 // once 0xff follows it.
 type Archive struct {
-	Table store.Table
-	Names int // see Timeline.Limited
+	Table           store.Table
+	Room, OlderRoom Room // for the names of a day: from version 12 on, and before
 }
 
 func rowKey(owner string, day uint32) []byte {
@@ -74,9 +75,12 @@ func (a Archive) Add(tx *txn.Txn, owner string, head Head, change Timeline) (_ H
 	if len(change) == 0 {
 		return head, nil
 	}
-	applied = change
+	applied, room := change, a.Room
+	if !tx.Uses(cmdset.LeadingNames) {
+		room = a.OlderRoom
+	}
 	limit := func(sum Timeline) Timeline {
-		limited, changed := sum.Limited(a.Names)
+		limited, changed := sum.Limited(room)
 		if changed {
 			applied = applied.Plus(limited.Plus(sum.Negated()))
 		}

@@ -1,24 +1,50 @@
 package timeline
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
-// Limited returns t without negative counts, and with at most so many referrers, browsers and systems on each day. If
-// there are more, it lowers all counts of the kind by that of the most frequent name without room, so frequent names
-// displace rare ones (Misra and Gries, 1982). Empty names and countries keep their counts.
+// Room limits the number of names of one kind. If there are more, their counts lose that of the most frequent name
+// without room. So frequent names displace rare ones, no matter which came first (Misra and Gries, 1982; for sums of
+// counts: Agarwal et al., Mergeable Summaries, 2012).
 //
-// So the count of a name is never too high, and that lets a sum subtract a link whose names it has displaced: it
+// The Leading names are exempt, so a name is exact if it was among them whenever room ran out. No name loses more
+// than one in Names-Leading+1 of all visits.
+type Room struct{ Names, Leading int }
+
+// Trim lowers counts until at most r.Names are above 0. Of equal counts, the earlier one leads.
+func (r Room) Trim(counts []uint64) {
+	if len(counts) <= r.Names {
+		return
+	}
+	ranking := make([]int, len(counts))
+	for i := range ranking {
+		ranking[i] = i
+	}
+	slices.SortFunc(ranking, func(a, b int) int { return cmp.Or(cmp.Compare(counts[b], counts[a]), a-b) })
+	less := counts[ranking[r.Names]]
+	for _, i := range ranking[r.Leading:] {
+		counts[i] -= min(less, counts[i])
+	}
+}
+
+// Limited returns t without negative counts, and with the referrers, browsers and systems of each day trimmed. Empty
+// names and countries keep their counts.
+//
+// The count of a name is never too high, and that lets a sum subtract a link whose names it has displaced: it
 // stops at 0, and the rest comes off the people without a name, who are not stored.
-func (t Timeline) Limited(names int) (_ Timeline, changed bool) {
+func (t Timeline) Limited(room Room) (_ Timeline, changed bool) {
 	for _, cells := range t.Days {
-		changed = changed || !cells.fit(names)
+		changed = changed || !cells.fit(room.Names)
 	}
 	if !changed {
 		return t, false
 	}
 	limited := make(Timeline, 0, len(t))
 	for day, cells := range t.Days {
-		if !cells.fit(names) {
-			cells = cells.limited(names)
+		if !cells.fit(room.Names) {
+			cells = cells.limited(room)
 		}
 		limited = appendDay(limited, day, cells)
 	}
@@ -45,21 +71,19 @@ func (c Cells) fit(names int) bool {
 	return true
 }
 
-func (c Cells) limited(names int) (kept Cells) {
-	counts, less := map[byte][]int64{}, map[byte]int64{}
+func (c Cells) limited(room Room) (kept Cells) {
+	var byKind [256][]uint64
 	for key, count := range c.all {
 		if displaceable(key) && count > 0 {
-			counts[key[0]] = append(counts[key[0]], count)
+			byKind[key[0]] = append(byKind[key[0]], uint64(count))
 		}
 	}
-	for kind, counts := range counts {
-		if slices.Sort(counts); len(counts) > names {
-			less[kind] = counts[len(counts)-1-names]
-		}
+	for _, counts := range byKind[Referrer:] {
+		room.Trim(counts)
 	}
 	for key, count := range c.all {
-		if displaceable(key) && count > 0 {
-			count -= less[key[0]]
+		if counts := byKind[key[0]]; displaceable(key) && count > 0 {
+			count, byKind[key[0]] = int64(counts[0]), counts[1:]
 		}
 		kept = appendCell(kept, key, max(count, 0))
 	}

@@ -157,6 +157,13 @@ func (t Timeline) cut(day uint32) (before, after Timeline) {
 	return t[:end:end], after
 }
 
+// Between returns the days from first to last.
+func (t Timeline) Between(first, last uint32) Timeline {
+	_, t = t.cut(first)
+	t, _ = t.cut(last + 1)
+	return t
+}
+
 // Plus returns the sum of two timelines, which may be one of them.
 func (t Timeline) Plus(other Timeline) Timeline {
 	if len(t) == 0 {

@@ -41,14 +41,14 @@ func TestTheOrderOfASumDoesNotMatter(t *testing.T) {
 
 func TestFrequentNamesDisplaceRareOnes(t *testing.T) {
 	day := from("", 0, 1).Plus(from("a", 0, 2)).Plus(from("b", 0, 3))
-	if _, changed := day.Limited(2); changed {
+	if _, changed := day.Limited(Room{Names: 2}); changed {
 		t.Error("two names and the direct visits do not fit")
 	}
-	day, _ = day.Plus(from("c", 0, 50)).Plus(from("a", QuartersPerDay, 1)).Limited(2)
+	day, _ = day.Plus(from("c", 0, 50)).Plus(from("a", QuartersPerDay, 1)).Limited(Room{Names: 2})
 	if got := fmt.Sprint(referrers(day)); got != "map[:1 a:1 b:1 c:48]" {
 		t.Error(got)
 	}
-	day, _ = day.Plus(from("b", 0, 3).Negated()).Limited(2)
+	day, _ = day.Plus(from("b", 0, 3).Negated()).Limited(Room{Names: 2})
 	if got := fmt.Sprint(referrers(day)); got != "map[:1 a:1 c:48]" || !day.Valid() {
 		t.Error(got)
 	}
