@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -109,13 +110,28 @@ func newLinksStats(f *remote.Flags) *cobra.Command {
 		Short: "Show the visits of a link",
 		Long: `Show the visits of a link: in total, on each of the last days (UTC), and by referring host,
 browser, system and country. Visits are included about a second later. 'kgs visits show'
-has hours, other ranges and CSV.`,
+has hours, other ranges and CSV.
+
+The total and the days include bots. The other counts do not.`,
 		Example: `  kgs links stats golang`,
 		Args:    cli.Args("KEY"),
-		RunE: f.Run(remote.Show(linkStatsRows, func(ctx context.Context, s *remote.Session, args []string) (client.LinkStats, error) {
-			return s.LinkStats(ctx, args[0])
-		})),
+		RunE:    f.Run(showLinkStats),
 	}
+}
+
+func showLinkStats(ctx context.Context, s *remote.Session, args []string) error {
+	stats, err := s.LinkStats(ctx, args[0])
+	if err != nil {
+		return err
+	}
+	if err := s.Out.Print(stats, func(t *display.Table) { linkStatsRows(t, stats) }); err != nil || s.Out.JSON {
+		return err
+	}
+	fmt.Fprintf(s.Stderr, "visits and days include bots; without bots: %s\n", display.Plural(stats.Visits-stats.Bots, "visit"))
+	if slices.ContainsFunc(stats.Referrers, func(n client.NamedVisits) bool { return n.Name == client.OtherNames }) {
+		noteInexact(s.Stderr, "referrer")
+	}
+	return nil
 }
 
 func linkStatsRows(t *display.Table, stats client.LinkStats) {

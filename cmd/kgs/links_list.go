@@ -70,7 +70,7 @@ with millions of links. Without --domain, the table shows all domains, and JSON 
 	flags.StringVar(&query.Cursor, "cursor", "", "continue after the previous list, which printed this cursor")
 	flags.StringVar(&query.Order, "order", "", "`ORDER` of the links: newest, updated, visits, people (visits without bots) or key")
 	flags.StringArrayVar(&tags, "tag", nil, "only links with this `TAG`; can be repeated")
-	flags.BoolVar(&query.WithVisits, "visits", false, "show the visits of each link")
+	flags.BoolVar(&query.WithVisits, "visits", false, "show the visits of each link: with bots, unless the order is people")
 	flags.BoolVar(&query.WithTotal, "total", false, "show how many links match")
 	addFilterFlags(f, cmd, &filter)
 	cli.CompleteFlag(cmd, "order", cobra.FixedCompletions(linkOrders, cobra.ShellCompDirectiveNoFileComp))
@@ -144,6 +144,13 @@ func printLinks(s *remote.Session, page client.LinkPage, withVisits bool) error 
 	})
 	if err != nil || s.Out.JSON {
 		return err
+	}
+	switch {
+	case !withVisits || len(page.Links) == 0:
+	case page.Links[0].PeopleVisits != nil:
+		fmt.Fprintln(s.Stderr, "visits of all time, without bots")
+	default:
+		fmt.Fprintln(s.Stderr, "visits of all time, with bots; --order people leaves them out")
 	}
 	var paused []string
 	for _, link := range page.Links {

@@ -122,9 +122,15 @@ func (v *visitsShow) note(s *remote.Session, report client.VisitReport) {
 	isTable, d := !v.csv && !s.Out.JSON, report.Details
 	switch {
 	case v.allTime:
+		if isTable {
+			fmt.Fprintln(s.Stderr, "all time, without bots")
+		}
 	case !v.byTime():
 		if isTable {
 			noteRange(s.Stderr, d.Since, d.Before, "UTC", true)
+		}
+		if slices.Contains(d.Inexact, v.by) {
+			noteInexact(s.Stderr, v.by)
 		}
 		if d.Undescribed > 0 {
 			fmt.Fprintf(s.Stderr, "not included: %s from before the upgrade; 'kgs links stats' has all time\n", display.Plural(d.Undescribed, "visit"))

@@ -97,3 +97,7 @@ func noteApproximate(w io.Writer, visits int) {
 		fmt.Fprintf(w, "approximate: %s from before the upgrade, which kgs only knows by day or hour in UTC, with their bots\n", display.Plural(visits, "visit"))
 	}
 }
+
+func noteInexact(w io.Writer, kind string) {
+	fmt.Fprintf(w, "inexact: not every %s had room, so counts can be too low; the missing visits are under %q\n", kind, client.OtherNames)
+}

@@ -27,7 +27,7 @@ func TestVisitsCommands(t *testing.T) {
 			fmt.Fprint(w, `{"interval":"day","visits":2}`)
 		default:
 			fmt.Fprint(w, `{"deleted":2,"interval":"day","visits":2,"tz":"Asia/Tokyo","periods":[{"start":"2027-01-31T00:00:00+09:00","visits":2}],
-				"all_time":{"countries":[{"name":"DE","visits":1}]},"details":{"countries":[{"name":"JP","visits":1}],"referrers":[{"name":"direct","visits":1}]},
+				"all_time":{"countries":[{"name":"DE","visits":1}]},"details":{"inexact":["referrer"],"countries":[{"name":"JP","visits":1}],"referrers":[{"name":"direct","visits":1}]},
 				"links":[{"key":"k","domain":"a.example","title":"=1","visits":2,"approximate":1}],"unranked":7}`)
 		}
 	}))
@@ -42,6 +42,8 @@ func TestVisitsCommands(t *testing.T) {
 		{"show --by country --csv", "GET /v1/visits", "country,visits DE,1"},
 		{"show --by country --last 3", "GET /v1/visits?last=3", "JP 1"},
 		{"show --by referrer --csv", "GET /v1/visits", "referrer,direct,1,"},
+		{"show --by referrer", "GET /v1/visits", "not every referrer had room"},
+		{"show --by country", "GET /v1/visits", "all time, without bots"},
 		{"top --tz UTC", "GET /v1/visits/top?bots=exclude&limit=10", "links with up to 7 visits may be missing"},
 		{"links --csv --tz UTC", "GET /v1/visits/links?bots=exclude&limit=1000", "k,a.example,,,'=1,,2,0,1,"},
 		{"delete k", "DELETE /v1/links/k/visits", "deleted 2 visits"},

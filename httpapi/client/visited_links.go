@@ -15,7 +15,7 @@ type VisitedLinks struct {
 	Before      time.Time     `json:"before"`
 	Zone        string        `json:"tz"`
 	WithoutBots bool          `json:"without_bots,omitempty"`
-	// Unranked is 0 if the top links are certain. Otherwise the search has reached its limit, and a link that it has
+	// Unranked is 0 if the top links are certain. Otherwise the search has run out of time, and a link that it has
 	// not seen can have up to this many visits.
 	Unranked   int    `json:"unranked,omitempty"`
 	NextCursor string `json:"next_cursor,omitempty"` // "" on the last page

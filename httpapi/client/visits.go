@@ -69,6 +69,9 @@ type VisitDetails struct {
 	Systems   []NamedVisits `json:"systems"`
 	// Undescribed counts further visits on these days. They are from before command set 11, and include bots.
 	Undescribed int `json:"undescribed,omitempty"`
+	// Inexact has "referrer", "browser" or "system" if not all names of that kind had room. Their counts can then be
+	// too low, together by at most that of OtherNames.
+	Inexact []string `json:"inexact,omitempty"`
 }
 
 // PeriodVisits is the number of visits in an hour or a day, or in its part within the range.

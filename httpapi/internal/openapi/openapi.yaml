@@ -649,7 +649,7 @@ paths:
       tags: [visits]
       operationId: topLinks
       summary: Get the links with the most visits in a range
-      description: Searches the 10,000 links with the most visits of all time. If another link could have a place, the response has `unranked`.
+      description: If the search cannot finish within `X-Kgs-Timeout`, the response has the best links so far, and `unranked`.
       parameters: [VisitTag, VisitInterval, VisitsLast, VisitsSince, VisitsBefore, VisitZone, VisitBots, TopLimit, Consistency]
       x-codes: [index_building, upgrade_pending, disk_full, wrong_clock]
       responses:
@@ -2511,6 +2511,10 @@ components:
         browsers: {type: array, items: Name}
         systems: {type: array, items: Name}
         undescribed: {type: integer, description: 'Further visits on these days. They are from before command set 11, and include bots.'}
+        inexact:
+          type: array
+          items: {type: string, enum: [referrer, browser, system]}
+          description: The kinds of which not all names had room. Their counts can be too low, together by at most that of `other`.
     VisitedLinks:
       type: object
       required: [links, since, before, tz]
@@ -2520,7 +2524,7 @@ components:
         before: *visitsBefore
         tz: {type: string}
         without_bots: {type: boolean}
-        unranked: {type: integer, description: The search for top links has reached its limit. A link that it has not seen can have up to this many visits.}
+        unranked: {type: integer, description: The search for top links has run out of time. A link that it has not seen can have up to this many visits.}
         next_cursor: {type: string, description: Absent on the last page.}
     VisitedLink:
       type: object

@@ -77,7 +77,7 @@ func (q visitQuery) reportJSON(counts fsm.VisitReport) client.VisitReport {
 		Interval: q.interval.name, AllTime: client.VisitTotals{Visits: int(all.Visits), Bots: int(all.Bots), Countries: countriesJSON(all)},
 		Since: q.since(), Before: q.before(), Zone: q.now.Location().String(), WithoutBots: q.withoutBots, Approximate: int(counts.Approximate),
 		Details: client.VisitDetails{
-			Since: time.Unix(d.Since, 0).UTC(), Before: time.Unix(d.Before, 0).UTC(), Visits: int(d.People), Undescribed: int(d.Undescribed),
+			Since: time.Unix(d.Since, 0).UTC(), Before: time.Unix(d.Before, 0).UTC(), Visits: int(d.People), Undescribed: int(d.Undescribed), Inexact: inexactKinds(d),
 			Countries: []client.NamedVisits{}, Referrers: detailsJSON(d.Referrers, client.DirectVisits, d.People),
 			Browsers: detailsJSON(d.Browsers, client.UnknownCountry, d.People), Systems: detailsJSON(d.Systems, client.UnknownCountry, d.People),
 		},
@@ -90,6 +90,20 @@ func (q visitQuery) reportJSON(counts fsm.VisitReport) client.VisitReport {
 		r.Visits, r.Bots = r.Visits+q.counted(count), r.Bots+int(count.Bots)
 	}
 	return r
+}
+
+// inexactKinds returns the kinds of details in which some people have lost their name.
+func inexactKinds(d fsm.VisitDetails) (kinds []string) {
+	for i, counts := range []map[string]uint64{d.Countries, d.Referrers, d.Browsers, d.Systems} {
+		var named uint64
+		for _, count := range counts {
+			named += count
+		}
+		if counts != nil && named < d.People {
+			kinds = append(kinds, visitcsv.Kinds[i])
+		}
+	}
+	return kinds
 }
 
 // maxDetails limits the names of one kind in a response. All countries fit.

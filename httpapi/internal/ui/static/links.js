@@ -114,6 +114,9 @@ function draw() {
   selection.show(links, ready && (page.next || cursors.length) ? { filter: query.filter, amount: total() } : null);
   render($("link-list"), links.map((link) => row(link, { isNew: idOf(link) === idOf(pinned[0] ?? {}), selected: selection.has(link), busiest, time, on })));
   put($("time-column"), time === "updated_at" ? "Changed" : "Created");
+  const withBots = page.links.some((link) => link.people_visits === undefined && link.total_visits !== undefined);
+  put($("visits-column"), withBots ? "With bots" : "People");
+  $("visits-column").title = `Visits of all time, ${withBots ? "with" : "without"} bots`;
   $("link-table").hidden = !links.length;
   $("link-table").ariaBusy = String(status === "loading");
   put($("link-count"), { ready: ready && total(), loading: filtered() ? "Searching…" : "Loading…", failed: "" }[status]);

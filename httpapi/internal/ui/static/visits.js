@@ -61,6 +61,7 @@ function drawDetails({ details, all_time: totals }, ever) {
   const country = ({ name }) => h("bdi", {}, specialNames.get(name) ?? regions.of(name));
   const days = dateFormat.formatRange(Date.parse(details.since), Date.parse(details.before) - 1);
   const missing = details.undescribed ? `, without ${plural(details.undescribed, "visit")} from before the upgrade` : "";
+  const inexact = allTime ? referrers?.some(({ name }) => name === "other") : details.inexact?.includes("referrer");
   function toggle() {
     allTime = !allTime;
     refresh();
@@ -68,7 +69,9 @@ function drawDetails({ details, all_time: totals }, ever) {
   render($("tops-range"), totals.visits > totals.bots && [
     h("span", {}, allTime ? "People, all time" : `People, ${days} (whole days in UTC)${missing}`),
     button({ className: "plain small", onclick: toggle }, allTime ? "Show this range" : "Show all time")]);
-  render($("tops"), top("Countries", countries, country), top("Referrers", referrers, named), top("Browsers", browsers, named), top("Systems", systems, named));
+  render($("tops"), top("Countries", countries, country),
+    top("Referrers", referrers, named, 6, inexact && "counts can be too low"),
+    top("Browsers", browsers, named), top("Systems", systems, named));
 }
 
 function top(title, rows = [], label, most = 6, remark = "") {
