@@ -146,6 +146,8 @@ func TestOutcomes(t *testing.T) {
 		{"Owner,Ann\nWebsite,https://b.test/\n,\nTitle,URL\n,https://a.test/\n", Options{}, "note: line 4 is the header row"},
 		{"Links\nhttps://b.test/\n\nTitle,URL\n,https://a.test/\n", Options{}, "note: line 4 is the header row"},
 		{"Links of https://b.test/\nURL\nhttps://a.test/\n", Options{}, "3 " + a + "}\nnote: line 2 is the header row"},
+		{"Was,Ziel,\nx,https://a.test/,\ny,soon,ask Ann\nz,https://b.test/,\n", Options{}, "error: line 1: "},
+		{"Was,Ziel\n" + strings.Repeat("x,https://a.test/\n", 6) + "Name,Link\nz,https://b.test/\n", Options{}, "2 " + a + "}"},
 		{"Was,Ziel\nx,https://a.test/\ny,Link\nz,https://b.test/\n", Options{}, "2 " + a + "}"},
 		{"https://a.test/\nLinks\nhttps://b.test/\n", Options{}, "1 " + a + "}"},
 

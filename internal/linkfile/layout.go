@@ -12,8 +12,8 @@ import (
 // commas are the characters that can separate cells.
 const commas = ",;\t|"
 
-// titleLines is the number of lines in which to look for the header row.
-const titleLines = 30
+// titleLines is the number of lines in which to look for the header row. Only titleURLs of those above it may have URLs.
+const titleLines, titleURLs = 30, 5
 
 // preview contains the lines at the start of a text, without blank ones.
 type preview struct {
@@ -86,10 +86,11 @@ func (m *mapping) openText(l *lineReader, start []byte) (source, error) {
 	return &tableRows{layout: *t, m: m, lines: l}, m.checkColumns()
 }
 
-// titleWithURL returns the number of lines above the header row if they contain a URL, and otherwise 0. A row that lacks
-// its URL is not taken for the header, because it has no more cells than the real one.
+// titleWithURL returns the number of lines above the header row if they contain a URL, and otherwise 0. Once lines look like
+// a table, unknown names need an empty line above them, because they may be a row that lacks its URL.
 func (m *mapping) titleWithURL(p preview, try string) (lines int) {
 	widest, widestText, quotes := 0, 0, 0 // of the lines so far, and of those without a URL
+	urls, inTable := 0, false
 	for i, own := range p.lines[:min(len(p.lines), titleLines)] {
 		inCell := quotes%2 == 1
 		if quotes += bytes.Count(own, []byte(`"`)); inCell {
@@ -97,12 +98,15 @@ func (m *mapping) titleWithURL(p preview, try string) (lines int) {
 		}
 		line, last := p.joined(i)
 		width, comma := widthOf(unquoted(line), try)
-		if !hasURL(line) {
+		inTable = inTable && width > 0 && p.at[i] == p.at[i-1]+1
+		if hasURL(line) {
+			urls, inTable = urls+1, width > 1 && widestText > 1
+		} else if urls <= titleURLs {
 			above, below := p.lines[:i], p.lines[last+1:]
 			t := m.headerOf(unquoted(line), try)
 			isKnown := t != nil && (len(t.used) > 1 || width > widestText && (width > 1 || !slices.ContainsFunc(above, startsURL.Match)))
-			isHeader := isKnown || width > max(widest, 1) && isTable(below, comma)
-			if isHeader && slices.ContainsFunc(above, hasURL) && slices.ContainsFunc(below, hasURL) {
+			isHeader := isKnown || !inTable && width > max(widest, 1) && isTable(below, comma)
+			if isHeader && urls > 0 && slices.ContainsFunc(below, hasURL) {
 				lines = i
 			}
 			if widestText = max(widestText, width); t != nil && width > 1 {
