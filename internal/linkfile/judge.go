@@ -97,8 +97,11 @@ func (d *draft) riskOfText(name, value string) *risk {
 	return nil
 }
 
-// dateIn matches a Unix time, and a text with a day or a year.
-var dateIn = regexp.MustCompile(`^\d{10}(\d{3})?$|\d[-/.]\d\d?[-/.]\d|\b20\d\d\b|\d[- ]\pL{3}[- ]\d`)
+// dateIn matches a Unix time, a spreadsheet's number of a day, and a text with a day or a year.
+var dateIn = regexp.MustCompile(`(?i)^(\d{10}(\d{3})?|20\d{6}|[45]\d{4}|\d\d?(/\d\d?|\.\d\d?\.))$|\d[-/.]\d\d?[-/.]\d|\b20\d\d\b|\d[- ]\pL{3}[- ]\d|` +
+	`^(\d\d?\S{0,2}[- ]` + monthName + `|` + monthName + `[- ]\d\d?\pL{0,2})$`)
+
+const monthName = `(jan|feb|m[aä]r|apr|ma[iy]|ju[nl]|aug|sep|o[ck]t|nov|de[cz])\pL*\.?`
 
 // passesStart passes what is no date, and a date that lies in the past however it is read.
 func (d *draft) passesStart(value string) (isPast bool) {
@@ -109,7 +112,7 @@ func (d *draft) passesStart(value string) (isPast bool) {
 		return at.Before(d.m.Now)
 	}
 	day, _, _ := strings.Cut(strings.NewReplacer("-", "/", ".", "/").Replace(value), " ")
-	for _, layout := range []string{"1/2/2006", "2/1/2006", "1/2/06", "2/1/06", "2/Jan/06", "2006/1/2"} {
+	for _, layout := range []string{"1/2/2006", "2/1/2006", "1/2/06", "2/1/06", "2/Jan/06", "2006/1/2", "20060102"} {
 		if at, err := time.Parse(layout, day); err == nil {
 			if isPast = at.AddDate(0, 0, 1).Before(d.m.Now); !isPast {
 				return false

@@ -32,6 +32,7 @@ func TestValuesThatStopARow(t *testing.T) {
 		{"status", "archived"}, {"Status", "0"}, {"campaign state", "Disabled"}, {"deleted_at", "2026-01-01"}, {"data", `{"disabled":true}`}, {"Still active?", "no"}, {"Активна", "нет"},
 		{"usage_limit", "5"}, {"clicks_left", "0"}, {"oneTime", "true"}, {"MAXSCANS", "1"}, {"views_allowed", "3"}, {"Max. number of clicks", "3"},
 		{"passcode", "1234"}, {"PIN", "1234"}, {"protected", "yes"}, {"Zugangscode", "1234"}, {"pin", "0000"},
+		{"End date", "31 January"}, {"Ends", "Jan 31st"}, {"End date", "31/01"}, {"Ende", "31.1."}, {"End date", "49340"}, {"Start date", "20350131"},
 		{"iOSLink", "myapp://open"}, {"expiredUrl", "https://c.test/"}, {"lang_targets", `{"de":"https://c.test/"}`}, {"b", "c.test/x"}, {"extra", `[{"to":"https://c.test/"}]`},
 		{"Source (UTM)", "mail"}, {"Campaign Medium", "print"}, {"Tracking URL", "#REF!"}, {"Parameters", "?utm_source=mail"},
 	} {
@@ -71,7 +72,7 @@ func TestHarmlessValues(t *testing.T) {
 		{"status", "Active"}, {"published", "true"}, {"published_at", "2026-01-01"}, {"tracking_enabled", "false"}, {"password_enabled", "false"}, {"is_custom", "1"},
 		{"ttl", "0"}, {"End date", "never"}, {"deleted_at", "0000-00-00 00:00:00"}, {"limit", "-1"}, {"Country", "all"}, {"device", "NULL"}, {"targeting", `[{"ios":null}]`}, {"variants", "[]"},
 		{"Country", "Portugal"}, {"Language", "de"}, {"Mobile", "+15550100"}, {"Date", "2035-02-10"}, {"Variant", "B"}, {"Max CPC", "1.20"}, {"Status", "Done"}, {"Status", "Draft"}, {"Device", "tablet"},
-		{"Duration", "30"}, {"End time", "10:30"}, {"Start", "Lisbon"}, {"Deadline", "2035-01-01"}, {"Age limit", "18"}, {"Auth", "OAuth"}, {"Sector", "Private"}, {"UTM zone", "32"}, {"Stack", "ASP.NET/C#"},
+		{"Duration", "30"}, {"End time", "10:30"}, {"Start", "Lisbon"}, {"End", "1 Market St"}, {"Start", "20200131"}, {"Deadline", "2035-01-01"}, {"Age limit", "18"}, {"Auth", "OAuth"}, {"Sector", "Private"}, {"UTM zone", "32"}, {"Stack", "ASP.NET/C#"},
 		{"old_slug", "b"}, {"final", "https://b.test/"}, {"domain_id", "2"}, {"redirect_mode", "302"},
 		{"Status", "Posted"}, {"Status", "✅"}, {"status_code", "301"}, {"Marital status", "single"}, {"Start date", "1/5/2026"}, {"Launch date", "5 January 2026"}, {"End date", "No expiry"},
 		{"long_url_hash", "1900000000"}, {"Phone", "2015550123"}, {"seen", "1700000000"}, {"Secretary", "Bo"}, {"Closed deals", "3"}, {"Palabra clave", "zapatos"}, {"cover", "https://c.test/a.png"}, {"site", "go.test"},
